@@ -13,10 +13,10 @@ import (
 // For inter-pod affinity, upstream compares each new pod with every existing one. This file finds the same matches in label
 // indexes, so that a pod costs nothing for the workloads that it has no relation to.
 
-// podAffinityRule is an affinity rule of a pod on the named node.
+// podAffinityRule is an affinity rule and the pod that has it.
 type podAffinityRule struct {
 	fwk.AffinityRule
-	node string
+	pod *podState
 }
 
 // indexedNamespaces returns the namespaces under which a rule is indexed.
@@ -27,18 +27,18 @@ func indexedNamespaces(rule fwk.AffinityRule) []string {
 	return rule.Namespaces
 }
 
-func (c *Cache) addAffinityRules(pod *fwk.PodInfo, node string) {
-	for _, rule := range pod.AffinityRules() {
+func (c *Cache) addAffinityRules(pod *podState) {
+	for _, rule := range pod.info.AffinityRules() {
 		for _, namespace := range indexedNamespaces(rule) {
-			c.affinityRules.Add(podAffinityRule{rule, node}, namespace, rule.RequiredLabels)
+			c.affinityRules.Add(podAffinityRule{rule, pod}, namespace, rule.RequiredLabels)
 		}
 	}
 }
 
-func (c *Cache) removeAffinityRules(pod *fwk.PodInfo, node string) {
-	for _, rule := range pod.AffinityRules() {
+func (c *Cache) removeAffinityRules(pod *podState) {
+	for _, rule := range pod.info.AffinityRules() {
 		for _, namespace := range indexedNamespaces(rule) {
-			c.affinityRules.Remove(podAffinityRule{rule, node}, namespace, rule.RequiredLabels)
+			c.affinityRules.Remove(podAffinityRule{rule, pod}, namespace, rule.RequiredLabels)
 		}
 	}
 }
@@ -51,10 +51,10 @@ func (c *Cache) AffinityRulesMatching(pod *corev1.Pod, namespaceLabels map[strin
 	return func(yield func(fwk.AffinityRule, *fwk.NodeInfo) bool) {
 		for _, namespace := range []string{pod.Namespace, metav1.NamespaceAll} {
 			for rule := range c.affinityRules.Candidates(namespace, pod.Labels) {
-				if !rule.Matches(pod, namespaceLabels) {
+				if rule.pod.hidden || !rule.Matches(pod, namespaceLabels) {
 					continue
 				}
-				if node := c.Node(rule.node); node != nil && !yield(rule.AffinityRule, node) {
+				if node := c.Node(rule.pod.node); node != nil && !yield(rule.AffinityRule, node) {
 					return
 				}
 			}
@@ -66,7 +66,7 @@ func (c *Cache) AffinityRulesMatching(pod *corev1.Pod, namespaceLabels map[strin
 func (c *Cache) PodsMatching(term *fwk.AffinityTerm) iter.Seq2[*fwk.PodInfo, *fwk.NodeInfo] {
 	return func(yield func(*fwk.PodInfo, *fwk.NodeInfo) bool) {
 		for state := range c.candidatesForTerm(term) {
-			if !term.Matches(state.info.Pod, nil) {
+			if state.hidden || !term.Matches(state.info.Pod, nil) {
 				continue
 			}
 			if node := c.Node(state.node); node != nil && !yield(state.info, node) {

@@ -41,7 +41,11 @@ func drawPodWithAffinity(r *rapid.T, name string) *corev1.Pod {
 func requireSameMatchesAsScan(r *rapid.T, c *Cache, pod *fwk.PodInfo) {
 	term := &pod.PreferredAntiAffinity[0].AffinityTerm
 	var wantPods, gotPods []string
-	var wantRules, gotRules []podAffinityRule
+	type ruleOnNode struct {
+		fwk.AffinityRule
+		node string
+	}
+	var wantRules, gotRules []ruleOnNode
 	for _, node := range c.Nodes() {
 		for _, existing := range node.Pods {
 			if term.Matches(existing.Pod, nil) {
@@ -49,7 +53,7 @@ func requireSameMatchesAsScan(r *rapid.T, c *Cache, pod *fwk.PodInfo) {
 			}
 			for _, rule := range existing.AffinityRules() {
 				if rule.Matches(pod.Pod, nil) {
-					wantRules = append(wantRules, podAffinityRule{rule, node.Name()})
+					wantRules = append(wantRules, ruleOnNode{rule, node.Name()})
 				}
 			}
 		}
@@ -58,7 +62,7 @@ func requireSameMatchesAsScan(r *rapid.T, c *Cache, pod *fwk.PodInfo) {
 		gotPods = append(gotPods, existing.Pod.Name+" on "+node.Name())
 	}
 	for rule, node := range c.AffinityRulesMatching(pod.Pod, nil) {
-		gotRules = append(gotRules, podAffinityRule{rule, node.Name()})
+		gotRules = append(gotRules, ruleOnNode{rule, node.Name()})
 	}
 	require.ElementsMatch(r, wantPods, gotPods)
 	require.ElementsMatch(r, wantRules, gotRules)
@@ -85,6 +89,13 @@ func TestAffinityIndexesFindTheSameMatchesAsAScan(t *testing.T) {
 				} else {
 					c.AddPod(pod)
 				}
+			},
+			"hide pods": func(r *rapid.T) {
+				pod := drawPodWithAffinity(r, "new")
+				pod.Labels["app"] = "web"
+				c.WithoutPods([]types.UID{types.UID(podName(r)), types.UID(podName(r))}, func() {
+					requireSameMatchesAsScan(r, c, c.PodInfo(pod))
+				})
 			},
 			"": func(r *rapid.T) {
 				require.Equal(r, len(c.pods) > 0, c.HasAffinityRules())

@@ -28,6 +28,7 @@ type Cache struct {
 	nodeSlotCount             int
 	freeNodeSlots             []int32
 	topologyDomains           map[string]*fwk.TopologyDomains // cached topology domains, by topology key
+	hiddenPods                []*podState                     // see WithoutPods
 
 	nodeList      []*fwk.NodeInfo // all nodes, in nodeTree order
 	nodeListStale bool            // nodes were added, removed or moved to another zone since nodeList was built
@@ -38,6 +39,7 @@ type podState struct {
 	podInfoStorage fwk.PodInfo
 	node           string
 	assumed        bool
+	hidden         bool // see WithoutPods
 }
 
 // setInfo stores pod and its requirements in the podState's own PodInfo.
@@ -155,7 +157,7 @@ func (c *Cache) AssumePod(info *fwk.PodInfo, node string) {
 	uid := info.Pod.UID
 	sim.Assert(c.pods[uid] == nil, "pod %s/%s is in the cache, so it cannot be assumed", info.Pod.Namespace, info.Pod.Name)
 	c.pods[uid] = &podState{info: info, node: node, assumed: true}
-	c.addToNode(info, node)
+	c.addToNode(c.pods[uid])
 }
 
 // ForgetPod removes a pod if it is only assumed.
@@ -187,7 +189,7 @@ func (c *Cache) AddPod(pod *corev1.Pod) {
 		state = &podState{node: pod.Spec.NodeName}
 		state.setInfo(pod, c.PodInfo(pod).PodRequirements)
 		c.pods[pod.UID] = state
-		c.addToNode(state.info, state.node)
+		c.addToNode(state)
 	case state.node != pod.Spec.NodeName: // the pod was assumed on one node but bound to another by a different client
 		c.removeFromNode(pod.UID, state)
 		c.AddPod(pod)
@@ -207,21 +209,22 @@ func (c *Cache) RemovePod(uid types.UID) {
 	}
 }
 
-// WithoutPods calls f while the given pods are absent from the cache. It skips those that the cache does not have. f must not
-// change the cache.
+// WithoutPods calls f while the given pods are hidden from plugins. It skips those that the cache does not have. f must not
+// change the cache. The pods are taken off their nodes, but stay in the label indexes, where lookups skip them.
 func (c *Cache) WithoutPods(uids []types.UID, f func()) {
-	var removed []*podState
 	for _, uid := range uids {
-		if state := c.pods[uid]; state != nil {
-			c.removeFromNode(uid, state)
-			removed = append(removed, state)
+		if state := c.pods[uid]; state != nil && !state.hidden {
+			state.hidden = true
+			c.nodes[state.node].RemovePod(state.info)
+			c.hiddenPods = append(c.hiddenPods, state)
 		}
 	}
 	f()
-	for _, state := range removed {
-		c.pods[state.info.Pod.UID] = state
-		c.addToNode(state.info, state.node)
+	for _, state := range c.hiddenPods {
+		state.hidden = false
+		c.nodes[state.node].AddPod(state.info)
 	}
+	c.hiddenPods = c.hiddenPods[:0]
 }
 
 // replacePod replaces the cached version of a pod with a newer one.
@@ -231,7 +234,7 @@ func (c *Cache) replacePod(state *podState, pod *corev1.Pod) {
 		c.removeFromNode(pod.UID, state)
 		c.pods[pod.UID] = state
 		state.setInfo(pod, c.PodInfo(pod).PodRequirements)
-		c.addToNode(state.info, state.node)
+		c.addToNode(state)
 		return
 	}
 	counts := !fwk.IsTerminating(old) != !fwk.IsTerminating(pod) || !api.SameLabels(old.Labels, pod.Labels)
@@ -265,17 +268,17 @@ func sameResourceRequests(old, pod *corev1.Pod) bool {
 	})
 }
 
-func (c *Cache) addToNode(info *fwk.PodInfo, name string) {
-	node := c.getOrCreateNode(name)
-	node.AddPod(info)
-	c.addAffinityRules(info, name)
-	c.podCounters.adjustCountsForPod(info.Pod, node.CacheSlotIndex, 1)
+func (c *Cache) addToNode(state *podState) {
+	node := c.getOrCreateNode(state.node)
+	node.AddPod(state.info)
+	c.addAffinityRules(state)
+	c.podCounters.adjustCountsForPod(state.info.Pod, node.CacheSlotIndex, 1)
 }
 
 func (c *Cache) removeFromNode(uid types.UID, state *podState) {
 	node := c.nodes[state.node]
 	node.RemovePod(state.info)
-	c.removeAffinityRules(state.info, state.node)
+	c.removeAffinityRules(state)
 	c.podCounters.adjustCountsForPod(state.info.Pod, node.CacheSlotIndex, -1)
 	delete(c.pods, uid)
 	c.dropNodeIfEmpty(state.node, node)

@@ -101,6 +101,18 @@ func TestCountersMatchFullRecount(t *testing.T) {
 		}
 		pods := map[string]*corev1.Pod{}
 		nodeName := func(r *rapid.T) string { return fmt.Sprintf("n%d", rapid.IntRange(1, 3).Draw(r, "node")) }
+		check := func(r *rapid.T, app, hiddenPod string) {
+			table := c.CountPods("default", selector(app))
+			for _, n := range c.Nodes() {
+				want := 0
+				for _, p := range pods { // any order: matching pods are only counted
+					if p.Name != hiddenPod && p.Spec.NodeName == n.Name() && p.Labels["app"] == app && p.DeletionTimestamp == nil {
+						want++
+					}
+				}
+				require.Equal(r, want, int(table[n.CacheSlotIndex]), "%s on %s", app, n.Name())
+			}
+		}
 		r.Repeat(map[string]func(*rapid.T){
 			"node": func(r *rapid.T) {
 				c.AddNode(makeNode(nodeName(r), rapid.SampledFrom([]string{"a", "b"}).Draw(r, "zone")))
@@ -127,21 +139,15 @@ func TestCountersMatchFullRecount(t *testing.T) {
 				delete(pods, name)
 				c.RemovePod(types.UID(name))
 			},
+			"hide": func(r *rapid.T) {
+				name := fmt.Sprintf("p%d", rapid.IntRange(1, 6).Draw(r, "pod"))
+				c.WithoutPods([]types.UID{types.UID(name)}, func() { check(r, drawOneOf(r, "app", "web", "db", "cache"), name) })
+			},
 			"": func(r *rapid.T) {
-				for _, app := range []string{"web", "db", "cache"} {
-					if app == "cache" && len(pods) < 3 { // this counter usually starts from pods that are already indexed
-						continue
-					}
-					table := c.CountPods("default", selector(app))
-					for _, n := range c.Nodes() {
-						want := 0
-						for _, p := range pods { // any order: matching pods are only counted
-							if p.Spec.NodeName == n.Name() && p.Labels["app"] == app && p.DeletionTimestamp == nil {
-								want++
-							}
-						}
-						require.Equal(r, want, int(table[n.CacheSlotIndex]), "%s on %s", app, n.Name())
-					}
+				check(r, "web", "")
+				check(r, "db", "")
+				if len(pods) >= 3 { // this counter usually starts from pods that are already indexed
+					check(r, "cache", "")
 				}
 			},
 		})

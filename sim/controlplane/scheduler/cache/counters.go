@@ -59,7 +59,16 @@ func (cs *matchingPodCounters) countsPerNode(c *Cache, namespace string, selecto
 		}
 		cs.add(counter)
 	}
-	return counter.countsByNodeSlot
+	if len(c.hiddenPods) == 0 {
+		return counter.countsByNodeSlot
+	}
+	counts := slices.Clone(counter.countsByNodeSlot)
+	for _, state := range c.hiddenPods {
+		if counter.countsPod(state.info.Pod) {
+			counts[c.nodes[state.node].CacheSlotIndex]--
+		}
+	}
+	return counts
 }
 
 // candidatePods yields, in any order, a superset of the pods in the namespace that have the required labels.

@@ -238,7 +238,7 @@ type Handle interface {
 	// AffinityRulesMatching yields the rules of existing pods that select pod, each with the node of the pod that has the rule,
 	// in an order that differs from run to run. namespaceLabels are the labels of pod's namespace.
 	AffinityRulesMatching(pod *corev1.Pod, namespaceLabels map[string]string) iter.Seq2[AffinityRule, *NodeInfo]
-	// HasAffinityRules reports whether any existing pod has inter-pod affinity or anti-affinity.
+	// HasAffinityRules reports whether any existing pod may have inter-pod affinity or anti-affinity.
 	HasAffinityRules() bool
 	// CountNodesWithImage returns the number of nodes that have the image.
 	CountNodesWithImage(image string) int
