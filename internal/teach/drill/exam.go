@@ -156,14 +156,10 @@ func (e *Exam) findPart(session *SavedSession, drill int) int {
 func (e *Exam) SessionMismatches(session *SavedSession) []string {
 	const reasons = "it is from another student's copy, or the exam or ksim has changed since the copy was made"
 	var remarks []string
-	firstMissing := -1
 	used := make([]bool, len(session.Drills))
 	for drill, p := range e.Drills {
 		i := e.findPart(session, drill)
 		if i < 0 {
-			if firstMissing < 0 {
-				firstMissing = drill
-			}
 			continue
 		}
 		used[i] = true
@@ -174,9 +170,6 @@ func (e *Exam) SessionMismatches(session *SavedSession) []string {
 	if i := slices.Index(used, false); i >= 0 {
 		remarks = append(remarks, fmt.Sprintf("needs a review, because the commands for %s belong to none of this student's drills, "+
 			"and are not graded", session.Drills[i].Drill))
-	} else if firstMissing >= 0 && firstMissing < len(session.Drills) { // Drills are taken in order.
-		remarks = append(remarks, fmt.Sprintf("needs a review, because it has nothing for drill %d, but for a later one: "+
-			"the exam may have changed", firstMissing+1))
 	}
 	if parts := splitAfterDone(session.Typed); len(parts) > len(e.Drills) {
 		rest := &SavedSession{Typed: slices.Concat(parts[len(e.Drills):]...)}
