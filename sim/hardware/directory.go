@@ -27,7 +27,21 @@ func (d *Disk) MakeDir(dir string) {
 		return
 	}
 	for dir = path.Clean(dir); dir != "/" && dir != "."; dir = path.Dir(dir) {
+		d.addDir(dir)
+	}
+}
+
+func (d *Disk) addDir(dir string) {
+	if !d.dirs[dir] {
 		d.dirs[dir] = true
+		d.recordChangeCause(dir)
+	}
+}
+
+func (d *Disk) deleteDir(dir string) {
+	if d.dirs[dir] {
+		delete(d.dirs, dir)
+		d.recordChangeCause(dir)
 	}
 }
 
@@ -72,10 +86,10 @@ func (d *Disk) dirsBelow(dir string) []string {
 // removeDirs removes a directory and its subdirectories, and reports whether any existed. The parent directory is kept.
 func (d *Disk) removeDirs(dir string) bool {
 	found := d.dirs[dir]
-	delete(d.dirs, dir)
+	d.deleteDir(dir)
 	for _, p := range d.dirsBelow(dir) {
 		found = true
-		delete(d.dirs, p)
+		d.deleteDir(p)
 	}
 	return found
 }
@@ -87,8 +101,8 @@ func (d *Disk) renameDirs(from, to string) bool {
 		moved = append(moved, from)
 	}
 	for _, p := range moved {
-		delete(d.dirs, p)
-		d.dirs[to+strings.TrimPrefix(p, from)] = true
+		d.deleteDir(p)
+		d.addDir(to + strings.TrimPrefix(p, from))
 	}
 	return len(moved) > 0
 }

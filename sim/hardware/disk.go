@@ -430,8 +430,8 @@ func (d *Disk) Watch(dir string, s *sim.Scope, fn func(path string)) (cancel fun
 // machine is on. Unlike Watch it is for observers, and must not change the simulation.
 func (d *Disk) ObserveChanges(fn func(path string)) { d.changeObserver = fn }
 
-// ChangeCause returns the trace event that caused the last write or removal of a file. The first call for a path starts tracking it, and
-// returns 0.
+// ChangeCause returns the trace event that caused the last write or removal of a file. For a directory, it is the last creation or removal
+// of the directory, or change of anything in it. The first call for a path starts tracking it, and returns 0.
 func (d *Disk) ChangeCause(path string) sim.EventID {
 	if d.changeCauses == nil {
 		d.changeCauses = map[string]sim.EventID{}
@@ -441,10 +441,20 @@ func (d *Disk) ChangeCause(path string) sim.EventID {
 	return cause
 }
 
-func (d *Disk) notifyWatches(path string) {
-	if _, isTracked := d.changeCauses[path]; isTracked {
-		d.changeCauses[path] = d.machine.datacenter.kernel.Cause()
+// recordChangeCause updates the ChangeCause of a path and of the directories above it, which may exist only because of that path.
+func (d *Disk) recordChangeCause(path string) {
+	if len(d.changeCauses) == 0 {
+		return
 	}
+	for end := len(path); end > 0; end = strings.LastIndexByte(path[:end], '/') {
+		if _, isTracked := d.changeCauses[path[:end]]; isTracked {
+			d.changeCauses[path[:end]] = d.machine.datacenter.kernel.Cause()
+		}
+	}
+}
+
+func (d *Disk) notifyWatches(path string) {
+	d.recordChangeCause(path)
 	if d.changeObserver != nil && d.machine.up {
 		d.changeObserver(path)
 	}

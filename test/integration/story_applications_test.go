@@ -113,9 +113,9 @@ func TestLivenessRestartIsTracedToItsCause(t *testing.T) {
 }
 
 func TestProbeFailureWithAnUnknownCauseBlamesNoCommand(t *testing.T) {
-	const container = `image: busybox, command: [sh, -c, "mkdir /tmp/d; sleep 9999"], readinessProbe: {exec: {command: [ls, /tmp/d]}}`
-	run := tracedRun(t, "cluster: "+threeWorkers, "1s "+applyCommand(deploymentWith("web", container, "")),
-		"30s kubectl exec deployment/web -- rm -r /tmp/d")
+	const container = `image: busybox, command: [sh, -c, "echo $(( $(date +%s) + 20 )) > /tmp/end; sleep 9999"], ` +
+		`readinessProbe: {initialDelaySeconds: 2, exec: {command: [sh, -c, "test $(date +%s) -lt $(cat /tmp/end)"]}}`
+	run := tracedRun(t, "cluster: "+threeWorkers, "1s "+applyCommand(deploymentWith("web", container, "")), "30s true")
 	got := explanationOf(t, run, "pod/web")
 	assert.Contains(t, got, "no fault or command is known")
 	assert.NotContains(t, got, "kubectl apply")
