@@ -757,6 +757,29 @@ func (a *Explanation) explainPastTrouble(run *RunRecord, last *sim.Event, at tim
 	return last
 }
 
+// scalingBehind returns the ScalingReplicaSet event that led to a ReplicaSet's SuccessfulCreate event. It returns nil if the pod was
+// created for another reason, such as to replace one.
+func scalingBehind(run *RunRecord, creation *sim.Event) *sim.Event {
+	var scaling *sim.Event
+	for e := range elementPointers(run.Trace) {
+		if e.Reason == "ScalingReplicaSet" && e.Related == creation.Object && e.Seq < creation.Seq {
+			scaling = e
+		}
+	}
+	if scaling == nil {
+		return nil
+	}
+	for _, cause := range run.CausesOf(creation.Seq) {
+		if cause.Seq == scaling.Cause {
+			return scaling
+		}
+		if cause.Object != creation.Object && cause.Reason != "Created" {
+			break
+		}
+	}
+	return nil
+}
+
 // Explain resolves an object name and returns the causal chain of the last event about that object up to the given time. If the object is
 // waiting for another one because of a later event, it returns the chain of that event instead.
 func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Explanation, error) {
@@ -789,6 +812,9 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 		if a.WaitingFor == "" {
 			event = a.explainPastTrouble(r, event, at, verbose)
 		}
+	}
+	if event.Reason == "SuccessfulCreate" && objectKind(object) == "deployment" {
+		event = cmp.Or(scalingBehind(r, event), event)
 	}
 	a.CausalChain = CausalChain(r, event.Seq, verbose)
 	if end := podEnd(r, object, event, at); end != nil && (event.Reason == "Scheduled" || eventImportance(event) < 2) {
