@@ -20,6 +20,7 @@ type Kernel struct {
 	observers               []func(Event)
 	singletons              map[any]any
 	notices                 []Notice
+	pendingNotices          []*pendingNotice
 	noticed                 map[string]bool // the What of each notice
 	closed                  bool
 	epoch                   time.Time

@@ -1,5 +1,7 @@
 package sim
 
+import "slices"
+
 // Notice says that ksim has met an input whose effect it does not model, so that the rest of the run may differ
 // from a real cluster. Notices are not part of the trace, and simulated programs cannot see them.
 type Notice struct {
@@ -44,5 +46,36 @@ func (k *Kernel) addNotice(n Notice) {
 	k.notices = append(k.notices, n)
 }
 
-// Notices returns the notices so far, oldest first. The caller must not modify the slice.
+// Notices returns the notices so far, in the order in which they were recorded. The caller must not modify the slice.
 func (k *Kernel) Notices() []Notice { return k.notices }
+
+// pendingNotice is a notice that a later input may still make unnecessary.
+type pendingNotice struct {
+	Notice
+	applies func() bool
+}
+
+// ReportUnmodeledIf is like ReportUnmodeled, but the notice stays pending until the caller calls decide. It is then recorded if applies
+// returns true. applies must have no side effects.
+func (k *Kernel) ReportUnmodeledIf(applies func() bool, machine, what, realEffect string) (decide func()) {
+	n := &pendingNotice{Notice{T: k.now, Machine: machine, What: what, RealEffect: realEffect}, applies}
+	k.pendingNotices = append(k.pendingNotices, n)
+	return func() {
+		k.pendingNotices = slices.DeleteFunc(k.pendingNotices, func(other *pendingNotice) bool { return other == n })
+		if applies() {
+			k.addNotice(n.Notice)
+		}
+	}
+}
+
+// PendingNotices returns the undecided notices that apply at the moment. They count if the run ends now.
+func (k *Kernel) PendingNotices() []Notice {
+	var all []Notice
+	for _, n := range k.pendingNotices {
+		isRepeated := k.noticed[n.What] || slices.ContainsFunc(all, func(other Notice) bool { return other.What == n.What })
+		if !isRepeated && n.applies() {
+			all = append(all, n.Notice)
+		}
+	}
+	return all
+}

@@ -378,12 +378,10 @@ func (f *faultInjector) LoseDisk(machine string) error {
 func (f *faultInjector) reportRunningWithoutDisk(m *hardware.Machine) {
 	const gracePeriod = 10 * time.Second // A heuristic: enough time for a following fault crash or fault reboot.
 	boot := m.BootCount()
-	f.scope.After(gracePeriod, "RunningWithoutDisk", func() {
-		if m.Up() && !m.Stopping() && m.BootCount() == boot {
-			m.ReportUnmodeled("fault lose-disk only removes files while the machine keeps running",
-				"on a real machine, programs get I/O errors and stop; add fault crash or fault reboot")
-		}
-	})
+	keepsRunning := func() bool { return m.Up() && !m.Stopping() && m.BootCount() == boot }
+	decide := f.cluster.Kernel().ReportUnmodeledIf(keepsRunning, m.Name, "fault lose-disk only removes files while the machine keeps running",
+		"on a real machine, programs get I/O errors and stop; add fault crash or fault reboot")
+	f.scope.After(gracePeriod, "RunningWithoutDisk", decide)
 }
 
 // SkewClock shifts a machine's wall clock by d.

@@ -31,10 +31,21 @@ func (s *Session) TakeNotices() []string {
 		return lines
 	}
 	s.takenNoticeCount = count
+	all := s.Notices()
+	decided := all[:len(all)-len(s.run.Kernel.PendingNotices())]
+	return append(lines, s.takeUnshown(decided)...)
+}
+
+// TakeFinalNotices is like TakeNotices for the end of a session. It includes the pending notices, which no command can now withdraw.
+func (s *Session) TakeFinalNotices() []string {
+	return append(s.TakeMessages(), s.takeUnshown(s.Notices())...)
+}
+
+func (s *Session) takeUnshown(notices []runner.Notice) (lines []string) {
 	if s.shownNotices == nil {
 		s.shownNotices = map[string]bool{}
 	}
-	for _, n := range s.Notices() {
+	for _, n := range notices {
 		if !s.shownNotices[n.What] && !s.printedRefusals[n.What] {
 			s.shownNotices[n.What] = true
 			lines = append(lines, printable.EscapeLine(noticePrefix+n.String()))

@@ -35,10 +35,10 @@ func (n Notice) String() string {
 	return text
 }
 
-// Notices returns the run's notices so far, oldest first, with times that count from start. It never returns nil.
+// Notices returns the run's notices so far, followed by the pending ones, with times that count from start. It never returns nil.
 func (r *ScenarioRun) Notices(start sim.Time) []Notice {
 	all := []Notice{}
-	for _, n := range r.Kernel.Notices() {
+	for _, n := range slices.Concat(r.Kernel.Notices(), r.Kernel.PendingNotices()) {
 		all = append(all, NewNotice(n, start))
 	}
 	return all

@@ -64,6 +64,7 @@ func (o *ShellOptions) Do(s *cli.Streams, args []string) error {
 	} else {
 		status = p.RunScript(typed.RecordedCommands())
 	}
+	p.PrintFinalNotices()
 	saved, err := saveAtEnd(s, f, o.SaveFile.Path)
 	if err != nil {
 		return err

@@ -151,6 +151,13 @@ func (p *Prompt) attachToSession(readLine func() (string, bool)) {
 	p.printNotices()
 }
 
+// PrintFinalNotices prints the notices that are left when the session ends.
+func (p *Prompt) PrintFinalNotices() {
+	for _, line := range p.Session.TakeFinalNotices() {
+		fmt.Fprintln(p.teeTranscript(p.Err), line)
+	}
+}
+
 // printNotices prints the new notices about inputs that are not modelled, and messages about the journal.
 func (p *Prompt) printNotices() {
 	for _, line := range p.Session.TakeNotices() {
