@@ -2,6 +2,7 @@ package story
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"ksim/internal/scenario/runner"
@@ -118,6 +119,22 @@ func (r *RunRecord) observedOutageMetric(t *runner.TrafficResult) MetricValue {
 	}
 	longest, goesOn := r.longestObservedOutage(t)
 	return MetricValue{Value: longest.Seconds(), IsLowerBound: goesOn}
+}
+
+// ResultForOutput returns a copy of the run's result in which each probe's longest outage is the one that reports give.
+func (r *RunRecord) ResultForOutput() *runner.Result {
+	result := *r.Result
+	result.Traffic = slices.Clone(result.Traffic)
+	for i := range result.Traffic {
+		observed := r.observedOutageMetric(&r.Traffic[i])
+		if observed.Value < r.Traffic[i].LongestOutage.Seconds() {
+			probe := &result.Traffic[i]
+			probe.LongestGap = probe.LongestOutage
+			probe.LongestOutage = time.Duration(observed.Value * float64(time.Second))
+			probe.LongestOutageGoesOn = observed.IsLowerBound
+		}
+	}
+	return &result
 }
 
 // Record returns a record without a trace. It is enough for WriteSeedStatistics, StatisticsAcrossSeeds, Baseline.Compare, JUnit and

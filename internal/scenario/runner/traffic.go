@@ -172,12 +172,16 @@ func (p *trafficProbe) silenceReason() string {
 	return ""
 }
 
-// describeSilentProbes returns a remark for each probe that a condition names and that cannot send requests at the moment.
+// describeSilentProbes returns a remark for each probe that a condition names and that cannot send requests at the moment, or could
+// not during its longest outage.
 func (r *ScenarioRun) describeSilentProbes(c *condition.Condition) (remarks []string) {
 	for _, p := range r.probes {
 		if reason := p.silenceReason(); reason != "" && c.References.HasProbe(p.spec.Name) {
 			remarks = append(remarks, fmt.Sprintf(`the probe %s sends nothing, because %s (its "from" can name another machine)`,
 				p.spec.Name, reason))
+		} else if p.stats.longestOutageHasSilence(r.Now()) && c.References.HasProbeField(p.spec.Name, "longestOutage") {
+			remarks = append(remarks, fmt.Sprintf("longestOutage includes time in which the probe %s could not send from %s",
+				p.spec.Name, r.probeMachineName(p.spec)))
 		}
 	}
 	return remarks

@@ -40,6 +40,7 @@ type probeStats struct {
 	silentSinceLastOK    bool // whether a request could not be sent since the last success
 	lastOK               time.Duration
 	longestOutage        time.Duration
+	longestHasSilence    bool             // whether a request could not be sent during longestOutage
 	latencies            LatencyHistogram // latencies of the successful requests
 
 	history      []Request             // the requests that precede the pending ones
@@ -92,6 +93,14 @@ func (r *probeStats) isHanging(now time.Duration) bool {
 	})
 }
 
+// longestOutageHasSilence reports whether a request could not be sent during the longest outage, which may be ongoing.
+func (r *probeStats) longestOutageHasSilence(now time.Duration) bool {
+	if now-r.lastOK > r.longestOutage {
+		return r.silentSinceLastOK
+	}
+	return r.longestHasSilence
+}
+
 // recordSilence records that a request was due but could not be sent. Earlier requests then say nothing about the present.
 func (r *probeStats) recordSilence() {
 	r.silentSinceLastOK = true
@@ -107,8 +116,9 @@ func (r *probeStats) recordOutcome(s *probeRequest) (changed []*Outage) {
 		r.lastRequestSucceeded, r.latestCompletedSeq = s.failure == "", s.number
 	}
 	if s.failure == "" {
-		if r.ok+r.failed > 0 || r.silentSinceLastOK {
-			r.longestOutage = max(r.longestOutage, s.endedAt-r.lastOK)
+		if gap := s.endedAt - r.lastOK; gap > r.longestOutage && (r.ok+r.failed > 0 || r.silentSinceLastOK) {
+			r.longestOutage = gap
+			r.longestHasSilence = r.silentSinceLastOK
 		}
 		r.ok++
 		r.okSinceLastFailure++

@@ -385,7 +385,7 @@ type runResult struct {
 }
 
 func newRunResult(run *story.RunRecord) runResult {
-	return runResult{run.Result, story.DescribeLargeFailure(run)}
+	return runResult{run.ResultForOutput(), story.DescribeLargeFailure(run)}
 }
 
 // changedSettingsSection is the part of an output document that describes changed settings.
