@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"ksim/internal/report/story"
+	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/sim/api"
 	"ksim/sim/cluster/spec"
@@ -45,7 +46,7 @@ func (r *InteractiveRun) candidateRepairs() []Repair {
 	f.repairNodes()
 	f.disarmEtcdAlarm()
 	f.repairControlPlane()
-	f.repairDeployments()
+	f.repairDeployments(r.run.Scenario)
 	return f.repairs
 }
 
@@ -217,10 +218,10 @@ func (f *repairFinder) repairControlPlane() {
 
 // repairDeployments proposes rolling back or restarting Deployments with incomplete rollouts, and scaling up those that
 // block a drain.
-func (f *repairFinder) repairDeployments() {
+func (f *repairFinder) repairDeployments(s *scenario.Scenario) {
 	for _, object := range f.clusterState.Objects(api.Deployments) {
 		d := object.(*appsv1.Deployment)
-		if d.Namespace == metav1.NamespaceSystem {
+		if !story.IsUserWorkload(s, api.TraceObjectName(d)) {
 			continue
 		}
 		namespace := NamespaceFlag(d.Namespace)

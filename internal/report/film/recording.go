@@ -143,6 +143,8 @@ type Pod struct {
 
 	// WorkloadKind is the kind of Workload, in lower case: "deployment", or "pod" if the pod has no owner.
 	WorkloadKind string `json:"workloadKind"`
+	// IsSystemPod is set if the pod is part of the cluster itself or belongs to a probe. A user's pod in kube-system is neither.
+	IsSystemPod bool `json:"system,omitempty"`
 }
 
 // PodRun is the true state of a pod's containers. The zero value means that none runs.

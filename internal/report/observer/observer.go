@@ -17,8 +17,9 @@ import (
 
 // Wording supplies the texts that a recording shares with other reports.
 type Wording struct {
-	FaultLabel func(hardware.Fault) string
-	Workload   func(*corev1.Pod) (kind, name string) // the lower-case kind and the name of a pod's top-level owner
+	FaultLabel  func(hardware.Fault) string
+	Workload    func(*corev1.Pod) (kind, name string) // the lower-case kind and the name of a pod's top-level owner
+	IsSystemPod func(*corev1.Pod) bool
 }
 
 // Observer records one run. It watches the cluster from power-on, so that it knows the connections and timers that are

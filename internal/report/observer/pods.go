@@ -26,6 +26,7 @@ func (s *clusterState) pod(uid types.UID, namespace, name string) *pod {
 	p := s.podsByUID[uid]
 	if p == nil {
 		p = &pod{Pod: film.Pod{Namespace: sanitized(namespace), Name: sanitized(name), Workload: sanitized(name), WorkloadKind: "pod"}}
+		p.IsSystemPod = namespace == metav1.NamespaceSystem // until the API says who owns it
 		s.podsByUID[uid] = p
 		s.pods = append(s.pods, p)
 	}
@@ -56,6 +57,7 @@ func (s *clusterState) recordPodObject(key string, object api.Object) {
 			kind, name := s.wording.Workload(listed)
 			is.WorkloadKind, is.Workload = sanitized(kind), sanitized(name)
 		}
+		is.IsSystemPod = s.wording.IsSystemPod(listed)
 		s.podsInAPI[key] = is
 		setValue(&is.API, s.now, describePod(listed))
 	}

@@ -82,7 +82,7 @@ func (d *FilmDocument) addPods(run *story.RunRecord) {
 		if isAdded[i] || len(p.Runs) == 0 {
 			continue
 		}
-		unlisted := playbackPod{Name: p.Name, Workload: p.Workload, IsSystemPod: p.Namespace == "kube-system",
+		unlisted := playbackPod{Name: p.Name, Workload: p.Workload, IsSystemPod: p.IsSystemPod,
 			Node: p.Runs[0].Value.Machine, ScheduledAt: p.Runs[0].T, StatusChanges: []podStatusChange{}}
 		d.Pods = append(d.Pods, filmPod{playbackPod: unlisted, Namespace: p.Namespace, Runs: p.Runs, API: p.API})
 	}

@@ -18,7 +18,7 @@ const (
 	trayPart                     // the box around the pods that have no node
 	pillPart                     // a load balancer, the administrator's machine, users or a Service
 	chipPart                     // a main component
-	badgePart                    // a minor component, or a pod of kube-system
+	badgePart                    // a minor component, or one of the cluster's own pods
 	podPart                      // a slot that shows one pod, or a count of several
 	memberPart                   // an etcd member
 	logPart                      // the end of a member's log
@@ -100,6 +100,7 @@ type pictureParts struct {
 	steps     []film.Step
 	network   *network
 	focus     map[string]bool // the entries of Step.Focus of all steps
+	userPods  map[string]bool // "pod/NAMESPACE/NAME" of the pods that are not the cluster's own
 
 	parts           []*part
 	cards           []*card
@@ -124,6 +125,7 @@ func newPictureParts(recording *film.Recording, steps []film.Step) *pictureParts
 	c := &pictureParts{
 		recording:        recording,
 		steps:            steps,
+		userPods:         userPodNames(recording.Pods),
 		network:          newNetwork(recording),
 		focus:            map[string]bool{},
 		services:         map[string]*part{},

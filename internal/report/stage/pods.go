@@ -83,6 +83,16 @@ func workloadsOfSeveralKinds(pods []film.Pod) map[string]bool {
 	return shared
 }
 
+func userPodNames(pods []film.Pod) map[string]bool {
+	names := map[string]bool{}
+	for _, pod := range pods {
+		if !pod.IsSystemPod {
+			names["pod/"+pod.Namespace+"/"+pod.Name] = true
+		}
+	}
+	return names
+}
+
 func (c *pictureParts) addPods() {
 	needsKind := workloadsOfSeveralKinds(c.recording.Pods)
 	isShared := workloadsInSeveralNamespaces(c.recording.Pods)
@@ -181,10 +191,10 @@ func (c *pictureParts) podStateAt(pod *film.Pod, place *card, t float64) podStat
 	return podState{truth: api.Status}
 }
 
-// isShownAsBadge reports whether a pod is drawn only as a small badge. That is so for pods of kube-system, such as CoreDNS,
+// isShownAsBadge reports whether a pod is drawn only as a small badge. That is so for the cluster's own pods, such as CoreDNS,
 // unless a step is about them.
 func (c *pictureParts) isShownAsBadge(s podHistory, card *card) bool {
-	return s.pod.Namespace == "kube-system" && !c.focus[s.name()] && card.frame.kind == framePart
+	return s.pod.IsSystemPod && !c.focus[s.name()] && card.frame.kind == framePart
 }
 
 // slotContentsOf decides how to show the pods of one card or of the tray, which has capacity slots. If the pods fit, each is shown

@@ -109,7 +109,7 @@ func (c *pictureParts) addTimer(owner *part, timers []timer) {
 func roundToMillis(seconds float64) float64 { return math.Round(seconds*1000) / 1000 }
 
 // mostUrgent returns the timer to show among those that are overdue at time t, or nil if none is. It prefers a timer whose subject the
-// current step is about, and ranks those for pods of kube-system last. Within a rank, the earliest deadline wins. It also returns how
+// current step is about, and ranks those for the cluster's own pods last. Within a rank, the earliest deadline wins. It also returns how
 // many other timers with the same setting are overdue.
 func (c *pictureParts) mostUrgent(timers []timer, t float64) (*film.Timer, int) {
 	var overdue []*film.Timer
@@ -131,7 +131,7 @@ func (c *pictureParts) mostUrgent(timers []timer, t float64) (*film.Timer, int) 
 		if slices.Contains(focus, strings.TrimPrefix(candidate.Subject, "node/")) {
 			return 0
 		}
-		if strings.HasPrefix(candidate.Subject, "pod/kube-system/") {
+		if strings.HasPrefix(candidate.Subject, "pod/kube-system/") && !c.userPods[candidate.Subject] {
 			return 2
 		}
 		return 1

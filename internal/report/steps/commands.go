@@ -290,7 +290,7 @@ func (n *narrator) explainOutput(step *runner.StepResult, lines []string) string
 		return outage
 	}
 	for i := range n.recording.Pods {
-		if p := &n.recording.Pods[i]; slices.Contains(words, p.Name) && p.Namespace != systemNamespace {
+		if p := &n.recording.Pods[i]; slices.Contains(words, p.Name) && !p.IsSystemPod {
 			if text := n.explainPodStatus(p, t); text != "" {
 				return text
 			}

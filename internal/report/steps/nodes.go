@@ -208,7 +208,7 @@ func (n *narrator) addReady(events []*sim.Event) {
 	}
 	d.sentence += " again"
 	pods := filter(n.podsOn(nodes, away.from), func(p *story.PodLifecycle) bool {
-		return !isSystemPod(p) && kindOf(p.Owner) != "daemonset"
+		return !p.IsSystemPod() && kindOf(p.Owner) != "daemonset"
 	})
 	switch {
 	case len(pods) == 0:

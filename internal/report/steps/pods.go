@@ -12,8 +12,6 @@ import (
 	"ksim/sim"
 )
 
-const systemNamespace = "kube-system"
-
 // Heuristics, in seconds.
 const (
 	podWindow      = 4.0  // how far apart changes to pods may be and still share a step
@@ -21,13 +19,9 @@ const (
 	longestStart   = 60.0 // a pod that takes longer to become ready gets a separate step when it finally does
 )
 
-func isSystemPod(p *story.PodLifecycle) bool {
-	return p.Name == "pod/"+systemNamespace+"/"+nameOf(p.Name)
-}
-
-// applicationPods leaves out the pods in kube-system, unless there are no others.
+// applicationPods leaves out the cluster's own pods, unless there are no others.
 func applicationPods(pods []*story.PodLifecycle) []*story.PodLifecycle {
-	if own := filter(pods, func(p *story.PodLifecycle) bool { return !isSystemPod(p) }); len(own) > 0 {
+	if own := filter(pods, func(p *story.PodLifecycle) bool { return !p.IsSystemPod() }); len(own) > 0 {
 		return own
 	}
 	return pods
@@ -75,9 +69,9 @@ func newPodStep(kind string, pods []*story.PodLifecycle, level importance, at fl
 		focus: podFocus(pods)}
 }
 
-// importanceOfPods returns the given importance for application pods, and minor if the first pod is in kube-system.
+// importanceOfPods returns the given importance for application pods, and minor if the first pod is one of the cluster's own.
 func importanceOfPods(pods []*story.PodLifecycle, ofApplications importance) importance {
-	if isSystemPod(pods[0]) {
+	if pods[0].IsSystemPod() {
 		return minor
 	}
 	return ofApplications
@@ -91,10 +85,10 @@ type podChange struct {
 	how   string // how it happened, such as deletedByTaint or startPending; only changes with the same value share a step
 }
 
-// groupChanges splits changes into groups that each get one step. Pods in kube-system are never grouped with other pods.
+// groupChanges splits changes into groups that each get one step. The cluster's own pods are never grouped with other pods.
 func (n *narrator) groupChanges(changes []podChange, window float64) [][]podChange {
 	slices.SortStableFunc(changes, func(a, b podChange) int { return cmp.Compare(a.at, b.at) })
-	return group(n, changes, window, func(c podChange) (float64, string) { return c.at, fmt.Sprint(c.how, isSystemPod(c.pod)) })
+	return group(n, changes, window, func(c podChange) (float64, string) { return c.at, fmt.Sprint(c.how, c.pod.IsSystemPod()) })
 }
 
 func podsIn(changes []podChange) []*story.PodLifecycle {
@@ -508,7 +502,7 @@ func (n *narrator) explainRestarts() {
 	ofOwnPods := func(events []*sim.Event) [][]*sim.Event {
 		events = filter(events, func(e *sim.Event) bool { return len(n.podsOf([]*sim.Event{e})) > 0 })
 		return group(n, events, podWindow, func(e *sim.Event) (float64, string) {
-			return n.timeOf(e), fmt.Sprint(e.How, isSystemPod(n.podsOf([]*sim.Event{e})[0]))
+			return n.timeOf(e), fmt.Sprint(e.How, n.podsOf([]*sim.Event{e})[0].IsSystemPod())
 		})
 	}
 	for _, events := range ofOwnPods(n.events("ContainerDied")) {

@@ -24,7 +24,7 @@ func (n *narrator) explainDisagreements() {
 	restores := n.explainRestores()
 	var all []disagreement
 	for i := range n.recording.Pods {
-		if p := &n.recording.Pods[i]; p.Namespace != systemNamespace {
+		if p := &n.recording.Pods[i]; !p.IsSystemPod {
 			all = append(all, n.disagreementsAbout(p)...)
 		}
 	}
@@ -99,7 +99,7 @@ func (n *narrator) hasNodes(t float64) bool {
 // describeRestoredState says which workloads a restore at time t has brought back, and which it has lost.
 func (n *narrator) describeRestoredState(t float64) string {
 	workloads := func(t float64) []string {
-		listed := filter(n.recording.Pods, func(p film.Pod) bool { return p.Namespace != systemNamespace && p.API.At(t).Status != "" })
+		listed := filter(n.recording.Pods, func(p film.Pod) bool { return !p.IsSystemPod && p.API.At(t).Status != "" })
 		return distinct(listed, func(p film.Pod) string { return n.workloadLabel(&p) })
 	}
 	before, after := workloads(t-shortDelay), workloads(t+defaultHold/2)

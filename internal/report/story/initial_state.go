@@ -37,7 +37,7 @@ func listWorkloads(objects func(*api.Resource) []api.Object) []Workload {
 			w := Workload{Kind: resource.Singular, Name: object.GetName(), Namespace: object.GetNamespace(), Wanted: wanted}
 			if w.Namespace != metav1.NamespaceSystem {
 				applications = append(applications, w)
-			} else if !isSystemWorkload(w.object()) {
+			} else if !api.IsKubeadmWorkload(w.object()) {
 				inKubeSystem = append(inKubeSystem, w)
 			}
 		}

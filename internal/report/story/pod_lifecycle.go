@@ -409,8 +409,9 @@ func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
 	r.observer = observer.ForRun(run)
 	if r.observer != nil {
 		r.observer.Start(run, observer.Wording{
-			FaultLabel: func(f hardware.Fault) string { return ShortFaultLabel(f) },
-			Workload:   r.topLevelWorkloadOf,
+			FaultLabel:  func(f hardware.Fault) string { return ShortFaultLabel(f) },
+			Workload:    r.topLevelWorkloadOf,
+			IsSystemPod: r.isSystemPod,
 		})
 		run.AfterEvent = func(now sim.Time) {
 			r.Sample(now)

@@ -1,18 +1,17 @@
 package story
 
 import (
-	"slices"
-
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"ksim/internal/scenario"
+	"ksim/sim"
+	"ksim/sim/api"
 )
 
-// addonWorkloads lists the trace names of the workloads that kubeadm installs.
-var addonWorkloads = []string{"deployment/kube-system/coredns", "deployment/kube-system/kube-dns", "daemonset/kube-system/kube-proxy"}
-
-// isSystemWorkload reports whether the workload with the given trace name comes from kubeadm. Any other one counts as the user's, even in
-// kube-system.
-func isSystemWorkload(workload string) bool {
-	return slices.Contains(addonWorkloads, workload) || isUpgradeHealthCheck(workload)
+// IsUserWorkload reports whether the workload with the given trace name comes neither from kubeadm nor from one of a scenario's probes.
+func IsUserWorkload(s *scenario.Scenario, workload string) bool {
+	return !api.IsKubeadmWorkload(workload) && !isProbeObject(s, workload)
 }
 
 // IsSystemPod reports whether the pod is part of the cluster itself: a static pod in kube-system, or a pod of one of kubeadm's workloads.
@@ -21,5 +20,27 @@ func (p *PodLifecycle) IsSystemPod() bool {
 	if objectNamespace(p.Name) != metav1.NamespaceSystem {
 		return false
 	}
-	return p.isMirror || objectKind(p.Owner) == "node" || isSystemWorkload(p.workloadObject())
+	return p.isMirror || objectKind(p.Owner) == "node" || api.IsKubeadmWorkload(p.workloadObject())
+}
+
+// isSystemPod is like PodLifecycle.IsSystemPod for an API object. It is also true for the pods of probes, which have no lifecycle.
+func (r *Recorder) isSystemPod(pod *corev1.Pod) bool {
+	if pod.Namespace != metav1.NamespaceSystem {
+		return false
+	}
+	return metav1.HasAnnotation(pod.ObjectMeta, corev1.MirrorPodAnnotationKey) || api.IsKubeadmWorkloadPod(pod) ||
+		isProbeObject(r.scenario, api.TraceObjectName(pod))
+}
+
+// isAboutSystemPod reports whether an event is about a pod that is part of the cluster itself.
+func (r *RunRecord) isAboutSystemPod(e *sim.Event) bool {
+	if objectKind(e.Object) != "pod" || objectNamespace(e.Object) != metav1.NamespaceSystem {
+		return false
+	}
+	for _, p := range r.Pods {
+		if p.Name == e.Object {
+			return p.IsSystemPod()
+		}
+	}
+	return true // a static pod without a mirror pod
 }

@@ -232,8 +232,7 @@ func suggestWhyCommands(run *RunRecord, seed string) []Hint {
 			isFallback := ask.reason == "" && e.Cause != 0 && e.Reason != "Upgrading" && e.Reason != "MembershipChanged"
 			return e.T >= run.Start && e.Level == sim.LevelSignificant && (isFallback || e.Reason == ask.reason) && e.How != evictionCanceled &&
 				(ask.wording == "" || eventWordingVariant(e) == ask.wording) && !run.isHealthCheckEvent(e) &&
-				!slices.Contains([]string{"", "scenario"}, objectKind(e.Object)) &&
-				(objectKind(e.Object) != "pod" || objectNamespace(e.Object) != "kube-system")
+				!slices.Contains([]string{"", "scenario"}, objectKind(e.Object)) && !run.isAboutSystemPod(e)
 		})
 		if e == nil {
 			continue

@@ -336,9 +336,11 @@ func (kl *Kubelet) emitFailureEnded(pod *corev1.Pod, message string) {
 	kl.kernel.SetCause(kl.scope.Emit(sim.Event{Level: sim.LevelDetail, Reason: "FailureEnded", Object: podEventName(pod), Message: message}))
 }
 
-// traceLevelFor returns the trace level for a pod's events. Pods in kube-system are reported only as detail.
+// traceLevelFor returns the trace level for a pod's events. The cluster's own pods and those of a scenario's traffic probes are reported
+// only as detail.
 func traceLevelFor(pod *corev1.Pod) sim.Level {
-	if pod.Namespace == metav1.NamespaceSystem {
+	isTrafficProbe := strings.HasPrefix(pod.Labels["probe"], "probe-")
+	if pod.Namespace == metav1.NamespaceSystem && (isStaticPod(pod) || isTrafficProbe || api.IsKubeadmWorkloadPod(pod)) {
 		return sim.LevelDetail
 	}
 	return sim.LevelSignificant
