@@ -108,7 +108,7 @@ func (n *narrator) explainPods() {
 	n.explainRestarts()
 	n.explainRemovals()
 	n.markExplained(filter(n.events("TaintManagerEviction", "NodeControllerEviction", "ScalingReplicaSet", "Scheduled", "FailedScheduling",
-		"SuccessfulCreate", "SuccessfulDelete"), func(e *sim.Event) bool { return kindOf(e.Object) != "cronjob" })...)
+		"SuccessfulCreate", "SuccessfulDelete", "DeletedWithNamespace"), func(e *sim.Event) bool { return kindOf(e.Object) != "cronjob" })...)
 }
 
 // The ways in which a pod comes to be deleted.
@@ -175,6 +175,11 @@ func (n *narrator) explainDeletions() {
 
 // whyControllerDeletes returns the reason for which the controller manager deletes a pod, or "".
 func (n *narrator) whyControllerDeletes(c podChange) string {
+	for _, e := range n.eventsBetween(c.at-shortDelay, c.at+shortDelay, "DeletedWithNamespace") {
+		if e.Object == c.pod.Name {
+			return "the namespace " + nameOf(e.Related) + " is being deleted"
+		}
+	}
 	for _, e := range slices.Backward(n.writes[c.pod.Owner]) {
 		if e.Reason == "Deleted" && n.timeOf(e) <= c.at {
 			return "a pod whose owner is gone is deleted, too"

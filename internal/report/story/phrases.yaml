@@ -129,6 +129,12 @@ PodRemoved/Erased:
 PodRemoved/Withdrawn: {past: "stops: {its manifest is|their manifests are} gone"} # a static pod
 PodRemoved/WithdrawnEarlier:
   past: "{has|have} not run for some time and {is|are} now removed from the API: {its manifest is|their manifests are} gone"
+DeletedWithNamespace:
+  rank: applications
+  next: is deleted with the namespace $related
+  past: is deleted with the namespace $related
+NamespaceStuck: {tone: loss} # see namespaces.go
+NamespaceRemoved: {tone: repair, said: the namespace $object is finally removed}
 APIServerStopped: {tone: loss, past: is stopped by the kubelet}
 
 # The leaders of the control plane.

@@ -383,6 +383,7 @@ type Recorder struct {
 	keepHistory        bool               // keep every object version, for viewing earlier times
 	observer           *observer.Observer // nil unless the cluster was built with observer.Attach
 	initialTaints      map[nodeTaint]bool // custom NoExecute taints at time zero; they mark dedicated nodes, not failures
+	namespaceDeletions []namespaceDeletion
 }
 
 type nodeTaint struct{ node, key string }
@@ -399,7 +400,7 @@ func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
 			endpoint.isVirtual && slices.Contains(endpoint.machines, m.Name)
 	})
 	r.history = history.New(w, keepHistory, map[*api.Resource]func(string, api.Object){api.Pods: r.onPodChange,
-		api.Nodes: r.onNodeChange})
+		api.Nodes: r.onNodeChange, api.Namespaces: r.onNamespaceChange})
 	r.Sample(run.Start)
 	r.recordVolumeWaits()
 	for _, p := range r.pods {
@@ -647,6 +648,7 @@ func setTimeOnce(moment *sim.Time, holds bool, now sim.Time) {
 
 // FillRunRecord copies the recorded data into a finished run.
 func (r *Recorder) FillRunRecord(run *RunRecord) {
+	run.namespaceDeletions = slices.Clone(r.namespaceDeletions)
 	r.recordVolumeWaits()
 	run.Before, run.After = r.initialSnapshot, TakeSnapshot(r.clusterState)
 	run.Changes, run.Pods = r.changes, r.pods

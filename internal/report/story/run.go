@@ -100,6 +100,8 @@ type RunRecord struct {
 	Suggestion string        // a command that runs the scenario with a further change; "" for none
 
 	summary *RunSummary // set if the record was made from a summary, and so has no trace
+
+	namespaceDeletions []namespaceDeletion
 }
 
 // WallClockAt returns the simulated wall-clock time at offset t from the scenario's start.

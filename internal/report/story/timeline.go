@@ -170,10 +170,10 @@ var timestampPattern = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`)
 const repeatedEventWindow = 330 * time.Second
 
 // syntheticEvents derives events that the trace lacks from the recorded state: the effects of readiness probes, pods removed long after
-// they were marked for deletion, API servers that their kubelet stopped, virtual IPs that two machines no longer share, and machine
-// failures that went undetected because no controller manager was active.
+// they were marked for deletion, API servers that their kubelet stopped, virtual IPs that two machines no longer share, stuck
+// namespaces, and machine failures that went undetected because no controller manager was active.
 func (m *runIndex) syntheticEvents() []*sim.Event {
-	var all []*sim.Event
+	all := m.stuckNamespaceEvents()
 	for _, p := range m.run.Pods {
 		all = append(all, m.readinessEvents(p)...)
 		if how := m.podRemovalPhraseKey(p); how != "" {

@@ -129,6 +129,10 @@ func (nm *namespaceController) deleteAll(p *sim.Proc, ns *corev1.Namespace, reso
 		nm.kernel.SetCause(cause)
 		_, err = nm.client.Do(p, &api.Request{Verb: api.Delete, Resource: resource, Namespace: ns.Name, Name: obj.GetName(),
 			PropagationPolicy: new(metav1.DeletePropagationBackground)})
+		if err == nil && resource == api.Pods {
+			nm.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "DeletedWithNamespace", Object: api.TraceObjectName(obj),
+				Related: api.TraceObjectName(ns), Message: "deleted with the namespace " + ns.Name})
+		}
 		if api.IsNotFound(err) {
 			err = nil
 		}

@@ -1,0 +1,93 @@
+package story
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"ksim/internal/report/printable"
+	"ksim/sim"
+	"ksim/sim/api"
+)
+
+// stuckNamespaceDelay is how long a namespace must be Terminating to be reported. A heuristic: enough for pods with the default grace
+// period, and for the namespace controller's next pass.
+const stuckNamespaceDelay = time.Minute
+
+// namespaceDeletion is a period in which a namespace is Terminating.
+type namespaceDeletion struct {
+	namespace *corev1.Namespace // its last version up to stuckAt
+	stuckAt   sim.Time          // when it counts as stuck, unless the period has ended
+	endedAt   sim.Time          // neverHappenedTime while it is Terminating
+	isRemoved bool              // the period ended with its removal, and not with a restore of etcd
+}
+
+func (r *Recorder) onNamespaceChange(key string, object api.Object) {
+	now := r.now
+	namespace, exists := object.(*corev1.Namespace)
+	isTerminating := exists && namespace.DeletionTimestamp != nil
+	open := findFirst(r.namespaceDeletions, func(d *namespaceDeletion) bool {
+		return d.endedAt == neverHappenedTime && "/"+d.namespace.Name == key
+	})
+	switch {
+	case open == nil && isTerminating:
+		r.namespaceDeletions = append(r.namespaceDeletions,
+			namespaceDeletion{namespace: namespace, stuckAt: now.Add(stuckNamespaceDelay), endedAt: neverHappenedTime})
+	case open == nil:
+	case !isTerminating:
+		open.endedAt = now
+		open.isRemoved = !exists
+	case now <= open.stuckAt:
+		open.namespace = namespace
+	}
+}
+
+// stuckNamespaceEvents returns an event for each namespace that stays Terminating for long, and one for its removal.
+func (m *runIndex) stuckNamespaceEvents() []*sim.Event {
+	var all []*sim.Event
+	end := m.run.Start.Add(m.run.Duration)
+	for _, d := range m.run.namespaceDeletions {
+		if d.stuckAt > min(d.endedAt, end) {
+			continue
+		}
+		object := api.TraceObjectName(d.namespace)
+		message := "the namespace " + d.namespace.Name + " is still Terminating: " + m.whyNamespaceStays(d.namespace, d.stuckAt)
+		all = append(all, &sim.Event{T: d.stuckAt, Reason: "NamespaceStuck", Object: object, Message: printable.EscapeLine(message)})
+		if d.isRemoved && d.endedAt <= end {
+			all = append(all, &sim.Event{T: d.endedAt, Reason: "NamespaceRemoved", Object: object})
+		}
+	}
+	return all
+}
+
+// whyNamespaceStays says what delays the removal of a namespace at time t.
+func (m *runIndex) whyNamespaceStays(namespace *corev1.Namespace, t sim.Time) string {
+	if !slices.Contains(namespace.Spec.Finalizers, corev1.FinalizerKubernetes) { // The namespace controller has finished.
+		finalizers := slices.Clone(namespace.Finalizers)
+		for _, name := range namespace.Spec.Finalizers {
+			finalizers = append(finalizers, string(name))
+		}
+		return "waiting for the removal of " + describeFinalizers(finalizers)
+	}
+	if m.At(LeaderChange, "kube-controller-manager", t).Leaderless() {
+		return "no controller manager is active"
+	}
+	var pods, reasons []string
+	for _, p := range m.run.Pods {
+		if objectNamespace(p.Name) == namespace.Name && p.CreatedAt <= t && t < p.RemovedAt {
+			pods = append(pods, objectBaseName(p.Name))
+		}
+	}
+	if len(pods) > 0 {
+		reasons = append(reasons, InflectForCount(len(pods), "waiting for the removal of the {pod|pods} %s", joinTruncatedList(pods, 3)))
+	}
+	for _, c := range namespace.Status.Conditions {
+		if c.Status == corev1.ConditionTrue {
+			reasons = append(reasons, c.Message)
+		}
+	}
+	return cmp.Or(strings.Join(reasons, "; "), "waiting for the removal of its contents")
+}
