@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 
 	"ksim/sim/cluster/spec"
@@ -16,10 +17,6 @@ type apiClientView interface {
 
 // APIBlockage returns what keeps clients from reaching the API; see truth.ActualClusterState.
 func (w *groundTruth) APIBlockage() truth.APIBlockage {
-	isReady := func(p *hardware.Process) bool {
-		_, isAPIServer := p.ObservableState().(apiServerView)
-		return isAPIServer && slices.Contains(w.apiServerReadiness, truth.APIServerReadiness{Machine: p.Machine().Name, Ready: true})
-	}
 	var first truth.APIBlockage
 	// Iterate backward so that the obstacles of the admin machine, which is the last host, are the ones reported.
 	for _, h := range slices.Backward(w.cluster.hosts) {
@@ -27,7 +24,10 @@ func (w *groundTruth) APIBlockage() truth.APIBlockage {
 		if server == "" {
 			continue
 		}
-		obstacles := h.machine.ObstaclesTo(server, isReady)
+		obstacles := h.machine.ObstaclesTo(server, w.isReadyAPIServer)
+		if obstacles == nil && h.Name == spec.AdminMachineName {
+			return truth.APIBlockage{KubectlTLS: w.kubectlTLSFailure(h.machine)}
+		}
 		if obstacles == nil {
 			return truth.APIBlockage{}
 		}
@@ -38,6 +38,58 @@ func (w *groundTruth) APIBlockage() truth.APIBlockage {
 	return first
 }
 
+func (w *groundTruth) isReadyAPIServer(p *hardware.Process) bool {
+	_, isAPIServer := p.ObservableState().(apiServerView)
+	return isAPIServer && slices.Contains(w.apiServerReadiness, truth.APIServerReadiness{Machine: p.Machine().Name, Ready: true})
+}
+
+// kubectlTLSFailure returns the value of truth.APIBlockage.KubectlTLS.
+func (w *groundTruth) kubectlTLSFailure(admin *hardware.Machine) truth.TLSFailure {
+	config, err := w.adminKubeconfig.Load(admin.Disk(), rootKubeconfig)
+	if err != nil {
+		return truth.UnusableTLSSettings
+	}
+	if config.TLS == nil {
+		return truth.NoTLSFailure
+	}
+	client := config.TLS.To(admin, config.Server)
+	failure, foundServer := truth.NoTLSFailure, false
+	isUsable := func(p *hardware.Process) bool {
+		if !w.isReadyAPIServer(p) {
+			return false
+		}
+		foundServer = true
+		found := tlsFailureAt(p.ObservableState().(apiServerView), client, config.Token != "")
+		failure = cmp.Or(failure, found)
+		return found == truth.NoTLSFailure
+	}
+	if admin.ObstaclesTo(config.Server, isUsable) != nil {
+		return failure
+	}
+	// ObstaclesTo does not look behind a cloud load balancer or IPVS, which may pick any server.
+	if foundServer || slices.ContainsFunc(w.cluster.hosts, func(h *host) bool { return slices.ContainsFunc(h.machine.Processes(), isUsable) }) {
+		return truth.NoTLSFailure
+	}
+	return failure
+}
+
+func tlsFailureAt(server apiServerView, client *hardware.TLSClient, hasToken bool) truth.TLSFailure {
+	serverErr, clientErr := server.VerifyCertificates(client)
+	switch {
+	case errors.Is(serverErr, hardware.ErrCertificateExpired):
+		return truth.ServerCertificateExpired
+	case errors.Is(serverErr, hardware.ErrUnknownAuthority):
+		return truth.ServerCertificateUntrusted
+	case serverErr != nil:
+		return truth.ServerCertificateMismatch
+	case clientErr == nil || hasToken:
+		return truth.NoTLSFailure
+	case errors.Is(clientErr, hardware.ErrCertificateExpired):
+		return truth.ClientCertificateExpired
+	}
+	return truth.ClientCertificateRejected
+}
+
 // apiServerUsedBy returns the API server address of kubectl on the admin machine, or of the kubelet on a worker. It returns "" for
 // other machines, and if the client cannot run.
 func (w *groundTruth) apiServerUsedBy(h *host) string {
@@ -45,7 +97,8 @@ func (w *groundTruth) apiServerUsedBy(h *host) string {
 	case !h.machine.Up() || h.machine.Frozen() || h.HasRole(spec.RoleControlPlane):
 		return ""
 	case h.Name == spec.AdminMachineName:
-		return cmp.Or(w.adminKubeconfig.Server(h.machine.Disk(), rootKubeconfig), w.cluster.spec.ControlPlaneEndpoint())
+		config, _ := w.adminKubeconfig.Load(h.machine.Disk(), rootKubeconfig) // kubectlTLSFailure reports the error
+		return cmp.Or(config.Server, w.cluster.spec.ControlPlaneEndpoint())
 	}
 	for _, p := range h.machine.Processes() {
 		if kubelet, ok := p.ObservableState().(apiClientView); ok {

@@ -50,6 +50,7 @@ type apiServerView interface {
 	Started() bool
 	EtcdClusterID() uint64 // the ID of the etcd cluster that the server uses
 	CertExpired() bool     // the serving certificate has expired, so clients reject it
+	VerifyCertificates(*hardware.TLSClient) (serverErr, clientErr error)
 }
 
 // leaderElectedComponents lists the components that use leader election.
@@ -79,7 +80,7 @@ type groundTruth struct {
 	memberEntryBuffer  []etcdMemberEntry // buffer reused by etcdMemberEntries
 	machineBuf         []truth.Machine
 	apiServerReadiness []truth.APIServerReadiness
-	adminKubeconfig    controlplane.KubeconfigServerCache
+	adminKubeconfig    controlplane.KubeconfigCache
 	leaders            [len(leaderElectedComponents)][]string
 	leaderLocks        [len(leaderElectedComponents)]leaderLockKey
 	newestEtcdStore    *mvcc.Store // store of the most up-to-date member; kept while all members are down

@@ -220,7 +220,7 @@ func ReadKubeconfig(p *hardware.Process, path string) (ClientConfig, error) {
 		return ClientConfig{}, ErrNoConfiguration
 	}
 	if cluster, user := config.currentClusterAndUser(); cluster != nil {
-		return config.clientConfig(p, path, cluster, user)
+		return config.clientConfig(p.ReadFile, path, cluster, user)
 	}
 	return ClientConfig{}, fmt.Errorf("invalid configuration: context was not found for specified context: %s",
 		config.CurrentContext)
@@ -241,36 +241,49 @@ func (k *kubeconfig) currentClusterAndUser() (*namedCluster, string) {
 	return nil, ""
 }
 
-// KubeconfigServerCache lets an observer poll the server address in a kubeconfig. The file is parsed again only if it has changed.
-type KubeconfigServerCache struct {
-	text   []byte
-	server string
+// KubeconfigCache lets an observer poll a kubeconfig. It is parsed again only if it has changed; the files that it names are read each time.
+type KubeconfigCache struct {
+	text       []byte
+	parsed     kubeconfig
+	config     ClientConfig
+	err        error
+	readsFiles bool
 }
 
-// Server returns the server of the current context, or "" if the file is missing or invalid.
-func (c *KubeconfigServerCache) Server(disk *hardware.Disk, path string) string {
+// Load returns the configuration of the current context, or the zero value if the file is missing or invalid. If its certificates are
+// unusable, it returns an error and a configuration with only the server.
+func (c *KubeconfigCache) Load(disk *hardware.Disk, path string) (ClientConfig, error) {
 	content, _ := disk.Read(path) // a missing file has no server
 	if lazy, ok := content.(*hardware.LazyFileText); ok {
 		if config, ok := lazy.SourceValue.(ClientConfig); ok {
-			return config.Server
+			return config, nil
 		}
 	}
-	if text, _ := disk.ReadFile(path); !bytes.Equal(text, c.text) {
-		*c = KubeconfigServerCache{text: bytes.Clone(text)}
-		var config kubeconfig
-		err := yaml.Unmarshal(text, &config)
-		if cluster, _ := config.currentClusterAndUser(); err == nil && cluster != nil {
-			c.server = cluster.Cluster.Server
+	text, _ := disk.ReadFile(path)
+	hasChanged := !bytes.Equal(text, c.text)
+	if hasChanged {
+		*c = KubeconfigCache{text: bytes.Clone(text)}
+		if err := yaml.Unmarshal(text, &c.parsed); err != nil {
+			c.parsed = kubeconfig{}
 		}
 	}
-	return c.server
+	if cluster, user := c.parsed.currentClusterAndUser(); cluster != nil && (hasChanged || c.readsFiles) {
+		readFile := func(path string) ([]byte, error) {
+			c.readsFiles = true
+			return disk.ReadFile(path)
+		}
+		c.config, c.err = c.parsed.clientConfig(readFile, path, cluster, user)
+		c.config.Server = cluster.Cluster.Server
+	}
+	return c.config, c.err
 }
 
 // clientConfig returns the configuration for a cluster and a user of the kubeconfig in the given file.
-func (k *kubeconfig) clientConfig(p *hardware.Process, file string, cluster *namedCluster, user string) (ClientConfig, error) {
+func (k *kubeconfig) clientConfig(readFile func(string) ([]byte, error), file string, cluster *namedCluster,
+	user string) (ClientConfig, error) {
 	config := ClientConfig{Server: cluster.Cluster.Server}
 	settings := TLSSettings{ClusterTLS: cluster.Cluster.ClusterTLS, ClusterName: cluster.Name, UserName: user, Dir: path.Dir(file),
-		ReadFile: p.ReadFile}
+		ReadFile: readFile}
 	for _, u := range k.Users {
 		if u.Name == user {
 			settings.UserTLS = u.User.UserTLS

@@ -136,6 +136,18 @@ func (s *SecureServing) Handshake(call *hardware.Call, client *hardware.TLSClien
 	})
 }
 
+// VerifyCertificates returns why the server's and the client's certificate would be rejected on a new connection. It is for observers
+// and has no side effects.
+func (s *SecureServing) VerifyCertificates(client *hardware.TLSClient) (serverErr, clientErr error) {
+	copied := *s // so that the server does not notice changed files any sooner
+	copied.reload()
+	if failure := (hardware.TLSServer{Chain: copied.KeyPair.Loaded()}).Handshake(s.process.Machine(), client); failure != nil {
+		return failure, nil
+	}
+	_, clientErr = copied.Authenticate(client)
+	return nil, clientErr
+}
+
 // handshakeLogEntry is what net/http's server logs about a failed handshake.
 type handshakeLogEntry struct {
 	address string

@@ -183,6 +183,14 @@ var faultEffectStatementRules = []statementRule{
 		_, failed := m.countRequests(words[0], m.shownAt-time.Minute, until+time.Second)
 		return errorIf(failed == 0 || until < m.shownAt, "they succeed")
 	}},
+	{`[Tt]he API is unusable for kubectl(?:: server certificate expired or not yet valid)?`, func(m *sentenceCheck, _ []string) string {
+		typed, err := recordReferenceRun(m.scenario, m.run.Seed, m.shownAt+time.Second, m.shownAt, "kubectl get nodes")
+		if err != nil {
+			return err.Error()
+		}
+		steps := typed.run.PartialResult().Steps
+		return errorIf(!strings.Contains(steps[len(steps)-1].Stderr, "x509"), "kubectl reports no TLS error")
+	}},
 	{`(\d+) pods? down`, func(m *sentenceCheck, words []string) string {
 		m.setPodShortageCondition()
 		return m.checkPodsDown(words[0], func(s *clusterState, p *corev1.Pod) bool { return s.isNodeUnhealthy(p.Spec.NodeName) })

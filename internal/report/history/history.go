@@ -90,7 +90,7 @@ func (h *History) Record(now sim.Time, fresh func(truth.StateCategory) bool) {
 func (h *History) recordAPIBlockage(now sim.Time) {
 	h.apiCheckedAt = now
 	current, last := h.clusterState.APIBlockage(), valueAt(h.apiBlockages, now)
-	if current.Server != last.Server || !slices.Equal(current.Obstacles, last.Obstacles) {
+	if current.Server != last.Server || current.KubectlTLS != last.KubectlTLS || !slices.Equal(current.Obstacles, last.Obstacles) {
 		h.apiBlockages = append(h.apiBlockages, timedVersion[truth.APIBlockage]{now, current})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"ksim/sim/cluster/truth"
 	"ksim/sim/hardware"
 )
 
@@ -71,4 +72,40 @@ func describeObstacle(o hardware.Obstacle) string {
 		return "nothing listens there on " + o.To
 	}
 	return "no API server is ready there"
+}
+
+// tlsFailureDescriptions are short enough for a headline of 80 columns.
+var tlsFailureDescriptions = map[truth.TLSFailure]string{
+	truth.UnusableTLSSettings:        "its certificates cannot be loaded",
+	truth.ServerCertificateExpired:   "server certificate expired or not yet valid",
+	truth.ServerCertificateUntrusted: "it does not trust the server's CA",
+	truth.ServerCertificateMismatch:  "the server's certificate does not match",
+	truth.ClientCertificateExpired:   "client certificate expired or not yet valid",
+	truth.ClientCertificateRejected:  "the server rejects the client certificate",
+}
+
+// checkKubectlTLS reports that kubectl fails because of a certificate, which is known only if the run has a history. The API does not
+// count as down, because other clients may still work.
+func (d *diagnosis) checkKubectlTLS() {
+	history := d.futureStates.run.History
+	if history == nil {
+		return
+	}
+	blockage, _ := history.APIBlockage(d.now)
+	if blockage.KubectlTLS == truth.NoTLSFailure {
+		return
+	}
+	t := Problem{Severity: SeverityClusterImpact, What: "the API is unusable for kubectl"}
+	if d.findCauses {
+		t.Why = tlsFailureDescriptions[blockage.KubectlTLS]
+		for _, machine := range d.NamesInState(APIServerChange, APIServerReady) {
+			switch blockage.KubectlTLS {
+			case truth.ServerCertificateExpired:
+				t.Causes = append(t.Causes, d.findFault(machine, faultKindPredicate(hardware.FaultCertificateExpired)))
+			case truth.ClientCertificateExpired: // The server checks it by its own clock.
+				t.Causes = append(t.Causes, d.findFault(machine, faultKindPredicate(hardware.FaultClockSkew)))
+			}
+		}
+	}
+	d.add(t)
 }

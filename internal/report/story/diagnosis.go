@@ -100,6 +100,7 @@ func Diagnose(run, future *RunRecord, findCauses bool) (effects, faults []*Probl
 	d.checkApplications()
 	if apiAvailable { // An unavailable API already explains missing leaders and NotReady nodes.
 		d.checkLeaders()
+		d.checkKubectlTLS()
 		d.checkNodes()
 	}
 	d.checkDrains()

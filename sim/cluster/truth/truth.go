@@ -39,7 +39,7 @@ type ActualClusterState interface {
 	LastNodeHeartbeat(node string) sim.Time
 	// APIReady returns, for each control plane machine, whether its API server answers /readyz with ok.
 	APIReady() []APIServerReadiness
-	// APIBlockage returns the zero value if kubectl on the admin machine or the kubelet of a worker could open a connection to a ready API
+	// APIBlockage returns no obstacles if kubectl on the admin machine or the kubelet of a worker could open a connection to a ready API
 	// server. Otherwise it returns what blocks one of them. Callers must poll it: no change counter tracks all of its inputs.
 	APIBlockage() APIBlockage
 }
@@ -48,7 +48,23 @@ type ActualClusterState interface {
 type APIBlockage struct {
 	Server    string // the client's server, as a URL or as host:port
 	Obstacles []hardware.Obstacle
+	// KubectlTLS is set if kubectl on the admin machine gets through to ready API servers, but can use none because of a certificate.
+	KubectlTLS TLSFailure
 }
+
+// TLSFailure says which certificate keeps a client from using a server.
+type TLSFailure uint8
+
+// The kinds of TLS failures.
+const (
+	NoTLSFailure               TLSFailure = iota
+	UnusableTLSSettings                   // the client cannot load the certificates of its kubeconfig
+	ServerCertificateExpired              // or not yet valid
+	ServerCertificateUntrusted            // the client does not know its CA
+	ServerCertificateMismatch             // it is for another name or usage
+	ClientCertificateExpired              // or not yet valid
+	ClientCertificateRejected             // for any other reason
+)
 
 // ObjectChange describes a change to one object. Old is nil for a creation and New is nil for a deletion.
 type ObjectChange struct{ Old, New api.Object }

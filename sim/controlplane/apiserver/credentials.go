@@ -204,6 +204,11 @@ func (s *Server) checkCertificates(call *hardware.Call, r *api.Request) (*api.Re
 	return r, nil
 }
 
+// VerifyCertificates tells observers why the server's and a client's certificate would be rejected on a new connection.
+func (v *ObservableState) VerifyCertificates(client *hardware.TLSClient) (serverErr, clientErr error) {
+	return v.server.options.serving.VerifyCertificates(client)
+}
+
 // recordCertExpiry records whether the serving certificate has expired, both in true time and by the client's clock. If the client
 // rejected the certificate, it sets the trace cause to an event that says why.
 func (s *Server) recordCertExpiry(cert hardware.Certificate, client *hardware.Machine, rejected bool) {
