@@ -351,10 +351,16 @@ func TestWatchFromAnAbandonedFutureExpires(t *testing.T) {
 		}
 		return err
 	}
-	var ghost string
+	nextPage := func() string {
+		var list metav1.PartialObjectMetadataList
+		assert.NoError(t, json.Unmarshal([]byte(c.mustDo(t, "GET", "/api/v1/nodes?limit=1", "")), &list))
+		return "/api/v1/nodes?limit=1&continue=" + list.Continue
+	}
+	var ghost, oldPage string
 	l.serveDuringClientCall(func() {
 		ghost = c.mustDo(t, "POST", configMapsPath, configMap("ghost", ""))
 		assert.NoError(t, watchFrom(ghost))
+		oldPage = nextPage()
 	})
 	l.advance(time.Minute)
 	l.DeliverClientMessages()
@@ -369,6 +375,9 @@ func TestWatchFromAnAbandonedFutureExpires(t *testing.T) {
 		}
 		assert.ErrorContains(t, watchFrom(ghost), "410 Gone")
 		assert.NoError(t, watchFrom(c.mustDo(t, "GET", configMapsPath, "")))
+		_, err := c.do(t.Context(), "GET", oldPage, "")
+		assert.ErrorContains(t, err, "410 Gone")
+		c.mustDo(t, "GET", nextPage(), "")
 	})
 }
 

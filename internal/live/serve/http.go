@@ -68,7 +68,7 @@ func serveHTTP(w http.ResponseWriter, r *http.Request) {
 	x.inFlightRequest = x.connection.startCall(m)
 	defer x.connection.removeCall(x.inFlightRequest)
 	if x.isGRPC {
-		go x.forwardGRPCMessages(r.Body)
+		go x.forwardGRPCMessages(r.URL.Path, r.Body)
 	}
 	if !x.writeResponse(ctx) {
 		x.sendToSimulation(gateway.ActionCancel, nil)
@@ -166,7 +166,7 @@ func (x *httpExchange) forwardUpgradedStream(from io.Reader) {
 
 // forwardGRPCMessages forwards the messages of a gRPC call, stripping the five-byte prefix of each (grpc/grpc,
 // doc/PROTOCOL-HTTP2.md).
-func (x *httpExchange) forwardGRPCMessages(from io.Reader) {
+func (x *httpExchange) forwardGRPCMessages(method string, from io.Reader) {
 	for {
 		var prefix [5]byte
 		_, err := io.ReadFull(from, prefix[:])
@@ -184,6 +184,6 @@ func (x *httpExchange) forwardGRPCMessages(from io.Reader) {
 			x.cancel()
 			return
 		}
-		x.sendToSimulation(gateway.ActionSendBody, message)
+		x.sendToSimulation(gateway.ActionSendBody, x.connection.server.etcdRewinds.filterMessage(method, message))
 	}
 }

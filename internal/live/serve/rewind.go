@@ -19,7 +19,8 @@ import (
 //
 // An informer whose connection is reset resumes its watch from the last resourceVersion that it saw. After a rewind, that version
 // may belong to the abandoned future, and the new future uses the same numbers. The simulated API server cannot tell them apart, and
-// the client would keep objects that no longer exist. So such a watch gets 410 Expired until its client has listed again.
+// the client would keep objects that no longer exist. So such a watch gets 410 Expired until its client has listed again. So does
+// a request for the next page of a list, because a continue token holds a revision, too.
 //
 // Its methods may be called from any goroutine. The zero value lets all requests pass.
 type rewindGuard struct {
@@ -44,7 +45,7 @@ func (g *rewindGuard) noteRewind(newestRevision int64) {
 	g.listed = map[listerKey]bool{}
 }
 
-// checkRequest returns an error if the request resumes a watch that may have begun before the last rewind.
+// checkRequest returns an error if the request resumes a watch or a list that may have begun before the last rewind.
 func (g *rewindGuard) checkRequest(r *http.Request) *apierrors.StatusError {
 	g.lock.Lock()
 	defer g.lock.Unlock()
@@ -60,6 +61,8 @@ func (g *rewindGuard) checkRequest(r *http.Request) *apierrors.StatusError {
 		query.Get("labelSelector"), query.Get("fieldSelector")}
 	from, _ := strconv.ParseInt(query.Get("resourceVersion"), 10, 64) // the API server refuses a malformed one
 	switch {
+	case query.Get("continue") != "" && asked.Verb == api.List && !g.listed[key]:
+		return apierrors.NewResourceExpired("the continue token is too old (the simulation was rewound); start a new list without it")
 	case asked.Verb != api.Watch || asked.BoolParam("sendInitialEvents") || from == 0:
 		g.listed[key] = true
 	case from <= g.newestAbandoned && !g.listed[key]:

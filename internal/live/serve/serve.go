@@ -3,7 +3,7 @@
 //
 // Each API server, the load balancer and each etcd member gets a port on 127.0.0.1 that requires TLS, and a client
 // certificate or a token. Incoming traffic is converted to gateway.ClientMessage values, which the session records as actions.
-// This package handles HTTP and credentials, writes the clients' kubeconfig, and expires watches after a rewind. The rest of
+// This package handles HTTP and credentials, writes the clients' kubeconfig, and expires watches and lists after a rewind. The rest of
 // both APIs is in sim/gateway.
 //
 // Only the goroutine that calls Run or DeliverClientMessages accesses the session. Network goroutines communicate with
@@ -50,6 +50,7 @@ type Server struct {
 	unsentBytes    atomic.Int64 // the sum of the backlogs of all calls
 	newestRevision int64        // the highest etcd revision that any run has reached
 	rewinds        rewindGuard
+	etcdRewinds    etcdRewindGuard
 	// lastRecordedConnectionID is the highest connection number used before Listen. Those connections have no real client.
 	lastRecordedConnectionID int
 
@@ -150,6 +151,7 @@ func (s *Server) switchToCurrentRun() {
 	first := s.currentRun == nil
 	if !first {
 		s.rewinds.noteRewind(s.newestRevision)
+		s.etcdRewinds.noteRewind(s.newestRevision)
 	}
 	s.currentRun = s.session.InteractiveRun
 	clients := s.session.ConnectedClients()
