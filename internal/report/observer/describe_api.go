@@ -62,7 +62,7 @@ func (o *Observer) describeAPIRequest(m *message, r *api.Request) {
 	m.Kind = film.APIRequest
 	m.Verb = string(r.Verb)
 	m.Object = ref.traceName()
-	m.Label = o.labelOfAPIRequest(r, ref)
+	o.labelAPIRequest(m, r, ref)
 	m.Lens = ref.lens()
 	m.target = ref
 	if isCommandLineClient(m.connection.path[0].Name()) {
@@ -83,29 +83,31 @@ func changesObjects(verb string) bool {
 	return false
 }
 
-func (o *Observer) labelOfAPIRequest(r *api.Request, ref objectRef) string {
+func (o *Observer) labelAPIRequest(m *message, r *api.Request, ref objectRef) {
+	binding, isBinding := r.Object.(*corev1.Binding)
 	switch {
 	case ref.isNodeLease() && r.Verb == api.Update:
-		return "renew Lease"
+		m.Label = "renew Lease"
 	case ref.isLock() && r.Verb == api.Get:
-		return "who holds the " + ref.lockNoun() + "?"
+		m.Label = "who holds the " + ref.lockNoun() + "?"
 	case ref.isLock() && r.Object != nil:
-		return o.verbOfLockWrite(ref, r.Object) + " " + ref.lockNoun()
+		m.Label = o.verbOfLockWrite(ref, r.Object) + " " + ref.lockNoun()
 	case r.Verb == api.DeleteCollection:
-		return "delete " + ref.String()
+		m.setObjectLabel("delete ", ref, "")
 	case r.Subresource == "":
-		return string(r.Verb) + " " + ref.String()
+		m.setObjectLabel(string(r.Verb)+" ", ref, "")
 	case r.Subresource == "eviction":
-		return "evict " + ref.String()
+		m.setObjectLabel("evict ", ref, "")
 	case r.Subresource == "scale" && r.Verb != api.Get:
-		return "scale " + ref.String()
+		m.setObjectLabel("scale ", ref, "")
 	case r.Subresource == "status" && r.Verb != api.Get:
-		return "status of " + ref.String()
+		m.setObjectLabel("status of ", ref, "")
+	case isBinding:
+		m.Label = "bind " + ref.name + " to " + binding.Target.Name
+		m.nameOffset = len("bind ")
+	default:
+		m.setObjectLabel(r.Subresource+" of ", ref, "")
 	}
-	if binding, isBinding := r.Object.(*corev1.Binding); isBinding {
-		return "bind " + ref.name + " to " + binding.Target.Name
-	}
-	return r.Subresource + " of " + ref.String()
 }
 
 // verbOfLockWrite returns "take", "renew" or "release": what a leader election candidate tries to do by writing the given lock object.
@@ -210,7 +212,7 @@ func (o *Observer) describeWatchEvent(m, watch *message, event *api.WatchEvent) 
 	}
 	ref := objectRef{watch.target.resource, event.Object.GetNamespace(), event.Object.GetName()}
 	m.Object = ref.traceName()
-	m.Label = labelOfChange(ref, event.Type)
+	m.setChangeLabel(ref, event.Type)
 	m.Cause = uint64(cmp.Or(event.Cause, sim.EventID(m.Cause)))
 	if w := o.writes.ofRevision(api.EtcdRevisionOf(event.Object), o.kernel.Trace()); w != nil && w.event == event.Cause {
 		m.write = w
@@ -220,11 +222,12 @@ func (o *Observer) describeWatchEvent(m, watch *message, event *api.WatchEvent) 
 	}
 }
 
-func labelOfChange(ref objectRef, change api.EventType) string {
+func (m *message) setChangeLabel(ref objectRef, change api.EventType) {
 	if ref.isNodeLease() && change == api.Modified {
-		return "Lease of " + ref.name + " renewed"
+		m.Label = "Lease of " + ref.name + " renewed"
+		return
 	}
-	return ref.String() + " " + pastTense(change)
+	m.setObjectLabel("", ref, " "+pastTense(change))
 }
 
 func pastTense(change api.EventType) string {

@@ -67,17 +67,18 @@ func (o *Observer) describeEtcdRequest(m *message, request any) {
 	what := string(key)
 	if ref, isObject := o.objects.atKey(what); isObject {
 		m.Object = ref.traceName()
-		what = ref.String()
+		m.setObjectLabel(wordForVerb(verb)+" ", ref, "")
 		if writes {
 			m.Lens = o.objects.lensOfChange(ref)
 		} else if ref.isLock() {
 			m.Lens = film.LensLeases
 		}
+	} else {
+		m.Label = wordForVerb(verb) + " " + what
 	}
 	if typed {
 		m.Lens = film.LensWrite
 	}
-	m.Label = wordForVerb(verb) + " " + what
 	if writes {
 		m.write = &write{object: m.Object, lens: m.Lens, cause: m.Cause, sent: m.sent}
 	}
@@ -191,7 +192,7 @@ func (o *Observer) describeEtcdWatchEvent(m *message, events []raft.Event) {
 	key := first.Kv.Name()
 	if ref, isObject := o.objects.atKey(key); isObject {
 		m.Object = ref.traceName()
-		m.Label = labelOfChange(ref, change)
+		m.setChangeLabel(ref, change)
 	} else {
 		m.Label = key + " " + pastTense(change)
 	}

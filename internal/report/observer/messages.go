@@ -30,6 +30,7 @@ type message struct {
 	cancels       bool           // it only tells the server that the client has given up a call, and is not recorded
 	raftRequest   raftRequestKey // set if an etcd member will answer it
 	target        objectRef      // what a request to the API is about
+	nameOffset    int            // where the name of Object begins in Label; 0 if the label does not name it
 	response      *message
 	write         *write // the write to etcd that it carries or reports
 }
@@ -278,14 +279,16 @@ func (o *Observer) recordedMessages(kept map[film.Lens]windows, reconstructed []
 	slices.SortFunc(all, func(a, b *message) int {
 		return cmp.Or(cmp.Compare(a.sent, b.sent), cmp.Compare(a.number, b.number))
 	})
+	namespaces := o.namespacesToShow(all)
 	recorded := make([]film.Message, len(all))
 	for i, m := range all {
-		recorded[i] = o.recordedMessage(m)
+		recorded[i] = o.recordedMessage(m, namespaces[m.Object])
 	}
 	return recorded
 }
 
-func (o *Observer) recordedMessage(m *message) film.Message {
+// recordedMessage returns the final form of a message. namespace, unless it is "", is added to the name of the object in its label.
+func (o *Observer) recordedMessage(m *message, namespace string) film.Message {
 	r := m.Message
 	r.Sent = o.seconds(m.sent)
 	if m.hasArrived() {
@@ -301,6 +304,9 @@ func (o *Observer) recordedMessage(m *message) film.Message {
 	if w := m.write; w != nil {
 		r.Event = uint64(w.event)
 		r.Index = cmp.Or(r.Index, w.index)
+	}
+	if namespace != "" && m.nameOffset > 0 {
+		r.Label = r.Label[:m.nameOffset] + namespace + "/" + r.Label[m.nameOffset:]
 	}
 	r.Label = sanitized(r.Label)
 	r.Verb = sanitized(r.Verb)

@@ -12,6 +12,7 @@ import (
 func (o *Observer) markUserRequest(m *message, probe string) {
 	if m.Kind != film.APIRequest {
 		m.Label = "request"
+		m.nameOffset = 0
 	}
 	m.Kind = film.UserRequest
 	m.Lens = film.LensTraffic

@@ -132,16 +132,16 @@ func (p *drawing) writeNamesBelow() {
 func (p *drawing) writeName(index int) {
 	left := strings.Repeat(" ", p.margin()) + strings.Repeat(layout.Pad(string(running), p.spacing), index)
 	const narrowest = 12
-	for _, line := range layout.Wrap(nameOf(p.Lifelines[index]), max(p.style.Width-layout.Width(left), narrowest)) {
+	for _, line := range layout.Wrap(p.nameOf(p.Lifelines[index]), max(p.style.Width-layout.Width(left), narrowest)) {
 		fmt.Fprintln(p.out, left+p.style.Colorize(story.ToneStrong, line))
 	}
 }
 
 // nameOf returns the title of an endpoint's lifeline.
-func nameOf(endpoint film.Endpoint) string {
+func (d *Diagram) nameOf(endpoint film.Endpoint) string {
 	name := endpoint.Name()
 	if strings.HasPrefix(name, "pod/") {
-		name = "pod " + name[strings.LastIndexByte(name, '/')+1:]
+		name = "pod " + strings.TrimPrefix(d.states.ObjectLabel(name), "pod/")
 	}
 	return name + " on " + endpoint.Machine()
 }

@@ -19,6 +19,7 @@ type selection struct {
 	log     messageLog
 	end     float64 // the time of the event that is explained
 	verbose bool
+	states  *story.StateIndex
 
 	rows     []Row                      // all rows except messages
 	remarks  map[*film.Message][]string // the chosen messages, with the remarks that follow their labels
@@ -26,7 +27,8 @@ type selection struct {
 }
 
 func newSelection(run *story.RunRecord, end float64, verbose bool) *selection {
-	return &selection{run: run, log: run.Recording.Messages, end: end, verbose: verbose, remarks: map[*film.Message][]string{}}
+	return &selection{run: run, log: run.Recording.Messages, end: end, verbose: verbose, states: run.IndexStates(),
+		remarks: map[*film.Message][]string{}}
 }
 
 func (s *selection) timeOf(e *sim.Event) float64 { return seconds(e.T.Sub(s.run.Start)) }
@@ -91,7 +93,7 @@ func inTraceOrder(events []*sim.Event) []*sim.Event {
 
 // addEventRows adds the row of an event. If the event followed the expiry of a timer, it also adds the rows of that timer.
 func (s *selection) addEventRows(e *sim.Event) {
-	line := story.DescribeEvent(e)
+	line := s.states.DescribeEvent(e)
 	row := Row{T: s.timeOf(e), Kind: EventRow, From: ownerOf(e), Text: line.Text, tone: line.Tone}
 	if e.Level == sim.LevelFault {
 		row.Kind = ActionRow

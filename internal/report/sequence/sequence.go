@@ -27,6 +27,7 @@ type Diagram struct {
 	Incomplete bool `json:"incomplete,omitempty"`
 
 	machines []film.Machine
+	states   *story.StateIndex
 }
 
 // RowKind says what a row of a diagram shows.
@@ -65,7 +66,7 @@ func New(run *story.RunRecord, chain []story.CausalChainStep, verbose bool) *Dia
 		chain = slices.Concat(chain, story.CausalChain(run, chain[0].Event.Seq, false))
 	}
 	s.selectChain(chain)
-	d := &Diagram{Lifelines: []film.Endpoint{}, Rows: append(s.rows, s.messageRows()...), machines: run.Recording.Machines}
+	d := &Diagram{Lifelines: []film.Endpoint{}, Rows: append(s.rows, s.messageRows()...), machines: run.Recording.Machines, states: s.states}
 	// The sort is stable, so a message that is sent at the time of an event stays after that event, which caused it.
 	slices.SortStableFunc(d.Rows, func(a, b Row) int { return cmp.Compare(a.T, b.T) })
 	for _, row := range d.Rows {

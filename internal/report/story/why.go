@@ -188,6 +188,7 @@ func insertTimerStartEvents(run *RunRecord, links []CausalChainStep) []CausalCha
 // WriteCausalChain writes a causal chain, latest event first.
 func WriteCausalChain(w io.Writer, run *RunRecord, links []CausalChainStep, style Style) {
 	var rows [][]string
+	states := run.IndexStates()
 	unknown := []string{"", "", style.Colorize(ToneDetail, "no fault or command is known to have caused this")}
 	for i, l := range links {
 		if l.Event.Reason == "Starting" && objectKind(l.Event.Object) == "scenario" && links[0].Time >= 0 {
@@ -199,7 +200,7 @@ func WriteCausalChain(w io.Writer, run *RunRecord, links []CausalChainStep, styl
 		if i > 0 && l.DelayToEffect > 0 && !links[i-1].OnlyStartedTimer {
 			after = fmt.Sprintf("+ %5.1f s", l.DelayToEffect.Seconds())
 		}
-		rows = append(rows, []string{fmt.Sprintf("%7s", formatClockTenths(l.Time)), after, l.text(run, links[0].Event.Object, style)})
+		rows = append(rows, []string{fmt.Sprintf("%7s", formatClockTenths(l.Time)), after, l.text(states, links[0].Event.Object, style)})
 		if i == len(links)-1 && l.Event.Reason == "Unhealthy" {
 			rows = append(rows, unknown)
 		}
@@ -209,8 +210,8 @@ func WriteCausalChain(w io.Writer, run *RunRecord, links []CausalChainStep, styl
 
 // text describes the link's event and the command that caused it. The command is never wrapped, so that it can be
 // copied. subject is the object that the chain explains; any other pod is named, so that it is not mistaken for the subject.
-func (l *CausalChainStep) text(run *RunRecord, subject string, style Style) string {
-	command := CommandThatInjectedFault(run, &l.Event)
+func (l *CausalChainStep) text(states *StateIndex, subject string, style Style) string {
+	command := CommandThatInjectedFault(states.run, &l.Event)
 	if command != "" {
 		command = style.Colorize(ToneAction, layout.WithNonBreakingSpaces("▶ "+command))
 	}
@@ -218,8 +219,8 @@ func (l *CausalChainStep) text(run *RunRecord, subject string, style Style) stri
 		return command
 	}
 	text := describeCause(&l.Event)
-	if object := l.Event.Object; object != subject && objectKind(object) == "pod" && !strings.Contains(text, objectBaseName(object)) {
-		text = objectBaseName(object) + ": " + text
+	if object := l.Event.Object; object != subject && objectKind(object) == "pod" && !strings.Contains(text, states.ObjectLabel(object)) {
+		text = states.ObjectLabel(object) + ": " + text
 	}
 	tone := textToneForEvent(&l.Event)
 	if l.TimerSetting != "" {
@@ -252,9 +253,9 @@ func describeCause(e *sim.Event) string {
 
 // DescribeEvent describes an event of a causal chain without its component, its wait or the command that caused it, for callers that show
 // those separately. For a user command, the text is empty.
-func DescribeEvent(e *sim.Event) Line {
+func (s *StateIndex) DescribeEvent(e *sim.Event) Line {
 	text := eventSentence(e)
-	switch name := objectBaseName(e.Object); {
+	switch name := s.ObjectLabel(e.Object); {
 	case e.IsUserAction():
 		text = ""
 	case objectKind(e.Object) == "pod" && !strings.Contains(text, name):
