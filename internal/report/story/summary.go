@@ -121,17 +121,14 @@ func (r *RunRecord) observedOutageMetric(t *runner.TrafficResult) MetricValue {
 	return MetricValue{Value: longest.Seconds(), IsLowerBound: goesOn}
 }
 
-// ResultForOutput returns a copy of the run's result in which each probe's longest outage is the one that reports give.
+// ResultForOutput returns a copy of the run's result with the LongestObservedOutage of its probes.
 func (r *RunRecord) ResultForOutput() *runner.Result {
 	result := *r.Result
 	result.Traffic = slices.Clone(result.Traffic)
 	for i := range result.Traffic {
 		observed := r.observedOutageMetric(&r.Traffic[i])
 		if observed.Value < r.Traffic[i].LongestOutage.Seconds() {
-			probe := &result.Traffic[i]
-			probe.LongestGap = probe.LongestOutage
-			probe.LongestOutage = time.Duration(observed.Value * float64(time.Second))
-			probe.LongestOutageGoesOn = observed.IsLowerBound
+			result.Traffic[i].LongestObservedOutage = new(runner.Seconds(observed.Value * float64(time.Second)))
 		}
 	}
 	return &result

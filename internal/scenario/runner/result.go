@@ -219,9 +219,9 @@ type TrafficResult struct {
 
 	// LongestOutageGoesOn is true if the longest outage had not ended with the run.
 	LongestOutageGoesOn bool `json:"longestOutageGoesOn,omitempty"`
-	// LongestGap is set only in machine-readable output, where LongestOutage leaves out the time in which the probe's machine was off or
-	// paused. It includes that time, and is 0 if that makes no difference.
-	LongestGap time.Duration `json:"longestGap,omitempty"`
+	// LongestObservedOutage is LongestOutage without the time in which the probe's machine was off or paused. It is set only in
+	// machine-readable output, and only if the two differ.
+	LongestObservedOutage *Seconds `json:"longestObservedOutage,omitempty"`
 
 	StartAt      time.Duration         `json:"-"`          // when the probe begins to send
 	Requests     []Request             `json:"-" text:"-"` // all requests in the order of sending; shared with the run
