@@ -64,6 +64,7 @@ type host struct {
 	components            []componentInstance  // the Kubernetes components started here; some may have exited
 	containerCache        []truth.Container    // cached container list for observers
 	containerCacheVersion uint64               // the runtime's change count when containerCache was built
+	faultCache            faultCache
 	upgradeHistory        upgradeHistory
 	hidden                bool // added by AddHiddenClient, and not in Cluster.hosts
 	certExpired           bool // the API server's serving certificate has expired
@@ -248,40 +249,13 @@ func (w *groundTruth) Machines() []truth.Machine {
 	return w.machineBuf
 }
 
-// MachineFaults implements truth.ActualClusterState.
-func (w *groundTruth) MachineFaults(name string) hardware.Faults {
-	h := w.cluster.hostsByName[name]
-	if h == nil || h.hidden {
-		return nil
-	}
-	return h.currentFaults()
-}
-
-// currentFaults returns the faults of the machine's hardware and of its services.
-func (h *host) currentFaults() hardware.Faults {
-	faults := h.machine.Faults()
-	switch up := h.machine.Up(); {
-	case up && !h.machine.Booted():
-		faults = append(faults, hardware.Fault{Kind: hardware.FaultBooting})
-	case up && h.machine.Stopping():
-		faults = append(faults, hardware.Fault{Kind: hardware.FaultShuttingDown})
-	}
-	for _, service := range h.systemdManager.StoppedServices() {
-		faults = append(faults, hardware.Fault{Kind: hardware.FaultServiceStopped, Process: service})
-	}
-	if h.certExpired {
-		faults = append(faults, hardware.Fault{Kind: hardware.FaultCertificateExpired})
-	}
-	return faults
-}
-
 // InspectMachine returns the actual state of one machine, including its processes and containers.
 func (w *groundTruth) InspectMachine(name string) truth.Machine {
 	h := w.cluster.hostsByName[name]
 	if h == nil || h.hidden {
 		return truth.Machine{}
 	}
-	m := truth.Machine{Name: h.Name, Zone: h.Zone, Up: h.machine.Up(), Faults: h.currentFaults()}
+	m := truth.Machine{Name: h.Name, Zone: h.Zone, Up: h.machine.Up(), Faults: w.MachineFaults(name)}
 	m.Addresses, _ = h.machine.FloatingIPs()
 	m.Releases = h.componentVersions()
 	m.KubeletUpgrades = h.upgradeHistory.upgrades

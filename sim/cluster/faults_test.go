@@ -32,6 +32,25 @@ func TestPartitionsCutBothWaysUnlessOneWay(t *testing.T) {
 	require.Equal(t, [2]bool{true, true}, reachableEachWay(c, "worker-1", "cp-1"))
 }
 
+func TestObserversSeeEachChangeOfAMachinesFaults(t *testing.T) {
+	c := startCluster(t, 1, newClusterSpec(spec.TopologyStacked, spec.InstallSystemd, 1))
+	m, d := c.Machine("cp-1"), c.datacenter
+	for i, change := range []func(){
+		func() { d.CutLink(m, c.Machine("cp-2"), false) },
+		func() { d.SlowLink(m, c.Machine("cp-3"), time.Second, 0) },
+		func() { d.SetLinkPacketLoss(m, c.Machine("worker-1"), 500_000) },
+		func() { d.Isolate(c.Machine("cp-2")) },
+		func() { c.Machine("cp-3").SetAddresses(nil) },
+		func() { m.Disk().SetFull(true) },
+		func() { d.HealNetwork() },
+	} {
+		before := c.World().MachineFaultGeneration("cp-1")
+		c.kernel.RunExternalAction(change)
+		require.Equal(t, m.Faults(), c.World().MachineFaults("cp-1"), "change %d", i)
+		require.Equal(t, before+1, c.World().MachineFaultGeneration("cp-1"), "change %d", i)
+	}
+}
+
 func TestHealEndsFaultsOfDisksAndClocks(t *testing.T) {
 	c := startCluster(t, 1, newClusterSpec(spec.TopologySingle, spec.InstallSystemd, 1))
 	m := c.Machine("cp-1")

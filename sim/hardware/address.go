@@ -203,9 +203,13 @@ func (m *Machine) reconfigureNetwork(change func()) {
 			net.cutLinkCount += n
 		}
 	}
+	wasOffline := m.isOffline()
 	count(-1)
 	change()
 	count(1)
+	if m.isOffline() != wasOffline {
+		net.linkChangeCount++
+	}
 	if m.isOffline() {
 		m.eth0.offlineOutage.begin(k)
 	} else {

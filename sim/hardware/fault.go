@@ -104,7 +104,13 @@ func (faults Faults) PausesProcess(process string) bool {
 }
 
 // Faults returns the current faults of the machine's processes, network, disk and clock.
-func (m *Machine) Faults() Faults {
+func (m *Machine) Faults() Faults { return m.faultsWith(m.datacenter.net.machineFaults(m)) }
+
+// LocalFaults is like Faults without the faults of the links to other machines, which take long to find in a large datacenter.
+func (m *Machine) LocalFaults() Faults { return m.faultsWith(nil) }
+
+// faultsWith returns the machine's local faults and the given faults of its links, in the order in which reports list them.
+func (m *Machine) faultsWith(linkFaults Faults) Faults {
 	var faults Faults
 	if m.frozen {
 		faults = append(faults, Fault{Kind: FaultMachinePaused})
@@ -114,7 +120,7 @@ func (m *Machine) Faults() Faults {
 			faults = append(faults, Fault{Kind: FaultProcessPaused, Process: p.Name})
 		}
 	}
-	faults = append(faults, m.datacenter.net.machineFaults(m)...)
+	faults = append(faults, linkFaults...)
 	if m.firewall != nil {
 		if fault := m.firewallFault(); fault.Kind != NoFault {
 			faults = append(faults, fault)

@@ -17,6 +17,7 @@ type network struct {
 	faults                                     map[linkKey]*linkFault     // current link faults; empty while the network is healthy
 	slowOrLossyLinks                           map[linkKey]bool           // the faults that delay or lose some packets, rather than all
 	linkHistories                              map[linkKey]linkHistory    // outage history of every link that has ever had a fault
+	linkChangeCount                            uint64                     // see Datacenter.LinkChangeCount
 	// number of isolated machines, plus cut links, plus hostRuleCount; if 0, nothing can be blocked
 	cutLinkCount        int
 	hostRuleCount       int     // number of machines that are offline, have a lost or unrouted address, or have a firewall
@@ -181,8 +182,9 @@ func (n *network) losesEveryPacket(from, to *Machine) bool {
 	return f != nil && f.lossPerMillion >= 1_000_000 && from != to
 }
 
-// getOrCreateLinkFault returns the fault record for one direction of a link, creating it if needed.
+// getOrCreateLinkFault returns the fault record for one direction of a link, creating it if needed, for the caller to change.
 func (n *network) getOrCreateLinkFault(from, to *Machine) *linkFault {
+	n.linkChangeCount++
 	key := linkKey{from.index, to.index}
 	f := n.faults[key]
 	if f == nil {
@@ -192,10 +194,14 @@ func (n *network) getOrCreateLinkFault(from, to *Machine) *linkFault {
 	return f
 }
 
+// LinkChangeCount returns a counter that grows whenever a link between machines may have been cut, degraded or healed.
+func (d *Datacenter) LinkChangeCount() uint64 { return d.net.linkChangeCount }
+
 // Isolate disconnects a machine from all other machines.
 func (d *Datacenter) Isolate(m *Machine) {
 	if !m.isolated {
 		d.net.suspendHealthyNetworkOptimizations()
+		d.net.linkChangeCount++
 		m.isolated = true
 		m.isolationOutage.begin(d.kernel)
 		d.net.cutLinkCount++
@@ -254,6 +260,7 @@ func (d *Datacenter) SetLinkPacketLoss(from, to *Machine, perMillion int64) {
 // messages are then delivered.
 func (d *Datacenter) HealNetwork(machines ...*Machine) {
 	d.net.suspendHealthyNetworkOptimizations()
+	d.net.linkChangeCount++
 	touched := make([]bool, len(d.machines))
 	for _, m := range machines {
 		touched[m.index] = true

@@ -78,6 +78,7 @@ func (l *fakeCluster) ObjectChangesSince(*api.Resource, uint64) ([]truth.ObjectC
 	return nil, 0, false
 }
 func (l *fakeCluster) MachineFaults(string) hardware.Faults { return nil }
+func (l *fakeCluster) MachineFaultGeneration(string) uint64 { return 0 }
 
 func (l *fakeCluster) InspectMachine(string) truth.Machine  { return truth.Machine{} }
 func (l *fakeCluster) ActingLeaders(string) []string        { return nil }

@@ -13,6 +13,7 @@ import (
 	"ksim/internal/scenario/runner"
 	"ksim/sim/api"
 	"ksim/sim/cluster/truth"
+	"ksim/sim/hardware"
 	"ksim/sim/node/containerd"
 )
 
@@ -72,8 +73,26 @@ func (v *invariantChecker) check() error {
 			return fmt.Errorf("etcd has forgotten confirmed writes: %d", n)
 		}
 	}
+	if changed(truth.CategoryMachineFaults) {
+		if err := v.checkCachedFaults(); err != nil {
+			return err
+		}
+	}
 	if changed(truth.CategoryMachines) {
 		return v.checkContainers()
+	}
+	return nil
+}
+
+// checkCachedFaults checks that the faults that observers get from a cache are those that the hardware has.
+func (v *invariantChecker) checkCachedFaults() error {
+	ofSoftware := []hardware.FaultKind{hardware.FaultBooting, hardware.FaultShuttingDown, hardware.FaultServiceStopped,
+		hardware.FaultCertificateExpired}
+	for _, m := range v.groundTruth.Machines() {
+		cached := slices.DeleteFunc(v.groundTruth.MachineFaults(m.Name), func(f hardware.Fault) bool { return slices.Contains(ofSoftware, f.Kind) })
+		if !slices.EqualFunc(cached, v.run.Cluster.Machine(m.Name).Faults(), hardware.Fault.Equal) {
+			return fmt.Errorf("observers see outdated faults: %s", m.Name)
+		}
 	}
 	return nil
 }

@@ -20,6 +20,7 @@ type machine struct {
 
 	isChanged        bool
 	seenRuntimeCount uint64            // the runtime's count of changes when the machine was last inspected
+	faultGeneration  uint64            // the generation of its faults when it was last inspected
 	versions         map[string]string // by component
 	lacksVersion     bool              // a component has been started, but does not know its version yet
 	cutOff           []link            // the cut links that the machine reported when it was last inspected
@@ -71,11 +72,14 @@ func (s *clusterState) inspectChangedMachines() {
 		actual := s.world.InspectMachine(m.Name)
 		setValue(&m.Power, s.now, m.power())
 		setValueFunc(&m.VirtualIPs, s.now, actual.Addresses, slices.Equal)
-		labels, cutOff := s.splitFaults(m, actual.Faults)
-		setValueFunc(&m.Faults, s.now, labels, slices.Equal)
-		if !slices.Equal(cutOff, m.cutOff) {
-			m.cutOff = cutOff
-			cutsChanged = true
+		if generation := s.world.MachineFaultGeneration(m.Name); generation != m.faultGeneration || !s.sampled {
+			m.faultGeneration = generation
+			labels, cutOff := s.splitFaults(m, actual.Faults)
+			setValueFunc(&m.Faults, s.now, labels, slices.Equal)
+			if !slices.Equal(cutOff, m.cutOff) {
+				m.cutOff = cutOff
+				cutsChanged = true
+			}
 		}
 		m.versions = actual.Releases
 		s.findComponents(m)

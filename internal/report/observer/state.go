@@ -90,7 +90,8 @@ func (s *clusterState) sample(now float64) {
 	s.objects.Record(0, changed) // the history keeps no earlier versions, so their times do not matter
 	if changed(truth.CategoryMachines) || changed(truth.CategoryMachineFaults) {
 		for _, m := range s.machines {
-			if changed(truth.CategoryMachineFaults) || m.mayHaveChanged() {
+			hasOtherFaults := changed(truth.CategoryMachineFaults) && s.world.MachineFaultGeneration(m.Name) != m.faultGeneration
+			if !s.sampled || hasOtherFaults || m.mayHaveChanged() {
 				s.markChanged(m.Name)
 			}
 		}

@@ -383,6 +383,7 @@ type Recorder struct {
 	keepHistory        bool               // keep every object version, for viewing earlier times
 	observer           *observer.Observer // nil unless the cluster was built with observer.Attach
 	initialTaints      map[nodeTaint]bool // custom NoExecute taints at time zero; they mark dedicated nodes, not failures
+	faultGenerations   []uint64           // for each machine of initialSnapshot, the generation of its last recorded faults
 	namespaceDeletions []namespaceDeletion
 }
 
@@ -394,6 +395,7 @@ func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
 	r := &Recorder{clusterState: w, latestChanges: map[changeSeriesKey]StateChange{}, podsByKey: map[string]*PodLifecycle{}, initialSnapshot: TakeSnapshot(w),
 		scenario: run.Scenario, keepHistory: keepHistory, initialTaints: map[nodeTaint]bool{},
 		controllers: map[string]*metav1.OwnerReference{}}
+	r.faultGenerations = make([]uint64, len(r.initialSnapshot.Machines))
 	endpoint := findAPIEndpoint(run.Scenario.Spec)
 	r.vipMachines = filter(r.initialSnapshot.Machines, func(m truth.Machine) bool {
 		return slices.Contains(m.Processes, "keepalived") || slices.Contains(m.Processes, "kube-vip") ||
@@ -485,9 +487,7 @@ func (r *Recorder) Sample(now sim.Time) {
 		}
 	}
 	if fresh(truth.CategoryMachineFaults) {
-		for _, m := range r.initialSnapshot.Machines {
-			r.record(StateChange{Kind: FaultChange, Name: m.Name, Faults: r.clusterState.MachineFaults(m.Name)})
-		}
+		r.recordFaults()
 	}
 	if fresh(truth.CategoryMachines) {
 		for _, m := range r.vipMachines {
@@ -523,6 +523,17 @@ func (r *Recorder) Sample(now sim.Time) {
 		}
 	}
 	r.lastChangeCounters, r.started = *changes, true
+}
+
+// recordFaults records the faults of the machines on which they may have changed.
+func (r *Recorder) recordFaults() {
+	for i := range r.initialSnapshot.Machines {
+		name := r.initialSnapshot.Machines[i].Name
+		if generation := r.clusterState.MachineFaultGeneration(name); generation != r.faultGenerations[i] {
+			r.faultGenerations[i] = generation
+			r.record(StateChange{Kind: FaultChange, Name: name, Faults: r.clusterState.MachineFaults(name)})
+		}
+	}
 }
 
 // record appends a change at the current time, unless the value is the same as before. An initial zero value is not

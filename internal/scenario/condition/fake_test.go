@@ -34,6 +34,7 @@ func (w *fakeWorld) ObjectChangesSince(*api.Resource, uint64) ([]truth.ObjectCha
 	return nil, 0, false
 }
 func (w *fakeWorld) MachineFaults(string) hardware.Faults { return nil }
+func (w *fakeWorld) MachineFaultGeneration(string) uint64 { return 0 }
 
 func (w *fakeWorld) InspectMachine(name string) truth.Machine {
 	for _, m := range w.Machines() {

@@ -63,6 +63,7 @@ func (c *fakeCluster) ObjectChangesSince(*api.Resource, uint64) ([]truth.ObjectC
 	return nil, 0, false
 }
 func (c *fakeCluster) MachineFaults(string) hardware.Faults { return nil }
+func (c *fakeCluster) MachineFaultGeneration(string) uint64 { return 0 }
 
 func (c *fakeCluster) InspectMachine(name string) truth.Machine {
 	for _, m := range c.Machines() {

@@ -27,8 +27,10 @@ type ActualClusterState interface {
 	Machines() []Machine
 	// InspectMachine returns a machine with its containers and processes, or the zero Machine if it does not exist.
 	InspectMachine(machine string) Machine
-	// MachineFaults returns only the Faults of InspectMachine, at a fraction of the cost.
+	// MachineFaults returns only the Faults of InspectMachine, at a fraction of the cost. Their Peers and Ports must not be modified.
 	MachineFaults(machine string) hardware.Faults
+	// MachineFaultGeneration returns a counter that starts at 0, and grows whenever the result of MachineFaults changes.
+	MachineFaultGeneration(machine string) uint64
 	Etcd() Etcd
 	// ActingLeaders returns, sorted, the machines on which a component currently believes that it is the leader.
 	ActingLeaders(component string) []string

@@ -1,0 +1,68 @@
+package cluster
+
+import (
+	"slices"
+
+	"ksim/sim/hardware"
+)
+
+// faultCache holds a machine's faults for observers. During a partition, finding them means checking the link to every other machine.
+type faultCache struct {
+	all        hardware.Faults
+	generation uint64 // how often all has changed
+
+	// What all was computed from.
+	local           hardware.Faults
+	linkChangeCount uint64
+}
+
+// MachineFaults implements truth.ActualClusterState.
+func (w *groundTruth) MachineFaults(name string) hardware.Faults {
+	return slices.Clone(w.refreshFaults(name).all)
+}
+
+// MachineFaultGeneration implements truth.ActualClusterState.
+func (w *groundTruth) MachineFaultGeneration(name string) uint64 {
+	return w.refreshFaults(name).generation
+}
+
+// refreshFaults brings a machine's faultCache up to date, and returns it. It is empty for an unknown or hidden machine.
+func (w *groundTruth) refreshFaults(name string) *faultCache {
+	h := w.cluster.hostsByName[name]
+	if h == nil || h.hidden {
+		return &faultCache{}
+	}
+	cache := &h.faultCache
+	services := h.serviceFaults()
+	local := append(h.machine.LocalFaults(), services...)
+	linkChangeCount := w.cluster.datacenter.LinkChangeCount()
+	if linkChangeCount == cache.linkChangeCount && slices.EqualFunc(local, cache.local, hardware.Fault.Equal) {
+		return cache
+	}
+	cache.local = local
+	cache.linkChangeCount = linkChangeCount
+	if all := append(h.machine.Faults(), services...); !slices.EqualFunc(all, cache.all, hardware.Fault.Equal) {
+		cache.all = all
+		cache.generation++
+	}
+	return cache
+}
+
+// serviceFaults returns the faults of the machine's software: it is booting or shutting down, a service is stopped, or a certificate
+// has expired.
+func (h *host) serviceFaults() hardware.Faults {
+	var faults hardware.Faults
+	switch up := h.machine.Up(); {
+	case up && !h.machine.Booted():
+		faults = append(faults, hardware.Fault{Kind: hardware.FaultBooting})
+	case up && h.machine.Stopping():
+		faults = append(faults, hardware.Fault{Kind: hardware.FaultShuttingDown})
+	}
+	for _, service := range h.systemdManager.StoppedServices() {
+		faults = append(faults, hardware.Fault{Kind: hardware.FaultServiceStopped, Process: service})
+	}
+	if h.certExpired {
+		faults = append(faults, hardware.Fault{Kind: hardware.FaultCertificateExpired})
+	}
+	return faults
+}
