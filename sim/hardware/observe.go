@@ -94,12 +94,20 @@ func (c *Conn) Owner() (machine *Machine, process *Process, pod string) {
 	return c.machine, c.socketSet.process, c.socketSet.Pod
 }
 
+// WouldBeReset reports whether the connection is half-open, and the other machine would answer its next packet with a reset. It is for
+// observers only.
+func (c *Conn) WouldBeReset() bool { return !c.closed && c.peer.closed && c.packetsPass() }
+
+// packetsPass reports whether both machines respond, and the connection's packets pass in both directions.
+func (c *Conn) packetsPass() bool {
+	from, to := c.machine, c.peer.machine
+	return from.isResponsive() && to.isResponsive() && !c.isCut() && !c.net.losesEveryPacket(from, to) && !c.net.losesEveryPacket(to, from)
+}
+
 // ReachablePeer returns the process at the other end if the connection is open and its packets pass in both directions, or else
 // nil. An established connection can outlast a firewall rule that blocks new ones. It is for observers only.
 func (c *Conn) ReachablePeer() *Process {
-	from, to := c.machine, c.peer.machine
-	if c.closed || c.peer.closed || !from.isResponsive() || !to.isResponsive() || c.isCut() ||
-		c.net.losesEveryPacket(from, to) || c.net.losesEveryPacket(to, from) {
+	if c.closed || c.peer.closed || !c.packetsPass() {
 		return nil
 	}
 	_, process, _ := c.peer.Owner()

@@ -87,11 +87,25 @@ func (c *Client) ReachableServers() []*hardware.Process {
 		if sc.state != connReady || sc.conn == nil {
 			continue
 		}
-		if p := sc.conn.ReachablePeer(); p != nil {
+		if p := sc.reachableServer(); p != nil {
 			servers = append(servers, p)
 		}
 	}
 	return servers
+}
+
+// reachableServer returns the process that would get a request on a ready connection, or nil. An idle client does not notice that its
+// server's machine has restarted. Its next request gets a reset, and is retried at once on a new connection.
+func (sc *subConn) reachableServer() *hardware.Process {
+	if !sc.conn.WouldBeReset() {
+		return sc.conn.ReachablePeer()
+	}
+	var server *hardware.Process
+	sc.client.process.Machine().ObstaclesTo(sc.endpoint, func(listener *hardware.Process) bool {
+		server = listener
+		return true
+	})
+	return server
 }
 
 // Close abandons all requests and watches and closes all connections.
