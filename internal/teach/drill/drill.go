@@ -123,7 +123,8 @@ func Replay(s *scenario.Scenario, session *SavedSession, o Options) (*Result, er
 		return nil, err
 	}
 	if session.Fingerprint != "" && session.Fingerprint != sessionFingerprint(d.scenario) {
-		result.addNote("needs a review, because the drill's setup, task or time limit has changed since this session was saved")
+		result.addNote("needs a review, because the drill's setup, task or time limit has changed since this session was saved, " +
+			"or the student used other parameters")
 	}
 	return result, nil
 }
@@ -140,7 +141,8 @@ func (d *Drill) TypeSession(session *SavedSession) error {
 
 // EndAndGrade closes the prompt after TypeSession, and grades the drill.
 func (d *Drill) EndAndGrade() (*Result, error) {
-	open := !d.done && !d.Shell().Closed()
+	isDone := func(line runner.RecordedCommand) bool { return strings.TrimSpace(line.Run) == "done" }
+	open := !d.done && !d.Shell().Closed() && !slices.ContainsFunc(d.skippedLines, isDone)
 	skipped := d.DescribeSkipped(d.skippedLines)
 	idle := d.options.IdleBeforeGrading
 	if d.IsOver() {

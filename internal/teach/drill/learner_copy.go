@@ -150,7 +150,9 @@ func anonymousName(s *scenario.Scenario, number int) string {
 
 // fingerprint returns a short hash of the sections that set up a drill's cluster, and of the files that its default variant reads. A
 // session records it, so the grader notices if the drill has changed since the student took it. Changes to the grading do not affect it.
-func fingerprint(s *scenario.Scenario) string { return hashSections(s, stagingKeys) }
+func fingerprint(s *scenario.Scenario) string {
+	return hashWithFiles(s, blockYAML(reduceDrill(s, stagingKeys)))
+}
 
 // sessionFingerprint returns the SavedSession.Fingerprint of a drill's variant. It is the same for the drill and its sealed copy.
 // It is "" for a copy with an anonymous name, which may lack variants, and has a fingerprint in that name.
@@ -158,13 +160,27 @@ func sessionFingerprint(variant *scenario.Scenario) string {
 	if anonymousNamePattern.MatchString(variant.Name) {
 		return ""
 	}
-	return hashSections(variant, slices.Concat(stagingKeys, []string{"task", "timeLimit"}))
+	root := reduceDrill(variant, slices.Concat(stagingKeys, []string{"task"}))
+	if params := root.Get("params"); params != nil && len(params.MapEntries) == 0 { // All of them belong to the grading.
+		root.Delete("params")
+	}
+	lines := strings.Split(blockYAML(root), "\n")
+	if variant.TimeLimit != nil {
+		lines = append(lines, "timeLimit: "+variant.TimeLimit.String())
+	}
+	for _, setting := range variant.Overrides() {
+		if setting.Name != "kubernetes" { // A session records its release separately.
+			lines = append(lines, setting.Name+"="+setting.Value)
+		}
+	}
+	slices.Sort(lines)
+	return hashWithFiles(variant, strings.Join(lines, "\n"))
 }
 
-// hashSections returns a short hash of the given top-level keys of a drill, and of the files that it reads.
-func hashSections(s *scenario.Scenario, keys []string) string {
+// hashWithFiles returns a short hash of a text and of the files that a drill reads.
+func hashWithFiles(s *scenario.Scenario, text string) string {
 	hash := sha256.New()
-	fmt.Fprint(hash, blockYAML(reduceDrill(s, keys)))
+	fmt.Fprint(hash, text)
 	for _, data := range s.ReferencedData() {
 		fmt.Fprintf(hash, "%q\n", source.NormalizeText(data))
 	}
