@@ -23,6 +23,7 @@ type History struct {
 	resources       []*resourceHistory
 	etcd            []timedVersion[truth.Etcd]
 	apiBlockages    []timedVersion[truth.APIBlockage]
+	isRelisting     bool
 	apiCheckedAt    sim.Time // when the API's reachability was last checked
 }
 
@@ -118,6 +119,8 @@ func (h *History) recordResource(k *resourceHistory, now sim.Time) {
 	if complete {
 		return
 	}
+	h.isRelisting = true
+	defer func() { h.isRelisting = false }()
 	present := map[string]bool{}
 	for _, object := range h.clusterState.Objects(k.Resource) {
 		present[keyOf(object)] = true
@@ -129,6 +132,10 @@ func (h *History) recordResource(k *resourceHistory, now sim.Time) {
 		}
 	}
 }
+
+// IsRelisting reports, during a change callback, whether the change was found by comparing all objects. That happens at the start, and
+// after etcd's data has been restored or wiped. An object that is missing then was not deleted through the API.
+func (h *History) IsRelisting() bool { return h.isRelisting }
 
 func (h *History) recordEtcd(now sim.Time) {
 	state, n := h.clusterState.Etcd(), len(h.etcd)

@@ -39,7 +39,7 @@ func (r *Recorder) onNamespaceChange(key string, object api.Object) {
 	case open == nil:
 	case !isTerminating:
 		open.endedAt = now
-		open.isRemoved = !exists
+		open.isRemoved = !exists && !r.history.IsRelisting()
 	case now <= open.stuckAt:
 		open.namespace = namespace
 	}

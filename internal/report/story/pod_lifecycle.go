@@ -214,6 +214,7 @@ type PodLifecycle struct {
 	Workload            string      // "web" for a pod of Deployment web; the pod's own name for a bare pod
 	ownerIsTopLevel     bool        // the owner is a bare ReplicaSet, or a Job that only looks like a CronJob's by its name
 	isMirror            bool        // the pod mirrors a static pod; in a dump of an old release, it has no Owner
+	isLostWithEtcdData  bool        // a restore or wipe of etcd has removed it
 	Running             bool        // the kubelet has reported a running container
 	WaitReason          string      // why the pod is not ready; "" if it is ready
 	InitialWaitReason   string      // why the pod was not ready when the scenario started
@@ -592,6 +593,7 @@ func (r *Recorder) onPodChange(key string, object api.Object) {
 	if object == nil {
 		if p != nil {
 			p.RemovedAt = now
+			p.isLostWithEtcdData = r.history.IsRelisting()
 			delete(r.podsByKey, key)
 		}
 		return

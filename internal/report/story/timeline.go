@@ -262,7 +262,7 @@ func (m *runIndex) apiServerStop(c StateChange) *sim.Event {
 }
 
 // podRemovalPhraseKey returns the phrases.yaml variant that describes how a pod was removed. It returns "" if the pod still
-// exists or was removed promptly.
+// exists, was removed promptly, or was lost with etcd's data.
 func (m *runIndex) podRemovalPhraseKey(p *PodLifecycle) string {
 	took := p.RemovedAt.Sub(p.MarkedForDeletionAt)
 	switch {
@@ -274,6 +274,8 @@ func (m *runIndex) podRemovalPhraseKey(p *PodLifecycle) string {
 		return "WithdrawnEarlier"
 	case objectKind(p.Owner) == "node":
 		return "Withdrawn"
+	case p.isLostWithEtcdData:
+		return ""
 	case len(p.lastingFinalizers()) > 0:
 		return "Finalized"
 	case p.finishedBeforeDeletion(): // the API server does not wait for the kubelet
