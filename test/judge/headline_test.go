@@ -183,7 +183,7 @@ var faultEffectStatementRules = []statementRule{
 		_, failed := m.countRequests(words[0], m.shownAt-time.Minute, until+time.Second)
 		return errorIf(failed == 0 || until < m.shownAt, "they succeed")
 	}},
-	{`[Cc]ommands with ~/\.kube/config fail(?:: server certificate expired or not yet valid)?`, func(m *sentenceCheck, _ []string) string {
+	{`kubectl fails with ~/\.kube/config(?:: server certificate expired or not yet valid)?`, func(m *sentenceCheck, _ []string) string {
 		typed, err := recordReferenceRun(m.scenario, m.run.Seed, m.shownAt+time.Second, m.shownAt, "kubectl get nodes")
 		if err != nil {
 			return err.Error()
