@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -17,6 +18,14 @@ import (
 
 	"ksim/internal/ui/cli"
 )
+
+// Under nohup, child processes would inherit an ignored SIGHUP, and tests that send it would wait forever. A signal that has a handler
+// is reset to its default in a child.
+func init() {
+	if signal.Ignored(syscall.SIGHUP) {
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	}
+}
 
 const (
 	journalDrill = `ksim: 1
