@@ -23,7 +23,7 @@ type History struct {
 	resources       []*resourceHistory
 	etcd            []timedVersion[truth.Etcd]
 	apiBlockages    []timedVersion[truth.APIBlockage]
-	isRelisting     bool
+	isRelisting     bool     // see IsRelisting
 	apiCheckedAt    sim.Time // when the API's reachability was last checked
 }
 

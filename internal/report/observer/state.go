@@ -90,8 +90,8 @@ func (s *clusterState) sample(now float64) {
 	s.objects.Record(0, changed) // the history keeps no earlier versions, so their times do not matter
 	if changed(truth.CategoryMachines) || changed(truth.CategoryMachineFaults) {
 		for _, m := range s.machines {
-			hasOtherFaults := changed(truth.CategoryMachineFaults) && s.world.MachineFaultGeneration(m.Name) != m.faultGeneration
-			if !s.sampled || hasOtherFaults || m.mayHaveChanged() {
+			faultsChanged := changed(truth.CategoryMachineFaults) && s.world.MachineFaultGeneration(m.Name) != m.faultGeneration
+			if !s.sampled || faultsChanged || m.mayHaveChanged() {
 				s.markChanged(m.Name)
 			}
 		}

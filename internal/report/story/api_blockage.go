@@ -95,7 +95,7 @@ func (d *diagnosis) checkKubectlTLS() {
 	if blockage.KubectlTLS == truth.NoTLSFailure {
 		return
 	}
-	t := Problem{Severity: SeverityClusterImpact, What: "kubectl fails with ~/.kube/config", isOfKubectlOnly: true}
+	t := Problem{Severity: SeverityClusterImpact, What: "kubectl fails with ~/.kube/config", affectsOnlyKubectl: true}
 	if d.findCauses {
 		t.Why = tlsFailureDescriptions[blockage.KubectlTLS]
 		for _, machine := range d.NamesInState(APIServerChange, APIServerReady) {

@@ -258,7 +258,7 @@ const podReplacementGracePeriod = 5 * time.Second
 // MeasureRecovery returns the times at which a run recovered.
 func MeasureRecovery(run *RunRecord) *RecoveryTimes {
 	effects, faults := Diagnose(run, run, false)
-	effects = filter(effects, func(p *Problem) bool { return !p.isOfKubectlOnly })
+	effects = filter(effects, func(p *Problem) bool { return !p.affectsOnlyKubectl })
 	r := &RecoveryTimes{UnresolvedProblems: append(faults, effects...)}
 	for _, t := range run.Traffic {
 		for _, s := range t.Outages {

@@ -30,9 +30,9 @@ type Problem struct {
 	Why              string // reason, such as "etcd has 1 of 3 members but needs 2"; empty if unknown
 	Trigger          string // the command or event that led to the effect; shown instead of Why
 
-	index           int  // the fault's index in diagnosis.faults, which sets the order of reporting
-	isOfKubectlOnly bool // only the administrator's kubectl is affected, so the cluster counts as recovered
-	endsVary        bool // some of FaultyMachines recover before EndsAt
+	index              int  // the fault's index in diagnosis.faults, which sets the order of reporting
+	affectsOnlyKubectl bool // only the administrator's kubectl is affected, so the cluster counts as recovered
+	endsVary           bool // some of FaultyMachines recover before EndsAt
 }
 
 // Text describes the problem and, if known, when it ends.

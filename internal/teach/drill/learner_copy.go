@@ -155,13 +155,13 @@ func fingerprint(s *scenario.Scenario) string {
 }
 
 // sessionFingerprint returns the SavedSession.Fingerprint of a drill's variant. It is the same for the drill and its sealed copy.
-// It is "" for a copy with an anonymous name, which may lack variants, and has a fingerprint in that name.
+// It is "" for the drills of a sealed exam and for sealed incidents, whose names already contain a hash of their setup.
 func sessionFingerprint(variant *scenario.Scenario) string {
 	if anonymousNamePattern.MatchString(variant.Name) {
 		return ""
 	}
 	root := reduceDrill(variant, slices.Concat(stagingKeys, []string{"task"}))
-	if params := root.Get("params"); params != nil && len(params.MapEntries) == 0 { // All of them belong to the grading.
+	if params := root.Get("params"); params != nil && len(params.MapEntries) == 0 { // Only the grading or the hints use parameters.
 		root.Delete("params")
 	}
 	lines := strings.Split(blockYAML(root), "\n")
