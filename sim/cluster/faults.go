@@ -170,11 +170,14 @@ func (f *faultInjector) FinishReboots() {
 	}
 }
 
-// findProcess returns a component's process on a running machine.
+// findProcess returns a component's process on a machine that is neither off nor paused.
 func (f *faultInjector) findProcess(component, machine string) (*hardware.Process, error) {
 	m, err := f.runningMachine(machine)
 	if err != nil {
 		return nil, err
+	}
+	if m.Frozen() {
+		return nil, errNoSignalsWhilePaused(machine)
 	}
 	for _, p := range m.Processes() {
 		if p.Name == component {
@@ -182,6 +185,10 @@ func (f *faultInjector) findProcess(component, machine string) (*hardware.Proces
 		}
 	}
 	return nil, fmt.Errorf("no process %s on %s", component, machine)
+}
+
+func errNoSignalsWhilePaused(machine string) error {
+	return fmt.Errorf("%s is paused, so its processes cannot get signals", machine)
 }
 
 // Kill sends SIGKILL to a component. Its supervisor then restarts it.
@@ -203,6 +210,9 @@ func (f *faultInjector) KillPod(namespace, name string) error {
 		}
 		for c := range h.runtime.ContainerSummaries() {
 			if c.Namespace == namespace && c.Pod == name && c.Running {
+				if h.machine.Frozen() {
+					return errNoSignalsWhilePaused(h.Name)
+				}
 				f.emit("pod/"+namespace+"/"+name, "ContainerKilled", "the containers of pod %s on %s are killed", name, h.Name)
 				h.runtime.CrashPod(namespace, name)
 				return nil

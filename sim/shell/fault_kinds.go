@@ -27,6 +27,7 @@ type faultKind struct {
 
 	capability   program.Capabilities // what a shell needs to use the verb; program.InjectFaults if not set
 	effectiveOn  faultPrecondition    // menus offer the fault only for targets in this state
+	isRepair     bool                 // the verb ends faults instead of causing one
 	destroysData bool                 // nothing can undo the fault, so experiments on real clusters refuse it
 
 	// flags declares the flags of the verb, and validate checks them after parsing. Both are optional.
@@ -123,6 +124,7 @@ var faultKinds = []faultKind{
 		victimTracking: preferCrashedVictims,
 		capability:     program.SwitchPower,
 		effectiveOn:    poweredOffMachine,
+		isRepair:       true,
 		inject:         func(f Faults, t faultTarget, _ faultOptions) error { return f.PowerOn(t.machine) },
 	},
 	{
@@ -289,6 +291,7 @@ var faultKinds = []faultKind{
 		canTargetWorkstation: true,
 		victimTracking:       preferImpairedVictims,
 		effectiveOn:          impairedMachine,
+		isRepair:             true,
 		inject:               func(f Faults, t faultTarget, _ faultOptions) error { return f.Heal(t.machines) },
 	},
 }

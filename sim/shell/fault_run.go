@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ksim/sim/cluster/spec"
+	"ksim/sim/hardware"
 	"ksim/sim/raft"
 	"ksim/sim/shell/admin"
 	"ksim/sim/userland/program"
@@ -50,7 +51,33 @@ func runFault(c *programCall) int {
 			status = c.Failf(1, "fault %s: %v", p.kind.name, err)
 		}
 	}
+	if p.kind.isRepair && grant.Allows(program.ReadTrueState) { // In a drill, the advice could give away the root cause.
+		c.PrintAdvice(p.adviseOnRemainingPause(cluster))
+	}
 	return status
+}
+
+// adviseOnRemainingPause names the first machine or process that is still paused among the targets of fault start or fault heal.
+func (p *parsedFault) adviseOnRemainingPause(cluster Cluster) program.Advice {
+	machines, _ := p.resolveTargetsToMachines(cluster, p.targets) // The caller has reported any error.
+	if len(p.targets) == 0 {
+		machines = spec.Names(cluster.Spec().Machines())
+	}
+	for _, name := range machines {
+		for _, fault := range cluster.Machine(name).LocalFaults() {
+			target := name
+			if fault.Kind == hardware.FaultProcessPaused && slices.Contains(killableComponents[:], fault.Process) {
+				target = fault.Process + "@" + name
+			} else if fault.Kind != hardware.FaultMachinePaused {
+				continue
+			}
+			return program.Advice{
+				Reason:  fmt.Sprintf("fault %s does not end the pause of %s, but a shorter pause replaces it", p.kind.name, target),
+				Command: "fault pause " + target + " --for 0s",
+			}
+		}
+	}
+	return program.Advice{}
 }
 
 // inject resolves the targets and causes the fault. It returns the result of each attempt, which is nil on success.
