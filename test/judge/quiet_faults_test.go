@@ -45,6 +45,8 @@ func TestReportWarnsIfARunOfTheDefaultLengthEndsEarly(t *testing.T) {
 		{name: "eviction", command: losePod, warning: "1 pod was still due for eviction"},
 		{name: "eviction without taints", release: "v1.12", command: losePod, warning: "1 pod was still due for eviction"},
 		{name: "pause", command: "fault pause containerd@worker-1 --for 4m", warning: "a pause or reboot was set to last until 4:01"},
+		{name: "shutdown", command: "ssh worker-1 shutdown -r +5", warning: "a shutdown of worker-1 was still scheduled"},
+		{name: "canceled shutdown", command: "ssh worker-1 shutdown -r +5; ssh worker-1 shutdown -c"},
 		{name: "chosen length", command: losePod, more: "duration: 2m"},
 		{name: "canceled eviction", command: losePod + "; sleep 60; fault start worker-1"},
 		{name: "canceled pause", command: "fault pause kubelet@worker-1 --for 4m; fault crash worker-1"},

@@ -2,12 +2,16 @@ package story
 
 import (
 	"encoding/json"
+	"slices"
 	"sync"
 )
 
-// describeEarlyEnd warns that a run of the default length ended before an eviction, or before the end of a pause or reboot. It returns ""
-// if nothing was due, if somebody chose the length, or if the report of a large failure covers the end.
-func (r *RunRecord) describeEarlyEnd() string {
+// DescribeEarlyEnd warns that a run of the default length ended before an eviction, a scheduled shutdown, or the end of a pause or reboot.
+// It returns "" if nothing was due, if somebody chose the length, or if the report of a large failure covers the end.
+func (r *RunRecord) DescribeEarlyEnd() string {
+	if r.IsSummary() {
+		return r.summary.EarlyEnd
+	}
 	if r.Scenario == nil || r.Scenario.Duration != nil || r.Paused || r.StoppedByUser || r.Interruption != "" {
 		return ""
 	}
@@ -18,11 +22,46 @@ func (r *RunRecord) describeEarlyEnd() string {
 	if r.Result != nil && r.Result.LastFaultEnd > r.Duration {
 		due = append(due, "a pause or reboot was set to last until "+FormatClock(r.Result.LastFaultEnd))
 	}
+	if r.Result != nil && len(r.Result.ScheduledShutdowns) > 0 {
+		due = append(due, "a shutdown of "+NamesOrCount(r.Result.ScheduledShutdowns)+" was still scheduled")
+	}
 	if len(due) == 0 || DescribeLargeFailure(r) != nil {
 		return ""
 	}
 	return "The run ended at " + FormatClock(r.Duration) + ", but " + joinTruncatedList(due, len(due)) +
 		". To see what follows, run for longer with --set duration=DURATION."
+}
+
+// endWarning says that a failure of any size had not played out when the run ended. Otherwise it returns "".
+func (r *RunRecord) endWarning() string {
+	if l := DescribeLargeFailure(r); l != nil {
+		return l.Unfinished
+	}
+	return r.DescribeEarlyEnd()
+}
+
+// firstWithEndWarning returns the first run whose failure may not have played out, or nil.
+func firstWithEndWarning(runs []*RunRecord) *RunRecord {
+	for _, run := range runs {
+		if run.endWarning() != "" {
+			return run
+		}
+	}
+	return nil
+}
+
+// Caveats returns the warnings that belong next to a run's figures when they are shown without its report: what was not in place at the
+// start, what had not played out at the end, and what limits the recovery from a large failure.
+func (r *RunRecord) Caveats() []string {
+	all := slices.Clone(r.StartWarnings)
+	if warning := r.endWarning(); warning != "" {
+		all = append(all, warning)
+	}
+	if l := DescribeLargeFailure(r); l != nil {
+		all = append(all, r.rateLimitLines()...)
+		all = append(all, l.Caveat)
+	}
+	return all
 }
 
 // countPodsDueForEviction counts the pods that were only waiting for a timer or for node-eviction-rate at the end of the run.

@@ -263,13 +263,3 @@ func (l *LargeFailure) describeUnfinished(m *runIndex, hit map[string]bool, bega
 	}
 	return ""
 }
-
-// firstRunStillUnfolding returns the first run whose large failure may not have played out, or nil.
-func firstRunStillUnfolding(runs []*RunRecord) *RunRecord {
-	for _, run := range runs {
-		if l := DescribeLargeFailure(run); l != nil && l.Unfinished != "" {
-			return run
-		}
-	}
-	return nil
-}

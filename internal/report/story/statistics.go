@@ -238,8 +238,8 @@ var TemplateFuncs = template.FuncMap{
 	"lines": (*BaselineDiff).Lines, "notice": formatNotice, "noticesOf": NoticesOf,
 	"listed": (*RunRecord).listExpectations, "largeFailure": DescribeLargeFailure, "countsTable": (*LargeFailure).Table,
 	"rateLimits": (*LargeFailure).RateLimitLines, "firstWithStartWarnings": firstWithStartWarnings,
-	"firstRunStillUnfolding": firstRunStillUnfolding, "rateLimitsOfRun": (*RunRecord).rateLimitLines,
-	"earlyEnd": (*RunRecord).describeEarlyEnd,
+	"firstWithEndWarning": firstWithEndWarning, "rateLimitsOfRun": (*RunRecord).rateLimitLines,
+	"earlyEnd": (*RunRecord).DescribeEarlyEnd, "endWarning": (*RunRecord).endWarning,
 }
 
 // render writes a report from the named template. Each tone is available as a template function.

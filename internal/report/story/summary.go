@@ -26,6 +26,7 @@ type RunSummary struct {
 	Traffic       []trafficSummary
 	Guidance      []runner.GuidelineViolation
 	StartWarnings []string
+	EarlyEnd      string // see RunRecord.DescribeEarlyEnd
 	Unmodeled     []runner.Notice
 	LargeFailure  *LargeFailure // as JSON output shows it
 	// RateLimitLines are the sentences about LargeFailure.RateLimits, which cannot be rebuilt from their JSON form.
@@ -74,7 +75,7 @@ type metricSummary struct {
 func Summarize(run *RunRecord) *RunSummary {
 	s := &RunSummary{Name: run.Name, Title: run.Title, Source: run.Source, File: run.File, Cluster: run.Cluster, Seed: run.Seed,
 		Duration: run.Duration, Passed: run.Passed, Unjudged: run.Unjudged, Changed: run.Changed, Remarks: run.Remarks,
-		Warnings: run.Warnings, Result: run.Result, StartWarnings: run.StartWarnings,
+		Warnings: run.Warnings, Result: run.Result, StartWarnings: run.StartWarnings, EarlyEnd: run.DescribeEarlyEnd(),
 		Guidance: run.Guidance, Unmodeled: run.Unmodeled, TraceLength: run.traceLength(),
 		Metrics: summarizeMetrics(measureRun(run)), ComparedMetrics: summarizeMetrics(comparedMetrics(run))}
 	s.LargeFailure = DescribeLargeFailure(run)

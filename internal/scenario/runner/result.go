@@ -46,6 +46,8 @@ type Result struct {
 	Events       []TraceEventJSON     `json:"events"`
 	// LastFaultEnd is when the last reboot or pause is scheduled to end, which may be after the run.
 	LastFaultEnd time.Duration `json:"-"`
+	// ScheduledShutdowns names the machines on which a shutdown command was still waiting for its time when the run ended.
+	ScheduledShutdowns []string `json:"-"`
 	// SetupError is a *ClusterNotReadyError or *ManifestsRejectedError if the run could not start, and nil otherwise.
 	SetupError error `json:"-"`
 }

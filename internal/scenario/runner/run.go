@@ -468,6 +468,9 @@ func (r *ScenarioRun) newResult(end time.Duration) *Result {
 		Digest:       r.Kernel.Trace().Digest(),
 		LastFaultEnd: r.Cluster.Faults().LastFaultEndTime().Sub(r.Start),
 	}
+	for _, m := range r.machinesWithScheduledShutdown() {
+		result.ScheduledShutdowns = append(result.ScheduledShutdowns, m.Name)
+	}
 	if !r.options.OmitEvents {
 		result.Events = TraceEventsToJSON(r.Kernel.Trace(), r.Start, r.options.AllEvents)
 	}

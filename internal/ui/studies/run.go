@@ -382,10 +382,11 @@ type singleRunDocument struct {
 type runResult struct {
 	*runner.Result
 	LargeFailure *story.LargeFailure `json:"largeFailure,omitempty"`
+	EarlyEnd     string              `json:"earlyEnd,omitempty"`
 }
 
 func newRunResult(run *story.RunRecord) runResult {
-	return runResult{run.ResultForOutput(), story.DescribeLargeFailure(run)}
+	return runResult{run.ResultForOutput(), story.DescribeLargeFailure(run), run.DescribeEarlyEnd()}
 }
 
 // changedSettingsSection is the part of an output document that describes changed settings.

@@ -220,6 +220,8 @@ type sweepResult struct {
 	GuidelineViolations []runner.GuidelineViolation `json:"guidance,omitempty"`
 	// SetupError says why the run could not begin with these settings. There are no metrics then.
 	SetupError string `json:"setupError,omitempty"`
+	// Warnings says what was not in place at the start of the run, what had not played out at its end, and which rate limits mattered.
+	Warnings []string `json:"warnings,omitempty"`
 	// ProbeGaps has a sentence for each probe whose figures are incomplete, because it could not send for some time.
 	ProbeGaps []string `json:"probeGaps,omitempty"`
 	// Misleading has a sentence for each figure that would be misread next to those of other runs.
@@ -267,6 +269,7 @@ func runSweepCombination(s *scenario.Scenario, seed uint64, progress func(time.D
 	for _, f := range story.RunMetrics(o) {
 		c.Metrics = append(c.Metrics, sweepMetric{f, false})
 	}
+	c.Warnings = o.Caveats()
 	c.Misleading = story.ComparisonCaveats(o)
 	for i := range o.Traffic {
 		probe := &o.Traffic[i]
@@ -390,9 +393,9 @@ func printSweep(page layout.Page, scenario string, columns []*sweepResult) {
 	page.Print("\nTo see the first of the runs:\n  %s", layout.WithNonBreakingSpaces(columns[0].RunCommand))
 }
 
-// caveats returns a sentence for each gap in the run's probes, each misleading figure and each input that is not modelled.
+// caveats returns the run's warnings, and a sentence for each gap in its probes, each misleading figure and each input that is not modelled.
 func (c *sweepResult) caveats() []string {
-	all := slices.Concat(c.ProbeGaps, c.Misleading)
+	all := slices.Concat(c.Warnings, c.ProbeGaps, c.Misleading)
 	for _, n := range c.Unmodeled {
 		// The machine on which an input is first met can differ from column to column.
 		n.Machine = ""
