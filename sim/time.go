@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"math"
 	"time"
 )
 
@@ -11,8 +12,14 @@ type Time int64
 // NoTimeout means "no timeout" wherever a wait takes a duration.
 const NoTimeout time.Duration = -1
 
-// Add returns t + d.
-func (t Time) Add(d time.Duration) Time { return t + Time(d) }
+// Add returns t + d. Instead of overflowing it returns the last time, so that a timer with a huge delay never fires, as in Go's runtime.
+func (t Time) Add(d time.Duration) Time {
+	sum := t + Time(d)
+	if sum < t && d > 0 {
+		return math.MaxInt64
+	}
+	return sum
+}
 
 // Sub returns the duration from u to t.
 func (t Time) Sub(u Time) time.Duration { return time.Duration(t - u) }
