@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -27,6 +28,8 @@ var (
 type Cluster struct {
 	scenarioRun *runner.ScenarioRun
 	execTimeout time.Duration
+	// What the background jobs of earlier commands have written, and Exec has not returned yet.
+	jobStdout, jobStderr strings.Builder
 
 	mu             sync.Mutex // guards the fields below
 	now            time.Duration
@@ -51,7 +54,9 @@ func Start(s *Scenario, o Options) (cluster *Cluster, err error) {
 		return nil, err
 	}
 	c := &Cluster{execTimeout: cmp.Or(o.ExecTimeout, scenario.StepTimeLimit)}
-	c.scenarioRun, err = runner.NewRun(parsed.InteractiveCopy(0), o.runnerOptions(c.isClosed))
+	options := o.runnerOptions(c.isClosed)
+	options.OnJobOutput = c.keepJobOutput
+	c.scenarioRun, err = runner.NewRun(parsed.InteractiveCopy(0), options)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +71,8 @@ func Start(s *Scenario, o Options) (cluster *Cluster, err error) {
 // Exec runs a shell command or script on the administrator's machine, and lets virtual time pass until it has ended.
 // The shell has kubectl, etcdctl, ssh, fault, wait and the other commands of "ksim shell". All calls run in the
 // same shell, so its variables, its working directory and options such as "set -e" carry over. After "ssh cp-1" without a
-// command, later calls run on cp-1 until "exit". Standard input is empty.
+// command, later calls run on cp-1 until "exit". Standard input is empty. The output begins with what background jobs of
+// earlier calls have written in the meantime.
 //
 // A command that fails is not an error: see [Output.ExitCode]. A command that still runs after [Options.ExecTimeout] is
 // interrupted as by Ctrl-C. Exec then returns its output so far and an error that wraps [ErrTimeout], and the cluster
@@ -84,9 +90,21 @@ func (c *Cluster) Exec(command string) (Output, error) {
 			}
 		}
 		output = outputFromStepResult(typed.Result())
+		output.Stdout = c.jobStdout.String() + output.Stdout
+		output.Stderr = c.jobStderr.String() + output.Stderr
+		c.jobStdout.Reset()
+		c.jobStderr.Reset()
 		return err
 	})
 	return output, err
+}
+
+func (c *Cluster) keepJobOutput(text string, isError bool) {
+	if isError {
+		c.jobStderr.WriteString(text)
+	} else {
+		c.jobStdout.WriteString(text)
+	}
 }
 
 // awaitCommand runs the simulation until a command has ended or the limit has passed.

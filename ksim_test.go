@@ -194,6 +194,15 @@ func TestExecPreservesShellState(t *testing.T) {
 	assert.Equal(t, ksim.Output{Stdout: "value\n", Stderr: "oops\n", ExitCode: 1}, output)
 }
 
+func TestExecReturnsTheOutputOfEarlierBackgroundJobsOnce(t *testing.T) {
+	cluster := startTestCluster(t, ksim.Options{})
+	mustExec(t, cluster, "(sleep 5; echo out; echo err >&2) &")
+	output, err := cluster.Exec("wait; echo done")
+	require.NoError(t, err)
+	assert.Equal(t, ksim.Output{Stdout: "out\ndone\n", Stderr: "err\n"}, output)
+	assert.Empty(t, mustExec(t, cluster, "true"))
+}
+
 func TestClusterSurvivesUnusualCommands(t *testing.T) {
 	cluster := startTestCluster(t, ksim.Options{ExecTimeout: 5 * time.Second})
 	for _, command := range []string{

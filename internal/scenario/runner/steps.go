@@ -216,6 +216,9 @@ func (q *stepSequence) start() {
 	}
 	run.session = session
 	session.OnJobOutput = run.appendBackgroundOutput
+	if r.options.OnJobOutput != nil {
+		session.OnJobOutput = r.options.OnJobOutput
+	}
 	if !s.Background {
 		q.timeoutTimer = r.scope.After(scenario.StepTimeLimit, "endless step", func() { q.done, q.endTime = true, r.Now() })
 	}
