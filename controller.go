@@ -147,10 +147,11 @@ func installController(cluster shell.Cluster, c Controller) *controllerStatus {
 	machineSpec, _ := c.findMachineInCluster(cluster.Spec())
 	machine := cluster.Machine(machineSpec.Name)
 	config := controlplane.ClientConfig{
-		Server:    "https://" + cluster.Spec().APIEndpointFor(machineSpec),
-		User:      c.Name,
-		Groups:    []string{"system:masters"},
-		UserAgent: c.Name,
+		Server:        "https://" + cluster.Spec().APIEndpointFor(machineSpec),
+		User:          c.Name,
+		Groups:        []string{"system:masters"},
+		UserAgent:     c.Name,
+		IsUserProgram: true,
 	}
 	var start func()
 	start = func() {

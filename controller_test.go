@@ -3,8 +3,10 @@ package ksim_test
 import (
 	"errors"
 	"fmt"
+	"math"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -184,6 +186,104 @@ func TestTheClientReadsAndWrites(t *testing.T) {
 	require.NoError(t, cluster.Advance(time.Second))
 	require.NotNil(t, kept)
 	assert.ErrorContains(t, kept.Get(types.NamespacedName{Name: "cp-1"}, &corev1.Node{}), "only during")
+}
+
+// startWithClient starts a cluster with a controller whose name resembles that of a built-in component. use runs a function in one
+// call of the controller's Reconcile.
+func startWithClient(t *testing.T, settings ...string) (cluster *ksim.Cluster, use func(func(*ksim.Client))) {
+	t.Helper()
+	var pending func(*ksim.Client)
+	cluster, err := ksim.Start(parse(t, settings...), ksim.Options{Controllers: []ksim.Controller{{
+		Name: "kube-green",
+		For:  &corev1.Namespace{},
+		Reconcile: func(c *ksim.Client, _ types.NamespacedName) (time.Duration, error) {
+			if pending != nil {
+				pending(c)
+				pending = nil
+			}
+			return time.Second, nil
+		},
+	}}})
+	require.NoError(t, err)
+	t.Cleanup(cluster.Close)
+	return cluster, func(f func(*ksim.Client)) {
+		pending = f
+		require.NoError(t, cluster.Advance(3*time.Second))
+		require.Nil(t, pending)
+	}
+}
+
+func namedWidget(name string) *unstructured.Unstructured {
+	widget := unstructuredOf("example.com/v1", "Widget")
+	widget.SetNamespace("default")
+	widget.SetName(name)
+	return widget
+}
+
+func TestAControllersWritesAreCheckedLikeThoseOfARealClient(t *testing.T) {
+	cluster, use := startWithClient(t, "kubernetes=v1.24")
+	mustExec(t, cluster, "kubectl apply -f - <<END\n"+widgetDefinition+"END\nkubectl create service loadbalancer one --tcp 80; sleep 1")
+	meta := metav1.ObjectMeta{Namespace: "default", Name: "one"}
+	use(func(c *ksim.Client) {
+		widget := namedWidget("one")
+		assert.NoError(t, c.Create(widget))
+		assert.ErrorContains(t, c.Update(namedWidget("one")), "must be specified for an update")
+		assert.ErrorContains(t, c.UpdateStatus(namedWidget("one")), "must be specified for an update")
+
+		copied := widget.DeepCopy()
+		copied.SetName("copy")
+		assert.ErrorContains(t, c.Create(copied), "resourceVersion should not be set")
+
+		malformed := namedWidget("malformed")
+		malformed.Object["metadata"].(map[string]any)["labels"] = map[string]any{"a": 1}
+		assert.ErrorContains(t, c.Create(malformed), "cannot unmarshal number")
+
+		configMap := &corev1.ConfigMap{ObjectMeta: meta, Data: map[string]string{"a": "b"}}
+		owner := metav1.OwnerReference{APIVersion: "example.com/v1", Kind: "Widget", Name: "one", UID: widget.GetUID()}
+		configMap.OwnerReferences = []metav1.OwnerReference{owner, owner}
+		assert.NoError(t, c.Create(configMap))
+		assert.Len(t, configMap.OwnerReferences, 1)
+
+		pod := &corev1.Pod{ObjectMeta: meta}
+		pod.Spec.Containers = []corev1.Container{{Name: "c", Image: "nginx"}}
+		pod.Spec.SchedulingGates = []corev1.PodSchedulingGate{{Name: "wait"}}
+		assert.NoError(t, c.Create(pod))
+		assert.Empty(t, pod.Spec.SchedulingGates, "v1.24 has no such field")
+
+		service := &corev1.Service{ObjectMeta: meta}
+		service.Status.LoadBalancer.Ingress = []corev1.LoadBalancerIngress{{IP: "lb.example.com"}}
+		assert.ErrorContains(t, c.UpdateStatus(service), "must be a valid IP address")
+	})
+	assert.Contains(t, mustExec(t, cluster, "kubectl get configmap one -o yaml --show-managed-fields"), "manager: kube-green")
+	notices, err := cluster.Unmodeled()
+	require.NoError(t, err)
+	assert.Contains(t, fmt.Sprint(notices), "ksim only stores a Widget")
+}
+
+func TestAControllerCanUseASubresourceThatIsAddedLater(t *testing.T) {
+	cluster, use := startWithClient(t)
+	withoutStatus := strings.Replace(widgetDefinition, "subresources: {status: {}}", "", 1)
+	mustExec(t, cluster, "kubectl apply -f - <<END\n"+withoutStatus+"END\nsleep 1")
+	widget := namedWidget("one")
+	use(func(c *ksim.Client) {
+		assert.NoError(t, c.Create(widget))
+		assert.True(t, apierrors.IsNotFound(c.UpdateStatus(widget)))
+	})
+	mustExec(t, cluster, "kubectl apply -f - <<END\n"+widgetDefinition+"END")
+	use(func(c *ksim.Client) { assert.NoError(t, c.UpdateStatus(widget)) })
+}
+
+func TestAHugeRequeueDelayNeverEnds(t *testing.T) {
+	calls := 0
+	cluster := startWithReconciler(t, func(*ksim.Client) (time.Duration, error) {
+		calls++
+		if calls > 1 {
+			return 0, nil
+		}
+		return math.MaxInt64, nil
+	})
+	require.NoError(t, cluster.Advance(time.Minute))
+	assert.Equal(t, 1, calls)
 }
 
 func TestReconcileIsRetriedAndRequeued(t *testing.T) {

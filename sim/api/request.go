@@ -119,6 +119,9 @@ type Request struct {
 	// FromRealClient is set for requests from a real client outside the simulation. The server then starts a watch with a
 	// Response, which stands in for the HTTP headers, and sends all warnings.
 	FromRealClient bool
+	// FromUserProgram is set for requests that a user composes inside the simulation, with curl or in a controller of their own. The server
+	// decodes and checks them like those of a real client. It spares the built-in components that work.
+	FromUserProgram bool
 	// IsDiscovery requests API discovery data, returned in Response.Release and Response.CustomResources. If Path is set, the user
 	// must be authorized to get that path.
 	IsDiscovery bool

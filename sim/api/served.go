@@ -130,6 +130,11 @@ func (r *Release) KindMappingFor(gvk schema.GroupVersionKind) *KindMapping {
 	return nil
 }
 
+// KindMappingOf returns the mapping for the version in which a resource's objects are held, whether or not this release serves it.
+func (r *Release) KindMappingOf(resource *Resource) *KindMapping {
+	return &KindMapping{resource, resource.GVK, r.Minor}
+}
+
 // CustomKindMappingFor returns the mapping for gvk among the given custom resources, or nil if none of them serves it.
 func (r *Release) CustomKindMappingFor(custom []*Resource, gvk schema.GroupVersionKind) *KindMapping {
 	for _, c := range custom {

@@ -39,6 +39,8 @@ type ClientConfig struct {
 	TLS         *hardware.TLSClient // the certificates; nil for a client built into ksim, whose User servers accept unverified
 	Impersonate *api.Impersonation
 	TraceCause  sim.EventID // trace cause of all requests; if 0, each request uses the current cause
+
+	IsUserProgram bool // sets api.Request.FromUserProgram
 }
 
 // restClient is the api.Client of a component.
@@ -143,6 +145,7 @@ func (c *restClient) addCredentials(r *api.Request) *api.Request {
 	if r.UserAgent == "" {
 		r.UserAgent = c.config.UserAgent
 	}
+	r.FromUserProgram = c.config.IsUserProgram
 	r.TLS = c.config.TLS
 	r.Machine = c.process.Machine().Name
 	return r

@@ -12,7 +12,7 @@ func operatedKinds(k *sim.Kernel) map[schema.GroupKind]bool {
 	return k.Singleton(operatedKindsKey{}, func() any { return map[schema.GroupKind]bool{} }).(map[schema.GroupKind]bool)
 }
 
-// DeclareOperator records that the user has added a controller for a kind to the simulation. That only suppresses the notice
+// DeclareOperator records that the user runs a controller for a kind, inside or outside the simulation. That only suppresses the notice
 // that no operator runs for its objects.
 func DeclareOperator(k *sim.Kernel, kind schema.GroupKind) { operatedKinds(k)[kind] = true }
 

@@ -52,8 +52,7 @@ func (q *request) trackFieldOwnership(existing api.Object) *fieldOwnership {
 // mustRecordFieldManager reports whether the write is one of the few whose field manager cannot be inferred from the object
 // later.
 func (q *request) mustRecordFieldManager() bool {
-	by := q.requesterComponentName()
-	return by == "kubectl" || by == "curl" || q.FieldManager != "" || q.Subresource == "scale"
+	return q.requesterComponentName() == "kubectl" || q.FromUserProgram || q.FieldManager != "" || q.Subresource == "scale"
 }
 
 func (q *request) isApply() bool { return q.PatchType == types.ApplyYAMLPatchType }

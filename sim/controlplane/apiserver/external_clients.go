@@ -1,6 +1,9 @@
 package apiserver
 
 import (
+	"encoding/json"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -10,15 +13,52 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/controlplane"
 )
 
 // Models API server behavior that only real clients need: the response headers of a watch, and watches with initial
 // events (apiserver pkg/storage/cacher/cacher.go, v0.36).
 
-// isFromExternalClient reports whether the client is kubectl or an external client. Only those read the warnings and conditions
-// that cluster components ignore.
+// isFromExternalClient reports whether the client is kubectl, a real client or a user's program. Only those read warnings, and only their
+// writes need all checks.
 func (q *request) isFromExternalClient() bool {
-	return q.FromRealClient || strings.HasPrefix(q.UserAgent, "kubectl/")
+	return q.FromRealClient || q.FromUserProgram || strings.HasPrefix(q.UserAgent, "kubectl/")
+}
+
+// decodeUserObject replaces the object that a user's program has sent with what this server would decode from its JSON form. That drops
+// the fields that the release lacks, and refuses malformed metadata.
+func (q *request) decodeUserObject() error {
+	if !q.FromUserProgram || q.Object == nil || q.VersionView != nil || q.Subresource != "" && q.Subresource != "status" {
+		return nil
+	}
+	body, err := json.Marshal(q.Object)
+	if err != nil {
+		return apierrors.NewBadRequest(err.Error())
+	}
+	decoded, err := q.server.release.KindMappingOf(q.Resource).Decode(body)
+	if err != nil {
+		kind := q.Resource.GVK
+		return apierrors.NewBadRequest(fmt.Sprintf("%s in version %q cannot be handled as a %s: %v", kind.Kind, kind.Version, kind.Kind, err))
+	}
+	q.Object = decoded.Object
+	return nil
+}
+
+// checkNoResourceVersion refuses a new object that has a resourceVersion (apiserver pkg/storage/etcd3/store.go, v0.36). ksim's kubectl is
+// exempt, because the real one removes the version.
+func (q *request) checkNoResourceVersion() error {
+	version := q.Object.GetResourceVersion()
+	if version == "" || version == "0" || q.DryRun || !q.FromRealClient && !q.FromUserProgram {
+		return nil
+	}
+	return unclassifiedError(errors.New("resourceVersion should not be set on objects to be created"))
+}
+
+// noteRealOperator records that a custom resource has an operator if a real client other than kubectl watches it.
+func (s *Server) noteRealOperator(r *api.Request) {
+	if r.FromRealClient && r.Verb == api.Watch && r.Resource.Definition != nil && !strings.HasPrefix(r.UserAgent, "kubectl") {
+		controlplane.DeclareOperator(s.kernel, r.Resource.GVK.GroupKind())
+	}
 }
 
 // sendWatchHeaders notifies an external client that its watch is open.
@@ -115,7 +155,7 @@ func needsWatchCacheOnDemand(r *api.Request) bool {
 		return false
 	}
 	isComponent := slices.ContainsFunc(clusterUserAgents, func(prefix string) bool { return strings.HasPrefix(r.UserAgent, prefix) })
-	return r.FromRealClient || !isComponent
+	return r.FromRealClient || r.FromUserProgram || !isComponent
 }
 
 // whenWatchCacheSynced starts the watch cache for a request if necessary, and calls next once the cache has synced or timed

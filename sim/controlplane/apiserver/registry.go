@@ -21,7 +21,7 @@ import (
 )
 
 // Models the generic registry (apiserver pkg/registry/generic/registry/store.go, pkg/registry/rest, v0.36): the steps
-// of a create or update before and after storage. Leaves out: create-on-update, except for kubectl and real clients.
+// of a create or update before and after storage. Leaves out: create-on-update for the built-in components.
 
 // optimisticLockMessage is the conflict message for an update with a stale resourceVersion (registry/store.go
 // OptimisticLockErrorMsg).
@@ -32,6 +32,9 @@ const optimisticLockMessage = "the object has been modified; please apply your c
 const maxGenerateNameAttempts = 8
 
 func (q *request) createObject(p *sim.Proc) (*api.Response, error) {
+	if err := q.checkNoResourceVersion(); err != nil {
+		return nil, err
+	}
 	o := q.trackFieldOwnership(nil)
 	if o == nil {
 		return q.createWithFieldOwnership(p, nil, q.Object)

@@ -121,6 +121,7 @@ func (s *Server) dispatch(call *hardware.Call, r *api.Request) {
 		call.Fail(apierrors.NewGenericServerResponse(404, string(r.Verb), r.Resource.GroupResource(), r.Name, "", 0, true))
 		return
 	}
+	s.noteRealOperator(r)
 	if s.options.watchCache && needsWatchCacheOnDemand(r) {
 		s.whenWatchCacheSynced(r, func() { s.serveResource(call, r) })
 		return
@@ -217,8 +218,10 @@ func (q *request) respond(verb func(*sim.Proc) (*api.Response, error), p *sim.Pr
 
 // validateRequest rejects a request with an unknown subresource, a missing namespace or body, or an invalid patch.
 func (q *request) validateRequest() error {
+	// The client's copy of a CRD may be outdated. serveRareOrCustomResource repeats the check with the server's own.
+	hasClientsCRD := q.Resource.Definition != nil && q.Resource.Validator == nil
 	switch {
-	case !q.Resource.HasSubresource(q.Subresource), q.Subresource != "" && !servedSubresources[q.Subresource],
+	case !q.Resource.HasSubresource(q.Subresource) && !hasClientsCRD, q.Subresource != "" && !servedSubresources[q.Subresource],
 		q.Subresource != "" && !discovery.HasSubresource(q.Subresource, q.server.release.Minor):
 		return apierrors.NewGenericServerResponse(404, string(q.Verb), q.Resource.GroupResource(), q.Name, "", 0, false)
 	case !q.Resource.Namespaced:
@@ -242,6 +245,9 @@ var servedSubresources = map[string]bool{"status": true, "binding": true, "evict
 
 // execute executes a request that may block.
 func (q *request) execute(p *sim.Proc) (*api.Response, error) {
+	if err := q.decodeUserObject(); err != nil {
+		return nil, err
+	}
 	if err := q.callWebhooks(p); err != nil {
 		return nil, err
 	}

@@ -122,12 +122,9 @@ func (x *httpExchange) readObject() error {
 		return err
 	}
 	r, obj := x.request, read.Object
-	switch version := obj.GetResourceVersion(); {
-	case r.Verb == api.Update && obj.GetName() == "":
+	if r.Verb == api.Update && obj.GetName() == "" {
 		return apierrors.NewBadRequest(fmt.Sprintf(
 			"the name of the object (%s based on URL) was undeterminable: name must be provided", r.Name))
-	case r.Verb == api.Create && r.Subresource == "" && !r.DryRun && !r.Resource.IsReviewKind && version != "" && version != "0":
-		return newStatusError(500, "", "resourceVersion should not be set on objects to be created")
 	}
 	r.Object, r.Name = obj, cmp.Or(r.Name, obj.GetName())
 	return nil

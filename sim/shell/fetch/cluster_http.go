@@ -231,6 +231,7 @@ func (a *httpRequest) apiRequest() (*api.Request, func(*api.Response) string, er
 		return nil, nil, err
 	}
 	r.UserAgent = a.userAgent
+	r.FromUserProgram = true
 	r.Machine = a.Env.Machine.Name
 	r.User = "system:anonymous"
 	r.Impersonate = &api.Impersonation{User: "system:anonymous", Groups: []string{"system:unauthenticated"}}
