@@ -260,6 +260,6 @@ func (c *checker) withoutEffectsOfEvictionOrder(found []regression) ([]regressio
 	}
 	before, after := exposuresIn(cases, c.before...), exposuresIn(cases, c.changed)
 	return filter(found, func(r regression) bool {
-		return !isDoubtful(r) || after[r.exposureKey].longest() > before[r.exposureKey].longest()+toleratedGrowth
+		return !isDoubtful(r) || after[r.exposureKey].worstOutage().isWorseThan(before[r.exposureKey].worstOutage())
 	}), nil
 }

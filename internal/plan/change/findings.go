@@ -140,7 +140,7 @@ func (c *checker) caseFindings(found []regression) []Finding {
 			merged = append(merged, r)
 			continue
 		}
-		if r.longest() > merged[i].longest() {
+		if compareOutages(r.worstOutage(), merged[i].worstOutage()) > 0 {
 			merged[i].before = r.before
 		}
 		merged[i].outages = slices.Concat(merged[i].outages, r.outages)

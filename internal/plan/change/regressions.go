@@ -123,7 +123,7 @@ func (e exposure) severity() int {
 	return worst
 }
 
-// longest returns the length of the longest outage, in seconds.
+// longest returns the longest time for which the workload was down within a run, in seconds.
 func (e exposure) longest() float64 {
 	seconds := 0.0
 	for _, o := range e.outages {
@@ -132,24 +132,47 @@ func (e exposure) longest() float64 {
 	return seconds
 }
 
+// worstOutage returns the greatest outage by compareOutages, or the zero value if there is none.
+func (e exposure) worstOutage() outage {
+	if len(e.outages) == 0 {
+		return outage{}
+	}
+	return slices.MaxFunc(e.outages, compareOutages)
+}
+
+// compareOutages orders outages by their length. One that outlasts the run may never end, so it is greater than any that has ended.
+func compareOutages(a, b outage) int {
+	switch {
+	case a.StillDown == b.StillDown:
+		return cmp.Compare(a.Down, b.Down)
+	case a.StillDown:
+		return 1
+	}
+	return -1
+}
+
+// isWorseThan is like compareOutages, but ignores a difference in length of up to toleratedGrowth.
+func (o outage) isWorseThan(before outage) bool {
+	if o.StillDown != before.StillDown {
+		return o.StillDown
+	}
+	return o.Down > before.Down+toleratedGrowth
+}
+
 // regression is one way in which a category of disruptions harms a workload more after the change than before it.
 type regression struct {
 	exposureKey
 	rule     Rule
-	exposure         // only the cases that show the regression
-	before   float64 // the length of the longest outage before the change, in seconds
+	exposure        // only the cases that show the regression
+	before   outage // the worst outage before the change; zero if there was none
 }
 
-// worstCase returns the case with the longest outage or, for a BlockedDrain regression, the first drain that is blocked.
+// worstCase returns the case with the worst outage or, for a BlockedDrain regression, the first drain that is blocked.
 func (r regression) worstCase() *whatif.DisruptionResult {
 	if r.rule == BlockedDrain {
 		return r.blocks[0].caseResult
 	}
 	return r.worstOutage().caseResult
-}
-
-func (r regression) worstOutage() outage {
-	return slices.MaxFunc(r.outages, func(a, b outage) int { return cmp.Compare(a.Down, b.Down) })
 }
 
 // regressions compares the worst results before and after a change, for each workload and category of disruptions. Adding results to
@@ -164,7 +187,7 @@ func regressions(before, after exposures) []regression {
 		if blocks := filter(is.blocks, isNew); len(blocks) > 0 {
 			all = append(all, regression{exposureKey: key, rule: BlockedDrain, exposure: exposure{blocks: blocks}})
 		}
-		r := regression{exposureKey: key, before: was.longest()}
+		r := regression{exposureKey: key, before: was.worstOutage()}
 		switch {
 		case key.kind == drain && slices.ContainsFunc(was.blocks, block.isByPDB):
 			// A drain that was blocked had no outage to compare with.
@@ -175,7 +198,7 @@ func regressions(before, after exposures) []regression {
 			r.outages = filter(is.outages, func(o outage) bool { return o.State == worst })
 		default:
 			r.rule = LongerOutage
-			r.outages = filter(is.outages, func(o outage) bool { return o.Down > r.before+toleratedGrowth })
+			r.outages = filter(is.outages, func(o outage) bool { return o.isWorseThan(r.before) })
 		}
 		if len(r.outages) > 0 {
 			all = append(all, r)

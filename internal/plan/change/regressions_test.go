@@ -12,7 +12,15 @@ import (
 const web = "deployment/shop/web"
 
 func lose(target string, state whatif.State, seconds float64) *whatif.DisruptionResult {
-	return &whatif.DisruptionResult{Lost: target, Workloads: []whatif.DegradedWorkload{{Name: web, State: state, Down: seconds}}}
+	w := whatif.DegradedWorkload{Name: web, State: state, Down: seconds, StillDown: seconds == 600}
+	return &whatif.DisruptionResult{Lost: target, Workloads: []whatif.DegradedWorkload{w}}
+}
+
+// loseLate returns a loss whose outage begins the given number of seconds before the run ends, and outlasts it.
+func loseLate(target string, seconds float64) *whatif.DisruptionResult {
+	result := loseForGood(target, "A")
+	result.Workloads[0].Down = seconds
+	return result
 }
 
 // loseForGood returns a loss after which the pod does not come back.
@@ -49,6 +57,12 @@ func TestCasesOfOneKindAreComparedByTheirWorstResult(t *testing.T) {
 		{"another blocked drain", cases{blockedDrain("node/1")}, cases{blockedDrain("node/2")}, ""},
 		{"31 s longer", cases{lose("node/1", noPod, 341)}, cases{lose("node/1", noPod, 372)},
 			"This change lengthens the outage of shop/web from 5 min 41 s to 6 min 12 s when node 1 fails"},
+		{"a late outage that does not end", cases{lose("node/1", noPod, 341)}, cases{lose("node/1", noPod, 341), loseLate("node/2", 251)},
+			"This change turns an outage of shop/web that ends after 5 min 41 s into one that outlasts the run when node 2 fails (A)"},
+		{"a longer outage that does not end", cases{lose("node/1", noPod, 341)}, cases{loseLate("node/1", 500)},
+			"This change lengthens the outage of shop/web from 5 min 41 s to at least 8 min 20 s when node 1 fails (A)"},
+		{"an outage that now ends", cases{loseLate("node/1", 251)}, cases{lose("node/1", noPod, 341)}, ""},
+		{"an outage that did not end before", cases{loseLate("node/1", 251)}, cases{loseLate("node/2", 260)}, ""},
 		{"another kind", cases{lose("zone/a", noPod, 341)}, cases{lose("zone/a", noPod, 341), lose("node/1", noPod, 341)},
 			"This change leaves shop/web without a ready pod for 5 min 41 s when node 1 fails"},
 		{"several zones", nil, cases{lose("zone/c", noPod, 600), lose("zone/a", noPod, 600), lose("zone/b", noPod, 600)},

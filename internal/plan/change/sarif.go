@@ -104,7 +104,8 @@ var sarifRules = []sarifRule{
 		"The workload keeps its pods, but one lost node or zone takes down another workload that it depends on.",
 		"Make the other workload survive the failure, or let this one work without it."),
 	newSARIFRule(LongerOutage, "An outage lasts longer",
-		fmt.Sprintf("The workload's longest outage after a loss or during a drain grows by more than %d seconds.", toleratedGrowth),
+		fmt.Sprintf("The workload's longest outage after a loss or during a drain grows by more than %d seconds, or newly outlasts the run.",
+			toleratedGrowth),
 		"Check tolerationSeconds, the delays of probes, and whether the remaining nodes have room for the pods and match their constraints."),
 	newSARIFRule(BlockedDrain, "A workload blocks a drain",
 		"A PodDisruptionBudget never allows the eviction of one of the workload's pods, or an evicted pod does not go, so "+

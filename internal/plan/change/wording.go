@@ -23,8 +23,15 @@ func (c *checker) describe(r regression) string {
 	}
 	worst := r.worstOutage()
 	when := " when " + c.describeCasesWithReasons(r)
-	if r.rule == LongerOutage && r.before > 0 {
-		return fmt.Sprintf("This change lengthens the outage of %s from %s to %s%s", name, formatSeconds(r.before), c.describeLength(r), when)
+	if r.rule == LongerOutage && r.before.Down > 0 {
+		before := formatSeconds(r.before.Down)
+		if r.before.StillDown {
+			before = "at least " + before
+		}
+		if worst.StillDown && worst.Down <= r.before.Down+toleratedGrowth { // the observed length would not show that it is worse
+			return fmt.Sprintf("This change turns an outage of %s that ends after %s into one that outlasts the run%s", name, before, when)
+		}
+		return fmt.Sprintf("This change lengthens the outage of %s from %s to %s%s", name, before, c.describeLength(r), when)
 	}
 	subject := name + " is "
 	if c.isChange() {
@@ -69,7 +76,7 @@ func (c *checker) describeCasesWithReasons(r regression) string {
 
 // reasonFor says why an outage does not end, or why it affects nodes that were not lost. It returns "" for any other outage.
 func (c *checker) reasonFor(o outage) string {
-	if why := o.whyNotRecovered(); why != "" && c.lastsWholeRun(o.Down) {
+	if why := o.whyNotRecovered(); why != "" && o.StillDown {
 		return strings.TrimSuffix(runner.WithoutSchedulerAttempts(why), ".")
 	}
 	return o.SideEffect
@@ -116,11 +123,14 @@ func (c *checker) describeState(o outage) string {
 func (c *checker) describeLength(r regression) string {
 	longest := r.longest()
 	varies := slices.ContainsFunc(r.outages, func(o outage) bool { return o.Down < longest-toleratedGrowth })
-	switch {
-	case c.lastsWholeRun(longest) && varies:
-		return "as long as " + formatSeconds(c.ObserveFor.Seconds()) + " or more"
-	case c.lastsWholeRun(longest):
-		return "at least " + formatSeconds(c.ObserveFor.Seconds())
+	if c.lastsWholeRun(longest) {
+		longest = c.ObserveFor.Seconds()
+	}
+	switch outlastsRun := r.worstOutage().StillDown; {
+	case outlastsRun && varies:
+		return "as long as " + formatSeconds(longest) + " or more"
+	case outlastsRun:
+		return "at least " + formatSeconds(longest)
 	case varies:
 		return "as long as " + formatSeconds(longest)
 	}
