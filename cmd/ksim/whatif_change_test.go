@@ -274,3 +274,22 @@ func TestPullRequestsDocumentQuotesCurrentOutput(t *testing.T) {
 	findings, _, _ := strings.Cut(out, "\nASSUMED\n")
 	assert.Contains(t, document, "```\n"+findings+"```\n")
 }
+
+func TestAStuckRolloutAndItsCommandNameTheCause(t *testing.T) {
+	const (
+		claim = "---\n{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, " +
+			"spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}\n"
+		volume = "volumes: [{name: data, persistentVolumeClaim: {claimName: data}}],"
+	)
+	for _, test := range []struct{ before, after, want string }{
+		{"", "schedulerName: typo,", "the scheduler typo has not scheduled"},
+		{volume + "nodeSelector: {kubernetes.io/hostname: a1},", volume + "nodeSelector: {kubernetes.io/hostname: a2},", "Multi-Attach error"},
+	} {
+		writeChange(t, changeNodes("a1", "a2")+claim+changeDeployment("web", 1, test.before), changeDeployment("web", 1, test.after))
+		var report change.Report
+		decodeKsimOutput(t, &report, cli.ExitFailed, strings.Fields("whatif -f base.yaml --change change.yaml --lose node/a1 --for 1m -o json")...)
+		require.Len(t, report.Findings, 1)
+		assert.Contains(t, report.Findings[0].Message, test.want)
+		assert.Contains(t, runKsim(t, cli.ExitOK, splitShellWords(report.Findings[0].Command + " -o json")[1:]...), test.want)
+	}
+}

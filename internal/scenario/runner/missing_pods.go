@@ -27,9 +27,9 @@ type MissingPods struct {
 	Why      string `json:"why"` // the reason for one of the missing pods
 }
 
-// StartWarnings returns lines that say what was not in place when Prepare returned: missing pods, followed by outdated endpoints, statuses
-// and rules. Pods that are unschedulable, or that the input describes as failing, do not count. It returns nil in a graded drill, where
-// the lines could give away the root cause.
+// StartWarnings returns lines that say what was not in place when Prepare returned: missing pods, outdated endpoints, statuses and rules,
+// and stuck rollouts. Pods that are unschedulable, or that the input describes as failing, do not count as missing. It returns nil in a
+// graded drill, where the lines could give away the root cause.
 func (r *ScenarioRun) StartWarnings() []string {
 	return append(DescribeMissingPods(r.missingPods), r.backlog...)
 }
@@ -193,13 +193,19 @@ func (w awaitedWorkload) failureReason(pod *corev1.Pod, warnings map[types.UID]*
 		}
 		return ""
 	}
+	return podFailureReason(pod, warnings)
+}
+
+// podFailureReason returns the error that keeps a pod from starting, or "" if none is known.
+func podFailureReason(pod *corev1.Pod, warnings map[types.UID]*corev1.Event) string {
 	if failure := cmp.Or(containerFailure(pod), describeCrash(pod)); failure != "" {
 		return failure
 	}
 	if hasEnded(pod) {
 		return strings.TrimSuffix("pod "+pod.Name+" has ended: "+pod.Status.Message, ": ")
 	}
-	if event := warnings[pod.UID]; event != nil && event.Reason == "FailedMount" && pod.Status.Phase == corev1.PodPending {
+	event := warnings[pod.UID]
+	if event != nil && (event.Reason == "FailedMount" || event.Reason == "FailedAttachVolume") && pod.Status.Phase == corev1.PodPending {
 		return event.Reason + ": " + event.Message
 	}
 	return ""
@@ -207,13 +213,19 @@ func (w awaitedWorkload) failureReason(pod *corev1.Pod, warnings map[types.UID]*
 
 // waitReason says what one of the workload's pods is waiting for. pod is nil if it has not been created.
 func (w awaitedWorkload) waitReason(pod *corev1.Pod) string {
-	switch {
-	case pod == nil:
+	if pod == nil {
 		i := slices.IndexFunc(w.pods, func(pod *corev1.Pod) bool { return !isPodReady(pod) })
 		if i >= 0 && startsPodsInOrder(w.object) {
 			return "pod " + w.pods[i].Name + " is not ready, and the next one waits for it"
 		}
 		return "its controller has not created all pods"
+	}
+	return podWaitReason(pod)
+}
+
+// podWaitReason says what a pod that has not failed is waiting for.
+func podWaitReason(pod *corev1.Pod) string {
+	switch {
 	case pod.Spec.NodeName == "" && pod.Status.NominatedNodeName != "":
 		return "pod " + pod.Name + " waits for preempted pods to leave " + pod.Status.NominatedNodeName
 	case pod.Spec.NodeName == "":

@@ -113,6 +113,7 @@ func (r *ScenarioRun) Prepare() error {
 		if r.backlog, err = r.describeBacklog(); err != nil {
 			return err
 		}
+		r.backlog = append(r.backlog, r.describeStuckRollouts()...)
 	}
 	r.Kernel.RunExternalAction(func() {
 		r.scope.Emit(

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -206,6 +207,15 @@ func (r *ScenarioRun) findStuckRollouts() []StuckRollout {
 	return stuck
 }
 
+// describeStuckRollouts returns a line for each stuck rollout, for StartWarnings.
+func (r *ScenarioRun) describeStuckRollouts() []string {
+	var lines []string
+	for _, s := range r.rollouts.stuck {
+		lines = append(lines, fmt.Sprintf("at 0:00, %s/%s/%s is not up to date: %s", strings.ToLower(s.Kind), s.Namespace, s.Name, s.Why))
+	}
+	return lines
+}
+
 // rolloutObstacle says what keeps a workload from replacing its old pods, or returns "" if that is unknown.
 func (r *ScenarioRun) rolloutObstacle(workload api.Object) string {
 	const onDelete = "its update strategy is OnDelete"
@@ -260,10 +270,10 @@ func (r *ScenarioRun) podObstacle(namespace string, selector *metav1.LabelSelect
 			return strings.TrimSuffix(WithoutSchedulerAttempts(c.Message), ".")
 		}
 	}
-	if failure := containerFailure(newest); failure != "" {
-		return failure
+	if r.Scenario.Dump != nil && r.Scenario.Dump.PodFailure(newest) != "" {
+		return "the dump shows a pod failing: " + r.Scenario.Dump.PodFailure(newest)
 	}
-	return "a pod does not become ready"
+	return cmp.Or(podFailureReason(newest, r.latestWarnings()), podWaitReason(newest))
 }
 
 // WithoutSchedulerAttempts shortens the scheduler's message about an unschedulable pod. It removes the final part, which reports the
