@@ -282,6 +282,7 @@ func TestAStuckRolloutAndItsCommandNameTheCause(t *testing.T) {
 		volume = "volumes: [{name: data, persistentVolumeClaim: {claimName: data}}],"
 	)
 	for _, test := range []struct{ before, after, want string }{
+		{"", "readinessGates: [{conditionType: x.io/y}],", "waits for its readiness gate x.io/y"},
 		{"", "schedulerName: typo,", "the scheduler typo has not scheduled"},
 		{volume + "nodeSelector: {kubernetes.io/hostname: a1},", volume + "nodeSelector: {kubernetes.io/hostname: a2},", "Multi-Attach error"},
 	} {
@@ -291,5 +292,15 @@ func TestAStuckRolloutAndItsCommandNameTheCause(t *testing.T) {
 		require.Len(t, report.Findings, 1)
 		assert.Contains(t, report.Findings[0].Message, test.want)
 		assert.Contains(t, runKsim(t, cli.ExitOK, splitShellWords(report.Findings[0].Command + " -o json")[1:]...), test.want)
+	}
+}
+
+func TestANewGateOrSchedulerGivesANotice(t *testing.T) {
+	writeChange(t, "", changeDeployment("a", 1, "readinessGates: [{conditionType: x.io/ready}],")+
+		changeDeployment("b", 1, "schedulingGates: [{name: x.io/hold}],")+changeDeployment("c", 1, "schedulerName: other,"))
+	out := runKsim(t, cli.ExitFailed, strings.Fields("whatif --nodes 2x1 --change change.yaml --lose zone/a --for 1m -o json")...)
+	assert.Contains(t, out, "it waits for its readiness gate x.io/ready")
+	for _, absent := range []string{"readiness gate x.io/ready", "scheduling gate x.io/hold", "scheduler other"} {
+		assert.Contains(t, out, absent+" does not run in the copy")
 	}
 }

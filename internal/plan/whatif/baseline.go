@@ -159,7 +159,7 @@ type inventory struct {
 	customAnnotations map[string]map[string]string // the annotations of custom resources, by kind/namespace/name
 	podsAtEnd         map[types.UID]*corev1.Pod
 	assumed           []string
-	notices           []runner.Notice // features of the workloads' dependencies that are not modeled
+	notices           []runner.Notice // features of the workloads and their dependencies that are not modeled
 	notReadyPods      []MissingPod
 
 	backends map[api.Key]volumeBackend // by PersistentVolumeClaim
@@ -204,6 +204,7 @@ func (v *inventory) buildBaseline() (*Baseline, error) {
 	v.findAbsentWorkloads()
 	for _, c := range v.candidates {
 		v.classify(c)
+		v.noteAbsentControllers(c)
 		if err := v.findQuorumAndNeeds(c); err != nil {
 			return nil, err
 		}

@@ -129,6 +129,8 @@ func (v *inventory) whyNotReady(pods []*corev1.Pod) string {
 	}
 	for _, pod := range pods {
 		switch latest := v.latestVersionOf(pod); {
+		case runner.BlockingReadinessGate(latest) != "":
+			return "it waits for its readiness gate " + runner.BlockingReadinessGate(latest)
 		case !isServing(latest):
 			return runner.WithoutSchedulerAttempts(v.whyNotServing(latest))
 		case !isServing(pod):

@@ -230,6 +230,8 @@ func podWaitReason(pod *corev1.Pod) string {
 		return "pod " + pod.Name + " waits for preempted pods to leave " + pod.Status.NominatedNodeName
 	case pod.Spec.NodeName == "":
 		return "the scheduler " + pod.Spec.SchedulerName + " has not scheduled pod " + pod.Name
+	case BlockingReadinessGate(pod) != "":
+		return "pod " + pod.Name + " waits for its readiness gate " + BlockingReadinessGate(pod)
 	case pod.Status.Phase == corev1.PodRunning:
 		return "pod " + pod.Name + " is running but not ready"
 	}
@@ -239,6 +241,20 @@ func podWaitReason(pod *corev1.Pod) string {
 		}
 	}
 	return "pod " + pod.Name + " has not started on " + pod.Spec.NodeName
+}
+
+// BlockingReadinessGate returns the first readiness gate that keeps a pod unready although its containers are ready, or "".
+func BlockingReadinessGate(pod *corev1.Pod) string {
+	isTrue := map[corev1.PodConditionType]bool{}
+	for _, c := range pod.Status.Conditions {
+		isTrue[c.Type] = c.Status == corev1.ConditionTrue
+	}
+	for _, gate := range pod.Spec.ReadinessGates {
+		if isTrue[corev1.ContainersReady] && !isTrue[gate.ConditionType] {
+			return string(gate.ConditionType)
+		}
+	}
+	return ""
 }
 
 // startsPodsInOrder reports whether a workload creates a pod only when all earlier ones are ready.
