@@ -304,3 +304,23 @@ func TestANewGateOrSchedulerGivesANotice(t *testing.T) {
 		assert.Contains(t, out, absent+" does not run in the copy")
 	}
 }
+
+func TestWhatMayCutOffADependencyGivesANotice(t *testing.T) {
+	policy := func(app, direction string) string {
+		return fmt.Sprintf("---\n{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: %[1]s-%[2]s}, "+
+			"spec: {podSelector: {matchLabels: {app: %[1]s}}, policyTypes: [%[3]s]}}\n", app, strings.ToLower(direction), direction)
+	}
+	const service = "---\n{apiVersion: v1, kind: Service, metadata: {name: s}, spec: {selector: {app: db}, ports: [{port: 80, targetPort: 80}]}}\n"
+	web := strings.Replace(changeDeployment("web", 2, ""), "annotations: {}", "annotations: {ksim.dev/needs: s}", 1)
+	base := web + changeDeployment("db", 2, "") + service
+	args := strings.Fields("whatif --nodes 2x1 -f base.yaml --change change.yaml --lose zone/a --for 1m --strict -o json")
+
+	writeChange(t, base, policy("db", "Egress")+policy("web", "Ingress"))
+	runKsim(t, cli.ExitOK, args...)
+
+	writeChange(t, base, policy("db", "Ingress")+policy("web", "Egress")+strings.Replace(service, "targetPort: 80", "targetPort: nope", 1))
+	out := runKsim(t, cli.ExitFailed, args...)
+	assert.Contains(t, out, "NetworkPolicy default/db-ingress")
+	assert.Contains(t, out, "NetworkPolicy default/web-egress")
+	assert.Contains(t, out, "no pod of default/db has its targetPort nope")
+}

@@ -208,6 +208,7 @@ func (v *inventory) buildBaseline() (*Baseline, error) {
 		if err := v.findQuorumAndNeeds(c); err != nil {
 			return nil, err
 		}
+		v.noteObstaclesToNeeds(c)
 	}
 	v.excludeDependents()
 	b := &Baseline{NotExamined: append([]NotExamined{}, v.absent...), Idle: v.jobs(), SkippedFiles: []NotExamined{}, Ignored: []string{},

@@ -4,7 +4,14 @@ import (
 	"fmt"
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
 	"ksim/internal/scenario/runner"
+	"ksim/sim/api"
+	"ksim/sim/controlplane/controllers/endpointslice"
 )
 
 // addNotice records something that is not modeled, unless it has been recorded already.
@@ -37,5 +44,51 @@ func (v *inventory) noteAbsentControllers(c *candidate) {
 		}
 		v.addNotice(fmt.Sprintf("%s does not run in the copy, so the new pods of %s never become ready", absent, v.label(c.Name)),
 			"they may in a cluster that runs it")
+	}
+}
+
+// noteObstaclesToNeeds adds notices for what may keep a workload from reaching the workloads that it needs. A need does not say which
+// port is used, so it counts as met while there are ready pods.
+func (v *inventory) noteObstaclesToNeeds(c *candidate) {
+	for _, need := range c.Needs {
+		for _, provider := range v.candidates {
+			if slices.Contains(need.AnyOf, provider.Name) {
+				v.noteNetworkPolicies(c, networkingv1.PolicyTypeEgress)
+				v.noteNetworkPolicies(provider, networkingv1.PolicyTypeIngress)
+				v.noteUnknownTargetPorts(need, provider)
+			}
+		}
+	}
+}
+
+// noteNetworkPolicies adds a notice for each NetworkPolicy that isolates pods of a workload in the given direction.
+func (v *inventory) noteNetworkPolicies(c *candidate, direction networkingv1.PolicyType) {
+	for _, policy := range listObjects[*networkingv1.NetworkPolicy](v.clusterState, api.NetworkPolicies) {
+		if policy.Namespace != c.namespace() || !slices.Contains(policy.Spec.PolicyTypes, direction) {
+			continue
+		}
+		selector, err := metav1.LabelSelectorAsSelector(&policy.Spec.PodSelector)
+		if err == nil && slices.ContainsFunc(c.pods(), func(pod *corev1.Pod) bool { return selector.Matches(labels.Set(pod.Labels)) }) {
+			v.addNotice(fmt.Sprintf("the NetworkPolicy %s has no effect on whether a dependency counts as available", api.KeyOf(policy)),
+				"it may block the connections between a workload and one that it needs")
+		}
+	}
+}
+
+// noteUnknownTargetPorts adds a notice for each named targetPort of a needed Service that no pod of the provider has.
+func (v *inventory) noteUnknownTargetPorts(need Need, provider *candidate) {
+	pods := provider.pods()
+	for _, service := range listObjects[*corev1.Service](v.clusterState, api.Services) {
+		if service.Namespace != provider.namespace() || nameOfObject(service) != need.Name {
+			continue
+		}
+		for _, port := range service.Spec.Ports {
+			hasPort := func(pod *corev1.Pod) bool { return endpointslice.FindPort(pod, &port) != 0 }
+			if len(pods) > 0 && !slices.ContainsFunc(pods, hasPort) {
+				what := fmt.Sprintf("the Service %s counts as available, although no pod of %s has its targetPort %s",
+					api.KeyOf(service), v.label(provider.Name), port.TargetPort.String())
+				v.addNotice(what, fmt.Sprintf("connections to its port %d do not reach those pods", port.Port))
+			}
+		}
 	}
 }

@@ -149,7 +149,7 @@ func resolveServicePorts(service *corev1.Service, pod *corev1.Pod) []corev1.Endp
 	var ports []corev1.EndpointPort
 	for i := range service.Spec.Ports {
 		port := &service.Spec.Ports[i]
-		if number := findPort(pod, port); number != 0 {
+		if number := FindPort(pod, port); number != 0 {
 			ports = append(ports, corev1.EndpointPort{Name: port.Name, Port: number, Protocol: port.Protocol,
 				AppProtocol: port.AppProtocol})
 		}

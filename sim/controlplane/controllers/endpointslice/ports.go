@@ -13,8 +13,8 @@ import (
 	"k8s.io/utils/dump"
 )
 
-// findPort returns the pod's port number that a Service port targets, or 0 if there is none (FindPort).
-func findPort(pod *corev1.Pod, port *corev1.ServicePort) int32 {
+// FindPort returns the pod's port number that a Service port targets, or 0 if there is none (FindPort).
+func FindPort(pod *corev1.Pod, port *corev1.ServicePort) int32 {
 	if port.TargetPort.Type == intstr.Int {
 		return port.TargetPort.IntVal
 	}
@@ -48,7 +48,7 @@ func portsOf(service *corev1.Service, pod *corev1.Pod) []discoveryv1.EndpointPor
 	ports := []discoveryv1.EndpointPort{}
 	for i := range service.Spec.Ports {
 		port := &service.Spec.Ports[i]
-		if number := findPort(pod, port); number != 0 {
+		if number := FindPort(pod, port); number != 0 {
 			name, protocol := port.Name, port.Protocol
 			ports = append(ports, discoveryv1.EndpointPort{Name: &name, Protocol: &protocol, Port: &number,
 				AppProtocol: port.AppProtocol})
