@@ -131,6 +131,15 @@ func TestChangeReportsOnlyWhatBecameWorse(t *testing.T) {
 	members, budget := asStatefulSet(changeDeployment("db", 3, "")), changePDB("db", "db", "maxUnavailable: 1")
 	webBudget := changePDB("web", "web", "maxUnavailable: 1")
 	needsDB := strings.Replace(two, "annotations: {}", "annotations: {ksim.dev/needs: db}", 1)
+	quota := func(hard string) string {
+		return "---\n{apiVersion: v1, kind: ResourceQuota, metadata: {name: q}, spec: {hard: {" + hard + "}}}\n"
+	}
+	const (
+		limitRange = "---\n{apiVersion: v1, kind: LimitRange, metadata: {name: l}, spec: {limits: [{type: Container, max: {cpu: 500m}}]}}\n"
+		restricted = "---\n{apiVersion: v1, kind: Namespace, metadata: {name: default, labels: {pod-security.kubernetes.io/enforce: restricted}}}\n"
+		briefLoss  = "--lose zone/a --for 1m"
+	)
+	running, refused := nodes+changeDump("web", "a1", "b1"), []string{"not-replaceable web change.yaml:2"}
 	for _, test := range []struct {
 		name, base, change string
 		flags              string
@@ -176,6 +185,12 @@ func TestChangeReportsOnlyWhatBecameWorse(t *testing.T) {
 		{name: "a new workload that never runs", base: nodes, change: changeDeployment("web", 2, nowhere), flags: "--lose zone/a", failsUnexamined: true},
 		{name: "an unchanged workload that never runs", base: nodes + changeDeployment("old", 2, nowhere),
 			change: changeDeployment("old", 2, nowhere) + two, flags: "--lose zone/a"},
+		{name: "a quota that requires limits", base: running, change: quota("limits.memory: 1Gi"), flags: briefLoss, findings: refused},
+		{name: "a quota below the usage", base: running, change: quota("pods: 1"), flags: briefLoss, findings: refused},
+		{name: "a quota that is just enough", base: running, change: quota("pods: 2"), flags: briefLoss},
+		{name: "a quota that refused pods before", base: running + quota("pods: 1"), change: webBudget, flags: briefLoss},
+		{name: "a LimitRange below the requests", base: withCPUs(running, 1), change: limitRange, flags: briefLoss, findings: refused},
+		{name: "a stricter Pod Security level", base: running, change: restricted + webBudget, flags: briefLoss, findings: refused},
 		{name: "no replicas", base: nodes + two, change: changeDeployment("web", 0, ""), flags: "--lose zone/a"},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -104,6 +104,10 @@ type Request struct {
 	ManagedFields      bool   // responses include managedFields, and the client's writes are tracked in them
 	FieldValidation    string // for unknown fields in a patch: "Strict" rejects, "Warn" warns, "" ignores
 
+	// Replaces, in a dry run that creates an object, is an existing object whose usage ResourceQuotas leave out. Kubernetes has no such
+	// option; ksim uses it to ask whether a pod could be replaced.
+	Replaces Object
+
 	User        string         // the authenticated user, such as system:node:worker-1 or kubernetes-admin
 	Groups      []string       // the user's groups, taken from the organizations in the client certificate
 	Token       string         // bearer token; if set, it determines the identity instead of User

@@ -26,8 +26,9 @@ type Options struct {
 	Skipped []whatif.Disruption
 	// OnlyForRequirements lists the cases of the report that were simulated only for --require. They cause no findings.
 	OnlyForRequirements []*whatif.DisruptionResult
-	// RunWithoutLoss is the ksim command line that simulates the cluster with no loss or drain. NotReady findings cite it.
-	RunWithoutLoss string
+	// Command returns the ksim command line that simulates a disruption, or the undisturbed cluster for the zero value. Findings that come
+	// from no case cite it.
+	Command func(whatif.Disruption) string
 
 	Simulator Simulator
 }

@@ -30,7 +30,7 @@ func (c *checker) result(found []regression) *Result {
 		Assumed:     c.report.Assumed,
 	}
 	var waived []string
-	for _, f := range slices.Concat(c.notReadyFindings(), c.caseFindings(found)) {
+	for _, f := range slices.Concat(c.notReadyFindings(), c.notReplaceableFindings(), c.caseFindings(found)) {
 		if slices.Contains(c.report.Ignored, f.Workload) {
 			waived = appendMissing(waived, c.report.Label(f.Workload))
 		} else {
@@ -96,7 +96,7 @@ func (c *checker) notReadyFindings() []Finding {
 		}
 		message := fmt.Sprintf("%s %s (%s)%s.", subject, problem, strings.TrimSuffix(why, "."), culprit.hint)
 		all = append(all, Finding{Rule: NotReady, Workload: workload, Message: message, Cases: []string{},
-			Location: culprit.location, Command: c.RunWithoutLoss})
+			Location: culprit.location, Command: c.Command(whatif.Disruption{})})
 	}
 	for _, w := range c.report.NotExamined {
 		m := c.manifests.definitionOf(w.Name)
@@ -113,6 +113,29 @@ func (c *checker) notReadyFindings() []Finding {
 		if w.Replicas-w.Wanted > missingBefore && !c.wasNotExamined(w.Name) {
 			add(w.Name, fmt.Sprintf("has only %d of its %d pods ready although nothing has failed", w.Wanted, w.Replicas), w.Missing)
 		}
+	}
+	return all
+}
+
+// notReplaceableFindings returns a finding for each workload whose replacement pods the API server newly refuses.
+func (c *checker) notReplaceableFindings() []Finding {
+	var all []Finding
+	for _, w := range c.report.Workloads {
+		refused, before := w.RefusedReplacement, c.workloadBefore(w.Name)
+		if refused == nil || before != nil && before.RefusedReplacement != nil {
+			continue
+		}
+		subject := c.report.Label(w.Name)
+		if c.isChange() {
+			subject = "With this change, " + subject
+		}
+		location := c.blame(w.Name, nil, "").location
+		if m := c.manifests.changedAdmissionRule(w.Name); m != nil {
+			location = m.location()
+		}
+		all = append(all, Finding{Rule: NotReplaceable, Workload: w.Name, Cases: []string{}, Location: location,
+			Message: fmt.Sprintf("%s cannot replace a pod that it loses (%s).", subject, strings.TrimSuffix(refused.Why, ".")),
+			Command: c.Command(whatif.Disruption{Action: "drain", Target: "node/" + refused.Node})})
 	}
 	return all
 }

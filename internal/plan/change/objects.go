@@ -83,8 +83,11 @@ func differ(a, b api.Object) bool {
 	return errFirst != nil || errSecond != nil || !equality.Semantic.DeepEqual(first, second)
 }
 
-// effectiveFields returns an object without its status. Of the metadata it keeps only ksim's own annotations: Helm changes
-// the labels of every object with each version of a chart.
+// enforceLabel is the label of a Namespace that sets the Pod Security level to enforce.
+const enforceLabel = "pod-security.kubernetes.io/enforce"
+
+// effectiveFields returns an object without its status. Of the metadata it keeps only ksim's own annotations and the enforced Pod
+// Security level: Helm changes the labels of every object with each version of a chart.
 func effectiveFields(object api.Object) (map[string]any, error) {
 	fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(object)
 	if err != nil {
@@ -97,6 +100,7 @@ func effectiveFields(object api.Object) (map[string]any, error) {
 	annotations := maps.Clone(object.GetAnnotations())
 	maps.DeleteFunc(annotations, func(key, _ string) bool { return !strings.Contains(key, "ksim.dev/") })
 	fields["metadata"] = annotations
+	fields["podSecurity"] = []string{object.GetLabels()[enforceLabel], object.GetLabels()[enforceLabel+"-version"]}
 	return fields, nil
 }
 
@@ -153,6 +157,18 @@ func (all *manifests) changedObject(workload string) *manifest {
 // changedPDB returns a PodDisruptionBudget of a workload that the change creates or alters, or nil.
 func (all *manifests) changedPDB(workload string) *manifest {
 	return all.find(func(m *manifest) bool { return m.changed && all.isPDBOf(m, workload) })
+}
+
+// changedAdmissionRule returns a workload's Namespace, or a ResourceQuota or LimitRange in it, that the change creates or alters. It
+// returns nil if there is none.
+func (all *manifests) changedAdmissionRule(workload string) *manifest {
+	namespace := strings.Split(workload, "/")[1]
+	return all.find(func(m *manifest) bool {
+		if m.Kind == "Namespace" {
+			return m.changed && m.Name == namespace && m.Object.GetLabels()[enforceLabel] != ""
+		}
+		return m.changed && m.Namespace == namespace && (m.Kind == "ResourceQuota" || m.Kind == "LimitRange")
+	})
 }
 
 // isPDBOf reports whether an object is a PodDisruptionBudget that selects the pods of a workload.

@@ -84,6 +84,7 @@ type Rule string
 // The ways in which a change can make a workload worse. docs/pull-requests.md explains each one.
 const (
 	NotReady       Rule = "not-ready"
+	NotReplaceable Rule = "not-replaceable"
 	NoReadyPod     Rule = "no-ready-pod"
 	BelowQuorum    Rule = "below-quorum"
 	DependencyDown Rule = "dependency-down"

@@ -112,6 +112,9 @@ var sarifRules = []sarifRule{
 			"kubectl drain and node upgrades hang.",
 		"Run more replicas than the PodDisruptionBudget requires, or use maxUnavailable: 1. "+
 			"No pod may be selected by two PodDisruptionBudgets. Check preStop hooks and finalizers."),
+	newSARIFRule(NotReplaceable, "A workload's pods cannot be replaced",
+		"The workload's pods keep running, but the API server refuses new ones, so a pod that is lost or evicted does not come back.",
+		"Make the pod template satisfy the namespace's ResourceQuotas, LimitRanges and Pod Security level, or relax them."),
 	newSARIFRule(notExaminedRule, "A workload could not be examined",
 		"The workload does not run in the simulated copy of the cluster, so nothing is known about how it survives failures.",
 		"Fix the reason in the message, give ksim the objects that the workload needs with -f, or waive it with --ignore."),

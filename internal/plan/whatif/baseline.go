@@ -81,6 +81,9 @@ func RunBaseline(c *scenario.Copy, addNodes string, observeFor time.Duration, pr
 		}
 	}
 	slices.Sort(b.NodeResources)
+	if err := v.findRefusedReplacements(b); err != nil {
+		return nil, err
+	}
 	return b, nil
 }
 

@@ -16,6 +16,8 @@ type Workload struct {
 	Needs   []Need `json:"needs"`
 	// Parts names the controllers and standalone pods that make up the workload. Only an operator-managed workload can have several.
 	Parts []string `json:"parts"`
+	// RefusedReplacement is set by RunBaseline if the workload's pods could not be created again.
+	RefusedReplacement *RefusedReplacement `json:"refusedReplacement,omitempty"`
 	// QuorumIsInferred is true if the quorum comes from a PodDisruptionBudget instead of an annotation.
 	QuorumIsInferred bool `json:"-"`
 }

@@ -115,11 +115,14 @@ func (o *WhatifOptions) findings(runs *whatifRuns, original, changed *scenario.C
 	skipped []whatif.Disruption) (*change.Result, error) {
 	added := strings.Join(o.Add, ",")
 	options := change.Options{
-		ObserveFor:     o.For,
-		Skipped:        skipped,
-		RequireAll:     len(o.Require) > 0,
-		RunWithoutLoss: whatifCommand(changed, files, whatif.Disruption{AddNodes: added}, DefaultObservationTime),
-		Simulator:      runs,
+		ObserveFor: o.For,
+		Skipped:    skipped,
+		RequireAll: len(o.Require) > 0,
+		Command: func(e whatif.Disruption) string {
+			e.AddNodes = added
+			return whatifCommand(changed, files, e, DefaultObservationTime)
+		},
+		Simulator: runs,
 	}
 	for _, c := range report.Cases {
 		if !o.reportsOutageAfterLossOf(c.Lost) {

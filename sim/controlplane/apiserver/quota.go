@@ -59,7 +59,7 @@ func (q *request) admitQuota(p *sim.Proc, obj, old api.Object) error {
 		if old != nil && len(usage) == 0 {
 			continue
 		}
-		if err := q.checkQuota(one, obj, names, usage); err != nil {
+		if err := q.checkQuota(q.withoutReplacedUsage(one), obj, names, usage); err != nil {
 			return err
 		}
 		if !q.DryRun && slices.ContainsFunc(names, func(name corev1.ResourceName) bool { return !usage.Name(name, "").IsZero() }) {
@@ -67,6 +67,20 @@ func (q *request) admitQuota(p *sim.Proc, obj, old api.Object) error {
 		}
 	}
 	return q.chargeQuotas(p, charges, obj)
+}
+
+// withoutReplacedUsage returns a quota as it will be when the object in Request.Replaces has gone.
+func (q *request) withoutReplacedUsage(resourceQuota *corev1.ResourceQuota) *corev1.ResourceQuota {
+	if q.Replaces == nil || !quota.MatchesScopes(resourceQuota, q.Replaces) {
+		return resourceQuota
+	}
+	freed := quota.Usage(q.Resource, q.Replaces, q.server.now().Time)
+	reduced := resourceQuota.DeepCopy()
+	for name, used := range reduced.Status.Used { // any order: each resource is updated independently
+		used.Sub(freed[name])
+		reduced.Status.Used[name] = used
+	}
+	return reduced
 }
 
 // chargeQuotas writes all charges, or none if one of them exceeds its quota.

@@ -1,0 +1,68 @@
+package whatif
+
+import (
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"ksim/sim/api"
+)
+
+// RefusedReplacement says that the API server would not admit the replacement of a running pod.
+type RefusedReplacement struct {
+	Node string `json:"node"` // of the running pod
+	Why  string `json:"why"`  // the API server's error
+}
+
+// findRefusedReplacements sets RefusedReplacement in the workloads of b, from a dry run of one new pod for each controller. Admission
+// leaves running pods alone, so a run without a disruption does not show that a quota or a policy forbids them.
+func (v *inventory) findRefusedReplacements(b *Baseline) error {
+	var requests []api.Request
+	for _, c := range v.candidates {
+		for _, part := range c.parts {
+			i := slices.IndexFunc(part.pods, isServing)
+			if c.why != "" || i < 0 || hasKind(part.name, "pod") {
+				continue
+			}
+			old := part.pods[i]
+			requests = append(requests, api.Request{Verb: api.Create, Resource: api.Pods, Namespace: old.Namespace,
+				Object: part.replacementFor(old), Replaces: old})
+		}
+	}
+	results, err := v.run.DryRun(requests)
+	if err != nil {
+		return err
+	}
+	for i, err := range results {
+		// A failed call of a webhook is an internal error. Other errors, such as a webhook's refusal of dry runs, say nothing about the pod.
+		if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsInternalError(err) {
+			old := requests[i].Replaces.(*corev1.Pod)
+			b.Find(b.workloadOf(v.controllerOf(old))).RefusedReplacement = &RefusedReplacement{Node: old.Spec.NodeName, Why: err.Error()}
+		}
+	}
+	return nil
+}
+
+// replacementFor returns the pod that the controller would create in place of old, as far as it matters for admission.
+func (c *controllerWithPods) replacementFor(old *corev1.Pod) *corev1.Pod {
+	template := c.template.DeepCopy()
+	pod := &corev1.Pod{Spec: template.Spec, ObjectMeta: metav1.ObjectMeta{
+		GenerateName:    c.object.GetName() + "-",
+		Namespace:       old.Namespace,
+		Labels:          labels.Merge(old.Labels, template.Labels),
+		Annotations:     template.Annotations,
+		OwnerReferences: slices.Clone(old.OwnerReferences),
+	}}
+	if set, isStatefulSet := c.object.(*appsv1.StatefulSet); isStatefulSet {
+		for _, claim := range set.Spec.VolumeClaimTemplates {
+			source := corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: claim.Name + "-" + old.Name}}
+			pod.Spec.Volumes = slices.DeleteFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == claim.Name })
+			pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{Name: claim.Name, VolumeSource: source})
+		}
+	}
+	return pod
+}
