@@ -14,7 +14,12 @@ func newSweepCommand(s *cli.Streams) *cobra.Command {
 		Short: "Run a scenario with several values of a setting, and compare them",
 		Long: `Run a scenario once for each value of a setting, and print a column for each:
 how long user requests failed, how many pods were replaced, and when everything
-worked again.
+worked again. A probe's "time with errors" includes periods in which only some
+requests failed. "unavailable" adds up the longest gap between two successes in
+each such period.
+
+For your own file, the table also counts the steps and expectations that failed.
+They do not change the exit status.
 
 A setting that reacts faster has a cost, so ksim also tries each value on the
 same cluster when nothing fails: how many writes etcd gets per minute, how often

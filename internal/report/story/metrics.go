@@ -165,6 +165,23 @@ func trafficMetrics(run *RunRecord) []RunMetric {
 	return all
 }
 
+// TimesWithErrors returns, for each probe with failed requests, the total length of the periods in which some or all of them failed. If
+// only a share fails, as with one dead pod behind a Service, that is far longer than the time for which the probe counts as unavailable.
+func TimesWithErrors(run *RunRecord) []RunMetric {
+	var all []RunMetric
+	for _, probe := range run.Traffic {
+		var total MetricValue
+		for _, outage := range probe.Outages {
+			total.Value += (outage.End() - outage.From).Seconds()
+			total.IsLowerBound = outage.Ongoing
+		}
+		if probe.Failed > 0 {
+			all = append(all, RunMetric{Name: probe.Name + ": time with errors", Unit: unitDuration, MetricValue: total})
+		}
+	}
+	return all
+}
+
 func latencyMetrics(run *RunRecord) []RunMetric {
 	if run.Paused { // runs that were paused at different times would not be comparable
 		return nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -220,6 +221,8 @@ type sweepResult struct {
 	GuidelineViolations []runner.GuidelineViolation `json:"guidance,omitempty"`
 	// SetupError says why the run could not begin with these settings. There are no metrics then.
 	SetupError string `json:"setupError,omitempty"`
+	// Failures names each step that failed and each expectation that did not hold, with the evidence.
+	Failures []string `json:"failures,omitempty"`
 	// Warnings says what was not in place at the start of the run, what had not played out at its end, and which rate limits mattered.
 	Warnings []string `json:"warnings,omitempty"`
 	// ProbeGaps has a sentence for each probe whose figures are incomplete, because it could not send for some time.
@@ -241,8 +244,9 @@ func runSweepCombination(s *scenario.Scenario, seed uint64, progress func(time.D
 	if err != nil {
 		return nil, err
 	}
+	// An expectation is checked as it is written. A copy without its window measures when an "eventually" condition becomes true.
 	free := *s
-	free.Vary, free.Expect = nil, nil
+	free.Vary, free.Expect = nil, slices.Clone(s.Expect)
 	for _, e := range s.Expect {
 		if e.Eventually != "" {
 			free.Expect = append(free.Expect, e.AsMeasurement())
@@ -257,16 +261,14 @@ func runSweepCombination(s *scenario.Scenario, seed uint64, progress func(time.D
 		c.SetupError = o.Result.SetupError.Error()
 		return c, nil
 	}
-	for _, e := range o.Expectations {
-		until := story.MetricValue{Value: e.T.Seconds()}
-		if e.Verdict == runner.VerdictFail {
-			until = story.NotReached(e.Evidence())
-		}
-		if e.IsMeasurement || e.Verdict == runner.VerdictFail {
-			c.Metrics = append(c.Metrics, sweepMetric{story.RunMetric{Name: e.Name, Unit: "time", MetricValue: until}, false})
+	for i, e := range o.Expectations {
+		if i >= len(s.Expect) && i < len(free.Expect) {
+			c.addMeasurement(&e)
+		} else if e.Verdict == runner.VerdictFail {
+			c.Failures = append(c.Failures, e.Name+": "+e.Evidence())
 		}
 	}
-	for _, f := range story.RunMetrics(o) {
+	for _, f := range slices.Concat(story.TimesWithErrors(o), story.RunMetrics(o)) {
 		c.Metrics = append(c.Metrics, sweepMetric{f, false})
 	}
 	c.Warnings = o.Caveats()
@@ -282,6 +284,17 @@ func runSweepCombination(s *scenario.Scenario, seed uint64, progress func(time.D
 		return nil, err
 	}
 	return c, nil
+}
+
+// addMeasurement adds the time at which the condition of an "eventually" expectation became true.
+func (c *sweepResult) addMeasurement(e *runner.ExpectationResult) {
+	until := story.MetricValue{Value: e.T.Seconds()}
+	if e.Verdict == runner.VerdictFail {
+		until = story.NotReached(e.Evidence())
+	}
+	if e.IsMeasurement || e.Verdict == runner.VerdictFail {
+		c.Metrics = append(c.Metrics, sweepMetric{story.RunMetric{Name: e.Name, Unit: "time", MetricValue: until}, false})
+	}
 }
 
 // To measure costs, a cluster is observed for faultFreeRunDuration without faults. In another run, a healthy worker is isolated
@@ -326,6 +339,12 @@ func (c *sweepResult) measureFaultFreeOverhead(s *scenario.Scenario, seed uint64
 	add("etcd writes per minute", float64(record.After.Etcd.Revision-record.Before.Etcd.Revision)/faultFreeRunDuration.Minutes())
 	newLeader := func(c story.StateChange) bool { return c.Kind == story.LeaderChange && !c.Leaderless() }
 	add("leader changes in 5 minutes", count(record, newLeader))
+	nodeLost := func(c story.StateChange) bool { return c.Kind == story.NodeChange && c.State != story.NodeReady }
+	if n := count(record, nodeLost); n > 0 {
+		c.Misleading = append(c.Misleading, story.InflectForCount(int(n),
+			"Even without any fault, a node became NotReady {n} {time|times} in 5 minutes, so false alarms were not counted."))
+		return nil
+	}
 	if len(s.Spec.Workers()) == 0 {
 		return nil
 	}
@@ -336,7 +355,6 @@ func (c *sweepResult) measureFaultFreeOverhead(s *scenario.Scenario, seed uint64
 	if err != nil {
 		return err
 	}
-	nodeLost := func(c story.StateChange) bool { return c.Kind == story.NodeChange && c.State != story.NodeReady }
 	add(falseAlarmsRow, count(record, nodeLost))
 	return nil
 }
@@ -355,6 +373,10 @@ func printSweep(page layout.Page, scenario string, columns []*sweepResult) {
 	for i, set := range columns[0].Settings {
 		name, _, _ := strings.Cut(set, "=")
 		row(settingLabel(columns[0].Settings, i), func(c *sweepResult) string { return c.Settings[i][len(name)+1:] })
+	}
+	if slices.ContainsFunc(columns, func(c *sweepResult) bool { return len(c.Failures) > 0 }) {
+		rows = append(rows, []string{""})
+		row("failed steps and expectations", (*sweepResult).formatFailureCount)
 	}
 	for _, costs := range []bool{false, true} {
 		rows = append(rows, []string{""})
@@ -393,9 +415,21 @@ func printSweep(page layout.Page, scenario string, columns []*sweepResult) {
 	page.Print("\nTo see the first of the runs:\n  %s", layout.WithNonBreakingSpaces(columns[0].RunCommand))
 }
 
-// caveats returns the run's warnings, and a sentence for each gap in its probes, each misleading figure and each input that is not modelled.
+func (c *sweepResult) formatFailureCount() string {
+	if c.SetupError != "" {
+		return "no run"
+	}
+	return strconv.Itoa(len(c.Failures))
+}
+
+// caveats returns the run's failures and warnings, and a sentence for each gap in its probes, each misleading figure and each
+// input that is not modelled.
 func (c *sweepResult) caveats() []string {
-	all := slices.Concat(c.Warnings, c.ProbeGaps, c.Misleading)
+	var all []string
+	for _, failure := range c.Failures {
+		all = append(all, "✗ "+printable.EscapeLine(failure))
+	}
+	all = slices.Concat(all, c.Warnings, c.ProbeGaps, c.Misleading)
 	for _, n := range c.Unmodeled {
 		// The machine on which an input is first met can differ from column to column.
 		n.Machine = ""
