@@ -304,9 +304,9 @@ func sleep(c *program.Call) int {
 	return 0
 }
 
-// parseSleep parses a duration argument of sleep or timeout. "infinity" yields sim.NoTimeout.
+// parseSleep parses a duration argument of sleep or timeout. "infinity" and huge numbers yield sim.NoTimeout.
 func parseSleep(text string) (time.Duration, bool) {
-	if word := strings.ToLower(text); word == "infinity" || word == "inf" {
+	if word := strings.ToLower(text); word == "infinity" || word == "inf" || isLongerThanAnyRun(text) {
 		return sim.NoTimeout, true
 	}
 	days := time.Duration(1)
@@ -318,6 +318,17 @@ func parseSleep(text string) (time.Duration, bool) {
 	}
 	length, err := time.ParseDuration(text)
 	return length * days, err == nil && length >= 0
+}
+
+// isLongerThanAnyRun reports whether an argument of sleep is a whole number of more than ten years, such as 9999999999 or 999999d. It may
+// be too large for a time.Duration.
+func isLongerThanAnyRun(text string) bool {
+	const day = 24 * time.Hour
+	units := map[string]time.Duration{"": time.Second, "s": time.Second, "m": time.Minute, "h": time.Hour, "d": day}
+	suffix := strings.TrimLeft(text, "0123456789")
+	unit, isUnit := units[suffix]
+	count, _ := strconv.ParseInt(strings.TrimSuffix(text, suffix), 10, 64) // On overflow, count is the largest int64.
+	return isUnit && count > int64(3650*day/unit)
 }
 
 func cd(c *program.Call) int {
