@@ -50,6 +50,19 @@ func TestRealPortMirrorsSimulatedPort(t *testing.T) {
 	assert.Equal(t, "ok", direct.mustDo(t, "GET", "/readyz", ""), "the same port is open again")
 }
 
+func TestARealClientThatWatchesACustomResourceCountsAsItsOperator(t *testing.T) {
+	c := simtest.Start(t, simtest.Options{Speed: simtest.OnDemand, Strict: true})
+	definition, err := os.ReadFile("testdata/chart/crds/widgets.yaml")
+	require.NoError(t, err)
+	c.Run("kubectl apply -f - <<END\n" + string(definition) + "END\nsleep 1")
+	operator := clientForKubeconfigContext(t, c.Kubeconfig, "ksim")
+	watch, err := operator.openResponseStream(t.Context(), "GET", "/apis/example.com/v1/widgets?watch=true", "")
+	require.NoError(t, err)
+	defer watch.Close()
+	const widget = `{"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "one"}}`
+	assert.NotContains(t, c.Run("echo '"+widget+"' | kubectl create -f - 2>&1"), "no operator runs")
+}
+
 func TestPortThatAnotherProgramHasTakenGivesOneWarning(t *testing.T) {
 	l := newServedSession(t)
 	direct := clientForKubeconfigContext(t, l.ClientConfig.Kubeconfig, "cp-2")
