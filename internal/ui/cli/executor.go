@@ -279,7 +279,7 @@ func (w *Executor) RunOne(in *ScenarioInput, o runner.Options) (*story.RunRecord
 	w.hasResults.Store(true)
 	run.Source, run.File = in.Source, in.File()
 	run.StoppedByUser = o.StopAt > 0 && run.Duration >= o.StopAt
-	run.NeedsFiles = len(in.sources) > 1 && !in.holdsKubernetesObjects
+	run.NeedsFiles = len(in.sources) > 1
 	if len(in.Overrides()) > 0 && in.File() == "" {
 		for _, warning := range in.WarningsBesidesNotices() {
 			run.Warnings = append(run.Warnings, warning.Message)
