@@ -288,7 +288,7 @@ func FromManifests(files []Source, set ...Param) (*Scenario, error) {
 		if condition == "" || seen[object] {
 			continue
 		}
-		expected = append(expected, entry{Name: object + " is up", Finally: condition})
+		expected = append(expected, entry{Name: object + " " + describeReadyCondition(o.Resource.Plural), Finally: condition})
 		if !seen[o.Namespace] {
 			steps = append(steps, entry{Name: "the pods in " + o.Namespace, Run: "kubectl get pods -o wide -n " + o.Namespace})
 		}
@@ -324,4 +324,15 @@ func readyCondition(plural, namespace, name string) string {
 		return fmt.Sprintf(`pods.exists(%s && (o.status.phase == "Succeeded" || [o].ready().size() == 1))`, which)
 	}
 	return ""
+}
+
+// describeReadyCondition says what readyCondition checks, in words that follow the object's name.
+func describeReadyCondition(plural string) string {
+	switch plural {
+	case "jobs":
+		return "has no failed pod"
+	case "pods":
+		return "is ready or has succeeded"
+	}
+	return "is fully ready"
 }

@@ -263,7 +263,7 @@ func (c *Copy) scenarioExpecting(workloads []api.Object, set []Param) (*Scenario
 	for _, w := range workloads {
 		resource := api.ResourceOf(w)
 		fmt.Fprintf(&text, "  - %s\n", asJSON(map[string]string{
-			"name":    fmt.Sprintf("%s %s is up", strings.ToLower(resource.GVK.Kind), api.KeyOf(w)),
+			"name":    fmt.Sprintf("%s %s %s", strings.ToLower(resource.GVK.Kind), api.KeyOf(w), describeReadyCondition(resource.Plural)),
 			"finally": readyCondition(resource.Plural, w.GetNamespace(), w.GetName())}))
 	}
 	return Parse(Source{Name: first, Data: []byte(text.String()), Copy: &enlarged, generated: true}, set...)
