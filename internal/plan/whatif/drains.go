@@ -86,6 +86,9 @@ func (t *Tracker) podsSelectedBy(budget *policyv1.PodDisruptionBudget) []*corev1
 
 // whyPDBBlocks explains why a PodDisruptionBudget that selects the given pods allows no eviction.
 func whyPDBBlocks(budget *policyv1.PodDisruptionBudget, selected []*corev1.Pod) string {
+	if budget.Spec.MinAvailable == nil && budget.Spec.MaxUnavailable == nil {
+		return "has neither minAvailable nor maxUnavailable, so it allows no eviction"
+	}
 	if dump.NeedsReplicaCount(budget) {
 		for _, pod := range selected {
 			if controller := controllerWithoutReplicaCount(pod); controller != "" {

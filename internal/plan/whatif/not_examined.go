@@ -114,7 +114,23 @@ func (v *inventory) whyPodsAreMissing(c *candidate) string {
 	if len(pods) >= c.Replicas {
 		return "its pods become unready at times"
 	}
-	return cmp.Or(v.whyCreationFails(c), "its controller has not created all pods")
+	return cmp.Or(v.whyCreationFails(c), v.whyTerminatingPodIsAwaited(c), "its controller has not created all pods")
+}
+
+// whyTerminatingPodIsAwaited names a Terminating pod that a StatefulSet or DaemonSet of the workload cannot replace yet. It returns ""
+// if there is none.
+func (v *inventory) whyTerminatingPodIsAwaited(c *candidate) string {
+	for _, pod := range listObjects[*corev1.Pod](v.clusterState, api.Pods) {
+		part := v.controllerOf(pod)
+		if pod.DeletionTimestamp == nil || !hasKind(part, "statefulset", "daemonset") || !slices.Contains(c.Parts, part) {
+			continue
+		}
+		if isOnLostNode(pod, v.dump) {
+			return "its pod " + pod.Name + " stays Terminating, because the node " + pod.Spec.NodeName + " is already lost"
+		}
+		return "its pod " + pod.Name + " is Terminating, and is replaced only when it has gone"
+	}
+	return ""
 }
 
 // whyNotReady finds the first of the given pods that is not ready at the start or at the end of the run, and explains why. A failure

@@ -1,0 +1,36 @@
+package integration_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// replaceFirst edits the first match in the YAML that has been added so far.
+func (c *testCluster) replaceFirst(old, replacement string) {
+	text := strings.Replace(c.String(), old, replacement, 1)
+	c.Reset()
+	c.WriteString(text)
+}
+
+func TestPDBWithoutALimitIsExplained(t *testing.T) {
+	c := newTestCluster("")
+	c.addPods(testPods{app: "web", nodes: "a b", kind: "ReplicaSet"})
+	c.addPDB("web", "web", "")
+	_, result, _ := c.simulate(t, "drain", "node/a")
+	require.Len(t, result.BlockedDrains, 1)
+	assert.Contains(t, result.BlockedDrains[0].Why, "neither minAvailable nor maxUnavailable")
+}
+
+func TestTerminatingPodOnALostNodeIsExplained(t *testing.T) {
+	c := newTestCluster("")
+	c.replaceFirst(`status: "True"`, "status: Unknown")
+	c.addPods(testPods{app: "db", nodes: "b a c", kind: "StatefulSet"})
+	c.replaceFirst("uid: db-1,", `uid: db-1, deletionTimestamp: "2020-01-01T00:00:00Z", deletionGracePeriodSeconds: 30,`)
+	_, b, err := c.runBaseline(t)
+	require.NoError(t, err)
+	require.Len(t, b.Workloads, 1)
+	assert.Equal(t, "its pod db-1 stays Terminating, because the node a is already lost", b.Workloads[0].Missing)
+}
