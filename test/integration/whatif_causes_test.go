@@ -34,3 +34,28 @@ func TestTerminatingPodOnALostNodeIsExplained(t *testing.T) {
 	require.Len(t, b.Workloads, 1)
 	assert.Equal(t, "its pod db-1 stays Terminating, because the node a is already lost", b.Workloads[0].Missing)
 }
+
+func TestPodWhoseReplacementIsRefusedIsMissing(t *testing.T) {
+	c := newTestCluster("")
+	c.addPods(testPods{app: "web", nodes: "a b", kind: "ReplicaSet"})
+	c.add(`{apiVersion: v1, kind: ResourceQuota, metadata: {name: q, uid: q}, spec: {hard: {count/pods: "1"}}}`)
+	_, _, hit := c.simulate(t, "drain", "node/a")
+	require.Len(t, hit["web"].NotRescheduled, 1)
+	assert.Equal(t, "default/web-0", hit["web"].NotRescheduled[0].Pod)
+	assert.Contains(t, hit["web"].NotRescheduled[0].Why, "exceeded quota")
+}
+
+func TestPodThatWaitsForItsPredecessorIsMissing(t *testing.T) {
+	c := newTestCluster("")
+	c.add(`{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: db, uid: db}, spec: {replicas: 3, selector: {matchLabels: {of: db}},
+  template: {metadata: {labels: {of: db}}, spec: {containers: [{name: db, image: db}]}}}}`)
+	c.addPods(testPods{app: "db", nodes: "a b c", kind: "StatefulSet"})
+	c.makeFirstPodUnready()
+	_, _, hit := c.simulate(t, "drain", "node/b")
+	require.Len(t, hit["db"].NotRescheduled, 1)
+	assert.Contains(t, hit["db"].NotRescheduled[0].Why, "waits for db-0")
+}
+
+func (c *testCluster) makeFirstPodUnready() {
+	c.replaceFirst(`Running, conditions: [{type: Ready, status: "True"`, `Running, conditions: [{type: Ready, status: "False"`)
+}

@@ -16,7 +16,7 @@ import (
 )
 
 // missingPods returns, for each workload, the pods that are not serving and the reason for each. It leaves out the pods
-// that were not serving at the start either.
+// that were not serving at the start either. If a replacement has not been created, the old pod is listed in its place.
 func (t *Tracker) missingPods() map[*workloadStats][]MissingPod {
 	list := map[*workloadStats][]MissingPod{}
 	exists := map[string]bool{}
@@ -39,6 +39,10 @@ func (t *Tracker) missingPods() map[*workloadStats][]MissingPod {
 			if pod, standalone := strings.CutPrefix(part, "pod/"); standalone && !exists[part] {
 				list[w] = append(list[w], MissingPod{pod, whyNotReplaced(w.Name)})
 			}
+		}
+		if unexplained := w.expected - w.ready - len(list[w]); unexplained > 0 {
+			unreplaced := t.unreplacedPods(w, list[w])
+			list[w] = append(list[w], unreplaced[:min(unexplained, len(unreplaced))]...)
 		}
 	}
 	return list
