@@ -200,6 +200,21 @@ func (d *Dump) isNodeNotReady(name string) bool {
 // longestOverdueDeletion is how long a pod may outlive its grace period before it counts as stuck. A heuristic: a kubelet needs seconds.
 const longestOverdueDeletion = 5 * time.Minute
 
+// longestIgnoredGracePeriod is how long a Terminating pod may still run without affecting a result. Losses begin after that time.
+const longestIgnoredGracePeriod = time.Minute
+
+// remainingGracePeriod returns how long a pod may still take to stop, or 0 if it is not Terminating.
+func (d *Dump) remainingGracePeriod(pod *corev1.Pod) time.Duration {
+	if pod.DeletionTimestamp == nil {
+		return 0
+	}
+	remaining := pod.DeletionTimestamp.Sub(d.takenAt)
+	if seconds := pod.DeletionGracePeriodSeconds; seconds != nil { // takenAt may be minutes too early
+		remaining = min(remaining, time.Duration(*seconds)*time.Second)
+	}
+	return max(remaining, 0)
+}
+
 // cleanPod resets the status of a scheduled pod so that it starts again on its node. Terminated pods are left
 // unchanged.
 func (d *Dump) cleanPod(pod *corev1.Pod, notes *caveatSet) {
@@ -223,6 +238,10 @@ func (d *Dump) cleanPod(pod *corev1.Pod, notes *caveatSet) {
 	if isOverdue && api.ForeignFinalizer(pod.Finalizers) == "" {
 		notes.add("pods that are stuck Terminating (%s) disappear in the copy, and are replaced. In the real cluster, they hold up "+
 			"the drain of their node, and their PDBs may allow no eviction", name)
+	}
+	if d.remainingGracePeriod(pod) > longestIgnoredGracePeriod {
+		notes.add("Terminating pods with a long grace period (%s) stop at once in the copy. In the real cluster, they may keep "+
+			"their resources and hold up the drain of their node until that period ends", name)
 	}
 	if finalizer := api.ForeignFinalizer(pod.Finalizers); finalizer != "" && managerOf(pod).Kind != "DaemonSet" {
 		notes.add("nothing in the copy removes the finalizer "+strings.ReplaceAll(finalizer, "%", "%%")+

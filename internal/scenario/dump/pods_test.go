@@ -99,3 +99,11 @@ func TestDamagedFilesOfAFolderAreSkippedWhole(t *testing.T) {
 		assert.Equal(t, 1, d.Nodes(), name)
 	}
 }
+
+func TestOnlyALongRemainingGracePeriodGivesANotice(t *testing.T) {
+	for seconds, want := range map[string]bool{"30": false, "7200": true} {
+		d := mustRead(t, `{apiVersion: v1, kind: Pod, metadata: {name: old, namespace: shop, creationTimestamp: "2026-01-01T12:00:00Z",
+  deletionTimestamp: "2026-01-01T14:00:00Z", deletionGracePeriodSeconds: `+seconds+`}, spec: {nodeName: m}}`)
+		assert.Equal(t, want, strings.Contains(strings.Join(d.NotModelled, "\n"), "long grace period (shop/old)"), seconds)
+	}
+}
