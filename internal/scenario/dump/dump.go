@@ -129,6 +129,7 @@ func Read(files []File, o Options) (*Dump, error) {
 	d.stripRuntimeState(notes)
 	d.keysInFiles = maps.Clone(d.objectStore.indexByKey)
 	d.synthesizeMissing(notes)
+	d.inferDefaultPriorityClass(notes)
 	d.addDefaultTolerations(notes)
 	d.dropUnservedAPIServices(notes)
 	if err := d.extractWebhooks(notes); err != nil {

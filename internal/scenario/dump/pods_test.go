@@ -107,3 +107,17 @@ func TestOnlyALongRemainingGracePeriodGivesANotice(t *testing.T) {
 		assert.Equal(t, want, strings.Contains(strings.Join(d.NotModelled, "\n"), "long grace period (shop/old)"), seconds)
 	}
 }
+
+func TestAPriorityClassThatTheTemplateLacksIsNotLostSilently(t *testing.T) {
+	const set = `{apiVersion: apps/v1, kind: ReplicaSet, metadata: {name: web, namespace: shop}, spec: {selector: {matchLabels: {app: web}},
+  template: {metadata: {labels: {app: web}}, spec: {containers: [{name: a, image: a}]}}}}`
+	pod := podYAML("ReplicaSet", "web", "web-x", "nodeName: m, priority: 7, priorityClassName: gold")
+	d := mustRead(t, set, pod)
+	assert.Equal(t, "gold", d.defaultPriorityClass())
+	assert.Contains(t, strings.Join(d.Assumed, "\n"), "gold is the global default")
+	assert.NotContains(t, strings.Join(d.NotModelled, "\n"), "priority class")
+
+	d = mustRead(t, set, pod, `{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: gold}, value: 7}`)
+	assert.Empty(t, d.defaultPriorityClass())
+	assert.Contains(t, strings.Join(d.NotModelled, "\n"), "a priority class that their template lacks (shop/web)")
+}
