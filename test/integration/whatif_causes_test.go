@@ -59,3 +59,45 @@ func TestPodThatWaitsForItsPredecessorIsMissing(t *testing.T) {
 func (c *testCluster) makeFirstPodUnready() {
 	c.replaceFirst(`Running, conditions: [{type: Ready, status: "True"`, `Running, conditions: [{type: Ready, status: "False"`)
 }
+
+// clusterWithPrimary returns a cluster in which web needs a Service that selects only db-0, by the given label.
+func clusterWithPrimary(label string) *testCluster {
+	c := newTestCluster("")
+	c.addPods(testPods{app: "db", nodes: "a b", kind: "StatefulSet"})
+	c.replaceFirst("of: db,", "of: db, "+label+",")
+	c.add(`{apiVersion: v1, kind: Service, metadata: {name: primary, uid: primary}, spec: {selector: {%s}, ports: [{port: 5432}]}}`, label)
+	c.addPods(testPods{app: "web", nodes: "c", kind: "ReplicaSet", annotations: "ksim.dev/needs: primary"})
+	return c
+}
+
+func TestServiceOfOnePodIsDownWithThatPod(t *testing.T) {
+	c := clusterWithPrimary("statefulset.kubernetes.io/pod-name: db-0")
+	_, _, hit := c.simulate(t, "drain", "node/a")
+	assert.Equal(t, []string{"pod/default/db-0"}, hit["web"].Needs)
+	assert.True(t, hit["web"].Recovers)
+
+	_, _, hit = c.simulate(t, "lose", "node/b")
+	assert.NotContains(t, hit, "web")
+
+	c.makeFirstPodUnready()
+	_, b, err := c.runBaseline(t)
+	require.NoError(t, err)
+	assert.Contains(t, reasonsByName(b.NotExamined)["replicaset/default/web"], "it needs the pod default/db-0")
+}
+
+func TestAddressOfOnePodIsDownWithThatPod(t *testing.T) {
+	c := newTestCluster("")
+	c.add(`{apiVersion: v1, kind: Service, metadata: {name: db, uid: sql}, spec: {selector: {of: db}, clusterIP: None, ports: [{port: 5432}]}}`)
+	c.addPods(testPods{app: "db", nodes: "a b", kind: "StatefulSet", annotations: "container.ksim.dev/db: ports=5432"})
+	c.replaceFirst("nodeName: a,", "nodeName: a, hostname: db-0, subdomain: db,")
+	c.addPods(testPods{app: "web", nodes: "c", kind: "ReplicaSet", annotations: "container.ksim.dev/web: needs=db-0.db:5432"})
+	_, _, hit := c.simulate(t, "lose", "node/a")
+	assert.Equal(t, []string{"pod/default/db-0"}, hit["web"].Needs)
+}
+
+func TestServiceThatSelectsARoleGivesANotice(t *testing.T) {
+	_, b, err := clusterWithPrimary("role: primary").runBaseline(t)
+	require.NoError(t, err)
+	require.NotEmpty(t, b.Notices)
+	assert.Contains(t, b.Notices[len(b.Notices)-1].What, "selects only 1 of the 2 pods")
+}

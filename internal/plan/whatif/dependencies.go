@@ -41,6 +41,7 @@ func (v *inventory) findNeeds(c *candidate) error {
 					return v.annotationError(a, "no Service has the address "+need.Address)
 				}
 				v.addServiceNeed(c, service)
+				v.addNeedOfAddressedPod(c, need.Address, service)
 			}
 		}
 	}
@@ -142,7 +143,7 @@ func (v *inventory) addServiceNeed(c *candidate, service *corev1.Service) {
 			need.AnyOf = append(need.AnyOf, other.Name)
 		}
 	}
-	c.addNeed(need)
+	v.addNeedOfSelectedPods(c, need, service)
 }
 
 // addNeed adds a dependency to the workload, unless it is already listed or the workload is itself one of its providers.

@@ -64,7 +64,7 @@ type DegradedWorkload struct {
 	Below  float64 `json:"below"` // seconds with fewer ready pods than wanted
 	// Down is the number of seconds in which it had no ready pod, was below its quorum, or needed a workload that was down.
 	Down           float64      `json:"down"`
-	Needs          []string     `json:"needs"` // the workloads that it needs and that were down
+	Needs          []string     `json:"needs"` // the workloads, pods and nodes that it needs and that were down
 	Recovers       bool         `json:"recovers"`
 	StillDown      bool         `json:"stillDown,omitempty"` // it was down when the run ended, so Down is a lower bound
 	NotRescheduled []MissingPod `json:"notRescheduled"`

@@ -22,6 +22,7 @@ type Tracker struct {
 	workloads            []*workloadStats // sorted by name
 	byName, byPart       map[string]*workloadStats
 	workloadByServingPod map[types.UID]*workloadStats // the workload of each pod that currently counts as serving
+	lastServingUID       map[api.Key]types.UID        // the pod that most recently served under each name
 	podsAtStart          map[types.UID]*corev1.Pod
 	machinePoweredOn     map[string]bool
 	cutOff               []string // machines that count as powered off
@@ -56,7 +57,8 @@ func NewTracker(r *runner.ScenarioRun, b *Baseline) *Tracker {
 	state := r.Cluster.World()
 	t := &Tracker{controllerIndex: newControllerIndex(state), run: r, baseline: b, byName: map[string]*workloadStats{},
 		byPart: map[string]*workloadStats{}, podsAtStart: map[types.UID]*corev1.Pod{}, machinePoweredOn: map[string]bool{},
-		seen: *state.ChangeCounters(), now: r.Now(), countedUntil: r.Now(), lastPodChange: r.Now()}
+		lastServingUID: map[api.Key]types.UID{},
+		seen:           *state.ChangeCounters(), now: r.Now(), countedUntil: r.Now(), lastPodChange: r.Now()}
 	for i := range b.Workloads {
 		w := &workloadStats{Workload: &b.Workloads[i]}
 		t.workloads = append(t.workloads, w)
@@ -206,6 +208,7 @@ func (t *Tracker) countIfServing(pod *corev1.Pod) {
 	if w := t.byPart[t.controllerOf(pod)]; w != nil {
 		w.ready++
 		t.workloadByServingPod[pod.UID] = w
+		t.lastServingUID[api.KeyOf(pod)] = pod.UID
 	}
 }
 
@@ -286,8 +289,10 @@ func (t *Tracker) updateStates() {
 			w.worstState = w.state
 		}
 		for _, need := range w.Needs {
-			if t.isUnmet(need) {
+			if t.areProvidersDown(need) {
 				w.failedNeeds = appendMissing(w.failedNeeds, need.AnyOf...)
+			} else if t.isUnmet(need) {
+				w.failedNeeds = appendMissing(w.failedNeeds, need.Pods...)
 			}
 		}
 	}
@@ -308,8 +313,13 @@ func (w *workloadStats) ownState() State {
 	return ""
 }
 
-// isUnmet reports whether all workloads that provide a dependency are down, or the node that provides it is lost.
+// isUnmet reports whether the providers of a dependency are down, or none of the pods to which it is limited is serving.
 func (t *Tracker) isUnmet(need Need) bool {
+	return t.areProvidersDown(need) || len(need.Pods) > 0 && !slices.ContainsFunc(need.Pods, t.isPodServing)
+}
+
+// areProvidersDown reports whether all workloads that provide a dependency are down, or the node that provides it is lost.
+func (t *Tracker) areProvidersDown(need Need) bool {
 	if node, isNode := strings.CutPrefix(need.Name, nodeNeedPrefix); isNode {
 		return !t.machinePoweredOn[node]
 	}

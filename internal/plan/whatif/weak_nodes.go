@@ -114,7 +114,7 @@ func (t *Tracker) workloadsAtRisk(nodes []string) map[string][]string {
 			workloads = appendMissing(workloads, controller.workload)
 		}
 		for _, w := range t.workloads {
-			if slices.ContainsFunc(w.Needs, func(need Need) bool { return need.Name == nodeNeedPrefix+node }) {
+			if slices.ContainsFunc(w.Needs, func(need Need) bool { return need.Name == nodeNeedPrefix+node || need.namesAnyOf(pods) }) {
 				workloads = appendMissing(workloads, w.Name)
 			}
 		}

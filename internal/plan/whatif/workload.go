@@ -27,6 +27,8 @@ type Workload struct {
 type Need struct {
 	Name  string   `json:"name"`  // kind/namespace/name, or node/NAME
 	AnyOf []string `json:"anyOf"` // the workloads or the node that provide it; one of them is enough
+	// Pods is set if only certain pods of a StatefulSet provide it, each named as pod/namespace/name. One of them must be serving.
+	Pods []string `json:"pods,omitempty"`
 }
 
 // NotExamined is a workload or an input file that the results do not cover, together with the reason.

@@ -86,6 +86,9 @@ func findUnknownName(test condition.TextTest, b *whatif.Baseline, events []whati
 	case "whatif.DegradedWorkload.name", "whatif.DegradedWorkload.needs", "whatif.BlockedEviction.workload",
 		"whatif.UnfinishedEviction.workload", "whatif.SchedulingObstacle.workload", "whatif.NoRoomReason.workload":
 		workloads := namedObjects{kind: "workload", nameForm: "KIND/NAMESPACE/NAME", names: b.WorkloadNames(), abbreviates: whatif.IsNameOf}
+		if test.Field == "whatif.DegradedWorkload.needs" {
+			workloads.names = b.ProviderNames()
+		}
 		return workloads.findUnknownName(test)
 	case "whatif.BlockedEviction.budget", "whatif.BlockingPDB.name":
 		pdbs := namedObjects{kind: "PDB", nameForm: "NAMESPACE/NAME", names: b.PDBs, abbreviates: equalIgnoringNamespace}

@@ -1,0 +1,90 @@
+package whatif
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"ksim/internal/scenario/runner"
+	"ksim/sim/api"
+)
+
+// addNeedOfSelectedPods adds the need for a Service, which may select only some pods of its workloads. If it selects StatefulSet pods by
+// name or index, no other pod can take their place. Any other label, such as role=primary, may be moved by an operator; that gives a notice.
+func (v *inventory) addNeedOfSelectedPods(c *candidate, need Need, service *corev1.Service) {
+	var all []*corev1.Pod
+	for _, provider := range v.candidates {
+		if slices.Contains(need.AnyOf, provider.Name) {
+			all = append(all, provider.pods()...)
+		}
+	}
+	wanted := labels.Set(service.Spec.Selector)
+	selector := labels.SelectorFromSet(wanted)
+	selected := slices.DeleteFunc(slices.Clone(all), func(pod *corev1.Pod) bool { return !selector.Matches(labels.Set(pod.Labels)) })
+	switch {
+	case len(selected) == len(all) || slices.Contains(need.AnyOf, c.Name):
+		c.addNeed(need)
+	case len(selected) > 0 && (wanted.Has(appsv1.StatefulSetPodNameLabel) || wanted.Has(appsv1.PodIndexLabel)):
+		v.addNeedOfPods(c, need, selected)
+	default:
+		c.addNeed(need)
+		notice := runner.Notice{
+			What: fmt.Sprintf("the Service %s selects only %d of the %d pods of its workloads (%s), but any of them counts as its endpoint",
+				api.KeyOf(service), len(selected), len(all), wanted),
+			RealEffect: "without the selected pods, the workloads that need it are down until another pod has these labels"}
+		if !slices.Contains(v.notices, notice) {
+			v.notices = append(v.notices, notice)
+		}
+	}
+}
+
+// addNeedOfAddressedPod makes a workload depend on a single StatefulSet pod if the address begins with POD.SERVICE.
+func (v *inventory) addNeedOfAddressedPod(c *candidate, address string, service *corev1.Service) {
+	for _, provider := range v.candidates {
+		if provider == c || provider.namespace() != service.Namespace {
+			continue
+		}
+		for _, pod := range provider.pods() {
+			if ownedBy(pod, "StatefulSet") && strings.HasPrefix(address, pod.Name+"."+service.Name) {
+				v.addNeedOfPods(c, Need{Name: nameOfObject(pod), AnyOf: []string{provider.Name}}, []*corev1.Pod{pod})
+			}
+		}
+	}
+}
+
+// addNeedOfPods adds a need that only the given pods can meet. If none of them is ready, the workload is not examined.
+func (v *inventory) addNeedOfPods(c *candidate, need Need, pods []*corev1.Pod) {
+	for _, pod := range pods {
+		need.Pods = append(need.Pods, nameOfObject(pod))
+	}
+	if c.why == "" && !slices.ContainsFunc(pods, v.staysReady) {
+		c.why = fmt.Sprintf("it needs the pod %s, which does not stay ready even without a loss", api.KeyOf(pods[0]))
+	}
+	c.addNeed(need)
+}
+
+// isPodServing reports whether a pod in Need.Pods, or its replacement of the same name, is serving.
+func (t *Tracker) isPodServing(pod string) bool {
+	_, namespace, name := splitWorkloadName(pod)
+	return t.workloadByServingPod[t.lastServingUID[api.Key{Namespace: namespace, Name: name}]] != nil
+}
+
+// namesAnyOf reports whether one of the pods is in n.Pods.
+func (n Need) namesAnyOf(pods []*corev1.Pod) bool {
+	return len(n.Pods) > 0 && slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return slices.Contains(n.Pods, nameOfObject(pod)) })
+}
+
+// ProviderNames returns the names that DegradedWorkload.Needs can have: those of all workloads, and of the pods and nodes that are needed.
+func (b *Baseline) ProviderNames() []string {
+	names := b.WorkloadNames()
+	for _, w := range b.Workloads {
+		for _, need := range w.Needs {
+			names = appendMissing(names, slices.Concat(need.AnyOf, need.Pods)...)
+		}
+	}
+	return names
+}
