@@ -93,7 +93,7 @@ type impact struct {
 	caseResult  *whatif.DisruptionResult
 	command     string // repeats the run that this impact comes from
 	severity    severity
-	down, below float64  // seconds of downtime, and seconds with fewer ready pods than usual
+	down, below float64  // for sorting: seconds of downtime, and with fewer ready pods than usual, at worst
 	lines       []string // the short lines shown in the cell
 	results     []string // the sentences shown when the cell is opened
 }
@@ -107,16 +107,16 @@ func compareImpacts(a, b impact) int {
 type impactFunc func(*whatif.DisruptionResult) impact
 
 func impactOnAPI(c *whatif.DisruptionResult) impact {
-	found := impact{caseResult: c, command: c.Run, severity: severityUnaffected, down: c.API}
+	found := impact{caseResult: c, command: c.Run, severity: severityUnaffected, down: c.IfOutagesNeverEnd().API}
 	if c.API > 0 {
 		found.severity = severityDown
-		found.lines = append(found.lines, "down", "for "+formatSeconds(c.API))
-		found.results = append(found.results, "The API accepts no writes for "+formatSeconds(c.API)+".")
+		found.lines = append(found.lines, "down", "for "+describeLength(c.API, c.APIStillDown))
+		found.results = append(found.results, "The API accepts no writes for "+describeLength(c.API, c.APIStillDown)+".")
 	}
 	if c.Quorum > 0 {
 		found.severity = severityDown
 		found.lines = append(found.lines, "no etcd quorum")
-		found.results = append(found.results, "etcd has no quorum for "+formatSeconds(c.Quorum)+".")
+		found.results = append(found.results, "etcd has no quorum for "+describeLength(c.Quorum, c.QuorumStillLost)+".")
 	}
 	return found
 }
@@ -141,12 +141,12 @@ func impactOnWorkload(name string) impactFunc {
 }
 
 func impactOfDegradation(w *whatif.DegradedWorkload) impact {
-	found := impact{severity: severityDown, down: w.Down, below: w.Below}
+	found := impact{severity: severityDown, down: w.DownAtWorst(), below: w.BelowAtWorst()}
 	add := func(line, result string) {
 		found.lines = append(found.lines, line)
 		found.results = append(found.results, result)
 	}
-	down := formatSeconds(w.Down)
+	down := describeLength(w.Down, w.StillDown)
 	switch w.State {
 	case whatif.StateNoPod:
 		add("no pod", "It is down for "+down+", and has no ready pod at worst.")
@@ -158,7 +158,7 @@ func impactOfDegradation(w *whatif.DegradedWorkload) impact {
 	default:
 		found.severity = severityMinor
 		add(fmt.Sprintf("%d of %d pods", w.Lowest, w.Wanted),
-			fmt.Sprintf("It has fewer than its %d pods for %s, and %d at worst.", w.Wanted, formatSeconds(w.Below), w.Lowest))
+			fmt.Sprintf("It has fewer than its %d pods for %s, and %d at worst.", w.Wanted, describeLength(w.Below, !w.Recovers), w.Lowest))
 	}
 	if w.Recovers {
 		length := down
@@ -181,6 +181,14 @@ func impactOfDegradation(w *whatif.DegradedWorkload) impact {
 	}
 	add("not recovered", result)
 	return found
+}
+
+// describeLength formats the length of an outage. isOngoing says that it had not ended with the run.
+func describeLength(seconds float64, isOngoing bool) string {
+	if isOngoing {
+		return formatSeconds(seconds) + " or longer"
+	}
+	return formatSeconds(seconds)
 }
 
 // formatSeconds formats a duration as in "5 min 52 s", in a way that is not broken across lines.

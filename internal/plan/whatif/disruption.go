@@ -280,7 +280,8 @@ func (t *Tracker) result(d *dump.Dump, e Disruption) (*DisruptionResult, error) 
 }
 
 // SortWorstFirst orders cases from worst to best: first by how long the API and etcd's quorum are lost, then by how long
-// workloads are down, and then by the fraction of each workload that was unavailable multiplied by the duration.
+// workloads are down, and then by the fraction of each workload that was unavailable multiplied by the duration. An outage that
+// had not ended with the run counts as longer than all that had.
 func SortWorstFirst(cases []*DisruptionResult) {
 	slices.SortStableFunc(cases, func(a, b *DisruptionResult) int { return slices.Compare(b.severity(), a.severity()) })
 }
@@ -291,13 +292,13 @@ func (c *DisruptionResult) severity() []float64 {
 	for i := range c.Workloads {
 		w := &c.Workloads[i]
 		if w.standalonePodSortKey() == 1 {
-			bare += w.Down
+			bare += w.DownAtWorst()
 			continue
 		}
-		down += w.Down
-		gone += w.Below * float64(w.Wanted-w.Lowest) / float64(w.Wanted)
+		down += w.DownAtWorst()
+		gone += w.BelowAtWorst() * float64(w.Wanted-w.Lowest) / float64(w.Wanted)
 	}
-	return []float64{c.API, c.Quorum, down, gone, bare}
+	return []float64{lengthAtWorst(c.API, c.APIStillDown), lengthAtWorst(c.Quorum, c.QuorumStillLost), down, gone, bare}
 }
 
 // standalonePodSortKey returns 1 if the workload is a standalone pod and 0 otherwise, for use as a sort key.

@@ -40,6 +40,9 @@ type MaintenancePlan struct {
 	NeverSpare     []string           `json:"neverSpare"` // workloads that have no spare pod even without maintenance
 	Workloads      []DegradedWorkload `json:"workloads"`  // workloads that dropped below their desired replica count, worst first
 	Scenario       string             `json:"scenario"`   // the YAML of the scenario that simulates the plan
+	// APIStillDown and QuorumStillLost are as in DisruptionResult.
+	APIStillDown    bool `json:"apiStillDown,omitempty"`
+	QuorumStillLost bool `json:"quorumStillLost,omitempty"`
 }
 
 // FailedCommand is a command of a maintenance plan together with the last line of its error message.
@@ -50,7 +53,8 @@ type FailedCommand struct {
 
 // AsCase summarizes the whole plan as a single DisruptionResult, so that --require can check it like a loss or a drain.
 func (p *MaintenancePlan) AsCase() *DisruptionResult {
-	return &DisruptionResult{API: p.API, Quorum: p.Quorum, Workloads: p.Workloads}
+	return &DisruptionResult{API: p.API, Quorum: p.Quorum, APIStillDown: p.APIStillDown, QuorumStillLost: p.QuorumStillLost,
+		Workloads: p.Workloads}
 }
 
 // MaintenanceStage is the part of a maintenance plan that handles one node.
@@ -127,6 +131,8 @@ func PlanMaintenance(c *scenario.Copy, b *Baseline, cases []*DisruptionResult, o
 	p.NeverSpare, p.Workloads = w.neverRedundantWorkloads, w.DegradedWorkloads()
 	p.API = roundedSeconds(w.controlPlane.withoutAPI)
 	p.Quorum = roundedSeconds(w.controlPlane.withoutQuorum)
+	p.APIStillDown = w.controlPlane.apiLost
+	p.QuorumStillLost = w.controlPlane.quorumLost
 	whyStopped := recovery.describeUnmet(r.Cluster.World())
 	p.recordResults(r.Finish().Steps, w.gaps, whyStopped)
 	return p, nil

@@ -105,10 +105,10 @@ func (c *DisruptionResult) merge(again *DisruptionResult, placed []crowdedOutCon
 	}
 	downSoFar := map[string]float64{}
 	for _, w := range c.Workloads {
-		downSoFar[w.Name] = w.Down
+		downSoFar[w.Name] = w.DownAtWorst()
 	}
 	for _, w := range again.Workloads {
-		if len(w.Needs) > 0 && w.Down > downSoFar[w.Name] {
+		if len(w.Needs) > 0 && w.DownAtWorst() > downSoFar[w.Name] {
 			taken = appendMissing(taken, w.Name)
 		}
 	}

@@ -47,25 +47,35 @@ func (c *DisruptionResult) Without(workloads []string) *DisruptionResult {
 	return &rest
 }
 
+// forever is added to the length of an outage that had not ended with the run, in seconds. It is finite, so that a condition can convert
+// the sum to an integer, and two such outages still compare by their observed lengths.
+const forever = 1e9
+
+func lengthAtWorst(observed float64, isOngoing bool) float64 {
+	if isOngoing {
+		return observed + forever
+	}
+	return observed
+}
+
+// DownAtWorst returns Down, or decades if the workload was still down when the run ended. Use it to compare outages.
+func (w *DegradedWorkload) DownAtWorst() float64 { return lengthAtWorst(w.Down, w.StillDown) }
+
+// BelowAtWorst is like DownAtWorst, for Below.
+func (w *DegradedWorkload) BelowAtWorst() float64 {
+	return lengthAtWorst(w.Below, !w.Recovers && w.Below > 0)
+}
+
 // IfOutagesNeverEnd returns a copy of c in which each outage that had not ended with the run lasts for decades.
 func (c *DisruptionResult) IfOutagesNeverEnd() *DisruptionResult {
-	const forever = 1e9 // seconds; finite, so that a condition can convert it to an integer
 	worst := *c
-	if c.APIStillDown {
-		worst.API = forever
-	}
-	if c.QuorumStillLost {
-		worst.Quorum = forever
-	}
+	worst.API = lengthAtWorst(c.API, c.APIStillDown)
+	worst.Quorum = lengthAtWorst(c.Quorum, c.QuorumStillLost)
 	worst.Workloads = slices.Clone(c.Workloads)
 	for i := range worst.Workloads {
 		w := &worst.Workloads[i]
-		if w.StillDown {
-			w.Down = forever
-		}
-		if !w.Recovers && w.Below > 0 {
-			w.Below = forever
-		}
+		w.Down = w.DownAtWorst()
+		w.Below = w.BelowAtWorst()
 	}
 	return &worst
 }

@@ -357,8 +357,8 @@ func (t *Tracker) DegradedWorkloads() []DegradedWorkload {
 // long. Standalone pods come last.
 func SortWorkloadsWorstFirst(list []DegradedWorkload) {
 	slices.SortStableFunc(list, func(a, b DegradedWorkload) int {
-		return cmp.Or(cmp.Compare(a.standalonePodSortKey(), b.standalonePodSortKey()), cmp.Compare(b.Down, a.Down),
-			cmp.Compare(b.Below, a.Below), cmp.Compare(b.Wanted-b.Lowest, a.Wanted-a.Lowest))
+		return cmp.Or(cmp.Compare(a.standalonePodSortKey(), b.standalonePodSortKey()), cmp.Compare(b.DownAtWorst(), a.DownAtWorst()),
+			cmp.Compare(b.BelowAtWorst(), a.BelowAtWorst()), cmp.Compare(b.Wanted-b.Lowest, a.Wanted-a.Lowest))
 	})
 }
 

@@ -21,7 +21,7 @@ import (
 
 // templateFuncs holds the functions available to all report templates.
 var templateFuncs = template.FuncMap{"count": story.FormatCountWithNoun, "span": formatSeconds, "label": (*whatif.Report).Label,
-	"node": shortenNodeName, "exposed": formatWorkloadsAtRisk,
+	"length": formatLength, "node": shortenNodeName, "exposed": formatWorkloadsAtRisk,
 	"some": layout.JoinTruncatedList, "join": strings.Join, "upper": strings.ToUpper, "quoted": printable.ShellQuote, "whole": layout.WithNonBreakingSpaces,
 	"notice": runner.Notice.String, "withoutRepeatedAdvice": withoutRepeatedAdvice,
 	"explainCause": explainCause, "groupByCases": groupByCases, "countAffected": countAffected,
@@ -219,22 +219,45 @@ func (t *whatifText) addLossResults() {
 }
 
 // formatDegradedWorkloads says how many workloads are down (if gone is set) or have too few pods (otherwise), and for how long, as in "5
-// for ≤10:00".
+// for ≤5:47". If that had not ended with the run, it gives a lower bound: "5 for ≥10:00", or "5 (2 ≥10:00)" if it applies to only two.
 func formatDegradedWorkloads(workloads []whatif.DegradedWorkload, gone bool) string {
-	var lengths []float64
+	var lengths, ongoing []float64
 	for _, w := range workloads {
-		if gone == (w.Down > 0) {
-			lengths = append(lengths, cmp.Or(w.Down, w.Below))
+		if gone != (w.Down > 0) {
+			continue
+		}
+		length := cmp.Or(w.Down, w.Below)
+		lengths = append(lengths, length)
+		if w.StillDown || !gone && !w.Recovers {
+			ongoing = append(ongoing, length)
 		}
 	}
-	if lengths == nil {
+	format := func(seconds float64) string { return scenario.FormatScenarioTime(time.Duration(seconds) * time.Second) }
+	var text string
+	switch {
+	case len(lengths) == 0:
+		text = "-"
+	case len(ongoing) == len(lengths):
+		text = fmt.Sprintf("%d for ≥%s", len(lengths), format(slices.Min(ongoing)))
+	case len(ongoing) > 0:
+		text = fmt.Sprintf("%d (%d ≥%s)", len(lengths), len(ongoing), format(slices.Min(ongoing)))
+	case len(lengths) == 1:
+		text = "1 for " + format(lengths[0])
+	default:
+		text = fmt.Sprintf("%d for ≤%s", len(lengths), format(slices.Max(lengths)))
+	}
+	return layout.WithNonBreakingSpaces(text)
+}
+
+// formatLength is like describeLength, for a cell of a table.
+func formatLength(seconds float64, isOngoing bool) string {
+	switch {
+	case seconds == 0:
 		return "-"
+	case isOngoing:
+		return "≥" + formatSeconds(seconds)
 	}
-	longest := scenario.FormatScenarioTime(time.Duration(slices.Max(lengths)) * time.Second)
-	if len(lengths) > 1 {
-		longest = "≤" + longest
-	}
-	return layout.WithNonBreakingSpaces(fmt.Sprintf("%d for %s", len(lengths), longest))
+	return formatSeconds(seconds)
 }
 
 var digitsPattern = regexp.MustCompile(`\d+`)

@@ -74,13 +74,13 @@ func withoutEffectsOfSingleLosses(combined *whatif.DisruptionResult, cases []*wh
 	for _, c := range cases {
 		if slices.Contains(strings.Split(combined.Lost, ","), c.Lost) {
 			for _, w := range c.Workloads {
-				downAlone[w.Name] = max(downAlone[w.Name], w.Down)
+				downAlone[w.Name] = max(downAlone[w.Name], w.DownAtWorst())
 			}
 		}
 	}
 	var explained []string
 	for _, w := range combined.Workloads {
-		if downAlone[w.Name] > 0 && w.Down <= downAlone[w.Name]+tolerance {
+		if downAlone[w.Name] > 0 && w.DownAtWorst() <= downAlone[w.Name]+tolerance {
 			explained = append(explained, w.Name)
 		}
 	}
@@ -110,9 +110,9 @@ func describeOutage(b *whatif.Baseline, c *whatif.DisruptionResult) string {
 	var clauses []string
 	switch {
 	case c.Quorum > 0:
-		clauses = append(clauses, "etcd loses its quorum and the API is down for "+formatSeconds(c.API))
+		clauses = append(clauses, "etcd loses its quorum and the API is down for "+describeLength(c.API, c.APIStillDown))
 	case c.API > 0:
-		clauses = append(clauses, "the API is down for "+formatSeconds(c.API))
+		clauses = append(clauses, "the API is down for "+describeLength(c.API, c.APIStillDown))
 	}
 	if down := describeDownWorkloads(b, c.Workloads); down != "" {
 		clauses = append(clauses, down)
@@ -129,7 +129,7 @@ func describeDownWorkloads(b *whatif.Baseline, workloads []whatif.DegradedWorklo
 			names = appendUnique(names, b.Label(w.Name))
 			lengths = appendUnique(lengths, describeDowntime(w))
 		}
-		if w.Down > longest.Down {
+		if w.Down > 0 && w.DownAtWorst() > longest.DownAtWorst() {
 			longest = w
 		}
 	}
@@ -146,11 +146,14 @@ func describeDownWorkloads(b *whatif.Baseline, workloads []whatif.DegradedWorklo
 }
 
 // describeDowntime says for how long a workload is down, as in "10 min or longer".
-func describeDowntime(w whatif.DegradedWorkload) string {
-	if w.StillDown {
-		return formatSeconds(w.Down) + " or longer"
+func describeDowntime(w whatif.DegradedWorkload) string { return describeLength(w.Down, w.StillDown) }
+
+// describeLength formats the length of an outage for a sentence. isOngoing says that it had not ended with the run.
+func describeLength(seconds float64, isOngoing bool) string {
+	if isOngoing {
+		return formatSeconds(seconds) + " or longer"
 	}
-	return formatSeconds(w.Down)
+	return formatSeconds(seconds)
 }
 
 // describeUnfinishedDrains names the drains that were still waiting for an evicted pod when their runs ended, and the first such pod.
@@ -240,7 +243,7 @@ func describeMaintenance(r *whatif.Report) []string {
 		sentences = append(sentences, fmt.Sprintf("%d of the commands for blocked drains %s.", count, verbFor(count, "fails", "fail")))
 	}
 	if r.Plan.API > 0 {
-		sentences = append(sentences, "During the upgrade, the API is down for "+formatSeconds(r.Plan.API)+".")
+		sentences = append(sentences, "During the upgrade, the API is down for "+describeLength(r.Plan.API, r.Plan.APIStillDown)+".")
 	}
 	if down := describeDownWorkloads(&r.Baseline, r.Plan.Workloads); down != "" {
 		return append(sentences, "During the upgrade, "+down+".")

@@ -46,3 +46,23 @@ func TestMoreNodesMeetsNoRequirementUnlessARunHasConfirmedIt(t *testing.T) {
 	assert.False(t, met)
 	assert.Contains(t, remark, "the search stopped early")
 }
+
+func TestAnOngoingOutageIsWorseThanALongerOneThatHasEnded(t *testing.T) {
+	ended := whatif.DegradedWorkload{Name: "deployment/n/hi", Wanted: 1, Down: 350, Recovers: true}
+	ongoing := whatif.DegradedWorkload{Name: "deployment/n/lo", Wanted: 1, Down: 250, StillDown: true}
+	plain := strings.NewReplacer(layout.NBSP, " ").Replace
+
+	both := []whatif.DegradedWorkload{ended, ongoing}
+	whatif.SortWorkloadsWorstFirst(both)
+	assert.Equal(t, "n/lo and n/hi are down, at least one of them for 4 min 10 s or longer",
+		plain(describeDownWorkloads(&whatif.Baseline{}, both)))
+	assert.Equal(t, "2 (1 ≥4:10)", plain(formatDegradedWorkloads(both, true)))
+
+	ended.Name = ongoing.Name
+	single := &whatif.DisruptionResult{Lost: "node/a", Workloads: []whatif.DegradedWorkload{ended}}
+	combined := &whatif.DisruptionResult{Lost: "node/a,node/b", Workloads: []whatif.DegradedWorkload{ongoing}}
+	cases := []*whatif.DisruptionResult{single, combined}
+	whatif.SortWorstFirst(cases)
+	assert.Same(t, combined, cases[0])
+	assert.Len(t, withoutEffectsOfSingleLosses(combined, cases).Workloads, 1)
+}
