@@ -3,14 +3,15 @@ package containerd
 import (
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"mvdan.cc/sh/v3/syntax"
 
+	"ksim/sim"
 	"ksim/sim/node/containerd/images"
+	"ksim/sim/userland/shellutils"
 )
 
 // Models the containers in a copy of a real cluster. Their commands, probes and hooks depend on files and servers that the
@@ -91,15 +92,14 @@ func sleepArgument(argv []string) time.Duration {
 	if len(argv) != 2 || path.Base(argv[0]) != "sleep" {
 		return 0
 	}
-	text := argv[1]
-	if _, err := strconv.ParseFloat(text, 64); err == nil {
-		text += "s"
-	}
-	d, err := time.ParseDuration(text)
-	if err != nil {
+	d, ok := shellutils.ParseSleep(argv[1])
+	switch {
+	case !ok:
 		return 0
+	case d == sim.NoTimeout:
+		return maxAssumedSleep
 	}
-	return min(max(d, 0), maxAssumedSleep)
+	return min(d, maxAssumedSleep)
 }
 
 // maxAssumedSleep is longer than any run, and keeps a sum of sleeps from overflowing.

@@ -157,3 +157,11 @@ func TestPodIPsAreAllocatedRoundRobinWithoutDuplicates(t *testing.T) {
 	assert.Len(t, seen, 252)
 	assert.NotContains(t, seen, "10.244.3.2")
 }
+
+func TestAnAssumedCommandSleepsAsLongAsARealOne(t *testing.T) {
+	for argument, want := range map[string]time.Duration{
+		"5": 5 * time.Second, "1d": 24 * time.Hour, "infinity": maxAssumedSleep, "9999999999": maxAssumedSleep, "soon": 0,
+	} {
+		require.Equal(t, want, SleepDuration([]string{"sleep", argument}), argument)
+	}
+}

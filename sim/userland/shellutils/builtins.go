@@ -291,7 +291,7 @@ func sleep(c *program.Call) int {
 	}
 	total := time.Duration(0)
 	for _, text := range c.Args[1:] {
-		length, ok := parseSleep(text)
+		length, ok := ParseSleep(text)
 		if !ok {
 			return c.Failf(1, "sleep: invalid time interval '%s'", text)
 		}
@@ -304,8 +304,9 @@ func sleep(c *program.Call) int {
 	return 0
 }
 
-// parseSleep parses a duration argument of sleep or timeout. "infinity" and huge numbers yield sim.NoTimeout.
-func parseSleep(text string) (time.Duration, bool) {
+// ParseSleep parses a duration argument of sleep or timeout, and reports whether it is valid. "infinity" and huge numbers
+// yield sim.NoTimeout.
+func ParseSleep(text string) (time.Duration, bool) {
 	if word := strings.ToLower(text); word == "infinity" || word == "inf" || isLongerThanAnyRun(text) {
 		return sim.NoTimeout, true
 	}

@@ -110,7 +110,7 @@ func timeout(c *program.Call) int {
 	case len(args) < 2:
 		return c.Failf(exitWrapperFailed, "timeout: missing operand\nTry 'timeout --help' for more information.")
 	}
-	limit, ok := parseSleep(args[0])
+	limit, ok := ParseSleep(args[0])
 	switch {
 	case !ok:
 		return c.Failf(exitWrapperFailed, "timeout: invalid time interval '%s'", args[0])
@@ -165,7 +165,7 @@ func watch(c *program.Call) int {
 	untitled, untilChange := flags.BoolP("no-title", "t", false, ""), flags.BoolP("chgexit", "g", false, "")
 	flags.BoolP("differences", "d", false, "") // ignored: highlighting needs color output
 	args, ok := parseWrapperFlags(c, flags)
-	every, valid := parseSleep(*interval)
+	every, valid := ParseSleep(*interval)
 	switch {
 	case !ok:
 		return 1
