@@ -203,6 +203,12 @@ func regressions(before, after exposures) []regression {
 		if len(r.outages) > 0 {
 			all = append(all, r)
 		}
+		// An outage that newly outlasts the run is reported even if another one has a worse state.
+		if longest := is.worstOutage(); len(r.outages) > 0 && longest.StillDown && !r.worstOutage().StillDown && !r.before.StillDown {
+			r.rule = ruleOfState[longest.State]
+			r.outages = filter(is.outages, func(o outage) bool { return o.State == longest.State && o.StillDown })
+			all = append(all, r)
+		}
 	}
 	return all
 }

@@ -63,6 +63,9 @@ func TestCasesOfOneKindAreComparedByTheirWorstResult(t *testing.T) {
 			"This change lengthens the outage of shop/web from 5 min 41 s to at least 8 min 20 s when node 1 fails (A)"},
 		{"an outage that now ends", cases{loseLate("node/1", 251)}, cases{lose("node/1", noPod, 341)}, ""},
 		{"an outage that did not end before", cases{loseLate("node/1", 251)}, cases{loseLate("node/2", 260)}, ""},
+		{"a milder state that does not end", nil, cases{lose("node/1", noPod, 341), lose("node/2", whatif.StateBelowQuorum, 600)},
+			"This change leaves shop/web without a ready pod for 5 min 41 s when node 1 fails" +
+				"This change leaves shop/web below its quorum of 0 for at least 10 min when node 2 fails"},
 		{"another kind", cases{lose("zone/a", noPod, 341)}, cases{lose("zone/a", noPod, 341), lose("node/1", noPod, 341)},
 			"This change leaves shop/web without a ready pod for 5 min 41 s when node 1 fails"},
 		{"several zones", nil, cases{lose("zone/c", noPod, 600), lose("zone/a", noPod, 600), lose("zone/b", noPod, 600)},

@@ -9,7 +9,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"ksim/internal/scenario/runner"
 	"ksim/sim/api"
 )
 
@@ -32,13 +31,9 @@ func (v *inventory) addNeedOfSelectedPods(c *candidate, need Need, service *core
 		v.addNeedOfPods(c, need, selected)
 	default:
 		c.addNeed(need)
-		notice := runner.Notice{
-			What: fmt.Sprintf("the Service %s selects only %d of the %d pods of its workloads (%s), but any of them counts as its endpoint",
-				api.KeyOf(service), len(selected), len(all), wanted),
-			RealEffect: "without the selected pods, the workloads that need it are down until another pod has these labels"}
-		if !slices.Contains(v.notices, notice) {
-			v.notices = append(v.notices, notice)
-		}
+		what := fmt.Sprintf("the Service %s selects only %d of the %d pods of its workloads (%s), but any of them counts as its endpoint",
+			api.KeyOf(service), len(selected), len(all), wanted)
+		v.addNotice(what, "without the selected pods, the workloads that need it are down until another pod has these labels")
 	}
 }
 
