@@ -15,8 +15,9 @@ import (
 type Result struct {
 	// IsChange is false if no change was given. The findings are then the weaknesses of the cluster as it is, and do not fail the check.
 	IsChange bool
-	Examined int // the number of workloads that were examined
-	Cases    int // the number of losses and drains that were simulated
+	IsStrict bool // inputs that are not modeled fail the check
+	Examined int  // the number of workloads that were examined
+	Cases    int  // the number of losses and drains that were simulated
 
 	Findings          []Finding
 	NotExamined       []NotExamined
@@ -99,7 +100,7 @@ const (
 // Failed reports whether the check fails, which the command turns into exit status 1.
 func (r *Result) Failed() bool {
 	hasGap := slices.ContainsFunc(r.NotExamined, func(w NotExamined) bool { return w.Fails })
-	return r.IsChange && len(r.Findings) > 0 || hasGap || len(r.UnmetRequirements) > 0
+	return r.IsChange && len(r.Findings) > 0 || hasGap || len(r.UnmetRequirements) > 0 || r.IsStrict && len(r.Unmodeled) > 0
 }
 
 // countNotExamined counts the entries of NotExamined for which match is true.
@@ -132,6 +133,9 @@ func (r *Result) Verdict() string {
 	}
 	if count := len(r.UnmetRequirements); count > 0 {
 		parts = append(parts, english.Plural(count, "requirement is", "requirements are")+" not met")
+	}
+	if count := len(r.Unmodeled); r.IsStrict && count > 0 {
+		parts = append(parts, english.Plural(count, "input is", "inputs are")+" not modelled (--strict)")
 	}
 	switch {
 	case r.Failed():

@@ -144,6 +144,7 @@ func (o *WhatifOptions) findings(runs *whatifRuns, original, changed *scenario.C
 
 // writeFindings prints a result. It returns ExitFailed if the check fails.
 func (o *WhatifOptions) writeFindings(s *cli.Streams, changed *scenario.Copy, result *change.Result, report *whatif.Report) error {
+	result.IsStrict = o.Strict
 	var err error
 	switch o.Output {
 	case "json":
@@ -161,7 +162,7 @@ func (o *WhatifOptions) writeFindings(s *cli.Streams, changed *scenario.Copy, re
 		return err
 	}
 	if !result.Failed() {
-		return o.CheckNotices(report.Unmodeled)
+		return nil
 	}
 	if o.Output == "json" || o.Output == "html" || o.Output == "markdown" || o.Output == "sarif" {
 		s.PrintNote("%s", result.Verdict()) // the output usually goes to a file, and the log of the job should say why it failed
