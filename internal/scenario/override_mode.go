@@ -174,12 +174,12 @@ func (e *OverrideError) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// StartupError returns a *OverrideError for a variant whose cluster fails to start. obstacle is the error from the
-// runner's Prepare method.
-func (s *Scenario) StartupError(obstacle error) error {
-	reason := obstacle.Error()
+// StartupError converts an error from the runner's Prepare method to an *OverrideError, which says that the cluster cannot start with the
+// overridden settings.
+func (s *Scenario) StartupError(prepareErr error) error {
+	reason := prepareErr.Error()
 	var notReady interface{ Reason() string }
-	if errors.As(obstacle, &notReady) {
+	if errors.As(prepareErr, &notReady) {
 		reason = notReady.Reason()
 	}
 	return &OverrideError{Scenario: s.Name, Overrides: s.FormatOverrides(), Reasons: []string{reason}}

@@ -270,7 +270,7 @@ func (f *Flags) unmodeledFlags() []Unmodeled {
 	add := func(name, what, element string) {
 		_, isGiven := f.given[name]
 		all = append(all, Unmodeled{Flag: name, Element: element, IsAbsent: !isGiven, What: what + " has no effect",
-			RealEffect: flagtable.RealEffect(f.program, name)})
+			RealEffect: flagtable.DescribeEffectOnRealCluster(f.program, name)})
 	}
 	names := slices.Concat(slices.Sorted(maps.Keys(f.given)), slices.Sorted(maps.Keys(f.assumed)))
 	slices.Sort(names)

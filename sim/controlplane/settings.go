@@ -263,7 +263,7 @@ func (c *Config) Unmodeled(f *Flags) []Unmodeled {
 			what = s.Program + " --" + flag
 		}
 		all = append(all, Unmodeled{Flag: flag, IsAbsent: !c.IsSet(field), What: what + " has no effect",
-			RealEffect: flagtable.RealEffect(s.Program, s.flagFor(field))})
+			RealEffect: flagtable.DescribeEffectOnRealCluster(s.Program, s.flagFor(field))})
 	}
 	return all
 }

@@ -404,7 +404,7 @@ func (f *DrillFile) createIn(folder string, text []byte, isFinished bool) (strin
 	}
 }
 
-// recordWrite records what has just been written, and locks the file while it is unfinished.
+// recordWrite remembers the session and the bytes that were last saved. It keeps the file locked if the drill is unfinished.
 func (f *DrillFile) recordWrite(typed *drill.SavedSession, text []byte) {
 	f.Close()
 	f.saved = typed

@@ -61,9 +61,9 @@ func (s *Study) updateAddressHolder() {
 	s.structure.addressHolder = cmp.Or(s.baseline().AddressHolder, s.structure.addressHolder)
 }
 
-// RunsKnownInAdvance returns the runs that are needed regardless of the results of other runs, so that they can be split among several
+// UnconditionalRuns returns the runs that are needed regardless of the results of other runs, so that they can be split among several
 // processes. Call it instead of FirstRuns and RemainingRuns.
-func (s *Study) RunsKnownInAdvance() []FailureRun {
+func (s *Study) UnconditionalRuns() []FailureRun {
 	failures := casesOfAllRows(s.structure)
 	for _, entrance := range s.structure.apiAddressCandidates { // Which candidate holds the address is not known before a run.
 		other := newStructure(s.topology.Spec, s.structure.workloads)

@@ -145,9 +145,9 @@ func (s *Study) NextRuns() []StudyRun {
 	return nil
 }
 
-// RunsKnownInAdvance returns the runs that are needed regardless of the results of other runs, so that they can be split among several
+// UnconditionalRuns returns the runs that are needed regardless of the results of other runs, so that they can be split among several
 // processes. Call it instead of NextRuns.
-func (s *Study) RunsKnownInAdvance() []StudyRun {
+func (s *Study) UnconditionalRuns() []StudyRun {
 	runs := s.NextRuns()
 	if s.simulateEquivalentSequences {
 		inFirstRound := map[string]bool{}

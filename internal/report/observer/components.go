@@ -197,12 +197,12 @@ func (s *clusterState) raftStateOf(c *component, last film.RaftState) film.RaftS
 		}
 	}
 	inOtherCluster := server != nil && s.etcd.ClusterID != "" && state.ClusterID != s.etcd.ClusterID
-	state.Outside = inOtherCluster || !s.isListed(c)
+	state.Outside = inOtherCluster || !s.isInEtcdMemberList(c)
 	return state
 }
 
-// isListed reports whether etcd's member list has an entry for a component.
-func (s *clusterState) isListed(c *component) bool {
+// isInEtcdMemberList reports whether etcd's member list has an entry for a component.
+func (s *clusterState) isInEtcdMemberList(c *component) bool {
 	return slices.ContainsFunc(s.etcd.Members, func(entry truth.EtcdMember) bool {
 		return entry.Machine == c.machine.Name && (c.name == film.Etcd || entry.Name == c.memberName)
 	})

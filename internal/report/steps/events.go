@@ -134,8 +134,8 @@ func (n *narrator) timeAndWorkload(e *sim.Event) (float64, string) {
 	return n.timeOf(e), e.How
 }
 
-// explainRemainingEvents adds a step for each of the author's notes, and for each entry of the story's timeline that has events
-// which no draft accounts for. It uses the timeline's own words.
+// explainRemainingEvents adds a narration step for each of the author's notes, and for each timeline entry that no other step explains.
+// Their text is taken from the timeline.
 func (n *narrator) explainRemainingEvents() {
 	for _, entry := range story.BuildTimeline(n.run) {
 		if entry.IsNote {

@@ -82,8 +82,8 @@ func staticPodProgram(pod *corev1.Pod) string {
 	return name
 }
 
-// isNamedLike reports whether the name of a static pod, without its node, is that of a standard program. Distributions add
-// prefixes, as in openshift-kube-scheduler. Outside their namespaces, a name such as edge-haproxy is the user's own program.
+// isNamedLike reports whether a static pod's name, given without the -NODE suffix, is that of the program. In a system namespace a prefix is
+// allowed, as in openshift-kube-scheduler. Elsewhere, a pod such as edge-haproxy is the user's own.
 func isNamedLike(pod *corev1.Pod, name, program string) bool {
 	return name == program || isSystemPod(pod) && strings.HasSuffix(name, program)
 }

@@ -265,11 +265,11 @@ func (o *TopologyCompareOptions) readWorkloads() (*matrix.Workloads, error) {
 func (o *TopologyCompareOptions) simulateShardRuns(b *batch.Batch, matrixStudies []*matrix.Study, outageStudies []*outage.Study) error {
 	var matrixRuns []matrix.FailureRun
 	for _, study := range matrixStudies {
-		matrixRuns = append(matrixRuns, study.RunsKnownInAdvance()...)
+		matrixRuns = append(matrixRuns, study.UnconditionalRuns()...)
 	}
 	var outageRuns []outage.StudyRun
 	for _, study := range outageStudies {
-		outageRuns = append(outageRuns, study.RunsKnownInAdvance()...)
+		outageRuns = append(outageRuns, study.UnconditionalRuns()...)
 	}
 	if err := batch.SimulateShardRuns(b, "runs", o.identifyMatrixRuns(matrixRuns), simulator(b, matrixRuns)); err != nil {
 		return cli.InternalError(err)

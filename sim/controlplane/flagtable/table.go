@@ -116,8 +116,8 @@ func Names(program string, minor int) []string {
 	return names
 }
 
-// RealEffect says what a flag or configuration field does on a real cluster, for a sim.Notice.
-func RealEffect(program, name string) string {
+// DescribeEffectOnRealCluster says what a flag or configuration field does on a real cluster, for a sim.Notice.
+func DescribeEffectOnRealCluster(program, name string) string {
 	effect, longest := "a real "+program+" acts on it", 0
 	for line := range strings.Lines(effectsText) {
 		prefixes, text, isRow := strings.Cut(line, " | ")

@@ -44,9 +44,9 @@ func ForMissingPackageVersion(m *hardware.Machine, version string, names []strin
 	return list
 }
 
-// ForAutocompletedPackageVersions returns a note that ksim appended the package revision to versions that a real apt would not find.
+// ForVersionsWithoutRevision returns a note that ksim appended the package revision to versions that a real apt would not find.
 // requests holds the completed package requests; upgrade is true for apt-get upgrade.
-func ForAutocompletedPackageVersions(requests []string, upgrade bool) program.Advice {
+func ForVersionsWithoutRevision(requests []string, upgrade bool) program.Advice {
 	reason := "a real apt would refuse this, because it needs the revision after the dash"
 	if upgrade {
 		reason += ", and with it, upgrade would take all other packages to their newest release"

@@ -112,7 +112,7 @@ func (g *transaction) run(requests []string) int {
 	requests, completed := g.appendPackageRevisions(requests)
 	var others []packages.Package
 	if completed {
-		defer g.PrintAdvice(advice.ForAutocompletedPackageVersions(requests, g.isUpgradeCommand))
+		defer g.PrintAdvice(advice.ForVersionsWithoutRevision(requests, g.isUpgradeCommand))
 	} else {
 		others = g.implicitUpgrades()
 	}

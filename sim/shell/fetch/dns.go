@@ -105,7 +105,7 @@ func ResolveHost(c *programCall, name string) (string, error) {
 	case c.Env.ContainerToHostPath == nil:
 		return name, nil
 	case name == "localhost" || strings.HasPrefix(name, "127.") || name == "0.0.0.0":
-		// loopback is the pod's own address, or the machine's for a host network pod
+		// A pod has no loopback interface in ksim, so its pod IP stands in for localhost. A host network pod uses the machine's loopback.
 		return cmp.Or(c.Env.PodIP, "127.0.0.1"), nil
 	case notAddress == nil:
 		return name, nil
