@@ -21,7 +21,7 @@ import (
 // configured behavior.
 
 // probeTransport sends HTTP probes to simulated components. The real prober opens a connection for each probe; this one
-// reuses a connection, which detects failures just as early.
+// reuses a connection, which detects failures just as early unless a firewall treats new connections differently.
 type probeTransport struct {
 	kubelet   *Kubelet
 	transport *hardware.Transport
@@ -29,11 +29,20 @@ type probeTransport struct {
 
 func (t *probeTransport) init(kl *Kubelet) { t.kubelet = kl }
 
-func (t *probeTransport) get() *hardware.Transport {
+// send sends one probe, and calls done with the result.
+func (t *probeTransport) send(address string, request *api.Request, timeout time.Duration, done func(any, error)) {
+	if t.kubelet.machine.Firewall() != nil {
+		own := hardware.NewTransport(t.kubelet.process, hardware.TransportConfig{DialTimeout: timeout})
+		own.Start(address, request, timeout, func(answer any, err error) {
+			own.Close()
+			done(answer, err)
+		})
+		return
+	}
 	if t.transport == nil {
 		t.transport = hardware.NewTransport(t.kubelet.process, hardware.TransportConfig{})
 	}
-	return t.transport
+	t.transport.Start(address, request, timeout, done)
 }
 
 // probe runs one probe against the container and handles the result.
@@ -371,7 +380,7 @@ func (w *probeWorker) sendHTTPProbe(pod *corev1.Pod, run *containerd.Container) 
 		w.request = &api.Request{Verb: api.Get, Path: w.spec.HTTPGet.Path, User: "system:anonymous",
 			UserAgent: kl.probes.userAgent}
 	}
-	kl.probes.transport.get().Start(address, w.request, w.timeout(), func(answer any, err error) {
+	kl.probes.transport.send(address, w.request, w.timeout(), func(answer any, err error) {
 		w.probing = false
 		result, message := w.interpretResponse(answer, err, address)
 		if err == nil {
