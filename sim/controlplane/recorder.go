@@ -17,7 +17,8 @@ import (
 )
 
 // Models client-go's event recorder (tools/record, v0.36): asynchronous, ordered writes, counting of repeated Events,
-// the per-object rate limit, and retries. Leaves out: aggregating similar Events of one object under a single message.
+// the per-object rate limit, and retries. Leaves out: aggregating similar Events of one object under a single message,
+// and the separate limits for Normal and Warning Events of recent releases.
 
 const (
 	// Retry limit and delay for writing an Event (tools/record/event.go maxTriesPerEvent and defaultSleepDuration).
@@ -97,7 +98,9 @@ func (k *eventKey) hash() uint64 {
 }
 
 // spamHash returns a hash of the involved object, for use by the spam filter.
-func (k *eventKey) spamHash() uint64 { return hashStrings(k.resource.GVK.Kind, k.namespace, k.name) }
+func (k *eventKey) spamHash() uint64 {
+	return hashStrings(k.resource.GVK.Kind, string(k.uid), k.namespace, k.name)
+}
 
 func hashStrings(texts ...string) (h uint64) {
 	for _, text := range texts {
@@ -106,7 +109,7 @@ func hashStrings(texts ...string) (h uint64) {
 	return h
 }
 
-// seenEvent describes an Event that has been written or is queued.
+// seenEvent describes an Event that has occurred before.
 type seenEvent struct {
 	firstSeenUnixNano int64 // time of the first occurrence in Unix nanoseconds; part of the Event's name
 	count             int32
@@ -192,11 +195,14 @@ func (r *EventRecorder) enqueue(e *Event, cause sim.EventID) {
 	}
 	key := eventKey{resource: e.Resource, uid: e.Object.GetUID(), namespace: e.Object.GetNamespace(),
 		name: e.Object.GetName(), container: containerFieldPath(e), eventType: e.Type, reason: e.Reason, message: e.Message}
-	if r.queueLength >= maxQueuedEvents || r.isSpam(key.spamHash()) {
+	if r.queueLength >= maxQueuedEvents {
 		return
 	}
 	now := r.now()
 	known := r.cacheEvent(key.hash(), r.uniqueNameTimestamp(now.UnixNano()))
+	if r.isSpam(key.spamHash()) { // A suppressed Event still counts toward the next one that is written.
+		return
+	}
 	pending := r.pool.freePendingEvents.Get()
 	*pending = pendingEvent{eventKey: key, seenEvent: known, involvedResourceVersion: e.Object.GetResourceVersion(),
 		timestamp: metav1.NewTime(now.Truncate(time.Second)), patchesExisting: known.count > 1, cause: cause}

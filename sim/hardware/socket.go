@@ -93,6 +93,12 @@ func (m *Machine) AddSubnetRoute(prefix netip.Prefix, subnet Subnet) {
 	}
 }
 
+// IsPodAddress reports whether an IP address is in the pod subnet of some machine.
+func (d *Datacenter) IsPodAddress(address string) bool {
+	ip, err := netip.ParseAddr(address)
+	return err == nil && d.routeTo(ip) != nil
+}
+
 // routeTo returns the machine whose subnet contains ip, or nil if there is none.
 func (d *Datacenter) routeTo(ip netip.Addr) *Machine {
 	for _, bits := range d.subnetPrefixLengths {

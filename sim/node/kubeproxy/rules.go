@@ -18,8 +18,8 @@ import (
 )
 
 // Models how kube-proxy builds rules from a Service and its endpoints (pkg/proxy/topology.go, serviceport.go, v1.36):
-// it uses ready endpoints, or else terminating ones that still serve, and supports internalTrafficPolicy and session
-// affinity by client IP. Leaves out: topology hints and trafficDistribution, and addresses other than the cluster IP and
+// it uses ready endpoints, or else terminating ones that still serve, and supports both traffic policies and session
+// affinity by client IP. Leaves out: topology hints, trafficDistribution, healthCheckNodePort, and addresses other than the cluster IP and
 // node addresses.
 
 // Rule describes how traffic to one port of a Service is routed.
@@ -192,13 +192,16 @@ func (r *ruleSet) forServicePort(service *corev1.Service, port *corev1.ServicePo
 			rule.SessionAffinityTimeout = time.Duration(*c.ClientIP.TimeoutSeconds) * time.Second
 		}
 	}
+	outside := rule.NodePort != 0 && service.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal
 	if !r.release.EndpointSliceProxying {
+		if outside {
+			rule.ExternalLocalEndpoints = []LocalEndpoint{}
+		}
 		r.addBackendsFromEndpoints(rule, service, port)
 		return rule
 	}
 	policy := service.Spec.InternalTrafficPolicy
 	inside := policy != nil && *policy == corev1.ServiceInternalTrafficPolicyLocal
-	outside := rule.NodePort != 0 && service.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal
 	local := r.addBackendsFromSlices(rule, service, port, inside || outside)
 	if inside {
 		rule.InternalLocalEndpoints = local
@@ -274,7 +277,11 @@ func (r *ruleSet) addBackendsFromEndpoints(rule *Rule, service *corev1.Service, 
 				continue
 			}
 			for _, address := range subset.Addresses {
-				rule.Endpoints = append(rule.Endpoints, fmt.Sprintf("%s:%d", address.IP, p.Port))
+				endpoint := fmt.Sprintf("%s:%d", address.IP, p.Port)
+				rule.Endpoints = append(rule.Endpoints, endpoint)
+				if rule.ExternalLocalEndpoints != nil && address.NodeName != nil {
+					rule.ExternalLocalEndpoints = append(rule.ExternalLocalEndpoints, LocalEndpoint{Endpoint: endpoint, Node: *address.NodeName})
+				}
 			}
 		}
 	}

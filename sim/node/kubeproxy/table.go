@@ -172,13 +172,19 @@ func (t *RuleTable) translateNodePort(source string, port int) (to string, verdi
 	if len(endpoints) == 0 {
 		return "", hardware.VerdictRejected
 	}
-	if rule.ExternalLocalEndpoints != nil {
+	if rule.ExternalLocalEndpoints != nil && t.isOtherMachine(source) {
 		endpoints = endpointsOnNode(rule.ExternalLocalEndpoints, t.machine.Name)
 		if len(endpoints) == 0 {
 			return "", hardware.VerdictDropped
 		}
 	}
 	return t.pickEndpoint(source, rule, endpoints), hardware.VerdictTranslated
+}
+
+// isOtherMachine reports whether an address is neither this machine's nor a pod's. Only traffic from there counts as external
+// (the KUBE-EXT chains in pkg/proxy/iptables/proxier.go).
+func (t *RuleTable) isOtherMachine(address string) bool {
+	return !t.machine.HasAddress(address) && !t.machine.Datacenter().IsPodAddress(address)
 }
 
 // affinityKey identifies a client of a Service port.
