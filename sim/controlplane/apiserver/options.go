@@ -1,6 +1,7 @@
 package apiserver
 
 import (
+	"cmp"
 	"time"
 
 	"ksim/sim/api"
@@ -55,8 +56,8 @@ func newFlags(o *options, release *api.Release) *controlplane.Flags {
 	f.StringSliceVar(&o.authorizationMode, "authorization-mode", []string{"AlwaysAllow"}, "")
 	f.DurationVar(&o.requestTimeout, "request-timeout", time.Minute, "")
 	f.IntVar(&o.minRequestTimeout, "min-request-timeout", 1800, "")
-	f.DurationVar(&o.etcdHealthTimeout, "etcd-healthcheck-timeout", 2*time.Second, "")
-	f.DurationVar(&o.etcdReadyTimeout, "etcd-readycheck-timeout", 2*time.Second, "")
+	f.DurationVar(&o.etcdHealthTimeout, "etcd-healthcheck-timeout", defaultEtcdCheckTimeout, "")
+	f.DurationVar(&o.etcdReadyTimeout, "etcd-readycheck-timeout", defaultEtcdCheckTimeout, "")
 	f.DurationVar(&o.compactionInterval, "etcd-compaction-interval", 5*time.Minute, "")
 	f.DurationVar(&o.eventTTL, "event-ttl", time.Hour, "")
 	f.Int64Var(&o.leaseReuseSeconds, "lease-reuse-duration-seconds", 60, "")
@@ -80,11 +81,16 @@ func newFlags(o *options, release *api.Release) *controlplane.Flags {
 	return f
 }
 
-// complete sets a zero request timeout, a zero event TTL and an empty authorization mode to their defaults.
+// defaultEtcdCheckTimeout also applies if a flag is 0 (apiserver pkg/storage/storagebackend/factory/etcd3.go, v0.36).
+const defaultEtcdCheckTimeout = 2 * time.Second
+
+// complete sets zero timeouts, a zero event TTL and an empty authorization mode to their defaults.
 func (o *options) complete() {
 	if o.requestTimeout == 0 {
 		o.requestTimeout = time.Minute
 	}
+	o.etcdHealthTimeout = cmp.Or(o.etcdHealthTimeout, defaultEtcdCheckTimeout)
+	o.etcdReadyTimeout = cmp.Or(o.etcdReadyTimeout, defaultEtcdCheckTimeout)
 	if o.eventTTL == 0 {
 		o.eventTTL = time.Hour
 	}
