@@ -355,7 +355,11 @@ func durationOfToleration(t *corev1.Toleration) time.Duration {
 	case t.TolerationSeconds == nil:
 		return tolerateForever
 	}
-	return time.Duration(*t.TolerationSeconds) * time.Second
+	d := time.Duration(max(*t.TolerationSeconds, 0)) * time.Second
+	if d < 0 { // A huge number overflows in the taint eviction controller too, which takes a negative duration for no limit.
+		return tolerateForever
+	}
+	return d
 }
 
 // objectKind returns the kind in a trace object name: "pod" for pod/default/web-1.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
 
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
@@ -42,4 +43,9 @@ func TestElectionJustAfterAHealIsListedAfterIt(t *testing.T) {
 	})
 	require.Len(t, timeline, 2)
 	assert.True(t, timeline[0].Act)
+}
+
+func TestATolerationThatOverflowsHasNoLimit(t *testing.T) {
+	assert.Equal(t, tolerateForever, durationOfToleration(&corev1.Toleration{TolerationSeconds: new(int64(9999999999))}))
+	assert.Zero(t, durationOfToleration(&corev1.Toleration{TolerationSeconds: new(int64(-1))}))
 }
