@@ -292,6 +292,9 @@ func (c *validator) checkBalancerSettings(b *LoadBalancer, kind spec.BalancerKin
 	}
 }
 
+// maxBalancerTimer is the longest time that HAProxy accepts, 2147483647 ms, in whole hours.
+const maxBalancerTimer = 596 * time.Hour
+
 // checkBalancerValues rejects values that are invalid for every kind of load balancer.
 func (c *validator) checkBalancerValues(b *LoadBalancer) {
 	if count := ptr.Deref(b.Count, 1); count < 1 || count > maxBalancers {
@@ -307,6 +310,9 @@ func (c *validator) checkBalancerValues(b *LoadBalancer) {
 	for what, length := range map[string]*time.Duration{"inter": b.CheckInterval, "timeout": b.Timeout} {
 		if length != nil && *length == 0 {
 			c.errorf(length, "%s: 0, want more than 0", what)
+		}
+		if length != nil && *length > maxBalancerTimer {
+			c.errorf(length, "%s: %s, want %s or less", what, FormatDuration(*length), FormatDuration(maxBalancerTimer))
 		}
 	}
 	if b.CheckInterval != nil && *b.CheckInterval > 0 && *b.CheckInterval < minHealthCheckInterval {
