@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+
 	"ksim/sim/api"
 )
 
@@ -37,7 +39,7 @@ func (d *manifestDocument) copyWithLastApplied() (raw map[string]any, config str
 	if err != nil {
 		return nil, "", err
 	}
-	if err := json.Unmarshal(text, &raw); err != nil {
+	if err := utiljson.Unmarshal(text, &raw); err != nil {
 		return nil, "", err
 	}
 	config, err = addLastAppliedAnnotation(raw)

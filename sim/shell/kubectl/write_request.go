@@ -9,6 +9,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 	"sigs.k8s.io/yaml"
 
 	"ksim/sim"
@@ -90,7 +91,7 @@ func decodeRequestObject(m *api.KindMapping, subresource string, body []byte) (a
 		return obj, yaml.Unmarshal(body, obj)
 	}
 	raw := map[string]any{}
-	if err := yaml.Unmarshal(body, &raw); err != nil || raw == nil {
+	if err := utilyaml.Unmarshal(body, &raw); err != nil || raw == nil {
 		return nil, fmt.Errorf("the object provided is unrecognized (must be of type %s)", m.GVK.Kind)
 	}
 	if kind, _ := raw["kind"].(string); kind != "" && kind != m.GVK.Kind {
