@@ -230,6 +230,11 @@ func (d *Disk) reserveNextSync() sim.Time {
 	return d.busyUntil
 }
 
+// BusyFor returns how long the syncs that have begun or are queued will still take. SetSlow does not affect them.
+func (d *Disk) BusyFor() time.Duration {
+	return max(d.busyUntil.Sub(d.machine.datacenter.kernel.Now()), 0)
+}
+
 // isOnTmpfs reports whether path is on an in-memory file system.
 func isOnTmpfs(path string) bool {
 	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"ksim/sim/cluster/spec"
 	"ksim/sim/hardware"
@@ -52,18 +53,25 @@ func runFault(c *programCall) int {
 		}
 	}
 	if p.kind.isRepair && grant.Allows(program.ReadTrueState) { // In a drill, the advice could give away the root cause.
-		c.PrintAdvice(p.adviseOnRemainingPause(cluster))
+		c.PrintAdvice(p.adviseOnRemainingFault(cluster))
 	}
 	return status
 }
 
-// adviseOnRemainingPause names the first machine or process that is still paused among the targets of fault start or fault heal.
-func (p *parsedFault) adviseOnRemainingPause(cluster Cluster) program.Advice {
+// adviseOnRemainingFault names the first pause or hanging fsync that fault start or fault heal has left among its targets.
+func (p *parsedFault) adviseOnRemainingFault(cluster Cluster) program.Advice {
+	const longestExpectedSync = 30 * time.Second // A heuristic: scenarios use shorter syncs on purpose, for a stall that ends by itself.
 	machines, _ := p.resolveTargetsToMachines(cluster, p.targets) // The caller has reported any error.
 	if len(p.targets) == 0 {
 		machines = spec.Names(cluster.Spec().Machines())
 	}
 	for _, name := range machines {
+		if busy := cluster.Machine(name).Disk().BusyFor(); busy > longestExpectedSync {
+			return program.Advice{
+				Reason:  fmt.Sprintf("an fsync that has begun on %s takes %s more, unless the machine loses power", name, busy.Round(time.Second)),
+				Command: fmt.Sprintf("fault crash %s; fault start %[1]s", name),
+			}
+		}
 		for _, fault := range cluster.Machine(name).LocalFaults() {
 			target := name
 			if fault.Kind == hardware.FaultProcessPaused && slices.Contains(killableComponents[:], fault.Process) {
