@@ -3,11 +3,13 @@ package matrix
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"ksim/internal/report/printable"
 	"ksim/internal/scenario"
+	"ksim/internal/scenario/source"
 	"ksim/sim/cluster/spec"
 )
 
@@ -194,7 +196,7 @@ func (s *Study) runOf(f failure) FailureRun {
 		podTargets = f.podTargets
 	}
 	if slices.ContainsFunc(s.structure.machinesOf(podTargets...), s.structure.hostsApplication) {
-		set("crowd", "["+strings.Join(podTargets, ",")+"]")
+		set("crowd", yamlList(podTargets))
 	}
 	// With a proxy on each node, the cluster may keep working while outside clients cannot reach the API. So the pod replacement probe
 	// runs on a surviving worker.
@@ -206,6 +208,18 @@ func (s *Study) runOf(f failure) FailureRun {
 	}
 	run.command = s.commandPrefix() + formatSettings(run.params)
 	return run
+}
+
+// yamlList formats fault targets as a YAML list. It quotes the names that YAML would not read as text, such as 101 or null.
+func yamlList(targets []string) string {
+	var items []string
+	for _, target := range targets {
+		if source.IsNumber(target) || slices.Contains([]string{"null", "true", "false"}, target) {
+			target = strconv.Quote(target)
+		}
+		items = append(items, target)
+	}
+	return "[" + strings.Join(items, ",") + "]"
 }
 
 // newLeader returns the machine among failedMachines that should be made the leader among peers before the fault. It returns "" if

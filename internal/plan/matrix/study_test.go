@@ -383,3 +383,12 @@ func TestFailuresKeepRecurring(t *testing.T) {
 		assert.Equal(t, want, failuresKeepRecurring(requests), outcomes)
 	}
 }
+
+func TestMachinesMayHaveNamesThatLookLikeOtherYAMLValues(t *testing.T) {
+	for _, name := range []string{"101", "010", "1e3", "0x1f", "null", "true", "no", "nan", "2026-01-01"} {
+		study := NewStudy(loadTopology(t, fmt.Sprintf("cluster: {workers: [{name: %q}]}", name)), nil)
+		s, err := study.runOf(study.structure.powerLoss(name)).scenario()
+		require.NoError(t, err, name)
+		assert.Equal(t, []string{name}, s.Cluster.WorstPlacement.For)
+	}
+}
