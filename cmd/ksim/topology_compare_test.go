@@ -118,7 +118,9 @@ func TestTopologyCompareRefusesWhatItCannotCompare(t *testing.T) {
 	require.NoError(t, os.WriteFile("scenario.yaml", []byte("ksim: 1\ncluster: {workers: 1}\npolcy: {}\n"), 0o644))
 	tainted := "cluster: {machines: [{name: cp, roles: [control-plane, etcd]}, {name: w, roles: [worker], taints: [a=b:NoSchedule]}]}\n"
 	require.NoError(t, os.WriteFile("tainted.yaml", []byte(tainted), 0o644))
+	require.NoError(t, os.WriteFile("app.yaml", []byte("cluster: {workers: 1}\npolicy: {app: {recovery: 5m}}\n"), 0o644))
 	for want, args := range map[string][]string{ // any order: each case is checked independently
+		`app.yaml: policy.app is checked only for the`:    {"app.yaml", "-f", "web.yaml"},
 		`scenario.yaml:3:1: unknown key "polcy"`:          {"scenario.yaml"},
 		`is down even while nothing has failed`:           {"tainted.yaml", "--availability"},
 		`--failures: 5, want 1 to 4`:                      {"single", "--failures", "5"},

@@ -126,6 +126,10 @@ func (o *TopologyCompareOptions) compare(s *cli.Streams, words []string,
 		return nil, fmt.Errorf("%s has a policy, which needs the estimate of downtime, so it cannot be combined with --availability=false",
 			topologies[i].Name)
 	}
+	if i := slices.IndexFunc(topologies, hasApplicationPolicy); i >= 0 && len(o.WorkloadFiles) > 0 {
+		return nil, fmt.Errorf("%s: policy.app is checked only for the built-in application, so it cannot be combined with -f. "+
+			"To set limits for your workloads, use ksim whatif --require", topologies[i].Name)
+	}
 	outageStudies, err := o.newOutageStudies(topologies, rates.Reboot.Takes)
 	if err != nil {
 		return nil, err
@@ -420,6 +424,10 @@ func (o *TopologyCompareOptions) loadTopologies(s *cli.Streams, words []string) 
 }
 
 func hasAvailabilityPolicy(t *scenario.Topology) bool { return t.AvailabilityPolicy != nil }
+
+func hasApplicationPolicy(t *scenario.Topology) bool {
+	return hasAvailabilityPolicy(t) && t.AvailabilityPolicy.App != nil
+}
 
 // newOutageStudies returns a study for each topology that estimates its minutes of downtime per year. It returns nil
 // unless --availability is set or a topology has an availability policy.
