@@ -315,7 +315,7 @@ func (r *RestoreCost) DescribeFrequency() string {
 }
 
 // restoreFinding reports how often etcd must be restored from a backup and what a restore costs. It is empty if several
-// topologies are compared and all need a restore equally often.
+// topologies are compared and all need a restore equally often, or if none ever needs one.
 func (r *Review) restoreFinding() Finding {
 	restored := slices.DeleteFunc(slices.Clone(r.Topologies), func(t *Result) bool { return t.Restore == nil })
 	if len(restored) == 0 {
@@ -323,7 +323,7 @@ func (r *Review) restoreFinding() Finding {
 	}
 	byFrequency := func(a, b *Result) int { return cmp.Compare(a.Restore.PerYear, b.Restore.PerYear) }
 	worst, best := slices.MaxFunc(restored, byFrequency), slices.MinFunc(restored, byFrequency)
-	if byFrequency(worst, best) == 0 && len(restored) > 1 {
+	if worst.Restore.PerYear == 0 || byFrequency(worst, best) == 0 && len(restored) > 1 {
 		return Finding{}
 	}
 	cost := worst.Restore
@@ -340,7 +340,9 @@ func (r *Review) restoreFinding() Finding {
 			f.drawbackByTopology[t.Name] = "more restores from a backup"
 		}
 	}
-	if len(f.drawbackByTopology) > 0 {
+	if best.Restore.PerYear == 0 {
+		f.Text += fmt.Sprintf(" At the assumed rates, %s never needs it.", best.Name)
+	} else if len(f.drawbackByTopology) > 0 {
 		f.Text += fmt.Sprintf(" %s needs it only after the loss of %s, %s.", best.Name, best.Restore.After,
 			best.Restore.DescribeFrequency())
 	}

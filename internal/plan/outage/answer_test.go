@@ -165,3 +165,28 @@ func TestManagedControlPlaneIsAnAssumption(t *testing.T) {
 	assert.Contains(t, r.Answer.Verdict, "minutes a year, plus the provider's outages.")
 	assert.Contains(t, r.Assumptions, Assumption{Text: "In managed, the provider's control plane never fails, not even with a zone."})
 }
+
+// reviewWithRecoveryLimit reviews a topology whose policy allows five minutes without writes, and in which one unit stops them.
+func reviewWithRecoveryLimit(t *testing.T, stops, ratesYAML string) *Review {
+	t.Helper()
+	rates, err := availability.ReadRates("rates.yaml", []byte(ratesYAML))
+	require.NoError(t, err)
+	s := fakeStudy(t, "single", 0, stops)
+	limit := 5 * time.Minute
+	s.AvailabilityPolicy = &availability.DowntimePolicy{Write: &availability.DowntimeLimit{MaxRecoveryTime: &limit}}
+	return NewReview([]*Study{s}, rates)
+}
+
+func TestFailureWithRateZeroExceedsNoLimit(t *testing.T) {
+	assert.Len(t, reviewWithRecoveryLimit(t, "disk/cp-1", "disk: {perYear: 1}").Missed, 1)
+	assert.Empty(t, reviewWithRecoveryLimit(t, "disk/cp-1", "disk: {perYear: 0}").Missed)
+	assert.Len(t, reviewWithRecoveryLimit(t, "etcd@cp-1", "disk: {perYear: 0}").Missed, 1, "an unknown rate is not zero")
+	assert.Empty(t, reviewWithRecoveryLimit(t, "etcd@cp-1", "process: {perYear: 0, repair: 1h}").Missed)
+}
+
+func TestRestoreWithRateZeroIsNotNeeded(t *testing.T) {
+	r := &Review{Topologies: []*Result{{Name: "three", Restore: &RestoreCost{}}}}
+	assert.Empty(t, r.restoreFinding().Text)
+	r.Topologies = append(r.Topologies, &Result{Name: "one", Restore: &RestoreCost{PerYear: 1}})
+	assert.Contains(t, r.restoreFinding().Text, "three never needs it.")
+}

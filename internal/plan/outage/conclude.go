@@ -262,6 +262,9 @@ func (s *Study) recoveryViolations(p SLO, allowed time.Duration, r *Result, rate
 		if unit := &s.FailureUnits[i]; unit.Kind == KindCommonCause || unit.Name == wholeSiteName {
 			continue
 		}
+		if s.FailureUnits[i].Rate(rates).IsRuledOut() {
+			continue
+		}
 		loss := s.impactOfSequence(failureSequence{i}, p)
 		repair := s.FailureUnits[i].Rate(rates).RepairTime
 		gone := time.Duration(loss.FailoverSeconds * float64(time.Second))
