@@ -31,6 +31,8 @@ topology's file. The exit status is 1 if the topology exceeds its limits:
 
   policy: {write: {minutesPerYear: 60, recovery: 5m}}
 
+recovery applies to the failure of any one part, except for the only site.
+
 The appendix always needs about a hundred runs for each topology, and five times
 as many combinations for each further failure. --budget does not limit these,
 but only the runs with other seeds that follow.`,

@@ -190,3 +190,10 @@ func TestRestoreWithRateZeroIsNotNeeded(t *testing.T) {
 	r.Topologies = append(r.Topologies, &Result{Name: "one", Restore: &RestoreCost{PerYear: 1}})
 	assert.Contains(t, r.restoreFinding().Text, "three never needs it.")
 }
+
+func TestMetPolicyNamesTheExemptionOfTheOnlySite(t *testing.T) {
+	assert.Equal(t, []string{"single meets its policy. The recovery limit does not apply to the loss of its only site, " +
+		"which leaves it without API writes for 2 h."}, reviewWithRecoveryLimit(t, wholeSiteName, "zone: {repair: 2h}").PoliciesMet)
+	assert.Equal(t, []string{"single meets its policy."}, reviewWithRecoveryLimit(t, wholeSiteName, "zone: {repair: 1m}").PoliciesMet)
+	assert.Empty(t, reviewWithRecoveryLimit(t, "cp-1", "zone: {repair: 2h}").PoliciesMet)
+}

@@ -222,11 +222,41 @@ func hungProcessConclusions(r *Result) []Conclusion {
 	return all
 }
 
+func limitsBySLO(policy *availability.DowntimePolicy) map[SLO]*availability.DowntimeLimit {
+	return map[SLO]*availability.DowntimeLimit{SLOWrite: policy.Write, SLORead: policy.Read, SLOPodReplacement: policy.PodReplacement,
+		SLOSchedule: policy.PodScheduling, SLOApp: policy.App}
+}
+
+// describeMetPolicy says that the topology meets its policy, and whether it does so only because the loss of its only site is exempt
+// from the recovery limits.
+func (s *Study) describeMetPolicy(r *Result, rates *availability.Rates) string {
+	text := s.Name + " meets its policy."
+	site := r.findFailureSet(wholeSiteName)
+	if site == nil || rates.Zone.IsRuledOut() {
+		return text
+	}
+	limits := limitsBySLO(s.AvailabilityPolicy)
+	var lost []string
+	for _, p := range r.testedSLOs() {
+		limit := limits[p]
+		if limit == nil || limit.MaxRecoveryTime == nil {
+			continue
+		}
+		if site.SLOs[p].SteadyFailureRatio >= availability.OutageThreshold && rates.Zone.RepairTime > *limit.MaxRecoveryTime {
+			lost = append(lost, p.What())
+		}
+	}
+	if lost == nil {
+		return text
+	}
+	return text + fmt.Sprintf(" The recovery limit does not apply to the loss of its only site, which leaves it without %s for %s.",
+		joinWords(lost, "and"), formatDuration(rates.Zone.RepairTime))
+}
+
 // policyViolations lists the limits of the availability policy that the topology exceeds.
 func (s *Study) policyViolations(policy *availability.DowntimePolicy, r *Result, rates *availability.Rates) []Conclusion {
 	var all []Conclusion
-	limits := map[SLO]*availability.DowntimeLimit{SLOWrite: policy.Write, SLORead: policy.Read, SLOPodReplacement: policy.PodReplacement,
-		SLOSchedule: policy.PodScheduling, SLOApp: policy.App}
+	limits := limitsBySLO(policy)
 	for _, p := range r.testedSLOs() {
 		limit := limits[p]
 		if limit == nil {

@@ -18,6 +18,8 @@ type Review struct {
 	Assumptions []Assumption      `json:"assumptions"`
 	Missed      []Conclusion      `json:"missed"` // availability policy limits that a topology exceeds
 	Limits      []string          `json:"limits"` // caveats that explain what the numbers do not cover
+	// PoliciesMet has a statement for each topology that meets its policy.
+	PoliciesMet []string `json:"policiesMet,omitempty"`
 }
 
 // Assumption is something that the numbers of a review take for granted.
@@ -47,7 +49,11 @@ func NewReview(studies []*Study, rates availability.Rates) *Review {
 		found := s.computeResult(&rates)
 		r.Topologies = append(r.Topologies, found)
 		if s.AvailabilityPolicy != nil {
-			r.Missed = append(r.Missed, s.policyViolations(s.AvailabilityPolicy, found, &rates)...)
+			violations := s.policyViolations(s.AvailabilityPolicy, found, &rates)
+			r.Missed = append(r.Missed, violations...)
+			if len(violations) == 0 {
+				r.PoliciesMet = append(r.PoliciesMet, s.describeMetPolicy(found, &rates))
+			}
 		}
 		for _, p := range found.testedSLOs() {
 			beyond = max(beyond, found.SLOs[p].AnnualDowntime.UnsimulatedUpperBound)

@@ -51,6 +51,7 @@ func newComparisonPage(d *Document) *comparisonPage {
 			missed = append(missed, conclusion.Text)
 		}
 		p.addCaveat(caveat{Topic: "Policy limits exceeded", Items: missed})
+		p.addCaveat(caveat{Topic: "Policy", Items: d.PoliciesMet})
 	}
 	p.addCaveat(caveat{Topic: "Preconditions", Items: d.Matrix.Preconditions})
 	for i, column := range d.Matrix.Columns {

@@ -20,6 +20,11 @@ func (d *Document) Text(page layout.Page) error {
 	if d.Review != nil && len(d.Missed) > 0 { // a policy violation sets the exit status, so it is shown first
 		page.Print("%s See the appendix.\n", d.Missed[0].Text)
 	}
+	if d.Review != nil {
+		for _, statement := range d.PoliciesMet {
+			page.Print("%s\n", statement)
+		}
+	}
 	d.Matrix.Text(page)
 	if d.Review == nil {
 		return nil
