@@ -158,8 +158,14 @@ func worstEffect(subject Subject, runs []FailureRun, preferred FailureRun) Effec
 			}
 		}
 	}
+	baseline := run.study.baseline().Impacts[subject].Outcome
+	failsAnyway := impact.BeganBeforeFault || baseline.lasting() != Unaffected && baseline == impact.Outcome
+	text := impact.text()
+	if failsAnyway {
+		text += "*"
+	}
 	return Effect{Subject: subject, Outcome: impact.Outcome, Seconds: impact.Seconds, Workloads: workloads,
-		Text: impact.text(), Case: run.failure.description, Run: run.command}
+		Text: text, Case: run.failure.description, Run: run.command, FailsAnyway: failsAnyway}
 }
 
 // text returns a short label for the impact, such as "ok", "52 s" or "DOWN", that fits in a field of the matrix.

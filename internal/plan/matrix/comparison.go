@@ -116,6 +116,8 @@ type Effect struct {
 	Text      string   `json:"text"` // such as "ok", "12 s" or "DOWN"
 	Case      string   `json:"case"`
 	Run       string   `json:"run"`
+	// FailsAnyway is true if requests also fail before or without the fault, so that the outcome may not be due to it.
+	FailsAnyway bool `json:"failsAnyway,omitempty"`
 }
 
 // Subject is a function of the cluster whose availability is measured: API writes, pod replacement or the application.

@@ -36,6 +36,8 @@ type Impact struct {
 	Outcome   Outcome  `json:"outcome"`
 	Seconds   float64  `json:"seconds,omitempty"`   // how long requests failed, if the outcome is Interrupted
 	Workloads []string `json:"workloads,omitempty"` // those of the user's workloads that have this outcome
+	// BeganBeforeFault is true if requests were already failing when the fault struck.
+	BeganBeforeFault bool `json:"beganBeforeFault,omitempty"`
 }
 
 // CheckSetup returns an error if the cluster or its workloads fail to start. Such an error is caused by the user's input.
@@ -171,6 +173,11 @@ func (o *Observation) readResult(run *runner.ScenarioRun, faultTime time.Duratio
 	if lostWrites > 0 && o.Impacts[API].Outcome == Down {
 		o.Impacts[API] = Impact{Outcome: NeedsRestore}
 	}
+	// The pod probe sends too few requests before the fault to show an outage, but it needs API writes.
+	if pods := o.Impacts[Pods]; o.Impacts[API].BeganBeforeFault && pods.Outcome.lasting() != Unaffected {
+		pods.BeganBeforeFault = true
+		o.Impacts[Pods] = pods
+	}
 	return nil
 }
 
@@ -189,13 +196,14 @@ func probeImpact(probe *runner.TrafficResult, faultTime, end time.Duration) Impa
 			succeeded++
 		}
 	}
+	early := failsBeforeFault(probe, faultTime)
 	var total time.Duration
 	for _, outage := range probe.Outages {
 		switch {
 		case outage.Ongoing && succeeded == 0:
-			return Impact{Outcome: Down}
+			return Impact{Outcome: Down, BeganBeforeFault: early}
 		case outage.Ongoing && failed > 0:
-			return Impact{Outcome: Degraded}
+			return Impact{Outcome: Degraded, BeganBeforeFault: early}
 		case outage.Ongoing: // the outage has ended, but too few requests have succeeded for the probe to have closed it
 			outage.To = lastFailure(probe) + probe.RequestInterval
 		}
@@ -204,7 +212,25 @@ func probeImpact(probe *runner.TrafficResult, faultTime, end time.Duration) Impa
 	if total == 0 {
 		return Impact{Outcome: Unaffected}
 	}
-	return Impact{Outcome: Interrupted, Seconds: total.Round(100 * time.Millisecond).Seconds()}
+	return Impact{Outcome: Interrupted, Seconds: total.Round(100 * time.Millisecond).Seconds(), BeganBeforeFault: early}
+}
+
+// failsBeforeFault reports whether the fault struck during an outage of the probe. Requests that were still in flight do not count,
+// because the fault may have broken them.
+func failsBeforeFault(probe *runner.TrafficResult, faultTime time.Duration) bool {
+	const minFailures = 3 // A heuristic: one or two requests may fail by chance.
+	failures := 0
+	for _, outage := range probe.Outages {
+		if !outage.Ongoing && outage.To <= faultTime {
+			continue
+		}
+		for _, request := range probe.RequestsBetween(outage.From, faultTime) {
+			if request.Failed() && request.EndedAt < faultTime {
+				failures++
+			}
+		}
+	}
+	return failures >= minFailures
 }
 
 // failuresKeepRecurring reports whether requests have failed repeatedly, with successes in between, and the final streak of successes is

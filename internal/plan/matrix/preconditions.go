@@ -130,11 +130,13 @@ func legend(c *Comparison, s *Study) []Term {
 	}
 	seen := map[Outcome]bool{}
 	slower := false
+	failsAnyway := false
 	for _, row := range c.Rows {
 		for _, cell := range row.Cells {
 			slower = slower || cell.SlowerWriteRun != ""
 			for _, e := range cell.Effects {
 				seen[e.Outcome] = true
+				failsAnyway = failsAnyway || e.FailsAnyway
 			}
 		}
 	}
@@ -142,6 +144,9 @@ func legend(c *Comparison, s *Study) []Term {
 		terms = append(terms, Term{"SOME", "some requests fail until the repair"})
 	}
 	terms = append(terms, Term{"DOWN", "all requests fail until the repair"})
+	if failsAnyway {
+		terms = append(terms, Term{"*", "requests also fail before or without the fault, so it may not be the cause"})
+	}
 	if seen[NeedsRestore] {
 		terms = append(terms, Term{"restore", "etcd's data is gone, and with it every change since the last backup"})
 	}

@@ -112,6 +112,15 @@ func (s *Study) IsDownWithoutFailure(subject Subject) bool {
 	return s.baseline().Impacts[subject].Outcome.lasting() == Down
 }
 
+// failsBeforeSomeFault reports whether, in any run, requests to a subject began to fail before the fault and never recovered. Moving the
+// leaders can be enough for that, for example if it makes writes slower than their timeout.
+func (s *Study) failsBeforeSomeFault(subject Subject) bool {
+	return slices.ContainsFunc(s.runs, func(run FailureRun) bool {
+		impact := run.observation().Impacts[subject]
+		return impact.BeganBeforeFault && impact.Outcome.lasting() != Unaffected
+	})
+}
+
 func (s *Study) outcomesByClass(search *cutSetSearch) map[string]Outcome {
 	return search.outcomesByClass(func(targets []string) Outcome {
 		return s.runOf(s.structure.powerLoss(targets...)).observation().Impacts[search.subject].Outcome.lasting()
@@ -126,7 +135,7 @@ func (s *Study) cutSets(search *cutSetSearch) CutSets {
 	case outcome == NotApplicable:
 		found.Scope = "unknown: no workload was examined"
 		return found
-	case outcome.lasting() != Unaffected:
+	case outcome.lasting() != Unaffected || s.failsBeforeSomeFault(search.subject):
 		found.Scope = "unknown: requests fail even while nothing has failed"
 		return found
 	}

@@ -392,3 +392,20 @@ func TestMachinesMayHaveNamesThatLookLikeOtherYAMLValues(t *testing.T) {
 		assert.Equal(t, []string{name}, s.Cluster.WorstPlacement.For)
 	}
 }
+
+// With the leader on cp-1, writes take longer than their timeout.
+func TestFaultIsNotBlamedForRequestsThatFailedBeforeIt(t *testing.T) {
+	topology := loadTopology(t, "cluster: {topology: all-in-one-3, network: {betweenZones: 300ms}}")
+	c := Compare([]*Study{complete(topology, nil, func(run FailureRun) *Observation {
+		if strings.HasPrefix(run.failure.fault, "pause kube-vip@cp-1") {
+			return simulate(t, run)
+		}
+		return idealOutcome(run)
+	})})
+	verdict := strings.Join(c.Verdict, " ")
+	assert.NotContains(t, verdict, "hung load balancer")
+	assert.Contains(t, verdict, "API writes fail even while nothing has failed")
+	assert.Equal(t, "DOWN*", c.Rows[len(c.Rows)-1].Cells[0].Effects[0].Text)
+	assert.True(t, c.Rows[len(c.Rows)-1].Cells[0].Effects[1].FailsAnyway)
+	assert.False(t, c.Columns[0].API.Complete)
+}

@@ -189,7 +189,8 @@ func singleFailureStatement(c *Comparison, studies []*Study, subject Subject) st
 		}
 	}
 	for i, s := range studies {
-		if s.baseline().Impacts[subject].Outcome == Interrupted { // The errors reported above may not be due to the loss.
+		if s.baseline().Impacts[subject].Outcome == Interrupted && !s.failsBeforeSomeFault(subject) {
+			// The errors reported above may not be due to the loss.
 			clauses[i] += ", although a few requests also fail while nothing has failed"
 		}
 	}
@@ -240,6 +241,9 @@ func podsStatement(c *Comparison) statement {
 	clauses := make([]string, len(c.Columns))
 	for column := range c.Columns {
 		pods := worstSingleFailure(c, column, Pods)
+		if pods.FailsAnyway {
+			continue
+		}
 		if pods.Outcome.lasting() == Down && worstSingleFailure(c, column, API).Outcome.lasting() == Unaffected {
 			clauses[column] = "the API works without " + pods.Case + ", but pods are no longer replaced"
 		}
@@ -369,6 +373,8 @@ func (s *Study) lastingDamageClause(c *Comparison, column int, subject Subject) 
 		return "nothing is known about the workloads"
 	case baseline.lasting() != Unaffected:
 		return wording[baseline.lasting()] + " even while nothing has failed"
+	case s.failsBeforeSomeFault(subject):
+		return wording[Degraded] + " even while nothing has failed, depending on where the leaders and pods are"
 	}
 	culprits := map[Outcome][]string{}
 	for _, set := range cuts.Sets {

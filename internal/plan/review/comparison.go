@@ -187,6 +187,9 @@ func replaysOfCell(c *matrix.Cell) []replay {
 	}
 	for _, effect := range c.Effects {
 		add(effect.Case, effect.Run, describeEffect(effect))
+		if effect.FailsAnyway {
+			add(effect.Case, effect.Run, "They also fail before or without the fault, so it may not be the cause.")
+		}
 	}
 	if c.SlowerWriteSeconds > 0 {
 		add("", c.SlowerWriteRun, "Afterwards, the median write takes "+outage.FormatLatency(c.SlowerWriteSeconds)+".")
