@@ -40,6 +40,7 @@ type FailureUnit struct {
 	// commands that inject and repair the fault; empty selects the scenario's default, a power cut
 	faultCommand, repairCommand string
 	params                      []scenario.Param // scenario parameters, for kinds that have a dedicated scenario
+	estimatedLength             time.Duration    // for planned maintenance, a generous estimate of how long it takes
 }
 
 // Rate returns how often the unit fails or, for planned maintenance, how often it is performed. It returns nil for latency measurements
@@ -166,14 +167,37 @@ func plannedMaintenanceUnits(s *spec.ClusterSpec, takes time.Duration) []Failure
 		}
 	}
 	all := slices.Concat(nodes, others)
-	reboot := []scenario.Param{{Name: "machines", Value: strings.Join(all, " ")}, {Name: "takes", Value: takes.String()}}
-	upgrade := reboot
+	reboot := FailureUnit{Name: "the reboots", Kind: KindReboot, Machines: all,
+		params:          []scenario.Param{{Name: "machines", Value: strings.Join(all, " ")}, {Name: "takes", Value: takes.String()}},
+		estimatedLength: time.Duration(len(all)) * (takes + maintenanceTimePerMachine)}
+	upgrade := FailureUnit{Name: "the upgrade", Kind: KindUpgrade, Machines: nodes, params: reboot.params,
+		estimatedLength: reboot.estimatedLength}
 	if s.InstallMethod == spec.InstallKubeadm {
-		upgrade = []scenario.Param{{Name: "machines", Value: strings.Join(nodes, " ")}, {Name: "work", Value: "upgrade"},
+		upgrade.params = []scenario.Param{{Name: "machines", Value: strings.Join(nodes, " ")}, {Name: "work", Value: "upgrade"},
 			{Name: "release", Value: nextRelease(s.KubernetesVersion)}}
+		upgrade.estimatedLength = time.Duration(len(nodes))*maintenanceTimePerMachine +
+			time.Duration(len(s.ControlPlanes()))*controlPlaneUpgradeTime
 	}
-	return []FailureUnit{{Name: "the upgrade", Kind: KindUpgrade, Machines: nodes, params: upgrade},
-		{Name: "the reboots", Kind: KindReboot, Machines: all, params: reboot}}
+	return []FailureUnit{upgrade, reboot}
+}
+
+// Heuristics for the length of planned maintenance: about twice what the scenario "planned-work" takes.
+const (
+	maintenanceTimePerMachine = 2 * time.Minute // for the drain and the pauses
+	controlPlaneUpgradeTime   = 6 * time.Minute // in addition, for each control plane node
+)
+
+// maxMaintenanceLength keeps the probes of planned maintenance within scenario.MaxProbeRequests.
+const maxMaintenanceLength = 60 * time.Hour
+
+// durationParams returns the setting that lets planned maintenance run for longer than scenario.StepTimeLimit, if it may need to.
+func (p *FailureUnit) durationParams() []scenario.Param {
+	const margin = 15 * time.Minute // A heuristic: time for a few retries.
+	length := p.estimatedLength + margin
+	if length <= scenario.StepTimeLimit {
+		return nil
+	}
+	return []scenario.Param{{Name: "duration", Value: scenario.FormatDuration(length)}}
 }
 
 // nextRelease returns the next minor Kubernetes release, or the next patch release if the given one is the newest minor

@@ -80,7 +80,7 @@ func (p StudyRun) params() []scenario.Param {
 func (p StudyRun) failureParams() []scenario.Param {
 	parts := p.failureUnitsOf(p.failureSequence)
 	if parts[0].params != nil {
-		return parts[0].params
+		return slices.Concat(parts[0].params, parts[0].durationParams())
 	}
 	var targets []string
 	for _, part := range parts {
@@ -190,11 +190,14 @@ func observeMaintenance(s *scenario.Scenario, options runner.Options) (*Observat
 		MaintenanceOrRestoreSeconds: (step.Ended - step.T).Seconds(), EventCount: run.Kernel.Steps(), FalseNotReadyCount: run.falseAlarms}, nil
 }
 
-// firstStepError returns an error with the stderr of the first scenario step that failed, or nil if all succeeded.
+// firstStepError returns an error for the first scenario step that failed or did not finish, or nil if all succeeded.
 func firstStepError(result *runner.Result) error {
 	for _, step := range result.Steps {
-		if step.ExitCode != 0 {
-			return fmt.Errorf("%s: %s", step.Command, strings.TrimSpace(step.Stderr))
+		if step.ExitCode < 0 {
+			return fmt.Errorf("the step %q had not finished when the run ended", step.Name)
+		}
+		if step.ExitCode > 0 {
+			return fmt.Errorf("the step %q exited with %d: %s", step.Name, step.ExitCode, strings.TrimSpace(step.Stderr))
 		}
 	}
 	return nil

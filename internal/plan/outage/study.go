@@ -86,6 +86,18 @@ func NewStudy(t *scenario.Topology, maxFailures int, exhaustive bool, reboot tim
 	return study
 }
 
+// CheckMaintenanceLength returns an error if planned maintenance would take too long to be simulated.
+func (s *Study) CheckMaintenanceLength() error {
+	for _, unit := range s.maintenanceUnits {
+		if unit.estimatedLength > maxMaintenanceLength {
+			return fmt.Errorf("%s: %s of %d machines may take %s, and at most %s are simulated; want fewer machines, or a shorter "+
+				"reboot.takes in --rates", s.Name, unit.Name, len(unit.Machines), formatDuration(unit.estimatedLength),
+				formatDuration(maxMaintenanceLength))
+		}
+	}
+	return nil
+}
+
 // NumCombinations returns the number of ways to choose maxFailures of the study's units.
 func (s *Study) NumCombinations() float64 {
 	n := 1.0

@@ -185,3 +185,23 @@ func TestLinksAndProcessesCountOnlyWithRates(t *testing.T) {
 	assert.InDelta(t, both*10/11+1.0/11*10/11*10/11+2*1.0/11/11*10/11,
 		minutes("process: {perYear: 1, repair: 876h}"), 1e-9)
 }
+
+func TestMaintenanceMayTakeLongerThanAnHour(t *testing.T) {
+	study := func(workers int, reboot time.Duration) *Study {
+		topology, err := scenario.ParseTopology(scenario.Source{Name: "mine.yaml", Data: fmt.Appendf(nil, "cluster: {workers: %d}", workers)})
+		require.NoError(t, err)
+		return NewStudy(topology, 1, false, reboot)
+	}
+	reboots := func(s *Study) StudyRun { return StudyRun{s, failureSequence{len(s.FailureUnits) + 1}, 1} }
+	o, err := reboots(study(1, 30*time.Minute)).Simulate(nil)
+	require.NoError(t, err)
+	assert.Greater(t, o.MaintenanceOrRestoreSeconds, time.Hour.Seconds())
+
+	largest := study(57, time.Hour)
+	require.NoError(t, largest.CheckMaintenanceLength())
+	_, err = parseBuiltinScenario("planned-work", largest.Topology, reboots(largest).params())
+	require.NoError(t, err)
+	upgrade := StudyRun{largest, failureSequence{len(largest.FailureUnits)}, 1}
+	assert.Contains(t, upgrade.Command(), "--set duration=2h17m")
+	assert.ErrorContains(t, study(58, time.Hour).CheckMaintenanceLength(), "the reboots of 59 machines may take 60 h 58 min")
+}

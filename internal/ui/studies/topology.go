@@ -443,6 +443,9 @@ func (o *TopologyCompareOptions) newOutageStudies(topologies []*scenario.Topolog
 			return nil, fmt.Errorf("%s: --failures: %d, want fewer: %d parts can fail in %s combinations, and at most %s are "+
 				"compared", t.Name, o.MaxFailures, len(study.FailureUnits), outage.FormatNumber(n), outage.FormatNumber(maxFailureCombinations))
 		}
+		if err := study.CheckMaintenanceLength(); err != nil {
+			return nil, err
+		}
 		all = append(all, study)
 	}
 	return all, nil
