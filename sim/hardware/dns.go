@@ -61,6 +61,18 @@ func (d *Datacenter) ResolveDNS(name string) DNSRecord {
 	return DNSRecord{list, n.expires.Sub(now)}
 }
 
+// LookupHost returns the IP addresses that a name or address stands for on the machine, or nil if it does not resolve.
+func (m *Machine) LookupHost(host string) []string {
+	if addresses := m.datacenter.ResolveDNS(m.LookupHostsFile(host)).Addresses; len(addresses) > 0 {
+		return addresses
+	}
+	ip, err := m.resolveBindAddress(host)
+	if err != nil {
+		return nil
+	}
+	return []string{cmp.Or(ip, host)}
+}
+
 // resolveDialAddresses returns the ip:port addresses to try if the host in addr has a DNSRecord.
 func (m *Machine) resolveDialAddresses(addr string) []string {
 	if m.datacenter.dnsNames == nil {

@@ -122,6 +122,9 @@ func serveFrontends(p *hardware.Process, paths []string, configs []*Config, trus
 		return nil
 	}
 	for _, config := range configs {
+		for i, s := range config.Servers {
+			config.Servers[i] = s.resolve(p.Machine())[0]
+		}
 		b := newBalancer(p, config, balancerBehavior{trustsFirstCheck: trustsFirstCheck, pausesBeforeRetry: true, logsTransitions: true})
 		b.reload = reload
 		running = append(running, b)

@@ -150,6 +150,11 @@ func startNginx(p *hardware.Process, options nginxOptions) error {
 		return nil
 	}
 	for _, config := range configs {
+		var servers []ServerConfig
+		for _, s := range config.Servers {
+			servers = append(servers, s.resolve(p.Machine())...)
+		}
+		config.Servers = servers
 		b := newNodeLocalProxy(p, config, balancerBehavior{failTimeout: DefaultFailTimeout, usesAllBackups: true,
 			failureDetectionMethod: "ConnectionFailed"})
 		if failed, err := b.listen(); err != nil {

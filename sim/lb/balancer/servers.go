@@ -61,6 +61,22 @@ type server struct {
 	lastCheckEndedAt       sim.Time
 }
 
+// resolve returns a copy of the server for each IP address of its name. HAProxy and nginx resolve names only when they load their
+// configuration. A server that does not resolve is returned unchanged; the parser has given a notice for it.
+func (s ServerConfig) resolve(m *hardware.Machine) []ServerConfig {
+	host, port, err := hardware.SplitAddress(s.Address)
+	addresses := m.LookupHost(host)
+	if err != nil || len(addresses) == 0 {
+		return []ServerConfig{s}
+	}
+	var servers []ServerConfig
+	for _, ip := range addresses {
+		s.Address = fmt.Sprintf("%s:%d", ip, port)
+		servers = append(servers, s)
+	}
+	return servers
+}
+
 func newBalancer(p *hardware.Process, config *Config, policy balancerBehavior) *balancer {
 	b := &balancer{balancerBehavior: policy, process: p, config: config}
 	for _, s := range config.Servers {
