@@ -52,6 +52,7 @@ type Conn struct {
 	closed                 bool
 	peerOnSameMachine      bool // the peer is on the same machine
 	isClient               bool // this end dialed
+	acceptedByServer       bool // set on the client's end
 
 	syn              *synPacket // shared by both ends
 	socketSet        *SocketSet
@@ -68,6 +69,10 @@ type Conn struct {
 	partitionStall   *partitionStall      // nil unless a partition is blocking the connection
 	floatingIPState  *floatingIPConnState // nil unless the dialed address is a floating IP
 }
+
+// AcceptedByServer reports whether the server's process has accepted a dialed connection. The kernel completes the TCP handshake even
+// for a frozen process, but only the process can answer a TLS handshake, whose packets ksim does not simulate.
+func (c *Conn) AcceptedByServer() bool { return c.acceptedByServer }
 
 // frame is the unit sent over a connection: an HTTP/2-style frame between a Transport and a Server, a plain message, or
 // the end of the connection. Frames are passed by value, so sending one does not allocate.

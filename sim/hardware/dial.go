@@ -361,6 +361,7 @@ func (d *pendingDial) onSYNArrival() {
 	}
 	socket.Owner.scope.After(0, "accept", func() {
 		if !remote.closed {
+			local.acceptedByServer = true
 			socket.Accept(remote)
 		}
 	})

@@ -30,7 +30,7 @@ type CloudBalancer struct {
 func (c *CloudBalancer) Start(p *hardware.Process) (check func()) {
 	dc := p.Machine().Datacenter()
 	random := p.Kernel().Rand("cloud balancer")
-	b := newBalancer(p, &c.Config, balancerBehavior{fixedRateChecks: true, failsOpen: c.FailsOpen})
+	b := newBalancer(p, &c.Config, balancerBehavior{fixedRateChecks: true, singleCheckTimeout: true, failsOpen: c.FailsOpen})
 	if c.ResetsUnhealthyConns {
 		b.onServerDown = func(s *server) { dc.ResetLoadBalancedConns(c.IP, c.Port, s.machine()) }
 	}

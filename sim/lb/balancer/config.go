@@ -24,6 +24,7 @@ type Config struct {
 	// The remaining fields are set only by parsing.
 	binds             []bindAddress
 	frontend, backend string // the names in HAProxy's messages
+	checksTLSHello    bool   // option ssl-hello-chk
 	httpMode          bool
 	expectedStatus    int // the status of a successful HTTP check; 0 means any 2xx or 3xx
 }

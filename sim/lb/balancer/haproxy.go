@@ -235,6 +235,8 @@ func (s *server) logTransition(err error) {
 func (s *server) checkStatusText(err error) string {
 	var status wrongStatusError
 	switch {
+	case err == nil && s.balancer.config.CheckPath == "" && (s.check.usesTLS || s.balancer.config.checksTLSHello):
+		return "Layer6 check passed"
 	case err == nil && s.balancer.config.CheckPath == "":
 		return "Layer4 check passed"
 	case err == nil:
@@ -249,6 +251,8 @@ func (s *server) checkStatusText(err error) string {
 		return `Layer4 connection problem, info: "No route to host"`
 	case errors.Is(err, hardware.ErrDialTimeout) || errors.Is(err, hardware.ErrConnectTimedOut):
 		return "Layer4 timeout"
+	case errors.Is(err, errHandshakeTimeout):
+		return "Layer6 timeout"
 	case errors.Is(err, sim.ErrTimeout):
 		return "Layer7 timeout"
 	}

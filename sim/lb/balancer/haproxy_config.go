@@ -325,8 +325,9 @@ func (h *haproxyParser) parseOption(words []string, on bool) error {
 		s.checkMethod, s.CheckPath = words[1], words[2]
 	case name == "httpchk":
 		s.checkMethod, s.CheckPath = "OPTIONS", cmp.Or(argument(words, 1), "/")
-	case name == "tcp-check" || name == "ssl-hello-chk": // a TLS server that accepts a connection also answers the hello
+	case name == "tcp-check" || name == "ssl-hello-chk":
 		s.CheckPath = ""
+		s.checksTLSHello = name == "ssl-hello-chk"
 	case name == "httplog" && len(words) > 1 && words[1] != "clf":
 		return errors.New("keyword 'httplog' only supports option 'clf'.")
 	case name == "forwardfor" && len(words) > 1 && !isOneOf(words[1], "except header if-none"):

@@ -19,6 +19,7 @@ type balancerBehavior struct {
 	stickToOneServer       bool          // new connections go to the same server until it fails
 	failTimeout            time.Duration // how long a server is skipped after a failed connection; 0 disables skipping
 	fixedRateChecks        bool          // the check interval is measured from the start of the previous check, not its end
+	singleCheckTimeout     bool          // the check timeout includes connecting and the TLS handshake
 	usesAllBackups         bool          // connections are spread over the backup servers; if false, the first gets them all
 	failsOpen              bool          // if no server is up, all servers receive connections
 	onServerDown           func(*server) // called when a server goes down, to close its connections; if nil, they stay open
@@ -99,30 +100,85 @@ func (s *server) machine() *hardware.Machine {
 	return s.process().Machine().Datacenter().Machine(host)
 }
 
-// startCheck starts one health check on a new connection. The check's connect timeout is the smaller of "timeout
-// connect" and "inter" (configuration manual, "timeout check").
+// errHandshakeTimeout is the result of a health check whose server does not answer the TLS handshake.
+var errHandshakeTimeout = errors.New("TLS handshake timeout")
+
+// startCheck starts one health check on a new connection. With "timeout check", connecting and the TLS handshake together may take the
+// smaller of "timeout connect" and "inter". Without it, "inter" limits the whole check (configuration manual, "timeout check").
 func (s *server) startCheck() {
 	if s.balancer.replaced {
 		return
 	}
 	s.lastCheckStartedAt = s.process().Scope().Now()
 	config := s.balancer.config
-	connect := min(cmp.Or(config.ConnectTimeout, s.check.interval), s.check.interval)
-	address := s.checkAddress()
-	if config.CheckPath == "" || !s.check.usesTLS && s.isAPIServerAt(address) {
-		s.process().Dial(address, connect, func(c *hardware.Conn, err error) {
-			if err == nil {
-				c.Close()
-			}
-			if err == nil && config.CheckPath != "" {
-				err = s.recordHTTPStatus(400) // Go's answer to plain HTTP on a TLS port
-			}
+	connect := s.check.interval
+	if config.CheckTimeout > 0 && config.ConnectTimeout > 0 {
+		connect = min(connect, config.ConnectTimeout)
+	}
+	s.process().Dial(s.checkAddress(), connect, func(conn *hardware.Conn, err error) {
+		switch {
+		case err != nil:
 			s.finishCheck(err)
-		})
+		case conn.AcceptedByServer() || s.balancer.singleCheckTimeout:
+			s.continueCheck(conn)
+		case s.check.usesTLS:
+			s.awaitHandshake(conn, s.checkTimeLeft(connect))
+		case config.checksTLSHello && config.CheckPath == "":
+			s.awaitHandshake(conn, s.checkResponseTimeout())
+		default:
+			s.continueCheck(conn)
+		}
+	})
+}
+
+// checkTimeLeft returns what is left of a timeout that began with the current check. It is never 0, which would mean no timeout.
+func (s *server) checkTimeLeft(timeout time.Duration) time.Duration {
+	return max(timeout-s.process().Scope().Now().Sub(s.lastCheckStartedAt), time.Nanosecond)
+}
+
+// checkResponseTimeout returns how long a check that has just connected waits for the response.
+func (s *server) checkResponseTimeout() time.Duration {
+	timeout := s.balancer.config.CheckTimeout
+	if timeout == 0 || s.balancer.singleCheckTimeout {
+		return s.checkTimeLeft(cmp.Or(timeout, s.check.interval))
+	}
+	return timeout
+}
+
+// awaitHandshake waits for a frozen server. If the server resumes in time, the check notices that only when the timeout ends.
+func (s *server) awaitHandshake(conn *hardware.Conn, timeout time.Duration) {
+	timer := s.process().Scope().After(timeout, "TLS handshake", func() {
+		conn.OnClose(func(error) {})
+		if conn.AcceptedByServer() {
+			s.continueCheck(conn)
+			return
+		}
+		s.process().Kernel().SetCause(conn.NoResponseCause(s.lastCheckStartedAt))
+		conn.Close()
+		s.finishCheck(errHandshakeTimeout)
+	})
+	conn.OnClose(func(err error) {
+		timer.Stop()
+		s.finishCheck(cmp.Or(err, hardware.ErrClosed))
+	})
+}
+
+// continueCheck runs the rest of a health check on its established connection.
+func (s *server) continueCheck(conn *hardware.Conn) {
+	address := s.checkAddress()
+	if s.balancer.config.CheckPath == "" {
+		conn.Close()
+		s.finishCheck(nil)
 		return
 	}
-	s.healthCheckTransport = hardware.NewTransport(s.process(), hardware.TransportConfig{DialTimeout: connect})
-	s.healthCheckTransport.Start(address, s.checkRequest(), cmp.Or(config.CheckTimeout, s.check.interval), func(resp any, err error) {
+	if !s.check.usesTLS && s.isAPIServerAt(address) {
+		conn.Close()
+		s.finishCheck(s.recordHTTPStatus(400)) // Go's answer to plain HTTP on a TLS port
+		return
+	}
+	s.healthCheckTransport = hardware.NewTransport(s.process(), hardware.TransportConfig{})
+	s.healthCheckTransport.AdoptConn(address, conn)
+	s.healthCheckTransport.Start(address, s.checkRequest(), s.checkResponseTimeout(), func(resp any, err error) {
 		var refusal apierrors.APIStatus
 		if answer, ok := resp.(hardware.HTTPResponse); err == nil && ok {
 			status, _ := answer.HTTPStatus()
