@@ -342,6 +342,15 @@ func (r *Runtime) simulatedProgramFor(c *Container) (name string, program Progra
 // ProgramName returns the name of the program that the container runs.
 func (c *Container) ProgramName() string { return c.runtime.programName(c) }
 
+// CommandLine returns the argv of the container's process. ksim does not know the entrypoints of images, so if the pod spec has no
+// command, the program is named after the image.
+func (c *Container) CommandLine() []string {
+	if c.usesEntrypoint() && c.shellProcess == nil && (len(c.Argv) == 0 || path.Base(c.Argv[0]) != imageName(c.Image)) {
+		return append([]string{"/" + imageName(c.Image)}, c.Argv...)
+	}
+	return c.Argv
+}
+
 // MachineName returns the name of the machine that the container runs on.
 func (c *Container) MachineName() string { return c.runtime.machine.Name }
 

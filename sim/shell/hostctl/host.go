@@ -88,7 +88,7 @@ func argvOf(c *programCall, p *hardware.Process) (argv []string, since time.Time
 	if runtime := admin.ClusterOf(c.Env).Containerd(c.Env.Machine.Name); runtime != nil {
 		for _, run := range runtime.AllContainers() {
 			if run.Process() == p {
-				return run.Argv, run.StartedAt
+				return run.CommandLine(), run.StartedAt
 			}
 		}
 	}
