@@ -40,7 +40,7 @@ type httpRequest struct {
 	*programCall
 	url            *url.URL
 	address        string                // the resolved address of the URL's host
-	connectTimeout time.Duration         // timeout for connecting; 0 means synTimeout
+	connectTimeout time.Duration         // timeout for connecting; 0 means the default
 	timeout        time.Duration         // timeout for the whole request; 0 means none
 	insecure       bool                  // skip verification of the server's certificate
 	rootCAs        hardware.Certificates // the CAs given to verify the server
@@ -126,15 +126,9 @@ func (a *httpRequest) do() (r httpResponse, err error) {
 	if err != nil {
 		return r, err
 	}
-	connect := synTimeout
-	if a.connectTimeout > 0 {
-		connect = min(connect, a.connectTimeout)
-	}
 	var answer any
 	a.RunAsProcess(a.Args[0], func(p *hardware.Process, proc *sim.Proc) int {
-		transport := hardware.NewTransport(p, hardware.TransportConfig{DialTimeout: connect})
-		answer, err = transport.Do(proc, fmt.Sprintf("%s:%d", a.address, a.port()), request, a.timeout)
-		transport.Close()
+		answer, err = a.send(p, proc, request)
 		return 0
 	})
 	ReportUnmodeledPort(a.Env.Machine, strconv.Itoa(a.port()), err)
@@ -200,6 +194,48 @@ func (a *httpRequest) do() (r httpResponse, err error) {
 		return r, hardware.ErrClosed
 	}
 	return r, nil
+}
+
+// curl gives each address but the last half of the time that is left for connecting, unless that is too short (lib/connect.c, 8.5).
+const (
+	curlDefaultConnectTimeout = 300 * time.Second
+	curlMinTimeoutToHalve     = 600 * time.Millisecond
+)
+
+// send sends the request to the first address of the host that accepts a connection. It divides the time as curl does, also for wget.
+func (a *httpRequest) send(p *hardware.Process, proc *sim.Proc, request *api.Request) (answer any, err error) {
+	m := p.Machine()
+	addresses := m.Datacenter().ResolveDNS(m.LookupHostsFile(a.address)).Addresses
+	if len(addresses) == 0 {
+		addresses = []string{a.address}
+	}
+	connectLimit := curlDefaultConnectTimeout
+	if a.connectTimeout > 0 {
+		connectLimit = a.connectTimeout
+	}
+	if a.timeout > 0 {
+		connectLimit = min(connectLimit, a.timeout)
+	}
+	began := proc.Now()
+	for i, address := range addresses {
+		elapsed := proc.Now().Sub(began)
+		share := connectLimit - elapsed
+		if share <= 0 {
+			break
+		}
+		if i < len(addresses)-1 && share > curlMinTimeoutToHalve {
+			share /= 2
+		}
+		connected := false
+		transport := hardware.NewTransport(p, hardware.TransportConfig{DialTimeout: min(share, synTimeout),
+			OnConnectionLost: func(error) { connected = true }}) // Close calls it, too
+		answer, err = transport.Do(proc, fmt.Sprintf("%s:%d", address, a.port()), request, max(a.timeout-elapsed, 0))
+		transport.Close()
+		if connected || !hardware.IsConnectionError(err) {
+			break
+		}
+	}
+	return answer, err
 }
 
 // ReportUnmodeledPort gives a notice if a TCP connection from machine m was refused on a port that would be open on a real machine.
