@@ -25,8 +25,8 @@ import (
 )
 
 // Models HTTP/1.1 requests by curl 8.5 and wget 1.21 to servers in the cluster: pods, Services, API servers, and the
-// health endpoints of etcd and the kubelet. Outside containers only machine names resolve, because a machine does not
-// use the cluster DNS. Leaves out: methods other than GET and HEAD except for the API, and the certificates of pods.
+// health endpoints of etcd and the kubelet. Outside containers the names of Services do not resolve, because a machine
+// does not use the cluster DNS. Leaves out: methods other than GET and HEAD except for the API, and the certificates of pods.
 
 // synTimeout is how long Linux tries to connect before it gives up (tcp_syn_retries 6, and tcp_syn_linear_timeouts 4
 // since 6.5).
@@ -88,7 +88,7 @@ func resolveClusterAddress(c *programCall, u *url.URL) (address string, inside b
 		address, err := ResolveHost(c, name)
 		return address, err == nil
 	}
-	_, err := netip.ParseAddr(name)
+	_, err := netip.ParseAddr(c.Env.Machine.LookupHostsFile(name))
 	_, hasRecord := c.Env.Machine.Datacenter().DNSRecord(name)
 	return name, err == nil || hasRecord || name == "localhost" || admin.ClusterOf(c.Env).Machine(name) != nil
 }

@@ -1,0 +1,7 @@
+# curl on a machine resolves the names in /etc/hosts.
+ksim: 1
+name: curl-reads-hosts-file
+cluster: {controlPlanes: 1, workers: 0}
+duration: 6m
+steps:
+  - {name: an alias works, run: "echo 10.0.0.11 api >> /etc/hosts; curl -ksS https://api:6443/livez", output: ok}
