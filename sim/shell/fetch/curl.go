@@ -139,6 +139,9 @@ func (x *curlRun) getFromCluster(u *url.URL, address, to string) {
 	x.failedTransiently = false
 	a := httpRequest{programCall: x.programCall, url: u, address: address, insecure: *x.insecure, cert: *x.cert, userAgent: "curl/8.5.0"}
 	a.body, a.key = x.body, *x.key
+	if address == "localhost" { // curl does not look up this name, not even in /etc/hosts
+		a.address = "127.0.0.1"
+	}
 	var parseErr error
 	a.connectTimeout, parseErr = time.ParseDuration(*x.connectTimeout + "s")
 	if parseErr == nil {
