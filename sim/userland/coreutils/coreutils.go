@@ -53,7 +53,7 @@ func Programs() []*program.Program {
 			Help: "filter JSON; object keys are always sorted", Run: jq},
 		{Name: "yq", Usage: "yq [-i] [-o json] [-P] [-e] EXPRESSION [FILE...]", Help: "read and edit YAML (mikefarah's yq)", Run: yq},
 		{Name: "head", Usage: "head [-n N] [-c N] [FILE...]", Help: "the first lines", Run: head},
-		{Name: "tail", Usage: "tail [-n N] [-c N] [-f] [FILE...]", Help: "the last lines; -f follows the file", Run: tail},
+		{Name: "tail", Usage: "tail [-n N] [-c N] [-f|-F] [FILE...]", Help: "the last lines; -f follows the file, -F also waits for it", Run: tail},
 		{Name: "sort", Usage: "sort [-b] [-n] [-r] [-u] [-h] [-k N] [-t C] [FILE...]", Help: "sort lines", Run: sortLines},
 		{Name: "uniq", Usage: "uniq [-c] [-d] [FILE]", Help: "remove repeated lines", Run: uniq},
 		{Name: "comm", Usage: "comm [-1] [-2] [-3] FILE FILE", Help: "compare two sorted files", Run: comm},

@@ -103,6 +103,7 @@ type headTailOptions struct {
 	countsBytes bool
 	fromStart   bool // the count was +N, so tail starts at line N
 	follow      bool
+	retry       bool // wait for missing files to appear
 	quiet       bool // never print headers with file names
 	verbose     bool // always print them
 }
@@ -116,6 +117,7 @@ func (o *headTailOptions) cutSwitches(option string) string {
 		switch letter {
 		case 'f', 'F':
 			o.follow = true
+			o.retry = o.retry || letter == 'F'
 		case 'q', 'v':
 			o.quiet = letter == 'q'
 			o.verbose = letter == 'v'
@@ -126,7 +128,7 @@ func (o *headTailOptions) cutSwitches(option string) string {
 	return ""
 }
 
-// parseHeadTailArgs parses the arguments of head and tail: -n N, -N, +N, -c N, -f, -q, -v and the files.
+// parseHeadTailArgs parses the arguments of head and tail: -n N, -N, +N, -c N, -f, -F, -q, -v and the files.
 func parseHeadTailArgs(c *programCall) (part headTailOptions, files []string, ok bool) {
 	part.amount = 10
 	args := slices.Clone(c.Args[1:])
@@ -280,20 +282,24 @@ func tail(c *programCall) int {
 		seen[name] = len(text)
 		c.Printf("%s", last(text))
 	})
-	if part.follow && len(seen) > 0 && len(files) > 0 {
-		followFiles(c, files, seen, part.quiet)
+	if part.follow && (len(seen) > 0 || part.retry) && len(files) > 0 {
+		followFiles(c, files, seen, part)
 	}
 	return status
 }
 
 // followFiles implements tail -f: it prints data appended to the files until the command is terminated or its reader
 // exits. The real tail uses inotify; as an approximation, this one polls every 100ms.
-func followFiles(c *programCall, files []string, seen map[string]int, quiet bool) {
+func followFiles(c *programCall, files []string, seen map[string]int, o headTailOptions) {
 	shown := files[len(files)-1]
 	for !c.ReaderClosed() {
 		c.Proc.Sleep(100 * time.Millisecond)
 		for _, name := range files {
 			text, err := c.Env.Machine.Disk().ReadFile(c.Env.PathOnMachine(name))
+			if _, isOpen := seen[name]; o.retry && !isOpen && err == nil {
+				seen[name] = 0
+				reportAppearedFile(c, name)
+			}
 			if err != nil || len(text) == seen[name] {
 				continue
 			}
@@ -301,13 +307,22 @@ func followFiles(c *programCall, files []string, seen map[string]int, quiet bool
 				c.Failf(0, "tail: %s: file truncated", name)
 				seen[name] = 0
 			}
-			if shown != name && !quiet {
+			if shown != name && !o.quiet {
 				c.Printf("\n==> %s <==\n", name)
 				shown = name
 			}
 			c.Printf("%s", text[seen[name]:])
 			seen[name] = len(text)
 		}
+	}
+}
+
+// reportAppearedFile prints the message of tail -F for a file that was missing.
+func reportAppearedFile(c *programCall, name string) {
+	if c.Env.UsesBusyBox {
+		c.Failf(0, "tail: %s has appeared; following end of new file", name)
+	} else {
+		c.Failf(0, "tail: '%s' has appeared;  following new file", name)
 	}
 }
 
