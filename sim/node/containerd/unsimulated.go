@@ -32,8 +32,12 @@ func UnsimulatedProgramWarnings(annotations map[string]string, spec *corev1.PodS
 				continue
 			}
 			if what := UnsimulatedPrograms(commandOf(c)); what != "" {
-				notes = append(notes, fmt.Sprintf("ksim does not run %s of the %s %s: it is assumed to end with status 0 after %s",
-					what, list, c.Name, UnsimulatedRunDuration))
+				note := fmt.Sprintf("ksim does not run %s of the %s %s: it is assumed to end with status 0 after %s",
+					what, list, c.Name, UnsimulatedRunDuration)
+				if _, isScript := inlineScript(commandOf(c)); isScript && images.Find(c.Image, nil).Profile != nil {
+					note += ", if the container has it" // ksim knows the image, so a missing program fails
+				}
+				notes = append(notes, note)
 			}
 		}
 	}
@@ -100,7 +104,7 @@ func UnsimulatedPrograms(argv []string) string {
 		case *syntax.FuncDecl:
 			functions[n.Name.Value] = true
 		case *syntax.CallExpr:
-			if len(n.Args) > 0 && n.Args[0].Lit() != "" {
+			if len(n.Args) > 0 && n.Args[0].Lit() != "" && !isSimulatedInScripts(n.Args[0].Lit()) {
 				if name := nameIfUnsimulated(path.Base(n.Args[0].Lit())); name != "" && !slices.Contains(names, name) {
 					names = append(names, name)
 				}
@@ -109,6 +113,11 @@ func UnsimulatedPrograms(argv []string) string {
 		return true
 	})
 	return strings.Join(slices.DeleteFunc(names, func(name string) bool { return functions[name] }), ", ")
+}
+
+// isSimulatedInScripts reports whether a command is a shell builtin or stress, which ksim runs as part of a script.
+func isSimulatedInScripts(name string) bool {
+	return bash.IsBuiltin(name) || path.Base(name) == "stress" || path.Base(name) == "stress-ng"
 }
 
 // NetworkToolNames returns the names of the shell commands that can also run in containers.

@@ -79,6 +79,9 @@ func findBuiltin(args []string) builtinFunc {
 	return nil
 }
 
+// IsBuiltin reports whether the interpreter itself implements the named command.
+func IsBuiltin(name string) bool { return findBuiltin([]string{name}) != nil }
+
 // Builtins returns help entries for the interpreter's builtins. Their Run fields are nil.
 func Builtins() []*program.Program {
 	var list []*program.Program
