@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -307,29 +308,22 @@ func sleep(c *program.Call) int {
 // ParseSleep parses a duration argument of sleep or timeout, and reports whether it is valid. "infinity" and huge numbers
 // yield sim.NoTimeout.
 func ParseSleep(text string) (time.Duration, bool) {
-	if word := strings.ToLower(text); word == "infinity" || word == "inf" || isLongerThanAnyRun(text) {
+	const day = 24 * time.Hour
+	const longerThanAnyRun = 3650 * day
+	units := map[string]time.Duration{"": time.Second, "s": time.Second, "m": time.Minute, "h": time.Hour, "d": day}
+	number := strings.TrimRight(text, "smhd")
+	unit, isUnit := units[text[len(number):]]
+	count, err := strconv.ParseFloat(number, 64)
+	switch {
+	case !isUnit || errors.Is(err, strconv.ErrSyntax): // ksim also accepts Go's durations, such as 1m30s and 500ms
+		length, err := time.ParseDuration(text)
+		return length, err == nil && length >= 0
+	case count < 0 || math.IsNaN(count) || strings.Contains(number, "_"):
+		return 0, false
+	case count > float64(longerThanAnyRun/unit): // float: an exact comparison
 		return sim.NoTimeout, true
 	}
-	days := time.Duration(1)
-	if number, ok := strings.CutSuffix(text, "d"); ok {
-		text, days = number+"h", 24
-	}
-	if last := text[max(len(text)-1, 0):]; last != "s" && last != "m" && last != "h" {
-		text += "s"
-	}
-	length, err := time.ParseDuration(text)
-	return length * days, err == nil && length >= 0
-}
-
-// isLongerThanAnyRun reports whether an argument of sleep is a whole number of more than ten years, such as 9999999999 or 999999d. It may
-// be too large for a time.Duration.
-func isLongerThanAnyRun(text string) bool {
-	const day = 24 * time.Hour
-	units := map[string]time.Duration{"": time.Second, "s": time.Second, "m": time.Minute, "h": time.Hour, "d": day}
-	suffix := strings.TrimLeft(text, "0123456789")
-	unit, isUnit := units[suffix]
-	count, _ := strconv.ParseInt(strings.TrimSuffix(text, suffix), 10, 64) // On overflow, count is the largest int64.
-	return isUnit && count > int64(3650*day/unit)
+	return time.Duration(math.Round(count * float64(unit))), true // float: one product, rounded alike on all CPUs
 }
 
 func cd(c *program.Call) int {
