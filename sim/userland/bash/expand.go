@@ -39,6 +39,10 @@ func (r *runner) expandFields(io program.Streams, words ...*syntax.Word) ([]stri
 	var list []string
 	for _, word := range words {
 		fields, err := expandWord(r, word, io, expandIntoFields)
+		if err != nil && braceWordCount(word) > maxBraceWords {
+			r.refuse(io, 1, "a brace expansion of more than %d words is not modelled by ksim; use seq", maxBraceWords)
+			return nil, false
+		}
 		if err != nil {
 			r.reportExpansionError(io, err)
 			return nil, false
@@ -393,14 +397,24 @@ func (r *runner) wordLength(word *syntax.Word) int {
 // braceExpansionSize estimates the total size in bytes of a word's brace expansion. It returns 0 if the word has no
 // braces.
 func braceExpansionSize(word *syntax.Word) int {
-	copied := *word
-	copied.Parts = append([]syntax.WordPart(nil), word.Parts...)
-	split := syntax.SplitBraces(&copied)
-	if !split {
+	count := braceWordCount(word)
+	if count == 0 {
 		return 0
 	}
-	count := countBraceExpansions(&copied)
-	return min(count, expansionSizeEstimateCap>>8) * max(int(word.End().Offset()-word.Pos().Offset())/2, 1)
+	return count * max(int(word.End().Offset()-word.Pos().Offset())/2, 1)
+}
+
+// maxBraceWords is the expand package's limit for one brace expansion.
+const maxBraceWords = 16384
+
+// braceWordCount estimates how many words a word's brace expansion produces. It returns 0 if the word has no braces.
+func braceWordCount(word *syntax.Word) int {
+	copied := *word
+	copied.Parts = slices.Clone(word.Parts)
+	if !syntax.SplitBraces(&copied) {
+		return 0
+	}
+	return countBraceExpansions(&copied)
 }
 
 // countBraceExpansions returns the number of words that brace expansion produces from word.
