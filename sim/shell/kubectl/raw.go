@@ -59,7 +59,7 @@ func (k *kubectl) responseBody(r *api.Request, resp *api.Response) []byte {
 	case r.Verb == api.Get:
 		return append(mustMarshal(k.contentInRequestedVersion(r, resp.Object)), '\n')
 	default:
-		var items []map[string]any
+		items := []map[string]any{}
 		for _, obj := range resp.Items {
 			content := k.contentInRequestedVersion(r, obj)
 			delete(content, "apiVersion")
