@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"net/url"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -24,7 +26,7 @@ type curlRun struct {
 	followRedirects, silent, failOnHTTPError, showErrors, insecure, verbose *bool
 	headOnly, includeHeaders                                                *bool
 	writeOut, caCert, cert, method                                          *string
-	connectTimeout, maxTime                                                 *string // timeouts in seconds
+	connectTimeout, maxTime                                                 time.Duration // 0 means no timeout
 	headers                                                                 *[]string
 	outputs                                                                 []string // per URL: the file of -o, or remoteName
 	lastWriteOut                                                            string   // the text of -w for the last request
@@ -57,7 +59,7 @@ func curl(c *programCall) int {
 	x.writeOut, x.method = f.StringP("write-out", "w", "", ""), f.StringP("request", "X", "", "")
 	x.addDataFlags(f)
 	x.caCert, x.cert = f.String("cacert", "", ""), f.StringP("cert", "E", "", "")
-	x.connectTimeout, x.maxTime = f.String("connect-timeout", "0", ""), f.StringP("max-time", "m", "0", "")
+	connectTimeout, maxTime := f.String("connect-timeout", "0", ""), f.StringP("max-time", "m", "0", "")
 	x.headers = f.StringArrayP("header", "H", nil, "")
 	x.key = f.String("key", "", "")
 	for _, name := range []string{"http1.1", "http2", "compressed"} {
@@ -70,6 +72,13 @@ func curl(c *programCall) int {
 	x.retries = f.Int("retry", 0, "")
 	if err := f.Parse(c.Args[1:]); err != nil {
 		return c.Refusef(2, "curl: %v (or not modelled by ksim)", err)
+	}
+	var err error
+	if x.connectTimeout, err = parseCurlTimeout(*connectTimeout); err != nil {
+		return c.Failf(2, "curl: option --connect-timeout: %v", err)
+	}
+	if x.maxTime, err = parseCurlTimeout(*maxTime); err != nil {
+		return c.Failf(2, "curl: option -m: %v", err)
 	}
 	if slices.Contains(x.outputs, "") {
 		return c.Failf(2, "curl: option -o: is badly used here")
@@ -108,6 +117,23 @@ func curl(c *programCall) int {
 	return x.exitStatus
 }
 
+// parseCurlTimeout parses a number of seconds. It returns 0, which means no timeout, for one that is longer than any run.
+func parseCurlTimeout(text string) (time.Duration, error) {
+	const longerThanAnyRun = 3650 * 24 * time.Hour
+	seconds, err := strconv.ParseFloat(text, 64)
+	switch {
+	case err != nil || math.IsNaN(seconds):
+		return 0, errors.New("expected a proper numerical parameter")
+	case seconds < 0:
+		return 0, errors.New("expected a positive numerical parameter")
+	case seconds > math.MaxInt64/1000:
+		return 0, errors.New("too large number")
+	case seconds > longerThanAnyRun.Seconds():
+		return 0, nil
+	}
+	return time.Duration(math.Round(seconds * float64(time.Second))), nil // float: one product, rounded alike on all CPUs
+}
+
 func (x *curlRun) refuseMethod() int {
 	return x.Refusef(2, "curl: the method %s is not modelled for this URL: %v", x.body.method, kubectl.ErrWriteNotModeled)
 }
@@ -142,15 +168,7 @@ func (x *curlRun) getFromCluster(u *url.URL, address, to string) {
 	if address == "localhost" { // curl does not look up this name, not even in /etc/hosts
 		a.address = "127.0.0.1"
 	}
-	var parseErr error
-	a.connectTimeout, parseErr = time.ParseDuration(*x.connectTimeout + "s")
-	if parseErr == nil {
-		a.timeout, parseErr = time.ParseDuration(*x.maxTime + "s")
-	}
-	if parseErr != nil {
-		x.exitStatus = x.Failf(2, "curl: option -m: expected a proper numerical parameter")
-		return
-	}
+	a.connectTimeout, a.timeout = x.connectTimeout, x.maxTime
 	if *x.caCert != "" {
 		text, err := x.Env.Machine.Disk().ReadFile(x.Env.PathOnMachine(*x.caCert))
 		if err == nil {
@@ -210,7 +228,7 @@ func (x *curlRun) reportRequestError(err error, host string, port int, took time
 	switch {
 	case late:
 		x.reportError(28, "Connection timed out after %d milliseconds", took.Milliseconds())
-	case errors.Is(err, hardware.ErrDialTimeout) && *x.connectTimeout != "0":
+	case errors.Is(err, hardware.ErrDialTimeout) && x.connectTimeout != 0:
 		x.reportError(28, "%sTimeout was reached", failed)
 	case errors.Is(err, hardware.ErrDialTimeout):
 		x.reportError(28, "%sCouldn't connect to server", failed)
