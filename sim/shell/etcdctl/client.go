@@ -39,6 +39,8 @@ func (g *globalFlags) define(f *pflag.FlagSet, minor int) {
 	f.DurationVar(&g.dialTimeout, "dial-timeout", 2*time.Second, "dial timeout for client connections")
 	f.DurationVar(&g.commandTimeout, "command-timeout", 5*time.Second,
 		"timeout for short running command (excluding dial timeout)")
+	timeout := f.Lookup("command-timeout")
+	timeout.Value = timeoutValue{timeout.Value, &g.commandTimeout}
 	f.DurationVar(&g.keepAliveTime, "keepalive-time", 2*time.Second, "keepalive time for client connections")
 	f.DurationVar(&g.keepAliveTimeout, "keepalive-timeout", 6*time.Second, "keepalive timeout for client connections")
 	if minor >= 6 {
@@ -279,6 +281,19 @@ func sendRequest[R any](c *invocation, client *raft.Client, request any, timeout
 		return response, err
 	}
 	return answer.(R), nil
+}
+
+// timeoutValue is a duration flag that turns a negative value into 0. Such a deadline has already passed, but the simulated client
+// would take it for no timeout.
+type timeoutValue struct {
+	pflag.Value
+	duration *time.Duration
+}
+
+func (v timeoutValue) Set(text string) error {
+	err := v.Value.Set(text)
+	*v.duration = max(*v.duration, 0)
+	return err
 }
 
 // noTimeout is the timeout of requests to which --command-timeout does not apply.

@@ -216,7 +216,8 @@ func (c *opensslCall) x509() int {
 		if err != nil {
 			return c.Failf(1, "x509: Can't parse \"%s\" as a number", c.given["-checkend"])
 		}
-		if found.Expired(c.Env.Machine.Clock().Now().Add(time.Duration(seconds) * time.Second)) {
+		remaining := found.NotAfter.Unix() - c.Env.Machine.Clock().Now().Unix() // in seconds, because a time.Duration ends at 292 years
+		if !found.NotAfter.IsZero() && remaining <= int64(seconds) {
 			c.Printf("Certificate will expire\n")
 			return 1
 		}

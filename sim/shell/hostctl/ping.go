@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"ksim/sim"
 	"ksim/sim/hardware"
 	"ksim/sim/shell/fetch"
 )
@@ -71,6 +72,9 @@ func ping(c *programCall) int {
 		}
 	}
 	if limit == 0 && len(p.roundTrips)+p.errors == 0 { // with no replies, ping waits out the -W timeout
+		if seconds[1] == 0 && !c.Env.UsesBusyBox {
+			_, _ = sim.NewFuture[bool]().Await(c.Proc, sim.NoTimeout) // -W 0 blocks until the process is terminated
+		}
 		c.Proc.Sleep(seconds[1])
 	}
 	return p.summarize(f.Arg(0), lasted)
