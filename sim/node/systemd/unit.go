@@ -3,7 +3,9 @@ package systemd
 import (
 	"errors"
 	"fmt"
+	"math"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -332,17 +334,46 @@ func parseTimeSpan(text string, to *time.Duration) error {
 		*to = forever
 		return nil
 	}
-	if strings.Trim(text, "0123456789.") == "" {
-		text += "s"
-	}
-	units := strings.NewReplacer("seconds", "s", "second", "s", "msec", "ms", "sec", "s", "minutes", "m", "minute", "m", "min", "m",
-		"hours", "h", "hour", "h", "hr", "h", " ", "")
-	d, err := time.ParseDuration(units.Replace(text))
-	if err != nil || d < 0 {
+	if text == "" {
 		return errInvalidValue
 	}
-	*to = min(d, forever)
+	var total time.Duration
+	for text != "" {
+		term := timeSpanTerm.FindStringSubmatch(text)
+		if term == nil || timeUnits[term[2]] == 0 {
+			return errInvalidValue
+		}
+		count, err := strconv.ParseFloat(term[1], 64)
+		if err != nil {
+			return errInvalidValue
+		}
+		length := min(math.Round(count*float64(timeUnits[term[2]])), float64(forever)) // float: one product, rounded alike on all CPUs
+		total = min(total+time.Duration(length), forever)
+		text = text[len(term[0]):]
+	}
+	*to = total
 	return nil
+}
+
+// timeSpanTerm matches the first number of a time span and its unit.
+var timeSpanTerm = regexp.MustCompile(`^\+?([0-9.]+)\s*([a-zM]*)\s*`)
+
+const (
+	day  = 24 * time.Hour
+	year = 365*day + 6*time.Hour
+)
+
+// timeUnits are the units of systemd.time(7).
+var timeUnits = map[string]time.Duration{
+	"us": time.Microsecond, "usec": time.Microsecond,
+	"ms": time.Millisecond, "msec": time.Millisecond,
+	"": time.Second, "s": time.Second, "sec": time.Second, "second": time.Second, "seconds": time.Second,
+	"m": time.Minute, "min": time.Minute, "minute": time.Minute, "minutes": time.Minute,
+	"h": time.Hour, "hr": time.Hour, "hour": time.Hour, "hours": time.Hour,
+	"d": day, "day": day, "days": day,
+	"w": 7 * day, "week": 7 * day, "weeks": 7 * day,
+	"M": year / 12, "month": year / 12, "months": year / 12,
+	"y": year, "year": year, "years": year,
 }
 
 // splitWords splits a command line or a list of assignments at unquoted white space, and removes quotes and escapes.
