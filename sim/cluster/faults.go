@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -437,11 +438,19 @@ func (f *faultInjector) reportRunningWithoutDisk(m *hardware.Machine) {
 	f.scope.After(gracePeriod, "RunningWithoutDisk", decide)
 }
 
+// maxClockOffsetYears keeps a clock's offset and its Unix time within 64 bits of nanoseconds.
+const maxClockOffsetYears = 200
+
 // SkewClock shifts a machine's wall clock by d.
 func (f *faultInjector) SkewClock(machine string, d time.Duration) error {
 	m, err := f.findMachines([]string{machine})
 	if err != nil {
 		return err
+	}
+	hours := m[0].Clock().Offset().Hours() + d.Hours()
+	isSaturated := d.Abs() == math.MaxInt64 // the result of time.Time.Sub for a jump that is too long
+	if isSaturated || math.Abs(hours) > maxClockOffsetYears*365*24 {
+		return sim.Refusalf("a clock that is off by more than %d years is not modelled by ksim", maxClockOffsetYears)
 	}
 	f.emit("machine/"+machine, "ClockJumped", "the wall clock of %s jumps by %s", machine, d)
 	m[0].Datacenter().WakePeriodicCheckers() // wake idle etcd members, which compare their clocks

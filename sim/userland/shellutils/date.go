@@ -43,9 +43,12 @@ func date(c *program.Call) int {
 		}
 	}
 	status := 0
-	if m := c.Env.Machine; *set != "" && (c.Env.Host == nil || !c.Env.HasCapability("SYS_TIME") ||
-		c.Env.Host.SetClock(m, now.Sub(m.Clock().Now())) != nil) {
-		status = c.Failf(1, "date: cannot set date: Operation not permitted")
+	if m := c.Env.Machine; *set != "" {
+		if c.Env.Host == nil || !c.Env.HasCapability("SYS_TIME") {
+			status = c.Failf(1, "date: cannot set date: Operation not permitted")
+		} else if err := c.Env.Host.SetClock(m, now.Sub(m.Clock().Now())); err != nil {
+			status = c.Failf(1, "date: cannot set date: %v", err)
+		}
 	}
 	layout := "%a %b %e %H:%M:%S UTC %Y"
 	switch {
