@@ -60,7 +60,7 @@ func runFault(c *programCall) int {
 
 // adviseOnRemainingFault names the first pause or hanging fsync that fault start or fault heal has left among its targets.
 func (p *parsedFault) adviseOnRemainingFault(cluster Cluster) program.Advice {
-	const longestExpectedSync = 30 * time.Second // A heuristic: scenarios use shorter syncs on purpose, for a stall that ends by itself.
+	const longestExpectedSync = 30 * time.Second                  // A heuristic: scenarios use shorter syncs on purpose, for a stall that ends by itself.
 	machines, _ := p.resolveTargetsToMachines(cluster, p.targets) // The caller has reported any error.
 	if len(p.targets) == 0 {
 		machines = spec.Names(cluster.Spec().Machines())

@@ -29,7 +29,7 @@ type ClusterBuilder func(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, err
 // Options configures how a scenario is run.
 type Options struct {
 	// OnJobOutput, if set, receives what a step's background jobs write after the step has ended, instead of the step's result.
-	OnJobOutput func(text string, isError bool)
+	OnJobOutput  func(text string, isError bool)
 	Seed         *uint64        // the random seed; nil uses the scenario's seed
 	StopAt       time.Duration  // if nonzero, the scenario time at which the run stops early
 	BuildCluster ClusterBuilder // creates the cluster; nil uses the BuildCluster function
