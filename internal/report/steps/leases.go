@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"ksim/internal/report/film"
+	"ksim/internal/report/story"
 	"ksim/sim"
 )
 
@@ -44,6 +45,17 @@ func (n *narrator) explainLeases() {
 				reason:   "each component has a Lease of its own"}, e)
 		}
 	}
+}
+
+// isTakeoverUndone reports whether a step shows a takeover, and its component has no leader again at the given time in seconds. That
+// happens if kubeadm replaces the new leader's pod at once.
+func (n *narrator) isTakeoverUndone(d *draft, at float64) bool {
+	subject, isTakeover := strings.CutPrefix(d.id, "takeover/")
+	if !isTakeover {
+		return false
+	}
+	component, _, _ := strings.Cut(subject, "/")
+	return n.run.IndexStates().At(story.LeaderChange, "kube-"+component, n.run.Start.Add(toDuration(at))).Leaderless()
 }
 
 // instanceList names the components that events of leader election are about, as in "the scheduler on cp-1".

@@ -127,7 +127,7 @@ func (n *narrator) shotsOf(d *draft, frame timeFrame) (shots []film.Shot, still 
 		return shots, n.momentInFlight(last(hops))
 	}
 	still = max(d.at+d.stillDelay, changed+shortestStep/4)
-	if d.hold == 0 { // the still picture should include the immediate effects
+	if d.hold == 0 && !n.isTakeoverUndone(d, changed+defaultHold/2) { // the still picture should include the immediate effects
 		still = max(still, changed+defaultHold/2)
 	}
 	if still >= to {
