@@ -3,6 +3,7 @@ package pages
 import (
 	"fmt"
 	"math"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -101,9 +102,12 @@ func NewPlayback(run *story.RunRecord) *Playback {
 		if hue < 0 {
 			hue, workloads = len(workloads), append(workloads, workload)
 		}
-		one := playbackPod{Name: p.Name[strings.LastIndexByte(p.Name, '/')+1:], Node: p.Node, ScheduledAt: at(p.ScheduledAt),
+		one := playbackPod{Name: path.Base(p.Name), Node: p.Node, ScheduledAt: at(p.ScheduledAt),
 			Workload: p.TopLevelWorkload(), ColorIndex: hue % workloadColorCount, IsSystemPod: p.IsSystemPod(),
-			Replaces: replaced[p.Name], StatusChanges: []podStatusChange{}}
+			StatusChanges: []podStatusChange{}}
+		if old := replaced[p]; old != nil {
+			one.Replaces = path.Base(old.Name)
+		}
 		if label := states.ObjectLabel(p.Name); label != one.Name {
 			one.Label = label
 		}

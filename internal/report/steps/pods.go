@@ -312,7 +312,7 @@ func (n *narrator) explainCreations() {
 			continue
 		}
 		d := n.addStarted(all)
-		if old := replaced[all[0].pod.Name]; old != "" && d.kind() == "running" {
+		if old := replaced[all[0].pod]; old != nil && d.kind() == "running" {
 			n.describeReplacement(d, all[0].pod, old)
 		}
 		if !explainedOne && d.importance > minor && d.lens == film.LensWrite && d.kind() != "too-many" {
@@ -428,29 +428,29 @@ func (n *narrator) describeStart(p *story.PodLifecycle) string {
 	return ""
 }
 
-// describeReplacement rewords d, the step in which the new pod p runs, to say that p replaces the pod named oldName.
-func (n *narrator) describeReplacement(d *draft, p *story.PodLifecycle, oldName string) {
+// describeReplacement rewords d, the step in which the new pod p runs, to say that p replaces the pod old.
+func (n *narrator) describeReplacement(d *draft, p, old *story.PodLifecycle) {
 	d.id = "replaced/" + p.TopLevelWorkload()
-	for _, old := range n.pods {
-		deleted := n.seconds(old.MarkedForDeletionAt)
-		if old == p || nameOf(old.Name) != oldName || deleted > d.at || old.Owner != p.Owner {
-			continue
-		}
+	deleted := n.seconds(old.MarkedForDeletionAt)
+	if deleted > d.at {
+		return
+	}
+	if !slices.Contains(d.focus, old.Name) {
 		d.focus = append(d.focus, old.Name)
-		if n.nodeAt(old.Node, deleted).Ready == "Unknown" {
-			d.lens = film.LensHeartbeats
-		}
-		if took := n.seconds(p.ReadyAt) - n.seconds(p.ScheduledAt); took > longestBinding {
-			continue
-		}
-		switch kindOf(p.Owner) {
-		case "replicaset":
-			d.reason = "a ReplicaSet does not count deleted pods, and creates as many as are missing"
-		case "job":
-			d.reason = "a Job creates another pod for each attempt"
-		case "statefulset":
-			d.reason = "the old pod is gone from the API, so its name is free"
-		}
+	}
+	if n.nodeAt(old.Node, deleted).Ready == "Unknown" {
+		d.lens = film.LensHeartbeats
+	}
+	if took := n.seconds(p.ReadyAt) - n.seconds(p.ScheduledAt); took > longestBinding {
+		return
+	}
+	switch kindOf(p.Owner) {
+	case "replicaset":
+		d.reason = "a ReplicaSet does not count deleted pods, and creates as many as are missing"
+	case "job":
+		d.reason = "a Job creates another pod for each attempt"
+	case "statefulset":
+		d.reason = "the old pod is gone from the API, so its name is free"
 	}
 }
 

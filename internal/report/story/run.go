@@ -433,13 +433,10 @@ func (r *RunRecord) NodeTimeouts() (all []NodeTimeout) {
 	return all
 }
 
-// ReplacedPods maps the name of each replacement pod to the name of the pod that it replaced.
-func (r *RunRecord) ReplacedPods() map[string]string {
-	names := map[string]string{}
-	for p, old := range newRunIndex(r).predecessorByPod { // any order: each pod sets its own map entry
-		names[p.Name] = objectBaseName(old.Name)
-	}
-	return names
+// ReplacedPods maps each element of r.Pods that is a replacement to the pod that it replaced. Names would not do as keys: a
+// StatefulSet reuses them, and a restore of etcd can bring a pod back.
+func (r *RunRecord) ReplacedPods() map[*PodLifecycle]*PodLifecycle {
+	return newRunIndex(r).predecessorByPod
 }
 
 // Simulate runs a scenario with the given seed. An error means that ksim could not run it, not that an expectation

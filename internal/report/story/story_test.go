@@ -229,6 +229,23 @@ func TestStatefulSetPodReplacesPodWithSameName(t *testing.T) {
 	assert.Same(t, second, m.predecessorByPod[replacement])
 }
 
+func TestPodsWithTheSameNameEachHaveTheirOwnPredecessor(t *testing.T) {
+	life := func(name string, created, marked time.Duration) *PodLifecycle {
+		return &PodLifecycle{Name: "pod/default/" + name, Owner: "replicaset/default/web-7c9d",
+			CreatedAt: sim.Time(created), MarkedForDeletionAt: sim.Time(marked)}
+	}
+	original := life("web-a", 0, time.Minute)
+	substitute := life("web-b", 2*time.Minute, 3*time.Minute)
+	restored := life("web-a", 4*time.Minute, 5*time.Minute)
+	restoredAgain := life("web-a", 6*time.Minute, time.Hour)
+
+	replaced := (&RunRecord{Pods: []*PodLifecycle{original, substitute, restored, restoredAgain}}).ReplacedPods()
+
+	assert.Nil(t, replaced[original])
+	assert.Same(t, substitute, replaced[restored])
+	assert.Same(t, restored, replaced[restoredAgain])
+}
+
 func TestVerbsAgreeWithTheirSubjects(t *testing.T) {
 	assert.Equal(t, "waits for its volume", conjugateForCount(1, "waits for {its volume|their volumes}"))
 	assert.Equal(t, "wait for their volumes", conjugateForCount(2, "waits for {its volume|their volumes}"))
