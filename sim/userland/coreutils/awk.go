@@ -9,8 +9,8 @@ import (
 	"github.com/benhoyt/goawk/parser"
 )
 
-// Models POSIX awk, using github.com/benhoyt/goawk. Leaves out: I/O other than standard input and output (system,
-// pipes, print > and getline <), FILENAME, FNR with several files, and NAME=VALUE after a file name.
+// Models POSIX awk, using github.com/benhoyt/goawk. A loop over an array visits its keys in sorted order. Leaves out: I/O other than
+// standard input and output (system, pipes, print > and getline <), FILENAME, FNR with several files, and NAME=VALUE after a file name.
 
 // awkUnsupportedInstructions lists the features that would reach outside the simulation, with the end of the line that
 // shows each in goawk's disassembly. Unlike the source, the disassembly tells a name from the same word in a string.
@@ -78,6 +78,10 @@ func awk(c *programCall) int {
 	if unsupported := unsupportedAwkFeature(program, args); unsupported != "" {
 		return c.Refusef(exitCodeSeriousError, "awk: %s is not modelled by ksim", unsupported)
 	}
+	program, functions, sortable := withSortedLoops(program, text)
+	if !sortable {
+		return c.Refusef(exitCodeSeriousError, "awk: the order of this program's loops over arrays is not modelled by ksim")
+	}
 	vars := []string{}
 	if *separator != "" {
 		vars = append(vars, "FS", expandAwkEscapes(*separator))
@@ -98,7 +102,7 @@ func awk(c *programCall) int {
 	machine, _ := interp.New(program) // cannot fail: New accepts every parsed program
 	limiter := &awkInstructionLimiter{instructionLimiter{c, maxAwkInstructions}}
 	status, err := machine.ExecuteContext(limiter, &interp.Config{Stdin: input, Output: c.Stdout,
-		Error: c.Stderr, Argv0: "awk", Args: assignments, Vars: vars, Environ: environment,
+		Error: c.Stderr, Argv0: "awk", Args: assignments, Vars: vars, Environ: environment, Funcs: functions,
 		NoExec: true, NoFileWrites: true, NoFileReads: true})
 	if err != nil {
 		if _, why, limited := strings.Cut(err.Error(), "can't "); limited {

@@ -114,6 +114,27 @@ func TestTextCommandsMatchRealPrograms(t *testing.T) {
 	}
 }
 
+func TestAwkVisitsTheKeysOfAnArrayInSortedOrder(t *testing.T) {
+	const fill = `BEGIN {split("h g 10 f e 9 d c b a", words); for (i = 1; i in words; i++) set[words[i]]}` + "\n"
+	for _, test := range []struct{ name, program, want string }{
+		{"plain", `END {for (k in set) printf "%s ", k}`, "9 10 a b c d e f g h "},
+		{"result of split", `END {for (i in words) printf "%s ", words[i]}`, "h g 10 f e 9 d c b a "},
+		{"empty and zero keys", `END {few[""]; few[0]; for (k in few) printf "[%s]", k}`, "[0][]"},
+		{"break and continue", `END {for (k in set) {if (k == 9) continue; for (j in set) break; print k, j; break}}`, "10 9\n"},
+		{"deletion", `END {for (k in set) {delete set[k]; n++}; print n, length(set)}`, "10 0\n"},
+		{"else after the body", "END {if (0) for (k in set)\n print k\nelse print 1}", "1\n"},
+		{"recursion", `function f(depth, k) {for (k in two) if (depth) f(depth - 1); else printf "%s", k}
+			function g() {f(1)}
+			END {two["x"]; two["y"]; g()}`, "xyxy"},
+		{"lookalikes", `/for (k in set) "/ {} # for (k in set)
+			END {for (k in set) n += 4 / 2; print n, "for (k in set)"}`, "20 for (k in set)\n"},
+	} {
+		out, status := runTestCommand("", "awk", fill+test.program)
+		assert.Equal(t, test.want, out, test.name)
+		assert.Zero(t, status, test.name)
+	}
+}
+
 func TestAwkRefusesWhatReachesOutsideTheSimulation(t *testing.T) {
 	for text, want := range map[string]string{ // any order: the test cases are independent
 		`{print FILENAME}`:                 "FILENAME",
