@@ -76,21 +76,3 @@ func TestNoValueMakesASchemaPanic(t *testing.T) {
 		node{schema: s, value: value}.validateKeywords()
 	})
 }
-
-func TestLookupEvaluatesJSONPath(t *testing.T) {
-	object := parseYAMLValue(t, `
-spec: {size: 3, "a.b": c}
-status: {conditions: [{type: Synced, status: "False"}, {type: Ready, status: "True"}], list: [1, 2]}`)
-	for path, want := range map[string][]any{ // any order: each case is checked independently
-		".spec.size":       {float64(3)},
-		`.spec.a\.b`:       {"c"},
-		".spec['a.b']":     {"c"},
-		".status.list[-1]": {float64(2)},
-		".status.list[*]":  {float64(1), float64(2)},
-		`.status.conditions[?(@.type=="Ready")].status`: {"True"},
-		".status.nothing[0].here":                       nil,
-		"..size":                                        nil,
-	} {
-		assert.Equal(t, want, EvaluateJSONPath(object, path), path)
-	}
-}

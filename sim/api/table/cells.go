@@ -24,6 +24,7 @@ import (
 
 	"ksim/sim/api"
 	"ksim/sim/api/crd"
+	"ksim/sim/api/jsonpath"
 )
 
 func accessModesCell(modes []corev1.PersistentVolumeAccessMode) string {
@@ -222,19 +223,22 @@ func customTable(printerColumns []crd.Column, objects []api.Object, now time.Tim
 			Description: stringColumn("Age").Description}}
 	}
 	t := &metav1.Table{ColumnDefinitions: []metav1.TableColumnDefinition{stringColumn("Name")}, Rows: []metav1.TableRow{}}
+	var paths []*jsonpath.Template
 	for _, c := range printerColumns {
+		path, err := jsonpath.ParseField(c.JSONPath)
+		if err != nil {
+			break // the real server logs the error, and keeps the columns before this one
+		}
+		paths = append(paths, path)
 		t.ColumnDefinitions = append(t.ColumnDefinitions, metav1.TableColumnDefinition{Name: c.Name, Type: c.Type,
 			Format: c.Format, Priority: c.Priority,
 			Description: cmp.Or(c.Description, "Custom resource definition column (in JSONPath format): "+c.JSONPath)})
 	}
 	for _, obj := range objects {
 		row := metav1.TableRow{Cells: []any{obj.GetName()}, Object: runtime.RawExtension{Object: obj}}
-		for _, c := range printerColumns {
-			var cell any
-			if found := crd.EvaluateJSONPath(obj.(*unstructured.Unstructured).Object, c.JSONPath); len(found) > 0 {
-				cell = customCell(c.Type, found[0], now)
-			}
-			row.Cells = append(row.Cells, cell)
+		for i, path := range paths {
+			value := path.First(obj.(*unstructured.Unstructured).Object)
+			row.Cells = append(row.Cells, customCell(printerColumns[i].Type, value, now))
 		}
 		t.Rows = append(t.Rows, row)
 	}

@@ -17,6 +17,7 @@ import (
 
 	"ksim/sim/api"
 	"ksim/sim/api/crd"
+	"ksim/sim/api/jsonpath"
 )
 
 // Models label and field selectors (pkg/registry/*/strategy.go and pkg/apis/*/v1/conversion.go, v1.36).
@@ -179,9 +180,13 @@ func customFieldGetter(v *crd.Version, field string) func(api.Object) string {
 	if v == nil || !slices.Contains(v.SelectableFields, crd.SelectableField{JSONPath: "." + field}) {
 		return nil
 	}
+	path, err := jsonpath.ParseField("." + field)
+	if err != nil {
+		return nil
+	}
 	return func(o api.Object) string {
-		if found := crd.EvaluateJSONPath(o.(*unstructured.Unstructured).Object, "."+field); len(found) > 0 && found[0] != nil {
-			return fmt.Sprint(found[0])
+		if value := path.First(o.(*unstructured.Unstructured).Object); value != nil {
+			return fmt.Sprint(value)
 		}
 		return ""
 	}

@@ -12,7 +12,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/client-go/util/jsonpath"
+
+	"ksim/sim/api/jsonpath"
 )
 
 // Models -o custom-columns (kubectl pkg/cmd/get/customcolumn.go, v0.36).
@@ -33,7 +34,7 @@ func RelaxedJSONPath(path string) (string, error) {
 // columnPrinter implements -o custom-columns, with one column per JSONPath expression.
 type columnPrinter struct {
 	headers        []string
-	paths          []*jsonpath.JSONPath
+	paths          []*jsonpath.Template
 	noHeaders      bool
 	headersPrinted bool
 }
@@ -90,7 +91,7 @@ func (p *columnPrinter) add(header, path string) error {
 	if err != nil {
 		return err
 	}
-	parsed, err := parseJSONPath(template)
+	parsed, err := jsonpath.Parse(template)
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"ksim/sim/api/jsonpath"
 )
 
 // Models the conditions of kubectl wait --for=jsonpath (pkg/cmd/wait/json.go, v0.36).
@@ -18,7 +20,7 @@ func JSONPathMatcher(path, wanted string) (func(obj map[string]any) (bool, error
 	if expression == "" {
 		return nil, errors.New("jsonpath expression cannot be empty")
 	}
-	printer, err := parseJSONPath(expression)
+	printer, err := jsonpath.Parse(expression)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"ksim/sim/api"
+	"ksim/sim/api/jsonpath"
 )
 
 // Models the output formats of -o and --template (cli-runtime pkg/genericclioptions, kubectl pkg/cmd/get/get_flags.go,
@@ -93,7 +94,7 @@ func (f *Format) newTemplatePrinter(name, template string) (Printer, error) {
 		template = string(data)
 	}
 	if strings.HasPrefix(name, "jsonpath") {
-		path, err := parseJSONPath(template)
+		path, err := jsonpath.Parse(template)
 		if err != nil {
 			return nil, fmt.Errorf("error parsing jsonpath %s, %v", template, err)
 		}

@@ -14,9 +14,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
-	"k8s.io/client-go/util/jsonpath"
 	"sigs.k8s.io/yaml"
 	"sigs.k8s.io/yaml/kyaml"
+
+	"ksim/sim/api/jsonpath"
 )
 
 // Models how kubectl prints objects (cli-runtime pkg/printers, v0.36).
@@ -127,13 +128,8 @@ func toUnstructured(obj runtime.Object) (map[string]any, error) {
 
 // jsonPathPrinter prints objects using a JSONPath template.
 type jsonPathPrinter struct {
-	*jsonpath.JSONPath
+	*jsonpath.Template
 	template string
-}
-
-func parseJSONPath(text string) (*jsonpath.JSONPath, error) {
-	path := jsonpath.New("out")
-	return path, path.Parse(text)
 }
 
 // PrintObj implements Printer.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"ksim/sim/api/jsonpath"
 	"ksim/sim/api/quantity"
 )
 
@@ -23,7 +24,7 @@ func IndexesSortedByField(objects []map[string]any, path string) ([]int, error) 
 	if err != nil {
 		template = path
 	}
-	parsed, err := parseJSONPath(template)
+	parsed, err := jsonpath.Parse(template)
 	if err != nil {
 		return nil, fmt.Errorf("sorting error: %v", err)
 	}
