@@ -270,11 +270,22 @@ func (c *validator) requireWholeSeconds(given *time.Duration, what string, other
 
 // checkHealthCheckThresholds rejects health check thresholds (fall and rise) below 1.
 func (c *validator) checkHealthCheckThresholds(fall, rise *int) {
-	// any order: problems are sorted before they are reported
-	for what, count := range map[string]*int{"fall": fall, "rise": rise} {
-		if count != nil && *count < 1 {
-			c.errorf(count, "%s: %d, want 1 or more", what, *count)
-		}
+	if fall != nil && *fall < 1 {
+		c.errorf(fall, "fall: %d, want 1 or more", *fall)
+	}
+	if rise != nil && *rise < 1 {
+		c.errorf(rise, "rise: %d, want 1 or more", *rise)
+	}
+}
+
+// checkBalancerTimer rejects a timer of a load balancer that is zero or too long. length is nil if the timer is not set.
+func (c *validator) checkBalancerTimer(name string, length *time.Duration) {
+	switch {
+	case length == nil:
+	case *length == 0:
+		c.errorf(length, "%s: 0, want more than 0", name)
+	case *length > maxBalancerTimer:
+		c.errorf(length, "%s: %s, want %s or less", name, FormatDuration(*length), FormatDuration(maxBalancerTimer))
 	}
 }
 
@@ -306,15 +317,8 @@ func (c *validator) checkBalancerValues(b *LoadBalancer) {
 		}
 	}
 	c.checkHealthCheckThresholds(b.UnhealthyThreshold, b.HealthyThreshold)
-	// any order: problems are sorted before they are reported
-	for what, length := range map[string]*time.Duration{"inter": b.CheckInterval, "timeout": b.Timeout} {
-		if length != nil && *length == 0 {
-			c.errorf(length, "%s: 0, want more than 0", what)
-		}
-		if length != nil && *length > maxBalancerTimer {
-			c.errorf(length, "%s: %s, want %s or less", what, FormatDuration(*length), FormatDuration(maxBalancerTimer))
-		}
-	}
+	c.checkBalancerTimer("inter", b.CheckInterval)
+	c.checkBalancerTimer("timeout", b.Timeout)
 	if b.CheckInterval != nil && *b.CheckInterval > 0 && *b.CheckInterval < minHealthCheckInterval {
 		c.errorf(b.CheckInterval, "inter: %s, want %s or more", FormatDuration(*b.CheckInterval), FormatDuration(minHealthCheckInterval))
 	}

@@ -6,12 +6,12 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1validation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario/source"
+	apivalidation "ksim/sim/api/validation"
 	"ksim/sim/cluster/spec"
 )
 
@@ -164,7 +164,7 @@ func (c *validator) checkNodeSettings(in *NodeSettings) spec.NodeSettings {
 		for key, value := range in.Labels { // any order: the labels are copied into a map
 			node.Labels[key] = string(value)
 		}
-		for _, e := range metav1validation.ValidateLabels(node.Labels, field.NewPath("labels")) {
+		for _, e := range apivalidation.Labels(node.Labels, field.NewPath("labels")) {
 			c.errorf(&in.Labels, "labels: %s", e.Detail)
 		}
 	}

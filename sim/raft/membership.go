@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sort"
 	"strings"
@@ -99,8 +100,8 @@ func (r *memberList) remove(id uint64) {
 func bootstrapMembership(urls map[string][]string, token string) *membership {
 	c := newMembership()
 	var ids []uint64
-	for name, peers := range urls { // any order: the members and IDs end up sorted
-		m := &Member{ID: memberID(peers, token), Name: name, PeerURLs: peers}
+	for _, name := range slices.Sorted(maps.Keys(urls)) {
+		m := &Member{ID: memberID(urls[name], token), Name: name, PeerURLs: urls[name]}
 		c.members.put(m)
 		ids = append(ids, m.ID)
 	}

@@ -32,3 +32,23 @@ func TestMetadataFastPathMatchesLibrary(t *testing.T) {
 		assert.Equal(t, want.ToAggregate(), f.errs.ToAggregate(), "%+v", meta)
 	}
 }
+
+func TestErrorsAboutLabelsAndAnnotationsAreInTheOrderOfTheirKeys(t *testing.T) {
+	obj := &metav1.ObjectMeta{Name: "a", Labels: map[string]string{"valid": "yes"}, Annotations: map[string]string{}}
+	var wantLabels, wantAnnotations, got []any
+	for _, letter := range strings.Split("abcdefghij", "") {
+		obj.Labels[letter+"!"] = "-" + letter
+		wantLabels = append(wantLabels, letter+"!", "-"+letter)
+		obj.Annotations[letter+"?"] = ""
+		wantAnnotations = append(wantAnnotations, letter+"?")
+	}
+	obj.Annotations["large"] = strings.Repeat("x", 300_000)
+
+	errs := Meta(obj, false)
+
+	assert.Equal(t, field.ErrorTypeTooLong, errs[len(errs)-1].Type)
+	for _, e := range errs[:len(errs)-1] {
+		got = append(got, e.BadValue)
+	}
+	assert.Equal(t, append(wantLabels, wantAnnotations...), got)
+}

@@ -231,7 +231,11 @@ func (f *validator) validatePodAffinityTerm(t *corev1.PodAffinityTerm, at *field
 }
 
 func (f *validator) validateSelector(s *metav1.LabelSelector, at *field.Path) {
-	f.add(metavalidation.ValidateLabelSelector(s, metavalidation.LabelSelectorValidationOptions{}, at)...)
+	errs := metavalidation.ValidateLabelSelector(s, metavalidation.LabelSelectorValidationOptions{}, at)
+	if len(errs) > 1 {
+		sortByKey(errs, s.MatchLabels, at.Child("matchLabels"), metavalidation.ValidateLabels)
+	}
+	f.add(errs...)
 }
 
 func (f *validator) validateTopologySpread(list []corev1.TopologySpreadConstraint, at *field.Path) {

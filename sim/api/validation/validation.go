@@ -31,8 +31,8 @@ import (
 // Meta validates an object's metadata by the generic rules that apply when its kind has no stricter ones (apiserver
 // pkg/registry/rest/create.go, v0.36).
 func Meta(obj metav1.Object, namespaced bool) field.ErrorList {
-	return apivalidation.ValidateObjectMetaAccessor(obj, namespaced, path.ValidatePathSegmentName,
-		field.NewPath("metadata"))
+	errs := apivalidation.ValidateObjectMetaAccessor(obj, namespaced, path.ValidatePathSegmentName, field.NewPath("metadata"))
+	return sortMetaErrors(errs, obj)
 }
 
 // MetaUpdate validates the metadata of an object that replaces old, and checks that its immutable metadata is
@@ -41,8 +41,8 @@ func MetaUpdate(obj, old metav1.Object, namespaced bool) field.ErrorList {
 	if sameMeta(obj, old) {
 		return nil // fast path for status and Lease updates: this metadata was validated when old was stored
 	}
-	return append(Meta(obj, namespaced),
-		apivalidation.ValidateObjectMetaAccessorUpdate(obj, old, field.NewPath("metadata"))...)
+	errs := apivalidation.ValidateObjectMetaAccessorUpdate(obj, old, field.NewPath("metadata"))
+	return append(Meta(obj, namespaced), sortMetaErrors(errs, obj)...)
 }
 
 // sameStringMap is like maps.Equal with a fast path for an identical map, which successive versions of an object
@@ -323,7 +323,8 @@ func (f *validator) validateMeta(obj metav1.Object, name apivalidation.ValidateN
 	if !clusterScoped && hasOnlyNameAndNamespace(obj) && len(name(obj.GetName(), false)) == 0 {
 		return
 	}
-	f.add(apivalidation.ValidateObjectMetaAccessor(obj, !clusterScoped, name, field.NewPath("metadata"))...)
+	errs := apivalidation.ValidateObjectMetaAccessor(obj, !clusterScoped, name, field.NewPath("metadata"))
+	f.add(sortMetaErrors(errs, obj)...)
 }
 
 // hasOnlyNameAndNamespace reports whether an object's metadata has a name, a valid namespace and nothing else to
@@ -390,7 +391,7 @@ func (f *validator) validateQualifiedName(at *field.Path, value string) {
 }
 
 func (f *validator) validateLabels(at *field.Path, labels map[string]string) {
-	f.add(metavalidation.ValidateLabels(labels, at)...)
+	f.add(Labels(labels, at)...)
 }
 
 func (f *validator) validateLabelName(at *field.Path, name string) {
@@ -398,7 +399,9 @@ func (f *validator) validateLabelName(at *field.Path, name string) {
 }
 
 func (f *validator) validateAnnotations(at *field.Path, annotations map[string]string) {
-	f.add(apivalidation.ValidateAnnotations(annotations, at)...)
+	errs := apivalidation.ValidateAnnotations(annotations, at)
+	sortByKey(errs, annotations, at, apivalidation.ValidateAnnotations)
+	f.add(errs...)
 }
 
 // validateEnum checks that value is one of allowed. It adds a Required error for an empty value and a NotSupported

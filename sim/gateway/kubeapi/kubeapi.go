@@ -15,7 +15,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
+	"slices"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -193,10 +195,11 @@ func (x *httpExchange) setCredentials(r *api.Request) error {
 func parseImpersonation(header gateway.Header) (*api.Impersonation, error) {
 	as := &api.Impersonation{User: header.Get("Impersonate-User"), Groups: header["Impersonate-Group"],
 		UID: header.Get("Impersonate-Uid"), Extra: map[string][]string{}}
-	for name, values := range header { // any order: the loop only fills a map
+	for _, name := range slices.Sorted(maps.Keys(header)) {
 		if key, ok := strings.CutPrefix(strings.ToLower(name), "impersonate-extra-"); ok {
 			plain, _ := url.PathUnescape(key) // a malformed key is kept unchanged
-			as.Extra[cmp.Or(plain, key)] = values
+			key = cmp.Or(plain, key)
+			as.Extra[key] = append(as.Extra[key], header[name]...)
 		}
 	}
 	switch {

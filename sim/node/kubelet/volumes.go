@@ -165,16 +165,17 @@ func (files volumeFiles) add(name, text string, mode, otherwise *int32) {
 	files[path.Clean(name)] = volumeFile{text, ptr.Deref(mode, ptr.Deref(otherwise, 0))&0o111 != 0}
 }
 
-// addKeys adds a file for each key of a ConfigMap or Secret that items lists, or for all keys if items is empty.
+// addKeys adds a file for each key of a ConfigMap or Secret that items lists, or for all keys if items is empty. If two items
+// have the same path, the later one wins (MakePayload in pkg/volume/configmap).
 func (files volumeFiles) addKeys(data map[string]string, items []corev1.KeyToPath, mode *int32) {
-	for key, text := range data { // any order: each key becomes its own file
-		if len(items) == 0 {
+	if len(items) == 0 {
+		for key, text := range data { // any order: each key becomes its own file
 			files.add(key, text, nil, mode)
 		}
-		for _, item := range items {
-			if item.Key == key {
-				files.add(item.Path, text, item.Mode, mode)
-			}
+	}
+	for _, item := range items {
+		if text, ok := data[item.Key]; ok {
+			files.add(item.Path, text, item.Mode, mode)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package kubelet
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -61,4 +62,16 @@ func TestStoppedKubeletDoesNotOverwriteTheFilesOfItsSuccessor(t *testing.T) {
 	b.restartKubeletWith()
 	container.WriteKubeletFiles = firstWriter
 	assert.Equal(t, "new", b.readInContainer("A"))
+}
+
+func TestLastItemWinsAPathInAVolume(t *testing.T) {
+	data := map[string]string{}
+	var items []corev1.KeyToPath
+	for _, key := range strings.Split("abcdefghij", "") {
+		data[key] = key
+		items = append(items, corev1.KeyToPath{Key: key, Path: "file"})
+	}
+	files := volumeFiles{}
+	files.addKeys(data, items, nil)
+	assert.Equal(t, volumeFiles{"file": {text: "j"}}, files)
 }
