@@ -34,6 +34,7 @@ func (n *narrator) explainLeases() {
 			n.describeStepDown(d, main, covered)
 		} else {
 			n.describeTakeover(d, main, covered)
+			d.undoneAt = n.nextLossOfLeader(main)
 		}
 		d.id += "/" + strings.TrimPrefix(main.Component, "kube-")
 		n.add(d, covered...)
@@ -47,15 +48,15 @@ func (n *narrator) explainLeases() {
 	}
 }
 
-// isTakeoverUndone reports whether a step shows a takeover, and its component has no leader again at the given time in seconds. That
-// happens if kubeadm replaces the new leader's pod at once.
-func (n *narrator) isTakeoverUndone(d *draft, at float64) bool {
-	subject, isTakeover := strings.CutPrefix(d.id, "takeover/")
-	if !isTakeover {
-		return false
+// nextLossOfLeader returns the first time after a takeover at which its component has no leader again, or 0 if there is none. That
+// can be a fraction of a second later, if kubeadm replaces the new leader's pod.
+func (n *narrator) nextLossOfLeader(takeover *sim.Event) float64 {
+	for _, c := range n.run.Changes {
+		if c.Kind == story.LeaderChange && c.Name == takeover.Component && c.Time > takeover.T && c.Leaderless() {
+			return n.seconds(c.Time)
+		}
 	}
-	component, _, _ := strings.Cut(subject, "/")
-	return n.run.IndexStates().At(story.LeaderChange, "kube-"+component, n.run.Start.Add(toDuration(at))).Leaderless()
+	return 0
 }
 
 // instanceList names the components that events of leader election are about, as in "the scheduler on cp-1".

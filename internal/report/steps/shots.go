@@ -127,8 +127,9 @@ func (n *narrator) shotsOf(d *draft, frame timeFrame) (shots []film.Shot, still 
 		return shots, n.momentInFlight(last(hops))
 	}
 	still = max(d.at+d.stillDelay, changed+shortestStep/4)
-	if d.hold == 0 && !n.isTakeoverUndone(d, changed+defaultHold/2) { // the still picture should include the immediate effects
-		still = max(still, changed+defaultHold/2)
+	afterEffects := changed + defaultHold/2
+	if d.hold == 0 && (d.undoneAt == 0 || afterEffects < d.undoneAt) {
+		still = max(still, afterEffects)
 	}
 	if still >= to {
 		still = changed + (to-changed)*3/4

@@ -119,6 +119,9 @@ type draft struct {
 	// effectAt is the time at which a component starts or stops as a delayed result of the action, or 0. If the step lasts until then,
 	// its still picture is taken afterward.
 	effectAt float64
+	// undoneAt is the time at which the sentence stops being true, or 0 if that is not known. The still picture does not wait for the
+	// step's immediate effects if that would put it after this time.
+	undoneAt float64
 	// firstDeletion is set for a step about the deletion of pods: it is the time of the first deletion. It is 0 for other steps.
 	firstDeletion float64
 	// inFlight is set if the still picture is the last hop, rather than the state after it.
