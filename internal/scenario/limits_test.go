@@ -62,3 +62,13 @@ func TestOversizedWorkloadIsRejectedWithPosition(t *testing.T) {
 	require.NoError(t, parse("batch/v1", "Job", "{parallelism: 999999999, completions: 3, "+job+"}"))
 	require.NoError(t, parse("batch/v1", "Job", "{completions: 999999999, "+job+"}"))
 }
+
+func TestLoadBalancerTimersBeyondHAProxysLimitAreRejected(t *testing.T) {
+	parse := func(settings string) error {
+		_, err := Parse(Source{Name: "f.yaml", Data: []byte("ksim: 1\nname: f\ncluster: {loadBalancer: {" + settings + "}}\n")})
+		return err
+	}
+	require.NoError(t, parse("inter: 596h, timeout: 596h"))
+	require.ErrorContains(t, parse("inter: 597h"), "inter: 597h, want 596h or less")
+	require.ErrorContains(t, parse("timeout: 597h"), "timeout: 597h, want 596h or less")
+}
