@@ -171,6 +171,14 @@ func (w *groundTruth) storedRevision(res *api.Resource, key api.Key) int64 {
 // cacheOf returns the up-to-date object cache of a resource.
 func (w *groundTruth) cacheOf(res *api.Resource) *objectCache {
 	decode := func(kv, was *mvcc.KeyValue, object api.Object) api.Object {
+		if res.Definition != nil {
+			// The codec shares its objects with the API servers, which may use another version of the definition.
+			custom, err := api.Decode(res, kv.Value, kv.ModRevision)
+			if err != nil {
+				return nil
+			}
+			return custom
+		}
 		before := api.StoredObject{Object: object}
 		if object != nil {
 			before.Value = was.Value

@@ -2,7 +2,7 @@
 // the simulation. It either keeps every version of every API object, along with the state of etcd and the reachability of the API,
 // or only the latest version of the resources that its caller follows; see New.
 //
-// Custom resources are not recorded, and story.Recorder records the machines. Start reading at History.Record.
+// story.Recorder records the machines. Start reading at History.Record.
 package history
 
 import (
@@ -11,8 +11,11 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/api/crd"
 	"ksim/sim/cluster/truth"
 )
 
@@ -21,6 +24,7 @@ type History struct {
 	clusterState    truth.ActualClusterState
 	keepAllVersions bool // keep every version of every object, not just the latest version of watched resources
 	resources       []*resourceHistory
+	followedCRDs    map[string]bool // by name: the definitions whose custom resources are among resources
 	etcd            []timedVersion[truth.Etcd]
 	apiBlockages    []timedVersion[truth.APIBlockage]
 	isRelisting     bool     // see IsRelisting
@@ -61,9 +65,9 @@ const apiCheckInterval = 100 * time.Millisecond
 
 // New returns an empty history. Each callback in follow is called for every changed object of its resource, with nil
 // for a deletion. Keys have the form namespace/name, as in default/web or /worker-1. If keepAll is set, all versions of
-// all resources are kept.
+// all resources are kept, including custom resources.
 func New(w truth.ActualClusterState, keepAll bool, follow map[*api.Resource]func(key string, object api.Object)) *History {
-	h := &History{clusterState: w, keepAllVersions: keepAll}
+	h := &History{clusterState: w, keepAllVersions: keepAll, followedCRDs: map[string]bool{}}
 	for _, r := range api.Resources() {
 		if changed := follow[r]; keepAll || changed != nil {
 			h.resources = append(h.resources, &resourceHistory{r, truth.CategoryOfResource(r.Plural), 0, map[string][]timedVersion[api.Object]{}, changed})
@@ -74,8 +78,8 @@ func New(w truth.ActualClusterState, keepAll bool, follow map[*api.Resource]func
 
 // Record records the changes in the inputs for which fresh returns true. It must be called between simulation events.
 func (h *History) Record(now sim.Time, fresh func(truth.StateCategory) bool) {
-	for _, k := range h.resources {
-		if fresh(k.changeSource) {
+	for i := 0; i < len(h.resources); i++ { // a new CustomResourceDefinition makes the list grow
+		if k := h.resources[i]; fresh(k.changeSource) {
 			h.recordResource(k, now)
 		}
 	}
@@ -109,6 +113,9 @@ func (h *History) recordResource(k *resourceHistory, now sim.Time) {
 		if k.onChange != nil {
 			k.onChange(key, object)
 		}
+		if h.keepAllVersions && k.Resource == api.CustomResourceDefinitions && object != nil {
+			h.followCustomResource(object.(*unstructured.Unstructured))
+		}
 	}
 	keyOf := func(object api.Object) string { return object.GetNamespace() + "/" + object.GetName() }
 	changes, position, complete := h.clusterState.ObjectChangesSince(k.Resource, k.changeLogPosition)
@@ -131,6 +138,30 @@ func (h *History) recordResource(k *resourceHistory, now sim.Time) {
 			recordVersion(key, nil)
 		}
 	}
+}
+
+// followCustomResource starts to record the objects of a CustomResourceDefinition, unless they are recorded already.
+func (h *History) followCustomResource(definition *unstructured.Unstructured) {
+	if h.followedCRDs[definition.GetName()] {
+		return
+	}
+	d, _, err := crd.Parse(definition)
+	if err != nil || d.PreferredVersion() == nil {
+		return
+	}
+	h.followedCRDs[definition.GetName()] = true
+	h.resources = append(h.resources, &resourceHistory{Resource: api.CustomResource(d, d.PreferredVersion()),
+		changeSource: truth.CategoryOtherObjects, versions: map[string][]timedVersion[api.Object]{}})
+}
+
+// Resources returns the resources whose objects are recorded: first the built-in ones, and then the custom ones in the order in which
+// they were defined.
+func (h *History) Resources() []*api.Resource {
+	resources := make([]*api.Resource, len(h.resources))
+	for i, k := range h.resources {
+		resources[i] = k.Resource
+	}
+	return resources
 }
 
 // IsRelisting reports, during a change callback, whether the change was found by comparing all objects. That happens at the start, and

@@ -2,6 +2,7 @@ package story
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -20,6 +21,7 @@ func BackgroundProblems(run *RunRecord) []*Problem {
 	}
 	d := &diagnosis{runIndex: newRunIndex(run), now: run.Start.Add(run.Duration)}
 	d.checkAddons()
+	d.checkRemovedAddons()
 	d.checkWorkloadsWithoutPods()
 	d.checkRollouts()
 	d.checkNamespaceDeletions()
@@ -42,6 +44,24 @@ func (d *diagnosis) checkAddons() {
 		}
 		if p.CreatedAt <= earlier && !p.readyAt(earlier) && !p.readyAt(d.now) {
 			d.addBackgroundProblem(p.Name, p.Workload+" has a pod that is not ready", d.describePodWaits([]*PodLifecycle{p}))
+		}
+	}
+}
+
+// checkRemovedAddons reports CoreDNS and kube-proxy if they have had pods, and have been scaled to zero or deleted.
+func (d *diagnosis) checkRemovedAddons() {
+	const replacementTime = 5 * time.Second // A heuristic: a working controller replaces a deleted pod sooner.
+	for _, addon := range []struct{ workload, why string }{
+		{"deployment/kube-system/coredns", "pods need it to look up names"},
+		{"deployment/kube-system/kube-dns", "pods need it to look up names"},
+		{"daemonset/kube-system/kube-proxy", "nodes need it to follow changes of Services"},
+	} {
+		pods := filter(d.run.Pods, func(p *PodLifecycle) bool { return p.workloadObject() == addon.workload })
+		remains := func(p *PodLifecycle) bool {
+			return min(p.MarkedForDeletionAt, p.RemovedAt) > d.now.Add(-replacementTime)
+		}
+		if len(pods) > 0 && !slices.ContainsFunc(pods, remains) {
+			d.addBackgroundProblem(addon.workload, pods[0].Workload+" has no pods", addon.why)
 		}
 	}
 }
@@ -98,15 +118,15 @@ func (d *diagnosis) checkPodDeletions() {
 	}
 }
 
-// checkOtherDeletions reports the objects of other built-in kinds that a finalizer keeps.
+// checkOtherDeletions reports the objects of other kinds that a finalizer keeps.
 func (d *diagnosis) checkOtherDeletions() {
-	for _, resource := range api.Resources() {
+	for _, resource := range d.run.History.Resources() {
 		if resource == api.Namespaces || resource == api.Pods {
 			continue
 		}
 		for _, object := range d.stuckInDeletion(resource) {
 			if finalizers := object.GetFinalizers(); len(finalizers) > 0 {
-				name := api.TraceObjectName(object)
+				name := api.TraceNameForResource(resource, object.GetNamespace(), object.GetName())
 				d.addBackgroundProblem(name, name+" is still Terminating", "waiting for the removal of "+describeFinalizers(finalizers))
 			}
 		}

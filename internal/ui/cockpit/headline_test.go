@@ -298,14 +298,25 @@ func TestPodsOfAPausedMachineAreFrozen(t *testing.T) {
 
 func TestAllIsNotWellWhileSomethingIsStuck(t *testing.T) {
 	const (
-		hold    = ` --type merge -p '{"metadata":{"finalizers":["example.com/x"]}}'; kubectl delete --wait=false `
-		release = ` --type merge -p '{"metadata":{"finalizers":null}}'`
+		hold          = ` --type merge -p '{"metadata":{"finalizers":["example.com/x"]}}'; kubectl delete --wait=false `
+		release       = ` --type merge -p '{"metadata":{"finalizers":null}}'`
+		defineWidgets = `echo '{"apiVersion":"apiextensions.k8s.io/v1","kind":"CustomResourceDefinition",` +
+			`"metadata":{"name":"widgets.example.com"},"spec":{"group":"example.com","scope":"Namespaced",` +
+			`"names":{"kind":"Widget","plural":"widgets"},` +
+			`"versions":[{"name":"v1","served":true,"storage":true,"schema":{"openAPIV3Schema":{"type":"object"}}}]}}' | kubectl create -f -`
+		createWidget = `echo '{"apiVersion":"example.com/v1","kind":"Widget","metadata":{"name":"w"}}' | kubectl create -f -`
 	)
 	for _, c := range []struct{ command, repair, want string }{
 		{"kubectl create ns a; kubectl -n a create cm c; kubectl -n a patch cm c" + hold + "ns a", "kubectl -n a patch cm c" + release,
 			"^The namespace a is still Terminating: .*example.com/x"},
 		{"kubectl create cm c; kubectl patch cm c" + hold + "cm c", "kubectl patch cm c" + release,
 			"^configmap/default/c is still Terminating: .*example.com/x"},
+		{defineWidgets + "; sleep 5; " + createWidget + "; kubectl patch widget w" + hold + "widget w", "kubectl patch widget w" + release,
+			"^widget/default/w is still Terminating: .*example.com/x"},
+		{"kubectl -n kube-system scale deploy/coredns --replicas=0", "kubectl -n kube-system scale deploy/coredns --replicas=2",
+			"^coredns has no pods"},
+		{"kubectl -n kube-system get ds kube-proxy -o yaml > saved; kubectl delete -f saved", "kubectl create -f saved",
+			"^kube-proxy has no pods"},
 		{"kubectl run p --image=nginx; sleep 5; kubectl patch pod p" + hold + "pod p", "kubectl patch pod p" + release,
 			"^The pod p is still Terminating: .*example.com/x"},
 		{"kubectl create quota q --hard=pods=0; sleep 2; kubectl create deploy db --image=nginx", "kubectl scale deploy db --replicas=0",
