@@ -300,3 +300,21 @@ func TestALinkThatLosesEveryPacketIsCut(t *testing.T) {
 	run := recordFaults(t, threeControlPlanes, "40s", "10s fault drop-link cp-1 cp-2 100%", "20s fault crash cp-3")
 	assert.Contains(t, captionOf(t, run, "do/fault-crash-cp-3"), "too few of them can reach each other")
 }
+
+func TestDeletionIsNotExplainedByTheFateOfAnEarlierNamesake(t *testing.T) {
+	const runApp = "kubectl run app --image nginx"
+	run := recordFaults(t, oneControlPlane, "3m", "5s "+runApp, "20s kubectl taint node --all x=y:NoExecute", "40s kubectl taint node --all x-",
+		"50s "+runApp, "70s kubectl delete pod app",
+		"80s kubectl delete deployment web", "90s kubectl create deployment db --image nginx --replicas 2", "100s kubectl delete deployment db",
+		"120s kubectl create deployment db --image nginx --replicas 2", "140s kubectl scale deployment db --replicas 1")
+	assert.Equal(t, "The pod app is deleted.", captionOf(t, run, "deleted/app"))
+	assert.Contains(t, captionOf(t, run, "deleted/db/2"), "The Deployment has scaled a ReplicaSet down")
+}
+
+func TestOutputIsNotExplainedByAPodInAnotherNamespace(t *testing.T) {
+	const runApp = `kubectl create namespace %s; sleep 1; kubectl run -n %[1]s app --image nginx --overrides '{"spec":{"nodeName":"%s"}}'`
+	run := recordFaults(t, oneControlPlane, "2m", "5s "+fmt.Sprintf(runApp, "a", "worker-1"), "10s "+fmt.Sprintf(runApp, "b", "worker-2"),
+		"20s fault crash worker-1", "90s kubectl get pods -n a", "100s kubectl get pods -n b")
+	assert.Contains(t, captionOf(t, run, "do/kubectl-get-pods-n-a"), "worker-1 is down")
+	assert.NotContains(t, captionOf(t, run, "do/kubectl-get-pods-n-b"), "worker-1")
+}

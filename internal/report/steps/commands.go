@@ -32,7 +32,7 @@ func (n *narrator) attachCommands() {
 		}
 		if len(deciding) > 0 {
 			lines = pick(lines, deciding)
-			d.focus = n.namedIn(lines, d.at)
+			d.focus = n.namedIn(step, lines, d.at)
 		}
 		d.reason = n.explainOutput(step, lines)
 	}
@@ -231,17 +231,35 @@ func (n *narrator) troubledMachines(t float64) []string {
 	return names
 }
 
-// namedIn returns the machines and pods that some lines of output name, as Step.Focus lists them.
-func (n *narrator) namedIn(lines []string, t float64) []string {
+// namedIn returns the machines and pods that some lines of a step's output name, as Step.Focus lists them.
+func (n *narrator) namedIn(step *runner.StepResult, lines []string, t float64) []string {
 	words := wordsOf(strings.Join(lines, " "))
 	focus := filter(words, func(word string) bool { return n.machines[word] != nil })
-	for i := range n.recording.Pods {
-		p := &n.recording.Pods[i]
-		if slices.Contains(words, p.Name) && (p.API.At(t).Status != "" || p.Runs.At(t).Containers > 0) {
+	for _, p := range n.podsNamedIn(step, lines) {
+		if p.API.At(t).Status != "" || p.Runs.At(t).Containers > 0 {
 			focus = append(focus, podObject(p))
 		}
 	}
 	return distinct(focus, func(name string) string { return name })
+}
+
+// podsNamedIn returns the pods that some lines of a step's output name. If several namespaces have a pod of that name, the same line or
+// the command must also name the namespace.
+func (n *narrator) podsNamedIn(step *runner.StepResult, lines []string) []*film.Pod {
+	words := wordsOf(strings.Join(lines, " "))
+	var named []*film.Pod
+	for i := range n.recording.Pods {
+		if p := &n.recording.Pods[i]; slices.Contains(words, p.Name) {
+			named = append(named, p)
+		}
+	}
+	return filter(named, func(p *film.Pod) bool {
+		isAmbiguous := slices.ContainsFunc(named, func(other *film.Pod) bool { return other.Name == p.Name && other.Namespace != p.Namespace })
+		namesBoth := func(line string) bool {
+			return slices.Contains(wordsOf(line), p.Name) && slices.Contains(wordsOf(line), p.Namespace)
+		}
+		return !isAmbiguous || slices.Contains(wordsOf(step.Command), p.Namespace) || slices.ContainsFunc(lines, namesBoth)
+	})
 }
 
 // shorten leaves out the middle of a long output, except for the lines to highlight, whose indexes are in deciding. marked has their
@@ -276,10 +294,9 @@ func shorten(lines []string, deciding []int) (kept []string, marked, origins []i
 // if there is nothing to explain.
 func (n *narrator) explainOutput(step *runner.StepResult, lines []string) string {
 	t := toSeconds(step.T)
-	words := wordsOf(strings.Join(lines, " "))
-	for i := range n.recording.Pods {
-		p := &n.recording.Pods[i]
-		if run := p.Runs.At(t); slices.Contains(words, p.Name) && run.Containers > 0 && !n.isListed(podObject(p), t) {
+	pods := n.podsNamedIn(step, lines)
+	for _, p := range pods {
+		if run := p.Runs.At(t); run.Containers > 0 && !n.isListed(podObject(p), t) {
 			return fmt.Sprintf("the kubelet on %s has not noticed that the API no longer has this pod", run.Machine)
 		}
 	}
@@ -289,13 +306,12 @@ func (n *narrator) explainOutput(step *runner.StepResult, lines []string) string
 	if outage := n.apiOutage(t); outage != "" && (step.ExitCode != 0 || len(step.FailedCommands) > 0) {
 		return outage
 	}
-	for i := range n.recording.Pods {
-		if p := &n.recording.Pods[i]; slices.Contains(words, p.Name) && !p.IsSystemPod {
-			if text := n.explainPodStatus(p, t); text != "" {
-				return text
-			}
+	for _, p := range pods {
+		if text := n.explainPodStatus(p, t); text != "" && !p.IsSystemPod {
+			return text
 		}
 	}
+	words := wordsOf(strings.Join(lines, " "))
 	for _, m := range n.recording.Machines {
 		if slices.Contains(words, m.Name) && slices.Contains(words, "Ready") && m.Node.At(t).Ready == "True" && !n.isOn(m.Name, t) {
 			return "the API is out of date: " + m.Name + " is " + n.downOrFrozen(m.Name, t)

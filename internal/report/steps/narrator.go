@@ -20,8 +20,8 @@ type narrator struct {
 	machines   map[string]*film.Machine
 	members    []*member
 	etcd       film.Series[etcdStatus]
-	pods       []*story.PodLifecycle          // excluding static pods and health check pods
-	podsByName map[string]*story.PodLifecycle // the latest of these pods with each trace name
+	pods       []*story.PodLifecycle            // excluding static pods and health check pods
+	podsByName map[string][]*story.PodLifecycle // these pods by trace name, in order of creation
 
 	trace     []sim.Event             // all events; the event with ID i has index i-1
 	writes    map[string][]*sim.Event // the API writes since the scenario started, by object
@@ -45,7 +45,7 @@ func newNarrator(run *story.RunRecord) *narrator {
 		recording:  run.Recording,
 		machines:   map[string]*film.Machine{},
 		trace:      run.FullTrace.Events(),
-		podsByName: map[string]*story.PodLifecycle{},
+		podsByName: map[string][]*story.PodLifecycle{},
 		writes:     map[string][]*sim.Event{},
 		carriers:   map[sim.EventID][]int{},
 		reported:   story.ReportedEvents(run),
@@ -68,7 +68,7 @@ func newNarrator(run *story.RunRecord) *narrator {
 	for _, p := range run.Pods {
 		if kindOf(p.Owner) != "node" && !p.IsHealthCheck() {
 			n.pods = append(n.pods, p)
-			n.podsByName[p.Name] = p
+			n.podsByName[p.Name] = append(n.podsByName[p.Name], p)
 		}
 	}
 	n.members = membersOf(n.recording)

@@ -46,18 +46,22 @@ func (n *narrator) podsOn(nodes []string, t float64) []*story.PodLifecycle {
 	})
 }
 
+// podOf returns the pod that an event is about, or nil. Of several pods with that name, it is the last one created by then.
+func (n *narrator) podOf(e *sim.Event) *story.PodLifecycle {
+	for _, p := range slices.Backward(n.podsByName[e.Object]) {
+		if p.CreatedAt <= e.T {
+			return p
+		}
+	}
+	return nil
+}
+
 // podsOf returns the pods that events are about, each once.
 func (n *narrator) podsOf(events []*sim.Event) []*story.PodLifecycle {
 	var pods []*story.PodLifecycle
 	for _, e := range events {
-		var latest *story.PodLifecycle
-		for _, p := range n.pods {
-			if p.Name == e.Object && p.CreatedAt <= e.T {
-				latest = p
-			}
-		}
-		if latest != nil && !slices.Contains(pods, latest) {
-			pods = append(pods, latest)
+		if p := n.podOf(e); p != nil && !slices.Contains(pods, p) {
+			pods = append(pods, p)
 		}
 	}
 	return pods
@@ -120,10 +124,10 @@ const (
 )
 
 func (n *narrator) explainDeletions() {
-	evictions := map[string][]*sim.Event{}
+	evictions := map[*story.PodLifecycle][]*sim.Event{}
 	for _, e := range n.events("TaintManagerEviction", "NodeControllerEviction") {
-		if e.How != "Cancelled" {
-			evictions[e.Object] = append(evictions[e.Object], e)
+		if p := n.podOf(e); p != nil && e.How != "Cancelled" {
+			evictions[p] = append(evictions[p], e)
 		}
 	}
 	var changes []podChange
@@ -134,7 +138,7 @@ func (n *narrator) explainDeletions() {
 			continue
 		}
 		switch cause := n.event(c.write.Cause); {
-		case slices.ContainsFunc(evictions[p.Name], func(e *sim.Event) bool { return n.timeOf(e) < c.at+shortDelay }):
+		case slices.ContainsFunc(evictions[p], func(e *sim.Event) bool { return n.timeOf(e) < c.at+shortDelay }):
 			c.how = deletedByTaint
 		case c.write.Name == "eviction":
 			c.how = deletedByEviction
@@ -152,7 +156,7 @@ func (n *narrator) explainDeletions() {
 		d.hops = []hop{n.requestFor(last(all).write)}
 		switch all[0].how {
 		case deletedByTaint:
-			n.describeTaintEviction(d, pods, last(evictions[pods[0].Name]))
+			n.describeTaintEviction(d, pods, last(evictions[pods[0]]))
 		case deletedByEviction:
 			d.id = "evicted/" + pods[0].TopLevelWorkload()
 			d.importance = importanceOfPods(pods, major)
@@ -181,7 +185,7 @@ func (n *narrator) whyControllerDeletes(c podChange) string {
 		}
 	}
 	for _, e := range slices.Backward(n.writes[c.pod.Owner]) {
-		if e.Reason == "Deleted" && n.timeOf(e) <= c.at {
+		if e.Reason == "Deleted" && c.pod.CreatedAt <= e.T && n.timeOf(e) <= c.at {
 			return "a pod whose owner is gone is deleted, too"
 		}
 	}

@@ -407,9 +407,7 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 
 // isEvictedByTaint reports whether a taint causes the pod's eviction at any time in the run.
 func (m *runIndex) isEvictedByTaint(p *PodLifecycle) bool {
-	return slices.ContainsFunc(m.eventsFor("TaintManagerEviction", p.Name), func(e *sim.Event) bool {
-		return e.How != evictionCanceled && m.podAt(p.Name, e.T) == p
-	})
+	return slices.ContainsFunc(m.eventsOfPod("TaintManagerEviction", p), func(e *sim.Event) bool { return e.How != evictionCanceled })
 }
 
 // describeEvictionWait says how long the controller manager waited before it evicted some pods; waits has an element for each pod. The

@@ -208,7 +208,7 @@ func (m *runIndex) isStartupEvent(e *sim.Event) bool {
 	case "FailedScheduling":
 		return m.initialSchedulingFailure(p) == e || p.ScheduledAt != neverHappenedTime && p.ScheduledAt.Sub(e.T) <= podPendingThreshold
 	case "Unhealthy": // Probe failures are expected during startup and after a container exit, which is reported anyway.
-		exits := m.eventsFor("ContainerDied", e.Object)
+		exits := m.eventsOfPod("ContainerDied", p)
 		lastExit := lastEventUntil(exits, e.T)
 		wasWorking := p.readyAt(e.T) && (lastExit == nil || p.nextReadyTime(lastExit.T) <= e.T)
 		return exits != nil && !wasWorking ||
@@ -240,7 +240,7 @@ func (m *runIndex) isRetriedProvisioning(e *sim.Event) bool {
 // readinessEvents returns a ReadinessLost event for each time that a readiness probe made a running pod not ready, and a ReadinessRegained
 // event for each recovery. The trace records only probe failures, and a single failure need not change readiness.
 func (m *runIndex) readinessEvents(p *PodLifecycle) []*sim.Event {
-	if m.run.FullTrace == nil || m.eventsFor("Unhealthy", p.Name) == nil {
+	if m.run.FullTrace == nil || m.eventsOfPod("Unhealthy", p) == nil {
 		return nil
 	}
 	var events []*sim.Event

@@ -775,9 +775,7 @@ func (m *runIndex) podWaitReason(p *PodLifecycle, now sim.Time) (since sim.Time,
 		return p.MarkedForDeletionAt, "is Terminating: waiting for containers to exit (terminationGracePeriodSeconds)"
 	case p.ScheduledAt > now && m.At(LeaderChange, "kube-scheduler", now).Leaderless():
 		return p.CreatedAt, "is Pending: no scheduler is active"
-	case p.ScheduledAt > now && !slices.ContainsFunc(m.eventsFor("FailedScheduling", p.Name), func(e *sim.Event) bool {
-		return e.T <= now
-	}):
+	case p.ScheduledAt > now && lastEventUntil(m.eventsOfPod("FailedScheduling", p), now) == nil:
 		return p.CreatedAt, "is waiting for a node"
 	case p.ScheduledAt > now:
 		return p.CreatedAt, "is Pending: no node fits"

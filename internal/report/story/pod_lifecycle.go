@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
 	"ksim/internal/report/film"
@@ -80,22 +81,33 @@ func (m *runIndex) eventsFor(reason, object string) []*sim.Event {
 	return filter(m.eventsByObject[object], func(e *sim.Event) bool { return e.Reason == reason })
 }
 
+// eventsOfPod is like eventsFor, but leaves out the events of earlier and later pods with the same name.
+func (m *runIndex) eventsOfPod(reason string, p *PodLifecycle) []*sim.Event {
+	return filter(m.eventsByObject[p.Name], func(e *sim.Event) bool { return e.Reason == reason && m.podAt(p.Name, e.T) == p })
+}
+
 // matchReplacementPods finds the pod that each new pod replaces: the earliest lost pod of the same owner that has no
 // replacement yet. For a StatefulSet it must have the same name, and for a DaemonSet the same node.
 func (m *runIndex) matchReplacementPods() {
-	slotOf := func(p *PodLifecycle) [2]string {
+	type slot struct {
+		owner     string
+		ownerUID  types.UID // an owner that is deleted and created again does not replace its predecessor's pods
+		pod, node string
+	}
+	slotOf := func(p *PodLifecycle) slot {
+		s := slot{owner: p.Owner, ownerUID: p.ownerUID}
 		switch objectKind(p.Owner) {
 		case "statefulset":
-			return [2]string{p.Owner, p.Name}
+			s.pod = p.Name
 		case "daemonset":
-			return [2]string{p.Owner, p.Node}
+			s.node = p.Node
 		}
-		return [2]string{p.Owner}
+		return s
 	}
-	lost := map[[2]string][]*PodLifecycle{} // lost pods without a replacement, by slot, in order of loss
+	lost := map[slot][]*PodLifecycle{} // lost pods without a replacement, by slot, in order of loss
 	first := func(a, b *PodLifecycle) int { return cmp.Compare(a.becameInactiveAt(), b.becameInactiveAt()) }
 	for _, p := range slices.SortedStableFunc(slices.Values(m.run.Pods), first) {
-		scaledAway := slices.ContainsFunc(m.eventsFor("SuccessfulDelete", p.Name), func(e *sim.Event) bool {
+		scaledAway := slices.ContainsFunc(m.eventsOfPod("SuccessfulDelete", p), func(e *sim.Event) bool {
 			return objectKind(e.Object) == "replicaset"
 		})
 		succeeded := p.finishedBeforeDeletion() && p.TerminatedAt == 0 // only a Job's pod finishes without a TerminatedAt
@@ -142,7 +154,7 @@ func (m *runIndex) sinceScenarioStart(t sim.Time) time.Duration { return t.Sub(m
 // initialSchedulingFailure returns the FailedScheduling event that kept a new pod Pending, or nil if the pod was
 // scheduled promptly.
 func (m *runIndex) initialSchedulingFailure(p *PodLifecycle) *sim.Event {
-	for _, e := range m.eventsFor("FailedScheduling", p.Name) {
+	for _, e := range m.eventsOfPod("FailedScheduling", p) {
 		if p.CreatedAt > m.run.Start && e.T.Sub(p.CreatedAt) < podPendingThreshold && p.ScheduledAt.Sub(p.CreatedAt) > podPendingThreshold {
 			return e
 		}
@@ -231,6 +243,8 @@ type PodLifecycle struct {
 	finishedAt    sim.Time // when the phase became Succeeded or Failed, also for a Job's pod; 0 if it has not
 
 	schedulerName string // spec.schedulerName
+	uid           types.UID
+	ownerUID      types.UID // of its latest controlling owner
 
 	gracePeriod time.Duration // the time that its containers got to exit when it was marked for deletion
 	// finalizerWaits records the finalizers that blocked the pod's removal once its grace period was zero, with an entry for each change.
@@ -383,6 +397,7 @@ type Recorder struct {
 	initialTaints      map[nodeTaint]bool // custom NoExecute taints at time zero; they mark dedicated nodes, not failures
 	faultGenerations   []uint64           // for each machine of initialSnapshot, the generation of its last recorded faults
 	namespaceDeletions []namespaceDeletion
+	etcdRestores       []etcdRestore
 }
 
 type nodeTaint struct{ node, key string }
@@ -509,6 +524,9 @@ func (r *Recorder) Sample(now sim.Time) {
 			leaders = []string{etcd.Leader}
 		}
 		r.record(StateChange{Kind: LeaderChange, Name: "etcd", Leaders: leaders})
+		if etcd.LostWrites != r.latestChanges[changeSeriesKey{LostWritesChange, "etcd"}].LostWrites {
+			r.recordRestore()
+		}
 		r.record(StateChange{Kind: LostWritesChange, Name: "etcd", LostWrites: etcd.LostWrites})
 		r.record(StateChange{Kind: VotersChange, Name: "etcd", Voters: etcd.Voters})
 	}
@@ -588,8 +606,7 @@ func (r *Recorder) onNodeChange(key string, object api.Object) {
 func (r *Recorder) onPodChange(key string, object api.Object) {
 	p, now := r.podsByKey[key], r.now
 	pod, exists := object.(*corev1.Pod)
-	// A pod never changes its node, but a restore of etcd can replace it with an earlier pod of the same name.
-	if p != nil && (!exists || p.Node != "" && p.Node != pod.Spec.NodeName) {
+	if p != nil && (!exists || !p.continuesAs(pod)) {
 		p.RemovedAt = now
 		p.isLostWithEtcdData = r.history.IsRelisting()
 		delete(r.podsByKey, key)
@@ -605,6 +622,7 @@ func (r *Recorder) onPodChange(key string, object api.Object) {
 		p.isMirror = metav1.HasAnnotation(pod.ObjectMeta, corev1.MirrorPodAnnotationKey)
 		p.tolerations = pod.Spec.Tolerations
 		p.schedulerName = pod.Spec.SchedulerName
+		p.uid = pod.UID
 		p.hasMountableVolumes = slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
 			return v.EmptyDir == nil && v.HostPath == nil && v.Projected == nil
 		})
@@ -615,6 +633,9 @@ func (r *Recorder) onPodChange(key string, object api.Object) {
 		}
 	} else if p.Owner == "" { // A controller may adopt the pod, as after a restore with Velero.
 		r.recordOwner(p, pod)
+	}
+	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil {
+		p.ownerUID = owner.UID
 	}
 	ready := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
@@ -653,6 +674,14 @@ func (r *Recorder) onPodChange(key string, object api.Object) {
 	}
 }
 
+// continuesAs reports whether pod can be a later version of p. A restore of etcd can replace p with another pod of the same name, or
+// with a version from before it was bound or deleted.
+func (p *PodLifecycle) continuesAs(pod *corev1.Pod) bool {
+	changesNode := p.Node != "" && p.Node != pod.Spec.NodeName
+	isUndeleted := p.MarkedForDeletionAt != neverHappenedTime && pod.DeletionTimestamp == nil
+	return p.uid == pod.UID && !changesNode && !isUndeleted
+}
+
 // setTimeOnce sets *moment to now the first time that holds is true.
 func setTimeOnce(moment *sim.Time, holds bool, now sim.Time) {
 	if holds && *moment == neverHappenedTime {
@@ -663,6 +692,7 @@ func setTimeOnce(moment *sim.Time, holds bool, now sim.Time) {
 // FillRunRecord copies the recorded data into a finished run.
 func (r *Recorder) FillRunRecord(run *RunRecord) {
 	run.namespaceDeletions = slices.Clone(r.namespaceDeletions)
+	run.etcdRestores = r.etcdRestores
 	r.recordVolumeWaits()
 	run.Before, run.After = r.initialSnapshot, TakeSnapshot(r.clusterState)
 	run.Changes, run.Pods = r.changes, r.pods

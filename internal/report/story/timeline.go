@@ -314,13 +314,13 @@ func (m *runIndex) podRemovalPhraseKey(p *PodLifecycle) string {
 	case p.finishedBeforeDeletion(): // the API server does not wait for the kubelet
 		return ""
 	case p.MarkedForDeletionAt == neverHappenedTime, took < time.Minute && m.At(NodeChange, p.Node, p.MarkedForDeletionAt).State != NodeUnknown,
-		m.eventsFor("DeletionByPodGC", p.Name) != nil: // the garbage collector's event is reported separately
+		m.eventsOfPod("DeletionByPodGC", p) != nil: // the garbage collector's event is reported separately
 		return ""
 	case !m.isPoweredOn(p.Node, p.RemovedAt):
 		return "Erased"
 	case p.Running, p.finishedAt == 0 && m.isOnLostNode(p, p.RemovedAt) && !m.removedByKubelet(p):
 		return "Forced"
-	case m.eventsFor("PodGone", p.Name) == nil && took >= time.Minute:
+	case m.eventsOfPod("PodGone", p) == nil && took >= time.Minute:
 		return "Late"
 	case p.ReadyAt != neverHappenedTime && !m.wasOff(p.Node, p.ScheduledAt, p.RemovedAt):
 		return "Stopped"
@@ -379,7 +379,7 @@ func (m *runIndex) removedByKubelet(p *PodLifecycle) bool {
 // isOmittedFromTimeline reports whether an event is left out of the timeline, because it is unimportant or covered by others.
 func (m *runIndex) isOmittedFromTimeline(e *sim.Event) bool {
 	return e.Reason == "PodGone" && len(m.run.Pods) > 0 || // syntheticEvents reports pod removal in more detail
-		e.Reason == "Started" && m.isCrashLooping(e.Object) || // in a crash loop, every exit is followed by a start
+		e.Reason == "Started" && m.isCrashLooping(m.podAt(e.Object, e.T)) || // in a crash loop, every exit is followed by a start
 		e.Reason == "LeaderElection" && e.How == "Released" && !m.isNotableLeaderChange(e) ||
 		e.Reason == "MemberStopping" || // a MemberStopped event follows
 		m.isRepeatedFailure(e) || m.isRepeatedRemoval(e) || m.isTransientExit(e) || m.isUpgradeRestart(e) ||
@@ -387,13 +387,13 @@ func (m *runIndex) isOmittedFromTimeline(e *sim.Event) bool {
 		eventCategoryOf(e) == &podLifecycleCategory && m.isStartupEvent(e)
 }
 
-// isCrashLooping reports whether a pod's containers exit more than twice in the run, not counting those that a fault kills.
-func (m *runIndex) isCrashLooping(pod string) bool {
+// isCrashLooping reports whether a pod's containers exit more than twice in the run, not counting those that a fault kills. p may be nil.
+func (m *runIndex) isCrashLooping(p *PodLifecycle) bool {
+	if p == nil {
+		return false
+	}
 	exits := 0
-	for _, e := range m.eventsByObject[pod] {
-		if e.Reason != "ContainerDied" {
-			continue
-		}
+	for _, e := range m.eventsOfPod("ContainerDied", p) {
 		if cause := m.run.EventByID(e.Cause); cause == nil || !cause.IsFault() {
 			exits++
 		}

@@ -366,10 +366,20 @@ func matchObjects(name string, subjects []string) []string {
 func lastEventAbout(run *RunRecord, objects []string, at time.Duration) (last *sim.Event, object string) {
 	states := run.IndexStates()
 	isMarked := map[string]bool{}
+	isDeleted := map[string]bool{}
 	for e := range elementPointers(run.Trace) {
+		if e.T.Sub(run.Start) > at {
+			break
+		}
 		switch e.Reason {
 		case "Created":
+			if isDeleted[e.Object] && last != nil && last.Object == e.Object {
+				last = nil // That event is about an earlier object with the same name.
+			}
 			delete(isMarked, e.Object)
+			delete(isDeleted, e.Object)
+		case "Deleted":
+			isDeleted[e.Object] = true
 		case "MarkedForDeletion":
 			if isMarked[e.Object] { // A later request, such as the kubelet's, only shortens the grace period.
 				continue
@@ -383,7 +393,7 @@ func lastEventAbout(run *RunRecord, objects []string, at time.Duration) (last *s
 		if (e.Reason == "FailedCreate" || e.Reason == "SuccessfulCreate") && !slices.Contains(objects, about) {
 			about = states.workloadOf(about)
 		}
-		if slices.Contains(objects, about) && e.T.Sub(run.Start) <= at && (last == nil || eventImportance(e) >= eventImportance(last)) {
+		if slices.Contains(objects, about) && (last == nil || eventImportance(e) >= eventImportance(last)) {
 			last, object = e, about
 		}
 	}
@@ -465,6 +475,10 @@ func (m *runIndex) describePendingDeletion(object string, now sim.Time) string {
 			delete(markedAt, e.Object)
 		}
 	}
+	maps.DeleteFunc(markedAt, func(marked string, since sim.Time) bool {
+		restore := m.run.lastRestoreFor(marked, since, now)
+		return restore != nil && restore.objects[marked] != objectTerminating
+	})
 	since, isMarked := markedAt[object]
 	if !isMarked || objectKind(object) == "pod" {
 		return ""
@@ -491,7 +505,7 @@ func describeRecovery(run *RunRecord, e *sim.Event, at time.Duration) string {
 	m := newRunIndex(run)
 	now := run.Start.Add(min(at, run.Duration))
 	p := m.podAt(e.Object, now)
-	if p == nil || p.RemovedAt <= now || !m.isServing(p, now) || p.nextReadyTime(e.T) > now {
+	if p == nil || p != m.podAt(e.Object, e.T) || p.RemovedAt <= now || !m.isServing(p, now) || p.nextReadyTime(e.T) > now {
 		return ""
 	}
 	return "it became ready at " + FormatClock(m.sinceScenarioStart(p.nextReadyTime(e.T)))
@@ -614,7 +628,7 @@ func (m *runIndex) whyDefaultSchedulerSkips(p *PodLifecycle, now sim.Time) strin
 		return "is Pending: waiting for the removal of its scheduling gates (spec.schedulingGates)"
 	case p.schedulerName == "" || p.schedulerName == corev1.DefaultSchedulerName:
 		return ""
-	case lastEventUntil(m.eventsFor("FailedScheduling", p.Name), now) != nil:
+	case lastEventUntil(m.eventsOfPod("FailedScheduling", p), now) != nil:
 		return ""
 	}
 	return "is Pending: waiting for the scheduler " + p.schedulerName + " (spec.schedulerName)"
@@ -794,6 +808,11 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 		}
 	}
 	a.addLaterFaults(r, at)
+	if effect := describeEffectOfRestore(r, object, r.Start.Add(min(at, r.Duration))); effect != "" && a.WaitingFor != "" {
+		a.WaitingFor = effect + "; it " + a.WaitingFor
+	} else if effect != "" {
+		a.WaitingFor = effect
+	}
 	if event.Reason == "SuccessfulCreate" && objectKind(object) == "deployment" {
 		event = cmp.Or(scalingBehind(r, event), event)
 	}
