@@ -14,6 +14,56 @@ import (
 	"ksim/sim/userland/program"
 )
 
+// expandAndEvaluate evaluates the expression of $((...)) or ((...)). As in bash, $x and $(...) are replaced by their text first, so an
+// empty value can leave an operator without its operand, and one such as 1+2 is not put in parentheses.
+func (r *runner) expandAndEvaluate(expr syntax.ArithmExpr, io program.Streams) (int, error) {
+	if expr == nil {
+		return 0, nil
+	}
+	hasExpansion, hasArrayElement := false, false
+	syntax.Walk(expr, func(node syntax.Node) bool {
+		word, isWord := node.(*syntax.Word)
+		if isWord {
+			hasExpansion = hasExpansion || word.Lit() == ""
+			hasArrayElement = hasArrayElement || asArrayElement(word) != nil
+		}
+		return !isWord
+	})
+	if !hasExpansion || hasArrayElement { // The subscript of an associative array is not arithmetic, and would not survive as text.
+		return r.evalExpression(expr, io)
+	}
+	text, err := r.expandExpression(expr, io)
+	if err != nil {
+		return 0, err
+	}
+	return r.evalText(text, io)
+}
+
+// expandExpression returns the text of an arithmetic expression with its operands expanded.
+func (r *runner) expandExpression(expr syntax.ArithmExpr, io program.Streams) (string, error) {
+	switch expr := expr.(type) {
+	case *syntax.Word:
+		return r.literalText(expr, io)
+	case *syntax.ParenArithm:
+		inner, err := r.expandExpression(expr.X, io)
+		return "(" + inner + ")", err
+	case *syntax.UnaryArithm:
+		operand, err := r.expandExpression(expr.X, io)
+		if expr.Post {
+			return operand + expr.Op.String(), err
+		}
+		return expr.Op.String() + " " + operand, err
+	case *syntax.BinaryArithm:
+		left, err := r.expandExpression(expr.X, io)
+		if err != nil {
+			return "", err
+		}
+		right, err := r.expandExpression(expr.Y, io)
+		return left + " " + expr.Op.String() + " " + right, err
+	}
+	return "", nil
+}
+
 // evalExpression evaluates an arithmetic expression. It leaves only the operators to expand.Arithm, which takes invalid values for 0 and
 // cannot assign to array elements.
 func (r *runner) evalExpression(expr syntax.ArithmExpr, io program.Streams) (int, error) {

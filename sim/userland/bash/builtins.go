@@ -211,7 +211,7 @@ func (r *runner) eval(text string, io program.Streams) {
 	if len(file.Stmts) == 0 {
 		r.LastExitStatus = 0
 	}
-	r.runStatements(file.Stmts, io)
+	r.runLines(file.Stmts, io)
 }
 
 func (r *runner) source(args []string, io program.Streams) int {

@@ -88,7 +88,7 @@ func (r *runner) evalArithmetic(io program.Streams, list ...syntax.ArithmExpr) b
 	result := 0
 	for _, expr := range list {
 		var err error
-		if result, err = r.evalExpression(expr, io); err != nil {
+		if result, err = r.expandAndEvaluate(expr, io); err != nil {
 			r.reportExpansionError(io, err)
 			return false
 		}

@@ -24,6 +24,7 @@ type runner struct {
 	exiting        bool // the shell is exiting
 	// only the current command is aborted, for exceeding a limit; the shell stays open
 	abortCommandOnly        bool
+	abandoningLine          bool                       // an error in $((...)) is ending the current command line, with any loop in it
 	returning               bool                       // the current function or sourced file is returning
 	loopDepth               int                        // number of enclosing loops
 	loopsToExit             int                        // number of loops that a break or continue still has to exit
@@ -39,9 +40,9 @@ type runner struct {
 	statusIsSettled bool
 }
 
-// isSkippingStatements reports whether an exit, return, break or continue is skipping the remaining statements.
+// isSkippingStatements reports whether an exit, return, break, continue or arithmetic error is skipping the remaining statements.
 func (r *runner) isSkippingStatements() bool {
-	return r.exiting || r.returning || r.loopsToExit > 0 || r.continuingLoop
+	return r.exiting || r.abandoningLine || r.returning || r.loopsToExit > 0 || r.continuingLoop
 }
 
 func (r *runner) runStatements(list []*syntax.Stmt, io program.Streams) {
@@ -50,6 +51,27 @@ func (r *runner) runStatements(list []*syntax.Stmt, io program.Streams) {
 			return
 		}
 		r.runStatement(stmt, io)
+	}
+}
+
+// runLines runs the top-level statements of a script. After an error in $((...)), it continues with the next line.
+func (r *runner) runLines(list []*syntax.Stmt, io program.Streams) {
+	var abandoned *syntax.Stmt
+	for _, stmt := range list {
+		if r.isSkippingStatements() {
+			return
+		}
+		if abandoned != nil && stmt.Pos().Line() == abandoned.End().Line() {
+			abandoned = stmt
+			continue
+		}
+		r.runStatement(stmt, io)
+		if r.abandoningLine {
+			r.abandoningLine = false
+			abandoned = stmt
+			r.LastExitStatus = 1
+			r.actOnFailure(stmt, io)
+		}
 	}
 }
 

@@ -13,7 +13,8 @@ import (
 )
 
 // Models bash 5.2 (bash(1)): scripts and builtins. Leaves out: select, coprocesses, file descriptors above 2, traps for
-// signals other than SIGTERM, history expansion (!N), and most options of set and shopt.
+// signals other than SIGTERM, history expansion (!N), extended globs in ${x#pattern}, and most options of set and shopt. The
+// regular expressions of =~ are those of Go, which also know \d.
 
 // Shell is the state that a bash instance keeps between commands.
 type Shell struct {
@@ -103,7 +104,7 @@ func (s *Shell) Run(p *sim.Proc, list []*syntax.Stmt, io program.Streams) {
 		s.startTime = p.Now()
 	}
 	r := &runner{Shell: s, proc: p, causeEventID: p.Kernel().Cause()}
-	r.runStatements(list, io.WithoutTermination())
+	r.runLines(list, io.WithoutTermination())
 	s.Exited = s.Exited || r.exiting && !r.abortCommandOnly
 }
 

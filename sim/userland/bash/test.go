@@ -2,6 +2,7 @@ package bash
 
 import (
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"strconv"
@@ -116,6 +117,26 @@ func (r *runner) matchRegexp(text, expr string) (bool, string) {
 	return found != nil, ""
 }
 
+// isSet implements the test -v, whose operand is a variable or an array element such as a[1].
+func (r *runner) isSet(operand string) bool {
+	name, subscript, isElement := strings.Cut(strings.TrimSuffix(operand, "]"), "[")
+	v := environ{r}.Get(name)
+	switch {
+	case !isElement:
+		return v.Set
+	case v.Kind == expand.Associative:
+		_, exists := v.Map[subscript]
+		return exists
+	case subscript == "@" || subscript == "*":
+		return len(v.List) > 0
+	}
+	index, err := r.evalText(subscript, program.Streams{Stdout: io.Discard, Stderr: io.Discard})
+	if v.Indexes != nil { // the array has gaps
+		return err == nil && slices.Contains(v.Indexes, index)
+	}
+	return err == nil && -len(v.List) <= index && index < len(v.List)
+}
+
 // testBuiltin implements [ and test (see test(1)) and returns the exit status.
 func (r *runner) testBuiltin(args []string, io program.Streams) int {
 	name, rest := args[0], args[1:]
@@ -202,7 +223,7 @@ func (r *runner) evalUnaryTest(op, operand string) (holds bool, problem string) 
 		content, err := disk.Read(path)
 		return err == nil && (op == "-f" || content.Size() > 0), ""
 	case "-v":
-		return environ{r}.Get(operand).Set, ""
+		return r.isSet(operand), ""
 	case "-L", "-h":
 		_, isLink := disk.Readlink(path)
 		return isLink, ""

@@ -76,10 +76,12 @@ func (e *wordExpander) substitute(w io.Writer, sub *syntax.CmdSubst) error {
 		_, err := io.WriteString(w, e.runCommandSubstitution(sub, e.streams))
 		return err
 	}
-	n, err := e.evalExpression(expr, e.streams)
-	if err == nil {
-		_, err = io.WriteString(w, strconv.Itoa(n))
+	n, err := e.expandAndEvaluate(expr, e.streams)
+	if err != nil {
+		e.abandoningLine = true
+		return err
 	}
+	_, err = io.WriteString(w, strconv.Itoa(n))
 	return err
 }
 
