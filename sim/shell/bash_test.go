@@ -31,7 +31,8 @@ func TestScriptsPrintWhatRealBashPrinted(t *testing.T) {
 func TestUnmodeledShellFeaturesAreRefusedOnStandardError(t *testing.T) {
 	for _, script := range []string{"exec >log 2>&1", "pushd /tmp", "getopts a x", "umask 077", "declare -n r=x",
 		"echo a | sed 's/\\o033//'", "declare -A m=([k]=v); echo ${m[k]/#v/w}",
-		`echo aa | grep -E '(a)\1'`, `echo aa0 | sed 's/\(a\)\10//'`, "kill -9 -1", "kill $$", "kill -l"} {
+		`echo aa | grep -E '(a)\1'`, `echo aa0 | sed 's/\(a\)\10//'`, "kill -9 -1", "kill $$", "kill -l",
+		"jq -n keys_unsorted", `awk 'BEGIN {print systime()}'`, `touch f; awk '{print ARGV[1]}' f`, `touch f; awk '{nextfile}' f f`} {
 		l := newFakeCluster()
 		got := l.runScript(t, NewSession(l, "admin"), script)
 		assert.NotZero(t, got.ExitStatus, script)

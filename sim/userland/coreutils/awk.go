@@ -6,11 +6,14 @@ import (
 	"strings"
 
 	"github.com/benhoyt/goawk/interp"
+	"github.com/benhoyt/goawk/lexer"
 	"github.com/benhoyt/goawk/parser"
 )
 
 // Models POSIX awk, using github.com/benhoyt/goawk. A loop over an array visits its keys in sorted order. Leaves out: I/O other than
-// standard input and output (system, pipes, print > and getline <), FILENAME, FNR with several files, and NAME=VALUE after a file name.
+// standard input and output (system, pipes, print > and getline <), FILENAME, ARGV, FNR and nextfile with several files, NAME=VALUE
+// after a file name, and functions for dates. Unlike mawk, it drops the carriage return at the end of a line, knows \d, \s and \b in
+// regular expressions, counts a negative field number from the end, and prints %g with all digits.
 
 // awkUnsupportedInstructions lists the features that would reach outside the simulation, with the end of the line that
 // shows each in goawk's disassembly. Unlike the source, the disassembly tells a name from the same word in a string.
@@ -22,6 +25,34 @@ var awkUnsupportedInstructions = []struct{ feature, instruction string }{
 
 // awkAssignment matches an operand of the form NAME=VALUE.
 var awkAssignment = regexp.MustCompile(`^[A-Za-z_]\w*=`)
+
+// awkOperandVariable matches an instruction that uses ARGV or ARGC in goawk's disassembly.
+var awkOperandVariable = regexp.MustCompile(`(?m) ARG[VC]$`)
+
+// awkMissingFunction matches goawk's error for a function of mawk or gawk that it lacks.
+var awkMissingFunction = regexp.MustCompile(`undefined function "(strftime|systime|mktime|gensub|asorti?)"`)
+
+// awkRegexpCutInBrackets matches a regular expression literal up to a slash that is inside a bracket expression.
+var awkRegexpCutInBrackets = regexp.MustCompile(`^/(?:\\.|\[\^?\]?(?:\[:[a-z]+:\]|\\.|[^\]\\/\n])*\]|[^\[\\/\n])*` +
+	`\[\^?\]?(?:\[:[a-z]+:\]|\\.|[^\]\\/\n])*/`)
+
+// escapeSlashesInBrackets rewrites regular expressions such as /[^/]*$/ in a program. Unlike mawk and gawk, goawk would end them at the
+// slash in the brackets.
+func escapeSlashesInBrackets(text string) string {
+	for {
+		slash := -1
+		for _, token := range scanAwk(text) {
+			if cut := awkRegexpCutInBrackets.FindString(text[token.offset:]); token.kind == lexer.REGEX && cut != "" {
+				slash = token.offset + len(cut) - 1
+				break
+			}
+		}
+		if slash < 0 {
+			return text
+		}
+		text = text[:slash] + `\` + text[slash:]
+	}
+}
 
 // unsupportedAwkFeature returns a feature that ksim does not model and that the program or its files use, or "".
 func unsupportedAwkFeature(program *parser.Program, files []string) string {
@@ -37,6 +68,10 @@ func unsupportedAwkFeature(program *parser.Program, files []string) string {
 		return "NAME=VALUE after a file name"
 	case len(files) > 1 && strings.Contains(code.String(), " Special FNR\n"):
 		return "FNR with several files"
+	case len(files) > 1 && strings.Contains(code.String(), " Nextfile\n"):
+		return "nextfile with several files"
+	case len(files) > 0 && awkOperandVariable.MatchString(code.String()):
+		return "ARGV or ARGC with file names"
 	}
 	return ""
 }
@@ -49,7 +84,8 @@ func expandAwkEscapes(value string) string {
 func awk(c *programCall) int {
 	o := newCommandFlags(c)
 	o.SetInterspersed(false)
-	separator, file := o.StringP("field-separator", "F", "", ""), o.StringP("file", "f", "", "")
+	separator := o.StringP("field-separator", "F", "", "")
+	programFiles := o.StringArrayP("file", "f", nil, "")
 	assigned := o.StringArrayP("assign", "v", nil, "")
 	args, ok := o.parse(exitCodeSeriousError)
 	if !ok {
@@ -57,8 +93,8 @@ func awk(c *programCall) int {
 	}
 	var text string
 	switch {
-	case *file != "":
-		text, ok = c.ReadFile(*file)
+	case len(*programFiles) > 0:
+		text, ok = c.ReadLineInputs(*programFiles)
 		if !ok {
 			return exitCodeSeriousError
 		}
@@ -67,8 +103,12 @@ func awk(c *programCall) int {
 	default:
 		text, args = args[0], args[1:]
 	}
+	text = escapeSlashesInBrackets(strings.ReplaceAll(text, "\r\n", "\n")) // the lexer's columns do not count carriage returns
 	program, err := parser.ParseProgram([]byte(text), nil)
 	if err != nil {
+		if missing := awkMissingFunction.FindStringSubmatch(err.Error()); missing != nil {
+			return c.Refusef(exitCodeSeriousError, "awk: %s is not modelled by ksim", missing[1])
+		}
 		return c.Failf(exitCodeSeriousError, "awk: %v", err)
 	}
 	var assignments []string
@@ -83,7 +123,7 @@ func awk(c *programCall) int {
 		return c.Refusef(exitCodeSeriousError, "awk: the order of this program's loops over arrays is not modelled by ksim")
 	}
 	vars := []string{}
-	if *separator != "" {
+	if o.Changed("field-separator") {
 		vars = append(vars, "FS", expandAwkEscapes(*separator))
 	}
 	for _, a := range *assigned {

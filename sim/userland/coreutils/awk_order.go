@@ -95,7 +95,6 @@ func rewriteArrayLoops(text string, loops int) string {
 	for i := range loops {
 		cursors = append(cursors, fmt.Sprint("ksim_cursor", i))
 	}
-	text = strings.ReplaceAll(text, "\r\n", "\n") // the lexer's columns do not count carriage returns
 	tokens := scanAwk(text)
 	var out strings.Builder
 	copied := 0 // the offset up to which text has been written to out

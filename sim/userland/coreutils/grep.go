@@ -16,6 +16,8 @@ type grepRun struct {
 	filesWithMatches, filesWithoutMatch, silent     bool
 	afterContext, beforeContext, maxCount           int
 	found                                           bool
+	separatesGroups                                 bool // a context option was given, so "--" is printed between groups of lines that are not adjacent
+	hasPrintedGroup                                 bool
 }
 
 // egrepOrFgrep implements egrep and fgrep, which are wrappers around grep. Like the Debian and Ubuntu versions, they omit
@@ -76,15 +78,18 @@ func grep(c *programCall) int {
 		return c.Failf(exitCodeSeriousError, "grep: %s: %v", strings.Join(*patterns, "|"), err)
 	}
 	g.afterContext, g.beforeContext = max(g.afterContext, *contextLines), max(g.beforeContext, *contextLines)
+	g.separatesGroups = o.Changed("after-context") || o.Changed("before-context") || o.Changed("context")
 	for _, name := range args {
 		if _, isOpaque := c.Env.Machine.Disk().ReadOpaque(c.Env.PathOnMachine(name)); isOpaque {
 			return c.Refusef(exitCodeSeriousError, "grep: the bytes of %s are not modelled by ksim: it is a file of etcd", name)
 		}
 	}
+	named := len(args) > 1 || *withNames
 	if *recursive {
+		named = named || len(args) == 0 || c.Env.IsDir(c.Env.PathOnMachine(args[0]))
 		args = g.expandDirs(args)
 	}
-	return g.run(args, (len(args) > 1 || *recursive || *withNames) && !*noNames)
+	return g.run(args, named && !*noNames)
 }
 
 // expandDirs replaces each directory in names with the files below it, for grep -r.
@@ -190,9 +195,11 @@ func (g *grepRun) searchFile(name string, named bool, from *program.Pipe) {
 			}
 			continue
 		}
-		if first := n - len(before); shown > 0 && first > shown+1 && g.beforeContext+g.afterContext > 0 {
+		continuesGroup := shown > 0 && n-len(before) <= shown+1
+		if g.separatesGroups && g.hasPrintedGroup && !continuesGroup {
 			g.Printf("--\n")
 		}
+		g.hasPrintedGroup = true
 		for i, earlier := range before {
 			show(n-len(before)+i, earlier, "-")
 		}

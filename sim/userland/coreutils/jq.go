@@ -1,10 +1,12 @@
 package coreutils
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/json"
 	"errors"
 	"io"
+	"regexp"
 	"strings"
 
 	"github.com/itchyny/gojq"
@@ -23,6 +25,17 @@ const (
 
 // jqTimePrelude is prepended to every jq program so that time functions use the machine's clock and time zone.
 const jqTimePrelude = "def now: $__now; def localtime: gmtime; def strflocaltime($f): strftime($f); "
+
+// jqTrimPrelude makes ltrimstr and rtrimstr pass on a value that is not a string, as in jq 1.7. gojq follows jq 1.8, where that is an
+// error.
+const jqTrimPrelude = `def __ltrimstr($s): ltrimstr($s); def ltrimstr($s): . as $in | try __ltrimstr($s) catch $in; ` +
+	`def __rtrimstr($s): rtrimstr($s); def rtrimstr($s): . as $in | try __rtrimstr($s) catch $in; `
+
+// jqMissingFunction matches gojq's error for a function of jq that it lacks.
+var jqMissingFunction = regexp.MustCompile(`^function not defined: (keys_unsorted|input_filename|input_line_number|leaf_paths|debug|stderr)/`)
+
+// jqIteratesOverNewObject matches a filter that builds an object with several keys, and then depends on their order.
+var jqIteratesOverNewObject = regexp.MustCompile(`\{[^{}]*,[^{}]*\}\s*\|\s*\[?\s*(\.\[\]|join\(|map\(|to_entries)`)
 
 // jqRun holds the options and state of one jq invocation.
 type jqRun struct {
@@ -67,9 +80,10 @@ func jq(c *programCall) int {
 	if len(args) == 0 {
 		return c.Failf(jqExitUsage, "Usage:\tjq [OPTIONS] FILTER [FILES...]")
 	}
-	query, err := gojq.Parse(jqTimePrelude + args[0])
+	inputs := &jqInputs{jqRun: f}
+	query, err := gojq.Parse(jqTimePrelude + jqTrimPrelude + args[0])
 	if err == nil {
-		f.compiledFilter, err = gojq.Compile(query, gojq.WithVariables(names), gojq.WithEnvironLoader(func() []string {
+		f.compiledFilter, err = gojq.Compile(query, gojq.WithVariables(names), gojq.WithInputIter(inputs), gojq.WithEnvironLoader(func() []string {
 			var list []string
 			for _, name := range c.Env.ExportedNames() {
 				list = append(list, name+"="+c.Env.VarValue(name))
@@ -78,7 +92,13 @@ func jq(c *programCall) int {
 		}))
 	}
 	if err != nil {
+		if missing := jqMissingFunction.FindStringSubmatch(err.Error()); missing != nil {
+			return c.Refusef(jqExitCompile, "jq: %s is not modelled by ksim", missing[1])
+		}
 		return c.Failf(jqExitCompile, "jq: error: %v\njq: 1 compile error", err)
+	}
+	if jqIteratesOverNewObject.MatchString(args[0]) {
+		c.Env.Machine.ReportUnmodeled("jq sorts the keys of an object that it builds", "a real one keeps them in the order in which they are written")
 	}
 	input := c.Stdin.Reader(c.Proc)
 	if len(args) > 1 {
@@ -88,7 +108,8 @@ func jq(c *programCall) int {
 		}
 		input = strings.NewReader(text)
 	}
-	f.run(input)
+	inputs.open(input)
+	f.run(inputs)
 	switch {
 	case f.exitCode != 0 || !*f.exitStatusFlag:
 		return f.exitCode
@@ -127,44 +148,63 @@ func (f *jqRun) extractVariables() (names, rest []string, ok bool) {
 	return names, rest, true
 }
 
+// jqInputs is a gojq.Iter over the input values of one jq invocation. The filter's input and inputs read from it, too.
+type jqInputs struct {
+	*jqRun
+	lines   *bufio.Reader
+	decoder *json.Decoder
+	ended   bool
+}
+
+func (in *jqInputs) open(input io.Reader) {
+	if *in.rawInput {
+		in.lines = bufio.NewReader(input)
+		return
+	}
+	in.decoder = json.NewDecoder(input)
+	in.decoder.UseNumber()
+}
+
+// Next returns the next value as soon as it has arrived. With --slurp, there is only one. After a syntax error, it prints that and
+// returns no more values.
+func (in *jqInputs) Next() (value any, ok bool) {
+	switch {
+	case in.ended:
+		return nil, false
+	case *in.rawInput && *in.slurp:
+		in.ended = true
+		text, _ := io.ReadAll(in.lines) // cannot fail: the input is in memory
+		return string(text), true
+	case *in.rawInput:
+		line, _ := in.lines.ReadString('\n') // the only error is the end of the input
+		return strings.TrimSuffix(line, "\n"), line != ""
+	}
+	all := []any{}
+	for {
+		var value any
+		switch err := in.decoder.Decode(&value); {
+		case errors.Is(err, io.EOF):
+			in.ended = true
+			return all, *in.slurp
+		case err != nil:
+			in.ended = true
+			in.exitCode = in.Failf(jqExitError, "jq: parse error: %v", err)
+			return nil, false
+		case !*in.slurp:
+			return value, true
+		}
+		all = append(all, value)
+	}
+}
+
 // run applies the filter to each input value as it arrives.
-func (f *jqRun) run(input io.Reader) {
+func (f *jqRun) run(inputs *jqInputs) {
 	if *f.nullInput {
 		f.apply(nil)
 		return
 	}
-	if *f.rawInput {
-		text, _ := io.ReadAll(input) // cannot fail: the input is in memory
-		lines := strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
-		if *f.slurp {
-			f.apply(string(text))
-			return
-		}
-		for _, line := range lines {
-			f.apply(line)
-		}
-		return
-	}
-	decoder := json.NewDecoder(input)
-	decoder.UseNumber()
-	all := []any{}
-	for {
-		var value any
-		err := decoder.Decode(&value)
-		switch {
-		case errors.Is(err, io.EOF):
-			if *f.slurp {
-				f.apply(all)
-			}
-			return
-		case err != nil:
-			f.exitCode = f.Failf(jqExitUsage, "jq: parse error: %v", err)
-			return
-		case *f.slurp:
-			all = append(all, value)
-		default:
-			f.apply(value)
-		}
+	for value, ok := inputs.Next(); ok; value, ok = inputs.Next() {
+		f.apply(value)
 	}
 }
 
@@ -200,7 +240,7 @@ func (f *jqRun) write(result any) {
 		return
 	}
 	text, err := gojq.Marshal(result)
-	if err == nil && !*f.compact && !*f.joinOutput {
+	if err == nil && !*f.compact && (*f.indent != 0 || *f.indentWithTabs) {
 		indent := "\t"
 		if !*f.indentWithTabs {
 			indent = strings.Repeat(" ", *f.indent)

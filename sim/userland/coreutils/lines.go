@@ -182,9 +182,9 @@ func runBase64(c *programCall) int {
 		return 1
 	}
 	if *decode {
-		data, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(text), ""))
+		data, isValid := decodeBase64(strings.Join(strings.Fields(text), ""))
 		c.Printf("%s", data)
-		if err != nil {
+		if !isValid {
 			return c.Failf(1, "base64: invalid input")
 		}
 		return 0
@@ -198,6 +198,23 @@ func runBase64(c *programCall) int {
 		c.Printf("%s\n", coded[:min(*wrap, len(coded))])
 	}
 	return 0
+}
+
+// decodeBase64 decodes as much of a text as GNU base64 does. It accepts several padded values in a row, and also returns the bytes of a
+// last group that lacks its padding, as in a JSON web token.
+func decodeBase64(text string) (data []byte, isValid bool) {
+	const groupLength = 4
+	for text != "" {
+		group := text[:min(groupLength, len(text))]
+		text = text[len(group):]
+		decoded, err := base64.StdEncoding.AppendDecode(data, []byte(group))
+		if err != nil {
+			data, _ = base64.RawStdEncoding.AppendDecode(data, []byte(strings.TrimRight(group, "="))) // the text is invalid either way
+			return data, false
+		}
+		data = decoded
+	}
+	return data, true
 }
 
 // checksum implements sha256sum and md5sum, including their -c option.
@@ -308,10 +325,11 @@ func transformLines(c *programCall) int {
 	return 0
 }
 
-// alignColumns aligns the fields of the lines in columns separated by two spaces.
+// alignColumns aligns the fields of the lines in columns separated by two spaces. It drops blank lines.
 func alignColumns(lines []string, separator string) []string {
 	var rows [][]string
 	var widths []int
+	lines = slices.DeleteFunc(lines, func(line string) bool { return strings.TrimSpace(line) == "" })
 	for _, line := range lines {
 		row := strings.Fields(line)
 		if separator != "" {

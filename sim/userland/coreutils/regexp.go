@@ -30,9 +30,11 @@ func posixToRE2(pattern string, extended bool, escapeLetters string) (string, er
 				return "", sim.Refusalf(`the back-reference \%c in a pattern is not modelled by ksim`, pattern[i])
 			}
 			b.WriteString(escapeToRE2(pattern[i:i+1], extended, escapeLetters))
+		case ch == ',' && strings.HasSuffix(b.String(), "{") && !strings.HasSuffix(b.String(), `\{`):
+			b.WriteString("0,") // GNU allows {,n}
 		case extended:
 			b.WriteByte(ch)
-		case strings.IndexByte("(){}|+?", ch) >= 0, ch == '*' && (i == 0 || strings.HasSuffix(pattern[:i], `\(`)):
+		case isLiteralInBasicPattern(pattern, i):
 			b.WriteByte('\\')
 			b.WriteByte(ch)
 		default:
@@ -40,6 +42,24 @@ func posixToRE2(pattern string, extended bool, escapeLetters string) (string, er
 		}
 	}
 	return b.String(), nil
+}
+
+// isLiteralInBasicPattern reports whether the unescaped character at index i is an operator in RE2, but stands for itself in a basic
+// expression. There, ^ and $ are anchors only at the start and the end of an alternative, and * needs something to repeat.
+func isLiteralInBasicPattern(pattern string, i int) bool {
+	beginsAlternative := func(before string) bool {
+		return before == "" || strings.HasSuffix(before, `\(`) || strings.HasSuffix(before, `\|`)
+	}
+	before, after := pattern[:i], pattern[i+1:]
+	switch pattern[i] {
+	case '^':
+		return !beginsAlternative(before)
+	case '$':
+		return after != "" && !strings.HasPrefix(after, `\)`) && !strings.HasPrefix(after, `\|`)
+	case '*':
+		return beginsAlternative(strings.TrimSuffix(before, "^"))
+	}
+	return strings.IndexByte("(){}|+?", pattern[i]) >= 0
 }
 
 // escapeToRE2 returns the RE2 syntax for a backslash followed by the character, outside of brackets.

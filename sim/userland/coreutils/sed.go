@@ -12,7 +12,7 @@ import (
 )
 
 // Models sed 4.9: addresses (numbers, $, /re/, ranges, first~step, !), blocks, and s d p a i c q = y n N G H h g x.
-// Leaves out: branches, w and r.
+// Leaves out: branches, w and r. Here and in grep, \< and \> both match either end of a word.
 
 // sedOptions holds the parsed command line of sed.
 type sedOptions struct {
@@ -241,7 +241,7 @@ func streamSed(c *programCall, list []*sedCommand, read func() string, quiet boo
 			r.out.WriteString(text + "\n")
 		}
 		out := r.out.String()
-		if r.missingNewline && r.lineIndex == len(r.lines)-1 && !r.quit {
+		if r.missingNewline && r.lineIndex == len(r.lines)-1 && !r.quit && len(r.pendingAppends) == 0 {
 			out = strings.TrimSuffix(out, "\n")
 		}
 		write(out)

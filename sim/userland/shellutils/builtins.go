@@ -238,6 +238,7 @@ func formatPrintfConversion(options string, verb byte, next func() string) (stri
 		arg := next()
 		n, err := strconv.ParseInt(cmp.Or(arg, "0"), 0, 64)
 		if err != nil {
+			n, _ = strconv.ParseInt(leadingInteger.FindString(arg), 0, 64) // like bash, print the valid part, or else 0
 			err = fmt.Errorf("%s: invalid number", arg)
 		}
 		return fmt.Sprintf(options+string(verb), n), err
@@ -251,6 +252,8 @@ func formatPrintfConversion(options string, verb byte, next func() string) (stri
 	}
 	return "", sim.Refusalf("`%c': invalid format character, or one that is not modelled by ksim", verb)
 }
+
+var leadingInteger = regexp.MustCompile(`^[-+]?\d+`)
 
 // expandEscapes interprets the backslash escapes of a printf format, such as \n.
 func expandEscapes(text string) string {

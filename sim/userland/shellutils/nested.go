@@ -281,7 +281,11 @@ func xargs(c *program.Call) int {
 		for len(words) >= atOnce || (line == "" || *mostLines > 0 && lines%*mostLines == 0) && len(words) > 0 {
 			n := min(atOnce, len(words))
 			ran = true
-			if run(words[:n]) != 0 {
+			switch run(words[:n]) {
+			case 0:
+			case 255:
+				return c.Failf(124, "xargs: %s: exited with status 255; aborting", args[0])
+			default:
 				status = 123 // xargs(1): a command exited with 1 to 125
 			}
 			words = words[n:]

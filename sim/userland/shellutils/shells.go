@@ -9,7 +9,8 @@ import (
 )
 
 // Models bash, sh, su (util-linux 2.39) and sudo as programs: they run a script, or open an interactive shell that
-// lasts until `exit`. Leaves out: users other than root. Package shell reads the startup files.
+// lasts until `exit`. Leaves out: users other than root, and the limits of dash: sh accepts bash's syntax, and its echo is bash's.
+// Package shell reads the startup files.
 
 func runBash(c *program.Call) int {
 	invocation := bash.ParseInvocation(c.Args[1:])
