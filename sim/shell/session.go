@@ -231,6 +231,7 @@ func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Str
 	s.Exited = false
 	cause := p.Kernel().Cause()
 	s.readStartupFiles(p, io)
+	skipsLine := false
 	for i := 0; i < len(list) && !s.Exited; i++ {
 		p.SetCause(cause)
 		stderrBefore := 0
@@ -238,9 +239,14 @@ func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Str
 			s.runningScript.transcript.startCommand()
 			stderrBefore = s.runningScript.stderr.text.Len()
 		}
+		skipsLine = skipsLine && list[i].Pos().Line() == list[i-1].End().Line()
+		if skipsLine {
+			continue
+		}
 		nested := s.nestedSession
 		if nested == nil {
 			s.Shell.Run(p, list[i:i+1], io)
+			skipsLine = s.AbandonedLine
 			if s.OpenedNestedShell != nil {
 				s.nestedSession = newLoginSession(s.OpenedNestedShell)
 				s.OpenedNestedShell = nil

@@ -57,17 +57,20 @@ func (r *runner) runArithmeticFor(loop *syntax.CStyleLoop, body []*syntax.Stmt, 
 // runWhile executes a while or until loop.
 func (r *runner) runWhile(cmd *syntax.WhileClause, io program.Streams) {
 	status := 0
-	for r.evalCondition(cmd.Cond, io) != cmd.Until && !r.exiting && !r.returning {
+	for r.evalCondition(cmd.Cond, io) != cmd.Until && !r.isLeavingAllLoops() {
 		goesOn := r.runIteration(cmd.Do, io)
 		status = r.LastExitStatus
 		if !goesOn {
 			return
 		}
 	}
-	if !r.exiting && !r.returning {
+	if !r.isLeavingAllLoops() {
 		r.LastExitStatus = status
 	}
 }
+
+// isLeavingAllLoops reports whether an exit, a return or an arithmetic error is ending every running loop.
+func (r *runner) isLeavingAllLoops() bool { return r.exiting || r.returning || r.abandoningLine }
 
 // runIteration runs a loop body once and reports whether the loop should continue.
 func (r *runner) runIteration(body []*syntax.Stmt, io program.Streams) bool {
@@ -82,5 +85,5 @@ func (r *runner) runIteration(body []*syntax.Stmt, io program.Streams) bool {
 	if io.IsStdoutPiped() {
 		r.proc.Sleep(0) // yield so that the reader of the pipe can run
 	}
-	return !r.exiting && !r.returning
+	return !r.isLeavingAllLoops()
 }

@@ -24,7 +24,7 @@ type runner struct {
 	exiting        bool // the shell is exiting
 	// only the current command is aborted, for exceeding a limit; the shell stays open
 	abortCommandOnly        bool
-	abandoningLine          bool                       // an error in $((...)) is ending the current command line, with any loop in it
+	abandoningLine          bool                       // an arithmetic error is ending the current command line; see abandonLine
 	returning               bool                       // the current function or sourced file is returning
 	loopDepth               int                        // number of enclosing loops
 	loopsToExit             int                        // number of loops that a break or continue still has to exit
@@ -42,7 +42,7 @@ type runner struct {
 
 // isSkippingStatements reports whether an exit, return, break, continue or arithmetic error is skipping the remaining statements.
 func (r *runner) isSkippingStatements() bool {
-	return r.exiting || r.abandoningLine || r.returning || r.loopsToExit > 0 || r.continuingLoop
+	return r.isLeavingAllLoops() || r.loopsToExit > 0 || r.continuingLoop
 }
 
 func (r *runner) runStatements(list []*syntax.Stmt, io program.Streams) {
@@ -54,12 +54,12 @@ func (r *runner) runStatements(list []*syntax.Stmt, io program.Streams) {
 	}
 }
 
-// runLines runs the top-level statements of a script. After an error in $((...)), it continues with the next line.
-func (r *runner) runLines(list []*syntax.Stmt, io program.Streams) {
-	var abandoned *syntax.Stmt
+// runLines runs the top-level statements of a script. After an arithmetic error, it continues with the next line, even under set -e.
+// It returns the last statement that such an error has ended or skipped, or nil.
+func (r *runner) runLines(list []*syntax.Stmt, io program.Streams) (abandoned *syntax.Stmt) {
 	for _, stmt := range list {
 		if r.isSkippingStatements() {
-			return
+			break
 		}
 		if abandoned != nil && stmt.Pos().Line() == abandoned.End().Line() {
 			abandoned = stmt
@@ -70,9 +70,16 @@ func (r *runner) runLines(list []*syntax.Stmt, io program.Streams) {
 			r.abandoningLine = false
 			abandoned = stmt
 			r.LastExitStatus = 1
-			r.actOnFailure(stmt, io)
 		}
 	}
+	return abandoned
+}
+
+// abandonLine acts on an error in an arithmetic expansion or assignment. bash drops the rest of the command line, and dash and BusyBox
+// end the script.
+func (r *runner) abandonLine() {
+	r.abandoningLine = true
+	r.exiting = r.exiting || !r.isBash() && !r.Interactive
 }
 
 func (r *runner) fail(io program.Streams, status int, format string, args ...any) {
@@ -388,6 +395,9 @@ func (r *runner) runCallExpr(cmd *syntax.CallExpr, io program.Streams) {
 			r.assign(a, io, variableAttributes{exported: true})
 		}
 		defer r.restoreVariables(outer)
+	}
+	if r.abandoningLine {
+		return
 	}
 	if r.options.xtrace {
 		r.printXtrace(args, io)

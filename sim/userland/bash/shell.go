@@ -13,8 +13,8 @@ import (
 )
 
 // Models bash 5.2 (bash(1)): scripts and builtins. Leaves out: select, coprocesses, file descriptors above 2, traps for
-// signals other than SIGTERM, history expansion (!N), extended globs in ${x#pattern}, and most options of set and shopt. The
-// regular expressions of =~ are those of Go, which also know \d.
+// signals other than SIGTERM, history expansion (!N), extended globs in ${x#pattern}, most options of set and shopt, and the
+// differences between POSIX's regular expressions and Go's in =~.
 
 // Shell is the state that a bash instance keeps between commands.
 type Shell struct {
@@ -26,6 +26,9 @@ type Shell struct {
 	OpenedNestedShell *program.NestedShell
 	// Exited is set by exit, and by a failure under set -e.
 	Exited bool
+	// AbandonedLine reports whether an arithmetic error occurred in the last call of Run. A caller that runs one statement at a time
+	// must then skip the others on the same line.
+	AbandonedLine bool
 	// FailedStatement is the most recent statement that made the shell exit under set -e.
 	FailedStatement *syntax.Stmt
 	// Interactive is true if a user types into the shell. Only interactive shells report job status.
@@ -104,7 +107,7 @@ func (s *Shell) Run(p *sim.Proc, list []*syntax.Stmt, io program.Streams) {
 		s.startTime = p.Now()
 	}
 	r := &runner{Shell: s, proc: p, causeEventID: p.Kernel().Cause()}
-	r.runLines(list, io.WithoutTermination())
+	s.AbandonedLine = r.runLines(list, io.WithoutTermination()) != nil
 	s.Exited = s.Exited || r.exiting && !r.abortCommandOnly
 }
 

@@ -128,13 +128,20 @@ func (r *runner) isSet(operand string) bool {
 		_, exists := v.Map[subscript]
 		return exists
 	case subscript == "@" || subscript == "*":
-		return len(v.List) > 0
+		return len(v.List) > 0 || v.Kind == expand.String && v.Set
 	}
 	index, err := r.evalText(subscript, program.Streams{Stdout: io.Discard, Stderr: io.Discard})
-	if v.Indexes != nil { // the array has gaps
-		return err == nil && slices.Contains(v.Indexes, index)
+	switch {
+	case err != nil:
+		return false
+	case v.Kind == expand.String:
+		return v.Set && index == 0
+	case len(v.Indexes) > 0 && index < 0: // the array has gaps, and the index counts from its end
+		return slices.Contains(v.Indexes, slices.Max(v.Indexes)+1+index)
+	case len(v.Indexes) > 0:
+		return slices.Contains(v.Indexes, index)
 	}
-	return err == nil && -len(v.List) <= index && index < len(v.List)
+	return -len(v.List) <= index && index < len(v.List)
 }
 
 // testBuiltin implements [ and test (see test(1)) and returns the exit status.

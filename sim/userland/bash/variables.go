@@ -247,6 +247,7 @@ func (r *runner) evalIntegerValue(a *syntax.Assign, text string, io program.Stre
 	n, err := r.evalExpression(expr, io)
 	if err != nil {
 		r.reportExpansionError(io, err)
+		r.abandonLine()
 	}
 	return strconv.Itoa(n), err == nil
 }

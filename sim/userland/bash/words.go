@@ -23,7 +23,7 @@ type wordExpander struct {
 	environ
 	streams program.Streams
 	// arithmetic holds the $((...)) that were replaced by placeholder command substitutions. The expand package calls back for those, so
-	// that they are evaluated by evalExpression, in order with the rest of the word.
+	// that they are evaluated by expandAndEvaluate, in order with the rest of the word.
 	arithmetic map[*syntax.CmdSubst]syntax.ArithmExpr
 	results    map[string]expand.Variable  // hidden variables with the results of parameter expansions that the expand package lacks
 	patterns   map[string]*syntax.ParamExp // the hidden variables that hold a pattern, which is expanded when the variable is first read
@@ -78,7 +78,7 @@ func (e *wordExpander) substitute(w io.Writer, sub *syntax.CmdSubst) error {
 	}
 	n, err := e.expandAndEvaluate(expr, e.streams)
 	if err != nil {
-		e.abandoningLine = true
+		e.abandonLine()
 		return err
 	}
 	_, err = io.WriteString(w, strconv.Itoa(n))

@@ -10,10 +10,10 @@ import (
 	"github.com/benhoyt/goawk/parser"
 )
 
-// Models POSIX awk, using github.com/benhoyt/goawk. A loop over an array visits its keys in sorted order. Leaves out: I/O other than
-// standard input and output (system, pipes, print > and getline <), FILENAME, ARGV, FNR and nextfile with several files, NAME=VALUE
-// after a file name, and functions for dates. Unlike mawk, it drops the carriage return at the end of a line, knows \d, \s and \b in
-// regular expressions, counts a negative field number from the end, and prints %g with all digits.
+// Models POSIX awk, using github.com/benhoyt/goawk: a loop over an array visits its keys in sorted order. Unlike mawk, it drops the
+// carriage return at the end of a line, knows \d, \s and \b in regular expressions, counts a negative field number from the end, and
+// prints %g with all digits. Leaves out: I/O other than standard input and output (system, pipes, print > and getline <), FILENAME, ARGV,
+// FNR and nextfile with several files, NAME=VALUE after a file name, and functions for dates.
 
 // awkUnsupportedInstructions lists the features that would reach outside the simulation, with the end of the line that
 // shows each in goawk's disassembly. Unlike the source, the disassembly tells a name from the same word in a string.
@@ -26,14 +26,14 @@ var awkUnsupportedInstructions = []struct{ feature, instruction string }{
 // awkAssignment matches an operand of the form NAME=VALUE.
 var awkAssignment = regexp.MustCompile(`^[A-Za-z_]\w*=`)
 
-// awkOperandVariable matches an instruction that uses ARGV or ARGC in goawk's disassembly.
-var awkOperandVariable = regexp.MustCompile(`(?m) ARG[VC]$`)
+// awkOperandVariablePattern matches an instruction that uses ARGV or ARGC in goawk's disassembly.
+var awkOperandVariablePattern = regexp.MustCompile(`(?m) ARG[VC]$`)
 
-// awkMissingFunction matches goawk's error for a function of mawk or gawk that it lacks.
-var awkMissingFunction = regexp.MustCompile(`undefined function "(strftime|systime|mktime|gensub|asorti?)"`)
+// awkMissingFunctionPattern matches goawk's error for a function of mawk or gawk that it lacks.
+var awkMissingFunctionPattern = regexp.MustCompile(`undefined function "(strftime|systime|mktime|gensub|asorti?)"`)
 
-// awkRegexpCutInBrackets matches a regular expression literal up to a slash that is inside a bracket expression.
-var awkRegexpCutInBrackets = regexp.MustCompile(`^/(?:\\.|\[\^?\]?(?:\[:[a-z]+:\]|\\.|[^\]\\/\n])*\]|[^\[\\/\n])*` +
+// awkRegexpCutInBracketsPattern matches a regular expression literal up to a slash that is inside a bracket expression.
+var awkRegexpCutInBracketsPattern = regexp.MustCompile(`^/(?:\\.|\[\^?\]?(?:\[:[a-z]+:\]|\\.|[^\]\\/\n])*\]|[^\[\\/\n])*` +
 	`\[\^?\]?(?:\[:[a-z]+:\]|\\.|[^\]\\/\n])*/`)
 
 // escapeSlashesInBrackets rewrites regular expressions such as /[^/]*$/ in a program. Unlike mawk and gawk, goawk would end them at the
@@ -42,7 +42,7 @@ func escapeSlashesInBrackets(text string) string {
 	for {
 		slash := -1
 		for _, token := range scanAwk(text) {
-			if cut := awkRegexpCutInBrackets.FindString(text[token.offset:]); token.kind == lexer.REGEX && cut != "" {
+			if cut := awkRegexpCutInBracketsPattern.FindString(text[token.offset:]); token.kind == lexer.REGEX && cut != "" {
 				slash = token.offset + len(cut) - 1
 				break
 			}
@@ -70,7 +70,7 @@ func unsupportedAwkFeature(program *parser.Program, files []string) string {
 		return "FNR with several files"
 	case len(files) > 1 && strings.Contains(code.String(), " Nextfile\n"):
 		return "nextfile with several files"
-	case len(files) > 0 && awkOperandVariable.MatchString(code.String()):
+	case len(files) > 0 && awkOperandVariablePattern.MatchString(code.String()):
 		return "ARGV or ARGC with file names"
 	}
 	return ""
@@ -103,10 +103,11 @@ func awk(c *programCall) int {
 	default:
 		text, args = args[0], args[1:]
 	}
-	text = escapeSlashesInBrackets(strings.ReplaceAll(text, "\r\n", "\n")) // the lexer's columns do not count carriage returns
+	text = strings.ReplaceAll(text, "\r\n", "\n") // carriage returns would shift the offsets of scanAwk, because the lexer skips them
+	text = escapeSlashesInBrackets(text)
 	program, err := parser.ParseProgram([]byte(text), nil)
 	if err != nil {
-		if missing := awkMissingFunction.FindStringSubmatch(err.Error()); missing != nil {
+		if missing := awkMissingFunctionPattern.FindStringSubmatch(err.Error()); missing != nil {
 			return c.Refusef(exitCodeSeriousError, "awk: %s is not modelled by ksim", missing[1])
 		}
 		return c.Failf(exitCodeSeriousError, "awk: %v", err)

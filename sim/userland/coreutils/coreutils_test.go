@@ -155,3 +155,10 @@ func TestGrepRefusesPerlExpressionsThatItCannotModel(t *testing.T) {
 		assert.ErrorContains(t, err, "not modelled by ksim", text)
 	}
 }
+
+func TestJqRecognizesFiltersThatDependOnTheOrderOfKeys(t *testing.T) {
+	assert.True(t, dependsOnKeyOrder(`.items[] | {name: .metadata.name, "age": 1} | [.[]] | @csv`))
+	assert.False(t, dependsOnKeyOrder(`{a: 1, b: 2} | .[]`))
+	assert.False(t, dependsOnKeyOrder(`{b: [2, 1]} | .[]`))
+	assert.False(t, dependsOnKeyOrder(`{b: 1, a: 2} | .a`))
+}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/itchyny/gojq"
@@ -31,11 +32,33 @@ const jqTimePrelude = "def now: $__now; def localtime: gmtime; def strflocaltime
 const jqTrimPrelude = `def __ltrimstr($s): ltrimstr($s); def ltrimstr($s): . as $in | try __ltrimstr($s) catch $in; ` +
 	`def __rtrimstr($s): rtrimstr($s); def rtrimstr($s): . as $in | try __rtrimstr($s) catch $in; `
 
-// jqMissingFunction matches gojq's error for a function of jq that it lacks.
-var jqMissingFunction = regexp.MustCompile(`^function not defined: (keys_unsorted|input_filename|input_line_number|leaf_paths|debug|stderr)/`)
+// jqMissingFunctionPattern matches gojq's error for a function of jq that it lacks.
+var jqMissingFunctionPattern = regexp.MustCompile(`^function not defined: (keys_unsorted|input_filename|input_line_number|debug|stderr)/`)
 
-// jqIteratesOverNewObject matches a filter that builds an object with several keys, and then depends on their order.
-var jqIteratesOverNewObject = regexp.MustCompile(`\{[^{}]*,[^{}]*\}\s*\|\s*\[?\s*(\.\[\]|join\(|map\(|to_entries)`)
+// jqIteratedObjectPattern matches an object literal whose values or entries the next filter takes in order.
+var jqIteratedObjectPattern = regexp.MustCompile(`(\{[^{}]*\})\s*\|\s*\[?\s*(?:\.\[\]|join\(|map\(|to_entries)`)
+
+// dependsOnKeyOrder reports whether a filter builds an object whose keys are not sorted, and then iterates over it. gojq sorts them.
+func dependsOnKeyOrder(filter string) bool {
+	for _, match := range jqIteratedObjectPattern.FindAllStringSubmatch(filter, -1) {
+		literal, err := gojq.Parse(match[1])
+		if err != nil || literal.Term == nil || literal.Term.Object == nil {
+			continue
+		}
+		var keys []string
+		for _, entry := range literal.Term.Object.KeyVals {
+			if entry.KeyString != nil {
+				keys = append(keys, entry.KeyString.Str)
+			} else {
+				keys = append(keys, strings.TrimPrefix(entry.Key, "$"))
+			}
+		}
+		if !slices.IsSorted(keys) {
+			return true
+		}
+	}
+	return false
+}
 
 // jqRun holds the options and state of one jq invocation.
 type jqRun struct {
@@ -92,12 +115,12 @@ func jq(c *programCall) int {
 		}))
 	}
 	if err != nil {
-		if missing := jqMissingFunction.FindStringSubmatch(err.Error()); missing != nil {
+		if missing := jqMissingFunctionPattern.FindStringSubmatch(err.Error()); missing != nil {
 			return c.Refusef(jqExitCompile, "jq: %s is not modelled by ksim", missing[1])
 		}
 		return c.Failf(jqExitCompile, "jq: error: %v\njq: 1 compile error", err)
 	}
-	if jqIteratesOverNewObject.MatchString(args[0]) {
+	if dependsOnKeyOrder(args[0]) {
 		c.Env.Machine.ReportUnmodeled("jq sorts the keys of an object that it builds", "a real one keeps them in the order in which they are written")
 	}
 	input := c.Stdin.Reader(c.Proc)
@@ -173,7 +196,7 @@ func (in *jqInputs) Next() (value any, ok bool) {
 		return nil, false
 	case *in.rawInput && *in.slurp:
 		in.ended = true
-		text, _ := io.ReadAll(in.lines) // cannot fail: the input is in memory
+		text, _ := io.ReadAll(in.lines) // reading a simulated file or pipe cannot fail
 		return string(text), true
 	case *in.rawInput:
 		line, _ := in.lines.ReadString('\n') // the only error is the end of the input

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"hash"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -200,6 +201,8 @@ func runBase64(c *programCall) int {
 	return 0
 }
 
+var base64DigitsPattern = regexp.MustCompile(`^[A-Za-z0-9+/]*`)
+
 // decodeBase64 decodes as much of a text as GNU base64 does. It accepts several padded values in a row, and also returns the bytes of a
 // last group that lacks its padding, as in a JSON web token.
 func decodeBase64(text string) (data []byte, isValid bool) {
@@ -209,7 +212,7 @@ func decodeBase64(text string) (data []byte, isValid bool) {
 		text = text[len(group):]
 		decoded, err := base64.StdEncoding.AppendDecode(data, []byte(group))
 		if err != nil {
-			data, _ = base64.RawStdEncoding.AppendDecode(data, []byte(strings.TrimRight(group, "="))) // the text is invalid either way
+			data, _ = base64.RawStdEncoding.AppendDecode(data, []byte(base64DigitsPattern.FindString(group))) // invalid either way
 			return data, false
 		}
 		data = decoded

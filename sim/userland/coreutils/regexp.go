@@ -30,11 +30,11 @@ func posixToRE2(pattern string, extended bool, escapeLetters string) (string, er
 				return "", sim.Refusalf(`the back-reference \%c in a pattern is not modelled by ksim`, pattern[i])
 			}
 			b.WriteString(escapeToRE2(pattern[i:i+1], extended, escapeLetters))
-		case ch == ',' && strings.HasSuffix(b.String(), "{") && !strings.HasSuffix(b.String(), `\{`):
+		case ch == ',' && endsWithOperator(b.String(), "{") && intervalEndPattern.MatchString(pattern[i+1:]):
 			b.WriteString("0,") // GNU allows {,n}
 		case extended:
 			b.WriteByte(ch)
-		case isLiteralInBasicPattern(pattern, i):
+		case isLiteralInBasicPattern(ch, b.String(), pattern[i+1:]):
 			b.WriteByte('\\')
 			b.WriteByte(ch)
 		default:
@@ -44,22 +44,30 @@ func posixToRE2(pattern string, extended bool, escapeLetters string) (string, er
 	return b.String(), nil
 }
 
-// isLiteralInBasicPattern reports whether the unescaped character at index i is an operator in RE2, but stands for itself in a basic
-// expression. There, ^ and $ are anchors only at the start and the end of an alternative, and * needs something to repeat.
-func isLiteralInBasicPattern(pattern string, i int) bool {
-	beginsAlternative := func(before string) bool {
-		return before == "" || strings.HasSuffix(before, `\(`) || strings.HasSuffix(before, `\|`)
-	}
-	before, after := pattern[:i], pattern[i+1:]
-	switch pattern[i] {
+// intervalEndPattern matches what follows the comma in an interval such as {1,3}.
+var intervalEndPattern = regexp.MustCompile(`^\d*\\?\}`)
+
+// endsWithOperator reports whether an RE2 expression ends with the given character, and that is not escaped.
+func endsWithOperator(expression, operator string) bool {
+	before, found := strings.CutSuffix(expression, operator)
+	backslashes := len(before) - len(strings.TrimRight(before, `\`))
+	return found && backslashes%2 == 0
+}
+
+// isLiteralInBasicPattern reports whether an unescaped character is an operator in RE2, but stands for itself in a basic expression.
+// There, ^ and $ are anchors only at the start and the end of an alternative, and * needs something to repeat. converted is the RE2
+// form of what precedes the character, and rest is the remainder of the basic expression.
+func isLiteralInBasicPattern(ch byte, converted, rest string) bool {
+	beginsAlternative := converted == "" || endsWithOperator(converted, "(") || endsWithOperator(converted, "|")
+	switch ch {
 	case '^':
-		return !beginsAlternative(before)
+		return !beginsAlternative
 	case '$':
-		return after != "" && !strings.HasPrefix(after, `\)`) && !strings.HasPrefix(after, `\|`)
+		return rest != "" && !strings.HasPrefix(rest, `\)`) && !strings.HasPrefix(rest, `\|`)
 	case '*':
-		return beginsAlternative(strings.TrimSuffix(before, "^"))
+		return beginsAlternative || endsWithOperator(converted, "^")
 	}
-	return strings.IndexByte("(){}|+?", pattern[i]) >= 0
+	return strings.IndexByte("(){}|+?", ch) >= 0
 }
 
 // escapeToRE2 returns the RE2 syntax for a backslash followed by the character, outside of brackets.

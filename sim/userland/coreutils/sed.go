@@ -12,7 +12,7 @@ import (
 )
 
 // Models sed 4.9: addresses (numbers, $, /re/, ranges, first~step, !), blocks, and s d p a i c q = y n N G H h g x.
-// Leaves out: branches, w and r. Here and in grep, \< and \> both match either end of a word.
+// Leaves out: branches, w and r, and the difference between \< and \>, which in sed and grep both match either end of a word.
 
 // sedOptions holds the parsed command line of sed.
 type sedOptions struct {

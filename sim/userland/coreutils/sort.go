@@ -194,16 +194,16 @@ func compareNumbers(a, b string, units bool) int {
 	return cmp.Or(order, compareDigits(x, y), cmp.Compare(fractionA, fractionB))
 }
 
-// sizeSuffixRank returns the rank of the size suffix (K, M, G, ...) at the start of text, which follows the given digits. The rank is 0
+// sizeSuffixRank returns the rank of the size suffix (K, M, G, ...) at the start of suffix, which follows the given digits. The rank is 0
 // if there is no suffix or the number is zero. Only k may be in lower case, so the m of 250m is not a suffix.
-func sizeSuffixRank(digits, text string) int {
+func sizeSuffixRank(digits, suffix string) int {
 	switch {
-	case text == "" || strings.Trim(digits, "0") == "":
+	case suffix == "" || strings.Trim(digits, "0") == "":
 		return 0
-	case text[0] == 'k':
+	case suffix[0] == 'k':
 		return 1
 	}
-	return strings.IndexByte("KMGTPE", text[0]) + 1
+	return strings.IndexByte("KMGTPE", suffix[0]) + 1
 }
 
 // compareVersions compares version strings, treating runs of digits as numbers, so that v1.9 < v1.10.

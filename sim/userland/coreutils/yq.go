@@ -17,8 +17,8 @@ import (
 )
 
 // Models yq eval (mikefarah/yq 4): paths, assignments, del, select and the common functions, keeping the order, comments and
-// quoting of a document. Leaves out: eval-all, operators for styles, comments and tags, and formats other than YAML and JSON.
-// The keys of a newly built map are sorted, and a number that is selected or assigned is printed in decimal.
+// quoting of a document. Leaves out: eval-all, operators for styles, comments and tags, formats other than YAML and JSON, the
+// order of the keys in a newly built map, and the octal form of a number that is selected or assigned.
 
 // yqRun holds the options and state of one invocation of yq.
 type yqRun struct {
