@@ -74,3 +74,16 @@ func TestWhySaysWhatARestoreOfEtcdHasUndone(t *testing.T) {
 		assert.False(t, held[0].IsTerminating())
 	}
 }
+
+func TestWhyFollowsAnObjectAfterARestore(t *testing.T) {
+	const deleteHeld = "kubectl delete configmap held --wait=false"
+	run := tracedRun(t, "duration: 4m\ncluster: "+externalEtcd,
+		`5s kubectl run app --image nginx; kubectl create configmap held; kubectl patch cm held -p '{"metadata":{"finalizers":["a.b/c"]}}'`,
+		"15s "+etcdctl+" snapshot save /root/s.db",
+		"20s kubectl delete pod app; "+deleteHeld,
+		"1m ssh etcd-1 'systemctl stop etcd; rm -rf /var/lib/etcd; etcdutl snapshot restore /root/s.db --data-dir /var/lib/etcd "+
+			"--bump-revision 1000000 --mark-compacted; systemctl start etcd'",
+		"3m "+deleteHeld)
+	assert.Contains(t, explanationOf(t, run, "pod/app"), "is back", "although its container has been created again")
+	assert.Contains(t, explanationOf(t, run, "configmap/held"), "is Terminating: waiting for the removal of its finalizers, since 3:00")
+}

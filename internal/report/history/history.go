@@ -2,7 +2,7 @@
 // the simulation. It either keeps every version of every API object, along with the state of etcd and the reachability of the API,
 // or only the latest version of the resources that its caller follows; see New.
 //
-// story.Recorder records the machines. Start reading at History.Record.
+// Machines are not recorded here; see story.Recorder. Start reading at History.Record.
 package history
 
 import (

@@ -48,7 +48,7 @@ func (d *diagnosis) checkAddons() {
 	}
 }
 
-// checkRemovedAddons reports CoreDNS and kube-proxy if they have had pods, and have been scaled to zero or deleted.
+// checkRemovedAddons reports CoreDNS and kube-proxy if they have had pods and none remains, as after a deletion or scaling to zero.
 func (d *diagnosis) checkRemovedAddons() {
 	const replacementTime = 5 * time.Second // A heuristic: a working controller replaces a deleted pod sooner.
 	for _, addon := range []struct{ workload, why string }{

@@ -365,26 +365,26 @@ func matchObjects(name string, subjects []string) []string {
 // its power loss or its Node becoming NotReady. last is nil if there is no such event.
 func lastEventAbout(run *RunRecord, objects []string, at time.Duration) (last *sim.Event, object string) {
 	states := run.IndexStates()
-	isMarked := map[string]bool{}
+	markedAt := map[string]sim.Time{}
 	isDeleted := map[string]bool{}
 	for e := range elementPointers(run.Trace) {
 		if e.T.Sub(run.Start) > at {
 			break
 		}
-		switch e.Reason {
-		case "Created":
+		switch {
+		case isObjectCreation(e):
 			if isDeleted[e.Object] && last != nil && last.Object == e.Object {
 				last = nil // That event is about an earlier object with the same name.
 			}
-			delete(isMarked, e.Object)
+			delete(markedAt, e.Object)
 			delete(isDeleted, e.Object)
-		case "Deleted":
+		case e.Reason == "Deleted":
 			isDeleted[e.Object] = true
-		case "MarkedForDeletion":
-			if isMarked[e.Object] { // A later request, such as the kubelet's, only shortens the grace period.
-				continue
+		case e.Reason == "MarkedForDeletion":
+			if since, isMarked := markedAt[e.Object]; isMarked && !run.isMarkUndone(e.Object, since, e.T) {
+				continue // A later request, such as the kubelet's, only shortens the grace period.
 			}
-			isMarked[e.Object] = true
+			markedAt[e.Object] = e.T
 		}
 		about := e.Object
 		if e.Reason == "EvictionRefused" && !slices.Contains(objects, about) {
@@ -466,19 +466,16 @@ func describeObjectWait(run *RunRecord, object string, at time.Duration) (text s
 func (m *runIndex) describePendingDeletion(object string, now sim.Time) string {
 	markedAt := map[string]sim.Time{}
 	for e := range elementPointers(m.run.Trace) {
-		_, isMarked := markedAt[e.Object]
+		since, isMarked := markedAt[e.Object]
 		switch {
 		case e.T > now:
-		case e.Reason == "MarkedForDeletion" && !isMarked:
+		case e.Reason == "MarkedForDeletion" && (!isMarked || m.run.isMarkUndone(e.Object, since, e.T)):
 			markedAt[e.Object] = e.T
 		case e.Reason == "Deleted":
 			delete(markedAt, e.Object)
 		}
 	}
-	maps.DeleteFunc(markedAt, func(marked string, since sim.Time) bool {
-		restore := m.run.lastRestoreFor(marked, since, now)
-		return restore != nil && restore.objects[marked] != objectTerminating
-	})
+	maps.DeleteFunc(markedAt, func(marked string, since sim.Time) bool { return m.run.isMarkUndone(marked, since, now) })
 	since, isMarked := markedAt[object]
 	if !isMarked || objectKind(object) == "pod" {
 		return ""
