@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"strings"
 
 	"ksim/internal/ui/cli"
 )
@@ -51,23 +50,18 @@ func loadOrBuildEngine(s *cli.Streams, level int) (*wasmEngine, error) {
 	return e, nil
 }
 
-// packagesWithoutInlining lists packages in which a run spends little time. Disabling inlining in them makes the engine over
-// 1 MB smaller.
-const packagesWithoutInlining = `ksim/sim/shell/... ksim/sim/userland/... github.com/goccy/... github.com/itchyny/...
-github.com/benhoyt/... github.com/google/... github.com/go-openapi/... github.com/coredns/... github.com/gogo/...
-github.com/antlr4-go/... github.com/fxamacker/... github.com/json-iterator/... google.golang.org/...
-k8s.io/kube-openapi/... mvdan.cc/... go.yaml.in/... crypto/tls crypto/x509 net/... golang.org/x/net/...
-cel.dev/cel-go/parser/... github.com/spf13/... github.com/olekukonko/... ksim/sim/raft/dbfile
-ksim/sim/api/discovery ksim/internal/report/pages ksim/sim/api/crd/... cel.dev/cel-go/ext cel.dev/cel-go/cel
-cel.dev/cel-go/checker/... cel.dev/cel-go/common/cost cel.dev/cel-go/common/ast golang.org/x/text/... sigs.k8s.io/structured-merge-diff/...
-k8s.io/api/resource/... k8s.io/api/autoscaling/... k8s.io/api/admissionregistration/... k8s.io/api/scheduling/...
-k8s.io/api/networking/... k8s.io/api/storage/... k8s.io/api/flowcontrol/... k8s.io/api/certificates/... k8s.io/api/rbac/...
-k8s.io/pod-security-admission/... github.com/DataDog/... ksim/sim/api/table ksim/sim/api/managed ksim/sim/api/validation
-ksim/internal/plan/... ksim/internal/scenario/dump ksim/internal/teach/... ksim/internal/report/steps
-ksim/internal/scenario ksim/internal/scenario/source ksim/internal/scenario/manifest ksim/internal/scenario/availability
-ksim/internal/report/story ksim/internal/report/stage ksim/internal/report/sequence ksim/internal/live/...
-ksim/internal/report/debrief ksim/internal/ui/cli ksim/internal/ui/prompt ksim/sim/cluster/kubeadm/... ksim/sim/gateway/...
-github.com/pelletier/... go/... encoding/xml text/template/... html/... archive/... mime/... crypto/internal/fips140/nistec/...`
+// packagesWithInlining lists the packages in which a run spends most of its time. All others are compiled without inlining, which
+// makes the compressed engine about 3 MB smaller.
+var packagesWithInlining = []string{
+	"std",
+	"go.etcd.io/raft/...",
+	"ksim/sim",
+	"ksim/sim/api",
+	"ksim/sim/controlplane",
+	"ksim/sim/hardware",
+	"ksim/sim/raft",
+	"ksim/sim/raft/mvcc",
+}
 
 // buildWasmEngine compiles the engine with Go in ksim's source tree: the directory where this program was built, or else
 // the current one.
@@ -98,9 +92,9 @@ func buildWasmEngine(s *cli.Streams, level int) (packed, execScript []byte, err 
 	}
 	defer os.RemoveAll(folder)
 	file := filepath.Join(folder, "engine.wasm")
-	args := []string{"build", "-trimpath", "-ldflags=-s -w", "-o", file}
-	for pattern := range strings.FieldsSeq(packagesWithoutInlining) {
-		args = append(args, "-gcflags="+pattern+"=-l")
+	args := []string{"build", "-trimpath", "-ldflags=-s -w", "-gcflags=all=-l", "-o", file}
+	for _, pattern := range packagesWithInlining {
+		args = append(args, "-gcflags="+pattern+"=") // the last pattern that matches a package wins
 	}
 	compile := command(append(args, source)...)
 	compile.Env = append(os.Environ(), "GOOS=js", "GOARCH=wasm", "CGO_ENABLED=0")
