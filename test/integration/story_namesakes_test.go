@@ -87,3 +87,21 @@ func TestWhyFollowsAnObjectAfterARestore(t *testing.T) {
 	assert.Contains(t, explanationOf(t, run, "pod/app"), "is back", "although its container has been created again")
 	assert.Contains(t, explanationOf(t, run, "configmap/held"), "is Terminating: waiting for the removal of its finalizers, since 3:00")
 }
+
+func TestWhyNamesTheRestoreThatChangedAnObject(t *testing.T) {
+	const restore = "ssh etcd-1 'systemctl stop etcd; rm -rf /var/lib/etcd; etcdutl snapshot restore /root/s.db --data-dir /var/lib/etcd " +
+		"--bump-revision 1000000 --mark-compacted; systemctl start etcd'"
+	run := tracedRun(t, "duration: 5m\ncluster: "+externalEtcd,
+		"5s for name in deleted recreated kept; do kubectl create configmap $name; done",
+		"15s "+etcdctl+" snapshot save /root/s.db",
+		"20s kubectl delete configmap deleted recreated; kubectl create configmap recreated; kubectl create configmap later; "+
+			"kubectl run app --image nginx:1.91",
+		"1m "+restore,
+		"3m "+restore,
+		`4m kubectl run app --image nginx --overrides '{"spec":{"schedulerName":"mine"}}'`)
+	assert.Regexp(t, `the restore of etcd at 1:0\d undid`, explanationOf(t, run, "configmap/deleted"))
+	assert.Regexp(t, `lost with etcd's data at 1:0\d`, explanationOf(t, run, "configmap/later"))
+	assert.Contains(t, explanationOf(t, run, "configmap/recreated"), "was replaced by an earlier configmap")
+	assert.NotContains(t, explanationOf(t, run, "configmap/kept"), "restore")
+	assert.NotContains(t, explanationOf(t, run, "pod/app"), "nginx:1.91", "that was the image of the lost pod")
+}

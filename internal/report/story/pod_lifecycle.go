@@ -377,6 +377,7 @@ func (p *PodLifecycle) becameInactiveAt() sim.Time {
 // were removed, which no event records. Call Sample between simulation events; more calls give more precise times.
 type Recorder struct {
 	scenario           *scenario.Scenario
+	kernel             *sim.Kernel
 	clusterState       truth.ActualClusterState
 	lastChangeCounters truth.ChangeCounters
 	started            bool
@@ -406,7 +407,7 @@ type nodeTaint struct{ node, key string }
 func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
 	w := run.Cluster.World()
 	r := &Recorder{clusterState: w, latestChanges: map[changeSeriesKey]StateChange{}, podsByKey: map[string]*PodLifecycle{}, initialSnapshot: TakeSnapshot(w),
-		scenario: run.Scenario, keepHistory: keepHistory, initialTaints: map[nodeTaint]bool{},
+		scenario: run.Scenario, kernel: run.Kernel, keepHistory: keepHistory, initialTaints: map[nodeTaint]bool{},
 		controllers: map[string]*metav1.OwnerReference{}}
 	r.faultGenerations = make([]uint64, len(r.initialSnapshot.Machines))
 	endpoint := findAPIEndpoint(run.Scenario.Spec)

@@ -13,9 +13,15 @@ import (
 // that this brings back or loses.
 type etcdRestore struct {
 	at      sim.Time
-	objects map[string]objectPresence // by trace name; it has no Events and no custom resources
+	objects map[string]restoredObject // by trace name; it has no Events and no custom resources
 	// customKinds lists the kinds of custom resources. Their trace names can look like those of a built-in kind, such as a Service.
 	customKinds []string
+}
+
+// A restoredObject is the state of one object after a restore. The zero value means that etcd does not hold it.
+type restoredObject struct {
+	presence  objectPresence
+	lastWrite sim.EventID // the write that produced the restored version; 0 if it is unknown
 }
 
 // objectPresence says whether etcd holds an object.
@@ -29,17 +35,18 @@ const (
 
 // recordRestore records the objects that etcd holds now.
 func (r *Recorder) recordRestore() {
-	restore := etcdRestore{at: r.now, objects: map[string]objectPresence{}}
+	restore := etcdRestore{at: r.now, objects: map[string]restoredObject{}}
 	for _, resource := range api.Resources() {
 		if resource == api.Events {
 			continue
 		}
 		for _, object := range r.clusterState.Objects(resource) {
 			name := api.TraceNameForResource(resource, object.GetNamespace(), object.GetName())
-			restore.objects[name] = objectPresent
+			restored := restoredObject{presence: objectPresent, lastWrite: api.TraceEventOfWrite(r.kernel, object)}
 			if object.GetDeletionTimestamp() != nil {
-				restore.objects[name] = objectTerminating
+				restored.presence = objectTerminating
 			}
+			restore.objects[name] = restored
 		}
 	}
 	for _, definition := range r.clusterState.Objects(api.CustomResourceDefinitions) {
@@ -49,26 +56,27 @@ func (r *Recorder) recordRestore() {
 	r.etcdRestores = append(r.etcdRestores, restore)
 }
 
-// lastRestoreFor returns the last restore between the times since and now. It returns nil if there is none, or if it does not list
-// objects of that kind.
-func (r *RunRecord) lastRestoreFor(object string, since, now sim.Time) *etcdRestore {
-	for i, restore := range slices.Backward(r.etcdRestores) {
-		if restore.at <= since || restore.at > now {
-			continue
+// restoresFor returns the restores between the times since and now that list objects of the given object's kind, oldest first.
+func (r *RunRecord) restoresFor(object string, since, now sim.Time) []etcdRestore {
+	var restores []etcdRestore
+	for _, restore := range r.etcdRestores {
+		if restore.at > since && restore.at <= now && restore.listsKind(objectKind(object)) {
+			restores = append(restores, restore)
 		}
-		resource := api.ResourceFor(objectKind(object))
-		if resource == nil || resource == api.Events || slices.Contains(restore.customKinds, objectKind(object)) {
-			return nil
-		}
-		return &r.etcdRestores[i]
 	}
-	return nil
+	return restores
+}
+
+// listsKind reports whether the objects of a kind, such as "pod", have been recorded.
+func (r etcdRestore) listsKind(kind string) bool {
+	resource := api.ResourceFor(kind)
+	return resource != nil && resource != api.Events && !slices.Contains(r.customKinds, kind)
 }
 
 // isMarkUndone reports whether an object that was marked for deletion at the time markedAt has lost that mark through a restore by now.
 func (r *RunRecord) isMarkUndone(object string, markedAt, now sim.Time) bool {
-	restore := r.lastRestoreFor(object, markedAt, now)
-	return restore != nil && restore.objects[object] != objectTerminating
+	restores := r.restoresFor(object, markedAt, now)
+	return len(restores) > 0 && restores[len(restores)-1].objects[object].presence != objectTerminating
 }
 
 // isObjectCreation reports whether an event is the API write that creates an object. A kubelet uses the same reason for the creation of a
@@ -76,37 +84,67 @@ func (r *RunRecord) isMarkUndone(object string, markedAt, now sim.Time) bool {
 func isObjectCreation(e *sim.Event) bool { return e.Reason == "Created" && e.Message == "" }
 
 // describeEffectOfRestore says how a restore of etcd has undone the last creation or deletion of an object before the time now: the object
-// is back, gone or replaced. It returns "" if no restore has.
+// is back, gone or replaced. It returns "" if no restore has. If several restores in a row had the same effect, it names the first.
 func describeEffectOfRestore(run *RunRecord, object string, now sim.Time) string {
-	before := objectAbsent // according to the trace
+	traced := objectAbsent
 	changedAt := neverHappenedTime
+	var creation sim.EventID
 	for e := range elementPointers(run.Trace) {
 		switch {
 		case e.Object != object || e.T > now:
 		case e.Reason == "Deleted":
-			before, changedAt = objectAbsent, e.T
+			traced, changedAt = objectAbsent, e.T
 		case e.Reason == "MarkedForDeletion":
-			before, changedAt = objectTerminating, e.T
+			traced, changedAt = objectTerminating, e.T
 		case isObjectCreation(e):
-			before, changedAt = objectPresent, e.T
+			traced, changedAt = objectPresent, e.T
+			creation = e.Seq
 		}
 	}
-	restore := run.lastRestoreFor(object, changedAt, now)
-	if restore == nil {
-		return ""
+	effect := restoreChangedNothing
+	at := ""
+	for _, restore := range run.restoresFor(object, changedAt, now) {
+		next := restore.objects[object].effectOn(traced, creation)
+		if next != effect {
+			effect = next
+			at = FormatClock(restore.at.Sub(run.Start))
+		}
 	}
-	at := FormatClock(restore.at.Sub(run.Start))
-	switch after := restore.objects[object]; {
-	case after == objectAbsent && before != objectAbsent:
+	switch effect {
+	case restoreLostObject:
 		return "is gone: it was lost with etcd's data at " + at
-	case after == objectPresent && before != objectPresent:
+	case restoreUndidDeletion:
 		return "is back: the restore of etcd at " + at + " undid its deletion"
-	case after == objectTerminating && before == objectAbsent:
+	case restoreResumedDeletion:
 		return "is back since the restore of etcd at " + at + ", and is Terminating again"
-	}
-	m := newRunIndex(run)
-	if lost, restored := m.podAt(object, restore.at-1), m.podAt(object, now); lost != nil && lost.uid != restored.uid {
-		return "was replaced by an earlier pod of the same name when etcd was restored at " + at
+	case restoreReplacedObject:
+		return "was replaced by an earlier " + objectKind(object) + " of the same name when etcd was restored at " + at
 	}
 	return ""
+}
+
+// restoreEffect says what a restore of etcd has done to an object.
+type restoreEffect uint8
+
+const (
+	restoreChangedNothing restoreEffect = iota
+	restoreLostObject
+	restoreUndidDeletion
+	restoreResumedDeletion // the object was gone, and is Terminating again
+	restoreReplacedObject  // an earlier object of the same name is back
+)
+
+// effectOn compares the restored state with what the trace says of the object: its presence, and the event of its last creation.
+func (o restoredObject) effectOn(traced objectPresence, creation sim.EventID) restoreEffect {
+	switch {
+	case o.presence == objectAbsent && traced != objectAbsent:
+		return restoreLostObject
+	case o.presence == objectPresent && traced != objectPresent:
+		return restoreUndidDeletion
+	case o.presence == objectTerminating && traced == objectAbsent:
+		return restoreResumedDeletion
+	case o.lastWrite != 0 && o.lastWrite < creation:
+		return restoreReplacedObject
+	}
+	return restoreChangedNothing
 }

@@ -366,20 +366,20 @@ func matchObjects(name string, subjects []string) []string {
 func lastEventAbout(run *RunRecord, objects []string, at time.Duration) (last *sim.Event, object string) {
 	states := run.IndexStates()
 	markedAt := map[string]sim.Time{}
-	isDeleted := map[string]bool{}
+	hasExisted := map[string]bool{}
 	for e := range elementPointers(run.Trace) {
 		if e.T.Sub(run.Start) > at {
 			break
 		}
 		switch {
 		case isObjectCreation(e):
-			if isDeleted[e.Object] && last != nil && last.Object == e.Object {
+			if hasExisted[e.Object] && last != nil && last.Object == e.Object {
 				last = nil // That event is about an earlier object with the same name.
 			}
 			delete(markedAt, e.Object)
-			delete(isDeleted, e.Object)
+			hasExisted[e.Object] = true // A restore of etcd can remove it without an event.
 		case e.Reason == "Deleted":
-			isDeleted[e.Object] = true
+			hasExisted[e.Object] = true
 		case e.Reason == "MarkedForDeletion":
 			if since, isMarked := markedAt[e.Object]; isMarked && !run.isMarkUndone(e.Object, since, e.T) {
 				continue // A later request, such as the kubelet's, only shortens the grace period.
