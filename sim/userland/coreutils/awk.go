@@ -32,9 +32,29 @@ var awkOperandVariablePattern = regexp.MustCompile(`(?m) ARG[VC]$`)
 // awkMissingFunctionPattern matches goawk's error for a function of mawk or gawk that it lacks.
 var awkMissingFunctionPattern = regexp.MustCompile(`undefined function "(strftime|systime|mktime|gensub|asorti?)"`)
 
-// awkRegexpCutInBracketsPattern matches a regular expression literal up to a slash that is inside a bracket expression.
-var awkRegexpCutInBracketsPattern = regexp.MustCompile(`^/(?:\\.|\[\^?\]?(?:\[:[a-z]+:\]|\\.|[^\]\\/\n])*\]|[^\[\\/\n])*` +
-	`\[\^?\]?(?:\[:[a-z]+:\]|\\.|[^\]\\/\n])*/`)
+// awkRegexpPartPattern matches the next part of a regular expression: an escape, a bracket expression or one character. A ] at the start of
+// a bracket expression does not end it.
+var awkRegexpPartPattern = regexp.MustCompile(`^(?:\\.|\[\^?\]?(?:\[:[a-z]+:\]|\\.|[^\]\\\n])*\]|.)`)
+
+// findSlashInBrackets returns the offset of the first unescaped slash in a bracket expression, or -1. It searches the regular expression
+// literal that begins at the offset start of a program.
+func findSlashInBrackets(text string, start int) int {
+	for offset := start + len("/"); ; {
+		part := awkRegexpPartPattern.FindString(text[offset:])
+		if part == "" || part == "/" {
+			return -1
+		}
+		for i := 0; i < len(part); i++ {
+			switch part[i] {
+			case '\\':
+				i++
+			case '/':
+				return offset + i
+			}
+		}
+		offset += len(part)
+	}
+}
 
 // escapeSlashesInBrackets rewrites regular expressions such as /[^/]*$/ in a program. Unlike mawk and gawk, goawk would end them at the
 // slash in the brackets.
@@ -42,9 +62,8 @@ func escapeSlashesInBrackets(text string) string {
 	for {
 		slash := -1
 		for _, token := range scanAwk(text) {
-			if cut := awkRegexpCutInBracketsPattern.FindString(text[token.offset:]); token.kind == lexer.REGEX && cut != "" {
-				slash = token.offset + len(cut) - 1
-				break
+			if token.kind == lexer.REGEX && slash < 0 {
+				slash = findSlashInBrackets(text, token.offset)
 			}
 		}
 		if slash < 0 {
@@ -103,8 +122,7 @@ func awk(c *programCall) int {
 	default:
 		text, args = args[0], args[1:]
 	}
-	text = strings.ReplaceAll(text, "\r\n", "\n") // carriage returns would shift the offsets of scanAwk, because the lexer skips them
-	text = escapeSlashesInBrackets(text)
+	text = escapeSlashesInBrackets(normalizeAwkLineEnds(text))
 	program, err := parser.ParseProgram([]byte(text), nil)
 	if err != nil {
 		if missing := awkMissingFunctionPattern.FindStringSubmatch(err.Error()); missing != nil {

@@ -3,6 +3,7 @@ package coreutils
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -138,7 +139,17 @@ type awkToken struct {
 var awkOperandEnds = []lexer.Token{lexer.NAME, lexer.NUMBER, lexer.STRING, lexer.REGEX, lexer.RPAREN, lexer.RBRACKET, lexer.INCR,
 	lexer.DECR, lexer.F_LENGTH}
 
-// scanAwk returns the tokens of a program, up to the first that is invalid.
+// awkUnfinishedExponentPattern matches the end of a line that looks like the start of an exponent, as in "x = 1e".
+var awkUnfinishedExponentPattern = regexp.MustCompile(`(?m)[0-9.][eE][+-]?$`)
+
+// normalizeAwkLineEnds returns an equivalent program for which goawk's lexer reports the right positions. The lexer does not count carriage
+// returns, and counts a newline twice if it has looked for an exponent there.
+func normalizeAwkLineEnds(text string) string {
+	text = strings.ReplaceAll(text, "\r\n", "\n")
+	return awkUnfinishedExponentPattern.ReplaceAllString(text, "$0 ")
+}
+
+// scanAwk returns the tokens of a program, up to the first that is invalid. text must come from normalizeAwkLineEnds.
 func scanAwk(text string) []awkToken {
 	lineOffsets := []int{0}
 	for line := range strings.Lines(text) {

@@ -158,7 +158,20 @@ func TestGrepRefusesPerlExpressionsThatItCannotModel(t *testing.T) {
 
 func TestJqRecognizesFiltersThatDependOnTheOrderOfKeys(t *testing.T) {
 	assert.True(t, dependsOnKeyOrder(`.items[] | {name: .metadata.name, "age": 1} | [.[]] | @csv`))
+	assert.True(t, dependsOnKeyOrder(`map({name, age}) | .[] | [.[]] | @tsv`))
+	assert.False(t, dependsOnKeyOrder(`map({name, age}) | .[] | .name`))
 	assert.False(t, dependsOnKeyOrder(`{a: 1, b: 2} | .[]`))
 	assert.False(t, dependsOnKeyOrder(`{b: [2, 1]} | .[]`))
 	assert.False(t, dependsOnKeyOrder(`{b: 1, a: 2} | .a`))
+}
+
+func FuzzRewritingAwkProgramsDoesNotPanic(f *testing.F) {
+	f.Add(`{gsub(/[][]/, ""); sub(/[^/]*$/, "")}`)
+	f.Add("function f(a) {x = 1e\nfor (k in a) print k / 2e+\r\n1}")
+	f.Fuzz(func(_ *testing.T, text string) {
+		text = escapeSlashesInBrackets(normalizeAwkLineEnds(text))
+		if parsed, err := parser.ParseProgram([]byte(text), nil); err == nil {
+			withSortedLoops(parsed, text)
+		}
+	})
 }

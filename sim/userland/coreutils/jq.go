@@ -35,8 +35,9 @@ const jqTrimPrelude = `def __ltrimstr($s): ltrimstr($s); def ltrimstr($s): . as 
 // jqMissingFunctionPattern matches gojq's error for a function of jq that it lacks.
 var jqMissingFunctionPattern = regexp.MustCompile(`^function not defined: (keys_unsorted|input_filename|input_line_number|debug|stderr)/`)
 
-// jqIteratedObjectPattern matches an object literal whose values or entries the next filter takes in order.
-var jqIteratedObjectPattern = regexp.MustCompile(`(\{[^{}]*\})\s*\|\s*\[?\s*(?:\.\[\]|join\(|map\(|to_entries)`)
+// jqIteratedObjectPattern matches an object literal whose values or entries the next filter takes in order. The object may first be
+// collected in an array and taken out again, as in map({b, a}) | .[] | join(",").
+var jqIteratedObjectPattern = regexp.MustCompile(`(\{[^{}]*\})(?:\s*[)\]]\s*(?:\|\s*\.)?\[\])?\s*\|\s*\[?\s*(?:\.\[\]|join\(|map\(|to_entries)`)
 
 // dependsOnKeyOrder reports whether a filter builds an object whose keys are not sorted, and then iterates over it. gojq sorts them.
 func dependsOnKeyOrder(filter string) bool {
