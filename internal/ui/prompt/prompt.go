@@ -136,6 +136,9 @@ func (p *Prompt) RunScript(script []runner.RecordedCommand) (status int) {
 		}
 		p.runLine(line)
 	}
+	if p.Session.Shell().HasExitTrap() {
+		p.PrintNote(`warning: the EXIT trap has not run; end the commands with "exit" to run it`)
+	}
 	if p.Session.Drill != nil { // add "done" automatically, so that the saved session is recognizably complete
 		p.Session.RunBlockingCommand(runner.RecordedCommand{Run: "done"}, nil)
 	}

@@ -1,6 +1,7 @@
 package bash
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -20,16 +21,21 @@ func (r *runner) expandAndEvaluate(expr syntax.ArithmExpr, io program.Streams) (
 	if expr == nil {
 		return 0, nil
 	}
-	hasExpansion, hasArrayElement := false, false
+	hasExpansion, hasAssociativeElement := false, false
 	syntax.Walk(expr, func(node syntax.Node) bool {
 		word, isWord := node.(*syntax.Word)
-		if isWord {
-			hasExpansion = hasExpansion || word.Lit() == ""
-			hasArrayElement = hasArrayElement || asArrayElement(word) != nil
+		if !isWord {
+			return true
 		}
-		return !isWord
+		element := asArrayElement(word)
+		if element == nil {
+			hasExpansion = hasExpansion || word.Lit() == ""
+			return false
+		}
+		hasAssociativeElement = hasAssociativeElement || r.Vars[element.Param.Value].Kind == expand.Associative
+		return true
 	})
-	if !hasExpansion || hasArrayElement { // The subscript of an associative array is not arithmetic, and would not survive as text.
+	if !hasExpansion || hasAssociativeElement { // The subscript of an associative array is not arithmetic, and would not survive as text.
 		return r.evalExpression(expr, io)
 	}
 	text, err := r.expandExpression(expr, io)
@@ -43,6 +49,10 @@ func (r *runner) expandAndEvaluate(expr syntax.ArithmExpr, io program.Streams) (
 func (r *runner) expandExpression(expr syntax.ArithmExpr, io program.Streams) (string, error) {
 	switch expr := expr.(type) {
 	case *syntax.Word:
+		if element := asArrayElement(expr); element != nil {
+			subscript, err := r.expandExpression(element.Index, io)
+			return element.Param.Value + "[" + cmp.Or(subscript, "0") + "]", err
+		}
 		return r.literalText(expr, io)
 	case *syntax.ParenArithm:
 		inner, err := r.expandExpression(expr.X, io)

@@ -82,6 +82,11 @@ func findBuiltin(args []string) builtinFunc {
 // IsBuiltin reports whether the interpreter itself implements the named command.
 func IsBuiltin(name string) bool { return findBuiltin([]string{name}) != nil }
 
+// isBuiltinOfRealBash is like IsBuiltin, but includes the builtins that ksim implements as programs.
+func isBuiltinOfRealBash(name string) bool {
+	return IsBuiltin(name) || slices.Contains([]string{"cd", "echo", "exit", "export", "pwd", "printf", "true", "false"}, name)
+}
+
 // Builtins returns help entries for the interpreter's builtins. Their Run fields are nil.
 func Builtins() []*program.Program {
 	var list []*program.Program
@@ -181,7 +186,7 @@ func (r *runner) shift(args []string, io program.Streams) int {
 
 func (r *runner) unset(args []string, io program.Streams) int {
 	for _, name := range args[1:] {
-		switch array, index, isElement := strings.Cut(strings.TrimSuffix(name, "]"), "["); {
+		switch array, index, isElement := r.splitArrayElement(name); {
 		case name == "-v" || name == "-f":
 		case r.Vars[name].ReadOnly:
 			r.fail(io, 1, "unset: %s: cannot unset: readonly variable", name)
@@ -348,8 +353,7 @@ func (r *runner) describeCommand(name string) (what, text string) {
 		return "aliased to `" + r.aliases[name] + "'", "alias " + name + "='" + r.aliases[name] + "'"
 	case r.functions[name] != nil:
 		return "a function", name
-	case slices.Contains([]string{"cd", "echo", "exit", "export", "pwd", "printf", "true", "false"}, name),
-		findBuiltin([]string{name}) != nil:
+	case isBuiltinOfRealBash(name):
 		return "a shell builtin", name
 	case r.FindProgram(name) != nil:
 		return path, path

@@ -84,13 +84,13 @@ func (r *runner) matchesPattern(word *syntax.Word, text string, io program.Strea
 }
 
 // evalArithmetic evaluates the expressions of (( )) or let. The exit status is 0 if the last result is nonzero.
-func (r *runner) evalArithmetic(io program.Streams, list ...syntax.ArithmExpr) bool {
+func (r *runner) evalArithmetic(io program.Streams, list ...syntax.ArithmExpr) {
 	result := 0
 	for _, expr := range list {
 		var err error
 		if result, err = r.expandAndEvaluate(expr, io); err != nil {
 			r.reportExpansionError(io, err)
-			return false
+			return
 		}
 	}
 	if result == 0 {
@@ -98,7 +98,6 @@ func (r *runner) evalArithmetic(io program.Streams, list ...syntax.ArithmExpr) b
 	} else {
 		r.LastExitStatus = 0
 	}
-	return result != 0
 }
 
 // letBuiltin implements the let builtin. Each argument is an arithmetic expression, optionally quoted.

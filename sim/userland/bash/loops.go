@@ -35,23 +35,28 @@ func (r *runner) runFor(cmd *syntax.ForClause, io program.Streams) {
 	}
 }
 
-// runArithmeticFor executes a for ((a; b; c)) loop.
+// runArithmeticFor executes a for ((a; b; c)) loop. An error in any of the three expressions ends the loop with status 1.
 func (r *runner) runArithmeticFor(loop *syntax.CStyleLoop, body []*syntax.Stmt, io program.Streams) {
-	if loop.Init != nil {
-		r.evalArithmetic(io, loop.Init)
-	}
 	status := 0
-	for loop.Cond == nil || r.evalArithmetic(io, loop.Cond) {
-		goesOn := r.runIteration(body, io)
-		status = r.LastExitStatus
-		if !goesOn {
+	for assignment := loop.Init; ; assignment = loop.Post {
+		condition := 1
+		_, err := r.expandAndEvaluate(assignment, io)
+		if err == nil && loop.Cond != nil {
+			condition, err = r.expandAndEvaluate(loop.Cond, io)
+		}
+		if err != nil {
+			r.reportExpansionError(io, err)
 			return
 		}
-		if loop.Post != nil {
-			r.evalArithmetic(io, loop.Post)
+		if condition == 0 {
+			r.LastExitStatus = status
+			return
 		}
+		if !r.runIteration(body, io) {
+			return
+		}
+		status = r.LastExitStatus
 	}
-	r.LastExitStatus = status
 }
 
 // runWhile executes a while or until loop.

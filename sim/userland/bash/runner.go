@@ -143,6 +143,10 @@ func (r *runner) runStatement(stmt *syntax.Stmt, io program.Streams) {
 	io, files, ok := r.redirect(stmt.Redirs, io)
 	if ok {
 		r.runCommand(stmt.Cmd, io)
+	} else if r.runsInChildProcess(stmt.Cmd) && !r.abortCommandOnly {
+		// bash expands the redirections after it has forked, so an error in them ends only the child.
+		r.abandoningLine = false
+		r.exiting = false
 	}
 	isSettled := isAndOrList(stmt.Cmd) || isCompound(stmt.Cmd) && r.statusIsSettled
 	for _, f := range files {
@@ -169,6 +173,17 @@ func (r *runner) runStatement(stmt *syntax.Stmt, io program.Streams) {
 		r.actOnFailure(stmt, io)
 	}
 	r.statusIsSettled = true
+}
+
+// runsInChildProcess reports whether real bash forks for a command: it is a subshell, or calls neither a function nor a builtin.
+func (r *runner) runsInChildProcess(cmd syntax.Command) bool {
+	switch cmd := cmd.(type) {
+	case *syntax.Subshell:
+		return true
+	case *syntax.CallExpr:
+		return len(cmd.Args) > 0 && r.functions[cmd.Args[0].Lit()] == nil && !isBuiltinOfRealBash(cmd.Args[0].Lit())
+	}
+	return false
 }
 
 // actOnFailure runs the ERR trap and applies set -e, if a statement has failed outside of a condition.

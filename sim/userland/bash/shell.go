@@ -111,6 +111,9 @@ func (s *Shell) Run(p *sim.Proc, list []*syntax.Stmt, io program.Streams) {
 	s.Exited = s.Exited || r.exiting && !r.abortCommandOnly
 }
 
+// HasExitTrap reports whether the shell has an EXIT trap that has not run yet.
+func (s *Shell) HasExitTrap() bool { return s.onExit != "" }
+
 // RunExitTrap runs the shell's EXIT trap, if one is set.
 func (s *Shell) RunExitTrap(p *sim.Proc, io program.Streams) {
 	if text := s.onExit; text != "" {

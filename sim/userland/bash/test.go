@@ -117,9 +117,27 @@ func (r *runner) matchRegexp(text, expr string) (bool, string) {
 	return found != nil, ""
 }
 
+// splitArrayElement splits an operand of unset or test -v, such as a[$i], and expands its subscript. A subscript that cannot be expanded is
+// returned as it is.
+func (r *runner) splitArrayElement(operand string) (name, subscript string, isElement bool) {
+	name, subscript, isElement = strings.Cut(strings.TrimSuffix(operand, "]"), "[")
+	if !strings.ContainsAny(subscript, `$"'`) || checkNesting(subscript) != nil {
+		return name, subscript, isElement
+	}
+	for word, err := range syntax.NewParser().WordsSeq(strings.NewReader(subscript)) {
+		if err != nil || int(word.End().Offset()) < len(subscript) {
+			break
+		}
+		if expanded, err := r.literalText(word, program.Streams{Stdout: io.Discard, Stderr: io.Discard}); err == nil {
+			return name, expanded, isElement
+		}
+	}
+	return name, subscript, isElement
+}
+
 // isSet implements the test -v, whose operand is a variable or an array element such as a[1].
 func (r *runner) isSet(operand string) bool {
-	name, subscript, isElement := strings.Cut(strings.TrimSuffix(operand, "]"), "[")
+	name, subscript, isElement := r.splitArrayElement(operand)
 	v := environ{r}.Get(name)
 	switch {
 	case !isElement:
