@@ -132,7 +132,8 @@ func (m *Machine) SilenceCause(program, server string, since sim.Time) sim.Event
 	return m.DowntimeCause(program, since)
 }
 
-// recordBlockedAtExit records what was blocking a process that is about to end. Its connections, which show that, close when it exits.
+// recordBlockedAtExit records what was blocking a process that is about to end. This cannot be determined later, because it is
+// derived from the process's open connections.
 func (p *Process) recordBlockedAtExit() {
 	m := p.machine
 	delete(m.blockedAtExitByProgram, p.Name)

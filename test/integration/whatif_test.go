@@ -240,7 +240,7 @@ func TestMaintenance(t *testing.T) {
 		tight = append(tight, e.Workload)
 	}
 	assert.Contains(t, tight, "deployment/batch/ml-scoring") // ml-scoring has two pods, one of them on this node
-	assert.Contains(t, p.NeverSpare, "statefulset/data/redis")
+	assert.Contains(t, p.NeverRedundantWorkloads, "statefulset/data/redis")
 	for _, w := range p.Workloads {
 		assert.True(t, w.Recovers || w.Name == "pod/ops/tool-2", w.Name)
 		assert.NotEqual(t, "deployment/platform/config-server", w.Name, "its new pod is ready before the old one goes")

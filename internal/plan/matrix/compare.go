@@ -49,7 +49,7 @@ func newMatrix(studies []*Study) *Comparison {
 			Title:        s.topology.Title,
 			Machines:     len(s.structure.machines),
 			Run:          s.commandPrefix(),
-			WriteSeconds: baseline.WriteSecondsBefore,
+			WriteSeconds: baseline.InitialWriteLatency,
 			Examined:     baseline.Examined,
 			NotExamined:  s.notExamined(),
 		})
@@ -188,8 +188,8 @@ func (i Impact) text() string {
 func (s *Study) noteSlowerWrites(cell *Cell, runs []FailureRun) {
 	for _, run := range runs {
 		o := run.observation()
-		if isMuchSlower(o.WriteSecondsAfter, o.WriteSecondsBefore) && o.WriteSecondsAfter > cell.SlowerWriteSeconds {
-			cell.SlowerWriteSeconds = o.WriteSecondsAfter
+		if isMuchSlower(o.FinalWriteLatency, o.InitialWriteLatency) && o.FinalWriteLatency > cell.SlowerWriteSeconds {
+			cell.SlowerWriteSeconds = o.FinalWriteLatency
 			cell.SlowerWriteRun = run.command
 		}
 	}

@@ -15,9 +15,9 @@ import (
 // Observation is the result of one run. It is encoded as JSON when results are saved to disk.
 type Observation struct {
 	Impacts map[Subject]Impact `json:"impacts"`
-	// WriteSecondsBefore and WriteSecondsAfter are the median latencies of a write before the fault and at the end.
-	WriteSecondsBefore float64 `json:"writeBefore"`
-	WriteSecondsAfter  float64 `json:"writeAfter"`
+	// InitialWriteLatency and FinalWriteLatency are the median latencies of a write before the fault and at the end, in seconds.
+	InitialWriteLatency float64 `json:"writeBefore"`
+	FinalWriteLatency   float64 `json:"writeAfter"`
 	// AddressHolder is the machine that had the API's virtual IP before the fault, if there is one.
 	AddressHolder string `json:"address,omitempty"`
 	// LeadersMisplaced is true if a leader could not be moved to the machine that fails.
@@ -157,8 +157,8 @@ func (o *Observation) readResult(run *runner.ScenarioRun, faultTime time.Duratio
 		switch probe := &result.Traffic[i]; probe.APIRequestKind {
 		case "write":
 			o.Impacts[API] = probeImpact(probe, faultTime, end)
-			o.WriteSecondsBefore = medianLatency(probe.RequestsBetween(0, faultTime))
-			o.WriteSecondsAfter = medianLatency(probe.RequestsBetween(end-steadyStateWindow, end))
+			o.InitialWriteLatency = medianLatency(probe.RequestsBetween(0, faultTime))
+			o.FinalWriteLatency = medianLatency(probe.RequestsBetween(end-steadyStateWindow, end))
 		case "repair":
 			o.Impacts[Pods] = probeImpact(probe, faultTime, end)
 			podRequests = probe.RequestsBetween(faultTime, end)

@@ -308,7 +308,7 @@ func TestDistantWitnessSlowsWritesAfterALoss(t *testing.T) {
 	study := NewStudy(loadTopology(t, "two-sites-and-a-witness"), nil)
 	o := simulate(t, study.runOf(study.structure.powerLoss("zone/a")))
 	assert.Equal(t, Interrupted, o.Impacts[API].Outcome)
-	assert.True(t, isMuchSlower(o.WriteSecondsAfter, o.WriteSecondsBefore), fmt.Sprint(o.WriteSecondsBefore, o.WriteSecondsAfter))
+	assert.True(t, isMuchSlower(o.FinalWriteLatency, o.InitialWriteLatency), fmt.Sprint(o.InitialWriteLatency, o.FinalWriteLatency))
 }
 
 func TestVerdictExplainsALostQuorum(t *testing.T) {

@@ -40,7 +40,7 @@ type Baseline struct {
 	// UnusedPDBs lists the PodDisruptionBudgets that select no pod, as kind/namespace/name.
 	UnusedPDBs []string `json:"-"`
 
-	workloadByPart map[string]string // maps each controller or standalone pod to the name of its workload, examined or not
+	workloadByController map[string]string // maps each controller or standalone pod to the name of its workload, examined or not
 	// the controllers whose new pods are unschedulable even when nothing is lost; a CronJob's Jobs are listed under the CronJob's name
 	createsUnschedulablePods map[string]bool
 }
@@ -143,7 +143,7 @@ func (b *Baseline) Unwaived() []NotExamined {
 }
 
 // workloadOf returns the name of the workload to which a controller or standalone pod belongs.
-func (b *Baseline) workloadOf(part string) string { return cmp.Or(b.workloadByPart[part], part) }
+func (b *Baseline) workloadOf(part string) string { return cmp.Or(b.workloadByController[part], part) }
 
 // isIdle reports whether a workload need not stay available, for example because it is a Job or is scaled to zero.
 func (b *Baseline) isIdle(workload string) bool {
@@ -217,10 +217,10 @@ func (v *inventory) buildBaseline() (*Baseline, error) {
 	b := &Baseline{NotExamined: append([]NotExamined{}, v.absent...), Idle: v.jobs(), SkippedFiles: []NotExamined{}, Ignored: []string{},
 		Assumed: []string{}, Workloads: []Workload{}, Pods: v.countPods(),
 		Notices:      slices.Concat(v.run.Notices(v.run.Start), v.misplacedAnnotations(), v.jobsUnderPDBs(), v.notices),
-		NotReadyPods: v.notReadyPods, workloadByPart: map[string]string{}, createsUnschedulablePods: v.controllersOfNewUnschedulablePods()}
+		NotReadyPods: v.notReadyPods, workloadByController: map[string]string{}, createsUnschedulablePods: v.controllersOfNewUnschedulablePods()}
 	for _, c := range v.candidates {
 		for _, part := range c.Parts {
-			b.workloadByPart[part] = c.Name
+			b.workloadByController[part] = c.Name
 		}
 		switch {
 		case c.idle:

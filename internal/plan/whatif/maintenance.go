@@ -32,14 +32,14 @@ type MaintenancePlan struct {
 	// blocked evictions for which ksim has no command to suggest, one for each workload and PodDisruptionBudget
 	NoCommandFor []BlockedEviction `json:"noCommandFor"`
 	// the commands of First and Last that failed in the simulation
-	FailedCommands []FailedCommand    `json:"failedCommands"`
-	Took           float64            `json:"took"`       // total duration of all stages, in seconds
-	API            float64            `json:"api"`        // seconds in which no write could succeed
-	Quorum         float64            `json:"quorum"`     // seconds in which etcd had no quorum
-	EtcdLeader     string             `json:"etcdLeader"` // the machine that was the etcd leader at the start
-	NeverSpare     []string           `json:"neverSpare"` // workloads that have no spare pod even without maintenance
-	Workloads      []DegradedWorkload `json:"workloads"`  // workloads that dropped below their desired replica count, worst first
-	Scenario       string             `json:"scenario"`   // the YAML of the scenario that simulates the plan
+	FailedCommands          []FailedCommand    `json:"failedCommands"`
+	Took                    float64            `json:"took"`       // total duration of all stages, in seconds
+	API                     float64            `json:"api"`        // seconds in which no write could succeed
+	Quorum                  float64            `json:"quorum"`     // seconds in which etcd had no quorum
+	EtcdLeader              string             `json:"etcdLeader"` // the machine that was the etcd leader at the start
+	NeverRedundantWorkloads []string           `json:"neverSpare"` // workloads that have no spare pod even without maintenance
+	Workloads               []DegradedWorkload `json:"workloads"`  // workloads that dropped below their desired replica count, worst first
+	Scenario                string             `json:"scenario"`   // the YAML of the scenario that simulates the plan
 	// APIStillDown and QuorumStillLost are as in DisruptionResult.
 	APIStillDown    bool `json:"apiStillDown,omitempty"`
 	QuorumStillLost bool `json:"quorumStillLost,omitempty"`
@@ -128,7 +128,7 @@ func PlanMaintenance(c *scenario.Copy, b *Baseline, cases []*DisruptionResult, o
 	}
 	w.closeGaps()
 	w.expectDaemonPodsBack()
-	p.NeverSpare, p.Workloads = w.neverRedundantWorkloads, w.DegradedWorkloads()
+	p.NeverRedundantWorkloads, p.Workloads = w.neverRedundantWorkloads, w.DegradedWorkloads()
 	p.API = roundedSeconds(w.controlPlane.withoutAPI)
 	p.Quorum = roundedSeconds(w.controlPlane.withoutQuorum)
 	p.APIStillDown = w.controlPlane.apiLost

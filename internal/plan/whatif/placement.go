@@ -39,7 +39,7 @@ type crowdedOutController struct {
 	workload string
 }
 
-// findCrowdedOut returns the controllers of examined workloads that do not have their worst placement now.
+// findCrowdedOut returns the controllers whose pods are on safe nodes only because other new pods have filled the nodes that will fail.
 func (t *Tracker) findCrowdedOut() []crowdedOutController {
 	placement := t.run.WorstPlacement
 	if placement == nil || !placement.HasCrowdedOutPods() {

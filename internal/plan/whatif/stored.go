@@ -16,14 +16,14 @@ type StoredBaseline struct {
 	Notices                  []runner.Notice
 	UnusedPDBs               []string
 	InferredQuorums          []string // the names of the workloads with QuorumIsInferred
-	WorkloadByPart           map[string]string
+	WorkloadByController     map[string]string
 	CreatesUnschedulablePods map[string]bool
 }
 
 // Stored returns the baseline's stored form.
 func (b *Baseline) Stored() *StoredBaseline {
 	s := &StoredBaseline{Shown: *b, PDBs: b.PDBs, NodeResources: b.NodeResources, NotReadyPods: b.NotReadyPods, Notices: b.Notices,
-		UnusedPDBs: b.UnusedPDBs, WorkloadByPart: b.workloadByPart, CreatesUnschedulablePods: b.createsUnschedulablePods}
+		UnusedPDBs: b.UnusedPDBs, WorkloadByController: b.workloadByController, CreatesUnschedulablePods: b.createsUnschedulablePods}
 	for _, w := range b.Workloads {
 		if w.QuorumIsInferred {
 			s.InferredQuorums = append(s.InferredQuorums, w.Name)
@@ -40,7 +40,7 @@ func (s *StoredBaseline) Baseline() *Baseline {
 	b.NotReadyPods = s.NotReadyPods
 	b.Notices = s.Notices
 	b.UnusedPDBs = s.UnusedPDBs
-	b.workloadByPart = s.WorkloadByPart
+	b.workloadByController = s.WorkloadByController
 	b.createsUnschedulablePods = s.CreatesUnschedulablePods
 	for i := range b.Workloads {
 		b.Workloads[i].QuorumIsInferred = slices.Contains(s.InferredQuorums, b.Workloads[i].Name)

@@ -35,7 +35,8 @@ type change[T any] struct {
 	value T
 }
 
-// describeTimer returns the lens and the label of a timer. shown is false for a timer that is not recorded.
+// describeTimer returns the topic under which a timer is shown, such as Raft, and a label that says what happens when it expires. shown is
+// false for a timer that recordings leave out.
 func describeTimer(program, setting string) (lens film.Lens, label string, shown bool) {
 	switch setting {
 	case raft.ElectionTimeoutSetting:

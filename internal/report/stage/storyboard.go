@@ -165,7 +165,8 @@ func (b *storyboard) focusOf(step film.Step, messages []int) []int {
 	return slices.Compact(ids)
 }
 
-// flightOf returns a flight without times for a message. It returns false if the picture lacks its sender or receiver.
+// flightOf returns the animation of a message, whose times the caller must still set. It returns false if the sender or the receiver is
+// not drawn.
 func (b *storyboard) flightOf(message *film.Message) (Flight, bool) {
 	stops := b.pictureParts.stopsOf(message)
 	if len(stops) == 0 {

@@ -102,7 +102,7 @@ func findUnknownName(test condition.TextTest, b *whatif.Baseline, events []whati
 			return fmt.Sprintf("state is never %q; it is one of: %s", test.Literal, strings.Join(states, ", "))
 		}
 	case "whatif.SchedulingObstacle.rule":
-		if !isObstacleRule(test) {
+		if !matchesAnyObstacleRule(test) {
 			problem := fmt.Sprintf("in capacity.obstacles, rule is never %q; it is one of: %s", test.Literal, joinRules(whatif.ObstacleRules()))
 			if slices.ContainsFunc(noRoomRules(b), test.Passes) {
 				problem += ". Pods that lack room are in capacity.waiting"
@@ -112,7 +112,7 @@ func findUnknownName(test condition.TextTest, b *whatif.Baseline, events []whati
 	case "whatif.NoRoomReason.rule":
 		if rules := noRoomRules(b); !slices.ContainsFunc(rules, test.Passes) {
 			problem := fmt.Sprintf("in capacity.waiting, rule is never %q; it is one of: %s", test.Literal, strings.Join(rules, ", "))
-			if isObstacleRule(test) {
+			if matchesAnyObstacleRule(test) {
 				problem += ". Pods that more nodes would not help are in capacity.obstacles"
 			}
 			return problem
@@ -125,8 +125,8 @@ func findUnknownName(test condition.TextTest, b *whatif.Baseline, events []whati
 	return ""
 }
 
-// isObstacleRule reports whether a rule in capacity.obstacles can pass the test.
-func isObstacleRule(test condition.TextTest) bool {
+// matchesAnyObstacleRule reports whether a string comparison in the user's requirement is true of any rule that capacity.obstacles can list.
+func matchesAnyObstacleRule(test condition.TextTest) bool {
 	return slices.ContainsFunc(whatif.ObstacleRules(), func(rule whatif.Rule) bool { return test.Passes(string(rule)) })
 }
 

@@ -234,7 +234,7 @@ func (s *statefulSetSync) recordFailedCreate(pod string, err error) {
 		"%s Pod %s in StatefulSet %s failed error: %v", s.eventVerb("Create"), pod, s.set.Name, err), nil)
 }
 
-// eventVerb returns verb as the release capitalizes it at the start of an Event about a pod or a claim.
+// eventVerb returns the first word of an Event about a pod or a claim: "Create" or "create", depending on the Kubernetes version.
 func (s *statefulSetSync) eventVerb(verb string) string {
 	if s.release.StatefulSetLowercaseEvents {
 		return strings.ToLower(verb)
