@@ -194,10 +194,11 @@ func (d *Dump) commonLabels(pod *corev1.Pod, owner types.UID) map[string]string 
 }
 
 // podTemplateOf reconstructs the template from which a pod was created, without the node name, and the priority fields,
-// readiness gates and selector requirements that the API server adds.
+// readiness gates and selector requirements that the API server adds. The ephemeral containers of kubectl debug are left out, too.
 func podTemplateOf(pod *corev1.Pod, labels map[string]string) corev1.PodTemplateSpec {
 	spec := pod.Spec.DeepCopy()
 	spec.NodeName = ""
+	spec.EphemeralContainers = nil
 	spec.ReadinessGates = nil
 	spec.Priority = nil
 	spec.PreemptionPolicy = nil

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"ksim/sim/api"
@@ -120,4 +121,10 @@ func TestAPriorityClassThatTheTemplateLacksIsNotLostSilently(t *testing.T) {
 	d = mustRead(t, set, pod, `{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: gold}, value: 7}`)
 	assert.Empty(t, d.defaultPriorityClass())
 	assert.Contains(t, strings.Join(d.NotModelled, "\n"), "a priority class that their template lacks (shop/web)")
+}
+
+func TestASynthesizedTemplateHasNoEphemeralContainers(t *testing.T) {
+	d := mustRead(t, podYAML("ReplicaSet", "web", "web-x", "nodeName: m, ephemeralContainers: [{name: debugger, image: busybox}]"))
+	set := d.objectStore.find(api.ReplicaSets, "shop", "web").(*appsv1.ReplicaSet)
+	assert.Empty(t, set.Spec.Template.Spec.EphemeralContainers, "the API server would refuse the replacement")
 }
