@@ -11,7 +11,7 @@ import (
 // WorstPlacement is the "worstPlacement" section, which makes the scheduler break ties towards machines that will fail.
 type WorstPlacement struct {
 	For   []string `yaml:"for" must:"be there" doc:"the machines that will fail: names, or zone/NAME"`
-	Only  []string `yaml:"only" doc:"only the pods of these controllers, such as replicaset/default/web-5d9c7b; default: all"`
+	Only  []string `yaml:"only" doc:"only these controllers or pods, such as replicaset/default/web-5d9c7b or pod/default/db-1; default: all"`
 	Drain bool     `yaml:"drain" doc:"the machines will be drained, so the pods of Jobs avoid them"`
 }
 

@@ -90,6 +90,40 @@ func TestWorkloadsThatDoNotFitOnTheLostNodeTogetherGetRunsOfTheirOwn(t *testing.
 	assert.Len(t, result.Reruns, 2)
 }
 
+// withNeed makes the workload of a manifest from deploymentManifest depend on another workload or a Service.
+func withNeed(manifest, needed string) string {
+	return strings.Replace(manifest, "metadata: {", "metadata: {annotations: {ksim.dev/needs: "+needed+"}, ", 1)
+}
+
+func downSeconds(result *whatif.DisruptionResult, workload string) float64 {
+	for _, w := range result.Workloads {
+		if w.Name == workload {
+			return w.Down
+		}
+	}
+	return 0
+}
+
+func TestLossHitsTheNeededPodOfAStatefulSet(t *testing.T) {
+	database := strings.Replace(deploymentManifest("db", 3, "1", ""), "Deployment", "StatefulSet", 1)
+	const service = `---
+{apiVersion: v1, kind: Service, metadata: {name: primary}, spec: {selector: {statefulset.kubernetes.io/pod-name: db-2}, ports: [{port: 80}]}}
+`
+	c := copyOfText(t, "3x2", database+service+withNeed(deploymentManifest("web", 2, "1", ""), "primary"))
+	for _, target := range []string{"zone/a", "node/worker-c1"} {
+		result, _ := simulateLoss(t, c, target)
+		assert.Positive(t, downSeconds(result, "deployment/default/web"), target)
+	}
+}
+
+func TestARerunDoesNotHideTheOutageOfADependency(t *testing.T) {
+	for _, web := range []string{"aaa", "zzz"} {
+		c := copyOfText(t, "", fourCoreNodes()+deploymentManifest("db", 1, "3", "")+withNeed(deploymentManifest(web, 2, "3", ""), "db"))
+		result, _ := simulateLoss(t, c, "node/n-b")
+		assert.Positive(t, downSeconds(result, "deployment/default/"+web), web)
+	}
+}
+
 func TestRolloutEndsOnTheLostNodeAlthoughTheOldPodRepelsTheNewOne(t *testing.T) {
 	const alone = "affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: " +
 		"[{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: web}}}]}},"

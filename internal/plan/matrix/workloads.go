@@ -116,9 +116,9 @@ func (r FailureRun) observeWorkloads(run *runner.ScenarioRun, o *Observation) (*
 		}
 	}
 	o.Assumed = baseline.Assumed
-	o.CrowdedOut = run.WorstPlacement.HasCrowdedOutPods()
 
 	tracker := whatif.NewTracker(run, baseline)
+	o.CrowdedOut = run.WorstPlacement.HasCrowdedOutPods() || tracker.NeedsRerun()
 	follow := func(until func() bool) error {
 		for !run.Ended() && !until() {
 			if err := run.Step(); err != nil {

@@ -37,6 +37,8 @@ func (c *DisruptionResult) RunOf(workload string) string {
 type crowdedOutController struct {
 	name     string // as returned by scheduler.ControllerName
 	workload string
+	// isNeededPod is set if name is a single pod of a StatefulSet instead. workload is then a workload that depends on that pod.
+	isNeededPod bool
 }
 
 // findCrowdedOut returns the controllers whose pods are on safe nodes only because other new pods have filled the nodes that will fail.
@@ -57,6 +59,31 @@ func (t *Tracker) findCrowdedOut() []crowdedOutController {
 	}
 	return found
 }
+
+// findSparedNeededPods returns the pods in Need.Pods that are on safe nodes, perhaps only because another pod of their StatefulSet was
+// scheduled first.
+func (t *Tracker) findSparedNeededPods() []crowdedOutController {
+	placement := t.run.WorstPlacement
+	if placement == nil {
+		return nil
+	}
+	pods := t.livePods()
+	var found []crowdedOutController
+	for _, w := range t.workloads {
+		for _, need := range w.Needs {
+			for _, name := range need.Pods {
+				i := slices.IndexFunc(pods, func(pod *corev1.Pod) bool { return nameOfObject(pod) == name })
+				if i >= 0 && placement.IsSparedBySibling(pods[i], pods) {
+					found = append(found, crowdedOutController{name: name, workload: w.Name, isNeededPod: true})
+				}
+			}
+		}
+	}
+	return found
+}
+
+// NeedsRerun reports whether another placement of the new pods may be worse for some workload; see Rerun.
+func (t *Tracker) NeedsRerun() bool { return len(t.crowdedOut) > 0 }
 
 // rerunCrowdedOut repeats a disruption until each workload has had its worst-case pod placement (see Rerun), and merges the outcomes into
 // result. simulate performs one run.
@@ -86,7 +113,7 @@ func (e Disruption) rerunCrowdedOut(result *DisruptionResult, simulate func(Disr
 func joinControllerNames(controllers []crowdedOutController) string {
 	var names []string
 	for _, controller := range controllers {
-		names = append(names, controller.name)
+		names = appendMissing(names, controller.name)
 	}
 	return strings.Join(names, ",")
 }
@@ -96,43 +123,63 @@ func withoutControllers(all, others []crowdedOutController) []crowdedOutControll
 }
 
 // merge replaces the results of some workloads in c with those from again, a rerun of the same disruption. These are the workloads of
-// the controllers in placed, which got their worst-case placement in the rerun, and the workloads that lost a dependency in the rerun
-// and were down for longer than in c.
+// the controllers in placed, which got their worst-case placement in the rerun. An outage that a dependency causes does not depend on the
+// workload's own placement, so it counts if it is the longer one, whichever run has shown it.
 func (c *DisruptionResult) merge(again *DisruptionResult, placed []crowdedOutController, placeOnly string) {
 	var taken []string
 	for _, controller := range placed {
-		taken = appendMissing(taken, controller.workload)
-	}
-	downSoFar := map[string]float64{}
-	for _, w := range c.Workloads {
-		downSoFar[w.Name] = w.DownAtWorst()
-	}
-	for _, w := range again.Workloads {
-		if len(w.Needs) > 0 && w.DownAtWorst() > downSoFar[w.Name] {
-			taken = appendMissing(taken, w.Name)
+		if !controller.isNeededPod {
+			taken = appendMissing(taken, controller.workload)
 		}
 	}
-	rest := c.Without(taken)
-	c.Workloads = rest.Workloads
-	c.BlockedDrains = rest.BlockedDrains
-	c.StillTerminating = rest.StillTerminating
+	c.takeDrainResults(again, taken)
+
+	kept := c.worseThroughDependency(again)
+	taken = slices.DeleteFunc(taken, func(name string) bool { return slices.Contains(kept, name) })
+	taken = appendMissing(taken, again.worseThroughDependency(c)...)
+	if len(taken) == 0 {
+		return
+	}
+	c.Workloads = c.Without(taken).Workloads
 	for _, w := range again.Workloads {
 		if slices.Contains(taken, w.Name) {
 			c.Workloads = append(c.Workloads, w)
 		}
 	}
+	SortWorkloadsWorstFirst(c.Workloads)
+	c.Reruns = append(c.Reruns, Rerun{Workloads: taken, PlaceOnly: placeOnly})
+}
+
+// takeDrainResults replaces the blocked drains and the unfinished evictions of the named workloads with those from again.
+func (c *DisruptionResult) takeDrainResults(again *DisruptionResult, workloads []string) {
+	rest := c.Without(workloads)
+	c.BlockedDrains = rest.BlockedDrains
+	c.StillTerminating = rest.StillTerminating
 	for _, blocked := range again.BlockedDrains {
-		if slices.Contains(taken, blocked.Workload) {
+		if slices.Contains(workloads, blocked.Workload) {
 			c.BlockedDrains = append(c.BlockedDrains, blocked)
 		}
 	}
 	for _, unfinished := range again.StillTerminating {
-		if slices.Contains(taken, unfinished.Workload) {
+		if slices.Contains(workloads, unfinished.Workload) {
 			c.StillTerminating = append(c.StillTerminating, unfinished)
 		}
 	}
-	SortWorkloadsWorstFirst(c.Workloads)
-	c.Reruns = append(c.Reruns, Rerun{Workloads: taken, PlaceOnly: placeOnly})
+}
+
+// worseThroughDependency returns the workloads that lose a dependency in c, and are down for longer than in other.
+func (c *DisruptionResult) worseThroughDependency(other *DisruptionResult) []string {
+	downInOther := map[string]float64{}
+	for _, w := range other.Workloads {
+		downInOther[w.Name] = w.DownAtWorst()
+	}
+	var names []string
+	for _, w := range c.Workloads {
+		if len(w.Needs) > 0 && w.DownAtWorst() > downInOther[w.Name] {
+			names = append(names, w.Name)
+		}
+	}
+	return names
 }
 
 // assumedPlacement returns sentences for the report that explain how the new pods from the manifests are assigned to nodes. It returns

@@ -84,7 +84,7 @@ func NewTracker(r *runner.ScenarioRun, b *Baseline) *Tracker {
 		w.expected = w.wantedAtStart
 		w.lowest = w.wantedAtStart
 	}
-	t.crowdedOut = t.findCrowdedOut()
+	t.crowdedOut = slices.Concat(t.findCrowdedOut(), t.findSparedNeededPods())
 	t.updateStates()
 	if cluster := r.Scenario.Spec; cluster.LoadBalancer == nil {
 		t.controlPlane.endpointMachine = cluster.FirstControlPlane()

@@ -21,7 +21,8 @@ import (
 // workload its placement, although not necessarily all of them at once.
 //
 // If other new pods have taken the room that a pod needed for this, IsCrowdedOut reports it. Another run, with the pod's
-// controller listed in only, then gives it that room.
+// controller listed in only, then gives it that room. In the same way, only can name one pod of a StatefulSet, whose other pods then
+// leave the failing nodes to it.
 type WorstPlacement struct {
 	// IsForDrain is set if the failing nodes will be drained instead of lost.
 	IsForDrain bool
@@ -37,11 +38,13 @@ type WorstPlacement struct {
 // newPod is a pod that was scheduled under a WorstPlacement.
 type newPod struct {
 	uid        types.UID
+	name       string // as returned by podName
 	controller string
 }
 
 // NewWorstPlacement returns the worst placement for a failure of the named nodes. If only is not empty, it applies only to
-// the pods of these controllers, named as by ControllerName, and all other pods avoid the failing nodes.
+// the pods of these controllers, named as by ControllerName, or to these pods, named as pod/NAMESPACE/NAME. All other pods avoid the
+// failing nodes.
 func NewWorstPlacement(failingNodes, only []string) *WorstPlacement {
 	w := &WorstPlacement{failingNodes: map[string]bool{}, only: only, isNewPod: map[types.UID]bool{},
 		crowdedOut: map[types.UID]bool{}}
@@ -56,8 +59,8 @@ func (w *WorstPlacement) End() { w.ended = true }
 
 // UnmatchedControllers returns the entries of only for which no pod has been scheduled under the worst placement.
 func (w *WorstPlacement) UnmatchedControllers() []string {
-	return slices.DeleteFunc(slices.Clone(w.only), func(controller string) bool {
-		return slices.ContainsFunc(w.newPods, func(pod newPod) bool { return pod.controller == controller })
+	return slices.DeleteFunc(slices.Clone(w.only), func(entry string) bool {
+		return slices.ContainsFunc(w.newPods, func(pod newPod) bool { return pod.controller == entry || pod.name == entry })
 	})
 }
 
@@ -70,6 +73,18 @@ func (w *WorstPlacement) Keeps(pod *corev1.Pod) bool {
 // IsCrowdedOut reports whether other new pods kept a pod from a failing node, or from every node.
 func (w *WorstPlacement) IsCrowdedOut(pod *corev1.Pod) bool { return w.crowdedOut[pod.UID] }
 
+// IsSparedBySibling reports whether a new pod is on a safe node, while a pod of its controller has got a failing node or was crowded out
+// of one. A real scheduler might have placed them the other way around. all holds the pods of the cluster.
+func (w *WorstPlacement) IsSparedBySibling(pod *corev1.Pod, all []*corev1.Pod) bool {
+	if !w.isNewPod[pod.UID] || w.failingNodes[pod.Spec.NodeName] {
+		return false
+	}
+	return slices.ContainsFunc(all, func(other *corev1.Pod) bool {
+		couldFail := w.isNewPod[other.UID] && w.failingNodes[other.Spec.NodeName] || w.IsCrowdedOut(other)
+		return couldFail && ControllerName(other) == ControllerName(pod)
+	})
+}
+
 // HasCrowdedOutPods reports whether IsCrowdedOut is true for any pod, including pods that have been deleted since.
 func (w *WorstPlacement) HasCrowdedOutPods() bool { return len(w.crowdedOut) > 0 }
 
@@ -79,7 +94,23 @@ func ControllerName(pod *corev1.Pod) string {
 	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil {
 		return strings.ToLower(owner.Kind) + "/" + pod.Namespace + "/" + owner.Name
 	}
-	return "pod/" + pod.Namespace + "/" + pod.Name
+	return podName(pod)
+}
+
+func podName(pod *corev1.Pod) string { return "pod/" + pod.Namespace + "/" + pod.Name }
+
+// appliesTo reports whether a pod is to get a failing node if it can.
+func (w *WorstPlacement) appliesTo(pod *corev1.Pod) bool {
+	return len(w.only) == 0 || slices.Contains(w.only, ControllerName(pod)) || slices.Contains(w.only, podName(pod))
+}
+
+// namesPodOf reports whether only names a single pod of the given controller, which must then be a StatefulSet.
+func (w *WorstPlacement) namesPodOf(controller string) bool {
+	set, isStatefulSet := strings.CutPrefix(controller, "statefulset/")
+	return isStatefulSet && slices.ContainsFunc(w.only, func(entry string) bool {
+		ordinal, found := strings.CutPrefix(entry, "pod/"+set+"-")
+		return found && strings.Trim(ordinal, "0123456789") == ""
+	})
 }
 
 // worstNode returns the node for a pod under the worst placement. It returns nil if the pod is to be scheduled as usual,
@@ -92,13 +123,13 @@ func (s *Scheduler) worstNode(pod *fwk.PodInfo) *fwk.NodeInfo {
 	controller := ControllerName(pod.Pod)
 	if !w.isNewPod[pod.Pod.UID] {
 		w.isNewPod[pod.Pod.UID] = true
-		w.newPods = append(w.newPods, newPod{uid: pod.Pod.UID, controller: controller})
+		w.newPods = append(w.newPods, newPod{uid: pod.Pod.UID, name: podName(pod.Pod), controller: controller})
 	}
 	if strings.HasPrefix(controller, "daemonset/") { // such a pod is made for one node
 		return nil
 	}
 	actual := s.rankNodes(pod)
-	if w.IsForDrain && avoidsDrainedNodes(pod.Pod) || len(w.only) > 0 && !slices.Contains(w.only, controller) {
+	if w.IsForDrain && avoidsDrainedNodes(pod.Pod) || !w.appliesTo(pod.Pod) && !w.namesPodOf(controller) {
 		return cmp.Or(actual.first(w.survives), actual.first(w.fails))
 	}
 	var ifFirst rankedNodes
@@ -107,6 +138,9 @@ func (s *Scheduler) worstNode(pod *fwk.PodInfo) *fwk.NodeInfo {
 	possible := ifFirst.best()
 	if len(pod.PreferredAffinity) > 0 { // such a pod follows other pods, so arriving after them may be worse
 		possible = append(possible, actual.best()...)
+	}
+	if !w.appliesTo(pod.Pod) {
+		return w.chooseSafest(possible, actual)
 	}
 	node := w.choose(possible, actual)
 	couldFail := possible.first(w.fails) != nil
@@ -131,6 +165,24 @@ func (w *WorstPlacement) choose(possible, actual rankedNodes) *fwk.NodeInfo {
 	// Always try the same failing node first, to concentrate the pods on it: the nodes of a zone are not all evicted at once.
 	failing := possible.first(func(node *fwk.NodeInfo) bool { return w.fails(node) && actual.contains(node) })
 	return cmp.Or(failing, actual.first(possible.contains), actual.best().first(w.fails), actual.first(w.survives))
+}
+
+// chooseSafest is the opposite of choose. It also avoids the zones of the failing nodes, because spreading would keep the next pod of the
+// same controller out of them.
+func (w *WorstPlacement) chooseSafest(possible, actual rankedNodes) *fwk.NodeInfo {
+	zoneOf := func(node *fwk.NodeInfo) string { return node.Node().Labels[corev1.LabelTopologyZone] }
+	failingZones := map[string]bool{}
+	for _, n := range actual {
+		if w.fails(n.node) {
+			failingZones[zoneOf(n.node)] = true
+		}
+	}
+	candidates := slices.DeleteFunc(slices.Clone(possible), func(n rankedNode) bool { return !actual.contains(n.node) })
+	if len(candidates) == 0 {
+		candidates = actual.best()
+	}
+	inOtherZone := candidates.first(func(node *fwk.NodeInfo) bool { return !failingZones[zoneOf(node)] })
+	return cmp.Or(inOtherZone, candidates.first(w.survives), candidates.first(w.fails))
 }
 
 func (w *WorstPlacement) fails(node *fwk.NodeInfo) bool { return w.failingNodes[node.Name()] }
