@@ -175,13 +175,17 @@ func (r *runner) runStatement(stmt *syntax.Stmt, io program.Streams) {
 	r.statusIsSettled = true
 }
 
-// runsInChildProcess reports whether real bash forks for a command: it is a subshell, or calls neither a function nor a builtin.
+// runsInChildProcess reports whether real bash is certain to fork for a command: it is a subshell, or calls neither a function nor a builtin.
 func (r *runner) runsInChildProcess(cmd syntax.Command) bool {
 	switch cmd := cmd.(type) {
 	case *syntax.Subshell:
 		return true
 	case *syntax.CallExpr:
-		return len(cmd.Args) > 0 && r.functions[cmd.Args[0].Lit()] == nil && !isBuiltinOfRealBash(cmd.Args[0].Lit())
+		if len(cmd.Args) == 0 {
+			return false
+		}
+		name := cmd.Args[0].Lit() // "" if the name has yet to be expanded
+		return name != "" && r.functions[name] == nil && !isBuiltinOfRealBash(name)
 	}
 	return false
 }

@@ -117,22 +117,30 @@ func (r *runner) matchRegexp(text, expr string) (bool, string) {
 	return found != nil, ""
 }
 
-// splitArrayElement splits an operand of unset or test -v, such as a[$i], and expands its subscript. A subscript that cannot be expanded is
-// returned as it is.
+// splitArrayElement splits an operand of unset or test -v, such as a[$i], and expands its subscript. A subscript is returned as it is if it
+// cannot be expanded, or if it is a key of the array, which means that it has been expanded already.
 func (r *runner) splitArrayElement(operand string) (name, subscript string, isElement bool) {
 	name, subscript, isElement = strings.Cut(strings.TrimSuffix(operand, "]"), "[")
-	if !strings.ContainsAny(subscript, `$"'`) || checkNesting(subscript) != nil {
+	if _, isKey := r.Vars[name].Map[subscript]; isKey || !strings.ContainsAny(subscript, `$"'`) || checkNesting(subscript) != nil {
 		return name, subscript, isElement
 	}
+	var expanded strings.Builder
+	var end uint // of the previous word
 	for word, err := range syntax.NewParser().WordsSeq(strings.NewReader(subscript)) {
-		if err != nil || int(word.End().Offset()) < len(subscript) {
-			break
+		if err != nil {
+			return name, subscript, isElement
 		}
-		if expanded, err := r.literalText(word, program.Streams{Stdout: io.Discard, Stderr: io.Discard}); err == nil {
-			return name, expanded, isElement
+		text, err := r.literalText(word, program.Streams{Stdout: io.Discard, Stderr: io.Discard})
+		if err != nil {
+			return name, subscript, isElement
 		}
+		if word.Pos().Offset() > end {
+			expanded.WriteString(subscript[end:word.Pos().Offset()])
+		}
+		expanded.WriteString(text)
+		end = word.End().Offset()
 	}
-	return name, subscript, isElement
+	return name, expanded.String(), isElement
 }
 
 // isSet implements the test -v, whose operand is a variable or an array element such as a[1].
