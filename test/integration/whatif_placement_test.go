@@ -104,16 +104,59 @@ func downSeconds(result *whatif.DisruptionResult, workload string) float64 {
 	return 0
 }
 
-func TestLossHitsTheNeededPodOfAStatefulSet(t *testing.T) {
-	database := strings.Replace(deploymentManifest("db", 3, "1", ""), "Deployment", "StatefulSet", 1)
-	const service = `---
-{apiVersion: v1, kind: Service, metadata: {name: primary}, spec: {selector: {statefulset.kubernetes.io/pod-name: db-2}, ports: [{port: 80}]}}
-`
-	c := copyOfText(t, "3x2", database+service+withNeed(deploymentManifest("web", 2, "1", ""), "primary"))
-	for _, target := range []string{"zone/a", "node/worker-c1"} {
-		result, _ := simulateLoss(t, c, target)
-		assert.Positive(t, downSeconds(result, "deployment/default/web"), target)
+// webThatNeedsPod returns a StatefulSet db, and a Deployment web that depends on the set's last pod. podSpec is that of db.
+func webThatNeedsPod(replicas int, podSpec string) string {
+	database := strings.Replace(deploymentManifest("db", replicas, "2", podSpec), "Deployment", "StatefulSet", 1)
+	return database + webThatNeedsService(fmt.Sprint("statefulset.kubernetes.io/pod-name: db-", replicas-1))
+}
+
+func webThatNeedsService(selector string) string {
+	service := "---\n{apiVersion: v1, kind: Service, metadata: {name: backend}, spec: {selector: {" + selector + "}, ports: [{port: 80}]}}\n"
+	return service + withNeed(deploymentManifest("web", 2, "100m", ""), "backend")
+}
+
+func TestLossHitsThePodsThatAWorkloadNeeds(t *testing.T) {
+	affinity := func(topologyKey, app string) string {
+		return "affinity: {podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: " +
+			"[{topologyKey: " + topologyKey + ", labelSelector: {matchLabels: {app: " + app + "}}}]}},"
 	}
+	backend := func(name string) string {
+		return strings.Replace(deploymentManifest(name, 1, "15", ""), "{labels: {", "{labels: {tier: back, ", 1)
+	}
+	for name, manifests := range map[string]string{
+		"the last pod of a StatefulSet": webThatNeedsPod(3, ""),
+		"a set that stays in one zone":  webThatNeedsPod(2, affinity("topology.kubernetes.io/zone", "db")),
+		"a set that follows a cache":    deploymentManifest("cache", 3, "1", "") + webThatNeedsPod(2, affinity("kubernetes.io/hostname", "cache")),
+		"a Service of two workloads":    deploymentManifest("a", 1, "15", "") + backend("blue") + backend("green") + webThatNeedsService("tier: back"),
+	} {
+		result, _ := simulateLoss(t, copyOfText(t, "3x2", manifests), "node/worker-a1")
+		assert.Positive(t, downSeconds(result, "deployment/default/web"), name)
+	}
+}
+
+func TestARerunInventsNoOutageForOtherWorkloads(t *testing.T) {
+	others := deploymentManifest("a", 2, "14", "") + deploymentManifest("cache", 2, "5", "") +
+		withNeed(deploymentManifest("front", 2, "100m", ""), "cache")
+	result, _ := simulateLoss(t, copyOfText(t, "2x1", others+webThatNeedsPod(2, "")), "zone/a")
+	require.Len(t, result.Reruns, 1)
+	assert.Zero(t, downSeconds(result, "deployment/default/front"))
+	result.Reruns[0].Run = "rerun"
+	assert.Equal(t, "rerun", result.WorstRun(), "only the rerun shows the outage of web")
+}
+
+func TestABlockedDrainNamesItsOwnRun(t *testing.T) {
+	const web = "deployment/default/web"
+	const budget = `---
+{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web}, spec: {maxUnavailable: 0, selector: {matchLabels: {app: web}}}}
+`
+	c := copyOfText(t, "3x2", deploymentManifest("db", 1, "20", "")+withNeed(deploymentManifest("web", 2, "20", ""), "db")+budget)
+	result, err := whatif.Simulate(c, completeBaseline(t, c, time.Minute), whatif.Disruption{Action: "drain", Target: "node/worker-a1"}, time.Minute, nil)
+	require.NoError(t, err)
+	require.Len(t, result.Reruns, 1)
+	result.Run = "first run"
+	result.Reruns[0].Run = "rerun"
+	assert.Equal(t, "first run", result.RunOf(web), "there, db is evicted")
+	assert.Equal(t, "rerun", result.DrainRunOf(web))
 }
 
 func TestARerunDoesNotHideTheOutageOfADependency(t *testing.T) {

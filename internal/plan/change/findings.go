@@ -174,6 +174,9 @@ func (c *checker) caseFindings(found []regression) []Finding {
 		culprit := c.blameRegression(r, found)
 		f := Finding{Rule: r.rule, Workload: r.workload, Message: c.describe(r) + culprit.hint + ".", Location: culprit.location,
 			Command: r.worstCase().RunOf(r.workload)}
+		if r.rule == BlockedDrain {
+			f.Command = r.worstCase().DrainRunOf(r.workload)
+		}
 		for _, e := range r.disruptions() {
 			f.Cases = append(f.Cases, e.Action+"="+e.Target)
 		}

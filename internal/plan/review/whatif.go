@@ -96,7 +96,7 @@ func (p *whatifPage) addCluster() {
 	p.addCoverageCaveats(r.Automation)
 	p.addMatrixOfCluster()
 	for _, c := range r.Cases {
-		p.Runs = append(p.Runs, replay{Case: describeCase(c), Results: summarizeCase(&r.Baseline, c), Command: c.Run})
+		p.Runs = append(p.Runs, replay{Case: describeCase(c), Results: summarizeCase(&r.Baseline, c), Command: c.WorstRun()})
 	}
 }
 

@@ -127,15 +127,16 @@ func impactOnWorkload(name string) impactFunc {
 		if i := slices.IndexFunc(c.Workloads, func(w whatif.DegradedWorkload) bool { return w.Name == name }); i >= 0 {
 			found = impactOfDegradation(&c.Workloads[i])
 		}
+		found.caseResult, found.command = c, c.RunOf(name)
 		if i := slices.IndexFunc(c.BlockedDrains, func(b whatif.BlockedEviction) bool { return b.Workload == name }); i >= 0 {
 			blocked := c.BlockedDrains[i]
 			if found.severity.rank() < severityMajor.rank() {
 				found.severity = severityMajor
+				found.command = c.DrainRunOf(name)
 			}
 			found.lines = append(found.lines, "blocks the drain")
 			found.results = append(found.results, fmt.Sprintf("The PodDisruptionBudget %s blocks the drain: %s.", blocked.PDBName, blocked.Why))
 		}
-		found.caseResult, found.command = c, c.RunOf(name)
 		return found
 	}
 }

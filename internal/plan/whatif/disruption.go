@@ -51,7 +51,7 @@ type DisruptionResult struct {
 	Run       string          `json:"run"` // the command that reproduces the case
 	Reruns    []Rerun         `json:"reruns,omitempty"`
 
-	crowdedOut []crowdedOutController
+	untriedPlacements []untriedPlacement
 }
 
 // DegradedWorkload describes a workload that had fewer ready pods than in the baseline, or was down.
@@ -255,7 +255,7 @@ func (t *Tracker) result(d *dump.Dump, e Disruption) (*DisruptionResult, error) 
 	r := t.run
 	c := &DisruptionResult{Workloads: t.DegradedWorkloads(), BlockedDrains: []BlockedEviction{}, StillTerminating: []UnfinishedEviction{},
 		UnexpectedlyNotReadyPods: t.baseline.NotReadyPods}
-	c.crowdedOut = t.crowdedOut
+	c.untriedPlacements = t.untriedPlacements
 	c.API = roundedSeconds(t.controlPlane.withoutAPI)
 	c.Quorum = roundedSeconds(t.controlPlane.withoutQuorum)
 	c.APIStillDown = t.controlPlane.apiLost

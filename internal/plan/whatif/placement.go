@@ -17,9 +17,10 @@ import (
 // pods gather on the nodes that will fail. Once those nodes are full, the remaining workloads are "crowded out" to safe nodes, and
 // would wrongly appear to be unaffected.
 type Rerun struct {
-	Workloads []string `json:"workloads"` // the workloads whose results come from this run
-	PlaceOnly string   `json:"placeOnly"` // the value of the scenario parameter placeOnly
-	Run       string   `json:"run"`       // the command that reproduces it
+	Workloads []string `json:"workloads"`        // the workloads whose results come from this run
+	Drains    []string `json:"drains,omitempty"` // the workloads whose effect on a drain comes from this run
+	PlaceOnly string   `json:"placeOnly"`        // the value of the scenario parameter placeOnly
+	Run       string   `json:"run"`              // the command that reproduces it
 }
 
 // RunOf returns the command that shows what the disruption does to a workload.
@@ -32,70 +33,131 @@ func (c *DisruptionResult) RunOf(workload string) string {
 	return c.Run
 }
 
-// crowdedOutController is a controller whose pods did not get their worst-case placement, because other new pods had already filled the
-// nodes that will fail.
-type crowdedOutController struct {
-	name     string // as returned by scheduler.ControllerName
-	workload string
-	// isNeededPod is set if name is a single pod of a StatefulSet instead. workload is then a workload that depends on that pod.
-	isNeededPod bool
+// DrainRunOf returns the command that shows how a workload blocks or delays the drain.
+func (c *DisruptionResult) DrainRunOf(workload string) string {
+	for _, rerun := range slices.Backward(c.Reruns) {
+		if slices.Contains(rerun.Drains, workload) {
+			return rerun.Run
+		}
+	}
+	return c.Run
+}
+
+// WorstRun returns the command that shows the disruption's worst effect: an outage, or else a blocked drain, or else missing pods.
+func (c *DisruptionResult) WorstRun() string {
+	hasOutage := len(c.Workloads) > 0 && c.Workloads[0].Down > 0
+	switch {
+	case len(c.BlockedDrains) > 0 && !hasOutage:
+		return c.DrainRunOf(c.BlockedDrains[0].Workload)
+	case len(c.Workloads) > 0:
+		return c.RunOf(c.Workloads[0].Name)
+	}
+	return c.Run
+}
+
+// untriedPlacement is a placement of new pods that may be worse for a workload than the one that a run has had.
+type untriedPlacement struct {
+	placeOnly string // the controllers and pods that are to get the failing nodes, separated by commas
+	workload  string
+	// isOfDependency is set if placeOnly names what the workload depends on, and not its own controller.
+	isOfDependency bool
 }
 
 // findCrowdedOut returns the controllers whose pods are on safe nodes only because other new pods have filled the nodes that will fail.
-func (t *Tracker) findCrowdedOut() []crowdedOutController {
+func (t *Tracker) findCrowdedOut() []untriedPlacement {
 	placement := t.run.WorstPlacement
 	if placement == nil || !placement.HasCrowdedOutPods() {
 		return nil
 	}
-	var found []crowdedOutController
+	var found []untriedPlacement
 	for _, pod := range listObjects[*corev1.Pod](t.clusterState, api.Pods) {
 		w := t.byPart[t.controllerOf(pod)]
 		if w == nil || pod.DeletionTimestamp != nil || !placement.IsCrowdedOut(pod) {
 			continue
 		}
-		if controller := (crowdedOutController{name: scheduler.ControllerName(pod), workload: w.Name}); !slices.Contains(found, controller) {
+		if controller := (untriedPlacement{placeOnly: scheduler.ControllerName(pod), workload: w.Name}); !slices.Contains(found, controller) {
 			found = append(found, controller)
 		}
 	}
 	return found
 }
 
-// findSparedNeededPods returns the pods in Need.Pods that are on safe nodes, perhaps only because another pod of their StatefulSet was
-// scheduled first.
-func (t *Tracker) findSparedNeededPods() []crowdedOutController {
-	placement := t.run.WorstPlacement
-	if placement == nil {
+// findSparedDependencies returns the placements that may take down a dependency which is safe in this run.
+func (t *Tracker) findSparedDependencies() []untriedPlacement {
+	if t.run.WorstPlacement == nil {
 		return nil
 	}
 	pods := t.livePods()
-	var found []crowdedOutController
+	var found []untriedPlacement
 	for _, w := range t.workloads {
 		for _, need := range w.Needs {
-			for _, name := range need.Pods {
-				i := slices.IndexFunc(pods, func(pod *corev1.Pod) bool { return nameOfObject(pod) == name })
-				if i >= 0 && placement.IsSparedBySibling(pods[i], pods) {
-					found = append(found, crowdedOutController{name: name, workload: w.Name, isNeededPod: true})
-				}
+			names := t.sparedPods(need, pods)
+			if len(need.Pods) == 0 {
+				names = t.sparedProviders(need, pods)
+			}
+			if len(names) > 0 {
+				slices.Sort(names)
+				found = append(found, untriedPlacement{placeOnly: strings.Join(names, ","), workload: w.Name, isOfDependency: true})
 			}
 		}
 	}
 	return found
 }
 
+// sparedPods returns the new pods in need.Pods and the controllers that they follow. It returns nil unless one of these pods may be on
+// a safe node only because another pod of its StatefulSet was scheduled first.
+func (t *Tracker) sparedPods(need Need, pods []*corev1.Pod) []string {
+	placement := t.run.WorstPlacement
+	var names []string
+	isSpared := false
+	for _, name := range need.Pods {
+		i := slices.IndexFunc(pods, func(pod *corev1.Pod) bool { return nameOfObject(pod) == name })
+		if i >= 0 && placement.IsNew(pods[i]) {
+			names = appendMissing(append(names, name), placement.ControllersFollowedBy(pods[i], pods)...)
+			isSpared = isSpared || placement.IsSparedBySibling(pods[i], pods)
+		}
+	}
+	if !isSpared {
+		return nil
+	}
+	return names
+}
+
+// sparedProviders returns the controllers of the new pods behind a Service that selects several workloads, which is down only if all
+// of them are. It returns nil unless one of these pods was crowded out.
+func (t *Tracker) sparedProviders(need Need, pods []*corev1.Pod) []string {
+	placement := t.run.WorstPlacement
+	if len(need.AnyOf) < 2 {
+		return nil
+	}
+	var names []string
+	isSpared := false
+	for _, pod := range pods {
+		if placement.IsNew(pod) && slices.Contains(need.AnyOf, t.workloadOf(pod)) {
+			names = appendMissing(names, scheduler.ControllerName(pod))
+			isSpared = isSpared || placement.IsCrowdedOut(pod)
+		}
+	}
+	if !isSpared {
+		return nil
+	}
+	return names
+}
+
 // NeedsRerun reports whether another placement of the new pods may be worse for some workload; see Rerun.
-func (t *Tracker) NeedsRerun() bool { return len(t.crowdedOut) > 0 }
+func (t *Tracker) NeedsRerun() bool { return len(t.untriedPlacements) > 0 }
 
 // rerunCrowdedOut repeats a disruption until each workload has had its worst-case pod placement (see Rerun), and merges the outcomes into
 // result. simulate performs one run.
 func (e Disruption) rerunCrowdedOut(result *DisruptionResult, simulate func(Disruption) (*DisruptionResult, error)) error {
-	waiting := result.crowdedOut
+	waiting := result.untriedPlacements
 	for batch := waiting; len(batch) > 0; {
-		e.PlaceOnly = joinControllerNames(batch)
+		e.PlaceOnly = joinPlaceOnly(batch)
 		again, err := simulate(e)
 		if err != nil {
 			return err
 		}
-		placed := withoutControllers(batch, again.crowdedOut)
+		placed := withoutPlacements(batch, again.untriedPlacements)
 		if len(placed) == 0 && len(batch) > 1 { // the controllers all crowd each other out, so try one alone
 			batch = batch[:1]
 			continue
@@ -104,40 +166,51 @@ func (e Disruption) rerunCrowdedOut(result *DisruptionResult, simulate func(Disr
 			placed = batch
 		}
 		result.merge(again, placed, e.PlaceOnly)
-		waiting = withoutControllers(waiting, placed)
+		waiting = withoutPlacements(waiting, placed)
 		batch = waiting
 	}
 	return nil
 }
 
-func joinControllerNames(controllers []crowdedOutController) string {
+func joinPlaceOnly(placements []untriedPlacement) string {
 	var names []string
-	for _, controller := range controllers {
-		names = appendMissing(names, controller.name)
+	for _, placement := range placements {
+		names = appendMissing(names, strings.Split(placement.placeOnly, ",")...)
 	}
 	return strings.Join(names, ",")
 }
 
-func withoutControllers(all, others []crowdedOutController) []crowdedOutController {
-	return slices.DeleteFunc(slices.Clone(all), func(c crowdedOutController) bool { return slices.Contains(others, c) })
+func withoutPlacements(all, others []untriedPlacement) []untriedPlacement {
+	return slices.DeleteFunc(slices.Clone(all), func(c untriedPlacement) bool { return slices.Contains(others, c) })
 }
 
-// merge replaces the results of some workloads in c with those from again, a rerun of the same disruption. These are the workloads of
-// the controllers in placed, which got their worst-case placement in the rerun. An outage that a dependency causes does not depend on the
-// workload's own placement, so it counts if it is the longer one, whichever run has shown it.
-func (c *DisruptionResult) merge(again *DisruptionResult, placed []crowdedOutController, placeOnly string) {
-	var taken []string
-	for _, controller := range placed {
-		if !controller.isNeededPod {
-			taken = appendMissing(taken, controller.workload)
+// merge replaces the results of some workloads in c with those from again, a rerun of the same disruption that has tried the placements
+// in placed. An outage that a dependency causes does not depend on the workload's own placement, so the longer one counts.
+func (c *DisruptionResult) merge(again *DisruptionResult, placed []untriedPlacement, placeOnly string) {
+	var concerned, placedThemselves []string
+	for _, placement := range placed {
+		concerned = appendMissing(concerned, placement.workload)
+		if !placement.isOfDependency {
+			placedThemselves = appendMissing(placedThemselves, placement.workload)
 		}
 	}
-	c.takeDrainResults(again, taken)
+	drains := c.takeDrainResults(again, placedThemselves)
 
 	kept := c.worseThroughDependency(again)
-	taken = slices.DeleteFunc(taken, func(name string) bool { return slices.Contains(kept, name) })
-	taken = appendMissing(taken, again.worseThroughDependency(c)...)
-	if len(taken) == 0 {
+	taken := []string{}
+	for _, name := range placedThemselves {
+		if !slices.Contains(kept, name) {
+			taken = append(taken, name)
+		}
+	}
+	// All other pods have avoided the failing nodes as no real scheduler would, so the outages that they cause mean nothing.
+	concerned = again.withDependents(concerned)
+	for _, name := range again.worseThroughDependency(c) {
+		if slices.Contains(concerned, name) {
+			taken = appendMissing(taken, name)
+		}
+	}
+	if len(taken) == 0 && len(drains) == 0 {
 		return
 	}
 	c.Workloads = c.Without(taken).Workloads
@@ -147,24 +220,40 @@ func (c *DisruptionResult) merge(again *DisruptionResult, placed []crowdedOutCon
 		}
 	}
 	SortWorkloadsWorstFirst(c.Workloads)
-	c.Reruns = append(c.Reruns, Rerun{Workloads: taken, PlaceOnly: placeOnly})
+	c.Reruns = append(c.Reruns, Rerun{Workloads: taken, Drains: drains, PlaceOnly: placeOnly})
 }
 
-// takeDrainResults replaces the blocked drains and the unfinished evictions of the named workloads with those from again.
-func (c *DisruptionResult) takeDrainResults(again *DisruptionResult, workloads []string) {
+// takeDrainResults replaces the blocked drains and the unfinished evictions of the named workloads with those from again. It returns
+// the workloads that have any.
+func (c *DisruptionResult) takeDrainResults(again *DisruptionResult, workloads []string) (taken []string) {
 	rest := c.Without(workloads)
 	c.BlockedDrains = rest.BlockedDrains
 	c.StillTerminating = rest.StillTerminating
 	for _, blocked := range again.BlockedDrains {
 		if slices.Contains(workloads, blocked.Workload) {
 			c.BlockedDrains = append(c.BlockedDrains, blocked)
+			taken = appendMissing(taken, blocked.Workload)
 		}
 	}
 	for _, unfinished := range again.StillTerminating {
 		if slices.Contains(workloads, unfinished.Workload) {
 			c.StillTerminating = append(c.StillTerminating, unfinished)
+			taken = appendMissing(taken, unfinished.Workload)
 		}
 	}
+	return taken
+}
+
+// withDependents adds to a list of workloads those that went down because of them, directly or indirectly.
+func (c *DisruptionResult) withDependents(names []string) []string {
+	for i := 0; i < len(names); i++ {
+		for _, w := range c.Workloads {
+			if slices.Contains(w.Needs, names[i]) {
+				names = appendMissing(names, w.Name)
+			}
+		}
+	}
+	return names
 }
 
 // worseThroughDependency returns the workloads that lose a dependency in c, and are down for longer than in other.

@@ -27,7 +27,7 @@ type Tracker struct {
 	machinePoweredOn     map[string]bool
 	cutOff               []string // machines that count as powered off
 	controlPlane         controlPlaneStats
-	crowdedOut           []crowdedOutController // the controllers that did not have their worst-case placement when tracking began
+	untriedPlacements    []untriedPlacement // the placements that may be worse than the one with which tracking began
 
 	podChangeCursor uint64               // position in the history of pod changes up to which they were processed
 	seen            truth.ChangeCounters // the change counters at the last update that found a change
@@ -84,7 +84,7 @@ func NewTracker(r *runner.ScenarioRun, b *Baseline) *Tracker {
 		w.expected = w.wantedAtStart
 		w.lowest = w.wantedAtStart
 	}
-	t.crowdedOut = slices.Concat(t.findCrowdedOut(), t.findSparedNeededPods())
+	t.untriedPlacements = slices.Concat(t.findCrowdedOut(), t.findSparedDependencies())
 	t.updateStates()
 	if cluster := r.Scenario.Spec; cluster.LoadBalancer == nil {
 		t.controlPlane.endpointMachine = cluster.FirstControlPlane()

@@ -110,8 +110,8 @@ func (t *Tracker) workloadsAtRisk(nodes []string) map[string][]string {
 			continue
 		}
 		workloads := appendMissing(t.workloadsDownWithout(pods), t.workloadsThatMayBlock(pods)...)
-		for _, controller := range t.crowdedOut { // the controller's pods could have been on this node
-			workloads = appendMissing(workloads, controller.workload)
+		for _, placement := range t.untriedPlacements { // its pods could have been on this node
+			workloads = appendMissing(workloads, placement.workload)
 		}
 		for _, w := range t.workloads {
 			if slices.ContainsFunc(w.Needs, func(need Need) bool { return need.Name == nodeNeedPrefix+node || need.namesAnyOf(pods) }) {

@@ -25,7 +25,8 @@ var templateFuncs = template.FuncMap{"count": story.FormatCountWithNoun, "span":
 	"some": layout.JoinTruncatedList, "join": strings.Join, "upper": strings.ToUpper, "quoted": printable.ShellQuote, "whole": layout.WithNonBreakingSpaces,
 	"notice": runner.Notice.String, "withoutRepeatedAdvice": withoutRepeatedAdvice,
 	"explainCause": explainCause, "groupByCases": groupByCases, "countAffected": countAffected,
-	"hit": formatDegradedWorkloads, "seconds": time.Duration.Seconds, "called": (*whatif.DisruptionResult).Name, "trim": strings.TrimPrefix,
+	"worstRun": (*whatif.DisruptionResult).WorstRun,
+	"hit":      formatDegradedWorkloads, "seconds": time.Duration.Seconds, "called": (*whatif.DisruptionResult).Name, "trim": strings.TrimPrefix,
 	"away": func(all []whatif.DegradedWorkload) int { // counts the workloads that never fully recover
 		return len(slices.DeleteFunc(slices.Clone(all), func(w whatif.DegradedWorkload) bool { return w.Recovers }))
 	}}

@@ -85,6 +85,23 @@ func (w *WorstPlacement) IsSparedBySibling(pod *corev1.Pod, all []*corev1.Pod) b
 	})
 }
 
+// IsNew reports whether a pod was scheduled under the worst placement.
+func (w *WorstPlacement) IsNew(pod *corev1.Pod) bool { return w.isNewPod[pod.UID] }
+
+// ControllersFollowedBy returns the other controllers whose new pods attract a pod through its pod affinity, sorted by name. The pod may
+// reach a failing node only if they do, too. all holds the pods of the cluster.
+func (w *WorstPlacement) ControllersFollowedBy(pod *corev1.Pod, all []*corev1.Pod) []string {
+	info := fwk.NewPodInfo(pod, &fwk.Features{}, nil)
+	var names []string
+	for _, other := range all {
+		if w.IsNew(other) && hasAffinityTo(info, other) && ControllerName(other) != ControllerName(pod) {
+			names = append(names, ControllerName(other))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // HasCrowdedOutPods reports whether IsCrowdedOut is true for any pod, including pods that have been deleted since.
 func (w *WorstPlacement) HasCrowdedOutPods() bool { return len(w.crowdedOut) > 0 }
 
@@ -140,7 +157,7 @@ func (s *Scheduler) worstNode(pod *fwk.PodInfo) *fwk.NodeInfo {
 		possible = append(possible, actual.best()...)
 	}
 	if !w.appliesTo(pod.Pod) {
-		return w.chooseSafest(possible, actual)
+		return w.chooseSafest(pod, possible, actual)
 	}
 	node := w.choose(possible, actual)
 	couldFail := possible.first(w.fails) != nil
@@ -168,8 +185,8 @@ func (w *WorstPlacement) choose(possible, actual rankedNodes) *fwk.NodeInfo {
 }
 
 // chooseSafest is the opposite of choose. It also avoids the zones of the failing nodes, because spreading would keep the next pod of the
-// same controller out of them.
-func (w *WorstPlacement) chooseSafest(possible, actual rankedNodes) *fwk.NodeInfo {
+// same controller out of them. If the pods have affinity to each other, it prefers these zones instead.
+func (w *WorstPlacement) chooseSafest(pod *fwk.PodInfo, possible, actual rankedNodes) *fwk.NodeInfo {
 	zoneOf := func(node *fwk.NodeInfo) string { return node.Node().Labels[corev1.LabelTopologyZone] }
 	failingZones := map[string]bool{}
 	for _, n := range actual {
@@ -181,8 +198,18 @@ func (w *WorstPlacement) chooseSafest(possible, actual rankedNodes) *fwk.NodeInf
 	if len(candidates) == 0 {
 		candidates = actual.best()
 	}
-	inOtherZone := candidates.first(func(node *fwk.NodeInfo) bool { return !failingZones[zoneOf(node)] })
-	return cmp.Or(inOtherZone, candidates.first(w.survives), candidates.first(w.fails))
+	staysTogether := hasAffinityTo(pod, pod.Pod)
+	preferred := candidates.first(func(node *fwk.NodeInfo) bool { return w.survives(node) && failingZones[zoneOf(node)] == staysTogether })
+	return cmp.Or(preferred, candidates.first(w.survives), candidates.first(w.fails))
+}
+
+// hasAffinityTo reports whether a required or preferred pod affinity term of pod selects other. Of the labels of other's namespace, only
+// its name is considered.
+func hasAffinityTo(pod *fwk.PodInfo, other *corev1.Pod) bool {
+	namespaceLabels := map[string]string{corev1.LabelMetadataName: other.Namespace}
+	selects := func(term fwk.AffinityTerm) bool { return term.Matches(other, namespaceLabels) }
+	return slices.ContainsFunc(pod.RequiredAffinity, selects) ||
+		slices.ContainsFunc(pod.PreferredAffinity, func(term fwk.WeightedAffinityTerm) bool { return selects(term.AffinityTerm) })
 }
 
 func (w *WorstPlacement) fails(node *fwk.NodeInfo) bool { return w.failingNodes[node.Name()] }
