@@ -35,15 +35,18 @@ type ExamDrill struct {
 
 // IsExam reports whether data is an exam file.
 func IsExam(data []byte) bool {
-	text := source.NormalizeText(data)
-	if strings.Contains("\n"+text, "\nexam:") { // true even if the file has a syntax error
+	if !examKeyPattern.Match(data) {
+		return false
+	}
+	if strings.Contains("\n"+source.NormalizeText(data), "\nexam:") { // true even if the file has a syntax error
 		return true
 	}
-	return examKeyPattern.MatchString(text) && source.Parse(data, &source.Problems{}).Get("exam") != nil
+	return source.Parse(data, &source.Problems{}).Get("exam") != nil
 }
 
-// examKeyPattern matches the key "exam" at any depth, in YAML or JSON. IsExam uses it to avoid parsing files that lack the key.
-var examKeyPattern = regexp.MustCompile(`\bexam["']? *:`)
+// examKeyPattern matches the key "exam" at any depth, in YAML or JSON. IsExam uses it to avoid parsing files that lack the key. It begins
+// with a literal, so that it scans a large dump quickly.
+var examKeyPattern = regexp.MustCompile(`exam["']? *:`)
 
 // IsLearnerCopy reports whether the exam was read from a sealed copy for learners.
 func (e *Exam) IsLearnerCopy() bool { return e.Drills[0].Scenario.IsHiddenFromLearner() }

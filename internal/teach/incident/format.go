@@ -1,7 +1,7 @@
 package incident
 
 import (
-	"regexp"
+	"bytes"
 	"slices"
 
 	"ksim/internal/scenario"
@@ -71,16 +71,17 @@ type libraryFile struct {
 	data []byte
 }
 
-var (
-	causeKeyPattern     = regexp.MustCompile(`(?m)^cause:`)
-	complaintKeyPattern = regexp.MustCompile(`(?m)^complaint:`)
-)
+// hasTopLevelKey reports whether a line of a YAML file begins with the key. Dumps of large clusters pass through it, too, for which a
+// regular expression would take seconds.
+func hasTopLevelKey(data []byte, key string) bool {
+	return bytes.HasPrefix(data, []byte(key+":")) || bytes.Contains(data, []byte("\n"+key+":"))
+}
 
 // IsCause reports whether data is the file of a root cause.
-func IsCause(data []byte) bool { return causeKeyPattern.Match(data) }
+func IsCause(data []byte) bool { return hasTopLevelKey(data, "cause") }
 
 // IsComplaint reports whether data is the file of a complaint.
-func IsComplaint(data []byte) bool { return complaintKeyPattern.Match(data) && !IsCause(data) }
+func IsComplaint(data []byte) bool { return hasTopLevelKey(data, "complaint") && !IsCause(data) }
 
 // fileChecker reports mistakes at their positions in a decoded file.
 type fileChecker struct{ *source.Decoder }
