@@ -306,12 +306,16 @@ func (d *Diagnosis) FitErrorMessage(nodes int, f *Features) string {
 }
 
 func (d *Diagnosis) reasons(nodes int) []string {
+	nodesByStatus := map[*Status]int{} // Many nodes share a status, and its address is much cheaper to hash than its reasons.
+	for _, s := range d.NodeToStatus.statuses {
+		if s != nil {
+			nodesByStatus[s]++
+		}
+	}
 	counts := map[string]int{}
-	for i := range d.NodeToStatus.statuses {
-		if s := d.NodeToStatus.statuses[i]; s != nil {
-			for _, reason := range s.Reasons {
-				counts[reason]++
-			}
+	for s, n := range nodesByStatus { // any order: the counts are added up
+		for _, reason := range s.Reasons {
+			counts[reason] += n
 		}
 	}
 	if rest := nodes - d.NodeToStatus.statusCount; rest > 0 {

@@ -17,6 +17,8 @@ type NodeInfo struct {
 	hasSoftTaints bool           // the node has a PreferNoSchedule taint
 	unschedulable bool
 	atPodLimit    bool // the node has reached its pod limit
+	// minPodPriority is at most the priority of any of the node's pods. It does not rise when a pod is removed.
+	minPodPriority int32
 
 	// CacheSlotIndex is the node's stable index in the cache's per-node tables.
 	CacheSlotIndex int32
@@ -139,8 +141,25 @@ func (n *NodeInfo) UntoleratedTaint(tolerations []corev1.Toleration) (*corev1.Ta
 // HasSoftTaints reports whether the node has a PreferNoSchedule taint.
 func (n *NodeInfo) HasSoftTaints() bool { return n.hasSoftTaints }
 
+// PodsBelowPriority returns a new slice with the node's pods whose priority is lower than the given one.
+func (n *NodeInfo) PodsBelowPriority(priority int32) []*PodInfo {
+	if priority <= n.minPodPriority { // Without this, each retry of an unschedulable pod would visit all pods of the cluster.
+		return nil
+	}
+	var lower []*PodInfo
+	for _, pod := range n.Pods {
+		if PodPriority(pod.Pod) < priority {
+			lower = append(lower, pod)
+		}
+	}
+	return lower
+}
+
 // AddPod adds a pod to the node and its totals.
 func (n *NodeInfo) AddPod(pod *PodInfo) {
+	if priority := PodPriority(pod.Pod); len(n.Pods) == 0 || priority < n.minPodPriority {
+		n.minPodPriority = priority
+	}
 	n.Pods = append(n.Pods, pod)
 	n.updateTotals(pod, 1)
 	n.UsedPorts = append(n.UsedPorts, pod.HostPorts...)

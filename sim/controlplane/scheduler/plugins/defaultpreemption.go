@@ -174,12 +174,7 @@ func (pl *DefaultPreemption) findCandidates(state *fwk.CycleState, pod *fwk.PodI
 // possible. It tries pods that would violate a PDB first, and more important pods before less important ones.
 func (pl *DefaultPreemption) selectVictimsOnNode(state *fwk.CycleState, pod *fwk.PodInfo,
 	node *fwk.NodeInfo, budgets []*policyv1.PodDisruptionBudget) (victims []*corev1.Pod, violations int, s *fwk.Status) {
-	var potential []*fwk.PodInfo
-	for _, existing := range node.Pods {
-		if fwk.PodPriority(existing.Pod) < fwk.PodPriority(pod.Pod) {
-			potential = append(potential, existing)
-		}
-	}
+	potential := node.PodsBelowPriority(fwk.PodPriority(pod.Pod))
 	if len(potential) == 0 {
 		return nil, 0, statusNoVictims
 	}

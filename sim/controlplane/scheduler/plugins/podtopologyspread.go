@@ -33,6 +33,7 @@ type spreadConstraint struct {
 	maxSkew            int64
 	topologyKey        string
 	selector           fwk.Selector
+	selectsOwnPod      bool // the selector matches the pod that has the constraint; not set for default constraints
 	minDomains         int
 	honorAffinity      bool
 	honorTaints        bool
@@ -70,6 +71,7 @@ func (pl *PodTopologySpread) parseConstraints(
 		}
 		s := spreadConstraint{maxSkew: int64(c.MaxSkew), topologyKey: c.TopologyKey, selector: toFrameworkSelector(selector),
 			minDomains: 1, honorAffinity: true, podCountTableIndex: len(parsed)}
+		s.selectsOwnPod = s.selector.Match(pod.Labels)
 		if !pl.features.CountSpreadConstraintsSeparately {
 			s.podCountTableIndex = constraintIndexForKey(c.TopologyKey, parsed)
 		}
@@ -208,11 +210,8 @@ func (pl *PodTopologySpread) PreFilter(state *fwk.CycleState, pod *fwk.PodInfo) 
 	pl.countPodsPerDomain(s, pod)
 	for i := range constraints {
 		s.criticalPaths[i] = newCriticalPaths()
-		for _, node := range pl.Nodes() { // iterate over nodes rather than the map, for a deterministic order
-			value, has := node.Label(constraints[i].topologyKey)
-			if count, counted := s.counts[i][value]; has && counted {
-				s.criticalPaths[i].update(value, count)
-			}
+		for value, count := range s.counts[i] { // any order: it decides only between domains with equal counts
+			s.criticalPaths[i].update(value, count)
 		}
 	}
 	state.Write(fwk.TopologySpreadFilterStateKey, s)
@@ -301,7 +300,7 @@ func updateSpreadCounts(state *fwk.CycleState, pod, changed *fwk.PodInfo, node *
 }
 
 // Filter rejects a node if placing the pod in its domain would exceed maxSkew.
-func (pl *PodTopologySpread) Filter(state *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) *fwk.Status {
+func (pl *PodTopologySpread) Filter(state *fwk.CycleState, _ *fwk.PodInfo, node *fwk.NodeInfo) *fwk.Status {
 	s := state.Read(fwk.TopologySpreadFilterStateKey).(*spreadFilterState)
 	for i := range s.constraints {
 		c := &s.constraints[i]
@@ -314,7 +313,7 @@ func (pl *PodTopologySpread) Filter(state *fwk.CycleState, pod *fwk.PodInfo, nod
 			fewest = 0
 		}
 		self := int64(0)
-		if c.selector.Match(pod.Pod.Labels) {
+		if c.selectsOwnPod {
 			self = 1
 		}
 		if counts[value]+self-fewest > c.maxSkew {
