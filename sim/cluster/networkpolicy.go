@@ -7,7 +7,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
@@ -90,7 +89,7 @@ func (e *policyEvaluator) blockingPolicy(policies []api.Object, direction networ
 	for _, obj := range policies {
 		policy := obj.(*networkingv1.NetworkPolicy)
 		if pod == nil || policy.Namespace != pod.Namespace || !slices.Contains(policy.Spec.PolicyTypes, direction) ||
-			!selectorMatches(&policy.Spec.PodSelector, pod.Labels) {
+			!api.SelectorMatches(&policy.Spec.PodSelector, pod.Labels) {
 			continue
 		}
 		allows := func(peers []networkingv1.NetworkPolicyPeer, ports []networkingv1.NetworkPolicyPort) bool {
@@ -114,11 +113,6 @@ func (e *policyEvaluator) blockingPolicy(policies []api.Object, direction networ
 	return found
 }
 
-func selectorMatches(selector *metav1.LabelSelector, set map[string]string) bool {
-	s, err := metav1.LabelSelectorAsSelector(selector)
-	return err == nil && s.Matches(labels.Set(set))
-}
-
 // matchesPeer reports whether a policy's from or to entry matches the other end of the connection.
 func (e *policyEvaluator) matchesPeer(peer networkingv1.NetworkPolicyPeer, in *networkingv1.NetworkPolicy, other flowEndpoint) bool {
 	holds := func(cidr string) bool {
@@ -128,13 +122,13 @@ func (e *policyEvaluator) matchesPeer(peer networkingv1.NetworkPolicyPeer, in *n
 	switch {
 	case peer.IPBlock != nil:
 		return holds(peer.IPBlock.CIDR) && !slices.ContainsFunc(peer.IPBlock.Except, holds)
-	case other.pod == nil, peer.PodSelector != nil && !selectorMatches(peer.PodSelector, other.pod.Labels):
+	case other.pod == nil, peer.PodSelector != nil && !api.SelectorMatches(peer.PodSelector, other.pod.Labels):
 		return false
 	case peer.NamespaceSelector == nil:
 		return other.pod.Namespace == in.Namespace
 	}
 	return slices.ContainsFunc(e.cluster.groundTruth.PublishedObjects(api.Namespaces), func(ns api.Object) bool {
-		return ns.GetName() == other.pod.Namespace && selectorMatches(peer.NamespaceSelector, ns.GetLabels())
+		return ns.GetName() == other.pod.Namespace && api.SelectorMatches(peer.NamespaceSelector, ns.GetLabels())
 	})
 }
 

@@ -178,8 +178,7 @@ func (all *manifests) isPDBOf(m *manifest, workload string) bool {
 	if !isPDB || !known || strings.Split(workload, "/")[1] != m.Namespace {
 		return false
 	}
-	selector, err := metav1.LabelSelectorAsSelector(pdb.Spec.Selector)
-	return err == nil && selector.Matches(podLabels)
+	return api.SelectorMatches(pdb.Spec.Selector, podLabels)
 }
 
 // touches reports whether the change creates or alters a workload or one of its PodDisruptionBudgets.

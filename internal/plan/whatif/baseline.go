@@ -8,7 +8,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"ksim/internal/scenario"
@@ -295,9 +294,9 @@ func (v *inventory) controllersOfNewUnschedulablePods() map[string]bool {
 // unusedPDBs returns the names of the PodDisruptionBudgets that select no pod.
 func (v *inventory) unusedPDBs() []string {
 	var names []string
-	pods := listObjects[*corev1.Pod](v.clusterState, api.Pods)
-	for _, budget := range listObjects[*policyv1.PodDisruptionBudget](v.clusterState, api.PodDisruptionBudgets) {
-		if !slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return pod.Namespace == budget.Namespace && pdbSelects(budget, pod) }) {
+	budgets, selected := v.podsOfEachPDB()
+	for i, budget := range budgets {
+		if len(selected[i]) == 0 {
 			names = append(names, nameOfObject(budget))
 		}
 	}

@@ -453,12 +453,10 @@ func (s *nodeLossRun) podsRejectedSinceLoss() []rejectedPods {
 
 // findBlockingPDBs lists the PodDisruptionBudgets that share a pod with another one, or that have healthy pods and allow no eviction.
 func (a *capacityResult) findBlockingPDBs() {
-	budgets := listObjects[*policyv1.PodDisruptionBudget](a.clusterState, api.PodDisruptionBudgets)
-	selected := make([][]*corev1.Pod, len(budgets))
+	budgets, selected := a.podsOfEachPDB()
 	budgetsOfPod := map[types.UID]int{}
-	for i, b := range budgets {
-		selected[i] = a.podsSelectedBy(b)
-		for _, pod := range selected[i] {
+	for _, pods := range selected {
+		for _, pod := range pods {
 			budgetsOfPod[pod.UID]++
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario"
@@ -18,6 +17,7 @@ import (
 	"ksim/internal/scenario/runner"
 	"ksim/sim/api"
 	"ksim/sim/controlplane/controllers"
+	"ksim/sim/controlplane/labelindex"
 )
 
 const whyOverlapBlocks = "a pod with more than one PDB cannot be evicted"
@@ -171,6 +171,23 @@ func (v *inventory) isInDump(obj api.Object) bool {
 }
 
 func pdbSelects(budget *policyv1.PodDisruptionBudget, pod *corev1.Pod) bool {
-	selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector)
-	return err == nil && selector.Matches(labels.Set(pod.Labels))
+	return api.SelectorMatches(budget.Spec.Selector, pod.Labels)
+}
+
+// podsOfEachPDB returns all PodDisruptionBudgets and, at the same indexes, the pods that they select.
+func (t *Tracker) podsOfEachPDB() (budgets []*policyv1.PodDisruptionBudget, selected [][]*corev1.Pod) {
+	budgets = listObjects[*policyv1.PodDisruptionBudget](t.clusterState, api.PodDisruptionBudgets)
+	var index labelindex.Selectors[int]
+	for i, budget := range budgets {
+		index.Add(i, budget.Namespace, api.RequiredLabels(budget.Spec.Selector))
+	}
+	selected = make([][]*corev1.Pod, len(budgets))
+	for _, pod := range listObjects[*corev1.Pod](t.clusterState, api.Pods) {
+		for i := range index.Candidates(pod.Namespace, pod.Labels) {
+			if pdbSelects(budgets[i], pod) {
+				selected[i] = append(selected[i], pod)
+			}
+		}
+	}
+	return budgets, selected
 }

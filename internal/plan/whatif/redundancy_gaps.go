@@ -5,7 +5,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
 
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
@@ -35,10 +34,13 @@ func newRedundancyGapTracker(t *Tracker) *redundancyGapTracker {
 			continue
 		}
 		w.minPods[g] = max(w.minPods[g], g.Quorum, 1)
-		for _, obj := range t.clusterState.Objects(api.PodDisruptionBudgets) {
-			budget := obj.(*policyv1.PodDisruptionBudget)
+	}
+	budgets, selected := t.podsOfEachPDB()
+	for i, budget := range budgets {
+		for _, pod := range selected[i] {
+			g := t.workloadByServingPod[pod.UID]
 			// Skip a PDB that covers several workloads: it sets no minimum for any single one.
-			if budget.Namespace == pod.Namespace && int(budget.Status.ExpectedPods) <= g.Wanted && pdbSelects(budget, pod) {
+			if _, isTracked := w.minPods[g]; isTracked && int(budget.Status.ExpectedPods) <= g.Wanted {
 				w.minPods[g] = max(w.minPods[g], int(budget.Status.DesiredHealthy))
 			}
 		}

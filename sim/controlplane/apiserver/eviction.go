@@ -10,7 +10,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	metavalidation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"ksim/sim"
@@ -143,9 +142,8 @@ func (e *evictionRequest) findPDB(p *sim.Proc) (*policyv1.PodDisruptionBudget, e
 	var budget *policyv1.PodDisruptionBudget
 	for _, item := range found.Items {
 		pdb := item.(*policyv1.PodDisruptionBudget)
-		selector, err := metav1.LabelSelectorAsSelector(pdb.Spec.Selector)
-		if err != nil || !selector.Matches(labels.Set(e.pod.Labels)) ||
-			selector.Empty() && !e.server.release.EvictionHonorsEmptySelector ||
+		if !api.SelectorMatches(pdb.Spec.Selector, e.pod.Labels) ||
+			api.IsEmptySelector(pdb.Spec.Selector) && !e.server.release.EvictionHonorsEmptySelector ||
 			e.server.kernel.Broken("disruption budget") {
 			continue
 		}

@@ -10,7 +10,6 @@ import (
 	autoscalingv1 "k8s.io/api/autoscaling/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/ptr"
 
@@ -193,8 +192,7 @@ func (q *request) matchesRule(rule *admissionv1.Rule) bool {
 
 // selectorMatches reports whether a webhook's selector matches a label set. A nil selector matches everything.
 func selectorMatches(selector *metav1.LabelSelector, set map[string]string) bool {
-	s, err := metav1.LabelSelectorAsSelector(selector)
-	return selector == nil || err == nil && s.Matches(labels.Set(set))
+	return selector == nil || api.SelectorMatches(selector, set)
 }
 
 // matchesObjectSelector reports whether an objectSelector matches the new or the old object.

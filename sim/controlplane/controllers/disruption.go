@@ -62,7 +62,7 @@ func newDisruptionController(m *manager) *disruptionController {
 	dc.podCounts = newPDBPodCounters(dc.podsOf, dc.isHealthy)
 	m.pods.AddDeltaCallback(dc.podCounts.update)
 	dc.pdbsBySelector = dc.pdbs.AddSelectorIndex(func(b *policyv1.PodDisruptionBudget) (map[string]string, bool) {
-		return matchLabelsOf(b.Spec.Selector), b.Spec.Selector != nil
+		return api.RequiredLabels(b.Spec.Selector), b.Spec.Selector != nil
 	})
 	dc.pdbs.AddHandler(controlplane.InformerHandler[*policyv1.PodDisruptionBudget]{
 		OnAdd:    func(b *policyv1.PodDisruptionBudget) { dc.queue.Add(api.KeyOf(b)) },
@@ -99,7 +99,7 @@ func (dc *disruptionController) run() {
 func (dc *disruptionController) podChanged(pod *corev1.Pod) {
 	var first *policyv1.PodDisruptionBudget
 	for _, b := range dc.pdbsBySelector.Candidates(pod.Namespace, pod.Labels) {
-		if !pdbSelects(b.Spec.Selector, pod) {
+		if !api.SelectorMatches(b.Spec.Selector, pod.Labels) {
 			continue
 		}
 		if first == nil {
@@ -116,22 +116,6 @@ func (dc *disruptionController) podChanged(pod *corev1.Pod) {
 func (dc *disruptionController) recordEvent(obj api.Object, kind, reason, message string) {
 	dc.events.Record(controlplane.Event{Resource: api.ResourceOf(obj), Object: obj, Type: kind, Reason: reason,
 		Message: message, TraceEvent: sim.Event{Level: sim.LevelDetail}})
-}
-
-// matchLabelsOf returns the matchLabels of a selector, which may be nil.
-func matchLabelsOf(selector *metav1.LabelSelector) map[string]string {
-	if selector == nil {
-		return nil
-	}
-	return selector.MatchLabels
-}
-
-// pdbSelects is like selectorMatchesLabels, except that an empty selector matches all pods (policy/v1).
-func pdbSelects(selector *metav1.LabelSelector, pod *corev1.Pod) bool {
-	if selector != nil && len(selector.MatchLabels)+len(selector.MatchExpressions) == 0 {
-		return true
-	}
-	return selectorMatchesLabels(selector, pod.Labels)
 }
 
 func (dc *disruptionController) sync(p *sim.Proc, key api.Key) error {
@@ -154,8 +138,8 @@ func (dc *disruptionController) sync(p *sim.Proc, key api.Key) error {
 
 // podsOf returns the pods that a PDB selects.
 func (dc *disruptionController) podsOf(budget *policyv1.PodDisruptionBudget) []*corev1.Pod {
-	candidates := dc.podsByLabel.Get(budget.Namespace, matchLabelsOf(budget.Spec.Selector))
-	return slices.DeleteFunc(candidates, func(pod *corev1.Pod) bool { return !pdbSelects(budget.Spec.Selector, pod) })
+	candidates := dc.podsByLabel.Get(budget.Namespace, api.RequiredLabels(budget.Spec.Selector))
+	return slices.DeleteFunc(candidates, func(pod *corev1.Pod) bool { return !api.SelectorMatches(budget.Spec.Selector, pod.Labels) })
 }
 
 // isHealthy reports whether a pod is ready and not terminating.

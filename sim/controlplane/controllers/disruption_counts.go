@@ -50,14 +50,14 @@ func (cs *pdbPodCounters) of(budget *policyv1.PodDisruptionBudget) *pdbPodCounts
 		counts.add(pod, cs.isHealthy(pod), 1)
 	}
 	cs.byPDB[key] = counts
-	cs.bySelector.Add(counts, key.Namespace, matchLabelsOf(counts.selector))
+	cs.bySelector.Add(counts, key.Namespace, api.RequiredLabels(counts.selector))
 	return counts
 }
 
 // forget stops counting the pods of a PDB.
 func (cs *pdbPodCounters) forget(key api.Key) {
 	if counts := cs.byPDB[key]; counts != nil {
-		cs.bySelector.Remove(counts, key.Namespace, matchLabelsOf(counts.selector))
+		cs.bySelector.Remove(counts, key.Namespace, api.RequiredLabels(counts.selector))
 		delete(cs.byPDB, key)
 	}
 }
@@ -65,7 +65,7 @@ func (cs *pdbPodCounters) forget(key api.Key) {
 // update adds a pod to the counts of all PDBs that select it (sign is 1), or removes it (sign is -1).
 func (cs *pdbPodCounters) update(pod *corev1.Pod, sign int) {
 	for counts := range cs.bySelector.Candidates(pod.Namespace, pod.Labels) {
-		if pdbSelects(counts.selector, pod) {
+		if api.SelectorMatches(counts.selector, pod.Labels) {
 			counts.add(pod, cs.isHealthy(pod), sign)
 		}
 	}

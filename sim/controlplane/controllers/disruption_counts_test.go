@@ -22,7 +22,7 @@ func TestPDBPodCountsMatchAFullRecount(t *testing.T) {
 		pods := make([]*corev1.Pod, 6)
 		podsOf := func(budget *policyv1.PodDisruptionBudget) []*corev1.Pod {
 			return slices.DeleteFunc(slices.Clone(pods), func(pod *corev1.Pod) bool {
-				return pod == nil || pod.Namespace != budget.Namespace || !pdbSelects(budget.Spec.Selector, pod)
+				return pod == nil || pod.Namespace != budget.Namespace || !api.SelectorMatches(budget.Spec.Selector, pod.Labels)
 			})
 		}
 		counters := newPDBPodCounters(podsOf, isPodReady)

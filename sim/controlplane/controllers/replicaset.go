@@ -7,7 +7,6 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
@@ -76,14 +75,7 @@ func (rsc *replicaSetController) run() {
 
 // selectorMatchesLabels reports whether selector matches the label set. An invalid or empty selector matches nothing.
 func selectorMatchesLabels(selector *metav1.LabelSelector, set map[string]string) bool {
-	if selector == nil || len(selector.MatchLabels)+len(selector.MatchExpressions) == 0 {
-		return false
-	}
-	if len(selector.MatchExpressions) == 0 {
-		return api.HasLabels(set, selector.MatchLabels)
-	}
-	s, err := metav1.LabelSelectorAsSelector(selector)
-	return err == nil && s.Matches(labels.Set(set))
+	return !api.IsEmptySelector(selector) && api.SelectorMatches(selector, set)
 }
 
 func (rsc *replicaSetController) sync(p *sim.Proc, key api.Key) error {

@@ -97,6 +97,7 @@ type informers struct {
 	volumes                *controlplane.Informer[*corev1.PersistentVolume]
 
 	servicesBySelector *controlplane.SelectorIndex[*corev1.Service]
+	pdbsBySelector     *controlplane.SelectorIndex[*policyv1.PodDisruptionBudget]
 }
 
 // New returns a scheduler for a release. Call Start to start its informers, then Run to schedule pods. Bindings, status
@@ -145,6 +146,9 @@ func (s *Scheduler) newInformers(client api.Client) {
 	inf.replicaSets = newInformer[*appsv1.ReplicaSet](client, api.ReplicaSets)
 	inf.statefulSets = newInformer[*appsv1.StatefulSet](client, api.StatefulSets)
 	inf.pdbs = newInformer[*policyv1.PodDisruptionBudget](client, api.PodDisruptionBudgets)
+	inf.pdbsBySelector = inf.pdbs.AddSelectorIndex(func(budget *policyv1.PodDisruptionBudget) (map[string]string, bool) {
+		return api.RequiredLabels(budget.Spec.Selector), budget.Spec.Selector != nil
+	})
 	inf.claims = newInformer[*corev1.PersistentVolumeClaim](client, api.PersistentVolumeClaims)
 	inf.storageClasses = newInformer[*storagev1.StorageClass](client, api.StorageClasses)
 	inf.volumes = newInformer[*corev1.PersistentVolume](client, api.PersistentVolumes)
@@ -202,7 +206,9 @@ func (s *Scheduler) listers() *fwk.Listers {
 			namespace, _ := inf.namespaces.GetByName("", name)
 			return namespace
 		},
-		PodDisruptionBudgets:  inf.pdbs.List,
+		PodDisruptionBudgets: func(pod *corev1.Pod) []*policyv1.PodDisruptionBudget {
+			return inf.pdbsBySelector.Candidates(pod.Namespace, pod.Labels)
+		},
 		PersistentVolumeClaim: s.claimCache.get,
 		CandidateVolumes:      s.candidateVolumes,
 		PersistentVolume:      func(name string) *corev1.PersistentVolume { return s.volumeCache.get("", name) },

@@ -6,8 +6,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
-	"k8s.io/apimachinery/pkg/labels"
 
+	"ksim/sim/api"
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
@@ -149,11 +149,10 @@ func (pl *DefaultPreemption) findCandidates(state *fwk.CycleState, pod *fwk.PodI
 	if pl.features.LimitCandidateNodes {
 		enough = min(max(len(nodes)*minCandidateNodesPercentage/100, minCandidateNodesAbsolute), len(nodes))
 	}
-	budgets := pl.Listers.PodDisruptionBudgets()
 	var harmless, violating []preemptionCandidate
 	for i := range nodes {
 		node := nodes[(offset+i)%len(nodes)]
-		victims, violations, s := pl.selectVictimsOnNode(state, pod, node, budgets)
+		victims, violations, s := pl.selectVictimsOnNode(state, pod, node)
 		switch {
 		case s != nil:
 			statuses.Set(node.NodeListIndex, s)
@@ -173,7 +172,7 @@ func (pl *DefaultPreemption) findCandidates(state *fwk.CycleState, pod *fwk.PodI
 // selectVictimsOnNode removes all lower-priority pods from a copy of node, then adds back as many as
 // possible. It tries pods that would violate a PDB first, and more important pods before less important ones.
 func (pl *DefaultPreemption) selectVictimsOnNode(state *fwk.CycleState, pod *fwk.PodInfo,
-	node *fwk.NodeInfo, budgets []*policyv1.PodDisruptionBudget) (victims []*corev1.Pod, violations int, s *fwk.Status) {
+	node *fwk.NodeInfo) (victims []*corev1.Pod, violations int, s *fwk.Status) {
 	potential := node.PodsBelowPriority(fwk.PodPriority(pod.Pod))
 	if len(potential) == 0 {
 		return nil, 0, statusNoVictims
@@ -191,7 +190,7 @@ func (pl *DefaultPreemption) selectVictimsOnNode(state *fwk.CycleState, pod *fwk
 		return nil, 0, s
 	}
 	slices.SortStableFunc(potential, pl.moreImportant)
-	violating, harmless := splitByPDBViolation(potential, budgets)
+	violating, harmless := pl.splitByPDBViolation(potential)
 	reprieve := func(p *fwk.PodInfo) bool {
 		node.AddPod(p)
 		pl.RunPreFilterExtensionAddPod(state, pod, p, node)
@@ -243,19 +242,16 @@ func (pl *DefaultPreemption) podStartTime(pod *corev1.Pod) int64 {
 }
 
 // splitByPDBViolation splits pods into those whose eviction would violate a PDB and the rest.
-func splitByPDBViolation(pods []*fwk.PodInfo, budgets []*policyv1.PodDisruptionBudget) (violating, harmless []*fwk.PodInfo) {
-	allowed := make([]int32, len(budgets))
-	for i, budget := range budgets {
-		allowed[i] = budget.Status.DisruptionsAllowed
-	}
+func (pl *DefaultPreemption) splitByPDBViolation(pods []*fwk.PodInfo) (violating, harmless []*fwk.PodInfo) {
+	disruptions := map[*policyv1.PodDisruptionBudget]int32{}
 	for _, p := range pods {
 		violates := false
-		for i, budget := range budgets {
+		for _, budget := range pl.Listers.PodDisruptionBudgets(p.Pod) {
 			if !countsAgainstPDB(budget, p.Pod) {
 				continue
 			}
-			allowed[i]--
-			violates = violates || allowed[i] < 0
+			disruptions[budget]++
+			violates = violates || disruptions[budget] > budget.Status.DisruptionsAllowed
 		}
 		if violates {
 			violating = append(violating, p)
@@ -267,11 +263,7 @@ func splitByPDBViolation(pods []*fwk.PodInfo, budgets []*policyv1.PodDisruptionB
 }
 
 func countsAgainstPDB(budget *policyv1.PodDisruptionBudget, pod *corev1.Pod) bool {
-	if budget.Namespace != pod.Namespace || len(pod.Labels) == 0 {
-		return false
-	}
-	selector := fwk.SelectorOf(budget.Spec.Selector)
-	if selector.Empty() || !selector.Matches(labels.Set(pod.Labels)) {
+	if len(pod.Labels) == 0 || api.IsEmptySelector(budget.Spec.Selector) || !api.SelectorMatches(budget.Spec.Selector, pod.Labels) {
 		return false
 	}
 	_, going := budget.Status.DisruptedPods[pod.Name]
