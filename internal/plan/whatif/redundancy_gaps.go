@@ -57,9 +57,11 @@ func newRedundancyGapTracker(t *Tracker) *redundancyGapTracker {
 // update refreshes the pod counts and the etcd state, and starts or ends each RedundancyGap accordingly.
 func (w *redundancyGapTracker) update(now time.Duration) {
 	w.Update(now)
-	for _, g := range w.workloads {
-		if least, ok := w.minPods[g]; ok {
-			w.setGapOpen(g.Name, g.ready <= least, now)
+	if w.lastPodChange == w.now { // update runs after every event, and few events change a pod
+		for _, g := range w.workloads {
+			if least, ok := w.minPods[g]; ok {
+				w.setGapOpen(g.Name, g.ready <= least, now)
+			}
 		}
 	}
 	if state := w.clusterState.ChangeCounters().ByCategory[truth.CategoryEtcdState]; state != w.etcdChangeCount {
