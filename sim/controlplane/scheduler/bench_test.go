@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -54,6 +55,41 @@ func BenchmarkSchedule(b *testing.B) {
 				}
 			}
 			b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "pods/s")
+		})
+	}
+}
+
+// BenchmarkFullCluster measures one attempt to schedule a pod on 1,000 full nodes, whose 1,000 workloads each have a PDB. With priority 0,
+// the pod fits nowhere. With priority 1, it can preempt any other pod.
+func BenchmarkFullCluster(b *testing.B) {
+	const nodes, podsPerNode = 1000, 20
+	w := newFixture(b, 1, 36)
+	for i := range nodes {
+		name := fmt.Sprint("app-", i)
+		labels := map[string]string{"app": name}
+		w.putObject(makeNode(fmt.Sprint("worker-", i), "a"))
+		w.putObject(&policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
+			Spec:   policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: labels}},
+			Status: policyv1.PodDisruptionBudgetStatus{DisruptionsAllowed: 1}})
+		for j := range podsPerNode {
+			pod := makePod(fmt.Sprint(name, "-", j), 200, withNodeName(fmt.Sprint("worker-", (i+j)%nodes)))
+			pod.Labels = labels
+			w.putObject(pod)
+		}
+	}
+	w.runFor(time.Second)
+	for priority := range int32(2) {
+		b.Run(fmt.Sprint("priority-", priority), func(b *testing.B) {
+			pod := &queue.QueuedPodInfo{PodInfo: w.sched.cache.PodInfo(makePod("new", 200, withPriority(priority)))}
+			for b.Loop() {
+				var state fwk.CycleState
+				var d fwk.Diagnosis
+				node, err := w.sched.schedulePod(&state, pod, &d)
+				require.NoError(b, err)
+				require.Nil(b, node)
+				result, _ := w.sched.framework.RunPostFilterPlugins(&state, pod.PodInfo, d.NodeToStatus)
+				require.Len(b, result.Victims, int(priority))
+			}
 		})
 	}
 }

@@ -52,6 +52,18 @@ func TestPreemptionMakesRoom(t *testing.T) {
 	}
 }
 
+func TestPreemptionFindsAVictimBetweenMoreImportantPods(t *testing.T) {
+	w := newFixture(t, 1, 36)
+	w.putObject(makeNode("worker-1", "a"))
+	w.putObject(makePod("a", 100, withNodeName("worker-1"), withPriority(100)))
+	w.putObject(makePod("b", 3000, withNodeName("worker-1"), withPriority(-1)))
+	w.putObject(makePod("c", 100, withNodeName("worker-1"), withPriority(100)))
+	w.runFor(time.Second)
+	w.putObject(makePod("new", 3000))
+	w.runFor(3 * time.Second)
+	assert.Equal(t, []string{"pod/default/b"}, w.eventsOf("Preempted"))
+}
+
 // If a pod is retried while its victim is still terminating, it preempts no additional pods.
 func TestNoFurtherPreemptionWhileVictimTerminates(t *testing.T) {
 	for _, minor := range []int{20, 28, 36} {
