@@ -217,8 +217,8 @@ func (s *Scenario) RenameDumpFiles(document *source.Node, names []string) {
 // The scenario has five parameters. lose=node/a (or zone/b, control-plane/c) powers off machines after one minute;
 // drain=node/a drains a node at that time; for=20m sets how long the run continues afterward; and add=a:2 adds two
 // copies of node a from the start. Pods that have no node yet get the worst placement for that loss or drain;
-// placeOnly=statefulset/default/db limits this to the pods of some controllers. The error is a *source.Problems or describes an
-// invalid parameter.
+// placeOnly=statefulset/default/db limits this to the pods of some controllers, or to single pods. The error is a *source.Problems
+// or describes an invalid parameter.
 func (c *Copy) Scenario(set ...Param) (*Scenario, error) { return c.scenarioExpecting(nil, set) }
 
 // fileSettingPattern matches the --set names that select dump or snapshot files. A Copy rejects them, because it has already read

@@ -23,7 +23,8 @@ type Observation struct {
 	// LeadersMisplaced is true if a leader could not be moved to the machine that fails.
 	LeadersMisplaced bool `json:"leadersMisplaced,omitempty"`
 	// Examined, NotExamined and CrowdedOut describe the user's workloads before the fault. For the worst case, as many pods as possible
-	// are placed on the machines that will fail; CrowdedOut is true if some pod did not fit there because other pods took the room.
+	// are placed on the machines that will fail; CrowdedOut is true if some pod did not fit there because other pods took the room,
+	// or if a pod that a workload needs was spared because another pod of its StatefulSet got there first.
 	Examined    int           `json:"examined,omitempty"`
 	NotExamined []NotExamined `json:"notExamined,omitempty"`
 	CrowdedOut  bool          `json:"crowdedOut,omitempty"`

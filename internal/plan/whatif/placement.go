@@ -15,7 +15,7 @@ import (
 //
 // A simulation gives every workload the worst placement that the scheduler could produce for it (see scheduler.WorstPlacement), so new
 // pods gather on the nodes that will fail. Once those nodes are full, the remaining workloads are "crowded out" to safe nodes, and
-// would wrongly appear to be unaffected.
+// would wrongly appear to be unaffected. The same holds for a workload that needs db-1, if db-0 has got the failing node.
 type Rerun struct {
 	Workloads []string `json:"workloads"`        // the workloads whose results come from this run
 	Drains    []string `json:"drains,omitempty"` // the workloads whose effect on a drain comes from this run

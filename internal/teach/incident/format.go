@@ -71,8 +71,8 @@ type libraryFile struct {
 	data []byte
 }
 
-// hasTopLevelKey reports whether a line of a YAML file begins with the key. Dumps of large clusters pass through it, too, for which a
-// regular expression would take seconds.
+// hasTopLevelKey reports whether a line of a YAML file begins with the key. It uses no regular expression, which would take seconds
+// if the file is the dump of a large cluster.
 func hasTopLevelKey(data []byte, key string) bool {
 	return bytes.HasPrefix(data, []byte(key+":")) || bytes.Contains(data, []byte("\n"+key+":"))
 }

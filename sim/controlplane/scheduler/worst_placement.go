@@ -21,7 +21,7 @@ import (
 // workload its placement, although not necessarily all of them at once.
 //
 // If other new pods have taken the room that a pod needed for this, IsCrowdedOut reports it. Another run, with the pod's
-// controller listed in only, then gives it that room. In the same way, only can name one pod of a StatefulSet, whose other pods then
+// controller listed in only, then gives it that room. That list can also name a single pod of a StatefulSet. The set's other pods then
 // leave the failing nodes to it.
 type WorstPlacement struct {
 	// IsForDrain is set if the failing nodes will be drained instead of lost.
@@ -121,7 +121,7 @@ func (w *WorstPlacement) appliesTo(pod *corev1.Pod) bool {
 	return len(w.only) == 0 || slices.Contains(w.only, ControllerName(pod)) || slices.Contains(w.only, podName(pod))
 }
 
-// namesPodOf reports whether only names a single pod of the given controller, which must then be a StatefulSet.
+// namesPodOf reports whether the controller is a StatefulSet, and one of its pods is listed by name in w.only.
 func (w *WorstPlacement) namesPodOf(controller string) bool {
 	set, isStatefulSet := strings.CutPrefix(controller, "statefulset/")
 	return isStatefulSet && slices.ContainsFunc(w.only, func(entry string) bool {
@@ -184,8 +184,9 @@ func (w *WorstPlacement) choose(possible, actual rankedNodes) *fwk.NodeInfo {
 	return cmp.Or(failing, actual.first(possible.contains), actual.best().first(w.fails), actual.first(w.survives))
 }
 
-// chooseSafest is the opposite of choose. It also avoids the zones of the failing nodes, because spreading would keep the next pod of the
-// same controller out of them. If the pods have affinity to each other, it prefers these zones instead.
+// chooseSafest returns one of the possible nodes for a pod that should leave the failing nodes to another pod of its StatefulSet, or nil
+// if it fits nowhere. It also avoids the zones of the failing nodes, because spreading would keep the other pod out of them. If the pods
+// have affinity to each other, it prefers these zones instead.
 func (w *WorstPlacement) chooseSafest(pod *fwk.PodInfo, possible, actual rankedNodes) *fwk.NodeInfo {
 	zoneOf := func(node *fwk.NodeInfo) string { return node.Node().Labels[corev1.LabelTopologyZone] }
 	failingZones := map[string]bool{}
