@@ -1,6 +1,7 @@
 package integration_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -142,6 +143,10 @@ func TestARerunInventsNoOutageForOtherWorkloads(t *testing.T) {
 	assert.Zero(t, downSeconds(result, "deployment/default/front"))
 	result.Reruns[0].Run = "rerun"
 	assert.Equal(t, "rerun", result.WorstRun(), "only the rerun shows the outage of web")
+
+	encoded, err := json.Marshal(result.Reruns[0])
+	require.NoError(t, err)
+	assert.Contains(t, string(encoded), `"drains":[]`, "--require cannot read a missing field")
 }
 
 func TestABlockedDrainNamesItsOwnRun(t *testing.T) {

@@ -17,10 +17,10 @@ import (
 // pods gather on the nodes that will fail. Once those nodes are full, the remaining workloads are "crowded out" to safe nodes, and
 // would wrongly appear to be unaffected. The same holds for a workload that needs db-1, if db-0 has got the failing node.
 type Rerun struct {
-	Workloads []string `json:"workloads"`        // the workloads whose results come from this run
-	Drains    []string `json:"drains,omitempty"` // the workloads whose effect on a drain comes from this run
-	PlaceOnly string   `json:"placeOnly"`        // the value of the scenario parameter placeOnly
-	Run       string   `json:"run"`              // the command that reproduces it
+	Workloads []string `json:"workloads"` // the workloads whose results come from this run
+	Drains    []string `json:"drains"`    // the workloads whose effect on a drain comes from this run
+	PlaceOnly string   `json:"placeOnly"` // the value of the scenario parameter placeOnly
+	Run       string   `json:"run"`       // the command that reproduces it
 }
 
 // RunOf returns the command that shows what the disruption does to a workload.
@@ -225,7 +225,8 @@ func (c *DisruptionResult) merge(again *DisruptionResult, placed []untriedPlacem
 
 // takeDrainResults replaces the blocked drains and the unfinished evictions of the named workloads with those from again. It returns
 // the workloads that have any.
-func (c *DisruptionResult) takeDrainResults(again *DisruptionResult, workloads []string) (taken []string) {
+func (c *DisruptionResult) takeDrainResults(again *DisruptionResult, workloads []string) []string {
+	taken := []string{} // not nil, so that JSON and --require see an empty list
 	rest := c.Without(workloads)
 	c.BlockedDrains = rest.BlockedDrains
 	c.StillTerminating = rest.StillTerminating
