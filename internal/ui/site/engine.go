@@ -92,7 +92,7 @@ func buildWasmEngine(s *cli.Streams, level int) (packed, execScript []byte, err 
 	}
 	defer os.RemoveAll(folder)
 	file := filepath.Join(folder, "engine.wasm")
-	args := []string{"build", "-trimpath", "-ldflags=-s -w", "-gcflags=all=-l", "-o", file}
+	args := []string{"build", "-tags=release", "-trimpath", "-ldflags=-s -w", "-gcflags=all=-l", "-o", file}
 	for _, pattern := range packagesWithInlining {
 		args = append(args, "-gcflags="+pattern+"=") // the last pattern that matches a package wins
 	}
