@@ -15,6 +15,7 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	"sigs.k8s.io/yaml"
 
+	"ksim/internal/report/printable"
 	"ksim/internal/thorough"
 	"ksim/internal/ui/cli"
 )
@@ -212,9 +213,41 @@ func TestJobListsTheFilesOfAllVariants(t *testing.T) {
 	enterStudyFolder(t)
 	const varied = "ksim: 1\nname: varied\nduration: 1s\nvary: {file: [web, budget]}\nmanifests: ['${file}.yaml']\n"
 	require.NoError(t, os.WriteFile("varied.yaml", []byte(varied), 0o644))
-	for _, command := range []string{"run varied.yaml --runs 2", "check varied.yaml"} {
+	for _, command := range []string{"run varied.yaml --runs 2", "run varied.yaml --seed 1", "run varied.yaml --seed 2", "check varied.yaml"} {
 		printed := runStudy(t, strings.Fields(command+" --kubernetes-job 2 --image example.org/ksim:v1")...)
 		assert.Contains(t, printed.stderr, "with the same paths: budget.yaml varied.yaml web.yaml\n", command)
+	}
+}
+
+func TestJobListsTheFilesThatItsArgumentsNeed(t *testing.T) {
+	builtin := func(pattern string) string {
+		names, err := filepath.Glob("../../scenarios/" + pattern)
+		require.NoError(t, err)
+		data, err := os.ReadFile(names[0])
+		require.NoError(t, err)
+		return string(data)
+	}
+	cause := strings.ReplaceAll(builtin("causes/workers-left-cordoned.yaml"), "workers-left-cordoned", "cause")
+	complaint := builtin("complaints/*.yaml")
+	enterStudyFolder(t)
+	require.NoError(t, os.Mkdir("causes", 0o755))
+	require.NoError(t, os.Mkdir("complaints", 0o755))
+	for name, text := range map[string]string{
+		"param.yaml":           "ksim: 1\nname: param\nduration: 1s\nparams: {file: web}\nmanifests: ['${file}.yaml']\n",
+		"causes/cause.yaml":    cause,
+		"complaints/slow.yaml": complaint,
+		"exam.yaml": "ksim: 1\nexam: test\nsecret: 8f7a6d5c4b3a29108f7a6d5c4b3a2910\nminutes: 30\ncauses: causes\n" +
+			"drills: [{drill: random, points: 5}]\n",
+	} {
+		require.NoError(t, os.WriteFile(name, []byte(text), 0o644))
+	}
+	for command, files := range map[string]string{
+		"run param.yaml --set file=budget": "budget.yaml param.yaml web.yaml",
+		"check causes/cause.yaml":          "causes/cause.yaml " + printable.ShellQuote(filepath.Join("complaints", "slow.yaml")),
+		"check exam.yaml":                  "causes exam.yaml",
+	} {
+		printed := runStudy(t, strings.Fields(command+" --kubernetes-job 2 --image example.org/ksim:v1")...)
+		assert.Contains(t, printed.stderr, "with the same paths: "+files+"\n", command)
 	}
 }
 

@@ -55,12 +55,17 @@ func CauseTrials(file scenario.Source, count int) ([]incident.Trial, error) {
 	if err != nil {
 		return nil, err
 	}
-	folder := filepath.Dir(file.Name)
-	library, err := builtin.WithFiles(append(complaintsIn(folder), complaintsIn(filepath.Join(folder, "..", "complaints"))...)...)
+	library, err := builtin.WithFiles(ComplaintsNear(file.Name)...)
 	if err != nil {
 		return nil, err
 	}
 	return library.Trials(file, count)
+}
+
+// ComplaintsNear returns the complaint files that the root cause in the given file can refer to: those in its folder and in ../complaints.
+func ComplaintsNear(causePath string) []scenario.Source {
+	folder := filepath.Dir(causePath)
+	return append(complaintsIn(folder), complaintsIn(filepath.Join(folder, "..", "complaints"))...)
 }
 
 // complaintsIn returns the complaint files in a folder. It ignores other files, unreadable files and a missing folder.

@@ -122,6 +122,8 @@ type Batch struct {
 	// the same in all shards.
 	owners map[RunIdentity]int
 
+	hasNotedChangedInput bool // see noteChangedInput
+
 	found, made atomic.Int64          // the numbers of runs that were in the store, and that were added to it
 	saveError   atomic.Pointer[error] // the first error of Store.Save
 }

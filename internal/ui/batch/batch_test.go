@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -72,6 +73,7 @@ func TestResultsOfAnotherBuildOrInputAreNotUsed(t *testing.T) {
 		_, err := Results(p.Batch, "runs", []RunIdentity{{Name: "run", Input: c.input}}, p.square)
 		require.NoError(t, err)
 		assert.EqualValues(t, 1, p.simulated.Load(), "%v", c)
+		assert.Equal(t, c.input == "y", strings.Contains(p.stderr.String(), "made with other files or settings"), "%v", c)
 	}
 }
 

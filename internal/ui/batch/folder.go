@@ -20,8 +20,9 @@ import (
 
 // folder is a Store with one file per run. A file has two lines of JSON: a fileHeader and the result.
 type folder struct {
-	path  string
-	build string // see thisBuild
+	path           string
+	build          string       // see thisBuild
+	initialHeaders []fileHeader // the headers of the files that were there when the folder was opened
 }
 
 // fileHeader is the first line of a result file. It identifies the run and the build of ksim that produced the result.
@@ -43,6 +44,7 @@ func openFolder(path, build string) (*folder, error) {
 	if err := os.MkdirAll(path, 0o777); err != nil {
 		return nil, f.describe(err)
 	}
+	f.initialHeaders = f.readHeaders()
 	return f, nil
 }
 
@@ -128,38 +130,61 @@ func (f *folder) checkWritable() error {
 	return nil
 }
 
-// onlyOtherBuild returns the name of another build of ksim if the folder has results of that build and none of the running
-// one. Otherwise it returns "".
-func (f *folder) onlyOtherBuild() string {
-	entries, _ := os.ReadDir(f.path) // The result only adds a hint for the user, so an unreadable folder counts as empty.
-	other := ""
+// readHeaders returns the headers of the result files. They only serve hints for the user, so what cannot be read is left out.
+func (f *folder) readHeaders() []fileHeader {
+	entries, _ := os.ReadDir(f.path)
+	var headers []fileHeader
 	for _, entry := range entries {
 		if !entry.Type().IsRegular() || !strings.HasSuffix(entry.Name(), resultExtension) {
 			continue
 		}
-		build := buildOfFile(filepath.Join(f.path, entry.Name()))
-		if build == f.build {
+		if header, ok := readHeader(filepath.Join(f.path, entry.Name())); ok {
+			headers = append(headers, header)
+		}
+	}
+	return headers
+}
+
+// readHeader returns the header of a result file, and false if it has none.
+func readHeader(path string) (header fileHeader, ok bool) {
+	const maxHeaderBytes = 1 << 20
+	file, err := os.Open(path)
+	if err != nil {
+		return header, false
+	}
+	defer file.Close()
+	line, err := bufio.NewReader(io.LimitReader(file, maxHeaderBytes)).ReadBytes('\n')
+	if err != nil || json.Unmarshal(line, &header) != nil {
+		return header, false
+	}
+	return header, header.Build != ""
+}
+
+// onlyOtherBuild returns the name of another build of ksim if the folder had results of that build and none of the running
+// one when it was opened. Otherwise it returns "".
+func (f *folder) onlyOtherBuild() string {
+	other := ""
+	for _, header := range f.initialHeaders {
+		if header.Build == f.build {
 			return ""
 		}
-		if build != "" {
-			other = build
-		}
+		other = header.Build
 	}
 	return other
 }
 
-// buildOfFile returns the build that a file's header names, or "" if it has no header.
-func buildOfFile(path string) string {
-	const maxHeaderBytes = 1 << 20
-	file, err := os.Open(path)
-	if err != nil {
-		return ""
+// hasOnlyOtherInput reports whether the folder, when it was opened, had a result with the name of a run, but no result at all for that
+// run's input.
+func (f *folder) hasOnlyOtherInput(run RunIdentity) bool {
+	hasName := false
+	for _, header := range f.initialHeaders {
+		if header.Build != f.build {
+			continue
+		}
+		if header.Input == run.Input {
+			return false
+		}
+		hasName = hasName || header.Run == run.Name
 	}
-	defer file.Close()
-	line, err := bufio.NewReader(io.LimitReader(file, maxHeaderBytes)).ReadBytes('\n')
-	var header fileHeader
-	if err != nil || json.Unmarshal(line, &header) != nil {
-		return ""
-	}
-	return header.Build
+	return hasName
 }

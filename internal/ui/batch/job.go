@@ -59,6 +59,11 @@ func (o *Options) printJob(s *cli.Streams, inputs []string) error {
 				"named by a relative path", input)
 		}
 	}
+	for _, arg := range s.Command.Flags().Args() {
+		if strings.HasPrefix(arg, "-") {
+			return fmt.Errorf("--kubernetes-job: the Job would take %s for a flag; want ./%[1]s", arg)
+		}
+	}
 	command := commandWithoutBatchFlags(s.Command)
 	args := slices.Concat(command, []string{"--results=" + filepath.ToSlash(folder)})
 	job := newJob(args, int32(o.JobShards), o.Image, claim)

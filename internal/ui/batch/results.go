@@ -117,6 +117,7 @@ func (b *Batch) load(run RunIdentity, result any) bool {
 	}
 	data, err := b.store.Load(run)
 	if err == nil && data == nil {
+		b.noteChangedInput(run)
 		return false
 	}
 	if err == nil {
@@ -130,6 +131,16 @@ func (b *Batch) load(run RunIdentity, result any) bool {
 		b.found.Add(1)
 	}
 	return true
+}
+
+// noteChangedInput tells the user, at most once, that a run is missing only because its input has changed. That may be by accident, as
+// when a report is saved in a folder of manifests.
+func (b *Batch) noteChangedInput(missing RunIdentity) {
+	if b.folder != nil && !b.hasNotedChangedInput && b.folder.hasOnlyOtherInput(missing) {
+		b.hasNotedChangedInput = true
+		b.PrintNote("some runs in %s were made with other files or settings, and are made again; any new file in an input folder counts",
+			b.folder.path)
+	}
 }
 
 // checkWritable returns an error if runs are missing and the folder is not writable. A folder that has all results may be read-only.

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,22 +13,32 @@ import (
 	"ksim/internal/scenario"
 )
 
-// readEachFileOnce returns a function that calls read only the first time that it is asked for a file.
-func readEachFileOnce(read func(name string) ([]byte, error)) func(name string) ([]byte, error) {
-	var mu sync.Mutex
-	contents := map[string][]byte{}
-	return func(name string) ([]byte, error) {
-		mu.Lock()
-		defer mu.Unlock()
-		if data, known := contents[name]; known {
-			return data, nil
-		}
-		data, err := read(name)
-		if err == nil {
-			contents[name] = data
-		}
-		return data, err
+// pinnedFiles reads each file that a scenario refers to only once, and keeps it in memory. It is safe for concurrent use.
+type pinnedFiles struct {
+	readFromDisk func(name string) ([]byte, error)
+
+	mu       sync.Mutex
+	contents map[string][]byte
+}
+
+func (p *pinnedFiles) read(name string) ([]byte, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if data, known := p.contents[name]; known {
+		return data, nil
 	}
+	data, err := p.readFromDisk(name)
+	if err == nil {
+		p.contents[name] = data
+	}
+	return data, err
+}
+
+// names returns the names of the files that have been read so far, relative to the scenario's folder.
+func (p *pinnedFiles) names() []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Sorted(maps.Keys(p.contents))
 }
 
 // Contents returns every text that affects the result of running the scenario with a seed: its command-line argument, its
@@ -60,12 +71,14 @@ func (in *ScenarioInput) Contents(seed uint64) []string {
 	return texts
 }
 
-// AllFiles returns the files that are needed to run the scenario with a seed: in.Files, those that the seed selects through "vary",
-// and the topology file if one is named with topology=FILE. A file can be listed twice.
+// AllFiles returns the files that are needed to load the scenario and run it with a seed: in.Files, those that "vary" selects, any other
+// that has been read for this input, and the topology file if one is named with topology=FILE. A file can be listed twice. The input must
+// have been loaded with LoadOptions.PinFiles.
 func (in *ScenarioInput) AllFiles(seed uint64) []string {
 	all := slices.Clone(in.Files)
-	if variant, err := in.ForSeed(seed); err == nil && len(in.Vary) > 0 && !in.IsHiddenFromLearner() {
-		all = append(all, in.pathsOfReferencedFiles(variant)...)
+	if in.pinned != nil && !in.IsHiddenFromLearner() {
+		_, _ = in.ForSeed(seed) // This reads the files that the seed selects. The run itself reports an error.
+		all = append(all, in.pathsOf(in.pinned.names())...)
 	}
 	for _, setting := range slices.Concat(in.Moment.ParamOverrides, in.setFlagValues) {
 		value, isTopology := strings.CutPrefix(setting, "topology=")
@@ -76,10 +89,10 @@ func (in *ScenarioInput) AllFiles(seed uint64) []string {
 	return all
 }
 
-// pathsOfReferencedFiles returns the paths of the files that the scenario, or a variant of it, refers to.
-func (in *ScenarioInput) pathsOfReferencedFiles(s *scenario.Scenario) []string {
+// pathsOf returns the paths of files that the scenario refers to by the given names.
+func (in *ScenarioInput) pathsOf(names []string) []string {
 	var paths []string
-	for _, name := range s.ReferencedFiles() {
+	for _, name := range names {
 		paths = append(paths, filepath.Join(filepath.Dir(in.Moment.ScenarioName), filepath.FromSlash(name)))
 	}
 	return paths

@@ -50,6 +50,7 @@ type ScenarioInput struct {
 	Moment ScenarioArg
 
 	sources                []scenario.Source
+	pinned                 *pinnedFiles       // the files that the first source refers to; nil without LoadOptions.PinFiles
 	holdsKubernetesObjects bool               // the sources hold Kubernetes objects instead of a scenario
 	setFlagValues          []string           // the values of --set
 	parsed                 *scenario.Scenario // Scenario as it was read, before any commands of a link were added
@@ -113,11 +114,14 @@ func (r *LoadOptions) read(word string) (ScenarioInput, error) {
 	if err := load.CheckIsScenario(moment.ScenarioName, from.Data); err != nil {
 		return ScenarioInput{}, err
 	}
+	var pinned *pinnedFiles
 	if r.PinFiles && from.ReadFile != nil {
-		from.ReadFile = readEachFileOnce(from.ReadFile)
+		pinned = &pinnedFiles{readFromDisk: from.ReadFile, contents: map[string][]byte{}}
+		from.ReadFile = pinned.read
 	}
 	from.Prevalidated = r.SkipValidation && slices.Contains(scenario.Builtins(), moment.ScenarioName)
-	return ScenarioInput{Word: word, Moment: moment, sources: []scenario.Source{from}, holdsKubernetesObjects: scenario.IsManifest(from.Data)}, nil
+	return ScenarioInput{Word: word, Moment: moment, sources: []scenario.Source{from}, pinned: pinned,
+		holdsKubernetesObjects: scenario.IsManifest(from.Data)}, nil
 }
 
 // parse builds the scenario from the files that were read.
@@ -142,7 +146,7 @@ func (in *ScenarioInput) parse(r *LoadOptions) error {
 	if in.IsHiddenFromLearner() { // a sealed drill embeds the files that it needs
 		return nil
 	}
-	in.Files = append(in.Files, in.pathsOfReferencedFiles(in.Scenario)...)
+	in.Files = append(in.Files, in.pathsOf(in.ReferencedFiles())...)
 	return nil
 }
 

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"path/filepath"
 	"slices"
 	"sync/atomic"
 
+	"ksim/internal/load"
 	"ksim/internal/report/layout"
 	"ksim/internal/report/printable"
 	"ksim/internal/report/steps"
@@ -71,11 +73,17 @@ func (o *CheckOptions) Do(s *cli.Streams, words []string) error {
 		if exam != nil {
 			files = append(files, word)
 			examsAndCauses = append(examsAndCauses, func(b *batch.Batch) (*checkResult, error) { return checkExam(b, exam) })
+			if exam.CauseFolder != "" {
+				files = append(files, filepath.Join(filepath.Dir(word), exam.CauseFolder))
+			}
 			for _, in := range exam.NamedDrills {
 				scenarios = append(scenarios, in.Word)
 			}
 		} else if file, isCause := cli.ReadCause(word); isCause {
 			files = append(files, word)
+			for _, complaint := range load.ComplaintsNear(file.Name) {
+				files = append(files, complaint.Name)
+			}
 			examsAndCauses = append(examsAndCauses, func(b *batch.Batch) (*checkResult, error) { return checkCause(b, file, o.Seeds) })
 		} else {
 			scenarios = append(scenarios, word)

@@ -113,7 +113,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 			in.Moment.Seed++
 		}
 	}
-	b, err := o.Batch.Start(work, filesOf(all))
+	b, err := o.Batch.Start(work, filesWithBaselinesOf(all, o.Runs))
 	if err != nil {
 		return err
 	}

@@ -118,20 +118,6 @@ func (r *scenarioRuns) runsToReport(runs []*story.RunRecord, stopped bool) []*st
 // simulateShardRuns simulates and stores the runs that are assigned to this shard, and returns batch.ErrNoReport. If a scenario's settings
 // were changed, the runs of the original scenario with the same seeds are divided among the shards too, for the comparison.
 func (r *scenarioRuns) simulateShardRuns(inputs []cli.ScenarioInput) error {
-	var unchanged []cli.ScenarioInput
-	for first := 0; first < len(inputs); first += r.options.Runs {
-		if !hasBaseline(&inputs[first]) {
-			continue
-		}
-		original, err := story.UnchangedScenario(inputs[first].Scenario)
-		if err != nil || original == nil { // A shard prints no report, so the final run without --shard reports this error.
-			continue
-		}
-		for _, in := range inputs[first : first+r.options.Runs] {
-			in.Scenario = original
-			unchanged = append(unchanged, in)
-		}
-	}
 	share := func(inputs []cli.ScenarioInput, allEvents bool) error {
 		return batch.SimulateShardRuns(r.Batch, "runs", r.identify(inputs, allEvents), func(i int) (*storedRun, error) {
 			_, stored, err := r.simulate(&inputs[i], runner.Options{AllEvents: allEvents})
@@ -141,10 +127,37 @@ func (r *scenarioRuns) simulateShardRuns(inputs []cli.ScenarioInput) error {
 	if err := share(inputs, r.options.Verbose); err != nil {
 		return cli.InternalError(err)
 	}
-	if err := share(unchanged, false); err != nil {
+	if err := share(unchangedInputs(inputs, r.options.Runs), false); err != nil {
 		return cli.InternalError(err)
 	}
 	return r.EndShard()
+}
+
+// unchangedInputs returns the original scenario, with the same seed, for each input whose settings were changed. inputs holds
+// runsPerScenario consecutive entries for each scenario.
+func unchangedInputs(inputs []cli.ScenarioInput, runsPerScenario int) []cli.ScenarioInput {
+	var unchanged []cli.ScenarioInput
+	for first := 0; first < len(inputs); first += runsPerScenario {
+		if !hasBaseline(&inputs[first]) {
+			continue
+		}
+		original, err := story.UnchangedScenario(inputs[first].Scenario)
+		if err != nil || original == nil { // A shard prints no report, so the final run without --shard reports this error.
+			continue
+		}
+		for _, in := range inputs[first : first+runsPerScenario] {
+			in.Scenario = original
+			unchanged = append(unchanged, in)
+		}
+	}
+	return unchanged
+}
+
+// filesWithBaselinesOf is like filesOf, and also lists the files of the unchanged scenarios with which the inputs are compared.
+func filesWithBaselinesOf(inputs []cli.ScenarioInput, runsPerScenario int) func() []string {
+	return func() []string {
+		return filesOf(slices.Concat(inputs, unchangedInputs(inputs, runsPerScenario)))()
+	}
 }
 
 // storedStory returns the text report that was stored with a run's result. It returns "" if there is none, if the report
