@@ -347,11 +347,12 @@ func (dc *disruptionController) disruptedPods(budget *policyv1.PodDisruptionBudg
 	now := dc.process.Machine().Clock().Now()
 	left := map[string]metav1.Time{}
 	recheck := time.Duration(0)
-	for _, pod := range dc.podsOf(budget) {
-		at, ok := budget.Status.DisruptedPods[pod.Name]
-		if !ok || pod.DeletionTimestamp != nil {
+	for _, name := range slices.Sorted(maps.Keys(budget.Status.DisruptedPods)) {
+		pod, exists := dc.pods.GetByName(budget.Namespace, name)
+		if !exists || pod.DeletionTimestamp != nil || !api.SelectorMatches(budget.Spec.Selector, pod.Labels) {
 			continue
 		}
+		at := budget.Status.DisruptedPods[name]
 		until := at.Add(evictedPodDeletionTimeout).Sub(now)
 		if until < 0 {
 			dc.recordEvent(pod, corev1.EventTypeWarning, "NotDeleted", fmt.Sprintf(

@@ -77,19 +77,20 @@ func (s *Scheduler) postFilter(p *sim.Proc, state *fwk.CycleState, info *queue.Q
 	result, status := s.framework.RunPostFilterPlugins(state, info.PodInfo, d.NodeToStatus)
 	f := schedulingFailure{reason: corev1.PodReasonUnschedulable, rejectingPlugins: d.UnschedulablePlugins}
 	f.messageWithoutPreemption = d.FitErrorMessage(nodes, s.features)
+	preemptionMessage := ""
 	if status != nil {
-		d.PostFilterMsg = strings.Join(status.Reasons, ", ")
+		preemptionMessage = strings.Join(status.Reasons, ", ")
 	}
-	f.message = d.FitErrorMessage(nodes, s.features)
 	if result != nil {
 		f.nominatedNode = &result.NominatedNodeName
 		if result.NominatedNodeName != "" {
 			if err := s.preempt(p, info.PodInfo, result); err != nil {
-				f.nominatedNode, d.PostFilterMsg = nil, "preemption: "+err.Error()
-				f.message = d.FitErrorMessage(nodes, s.features)
+				f.nominatedNode = nil
+				preemptionMessage = "preemption: " + err.Error()
 			}
 		}
 	}
+	f.message = fwk.WithPostFilterMessage(f.messageWithoutPreemption, preemptionMessage, s.features)
 	s.handleSchedulingFailure(p, info, f)
 }
 

@@ -273,7 +273,6 @@ type Diagnosis struct {
 	NodeToStatus         *NodeToStatus
 	UnschedulablePlugins []string
 	PreFilterMsg         string
-	PostFilterMsg        string
 }
 
 // AddPluginStatus records the plugin behind a rejection.
@@ -296,13 +295,18 @@ func (d *Diagnosis) FitErrorMessage(nodes int, f *Features) string {
 			b.WriteString(" " + strings.Join(reasons, ", ") + ".")
 		}
 	}
-	if d.PostFilterMsg != "" && f.ExplainFailedPreemption {
-		b.WriteString(" " + d.PostFilterMsg)
-		if f.FitErrorExtraPeriod {
-			b.WriteString(".")
-		}
-	}
 	return b.String()
+}
+
+// WithPostFilterMessage returns the result of FitErrorMessage, followed by the reason why preemption failed in releases that report it.
+func WithPostFilterMessage(fitError, postFilter string, f *Features) string {
+	switch {
+	case postFilter == "" || !f.ExplainFailedPreemption:
+		return fitError
+	case f.FitErrorExtraPeriod:
+		return fitError + " " + postFilter + "."
+	}
+	return fitError + " " + postFilter
 }
 
 func (d *Diagnosis) reasons(nodes int) []string {
