@@ -339,3 +339,39 @@ func TestWhatMayCutOffADependencyGivesANotice(t *testing.T) {
 	assert.Contains(t, out, "NetworkPolicy default/web-egress")
 	assert.Contains(t, out, "no pod of default/db has its targetPort nope")
 }
+
+func TestReplacementsThatWereAlreadyRefusedGetANote(t *testing.T) {
+	const restricted = `---
+{apiVersion: v1, kind: Namespace, metadata: {name: default, resourceVersion: "1", labels: {pod-security.kubernetes.io/enforce: restricted}}}
+`
+	writeChange(t, changeNodes("a1", "b1")+changeDump("web", "a1", "b1")+restricted, "{apiVersion: v1, kind: ConfigMap, metadata: {name: c}}")
+	out := runKsim(t, cli.ExitOK, strings.Fields("whatif -f base.yaml --change change.yaml --lose zone/a --for 1m -o json")...)
+	assert.Contains(t, out, "The API server refuses replacement pods of")
+}
+
+func TestARefusalNamesTheAssumedDefaultPriorityClass(t *testing.T) {
+	dump := strings.NewReplacer("kind: Deployment", "kind: ReplicaSet", "name: web-5d8c,", "name: web,",
+		"nodeName:", "priority: 7, priorityClassName: gold, nodeName:").Replace(changeDump("web", "a1"))
+	writeChange(t, changeNodes("a1")+dump,
+		"{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: silver}, value: 5, globalDefault: true}")
+	out := runKsim(t, cli.ExitUsage, strings.Fields("whatif -f base.yaml --change change.yaml")...)
+	assert.Contains(t, out, "ksim has inferred from the pods that gold is the default")
+}
+
+func TestAMalformedPlaceOnlyIsReportedUnderItsOwnName(t *testing.T) {
+	writeChange(t, changeNodes("a1"), "")
+	out := runKsim(t, cli.ExitUsage, strings.Fields("run base.yaml --set lose=node/a1 --set placeOnly=web")...)
+	assert.Contains(t, out, `placeOnly: "web", want KIND/NAMESPACE/NAME`)
+}
+
+func TestTrafficMayUseAServiceOfTheDump(t *testing.T) {
+	const service = `---
+{apiVersion: v1, kind: Service, metadata: {name: web, namespace: default, resourceVersion: "1"},
+  spec: {selector: {app: web}, clusterIP: 10.96.0.20, ports: [{port: 80}]}}
+`
+	writeChange(t, changeNodes("a1")+changeDump("web", "a1")+service,
+		"ksim: 1\nname: test\nduration: 1s\ncluster: {dump: [base.yaml]}\ntraffic: [{name: a, service: web}, {name: b, service: wbe}]\n")
+	out := runKsim(t, cli.ExitOK, "run", "change.yaml")
+	assert.Contains(t, out, `no manifest defines "wbe" (did you mean "web"?)`)
+	assert.NotContains(t, out, `no manifest defines "web"`)
+}

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -44,11 +45,19 @@ func (c *validator) checkWorstPlacement(in *WorstPlacement, s *spec.ClusterSpec)
 	}
 	s.WorstPlacement.IsForDrain = in.Drain
 	for i, controller := range in.Only {
-		if strings.Count(controller, "/") != 2 || controller != strings.ToLower(controller) {
-			c.errorf(&in.Only[i], "only: %q, want KIND/NAMESPACE/NAME in lower case, such as statefulset/default/db", controller)
-		}
-		if strings.HasPrefix(controller, "deployment/") {
-			c.errorf(&in.Only[i], "only: %q does not control pods itself; name its ReplicaSet", controller)
+		if err := checkControllerName(controller); err != nil {
+			c.errorf(&in.Only[i], "only: %v", err)
 		}
 	}
+}
+
+// checkControllerName returns an error if a name cannot be an entry of WorstPlacement.Only.
+func checkControllerName(name string) error {
+	if strings.Count(name, "/") != 2 || name != strings.ToLower(name) {
+		return fmt.Errorf("%q, want KIND/NAMESPACE/NAME in lower case, such as statefulset/default/db", name)
+	}
+	if strings.HasPrefix(name, "deployment/") {
+		return fmt.Errorf("%q does not control pods itself; name its ReplicaSet", name)
+	}
+	return nil
 }

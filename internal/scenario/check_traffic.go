@@ -14,6 +14,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario/source"
+	"ksim/sim/api"
 	"ksim/sim/cluster/spec"
 )
 
@@ -153,8 +154,8 @@ func (c *validator) checkProbeRequestLimit(length time.Duration) {
 	}
 }
 
-// checkService validates a probe of a Service. A Service that no manifest defines only causes a warning, because a step
-// may create it.
+// checkService validates a probe of a Service. A Service that no manifest or dump defines only causes a warning, because a
+// step may create it.
 func (c *validator) checkService(t *Traffic) {
 	c.checkProbeMachine(t)
 	target, err := ParseServiceRef(t.Service)
@@ -163,7 +164,13 @@ func (c *validator) checkService(t *Traffic) {
 		return
 	}
 	names := []string{"kubernetes"}
-	for i, service := range append(slices.Clone(c.services), c.servicesAppliedBySteps...) {
+	services := slices.Concat(c.services, c.servicesAppliedBySteps)
+	if c.Dump != nil {
+		for _, service := range c.Dump.List(api.Services) {
+			services = append(services, service.(*corev1.Service))
+		}
+	}
+	for i, service := range services {
 		namespace := service.Namespace
 		if namespace == "" {
 			namespace = metav1.NamespaceDefault

@@ -348,6 +348,11 @@ func dumpScenarioFaultYAML(d *dump.Dump, set []Param) (text string, placement *W
 	if len(steps) == 0 && len(placement.Only) > 0 {
 		return "", nil, nil, errors.New("placeOnly: requires lose or drain")
 	}
+	for _, name := range placement.Only {
+		if err := checkControllerName(name); err != nil {
+			return "", nil, nil, fmt.Errorf("placeOnly: %w", err)
+		}
+	}
 	isSet := func(name string) bool { return slices.ContainsFunc(set, func(p Param) bool { return p.Name == name }) }
 	if isSet("for") && !isSet("lose") && !isSet("drain") { // A sweep may set lose to nothing, for comparison.
 		return "", nil, nil, errors.New("for: requires lose or drain")

@@ -219,14 +219,20 @@ func argumentChecker(name string) func(args []string, s *spec.ClusterSpec) []pro
 // expandLiteral returns the text of a shell word. known is false if the word needs any expansion other than of the
 // given variables.
 func expandLiteral(w *syntax.Word, variables map[string]string) (text string, known bool) {
-	for _, part := range w.Parts {
+	split := *w // SplitBraces replaces the parts of its argument.
+	syntax.SplitBraces(&split)
+	return expandLiteralParts(split.Parts, variables)
+}
+
+func expandLiteralParts(parts []syntax.WordPart, variables map[string]string) (text string, known bool) {
+	for _, part := range parts {
 		switch part := part.(type) {
 		case *syntax.Lit:
 			text += strings.ReplaceAll(part.Value, `\`, "")
 		case *syntax.SglQuoted:
 			text += part.Value
 		case *syntax.DblQuoted:
-			inner, known := expandLiteral(&syntax.Word{Parts: part.Parts}, variables)
+			inner, known := expandLiteralParts(part.Parts, variables)
 			if !known {
 				return "", false
 			}

@@ -46,7 +46,7 @@ func (c *checker) result(found []regression) *Result {
 	}
 	if c.isChange() {
 		r.Notes = slices.Concat(r.Notes, c.improvementNote(), c.scaledToZeroNote(), c.notComparedNote(), c.unusedPDBNote(),
-			c.recreateNote(), c.leftOutNote())
+			c.stillNotReplaceableNote(), c.recreateNote(), c.leftOutNote())
 	}
 	for _, failed := range c.report.FailedRequirements {
 		message := fmt.Sprintf("The requirement %s is not met with %s.", failed.Condition, layout.JoinTruncatedList(failed.Cases, maxNames))
@@ -309,6 +309,17 @@ func (c *checker) notComparedNote() []string {
 		}
 	}
 	return note("The outages of %s are no findings, because there is nothing to compare them with from before the change.", names)
+}
+
+// stillNotReplaceableNote names the workloads whose replacement pods the API server refuses both with and without the change.
+func (c *checker) stillNotReplaceableNote() []string {
+	var names []string
+	for _, w := range c.report.Workloads {
+		if before := c.workloadBefore(w.Name); w.RefusedReplacement != nil && before != nil && before.RefusedReplacement != nil {
+			names = append(names, c.report.Label(w.Name))
+		}
+	}
+	return note("The API server refuses replacement pods of %s. That is not a finding, because it does so without the change, too.", names)
 }
 
 // unusedPDBNote names the PodDisruptionBudgets of the change that select no pod, as after a mistake in a label or the namespace.

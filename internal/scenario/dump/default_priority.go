@@ -25,6 +25,7 @@ func (d *Dump) inferDefaultPriorityClass(notes *caveatSet) {
 	if exists && d.defaultPriorityClass() == "" && d.hasControllerInFiles(newest) {
 		if _, isInFiles := d.keysInFiles[storeKeyOf(class)]; !isInFiles {
 			class.GlobalDefault = true
+			d.AssumedDefaultPriorityClass = class.Name
 			notes.assume("the priority class %s is the global default, because pods have it although their template names none; "+
 				"add the output of kubectl get priorityclasses -o yaml", class.Name)
 		}

@@ -39,6 +39,8 @@ type Dump struct {
 	OmittedWorkloads []OmittedWorkload
 	// Assumed lists the assumptions that ksim made where the files lack information, in one sentence each.
 	Assumed []string
+	// AssumedDefaultPriorityClass names the PriorityClass that ksim has made the global default although the files lack it, or is "".
+	AssumedDefaultPriorityClass string
 	// Automation names the autoscalers, node replacement and upgrade tools that are at work in the real cluster, in one
 	// sentence each. None of them is simulated.
 	Automation []string

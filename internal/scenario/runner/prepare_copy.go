@@ -84,6 +84,16 @@ const (
 	writeRetryDelay = time.Second
 )
 
+// assumptionBehind returns a suffix for the error of a write that was refused only because of what ksim has assumed, or else "".
+func (r *ScenarioRun) assumptionBehind(w manifest.Write, err error) string {
+	dump := r.Scenario.Dump
+	if w.Resource != api.PriorityClasses || !apierrors.IsForbidden(err) || dump == nil || dump.AssumedDefaultPriorityClass == "" {
+		return ""
+	}
+	return fmt.Sprintf("; ksim has inferred from the pods that %s is the default, so add the output of kubectl get priorityclasses -o yaml "+
+		"to the dump", dump.AssumedDefaultPriorityClass)
+}
+
 // sendWrites sends the writes in order, as the administrator.
 func (r *ScenarioRun) sendWrites(process *hardware.Process, p *sim.Proc, writes []manifest.Write) error {
 	config, err := controlplane.ReadKubeconfig(process, shell.HomeDir+"/.kube/config")
@@ -99,7 +109,7 @@ func (r *ScenarioRun) sendWrites(process *hardware.Process, p *sim.Proc, writes 
 			err = sendWrite(p, client, w)
 		}
 		if err != nil {
-			return &ManifestsRejectedError{fmt.Sprintf("%s: %s", w.Location, strings.TrimSpace(err.Error()))}
+			return &ManifestsRejectedError{fmt.Sprintf("%s: %s%s", w.Location, strings.TrimSpace(err.Error()), r.assumptionBehind(w, err))}
 		}
 	}
 	return nil

@@ -125,9 +125,10 @@ func (p *Problems) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// SuggestClosestWord returns ` (did you mean "x"?)` with the allowed word most similar to got, or "" if none is similar.
+// SuggestClosestWord returns ` (did you mean "x"?)` with the allowed word most similar to got. It returns "" if none is similar,
+// or if that word is got itself.
 func SuggestClosestWord(got string, allowed []string) string {
-	if word := ClosestWord(got, allowed); word != "" {
+	if word := ClosestWord(got, allowed); word != "" && word != got {
 		return fmt.Sprintf(" (did you mean %q?)", word)
 	}
 	return ""
