@@ -119,7 +119,7 @@ func (m *manager) knownControllers(services *servicePodTracker, nodes *manager) 
 			func(own *manager) controller { return newVolumeController(own) }},
 		{"persistentvolume-attach-detach-controller attachdetach", 0,
 			func(own *manager) controller { return newAttachDetachController(own) }},
-		{"", 0, func(own *manager) controller { return newCSIAttacher(own) }}, // upstream, this runs as part of each CSI driver
+		{"", 0, func(*manager) controller { return newCSIAttacher(m.withCSIAttacherClient()) }}, // upstream, this runs as part of each CSI driver
 		{"pod-garbage-collector-controller podgc", 0, func(own *manager) controller { return newPodGC(own) }},
 		{"serviceaccount-controller serviceaccount", 0, newServiceAccountController},
 		// namespace deletion needs a much higher rate limit (app/core.go)
