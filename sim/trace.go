@@ -95,11 +95,11 @@ type Details struct {
 // Trace is the record of a run: all events in order, and a running digest of them.
 type Trace struct {
 	history         encodedEventLog
-	decodedEvents   []Event             // the events decoded so far by Events
-	hash            hash.Cloner         // hash of the history's full chunks
-	kernelSteps     uint64              // the kernel's step count when the newest event was emitted
-	etcdWriteRanges []etcdWriteRange    // sorted ranges of revisions; restoring etcd may bump the revision by a billion
-	recoveries      map[EventID]EventID // maps an event that caused an outage to the event that ended it
+	decodedEvents   []Event               // the events decoded so far by Events
+	hash            hash.Cloner           // hash of the history's full chunks
+	kernelSteps     uint64                // the kernel's step count when the newest event was emitted
+	etcdWriteRanges []etcdWriteRange      // sorted ranges of revisions; restoring etcd may bump the revision by a billion
+	recoveries      map[outageKey]EventID // maps an outage to the event that ended it
 }
 
 // etcdWriteRange holds the trace events of the writes that created consecutive etcd revisions, starting at firstRevision.
@@ -201,20 +201,34 @@ func (t *Trace) findWriteRange(revision, gap int64) *etcdWriteRange {
 	return nil
 }
 
-// RecordRecovery records that the outage caused by the event lost was ended by the event by.
-func (t *Trace) RecordRecovery(lost, by EventID) {
+// outageKey identifies an outage by the event that caused it. machine is "" for the whole outage, or names the part of it that affects
+// one machine.
+type outageKey struct {
+	cause   EventID
+	machine string
+}
+
+// RecordRecovery records that the outage caused by the event lost was ended by the event by. If the outage can end piece by piece, as a
+// partition can, machines names those for which it has ended.
+func (t *Trace) RecordRecovery(lost, by EventID, machines ...string) {
 	if t.recoveries == nil {
-		t.recoveries = map[EventID]EventID{}
+		t.recoveries = map[outageKey]EventID{}
 	}
-	t.recoveries[lost] = by
+	t.recoveries[outageKey{cause: lost}] = by
+	for _, machine := range machines {
+		t.recoveries[outageKey{lost, machine}] = by
+	}
 }
 
 // RecoveryEventOf returns the event that ended the outage that the given event is part of, or 0 if unknown. It follows the
 // chain of causes to the first event with a recorded recovery. This is used to explain recoveries, which have no direct
 // cause of their own.
-func (t *Trace) RecoveryEventOf(id EventID) EventID {
+func (t *Trace) RecoveryEventOf(id EventID) EventID { return t.RecoveryEventOn("", id) }
+
+// RecoveryEventOn is like RecoveryEventOf, but prefers the event that ended the outage for the named machine.
+func (t *Trace) RecoveryEventOn(machine string, id EventID) EventID {
 	for id != 0 {
-		if end := t.recoveries[id]; end != 0 {
+		if end := cmp.Or(t.recoveries[outageKey{id, machine}], t.recoveries[outageKey{cause: id}]); end != 0 {
 			return end
 		}
 		cause := t.Event(id).Cause

@@ -177,12 +177,7 @@ func (e *OverrideError) Error() string {
 // StartupError converts an error from the runner's Prepare method to an *OverrideError, which says that the cluster cannot start with the
 // overridden settings.
 func (s *Scenario) StartupError(prepareErr error) error {
-	reason := prepareErr.Error()
-	var notReady interface{ Reason() string }
-	if errors.As(prepareErr, &notReady) {
-		reason = notReady.Reason()
-	}
-	return &OverrideError{Scenario: s.Name, Overrides: s.FormatOverrides(), Reasons: []string{reason}}
+	return &OverrideError{Scenario: s.Name, Overrides: s.FormatOverrides(), Reasons: []string{prepareErr.Error()}}
 }
 
 // toOverrideError converts a variant's validation problems to a *OverrideError. Other errors are returned unchanged.

@@ -27,12 +27,13 @@ func DefaultRateLimits() RetryRateLimits {
 // WorkQueue holds the keys that a controller has yet to sync. Adding a key that is already queued has no effect. A key
 // added while it is being synced is synced again afterward.
 type WorkQueue[K comparable] struct {
-	scope        *sim.Scope
-	limits       RetryRateLimits
-	queuedKeys   []K
-	items        map[K]*queueItem
-	failures     map[K]int
-	bucketFullAt sim.Time // time at which the overall token bucket will be full again
+	scope         *sim.Scope
+	limits        RetryRateLimits
+	queuedKeys    []K
+	items         map[K]*queueItem
+	failures      map[K]int
+	bucketFullAt  sim.Time    // time at which the overall token bucket will be full again
+	creationCause sim.EventID // the trace cause when the queue was created; for a controller, its manager's leader election
 
 	workers, busyWorkers int
 	name                 string
@@ -49,7 +50,8 @@ type queueItem struct {
 
 // NewWorkQueue returns an empty queue that stops when scope ends.
 func NewWorkQueue[K comparable](scope *sim.Scope, limits RetryRateLimits) *WorkQueue[K] {
-	return &WorkQueue[K]{scope: scope, limits: limits, items: map[K]*queueItem{}, failures: map[K]int{}}
+	return &WorkQueue[K]{scope: scope, limits: limits, items: map[K]*queueItem{}, failures: map[K]int{},
+		creationCause: scope.Kernel().Cause()}
 }
 
 // Run starts syncing keys with at most the given number of concurrent workers. sync runs in a simulated process, with
@@ -61,8 +63,23 @@ func (q *WorkQueue[K]) Run(name string, workers int, sync func(p *sim.Proc, key 
 	q.name = name
 	q.workers = workers
 	q.sync = sync
+	q.attributeOldKeysToTakeover()
 	for i := 0; i < len(q.queuedKeys); i++ {
 		q.startWorker()
+	}
+}
+
+// attributeOldKeysToTakeover corrects the trace causes of the keys from the initial lists. The previous leader has dealt with the
+// writes before its last renewal, which is the Since of the election event, so they do not explain what the new leader does.
+func (q *WorkQueue[K]) attributeOldKeysToTakeover() {
+	if q.creationCause == 0 {
+		return
+	}
+	lastRenewal := q.scope.Kernel().Trace().Event(q.creationCause).Since
+	for _, key := range q.queuedKeys {
+		if item := q.items[key]; item.cause < lastRenewal {
+			item.cause = q.creationCause
+		}
 	}
 }
 
@@ -88,7 +105,10 @@ func (q *WorkQueue[K]) Idle() bool { return len(q.queuedKeys) == 0 && q.busyWork
 // Add queues key immediately.
 func (q *WorkQueue[K]) Add(key K) {
 	item := q.getOrCreateItem(key)
-	item.cause = q.scope.Kernel().Cause()
+	// Before Run, keys come from lists, which are not in the order of the writes. The newest write counts.
+	if cause := q.scope.Kernel().Cause(); q.sync != nil || cause > item.cause {
+		item.cause = cause
+	}
 	if item.waiting {
 		return
 	}

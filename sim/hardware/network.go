@@ -278,8 +278,9 @@ func (d *Datacenter) HealNetwork(machines ...*Machine) {
 			delete(d.net.faults, key)
 			delete(d.net.slowOrLossyLinks, key)
 			w := d.net.linkHistories[key]
-			w.cutPeriod.end(d.kernel)
-			w.slowPeriod.end(d.kernel)
+			from, to := d.machines[key.from].Name, d.machines[key.to].Name
+			w.cutPeriod.end(d.kernel, from, to)
+			w.slowPeriod.end(d.kernel, from, to)
 			d.net.linkHistories[key] = w
 		}
 	}

@@ -29,10 +29,11 @@ func (l *outage) begin(k *sim.Kernel) {
 	}
 }
 
-func (l *outage) end(k *sim.Kernel) {
+// end ends the outage, unless it has ended already. For machines, see sim.Trace.RecordRecovery.
+func (l *outage) end(k *sim.Kernel, machines ...string) {
 	if l.until == outageNotEnded {
 		l.until = k.Now()
-		k.Trace().RecordRecovery(l.cause, k.Cause())
+		k.Trace().RecordRecovery(l.cause, k.Cause(), machines...)
 	}
 }
 
@@ -189,7 +190,7 @@ func (p *Process) RecoveryCause(since sim.Time) sim.EventID {
 	b := outageCauseFinder{since: since}
 	b.considerProgramOutages(p.machine, p.Name)
 	b.considerOutage(p.lastServingFailure)
-	return p.Kernel().Trace().RecoveryEventOf(b.cause)
+	return p.Kernel().Trace().RecoveryEventOn(p.machine.Name, b.cause)
 }
 
 // AddDependencyCauseFunc registers a dependency of the process. fn returns the trace event that explains why the dependency has

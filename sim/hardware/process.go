@@ -16,6 +16,8 @@ type Process struct {
 	PID  int
 	// Args is the command line of a process that a shell has started, and nil for others.
 	Args []string
+	// IsCommand marks a process that is expected to exit, such as kubectl. Its exit is no outage, and its next start no recovery.
+	IsCommand bool
 	// PodIP is the IP address of the pod whose network the process uses, or "" for the host network.
 	PodIP string
 	// TransportProtocol is the protocol that the packet filter sees for the process's connections; "" means TCP.
@@ -201,7 +203,9 @@ func (p *Process) Exit(code int, why string) {
 	if p.machine.lastExitByProgram == nil {
 		p.machine.lastExitByProgram = map[string]*outage{}
 	}
-	p.machine.lastExitByProgram[p.Name] = &outage{p.outageSinceExit.cause, outageNotEnded}
+	if !p.IsCommand {
+		p.machine.lastExitByProgram[p.Name] = &outage{p.outageSinceExit.cause, outageNotEnded}
+	}
 	if failed := code > 0 && code < 128 || code == 255; failed {
 		p.appendLogEntry(&p.machine.exitErrorsByProgram, preformattedLogLine(why))
 	}

@@ -189,5 +189,5 @@ func (s *Server) emitQuorumRegained() {
 	}
 	s.quorumLost = false
 	s.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "QuorumRegained", Object: "etcdmember/" + s.config.Name,
-		Message: s.config.Name + " has a leader again", Cause: s.kernel.Trace().RecoveryEventOf(s.leaderLostEvent)})
+		Message: s.config.Name + " has a leader again", Cause: s.kernel.Trace().RecoveryEventOn(s.process.Machine().Name, s.leaderLostEvent)})
 }

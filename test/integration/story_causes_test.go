@@ -10,6 +10,7 @@ import (
 
 	"ksim/internal/report/layout"
 	"ksim/internal/report/story"
+	"ksim/internal/scenario/runner"
 )
 
 // diagnosisOf returns the effects at the end of a run, one per line, each followed by the faults that cause it.
@@ -152,4 +153,81 @@ func TestARolledBackUpgradeIsReported(t *testing.T) {
 			"apt-get install -y --allow-change-held-packages kubeadm'",
 		"30s ssh cp-1 kubeadm upgrade apply --yes v1.36.0 | tail -1 &", "45s ssh cp-1 systemctl stop kubelet")
 	assert.Contains(t, timeline, "kubeadm fails to upgrade etcd, and restores the old manifests")
+}
+
+func TestWhyDoesNotBlameAnUnrelatedCommand(t *testing.T) {
+	const (
+		failover         = "fault kill kube-controller-manager@cp-1"
+		label            = "kubectl label node worker-1 x=y"
+		service          = "{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 80}]}}"
+		traffic          = "traffic: [{name: users, service: web, every: 1s, from: admin}]"
+		toleratesBriefly = "tolerations: [{operator: Exists, effect: NoExecute, tolerationSeconds: 10}],"
+	)
+	web := manyPods("web", 1, toleratesBriefly, "")
+	statefulSet := strings.Replace(manyPods("db", 2, "", ""), "Deployment", "StatefulSet", 1)
+	daemonSet := strings.NewReplacer("Deployment", "DaemonSet", "replicas: 1,", "").Replace(manyPods("agent", 1, "", ""))
+	for _, c := range []struct {
+		name, fields      string
+		manifests, steps  []string
+		object            string
+		blamed, unrelated string
+	}{
+		{name: "a read during an outage", fields: traffic, manifests: []string{web, service},
+			steps:  []string{"10s kubectl scale deploy web --replicas=0", "30s kubectl get nodes", "50s kubectl scale deploy web --replicas=1"},
+			object: "traffic/users", blamed: "--replicas=1", unrelated: "kubectl get"},
+		{name: "a repair after the recovery", fields: traffic, manifests: []string{web, service},
+			steps: []string{"10s node=$(kubectl get pods -o jsonpath='{.items[0].spec.nodeName}'); fault crash $node; " +
+				"sleep 75; fault start $node"},
+			object: "traffic/users", blamed: "toleration", unrelated: "powered on"},
+		{name: "a futile retry of the scheduler",
+			steps:  []string{`10s kubectl run a --image nginx --overrides '{"spec":{"nodeSelector":{"x":"y"}}}'`, "20s fault crash worker-2"},
+			object: "pod/a", blamed: "kubectl run", unrelated: "fault crash"},
+		{name: "an old failover", steps: []string{"1s " + failover, "1m fault crash worker-{1..3}"},
+			object: "controller/node-lifecycle-controller", blamed: "fault crash", unrelated: "fault kill"},
+		{name: "a write that the previous leader has seen", manifests: []string{statefulSet},
+			steps:  []string{"10s fault kill pod/db-1", "58s " + failover, "1m kubectl delete pod db-0"},
+			object: "pod/db-0", blamed: failover, unrelated: "pod/db-1"},
+		{name: "the repair of another machine",
+			steps:  []string{"1m fault partition cp-1 worker-1,worker-2", "150s fault heal worker-1", "151s fault heal worker-2"},
+			object: "node/worker-1", blamed: "fault heal worker-1", unrelated: "fault heal worker-2"},
+		{name: "a label before a failover", steps: []string{"10s fault crash worker-1", "90s " + label, "100s " + failover},
+			object: "node/worker-1", blamed: "fault crash", unrelated: label},
+		{name: "a label after a taint", manifests: []string{podOnWorker1("a", "")},
+			steps:  []string{"10s fault crash worker-1", "90s kubectl taint node worker-1 node.kubernetes.io/out-of-service:NoExecute", "91s " + label},
+			object: "pod/a", blamed: "kubectl taint", unrelated: label},
+		{name: "a label on an autoscaler", manifests: []string{web},
+			steps:  []string{"1s kubectl autoscale deploy web --max=3", "30s kubectl label hpa web x=y", "165s kubectl scale deploy web --replicas=6"},
+			object: "hpa/web", blamed: "kubectl autoscale", unrelated: "kubectl label"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			run := simulatedRunWith(t, runner.Options{OmitEvents: true, AllEvents: true},
+				"duration: 3m\ncluster: "+threeWorkers+"\n"+c.fields, c.manifests, c.steps...)
+			explanation := explanationOf(t, run, c.object)
+			assert.Contains(t, explanation, c.blamed)
+			assert.NotContains(t, explanation, c.unrelated)
+		})
+	}
+	t.Run("a daemon pod on another node", func(t *testing.T) {
+		run := simulatedRunWith(t, runner.Options{OmitEvents: true, AllEvents: true}, "duration: 2m\ncluster: "+threeWorkers,
+			[]string{daemonSet}, "60s fault full-disk worker-1", "85s fault full-disk worker-2")
+		for _, pod := range run.Pods {
+			if pod.CreatedAt > run.Start {
+				assert.Contains(t, explanationOf(t, run, pod.Name), "fault full-disk "+pod.Node)
+			}
+		}
+	})
+}
+
+func TestWhyKeepsLostNodesApartAfterAFailoverOfTheControllerManager(t *testing.T) {
+	run := tracedRun(t, "duration: 200s\ncluster: {topology: single, workers: 4}",
+		"10s fault crash worker-1", "20s fault isolate worker-2", "2m fault kill kube-controller-manager@cp-1")
+	assert.Contains(t, explanationOf(t, run, "node/worker-1"), "fault crash worker-1")
+	assert.Contains(t, explanationOf(t, run, "node/worker-2"), "fault isolate worker-2")
+}
+
+func TestAStatusUpdateCountsAsTheLastHeartbeatIfTheLeaseIsOlder(t *testing.T) {
+	const heartbeat = `kubectl patch node worker-1 --subresource status ` +
+		`-p '{"status":{"conditions":[{"type":"Ready","status":"True","lastHeartbeatTime":"2030-01-01T00:00:00Z"}]}}'`
+	run := tracedRun(t, "duration: 5m\ncluster: {topology: single, workers: 2}", "10s fault crash worker-1", "3m "+heartbeat)
+	assert.Regexp(t, `3:00\.\d .* status of node/worker-1 updated`, explanationOf(t, run, "node/worker-1"))
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ksim/internal/report/story"
 )
@@ -22,4 +23,87 @@ func TestTheJobsOfACronJobCountAsOneWorkload(t *testing.T) {
 		}
 	}
 	assert.Equal(t, []string{"backup and report"}, subjects)
+}
+
+// manyPods returns the manifest of a Deployment. spec holds further fields of its pods, and container those of their container.
+func manyPods(name string, replicas int, spec, container string) string {
+	return fmt.Sprintf(`{apiVersion: apps/v1, kind: Deployment, metadata: {name: %[1]s}, spec: {replicas: %[2]d,
+		selector: {matchLabels: {app: %[1]s}}, template: {metadata: {labels: {app: %[1]s}},
+		spec: {%[3]s containers: [{%[4]s name: c, image: nginx}]}}}}`, name, replicas, spec, container)
+}
+
+// onePerNode is a field of a container that keeps other such pods off its node.
+const onePerNode = "ports: [{containerPort: 80, hostPort: 80}],"
+
+func TestPodsOfFlappingNodesAreCountedOnce(t *testing.T) {
+	run := simulatedRun(t, "duration: 200s\ncluster: {topology: single, workers: 10}", []string{manyPods("web", 10, "", onePerNode)},
+		"1s for round in 1 2; do for i in {1..10}; do ssh worker-$i systemctl stop kubelet; done; sleep 70; "+
+			"for i in {1..10}; do ssh worker-$i systemctl start kubelet; done; sleep 20; done")
+	assert.Contains(t, timelineOf(run), "their 10 pods are marked not ready")
+	assert.Contains(t, timelineOf(run), "up to 2 times per node")
+}
+
+func TestPreemptorsAreNotCountedAsPreempted(t *testing.T) {
+	manifests := []string{"{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: high}, value: 10}",
+		manyPods("low", 10, "", onePerNode), manyPods("high", 0, "priorityClassName: high,", onePerNode)}
+	run := simulatedRun(t, "duration: 4m\ncluster: {topology: single, workers: 10}", manifests,
+		"1s for i in $(seq 10); do kubectl scale deployment high --replicas $i; sleep 20; done")
+	assert.Regexp(t, "Preempted by .*\n.*, 10 pods in total", timelineOf(run))
+}
+
+func TestEveryWayToLoseManyNodesGivesCountsOverTime(t *testing.T) {
+	const workers = "worker-{1..10}"
+	for command, want := range map[string]story.FailureCounts{
+		"kubectl taint node " + workers + " repair:NoExecute": {NodesTainted: 10, PodsEvicted: 10, PodsNotReady: 10, ReplacementsPending: 10},
+		"kubectl delete node " + workers:                      {NodesDeleted: 10, PodsNotReady: 10, ReplacementsPending: 10},
+		"fault full-disk " + workers:                          {PodsEvicted: 10, PodsNotReady: 10, ReplacementsPending: 10},
+	} {
+		run := simulatedRun(t, "duration: 2m\ncluster: {topology: single, workers: 10}", []string{manyPods("web", 10, "", onePerNode)},
+			"1s "+command)
+		failure := story.DescribeLargeFailure(run)
+		require.NotNil(t, failure, command)
+		assert.Equal(t, want, failure.Rows[len(failure.Rows)-1].FailureCounts, command)
+	}
+}
+
+func TestReportAsksWhyAPodIsNotEvictedOnlyIfItStays(t *testing.T) {
+	for lastStep, stays := range map[string]bool{"true": true, "kubectl delete pdb web": false} {
+		run := simulatedRun(t, "duration: 1m\ncluster: {topology: single, workers: 1}", []string{manyPods("web", 1, "", "")},
+			"1s kubectl create pdb web --selector app=web --min-available 1",
+			"5s kubectl drain worker-1 --ignore-daemonsets --timeout 30s & sleep 10; "+lastStep)
+		assert.Equal(t, stays, strings.Contains(fmt.Sprint(story.FollowUpHints(run)), "why is it not evicted?"), lastStep)
+	}
+}
+
+func TestScalingUpAndDownAreNotCalledSimilar(t *testing.T) {
+	var manifests []string
+	for i := range 12 {
+		manifests = append(manifests, manyPods(fmt.Sprint("app-", i), 1, "", ""))
+	}
+	run := simulatedRun(t, "duration: 20s\ncluster: "+threeWorkers, manifests,
+		"1s kubectl scale deploy app-{0..5} --replicas 2; kubectl scale deploy app-{6..11} --replicas 0")
+	assert.Contains(t, timelineOf(run), "from 1 to 2")
+	assert.Contains(t, timelineOf(run), "from 1 to 0")
+}
+
+func TestEachRecreationOfAStatefulSetPodIsCounted(t *testing.T) {
+	statefulSet := strings.Replace(manyPods("db", 1, "", ""), "Deployment", "StatefulSet", 1)
+	run := simulatedRun(t, "duration: 7m\ncluster: "+threeWorkers, []string{statefulSet},
+		"1s for i in {1..12}; do kubectl delete pod db-0; sleep 30; done")
+	assert.Contains(t, timelineOf(run), "12 pods in total")
+}
+
+func TestPodsWithOneNameInTwoNamespacesAreListedSeparately(t *testing.T) {
+	manifests := []string{"{apiVersion: v1, kind: Namespace, metadata: {name: shop}}", podOnWorker1("db", ""), podOnWorker1("db, namespace: shop", "")}
+	run := simulatedRun(t, "duration: 9m\ncluster: "+threeWorkers, manifests, "1s fault crash worker-1", "7m fault start worker-1")
+	assert.Regexp(t, "shop/db .*are finally removed", timelineOf(run))
+}
+
+func TestASettledStartWarnsAboutAJobThatEndsDuringIt(t *testing.T) {
+	const job = `{apiVersion: batch/v1, kind: Job, metadata: {name: import},
+		spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: busybox, command: [sleep, "%d"]}]}}}}`
+	for seconds, warns := range map[int]bool{10: true, 600: false} {
+		run := simulatedRun(t, "duration: 2s\ncluster: {topology: single, workers: 99}", []string{fmt.Sprintf(job, seconds)}, "1s true")
+		assert.Equal(t, warns, strings.Contains(fmt.Sprint(run.StartWarnings), "containers of job/default/import have already exited"))
+	}
 }

@@ -20,7 +20,7 @@ type eventKind struct {
 }
 
 func kindOfEvent(e *sim.Event) eventKind {
-	k := eventKind{category: eventCategoryOf(e), reason: e.Reason, how: e.How}
+	k := eventKind{category: eventCategoryOf(e), reason: e.Reason, how: e.How, detail: outcomeOf(e)}
 	switch {
 	case e.Reason == "TaintAdded", e.Reason == "TaintRemoved":
 		k.detail = e.Name
@@ -32,6 +32,18 @@ func kindOfEvent(e *sim.Event) eventKind {
 		k.detail = objectKind(e.Related)
 	}
 	return k
+}
+
+// outcomeOf returns a key that tells apart events which have the same reason but must not be called similar: scaling up and scaling
+// down, or containers with different exit statuses. It is "" for other events.
+func outcomeOf(e *sim.Event) string {
+	switch e.Reason {
+	case "ScalingReplicaSet": // Total and Count are the replicas before and after.
+		return fmt.Sprint(cmp.Compare(e.Count, e.Total))
+	case "ContainerDied": // Count is the exit status.
+		return fmt.Sprint(e.Count)
+	}
+	return ""
 }
 
 // timelinePeriod identifies the time between two scenario steps. Events on different sides of a step are never summarized together.
@@ -210,9 +222,27 @@ func describeSummary(m *runIndex, s *TimelineEntry) []Line {
 		return append(describeEventMessages(m, example), Line{ToneDetail, more})
 	}
 	if until := FormatClock(m.sinceScenarioStart(last)); len(lines) > 0 && until != FormatClock(s.T) {
-		lines = slices.Insert(lines, 1, Line{ToneDetail, "the last at " + until})
+		lines = slices.Insert(lines, 1, Line{ToneDetail, describeRepetitions(s) + "the last at " + until})
 	}
 	return lines
+}
+
+// describeRepetitions returns a phrase such as "up to 4 times per node, " for a summary in which nodes are lost, tainted or ready more than
+// once. Otherwise it returns "".
+func describeRepetitions(s *TimelineEntry) string {
+	if !slices.Contains([]string{"NodeNotReady", "NodeReady", "TaintAdded"}, s.events[0].Reason) {
+		return ""
+	}
+	timesByNode := map[string]int{}
+	most := 0
+	for _, e := range s.events {
+		timesByNode[e.Object]++
+		most = max(most, timesByNode[e.Object])
+	}
+	if most == 1 {
+		return ""
+	}
+	return fmt.Sprintf("up to %d times per node, ", most)
 }
 
 // lastTimeSuffix returns a phrase such as ", the last at 5:10", or "" if that is the time of the entry.
@@ -307,7 +337,7 @@ func collapseSimilarEntries(m *runIndex, entries []*TimelineEntry) {
 		if slices.ContainsFunc(group, func(s *TimelineEntry) bool { return s.Who != group[0].Who }) {
 			clear(parts)
 			for _, s := range group {
-				kinds := textSetKey(s.events, func(e *sim.Event) string { return e.Reason + "/" + e.How })
+				kinds := textSetKey(s.events, func(e *sim.Event) string { return e.Reason + "/" + e.How + "/" + outcomeOf(e) })
 				parts[kinds] = append(parts[kinds], s)
 			}
 		}
@@ -360,7 +390,11 @@ func (m *runIndex) contentKey(s *TimelineEntry) string {
 
 // summarizeCollapsedEntries says how many similar timeline entries followed the first one, and until when.
 func (m *runIndex) summarizeCollapsedEntries(all []*TimelineEntry) string {
-	subjects, pods := map[string]bool{}, map[string]bool{}
+	type podIdentity struct {
+		name      string
+		lifecycle *PodLifecycle // tells apart the pods that a StatefulSet creates under one name; nil if the pod was not recorded
+	}
+	subjects, pods := map[string]bool{}, map[podIdentity]bool{}
 	var until time.Duration
 	shown := 0 // the number of subjects of the first entry
 	for i, s := range all {
@@ -375,7 +409,8 @@ func (m *runIndex) summarizeCollapsedEntries(all []*TimelineEntry) string {
 			until = max(until, m.sinceScenarioStart(e.T))
 			for _, object := range []string{e.Object, e.Related} {
 				if objectKind(object) == "pod" {
-					pods[object] = true
+					pods[podIdentity{object, m.podAt(object, e.T)}] = true
+					break // A second pod is only the reason, such as the one that preempts the first.
 				}
 			}
 		}
@@ -401,7 +436,7 @@ func (m *runIndex) summarizeCollapsedEntries(all []*TimelineEntry) string {
 
 // countNewPodsNeverReady counts the pods that were created in the given entries, and have neither become ready nor succeeded in a Job.
 func (m *runIndex) countNewPodsNeverReady(entries []*TimelineEntry) int {
-	names := map[string]bool{}
+	pods := map[*PodLifecycle]bool{}
 	for _, s := range entries {
 		for _, e := range s.events {
 			p := m.podAt(e.Related, e.T)
@@ -410,9 +445,9 @@ func (m *runIndex) countNewPodsNeverReady(entries []*TimelineEntry) int {
 			}
 			succeeded := p.finishedAt != 0 && p.TerminatedAt == 0
 			if p.ReadyAt == neverHappenedTime && !succeeded {
-				names[p.Name] = true
+				pods[p] = true
 			}
 		}
 	}
-	return len(names)
+	return len(pods)
 }

@@ -306,6 +306,9 @@ func describeEventMessages(m *runIndex, s *TimelineEntry) []Line {
 	for _, e := range s.events {
 		e = m.withCircumstances(e)
 		name, text := s.eventText(e)
+		if objectKind(e.Object) == "pod" && name == objectBaseName(e.Object) {
+			name = m.ObjectLabel(e.Object) // Pods in different namespaces can have the same name.
+		}
 		namesByPhrase.addWithEvent(text, name, e)
 	}
 	var lines []Line
@@ -318,7 +321,7 @@ func describeEventMessages(m *runIndex, s *TimelineEntry) []Line {
 		switch {
 		case p.Past != "":
 			text = JoinNames(g.names) + " " + conjugateForCount(len(g.names), text)
-			if g.names[0] != objectBaseName(g.firstEvent.Object) { // the name is a component of the entry's machine
+			if objectBaseName(g.names[0]) != objectBaseName(g.firstEvent.Object) { // the name is a component of the entry's machine
 				text = "its " + text
 			}
 		case len(g.names) > 0:

@@ -29,12 +29,9 @@ func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
 			lines = append(lines, Line{ToneDetail, leads})
 		}
 	}
-	unready, tainted := 0, map[string]bool{}
+	tainted := map[string]bool{}
 	for _, e := range s.events {
-		switch {
-		case e.Reason == "PodsMarkedNotReady":
-			unready += int(e.Count)
-		case e.Reason == "TaintAdded" && !tainted[e.Name]:
+		if e.Reason == "TaintAdded" && !tainted[e.Name] {
 			tainted[e.Name] = true
 			text := eventSentence(e)
 			if s.isSummary {
@@ -51,7 +48,7 @@ func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
 			}
 		}
 	}
-	if unready > 0 {
+	if unready := m.countPodsMarkedNotReady(s); unready > 0 {
 		text := possessive + InflectForCount(unready, " {pod is|{n} pods are} marked not ready")
 		if !m.stalePodStatusReported {
 			text += InflectForCount(unready, "; kubectl still shows {it|them} as Running")
@@ -64,6 +61,29 @@ func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
 		}
 	}
 	return append(lines, taints...)
+}
+
+// countPodsMarkedNotReady returns how many pods an entry's events mark as not ready. A node that is lost repeatedly has its pods marked
+// each time, so only its largest outage counts.
+func (m *runIndex) countPodsMarkedNotReady(s *TimelineEntry) int {
+	type outage struct {
+		node  string
+		began *sim.Event
+	}
+	podsByOutage := map[outage]int{}
+	podsByNode := map[string]int{}
+	for _, e := range s.events {
+		if e.Reason == "PodsMarkedNotReady" {
+			key := outage{e.Object, lastEventUntil(m.eventsFor("NodeNotReady", e.Object), e.T)}
+			podsByOutage[key] += int(e.Count)
+			podsByNode[e.Object] = max(podsByNode[e.Object], podsByOutage[key])
+		}
+	}
+	total := 0
+	for _, pods := range podsByNode { // any order: a sum
+		total += pods
+	}
+	return total
 }
 
 // describeLastNode returns a line that says when an event like first happened to the last of an entry's nodes, if that was noticeably

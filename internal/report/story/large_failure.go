@@ -13,16 +13,16 @@ import (
 
 // This file counts nodes and pods over time, for failures that are too large to follow node by node.
 
-// largeFailureNodes is how many nodes must lose power, become NotReady or be cordoned for a failure to count as large. A heuristic: below
-// this number, the timeline lists the nodes individually.
+// largeFailureNodes is how many nodes must be hit for a failure to count as large. A heuristic: below this number,
+// the timeline lists the nodes individually.
 const largeFailureNodes = similarEntryCollapseThreshold
 
 // overloadCaveat is included in the report of every large failure.
 const overloadCaveat = "Overload of the API servers and etcd is not modelled: they never run out of CPU or memory, and " +
 	"API Priority and Fairness queues or rejects no request. A real cluster may be slower."
 
-// LargeFailure describes a run in which many nodes lost power, became NotReady or were cordoned. Its JSON form is part of
-// the output of "ksim run -o json".
+// LargeFailure describes a run in which many nodes were hit: they lost power, became NotReady, were cordoned, tainted NoExecute or
+// deleted, or their kubelets evicted pods. Its JSON form is part of the output of "ksim run -o json".
 type LargeFailure struct {
 	Nodes int `json:"nodes"` // how many nodes were hit at some time
 	// Rows holds the counts at round times, from the first node that was hit to the last change. A time at which the counts
@@ -47,8 +47,9 @@ type FailureCounts struct {
 	NodesNotReady int `json:"nodesNotReady"`
 	NodesTainted  int `json:"nodesTainted"` // they have a NoExecute taint, other than a custom one from before time zero
 	NodesCordoned int `json:"nodesCordoned"`
+	NodesDeleted  int `json:"nodesDeleted"` // their Node objects no longer exist
 	PodsNotReady  int `json:"podsNotReady"` // as the API shows them, without Terminating and finished pods
-	PodsEvicted   int `json:"podsEvicted"`  // so far, because of a lost or tainted node or through the Eviction API
+	PodsEvicted   int `json:"podsEvicted"`  // so far, because of a lost or tainted node, by a kubelet, or through the Eviction API
 	// Replacements are pods that a controller has created in place of others. Terminating ones are not counted.
 	ReplacementsPending int `json:"replacementsPending"`
 	ReplacementsReady   int `json:"replacementsReady"`
@@ -62,6 +63,7 @@ const (
 	nodesNotReady
 	nodesTainted
 	nodesCordoned
+	nodesDeleted
 	podsNotReady
 	podsEvicted
 	replacementsPending
@@ -78,6 +80,7 @@ var countColumns = [...]struct {
 	nodesNotReady:       {"nodes", "NotReady", false, func(c *FailureCounts) *int { return &c.NodesNotReady }},
 	nodesTainted:        {"nodes", "NoExecute", false, func(c *FailureCounts) *int { return &c.NodesTainted }},
 	nodesCordoned:       {"nodes", "cordoned", true, func(c *FailureCounts) *int { return &c.NodesCordoned }},
+	nodesDeleted:        {"nodes", "deleted", true, func(c *FailureCounts) *int { return &c.NodesDeleted }},
 	podsNotReady:        {"pods", "not ready", false, func(c *FailureCounts) *int { return &c.PodsNotReady }},
 	podsEvicted:         {"pods", "evicted", false, func(c *FailureCounts) *int { return &c.PodsEvicted }},
 	replacementsPending: {"replacements", "Pending", false, func(c *FailureCounts) *int { return &c.ReplacementsPending }},
@@ -95,13 +98,7 @@ func DescribeLargeFailure(run *RunRecord) *LargeFailure {
 			nodes[c.Name] = true
 		}
 	}
-	hit, began := map[string]bool{}, neverHappenedTime
-	for _, c := range run.Changes {
-		if _, counted := nodeColumn(c); counted && nodes[c.Name] && c.Time > run.Start {
-			hit[c.Name] = true
-			began = min(began, c.Time)
-		}
-	}
+	hit, began := run.nodesHit(nodes)
 	if len(hit) < largeFailureNodes {
 		return nil
 	}
@@ -117,6 +114,31 @@ func DescribeLargeFailure(run *RunRecord) *LargeFailure {
 	}
 	return l
 }
+
+// nodesHit returns those of the given nodes that were hit after time zero, as LargeFailure defines it, and when the first one was.
+func (r *RunRecord) nodesHit(nodes map[string]bool) (hit map[string]bool, began sim.Time) {
+	hit, began = map[string]bool{}, neverHappenedTime
+	add := func(node string, at sim.Time) {
+		if nodes[node] && at > r.Start {
+			hit[node] = true
+			began = min(began, at)
+		}
+	}
+	for _, c := range slices.Concat(r.Changes, r.TaintChanges) {
+		if _, counted := nodeColumn(c); counted || c.State == NodeDeleted {
+			add(c.Name, c.Time)
+		}
+	}
+	for e := range elementPointers(r.Trace) {
+		if isKubeletEviction(e) {
+			add(e.Machine, e.T)
+		}
+	}
+	return hit, began
+}
+
+// isKubeletEviction reports whether a kubelet evicts a pod with e. It uses the same reason when it rejects a new pod under pressure.
+func isKubeletEviction(e *sim.Event) bool { return e.Reason == "Evicted" && e.How != "Rejected" }
 
 // nodeColumn returns the column of FailureCounts that a change affects, or -1 if there is none. counted reports whether the node is
 // counted in that column after the change.
@@ -171,6 +193,9 @@ func (f *failureCounter) countNodes(nodes map[string]bool) {
 		if column, is := nodeColumn(c); column >= 0 && nodes[c.Name] {
 			set(cell{c.Name, column}, c.Time, is)
 		}
+		if c.Kind == NodeChange {
+			set(cell{c.Name, nodesDeleted}, c.Time, c.State == NodeDeleted)
+		}
 		if c.State == NodeDeleted {
 			set(cell{c.Name, nodesCordoned}, c.Time, false)
 		}
@@ -214,20 +239,26 @@ func (m *runIndex) allEventsSinceStart() iter.Seq[sim.Event] {
 	}
 }
 
-// countEvictions counts each evicted pod from the time at which its deletion became visible in the API. If the controller is throttled,
+// countEvictions counts each evicted pod from the time at which its eviction became visible in the API. If the controller is throttled,
 // that is later than its decision to evict the pod.
 func (f *failureCounter) countEvictions() {
 	evicted := map[*PodLifecycle]bool{}
 	for e := range f.allEventsSinceStart() { // A drain's evictions are not significant events.
 		byController := eventCategoriesByReason[e.Reason] == &evictionCategory && e.Level >= sim.LevelSignificant && e.How != evictionCanceled
 		byAPI := (e.Reason == "MarkedForDeletion" || e.Reason == "Deleted") && e.Name == "eviction"
-		if !byController && !byAPI {
+		if !byController && !byAPI && !isKubeletEviction(&e) {
 			continue
 		}
-		if p := f.podAt(e.Object, e.T); p != nil && !evicted[p] {
-			evicted[p] = true
-			f.count(podsEvicted, min(p.MarkedForDeletionAt, p.RemovedAt), neverHappenedTime)
+		p := f.podAt(e.Object, e.T)
+		if p == nil || evicted[p] {
+			continue
 		}
+		evicted[p] = true
+		visibleAt := min(p.MarkedForDeletionAt, p.RemovedAt)
+		if isKubeletEviction(&e) && p.finishedAt != 0 { // A kubelet ends the pod without deleting it.
+			visibleAt = min(visibleAt, p.finishedAt)
+		}
+		f.count(podsEvicted, visibleAt, neverHappenedTime)
 	}
 }
 

@@ -206,6 +206,9 @@ func (m *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 	}
 	dueBack := map[string]bool{} // whether a machine is in a reboot or a pause that ends by itself
 	for e := range elementPointers(m.run.Trace) {
+		if isKubeletEviction(e) && end.Sub(e.T) < progressTimeout {
+			return "kubelets had recently evicted pods"
+		}
 		if !e.IsFault() {
 			continue
 		}

@@ -227,12 +227,23 @@ func suggestWhyCommands(run *RunRecord, seed string) []Hint {
 	if run.NeedsFiles { // ksim why takes only one argument for the scenario
 		return nil
 	}
+	remainingPods := map[string]*PodLifecycle{}
+	for _, p := range run.Pods {
+		if p.Exists() && !p.IsTerminating() {
+			remainingPods[p.Name] = p
+		}
+	}
+	isRefusalOver := func(e *sim.Event) bool { // The pod whose eviction was refused has been deleted after all.
+		p := remainingPods[e.Object]
+		return e.Reason == "EvictionRefused" && (p == nil || p.CreatedAt > e.T)
+	}
 	for _, ask := range whyCommandSuggestions {
 		e := findFirst(run.Trace, func(e *sim.Event) bool {
 			isFallback := ask.reason == "" && e.Cause != 0 && e.Reason != "Upgrading" && e.Reason != "MembershipChanged"
 			return e.T >= run.Start && e.Level == sim.LevelSignificant && (isFallback || e.Reason == ask.reason) && e.How != evictionCanceled &&
 				(ask.wording == "" || eventWordingVariant(e) == ask.wording) && !run.isHealthCheckEvent(e) &&
-				!slices.Contains([]string{"", "scenario"}, objectKind(e.Object)) && !run.isAboutSystemPod(e)
+				!slices.Contains([]string{"", "scenario"}, objectKind(e.Object)) && !run.isAboutSystemPod(e) &&
+				!isRefusalOver(e)
 		})
 		if e == nil {
 			continue

@@ -126,7 +126,9 @@ func descriptiveEventFor(trace []sim.Event, write *sim.Event) *sim.Event {
 			continue
 		}
 		related := e.Cause == write.Seq || e.Cause == write.Cause
-		if related && (best == write || best.Setting == "" && e.Setting != "") {
+		// Of two writes in a row, such as the removal and the return of a taint, each is described by the event that is closer to it.
+		isCloser := distance < max(best.T-write.T, write.T-best.T) && best.T < write.T && best.Setting == ""
+		if related && (best == write || isCloser || best.Setting == "" && e.Setting != "") {
 			best = e
 		}
 	}
@@ -436,8 +438,9 @@ func describeObjectWait(run *RunRecord, object string, at time.Duration) (text s
 			}
 			if p.MarkedForDeletionAt > now && p.ScheduledAt <= now { // Such a pod can wait only for its node.
 				cause = lastEventUntil(m.eventsFor("NodeNotReady", "node/"+p.Node), now)
+				return what + "; its node has been NotReady since " + FormatClock(m.sinceScenarioStart(since)), cause
 			}
-			return what + ", since " + FormatClock(m.sinceScenarioStart(since)), cause
+			return what + ", since " + FormatClock(m.sinceScenarioStart(since)), nil
 		case p.Owner == object && objectKind(object) == "statefulset" && p.MarkedForDeletionAt <= now:
 			cause, _ = lastEventAbout(run, []string{p.Name}, at)
 			// The StatefulSet may have been scaled down, so the text does not say that it will replace the pod.
@@ -504,6 +507,9 @@ func describeRecovery(run *RunRecord, e *sim.Event, at time.Duration) string {
 	p := m.podAt(e.Object, now)
 	if p == nil || p != m.podAt(e.Object, e.T) || p.RemovedAt <= now || !m.isServing(p, now) || p.nextReadyTime(e.T) > now {
 		return ""
+	}
+	if p.nextReadyTime(e.T) <= run.Start { // The states of pods are recorded only from time zero on.
+		return "it became ready before 0:00"
 	}
 	return "it became ready at " + FormatClock(m.sinceScenarioStart(p.nextReadyTime(e.T)))
 }

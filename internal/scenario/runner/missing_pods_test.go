@@ -182,6 +182,22 @@ func TestWorkThatIsLeftAtTheStartIsReported(t *testing.T) {
 	}
 }
 
+func TestReplicasBelowTheMinimumOfAnAutoscalerAreReportedAtTheStart(t *testing.T) {
+	const autoscaler = `{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: {name: web}, ` +
+		`spec: {minReplicas: 3, maxReplicas: 5, scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: web}}}`
+	for replicas, want := range map[int][]string{
+		0: nil,
+		1: {"at 0:00, replicas are still below the HorizontalPodAutoscaler's minReplicas in deployment/default/web"},
+		3: nil,
+	} {
+		s := scenarioWithManifests(t, "duration: 1s\ncluster: {topology: single, workers: 1}",
+			workloadManifest("Deployment", "web", fmt.Sprintf("replicas: %d,", replicas), "", ""), autoscaler)
+		_, result, err := Execute(s, Options{OmitEvents: true})
+		require.NoError(t, err)
+		assert.Equal(t, want, result.StartWarnings())
+	}
+}
+
 func TestListFirstNames(t *testing.T) {
 	assert.Equal(t, "a, b, c", listFirstNames([]string{"c", "a", "b", "a"}))
 	assert.Equal(t, "a, b, c and 2 more", listFirstNames([]string{"e", "d", "c", "b", "a"}))

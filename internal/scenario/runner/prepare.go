@@ -95,6 +95,7 @@ func (r *ScenarioRun) Prepare() error {
 			return err
 		}
 	}
+	isFastStart := r.isFastStartOn()
 	if err := r.letComponentsCatchUp(); err != nil {
 		return err
 	}
@@ -114,6 +115,9 @@ func (r *ScenarioRun) Prepare() error {
 			return err
 		}
 		r.backlog = append(r.backlog, r.describeStuckRollouts()...)
+		if isFastStart {
+			r.backlog = append(r.backlog, r.describePodsEndedInFastStart()...)
+		}
 	}
 	r.Kernel.RunExternalAction(func() {
 		r.scope.Emit(

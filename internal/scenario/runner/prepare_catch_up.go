@@ -8,6 +8,7 @@ import (
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
+	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -99,7 +100,28 @@ func (r *ScenarioRun) describeBacklog() ([]string, error) {
 	if machines := r.machinesWithOutdatedRules(endpoints); len(machines) > 0 {
 		lines = append(lines, "at 0:00, kube-proxy's rules are out of date on "+listFirstNames(machines))
 	}
+	if workloads := r.workloadsBelowMinReplicas(); len(workloads) > 0 {
+		lines = append(lines, "at 0:00, replicas are still below the HorizontalPodAutoscaler's minReplicas in "+listFirstNames(workloads))
+	}
 	return lines, nil
+}
+
+// workloadsBelowMinReplicas returns the names of the awaited workloads that an autoscaler has yet to scale up to its minimum.
+func (r *ScenarioRun) workloadsBelowMinReplicas() []string {
+	type target struct{ kind, namespace, name string }
+	minReplicas := map[target]int{}
+	for _, obj := range r.Cluster.World().Objects(api.HorizontalPodAutoscalers) {
+		spec := obj.(*autoscalingv2.HorizontalPodAutoscaler).Spec
+		minReplicas[target{spec.ScaleTargetRef.Kind, obj.GetNamespace(), spec.ScaleTargetRef.Name}] = int(ptr.Deref(spec.MinReplicas, 1))
+	}
+	var names []string
+	for _, obj := range r.currentObjects(r.awaited.refs) {
+		minimum := minReplicas[target{api.ResourceOf(obj).GVK.Kind, obj.GetNamespace(), obj.GetName()}]
+		if desired := desiredPods(obj); desired > 0 && desired < minimum { // An autoscaler leaves a workload without replicas alone.
+			names = append(names, api.TraceObjectName(obj))
+		}
+	}
+	return names
 }
 
 // listFirstNames joins the first few distinct names in sorted order, and says how many others there are.

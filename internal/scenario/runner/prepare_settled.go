@@ -1,8 +1,12 @@
 package runner
 
 import (
+	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
+	"ksim/sim/api"
 	"ksim/sim/cluster/truth"
 	"ksim/sim/controlplane"
 	"ksim/sim/node/kubelet"
@@ -41,6 +45,28 @@ func (r *ScenarioRun) finishFastStart() error {
 	controlplane.SettlingOf(r.Kernel).On = false
 	// Let kubelets flush any status updates that they still hold for pods that Prepare did not wait for.
 	return r.runEventsUntil(r.Kernel.Now().Add(kubelet.StatusSyncPeriod))
+}
+
+// describePodsEndedInFastStart returns a warning if pods of the manifests have ended or restarted before time zero. The fast start
+// takes longer in virtual time, so an early fault can miss a short-lived pod that it would hit in a small cluster.
+func (r *ScenarioRun) describePodsEndedInFastStart() []string {
+	hasEnded := func(pod *corev1.Pod) bool {
+		return slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
+			return c.State.Terminated != nil || c.LastTerminationState.Terminated != nil
+		})
+	}
+	var names []string
+	owned := r.podsByOwner()
+	for _, obj := range r.currentObjects(r.Scenario.ManifestObjects()) {
+		if slices.ContainsFunc(owned[obj.GetUID()], hasEnded) {
+			names = append(names, api.TraceObjectName(obj))
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return []string{"before 0:00, containers of " + listFirstNames(names) + " have already exited: a large cluster runs its pods for up " +
+		"to a minute longer before it begins, so create short-lived ones in a step"}
 }
 
 // maxCatchUpRounds bounds awaitBatchedUpdates. A heuristic: crashing pods and Jobs can keep a cluster busy forever.

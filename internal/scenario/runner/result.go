@@ -41,7 +41,7 @@ type Result struct {
 	Traffic      []TrafficResult      `json:"traffic"`
 	Guidance     []GuidelineViolation `json:"guidance,omitempty"`
 	MissingPods  []MissingPods        `json:"missingPods,omitempty"` // the workloads that lacked pods at time zero
-	Backlog      []string             `json:"backlog,omitempty"`     // says which endpoints, rules, statuses and rollouts lagged at time zero
+	Backlog      []string             `json:"backlog,omitempty"`     // says which endpoints, rules, statuses, rollouts and HPAs lagged at time zero
 	Unmodeled    []Notice             `json:"unmodelled"`
 	Events       []TraceEventJSON     `json:"events"`
 	// LastFaultEnd is when the last reboot or pause is scheduled to end, which may be after the run.
@@ -248,7 +248,8 @@ type Outage struct {
 	Failures     []RequestFailureGroup // the kinds of failure, in order of first occurrence
 	PerSecond    []RequestCounts       // request counts for each second since From
 
-	startCause, endCause sim.EventID // the trace events that caused the outage to start and to end
+	startCause, endCause sim.EventID   // the trace events that caused the outage to start and to end
+	endObservedAt        time.Duration // when the response arrived that ended the outage
 
 	answeredAt time.Duration // when the request that was sent at To succeeded; 0 if none was sent then
 }
@@ -348,10 +349,7 @@ type ClusterNotReadyError struct {
 	UnmetChecks []string // the readiness checks that were still unmet
 }
 
-func (e *ClusterNotReadyError) Error() string { return "stuck: " + e.Reason() }
-
-// Reason says how long ksim has waited, and for what.
-func (e *ClusterNotReadyError) Reason() string {
+func (e *ClusterNotReadyError) Error() string {
 	return fmt.Sprintf("the cluster is not ready after %s: %s", scenario.FormatDuration(e.Waited), strings.Join(e.UnmetChecks, "; "))
 }
 

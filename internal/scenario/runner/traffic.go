@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -431,12 +430,21 @@ func (p *trafficProbe) emitOutageEvent(s *Outage) {
 		event.Message += ", sent to " + first.Machine
 	}
 	if s.To > 0 {
-		event.Cause = cmp.Or(p.run.Kernel.Trace().RecoveryEventOf(s.startCause), s.endCause)
+		event.Cause = p.recoveryCause(s)
 		event.Reason, event.Related = "RequestsSucceed", ""
 		event.Message = fmt.Sprintf("requests recovered at %s: %d of %d failed over %s", scenario.FormatScenarioTime(s.To), s.Failed,
 			s.Sent, humanDuration(s.To-s.From))
 	}
 	p.timerScope.Emit(event)
+}
+
+// recoveryCause returns the trace event that ended an outage: the repair of its fault, unless requests succeeded again before that.
+func (p *trafficProbe) recoveryCause(s *Outage) sim.EventID {
+	trace := p.run.Kernel.Trace()
+	if repair := trace.RecoveryEventOf(s.startCause); repair != 0 && trace.TimeOf(repair) <= p.run.Start.Add(s.endObservedAt) {
+		return repair
+	}
+	return s.endCause
 }
 
 // statsForConditions returns the probe's statistics for use in conditions. An ongoing outage is counted up to now.

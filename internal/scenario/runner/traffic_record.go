@@ -203,14 +203,15 @@ func (r *probeStats) processSuccess(s *probeRequest) *Outage {
 	if r.successStreak == 1 || r.failedProxyRule != 0 && s.proxyRuleEvent != r.failedProxyRule {
 		r.recoveredAt = s.sentAt
 		r.firstResponseAt = s.endedAt
-		outage.endCause = s.cause
+		outage.endCause, outage.endObservedAt = s.cause, s.endedAt
 		r.streakRequestsInOutage = r.successStreak - 1
 		if s.proxyRuleEvent != r.failedProxyRule {
 			r.failedProxyRule = 0
 		}
 	}
 	if s.sentAt < r.firstResponseAt && s.endedAt-s.sentAt > r.slowThreshold && s.endedAt > r.recoveredAt {
-		r.recoveredAt, outage.endCause = s.endedAt, s.cause
+		r.recoveredAt = s.endedAt
+		outage.endCause, outage.endObservedAt = s.cause, s.endedAt
 	}
 	r.firstResponseAt = min(r.firstResponseAt, s.endedAt)
 	if s.sentAt < r.recoveredAt {

@@ -3,6 +3,7 @@ package controllers
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -43,6 +44,8 @@ type manager struct {
 	replicaSets *controlplane.Informer[*appsv1.ReplicaSet]
 	daemonSets  *controlplane.Informer[*appsv1.DaemonSet]
 	rsByOwner   *controlplane.Index[*appsv1.ReplicaSet]
+
+	taintWrites map[string]sim.EventID // the last write that changed each node's taints, as far as this process has seen; for tracing only
 }
 
 // sharedInformers holds the informers of a process, which use a separate client.
@@ -217,6 +220,7 @@ func newManager(p *hardware.Process, client api.Client, release *api.Release, op
 	m.podsByNode = m.pods.AddIndex(func(pod *corev1.Pod) string { return pod.Spec.NodeName })
 	m.podsByOwner = m.pods.AddIndex(ownerOrOrphanIndexKey[*corev1.Pod])
 	m.nodes = informerFor[*corev1.Node](m, api.Nodes)
+	m.trackTaintWrites()
 	m.leases = informerFor[*coordinationv1.Lease](m, api.Leases)
 	m.replicaSets = informerFor[*appsv1.ReplicaSet](m, api.ReplicaSets)
 	m.rsByOwner = m.replicaSets.AddIndex(ownerOrOrphanIndexKey[*appsv1.ReplicaSet])
@@ -286,6 +290,25 @@ func (m *manager) now() metav1.Time {
 // setTraceCause makes the write that produced obj the current trace cause.
 func (m *manager) setTraceCause(obj api.Object) {
 	m.kernel.SetCause(api.TraceEventOfWrite(m.kernel, obj))
+}
+
+// trackTaintWrites keeps m.taintWrites up to date. It must be called before any controller adds its handlers.
+func (m *manager) trackTaintWrites() {
+	m.taintWrites = map[string]sim.EventID{}
+	m.nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{
+		OnUpdate: func(old, node *corev1.Node) {
+			isSame := func(a, b corev1.Taint) bool { return a.MatchTaint(&b) && a.Value == b.Value }
+			if !slices.EqualFunc(old.Spec.Taints, node.Spec.Taints, isSame) {
+				m.taintWrites[node.Name] = api.TraceEventOfWrite(m.kernel, node)
+			}
+		},
+		OnDelete: func(node *corev1.Node, _ bool) { delete(m.taintWrites, node.Name) },
+	})
+}
+
+// lastTaintWrite returns the trace event of the write that last changed a node's taints or, if that is unknown, the node itself.
+func (m *manager) lastTaintWrite(node *corev1.Node) sim.EventID {
+	return cmp.Or(m.taintWrites[node.Name], api.TraceEventOfWrite(m.kernel, node))
 }
 
 // emitTraceEvent emits a trace event and makes it the current cause.

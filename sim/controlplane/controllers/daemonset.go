@@ -41,8 +41,9 @@ type daemonSetController struct {
 }
 
 type podBackoff struct {
-	delay         time.Duration
-	lastFailureAt sim.Time
+	delay             time.Duration
+	lastFailureAt     sim.Time
+	unreplacedFailure sim.EventID // the last write of the failed pod, until its replacement is created; for tracing only
 }
 
 func newDaemonSetController(m *manager) *daemonSetController {
@@ -388,6 +389,7 @@ func (dsc *daemonSetController) excessPods(ds *appsv1.DaemonSet, node string, po
 				dsc.queue.AddAfter(api.KeyOf(ds), wait)
 				continue
 			}
+			dsc.failedPodBackoffs[failedPodBackoffKey(ds, node)].unreplacedFailure = api.TraceEventOfWrite(dsc.kernel, pod)
 			dsc.podControl.recordEvent(ds, corev1.EventTypeWarning, "FailedDaemonPod", fmt.Sprintf(
 				"Found failed daemon pod %s/%s on node %s, will try to kill it", pod.Namespace, pod.Name, node), pod)
 			victims = append(victims, pod)
@@ -409,15 +411,19 @@ func (dsc *daemonSetController) excessPods(ds *appsv1.DaemonSet, node string, po
 	return victims, len(running) == 0
 }
 
+func failedPodBackoffKey(ds *appsv1.DaemonSet, node string) string {
+	return fmt.Sprintf("%s/%d/%s", ds.UID, ds.Status.ObservedGeneration, node)
+}
+
 // failedBackoff returns how long to wait before replacing a failed pod on node. If the pod can be replaced now, it
 // returns 0 and doubles the backoff.
 func (dsc *daemonSetController) failedBackoff(ds *appsv1.DaemonSet, node string) time.Duration {
-	key := fmt.Sprintf("%s/%d/%s", ds.UID, ds.Status.ObservedGeneration, node)
+	key := failedPodBackoffKey(ds, node)
 	now := dsc.kernel.Now()
 	b := dsc.failedPodBackoffs[key]
 	switch {
 	case b == nil || now.Sub(b.lastFailureAt) > 2*failedDaemonBackoffMax:
-		dsc.failedPodBackoffs[key] = &podBackoff{failedDaemonBackoff, now}
+		dsc.failedPodBackoffs[key] = &podBackoff{delay: failedDaemonBackoff, lastFailureAt: now}
 		return 0
 	case now < b.lastFailureAt.Add(b.delay):
 		return b.delay // the full delay rather than the remainder, as upstream does
@@ -441,6 +447,10 @@ func (dsc *daemonSetController) syncNodes(p *sim.Proc, ds *appsv1.DaemonSet, vic
 	dsc.expectations.Expect(key, len(needing), keys)
 	created, createErr := controlplane.SlowStartBatch(p, len(needing), func(p *sim.Proc, i int) error {
 		p.SetCause(cause)
+		if b := dsc.failedPodBackoffs[failedPodBackoffKey(ds, needing[i])]; b != nil && b.unreplacedFailure != 0 {
+			p.SetCause(b.unreplacedFailure) // The sync may have begun because of another node.
+			b.unreplacedFailure = 0
+		}
 		err := dsc.podControl.create(p, dsc.newPodForNode(ds, needing[i], hash), ds)
 		if apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
 			return nil
@@ -452,6 +462,9 @@ func (dsc *daemonSetController) syncNodes(p *sim.Proc, ds *appsv1.DaemonSet, vic
 	}
 	_, err := controlplane.RunInParallel(p, len(victims), func(p *sim.Proc, i int) error {
 		p.SetCause(cause)
+		if victims[i].Status.Phase == corev1.PodFailed {
+			dsc.setTraceCause(victims[i])
+		}
 		err := dsc.podControl.delete(p, victims[i], ds)
 		if err != nil {
 			dsc.expectations.DeletionObserved(key, keys[i])

@@ -62,17 +62,27 @@ type hpaController struct {
 	events         *controlplane.EventRecorder
 	scaleHistories map[api.Key]*scaleHistory
 	byPodSelector  labelindex.Selectors[api.Key] // the HPAs whose scaleHistory has a podSelector
+	specWrites     map[api.Key]sim.EventID       // the write that last changed each HPA's spec; for tracing only
 }
 
 func newHPAController(m *manager, podsByLabel *controlplane.LabelIndex[*corev1.Pod]) *hpaController {
 	c := &hpaController{manager: m, autoscalers: m.untypedInformerFor(api.HorizontalPodAutoscalers), podsByLabel: podsByLabel,
 		queue:  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
-		events: m.recorder("horizontal-pod-autoscaler"), scaleHistories: map[api.Key]*scaleHistory{}}
-	c.autoscalers.HandleAny(controlplane.InformerHandler[api.Object]{OnAdd: func(h api.Object) { c.enqueueAfterPeriod(api.KeyOf(h)) },
-		OnUpdate: func(_, _ api.Object) {}, // every HPA is already queued for its next period
+		events: m.recorder("horizontal-pod-autoscaler"), scaleHistories: map[api.Key]*scaleHistory{}, specWrites: map[api.Key]sim.EventID{}}
+	c.autoscalers.HandleAny(controlplane.InformerHandler[api.Object]{
+		OnAdd: func(h api.Object) {
+			c.specWrites[api.KeyOf(h)] = api.TraceEventOfWrite(c.kernel, h)
+			c.enqueueAfterPeriod(api.KeyOf(h))
+		},
+		OnUpdate: func(old, h api.Object) { // every HPA is already queued for its next period
+			if !equality.Semantic.DeepEqual(old.(*hpa).Spec, h.(*hpa).Spec) {
+				c.specWrites[api.KeyOf(h)] = api.TraceEventOfWrite(c.kernel, h)
+			}
+		},
 		OnDelete: func(h api.Object, _ bool) {
 			c.setPodSelector(api.KeyOf(h), nil)
 			delete(c.scaleHistories, api.KeyOf(h))
+			delete(c.specWrites, api.KeyOf(h))
 		}})
 	return c
 }
@@ -101,7 +111,7 @@ func (c *hpaController) sync(p *sim.Proc, key api.Key) {
 		return
 	}
 	defer c.enqueueAfterPeriod(key)
-	c.setTraceCause(obj)
+	c.kernel.SetCause(c.specWrites[key])
 	s := &hpaSync{hpaController: c, process: p, hpa: obj.(*hpa).DeepCopy()}
 	s.reconcile()
 	if equality.Semantic.DeepEqual(obj.(*hpa).Status, s.hpa.Status) {

@@ -69,6 +69,7 @@ type nodeHealth struct {
 	deletionEvent           sim.EventID // trace event of the Node's deletion
 	leaseRenewTimeRegressed bool        // the Lease's renewTime is older than the last accepted one
 	lastHeartbeatEventID    sim.EventID // trace event of the last heartbeat's write
+	statusHeartbeatEventID  sim.EventID // trace event of the last heartbeat that this controller saw arrive as a status update
 	notReadyEvent           sim.EventID // the NodeNotReady trace event, if this controller has emitted one
 	evictionCause           sim.EventID // trace event that caused the node to be queued for eviction
 	evictionQueuedAt        sim.Time
@@ -97,10 +98,12 @@ func newNodeLifecycleController(m *manager) *nodeLifecycleController {
 		})
 	}
 	m.nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{
+		OnUpdate: nc.traceStatusHeartbeat,
 		OnDelete: func(node *corev1.Node, _ bool) {
 			delete(nc.nodesToRetry, node.Name)
 			if h := nc.health[node.Name]; h != nil {
 				h.deletionEvent = nc.kernel.Cause()
+				h.statusHeartbeatEventID = 0
 			}
 		},
 	})
@@ -139,8 +142,10 @@ func (nc *nodeLifecycleController) monitorNodeHealth(p *sim.Proc) {
 		nc.forgetDeletedNodes()
 	}
 	if added > 0 {
+		nc.kernel.SetCause(tick)
 		nc.registerAddedNodes(p)
 	}
+	nc.kernel.SetCause(tick) // What has happened to a deleted or new node is not the cause for the others.
 	for _, z := range nc.zones {
 		z.resetNodeCounts()
 	}
@@ -161,6 +166,7 @@ func (nc *nodeLifecycleController) monitorNodeHealth(p *sim.Proc) {
 	nc.forEachNodeConcurrently(p, work, nc.updateNode)
 	nc.kernel.SetCause(tick)
 	nc.handleDisruption(p)
+	nc.kernel.SetCause(tick)
 }
 
 // forEachNodeConcurrently calls fn for each node in work, with up to nodeUpdateWorkerCount calls at a time.
@@ -227,6 +233,7 @@ func (nc *nodeLifecycleController) updateNodeZone(i int) (added bool) {
 // registerAddedNodes registers new nodes. This removes their NoExecute taints, even those added by a previous leader, so the
 // tolerationSeconds of their pods start over.
 func (nc *nodeLifecycleController) registerAddedNodes(p *sim.Proc) {
+	cause := nc.kernel.Cause()
 	for i := 0; i < nc.nodes.Len(); i++ {
 		node := nc.nodes.At(i)
 		h := nc.health[node.Name]
@@ -235,6 +242,7 @@ func (nc *nodeLifecycleController) registerAddedNodes(p *sim.Proc) {
 		}
 		h.zone = nc.zoneNamed(zoneKey(node))
 		nc.registeredNodeCount++
+		nc.kernel.SetCause(cause)
 		nc.recordNodeEvent(node.Name, "RegisteredNode", fmt.Sprintf("Node %s event: Registered Node %s in Controller",
 			node.Name, node.Name))
 		if nc.evictByTimeout {
@@ -260,6 +268,7 @@ func (nc *nodeLifecycleController) forgetDeletedNodes() {
 		nc.recordNodeEvent(name, "RemovingNode", fmt.Sprintf("Node %s event: Removing Node %s from Controller", name, name))
 		nc.reportTimerStopped(GracePeriodSetting, api.Nodes, api.Key{Name: name})
 		nc.reportTimerStopped(PodEvictionTimeoutSetting, api.Nodes, api.Key{Name: name})
+		h.zone.lastCountChange = max(h.zone.lastCountChange, h.deletionEvent)
 		h.zone = nil
 		h.evictionCause = 0
 		h.evicted = false
@@ -378,12 +387,38 @@ func (nc *nodeLifecycleController) observeStatus(h *nodeHealth, node *corev1.Nod
 		h.readyTransition = now
 	}
 	h.probeTime = now
-	h.lastHeartbeatEventID = api.TraceEventOfWrite(nc.kernel, node)
+	h.lastHeartbeatEventID = cmp.Or(h.statusHeartbeatEventID, api.TraceEventOfWrite(nc.kernel, node))
 	h.ready = toReadyCondition(current)
 	if !nc.observeLease(h) {
 		h.lease, h.renewTime = nil, time.Time{}
 	}
 	return true
+}
+
+// traceStatusHeartbeat remembers the write of a node if it is a heartbeat. By the next monitoring pass, other writes may have followed.
+// It is used only for tracing.
+func (nc *nodeLifecycleController) traceStatusHeartbeat(old, node *corev1.Node) {
+	h := nc.health[node.Name]
+	before, after := nodeCondition(old, corev1.NodeReady), nodeCondition(node, corev1.NodeReady)
+	if h == nil || after == nil || before != nil && before.LastHeartbeatTime.Equal(&after.LastHeartbeatTime) {
+		return
+	}
+	h.statusHeartbeatEventID = api.TraceEventOfWrite(nc.kernel, node)
+	if h.zone != nil && isNodeReady(old) != isNodeReady(node) {
+		h.zone.lastCountChange = h.statusHeartbeatEventID
+	}
+}
+
+// setTraceCauseOfHealth makes the event that explains a node's readiness the current trace cause. That is the node's last write, unless
+// it comes from an unrelated client, which may only have changed a label.
+func (nc *nodeLifecycleController) setTraceCauseOfHealth(node *corev1.Node) {
+	cause := api.TraceEventOfWrite(nc.kernel, node)
+	if h := nc.health[node.Name]; h != nil && cause != 0 && !isNodeReady(node) {
+		if writer := nc.kernel.Trace().Event(cause).Component; writer != nc.process.Name && writer != "kubelet" {
+			cause = cmp.Or(nc.missedHeartbeatCause(h), cause)
+		}
+	}
+	nc.kernel.SetCause(cause)
 }
 
 // wallClockToSimTime converts a reading of the machine's wall clock to simulation time.
@@ -407,7 +442,9 @@ func (nc *nodeLifecycleController) observeLease(h *nodeHealth) bool {
 		return false
 	}
 	h.renewTime = lease.Spec.RenewTime.Time
-	h.probeTime, h.lastHeartbeatEventID = nc.kernel.Now(), api.TraceEventOfWrite(nc.kernel, lease)
+	h.probeTime = nc.kernel.Now()
+	// After a status update, an old Lease counts as a heartbeat again (see observeStatus), but it is not the latest one.
+	h.lastHeartbeatEventID = max(h.statusHeartbeatEventID, api.TraceEventOfWrite(nc.kernel, lease))
 	return true
 }
 
@@ -452,6 +489,7 @@ func (nc *nodeLifecycleController) recordNotReady(h *nodeHealth, current *corev1
 	}
 	h.notReadyEvent = nc.events.Record(controlplane.Event{Resource: api.Nodes, Object: nodeReference(h.name, h.node),
 		Reason: "NodeNotReady", Message: message, TraceEvent: trace})
+	h.zone.lastCountChange = h.notReadyEvent
 	nc.kernel.SetCause(h.notReadyEvent)
 }
 

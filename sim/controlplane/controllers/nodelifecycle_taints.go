@@ -125,11 +125,12 @@ func (nc *nodeLifecycleController) processTaintBaseEviction(p *sim.Proc, h *node
 		if !hasTaint(node, wanted, corev1.TaintEffectNoExecute) && nc.release.ReaddsRemovedTaint {
 			h.zone.queue.remove(h.name)
 		}
+		before := nodeCondition(node, corev1.NodeReady)
 		switch { // if no case applies, keep the current trace cause: this pass, which found the heartbeat missing
 		case h.notReadyEvent != 0:
 			nc.kernel.SetCause(h.notReadyEvent)
-		case ready == corev1.ConditionFalse:
-			nc.setTraceCause(node) // the kubelet itself reported NotReady
+		case before != nil && before.Status == ready:
+			nc.setTraceCauseOfHealth(node) // the kubelet or a previous leader has reported that the node is not ready
 		}
 		nc.enqueueForEviction(h)
 	}
@@ -167,7 +168,7 @@ func (nc *nodeLifecycleController) markNodeAsReachable(p *sim.Proc, node *corev1
 		}
 	}
 	for _, key := range remove {
-		nc.setTraceCause(node)
+		nc.setTraceCauseOfHealth(node)
 		if !nc.removeTaints(p, node, corev1.TaintEffectNoExecute, []string{key}) {
 			return // the next pass retries
 		}

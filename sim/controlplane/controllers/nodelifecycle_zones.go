@@ -1,6 +1,7 @@
 package controllers
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -37,6 +38,8 @@ type zone struct {
 	limitKind        controlplane.LimitKind // what has set the rate of the limiter
 	lastTokenWaitEnd sim.Time               // the end of the latest wait of the queue for the limiter
 	delays           *controlplane.DelayLog // when the queue waited for the limiter; only for reports
+
+	lastCountChange sim.EventID // the trace event with which a node last became Ready or NotReady, or was deleted; 0 if none has
 }
 
 func (z *zone) resetNodeCounts() { z.ready, z.notReady = 0, 0 }
@@ -115,8 +118,11 @@ func (nc *nodeLifecycleController) zoneNamed(key string) *zone {
 // handleDisruption slows down evictions in zones where most nodes are not Ready, and stops them if no zone has a Ready
 // node.
 func (nc *nodeLifecycleController) handleDisruption(p *sim.Proc) {
+	tick := nc.kernel.Cause()
+	var lastCountChange sim.EventID
 	allDisrupted, allWereDisrupted := true, true
 	for _, z := range nc.zones {
+		lastCountChange = max(lastCountChange, z.lastCountChange)
 		if z.ready+z.notReady == 0 { // no node was counted, so treat the zone as new
 			z.state = zoneStateInitial
 			continue
@@ -128,6 +134,7 @@ func (nc *nodeLifecycleController) handleDisruption(p *sim.Proc) {
 			allWereDisrupted = false
 		}
 	}
+	nc.kernel.SetCause(cmp.Or(lastCountChange, tick))
 	switch {
 	case allDisrupted && allWereDisrupted:
 	case allDisrupted:
@@ -137,6 +144,7 @@ func (nc *nodeLifecycleController) handleDisruption(p *sim.Proc) {
 	default:
 		for _, z := range nc.zones {
 			if state := nc.currentZoneState(z); z.ready+z.notReady > 0 && state != z.state {
+				nc.kernel.SetCause(cmp.Or(z.lastCountChange, tick))
 				nc.emitZoneState(z, state)
 				nc.setLimiter(z, state)
 				z.state = state

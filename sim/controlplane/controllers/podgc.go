@@ -103,7 +103,7 @@ func (gcc *podGC) gcTerminating(p *sim.Proc) {
 		}
 		for _, pod := range gcc.podsByNode.Get(node.Name) {
 			if pod.DeletionTimestamp != nil {
-				gcc.setTraceCause(node)
+				gcc.kernel.SetCause(gcc.lastTaintWrite(node))
 				gcc.markFailedAndDelete(p, pod, "", fmt.Sprintf("it was terminating on %s, which is out of service", node.Name))
 			}
 		}

@@ -193,7 +193,7 @@ func (tc *taintEvictionController) processPodOnNode(pod *corev1.Pod, taints []co
 
 func (tc *taintEvictionController) taintWriteEventID(name string) sim.EventID {
 	if node, ok := tc.nodes.GetByName("", name); ok {
-		return api.TraceEventOfWrite(tc.kernel, node)
+		return tc.lastTaintWrite(node)
 	}
 	return tc.kernel.Cause()
 }

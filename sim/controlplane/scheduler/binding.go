@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"time"
@@ -108,7 +109,11 @@ func (s *Scheduler) handleSchedulingFailure(p *sim.Proc, info *queue.QueuedPodIn
 	}
 	info.PodInfo = s.cache.PodInfo(pod)
 	info.UnschedulablePlugins = f.rejectingPlugins
+	if info.FirstFailure != 0 && info.AttemptTraceCause != info.LastFailure {
+		s.kernel.SetCause(info.FirstFailure) // The change that led to a futile retry is not why the pod is Pending.
+	}
 	info.LastFailure = s.recordFailedScheduling(pod, info, &f)
+	info.FirstFailure = cmp.Or(info.FirstFailure, info.LastFailure)
 	s.kernel.SetCause(info.LastFailure)
 	nominated := pod.Status.NominatedNodeName
 	if f.nominatedNode != nil {

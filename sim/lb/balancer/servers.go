@@ -307,7 +307,7 @@ func (s *server) setHealth(err error, setting string) {
 		e.Name = "proxies"
 	}
 	if s.up {
-		e.Reason, e.Cause = "ServerUp", b.process.Kernel().Trace().RecoveryEventOf(s.lastTransitionEvent)
+		e.Reason, e.Cause = "ServerUp", b.process.Kernel().Trace().RecoveryEventOn(s.name, s.lastTransitionEvent)
 		e.Message = fmt.Sprintf("Server apiserver/%s is UP; %d of %d servers take new connections", s.name, left,
 			len(b.servers))
 	} else if left == 0 && b.failsOpen {

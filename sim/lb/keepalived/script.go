@@ -221,7 +221,7 @@ func (t *trackedScript) emitTransition(priority int, first bool) {
 	switch {
 	case t.passing:
 		e.Reason, e.Message = "CheckScriptPassed", "keepalived's check script succeeds again"
-		e.Setting, e.Cause = fmt.Sprintf("rise %d", t.SuccessThreshold), p.Kernel().Trace().RecoveryEventOf(t.lastTransitionEvent)
+		e.Setting, e.Cause = fmt.Sprintf("rise %d", t.SuccessThreshold), p.Kernel().Trace().RecoveryEventOn(p.Machine().Name, t.lastTransitionEvent)
 	case first:
 		e.Setting = ""
 	}

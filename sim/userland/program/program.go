@@ -124,6 +124,7 @@ func (c *Call) RunAsProcess(name string, main func(p *hardware.Process, proc *si
 		})
 	})
 	process.Args = c.Args
+	process.IsCommand = true
 	c.Streams = c.OnBrokenPipe(func() {
 		process.Exit(ExitBrokenPipe, "broken pipe")
 		c.Stdout, c.Stderr = io.Discard, io.Discard

@@ -36,8 +36,8 @@ type QueuedPodInfo struct {
 	RetryDelayStartEvent sim.EventID
 	RetryDelay           time.Duration
 	RetryDelayConfigName string
-	// LastFailure is the trace event of the pod's last failed attempt.
-	LastFailure sim.EventID
+	// FirstFailure and LastFailure are the trace events of the pod's first and last failed attempts.
+	FirstFailure, LastFailure sim.EventID
 
 	unschedulableCount int // number of rejections
 	consecutiveErrors  int // number of consecutive errors
