@@ -21,7 +21,7 @@ type Result struct {
 	Traffic      []Traffic     // one summary for each entry in the scenario's traffic section
 	Events       []Event       // events in chronological order, excluding routine ones such as heartbeats
 	MissingPods  []string      // says which workloads lacked pods at time zero, and why; empty if none did
-	Backlog      []string      // says which endpoints, kube-proxy rules, workload statuses, rollouts and autoscalers lagged at time zero
+	Backlog      []string      // other warnings about time zero, such as outdated endpoints
 	Unmodeled    []Notice      // inputs that had no effect; if there are any, a real cluster may behave differently
 }
 

@@ -69,15 +69,20 @@ func (q *WorkQueue[K]) Run(name string, workers int, sync func(p *sim.Proc, key 
 	}
 }
 
-// attributeOldKeysToTakeover corrects the trace causes of the keys from the initial lists. The previous leader has dealt with the
-// writes before its last renewal, which is the Since of the election event, so they do not explain what the new leader does.
+// attributeOldKeysToTakeover corrects the trace causes of the keys from the initial lists. A write that the previous leader has had
+// time to handle does not explain what the new leader does, so the leader election becomes the cause instead.
 func (q *WorkQueue[K]) attributeOldKeysToTakeover() {
+	const timeToHandle = 30 * time.Second // A heuristic: one sync that creates 500 pods, at the default kube-api-qps.
 	if q.creationCause == 0 {
 		return
 	}
-	lastRenewal := q.scope.Kernel().Trace().Event(q.creationCause).Since
+	trace := q.scope.Kernel().Trace()
+	lastRenewal := trace.Event(q.creationCause).Since // the previous leader's last write of the Lease
+	if lastRenewal == 0 {
+		return
+	}
 	for _, key := range q.queuedKeys {
-		if item := q.items[key]; item.cause < lastRenewal {
+		if item := q.items[key]; item.cause == 0 || trace.TimeOf(lastRenewal).Sub(trace.TimeOf(item.cause)) > timeToHandle {
 			item.cause = q.creationCause
 		}
 	}

@@ -29,7 +29,7 @@ func (l *outage) begin(k *sim.Kernel) {
 	}
 }
 
-// end ends the outage, unless it has ended already. For machines, see sim.Trace.RecordRecovery.
+// end ends the outage, unless it has ended already. machines names those for which it ends, if its fault may still affect others.
 func (l *outage) end(k *sim.Kernel, machines ...string) {
 	if l.until == outageNotEnded {
 		l.until = k.Now()

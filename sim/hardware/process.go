@@ -16,7 +16,7 @@ type Process struct {
 	PID  int
 	// Args is the command line of a process that a shell has started, and nil for others.
 	Args []string
-	// IsCommand marks a process that is expected to exit, such as kubectl. Its exit is no outage, and its next start no recovery.
+	// IsCommand marks a process that is expected to exit, such as kubectl. Its exit is not recorded as an outage.
 	IsCommand bool
 	// PodIP is the IP address of the pod whose network the process uses, or "" for the host network.
 	PodIP string

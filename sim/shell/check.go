@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"mvdan.cc/sh/v3/expand"
 	"mvdan.cc/sh/v3/syntax"
 
 	"ksim/sim/cluster/packages"
@@ -174,7 +175,7 @@ func checkCallExpr(node *syntax.CallExpr, s *spec.ClusterSpec, variables map[str
 	if !known {
 		return nil
 	}
-	at := func(i int) int { return int(node.Args[min(i, len(node.Args)-1)].Pos().Offset()) }
+	at := func(i int) int { return int(node.Args[i].Pos().Offset()) }
 	command, check := findCommand(name), argumentChecker(name)
 	switch {
 	case strings.Contains(name, "/") || command == nil && slices.Contains(packages.DownloadablePrograms(), name):
@@ -186,18 +187,40 @@ func checkCallExpr(node *syntax.CallExpr, s *spec.ClusterSpec, variables map[str
 		return nil
 	}
 	var args []string
-	for _, word := range node.Args {
-		text, known := expandLiteral(word, variables)
+	var wordOfArg []int // the index in node.Args of the word that each argument comes from
+	for i, word := range node.Args {
+		texts, known := expandBracesAndLiterals(word, variables)
 		if !known {
 			return nil
 		}
-		args = append(args, text)
+		args = append(args, texts...)
+		wordOfArg = append(wordOfArg, slices.Repeat([]int{i}, len(texts))...)
 	}
 	var issues []ScriptIssue
 	for _, issue := range check(args, s) {
-		issues = append(issues, ScriptIssue{at(issue.ArgIndex), issue.Message})
+		issues = append(issues, ScriptIssue{at(wordOfArg[min(issue.ArgIndex, len(args)-1)]), issue.Message})
 	}
 	return issues
+}
+
+// maxCheckedBraceWords is the largest brace expansion that is checked before a run. A heuristic: it bounds the time for a hostile file.
+const maxCheckedBraceWords = 200
+
+// expandBracesAndLiterals is like expandLiteral for a word that brace expansion may turn into several, such as worker-{1..3}.
+func expandBracesAndLiterals(w *syntax.Word, variables map[string]string) (texts []string, known bool) {
+	split := *w // SplitBraces replaces the parts of its argument.
+	syntax.SplitBraces(&split)
+	for word, err := range expand.BracesSeq(nil, &split) {
+		if err != nil || len(texts) == maxCheckedBraceWords {
+			return nil, false
+		}
+		text, known := expandLiteral(word, variables)
+		if !known {
+			return nil, false
+		}
+		texts = append(texts, text)
+	}
+	return texts, true
 }
 
 // argumentChecker returns the function that statically validates the arguments of the named program, or nil if there is
@@ -219,20 +242,14 @@ func argumentChecker(name string) func(args []string, s *spec.ClusterSpec) []pro
 // expandLiteral returns the text of a shell word. known is false if the word needs any expansion other than of the
 // given variables.
 func expandLiteral(w *syntax.Word, variables map[string]string) (text string, known bool) {
-	split := *w // SplitBraces replaces the parts of its argument.
-	syntax.SplitBraces(&split)
-	return expandLiteralParts(split.Parts, variables)
-}
-
-func expandLiteralParts(parts []syntax.WordPart, variables map[string]string) (text string, known bool) {
-	for _, part := range parts {
+	for _, part := range w.Parts {
 		switch part := part.(type) {
 		case *syntax.Lit:
 			text += strings.ReplaceAll(part.Value, `\`, "")
 		case *syntax.SglQuoted:
 			text += part.Value
 		case *syntax.DblQuoted:
-			inner, known := expandLiteralParts(part.Parts, variables)
+			inner, known := expandLiteral(&syntax.Word{Parts: part.Parts}, variables)
 			if !known {
 				return "", false
 			}

@@ -508,6 +508,15 @@ func TestLoopBodyIsCheckedPerWord(t *testing.T) {
 	}
 }
 
+func TestBracesAreExpandedBeforeTargetsAreChecked(t *testing.T) {
+	spec := newFakeCluster().spec
+	assert.Empty(t, CheckScript("fault crash cp-{1..2}", spec))
+	assert.NotEmpty(t, CheckScript(`fault crash "cp-{1..2}"`, spec))
+	issues := CheckScript("fault crash cp-{1,9} cp-2", spec)
+	require.Len(t, issues, 1)
+	assert.Equal(t, len("fault crash "), issues[0].Offset)
+}
+
 func TestDynamicTargetIgnoresRecoveredMachines(t *testing.T) {
 	l := newFakeCluster()
 	session := l.newSession("admin")

@@ -66,12 +66,14 @@ func TestEveryWayToLoseManyNodesGivesCountsOverTime(t *testing.T) {
 	}
 }
 
-func TestReportAsksWhyAPodIsNotEvictedOnlyIfItStays(t *testing.T) {
+func TestQuestionAboutARefusedEvictionNamesItsTimeIfThePodLeavesLater(t *testing.T) {
 	for lastStep, stays := range map[string]bool{"true": true, "kubectl delete pdb web": false} {
 		run := simulatedRun(t, "duration: 1m\ncluster: {topology: single, workers: 1}", []string{manyPods("web", 1, "", "")},
 			"1s kubectl create pdb web --selector app=web --min-available 1",
 			"5s kubectl drain worker-1 --ignore-daemonsets --timeout 30s & sleep 10; "+lastStep)
-		assert.Equal(t, stays, strings.Contains(fmt.Sprint(story.FollowUpHints(run)), "why is it not evicted?"), lastStep)
+		hint := fmt.Sprint(story.FollowUpHints(run)[0])
+		assert.Contains(t, hint, "why is it not evicted?")
+		assert.Equal(t, !stays, strings.Contains(hint, "@0:06"), hint)
 	}
 }
 
@@ -104,6 +106,6 @@ func TestASettledStartWarnsAboutAJobThatEndsDuringIt(t *testing.T) {
 		spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: busybox, command: [sleep, "%d"]}]}}}}`
 	for seconds, warns := range map[int]bool{10: true, 600: false} {
 		run := simulatedRun(t, "duration: 2s\ncluster: {topology: single, workers: 99}", []string{fmt.Sprintf(job, seconds)}, "1s true")
-		assert.Equal(t, warns, strings.Contains(fmt.Sprint(run.StartWarnings), "containers of job/default/import have already exited"))
+		assert.Equal(t, warns, strings.Contains(fmt.Sprint(run.StartWarnings), "containers of job/default/import exited before 0:00"))
 	}
 }

@@ -137,7 +137,7 @@ func (r *RunRecord) nodesHit(nodes map[string]bool) (hit map[string]bool, began 
 	return hit, began
 }
 
-// isKubeletEviction reports whether a kubelet evicts a pod with e. It uses the same reason when it rejects a new pod under pressure.
+// isKubeletEviction reports whether e is an eviction by a kubelet. Rejections of new pods have the same reason, and are excluded.
 func isKubeletEviction(e *sim.Event) bool { return e.Reason == "Evicted" && e.How != "Rejected" }
 
 // nodeColumn returns the column of FailureCounts that a change affects, or -1 if there is none. counted reports whether the node is

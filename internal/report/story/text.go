@@ -227,23 +227,12 @@ func suggestWhyCommands(run *RunRecord, seed string) []Hint {
 	if run.NeedsFiles { // ksim why takes only one argument for the scenario
 		return nil
 	}
-	remainingPods := map[string]*PodLifecycle{}
-	for _, p := range run.Pods {
-		if p.Exists() && !p.IsTerminating() {
-			remainingPods[p.Name] = p
-		}
-	}
-	isRefusalOver := func(e *sim.Event) bool { // The pod whose eviction was refused has been deleted after all.
-		p := remainingPods[e.Object]
-		return e.Reason == "EvictionRefused" && (p == nil || p.CreatedAt > e.T)
-	}
 	for _, ask := range whyCommandSuggestions {
 		e := findFirst(run.Trace, func(e *sim.Event) bool {
 			isFallback := ask.reason == "" && e.Cause != 0 && e.Reason != "Upgrading" && e.Reason != "MembershipChanged"
 			return e.T >= run.Start && e.Level == sim.LevelSignificant && (isFallback || e.Reason == ask.reason) && e.How != evictionCanceled &&
 				(ask.wording == "" || eventWordingVariant(e) == ask.wording) && !run.isHealthCheckEvent(e) &&
-				!slices.Contains([]string{"", "scenario"}, objectKind(e.Object)) && !run.isAboutSystemPod(e) &&
-				!isRefusalOver(e)
+				!slices.Contains([]string{"", "scenario"}, objectKind(e.Object)) && !run.isAboutSystemPod(e)
 		})
 		if e == nil {
 			continue
@@ -265,6 +254,9 @@ func (run *RunRecord) scenarioArgForEvent(e *sim.Event, object string) string {
 		return o.Object == object && o.T.Sub(e.T) > same && o.Reason != "PodGone"
 	}
 	isDeleted := objectKind(object) == "node" && run.IndexStates().At(NodeChange, objectBaseName(object), neverHappenedTime).State == NodeDeleted
+	if e.Reason == "EvictionRefused" { // The eviction that succeeds later is not a significant event.
+		isDeleted = slices.ContainsFunc(run.Pods, func(p *PodLifecycle) bool { return p.Name == object && (!p.Exists() || p.IsTerminating()) })
+	}
 	if run.Paused || !isDeleted && !slices.ContainsFunc(run.Trace, later) {
 		return run.Word()
 	}

@@ -438,7 +438,10 @@ func describeObjectWait(run *RunRecord, object string, at time.Duration) (text s
 			}
 			if p.MarkedForDeletionAt > now && p.ScheduledAt <= now { // Such a pod can wait only for its node.
 				cause = lastEventUntil(m.eventsFor("NodeNotReady", "node/"+p.Node), now)
-				return what + "; its node has been NotReady since " + FormatClock(m.sinceScenarioStart(since)), cause
+				if cause != nil { // since may be only the change from NotReady to Unknown.
+					since = cause.T
+				}
+				return what + "; its node was last Ready at " + FormatClock(m.sinceScenarioStart(since)), cause
 			}
 			return what + ", since " + FormatClock(m.sinceScenarioStart(since)), nil
 		case p.Owner == object && objectKind(object) == "statefulset" && p.MarkedForDeletionAt <= now:

@@ -84,8 +84,8 @@ const (
 	writeRetryDelay = time.Second
 )
 
-// assumptionBehind returns a suffix for the error of a write that was refused only because of what ksim has assumed, or else "".
-func (r *ScenarioRun) assumptionBehind(w manifest.Write, err error) string {
+// inferredDefaultHint returns a suffix for err if a PriorityClass was refused and ksim has inferred the default class, or else "".
+func (r *ScenarioRun) inferredDefaultHint(w manifest.Write, err error) string {
 	dump := r.Scenario.Dump
 	if w.Resource != api.PriorityClasses || !apierrors.IsForbidden(err) || dump == nil || dump.AssumedDefaultPriorityClass == "" {
 		return ""
@@ -109,7 +109,7 @@ func (r *ScenarioRun) sendWrites(process *hardware.Process, p *sim.Proc, writes 
 			err = sendWrite(p, client, w)
 		}
 		if err != nil {
-			return &ManifestsRejectedError{fmt.Sprintf("%s: %s%s", w.Location, strings.TrimSpace(err.Error()), r.assumptionBehind(w, err))}
+			return &ManifestsRejectedError{fmt.Sprintf("%s: %s%s", w.Location, strings.TrimSpace(err.Error()), r.inferredDefaultHint(w, err))}
 		}
 	}
 	return nil

@@ -58,15 +58,17 @@ func (r *ScenarioRun) describePodsEndedInFastStart() []string {
 	var names []string
 	owned := r.podsByOwner()
 	for _, obj := range r.currentObjects(r.Scenario.ManifestObjects()) {
-		if slices.ContainsFunc(owned[obj.GetUID()], hasEnded) {
-			names = append(names, api.TraceObjectName(obj))
+		name := api.TraceObjectName(obj)
+		hasOwnWarning := slices.ContainsFunc(r.missingPods, func(m MissingPods) bool { return m.Workload == name })
+		if !hasOwnWarning && slices.ContainsFunc(owned[obj.GetUID()], hasEnded) {
+			names = append(names, name)
 		}
 	}
 	if len(names) == 0 {
 		return nil
 	}
-	return []string{"before 0:00, containers of " + listFirstNames(names) + " have already exited: a large cluster runs its pods for up " +
-		"to a minute longer before it begins, so create short-lived ones in a step"}
+	return []string{"containers of " + listFirstNames(names) + " exited before 0:00; a large cluster takes up to a minute longer to start, " +
+		"so create short-lived pods in a step"}
 }
 
 // maxCatchUpRounds bounds awaitBatchedUpdates. A heuristic: crashing pods and Jobs can keep a cluster busy forever.

@@ -41,7 +41,7 @@ type Result struct {
 	Traffic      []TrafficResult      `json:"traffic"`
 	Guidance     []GuidelineViolation `json:"guidance,omitempty"`
 	MissingPods  []MissingPods        `json:"missingPods,omitempty"` // the workloads that lacked pods at time zero
-	Backlog      []string             `json:"backlog,omitempty"`     // says which endpoints, rules, statuses, rollouts and HPAs lagged at time zero
+	Backlog      []string             `json:"backlog,omitempty"`     // other warnings about time zero, such as outdated endpoints
 	Unmodeled    []Notice             `json:"unmodelled"`
 	Events       []TraceEventJSON     `json:"events"`
 	// LastFaultEnd is when the last reboot or pause is scheduled to end, which may be after the run.

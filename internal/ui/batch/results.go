@@ -133,13 +133,12 @@ func (b *Batch) load(run RunIdentity, result any) bool {
 	return true
 }
 
-// noteChangedInput tells the user, at most once, that a run is missing only because its input has changed. That may be by accident, as
-// when a report is saved in a folder of manifests.
+// noteChangedInput tells the user, at most once, that the folder has a missing run for other input. The input may have changed by
+// accident, as when a report is saved in a folder of manifests.
 func (b *Batch) noteChangedInput(missing RunIdentity) {
 	if b.folder != nil && !b.hasNotedChangedInput && b.folder.hasOnlyOtherInput(missing) {
 		b.hasNotedChangedInput = true
-		b.PrintNote("some runs in %s were made with other files or settings, and are made again; any new file in an input folder counts",
-			b.folder.path)
+		b.PrintNote("some results in %s were made with other files or settings, and cannot be reused", b.folder.path)
 	}
 }
 

@@ -15,12 +15,12 @@ import (
 // util.go, v4.9): it processes every VolumeAttachment that is unattached or being deleted, and retries until it
 // succeeds. The storage system responds instantly. In a real cluster the attacher runs in a pod of the driver; here it
 // runs in the active controller manager, which takes over any work that its predecessor left unfinished. All drivers share one attacher,
-// with the default rate limit. Leaves out: missing or failing drivers, the finalizer on PersistentVolumes.
+// limited to 5 requests per second as by default. Leaves out: missing or failing drivers, the finalizer on PersistentVolumes.
 
 // withCSIAttacherClient returns a copy of m whose client has the attacher's own rate limit, on which the controller manager's flags
-// have no effect. By default, the attacher sends 5 requests per second, in bursts of 10.
+// have no effect. The attacher's own --kube-api-qps and --kube-api-burst default to 5 and 10.
 func (m *manager) withCSIAttacherClient() *manager {
-	limit := controlplane.RateLimit{QPS: 5000, Burst: 10}
+	limit := controlplane.RateLimit{QPS: 5000, Burst: 10} // QPS is in thousandths.
 	own := *m
 	own.client = controlplane.WithLoggedRateLimit(m.client, limit, limit.NewDelayLog(m.scope, "csi-attacher", ""))
 	return &own

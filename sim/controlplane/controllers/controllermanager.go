@@ -45,7 +45,7 @@ type manager struct {
 	daemonSets  *controlplane.Informer[*appsv1.DaemonSet]
 	rsByOwner   *controlplane.Index[*appsv1.ReplicaSet]
 
-	taintWrites map[string]sim.EventID // the last write that changed each node's taints, as far as this process has seen; for tracing only
+	taintWrites map[string]sim.EventID // the last write that this process has seen change each node's evictingTaints; for tracing only
 }
 
 // sharedInformers holds the informers of a process, which use a separate client.
@@ -298,7 +298,7 @@ func (m *manager) trackTaintWrites() {
 	m.nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{
 		OnUpdate: func(old, node *corev1.Node) {
 			isSame := func(a, b corev1.Taint) bool { return a.MatchTaint(&b) && a.Value == b.Value }
-			if !slices.EqualFunc(old.Spec.Taints, node.Spec.Taints, isSame) {
+			if !slices.EqualFunc(evictingTaints(old), evictingTaints(node), isSame) {
 				m.taintWrites[node.Name] = api.TraceEventOfWrite(m.kernel, node)
 			}
 		},
@@ -306,7 +306,15 @@ func (m *manager) trackTaintWrites() {
 	})
 }
 
-// lastTaintWrite returns the trace event of the write that last changed a node's taints or, if that is unknown, the node itself.
+// evictingTaints returns the taints of a node that remove its pods: those with the effect NoExecute, and the out-of-service taint.
+func evictingTaints(node *corev1.Node) []corev1.Taint {
+	return slices.DeleteFunc(slices.Clone(node.Spec.Taints), func(t corev1.Taint) bool {
+		return t.Effect != corev1.TaintEffectNoExecute && t.Key != corev1.TaintNodeOutOfService
+	})
+}
+
+// lastTaintWrite returns the trace event of the write that last changed a node's evictingTaints. If that is unknown, it returns the
+// node's last write.
 func (m *manager) lastTaintWrite(node *corev1.Node) sim.EventID {
 	return cmp.Or(m.taintWrites[node.Name], api.TraceEventOfWrite(m.kernel, node))
 }

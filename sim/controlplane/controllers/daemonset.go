@@ -363,6 +363,9 @@ func (dsc *daemonSetController) createAndDeletePods(p *sim.Proc, ds *appsv1.Daem
 				}
 			}
 		}
+		if !run {
+			dsc.takeUnreplacedFailure(ds, node.Name) // If the node gets a pod later, the failure is not the reason.
+		}
 		delete(byNode, node.Name)
 	}
 	for name, pods := range byNode { // any order: sorted below
@@ -415,6 +418,20 @@ func failedPodBackoffKey(ds *appsv1.DaemonSet, node string) string {
 	return fmt.Sprintf("%s/%d/%s", ds.UID, ds.Status.ObservedGeneration, node)
 }
 
+// takeUnreplacedFailure returns and forgets the last write of a node's failed pod that has not been replaced, or 0 if there is none.
+func (dsc *daemonSetController) takeUnreplacedFailure(ds *appsv1.DaemonSet, node string) sim.EventID {
+	if len(dsc.failedPodBackoffs) == 0 {
+		return 0
+	}
+	b := dsc.failedPodBackoffs[failedPodBackoffKey(ds, node)]
+	if b == nil {
+		return 0
+	}
+	failure := b.unreplacedFailure
+	b.unreplacedFailure = 0
+	return failure
+}
+
 // failedBackoff returns how long to wait before replacing a failed pod on node. If the pod can be replaced now, it
 // returns 0 and doubles the backoff.
 func (dsc *daemonSetController) failedBackoff(ds *appsv1.DaemonSet, node string) time.Duration {
@@ -447,9 +464,8 @@ func (dsc *daemonSetController) syncNodes(p *sim.Proc, ds *appsv1.DaemonSet, vic
 	dsc.expectations.Expect(key, len(needing), keys)
 	created, createErr := controlplane.SlowStartBatch(p, len(needing), func(p *sim.Proc, i int) error {
 		p.SetCause(cause)
-		if b := dsc.failedPodBackoffs[failedPodBackoffKey(ds, needing[i])]; b != nil && b.unreplacedFailure != 0 {
-			p.SetCause(b.unreplacedFailure) // The sync may have begun because of another node.
-			b.unreplacedFailure = 0
+		if failure := dsc.takeUnreplacedFailure(ds, needing[i]); failure != 0 {
+			p.SetCause(failure) // The sync may have begun because of another node.
 		}
 		err := dsc.podControl.create(p, dsc.newPodForNode(ds, needing[i], hash), ds)
 		if apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {

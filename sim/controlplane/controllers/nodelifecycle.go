@@ -223,8 +223,11 @@ func (nc *nodeLifecycleController) updateNodeZone(i int) (added bool) {
 		return true
 	}
 	if h.node != node {
-		if key := zoneKey(node); key != h.zone.key {
-			h.zone = nc.zoneNamed(key)
+		previous := h.zone
+		h.zone = nc.zoneNamed(zoneKey(node))
+		if h.zone != previous || h.excludedFromDisruption != nc.isExcludedFromDisruption(node) {
+			relabeling := api.TraceEventOfWrite(nc.kernel, node)
+			previous.lastCountChange, h.zone.lastCountChange = relabeling, relabeling
 		}
 	}
 	return false
@@ -410,7 +413,7 @@ func (nc *nodeLifecycleController) traceStatusHeartbeat(old, node *corev1.Node) 
 }
 
 // setTraceCauseOfHealth makes the event that explains a node's readiness the current trace cause. That is the node's last write, unless
-// it comes from an unrelated client, which may only have changed a label.
+// it comes from an unrelated client, which may only have changed a label. In that case it is the cause of the missed heartbeats.
 func (nc *nodeLifecycleController) setTraceCauseOfHealth(node *corev1.Node) {
 	cause := api.TraceEventOfWrite(nc.kernel, node)
 	if h := nc.health[node.Name]; h != nil && cause != 0 && !isNodeReady(node) {

@@ -39,7 +39,7 @@ type zone struct {
 	lastTokenWaitEnd sim.Time               // the end of the latest wait of the queue for the limiter
 	delays           *controlplane.DelayLog // when the queue waited for the limiter; only for reports
 
-	lastCountChange sim.EventID // the trace event with which a node last became Ready or NotReady, or was deleted; 0 if none has
+	lastCountChange sim.EventID // the last trace event that changed how many nodes count as Ready and NotReady; 0 if unknown
 }
 
 func (z *zone) resetNodeCounts() { z.ready, z.notReady = 0, 0 }
