@@ -164,6 +164,7 @@ func TestWhyDoesNotBlameAnUnrelatedCommand(t *testing.T) {
 		toleratesBriefly = "tolerations: [{operator: Exists, effect: NoExecute, tolerationSeconds: 10}],"
 	)
 	web := manyPods("web", 1, toleratesBriefly, "")
+	withStorageLimit := strings.Replace(podOnWorker1("a", ""), "image:", "resources: {limits: {ephemeral-storage: 100Mi}}, image:", 1)
 	statefulSet := strings.Replace(manyPods("db", 2, "", ""), "Deployment", "StatefulSet", 1)
 	daemonSet := strings.NewReplacer("Deployment", "DaemonSet", "replicas: 1,", "").Replace(manyPods("agent", 1, "", ""))
 	for _, c := range []struct {
@@ -202,6 +203,10 @@ func TestWhyDoesNotBlameAnUnrelatedCommand(t *testing.T) {
 			steps: []string{"10s fault crash worker-1", "90s kubectl taint node worker-1 node.kubernetes.io/out-of-service:NoExecute",
 				"91s kubectl cordon worker-1; " + label},
 			object: "pod/a", blamed: "kubectl taint", unrelated: label},
+		{name: "a write of another pod", manifests: []string{withStorageLimit, podOnWorker1("b", "")},
+			steps: []string{"10s kubectl exec a -- dd if=/dev/zero of=/tmp/x bs=1M count=200",
+				"11s kubectl exec b -- dd if=/dev/zero of=/tmp/x bs=1M count=50"},
+			object: "pod/a", blamed: "kubectl exec a", unrelated: "kubectl exec b"},
 		{name: "a label on an autoscaler", manifests: []string{web},
 			steps:  []string{"1s kubectl autoscale deploy web --max=3", "30s kubectl label hpa web x=y", "165s kubectl scale deploy web --replicas=6"},
 			object: "hpa/web", blamed: "kubectl autoscale", unrelated: "kubectl label"},

@@ -1,11 +1,13 @@
 package kubelet
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -43,11 +45,18 @@ type nodePressure struct{ memory, disk bool }
 
 // evictionManager evicts pods while the machine is short of memory or disk space.
 type evictionManager struct {
-	kubelet     *Kubelet
-	thresholds  []evictionThreshold
-	changeEvent sim.EventID // the event that made a threshold met, or no longer met
-	monitoring  bool
-	nextImageGC sim.Time
+	kubelet      *Kubelet
+	thresholds   []evictionThreshold
+	changeEvent  sim.EventID // the event that made a threshold met, or no longer met
+	monitoring   bool
+	nextImageGC  sim.Time
+	storageByPod map[types.UID]podStorage // for tracing only; empty while the disk has no large files
+}
+
+// podStorage is a pod's usage of ephemeral storage, and the trace event that last increased it.
+type podStorage struct {
+	bytes      int64
+	lastGrowth sim.EventID
 }
 
 // maxInstalledBytes is an upper bound on the disk space that a machine's programs, logs and databases use.
@@ -76,6 +85,7 @@ func (m *evictionManager) onResourceChange(killed *hardware.OOMVictim) {
 			kl.recordNodeEvent(corev1.EventTypeWarning, "SystemOOM", message, sim.Event{Level: sim.LevelDetail})
 		})
 	}
+	m.traceStorageGrowth()
 	if m.monitoring {
 		return
 	}
@@ -86,6 +96,26 @@ func (m *evictionManager) onResourceChange(killed *hardware.OOMVictim) {
 	if m.monitoring {
 		kl.scope.Go("eviction manager", m.monitor)
 	}
+}
+
+// traceStorageGrowth updates m.storageByPod, so that an eviction is not attributed to a later write of another pod.
+func (m *evictionManager) traceStorageGrowth() {
+	disk := m.kubelet.machine.Disk()
+	if !disk.HasLargeFiles() {
+		m.storageByPod = nil
+		return
+	}
+	current := map[types.UID]podStorage{}
+	for _, candidate := range m.rankForEviction(corev1.ResourceEphemeralStorage) {
+		uid := candidate.worker.pod.UID
+		storage := m.storageByPod[uid]
+		if candidate.usage > storage.bytes {
+			storage.lastGrowth = disk.LastSpaceChange()
+		}
+		storage.bytes = candidate.usage
+		current[uid] = storage
+	}
+	m.storageByPod = current
 }
 
 // available returns the current value of a threshold's signal in bytes.
@@ -229,7 +259,7 @@ func (m *evictionManager) evictForStorageLimit(p *sim.Proc) bool {
 	}
 	for _, candidate := range m.rankForEviction(corev1.ResourceEphemeralStorage) {
 		if message := m.exceededStorageLimit(candidate.worker.pod); message != "" && !isCritical(candidate.worker.pod) {
-			p.SetCause(m.kubelet.machine.Disk().LastSpaceChange())
+			p.SetCause(cmp.Or(m.storageByPod[candidate.worker.pod.UID].lastGrowth, m.kubelet.machine.Disk().LastSpaceChange()))
 			m.evict(p, candidate.worker, 1, message)
 			return true
 		}
