@@ -24,7 +24,7 @@ func (n *narrator) explainNodes() {
 	for _, events := range n.groupEvents(n.events("TaintAdded"), nodeWindow) {
 		n.addToleration(events)
 	}
-	for _, events := range n.groupEvents(n.events("NodeReady"), nodeWindow) {
+	for _, events := range n.groupReadyEvents() {
 		n.addReady(events)
 	}
 	for _, events := range n.groupEvents(n.events("NodeUnnoticed"), nodeWindow) {
@@ -177,6 +177,16 @@ func (n *narrator) readyAgain(node string, t float64) float64 {
 		}
 	}
 	return n.recording.Length
+}
+
+// groupReadyEvents groups the NodeReady events that share a step. The first nodes that return end a full disruption, which has a step of
+// its own. A group therefore ends there, so that the cause comes before the effect.
+func (n *narrator) groupReadyEvents() [][]*sim.Event {
+	disruptionEnds := n.events("FullDisruptionEnded")
+	return group(n, n.events("NodeReady"), nodeWindow, func(e *sim.Event) (float64, string) {
+		earlierEnds := filter(disruptionEnds, func(end *sim.Event) bool { return end.Seq < e.Seq })
+		return n.timeOf(e), fmt.Sprint(e.How, "/", len(earlierEnds))
+	})
 }
 
 func (n *narrator) addReady(events []*sim.Event) {
