@@ -364,6 +364,118 @@ func TestAMalformedPlaceOnlyIsReportedUnderItsOwnName(t *testing.T) {
 	assert.Contains(t, out, `placeOnly: "web", want KIND/NAMESPACE/NAME`)
 }
 
+// following returns the field of a pod's spec that attracts it to the pods of another workload.
+func following(app, topologyKey string, isRequired bool) string {
+	term := fmt.Sprintf("{topologyKey: %s, labelSelector: {matchLabels: {app: %s}}}", topologyKey, app)
+	if isRequired {
+		return "affinity: {podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [" + term + "]}},"
+	}
+	return "affinity: {podAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: " + term + "}]}},"
+}
+
+// statesWithout examines the files of writeChange together. It returns the states of the workloads after a loss, and the assumptions.
+func statesWithout(t *testing.T, lost string) (states map[string]whatif.State, assumed string) {
+	t.Helper()
+	var report whatif.Report
+	decodeKsimOutput(t, &report, 0, strings.Fields("whatif -f base.yaml -f change.yaml --for 2m -o json --lose "+lost)...)
+	states = map[string]whatif.State{}
+	for _, w := range report.Cases[0].Workloads {
+		states[w.Name] = w.State
+	}
+	return states, strings.Join(report.Assumed, "\n")
+}
+
+func TestWorstPlacementIsNotDecidedByTheClaimsOfOthers(t *testing.T) {
+	claim := func(name, fields string) string {
+		return "---\n{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: " + name + "}, spec: {" + fields +
+			"accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}\n"
+	}
+	using := func(name, claim string) string {
+		return changeDeployment(name, 1, "volumes: [{name: v, persistentVolumeClaim: {claimName: "+claim+"}}],")
+	}
+	local := "{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: local}, provisioner: kubernetes.io/no-provisioner, " +
+		"volumeBindingMode: WaitForFirstConsumer}\n"
+	for _, node := range []string{"a1", "b1"} {
+		local += fmt.Sprintf("---\n{apiVersion: v1, kind: PersistentVolume, metadata: {name: %[1]s}, spec: {storageClassName: local, "+
+			"accessModes: [ReadWriteOnce], capacity: {storage: 1Gi}, local: {path: /d}, nodeAffinity: {required: {nodeSelectorTerms: "+
+			"[{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [%[1]s]}]}]}}}}\n", node)
+	}
+	local += claim("one", "storageClassName: local, ")
+	for name, manifests := range map[string]string{
+		"the last local volume": local + claim("two", "storageClassName: local, ") + using("db", "one") + using("web", "two"),
+		"a shared claim":        local + withCPUs(changeDeployment("big", 1, ""), 3) + withCPUs(using("db", "one"), 2) + using("web", "one"),
+	} {
+		t.Run(name, func(t *testing.T) {
+			writeChange(t, changeNodes("a1", "b1"), manifests)
+			states, _ := statesWithout(t, "node/a1")
+			assert.Equal(t, whatif.StateNoPod, states["deployment/default/db"])
+			assert.Equal(t, whatif.StateNoPod, states["deployment/default/web"])
+		})
+	}
+}
+
+func TestARerunKeepsTheControllersOfAWorkloadTogether(t *testing.T) {
+	members := ""
+	for _, name := range []string{"pg-a", "pg-b", "pg-c"} {
+		members += strings.NewReplacer("shop/"+name, "shop/pg", "{app: ", "{app: pg, member: ",
+			"annotations: {}", "annotations: {ksim.dev/quorum: majority}, "+
+				"ownerReferences: [{apiVersion: x.io/v1, kind: Cluster, name: pg, uid: u, controller: true}]").
+			Replace(asStatefulSet(withCPUs(changeDeployment(name, 1, ""), 3)))
+	}
+	writeChange(t, changeNodes("a1", "a2", "b1", "b2", "c1", "c2"), members)
+	states, _ := statesWithout(t, "zone/a")
+	assert.Equal(t, map[string]whatif.State{"cluster/default/pg": whatif.StateBelowQuorum}, states)
+}
+
+func TestPlacementsThatAreNotTriedAreDisclosed(t *testing.T) {
+	const spread = "topologySpreadConstraints: [{maxSkew: 1, topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: DoNotSchedule, " +
+		"labelSelector: {matchExpressions: [{key: app, operator: Exists}]}}],"
+	writeChange(t, changeNodes("a1", "b1"), changeDeployment("web", 2, spread)+changeDeployment("db", 2, ""))
+	_, assumed := statesWithout(t, "zone/a")
+	assert.Contains(t, assumed, "an even worse placement may exist")
+	assert.Contains(t, assumed, "rolling updates keep the spread of default/web;")
+}
+
+func TestAddingAFollowerDoesNotMoveExistingPods(t *testing.T) {
+	writeChange(t, changeDeployment("cache", 2, ""), changeDeployment("web", 1, following("cache", "kubernetes.io/hostname", false)))
+	runKsim(t, 0, strings.Fields("whatif --nodes 2x1 -f base.yaml --change change.yaml --lose zone/a --ignore web")...)
+}
+
+func TestWorstPlacementFollowsPodAffinity(t *testing.T) {
+	const zone, host = "topology.kubernetes.io/zone", "kubernetes.io/hostname"
+	app := func(name string, replicas int, pod string) string {
+		return withCPUs(changeDeployment(name, replicas, pod), 1)
+	}
+	for name, manifests := range map[string]string{
+		"the followed pod takes the failing node": app("cache", 1, "") + app("web", 1, following("cache", zone, true)),
+		"the followed pod comes later":            app("web", 2, following("zoo", host, false)) + app("zoo", 1, ""),
+		"a follower draws the replicas together":  app("web", 2, "") + app("zoo", 1, following("web", host, true)),
+		"a chain is crowded out": withCPUs(changeDeployment("big", 1, ""), 4) + app("cache", 1, "") +
+			app("proxy", 1, following("cache", host, true)) + app("web", 1, following("proxy", host, true)),
+	} {
+		t.Run(name, func(t *testing.T) {
+			writeChange(t, changeNodes("a1", "a2", "b1", "b2"), manifests)
+			states, assumed := statesWithout(t, "node/a1")
+			assert.Equal(t, whatif.StateNoPod, states["deployment/default/web"])
+			assert.Contains(t, assumed, "an even worse placement may exist")
+		})
+	}
+}
+
+func TestAQuotaThatIsJustFullGetsANote(t *testing.T) {
+	for limit, isFull := range map[string]bool{"2": true, "3": false} {
+		writeChange(t, changeNodes("a1", "b1")+changeDump("web", "a1", "b1"),
+			"apiVersion: v1\nkind: ResourceQuota\nmetadata: {name: q}\nspec: {hard: {pods: "+limit+"}}\n")
+		out := runKsim(t, 0, strings.Fields("whatif -f base.yaml --change change.yaml --lose node/a1 -o json")...)
+		assert.Equal(t, isFull, strings.Contains(out, "no room for one more pod of default/web"), out)
+	}
+}
+
+func TestATopologyCannotBeADump(t *testing.T) {
+	writeChange(t, changeNodes("a1"), "cluster: {dump: [base.yaml]}")
+	assert.Contains(t, runKsim(t, cli.ExitUsage, "topology", "compare", "change.yaml", "single"), "change.yaml:1:11: dump: a topology cannot")
+}
+
 func TestTrafficMayUseAServiceOfTheDump(t *testing.T) {
 	const service = `---
 {apiVersion: v1, kind: Service, metadata: {name: web, namespace: default, resourceVersion: "1"},

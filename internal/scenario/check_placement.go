@@ -7,6 +7,7 @@ import (
 
 	"ksim/internal/scenario/source"
 	"ksim/sim/cluster/spec"
+	"ksim/sim/controlplane/scheduler"
 )
 
 // WorstPlacement is the "worstPlacement" section, which makes the scheduler break ties towards machines that will fail.
@@ -52,7 +53,11 @@ func (c *validator) checkWorstPlacement(in *WorstPlacement, s *spec.ClusterSpec)
 }
 
 // checkControllerName returns an error if a name cannot be an entry of WorstPlacement.Only.
-func checkControllerName(name string) error {
+func checkControllerName(entry string) error {
+	_, name := scheduler.CutPlacementPrefix(entry)
+	if strings.Contains(name, ":") {
+		return fmt.Errorf("%q has an unknown prefix; want %q, %q or none", entry, scheduler.PlaceFirst, scheduler.PlaceBeside)
+	}
 	if strings.Count(name, "/") != 2 || name != strings.ToLower(name) {
 		return fmt.Errorf("%q, want KIND/NAMESPACE/NAME in lower case, such as statefulset/default/db", name)
 	}

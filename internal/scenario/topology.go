@@ -240,6 +240,10 @@ func (c *validator) checkTopologyFile(root *source.Node) (*Topology, error) {
 		c.rejectEmptyDowntimeLimits(policy)
 	}
 	c.Decode(root.Get("cluster"), &c.Cluster)
+	if key := root.Get("cluster").Key("dump"); key != nil {
+		c.Problems.AddAt(key, "dump: a topology cannot be a copy of a cluster; describe its machines, or examine the dump with ksim whatif -f")
+		return nil, c.Problems.Err()
+	}
 	c.Problems.SuppressCascadingErrors()
 	c.checkCluster()
 	if err := c.Problems.Err(); err != nil {

@@ -46,7 +46,7 @@ func (c *checker) result(found []regression) *Result {
 	}
 	if c.isChange() {
 		r.Notes = slices.Concat(r.Notes, c.improvementNote(), c.scaledToZeroNote(), c.notComparedNote(), c.unusedPDBNote(),
-			c.stillNotReplaceableNote(), c.recreateNote(), c.leftOutNote())
+			c.stillNotReplaceableNote(), c.fullQuotaNote(), c.recreateNote(), c.leftOutNote())
 	}
 	for _, failed := range c.report.FailedRequirements {
 		message := fmt.Sprintf("The requirement %s is not met with %s.", failed.Condition, layout.JoinTruncatedList(failed.Cases, maxNames))
@@ -320,6 +320,18 @@ func (c *checker) stillNotReplaceableNote() []string {
 		}
 	}
 	return note("The API server refuses replacement pods of %s. That is not a finding, because it does so without the change, too.", names)
+}
+
+// fullQuotaNote names the workloads for which the change leaves no room in a ResourceQuota.
+func (c *checker) fullQuotaNote() []string {
+	var names []string
+	for _, w := range c.report.Workloads {
+		if before := c.workloadBefore(w.Name); w.QuotaIsFull && (before == nil || !before.QuotaIsFull) {
+			names = append(names, c.report.Label(w.Name))
+		}
+	}
+	return note("A ResourceQuota has no room for one more pod of %s. That can block a rolling update, and delay the replacement of "+
+		"pods on a lost node.", names)
 }
 
 // unusedPDBNote names the PodDisruptionBudgets of the change that select no pod, as after a mistake in a label or the namespace.

@@ -24,7 +24,7 @@ type Observation struct {
 	LeadersMisplaced bool `json:"leadersMisplaced,omitempty"`
 	// Examined, NotExamined and CrowdedOut describe the user's workloads before the fault. For the worst case, as many pods as possible
 	// are placed on the machines that will fail; CrowdedOut is true if some pod did not fit there because other pods took the room,
-	// or if a pod that a workload needs was spared because another pod of its StatefulSet got there first.
+	// or if another placement may be worse for some workload (see whatif.Rerun).
 	Examined    int           `json:"examined,omitempty"`
 	NotExamined []NotExamined `json:"notExamined,omitempty"`
 	CrowdedOut  bool          `json:"crowdedOut,omitempty"`

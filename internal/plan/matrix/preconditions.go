@@ -101,7 +101,7 @@ func (s *Study) runPreconditions() []string {
 		all = append(all, "In some runs, the leaders could not be moved to what fails. A real failover may take longer.")
 	}
 	if slices.ContainsFunc(s.runs, func(r FailureRun) bool { return r.observation().CrowdedOut }) {
-		all = append(all, "Not all workloads fit on the failing nodes at once, so some were spared by luck. ksim whatif tries each.")
+		all = append(all, "Not all workloads can be on the failing nodes at once, so luck may have spared some. ksim whatif tries each.")
 	}
 	return all
 }

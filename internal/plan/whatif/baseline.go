@@ -235,6 +235,7 @@ func (v *inventory) buildBaseline() (*Baseline, error) {
 	if v.copy != nil {
 		b.Assumed = append(b.Assumed, v.copy.Assumed()...)
 		b.Assumed = append(b.Assumed, assumedPlacement(v.copy)...)
+		b.Assumed = append(b.Assumed, v.assumedPlacementLimits()...)
 	}
 	if v.dump != nil {
 		for _, f := range v.dump.SkippedFiles {

@@ -137,7 +137,7 @@ func MeasureCapacity(cluster *scenario.Copy, b *Baseline, e Disruption, observeF
 	k.CPU.RequestedByStuckPods = last.CPU.RequestedByStuckPods
 	k.Memory.RequestedByStuckPods = last.Memory.RequestedByStuckPods
 	k.Pods.RequestedByStuckPods = last.Pods.RequestedByStuckPods
-	return c, nil
+	return c, e.rerunForAffinity(c, cluster, b, observeFor, progress)
 }
 
 // capacitySearch simulates one loss repeatedly with different sets of added nodes.

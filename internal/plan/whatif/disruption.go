@@ -148,7 +148,10 @@ func Simulate(c *scenario.Copy, b *Baseline, e Disruption, observeFor time.Durat
 	if err != nil {
 		return nil, err
 	}
-	return result, e.rerunCrowdedOut(result, simulate)
+	if err := e.rerunCrowdedOut(result, simulate); err != nil {
+		return nil, err
+	}
+	return result, e.rerunForAffinity(result, c, b, observeFor, progress)
 }
 
 // simulateOnce simulates a disruption a single time, without any Rerun.

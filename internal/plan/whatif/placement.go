@@ -15,7 +15,8 @@ import (
 //
 // A simulation gives every workload the worst placement that the scheduler could produce for it (see scheduler.WorstPlacement), so new
 // pods gather on the nodes that will fail. Once those nodes are full, the remaining workloads are "crowded out" to safe nodes, and
-// would wrongly appear to be unaffected. The same holds for a workload that needs db-1, if db-0 has got the failing node.
+// would wrongly appear to be unaffected. The same holds for a workload that needs db-1, if db-0 has got the failing node,
+// and for a workload whose pod affinity makes its placement depend on that of another.
 type Rerun struct {
 	Workloads []string `json:"workloads"` // the workloads whose results come from this run
 	Drains    []string `json:"drains"`    // the workloads whose effect on a drain comes from this run
@@ -61,6 +62,8 @@ type untriedPlacement struct {
 	workload  string
 	// isOfDependency is set if placeOnly names what the workload depends on, and not its own controller.
 	isOfDependency bool
+	// isForAffinity is set if placeOnly is one of scheduler.WorstPlacement.AffinityAlternatives. It needs a run of its own.
+	isForAffinity bool
 }
 
 // findCrowdedOut returns the controllers whose pods are on safe nodes only because other new pods have filled the nodes that will fail.
@@ -70,16 +73,37 @@ func (t *Tracker) findCrowdedOut() []untriedPlacement {
 		return nil
 	}
 	var found []untriedPlacement
-	for _, pod := range listObjects[*corev1.Pod](t.clusterState, api.Pods) {
+	pods := listObjects[*corev1.Pod](t.clusterState, api.Pods)
+	for _, pod := range pods {
 		w := t.byPart[t.controllerOf(pod)]
 		if w == nil || pod.DeletionTimestamp != nil || !placement.IsCrowdedOut(pod) {
 			continue
 		}
-		if controller := (untriedPlacement{placeOnly: scheduler.ControllerName(pod), workload: w.Name}); !slices.Contains(found, controller) {
-			found = append(found, controller)
+		if group := (untriedPlacement{placeOnly: t.controllersPlacedWith(pod, pods), workload: w.Name}); !slices.Contains(found, group) {
+			found = append(found, group)
 		}
 	}
 	return found
+}
+
+// controllersPlacedWith returns the value of placeOnly for a new pod: the controllers of its workload, and of the pods with which it
+// shares a claim. all holds the pods of the cluster.
+func (t *Tracker) controllersPlacedWith(pod *corev1.Pod, all []*corev1.Pod) string {
+	names := []string{scheduler.ControllerName(pod)}
+	workload := t.workloadOf(pod)
+	for _, other := range all {
+		if other.Namespace != pod.Namespace || other.DeletionTimestamp != nil || !t.run.WorstPlacement.IsNew(other) {
+			continue
+		}
+		sharesClaim := slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
+			return v.PersistentVolumeClaim != nil && api.UsesClaim(other, v.PersistentVolumeClaim.ClaimName)
+		})
+		if sharesClaim || t.workloadOf(other) == workload {
+			names = appendMissing(names, scheduler.ControllerName(other))
+		}
+	}
+	slices.Sort(names)
+	return strings.Join(names, ",")
 }
 
 // findSparedDependencies returns the placements that may take down a dependency which is safe in this run.
@@ -113,7 +137,7 @@ func (t *Tracker) sparedPods(need Need, pods []*corev1.Pod) []string {
 	for _, name := range need.Pods {
 		i := slices.IndexFunc(pods, func(pod *corev1.Pod) bool { return nameOfObject(pod) == name })
 		if i >= 0 && placement.IsNew(pods[i]) {
-			names = appendMissing(append(names, name), placement.ControllersFollowedBy(pods[i], pods)...)
+			names = appendMissing(append(names, name), placement.ControllersFollowedBy(pods[i])...)
 			isSpared = isSpared || placement.IsSparedBySibling(pods[i], pods)
 		}
 	}
@@ -147,10 +171,10 @@ func (t *Tracker) sparedProviders(need Need, pods []*corev1.Pod) []string {
 // NeedsRerun reports whether another placement of the new pods may be worse for some workload; see Rerun.
 func (t *Tracker) NeedsRerun() bool { return len(t.untriedPlacements) > 0 }
 
-// rerunCrowdedOut repeats a disruption until each workload has had its worst-case pod placement (see Rerun), and merges the outcomes into
-// result. simulate performs one run.
+// rerunCrowdedOut repeats a disruption until each workload and each dependency has had room on the failing nodes (see Rerun), and merges
+// the outcomes into result. simulate performs one run.
 func (e Disruption) rerunCrowdedOut(result *DisruptionResult, simulate func(Disruption) (*DisruptionResult, error)) error {
-	waiting := result.untriedPlacements
+	waiting := slices.DeleteFunc(slices.Clone(result.untriedPlacements), func(p untriedPlacement) bool { return p.isForAffinity })
 	for batch := waiting; len(batch) > 0; {
 		e.PlaceOnly = joinPlaceOnly(batch)
 		again, err := simulate(e)
@@ -220,6 +244,11 @@ func (c *DisruptionResult) merge(again *DisruptionResult, placed []untriedPlacem
 		}
 	}
 	SortWorkloadsWorstFirst(c.Workloads)
+	for i := range c.Reruns {
+		earlier := &c.Reruns[i]
+		earlier.Workloads = slices.DeleteFunc(earlier.Workloads, func(name string) bool { return slices.Contains(taken, name) })
+		earlier.Drains = slices.DeleteFunc(earlier.Drains, func(name string) bool { return slices.Contains(placedThemselves, name) })
+	}
 	c.Reruns = append(c.Reruns, Rerun{Workloads: taken, Drains: drains, PlaceOnly: placeOnly})
 }
 
@@ -278,7 +307,8 @@ func assumedPlacement(c *scenario.Copy) []string {
 	if len(c.Stages()) == 0 {
 		return nil
 	}
-	sentences := []string{"in each run, pods that have no node yet get the worst placement that the scheduler can produce"}
+	sentences := []string{"in each run, pods that have no node yet get the worst placement that the scheduler can produce " +
+		"for their workload alone; the load of other new pods, a rollout or a scale-down can put them closer together"}
 	if hasInterchangeableNodes(c) {
 		sentences = append(sentences, "the nodes of a zone are alike, so the loss or drain of one stands for all")
 	}
@@ -292,7 +322,9 @@ func AssumedForMaintenance(c *scenario.Copy, assumed []string) []string {
 	if perCase == nil {
 		return assumed
 	}
-	others := slices.DeleteFunc(slices.Clone(assumed), func(sentence string) bool { return slices.Contains(perCase, sentence) })
+	others := slices.DeleteFunc(slices.Clone(assumed), func(sentence string) bool {
+		return slices.Contains(perCase, sentence) || sentence == assumedOrderOfArrival
+	})
 	return append(others, "pods that have no node yet get one of the placements that the scheduler can produce; only the list of "+
 		"drains that PDBs can block assumes the worst one")
 }

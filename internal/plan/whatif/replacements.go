@@ -37,11 +37,42 @@ func (v *inventory) findRefusedReplacements(b *Baseline) error {
 	if err != nil {
 		return err
 	}
+	var admitted []api.Request
 	for i, err := range results {
+		if err == nil {
+			admitted = append(admitted, requests[i])
+		}
 		// A failed call of a webhook is an internal error. Other errors, such as a webhook's refusal of dry runs, say nothing about the pod.
 		if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsInternalError(err) {
 			old := requests[i].Replaces.(*corev1.Pod)
 			b.Find(b.workloadOf(v.controllerOf(old))).RefusedReplacement = &RefusedReplacement{Node: old.Spec.NodeName, Why: err.Error()}
+		}
+	}
+	return v.findFullQuotas(b, admitted)
+}
+
+// findFullQuotas sets QuotaIsFull in the workloads of b. It repeats the dry runs that were admitted, but now the old pod still counts.
+// StatefulSets and DaemonSets are left out, because they wait for the old pod to go in any case.
+func (v *inventory) findFullQuotas(b *Baseline, admitted []api.Request) error {
+	if len(v.clusterState.Objects(api.ResourceQuotas)) == 0 {
+		return nil
+	}
+	var requests []api.Request
+	var workloads []*Workload
+	for _, request := range admitted {
+		if old := request.Replaces.(*corev1.Pod); !ownedBy(old, "StatefulSet", "DaemonSet") {
+			request.Replaces = nil
+			requests = append(requests, request)
+			workloads = append(workloads, b.Find(b.workloadOf(v.controllerOf(old))))
+		}
+	}
+	results, err := v.run.DryRun(requests)
+	if err != nil {
+		return err
+	}
+	for i, err := range results {
+		if apierrors.IsForbidden(err) {
+			workloads[i].QuotaIsFull = true
 		}
 	}
 	return nil

@@ -84,7 +84,7 @@ func NewTracker(r *runner.ScenarioRun, b *Baseline) *Tracker {
 		w.expected = w.wantedAtStart
 		w.lowest = w.wantedAtStart
 	}
-	t.untriedPlacements = slices.Concat(t.findCrowdedOut(), t.findSparedDependencies())
+	t.untriedPlacements = slices.Concat(t.findCrowdedOut(), t.findSparedDependencies(), t.findAffinityAlternatives())
 	t.updateStates()
 	if cluster := r.Scenario.Spec; cluster.LoadBalancer == nil {
 		t.controlPlane.endpointMachine = cluster.FirstControlPlane()

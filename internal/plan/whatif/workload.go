@@ -18,6 +18,8 @@ type Workload struct {
 	Parts []string `json:"parts"`
 	// RefusedReplacement is set by RunBaseline if the workload's pods could not be created again.
 	RefusedReplacement *RefusedReplacement `json:"refusedReplacement,omitempty"`
+	// QuotaIsFull is set by RunBaseline if a ResourceQuota admits a replacement pod only after the old pod has stopped counting.
+	QuotaIsFull bool `json:"quotaIsFull,omitempty"`
 	// QuorumIsInferred is true if the quorum comes from a PodDisruptionBudget instead of an annotation.
 	QuorumIsInferred bool `json:"-"`
 }

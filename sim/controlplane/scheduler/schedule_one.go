@@ -38,6 +38,9 @@ func (s *Scheduler) scheduleOne(p *sim.Proc, info *queue.QueuedPodInfo) {
 		s.queue.Done(pod.UID)
 		return
 	}
+	if s.postponeUntilItsTurn(pod) {
+		return
+	}
 	state := &fwk.CycleState{}
 	var d fwk.Diagnosis
 	node, err := s.schedulePod(state, info, &d)

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"ksim/sim"
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
@@ -22,32 +23,56 @@ import (
 //
 // If other new pods have taken the room that a pod needed for this, IsCrowdedOut reports it. Another run, with the pod's
 // controller listed in only, then gives it that room. That list can also name a single pod of a StatefulSet. The set's other pods then
-// leave the failing nodes to it.
+// leave the failing nodes to it. With pod affinity, the worst case also depends on other workloads; see AffinityAlternatives.
 type WorstPlacement struct {
 	// IsForDrain is set if the failing nodes will be drained instead of lost.
 	IsForDrain bool
 
 	failingNodes map[string]bool
-	only         []string
+	only         []string // the list that was passed to NewWorstPlacement, without prefixes
+	earlier      []string // the entries of only that had a prefix
+	later        []string // the entries of only that had no prefix
+	beside       []string // the entries of only that had the prefix PlaceBeside
 	ended        bool
-	newPods      []newPod // in the order in which they were first scheduled
-	isNewPod     map[types.UID]bool
+	newPods      []*newPod // in the order in which they were first scheduled
+	newPodByUID  map[types.UID]*newPod
 	crowdedOut   map[types.UID]bool
+	arrivedAt    map[string]sim.Time // when the first pod of each controller got a node
+	waitingSince map[string]sim.Time // when a pod of each controller was first postponed
 }
 
 // newPod is a pod that was scheduled under a WorstPlacement.
 type newPod struct {
-	uid        types.UID
-	name       string // as returned by podName
-	controller string
+	info            *fwk.PodInfo
+	controller      string
+	node            string             // the node that was last chosen for it; empty if there was none
+	affinity        []fwk.AffinityTerm // its required and preferred pod affinity
+	namespaceLabels map[string]string
 }
 
 // NewWorstPlacement returns the worst placement for a failure of the named nodes. If only is not empty, it applies only to
 // the pods of these controllers, named as by ControllerName, or to these pods, named as pod/NAMESPACE/NAME. All other pods avoid the
-// failing nodes.
+// failing nodes. The name of a controller can have the prefix PlaceFirst or PlaceBeside.
 func NewWorstPlacement(failingNodes, only []string) *WorstPlacement {
-	w := &WorstPlacement{failingNodes: map[string]bool{}, only: only, isNewPod: map[types.UID]bool{},
-		crowdedOut: map[types.UID]bool{}}
+	w := &WorstPlacement{
+		failingNodes: map[string]bool{},
+		newPodByUID:  map[types.UID]*newPod{},
+		crowdedOut:   map[types.UID]bool{},
+		arrivedAt:    map[string]sim.Time{},
+		waitingSince: map[string]sim.Time{},
+	}
+	for _, entry := range only {
+		prefix, name := CutPlacementPrefix(entry)
+		w.only = append(w.only, name)
+		if prefix != "" {
+			w.earlier = append(w.earlier, name)
+		} else {
+			w.later = append(w.later, name)
+		}
+		if prefix == PlaceBeside {
+			w.beside = append(w.beside, name)
+		}
+	}
 	for _, name := range failingNodes {
 		w.failingNodes[name] = true
 	}
@@ -60,47 +85,43 @@ func (w *WorstPlacement) End() { w.ended = true }
 // UnmatchedControllers returns the entries of only for which no pod has been scheduled under the worst placement.
 func (w *WorstPlacement) UnmatchedControllers() []string {
 	return slices.DeleteFunc(slices.Clone(w.only), func(entry string) bool {
-		return slices.ContainsFunc(w.newPods, func(pod newPod) bool { return pod.controller == entry || pod.name == entry })
+		return slices.ContainsFunc(w.newPods, func(pod *newPod) bool { return pod.controller == entry || podName(pod.info.Pod) == entry })
 	})
 }
 
 // Keeps reports whether a scale-down should delete other pods before this one. The relative ages of new pods are random as well, so
 // the worst case keeps those on failing nodes. w may be nil.
 func (w *WorstPlacement) Keeps(pod *corev1.Pod) bool {
-	return w != nil && !w.ended && w.isNewPod[pod.UID] && w.failingNodes[pod.Spec.NodeName]
+	return w != nil && !w.ended && w.IsNew(pod) && w.failingNodes[pod.Spec.NodeName]
 }
 
 // IsCrowdedOut reports whether other new pods kept a pod from a failing node, or from every node.
 func (w *WorstPlacement) IsCrowdedOut(pod *corev1.Pod) bool { return w.crowdedOut[pod.UID] }
 
+// IsOnFailingNode reports whether a pod, new or not, is on a node that will fail.
+func (w *WorstPlacement) IsOnFailingNode(pod *corev1.Pod) bool {
+	return w.failingNodes[pod.Spec.NodeName]
+}
+
+// IsSpared reports whether a pod is new, and is not on a failing node.
+func (w *WorstPlacement) IsSpared(pod *corev1.Pod) bool {
+	return w.IsNew(pod) && !w.failingNodes[pod.Spec.NodeName]
+}
+
 // IsSparedBySibling reports whether a new pod is on a safe node, while a pod of its controller has got a failing node or was crowded out
 // of one. A real scheduler might have placed them the other way around. all holds the pods of the cluster.
 func (w *WorstPlacement) IsSparedBySibling(pod *corev1.Pod, all []*corev1.Pod) bool {
-	if !w.isNewPod[pod.UID] || w.failingNodes[pod.Spec.NodeName] {
+	if !w.IsSpared(pod) {
 		return false
 	}
 	return slices.ContainsFunc(all, func(other *corev1.Pod) bool {
-		couldFail := w.isNewPod[other.UID] && w.failingNodes[other.Spec.NodeName] || w.IsCrowdedOut(other)
+		couldFail := w.IsNew(other) && w.failingNodes[other.Spec.NodeName] || w.IsCrowdedOut(other)
 		return couldFail && ControllerName(other) == ControllerName(pod)
 	})
 }
 
 // IsNew reports whether a pod was scheduled under the worst placement.
-func (w *WorstPlacement) IsNew(pod *corev1.Pod) bool { return w.isNewPod[pod.UID] }
-
-// ControllersFollowedBy returns the other controllers whose new pods attract a pod through its pod affinity, sorted by name. The pod may
-// reach a failing node only if they do, too. all holds the pods of the cluster.
-func (w *WorstPlacement) ControllersFollowedBy(pod *corev1.Pod, all []*corev1.Pod) []string {
-	info := fwk.NewPodInfo(pod, &fwk.Features{}, nil)
-	var names []string
-	for _, other := range all {
-		if w.IsNew(other) && hasAffinityTo(info, other) && ControllerName(other) != ControllerName(pod) {
-			names = append(names, ControllerName(other))
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
+func (w *WorstPlacement) IsNew(pod *corev1.Pod) bool { return w.newPodByUID[pod.UID] != nil }
 
 // HasCrowdedOutPods reports whether IsCrowdedOut is true for any pod, including pods that have been deleted since.
 func (w *WorstPlacement) HasCrowdedOutPods() bool { return len(w.crowdedOut) > 0 }
@@ -137,30 +158,51 @@ func (s *Scheduler) worstNode(pod *fwk.PodInfo) *fwk.NodeInfo {
 	if w == nil || w.ended {
 		return nil
 	}
-	controller := ControllerName(pod.Pod)
-	if !w.isNewPod[pod.Pod.UID] {
-		w.isNewPod[pod.Pod.UID] = true
-		w.newPods = append(w.newPods, newPod{uid: pod.Pod.UID, name: podName(pod.Pod), controller: controller})
+	p := w.newPodByUID[pod.Pod.UID]
+	if p == nil {
+		p = &newPod{info: pod, controller: ControllerName(pod.Pod), affinity: allTerms(pod.RequiredAffinity, pod.PreferredAffinity)}
+		if namespace, ok := s.informers.namespaces.GetByName("", pod.Pod.Namespace); ok {
+			p.namespaceLabels = namespace.Labels
+		}
+		w.newPodByUID[pod.Pod.UID] = p
+		w.newPods = append(w.newPods, p)
 	}
-	if strings.HasPrefix(controller, "daemonset/") { // such a pod is made for one node
+	if isDaemonSet(p.controller) { // such a pod is made for one node
 		return nil
 	}
+	p.info = pod
+	node := s.chooseWorstNode(w, p)
+	if node == nil {
+		return nil
+	}
+	p.node = node.Name()
+	if _, hasArrived := w.arrivedAt[p.controller]; !hasArrived {
+		w.arrivedAt[p.controller] = s.kernel.Now()
+	}
+	return node
+}
+
+func isDaemonSet(controller string) bool { return strings.HasPrefix(controller, "daemonset/") }
+
+// chooseWorstNode returns the node for a new pod, or nil if it fits nowhere, and records whether the pod was crowded out.
+func (s *Scheduler) chooseWorstNode(w *WorstPlacement, p *newPod) *fwk.NodeInfo {
+	pod, controller := p.info, p.controller
 	actual := s.rankNodes(pod)
 	if w.IsForDrain && avoidsDrainedNodes(pod.Pod) || !w.appliesTo(pod.Pod) && !w.namesPodOf(controller) {
 		return cmp.Or(actual.first(w.survives), actual.first(w.fails))
 	}
-	var ifFirst rankedNodes
-	s.cache.WithoutPods(w.newPodsOfOthers(controller), func() { ifFirst = s.rankNodes(pod) })
-
-	possible := ifFirst.best()
-	if len(pod.PreferredAffinity) > 0 { // such a pod follows other pods, so arriving after them may be worse
-		possible = append(possible, actual.best()...)
+	possible := s.bestNodesWithOnly(pod, controller)
+	if attracting := w.attractingControllers(p); len(attracting) > 0 { // arriving after them may be worse
+		possible = append(possible, s.bestNodesWithOnly(pod, append(attracting, controller)...)...)
 	}
-	if !w.appliesTo(pod.Pod) {
-		return w.chooseSafest(pod, possible, actual)
+	switch {
+	case !w.appliesTo(pod.Pod):
+		return w.chooseSafest(p, possible, actual)
+	case slices.Contains(w.beside, controller):
+		return w.chooseBeside(fittingNodes(possible, actual), s.cache.Nodes())
 	}
 	node := w.choose(possible, actual)
-	couldFail := possible.first(w.fails) != nil
+	couldFail := possible.first(w.fails) != nil || s.isKeptAwayByClaimsOfOthers(w, p)
 	delete(w.crowdedOut, pod.Pod.UID) // an earlier attempt may have failed
 	if len(possible) > 0 && (node == nil || couldFail && w.survives(node)) {
 		w.crowdedOut[pod.Pod.UID] = true
@@ -187,7 +229,7 @@ func (w *WorstPlacement) choose(possible, actual rankedNodes) *fwk.NodeInfo {
 // chooseSafest returns one of the possible nodes for a pod that should leave the failing nodes to another pod of its StatefulSet, or nil
 // if it fits nowhere. It also avoids the zones of the failing nodes, because spreading would keep the other pod out of them. If the pods
 // have affinity to each other, it prefers these zones instead.
-func (w *WorstPlacement) chooseSafest(pod *fwk.PodInfo, possible, actual rankedNodes) *fwk.NodeInfo {
+func (w *WorstPlacement) chooseSafest(pod *newPod, possible, actual rankedNodes) *fwk.NodeInfo {
 	zoneOf := func(node *fwk.NodeInfo) string { return node.Node().Labels[corev1.LabelTopologyZone] }
 	failingZones := map[string]bool{}
 	for _, n := range actual {
@@ -195,37 +237,36 @@ func (w *WorstPlacement) chooseSafest(pod *fwk.PodInfo, possible, actual rankedN
 			failingZones[zoneOf(n.node)] = true
 		}
 	}
-	candidates := slices.DeleteFunc(slices.Clone(possible), func(n rankedNode) bool { return !actual.contains(n.node) })
-	if len(candidates) == 0 {
-		candidates = actual.best()
-	}
-	staysTogether := hasAffinityTo(pod, pod.Pod)
+	candidates := fittingNodes(possible, actual)
+	staysTogether := pod.hasAffinityTo(pod)
 	preferred := candidates.first(func(node *fwk.NodeInfo) bool { return w.survives(node) && failingZones[zoneOf(node)] == staysTogether })
 	return cmp.Or(preferred, candidates.first(w.survives), candidates.first(w.fails))
-}
-
-// hasAffinityTo reports whether a required or preferred pod affinity term of pod selects other. Of the labels of other's namespace, only
-// its name is considered.
-func hasAffinityTo(pod *fwk.PodInfo, other *corev1.Pod) bool {
-	namespaceLabels := map[string]string{corev1.LabelMetadataName: other.Namespace}
-	selects := func(term fwk.AffinityTerm) bool { return term.Matches(other, namespaceLabels) }
-	return slices.ContainsFunc(pod.RequiredAffinity, selects) ||
-		slices.ContainsFunc(pod.PreferredAffinity, func(term fwk.WeightedAffinityTerm) bool { return selects(term.AffinityTerm) })
 }
 
 func (w *WorstPlacement) fails(node *fwk.NodeInfo) bool { return w.failingNodes[node.Name()] }
 
 func (w *WorstPlacement) survives(node *fwk.NodeInfo) bool { return !w.fails(node) }
 
-// newPodsOfOthers returns the new pods that do not belong to the given controller.
-func (w *WorstPlacement) newPodsOfOthers(controller string) []types.UID {
+// bestNodesWithOnly returns the nodes that would have the highest score for a pod if the given controllers had the only new pods.
+func (s *Scheduler) bestNodesWithOnly(pod *fwk.PodInfo, controllers ...string) rankedNodes {
 	var others []types.UID
-	for _, pod := range w.newPods {
-		if pod.controller != controller {
-			others = append(others, pod.uid)
+	for _, other := range s.options.WorstPlacement.newPods {
+		if !slices.Contains(controllers, other.controller) {
+			others = append(others, other.info.Pod.UID)
 		}
 	}
-	return others
+	var ranked rankedNodes
+	s.cache.WithoutPods(others, func() { ranked = s.rankNodes(pod) })
+	return ranked.best()
+}
+
+// fittingNodes returns the possible nodes on which a pod actually fits or, if there are none, the nodes with the best actual score.
+func fittingNodes(possible, actual rankedNodes) rankedNodes {
+	nodes := slices.DeleteFunc(slices.Clone(possible), func(n rankedNode) bool { return !actual.contains(n.node) })
+	if len(nodes) == 0 {
+		return actual.best()
+	}
+	return nodes
 }
 
 // rankedNode is a node on which a pod fits, with its score for that pod.

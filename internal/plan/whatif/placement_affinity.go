@@ -1,0 +1,122 @@
+package whatif
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"ksim/internal/scenario"
+	"ksim/sim/api"
+	"ksim/sim/controlplane/scheduler"
+)
+
+// findAffinityAlternatives returns the placements in which pod affinity may bring more pods of a workload to the failing nodes.
+func (t *Tracker) findAffinityAlternatives() []untriedPlacement {
+	placement := t.run.WorstPlacement
+	if placement == nil {
+		return nil
+	}
+	nodes := listObjects[*corev1.Node](t.clusterState, api.Nodes)
+	isInChange := t.podsOfChange()
+	seen := map[string]bool{}
+	var found []untriedPlacement
+	for _, pod := range t.livePods() {
+		if !placement.IsSpared(pod) {
+			continue
+		}
+		w, controller := t.byPart[t.controllerOf(pod)], scheduler.ControllerName(pod)
+		if w == nil || seen[controller] {
+			continue
+		}
+		seen[controller] = true
+		isInBase := !isInChange[pod.UID]
+		isInstalledLater := func(other *corev1.Pod) bool { return isInBase && isInChange[other.UID] }
+		for _, list := range placement.AffinityAlternatives(pod, nodes, isInstalledLater) {
+			found = append(found, untriedPlacement{placeOnly: strings.Join(list, ","), workload: w.Name, isForAffinity: true})
+		}
+	}
+	return found
+}
+
+// podsOfChange returns the pods of the workloads that are in the files of --change.
+func (t *Tracker) podsOfChange() map[types.UID]bool {
+	if t.run.Scenario.Copy == nil {
+		return nil
+	}
+	isInChange := map[string]bool{}
+	for _, o := range t.run.Scenario.Copy.Objects() {
+		isInChange[workloadName(o.Kind, o.Namespace, o.Name)] = o.InChange
+	}
+	pods := map[types.UID]bool{}
+	for _, pod := range listObjects[*corev1.Pod](t.clusterState, api.Pods) {
+		if t.run.WorstPlacement.IsNew(pod) && isInChange[t.controllerOf(pod)] {
+			pods[pod.UID] = true
+		}
+	}
+	return pods
+}
+
+// rerunForAffinity repeats a disruption with each placement that findAffinityAlternatives has found. It merges an outcome into result if
+// it is worse for the workload concerned. The other parameters are as for Simulate.
+func (e Disruption) rerunForAffinity(result *DisruptionResult, c *scenario.Copy, b *Baseline, observeFor time.Duration,
+	progress func(time.Duration) bool) error {
+	try := func(placement untriedPlacement) error {
+		affected := result.podsAffected(placement.workload)
+		if affected >= b.Find(placement.workload).Wanted {
+			return nil
+		}
+		e.PlaceOnly = placement.placeOnly
+		t, err := e.runUntilStart(c, b, observeFor, progress)
+		if err != nil {
+			return err
+		}
+		defer t.run.Close()
+		if t.countPodsOnFailingNodes(placement.workload) <= affected {
+			return nil
+		}
+		if err := t.observe(observeFor, t.isOutcomeFinal); err != nil {
+			return err
+		}
+		again, err := t.result(c.Dump, e)
+		if err == nil && again.podsAffected(placement.workload) > affected {
+			result.merge(again, []untriedPlacement{placement}, e.PlaceOnly)
+		}
+		return err
+	}
+	for _, placement := range result.untriedPlacements {
+		if !placement.isForAffinity {
+			continue
+		}
+		if err := try(placement); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *Tracker) countPodsOnFailingNodes(workload string) int {
+	count := 0
+	for _, pod := range t.livePods() {
+		if t.run.WorstPlacement.IsOnFailingNode(pod) && t.workloadOf(pod) == workload {
+			count++
+		}
+	}
+	return count
+}
+
+// podsAffected returns the most pods that a workload has lacked at once, plus its pods that have blocked the drain.
+func (c *DisruptionResult) podsAffected(workload string) int {
+	count := 0
+	if i := slices.IndexFunc(c.Workloads, func(w DegradedWorkload) bool { return w.Name == workload }); i >= 0 {
+		count = c.Workloads[i].Wanted - c.Workloads[i].Lowest
+	}
+	for _, blocked := range c.BlockedDrains {
+		if blocked.Workload == workload {
+			count++
+		}
+	}
+	return count
+}

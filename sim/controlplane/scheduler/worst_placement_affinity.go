@@ -1,0 +1,252 @@
+package scheduler
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"ksim/sim"
+	fwk "ksim/sim/controlplane/scheduler/framework"
+)
+
+// Prefixes for the controllers that are passed to NewWorstPlacement. One pod of each controller with a prefix is scheduled first, in the
+// order of the list. The controllers that are listed without a prefix follow, and then all other pods. That matters only with pod affinity.
+const (
+	// PlaceFirst gives a controller the failing nodes, so that its pods attract others to them.
+	PlaceFirst = "first:"
+	// PlaceBeside gives a controller the surviving nodes that are most like the failing ones, usually those of the same zone. Its pods
+	// then attract others to that zone, where the failing nodes are the emptier ones.
+	PlaceBeside = "beside:"
+)
+
+// Heuristics for pods that wait for their turn.
+const (
+	turnCheckInterval = time.Second
+	// lastTurnLength is the time in which only the controllers that are listed without a prefix get nodes.
+	lastTurnLength = 3 * time.Second
+	// maxWaitForTurn limits how long pods wait for the controllers before theirs, which may never get a pod.
+	maxWaitForTurn = 30 * time.Second
+)
+
+// CutPlacementPrefix splits a list entry into PlaceFirst, PlaceBeside or "", and the name that follows.
+func CutPlacementPrefix(entry string) (prefix, name string) {
+	for _, prefix := range []string{PlaceFirst, PlaceBeside} {
+		if name, found := strings.CutPrefix(entry, prefix); found {
+			return prefix, name
+		}
+	}
+	return "", entry
+}
+
+// AffinityAlternatives returns lists for NewWorstPlacement under which pod affinity may bring more pods of a new pod's controller to the
+// failing nodes than in this run. nodes holds the nodes of the cluster. Pods for which isInstalledLater is true cannot affect the
+// placement. A heuristic: it does not cover every order of arrival.
+func (w *WorstPlacement) AffinityAlternatives(pod *corev1.Pod, nodes []*corev1.Node, isInstalledLater func(*corev1.Pod) bool) [][]string {
+	p := w.newPodByUID[pod.UID]
+	if p == nil || isDaemonSet(p.controller) || w.isBarredBySiblings(p) {
+		return nil
+	}
+	others := slices.DeleteFunc(slices.Clone(w.newPods), func(other *newPod) bool { return isInstalledLater(other.info.Pod) })
+	var alternatives [][]string
+	followed := p.followedControllers(others, anyTopologyKey)
+	if len(followed) > 0 {
+		alternatives = append(alternatives, placementList(followed, followed, p.controller))
+	}
+	// The scheduler scores affinity in both directions, so a pod that has joined the first replica attracts the other replicas.
+	if follower := p.closestFollower(others, followed); follower != "" {
+		earlier := slices.Concat(followed, []string{p.controller, follower})
+		alternatives = append(alternatives, placementList(earlier, earlier, p.controller))
+	}
+	inseparable := p.followedControllers(others, func(key string) bool { return !w.splitsDomain(key, nodes) })
+	if len(inseparable) < len(followed) {
+		alternatives = append(alternatives, placementList(followed, inseparable, p.controller))
+	}
+	return alternatives
+}
+
+// isBarredBySiblings reports whether anti-affinity allows only one pod of a controller per node, and each failing node has one already.
+func (w *WorstPlacement) isBarredBySiblings(pod *newPod) bool {
+	if !slices.ContainsFunc(pod.info.RequiredAntiAffinity, pod.isSelectedBy) {
+		return false
+	}
+	occupied := map[string]bool{}
+	for _, other := range w.newPods {
+		if other.controller == pod.controller && w.failingNodes[other.node] {
+			occupied[other.node] = true
+		}
+	}
+	return len(occupied) == len(w.failingNodes)
+}
+
+// placementList returns a list for NewWorstPlacement in which the earlier controllers precede last. Those that are not in onFailingNodes
+// go beside the failing nodes.
+func placementList(earlier, onFailingNodes []string, last string) []string {
+	var list []string
+	for _, name := range earlier {
+		if slices.Contains(onFailingNodes, name) {
+			list = append(list, PlaceFirst+name)
+		} else {
+			list = append(list, PlaceBeside+name)
+		}
+	}
+	return append(list, last)
+}
+
+// ControllersFollowedBy returns the other controllers whose new pods attract a new pod through its pod affinity, directly or through
+// a chain of affinities. The pod may reach a failing node only if they do, too.
+func (w *WorstPlacement) ControllersFollowedBy(pod *corev1.Pod) []string {
+	return w.newPodByUID[pod.UID].followedControllers(w.newPods, anyTopologyKey)
+}
+
+func anyTopologyKey(string) bool { return true }
+
+// followedControllers is like ControllersFollowedBy, but uses only the affinity terms whose topology key counts. Each controller comes
+// after those that it follows. DaemonSets are left out, because their pods have no choice of nodes.
+func (p *newPod) followedControllers(others []*newPod, counts func(topologyKey string) bool) []string {
+	var names []string
+	seen := map[string]bool{p.controller: true}
+	var visit func(*newPod)
+	visit = func(pod *newPod) {
+		for _, term := range pod.affinity {
+			if !counts(term.TopologyKey) {
+				continue
+			}
+			for _, other := range others {
+				if !seen[other.controller] && !isDaemonSet(other.controller) && other.isSelectedBy(term) {
+					seen[other.controller] = true
+					visit(other)
+					names = append(names, other.controller)
+				}
+			}
+		}
+	}
+	visit(p)
+	return names
+}
+
+// closestFollower returns the controller of one of the others that has affinity to p and is not in except, or "" if there is none. It
+// prefers one that wants to be on the same node.
+func (p *newPod) closestFollower(others []*newPod, except []string) string {
+	follower := ""
+	for _, other := range others {
+		if other.controller == p.controller || isDaemonSet(other.controller) || slices.Contains(except, other.controller) {
+			continue
+		}
+		for _, term := range other.affinity {
+			if p.isSelectedBy(term) && (follower == "" || term.TopologyKey == corev1.LabelHostname) {
+				follower = other.controller
+			}
+		}
+	}
+	return follower
+}
+
+// splitsDomain reports whether a failing node and a surviving node have the same value of a topology key.
+func (w *WorstPlacement) splitsDomain(topologyKey string, nodes []*corev1.Node) bool {
+	hasFailingNode := map[string]bool{}
+	for _, node := range nodes {
+		if value, ok := node.Labels[topologyKey]; ok && w.failingNodes[node.Name] {
+			hasFailingNode[value] = true
+		}
+	}
+	return slices.ContainsFunc(nodes, func(node *corev1.Node) bool {
+		return !w.failingNodes[node.Name] && hasFailingNode[node.Labels[topologyKey]]
+	})
+}
+
+// attractingControllers returns the other controllers to whose new pods a pod has affinity. It also returns those that have
+// affinity to the pod, if they were told to arrive first.
+func (w *WorstPlacement) attractingControllers(pod *newPod) []string {
+	var names []string
+	for _, other := range w.newPods {
+		attracts := pod.hasAffinityTo(other) || slices.Contains(w.earlier, other.controller) && other.hasAffinityTo(pod)
+		if attracts && other.controller != pod.controller && !slices.Contains(names, other.controller) {
+			names = append(names, other.controller)
+		}
+	}
+	return names
+}
+
+func allTerms(required []fwk.AffinityTerm, preferred []fwk.WeightedAffinityTerm) []fwk.AffinityTerm {
+	terms := slices.Clone(required)
+	for _, term := range preferred {
+		terms = append(terms, term.AffinityTerm)
+	}
+	return terms
+}
+
+func (p *newPod) hasAffinityTo(other *newPod) bool {
+	return slices.ContainsFunc(p.affinity, other.isSelectedBy)
+}
+
+func (p *newPod) isSelectedBy(term fwk.AffinityTerm) bool {
+	return term.Matches(p.info.Pod, p.namespaceLabels)
+}
+
+// chooseBeside returns the surviving node among candidates that shares the most labels with the failing ones among all nodes. If no
+// candidate survives, it returns a failing one, or nil if there is none.
+func (w *WorstPlacement) chooseBeside(candidates rankedNodes, all []*fwk.NodeInfo) *fwk.NodeInfo {
+	type label struct{ key, value string }
+	isOnFailingNode := map[label]bool{}
+	for _, node := range all {
+		if w.fails(node) {
+			for key, value := range node.Node().Labels { // any order: they are added to a set
+				isOnFailingNode[label{key, value}] = true
+			}
+		}
+	}
+	best, mostShared := candidates.first(w.fails), -1
+	for _, n := range candidates {
+		shared := 0
+		for key, value := range n.node.Node().Labels { // any order: they are only counted
+			if isOnFailingNode[label{key, value}] {
+				shared++
+			}
+		}
+		if w.survives(n.node) && shared > mostShared {
+			best, mostShared = n.node, shared
+		}
+	}
+	return best
+}
+
+// isTurnOf reports whether a pod of the controller may be scheduled now; see PlaceFirst.
+func (w *WorstPlacement) isTurnOf(controller string, now sim.Time) bool {
+	var lastArrival sim.Time
+	for _, name := range w.earlier {
+		at, hasArrived := w.arrivedAt[name]
+		if !hasArrived {
+			return name == controller
+		}
+		lastArrival = max(lastArrival, at)
+	}
+	return slices.Contains(w.later, controller) || now.Sub(lastArrival) >= lastTurnLength
+}
+
+// postponeUntilItsTurn takes a pod out of the queue for a moment if the worst placement wants other pods to be scheduled before it. It
+// reports whether it did.
+func (s *Scheduler) postponeUntilItsTurn(pod *corev1.Pod) bool {
+	w := s.options.WorstPlacement
+	if w == nil || w.ended || len(w.earlier) == 0 {
+		return false
+	}
+	controller := ControllerName(pod)
+	if isDaemonSet(controller) || w.isTurnOf(controller, s.kernel.Now()) {
+		return false
+	}
+	if _, isWaiting := w.waitingSince[controller]; !isWaiting {
+		w.waitingSince[controller] = s.kernel.Now()
+	}
+	if s.kernel.Now().Sub(w.waitingSince[controller]) >= maxWaitForTurn {
+		return false
+	}
+	s.queue.Done(pod.UID)
+	s.scope.After(turnCheckInterval, "worst placement", func() {
+		if latest, known := s.latestPodFromInformer(pod); known && latest.UID == pod.UID && !isAssigned(latest) {
+			s.queue.Add(s.cache.PodInfo(latest))
+		}
+	})
+	return true
+}

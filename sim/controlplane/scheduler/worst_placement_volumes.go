@@ -1,0 +1,47 @@
+package scheduler
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"ksim/sim/api"
+	fwk "ksim/sim/controlplane/scheduler/framework"
+)
+
+// isKeptAwayByClaimsOfOthers reports whether only its volumes keep a pod from the failing nodes, and the new pod of another controller may
+// be the reason. That pod may have taken the last static volume there, or it was crowded out and has tied a shared claim to a safe node.
+// Hiding such a pod from the scheduler does not undo either.
+func (s *Scheduler) isKeptAwayByClaimsOfOthers(w *WorstPlacement, p *newPod) bool {
+	isRival := func(claim *corev1.PersistentVolumeClaim, other *newPod) bool {
+		if other.controller == p.controller {
+			return false
+		}
+		return slices.ContainsFunc(s.claimsUsedBy(other.info.Pod), func(theirs *corev1.PersistentVolumeClaim) bool {
+			if api.KeyOf(theirs) == api.KeyOf(claim) {
+				return w.IsCrowdedOut(other.info.Pod)
+			}
+			return claim.Spec.VolumeName == "" && w.failingNodes[other.node] && api.StorageClassOfClaim(theirs) == api.StorageClassOfClaim(claim)
+		})
+	}
+	for _, claim := range s.claimsUsedBy(p.info.Pod) {
+		if slices.ContainsFunc(w.newPods, func(other *newPod) bool { return isRival(claim, other) }) {
+			withoutVolumes := *p.info.Pod
+			withoutVolumes.Spec.Volumes = nil
+			return s.bestNodesWithOnly(fwk.NewPodInfo(&withoutVolumes, s.features, nil), p.controller).first(w.fails) != nil
+		}
+	}
+	return false
+}
+
+// claimsUsedBy returns those of a pod's claims that the scheduler knows.
+func (s *Scheduler) claimsUsedBy(pod *corev1.Pod) []*corev1.PersistentVolumeClaim {
+	var claims []*corev1.PersistentVolumeClaim
+	for i := range pod.Spec.Volumes {
+		name, _ := api.ClaimName(pod, &pod.Spec.Volumes[i])
+		if claim, known := s.informers.claims.GetByName(pod.Namespace, name); known {
+			claims = append(claims, claim)
+		}
+	}
+	return claims
+}
