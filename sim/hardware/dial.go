@@ -22,7 +22,7 @@ func (p *Process) Dial(addr string, timeout time.Duration, done func(*Conn, erro
 	return p.dial(addr, timeout, nil, done).cancel
 }
 
-func (p *Process) dial(addr string, timeout time.Duration, routed func(*Machine), done func(*Conn, error)) *pendingDial {
+func (p *Process) dial(addr string, timeout time.Duration, routed func(DialRoute), done func(*Conn, error)) *pendingDial {
 	d := &pendingDial{process: p, done: done, addr: addr, began: p.Kernel().Now()}
 	if addresses := p.machine.resolveDialAddresses(addr); len(addresses) > 0 {
 		d.dialSerial(addresses, timeout, routed, nil)
@@ -31,7 +31,7 @@ func (p *Process) dial(addr string, timeout time.Duration, routed func(*Machine)
 	return d.begin(timeout, routed)
 }
 
-func (d *pendingDial) begin(timeout time.Duration, routed func(*Machine)) *pendingDial {
+func (d *pendingDial) begin(timeout time.Duration, routed func(DialRoute)) *pendingDial {
 	p := d.process
 	d.sourcePort = p.machine.nextEphemeralPort()
 	err := d.resolveDestination()
@@ -40,7 +40,7 @@ func (d *pendingDial) begin(timeout time.Duration, routed func(*Machine)) *pendi
 		err = d.wrapError(ErrNetworkUnreachable)
 	}
 	if routed != nil {
-		routed(d.destinationMachine)
+		routed(DialRoute{Machine: d.destinationMachine, IP: d.destinationIP, NATVerdict: d.natVerdict})
 	}
 	if err != nil {
 		p.scope.After(loopbackLatency, "dial", func() { d.finish(nil, err) })
@@ -63,6 +63,13 @@ func isLoopback(host string) bool {
 	return host == "" || host == "localhost" || host == "::1" || strings.HasPrefix(host, "127.") && strings.Trim(host, ".0123456789") == ""
 }
 
+// DialRoute says where the packets of a connection attempt are sent.
+type DialRoute struct {
+	Machine    *Machine      // the destination after NAT; nil if the packets reach no machine
+	IP         string        // the destination address after NAT; may be empty
+	NATVerdict PacketVerdict // what the Service rules of the dialing machine did with the connection
+}
+
 // pendingDial is the state of a connection attempt in progress.
 type pendingDial struct {
 	process             *Process
@@ -70,10 +77,11 @@ type pendingDial struct {
 	ip                  string     // the IP address that addr resolved to
 	udp                 *UDPSocket // the UDP socket; nil for a TCP connection
 	port                int
-	destinationMachine  *Machine    // the machine that packets are sent to; nil if they go nowhere
-	floatingIP          *floatingIP // set if the destination is a floating IP
-	podIP               string      // the pod IP routed through the destination machine; "" for the machine's own address
-	destinationIP       string      // the address after NAT; "" for the first address of the destination machine
+	destinationMachine  *Machine      // the machine that packets are sent to; nil if they go nowhere
+	floatingIP          *floatingIP   // set if the destination is a floating IP
+	podIP               string        // the pod IP routed through the destination machine; "" for the machine's own address
+	destinationIP       string        // the address after NAT; "" for the first address of the destination machine
+	natVerdict          PacketVerdict // what the Service rules of the dialing machine did with the connection
 	destinationPort     int
 	sourcePort          int
 	forwardedByFirstHop bool // the first destination machine has already forwarded the connection
@@ -127,6 +135,7 @@ func (d *pendingDial) resolveDestination() error {
 	}
 	if m.outboundNAT != nil {
 		to, verdict := d.applyOutboundNAT(host, port)
+		d.natVerdict = verdict
 		switch verdict {
 		case VerdictRejected:
 			return d.wrapError(ErrRefused)

@@ -92,7 +92,7 @@ const minDialTimeoutPerAddress = 2 * time.Second
 
 // dialSerial tries the addresses in order, giving each a share of the remaining time. If all fail, it reports the first
 // error.
-func (d *pendingDial) dialSerial(addresses []string, left time.Duration, routed func(*Machine), first error) {
+func (d *pendingDial) dialSerial(addresses []string, left time.Duration, routed func(DialRoute), first error) {
 	share, began := left, d.process.Kernel().Now()
 	if left >= 0 {
 		share = min(max(left/time.Duration(len(addresses)), minDialTimeoutPerAddress), left)

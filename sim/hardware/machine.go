@@ -374,6 +374,9 @@ func (m *Machine) Freeze() {
 	}
 }
 
+// TimeFrozen returns the total length of the freezes that have ended since the machine was powered on.
+func (m *Machine) TimeFrozen() time.Duration { return m.totalFrozenDuration }
+
 // Thaw resumes a machine suspended by Freeze.
 func (m *Machine) Thaw() {
 	if m.up && m.frozen {

@@ -16,9 +16,8 @@ type TransportConfig struct {
 	// NoPings disables HTTP/2 pings, as in client-go v0.19 and earlier. Only TCP can then detect that the peer machine,
 	// which may be a load balancer, has stopped responding.
 	NoPings bool
-	// OnDialRouted, if set, is called for each dial with the destination machine after NAT, or nil if there is none. It is
-	// for observers, like inspecting the kernel's conntrack table.
-	OnDialRouted func(to *Machine)
+	// OnDialRouted, if set, is called with the route of each dial. It is for observers, like inspecting the kernel's conntrack table.
+	OnDialRouted func(DialRoute)
 	// OnConnectionLost, if set, is called when a connection ends.
 	OnConnectionLost func(error)
 }

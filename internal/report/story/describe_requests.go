@@ -70,7 +70,14 @@ func (m *runIndex) describeOutage(probe *runner.TrafficResult, outage *runner.Ou
 	if slices.ContainsFunc(phases, hasSuccesses) {
 		again = "all requests succeed again; at worst, none did for "
 	}
-	return append(entries, newTrafficEntry(probe, outage.End(), Line{ToneRecovery, again + FormatDuration(outage.LongestGap)}))
+	again += FormatDuration(outage.LongestGap)
+	silences := m.run.probeSilences(probe)
+	if slices.ContainsFunc(silences, func(p Period) bool { return p.From < outage.To && p.To > outage.From }) {
+		if observed, _ := m.run.longestObservedGap(probe, silences, outage.From, outage.To); observed < outage.LongestGap {
+			again += ", including time in which none were sent"
+		}
+	}
+	return append(entries, newTrafficEntry(probe, outage.End(), Line{ToneRecovery, again}))
 }
 
 // TimelinePhases returns the phases of an outage as the timeline reports them: like OutagePhases, but a later fault begins a new phase.
@@ -141,7 +148,11 @@ func (m *runIndex) describePhase(probe *runner.TrafficResult, phase *OutagePhase
 	} else if phase.Ongoing {
 		when = "from now on"
 	}
+	isAnswered := func(q runner.Request) bool { return q.AnsweredBy(m.run.Duration) }
 	switch {
+	case phase.Ongoing && phase.State == AllRequestsFail && slices.ContainsFunc(probe.RequestsBetween(phase.From, phase.To), isAnswered):
+		// The phase leaves out the successes that follow an undecided request.
+		return []Line{{ToneFailure, "some requests fail " + when + ", and others still wait for an answer"}, {ToneDetail, phase.Reasons}}
 	case phase.State.Failing():
 		return []Line{{ToneFailure, describeFailureRate(phase, "fail "+when)}, {ToneDetail, phase.Reasons}}
 	case phase.State == RequestsSucceed:

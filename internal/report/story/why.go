@@ -13,6 +13,7 @@ import (
 
 	"ksim/internal/report/layout"
 	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
 	"ksim/internal/scenario/source"
 	"ksim/sim"
 	"ksim/sim/api"
@@ -786,6 +787,9 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 	all := queryableObjects(r)
 	found := matchObjects(name, all)
 	if len(found) == 0 {
+		if probe := findFirst(r.Traffic, func(t *runner.TrafficResult) bool { return "traffic/"+t.Name == name }); probe != nil {
+			return nil, fmt.Errorf("%s has no event to explain: %s", name, r.TrafficSummary(probe))
+		}
 		known := filter(all, func(object string) bool {
 			return slices.Contains([]string{"machine", "node", "pod"}, objectKind(object))
 		})

@@ -249,6 +249,8 @@ type Outage struct {
 	PerSecond    []RequestCounts       // request counts for each second since From
 
 	startCause, endCause sim.EventID   // the trace events that caused the outage to start and to end
+	lastFailureCause     sim.EventID   // the trace event that caused the last failure
+	beganWithStaleRule   bool          // whether an outdated kube-proxy rule caused the first failure
 	endObservedAt        time.Duration // when the response arrived that ended the outage
 
 	answeredAt time.Duration // when the request that was sent at To succeeded; 0 if none was sent then

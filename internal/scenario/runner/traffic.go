@@ -43,7 +43,10 @@ type trafficProbe struct {
 	target            scenario.ServiceRef // the Service that a Service probe targets
 	address           string              // the address to send requests to; if empty, noAddressReason explains why
 	noAddressReason   string
-	serviceGeneration uint64 // the Service change counter when the address was last resolved
+	service           *corev1.Service // the Service as it was last resolved; nil if there was none
+	serviceChange     sim.EventID     // the trace event that last changed or deleted the Service
+	lastMisdirected   *probeRequest   // the last request that failed because of a stale kube-proxy rule, or nil
+	serviceGeneration uint64          // the Service change counter when the address was last resolved
 
 	knownBackends []string // the applications that responded before the learner took over
 }
@@ -136,6 +139,7 @@ func (p *trafficProbe) tick() {
 		p.resolveService()
 	}
 	if p.address == "" {
+		p.run.Kernel.SetCause(p.serviceChange)
 		p.recordOutcome(s, p.noAddressReason)
 		return
 	}
@@ -267,12 +271,11 @@ func (p *trafficProbe) buildRequest(s *probeRequest) *api.Request {
 }
 
 func (p *trafficProbe) send(s *probeRequest, r *api.Request) {
+	timeFrozen := p.process.Machine().TimeFrozen()
 	transport := hardware.NewTransport(p.process, hardware.TransportConfig{DialTimeout: p.timeout,
-		OnDialRouted: func(to *hardware.Machine) {
+		OnDialRouted: func(route hardware.DialRoute) {
 			s.proxyRuleEvent = p.run.Kernel.Cause()
-			if to != nil {
-				s.targetMachine = to.Name
-			}
+			s.route = route
 		}})
 	transport.Start(p.address, r, p.timeout, func(resp any, err error) {
 		transport.Close()
@@ -288,25 +291,53 @@ func (p *trafficProbe) send(s *probeRequest, r *api.Request) {
 		if r.Resource == api.ConfigMaps {
 			p.configMapsToWrite[s.writeTargetIndex] = probedConfigMap{exists: p.configMapsToWrite[s.writeTargetIndex].exists || err == nil}
 		}
-		what := describeFailure(resp, err, p.timeout)
-		if what == "" && p.spec.Service != "" {
-			what = p.checkBackend(resp)
+		s.clientError = describeFailure(resp, err, p.timeout)
+		if machine := p.process.Machine(); isTimeout(err) && machine.TimeFrozen()-timeFrozen >= p.timeout {
+			p.run.Kernel.SetCause(machine.DowntimeCause(p.process.Name, p.run.Start.Add(s.sentAt)))
+			p.recordOutcome(s, s.clientError+" (the sender, "+machine.Name+", was paused)")
+			return
 		}
-		s.clientError = what
-		switch {
-		case p.spec.Service == "":
-			s.targetMachine = "" // the target is usually just the load balancer, which only relayed the failure
-		case s.targetMachine == "" && errors.Is(err, hardware.ErrRefused):
-			what += condition.NoEndpointsSuffix
-		case s.targetMachine == "" && isTimeout(err):
-			what += " (no rule"
-			if p.process.Machine() != p.run.gradingMachine {
-				what += " on " + p.process.Machine().Name
-			}
-			what += ")"
+		if p.spec.Service == "" { // The target is usually just the load balancer, so it is not recorded.
+			p.recordOutcome(s, s.clientError)
+			return
 		}
-		p.recordOutcome(s, what)
+		p.recordServiceOutcome(s, resp, err)
 	})
+}
+
+// recordServiceOutcome records the result of a request to a Service, together with what the simulator knows about its route.
+func (p *trafficProbe) recordServiceOutcome(s *probeRequest, resp any, err error) {
+	if s.route.Machine != nil {
+		s.targetMachine = s.route.Machine.Name
+	}
+	if s.clientError == "" {
+		s.clientError = p.checkBackend(resp)
+		p.recordOutcome(s, s.clientError)
+		return
+	}
+	p.blameOutdatedRule(s)
+	p.recordOutcome(s, s.clientError+p.explainMissingDestination(s.route, err))
+}
+
+// explainMissingDestination returns a suffix for the error of a request to a Service that was sent to no machine, and "" otherwise.
+func (p *trafficProbe) explainMissingDestination(route hardware.DialRoute, err error) string {
+	onSource := ""
+	if p.process.Machine() != p.run.gradingMachine {
+		onSource = " on " + p.process.Machine().Name
+	}
+	switch {
+	case route.Machine != nil:
+		return ""
+	case errors.Is(err, hardware.ErrRefused):
+		return condition.NoEndpointsSuffix
+	case !isTimeout(err):
+		return ""
+	case route.NATVerdict == hardware.VerdictDropped:
+		return " (no local endpoints" + onSource + ")"
+	case route.NATVerdict == hardware.VerdictTranslated:
+		return " (sent to " + route.IP + ", which is outside the simulation)"
+	}
+	return " (no rule" + onSource + ")"
 }
 
 // checkBackend returns a failure message if a response came from an application that the probe has not seen before, or
@@ -348,6 +379,7 @@ func (p *trafficProbe) resolveService() {
 		if !ok || service.Namespace != p.target.Namespace || service.Name != p.target.Name {
 			continue
 		}
+		p.service, p.serviceChange = service, api.TraceEventOfWrite(p.run.Kernel, service)
 		port, err := p.target.ResolvePort(service)
 		if unreachable := p.target.CheckReachable(service); unreachable != nil || err != nil {
 			p.noAddressReason = errors.Join(unreachable, err).Error()
@@ -356,10 +388,13 @@ func (p *trafficProbe) resolveService() {
 		p.address = fmt.Sprintf("%s:%d", service.Spec.ClusterIP, port.Port)
 		return
 	}
+	if p.service != nil {
+		p.service, p.serviceChange = nil, p.recentDeletionOf(p.service)
+	}
 }
 
 func isTimeout(err error) bool {
-	return errors.Is(err, hardware.ErrDialTimeout) || errors.Is(err, sim.ErrTimeout)
+	return errors.Is(err, hardware.ErrDialTimeout) || errors.Is(err, hardware.ErrConnectTimedOut) || errors.Is(err, sim.ErrTimeout)
 }
 
 // describeFailure returns a short description of why a request failed, or "" if it succeeded.
@@ -374,6 +409,8 @@ func describeFailure(resp any, err error, within time.Duration) string {
 		return ""
 	case err == nil:
 		return ""
+	case errors.Is(err, hardware.ErrConnectTimedOut):
+		return "connection timed out"
 	case isTimeout(err):
 		return "no response within " + humanDuration(within)
 	case errors.Is(err, hardware.ErrRefused):
@@ -429,6 +466,9 @@ func (p *trafficProbe) emitOutageEvent(s *Outage) {
 		event.Related = "machine/" + first.Machine
 		event.Message += ", sent to " + first.Machine
 	}
+	if s.beganWithStaleRule {
+		event.Message += "; kube-proxy's rules on " + p.run.probeMachineName(p.spec) + " are out of date"
+	}
 	if s.To > 0 {
 		event.Cause = p.recoveryCause(s)
 		event.Reason, event.Related = "RequestsSucceed", ""
@@ -436,15 +476,6 @@ func (p *trafficProbe) emitOutageEvent(s *Outage) {
 			s.Sent, humanDuration(s.To-s.From))
 	}
 	p.timerScope.Emit(event)
-}
-
-// recoveryCause returns the trace event that ended an outage: the repair of its fault, unless requests succeeded again before that.
-func (p *trafficProbe) recoveryCause(s *Outage) sim.EventID {
-	trace := p.run.Kernel.Trace()
-	if repair := trace.RecoveryEventOf(s.startCause); repair != 0 && trace.TimeOf(repair) <= p.run.Start.Add(s.endObservedAt) {
-		return repair
-	}
-	return s.endCause
 }
 
 // statsForConditions returns the probe's statistics for use in conditions. An ongoing outage is counted up to now.

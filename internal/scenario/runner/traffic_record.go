@@ -7,6 +7,7 @@ import (
 
 	"ksim/internal/scenario"
 	"ksim/sim"
+	"ksim/sim/hardware"
 )
 
 // probeRequest is one request sent by a probe, and its outcome.
@@ -20,6 +21,9 @@ type probeRequest struct {
 	writeTargetIndex int           // index of the ConfigMap that a write request updates
 	proxyRuleEvent   sim.EventID   // the trace event that created the Service rule by which the request was routed
 	cause            sim.EventID   // the trace event that caused the outcome
+
+	route        hardware.DialRoute
+	hasStaleRule bool // whether it failed because kube-proxy could not update its rule
 }
 
 const requestStillInFlight time.Duration = -1
@@ -88,7 +92,7 @@ func (r *probeStats) recordSent(now time.Duration) *probeRequest {
 
 // isHanging reports whether a request that was sent after the last success has been waiting for longer than a healthy one takes.
 func (r *probeStats) isHanging(now time.Duration) bool {
-	return r.ok > 0 && slices.ContainsFunc(r.pending, func(s *probeRequest) bool {
+	return slices.ContainsFunc(r.pending, func(s *probeRequest) bool {
 		return s.endedAt == requestStillInFlight && s.sentAt >= r.lastOK && now-s.sentAt > r.slowThreshold
 	})
 }
@@ -116,7 +120,7 @@ func (r *probeStats) recordOutcome(s *probeRequest) (changed []*Outage) {
 		r.lastRequestSucceeded, r.latestCompletedSeq = s.failure == "", s.number
 	}
 	if s.failure == "" {
-		if gap := s.endedAt - r.lastOK; gap > r.longestOutage && (r.ok+r.failed > 0 || r.silentSinceLastOK) {
+		if gap := s.endedAt - r.lastOK; gap > r.longestOutage && !r.isPromptFirstResponse(s) {
 			r.longestOutage = gap
 			r.longestHasSilence = r.silentSinceLastOK
 		}
@@ -130,6 +134,11 @@ func (r *probeStats) recordOutcome(s *probeRequest) (changed []*Outage) {
 		r.okSinceLastFailure = 0
 	}
 	return r.processCompleted()
+}
+
+// isPromptFirstResponse reports whether a successful request is the first to end, and nothing has delayed the probe until then.
+func (r *probeStats) isPromptFirstResponse(s *probeRequest) bool {
+	return r.ok+r.failed == 0 && !r.silentSinceLastOK && s.endedAt-r.pending[0].sentAt <= r.slowThreshold
 }
 
 // dropInFlight discards the requests that are in flight when the probe's machine goes down.
@@ -155,6 +164,8 @@ func (r *probeStats) processCompleted() (changed []*Outage) {
 const (
 	minRecoveryStreak = 30
 	minRecoveryTime   = 2 * time.Second
+	// sufficientRecoveryTime replaces minRecoveryStreak for a probe that sends few requests.
+	sufficientRecoveryTime = 2 * time.Minute
 )
 
 // successStreakShowsRecovery reports whether the current success streak is at least factor times the outage's mean gap between
@@ -170,11 +181,12 @@ func (r *probeStats) processRequest(s *probeRequest) *Outage {
 	}
 	beginsOutage := !r.inOutage
 	if beginsOutage {
-		r.outages, r.inOutage = append(r.outages, Outage{From: s.sentAt, startCause: s.cause}), true
+		r.outages, r.inOutage = append(r.outages, Outage{From: s.sentAt, startCause: s.cause, beganWithStaleRule: s.hasStaleRule}), true
 	}
 	outage := &r.outages[len(r.outages)-1]
 	outage.Sent += r.successStreak + 1
 	outage.Failed++
+	outage.lastFailureCause = s.cause
 	r.successStreak, r.failedProxyRule = 0, s.proxyRuleEvent
 	outage.addFailure(s)
 	outage.addRequest(s.sentAt, 1)
@@ -217,7 +229,9 @@ func (r *probeStats) processSuccess(s *probeRequest) *Outage {
 	if s.sentAt < r.recoveredAt {
 		r.streakRequestsInOutage = r.successStreak
 	}
-	if r.successStreak < r.recoveryStreak || s.sentAt-r.recoveredAt < minRecoveryTime || !r.successStreakShowsRecovery(outage, min(r.recoveryStreak, 10)) {
+	healthyFor := s.sentAt - r.recoveredAt
+	isLongEnough := r.successStreak >= r.recoveryStreak && healthyFor >= minRecoveryTime || healthyFor >= sufficientRecoveryTime
+	if !isLongEnough || !r.successStreakShowsRecovery(outage, min(r.recoveryStreak, 10)) {
 		return nil
 	}
 	outage.To = r.recoveredAt
@@ -254,8 +268,25 @@ func (s *Outage) addFailure(failed *probeRequest) {
 const finalStreakFactor = 7
 
 // finalOutages returns the outages as of the end of the run. The last one counts as over if the success streak is long
-// enough, and no request has been in flight for long.
+// enough, and no request has been in flight for long. r is not changed, so the run can continue.
 func (r *probeStats) finalOutages(end time.Duration) []Outage {
+	final := *r
+	final.outages = slices.Clone(r.outages)
+	if r.inOutage {
+		last := &final.outages[len(final.outages)-1]
+		last.Failures, last.PerSecond = slices.Clone(last.Failures), slices.Clone(last.PerSecond)
+	}
+	// Failures behind an undecided request count, but successes do not; see TrafficResult.RequestsOf.
+	for _, s := range r.pending {
+		if s.failure != "" {
+			final.processRequest(s)
+		}
+	}
+	return final.closeLastOutage(end)
+}
+
+// closeLastOutage sets the end of the current outage, if there is one, and returns all outages.
+func (r *probeStats) closeLastOutage(end time.Duration) []Outage {
 	if !r.inOutage {
 		return r.outages
 	}

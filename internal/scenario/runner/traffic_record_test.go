@@ -57,3 +57,37 @@ func TestInFlightRequestKeepsOutageOpen(t *testing.T) {
 	require.Len(t, outages, 1)
 	assert.True(t, outages[0].Ongoing)
 }
+
+func TestAFirstRequestThatHangsCountsAsAnOutage(t *testing.T) {
+	stats := newProbeStats(&scenario.Traffic{})
+	s := stats.recordSent(0)
+	assert.True(t, stats.isHanging(5*time.Second))
+	s.endedAt = 7 * time.Second
+	stats.recordOutcome(s)
+	assert.Equal(t, 7*time.Second, stats.longestOutage)
+}
+
+func TestFailuresBehindAnUndecidedRequestAreReported(t *testing.T) {
+	stats := newProbeStats(&scenario.Traffic{})
+	for i := range 4 {
+		if s := stats.recordSent(time.Duration(i) * time.Second); i != 1 {
+			s.endedAt, s.failure = s.sentAt, "refused"
+			stats.recordOutcome(s)
+		}
+	}
+	for range 2 { // A partial result must not change the statistics.
+		outages := stats.finalOutages(5 * time.Second)
+		require.Len(t, outages, 1)
+		assert.Equal(t, 3, outages[0].Failures[0].Count)
+	}
+}
+
+func TestAProbeWithFewRequestsSeesTheRecovery(t *testing.T) {
+	stats := newProbeStats(&scenario.Traffic{})
+	for i := range 40 {
+		s := stats.recordSent(time.Duration(i) * 30 * time.Second)
+		s.endedAt, s.failure = s.sentAt, map[int]string{2: "refused", 20: "refused"}[i]
+		stats.recordOutcome(s)
+	}
+	assert.Len(t, stats.finalOutages(20*time.Minute), 2)
+}

@@ -134,6 +134,9 @@ func (s *hpaSync) reconcile() {
 	s.setCondition(autoscalingv2.AbleToScale, true, "SucceededGetScale",
 		"the HPA controller was able to get the target's current scale")
 	status, current := &s.hpa.Status, scale.Spec.Replicas
+	if status.DesiredReplicas != 0 && status.DesiredReplicas != current { // Somebody else has scaled the target.
+		s.kernel.SetCause(api.TraceEventOfWrite(s.kernel, scale))
+	}
 	history := s.scaleHistories[api.KeyOf(s.hpa)]
 	if history == nil {
 		history = &scaleHistory{recommendations: []timestampedReplicaCount{{s.kernel.Now(), current}}}

@@ -113,7 +113,8 @@ func (c *volumeController) volumeChanged(v *corev1.PersistentVolume) {
 		return
 	}
 	for i := range c.claims.Len() {
-		if claim := c.claims.At(i); claim.Annotations[api.BindCompletedAnnotation] == "" {
+		claim := c.claims.At(i)
+		if claim.Annotations[api.BindCompletedAnnotation] == "" && api.FindMatchingVolume(claim, []*corev1.PersistentVolume{v}, nil) != nil {
 			c.queue.Add(api.KeyOf(claim))
 		}
 	}

@@ -1,0 +1,79 @@
+package integration_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/report/story"
+	"ksim/internal/scenario/runner"
+)
+
+// probedRun runs steps while worker-1 sends requests to the Service web, whose pods are on worker-2.
+func probedRun(t *testing.T, steps ...string) *story.RunRecord {
+	t.Helper()
+	manifests := []string{manyPods("web", 2, "nodeSelector: {kubernetes.io/hostname: worker-2},", ""),
+		"{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 80}]}}"}
+	return simulatedRunWith(t, runner.Options{OmitEvents: true, AllEvents: true},
+		"duration: 4m\ncluster: "+threeWorkers+"\ntraffic: [{name: web, service: web}]", manifests, steps...)
+}
+
+// In each case, the first step is why requests fail, and the last one is why they recover.
+func TestOutagesOfAServiceAreTracedToTheirSteps(t *testing.T) {
+	for name, steps := range map[string][]string{
+		"proxy cut off":        {"10s fault partition worker-1 cp-1", "20s kubectl rollout restart deploy web", "1m fault heal"},
+		"proxy paused":         {"10s ssh worker-1 pkill -STOP kube-proxy", "20s kubectl delete pod -l app=web", "1m ssh worker-1 pkill -CONT kube-proxy"},
+		"boot without the API": {"10s fault crash cp-1", "20s fault reboot worker-1 --for 1s", "80s fault start cp-1"},
+		"Service deleted":      {"10s kubectl delete svc web", "30s kubectl expose deploy web --port 80"},
+		"two outages in a row": {"10s fault partition worker-1 worker-2", "30s fault heal", "40s kubectl scale deploy web --replicas 0",
+			"1m kubectl scale deploy web --replicas 2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			commandOf := func(step string) string { return strings.TrimPrefix(strings.SplitN(step, " ", 2)[1], "ssh worker-1 ") }
+			recovery, failure, found := strings.Cut(explanationOf(t, probedRun(t, steps...), "traffic/web"), "the earlier failure")
+			require.True(t, found, recovery)
+			assert.Contains(t, failure, commandOf(steps[0]))
+			assert.Contains(t, recovery, commandOf(steps[len(steps)-1]))
+		})
+	}
+}
+
+func TestAFailedRequestIsNotTracedToALaterFault(t *testing.T) {
+	run := probedRun(t, "10s kubectl delete pod -l app=web --wait=false", "13s fault crash cp-1")
+	assert.NotContains(t, explanationOf(t, run, "traffic/web"), "fault crash")
+}
+
+func TestARuleThatDropsRequestsIsNotCalledMissing(t *testing.T) {
+	run := probedRun(t, `10s kubectl patch svc web -p '{"spec":{"internalTrafficPolicy":"Local"}}'`)
+	assert.Contains(t, timelineOf(run), "(no local endpoints on worker-1)")
+}
+
+func TestPausingAProbeIsNoFailureOfItsTarget(t *testing.T) {
+	run := probedRun(t, "10.0005s fault pause worker-1 --for 30s")
+	assert.Contains(t, timelineOf(run), "(the sender, worker-1, was paused)")
+	assert.Contains(t, explanationOf(t, run, "traffic/web"), "worker-1 is frozen")
+}
+
+func TestWhyKnowsAProbeWithoutFailures(t *testing.T) {
+	run := probedRun(t, "1s date")
+	_, err := run.Explain("traffic/web", run.Duration, false)
+	assert.ErrorContains(t, err, "requests succeeded")
+}
+
+func TestAnHPAThatUndoesAManualScaleIsTracedToIt(t *testing.T) {
+	run := tracedRun(t, "duration: 2m\ncluster: "+threeWorkers,
+		"1s kubectl create deploy web --image nginx; kubectl autoscale deploy web --min 2 --max 3", "1m kubectl scale deploy web --replicas 6")
+	assert.Contains(t, explanationOf(t, run, "deployment/web"), "kubectl scale")
+}
+
+func TestAnUnboundClaimIsNotTracedToAVolumeThatDoesNotMatch(t *testing.T) {
+	const spec = "accessModes: [ReadWriteOnce], storageClassName: "
+	run := tracedRun(t, "duration: 22s\ncluster: "+threeWorkers,
+		"1s echo '{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {"+spec+
+			"a, resources: {requests: {storage: 1Gi}}}}' > claim.yaml; kubectl apply -f claim.yaml",
+		"20s echo '{apiVersion: v1, kind: PersistentVolume, metadata: {name: other}, spec: {"+spec+
+			"b, capacity: {storage: 1Gi}, hostPath: {path: /x}}}' > volume.yaml; kubectl apply -f volume.yaml")
+	assert.Contains(t, explanationOf(t, run, "persistentvolumeclaim/data"), "claim.yaml")
+}
