@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -24,10 +25,11 @@ var (
 // Cluster is a simulated cluster that the caller drives. Its time is virtual and passes only during [Cluster.Exec] and
 // [Cluster.Advance], up to 30 days in total.
 //
-// A Cluster serves one call at a time. A call that overlaps another returns an error, except for Now and Close.
+// A Cluster serves one call at a time. A call that overlaps another returns an error, except for Now, StartWarnings and Close.
 type Cluster struct {
-	scenarioRun *runner.ScenarioRun
-	execTimeout time.Duration
+	scenarioRun   *runner.ScenarioRun
+	execTimeout   time.Duration
+	startWarnings []string
 	// What the background jobs of earlier commands have written, and Exec has not returned yet.
 	jobStdout, jobStderr strings.Builder
 
@@ -41,15 +43,11 @@ type Cluster struct {
 // and the traffic begins. The scenario's steps do not run, and its expectations are not checked. The caller must close
 // the cluster.
 //
-// Start fails if the arguments are invalid, the cluster never becomes ready, or it refuses the manifests.
+// Start fails if the arguments are invalid, the cluster never becomes ready, or it refuses the manifests. A workload that
+// does not come up is no error: see [Cluster.StartWarnings].
 func Start(s *Scenario, o Options) (cluster *Cluster, err error) {
 	defer catchPanic(&err)
-	parsed, err := validateArgs(s, o)
-	if err != nil {
-		return nil, err
-	}
-	o.Seed = cmp.Or(o.Seed, parsed.DefaultSeed())
-	parsed, err = parsed.ForSeed(o.Seed)
+	parsed, err := validateArgs(s, &o)
 	if err != nil {
 		return nil, err
 	}
@@ -64,12 +62,22 @@ func Start(s *Scenario, o Options) (cluster *Cluster, err error) {
 		c.Close()
 		return nil, err
 	}
+	c.startWarnings = c.scenarioRun.StartWarnings()
 	startControllers(c.scenarioRun, o.Controllers)
 	return c, nil
 }
 
+// StartWarnings says what was not in place at time zero, such as a workload whose pods could not be created, and why. It returns the
+// sentences of [Result.MissingPods] and [Result.Backlog].
+func (c *Cluster) StartWarnings() []string {
+	if c == nil {
+		return nil
+	}
+	return slices.Clone(c.startWarnings)
+}
+
 // Exec runs a shell command or script on the administrator's machine, and lets virtual time pass until it has ended.
-// The shell has kubectl, etcdctl, ssh, fault, wait and the other commands of "ksim shell". All calls run in the
+// The shell has kubectl, etcdctl, ssh, fault, wait and the other commands of a scenario's steps. All calls run in the
 // same shell, so its variables, its working directory and options such as "set -e" carry over. After "ssh cp-1" without a
 // command, later calls run on cp-1 until "exit". Standard input is empty. The output begins with what background jobs of
 // earlier calls have written in the meantime.

@@ -26,7 +26,8 @@ import (
 // It is a process on a simulated machine, with the rights of a cluster administrator. Its watches and requests cross the
 // simulated network to an API server, so faults delay or break them like those of the built-in components. It dies
 // with its machine, starts again when the machine has booted, and then reconciles every object. If only the process
-// ends, it is restarted after ten seconds. There is no leader election.
+// ends, it is restarted after ten seconds. There is no leader election. Its connections do not check certificates, so
+// expired ones do not affect it directly.
 type Controller struct {
 	// Name is the name of the process, and the Component of its events. It must be a DNS label.
 	Name string
@@ -122,7 +123,7 @@ func declareOperators(kernel *sim.Kernel, controllers []Controller) {
 // controllerStatus is the state of a Controller that survives restarts of its process.
 type controllerStatus struct {
 	name string
-	// missingKind is the error with which the controller last failed to find a custom resource; nil once it has found it.
+	// missingKind says why the controller has not found a custom resource; nil once it has found it.
 	missingKind error
 }
 
@@ -144,6 +145,9 @@ func checkControllersStarted(statuses []*controllerStatus) error {
 // installController starts a validated controller, and restarts it whenever its machine boots or its process exits.
 func installController(cluster shell.Cluster, c Controller) *controllerStatus {
 	status := &controllerStatus{name: c.Name}
+	if builtin, _ := builtinResource(c.For); builtin == nil { // cannot fail: the controller has been validated
+		status.missingKind = errors.New("no API server has answered it")
+	}
 	machineSpec, _ := c.findMachineInCluster(cluster.Spec())
 	machine := cluster.Machine(machineSpec.Name)
 	config := controlplane.ClientConfig{
@@ -205,7 +209,7 @@ func (c *controllerProcess) awaitResource(p *sim.Proc, obj Object) *api.Resource
 			return resource
 		}
 		if errors.Is(err, errNoMatches) {
-			c.status.missingKind = err
+			c.status.missingKind = fmt.Errorf("%w (it looks every %v, and only at the preferred version)", err, discoveryInterval)
 		}
 		c.process.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Reason: "WatchError", Message: err.Error()})
 		p.Sleep(discoveryInterval)

@@ -13,6 +13,7 @@
 package ksim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"runtime/debug"
@@ -50,6 +51,8 @@ type scenarioHandle = load.ScenarioHandle
 // The error lists the mistakes in the file with line and column, or says which name or setting is wrong. For a missing
 // file it wraps [io/fs.ErrNotExist]. Exams and sealed drills are refused. Problems that do not prevent loading are reported
 // by [Scenario.Warnings] and [Scenario.Assumptions].
+//
+// Each file is read once. A file that "vary" selects only for some seeds may be read as late as the first run with such a seed.
 func Load(nameOrPath string, settings ...string) (s *Scenario, err error) {
 	defer catchPanic(&err)
 	file, err := load.FindScenario(nameOrPath)
@@ -57,6 +60,7 @@ func Load(nameOrPath string, settings ...string) (s *Scenario, err error) {
 		return nil, err
 	}
 	file.Prevalidated = file.Builtin
+	load.PinFiles(&file) // A scenario with "vary" is parsed again for each seed.
 	return parse(file, settings)
 }
 
@@ -85,10 +89,15 @@ func parse(file scenario.Source, settings []string) (*Scenario, error) {
 	return &Scenario{load.WrapScenario(parsed)}, nil
 }
 
+func (s *Scenario) isLoaded() bool { return s != nil && load.UnwrapScenario(s) != nil }
+
 // Warnings returns what "ksim run" would warn about before it runs the scenario: likely mistakes, such as an expectation that
 // cannot fail, a session that another version of ksim has saved, and files of a dump that were skipped. The inputs that ksim does
 // not model are in [Result.Unmodeled] instead.
 func (s *Scenario) Warnings() []string {
+	if !s.isLoaded() {
+		return nil
+	}
 	parsed := load.UnwrapScenario(s)
 	var all []string
 	for _, warning := range parsed.WarningsBesidesNotices() {
@@ -105,6 +114,9 @@ func (s *Scenario) Warnings() []string {
 // Assumptions returns what ksim has assumed where the input is incomplete, one sentence each: objects that the manifests need but
 // do not define, the parts of a cluster that its dump does not show, and settings that were adjusted because another one was changed.
 func (s *Scenario) Assumptions() []string {
+	if !s.isLoaded() {
+		return nil
+	}
 	parsed := load.UnwrapScenario(s)
 	if parsed.Copy == nil {
 		return slices.Clone(parsed.Remarks)
@@ -122,32 +134,35 @@ type Options struct {
 	ExecTimeout time.Duration
 }
 
-// validateArgs validates the arguments of Run and Start, and returns the parsed scenario.
-func validateArgs(s *Scenario, o Options) (*scenario.Scenario, error) {
-	if s == nil || load.UnwrapScenario(s) == nil {
+// validateArgs validates the arguments of Run and Start, and returns the variant of the scenario that the seed selects. It replaces a
+// seed of 0 in o with the scenario's own.
+func validateArgs(s *Scenario, o *Options) (*scenario.Scenario, error) {
+	if !s.isLoaded() {
 		return nil, errors.New("no scenario: get one from Load or Parse")
 	}
 	if o.ExecTimeout < 0 || o.ExecTimeout > scenario.MaxDuration {
 		return nil, fmt.Errorf("invalid ExecTimeout %v: want 0 to %v", o.ExecTimeout, scenario.MaxDuration)
 	}
 	parsed := load.UnwrapScenario(s)
+	o.Seed = cmp.Or(o.Seed, parsed.DefaultSeed())
+	parsed, err := parsed.ForSeed(o.Seed)
+	if err != nil {
+		return nil, err
+	}
 	return parsed, validateControllers(o.Controllers, parsed.Spec)
 }
 
 // runnerOptions translates o for the runner. The run calls stopped about every thousand events, and fails with
 // runner.ErrInterrupted once that returns true.
 func (o Options) runnerOptions(stopped func() bool) runner.Options {
-	options := runner.Options{
+	return runner.Options{
+		Seed:     &o.Seed,
 		Progress: func(time.Duration) bool { return !stopped() },
 		BuildCluster: func(kernel *sim.Kernel, cluster *spec.ClusterSpec) (shell.Cluster, error) {
 			declareOperators(kernel, o.Controllers)
 			return runner.BuildCluster(kernel, cluster)
 		},
 	}
-	if o.Seed != 0 {
-		options.Seed = &o.Seed
-	}
-	return options
 }
 
 // startControllers starts the caller's controllers in a run that has reached time zero.

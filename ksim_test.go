@@ -267,3 +267,59 @@ func TestSessionOfAnotherVersionGivesAWarning(t *testing.T) {
 	require.NoError(t, err)
 	assert.Contains(t, strings.Join(s.Warnings(), "\n"), `scenario.yaml:3:10: saved by ksim v0.0.1, but this is ksim `)
 }
+
+func parseFields(t *testing.T, fields string) *ksim.Scenario {
+	t.Helper()
+	scenario, err := ksim.Parse([]byte("ksim: 1\nname: mine\n" + fields))
+	require.NoError(t, err)
+	return scenario
+}
+
+func TestResultHasTheWarningsOfTheReport(t *testing.T) {
+	scenario := parseFields(t, "cluster: {workers: 1, disk: {fsync: 50ms}}\nsteps: [{at: 1s, run: fault reboot worker-1 --for 10m}]")
+	result, err := ksim.Run(t.Context(), scenario, ksim.Options{})
+	require.NoError(t, err)
+	require.Len(t, result.Warnings, 2)
+	assert.Contains(t, result.Warnings[0], "reboot was set to last until")
+	assert.Contains(t, result.Warnings[1], "etcd recommends")
+}
+
+func TestStartWarnsAboutAWorkloadThatIsNotUp(t *testing.T) {
+	cluster, err := ksim.Start(parseFields(t, `cluster: {workers: 1}
+manifests:
+  - |
+    {apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: c, image: nginx, envFrom: [{secretRef: {name: typo}}]}]}}`),
+		ksim.Options{})
+	require.NoError(t, err)
+	defer cluster.Close()
+	assert.Contains(t, strings.Join(cluster.StartWarnings(), "\n"), "typo")
+}
+
+func TestAVariedScenarioDoesNotRereadItsFiles(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.WriteFile("mine.yaml", []byte(smallScenario+"vary: {file: [a.yaml, b.yaml]}\nmanifests: ['${file}']\n"), 0o644))
+	for _, name := range []string{"a.yaml", "b.yaml"} {
+		require.NoError(t, os.WriteFile(name, []byte("{apiVersion: v1, kind: ConfigMap, metadata: {name: c}}"), 0o644))
+	}
+	scenario, err := ksim.Load("mine.yaml")
+	require.NoError(t, err)
+	require.NoError(t, os.Remove("a.yaml"))
+	t.Chdir(t.TempDir())
+	for _, seed := range []uint64{1, 2} {
+		_, err = ksim.Run(t.Context(), scenario, ksim.Options{Seed: seed})
+		require.NoError(t, err)
+	}
+}
+
+func TestAControllersMachineIsCheckedForTheSeed(t *testing.T) {
+	controller := secretController()
+	controller.Machine = "worker-3"
+	scenario := parseFields(t, "vary: {n: [3, 1]}\ncluster: {workers: '${n}'}")
+	_, err := ksim.Start(scenario, ksim.Options{Seed: 2, Controllers: []ksim.Controller{controller}})
+	require.ErrorContains(t, err, `no machine "worker-3"`)
+}
+
+func TestAScenarioThatWasNotLoadedHasNoWarnings(t *testing.T) {
+	assert.Empty(t, (*ksim.Scenario)(nil).Warnings())
+	assert.Empty(t, new(ksim.Scenario).Assumptions())
+}

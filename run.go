@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"ksim/internal/report/story"
 	"ksim/internal/scenario/runner"
 )
 
@@ -23,6 +24,9 @@ type Result struct {
 	MissingPods  []string      // says which workloads lacked pods at time zero, and why; empty if none did
 	Backlog      []string      // other warnings about time zero, such as outdated endpoints
 	Unmodeled    []Notice      // inputs that had no effect; if there are any, a real cluster may behave differently
+	// Warnings holds the other warnings of the report: the run ended before a failure had played out, rate limits delayed the recovery
+	// from a large failure, or the cluster exceeds etcd's published limits.
+	Warnings []string
 }
 
 // Notice says that ksim has met an input whose effect it does not model, such as a flag, a change to a file or a refused command.
@@ -82,7 +86,8 @@ type Event struct {
 //
 // A failed expectation is not an error: see [Result.Passed]. A cluster that never becomes ready, or that refuses the
 // scenario's manifests, counts as a failed expectation too. Run returns ctx.Err() if ctx ends first. Other errors mean
-// invalid arguments, a [Controller] that panics or whose custom resource is never defined, or a bug in ksim.
+// invalid arguments, a [Controller] that panics, or a bug in ksim. If a Controller has not found its custom resource by the
+// end, Run returns both the result, whose steps may show why, and an error.
 func Run(ctx context.Context, s *Scenario, o Options) (result *Result, err error) {
 	defer catchPanic(&err)
 	if ctx == nil {
@@ -91,30 +96,30 @@ func Run(ctx context.Context, s *Scenario, o Options) (result *Result, err error
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	parsed, err := validateArgs(s, o)
+	parsed, err := validateArgs(s, &o)
 	if err != nil {
 		return nil, err
 	}
 	options := o.runnerOptions(func() bool { return ctx.Err() != nil })
 	var controllers []*controllerStatus
-	options.AtStart = func(run *runner.ScenarioRun) error {
+	var run *runner.ScenarioRun
+	options.AtStart = func(started *runner.ScenarioRun) error {
+		run = started
 		controllers = startControllers(run, o.Controllers)
 		return nil
 	}
-	run, outcome, err := runner.Execute(parsed, options)
+	record, err := story.Simulate(parsed, o.Seed, options)
 	if errors.Is(err, runner.ErrInterrupted) {
 		return nil, ctx.Err()
 	}
 	if err != nil {
 		return nil, withScenarioTime(err, run)
 	}
-	if err := checkControllersStarted(controllers); err != nil {
-		return nil, err
-	}
-	return newResult(outcome), nil
+	return newResult(record), checkControllersStarted(controllers)
 }
 
-func newResult(from *runner.Result) *Result {
+func newResult(record *story.RunRecord) *Result {
+	from := record.Result
 	result := &Result{
 		Passed:      from.Verdict == runner.VerdictPass,
 		Seed:        from.Seed,
@@ -124,6 +129,10 @@ func newResult(from *runner.Result) *Result {
 		Unmodeled:   noticesFromRun(from.Unmodeled),
 		MissingPods: runner.DescribeMissingPods(from.MissingPods),
 		Backlog:     from.Backlog,
+		Warnings:    record.CaveatsAfterStart(),
+	}
+	for _, violation := range from.Guidance {
+		result.Warnings = append(result.Warnings, violation.Says+" "+violation.Beyond)
 	}
 	for _, step := range from.Steps {
 		result.Steps = append(result.Steps, Step{Name: step.Name, Command: step.Command, At: step.T, Output: outputFromStepResult(step)})

@@ -17,6 +17,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -25,6 +26,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"ksim"
+	"ksim/internal/host/files"
 	"ksim/internal/live/serve"
 	"ksim/internal/live/session"
 	"ksim/internal/load"
@@ -42,7 +44,7 @@ type Options struct {
 	Set      []string // settings as for [ksim.Load], such as "workers=6"
 	Seed     uint64   // as in [ksim.Options]; 0 means the scenario's own seed
 	// Speed is the number of virtual seconds per real second, at most 100000; 0 means 1. With OnDemand, time passes only
-	// while a client or a command is waiting, as with --speed 0.
+	// while a client or a command is waiting, as with --speed 0. Above 1, clients that hold a Lease may lose it.
 	Speed float64
 	Save  string // file to save the session to, for replay with ksim run; "" to not save it
 	// Strict fails the test if ksim has met an input whose effect it does not model, including a command that it has refused for that
@@ -144,7 +146,47 @@ func openSession(t testing.TB, o Options) (*session.Session, error) {
 	options.NonInteractive = true
 	options.DiscardHistory = true
 	options.CheckExpectations = true
-	return session.New(parsed, options)
+	if err := checkSavePath(o.Save, options, parsed); err != nil {
+		return nil, fmt.Errorf("simtest: Save: %w", err)
+	}
+	s, err := session.New(parsed, options)
+	if err != nil {
+		return nil, err
+	}
+	for _, message := range s.TakeMessages() {
+		t.Logf("%s", message)
+	}
+	if s.HasBegunLastStep() {
+		t.Logf("warning: the test starts at %s, when the scenario's last step has already begun", scenario.FormatScenarioTime(s.Now()))
+	}
+	return s, nil
+}
+
+// checkSavePath returns an error if a session could not be saved to path, or would overwrite a file of its scenario. path may be empty.
+func checkSavePath(path string, options session.Options, s *scenario.Scenario) error {
+	if path == "" {
+		return nil
+	}
+	s, err := s.ForSeed(options.Seed)
+	if err != nil {
+		return err
+	}
+	var inputs []string
+	if load.IsFilePath(options.ScenarioName) {
+		inputs = append(inputs, options.ScenarioName)
+		for _, name := range s.ReferencedFiles() {
+			inputs = append(inputs, filepath.Join(filepath.Dir(options.ScenarioName), filepath.FromSlash(name)))
+		}
+	}
+	for _, setting := range options.ParamOverrides {
+		if value, isTopology := strings.CutPrefix(setting, "topology="); isTopology {
+			inputs = append(inputs, value)
+		}
+	}
+	if file := files.WouldOverwriteInput(path, inputs); file != "" {
+		return fmt.Errorf("the scenario is read from %s, which must not be overwritten", file)
+	}
+	return files.CheckOutputPath(path)
 }
 
 // shutdown closes the ports, runs the rest of the scenario, and reports its outcome to the test.
@@ -192,6 +234,9 @@ func (c *Cluster) Setenv() {
 
 // Run runs a shell command in the simulation, such as "fault crash cp-1" or "wait 5m", waits for it to finish, and
 // returns its output. The test fails if the exit status is not 0. The scenario's steps continue in the meantime.
+//
+// Commands and steps share one shell, including its variables. If one of them starts while another is running, the earlier one moves
+// to the background, and its changes to that shell are lost.
 //
 // Run has no time limit. Wrap a command that never ends in timeout, as in "timeout 30 kubectl get pods -w".
 func (c *Cluster) Run(command string) string {

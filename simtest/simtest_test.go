@@ -101,3 +101,49 @@ func TestInvalidSpeedIsRefused(t *testing.T) {
 		assert.ErrorContains(t, err, "want OnDemand or a number")
 	}
 }
+
+// writeScenario writes a scenario with a small cluster and the given fields, and returns its path.
+func writeScenario(t *testing.T, fields string) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "mine.yaml")
+	require.NoError(t, os.WriteFile(file, []byte("ksim: 1\nname: mine\ncluster: {controlPlanes: 1, workers: 1}\n"+fields), 0o644))
+	return file
+}
+
+func TestStepsAreStillCheckedAfterACommand(t *testing.T) {
+	for fields, want := range map[string]string{
+		"steps: [{at: 10s, run: kubectl delete deploy typo}]":          "it exited 1, wanted 0",
+		"steps: [{when: size(nodes) == 9, timeout: 10s, run: date}]":   "its condition did not hold within 10s",
+		"duration: 40s\nsteps: [{at: 1s, run: sleep 60}, {run: date}]": "it had not started when the run ended",
+	} {
+		_, errors := runRecorded(t, Options{Scenario: writeScenario(t, fields)}, "sleep 30")
+		assert.Contains(t, errors, want)
+	}
+
+	interrupted := writeScenario(t, "steps: [{at: 1s, run: 'sleep 300; false'}]") + "@5s"
+	_, errors := runRecorded(t, Options{Scenario: interrupted}, "true")
+	assert.Contains(t, errors, "it exited 1, wanted 0")
+}
+
+func TestTheFirstCommandKeepsItsShell(t *testing.T) {
+	c := Start(t, Options{Scenario: writeScenario(t, "steps: [{at: 10s, run: date}]"), Speed: OnDemand})
+	c.Run("NODES=$(kubectl get nodes -o name)")
+	assert.Contains(t, c.Run("echo $NODES; sleep 20"), "worker-1")
+}
+
+func TestSaveIsCheckedAtTheStart(t *testing.T) {
+	file := writeScenario(t, "duration: 1m")
+	_, err := openSession(t, Options{Scenario: file, Save: file})
+	require.ErrorContains(t, err, "must not be overwritten")
+	_, err = openSession(t, Options{Scenario: file, Save: filepath.Join(t.TempDir(), "missing", "saved.yaml")})
+	require.ErrorContains(t, err, "no such folder")
+}
+
+func TestAWorkloadThatIsNotUpIsLogged(t *testing.T) {
+	file := writeScenario(t, `manifests:
+  - |
+    {apiVersion: v1, kind: ReplicationController, metadata: {name: web}, spec: {template: {metadata: {labels: {app: web}},
+      spec: {serviceAccountName: typo, containers: [{name: c, image: nginx}]}}}}`)
+	logs, _ := runRecorded(t, Options{Scenario: file}, "true")
+	assert.Contains(t, logs, `serviceaccount "typo" not found`)
+}

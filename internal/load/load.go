@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"ksim/internal/host/files"
 	"ksim/internal/scenario"
@@ -35,7 +36,7 @@ func FindScenario(nameOrPath string) (scenario.Source, error) {
 		return drawIncident(nameOrPath)
 	}
 	if nameOrPath == "-" {
-		return ReadFile("/dev/stdin", "a scenario file")
+		return readStdinOnce()
 	}
 	if IsFilePath(nameOrPath) {
 		return ReadFile(nameOrPath, "a scenario file")
@@ -46,6 +47,9 @@ func FindScenario(nameOrPath string) (scenario.Source, error) {
 	}
 	return scenario.Source{Name: nameOrPath, Data: data}, nil
 }
+
+// readStdinOnce returns the scenario on standard input. A scenario may be loaded again with other settings, but a pipe can be read only once.
+var readStdinOnce = sync.OnceValues(func() (scenario.Source, error) { return ReadFile("/dev/stdin", "a scenario file") })
 
 // IsFilePath reports whether an argument is a path: it is not the name of a built-in scenario, and either the file exists
 // or the argument contains a separator or a dot.
@@ -95,6 +99,9 @@ func ReadFile(name, wanted string) (scenario.Source, error) {
 // fileReaderForDir returns a function that reads files in the given directory. The function follows symbolic links only if they
 // stay inside that directory.
 func fileReaderForDir(folder string) func(name string) ([]byte, error) {
+	if !filepath.IsAbs(folder) {
+		folder = files.CanonicalPath(folder) // The caller may change its working directory later.
+	}
 	return func(name string) ([]byte, error) {
 		root, err := os.OpenRoot(folder)
 		if err != nil {

@@ -164,7 +164,9 @@ func (r *InteractiveRun) performAction(a Action, stop func() bool) {
 	if r.Drill.HidesRootCauses() && r.Drill.Ended { // no input is accepted while the drill is being graded
 		return
 	}
-	must(r.run.RunUntilPrompt(0)) // from here on, the scenario's steps no longer run by default
+	if a.Run != toggleStepsKey { // That key needs no prompt, so a running command keeps its shell.
+		must(r.run.RunUntilPrompt(0)) // from here on, the scenario's steps no longer run by default
+	}
 	onlyWatched := !r.UserIntervened()
 	r.Actions, r.cachedReport = append(r.Actions[:len(r.Actions):len(r.Actions)], a), nil
 	// The first command other than a watch suspends the scenario's steps. After that, only the user resumes or suspends them.

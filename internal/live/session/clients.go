@@ -68,6 +68,12 @@ func (s *Session) TypeWithoutSuspendingSteps(command string) {
 	}
 }
 
+// HasBegunLastStep reports whether time has passed and the last of the scenario's steps has started, so that a client test that begins
+// now may miss them all.
+func (s *Session) HasBegunLastStep() bool {
+	return s.Now() > 0 && len(s.StartedSteps(0)) > 0 && len(s.UpcomingSteps()) == 0 && len(s.SuspendedSteps()) == 0
+}
+
 // RunToEnd runs the rest of the scenario and checks its steps and, with Options.CheckExpectations, its expectations.
 // Afterward, the session can only be closed.
 func (s *Session) RunToEnd() *runner.Result {

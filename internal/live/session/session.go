@@ -218,7 +218,7 @@ func (s *Session) startRun(record bool) (*InteractiveRun, error) {
 		sandbox.Expect = s.Scenario.Expect
 	}
 	r, err := runner.NewRun(sandbox, runner.Options{Seed: &s.options.Seed, OmitEvents: true, Progress: s.onRunProgress,
-		BuildCluster: build})
+		BuildCluster: build, CheckRemainingSteps: s.options.CheckExpectations})
 	if err != nil {
 		return nil, err
 	}

@@ -53,7 +53,12 @@ func firstWithEndWarning(runs []*RunRecord) *RunRecord {
 // Caveats returns the warnings that belong next to a run's figures when they are shown without its report: what was not in place at the
 // start, what had not played out at the end, and what limits the recovery from a large failure.
 func (r *RunRecord) Caveats() []string {
-	all := slices.Clone(r.StartWarnings)
+	return slices.Concat(r.StartWarnings, r.CaveatsAfterStart())
+}
+
+// CaveatsAfterStart is like Caveats, but leaves out the StartWarnings.
+func (r *RunRecord) CaveatsAfterStart() []string {
+	var all []string
 	if warning := r.endWarning(); warning != "" {
 		all = append(all, warning)
 	}

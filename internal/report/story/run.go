@@ -441,7 +441,7 @@ func (r *RunRecord) ReplacedPods() map[*PodLifecycle]*PodLifecycle {
 }
 
 // Simulate runs a scenario with the given seed. An error means that ksim could not run it, not that an expectation
-// failed.
+// failed. o.Seed and o.AtEnd are ignored.
 func Simulate(s *scenario.Scenario, seed uint64, o runner.Options) (*RunRecord, error) {
 	began := time.Now()
 	o.Seed = &seed
@@ -449,8 +449,12 @@ func Simulate(s *scenario.Scenario, seed uint64, o runner.Options) (*RunRecord, 
 		o.BuildCluster = observer.Attach(o.BuildCluster)
 	}
 	var recorder *Recorder
+	atStart := o.AtStart
 	o.AtStart = func(r *runner.ScenarioRun) error {
 		recorder = NewRecorder(r, false)
+		if atStart != nil {
+			return atStart(r)
+		}
 		return nil
 	}
 	var run *RunRecord

@@ -75,7 +75,12 @@ func (r *ScenarioRun) StartedSteps(skip int) (all []StepResult) {
 // RunToEnd continues an interactive session until its original scenario would have ended, and returns the result.
 // length is that scenario's duration; if it is nil, the run ends after the last step.
 func (r *ScenarioRun) RunToEnd(length *time.Duration) (*Result, error) {
-	stepsToCome := func() bool { return !r.steps.done || r.RunsRemainingSteps() && len(r.deferredSteps.steps) > 0 }
+	stepsToCome := func() bool {
+		if run := r.deferredSteps.displacedStep(); run != nil {
+			return r.Now()-run.began < scenario.StepTimeLimit
+		}
+		return !r.steps.done || r.RunsRemainingSteps() && len(r.deferredSteps.steps) > 0
+	}
 	for most := r.Now() + scenario.MaxDuration/2; length == nil && stepsToCome() && r.Now() < most; {
 		if err := r.Step(); err != nil {
 			return nil, err

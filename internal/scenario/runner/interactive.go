@@ -213,7 +213,7 @@ type TypedCommand struct {
 // scheduled.
 func (r *ScenarioRun) TypeCommand(command string) *TypedCommand {
 	r.steps.moveStepToBackground()
-	typed := r.startStepNow(scenario.Step{Name: scenario.FirstLine(command), Run: command})
+	typed := r.startStepNow(scenario.Step{Name: scenario.FirstLine(command), Run: command, Exit: scenario.ExpectedExit{Any: true}})
 	r.steps.typedIndexes = append(r.steps.typedIndexes, typed.stepIndex)
 	return typed
 }
@@ -276,7 +276,7 @@ func (r *ScenarioRun) UnfinishedSteps() []string {
 // startStepNow appends a step to the scenario and starts it at the current time.
 func (r *ScenarioRun) startStepNow(step scenario.Step) *TypedCommand {
 	s := r.Scenario
-	step.Exit, step.At = scenario.ExpectedExit{Any: true}, r.NowIfPastLastEvent()
+	step.At = r.NowIfPastLastEvent()
 	// explicit names must be unique; other steps are named after their command
 	named := step.Name != scenario.FirstLine(step.Run)
 	taken := func(o scenario.Step) bool { return o.Name == step.Name }

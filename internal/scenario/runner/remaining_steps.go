@@ -39,6 +39,9 @@ func (r *ScenarioRun) deferRemainingSteps() {
 // SetRunRemainingSteps controls whether the scenario's remaining steps run alongside the user's commands. When enabled,
 // steps whose time has passed start immediately.
 func (r *ScenarioRun) SetRunRemainingSteps(on bool) {
+	if r.deferredSteps == nil {
+		r.deferRemainingSteps()
+	}
 	r.deferredSteps.enabled, r.deferredSteps.conditionHolds = on, nil
 }
 
@@ -136,11 +139,16 @@ func (r *ScenarioRun) startRemainingStep(next time.Duration, more bool) bool {
 	t.steps = t.steps[1:]
 	t.conditionHolds = nil
 	if holds != nil && !holds() {
+		r.failRemainingStep(s, "it did not start: its condition did not hold within "+
+			scenario.FormatDuration(ptr.Deref(s.Timeout, scenario.DefaultStepConditionTimeout)))
 		t.previous, t.delayStart = nil, at
 		return true
 	}
 	r.steps.moveStepToBackground()
 	t.previousInBackground = s.Background
+	if !r.options.CheckRemainingSteps {
+		s.Exit = scenario.ExpectedExit{Any: true}
+	}
 	s.At = nil
 	s.After = nil
 	s.When = ""
@@ -153,4 +161,37 @@ func (r *ScenarioRun) startRemainingStep(next time.Duration, more bool) bool {
 	session.LiveIO = nil // keep the step's output out of the user's terminal
 	t.previous = r.startStepNow(s)
 	return true
+}
+
+// failRemainingStep records the failure of a step that was set aside and has never started, if Options.CheckRemainingSteps is set.
+func (r *ScenarioRun) failRemainingStep(s scenario.Step, reason string) {
+	const noIndex = -1 // The step is no longer in the scenario's list.
+	if r.options.CheckRemainingSteps {
+		r.steps.failStep(noIndex, s.Name, "%s", reason)
+	}
+}
+
+// failUnfinishedRemainingSteps is like stepSequence.results, for the steps that run alongside typed commands.
+func (r *ScenarioRun) failUnfinishedRemainingSteps() {
+	t := r.deferredSteps
+	if t == nil || !r.options.CheckRemainingSteps || r.wasStoppedEarly() {
+		return
+	}
+	if run := t.displacedStep(); run != nil {
+		r.steps.failStep(run.index, run.Name, "it was still running when the run ended")
+	}
+	for _, s := range r.UpcomingSteps() {
+		r.failRemainingStep(s, "it had not started when the run ended")
+	}
+}
+
+// displacedStep returns the running step that is in the background only because of a typed command, or nil. t may be nil.
+func (t *remainingSteps) displacedStep() *stepRun {
+	if t == nil || t.previous == nil || t.previousInBackground {
+		return nil
+	}
+	if run := t.previous.findStepRun(); run != nil && run.Background && !run.ended {
+		return run
+	}
+	return nil
 }

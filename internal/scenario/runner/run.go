@@ -54,6 +54,8 @@ type Options struct {
 	// AddGradingMachine adds an examiner machine for grading a drill. Probes without a "from" machine run on it, as do the
 	// steps of a Phase that sets OnGradingMachine.
 	AddGradingMachine bool
+	// CheckRemainingSteps makes the scenario's steps fail as usual even if they run alongside typed commands.
+	CheckRemainingSteps bool
 	// OnProbeResult, if set, is called for each probe request once its outcome is known.
 	OnProbeResult func(name string, sent, took time.Duration, ok bool)
 }
@@ -493,6 +495,7 @@ func (r *ScenarioRun) Finish() *Result {
 	end, _ := r.End()
 	result := r.newResult(end)
 	result.Steps = r.steps.results()
+	r.failUnfinishedRemainingSteps()
 	for _, t := range r.expectationTrackers {
 		switch {
 		case t.decided:
@@ -554,9 +557,7 @@ func (r *ScenarioRun) PartialResult() *Result {
 		result.Steps = append(result.Steps, step.result)
 	}
 	for _, p := range r.probes {
-		stats := p.stats
-		stats.outages = slices.Clone(stats.outages) // work on a copy, because the run continues
-		result.Traffic = append(result.Traffic, p.result(now, stats.finalOutages(now)))
+		result.Traffic = append(result.Traffic, p.result(now, p.stats.finalOutages(now)))
 	}
 	return result
 }

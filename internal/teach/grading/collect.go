@@ -91,7 +91,7 @@ func (c *collection) addFolder(i int, argumentParts []string) error {
 		case err != nil:
 			h.Error = files.ErrorTextWithoutPath(err)
 		case strings.HasPrefix(e.Name(), "."):
-			if !isToolFile(e.Name()) && cli.WouldOverwrite(path, c.words) == "" {
+			if !isToolFile(e.Name()) && files.WouldOverwrite(path, c.words) == "" {
 				c.hidden = append(c.hidden, path)
 			}
 			if e.IsDir() {
@@ -102,7 +102,7 @@ func (c *collection) addFolder(i int, argumentParts []string) error {
 			return nil
 		case !e.Type().IsRegular(): // a student could point a symlink at any file
 			h.Error = "not a regular file, but a link or a device"
-		case cli.WouldOverwrite(path, c.own) != "":
+		case files.WouldOverwrite(path, c.own) != "":
 			return nil
 		}
 		if info, err := e.Info(); err == nil {

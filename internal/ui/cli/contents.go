@@ -2,44 +2,14 @@ package cli
 
 import (
 	"fmt"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 
 	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario"
 )
-
-// pinnedFiles reads each file that a scenario refers to only once, and keeps it in memory. It is safe for concurrent use.
-type pinnedFiles struct {
-	readFromDisk func(name string) ([]byte, error)
-
-	mu       sync.Mutex
-	contents map[string][]byte
-}
-
-func (p *pinnedFiles) read(name string) ([]byte, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if data, known := p.contents[name]; known {
-		return data, nil
-	}
-	data, err := p.readFromDisk(name)
-	if err == nil {
-		p.contents[name] = data
-	}
-	return data, err
-}
-
-// names returns the names of the files that have been read so far, relative to the scenario's folder.
-func (p *pinnedFiles) names() []string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return slices.Sorted(maps.Keys(p.contents))
-}
 
 // Contents returns every text that affects the result of running the scenario with a seed: its command-line argument, its
 // settings, the commands in its links, and the names and contents of its files. The input must have been loaded with LoadOptions.PinFiles.
@@ -78,7 +48,7 @@ func (in *ScenarioInput) AllFiles(seed uint64) []string {
 	all := slices.Clone(in.Files)
 	if in.pinned != nil && !in.IsHiddenFromLearner() {
 		_, _ = in.ForSeed(seed) // This reads the files that the seed selects. The run itself reports an error.
-		all = append(all, in.pathsOf(in.pinned.names())...)
+		all = append(all, in.pathsOf(in.pinned.Names())...)
 	}
 	for _, setting := range slices.Concat(in.Moment.ParamOverrides, in.setFlagValues) {
 		value, isTopology := strings.CutPrefix(setting, "topology=")

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -50,7 +49,7 @@ type ScenarioInput struct {
 	Moment ScenarioArg
 
 	sources                []scenario.Source
-	pinned                 *pinnedFiles       // the files that the first source refers to; nil without LoadOptions.PinFiles
+	pinned                 *load.PinnedFiles  // the files that the first source refers to; nil without LoadOptions.PinFiles
 	holdsKubernetesObjects bool               // the sources hold Kubernetes objects instead of a scenario
 	setFlagValues          []string           // the values of --set
 	parsed                 *scenario.Scenario // Scenario as it was read, before any commands of a link were added
@@ -114,10 +113,9 @@ func (r *LoadOptions) read(word string) (ScenarioInput, error) {
 	if err := load.CheckIsScenario(moment.ScenarioName, from.Data); err != nil {
 		return ScenarioInput{}, err
 	}
-	var pinned *pinnedFiles
-	if r.PinFiles && from.ReadFile != nil {
-		pinned = &pinnedFiles{readFromDisk: from.ReadFile, contents: map[string][]byte{}}
-		from.ReadFile = pinned.read
+	var pinned *load.PinnedFiles
+	if r.PinFiles {
+		pinned = load.PinFiles(&from)
 	}
 	from.Prevalidated = r.SkipValidation && slices.Contains(scenario.Builtins(), moment.ScenarioName)
 	return ScenarioInput{Word: word, Moment: moment, sources: []scenario.Source{from}, pinned: pinned,
@@ -251,20 +249,6 @@ func FormatBuiltinDrillTable() string {
 	var b strings.Builder
 	layout.Page{Writer: &b, Width: 100}.Table(rows)
 	return "\n" + strings.TrimRight(b.String(), "\n")
-}
-
-// WouldOverwrite returns the file in read that writing to path would overwrite, or "" if there is none.
-func WouldOverwrite(path string, read []string) string {
-	info, err := os.Stat(path)
-	if err != nil {
-		return ""
-	}
-	for _, file := range read {
-		if other, err := os.Stat(file); err == nil && os.SameFile(info, other) {
-			return file
-		}
-	}
-	return ""
 }
 
 // LoadTopologies loads the named topologies. The error lists the problems of all of them.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"sync/atomic"
@@ -169,25 +168,15 @@ func (f OutputFile) Check(read []ScenarioInput) error {
 	if f.Path == "" {
 		return nil
 	}
-	folder := filepath.Dir(f.Path)
-	info, err := os.Stat(folder)
-	if err != nil || !info.IsDir() {
-		return fmt.Errorf("--%s: %s: no such folder", f.Flag, folder)
-	}
-	info, err = os.Stat(f.Path)
-	if err == nil && info.IsDir() {
-		return fmt.Errorf("--%s: %s is a directory", f.Flag, f.Path)
+	if err := files.CheckOutputPath(f.Path); err != nil {
+		return fmt.Errorf("--%s: %w", f.Flag, err)
 	}
 	for _, in := range read {
 		inputs := in.Files
 		if in.Scenario != nil {
 			inputs = in.AllFiles(in.DefaultSeed())
 		}
-		file := WouldOverwrite(f.Path, inputs)
-		for _, input := range inputs {
-			file = cmp.Or(file, WouldOverwrite(f.Path, files.InFolder(input)))
-		}
-		if file != "" {
+		if file := files.WouldOverwriteInput(f.Path, inputs); file != "" {
 			return fmt.Errorf("--%s: the scenario is read from %s, which must not be overwritten", f.Flag, file)
 		}
 	}
@@ -199,7 +188,7 @@ func (f OutputFile) IsSameAs(other OutputFile) bool {
 	if f.Path == "" || other.Path == "" {
 		return false
 	}
-	if info, err := os.Stat(f.Path); err == nil && info.Mode().IsRegular() && WouldOverwrite(f.Path, []string{other.Path}) != "" {
+	if info, err := os.Stat(f.Path); err == nil && info.Mode().IsRegular() && files.WouldOverwrite(f.Path, []string{other.Path}) != "" {
 		return true
 	}
 	return files.CanonicalPath(f.Path) == files.CanonicalPath(other.Path)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"ksim/internal/host/files"
 	"ksim/internal/live/session"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
@@ -33,7 +34,7 @@ func (o *ClientTestOptions) Do(s *cli.Streams, args []string) error {
 	if command.Err != nil {
 		return fmt.Errorf("%s: program not found in PATH", args[dash])
 	}
-	if file := cli.WouldOverwrite(o.SaveFile.Path, append([]string{command.Path}, args[dash+1:]...)); file != "" {
+	if file := files.WouldOverwrite(o.SaveFile.Path, append([]string{command.Path}, args[dash+1:]...)); file != "" {
 		return fmt.Errorf("--save: the command uses %s, which must not be overwritten", file)
 	}
 	f, server, err := o.listen(s, scenarioArgOrDefault(args[:dash], "sandbox"), "", true)
@@ -42,7 +43,7 @@ func (o *ClientTestOptions) Do(s *cli.Streams, args []string) error {
 	}
 	defer f.Close()
 	defer server.Close()
-	if f.Now() > 0 && len(f.StartedSteps(0)) > 0 && len(f.UpcomingSteps()) == 0 {
+	if f.HasBegunLastStep() {
 		s.PrintNote("warning: the command starts at %s, when the scenario's last step has already begun", scenario.FormatScenarioTime(f.Now()))
 	}
 	command.Stdin = s.In

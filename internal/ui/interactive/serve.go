@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"ksim/internal/host/files"
 	"ksim/internal/live/serve"
 	"ksim/internal/live/session"
 	"ksim/internal/report/printable"
@@ -58,7 +59,7 @@ func (o *realClientOptions) listen(s *cli.Streams, word, folder string,
 		return nil, nil, err
 	}
 	// This is checked once the files exist, so that links to them are recognized too.
-	if file := cli.WouldOverwrite(o.SaveFile.Path, server.ClientConfig.Files); file != "" {
+	if file := files.WouldOverwrite(o.SaveFile.Path, server.ClientConfig.Files); file != "" {
 		server.Close()
 		f.Close()
 		return nil, nil, fmt.Errorf("--save: clients need %s, which must not be overwritten", file)

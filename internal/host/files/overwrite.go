@@ -1,0 +1,43 @@
+package files
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+)
+
+// WouldOverwrite returns the file in read that writing to path would overwrite, or "" if there is none.
+func WouldOverwrite(path string, read []string) string {
+	info, err := os.Stat(path)
+	if err != nil {
+		return ""
+	}
+	for _, file := range read {
+		if other, err := os.Stat(file); err == nil && os.SameFile(info, other) {
+			return file
+		}
+	}
+	return ""
+}
+
+// WouldOverwriteInput is like WouldOverwrite, but also covers the files that Read takes from a folder among the inputs.
+func WouldOverwriteInput(path string, inputs []string) string {
+	file := WouldOverwrite(path, inputs)
+	for _, input := range inputs {
+		file = cmp.Or(file, WouldOverwrite(path, InFolder(input)))
+	}
+	return file
+}
+
+// CheckOutputPath returns an error if path is a directory, or if its folder does not exist.
+func CheckOutputPath(path string) error {
+	folder := filepath.Dir(path)
+	if info, err := os.Stat(folder); err != nil || !info.IsDir() {
+		return fmt.Errorf("%s: no such folder", folder)
+	}
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		return fmt.Errorf("%s is a directory", path)
+	}
+	return nil
+}
