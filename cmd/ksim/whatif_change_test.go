@@ -403,7 +403,9 @@ func TestWorstPlacementIsNotDecidedByTheClaimsOfOthers(t *testing.T) {
 	local += claim("one", "storageClassName: local, ")
 	for name, manifests := range map[string]string{
 		"the last local volume": local + claim("two", "storageClassName: local, ") + using("db", "one") + using("web", "two"),
-		"a shared claim":        local + withCPUs(changeDeployment("big", 1, ""), 3) + withCPUs(using("db", "one"), 2) + using("web", "one"),
+		"a claim that any node can use": strings.ReplaceAll(claim("files", ""), "ReadWriteOnce", "ReadWriteMany") +
+			withCPUs(using("db", "files"), 3) + withCPUs(using("web", "files"), 3),
+		"a shared claim": local + withCPUs(changeDeployment("big", 1, ""), 3) + withCPUs(using("db", "one"), 2) + using("web", "one"),
 	} {
 		t.Run(name, func(t *testing.T) {
 			writeChange(t, changeNodes("a1", "b1"), manifests)
@@ -414,7 +416,7 @@ func TestWorstPlacementIsNotDecidedByTheClaimsOfOthers(t *testing.T) {
 	}
 }
 
-func TestARerunKeepsTheControllersOfAWorkloadTogether(t *testing.T) {
+func TestARerunOfOneControllerDoesNotHideAnOutageOfItsWorkload(t *testing.T) {
 	members := ""
 	for _, name := range []string{"pg-a", "pg-b", "pg-c"} {
 		members += strings.NewReplacer("shop/"+name, "shop/pg", "{app: ", "{app: pg, member: ",

@@ -62,6 +62,8 @@ type untriedPlacement struct {
 	workload  string
 	// isOfDependency is set if placeOnly names what the workload depends on, and not its own controller.
 	isOfDependency bool
+	// isPartial is set if the workload has other controllers. They may avoid the failing nodes in the rerun, which makes it milder.
+	isPartial bool
 	// isForAffinity is set if placeOnly is one of scheduler.WorstPlacement.AffinityAlternatives. It needs a run of its own.
 	isForAffinity bool
 }
@@ -73,37 +75,17 @@ func (t *Tracker) findCrowdedOut() []untriedPlacement {
 		return nil
 	}
 	var found []untriedPlacement
-	pods := listObjects[*corev1.Pod](t.clusterState, api.Pods)
-	for _, pod := range pods {
+	for _, pod := range listObjects[*corev1.Pod](t.clusterState, api.Pods) {
 		w := t.byPart[t.controllerOf(pod)]
 		if w == nil || pod.DeletionTimestamp != nil || !placement.IsCrowdedOut(pod) {
 			continue
 		}
-		if group := (untriedPlacement{placeOnly: t.controllersPlacedWith(pod, pods), workload: w.Name}); !slices.Contains(found, group) {
-			found = append(found, group)
+		controller := untriedPlacement{placeOnly: scheduler.ControllerName(pod), workload: w.Name, isPartial: len(w.Parts) > 1}
+		if !slices.Contains(found, controller) {
+			found = append(found, controller)
 		}
 	}
 	return found
-}
-
-// controllersPlacedWith returns the value of placeOnly for a new pod: the controllers of its workload, and of the pods with which it
-// shares a claim. all holds the pods of the cluster.
-func (t *Tracker) controllersPlacedWith(pod *corev1.Pod, all []*corev1.Pod) string {
-	names := []string{scheduler.ControllerName(pod)}
-	workload := t.workloadOf(pod)
-	for _, other := range all {
-		if other.Namespace != pod.Namespace || other.DeletionTimestamp != nil || !t.run.WorstPlacement.IsNew(other) {
-			continue
-		}
-		sharesClaim := slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
-			return v.PersistentVolumeClaim != nil && api.UsesClaim(other, v.PersistentVolumeClaim.ClaimName)
-		})
-		if sharesClaim || t.workloadOf(other) == workload {
-			names = appendMissing(names, scheduler.ControllerName(other))
-		}
-	}
-	slices.Sort(names)
-	return strings.Join(names, ",")
 }
 
 // findSparedDependencies returns the placements that may take down a dependency which is safe in this run.
@@ -214,7 +196,8 @@ func (c *DisruptionResult) merge(again *DisruptionResult, placed []untriedPlacem
 	var concerned, placedThemselves []string
 	for _, placement := range placed {
 		concerned = appendMissing(concerned, placement.workload)
-		if !placement.isOfDependency {
+		isMilder := placement.isPartial && again.podsAffected(placement.workload) < c.podsAffected(placement.workload)
+		if !placement.isOfDependency && !isMilder {
 			placedThemselves = appendMissing(placedThemselves, placement.workload)
 		}
 	}

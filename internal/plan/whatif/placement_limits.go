@@ -27,8 +27,9 @@ func (v *inventory) assumedPlacementLimits() []string {
 		if len(own) == 0 || isPerNodePod(own[0]) || !slices.ContainsFunc(c.Parts, v.isInManifests) {
 			continue
 		}
-		pods = append(pods, fwk.NewPodInfo(own[0], &fwk.Features{}, nil))
-		if len(own) > 1 && spreadCountsOldPods(c.parts[0].object) {
+		pod := fwk.NewPodInfo(own[0], &fwk.Features{}, nil)
+		pods = append(pods, pod)
+		if canRolloutSkewSpread(c, pod) {
 			skewedByRollouts = append(skewedByRollouts, v.label(c.Name))
 		}
 	}
@@ -43,16 +44,25 @@ func (v *inventory) assumedPlacementLimits() []string {
 	return sentences
 }
 
-// spreadCountsOldPods reports whether an object is a Deployment with a DoNotSchedule constraint that counts the old and the new pods
-// together during a rolling update.
-func spreadCountsOldPods(object api.Object) bool {
-	d, isDeployment := object.(*appsv1.Deployment)
+// canRolloutSkewSpread reports whether a workload is a Deployment that relies on a DoNotSchedule constraint, which counts the old and
+// the new pods together during a rolling update. pod is one of its pods.
+func canRolloutSkewSpread(workload *candidate, pod *fwk.PodInfo) bool {
+	d, isDeployment := workload.parts[0].object.(*appsv1.Deployment)
 	if !isDeployment || d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {
 		return false
 	}
 	return slices.ContainsFunc(d.Spec.Template.Spec.TopologySpreadConstraints, func(c corev1.TopologySpreadConstraint) bool {
-		return c.WhenUnsatisfiable == corev1.DoNotSchedule && !slices.Contains(c.MatchLabelKeys, appsv1.DefaultDeploymentUniqueLabelKey)
+		hasEffect := c.WhenUnsatisfiable == corev1.DoNotSchedule && workload.Replicas > int(c.MaxSkew) && constraintSelects(c, pod.Pod)
+		isKeptApart := slices.ContainsFunc(pod.RequiredAntiAffinity, func(term fwk.AffinityTerm) bool {
+			return term.TopologyKey == c.TopologyKey && term.Matches(pod.Pod, nil)
+		})
+		return hasEffect && !isKeptApart && len(c.MatchLabelKeys) == 0
 	})
+}
+
+func constraintSelects(c corev1.TopologySpreadConstraint, pod *corev1.Pod) bool {
+	selector, err := metav1.LabelSelectorAsSelector(c.LabelSelector)
+	return err == nil && selector.Matches(labels.Set(pod.Labels))
 }
 
 // hasRulesBetween reports whether the placement of one of the pods depends on another one through more than its resource requests.
@@ -79,8 +89,7 @@ func hasRuleAbout(pod, other *fwk.PodInfo, namespaceLabels map[string]string) bo
 		terms = append(terms, term.AffinityTerm)
 	}
 	countsOther := func(c corev1.TopologySpreadConstraint) bool {
-		selector, err := metav1.LabelSelectorAsSelector(c.LabelSelector)
-		return err == nil && other.Pod.Namespace == pod.Pod.Namespace && selector.Matches(labels.Set(other.Pod.Labels))
+		return other.Pod.Namespace == pod.Pod.Namespace && constraintSelects(c, other.Pod)
 	}
 	return slices.ContainsFunc(terms, func(term fwk.AffinityTerm) bool { return term.Matches(other.Pod, namespaceLabels) }) ||
 		slices.ContainsFunc(pod.Pod.Spec.TopologySpreadConstraints, countsOther) ||
