@@ -94,11 +94,14 @@ func (p *trafficProbe) recoveryCause(s *Outage) sim.EventID {
 		}
 		lastOrigin = e.Cause
 	}
-	for _, failure := range []sim.EventID{s.lastFailureCause, s.startCause} {
-		repair := trace.RecoveryEventOf(failure)
-		if repair != 0 && repair >= lastOrigin && trace.TimeOf(repair) <= p.run.Start.Add(s.endObservedAt) {
-			return repair
-		}
+	isPlausible := func(repair sim.EventID) bool {
+		return repair != 0 && repair >= lastOrigin && trace.TimeOf(repair) <= p.run.Start.Add(s.endObservedAt)
+	}
+	if repair := trace.RecoveryEventOf(s.lastFailureCause); isPlausible(repair) && trace.TimeOf(repair) >= p.run.Start.Add(s.From) {
+		return repair
+	}
+	if repair := trace.RecoveryEventOf(s.startCause); isPlausible(repair) {
+		return repair
 	}
 	return s.endCause
 }
