@@ -364,6 +364,14 @@ func TestAMalformedPlaceOnlyIsReportedUnderItsOwnName(t *testing.T) {
 	assert.Contains(t, out, `placeOnly: "web", want KIND/NAMESPACE/NAME`)
 }
 
+func TestAPlacementPrefixThatCannotApplyIsReported(t *testing.T) {
+	writeChange(t, changeNodes("a1", "b1"), asStatefulSet(changeDeployment("db", 2, "")))
+	const command = "run base.yaml change.yaml --strict --set lose=node/a1 --set for=1m --set placeOnly="
+	out := runKsim(t, cli.ExitUsage, strings.Fields(command+"first:statefulset/default/db,beside:statefulset/default/db")...)
+	assert.Contains(t, out, "want only one of them")
+	assert.Contains(t, runKsim(t, 1, strings.Fields(command+"beside:pod/default/db-0")...), "ignores the prefix of pod/default/db-0")
+}
+
 // following returns the field of a pod's spec that attracts it to the pods of another workload.
 func following(app, topologyKey string, isRequired bool) string {
 	term := fmt.Sprintf("{topologyKey: %s, labelSelector: {matchLabels: {app: %s}}}", topologyKey, app)

@@ -46,15 +46,18 @@ func (c *validator) checkWorstPlacement(in *WorstPlacement, s *spec.ClusterSpec)
 	}
 	s.WorstPlacement.IsForDrain = in.Drain
 	for i, controller := range in.Only {
-		if err := checkControllerName(controller); err != nil {
+		if err := checkPlacementEntry(controller, in.Only); err != nil {
 			c.errorf(&in.Only[i], "only: %v", err)
 		}
 	}
 }
 
-// checkControllerName returns an error if a name cannot be an entry of WorstPlacement.Only.
-func checkControllerName(entry string) error {
-	_, name := scheduler.CutPlacementPrefix(entry)
+// checkPlacementEntry returns an error if an entry of WorstPlacement.Only is malformed, or contradicts another one in all.
+func checkPlacementEntry(entry string, all []string) error {
+	prefix, name := scheduler.CutPlacementPrefix(entry)
+	if prefix == scheduler.PlaceBeside && slices.Contains(all, scheduler.PlaceFirst+name) {
+		return fmt.Errorf("%q has the prefixes %q and %q; want only one of them", name, scheduler.PlaceFirst, scheduler.PlaceBeside)
+	}
 	if strings.Contains(name, ":") {
 		return fmt.Errorf("%q has an unknown prefix; want %q, %q or none", entry, scheduler.PlaceFirst, scheduler.PlaceBeside)
 	}

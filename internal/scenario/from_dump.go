@@ -349,7 +349,7 @@ func dumpScenarioFaultYAML(d *dump.Dump, set []Param) (text string, placement *W
 		return "", nil, nil, errors.New("placeOnly: requires lose or drain")
 	}
 	for _, name := range placement.Only {
-		if err := checkControllerName(name); err != nil {
+		if err := checkPlacementEntry(name, placement.Only); err != nil {
 			return "", nil, nil, fmt.Errorf("placeOnly: %w", err)
 		}
 	}

@@ -171,7 +171,8 @@ func (r *ScenarioRun) failRemainingStep(s scenario.Step, reason string) {
 	}
 }
 
-// failUnfinishedRemainingSteps is like stepSequence.results, for the steps that run alongside typed commands.
+// failUnfinishedRemainingSteps records a failure for each step that was to run alongside typed commands, but has not started or finished
+// by the end of the run. It does so only if Options.CheckRemainingSteps is set.
 func (r *ScenarioRun) failUnfinishedRemainingSteps() {
 	t := r.deferredSteps
 	if t == nil || !r.options.CheckRemainingSteps || r.wasStoppedEarly() {

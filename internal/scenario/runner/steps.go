@@ -166,7 +166,7 @@ func (q *stepSequence) checkAwaitedCondition(changed bool) {
 }
 
 // endWorstPlacement ends the scenario's worst placement, if it has one. It gives a notice for each entry of worstPlacement.only that
-// has matched no pod.
+// has matched no pod, or whose prefix does not apply.
 func (r *ScenarioRun) endWorstPlacement() {
 	if r.WorstPlacement == nil {
 		return
@@ -174,6 +174,9 @@ func (r *ScenarioRun) endWorstPlacement() {
 	r.WorstPlacement.End()
 	for _, controller := range r.WorstPlacement.UnmatchedControllers() {
 		r.Kernel.ReportUnmodeled("", "the worst placement has no effect on "+controller+": no pod of it was scheduled before the first step", "")
+	}
+	for _, pod := range r.WorstPlacement.PodsWithIgnoredPrefix() {
+		r.Kernel.ReportUnmodeled("", "the worst placement ignores the prefix of "+pod+": name the pod's controller instead", "")
 	}
 }
 

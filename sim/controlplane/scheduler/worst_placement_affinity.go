@@ -40,6 +40,14 @@ func CutPlacementPrefix(entry string) (prefix, name string) {
 	return "", entry
 }
 
+// PodsWithIgnoredPrefix returns the new pods that were listed by name with a prefix, although they have a controller. A prefix applies
+// only to a whole controller, or to a standalone pod.
+func (w *WorstPlacement) PodsWithIgnoredPrefix() []string {
+	return slices.DeleteFunc(slices.Clone(w.earlier), func(name string) bool {
+		return !slices.ContainsFunc(w.newPods, func(pod *newPod) bool { return podName(pod.info.Pod) == name && pod.controller != name })
+	})
+}
+
 // AffinityAlternatives returns lists for NewWorstPlacement under which pod affinity may bring more pods of a new pod's controller to the
 // failing nodes than in this run. nodes holds the nodes of the cluster. Pods for which isInstalledLater is true cannot affect the
 // placement. A heuristic: it does not cover every order of arrival.
@@ -102,15 +110,15 @@ func (w *WorstPlacement) ControllersFollowedBy(pod *corev1.Pod) []string {
 
 func anyTopologyKey(string) bool { return true }
 
-// followedControllers is like ControllersFollowedBy, but uses only the affinity terms whose topology key counts. Each controller comes
-// after those that it follows. DaemonSets are left out, because their pods have no choice of nodes.
-func (p *newPod) followedControllers(others []*newPod, counts func(topologyKey string) bool) []string {
+// followedControllers is like ControllersFollowedBy, but uses only the affinity terms whose topology key usesKey accepts. Each
+// controller comes after those that it follows. DaemonSets are left out, because their pods have no choice of nodes.
+func (p *newPod) followedControllers(others []*newPod, usesKey func(topologyKey string) bool) []string {
 	var names []string
 	seen := map[string]bool{p.controller: true}
 	var visit func(*newPod)
 	visit = func(pod *newPod) {
 		for _, term := range pod.affinity {
-			if !counts(term.TopologyKey) {
+			if !usesKey(term.TopologyKey) {
 				continue
 			}
 			for _, other := range others {
