@@ -33,6 +33,7 @@ type zone struct {
 	clusterDomains []string // the zones of the kubernetes plugin
 	upstreams      []string // the addresses or files to which the zone's other names are forwarded
 	detectsLoops   bool
+	shuffles       bool // the zone has the loadbalance plugin
 }
 
 // isInZone reports whether a name, without its final dot, is a zone or lies below it.
@@ -40,15 +41,27 @@ func isInZone(name, zone string) bool {
 	return zone == "" || name == zone || strings.HasSuffix(name, "."+zone)
 }
 
-// Route says how a name, without its final dot, is answered: from the cluster's objects if clusterDomain is not "", or
-// else by the machines' name server if forwarded is true. Otherwise the name is not found.
-func (c *Config) Route(name string) (clusterDomain string, forwarded bool) {
+// zoneFor returns the most specific zone that contains a name, or nil if there is none.
+func (c *Config) zoneFor(name string) *zone {
 	var best *zone
 	for _, z := range c.zones {
 		if z.port == dnsPort && isInZone(name, z.name) && (best == nil || len(z.name) > len(best.name)) {
 			best = z
 		}
 	}
+	return best
+}
+
+// Shuffles reports whether the addresses of a name, without its final dot, are returned in a random order.
+func (c *Config) Shuffles(name string) bool {
+	z := c.zoneFor(name)
+	return z != nil && z.shuffles
+}
+
+// Route says how a name, without its final dot, is answered: from the cluster's objects if clusterDomain is not "", or
+// else by the machines' name server if forwarded is true. Otherwise the name is not found.
+func (c *Config) Route(name string) (clusterDomain string, forwarded bool) {
+	best := c.zoneFor(name)
 	if best == nil {
 		return "", false
 	}
@@ -169,7 +182,10 @@ func (p *corefileParser) readDirective(z *zone, plugin string, d *caddyfile.Disp
 		p.reloads, modeled = true, len(args) == 0
 	case "cache":
 		modeled = slices.Equal(args, []string{"30"})
-	case "errors", "loadbalance":
+	case "loadbalance":
+		z.shuffles = true
+		modeled = len(args) == 0 || slices.Equal(args, []string{"round_robin"})
+	case "errors":
 		modeled = len(args) == 0
 	default:
 		modeled = false

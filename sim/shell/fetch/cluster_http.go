@@ -39,7 +39,7 @@ const kubeProxyHealthPort = 10256
 type httpRequest struct {
 	*programCall
 	url            *url.URL
-	address        string                // the resolved address of the URL's host
+	addresses      []string              // the resolved addresses of the URL's host
 	connectTimeout time.Duration         // timeout for connecting; 0 means the default
 	timeout        time.Duration         // timeout for the whole request; 0 means none
 	insecure       bool                  // skip verification of the server's certificate
@@ -79,18 +79,18 @@ var errUnknownCA = certificateProblem("SSL certificate problem: unable to get lo
 // errNotTLS is returned when the client uses TLS but the server does not.
 var errNotTLS = errors.New("wrong version number")
 
-// resolveClusterAddress returns the address to connect to if a URL refers to the simulated cluster: by IP address, by machine
+// resolveClusterAddresses returns the addresses to connect to if a URL refers to the simulated cluster: by IP address, by machine
 // name or, from a container, by a cluster DNS name.
-func resolveClusterAddress(c *programCall, u *url.URL) (address string, inside bool) {
+func resolveClusterAddresses(c *programCall, u *url.URL) (addresses []string, inside bool) {
 	c.Env.Budget.ThrottleRequest(c.Proc)
 	name := u.Hostname()
 	if c.Env.ContainerToHostPath != nil {
-		address, err := ResolveHost(c, name)
-		return address, err == nil
+		addresses, err := ResolveAddresses(c, name)
+		return addresses, err == nil
 	}
 	_, err := netip.ParseAddr(c.Env.Machine.LookupHostsFile(name))
 	_, hasRecord := c.Env.Machine.Datacenter().DNSRecord(name)
-	return name, err == nil || hasRecord || name == "localhost" || admin.ClusterOf(c.Env).Machine(name) != nil
+	return []string{name}, err == nil || hasRecord || name == "localhost" || admin.ClusterOf(c.Env).Machine(name) != nil
 }
 
 // displayURL returns the URL as curl and wget print it.
@@ -205,9 +205,9 @@ const (
 // send sends the request to the first address of the host that accepts a connection. It divides the time as curl does, also for wget.
 func (a *httpRequest) send(p *hardware.Process, proc *sim.Proc, request *api.Request) (answer any, err error) {
 	m := p.Machine()
-	addresses := m.Datacenter().ResolveDNS(m.LookupHostsFile(a.address)).Addresses
+	addresses := m.Datacenter().ResolveDNS(m.LookupHostsFile(a.addresses[0])).Addresses // outside containers, it is still a name
 	if len(addresses) == 0 {
-		addresses = []string{a.address}
+		addresses = a.addresses
 	}
 	connectLimit := curlDefaultConnectTimeout
 	if a.connectTimeout > 0 {

@@ -102,7 +102,7 @@ func curl(c *programCall) int {
 		if to == remoteName {
 			to = path.Base(u.Path)
 		}
-		if at, inside := resolveClusterAddress(c, u); inside {
+		if at, inside := resolveClusterAddresses(c, u); inside {
 			x.getFromClusterWithRetries(u, at, to)
 		} else if x.body.method != "" {
 			return x.refuseMethod()
@@ -150,23 +150,23 @@ func (x *curlRun) reportError(code int, format string, args ...any) {
 const maxRetryDelay = 10 * time.Minute
 
 // getFromClusterWithRetries is like getFromCluster, but repeats a request that fails transiently as often as --retry says.
-func (x *curlRun) getFromClusterWithRetries(u *url.URL, address, to string) {
+func (x *curlRun) getFromClusterWithRetries(u *url.URL, addresses []string, to string) {
 	earlierStatus := x.exitStatus
-	x.getFromCluster(u, address, to)
+	x.getFromCluster(u, addresses, to)
 	for left, delay := *x.retries, time.Second; left > 0 && x.failedTransiently; left, delay = left-1, min(2*delay, maxRetryDelay) {
 		x.Proc.Sleep(delay)
 		x.exitStatus = earlierStatus
-		x.getFromCluster(u, address, to)
+		x.getFromCluster(u, addresses, to)
 	}
 }
 
 // getFromCluster requests a URL from a server in the simulated cluster.
-func (x *curlRun) getFromCluster(u *url.URL, address, to string) {
+func (x *curlRun) getFromCluster(u *url.URL, addresses []string, to string) {
 	x.failedTransiently = false
-	a := httpRequest{programCall: x.programCall, url: u, address: address, insecure: *x.insecure, cert: *x.cert, userAgent: "curl/8.5.0"}
+	a := httpRequest{programCall: x.programCall, url: u, addresses: addresses, insecure: *x.insecure, cert: *x.cert, userAgent: "curl/8.5.0"}
 	a.body, a.key = x.body, *x.key
-	if address == "localhost" { // curl does not look up this name, not even in /etc/hosts
-		a.address = "127.0.0.1"
+	if addresses[0] == "localhost" { // curl does not look up this name, not even in /etc/hosts
+		a.addresses = []string{"127.0.0.1"}
 	}
 	a.connectTimeout, a.timeout = x.connectTimeout, x.maxTime
 	if *x.caCert != "" {

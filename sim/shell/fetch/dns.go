@@ -98,22 +98,31 @@ func (r *resolver) setOptions(options []string) {
 	}
 }
 
-// ResolveHost returns the address of a host name for a program in a container. Outside containers it returns the name
-// unchanged, because the simulated network accepts machine names.
+// ResolveHost returns the first address from ResolveAddresses, for a program that tries no other.
 func ResolveHost(c *programCall, name string) (string, error) {
+	addresses, err := ResolveAddresses(c, name)
+	if err != nil {
+		return "", err
+	}
+	return addresses[0], nil
+}
+
+// ResolveAddresses returns the addresses of a host name for a program in a container, or getaddrinfo's error if it has none. Outside
+// containers it returns the name unchanged, because the simulated network accepts machine names.
+func ResolveAddresses(c *programCall, name string) ([]string, error) {
 	switch _, notAddress := netip.ParseAddr(name); {
 	case c.Env.ContainerToHostPath == nil:
-		return name, nil
+		return []string{name}, nil
 	case name == "localhost" || strings.HasPrefix(name, "127.") || name == "0.0.0.0":
 		// A pod has no loopback interface in ksim, so its pod IP stands in for localhost. A host network pod uses the machine's loopback.
-		return cmp.Or(c.Env.PodIP, "127.0.0.1"), nil
+		return []string{cmp.Or(c.Env.PodIP, "127.0.0.1")}, nil
 	case notAddress == nil:
-		return name, nil
+		return []string{name}, nil
 	}
 	r := newResolver(c)
 	for line := range strings.Lines(r.readConfigFile("/etc/hosts")) {
 		if words := strings.Fields(line); len(words) > 1 && words[0][0] != '#' && slices.Contains(words[1:], name) {
-			return words[0], nil
+			return words[:1], nil
 		}
 	}
 	found, err := r.resolveName(name)
@@ -126,11 +135,11 @@ func ResolveHost(c *programCall, name string) (string, error) {
 	}
 	switch {
 	case err != nil:
-		return "", errNoDNSReply
+		return nil, errNoDNSReply
 	case found.addresses == nil:
-		return "", errNameNotFound
+		return nil, errNameNotFound
 	}
-	return found.addresses[0], nil
+	return found.addresses, nil
 }
 
 // candidateNames returns the fully qualified names to query for name, in order.
@@ -235,8 +244,10 @@ func (r *resolver) lookUp(server, full string) dnsAnswer {
 	found := dnsAnswer{name: full}
 	cluster := admin.ClusterOf(r.Env)
 	domain, forwarded := "cluster.local", true
+	shuffles := true
 	if config := cluster.DNSConfig(r.responder); r.responder != "" && config != nil {
 		domain, forwarded = config.Route(full)
+		shuffles = config.Shuffles(full)
 	}
 	if m := cluster.Machine(full); forwarded && m != nil && m.Name == full {
 		found.addresses = []string{m.IP()}
@@ -248,10 +259,10 @@ func (r *resolver) lookUp(server, full string) dnsAnswer {
 		return found
 	}
 	if pod, ok := strings.CutSuffix(full, ".pod."+domain); ok {
-		dashed, _, _ := strings.Cut(pod, ".")
-		if ip, err := netip.ParseAddr(strings.ReplaceAll(dashed, "-", ".")); err == nil {
-			found.addresses = []string{ip.String()}
-		}
+		found.addresses = r.podAddresses(pod)
+	}
+	if endpoint := r.endpointWithReverseName(full); endpoint != "" {
+		found.targetName = endpoint + ".svc." + domain
 	}
 	for _, object := range cluster.World().PublishedObjects(api.Services) {
 		s, ok := object.(*corev1.Service)
@@ -273,11 +284,53 @@ func (r *resolver) lookUp(server, full string) dnsAnswer {
 			}
 		case s.Spec.ClusterIP == corev1.ClusterIPNone:
 			found.addresses = r.serviceAddresses(s, "")
+			if shuffles {
+				r.shuffle(found.addresses)
+			}
 		default:
 			found.addresses = []string{s.Spec.ClusterIP}
 		}
 	}
 	return found
+}
+
+// shuffle puts addresses into a random order, as CoreDNS's loadbalance plugin does for each answer.
+func (r *resolver) shuffle(addresses []string) {
+	random := r.Proc.Kernel().Rand("cluster DNS/" + r.Env.Machine.Name)
+	random.Shuffle(len(addresses), func(i, j int) { addresses[i], addresses[j] = addresses[j], addresses[i] })
+}
+
+// podAddresses answers a query for a name such as 10-244-1-5.default in the zone of pods. With "pods insecure", only the namespace must
+// exist.
+func (r *resolver) podAddresses(name string) []string {
+	dashed, namespace, _ := strings.Cut(name, ".")
+	ip, err := netip.ParseAddr(strings.ReplaceAll(dashed, "-", "."))
+	namespaces := admin.ClusterOf(r.Env).World().PublishedObjects(api.Namespaces)
+	if err != nil || !slices.ContainsFunc(namespaces, func(o api.Object) bool { return o.GetName() == namespace }) {
+		return nil
+	}
+	return []string{ip.String()}
+}
+
+// endpointWithReverseName answers a reverse lookup with HOSTNAME.SERVICE.NAMESPACE if the address belongs to a ready endpoint that has
+// a hostname (plugin/kubernetes/reverse.go). Otherwise it returns "".
+func (r *resolver) endpointWithReverseName(full string) string {
+	if !strings.HasSuffix(full, ".in-addr.arpa") {
+		return ""
+	}
+	hasName := func(ip string) bool { return reverseDNSName(ip) == full }
+	for _, object := range admin.ClusterOf(r.Env).World().PublishedObjects(api.Services) {
+		s, ok := object.(*corev1.Service)
+		if !ok {
+			continue
+		}
+		for _, e := range r.readyEndpoints(s) {
+			if e.Hostname != nil && slices.ContainsFunc(e.Addresses, hasName) {
+				return *e.Hostname + "." + s.Name + "." + s.Namespace
+			}
+		}
+	}
+	return ""
 }
 
 // reverseDNSName returns the in-addr.arpa name for a reverse lookup of ip.
@@ -289,21 +342,30 @@ func reverseDNSName(ip string) string {
 
 // serviceAddresses returns the ready addresses of a Service. If host is not empty, only that host's addresses are returned.
 func (r *resolver) serviceAddresses(s *corev1.Service, host string) (addresses []string) {
+	for _, e := range r.readyEndpoints(s) {
+		named := e.Hostname != nil && *e.Hostname == host ||
+			e.Hostname == nil && slices.Contains(e.Addresses, strings.ReplaceAll(host, "-", "."))
+		if host == "" || named {
+			addresses = append(addresses, e.Addresses...)
+		}
+	}
+	return addresses
+}
+
+// readyEndpoints returns the endpoints of a Service that have DNS records.
+func (r *resolver) readyEndpoints(s *corev1.Service) (endpoints []discoveryv1.Endpoint) {
 	for _, object := range r.candidateEndpointSlices(s) {
 		slice, ok := object.(*discoveryv1.EndpointSlice)
 		if !ok || slice.Namespace != s.Namespace || slice.Labels[discoveryv1.LabelServiceName] != s.Name {
 			continue
 		}
 		for _, e := range slice.Endpoints {
-			ready := e.Conditions.Ready == nil || *e.Conditions.Ready || s.Spec.PublishNotReadyAddresses
-			named := e.Hostname != nil && *e.Hostname == host ||
-				e.Hostname == nil && slices.Contains(e.Addresses, strings.ReplaceAll(host, "-", "."))
-			if ready && (host == "" || named) {
-				addresses = append(addresses, e.Addresses...)
+			if e.Conditions.Ready == nil || *e.Conditions.Ready || s.Spec.PublishNotReadyAddresses {
+				endpoints = append(endpoints, e)
 			}
 		}
 	}
-	return addresses
+	return endpoints
 }
 
 // candidateEndpointSlices returns EndpointSlices that include those of the Service. If the cluster was installed with a CoreDNS that

@@ -2,11 +2,12 @@ package fetch
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 )
 
-// Models getent hosts and ahosts (glibc 2.39): the address that programs get for a name. Leaves out: the other databases,
-// IPv6, and all but the first address of a name.
+// Models getent hosts and ahosts (glibc 2.39): the addresses that programs get for a name. Leaves out: the other databases
+// and IPv6.
 
 // getentExitNotFound is the exit status if a key is not in the database (getent(1)).
 const getentExitNotFound = 2
@@ -29,17 +30,21 @@ func getent(c *programCall) int {
 		if strings.HasPrefix(key, "-") {
 			return c.Refusef(1, "getent: the option %s is not modelled by ksim", key)
 		}
-		address, name := lookUpAddress(c, key), key
-		if address == key && database == "hosts" {
+		addresses, name := lookUpAddresses(c, key), key
+		if slices.Contains(addresses, key) && database == "hosts" {
 			name = lookUpName(c, key)
 		}
-		switch {
-		case address == "" || name == "":
+		if len(addresses) == 0 || name == "" {
 			status = getentExitNotFound
-		case database == "hosts":
-			c.Printf("%-15s %s\n", address, name)
-		default:
-			c.Printf("%-15s STREAM %s\n%-15[1]s DGRAM  \n%-15[1]s RAW    \n", address, name)
+			continue
+		}
+		for _, address := range addresses {
+			if database == "hosts" {
+				c.Printf("%-15s %s\n", address, name)
+			} else {
+				c.Printf("%-15s STREAM %s\n%-15[1]s DGRAM  \n%-15[1]s RAW    \n", address, name)
+				name = "" // only the first result of getaddrinfo has a name
+			}
 		}
 	}
 	return status
@@ -58,17 +63,23 @@ func hostsFileEntries(c *programCall) [][]string {
 	return entries
 }
 
-// lookUpAddress returns the address of a name, or "" if it has none. An IP address is returned unchanged.
-func lookUpAddress(c *programCall, name string) string {
+// lookUpAddresses returns the addresses of a name, or nil if it has none. An IP address is returned unchanged.
+func lookUpAddresses(c *programCall, name string) []string {
 	if _, err := netip.ParseAddr(name); err == nil {
-		return name
+		return []string{name}
 	}
 	if c.Env.ContainerToHostPath != nil && name != "localhost" {
-		address, _ := ResolveHost(c, name) // "" on failure
-		return address
+		addresses, _ := ResolveAddresses(c, name) // nil on failure
+		return addresses
 	}
-	address, _, _ := c.Env.Machine.Ping(name) // the address is returned even if it does not answer
-	return address
+	m := c.Env.Machine
+	if addresses := m.Datacenter().ResolveDNS(m.LookupHostsFile(name)).Addresses; len(addresses) > 0 {
+		return addresses
+	}
+	if address, _, _ := m.Ping(name); address != "" { // the address is returned even if it does not answer
+		return []string{address}
+	}
+	return nil
 }
 
 // lookUpName returns the names of an address, or "" if it has none.

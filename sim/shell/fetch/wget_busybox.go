@@ -33,14 +33,16 @@ func busyboxWget(c *programCall) int {
 	if err != nil {
 		return c.Failf(1, "wget: bad address '%s'", f.Arg(0))
 	}
-	at, inside := resolveClusterAddress(c, u)
+	addresses, inside := resolveClusterAddresses(c, u)
 	if !inside {
 		if _, _, err := download(c, f.Arg(0), true); err != nil {
 			return c.Failf(1, "wget: bad address '%s'", u.Host)
 		}
 		return wget(c) // downloads from the internet reuse the GNU implementation
 	}
-	a := httpRequest{programCall: c, url: u, address: at, timeout: time.Duration(*limit) * time.Second, insecure: true, userAgent: "Wget"}
+	at := addresses[0] // BusyBox tries no other
+	a := httpRequest{programCall: c, url: u, addresses: []string{at}, timeout: time.Duration(*limit) * time.Second, insecure: true,
+		userAgent: "Wget"}
 	logf := func(format string, args ...any) {
 		if !*quiet {
 			c.Failf(0, format, args...)

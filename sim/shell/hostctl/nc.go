@@ -3,6 +3,7 @@ package hostctl
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -28,7 +29,7 @@ func runNetcat(c *programCall) int {
 	if f.NArg() < 2 {
 		return c.Failf(1, "usage: nc -z [-u] [-v] [-w SECONDS] HOST PORT...")
 	}
-	address, err := fetch.ResolveHost(c, f.Arg(0))
+	addresses, err := fetch.ResolveAddresses(c, f.Arg(0))
 	switch {
 	case err != nil && c.Env.UsesBusyBox:
 		return c.Failf(1, "nc: bad address '%s'", f.Arg(0))
@@ -48,20 +49,17 @@ func runNetcat(c *programCall) int {
 		case number > 65535:
 			return c.Failf(1, "nc: port number too large: %s", port)
 		}
-		err := try(c, address+":"+port, time.Duration(*seconds)*time.Second)
-		if !*udp {
-			fetch.ReportUnmodeledPort(c.Env.Machine, port, err)
-		}
-		switch {
-		case !*verbose:
-		case err != nil && c.Env.UsesBusyBox:
-			c.Failf(0, "nc: %s (%s:%s): %s", f.Arg(0), address, port, connectErrorText(err))
-		case err != nil:
-			c.Failf(0, "nc: connect to %s port %s (%s) failed: %s", f.Arg(0), port, protocol, connectErrorText(err))
-		case c.Env.UsesBusyBox:
-			c.Failf(0, "%s (%s:%s) open", f.Arg(0), address, port)
-		default:
-			c.Failf(0, "Connection to %s %s port [%s/*] succeeded!", f.Arg(0), port, protocol)
+		for _, address := range addresses {
+			err = try(c, address+":"+port, time.Duration(*seconds)*time.Second)
+			if !*udp {
+				fetch.ReportUnmodeledPort(c.Env.Machine, port, err)
+			}
+			if *verbose {
+				printNetcatResult(c, f.Arg(0), address, port, protocol, err)
+			}
+			if err == nil || c.Env.UsesBusyBox { // BusyBox tries only the first address
+				break
+			}
 		}
 		if err != nil {
 			status = 1
@@ -70,6 +68,20 @@ func runNetcat(c *programCall) int {
 		}
 	}
 	return status
+}
+
+// printNetcatResult prints what nc -v says about one attempt to connect. err is its result.
+func printNetcatResult(c *programCall, host, address, port, protocol string, err error) {
+	switch {
+	case err != nil && c.Env.UsesBusyBox:
+		c.Failf(0, "nc: %s (%s:%s): %s", host, address, port, connectErrorText(err))
+	case err != nil:
+		c.Failf(0, "nc: connect to %s port %s (%s) failed: %s", host, port, protocol, connectErrorText(err))
+	case c.Env.UsesBusyBox:
+		c.Failf(0, "%s (%s:%s) open", host, address, port)
+	default:
+		c.Failf(0, "Connection to %s %s port [%s/*] succeeded!", host, port, protocol)
+	}
 }
 
 // probeUDP sends a datagram. Only a refusal is an error, because nc cannot distinguish a silent server from a lost
@@ -109,41 +121,44 @@ func probeTCP(c *programCall, address string, within time.Duration) error {
 	return failed
 }
 
-// Connect resolves HOST:PORT as a program in the call's environment does, and opens and closes a TCP connection to it.
+// Connect resolves HOST:PORT as a program in the call's environment does, and opens and closes a TCP connection to the first of its
+// addresses that accepts one. timeout applies to each address.
 func Connect(c *programCall, address string, timeout time.Duration) error {
-	resolved, err := resolveAddress(c, address)
-	if err != nil {
-		return err
-	}
-	return probeTCP(c, resolved, timeout)
+	return tryEachAddress(c, address, func(resolved string) error { return probeTCP(c, resolved, timeout) })
 }
 
 // Request is like Connect, but also sends a request and returns the response.
 func Request(c *programCall, address string, request any, timeout time.Duration) (response any, err error) {
-	resolved, err := resolveAddress(c, address)
-	if err != nil {
-		return nil, err
-	}
-	c.RunAsProcess("nc", func(p *hardware.Process, proc *sim.Proc) int {
-		transport := hardware.NewTransport(p, hardware.TransportConfig{DialTimeout: timeout})
-		response, err = transport.Do(proc, resolved, request, 2*timeout) // one timeout to connect, and one for the response
-		transport.Close()
-		return 0
+	err = tryEachAddress(c, address, func(resolved string) (err error) {
+		c.RunAsProcess("nc", func(p *hardware.Process, proc *sim.Proc) int {
+			transport := hardware.NewTransport(p, hardware.TransportConfig{DialTimeout: timeout})
+			response, err = transport.Do(proc, resolved, request, 2*timeout) // one timeout to connect, and one for the response
+			transport.Close()
+			return 0
+		})
+		return err
 	})
 	return response, err
 }
 
-// resolveAddress turns HOST:PORT into IP:PORT.
-func resolveAddress(c *programCall, address string) (string, error) {
+// tryEachAddress resolves HOST:PORT, and calls try with each IP:PORT until one succeeds. If none does, it returns the last error.
+func tryEachAddress(c *programCall, address string, try func(resolved string) error) error {
 	host, port, err := hardware.SplitAddress(address)
 	if err != nil {
-		return "", err
+		return err
 	}
-	ip, err := fetch.ResolveHost(c, host)
+	ips, err := fetch.ResolveAddresses(c, host)
 	if err != nil {
-		return "", fmt.Errorf("lookup %s: %w", host, err)
+		return fmt.Errorf("lookup %s: %w", host, err)
 	}
-	return ip + ":" + strconv.Itoa(port), nil
+	// A container's health then does not change with the order of a DNS answer, as if it kept its connection.
+	slices.Sort(ips)
+	for _, ip := range ips {
+		if err = try(ip + ":" + strconv.Itoa(port)); err == nil {
+			break
+		}
+	}
+	return err
 }
 
 func connectErrorText(err error) string {
