@@ -78,7 +78,7 @@ func (t *ServiceRef) ResolvePort(service *corev1.Service) (*corev1.ServicePort, 
 func (t *ServiceRef) CheckReachable(service *corev1.Service) error {
 	switch {
 	case service.Spec.Type == corev1.ServiceTypeExternalName:
-		return fmt.Errorf("%s is an ExternalName Service: it points outside the cluster, where there is nothing", t)
+		return fmt.Errorf("%s is an ExternalName Service: it has no cluster IP for a probe to use", t)
 	case service.Spec.ClusterIP == corev1.ClusterIPNone:
 		return fmt.Errorf("%s is a headless Service: it has no cluster IP for a probe to use", t)
 	}

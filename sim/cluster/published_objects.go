@@ -3,8 +3,10 @@ package cluster
 import (
 	"slices"
 
+	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/truth"
+	"ksim/sim/raft/mvcc"
 )
 
 // DNS servers and network plugins learn about objects from the API servers, not from etcd. Normally that makes no difference, so ksim
@@ -22,9 +24,17 @@ func (w *groundTruth) PublishedObjects(res *api.Resource) []api.Object {
 	return w.Objects(res)
 }
 
-// keepPublishedObjects saves the current objects for PublishedObjects. Call it before the observed etcd store is replaced by one with a
-// different history.
-func (w *groundTruth) keepPublishedObjects() {
+// EtcdReplacementCause implements truth.ActualClusterState.
+func (w *groundTruth) EtcdReplacementCause() sim.EventID { return w.etcdReplacedBy }
+
+// beforeStoreIsReplaced saves the current objects for PublishedObjects. Call it before the observed etcd store is replaced by next,
+// which has a different history.
+func (w *groundTruth) beforeStoreIsReplaced(next *mvcc.Store) {
+	for i := range w.etcdMembers {
+		if m := &w.etcdMembers[i]; m.store == next && m.process != nil {
+			w.etcdReplacedBy = m.process.StartCause()
+		}
+	}
 	if w.lastPublished != nil { // no API server has seen the store that is being replaced
 		return
 	}

@@ -86,6 +86,7 @@ type groundTruth struct {
 	newestEtcdStore    *mvcc.Store // store of the most up-to-date member; kept while all members are down
 	lostWrites         int64       // number of writes lost when earlier stores were replaced
 	superseded         supersededStore
+	etcdReplacedBy     sim.EventID         // see EtcdReplacementCause
 	etcdDataLost       bool                // every disk that held newestEtcdStore has been lost
 	seenRevision       int64               // the revision of newestEtcdStore at the last refresh
 	keyspaces          []*resourceKeyspace // one entry per resource, most frequently changed first
@@ -375,14 +376,14 @@ func (w *groundTruth) trackNewestEtcdStore() {
 	if store != w.newestEtcdStore && w.newestEtcdStore != nil {
 		switch {
 		case w.seenRevision == 0 || w.etcdDataLost: // a different or empty etcd cluster has replaced the observed one
-			w.keepPublishedObjects()
+			w.beforeStoreIsReplaced(store)
 			w.lostWrites += store.CountMissingWrites(cmp.Or(w.superseded.store, w.newestEtcdStore))
 			w.etcdDataLost = false
 			w.superseded = supersededStore{}
 			w.markEtcdLeaderChanged()
 			w.seenRevision = 0
 		case !store.SharesHistory(w.newestEtcdStore, w.seenRevision):
-			w.keepPublishedObjects()
+			w.beforeStoreIsReplaced(store)
 			w.superseded.store = cmp.Or(w.superseded.store, w.newestEtcdStore)
 			w.seenRevision = 0
 		}

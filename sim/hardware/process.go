@@ -30,6 +30,7 @@ type Process struct {
 	stopped           bool // paused by SIGSTOP
 	stoppedAt         sim.Time
 	started           sim.Time
+	startCause        sim.EventID
 	onSIGTERM         func()
 	onSIGHUP          func()
 	onInterfaceChange func(online bool)
@@ -101,6 +102,7 @@ func (m *Machine) startProcess(p *Process, list *[]*Process, main func(*Process)
 	p.machine = m
 	p.alive = m.up
 	p.started = m.datacenter.kernel.Now()
+	p.startCause = m.datacenter.kernel.Cause()
 	p.scope = m.scope.Child(name).SetTraceLabels(m.Name, name)
 	p.sockets.machine = m
 	p.sockets.scope = p.scope
@@ -137,6 +139,9 @@ func (p *Process) Kernel() *sim.Kernel { return p.scope.Kernel() }
 
 // Started returns when the process was started.
 func (p *Process) Started() sim.Time { return p.started }
+
+// StartCause returns the trace event that caused the process to start.
+func (p *Process) StartCause() sim.EventID { return p.startCause }
 
 // StartupWait returns how long to wait for the main function of a new process to run, or 0 if it has run. Until then, the process has
 // no signal handlers.
@@ -203,7 +208,7 @@ func (p *Process) Exit(code int, why string) {
 	if p.machine.lastExitByProgram == nil {
 		p.machine.lastExitByProgram = map[string]*outage{}
 	}
-	if !p.IsCommand {
+	if !p.IsCommand && !p.isPeriodicCheck {
 		p.machine.lastExitByProgram[p.Name] = &outage{p.outageSinceExit.cause, outageNotEnded}
 	}
 	if failed := code > 0 && code < 128 || code == 255; failed {

@@ -85,6 +85,7 @@ func (l *fakeCluster) ActingLeaders(string) []string        { return nil }
 func (l *fakeCluster) LastNodeHeartbeat(string) sim.Time    { return 0 }
 func (l *fakeCluster) APIReady() []truth.APIServerReadiness { return nil }
 func (l *fakeCluster) APIBlockage() truth.APIBlockage       { return truth.APIBlockage{} }
+func (l *fakeCluster) EtcdReplacementCause() sim.EventID    { return 0 }
 func (l *fakeCluster) LeaseHolder(component string) string {
 	return map[string]string{"kube-scheduler": "cp-3"}[component]
 }

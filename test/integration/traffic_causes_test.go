@@ -1,8 +1,10 @@
 package integration_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -76,4 +78,62 @@ func TestAnUnboundClaimIsNotTracedToAVolumeThatDoesNotMatch(t *testing.T) {
 		"20s echo '{apiVersion: v1, kind: PersistentVolume, metadata: {name: other}, spec: {"+spec+
 			"b, capacity: {storage: 1Gi}, hostPath: {path: /x}}}' > volume.yaml; kubectl apply -f volume.yaml")
 	assert.Contains(t, explanationOf(t, run, "persistentvolumeclaim/data"), "claim.yaml")
+}
+
+func TestACommandThatTimesOutRepairsNothing(t *testing.T) {
+	const curl = "kubectl exec client -- curl -s -m 4 web; true"
+	run := probedRun(t, `1s kubectl run client --image nginx -l app=web --overrides '{"spec":{"nodeName":"worker-3"}}'`,
+		"20s fault crash worker-2", "22s for i in 1 2 3 4 5 6; do "+curl+"; done")
+	explanation := explanationOf(t, run, "traffic/web")
+	assert.Contains(t, explanation, "worker-2 is NotReady")
+	assert.NotContains(t, explanation, "curl")
+}
+
+func TestAStaleRuleIsNotBlamedIfTheCurrentOneFailsToo(t *testing.T) {
+	run := probedRun(t, `0s kubectl run local --image nginx -l app=web --overrides '{"spec":{"nodeName":"worker-1"}}'`,
+		`20s kubectl patch svc web -p '{"spec":{"internalTrafficPolicy":"Local"}}'`, "30s ssh worker-1 pkill -STOP kube-proxy",
+		"40s kubectl delete pod local")
+	explanation := explanationOf(t, run, "traffic/web")
+	assert.Contains(t, explanation, "kubectl delete pod local")
+	assert.NotContains(t, explanation, "kube-proxy")
+}
+
+func TestAnOutageLastsWhileARareEndpointIsDead(t *testing.T) {
+	manifests := []string{manyPods("web", 15, "", ""),
+		"{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 80}]}}"}
+	// Without a control plane, the endpoint is never removed.
+	run := simulatedRunWith(t, runner.Options{OmitEvents: true},
+		"duration: 60m\ncluster: {workers: 15}\ntraffic: [{name: web, service: web}]", manifests, "5s fault crash cp-1",
+		"10s for i in $(seq 10); do fault partition worker-1 worker-2; sleep 120; fault heal; sleep 200; done")
+	require.NotEmpty(t, run.Traffic[0].Outages)
+	for _, outage := range run.Traffic[0].Outages {
+		sinceCut := (outage.To - 10*time.Second) % (320 * time.Second)
+		assert.InDelta(t, 120, sinceCut.Seconds(), 2, "the outage from %s", outage.From)
+	}
+}
+
+func TestAProbeSaysWhereItsNameLookupIsNotModeled(t *testing.T) {
+	const wipe = "ssh cp-1 'mkdir m; mv /etc/kubernetes/manifests/* m; sleep 40; rm -r /var/lib/etcd; mv m/* /etc/kubernetes/manifests'"
+	for _, c := range []struct{ step, notice, cause string }{
+		{wipe, "from etcd's replaced data", "mv m/etcd.yaml"},
+		{`kubectl patch svc web -p '{"spec":{"type":"ExternalName","externalName":"x.test"}}'`, "has no cluster IP", "kubectl patch"},
+	} {
+		run := probedRun(t, "10s "+c.step)
+		assert.Contains(t, fmt.Sprint(run.Unmodeled), c.notice)
+		assert.Contains(t, explanationOf(t, run, "traffic/web"), c.cause)
+	}
+}
+
+func TestARequestThatIsLostWithItsSenderIsNotStillWaiting(t *testing.T) {
+	run := probedRun(t, "10.0005s fault crash worker-1")
+	assert.NotContains(t, run.TrafficSummary(&run.Traffic[0]), "waiting")
+}
+
+func TestFailuresBehindAHangingRequestAreExplained(t *testing.T) {
+	manifests := []string{manyPods("web", 2, "nodeSelector: {kubernetes.io/hostname: worker-2},", ""),
+		"{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 80}]}}"}
+	run := simulatedRunWith(t, runner.Options{OmitEvents: true, AllEvents: true},
+		"duration: 2m\ncluster: "+threeWorkers+"\ntraffic: [{name: web, service: web, timeout: 5m}]", manifests, "10s fault crash worker-2")
+	assert.Contains(t, run.TrafficSummary(&run.Traffic[0]), "still waiting for an answer at the end, since 0:10")
+	assert.Contains(t, explanationOf(t, run, "traffic/web"), "fault crash worker-2")
 }

@@ -9,6 +9,7 @@ import (
 	"ksim/internal/report/layout"
 	"ksim/internal/scenario/runner"
 	"ksim/sim"
+	"ksim/sim/hardware"
 )
 
 // shortOutageThreshold is the limit below which an outage's start and end are reported in one timeline entry. A heuristic: nothing else
@@ -245,12 +246,25 @@ func (r *RunRecord) TrafficSummary(t *runner.TrafficResult) string {
 		text += InflectForCount(len(hanging), "; {n} more {is|are} waiting for an answer")
 	} else if !r.Paused && t.Failed == 0 && len(waiting) > 0 && (len(hanging) > 0 || t.LongestOutageGoesOn) {
 		text += InflectForCount(len(waiting), "; {n} more {was|were} still waiting for an answer at the end")
+	} else if len(hanging) > 0 && !isInLastOutage(t, hanging[0].SentAt) {
+		text += InflectForCount(len(hanging), "; {n} more {was|were} still waiting for an answer at the end, since ") +
+			FormatClock(hanging[0].SentAt)
 	}
-	for _, silent := range r.ProbeGaps(t) {
-		text += fmt.Sprintf("; none were sent from %s to %s: %s %s", FormatClock(silent.From), FormatClock(silent.To), t.From,
-			silent.State)
+	silences := r.probeSilences(t)
+	for i, gap := range r.ProbeGaps(t) {
+		state, until := gap.State, gap.To
+		if gap.Cause == hardware.FaultPoweredOff && silences[i].To > gap.To {
+			state, until = state+" or is booting", silences[i].To
+		}
+		text += fmt.Sprintf("; none were sent from %s to %s: %s %s", FormatClock(gap.From), FormatClock(until), t.From, state)
 	}
 	return text
+}
+
+// isInLastOutage reports whether a time lies within the last outage of a probe.
+func isInLastOutage(t *runner.TrafficResult, at time.Duration) bool {
+	last := len(t.Outages) - 1
+	return last >= 0 && t.Outages[last].From <= at && at <= t.Outages[last].To
 }
 
 // describeRequestTotals says how many of a probe's requests failed, and when.

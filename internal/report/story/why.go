@@ -781,6 +781,18 @@ func scalingBehind(run *RunRecord, creation *sim.Event) *sim.Event {
 	return nil
 }
 
+// explainFirstFailedRequest explains a probe that has no trace event. Its requests may still have failed: the event for an outage waits
+// for the outcome of all earlier requests, and one of them may hang until the run ends.
+func (r *RunRecord) explainFirstFailedRequest(probe *runner.TrafficResult, at time.Duration, verbose bool) (*Explanation, error) {
+	object := "traffic/" + probe.Name
+	failed := findFirst(probe.Requests, func(q *runner.Request) bool { return q.Failed() && q.EndedAt <= at && q.Cause != 0 })
+	if failed == nil {
+		return nil, fmt.Errorf("%s has no event to explain: %s", object, r.TrafficSummary(probe))
+	}
+	state := fmt.Sprintf("has its first failed request at %s: %s", FormatClock(failed.SentAt), probe.FailureKinds[failed.Failure-1].What)
+	return &Explanation{Object: object, WaitingFor: state, CausalChain: CausalChain(r, failed.Cause, verbose)}, nil
+}
+
 // Explain resolves an object name and returns the causal chain of the last event about that object up to the given time. If the object is
 // waiting for another one because of a later event, it returns the chain of that event instead.
 func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Explanation, error) {
@@ -788,7 +800,7 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 	found := matchObjects(name, all)
 	if len(found) == 0 {
 		if probe := findFirst(r.Traffic, func(t *runner.TrafficResult) bool { return "traffic/"+t.Name == name }); probe != nil {
-			return nil, fmt.Errorf("%s has no event to explain: %s", name, r.TrafficSummary(probe))
+			return r.explainFirstFailedRequest(probe, at, verbose)
 		}
 		known := filter(all, func(object string) bool {
 			return slices.Contains([]string{"machine", "node", "pod"}, objectKind(object))

@@ -77,7 +77,8 @@ func (c *fakeCluster) ActingLeaders(string) []string     { return []string{"cp-1
 func (c *fakeCluster) LeaseHolder(string) string         { return "cp-1" }
 func (c *fakeCluster) LastNodeHeartbeat(string) sim.Time { return c.kernel.Now() }
 
-func (c *fakeCluster) APIBlockage() truth.APIBlockage { return truth.APIBlockage{} }
+func (c *fakeCluster) APIBlockage() truth.APIBlockage    { return truth.APIBlockage{} }
+func (c *fakeCluster) EtcdReplacementCause() sim.EventID { return 0 }
 
 func (c *fakeCluster) APIReady() []truth.APIServerReadiness {
 	return []truth.APIServerReadiness{{Machine: "cp-1", Ready: true}}

@@ -21,6 +21,7 @@ import (
 	"ksim/sim/cluster/truth"
 	"ksim/sim/hardware"
 	"ksim/sim/node/containerd"
+	"ksim/sim/node/kubeproxy"
 )
 
 // trafficProbe is a black-box prober: a process that sends requests at a fixed interval, each over a new connection.
@@ -43,10 +44,14 @@ type trafficProbe struct {
 	target            scenario.ServiceRef // the Service that a Service probe targets
 	address           string              // the address to send requests to; if empty, noAddressReason explains why
 	noAddressReason   string
-	service           *corev1.Service // the Service as it was last resolved; nil if there was none
-	serviceChange     sim.EventID     // the trace event that last changed or deleted the Service
-	lastMisdirected   *probeRequest   // the last request that failed because of a stale kube-proxy rule, or nil
-	serviceGeneration uint64          // the Service change counter when the address was last resolved
+	service           *corev1.Service    // the Service as it was last resolved; nil if there was none
+	serviceChange     sim.EventID        // the trace event that last changed or deleted the Service
+	lastMisdirected   *probeRequest      // the last request that failed because of a stale kube-proxy rule, or nil
+	lastFailedRoute   hardware.DialRoute // where the last failed request was sent, until a request to that address succeeds
+	serviceGeneration uint64             // the Service change counter when the address was last resolved
+
+	cachedRule           *kubeproxy.Rule // the last result of upToDateRule
+	cachedRuleGeneration uint64          // the sum of the change counters on which cachedRule depends
 
 	knownBackends []string // the applications that responded before the learner took over
 }
@@ -106,9 +111,10 @@ func (p *trafficProbe) start(machine *hardware.Machine) {
 		for i := range p.configMapsToWrite {
 			p.configMapsToWrite[i].writeInFlight = false
 		}
-		for _, outage := range p.stats.dropInFlight() { // requests that were in flight were lost when the machine went down
+		for _, outage := range p.stats.processCompleted() { // these requests were waiting behind one that was lost
 			p.emitOutageEvent(outage)
 		}
+		process.Scope().OnKill(p.stats.dropInFlight)
 		p.scheduleFirstRequest()
 	})
 }
@@ -137,6 +143,7 @@ func (p *trafficProbe) tick() {
 	}
 	if p.spec.Service != "" {
 		p.resolveService()
+		s.serviceChange = p.serviceChange
 	}
 	if p.address == "" {
 		p.run.Kernel.SetCause(p.serviceChange)
@@ -276,6 +283,7 @@ func (p *trafficProbe) send(s *probeRequest, r *api.Request) {
 		OnDialRouted: func(route hardware.DialRoute) {
 			s.proxyRuleEvent = p.run.Kernel.Cause()
 			s.route = route
+			s.couldPickDeadEndpoint = p.stats.inOutage && p.canPickDeadEndpoint()
 		}})
 	transport.Start(p.address, r, p.timeout, func(resp any, err error) {
 		transport.Close()
@@ -311,11 +319,18 @@ func (p *trafficProbe) recordServiceOutcome(s *probeRequest, resp any, err error
 		s.targetMachine = s.route.Machine.Name
 	}
 	if s.clientError == "" {
+		if s.route.IP == p.lastFailedRoute.IP {
+			p.lastFailedRoute = hardware.DialRoute{}
+		}
 		s.clientError = p.checkBackend(resp)
 		p.recordOutcome(s, s.clientError)
 		return
 	}
+	p.lastFailedRoute = s.route
 	p.blameOutdatedRule(s)
+	if k := p.run.Kernel; !s.hasStaleRule && s.route.NATVerdict == hardware.VerdictPassed && k.Cause() == s.proxyRuleEvent {
+		k.SetCause(s.serviceChange) // there was no rule for the Service's address
+	}
 	p.recordOutcome(s, s.clientError+p.explainMissingDestination(s.route, err))
 }
 
@@ -363,34 +378,6 @@ func (p *trafficProbe) checkBackend(resp any) string {
 		return "served by " + from
 	}
 	return ""
-}
-
-// resolveService looks up the address that the cluster's DNS has for the Service. It sends no query, so DNS failures do not
-// affect the probe.
-func (p *trafficProbe) resolveService() {
-	changes := p.run.actualClusterState.ChangeCounters().ByCategory[truth.CategoryServices]
-	if changes == p.serviceGeneration {
-		return
-	}
-	p.serviceGeneration = changes
-	p.address, p.noAddressReason = "", "no such Service"
-	for _, object := range p.run.actualClusterState.PublishedObjects(api.Services) {
-		service, ok := object.(*corev1.Service)
-		if !ok || service.Namespace != p.target.Namespace || service.Name != p.target.Name {
-			continue
-		}
-		p.service, p.serviceChange = service, api.TraceEventOfWrite(p.run.Kernel, service)
-		port, err := p.target.ResolvePort(service)
-		if unreachable := p.target.CheckReachable(service); unreachable != nil || err != nil {
-			p.noAddressReason = errors.Join(unreachable, err).Error()
-			return
-		}
-		p.address = fmt.Sprintf("%s:%d", service.Spec.ClusterIP, port.Port)
-		return
-	}
-	if p.service != nil {
-		p.service, p.serviceChange = nil, p.recentDeletionOf(p.service)
-	}
 }
 
 func isTimeout(err error) bool {

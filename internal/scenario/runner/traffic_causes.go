@@ -2,26 +2,33 @@ package runner
 
 import (
 	"slices"
-
-	corev1 "k8s.io/api/core/v1"
+	"strings"
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/cluster/truth"
 	"ksim/sim/hardware"
+	"ksim/sim/node/kubeproxy"
 )
 
 // This file finds the trace events that explain why a probe's requests fail, and why they succeed again.
 
-// blameOutdatedRule changes the trace cause of a failed request if a current rule would have sent it to a ready endpoint. The cause is
-// then what had kept kube-proxy from updating the rule.
+// blameOutdatedRule changes the trace cause of a failed request if a current rule would have routed it differently. If that rule has
+// endpoints, the cause is what had kept kube-proxy from installing it.
 func (p *trafficProbe) blameOutdatedRule(s *probeRequest) {
-	endpoints := p.storedEndpoints()
-	if endpoints == nil || s.route.NATVerdict == hardware.VerdictDropped {
+	k := p.run.Kernel
+	rule := p.upToDateRule()
+	if rule == nil {
 		return
 	}
-	k := p.run.Kernel
-	ready, write := readyIPs(endpoints), api.TraceEventOfWrite(k, endpoints)
-	if write == 0 || len(ready) == 0 || slices.Contains(ready, s.route.IP) {
+	endpoints, write := rule.EndpointsFrom(p.process.Machine().Name), k.Trace().EventOfRevision(rule.Revision)
+	if write == 0 || hasEndpointWithIP(endpoints, s.route.IP) {
+		return
+	}
+	if len(endpoints) == 0 {
+		if s.route.NATVerdict == hardware.VerdictTranslated && k.Cause() == s.proxyRuleEvent {
+			k.SetCause(write) // The request would have failed anyway, because the last endpoint is gone.
+		}
 		return
 	}
 	sent, written := p.run.Start.Add(s.sentAt), k.Trace().TimeOf(write)
@@ -38,36 +45,69 @@ func (p *trafficProbe) blameOutdatedRule(s *probeRequest) {
 // proxyBlockedCause returns the trace event that has kept kube-proxy from updating a request's rule since the given time, or 0.
 func (p *trafficProbe) proxyBlockedCause(s *probeRequest, since sim.Time) sim.EventID {
 	machine := p.process.Machine()
-	for _, process := range machine.Processes() {
-		if process.Name == "kube-proxy" && process.Started() < p.run.Start.Add(s.sentAt) {
-			since = max(since, process.Started()+1) // What ended its predecessor does not hold back this process.
-		}
+	if proxy := p.kubeProxy(); proxy != nil && proxy.Started() < p.run.Start.Add(s.sentAt) {
+		since = max(since, proxy.Started()+1) // What ended its predecessor does not hold back this process.
 	}
 	cause := machine.DowntimeCause("kube-proxy", since)
 	if before := p.lastMisdirected; cause == 0 && before != nil && before.proxyRuleEvent == s.proxyRuleEvent {
 		return before.cause // After a repair, the rule stays stale until kube-proxy has reconnected.
 	}
+	// A watch does not report how restored data differs from what its client knows.
+	if replaced := p.run.actualClusterState.EtcdReplacementCause(); cause == 0 && replaced != 0 && p.run.Kernel.Trace().TimeOf(replaced) > since {
+		return replaced
+	}
 	return cause
 }
 
-// storedEndpoints returns the Endpoints object of the probe's Service, or nil if it has none.
-func (p *trafficProbe) storedEndpoints() *corev1.Endpoints {
-	for _, object := range p.run.actualClusterState.Objects(api.Endpoints) {
-		if endpoints, ok := object.(*corev1.Endpoints); ok && endpoints.Name == p.target.Name && endpoints.Namespace == p.target.Namespace {
-			return endpoints
+// kubeProxy returns the kube-proxy process on the probe's machine, or nil if there is none.
+func (p *trafficProbe) kubeProxy() *hardware.Process {
+	for _, process := range p.run.probeMachine(p.spec).Processes() {
+		if process.Name == "kube-proxy" {
+			return process
 		}
 	}
 	return nil
 }
 
-func readyIPs(endpoints *corev1.Endpoints) []string {
-	var ips []string
-	for _, subset := range endpoints.Subsets {
-		for _, address := range subset.Addresses {
-			ips = append(ips, address.IP)
-		}
+// upToDateRule returns the rule that the objects in etcd define for the probe's address, or nil if they define none.
+func (p *trafficProbe) upToDateRule() *kubeproxy.Rule {
+	state := p.run.actualClusterState
+	changes := &state.ChangeCounters().ByCategory
+	generation := p.serviceGeneration + changes[truth.CategoryEndpointSlices] + changes[truth.CategoryEndpoints]
+	if generation == p.cachedRuleGeneration {
+		return p.cachedRule
 	}
-	return ips
+	p.cachedRule, p.cachedRuleGeneration = nil, generation
+	if release, err := api.ParseRelease(p.run.Scenario.Spec.KubernetesVersion); err == nil && p.service != nil {
+		p.cachedRule = kubeproxy.RuleFor(p.run.Kernel, release, p.service, p.address, state.Objects)
+	}
+	return p.cachedRule
+}
+
+// installedRule returns the rule that the probe's machine has for the probe's address, and whether it has one.
+func (p *trafficProbe) installedRule() (kubeproxy.Rule, bool) {
+	table := p.run.Cluster.KubeProxyRules(p.run.probeMachine(p.spec).Name)
+	if table == nil {
+		return kubeproxy.Rule{}, false
+	}
+	return table.Lookup(p.address)
+}
+
+// hasEndpointWithIP reports whether one of the endpoints, each of the form IP:PORT, has the given IP address.
+func hasEndpointWithIP(endpoints []string, ip string) bool {
+	prefix := ip + ":"
+	return slices.ContainsFunc(endpoints, func(endpoint string) bool { return strings.HasPrefix(endpoint, prefix) })
+}
+
+// canPickDeadEndpoint reports whether a new request could be sent to the same endpoint as the last one that failed, although the
+// machine of that endpoint is still unreachable. Among many endpoints, a dead one may be missed for minutes.
+func (p *trafficProbe) canPickDeadEndpoint() bool {
+	from, to := p.process.Machine(), p.lastFailedRoute.Machine
+	if to == nil || from.Datacenter().CanReach(from, to) && from.Datacenter().CanReach(to, from) {
+		return false
+	}
+	rule, _ := p.installedRule()
+	return rule.SessionAffinityTimeout == 0 && hasEndpointWithIP(rule.EndpointsFrom(from.Name), p.lastFailedRoute.IP)
 }
 
 // recentDeletionOf returns the trace event that deleted an object since the probe's previous request, or 0 if there is none.
@@ -102,6 +142,13 @@ func (p *trafficProbe) recoveryCause(s *Outage) sim.EventID {
 	}
 	if repair := trace.RecoveryEventOf(s.startCause); isPlausible(repair) {
 		return repair
+	}
+	if stale := p.lastMisdirected; stale != nil && stale.cause == s.lastFailureCause && s.endCause < stale.cause {
+		// The correct rule is older than what made it stale, so its write has repaired nothing.
+		if proxy := p.kubeProxy(); proxy != nil && proxy.Started() > p.run.Start.Add(s.From) && isPlausible(proxy.StartCause()) {
+			return proxy.StartCause()
+		}
+		return stale.cause
 	}
 	return s.endCause
 }

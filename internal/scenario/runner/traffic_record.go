@@ -22,8 +22,11 @@ type probeRequest struct {
 	proxyRuleEvent   sim.EventID   // the trace event that created the Service rule by which the request was routed
 	cause            sim.EventID   // the trace event that caused the outcome
 
-	route        hardware.DialRoute
-	hasStaleRule bool // whether it failed because kube-proxy could not update its rule
+	route         hardware.DialRoute
+	hasStaleRule  bool        // whether it failed because kube-proxy could not update its rule
+	serviceChange sim.EventID // the trace event that had last changed the Service when the request was sent
+	// couldPickDeadEndpoint is set if the rule still had an endpoint that is known to fail. A success then shows no recovery.
+	couldPickDeadEndpoint bool
 }
 
 const requestStillInFlight time.Duration = -1
@@ -57,7 +60,8 @@ type probeStats struct {
 	firstResponseAt        time.Duration // when the first response of the current streak arrived
 	streakRequestsInOutage int           // number of requests in the streak that count as part of the outage
 	// the Service rule that routed the last failed request; 0 once requests use another rule
-	failedProxyRule sim.EventID
+	failedProxyRule      sim.EventID
+	lastSuccessWasChance bool // see probeRequest.couldPickDeadEndpoint
 }
 
 // newProbeStats returns empty statistics for a probe.
@@ -142,9 +146,8 @@ func (r *probeStats) isPromptFirstResponse(s *probeRequest) bool {
 }
 
 // dropInFlight discards the requests that are in flight when the probe's machine goes down.
-func (r *probeStats) dropInFlight() (changed []*Outage) {
+func (r *probeStats) dropInFlight() {
 	r.pending = slices.DeleteFunc(r.pending, func(s *probeRequest) bool { return s.endedAt == requestStillInFlight })
-	return r.processCompleted()
 }
 
 // processCompleted processes pending requests in send order, stopping at the first one that is still in flight.
@@ -212,7 +215,7 @@ func (r *probeStats) processSuccess(s *probeRequest) *Outage {
 	outage := &r.outages[len(r.outages)-1]
 	outage.addRequest(s.sentAt, 0)
 	r.successStreak++
-	if r.successStreak == 1 || r.failedProxyRule != 0 && s.proxyRuleEvent != r.failedProxyRule {
+	if r.successStreak == 1 || r.lastSuccessWasChance || r.failedProxyRule != 0 && s.proxyRuleEvent != r.failedProxyRule {
 		r.recoveredAt = s.sentAt
 		r.firstResponseAt = s.endedAt
 		outage.endCause, outage.endObservedAt = s.cause, s.endedAt
@@ -229,9 +232,10 @@ func (r *probeStats) processSuccess(s *probeRequest) *Outage {
 	if s.sentAt < r.recoveredAt {
 		r.streakRequestsInOutage = r.successStreak
 	}
+	r.lastSuccessWasChance = s.couldPickDeadEndpoint
 	healthyFor := s.sentAt - r.recoveredAt
 	isLongEnough := r.successStreak >= r.recoveryStreak && healthyFor >= minRecoveryTime || healthyFor >= sufficientRecoveryTime
-	if !isLongEnough || !r.successStreakShowsRecovery(outage, min(r.recoveryStreak, 10)) {
+	if !isLongEnough || r.lastSuccessWasChance || !r.successStreakShowsRecovery(outage, min(r.recoveryStreak, 10)) {
 		return nil
 	}
 	outage.To = r.recoveredAt
@@ -293,7 +297,7 @@ func (r *probeStats) closeLastOutage(end time.Duration) []Outage {
 	outage := &r.outages[len(r.outages)-1]
 	hangs := len(r.pending) > 0 && end-r.pending[0].sentAt > r.slowThreshold
 	outage.To = r.recoveredAt
-	if r.successStreak == 0 || hangs || !r.successStreakShowsRecovery(outage, finalStreakFactor) {
+	if r.successStreak == 0 || hangs || r.lastSuccessWasChance || !r.successStreakShowsRecovery(outage, finalStreakFactor) {
 		outage.To, outage.Ongoing = end, true
 		outage.Sent += r.successStreak
 	} else {

@@ -19,6 +19,8 @@ type ActualClusterState interface {
 	// or restored, it returns the earlier Services, Endpoints, EndpointSlices, NetworkPolicies, pods and namespaces, until an API server
 	// has read any of these resources from the new data.
 	PublishedObjects(res *api.Resource) []api.Object
+	// EtcdReplacementCause returns the trace event that last started etcd with wiped or restored data, or 0 if there was none.
+	EtcdReplacementCause() sim.EventID
 	// ObjectChangesSince returns the changes to Objects since a position that it returned earlier, and the current position. known is
 	// false if the position is 0, too old or from a discarded cache; the caller must then reread all objects.
 	ObjectChangesSince(res *api.Resource, position uint64) (changes []ObjectChange, now uint64, known bool)

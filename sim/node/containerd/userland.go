@@ -59,6 +59,7 @@ func (c *Container) runMain(argv []string) {
 			p.Exit(status, "")
 		})
 	})
+	c.shellProcess.IsCommand = true // the next process of this name, such as sh, may belong to any container
 	c.shellProcess.SetContainerRoot(containerRootDir+c.ID, c.Mounts)
 	c.shellProcess.Wait(c.scope, func(status hardware.ExitStatus) { r.recordExit(c, status.Code, "") })
 }
@@ -248,6 +249,7 @@ func (c *Container) spawn(argv []string, streams program.Streams, find func(stri
 			process.Exit(c.run(proc, shell, argv, streams), "")
 		})
 	})
+	process.IsCommand = true
 	process.SetContainerRoot(containerRootDir+c.ID, c.Mounts)
 	process.Scope().OnKill(c.scope.OnKill(func() { process.Signal(hardware.SIGKILL) }))
 	return process

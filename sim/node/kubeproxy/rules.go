@@ -38,6 +38,32 @@ type Rule struct {
 	ExternalLocalEndpoints []LocalEndpoint
 }
 
+// EndpointsFrom returns the endpoints that get the connections from a node to the cluster IP.
+func (r *Rule) EndpointsFrom(node string) []string {
+	if r.InternalLocalEndpoints != nil {
+		return endpointsOnNode(r.InternalLocalEndpoints, node)
+	}
+	return r.Endpoints
+}
+
+// RuleFor returns the rule that an up-to-date kube-proxy would have for a Service's "clusterIP:port", or nil if it would have none. It
+// is meant for observers. objectsOf returns all objects of a resource.
+func RuleFor(k *sim.Kernel, release *api.Release, service *corev1.Service, address string, objectsOf func(*api.Resource) []api.Object) *Rule {
+	resource := api.Endpoints
+	if release.EndpointSliceProxying {
+		resource = api.EndpointSlices
+	}
+	var endpoints []api.Object
+	for _, o := range objectsOf(resource) {
+		if o.GetNamespace() == service.Namespace && (o.GetName() == service.Name || o.GetLabels()[discoveryv1.LabelServiceName] == service.Name) {
+			endpoints = append(endpoints, o)
+		}
+	}
+	rules := ruleSet{services: api.NewSnapshot(IndexValues, []api.Object{service}), endpoints: api.NewSnapshot(IndexValues, endpoints),
+		release: release, kernel: k}
+	return rules.forAddress(address)
+}
+
 // LocalEndpoint is an endpoint together with its node, for a Service whose traffic policy is Local.
 type LocalEndpoint struct {
 	Endpoint, Node string

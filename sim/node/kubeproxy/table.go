@@ -135,15 +135,12 @@ func (t *RuleTable) Translate(source, host string, port int) (to string, verdict
 		return "", hardware.VerdictPassed
 	}
 	t.kernel.SetCause(t.kernel.Trace().EventOfRevision(rule.Revision))
-	endpoints := rule.Endpoints
-	if len(endpoints) > 0 && rule.InternalLocalEndpoints != nil {
-		endpoints = endpointsOnNode(rule.InternalLocalEndpoints, t.machine.Name)
-		if len(endpoints) == 0 {
-			return "", hardware.VerdictDropped
-		}
-	}
-	if len(endpoints) == 0 {
+	if len(rule.Endpoints) == 0 {
 		return "", hardware.VerdictRejected
+	}
+	endpoints := rule.EndpointsFrom(t.machine.Name)
+	if len(endpoints) == 0 {
+		return "", hardware.VerdictDropped
 	}
 	return t.pickEndpoint(source, &rule, endpoints), hardware.VerdictTranslated
 }

@@ -51,6 +51,7 @@ func (r *runner) startJob(stmt *syntax.Stmt, io program.Streams) {
 			process.Exit(inner.runToExit(&foreground, io), "")
 		})
 	})
+	j.process.IsCommand = true
 	if _, simple := stmt.Cmd.(*syntax.CallExpr); simple { // bash replaces itself with the program
 		j.process.Args = strings.Fields(formatStatement(&foreground))
 	}

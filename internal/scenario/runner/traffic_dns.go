@@ -1,0 +1,76 @@
+package runner
+
+import (
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"ksim/sim/api"
+	"ksim/sim/cluster/truth"
+)
+
+// resolveService looks up the address that the cluster's DNS has for the Service. It sends no query, so DNS failures do not
+// affect the probe.
+func (p *trafficProbe) resolveService() {
+	changes := p.run.actualClusterState.ChangeCounters().ByCategory[truth.CategoryServices]
+	if changes == p.serviceGeneration {
+		return
+	}
+	p.serviceGeneration = changes
+	old, oldAddress := p.service, p.address
+	_, hasRuleForOldAddress := p.installedRule()
+	p.service = p.publishedService()
+	p.updateAddress()
+	if p.service == old || p.service != nil && old != nil && p.service.ResourceVersion == old.ResourceVersion && p.service.UID == old.UID {
+		return
+	}
+	previousChange := p.serviceChange
+	if p.service != nil {
+		p.serviceChange = api.TraceEventOfWrite(p.run.Kernel, p.service)
+	} else {
+		p.serviceChange = p.recentDeletionOf(old)
+	}
+	replaced := p.run.actualClusterState.EtcdReplacementCause()
+	if replaced <= max(previousChange, p.serviceChange) {
+		return
+	}
+	p.serviceChange = replaced // the Service has changed without a write
+	if hasRuleForOldAddress && p.address != oldAddress {
+		p.reportUnmodeled("resolves "+p.target.String()+" from etcd's replaced data at once",
+			"a real CoreDNS may keep the old address until it restarts, and requests to that can still succeed")
+	}
+}
+
+// publishedService returns the probe's Service as the cluster's DNS knows it, or nil if there is none.
+func (p *trafficProbe) publishedService() *corev1.Service {
+	for _, object := range p.run.actualClusterState.PublishedObjects(api.Services) {
+		if service, ok := object.(*corev1.Service); ok && service.Namespace == p.target.Namespace && service.Name == p.target.Name {
+			return service
+		}
+	}
+	return nil
+}
+
+// updateAddress sets the probe's address from p.service, or the reason why it has none.
+func (p *trafficProbe) updateAddress() {
+	p.address = ""
+	if p.service == nil {
+		p.noAddressReason = "no such Service"
+		return
+	}
+	if err := p.target.CheckReachable(p.service); err != nil {
+		p.noAddressReason = err.Error()
+		if ip := p.service.Spec.ClusterIP; ip == "" || ip == corev1.ClusterIPNone {
+			p.reportUnmodeled("counts all requests as failed while "+p.target.String()+" has no cluster IP",
+				"a real client connects to the addresses that it gets from DNS, and may succeed")
+		}
+		return
+	}
+	port, _ := p.target.ResolvePort(p.service) // cannot fail after CheckReachable
+	p.address = fmt.Sprintf("%s:%d", p.service.Spec.ClusterIP, port.Port)
+}
+
+// reportUnmodeled gives a notice about the probe. what continues a sentence whose subject is the probe.
+func (p *trafficProbe) reportUnmodeled(what, realEffect string) {
+	p.run.Kernel.ReportUnmodeled("", "the probe "+p.spec.Name+" "+what, realEffect)
+}
