@@ -89,6 +89,36 @@ func TestCtrlCGivesTheFinishedPartOfAStudy(t *testing.T) {
 	}
 }
 
+func TestEveryFormatOfRunShowsThatRunsAreMissing(t *testing.T) {
+	enterStudyFolder(t)
+	_, polls := runUntilPoll("run election --runs 2", math.MaxInt)
+	const two = "run election node-failure --runs 2"
+	assert.Contains(t, interruptAt(t, two+" --html page.html", polls).stdout, "==> node-failure <==\ninterrupted before there was a result")
+	page, err := os.ReadFile("page.html")
+	require.NoError(t, err)
+	assert.Regexp(t, `<h1>node-failure</h1>\s*<p[^>]*>Interrupted`, string(page))
+
+	var documents []struct{ Interrupted bool }
+	require.NoError(t, json.Unmarshal([]byte(interruptAt(t, two+" -o json", polls).stdout), &documents))
+	assert.Equal(t, []struct{ Interrupted bool }{{false}, {true}}, documents)
+
+	const series = "run election --runs 5"
+	assert.Regexp(t, `"interrupted":true,"missingRuns":3}\n$`, interruptAt(t, series+" -o jsonl", polls).stdout)
+	assert.Empty(t, interruptAt(t, series+" -o film", polls).stdout)
+}
+
+func TestCtrlCReportsStoredRunsEvenIfTheirPageIsMissing(t *testing.T) {
+	enterStudyFolder(t)
+	runUntilPoll("run election --runs 2 --results runs", math.MaxInt)
+	out := interruptAt(t, "run election --runs 5 --results runs --html page.html --junit report.xml", 1)
+	assert.Contains(t, out.stdout, "interrupted after 2 of 5 runs")
+	for _, file := range []string{"page.html", "report.xml"} {
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		assert.Contains(t, string(text), "after 2 of 5 runs", file)
+	}
+}
+
 func TestCtrlCLeavesFormatsForOtherProgramsEmpty(t *testing.T) {
 	enterStudyFolder(t)
 	for _, command := range []string{

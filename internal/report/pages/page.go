@@ -43,8 +43,9 @@ var PlaybackJavaScript string
 // RunView is the data of the template "run".
 type RunView struct {
 	*story.RunRecord
-	Timeline *Playback
-	Scene    *stage.Scene // nil if the run was not recorded
+	LacksTimeline bool // ksim was stopped before it had the run's trace, and the page says only that
+	Timeline      *Playback
+	Scene         *stage.Scene // nil if the run was not recorded
 	// If SceneURL is set, Scene is not embedded in the page, which loads it with site.loadData(SceneURL) instead.
 	SceneURL string
 }
@@ -58,7 +59,11 @@ func NewRunView(run *story.RunRecord) *RunView {
 func HTML(w io.Writer, runs []*story.RunRecord) error {
 	var all []*RunView
 	for _, run := range runs {
-		all = append(all, NewRunView(run))
+		if run.IsSummary() || run.Interruption != "" && !run.HasResult() {
+			all = append(all, &RunView{RunRecord: run, LacksTimeline: true})
+		} else {
+			all = append(all, NewRunView(run))
+		}
 	}
 	return Render(w, `{{template "runs" .}}`, nil, all)
 }

@@ -105,6 +105,9 @@ type RunRecord struct {
 	etcdRestores       []etcdRestore
 }
 
+// HasResult reports whether the record has more than a name and an Interruption.
+func (r *RunRecord) HasResult() bool { return r.Result != nil }
+
 // WallClockAt returns the simulated wall-clock time at offset t from the scenario's start.
 func (r *RunRecord) WallClockAt(t time.Duration) time.Time {
 	return r.Epoch.Add(r.Start.Duration() + t)

@@ -27,7 +27,13 @@ func Digest(parts ...string) string {
 //
 // The returned error joins the errors of simulate. The result of a run that failed or was stopped is nil.
 func Results[T any](b *Batch, what string, runs []RunIdentity, simulate func(i int) (*T, error)) ([]*T, error) {
-	results, missing, err := Load[T](b, runs)
+	return TrimmedResults(b, what, runs, simulate, func(*T) {})
+}
+
+// TrimmedResults is like Results, but calls trim with each result as soon as it has been loaded or saved. trim can drop what the caller
+// does not need, so that many results fit in memory. It is called from several goroutines.
+func TrimmedResults[T any](b *Batch, what string, runs []RunIdentity, simulate func(i int) (*T, error), trim func(*T)) ([]*T, error) {
+	results, missing, err := loadTrimmed(b, runs, trim)
 	if err != nil {
 		return results, err
 	}
@@ -38,7 +44,7 @@ func Results[T any](b *Batch, what string, runs []RunIdentity, simulate func(i i
 		}
 		results[i] = result
 		return result, nil
-	})
+	}, trim)
 }
 
 // Finished returns the results that are not nil.
@@ -59,11 +65,11 @@ func SimulateShardRuns[T any](b *Batch, what string, runs []RunIdentity, simulat
 	if err != nil {
 		return err
 	}
-	return simulateAndSave(b, what, runs, missing, simulate)
+	return simulateAndSave(b, what, runs, missing, simulate, func(*T) {})
 }
 
-// simulateAndSave simulates the runs with the given indexes in parallel, and saves their results.
-func simulateAndSave[T any](b *Batch, what string, runs []RunIdentity, indexes []int, simulate func(i int) (*T, error)) error {
+// simulateAndSave simulates the runs with the given indexes in parallel, saves each result, and then passes it to trim.
+func simulateAndSave[T any](b *Batch, what string, runs []RunIdentity, indexes []int, simulate func(i int) (*T, error), trim func(*T)) error {
 	err := b.ForEachParallel(len(indexes), what, func(n int) error {
 		if b.saveError.Load() != nil { // Further runs would be wasted.
 			return nil
@@ -73,6 +79,7 @@ func simulateAndSave[T any](b *Batch, what string, runs []RunIdentity, indexes [
 		if err != nil || result == nil {
 			return err
 		}
+		defer trim(result)
 		return b.Save(runs[i], result)
 	})
 	if saveError := b.saveError.Load(); saveError != nil {
@@ -85,12 +92,17 @@ func simulateAndSave[T any](b *Batch, what string, runs []RunIdentity, indexes [
 // a caller that schedules the missing runs itself and passes their results to Save. It returns an error if runs are
 // missing and the result folder is not writable.
 func Load[T any](b *Batch, runs []RunIdentity) (results []*T, missing []int, err error) {
+	return loadTrimmed(b, runs, func(*T) {})
+}
+
+func loadTrimmed[T any](b *Batch, runs []RunIdentity, trim func(*T)) (results []*T, missing []int, err error) {
 	results = make([]*T, len(runs))
 	for i, run := range runs {
 		if b.IsShard() {
 			b.assignToShard(run)
 		}
 		if result := new(T); b.load(run, result) {
+			trim(result)
 			results[i] = result
 		} else {
 			missing = append(missing, i)

@@ -41,10 +41,14 @@ type batch struct {
 	throttle *memory.Throttle
 
 	done        atomic.Int64              // the number of calls that have returned
+	partlyDone  atomic.Int64              // the progress of the unfinished runs that TrackRun knows; a whole run counts as progressUnitsPerRun
 	virtualTime atomic.Int64              // the time most recently passed to OnProgress; negative before time zero
 	virtualEnd  atomic.Int64              // the virtual time at which a run is expected to end; 0 if it is unknown
 	zeroReached atomic.Pointer[time.Time] // when the first run reached time zero
 }
+
+// progressUnitsPerRun is the resolution of batch.partlyDone.
+const progressUnitsPerRun = 1000
 
 // noProgressYet is the virtualTime of a batch whose calls have not reported any progress. They may not be runs at all.
 const noProgressYet = -1
@@ -54,7 +58,12 @@ func (b *batch) describe(now time.Time) string {
 	if b.size > 1 {
 		done := b.done.Load()
 		text := fmt.Sprintf("%s: %d of %d done", b.what, done, b.size)
-		return text + describeTimeLeft(float64(done)/float64(b.size), now.Sub(b.began))
+		runs := float64(done) + float64(b.partlyDone.Load())/progressUnitsPerRun
+		since := b.began
+		if zeroReached := b.zeroReached.Load(); zeroReached != nil && done == 0 { // the start of a large cluster can take long
+			since = *zeroReached
+		}
+		return text + describeTimeLeft(runs/float64(b.size), now.Sub(since))
 	}
 	at, end := time.Duration(b.virtualTime.Load()), time.Duration(b.virtualEnd.Load())
 	zeroReached := b.zeroReached.Load()
@@ -150,6 +159,9 @@ func (w *Executor) describeLackOfMemory() string {
 	if names := slices.Compact(slices.Sorted(slices.Values(w.running))); len(names) > 0 {
 		text += " to run " + layout.JoinTruncatedList(names, len(names))
 	}
+	if len(w.running) > 1 { // A paused run keeps its memory.
+		text += "; with GOMAXPROCS=1, it starts only one run at a time"
+	}
 	return text + " (see ksim help limits)"
 }
 
@@ -178,6 +190,25 @@ func (w *Executor) OnProgress(now time.Duration) bool {
 		b.throttle.PauseIfNeeded()
 	}
 	return w.StopReason() == nil
+}
+
+// TrackRun returns a callback like OnProgress for one run that is expected to end at the given virtual time. The estimate of the time
+// left then includes that run's progress. Call done when the run has ended.
+func (w *Executor) TrackRun(end time.Duration) (onProgress func(time.Duration) bool, done func()) {
+	b := w.batch.Load()
+	if b == nil || end <= 0 {
+		return w.OnProgress, func() {}
+	}
+	b.virtualEnd.Store(int64(end))
+	var counted int64
+	onProgress = func(now time.Duration) bool {
+		if units := int64(min(float64(now)/float64(end), 1) * progressUnitsPerRun); units > counted {
+			b.partlyDone.Add(units - counted)
+			counted = units
+		}
+		return w.OnProgress(now)
+	}
+	return onProgress, func() { b.partlyDone.Add(-counted) }
 }
 
 // ForEachParallel calls do for the indexes 0 to n-1 in parallel, and returns all errors joined. An error or panic in one call does
@@ -218,20 +249,17 @@ func (w *Executor) ForEachParallel(n int, what string, do func(i int) error) err
 	return w.StopReason()
 }
 
-// expectedEnd returns the virtual time at which a run will probably end. Steps that wait for a condition can delay that.
-func expectedEnd(in *ScenarioInput) time.Duration {
+// ExpectedEnd returns the virtual time at which a run will probably end. Steps that wait for a condition can delay that.
+func ExpectedEnd(s *scenario.Scenario) time.Duration {
 	var end time.Duration
-	for _, step := range in.Steps {
+	for _, step := range s.Steps {
 		if step.At != nil {
 			end = max(end, *step.At)
 		}
 	}
 	end += scenario.DefaultTimeAfterLastStep
-	if in.Duration != nil {
-		end = *in.Duration
-	}
-	if in.Moment.StartAt > 0 {
-		end = min(end, in.Moment.StartAt)
+	if s.Duration != nil {
+		end = *s.Duration
 	}
 	return end
 }
@@ -268,10 +296,13 @@ func (w *Executor) RunAll(all []ScenarioInput, o runner.Options) ([]*story.RunRe
 // RunOne runs one scenario. It may be called from the function that is passed to ForEachParallel.
 func (w *Executor) RunOne(in *ScenarioInput, o runner.Options) (*story.RunRecord, error) {
 	defer w.MarkRunning(in.Name)()
-	o.StopAt, o.Progress = in.Moment.StartAt, w.OnProgress
-	if b := w.batch.Load(); b != nil {
-		b.virtualEnd.Store(int64(expectedEnd(in)))
+	end := ExpectedEnd(in.Scenario)
+	if in.Moment.StartAt > 0 {
+		end = min(end, in.Moment.StartAt)
 	}
+	onProgress, done := w.TrackRun(end)
+	defer done()
+	o.StopAt, o.Progress = in.Moment.StartAt, onProgress
 	run, err := story.Simulate(in.Scenario, in.Moment.Seed, o)
 	if err != nil {
 		return nil, fmt.Errorf("%s with seed %d: %w", in.Word, in.Moment.Seed, err)

@@ -64,6 +64,22 @@ func TestProgressLineEstimatesTheTimeLeft(t *testing.T) {
 	assert.Equal(t, "runs: 10 of 40 done, about 3m0s left", many.describe(began.Add(time.Minute)))
 }
 
+func TestTheTimeLeftIncludesUnfinishedRuns(t *testing.T) {
+	began := time.Unix(1, 0)
+	b := &batch{what: "runs", size: 2, began: began}
+	b.zeroReached.Store(&began)
+	work := NewExecutor(&Streams{Err: io.Discard})
+	b.throttle = work.gcTuner.NewThrottle()
+	work.batch.Store(b)
+
+	onProgress, done := work.TrackRun(10 * time.Minute)
+	onProgress(5 * time.Minute)
+	assert.Equal(t, "runs: 0 of 2 done, about 30s left", b.describe(began.Add(10*time.Second)))
+	done()
+	b.done.Add(1)
+	assert.Equal(t, "runs: 1 of 2 done, about 20s left", b.describe(began.Add(20*time.Second)))
+}
+
 func TestAnInterruptedRunHasNoVerdictInAnyFormat(t *testing.T) {
 	s, err := scenario.Parse(scenario.Source{Name: "long.yaml", Data: []byte(`
 ksim: 1
@@ -122,5 +138,5 @@ func TestALackOfMemoryNamesTheRunningScenarios(t *testing.T) {
 	work.MarkRunning("large")
 	work.MarkRunning("large")
 	firstSeedDone()
-	assert.Contains(t, work.describeLackOfMemory(), "of memory to run large (see")
+	assert.Contains(t, work.describeLackOfMemory(), "of memory to run large; with GOMAXPROCS=1")
 }

@@ -378,7 +378,9 @@ func (r *LoadOptions) LoadUpToTime(words ...string) ([]ScenarioInput, error) {
 
 // LoadIgnoringTime is like LoadUpToTime for commands that always run the whole scenario and ignore a time in the argument.
 func (r *LoadOptions) LoadIgnoringTime(s *Streams, words ...string) ([]ScenarioInput, error) {
+	stopProgress := s.ShowLoading(words)
 	loaded, err := r.LoadUpToTime(words...)
+	stopProgress()
 	if err != nil {
 		return nil, err
 	}

@@ -293,7 +293,9 @@ func runScenarioVerifiers(work *cli.Executor, cases []proof.ScenarioVerifier, co
 	return work.ForEachParallel(len(jobs), "runs", func(i int) (err error) {
 		c, seed := &cases[jobs[i].caseIndex], jobs[i].seed
 		defer work.MarkRunning(c.Scenario.Name)()
-		run, err := proof.RunSeed(c.Scenario, seed, work.OnProgress)
+		onProgress, stopTracking := work.TrackRun(cli.ExpectedEnd(c.Scenario))
+		defer stopTracking()
+		run, err := proof.RunSeed(c.Scenario, seed, onProgress)
 		if err == nil && work.StopReason() == nil {
 			c.Runs[jobs[i].runIndex] = run
 		}

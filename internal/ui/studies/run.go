@@ -125,25 +125,24 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	began := time.Now()
 	// Omit traces unless they are needed: text output does not use them, and hundreds in one document are not useful.
 	quiet := o.Output == "text" || o.Runs > 1 && o.Output != "jsonl" && !o.Verbose
-	release := work.StopGracefully()
-	defer release()
+	defer work.StopGracefully()() // also while the report is written, which can take seconds
 	runs, failed := source.runAll(all, runner.Options{AllEvents: o.Verbose, OmitEvents: quiet, Record: o.needsRecording() && o.Runs == 1,
 		KeepPartialResult: o.Runs == 1})
 	wall := time.Since(began)
 	if errors.Is(failed, work.StopReason()) {
 		failed = nil
 	}
-	var groups [][]*story.RunRecord // one group per scenario, with a run for each seed
-	var missing []*story.RunRecord  // stand-ins for the scenarios that have no result
+	var groups [][]*story.RunRecord // one group per scenario, with a run for each seed, or else with one record that has no result
 	var commands []string           // for each group, the command that repeats one of its runs
 	for i, in := range loaded {
+		commands = append(commands, runCommand(&in, o.Set))
 		group := source.runsToReport(runs[i*o.Runs:(i+1)*o.Runs], work.StopReason() != nil)
 		if len(group) == 0 {
 			if work.StopReason() != nil {
 				s.PrintNote("%s: stopped before it had a result", in.Word)
 			}
-			missing = append(missing, &story.RunRecord{Name: in.Name, File: in.File(), Seed: in.Moment.Seed,
-				Interruption: "before there was a result"})
+			groups = append(groups, []*story.RunRecord{{Name: in.Name, Source: in.Source, File: in.File(), Seed: in.Moment.Seed,
+				Interruption: "before there was a result"}})
 			continue
 		}
 		if err := in.CheckClusterStarted(group...); err != nil {
@@ -156,13 +155,16 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 			return cmp.Or(work.StopReason(), cli.InternalError(err))
 		}
 		groups = append(groups, group)
-		commands = append(commands, runCommand(&in, o.Set))
 	}
-	release()
-	if groups == nil {
+	if !slices.ContainsFunc(representativeRuns(groups), (*story.RunRecord).HasResult) {
 		return cmp.Or(cli.InternalError(failed), work.StopReason())
 	}
-	unsaved := o.writeFiles(groups, missing) // The report is printed even if a file cannot be written.
+	source.isPartial = work.StopReason() != nil ||
+		slices.ContainsFunc(representativeRuns(groups), func(r *story.RunRecord) bool { return r.Interruption != "" })
+	if source.isPartial && (o.Output == "film" || o.SVG.Path != "") {
+		s.PrintNote("note: no animation or film is written, because it could not show that the result is partial")
+	}
+	unsaved := o.writeFiles(groups, source.isPartial) // The report is printed even if a file cannot be written.
 	if err := o.printReport(s, source, groups, commands, wall); err != nil {
 		return err
 	}
@@ -274,9 +276,8 @@ func (o *RunOptions) writeAnimation(run *story.RunRecord) error {
 	return o.SVG.Write(image.Bytes())
 }
 
-// writeFiles writes the files of --html, --svg and --junit. missing stands for the scenarios that have no result, for
-// example after Ctrl-C. The JUnit report lists them too, so that it does not look complete.
-func (o *RunOptions) writeFiles(groups [][]*story.RunRecord, missing []*story.RunRecord) error {
+// writeFiles writes the files of --html, --svg and --junit. isPartial is true if runs or their recordings are missing.
+func (o *RunOptions) writeFiles(groups [][]*story.RunRecord, isPartial bool) error {
 	if o.HTML.Path != "" {
 		var page bytes.Buffer
 		if err := pages.HTML(&page, representativeRuns(groups)); err != nil {
@@ -286,9 +287,8 @@ func (o *RunOptions) writeFiles(groups [][]*story.RunRecord, missing []*story.Ru
 			return err
 		}
 	}
-	// An animation has no place to say that it is incomplete.
-	if shown := representativeRuns(groups)[0]; o.SVG.Path != "" && shown.Interruption == "" {
-		if err := o.writeAnimation(shown); err != nil {
+	if o.SVG.Path != "" && !isPartial {
+		if err := o.writeAnimation(representativeRuns(groups)[0]); err != nil {
 			return err
 		}
 	}
@@ -296,7 +296,7 @@ func (o *RunOptions) writeFiles(groups [][]*story.RunRecord, missing []*story.Ru
 		return nil
 	}
 	var report bytes.Buffer
-	if err := story.JUnit(&report, append(slices.Concat(groups...), missing...)); err != nil {
+	if err := story.JUnit(&report, slices.Concat(groups...)); err != nil {
 		return cli.InternalError(err)
 	}
 	return o.JUnit.Write(report.Bytes())
@@ -306,6 +306,9 @@ func (o *RunOptions) writeFiles(groups [][]*story.RunRecord, missing []*story.Ru
 func (o *RunOptions) printReport(s *cli.Streams, source *scenarioRuns, groups [][]*story.RunRecord, commands []string,
 	wall time.Duration) error {
 	if o.Output == "film" {
+		if source.isPartial {
+			return nil
+		}
 		if o.Runs > 1 {
 			s.PrintNote("note: a film shows one of the runs: the first that failed, or else the first")
 		}
@@ -334,15 +337,16 @@ func (o *RunOptions) printReport(s *cli.Streams, source *scenarioRuns, groups []
 		if len(groups) > 1 { // print the source, because two files may have scenarios with the same name
 			fmt.Fprintf(s.Out, "==> %s <==\n", g[0].Source)
 		}
-		if o.Runs > 1 {
+		switch first := g[0]; {
+		case !first.HasResult():
+			fmt.Fprintln(s.Out, "interrupted", first.Interruption)
+		case o.Runs > 1:
 			story.WriteSeedStatistics(s.Out, g, commands[i], wall, style)
-			continue
+		case first.IsSummary():
+			fmt.Fprint(s.Out, cmp.Or(source.storedStory(first), "interrupted before the stored run was repeated for its timeline\n"))
+		default:
+			writeStory(s.Out, first, style)
 		}
-		if g[0].IsSummary() {
-			fmt.Fprint(s.Out, source.storedStory(g[0]))
-			continue
-		}
-		writeStory(s.Out, g[0], style)
 	}
 	return nil
 }
@@ -378,6 +382,15 @@ type singleRunDocument struct {
 	changedSettingsSection
 }
 
+// missingRunsDocument stands for the runs of a scenario that have no result, so that the output does not look complete.
+type missingRunsDocument struct {
+	File        string `json:"file,omitempty"`
+	Scenario    string `json:"scenario"`
+	Verdict     string `json:"verdict"`     // always undecided
+	Interrupted bool   `json:"interrupted"` // always true
+	MissingRuns int    `json:"missingRuns"`
+}
+
 // runResult is what the machine-readable output says about each run.
 type runResult struct {
 	*runner.Result
@@ -404,10 +417,19 @@ func (o *RunOptions) outputDocuments(groups [][]*story.RunRecord) (all []any) {
 		if len(groups) > 1 {
 			file = g[0].File
 		}
+		missing := missingRunsDocument{File: file, Scenario: g[0].Name, Verdict: runner.VerdictUndecided, Interrupted: true, MissingRuns: o.Runs}
+		if !g[0].HasResult() {
+			all = append(all, missing)
+			continue
+		}
 		changes := changedSettingsSection{Description: g[0].Changed, Remarks: g[0].Remarks, Comparison: g[0].Diff}
 		if o.Runs == 1 || o.Output == "jsonl" {
 			for _, run := range g {
 				all = append(all, singleRunDocument{File: file, runResult: newRunResult(run), changedSettingsSection: changes})
+			}
+			if len(g) < o.Runs {
+				missing.MissingRuns -= len(g)
+				all = append(all, missing)
 			}
 			continue
 		}

@@ -24,8 +24,9 @@ type storedRun struct {
 // scenarioRuns simulates the runs for ksim run, or loads their results from the folder of --results.
 type scenarioRuns struct {
 	*batch.Batch
-	options *RunOptions
-	stored  map[*story.RunRecord]*storedRun // for each record that is only a summary
+	options   *RunOptions
+	stored    map[*story.RunRecord]*storedRun // for each record that was loaded from the folder
+	isPartial bool                            // runs or their recordings are missing; set before the report is written
 }
 
 // identify returns the key under which each run's result is stored. allEvents is true if the runs report all events (--verbose).
@@ -71,26 +72,52 @@ func (r *scenarioRuns) simulate(in *cli.ScenarioInput, o runner.Options) (*story
 }
 
 // runAll runs the scenarios in parallel, like cli.Executor.RunAll, but skips those whose results are in the result folder.
-// The records that it returns for those hold only a summary.
+// The records that it returns for those hold only a summary, and so do most records of a series of seeds.
 func (r *scenarioRuns) runAll(inputs []cli.ScenarioInput, o runner.Options) ([]*story.RunRecord, error) {
-	if !r.KeepsResults() {
+	if !r.KeepsResults() && r.options.Runs == 1 {
 		return r.RunAll(inputs, o)
 	}
 	runs := make([]*story.RunRecord, len(inputs))
-	results, err := batch.Results(r.Batch, inputs[0].Name, r.identify(inputs, o.AllEvents), func(i int) (stored *storedRun, err error) {
+	if !r.KeepsResults() {
+		return runs, r.ForEachParallel(len(inputs), inputs[0].Name, func(i int) (err error) {
+			runs[i], err = r.RunOne(&inputs[i], o)
+			if err == nil && !r.needsTrace(runs[i], i) {
+				runs[i] = story.Summarize(runs[i]).Record()
+			}
+			return err
+		})
+	}
+	simulate := func(i int) (stored *storedRun, err error) {
 		runs[i], stored, err = r.simulate(&inputs[i], o)
+		if stored != nil && !r.needsTrace(runs[i], i) {
+			runs[i] = stored.Record()
+		}
 		return stored, err
-	})
+	}
+	dropUnwantedEvents := func(result *runner.Result) {
+		if o.OmitEvents {
+			result.Events = []runner.TraceEventJSON{}
+		}
+	}
+	results, err := batch.TrimmedResults(r.Batch, inputs[0].Name, r.identify(inputs, o.AllEvents), simulate,
+		func(stored *storedRun) { dropUnwantedEvents(stored.Result) })
 	for i, stored := range results {
-		if runs[i] == nil && stored != nil {
+		switch {
+		case runs[i] != nil:
+			dropUnwantedEvents(runs[i].Result) // a run that ends after Ctrl-C is neither saved nor trimmed
+		case stored != nil:
 			runs[i] = stored.Record()
 			r.stored[runs[i]] = stored
 		}
-		if runs[i] != nil && o.OmitEvents {
-			runs[i].Result.Events = []runner.TraceEventJSON{}
-		}
 	}
 	return runs, err
+}
+
+// needsTrace reports whether the whole record of the run with index i must stay in memory. For a series of seeds, summaries are enough.
+// The exceptions are a run that could not start, and the first seed, which the page of --html can then show even after Ctrl-C.
+func (r *scenarioRuns) needsTrace(run *story.RunRecord, i int) bool {
+	o := r.options
+	return o.Runs == 1 || run.Result.SetupError != nil || o.HTML.Path != "" && i%o.Runs == 0
 }
 
 // runsToReport takes the runs of one scenario, with nil for each that has no result, and returns those that the report covers. If
@@ -167,10 +194,10 @@ func (r *scenarioRuns) storedStory(run *story.RunRecord) string {
 	if stored == nil || run.Diff != nil {
 		return ""
 	}
-	// A wider terminal is not worth repeating the run.
+	// A wider terminal is not worth repeating the run, and after Ctrl-C it cannot be repeated.
 	fitsTerminal := r.OutIsTerminal && stored.StoryWidth < style.Width
 	switch {
-	case stored.StoryWidth != style.Width && !fitsTerminal:
+	case stored.StoryWidth != style.Width && !fitsTerminal && r.StopReason() == nil:
 		return ""
 	case style.Color:
 		return stored.ColoredStory
@@ -190,7 +217,7 @@ func (r *scenarioRuns) completeShownRun(in cli.ScenarioInput, group []*story.Run
 	}
 	in.Moment.Seed = shown.Seed
 	again, err := r.RunAll([]cli.ScenarioInput{in}, runner.Options{AllEvents: o.Verbose, OmitEvents: true, Record: o.needsRecording()})
-	if r.StopReason() != nil && !shown.IsSummary() { // The run is shown without its animation.
+	if r.StopReason() != nil { // The report shows what the record has, without an animation.
 		shown.Recording = &film.Recording{}
 		return nil
 	}

@@ -145,7 +145,9 @@ func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
 			Input: digestOfScenario(b, &inputs[i], inputs[i].Moment.Seed)})
 	}
 	simulate := func(i int) (*sweepResult, error) {
-		column, err := runSweepCombination(inputs[i].Scenario, inputs[i].Moment.Seed, work.OnProgress)
+		onProgress, done := work.TrackRun(cli.ExpectedEnd(inputs[i].Scenario))
+		defer done()
+		column, err := runSweepCombination(inputs[i].Scenario, inputs[i].Moment.Seed, onProgress)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", runs[i], err)
 		}

@@ -404,7 +404,9 @@ func (o *WhatifOptions) runDisruptions(runs *whatifRuns, cluster *scenario.Copy,
 		}
 		e.AddNodes = runs.addNodes
 		command := whatifCommand(cluster, files, e, o.For)
-		c, err := simulateCase(cluster, b, e, o.For, runs.OnProgress)
+		onProgress, done := runs.TrackRun(scenario.DumpScenarioFaultTime + o.For)
+		defer done()
+		c, err := simulateCase(cluster, b, e, o.For, onProgress)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", command, err)
 		}

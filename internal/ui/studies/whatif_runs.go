@@ -92,7 +92,9 @@ func (r *whatifRuns) Cases(c change.ClusterVersion, b *whatif.Baseline, cases []
 	return batch.Results(r.Batch, "runs to compare with", runs, func(i int) (*whatif.DisruptionResult, error) {
 		e := cases[i]
 		e.AddNodes = r.addNodes
-		return whatif.Simulate(c.Copy, b, e, r.observeFor, r.OnProgress)
+		onProgress, done := r.TrackRun(scenario.DumpScenarioFaultTime + r.observeFor)
+		defer done()
+		return whatif.Simulate(c.Copy, b, e, r.observeFor, onProgress)
 	})
 }
 

@@ -44,7 +44,9 @@ type causeChainEntry struct {
 // Do runs the scenario args[0] and explains what happened to the object args[1].
 func (o *WhyOptions) Do(s *cli.Streams, args []string) error {
 	work := cli.NewExecutor(s)
+	stopProgress := s.ShowLoading(args[:1])
 	loaded, err := o.LoadUpToTime(args[0])
+	stopProgress()
 	if err != nil {
 		return err
 	}
