@@ -444,6 +444,8 @@ func TestPlacementsThatAreNotTriedAreDisclosed(t *testing.T) {
 	_, assumed := statesWithout(t, "zone/a")
 	assert.Contains(t, assumed, "an even worse placement may exist")
 	assert.Contains(t, assumed, "rolling updates keep the spread of default/web;")
+	assert.Contains(t, runKsim(t, 0, strings.Fields("whatif -f base.yaml -f change.yaml --lose zone/a --for 1m")...),
+		"may allow a worse placement; see the assumptions.\nExamined 2")
 }
 
 func TestAddingAFollowerDoesNotMoveExistingPods(t *testing.T) {

@@ -30,6 +30,9 @@ type Baseline struct {
 	Workloads    []Workload    `json:"examinedWorkloads"`
 	Pods         int           `json:"pods"` // number of pods in the dump or, if manifests are applied to it, in the simulated cluster
 	PDBs         []string      `json:"-"`    // the PodDisruptionBudgets, as namespace/name
+	// HasUntriedPlacements is true if the scheduling rules in the manifests allow placements that may be worse than the simulated ones.
+	// Assumed then says why.
+	HasUntriedPlacements bool `json:"untriedPlacements"`
 	// NodeResources lists the resources that any node offers, such as cpu or nvidia.com/gpu, in alphabetical order.
 	NodeResources []string `json:"-"`
 	// NotReadyPods lists the pods that are Ready in the real cluster but not in the simulated one.
@@ -235,7 +238,9 @@ func (v *inventory) buildBaseline() (*Baseline, error) {
 	if v.copy != nil {
 		b.Assumed = append(b.Assumed, v.copy.Assumed()...)
 		b.Assumed = append(b.Assumed, assumedPlacement(v.copy)...)
-		b.Assumed = append(b.Assumed, v.assumedPlacementLimits()...)
+		limits := v.assumedPlacementLimits()
+		b.Assumed = append(b.Assumed, limits...)
+		b.HasUntriedPlacements = len(limits) > 0
 	}
 	if v.dump != nil {
 		for _, f := range v.dump.SkippedFiles {

@@ -17,6 +17,9 @@ func verdictSentences(r *whatif.Report) []string {
 		sentences = describeMaintenance(r)
 	} else {
 		sentences = slices.Concat(describeLosses(r), describeDrains(r), describeUnfinishedDrains(r))
+		if r.HasUntriedPlacements && r.Examined > 0 {
+			sentences = append(sentences, "The scheduling rules may allow a worse placement; see the assumptions.")
+		}
 	}
 	if r.Examined == 0 {
 		return slices.Insert(sentences, 0, describeCoverage(&r.Baseline))
