@@ -43,7 +43,7 @@ var PlaybackJavaScript string
 // RunView is the data of the template "run".
 type RunView struct {
 	*story.RunRecord
-	LacksTimeline bool // ksim was stopped before it had the run's trace, and the page says only that
+	LacksTimeline bool // ksim was stopped before it had the run's trace, so the page shows a short notice instead
 	Timeline      *Playback
 	Scene         *stage.Scene // nil if the run was not recorded
 	// If SceneURL is set, Scene is not embedded in the page, which loads it with site.loadData(SceneURL) instead.

@@ -83,7 +83,7 @@ func (s *Streams) drawProgress(elapsed time.Duration) {
 
 // ShowLoading shows a progress line while the named scenarios or files are read. stop erases the line.
 func (s *Streams) ShowLoading(words []string) (stop func()) {
-	if s.InIsTerminal && slices.Contains(words, "-") { // The user is typing the file.
+	if s.InIsTerminal && (slices.Contains(words, "-") || slices.Contains(words, "/dev/stdin")) { // The user is typing the file.
 		return func() {}
 	}
 	return s.ShowProgress(func() string { return "loading " + strings.Join(words, ", ") })

@@ -118,7 +118,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 		return err
 	}
 	defer b.PrintSummary()
-	source := &scenarioRuns{Batch: b, options: o, stored: map[*story.RunRecord]*storedRun{}}
+	source := &scenarioRuns{Batch: b, options: o, stored: map[*story.RunRecord]*storedRun{}, firstFailures: map[int]int{}}
 	if b.IsShard() {
 		return source.simulateShardRuns(all)
 	}
@@ -343,7 +343,7 @@ func (o *RunOptions) printReport(s *cli.Streams, source *scenarioRuns, groups []
 		case o.Runs > 1:
 			story.WriteSeedStatistics(s.Out, g, commands[i], wall, style)
 		case first.IsSummary():
-			fmt.Fprint(s.Out, cmp.Or(source.storedStory(first), "interrupted before the stored run was repeated for its timeline\n"))
+			fmt.Fprint(s.Out, cmp.Or(source.storedStory(first), "interrupted before the timeline was ready\n"))
 		default:
 			writeStory(s.Out, first, style)
 		}
@@ -386,7 +386,7 @@ type singleRunDocument struct {
 type missingRunsDocument struct {
 	File        string `json:"file,omitempty"`
 	Scenario    string `json:"scenario"`
-	Verdict     string `json:"verdict"`     // always undecided
+	Verdict     string `json:"verdict"`     // always runner.VerdictUndecided
 	Interrupted bool   `json:"interrupted"` // always true
 	MissingRuns int    `json:"missingRuns"`
 }

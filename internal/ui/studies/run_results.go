@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"ksim/internal/report/film"
 	"ksim/internal/report/story"
@@ -27,6 +28,9 @@ type scenarioRuns struct {
 	options   *RunOptions
 	stored    map[*story.RunRecord]*storedRun // for each record that was loaded from the folder
 	isPartial bool                            // runs or their recordings are missing; set before the report is written
+
+	failuresMu    sync.Mutex
+	firstFailures map[int]int // for each series of seeds, the lowest index of a run that has failed
 }
 
 // identify returns the key under which each run's result is stored. allEvents is true if the runs report all events (--verbose).
@@ -114,10 +118,26 @@ func (r *scenarioRuns) runAll(inputs []cli.ScenarioInput, o runner.Options) ([]*
 }
 
 // needsTrace reports whether the whole record of the run with index i must stay in memory. For a series of seeds, summaries are enough.
-// The exceptions are a run that could not start, and the first seed, which the page of --html can then show even after Ctrl-C.
+// The exceptions are a run that could not start, and the runs that the page of --html may have to show after Ctrl-C: the first of
+// the series, and the first that failed.
 func (r *scenarioRuns) needsTrace(run *story.RunRecord, i int) bool {
 	o := r.options
-	return o.Runs == 1 || run.Result.SetupError != nil || o.HTML.Path != "" && i%o.Runs == 0
+	if o.Runs == 1 || run.Result.SetupError != nil {
+		return true
+	}
+	return o.HTML.Path != "" && (i%o.Runs == 0 || !run.Passed && r.isFirstFailureSoFar(i))
+}
+
+// isFirstFailureSoFar records that the run with index i has failed, and reports whether no earlier run of its series is known to have.
+func (r *scenarioRuns) isFirstFailureSoFar(i int) bool {
+	r.failuresMu.Lock()
+	defer r.failuresMu.Unlock()
+	series := i / r.options.Runs
+	if first, known := r.firstFailures[series]; known && first < i {
+		return false
+	}
+	r.firstFailures[series] = i
+	return true
 }
 
 // runsToReport takes the runs of one scenario, with nil for each that has no result, and returns those that the report covers. If
