@@ -204,20 +204,31 @@ func (t *Trace) findWriteRange(revision, gap int64) *etcdWriteRange {
 // outageKey identifies an outage by the event that caused it. machine is "" for the whole outage, or names the part of it that affects
 // one machine.
 type outageKey struct {
-	cause   EventID
-	machine string
+	cause             EventID
+	machine           string
+	isOfFailedProgram bool // see RecordRestartAfterFailure
+}
+
+// RecordRestartAfterFailure is like RecordRecovery, for the restart of a program that had exited by itself. The program may have been only
+// a victim of the outage, so this counts only if no other recovery is recorded.
+func (t *Trace) RecordRestartAfterFailure(lost, by EventID) {
+	t.setRecovery(outageKey{cause: lost, isOfFailedProgram: true}, by)
 }
 
 // RecordRecovery records that the outage caused by the event lost was ended by the event by. If the outage can end piece by piece, as a
 // partition can, machines names those for which it has ended.
 func (t *Trace) RecordRecovery(lost, by EventID, machines ...string) {
+	t.setRecovery(outageKey{cause: lost}, by)
+	for _, machine := range machines {
+		t.setRecovery(outageKey{cause: lost, machine: machine}, by)
+	}
+}
+
+func (t *Trace) setRecovery(key outageKey, by EventID) {
 	if t.recoveries == nil {
 		t.recoveries = map[outageKey]EventID{}
 	}
-	t.recoveries[outageKey{cause: lost}] = by
-	for _, machine := range machines {
-		t.recoveries[outageKey{lost, machine}] = by
-	}
+	t.recoveries[key] = by
 }
 
 // RecoveryEventOf returns the event that ended the outage that the given event is part of, or 0 if unknown. It follows the
@@ -228,7 +239,9 @@ func (t *Trace) RecoveryEventOf(id EventID) EventID { return t.RecoveryEventOn("
 // RecoveryEventOn is like RecoveryEventOf, but prefers the event that ended the outage for the named machine.
 func (t *Trace) RecoveryEventOn(machine string, id EventID) EventID {
 	for id != 0 {
-		if end := cmp.Or(t.recoveries[outageKey{id, machine}], t.recoveries[outageKey{cause: id}]); end != 0 {
+		end := cmp.Or(t.recoveries[outageKey{cause: id, machine: machine}], t.recoveries[outageKey{cause: id}],
+			t.recoveries[outageKey{cause: id, isOfFailedProgram: true}])
+		if end != 0 {
 			return end
 		}
 		cause := t.Event(id).Cause

@@ -263,6 +263,10 @@ func (f *faultInjector) Pause(component, machine string, d time.Duration) error 
 func (f *faultInjector) schedulePauseEnd(paused *sim.Scope, isInEffect func() bool, d time.Duration, timerName string, resume func()) {
 	this := &pause{end: f.scope.Now().Add(d), isInEffect: isInEffect}
 	f.pauses[paused] = this
+	if d == 0 { // the next command must already see that the pause is over
+		resume()
+		return
+	}
 	f.scope.After(d, timerName, func() {
 		if isInEffect() && f.pauses[paused] == this {
 			resume()

@@ -205,9 +205,9 @@ type Machine struct {
 	// The remaining fields record causes for the trace.
 	powerOutage, freezeOutage, isolationOutage outage
 	powerOnCause, firewallCause                sim.EventID
-	lastExitByProgram                          map[string]*outage     // the most recent exit of each program, by name
-	blockedAtExitByProgram                     map[string]sim.EventID // what was blocking each program when it last ended
-	portCloseCauses                            map[int]sim.EventID    // the trace event that closed each port during this boot
+	lastExitByProgram                          map[string]*programExit // the most recent exit of each program, by name
+	blockedAtExitByProgram                     map[string]sim.EventID  // what was blocking each program when it last ended
+	portCloseCauses                            map[int]sim.EventID     // the trace event that closed each port during this boot
 }
 
 // Up reports whether the machine is powered on.

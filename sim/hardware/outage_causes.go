@@ -37,6 +37,22 @@ func (l *outage) end(k *sim.Kernel, machines ...string) {
 	}
 }
 
+// programExit is the outage between the exit of a program and its next start.
+type programExit struct {
+	outage
+	failed bool // the program exited with an error, and was not killed or stopped
+}
+
+// endByRestart ends the outage, unless it has ended already.
+func (e *programExit) endByRestart(k *sim.Kernel) {
+	if !e.failed {
+		e.end(k)
+	} else if e.until == outageNotEnded {
+		e.until = k.Now()
+		k.Trace().RecordRestartAfterFailure(e.cause, k.Cause())
+	}
+}
+
 // outageCauseFinder selects the outage that best explains a lack of responses since a given time. Ongoing outages take
 // precedence over ended ones. Among ongoing outages the earliest wins; among ended ones, the most recent.
 type outageCauseFinder struct {
@@ -59,7 +75,7 @@ func (b *outageCauseFinder) considerProgramOutages(m *Machine, program string) (
 	b.considerOutage(m.powerOutage)
 	b.considerOutage(m.freezeOutage)
 	if ended := m.lastExitByProgram[program]; ended != nil {
-		b.considerOutage(*ended)
+		b.considerOutage(ended.outage)
 	}
 	for _, p := range m.processes {
 		if p.Name == program {

@@ -16,7 +16,7 @@ type Process struct {
 	PID  int
 	// Args is the command line of a process that a shell has started, and nil for others.
 	Args []string
-	// IsCommand marks a process that is expected to exit, such as kubectl. Its exit is not recorded as an outage.
+	// IsCommand marks a process that runs a command or script, such as kubectl, and not a daemon. Its exit is not recorded as an outage.
 	IsCommand bool
 	// PodIP is the IP address of the pod whose network the process uses, or "" for the host network.
 	PodIP string
@@ -113,7 +113,7 @@ func (m *Machine) startProcess(p *Process, list *[]*Process, main func(*Process)
 	}
 	*list = append(*list, p)
 	if ended := m.lastExitByProgram[name]; ended != nil {
-		ended.end(m.datacenter.kernel)
+		ended.endByRestart(m.datacenter.kernel)
 	}
 	if !p.isPeriodicCheck {
 		m.notifyChanged()
@@ -206,12 +206,13 @@ func (p *Process) Exit(code int, why string) {
 	p.recordBlockedAtExit()
 	p.outageSinceExit.begin(p.Kernel())
 	if p.machine.lastExitByProgram == nil {
-		p.machine.lastExitByProgram = map[string]*outage{}
+		p.machine.lastExitByProgram = map[string]*programExit{}
 	}
+	failed := code > 0 && code < 128 || code == 255
 	if !p.IsCommand && !p.isPeriodicCheck {
-		p.machine.lastExitByProgram[p.Name] = &outage{p.outageSinceExit.cause, outageNotEnded}
+		p.machine.lastExitByProgram[p.Name] = &programExit{outage{p.outageSinceExit.cause, outageNotEnded}, failed}
 	}
-	if failed := code > 0 && code < 128 || code == 255; failed {
+	if failed {
 		p.appendLogEntry(&p.machine.exitErrorsByProgram, preformattedLogLine(why))
 	}
 	p.scope.Kill(why)

@@ -127,6 +127,15 @@ func TestAProbeSaysWhereItsNameLookupIsNotModeled(t *testing.T) {
 func TestARequestThatIsLostWithItsSenderIsNotStillWaiting(t *testing.T) {
 	run := probedRun(t, "10.0005s fault crash worker-1")
 	assert.NotContains(t, run.TrafficSummary(&run.Traffic[0]), "waiting")
+
+	run = probedRun(t, "10s fault crash worker-2", "15s fault crash worker-1")
+	assert.Contains(t, run.TrafficSummary(&run.Traffic[0]), "still waiting for an answer when worker-1 lost power")
+}
+
+func TestARuleThatIsMissingAfterABootIsTracedToTheBoot(t *testing.T) {
+	run := probedRun(t, "5s kubectl annotate svc web x=y", "10s fault reboot worker-1")
+	assert.NotContains(t, explanationOf(t, run, "traffic/web"), "annotate")
+	assert.Regexp(t, `none were sent from 0:10 to 2:\d\d: worker-1 has no power or is booting`, run.TrafficSummary(&run.Traffic[0]))
 }
 
 func TestFailuresBehindAHangingRequestAreExplained(t *testing.T) {
@@ -136,4 +145,12 @@ func TestFailuresBehindAHangingRequestAreExplained(t *testing.T) {
 		"duration: 2m\ncluster: "+threeWorkers+"\ntraffic: [{name: web, service: web, timeout: 5m}]", manifests, "10s fault crash worker-2")
 	assert.Contains(t, run.TrafficSummary(&run.Traffic[0]), "still waiting for an answer at the end, since 0:10")
 	assert.Contains(t, explanationOf(t, run, "traffic/web"), "fault crash worker-2")
+}
+
+func TestTheRestartOfAVictimIsNotTheRepair(t *testing.T) {
+	run := tracedRun(t, "duration: 7m\ncluster: {controlPlanes: 3, workers: 1}\ntraffic: [{name: reads, api: read}]",
+		"1m fault crash cp-2 cp-3", "5m fault start cp-2 cp-3")
+	recovery, _, _ := strings.Cut(explanationOf(t, run, "traffic/reads"), "the earlier failure")
+	assert.Contains(t, recovery, "fault start")
+	assert.NotContains(t, recovery, "CrashLoopBackOff")
 }

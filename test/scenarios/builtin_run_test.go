@@ -26,6 +26,9 @@ func TestBuiltinScenariosPass(t *testing.T) {
 			_, result, err := runner.Execute(s, runner.Options{Seed: &seed, OmitEvents: true})
 			require.NoError(t, err)
 			assert.Equal(t, runner.VerdictPass, result.Verdict, "%+v", result.Expectations)
+			if name != "version-skew" && name != "dead-webhook" { // these two have known notices
+				assert.Empty(t, result.Unmodeled, "a notice makes the scenario fail with --strict")
+			}
 			if !drill.IsDrill(s) {
 				return
 			}

@@ -240,23 +240,51 @@ func (r *RunRecord) TrafficSummary(t *runner.TrafficResult) string {
 	if t.LateRequests > 0 {
 		text += fmt.Sprintf("; %s took longer than %s", formatThousands(t.LateRequests), FormatDuration(t.LateThreshold))
 	}
+	return text + r.describeUnansweredRequests(t) + r.describeProbeGaps(t)
+}
+
+// describeUnansweredRequests returns the part of a probe's summary about requests that have no outcome, or "" if they do not matter.
+func (r *RunRecord) describeUnansweredRequests(t *runner.TrafficResult) string {
 	waiting := filter(t.Requests, func(q runner.Request) bool { return !q.Failed() && q.InFlightAt(r.Duration) })
-	hanging := filter(waiting, func(q runner.Request) bool { return isLate(t, &q, r.Duration) })
-	if r.Paused && len(hanging) > 0 {
-		text += InflectForCount(len(hanging), "; {n} more {is|are} waiting for an answer")
-	} else if !r.Paused && t.Failed == 0 && len(waiting) > 0 && (len(hanging) > 0 || t.LongestOutageGoesOn) {
-		text += InflectForCount(len(waiting), "; {n} more {was|were} still waiting for an answer at the end")
-	} else if len(hanging) > 0 && !isInLastOutage(t, hanging[0].SentAt) {
-		text += InflectForCount(len(hanging), "; {n} more {was|were} still waiting for an answer at the end, since ") +
-			FormatClock(hanging[0].SentAt)
+	if len(waiting) == 0 {
+		return ""
 	}
-	silences := r.probeSilences(t)
-	for i, gap := range r.ProbeGaps(t) {
-		state, until := gap.State, gap.To
-		if gap.Cause == hardware.FaultPoweredOff && silences[i].To > gap.To {
-			state, until = state+" or is booting", silences[i].To
+	lateAt := func(at time.Duration) []runner.Request {
+		return filter(waiting, func(q runner.Request) bool { return isLate(t, &q, at) })
+	}
+	powerLoss := findFirst(r.ProbeGaps(t), func(gap *ProbeGap) bool {
+		return gap.Cause == hardware.FaultPoweredOff && gap.From >= waiting[len(waiting)-1].SentAt
+	})
+	const stillWaiting = "; {n} more {was|were} still waiting for an answer "
+	switch hanging := lateAt(r.Duration); {
+	case powerLoss != nil && len(lateAt(powerLoss.From)) == 0:
+		return ""
+	case powerLoss != nil:
+		return InflectForCount(len(waiting), stillWaiting) + "when " + t.From + " lost power"
+	case r.Paused && len(hanging) > 0:
+		return InflectForCount(len(hanging), "; {n} more {is|are} waiting for an answer")
+	case !r.Paused && t.Failed == 0 && (len(hanging) > 0 || t.LongestOutageGoesOn):
+		return InflectForCount(len(waiting), stillWaiting) + "at the end"
+	case len(hanging) > 0 && !isInLastOutage(t, hanging[0].SentAt):
+		return InflectForCount(len(hanging), stillWaiting) + "at the end, since " + FormatClock(hanging[0].SentAt)
+	}
+	return ""
+}
+
+// describeProbeGaps returns the part of a probe's summary about the periods in which it sent nothing.
+func (r *RunRecord) describeProbeGaps(t *runner.TrafficResult) string {
+	text := ""
+	gaps, silences := r.ProbeGaps(t), r.probeSilences(t)
+	for i, gap := range gaps {
+		bootEnd := silences[i].To
+		if i+1 < len(gaps) {
+			bootEnd = min(bootEnd, gaps[i+1].From)
 		}
-		text += fmt.Sprintf("; none were sent from %s to %s: %s %s", FormatClock(gap.From), FormatClock(until), t.From, state)
+		if gap.Cause == hardware.FaultPoweredOff && bootEnd > gap.To {
+			gap.State += " or is booting"
+			gap.To = bootEnd
+		}
+		text += fmt.Sprintf("; none were sent from %s to %s: %s %s", FormatClock(gap.From), FormatClock(gap.To), t.From, gap.State)
 	}
 	return text
 }
@@ -349,11 +377,16 @@ func (r *RunRecord) longestObservedGap(t *runner.TrafficResult, silences []Perio
 }
 
 // endOfFailures returns the end of an outage. If requests succeed again, but not yet for long enough to end the outage, it returns when
-// they began to succeed.
+// they began to succeed. If failures are so rare that the last one was long before the end, it returns the end of that request.
 func endOfFailures(probe *runner.TrafficResult, outage *runner.Outage) time.Duration {
 	phases := OutagePhases(probe, outage)
 	if last := phases[len(phases)-1]; last.Ongoing && last.State == RequestsSucceed {
 		return last.From
+	}
+	const long = time.Minute // A heuristic: at the default interval, at least 60 requests have not failed.
+	failed := filter(probe.RequestsOf(outage), func(q runner.Request) bool { return q.Failed() })
+	if n := len(failed); n > 0 && outage.End()-failed[n-1].EndedAt > long {
+		return failed[n-1].EndedAt
 	}
 	return outage.End()
 }

@@ -111,10 +111,9 @@ func (p *trafficProbe) start(machine *hardware.Machine) {
 		for i := range p.configMapsToWrite {
 			p.configMapsToWrite[i].writeInFlight = false
 		}
-		for _, outage := range p.stats.processCompleted() { // these requests were waiting behind one that was lost
+		for _, outage := range p.stats.dropInFlight() { // requests that were in flight were lost when the machine went down
 			p.emitOutageEvent(outage)
 		}
-		process.Scope().OnKill(p.stats.dropInFlight)
 		p.scheduleFirstRequest()
 	})
 }
@@ -329,7 +328,10 @@ func (p *trafficProbe) recordServiceOutcome(s *probeRequest, resp any, err error
 	p.lastFailedRoute = s.route
 	p.blameOutdatedRule(s)
 	if k := p.run.Kernel; !s.hasStaleRule && s.route.NATVerdict == hardware.VerdictPassed && k.Cause() == s.proxyRuleEvent {
-		k.SetCause(s.serviceChange) // there was no rule for the Service's address
+		// There was no rule yet, after the machine's boot or a change of the Service, whichever was later.
+		if s.serviceChange != 0 && k.Trace().TimeOf(s.serviceChange) > p.process.Started() {
+			k.SetCause(s.serviceChange)
+		}
 	}
 	p.recordOutcome(s, s.clientError+p.explainMissingDestination(s.route, err))
 }

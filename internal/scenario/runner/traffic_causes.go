@@ -144,7 +144,7 @@ func (p *trafficProbe) recoveryCause(s *Outage) sim.EventID {
 		return repair
 	}
 	if stale := p.lastMisdirected; stale != nil && stale.cause == s.lastFailureCause && s.endCause < stale.cause {
-		// The correct rule is older than what made it stale, so its write has repaired nothing.
+		// After a restore of etcd, the working rule comes from a write that is older than the restore, and that write is not the repair.
 		if proxy := p.kubeProxy(); proxy != nil && proxy.Started() > p.run.Start.Add(s.From) && isPlausible(proxy.StartCause()) {
 			return proxy.StartCause()
 		}

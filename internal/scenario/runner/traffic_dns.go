@@ -18,7 +18,6 @@ func (p *trafficProbe) resolveService() {
 	}
 	p.serviceGeneration = changes
 	old, oldAddress := p.service, p.address
-	_, hasRuleForOldAddress := p.installedRule()
 	p.service = p.publishedService()
 	p.updateAddress()
 	if p.service == old || p.service != nil && old != nil && p.service.ResourceVersion == old.ResourceVersion && p.service.UID == old.UID {
@@ -35,7 +34,7 @@ func (p *trafficProbe) resolveService() {
 		return
 	}
 	p.serviceChange = replaced // the Service has changed without a write
-	if hasRuleForOldAddress && p.address != oldAddress {
+	if p.stats.lastRequestSucceeded && p.address != oldAddress {
 		p.reportUnmodeled("resolves "+p.target.String()+" from etcd's replaced data at once",
 			"a real CoreDNS may keep the old address until it restarts, and requests to that can still succeed")
 	}

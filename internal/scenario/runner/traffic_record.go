@@ -60,8 +60,9 @@ type probeStats struct {
 	firstResponseAt        time.Duration // when the first response of the current streak arrived
 	streakRequestsInOutage int           // number of requests in the streak that count as part of the outage
 	// the Service rule that routed the last failed request; 0 once requests use another rule
-	failedProxyRule      sim.EventID
-	lastSuccessWasChance bool // see probeRequest.couldPickDeadEndpoint
+	failedProxyRule sim.EventID
+	hasDeadEndpoint bool // couldPickDeadEndpoint of the latest successful request
+	hadDeadEndpoint bool // hasDeadEndpoint has been true during the current success streak
 }
 
 // newProbeStats returns empty statistics for a probe.
@@ -146,8 +147,9 @@ func (r *probeStats) isPromptFirstResponse(s *probeRequest) bool {
 }
 
 // dropInFlight discards the requests that are in flight when the probe's machine goes down.
-func (r *probeStats) dropInFlight() {
+func (r *probeStats) dropInFlight() (changed []*Outage) {
 	r.pending = slices.DeleteFunc(r.pending, func(s *probeRequest) bool { return s.endedAt == requestStillInFlight })
+	return r.processCompleted()
 }
 
 // processCompleted processes pending requests in send order, stopping at the first one that is still in flight.
@@ -172,8 +174,14 @@ const (
 )
 
 // successStreakShowsRecovery reports whether the current success streak is at least factor times the outage's mean gap between
-// failures.
+// failures. No streak is long enough while the rule has a dead endpoint, and a short one is enough once that is gone.
 func (r *probeStats) successStreakShowsRecovery(s *Outage, factor int) bool {
+	if r.hasDeadEndpoint {
+		return false
+	}
+	if r.hadDeadEndpoint && r.successStreak-r.streakRequestsInOutage >= r.recoveryStreak {
+		return true
+	}
 	return r.successStreak*s.Failed >= factor*s.Sent
 }
 
@@ -215,7 +223,7 @@ func (r *probeStats) processSuccess(s *probeRequest) *Outage {
 	outage := &r.outages[len(r.outages)-1]
 	outage.addRequest(s.sentAt, 0)
 	r.successStreak++
-	if r.successStreak == 1 || r.lastSuccessWasChance || r.failedProxyRule != 0 && s.proxyRuleEvent != r.failedProxyRule {
+	if r.successStreak == 1 || r.hasDeadEndpoint || r.failedProxyRule != 0 && s.proxyRuleEvent != r.failedProxyRule {
 		r.recoveredAt = s.sentAt
 		r.firstResponseAt = s.endedAt
 		outage.endCause, outage.endObservedAt = s.cause, s.endedAt
@@ -232,10 +240,11 @@ func (r *probeStats) processSuccess(s *probeRequest) *Outage {
 	if s.sentAt < r.recoveredAt {
 		r.streakRequestsInOutage = r.successStreak
 	}
-	r.lastSuccessWasChance = s.couldPickDeadEndpoint
+	r.hasDeadEndpoint = s.couldPickDeadEndpoint
+	r.hadDeadEndpoint = r.hasDeadEndpoint || r.hadDeadEndpoint && r.successStreak > 1
 	healthyFor := s.sentAt - r.recoveredAt
 	isLongEnough := r.successStreak >= r.recoveryStreak && healthyFor >= minRecoveryTime || healthyFor >= sufficientRecoveryTime
-	if !isLongEnough || r.lastSuccessWasChance || !r.successStreakShowsRecovery(outage, min(r.recoveryStreak, 10)) {
+	if !isLongEnough || !r.successStreakShowsRecovery(outage, min(r.recoveryStreak, 10)) {
 		return nil
 	}
 	outage.To = r.recoveredAt
@@ -297,7 +306,7 @@ func (r *probeStats) closeLastOutage(end time.Duration) []Outage {
 	outage := &r.outages[len(r.outages)-1]
 	hangs := len(r.pending) > 0 && end-r.pending[0].sentAt > r.slowThreshold
 	outage.To = r.recoveredAt
-	if r.successStreak == 0 || hangs || r.lastSuccessWasChance || !r.successStreakShowsRecovery(outage, finalStreakFactor) {
+	if r.successStreak == 0 || hangs || !r.successStreakShowsRecovery(outage, finalStreakFactor) {
 		outage.To, outage.Ongoing = end, true
 		outage.Sent += r.successStreak
 	} else {

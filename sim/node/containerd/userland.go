@@ -59,7 +59,7 @@ func (c *Container) runMain(argv []string) {
 			p.Exit(status, "")
 		})
 	})
-	c.shellProcess.IsCommand = true // the next process of this name, such as sh, may belong to any container
+	c.shellProcess.IsCommand = true // otherwise the next sh, in any container, would count as this one's restart
 	c.shellProcess.SetContainerRoot(containerRootDir+c.ID, c.Mounts)
 	c.shellProcess.Wait(c.scope, func(status hardware.ExitStatus) { r.recordExit(c, status.Code, "") })
 }

@@ -39,7 +39,7 @@ const kubeProxyHealthPort = 10256
 type httpRequest struct {
 	*programCall
 	url            *url.URL
-	addresses      []string              // the resolved addresses of the URL's host
+	addresses      []string              // the addresses of the URL's host; outside containers, only its name
 	connectTimeout time.Duration         // timeout for connecting; 0 means the default
 	timeout        time.Duration         // timeout for the whole request; 0 means none
 	insecure       bool                  // skip verification of the server's certificate
@@ -205,7 +205,7 @@ const (
 // send sends the request to the first address of the host that accepts a connection. It divides the time as curl does, also for wget.
 func (a *httpRequest) send(p *hardware.Process, proc *sim.Proc, request *api.Request) (answer any, err error) {
 	m := p.Machine()
-	addresses := m.Datacenter().ResolveDNS(m.LookupHostsFile(a.addresses[0])).Addresses // outside containers, it is still a name
+	addresses := m.Datacenter().ResolveDNS(m.LookupHostsFile(a.addresses[0])).Addresses
 	if len(addresses) == 0 {
 		addresses = a.addresses
 	}

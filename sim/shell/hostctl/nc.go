@@ -122,17 +122,17 @@ func probeTCP(c *programCall, address string, within time.Duration) error {
 }
 
 // Connect resolves HOST:PORT as a program in the call's environment does, and opens and closes a TCP connection to the first of its
-// addresses that accepts one. timeout applies to each address.
+// addresses that accepts one. The addresses share the timeout.
 func Connect(c *programCall, address string, timeout time.Duration) error {
-	return tryEachAddress(c, address, func(resolved string) error { return probeTCP(c, resolved, timeout) })
+	return tryEachAddress(c, address, timeout, func(resolved string, share time.Duration) error { return probeTCP(c, resolved, share) })
 }
 
 // Request is like Connect, but also sends a request and returns the response.
 func Request(c *programCall, address string, request any, timeout time.Duration) (response any, err error) {
-	err = tryEachAddress(c, address, func(resolved string) (err error) {
+	err = tryEachAddress(c, address, timeout, func(resolved string, share time.Duration) (err error) {
 		c.RunAsProcess("nc", func(p *hardware.Process, proc *sim.Proc) int {
-			transport := hardware.NewTransport(p, hardware.TransportConfig{DialTimeout: timeout})
-			response, err = transport.Do(proc, resolved, request, 2*timeout) // one timeout to connect, and one for the response
+			transport := hardware.NewTransport(p, hardware.TransportConfig{DialTimeout: share})
+			response, err = transport.Do(proc, resolved, request, share+timeout) // one timeout to connect, and one for the response
 			transport.Close()
 			return 0
 		})
@@ -141,8 +141,12 @@ func Request(c *programCall, address string, request any, timeout time.Duration)
 	return response, err
 }
 
-// tryEachAddress resolves HOST:PORT, and calls try with each IP:PORT until one succeeds. If none does, it returns the last error.
-func tryEachAddress(c *programCall, address string, try func(resolved string) error) error {
+// minTimeoutPerAddress is the delay between connection attempts that RFC 8305 recommends.
+const minTimeoutPerAddress = 250 * time.Millisecond
+
+// tryEachAddress resolves HOST:PORT, and calls try with each IP:PORT and its share of the timeout until one succeeds. If none does, it
+// returns the last error.
+func tryEachAddress(c *programCall, address string, timeout time.Duration, try func(resolved string, share time.Duration) error) error {
 	host, port, err := hardware.SplitAddress(address)
 	if err != nil {
 		return err
@@ -151,10 +155,11 @@ func tryEachAddress(c *programCall, address string, try func(resolved string) er
 	if err != nil {
 		return fmt.Errorf("lookup %s: %w", host, err)
 	}
-	// A container's health then does not change with the order of a DNS answer, as if it kept its connection.
+	// Sort the addresses, so that repeated checks reach the same pod, as a client with a lasting connection would.
 	slices.Sort(ips)
+	share := max(timeout/time.Duration(len(ips)), minTimeoutPerAddress)
 	for _, ip := range ips {
-		if err = try(ip + ":" + strconv.Itoa(port)); err == nil {
+		if err = try(ip+":"+strconv.Itoa(port), share); err == nil {
 			break
 		}
 	}
