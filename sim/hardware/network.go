@@ -1,6 +1,7 @@
 package hardware
 
 import (
+	"slices"
 	"time"
 
 	"ksim/sim"
@@ -294,9 +295,10 @@ func (d *Datacenter) resetConnsBetween(a, b *Machine) {
 	}
 }
 
-// HasFault reports whether the machine has a network, disk or clock fault.
+// HasFault reports whether the machine has any fault that can be injected. Its own firewall rules do not count.
 func (m *Machine) HasFault() bool {
-	if m.isolated || m.disk.full || m.disk.slowFsyncLatency > 0 || m.clock.skew != 0 {
+	hasLocalFault := slices.ContainsFunc(m.LocalFaults(), func(f Fault) bool { return f.Kind != FaultFirewall })
+	if hasLocalFault || m.isolated || m.clock.skew != 0 { // LocalFaults leaves out a skew of less than a second
 		return true
 	}
 	for link := range m.datacenter.net.faults { // any order: the loop only checks whether any link matches

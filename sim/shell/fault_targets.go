@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"ksim/sim/cluster/truth"
-	"ksim/sim/hardware"
 	"ksim/sim/raft"
 )
 
@@ -71,8 +70,7 @@ func forgetRecoveredVictims(cluster Cluster) {
 		if victim.Crashed {
 			return machine.Up() && !machine.Stopping()
 		}
-		isPaused := machine.LocalFaults().Has(hardware.FaultMachinePaused, hardware.FaultProcessPaused)
-		return !machine.HasFault() && !isPaused && !raft.HasCorruptDatabase(machine)
+		return !machine.HasFault() && !raft.HasCorruptDatabase(machine)
 	}
 	victims := cluster.Faults().FaultedMachinesByTarget()
 	for target, list := range victims { // any order: each target's victim list is filtered independently
