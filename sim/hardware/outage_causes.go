@@ -40,15 +40,45 @@ func (l *outage) end(k *sim.Kernel, machines ...string) {
 // programExit is the outage between the exit of a program and its next start.
 type programExit struct {
 	outage
-	failed bool // the program exited with an error, and was not killed or stopped
+	// stoppedBy is the event that killed or stopped the program. It is kept while the program's next starts fail because of the same
+	// event, as after a bad change of its flags. It is 0 if the program has failed for another reason.
+	stoppedBy sim.EventID
+}
+
+// recordProgramExit begins the outage of the program whose process has exited. failed is true if it exited with an error by itself.
+func (p *Process) recordProgramExit(failed bool) {
+	cause := p.outageSinceExit.cause
+	exit := &programExit{outage: outage{cause, outageNotEnded}}
+	if previous := p.machine.lastExitByProgram[p.Name]; !failed {
+		exit.stoppedBy = cause
+	} else if previous != nil && isConsequenceOf(p.Kernel().Trace(), cause, previous.stoppedBy) {
+		exit.stoppedBy = previous.stoppedBy
+	}
+	p.machine.lastExitByProgram[p.Name] = exit
+}
+
+// isConsequenceOf reports whether an event is origin, or has it in its chain of causes.
+func isConsequenceOf(trace *sim.Trace, event, origin sim.EventID) bool {
+	for origin != 0 && event > origin {
+		cause := trace.Event(event).Cause
+		if cause >= event {
+			return false
+		}
+		event = cause
+	}
+	return event == origin
 }
 
 // endByRestart ends the outage, unless it has ended already.
 func (e *programExit) endByRestart(k *sim.Kernel) {
-	if !e.failed {
-		e.end(k)
-	} else if e.until == outageNotEnded {
-		e.until = k.Now()
+	if e.until != outageNotEnded {
+		return
+	}
+	e.until = k.Now()
+	if e.stoppedBy != 0 {
+		k.Trace().RecordRecovery(e.stoppedBy, k.Cause())
+	}
+	if e.cause != e.stoppedBy {
 		k.Trace().RecordRestartAfterFailure(e.cause, k.Cause())
 	}
 }

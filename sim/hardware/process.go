@@ -210,7 +210,7 @@ func (p *Process) Exit(code int, why string) {
 	}
 	failed := code > 0 && code < 128 || code == 255
 	if !p.IsCommand && !p.isPeriodicCheck {
-		p.machine.lastExitByProgram[p.Name] = &programExit{outage{p.outageSinceExit.cause, outageNotEnded}, failed}
+		p.recordProgramExit(failed)
 	}
 	if failed {
 		p.appendLogEntry(&p.machine.exitErrorsByProgram, preformattedLogLine(why))

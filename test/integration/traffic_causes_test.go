@@ -154,3 +154,11 @@ func TestTheRestartOfAVictimIsNotTheRepair(t *testing.T) {
 	assert.Contains(t, recovery, "fault start")
 	assert.NotContains(t, recovery, "CrashLoopBackOff")
 }
+
+func TestTheEndOfACrashLoopIsTracedToTheFix(t *testing.T) {
+	const manifest = " /etc/kubernetes/manifests/kube-apiserver.yaml"
+	run := tracedRun(t, "duration: 7m\ncluster: {workers: 1}\ntraffic: [{name: reads, api: read}]",
+		"1m ssh cp-1 sed -i s/--etcd-servers/--broken/"+manifest, "4m ssh cp-1 sed -i s/--broken/--etcd-servers/"+manifest)
+	recovery, _, _ := strings.Cut(explanationOf(t, run, "traffic/reads"), "the earlier failure")
+	assert.Contains(t, recovery, "s/--broken/--etcd-servers/")
+}
