@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"strings"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/dustin/go-humanize"
@@ -17,16 +18,21 @@ const minMemory = 64 << 20
 
 // UsableMemory returns how many bytes this process may use, or 0 if that is unknown or the user has turned limits off. That is
 // nine tenths of the physical memory or of the cgroup's limit, or else the value of KSIM_MEMORY. In a child, it is at most the
-// child's limit. An error means that KSIM_MEMORY is invalid.
+// child's limit. A child with a CPU limit gets exactly its own limit: with less memory it would collect more garbage, and a
+// hand-in's grade could depend on the machine. An error means that KSIM_MEMORY is invalid.
 func UsableMemory() (int64, error) {
 	usable := machineMemory(memlimit.FromSystem, memlimit.FromCgroup) / 10 * 9
 	limits, limited := childLimits()
+	if limited && limits.CPUTime > 0 {
+		return limits.Memory, nil
+	}
 	if ShouldRunInProcess() && !limited {
 		usable = 0
 	}
 	if text := os.Getenv(memoryEnvVar); text != "" {
 		bytes, err := humanize.ParseBytes(text)
-		if err != nil || bytes < minMemory || bytes > math.MaxInt64 {
+		// ParseBytes drops commas, so it would read 1,5GiB as 15 GiB.
+		if err != nil || strings.Contains(text, ",") || bytes < minMemory || bytes > math.MaxInt64 {
 			return 0, fmt.Errorf("%s: %q, want a size of at least %dMiB, such as 4GiB", memoryEnvVar, text, minMemory>>20)
 		}
 		usable = int64(bytes)

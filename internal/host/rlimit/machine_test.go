@@ -25,6 +25,8 @@ func TestTheUserSetsTheMemoryButCannotRaiseThatOfAChild(t *testing.T) {
 		{"4GiB", "", 4 << 30},
 		{"4GiB", "1073741824 0+", 1 << 30},
 		{"100MiB", "1073741824 0", 100 << 20},
+		{"100MiB", "1073741824 30000000000", 1 << 30},
+		{"nonsense", "1073741824 30000000000", 1 << 30},
 		{"", "off", 0},
 	} {
 		t.Setenv(memoryEnvVar, c.memory)
@@ -36,4 +38,7 @@ func TestTheUserSetsTheMemoryButCannotRaiseThatOfAChild(t *testing.T) {
 	t.Setenv(memoryEnvVar, "4")
 	_, err := UsableMemory()
 	assert.EqualError(t, err, `KSIM_MEMORY: "4", want a size of at least 64MiB, such as 4GiB`)
+	t.Setenv(memoryEnvVar, "1,5GiB")
+	_, err = UsableMemory()
+	assert.Error(t, err)
 }

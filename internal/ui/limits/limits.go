@@ -32,7 +32,7 @@ const minChildMemory = 1 << 30
 // It then returns a cli.StatusError with the child's exit status, even if that is 0, so that the command does not run
 // again in this process. It returns nil if the command is to run here.
 func RunInLimitedProcess(s *cli.Streams, c *cobra.Command, args []string) error {
-	if s.Stdout == nil || c.Name() == "grade" { // grade limits its own workers, and reads files of a fixed size only
+	if s.Stdout == nil || c.Name() == "help" || c.Name() == "grade" { // grade limits its own workers, and reads files of a fixed size only
 		return nil
 	}
 	usable, err := rlimit.UsableMemory()
