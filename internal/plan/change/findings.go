@@ -29,6 +29,9 @@ func (c *checker) result(found []regression) *Result {
 		Automation:  c.report.Automation,
 		Assumed:     c.report.Assumed,
 	}
+	if c.report.HasUntriedPlacements {
+		r.Notes = append(r.Notes, whatif.UntriedPlacementsCaveat)
+	}
 	var waived []string
 	for _, f := range slices.Concat(c.notReadyFindings(), c.notReplaceableFindings(), c.caseFindings(found)) {
 		if slices.Contains(c.report.Ignored, f.Workload) {

@@ -14,6 +14,9 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
+// UntriedPlacementsCaveat is what reports say near their verdict if Baseline.HasUntriedPlacements is true.
+const UntriedPlacementsCaveat = "The scheduling rules may allow a worse placement; see the assumptions."
+
 // assumedOrderOfArrival is reported if scheduling rules tie new pods to those of another workload.
 const assumedOrderOfArrival = "pod affinity, anti-affinity, spread constraints or host ports tie some workloads to others, and ksim " +
 	"tries only some of the orders in which their pods can arrive, so an even worse placement may exist"

@@ -18,7 +18,7 @@ func verdictSentences(r *whatif.Report) []string {
 	} else {
 		sentences = slices.Concat(describeLosses(r), describeDrains(r), describeUnfinishedDrains(r))
 		if r.HasUntriedPlacements && r.Examined > 0 {
-			sentences = append(sentences, "The scheduling rules may allow a worse placement; see the assumptions.")
+			sentences = append(sentences, whatif.UntriedPlacementsCaveat)
 		}
 	}
 	if r.Examined == 0 {
