@@ -230,6 +230,27 @@ func helmSourceSuffix(o *manifest.Object) string {
 	return " (from " + o.HelmSource + ")"
 }
 
+// hasWorkload reports whether the dump or the manifests have a pod, or a controller of pods, with the given name.
+func (c *Copy) hasWorkload(namespace, name string) bool {
+	objects := c.Objects()
+	for _, resource := range []*api.Resource{api.Deployments, api.StatefulSets, api.DaemonSets, api.ReplicaSets,
+		api.ReplicationControllers, api.Jobs, api.Pods} {
+		isWanted := func(o ManifestObject) bool {
+			return o.Kind == resource.GVK.Kind && o.Namespace == namespace && o.Name == name
+		}
+		if slices.ContainsFunc(objects, isWanted) {
+			return true
+		}
+		if c.Dump == nil {
+			continue
+		}
+		if found, _ := c.Dump.Find(resource, namespace, name); found != nil {
+			return true
+		}
+	}
+	return false
+}
+
 // CopyOfDump returns a Copy without manifests.
 func CopyOfDump(d *dump.Dump) *Copy {
 	c := &Copy{Dump: d, release: d.Release(), plan: &manifest.Plan{}}

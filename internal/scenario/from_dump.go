@@ -47,7 +47,7 @@ func FromKubernetesObjects(files []Source, each func(int, func(int)), set ...Par
 	}
 	options := in.copyOptions()
 	options.ParallelFor = each
-	c, err := newCopy(inputs, options)
+	c, err := files[0].CopyCache.getOrCreate(files, inputs, options)
 	if errors.Is(err, errNoNodes) {
 		return nil, fmt.Errorf("%w, or --set nodes=3x2 to make up two nodes in each of three zones", err)
 	}
@@ -182,7 +182,7 @@ func (c *validator) buildCopy(in *ClusterSection, files []Source) (*Copy, error)
 		options.WithoutNodes = true
 		return NewCopy(files, options)
 	}
-	return newCopy(inputs, options)
+	return c.sourceFile.CopyCache.getOrCreate(files, inputs, options)
 }
 
 // DumpAndSnapshotPaths returns the paths of the dump and snapshot files from which the cluster is copied.

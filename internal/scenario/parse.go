@@ -26,6 +26,8 @@ type Source struct {
 	// Copy holds the contents of the cluster.dump files, if they have already been parsed. One without nodes is applied to
 	// the scenario's own machines.
 	Copy *Copy
+	// CopyCache, if set, shares the parsed dump with the other scenarios that are parsed with the same cache.
+	CopyCache CopyCache
 	// HiddenFromLearner is true for a learner's copy of a drill, whose contents must not be revealed.
 	HiddenFromLearner bool
 	// SimulationSeed, if set, seeds the simulation in place of the run's seed. It is set in a drill that was sealed for one student,
@@ -314,8 +316,8 @@ func (c *validator) warnAt(n *source.Node, format string, args ...any) {
 		Message: fmt.Sprintf(format, args...)})
 }
 
-// lookupWorkload reports whether a manifest, a step or a file on a machine may create the named workload. If not, hint
-// suggests a similar name.
+// lookupWorkload reports whether a dump, a manifest, a step or a file on a machine may create the named workload. If not,
+// hint suggests a similar name.
 func (c *validator) lookupWorkload(name string) (hint string, known bool) {
 	namespace, plain, found := strings.Cut(name, "/")
 	if !found {
@@ -333,6 +335,9 @@ func (c *validator) lookupWorkload(name string) (hint string, known bool) {
 			return "", true
 		}
 		near = append(near, strings.TrimPrefix(o.Namespace+"/"+o.Name, "default/"))
+	}
+	if c.Copy != nil && c.Copy.hasWorkload(namespace, plain) {
+		return "", true
 	}
 	if namespace == "kube-system" { // the cluster's own workloads are not in the manifests
 		return "", true

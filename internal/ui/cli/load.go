@@ -117,6 +117,10 @@ func (r *LoadOptions) read(word string) (ScenarioInput, error) {
 	if r.PinFiles {
 		pinned = load.PinFiles(&from)
 	}
+	from.CopyCache = r.CopyCache
+	if from.CopyCache == nil {
+		from.CopyCache = load.NewCopyCache()
+	}
 	from.Prevalidated = r.SkipValidation && slices.Contains(scenario.Builtins(), moment.ScenarioName)
 	return ScenarioInput{Word: word, Moment: moment, sources: []scenario.Source{from}, pinned: pinned,
 		holdsKubernetesObjects: scenario.IsManifest(from.Data)}, nil
@@ -315,6 +319,8 @@ type LoadOptions struct {
 	SkipValidation bool `text:"-"`
 	// PinFiles keeps the files that a scenario refers to in memory, so that an edit during the command changes none of its runs.
 	PinFiles bool `text:"-"`
+	// CopyCache shares parsed dumps between several loads. If it is nil, only the seeds of each scenario share them.
+	CopyCache scenario.CopyCache `text:"-"`
 }
 
 // Load reads and parses all scenarios, so that mistakes are reported before anything runs. If an argument is a link that

@@ -12,6 +12,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"ksim/internal/live/session"
+	"ksim/internal/load"
 	"ksim/internal/report/layout"
 	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
@@ -119,8 +120,9 @@ func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
 	work := cli.NewExecutor(s)
 	var inputs []cli.ScenarioInput
 	var runs []string // the command that reproduces each run
+	copies := load.NewCopyCache()
 	for _, set := range all {
-		one := cli.LoadOptions{Set: set, Seed: o.Seed, PinFiles: o.Batch.InUse()}
+		one := cli.LoadOptions{Set: set, Seed: o.Seed, PinFiles: o.Batch.InUse(), CopyCache: copies}
 		loaded, err := one.LoadIgnoringTime(s, words...)
 		if err != nil {
 			return err

@@ -1,0 +1,32 @@
+package scenario
+
+import (
+	"crypto/sha256"
+	"fmt"
+
+	"ksim/internal/scenario/manifest"
+)
+
+// CopyCache lets scenarios that are parsed from the same dump share one Copy, which takes about ten times the memory of its files.
+// A study parses its scenario again for each setting and, with "vary", for each seed.
+//
+// It returns the Copy that it has stored under key, or else calls create and stores the result. Runs may call it in parallel.
+type CopyCache func(key string, create func() (*Copy, error)) (*Copy, error)
+
+// getOrCreate is like newCopy, but returns the same Copy for the same files and options, unless cache is nil. inputs must have been
+// read from files.
+func (cache CopyCache) getOrCreate(files []Source, inputs []*manifest.Input, o CopyOptions) (*Copy, error) {
+	if cache == nil {
+		return newCopy(inputs, o)
+	}
+	return cache(copyKey(files, o), func() (*Copy, error) { return newCopy(inputs, o) })
+}
+
+// copyKey returns a text that differs if anything differs on which a Copy depends.
+func copyKey(files []Source, o CopyOptions) string {
+	key := fmt.Sprintf("%q %t %q %s", o.Nodes, o.WithoutNodes, o.Release, o.maxCreationTime)
+	for _, f := range files {
+		key += fmt.Sprintf(" %q %x", f.Name, sha256.Sum256(f.Data))
+	}
+	return key
+}
