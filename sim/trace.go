@@ -201,6 +201,21 @@ func (t *Trace) findWriteRange(revision, gap int64) *etcdWriteRange {
 	return nil
 }
 
+// IsCausedBy reports whether the event id is origin, or has origin in its chain of causes. It returns false if origin is 0.
+func (t *Trace) IsCausedBy(id, origin EventID) bool {
+	if origin == 0 {
+		return false
+	}
+	for id > origin {
+		cause := t.Event(id).Cause
+		if cause >= id {
+			return false
+		}
+		id = cause
+	}
+	return id == origin
+}
+
 // outageKey identifies an outage by the event that caused it. machine is "" for the whole outage, or names the part of it that affects
 // one machine.
 type outageKey struct {

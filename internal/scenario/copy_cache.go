@@ -22,7 +22,7 @@ func (cache CopyCache) getOrCreate(files []Source, inputs []*manifest.Input, o C
 	return cache(copyKey(files, o), func() (*Copy, error) { return newCopy(inputs, o) })
 }
 
-// copyKey returns a text that differs if anything differs on which a Copy depends.
+// copyKey returns the cache key of a Copy: its options, and the name and hash of each file.
 func copyKey(files []Source, o CopyOptions) string {
 	key := fmt.Sprintf("%q %t %q %s", o.Nodes, o.WithoutNodes, o.Release, o.maxCreationTime)
 	for _, f := range files {

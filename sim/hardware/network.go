@@ -295,7 +295,7 @@ func (d *Datacenter) resetConnsBetween(a, b *Machine) {
 	}
 }
 
-// HasFault reports whether the machine has any fault that can be injected. Its own firewall rules do not count.
+// HasFault reports whether the machine has a faulty link or one of the LocalFaults, other than its own firewall rules.
 func (m *Machine) HasFault() bool {
 	hasLocalFault := slices.ContainsFunc(m.LocalFaults(), func(f Fault) bool { return f.Kind != FaultFirewall })
 	if hasLocalFault || m.isolated || m.clock.skew != 0 { // LocalFaults leaves out a skew of less than a second

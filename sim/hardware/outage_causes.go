@@ -49,24 +49,13 @@ type programExit struct {
 func (p *Process) recordProgramExit(failed bool) {
 	cause := p.outageSinceExit.cause
 	exit := &programExit{outage: outage{cause, outageNotEnded}}
-	if previous := p.machine.lastExitByProgram[p.Name]; !failed {
+	previous := p.machine.lastExitByProgram[p.Name]
+	if !failed {
 		exit.stoppedBy = cause
-	} else if previous != nil && isConsequenceOf(p.Kernel().Trace(), cause, previous.stoppedBy) {
+	} else if previous != nil && p.Kernel().Trace().IsCausedBy(cause, previous.stoppedBy) {
 		exit.stoppedBy = previous.stoppedBy
 	}
 	p.machine.lastExitByProgram[p.Name] = exit
-}
-
-// isConsequenceOf reports whether an event is origin, or has it in its chain of causes.
-func isConsequenceOf(trace *sim.Trace, event, origin sim.EventID) bool {
-	for origin != 0 && event > origin {
-		cause := trace.Event(event).Cause
-		if cause >= event {
-			return false
-		}
-		event = cause
-	}
-	return event == origin
 }
 
 // endByRestart ends the outage, unless it has ended already.

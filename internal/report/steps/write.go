@@ -63,7 +63,11 @@ func isWriteVerb(verb string) bool {
 // only begins with a query.
 func (n *narrator) decidingRequest(d *draft, program string, kind film.MessageKind) hop {
 	requests := n.sentBetween(d.at, n.endOf(d.step), ofKind(kind), func(m *film.Message) bool {
-		return m.Path[0].Name() == program && n.isCausedBy(sim.EventID(m.Cause), d.step.Event)
+		if m.Path[0].Name() != program {
+			return false
+		}
+		// A step without a trace event is matched to its requests only by time.
+		return d.step.Event == 0 || n.run.FullTrace.IsCausedBy(sim.EventID(m.Cause), d.step.Event)
 	})
 	writes := n.where(requests, func(m *film.Message) bool { return isWriteVerb(m.Verb) })
 	if len(writes) > 0 {
@@ -73,14 +77,6 @@ func (n *narrator) decidingRequest(d *draft, program string, kind film.MessageKi
 		return lastOf(requests)
 	}
 	return nil
-}
-
-// isCausedBy reports whether the chain of causes of an event includes another event.
-func (n *narrator) isCausedBy(id, cause sim.EventID) bool {
-	for id > cause {
-		id = min(n.event(id).Cause, id-1)
-	}
-	return id == cause
 }
 
 // controlledKinds are the kinds of objects whose changes the controller manager acts on.

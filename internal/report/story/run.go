@@ -105,7 +105,7 @@ type RunRecord struct {
 	etcdRestores       []etcdRestore
 }
 
-// HasResult reports whether the record has more than a name and an Interruption.
+// HasResult reports whether the run has a result. It is false for the placeholder of a run that was stopped before it had one.
 func (r *RunRecord) HasResult() bool { return r.Result != nil }
 
 // WallClockAt returns the simulated wall-clock time at offset t from the scenario's start.

@@ -327,12 +327,7 @@ func (p *trafficProbe) recordServiceOutcome(s *probeRequest, resp any, err error
 	}
 	p.lastFailedRoute = s.route
 	p.blameOutdatedRule(s)
-	if k := p.run.Kernel; !s.hasStaleRule && s.route.NATVerdict == hardware.VerdictPassed && k.Cause() == s.proxyRuleEvent {
-		// There was no rule yet, after the machine's boot or a change of the Service, whichever was later.
-		if s.serviceChange != 0 && k.Trace().TimeOf(s.serviceChange) > p.process.Started() {
-			k.SetCause(s.serviceChange)
-		}
-	}
+	p.blameServiceChange(s)
 	p.recordOutcome(s, s.clientError+p.explainMissingDestination(s.route, err))
 }
 

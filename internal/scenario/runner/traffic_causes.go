@@ -42,6 +42,19 @@ func (p *trafficProbe) blameOutdatedRule(s *probeRequest) {
 	}
 }
 
+// blameServiceChange makes the Service's last change the trace cause of a request that found no rule and has no other cause. It does
+// nothing if the probe's machine has booted since that change, because the boot has cleared the rules.
+func (p *trafficProbe) blameServiceChange(s *probeRequest) {
+	k := p.run.Kernel
+	hasOtherCause := s.hasStaleRule || k.Cause() != s.proxyRuleEvent
+	if hasOtherCause || s.route.NATVerdict != hardware.VerdictPassed {
+		return
+	}
+	if s.serviceChange != 0 && k.Trace().TimeOf(s.serviceChange) > p.process.Started() {
+		k.SetCause(s.serviceChange)
+	}
+}
+
 // proxyBlockedCause returns the trace event that has kept kube-proxy from updating a request's rule since the given time, or 0.
 func (p *trafficProbe) proxyBlockedCause(s *probeRequest, since sim.Time) sim.EventID {
 	machine := p.process.Machine()
@@ -52,8 +65,9 @@ func (p *trafficProbe) proxyBlockedCause(s *probeRequest, since sim.Time) sim.Ev
 	if before := p.lastMisdirected; cause == 0 && before != nil && before.proxyRuleEvent == s.proxyRuleEvent {
 		return before.cause // After a repair, the rule stays stale until kube-proxy has reconnected.
 	}
-	// A watch does not report how restored data differs from what its client knows.
-	if replaced := p.run.actualClusterState.EtcdReplacementCause(); cause == 0 && replaced != 0 && p.run.Kernel.Trace().TimeOf(replaced) > since {
+	// A restore of etcd sends no watch events, so kube-proxy keeps its old rules until it relists.
+	replaced := p.run.actualClusterState.EtcdReplacementCause()
+	if cause == 0 && replaced != 0 && p.run.Kernel.Trace().TimeOf(replaced) > since {
 		return replaced
 	}
 	return cause

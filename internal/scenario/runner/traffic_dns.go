@@ -20,7 +20,7 @@ func (p *trafficProbe) resolveService() {
 	old, oldAddress := p.service, p.address
 	p.service = p.publishedService()
 	p.updateAddress()
-	if p.service == old || p.service != nil && old != nil && p.service.ResourceVersion == old.ResourceVersion && p.service.UID == old.UID {
+	if isSameServiceVersion(p.service, old) {
 		return
 	}
 	previousChange := p.serviceChange
@@ -38,6 +38,14 @@ func (p *trafficProbe) resolveService() {
 		p.reportUnmodeled("resolves "+p.target.String()+" from etcd's replaced data at once",
 			"a real CoreDNS may keep the old address until it restarts, and requests to that can still succeed")
 	}
+}
+
+// isSameServiceVersion reports whether a and b are the same version of one Service, or both nil.
+func isSameServiceVersion(a, b *corev1.Service) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return a.UID == b.UID && a.ResourceVersion == b.ResourceVersion
 }
 
 // publishedService returns the probe's Service as the cluster's DNS knows it, or nil if there is none.

@@ -61,7 +61,7 @@ type probeStats struct {
 	streakRequestsInOutage int           // number of requests in the streak that count as part of the outage
 	// the Service rule that routed the last failed request; 0 once requests use another rule
 	failedProxyRule sim.EventID
-	hasDeadEndpoint bool // couldPickDeadEndpoint of the latest successful request
+	hasDeadEndpoint bool // the rule still had a dead endpoint when the latest successful request was sent
 	hadDeadEndpoint bool // hasDeadEndpoint has been true during the current success streak
 }
 
@@ -199,6 +199,7 @@ func (r *probeStats) processRequest(s *probeRequest) *Outage {
 	outage.Failed++
 	outage.lastFailureCause = s.cause
 	r.successStreak, r.failedProxyRule = 0, s.proxyRuleEvent
+	r.hadDeadEndpoint = false
 	outage.addFailure(s)
 	outage.addRequest(s.sentAt, 1)
 	outage.PerSecond[len(outage.PerSecond)-1].Cause = s.cause
@@ -241,7 +242,9 @@ func (r *probeStats) processSuccess(s *probeRequest) *Outage {
 		r.streakRequestsInOutage = r.successStreak
 	}
 	r.hasDeadEndpoint = s.couldPickDeadEndpoint
-	r.hadDeadEndpoint = r.hasDeadEndpoint || r.hadDeadEndpoint && r.successStreak > 1
+	if r.hasDeadEndpoint {
+		r.hadDeadEndpoint = true
+	}
 	healthyFor := s.sentAt - r.recoveredAt
 	isLongEnough := r.successStreak >= r.recoveryStreak && healthyFor >= minRecoveryTime || healthyFor >= sufficientRecoveryTime
 	if !isLongEnough || !r.successStreakShowsRecovery(outage, min(r.recoveryStreak, 10)) {

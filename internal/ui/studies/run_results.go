@@ -125,11 +125,15 @@ func (r *scenarioRuns) needsTrace(run *story.RunRecord, i int) bool {
 	if o.Runs == 1 || run.Result.SetupError != nil {
 		return true
 	}
-	return o.HTML.Path != "" && (i%o.Runs == 0 || !run.Passed && r.isFirstFailureSoFar(i))
+	if o.HTML.Path == "" {
+		return false
+	}
+	isFirstSeed := i%o.Runs == 0
+	return isFirstSeed || !run.Passed && r.recordFailure(i)
 }
 
-// isFirstFailureSoFar records that the run with index i has failed, and reports whether no earlier run of its series is known to have.
-func (r *scenarioRuns) isFirstFailureSoFar(i int) bool {
+// recordFailure records that the run with index i has failed, and reports whether it has the lowest failing seed of its series so far.
+func (r *scenarioRuns) recordFailure(i int) (isFirst bool) {
 	r.failuresMu.Lock()
 	defer r.failuresMu.Unlock()
 	series := i / r.options.Runs
