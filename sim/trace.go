@@ -201,6 +201,14 @@ func (t *Trace) findWriteRange(revision, gap int64) *etcdWriteRange {
 	return nil
 }
 
+// OriginOf returns the nearest fault or user action in the chain of causes that begins with the event id, or 0 if there is none.
+func (t *Trace) OriginOf(id EventID) EventID {
+	for id != 0 && t.history.level(id) != LevelFault {
+		id = min(t.Event(id).Cause, id-1) // A cause must precede its effect; this guards against cycles.
+	}
+	return id
+}
+
 // IsCausedBy reports whether the event id is origin, or has origin in its chain of causes. It returns false if origin is 0.
 func (t *Trace) IsCausedBy(id, origin EventID) bool {
 	if origin == 0 {

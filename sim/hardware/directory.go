@@ -156,6 +156,7 @@ func (d *Disk) CopyDir(source *Disk, from, to string) error {
 func (d *Disk) SetExecutable(path string, executable bool) {
 	if f := d.followedFile(path); f != nil {
 		f.executable = executable
+		d.recordChangeCause(d.Resolve(path))
 	}
 }
 

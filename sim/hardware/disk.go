@@ -78,6 +78,7 @@ type Disk struct {
 	watches             []*diskWatch
 	changeObserver      func(path string)
 	changeCauses        map[string]sim.EventID // by path; see ChangeCause
+	startingProcess     *Process               // the process whose main function is running, if any
 	pendingSyncFreeList *pendingSync
 	journal             journal
 }
@@ -216,6 +217,9 @@ func (d *Disk) WriteSync(path string, content FileContent) error {
 
 // Read returns a file's content, or ErrNotExist.
 func (d *Disk) Read(path string) (FileContent, error) {
+	if d.startingProcess != nil {
+		d.startingProcess.RecordInputFile(path)
+	}
 	if f := d.followedFile(path); f != nil {
 		return f.currentContent(), nil
 	}
@@ -430,8 +434,8 @@ func (d *Disk) Watch(dir string, s *sim.Scope, fn func(path string)) (cancel fun
 // machine is on. Unlike Watch it is for observers, and must not change the simulation.
 func (d *Disk) ObserveChanges(fn func(path string)) { d.changeObserver = fn }
 
-// ChangeCause returns the trace event that caused the last write or removal of a file. For a directory, it is the last creation or removal
-// of the directory, or change of anything in it. The first call for a path starts tracking it, and returns 0.
+// ChangeCause returns the trace event that caused the last write, removal or chmod of a file. For a directory, it is the last creation or
+// removal of the directory, or change of anything in it. The first call for a path starts tracking it, and returns 0.
 func (d *Disk) ChangeCause(path string) sim.EventID {
 	if d.changeCauses == nil {
 		d.changeCauses = map[string]sim.EventID{}

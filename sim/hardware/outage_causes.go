@@ -40,35 +40,54 @@ func (l *outage) end(k *sim.Kernel, machines ...string) {
 // programExit is the outage between the exit of a program and its next start.
 type programExit struct {
 	outage
-	// stoppedBy is the event that killed or stopped the program. It is kept while the program's next starts fail because of the same
-	// event, as after a bad change of its flags. It is 0 if the program has failed for another reason.
+	// stoppedBy is the event that killed or stopped the program. It is kept while the program's next starts fail (see
+	// failureContinues), as after a bad change of its flags. It is 0 if the program has failed for another reason.
 	stoppedBy sim.EventID
+
+	startCause sim.EventID            // what had started the process
+	inputFiles map[string]sim.EventID // those of the process if it has failed by itself, and otherwise nil
 }
 
 // recordProgramExit begins the outage of the program whose process has exited. failed is true if it exited with an error by itself.
 func (p *Process) recordProgramExit(failed bool) {
 	cause := p.outageSinceExit.cause
-	exit := &programExit{outage: outage{cause, outageNotEnded}}
+	exit := &programExit{outage: outage{cause, outageNotEnded}, startCause: p.startCause}
+	if failed {
+		exit.inputFiles = p.inputFiles
+	}
 	previous := p.machine.lastExitByProgram[p.Name]
 	if !failed {
 		exit.stoppedBy = cause
-	} else if previous != nil && p.Kernel().Trace().IsCausedBy(cause, previous.stoppedBy) {
+	} else if previous != nil && p.failureContinues(previous) {
 		exit.stoppedBy = previous.stoppedBy
 	}
 	p.machine.lastExitByProgram[p.Name] = exit
 }
 
-// endByRestart ends the outage, unless it has ended already.
-func (e *programExit) endByRestart(k *sim.Kernel) {
+// failureContinues reports whether the failure of the process belongs to the program's previous outage: either the process has failed
+// at its start, or both go back to the same fault or command.
+func (p *Process) failureContinues(previous *programExit) bool {
+	if p.Kernel().Now().Sub(p.started) <= processStartupDelay {
+		return true
+	}
+	trace := p.Kernel().Trace()
+	return trace.IsCausedBy(p.outageSinceExit.cause, cmp.Or(trace.OriginOf(previous.stoppedBy), previous.stoppedBy))
+}
+
+// endByRestart ends the outage with the start of the program's next process, unless it has ended already.
+func (e *programExit) endByRestart(next *Process) {
 	if e.until != outageNotEnded {
 		return
 	}
+	k := next.Kernel()
 	e.until = k.Now()
+	next.changedInputEvent = next.emitChangedInput(e)
+	repair := cmp.Or(next.changedInputEvent, next.startCause)
 	if e.stoppedBy != 0 {
-		k.Trace().RecordRecovery(e.stoppedBy, k.Cause())
+		k.Trace().RecordRecovery(e.stoppedBy, repair)
 	}
 	if e.cause != e.stoppedBy {
-		k.Trace().RecordRestartAfterFailure(e.cause, k.Cause())
+		k.Trace().RecordRestartAfterFailure(e.cause, repair)
 	}
 }
 

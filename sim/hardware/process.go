@@ -49,6 +49,8 @@ type Process struct {
 	pauseOutage, outageSinceExit, lastServingFailure outage
 	outageCauseCallbacks                             []func(since sim.Time) sim.EventID
 	findingBlockedCause                              bool
+	inputFiles                                       map[string]sim.EventID // the Disk.ChangeCause of each file at the time when the process read it
+	changedInputEvent                                sim.EventID            // see emitChangedInput
 }
 
 type exitWaiter struct {
@@ -73,6 +75,9 @@ const (
 	SIGSTOP
 	SIGCONT
 )
+
+// highestSignal is SIGRTMAX on Linux. A process that a signal ends has the exit code 128 plus the number of the signal.
+const highestSignal = 64
 
 // processStartupDelay is the time from fork until main starts. It is an estimate, not a measurement.
 const processStartupDelay = time.Millisecond
@@ -113,15 +118,12 @@ func (m *Machine) startProcess(p *Process, list *[]*Process, main func(*Process)
 	}
 	*list = append(*list, p)
 	if ended := m.lastExitByProgram[name]; ended != nil {
-		ended.endByRestart(m.datacenter.kernel)
+		ended.endByRestart(p)
 	}
 	if !p.isPeriodicCheck {
 		m.notifyChanged()
 	}
-	p.scope.After(processStartupDelay, "main", func() {
-		p.mainHasRun = true
-		main(p)
-	})
+	p.scope.After(processStartupDelay, "main", func() { p.runMain(main) })
 	return p
 }
 
@@ -203,16 +205,19 @@ func (p *Process) Exit(code int, why string) {
 	if p.stopped {
 		p.machine.datacenter.powerAndPauseCount++
 	}
+	failed := code > 0 && code < 128 || code > 128+highestSignal
+	if failed && p.changedInputEvent != 0 && p.Kernel().Cause() == p.changedInputEvent {
+		p.Kernel().SetCause(p.startCause) // The change has not helped, but neither has it caused the failure.
+	}
 	p.recordBlockedAtExit()
 	p.outageSinceExit.begin(p.Kernel())
 	if p.machine.lastExitByProgram == nil {
 		p.machine.lastExitByProgram = map[string]*programExit{}
 	}
-	failed := code > 0 && code < 128 || code == 255
 	if !p.IsCommand && !p.isPeriodicCheck {
 		p.recordProgramExit(failed)
 	}
-	if failed {
+	if failed && (code < 128 || code == 255) { // The other codes are systemd's, for a program that it could not execute.
 		p.appendLogEntry(&p.machine.exitErrorsByProgram, preformattedLogLine(why))
 	}
 	p.scope.Kill(why)
@@ -229,6 +234,7 @@ func (p *Process) cleanUp(status ExitStatus) {
 	p.onInterfaceChange = nil
 	p.environment = nil
 	p.outageCauseCallbacks = nil
+	p.inputFiles = nil
 	p.sockets.abandonConns()
 	if o := p.machine.datacenter.net.observer; o != nil {
 		o.ProcessExited(p)
@@ -348,7 +354,9 @@ func (p *Process) InContainer() bool { return p.containerRootDir != "" }
 // ReadFile reads the file at a path as the process sees it. Errors are formatted like those of os.ReadFile and wrap
 // ErrNotExist.
 func (p *Process) ReadFile(path string) ([]byte, error) {
-	text, err := p.machine.disk.ReadFile(p.HostPath(path))
+	hostPath := p.HostPath(path)
+	p.RecordInputFile(hostPath)
+	text, err := p.machine.disk.ReadFile(hostPath)
 	if err != nil {
 		return nil, &fs.PathError{Op: "open", Path: path, Err: err}
 	}

@@ -189,5 +189,26 @@ func (s *Server) emitQuorumRegained() {
 	}
 	s.quorumLost = false
 	s.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "QuorumRegained", Object: "etcdmember/" + s.config.Name,
-		Message: s.config.Name + " has a leader again", Cause: s.kernel.Trace().RecoveryEventOn(s.process.Machine().Name, s.leaderLostEvent)})
+		Message: s.config.Name + " has a leader again", Cause: s.quorumRecoveryCause()})
+}
+
+// quorumRecoveryCause returns the trace event that brought the quorum back, or 0 if unknown. That is the repair of the member that
+// reconnected last, which need not be the member whose failure broke the quorum.
+func (s *Server) quorumRecoveryCause() sim.EventID {
+	if s.leaderLostEvent == 0 {
+		return 0
+	}
+	trace, machine := s.kernel.Trace(), s.process.Machine().Name
+	lostAt := trace.TimeOf(s.leaderLostEvent)
+	repair := trace.RecoveryEventOn(machine, s.leaderLostEvent)
+	reconnectedAt := lostAt
+	for _, x := range s.peers.peers {
+		if x.activeSince <= reconnectedAt {
+			continue
+		}
+		if id := trace.RecoveryEventOn(machine, s.peerSilenceCause(x.id, lostAt)); id != 0 {
+			repair, reconnectedAt = id, x.activeSince
+		}
+	}
+	return repair
 }

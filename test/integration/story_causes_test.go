@@ -243,3 +243,39 @@ func TestAStatusUpdateCountsAsTheLastHeartbeatIfTheLeaseIsOlder(t *testing.T) {
 	run := tracedRun(t, "duration: 5m\ncluster: {topology: single, workers: 2}", "10s fault crash worker-1", "3m "+heartbeat)
 	assert.Regexp(t, `3:00\.\d .* status of node/worker-1 updated`, explanationOf(t, run, "node/worker-1"))
 }
+
+// recoveryOf returns the part of an object's explanation that is about its recovery.
+func recoveryOf(t *testing.T, run *story.RunRecord, object string) string {
+	t.Helper()
+	recovery, _, _ := strings.Cut(explanationOf(t, run, object), "the earlier failure")
+	return recovery
+}
+
+func TestWhyTracesARecoveryToTheFileThatWasPutBack(t *testing.T) {
+	for _, c := range []struct{ machine, file, restart, object string }{
+		{"cp-1", "/etc/kubernetes/pki/apiserver.crt", "fault kill kube-apiserver@cp-1", "traffic/writes"},
+		{"cp-1", "/etc/kubernetes/pki/etcd/server.key", "fault kill etcd@cp-1", "traffic/writes"},
+		{"worker-1", "/var/lib/kubelet/config.yaml", "ssh worker-1 systemctl restart kubelet", "node/worker-1"},
+		{"worker-1", "/usr/bin/containerd", "fault kill containerd@worker-1", "node/worker-1"},
+		{"worker-1", "/etc/cni/net.d", "true", "node/worker-1"},
+	} {
+		t.Run(c.file, func(t *testing.T) {
+			fix := "ssh " + c.machine + " mv /root/aside " + c.file
+			run := tracedRun(t, "duration: 5m\ncluster: {topology: single, workers: 1}\ntraffic: [{name: writes, api: write, every: 1s}]",
+				"1s ssh "+c.machine+" mv "+c.file+" /root/aside", "5s "+c.restart, "70s "+fix, "71s ssh "+c.machine+" touch /root/unrelated",
+				"4m ! ssh "+c.machine+" journalctl -u kubelet | grep 'automatic restart'")
+			assert.Contains(t, recoveryOf(t, run, c.object), fix)
+		})
+	}
+}
+
+func TestWhyTracesAQuorumToTheMemberThatCameBack(t *testing.T) {
+	const manifest = " /etc/kubernetes/manifests/etcd.yaml"
+	const fix = "ssh cp-1 sed -i s/--worse-dir/--data-dir/" + manifest
+	run := tracedRun(t, "duration: 6m\ncluster: {controlPlanes: 3, workers: 1}\ntraffic: [{name: writes, api: write, every: 1s}]",
+		"1s ssh cp-1 sed -i s/--data-dir/--bad-dir/"+manifest, "2s ssh cp-2 sed -i s/--data-dir/--bad-dir/"+manifest,
+		"90s ssh cp-1 sed -i s/--bad-dir/--worse-dir/"+manifest, "3m "+fix)
+	assert.Contains(t, recoveryOf(t, run, "etcdmember/cp-3"), fix)
+	assert.Contains(t, recoveryOf(t, run, "traffic/writes"), fix)
+	assert.NotContains(t, explanationOf(t, run, "pod/etcd-cp-2"), "kube-apiserver")
+}

@@ -91,6 +91,9 @@ func (r *Runtime) NetworkError() (message string, cause sim.EventID) {
 func (r *Runtime) watchCNIConfig(daemon *hardware.Process) {
 	load := func(failure string) {
 		plugins, err := r.loadCNIConfig()
+		if r.network.err != nil && err == nil {
+			r.networkRepairedAt, r.networkRepairCause = r.kernel.Now(), r.kernel.Cause()
+		}
 		r.network = podNetwork{plugins, err, r.kernel.Cause()}
 		if err != nil {
 			daemon.Log(daemonLogLine(fmt.Sprintf(`level=error msg=%q error="cni config load failed: %v"`, failure, err)))

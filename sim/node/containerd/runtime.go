@@ -116,6 +116,8 @@ type Runtime struct {
 	network             podNetwork
 	stateChangedAt      sim.Time    // when the daemon last became ready or exited
 	exitCause           sim.EventID // the event that caused the daemon's last exit
+	networkRepairedAt   sim.Time    // when a valid CNI configuration last replaced a missing or invalid one
+	networkRepairCause  sim.EventID
 	pendingCRICalls     []*criCall
 	bootCount           int        // the number of the boot that the known containers belong to
 	bootScope           *sim.Scope // the boot scope whose termination signals a power loss
@@ -245,6 +247,19 @@ func (r *Runtime) UnavailableError() error {
 		return errCRIDisabled
 	}
 	return ErrUnavailable
+}
+
+// RecoveryCause returns the event that made the daemon responsive or its pod network ready again since the given time, or 0 if there
+// is none.
+func (r *Runtime) RecoveryCause(since sim.Time) sim.EventID {
+	if r.daemon == nil {
+		return 0
+	}
+	cause := r.daemon.RecoveryCause(since)
+	if r.networkRepairedAt >= since {
+		cause = max(cause, r.networkRepairCause)
+	}
+	return cause
 }
 
 // DownCause returns the event that made the daemon unresponsive.

@@ -200,6 +200,9 @@ func (kl *Kubelet) tryStartContainer(p *sim.Proc, w *podWorker, o *containerStar
 	if err := kl.checkCrashLoopBackoff(pod, spec, o.lastExited); err != nil {
 		return "CrashLoopBackOff", err
 	}
+	if o.lastExited != nil { // Nothing that happened before the exit, such as the start of a probe's timer, explains the restart.
+		p.SetCause(max(kl.kernel.Cause(), o.lastExited.ExitTraceEvent))
+	}
 	behavior, err := kl.runtime.ContainerBehavior(pod, spec)
 	if err != nil {
 		return "CreateContainerConfigError", err
@@ -341,6 +344,7 @@ func (kl *Kubelet) checkCrashLoopBackoff(pod *corev1.Pod, spec *corev1.Container
 	now := kl.kernel.Now()
 	if kl.restartBackoff.remaining(key, last.FinishedSimTime, now) > 0 {
 		wait := kl.restartBackoff.delay(key)
+		kl.kernel.SetCause(last.ExitTraceEvent) // not the probe or timer that happened to trigger this sync
 		trace := sim.Event{Level: sim.LevelDetail, Wait: wait, Details: sim.Details{How: "CrashLoop", Name: spec.Name},
 			Message: fmt.Sprintf("waits %s since the exit before it starts container %s again", wait, spec.Name)}
 		kl.kernel.SetCause(kl.recordContainerEvent(containerRef{pod, spec.Name}, corev1.EventTypeWarning, "BackOff",

@@ -115,7 +115,9 @@ func (n *nodeStatusUpdater) recordReadyChange(ready corev1.NodeCondition, after 
 	if ready.Status != corev1.ConditionTrue {
 		reason = "NodeNotReady"
 	} else {
-		event.Cause = cmp.Or(n.kubelet.process.RecoveryCause(n.kubelet.kernel.Now().Add(-max(after, 0))), seen)
+		since := n.kubelet.kernel.Now().Add(-max(after, 0))
+		lastRepair := max(n.kubelet.process.RecoveryCause(since), n.kubelet.runtime.RecoveryCause(since))
+		event.Cause = cmp.Or(lastRepair, seen)
 	}
 	n.kubelet.kernel.SetCause(n.kubelet.recordNodeEvent(corev1.EventTypeNormal, reason,
 		"Node "+n.kubelet.config.nodeName+" status is now: "+reason, event)) // this Event becomes the cause of the status write

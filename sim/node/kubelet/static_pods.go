@@ -314,10 +314,15 @@ func (f *fileSource) applyDefaults(pod *corev1.Pod, file string) {
 
 // reconcileMirrorPod ensures that a static pod has a mirror pod that matches it (tryReconcileMirrorPods).
 func (kl *Kubelet) reconcileMirrorPod(p *sim.Proc, pod, mirror *corev1.Pod) {
+	// The sync goes on after a failed request, so whatever made the request fail is not the cause of what follows.
+	causeOfSync := kl.kernel.Cause()
 	deleted := false
 	if mirror != nil && (mirror.DeletionTimestamp != nil || !isMirrorOf(mirror, pod)) {
 		_, err := kl.client.Do(p, deleteMirrorRequest(mirror))
 		deleted = err == nil
+		if !deleted {
+			p.SetCause(causeOfSync)
+		}
 	}
 	if mirror != nil && !deleted {
 		return
@@ -330,6 +335,7 @@ func (kl *Kubelet) reconcileMirrorPod(p *sim.Proc, pod, mirror *corev1.Pod) {
 	_, err := kl.client.Do(p, &api.Request{Verb: api.Create, Resource: api.Pods, Namespace: pod.Namespace, Name: pod.Name,
 		Object: newMirrorPod(pod, node)})
 	if err != nil {
+		p.SetCause(causeOfSync)
 		kl.logError("Failed creating a mirror pod", err, "pod", pod.Namespace+"/"+pod.Name)
 	}
 }

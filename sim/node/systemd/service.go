@@ -132,6 +132,10 @@ func (s *Manager) spawn(u *service, argv []string) *hardware.Process {
 			program(p, argv[1:])
 		}
 	})
+	p.RecordInputFile(file)
+	for _, name := range u.file.environmentFiles {
+		p.RecordInputFile(strings.TrimPrefix(name, "-"))
+	}
 	environment := u.environment
 	p.SetEnvironment(func() map[string]string { return environment })
 	u.spawned = append(slices.DeleteFunc(u.spawned, func(old *hardware.Process) bool { return !old.Alive() }), p)
