@@ -67,6 +67,7 @@ type Conn struct {
 	quiescedPinger   quiescedChecker      // the pinger to resume when the connection may fail; see QuiescePings
 	retransmission   *retransmitState     // nil unless sent data is unacknowledged
 	partitionStall   *partitionStall      // nil unless a partition is blocking the connection
+	lossQueue        []*queuedFrame       // sent frames, beginning with the oldest one that a lossy link has dropped
 	floatingIPState  *floatingIPConnState // nil unless the dialed address is a floating IP
 }
 
@@ -195,9 +196,9 @@ func (c *Conn) OnClose(fn func(error)) {
 }
 
 // WouldGoUnacknowledged reports whether sent data is, or would be, left unacknowledged because the network is cut in either
-// direction or the peer machine is off or frozen.
+// direction or loses every packet, or because the peer machine is off or frozen.
 func (c *Conn) WouldGoUnacknowledged() bool {
-	return c.partitionStall != nil || !c.peer.machine.isResponsive()
+	return c.partitionStall != nil || c.net.losesEveryPacket(c.machine, c.peer.machine) || !c.peer.machine.isResponsive()
 }
 
 // Send sends a message. Messages blocked by a partition are delivered when it heals. Sending on a closed connection
@@ -207,6 +208,9 @@ func (c *Conn) Send(msg any) { c.send(frame{payload: msg}) }
 // SendNoOpMessage simulates sending a message that has no effect on the receiver. Later messages cannot overtake it, but it
 // schedules no event and does not update LastReceivedAt. Only the observer sees msg.
 func (c *Conn) SendNoOpMessage(msg any) {
+	if len(c.lossQueue) > 0 || c.net.faultDropsPacket(c.machine, c.peer.machine) {
+		return
+	}
 	if !c.closed && !c.peer.closed && (c.net.cutLinkCount == 0 || !c.isStalledByPartition()) {
 		c.advancePeerArrivalTime()
 		if o := c.net.observer; o != nil && !c.peer.scope.Frozen() {
@@ -279,6 +283,15 @@ func (c *Conn) machineStayedUp() bool {
 
 // transmit sends a frame over the network.
 func (c *Conn) transmit(out frame) {
+	if len(c.lossQueue) > 0 || c.net.hasLossFault(c.machine, c.peer.machine) {
+		c.transmitOverLossyLink(out)
+		return
+	}
+	c.transmitWithoutLoss(out)
+}
+
+// transmitWithoutLoss sends a frame that no lossy link drops. A partition may still block it.
+func (c *Conn) transmitWithoutLoss(out frame) {
 	net, peer := c.net, c.peer
 	if net.cutLinkCount > 0 && c.isStalledByPartition() {
 		c.partitionStall.heldFrames = append(c.partitionStall.heldFrames, out)

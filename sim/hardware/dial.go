@@ -302,7 +302,15 @@ func (d *pendingDial) sendSYN() {
 	if from.firewall != nil && net.filter(from, to, d.syn()).by == from && d.isBlockedByFirewall() || net.isCut(from, to) {
 		return
 	}
-	net.datacenter.kernel.Root().After(net.randomMessageDelay(from, to), "SYN", d.onSYNArrival)
+	d.transmitSYN(from)
+}
+
+// transmitSYN sends the SYN from a machine to the current destination, unless a lossy link drops it.
+func (d *pendingDial) transmitSYN(from *Machine) {
+	net := &from.datacenter.net
+	if !net.faultDropsPacket(from, d.destinationMachine) {
+		net.datacenter.kernel.Root().After(net.randomMessageDelay(from, d.destinationMachine), "SYN", d.onSYNArrival)
+	}
 }
 
 // connectTimeout is how long Linux retransmits an unanswered SYN; see Dial.
@@ -345,7 +353,7 @@ func (d *pendingDial) onSYNArrival() {
 		d.failAfterARP()
 		return
 	}
-	if net.isCut(to, from) {
+	if net.isCut(to, from) || net.faultDropsPacket(to, from) {
 		return
 	}
 	if d.floatingIP != nil {
@@ -412,7 +420,7 @@ func (d *pendingDial) applyInboundRules() bool {
 		if err := d.setDestination(to); err != nil || d.destinationMachine == nil || net.isCut(from, d.destinationMachine) {
 			return true
 		}
-		net.datacenter.kernel.Root().After(net.randomMessageDelay(from, d.destinationMachine), "SYN", d.onSYNArrival)
+		d.transmitSYN(from)
 	}
 	return verdict != VerdictPassed
 }

@@ -307,7 +307,7 @@ func (c *Conn) resend() {
 		held := r.unacked
 		r.unackedSince, r.unacked = 0, nil
 		for _, out := range held {
-			c.transmit(out)
+			c.transmitWithoutLoss(out) // They are older than the frames in the loss queue.
 		}
 	case k.Now().Sub(r.unackedSince) >= tcpRetransmitLimit:
 		k.SetCause(a.moveCause)

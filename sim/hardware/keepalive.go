@@ -58,6 +58,9 @@ func (c *Conn) healthyPathRTT() (trip time.Duration, to *Conn, ok bool) {
 			!peer.scope.Alive() || !c.net.isLinkHealthy(end.machine, peer.machine) || end.filtered().blocked() {
 			return 0, nil, false
 		}
+		if len(end.lossQueue) > 0 || len(peer.lossQueue) > 0 {
+			return 0, nil, false
+		}
 		trip += 2 * end.latency
 		if peer.forwardTo == nil {
 			return trip, peer, true

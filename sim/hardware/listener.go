@@ -145,8 +145,9 @@ func (m *Machine) Sockets() []SocketInfo {
 			if c.isClient { // the socket does not know that its packets are translated
 				info.PeerIP, info.PeerPort = c.syn.dialedIP, c.syn.dialedPort
 			}
+			info.Unacknowledged = len(c.lossQueue)
 			if c.partitionStall != nil {
-				info.Unacknowledged = len(c.partitionStall.heldFrames)
+				info.Unacknowledged += len(c.partitionStall.heldFrames)
 			}
 			list = append(list, info)
 		}

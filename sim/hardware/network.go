@@ -123,7 +123,7 @@ func (n *network) isCrossZone(from, to *Machine) bool {
 	return n.config.InterZoneLatency > 0 && from.Zone != to.Zone
 }
 
-// randomMessageDelay returns a random delivery time for one message, including retransmissions.
+// randomMessageDelay returns a random delivery time for one message; see deliveryTime.
 func (n *network) randomMessageDelay(from, to *Machine) time.Duration {
 	if from == to {
 		return loopbackLatency
@@ -131,9 +131,11 @@ func (n *network) randomMessageDelay(from, to *Machine) time.Duration {
 	return n.deliveryTime(n.latency(from, to), from, to)
 }
 
-// deliveryTime adds the effects of jitter, faults and retransmissions to the base latency d of one message.
+// deliveryTime adds the effects of jitter, slow links and the network's configured packet loss to the base latency d of one message.
+// That loss never changes, so its retransmissions can be drawn in advance. For the loss that a fault adds, see transmitOverLossyLink.
 func (n *network) deliveryTime(d time.Duration, from, to *Machine) time.Duration {
-	d, loss := n.sampleLinkLatency(d, from, to)
+	d, _ = n.sampleLinkLatency(d, from, to)
+	loss := n.config.LossPerMillion
 	for rto := minRTO; loss > 0 && rto < time.Minute && n.random.Chance(loss); rto *= 2 {
 		d += rto
 	}
@@ -239,14 +241,18 @@ func (d *Datacenter) SlowLink(from, to *Machine, latency, jitter time.Duration) 
 	d.net.recordSlowdown(from, to, latency+jitter)
 }
 
-// recordSlowdown records that one direction of a link has an extra delay, with the current trace cause as the reason.
+// recordSlowdown records that one direction of a link has an extra delay, with the current trace cause as the reason. If
+// the link is no longer slow or lossy, it records that repair instead.
 func (n *network) recordSlowdown(from, to *Machine, delay time.Duration) {
-	n.slowOrLossyLinks[linkKey{from.index, to.index}] = true
-	w := n.linkHistories[linkKey{from.index, to.index}]
-	if w.slowPeriod.until != outageNotEnded || delay > w.slowPeriodDelay {
+	key := linkKey{from.index, to.index}
+	n.slowOrLossyLinks[key] = true
+	w := n.linkHistories[key]
+	if f := n.faults[key]; f.extraLatency == 0 && f.extraJitter == 0 && f.lossPerMillion == 0 {
+		w.slowPeriod.end(n.datacenter.kernel, from.Name, to.Name)
+	} else if w.slowPeriod.until != outageNotEnded || delay > w.slowPeriodDelay {
 		w.slowPeriod, w.slowPeriodDelay = outage{n.datacenter.kernel.Cause(), outageNotEnded}, delay
 	}
-	n.linkHistories[linkKey{from.index, to.index}] = w
+	n.linkHistories[key] = w
 }
 
 // SetLinkPacketLoss drops the given number of messages per million in one direction between two machines. TCP retransmits them

@@ -344,7 +344,7 @@ func (d *pendingDial) noResponseCause() sim.EventID {
 	b.considerOutage(d.destinationMachine.powerOutage)
 	b.considerOutage(d.destinationMachine.freezeOutage)
 	b.considerLinkOutages(d.process.machine, d.destinationMachine)
-	return cmp.Or(b.cause, d.dropCause)
+	return cmp.Or(b.cause, d.dropCause, d.process.machine.datacenter.net.slowLinkCause(d.process.machine, d.destinationMachine, d.began))
 }
 
 // connRefusedCause returns the trace event that explains why no process is listening on the given port.

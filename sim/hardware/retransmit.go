@@ -182,7 +182,7 @@ func (n *network) deliverStalledMessages() {
 			c.onPeerGone()
 		}
 		for _, h := range held {
-			c.transmit(h)
+			c.transmitWithoutLoss(h) // They are older than the frames in the loss queue.
 		}
 	}
 }

@@ -37,6 +37,7 @@ func TestSenderTimesOutAfterFifteenRetransmissions(t *testing.T) {
 		"off":          func(_ *Datacenter, b *Machine) { b.PowerOff() },
 		"frozen":       func(_ *Datacenter, b *Machine) { b.Freeze() },
 		"cut off":      func(d *Datacenter, b *Machine) { d.Isolate(b) },
+		"total loss":   func(d *Datacenter, b *Machine) { d.SetLinkPacketLoss(d.Machine("a"), b, 1_000_000) },
 		"cannot reply": func(d *Datacenter, b *Machine) { d.CutLink(b, d.Machine("a"), false) },
 	} {
 		for _, sends := range []bool{true, false} {
@@ -130,4 +131,31 @@ func TestDialWithoutTimeoutEndsAfterLastSYN(t *testing.T) {
 	})
 	runUntil(t, k, time.Hour)
 	require.Equal(t, "2:11.001 dial tcp 10.0.0.12:80: connect: connection timed out", end)
+}
+
+func TestLostMessagesArriveInOrderWithTheFirstRetransmissionAfterTheRepair(t *testing.T) {
+	r, c, end := connectToSink(t)
+	var received []any
+	c.peer.OnMessage(func(message any) { received = append(received, message) })
+	r.datacenter.SetLinkPacketLoss(r.datacenter.Machine("a"), r.datacenter.Machine("b"), 1_000_000)
+	c.Send(1)
+	runUntil(t, r.kernel, 14*time.Second)
+	c.Send(2)
+	runUntil(t, r.kernel, 16*time.Second)
+	r.datacenter.HealNetwork()
+	c.Send(3)
+	runUntil(t, r.kernel, 16100*time.Millisecond)
+	require.Empty(t, received)
+	runUntil(t, r.kernel, 16300*time.Millisecond) // The fifth retransmission is 6.2 s after the first attempt.
+	require.Equal(t, []any{1, 2, 3}, received)
+	require.Empty(t, *end)
+}
+
+func TestNoDialSucceedsOverALinkThatLosesEveryPacket(t *testing.T) {
+	r, c, _ := connectToSink(t)
+	r.datacenter.SetLinkPacketLoss(r.datacenter.Machine("b"), r.datacenter.Machine("a"), 1_000_000)
+	var result error
+	c.socketSet.process.Dial("b:80", time.Hour, func(_ *Conn, err error) { result = err })
+	runUntil(t, r.kernel, 5*time.Minute)
+	require.ErrorIs(t, result, ErrConnectTimedOut)
 }
