@@ -162,3 +162,13 @@ func TestTheEndOfACrashLoopIsTracedToTheFix(t *testing.T) {
 	recovery, _, _ := strings.Cut(explanationOf(t, run, "traffic/reads"), "the earlier failure")
 	assert.Contains(t, recovery, "s/--broken/--etcd-servers/")
 }
+
+func TestAnOutageEndsSoonAfterItsRareEndpointIsRemoved(t *testing.T) {
+	manifests := []string{manyPods("web", 12, "", ""),
+		"{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 80}]}}"}
+	run := simulatedRunWith(t, runner.Options{OmitEvents: true},
+		"duration: 9m\ncluster: {workers: 12}\ntraffic: [{name: web, service: web, every: 5s}]", manifests,
+		"5s fault crash cp-1", "10s fault crash worker-3", "6m fault start cp-1")
+	require.Len(t, run.Traffic[0].Outages, 1)
+	assert.False(t, run.Traffic[0].Outages[0].Ongoing)
+}

@@ -70,6 +70,12 @@ func (n *narrator) addOutage(probe *runner.TrafficResult, outage *runner.Outage)
 		fewFailures  = 3
 	)
 	from, to := toSeconds(outage.From), toSeconds(outage.End())
+	if outage.Failed == 1 && to-from > longestShort && n.gapDuring(probe, outage) == nil { // It lasts until a dead endpoint is removed.
+		d := n.addFailures(probe, outage, interval{from, from + toSeconds(probe.RequestInterval)})
+		d.importance = minor
+		d.sentence = inflect(1, "{n} of the %s {fails|fail}", describeProbeRequests(probe))
+		return
+	}
 	// If the probe's machine stops, the recorded outage lasts until the machine is back, although only the requests in flight failed.
 	onlyInFlight := outage.Failed < fewFailures && n.gapDuring(probe, outage) != nil
 	if !outage.Ongoing && to-from <= longestShort || onlyInFlight {

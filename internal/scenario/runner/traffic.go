@@ -282,7 +282,7 @@ func (p *trafficProbe) send(s *probeRequest, r *api.Request) {
 		OnDialRouted: func(route hardware.DialRoute) {
 			s.proxyRuleEvent = p.run.Kernel.Cause()
 			s.route = route
-			s.couldPickDeadEndpoint = p.stats.inOutage && p.canPickDeadEndpoint()
+			s.couldPickDeadEndpoint = p.canPickDeadEndpoint()
 		}})
 	transport.Start(p.address, r, p.timeout, func(resp any, err error) {
 		transport.Close()
@@ -326,6 +326,7 @@ func (p *trafficProbe) recordServiceOutcome(s *probeRequest, resp any, err error
 		return
 	}
 	p.lastFailedRoute = s.route
+	s.couldPickDeadEndpoint = p.isUnreachable(s.route.Machine)
 	p.blameOutdatedRule(s)
 	p.blameServiceChange(s)
 	p.recordOutcome(s, s.clientError+p.explainMissingDestination(s.route, err))

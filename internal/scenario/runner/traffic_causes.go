@@ -116,12 +116,17 @@ func hasEndpointWithIP(endpoints []string, ip string) bool {
 // canPickDeadEndpoint reports whether a new request could be sent to the same endpoint as the last one that failed, although the
 // machine of that endpoint is still unreachable. Among many endpoints, a dead one may be missed for minutes.
 func (p *trafficProbe) canPickDeadEndpoint() bool {
-	from, to := p.process.Machine(), p.lastFailedRoute.Machine
-	if to == nil || from.Datacenter().CanReach(from, to) && from.Datacenter().CanReach(to, from) {
+	if !p.isUnreachable(p.lastFailedRoute.Machine) {
 		return false
 	}
 	rule, _ := p.installedRule()
-	return rule.SessionAffinityTimeout == 0 && hasEndpointWithIP(rule.EndpointsFrom(from.Name), p.lastFailedRoute.IP)
+	return rule.SessionAffinityTimeout == 0 && hasEndpointWithIP(rule.EndpointsFrom(p.process.Machine().Name), p.lastFailedRoute.IP)
+}
+
+// isUnreachable reports whether packets between the probe and a machine are lost in either direction. It returns false for nil.
+func (p *trafficProbe) isUnreachable(to *hardware.Machine) bool {
+	from := p.process.Machine()
+	return to != nil && !(from.Datacenter().CanReach(from, to) && from.Datacenter().CanReach(to, from))
 }
 
 // recentDeletionOf returns the trace event that deleted an object since the probe's previous request, or 0 if there is none.

@@ -15,6 +15,8 @@ type Request struct {
 	EndedAt time.Duration // when it was answered or failed; negative if it is still in flight
 	Cause   sim.EventID   // the trace event that caused the outcome
 	Failure int           // 1 plus the index of its error in TrafficResult.FailureKinds; 0 if it has not failed
+	// CouldPickDeadEndpoint is set if the request was, or could have been, sent to an endpoint that is known to be unreachable.
+	CouldPickDeadEndpoint bool
 }
 
 // Failed reports whether the request fails.
@@ -132,16 +134,18 @@ func (t *TrafficResult) FollowedBy(next *TrafficResult, now time.Duration) Traff
 	whole.Outages = slices.Concat(t.Outages, next.Outages)
 	if last := len(t.Outages) - 1; last >= 0 && t.Outages[last].Ongoing {
 		open := &whole.Outages[last]
+		recovery := firstSafeRequest(whole.Requests, len(earlier))
+		safe := whole.Requests[recovery:]
+		isEndpointGone := len(safe) > 0 && whole.Requests[recovery-1].CouldPickDeadEndpoint &&
+			showsRecoveryWithoutDeadEndpoint(len(safe), now-safe[0].SentAt)
+		stillAtRisk := max(recovery-len(earlier), 0)
 		switch {
-		case len(next.Outages) > 0 && len(next.RequestsBetween(0, next.Outages[0].From)) < minRecoveryStreak:
+		case len(next.Outages) > 0 && len(next.RequestsBetween(0, next.Outages[0].From))-stillAtRisk < minRecoveryStreak:
 			open.To = next.Outages[0].To
 			open.Ongoing = next.Outages[0].Ongoing
 			whole.Outages = slices.Delete(whole.Outages, last+1, last+2)
-		case next.OK*open.Failed >= finalStreakFactor*open.Sent:
-			open.To = next.Requests[0].SentAt
-			for i := len(earlier) - 1; !earlier[i].Failed(); i-- {
-				open.To = earlier[i].SentAt
-			}
+		case isEndpointGone, len(safe) > 0 && next.OK*open.Failed >= finalStreakFactor*open.Sent:
+			open.To = safe[0].SentAt
 			open.Ongoing = false
 		default:
 			open.To = now
@@ -150,6 +154,20 @@ func (t *TrafficResult) FollowedBy(next *TrafficResult, now time.Duration) Traff
 	}
 	whole.recomputeTotals(now)
 	return whole
+}
+
+// firstSafeRequest returns the index of the request with which an outage may have ended that was ongoing at the index boundary. That
+// request follows the last failure before the boundary, and the requests that could still be sent to a dead endpoint. The result is
+// len(requests) if there is no such request yet.
+func firstSafeRequest(requests []Request, boundary int) int {
+	i := boundary
+	for i < len(requests) && requests[i].CouldPickDeadEndpoint {
+		i++
+	}
+	for !requests[i-1].Failed() && !requests[i-1].CouldPickDeadEndpoint {
+		i--
+	}
+	return i
 }
 
 // recount derives the counts of an outage from the requests that were sent during it.
@@ -263,7 +281,7 @@ func (t *TrafficResult) longestGap(answers []time.Duration, from, to time.Durati
 
 // requestOf returns the entry for a request in the probe's history, and adds its error to the known kinds.
 func (r *probeStats) requestOf(s *probeRequest) Request {
-	request := Request{SentAt: s.sentAt, EndedAt: s.endedAt, Cause: s.cause}
+	request := Request{SentAt: s.sentAt, EndedAt: s.endedAt, Cause: s.cause, CouldPickDeadEndpoint: s.couldPickDeadEndpoint}
 	if s.failure == "" {
 		return request
 	}

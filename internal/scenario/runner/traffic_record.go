@@ -26,6 +26,7 @@ type probeRequest struct {
 	hasStaleRule  bool        // whether it failed because kube-proxy could not update its rule
 	serviceChange sim.EventID // the trace event that had last changed the Service when the request was sent
 	// couldPickDeadEndpoint is set if the rule still had an endpoint that is known to fail. A success then shows no recovery.
+	// For a failed request, it is set if the request went to such an endpoint.
 	couldPickDeadEndpoint bool
 }
 
@@ -62,7 +63,7 @@ type probeStats struct {
 	// the Service rule that routed the last failed request; 0 once requests use another rule
 	failedProxyRule sim.EventID
 	hasDeadEndpoint bool // the rule still had a dead endpoint when the latest successful request was sent
-	hadDeadEndpoint bool // hasDeadEndpoint has been true during the current success streak
+	hadDeadEndpoint bool // the last failure went to a dead endpoint, or hasDeadEndpoint has been true since
 }
 
 // newProbeStats returns empty statistics for a probe.
@@ -179,10 +180,16 @@ func (r *probeStats) successStreakShowsRecovery(s *Outage, factor int) bool {
 	if r.hasDeadEndpoint {
 		return false
 	}
-	if r.hadDeadEndpoint && r.successStreak-r.streakRequestsInOutage >= r.recoveryStreak {
+	if r.hadDeadEndpoint && showsRecoveryWithoutDeadEndpoint(r.successStreak-r.streakRequestsInOutage, r.lastOK-r.recoveredAt) {
 		return true
 	}
 	return r.successStreak*s.Failed >= factor*s.Sent
+}
+
+// showsRecoveryWithoutDeadEndpoint reports whether so many successes, over so much time since a dead endpoint was removed, end its outage.
+func showsRecoveryWithoutDeadEndpoint(successes int, during time.Duration) bool {
+	const enoughForASlowProbe = 30 * time.Second // A heuristic: the removal explains the recovery, so little evidence is needed.
+	return successes >= minRecoveryStreak || during >= enoughForASlowProbe
 }
 
 // processRequest handles the next request in send order, and returns the outage that it starts or ends, if any.
@@ -199,7 +206,7 @@ func (r *probeStats) processRequest(s *probeRequest) *Outage {
 	outage.Failed++
 	outage.lastFailureCause = s.cause
 	r.successStreak, r.failedProxyRule = 0, s.proxyRuleEvent
-	r.hadDeadEndpoint = false
+	r.hadDeadEndpoint = s.couldPickDeadEndpoint
 	outage.addFailure(s)
 	outage.addRequest(s.sentAt, 1)
 	outage.PerSecond[len(outage.PerSecond)-1].Cause = s.cause
