@@ -5,10 +5,12 @@ undo_later() {
   mkdir -p /run/ksim && echo "$*" >>"/run/ksim/$TAG"
 }
 
-undo() { # PATTERN of tags
-  local file
-  for file in /run/ksim/$1; do
-    if [ -f "$file" ]; then mv "$file" "/run/ksim/.$BASHPID" && bash "/run/ksim/.$BASHPID"; fi
+undo() { # PATTERN... of tags
+  local pattern file
+  for pattern; do
+    for file in /run/ksim/$pattern; do
+      if [ -f "$file" ]; then mv "$file" "/run/ksim/.$BASHPID" && bash "/run/ksim/.$BASHPID"; fi
+    done
   done
 }
 
@@ -73,7 +75,8 @@ signal() { # NAME PROGRAM
 pause_program() { # PROGRAM SECONDS
   signal STOP "$1" || return
   undo_later "pidof $1 | xargs -r kill -CONT"
-  { sleep "$2" && signal CONT "$1"; } </dev/null >/dev/null 2>&1 &
+  echo $$ >"/run/ksim/.pause-$1" # only the timer of the latest pause ends it
+  { sleep "$2" && [ "$(cat "/run/ksim/.pause-$1")" = $$ ] && signal CONT "$1"; } </dev/null >/dev/null 2>&1 &
 }
 
 kill_pod() { # NAMESPACE NAME
@@ -83,6 +86,7 @@ kill_pod() { # NAMESPACE NAME
 slow_disk() { # MICROSECONDS; only the syncs of etcd become slow
   local pid
   command -v strace >/dev/null && pid=$(pidof -s etcd) || return
+  if [ -f "/run/ksim/$TAG" ]; then undo "$TAG" && sleep 0.5; fi # the strace of an earlier fault must detach first
   strace -f -qq -o /dev/null -e trace=fsync,fdatasync -e "inject=fsync,fdatasync:delay_exit=$1" -p "$pid" \
     </dev/null >/dev/null 2>&1 &
   undo_later "kill $!"

@@ -128,12 +128,17 @@ forget() { # start|heal HOST|all; the host has recovered, so etcd/leader no long
   done
 }
 
-on_link() { # FUNCTION FROM TO out|both [ARGUMENT]; this machine is never changed
+on_link() { # FUNCTION FROM TO out|both [ARGUMENT [TAG-SUFFIX]]; this machine is never changed
   if [ "$2" = "$(host admin)" ]; then
-    on_host "$3" "fault-$2" "$1" "$2" "${4/out/in}" "${5-}"
+    on_host "$3" "fault-$2${6-}" "$1" "$2" "${4/out/in}" "${5-}"
   else
-    on_host "$2" "fault-$3" "$1" "$3" "$4" "${5-}"
+    on_host "$2" "fault-$3${6-}" "$1" "$3" "$4" "${5-}"
   fi
+}
+
+undo_link() { # HOST HOST TAG-SUFFIX; a second fault of a link replaces the first
+  if [ -e "$STATE/touched/$1" ]; then on_host "$1" - undo "fault-$2$3" || return; fi
+  if [ -e "$STATE/touched/$2" ] && [ ! -e "$STATE/off/$2" ]; then on_host "$2" - undo "fault-$1$3"; fi
 }
 
 boot_id() { remote "$1" cat /proc/sys/kernel/random/boot_id </dev/null 2>/dev/null; }
@@ -154,18 +159,22 @@ inject() { # HOST PROGRAM; the other variables are those of fault
   pause) on_host "$1" pause pause_program "$2" "$(seconds "$length")" ;;
   isolate) on_host "$1" fault isolate_host ;;
   partition) for other in $others; do on_link "$cut" "$1" "$other" "$ways" || return; done ;;
-  drop-link) on_link drop_link "$1" "$others" both "$(awk -v s="$length" 'BEGIN {print s ~ /%/ ? s / 100 : s}')" ;;
+  drop-link)
+    undo_link "$1" "$others" +loss || return
+    on_link drop_link "$1" "$others" both "$(awk -v s="$length" 'BEGIN {print s ~ /%/ ? s / 100 : s}')" +loss
+    ;;
   slow-link)
     for other in "$1" "$others"; do [ "$other" != "$(host admin)" ] || return; done
-    on_host "$1" "fault-$others" delay_link "$others" "$(seconds "$length" 1000000)" "$(seconds "$jitter" 1000000)" &&
-      on_host "$others" "fault-$1" delay_link "$1" "$(seconds "$length" 1000000)" "$(seconds "$jitter" 1000000)"
+    undo_link "$1" "$others" +delay || return
+    on_host "$1" "fault-$others+delay" delay_link "$others" "$(seconds "$length" 1000000)" "$(seconds "$jitter" 1000000)" &&
+      on_host "$others" "fault-$1+delay" delay_link "$1" "$(seconds "$length" 1000000)" "$(seconds "$jitter" 1000000)"
     ;;
-  slow-disk) on_host "$1" fault slow_disk "$(seconds "$length" 1000000)" ;;
+  slow-disk) on_host "$1" fault+disk slow_disk "$(seconds "$length" 1000000)" ;;
   full-disk) on_host "$1" fault fill_disk ;;
   skew-clock) on_host "$1" fault skew_clock "$(seconds "$length")" ;;
   heal)
     for other in $(working); do
-      on_host "$other" - undo "$([ "$1" = "$other" ] || [ "$1" = all ] && echo "'fault*'" || echo "fault-$1")" || return
+      on_host "$other" - undo "$([ "$1" = "$other" ] || [ "$1" = all ] && echo "'fault*'" || echo "fault-$1 'fault-$1+*'")" || return
     done
     ;;
   *) return 1 ;;

@@ -101,12 +101,12 @@ func TestScriptInjectsEveryFaultAndCleansUp(t *testing.T) {
 	calls, folder, err := runScript(t, script, "run", "lab\n")
 	require.NoError(t, err)
 	for _, call := range []string{"node-b -; kill_pod default db", "node-b -; signal KILL kubelet",
-		"cp-2 pause; pause_program kube-scheduler 90.000", "cp-1 fault-cp-2; delay_link cp-2 200000 50000",
-		"cp-2 fault-cp-1; delay_link cp-1 200000 50000", "cp-1 fault-cp-3; drop_link cp-3 both 0.2",
+		"cp-2 pause; pause_program kube-scheduler 90.000", "cp-1 fault-cp-2+delay; delay_link cp-2 200000 50000",
+		"cp-2 fault-cp-1+delay; delay_link cp-1 200000 50000", "cp-1 fault-cp-3+loss; drop_link cp-3 both 0.2",
 		"cp-3 fault-admin; drop_link admin in", "node-a fault-cp-3; drop_link cp-3 out",
-		"node-b fault-lb-1; reject_link lb-1 both", "cp-3 fault; slow_disk 500000", "node-b fault; fill_disk",
+		"node-b fault-lb-1; reject_link lb-1 both", "cp-3 fault+disk; slow_disk 500000", "node-b fault; fill_disk",
 		"node-a fault; skew_clock -30.000", "node-b fault; isolate_host", "node-a power; isolate_host",
-		"lb-1 -; { sleep 1; systemctl reboot", "cp-3 -; undo 'fault*'", "cp-1 -; undo fault-cp-3",
+		"lb-1 -; { sleep 1; systemctl reboot", "cp-3 -; undo 'fault*'", "cp-1 -; undo fault-cp-3 'fault-cp-3+*'",
 		"node-a power; reset_host", "node-b -; undo '*'",
 	} {
 		assert.Contains(t, calls, "\n"+call)
@@ -137,6 +137,16 @@ func TestScriptResolvesDynamicFaultTargets(t *testing.T) {
 		"cp-2 power; reset_host"} {
 		assert.Contains(t, calls, "\n"+call)
 	}
+}
+
+func TestScriptReplacesTheEarlierFaultOfALink(t *testing.T) {
+	t.Parallel()
+	script, err := writeScript(t, `{ksim: 1, name: x, duration: 1s, cluster: {controlPlanes: 3, workers: 2}, steps: [
+  {at: 0s, run: "fault drop-link cp-1 cp-2 90%; fault drop-link cp-2 cp-1 1%"}]}`)
+	require.NoError(t, err)
+	calls, _, err := runScript(t, script, "run", "lab\n")
+	require.NoError(t, err)
+	assert.Regexp(t, `(?s)cp-1 fault-cp-2\+loss; drop_link.*cp-1 -; undo fault-cp-2\+loss.*drop_link cp-1 both 0.01`, calls)
 }
 
 // The script has no function for heartbeat probes, so including one would abort the script before the first step.
