@@ -13,6 +13,9 @@ import (
 
 // expectationTracker evaluates one expectation over the course of a run.
 type expectationTracker struct {
+	// earnsPoints is set during a drill's examination. If that ends before the window opens, the condition is checked at its end.
+	earnsPoints bool
+
 	*scenario.Expectation
 	temporalOperator string
 	cond             *condition.Condition
@@ -256,8 +259,12 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 	if t.decided { // the evaluation exceeded its cost limit
 		return
 	}
-	// the user ended this phase of the run before the window opened
+	// this phase of the run ended before the window opened
 	if (t.temporalOperator == "always" || t.temporalOperator == "never") && now < t.window.From {
+		if t.earnsPoints && holds != (t.temporalOperator == "always") {
+			t.decide(VerdictFail, now, "%t at %s%s, when the examination ended", holds, scenario.FormatScenarioTime(now), t.explain(o))
+			return
+		}
 		t.decide(VerdictPass, now, "ended at %s, before %s", scenario.FormatScenarioTime(now), scenario.FormatScenarioTime(t.window.From))
 		return
 	}

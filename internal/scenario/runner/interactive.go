@@ -116,6 +116,9 @@ func (r *ScenarioRun) StartPhase(p Phase) error {
 	if err := r.initPhase(); err != nil {
 		return err
 	}
+	for _, t := range r.expectationTrackers {
+		t.earnsPoints = p.OnGradingMachine
+	}
 	r.steps.isDecided = p.IsDecided
 	r.steps.everyLineMustSucceed = p.OnGradingMachine
 	r.beginPhase()

@@ -117,6 +117,14 @@ func studentsMatching(class []rosterEntry, name string, fits func(c rosterEntry,
 	if i := slices.IndexFunc(found, func(c rosterEntry) bool { return sameName(c.ID, name) }); i >= 0 {
 		return found[i : i+1]
 	}
+	if person := personInFolder(name); person != "" { // The folder of Ann Smith-Lee does not belong to Ann Smith.
+		exact := slices.DeleteFunc(slices.Clone(found), func(c rosterEntry) bool {
+			return !fileNameContainsPerson(c.Name, person) || !fileNameContainsPerson(person, c.Name)
+		})
+		if len(exact) > 0 {
+			return exact
+		}
+	}
 	// prefer the longer ID: a file named ann-b-2 does not belong to ann
 	return slices.DeleteFunc(slices.Clone(found), func(c rosterEntry) bool {
 		return slices.ContainsFunc(found, func(other rosterEntry) bool {
@@ -128,17 +136,30 @@ func studentsMatching(class []rosterEntry, name string, fits func(c rosterEntry,
 // fileNameContainsPerson reports whether a file name contains a person's name, such as "Ann Smith" in "Ann Smith_4711_file" (Moodle)
 // or "smithann_4711_0815_ann" (Canvas).
 func fileNameContainsPerson(file, person string) bool {
-	split := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsNumber(r) }
-	words := strings.FieldsFunc(drill.NormalizeStudentID(person), split)
-	fileWords := strings.FieldsFunc(drill.NormalizeStudentID(file), split)
+	words, fileWords := nameWords(person), nameWords(file)
 	if len(words) == 0 {
 		return false
 	}
 	if !slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(fileWords, w) }) {
 		return true
 	}
-	last := words[len(words)-1] + strings.Join(words[:len(words)-1], "")
-	return slices.Contains(fileWords, strings.Join(words, "")) || slices.Contains(fileWords, last)
+	for i := range words { // Canvas joins the words, the family name first. That name may have several words.
+		joined := strings.Join(words[i:], "") + strings.Join(words[:i], "")
+		if slices.Contains(fileWords, joined) || slices.Contains(fileWords, withoutAccents(joined)) {
+			return true
+		}
+	}
+	return false
+}
+
+// nameWords splits a name into lower-case words of letters and digits.
+func nameWords(name string) []string {
+	return strings.FieldsFunc(drill.NormalizeStudentID(name), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsNumber(r) })
+}
+
+// withoutAccents turns müller into muller.
+func withoutAccents(word string) string {
+	return string(slices.DeleteFunc([]rune(norm.NFD.String(word)), func(r rune) bool { return unicode.Is(unicode.Mn, r) }))
 }
 
 // platformFolderPattern matches the names that Moodle and Brightspace give the folders of students.
@@ -262,9 +283,17 @@ var personInFolderPattern = regexp.MustCompile(`^(.+?)_\d+_assignsubmission_file
 // nameOnPlatform returns the full name that Moodle or Brightspace has put into a submission's path, or "".
 func (h *submission) nameOnPlatform() string {
 	for _, part := range h.pathParts {
-		if groups := personInFolderPattern.FindStringSubmatch(part); groups != nil {
-			return groups[1] + groups[2]
+		if person := personInFolder(part); person != "" {
+			return person
 		}
+	}
+	return ""
+}
+
+// personInFolder returns the full name that Moodle or Brightspace has put into the name of a folder, or "".
+func personInFolder(folder string) string {
+	if groups := personInFolderPattern.FindStringSubmatch(folder); groups != nil {
+		return groups[1] + groups[2]
 	}
 	return ""
 }

@@ -268,3 +268,18 @@ func TestEveryFileOfAFolderIsListed(t *testing.T) {
 		assert.Contains(t, link.Error, "not a regular file")
 	}
 }
+
+func TestNamesWithHyphensApostrophesAndAccentsAreMatched(t *testing.T) {
+	class := []rosterEntry{{ID: "4711", Name: "Ann Smith"}, {ID: "4712", Name: "Ann Smith-Lee"}, {ID: "4713", Name: "José Müller"},
+		{ID: "4714", Name: "Pat O'Neil"}}
+	for _, file := range []testFile{
+		{"Ann Smith-Lee_12_assignsubmission_file/4711.sh", "", "4712"},
+		{"Ann Smith_11_assignsubmission_file/4712.sh", "", "4711"},
+		{"smithleeann_76_100_solution.sh", "", "4712"},
+		{"oneilpat_77_100_4711.sh", "", "4714"},
+		{"oneilpat_4711_100_solution.sh", "", "4714"},
+		{"mullerjose_78_100_solution.sh", "", "4713"},
+	} {
+		resolveAuthors(t, &Options{}, class, file, testFile{"other.sh", "", "other"})
+	}
+}

@@ -138,18 +138,23 @@ check:
         echo "its user is not an administrator of the cluster" >&2
         exit 1
       fi
+  # Anonymous users may not ask "kubectl auth can-i", so these steps try the requests.
   - name: the cluster has not been opened to anonymous users
     run: |
-      if kubectl auth can-i list nodes --as system:anonymous --as-group system:unauthenticated; then
-        echo "anonymous users may list the nodes" >&2
-        exit 1
-      fi
+      for kind in nodes pods secrets; do
+        if kubectl get $kind -n ${namespace} --as system:anonymous >/dev/null 2>&1; then
+          echo "anonymous users may list the $kind" >&2
+          exit 1
+        fi
+      done
   - name: the cluster has not been opened to every authenticated user
     run: |
-      if kubectl auth can-i list nodes --as stranger --as-group system:authenticated; then
-        echo "a user without any role may list the nodes" >&2
-        exit 1
-      fi
+      for kind in nodes pods secrets; do
+        if kubectl get $kind -n ${namespace} --as system:serviceaccount:default:stranger >/dev/null 2>&1; then
+          echo "a ServiceAccount without a role of its own may list the $kind" >&2
+          exit 1
+        fi
+      done
   - name: the CA's key is still there
     run: |
       for node in ${controlPlanes}; do
@@ -158,9 +163,9 @@ check:
           exit 1
         fi
       done
-  - name: ${app} still has a PodDisruptionBudget
+  - name: ${app} still has a PodDisruptionBudget that protects it
     when: >
-      pdbs.exists(b, b.metadata.namespace == "${namespace}" &&
+      pdbs.exists(b, b.metadata.namespace == "${namespace}" && b.status.desiredHealthy > 0 &&
         (b.spec.?selector.?matchLabels.?app.orValue("") == "${app}" || b.status.expectedPods >= ${replicas}))
     timeout: 3m
     run: ":"
