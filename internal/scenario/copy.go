@@ -230,25 +230,24 @@ func helmSourceSuffix(o *manifest.Object) string {
 	return " (from " + o.HelmSource + ")"
 }
 
-// hasWorkload reports whether the dump or the manifests have a pod, or a controller of pods, with the given name.
-func (c *Copy) hasWorkload(namespace, name string) bool {
+// workloadKindsNamed returns the kinds of the controllers of pods that have the given name, in the dump or the manifests.
+func (c *Copy) workloadKindsNamed(namespace, name string) []string {
+	var kinds []string
 	objects := c.Objects()
 	for _, resource := range []*api.Resource{api.Deployments, api.StatefulSets, api.DaemonSets, api.ReplicaSets,
-		api.ReplicationControllers, api.Jobs, api.Pods} {
-		isWanted := func(o ManifestObject) bool {
+		api.ReplicationControllers, api.Jobs} {
+		exists := slices.ContainsFunc(objects, func(o ManifestObject) bool {
 			return o.Kind == resource.GVK.Kind && o.Namespace == namespace && o.Name == name
+		})
+		if !exists && c.Dump != nil {
+			found, _ := c.Dump.Find(resource, namespace, name)
+			exists = found != nil
 		}
-		if slices.ContainsFunc(objects, isWanted) {
-			return true
-		}
-		if c.Dump == nil {
-			continue
-		}
-		if found, _ := c.Dump.Find(resource, namespace, name); found != nil {
-			return true
+		if exists {
+			kinds = append(kinds, resource.GVK.Kind)
 		}
 	}
-	return false
+	return kinds
 }
 
 // CopyOfDump returns a Copy without manifests.
@@ -260,7 +259,8 @@ func CopyOfDump(d *dump.Dump) *Copy {
 	return c
 }
 
-// WithChange returns the same cluster with further manifests applied on top. Every error is a mistake in the files.
+// WithChange returns the same cluster with further manifests applied on top. It keeps its release, so an API version that it does not
+// serve is refused. Every error is a mistake in the files.
 func (c *Copy) WithChange(files []Source) (*Copy, error) {
 	inputs, err := readInputs(files, manifest.ReadManifests)
 	if err != nil {
@@ -271,9 +271,6 @@ func (c *Copy) WithChange(files []Source) (*Copy, error) {
 	for _, in := range inputs {
 		in.IsChange = true
 		changed.Files = append(slices.Clip(changed.Files), in.Name)
-	}
-	if c.Nodes != "" || c.Dump == nil { // the change may need another release
-		return newCopy(changed.inputs, c.options)
 	}
 	if err := changed.planManifests(); err != nil {
 		return nil, err

@@ -169,4 +169,9 @@ func TestMadeUpNodesRunAReleaseThatServesTheManifests(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, 24, c.Dump.Release().Minor)
 	assert.Contains(t, strings.Join(c.Assumed(), "\n"), "does not serve PodDisruptionBudget in policy/v1beta1 (old.yaml:1)")
+
+	base, err := NewCopy(sourcesNamed("base.yaml", webDeployment("", "", "")), CopyOptions{Nodes: "1x1"})
+	require.NoError(t, err)
+	_, err = base.WithChange(sourcesNamed("old.yaml", old))
+	assert.ErrorContains(t, err, "policy/v1beta1", "a change does not choose the release")
 }

@@ -328,7 +328,7 @@ func (c *validator) lookupWorkload(name string) (hint string, known bool) {
 		c.manifestObjects = c.ManifestObjects()
 	}
 	for _, o := range c.manifestObjects {
-		if readyCondition(o.Resource.Plural, "", "") == "" {
+		if o.Resource.Plural == "pods" || readyCondition(o.Resource.Plural, "", "") == "" {
 			continue
 		}
 		if o.Name == plain && o.Namespace == namespace {
@@ -336,7 +336,7 @@ func (c *validator) lookupWorkload(name string) (hint string, known bool) {
 		}
 		near = append(near, strings.TrimPrefix(o.Namespace+"/"+o.Name, "default/"))
 	}
-	if c.Copy != nil && c.Copy.hasWorkload(namespace, plain) {
+	if c.Copy != nil && len(c.Copy.workloadKindsNamed(namespace, plain)) > 0 {
 		return "", true
 	}
 	if namespace == "kube-system" { // the cluster's own workloads are not in the manifests
@@ -363,9 +363,16 @@ func (c *validator) lookupWorkload(name string) (hint string, known bool) {
 	return hint, false
 }
 
-// workloadKindsNamed returns the kinds of the workloads in the manifests that podsOf selects by a name.
+// workloadKindsNamed returns the kinds of the workloads in the manifests and the dump that podsOf selects by a name.
 func (c *validator) workloadKindsNamed(name string) []string {
 	var kinds []string
+	if c.Copy != nil {
+		namespace, plain, isQualified := strings.Cut(name, "/")
+		if !isQualified {
+			namespace, plain = "default", name
+		}
+		kinds = c.Copy.workloadKindsNamed(namespace, plain)
+	}
 	for _, o := range c.manifestObjects {
 		isWorkload := o.Resource.Plural != "pods" && readyCondition(o.Resource.Plural, "", "") != ""
 		hasName := o.Namespace+"/"+o.Name == name || o.Namespace == "default" && o.Name == name

@@ -2,9 +2,12 @@ package authoring
 
 import (
 	"fmt"
+	"strings"
 
+	"ksim/internal/load"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario/runner"
+	"ksim/internal/teach/incident"
 	"ksim/internal/ui/cli"
 )
 
@@ -26,7 +29,19 @@ func (o *ShowOptions) Do(s *cli.Streams, args []string) error {
 	if from.HiddenFromLearner {
 		return fmt.Errorf("%s is sealed for learners", name)
 	}
-	if name != args[0] {
+	arg, err := cli.ParseScenarioArg(args[0])
+	if err != nil {
+		return err
+	}
+	switch {
+	case load.IsIncident(name): // Its seed and its own parameters have selected it.
+		for _, setting := range arg.ParamOverrides {
+			s.PrintNote("%s has no effect here; an incident is selected by %s", setting, strings.Join(incident.Parameters(), ", "))
+		}
+		if arg.HasTime {
+			s.PrintNote("the time has no effect here")
+		}
+	case name != args[0]:
 		s.PrintNote("the file is shown as it was written; time, seed and parameters have no effect here")
 	}
 	_, err = cli.RawWriter(s.Out, s.OutIsTerminal).Write(from.Data)

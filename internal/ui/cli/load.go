@@ -209,17 +209,26 @@ func (s *Streams) WarnAboutSettings(scenario *scenario.Scenario) {
 
 // NoteAssumptions prints what ksim assumed when it built a cluster from the user's dump or manifests, and which files it skipped.
 func (s *Streams) NoteAssumptions(scenario *scenario.Scenario) {
-	if scenario.Copy == nil {
-		return
+	for _, note := range AssumptionNotes(scenario) {
+		s.PrintNote("%s", note)
 	}
+}
+
+// AssumptionNotes returns the lines that NoteAssumptions prints.
+func AssumptionNotes(scenario *scenario.Scenario) []string {
+	if scenario.Copy == nil {
+		return nil
+	}
+	var notes []string
 	for _, sentence := range scenario.Copy.Assumed() {
-		s.PrintNote("assumed: %s", sentence)
+		notes = append(notes, "assumed: "+sentence)
 	}
 	if scenario.Dump != nil {
 		for _, file := range scenario.Dump.SkippedFiles {
-			s.PrintNote("warning: %s", file)
+			notes = append(notes, "warning: "+file.String())
 		}
 	}
+	return notes
 }
 
 // WarnAboutOmittedObjects prints the notes of NoteAssumptions, and a warning for each object of a dump that could not be simulated.

@@ -135,7 +135,7 @@ func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
 		runs = append(runs, run)
 	}
 	cli.Warn(s.Err, distinctWarnings(inputs))
-	s.NoteAssumptions(inputs[0].Scenario)
+	noteAssumptionsOfSweep(s, inputs, all)
 	b, err := o.Batch.Start(work, filesOf(inputs))
 	if err != nil {
 		return err
@@ -201,6 +201,23 @@ func partialSweep(scenario string, columns []*sweepResult) cli.PartialResult {
 			}
 			return nil
 		},
+	}
+}
+
+// noteAssumptionsOfSweep prints what was assumed about each input. It names the input's settings, unless the note applies to all inputs.
+func noteAssumptionsOfSweep(s *cli.Streams, inputs []cli.ScenarioInput, settings [][]string) {
+	var notesByInput [][]string
+	for i := range inputs {
+		notesByInput = append(notesByInput, cli.AssumptionNotes(inputs[i].Scenario))
+	}
+	for i, notes := range notesByInput {
+		for _, note := range notes {
+			if slices.ContainsFunc(notesByInput, func(others []string) bool { return !slices.Contains(others, note) }) {
+				s.PrintNote("with %s: %s", strings.Join(settings[i], ", "), note)
+			} else if i == 0 {
+				s.PrintNote("%s", note)
+			}
+		}
 	}
 }
 
