@@ -24,6 +24,9 @@ type Copy struct {
 	Dump  *dump.Dump
 	Files []string // the names of all files, in the order in which they were given
 	Nodes string   // the made-up nodes, such as "3x2"; empty if the files have Nodes
+	// OmittedAdmission is set by WorstCaseWith. It names what could refuse new pods in the dump but is not in the copy, such as
+	// "admission webhooks and ResourceQuotas".
+	OmittedAdmission string
 
 	options CopyOptions
 	inputs  []*manifest.Input

@@ -96,6 +96,9 @@ func (s *Study) runPreconditions() []string {
 	all := []string{"The remaining nodes have room for the pods of the lost ones."}
 	if s.structure.workloads != nil {
 		all = []string{"The nodes are as large as the topology says, and run nothing but these workloads."}
+		if omitted := s.structure.workloads.source.Copy.OmittedAdmission; omitted != "" {
+			all = append(all, "Your "+omitted+" do not keep lost pods from being replaced. They are left out here; ksim whatif examines them.")
+		}
 	}
 	if slices.ContainsFunc(s.runs, func(r FailureRun) bool { return r.observation().LeadersMisplaced }) {
 		all = append(all, "In some runs, the leaders could not be moved to what fails. A real failover may take longer.")

@@ -30,13 +30,43 @@ func (d *Dump) WorkloadManifests() ([]byte, error) {
 		if obj.GetNamespace() == metav1.NamespaceSystem || obj.GetDeletionTimestamp() != nil || !isPortable(obj) {
 			continue
 		}
-		document, err := asManifest(obj, operators[objectName{api.ResourceOf(obj).GVK.Kind, obj.GetNamespace(), obj.GetName()}])
+		document, err := asManifest(d.withPodEdits(obj), operators[objectName{api.ResourceOf(obj).GVK.Kind, obj.GetNamespace(), obj.GetName()}])
 		if err != nil {
 			return nil, err
 		}
 		documents = append(documents, document)
 	}
 	return bytes.Join(documents, []byte("\n---\n")), nil
+}
+
+// withPodEdits returns a controller whose template has what the real cluster adds to its pods, such as sidecars and default requests.
+// Other objects are returned as they are.
+func (d *Dump) withPodEdits(obj api.Object) api.Object {
+	edits := d.restoredState.PodEdits[api.WorkloadKey{Kind: api.ResourceOf(obj).GVK.Kind, Key: api.KeyOf(obj)}]
+	if edits == nil {
+		return obj
+	}
+	obj = obj.DeepCopyObject().(api.Object)
+	template := api.PodTemplateOf(obj)
+	pod := &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: *template.Spec.DeepCopy()}
+	edits.ApplyTo(pod)
+	pod.Spec.NodeSelector = template.Spec.NodeSelector // An added selector refers to the nodes of the real cluster.
+	template.Spec = pod.Spec
+	return obj
+}
+
+// AdmissionControls names the kinds of objects in the dump that can refuse a workload's new pods, such as "admission webhooks".
+// WorkloadManifests leaves them out.
+func (d *Dump) AdmissionControls() []string {
+	var kinds []string
+	if d.Webhooks != nil {
+		kinds = append(kinds, "admission webhooks")
+	}
+	isOfWorkloads := func(quota *corev1.ResourceQuota) bool { return quota.Namespace != metav1.NamespaceSystem }
+	if slices.ContainsFunc(objectsOfType[*corev1.ResourceQuota](d.objectStore), isOfWorkloads) {
+		kinds = append(kinds, "ResourceQuotas")
+	}
+	return kinds
 }
 
 // objectName names a pod, or one of its owners.
