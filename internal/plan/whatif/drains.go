@@ -128,11 +128,10 @@ func controllerWithoutReplicaCount(pod *corev1.Pod) string {
 }
 
 // jobsUnderPDBs returns a notice for each Job or CronJob whose pods can make a PodDisruptionBudget block a drain. The simulation may miss
-// this, because those pods need not exist during the simulated drain. Jobs from the dump are skipped, because the dump determines where
-// their pods are.
+// this, because those pods need not exist during the simulated drain. Jobs that have finished in the dump are skipped.
 func (v *inventory) jobsUnderPDBs() (notices []runner.Notice) {
 	for _, obj := range slices.Concat(v.clusterState.Objects(api.CronJobs), v.clusterState.Objects(api.Jobs)) {
-		if job, isJob := obj.(*batchv1.Job); isJob && (metav1.GetControllerOfNoCopy(job) != nil || v.isInDump(job)) {
+		if job, isJob := obj.(*batchv1.Job); isJob && (metav1.GetControllerOfNoCopy(job) != nil || v.isFinishedInDump(job)) {
 			continue
 		}
 		if cronJob, ok := obj.(*batchv1.CronJob); ok && ptr.Deref(cronJob.Spec.Suspend, false) {
@@ -162,12 +161,15 @@ func (v *inventory) jobsUnderPDBs() (notices []runner.Notice) {
 	return notices
 }
 
-func (v *inventory) isInDump(obj api.Object) bool {
+func (v *inventory) isFinishedInDump(job *batchv1.Job) bool {
 	if v.dump == nil {
 		return false
 	}
-	found, _ := v.dump.Find(api.ResourceOf(obj), obj.GetNamespace(), obj.GetName())
-	return found != nil
+	found, _ := v.dump.Find(api.Jobs, job.Namespace, job.Name)
+	original, isInDump := found.(*batchv1.Job)
+	return isInDump && slices.ContainsFunc(original.Status.Conditions, func(c batchv1.JobCondition) bool {
+		return (c.Type == batchv1.JobComplete || c.Type == batchv1.JobFailed) && c.Status == corev1.ConditionTrue
+	})
 }
 
 func pdbSelects(budget *policyv1.PodDisruptionBudget, pod *corev1.Pod) bool {

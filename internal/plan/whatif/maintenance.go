@@ -11,11 +11,14 @@ import (
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
+	"ksim/internal/report/layout"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/dump"
+	"ksim/internal/scenario/runner"
 	"ksim/sim/api"
 	"ksim/sim/cluster/truth"
 )
@@ -29,6 +32,13 @@ type MaintenancePlan struct {
 	Last []string `json:"last"`
 	// the StatefulSets whose additional replica gets new, empty volumes
 	StartEmpty []string `json:"startEmpty,omitempty"`
+	// the Deployments whose restart in First takes them below the minimum of their PodDisruptionBudget
+	BelowBudget []string `json:"belowBudget,omitempty"`
+	// the pods that fail in the dump and are evicted by the plan; their replacements do not fail
+	ReplacedFailingPods []string `json:"replacedFailingPods,omitempty"`
+	// what was still missing when the plan gave up waiting after its last stage; empty if the cluster recovered or that stage failed
+	Unrecovered  string  `json:"unrecovered,omitempty"`
+	DrainTimeout float64 `json:"drainTimeout"` // seconds after which a drain counts as failed
 	// blocked evictions for which ksim has no command to suggest, one for each workload and PodDisruptionBudget
 	NoCommandFor []BlockedEviction `json:"noCommandFor"`
 	// the commands of First and Last that failed in the simulation
@@ -92,34 +102,102 @@ func MaintenanceDrains(c *scenario.Copy) (all []Disruption, left int, err error)
 // stays powered off.
 func PlanMaintenance(c *scenario.Copy, b *Baseline, cases []*DisruptionResult, off time.Duration,
 	progress func(time.Duration) bool) (*MaintenancePlan, error) {
-	d := c.Dump
+	planner := &maintenancePlanner{cluster: c, baseline: b, cases: cases, off: off, progress: progress}
+	planner.cordonsBlockedNodes = hasUnblockedNode(c.Dump, cases)
+	plan, err := planner.simulate()
+	if err != nil || !planner.cordonsBlockedNodes || len(plan.First) == 0 || plan.harm() == (planHarm{}) {
+		return plan, err
+	}
+	// The cordon may be to blame, if it covers all nodes of a zone or pool to which some pods are tied.
+	planner.cordonsBlockedNodes = false
+	other, err := planner.simulate()
+	if err != nil || other.harm().isClearlyLessThan(plan.harm()) {
+		return other, err
+	}
+	return plan, nil
+}
+
+// planHarm sums up what goes wrong in a maintenance plan.
+type planHarm struct {
+	failures int     // failed stages and commands
+	downtime float64 // seconds, summed over the workloads
+}
+
+func (p *MaintenancePlan) harm() planHarm {
+	harm := planHarm{failures: len(p.FailedCommands)}
+	for _, stage := range p.Stages {
+		if stage.Failed != "" {
+			harm.failures++
+		}
+	}
+	for _, w := range p.Workloads {
+		if !hasKind(w.Name, "pod") { // No plan brings a bare pod back.
+			harm.downtime += w.Down
+		}
+	}
+	return harm
+}
+
+func (h planHarm) isClearlyLessThan(other planHarm) bool {
+	const noise = 30 // seconds. A heuristic: boots and pod starts take a little more or less time in each run.
+	return h.failures < other.failures || h.failures == other.failures && h.downtime < other.downtime-noise
+}
+
+// maintenancePlanner holds the arguments of PlanMaintenance, and the way in which drains are to be unblocked.
+type maintenancePlanner struct {
+	cluster  *scenario.Copy
+	baseline *Baseline
+	cases    []*DisruptionResult
+	off      time.Duration
+	progress func(time.Duration) bool
+	// cordonsBlockedNodes makes the plan cordon all nodes whose drain is blocked at once, so that new pods go to the others.
+	cordonsBlockedNodes bool
+}
+
+// hasUnblockedNode reports whether a node takes new pods and has no blocked drain among the cases.
+func hasUnblockedNode(d *dump.Dump, cases []*DisruptionResult) bool {
+	for _, node := range slices.Concat(d.MostCriticalWorkers(d.Nodes()), d.ControlPlaneNodesWithWorkloads()) {
+		name := strings.TrimPrefix(node, "node/")
+		isBlocked := func(c *DisruptionResult) bool { return c.DrainedNode == "node/"+name && len(c.BlockedDrains) > 0 }
+		if !slices.ContainsFunc(cases, isBlocked) && !d.IsCordoned(name) {
+			return true
+		}
+	}
+	return false
+}
+
+// simulate builds a plan and runs it.
+func (m *maintenancePlanner) simulate() (*MaintenancePlan, error) {
+	c, d := m.cluster, m.cluster.Dump
 	s, err := c.Scenario()
 	if err != nil {
 		return nil, err
 	}
-	before, err := runUntilDisruption(s, progress)
+	before, err := runUntilDisruption(s, m.progress)
 	if err != nil {
 		return nil, err
 	}
 	defer before.Close()
 	p := &MaintenancePlan{FailedCommands: []FailedCommand{}, EtcdLeader: etcdLeaderMachine(before.Cluster.World())}
-	p.Stages = orderStages(d, cases, p.EtcdLeader)
-	scaledUp := p.addUnblockCommands(d, before.Cluster.World(), cases)
-	recovery, err := newRecoveryRule(before, off, scaledUp)
+	p.Stages = orderStages(d, m.cases, p.EtcdLeader)
+	p.DrainTimeout = drainTimeout(before.Cluster.World(), m.off).Seconds()
+	scaledUp := m.addUnblockCommands(p, before.Cluster.World())
+	recovery, err := newRecoveryRule(before, m.off, scaledUp)
 	if err != nil {
 		return nil, err
 	}
-	p.Scenario = p.scenarioYAML(c, recovery.condition(d.LostControlPlaneMachines()), off)
+	p.Scenario = p.scenarioYAML(c, recovery.condition(d.LostControlPlaneMachines()), m.off)
 	s, err = scenario.Parse(scenario.Source{Name: "maintenance.yaml", Data: []byte(p.Scenario), Copy: c})
 	if err != nil {
 		return nil, err
 	}
-	r, err := runUntilDisruption(s, progress)
+	r, err := runUntilDisruption(s, m.progress)
 	if err != nil {
 		return nil, err
 	}
-	w := newRedundancyGapTracker(NewTracker(r, b))
+	w := newRedundancyGapTracker(NewTracker(r, m.baseline))
 	defer r.Close()
+	failing := failingPods(d, r.Cluster.World())
 	for !r.Ended() {
 		if err := r.Step(); err != nil {
 			return nil, err
@@ -133,9 +211,47 @@ func PlanMaintenance(c *scenario.Copy, b *Baseline, cases []*DisruptionResult, o
 	p.Quorum = roundedSeconds(w.controlPlane.withoutQuorum)
 	p.APIStillDown = w.controlPlane.apiLost
 	p.QuorumStillLost = w.controlPlane.quorumLost
+	stillFailing := failingPods(d, r.Cluster.World())
+	p.ReplacedFailingPods = slices.DeleteFunc(failing, func(pod string) bool { return slices.Contains(stillFailing, pod) })
 	whyStopped := recovery.describeUnmet(r.Cluster.World())
 	p.recordResults(r.Finish().Steps, w.gaps, whyStopped)
 	return p, nil
+}
+
+// failingPods returns the namespace/name of each pod that has a controller and fails in the dump, other than because of its node.
+func failingPods(d *dump.Dump, state truth.ActualClusterState) []string {
+	var names []string
+	for _, pod := range listObjects[*corev1.Pod](state, api.Pods) {
+		if d.FailsByItself(pod) && metav1.GetControllerOfNoCopy(pod) != nil {
+			names = append(names, api.KeyOf(pod).String())
+		}
+	}
+	return names
+}
+
+// drainTimeout returns how long a plan waits for a drain. kubectl would wait forever. A heuristic: ten minutes, or more if a pod may take
+// that long to stop, but the drain and the time that the node is off must fit into one step of a scenario.
+func drainTimeout(state truth.ActualClusterState, off time.Duration) time.Duration {
+	const margin = 5 * time.Minute
+	timeout := 10 * time.Minute
+	for _, pod := range listObjects[*corev1.Pod](state, api.Pods) {
+		if !isPerNodePod(pod) {
+			grace := time.Duration(ptr.Deref(pod.Spec.TerminationGracePeriodSeconds, 0)) * time.Second
+			timeout = max(timeout, grace+margin)
+		}
+	}
+	return min(timeout, scenario.StepTimeLimit-off-margin)
+}
+
+// Notices returns what the plan's result takes for granted, although a real cluster may behave differently.
+func (p *MaintenancePlan) Notices() []runner.Notice {
+	if len(p.ReplacedFailingPods) == 0 {
+		return nil
+	}
+	return []runner.Notice{{
+		What:       fmt.Sprintf("the replacements of failing pods (%s) become ready in the copy", layout.JoinTruncatedList(p.ReplacedFailingPods, 4)),
+		RealEffect: "they may fail in the same way, so that later drains are blocked or cause an outage",
+	}}
 }
 
 // orderStages puts the control plane nodes first, with the etcd leader last among them. The workers follow, ordered so that
@@ -149,12 +265,12 @@ func orderStages(d *dump.Dump, cases []*DisruptionResult, leader string) []Maint
 		i := slices.IndexFunc(cases, func(c *DisruptionResult) bool { return c.DrainedNode == "node/"+name })
 		switch {
 		case i < 0:
+		case d.IsCordoned(name) && !slices.Contains(masters, node):
+			cordoned = append(cordoned, cases[i])
 		case len(cases[i].BlockedDrains) > 0:
 			held = append(held, cases[i])
 		case slices.Contains(masters, node):
 			first = append(first, cases[i])
-		case d.IsCordoned(name):
-			cordoned = append(cordoned, cases[i])
 		default:
 			free = append(free, cases[i])
 		}
@@ -202,11 +318,13 @@ func countWorkloadsHitByBoth(a, b *DisruptionResult) (n int) {
 }
 
 // addUnblockCommands sets First to the commands that let blocked drains finish, and Last to the commands that undo them. If
-// other nodes can take pods, the blocked nodes are cordoned and each Deployment is restarted, provided that this causes no
-// outage. Otherwise, and for StatefulSets, the workload is scaled up by one replica during the drains. Pods of other kinds cannot
+// the blocked nodes are cordoned, each Deployment is restarted, provided that it keeps its quorum and its budget's
+// minimum. Otherwise, and for StatefulSets, the workload is scaled up by one replica during the drains. Pods of other kinds cannot
 // be moved in these ways, nor can pods that share a volume which is tied to one node. A workload gets no extra replica if its
-// budgets would still allow no eviction. It returns the names of the workloads that are scaled up.
-func (p *MaintenancePlan) addUnblockCommands(d *dump.Dump, state truth.ActualClusterState, cases []*DisruptionResult) []string {
+// budgets would still allow no eviction; then a restart need only keep its quorum.
+// It returns the names of the workloads that are scaled up.
+func (m *maintenancePlanner) addUnblockCommands(p *MaintenancePlan, state truth.ActualClusterState) []string {
+	cases := m.cases
 	p.First, p.Last = []string{}, []string{}
 	p.NoCommandFor = []BlockedEviction{}
 	var blockedNodes, workloads, scalingIsUseless, scaledUp []string
@@ -226,31 +344,35 @@ func (p *MaintenancePlan) addUnblockCommands(d *dump.Dump, state truth.ActualClu
 			}
 		}
 	}
+	budgetMinimum := map[string]int{} // by workload
 	for _, budget := range listObjects[*policyv1.PodDisruptionBudget](state, api.PodDisruptionBudgets) {
 		var blocked []string
 		for _, b := range blocks {
 			if b.PDBName == api.KeyOf(budget).String() {
 				blocked = append(blocked, b.Workload)
+				budgetMinimum[b.Workload] = max(budgetMinimum[b.Workload], int(budget.Status.DesiredHealthy))
 			}
 		}
 		if len(blocked) > 0 && !allowsEvictionWithMorePods(state, budget, len(blocked)) {
 			scalingIsUseless = append(scalingIsUseless, blocked...)
 		}
 	}
-	hasOtherNodes := slices.ContainsFunc(slices.Concat(d.MostCriticalWorkers(d.Nodes()), d.ControlPlaneNodesWithWorkloads()),
-		func(node string) bool {
-			name := strings.TrimPrefix(node, "node/")
-			return !slices.Contains(blockedNodes, name) && !d.IsCordoned(name)
-		})
 	for _, workload := range workloads {
 		controller := controllerNamed(state, workload)
 		canAddPod := hasKind(workload, "deployment", "statefulset") && controller != nil && !sharesSingleNodeClaim(state, controller)
+		canScale := canAddPod && !slices.Contains(scalingIsUseless, workload)
+		kept, replicas := podsKeptDuringRestart(controller)
+		canRestart := canAddPod && m.cordonsBlockedNodes && kept >= m.podsNeededBy(workload)
+		keepsBudget := kept >= min(budgetMinimum[workload], replicas) // A budget may also count the pods of other workloads.
 		switch {
-		case canAddPod && hasOtherNodes && restartsWithoutOutage(controller):
+		case canRestart && (keepsBudget || !canScale):
+			if !keepsBudget {
+				p.BelowBudget = append(p.BelowBudget, workload)
+			}
 			what := kubectlArguments(workload)
-			p.First = append(p.First, "kubectl rollout restart "+what, "kubectl rollout status "+what+" --timeout 5m")
-		case canAddPod && !slices.Contains(scalingIsUseless, workload):
-			p.addScaleCommands(state, d.Release(), workload)
+			p.First = append(p.First, "kubectl rollout restart "+what, "kubectl rollout status "+what+" --timeout 30m")
+		case canScale:
+			p.addScaleCommands(state, m.cluster.Dump.Release(), workload)
 			scaledUp = append(scaledUp, workload)
 			if set, isSet := controller.(*appsv1.StatefulSet); isSet && len(set.Spec.VolumeClaimTemplates) > 0 {
 				p.StartEmpty = append(p.StartEmpty, workload)
@@ -263,10 +385,18 @@ func (p *MaintenancePlan) addUnblockCommands(d *dump.Dump, state truth.ActualClu
 			}
 		}
 	}
-	if len(p.First) > 0 && hasOtherNodes {
+	if len(p.First) > 0 && m.cordonsBlockedNodes {
 		p.First = slices.Insert(p.First, 0, "kubectl cordon "+strings.Join(blockedNodes, " "))
 	}
 	return scaledUp
+}
+
+// podsNeededBy returns the number of ready pods below which a workload is down.
+func (m *maintenancePlanner) podsNeededBy(workload string) int {
+	if w := m.baseline.Find(workload); w != nil {
+		return max(w.Quorum, 1)
+	}
+	return 1
 }
 
 // allowsEvictionWithMorePods reports whether a PodDisruptionBudget would allow an eviction if its workloads together had the given number
@@ -308,7 +438,7 @@ func (p *MaintenancePlan) addScaleCommands(state truth.ActualClusterState, relea
 	what := kubectlArguments(workload)
 	p.First = append(p.First, fmt.Sprintf("kubectl scale %s --replicas %d", what, replicas+1),
 		// "kubectl rollout status" refuses a StatefulSet with the strategy OnDelete.
-		fmt.Sprintf("kubectl wait %s --for jsonpath='{.status.readyReplicas}'=%d --timeout 5m", what, replicas+1))
+		fmt.Sprintf("kubectl wait %s --for jsonpath='{.status.readyReplicas}'=%d --timeout 10m", what, replicas+1))
 	p.Last = append(p.Last, fmt.Sprintf("kubectl scale %s --replicas %d", what, replicas))
 }
 
@@ -344,7 +474,7 @@ steps:
     at: 1m
     run: |
       upgrade() { # the arguments are the node and, if it is to stay so, the word cordoned
-        if ! kubectl drain $1%s10m; then
+        if ! kubectl drain $1%s%s; then
           [ "$2" = cordoned ] || kubectl uncordon $1
           return 1
         fi
@@ -360,7 +490,7 @@ steps:
 func (p *MaintenancePlan) scenarioYAML(c *scenario.Copy, recovered []string, off time.Duration) string {
 	text := strings.Builder{}
 	fmt.Fprintf(&text, planScenarioHeader, c.ClusterSection(), strings.Replace(off.String(), "m0s", "m", 1),
-		strings.Join(recovered, "\n    "), c.Dump.DrainFlags())
+		strings.Join(recovered, "\n    "), c.Dump.DrainFlags(), scenario.FormatDuration(time.Duration(p.DrainTimeout)*time.Second))
 	addStep := func(name, command string) {
 		fmt.Fprintf(&text, "  - name: %s\n    when: ${recovered}\n    run: %s\n", asJSON(name), asJSON(command))
 	}

@@ -23,25 +23,25 @@ func controllerNamed(state truth.ActualClusterState, workload string) api.Object
 	return nil
 }
 
-// restartsWithoutOutage reports whether a controller is a Deployment that keeps at least one pod during kubectl rollout restart. A
-// rollout is not an eviction, so no PodDisruptionBudget restrains it.
-func restartsWithoutOutage(controller api.Object) bool {
+// podsKeptDuringRestart returns how many of a Deployment's replicas stay available during kubectl rollout restart. A rollout is not an
+// eviction, so no PodDisruptionBudget restrains it. Both results are 0 unless the controller is a Deployment that would do a rolling update.
+func podsKeptDuringRestart(controller api.Object) (kept, replicas int) {
 	d, isDeployment := controller.(*appsv1.Deployment)
 	if !isDeployment || d.Spec.Paused || d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {
-		return false
+		return 0, 0
 	}
 	limits := ptr.Deref(d.Spec.Strategy.RollingUpdate, appsv1.RollingUpdateDeployment{})
 	defaultLimit := intstr.FromString("25%")
-	replicas := int(ptr.Deref(d.Spec.Replicas, 1))
+	replicas = int(ptr.Deref(d.Spec.Replicas, 1))
 	surge, surgeErr := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(limits.MaxSurge, defaultLimit), replicas, true)
 	unavailable, err := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(limits.MaxUnavailable, defaultLimit), replicas, false)
 	if surgeErr != nil || err != nil {
-		return false
+		return 0, 0
 	}
 	if surge == 0 { // The rollout can make progress only by stopping a pod.
 		unavailable = max(unavailable, 1)
 	}
-	return unavailable < replicas
+	return max(replicas-unavailable, 0), replicas
 }
 
 // sharesSingleNodeClaim reports whether all pods of a controller mount the same claim, and only one node at a time can use its volume.

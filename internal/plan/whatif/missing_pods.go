@@ -52,7 +52,9 @@ func (t *Tracker) missingPods() map[*workloadStats][]MissingPod {
 // disruption.
 func (t *Tracker) unexpectedlyNotReady(d *dump.Dump) (list []MissingPod) {
 	for _, obj := range t.clusterState.Objects(api.Pods) {
-		if pod := obj.(*corev1.Pod); d.PodWasReady(pod) && !isServing(pod) {
+		pod := obj.(*corev1.Pod)
+		isMeantToEnd := pod.DeletionTimestamp != nil && t.whyNotServing(pod) == "" || ownedBy(pod, "Job") && pod.Status.Phase == corev1.PodSucceeded
+		if d.PodWasReady(pod) && !isServing(pod) && !isMeantToEnd {
 			list = append(list, MissingPod{api.KeyOf(pod).String(), t.whyNotServing(pod)})
 		}
 	}

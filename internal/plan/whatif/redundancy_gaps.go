@@ -124,6 +124,9 @@ func (p *MaintenancePlan) recordResults(steps []runner.StepResult, exposed []Red
 		if step.ExitCode != 0 {
 			s.Failed = lastLine(step.Stderr)
 		}
+		if i+1 == len(steps) && s == &p.Stages[len(p.Stages)-1] && s.Failed == "" {
+			p.Unrecovered = whyStopped
+		}
 		p.Took = roundedSeconds(ends - scenario.DumpScenarioFaultTime)
 		for _, e := range exposed {
 			if e.From >= s.Begins && (i+1 == len(steps) || e.From < roundedSeconds(ends-scenario.DumpScenarioFaultTime)) {

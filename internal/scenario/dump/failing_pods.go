@@ -36,6 +36,11 @@ var (
 // not. The pod may also come from the running simulation, in which a failing pod never becomes ready.
 func (d *Dump) PodFailure(pod *corev1.Pod) string { return pod.Annotations[failureAnnotation] }
 
+// FailsByItself reports whether a pod has a PodFailure although its node is Ready in the dump.
+func (d *Dump) FailsByItself(pod *corev1.Pod) bool {
+	return d.PodFailure(pod) != "" && !d.lostNodes[pod.Spec.NodeName] && !d.isNodeNotReady(pod.Spec.NodeName)
+}
+
 // keepFailing makes a pod that is unready in the dump stay unready in the simulation, unless the pod is merely starting.
 // It reports whether the pod will stay unready.
 func (d *Dump) keepFailing(pod *corev1.Pod) bool {

@@ -33,8 +33,8 @@ func (d *Dump) keepOperatorBudgetsWorking(notes *caveatSet) {
 			continue
 		}
 		name := api.KeyOf(budget).String()
-		notes.add("PDBs over pods of custom resources (%s) may block the drain of a node with several of these pods, where "+
-			"the real operator would replace them one by one", name)
+		notes.add("PDBs over pods of custom resources (%s) may block the drain of a node with several of these pods, or a second "+
+			"drain, where the real operator would replace them one by one", name)
 		if !NeedsReplicaCount(budget) {
 			continue
 		}

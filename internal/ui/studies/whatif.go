@@ -176,6 +176,7 @@ func (o *WhatifOptions) examine(runs *whatifRuns, c *scenario.Copy, b *whatif.Ba
 			return report, cli.InternalError(err)
 		}
 		report.Assumed = whatif.AssumedForMaintenance(c, report.Assumed)
+		report.Unmodeled = append(report.Unmodeled, report.Plan.Notices()...)
 	}
 	report.Verdict = strings.Join(verdictSentences(report), " ")
 	return report, nil

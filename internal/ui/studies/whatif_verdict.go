@@ -249,10 +249,15 @@ func describeMaintenance(r *whatif.Report) []string {
 		sentences = append(sentences, "During the upgrade, the API is down for "+describeLength(r.Plan.API, r.Plan.APIStillDown)+".")
 	}
 	if down := describeDownWorkloads(&r.Baseline, r.Plan.Workloads); down != "" {
-		return append(sentences, "During the upgrade, "+down+".")
-	}
-	if failed == nil && r.Examined > 0 {
+		sentences = append(sentences, "During the upgrade, "+down+".")
+	} else if failed == nil && r.Examined > 0 {
 		sentences = append(sentences, fmt.Sprintf("Every %s stays available during the upgrade.", workloadNoun(&r.Baseline)))
+	}
+	if r.Plan.Unrecovered != "" {
+		sentences = append(sentences, "After the last node, "+r.Plan.Unrecovered+".")
+	}
+	if pods := r.Plan.ReplacedFailingPods; len(pods) > 0 {
+		sentences = append(sentences, "This assumes that the replacements of failing pods work: "+layout.JoinTruncatedList(pods, 3)+".")
 	}
 	return sentences
 }
