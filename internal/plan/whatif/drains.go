@@ -130,8 +130,13 @@ func controllerWithoutReplicaCount(pod *corev1.Pod) string {
 // jobsUnderPDBs returns a notice for each Job or CronJob whose pods can make a PodDisruptionBudget block a drain. The simulation may miss
 // this, because those pods need not exist during the simulated drain. Jobs that have finished in the dump are skipped.
 func (v *inventory) jobsUnderPDBs() (notices []runner.Notice) {
-	for _, obj := range slices.Concat(v.clusterState.Objects(api.CronJobs), v.clusterState.Objects(api.Jobs)) {
-		if job, isJob := obj.(*batchv1.Job); isJob && (metav1.GetControllerOfNoCopy(job) != nil || v.isFinishedInDump(job)) {
+	objects := slices.Concat(v.clusterState.Objects(api.CronJobs), v.clusterState.Objects(api.Jobs))
+	if v.dump != nil { // A Job with a TTL may be gone from the copy already.
+		objects = append(objects, v.dump.List(api.Jobs)...)
+	}
+	for _, obj := range objects {
+		job, isJob := obj.(*batchv1.Job)
+		if isJob && (metav1.GetControllerOfNoCopy(job) != nil || ptr.Deref(job.Spec.Suspend, false) || v.isFinishedInDump(job)) {
 			continue
 		}
 		if cronJob, ok := obj.(*batchv1.CronJob); ok && ptr.Deref(cronJob.Spec.Suspend, false) {
@@ -155,7 +160,9 @@ func (v *inventory) jobsUnderPDBs() (notices []runner.Notice) {
 			default:
 				continue
 			}
-			notices = append(notices, notice)
+			if !slices.Contains(notices, notice) {
+				notices = append(notices, notice)
+			}
 		}
 	}
 	return notices

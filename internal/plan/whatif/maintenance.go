@@ -15,10 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
-	"ksim/internal/report/layout"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/dump"
-	"ksim/internal/scenario/runner"
 	"ksim/sim/api"
 	"ksim/sim/cluster/truth"
 )
@@ -99,23 +97,43 @@ func MaintenanceDrains(c *scenario.Copy) (all []Disruption, left int, err error)
 }
 
 // PlanMaintenance builds a maintenance plan for the nodes drained in cases, and simulates it. off is how long each node
-// stays powered off.
+// stays powered off. If the plan has to unblock drains and does harm, other strategies are tried, and the best plan is returned.
 func PlanMaintenance(c *scenario.Copy, b *Baseline, cases []*DisruptionResult, off time.Duration,
 	progress func(time.Duration) bool) (*MaintenancePlan, error) {
 	planner := &maintenancePlanner{cluster: c, baseline: b, cases: cases, off: off, progress: progress}
-	planner.cordonsBlockedNodes = hasUnblockedNode(c.Dump, cases)
-	plan, err := planner.simulate()
-	if err != nil || !planner.cordonsBlockedNodes || len(plan.First) == 0 || plan.harm() == (planHarm{}) {
-		return plan, err
+	strategies := []unblockStrategy{scaleUpOnly}
+	if hasUnblockedNode(c.Dump, cases) {
+		strategies = []unblockStrategy{restartWithinBudget, scaleUpOnly, restartWithinQuorum}
 	}
-	// The cordon may be to blame, if it covers all nodes of a zone or pool to which some pods are tied.
-	planner.cordonsBlockedNodes = false
-	other, err := planner.simulate()
-	if err != nil || other.harm().isClearlyLessThan(plan.harm()) {
-		return other, err
+	var best *MaintenancePlan
+	for _, strategy := range strategies {
+		plan, err := planner.simulate(strategy)
+		if err != nil {
+			return nil, err
+		}
+		if best == nil || plan != nil && plan.harm().isClearlyLessThan(best.harm()) {
+			best = plan
+		}
+		if len(best.First) == 0 || best.harm() == (planHarm{}) {
+			break
+		}
 	}
-	return plan, nil
+	return best, nil
 }
+
+// unblockStrategy is a way to let drains finish that a PodDisruptionBudget blocks.
+type unblockStrategy int
+
+const (
+	// restartWithinBudget cordons all blocked nodes. It restarts the Deployments that keep their budget's minimum during a rollout, or
+	// that an extra replica would not unblock. The other workloads get an extra replica.
+	restartWithinBudget unblockStrategy = iota
+	// scaleUpOnly adds replicas and cordons nothing. It is better if the blocked nodes make up a zone or pool to which some pods are tied.
+	scaleUpOnly
+	// restartWithinQuorum is like restartWithinBudget, but restarts every Deployment that stays available. It is better if there is no
+	// room for an extra replica.
+	restartWithinQuorum
+)
 
 // planHarm sums up what goes wrong in a maintenance plan.
 type planHarm struct {
@@ -143,15 +161,15 @@ func (h planHarm) isClearlyLessThan(other planHarm) bool {
 	return h.failures < other.failures || h.failures == other.failures && h.downtime < other.downtime-noise
 }
 
-// maintenancePlanner holds the arguments of PlanMaintenance, and the way in which drains are to be unblocked.
+// maintenancePlanner holds the arguments of PlanMaintenance.
 type maintenancePlanner struct {
 	cluster  *scenario.Copy
 	baseline *Baseline
 	cases    []*DisruptionResult
 	off      time.Duration
 	progress func(time.Duration) bool
-	// cordonsBlockedNodes makes the plan cordon all nodes whose drain is blocked at once, so that new pods go to the others.
-	cordonsBlockedNodes bool
+
+	tried [][]string // the First commands of the plans that have been simulated
 }
 
 // hasUnblockedNode reports whether a node takes new pods and has no blocked drain among the cases.
@@ -166,8 +184,8 @@ func hasUnblockedNode(d *dump.Dump, cases []*DisruptionResult) bool {
 	return false
 }
 
-// simulate builds a plan and runs it.
-func (m *maintenancePlanner) simulate() (*MaintenancePlan, error) {
+// simulate builds a plan and runs it. It returns nil if an earlier strategy has led to the same plan.
+func (m *maintenancePlanner) simulate(strategy unblockStrategy) (*MaintenancePlan, error) {
 	c, d := m.cluster, m.cluster.Dump
 	s, err := c.Scenario()
 	if err != nil {
@@ -181,7 +199,11 @@ func (m *maintenancePlanner) simulate() (*MaintenancePlan, error) {
 	p := &MaintenancePlan{FailedCommands: []FailedCommand{}, EtcdLeader: etcdLeaderMachine(before.Cluster.World())}
 	p.Stages = orderStages(d, m.cases, p.EtcdLeader)
 	p.DrainTimeout = drainTimeout(before.Cluster.World(), m.off).Seconds()
-	scaledUp := m.addUnblockCommands(p, before.Cluster.World())
+	scaledUp := m.addUnblockCommands(p, before.Cluster.World(), strategy)
+	if slices.ContainsFunc(m.tried, func(commands []string) bool { return slices.Equal(commands, p.First) }) {
+		return nil, nil
+	}
+	m.tried = append(m.tried, p.First)
 	recovery, err := newRecoveryRule(before, m.off, scaledUp)
 	if err != nil {
 		return nil, err
@@ -241,17 +263,6 @@ func drainTimeout(state truth.ActualClusterState, off time.Duration) time.Durati
 		}
 	}
 	return min(timeout, scenario.StepTimeLimit-off-margin)
-}
-
-// Notices returns what the plan's result takes for granted, although a real cluster may behave differently.
-func (p *MaintenancePlan) Notices() []runner.Notice {
-	if len(p.ReplacedFailingPods) == 0 {
-		return nil
-	}
-	return []runner.Notice{{
-		What:       fmt.Sprintf("the replacements of failing pods (%s) become ready in the copy", layout.JoinTruncatedList(p.ReplacedFailingPods, 4)),
-		RealEffect: "they may fail in the same way, so that later drains are blocked or cause an outage",
-	}}
 }
 
 // orderStages puts the control plane nodes first, with the etcd leader last among them. The workers follow, ordered so that
@@ -317,13 +328,10 @@ func countWorkloadsHitByBoth(a, b *DisruptionResult) (n int) {
 	return n
 }
 
-// addUnblockCommands sets First to the commands that let blocked drains finish, and Last to the commands that undo them. If
-// the blocked nodes are cordoned, each Deployment is restarted, provided that it keeps its quorum and its budget's
-// minimum. Otherwise, and for StatefulSets, the workload is scaled up by one replica during the drains. Pods of other kinds cannot
-// be moved in these ways, nor can pods that share a volume which is tied to one node. A workload gets no extra replica if its
-// budgets would still allow no eviction; then a restart need only keep its quorum.
-// It returns the names of the workloads that are scaled up.
-func (m *maintenancePlanner) addUnblockCommands(p *MaintenancePlan, state truth.ActualClusterState) []string {
+// addUnblockCommands sets First to the commands that let blocked drains finish, and Last to the commands that undo them. There are
+// commands only for Deployments and StatefulSets, and not for pods that share a volume which is tied to one node. A workload gets no extra
+// replica if its budgets would still allow no eviction. It returns the names of the workloads that are scaled up.
+func (m *maintenancePlanner) addUnblockCommands(p *MaintenancePlan, state truth.ActualClusterState, strategy unblockStrategy) []string {
 	cases := m.cases
 	p.First, p.Last = []string{}, []string{}
 	p.NoCommandFor = []BlockedEviction{}
@@ -362,10 +370,10 @@ func (m *maintenancePlanner) addUnblockCommands(p *MaintenancePlan, state truth.
 		canAddPod := hasKind(workload, "deployment", "statefulset") && controller != nil && !sharesSingleNodeClaim(state, controller)
 		canScale := canAddPod && !slices.Contains(scalingIsUseless, workload)
 		kept, replicas := podsKeptDuringRestart(controller)
-		canRestart := canAddPod && m.cordonsBlockedNodes && kept >= m.podsNeededBy(workload)
+		canRestart := canAddPod && strategy != scaleUpOnly && kept >= m.podsNeededBy(workload)
 		keepsBudget := kept >= min(budgetMinimum[workload], replicas) // A budget may also count the pods of other workloads.
 		switch {
-		case canRestart && (keepsBudget || !canScale):
+		case canRestart && (keepsBudget || !canScale || strategy == restartWithinQuorum):
 			if !keepsBudget {
 				p.BelowBudget = append(p.BelowBudget, workload)
 			}
@@ -385,7 +393,7 @@ func (m *maintenancePlanner) addUnblockCommands(p *MaintenancePlan, state truth.
 			}
 		}
 	}
-	if len(p.First) > 0 && m.cordonsBlockedNodes {
+	if len(p.First) > 0 && strategy != scaleUpOnly {
 		p.First = slices.Insert(p.First, 0, "kubectl cordon "+strings.Join(blockedNodes, " "))
 	}
 	return scaledUp

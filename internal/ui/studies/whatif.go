@@ -176,7 +176,7 @@ func (o *WhatifOptions) examine(runs *whatifRuns, c *scenario.Copy, b *whatif.Ba
 			return report, cli.InternalError(err)
 		}
 		report.Assumed = whatif.AssumedForMaintenance(c, report.Assumed)
-		report.Unmodeled = append(report.Unmodeled, report.Plan.Notices()...)
+		report.Unmodeled = append(report.Unmodeled, maintenanceNotices(report.Plan)...)
 	}
 	report.Verdict = strings.Join(verdictSentences(report), " ")
 	return report, nil
@@ -219,6 +219,17 @@ func (o *WhatifOptions) writeResults(s *cli.Streams, c *scenario.Copy, report *w
 		}
 	}
 	return o.CheckNotices(notices)
+}
+
+// maintenanceNotices returns what the result of a plan takes for granted, although a real cluster may behave differently.
+func maintenanceNotices(p *whatif.MaintenancePlan) []runner.Notice {
+	if len(p.ReplacedFailingPods) == 0 {
+		return nil
+	}
+	return []runner.Notice{{
+		What:       fmt.Sprintf("the replacements of failing pods (%s) become ready in the copy", layout.JoinTruncatedList(p.ReplacedFailingPods, 4)),
+		RealEffect: "they may fail in the same way, so that later drains are blocked or cause an outage",
+	}}
 }
 
 // collectNotices lists where the results may differ from the real cluster.
