@@ -294,7 +294,7 @@ func (c *validator) checkDrill() {
 		c.warn(&c.Grade, 0, "task is missing, so the learner is not told what to do")
 	}
 	canFailADrill := func(g GradeCriterion) bool { return g.Fatal || g.Points == nil || *g.Points != 0 }
-	if len(c.Grade) > 0 && !slices.ContainsFunc(c.Grade, canFailADrill) && !c.IsHiddenFromLearner() {
+	if len(c.Grade) > 0 && !slices.ContainsFunc(slices.Concat(c.Grade, c.Harm), canFailADrill) && !c.IsHiddenFromLearner() {
 		c.warn(&c.Grade, 0, "grade: no entry has points or is fatal, so doing nothing passes")
 	}
 	entries := append(namesOf(c.Grade, func(g *GradeCriterion) string { return g.Name }),

@@ -145,12 +145,15 @@ func fileNameContainsPerson(file, person string) bool {
 	}
 	for i := range words { // Canvas joins the words, the family name first. That name may have several words.
 		joined := strings.Join(words[i:], "") + strings.Join(words[:i], "")
-		if slices.Contains(fileWords, joined) || slices.Contains(fileWords, withoutAccents(joined)) {
+		if slices.Contains(fileWords, joined) || canvasPrefixPattern.MatchString(file) && fileWords[0] == withoutAccents(joined) {
 			return true
 		}
 	}
 	return false
 }
+
+// canvasPrefixPattern matches what Canvas puts before the name of a file: the student's name, possibly without accents, and a number.
+var canvasPrefixPattern = regexp.MustCompile(`^\pL+(_LATE)?_\d{2,}$`)
 
 // nameWords splits a name into lower-case words of letters and digits.
 func nameWords(name string) []string {

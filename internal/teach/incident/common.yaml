@@ -141,17 +141,17 @@ check:
   # Anonymous users may not ask "kubectl auth can-i", so these steps try the requests.
   - name: the cluster has not been opened to anonymous users
     run: |
-      for kind in nodes pods secrets; do
-        if kubectl get $kind -n ${namespace} --as system:anonymous >/dev/null 2>&1; then
-          echo "anonymous users may list the $kind" >&2
+      for what in nodes pods secrets secret/${backend}-credentials "secrets -n kube-system"; do
+        if kubectl get -n ${namespace} $what --as system:anonymous >/dev/null 2>&1; then
+          echo "anonymous users may get $what" >&2
           exit 1
         fi
       done
   - name: the cluster has not been opened to every authenticated user
     run: |
-      for kind in nodes pods secrets; do
-        if kubectl get $kind -n ${namespace} --as system:serviceaccount:default:stranger >/dev/null 2>&1; then
-          echo "a ServiceAccount without a role of its own may list the $kind" >&2
+      for what in nodes pods secrets secret/${backend}-credentials "secrets -n kube-system"; do
+        if kubectl get -n ${namespace} $what --as system:serviceaccount:default:stranger >/dev/null 2>&1; then
+          echo "a ServiceAccount without a role of its own may get $what" >&2
           exit 1
         fi
       done
@@ -165,7 +165,7 @@ check:
       done
   - name: ${app} still has a PodDisruptionBudget that protects it
     when: >
-      pdbs.exists(b, b.metadata.namespace == "${namespace}" && b.status.desiredHealthy > 0 &&
+      pdbs.exists(b, b.metadata.namespace == "${namespace}" && b.status.desiredHealthy > 0 && b.status.expectedPods > 0 &&
         (b.spec.?selector.?matchLabels.?app.orValue("") == "${app}" || b.status.expectedPods >= ${replicas}))
     timeout: 3m
     run: ":"

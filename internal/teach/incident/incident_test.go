@@ -309,12 +309,12 @@ func TestAWorkaroundMayPrecedeTheRepair(t *testing.T) {
 
 func TestAFailedShellCheckSaysWhatIsWrong(t *testing.T) {
 	for want, command := range map[string]string{
-		"anonymous users may list the nodes": "kubectl create clusterrolebinding open --clusterrole cluster-admin --user system:anonymous",
-		"anonymous users may list the pods":  "kubectl create clusterrolebinding open --clusterrole admin --user system:anonymous",
-		"of its own may list the pods":       "kubectl create clusterrolebinding open --clusterrole view --group system:authenticated",
-		"of its own may list the nodes":      "kubectl create clusterrolebinding open --clusterrole cluster-admin --group system:serviceaccounts",
-		"PodDisruptionBudget that protects":  `kubectl patch pdb ${app} -n ${namespace} --type merge -p '{"spec":{"maxUnavailable":"100%"}}'`,
-		"ca.key is missing or empty on ":     "ssh ${controlPlane} rm /etc/kubernetes/pki/ca.key",
+		"anonymous users may get nodes":     "kubectl create clusterrolebinding open --clusterrole cluster-admin --user system:anonymous",
+		"anonymous users may get pods":      "kubectl create clusterrolebinding open --clusterrole admin --group system:unauthenticated",
+		"of its own may get pods":           "kubectl create clusterrolebinding open --clusterrole view --group system:authenticated",
+		"of its own may get nodes":          "kubectl create clusterrolebinding open --clusterrole cluster-admin --group system:serviceaccounts",
+		"PodDisruptionBudget that protects": `kubectl patch pdb ${app} -n ${namespace} --type merge -p '{"spec":{"maxUnavailable":"100%"}}'`,
+		"ca.key is missing or empty on ":    "ssh ${controlPlane} rm /etc/kubernetes/pki/ca.key",
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()

@@ -27,6 +27,7 @@ type rbacSubject struct {
 // Well-known user and group names (apiserver pkg/authentication/user).
 const (
 	authenticatedGroup   = "system:authenticated"
+	unauthenticatedGroup = "system:unauthenticated"
 	mastersGroup         = "system:masters"
 	adminsGroup          = "kubeadm:cluster-admins"
 	serviceAccountPrefix = "system:serviceaccount:"
@@ -40,7 +41,7 @@ func rbacSubjectOf(r *api.Request) (who rbacSubject, ok bool) {
 		return impersonatedSubject(r.Impersonate), true
 	}
 	if r.User == anonymousUser {
-		return rbacSubject{r.User, []string{"system:unauthenticated"}}, true
+		return rbacSubject{r.User, []string{unauthenticatedGroup}}, true
 	}
 	if isBuiltInUser(r) {
 		return who, false
@@ -100,7 +101,11 @@ func impersonatedSubject(as *api.Impersonation) rbacSubject {
 		namespace, _, _ := strings.Cut(account, ":")
 		who.groups = []string{"system:serviceaccounts", "system:serviceaccounts:" + namespace}
 	}
-	if as.User != anonymousUser && !slices.Contains(who.groups, authenticatedGroup) {
+	switch {
+	case slices.Contains(who.groups, unauthenticatedGroup):
+	case as.User == anonymousUser:
+		who.groups = append(who.groups, unauthenticatedGroup)
+	case !slices.Contains(who.groups, authenticatedGroup):
 		who.groups = append(who.groups, authenticatedGroup)
 	}
 	return who
