@@ -235,7 +235,7 @@ func (f *faultInjector) Pause(component, machine string, d time.Duration) error 
 		boot := m.Scope()
 		isFrozen := func() bool { return boot.Alive() && m.Frozen() }
 		f.schedulePauseEnd(boot, isFrozen, d, "MachineResumed", func() {
-			f.emit("machine/"+machine, "MachineResumed", "%s continues after %s", machine, d)
+			f.emit("machine/"+machine, "MachineResumed", "%s continues after %s", machine, f.scope.Now().Sub(m.FrozenSince()).Round(time.Millisecond))
 			m.Thaw()
 		})
 		return nil
@@ -349,7 +349,11 @@ func (f *faultInjector) SlowLink(a, b string, latency, jitter time.Duration) err
 	if err != nil {
 		return err
 	}
-	f.emit("machine/"+a, "LinkSlowed", "%s more latency between %s and %s, each way", latency, a, b)
+	amount := latency.String()
+	if jitter > 0 {
+		amount += " to " + (latency + jitter).String()
+	}
+	f.emit("machine/"+a, "LinkSlowed", "%s more latency between %s and %s, each way", amount, a, b)
 	f.cluster.datacenter.SlowLink(m[0], m[1], latency, jitter)
 	f.cluster.datacenter.SlowLink(m[1], m[0], latency, jitter)
 	return nil

@@ -154,7 +154,7 @@ func (d *Disk) CopyDir(source *Disk, from, to string) error {
 
 // SetExecutable sets or clears a file's executable bit. It does nothing for logs and directories.
 func (d *Disk) SetExecutable(path string, executable bool) {
-	if f := d.followedFile(path); f != nil {
+	if f := d.followedFile(path); f != nil && f.executable != executable {
 		f.executable = executable
 		d.recordChangeCause(d.Resolve(path))
 	}

@@ -67,8 +67,7 @@ type Disk struct {
 	lastSpaceChange                        sim.EventID
 	fullSince                              sim.Time
 	fullCause                              sim.EventID
-	slowdownPeriod                         outage
-	worstFsyncLatency                      time.Duration // worst-case fsync latency during the most recent slowdown
+	slowdowns                              slowdownHistory
 	files                                  map[string]*file
 	paths                                  []string // all file paths, sorted
 	logs                                   map[string]*RecordLog
@@ -392,20 +391,16 @@ func (d *Disk) SetSlow(fsync, p99 time.Duration) {
 	d.machine.datacenter.WakePeriodicCheckers()
 	d.slowFsyncLatency, d.slowFsyncLatencyTail = fsync, newLatencyTailDistribution(fsync, p99)
 	if max(fsync, p99) > d.fsyncLatency {
-		d.worstFsyncLatency = d.MaxFsyncLatency()
-		d.slowdownPeriod.begin(d.machine.datacenter.kernel)
+		d.slowdowns.record(d.machine.datacenter.kernel, d.MaxFsyncLatency())
 	} else {
-		d.slowdownPeriod.end(d.machine.datacenter.kernel)
+		d.slowdowns.record(d.machine.datacenter.kernel, 0)
 	}
 }
 
 // SlowdownCause returns the trace event that raised the fsync latency to atLeast or more at some point since the given
 // time, or 0 if there is none.
 func (d *Disk) SlowdownCause(atLeast time.Duration, since sim.Time) sim.EventID {
-	if d.worstFsyncLatency < atLeast || d.slowdownPeriod.until < since {
-		return 0
-	}
-	return d.slowdownPeriod.cause
+	return worstSlowdownCause(atLeast, since, &d.slowdowns)
 }
 
 // Wipe erases everything on the disk, simulating its loss.

@@ -27,13 +27,6 @@ func (c *Call) TryElideMessages(elider MessageElider) bool {
 	if !ok || n.config.LossPerMillion > 0 || trip/2+n.config.Jitter+n.longestLatencyTail() > maxLatencyForQuiescing {
 		return false
 	}
-	// Elided messages must not overtake one that an earlier fault still delays.
-	soon := n.datacenter.kernel.Now().Add(maxLatencyForQuiescing)
-	for end := conn; end != nil; end = end.peer.forwardTo {
-		if end.peer.lastInFlightArrival > soon {
-			return false
-		}
-	}
 	if _, ok := client.receiver.(*clientConn); !ok {
 		return false
 	}

@@ -1,6 +1,7 @@
 package hardware
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -171,8 +172,9 @@ func (n *network) machineFaults(m *Machine) Faults {
 			percent := int(link.lossPerMillion / 10_000)
 			degraded = append(degraded, Fault{Kind: FaultLossyLink, Peers: []string{peer.Name}, LossPercent: percent})
 		}
-		if link.extraLatency > 0 {
-			degraded = append(degraded, Fault{Kind: FaultSlowLink, Peers: []string{peer.Name}, Delay: link.extraLatency})
+		if link.extraLatency > 0 || link.extraJitter > 0 {
+			delay := cmp.Or(link.extraLatency, link.extraJitter/2) // Jitter alone is shown as its mean.
+			degraded = append(degraded, Fault{Kind: FaultSlowLink, Peers: []string{peer.Name}, Delay: delay})
 		}
 	}
 	var faults Faults

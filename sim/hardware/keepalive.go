@@ -58,7 +58,7 @@ func (c *Conn) healthyPathRTT() (trip time.Duration, to *Conn, ok bool) {
 			!peer.scope.Alive() || !c.net.isLinkHealthy(end.machine, peer.machine) || end.filtered().blocked() {
 			return 0, nil, false
 		}
-		if len(end.lossQueue) > 0 || len(peer.lossQueue) > 0 {
+		if end.hasDelayedFrames() || peer.hasDelayedFrames() {
 			return 0, nil, false
 		}
 		trip += 2 * end.latency
@@ -66,6 +66,12 @@ func (c *Conn) healthyPathRTT() (trip time.Duration, to *Conn, ok bool) {
 			return trip, peer, true
 		}
 	}
+}
+
+// hasDelayedFrames reports whether a fault, which may have ended, still holds up something that this end has sent.
+func (c *Conn) hasDelayedFrames() bool {
+	soon := c.net.datacenter.kernel.Now().Add(c.latency + maxLatencyForQuiescing)
+	return len(c.lossQueue) > 0 || c.peer.lastInFlightArrival > soon
 }
 
 // trySkipPings stops sending pings if all of them would be answered, and reports whether it did.

@@ -21,6 +21,7 @@ package hardware
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -391,6 +392,9 @@ func (m *Machine) Thaw() {
 	}
 }
 
+// FrozenSince returns when the machine was last frozen.
+func (m *Machine) FrozenSince() sim.Time { return m.frozenAt }
+
 // Frozen reports whether the machine is frozen.
 func (m *Machine) Frozen() bool { return m.up && m.frozen }
 
@@ -399,11 +403,24 @@ func (m *Machine) isResponsive() bool { return m.up && !m.frozen }
 
 // Clock is a machine's wall clock.
 type Clock struct {
-	kernel        *sim.Kernel
-	datacenter    *Datacenter
-	skew          time.Duration
-	lastJumpCause sim.EventID
-	jumps         []clockJump // oldest first
+	kernel           *sim.Kernel
+	datacenter       *Datacenter
+	skew             time.Duration
+	lastJumpCause    sim.EventID
+	lastSetBackCause sim.EventID
+	jumps            []clockJump // oldest first
+	watchers         []clockWatcher
+}
+
+type clockWatcher struct {
+	scope  *sim.Scope
+	onJump func()
+}
+
+// OnJump calls fn in scope s after each jump of the clock.
+func (c *Clock) OnJump(s *sim.Scope, fn func()) {
+	c.watchers = slices.DeleteFunc(c.watchers, func(w clockWatcher) bool { return !w.scope.Alive() })
+	c.watchers = append(c.watchers, clockWatcher{s, fn})
 }
 
 // clockJump records that a clock was moved.
@@ -432,11 +449,20 @@ func (c *Clock) Skew(d time.Duration) {
 		c.datacenter.WakePeriodicCheckers() // etcd members compare their clocks
 		c.skew, c.lastJumpCause = c.skew+d, c.kernel.Cause()
 		c.jumps = append(c.jumps, clockJump{c.kernel.Now(), c.skew})
+		for _, w := range c.watchers {
+			w.scope.After(0, "clock jump", w.onJump)
+		}
+		if d < 0 {
+			c.lastSetBackCause = c.lastJumpCause
+		}
 	}
 }
 
 // LastJumpCause returns the trace event that most recently made the clock jump, or 0 if it never has.
 func (c *Clock) LastJumpCause() sim.EventID { return c.lastJumpCause }
+
+// LastSetBackCause is like LastJumpCause, for backward jumps only.
+func (c *Clock) LastSetBackCause() sim.EventID { return c.lastSetBackCause }
 
 // Offset returns how far the clock is ahead of the true time; it is negative if the clock is behind.
 func (c *Clock) Offset() time.Duration { return c.skew }

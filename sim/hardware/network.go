@@ -238,21 +238,33 @@ func (d *Datacenter) SlowLink(from, to *Machine, latency, jitter time.Duration) 
 	d.net.suspendHealthyNetworkOptimizations()
 	f := d.net.getOrCreateLinkFault(from, to)
 	f.extraLatency, f.extraJitter = latency, jitter
-	d.net.recordSlowdown(from, to, latency+jitter)
+	d.net.slowdownsOf(from, to).latency.record(d.kernel, latency+jitter, from.Name, to.Name)
+	d.net.reclassifyLink(from, to)
 }
 
-// recordSlowdown records that one direction of a link has an extra delay, with the current trace cause as the reason. If
-// the link is no longer slow or lossy, it records that repair instead.
-func (n *network) recordSlowdown(from, to *Machine, delay time.Duration) {
+// slowdownsOf returns the history of slowdowns for one direction of a link, creating it if needed.
+func (n *network) slowdownsOf(from, to *Machine) *linkSlowdowns {
 	key := linkKey{from.index, to.index}
-	n.slowOrLossyLinks[key] = true
-	w := n.linkHistories[key]
-	if f := n.faults[key]; f.extraLatency == 0 && f.extraJitter == 0 && f.lossPerMillion == 0 {
-		w.slowPeriod.end(n.datacenter.kernel, from.Name, to.Name)
-	} else if w.slowPeriod.until != outageNotEnded || delay > w.slowPeriodDelay {
-		w.slowPeriod, w.slowPeriodDelay = outage{n.datacenter.kernel.Cause(), outageNotEnded}, delay
+	history := n.linkHistories[key]
+	if history.slowdowns == nil {
+		history.slowdowns = &linkSlowdowns{}
+		n.linkHistories[key] = history
 	}
-	n.linkHistories[key] = w
+	return history.slowdowns
+}
+
+// reclassifyLink updates the lists of faulty links after the latency or loss of one direction has been set, possibly to zero.
+func (n *network) reclassifyLink(from, to *Machine) {
+	key := linkKey{from.index, to.index}
+	f := n.faults[key]
+	if f.extraLatency > 0 || f.extraJitter > 0 || f.lossPerMillion > 0 {
+		n.slowOrLossyLinks[key] = true
+		return
+	}
+	delete(n.slowOrLossyLinks, key)
+	if f.partitionCount == 0 {
+		delete(n.faults, key)
+	}
 }
 
 // SetLinkPacketLoss drops the given number of messages per million in one direction between two machines. TCP retransmits them
@@ -260,7 +272,9 @@ func (n *network) recordSlowdown(from, to *Machine, delay time.Duration) {
 func (d *Datacenter) SetLinkPacketLoss(from, to *Machine, perMillion int64) {
 	d.net.suspendHealthyNetworkOptimizations()
 	d.net.getOrCreateLinkFault(from, to).lossPerMillion = perMillion
-	d.net.recordSlowdown(from, to, minRTO*time.Duration(perMillion)/time.Duration(max(1_000_000-perMillion, 1)))
+	typicalDelay := minRTO * time.Duration(perMillion) / time.Duration(max(1_000_000-perMillion, 1))
+	d.net.slowdownsOf(from, to).loss.record(d.kernel, typicalDelay, from.Name, to.Name)
+	d.net.reclassifyLink(from, to)
 }
 
 // HealNetwork removes the network faults that involve any of the given machines, or all faults if none is given. Blocked
@@ -287,7 +301,10 @@ func (d *Datacenter) HealNetwork(machines ...*Machine) {
 			w := d.net.linkHistories[key]
 			from, to := d.machines[key.from].Name, d.machines[key.to].Name
 			w.cutPeriod.end(d.kernel, from, to)
-			w.slowPeriod.end(d.kernel, from, to)
+			if w.slowdowns != nil {
+				w.slowdowns.latency.record(d.kernel, 0, from, to)
+				w.slowdowns.loss.record(d.kernel, 0, from, to)
+			}
 			d.net.linkHistories[key] = w
 		}
 	}

@@ -141,19 +141,24 @@ func (b *outageCauseFinder) considerLinkOutages(from, to *Machine) {
 	b.considerOutage(histories[linkKey{to.index, from.index}].cutPeriod)
 }
 
-// linkHistory records the outages of one direction between two machines. Of the faults that made the link slow or lossy
-// it keeps the worst; slowPeriodDelay is the latency which that fault adds.
+// linkHistory records the outages of one direction between two machines.
 type linkHistory struct {
-	cutPeriod, slowPeriod outage
-	slowPeriodDelay       time.Duration
+	cutPeriod outage
+	slowdowns *linkSlowdowns // nil if the link has never been slow or lossy
 }
 
-// slowLinkCause returns the event that made the link between two machines slow or lossy.
-func (n *network) slowLinkCause(from, to *Machine, since sim.Time) sim.EventID {
-	b := outageCauseFinder{since: since}
-	b.considerOutage(n.linkHistories[linkKey{from.index, to.index}].slowPeriod)
-	b.considerOutage(n.linkHistories[linkKey{to.index, from.index}].slowPeriod)
-	return b.cause
+type linkSlowdowns struct{ latency, loss slowdownHistory }
+
+// SlowLinkCause returns the trace event that made the link to another machine so slow or lossy, at some point since the given time, that
+// it typically delayed a message by atLeast or more. It returns 0 if there is none.
+func (m *Machine) SlowLinkCause(to *Machine, atLeast time.Duration, since sim.Time) sim.EventID {
+	var histories []*slowdownHistory
+	for _, link := range [...]linkKey{{m.index, to.index}, {to.index, m.index}} {
+		if s := m.datacenter.net.linkHistories[link].slowdowns; s != nil {
+			histories = append(histories, &s.latency, &s.loss)
+		}
+	}
+	return worstSlowdownCause(atLeast, since, histories...)
 }
 
 // DowntimeCause returns the trace event that explains why the named program may not have done its work since the given
@@ -297,7 +302,7 @@ func (c *Conn) NoResponseCause(since sim.Time) sim.EventID {
 		if b.cause != 0 {
 			return b.cause
 		}
-		slowCause = cmp.Or(slowCause, c.net.slowLinkCause(end.machine, peer.machine, since))
+		slowCause = cmp.Or(slowCause, end.machine.SlowLinkCause(peer.machine, 0, since))
 		if peer.forwardTo == nil {
 			if server != nil {
 				return cmp.Or(server.BlockedCause(since), slowCause)
@@ -344,7 +349,7 @@ func (d *pendingDial) noResponseCause() sim.EventID {
 	b.considerOutage(d.destinationMachine.powerOutage)
 	b.considerOutage(d.destinationMachine.freezeOutage)
 	b.considerLinkOutages(d.process.machine, d.destinationMachine)
-	return cmp.Or(b.cause, d.dropCause, d.process.machine.datacenter.net.slowLinkCause(d.process.machine, d.destinationMachine, d.began))
+	return cmp.Or(b.cause, d.dropCause, d.process.machine.SlowLinkCause(d.destinationMachine, 0, d.began))
 }
 
 // connRefusedCause returns the trace event that explains why no process is listening on the given port.

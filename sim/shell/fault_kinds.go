@@ -200,7 +200,7 @@ var faultKinds = []faultKind{
 			if o.jitter < 0 {
 				return errors.New("--jitter must not be negative")
 			}
-			return nil
+			return validateLatency(max(o.duration, o.jitter))
 		},
 		inject: func(f Faults, t faultTarget, o faultOptions) error {
 			return f.SlowLink(t.machines[0], t.machines[1], o.duration, o.jitter)
@@ -227,7 +227,7 @@ var faultKinds = []faultKind{
 			if flags.Changed("p99") && (o.p99Latency < o.duration || o.duration == 0) {
 				return errors.New("--p99 must be at least the fsync latency, which must be above 0")
 			}
-			return nil
+			return validateLatency(max(o.duration, o.p99Latency))
 		},
 		inject: func(f Faults, t faultTarget, o faultOptions) error {
 			message := fmt.Sprintf("an fsync on %s takes %s", t.machine, o.duration)
@@ -296,8 +296,15 @@ var faultKinds = []faultKind{
 	},
 }
 
-// maxFaultDuration is the longest value of --for. No run lasts longer.
+// maxFaultDuration is the longest value of --for, and the longest latency. No run lasts longer.
 const maxFaultDuration = 30 * 24 * time.Hour
+
+func validateLatency(latency time.Duration) error {
+	if latency > maxFaultDuration {
+		return errors.New("the latency is longer than 720h, the longest run")
+	}
+	return nil
+}
 
 // validateDurationFlag checks the flag --for.
 func validateDurationFlag(_ *pflag.FlagSet, o faultOptions) error {

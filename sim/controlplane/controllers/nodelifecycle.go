@@ -463,7 +463,7 @@ func (nc *nodeLifecycleController) missedHeartbeatCause(h *nodeHealth) sim.Event
 		since = nc.kernel.Trace().Event(h.lastHeartbeatEventID).T
 	}
 	if h.leaseRenewTimeRegressed {
-		return cmp.Or(m.Clock().LastJumpCause(), h.lastHeartbeatEventID)
+		return cmp.Or(m.Clock().LastSetBackCause(), h.lastHeartbeatEventID)
 	}
 	var causeOnNode sim.EventID
 	if m == nc.process.Machine() {

@@ -342,14 +342,16 @@ func (kl *Kubelet) checkCrashLoopBackoff(pod *corev1.Pod, spec *corev1.Container
 	// the key includes the image, so changing the image resets the backoff
 	key := spec.Name + "/" + spec.Image + "/" + string(pod.UID)
 	now := kl.kernel.Now()
-	if kl.restartBackoff.remaining(key, last.FinishedSimTime, now) > 0 {
+	// The runtime reports the exit in wall-clock time, so a later jump of the clock shortens or prolongs the wait.
+	sinceExit := kl.machine.Clock().Now().Sub(kl.machine.Clock().At(last.FinishedSimTime))
+	if kl.restartBackoff.remaining(key, last.FinishedSimTime, last.FinishedSimTime.Add(sinceExit)) > 0 {
 		wait := kl.restartBackoff.delay(key)
 		kl.kernel.SetCause(last.ExitTraceEvent) // not the probe or timer that happened to trigger this sync
 		trace := sim.Event{Level: sim.LevelDetail, Wait: wait, Details: sim.Details{How: "CrashLoop", Name: spec.Name},
 			Message: fmt.Sprintf("waits %s since the exit before it starts container %s again", wait, spec.Name)}
 		kl.kernel.SetCause(kl.recordContainerEvent(containerRef{pod, spec.Name}, corev1.EventTypeWarning, "BackOff",
 			fmt.Sprintf("Back-off restarting failed container %s in pod %s", spec.Name, formatPod(pod)), trace))
-		return &backoffError{until: last.FinishedSimTime.Add(wait),
+		return &backoffError{until: now.Add(wait - sinceExit),
 			message: fmt.Sprintf("back-off %s restarting failed container=%s pod=%s",
 				wait, spec.Name, formatPod(pod))}
 	}

@@ -137,6 +137,7 @@ func Main(p *hardware.Process, argv []string, options Options) {
 	kl.scope.OnKill(func() { kl.randomAfterSkippedResyncs() }) // the next kubelet on this machine continues the random stream
 	p.OnSIGTERM(func() { p.Exit(0, "terminated") })
 	p.SetObservableState(kl)
+	kl.machine.Clock().OnJump(kl.scope, kl.handleClockJump)
 	// Measured: the initialization of a real kubelet takes a third of a second.
 	kl.scope.After(kl.random.Between(310*time.Millisecond, 370*time.Millisecond), "kubelet run", kl.startIfRuntimeResponds)
 }

@@ -93,7 +93,7 @@ func (n *nodeStatusUpdater) computeStatus(current *corev1.Node, problem string) 
 	if n.setCondition(status, now, ready) {
 		changed = true
 		if was != "" && was != ready.Status {
-			n.recordReadyChange(ready, now.Sub(since.Time), api.TraceEventOfWrite(n.kubelet.kernel, current))
+			n.recordReadyChange(ready, was, now.Sub(since.Time), api.TraceEventOfWrite(n.kubelet.kernel, current))
 		}
 	}
 	if now := current.Spec.Unschedulable; now != n.cordoned { // as in upstream's recordNodeSchedulableEvent
@@ -107,16 +107,19 @@ func (n *nodeStatusUpdater) computeStatus(current *corev1.Node, problem string) 
 	return status, changed
 }
 
-// recordReadyChange records a change of the node's Ready condition. after is how long the old value lasted, and seen is the
-// write through which the kubelet learned of it.
-func (n *nodeStatusUpdater) recordReadyChange(ready corev1.NodeCondition, after time.Duration, seen sim.EventID) {
+// recordReadyChange records a change of the node's Ready condition. was is the old value, after is how long that lasted, and seen is
+// the write through which the kubelet learned of it.
+func (n *nodeStatusUpdater) recordReadyChange(ready corev1.NodeCondition, was corev1.ConditionStatus, after time.Duration, seen sim.EventID) {
 	event := sim.Event{Level: sim.LevelSignificant, Message: ready.Message, Details: sim.Details{How: "Reported"}}
 	reason := "NodeReady"
 	if ready.Status != corev1.ConditionTrue {
 		reason = "NodeNotReady"
 	} else {
 		since := n.kubelet.kernel.Now().Add(-max(after, 0))
-		lastRepair := max(n.kubelet.process.RecoveryCause(since), n.kubelet.runtime.RecoveryCause(since))
+		lastRepair := n.kubelet.process.RecoveryCause(since)
+		if was == corev1.ConditionFalse { // The kubelet itself had reported a problem, rather than fallen silent.
+			lastRepair = max(lastRepair, n.kubelet.runtime.RecoveryCause(since))
+		}
 		event.Cause = cmp.Or(lastRepair, seen)
 	}
 	n.kubelet.kernel.SetCause(n.kubelet.recordNodeEvent(corev1.EventTypeNormal, reason,

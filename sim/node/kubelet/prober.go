@@ -59,6 +59,7 @@ type probeWorker struct {
 	consecutiveResults int // how many consecutive probes have returned lastResult
 	lastExec           execProbeRun
 	onHold             bool
+	inInitialDelay     bool // the timer is set for the end of initialDelaySeconds
 	stopped            bool
 	probing            bool
 	quiesced           bool
@@ -311,6 +312,7 @@ func (w *probeWorker) Run() {
 	if w.stopped {
 		return
 	}
+	w.inInitialDelay = false
 	status := kl.statusManager.get(w.uid)
 	pod := w.pod()
 	if status == nil || pod == nil {
@@ -347,12 +349,12 @@ func (w *probeWorker) Run() {
 		w.stop()
 		return
 	}
-	if initial := time.Duration(w.spec.InitialDelaySeconds) * time.Second; initial > 0 {
-		ran := kl.machine.Clock().Now().Sub(s.State.Running.StartedAt.Time).Truncate(time.Second)
-		if ran < initial {
-			w.schedule(now.Add(max(initial-ran-time.Second, 0)))
-			return
-		}
+	// Without an initial delay, a probe is still skipped if the clock has been set back to before the container's start.
+	initial := time.Duration(w.spec.InitialDelaySeconds) * time.Second
+	if ran := kl.machine.Clock().Now().Sub(s.State.Running.StartedAt.Time).Truncate(time.Second); ran < initial {
+		w.inInitialDelay = true
+		w.schedule(now.Add(max(initial-ran-time.Second, 0)))
+		return
 	}
 	if started := s.Started != nil && *s.Started; started == (w.kind == probeStartup) {
 		return
