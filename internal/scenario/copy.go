@@ -27,6 +27,8 @@ type Copy struct {
 	// OmittedAdmission is set by WorstCaseWith. It names what could refuse new pods in the dump but is not in the copy, such as
 	// "admission webhooks and ResourceQuotas".
 	OmittedAdmission string
+	// PodEdits is set by WorstCaseWith, too. It has the changes that the cluster of the dump makes to new pods.
+	PodEdits map[api.WorkloadKey]*api.PodEdits
 
 	options CopyOptions
 	inputs  []*manifest.Input

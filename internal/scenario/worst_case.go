@@ -70,6 +70,7 @@ func copyWorkloads(inputs []*manifest.Input) (*Copy, []dump.OmittedWorkload, err
 	}
 	c.Files = allNames
 	c.assumed = append(c.assumed, fmt.Sprintf("%s start afresh, with new volumes; its nodes, its Jobs and all of kube-system are left out", name))
+	c.PodEdits = d.PortablePodEdits()
 	c.OmittedAdmission = strings.Join(d.AdmissionControls(), " and ")
 	if c.OmittedAdmission != "" {
 		c.assumed = append(c.assumed, "the "+c.OmittedAdmission+" of the dump are left out")

@@ -5,6 +5,7 @@ import (
 	"ksim/sim/cluster/spec"
 	"ksim/sim/controlplane"
 	"ksim/sim/hardware"
+	"ksim/sim/node/kubeproxy"
 )
 
 // AddHiddenClient adds a machine that starts out like the administrator's, and powers it on. It can reach the cluster and its
@@ -38,6 +39,16 @@ func (c *Cluster) renewAdminCredentials(h *host) {
 // translateAtEntryNode translates the destination of a client's connection to a Service. Like user traffic, the connection enters
 // the cluster at a reachable node, preferably a worker, and follows its kube-proxy rules.
 func (c *Cluster) translateAtEntryNode(client *hardware.Machine, address string, port int) (to string, verdict hardware.PacketVerdict) {
+	rules := c.RulesAtEntryNode(client)
+	if rules == nil {
+		return "", hardware.VerdictDropped
+	}
+	return rules.Translate(client.IP(), address, port)
+}
+
+// RulesAtEntryNode returns the kube-proxy rules of the node at which a hidden client's connections enter the cluster now, or nil if it
+// can reach no node.
+func (c *Cluster) RulesAtEntryNode(client *hardware.Machine) *kubeproxy.RuleTable {
 	var entry *host
 	for _, h := range c.hosts {
 		if h.kubeProxyRules == nil || h.HasRole(spec.RoleAdmin) || !h.machine.Booted() || h.machine.Frozen() ||
@@ -49,7 +60,7 @@ func (c *Cluster) translateAtEntryNode(client *hardware.Machine, address string,
 		}
 	}
 	if entry == nil {
-		return "", hardware.VerdictDropped
+		return nil
 	}
-	return entry.kubeProxyRules.Translate(client.IP(), address, port)
+	return entry.kubeProxyRules
 }

@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"ksim/sim/api"
 	"ksim/sim/cluster/kubeadm/phases"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/raft"
@@ -48,4 +49,9 @@ func (c *Cluster) originalNodeStatus(h *host) *corev1.NodeStatus {
 		return nil
 	}
 	return c.spec.RestoredState.Nodes[h.Name]
+}
+
+// EditNewPods makes the API servers change the new pods of some workloads, as spec.RestoredState.PodEdits does for a restored cluster.
+func (c *Cluster) EditNewPods(edits map[api.WorkloadKey]*api.PodEdits) {
+	c.apiServers.EditNewPods(edits)
 }

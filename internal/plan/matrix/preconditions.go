@@ -97,7 +97,7 @@ func (s *Study) runPreconditions() []string {
 	if s.structure.workloads != nil {
 		all = []string{"The nodes are as large as the topology says, and run nothing but these workloads."}
 		if omitted := s.structure.workloads.source.Copy.OmittedAdmission; omitted != "" {
-			all = append(all, "Your "+omitted+" do not keep lost pods from being replaced. They are left out here; ksim whatif examines them.")
+			all = append(all, "Your "+omitted+" are left out here, although they can keep lost pods from being replaced. Check that with ksim whatif.")
 		}
 	}
 	if slices.ContainsFunc(s.runs, func(r FailureRun) bool { return r.observation().LeadersMisplaced }) {

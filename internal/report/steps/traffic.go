@@ -70,7 +70,8 @@ func (n *narrator) addOutage(probe *runner.TrafficResult, outage *runner.Outage)
 		fewFailures  = 3
 	)
 	from, to := toSeconds(outage.From), toSeconds(outage.End())
-	if outage.Failed == 1 && to-from > longestShort && n.gapDuring(probe, outage) == nil { // It lasts until a dead endpoint is removed.
+	// An outage lasts until its dead endpoint is removed, even if only one of its requests went there.
+	if outage.Failed == 1 && outage.Sent > 1 && to-from > longestShort && n.gapDuring(probe, outage) == nil {
 		d := n.addFailures(probe, outage, interval{from, from + toSeconds(probe.RequestInterval)})
 		d.importance = minor
 		d.sentence = inflect(1, "{n} of the %s {fails|fail}", describeProbeRequests(probe))

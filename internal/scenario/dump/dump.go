@@ -51,7 +51,8 @@ type Dump struct {
 	showsAutoscalers bool
 	// Webhooks is a JSON List of the webhook configurations, or nil if there are none. They must be created only after
 	// the pods are running, because the real cluster never had to start while its webhooks were down.
-	Webhooks []byte
+	Webhooks    []byte
+	hasWebhooks bool // the files have webhooks, even if none of them can be called in the copy
 
 	release         *api.Release
 	timeShift       time.Duration // offset added to every timestamp in the objects

@@ -16,6 +16,7 @@ import (
 // copy cannot call, since they would fail even though the real ones work.
 func (d *Dump) extractWebhooks(notes *caveatSet) error {
 	leftOut := func(name string, client admissionv1.WebhookClientConfig, conditions int) bool {
+		d.hasWebhooks = true
 		switch {
 		case conditions > 0:
 			notes.add("webhooks with matchConditions (%s) are not called: a real one whose pods are lost may block "+

@@ -12,6 +12,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
 	storagev1 "k8s.io/api/storage/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -30,7 +31,7 @@ func (d *Dump) WorkloadManifests() ([]byte, error) {
 		if obj.GetNamespace() == metav1.NamespaceSystem || obj.GetDeletionTimestamp() != nil || !isPortable(obj) {
 			continue
 		}
-		document, err := asManifest(d.withPodEdits(obj), operators[objectName{api.ResourceOf(obj).GVK.Kind, obj.GetNamespace(), obj.GetName()}])
+		document, err := asManifest(obj, operators[objectName{api.ResourceOf(obj).GVK.Kind, obj.GetNamespace(), obj.GetName()}])
 		if err != nil {
 			return nil, err
 		}
@@ -39,27 +40,34 @@ func (d *Dump) WorkloadManifests() ([]byte, error) {
 	return bytes.Join(documents, []byte("\n---\n")), nil
 }
 
-// withPodEdits returns a controller whose template has what the real cluster adds to its pods, such as sidecars and default requests.
-// Other objects are returned as they are.
-func (d *Dump) withPodEdits(obj api.Object) api.Object {
-	edits := d.restoredState.PodEdits[api.WorkloadKey{Kind: api.ResourceOf(obj).GVK.Kind, Key: api.KeyOf(obj)}]
-	if edits == nil {
-		return obj
+// PortablePodEdits returns what the real cluster adds to the pods of WorkloadManifests, such as sidecars and default requests. It leaves
+// out added node selectors and extended resources, which refer to the nodes of the real cluster.
+func (d *Dump) PortablePodEdits() map[api.WorkloadKey]*api.PodEdits {
+	isExtended := func(name corev1.ResourceName, _ resource.Quantity) bool { return strings.Contains(string(name), "/") }
+	all := map[api.WorkloadKey]*api.PodEdits{}
+	for workload, original := range d.restoredState.PodEdits { // any order: the loop only fills a map
+		if workload.Namespace == metav1.NamespaceSystem {
+			continue
+		}
+		edits := *original
+		edits.NodeSelector = nil
+		edits.Resources = map[string]corev1.ResourceRequirements{}
+		for container, added := range original.Resources { // any order: the loop only fills a map
+			portable := added.DeepCopy()
+			maps.DeleteFunc(portable.Requests, isExtended)
+			maps.DeleteFunc(portable.Limits, isExtended)
+			edits.Resources[container] = *portable
+		}
+		all[workload] = &edits
 	}
-	obj = obj.DeepCopyObject().(api.Object)
-	template := api.PodTemplateOf(obj)
-	pod := &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: *template.Spec.DeepCopy()}
-	edits.ApplyTo(pod)
-	pod.Spec.NodeSelector = template.Spec.NodeSelector // An added selector refers to the nodes of the real cluster.
-	template.Spec = pod.Spec
-	return obj
+	return all
 }
 
 // AdmissionControls names the kinds of objects in the dump that can refuse a workload's new pods, such as "admission webhooks".
 // WorkloadManifests leaves them out.
 func (d *Dump) AdmissionControls() []string {
 	var kinds []string
-	if d.Webhooks != nil {
+	if d.hasWebhooks {
 		kinds = append(kinds, "admission webhooks")
 	}
 	isOfWorkloads := func(quota *corev1.ResourceQuota) bool { return quota.Namespace != metav1.NamespaceSystem }

@@ -18,6 +18,7 @@ import (
 	"ksim/sim/controlplane/scheduler"
 	"ksim/sim/gateway"
 	"ksim/sim/hardware"
+	"ksim/sim/node/kubeproxy"
 	"ksim/sim/shell"
 	"ksim/sim/userland/program"
 )
@@ -84,16 +85,18 @@ type ScenarioRun struct {
 	conditionLanguage  *condition.Language
 	conditionObserver  *condition.Observer
 	// evaluates expectations; in a drill it sees only verified state, otherwise it equals conditionObserver
-	expectationObserver         *condition.Observer
-	expectationTrackers         []*expectationTracker
-	monitoredTrackers           []*expectationTracker // those updated after each change; "finally" ones only with TraceCauses
-	scheduledActions            []scheduledAction     // pending actions, sorted by time
-	steps                       *stepSequence
-	deferredSteps               *remainingSteps // the steps set aside when the user first typed a command; nil until then
-	probes                      []*trafficProbe
-	sessions                    map[string]*shell.Session
-	grant                       *program.Grant                       // what the shells of the current phase may do
-	gradingMachine              *hardware.Machine                    // the machine from which a drill is graded; nil if there is none
+	expectationObserver *condition.Observer
+	expectationTrackers []*expectationTracker
+	monitoredTrackers   []*expectationTracker // those updated after each change; "finally" ones only with TraceCauses
+	scheduledActions    []scheduledAction     // pending actions, sorted by time
+	steps               *stepSequence
+	deferredSteps       *remainingSteps // the steps set aside when the user first typed a command; nil until then
+	probes              []*trafficProbe
+	sessions            map[string]*shell.Session
+	grant               *program.Grant    // what the shells of the current phase may do
+	gradingMachine      *hardware.Machine // the machine from which a drill is graded; nil if there is none
+	// rulesAtEntryNode returns the kube-proxy rules by which the gradingMachine reaches Services.
+	rulesAtEntryNode            func(client *hardware.Machine) *kubeproxy.RuleTable
 	untamperedScripts           map[string]map[string]program.Script // script contents by machine and path, saved by saveUntamperedScripts
 	defaultMachine              string                               // the machine for steps that do not specify one
 	changeCountAtLastEvaluation uint64                               // ChangeCounters().Total when conditions were last evaluated
@@ -211,8 +214,12 @@ func (r *ScenarioRun) startSimulation(lead time.Duration) (err error) {
 	}
 	if installed, ok := r.Cluster.(shellClusterAdapter); ok {
 		r.WorstPlacement = installed.WorstPlacement()
+		if s.Copy != nil && s.Copy.PodEdits != nil {
+			installed.EditNewPods(s.Copy.PodEdits)
+		}
 		if r.options.AddGradingMachine {
 			r.gradingMachine = installed.AddHiddenClient(GradingMachineName)
+			r.rulesAtEntryNode = installed.RulesAtEntryNode
 		}
 	}
 	r.Cluster = clusterWithConditionWait{r.Cluster, r}

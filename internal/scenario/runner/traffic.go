@@ -248,6 +248,9 @@ type probedConfigMap struct {
 func (p *trafficProbe) buildRequest(s *probeRequest) *api.Request {
 	r := &api.Request{Verb: api.Get, User: probeUser, UserAgent: "probe/" + p.spec.Name, Timeout: p.timeout,
 		Machine: p.process.Machine().Name}
+	if p.spec.Service == "" { // The probe verifies the server's certificate, but its own credentials never expire.
+		r.TLS = (&hardware.TLSClient{AnyIssuer: true}).To(p.process.Machine(), p.address)
+	}
 	switch {
 	case p.spec.Service != "":
 		r.Path, r.User = "/healthz", "system:anonymous"
@@ -404,6 +407,8 @@ func describeFailure(resp any, err error, within time.Duration) string {
 		return "no route to host"
 	case errors.Is(err, hardware.ErrReset), errors.Is(err, hardware.ErrClosed):
 		return "connection lost"
+	case errors.Is(err, hardware.ErrCertificateExpired): // The full error has the current time, so no two would be grouped.
+		return hardware.ErrCertificateExpired.Error()
 	case errors.As(err, &status):
 		return fmt.Sprintf("HTTP %d", status.Status().Code)
 	}

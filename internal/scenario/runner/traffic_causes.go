@@ -98,9 +98,13 @@ func (p *trafficProbe) upToDateRule() *kubeproxy.Rule {
 	return p.cachedRule
 }
 
-// installedRule returns the rule that the probe's machine has for the probe's address, and whether it has one.
+// installedRule returns the rule by which the probe's requests are routed, and whether there is one.
 func (p *trafficProbe) installedRule() (kubeproxy.Rule, bool) {
-	table := p.run.Cluster.KubeProxyRules(p.run.probeMachine(p.spec).Name)
+	machine := p.run.probeMachine(p.spec)
+	table := p.run.Cluster.KubeProxyRules(machine.Name)
+	if machine == p.run.gradingMachine {
+		table = p.run.rulesAtEntryNode(machine)
+	}
 	if table == nil {
 		return kubeproxy.Rule{}, false
 	}
@@ -123,10 +127,15 @@ func (p *trafficProbe) canPickDeadEndpoint() bool {
 	return rule.SessionAffinityTimeout == 0 && hasEndpointWithIP(rule.EndpointsFrom(p.process.Machine().Name), p.lastFailedRoute.IP)
 }
 
-// isUnreachable reports whether packets between the probe and a machine are lost in either direction. It returns false for nil.
+// isUnreachable reports whether packets between the probe and a machine are lost in either direction, or take longer than a
+// request may. It returns false for nil.
 func (p *trafficProbe) isUnreachable(to *hardware.Machine) bool {
 	from := p.process.Machine()
-	return to != nil && !(from.Datacenter().CanReach(from, to) && from.Datacenter().CanReach(to, from))
+	if to == nil {
+		return false
+	}
+	isTooSlow := from.SlowLinkCause(to, p.timeout, p.run.Kernel.Now()) != 0
+	return isTooSlow || !from.Datacenter().CanReach(from, to) || !from.Datacenter().CanReach(to, from)
 }
 
 // recentDeletionOf returns the trace event that deleted an object since the probe's previous request, or 0 if there is none.
