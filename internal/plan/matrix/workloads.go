@@ -55,6 +55,11 @@ func NewWorkloads(files []scenario.Source) (*Workloads, error) {
 			w.toleratesControlPlane = true
 		}
 	}
+	for _, edits := range source.Copy.PodEdits { // any order: one is enough
+		if slices.ContainsFunc(edits.Tolerations, matchesControlPlaneTaint) {
+			w.toleratesControlPlane = true
+		}
+	}
 	w.objectsJSON = text.String()
 	return w, nil
 }
@@ -73,9 +78,11 @@ func toleratesControlPlane(data []byte) bool {
 	if json.Unmarshal(data, &object) != nil { // a custom resource whose fields have other types
 		return false
 	}
-	return slices.ContainsFunc(slices.Concat(object.Spec.Tolerations, object.Spec.Template.Spec.Tolerations), func(t corev1.Toleration) bool {
-		return t.Key == "" || strings.HasPrefix(t.Key, "node-role.kubernetes.io/")
-	})
+	return slices.ContainsFunc(slices.Concat(object.Spec.Tolerations, object.Spec.Template.Spec.Tolerations), matchesControlPlaneTaint)
+}
+
+func matchesControlPlaneTaint(t corev1.Toleration) bool {
+	return t.Key == "" || strings.HasPrefix(t.Key, "node-role.kubernetes.io/")
 }
 
 // mentionsMachine reports whether a machine's name occurs as a string in any of the objects, for example in a node selector.
