@@ -49,8 +49,9 @@ type Process struct {
 	pauseOutage, outageSinceExit, lastServingFailure outage
 	outageCauseCallbacks                             []func(since sim.Time) sim.EventID
 	findingBlockedCause                              bool
-	inputFiles                                       map[string]sim.EventID // the Disk.ChangeCause of each file at the time when the process read it
-	changedInputEvent                                sim.EventID            // see emitChangedInput
+
+	inputFiles        map[string]sim.EventID // the Disk.ChangeCause of each file at the time when the process read it
+	changedInputEvent sim.EventID            // see emitChangedInput
 }
 
 type exitWaiter struct {

@@ -1,6 +1,7 @@
 package hardware
 
 import (
+	"slices"
 	"time"
 
 	"ksim/sim"
@@ -14,28 +15,31 @@ type slowdown struct {
 
 // slowdownHistory records, for the trace, the faults of one kind that have made a disk or link slow. Each replaces the one before.
 type slowdownHistory struct {
-	current slowdown
-	// worse is the last fault that a milder one has replaced. It explains the failures of requests that began before that.
-	worse slowdown
-	// milder lists the faults that worse ones have replaced. They count as repaired when the current one does.
-	milder []sim.EventID
+	all        []slowdown // oldest first
+	unrepaired []slowdown // those for which no repair has been recorded yet
 }
 
-// record notes that the current trace cause has set the delay, which is 0 for a repair. machines is as for outage.end.
+// record notes that the current trace cause has set the delay, which is 0 for a full repair. machines is as for outage.end.
 func (h *slowdownHistory) record(k *sim.Kernel, delay time.Duration, machines ...string) {
-	switch {
-	case h.current.until != outageNotEnded:
-	case delay >= h.current.delay:
-		h.milder = append(h.milder, h.current.cause)
-	default:
-		for _, fault := range h.milder {
-			k.Trace().RecordRecovery(fault, k.Cause(), machines...)
+	if n := len(h.all); n > 0 && h.all[n-1].until == outageNotEnded {
+		if h.all[n-1].delay == delay {
+			return
 		}
-		h.current.end(k, machines...)
-		h.worse, h.milder = h.current, nil
+		h.all[n-1].until = k.Now()
 	}
+	var unrepaired []slowdown
+	for _, s := range h.unrepaired {
+		if delay <= s.delay/10 { // A heuristic: a delay of the same order of magnitude is no repair.
+			k.Trace().RecordRecovery(s.cause, k.Cause(), machines...)
+		} else {
+			unrepaired = append(unrepaired, s)
+		}
+	}
+	h.unrepaired = unrepaired
 	if delay > 0 {
-		h.current = slowdown{outage{k.Cause(), outageNotEnded}, delay}
+		next := slowdown{outage{k.Cause(), outageNotEnded}, delay}
+		h.all = append(h.all, next)
+		h.unrepaired = append(h.unrepaired, next)
 	}
 }
 
@@ -44,8 +48,11 @@ func (h *slowdownHistory) record(k *sim.Kernel, delay time.Duration, machines ..
 func worstSlowdownCause(atLeast time.Duration, since sim.Time, histories ...*slowdownHistory) sim.EventID {
 	var worst slowdown
 	for _, h := range histories {
-		for _, s := range [...]slowdown{h.current, h.worse} {
-			if s.until >= since && s.delay >= atLeast && s.delay > worst.delay {
+		for _, s := range slices.Backward(h.all) {
+			if s.until < since {
+				break
+			}
+			if s.delay >= atLeast && s.delay > worst.delay {
 				worst = s
 			}
 		}

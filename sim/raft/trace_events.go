@@ -72,7 +72,8 @@ func (s *Server) peerSilenceCause(id uint64, since sim.Time) sim.EventID {
 	for _, x := range s.peers.peers {
 		if m := s.peerMachine(x); x.id == id && m != nil {
 			return cmp.Or(x.mismatchEvent, s.process.NoResponseCause(m, s.process.Name, since),
-				m.Disk().SlowdownCause(s.config.HeartbeatInterval, since), m.SlowLinkCause(s.process.Machine(), s.config.HeartbeatInterval, since))
+				m.Disk().SlowdownCause(s.config.HeartbeatInterval, since),
+				m.SlowLinkCause(s.process.Machine(), s.config.ElectionTimeout/2, since)) // a round trip outlasts the election timeout
 		}
 	}
 	return 0

@@ -287,6 +287,7 @@ func TestWhyNamesTheSlowdownOrRepairThatMattered(t *testing.T) {
 	}{
 		{"traffic/writes", "cp-1 20s", []string{"10s fault slow-disk cp-1 20ms", "1m fault slow-disk cp-1 20s"}},
 		{"traffic/writes", "cp-1 10ms", []string{"10s fault slow-disk cp-1 20s", "1m fault slow-disk cp-1 10ms"}},
+		{"traffic/writes", "fault heal", []string{"10s fault slow-disk cp-1 20s", "40s fault slow-disk cp-1 15s", "90s fault heal"}},
 		{"node/worker-1", "cp-1 1ms", []string{"10s fault slow-link worker-1 cp-1 30s", "2m fault slow-link worker-1 cp-1 1ms"}},
 		{"node/worker-1", "worker-1 -10m", []string{"10s fault skew-clock worker-1 -10m", "30s fault skew-clock worker-1 1s"}},
 		{"node/worker-1", "fault heal", []string{"5s fault partition worker-1 cp-1", "2m fault heal; fault kill containerd@worker-1"}},
@@ -294,6 +295,13 @@ func TestWhyNamesTheSlowdownOrRepairThatMattered(t *testing.T) {
 		run := tracedRun(t, "duration: 4m\ncluster: "+threeWorkers+"\ntraffic: [{name: writes, api: write}]", c.steps...)
 		assert.Contains(t, recoveryOf(t, run, c.object), c.blamed, c.steps)
 	}
-	run := tracedRun(t, "duration: 1m\ncluster: {controlPlanes: 3, workers: 1}", "5s fault drop-link cp-3 cp-1 100%; fault drop-link cp-3 cp-2 100%")
+	run := tracedRun(t, "duration: 1m\ncluster: {controlPlanes: 3, workers: 1}",
+		"5s fault drop-link cp-3 cp-1 100%; fault drop-link cp-3 cp-2 100%")
 	assert.Contains(t, explanationOf(t, run, "etcdmember/cp-3"), "fault drop-link")
+}
+
+func TestWhyTracesARecoveryToTheRenewedCertificate(t *testing.T) {
+	run := tracedRun(t, "duration: 3m\ncluster: {workers: 1, certificateAge: 8759h58m}\ntraffic: [{name: reads, api: read}]",
+		"2m ssh cp-1 kubeadm certs renew all")
+	assert.Contains(t, recoveryOf(t, run, "traffic/reads"), "kubeadm certs renew")
 }

@@ -242,14 +242,19 @@ type probedConfigMap struct {
 	writeInFlight bool // true while a write to the ConfigMap is in flight
 }
 
+// tlsConfig returns the TLS settings of a request to the API. The probe verifies the server's certificate, but has none that could expire.
+func (p *trafficProbe) tlsConfig() *hardware.TLSClient {
+	return (&hardware.TLSClient{AnyIssuer: true}).To(p.process.Machine(), p.address)
+}
+
 // buildRequest builds the probe's next request. A write updates one of the probe's own ConfigMaps that has no write in
 // flight, to avoid conflicts, or creates a new one if all are busy. A Service probe requests /healthz, which API
 // servers also serve.
 func (p *trafficProbe) buildRequest(s *probeRequest) *api.Request {
 	r := &api.Request{Verb: api.Get, User: probeUser, UserAgent: "probe/" + p.spec.Name, Timeout: p.timeout,
 		Machine: p.process.Machine().Name}
-	if p.spec.Service == "" { // The probe verifies the server's certificate, but its own credentials never expire.
-		r.TLS = (&hardware.TLSClient{AnyIssuer: true}).To(p.process.Machine(), p.address)
+	if p.spec.Service == "" {
+		r.TLS = p.tlsConfig()
 	}
 	switch {
 	case p.spec.Service != "":

@@ -79,7 +79,7 @@ func probePod() corev1.PodSpec {
 
 func (p *trafficProbe) newPodRequest(verb api.Verb) *api.Request {
 	return &api.Request{Verb: verb, Resource: api.Pods, Namespace: metav1.NamespaceSystem, User: probeUser,
-		UserAgent: "probe/" + p.spec.Name, Timeout: p.timeout, Machine: p.process.Machine().Name}
+		UserAgent: "probe/" + p.spec.Name, Timeout: p.timeout, Machine: p.process.Machine().Name, TLS: p.tlsConfig()}
 }
 
 // sendAPIRequest sends an API request over a new connection and passes the resulting error, if any, to the callback.

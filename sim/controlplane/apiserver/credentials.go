@@ -184,6 +184,7 @@ func (s *Server) checkCertificates(call *hardware.Call, r *api.Request) (*api.Re
 	if err != nil {
 		return nil, err
 	}
+	s.traceCertRepair(r.Machine)
 	certified, err := serving.Authenticate(r.TLS)
 	switch {
 	case err != nil && r.Token == "":
@@ -234,6 +235,26 @@ func (s *Server) recordCertExpiry(cert hardware.Certificate, client *hardware.Ma
 		return
 	}
 	s.traceCertRejection(e)
+	if s.openRejections == nil {
+		s.openRejections = map[string]sim.EventID{}
+	}
+	s.openRejections[client.Name] = s.kernel.Cause()
+}
+
+// traceCertRepair is called when a client machine accepts the serving certificate. If it has rejected the certificate's dates before, the
+// repair is recorded: a new certificate, or a jump of the client's clock.
+func (s *Server) traceCertRepair(clientName string) {
+	rejection := s.openRejections[clientName]
+	if rejection == 0 {
+		return
+	}
+	machine := s.process.Machine()
+	renewal := machine.Disk().ChangeCause(s.process.HostPath(s.options.serving.KeyPair.CertFile))
+	clockJump := machine.Datacenter().MachineIncludingUnaddressable(clientName).Clock().LastJumpCause()
+	if repair := max(renewal, clockJump); repair > rejection {
+		s.kernel.Trace().RecordRecovery(rejection, repair, clientName)
+		delete(s.openRejections, clientName)
+	}
 }
 
 // traceExpiredClientCert sets the trace cause for a client certificate that is outside its validity period: either it has really

@@ -40,6 +40,7 @@ type Server struct {
 	podSecurityEvaluator policy.Evaluator // the Pod Security evaluator, created on first use
 
 	credentials
+	openRejections      map[string]sim.EventID        // by client machine: why it last rejected the serving certificate, until that is repaired
 	certExpired         bool                          // clients reject the serving certificate because it has expired
 	certRejections      map[certRejection]sim.EventID // the trace events about rejected certificates
 	observableState     *ObservableState

@@ -218,6 +218,9 @@ func (r *invocation) loadConfigOrDefaults(tag string) {
 	if !r.version.Kubeadm.CertsReadClusterConfig || r.stringFlag("config") != "" {
 		return
 	}
+	// The command goes on even if the API fails, so that failure is not the cause of what it does next.
+	k := r.Env.Machine.Datacenter().Kernel()
+	defer k.SetCause(k.Cause())
 	defaultValidity := r.certValidity
 	if r.connect(adminConf) != nil {
 		return
