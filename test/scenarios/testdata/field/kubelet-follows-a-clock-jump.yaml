@@ -12,9 +12,9 @@ steps:
       fault skew-clock worker-3 1h
       kubectl run crashing --image busybox --overrides '{"spec": {"nodeName": "worker-3"}}' -- false
   - {at: 10s, run: fault skew-clock worker-1 -1h; fault skew-clock worker-2 1h}
-  - {at: 40s, run: fault heal}
+  - {at: 25s, run: fault heal}
 expect:
   - {name: probes resume, at: 1m, that: 'pods.on("worker-1").ready().exists(p, p.metadata.name == "probed")'}
-  - {name: the deadline has passed, at: 30s, that: 'pods.exists(p, p.metadata.name == "limited" && p.status.phase == "Failed")'}
+  - {name: the deadline has passed, at: 24s, that: 'pods.exists(p, p.metadata.name == "limited" && p.status.phase == "Failed")'}
   - name: the backoff lasts until the clock has caught up
     finally: pods.exists(p, p.metadata.name == "crashing" && p.status.containerStatuses[0].restartCount == 2)
