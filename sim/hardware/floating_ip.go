@@ -307,7 +307,7 @@ func (c *Conn) resend() {
 		held := r.unacked
 		r.unackedSince, r.unacked = 0, nil
 		for _, out := range held {
-			c.transmitWithoutLoss(out) // They are older than the frames in the loss queue.
+			c.transmitWithoutLoss(out) // Held frames are older than those in the loss queue, so they bypass it.
 		}
 	case k.Now().Sub(r.unackedSince) >= tcpRetransmitLimit:
 		k.SetCause(a.moveCause)

@@ -8,7 +8,8 @@ import (
 // systemd or the kubelet starts the program again by itself. No chain of messages leads from the command to that start, so the two are
 // connected through the files that the failed process has read.
 
-// ReasonInputFileChanged is the reason of the trace event that connects them. The program itself knows nothing of it.
+// ReasonInputFileChanged is the reason of the trace event for an automatic restart that finds an input file changed.
+// The event only explains the restart, and does not belong in the program's log.
 const ReasonInputFileChanged = "InputFileChanged"
 
 // RecordInputFile records that the process depends on the file at a path of the machine's disk, which need not exist. This affects only

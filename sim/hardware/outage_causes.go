@@ -45,7 +45,7 @@ type programExit struct {
 	stoppedBy sim.EventID
 
 	startCause sim.EventID            // what had started the process
-	inputFiles map[string]sim.EventID // those of the process if it has failed by itself, and otherwise nil
+	inputFiles map[string]sim.EventID // the files that the process had read; nil unless it exited with an error
 }
 
 // recordProgramExit begins the outage of the program whose process has exited. failed is true if it exited with an error by itself.

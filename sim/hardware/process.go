@@ -51,7 +51,7 @@ type Process struct {
 	findingBlockedCause                              bool
 
 	inputFiles        map[string]sim.EventID // the Disk.ChangeCause of each file at the time when the process read it
-	changedInputEvent sim.EventID            // see emitChangedInput
+	changedInputEvent sim.EventID            // the InputFileChanged event of this start, or 0
 }
 
 type exitWaiter struct {

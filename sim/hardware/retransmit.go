@@ -182,7 +182,7 @@ func (n *network) deliverStalledMessages() {
 			c.onPeerGone()
 		}
 		for _, h := range held {
-			c.transmitWithoutLoss(h) // They are older than the frames in the loss queue.
+			c.transmitWithoutLoss(h) // Held frames are older than those in the loss queue, so they bypass it.
 		}
 	}
 }

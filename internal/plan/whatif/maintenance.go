@@ -172,7 +172,7 @@ type maintenancePlanner struct {
 	tried [][]string // the First commands of the plans that have been simulated
 }
 
-// hasUnblockedNode reports whether a node takes new pods and has no blocked drain among the cases.
+// hasUnblockedNode reports whether some node takes new pods and has no blocked drain among the cases.
 func hasUnblockedNode(d *dump.Dump, cases []*DisruptionResult) bool {
 	for _, node := range slices.Concat(d.MostCriticalWorkers(d.Nodes()), d.ControlPlaneNodesWithWorkloads()) {
 		name := strings.TrimPrefix(node, "node/")

@@ -242,7 +242,7 @@ type probedConfigMap struct {
 	writeInFlight bool // true while a write to the ConfigMap is in flight
 }
 
-// tlsConfig returns the TLS settings of a request to the API. The probe verifies the server's certificate, but has none that could expire.
+// tlsConfig returns the TLS settings of a request to the API. The probe verifies the server's certificate, and presents none itself.
 func (p *trafficProbe) tlsConfig() *hardware.TLSClient {
 	return (&hardware.TLSClient{AnyIssuer: true}).To(p.process.Machine(), p.address)
 }

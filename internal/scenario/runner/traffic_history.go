@@ -156,9 +156,8 @@ func (t *TrafficResult) FollowedBy(next *TrafficResult, now time.Duration) Traff
 	return whole
 }
 
-// firstSafeRequest returns the index of the request with which an outage may have ended that was ongoing at the index boundary. That
-// request follows the last failure before the boundary, and the requests that could still be sent to a dead endpoint. The result is
-// len(requests) if there is no such request yet.
+// firstSafeRequest finds the end of an outage that spans two phases. boundary is the index of the second phase's first request. It returns
+// the index of the first request after the outage's failures that could not have gone to a dead endpoint, or len(requests) if there is none.
 func firstSafeRequest(requests []Request, boundary int) int {
 	i := boundary
 	for i < len(requests) && requests[i].CouldPickDeadEndpoint {

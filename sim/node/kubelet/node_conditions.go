@@ -117,7 +117,7 @@ func (n *nodeStatusUpdater) recordReadyChange(ready corev1.NodeCondition, was co
 	} else {
 		since := n.kubelet.kernel.Now().Add(-max(after, 0))
 		lastRepair := n.kubelet.process.RecoveryCause(since)
-		if was == corev1.ConditionFalse { // The kubelet itself had reported a problem, rather than fallen silent.
+		if was == corev1.ConditionFalse { // The kubelet itself had reported a problem, whereas Unknown means that it was silent.
 			lastRepair = max(lastRepair, n.kubelet.runtime.RecoveryCause(since))
 		}
 		event.Cause = cmp.Or(lastRepair, seen)
