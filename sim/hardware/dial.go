@@ -209,9 +209,9 @@ func (d *pendingDial) isBlockedByFirewall() bool {
 	if !r.blocked() {
 		return false
 	}
-	d.dropCause = r.cause
+	d.dropCause = r.cause()
 	if r.verdict != FirewallDrop && !net.isCut(r.by, from) {
-		net.datacenter.kernel.SetCause(r.cause)
+		net.datacenter.kernel.SetCause(d.dropCause)
 		d.process.scope.After(net.randomMessageDelay(r.by, from), "refused", func() { d.finish(nil, d.wrapError(r.verdict.dialError())) })
 	}
 	return true
@@ -362,7 +362,7 @@ func (d *pendingDial) onSYNArrival() {
 	back := net.randomMessageDelay(to, from)
 	if socket.Owner == nil {
 		if d.podIP == "" {
-			net.datacenter.kernel.SetCause(to.connRefusedCause(d.destinationPort))
+			net.datacenter.kernel.SetCause(d.refusalCause())
 		}
 		p.scope.After(back, "refused", func() { d.finish(nil, d.wrapError(ErrRefused)) })
 		return

@@ -65,14 +65,17 @@ func (m *Machine) Firewall() Firewall { return m.firewall }
 // SetFirewall replaces the machine's firewall until the next boot. It also acts on established connections. nil accepts
 // everything.
 func (m *Machine) SetFirewall(f Firewall) {
-	m.reconfigureNetwork(func() { m.firewall, m.firewallCause = f, m.datacenter.kernel.Cause() })
+	m.reconfigureNetwork(func() { m.firewall = f })
+	m.recordFirewallChange()
 }
 
 // filterResult is the combined verdict of the sending and the receiving machine on a packet.
 type filterResult struct {
 	verdict FirewallVerdict
-	by      *Machine    // the machine that did not accept the packet
-	cause   sim.EventID // the trace event that configured that machine to block it
+	by      *Machine // the machine that did not accept the packet
+
+	packet       *firewallPacket // the packet, if a firewall has blocked it
+	addressCause sim.EventID     // otherwise, the trace event that removed its address or left it without a route
 }
 
 func (r filterResult) blocked() bool { return r.verdict != FirewallAccept }
@@ -91,22 +94,22 @@ func (n *network) filter(from, to *Machine, p Packet) filterResult {
 		p.Interface = "lo"
 	}
 	if from.hasLost(p.Source) {
-		return filterResult{FirewallDrop, from, from.eth0.removalCause}
+		return filterResult{verdict: FirewallDrop, by: from, addressCause: from.eth0.removalCause}
 	}
 	if from.firewall != nil && !p.fromPod {
 		if v := from.firewall.Output(p); v != FirewallAccept {
-			return filterResult{v, from, from.firewallCause}
+			return filterResult{verdict: v, by: from, packet: &firewallPacket{Packet: p, peer: to}}
 		}
 	}
 	if from.lacksRouteTo(to, p.Destination) {
-		return filterResult{FirewallDrop, to, to.eth0.unroutedCause}
+		return filterResult{verdict: FirewallDrop, by: to, addressCause: to.eth0.unroutedCause}
 	}
 	if to.hasLost(p.Destination) {
-		return filterResult{FirewallDrop, to, to.eth0.removalCause}
+		return filterResult{verdict: FirewallDrop, by: to, addressCause: to.eth0.removalCause}
 	}
 	if to.firewall != nil && !p.toPod {
 		if v := to.firewall.Input(p); v != FirewallAccept {
-			return filterResult{v, to, to.firewallCause}
+			return filterResult{verdict: v, by: to, packet: &firewallPacket{Packet: p, peer: from, isInbound: true}}
 		}
 	}
 	return filterResult{}
@@ -173,7 +176,7 @@ func (c *Conn) resetByFirewall(r filterResult) {
 		return
 	}
 	c.scope.After(2*c.latency, "rejected", func() {
-		c.net.datacenter.kernel.SetCause(r.cause)
+		c.net.datacenter.kernel.SetCause(r.cause())
 		c.fail(ErrReset)
 	})
 }
@@ -183,8 +186,12 @@ const SSHPort = 22
 
 // filterNewConnection returns the firewalls' verdict on a new TCP connection between the first addresses of two machines.
 func (n *network) filterNewConnection(from, to *Machine, port int) filterResult {
-	return n.filterRoundTrip(from, to, Packet{Protocol: "tcp", Source: from.ip, Destination: to.ip,
-		SourcePort: firstEphemeralPort, DestinationPort: port, New: true})
+	return n.filterRoundTrip(from, to, newConnectionPacket(from, to, port))
+}
+
+// newConnectionPacket returns the SYN of a TCP connection between the first addresses of two machines.
+func newConnectionPacket(from, to *Machine, port int) Packet {
+	return Packet{Protocol: "tcp", Source: from.ip, Destination: to.ip, SourcePort: firstEphemeralPort, DestinationPort: port, New: true}
 }
 
 // FirewallVerdict returns what the firewalls of both machines would do with a new TCP connection to a port. It is for

@@ -8,9 +8,8 @@ import (
 // systemd or the kubelet starts the program again by itself. No chain of messages leads from the command to that start, so the two are
 // connected through the files that the failed process has read.
 
-// ReasonInputFileChanged is the reason of the trace event for an automatic restart that finds an input file changed.
-// The event only explains the restart, and does not belong in the program's log.
-const ReasonInputFileChanged = "InputFileChanged"
+// reasonInputFileChanged is the reason of the trace event for an automatic restart that finds an input file changed.
+const reasonInputFileChanged = "InputFileChanged"
 
 // RecordInputFile records that the process depends on the file at a path of the machine's disk, which need not exist. This affects only
 // the causes in the trace. It is called automatically for files that the process reads in its main function or with ReadFile.
@@ -41,24 +40,32 @@ func (p *Process) runMain(main func(*Process)) {
 // failed process had read. It returns that event, whose cause is the command, or 0.
 func (p *Process) emitChangedInput(previous *programExit) sim.EventID {
 	trace := p.Kernel().Trace()
-	var file string
-	var command sim.EventID
-	for name, whenRead := range previous.inputFiles { // any order: the latest change wins, and then the first name
+	file, command := p.lastChangedFile(previous.inputFiles, func(name string, change sim.EventID) bool {
+		return change != previous.inputFiles[name] && change != previous.startCause
+	})
+	if command == 0 || !trace.IsCausedBy(p.startCause, previous.cause) {
+		return 0
+	}
+	event := sim.Event{Level: sim.LevelDetail, Reason: reasonInputFileChanged, Object: p.traceName(),
+		Cause: command, Message: "the next automatic restart finds " + file + " changed"}
+	if trace.Event(p.startCause).Reason == "BackOff" {
+		event.Since = p.startCause
+	}
+	return p.scope.Emit(event)
+}
+
+// lastChangedFile returns the key of files that a command has changed last, and that command. It considers only the changes for which
+// isRelevant returns true, and returns zero values if there is none.
+func (p *Process) lastChangedFile(files map[string]sim.EventID,
+	isRelevant func(name string, change sim.EventID) bool) (file string, command sim.EventID) {
+	for name := range files { // any order: the latest change wins, and then the first name
 		change := p.machine.Disk().ChangeCause(name)
-		if change == whenRead || change == previous.startCause || change == 0 || trace.Event(change).Level != sim.LevelFault {
+		if change == 0 || p.Kernel().Trace().Event(change).Level != sim.LevelFault || !isRelevant(name, change) {
 			continue
 		}
 		if change > command || change == command && name < file {
 			file, command = name, change
 		}
 	}
-	if command == 0 || !trace.IsCausedBy(p.startCause, previous.cause) {
-		return 0
-	}
-	event := sim.Event{Level: sim.LevelDetail, Reason: ReasonInputFileChanged, Object: "process/" + p.machine.Name + "/" + p.Name,
-		Cause: command, Message: "the next automatic restart finds " + file + " changed"}
-	if trace.Event(p.startCause).Reason == "BackOff" {
-		event.Since = p.startCause
-	}
-	return p.scope.Emit(event)
+	return file, command
 }

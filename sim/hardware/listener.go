@@ -48,6 +48,9 @@ func (p *Process) ListenOn(host string, port int, accept func(*Conn)) (*Listener
 	}
 	l := &Listener{process: p, ip: ip, port: port, accept: accept}
 	m.listeners[port] = append(m.listeners[port], l)
+	if !slices.Contains(m.usedPorts, port) {
+		m.usedPorts = append(m.usedPorts, port)
+	}
 	return l, nil
 }
 

@@ -30,7 +30,7 @@ func (p *Process) Multicast(group string, datagram any) {
 			continue
 		}
 		// VRRP is the only multicast protocol in use.
-		if net.filter(from, to, Packet{Protocol: "vrrp", Source: from.ip, Destination: "224.0.0.18", New: true}).blocked() {
+		if net.filter(from, to, vrrpPacket(from)).blocked() {
 			continue
 		}
 		delay, loss := net.sampleLinkLatency(net.latency(from, to), from, to)
@@ -39,4 +39,9 @@ func (p *Process) Multicast(group string, datagram any) {
 		}
 		m.process.scope.After(delay, "datagram", func() { m.receive(from, datagram) })
 	}
+}
+
+// vrrpPacket returns a VRRP advertisement that a machine sends.
+func vrrpPacket(from *Machine) Packet {
+	return Packet{Protocol: "vrrp", Source: from.ip, Destination: "224.0.0.18", New: true}
 }

@@ -82,7 +82,7 @@ func (e *programExit) endByRestart(next *Process) {
 	k := next.Kernel()
 	e.until = k.Now()
 	next.changedInputEvent = next.emitChangedInput(e)
-	repair := cmp.Or(next.changedInputEvent, next.startCause)
+	repair := next.repairCause()
 	if e.stoppedBy != 0 {
 		k.Trace().RecordRecovery(e.stoppedBy, repair)
 	}
@@ -230,11 +230,23 @@ func (m *Machine) isStillCutOffBy(event sim.EventID, server string) bool {
 }
 
 // NoResponseCause returns the trace event that explains why the process has received nothing from a program on another
-// machine since the given time, or 0 if unknown.
-func (p *Process) NoResponseCause(from *Machine, program string, since sim.Time) sim.EventID {
+// machine since the given time, or 0 if unknown. port is the port of that program to which the process connects.
+func (p *Process) NoResponseCause(from *Machine, program string, port int, since sim.Time) sim.EventID {
 	b := outageCauseFinder{since: since}
 	b.considerProgramOutages(from, program)
 	b.considerLinkOutages(from, p.machine)
+	request := newConnectionPacket(p.machine, from, port)
+	b.considerFirewallOutages(p.machine, from, request)
+	b.considerFirewallOutages(from, p.machine, request.reply())
+	return b.cause
+}
+
+// NoMulticastCause is like NoResponseCause, for a program that sends VRRP advertisements.
+func (p *Process) NoMulticastCause(from *Machine, program string, since sim.Time) sim.EventID {
+	b := outageCauseFinder{since: since}
+	b.considerProgramOutages(from, program)
+	b.considerLinkOutages(from, p.machine)
+	b.considerFirewallOutages(from, p.machine, vrrpPacket(from))
 	return b.cause
 }
 
@@ -290,7 +302,7 @@ func (c *Conn) NoResponseCause(since sim.Time) sim.EventID {
 		b.considerOutage(peer.machine.powerOutage)
 		b.considerOutage(peer.machine.freezeOutage)
 		b.considerLinkOutages(end.machine, peer.machine)
-		b.considerOutage(outage{end.filtered().cause, outageNotEnded})
+		b.considerOutage(outage{end.filtered().cause(), outageNotEnded})
 		if end.floatingIPState != nil {
 			end.floatingIPState.address.considerOutages(&b, peer.machine)
 		}
@@ -352,7 +364,13 @@ func (d *pendingDial) noResponseCause() sim.EventID {
 	return cmp.Or(b.cause, d.dropCause, d.process.machine.SlowLinkCause(d.destinationMachine, 0, d.began))
 }
 
-// connRefusedCause returns the trace event that explains why no process is listening on the given port.
-func (m *Machine) connRefusedCause(port int) sim.EventID {
+// refusalCause returns the trace event that explains why no process listens on the dialed port.
+func (d *pendingDial) refusalCause() sim.EventID {
+	m, port := d.destinationMachine, d.destinationPort
+	if !slices.Contains(m.usedPorts, port) {
+		if event := d.process.traceUnusedPort(port); event != 0 {
+			return event
+		}
+	}
 	return cmp.Or(m.portCloseCauses[port], m.powerOutage.cause, m.powerOnCause)
 }

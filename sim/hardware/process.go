@@ -52,6 +52,7 @@ type Process struct {
 
 	inputFiles        map[string]sim.EventID // the Disk.ChangeCause of each file at the time when the process read it
 	changedInputEvent sim.EventID            // the InputFileChanged event of this start, or 0
+	unusedPortEvent   sim.EventID            // the UnusedPortDialed event of this process, or 0
 }
 
 type exitWaiter struct {
@@ -121,6 +122,7 @@ func (m *Machine) startProcess(p *Process, list *[]*Process, main func(*Process)
 	if ended := m.lastExitByProgram[name]; ended != nil {
 		ended.endByRestart(p)
 	}
+	p.recordReconfiguration()
 	if !p.isPeriodicCheck {
 		m.notifyChanged()
 	}
@@ -210,6 +212,9 @@ func (p *Process) Exit(code int, why string) {
 	if failed && p.changedInputEvent != 0 && p.Kernel().Cause() == p.changedInputEvent {
 		p.Kernel().SetCause(p.startCause) // The change has not helped, but neither has it caused the failure.
 	}
+	if failed {
+		p.traceFailedStart(why)
+	}
 	p.recordBlockedAtExit()
 	p.outageSinceExit.begin(p.Kernel())
 	if p.machine.lastExitByProgram == nil {
@@ -228,6 +233,7 @@ func (p *Process) Exit(code int, why string) {
 // cleanUp does the operating system's cleanup after a process has exited.
 func (p *Process) cleanUp(status ExitStatus) {
 	p.alive, p.status = false, status
+	p.recordEndedProcess()
 	// Drop references, since dead processes are often retained and would keep this memory alive.
 	p.observableState = nil
 	p.onSIGTERM = nil

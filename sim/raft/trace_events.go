@@ -71,7 +71,8 @@ func (s *Server) emitLeadershipChange(wasRole etcdraft.StateType, wasLead uint64
 func (s *Server) peerSilenceCause(id uint64, since sim.Time) sim.EventID {
 	for _, x := range s.peers.peers {
 		if m := s.peerMachine(x); x.id == id && m != nil {
-			return cmp.Or(x.mismatchEvent, s.process.NoResponseCause(m, s.process.Name, since),
+			_, port, _ := hardware.SplitAddress(x.urls[0]) // cannot fail: peerMachine has parsed the URL
+			return cmp.Or(x.mismatchEvent, s.process.NoResponseCause(m, s.process.Name, port, since),
 				m.Disk().SlowdownCause(s.config.HeartbeatInterval, since),
 				m.SlowLinkCause(s.process.Machine(), s.config.ElectionTimeout/2, since)) // a round trip outlasts the election timeout
 		}
@@ -178,8 +179,12 @@ func (s *Server) emitQuorumLost() {
 		return
 	}
 	s.quorumLost = true
+	cause := s.leaderLostEvent
+	if cause == 0 { // The member has had no leader since its start.
+		cause = s.stallCause(s.kernel.Now())
+	}
 	s.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "QuorumLost", Object: "etcdmember/" + s.config.Name,
-		Cause: s.leaderLostEvent,
+		Cause: cause,
 		Message: s.config.Name + " has had no leader for three election timeouts: " +
 			"nothing can be written through it"})
 }
@@ -196,19 +201,23 @@ func (s *Server) emitQuorumRegained() {
 // quorumRecoveryCause returns the trace event that brought the quorum back, or 0 if unknown. That is the repair of the member that
 // reconnected last, which need not be the member whose failure broke the quorum.
 func (s *Server) quorumRecoveryCause() sim.EventID {
-	if s.leaderLostEvent == 0 {
-		return 0
-	}
 	trace, machine := s.kernel.Trace(), s.process.Machine().Name
-	lostAt := trace.TimeOf(s.leaderLostEvent)
+	lostAt := s.process.Started()
+	if s.leaderLostEvent != 0 {
+		lostAt = trace.TimeOf(s.leaderLostEvent)
+	}
 	repair := trace.RecoveryEventOn(machine, s.leaderLostEvent)
 	reconnectedAt := lostAt
 	for _, x := range s.peers.peers {
-		if x.activeSince <= reconnectedAt {
+		activeSince := x.activeSince
+		if now := s.kernel.Now(); activeSince < 0 && s.peerSilenceCause(x.id, now) == 0 {
+			activeSince = now // The votes may have come through the pipeline, before the streams were open.
+		}
+		if activeSince <= reconnectedAt {
 			continue
 		}
 		if id := trace.RecoveryEventOn(machine, s.peerSilenceCause(x.id, lostAt)); id != 0 {
-			repair, reconnectedAt = id, x.activeSince
+			repair, reconnectedAt = id, activeSince
 		}
 	}
 	return repair

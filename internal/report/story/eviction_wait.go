@@ -127,6 +127,9 @@ func (m *runIndex) describeLaterFaults(node string, now sim.Time) string {
 	case power.State == MachineDown && power.Time > lost.Time:
 		return node + " has been off since " + FormatClock(m.sinceScenarioStart(power.Time))
 	case power.State != MachineDown && len(faults.Faults) > 0 && faults.Time > lost.Time:
+		if FaultLabel(faults.Faults...) == FaultLabel(m.At(FaultChange, node, lost.Time).Faults...) {
+			return "" // A program that keeps failing changes the state at each restart.
+		}
 		return "the state of " + node + " has changed since it became NotReady, and is now: " + FaultLabel(faults.Faults...)
 	}
 	return ""

@@ -17,6 +17,8 @@ import (
 	"ksim/internal/scenario/source"
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/hardware"
 )
 
 // CausalChainStep is one link of a causal chain, which leads from an effect back to its root cause. Time is the time since the scenario
@@ -53,7 +55,7 @@ func CausalChain(run *RunRecord, id sim.EventID, all bool) []CausalChainStep {
 			shown = newRunIndex(run).withCircumstances(shown)
 		}
 		first, last := i == 0, i == len(chain)-1
-		if all || first || last || shown.Level >= sim.LevelSignificant || hasDelayedEffect(chain, i) ||
+		if all || first || last || shown.Level >= sim.LevelSignificant || hasDelayedEffect(chain, i) || hardware.IsConfigurationEvent(e) ||
 			slices.ContainsFunc(chain[:i], func(later *sim.Event) bool { return later.Since == e.Seq }) {
 			links = append(links, CausalChainStep{Event: *shown, Time: shown.T.Sub(run.Start), eventID: e.Seq})
 		}
@@ -225,6 +227,10 @@ func (l *CausalChainStep) text(states *StateIndex, subject string, style Style) 
 		command = style.Colorize(ToneAction, layout.WithNonBreakingSpaces("▶ "+command))
 	}
 	if l.Event.IsUserAction() {
+		// The command may be one of several that ssh has run.
+		if machine := l.Event.Machine; l.Event.Reason == "Command" && machine != spec.AdminMachineName && !strings.Contains(command, machine) {
+			return command + " [on " + machine + "]"
+		}
 		return command
 	}
 	text := describeCause(&l.Event)

@@ -248,8 +248,9 @@ type Outage struct {
 	Failures     []RequestFailureGroup // the kinds of failure, in order of first occurrence
 	PerSecond    []RequestCounts       // request counts for each second since From
 
-	startCause, endCause sim.EventID   // the trace events that caused the outage to start and to end
-	lastFailureCause     sim.EventID   // the trace event that caused the last failure
+	startCause, endCause sim.EventID // the trace events that caused the outage to start and to end
+	lastFailureCause     sim.EventID // the trace event that caused the last failure
+	lastFailureSentAt    time.Duration
 	beganWithStaleRule   bool          // whether an outdated kube-proxy rule caused the first failure
 	endObservedAt        time.Duration // when the response arrived that ended the outage
 

@@ -140,19 +140,49 @@ func (p *trafficProbe) isUnreachable(to *hardware.Machine) bool {
 
 // recentDeletionOf returns the trace event that deleted an object since the probe's previous request, or 0 if there is none.
 func (p *trafficProbe) recentDeletionOf(object api.Object) sim.EventID {
-	trace, name := p.run.Kernel.Trace(), api.TraceObjectName(object)
-	since := p.run.Kernel.Now().Add(-p.interval())
-	for id := sim.EventID(trace.Len()); id > 0 && trace.TimeOf(id) >= since; id-- {
-		if e := trace.Event(id); e.Reason == "Deleted" && e.Object == name {
+	name, now := api.TraceObjectName(object), p.run.Kernel.Now()
+	return p.lastEventBetween(now.Add(-p.interval()), now, func(e sim.Event) bool { return e.Reason == "Deleted" && e.Object == name })
+}
+
+// lastEventBetween returns the last matching trace event between two times, both included, or 0 if there is none.
+func (p *trafficProbe) lastEventBetween(from, to sim.Time, matches func(sim.Event) bool) sim.EventID {
+	trace := p.run.Kernel.Trace()
+	for id := sim.EventID(trace.Len()); id > 0 && trace.TimeOf(id) >= from; id-- {
+		if trace.TimeOf(id) <= to && matches(trace.Event(id)) {
 			return id
 		}
 	}
 	return 0
 }
 
-// recoveryCause returns the trace event that ended an outage: the repair of its fault, unless requests succeeded again before that. If
-// another fault or command has prolonged the outage, the repair of the first fault does not count.
+// recoveryCause returns the trace event that ended an outage.
 func (p *trafficProbe) recoveryCause(s *Outage) sim.EventID {
+	trace, end := p.run.Kernel.Trace(), p.run.Start.Add(s.endObservedAt)
+	isPolicyWrite := func(e sim.Event) bool { return strings.HasPrefix(e.Object, "networkpolicy/") }
+	if s.lastFailureCause != 0 && isPolicyWrite(trace.Event(s.lastFailureCause)) {
+		sent := p.run.Start.Add(s.lastFailureSentAt)
+		if change := p.lastEventBetween(sent, max(end, sent.Add(p.timeout)), isPolicyWrite); change > s.lastFailureCause {
+			return change
+		}
+	}
+	repair := p.repairOfFault(s)
+	if p.spec.Service != "" || repair == 0 {
+		return repair
+	}
+	// That repair was not enough if a later command has brought back the quorum or an API server before the outage ended.
+	since := max(trace.TimeOf(repair), p.run.Start.Add(s.From))
+	for _, reason := range []string{"QuorumRegained", "Serving"} {
+		isLaterRepair := func(e sim.Event) bool { return e.Reason == reason && trace.OriginOf(e.Cause) > repair }
+		if later := p.lastEventBetween(since, end, isLaterRepair); later != 0 {
+			return later
+		}
+	}
+	return repair
+}
+
+// repairOfFault returns the repair of the fault behind an outage or, if requests succeeded again before that, the cause of the first
+// success. If another fault or command has prolonged the outage, the repair of the first fault does not count.
+func (p *trafficProbe) repairOfFault(s *Outage) sim.EventID {
 	trace := p.run.Kernel.Trace()
 	lastOrigin := s.lastFailureCause
 	for lastOrigin != 0 {

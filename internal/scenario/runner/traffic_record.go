@@ -204,7 +204,7 @@ func (r *probeStats) processRequest(s *probeRequest) *Outage {
 	outage := &r.outages[len(r.outages)-1]
 	outage.Sent += r.successStreak + 1
 	outage.Failed++
-	outage.lastFailureCause = s.cause
+	outage.lastFailureCause, outage.lastFailureSentAt = s.cause, s.sentAt
 	r.successStreak, r.failedProxyRule = 0, s.proxyRuleEvent
 	r.hadDeadEndpoint = s.couldPickDeadEndpoint
 	outage.addFailure(s)

@@ -182,6 +182,9 @@ func (s *Server) checkCertificates(call *hardware.Call, r *api.Request) (*api.Re
 		}
 	}
 	if err != nil {
+		if !errors.Is(err, hardware.ErrCertificateExpired) {
+			s.traceReplacedCert(r.Machine)
+		}
 		return nil, err
 	}
 	s.traceCertRepair(r.Machine)
@@ -232,26 +235,49 @@ func (s *Server) recordCertExpiry(cert hardware.Certificate, client *hardware.Ma
 	case clock.Now().Before(cert.NotBefore) && !now.Before(cert.NotBefore):
 		e.Message = "a client rejects the API server's certificate as not yet valid; the clock is behind on " + client.Name
 	default:
+		s.traceReplacedCert(client.Name)
 		return
 	}
+	s.traceServingCertRejection(e, client.Name)
+}
+
+// traceReplacedCert is called when a client machine rejects the serving certificate. It blames the command that has replaced the
+// certificate, if there is one, unless a later command has led to the request: that one may have misconfigured the client.
+func (s *Server) traceReplacedCert(clientName string) {
+	trace, change := s.kernel.Trace(), s.servingCertChange()
+	if change == 0 || trace.OriginOf(change) != change || trace.OriginOf(s.kernel.Cause()) > change && s.openRejections[clientName] < change {
+		return
+	}
+	s.traceServingCertRejection(sim.Event{Level: sim.LevelDetail, Reason: "NewCertificateRejected", Cause: change,
+		Message: "a client on " + clientName + " rejects the API server's new certificate"}, clientName)
+}
+
+// servingCertChange returns the trace event that last changed the file of the serving certificate, or 0.
+func (s *Server) servingCertChange() sim.EventID {
+	return s.process.Machine().Disk().ChangeCause(s.process.HostPath(s.options.serving.KeyPair.CertFile))
+}
+
+// traceServingCertRejection is like traceCertRejection, and remembers the event for traceCertRepair.
+func (s *Server) traceServingCertRejection(e sim.Event, clientName string) {
 	s.traceCertRejection(e)
 	if s.openRejections == nil {
 		s.openRejections = map[string]sim.EventID{}
 	}
-	s.openRejections[client.Name] = s.kernel.Cause()
+	s.openRejections[clientName] = s.kernel.Cause()
 }
 
-// traceCertRepair is called when a client machine accepts the serving certificate. If it has rejected the certificate's dates before, the
+// traceCertRepair is called when a client machine accepts the serving certificate. If it has rejected the certificate before, the
 // repair is recorded: a new certificate, or a jump of the client's clock.
 func (s *Server) traceCertRepair(clientName string) {
 	rejection := s.openRejections[clientName]
 	if rejection == 0 {
 		return
 	}
-	machine := s.process.Machine()
-	renewal := machine.Disk().ChangeCause(s.process.HostPath(s.options.serving.KeyPair.CertFile))
-	clockJump := machine.Datacenter().MachineIncludingUnaddressable(clientName).Clock().LastJumpCause()
-	if repair := max(renewal, clockJump); repair > rejection {
+	repair := s.servingCertChange()
+	if client := s.process.Machine().Datacenter().MachineIncludingUnaddressable(clientName); client != nil {
+		repair = max(repair, client.Clock().LastJumpCause())
+	}
+	if repair > rejection {
 		s.kernel.Trace().RecordRecovery(rejection, repair, clientName)
 		delete(s.openRejections, clientName)
 	}

@@ -336,7 +336,8 @@ func (b *balancer) countUpServers() int {
 func (b *balancer) noResponseCause(since sim.Time) sim.EventID {
 	for _, s := range b.servers {
 		if m := s.machine(); m != nil {
-			if id := b.process.NoResponseCause(m, "kube-apiserver", since); id != 0 {
+			_, port, _ := hardware.SplitAddress(s.address) // cannot fail: the parser has validated the address
+			if id := b.process.NoResponseCause(m, "kube-apiserver", port, since); id != 0 {
 				return id
 			}
 		}

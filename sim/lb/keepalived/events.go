@@ -30,7 +30,7 @@ func (i *vrrpInstance) emitBecameMaster() {
 		if i.lastAdvertSender.HasFloatingIP(i.virtualIP) {
 			e.Message += "; now both have it"
 		}
-		e.Cause = p.NoResponseCause(i.lastAdvertSender, p.Name, scope.Now())
+		e.Cause = p.NoMulticastCause(i.lastAdvertSender, p.Name, scope.Now())
 	}
 	p.Kernel().SetCause(scope.Emit(e))
 }

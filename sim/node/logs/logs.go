@@ -50,7 +50,7 @@ func ForComponent(m *hardware.Machine, component string, from, to sim.Time) []Li
 			continue
 		}
 		kind, name, _ := strings.Cut(e.Object, "/")
-		if kind == "lease" || kind == "event" || e.Reason == hardware.ReasonInputFileChanged {
+		if kind == "lease" || kind == "event" || hardware.IsConfigurationEvent(&e) {
 			continue
 		}
 		message := e.Message

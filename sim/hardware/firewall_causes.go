@@ -1,0 +1,98 @@
+package hardware
+
+import (
+	"slices"
+
+	"ksim/sim"
+)
+
+// This file finds, for the trace, which change of a firewall began to block a connection and which one allowed it again. Neither
+// need be the latest change, because a firewall has many rules.
+
+// firewallVersion is a firewall that a machine has had.
+type firewallVersion struct {
+	firewall Firewall // nil accepts everything
+	setAt    sim.Time
+	cause    sim.EventID
+}
+
+// firewallPacket is a packet at a machine's firewall.
+type firewallPacket struct {
+	Packet
+	isInbound bool
+	peer      *Machine // the machine at the other end
+}
+
+func (p firewallPacket) isBlockedBy(f Firewall) bool {
+	switch {
+	case f == nil:
+		return false
+	case p.isInbound:
+		return f.Input(p.Packet) != FirewallAccept
+	}
+	return f.Output(p.Packet) != FirewallAccept
+}
+
+// firewallBlock is an ongoing outage that a firewall causes for one peer, with an example of the packets that it blocks.
+type firewallBlock struct {
+	cause   sim.EventID
+	example firewallPacket
+}
+
+// firewallOutage returns the latest period in which the machine's firewall blocked a packet, or the zero value if it never has. If the
+// period has not ended, the change that ends it will be recorded as its recovery.
+func (m *Machine) firewallOutage(p firewallPacket) outage {
+	found := outage{until: outageNotEnded}
+	for _, version := range slices.Backward(m.firewallHistory) {
+		if p.isBlockedBy(version.firewall) {
+			found.cause = version.cause
+			continue
+		}
+		if found.cause != 0 {
+			break
+		}
+		found.until = version.setAt
+	}
+	if found.cause == 0 {
+		return outage{}
+	}
+	isSame := func(b firewallBlock) bool { return b.cause == found.cause && b.example.peer == p.peer }
+	if found.until == outageNotEnded && !slices.ContainsFunc(m.firewallBlocks, isSame) {
+		m.firewallBlocks = append(m.firewallBlocks, firewallBlock{found.cause, p})
+	}
+	return found
+}
+
+// recordFirewallChange adds the machine's new firewall to its history, and records the recovery from the outages that it ends.
+func (m *Machine) recordFirewallChange() {
+	k := m.datacenter.kernel
+	m.firewallHistory = append(m.firewallHistory, firewallVersion{m.firewall, k.Now(), k.Cause()})
+	var ongoing []firewallBlock
+	for _, block := range m.firewallBlocks {
+		if block.example.isBlockedBy(m.firewall) {
+			ongoing = append(ongoing, block)
+		} else {
+			k.Trace().RecordRecovery(block.cause, k.Cause(), m.Name, block.example.peer.Name)
+		}
+	}
+	m.firewallBlocks = ongoing
+}
+
+// cause returns the trace event that configured a machine to block the packet, or 0 if the packet was accepted.
+func (r filterResult) cause() sim.EventID {
+	if r.packet == nil {
+		return r.addressCause
+	}
+	return r.by.firewallOutage(*r.packet).cause
+}
+
+// considerFirewallOutages considers the periods in which a firewall blocked a packet from one machine to another. An ongoing outage that
+// was found before takes precedence, because a rule that blocks only new connections may have done no harm.
+func (b *outageCauseFinder) considerFirewallOutages(from, to *Machine, p Packet) {
+	if from == to || b.until == outageNotEnded {
+		return
+	}
+	p.Interface = "eth0"
+	b.considerOutage(from.firewallOutage(firewallPacket{Packet: p, peer: to}))
+	b.considerOutage(to.firewallOutage(firewallPacket{Packet: p, peer: from, isInbound: true}))
+}
