@@ -21,6 +21,8 @@ type WorkloadBehavior struct {
 	CronJobsUseWorkQueue           bool // each CronJob is synced when it is due; if false, all are polled every 10s
 	CronJobAnnotatesScheduledTime  bool // a CronJob's Jobs are annotated with their scheduled time
 	CronJobEventSaysCondition      bool // the SawCompletedJob Event says "condition" instead of "status"
+	ReplicaSetExactMinReady        bool // a ReplicaSet is synced again just when the next pod has been ready for minReadySeconds
+	StatefulSetExactMinReady       bool // like ReplicaSetExactMinReady, for StatefulSets
 	StatefulSetMaxUnavailable      bool
 	DaemonSetMaxSurge              bool
 	DaemonSetIgnoresOldUnavailable bool // a rolling update does not count unavailable old pods against maxUnavailable
@@ -112,6 +114,8 @@ func workloadBehaviorOf(minor int) WorkloadBehavior {
 		JobTTL:                        minor >= 21, // gate TTLAfterFinished: beta in v1.21, GA in v1.23
 		CronJobsUseWorkQueue:          minor >= 21, // gate CronJobControllerV2: alpha in v1.20, beta and on in v1.21
 		CronJobAnnotatesScheduledTime: minor >= 28, // gate CronJobsScheduledAnnotation: beta in v1.28, GA in v1.32
+		ReplicaSetExactMinReady:       minor >= 34, // source: pkg/controller/replicaset in v1.33 and v1.34
+		StatefulSetExactMinReady:      minor >= 35, // source: pkg/controller/statefulset in v1.34 and v1.35
 		StatefulSetMaxUnavailable:     minor >= 37, // gate MaxUnavailableStatefulSet: beta but off in v1.35, on in v1.37
 		StatefulSetPVCPolicy:          minor >= 27, // gate StatefulSetAutoDeletePVC: beta in v1.27, GA in v1.32
 		StatefulSetStartOrdinal:       minor >= 27, // gate StatefulSetStartOrdinal: beta in v1.27, GA in v1.31

@@ -77,6 +77,9 @@ func newCronJobController(m *manager) *cronJobController {
 func (jm *cronJobController) run() {
 	jm.whenSynced("cronjob", func(*sim.Proc) {
 		jm.startedAt = jm.kernel.Now()
+		if !jm.release.CronJobsUseWorkQueue {
+			jm.process.Machine().Clock().OnJump(jm.scope, jm.syncAllAtNextPoll)
+		}
 		jm.queue.Run("cronjob", int(jm.options.ConcurrentCronJobSyncs), func(p *sim.Proc, key api.Key) {
 			after, err := jm.sync(p, key)
 			switch {
@@ -90,6 +93,13 @@ func (jm *cronJobController) run() {
 			}
 		})
 	}, jm.jobs, jm.cronJobs)
+}
+
+// syncAllAtNextPoll queues every CronJob for the old controller's next poll. Polls are otherwise skipped until a CronJob is due.
+func (jm *cronJobController) syncAllAtNextPoll() {
+	for i := range jm.cronJobs.Len() {
+		jm.queue.AddAfter(api.KeyOf(jm.cronJobs.At(i)), jm.requeueDelay(time.Nanosecond))
+	}
 }
 
 // requeueDelay returns the delay before syncing a CronJob that is due in d. Releases that poll round it up to the next

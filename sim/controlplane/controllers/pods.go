@@ -92,6 +92,29 @@ func isPodAvailable(pod *corev1.Pod, minReadySeconds int32, now metav1.Time) boo
 	return !since.IsZero() && !since.Add(time.Duration(minReadySeconds)*time.Second).After(now.Time)
 }
 
+// availabilityCheckDelay returns when to sync an owner again whose pods were not all available at the time checkedAt. If isExact is set,
+// that is when the next of them becomes available (FindMinNextPodAvailabilityCheck in pkg/controller, v1.36). Older releases wait for
+// another minReadySeconds, and so may notice a pod almost that much too late.
+func (m *manager) availabilityCheckDelay(pods []*corev1.Pod, minReadySeconds int32, checkedAt metav1.Time, isExact bool) time.Duration {
+	minReady := time.Duration(minReadySeconds) * time.Second
+	if !isExact {
+		return minReady
+	}
+	var delays []time.Duration
+	for _, pod := range pods {
+		if !isPodReady(pod) {
+			continue
+		}
+		if due := podCondition(pod, corev1.PodReady).LastTransitionTime.Add(minReady); due.After(checkedAt.Time) {
+			delays = append(delays, max(due.Sub(m.wallClockNow()), 0))
+		}
+	}
+	if len(delays) == 0 {
+		return minReady
+	}
+	return slices.Min(delays)
+}
+
 // setPodCondition sets a condition on pod and reports whether anything changed. pod must not be shared with an
 // informer.
 func setPodCondition(pod *corev1.Pod, condition corev1.PodCondition) bool {

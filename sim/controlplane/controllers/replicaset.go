@@ -2,7 +2,6 @@ package controllers
 
 import (
 	"slices"
-	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -88,6 +87,7 @@ func (rsc *replicaSetController) sync(p *sim.Proc, key api.Key) error {
 		!(rs.Status.Replicas > 0 && rsc.kernel.Broken("replacement"))
 	count, settled := rsc.cachedPodCount(rs)
 	var manageErr error
+	var active []*corev1.Pod // nil if the cached counts suffice, which they never do with minReadySeconds
 	missing := int(replicasOf(rs.Spec.Replicas)) - count.active
 	switch {
 	case settled && missing > 0 && satisfied: // fast path: scaling up needs only the count, not the pods
@@ -96,7 +96,8 @@ func (rsc *replicaSetController) sync(p *sim.Proc, key api.Key) error {
 		owned := rsc.ownedOrAdoptablePods(rs)
 		c := controllerRefManager[*corev1.Pod]{manager: rsc.manager, owner: rs,
 			matchesSelector: func(pod *corev1.Pod) bool { return selectorMatchesLabels(rs.Spec.Selector, pod.Labels) }}
-		active, err := c.adoptAndRelease(p, filterActivePods(owned))
+		var err error
+		active, err = c.adoptAndRelease(p, filterActivePods(owned))
 		if err != nil {
 			return err
 		}
@@ -110,6 +111,7 @@ func (rsc *replicaSetController) sync(p *sim.Proc, key api.Key) error {
 		// Recompute availability, because it depends on the time, which has advanced.
 		count.available = countAvailable(active, rs.Spec.MinReadySeconds, rsc.now())
 	}
+	checkedAt := rsc.now()
 	status := rsc.calculateStatus(rs, count, manageErr)
 	if err := rsc.updateStatus(p, rs, status); err != nil {
 		return err
@@ -118,7 +120,7 @@ func (rsc *replicaSetController) sync(p *sim.Proc, key api.Key) error {
 		return manageErr
 	}
 	if rs.Spec.MinReadySeconds > 0 && status.ReadyReplicas != status.AvailableReplicas {
-		rsc.queue.AddAfter(key, time.Duration(rs.Spec.MinReadySeconds)*time.Second)
+		rsc.queue.AddAfter(key, rsc.availabilityCheckDelay(active, rs.Spec.MinReadySeconds, checkedAt, rsc.release.ReplicaSetExactMinReady))
 	}
 	return nil
 }

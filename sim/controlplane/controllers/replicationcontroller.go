@@ -2,7 +2,6 @@ package controllers
 
 import (
 	"slices"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -81,12 +80,13 @@ func (rm *replicationController) sync(p *sim.Proc, key api.Key) error {
 			manageErr = rm.deleteReplicas(p, rm.podsToDelete(slices.Clone(active), active, -missing), rc)
 		}
 	}
+	checkedAt := rm.now()
 	status := rm.calculateStatus(rc, active, manageErr)
 	if err := rm.updateStatus(p, rc, status); err != nil {
 		return err
 	}
 	if rc.Spec.MinReadySeconds > 0 && status.ReadyReplicas != status.AvailableReplicas {
-		rm.queue.AddAfter(key, time.Duration(rc.Spec.MinReadySeconds)*time.Second)
+		rm.queue.AddAfter(key, rm.availabilityCheckDelay(active, rc.Spec.MinReadySeconds, checkedAt, rm.release.ReplicaSetExactMinReady))
 	}
 	return manageErr
 }

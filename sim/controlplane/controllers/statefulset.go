@@ -99,6 +99,7 @@ func (ssc *statefulSetController) sync(p *sim.Proc, key api.Key) error {
 	if err != nil {
 		return err
 	}
+	checkedAt := ssc.now()
 	if err = s.run(p); err != nil {
 		return err
 	}
@@ -116,7 +117,7 @@ func (ssc *statefulSetController) sync(p *sim.Proc, key api.Key) error {
 		awaited = replicasOf(set.Spec.Replicas)
 	}
 	if set.Spec.MinReadySeconds > 0 && awaited != s.available {
-		ssc.queue.AddAfter(key, time.Duration(set.Spec.MinReadySeconds)*time.Second)
+		ssc.queue.AddAfter(key, ssc.availabilityCheckDelay(s.pods, set.Spec.MinReadySeconds, checkedAt, ssc.release.StatefulSetExactMinReady))
 	}
 	return nil
 }
