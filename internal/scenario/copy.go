@@ -47,7 +47,7 @@ type CopyOptions struct {
 	// ParallelFor calls do for every index below n, possibly in parallel. If it is nil, the calls are sequential.
 	ParallelFor func(n int, do func(i int))
 
-	maxCreationTime time.Time // see dump.Options
+	powerOnTime time.Time // see dump.Options
 }
 
 // ManifestObject is an object of a Copy's manifests.
@@ -147,7 +147,7 @@ func newCopy(inputs []*manifest.Input, o CopyOptions) (*Copy, error) {
 		c.assumed = slices.Insert(c.assumed, 0, assumed)
 	}
 	if !o.WithoutNodes {
-		if err := c.readState(state, dump.Options{Release: o.Release, MaxCreationTime: o.maxCreationTime, ParallelFor: o.ParallelFor}); err != nil {
+		if err := c.readState(state, dump.Options{Release: o.Release, PowerOnTime: o.powerOnTime, ParallelFor: o.ParallelFor}); err != nil {
 			return nil, err
 		}
 	}

@@ -24,7 +24,7 @@ func (cache CopyCache) getOrCreate(files []Source, inputs []*manifest.Input, o C
 
 // copyKey returns the cache key of a Copy: its options, and the name and hash of each file.
 func copyKey(files []Source, o CopyOptions) string {
-	key := fmt.Sprintf("%q %t %q %s", o.Nodes, o.WithoutNodes, o.Release, o.maxCreationTime)
+	key := fmt.Sprintf("%q %t %q %s", o.Nodes, o.WithoutNodes, o.Release, o.powerOnTime)
 	for _, f := range files {
 		key += fmt.Sprintf(" %q %x", f.Name, sha256.Sum256(f.Data))
 	}

@@ -67,7 +67,7 @@ func (in *ClusterSection) copyOptions() CopyOptions {
 	options := CopyOptions{Release: string(in.KubernetesVersion), Nodes: in.MadeUpNodes}
 	if !in.StartTime.IsZero() {
 		// timestamps must precede the time at which the machines are powered on
-		options.maxCreationTime = in.StartTime.Add(-PowerOnLeadTimes[1])
+		options.powerOnTime = in.StartTime.Add(-PowerOnLeadTimes[1])
 	}
 	return options
 }

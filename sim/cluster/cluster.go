@@ -6,6 +6,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -48,6 +49,8 @@ type Cluster struct {
 	worstPlacement *scheduler.WorstPlacement // nil if the schedulers break ties at random
 
 	nodesShareWatches bool // kube-proxies and kubelets use an api.Subscription
+
+	originalReadyTimes map[types.UID]time.Time // the restored pods that have yet to become Ready; see spec.RestoredState.PodsReadySince
 }
 
 // maxMachinesWithoutSharedWatches is the cluster size up to which each node receives its own copy of every watch event. A

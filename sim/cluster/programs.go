@@ -211,6 +211,7 @@ func (c *Cluster) nodePrograms(h *host, release *api.Release) map[string]systemd
 				o.Capacity, o.Allocatable = was.Capacity, was.Allocatable
 				o.OS = corev1.OSName(was.NodeInfo.OperatingSystem)
 				o.IsCopyOfNode = true
+				o.TakeOriginalReadyTime = c.takeOriginalReadyTime
 			}
 			kubelet.Main(p, argv, o)
 			if kl, ok := p.ObservableState().(*kubelet.Kubelet); ok {

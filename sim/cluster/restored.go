@@ -2,9 +2,13 @@ package cluster
 
 import (
 	"fmt"
+	"maps"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"k8s.io/apimachinery/pkg/types"
 
 	"ksim/sim/api"
 	"ksim/sim/cluster/kubeadm/phases"
@@ -19,6 +23,7 @@ import (
 func (c *Cluster) restoreFromSnapshot() error {
 	c.apiServers.ReserveUIDs(c.spec.RestoredState.UIDs)
 	c.apiServers.EditNewPods(c.spec.RestoredState.PodEdits)
+	c.originalReadyTimes = maps.Clone(c.spec.RestoredState.PodsReadySince)
 	backup := raft.NewDatabase(c.kernel, c.release.EtcdVersion(), func(yield func(string, []byte) bool) {
 		for _, key := range c.spec.RestoredState.Keys {
 			if !yield(key.Name, key.Value) {
@@ -49,6 +54,13 @@ func (c *Cluster) originalNodeStatus(h *host) *corev1.NodeStatus {
 		return nil
 	}
 	return c.spec.RestoredState.Nodes[h.Name]
+}
+
+// takeOriginalReadyTime implements kubelet.Options.TakeOriginalReadyTime.
+func (c *Cluster) takeOriginalReadyTime(pod types.UID) (at time.Time, found bool) {
+	at, found = c.originalReadyTimes[pod]
+	delete(c.originalReadyTimes, pod)
+	return at, found
 }
 
 // EditNewPods makes the API servers change the new pods of some workloads, as spec.RestoredState.PodEdits does for a restored cluster.

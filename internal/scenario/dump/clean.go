@@ -8,7 +8,9 @@ import (
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/validation"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -21,6 +23,7 @@ import (
 
 // stripRuntimeState removes state that is specific to the real machines.
 func (d *Dump) stripRuntimeState(notes *caveatSet) {
+	d.readySince = map[types.UID]time.Time{}
 	d.podsByOwner = map[types.UID][]*corev1.Pod{}
 	for _, pod := range objectsOfType[*corev1.Pod](d.objectStore) {
 		if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && !isTerminated(pod) {
@@ -33,6 +36,10 @@ func (d *Dump) stripRuntimeState(notes *caveatSet) {
 			d.cleanNode(o, notes)
 		case *corev1.Pod:
 			d.cleanPod(o, notes)
+		case *batchv1.CronJob:
+			d.skipPastSchedules(o)
+		case *policyv1.PodDisruptionBudget:
+			d.shiftDisruptedPods(o)
 		case *corev1.Secret:
 			cleanSecret(o)
 		case *appsv1.StatefulSet, *appsv1.DaemonSet:
@@ -230,6 +237,9 @@ func (d *Dump) cleanPod(pod *corev1.Pod, notes *caveatSet) {
 	switch ready := podCondition(pod, corev1.PodReady); {
 	case ready != nil && ready.Status == corev1.ConditionTrue:
 		d.readyPods[name] = true
+		if !ready.LastTransitionTime.IsZero() {
+			d.readySince[pod.UID] = ready.LastTransitionTime.Time
+		}
 	case pod.DeletionTimestamp != nil:
 	case !d.keepFailing(pod):
 		notes.assume("pods that are not Ready yet and show no error (%s) are starting, and become Ready in the copy", name)
@@ -251,8 +261,8 @@ func (d *Dump) cleanPod(pod *corev1.Pod, notes *caveatSet) {
 		notes.add("running Jobs (%s) end within seconds in the copy, unless ksim can simulate their commands. Their "+
 			"resources then count as free", pod.Namespace+"/"+owner.Name)
 	}
-	*status = corev1.PodStatus{Phase: corev1.PodPending, QOSClass: status.QOSClass, Conditions: []corev1.PodCondition{{
-		Type: corev1.PodScheduled, Status: corev1.ConditionTrue, LastTransitionTime: pod.CreationTimestamp}}}
+	*status = corev1.PodStatus{Phase: corev1.PodPending, QOSClass: status.QOSClass, StartTime: status.StartTime,
+		Conditions: []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionTrue, LastTransitionTime: pod.CreationTimestamp}}}
 	// The controllers that satisfy readiness gates, such as those of cloud load balancers, are not simulated, so their
 	// conditions are set here.
 	for _, gate := range pod.Spec.ReadinessGates {

@@ -23,7 +23,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	kjson "sigs.k8s.io/json"
 
-	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/spec"
 )
@@ -55,7 +54,8 @@ type Dump struct {
 	hasWebhooks bool // the files have webhooks, even if none of them can be called in the copy
 
 	release         *api.Release
-	timeShift       time.Duration // offset added to every timestamp in the objects
+	timeShift       time.Duration // offset added to the timestamps in the objects
+	powerOnTime     time.Time     // when the machines of the copy are switched on
 	fromSnapshot    bool          // true if one of the files is an etcd snapshot
 	nodes           []*corev1.Node
 	lostNodes       map[string]bool // the nodes whose machines stay off
@@ -65,12 +65,13 @@ type Dump struct {
 	flags           map[string][]spec.Flag // the real cluster's flags that the simulation uses, by program
 	objectStore     *objectStore
 	keysInFiles     map[storeKey]int             // the objects that come from the files; the values are unused
-	takenAt         time.Time                    // the latest timestamp in the objects
+	takenAt         time.Time                    // when the dump was taken, by its latest timestamp, plus timeShift
 	unknownObjects  []*unstructured.Unstructured // all objects of kinds that are not built in
 	owners          map[ownedObject]Owner        // the owner of each object in the files; the zero Owner if it has none
 	customResources []customResource
 	podsByOwner     map[types.UID][]*corev1.Pod // non-terminated pods, keyed by their controller's UID
 	readyPods       map[string]bool             // pods that were Ready in the real cluster, keyed by NAMESPACE/NAME
+	readySince      map[types.UID]time.Time     // see spec.RestoredState.PodsReadySince
 	restoredState   *spec.RestoredState
 }
 
@@ -86,8 +87,9 @@ func (d *Dump) PodWasReady(pod *corev1.Pod) bool { return d.readyPods[pod.Namesp
 // Options configures how Read loads a dump.
 type Options struct {
 	Release string // the Kubernetes release; empty means the release of the nodes
-	// upper bound on creation timestamps; if zero, the newest object is dated to the start of the simulation
-	MaxCreationTime time.Time
+	// PowerOnTime is when the machines of the copy are switched on. The timestamps of a later dump are moved back to that time. If it is
+	// zero, those of any dump are moved to the default start of a simulation.
+	PowerOnTime time.Time
 	// ParallelFor calls do for every index below n, possibly in parallel. If ParallelFor is nil, the calls are
 	// sequential.
 	ParallelFor func(n int, do func(i int))
@@ -121,7 +123,6 @@ func Read(files []File, o Options) (*Dump, error) {
 		return nil, err
 	}
 	d.Pods = len(objectsOfType[*corev1.Pod](d.objectStore))
-	d.takenAt = d.objectStore.latestTimestamp()
 	d.Automation = d.findAutomation()
 	d.showsAutoscalers = d.guessAutoscalersWereListed()
 	d.recordOwners()
@@ -145,16 +146,13 @@ func Read(files []File, o Options) (*Dump, error) {
 		return nil, err
 	}
 	d.restoredState.PodEdits = podEdits
+	d.restoredState.PodsReadySince = d.readySince
 	return d, nil
 }
 
 // decode converts the raw objects to API objects and shifts all their timestamps.
 func (d *Dump) decode(found []rawObject, notes *caveatSet, o *Options) error {
-	if latest := newestCreationTime(found); !latest.IsZero() && o.MaxCreationTime.IsZero() {
-		d.timeShift = sim.New(0).WallClockTime(0).Sub(latest)
-	} else if latest.After(o.MaxCreationTime) {
-		d.timeShift = o.MaxCreationTime.Sub(latest)
-	}
+	d.chooseTimeShift(found, o)
 	objects, errs := make([]api.Object, len(found)), make([]error, len(found))
 	unknownFields := make([][]error, len(found))
 	o.ParallelFor(len(found), func(i int) { objects[i], unknownFields[i], errs[i] = d.decodeOne(&found[i]) })
@@ -209,17 +207,6 @@ func setNamespace(obj api.Object, notes *caveatSet) {
 	}
 }
 
-// newestCreationTime returns the latest creationTimestamp among the objects, or the zero time if none has one.
-func newestCreationTime(found []rawObject) time.Time {
-	latest := ""
-	for i := range found {
-		// timestamps share one format and time zone, so they compare correctly as strings
-		latest = max(latest, found[i].Metadata.CreationTimestamp)
-	}
-	at, _ := time.Parse(time.RFC3339, latest)
-	return at
-}
-
 // decodeOne decodes a single object. It returns nil if the Kubernetes release does not serve the object's kind.
 // unknownFields has an error for each field that was dropped.
 func (d *Dump) decodeOne(o *rawObject) (obj api.Object, unknownFields []error, err error) {
@@ -249,26 +236,6 @@ func (d *Dump) decodeOne(o *rawObject) (obj api.Object, unknownFields []error, e
 		return nil, nil, err
 	}
 	return read.Object, read.StrictErrors, nil
-}
-
-// shiftTimestamps returns raw with d added to every quoted timestamp of the form "2026-11-22T11:36:20Z". It does not
-// modify raw.
-func shiftTimestamps(raw []byte, d time.Duration) []byte {
-	const layout = `"2006-01-02T15:04:05Z"`
-	if d == 0 {
-		return raw
-	}
-	text := slices.Clone(raw)
-	for i := 0; i+len(layout) <= len(text); i++ {
-		if text[i] != '"' || text[i+5] != '-' || text[i+11] != 'T' || text[i+20] != 'Z' || text[i+21] != '"' {
-			continue
-		}
-		if at, err := time.Parse(layout, string(text[i:i+len(layout)])); err == nil {
-			at.Add(d).AppendFormat(text[i:i], layout)
-			i += len(layout) - 1
-		}
-	}
-	return text
 }
 
 // encodeForEtcd encodes all objects as etcd keys and values.

@@ -75,6 +75,9 @@ type RestoredState struct {
 	HasDefaultStorageClass bool
 	// PodEdits holds the changes that the API servers make to new pods, in place of programs that only the original cluster runs.
 	PodEdits map[api.WorkloadKey]*api.PodEdits
+	// PodsReadySince holds when each pod became Ready in the original cluster. Its containers start again in the copy, but its Ready
+	// condition keeps this time, so that the pod does not wait for minReadySeconds again.
+	PodsReadySince map[types.UID]time.Time
 }
 
 // KeyValue is an etcd key and its value. It must not be modified.

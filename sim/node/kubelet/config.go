@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -36,6 +37,9 @@ type Options struct {
 	// IsCopyOfNode is set if the machine stands for a Node of a real cluster. The kubelet then keeps that Node's labels, which may
 	// name another platform or hostname.
 	IsCopyOfNode bool
+	// TakeOriginalReadyTime, if set, is called when a pod becomes Ready. The first call for a pod that was copied from a real cluster
+	// returns when it became Ready there.
+	TakeOriginalReadyTime func(pod types.UID) (at time.Time, found bool)
 	// TokenSource replaces the kubelet's TokenRequests. It returns a function that yields the current ServiceAccount token of a pod
 	// that the kubelet has managed since the given time.
 	TokenSource func(pod *corev1.Pod, since sim.Time) func() string

@@ -89,7 +89,7 @@ func (m *statusManager) update(pod *corev1.Pod, status *corev1.PodStatus, finish
 	} else if mirror := m.kubelet.podManager.mirrorOf(pod); mirror != nil {
 		old = &mirror.Status
 	}
-	m.setTimestamps(status, old)
+	m.setTimestamps(pod.UID, status, old)
 	if s != nil && !finished && sameStatus(s.status, status) {
 		s.pod = m.latestPod(pod)
 		return
@@ -125,7 +125,7 @@ func (m *statusManager) refreshPod(pod *corev1.Pod) {
 }
 
 // setTimestamps sets the conditions' transition times and the pod's start time.
-func (m *statusManager) setTimestamps(status, old *corev1.PodStatus) {
+func (m *statusManager) setTimestamps(pod types.UID, status, old *corev1.PodStatus) {
 	now := m.kubelet.now()
 	for i := range status.Conditions {
 		c := &status.Conditions[i]
@@ -136,6 +136,11 @@ func (m *statusManager) setTimestamps(status, old *corev1.PodStatus) {
 		for j := range old.Conditions {
 			if old.Conditions[j].Type == c.Type && old.Conditions[j].Status == c.Status {
 				c.LastTransitionTime = old.Conditions[j].LastTransitionTime
+			}
+		}
+		if take := m.kubelet.options.TakeOriginalReadyTime; take != nil && c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue {
+			if original, found := take(pod); found {
+				c.LastTransitionTime.Time = original
 			}
 		}
 	}
