@@ -358,3 +358,37 @@ func TestTheFileOfSaveIsWrittenAfterEachCommand(t *testing.T) {
 		})
 	}
 }
+
+func TestAKilledServerIsContinuedAsAServer(t *testing.T) {
+	enterStudentFolder(t)
+	k := startOnTerminal(t, "serve", "--dir", "lab", "--save", "mine.yaml")
+	k.waitFor("ends it")
+	k.press("echo remembered > note; kubectl get nodes\r")
+	k.waitFor("VERSION")
+	k.kill(syscall.SIGKILL)
+
+	k = startOnTerminal(t, "serve", "--dir", "lab", "--save", "mine.yaml")
+	k.waitFor("To continue the other:  ksim ")
+	command := strings.Fields(k.waitFor("\n"))
+	k.waitFor("holds an earlier session")
+	require.Equal(t, "serve", command[0])
+	k = startOnTerminal(t, append(command, "--dir", "other")...)
+	k.waitFor("ends it")
+	k.press("cat note\r")
+	k.waitFor("remembered")
+}
+
+func TestSavingAReopenedSessionSaysWhatIsLeftOut(t *testing.T) {
+	enterStudentFolder(t)
+	k := startOnTerminal(t, "shell")
+	k.waitFor(promptEnd)
+	k.run("wait 2m")
+	k.run("touch note")
+	assert.Contains(t, k.run("save first.yaml"), "saved; to replay it")
+
+	for moment, want := range map[string]string{"1m": "saved up to 1:00, without", "3m": "saved; to replay it"} {
+		k = startOnTerminal(t, "shell", "first.yaml@"+moment)
+		k.waitFor(promptEnd)
+		assert.Contains(t, k.run("save "+moment+".yaml"), want)
+	}
+}

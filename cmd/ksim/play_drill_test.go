@@ -136,6 +136,20 @@ func TestLetterKeysTypeAtDrillPrompt(t *testing.T) {
 	assert.Contains(t, shown, ":tries shows it", "t begins a command")
 }
 
+func TestACommandInADrillMayBeginWithAShortcut(t *testing.T) {
+	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(powerOnDrillYAML)})
+	require.NoError(t, err)
+	ann := newDrillTestUser(t, s, "")
+	for _, keys := range []string{"touch a", "uname -a", "touch b", "uls", "touch c", "urm a"} { // The last two u are meant as undo.
+		ann.pressKeys(append(strings.Split(keys, ""), "enter", "esc")...)
+	}
+	var commands []string
+	for _, action := range ann.Actions {
+		commands = append(commands, action.Run)
+	}
+	assert.Equal(t, []string{"touch a", "uname -a", "ls", "rm a"}, commands)
+}
+
 // The final screen of a failed drill says what went wrong, even on a phone-sized screen. In a browser it suggests no
 // terminal commands, and within an exam it names no file to submit yet.
 func TestTheLastScreenOfADrillSaysWhatWentWrong(t *testing.T) {

@@ -30,18 +30,20 @@ var journalNamePattern = regexp.MustCompile(`^(.+)-\d{8}-\d{6}\.\d{6}(\.yaml|\.c
 // ScenarioJournal autosaves a session that is not a drill, as a scenario that replays it. The file is in the user's cache directory,
 // because the user has not asked for it. Every session has a file of its own.
 type ScenarioJournal struct {
-	session *Session
-	path    string
-	written bool   // the file exists
-	failed  bool   // the last write failed, and the user has been told
-	unlock  func() // releases the lock on the file
+	session    *Session
+	subcommand string // the command of ksim that continues the session, such as "serve"
+	path       string
+	written    bool   // the file exists
+	failed     bool   // the last write failed, and the user has been told
+	unlock     func() // releases the lock on the file
 }
 
-// NewScenarioJournal returns a journal for a session. It writes nothing yet, but deletes journals that have expired.
-func NewScenarioJournal(s *Session) *ScenarioJournal {
+// NewScenarioJournal returns a journal for a session of a subcommand of ksim, such as "shell". It writes nothing yet, but deletes
+// journals that have expired.
+func NewScenarioJournal(s *Session, subcommand string) *ScenarioJournal {
 	folder := privateFolder("journals")
 	name := scenario.FileStem(s.Scenario.Name) + time.Now().UTC().Format("-20060102-150405.000000") + ".yaml"
-	j := &ScenarioJournal{session: s, path: filepath.Join(folder, name), unlock: func() {}}
+	j := &ScenarioJournal{session: s, subcommand: subcommand, path: filepath.Join(folder, name), unlock: func() {}}
 	if folder != os.TempDir() { // Others use that folder, too.
 		j.deleteExpired()
 	}
@@ -89,7 +91,7 @@ func (j *ScenarioJournal) CutOffSession() string {
 // Write saves the session so far.
 func (j *ScenarioJournal) Write() {
 	s := j.session
-	command := fmt.Sprintf("%s --at %s", s.commandOnScenarioFile("shell", j.path), s.Now().Truncate(time.Millisecond)+time.Millisecond)
+	command := fmt.Sprintf("%s@%s", s.commandOnScenarioFile(j.subcommand, j.path), s.Now().Truncate(time.Millisecond)+time.Millisecond)
 	j.writeWithHeader(cutOffMark + printable.EscapeLine(command) + "\n")
 }
 

@@ -398,6 +398,19 @@ func (s *Session) SaveAs(path string) (replay string, err error) {
 	return s.ReplayCommand(path), nil
 }
 
+// DescribeUnsavedRest returns a phrase to follow the word "saved" if this session replays an earlier one and has not reached its end. A
+// saved session holds nothing that lies in its future. Otherwise it returns "".
+func (s *Session) DescribeUnsavedRest() string {
+	if s.Scenario.SavedByVersion == "" {
+		return ""
+	}
+	hasLaterNote := slices.ContainsFunc(s.Scenario.Notes, func(n scenario.Note) bool { return n.At > s.Now() })
+	if !hasLaterNote && (len(s.Scenario.Steps) == 0 || s.HasBegunLastStep()) {
+		return ""
+	}
+	return " up to " + story.FormatClock(s.Now()) + ", without the file's later steps and notes"
+}
+
 // SaveOverwriting saves the session to path, overwriting any existing file.
 func (s *Session) SaveOverwriting(path string) error { return s.saveUsing(path, s.replaceFile) }
 

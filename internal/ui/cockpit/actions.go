@@ -101,13 +101,16 @@ func (c *Cockpit) undo() {
 	c.jumpToPresent("undone: $ " + story.FirstLine(command) + "   (r to redo)")
 	if command == "" {
 		c.statusMessage = "nothing to undo: you have not typed a command"
+		return
 	}
+	c.setShortcutRevert(c.redo)
 }
 
 func (c *Cockpit) redo() {
 	c.statusMessage = "Nothing to redo: you have not undone a command, or have typed another since."
 	if c.session.Redo() {
 		c.jumpToPresent("redone, up to " + formatClock(c.session.Now()))
+		c.setShortcutRevert(c.undo)
 	}
 }
 
@@ -296,7 +299,7 @@ func (c *Cockpit) setTimelineNote(text string) {
 
 func (c *Cockpit) save(path string) {
 	replay, err := c.session.SaveAs(path)
-	c.statusMessage = "saved; to replay it: " + replay
+	c.statusMessage = "saved" + c.session.DescribeUnsavedRest() + "; to replay it: " + replay
 	if err != nil {
 		c.statusMessage = "not saved: " + err.Error()
 	}

@@ -44,12 +44,13 @@ type Cockpit struct {
 	eventTimesCacheKey           *story.RunRecord
 
 	// The state of the shell commands that the user types.
-	currentCommand          string   // the most recent command
-	outputDismissed         bool     // the user closed the command's output page
-	queuedCommands          []string // pasted commands that have not started yet
-	queuedCommandsSharePage bool     // the queued commands share one output page
-	allCommandsSaved        bool     // there are no unsaved commands
-	confirmingQuit          bool     // the UI is waiting for a second key press to confirm leaving
+	currentCommand          string            // the most recent command
+	outputDismissed         bool              // the user closed the command's output page
+	queuedCommands          []string          // pasted commands that have not started yet
+	queuedCommandsSharePage bool              // the queued commands share one output page
+	allCommandsSaved        bool              // there are no unsaved commands
+	confirmingQuit          bool              // the UI is waiting for a second key press to confirm leaving
+	recentShortcuts         []pressedShortcut // see trackShortcut
 	quiz                    quiz
 	course                  Course // nil unless the session is a lesson of the course
 

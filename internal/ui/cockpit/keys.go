@@ -14,7 +14,7 @@ import (
 )
 
 // keyOpensPrompt reports whether a key opens the prompt. In a drill, letters do, so that typing kubectl without the $
-// does not trigger undo or inject faults. The letters that remain shortcuts start no common command.
+// does not trigger undo or inject faults. For the letters that remain shortcuts, see restoreFirstLetters.
 func (c *Cockpit) keyOpensPrompt(name string) bool {
 	letter := []rune(name)
 	if len(letter) != 1 || !unicode.IsLetter(letter[0]) || strings.Contains("bnqru", name) || c.inputMode != noKeyContext {
@@ -60,6 +60,7 @@ func (c *Cockpit) HandleKey(name string) {
 	if c.inputMode == noKeyContext {
 		c.statusMessage = ""
 	}
+	c.trackShortcut(name)
 	if c.keyOpensPrompt(name) {
 		c.openPrompt("")
 	}
@@ -257,6 +258,7 @@ func (c *Cockpit) editInput(key string) {
 // submitInput runs the typed text as a UI command, a drill command or a cluster command. If the text is incomplete, it
 // starts a continuation line.
 func (c *Cockpit) submitInput() {
+	c.restoreFirstLetters()
 	typed := string(c.input.text)
 	text := strings.TrimSpace(typed)
 	if c.runUICommand(text) || c.runDrillBuiltin(text) {

@@ -43,6 +43,10 @@ func (c *Cockpit) openView(words []string) {
 		c.openPage = &page{title: strings.Join(words, " "), render: render, scrollList: scrollList{followTail: words[0] == "story"}}
 		return
 	}
+	if render != nil {
+		c.statusMessage = ":" + words[0] + " takes no arguments."
+		return
+	}
 	// a second word that names a namespace selects it, as in k9s
 	if len(words) == 2 && f.history.Object(api.Namespaces, "", words[1], f.now) != nil {
 		words = []string{words[0], "-n", words[1]}

@@ -110,12 +110,16 @@ type scenarioJournal struct {
 	isCutOff bool
 }
 
-// keepScenarioJournal starts the journal of a session. It points to the previous session's, if that was cut off.
-func keepScenarioJournal(s *cli.Streams, f *session.Session, savePath string) *scenarioJournal {
-	j := &scenarioJournal{streams: s, session: f, file: session.NewScenarioJournal(f), savePath: savePath}
+// keepScenarioJournal starts the journal of a session of a subcommand. It points to the previous session's, if that was cut off.
+func keepScenarioJournal(s *cli.Streams, f *session.Session, subcommand, savePath string) *scenarioJournal {
+	j := &scenarioJournal{streams: s, session: f, file: session.NewScenarioJournal(f, subcommand), savePath: savePath}
 	if command := j.file.CutOffSession(); command != "" {
 		j.followsCutOffSession = true
 		s.PrintNote("Your last session was cut off. This is a new one. To continue the other:  %s", command)
+	}
+	if session.HoldsCommands(savePath) {
+		s.PrintNote("warning: --save: %[1]s holds an earlier session, which your first command or request replaces. "+
+			"To continue it instead:  ksim %[2]s %[1]s@TIME --save NEW-FILE", printable.ShellQuote(savePath), subcommand)
 	}
 	f.KeepJournal(j.write)
 	return j

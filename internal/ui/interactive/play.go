@@ -74,7 +74,7 @@ func (o *PlayOptions) Do(s *cli.Streams, args []string) error {
 
 // showWithJournal is ShowOnTerminal for a session that is not a drill, and keeps its journal.
 func showWithJournal(s *cli.Streams, f *session.Session, options *cockpit.Options) error {
-	journal := keepScenarioJournal(s, f, "")
+	journal := keepScenarioJournal(s, f, "play", "")
 	defer journal.close()
 	if journal.followsCutOffSession { // The screen covers what was printed about it.
 		f.AddMessage("Your last session was cut off. Quit (q) to see how to continue it.")

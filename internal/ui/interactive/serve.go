@@ -93,7 +93,7 @@ func (o *ServeOptions) Do(s *cli.Streams, args []string) error {
 	}
 	defer f.Close()
 	defer server.Close()
-	journal := keepScenarioJournal(s, f, o.SaveFile.Path)
+	journal := keepScenarioJournal(s, f, "serve", o.SaveFile.Path)
 	defer journal.close()
 	pressed, release := s.Interrupts.Capture()
 	defer release()

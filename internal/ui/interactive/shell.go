@@ -53,7 +53,7 @@ func (o *ShellOptions) Do(s *cli.Streams, args []string) error {
 	}
 	status := 0
 	if typed == nil {
-		journal := keepScenarioJournal(s, f, o.SaveFile.Path)
+		journal := keepScenarioJournal(s, f, "shell", o.SaveFile.Path)
 		defer journal.close()
 		s.PrintNote("%s", story.DescribeCluster(in.Spec))
 		s.PrintNote("The cluster is ready. Type help for what to try first; Ctrl-D exits.")
