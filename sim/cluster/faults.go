@@ -294,6 +294,29 @@ func listMachines(names []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:namedInLongList], ", "), len(names)-namedInLongList)
 }
 
+// balancersBetween returns the running load balancers outside two groups of machines, if each group has an API server and a worker. Such a
+// balancer may send a kubelet to the other side, so the nodes that become NotReady need not be those on the minority's side.
+func (f *faultInjector) balancersBetween(a, b []string) []string {
+	for _, group := range [][]string{a, b} {
+		for _, role := range []spec.Role{spec.RoleControlPlane, spec.RoleWorker} {
+			if !slices.ContainsFunc(f.cluster.hosts, func(h *host) bool { return h.HasRole(role) && slices.Contains(group, h.Name) }) {
+				return nil
+			}
+		}
+	}
+	var names []string
+	for _, h := range f.cluster.hosts {
+		if !h.HasRole(spec.RoleLoadBalancer) || !h.machine.Up() {
+			continue
+		}
+		if slices.Contains(a, h.Name) || slices.Contains(b, h.Name) {
+			return nil // The virtual IP may be on that side.
+		}
+		names = append(names, h.Name)
+	}
+	return names
+}
+
 // Partition blocks traffic between two groups of machines, or only from a to b if oneWay is set. With reject,
 // connections are refused instead of timing out.
 func (f *faultInjector) Partition(a, b []string, oneWay, reject bool) error {
@@ -308,6 +331,9 @@ func (f *faultInjector) Partition(a, b []string, oneWay, reject bool) error {
 	how := "packets are lost"
 	if reject {
 		how = "connections are refused"
+	}
+	if bridges := f.balancersBetween(a, b); len(bridges) > 0 {
+		how += "; API requests still cross over through " + listMachines(bridges) + ", on neither side"
 	}
 	cut := "are cut off from"
 	switch {

@@ -41,6 +41,9 @@ func TestMistakesOnMachinesAreTracedToTheirCommands(t *testing.T) {
 		"a certificate without the balancer's name": {stacked, "traffic/api", [3]string{
 			onAll("mv /etc/kubernetes/pki/apiserver.* /root"), onAll("kubeadm init phase certs apiserver"),
 			onAll("mv /root/apiserver.* /etc/kubernetes/pki")}, "kubeadm init phase", "mv /root/apiserver.crt"},
+		"wrong CA of etcd's peers": {stacked, "traffic/api", [3]string{
+			onAll("sed -i /peer-trusted/s/ca.crt/server.crt/ /etc/kubernetes/manifests/etcd.yaml"), "true",
+			onAll("sed -i /peer-trusted/s/server.crt/ca.crt/ /etc/kubernetes/manifests/etcd.yaml")}, "s/ca.crt/server", "s/server.crt/ca"},
 		"an etcd member with two faults": {stacked, "traffic/api", [3]string{
 			"fault crash cp-1; fault crash cp-2; fault partition cp-1 cp-3", "fault start cp-1", "fault heal"}, "fault partition", "fault heal"},
 	} {

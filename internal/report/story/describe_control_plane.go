@@ -135,8 +135,11 @@ func (m *runIndex) isNotableLeaderChange(e *sim.Event) bool {
 }
 
 // withCircumstances returns e, unless its usual wording would be misleading in the cluster's state at that time. It then returns a copy
-// that selects another variant in phrases.yaml.
+// that selects another variant in phrases.yaml, or has a longer message.
 func (m *runIndex) withCircumstances(e *sim.Event) *sim.Event {
+	if e.Reason == "ZoneStateChanged" {
+		return m.withActualNodeCount(e)
+	}
 	if e.Reason != "LeaderElection" {
 		return e
 	}

@@ -3,6 +3,7 @@ package story
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -22,6 +23,7 @@ func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
 	if e := s.findEvent("NodeNotReady"); e != nil {
 		lines = append(lines, Line{ToneFailure, "NotReady: " + m.notReadyCause(s, e)})
 		lines = append(lines, m.describeLastNode(s, e)...)
+		lines = append(lines, m.describeZonesOfNodes(s)...)
 		if e.How == "OlderHeartbeats" {
 			lines = append(lines, Line{ToneDetail, "its clock was set back, so its heartbeats look older than before"})
 		}
@@ -36,6 +38,7 @@ func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
 			text := eventSentence(e)
 			if s.isSummary {
 				taints = append(taints, Line{TonePlain, text + m.evictionDeadline(e, possessive, m.podsOn(s.subjects(), e.T), "after each taint")})
+				taints = append(taints, m.describeOutdatedTaint(s, e)...)
 				continue
 			}
 			if e.Setting != "" {
@@ -43,14 +46,13 @@ func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
 			}
 			taints = append(taints, Line{ToneDetail, text + m.evictionDeadline(e, possessive, m.podsOn(s.subjects(), e.T), "")})
 			taints = append(taints, m.describeLastNode(s, e)...)
-			if strings.HasSuffix(e.Name, ":NoExecute") && m.areEvictionsSuspendedAt(e) {
-				taints = append(taints, Line{ToneDetail, "the taint was already on its way when evictions were suspended"})
-			}
+			taints = append(taints, m.describeOutdatedTaint(s, e)...)
 		}
 	}
 	if unready := m.countPodsMarkedNotReady(s); unready > 0 {
 		text := possessive + InflectForCount(unready, " {pod is|{n} pods are} marked not ready")
-		if !m.stalePodStatusReported {
+		isTerminating := func(p *PodLifecycle) bool { return p.MarkedForDeletionAt < s.events[0].T }
+		if !m.stalePodStatusReported && !slices.ContainsFunc(m.podsOn(s.subjects(), s.events[0].T), isTerminating) {
 			text += InflectForCount(unready, "; kubectl still shows {it|them} as Running")
 		}
 		m.stalePodStatusReported = true
@@ -61,6 +63,73 @@ func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
 		}
 	}
 	return append(lines, taints...)
+}
+
+// describeZonesOfNodes returns a line that counts the nodes of a summary by zone, if they are in more than one.
+func (m *runIndex) describeZonesOfNodes(s *TimelineEntry) []Line {
+	if !s.isSummary {
+		return nil
+	}
+	counts := map[string]int{}
+	for _, node := range s.subjects() {
+		counts[m.zoneSubjectOf(node)]++
+	}
+	if len(counts) < 2 {
+		return nil
+	}
+	var parts []string
+	for _, zone := range slices.Sorted(maps.Keys(counts)) { // any order: the keys are sorted
+		where := "in " + zone
+		if zone == controlplane.ZoneSubject("") {
+			where = "without a zone"
+		}
+		parts = append(parts, fmt.Sprintf("%d %s", counts[zone], where))
+	}
+	return []Line{{ToneDetail, strings.Join(parts, ", ")}}
+}
+
+// describeOutdatedTaint returns a line that explains why the entry's first TaintAdded event, e, contradicts what came before it, if it does.
+func (m *runIndex) describeOutdatedTaint(s *TimelineEntry, e *sim.Event) []Line {
+	if e.Name != corev1.TaintNodeUnreachable+":NoExecute" && e.Name != corev1.TaintNodeNotReady+":NoExecute" {
+		return nil
+	}
+	taint := "the taint"
+	if len(s.subjects()) > 1 {
+		taint = "the first taint"
+	}
+	switch {
+	case m.areEvictionsSuspendedAt(e):
+		return []Line{{ToneDetail, taint + " was already on its way when evictions were suspended"}}
+	case m.At(NodeChange, nodeNameOfEvent(m, e), e.T).State == NodeReady:
+		return []Line{{ToneDetail, taint + " was already on its way when the node became Ready again"}}
+	}
+	return nil
+}
+
+// withActualNodeCount returns a ZoneStateChanged event, or a copy with a correction if nodes that it counts as NotReady have been Ready
+// again for a while. The controller reports what it saw during a pass, which takes long if its requests are throttled.
+func (m *runIndex) withActualNodeCount(e *sim.Event) *sim.Event {
+	if m.run.Before == nil {
+		return e
+	}
+	var nodes, ready int64
+	for _, machine := range m.run.Before.Machines {
+		state := m.At(NodeChange, machine.Name, e.T).State
+		if controlplane.ZoneSubject(machine.Zone) != e.Name || state != NodeReady && state != NodeNotReady && state != NodeUnknown {
+			continue
+		}
+		nodes++
+		isReadyAt := func(t sim.Time) bool { return m.At(NodeChange, machine.Name, t).State == NodeReady }
+		if isReadyAt(e.T.Add(time.Second)) && isReadyAt(e.T.Add(-time.Second)) {
+			ready++
+		}
+	}
+	if ready <= e.Total-e.Count || nodes != e.Total { // Labels can exclude a node from the count, or move it to another zone.
+		return e
+	}
+	corrected := *e
+	corrected.Message += fmt.Sprintf("; the controller's count is out of date, and should be %d", nodes-ready)
+	return &corrected
 }
 
 // countPodsMarkedNotReady returns how many pods an entry's events mark as not ready. A node that is lost repeatedly has its pods marked
@@ -151,8 +220,16 @@ func (m *runIndex) firstPodMarkedNotReadyAt(s *TimelineEntry) sim.Time {
 	return first
 }
 
-// areEvictionsSuspendedAt reports whether the controller manager that emitted e had just stopped all evictions, because no node was Ready.
+// areEvictionsSuspendedAt reports whether the controller manager that emitted e had just stopped evictions: either all, because no node
+// was Ready, or those in the small, unhealthy zone of the event's node.
 func (m *runIndex) areEvictionsSuspendedAt(e *sim.Event) bool {
+	zoneOfNode := m.zoneSubjectOf(nodeNameOfEvent(m, e))
+	for _, log := range m.run.DelayLogs {
+		isSuspended := log.Kind == controlplane.LimitSmallUnhealthyZone && log.Subject == zoneOfNode && timeDelayed(log, e.T, e.T+1) > 0
+		if isSuspended && !m.replacesOtherTaint(e) {
+			return true
+		}
+	}
 	for _, zone := range slices.Backward(m.zoneEvents) {
 		if zone.T <= e.T {
 			return zone.Reason == "FullDisruption" && zone.Machine == e.Machine && e.T.Sub(zone.T) < time.Minute
@@ -187,7 +264,7 @@ func (m *runIndex) evictionDeadline(e *sim.Event, possessive string, pods []*Pod
 	var waits []time.Duration
 	for _, p := range pods {
 		wait := p.tolerationOf(strings.TrimSuffix(e.Name, ":NoExecute"))
-		if wait < tolerateForever && p.MarkedForDeletionAt > e.T {
+		if wait < tolerateForever && p.MarkedForDeletionAt > e.T && !m.isEvictionUnderWay(p, e.T) {
 			waits = append(waits, wait)
 		}
 	}
@@ -204,6 +281,12 @@ func (m *runIndex) evictionDeadline(e *sim.Event, possessive string, pods []*Pod
 		return fmt.Sprintf(": pods will be evicted %s %s unless their node is Ready by then", formatDurationRange(waits), after)
 	}
 	return fmt.Sprintf(": %s pods will be evicted in %s unless the node is Ready by then", possessive, formatDurationRange(waits))
+}
+
+// isEvictionUnderWay reports whether the controller had decided before the time t to evict a pod. If it is throttled, the deletion comes
+// later.
+func (m *runIndex) isEvictionUnderWay(p *PodLifecycle, t sim.Time) bool {
+	return slices.ContainsFunc(m.eventsOfPod("TaintManagerEviction", p), func(e *sim.Event) bool { return e.T < t && e.How != evictionCanceled })
 }
 
 // replacesOtherTaint reports whether the TaintAdded event e swapped the not-ready taint for the unreachable taint, or the reverse.

@@ -109,6 +109,7 @@ ProgressDeadlineExceeded:
   rank: applications
   next: "exceeds {its progress deadline|their progress deadlines}"
   said: "the rollout exceeds its progress deadline, but is not rolled back"
+ScalingInactive: {tone: loss, rank: applications, next: cannot scale}
 SuccessfulRescale: {rank: applications, next: changes the number of replicas}
 SuccessfulCreate: {rank: applications, next: is created}
 SuccessfulDelete: {rank: applications, next: "is deleted by {its|their} controller"}

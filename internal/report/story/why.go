@@ -227,11 +227,7 @@ func (l *CausalChainStep) text(states *StateIndex, subject string, style Style) 
 		command = style.Colorize(ToneAction, layout.WithNonBreakingSpaces("▶ "+command))
 	}
 	if l.Event.IsUserAction() {
-		// The command may be one of several that ssh has run.
-		if machine := l.Event.Machine; l.Event.Reason == "Command" && machine != spec.AdminMachineName && !strings.Contains(command, machine) {
-			return command + " [on " + machine + "]"
-		}
-		return command
+		return command + machineSuffix(states.run, &l.Event)
 	}
 	text := describeCause(&l.Event)
 	if object := l.Event.Object; object != subject && objectKind(object) == "pod" && !strings.Contains(text, states.ObjectLabel(object)) {
@@ -254,6 +250,19 @@ func (l *CausalChainStep) text(states *StateIndex, subject string, style Style) 
 		tone = ToneDetail
 	}
 	return strings.TrimSpace(style.Colorize(tone, text) + " " + layout.WithNonBreakingSpaces("  ") + command)
+}
+
+// machineSuffix returns a text such as " [on cp-1]" for a command that ssh or a step has run on a machine of the cluster. It returns "" for
+// other events, and if the command is shown together with its ssh.
+func machineSuffix(run *RunRecord, command *sim.Event) string {
+	parent := run.EventByID(command.Cause)
+	if parent == nil || parent.Object != "command/ssh" && parent.Reason != "Step" {
+		return ""
+	}
+	if command.Machine == spec.AdminMachineName || CommandThatInjectedFault(run, command) != FirstLine(command.Name) {
+		return ""
+	}
+	return " [on " + command.Machine + "]"
 }
 
 // describeCause describes an event in a causal chain: what happened, in which component and on which machine.

@@ -3,6 +3,7 @@ package runner
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -169,11 +170,18 @@ func (p *trafficProbe) recoveryCause(s *Outage) sim.EventID {
 	if p.spec.Service != "" || repair == 0 {
 		return repair
 	}
-	// That repair was not enough if a later command has brought back the quorum or an API server before the outage ended.
+	// That repair was not enough if a later command has brought back etcd or an API server before the outage ended.
+	const startupTail = 5 * time.Second // An API server answers its first requests shortly before it has started up completely.
 	since := max(trace.TimeOf(repair), p.run.Start.Add(s.From))
-	for _, reason := range []string{"QuorumRegained", "Serving"} {
-		isLaterRepair := func(e sim.Event) bool { return e.Reason == reason && trace.OriginOf(e.Cause) > repair }
-		if later := p.lastEventBetween(since, end, isLaterRepair); later != 0 {
+	for _, reason := range []string{"QuorumRegained", "MemberReady", "Serving"} {
+		isLaterRepair := func(e sim.Event) bool {
+			if e.Reason != reason {
+				return false
+			}
+			origin := trace.OriginOf(e.Cause)
+			return origin > max(repair, s.startCause) && trace.TimeOf(origin) < end && (e.T <= end || reason == "Serving")
+		}
+		if later := p.lastEventBetween(since, end.Add(startupTail), isLaterRepair); later != 0 {
 			return later
 		}
 	}

@@ -219,8 +219,15 @@ func (s *hpaSync) desiredReplicas(scale *autoscalingv1.Scale, history *scaleHist
 	case current < least:
 		return least, "Current number of replicas below Spec.MinReplicas", true
 	}
+	wasActive := slices.ContainsFunc(s.hpa.Status.Conditions, func(c autoscalingv2.HorizontalPodAutoscalerCondition) bool {
+		return c.Type == autoscalingv2.ScalingActive && c.Status == corev1.ConditionTrue
+	})
 	proposal, metric, err := s.computeReplicasForMetrics(scale)
 	if err != nil {
+		if wasActive {
+			s.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "ScalingInactive", Object: api.TraceObjectName(s.hpa),
+				Message: "the autoscaler lacks usable metrics, and cannot scale " + scale.Name})
+		}
 		s.recordWarningEvent("FailedComputeMetricsReplicas", err.Error())
 		return 0, "", false
 	}

@@ -358,7 +358,7 @@ func (c *Container) MachineName() string { return c.runtime.machine.Name }
 func (c *Container) AfterUnlessExited(d time.Duration, do func()) { c.scope.After(d, "program", do) }
 
 func (r *Runtime) programName(c *Container) string {
-	if len(c.Argv) > 0 {
+	if len(c.Argv) > 0 && !strings.HasPrefix(c.Argv[0], "-") { // A flag is an argument of the image's entrypoint.
 		return path.Base(c.Argv[0])
 	}
 	return imageName(c.Image)
