@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/utils/ptr"
 
 	"ksim/sim/api"
 	"ksim/sim/api/defaults"
@@ -37,13 +38,18 @@ func (d *Dump) stripRuntimeState(notes *caveatSet) {
 		case *corev1.Pod:
 			d.cleanPod(o, notes)
 		case *batchv1.CronJob:
-			d.skipPastSchedules(o)
+			d.skipPastSchedules(o, notes)
+		case *batchv1.Job:
+			if o.Spec.ActiveDeadlineSeconds != nil && o.Status.Active > 0 {
+				o.Status.StartTime = d.resumedTimerStart(o.Status.StartTime)
+			}
 		case *policyv1.PodDisruptionBudget:
 			d.shiftDisruptedPods(o)
 		case *corev1.Secret:
 			cleanSecret(o)
 		case *appsv1.StatefulSet, *appsv1.DaemonSet:
 			d.rewriteRevisionHashes(o)
+			d.noteUnfinishedRollout(o, notes)
 		default:
 			notes.addUnmodeledKind(api.ResourceOf(obj), obj)
 		}
@@ -238,7 +244,7 @@ func (d *Dump) cleanPod(pod *corev1.Pod, notes *caveatSet) {
 	case ready != nil && ready.Status == corev1.ConditionTrue:
 		d.readyPods[name] = true
 		if !ready.LastTransitionTime.IsZero() {
-			d.readySince[pod.UID] = ready.LastTransitionTime.Time
+			d.readySince[pod.UID] = d.resumedTimerStart(&ready.LastTransitionTime).Time
 		}
 	case pod.DeletionTimestamp != nil:
 	case !d.keepFailing(pod):
@@ -261,7 +267,7 @@ func (d *Dump) cleanPod(pod *corev1.Pod, notes *caveatSet) {
 		notes.add("running Jobs (%s) end within seconds in the copy, unless ksim can simulate their commands. Their "+
 			"resources then count as free", pod.Namespace+"/"+owner.Name)
 	}
-	*status = corev1.PodStatus{Phase: corev1.PodPending, QOSClass: status.QOSClass, StartTime: status.StartTime,
+	*status = corev1.PodStatus{Phase: corev1.PodPending, QOSClass: status.QOSClass, StartTime: d.resumedTimerStart(status.StartTime),
 		Conditions: []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionTrue, LastTransitionTime: pod.CreationTimestamp}}}
 	// The controllers that satisfy readiness gates, such as those of cloud load balancers, are not simulated, so their
 	// conditions are set here.
@@ -306,7 +312,7 @@ func (d *Dump) rewriteRevisionHashes(owner api.Object) {
 		o.Status.UpdateRevision = hash
 	case *appsv1.DaemonSet:
 		hash = api.ComputeHash(&o.Spec.Template, o.Status.CollisionCount)
-		was = d.mostCommonRevision(owner)
+		was = d.newestRevision(o)
 	}
 	if hash == "" {
 		return
@@ -319,8 +325,43 @@ func (d *Dump) rewriteRevisionHashes(owner api.Object) {
 	}
 }
 
-// mostCommonRevision returns the revision hash that most of an owner's pods have. It is needed because a DaemonSet's
-// status does not name the newest revision.
+// noteUnfinishedRollout adds a caveat if the copy cannot keep the outdated pods of a DaemonSet or StatefulSet as they are.
+func (d *Dump) noteUnfinishedRollout(owner api.Object, notes *caveatSet) {
+	revisions := map[string]bool{}
+	for _, pod := range d.podsByOwner[owner.GetUID()] {
+		revisions[pod.Labels[appsv1.ControllerRevisionHashLabelKey]] = true
+	}
+	switch o := owner.(type) {
+	case *appsv1.DaemonSet:
+		if len(revisions) > 1 && o.Spec.UpdateStrategy.Type != appsv1.OnDeleteDaemonSetStrategyType {
+			notes.add("DaemonSets that are in a rollout (%s) may replace all their outdated pods while the copy starts", api.KeyOf(o).String())
+		}
+	case *appsv1.StatefulSet:
+		rolling, current := o.Spec.UpdateStrategy.RollingUpdate, o.Status.CurrentRevision
+		isPartitioned := rolling != nil && ptr.Deref(rolling.Partition, 0) > 0 && current != o.Status.UpdateRevision
+		if isPartitioned && d.objectStore.find(api.ControllerRevisions, o.Namespace, current) == nil {
+			notes.add("StatefulSets with a partitioned rollout (%s) recreate all pods from their new template, because the files lack the old "+
+				"one. Add controllerrevisions to the dump", api.KeyOf(o).String())
+		}
+	}
+}
+
+// newestRevision returns the revision hash of a DaemonSet's newest pod, because its status does not name the current revision. Among
+// pods of the same age, the most common revision wins.
+func (d *Dump) newestRevision(owner *appsv1.DaemonSet) string {
+	common := d.mostCommonRevision(owner)
+	newest := common
+	var newestTime time.Time
+	for _, pod := range d.podsByOwner[owner.UID] {
+		revision, created := pod.Labels[appsv1.ControllerRevisionHashLabelKey], pod.CreationTimestamp.Time
+		if revision != "" && (created.After(newestTime) || created.Equal(newestTime) && revision == common) {
+			newest, newestTime = revision, created
+		}
+	}
+	return newest
+}
+
+// mostCommonRevision returns the revision hash that most of an owner's pods have.
 func (d *Dump) mostCommonRevision(owner api.Object) string {
 	count, usual := map[string]int{}, ""
 	for _, pod := range d.podsByOwner[owner.GetUID()] {

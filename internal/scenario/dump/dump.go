@@ -56,6 +56,7 @@ type Dump struct {
 	release         *api.Release
 	timeShift       time.Duration // offset added to the timestamps in the objects
 	powerOnTime     time.Time     // when the machines of the copy are switched on
+	timeSinceDump   time.Duration // how long before powerOnTime the dump was taken; 0 if its timestamps are shifted
 	fromSnapshot    bool          // true if one of the files is an etcd snapshot
 	nodes           []*corev1.Node
 	lostNodes       map[string]bool // the nodes whose machines stay off
@@ -65,7 +66,7 @@ type Dump struct {
 	flags           map[string][]spec.Flag // the real cluster's flags that the simulation uses, by program
 	objectStore     *objectStore
 	keysInFiles     map[storeKey]int             // the objects that come from the files; the values are unused
-	takenAt         time.Time                    // when the dump was taken, by its latest timestamp, plus timeShift
+	takenAt         time.Time                    // the latest timestamp in the objects
 	unknownObjects  []*unstructured.Unstructured // all objects of kinds that are not built in
 	owners          map[ownedObject]Owner        // the owner of each object in the files; the zero Owner if it has none
 	customResources []customResource
@@ -123,6 +124,7 @@ func Read(files []File, o Options) (*Dump, error) {
 		return nil, err
 	}
 	d.Pods = len(objectsOfType[*corev1.Pod](d.objectStore))
+	d.takenAt = d.objectStore.latestTimestamp()
 	d.Automation = d.findAutomation()
 	d.showsAutoscalers = d.guessAutoscalersWereListed()
 	d.recordOwners()

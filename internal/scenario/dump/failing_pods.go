@@ -126,3 +126,27 @@ func podCondition(pod *corev1.Pod, kind corev1.PodConditionType) *corev1.PodCond
 	}
 	return nil
 }
+
+// latestTimestamp estimates when the dump was taken. A kubelet reports its status at least every five minutes.
+func (s *objectStore) latestTimestamp() time.Time {
+	var latest time.Time
+	note := func(at metav1.Time) {
+		if at.After(latest) {
+			latest = at.Time
+		}
+	}
+	for _, obj := range s.all {
+		note(obj.GetCreationTimestamp())
+		switch o := obj.(type) {
+		case *corev1.Node:
+			for _, c := range o.Status.Conditions {
+				note(c.LastHeartbeatTime)
+			}
+		case *corev1.Pod:
+			for _, c := range o.Status.Conditions {
+				note(c.LastTransitionTime)
+			}
+		}
+	}
+	return latest
+}

@@ -42,6 +42,7 @@ func (d *Dump) ensureOwners(notes *caveatSet) {
 				}
 				d.addSynthesized(owner)
 				d.rewriteRevisionHashes(owner)
+				d.noteUnfinishedRollout(owner, notes)
 				present[ref.UID] = true
 			}
 			if present[ref.UID] {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"iter"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/robfig/cron/v3"
@@ -12,6 +13,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim"
+	"ksim/sim/api"
+	apivalidation "ksim/sim/api/validation"
 )
 
 // This file moves a dump in time, so that the simulation begins at the moment when the dump was taken and objects keep their ages.
@@ -47,36 +50,54 @@ func timestampsOf(text []byte, fields ...string) iter.Seq[[]byte] {
 	}
 }
 
-// estimateDumpTime returns the latest time at which the object is known to have existed, or the zero time. For a Node, this is close to
-// the time of the dump, because a kubelet reports its status at least every five minutes.
-func (o *rawObject) estimateDumpTime() time.Time {
-	latest, _ := time.Parse(time.RFC3339, o.Metadata.CreationTimestamp) // A missing timestamp gives the zero time.
-	if o.Kind != "Node" && o.Kind != "Pod" && o.Kind != "Job" {
-		return latest
-	}
-	for quoted := range timestampsOf(o.raw, "lastHeartbeatTime", "lastTransitionTime") {
-		if at, err := time.Parse(quotedTimestampLayout, string(quoted)); err == nil && at.After(latest) {
-			latest = at
+// estimateDumpTime returns about when the objects were read from their cluster, or the zero time if they have no timestamps. A kubelet
+// reports its status at least every five minutes. The median of those reports is used, because a node may be lost or have a wrong clock.
+func estimateDumpTime(found []rawObject) time.Time {
+	latest := "" // Timestamps share one format and time zone, so they compare correctly as strings.
+	var heartbeats []string
+	for i := range found {
+		latest = max(latest, found[i].Metadata.CreationTimestamp)
+		if found[i].Kind != "Node" {
+			continue
+		}
+		if all := slices.Collect(timestampsOf(found[i].raw, "lastHeartbeatTime")); len(all) > 0 {
+			heartbeats = append(heartbeats, strings.Trim(string(slices.MaxFunc(all, bytes.Compare)), `"`))
 		}
 	}
-	return latest
+	if len(heartbeats) > 0 {
+		slices.Sort(heartbeats)
+		latest = max(latest, heartbeats[(len(heartbeats)-1)/2])
+	}
+	at, _ := time.Parse(time.RFC3339, latest)
+	return at
 }
 
-// chooseTimeShift sets powerOnTime, timeShift and takenAt.
+// chooseTimeShift sets powerOnTime, timeShift and timeSinceDump.
 func (d *Dump) chooseTimeShift(found []rawObject, o *Options) {
 	d.powerOnTime = o.PowerOnTime
 	if d.powerOnTime.IsZero() {
 		d.powerOnTime = sim.New(0).WallClockTime(0)
 	}
-	for i := range found {
-		if at := found[i].estimateDumpTime(); at.After(d.takenAt) {
-			d.takenAt = at
-		}
+	switch at := estimateDumpTime(found); {
+	case at.IsZero():
+	case at.After(o.PowerOnTime):
+		d.timeShift = d.powerOnTime.Sub(at)
+	default:
+		d.timeSinceDump = d.powerOnTime.Sub(at)
 	}
-	if !d.takenAt.IsZero() && d.takenAt.After(o.PowerOnTime) {
-		d.timeShift = d.powerOnTime.Sub(d.takenAt)
-		d.takenAt = d.powerOnTime
+}
+
+// resumedTimerStart returns the start time that lets a timer, such as a deadline, continue in the copy where it was in the dump. It returns
+// nil for nil.
+func (d *Dump) resumedTimerStart(start *metav1.Time) *metav1.Time {
+	if start == nil {
+		return nil
 	}
+	resumed := metav1.NewTime(start.Add(d.timeSinceDump))
+	if resumed.After(d.powerOnTime) { // The estimated time of the dump is too early.
+		resumed.Time = d.powerOnTime
+	}
+	return &resumed
 }
 
 // shiftTimestamps returns the JSON of an object with d added to its timestampFields. It does not modify raw.
@@ -106,10 +127,19 @@ func (d *Dump) shiftDisruptedPods(budget *policyv1.PodDisruptionBudget) {
 
 // skipPastSchedules marks a CronJob as having run at its last scheduled time before the simulation. The copy has another date and time of
 // day than the dump, so the controller would otherwise start a Job at once, for a time that it seems to have missed.
-func (d *Dump) skipPastSchedules(cronJob *batchv1.CronJob) {
-	schedule, err := cron.ParseStandard(cronJob.Spec.Schedule)
+func (d *Dump) skipPastSchedules(cronJob *batchv1.CronJob, notes *caveatSet) {
+	schedule, err := apivalidation.ParseCronSchedule(cronJob.Spec.Schedule)
 	if err != nil || cronJob.Spec.Suspend != nil && *cronJob.Spec.Suspend {
 		return
+	}
+	if _, isInterval := schedule.(cron.ConstantDelaySchedule); isInterval { // "@every 1h" does not depend on the time of day.
+		cronJob.Status.LastScheduleTime = d.resumedTimerStart(cronJob.Status.LastScheduleTime)
+		return
+	}
+	const typicalRunLength = 30 * time.Minute
+	if next := schedule.Next(d.powerOnTime); next.Sub(d.powerOnTime) < typicalRunLength && schedule.Next(next).Sub(next) > time.Hour {
+		notes.assume("it is about "+d.powerOnTime.UTC().Format("15:04")+" UTC, so some CronJobs (%s) are due soon, and their pods need room",
+			api.KeyOf(cronJob).String())
 	}
 	if last := lastScheduledTime(schedule, d.powerOnTime); last.After(cronJob.CreationTimestamp.Time) {
 		cronJob.Status.LastScheduleTime = &metav1.Time{Time: last}

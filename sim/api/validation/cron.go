@@ -1,6 +1,7 @@
 package validation
 
 import (
+	"errors"
 	"regexp"
 	"strings"
 
@@ -34,4 +35,12 @@ func timeZoneErrors(zone string) []string {
 		return []string{"unknown time zone " + zone}
 	}
 	return nil
+}
+
+// ParseCronSchedule parses the schedule of a stored CronJob, which may be invalid if it comes from a dump.
+func ParseCronSchedule(text string) (cron.Schedule, error) {
+	if strings.Contains(text, "TZ=") && !strings.Contains(text, " ") { // The library would panic.
+		return nil, errors.New("the schedule consists of only a time zone")
+	}
+	return cron.ParseStandard(text)
 }

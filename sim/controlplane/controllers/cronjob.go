@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/robfig/cron/v3"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -15,6 +14,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/api/validation"
 	"ksim/sim/controlplane"
 )
 
@@ -116,7 +116,7 @@ func (jm *cronJobController) requeueDelay(d time.Duration) time.Duration {
 func (jm *cronJobController) updateCronJob(old, cj *batchv1.CronJob) {
 	if old.Spec.Schedule == cj.Spec.Schedule {
 		jm.queue.Add(api.KeyOf(cj))
-	} else if schedule, err := cron.ParseStandard(cj.Spec.Schedule); err == nil {
+	} else if schedule, err := validation.ParseCronSchedule(cj.Spec.Schedule); err == nil {
 		jm.queue.AddAfter(api.KeyOf(cj), jm.requeueDelay(untilNextSchedule(cj, jm.wallClockNow(), schedule)))
 	}
 }
@@ -278,7 +278,7 @@ func (s *cronJobSync) run(p *sim.Proc) (time.Duration, error) {
 	if s.cronJob.DeletionTimestamp != nil || s.cronJob.Spec.Suspend != nil && *s.cronJob.Spec.Suspend {
 		return 0, nil
 	}
-	schedule, err := cron.ParseStandard(s.cronJob.Spec.Schedule)
+	schedule, err := validation.ParseCronSchedule(s.cronJob.Spec.Schedule)
 	if err != nil {
 		s.recordEvent(corev1.EventTypeWarning, "UnparseableSchedule", "unparseable schedule: %q : %s", s.cronJob.Spec.Schedule, err)
 		return 0, nil
