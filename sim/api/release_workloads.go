@@ -23,6 +23,8 @@ type WorkloadBehavior struct {
 	CronJobEventSaysCondition      bool // the SawCompletedJob Event says "condition" instead of "status"
 	ReplicaSetExactMinReady        bool // a ReplicaSet is synced again just when the next pod has been ready for minReadySeconds
 	StatefulSetExactMinReady       bool // like ReplicaSetExactMinReady, for StatefulSets
+	StatefulSetCompletesOnDelete   bool // currentRevision advances with the OnDelete strategy too
+	NodeMonitorVerifiesLease       bool // a node is marked Unknown only if its Lease in the API is the one last seen renewed
 	StatefulSetMaxUnavailable      bool
 	DaemonSetMaxSurge              bool
 	DaemonSetIgnoresOldUnavailable bool // a rolling update does not count unavailable old pods against maxUnavailable
@@ -116,7 +118,9 @@ func workloadBehaviorOf(minor int) WorkloadBehavior {
 		CronJobAnnotatesScheduledTime: minor >= 28, // gate CronJobsScheduledAnnotation: beta in v1.28, GA in v1.32
 		ReplicaSetExactMinReady:       minor >= 34, // source: pkg/controller/replicaset in v1.33 and v1.34
 		StatefulSetExactMinReady:      minor >= 35, // source: pkg/controller/statefulset in v1.34 and v1.35
-		StatefulSetMaxUnavailable:     minor >= 37, // gate MaxUnavailableStatefulSet: beta but off in v1.35, on in v1.37
+		StatefulSetCompletesOnDelete:  minor >= 37, // source: pkg/controller/statefulset in v1.36 and v1.37
+		NodeMonitorVerifiesLease:      minor >= 37, // gate NodeControllerLeaseCircuitBreaker: beta and on in v1.37
+		StatefulSetMaxUnavailable:     minor >= 37, // gate MaxUnavailableStatefulSet: on in v1.37; v1.35.4 withdrew a first attempt
 		StatefulSetPVCPolicy:          minor >= 27, // gate StatefulSetAutoDeletePVC: beta in v1.27, GA in v1.32
 		StatefulSetStartOrdinal:       minor >= 27, // gate StatefulSetStartOrdinal: beta in v1.27, GA in v1.31
 		StatefulSetPodIndexLabel:      minor >= 28, // gate PodIndexLabel: beta in v1.28, GA in v1.32

@@ -264,7 +264,7 @@ func (s *jobSync) createOrDeletePods(p *sim.Proc) error {
 	}
 	if wait > 0 {
 		s.queue.AddAfter(s.key, max(wait, jobBatchPeriod))
-		s.active = 0 // upstream reports no active pods in this case
+		// Upstream v1.35 reports no active pods here, which API servers refuse if some are ready. ksim has the fix of v1.36.3.
 		return nil
 	}
 	return s.createPods(p, missing, indexes)

@@ -2,6 +2,7 @@ package controllers
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -18,7 +19,8 @@ import (
 // Models kube-controller-manager's node lifecycle controller
 // (pkg/controller/nodelifecycle/node_lifecycle_controller.go, v1.36, with the differences back to v1.11):
 // monitorNodeHealth, NoSchedule and NoExecute taints, marking pods not ready, and eviction after
-// --pod-eviction-timeout. Leaves out: reconciliation of the beta labels.
+// --pod-eviction-timeout. Leaves out: reconciliation of the beta labels; and in v1.37, reading the Leases of nodes that are already Unknown
+// in every pass, and pausing all checks while the cache of Leases is stale.
 
 const (
 	// How many times a failed update of a node's health is retried after the first attempt, and the delay before each retry
@@ -289,7 +291,7 @@ func (nc *nodeLifecycleController) updateNode(p *sim.Proc, h *nodeHealth) {
 		if observed, current, err = nc.tryUpdateNodeHealth(p, h, node); err == nil {
 			break
 		}
-		if try == healthUpdateRetries {
+		if try == healthUpdateRetries || errors.Is(err, errLeaseMayBeRenewed) {
 			return
 		}
 		fresh, err := api.GetObject[*corev1.Node](p, nc.client, "", node.Name)
@@ -349,6 +351,9 @@ func (nc *nodeLifecycleController) tryUpdateNodeHealth(p *sim.Proc, h *nodeHealt
 		nc.kernel.Broken("node monitor") {
 		return observed, current, nil // the node sent a recent heartbeat or is already Unknown
 	}
+	if nc.release.NodeMonitorVerifiesLease && !nc.isLeaseUnchanged(p, h) {
+		return observed, current, errLeaseMayBeRenewed
+	}
 	copied := *node // a shallow copy suffices, because only the status is written
 	copied.Status.Conditions = slices.Clone(node.Status.Conditions)
 	setNodeConditionsUnknown(&copied, nc.now())
@@ -370,6 +375,19 @@ func (nc *nodeLifecycleController) tryUpdateNodeHealth(p *sim.Proc, h *nodeHealt
 	nc.reportGracePeriod(h)
 	nc.setTraceCause(updated)
 	return observed, current, nil
+}
+
+// errLeaseMayBeRenewed makes a monitoring pass skip a node without retrying.
+var errLeaseMayBeRenewed = errors.New("the node's Lease may have been renewed")
+
+// isLeaseUnchanged reads a node's Lease from the API, and reports whether it is gone or is still the one that last counted as a heartbeat
+// (tryUpdateNodeHealth with NodeControllerLeaseCircuitBreaker, v1.37). It returns false if the request fails.
+func (nc *nodeLifecycleController) isLeaseUnchanged(p *sim.Proc, h *nodeHealth) bool {
+	live, err := api.GetObject[*coordinationv1.Lease](p, nc.client, corev1.NamespaceNodeLease, h.name)
+	if err != nil {
+		return api.IsNotFound(err)
+	}
+	return h.lease != nil && live.ResourceVersion == h.lease.ResourceVersion && !h.leaseRenewTimeRegressed
 }
 
 // observeStatus records a heartbeat sent as a node status update, and reports whether there was a new one. On a new heartbeat, it

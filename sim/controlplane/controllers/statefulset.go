@@ -226,7 +226,7 @@ func (s *statefulSetSync) completeUpdate(status *appsv1.StatefulSetStatus) {
 	if !s.release.StatefulSetReplacesSucceeded { // both behaviors changed in kubernetes PR 121389 (stateful_set_utils.go)
 		wanted = status.Replicas
 	}
-	if s.set.Spec.UpdateStrategy.Type == appsv1.RollingUpdateStatefulSetStrategyType &&
+	if (s.set.Spec.UpdateStrategy.Type == appsv1.RollingUpdateStatefulSetStrategyType || s.release.StatefulSetCompletesOnDelete) &&
 		status.UpdatedReplicas == wanted && status.ReadyReplicas == wanted && status.Replicas == wanted {
 		status.CurrentReplicas, status.CurrentRevision = status.UpdatedReplicas, status.UpdateRevision
 	}

@@ -271,7 +271,8 @@ func (s *statefulSetSync) deletePod(p *sim.Proc, pod *corev1.Pod) error {
 }
 
 // rollingUpdate deletes outdated pods from the highest ordinal down to the partition. It deletes one pod once all
-// higher ones are available, or as many as maxUnavailable allows.
+// higher ones are available, or as many as maxUnavailable allows. With maxUnavailable and Parallel pod management, outdated pods that
+// are unavailable anyway are always deleted (updateStatefulSetAfterInvariantEstablished, v1.37).
 func (s *statefulSetSync) rollingUpdate(p *sim.Proc) error {
 	partition, room := 0, 1
 	rolling := s.set.Spec.UpdateStrategy.RollingUpdate
@@ -288,14 +289,21 @@ func (s *statefulSetSync) rollingUpdate(p *sim.Proc) error {
 			}
 		}
 	}
-	for n := len(s.replicas) - 1; n >= partition && room > 0; n-- {
+	replacesUnavailable := s.release.StatefulSetMaxUnavailable && s.set.Spec.PodManagementPolicy == appsv1.ParallelPodManagement
+	for n := len(s.replicas) - 1; n >= partition; n-- {
 		pod := s.replicas[n]
+		needsRoom := !replacesUnavailable || !s.isUnavailable(pod)
+		if needsRoom && room <= 0 {
+			continue
+		}
 		if pod != nil && pod.Labels[appsv1.StatefulSetRevisionLabel] != s.updateRevision.Name && pod.DeletionTimestamp == nil {
 			if err := s.deletePod(p, pod); err != nil {
 				return err
 			}
 			s.podsDeletedForUpdate++
-			room--
+			if needsRoom {
+				room--
+			}
 		} else if !s.release.StatefulSetMaxUnavailable && s.isUnhealthy(pod) {
 			return nil
 		}
