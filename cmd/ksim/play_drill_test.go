@@ -140,14 +140,15 @@ func TestACommandInADrillMayBeginWithAShortcut(t *testing.T) {
 	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(powerOnDrillYAML)})
 	require.NoError(t, err)
 	ann := newDrillTestUser(t, s, "")
-	for _, keys := range []string{"touch a", "uname -a", "touch b", "uls", "touch c", "urm a"} { // The last two u are meant as undo.
+	// In "uls" and "urm a", the u is meant as undo.
+	for _, keys := range []string{"touch a", "uname|cat", "unset X", "touch b", "uls", "touch c", "urm a"} {
 		ann.pressKeys(append(strings.Split(keys, ""), "enter", "esc")...)
 	}
 	var commands []string
 	for _, action := range ann.Actions {
 		commands = append(commands, action.Run)
 	}
-	assert.Equal(t, []string{"touch a", "uname -a", "ls", "rm a"}, commands)
+	assert.Equal(t, []string{"touch a", "uname|cat", "unset X", "ls", "rm a"}, commands)
 }
 
 // The final screen of a failed drill says what went wrong, even on a phone-sized screen. In a browser it suggests no

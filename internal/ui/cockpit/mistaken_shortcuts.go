@@ -37,20 +37,19 @@ func (c *Cockpit) setShortcutRevert(revert func()) {
 	}
 }
 
-// restoreFirstLetters is called when the input is submitted. If it begins with a command only after the last shortcuts are put in front
+// restoreFirstLetters is called when the input is submitted. If it begins with a command once the last shortcuts are put in front
 // of it, restoreFirstLetters does that, and reverts those shortcuts.
 func (c *Cockpit) restoreFirstLetters() {
 	shortcuts := c.recentShortcuts
 	c.recentShortcuts = nil
-	word, _, _ := strings.Cut(string(c.input.text), " ")
-	commands := shell.CommandNames()
-	if len(shortcuts) == 0 || slices.Contains(commands, word) {
-		return
+	word := string(c.input.text)
+	if end := strings.IndexAny(word, " \t\n|&;<>"); end >= 0 {
+		word = word[:end]
 	}
 	letters := ""
 	for i, shortcut := range slices.Backward(shortcuts) {
 		letters = shortcut.letter + letters
-		if !slices.Contains(commands, letters+word) {
+		if !slices.Contains(shell.CommandNames(), letters+word) {
 			continue
 		}
 		for _, mistaken := range slices.Backward(shortcuts[i:]) {
