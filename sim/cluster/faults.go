@@ -306,13 +306,15 @@ func (f *faultInjector) balancersBetween(a, b []string) []string {
 	}
 	var names []string
 	for _, h := range f.cluster.hosts {
-		if !h.HasRole(spec.RoleLoadBalancer) || !h.machine.Up() {
+		if !h.HasRole(spec.RoleLoadBalancer) {
 			continue
 		}
 		if slices.Contains(a, h.Name) || slices.Contains(b, h.Name) {
 			return nil // The virtual IP may be on that side.
 		}
-		names = append(names, h.Name)
+		if h.machine.Up() && !h.machine.Isolated() && h.machine.DowntimeCause("haproxy", f.scope.Now()) == 0 {
+			names = append(names, h.Name)
+		}
 	}
 	return names
 }
@@ -333,7 +335,7 @@ func (f *faultInjector) Partition(a, b []string, oneWay, reject bool) error {
 		how = "connections are refused"
 	}
 	if bridges := f.balancersBetween(a, b); len(bridges) > 0 {
-		how += "; API requests still cross over through " + listMachines(bridges) + ", on neither side"
+		how += "; neither side includes " + listMachines(bridges) + ", so API requests may still cross over"
 	}
 	cut := "are cut off from"
 	switch {

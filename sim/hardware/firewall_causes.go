@@ -39,9 +39,9 @@ type firewallBlock struct {
 	example firewallPacket
 }
 
-// firewallOutage returns the latest period in which the machine's firewall blocked a packet, or the zero value if it never has. If the
+// trackFirewallOutage returns the latest period in which the machine's firewall blocked a packet, or the zero value if it never has. If the
 // period has not ended, the change that ends it will be recorded as its recovery.
-func (m *Machine) firewallOutage(p firewallPacket) outage {
+func (m *Machine) trackFirewallOutage(p firewallPacket) outage {
 	found := outage{until: outageNotEnded}
 	for _, version := range slices.Backward(m.firewallHistory) {
 		if p.isBlockedBy(version.firewall) {
@@ -83,16 +83,32 @@ func (r filterResult) cause() sim.EventID {
 	if r.packet == nil {
 		return r.addressCause
 	}
-	return r.by.firewallOutage(*r.packet).cause
+	return r.by.trackFirewallOutage(*r.packet).cause
 }
 
-// considerFirewallOutages considers the periods in which a firewall blocked a packet from one machine to another. An ongoing outage that
-// was found before takes precedence, because a rule that blocks only new connections may have done no harm.
+// FirewallCause returns the trace event that made a firewall block new TCP connections from the machine to a port of another one, at some
+// point since the given time, or 0. Established connections may not have been affected.
+func (m *Machine) FirewallCause(to *Machine, port int, since sim.Time) sim.EventID {
+	b := outageCauseFinder{since: since}
+	request := newConnectionPacket(m, to, port)
+	b.considerFirewallOutages(m, to, request)
+	b.considerFirewallOutages(to, m, request.reply())
+	return b.cause
+}
+
+// MulticastFirewallCause returns the trace event that makes a firewall block the machine's VRRP advertisements to another one, or 0.
+func (m *Machine) MulticastFirewallCause(to *Machine) sim.EventID {
+	b := outageCauseFinder{since: m.datacenter.kernel.Now()}
+	b.considerFirewallOutages(m, to, vrrpPacket(m))
+	return b.cause
+}
+
+// considerFirewallOutages considers the periods in which a firewall blocked a packet from one machine to another.
 func (b *outageCauseFinder) considerFirewallOutages(from, to *Machine, p Packet) {
-	if from == to || b.until == outageNotEnded {
+	if from == to {
 		return
 	}
 	p.Interface = "eth0"
-	b.considerOutage(from.firewallOutage(firewallPacket{Packet: p, peer: to}))
-	b.considerOutage(to.firewallOutage(firewallPacket{Packet: p, peer: from, isInbound: true}))
+	b.considerOutage(from.trackFirewallOutage(firewallPacket{Packet: p, peer: to}))
+	b.considerOutage(to.trackFirewallOutage(firewallPacket{Packet: p, peer: from, isInbound: true}))
 }

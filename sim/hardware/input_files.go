@@ -54,7 +54,7 @@ func (p *Process) emitChangedInput(previous *programExit) sim.EventID {
 	return p.scope.Emit(event)
 }
 
-// lastChangedFile returns the key of files that a command has changed last, and that command. It considers only the changes for which
+// lastChangedFile returns the path in files that a command has changed last, and that command. It considers only the changes for which
 // isRelevant returns true, and returns zero values if there is none.
 func (p *Process) lastChangedFile(files map[string]sim.EventID,
 	isRelevant func(name string, change sim.EventID) bool) (file string, command sim.EventID) {

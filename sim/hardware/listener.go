@@ -48,8 +48,8 @@ func (p *Process) ListenOn(host string, port int, accept func(*Conn)) (*Listener
 	}
 	l := &Listener{process: p, ip: ip, port: port, accept: accept}
 	m.listeners[port] = append(m.listeners[port], l)
-	if !slices.Contains(m.usedPorts, port) {
-		m.usedPorts = append(m.usedPorts, port)
+	if !slices.Contains(m.everOpenedPorts, port) {
+		m.everOpenedPorts = append(m.everOpenedPorts, port)
 	}
 	return l, nil
 }

@@ -208,7 +208,7 @@ type Machine struct {
 	powerOnCause                               sim.EventID
 	firewallHistory                            []firewallVersion // oldest first
 	firewallBlocks                             []firewallBlock
-	usedPorts                                  []int                   // the ports on which a process has ever listened
+	everOpenedPorts                            []int                   // the ports on which a process has ever listened
 	endedProcesses                             map[string]endedProcess // the last process of each program that has exited or lost power
 	lastExitByProgram                          map[string]*programExit // the most recent exit of each program, by name
 	blockedAtExitByProgram                     map[string]sim.EventID  // what was blocking each program when it last ended

@@ -3,30 +3,31 @@ package hardware
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"ksim/sim"
 )
 
 // This file explains, for the trace, why a program no longer works after a restart. A mistake in a file does no harm until then, so
-// both the change and the restart belong in the explanation. The restart is the Cause of the events here. The change is their Since,
-// because it is only known to precede the failure.
+// both the change and the restart belong in the explanation. The restart is the Event.Cause of the events here. The change is only known to
+// precede the failure, so it is their Event.Since, which "ksim why" shows beside the chain of causes.
 
 // The reasons of the trace events about a program that was restarted with a bad configuration.
 const (
-	reasonStartFailed      = "StartFailedAfterChange"
-	reasonUnusedPortDialed = "UnusedPortDialed"
+	reasonStartFailed     = "StartFailedAfterChange"
+	reasonWrongPortDialed = "WrongPortDialed" // Details.Count is the port
 )
 
 // IsConfigurationEvent reports whether a trace event connects a program's failure or recovery to a change of its configuration. Such an
 // event is the simulator's explanation, and does not belong in the program's log.
 func IsConfigurationEvent(e *sim.Event) bool {
-	return e.Reason == reasonStartFailed || e.Reason == reasonUnusedPortDialed || e.Reason == reasonInputFileChanged
+	return e.Reason == reasonStartFailed || e.Reason == reasonWrongPortDialed || e.Reason == reasonInputFileChanged
 }
 
 // endedProcess is what the next process of a program needs to know about its predecessor.
 type endedProcess struct {
-	started         sim.Time
-	unusedPortEvent sim.EventID
+	started        sim.Time
+	wrongPortEvent sim.EventID
 }
 
 func (p *Process) recordEndedProcess() {
@@ -36,20 +37,33 @@ func (p *Process) recordEndedProcess() {
 	if p.machine.endedProcesses == nil {
 		p.machine.endedProcesses = map[string]endedProcess{}
 	}
-	p.machine.endedProcesses[p.Name] = endedProcess{p.started, p.unusedPortEvent}
+	p.machine.endedProcesses[p.Name] = endedProcess{p.started, p.wrongPortEvent}
 }
 
-// inputChangedBeforeStart returns the input file that a command changed last between the program's previous start and this one, and that
-// command. It returns zero values if there is none.
-func (p *Process) inputChangedBeforeStart() (file string, command sim.EventID) {
+// suspectedInputChange returns the input file that most likely explains an error of the process, and the command that changed it between
+// the program's previous start and this one. That is a changed file that the error names, or else the only one that has changed. It
+// returns zero values if there is no such file.
+func (p *Process) suspectedInputChange(errorText string) (file string, command sim.EventID) {
 	previous, isRestart := p.machine.endedProcesses[p.Name]
 	if !isRestart {
 		return "", 0
 	}
 	trace := p.Kernel().Trace()
-	return p.lastChangedFile(p.inputFiles, func(_ string, change sim.EventID) bool {
-		return previous.started < trace.TimeOf(change) && trace.TimeOf(change) <= p.started && !trace.IsCausedBy(p.startCause, change)
-	})
+	lastChange := func(matches func(name string, change sim.EventID) bool) (string, sim.EventID) {
+		return p.lastChangedFile(p.inputFiles, func(name string, change sim.EventID) bool {
+			isBetweenStarts := previous.started < trace.TimeOf(change) && trace.TimeOf(change) <= p.started
+			return isBetweenStarts && !trace.IsCausedBy(p.startCause, change) && matches(name, change)
+		})
+	}
+	file, command = lastChange(func(name string, _ sim.EventID) bool { return strings.Contains(errorText, name) })
+	if command != 0 || p.InContainer() { // A container also depends on its pod's spec, which is not among its input files.
+		return file, command
+	}
+	file, command = lastChange(func(string, sim.EventID) bool { return true })
+	if _, other := lastChange(func(_ string, change sim.EventID) bool { return change != command }); other != 0 {
+		return "", 0
+	}
+	return file, command
 }
 
 // traceFailedStart is called when the process exits with an error message. If it has failed at its first start after a change of an
@@ -58,7 +72,7 @@ func (p *Process) traceFailedStart(message string) {
 	if p.changedInputEvent != 0 || p.Kernel().Cause() != p.startCause {
 		return
 	}
-	file, command := p.inputChangedBeforeStart()
+	file, command := p.suspectedInputChange(message)
 	if command == 0 {
 		return
 	}
@@ -66,20 +80,20 @@ func (p *Process) traceFailedStart(message string) {
 		Message: fmt.Sprintf("%s fails at its first start after a change of %s: %s", p.Name, file, message)}))
 }
 
-// traceUnusedPort is called when the process connects to a port on which nothing has ever listened. It returns an event that blames
+// traceWrongPort is called when the process connects to a port on which nothing has ever listened. It returns an event that blames
 // the process's configuration, or 0 if nothing can have changed that.
-func (p *Process) traceUnusedPort(port int) sim.EventID {
+func (p *Process) traceWrongPort(port int) sim.EventID {
 	previous, isRestart := p.machine.endedProcesses[p.Name]
-	if p.unusedPortEvent != 0 || !isRestart || p.IsCommand {
-		return p.unusedPortEvent
+	if p.wrongPortEvent != 0 || !isRestart || p.IsCommand {
+		return p.wrongPortEvent
 	}
 	trace := p.Kernel().Trace()
-	file, command := p.inputChangedBeforeStart()
-	if command == 0 && previous.unusedPortEvent != 0 && trace.Event(previous.unusedPortEvent).Count == int64(port) {
-		p.unusedPortEvent = previous.unusedPortEvent
-		return p.unusedPortEvent
+	if previous.wrongPortEvent != 0 && trace.Event(previous.wrongPortEvent).Count == int64(port) {
+		p.wrongPortEvent = previous.wrongPortEvent
+		return p.wrongPortEvent
 	}
-	event := sim.Event{Level: sim.LevelDetail, Reason: reasonUnusedPortDialed, Object: p.traceName(), Cause: p.startCause, Since: command,
+	file, command := p.suspectedInputChange("")
+	event := sim.Event{Level: sim.LevelDetail, Reason: reasonWrongPortDialed, Object: p.traceName(), Cause: p.startCause, Since: command,
 		Message: fmt.Sprintf("%s connects to port %d, on which its server has never listened", p.Name, port),
 		Details: sim.Details{Count: int64(port)}}
 	if command != 0 {
@@ -87,14 +101,14 @@ func (p *Process) traceUnusedPort(port int) sim.EventID {
 	} else if origin := trace.OriginOf(p.startCause); origin == 0 || trace.Event(origin).Reason != "Command" {
 		return 0
 	}
-	p.unusedPortEvent = p.scope.Emit(event)
-	return p.unusedPortEvent
+	p.wrongPortEvent = p.scope.Emit(event)
+	return p.wrongPortEvent
 }
 
 // recordReconfiguration records the start of the process as the repair of its predecessor's wrong port. If the port is still wrong,
 // the next start replaces that record.
 func (p *Process) recordReconfiguration() {
-	if event := p.machine.endedProcesses[p.Name].unusedPortEvent; event != 0 {
+	if event := p.machine.endedProcesses[p.Name].wrongPortEvent; event != 0 {
 		p.Kernel().Trace().RecordRecovery(event, p.repairCause())
 	}
 }

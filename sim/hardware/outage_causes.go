@@ -230,23 +230,11 @@ func (m *Machine) isStillCutOffBy(event sim.EventID, server string) bool {
 }
 
 // NoResponseCause returns the trace event that explains why the process has received nothing from a program on another
-// machine since the given time, or 0 if unknown. port is the port of that program to which the process connects.
-func (p *Process) NoResponseCause(from *Machine, program string, port int, since sim.Time) sim.EventID {
+// machine since the given time, or 0 if unknown. It does not consider firewalls; see FirewallCause.
+func (p *Process) NoResponseCause(from *Machine, program string, since sim.Time) sim.EventID {
 	b := outageCauseFinder{since: since}
 	b.considerProgramOutages(from, program)
 	b.considerLinkOutages(from, p.machine)
-	request := newConnectionPacket(p.machine, from, port)
-	b.considerFirewallOutages(p.machine, from, request)
-	b.considerFirewallOutages(from, p.machine, request.reply())
-	return b.cause
-}
-
-// NoMulticastCause is like NoResponseCause, for a program that sends VRRP advertisements.
-func (p *Process) NoMulticastCause(from *Machine, program string, since sim.Time) sim.EventID {
-	b := outageCauseFinder{since: since}
-	b.considerProgramOutages(from, program)
-	b.considerLinkOutages(from, p.machine)
-	b.considerFirewallOutages(from, p.machine, vrrpPacket(from))
 	return b.cause
 }
 
@@ -367,8 +355,8 @@ func (d *pendingDial) noResponseCause() sim.EventID {
 // refusalCause returns the trace event that explains why no process listens on the dialed port.
 func (d *pendingDial) refusalCause() sim.EventID {
 	m, port := d.destinationMachine, d.destinationPort
-	if !slices.Contains(m.usedPorts, port) {
-		if event := d.process.traceUnusedPort(port); event != 0 {
+	if !slices.Contains(m.everOpenedPorts, port) {
+		if event := d.process.traceWrongPort(port); event != 0 {
 			return event
 		}
 	}

@@ -52,7 +52,7 @@ type Process struct {
 
 	inputFiles        map[string]sim.EventID // the Disk.ChangeCause of each file at the time when the process read it
 	changedInputEvent sim.EventID            // the InputFileChanged event of this start, or 0
-	unusedPortEvent   sim.EventID            // the UnusedPortDialed event of this process, or 0
+	wrongPortEvent    sim.EventID            // the WrongPortDialed event of this process, or 0
 }
 
 type exitWaiter struct {

@@ -71,13 +71,24 @@ func (s *Server) emitLeadershipChange(wasRole etcdraft.StateType, wasLead uint64
 func (s *Server) peerSilenceCause(id uint64, since sim.Time) sim.EventID {
 	for _, x := range s.peers.peers {
 		if m := s.peerMachine(x); x.id == id && m != nil {
-			_, port, _ := hardware.SplitAddress(x.urls[0]) // cannot fail: peerMachine has parsed the URL
-			return cmp.Or(x.mismatchEvent, s.process.NoResponseCause(m, s.process.Name, port, since),
+			return cmp.Or(x.mismatchEvent, s.process.NoResponseCause(m, s.process.Name, since),
 				m.Disk().SlowdownCause(s.config.HeartbeatInterval, since),
-				m.SlowLinkCause(s.process.Machine(), s.config.ElectionTimeout/2, since)) // a round trip outlasts the election timeout
+				m.SlowLinkCause(s.process.Machine(), s.config.ElectionTimeout/2, since), // a round trip outlasts the election timeout
+				s.peerFirewallCause(x, m, since))
 		}
 	}
 	return 0
+}
+
+// peerFirewallCause returns the trace event that made a firewall block the peer on machine m since the given time, or 0. A rule that has
+// left the established connection intact does not count.
+func (s *Server) peerFirewallCause(x *peer, m *hardware.Machine, since sim.Time) sim.EventID {
+	stayedConnected := x.inboundConn != nil && x.activeSince >= 0 && x.activeSince <= since
+	if stayedConnected && x.inboundConn.ReachablePeer() != nil {
+		return 0
+	}
+	_, port, _ := hardware.SplitAddress(x.urls[0]) // cannot fail: peerMachine has parsed the URL
+	return s.process.Machine().FirewallCause(m, port, since)
 }
 
 // stallCause returns the trace event that may explain why the member has made no progress since the given time, or 0 if
@@ -211,7 +222,7 @@ func (s *Server) quorumRecoveryCause() sim.EventID {
 	for _, x := range s.peers.peers {
 		activeSince := x.activeSince
 		if now := s.kernel.Now(); activeSince < 0 && s.peerSilenceCause(x.id, now) == 0 {
-			activeSince = now // The votes may have come through the pipeline, before the streams were open.
+			activeSince = now // The peer is reachable but not connected yet. etcd then sends votes as single HTTP requests.
 		}
 		if activeSince <= reconnectedAt {
 			continue

@@ -44,6 +44,15 @@ func TestMistakesOnMachinesAreTracedToTheirCommands(t *testing.T) {
 		"wrong CA of etcd's peers": {stacked, "traffic/api", [3]string{
 			onAll("sed -i /peer-trusted/s/ca.crt/server.crt/ /etc/kubernetes/manifests/etcd.yaml"), "true",
 			onAll("sed -i /peer-trusted/s/server.crt/ca.crt/ /etc/kubernetes/manifests/etcd.yaml")}, "s/ca.crt/server", "s/server.crt/ca"},
+		"a harmless rule and slow disks": {stacked, "traffic/api", [3]string{
+			onAll("iptables -A INPUT -p tcp --dport 2380 -m conntrack --ctstate NEW -j DROP"),
+			"fault slow-disk cp-1 cp-2 cp-3 5s", "fault heal"}, "fault slow-disk", "fault heal"},
+		"a harmless restart during a repair": {stacked, "traffic/api", [3]string{
+			"fault crash lb-1", "true", "fault start lb-1; sleep 3; ssh cp-3 pkill -9 etcd"}, "fault crash lb-1", "fault start lb-1"},
+		"a harmless edit after a harmful one": {single, "node/worker-1", [3]string{
+			"ssh worker-1 mv /etc/kubernetes/pki/ca.crt /root",
+			"ssh worker-1 'echo >> /var/lib/kubelet/config.yaml; systemctl restart kubelet'",
+			"ssh worker-1 mv /root/ca.crt /etc/kubernetes/pki"}, "mv /etc/kubernetes/pki/ca.crt", "mv /root/ca.crt"},
 		"an etcd member with two faults": {stacked, "traffic/api", [3]string{
 			"fault crash cp-1; fault crash cp-2; fault partition cp-1 cp-3", "fault start cp-1", "fault heal"}, "fault partition", "fault heal"},
 	} {
@@ -68,4 +77,10 @@ func TestTheDeletionOfANetworkPolicyExplainsARecovery(t *testing.T) {
 func TestACrashLoopIsNoChangeOfState(t *testing.T) {
 	run := probedRun(t, "10s ssh worker-3 'rm /var/lib/kubelet/config.yaml; systemctl restart kubelet'")
 	assert.NotContains(t, explanationOf(t, run, "node/worker-3"), "has changed since")
+}
+
+func TestARenewedCertificateIsNotBlamedForAClientWithoutItsCA(t *testing.T) {
+	run := probedRun(t, "10s ssh worker-3 'sed -i /certificate-authority-data/d /etc/kubernetes/kubelet.conf; systemctl restart kubelet'",
+		"20s ssh cp-1 kubeadm certs renew apiserver")
+	assert.Contains(t, explanationOf(t, run, "node/worker-3"), "systemctl restart kubelet")
 }

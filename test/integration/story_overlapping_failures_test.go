@@ -11,10 +11,14 @@ const threeZonesOfTen = "cluster: {controlPlanes: 3, workers: 30, zones: [a, b, 
 func TestAPartitionOfZonesSaysThatTheBalancerBridgesIt(t *testing.T) {
 	timeline := timelineOf(simulatedRun(t, "duration: 2m\ncluster: {controlPlanes: 3, workers: 45, zones: [a, b, c]}", nil,
 		"10s fault partition zone/c zone/a,zone/b"))
-	assert.Contains(t, timeline, "through lb-1, on neither side")
+	assert.Contains(t, timeline, "neither side includes lb-1")
 	assert.Regexp(t, `\d+ in zone a, \d+ in zone b`, timeline)
 
 	timeline = timelineOf(simulatedRun(t, "duration: 15s\n"+threeZonesOfTen, nil, "10s fault partition zone/c zone/a,zone/b,lb-1"))
+	assert.NotContains(t, timeline, "neither side")
+
+	timeline = timelineOf(simulatedRun(t, "duration: 15s\n"+threeZonesOfTen, nil,
+		"5s ssh lb-1 systemctl stop haproxy", "10s fault partition zone/c zone/a,zone/b"))
 	assert.NotContains(t, timeline, "neither side")
 }
 

@@ -128,7 +128,7 @@ func (m *runIndex) withActualNodeCount(e *sim.Event) *sim.Event {
 		return e
 	}
 	corrected := *e
-	corrected.Message += fmt.Sprintf("; the controller's count is out of date, and should be %d", nodes-ready)
+	corrected.Message += fmt.Sprintf("; the controller's count is out of date: the number of NotReady nodes is now %d", nodes-ready)
 	return &corrected
 }
 

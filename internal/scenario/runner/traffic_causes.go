@@ -1,6 +1,8 @@
 package runner
 
 import (
+	"cmp"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -158,34 +160,57 @@ func (p *trafficProbe) lastEventBetween(from, to sim.Time, matches func(sim.Even
 
 // recoveryCause returns the trace event that ended an outage.
 func (p *trafficProbe) recoveryCause(s *Outage) sim.EventID {
-	trace, end := p.run.Kernel.Trace(), p.run.Start.Add(s.endObservedAt)
-	isPolicyWrite := func(e sim.Event) bool { return strings.HasPrefix(e.Object, "networkpolicy/") }
-	if s.lastFailureCause != 0 && isPolicyWrite(trace.Event(s.lastFailureCause)) {
-		sent := p.run.Start.Add(s.lastFailureSentAt)
-		if change := p.lastEventBetween(sent, max(end, sent.Add(p.timeout)), isPolicyWrite); change > s.lastFailureCause {
-			return change
-		}
-	}
 	repair := p.repairOfFault(s)
-	if p.spec.Service != "" || repair == 0 {
-		return repair
+	if p.spec.Service != "" {
+		return cmp.Or(p.policyRepair(s), repair)
 	}
-	// That repair was not enough if a later command has brought back etcd or an API server before the outage ended.
-	const startupTail = 5 * time.Second // An API server answers its first requests shortly before it has started up completely.
-	since := max(trace.TimeOf(repair), p.run.Start.Add(s.From))
-	for _, reason := range []string{"QuorumRegained", "MemberReady", "Serving"} {
-		isLaterRepair := func(e sim.Event) bool {
+	return cmp.Or(p.laterControlPlaneRepair(s, repair), repair)
+}
+
+// policyRepair returns the write that ended an outage if a NetworkPolicy had caused it, or else 0. That is a change of the same policy
+// or, if there is none, of another one in its namespace.
+func (p *trafficProbe) policyRepair(s *Outage) sim.EventID {
+	if s.lastFailureCause == 0 {
+		return 0
+	}
+	policy := p.run.Kernel.Trace().Event(s.lastFailureCause).Object
+	if !strings.HasPrefix(policy, "networkpolicy/") {
+		return 0
+	}
+	from := p.run.Start.Add(s.lastFailureSentAt)
+	to := max(p.run.Start.Add(s.endObservedAt), from.Add(p.timeout))
+	if change := p.lastEventBetween(from, to, func(e sim.Event) bool { return e.Object == policy }); change > s.lastFailureCause {
+		return change
+	}
+	return p.lastEventBetween(from, to, func(e sim.Event) bool { return e.Object != policy && path.Dir(e.Object) == path.Dir(policy) })
+}
+
+// laterControlPlaneRepair returns the event with which etcd or an API server came back at the end of an outage, if the given repair was
+// not enough and a later command was needed. Otherwise it returns 0.
+func (p *trafficProbe) laterControlPlaneRepair(s *Outage, repair sim.EventID) sim.EventID {
+	if repair == 0 {
+		return 0
+	}
+	trace := p.run.Kernel.Trace()
+	start, end := p.run.Start.Add(s.From), p.run.Start.Add(s.endObservedAt)
+	find := func(reason string, until sim.Time) sim.EventID {
+		return p.lastEventBetween(max(trace.TimeOf(repair), start), until, func(e sim.Event) bool {
 			if e.Reason != reason {
 				return false
 			}
 			origin := trace.OriginOf(e.Cause)
-			return origin > max(repair, s.startCause) && trace.TimeOf(origin) < end && (e.T <= end || reason == "Serving")
-		}
-		if later := p.lastEventBetween(since, end.Add(startupTail), isLaterRepair); later != 0 {
-			return later
-		}
+			return origin > max(repair, s.startCause) && trace.TimeOf(origin) < end && trace.Event(origin).Reason != "ProcessKilled"
+		})
 	}
-	return repair
+	if regained := find("QuorumRegained", end); regained != 0 {
+		return regained
+	}
+	// The start of a single server may be a coincidence. It counts only if no command during the outage is known to have helped.
+	if origin := trace.OriginOf(repair); origin != 0 && trace.TimeOf(origin) > start {
+		return 0
+	}
+	const servingEventDelay = 5 * time.Second // An API server answers its first requests shortly before it emits Serving.
+	return cmp.Or(find("MemberReady", end), find("Serving", end.Add(servingEventDelay)))
 }
 
 // repairOfFault returns the repair of the fault behind an outage or, if requests succeeded again before that, the cause of the first

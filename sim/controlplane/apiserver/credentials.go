@@ -175,16 +175,19 @@ func (s *Server) checkCertificates(call *hardware.Call, r *api.Request) (*api.Re
 		return r, nil
 	}
 	serving := &s.options.serving
+	if s.initialCert == nil {
+		s.initialCert = serving.KeyPair.Loaded()
+	}
 	err := serving.Handshake(call, r.TLS)
+	if err != nil {
+		s.traceReplacedCert(r)
+	}
 	if errors.Is(err, hardware.ErrCertificateExpired) || s.certExpired {
 		if client := s.process.Machine().Datacenter().MachineIncludingUnaddressable(r.Machine); client != nil {
 			s.recordCertExpiry(serving.KeyPair.Loaded().First(), client, errors.Is(err, hardware.ErrCertificateExpired))
 		}
 	}
 	if err != nil {
-		if !errors.Is(err, hardware.ErrCertificateExpired) {
-			s.traceReplacedCert(r.Machine)
-		}
 		return nil, err
 	}
 	s.traceCertRepair(r.Machine)
@@ -235,21 +238,25 @@ func (s *Server) recordCertExpiry(cert hardware.Certificate, client *hardware.Ma
 	case clock.Now().Before(cert.NotBefore) && !now.Before(cert.NotBefore):
 		e.Message = "a client rejects the API server's certificate as not yet valid; the clock is behind on " + client.Name
 	default:
-		s.traceReplacedCert(client.Name)
 		return
 	}
 	s.traceServingCertRejection(e, client.Name)
 }
 
-// traceReplacedCert is called when a client machine rejects the serving certificate. It blames the command that has replaced the
-// certificate, if there is one, unless a later command has led to the request: that one may have misconfigured the client.
-func (s *Server) traceReplacedCert(clientName string) {
-	trace, change := s.kernel.Trace(), s.servingCertChange()
-	if change == 0 || trace.OriginOf(change) != change || trace.OriginOf(s.kernel.Cause()) > change && s.openRejections[clientName] < change {
+// traceReplacedCert is called when a request's client rejects the serving certificate. If a command has replaced the certificate, and the
+// client would accept the one with which the server started, that command becomes the trace cause.
+func (s *Server) traceReplacedCert(r *api.Request) {
+	change := s.servingCertChange()
+	if isCommand := change != 0 && s.kernel.Trace().OriginOf(change) == change; !isCommand {
+		return
+	}
+	client := *r.TLS
+	client.OnServerCertificate = nil
+	if (hardware.TLSServer{Chain: s.initialCert}).Handshake(s.process.Machine(), &client) != nil {
 		return
 	}
 	s.traceServingCertRejection(sim.Event{Level: sim.LevelDetail, Reason: "NewCertificateRejected", Cause: change,
-		Message: "a client on " + clientName + " rejects the API server's new certificate"}, clientName)
+		Message: "a client on " + r.Machine + " rejects the API server's new certificate"}, r.Machine)
 }
 
 // servingCertChange returns the trace event that last changed the file of the serving certificate, or 0.

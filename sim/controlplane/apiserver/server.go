@@ -41,6 +41,7 @@ type Server struct {
 
 	credentials
 	openRejections      map[string]sim.EventID        // by client machine: why it last rejected the serving certificate, until that is repaired
+	initialCert         hardware.Certificates         // the serving certificate with which the server started
 	certExpired         bool                          // clients reject the serving certificate because it has expired
 	certRejections      map[certRejection]sim.EventID // the trace events about rejected certificates
 	observableState     *ObservableState

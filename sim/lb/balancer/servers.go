@@ -334,15 +334,17 @@ func (b *balancer) countUpServers() int {
 
 // noResponseCause returns the trace event that may explain why a server has not responded since the given time.
 func (b *balancer) noResponseCause(since sim.Time) sim.EventID {
+	var firewall sim.EventID
 	for _, s := range b.servers {
 		if m := s.machine(); m != nil {
-			_, port, _ := hardware.SplitAddress(s.address) // cannot fail: the parser has validated the address
-			if id := b.process.NoResponseCause(m, "kube-apiserver", port, since); id != 0 {
+			if id := b.process.NoResponseCause(m, "kube-apiserver", since); id != 0 {
 				return id
 			}
+			_, port, _ := hardware.SplitAddress(s.address) // cannot fail: the parser has validated the address
+			firewall = cmp.Or(firewall, b.process.Machine().FirewallCause(m, port, since))
 		}
 	}
-	return 0
+	return firewall
 }
 
 // lastTransitionEvent returns the most recent up or down event of any server. When all servers are down, it explains

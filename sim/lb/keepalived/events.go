@@ -1,6 +1,7 @@
 package keepalived
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -30,7 +31,7 @@ func (i *vrrpInstance) emitBecameMaster() {
 		if i.lastAdvertSender.HasFloatingIP(i.virtualIP) {
 			e.Message += "; now both have it"
 		}
-		e.Cause = p.NoMulticastCause(i.lastAdvertSender, p.Name, scope.Now())
+		e.Cause = cmp.Or(p.NoResponseCause(i.lastAdvertSender, p.Name, scope.Now()), i.lastAdvertSender.MulticastFirewallCause(p.Machine()))
 	}
 	p.Kernel().SetCause(scope.Emit(e))
 }
