@@ -53,6 +53,10 @@ func TestMistakesOnMachinesAreTracedToTheirCommands(t *testing.T) {
 			"ssh worker-1 mv /etc/kubernetes/pki/ca.crt /root",
 			"ssh worker-1 'echo >> /var/lib/kubelet/config.yaml; systemctl restart kubelet'",
 			"ssh worker-1 mv /root/ca.crt /etc/kubernetes/pki"}, "mv /etc/kubernetes/pki/ca.crt", "mv /root/ca.crt"},
+		"a harmless edit while the runtime is down": {single, "node/worker-1", [3]string{
+			"ssh worker-1 'systemctl mask containerd; systemctl stop containerd'",
+			"ssh worker-1 'echo >> /var/lib/kubelet/config.yaml; systemctl restart kubelet'",
+			"ssh worker-1 'systemctl unmask containerd; systemctl start containerd'"}, "stop containerd", "start containerd"},
 		"an etcd member with two faults": {stacked, "traffic/api", [3]string{
 			"fault crash cp-1; fault crash cp-2; fault partition cp-1 cp-3", "fault start cp-1", "fault heal"}, "fault partition", "fault heal"},
 	} {

@@ -70,6 +70,7 @@ type nodeHealth struct {
 	renewTime               time.Time
 	deletionEvent           sim.EventID // trace event of the Node's deletion
 	leaseRenewTimeRegressed bool        // the Lease's renewTime is older than the last accepted one
+	reportedRegressedLease  bool        // a trace event has said that such a Lease keeps the node Ready
 	lastHeartbeatEventID    sim.EventID // trace event of the last heartbeat's write
 	statusHeartbeatEventID  sim.EventID // trace event of the last heartbeat that this controller saw arrive as a status update
 	notReadyEvent           sim.EventID // the NodeNotReady trace event, if this controller has emitted one
@@ -387,6 +388,12 @@ func (nc *nodeLifecycleController) isLeaseUnchanged(p *sim.Proc, h *nodeHealth) 
 	if err != nil {
 		return api.IsNotFound(err)
 	}
+	if h.leaseRenewTimeRegressed && !h.reportedRegressedLease {
+		h.reportedRegressedLease = true
+		nc.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "NodeCheckSkipped", Object: "node/" + h.name,
+			Cause: nc.missedHeartbeatCause(h), Message: "is not marked NotReady, even if it fails: its Lease has gone back in time, " +
+				"which the controller takes for a stale cache (NodeControllerLeaseCircuitBreaker)"})
+	}
 	return h.lease != nil && live.ResourceVersion == h.lease.ResourceVersion && !h.leaseRenewTimeRegressed
 }
 
@@ -462,6 +469,7 @@ func (nc *nodeLifecycleController) observeLease(h *nodeHealth) bool {
 	if lease.Spec.RenewTime == nil || !h.renewTime.Before(lease.Spec.RenewTime.Time) {
 		return false
 	}
+	h.reportedRegressedLease = false
 	h.renewTime = lease.Spec.RenewTime.Time
 	h.probeTime = nc.kernel.Now()
 	// After a status update, an old Lease counts as a heartbeat again (see observeStatus), but it is not the latest one.

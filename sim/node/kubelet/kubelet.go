@@ -154,6 +154,7 @@ func (kl *Kubelet) startIfRuntimeResponds() {
 	}
 	kl.scope.Go("validate runtime", func(p *sim.Proc) {
 		if err := kl.runtime.Version(p); err != nil {
+			kl.kernel.SetCause(kl.runtime.DownCause())
 			kl.process.Exit(1, "failed to run Kubelet: "+invalidEndpointError("runtime", kl.config.runtimeEndpoint, err).Error())
 			return
 		}
