@@ -35,10 +35,27 @@ func (v *inventory) classify(c *candidate) {
 	default:
 		if why := v.whyRolloutIsStuck(c); why != "" {
 			c.why = why
+		} else if c.Wanted < c.Replicas && v.isOnlyRollingOut(c) {
+			c.why = "its rollout is still in progress, and takes pods away even without a loss"
 		} else if c.Wanted < c.Replicas {
 			c.Missing = v.whyPodsAreMissing(c)
 		}
 	}
+}
+
+// isOnlyRollingOut reports whether a workload has all its pods ready when the losses begin, but replaces an outdated one later.
+func (v *inventory) isOnlyRollingOut(c *candidate) bool {
+	if pods := c.pods(); len(pods) < c.Replicas || v.whyNotReady(pods) != "" {
+		return false
+	}
+	for _, part := range c.parts {
+		revision := v.newestRevision(part)
+		isReplaced := func(pod *corev1.Pod) bool { return revisionOf(pod) != revision && v.podsAtEnd[pod.UID] == nil }
+		if revision != "" && slices.ContainsFunc(part.pods, isReplaced) {
+			return true
+		}
+	}
+	return false
 }
 
 // whyRolloutIsStuck explains why a workload still runs an old pod template, or returns "" if it does not. Such a workload is not

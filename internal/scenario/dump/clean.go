@@ -20,6 +20,7 @@ import (
 	"ksim/sim/api"
 	"ksim/sim/api/defaults"
 	apivalidation "ksim/sim/api/validation"
+	"ksim/sim/controlplane/controllers"
 )
 
 // stripRuntimeState removes state that is specific to the real machines.
@@ -47,9 +48,11 @@ func (d *Dump) stripRuntimeState(notes *caveatSet) {
 			d.shiftDisruptedPods(o)
 		case *corev1.Secret:
 			cleanSecret(o)
-		case *appsv1.StatefulSet, *appsv1.DaemonSet:
+		case *appsv1.DaemonSet:
 			d.rewriteRevisionHashes(o)
-			d.noteUnfinishedRollout(o, notes)
+		case *appsv1.StatefulSet:
+			d.rewriteRevisionHashes(o)
+			d.noteLostPartition(o, notes)
 		default:
 			notes.addUnmodeledKind(api.ResourceOf(obj), obj)
 		}
@@ -293,6 +296,7 @@ func cleanSecret(secret *corev1.Secret) {
 
 // rewriteRevisionHashes rewrites the revision hash of a DaemonSet's or StatefulSet's up-to-date pods to the hash that ksim
 // computes. Kubernetes releases hash templates differently, and a mismatch would make the controller replace every pod.
+// Outdated pods that were Ready get controllers.ReadyInDumpAnnotation.
 func (d *Dump) rewriteRevisionHashes(owner api.Object) {
 	var hash, was string
 	switch o := owner.(type) {
@@ -312,60 +316,65 @@ func (d *Dump) rewriteRevisionHashes(owner api.Object) {
 		o.Status.UpdateRevision = hash
 	case *appsv1.DaemonSet:
 		hash = api.ComputeHash(&o.Spec.Template, o.Status.CollisionCount)
-		was = d.newestRevision(o)
+		was = d.guessCurrentRevision(o)
 	}
 	if hash == "" {
 		return
 	}
 	for _, pod := range d.podsByOwner[owner.GetUID()] {
 		// A pod without a hash is handwritten, and is taken to be up to date.
-		if revision := pod.Labels[appsv1.ControllerRevisionHashLabelKey]; revision == was || revision == "" {
+		if revision := revisionHashOf(pod); revision == was || revision == "" {
 			metav1.SetMetaDataLabel(&pod.ObjectMeta, appsv1.ControllerRevisionHashLabelKey, hash)
+			continue
+		}
+		ready := podCondition(pod, corev1.PodReady) // cleanPod may already have removed it.
+		if (d.PodWasReady(pod) || ready != nil && ready.Status == corev1.ConditionTrue) && !d.lostNodes[pod.Spec.NodeName] {
+			metav1.SetMetaDataAnnotation(&pod.ObjectMeta, controllers.ReadyInDumpAnnotation, "true")
 		}
 	}
 }
 
-// noteUnfinishedRollout adds a caveat if the copy cannot keep the outdated pods of a DaemonSet or StatefulSet as they are.
-func (d *Dump) noteUnfinishedRollout(owner api.Object, notes *caveatSet) {
-	revisions := map[string]bool{}
-	for _, pod := range d.podsByOwner[owner.GetUID()] {
-		revisions[pod.Labels[appsv1.ControllerRevisionHashLabelKey]] = true
-	}
-	switch o := owner.(type) {
-	case *appsv1.DaemonSet:
-		if len(revisions) > 1 && o.Spec.UpdateStrategy.Type != appsv1.OnDeleteDaemonSetStrategyType {
-			notes.add("DaemonSets that are in a rollout (%s) may replace all their outdated pods while the copy starts", api.KeyOf(o).String())
-		}
-	case *appsv1.StatefulSet:
-		rolling, current := o.Spec.UpdateStrategy.RollingUpdate, o.Status.CurrentRevision
-		isPartitioned := rolling != nil && ptr.Deref(rolling.Partition, 0) > 0 && current != o.Status.UpdateRevision
-		if isPartitioned && d.objectStore.find(api.ControllerRevisions, o.Namespace, current) == nil {
-			notes.add("StatefulSets with a partitioned rollout (%s) recreate all pods from their new template, because the files lack the old "+
-				"one. Add controllerrevisions to the dump", api.KeyOf(o).String())
-		}
+// noteLostPartition adds a caveat if the files lack the old template that a StatefulSet needs for the pods below its partition.
+func (d *Dump) noteLostPartition(set *appsv1.StatefulSet, notes *caveatSet) {
+	rolling, current := set.Spec.UpdateStrategy.RollingUpdate, set.Status.CurrentRevision
+	isPartitioned := rolling != nil && ptr.Deref(rolling.Partition, 0) > 0 && current != set.Status.UpdateRevision
+	if isPartitioned && d.objectStore.find(api.ControllerRevisions, set.Namespace, current) == nil {
+		notes.add("StatefulSets with a partitioned rollout (%s) recreate all pods from their new template, because the files lack the old "+
+			"one. Add controllerrevisions to the dump", api.KeyOf(set).String())
 	}
 }
 
-// newestRevision returns the revision hash of a DaemonSet's newest pod, because its status does not name the current revision. Among
-// pods of the same age, the most common revision wins.
-func (d *Dump) newestRevision(owner *appsv1.DaemonSet) string {
+// guessCurrentRevision returns the revision hash of a DaemonSet's up-to-date pods, which its status does not name. It prefers pods with
+// the images of the template, then newer pods, and then the most common revision.
+func (d *Dump) guessCurrentRevision(owner *appsv1.DaemonSet) string {
+	pods := d.podsByOwner[owner.UID]
+	hasOtherImage := func(pod *corev1.Pod) bool {
+		return slices.ContainsFunc(owner.Spec.Template.Spec.Containers, func(want corev1.Container) bool {
+			return !slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return c.Image == want.Image })
+		})
+	}
+	if matching := slices.DeleteFunc(slices.Clone(pods), hasOtherImage); len(matching) > 0 { // A webhook may have rewritten all images.
+		pods = matching
+	}
 	common := d.mostCommonRevision(owner)
-	newest := common
+	var newest string
 	var newestTime time.Time
-	for _, pod := range d.podsByOwner[owner.UID] {
-		revision, created := pod.Labels[appsv1.ControllerRevisionHashLabelKey], pod.CreationTimestamp.Time
-		if revision != "" && (created.After(newestTime) || created.Equal(newestTime) && revision == common) {
+	for _, pod := range pods {
+		revision, created := revisionHashOf(pod), pod.CreationTimestamp.Time
+		if revision != "" && (newest == "" || created.After(newestTime) || created.Equal(newestTime) && revision == common) {
 			newest, newestTime = revision, created
 		}
 	}
 	return newest
 }
 
+func revisionHashOf(pod *corev1.Pod) string { return pod.Labels[appsv1.ControllerRevisionHashLabelKey] }
+
 // mostCommonRevision returns the revision hash that most of an owner's pods have.
 func (d *Dump) mostCommonRevision(owner api.Object) string {
 	count, usual := map[string]int{}, ""
 	for _, pod := range d.podsByOwner[owner.GetUID()] {
-		revision := pod.Labels[appsv1.ControllerRevisionHashLabelKey]
+		revision := revisionHashOf(pod)
 		count[revision]++
 		if count[revision] > count[usual] {
 			usual = revision

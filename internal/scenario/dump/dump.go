@@ -57,6 +57,7 @@ type Dump struct {
 	timeShift       time.Duration // offset added to the timestamps in the objects
 	powerOnTime     time.Time     // when the machines of the copy are switched on
 	timeSinceDump   time.Duration // how long before powerOnTime the dump was taken; 0 if its timestamps are shifted
+	isUndated       bool          // the files do not show when the dump was taken
 	fromSnapshot    bool          // true if one of the files is an etcd snapshot
 	nodes           []*corev1.Node
 	lostNodes       map[string]bool // the nodes whose machines stay off

@@ -42,7 +42,10 @@ func (d *Dump) ensureOwners(notes *caveatSet) {
 				}
 				d.addSynthesized(owner)
 				d.rewriteRevisionHashes(owner)
-				d.noteUnfinishedRollout(owner, notes)
+				if slices.ContainsFunc(d.podsByOwner[ref.UID], func(other *corev1.Pod) bool { return revisionHashOf(other) != revisionHashOf(pod) }) {
+					notes.add("workloads that are in a rollout (%s) are missing from the files, so the copy may roll out the wrong template",
+						api.KeyOf(owner).String())
+				}
 				present[ref.UID] = true
 			}
 			if present[ref.UID] {

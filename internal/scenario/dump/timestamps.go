@@ -80,6 +80,7 @@ func (d *Dump) chooseTimeShift(found []rawObject, o *Options) {
 	}
 	switch at := estimateDumpTime(found); {
 	case at.IsZero():
+		d.isUndated = true
 	case at.After(o.PowerOnTime):
 		d.timeShift = d.powerOnTime.Sub(at)
 	default:
@@ -94,7 +95,7 @@ func (d *Dump) resumedTimerStart(start *metav1.Time) *metav1.Time {
 		return nil
 	}
 	resumed := metav1.NewTime(start.Add(d.timeSinceDump))
-	if resumed.After(d.powerOnTime) { // The estimated time of the dump is too early.
+	if d.isUndated || resumed.After(d.powerOnTime) { // The time of the dump is unknown, or its estimate is too early.
 		resumed.Time = d.powerOnTime
 	}
 	return &resumed

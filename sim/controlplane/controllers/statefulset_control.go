@@ -274,6 +274,9 @@ func (s *statefulSetSync) deletePod(p *sim.Proc, pod *corev1.Pod) error {
 // higher ones are available, or as many as maxUnavailable allows. With maxUnavailable and Parallel pod management, outdated pods that
 // are unavailable anyway are always deleted (updateStatefulSetAfterInvariantEstablished, v1.37).
 func (s *statefulSetSync) rollingUpdate(p *sim.Proc) error {
+	if slices.ContainsFunc(s.replicas, isStartingFromDump) {
+		return nil
+	}
 	partition, room := 0, 1
 	rolling := s.set.Spec.UpdateStrategy.RollingUpdate
 	if rolling != nil && rolling.Partition != nil {
