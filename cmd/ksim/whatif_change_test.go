@@ -499,3 +499,16 @@ func TestTrafficMayUseAServiceOfTheDump(t *testing.T) {
 	assert.Contains(t, out, `no manifest defines "wbe" (did you mean "web"?)`)
 	assert.NotContains(t, out, `no manifest defines "web"`)
 }
+
+// Before v1.35, the StatefulSet controller can take almost twice minReadySeconds to notice that a pod is available.
+func TestARolloutThatNoticesAvailablePodsLateIsNotStuck(t *testing.T) {
+	statefulSet := func(image string) string {
+		return "---\n{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: db}, spec: {replicas: 3, minReadySeconds: 120, " +
+			"selector: {matchLabels: {app: db}}, template: {metadata: {labels: {app: db}}, spec: {containers: " +
+			"[{name: c, image: '" + image + "', readinessProbe: {initialDelaySeconds: 10, httpGet: {port: 80}}}]}}}}\n"
+	}
+	nodes := strings.ReplaceAll(changeNodes("a1", "a2", "a3"), "v1.34.3", "v1.33.4")
+	writeChange(t, nodes+statefulSet("db:1"), statefulSet("db:2"))
+	out := runKsim(t, cli.ExitOK, strings.Fields("whatif -f base.yaml --change change.yaml --lose node/a1 --for 1m")...)
+	assert.Contains(t, out, "Examined 1 workload")
+}

@@ -3,6 +3,7 @@ package dump
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -329,7 +330,7 @@ func (d *Dump) rewriteRevisionHashes(owner api.Object) {
 		}
 		ready := podCondition(pod, corev1.PodReady) // cleanPod may already have removed it.
 		if (d.PodWasReady(pod) || ready != nil && ready.Status == corev1.ConditionTrue) && !d.lostNodes[pod.Spec.NodeName] {
-			metav1.SetMetaDataAnnotation(&pod.ObjectMeta, controllers.ReadyInDumpAnnotation, "true")
+			metav1.SetMetaDataAnnotation(&pod.ObjectMeta, controllers.ReadyInDumpAnnotation, hash)
 		}
 	}
 }
@@ -350,10 +351,11 @@ func (d *Dump) guessCurrentRevision(owner *appsv1.DaemonSet) string {
 	pods := d.podsByOwner[owner.UID]
 	hasOtherImage := func(pod *corev1.Pod) bool {
 		return slices.ContainsFunc(owner.Spec.Template.Spec.Containers, func(want corev1.Container) bool {
-			return !slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return c.Image == want.Image })
+			// The registry is ignored, because a webhook may have replaced it with a mirror.
+			return !slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return path.Base(c.Image) == path.Base(want.Image) })
 		})
 	}
-	if matching := slices.DeleteFunc(slices.Clone(pods), hasOtherImage); len(matching) > 0 { // A webhook may have rewritten all images.
+	if matching := slices.DeleteFunc(slices.Clone(pods), hasOtherImage); len(matching) > 0 {
 		pods = matching
 	}
 	common := d.mostCommonRevision(owner)

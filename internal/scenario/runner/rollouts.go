@@ -136,7 +136,8 @@ func (r *ScenarioRun) awaitRollouts(began time.Time) error {
 		}
 		var allowed time.Duration
 		for _, s := range statuses {
-			allowed = max(allowed, rolloutQuietPeriod+time.Duration(s.minReadySeconds)*time.Second)
+			// A controller that checks a pod just too early may wait for minReadySeconds a second time.
+			allowed = max(allowed, rolloutQuietPeriod+2*time.Duration(s.minReadySeconds)*time.Second)
 		}
 		if idle := now.Sub(progressAt); idle >= allowed && idle >= r.longestPodTransition(began) {
 			return nil

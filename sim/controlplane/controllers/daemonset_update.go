@@ -74,7 +74,7 @@ func (dsc *daemonSetController) excessSurgePods(ds *appsv1.DaemonSet, running []
 			victims = append(victims, pod)
 		}
 	}
-	if fresh != nil && old != nil && !isStartingFromDump(old) && (!isPodReady(old) || isPodAvailable(fresh, ds.Spec.MinReadySeconds, dsc.now())) {
+	if fresh != nil && old != nil && !isStartingFromDump(old, hash) && (!isPodReady(old) || isPodAvailable(fresh, ds.Spec.MinReadySeconds, dsc.now())) {
 		victims = append(victims, old)
 	}
 	return victims
@@ -134,7 +134,7 @@ func (dsc *daemonSetController) rollingUpdate(p *sim.Proc, ds *appsv1.DaemonSet,
 		return nil
 	}
 	nodes, desired := dsc.collectNodeStates(ds, hash)
-	if slices.ContainsFunc(nodes, func(n daemonSetNodeState) bool { return isStartingFromDump(n.oldPod) }) {
+	if slices.ContainsFunc(nodes, func(n daemonSetNodeState) bool { return isStartingFromDump(n.oldPod, hash) }) {
 		return nil
 	}
 	surge, unavailable := dsc.rollingUpdateLimits(ds, desired)

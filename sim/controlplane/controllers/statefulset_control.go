@@ -274,7 +274,7 @@ func (s *statefulSetSync) deletePod(p *sim.Proc, pod *corev1.Pod) error {
 // higher ones are available, or as many as maxUnavailable allows. With maxUnavailable and Parallel pod management, outdated pods that
 // are unavailable anyway are always deleted (updateStatefulSetAfterInvariantEstablished, v1.37).
 func (s *statefulSetSync) rollingUpdate(p *sim.Proc) error {
-	if slices.ContainsFunc(s.replicas, isStartingFromDump) {
+	if slices.ContainsFunc(s.replicas, func(pod *corev1.Pod) bool { return isStartingFromDump(pod, s.updateRevision.Name) }) {
 		return nil
 	}
 	partition, room := 0, 1
