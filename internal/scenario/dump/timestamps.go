@@ -130,7 +130,11 @@ func (d *Dump) shiftDisruptedPods(budget *policyv1.PodDisruptionBudget) {
 // day than the dump, so the controller would otherwise start a Job at once, for a time that it seems to have missed.
 func (d *Dump) skipPastSchedules(cronJob *batchv1.CronJob, notes *caveatSet) {
 	schedule, err := apivalidation.ParseCronSchedule(cronJob.Spec.Schedule)
-	if err != nil || cronJob.Spec.Suspend != nil && *cronJob.Spec.Suspend {
+	if err != nil {
+		notes.add("CronJobs with an invalid schedule (%s) never start a Job", api.KeyOf(cronJob).String())
+		return
+	}
+	if cronJob.Spec.Suspend != nil && *cronJob.Spec.Suspend {
 		return
 	}
 	if _, isInterval := schedule.(cron.ConstantDelaySchedule); isInterval { // "@every 1h" does not depend on the time of day.

@@ -44,6 +44,7 @@ func TestACronJobHasRunAtItsLastScheduledTime(t *testing.T) {
 		cronJob := d.objectStore.find(api.CronJobs, "shop", "j").(*batchv1.CronJob)
 		assert.Equal(t, wantAgo, d.powerOnTime.Sub(cronJob.Status.LastScheduleTime.Time), schedule)
 		assert.Equal(t, schedule == "5 0 * * *", strings.Contains(strings.Join(d.Assumed, "\n"), "due soon"), schedule)
+		assert.Equal(t, schedule == "TZ=UTC", strings.Contains(strings.Join(d.NotModelled, "\n"), "invalid schedule (shop/j)"), schedule)
 	}
 }
 
