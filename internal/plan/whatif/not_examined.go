@@ -35,7 +35,7 @@ func (v *inventory) classify(c *candidate) {
 	default:
 		if why := v.whyRolloutIsStuck(c); why != "" {
 			c.why = why
-		} else if c.Wanted < c.Replicas && v.isOnlyRollingOut(c) {
+		} else if c.Wanted < c.Replicas && v.losesPodsToRollout(c) {
 			c.why = "its rollout is still in progress, and takes pods away even without a loss"
 		} else if c.Wanted < c.Replicas {
 			c.Missing = v.whyPodsAreMissing(c)
@@ -43,8 +43,8 @@ func (v *inventory) classify(c *candidate) {
 	}
 }
 
-// isOnlyRollingOut reports whether a workload has all its pods ready when the losses begin, but replaces an outdated one later.
-func (v *inventory) isOnlyRollingOut(c *candidate) bool {
+// losesPodsToRollout reports whether a workload has all its pods ready when the losses begin, but replaces an outdated one later.
+func (v *inventory) losesPodsToRollout(c *candidate) bool {
 	if pods := c.pods(); len(pods) < c.Replicas || v.whyNotReady(pods) != "" {
 		return false
 	}

@@ -88,7 +88,8 @@ func (m *runIndex) describeZonesOfNodes(s *TimelineEntry) []Line {
 	return []Line{{ToneDetail, strings.Join(parts, ", ")}}
 }
 
-// describeOutdatedTaint returns a line that explains why the entry's first TaintAdded event, e, contradicts what came before it, if it does.
+// describeOutdatedTaint returns a line of explanation if e, the entry's first TaintAdded event, came after evictions were suspended or
+// after its node was Ready again.
 func (m *runIndex) describeOutdatedTaint(s *TimelineEntry, e *sim.Event) []Line {
 	if e.Name != corev1.TaintNodeUnreachable+":NoExecute" && e.Name != corev1.TaintNodeNotReady+":NoExecute" {
 		return nil
@@ -115,7 +116,8 @@ func (m *runIndex) withActualNodeCount(e *sim.Event) *sim.Event {
 	var nodes, ready int64
 	for _, machine := range m.run.Before.Machines {
 		state := m.At(NodeChange, machine.Name, e.T).State
-		if controlplane.ZoneSubject(machine.Zone) != e.Name || state != NodeReady && state != NodeNotReady && state != NodeUnknown {
+		hasNode := state == NodeReady || state == NodeNotReady || state == NodeUnknown
+		if !hasNode || controlplane.ZoneSubject(machine.Zone) != e.Name {
 			continue
 		}
 		nodes++

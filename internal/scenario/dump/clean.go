@@ -53,7 +53,7 @@ func (d *Dump) stripRuntimeState(notes *caveatSet) {
 			d.rewriteRevisionHashes(o)
 		case *appsv1.StatefulSet:
 			d.rewriteRevisionHashes(o)
-			d.noteLostPartition(o, notes)
+			d.noteMissingOldRevision(o, notes)
 		default:
 			notes.addUnmodeledKind(api.ResourceOf(obj), obj)
 		}
@@ -335,8 +335,8 @@ func (d *Dump) rewriteRevisionHashes(owner api.Object) {
 	}
 }
 
-// noteLostPartition adds a caveat if the files lack the old template that a StatefulSet needs for the pods below its partition.
-func (d *Dump) noteLostPartition(set *appsv1.StatefulSet, notes *caveatSet) {
+// noteMissingOldRevision adds a caveat if the files lack the old template that a StatefulSet needs for the pods below its partition.
+func (d *Dump) noteMissingOldRevision(set *appsv1.StatefulSet, notes *caveatSet) {
 	rolling, current := set.Spec.UpdateStrategy.RollingUpdate, set.Status.CurrentRevision
 	isPartitioned := rolling != nil && ptr.Deref(rolling.Partition, 0) > 0 && current != set.Status.UpdateRevision
 	if isPartitioned && d.objectStore.find(api.ControllerRevisions, set.Namespace, current) == nil {

@@ -72,7 +72,7 @@ func estimateDumpTime(found []rawObject) time.Time {
 	return at
 }
 
-// chooseTimeShift sets powerOnTime, timeShift and timeSinceDump.
+// chooseTimeShift decides how far the dump's timestamps are moved. A dump from before Options.PowerOnTime keeps its dates.
 func (d *Dump) chooseTimeShift(found []rawObject, o *Options) {
 	d.powerOnTime = o.PowerOnTime
 	if d.powerOnTime.IsZero() {
@@ -142,7 +142,10 @@ func (d *Dump) skipPastSchedules(cronJob *batchv1.CronJob, notes *caveatSet) {
 		return
 	}
 	const typicalRunLength = 30 * time.Minute
-	if next := schedule.Next(d.powerOnTime); next.Sub(d.powerOnTime) < typicalRunLength && schedule.Next(next).Sub(next) > time.Hour {
+	next := schedule.Next(d.powerOnTime)
+	isDueSoon := !next.IsZero() && next.Sub(d.powerOnTime) < typicalRunLength
+	dependsOnTimeOfDay := schedule.Next(next).Sub(next) > time.Hour
+	if isDueSoon && dependsOnTimeOfDay {
 		notes.assume("it is about "+d.powerOnTime.UTC().Format("15:04")+" UTC, so some CronJobs (%s) are due soon, and their pods need room",
 			api.KeyOf(cronJob).String())
 	}

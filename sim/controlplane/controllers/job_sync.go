@@ -264,7 +264,7 @@ func (s *jobSync) createOrDeletePods(p *sim.Proc) error {
 	}
 	if wait > 0 {
 		s.queue.AddAfter(s.key, max(wait, jobBatchPeriod))
-		// Upstream v1.35 reports no active pods here, which API servers refuse if some are ready. ksim has the fix of v1.36.3.
+		// status.active keeps its value during the backoff, as in v1.36.3. Older releases set it to 0, a bug that ksim leaves out.
 		return nil
 	}
 	return s.createPods(p, missing, indexes)

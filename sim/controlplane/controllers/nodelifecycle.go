@@ -70,7 +70,7 @@ type nodeHealth struct {
 	renewTime               time.Time
 	deletionEvent           sim.EventID // trace event of the Node's deletion
 	leaseRenewTimeRegressed bool        // the Lease's renewTime is older than the last accepted one
-	reportedRegressedLease  bool        // a trace event has said that such a Lease keeps the node Ready
+	reportedRegressedLease  bool        // NodeCheckSkipped has been emitted since the last accepted renewal
 	lastHeartbeatEventID    sim.EventID // trace event of the last heartbeat's write
 	statusHeartbeatEventID  sim.EventID // trace event of the last heartbeat that this controller saw arrive as a status update
 	notReadyEvent           sim.EventID // the NodeNotReady trace event, if this controller has emitted one
