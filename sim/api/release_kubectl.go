@@ -133,6 +133,7 @@ type DrainBehavior struct {
 	ExactWaitTimeout              bool // the wait for pods ends at --timeout with "context deadline exceeded", not after the next poll
 	RetriesInTerminatingNamespace bool // an eviction that is forbidden because the namespace is terminating is retried
 	RereadsPod                    bool // the pod is read again before an eviction is retried
+	DryRunDeletionReturns         bool // with --disable-eviction, a server-side dry run does not wait for the pods to go
 
 	// The wording of messages.
 
@@ -165,7 +166,10 @@ func drainBehaviorOf(minor int) DrainBehavior {
 		TimeoutPerEviction:            minor >= 17,
 		ExactWaitTimeout:              minor >= 32,
 		RetriesInTerminatingNamespace: minor >= 20,
-		RereadsPod:                    minor >= 20,
+
+		// Source: pkg/drain/drain.go in kubectl v0.34 to v0.37. Earlier releases have code to read the pod again, but never run it.
+		RereadsPod:            minor >= 35,
+		DryRunDeletionReturns: minor >= 37,
 
 		LegacyFilterMessages: minor <= 13,
 		KeepsLastWarningOnly: minor >= 14,

@@ -74,6 +74,8 @@ type WorkloadBehavior struct {
 	HPAScalesExtensions        bool                 // an HPA can name its target in the API group extensions
 	HPARefusesOverlap          bool                 // pods that more than one HPA selects are not scaled
 	HPARetriesConflicts        bool                 // an update of the target's scale is retried after a conflict
+	HPANeedsNamedContainer     bool                 // a utilization metric fails if a pod lacks the container that it names
+	HPASyncsAtOnce             bool                 // a new or changed HPA does not wait for the sync period, and its status has an observedGeneration
 	HPAErrorNamesResource      bool                 // an HPA's error about a resource metric begins with the resource
 	HPAMissingRequest          MissingRequestFormat // how an HPA reports a container without a resource request
 	RetroactiveDefaultClass    bool                 // an existing claim without a StorageClass gets the default one
@@ -180,6 +182,9 @@ func workloadBehaviorOf(minor int) WorkloadBehavior {
 		HPARefusesOverlap:       minor >= 26,
 		// Source: pkg/controller/podautoscaler/horizontal.go in v1.33 and v1.34.
 		HPARetriesConflicts: minor >= 34,
+		// Source: pkg/controller/podautoscaler in v1.34 to v1.37.
+		HPANeedsNamedContainer: minor >= 35,
+		HPASyncsAtOnce:         minor >= autoscalerGenerationMinor,
 		// Added along with container resource metrics.
 		HPAErrorNamesResource: minor >= 20,
 		// Inferred from the dates of public bug reports and from kubernetes/kubernetes#112544.

@@ -70,13 +70,10 @@ func newHPAController(m *manager, podsByLabel *controlplane.LabelIndex[*corev1.P
 		queue:  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
 		events: m.recorder("horizontal-pod-autoscaler"), scaleHistories: map[api.Key]*scaleHistory{}, specWrites: map[api.Key]sim.EventID{}}
 	c.autoscalers.HandleAny(controlplane.InformerHandler[api.Object]{
-		OnAdd: func(h api.Object) {
-			c.specWrites[api.KeyOf(h)] = api.TraceEventOfWrite(c.kernel, h)
-			c.enqueueAfterPeriod(api.KeyOf(h))
-		},
-		OnUpdate: func(old, h api.Object) { // every HPA is already queued for its next period
+		OnAdd: c.onNewSpec,
+		OnUpdate: func(old, h api.Object) {
 			if !equality.Semantic.DeepEqual(old.(*hpa).Spec, h.(*hpa).Spec) {
-				c.specWrites[api.KeyOf(h)] = api.TraceEventOfWrite(c.kernel, h)
+				c.onNewSpec(h)
 			}
 		},
 		OnDelete: func(h api.Object, _ bool) {
@@ -87,7 +84,18 @@ func newHPAController(m *manager, podsByLabel *controlplane.LabelIndex[*corev1.P
 	return c
 }
 
-// enqueueAfterPeriod queues an HPA after one sync period. A new HPA also waits that long (enqueueHPA).
+// onNewSpec queues an HPA that is new or whose spec has changed (enqueueHPA).
+func (c *hpaController) onNewSpec(h api.Object) {
+	key := api.KeyOf(h)
+	c.specWrites[key] = api.TraceEventOfWrite(c.kernel, h)
+	if c.release.HPASyncsAtOnce {
+		c.queue.Add(key)
+	} else {
+		c.enqueueAfterPeriod(key)
+	}
+}
+
+// enqueueAfterPeriod queues an HPA after one sync period, unless it is due earlier.
 func (c *hpaController) enqueueAfterPeriod(key api.Key) {
 	c.queue.AddAfter(key, max(c.options.HPA.SyncPeriod, time.Second))
 }
@@ -133,6 +141,9 @@ func (s *hpaSync) reconcile() {
 	}
 	s.setCondition(autoscalingv2.AbleToScale, true, "SucceededGetScale",
 		"the HPA controller was able to get the target's current scale")
+	if s.release.HPASyncsAtOnce {
+		s.hpa.Status.ObservedGeneration = ptr.To(s.hpa.Generation)
+	}
 	status, current := &s.hpa.Status, scale.Spec.Replicas
 	if status.DesiredReplicas != 0 && status.DesiredReplicas != current { // Somebody else has scaled the target.
 		s.kernel.SetCause(api.TraceEventOfWrite(s.kernel, scale))
@@ -159,7 +170,7 @@ func (s *hpaSync) reconcile() {
 		s.events.Record(controlplane.Event{Resource: api.HorizontalPodAutoscalers, Object: s.hpa,
 			Reason: "SuccessfulRescale", Message: fmt.Sprintf("New size: %d; reason: %s", desired, why),
 			TraceEvent: sim.Event{Level: sim.LevelSignificant,
-				Message: fmt.Sprintf("scales %s from %d to %s: %s", scale.Name, current,
+				Message: fmt.Sprintf("the autoscaler scales %s from %d to %s: %s", scale.Name, current,
 					formatCountWithNoun(int(desired), "replica"), why)}})
 		history.changes = append(history.changes, timestampedReplicaCount{s.kernel.Now(), desired - current})
 		status.LastScaleTime = ptr.To(s.now())

@@ -241,6 +241,12 @@ func (g *replicaCalculator) sumRequests(pod *corev1.Pod) (sum int64, err error) 
 			return 0, g.missingResourceRequestError(pod, c.Name)
 		}
 		sum += amount.MilliValue()
+		if c.Name == g.container {
+			return sum, nil
+		}
+	}
+	if g.container != "" && g.release.HPANeedsNamedContainer {
+		return 0, fmt.Errorf("container %s not found in Pod %s", g.container, pod.Name)
 	}
 	return sum, nil
 }

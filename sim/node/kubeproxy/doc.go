@@ -6,6 +6,7 @@
 // the kernel keeps the rules after the process exits. It runs as a systemd service or in a pod of kubeadm's DaemonSet.
 // Leaves out: other proxy modes, load balancer addresses, the periodic full resync, failed syncs, metrics, and the request for
 // its own Node: a starting proxy waits for Services instead, so its errors name those, and a missing Node does not delay it.
+// It does not exit when its Node is deleted or gets another address, as that of v1.37 does.
 //
 // The health port opens once an API server has answered, or up to v1.33 after 31 s at the latest.
 //

@@ -257,8 +257,7 @@ func (r *ruleSet) addBackendsFromSlices(rule *Rule, service *corev1.Service, por
 			}
 			address := e.Addresses[0] + ":" + strconv.Itoa(int(number))
 			ready := e.Conditions.Ready == nil || *e.Conditions.Ready || r.kernel.Broken("readiness")
-			serving := e.Conditions.Serving != nil && *e.Conditions.Serving && e.Conditions.Terminating != nil &&
-				*e.Conditions.Terminating && r.release.ProxyTerminatingEndpoints
+			serving := ptr.Deref(e.Conditions.Serving, true) && ptr.Deref(e.Conditions.Terminating, false) && r.release.ProxyTerminatingEndpoints
 			switch {
 			case ready:
 				rule.Endpoints = append(rule.Endpoints, address)

@@ -103,7 +103,10 @@ func (d *drainer) evictPod(pod *corev1.Pod, deadline sim.Time) error {
 			return fmt.Errorf("error when evicting %s: %v", d.podReference(pod), err)
 		}
 		d.proc.Sleep(evictRetryDelay)
-		if fresh, err := d.getPod(pod); err == nil && d.Drain.RereadsPod {
+		if !d.Drain.RereadsPod {
+			continue
+		}
+		if fresh, err := d.getPod(pod); err == nil {
 			pod = fresh
 		}
 	}
@@ -162,6 +165,9 @@ func (d *drainer) deletePods(pods []*corev1.Pod) error {
 		if err != nil && !apierrors.IsNotFound(err) {
 			return err
 		}
+	}
+	if d.dryRunMode == dryRunServer && d.Drain.DryRunDeletionReturns {
+		return nil
 	}
 	return d.waitForPodsGone(pods, d.deadline(), "deleted", "deletion failed")
 }

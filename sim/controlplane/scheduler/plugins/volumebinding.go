@@ -15,7 +15,8 @@ import (
 // pod's volumes.
 //
 // Models kube-scheduler's VolumeBinding plugin (pkg/scheduler/framework/plugins/volumebinding, v1.36). Leaves out:
-// storage capacity; rejecting a pod whose bound volume is gone before the volume controller has marked the claim as lost.
+// storage capacity; the preference of v1.37 for nodes with larger unbound volumes; the limits of the NodeVolumeLimits plugin;
+// rejecting a pod whose bound volume is gone before the volume controller has marked the claim as lost.
 type VolumeBinding struct {
 	listers                            *fwk.Listers
 	nodeConflictStatus, noVolumeStatus *fwk.Status
