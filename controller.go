@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	"ksim/internal/report/story"
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/packages"
@@ -35,7 +37,8 @@ type Controller struct {
 	Machine string
 	// For is an empty object of the kind to reconcile, such as &corev1.Pod{}. It is watched in all namespaces. For a
 	// custom resource, the controller waits until its CustomResourceDefinition is established, and records an event with
-	// the reason "WatchError" every ten seconds until then. [Run] fails if it is still waiting at the end.
+	// the reason "WatchError" every ten seconds until then. [Run] fails if it is still waiting at the end. The same
+	// holds for a built-in kind that the cluster's Kubernetes release lacks.
 	For Object
 	// Owns lists kinds of objects that the controller creates. When one of them changes, its controlling owner is
 	// reconciled, if that is of the kind For.
@@ -47,7 +50,8 @@ type Controller struct {
 	//
 	// Virtual time passes only in the methods of the Client. To keep the simulation deterministic, Reconcile must not
 	// start goroutines, read the real clock, or depend on random numbers or the order of a map. It should keep its state
-	// in API objects: Go variables survive a simulated crash, which real memory would not.
+	// in API objects: Go variables survive a simulated crash, which real memory would not. Return an error
+	// instead of retrying in a loop: an invalid request takes no virtual time, and nothing can interrupt such a loop.
 	//
 	// If the process dies during a request, that call does not return: a panic unwinds Reconcile, which must not recover
 	// it. Any other panic ends the simulation with an error. runtime.Goexit, which t.Fatal calls, ends the simulation and
@@ -90,13 +94,24 @@ func (c Controller) validate(cluster *spec.ClusterSpec) error {
 	if c.Reconcile == nil {
 		return errors.New("it has no Reconcile function")
 	}
-	if _, err := builtinResource(c.For); err != nil {
+	if err := checkWatchedKind(c.For); err != nil {
 		return fmt.Errorf("field For: %w", err)
 	}
 	for _, owned := range c.Owns {
-		if _, err := builtinResource(owned); err != nil {
+		if err := checkWatchedKind(owned); err != nil {
 			return fmt.Errorf("field Owns: %w", err)
 		}
+	}
+	return nil
+}
+
+// checkWatchedKind returns an error unless obj stands for a whole kind.
+func checkWatchedKind(obj Object) error {
+	if _, err := builtinResource(obj); err != nil {
+		return err
+	}
+	if obj.GetNamespace() != "" || obj.GetName() != "" || len(obj.GetLabels()) > 0 {
+		return errors.New("the object must have no namespace, name or labels, because all objects of its kind are watched; filter in Reconcile")
 	}
 	return nil
 }
@@ -123,19 +138,32 @@ func declareOperators(kernel *sim.Kernel, controllers []Controller) {
 // controllerStatus is the state of a Controller that survives restarts of its process.
 type controllerStatus struct {
 	name string
-	// missingKind says why the controller has not found a custom resource; nil once it has found it.
+	// missingKind says why the controller has not found a kind that it watches; nil once it has found it.
 	missingKind error
+	failingKeys map[string]error // the error of each key whose latest Reconcile failed
+}
+
+// describeFailingControllers returns a warning for each controller whose latest Reconcile of some key has failed.
+func describeFailingControllers(statuses []*controllerStatus) []string {
+	var warnings []string
+	for _, status := range statuses {
+		if keys := slices.Sorted(maps.Keys(status.failingKeys)); len(keys) > 0 { // any order: the keys are sorted
+			warnings = append(warnings, fmt.Sprintf("controller %q: the last Reconcile failed for %s, such as %s: %v",
+				status.name, story.FormatCountWithNoun(len(keys), "key"), keys[0], status.failingKeys[keys[0]]))
+		}
+	}
+	return warnings
 }
 
 // errNoMatches is the error for a kind that the API server does not serve.
 var errNoMatches = errors.New("no matches")
 
-// checkControllersStarted returns an error for each controller that is still waiting for a CustomResourceDefinition.
+// checkControllersStarted returns an error for each controller that is still waiting for a kind to be served.
 func checkControllersStarted(statuses []*controllerStatus) error {
 	var errs []error
 	for _, status := range statuses {
 		if status.missingKind != nil {
-			errs = append(errs, fmt.Errorf("controller %q was still waiting for a CustomResourceDefinition when the run ended: %w",
+			errs = append(errs, fmt.Errorf("controller %q was still waiting for a kind to be served when the run ended: %w",
 				status.name, status.missingKind))
 		}
 	}
@@ -144,8 +172,9 @@ func checkControllersStarted(statuses []*controllerStatus) error {
 
 // installController starts a validated controller, and restarts it whenever its machine boots or its process exits.
 func installController(cluster shell.Cluster, c Controller) *controllerStatus {
-	status := &controllerStatus{name: c.Name}
-	if builtin, _ := builtinResource(c.For); builtin == nil { // cannot fail: the controller has been validated
+	status := &controllerStatus{name: c.Name, failingKeys: map[string]error{}}
+	release, _ := api.ParseRelease(cluster.Spec().KubernetesVersion)                      // cannot fail: the cluster was created with this release
+	if builtin, _ := builtinResource(c.For); builtin == nil || !release.Serves(builtin) { // cannot fail: the controller has been validated
 		status.missingKind = errors.New("no API server has answered it")
 	}
 	machineSpec, _ := c.findMachineInCluster(cluster.Spec())
@@ -163,7 +192,7 @@ func installController(cluster shell.Cluster, c Controller) *controllerStatus {
 			return
 		}
 		process := machine.StartProcess(c.Name, func(process *hardware.Process) {
-			running := &controllerProcess{Controller: c, status: status, process: process, api: cluster.Client(process, config)}
+			running := &controllerProcess{Controller: c, status: status, process: process, api: cluster.Client(process, config), release: release}
 			process.Go("main", running.main)
 		})
 		boot := machine.Scope()
@@ -182,6 +211,7 @@ type controllerProcess struct {
 	status          *controllerStatus
 	process         *hardware.Process
 	api             api.Client
+	release         *api.Release    // the release of the API servers at the latest discovery
 	customResources []*api.Resource // the custom resources that were served at the latest discovery
 	queue           *controlplane.WorkQueue[api.Key]
 }
@@ -219,8 +249,11 @@ func (c *controllerProcess) awaitResource(p *sim.Proc, obj Object) *api.Resource
 // resourceOf returns the resource of obj. It asks the API server about custom resources that it does not know yet.
 func (c *controllerProcess) resourceOf(p *sim.Proc, obj Object) (*api.Resource, error) {
 	resource, err := builtinResource(obj)
-	if resource != nil || err != nil {
-		return resource, err
+	if err != nil {
+		return nil, err
+	}
+	if resource != nil {
+		return resource, c.checkServed(p, resource)
 	}
 	kind := obj.GetObjectKind().GroupVersionKind()
 	matches := func(r *api.Resource) bool { return r.GVK == kind }
@@ -236,6 +269,22 @@ func (c *controllerProcess) resourceOf(p *sim.Proc, obj Object) (*api.Resource, 
 		return nil, fmt.Errorf("%w for kind %q in version %q", errNoMatches, kind.Kind, kind.GroupVersion())
 	}
 	return c.customResources[i], nil
+}
+
+// checkServed returns an error if the cluster's Kubernetes release lacks a built-in resource.
+func (c *controllerProcess) checkServed(p *sim.Proc, resource *api.Resource) error {
+	if c.release.Serves(resource) {
+		return nil
+	}
+	response, err := c.api.Do(p, &api.Request{Verb: api.Get, Path: "/version"}) // The cluster may have been upgraded.
+	if err != nil {
+		return err
+	}
+	c.release = response.Release
+	if !c.release.Serves(resource) {
+		return fmt.Errorf("%w for kind %q in Kubernetes %s", errNoMatches, resource.GVK.Kind, c.release.MinorVersion())
+	}
+	return nil
 }
 
 // watch starts an informer that calls changed with the old and the new state of every object that changes.
@@ -272,8 +321,10 @@ func (c *controllerProcess) reconcile(p *sim.Proc, key api.Key) error {
 	requeueAfter, err := c.Reconcile(client, types.NamespacedName{Namespace: key.Namespace, Name: key.Name})
 	if err != nil {
 		c.process.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Reason: "ReconcileError", Message: key.String() + ": " + err.Error()})
+		c.status.failingKeys[key.String()] = err
 		return err
 	}
+	delete(c.status.failingKeys, key.String())
 	if requeueAfter > 0 {
 		c.queue.AddAfter(key, max(requeueAfter, minRequeueAfter))
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	autoscalingv1 "k8s.io/api/autoscaling/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -153,6 +154,31 @@ func TestRunFailsIfAControllersKindIsNeverDefined(t *testing.T) {
 	controller.Owns = []ksim.Object{unstructuredOf("example.com/v1", "Widgit")}
 	_, err := ksim.Run(t.Context(), parse(t), ksim.Options{Controllers: []ksim.Controller{controller}})
 	assert.ErrorContains(t, err, `no matches for kind "Widgit"`)
+}
+
+func TestAControllerCannotUseAKindThatTheReleaseLacks(t *testing.T) {
+	controller := secretController()
+	controller.Owns = []ksim.Object{&networkingv1.ServiceCIDR{}}
+	options := ksim.Options{Controllers: []ksim.Controller{controller}}
+	_, err := ksim.Run(t.Context(), parse(t, "kubernetes=v1.28"), options)
+	assert.ErrorContains(t, err, `no matches for kind "ServiceCIDR" in Kubernetes v1.28`)
+	_, err = ksim.Run(t.Context(), parse(t), options)
+	assert.NoError(t, err)
+}
+
+func TestRunWarnsAboutKeysThatStillFail(t *testing.T) {
+	calls := map[string]int{}
+	controller := ksim.Controller{Name: "test", For: &corev1.Namespace{},
+		Reconcile: func(_ *ksim.Client, key types.NamespacedName) (time.Duration, error) {
+			calls[key.Name]++
+			if key.Name == "kube-public" || calls[key.Name] == 1 {
+				return 0, errors.New("broken")
+			}
+			return 0, nil
+		}}
+	result, err := ksim.Run(t.Context(), parse(t), ksim.Options{Controllers: []ksim.Controller{controller}})
+	require.NoError(t, err)
+	assert.Contains(t, result.Warnings, `controller "test": the last Reconcile failed for 1 key, such as kube-public: broken`)
 }
 
 func unstructuredOf(apiVersion, kind string) *unstructured.Unstructured {
@@ -352,6 +378,7 @@ func TestInvalidControllersAreRefused(t *testing.T) {
 		{"only in the version autoscaling/v2", func(c *ksim.Controller) { c.For = &autoscalingv1.HorizontalPodAutoscaler{} }},
 		{"only in the version autoscaling/v2", func(c *ksim.Controller) { c.For = unstructuredOf("autoscaling/v1", "HorizontalPodAutoscaler") }},
 		{`no kind "Deploymnt"`, func(c *ksim.Controller) { c.For = unstructuredOf("apps/v1", "Deploymnt") }},
+		{"no namespace", func(c *ksim.Controller) { c.For.SetNamespace("shop") }},
 		{"duplicate name", func(*ksim.Controller) {}},
 	} {
 		controller := secretController()

@@ -25,7 +25,7 @@ type Result struct {
 	Backlog      []string      // other warnings about time zero, such as outdated endpoints
 	Unmodeled    []Notice      // inputs that had no effect; if there are any, a real cluster may behave differently
 	// Warnings holds the other warnings of the report: the run ended before a failure had played out, rate limits delayed the recovery
-	// from a large failure, or the cluster exceeds etcd's published limits.
+	// from a large failure, the cluster exceeds etcd's published limits, or a [Controller] was still returning errors.
 	Warnings []string
 }
 
@@ -86,7 +86,7 @@ type Event struct {
 //
 // A failed expectation is not an error: see [Result.Passed]. A cluster that never becomes ready, or that refuses the
 // scenario's manifests, counts as a failed expectation too. Run returns ctx.Err() if ctx ends first. Other errors mean
-// invalid arguments, a [Controller] that panics, or a bug in ksim. If a Controller has not found its custom resource by the
+// invalid arguments, a [Controller] that panics, or a bug in ksim. If a Controller has not found a kind that it watches by the
 // end, Run returns both the result, whose steps may show why, and an error.
 func Run(ctx context.Context, s *Scenario, o Options) (result *Result, err error) {
 	defer catchPanic(&err)
@@ -115,7 +115,9 @@ func Run(ctx context.Context, s *Scenario, o Options) (result *Result, err error
 	if err != nil {
 		return nil, withScenarioTime(err, run)
 	}
-	return newResult(record), checkControllersStarted(controllers)
+	result = newResult(record)
+	result.Warnings = append(result.Warnings, describeFailingControllers(controllers)...)
+	return result, checkControllersStarted(controllers)
 }
 
 func newResult(record *story.RunRecord) *Result {

@@ -300,7 +300,7 @@ func (e *clusterEditor) unknownSettingError(name string, params []string) error 
 		word = strings.TrimSuffix(word, ".yaml")
 	}
 	if name == "seed" {
-		return errors.New("--set seed: use the --seed flag instead")
+		return errors.New("--set seed: use the --seed flag instead (in Go, Options.Seed)")
 	}
 	if e.manifestsContainKey(name) {
 		advice := "edit the file"
