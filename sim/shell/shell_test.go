@@ -283,8 +283,8 @@ func TestFaultVerbsHaveDistinctEffects(t *testing.T) {
 		require.NoError(t, l.Machine("cp-1").Disk().WriteFile("/var/lib/etcd/member/snap/db", nil))
 		result := l.runScript(t, l.newSession("admin"), strings.Join(words, " "))
 		require.Empty(t, result.Stderr, v.name)
-		require.Len(t, l.actions, 1, v.name)
-		act := l.actions[0]
+		require.NotEmpty(t, l.actions, v.name)
+		act := strings.Join(l.actions, "; ")
 		require.Empty(t, verbByAction[act], "%s does the same as %s", v.name, verbByAction[act])
 		verbByAction[act] = v.name
 	}

@@ -43,7 +43,7 @@ func TestEveryFieldIsClassified(t *testing.T) {
 			default:
 				key := rt.Name() + "." + name
 				verdict, there := rows[key]
-				assert.True(t, there, "%s has no row", key)
+				assert.True(t, there, "%s has no row in table.txt", key)
 				used[key] = true
 				if verdict == "acts" {
 					walk(f.Type)
