@@ -253,7 +253,11 @@ func (f *faultInjector) Pause(component, machine string, d time.Duration) error 
 		return p.Alive() && p.Stopped() && since <= began
 	}
 	f.schedulePauseEnd(p.Scope(), isStopped, d, "ProcessResumed", func() {
-		f.emit("process/"+machine+"/"+component, "ProcessResumed", "%s on %s continues (SIGCONT)", component, machine)
+		message := "%s on %s continues (SIGCONT)"
+		if p.Machine().Frozen() {
+			message = "%s on %s gets SIGCONT, but its machine is still frozen"
+		}
+		f.emit("process/"+machine+"/"+component, "ProcessResumed", message, component, machine)
 		p.Signal(hardware.SIGCONT)
 	})
 	return nil

@@ -1,7 +1,10 @@
 package integration_test
 
 import (
+	"strings"
 	"testing"
+
+	"ksim/internal/report/story"
 
 	"github.com/stretchr/testify/assert"
 )
@@ -44,4 +47,27 @@ func TestAnAutoscalerThatLosesItsMetricsIsReported(t *testing.T) {
 		"2s kubectl autoscale deploy web --min 2 --max 4", "3m kubectl -n kube-system scale deploy metrics-server --replicas 0"))
 	assert.Regexp(t, `3:\d\d the autoscaler lacks usable metrics`, timeline)
 	assert.NotRegexp(t, `0:\d\d the autoscaler lacks`, timeline)
+}
+
+func TestADaemonPodThatIsEvictedIsNotAlsoListedAsDeleted(t *testing.T) {
+	const agent = `{apiVersion: apps/v1, kind: DaemonSet, metadata: {name: agent}, spec: {selector: {matchLabels: {app: agent}},
+  template: {metadata: {labels: {app: agent}}, spec: {containers: [{name: c, image: nginx}]}}}}` + "\n"
+	timeline := timelineOf(simulatedRun(t, "duration: 30s\ncluster: "+threeWorkers, []string{agent},
+		"10s kubectl taint node worker-1 a=b:NoExecute"))
+	assert.Contains(t, timeline, "marked for deletion")
+	assert.NotContains(t, timeline, "by its controller")
+}
+
+func TestAProcessDoesNotContinueOnAFrozenMachine(t *testing.T) {
+	timeline := timelineOf(simulatedRun(t, "duration: 30s\ncluster: "+threeWorkers, nil,
+		"1s fault pause kubelet@worker-2 --for 10s; fault pause worker-2 --for 20s"))
+	assert.Contains(t, timeline, "its machine is still frozen")
+}
+
+func TestAReportSaysWhenALongStepEnds(t *testing.T) {
+	var report strings.Builder
+	run := simulatedRun(t, "cluster: "+threeWorkers, nil, "1s echo short", "10s sleep 60; echo long")
+	story.WriteText(&report, run, story.Style{Width: 80})
+	assert.Contains(t, report.String(), "(this step ends at 1:10)")
+	assert.Equal(t, 1, strings.Count(report.String(), "this step ends"))
 }

@@ -365,11 +365,21 @@ func (t *TimelineWriter) writeAction(s *TimelineEntry) {
 			lines = append(lines, t.Colorize(ToneDetail, line))
 		}
 	}
+	if hasLateOutput(s.Step) {
+		lines = append(lines, t.Colorize(ToneDetail, "(this step ends at "+FormatClock(s.Step.Ended)+")"))
+	}
 	for _, line := range s.Lines {
 		lines = append(lines, layout.Wrap(t.Colorize(line.Tone, line.Text), room)...)
 	}
 	fmt.Fprintln(t.out, strings.Join(layout.WithPrefix(t.Colorize(ToneAction, prefix), lines), "\n"))
 	t.lastStepFitOneLine = len(lines) == 1
+}
+
+// hasLateOutput reports whether a step has printed something and ended long after it began, as a blocked drain does. All of its output is
+// listed at its start, ahead of the events that it waited for.
+func hasLateOutput(step *runner.StepResult) bool {
+	const long = 30 * time.Second // A heuristic.
+	return step.Stdout+step.Stderr != "" && step.Ended-step.T >= long
 }
 
 // formatNotice returns a notice as one printable line.

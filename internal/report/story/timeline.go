@@ -384,7 +384,20 @@ func (m *runIndex) isOmittedFromTimeline(e *sim.Event) bool {
 		e.Reason == "MemberStopping" || // a MemberStopped event follows
 		m.isRepeatedFailure(e) || m.isRepeatedRemoval(e) || m.isTransientExit(e) || m.isUpgradeRestart(e) ||
 		m.isBriefMountFailure(e) || m.isRetriedProvisioning(e) || m.precedesMemberExit(e) || m.isRepeatedPressureReport(e) ||
+		m.isDeletionOfEvictedPod(e) ||
 		eventCategoryOf(e) == &podLifecycleCategory && m.isStartupEvent(e)
+}
+
+// isDeletionOfEvictedPod reports whether a DaemonSet deletes a pod that is evicted at the same time. Both controllers react to a NoExecute
+// taint that the pod does not tolerate, and the timeline must not count the pod twice.
+func (m *runIndex) isDeletionOfEvictedPod(e *sim.Event) bool {
+	if e.Reason != "SuccessfulDelete" || objectKind(e.Object) != "daemonset" {
+		return false
+	}
+	const near = 5 * time.Second // A heuristic: either controller may be throttled.
+	return slices.ContainsFunc(m.eventsFor("TaintManagerEviction", e.Related), func(eviction *sim.Event) bool {
+		return eviction.How != evictionCanceled && eviction.T.Sub(e.T).Abs() < near
+	})
 }
 
 // isCrashLooping reports whether a pod's containers exit more than twice in the run, not counting those that a fault kills. p may be nil.
