@@ -17,11 +17,11 @@ const memoryEnvVar = "KSIM_MEMORY"
 const minMemory = 64 << 20
 
 // UsableMemory returns how many bytes this process may use, or 0 if that is unknown or the user has turned limits off. That is
-// nine tenths of the physical memory or of the cgroup's limit, or else the value of KSIM_MEMORY. In a child, it is at most the
-// child's limit. A child with a CPU limit gets exactly its own limit: with less memory it would collect more garbage, and a
+// nine tenths of the physical memory or of what a cgroup or ulimit allows, or else the value of KSIM_MEMORY. In a child, it is at
+// most the child's limit. A child with a CPU limit gets exactly its own limit: with less memory it would collect more garbage, and a
 // hand-in's grade could depend on the machine. An error means that KSIM_MEMORY is invalid.
 func UsableMemory() (int64, error) {
-	usable := machineMemory(memlimit.FromSystem, memlimit.FromCgroup) / 10 * 9
+	usable := lowerLimit(machineMemory(memlimit.FromSystem, memlimit.FromCgroup), inherited.Memory) / 10 * 9
 	limits, limited := childLimits()
 	if limited && limits.CPUTime > 0 {
 		return limits.Memory, nil
@@ -37,10 +37,18 @@ func UsableMemory() (int64, error) {
 		}
 		usable = int64(bytes)
 	}
-	if limited && (usable == 0 || limits.Memory < usable) {
-		usable = limits.Memory
+	if limited {
+		usable = lowerLimit(usable, limits.Memory)
 	}
 	return usable, nil
+}
+
+// lowerLimit returns the lower of two limits, where 0 means unlimited.
+func lowerLimit[T ~int64](a, b T) T {
+	if a == 0 || b == 0 {
+		return max(a, b)
+	}
+	return min(a, b)
 }
 
 // machineMemory returns the lowest size in bytes that the sources report, or 0 if none does. A source fails if it does not

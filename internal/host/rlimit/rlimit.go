@@ -119,11 +119,12 @@ func (c *Child) Wait() error {
 	killed := status == 128+int(syscall.SIGKILL)
 	// The reported usage is slightly less than the CPU time that the kernel checks against the limit.
 	used := c.ProcessState.UserTime() + c.ProcessState.SystemTime()
+	cpuLimit := lowerLimit(c.limits.CPUTime, inherited.CPUTime)
 	switch {
 	case status == exitCodeMemoryLimit, outOfMemoryPattern.MatchString(output):
-		return &LimitError{fmt.Sprintf("more than %d MiB of memory", c.limits.Memory>>20)}
-	case status == exitCodeTimeLimit, killed && c.limits.CPUTime > 0 && used > c.limits.CPUTime-time.Second:
-		return &LimitError{"more than " + c.limits.CPUTime.String() + " of CPU time"}
+		return &LimitError{fmt.Sprintf("more than %d MiB of memory", lowerLimit(c.limits.Memory, inherited.Memory)>>20)}
+	case status == exitCodeTimeLimit, killed && cpuLimit > 0 && used > cpuLimit-time.Second:
+		return &LimitError{"more than " + cpuLimit.String() + " of CPU time"}
 	case strings.Contains(output, "stack overflow"):
 		return &LimitError{"a deeper stack than there is"}
 	case output != "":

@@ -1,12 +1,53 @@
 package rlimit
 
 import (
+	"fmt"
+	"math"
+	"os"
 	"os/exec"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
+
+// inherited holds the limits with which this process was started, as by ulimit or a batch system. A field is 0 if there is no limit.
+// It is read before applyLimits can replace them.
+var inherited = readInheritedLimits()
+
+// readInheritedLimits returns the limit on CPU time, and how much more memory the limits on address space and on data allow.
+func readInheritedLimits() Limits {
+	var limits Limits
+	var limit unix.Rlimit
+	// Go ignores SIGXCPU, which the soft limit sends.
+	if unix.Getrlimit(unix.RLIMIT_CPU, &limit) == nil && limit.Max <= math.MaxInt32 {
+		limits.CPUTime = time.Duration(limit.Max) * time.Second
+	}
+	for _, resource := range []int{unix.RLIMIT_AS, unix.RLIMIT_DATA} {
+		if unix.Getrlimit(resource, &limit) == nil && limit.Cur <= math.MaxInt64 {
+			left := max(int64(limit.Cur)-bytesInUse(resource), minMemory)
+			limits.Memory = lowerLimit(limits.Memory, left)
+		}
+	}
+	return limits
+}
+
+// bytesInUse returns how much of RLIMIT_AS or RLIMIT_DATA this process uses, or 0 if that is unknown. Go reserves more than a gigabyte of
+// address space at startup.
+func bytesInUse(resource int) int64 {
+	text, err := os.ReadFile("/proc/self/statm")
+	if err != nil {
+		return 0
+	}
+	var total, data, unused int64 // in pages; see proc_pid_statm(5)
+	if _, err := fmt.Sscan(string(text), &total, &unused, &unused, &unused, &unused, &data); err != nil {
+		return 0
+	}
+	if resource == unix.RLIMIT_DATA {
+		return data * int64(os.Getpagesize())
+	}
+	return total * int64(os.Getpagesize())
+}
 
 // applyLimits asks the kernel to enforce the limits on this process. Memory that Go has reserved but not yet used
 // counts toward the limit.

@@ -9,6 +9,9 @@ import (
 	"time"
 )
 
+// inherited is empty, because the limits of ulimit are read only on Linux.
+var inherited Limits
+
 // applyLimits makes this process monitor itself and exit if it uses too much memory, runs for too long, or loses its
 // parent.
 func applyLimits(limits Limits) {

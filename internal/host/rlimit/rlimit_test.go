@@ -2,6 +2,7 @@ package rlimit
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -22,6 +23,9 @@ func TestMain(m *testing.M) {
 	switch os.Args[1] {
 	case "works":
 		os.Exit(7)
+	case "prints-usable-memory":
+		usable, _ := UsableMemory()
+		fmt.Print(usable)
 	case "grows":
 		for held := [][]byte{}; ; {
 			held = append(held, []byte(strings.Repeat("a", 1<<20)))

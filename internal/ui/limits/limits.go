@@ -87,7 +87,7 @@ func hasPrompt(c *cobra.Command) bool {
 	return slices.Contains([]string{"shell", "drill", "learn"}, c.Name())
 }
 
-// commandInputFiles returns the files that a command line names, and standard input if it is a script.
+// commandInputFiles returns the files that a command line names, and standard input if it is named as "-" or is a script.
 func commandInputFiles(s *cli.Streams, c *cobra.Command, args []string) (inputs []string) {
 	if hasPrompt(c) && !c.Flags().Changed("session") {
 		if s.InIsTerminal {
@@ -104,6 +104,8 @@ func commandInputFiles(s *cli.Streams, c *cobra.Command, args []string) (inputs 
 		file := cli.ScenarioNameInArg(word)
 		if _, err := os.Stat(file); err == nil && cli.IsFile(file) {
 			inputs = append(inputs, file)
+		} else if file == "-" {
+			inputs = append(inputs, cli.StdinDisplayName)
 		}
 	}
 	return inputs

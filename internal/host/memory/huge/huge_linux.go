@@ -23,7 +23,7 @@ func init() {
 	percent, _ := syscall.Getenv("GOGC")
 	limit, _ := syscall.Getenv("GOMEMLIMIT")
 	// do not interfere if the user has configured the garbage collector
-	if percent != "" || limit != "" || !hugePagesNeedMadvise() {
+	if percent != "" || limit != "" || !hugePagesNeedMadvise() || hasLowMemoryLimit() {
 		return
 	}
 	// Disable the garbage collector, which an allocation this large would otherwise trigger.
@@ -53,6 +53,18 @@ func markNewBlock(bytes int) uintptr {
 	// huge pages are only an optimization, so errors are ignored
 	_ = syscall.Madvise(unsafe.Slice(start, bytes), madvHugePage)
 	return uintptr(unsafe.Pointer(start))
+}
+
+// hasLowMemoryLimit reports whether ulimit may leave no room for a large block, which counts toward its limits even if it is not touched.
+func hasLowMemoryLimit() bool {
+	const low = 4 << 30 // A heuristic: Go itself reserves more than a gigabyte of address space.
+	for _, resource := range []int{syscall.RLIMIT_AS, syscall.RLIMIT_DATA} {
+		var limit syscall.Rlimit
+		if syscall.Getrlimit(resource, &limit) == nil && limit.Cur < low {
+			return true
+		}
+	}
+	return false
 }
 
 // hugePagesNeedMadvise reports whether Linux gives huge pages only to programs that request them with madvise.
