@@ -34,6 +34,8 @@ type MaintenancePlan struct {
 	BelowBudget []string `json:"belowBudget,omitempty"`
 	// the pods that fail in the dump and are evicted by the plan; their replacements do not fail
 	ReplacedFailingPods []string `json:"replacedFailingPods,omitempty"`
+	// the workloads that end with fewer pods because their operator does not run in the copy
+	WithoutOperator []string `json:"withoutOperator,omitempty"`
 	// what was still missing when the plan gave up waiting after its last stage; empty if the cluster recovered or that stage failed
 	Unrecovered  string  `json:"unrecovered,omitempty"`
 	DrainTimeout float64 `json:"drainTimeout"` // seconds after which a drain counts as failed
@@ -79,6 +81,7 @@ type MaintenanceStage struct {
 
 // RedundancyGap is an interval during which a workload had no spare pod: losing one more would have left it with none, or
 // with fewer than its quorum or PodDisruptionBudget requires. For etcd, losing one more member would have broken quorum.
+// An interval that spans several stages is divided among them.
 type RedundancyGap struct {
 	Workload string  `json:"workload"`
 	From     float64 `json:"from"` // start of the interval, in seconds since the plan started
@@ -229,6 +232,7 @@ func (m *maintenancePlanner) simulate(strategy unblockStrategy) (*MaintenancePla
 	w.closeGaps()
 	w.expectDaemonPodsBack()
 	p.NeverRedundantWorkloads, p.Workloads = w.neverRedundantWorkloads, w.DegradedWorkloads()
+	p.WithoutOperator = w.workloadsAwaitingOperator()
 	p.API = roundedSeconds(w.controlPlane.withoutAPI)
 	p.Quorum = roundedSeconds(w.controlPlane.withoutQuorum)
 	p.APIStillDown = w.controlPlane.apiLost
@@ -238,6 +242,18 @@ func (m *maintenancePlanner) simulate(strategy unblockStrategy) (*MaintenancePla
 	whyStopped := recovery.describeUnmet(r.Cluster.World())
 	p.recordResults(r.Finish().Steps, w.gaps, whyStopped)
 	return p, nil
+}
+
+// workloadsAwaitingOperator returns the workloads that lack pods which only the operator of a custom resource would create.
+func (t *Tracker) workloadsAwaitingOperator() []string {
+	var names []string
+	for _, w := range t.workloads {
+		ownsPodsDirectly := slices.ContainsFunc(w.Parts, func(part string) bool { return hasKind(part, "pod") })
+		if ownsPodsDirectly && !hasKind(w.Name, "pod") && w.ready < w.expected {
+			names = append(names, w.Name)
+		}
+	}
+	return names
 }
 
 // failingPods returns the namespace/name of each pod that has a controller and fails in the dump, other than because of its node.

@@ -18,6 +18,7 @@ import (
 // The reasons why a workload need not stay available.
 const (
 	idleRunsToCompletion = "it runs to completion"
+	idleBeingDeleted     = "it is being deleted"
 	idleScaledToZero     = "it is scaled to zero"
 	idleMatchesNoNode    = "it is meant for no node of this cluster"
 )
@@ -107,7 +108,10 @@ func (v *inventory) latestVersionOf(pod *corev1.Pod) *corev1.Pod {
 // whyNoReplicas explains why a workload's desired number of pods is zero. idle is false if that may be a mistake: a DaemonSet that
 // matches no node is known to be harmless only if it matches none in the real cluster either.
 func (v *inventory) whyNoReplicas(c *candidate) (why string, idle bool) {
+	pod, isPod := c.parts[0].object.(*corev1.Pod)
 	switch first := c.parts[0].name; {
+	case isPod && v.latestVersionOf(pod).DeletionTimestamp != nil:
+		return idleBeingDeleted, true
 	case hasKind(first, "pod"):
 		return idleRunsToCompletion, true
 	case !hasKind(first, "daemonset"):

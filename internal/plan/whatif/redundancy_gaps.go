@@ -1,6 +1,7 @@
 package whatif
 
 import (
+	"math"
 	"strings"
 	"time"
 
@@ -98,8 +99,7 @@ func (w *redundancyGapTracker) closeGaps() {
 }
 
 // recordResults fills in each stage's start time, duration and failure from the step results, and lists the other commands
-// that failed. Each RedundancyGap is assigned to the stage in which it started. whyStopped is the reason for the stages that
-// never began.
+// that failed. whyStopped is the reason for the stages that never began.
 func (p *MaintenancePlan) recordResults(steps []runner.StepResult, exposed []RedundancyGap, whyStopped string) {
 	begun := map[string]*MaintenanceStage{}
 	for i := range p.Stages {
@@ -128,12 +128,23 @@ func (p *MaintenancePlan) recordResults(steps []runner.StepResult, exposed []Red
 			p.Unrecovered = whyStopped
 		}
 		p.Took = roundedSeconds(ends - scenario.DumpScenarioFaultTime)
-		for _, e := range exposed {
-			if e.From >= s.Begins && (i+1 == len(steps) || e.From < roundedSeconds(ends-scenario.DumpScenarioFaultTime)) {
-				s.RedundancyGaps = append(s.RedundancyGaps, e)
-			}
+		end := p.Took
+		if i+1 == len(steps) { // The run has gone on, waiting in vain for the cluster to recover.
+			end = math.Inf(1)
+		}
+		s.RedundancyGaps = gapsBetween(exposed, s.Begins, end)
+	}
+}
+
+// gapsBetween returns the parts of the gaps that lie between two times, given in seconds since the plan started.
+func gapsBetween(gaps []RedundancyGap, begin, end float64) []RedundancyGap {
+	parts := []RedundancyGap{}
+	for _, gap := range gaps {
+		if gap.From < end && gap.To > begin {
+			parts = append(parts, RedundancyGap{Workload: gap.Workload, From: max(gap.From, begin), To: min(gap.To, end)})
 		}
 	}
+	return parts
 }
 
 func lastLine(text string) string {

@@ -256,6 +256,14 @@ func describeMaintenance(r *whatif.Report) []string {
 	if r.Plan.Unrecovered != "" {
 		sentences = append(sentences, "After the last node, "+r.Plan.Unrecovered+".")
 	}
+	if len(r.Plan.WithoutOperator) > 0 {
+		var labels []string
+		for _, name := range r.Plan.WithoutOperator {
+			labels = append(labels, r.Label(name))
+		}
+		sentences = append(sentences, "The real upgrade may go better: in the copy, no operator replaces the pods of "+
+			layout.JoinTruncatedList(labels, 3)+".")
+	}
 	if pods := r.Plan.ReplacedFailingPods; len(pods) > 0 {
 		sentences = append(sentences, "This assumes that the replacements of failing pods work: "+layout.JoinTruncatedList(pods, 3)+".")
 	}
