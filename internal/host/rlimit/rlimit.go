@@ -36,6 +36,11 @@ const limitsEnvVar = "KSIM_FENCE"
 // captured instead, because the Go runtime's crash output is not meant for users.
 const stderrFD = 3
 
+// IsReservedPath reports whether a path names the file descriptor that InheritStdio replaces, so that a child cannot read the user's file.
+func IsReservedPath(path string) bool {
+	return path == fmt.Sprint("/dev/fd/", stderrFD) || path == fmt.Sprint("/proc/self/fd/", stderrFD)
+}
+
 // Exit statuses of a child that detects by itself that it has exceeded a limit. The values are arbitrary; ksim does not
 // use them for anything else.
 const (
@@ -122,7 +127,10 @@ func (c *Child) Wait() error {
 	cpuLimit := lowerLimit(c.limits.CPUTime, inherited.CPUTime)
 	switch {
 	case status == exitCodeMemoryLimit, outOfMemoryPattern.MatchString(output):
-		return &LimitError{fmt.Sprintf("more than %d MiB of memory", lowerLimit(c.limits.Memory, inherited.Memory)>>20)}
+		if inherited.Memory > 0 && inherited.Memory < c.limits.Memory {
+			return &LimitError{"more memory than ulimit allows"}
+		}
+		return &LimitError{fmt.Sprintf("more than %d MiB of memory", c.limits.Memory>>20)}
 	case status == exitCodeTimeLimit, killed && cpuLimit > 0 && used > cpuLimit-time.Second:
 		return &LimitError{"more than " + cpuLimit.String() + " of CPU time"}
 	case strings.Contains(output, "stack overflow"):

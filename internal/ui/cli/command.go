@@ -9,6 +9,7 @@ package cli
 
 import (
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -48,11 +49,18 @@ func CheckArgs(c *cobra.Command, args []string) error {
 	switch path := c.CommandPath(); {
 	case len(args) >= least && (len(args) <= most || strings.Contains(wanted, "...")):
 		return nil
+	case wanted == "" && c.Flags().ShorthandLookup("f") != nil && pathExists(args[0]):
+		return fmt.Errorf("%s takes no arguments, but got %q; put -f before each file", path, args)
 	case wanted == "":
 		return fmt.Errorf("%s takes no arguments, but got %q", path, args)
 	default:
 		return fmt.Errorf("%s takes %s, but got %d arguments (see %s --help)", path, wanted, len(args), path)
 	}
+}
+
+func pathExists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }
 
 // CompleteArgs offers shell completions for an argument, based on its name in the command's Use line. After an @ it

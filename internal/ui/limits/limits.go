@@ -56,6 +56,9 @@ func RunInLimitedProcess(s *cli.Streams, c *cobra.Command, args []string) error 
 	if len(inputs) == 0 {
 		return nil
 	}
+	if i := slices.IndexFunc(inputs, rlimit.IsReservedPath); i >= 0 {
+		return fmt.Errorf("%s: ksim uses this file descriptor itself; use a higher one, or - for standard input", inputs[i])
+	}
 	child, err := rlimit.Start(os.Args[1:], limits, rlimit.InheritStdio)
 	if err != nil { // on platforms without child processes, the command runs without limits
 		return nil
