@@ -1,7 +1,6 @@
 package scenario
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -69,7 +68,8 @@ func copyWorkloads(inputs []*manifest.Input) (*Copy, []dump.OmittedWorkload, err
 		return nil, nil, err
 	}
 	c.Files = allNames
-	c.assumed = append(c.assumed, fmt.Sprintf("%s start afresh, with new volumes; its nodes, its Jobs and all of kube-system are left out", name))
+	c.assumed = append(c.assumed, name+" start afresh, with new volumes; its nodes, Jobs and autoscalers and all of kube-system are left out")
+	c.assumed = append(c.assumed, d.WorkloadNotes()...)
 	c.PodEdits = d.PortablePodEdits()
 	c.OmittedAdmission = strings.Join(d.AdmissionControls(), " and ")
 	if c.OmittedAdmission != "" {

@@ -21,6 +21,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/utils/ptr"
 
+	"ksim/internal/scenario/dump"
 	"ksim/sim"
 	"ksim/sim/raft"
 	"ksim/sim/raft/dbfile"
@@ -127,4 +128,20 @@ func TestSnapshotLimitsAreEnforced(t *testing.T) {
 	require.NoError(t, zip.Close())
 	assert.NoError(t, read(packed.Bytes(), MaxFileSize))
 	assert.ErrorContains(t, read(history[:len(history)/2], MaxFileSize), "is cut off")
+}
+
+func TestUnreadableWorkloadsOfASnapshotCountAsASkippedFile(t *testing.T) {
+	skippedWith := func(key, value string) []dump.SkippedFile {
+		file := filepath.Join(t.TempDir(), "snapshot.db")
+		const configMap = `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}}`
+		require.NoError(t, os.WriteFile(file, buildEtcdSnapshot("/registry/configmaps/n/a", configMap, key, value), 0o600))
+		data, err := Read(file, MaxFileSize)
+		require.NoError(t, err)
+		d, err := dump.Read([]dump.File{{Name: file, Data: data}}, dump.Options{})
+		require.NoError(t, err)
+		return d.SkippedFiles
+	}
+	assert.Len(t, skippedWith("/registry/deployments/n/web", "k8s:enc:aescbc:v1:key:..."), 1)
+	assert.Len(t, skippedWith("/registry/poddisruptionbudgets/n/web", "damaged"), 1)
+	assert.Empty(t, skippedWith("/registry/secrets/n/tls", "k8s:enc:aescbc:v1:key:..."))
 }

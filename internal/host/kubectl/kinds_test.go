@@ -19,7 +19,7 @@ var kindsNotFetched = map[string]string{
 	"secrets": "confidential", "configmaps": "may be confidential; see systemConfigMaps",
 	"serviceaccounts": "made up from the pods",
 	"events":          "recreated by the copy", "leases": "recreated by the copy", "volumeattachments": "recreated by the copy",
-	"controllerrevisions": "numerous, and needed only for a partitioned rollout, which gives a notice",
+	"controllerrevisions": "numerous; getOldRevisions fetches the needed ones by name",
 	"apiservices":         "affect only the deletion of namespaces",
 	"networkpolicies":     "may refer to addresses that the copy does not have",
 	"resourceclaims":      "not modelled", "podsecuritypolicies": "not modelled",

@@ -9,6 +9,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -52,6 +53,7 @@ func Dump(context string, messages io.Writer) ([]byte, error) {
 			return nil, err
 		}
 	}
+	r.getOldRevisions()
 	configMaps := slices.Concat([]string{"configmaps"}, systemConfigMaps, []string{"--namespace", "kube-system", "--ignore-not-found"})
 	if err := r.get(configMaps...); err != nil {
 		r.header += dump.UnreadKindComment("the ConfigMap kubeadm-config")
@@ -95,6 +97,37 @@ func (r *reader) getEachKind() error {
 		r.header += dump.UnreadKindComment(kind)
 	}
 	return nil
+}
+
+// getOldRevisions fetches the ControllerRevision with the old pod template of each StatefulSet whose rollout stops at a partition. A
+// cluster has many other revisions, which the copy does not need.
+func (r *reader) getOldRevisions() {
+	for _, output := range r.outputs {
+		var list struct{ Items []rolloutState }
+		if json.Unmarshal(output, &list) != nil {
+			continue // dump.Read reports what is wrong with it
+		}
+		for _, set := range list.Items {
+			old := set.Status.CurrentRevision
+			if set.Spec.UpdateStrategy.RollingUpdate.Partition == 0 || old == "" || old == set.Status.UpdateRevision {
+				continue
+			}
+			if err := r.get("controllerrevisions/"+old, "--namespace", set.Metadata.Namespace); err != nil {
+				r.header += dump.UnreadKindComment("the ControllerRevision " + old)
+			}
+		}
+	}
+}
+
+// rolloutState holds the fields of a StatefulSet that getOldRevisions reads.
+type rolloutState struct {
+	Metadata struct{ Namespace string }
+	Spec     struct {
+		UpdateStrategy struct {
+			RollingUpdate struct{ Partition int }
+		}
+	}
+	Status struct{ CurrentRevision, UpdateRevision string }
 }
 
 // get runs kubectl get and keeps its output. If kubectl fails, the error is kubectl's own.

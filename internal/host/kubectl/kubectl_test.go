@@ -3,6 +3,7 @@
 package kubectl
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -79,4 +80,18 @@ func TestSavedDumpsArePrivate(t *testing.T) {
 	dir, err := os.Stat(filepath.Dir(path))
 	require.NoError(t, err)
 	assert.EqualValues(t, 0o700, dir.Mode().Perm())
+}
+
+func TestOnlyTheOldRevisionOfAPartitionedRolloutIsFetched(t *testing.T) {
+	set := func(partition int, current, update string) string {
+		return fmt.Sprintf(`{"metadata": {"namespace": "shop"}, "spec": {"updateStrategy": {"rollingUpdate": {"partition": %d}}},
+			"status": {"currentRevision": %q, "updateRevision": %q}}`, partition, current, update)
+	}
+	items := strings.Join([]string{set(2, "db-1", "db-2"), set(0, "queue-1", "queue-2"), set(2, "cache-1", "cache-1")}, ",")
+	log := installKubectl(t, `case "$2" in nodes,*) echo '{"items": [`+items+`]}'; exit;; esac`)
+	_, err := Dump("prod", io.Discard)
+	require.NoError(t, err)
+	calls := readSource(t, log)
+	assert.Contains(t, calls, "get controllerrevisions/db-1 --namespace shop ")
+	assert.Equal(t, 1, strings.Count(calls, "controllerrevisions"))
 }

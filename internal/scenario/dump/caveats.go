@@ -54,6 +54,19 @@ func (n *caveatList) add(what, name string) {
 	}
 }
 
+// withoutNamespace returns a copy of the list that does not mention the objects of a namespace.
+func (n *caveatList) withoutNamespace(namespace string) *caveatList {
+	rest := &caveatList{}
+	for _, one := range n.all {
+		for _, name := range one.names {
+			if !strings.HasPrefix(name, namespace+"/") {
+				rest.add(one.format, name)
+			}
+		}
+	}
+	return rest
+}
+
 // addUnknownKind records a caveat for an object whose kind is not built into Kubernetes.
 func (n *caveatSet) addUnknownKind(apiVersion, kind string) {
 	n.add("custom resources (%s): no operator runs in the copy, so their reaction to a failure is not simulated",

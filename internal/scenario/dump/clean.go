@@ -1,9 +1,7 @@
 package dump
 
 import (
-	"cmp"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -16,17 +14,16 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation/field"
-	"k8s.io/utils/ptr"
 
 	"ksim/sim/api"
 	"ksim/sim/api/defaults"
 	apivalidation "ksim/sim/api/validation"
-	"ksim/sim/controlplane/controllers"
 )
 
 // stripRuntimeState removes state that is specific to the real machines.
 func (d *Dump) stripRuntimeState(notes *caveatSet) {
 	d.readySince = map[types.UID]time.Time{}
+	d.newestRevisions = d.objectStore.newestRevisionsByOwner()
 	d.podsByOwner = map[types.UID][]*corev1.Pod{}
 	for _, pod := range objectsOfType[*corev1.Pod](d.objectStore) {
 		if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && !isTerminated(pod) {
@@ -293,94 +290,4 @@ func cleanSecret(secret *corev1.Secret) {
 	}
 	secret.StringData = nil
 	delete(secret.Annotations, corev1.LastAppliedConfigAnnotation)
-}
-
-// rewriteRevisionHashes rewrites the revision hash of a DaemonSet's or StatefulSet's up-to-date pods to the hash that ksim
-// computes. Kubernetes releases hash templates differently, and a mismatch would make the controller replace every pod.
-// Outdated pods that were Ready get controllers.ReadyInDumpAnnotation.
-func (d *Dump) rewriteRevisionHashes(owner api.Object) {
-	var hash, was string
-	switch o := owner.(type) {
-	case *appsv1.StatefulSet:
-		data, err := api.ControllerRevisionData(&o.Spec.Template)
-		if err != nil {
-			return
-		}
-		collisions := int32(0)
-		if o.Status.CollisionCount != nil {
-			collisions = *o.Status.CollisionCount
-		}
-		was, hash = cmp.Or(o.Status.UpdateRevision, d.mostCommonRevision(owner)), o.Name+"-"+api.RevisionHash(data, &collisions)
-		if o.Status.CurrentRevision == was || o.Status.CurrentRevision == "" {
-			o.Status.CurrentRevision = hash
-		}
-		o.Status.UpdateRevision = hash
-	case *appsv1.DaemonSet:
-		hash = api.ComputeHash(&o.Spec.Template, o.Status.CollisionCount)
-		was = d.guessCurrentRevision(o)
-	}
-	if hash == "" {
-		return
-	}
-	for _, pod := range d.podsByOwner[owner.GetUID()] {
-		// A pod without a hash is handwritten, and is taken to be up to date.
-		if revision := revisionHashOf(pod); revision == was || revision == "" {
-			metav1.SetMetaDataLabel(&pod.ObjectMeta, appsv1.ControllerRevisionHashLabelKey, hash)
-			continue
-		}
-		ready := podCondition(pod, corev1.PodReady) // cleanPod may already have removed it.
-		if (d.PodWasReady(pod) || ready != nil && ready.Status == corev1.ConditionTrue) && !d.lostNodes[pod.Spec.NodeName] {
-			metav1.SetMetaDataAnnotation(&pod.ObjectMeta, controllers.ReadyInDumpAnnotation, hash)
-		}
-	}
-}
-
-// noteMissingOldRevision adds a caveat if the files lack the old template that a StatefulSet needs for the pods below its partition.
-func (d *Dump) noteMissingOldRevision(set *appsv1.StatefulSet, notes *caveatSet) {
-	rolling, current := set.Spec.UpdateStrategy.RollingUpdate, set.Status.CurrentRevision
-	isPartitioned := rolling != nil && ptr.Deref(rolling.Partition, 0) > 0 && current != set.Status.UpdateRevision
-	if isPartitioned && d.objectStore.find(api.ControllerRevisions, set.Namespace, current) == nil {
-		notes.add("StatefulSets with a partitioned rollout (%s) recreate all pods from their new template, because the files lack the old "+
-			"one. Add controllerrevisions to the dump", api.KeyOf(set).String())
-	}
-}
-
-// guessCurrentRevision returns the revision hash of a DaemonSet's up-to-date pods, which its status does not name. It prefers pods with
-// the images of the template, then newer pods, and then the most common revision.
-func (d *Dump) guessCurrentRevision(owner *appsv1.DaemonSet) string {
-	pods := d.podsByOwner[owner.UID]
-	hasOtherImage := func(pod *corev1.Pod) bool {
-		return slices.ContainsFunc(owner.Spec.Template.Spec.Containers, func(want corev1.Container) bool {
-			// The registry is ignored, because a webhook may have replaced it with a mirror.
-			return !slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return path.Base(c.Image) == path.Base(want.Image) })
-		})
-	}
-	if matching := slices.DeleteFunc(slices.Clone(pods), hasOtherImage); len(matching) > 0 {
-		pods = matching
-	}
-	common := d.mostCommonRevision(owner)
-	var newest string
-	var newestTime time.Time
-	for _, pod := range pods {
-		revision, created := revisionHashOf(pod), pod.CreationTimestamp.Time
-		if revision != "" && (newest == "" || created.After(newestTime) || created.Equal(newestTime) && revision == common) {
-			newest, newestTime = revision, created
-		}
-	}
-	return newest
-}
-
-func revisionHashOf(pod *corev1.Pod) string { return pod.Labels[appsv1.ControllerRevisionHashLabelKey] }
-
-// mostCommonRevision returns the revision hash that most of an owner's pods have.
-func (d *Dump) mostCommonRevision(owner api.Object) string {
-	count, usual := map[string]int{}, ""
-	for _, pod := range d.podsByOwner[owner.GetUID()] {
-		revision := revisionHashOf(pod)
-		count[revision]++
-		if count[revision] > count[usual] {
-			usual = revision
-		}
-	}
-	return usual
 }

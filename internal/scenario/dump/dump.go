@@ -17,6 +17,7 @@ import (
 	"slices"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -44,7 +45,7 @@ type Dump struct {
 	// sentence each. None of them is simulated.
 	Automation []string
 	// SkippedFiles lists the damaged files of directories and archives. None of their objects is in the simulated cluster.
-	// It also has the entry "poddisruptionbudgets" if kubectl could not list those.
+	// It also has the entry "poddisruptionbudgets" if kubectl could not list those, and one for the unreadable part of a snapshot.
 	SkippedFiles     []SkippedFile
 	unreadKinds      []string // the resources that kubectl could not list, by their plural names
 	showsAutoscalers bool
@@ -67,13 +68,15 @@ type Dump struct {
 	flags           map[string][]spec.Flag // the real cluster's flags that the simulation uses, by program
 	objectStore     *objectStore
 	keysInFiles     map[storeKey]int             // the objects that come from the files; the values are unused
-	takenAt         time.Time                    // the latest timestamp in the objects
+	takenAt         time.Time                    // about when the dump was taken, after timeShift
 	unknownObjects  []*unstructured.Unstructured // all objects of kinds that are not built in
 	owners          map[ownedObject]Owner        // the owner of each object in the files; the zero Owner if it has none
+	unknownFields   caveatSet                    // the fields that were dropped from the objects of WorkloadManifests
 	customResources []customResource
-	podsByOwner     map[types.UID][]*corev1.Pod // non-terminated pods, keyed by their controller's UID
-	readyPods       map[string]bool             // pods that were Ready in the real cluster, keyed by NAMESPACE/NAME
-	readySince      map[types.UID]time.Time     // see spec.RestoredState.PodsReadySince
+	podsByOwner     map[types.UID][]*corev1.Pod              // non-terminated pods, keyed by their controller's UID
+	newestRevisions map[types.UID]*appsv1.ControllerRevision // keyed by their controller's UID
+	readyPods       map[string]bool                          // pods that were Ready in the real cluster, keyed by NAMESPACE/NAME
+	readySince      map[types.UID]time.Time                  // see spec.RestoredState.PodsReadySince
 	restoredState   *spec.RestoredState
 }
 
@@ -115,7 +118,8 @@ func Read(files []File, o Options) (*Dump, error) {
 	for _, f := range files {
 		d.noteUnreadKinds(f, notes)
 		if IsSnapshot(f.Data) {
-			d.fromSnapshot, d.OmittedObjectNotes = true, append(d.OmittedObjectNotes, snapshotCaveats(f.Data)...)
+			d.fromSnapshot = true
+			d.readSnapshotHeader(f.Data)
 		}
 	}
 	if d.release, err = detectRelease(found, o.Release, notes); err != nil {
@@ -125,7 +129,9 @@ func Read(files []File, o Options) (*Dump, error) {
 		return nil, err
 	}
 	d.Pods = len(objectsOfType[*corev1.Pod](d.objectStore))
-	d.takenAt = d.objectStore.latestTimestamp()
+	if latest := d.objectStore.latestTimestamp(); latest.After(d.takenAt) {
+		d.takenAt = latest
+	}
 	d.Automation = d.findAutomation()
 	d.showsAutoscalers = d.guessAutoscalersWereListed()
 	d.recordOwners()
@@ -179,6 +185,9 @@ func (d *Dump) decode(found []rawObject, notes *caveatSet, o *Options) error {
 		default:
 			setNamespace(obj, notes)
 			notes.addUnknownFields(obj, unknownFields[i])
+			if isPortable(obj) {
+				d.unknownFields.addUnknownFields(obj, unknownFields[i])
+			}
 			notes.addUnmodeledFields(obj, d.release)
 			earlier := d.objectStore.find(api.ResourceOf(obj), obj.GetNamespace(), obj.GetName())
 			if earlier == nil || supersedes(obj, earlier, notes) {

@@ -127,24 +127,26 @@ func podCondition(pod *corev1.Pod, kind corev1.PodConditionType) *corev1.PodCond
 	return nil
 }
 
-// latestTimestamp estimates when the dump was taken. A kubelet reports its status at least every five minutes.
+// latestTimestamp returns the latest time at which an object was created or a kubelet reported a status. It ignores the reports of
+// nodes whose clocks are ahead.
 func (s *objectStore) latestTimestamp() time.Time {
 	var latest time.Time
-	note := func(at metav1.Time) {
-		if at.After(latest) {
+	hasFastClock := s.nodesWithFastClocks()
+	note := func(at metav1.Time, reportingNode string) {
+		if at.After(latest) && !hasFastClock[reportingNode] {
 			latest = at.Time
 		}
 	}
 	for _, obj := range s.all {
-		note(obj.GetCreationTimestamp())
+		note(obj.GetCreationTimestamp(), "")
 		switch o := obj.(type) {
 		case *corev1.Node:
 			for _, c := range o.Status.Conditions {
-				note(c.LastHeartbeatTime)
+				note(c.LastHeartbeatTime, o.Name)
 			}
 		case *corev1.Pod:
 			for _, c := range o.Status.Conditions {
-				note(c.LastTransitionTime)
+				note(c.LastTransitionTime, o.Spec.NodeName)
 			}
 		}
 	}

@@ -44,7 +44,9 @@ func (d *Dump) synthesizeMissing(notes *caveatSet) {
 
 // ensureNamespaces creates the missing namespaces of all objects, and gives every namespace the label with its name.
 func (d *Dump) ensureNamespaces(notes *caveatSet) {
-	labelsMatter := slices.ContainsFunc(objectsOfType[*corev1.Pod](d.objectStore), selectsNamespacesByOwnLabels)
+	labelsMatter := slices.ContainsFunc(objectsOfType[*corev1.Pod](d.objectStore), func(pod *corev1.Pod) bool {
+		return len(selectedNamespaceLabels(pod)) > 0
+	})
 	for _, obj := range d.objects() {
 		name := obj.GetNamespace()
 		if name == "" || d.objectStore.find(api.Namespaces, "", name) != nil {
@@ -63,24 +65,22 @@ func (d *Dump) ensureNamespaces(notes *caveatSet) {
 	}
 }
 
-// selectsNamespacesByOwnLabels reports whether a required affinity or anti-affinity of a pod selects namespaces by any label
-// other than kubernetes.io/metadata.name.
-func selectsNamespacesByOwnLabels(pod *corev1.Pod) bool {
+// selectedNamespaceLabels returns the keys of the labels, other than kubernetes.io/metadata.name, by which the required affinities and
+// anti-affinities of a pod select namespaces.
+func selectedNamespaceLabels(pod *corev1.Pod) []string {
 	affinity := ptr.Deref(pod.Spec.Affinity, corev1.Affinity{})
 	terms := slices.Concat(
 		ptr.Deref(affinity.PodAffinity, corev1.PodAffinity{}).RequiredDuringSchedulingIgnoredDuringExecution,
 		ptr.Deref(affinity.PodAntiAffinity, corev1.PodAntiAffinity{}).RequiredDuringSchedulingIgnoredDuringExecution)
+	var keys []string
 	for _, term := range terms {
 		selector := ptr.Deref(term.NamespaceSelector, metav1.LabelSelector{})
-		keys := slices.Sorted(maps.Keys(selector.MatchLabels))
+		keys = append(keys, slices.Sorted(maps.Keys(selector.MatchLabels))...)
 		for _, requirement := range selector.MatchExpressions {
 			keys = append(keys, requirement.Key)
 		}
-		if slices.ContainsFunc(keys, func(key string) bool { return key != corev1.LabelMetadataName }) {
-			return true
-		}
 	}
-	return false
+	return slices.DeleteFunc(keys, func(key string) bool { return key == corev1.LabelMetadataName })
 }
 
 // podsFromTemplates returns one pod for each workload, built from the workload's pod template.

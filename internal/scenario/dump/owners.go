@@ -181,7 +181,7 @@ func nodeNameTerm(name string) corev1.NodeSelectorTerm {
 }
 
 // controllerAddedLabels lists the labels that controllers add to pods and that are not part of the pod template.
-var controllerAddedLabels = []string{appsv1.ControllerRevisionHashLabelKey, appsv1.DeprecatedTemplateGeneration,
+var controllerAddedLabels = []string{appsv1.ControllerRevisionHashLabelKey, templateGenerationLabel,
 	appsv1.StatefulSetPodNameLabel, appsv1.PodIndexLabel}
 
 // commonLabels returns the labels shared by all pods of an owner, excluding topology labels and labels added by

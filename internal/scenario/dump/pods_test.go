@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
@@ -127,4 +128,15 @@ func TestASynthesizedTemplateHasNoEphemeralContainers(t *testing.T) {
 	d := mustRead(t, podYAML("ReplicaSet", "web", "web-x", "nodeName: m, ephemeralContainers: [{name: debugger, image: busybox}]"))
 	set := d.objectStore.find(api.ReplicaSets, "shop", "web").(*appsv1.ReplicaSet)
 	assert.Empty(t, set.Spec.Template.Spec.EphemeralContainers, "the API server would refuse the replacement")
+}
+
+func TestWorkloadManifestsKeepTheNamespaceLabelsThatAffinitiesSelect(t *testing.T) {
+	d := mustRead(t, nodeReportingAt("a", "14:00"),
+		`{apiVersion: v1, kind: Namespace, metadata: {name: shop, labels: {team: a, pod-security.kubernetes.io/enforce: restricted}}}`,
+		`{apiVersion: v1, kind: Pod, metadata: {name: p, namespace: shop}, spec: {nodeName: a, containers: [{name: c, image: nginx}],
+  affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
+    {topologyKey: kubernetes.io/hostname, labelSelector: {}, namespaceSelector: {matchLabels: {team: a}}}]}}}}`)
+	text, err := d.WorkloadManifests()
+	require.NoError(t, err)
+	assert.Contains(t, string(text), `"kind":"Namespace","metadata":{"labels":{"team":"a"},"name":"shop"}`)
 }

@@ -14,11 +14,19 @@ import (
 // A Snapshot's text starts with snapshotHeader, followed by one line per caveat.
 const snapshotHeader, caveatPrefix = "# The objects of an etcd snapshot\n", "# "
 
+// incompletePrefix begins the caveat that lists the essentialResources of which objects are missing.
+const incompletePrefix = "incomplete: "
+
+// essentialResources lists the resources of which no object may be missing if a verdict is to cover all workloads.
+var essentialResources = []*api.Resource{api.Nodes, api.Pods, api.Deployments, api.ReplicaSets, api.ReplicationControllers,
+	api.StatefulSets, api.DaemonSets, api.PodDisruptionBudgets}
+
 // Snapshot collects the objects of an etcd snapshot into a text that can be read as a File. Secret values are erased,
 // because generated websites and sealed drills embed their scenarios' files.
 type Snapshot struct {
-	objects bytes.Buffer
-	caveats caveatSet
+	objects    bytes.Buffer
+	caveats    caveatSet
+	incomplete []string // the plural names of the essentialResources of which objects are missing
 }
 
 // IsSnapshot reports whether data is the text form of a Snapshot.
@@ -42,6 +50,14 @@ func (s *Snapshot) Add(obj api.Object) error {
 // items skipped for that reason.
 func (s *Snapshot) RecordSkipped(sentence, name string) { s.caveats.add(sentence, name) }
 
+// RecordIncomplete records that an object of a resource could not be read. If verdicts depend on that resource, the Dump gets an entry in
+// SkippedFiles. The resource may be nil.
+func (s *Snapshot) RecordIncomplete(resource *api.Resource) {
+	if slices.Contains(essentialResources, resource) && !slices.Contains(s.incomplete, resource.Plural) {
+		s.incomplete = append(s.incomplete, resource.Plural)
+	}
+}
+
 // SkipReasons returns one sentence for each reason that items were skipped.
 func (s *Snapshot) SkipReasons() []string { return s.caveats.list() }
 
@@ -54,17 +70,23 @@ func (s *Snapshot) Text() []byte {
 	for _, note := range s.SkipReasons() {
 		head += caveatPrefix + note + "\n"
 	}
+	if len(s.incomplete) > 0 {
+		head += caveatPrefix + incompletePrefix + strings.Join(s.incomplete, ", ") + "\n"
+	}
 	return slices.Concat([]byte(head), s.objects.Bytes())
 }
 
-// snapshotCaveats extracts the caveats from the header of a Snapshot's text.
-func snapshotCaveats(data []byte) (list []string) {
+// readSnapshotHeader records what the header of a Snapshot's text says about the objects that it lacks.
+func (d *Dump) readSnapshotHeader(data []byte) {
 	for line := range bytes.Lines(data[len(snapshotHeader):]) {
-		note, ok := strings.CutPrefix(string(line), caveatPrefix)
+		note, ok := strings.CutPrefix(strings.TrimSpace(string(line)), caveatPrefix)
 		if !ok {
-			break
+			return
 		}
-		list = append(list, strings.TrimSpace(note))
+		if resources, ok := strings.CutPrefix(note, incompletePrefix); ok {
+			d.SkippedFiles = addSkippedFile(d.SkippedFiles, "part of the snapshot", "it is encrypted or cannot be decoded, and holds "+resources)
+		} else {
+			d.OmittedObjectNotes = append(d.OmittedObjectNotes, note)
+		}
 	}
-	return list
 }

@@ -33,6 +33,14 @@ func (s *objectStore) add(obj api.Object) {
 	s.all = append(s.all, obj)
 }
 
+// rename gives an object of the store a name that is not in use.
+func (s *objectStore) rename(obj api.Object, name string) {
+	i := s.indexByKey[storeKeyOf(obj)]
+	delete(s.indexByKey, storeKeyOf(obj))
+	obj.SetName(name)
+	s.indexByKey[storeKeyOf(obj)] = i
+}
+
 // find returns the named object, or nil if there is none.
 func (s *objectStore) find(resource *api.Resource, namespace, name string) api.Object {
 	if i, ok := s.indexByKey[storeKey{resource, api.Key{Namespace: namespace, Name: name}}]; ok {

@@ -2,13 +2,16 @@ package dump
 
 import (
 	"bytes"
+	"encoding/json"
 	"iter"
+	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/robfig/cron/v3"
 	batchv1 "k8s.io/api/batch/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -51,25 +54,62 @@ func timestampsOf(text []byte, fields ...string) iter.Seq[[]byte] {
 }
 
 // estimateDumpTime returns about when the objects were read from their cluster, or the zero time if they have no timestamps. A kubelet
-// reports its status at least every five minutes. The median of those reports is used, because a node may be lost or have a wrong clock.
+// reports its status at least every five minutes, and renews its Lease, which a snapshot contains, every ten seconds. The medians of those
+// times are used, because a node may be lost or have a wrong clock.
 func estimateDumpTime(found []rawObject) time.Time {
-	latest := "" // Timestamps share one format and time zone, so they compare correctly as strings.
-	var heartbeats []string
+	latestCreation := "" // Timestamps share one format and time zone, so they compare correctly as strings.
+	var heartbeats, renewals []time.Time
 	for i := range found {
-		latest = max(latest, found[i].Metadata.CreationTimestamp)
-		if found[i].Kind != "Node" {
-			continue
-		}
-		if all := slices.Collect(timestampsOf(found[i].raw, "lastHeartbeatTime")); len(all) > 0 {
-			heartbeats = append(heartbeats, strings.Trim(string(slices.MaxFunc(all, bytes.Compare)), `"`))
+		o := &found[i]
+		latestCreation = max(latestCreation, o.Metadata.CreationTimestamp)
+		switch {
+		case o.Kind == "Node":
+			if all := slices.Collect(timestampsOf(o.raw, "lastHeartbeatTime")); len(all) > 0 {
+				at, _ := time.Parse(quotedTimestampLayout, string(slices.MaxFunc(all, bytes.Compare))) // decodeOne reports an invalid time
+				heartbeats = append(heartbeats, at)
+			}
+		case o.Kind == "Lease" && o.Metadata.Namespace == corev1.NamespaceNodeLease:
+			var lease coordinationv1.Lease
+			if json.Unmarshal(o.raw, &lease) == nil && lease.Spec.RenewTime != nil {
+				renewals = append(renewals, lease.Spec.RenewTime.Truncate(time.Second))
+			}
 		}
 	}
-	if len(heartbeats) > 0 {
-		slices.Sort(heartbeats)
-		latest = max(latest, heartbeats[(len(heartbeats)-1)/2])
+	created, _ := time.Parse(time.RFC3339, latestCreation)
+	return slices.MaxFunc([]time.Time{created, medianTime(heartbeats), medianTime(renewals)}, time.Time.Compare)
+}
+
+// medianTime sorts the times and returns their lower median, or the zero time if there are none.
+func medianTime(times []time.Time) time.Time {
+	if len(times) == 0 {
+		return time.Time{}
 	}
-	at, _ := time.Parse(time.RFC3339, latest)
-	return at
+	slices.SortFunc(times, time.Time.Compare)
+	return times[(len(times)-1)/2]
+}
+
+// nodesWithFastClocks returns the names of the nodes whose last heartbeat is much later than those of most nodes that still report.
+func (s *objectStore) nodesWithFastClocks() map[string]bool {
+	const tolerance = 10 * time.Minute // twice the default nodeStatusReportFrequency
+	heartbeats := map[string]time.Time{}
+	for _, node := range objectsOfType[*corev1.Node](s) {
+		for _, c := range node.Status.Conditions {
+			if c.Type == corev1.NodeReady && c.Status != corev1.ConditionUnknown && !c.LastHeartbeatTime.IsZero() {
+				heartbeats[node.Name] = c.LastHeartbeatTime.Time
+			}
+		}
+	}
+	if len(heartbeats) < 3 { // There is no majority to tell which clock is right.
+		return nil
+	}
+	median := medianTime(slices.Collect(maps.Values(heartbeats))) // any order: medianTime sorts them
+	fast := map[string]bool{}
+	for name, at := range heartbeats { // any order: the loop only fills a set
+		if at.Sub(median) > tolerance {
+			fast[name] = true
+		}
+	}
+	return fast
 }
 
 // chooseTimeShift decides how far the dump's timestamps are moved. A dump from before Options.PowerOnTime keeps its dates.
@@ -78,7 +118,8 @@ func (d *Dump) chooseTimeShift(found []rawObject, o *Options) {
 	if d.powerOnTime.IsZero() {
 		d.powerOnTime = sim.New(0).WallClockTime(0)
 	}
-	switch at := estimateDumpTime(found); {
+	at := estimateDumpTime(found)
+	switch {
 	case at.IsZero():
 		d.isUndated = true
 	case at.After(o.PowerOnTime):
@@ -86,6 +127,7 @@ func (d *Dump) chooseTimeShift(found []rawObject, o *Options) {
 	default:
 		d.timeSinceDump = d.powerOnTime.Sub(at)
 	}
+	d.takenAt = at.Add(d.timeShift)
 }
 
 // resumedTimerStart returns the start time that lets a timer, such as a deadline, continue in the copy where it was in the dump. It returns

@@ -61,3 +61,14 @@ func TestTheNewestPodOfADaemonSetHasItsCurrentRevision(t *testing.T) {
 	assert.Equal(t, "old", podOf(d, "w0").Labels[appsv1.ControllerRevisionHashLabelKey], "only the current hash is rewritten")
 	assert.Contains(t, strings.Join(d.NotModelled, "\n"), "in a rollout (shop/agent)")
 }
+
+func TestANodeWithAFastClockDoesNotDateTheDump(t *testing.T) {
+	d := mustRead(t, nodeReportingAt("a", "14:00"), nodeReportingAt("b", "14:00"), nodeReportingAt("c", "14:04"), nodeReportingAt("d", "16:00"))
+	assert.Equal(t, 4*time.Minute, d.takenAt.Sub(d.powerOnTime))
+}
+
+func TestLeasesDateADumpMorePreciselyThanHeartbeats(t *testing.T) {
+	d := mustRead(t, nodeReportingAt("a", "14:00"), `{apiVersion: coordination.k8s.io/v1, kind: Lease,
+  metadata: {name: a, namespace: kube-node-lease}, spec: {renewTime: "2026-06-10T14:04:30.123456Z"}}`)
+	assert.Equal(t, "14:04:30", d.powerOnTime.Add(-d.timeShift).UTC().Format(time.TimeOnly))
+}

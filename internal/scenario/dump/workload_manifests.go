@@ -9,6 +9,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	nodev1 "k8s.io/api/node/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
 	storagev1 "k8s.io/api/storage/v1"
@@ -27,10 +28,14 @@ import (
 func (d *Dump) WorkloadManifests() ([]byte, error) {
 	var documents [][]byte
 	operators := d.customOwners()
+	storage := newPortableStorage(d)
+	objects := d.namespacesForAffinities()
 	for _, obj := range d.objectStore.all {
-		if obj.GetNamespace() == metav1.NamespaceSystem || obj.GetDeletionTimestamp() != nil || !isPortable(obj) {
-			continue
+		if obj.GetNamespace() != metav1.NamespaceSystem && obj.GetDeletionTimestamp() == nil && isPortable(obj) {
+			objects = append(objects, portableCopy(obj, storage))
 		}
+	}
+	for _, obj := range slices.Concat(storage.addedClasses, objects) {
 		document, err := asManifest(obj, operators[objectName{api.ResourceOf(obj).GVK.Kind, obj.GetNamespace(), obj.GetName()}])
 		if err != nil {
 			return nil, err
@@ -40,8 +45,28 @@ func (d *Dump) WorkloadManifests() ([]byte, error) {
 	return bytes.Join(documents, []byte("\n---\n")), nil
 }
 
+// namespacesForAffinities returns the Namespaces that have labels by which the affinities of pods select namespaces. They keep only those
+// labels, because others may turn on admission controls.
+func (d *Dump) namespacesForAffinities() []api.Object {
+	isSelected := map[string]bool{}
+	for _, pod := range slices.Concat(objectsOfType[*corev1.Pod](d.objectStore), d.podsFromTemplates()) {
+		for _, key := range selectedNamespaceLabels(pod) {
+			isSelected[key] = true
+		}
+	}
+	var namespaces []api.Object
+	for _, namespace := range objectsOfType[*corev1.Namespace](d.objectStore) {
+		labels := maps.Clone(namespace.Labels)
+		maps.DeleteFunc(labels, func(key, _ string) bool { return !isSelected[key] })
+		if len(labels) > 0 {
+			namespaces = append(namespaces, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace.Name, Labels: labels}})
+		}
+	}
+	return namespaces
+}
+
 // PortablePodEdits returns what the real cluster adds to the pods of WorkloadManifests, such as sidecars and default requests. It leaves
-// out added node selectors and extended resources, which refer to the nodes of the real cluster.
+// out extended resources and most added node selectors, which refer to the nodes of the real cluster.
 func (d *Dump) PortablePodEdits() map[api.WorkloadKey]*api.PodEdits {
 	isExtended := func(name corev1.ResourceName, _ resource.Quantity) bool { return strings.Contains(string(name), "/") }
 	all := map[api.WorkloadKey]*api.PodEdits{}
@@ -50,7 +75,7 @@ func (d *Dump) PortablePodEdits() map[api.WorkloadKey]*api.PodEdits {
 			continue
 		}
 		edits := *original
-		edits.NodeSelector = nil
+		edits.NodeSelector = portableNodeSelector(edits.NodeSelector)
 		edits.Resources = map[string]corev1.ResourceRequirements{}
 		for container, added := range original.Resources { // any order: the loop only fills a map
 			portable := added.DeepCopy()
@@ -61,6 +86,62 @@ func (d *Dump) PortablePodEdits() map[api.WorkloadKey]*api.PodEdits {
 		all[workload] = &edits
 	}
 	return all
+}
+
+// portableNodeSelector returns the part of a node selector that ties pods to a zone or a node, and so decides which failures they survive.
+func portableNodeSelector(selector map[string]string) map[string]string {
+	selector = maps.Clone(selector)
+	maps.DeleteFunc(selector, func(key, _ string) bool { return !isFailureDomainLabel(key) })
+	return selector
+}
+
+func isFailureDomainLabel(key string) bool { return isZoneLabel(key) || isNodeNameLabel(key) }
+
+// WorkloadNotes says how the workloads of WorkloadManifests differ from the real ones, in one sentence each.
+func (d *Dump) WorkloadNotes() []string {
+	notes := &caveatSet{}
+	for _, pod := range objectsOfType[*corev1.Pod](d.objectStore) {
+		if isTerminated(pod) {
+			continue
+		}
+		if OwningCustomResource(pod) != "" {
+			notes.add("pods of custom resources (%s) are not replaced when they are lost, as no operator runs here", api.KeyOf(pod).String())
+		}
+		workload, hasWorkload := api.WorkloadOf(pod)
+		if !hasWorkload || workload.Kind == "Job" {
+			continue
+		}
+		if d.FailsByItself(pod) {
+			notes.add("workloads whose pods fail in the dump (%s) are healthy here", workload.Key.String())
+		}
+		if d.losesAddedNodeSelector(pod) {
+			notes.add("node selectors that admission has added to pods (%s) are left out, unless they select a zone or a node", workload.Key.String())
+		}
+	}
+	for _, volume := range objectsOfType[*corev1.PersistentVolume](d.objectStore) {
+		if claim := volume.Spec.ClaimRef; claim != nil && volume.Annotations[synthesizedAnnotation] != "" {
+			notes.add("which nodes can use the volumes that are not in the files (%s) is a guess; add the output of kubectl get pvc,pv -A -o yaml",
+				claim.Namespace+"/"+claim.Name)
+		}
+	}
+	d.inferPodEdits(notes)
+	d.noteStorageCaveats(notes)
+	all := caveatList{all: slices.Concat(notes.unmodeled.all, d.unknownFields.unmodeled.all)}
+	return slices.Concat(all.withoutNamespace(metav1.NamespaceSystem).sentences(), d.OmittedObjectNotes)
+}
+
+// losesAddedNodeSelector reports whether a pod of a workload has a node selector that neither its template nor portableNodeSelector keeps.
+func (d *Dump) losesAddedNodeSelector(pod *corev1.Pod) bool {
+	template := d.templateOf(pod)
+	if template == nil {
+		return false
+	}
+	for key := range pod.Spec.NodeSelector { // any order: one is enough
+		if _, isInTemplate := template.Spec.NodeSelector[key]; !isInTemplate && !isFailureDomainLabel(key) {
+			return true
+		}
+	}
+	return false
 }
 
 // AdmissionControls names the kinds of objects in the dump that can refuse a workload's new pods, such as "admission webhooks".
@@ -111,7 +192,7 @@ func isPortable(obj api.Object) bool {
 	}
 	switch o := obj.(type) {
 	case *appsv1.Deployment, *appsv1.StatefulSet, *appsv1.DaemonSet, *appsv1.ReplicaSet, *corev1.ReplicationController,
-		*policyv1.PodDisruptionBudget, *corev1.PersistentVolumeClaim, *storagev1.StorageClass:
+		*policyv1.PodDisruptionBudget, *corev1.PersistentVolumeClaim, *storagev1.StorageClass, *nodev1.RuntimeClass:
 		return true
 	case *corev1.Pod:
 		return !isTerminated(o)
@@ -123,13 +204,53 @@ func isPortable(obj api.Object) bool {
 	return false
 }
 
-// asManifest encodes an object as JSON, without its status and cluster-assigned fields such as the UID, node name or cluster IP.
-func asManifest(obj api.Object, owners []metav1.OwnerReference) ([]byte, error) {
-	if pod, isPod := obj.(*corev1.Pod); isPod {
-		pod = pod.DeepCopy()
-		api.RemoveMergedLabelKeys(&pod.Spec)
-		obj = pod
+// portableCopy returns a copy of an object without what its cluster has assigned to it, such as a node, a volume or an address.
+func portableCopy(obj api.Object, storage *portableStorage) api.Object {
+	obj = obj.DeepCopyObject().(api.Object)
+	switch o := obj.(type) {
+	case *corev1.Pod:
+		api.RemoveMergedLabelKeys(&o.Spec)
+		o.Spec.NodeName = ""
+		o.Spec.Priority = nil
+		o.Spec.PreemptionPolicy = nil
+		o.Spec.Overhead = nil
+		o.Spec.EphemeralContainers = nil
+	case *appsv1.Deployment:
+		o.Spec.Paused = false // It would never create its first pods.
+	case *appsv1.StatefulSet:
+		for i := range o.Spec.VolumeClaimTemplates {
+			ensureStorageRequest(&o.Spec.VolumeClaimTemplates[i].Spec)
+		}
+	case *corev1.Service:
+		removeAssignedAddresses(&o.Spec)
+	case *corev1.PersistentVolumeClaim:
+		storage.adaptClaim(o)
+	case *storagev1.StorageClass:
+		storage.adaptClass(o)
+	case *nodev1.RuntimeClass:
+		if o.Scheduling != nil {
+			o.Scheduling.NodeSelector = portableNodeSelector(o.Scheduling.NodeSelector)
+		}
 	}
+	return obj
+}
+
+// removeAssignedAddresses removes the cluster IPs and node ports of a Service, which may be outside the ranges of another cluster.
+func removeAssignedAddresses(spec *corev1.ServiceSpec) {
+	if spec.ClusterIP != corev1.ClusterIPNone {
+		spec.ClusterIP = ""
+	}
+	spec.ClusterIPs = nil
+	spec.IPFamilies = nil
+	spec.IPFamilyPolicy = nil
+	spec.HealthCheckNodePort = 0
+	for i := range spec.Ports {
+		spec.Ports[i].NodePort = 0
+	}
+}
+
+// asManifest encodes an object as JSON, without its status and the metadata that an API server assigns.
+func asManifest(obj api.Object, owners []metav1.OwnerReference) ([]byte, error) {
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(obj)
 	if err != nil {
 		return nil, err
@@ -144,25 +265,6 @@ func asManifest(obj api.Object, owners []metav1.OwnerReference) ([]byte, error) 
 	manifest.SetOwnerReferences(owners)
 	annotations := maps.Clone(obj.GetAnnotations())
 	delete(annotations, corev1.LastAppliedConfigAnnotation)
-	remove := func(fields ...string) {
-		for _, field := range fields {
-			unstructured.RemoveNestedField(content, "spec", field)
-		}
-	}
-	switch o := obj.(type) {
-	case *corev1.Pod:
-		remove("nodeName", "priority", "preemptionPolicy", "overhead", "ephemeralContainers")
-	case *corev1.PersistentVolumeClaim:
-		remove("volumeName", "selector", "dataSource", "dataSourceRef")
-		annotations = nil // they say that the claim is bound, and where
-	case *corev1.Service:
-		remove("clusterIPs", "ipFamilies", "ipFamilyPolicy")
-		if o.Spec.ClusterIP != corev1.ClusterIPNone {
-			remove("clusterIP")
-		}
-	case *storagev1.StorageClass:
-		delete(content, "allowedTopologies")
-	}
 	manifest.SetAnnotations(annotations)
 	return json.Marshal(content)
 }

@@ -29,6 +29,9 @@ const ReachAnnotation = "ksim.dev/volume-reach"
 // that stay in their zone.
 const StandIn = "disk.csi.ksim.dev"
 
+// FileStandIn is like StandIn, for file storage that nodes mount without attaching it.
+const FileStandIn = "file.csi.ksim.dev"
+
 // reaches holds the default reach of each known provisioner's volumes, from the driver's documentation.
 var reaches = map[string]Reach{ // read-only
 	StandIn:                           OneZone,
@@ -54,6 +57,7 @@ var reaches = map[string]Reach{ // read-only
 	"topolvm.io":            OneNode,
 	"hostpath.csi.k8s.io":   OneNode,
 
+	FileStandIn:                    Anywhere,
 	"efs.csi.aws.com":              Anywhere,
 	"fsx.csi.aws.com":              Anywhere,
 	"s3.csi.aws.com":               Anywhere,
@@ -100,7 +104,7 @@ func ReachOf(class *storagev1.StorageClass, modes []corev1.PersistentVolumeAcces
 var fileStorage = []string{ // read-only
 	"efs.csi.aws.com", "fsx.csi.aws.com", "s3.csi.aws.com", "filestore.csi.storage.gke.io", "gcsfuse.csi.storage.gke.io",
 	"file.csi.azure.com", "blob.csi.azure.com", "smb.csi.k8s.io",
-	"kubernetes.io/azure-file", "kubernetes.io/glusterfs", "k8s.io/minikube-hostpath",
+	"kubernetes.io/azure-file", "kubernetes.io/glusterfs", "k8s.io/minikube-hostpath", FileStandIn,
 }
 
 // SkipsAttach reports whether a driver or provisioner is known to have volumes that a node mounts without attaching them. Such a

@@ -26,6 +26,9 @@ var provisionerImageSubstrings = map[string]string{
 	"driver.longhorn.io":                          "longhorn-manager",
 }
 
+// ProvisionerNeedsPod reports whether the named provisioner creates volumes only while one of its pods is ready.
+func ProvisionerNeedsPod(name string) bool { return provisionerImageSubstrings[name] != "" }
+
 // provisionerOf returns the name of the provisioner that has to delete a volume, or "" if the volume names none.
 func provisionerOf(v *corev1.PersistentVolume) string {
 	name := v.Annotations[api.ProvisionedByAnnotation]

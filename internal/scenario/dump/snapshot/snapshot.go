@@ -103,12 +103,11 @@ const maxValueBytes = 4 << 20
 // addObject decodes an etcd value and adds it to the snapshot text, or records why it was skipped.
 func addObject(text *dump.Snapshot, key string, value []byte) {
 	if bytes.HasPrefix(value, []byte("k8s:enc:")) {
-		kinds, name := "objects", trimEtcdPrefix(key)
-		for _, r := range api.Resources() {
-			if own, ok := strings.CutPrefix(name, trimEtcdPrefix(r.EtcdPrefix)); ok {
-				kinds, name = r.Plural, own
-				break
-			}
+		resource, name := splitEtcdKey(key)
+		text.RecordIncomplete(resource)
+		kinds := "objects"
+		if resource != nil {
+			kinds = resource.Plural
 		}
 		text.RecordSkipped(kinds+" that are encrypted in the snapshot (%s) are left out", printableName(name))
 		return
@@ -117,15 +116,31 @@ func addObject(text *dump.Snapshot, key string, value []byte) {
 	if err == nil {
 		err = text.Add(obj)
 	}
+	if err == nil {
+		return
+	}
+	resource, _ := splitEtcdKey(key)
+	text.RecordIncomplete(resource)
 	var unknown unknownKindError
 	switch {
 	case errors.As(err, &unknown):
 		text.RecordSkipped("kinds or versions that ksim cannot decode (%s) are left out", printableName(string(unknown)))
 	case errors.Is(err, errNoObject):
 		text.RecordSkipped("keys without a Kubernetes object (%s) are left out", printableName(key))
-	case err != nil:
+	default:
 		text.RecordSkipped("objects that are damaged or too large (%s) are left out", printableName(key))
 	}
+}
+
+// splitEtcdKey returns the built-in resource that a key belongs to, or nil if there is none, and the rest of the key.
+func splitEtcdKey(key string) (*api.Resource, string) {
+	key = trimEtcdPrefix(key)
+	for _, resource := range api.Resources() {
+		if name, ok := strings.CutPrefix(key, trimEtcdPrefix(resource.EtcdPrefix)); ok {
+			return resource, name
+		}
+	}
+	return nil, key
 }
 
 // printableName truncates and escapes a name from the snapshot so that it is safe to include in a message.

@@ -1,0 +1,115 @@
+package dump
+
+import (
+	"cmp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+
+	"ksim/sim/api"
+	"ksim/sim/api/provisioner"
+	"ksim/sim/controlplane/controllers"
+)
+
+// volumeTraits holds the properties of a volume that decide whether its pod can move away from a lost node.
+type volumeTraits struct {
+	reach       provisioner.Reach
+	needsAttach bool
+}
+
+// applyTo makes a StorageClass create volumes with these traits in any simulated cluster.
+func (t volumeTraits) applyTo(class *storagev1.StorageClass) {
+	class.Provisioner = provisioner.FileStandIn
+	if t.needsAttach {
+		class.Provisioner = provisioner.StandIn
+	}
+	class.VolumeBindingMode = ptr.To(storagev1.VolumeBindingWaitForFirstConsumer)
+	metav1.SetMetaDataAnnotation(&class.ObjectMeta, provisioner.ReachAnnotation, string(t.reach))
+}
+
+// portableStorage adapts the claims and StorageClasses of a dump to another cluster. That cluster has neither the dump's volumes nor its
+// provisioners, but each claim must get a volume with the same volumeTraits as before.
+type portableStorage struct {
+	dump          *Dump
+	sampleByClass map[string]*corev1.PersistentVolume // the first volume of each StorageClass in the files
+	addedClasses  []api.Object                        // the classes that replace manually created volumes
+}
+
+func newPortableStorage(d *Dump) *portableStorage {
+	s := &portableStorage{dump: d, sampleByClass: map[string]*corev1.PersistentVolume{}}
+	for _, volume := range objectsOfType[*corev1.PersistentVolume](d.objectStore) {
+		if class := api.StorageClassOfVolume(volume); s.sampleByClass[class] == nil && volume.Annotations[synthesizedAnnotation] == "" {
+			s.sampleByClass[class] = volume
+		}
+	}
+	return s
+}
+
+// traitsOfClass returns the traits of a class's volumes, as far as the dump shows them.
+func (s *portableStorage) traitsOfClass(class *storagev1.StorageClass) volumeTraits {
+	sample := s.sampleByClass[class.Name]
+	if sample == nil {
+		sample = &corev1.PersistentVolume{}
+		sample.Spec.CSI = &corev1.CSIPersistentVolumeSource{Driver: class.Provisioner}
+	}
+	defaultReach := provisioner.Anywhere
+	if class.Provisioner == api.NoProvisioner { // the class of local volumes
+		defaultReach = provisioner.OneNode
+	}
+	return volumeTraits{reach: cmp.Or(provisioner.ReachOf(class, nil), defaultReach), needsAttach: s.dump.needsAttach(sample)}
+}
+
+// adaptClass gives a class another provisioner if its own would create no volumes, or volumes that behave differently.
+func (s *portableStorage) adaptClass(class *storagev1.StorageClass) {
+	class.AllowedTopologies = nil
+	traits := s.traitsOfClass(class)
+	cannotProvision := class.Provisioner == api.NoProvisioner || controllers.ProvisionerNeedsPod(class.Provisioner)
+	wouldAttach := !provisioner.SkipsAttach(class.Provisioner)
+	if cannotProvision || wouldAttach != traits.needsAttach {
+		traits.applyTo(class)
+	}
+}
+
+// adaptClaim unbinds a claim. If its volume was created manually and is unlike those of its class, the claim gets another class.
+func (s *portableStorage) adaptClaim(claim *corev1.PersistentVolumeClaim) {
+	className := api.StorageClassOfClaim(claim)
+	if api.HasStorageClass(claim) {
+		claim.Spec.StorageClassName = &className // It may come from an annotation.
+	}
+	volume, isBound := s.dump.objectStore.find(api.PersistentVolumes, "", claim.Spec.VolumeName).(*corev1.PersistentVolume)
+	if isBound && volume.Annotations[synthesizedAnnotation] == "" && volume.Annotations[api.ProvisionedByAnnotation] == "" {
+		traits := volumeTraits{reach: reachOfVolume(volume), needsAttach: s.dump.needsAttach(volume)}
+		class, hasClass := s.dump.objectStore.find(api.StorageClasses, "", className).(*storagev1.StorageClass)
+		if !hasClass || s.traitsOfClass(class) != traits {
+			claim.Spec.StorageClassName = ptr.To(s.addClass(traits))
+		}
+	}
+	claim.Annotations = nil // They say that the claim is bound, and where.
+	claim.Spec.VolumeName = ""
+	claim.Spec.Selector = nil
+	claim.Spec.DataSource = nil
+	claim.Spec.DataSourceRef = nil
+	ensureStorageRequest(&claim.Spec)
+}
+
+// addClass adds a StorageClass for volumes with the given traits, unless it has done so before, and returns its name.
+func (s *portableStorage) addClass(traits volumeTraits) string {
+	class := &storagev1.StorageClass{}
+	traits.applyTo(class)
+	class.Name = string(traits.reach) + "." + class.Provisioner
+	if !slices.ContainsFunc(s.addedClasses, func(other api.Object) bool { return other.GetName() == class.Name }) {
+		s.addedClasses = append(s.addedClasses, class)
+	}
+	return class.Name
+}
+
+// ensureStorageRequest gives a size to a claim that ksim has made up. An API server refuses a claim without one.
+func ensureStorageRequest(spec *corev1.PersistentVolumeClaimSpec) {
+	if spec.Resources.Requests.Storage().IsZero() {
+		spec.Resources.Requests = corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}
+	}
+}
