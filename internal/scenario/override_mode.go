@@ -245,8 +245,8 @@ func (c *validator) stepAtLine(line int) *Step {
 	return nil
 }
 
-// finalizeOverriddenScenario strips step expectations from a validated variant where required, and removes file positions from its
-// warnings.
+// finalizeOverriddenScenario cleans up a built-in scenario that --set has changed. It removes the expected results of the steps, unless the
+// user wants expectations checked, and it removes file positions from the warnings.
 func (c *validator) finalizeOverriddenScenario() {
 	if !c.ChecksExpectations() {
 		c.stripStepExpectations()

@@ -136,7 +136,7 @@ type KubeadmBehavior struct {
 	InstallsMissingAddons    bool              // an upgrade installs an add-on that the cluster lacks
 	SkipsDisabledAddons      bool              // an upgrade reports a missing add-on as disabled, and skips its phase
 
-	// The wording of messages.
+	// The following fields select the wording of the messages that the command prints.
 
 	StackTraceHint bool // an error is followed by a hint on how to see its stack trace
 	// every error begins with "error: " and gives exit status 1; failed preflight checks are printed before it

@@ -21,7 +21,7 @@ type KubectlBehavior struct {
 	KYAMLOutput             bool   // --output=kyaml exists
 	KustomizeVersion        string // the version of the kustomize library; "" if kubectl does not report it
 
-	// The wording of messages.
+	// The following fields select the wording of the messages that kubectl prints.
 
 	DeletePrintsNamespace     bool   // kubectl delete prints the namespace: pod "x" deleted from default namespace
 	DeleteWarningPrefix       string // the first word of the warnings of kubectl delete
@@ -135,7 +135,7 @@ type DrainBehavior struct {
 	RereadsPod                    bool // the pod is read again before an eviction is retried
 	DryRunDeletionReturns         bool // with --disable-eviction, a server-side dry run does not wait for the pods to go
 
-	// The wording of messages.
+	// The following fields select the wording of the messages that the command prints.
 
 	// filter errors and warnings use the old capitalization and omit namespaces; the errors are joined into one
 	LegacyFilterMessages           bool

@@ -69,7 +69,7 @@ func printerBehaviorOf(minor int) PrinterBehavior {
 		QuotaAgeLast:   minor >= 33,
 		CreatedAt:      minor >= 18,
 
-		// Source: translateTimestamp.
+		// Source of PreciseAges: translateTimestamp in pkg/printers/internalversion/printers.go.
 		PreciseAges:        minor >= 12,
 		LastRestartAge:     minor >= 22,
 		TerminalPodStatus:  minor >= 31,

@@ -100,7 +100,8 @@ func describeNotExamined(columns []matrix.Column) []string {
 	return texts
 }
 
-// listCutSets returns the cut sets of one subject in a topology, and adds their runs to the grid's details.
+// listCutSets formats the smallest sets of machines whose loss stops a service, such as API writes, in a topology. For each set, it also
+// adds a detail view to the page, with the command that replays the loss.
 func (p *comparisonPage) listCutSets(topology string, sets matrix.CutSets, subject matrix.Subject) cutSetList {
 	list := cutSetList{Scope: sets.Scope}
 	for _, set := range sets.Sets {

@@ -166,7 +166,7 @@ func groupParts(parts []*controllerWithPods, d *dump.Dump) []*candidate {
 		c.Parts = append(c.Parts, part.name)
 		c.Replicas += part.replicas
 	}
-	nameAfterOperators(all)
+	renameOperatorWorkloads(all)
 	slices.SortFunc(all, func(a, b *candidate) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
@@ -233,10 +233,10 @@ func imageWithoutVersion(image string) string {
 	return image
 }
 
-// nameAfterOperators names each operator-managed workload after its custom resource, unless the workload is a single Deployment,
+// renameOperatorWorkloads names each operator-managed workload after its custom resource, unless the workload is a single Deployment,
 // StatefulSet or DaemonSet. If the resource has several workloads, the first container's name tells them apart, as in
 // kafka/data/events:zookeeper.
-func nameAfterOperators(all []*candidate) {
+func renameOperatorWorkloads(all []*candidate) {
 	services := map[string]int{}
 	for _, c := range all {
 		services[c.operator]++

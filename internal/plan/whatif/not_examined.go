@@ -105,8 +105,8 @@ func (v *inventory) latestVersionOf(pod *corev1.Pod) *corev1.Pod {
 	return cmp.Or(v.podsAtEnd[pod.UID], pod)
 }
 
-// whyNoReplicas explains why a workload's desired number of pods is zero. idle is false if that may be a mistake: a DaemonSet that
-// matches no node is known to be harmless only if it matches none in the real cluster either.
+// whyNoReplicas explains why a workload's desired number of pods is zero. idle reports whether the workload is known to need no pods. For a
+// DaemonSet that matches no simulated node, that is known only if the nodes and the DaemonSet come from a real cluster.
 func (v *inventory) whyNoReplicas(c *candidate) (why string, idle bool) {
 	pod, isPod := c.parts[0].object.(*corev1.Pod)
 	switch first := c.parts[0].name; {

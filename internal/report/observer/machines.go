@@ -74,7 +74,7 @@ func (s *clusterState) inspectChangedMachines() {
 		setValueFunc(&m.VirtualIPs, s.now, actual.Addresses, slices.Equal)
 		if generation := s.world.MachineFaultGeneration(m.Name); generation != m.faultGeneration || !s.sampled {
 			m.faultGeneration = generation
-			labels, cutOff := s.splitFaults(m, actual.Faults)
+			labels, cutOff := s.faultLabelsAndCutLinks(m, actual.Faults)
 			setValueFunc(&m.Faults, s.now, labels, slices.Equal)
 			if !slices.Equal(cutOff, m.cutOff) {
 				m.cutOff = cutOff
@@ -93,9 +93,9 @@ func (s *clusterState) inspectChangedMachines() {
 	}
 }
 
-// splitFaults splits a machine's faults into the network links that they cut and labels for the other faults, such as a slow disk. A
-// paused machine gets no label, because that is recorded as its power state.
-func (s *clusterState) splitFaults(m *machine, faults hardware.Faults) (labels []string, cutOff []link) {
+// faultLabelsAndCutLinks splits a machine's faults into the network links that they cut and labels for the other faults, such as a slow
+// disk. A paused machine gets no label, because that is recorded as its power state.
+func (s *clusterState) faultLabelsAndCutLinks(m *machine, faults hardware.Faults) (labels []string, cutOff []link) {
 	for _, f := range faults {
 		switch {
 		case f.Kind == hardware.FaultMachinePaused, f.Kind == hardware.FaultInboundCut: // the peer reports that cut as outbound

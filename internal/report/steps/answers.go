@@ -87,8 +87,8 @@ func (n *narrator) momentOf(a *answer, e *scenario.Expectation, result *runner.E
 	return min(moment, n.recording.Length)
 }
 
-// stepThatShows chooses the step for an answer. A command's output is the best evidence, unless the question asks when something
-// happens.
+// stepThatShows returns the step of a lesson's animation that reveals the answer to one of its quiz questions. It prefers a step with a
+// command's output, unless the question asks when something happens.
 func (n *narrator) stepThatShows(a *answer, e *scenario.Expectation, result *runner.ExpectationResult) *draft {
 	q := &a.question
 	if len(q.ChoiceOutputPatterns) > 0 {

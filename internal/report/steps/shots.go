@@ -100,7 +100,7 @@ func (n *narrator) shotsOf(d *draft, frame timeFrame) (shots []film.Shot, still 
 	}
 	for _, h := range hops {
 		if h.From-now >= shortestWait {
-			shots = append(shots, newWait(now, h.From))
+			shots = append(shots, newTimeLapseShot(now, h.From))
 		}
 		shots = append(shots, h)
 		now = h.To
@@ -139,10 +139,10 @@ func (n *narrator) shotsOf(d *draft, frame timeFrame) (shots []film.Shot, still 
 	}
 	if d.hold == 0 && d.at-from >= 1 {
 		// After a long wait, a separate and slower shot shows its result.
-		shots = append(shots, newWait(from, roundTime(d.at-shortestWait)))
+		shots = append(shots, newTimeLapseShot(from, roundTime(d.at-shortestWait)))
 		from = last(shots).To
 	}
-	final := newWait(from, to)
+	final := newTimeLapseShot(from, to)
 	if to-from < 1 && d.hold == 0 {
 		final.Seconds = holdSeconds
 	}
@@ -211,8 +211,8 @@ func (n *narrator) isInFlight(shot film.Shot, t float64) bool {
 	})
 }
 
-// newWait returns a shot in which the clock runs evenly. Its playback time grows with the logarithm of its simulated duration.
-func newWait(from, to float64) film.Shot {
+// newTimeLapseShot returns a shot in which the clock runs evenly. Its playback time grows with the logarithm of its simulated duration.
+func newTimeLapseShot(from, to float64) film.Shot {
 	seconds := min(2.5+1.7*math.Log10(1+to-from), longestWait)
 	return film.Shot{From: from, To: to, Seconds: math.Round(seconds*10) / 10}
 }

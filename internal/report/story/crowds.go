@@ -185,8 +185,8 @@ func (m *runIndex) countedSubject(category *eventCategory, subject string) strin
 	return cmp.Or(m.cronJobByJob[subject], subject)
 }
 
-// describeSummary describes an entry that holds many events of one kind.
-func describeSummary(m *runIndex, s *TimelineEntry) []Line {
+// describeSimilarEvents describes an entry that holds many events of one kind.
+func describeSimilarEvents(m *runIndex, s *TimelineEntry) []Line {
 	first, last := s.events[0], s.lastEventTime()
 	n := len(s.events)
 	var lines []Line

@@ -72,7 +72,7 @@ func BuildTimeline(run *RunRecord) []TimelineEntry {
 				setHeadlineFromFault(s)
 			}
 		} else if s.isSummary {
-			s.Lines = describeSummary(m, s)
+			s.Lines = describeSimilarEvents(m, s)
 		} else if s.category.describe != nil {
 			s.Lines = s.category.describe(m, s)
 		}

@@ -209,7 +209,7 @@ func (d *document) fail(line int, err error) {
 	}
 }
 
-var errUnrelated = errors.New("apiVersion and kind are missing; want Kubernetes objects")
+var errNotKubernetesObject = errors.New("apiVersion and kind are missing; want Kubernetes objects")
 
 // addValue adds the object in a JSON text, or the items if it is a List. at holds its line and its Helm template.
 func (d *document) addValue(text []byte, at Object) {
@@ -244,7 +244,7 @@ func (d *document) addObject(value any, at Object, root *source.Node) {
 	at.Kind, _ = fields["kind"].(string)
 	switch {
 	case at.APIVersion == "" && at.Kind == "":
-		d.fail(at.Line, errUnrelated)
+		d.fail(at.Line, errNotKubernetesObject)
 	case at.APIVersion == "" || at.Kind == "":
 		d.fail(at.Line, errors.New("apiVersion or kind is missing; want a Kubernetes object"))
 	case isList(fields):

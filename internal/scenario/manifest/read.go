@@ -49,7 +49,7 @@ type file struct {
 }
 
 func (f *file) isDamaged() bool {
-	return slices.ContainsFunc(f.documents, func(d *document) bool { return d.err != nil && !errors.Is(d.err, errUnrelated) })
+	return slices.ContainsFunc(f.documents, func(d *document) bool { return d.err != nil && !errors.Is(d.err, errNotKubernetesObject) })
 }
 
 // Read splits the objects of an input into cluster state (objects exported from an API server) and manifests. Errors in the
@@ -229,7 +229,7 @@ var (
 // parsing a smaller one takes only a few milliseconds.
 const minUnparsedBytes = 256 << 10
 
-// classify determines which of a document's objects are the state of a cluster.
+// classify determines which of a document's objects were exported from a running cluster, and which are manifests to apply.
 func (d *document) classify() {
 	if len(d.text) >= minUnparsedBytes && uidPattern.Match(d.text) && resourceVersionPattern.Match(d.text) {
 		d.isAllState = true
@@ -285,7 +285,7 @@ func (d *document) hasState() bool {
 
 // concernsKubernetes reports whether a document has Kubernetes objects, or has an error that suggests it was meant to have some.
 func (d *document) concernsKubernetes() bool {
-	return len(d.objects) > 0 || d.err != nil && !errors.Is(d.err, errUnrelated)
+	return len(d.objects) > 0 || d.err != nil && !errors.Is(d.err, errNotKubernetesObject)
 }
 
 // appendState appends those of the document's objects that were exported from a cluster, and leaves out its manifests. It

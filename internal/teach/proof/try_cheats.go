@@ -41,8 +41,8 @@ type cheater struct {
 	successful []*cheatAttempt
 }
 
-// TryCheats tries to earn points in the drill without doing the task, using the first seed. Call it after the runs with
-// steps.
+// TryCheats tries to earn points in the drill without doing the task. It uses the seed and the results of the first of c.Runs, so that run
+// must have finished.
 func (c *ScenarioVerifier) TryCheats(progress func(time.Duration) bool) error {
 	run := c.Runs[0]
 	if !run.ClusterStarted() || run.drillResults == nil {

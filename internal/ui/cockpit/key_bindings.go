@@ -63,7 +63,7 @@ func findBinding(bindings []keyBinding, key string) *keyBinding {
 	return nil
 }
 
-// ignoreKey adapts an action that does the same for each of its keys.
+// ignoreKey turns a function without arguments into a key handler, for an action that need not know which key was pressed.
 func ignoreKey(action func()) func(key string) {
 	return func(string) { action() }
 }

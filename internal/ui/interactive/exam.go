@@ -239,7 +239,7 @@ func (at *examAttempt) record(f *session.Session) {
 	}
 }
 
-// save writes the exam's file, and returns what the student must be told about that, or "".
+// save writes the exam's file. It returns a warning for the student, for example that the write has failed, or "".
 func (at *examAttempt) save(isFinished bool) (message string) {
 	whole := &drill.SavedSession{Drill: at.Name, Seed: &at.Seed, Student: at.options.Student, SavedBy: version.Stamp(),
 		ExamDurationMinutes: at.usedMinutes(), Drills: slices.Clone(at.sessions)}

@@ -47,13 +47,13 @@ func (h *runtimeHealth) refresh() {
 	h.lastSynced = h.lastResponse(h.lastSynced, runtimeCheckPeriod, up, since)
 	h.lastRelisted = h.lastResponse(h.lastRelisted, relistPeriod, up, since)
 	if up && gap && h.lastSynced.Sub(before) >= maxWaitForContainerRuntime {
-		h.syncLoopResumesAt = h.computeSyncLoopResume(before.Add(maxWaitForContainerRuntime))
+		h.syncLoopResumesAt = h.syncLoopResumeTime(before.Add(maxWaitForContainerRuntime))
 	}
 }
 
-// computeSyncLoopResume returns when a sync loop that paused at pausedAt notices that the runtime is up again. The loop checks
+// syncLoopResumeTime returns when a sync loop that paused at pausedAt notices that the runtime is up again. The loop checks
 // with exponential backoff.
-func (h *runtimeHealth) computeSyncLoopResume(pausedAt sim.Time) sim.Time {
+func (h *runtimeHealth) syncLoopResumeTime(pausedAt sim.Time) sim.Time {
 	for pause := syncLoopBackoffInitial; pausedAt < h.lastSynced; pause = min(2*pause, syncLoopBackoffMax) {
 		pausedAt = pausedAt.Add(pause)
 	}

@@ -115,7 +115,7 @@ func (b *builder) runGenerator(dir, kind string, g *generator, shared generatorO
 // readPairs returns the keys and values of a generator's sources.
 func (b *builder) readPairs(dir string, g *generator) (pairs [][2]string, err error) {
 	for _, file := range g.Envs {
-		text, err := b.readBelow(dir, file)
+		text, err := b.readFileInsideDir(dir, file)
 		if err != nil {
 			return nil, fmt.Errorf("env source files: %v: %w", g.Envs, err)
 		}
@@ -142,7 +142,7 @@ func (b *builder) readPairs(dir string, g *generator) (pairs [][2]string, err er
 		if !named {
 			key, file = path.Base(source), source
 		}
-		text, err := b.readBelow(dir, file)
+		text, err := b.readFileInsideDir(dir, file)
 		if err != nil {
 			return nil, fmt.Errorf("file sources: %v: %w", g.Files, err)
 		}

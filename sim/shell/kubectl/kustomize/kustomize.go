@@ -193,15 +193,15 @@ func (b *builder) load(dir, name string, parents []string) ([]*resource, error) 
 	case b.IsDir(resolve(dir, name)):
 		return b.build(resolve(dir, name), append(slices.Clone(parents), dir))
 	}
-	text, err := b.readBelow(dir, name)
+	text, err := b.readFileInsideDir(dir, name)
 	if err != nil {
 		return nil, err
 	}
 	return parseResources(text)
 }
 
-// readBelow reads a file, which must be in or below the kustomization's directory.
-func (b *builder) readBelow(dir, name string) ([]byte, error) {
+// readFileInsideDir reads a file, which must be in or below the kustomization's directory.
+func (b *builder) readFileInsideDir(dir, name string) ([]byte, error) {
 	file := resolve(dir, name)
 	text, err := b.Read(file)
 	switch {

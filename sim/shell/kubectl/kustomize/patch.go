@@ -67,7 +67,7 @@ func (b *builder) applyPatches(dir string, patches []patch, all []*resource) ([]
 		case (p.Path == "") == (p.Patch == ""):
 			err = errors.New("must specify one of patch and path")
 		case p.Path != "":
-			text, err = b.readBelow(dir, p.Path)
+			text, err = b.readFileInsideDir(dir, p.Path)
 		}
 		if err != nil {
 			return nil, err
