@@ -1,12 +1,16 @@
 package scenario
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"ksim/internal/scenario/dump"
 	"ksim/internal/scenario/manifest"
+	"ksim/sim/api"
 )
 
 // WorstCase is the name of the built-in scenario whose runs fill the matrix of a topology comparison.
@@ -54,7 +58,16 @@ func copyWorkloads(inputs []*manifest.Input) (*Copy, []dump.OmittedWorkload, err
 	if err != nil {
 		return nil, nil, err
 	}
-	text, err := d.WorkloadManifests()
+	isInManifests := map[string]bool{}
+	for _, in := range manifests {
+		dropStorageOfDump(in, d)
+		for _, o := range in.Manifests {
+			isInManifests[objectID(o.Kind, o.Namespace, o.Name)] = true
+		}
+	}
+	text, err := d.WorkloadManifests(func(obj api.Object) bool {
+		return isInManifests[objectID(api.ResourceOf(obj).GVK.Kind, obj.GetNamespace(), obj.GetName())]
+	})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -80,4 +93,29 @@ func copyWorkloads(inputs []*manifest.Input) (*Copy, []dump.OmittedWorkload, err
 		omitted = append(omitted, dump.OmittedWorkload(f))
 	}
 	return c, omitted, nil
+}
+
+// objectID returns a map key for an object. An empty namespace is the same as default.
+func objectID(kind, namespace, name string) string {
+	return kind + "/" + cmp.Or(namespace, metav1.NamespaceDefault) + "/" + name
+}
+
+// dropStorageOfDump removes the manifests of the claims and StorageClasses that the dump has too. dump.WorkloadManifests changes their
+// immutable fields, so an API server would refuse the manifests.
+func dropStorageOfDump(in *manifest.Input, d *dump.Dump) {
+	kept := slices.DeleteFunc(slices.Clone(in.Manifests), func(o *manifest.Object) bool {
+		var found api.Object
+		var isMadeUp bool
+		switch namespace := cmp.Or(o.Namespace, metav1.NamespaceDefault); {
+		case o.Kind == "PersistentVolumeClaim" && namespace != metav1.NamespaceSystem:
+			found, isMadeUp = d.Find(api.PersistentVolumeClaims, namespace, o.Name)
+		case o.Kind == "StorageClass":
+			found, isMadeUp = d.Find(api.StorageClasses, "", o.Name)
+		}
+		return found != nil && !isMadeUp && found.GetDeletionTimestamp() == nil
+	})
+	if len(kept) < len(in.Manifests) {
+		in.Manifests = kept
+		in.Notes = append(slices.Clip(in.Notes), "the claims and StorageClasses of "+in.Name+" that exist in the dump are not applied again")
+	}
 }

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
@@ -136,7 +135,5 @@ func TestWorkloadManifestsKeepTheNamespaceLabelsThatAffinitiesSelect(t *testing.
 		`{apiVersion: v1, kind: Pod, metadata: {name: p, namespace: shop}, spec: {nodeName: a, containers: [{name: c, image: nginx}],
   affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
     {topologyKey: kubernetes.io/hostname, labelSelector: {}, namespaceSelector: {matchLabels: {team: a}}}]}}}}`)
-	text, err := d.WorkloadManifests()
-	require.NoError(t, err)
-	assert.Contains(t, string(text), `"kind":"Namespace","metadata":{"labels":{"team":"a"},"name":"shop"}`)
+	assert.Contains(t, workloadManifestsOf(t, d), `"kind":"Namespace","metadata":{"labels":{"team":"a"},"name":"shop"}`)
 }

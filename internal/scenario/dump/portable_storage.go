@@ -35,15 +35,21 @@ func (t volumeTraits) applyTo(class *storagev1.StorageClass) {
 // provisioners, but each claim must get a volume with the same volumeTraits as before.
 type portableStorage struct {
 	dump          *Dump
-	sampleByClass map[string]*corev1.PersistentVolume // the first volume of each StorageClass in the files
+	sampleByClass map[string]*corev1.PersistentVolume // a typical volume of each StorageClass in the files
 	addedClasses  []api.Object                        // the classes that replace manually created volumes
 }
 
 func newPortableStorage(d *Dump) *portableStorage {
 	s := &portableStorage{dump: d, sampleByClass: map[string]*corev1.PersistentVolume{}}
 	for _, volume := range objectsOfType[*corev1.PersistentVolume](d.objectStore) {
-		if class := api.StorageClassOfVolume(volume); s.sampleByClass[class] == nil && volume.Annotations[synthesizedAnnotation] == "" {
-			s.sampleByClass[class] = volume
+		class, hasClass := d.objectStore.find(api.StorageClasses, "", api.StorageClassOfVolume(volume)).(*storagev1.StorageClass)
+		if !hasClass || s.sampleByClass[class.Name] != nil || volume.Annotations[synthesizedAnnotation] != "" {
+			continue
+		}
+		// A manually created volume may name any class, so it says nothing about the class's provisioner.
+		hasRealProvisioner := class.Provisioner != api.NoProvisioner && class.Provisioner != provisioner.StandIn
+		if !hasRealProvisioner || volume.Annotations[api.ProvisionedByAnnotation] != "" {
+			s.sampleByClass[class.Name] = volume
 		}
 	}
 	return s
@@ -74,16 +80,19 @@ func (s *portableStorage) adaptClass(class *storagev1.StorageClass) {
 	}
 }
 
-// adaptClaim unbinds a claim. If its volume was created manually and is unlike those of its class, the claim gets another class.
+// adaptClaim unbinds a claim. If its volume is unlike those of its class, as a manually created one may be, the claim gets another class.
 func (s *portableStorage) adaptClaim(claim *corev1.PersistentVolumeClaim) {
 	className := api.StorageClassOfClaim(claim)
 	if api.HasStorageClass(claim) {
 		claim.Spec.StorageClassName = &className // It may come from an annotation.
 	}
 	volume, isBound := s.dump.objectStore.find(api.PersistentVolumes, "", claim.Spec.VolumeName).(*corev1.PersistentVolume)
-	if isBound && volume.Annotations[synthesizedAnnotation] == "" && volume.Annotations[api.ProvisionedByAnnotation] == "" {
+	if isBound && volume.Annotations[synthesizedAnnotation] == "" {
 		traits := volumeTraits{reach: reachOfVolume(volume), needsAttach: s.dump.needsAttach(volume)}
 		class, hasClass := s.dump.objectStore.find(api.StorageClasses, "", className).(*storagev1.StorageClass)
+		if hasClass && traits.reach == provisioner.Anywhere && volume.Annotations[api.ProvisionedByAnnotation] == class.Provisioner {
+			traits.reach = s.traitsOfClass(class).reach // In a cluster without zones, even a zonal disk has no node affinity.
+		}
 		if !hasClass || s.traitsOfClass(class) != traits {
 			claim.Spec.StorageClassName = ptr.To(s.addClass(traits))
 		}

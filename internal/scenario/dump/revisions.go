@@ -59,7 +59,7 @@ func (d *Dump) rewriteRevisionHashes(owner api.Object) {
 	}
 	for _, pod := range d.podsByOwner[owner.GetUID()] {
 		// A pod without a hash is handwritten, and is taken to be up to date.
-		if revision := revisionHashOf(pod); revision == was || revision == "" {
+		if revision := revisionHashOf(pod); revision == was || revision == "" || hasTemplateGenerationOf(owner, pod) {
 			metav1.SetMetaDataLabel(&pod.ObjectMeta, appsv1.ControllerRevisionHashLabelKey, hash)
 			continue
 		}
@@ -125,9 +125,8 @@ func (d *Dump) noteMissingOldRevision(set *appsv1.StatefulSet, notes *caveatSet)
 // the generation of the template, then with its images, then newer pods, and then the most common revision.
 func (d *Dump) guessCurrentRevision(owner *appsv1.DaemonSet) string {
 	pods := d.podsByOwner[owner.UID]
-	generation := owner.Annotations[appsv1.DeprecatedTemplateGeneration]
 	for _, pod := range pods {
-		if generation != "" && pod.Labels[templateGenerationLabel] == generation {
+		if hasTemplateGenerationOf(owner, pod) {
 			return revisionHashOf(pod)
 		}
 	}
@@ -151,6 +150,13 @@ func (d *Dump) guessCurrentRevision(owner *appsv1.DaemonSet) string {
 		}
 	}
 	return newest
+}
+
+// hasTemplateGenerationOf reports whether a pod has the template generation of its owner, which only DaemonSets have. Such a pod is up to
+// date, whatever its hash is (IsPodUpdated in pkg/controller/daemon/util, v1.36).
+func hasTemplateGenerationOf(owner api.Object, pod *corev1.Pod) bool {
+	generation := owner.GetAnnotations()[appsv1.DeprecatedTemplateGeneration]
+	return generation != "" && pod.Labels[templateGenerationLabel] == generation
 }
 
 // podsWithImagesOf returns the pods that have every image of a template.

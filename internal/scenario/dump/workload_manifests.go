@@ -25,13 +25,17 @@ import (
 
 // WorkloadManifests returns the workloads of the dump as manifests for another cluster, with their Services, PDBs, claims and
 // classes. It leaves out kube-system, which belongs to the cluster, and all that ties an object to a machine or a volume.
-func (d *Dump) WorkloadManifests() ([]byte, error) {
+// isDefinedElsewhere reports whether the user's own manifests have an object; it then replaces the one that ksim has made up.
+func (d *Dump) WorkloadManifests(isDefinedElsewhere func(api.Object) bool) ([]byte, error) {
 	var documents [][]byte
 	operators := d.customOwners()
 	storage := newPortableStorage(d)
 	objects := d.namespacesForAffinities()
 	for _, obj := range d.objectStore.all {
-		if obj.GetNamespace() != metav1.NamespaceSystem && obj.GetDeletionTimestamp() == nil && isPortable(obj) {
+		if obj.GetNamespace() == metav1.NamespaceSystem || obj.GetDeletionTimestamp() != nil || !isPortable(obj) {
+			continue
+		}
+		if _, isInFiles := d.keysInFiles[storeKeyOf(obj)]; isInFiles || !isDefinedElsewhere(obj) {
 			objects = append(objects, portableCopy(obj, storage))
 		}
 	}
@@ -88,14 +92,12 @@ func (d *Dump) PortablePodEdits() map[api.WorkloadKey]*api.PodEdits {
 	return all
 }
 
-// portableNodeSelector returns the part of a node selector that ties pods to a zone or a node, and so decides which failures they survive.
+// portableNodeSelector returns the part of a node selector that ties pods to a zone, and so decides which failures they survive.
 func portableNodeSelector(selector map[string]string) map[string]string {
 	selector = maps.Clone(selector)
-	maps.DeleteFunc(selector, func(key, _ string) bool { return !isFailureDomainLabel(key) })
+	maps.DeleteFunc(selector, func(key, _ string) bool { return key != corev1.LabelTopologyZone })
 	return selector
 }
-
-func isFailureDomainLabel(key string) bool { return isZoneLabel(key) || isNodeNameLabel(key) }
 
 // WorkloadNotes says how the workloads of WorkloadManifests differ from the real ones, in one sentence each.
 func (d *Dump) WorkloadNotes() []string {
@@ -114,9 +116,7 @@ func (d *Dump) WorkloadNotes() []string {
 		if d.FailsByItself(pod) {
 			notes.add("workloads whose pods fail in the dump (%s) are healthy here", workload.Key.String())
 		}
-		if d.losesAddedNodeSelector(pod) {
-			notes.add("node selectors that admission has added to pods (%s) are left out, unless they select a zone or a node", workload.Key.String())
-		}
+		d.noteAddedNodeSelectors(pod, workload.Key.String(), notes)
 	}
 	for _, volume := range objectsOfType[*corev1.PersistentVolume](d.objectStore) {
 		if claim := volume.Spec.ClaimRef; claim != nil && volume.Annotations[synthesizedAnnotation] != "" {
@@ -130,18 +130,21 @@ func (d *Dump) WorkloadNotes() []string {
 	return slices.Concat(all.withoutNamespace(metav1.NamespaceSystem).sentences(), d.OmittedObjectNotes)
 }
 
-// losesAddedNodeSelector reports whether a pod of a workload has a node selector that neither its template nor portableNodeSelector keeps.
-func (d *Dump) losesAddedNodeSelector(pod *corev1.Pod) bool {
+// noteAddedNodeSelectors says what portableNodeSelector does with the node selectors of a workload's pod that its template lacks.
+func (d *Dump) noteAddedNodeSelectors(pod *corev1.Pod, workload string, notes *caveatSet) {
 	template := d.templateOf(pod)
 	if template == nil {
-		return false
+		return
 	}
-	for key := range pod.Spec.NodeSelector { // any order: one is enough
-		if _, isInTemplate := template.Spec.NodeSelector[key]; !isInTemplate && !isFailureDomainLabel(key) {
-			return true
+	for _, key := range slices.Sorted(maps.Keys(pod.Spec.NodeSelector)) {
+		switch _, isInTemplate := template.Spec.NodeSelector[key]; {
+		case isInTemplate:
+		case key == corev1.LabelTopologyZone:
+			notes.add("pods that admission has tied to a zone need a zone of that name: %s", workload+" ("+pod.Spec.NodeSelector[key]+")")
+		default:
+			notes.add("node selectors that admission has added to pods are left out: %s", workload+" ("+key+")")
 		}
 	}
-	return false
 }
 
 // AdmissionControls names the kinds of objects in the dump that can refuse a workload's new pods, such as "admission webhooks".

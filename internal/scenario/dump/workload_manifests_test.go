@@ -15,7 +15,7 @@ import (
 )
 
 func workloadManifestsOf(t *testing.T, d *Dump) string {
-	text, err := d.WorkloadManifests()
+	text, err := d.WorkloadManifests(func(api.Object) bool { return false })
 	require.NoError(t, err)
 	return string(text)
 }
@@ -37,6 +37,7 @@ func TestAnExportedClaimGetsAVolumeLikeItsPresentOne(t *testing.T) {
 		{"missing", "unused", nfs, provisioner.FileStandIn, provisioner.Anywhere},
 		{"fast", api.NoProvisioner, nfs, provisioner.FileStandIn, provisioner.Anywhere},
 		{"fast", "rancher.io/local-path", local, provisioner.FileStandIn, provisioner.OneNode},
+		{"fast", "ebs.csi.aws.com", nfs, provisioner.FileStandIn, provisioner.Anywhere},
 		{"fast", "ebs.csi.aws.com", disk, "ebs.csi.aws.com", provisioner.OneZone},
 	} {
 		d := mustRead(t, nodeReportingAt("a", "14:00"),
@@ -49,6 +50,9 @@ func TestAnExportedClaimGetsAVolumeLikeItsPresentOne(t *testing.T) {
 		class := exported.find(api.StorageClasses, "", api.StorageClassOfClaim(claim)).(*storagev1.StorageClass)
 		assert.Equal(t, tt.wantProvisioner, class.Provisioner, tt)
 		assert.Equal(t, tt.wantReach, provisioner.ReachOf(class, nil), tt)
+		if tt.provisioner == "ebs.csi.aws.com" {
+			assert.Equal(t, tt.provisioner, exported.find(api.StorageClasses, "", "fast").(*storagev1.StorageClass).Provisioner, tt)
+		}
 		assert.False(t, claim.Spec.Resources.Requests.Storage().IsZero(), tt)
 	}
 }
@@ -76,7 +80,7 @@ func TestWorkloadNotesSayWhatDiffersInAnotherCluster(t *testing.T) {
 	d := mustRead(t, nodeReportingAt("a", "14:00"), fmt.Sprintf(objects, "shop"), fmt.Sprintf(objects, "kube-system"))
 	notes := strings.Join(d.WorkloadNotes(), "\n")
 	assert.Contains(t, notes, "fail in the dump (shop/web)")
-	assert.Contains(t, notes, "admission has added to pods (shop/web)")
+	assert.Contains(t, notes, "admission has added to pods are left out: shop/web (pool)")
 	assert.Contains(t, notes, `(shop/web): the unknown field "spec.future"`)
 	workload, _ := api.WorkloadOf(podOf(d, "web-1"))
 	assert.Equal(t, map[string]string{corev1.LabelTopologyZone: "a"}, d.PortablePodEdits()[workload].NodeSelector)
