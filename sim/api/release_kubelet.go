@@ -51,10 +51,11 @@ type KubeletBehavior struct {
 
 	// Stopping pods.
 
-	PodWorkersTerminatePods bool // a deletion is confirmed only by the pod's worker, even if the pod has no containers
-	DeletionCancelsSync     bool // deleting a pod cancels the current sync of its worker
-	OrphansKeepGracePeriod  bool // an orphaned pod is stopped with its own grace period, not with one second
-	RejectedPodsKeepRunning bool // the containers of a pod that a restarted kubelet rejects are not killed
+	PodWorkersTerminatePods   bool // a deletion is confirmed only by the pod's worker, even if the pod has no containers
+	DeletionCancelsVolumeWait bool // deleting a pod cancels its worker's wait for volumes
+	DeletionCancelsMirrorSync bool // removing a static pod cancels a request for its mirror pod
+	OrphansKeepGracePeriod    bool // an orphaned pod is stopped with its own grace period, not with one second
+	RejectedPodsKeepRunning   bool // the containers of a pod that a restarted kubelet rejects are not killed
 
 	// The status of pods.
 
@@ -144,10 +145,11 @@ func kubeletBehaviorOf(minor int) KubeletBehavior {
 		// Source: setReadyStateOnKubeletRestart.
 		KeepsProbeResultsOnRestart: minor >= 35,
 
-		PodWorkersTerminatePods: minor >= 22,
-		DeletionCancelsSync:     minor >= 26,
-		OrphansKeepGracePeriod:  minor <= 21,
-		RejectedPodsKeepRunning: 22 <= minor && minor <= 26,
+		PodWorkersTerminatePods:   minor >= 22,
+		DeletionCancelsVolumeWait: minor >= 28,
+		DeletionCancelsMirrorSync: minor >= 34,
+		OrphansKeepGracePeriod:    minor <= 21,
+		RejectedPodsKeepRunning:   22 <= minor && minor <= 26,
 
 		DeadlineClearsStatus: minor <= 12,
 		// Source: podIsTerminated and podAndContainersAreTerminal.

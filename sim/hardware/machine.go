@@ -312,6 +312,7 @@ func (m *Machine) PowerOff() {
 	m.notifyChanged()
 	processes := append(m.processes, m.observerProcesses...)
 	m.processes, m.observerProcesses = nil, nil
+	tmpfsMounts := m.memory.tmpfs
 	m.memory = memory{}
 	m.scope.Kill("power lost")
 	for _, p := range processes {
@@ -320,7 +321,7 @@ func (m *Machine) PowerOff() {
 	for _, s := range m.containerSockets {
 		s.abandonConns()
 	}
-	m.disk.discardUnsyncedData()
+	m.disk.discardUnsyncedData(tmpfsMounts)
 	m.listeners = nil
 	for _, a := range m.datacenter.floatingIPs {
 		if a.heldBy(m) {

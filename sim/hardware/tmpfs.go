@@ -6,16 +6,16 @@ import (
 	"strings"
 )
 
-// Models the size of a tmpfs (mm/shmem.c, Linux 6.8): a write that exceeds it fails with ENOSPC. Leaves out: that its files
-// take memory instead of disk space.
+// Models a tmpfs (mm/shmem.c, Linux 6.8): a write that exceeds its size fails with ENOSPC, and a reboot empties it. Leaves out:
+// that its files take memory instead of disk space.
 
 type tmpfsMount struct {
 	dir  string
 	size int64
 }
 
-// SetTmpfsSize limits the files below dir to size bytes until the machine shuts down.
-func (m *Machine) SetTmpfsSize(dir string, size int64) {
+// MountTmpfs limits the files below dir to size bytes. They are lost when the machine shuts down.
+func (m *Machine) MountTmpfs(dir string, size int64) {
 	m.UnmountTmpfs(dir)
 	m.memory.tmpfs = append(m.memory.tmpfs, tmpfsMount{dir, roundUpToBlock(size)})
 }
@@ -23,6 +23,13 @@ func (m *Machine) SetTmpfsSize(dir string, size int64) {
 // UnmountTmpfs removes the limits of dir and of the directories below it.
 func (m *Machine) UnmountTmpfs(dir string) {
 	m.memory.tmpfs = slices.DeleteFunc(m.memory.tmpfs, func(t tmpfsMount) bool { return strings.HasPrefix(t.dir+"/", dir+"/") })
+}
+
+// discardTmpfsFiles removes the files and directories of the given mounts.
+func (d *Disk) discardTmpfsFiles(mounts []tmpfsMount) {
+	for _, t := range mounts {
+		d.unlink(t.dir)
+	}
 }
 
 // tmpfsRoom returns the free bytes of the tmpfs that holds path, or math.MaxInt64 if there is none.

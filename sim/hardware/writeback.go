@@ -242,8 +242,8 @@ func isOnTmpfs(path string) bool {
 		strings.HasPrefix(path, "/var/run/") || strings.HasPrefix(path, "/var/lock/")
 }
 
-// discardUnsyncedData discards everything that would not survive a power loss.
-func (d *Disk) discardUnsyncedData() {
+// discardUnsyncedData discards everything that would not survive a power loss, including the files of the given mounts.
+func (d *Disk) discardUnsyncedData(mounts []tmpfsMount) {
 	d.busyUntil = 0
 	d.watches = nil
 	for _, c := range slices.Backward(d.journal.changes) {
@@ -257,6 +257,7 @@ func (d *Disk) discardUnsyncedData() {
 			d.logs[c.path] = c.log
 		}
 	}
+	d.discardTmpfsFiles(mounts)
 	for _, p := range slices.Clone(d.paths) {
 		f := d.files[p]
 		d.writeBack(f)

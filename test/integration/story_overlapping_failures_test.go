@@ -71,3 +71,14 @@ func TestAReportSaysWhenALongStepEnds(t *testing.T) {
 	assert.Contains(t, report.String(), "(this step ends at 1:10)")
 	assert.Equal(t, 1, strings.Count(report.String(), "this step ends"))
 }
+
+func TestADeletionThatWaitsForAnImagePullIsExplained(t *testing.T) {
+	steps := []string{"1s kubectl run slow --image shop/slow:1 --annotations container.ksim.dev/slow=pulls=2m",
+		"20s kubectl delete pod slow --wait=false"}
+	during := tracedRun(t, "duration: 1m\ncluster: "+threeWorkers, steps...)
+	assert.Contains(t, explanationOf(t, during, "pod/default/slow"), "is Terminating: held up by")
+
+	after := tracedRun(t, "duration: 3m\ncluster: "+threeWorkers, steps...)
+	assert.Regexp(t, `(?s)finally removed.*image pull.*kubectl delete`, explanationOf(t, after, "pod/default/slow"))
+	assert.NotContains(t, timelineOf(after), "still running")
+}

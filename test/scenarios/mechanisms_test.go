@@ -95,7 +95,7 @@ var mechanismMutations = []mechanismMutation{
 		"is not greater than or equal"},
 	{"read after apply", disableAtScenarioStart, "./sim/raft TestLinearizableReadSeesAllAcknowledgedWrites", "actual : \"old\""},
 	{"exclusive attachment", disableAtScenarioStart, "volume-six-minutes", "Multi-Attach error"},
-	{"interrupted sync", disableAtScenarioStart, "delete-while-busy", "still pulling is gone"},
+	{"interrupted sync", disableAtScenarioStart, "delete-while-pulling-before-v1-22", "still pulling is gone"},
 	{"write-back", disableAtScenarioStart, "files-reach-the-disk", "cat /root/note"},
 	{"tcp_retries2", disableAtScenarioStart, "./sim/hardware TestSenderTimesOutAfterFifteenRetransmissions", "timed out"},
 	{"TCP keepalive", disableAtScenarioStart, "keepalive-meets-a-reboot", "Connection timed out"},

@@ -80,8 +80,10 @@ func kubectlRecording() shellRecording {
 				"kubectl delete $(kubectl get pods -l app=legacy -o name | head -1); sleep 5; " +
 				"kubectl uncordon -l kubernetes.io/os=linux; " +
 				"kubectl patch pdb web -p '{\"spec\":{\"minAvailable\":4}}'; sleep 1",
-			440: "kubectl uncordon worker-3",
-			443: "kubectl uncordon worker-3; kubectl patch pdb web -p '{\"spec\":{\"minAvailable\":3}}'; sleep 1",
+			// If a status update of the kubelet falls between this and the next drain, command 447 shows an extra Event.
+			440: "sleep 1; kubectl uncordon worker-3",
+			// The node stays uncordoned only briefly, so that its kubelet is unlikely to notice, as in the recording.
+			443: "kubectl patch pdb web -p '{\"spec\":{\"minAvailable\":3}}'; sleep 1; kubectl uncordon worker-3",
 			456: "kubectl apply -f manifests.yaml; sleep 8",
 			// In the recording, the pod named in ev.json was no longer the first one.
 			468: `kubectl delete deployment big; sleep 5; sed -i 's/"name":"[^"]*"/"name":"gone"/' ev.json`,

@@ -758,6 +758,12 @@ func (m *runIndex) stuckTerminating(p *PodLifecycle, now sim.Time) bool {
 	return now.Sub(p.MarkedForDeletionAt) > p.gracePeriod+confirmationTime
 }
 
+// isTerminationDelayed reports whether a deleted pod is on a healthy node whose kubelet could not begin to stop it promptly.
+func (m *runIndex) isTerminationDelayed(p *PodLifecycle, now sim.Time) bool {
+	return p.MarkedForDeletionAt <= now && m.isPoweredOn(p.Node, now) && !m.isOnLostNode(p, now) &&
+		lastEventUntil(m.eventsOfPod("TerminationDelayed", p), now) != nil
+}
+
 // isOnLostNode reports whether a pod is bound to a node that is not Ready.
 func (m *runIndex) isOnLostNode(p *PodLifecycle, now sim.Time) bool {
 	return p.Node != "" && m.At(NodeChange, p.Node, now).State != NodeReady
@@ -769,6 +775,8 @@ func (m *runIndex) podWaitReason(p *PodLifecycle, now sim.Time) (since sim.Time,
 	switch finalizers := p.blockingFinalizers(now); {
 	case len(finalizers) > 0:
 		return p.MarkedForDeletionAt, "is Terminating: waiting for the removal of " + describeFinalizers(finalizers)
+	case m.isTerminationDelayed(p, now):
+		return p.MarkedForDeletionAt, "is Terminating: held up by the kubelet's earlier work, such as an image pull or a lifecycle hook"
 	case m.stuckTerminating(p, now):
 		return p.MarkedForDeletionAt, "is stuck Terminating: no kubelet has confirmed the deletion"
 	case p.MarkedForDeletionAt <= now:

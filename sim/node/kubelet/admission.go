@@ -13,8 +13,8 @@ import (
 )
 
 // Models the kubelet's pod admission (pkg/kubelet/lifecycle/predicate.go, v1.36): node pressure, operating system,
-// resources, node affinity, host ports and NoExecute taints. Leaves out: the topology and device managers, sysctls, and that
-// releases before v1.34 ignore the host ports of sidecars.
+// resources, node affinity, host ports and NoExecute taints. Leaves out: the topology and device managers, sysctls, that
+// a restarted kubelet may also reject terminating pods, and that releases before v1.34 ignore the host ports of sidecars.
 
 // admissionRejection is the reason and message with which admission rejects a pod.
 type admissionRejection struct{ reason, message string }

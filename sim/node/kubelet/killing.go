@@ -82,21 +82,14 @@ func (kl *Kubelet) killContainers(p *sim.Proc, pod *corev1.Pod, kills []containe
 		}
 	}
 	turn := &terminationOrdering{remaining: len(kills), mainContainersLeft: main, sidecars: sidecars}
-	killers := make([]*sim.Proc, len(kills))
 	for i := range kills {
-		killers[i] = kl.scope.Go("kill container", func(p *sim.Proc) {
+		kl.scope.Go("kill container", func(p *sim.Proc) {
 			err := kl.killContainer(p, pod, &kills[i], override, turn)
 			turn.containerTerminated(&kills[i], err)
 		})
 	}
 	for turn.remaining > 0 {
 		turn.wait(p, sim.NoTimeout)
-		if p.Canceled() {
-			for _, killer := range killers {
-				killer.Cancel()
-			}
-			return containerd.ErrCanceled
-		}
 	}
 	return turn.firstErr
 }
@@ -153,7 +146,7 @@ func (t *terminationOrdering) wait(p *sim.Proc, timeout time.Duration) {
 // to whole seconds.
 func (t *terminationOrdering) waitForTurn(p *sim.Proc, kill *containerKill, timeout time.Duration) time.Duration {
 	began := p.Now()
-	for !p.Canceled() && slices.Contains(t.sidecars, kill) && (t.mainContainersLeft > 0 || t.sidecars[0] != kill) {
+	for slices.Contains(t.sidecars, kill) && (t.mainContainersLeft > 0 || t.sidecars[0] != kill) {
 		left := timeout - p.Now().Sub(began)
 		if left <= 0 {
 			break

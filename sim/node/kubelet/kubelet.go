@@ -263,13 +263,18 @@ func (kl *Kubelet) watchPods() {
 	kl.pods = controlplane.NewInformer[*corev1.Pod](kl.client, controlplane.InformerConfig{Resource: api.Pods,
 		Fields: fields.OneTermEqualSelector("spec.nodeName", kl.config.nodeName)})
 	kl.pods.AddHandler(controlplane.InformerHandler[*corev1.Pod]{
-		OnAdd:    kl.podAdded,
+		OnAdd: func(pod *corev1.Pod) {
+			if kl.apiSourceReady {
+				kl.podAdded(pod)
+			}
+		},
 		OnUpdate: kl.podUpdated,
 		OnDelete: func(pod *corev1.Pod, _ bool) { kl.podRemoved(pod) },
 		// An etcd restore may have reverted a status update that the watch had not delivered yet.
 		OnUnchanged: kl.statusManager.onPodObserved,
 	})
 	kl.pods.OnSync(func() {
+		kl.addInitialPods()
 		kl.apiSourceReady = true
 		kl.scheduleHousekeeping()
 	})

@@ -129,6 +129,17 @@ func (kl *Kubelet) podAdded(pod *corev1.Pod) {
 	kl.addPod(pod)
 }
 
+// addInitialPods handles the first list of pods from the API server. The oldest are admitted first, which matters if not all of them fit.
+func (kl *Kubelet) addInitialPods() {
+	pods := slices.Clone(kl.pods.List())
+	slices.SortStableFunc(pods, func(a, b *corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
+	defer kl.kernel.SetCause(kl.kernel.Cause())
+	for _, pod := range pods {
+		kl.kernel.SetCause(api.TraceEventOfWrite(kl.kernel, pod))
+		kl.podAdded(pod)
+	}
+}
+
 // addPod runs admission for a pod from any source, and dispatches it to a worker if it is admitted.
 func (kl *Kubelet) addPod(pod *corev1.Pod) {
 	kl.podManager.set(pod)
@@ -156,7 +167,7 @@ func (kl *Kubelet) dispatchAdmittedPod(pod *corev1.Pod) {
 }
 
 // podUpdated handles a pod update from the API server. A change that affects only the status does not trigger a sync
-// (checkAndUpdatePod).
+// (checkAndUpdatePod), unless it concerns a readiness gate (HandlePodReconcile).
 func (kl *Kubelet) podUpdated(old, pod *corev1.Pod) {
 	if old.UID != pod.UID {
 		kl.podRemoved(old)
@@ -173,13 +184,22 @@ func (kl *Kubelet) podUpdated(old, pod *corev1.Pod) {
 		return
 	}
 	kl.podManager.set(pod)
-	if podsDifferSemantically(old, pod) {
+	if podsDifferSemantically(old, pod) || readinessGateChanged(old, pod) && kl.workers.get(pod.UID) != nil {
 		kl.workers.update(updatePodOptions{kind: syncPodUpdate, pod: pod})
 	} else if w := kl.workers.get(pod.UID); w != nil {
 		w.refreshPod(pod)
 		kl.statusManager.refreshPod(pod)
 	}
 	kl.statusManager.onPodObserved(pod)
+}
+
+// readinessGateChanged reports whether the condition of a readiness gate has another status in the new version of a pod.
+func readinessGateChanged(old, pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pod.Spec.ReadinessGates, func(gate corev1.PodReadinessGate) bool {
+		before := ptr.Deref(findCondition(old.Status.Conditions, gate.ConditionType), corev1.PodCondition{})
+		after := ptr.Deref(findCondition(pod.Status.Conditions, gate.ConditionType), corev1.PodCondition{})
+		return before.Status != after.Status
+	})
 }
 
 // podsDifferSemantically reports whether two versions of a pod differ in anything other than their status

@@ -36,11 +36,13 @@ func (kl *Kubelet) syncPod(p *sim.Proc, w *podWorker, o *updatePodOptions, statu
 		}
 	}
 	if w.static {
+		w.syncStep = stepMirrorPod
 		kl.reconcileMirrorPod(p, pod, o.mirror)
 		if w.terminating {
 			return false, false, nil
 		}
 	}
+	w.syncStep = stepVolumes
 	if err := kl.waitForMount(p, w, pod); err != nil || w.terminating {
 		return false, false, err
 	}
@@ -55,6 +57,7 @@ func (kl *Kubelet) syncPod(p *sim.Proc, w *podWorker, o *updatePodOptions, statu
 	if !kl.options.Release.ProbesAddedBeforeSync {
 		kl.probes.add(w, pod)
 	}
+	w.syncStep = stepContainers
 	done, err := kl.syncContainers(p, w, pod, status)
 	return false, done > 0, err
 }

@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"ksim/sim"
+	"ksim/sim/api"
 	"ksim/sim/node/containerd"
 )
 
@@ -23,6 +24,16 @@ const (
 	syncPodUpdate
 	syncPodPeriodic
 	syncPodKill
+)
+
+// syncStep is the part of syncPod that a worker is in. It decides whether a deletion can interrupt the sync.
+type syncStep uint8
+
+const (
+	stepNone syncStep = iota
+	stepMirrorPod
+	stepVolumes
+	stepContainers
 )
 
 // updatePodOptions is a request to a pod worker (UpdatePodOptions).
@@ -59,6 +70,7 @@ type podWorker struct {
 	activeUpdate       updatePodOptions // the most recent update that the worker has processed
 	hasActiveUpdate    bool             // activeUpdate has been set
 	working            bool
+	syncStep           syncStep
 	loopProc           *sim.Proc // the process that is running the worker loop; nil when idle
 	started            bool
 	terminating        bool
@@ -67,6 +79,7 @@ type podWorker struct {
 	observedInRuntime  bool // the pod was observed in the runtime
 	restartRequested   bool // the pod was added again while terminating, and must restart afterward
 	gracePeriodSeconds int64
+	delayEvent         sim.EventID // the event of traceDelayedTermination, or 0
 	statusFns          []func(*corev1.PodStatus)
 
 	synced             bool     // the pod has been synced at least once
@@ -154,7 +167,6 @@ func (ws *podWorkers) update(o updatePodOptions) {
 			w.statusFns = append(w.statusFns, o.statusFn)
 		}
 		grace := w.effectiveGrace(&o)
-		interrupts = interrupts || w.gracePeriodSeconds != 0 && grace != w.gracePeriodSeconds
 		w.gracePeriodSeconds, o.graceOverride = grace, &w.gracePeriodSeconds
 	default:
 		o.graceOverride = nil
@@ -162,17 +174,36 @@ func (ws *podWorkers) update(o updatePodOptions) {
 	w.needsSync = true
 	w.pendingUpdate = &o
 	if interrupts && w.working && w.deletionCancelsSync() && !ws.kubelet.kernel.Broken("interrupted sync") {
-		w.loopProc.Cancel() // cancel the current sync: its work, such as an image pull, is no longer needed
+		w.loopProc.Cancel()
 		return
+	}
+	if interrupts && w.syncStep == stepContainers {
+		ws.kubelet.scope.After(noticeableTerminationDelay, "delayed termination", w.traceDelayedTermination)
 	}
 	w.ensureRunning()
 }
 
-// deletionCancelsSync reports whether deleting the pod cancels the worker's current sync. Releases before v1.22 did not
-// cancel it, but confirmed the deletion of a pod without containers without waiting for the worker.
+// noticeableTerminationDelay is how long a sync may hold up a pod's termination before the trace records that. A heuristic.
+const noticeableTerminationDelay = 5 * time.Second
+
+// traceDelayedTermination records an event if a terminating pod's worker is still in the sync that it had begun before.
+func (w *podWorker) traceDelayedTermination() {
+	if w.syncStep != stepContainers {
+		return
+	}
+	w.delayEvent = w.kubelet.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "TerminationDelayed",
+		Object:  api.TraceObjectName(w.pod),
+		Message: "the kubelet cannot stop the pod until earlier work on it has ended, such as an image pull or a lifecycle hook"})
+}
+
+// deletionCancelsSync reports whether deleting the pod cancels the worker's current sync. Calls to the runtime are never canceled, so an
+// image pull or a postStart hook delays the deletion, and a shorter grace period does not speed up a termination that has begun (SyncPod and
+// SyncTerminatingPod in pkg/kubelet/kubelet.go, v1.22 to v1.37).
+//
+// Releases before v1.22 canceled nothing, but confirmed the deletion of a pod without containers without waiting for the worker.
 func (w *podWorker) deletionCancelsSync() bool {
 	if release := w.kubelet.options.Release; release.PodWorkersTerminatePods {
-		return release.DeletionCancelsSync
+		return w.syncStep == stepVolumes && release.DeletionCancelsVolumeWait || w.syncStep == stepMirrorPod && release.DeletionCancelsMirrorSync
 	}
 	status, err := w.kubelet.runtime.PodStatus(w.uid)
 	return err == nil && len(status.Containers) == 0
@@ -282,7 +313,7 @@ func (w *podWorker) processPending(p *sim.Proc) bool {
 	ws := &w.kubelet.workers
 	o := w.pendingUpdate
 	w.pendingUpdate = nil
-	p.SetCause(o.cause)
+	p.SetCause(max(o.cause, w.delayEvent)) // Updates that the earlier sync has triggered are not the cause of a delayed termination.
 	if !w.started && o.orphanRuntimeStatus == nil {
 		can, canEverStart := ws.allowStart(w, o)
 		if !canEverStart {
@@ -348,6 +379,7 @@ func (w *podWorker) processUpdate(p *sim.Proc, o *updatePodOptions) (err error, 
 	default:
 		var terminal, relist bool
 		terminal, relist, err = kl.syncPod(p, w, o, status)
+		w.syncStep = stepNone
 		w.synced = true
 		w.lastSync = p.Now()
 		w.relistedSinceSync = false
@@ -376,6 +408,8 @@ func (w *podWorker) completeWork(phaseTransition bool, err error) {
 			again := w.activeUpdate
 			again.graceOverride, again.cause = &w.gracePeriodSeconds, kl.kernel.Cause()
 			w.pendingUpdate = &again
+		} else if w.pendingUpdate.kind == syncPodUpdate { // A second deletion has had no effect, so it is not the cause.
+			w.pendingUpdate.cause = kl.kernel.Cause()
 		}
 	case err == nil:
 		w.enqueue(kl.randomAfterSkippedResyncs().Jitter(kl.config.syncFrequency, 500))

@@ -98,7 +98,7 @@ func (kl *Kubelet) containerMounts(pod *corev1.Pod, spec *corev1.Container, vari
 				continue
 			}
 			host := volumeDir(pod, v)
-			kl.sizeMemoryVolume(v.EmptyDir, host)
+			kl.mountMemoryVolume(v.EmptyDir, host)
 			if claim, _ := api.ClaimName(pod, v); claim != "" {
 				host = kl.pvcHostDirs[api.Key{Namespace: pod.Namespace, Name: claim}]
 			}
@@ -143,13 +143,17 @@ func expandSubPath(mount *corev1.VolumeMount, variables func() map[string]string
 	return subPath, nil
 }
 
-// sizeMemoryVolume gives an emptyDir with medium Memory the size of its sizeLimit (calculateEmptyDirMemorySize in
+// mountMemoryVolume mounts a tmpfs for an emptyDir with medium Memory, with the size of its sizeLimit (calculateEmptyDirMemorySize in
 // pkg/volume/emptydir, v1.36). v is nil for other volumes.
-func (kl *Kubelet) sizeMemoryVolume(v *corev1.EmptyDirVolumeSource, dir string) {
-	if v != nil && v.Medium == corev1.StorageMediumMemory && v.SizeLimit != nil && v.SizeLimit.Sign() > 0 &&
-		kl.options.Release.SizedMemoryVolumes {
-		kl.machine.SetTmpfsSize(dir, min(v.SizeLimit.Value(), kl.machine.MemoryCapacity()))
+func (kl *Kubelet) mountMemoryVolume(v *corev1.EmptyDirVolumeSource, dir string) {
+	if v == nil || v.Medium != corev1.StorageMediumMemory {
+		return
 	}
+	size := kl.machine.MemoryCapacity()
+	if v.SizeLimit != nil && v.SizeLimit.Sign() > 0 && kl.options.Release.SizedMemoryVolumes {
+		size = min(size, v.SizeLimit.Value())
+	}
+	kl.machine.MountTmpfs(dir, size)
 }
 
 // volumeFile is a file that the kubelet writes into a volume.
