@@ -81,4 +81,8 @@ func TestADeletionThatWaitsForAnImagePullIsExplained(t *testing.T) {
 	after := tracedRun(t, "duration: 3m\ncluster: "+threeWorkers, steps...)
 	assert.Regexp(t, `(?s)finally removed.*image pull.*kubectl delete`, explanationOf(t, after, "pod/default/slow"))
 	assert.NotContains(t, timelineOf(after), "still running")
+
+	steps[0] = "1s kubectl run slow --image shop/slow:1 --annotations 'container.ksim.dev/slow=pulls=45s stops=never'"
+	stopping := tracedRun(t, "duration: 50s\ncluster: "+threeWorkers, steps...)
+	assert.Contains(t, explanationOf(t, stopping, "pod/default/slow"), "waiting for containers to exit")
 }

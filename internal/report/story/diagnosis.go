@@ -758,10 +758,24 @@ func (m *runIndex) stuckTerminating(p *PodLifecycle, now sim.Time) bool {
 	return now.Sub(p.MarkedForDeletionAt) > p.gracePeriod+confirmationTime
 }
 
-// isTerminationDelayed reports whether a deleted pod is on a healthy node whose kubelet could not begin to stop it promptly.
+// terminationDelay returns the event which says that a kubelet could not begin to stop a deleted pod. It returns nil if there is none by
+// the given time, or if the machine has been off since, which ends that delay.
+func (m *runIndex) terminationDelay(p *PodLifecycle, now sim.Time) *sim.Event {
+	delay := lastEventUntil(m.eventsOfPod("TerminationDelayed", p), now)
+	if delay == nil || delay.T < p.MarkedForDeletionAt || m.wasOff(p.Node, delay.T, now) {
+		return nil
+	}
+	return delay
+}
+
+// isTerminationDelayed reports whether a deleted pod is on a Ready node whose kubelet still cannot begin to stop it.
 func (m *runIndex) isTerminationDelayed(p *PodLifecycle, now sim.Time) bool {
-	return p.MarkedForDeletionAt <= now && m.isPoweredOn(p.Node, now) && !m.isOnLostNode(p, now) &&
-		lastEventUntil(m.eventsOfPod("TerminationDelayed", p), now) != nil
+	delay := m.terminationDelay(p, now)
+	if delay == nil || m.isOnLostNode(p, now) || m.run.FullTrace == nil {
+		return false
+	}
+	last := m.lastContainerEvent(p, now)
+	return last.T < delay.T || last.Reason == "ContainerStarted"
 }
 
 // isOnLostNode reports whether a pod is bound to a node that is not Ready.

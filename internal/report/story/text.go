@@ -218,6 +218,7 @@ var whyCommandSuggestions = []whySuggestion{
 	{question: "why a new leader?", reason: "LeaderElection", wording: "Expired"},
 	{question: "why did it stop?", reason: "LeaderElection", wording: "NotRenewed"},
 	{question: "why did requests fail?", reason: "RequestsFail"},
+	{question: "why Terminating?", reason: "TerminationDelayed"},
 	{question: "why was it created?", reason: "SuccessfulCreate"},
 	{question: "why did that happen?"},
 }

@@ -320,7 +320,7 @@ func (m *runIndex) podRemovalPhraseKey(p *PodLifecycle) string {
 		return "Erased"
 	case p.Running, p.finishedAt == 0 && m.isOnLostNode(p, p.RemovedAt) && !m.removedByKubelet(p):
 		return "Forced"
-	case m.eventsOfPod("PodGone", p) == nil && took >= time.Minute, m.isTerminationDelayed(p, p.RemovedAt):
+	case m.eventsOfPod("PodGone", p) == nil && took >= time.Minute, m.terminationDelay(p, p.RemovedAt) != nil:
 		return "Late"
 	case p.ReadyAt != neverHappenedTime && !m.wasOff(p.Node, p.ScheduledAt, p.RemovedAt):
 		return "Stopped"

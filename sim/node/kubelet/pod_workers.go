@@ -188,7 +188,8 @@ const noticeableTerminationDelay = 5 * time.Second
 
 // traceDelayedTermination records an event if a terminating pod's worker is still in the sync that it had begun before.
 func (w *podWorker) traceDelayedTermination() {
-	if w.syncStep != stepContainers {
+	isForceDeleted := !w.static && w.kubelet.podManager.get(w.uid) == nil // Its name may belong to a new pod by now.
+	if w.syncStep != stepContainers || isForceDeleted {
 		return
 	}
 	w.delayEvent = w.kubelet.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "TerminationDelayed",
