@@ -1,12 +1,12 @@
-# Deletion ends a postStart hook, and the wait for a container that has failed its liveness probe, from v1.26 on. Before
+# A deletion waits for a hook, an image pull, and the end of a container that has failed its liveness probe. Before
 # v1.22, a pod goes at once if none of its containers runs. In every release, a back-off does not delay a deletion, and a
-# new image ends it. Sources: pkg/kubelet/pod_workers.go and kuberuntime/helpers.go (GetBackoffKey), v1.36;
+# new image ends it. Sources: pkg/kubelet/kubelet.go (SyncPod) and kuberuntime/helpers.go (GetBackoffKey), v1.36;
 # pkg/kubelet/kubelet_pods.go (PodResourcesAreReclaimed), v1.21.
 ksim: 1
 name: delete-during-hook-and-back-off
-# also: v=v1.24 left=hook,pulling,sick,sleeper
+# also: v=v1.24
 # also: v=v1.20 left=hook,sick,sleeper
-params: {v: v1.36, left: ""}
+params: {v: v1.36, left: "hook,pulling,sick,sleeper"}
 duration: 2m
 cluster: {kubernetes: "${v}", topology: single, workers: 1}
 files:
