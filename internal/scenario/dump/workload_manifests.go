@@ -124,7 +124,7 @@ func (d *Dump) WorkloadNotes() []string {
 				claim.Namespace+"/"+claim.Name)
 		}
 	}
-	d.inferPodEdits(notes)
+	d.inferPodEdits(notes) // called again only for its notes
 	d.noteStorageCaveats(notes)
 	all := caveatList{all: slices.Concat(notes.unmodeled.all, d.unknownFields.unmodeled.all)}
 	return slices.Concat(all.withoutNamespace(metav1.NamespaceSystem).sentences(), d.OmittedObjectNotes)

@@ -151,10 +151,10 @@ func (ws *podWorkers) update(o updatePodOptions) {
 	if w.finished {
 		return
 	}
-	interrupts := false
+	beginsTermination := false
 	if !w.terminating {
 		w.decideTermination(&o, runtimeOnly)
-		interrupts = w.terminating
+		beginsTermination = w.terminating
 	}
 	switch {
 	case w.terminated:
@@ -173,11 +173,11 @@ func (ws *podWorkers) update(o updatePodOptions) {
 	}
 	w.needsSync = true
 	w.pendingUpdate = &o
-	if interrupts && w.working && w.deletionCancelsSync() && !ws.kubelet.kernel.Broken("interrupted sync") {
+	if beginsTermination && w.working && w.deletionCancelsSync() && !ws.kubelet.kernel.Broken("interrupted sync") {
 		w.loopProc.Cancel()
 		return
 	}
-	if interrupts && w.syncStep == stepContainers {
+	if beginsTermination && w.syncStep == stepContainers {
 		ws.kubelet.scope.After(noticeableTerminationDelay, "delayed termination", w.traceDelayedTermination)
 	}
 	w.ensureRunning()
