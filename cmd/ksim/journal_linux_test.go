@@ -336,6 +336,18 @@ func TestAKilledShellCanBeContinuedAndLeavesNothingInTheFolder(t *testing.T) {
 	assert.Empty(t, filesHere(t))
 }
 
+func TestAShellWhoseCommandsWereAllUndoneEndsCleanly(t *testing.T) {
+	enterStudentFolder(t)
+	k := startOnTerminal(t, "shell", "../small.yaml")
+	k.waitFor(promptEnd)
+	k.run("echo forgotten > note")
+	k.run("undo")
+	k.press("\x04")
+	k.waitFor("This session is kept for 30 days")
+
+	assert.NotContains(t, startOnTerminal(t, "shell", "../small.yaml").waitFor(promptEnd), "cut off")
+}
+
 func TestTheFileOfSaveIsWrittenAfterEachCommand(t *testing.T) {
 	for _, command := range []string{"shell", "serve"} {
 		t.Run(command, func(t *testing.T) {

@@ -70,13 +70,18 @@ const (
 	slowRequestThreshold      = 300 * time.Millisecond // the default of --warning-unary-request-duration
 	probeWarningInterval      = 5 * time.Second        // etcd's rafthttp.statusErrorInterval
 	clockDriftWarningInterval = 30 * time.Second       // etcd's rafthttp.statusMonitoringInterval
-	minLeaseTTL               = 2                      // in seconds: 1.5 election timeouts, rounded up
 	maxLeaseTTL               = 9000000000
 )
 
 // requestTimeout returns the timeout for a proposal or linearizable read: 5 s for queuing plus two election timeouts
 // (config.ServerConfig.ReqTimeout, v3.6).
 func (c *Config) requestTimeout() time.Duration { return 5*time.Second + 2*c.ElectionTimeout }
+
+// minLeaseTTL returns the shortest TTL that a lease is granted, in seconds: 1.5 election timeouts, rounded up (checked against etcd 3.4).
+func (c *Config) minLeaseTTL() int64 {
+	ttl := time.Duration(3*c.electionTicks()/2) * c.HeartbeatInterval
+	return int64((ttl + time.Second - 1) / time.Second)
+}
 
 func (c *Config) electionTicks() int { return durationToTicks(c.ElectionTimeout, c.HeartbeatInterval) }
 

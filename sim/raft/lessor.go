@@ -143,7 +143,7 @@ func (l *lessor) applyGrant(r *LeaseGrantRequest) applyResult {
 		return applyResult{nil, ErrLeaseTTLTooLarge}
 	}
 	full := s.overQuota(leaseOverhead)
-	lease := s.store.Grant(r.ID, max(r.TTL, minLeaseTTL))
+	lease := s.store.Grant(r.ID, max(r.TTL, s.config.minLeaseTTL()))
 	if l.primary {
 		l.expiry[r.ID] = s.kernel.Now().Add(time.Duration(lease.TTL) * time.Second)
 		l.schedule()

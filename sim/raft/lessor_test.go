@@ -48,3 +48,13 @@ func TestStalledLeaderDoesNotRenewLeases(t *testing.T) {
 	_, err := g.doRequest(stalled, &LeaseKeepAliveRequest{ID: 7}, 10*time.Second)
 	assert.EqualError(t, err, "rpc error: code = Unknown desc = not a primary lessor")
 }
+
+func TestTheShortestLeaseFollowsTheElectionTimeout(t *testing.T) {
+	for timeout, want := range map[string]int64{"1000": 2, "5000": 8} {
+		g := newTestCluster(t, 1, 1, "--election-timeout="+timeout)
+		g.run(20 * time.Second)
+		r, err := g.doRequest(g.client(g.machines[0].Name), &LeaseGrantRequest{ID: 7, TTL: 1}, time.Second)
+		require.NoError(t, err)
+		assert.Equal(t, want, r.(*LeaseGrantResponse).TTL, timeout)
+	}
+}

@@ -119,6 +119,9 @@ func (j *ScenarioJournal) Close(isCutOff bool) string {
 	}
 	switch {
 	case len(j.session.Actions) == 0: // Everything was undone, so the file keeps what it has.
+		if !isCutOff {
+			j.markAsEnded()
+		}
 	case isCutOff:
 		j.Write()
 	default:
@@ -129,6 +132,16 @@ func (j *ScenarioJournal) Close(isCutOff bool) string {
 		return ""
 	}
 	return j.path
+}
+
+// markAsEnded removes the header that marks the journal's session as unfinished.
+func (j *ScenarioJournal) markAsEnded() {
+	text, err := files.Read(j.path, source.MaxFileBytes)
+	if err != nil || !bytes.HasPrefix(text, []byte(cutOffMark)) {
+		return
+	}
+	_, rest, _ := bytes.Cut(text, []byte("\n"))
+	_ = files.ReplacePrivate(j.path, rest) // At worst, the next session offers to continue this one.
 }
 
 // CanRewrite reports whether path names a file that can be written again and again, unlike a pipe or a terminal.

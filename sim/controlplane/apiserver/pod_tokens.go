@@ -15,7 +15,7 @@ import (
 // Models what pods get from the API servers' keys and CAs: the tokens that kubelets request for them (pkg/kubelet/token,
 // v1.36) and the front proxy's CA in the ConfigMap extension-apiserver-authentication. To save requests, a token is made when
 // it is first used, with the key of the server that would have issued it. Leaves out: the audiences and lifetimes that a pod
-// asks for.
+// asks for, and the rejection of a pod's new token by an API server whose clock is more than a minute behind the issuer's.
 
 // servingPeriod records the credentials of an API server and when it served requests.
 type servingPeriod struct {

@@ -359,10 +359,15 @@ func (s *Server) verifyToken(token string) (*tokenClaims, error) {
 	return claims, nil
 }
 
-// validateTokenClaims checks that a token has not expired and that its ServiceAccount and bound object still exist (claims.go
-// Validate).
+// validateTokenClaims checks that a token is valid by this server's clock and that its ServiceAccount and bound object still exist
+// (pkg/serviceaccount/claims.go Validate, v1.36).
 func (s *Server) validateTokenClaims(p *sim.Proc, claims *tokenClaims, token string) error {
-	if claims.Expiry != 0 && s.process.Machine().Clock().Now().Unix() > claims.Expiry {
+	const leewaySeconds = 60 // go-jose's jwt.DefaultLeeway
+	now := s.process.Machine().Clock().Now().Unix()
+	if claims.NotBefore != 0 && now+leewaySeconds < claims.NotBefore {
+		return errors.New("service account token is not valid yet")
+	}
+	if claims.Expiry != 0 && now-leewaySeconds > claims.Expiry {
 		return errors.New("service account token has expired")
 	}
 	own := &claims.Kubernetes

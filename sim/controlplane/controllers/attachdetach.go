@@ -2,6 +2,7 @@ package controllers
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -17,14 +19,14 @@ import (
 )
 
 // Models kube-controller-manager's attach-detach controller (pkg/controller/volume/attachdetach, v1.36): a
-// ReadWriteOnce volume is attached to one node at a time, and is detached when no pod on that node uses it: from a healthy
-// node once it has unmounted the volume, and from an unhealthy one after six minutes or, since v1.26, once it has the
-// out-of-service taint. A Ready node counts as having unmounted a volume when its kubelet has stopped the pod or, after a
-// forced deletion, at its next heartbeat. A CSIDriver's attachRequired decides whether its volumes are attached; without one, drivers that
-// are known as file storage skip the attachment. Leaves out: a CSIDriver for ksim's own driver, per-node volume limits,
-// volumes without a claim, status.volumesInUse (so a new controller manager does not know of earlier forced deletions), the time a
-// healthy node takes to unmount, forced detaches from Ready nodes up to v1.23, and holding back a retry when a pod or claim changes
-// during the backoff.
+// ReadWriteOnce volume is attached to one node at a time, and is detached when no pod on that node uses it and the node has unmounted it.
+// From an unhealthy node, it is also detached after six minutes or, since v1.26, once the node has the out-of-service taint. A Ready node
+// counts as having unmounted a volume when its kubelet has stopped the pod or, after a forced deletion, at its next heartbeat. A NotReady
+// node, as in a graceful shutdown, must both stop the pod and then send a heartbeat. A CSIDriver's attachRequired decides whether its
+// volumes are attached; without one, drivers that are known as file storage skip the attachment. Leaves out: a CSIDriver for ksim's own
+// driver, per-node volume limits, volumes without a claim, status.volumesInUse (so a new controller manager does not know of earlier
+// forced deletions and unmounts), the time a healthy node takes to unmount, forced detaches from Ready nodes up to v1.23, and holding back
+// a retry when a pod or claim changes during the backoff.
 
 // maxWaitForUnmount is how long the controller waits before force-detaching a volume from an unhealthy node
 // (attach_detach_controller.go DefaultTimerConfig ReconcilerMaxWaitForUnmountDuration).
@@ -48,7 +50,17 @@ type attachDetachController struct {
 	multiAttachCauseByPod map[string]sim.EventID
 	// nodes that have sent no heartbeat since a running pod with a claim was force-deleted from them
 	awaitingHeartbeat map[string]bool
+	// the volumes whose pods the kubelet of a NotReady node has stopped, by node name and then volume name
+	unmounts map[string]map[string]unmountState
 }
+
+// unmountState says whether a kubelet has reported that it has unmounted a volume.
+type unmountState int
+
+const (
+	unmountUnreported unmountState = iota
+	unmountReported
+)
 
 func newAttachDetachController(m *manager) *attachDetachController {
 	limits := controlplane.RetryRateLimits{BaseDelay: api.VolumeRetryInitialDelay, MaxDelay: api.VolumeRetryMaxDelay}
@@ -58,7 +70,7 @@ func newAttachDetachController(m *manager) *attachDetachController {
 		queue:       controlplane.NewWorkQueue[string](m.scope, limits),
 		events:      m.recorder("attachdetach-controller"), detachRequestedAt: map[string]sim.Time{},
 		multiAttachCauseByPod: map[string]sim.EventID{}, delayedDetachEventIDs: map[string]sim.EventID{},
-		awaitingHeartbeat: map[string]bool{}, podsByClaim: podNamesByClaim{}}
+		awaitingHeartbeat: map[string]bool{}, podsByClaim: podNamesByClaim{}, unmounts: map[string]map[string]unmountState{}}
 	m.pods.AddDeltaCallback(c.podsByClaim.update)
 	c.attachmentsByVolume = c.attachments.AddIndex(func(a *storagev1.VolumeAttachment) string {
 		if a.Spec.Source.PersistentVolumeName == nil {
@@ -67,7 +79,10 @@ func newAttachDetachController(m *manager) *attachDetachController {
 		return *a.Spec.Source.PersistentVolumeName
 	})
 	m.pods.AddHandler(controlplane.InformerHandler[*corev1.Pod]{OnAdd: c.podChanged,
-		OnUpdate: func(_, pod *corev1.Pod) { c.podChanged(pod) },
+		OnUpdate: func(old, pod *corev1.Pod) {
+			c.recordUnmounts(old, pod)
+			c.podChanged(pod)
+		},
 		OnDelete: func(pod *corev1.Pod, _ bool) {
 			delete(c.multiAttachCauseByPod, string(pod.UID))
 			if _, exists := c.nodes.GetByName("", pod.Spec.NodeName); exists && c.usesClaim(pod, "") { // the kubelet has not stopped it
@@ -94,7 +109,7 @@ func newAttachDetachController(m *manager) *attachDetachController {
 		OnDelete: func(node *corev1.Node, _ bool) { c.stopAwaitingHeartbeat(node.Name) }})
 	m.leases.AddHandler(controlplane.InformerHandler[*coordinationv1.Lease]{OnUpdate: func(old, lease *coordinationv1.Lease) {
 		if lease.Namespace == corev1.NamespaceNodeLease && !old.Spec.RenewTime.Equal(lease.Spec.RenewTime) {
-			c.stopAwaitingHeartbeat(lease.Name)
+			c.heartbeatReceived(lease.Name)
 		}
 	}})
 	return c
@@ -107,14 +122,47 @@ func (c *attachDetachController) run() {
 }
 
 func (c *attachDetachController) nodeChanged(old, node *corev1.Node) {
-	if c.awaitingHeartbeat[node.Name] {
+	if c.awaitingHeartbeat[node.Name] || len(c.unmounts[node.Name]) > 0 {
 		before, after := nodeCondition(old, corev1.NodeReady), nodeCondition(node, corev1.NodeReady)
 		if after != nil && (before == nil || !before.LastHeartbeatTime.Equal(&after.LastHeartbeatTime)) {
-			c.stopAwaitingHeartbeat(node.Name)
+			c.heartbeatReceived(node.Name)
 		}
 	}
 	if len(c.detachRequestedAt) > 0 && (isNodeReady(old) != isNodeReady(node) || hasOutOfServiceTaint(old) != hasOutOfServiceTaint(node)) {
 		c.enqueueVolumesOf(node.Name)
+	}
+}
+
+// recordUnmounts notes the volumes of a pod that the kubelet of a NotReady node has just stopped.
+func (c *attachDetachController) recordUnmounts(old, pod *corev1.Pod) {
+	// The pod garbage collector also marks pods as Failed, but it leaves their containers shown as running.
+	if !c.usesClaim(old, "") || c.usesClaim(pod, "") || c.hasRunningContainers(pod) {
+		return
+	}
+	node, exists := c.nodes.GetByName("", pod.Spec.NodeName)
+	if !exists || isNodeReady(node) {
+		return
+	}
+	if c.unmounts[node.Name] == nil {
+		c.unmounts[node.Name] = map[string]unmountState{}
+	}
+	for _, volume := range c.volumesOf(pod) {
+		c.unmounts[node.Name][volume] = unmountUnreported
+	}
+}
+
+// heartbeatReceived treats a node's heartbeat as the status update in which a real kubelet reports its volumesInUse.
+func (c *attachDetachController) heartbeatReceived(node string) {
+	c.stopAwaitingHeartbeat(node)
+	unmounts := c.unmounts[node]
+	if len(unmounts) == 0 {
+		return
+	}
+	for _, volume := range slices.Sorted(maps.Keys(unmounts)) {
+		if unmounts[volume] == unmountUnreported {
+			unmounts[volume] = unmountReported
+			c.queue.Add(volume)
+		}
 	}
 }
 
@@ -140,13 +188,22 @@ func (c *attachDetachController) podChanged(pod *corev1.Pod) {
 	if pod.Spec.NodeName == "" {
 		return
 	}
+	for _, volume := range c.volumesOf(pod) {
+		c.queue.Add(volume)
+	}
+}
+
+// volumesOf returns the names of the PersistentVolumes that are bound to a pod's claims.
+func (c *attachDetachController) volumesOf(pod *corev1.Pod) []string {
+	var volumes []string
 	for i := range pod.Spec.Volumes {
 		if name, _ := api.ClaimName(pod, &pod.Spec.Volumes[i]); name != "" {
-			if claim, ok := c.claims.GetByName(pod.Namespace, name); ok {
-				c.claimChanged(claim)
+			if claim, ok := c.claims.GetByName(pod.Namespace, name); ok && claim.Spec.VolumeName != "" {
+				volumes = append(volumes, claim.Spec.VolumeName)
 			}
 		}
 	}
+	return volumes
 }
 
 func (c *attachDetachController) claimChanged(claim *corev1.PersistentVolumeClaim) {
@@ -164,14 +221,19 @@ func (c *attachDetachController) attachmentChanged(a *storagev1.VolumeAttachment
 // usesClaim reports whether pod needs the claim's volume on its node, which it does until it has terminated
 // (pkg/volume/util IsPodTerminated).
 func (c *attachDetachController) usesClaim(pod *corev1.Pod, claim string) bool {
+	return pod.Spec.NodeName != "" && !isPodTerminal(pod) && (pod.DeletionTimestamp == nil || c.hasRunningContainers(pod)) &&
+		api.UsesClaim(pod, claim)
+}
+
+// hasRunningContainers reports whether a pod's status shows a running container of a type that this release waits for.
+func (c *attachDetachController) hasRunningContainers(pod *corev1.Pod) bool {
 	isRunning := func(s corev1.ContainerStatus) bool { return s.State.Running != nil }
 	running := slices.ContainsFunc(pod.Status.ContainerStatuses, isRunning)
 	if c.release.VolumesWaitForAllContainers {
 		running = running || slices.ContainsFunc(pod.Status.InitContainerStatuses, isRunning) ||
 			slices.ContainsFunc(pod.Status.EphemeralContainerStatuses, isRunning)
 	}
-	return pod.Spec.NodeName != "" && !isPodTerminal(pod) && (pod.DeletionTimestamp == nil || running) &&
-		api.UsesClaim(pod, claim)
+	return running
 }
 
 // waitForCSIDrivers waits until the CSIDriver informer has synced, if v could have a CSIDriver. Most clusters have no such volume, so the
@@ -283,6 +345,7 @@ func (c *attachDetachController) forgetDetachRequest(a *storagev1.VolumeAttachme
 		c.reportTimerStopped(ForceDetachSetting, api.PersistentVolumes, api.Key{Name: *a.Spec.Source.PersistentVolumeName})
 	}
 	delete(c.detachRequestedAt, a.Name)
+	delete(c.unmounts[a.Spec.NodeName], ptr.Deref(a.Spec.Source.PersistentVolumeName, ""))
 }
 
 // isMultiAttachAllowed reports whether v can be attached to several nodes at once (pkg/volume/util
@@ -308,6 +371,16 @@ func (c *attachDetachController) mayDetach(volume string, a *storagev1.VolumeAtt
 	}
 	if exists && isNodeReady(node) {
 		return !c.awaitingHeartbeat[node.Name]
+	}
+	state, isUnmounted := c.unmounts[a.Spec.NodeName][volume]
+	if state == unmountReported {
+		return true
+	}
+	// The trace announces the six-minute wait only once the report of the unmount is overdue.
+	const reportTimeout = 15 * time.Second // A heuristic: a little more than the default interval between heartbeats.
+	if wait := reportTimeout - c.kernel.Now().Sub(since); isUnmounted && wait > 0 {
+		c.queue.AddAfter(volume, wait)
+		return false
 	}
 	left := maxWaitForUnmount - c.kernel.Now().Sub(since)
 	event := sim.Event{Level: sim.LevelSignificant, Object: "persistentvolume/" + volume, Related: nodeTraceName(a.Spec.NodeName),

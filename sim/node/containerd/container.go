@@ -199,6 +199,10 @@ func (r *Runtime) CreateContainer(p *sim.Proc, config ContainerConfig) (*Contain
 		c.IDInPodStatus = r.newID(containerIDPrefix)
 		c.ID = c.IDInPodStatus[len(containerIDPrefix):]
 		c.CreatedAt = r.machine.Clock().Now()
+		if slices.ContainsFunc(pod.containers, func(old *Container) bool { return old.Name == c.Name && old.CreatedAt.After(c.CreatedAt) }) {
+			r.machine.ReportUnmodeled("a container restarts normally although the clock was set back to before its previous run",
+				"a real kubelet sorts the runs by their creation time, and may keep treating the container as dead")
+		}
 		c.pod = pod
 		pod.containers = append([]*Container{c}, pod.containers...)
 		r.markChanged()

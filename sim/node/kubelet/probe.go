@@ -18,7 +18,8 @@ import (
 
 // Models the execution of probes (pkg/kubelet/prober/prober.go, pkg/probe, v1.36): HTTP probes of simulated components
 // go over the machine's network, exec probes run in the container, and other servers respond according to their
-// configured behavior.
+// configured behavior. Leaves out: probes while containerd is down (real HTTP and TCP probes continue), and the time that a busy server
+// takes to answer a probe.
 
 // probeTransport sends HTTP probes to simulated components. The real prober opens a connection for each probe; this one
 // reuses a connection, which detects failures just as early unless a firewall treats new connections differently.
@@ -72,7 +73,7 @@ func (w *probeWorker) probe(pod *corev1.Pod, s *corev1.ContainerStatus) {
 		w.sendHTTPProbe(pod, run)
 		return
 	}
-	if w.spec.Exec != nil && !w.isAssumed(run) && run.CanSimulateCommand(w.spec.Exec.Command) {
+	if w.spec.Exec != nil && !w.isAssumed(run) && run.CanSimulateCommand(w.command(pod)) {
 		w.runExecProbe(pod, run)
 		return
 	}
@@ -121,6 +122,20 @@ func (w *probeWorker) scheduleNextProbe(run *containerd.Container, result probeR
 	}
 }
 
+// scheduleAfterSlowProbe is like scheduleNextProbe after a probe that took time. If a tick has come since startedAt, the next probe runs
+// immediately, because the real worker's time.Ticker buffers one tick.
+func (w *probeWorker) scheduleAfterSlowProbe(run *containerd.Container, result probeResult, startedAt sim.Time) {
+	if w.stopped || w.onHold {
+		return
+	}
+	if tick := tickAtOrAfter(w.tickerStartTime, startedAt.Add(time.Nanosecond), w.period()); tick <= w.kubelet.kernel.Now() {
+		w.timer.Stop()
+		w.timer = w.kubelet.scope.ScheduleRunnerAfter(0, "probe", w)
+		return
+	}
+	w.scheduleNextProbe(run, result)
+}
+
 // willKeepSucceeding reports whether a successful probe will keep succeeding until the container's next change or a call to
 // Resume.
 func (w *probeWorker) willKeepSucceeding(run *containerd.Container) bool {
@@ -129,10 +144,11 @@ func (w *probeWorker) willKeepSucceeding(run *containerd.Container) bool {
 		return false
 	case w.isAssumed(run):
 		return true
-	case w.spec.Exec != nil:
-		return !run.CanSimulateCommand(w.spec.Exec.Command)
 	}
 	pod := w.pod()
+	if w.spec.Exec != nil {
+		return pod != nil && !run.CanSimulateCommand(w.command(pod))
+	}
 	return pod != nil && run.ContainerServingPort(w.port(pod)) == run && (w.spec.HTTPGet == nil || run.HasStableResponses())
 }
 
@@ -162,12 +178,26 @@ func (w *probeWorker) Resume() {
 	}
 }
 
+// command returns the command of an exec probe with its $(NAME) references expanded. Only the literal values in the container's env are
+// used, so a variable with valueFrom expands to "" (pkg/kubelet/container ExpandContainerCommandOnlyStatic, v1.36).
+func (w *probeWorker) command(pod *corev1.Pod) []string {
+	return expandCommandAndArgs(&corev1.Container{Command: w.spec.Exec.Command}, func() map[string]string {
+		values := map[string]string{}
+		for _, variable := range containerSpec(pod, w.name).Env {
+			values[variable.Name] = variable.Value
+		}
+		return values
+	})
+}
+
 // runExecProbe runs the probe's command in the container.
 func (w *probeWorker) runExecProbe(pod *corev1.Pod, run *containerd.Container) {
 	w.probing = true
 	w.kubelet.process.Go("probe", func(p *sim.Proc) {
 		causeOfTick := w.kubelet.kernel.Cause()
-		e, ended := run.ExecProbe(p, w.spec.Exec.Command, w.timeout())
+		startedAt := p.Now()
+		command := w.command(pod)
+		e, ended := run.ExecProbe(p, command, w.timeout())
 		result, message := probeSuccess, ""
 		switch {
 		case !ended:
@@ -175,14 +205,14 @@ func (w *probeWorker) runExecProbe(pod *corev1.Pod, run *containerd.Container) {
 				w.kubelet.machine.ReportUnmodeled("an exec probe that times out counts as failed",
 					"before v1.20, a real kubelet waits for it with Docker, and ignores it with containerd")
 			}
-			result, message = probeFailure, fmt.Sprintf("command timed out: %q timed out after %s", w.spec.Exec.Command, w.timeout())
+			result, message = probeFailure, fmt.Sprintf("command timed out: %q timed out after %s", command, w.timeout())
 		case e.Status != 0:
 			result, message = probeFailure, e.Stdout+e.Stderr
 		}
 		w.probing = false
 		w.traceResultChange(pod, execProbeRun{run, result, e.FileCauses}, causeOfTick)
 		w.handleResult(pod, result, message)
-		w.scheduleNextProbe(run, result)
+		w.scheduleAfterSlowProbe(run, result, startedAt)
 	})
 }
 
@@ -225,7 +255,7 @@ func (w *probeWorker) computeResult(pod *corev1.Pod, run *containerd.Container) 
 		return probeSuccess, ""
 	}
 	if w.spec.Exec != nil {
-		if err := run.CheckExecutable(w.spec.Exec.Command[0]); err != nil {
+		if err := run.CheckExecutable(w.command(pod)[0]); err != nil {
 			return probeFailure, fmt.Sprintf("OCI runtime exec failed: exec failed: unable to start container process: %v: unknown",
 				err)
 		}
@@ -262,6 +292,10 @@ func (w *probeWorker) serverPassesProbe(server *containerd.Container) bool {
 
 // httpResult returns the result of an HTTP probe that reaches a server.
 func (w *probeWorker) httpResult(server *containerd.Container, port int, address string) (probeResult, string) {
+	if server.Behavior.ResourceUsage.CPUPerRequest >= w.timeout() {
+		w.kubelet.process.ReportUnmodeled("request= does not delay the HTTP probes of the container "+w.name,
+			"a probe that takes as long as these requests would exceed its timeoutSeconds and fail")
+	}
 	switch status := server.ServeGETOnPort(port, w.spec.HTTPGet.Path).Status; {
 	case !w.serverPassesProbe(server):
 		return probeFailure, "HTTP probe failed with statuscode: 503"
@@ -369,8 +403,7 @@ func (w *probeWorker) reportIgnoredHost(pod *corev1.Pod) {
 		"a real kubelet probes that host instead of the pod")
 }
 
-// sendHTTPProbe sends the probe to a simulated component. If a tick passes while it is in flight, the next probe runs
-// immediately.
+// sendHTTPProbe sends the probe to a simulated component.
 func (w *probeWorker) sendHTTPProbe(pod *corev1.Pod, run *containerd.Container) {
 	kl := w.kubelet
 	address := w.address(pod)
@@ -389,15 +422,7 @@ func (w *probeWorker) sendHTTPProbe(pod *corev1.Pod, run *containerd.Container) 
 			}
 		}
 		w.handleResult(pod, result, message)
-		if w.stopped || w.onHold {
-			return
-		}
-		if tick := tickAtOrAfter(w.tickerStartTime, startedAt.Add(time.Nanosecond), w.period()); tick < kl.kernel.Now() {
-			w.timer.Stop()
-			w.timer = kl.scope.ScheduleRunnerAfter(0, "probe", w)
-			return
-		}
-		w.scheduleNextProbe(run, result)
+		w.scheduleAfterSlowProbe(run, result, startedAt)
 	})
 }
 

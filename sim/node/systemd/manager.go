@@ -154,7 +154,7 @@ func (s *Manager) load(u *service) {
 		s.logText(u.name, warning)
 	}
 	for _, setting := range f.unmodeled {
-		s.machine.ReportUnmodeled(fmt.Sprintf("%s in %s.service is ignored, or in part", setting, u.name), "real systemd applies it")
+		s.machine.ReportUnmodeled(fmt.Sprintf("%s in %s.service is wholly or partly ignored", setting, u.name), "real systemd applies it")
 	}
 }
 

@@ -19,7 +19,6 @@ import (
 )
 
 // stringFlag returns the value of a string flag.
-
 func (k *kubectl) stringFlag(flag string) string {
 	value, _ := k.flags.GetString(flag) // an undefined flag yields ""
 	return value

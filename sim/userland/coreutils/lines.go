@@ -20,7 +20,6 @@ import (
 )
 
 // seq prints a sequence of integers.
-
 func seq(c *programCall) int {
 	o := newCommandFlags(c)
 	separator := o.StringP("separator", "s", "\n", "")

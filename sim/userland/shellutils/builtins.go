@@ -20,7 +20,6 @@ import (
 
 // builtins returns small commands that act on the session rather than on files. Builtins that need access to the
 // interpreter are in package bash.
-
 func builtins() []*program.Program {
 	return []*program.Program{
 		{Name: "echo", Usage: "echo [-n] [-e] TEXT...", Help: "print text", Run: echo},
