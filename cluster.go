@@ -67,8 +67,8 @@ func Start(s *Scenario, o Options) (cluster *Cluster, err error) {
 	return c, nil
 }
 
-// StartWarnings says what was not in place at time zero, such as a workload whose pods could not be created, and why. It returns the
-// sentences of [Result.MissingPods] and [Result.Backlog].
+// StartWarnings returns warnings about anything that was not ready at time zero, such as a workload whose pods could not be created. They
+// are the messages in [Result.MissingPods] and [Result.Backlog].
 func (c *Cluster) StartWarnings() []string {
 	if c == nil {
 		return nil
@@ -181,7 +181,8 @@ func (c *Cluster) Events() ([]Event, error) {
 	return events, err
 }
 
-// Unmodeled returns the notices so far, like [Result.Unmodeled]. It fails with [ErrClosed] after Close.
+// Unmodeled returns a notice for each input so far that ksim does not model, like [Result.Unmodeled]. It fails with [ErrClosed] after
+// Close.
 func (c *Cluster) Unmodeled() ([]Notice, error) {
 	var notices []Notice
 	err := c.withExclusiveAccess(func() error {

@@ -105,7 +105,7 @@ func (c Controller) validate(cluster *spec.ClusterSpec) error {
 	return nil
 }
 
-// checkWatchedKind returns an error unless obj stands for a whole kind.
+// checkWatchedKind returns an error unless obj specifies only a kind, with no namespace, name or labels.
 func checkWatchedKind(obj Object) error {
 	if _, err := builtinResource(obj); err != nil {
 		return err
@@ -276,7 +276,8 @@ func (c *controllerProcess) checkServed(p *sim.Proc, resource *api.Resource) err
 	if c.release.Serves(resource) {
 		return nil
 	}
-	response, err := c.api.Do(p, &api.Request{Verb: api.Get, Path: "/version"}) // The cluster may have been upgraded.
+	// Fetch the version again, because the cluster may have been upgraded.
+	response, err := c.api.Do(p, &api.Request{Verb: api.Get, Path: "/version"})
 	if err != nil {
 		return err
 	}

@@ -60,7 +60,7 @@ func Load(nameOrPath string, settings ...string) (s *Scenario, err error) {
 		return nil, err
 	}
 	file.Prevalidated = file.Builtin
-	load.PinFiles(&file) // A scenario with "vary" is parsed again for each seed.
+	load.PinFiles(&file) // Keep the referenced files in memory, because a scenario with "vary" is parsed again for each seed.
 	return parse(file, settings)
 }
 

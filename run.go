@@ -22,7 +22,7 @@ type Result struct {
 	Traffic      []Traffic     // one summary for each entry in the scenario's traffic section
 	Events       []Event       // events in chronological order, excluding routine ones such as heartbeats
 	MissingPods  []string      // says which workloads lacked pods at time zero, and why; empty if none did
-	Backlog      []string      // other warnings about time zero, such as outdated endpoints
+	Backlog      []string      // warnings about work that was still pending at time zero, such as outdated endpoints
 	Unmodeled    []Notice      // inputs that had no effect; if there are any, a real cluster may behave differently
 	// Warnings holds the other warnings of the report: the run ended before a failure had played out, rate limits delayed the recovery
 	// from a large failure, the cluster exceeds etcd's published limits, or a [Controller] was still returning errors.

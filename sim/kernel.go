@@ -21,11 +21,11 @@ type Kernel struct {
 	singletons              map[any]any
 	notices                 []Notice
 	pendingNotices          []*pendingNotice
-	noticed                 map[string]bool // the What of each notice
+	noticed                 map[string]bool // the notices already reported, keyed by Notice.What
 	closed                  bool
 	epoch                   time.Time
 	mechanismDisabledByTest string // name of the mechanism that a test has disabled, if any
-	lastTimerCleanupStep    uint64 // value of steps at the last sweep
+	lastTimerCleanupStep    uint64 // value of steps when dropDeadTimers last swept the timers
 
 	// The fields below are used by every event and are grouped for cache locality.
 	now             Time

@@ -12,8 +12,8 @@ type Notice struct {
 	What string
 	// RealEffect says what a real cluster might do, such as "a real API server writes an audit log there".
 	RealEffect string
-	// RefusalError is a part of the error message if a command failed because of the input, and "" otherwise. A prompt uses it to find
-	// out whether the user has seen that error.
+	// RefusalError is a substring of the error message if a command failed because of the input, and "" otherwise. An interactive session
+	// looks for it in the output to tell whether the user has seen that error.
 	RefusalError string
 }
 

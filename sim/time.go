@@ -12,7 +12,7 @@ type Time int64
 // NoTimeout means "no timeout" wherever a wait takes a duration.
 const NoTimeout time.Duration = -1
 
-// Add returns t + d. Instead of overflowing it returns the last time, so that a timer with a huge delay never fires, as in Go's runtime.
+// Add returns t + d. On overflow it returns the maximum Time, so that a timer with a huge delay never fires, as in Go's runtime.
 func (t Time) Add(d time.Duration) Time {
 	sum := t + Time(d)
 	if sum < t && d > 0 {

@@ -165,7 +165,7 @@ func (t *Trace) Digest() string {
 
 // RecordEtcdWrite records that event id is the write that created the given etcd revision.
 func (t *Trace) RecordEtcdWrite(revision int64, id EventID) {
-	const gap = 1 << 10 // the number of skipped revisions that a range may be padded with
+	const gap = 1 << 10 // a range is padded across gaps of fewer than this many revisions; a larger gap starts a new range
 	w := t.findWriteRange(revision, gap)
 	if w == nil {
 		t.etcdWriteRanges = append(t.etcdWriteRanges, etcdWriteRange{firstRevision: revision})
@@ -229,7 +229,7 @@ func (t *Trace) IsCausedBy(id, origin EventID) bool {
 type outageKey struct {
 	cause             EventID
 	machine           string
-	isOfFailedProgram bool // see RecordRestartAfterFailure
+	isOfFailedProgram bool // the recovery is the restart of a program that had exited by itself; see RecordRestartAfterFailure
 }
 
 // RecordRestartAfterFailure is like RecordRecovery, for the restart of a program that had exited by itself. The program may have been only
@@ -238,8 +238,8 @@ func (t *Trace) RecordRestartAfterFailure(lost, by EventID) {
 	t.setRecovery(outageKey{cause: lost, isOfFailedProgram: true}, by)
 }
 
-// RecordRecovery records that the outage caused by the event lost was ended by the event by. If the outage can end piece by piece, as a
-// partition can, machines names those for which it has ended.
+// RecordRecovery records the end of an outage: lost is the event that caused it, and by is the event that ended it. If the outage can end
+// for some machines before others, as a network partition can, machines names the ones that have recovered.
 func (t *Trace) RecordRecovery(lost, by EventID, machines ...string) {
 	t.setRecovery(outageKey{cause: lost}, by)
 	for _, machine := range machines {

@@ -13,7 +13,7 @@ import (
 )
 
 func main() {
-	const queueSize = 1024 // A heuristic: more keys than anyone types while the engine is busy.
+	const queueSize = 1024 // A heuristic: more keystrokes than anyone types while the engine is busy.
 	requests := make(chan engine.Request, queueSize)
 	js.Global().Set("onmessage", js.FuncOf(func(_ js.Value, args []js.Value) any {
 		var request engine.Request

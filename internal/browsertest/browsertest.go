@@ -74,11 +74,11 @@ func FileURL(path string) string {
 
 // Options describes the visitor's browser. The zero value is a desktop window in light mode.
 type Options struct {
-	Width         int // of the window, in pixels; 1280 if zero
+	Width         int // window width in pixels; 1280 if zero
 	Dark          bool
 	ReducedMotion bool
 	Print         bool          // emulate the CSS media type "print"
-	Timeout       time.Duration // for each call of a method of Page; a minute if zero
+	Timeout       time.Duration // time limit for each Page method call; a minute if zero
 }
 
 // Page is the only tab of a browser. Its methods end the test if they fail.
@@ -120,7 +120,7 @@ func Open(t testing.TB, address string, options Options) *Page {
 	return p
 }
 
-// observe notes the requests and problems among the browser's events.
+// observe handles a browser event. It records network requests, exceptions and logged errors.
 func (p *Page) observe(event any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -325,7 +325,7 @@ func (p *Page) AccessibilityTree() string {
 	for _, node := range call(p, accessibility.GetFullAXTree, accessibility.GetFullAXTreeParams{}).Nodes {
 		role := accessibilityText(node.Role)
 		name := accessibilityText(node.Name)
-		if !node.Ignored && name != "" && role != "InlineTextBox" { // Text boxes repeat their parent line by line.
+		if !node.Ignored && name != "" && role != "InlineTextBox" { // InlineTextBox nodes only repeat their parent's text, so they are skipped.
 			fmt.Fprintf(&tree, "%s: %s\n", role, name)
 		}
 	}

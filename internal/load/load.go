@@ -100,7 +100,7 @@ func ReadFile(name, wanted string) (scenario.Source, error) {
 // stay inside that directory.
 func fileReaderForDir(folder string) func(name string) ([]byte, error) {
 	if !filepath.IsAbs(folder) {
-		folder = files.CanonicalPath(folder) // The caller may change its working directory later.
+		folder = files.CanonicalPath(folder) // Make the path absolute now, because the working directory may change later.
 	}
 	return func(name string) ([]byte, error) {
 		root, err := os.OpenRoot(folder)

@@ -16,7 +16,7 @@ type PinnedFiles struct {
 	contents map[string][]byte
 }
 
-// PinFiles makes a source read the files that it refers to through the returned PinnedFiles. It returns nil if it cannot refer to files.
+// PinFiles replaces from.ReadFile with a version that caches each file in the returned PinnedFiles. It returns nil if from.ReadFile is nil.
 func PinFiles(from *scenario.Source) *PinnedFiles {
 	if from.ReadFile == nil {
 		return nil

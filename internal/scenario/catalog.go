@@ -212,7 +212,7 @@ func checkComponentFlags(component string, release *api.Release, flags []spec.Fl
 	})
 	for _, u := range set.Unmodeled() {
 		switch at := indexOf(u.Flag); {
-		case at < 0: // the installation adds the flags that the model assumes
+		case at < 0: // The scenario does not set this flag. The cluster's installation adds it with the value that ksim assumes.
 		case u.Element != "":
 			issues = append(issues, unmodeledFlagIssue(at, fmt.Sprintf("%s of %s has no effect for %s", u.Flag, component, u.Element), true))
 		default:

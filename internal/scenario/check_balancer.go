@@ -157,7 +157,7 @@ func (c *validator) checkCloudLimits(b *LoadBalancer, kind spec.BalancerKind) {
 		}
 	}
 	checkThreshold := func(what string, count *int) {
-		if kind == spec.BalancerAWS && count != nil && (*count == 1 || *count > 10) { // a count below 1 is an error
+		if kind == spec.BalancerAWS && count != nil && (*count == 1 || *count > 10) { // counts below 1 are rejected by checkHealthCheckThresholds
 			c.warn(count, 0, "%s: %d, but %s allows only 2 to 10, %s", what, *count, kind, consequence)
 		}
 	}

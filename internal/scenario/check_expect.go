@@ -275,7 +275,7 @@ func (c *validator) checkDrill() {
 		}
 	}
 	for i := range c.Hints {
-		// A condition with a parameter may hold in another variant.
+		// Do not warn about a condition that uses a parameter: it may hold for another value.
 		when := &c.Hints[i].When
 		if cond := c.checkCondition(when); cond != nil && cond.IsConstant && !cond.ConstantValue && !c.NodeOf(when).HasSubstitutions() {
 			c.warn(when, 0, "when: this can never hold, so the hint is never given")

@@ -29,7 +29,7 @@ func keysReplacedByProvider() []string {
 // listsMachines reports whether the cluster section has the key "machines".
 func (c *validator) listsMachines() bool { return c.NodeOf(&c.Cluster.Machines) != nil }
 
-// checkMachines validates the machines of a cluster that is not a copy, and stores them in the cluster spec.
+// checkMachines validates the machines of a cluster that is not copied from a dump, and stores them in the cluster spec.
 func (c *validator) checkMachines(in *ClusterSection, s *spec.ClusterSpec) {
 	c.checkZones(in)
 	if in.Managed {
@@ -50,8 +50,8 @@ func (c *validator) checkMachines(in *ClusterSection, s *spec.ClusterSpec) {
 	s.Servers = append(s.Servers, c.mergeMachineGroups(in, groups)...)
 }
 
-// rejectClusterKeys reports each of the given keys that the cluster section has. The keys that a named topology adds all
-// have the position of its name, and only the first of them is reported.
+// rejectClusterKeys reports an error for each of the given keys that the cluster section sets. Keys that come from a named topology share
+// one file position, so only the first of them is reported.
 func (c *validator) rejectClusterKeys(keys []string, why string) {
 	reported := map[[2]int]bool{}
 	for _, key := range keys {
@@ -114,7 +114,7 @@ func (c *validator) checkMachine(in *Machine, s *spec.ClusterSpec) spec.Machine 
 	m := spec.Machine{Name: in.Name, Zone: in.Zone, RunsKubelet: ptr.Deref(in.IsNode, false), Node: c.checkNodeSettings(&in.NodeSettings)}
 	for i := range in.Roles {
 		switch role := spec.Role(in.Roles[i]); {
-		case role == "": // the decoder has reported it
+		case role == "": // the decoder has already reported the invalid role
 		case m.HasRole(role):
 			c.errorf(&in.Roles[i], "roles: %s is listed twice", role)
 		case c.Cluster.Managed && role != spec.RoleWorker:
@@ -227,7 +227,7 @@ func (c *validator) checkMachineGroup(in *Machines, key, prefix string, count in
 	return all
 }
 
-// checkWorkers returns the machines of the key "workers".
+// checkWorkers validates the "workers" key and returns the machines that it defines.
 func (c *validator) checkWorkers(in *ClusterSection) []spec.Machine {
 	switch list := in.Workers.List; {
 	case !in.Workers.IsSet:
@@ -349,7 +349,7 @@ func (c *validator) checkLinks(in *Network, s *spec.ClusterSpec) {
 	}
 	for i := range in.Links {
 		entry := &in.Links[i]
-		if c.NodeOf(&entry.Between) == nil || c.NodeOf(&entry.Latency) == nil { // the decoder has reported it
+		if c.NodeOf(&entry.Between) == nil || c.NodeOf(&entry.Latency) == nil { // the decoder has already reported the incomplete entry
 			continue
 		}
 		if problem := linkEndsProblem(entry.Between, zones, s.Network.Links); problem != "" {

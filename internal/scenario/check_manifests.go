@@ -54,7 +54,7 @@ func (c *validator) checkManifests() {
 		text, node := c.Manifests[i], c.NodeOf(&c.Manifests[i])
 		switch {
 		case text == "":
-			if c.isEmptyText(&c.Manifests[i]) { // otherwise the decoder has reported the entry
+			if c.isEmptyText(&c.Manifests[i]) { // otherwise the entry failed to decode, which has already been reported
 				c.warnAt(node, "manifests: the entry is empty, so it creates nothing; give a file or objects, or leave it out")
 			}
 		case isPath(text):

@@ -73,7 +73,7 @@ func (m *manifestChecker) checkObject(raw map[string]any) {
 // checkDecoding reports why the current object cannot be decoded, unless it is a custom resource.
 func (m *manifestChecker) checkDecoding(raw map[string]any) {
 	apiVersion, kind := m.root.Get("apiVersion"), m.root.Get("kind")
-	if apiVersion == nil || kind == nil { // an item of a typed list
+	if apiVersion == nil || kind == nil { // items of a typed list, such as PodList, may omit these fields
 		return
 	}
 	gvk := schema.FromAPIVersionAndKind(apiVersion.Text, kind.Text)
@@ -204,9 +204,8 @@ func (m *manifestChecker) reportInvalidValue(path []string, wrong string) {
 	m.errorAtYAMLNode(node, "%s: %s%s", strings.ReplaceAll(strings.Join(path, "."), ".[", "["), what, wrong)
 }
 
-// removeInvalidValues removes each value below from that makes decoding fail on its own, and calls report with its path
-// of keys and "[0]"-style indexes. If from itself is invalid regardless of its contents, it returns true and changes
-// nothing.
+// removeInvalidValues walks the value "from" and removes each nested value that makes decoding fail on its own. It calls report with the
+// path of each, made of keys and "[0]"-style indexes. If "from" is invalid regardless of its contents, it returns true and changes nothing.
 func removeInvalidValues(from any, fails func(whole any) bool, report func(path []string)) (itself bool) {
 	below := func(key string, value any, alone func(any) bool) (isInvalid bool) {
 		if value == nil || !alone(value) {
@@ -269,7 +268,8 @@ func (m *manifestChecker) warnAboutIgnoredField(mapping *api.KindMapping, f *fie
 
 // reportUnknownKind explains why the cluster does not serve a kind and suggests alternatives.
 func (m *manifestChecker) reportUnknownKind(apiVersion, kind *source.Node) {
-	// other API versions that serve the kind; all kinds; the kinds in the requested API version
+	// elsewhere holds the other API versions that serve the kind, kinds holds all kinds, and siblings holds the kinds in the requested API
+	// version.
 	var elsewhere, kinds, siblings []string
 	for _, r := range api.Resources() {
 		versions := m.release.ServedVersionsOf(r)

@@ -24,10 +24,10 @@ type Copy struct {
 	Dump  *dump.Dump
 	Files []string // the names of all files, in the order in which they were given
 	Nodes string   // the made-up nodes, such as "3x2"; empty if the files have Nodes
-	// OmittedAdmission is set by WorstCaseWith. It names what could refuse new pods in the dump but is not in the copy, such as
-	// "admission webhooks and ResourceQuotas".
+	// OmittedAdmission names the dump's admission controls that could reject new pods but are left out of the copy, such as "admission
+	// webhooks and ResourceQuotas". It is set by WorstCaseWith.
 	OmittedAdmission string
-	// PodEdits is set by WorstCaseWith, too. It has the changes that the cluster of the dump makes to new pods.
+	// PodEdits holds the changes that the real cluster makes to new pods, such as injected sidecars. It is set by WorstCaseWith.
 	PodEdits map[api.WorkloadKey]*api.PodEdits
 
 	options CopyOptions
@@ -39,11 +39,12 @@ type Copy struct {
 
 // CopyOptions configures NewCopy.
 type CopyOptions struct {
-	Nodes string // nodes to make up, as ZONESxNODES
+	Nodes string // the nodes to generate, as ZONESxNODES, such as 3x2
 	// WithoutNodes treats all files as manifests. The Copy then has no machines, and must be passed as Source.Copy to a scenario
 	// that defines them.
 	WithoutNodes bool
-	Release      string // the Kubernetes release; empty means that of the nodes or, without any, one that fits the manifests
+	// Release is the Kubernetes release. It defaults to the nodes' release or, if there are no nodes, to one that supports the manifests.
+	Release string
 	// ParallelFor calls do for every index below n, possibly in parallel. If it is nil, the calls are sequential.
 	ParallelFor func(n int, do func(i int))
 
@@ -56,16 +57,16 @@ type ManifestObject struct {
 	File                  string
 	Line                  int
 	HelmSource            string // the template that Helm's "# Source:" comment names
-	InChange              bool   // true if it comes from the files given to WithChange
-	// Object is the object after it was merged with the cluster's. It is nil for a built-in kind that is not applied, such as a
-	// Helm test. Previous is the object before the change, or nil if it is new or not in the change.
+	InChange              bool   // true if the object comes from the files passed to WithChange
+	// Object is the result of merging the manifest with the live object. It is nil for a built-in kind that is not applied, such as a Helm
+	// test. Previous is the object before WithChange, or nil if the object is new or not part of the change.
 	Object, Previous api.Object
 	NotSimulated     string // set if an operator would create pods for this custom resource; says why they do not run
 	// RequestedClusterIP is the cluster IP that the manifest of a Service asks for. The copy gives the Service another one.
 	RequestedClusterIP string
 }
 
-// errNoNodes is returned for files that have only manifests, if no nodes are to be made up.
+// errNoNodes is returned if the files contain only manifests and no generated nodes were requested.
 var errNoNodes = errors.New("the files contain no Nodes and no scheduled pods; want the output of kubectl get " +
 	"nodes,pods,deployments,replicasets,statefulsets,daemonsets -A -o yaml")
 
@@ -93,7 +94,7 @@ func NewCopy(files []Source, o CopyOptions) (*Copy, error) {
 	return c, c.Dump.CheckClusterSpec()
 }
 
-// readInputs reads each file, and returns the mistakes in all of them.
+// readInputs parses each file with read, and combines the problems from all files into one error.
 func readInputs(files []Source, read func(name string, data []byte) (*manifest.Input, error)) ([]*manifest.Input, error) {
 	var inputs []*manifest.Input
 	var all source.Problems
@@ -214,7 +215,7 @@ func explainRefusal(refusal manifest.Refusal, release *api.Release, problems *so
 	problems.AddInFile(o.File, line, column, refusal.Message+helmSourceSuffix(o))
 }
 
-// checkManifestObject runs one check of a scenario's manifests on an object, and reports whether it has found a problem.
+// checkManifestObject runs check on a single object and adds its errors to problems. It reports whether there were any.
 func checkManifestObject(o *manifest.Object, release *api.Release, problems *source.Problems, check func(*manifestChecker)) bool {
 	root, text, linesBefore := o.Syntax()
 	if root == nil {
@@ -235,7 +236,7 @@ func helmSourceSuffix(o *manifest.Object) string {
 	return " (from " + o.HelmSource + ")"
 }
 
-// workloadKindsNamed returns the kinds of the controllers of pods that have the given name, in the dump or the manifests.
+// workloadKindsNamed returns the kinds of all workloads in the dump or the manifests that have the given namespace and name.
 func (c *Copy) workloadKindsNamed(namespace, name string) []string {
 	var kinds []string
 	objects := c.Objects()
@@ -264,8 +265,8 @@ func CopyOfDump(d *dump.Dump) *Copy {
 	return c
 }
 
-// WithChange returns the same cluster with further manifests applied on top. It keeps its release, so an API version that it does not
-// serve is refused. Every error is a mistake in the files.
+// WithChange returns the same cluster with more manifests applied on top. The Kubernetes release stays the same, so API versions that it
+// does not serve are rejected. Any error is caused by invalid files.
 func (c *Copy) WithChange(files []Source) (*Copy, error) {
 	inputs, err := readInputs(files, manifest.ReadManifests)
 	if err != nil {
@@ -286,7 +287,7 @@ func (c *Copy) WithChange(files []Source) (*Copy, error) {
 // Stages returns the requests that apply the manifests. Each stage is applied when the rollouts of the one before have ended.
 func (c *Copy) Stages() []manifest.Stage { return c.plan.Stages }
 
-// Objects returns the objects of the manifests. One that is in several files is listed once, with the last of them.
+// Objects returns the objects in the manifests. If several files define an object, only its last definition is listed.
 func (c *Copy) Objects() []ManifestObject {
 	var all []ManifestObject
 	for _, r := range c.plan.Results {
@@ -294,7 +295,7 @@ func (c *Copy) Objects() []ManifestObject {
 		all = append(all, ManifestObject{Kind: o.Kind, Namespace: r.Key.Namespace, Name: r.Key.Name, File: o.File, Line: o.Line,
 			HelmSource: o.HelmSource, InChange: r.InChange, Object: r.Merged, Previous: r.Previous, NotSimulated: r.NotSimulated})
 		if o.Kind == "Service" {
-			all[len(all)-1].RequestedClusterIP, _, _ = unstructured.NestedString(o.Content(), "spec", "clusterIP") // "" if it has none
+			all[len(all)-1].RequestedClusterIP, _, _ = unstructured.NestedString(o.Content(), "spec", "clusterIP") // "" if the Service sets no clusterIP
 		}
 	}
 	return all

@@ -77,8 +77,8 @@ func (r *MachineRole) Schema() map[string]any {
 	return source.SchemaOrParamReference(map[string]any{"enum": machineRoles()})
 }
 
-// decodeCount decodes a machine count between 0 and most. Its error message also mentions the alternative list form,
-// whose entries item describes.
+// decodeCount decodes a machine count in the range [0, most]. Its error message mentions that a list is also accepted; item describes that
+// list's entries.
 func decodeCount(d *source.Decoder, n *source.Node, most int, item string) (count int, ok bool) {
 	count, err := strconv.Atoi(n.Text)
 	if n.Kind != source.KindScalar || err != nil {

@@ -40,7 +40,7 @@ func FromKubernetesObjects(files []Source, each func(int, func(int)), set ...Par
 	inputs, err := readInputs(files, manifest.Read)
 	hasFolder := slices.ContainsFunc(files, func(f Source) bool { return dump.IsFolder(f.Data) })
 	if in.MadeUpNodes == "" && !hasFolder && !anyInputDescribesCluster(inputs) {
-		return FromManifests(files, set...) // it reports the mistakes in the files itself
+		return FromManifests(files, set...) // FromManifests reports errors in the files itself, so err is ignored here.
 	}
 	if err != nil {
 		return nil, err
@@ -354,7 +354,7 @@ func dumpScenarioFaultYAML(d *dump.Dump, set []Param) (text string, placement *W
 		}
 	}
 	isSet := func(name string) bool { return slices.ContainsFunc(set, func(p Param) bool { return p.Name == name }) }
-	if isSet("for") && !isSet("lose") && !isSet("drain") { // A sweep may set lose to nothing, for comparison.
+	if isSet("for") && !isSet("lose") && !isSet("drain") { // An empty "lose" still counts as set, because a sweep may use it as a baseline.
 		return "", nil, nil, errors.New("for: requires lose or drain")
 	}
 	length, err := time.ParseDuration(values["for"])

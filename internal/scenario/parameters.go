@@ -152,8 +152,8 @@ func (c *validator) substituteParams(root *source.Node, seed *uint64) error {
 // warnUnusedParams warns about each entry of "params" and "vary" that the file never refers to. Such a parameter accepts any
 // value from --set, and hides a setting of the same name. In a topology file, which has no warnings, it is an error.
 func (c *validator) warnUnusedParams(root *source.Node, used map[string]bool) {
-	// Only the author of a file can act on this. A learner's copy lacks the grading, which may be the only user of a parameter, and
-	// a source with a Copy has been written or edited by ksim.
+	// Skip files that the user did not write. A learner's copy lacks the grading section, which may hold a parameter's only use, and a source
+	// with a Copy was generated or edited by ksim.
 	if c.IsHiddenFromLearner() || c.sourceFile.Copy != nil {
 		return
 	}
@@ -225,8 +225,8 @@ func (s *Scenario) ForSeed(seed uint64) (*Scenario, error) {
 	return parse(s.sourceFile, s.overrides, &seed)
 }
 
-// SeedsForOtherVariants returns as few seeds as possible that select each value of each "vary" parameter that none of the given seeds
-// selects.
+// SeedsForOtherVariants returns the fewest additional seeds needed to cover every value of every "vary" parameter, given the seeds already
+// in use.
 func (s *Scenario) SeedsForOtherVariants(seeds []uint64) []uint64 {
 	var more []uint64
 	stride := uint64(1) // the number of consecutive seeds that select the same value; see substituteParams
@@ -245,7 +245,7 @@ func (s *Scenario) SeedsForOtherVariants(seeds []uint64) []uint64 {
 			next++
 		}
 		if stride > math.MaxUint64/count/maxVariedParamValues {
-			break // no seed reaches all values of the remaining parameters
+			break // a 64-bit seed is too small to cover the remaining parameters
 		}
 		stride *= count
 	}

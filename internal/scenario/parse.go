@@ -23,8 +23,8 @@ type Source struct {
 	ReadFile func(path string) ([]byte, error)
 	// Manifests holds additional Kubernetes manifests that are applied before those listed in the scenario.
 	Manifests []Source
-	// Copy holds the contents of the cluster.dump files, if they have already been parsed. One without nodes is applied to
-	// the scenario's own machines.
+	// Copy holds the contents of the cluster.dump files, if they have already been parsed. A Copy without nodes is applied to the scenario's
+	// own machines.
 	Copy *Copy
 	// CopyCache, if set, shares the parsed dump with the other scenarios that are parsed with the same cache.
 	CopyCache CopyCache
@@ -363,7 +363,7 @@ func (c *validator) lookupWorkload(name string) (hint string, known bool) {
 	return hint, false
 }
 
-// workloadKindsNamed returns the kinds of the workloads in the manifests and the dump that podsOf selects by a name.
+// workloadKindsNamed returns the kinds of all workloads in the manifests and the dump that podsOf(name) matches.
 func (c *validator) workloadKindsNamed(name string) []string {
 	var kinds []string
 	if c.Copy != nil {

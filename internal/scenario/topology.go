@@ -326,7 +326,7 @@ func replaceTopology(root *source.Node, text string) {
 		without = append(without, "install")
 	}
 	if network := cluster.Get("network").ResolveParam(); network != nil && cluster.Get("machines") != nil {
-		network.Delete("links") // they name the zones of the machines that are replaced
+		network.Delete("links") // the links refer to the zones of the machines being replaced
 	}
 	for _, p := range from.MapEntries {
 		if p.Key.Text != "workers" {

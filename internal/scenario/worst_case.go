@@ -20,9 +20,8 @@ const WorstCase = "worst-case"
 // named "app". WorstCaseWith removes both.
 var sampleApplicationPattern = regexp.MustCompile(`(?m)^manifests:\n(  .*\n)+|^  - \{name: app, .*\n`)
 
-// WorstCaseWith returns the scenario WorstCase with the workloads of the files in place of its own application. The files have
-// manifests or a dump of a cluster. omitted lists the workloads and the files of a dump that could not be copied. Every error
-// is a mistake in the files.
+// WorstCaseWith returns the WorstCase scenario with its sample application replaced by the workloads in files, which hold manifests or a
+// cluster dump. omitted lists the workloads and dump files that could not be copied. An error always means that the files are invalid.
 func WorstCaseWith(files []Source) (from Source, omitted []dump.OmittedWorkload, err error) {
 	from, err = Builtin(WorstCase)
 	if err != nil {
@@ -41,7 +40,7 @@ func WorstCaseWith(files []Source) (from Source, omitted []dump.OmittedWorkload,
 	return from, omitted, err
 }
 
-// copyWorkloads returns a Copy without nodes that has the workloads of a dump, and any manifests on top of them.
+// copyWorkloads returns a Copy with a dump's workloads but none of its nodes. Any manifests among the inputs are applied on top.
 func copyWorkloads(inputs []*manifest.Input) (*Copy, []dump.OmittedWorkload, error) {
 	var state []dump.File
 	var stateNames, allNames []string
@@ -100,8 +99,8 @@ func objectID(kind, namespace, name string) string {
 	return kind + "/" + cmp.Or(namespace, metav1.NamespaceDefault) + "/" + name
 }
 
-// dropStorageOfDump removes the manifests of the claims and StorageClasses that the dump has too. dump.WorkloadManifests changes their
-// immutable fields, so an API server would refuse the manifests.
+// dropStorageOfDump removes the manifests of PersistentVolumeClaims and StorageClasses that also exist in the dump. dump.WorkloadManifests
+// changes immutable fields of those objects, so the API server would reject the manifests.
 func dropStorageOfDump(in *manifest.Input, d *dump.Dump) {
 	kept := slices.DeleteFunc(slices.Clone(in.Manifests), func(o *manifest.Object) bool {
 		var found api.Object

@@ -135,7 +135,7 @@ func setTypeMetaAndRevision(r *Resource, obj Object, modRevision int64) {
 	obj.SetResourceVersion(strconv.FormatInt(modRevision, 10))
 	if set, ok := obj.(*appsv1.StatefulSet); ok {
 		for i := range set.Spec.VolumeClaimTemplates {
-			if claim := &set.Spec.VolumeClaimTemplates[i]; claim.Kind == "" { // otherwise it is shared with an earlier version
+			if claim := &set.Spec.VolumeClaimTemplates[i]; claim.Kind == "" { // protobuf does not store the TypeMeta of a claim template
 				claim.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "PersistentVolumeClaim"}
 			}
 		}

@@ -8,8 +8,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// IsKubeadmWorkload reports whether kubeadm creates the workload with the given trace name. For the trace and for reports, any other one is
-// the user's, even in kube-system.
+// IsKubeadmWorkload reports whether kubeadm creates a workload, named as in deployment/kube-system/coredns. The trace and reports treat all
+// other workloads as the user's, even in kube-system.
 func IsKubeadmWorkload(workload string) bool {
 	switch workload {
 	case "deployment/kube-system/coredns", "deployment/kube-system/kube-dns", "daemonset/kube-system/kube-proxy":

@@ -213,8 +213,8 @@ func IsClaimBound(claim *corev1.PersistentVolumeClaim) bool {
 // ZoneSeparator separates the zones in the zone label of a regional PersistentVolume (cloud-provider LabelMultiZoneDelimiter).
 const ZoneSeparator = "__"
 
-// CSIDriverName returns the name of the CSIDriver that would apply to a volume. It returns "" for a volume without a CSI driver, and for
-// one of ksim's own driver, whose behavior is fixed.
+// CSIDriverName returns the name of the CSIDriver that would apply to a volume. It returns "" if the volume has no CSI driver or uses
+// provisioner.StandIn, whose behavior is fixed.
 func CSIDriverName(volume *corev1.PersistentVolume) string {
 	if volume.Spec.CSI == nil || volume.Spec.CSI.Driver == provisioner.StandIn {
 		return ""
@@ -307,7 +307,8 @@ func FindMatchingVolume(claim *corev1.PersistentVolumeClaim, volumes []*corev1.P
 	wanted := claim.Spec.Resources.Requests[corev1.ResourceStorage]
 	for _, v := range volumes {
 		size := v.Spec.Capacity[corev1.ResourceStorage]
-		if size.Cmp(wanted) < 0 || !HasVolumeModeOf(claim, v) || v.DeletionTimestamp != nil { // even if it is reserved for the claim
+		// Skip an unsuitable volume even if it is reserved for the claim.
+		if size.Cmp(wanted) < 0 || !HasVolumeModeOf(claim, v) || v.DeletionTimestamp != nil {
 			continue
 		}
 		if ref := v.Spec.ClaimRef; ref != nil {

@@ -46,12 +46,12 @@ type PodEdits struct {
 	NodeSelector               map[string]string
 	Tolerations                []corev1.Toleration
 
-	PassedReadinessGates  []corev1.PodReadinessGate  // these gates are removed
-	PassedSchedulingGates []corev1.PodSchedulingGate // these gates are removed
+	PassedReadinessGates  []corev1.PodReadinessGate  // readiness gates to remove from the pod
+	PassedSchedulingGates []corev1.PodSchedulingGate // scheduling gates to remove from the pod
 	ReplacedScheduler     string                     // a schedulerName that is replaced by the default
 }
 
-// ApplyTo changes the spec of a new pod, which shares nothing with e afterwards.
+// ApplyTo applies the edits to the spec of a new pod. The pod shares no memory with e afterward.
 func (e *PodEdits) ApplyTo(pod *corev1.Pod) {
 	spec := &pod.Spec
 	for _, containers := range [][]corev1.Container{spec.InitContainers, spec.Containers} {
@@ -62,7 +62,8 @@ func (e *PodEdits) ApplyTo(pod *corev1.Pod) {
 	disabled := disabledInjectors(&e.Original.ObjectMeta, &pod.ObjectMeta)
 	spec.InitContainers = append(spec.InitContainers, containersToInject(spec, e.InitContainers, disabled)...)
 	spec.Containers = append(spec.Containers, containersToInject(spec, e.Containers, disabled)...)
-	if ptr.Equal(spec.RuntimeClassName, e.Original.Spec.RuntimeClassName) { // these may come from the original RuntimeClass
+	// The node selector and tolerations may have come from the original RuntimeClass, so add them only if the pod still uses it.
+	if ptr.Equal(spec.RuntimeClassName, e.Original.Spec.RuntimeClassName) {
 		spec.NodeSelector = withDefaults(spec.NodeSelector, e.NodeSelector)
 		spec.Tolerations = AddTolerations(spec.Tolerations, e.Tolerations)
 	}

@@ -125,8 +125,8 @@ func keepOnlySecretNames(account *corev1.ServiceAccount) {
 	account.Secrets = secrets
 }
 
-// normalizeDataSources drops the data sources of a claim that are not supported, unless its old version has one. It then makes
-// dataSource and dataSourceRef mirror each other (pkg/api/persistentvolumeclaim/util.go, v1.34).
+// normalizeDataSources drops a claim's unsupported dataSource, unless the old claim already has a data source. It then makes dataSource and
+// dataSourceRef mirror each other (pkg/api/persistentvolumeclaim/util.go, v1.34).
 func normalizeDataSources(s, old *corev1.PersistentVolumeClaimSpec) {
 	if old.DataSource == nil && old.DataSourceRef == nil {
 		if source := s.DataSource; source != nil && s.DataSourceRef == nil {
@@ -139,7 +139,8 @@ func normalizeDataSources(s, old *corev1.PersistentVolumeClaimSpec) {
 		}
 	}
 	switch source, ref := s.DataSource, s.DataSourceRef; {
-	case old.DataSource != nil && old.DataSourceRef == nil: // stored by a release without dataSourceRef, and immutable
+	// The claim was stored by a release without dataSourceRef. The field is immutable, so do not fill it in.
+	case old.DataSource != nil && old.DataSourceRef == nil:
 	case source != nil && ref == nil:
 		s.DataSourceRef = &corev1.TypedObjectReference{APIGroup: source.APIGroup, Kind: source.Kind, Name: source.Name}
 	case source == nil && ref != nil && old.DataSourceRef == nil:
@@ -351,7 +352,7 @@ func PrepareForUpdate(obj, old Object, subresource string) {
 	}
 }
 
-// preparePodUpdate undoes the changes to a pod that its subresource cannot make.
+// preparePodUpdate reverts the changes to a pod that are not allowed through the given subresource.
 func preparePodUpdate(p, old *corev1.Pod, subresource string) {
 	if subresource == "" {
 		return

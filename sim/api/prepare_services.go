@@ -26,7 +26,8 @@ func normalizeClusterIPs(s *corev1.Service) {
 	}
 }
 
-// NeedsHealthCheckNodePort reports whether a Service has a port at which its load balancer asks each node for local endpoints.
+// NeedsHealthCheckNodePort reports whether a Service needs a healthCheckNodePort, which its load balancer probes to find the nodes with
+// local endpoints.
 func NeedsHealthCheckNodePort(s *corev1.Service) bool {
 	return s.Spec.Type == corev1.ServiceTypeLoadBalancer && s.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal
 }

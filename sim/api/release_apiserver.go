@@ -38,7 +38,7 @@ type APIServerBehavior struct {
 	// Discovery and OpenAPI.
 
 	StorageVersionHashes       bool // discovery includes storageVersionHash
-	EvictionV1                 bool // the eviction subresource is of policy/v1, not v1beta1
+	EvictionV1                 bool // the eviction subresource uses policy/v1, not v1beta1
 	ServiceDeleteCollection    bool // Services support the deletecollection verb
 	SingularNames              bool // built-in resources have a singularName
 	AggregatedDiscovery        bool // some version of aggregated discovery is served
@@ -61,7 +61,7 @@ type APIServerBehavior struct {
 
 	// Admission.
 
-	RestrictsNodeLabels     bool // a node cannot change reserved labels, or register with those of node-restriction.kubernetes.io
+	RestrictsNodeLabels     bool // a node cannot change reserved labels, or register with labels under node-restriction.kubernetes.io
 	RestrictsNewNodeLabels  bool // a node cannot register with any reserved label
 	RestrictsNodeOwners     bool // a node cannot change its owner references
 	RequiresMirrorPodOwner  bool // a mirror pod must be owned by its Node
@@ -73,17 +73,18 @@ type APIServerBehavior struct {
 
 	// Messages, logs and metrics.
 
-	WebhookErrorFormat     string // the error of a failed webhook call, given the webhook's name, its URL and the cause
-	GoJoseFork             bool   // errors in token signatures name the library go-jose/go-jose, not square/go-jose
-	EtcdStatusSaysOK       bool   // the ComponentStatus of a healthy etcd is a plain "ok"
-	EmulationVersions      bool   // /version reports the emulated and the minimum compatible version
-	LogsEtcdRetries        bool   // the etcd client (v3.3.15 and later) logs failed attempts
-	LogsEtcdLoggerName     bool   // the etcd client (v3.5 and later) names its logger
-	LogsEtcdMethod         bool   // the etcd client (v3.6 and later) names the method that failed
-	EtcdObjectCountsMetric bool   // the metric etcd_object_counts exists
-	StorageObjectsMetric   bool   // the metric apiserver_storage_objects exists
-	ResourceObjectsMetric  bool   // the metric apiserver_resource_objects exists
-	CamelCaseBuildInfo     bool   // the labels of the metric kubernetes_build_info are in camel case
+	// format string for the error of a failed webhook call; its arguments are the webhook's name, its URL and the cause.
+	WebhookErrorFormat     string
+	GoJoseFork             bool // errors in token signatures name the library go-jose/go-jose, not square/go-jose
+	EtcdStatusSaysOK       bool // the ComponentStatus of a healthy etcd is a plain "ok"
+	EmulationVersions      bool // /version reports the emulated and the minimum compatible version
+	LogsEtcdRetries        bool // the etcd client (v3.3.15 and later) logs failed attempts
+	LogsEtcdLoggerName     bool // the etcd client (v3.5 and later) names its logger
+	LogsEtcdMethod         bool // the etcd client (v3.6 and later) names the method that failed
+	EtcdObjectCountsMetric bool // the metric etcd_object_counts exists
+	StorageObjectsMetric   bool // the metric apiserver_storage_objects exists
+	ResourceObjectsMetric  bool // the metric apiserver_resource_objects exists
+	CamelCaseBuildInfo     bool // the labels of the metric kubernetes_build_info are in camel case
 }
 
 func apiServerBehaviorOf(minor int) APIServerBehavior {
@@ -202,15 +203,15 @@ func apiServerBehaviorOf(minor int) APIServerBehavior {
 type WarningBehavior struct {
 	DeprecatedAPIs        bool // requests for deprecated API versions get a warning
 	Pods                  bool // pods and pod templates get warnings
-	SeccompNonFunctional  bool // seccomp annotations are called non-functional, and no longer deprecated
+	SeccompNonFunctional  bool // the warning about seccomp annotations says only "non-functional", without "deprecated since v1.19"
 	DuplicatePorts        bool // duplicate container ports get a warning, and the one for duplicate environment variables mentions apply
 	DuplicatePortNames    bool // duplicate names of container ports get a warning
-	TopologyHints         bool // a Service's topology-aware-hints annotation is called deprecated
-	ServiceIPs            bool // the spelling of a Service's external and load balancer IPs is checked
-	ExternalName          bool // fields that a Service ignores because its type is, or is not, ExternalName get a warning
+	TopologyHints         bool // a Service's topology-aware-hints annotation gets a deprecation warning
+	ServiceIPs            bool // a Service's external and load balancer IPs get a warning if their notation is nonstandard
+	ExternalName          bool // a Service gets a warning for externalIPs with type ExternalName, and for externalName with any other type
 	HeadlessServices      bool // fields that a headless Service ignores get a warning
-	HeadlessAnyAffinity   bool // a headless Service gets the warning about sessionAffinity even if that is None
-	ExternalIPsDeprecated bool // a Service's externalIPs are called deprecated
+	HeadlessAnyAffinity   bool // a headless Service gets the warning that sessionAffinity is ignored even if the value is None
+	ExternalIPsDeprecated bool // a Service's externalIPs get a deprecation warning
 }
 
 func warningBehaviorOf(minor, patch int) WarningBehavior {

@@ -53,8 +53,9 @@ type KubeadmBehavior struct {
 
 	ValidatesSubnetSizes    bool // the service and pod subnets must not be too large or too small for the nodes
 	ValidatesCertificateKey bool // a certificate key must have 32 bytes
-	ReadsPlainNodeMaskFlag  bool // the pod subnet is checked against --node-cidr-mask-size too; an estimate for v1.21 to v1.26
-	MixesSocketWithConfig   bool // --cri-socket and --patches may be given with --config; an estimate for v1.21 to v1.26
+	// pod subnet validation also reads --node-cidr-mask-size, not only its -ipv4 and -ipv6 variants; the value is a guess for v1.21 to v1.26.
+	ReadsPlainNodeMaskFlag bool
+	MixesSocketWithConfig  bool // --cri-socket and --patches may be combined with --config; the value is a guess for v1.21 to v1.26
 
 	// Static pod manifests.
 
@@ -67,7 +68,8 @@ type KubeadmBehavior struct {
 	EtcdMetricsURL            bool // etcd gets --listen-metrics-urls
 	EtcdCorruptCheck          bool // etcd checks its data for corruption when it starts
 	EtcdProgressNotify        bool // etcd gets an interval for the progress notifications of watches
-	EtcdStableFlagNames       bool // the corruption check and the interval are set by the flags of etcd v3.6, without experimental-
+	// etcd's corruption check and watch progress interval use the flags of etcd v3.6, which lack the experimental- prefix.
+	EtcdStableFlagNames bool
 
 	// Certificates and kubeconfig files.
 
@@ -96,14 +98,14 @@ type KubeadmBehavior struct {
 	JoinRefusesReadyNode     bool            // kubeadm join fails if a Ready Node has the same name
 	ResetKeepsLastEtcdMember bool            // kubeadm reset does not try to remove the last etcd member
 	ResetAssumesEtcdDataDir  bool            // kubeadm reset empties /var/lib/etcd if it has neither a configuration nor etcd.yaml
-	RetriesAPIWrites         bool            // the writes of add-ons are retried; if false, they are tried once
+	RetriesAPIWrites         bool            // API requests that create or update add-ons are retried; if false, they are tried once
 	TokenWritesBackOff       bool            // creating a token is retried with a backoff for 75s, and the error hides its cause
 	EtcdRetries              EtcdRetryPolicy // how requests to etcd are retried
 	LinearizableMemberList   bool            // etcd's members are listed linearizably, as the etcd v3.5 client does
 	AwaitsLearnerStart       bool            // kubeadm waits for a learner to start before promoting it
 	// how long reset and upgrade wait for the mirror pod of the node's API server; 0 if they can do without it
 	MirrorPodTimeout      time.Duration
-	MirrorPodTimeoutError string // the error when that time is up
+	MirrorPodTimeoutError string // the error message when MirrorPodTimeout expires
 	// on a machine without an API server manifest, kubeadm reads the Node but not the API server's mirror pod; if false, "kubeadm upgrade
 	// node" reads neither on such a machine, and the other commands read both
 	FetchesNodeWithoutAPIServer bool
@@ -130,7 +132,7 @@ type KubeadmBehavior struct {
 	BacksUpKubeletConfig     bool              // an upgrade backs up the kubelet's configuration file
 	MovesCRIEndpoint         bool              // an upgrade moves the kubelet's --container-runtime-endpoint to instance-config.yaml
 	RemovesPauseImageFlag    bool              // an upgrade removes the kubelet's --pod-infra-container-image
-	RoleMigration            RoleMigrationStep // the step from "master" to "control-plane" that an upgrade takes
+	RoleMigration            RoleMigrationStep // the step that an upgrade performs in renaming the "master" role to "control-plane"
 	AddsLoadBalancerLabel    bool              // an upgrade adds the label exclude-from-external-load-balancers to control plane Nodes
 	UpgradeCreatesSuperAdmin bool              // upgrade apply writes super-admin.conf, and an admin.conf that is not in system:masters
 	InstallsMissingAddons    bool              // an upgrade installs an add-on that the cluster lacks
@@ -156,13 +158,13 @@ type KubeadmBehavior struct {
 	CapitalizedMessages         bool             // the messages about storing and creating ConfigMaps begin with a capital
 	CapitalizedRBACMessages     bool             // the messages about the RBAC rules of bootstrap tokens begin with a capital
 	ReportsGetNodesRule         bool             // kubeadm init reports the RBAC rule that lets bootstrap tokens get Nodes
-	RoleLabelsMessage           RoleLabelsFormat // how the mark-control-plane phase names the labels
+	RoleLabelsMessage           RoleLabelsFormat // how the mark-control-plane phase lists the role labels in its message
 	SuccessSaysMaster           bool             // kubeadm init ends by calling the node a master, and shows only how to join workers
 	RootKubeconfigHint          bool             // kubeadm init tells root to export KUBECONFIG
 	JoinHintSaysNodes           bool             // the hint on joining says "control-plane nodes", not "the control-plane node"
 	DownloadCertsNamesFolder    bool             // the download-certs phase says where it saves the certificates
 	ResetWarningUsesKlog        bool             // kubeadm reset logs its warning in klog format, and not to standard output
-	UpgradeConfigTag            string           // the tag of an upgrade's configuration errors
+	UpgradeConfigTag            string           // the bracketed prefix of configuration errors during an upgrade, such as upgrade/config
 	EtcdBackupErrorQuotesOutput bool             // the error of the etcd backup before an upgrade includes the output of cp
 	PrepullsByComponent         bool             // an upgrade names the components whose images it prepulls, and reports success
 	// an upgrade says "Moving new manifest" and how long a restart can take, not "Moved new manifest"
@@ -420,14 +422,14 @@ func staticPodProbes(minor int) StaticPodProbes {
 	}
 }
 
-// KubeletStartOrder is the place of the kubelet-start phase in kubeadm init.
+// KubeletStartOrder is the position of the kubelet-start phase among the phases of kubeadm init.
 type KubeletStartOrder int
 
-// The places of the kubelet-start phase.
+// Positions of the kubelet-start phase among the phases of kubeadm init.
 const (
-	KubeletBeforeCerts    KubeletStartOrder = iota // right after the preflight checks
-	KubeletAfterCerts                              // after the certificates and kubeconfig files
-	KubeletAfterManifests                          // after the manifests, of which etcd's is written first
+	KubeletBeforeCerts    KubeletStartOrder = iota // the kubelet starts right after the preflight checks
+	KubeletAfterCerts                              // the kubelet starts after the certificates and kubeconfig files are written
+	KubeletAfterManifests                          // the kubelet starts after the static pod manifests are written, etcd's first
 )
 
 // EtcdRetryPolicy determines how kubeadm retries a request to etcd.
@@ -437,7 +439,7 @@ type EtcdRetryPolicy int
 const (
 	NoEtcdRetries              EtcdRetryPolicy = iota // a request is tried once
 	EtcdRetriesWithBackoff                            // a limited number of attempts, with growing delays
-	EtcdRetriesAtFixedInterval                        // every 500ms for two minutes
+	EtcdRetriesAtFixedInterval                        // a request is retried every 500ms for two minutes
 )
 
 // RoleMigrationStep is a step in renaming the role of control plane Nodes from "master" to "control-plane".
@@ -451,12 +453,12 @@ const (
 	RemoveMasterTaint                             // only the control-plane taint remains
 )
 
-// RoleLabelsFormat is the way in which kubeadm names the labels of a control plane Node.
+// RoleLabelsFormat is the format in which kubeadm's output lists the role labels of a control plane Node.
 type RoleLabelsFormat int
 
-// The formats of the labels in the message.
+// Formats of the role labels in the mark-control-plane message.
 const (
-	OneRoleLabel  RoleLabelsFormat = iota // the label "a"
-	TwoRoleLabels                         // the labels "a" and "b (deprecated)"
-	RoleLabelList                         // the labels: [a b]
+	OneRoleLabel  RoleLabelsFormat = iota // the message says: the label "a"
+	TwoRoleLabels                         // the message says: the labels "a" and "b (deprecated)"
+	RoleLabelList                         // the message says: the labels: [a b]
 )

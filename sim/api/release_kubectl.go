@@ -12,7 +12,7 @@ type KubectlBehavior struct {
 	DebugKeepFlags          bool   // kubectl debug has the --keep-* flags; if false, a copy loses its labels and keeps its annotations
 	DebugLabelsNodePod      bool   // the pod that debugs a node has the label app.kubernetes.io/managed-by
 	ApplyMigratesFields     bool   // a server-side apply takes over the fields of an earlier client-side apply
-	ExecRequiresDash        bool   // kubectl exec refuses a command that does not follow --
+	ExecRequiresDash        bool   // kubectl exec fails if the command is not preceded by "--"
 	ExecUsesWebSockets      bool   // exec and attach use WebSockets; with SPDY, a closed connection looks like success
 	PortForwardExitsOnError bool   // kubectl port-forward fails when it cannot forward a connection or loses the pod
 	WaitForMultiple         bool   // the --for of kubectl wait may be repeated
@@ -32,7 +32,7 @@ type KubectlBehavior struct {
 	ShortVersion              bool   // kubectl version prints version numbers; if false, it prints structs unless --short is given
 	LongVersionWarning        bool   // kubectl version warns that its output without --short is deprecated
 	RunGeneratorWarning       bool   // kubectl run warns that creating anything but a pod is deprecated
-	ExecDashWarning           bool   // kubectl exec warns about a command that does not follow --
+	ExecDashWarning           bool   // kubectl exec warns if the command is not preceded by "--"
 	ExecWarningRepeatsKubectl bool   // the warning about a missing -- says "kubectl kubectl exec"
 	UndoWarnsAboutApply       bool   // kubectl rollout undo warns if the object is managed with kubectl apply
 	LogsDiscoveryErrors       bool   // each failed attempt at discovery is logged
@@ -40,7 +40,7 @@ type KubectlBehavior struct {
 	DebugWarnsOfNonRoot       bool   // kubectl debug warns that a profile's capabilities may not work in a non-root pod
 	DebugLegacyWarning        string // what kubectl debug prints about the legacy profile, if anything
 
-	// kubectl describe.
+	// The following fields select what kubectl describe shows.
 
 	DescribesNodeLease         bool // a Node's Lease is shown
 	DescribesProxyVersion      bool // a Node's kube-proxy version is shown
@@ -48,7 +48,7 @@ type KubectlBehavior struct {
 	DescribesTerminalPhase     bool // a Succeeded or Failed pod that is being deleted shows its phase, not Terminating
 	DescribesTokenSecrets      bool // the mountable Secrets and tokens of a ServiceAccount are shown
 	DescribesEventFieldPath    bool // the message of an Event begins with the field that it is about
-	DescribesEventsOfMany      bool // by default, Events are also shown for several objects and for a name prefix
+	DescribesEventsOfMany      bool // kubectl describe shows Events by default even for multiple objects or a name prefix
 }
 
 func kubectlBehaviorOf(minor int) KubectlBehavior {
@@ -148,11 +148,12 @@ type DrainBehavior struct {
 	ReportsRetries                 bool   // an eviction that gets status 429 is reported before it is retried
 	ErrorsNameNamespace            bool   // an eviction error names the pod's namespace
 	RetryNamesTerminatingNamespace bool   // the message about a retry in a terminating namespace names that namespace
-	WaitErrorNamesNamespace        bool   // an error in the wait for a pod names its namespace
+	WaitErrorNamesNamespace        bool   // an error while waiting for a pod's deletion includes the pod's namespace
 	ReportsFailedRemoval           bool   // a pod whose removal cannot be confirmed is printed as failed
-	RepeatsPodVerb                 bool   // a drained node is reported with the verb of the last pod, because the printer is reused
-	AbortWarning                   bool   // drain warns that aborting at the first failed node is deprecated
-	SpaceBeforeError               bool   // "due to error:" is followed by a space
+	// A drained node is reported with the last pod's verb, such as "evicted", instead of "drained", because kubectl reuses the printer.
+	RepeatsPodVerb   bool
+	AbortWarning     bool // drain warns that aborting at the first failed node is deprecated
+	SpaceBeforeError bool // "due to error:" is followed by a space
 }
 
 func drainBehaviorOf(minor int) DrainBehavior {

@@ -17,7 +17,8 @@ type KubeletBehavior struct {
 	// a deleted pod becomes Succeeded or Failed before it is removed; if false, it stays Running
 	DeletedPodsAreTerminal      bool
 	TerminalAfterContainersStop bool // a pod becomes Succeeded or Failed only once none of its containers can run
-	KilledPodsKeepStatus        bool // a pod evicted by the kubelet keeps the rest of its status
+	// A pod evicted by the kubelet keeps its status; if false, the status is cleared before the pod is marked Failed.
+	KilledPodsKeepStatus bool
 	// the first status after a kubelet restart already reflects probes: not ready until they pass
 	ProbesAddedBeforeSync bool
 	MaxKubeletVersionSkew int // how many minor versions a kubelet may lag behind the API server
@@ -27,7 +28,7 @@ type KubeletBehavior struct {
 	KubeletQPS                int32 // the default of --kube-api-qps and --event-qps
 	KubeletBurst              int32 // the default of --kube-api-burst and --event-burst
 	RefusesReservedNodeLabels bool  // the kubelet does not start with reserved labels in --node-labels; if false, it only warns
-	LogsSwapDevices           bool  // the kubelet logs /proc/swaps when it refuses swap; if false, its error includes them
+	LogsSwapDevices           bool  // a kubelet that refuses to run with swap logs /proc/swaps; if false, the file's content is part of the error
 	RestoresPlatformLabels    bool  // the kubelet restores the labels kubernetes.io/os and kubernetes.io/arch of its Node
 	NodePodCIDRs              bool  // a Node has spec.podCIDRs
 	ReportsKubeProxyVersion   bool  // a Node's status has kubeProxyVersion
@@ -53,16 +54,16 @@ type KubeletBehavior struct {
 
 	PodWorkersTerminatePods   bool // a deletion is confirmed only by the pod's worker, even if the pod has no containers
 	DeletionCancelsVolumeWait bool // deleting a pod cancels its worker's wait for volumes
-	DeletionCancelsMirrorSync bool // removing a static pod cancels a request for its mirror pod
+	DeletionCancelsMirrorSync bool // removing a static pod cancels an in-flight API request for its mirror pod
 	OrphansKeepGracePeriod    bool // an orphaned pod is stopped with its own grace period, not with one second
 	RejectedPodsKeepRunning   bool // the containers of a pod that a restarted kubelet rejects are not killed
 
 	// The status of pods.
 
-	DeadlineClearsStatus        bool // a pod that exceeds its active deadline loses the rest of its status
+	DeadlineClearsStatus        bool // when a pod exceeds its active deadline, its status is cleared before it is marked Failed
 	FinalStatusAwaitsContainers bool // the status of a pod in a terminal phase is updated until no container runs
 	KeepsStatusReason           bool // status.reason is kept while the phase is unchanged; if false, only in a terminal phase
-	ExitCodesDecidePhase        bool // the phase from a pod's exit codes replaces an earlier terminal phase
+	ExitCodesDecidePhase        bool // a terminal phase computed from container exit codes overrides the pod's earlier terminal phase
 	ContainerStatusMounts       bool // a container's status has its volume mounts
 	ContainerStatusResources    bool // a container's status has its resources
 	PodObservedGeneration       bool // the status and conditions of a pod have observedGeneration
@@ -70,14 +71,15 @@ type KubeletBehavior struct {
 
 	// The wording of reasons and messages.
 
-	LegacyPredicateNames      bool   // a rejection names the scheduler's old predicate, not its plugin
-	DescribesFailedPredicate  bool   // a rejection describes the predicate that failed
-	RejectedPodPrefix         string // the beginning of a rejected pod's status message
-	LegacyShutdownReason      bool   // pods that a node shutdown rejects or kills have the reason Shutdown
-	HookEventsHaveDetails     bool   // the Event for a failed hook has the details, and not only the container's status
-	CreatedEventHasColon      bool   // the Created Event has a colon before the container's name
-	EventsOmitContainerName   bool   // the Created and Started Events do not name the container
-	PulledEventMentionsAccess bool   // the Pulled Event says that the pod can access an image that is present
+	LegacyPredicateNames     bool   // a rejected pod's reason uses the old scheduler predicate name instead of the plugin name
+	DescribesFailedPredicate bool   // a rejected pod's message describes the failed predicate as well as naming it
+	RejectedPodPrefix        string // the beginning of a rejected pod's status message
+	LegacyShutdownReason     bool   // pods that a node shutdown rejects or kills have the reason Shutdown
+	// The Event for a failed lifecycle hook includes the error details; if false, only the container's status has them.
+	HookEventsHaveDetails     bool
+	CreatedEventHasColon      bool // the Created Event has a colon before the container's name
+	EventsOmitContainerName   bool // the Created and Started Events do not name the container
+	PulledEventMentionsAccess bool // the Pulled Event says that the pod can access an image that is present
 }
 
 func kubeletBehaviorOf(minor int) KubeletBehavior {

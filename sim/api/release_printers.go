@@ -23,7 +23,7 @@ type PrinterBehavior struct {
 	CSIDriverCapacity       bool // CSIDrivers have STORAGECAPACITY
 	CSIDriverTokens         bool // CSIDrivers have TOKENREQUESTS and REQUIRESREPUBLISH
 
-	// Other layouts.
+	// Columns that were replaced or moved in some release.
 
 	WorkloadReady  bool // Deployments and StatefulSets have READY in place of DESIRED and CURRENT
 	JobCompletions bool // Jobs have COMPLETIONS and DURATION in place of DESIRED and SUCCESSFUL
@@ -35,7 +35,7 @@ type PrinterBehavior struct {
 	// The content of cells.
 
 	PreciseAges        bool // an age may show two units
-	LastRestartAge     bool // a pod's RESTARTS say how long ago the last one was
+	LastRestartAge     bool // a pod's RESTARTS column shows the time since the last restart
 	TerminalPodStatus  bool // a Succeeded or Failed pod that is being deleted keeps its STATUS, and is not Terminating
 	HPAResourceNames   bool // the TARGETS of a HorizontalPodAutoscaler name their resources
 	KernelArchitecture bool // a Node's KERNEL-VERSION includes the architecture

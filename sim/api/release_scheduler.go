@@ -13,7 +13,7 @@ type SchedulerBehavior struct {
 	// Requeueing, filtering and scoring.
 
 	MaxUnschedulableFlag      bool // --pod-max-in-unschedulable-pods-duration exists
-	RecordsAllEvents          bool // even events that no plugin has registered are recorded during a scheduling cycle
+	RecordsAllEvents          bool // all cluster events during a scheduling cycle are recorded, even those that no plugin has registered for
 	NodeAddImpliesUpdates     bool // without queueing hints, a plugin that registers for new nodes also gets taint and label changes
 	ExistingAntiAffinityFirst bool // the anti-affinity of existing pods is checked before the pod's own rules
 	PreemptsDespiteAffinity   bool // preemption still tries nodes that fail the pod's affinity
@@ -25,22 +25,24 @@ type SchedulerBehavior struct {
 	// Handling of a pod that was recreated with the same name, or restored from a backup of etcd, while the watch was down.
 
 	ComparesPodUIDs        bool // the scheduler detects a recreated pod by its UID, and does not exit
-	ExitsOnUnassignedPod   bool // the scheduler exits with a corrupted cache even if the pod no longer has a node
+	ExitsOnUnassignedPod   bool // the scheduler also exits with "cache is corrupted" if an update leaves an assigned pod without a node
 	CorruptCacheExitStatus int  // the exit status for a corrupted cache
 
 	// The wording of Events and conditions.
 
-	LegacyEvents         bool              // Events are recorded with the core API, not with events.k8s.io
-	NodeAffinityReason   string            // the reason for a node that fails the pod's node affinity
-	PodAffinityReason    string            // the general reason that precedes the one for a pod affinity rule; "" if there is none
+	LegacyEvents       bool   // Events are recorded with the core API, not with events.k8s.io
+	NodeAffinityReason string // the reason for a node that fails the pod's node affinity
+	// A generic failure reason reported before the specific one when a node fails a pod affinity rule; "" if there is none.
+	PodAffinityReason    string
 	VolumeAffinityReason string            // the reason for a node that fails a volume's node affinity
 	ClaimInUseReason     string            // the reason for a pod whose ReadWriteOncePod claim another pod uses
 	TaintReason          TaintReasonFormat // the reason for a node with a taint that the pod does not tolerate
-	MissingLabelReason   bool              // a node without the topology label of a spread constraint has a reason of its own
+	// The failure reason adds "(missing required label)" for a node that lacks a spread constraint's topology label.
+	MissingLabelReason bool
 	// the failure message has the reason of a PreFilter plugin, and omits an empty list of reasons
 	FitErrorHasPreFilter  bool
-	PreFilterHidesReasons bool                 // the reason of a PreFilter plugin replaces the reasons of the nodes
-	FitErrorExtraPeriod   bool                 // a period follows the result of preemption, even if that already ends with one
+	PreFilterHidesReasons bool                 // in the failure message, a PreFilter plugin's reason replaces the per-node reasons
+	FitErrorExtraPeriod   bool                 // the failure message appends "." to the preemption result, even if it already ends with one
 	BindingError          BindingErrorFormat   // how a failed binding is reported
 	PreemptedEvent        PreemptedEventFormat // how the Preempted Event names the preemptor
 	// a victim's DisruptionTarget condition names the preemptor, with the reason PreemptionByKubeScheduler
@@ -189,7 +191,7 @@ type FilterFeatures struct {
 	// node. With SpreadCountsIneligibleNodes (v1.19 to v1.23), it counts all nodes of a domain if any of them is eligible (v1.18,
 	// v1.19, v1.23, v1.24: filtering.go in the same package).
 	CountSpreadConstraintsSeparately, LastSpreadConstraintWins, SpreadCountsIneligibleNodes bool
-	// DynamicResources enables that plugin's PostFilter, whose reason appears in failure messages
+	// DynamicResources enables the PostFilter of the DynamicResources plugin, whose reason appears in failure messages
 	// (DynamicResourceAllocation, on by default since v1.34).
 	DynamicResources bool
 	// PreemptionSkipsUndersizedNodes excludes nodes from preemption if they are too small for the pod even when empty (v1.33,
@@ -398,29 +400,29 @@ func scoreWeights(minor int) ScoreWeights {
 // TaintReasonFormat is the wording of the reason for a taint that a pod does not tolerate.
 type TaintReasonFormat int
 
-// The wordings, each of which follows "node(s) had".
+// Wordings of the failure reason for an untolerated taint.
 const (
-	TaintsNotTolerated     TaintReasonFormat = iota // taints that the pod didn't tolerate
-	NamedTaintNotTolerated                          // taint {key: value}, that the pod didn't tolerate
-	UntoleratedNamedTaint                           // untolerated taint {key: value}
-	UntoleratedTaints                               // untolerated taint(s)
+	TaintsNotTolerated     TaintReasonFormat = iota // the reason is "node(s) had taints that the pod didn't tolerate"
+	NamedTaintNotTolerated                          // the reason is "node(s) had taint {key: value}, that the pod didn't tolerate"
+	UntoleratedNamedTaint                           // the reason is "node(s) had untolerated taint {key: value}"
+	UntoleratedTaints                               // the reason is "node(s) had untolerated taint(s)"
 )
 
 // BindingErrorFormat is the wording of the message for a failed binding.
 type BindingErrorFormat int
 
-// The wordings of the message.
+// Wordings of the message for a failed binding.
 const (
 	BindingRejectedReason   BindingErrorFormat = iota // "Binding rejected: ...", with the reason BindingRejected
-	BindingRejected                                   // Binding rejected: ...
-	BindingRejectedByPlugin                           // binding rejected: running Bind plugin ...
-	BindPluginError                                   // running Bind plugin ...
+	BindingRejected                                   // the message is "Binding rejected: ..."
+	BindingRejectedByPlugin                           // the message is "binding rejected: running Bind plugin ..."
+	BindPluginError                                   // the message is "running Bind plugin ..."
 )
 
 // PreemptedEventFormat is the wording of the Event for a victim of preemption.
 type PreemptedEventFormat int
 
-// The wordings of the Event.
+// Wordings of the Preempted Event.
 const (
 	ByPodName          PreemptedEventFormat = iota // the message is "by namespace/name on node n"
 	PreemptedByPodName                             // the message is "Preempted by namespace/name on node n"

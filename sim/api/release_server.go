@@ -5,7 +5,7 @@ import "slices"
 // LibraryBehavior describes the release-specific behavior of client-go and apimachinery, which all components share.
 type LibraryBehavior struct {
 	WatchListClient           bool // informers get their first objects from a watch, which is not throttled, and not from a list
-	StreamPings               bool // a client pings on an upgraded connection
+	StreamPings               bool // clients send keepalive pings on upgraded connections, such as those of exec
 	StructuredUnhandledErrors bool // apimachinery's HandleError logs "Unhandled Error" with keys and values
 	OmitsZeroTimestamps       bool // an unset creationTimestamp is omitted, not written as null
 	// RetriesWatchRequests repeats the request for a watch if the connection closes before there is a response.
@@ -15,8 +15,8 @@ type LibraryBehavior struct {
 	RelistBacksOff, RefusedWatchBacksOff bool
 	// SharesReflectorBackoff makes relists and refused watches use the same backoff, instead of one each.
 	SharesReflectorBackoff bool
-	// ResetsBackoffPeriodically resets these backoffs every two minutes. If false, they are reset only after two minutes without a
-	// failure.
+	// ResetsBackoffPeriodically resets an informer's relist and watch backoffs every two minutes. If false, they are reset only after two
+	// minutes without a failure.
 	ResetsBackoffPeriodically bool
 }
 
@@ -139,11 +139,11 @@ var versionedFlags = [...]VersionedFlag{
 	{"kube-controller-manager", "address", 0, 23},              // source: CHANGELOG-1.24
 	{"kube-scheduler", "port", 0, 23},                          // source: CHANGELOG-1.24
 	{"kube-scheduler", "address", 0, 23},                       // source: CHANGELOG-1.24
-	// likewise --leader-elect-resource-namespace (v1.15, v1.16 source)
+	// added together with --leader-elect-resource-namespace (source: Kubernetes v1.15 and v1.16)
 	{"kube-controller-manager", "leader-elect-resource-name", 16, 0},
-	// likewise --leader-elect-resource-namespace (v1.15, v1.16 source)
+	// added together with --leader-elect-resource-namespace (source: Kubernetes v1.15 and v1.16)
 	{"kube-scheduler", "leader-elect-resource-name", 16, 0},
-	// likewise --lock-object-namespace (v1.27, v1.28 source)
+	// removed together with --lock-object-namespace (source: Kubernetes v1.27 and v1.28)
 	{"kube-scheduler", "lock-object-name", 0, 27},
 	{"kube-scheduler", "pod-max-in-unschedulable-pods-duration", 24, 0}, // source: Kubernetes v1.24
 	{"kube-apiserver", "insecure-port", 0, 23},                          // source: CHANGELOG-1.24

@@ -16,7 +16,7 @@ import (
 )
 
 // Models how defaults and create strategies differ between releases (pkg/apis/*/v1/defaults.go, pkg/registry/*/strategy.go, as recorded
-// from v1.25.3 and v1.34.3). Leaves out: a Service has clusterIPs and IP families also before v1.20.
+// from v1.25.3 and v1.34.3). Leaves out: the absence of clusterIPs and IP families from Services before v1.20.
 
 // The minor releases that introduced these behaviors.
 const (
@@ -74,7 +74,8 @@ func (r *Release) SetDefaults(obj Object) {
 	}
 }
 
-// prepareForCreateInRelease completes PrepareForCreate with what depends on the release or on the creation time.
+// prepareForCreateInRelease applies the parts of the create strategy that depend on the release or the creation time. It complements
+// PrepareForCreate.
 func prepareForCreateInRelease(obj Object, minor int) {
 	created := obj.GetCreationTimestamp()
 	switch o := obj.(type) {
@@ -94,7 +95,9 @@ func prepareForCreateInRelease(obj Object, minor int) {
 		if len(o.Labels) == 0 {
 			o.Labels = maps.Clone(o.Spec.Template.Labels)
 		}
-		if minor == 25 || minor == 26 { // the feature gate JobTrackingWithFinalizers was on, and older Jobs could still exist
+		// In these releases, Jobs from before the feature gate JobTrackingWithFinalizers could still exist, so an annotation marks the new
+		// ones.
+		if minor == 25 || minor == 26 {
 			annotations := map[string]string{"batch.kubernetes.io/job-tracking": ""}
 			maps.Copy(annotations, o.Annotations)
 			o.Annotations = annotations

@@ -4,40 +4,42 @@ import "time"
 
 // WorkloadBehavior describes the release-specific behavior of the controllers for workloads, Services and volumes.
 type WorkloadBehavior struct {
-	LogarithmicScaleDown           bool // pod ages are compared on a log2 scale when choosing pods to delete
-	PodDeletionCost                bool
-	TerminatingReplicas            bool // Deployments and ReplicaSets have status.terminatingReplicas
-	ScalingEventHasOldCount        bool // the ScalingReplicaSet Event includes the previous replica count
-	ScalingEventOldCountFirst      bool // the ScalingReplicaSet Event lists the previous count before the new one
-	JobReplacementPolicy           bool // a Job's podReplacementPolicy is defaulted and honored
-	JobFinalizers                  bool // Job pods are tracked with finalizers; if false, only existing pods are counted
-	JobAPIBackoff                  bool // API errors have their own backoff; if false, they use the pod failure backoff, capped at 6m
-	JobReadyPods                   bool // Jobs have status.ready
-	JobFailurePolicy               bool // Jobs support podFailurePolicy
-	JobBackoffLimitPerIndex        bool
-	JobAwaitsPodTermination        bool // a Job finishes only after its last pod has terminated
-	JobSuspendResetsStart          bool // suspending a Job clears its startTime
-	JobTTL                         bool // Jobs support ttlSecondsAfterFinished
-	CronJobsUseWorkQueue           bool // each CronJob is synced when it is due; if false, all are polled every 10s
-	CronJobAnnotatesScheduledTime  bool // a CronJob's Jobs are annotated with their scheduled time
-	CronJobEventSaysCondition      bool // the SawCompletedJob Event says "condition" instead of "status"
-	ReplicaSetExactMinReady        bool // a ReplicaSet is synced again just when the next pod has been ready for minReadySeconds
-	StatefulSetExactMinReady       bool // like ReplicaSetExactMinReady, for StatefulSets
-	StatefulSetCompletesOnDelete   bool // currentRevision advances with the OnDelete strategy too
-	NodeMonitorVerifiesLease       bool // a node is marked Unknown only if its Lease in the API is the one last seen renewed
+	LogarithmicScaleDown          bool // pod ages are compared on a log2 scale when choosing pods to delete
+	PodDeletionCost               bool
+	TerminatingReplicas           bool // Deployments and ReplicaSets have status.terminatingReplicas
+	ScalingEventHasOldCount       bool // the ScalingReplicaSet Event includes the previous replica count
+	ScalingEventOldCountFirst     bool // the ScalingReplicaSet Event lists the previous count before the new one
+	JobReplacementPolicy          bool // a Job's podReplacementPolicy is defaulted and honored
+	JobFinalizers                 bool // Job pods are tracked with finalizers; if false, only existing pods are counted
+	JobAPIBackoff                 bool // API errors have their own backoff; if false, they use the pod failure backoff, capped at 6m
+	JobReadyPods                  bool // Jobs have status.ready
+	JobFailurePolicy              bool // Jobs support podFailurePolicy
+	JobBackoffLimitPerIndex       bool
+	JobAwaitsPodTermination       bool // a Job finishes only after its last pod has terminated
+	JobSuspendResetsStart         bool // suspending a Job clears its startTime
+	JobTTL                        bool // Jobs support ttlSecondsAfterFinished
+	CronJobsUseWorkQueue          bool // each CronJob is synced when it is due; if false, all are polled every 10s
+	CronJobAnnotatesScheduledTime bool // a CronJob's Jobs are annotated with their scheduled time
+	CronJobEventSaysCondition     bool // the SawCompletedJob Event says "condition" instead of "status"
+	ReplicaSetExactMinReady       bool // a ReplicaSet is synced again just when the next pod has been ready for minReadySeconds
+	StatefulSetExactMinReady      bool // a StatefulSet is resynced exactly when its next pod has been ready for minReadySeconds
+	StatefulSetCompletesOnDelete  bool // currentRevision advances with the OnDelete strategy too
+	// before marking a node Unknown, the controller rereads its Lease from the API to check that it has not been renewed.
+	NodeMonitorVerifiesLease       bool
 	StatefulSetMaxUnavailable      bool
 	DaemonSetMaxSurge              bool
 	DaemonSetIgnoresOldUnavailable bool // a rolling update does not count unavailable old pods against maxUnavailable
 	DaemonSetSurgeDeletesMisplaced bool // with maxSurge, pods on ineligible nodes are deleted once other pods are available
 	DaemonSetIgnoresTerminal       bool // a terminal pod that is being deleted does not block its replacement
 	DaemonSetStatusAfterError      bool // the status is updated even if pods could not be created or deleted
-	DaemonSetNodeQueue             bool // a node update is evaluated against the node's pods, not against its previous state
-	StatefulSetPVCPolicy           bool // a StatefulSet's persistentVolumeClaimRetentionPolicy is defaulted
-	StatefulSetStartOrdinal        bool // StatefulSets support spec.ordinals
-	StatefulSetPodIndexLabel       bool // StatefulSet pods are labeled with their ordinal
-	StatefulSetParallelBatches     bool // the Parallel policy creates pods in doubling batches instead of one at a time
-	StatefulSetAwaitsDeletion      bool // a terminal pod is replaced only after its object is gone
-	StatefulSetRecreatesClaims     bool // a missing PVC of a pending pod is recreated
+	// A changed node is queued and checked against the DaemonSet pods it has; if false, the old and new Node are compared.
+	DaemonSetNodeQueue         bool
+	StatefulSetPVCPolicy       bool // a StatefulSet's persistentVolumeClaimRetentionPolicy is defaulted
+	StatefulSetStartOrdinal    bool // StatefulSets support spec.ordinals
+	StatefulSetPodIndexLabel   bool // StatefulSet pods are labeled with their ordinal
+	StatefulSetParallelBatches bool // the Parallel policy creates pods in doubling batches instead of one at a time
+	StatefulSetAwaitsDeletion  bool // a terminal pod is replaced only after its object is gone
+	StatefulSetRecreatesClaims bool // a missing PVC of a pending pod is recreated
 	// StatefulSetReplacesSucceeded means that Succeeded pods are recreated as well as Failed ones. It depends on the
 	// patch release.
 	StatefulSetReplacesSucceeded bool
@@ -56,13 +58,14 @@ type WorkloadBehavior struct {
 	// a pod whose Node is gone is skipped; if false, its Service's slices are not updated at all
 	EndpointSlicesSkipMissingNodes bool
 	EndpointsDropTerminal          bool // a terminal pod is never an endpoint, regardless of its restartPolicy
-	TolerateUnreadyAnnotation      bool // the Endpoints controller still honors the predecessor of publishNotReadyAddresses
-	EndpointsTruncated             bool // an Endpoints object has at most 1000 addresses
-	EndpointsManagedByLabel        bool // the Endpoints controller labels the objects it manages
-	ProxyTerminatingEndpoints      bool // kube-proxy falls back to terminating endpoints
-	ProxyMinSyncPeriod             time.Duration
-	ProxySyncBurst                 bool // kube-proxy's first two rule syncs are exempt from the minimum sync period
-	ProxyWaitsForNode              bool // a starting kube-proxy waits for the API server without a time limit
+	// The Endpoints controller honors the tolerate-unready-endpoints annotation, which publishNotReadyAddresses replaced.
+	TolerateUnreadyAnnotation bool
+	EndpointsTruncated        bool // an Endpoints object has at most 1000 addresses
+	EndpointsManagedByLabel   bool // the Endpoints controller labels the objects it manages
+	ProxyTerminatingEndpoints bool // kube-proxy falls back to terminating endpoints
+	ProxyMinSyncPeriod        time.Duration
+	ProxySyncBurst            bool // kube-proxy's first two rule syncs are exempt from the minimum sync period
+	ProxyWaitsForNode         bool // a starting kube-proxy waits for the API server without a time limit
 
 	// the scheduler places DaemonSet pods; if false, the DaemonSet controller sets nodeName itself
 	SchedulesDaemonSetPods     bool
@@ -76,7 +79,7 @@ type WorkloadBehavior struct {
 	HPARetriesConflicts        bool                 // an update of the target's scale is retried after a conflict
 	HPANeedsNamedContainer     bool                 // a utilization metric fails if a pod lacks the container that it names
 	HPASyncsAtOnce             bool                 // a new or changed HPA does not wait for the sync period, and its status has an observedGeneration
-	HPAErrorNamesResource      bool                 // an HPA's error about a resource metric begins with the resource
+	HPAErrorNamesResource      bool                 // an HPA's error about a resource metric names the resource, as in "failed to get cpu ..."
 	HPAMissingRequest          MissingRequestFormat // how an HPA reports a container without a resource request
 	RetroactiveDefaultClass    bool                 // an existing claim without a StorageClass gets the default one
 	ProvisioningEventHasAdvice bool                 // the ExternalProvisioning Event says what to check if the volume is delayed
@@ -210,9 +213,9 @@ func workloadBehaviorOf(minor int) WorkloadBehavior {
 // MissingRequestFormat is the wording of an HPA's error for a container without a resource request.
 type MissingRequestFormat int
 
-// The wordings of the error.
+// Wordings of an HPA's error for a missing resource request.
 const (
-	MissingRequestOnContainer MissingRequestFormat = iota // missing request for cpu on container c in pod ns/p
-	MissingRequestOnly                                    // missing request for cpu
-	MissingRequestInContainer                             // missing request for cpu in container c of Pod p
+	MissingRequestOnContainer MissingRequestFormat = iota // the error is "missing request for cpu on container c in pod ns/p"
+	MissingRequestOnly                                    // the error is "missing request for cpu"
+	MissingRequestInContainer                             // the error is "missing request for cpu in container c of Pod p"
 )

@@ -104,8 +104,8 @@ type Request struct {
 	ManagedFields      bool   // responses include managedFields, and the client's writes are tracked in them
 	FieldValidation    string // for unknown fields in a patch: "Strict" rejects, "Warn" warns, "" ignores
 
-	// Replaces, in a dry run that creates an object, is an existing object whose usage ResourceQuotas leave out. Kubernetes has no such
-	// option; ksim uses it to ask whether a pod could be replaced.
+	// Replaces is an existing object whose usage does not count against ResourceQuotas in a dry-run create. Kubernetes has no such option;
+	// ksim uses it to ask whether a pod could be replaced.
 	Replaces Object
 
 	User        string         // the authenticated user, such as system:node:worker-1 or kubernetes-admin
@@ -124,7 +124,7 @@ type Request struct {
 	// Response, which stands in for the HTTP headers, and sends all warnings.
 	FromRealClient bool
 	// FromUserProgram is set for requests that a user composes inside the simulation, with curl or in a controller of their own. The server
-	// decodes and checks them like those of a real client. It spares the built-in components that work.
+	// decodes and checks them like those of a real client, which it skips for built-in components.
 	FromUserProgram bool
 	// IsDiscovery requests API discovery data, returned in Response.Release and Response.CustomResources. If Path is set, the user
 	// must be authorized to get that path.

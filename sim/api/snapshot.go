@@ -40,7 +40,7 @@ func NewSnapshot(index IndexFunc, objects []Object) *Snapshot {
 	if index == nil {
 		index = func(Object) []string { return nil }
 	}
-	// The degree is low because each change copies the nodes on its path.
+	// Use a low B-tree degree, because each change copies every tree node on the path from the root.
 	s := &Snapshot{index: index, entries: btree.NewBTreeGOptions((*snapshotEntry).less, btree.Options{NoLocks: true, Degree: 4})}
 	for _, object := range objects {
 		s.set(object)
@@ -111,7 +111,7 @@ func (s *Snapshot) Checksum() uint64 { return s.checksum }
 // VersionChecksum returns a hash that identifies one version of an object.
 func VersionChecksum(key Key, revision int64) uint64 {
 	h := fnv.New64a()
-	// The revision comes first: FNV mixes the last bytes too little for a sum of hashes.
+	// Hash the revision first. FNV mixes its last input bytes poorly, so sums of these hashes would otherwise collide.
 	_, _ = h.Write([]byte(strconv.FormatInt(revision, 10) + "/" + key.Namespace + "/" + key.Name)) // a hash never fails
 	return h.Sum64()
 }

@@ -22,7 +22,7 @@ func SetDefaults(obj Object) { defaults.Set(obj) }
 
 // CreateOptions holds the inputs that BeforeCreate needs from the API server.
 type CreateOptions struct {
-	SkipValidation bool               // set for built-in objects, which a test validates instead
+	SkipValidation bool               // set for the API server's bootstrap objects, which a test validates instead
 	Namespace      string             // the namespace of the request
 	Now            metav1.Time        // the current time on the server's clock
 	ServerMinor    int                // the server's minor release; 0 means the newest

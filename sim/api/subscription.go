@@ -9,7 +9,7 @@ import "ksim/sim"
 // healthy, the server elides the watch events: it appends each change to one ChangeLog, which the clients read when they need to.
 type Subscription struct {
 	// The client sets these fields.
-	Index    IndexFunc // the index of the snapshots; all clients of a resource must use the same
+	Index    IndexFunc // indexes the snapshots; all clients of a resource must use the same function
 	Checksum uint64    // the checksum of the client's cache when the watch starts
 	// CatchUp makes the client read the rest of Log. It schedules no event.
 	CatchUp func()

@@ -43,7 +43,8 @@ func (w *groundTruth) isReadyAPIServer(p *hardware.Process) bool {
 	return isAPIServer && slices.Contains(w.apiServerReadiness, truth.APIServerReadiness{Machine: p.Machine().Name, Ready: true})
 }
 
-// kubectlTLSFailure returns the value of truth.APIBlockage.KubectlTLS.
+// kubectlTLSFailure returns the certificate problem, if any, that keeps kubectl on the admin machine from using every ready API server that
+// it can reach.
 func (w *groundTruth) kubectlTLSFailure(admin *hardware.Machine) truth.TLSFailure {
 	config, err := w.adminKubeconfig.Load(admin.Disk(), rootKubeconfig)
 	if err != nil {
@@ -66,7 +67,7 @@ func (w *groundTruth) kubectlTLSFailure(admin *hardware.Machine) truth.TLSFailur
 	if admin.ObstaclesTo(config.Server, isUsable) != nil {
 		return failure
 	}
-	// ObstaclesTo does not look behind a cloud load balancer or IPVS, which may pick any server.
+	// ObstaclesTo finds no server behind a cloud load balancer or IPVS. Those may pick any API server, so check all of them.
 	if foundServer || slices.ContainsFunc(w.cluster.hosts, func(h *host) bool { return slices.ContainsFunc(h.machine.Processes(), isUsable) }) {
 		return truth.NoTLSFailure
 	}

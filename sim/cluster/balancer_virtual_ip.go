@@ -153,7 +153,7 @@ func (c *Cluster) containerEntrypoint(name string, container *containerd.Contain
 	if c.spec.RestoredState != nil && (c.spec.LoadBalancerKind() != spec.BalancerKubeVIP || container.Env()["address"] != virtualIP) {
 		return nil
 	}
-	serves, _ := strconv.ParseBool(container.Env()["cp_enable"]) // anything else than true leaves the mode off
+	serves, _ := strconv.ParseBool(container.Env()["cp_enable"]) // a missing or invalid value disables control plane mode
 	if !serves || !slices.ContainsFunc(container.Mounts, func(m hardware.Mount) bool { return m.Path == kubevip.KubeconfigPath }) {
 		c.datacenter.Machine(container.MachineName()).ReportUnmodeled(
 			"kube-vip does nothing without cp_enable=true and a kubeconfig mounted at "+kubevip.KubeconfigPath,

@@ -72,7 +72,7 @@ type host struct {
 	hidden                bool // added by AddHiddenClient, and not in Cluster.hosts
 	certExpired           bool // the API server's serving certificate has expired
 	isBeingReinstalled    bool // LoseDisk is resetting the files, so changes to them give no notices
-	haproxyIsPreinstalled bool // HAProxy came with the cluster, and has not run yet
+	haproxyIsPreinstalled bool // HAProxy was installed when the cluster was built, and has not started yet
 
 	unitStartLimitBurst int // StartLimitBurst of the machine's units; 0 means systemd's default
 }

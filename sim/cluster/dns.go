@@ -51,8 +51,8 @@ func (c *Cluster) DNSConfig(podIP string) *coredns.Config {
 	return nil
 }
 
-// wakeDNSVolumeUpdates is called with namespace/name when a ConfigMap is changed or deleted. As an optimization, the kubelet does
-// not refresh CoreDNS's volumes until that happens to a ConfigMap in CoreDNS's namespace.
+// wakeDNSVolumeUpdates is called with the namespace/name of a changed or deleted ConfigMap. It turns on volume updates for the CoreDNS
+// containers in that namespace, which the kubelet skips until then as an optimization.
 func (c *Cluster) wakeDNSVolumeUpdates(configMap string) {
 	for _, s := range c.dnsServers {
 		container := s.Container

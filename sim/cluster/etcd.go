@@ -35,7 +35,7 @@ func (w *groundTruth) etcdMemberEntries() []etcdMemberEntry {
 			slot.name = w.machineOfEtcdMember(entry)
 		}
 		i := w.memberIndex(entry, list)
-		if i < 0 || w.memberEntryBuffer[i].inMemberList { // the slot can be taken if two unstarted members share a machine
+		if i < 0 || w.memberEntryBuffer[i].inMemberList { // The entry may already be in use if two unstarted members share a machine.
 			w.memberEntryBuffer = append(w.memberEntryBuffer, slot)
 			return
 		}
@@ -288,7 +288,7 @@ func (w *groundTruth) canReadEtcd(server apiServerView) bool {
 	}
 	return slices.ContainsFunc(server.ReachableEtcdServers(), func(p *hardware.Process) bool {
 		i := slices.IndexFunc(w.etcdMembers, func(m observedEtcdMember) bool { return m.process == p })
-		if i < 0 { // a proxy in front of etcd
+		if i < 0 { // p is not a member, but a proxy in front of etcd
 			return leader != nil && !p.Stopped()
 		}
 		m := &w.etcdMembers[i]

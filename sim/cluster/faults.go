@@ -248,7 +248,8 @@ func (f *faultInjector) Pause(component, machine string, d time.Duration) error 
 		machine, d)
 	p.Signal(hardware.SIGSTOP)
 	began := f.scope.Now()
-	isStopped := func() bool { // A user may have sent SIGCONT, and then a SIGSTOP of their own.
+	// Check when the process was stopped: if a user has since sent SIGCONT and then SIGSTOP, this fault must not resume it.
+	isStopped := func() bool {
 		since, _ := p.StoppedSince()
 		return p.Alive() && p.Stopped() && since <= began
 	}
@@ -289,7 +290,7 @@ func (f *faultInjector) Isolate(machine string) error {
 	return nil
 }
 
-// listMachines joins the names of machines for a trace event. Of a long list, such as a large zone, it names only the first few.
+// listMachines joins machine names for a trace event. A long list, such as a large zone, is cut to the first few names.
 func listMachines(names []string) string {
 	const longestFullList, namedInLongList = 16, 8 // A heuristic: a list fills at most three lines of a report.
 	if len(names) <= longestFullList {
@@ -298,8 +299,9 @@ func listMachines(names []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:namedInLongList], ", "), len(names)-namedInLongList)
 }
 
-// balancersBetween returns the running load balancers outside two groups of machines, if each group has an API server and a worker. Such a
-// balancer may send a kubelet to the other side, so the nodes that become NotReady need not be those on the minority's side.
+// balancersBetween returns the running load balancers that are on neither side of a partition, provided that each side has an API server
+// and a worker. Such a balancer can route a kubelet across the partition, so the nodes that become NotReady need not be those on the
+// minority side.
 func (f *faultInjector) balancersBetween(a, b []string) []string {
 	for _, group := range [][]string{a, b} {
 		for _, role := range []spec.Role{spec.RoleControlPlane, spec.RoleWorker} {
@@ -314,7 +316,7 @@ func (f *faultInjector) balancersBetween(a, b []string) []string {
 			continue
 		}
 		if slices.Contains(a, h.Name) || slices.Contains(b, h.Name) {
-			return nil // The virtual IP may be on that side.
+			return nil // A load balancer inside one of the groups may hold the virtual IP.
 		}
 		if h.machine.Up() && !h.machine.Isolated() && h.machine.DowntimeCause("haproxy", f.scope.Now()) == 0 {
 			names = append(names, h.Name)
@@ -470,7 +472,7 @@ func (f *faultInjector) LoseDisk(machine string) error {
 // reportRunningWithoutDisk gives a notice if a machine that has just lost its disk is not switched off or rebooted soon. LoseDisk only
 // removes files, so its programs carry on with what they have in memory.
 func (f *faultInjector) reportRunningWithoutDisk(m *hardware.Machine) {
-	const gracePeriod = 10 * time.Second // A heuristic: enough time for a following fault crash or fault reboot.
+	const gracePeriod = 10 * time.Second // A heuristic: long enough for the user to follow up with "fault crash" or "fault reboot".
 	boot := m.BootCount()
 	keepsRunning := func() bool { return m.Up() && !m.Stopping() && m.BootCount() == boot }
 	decide := f.cluster.Kernel().ReportUnmodeledIf(keepsRunning, m.Name, "fault lose-disk only removes files while the machine keeps running",
@@ -488,7 +490,7 @@ func (f *faultInjector) SkewClock(machine string, d time.Duration) error {
 		return err
 	}
 	hours := m[0].Clock().Offset().Hours() + d.Hours()
-	isSaturated := d.Abs() == math.MaxInt64 // the result of time.Time.Sub for a jump that is too long
+	isSaturated := d.Abs() == math.MaxInt64 // time.Time.Sub clamps its result to this value on overflow
 	if isSaturated || math.Abs(hours) > maxClockOffsetYears*365*24 {
 		return sim.Refusalf("a clock that is off by more than %d years is not modelled by ksim", maxClockOffsetYears)
 	}

@@ -17,7 +17,7 @@ type fileUse struct {
 	path string // the path of a file; a path that ends in a slash stands for all files below that directory
 	// readBy names the simulated programs that read the file, so that a change has its real effect. "" means that none does.
 	readBy string
-	// realEffect says what a change to an unread file might do on a real machine.
+	// realEffect says what changing the file might do on a real machine. It is for files that ksim does not read.
 	realEffect string
 	// isHarmless, if not nil, reports whether an unread file is now in a state in which it changes nothing on a real machine.
 	isHarmless func(disk *hardware.Disk, path string) bool
@@ -116,12 +116,12 @@ func setsOnlyRequiredParameters(disk *hardware.Disk, path string) bool {
 	return hasOnlyLines(disk, path, "net.ipv4.ip_forward=1", "net.bridge.bridge-nf-call-iptables=1", "net.bridge.bridge-nf-call-ip6tables=1")
 }
 
-// loadsOnlyRequiredModules is setsOnlyRequiredParameters for a list of kernel modules.
+// loadsOnlyRequiredModules reports whether a file lists only the kernel modules that Kubernetes requires.
 func loadsOnlyRequiredModules(disk *hardware.Disk, path string) bool {
 	return hasOnlyLines(disk, path, "overlay", "br_netfilter")
 }
 
-// hasOnlyLines reports whether a file, apart from comments and spaces, has none but the given lines.
+// hasOnlyLines reports whether every line of a file is in allowed, ignoring comments and spaces.
 func hasOnlyLines(disk *hardware.Disk, path string, allowed ...string) bool {
 	text, _ := disk.ReadFile(path) // a missing file has no lines
 	for line := range strings.Lines(string(text)) {

@@ -99,7 +99,7 @@ func (c *Cluster) installEtcd(h *host) {
 		InitialCluster: c.initialClusterPeers(c.etcdHosts()), CAFile: etcdPkiDir + "ca.crt",
 		ServerCert: etcdPkiDir + "etcd-server", PeerCert: etcdPkiDir + "etcd-server"}
 	var settings []string
-	if !h.HasRole(spec.RoleControlPlane) { // a control plane node got them with its other credentials
+	if !h.HasRole(spec.RoleControlPlane) { // A control plane node's etcd certificates were written with its other credentials.
 		c.writeEtcdCertificates(h)
 		settings = []string{"Type=notify"}
 	}
@@ -126,7 +126,7 @@ func (c *Cluster) writeEtcdKeyPairs(h *host, caPath, memberPath string) {
 		Usage: pki.ServerAndClient, AltNames: names}, pki.ValidityPeriods{})))
 }
 
-// etcdCA returns the CA of etcd that the first machine has, or a new one while that machine is being installed.
+// etcdCA returns the etcd CA stored on the first machine, or a new CA if that machine has none yet.
 func (c *Cluster) etcdCA() hardware.Certificate {
 	path := etcdPkiDir + "ca"
 	if c.hasKubeadmEtcd() {
@@ -174,7 +174,7 @@ func (c *Cluster) installKubelet(h *host) {
 		labels["topology.kubernetes.io/zone"] = h.Zone
 	}
 	for k, v := range h.Node.Labels { // any order: entries are copied into another map
-		if api.KubeletMaySetLabel(k) { // labelNodes sets the others
+		if api.KubeletMaySetLabel(k) { // labelNodes sets the labels that a kubelet is not allowed to set
 			labels[k] = v
 		}
 	}
@@ -208,7 +208,7 @@ func (c *Cluster) installKubelet(h *host) {
 	c.installKubeProxy(h)
 }
 
-// installRuntimeConfig writes the configuration of containerd, and the CNI plugins with theirs.
+// installRuntimeConfig writes containerd's configuration, the CNI configuration and the CNI plugin executables.
 func (h *host) installRuntimeConfig() {
 	h.writeFile(containerd.ConfigPath, []byte(containerd.InstalledConfig))
 	h.writeFile(containerd.CNIConfigPath, []byte(h.runtime.InstalledCNIConfig()))

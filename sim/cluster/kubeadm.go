@@ -181,8 +181,8 @@ func (c *Cluster) installStaticPods(h *host) {
 			}
 		}
 		for _, server := range servers {
-			// Test a read that only RBAC allows, as the controller manager. The administrator would not do:
-			// before v1.29 it is in system:masters and is authorized before the server has loaded its RBAC roles.
+			// Wait until the controller manager's user can make a read that only RBAC allows. A request as the administrator would prove nothing:
+			// before v1.29 that user is in system:masters, and is authorized before the server has loaded its RBAC roles.
 			i.retryRequestAs("system:kube-controller-manager", server, &api.Request{Verb: api.Get, Resource: api.ConfigMaps,
 				Namespace: metav1.NamespaceSystem, Name: "extension-apiserver-authentication"})
 		}

@@ -9,9 +9,9 @@ import (
 // faultCache holds a machine's faults for observers. During a partition, finding them means checking the link to every other machine.
 type faultCache struct {
 	all        hardware.Faults
-	generation uint64 // how often all has changed
+	generation uint64 // incremented whenever the field "all" changes
 
-	// What all was computed from.
+	// The inputs from which the field "all" was last computed.
 	local           hardware.Faults
 	linkChangeCount uint64
 }

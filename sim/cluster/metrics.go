@@ -15,7 +15,8 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// startSimulatedPrograms starts whatever ksim models of a container whose real program it does not run.
+// startSimulatedPrograms starts the stand-ins for a container whose real program ksim does not run: metrics-server, CoreDNS, or the
+// creation of missing Secrets.
 func (c *Cluster) startSimulatedPrograms(container *containerd.Container) {
 	if strings.HasPrefix(path.Base(container.Image), "metrics-server") {
 		container.RunHelperProcess(func(p *hardware.Process) func(*hardware.Call) bool { return c.serveMetrics(p, container) })

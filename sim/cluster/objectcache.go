@@ -172,7 +172,7 @@ func (w *groundTruth) storedRevision(res *api.Resource, key api.Key) int64 {
 func (w *groundTruth) cacheOf(res *api.Resource) *objectCache {
 	decode := func(kv, was *mvcc.KeyValue, object api.Object) api.Object {
 		if res.Definition != nil {
-			// The codec shares its objects with the API servers, which may use another version of the definition.
+			// Bypass the codec for custom resources: it shares decoded objects with the API servers, which may use another version of the CRD.
 			custom, err := api.Decode(res, kv.Value, kv.ModRevision)
 			if err != nil {
 				return nil
@@ -193,7 +193,7 @@ func (w *groundTruth) cacheOf(res *api.Resource) *objectCache {
 	list := place.cache
 	if list == nil {
 		w.objectCacheCount++
-		// gives each cache a disjoint range of positions
+		// logStart gives each cache its own range of change log positions, so that positions from a dropped cache are never valid.
 		list = &objectCache{cachesEventObjects: res == api.Events, logStart: w.objectCacheCount << 32,
 			added: map[string]cachedObject{}}
 		place.cache = list

@@ -55,7 +55,7 @@ func (c *Cluster) runScheduler(p *hardware.Process, argv []string, version strin
 	scheduler.Main(p, argv, version, c.worstPlacement)
 }
 
-// WorstPlacement returns the state of the spec's worst placement, or nil if the spec has none.
+// WorstPlacement returns the schedulers' state for worst-case tie-breaking (see spec.WorstPlacement), or nil if they break ties at random.
 func (c *Cluster) WorstPlacement() *scheduler.WorstPlacement { return c.worstPlacement }
 
 // containerProgram returns the program for a host-network container that runs a Kubernetes component. The image tag
@@ -91,7 +91,7 @@ func (c *Cluster) containerizedKubeProxy(release *api.Release) containerd.Progra
 				pod.CreationTimestamp.Time = container.PodCreated
 			}
 		}
-		ca, _ := h.machine.Disk().ReadFile(pki.Dir + "ca.crt") // the kubelet gives pods this file, or an empty one
+		ca, _ := h.machine.Disk().ReadFile(pki.Dir + "ca.crt") // Pods get their CA bundle from this file. If it is missing, the bundle is empty.
 		roots, _ := hardware.ParseCertificates(ca)
 		options := kubeproxy.Options{Table: h.kubeProxyRules, Release: release, PodTLS: &hardware.TLSClient{RootCAs: roots},
 			PodToken: c.apiServers.TokenSource(pod, p.Started()), ShareWatches: c.nodesShareWatches}

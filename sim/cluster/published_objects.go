@@ -35,7 +35,7 @@ func (w *groundTruth) beforeStoreIsReplaced(next *mvcc.Store) {
 			w.etcdReplacedBy = m.process.StartCause()
 		}
 	}
-	if w.lastPublished != nil { // no API server has seen the store that is being replaced
+	if w.lastPublished != nil { // Keep the objects saved at the previous replacement: no API server has read the new data since.
 		return
 	}
 	w.lastPublished = map[*api.Resource][]api.Object{}

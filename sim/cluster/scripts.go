@@ -24,7 +24,7 @@ func (c *Cluster) isShellCommand(name string) bool {
 	return c.containerTools.FindOnHost != nil && c.findUnitCommand(name) != nil
 }
 
-// findUnitCommand returns the shell's command of a name or of a path such as /bin/sleep, or nil.
+// findUnitCommand looks up a shell command by name or by a path such as /bin/sleep. It returns nil if there is none.
 func (c *Cluster) findUnitCommand(name string) *program.Program {
 	base := program.NameFromBinPath(name)
 	if base == "" {
@@ -66,7 +66,7 @@ func (c *Cluster) shellProgram(h *host, command string) systemd.Program {
 		text, _ := h.machine.Disk().ReadFile(command) // empty unless the command is a script
 		env.MarkIfPlanted(command+" "+program.JoinArgs(argv)+"\n"+string(text), program.PlantedOnMachine)
 		output := h.systemdManager.Output(p)
-		// With this event as their cause, the script's commands are not traced as if somebody had typed them.
+		// This event becomes the trace cause of the script's commands, so that they do not look like commands typed by a user.
 		started := p.Scope().Emit(sim.Event{Level: sim.LevelDetail, Component: "systemd", Reason: "ScriptStarted",
 			Object: "machine/" + h.Name, Message: program.QuoteCommandLine(append([]string{command}, argv...))})
 		p.Go(p.Name, func(proc *sim.Proc) {

@@ -126,7 +126,7 @@ func (s *skewChecker) check(i *componentInstance) {
 func (s *skewChecker) giveNotice(i *componentInstance, server *api.Release) {
 	newer := i.release.Minor > server.Minor
 	switch {
-	case i.component == "kubectl": // kubectl version has a warning of its own
+	case i.component == "kubectl": // "kubectl version" prints its own skew warning
 		return
 	case newer && i.component != apiServerProgram && i.release.Minor <= s.newestAPIServerMinor && s.isUpgradedWithControlPlane(i):
 		return

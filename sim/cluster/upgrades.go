@@ -17,9 +17,9 @@ import (
 // upgradeHistory is what has happened to the kubelet of one machine.
 type upgradeHistory struct {
 	kubeletVersion string // the version of the kubelet that started last; "" if none has
-	stoppedDrained bool   // that kubelet stopped while the node was drained and another version was installed
+	stoppedDrained bool   // the last kubelet stopped while the node was drained and a different kubelet version was installed
 	upgrades       []truth.KubeletUpgrade
-	configuredBy   string // see truth.Machine
+	configuredBy   string // the version of the kubeadm that last wrote the kubelet's configuration
 }
 
 // recordKubeletStart notes the start of a kubelet, which is an upgrade if the previous one had another version. The node

@@ -66,7 +66,7 @@ type groundTruth struct {
 	seenPowerChanges    uint64 // the count of power and pause changes at the last refresh
 	requestRefresh      func() // makes refresh run after the current event
 	connectivityChanged bool   // a fault, a power change or an etcd connection may have changed reachability since the last refresh
-	recheckTimerSet     bool   // see recheckAPIServersAfter
+	recheckTimerSet     bool   // recheckAPIServersAfter has a timer pending
 
 	etcdMembers      []observedEtcdMember
 	lastExitedMember etcdMemberView // the view of the etcd member that exited most recently
@@ -86,7 +86,7 @@ type groundTruth struct {
 	newestEtcdStore    *mvcc.Store // store of the most up-to-date member; kept while all members are down
 	lostWrites         int64       // number of writes lost when earlier stores were replaced
 	superseded         supersededStore
-	etcdReplacedBy     sim.EventID         // see EtcdReplacementCause
+	etcdReplacedBy     sim.EventID         // the trace event that last started etcd with wiped or restored data
 	etcdDataLost       bool                // every disk that held newestEtcdStore has been lost
 	seenRevision       int64               // the revision of newestEtcdStore at the last refresh
 	keyspaces          []*resourceKeyspace // one entry per resource, most frequently changed first
@@ -409,13 +409,13 @@ func (w *groundTruth) trackNewestEtcdStore() {
 // running members are lagging, or the cluster has lost those writes but kept its ID, as after a restore with the same member names
 // and URLs.
 type supersededStore struct {
-	store *mvcc.Store // nil if there is none
+	store *mvcc.Store // nil if no store has been superseded
 	// the term and the commit index of the current leader when it was first seen
 	leaderTerm, leaderCommit uint64
 }
 
-// checkSupersededStore counts the writes of a superseded store as lost once it is certain that no member is going to apply them.
-// That is when a leader has committed an entry in its own term and has applied it, because it then has all earlier ones.
+// checkSupersededStore counts the writes of a superseded store as lost once no member can still apply them. This is certain when a leader
+// has committed and applied an entry in its own term, because it has then applied all earlier entries.
 func (w *groundTruth) checkSupersededStore() {
 	old := &w.superseded
 	if old.store == nil {
@@ -496,7 +496,7 @@ func (w *groundTruth) keyspaceOf(res *api.Resource) *resourceKeyspace {
 			return p
 		}
 	}
-	// a custom resource added to the cluster
+	// The resource has no keyspace yet, so it is a custom resource.
 	p := &resourceKeyspace{resource: res, prefix: []byte(res.EtcdPrefix), stateCategory: truth.CategoryOtherObjects}
 	w.keyspaces = append(w.keyspaces, p)
 	return p

@@ -32,15 +32,16 @@ type ClientConfig struct {
 	Server      string // server URL, e.g. https://lb-1:6443
 	User        string // user name, e.g. system:node:worker-1, system:kube-scheduler or kubernetes-admin
 	Groups      []string
-	UserAgent   string              // e.g. kube-scheduler/v1.36.0
-	Token       string              // bearer token; if set, it identifies the client instead of User
-	TokenFile   string              // path of a file that contains the bearer token
-	TokenSource func() string       // if set, it gives the bearer token of each request
-	TLS         *hardware.TLSClient // the certificates; nil for a client built into ksim, whose User servers accept unverified
+	UserAgent   string        // e.g. kube-scheduler/v1.36.0
+	Token       string        // bearer token; if set, it identifies the client instead of User
+	TokenFile   string        // path of a file that contains the bearer token
+	TokenSource func() string // if set, called to get the bearer token for each request
+	// TLS holds the certificates. It is nil for a client built into ksim, in which case servers trust User without verifying it.
+	TLS         *hardware.TLSClient
 	Impersonate *api.Impersonation
 	TraceCause  sim.EventID // trace cause of all requests; if 0, each request uses the current cause
 
-	IsUserProgram bool // sets api.Request.FromUserProgram
+	IsUserProgram bool // the client is a user's program, such as curl, not a built-in component; see api.Request.FromUserProgram
 }
 
 // restClient is the api.Client of a component.
@@ -172,7 +173,7 @@ type inflightRequest struct {
 	client         *restClient
 	request        *api.Request
 	receiver       responseReceiver // receives the result; nil once the request has stopped
-	kernel         *sim.Kernel      // kernel, onEvent and currentAttempt are adjacent because every watch event uses them
+	kernel         *sim.Kernel      // kernel, onEvent and currentAttempt are adjacent for CPU cache locality: every watch event uses them.
 	onEvent        func(api.WatchEvent)
 	currentAttempt hardware.ClientRequest
 	deadlineTimer  sim.Timer

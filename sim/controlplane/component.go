@@ -48,9 +48,9 @@ type HealthServer struct {
 	pendingRequests []*hardware.Call
 }
 
-// ListenHealth opens the health port at an address, or at all if host is "". Requests are held until Serve is called,
-// because the real components listen before they have loaded their serving configuration. If check returns an error, the
-// endpoints return 500 instead of 200. The process exits with status 1 if it cannot listen.
+// ListenHealth opens the health port on host, or on all addresses if host is "". Requests are held until Serve is called, because the real
+// components listen before they have loaded their serving configuration. If check returns an error, the endpoints return 500 instead of
+// 200. The process exits with status 1 if it cannot listen.
 func ListenHealth(p *hardware.Process, host string, port int, check func() error) *HealthServer {
 	h := &HealthServer{process: p, check: check}
 	h.Listen(p, host, port)

@@ -37,7 +37,8 @@ type LeaderElectionConfig struct {
 	NoEvents bool
 	// Identity is the candidate's name in the lock. It defaults to the machine name followed by a new UUID.
 	Identity string
-	// RequestTimeout is the timeout of each request. If it is 0, the timeout is that of the Kubernetes components.
+	// RequestTimeout is the timeout of each request. If it is 0, RequestTimeoutPolicy determines the timeout, as in the Kubernetes
+	// components.
 	RequestTimeout time.Duration
 }
 
@@ -341,7 +342,7 @@ func (le *LeaderElector) leaseDuration() time.Duration {
 	return le.config.LeaseDuration
 }
 
-// The flags that name an elector's timers for observers.
+// Flag names that label an elector's timers when they are reported to observers.
 const (
 	LeaseDurationSetting = "leader-elect-lease-duration"
 	RenewDeadlineSetting = "leader-elect-renew-deadline"

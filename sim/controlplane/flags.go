@@ -51,8 +51,8 @@ func NewFlags(program string, minor int) *Flags {
 		assumed: map[string][]string{}, pairedFlag: map[string]string{}, isElementModeled: map[string]func(string) bool{}}
 }
 
-// Assume declares which values of an unbound flag match ksim's behavior; without it, only the flag's default does. Any other value
-// causes a notice. So does omitting the flag, if its default is not among values.
+// Assume declares which values of an unmodeled flag match ksim's behavior; without it, only the flag's default does. Any other value causes
+// a warning (a sim.Notice). So does omitting the flag, if its default is not among values.
 func (f *Flags) Assume(name string, values ...string) { f.assumed[name] = values }
 
 // AssumeTogether declares that ksim assumes the unbound boolean flag name to be true if and only if the flag other is given.
@@ -69,8 +69,8 @@ func (f *Flags) ModelOnly(name string, isModeled func(element string) bool) {
 // AddRules registers checks that the real program makes of its flags, whether they are modeled or not.
 func (f *Flags) AddRules(rules ...Rule) { f.rules = append(f.rules, rules...) }
 
-// AddValidator registers a check of the given flags, which only ReportValidationErrors runs, before a simulation.
-// During a simulation the check is not run, unlike a Rule: the component reports a bad value when it comes to use it.
+// AddValidator registers a check of the given flags. Unlike a Rule, it runs only in ReportValidationErrors, before a simulation. During a
+// simulation, the component reports a bad value when it uses the value.
 func (f *Flags) AddValidator(check func() error, flags ...string) {
 	f.validators = append(f.validators, flagValidator{check, flags})
 }
@@ -127,7 +127,7 @@ func (f *Flags) Parse(argv []string) error {
 // setFlag parses a value by the real flag's type, and then hands it to the flag's binding.
 func (f *Flags) setFlag(flag *pflag.Flag, text string) error {
 	real, known := flagtable.Lookup(f.program, flag.Name)
-	if known && !real.ExistsIn(f.minor) { // bound, but only other releases have it
+	if known && !real.ExistsIn(f.minor) { // ksim models the flag, but this release does not have it
 		return errors.New("unknown flag: --" + flag.Name)
 	}
 	value, err := real.Parse(text)
@@ -151,7 +151,8 @@ func (f *Flags) setFlag(flag *pflag.Flag, text string) error {
 	return f.Set(flag.Name, text)
 }
 
-// isNegativeDuration reports whether a flag holds a negative duration. No model handles one, so its binding gets zero.
+// isNegativeDuration reports whether a flag holds a negative duration. The simulated components cannot handle one, so they get zero
+// instead.
 func (f *Flags) isNegativeDuration(name string) bool {
 	real, _ := f.real(name)
 	return real.Type == "duration" && strings.HasPrefix(f.given[name], "-")
@@ -164,7 +165,7 @@ const MinPeriod = 10 * time.Millisecond
 // periodFlags matches the flags that set the period of a loop.
 var periodFlags = regexp.MustCompile(`(retry-period|monitor-period|(autoscaler|quota)-sync-period|-interval|-frequency)$`)
 
-// isTooShortPeriod reports whether a bound flag sets a period below MinPeriod. Its binding gets MinPeriod.
+// isTooShortPeriod reports whether a modeled flag sets a period below MinPeriod. The component uses MinPeriod instead.
 func (f *Flags) isTooShortPeriod(name string) bool {
 	if real, _ := f.real(name); real.Type != "duration" || !f.isBound(name) {
 		return false
@@ -369,7 +370,7 @@ func (f *Flags) checkArguments() error {
 // FileFlag is a flag that names a file without which the real program does not start.
 type FileFlag struct {
 	Name  string
-	Needs string // if not "", the file is read only if this flag is given too
+	Needs string // if set, the name of another flag that must also be given for the file to be read
 	// Check returns the real program's error for the file at a path, as process p sees it.
 	Check func(p *hardware.Process, path string) error
 }
@@ -393,8 +394,8 @@ func (f *Flags) checkFiles(p *hardware.Process) error {
 	return nil
 }
 
-// File returns a FileFlag.Check that reads a file and passes it to decode, which may be nil. missing and invalid are the
-// errors of these two steps, in which {} stands for the path and {error} for the cause.
+// File returns a FileFlag.Check that reads a file and passes it to decode, which may be nil. missing is the error message if reading fails,
+// and invalid if decoding fails. In both, {} stands for the path and {error} for the cause.
 func File(missing, invalid string, decode func(text []byte) error) func(*hardware.Process, string) error {
 	return func(p *hardware.Process, path string) error {
 		text, err := p.ReadFile(path)
@@ -420,7 +421,8 @@ func fileError(message, path string, cause error) error {
 	return errors.New(strings.NewReplacer("{}", path, "{error}", cause.Error()).Replace(message))
 }
 
-// environmentEffects says what the variables do that the components, their libraries or the Go runtime read (v1.36).
+// environmentEffects describes the effect of each environment variable read by the real components, their libraries or the Go runtime
+// (v1.36).
 var environmentEffects = []struct {
 	names  *regexp.Regexp
 	effect string
@@ -440,8 +442,8 @@ var environmentEffects = []struct {
 
 var validMemoryLimit = regexp.MustCompile(`^(off|\d+(B|[KMGT]iB)?)$`)
 
-// CheckEnvironment gives a notice for each environment variable of a process that the real program would act on. If that
-// program would not start, the process exits and CheckEnvironment returns false.
+// CheckEnvironment warns about each environment variable of p that the real program would act on but ksim ignores. If the real program
+// would not start, the process exits and CheckEnvironment returns false.
 func CheckEnvironment(p *hardware.Process, program string) bool {
 	for _, variable := range p.Environ() {
 		name, value, _ := strings.Cut(variable, "=")

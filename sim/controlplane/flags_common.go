@@ -68,7 +68,7 @@ func (f *Flags) AddDelegatingServerChecks() {
 	const authentication = "failed to get delegated authentication kubeconfig: "
 	f.AddFiles(FileFlag{Name: "authentication-kubeconfig", Check: KubeconfigFile(authentication + authentication + "{error}")},
 		FileFlag{Name: "authorization-kubeconfig", Check: KubeconfigFile("failed to get delegated authorization kubeconfig: {error}")})
-	// The value that kubeadm writes.
+	// ksim assumes the path that kubeadm sets.
 	f.Assume("authorization-kubeconfig", "/etc/kubernetes/"+strings.TrimPrefix(f.program, "kube-")+".conf")
 }
 

@@ -239,7 +239,7 @@ func (inf *Informer[T]) handleListResult(answer *api.Response, err error) {
 			inf.list()
 			return
 		}
-		if inf.useWatchList && isEndOfStream(err) { // the client has already waited and retried
+		if inf.useWatchList && isEndOfStream(err) { // List again without a backoff, because the REST client has already waited and retried.
 			inf.list()
 			return
 		}

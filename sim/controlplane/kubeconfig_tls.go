@@ -33,14 +33,14 @@ type TLSSettings struct {
 	ClusterTLS
 	UserTLS
 	ClusterName, UserName string
-	Dir                   string                            // the directory of relative paths
-	ReadFile              func(path string) ([]byte, error) // fails like os.ReadFile
+	Dir                   string                            // the directory against which relative paths are resolved
+	ReadFile              func(path string) ([]byte, error) // must return the same errors as os.ReadFile
 }
 
 // ValidationError lists what clientcmd's validation finds wrong with a kubeconfig.
 type ValidationError []string
 
-// Problems returns the list without the prefix of Error.
+// Problems returns the error message without the prefix that the Error method adds.
 func (e ValidationError) Problems() string {
 	if len(e) == 1 {
 		return e[0]

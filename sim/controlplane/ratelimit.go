@@ -85,7 +85,7 @@ func (l *clientRateLimiter) takeToken(r *api.Request) time.Duration {
 	}
 	now := l.scope.Now()
 	wait := bucket.take(now)
-	if r.Resource != api.Events { // Nothing depends on when an Event is written.
+	if r.Resource != api.Events { // Delays of Events are not logged, because nothing waits for an Event to be written.
 		l.delays.Add(now, now.Add(wait))
 	}
 	return wait
@@ -113,8 +113,8 @@ func WithRateLimit(client api.Client, limit RateLimit) api.Client {
 	return WithLoggedRateLimit(client, limit, nil)
 }
 
-// NewDelayLog returns a log for the delays of a client whose flags have the values in l. controller names the user of the
-// client within the component, or is "".
+// NewDelayLog returns a log for the throttling delays of a client with rate limit l. controller names the controller that uses the client,
+// or is "" for the whole component.
 func (l RateLimit) NewDelayLog(scope *sim.Scope, component, controller string) *DelayLog {
 	flags := []LimitFlag{{"kube-api-qps", TrimDecimal(l.QPS.String())}, {"kube-api-burst", strconv.Itoa(l.Burst)}}
 	return NewDelayLog(scope, Limit{Kind: LimitAPIRequests, Component: component, Subject: controller, Flags: flags})

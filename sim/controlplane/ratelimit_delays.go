@@ -94,7 +94,7 @@ func (l *DelayLog) Add(now, until sim.Time) {
 	l.Delays = append(l.Delays, Delay{now, until})
 }
 
-// EndAt records that nothing waits anymore. It does nothing if the log is nil.
+// EndAt ends the ongoing delay, if any, at now. It does nothing if the log is nil.
 func (l *DelayLog) EndAt(now sim.Time) {
 	if l != nil && len(l.Delays) > 0 {
 		last := &l.Delays[len(l.Delays)-1]

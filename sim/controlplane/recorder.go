@@ -61,7 +61,7 @@ type EventRecorder struct {
 	spamBucketFullAt     map[uint64]sim.Time  // time at which each object's token bucket is full again, by object hash
 	now                  func() time.Time
 	lastEventUnixNano    int64 // clock reading at the last Event, in nanoseconds
-	sameTimestampCount   int64 // number of earlier Events with that same clock reading
+	sameTimestampCount   int64 // number of earlier Events whose timestamp was also lastEventUnixNano
 	timestampOffsetNanos int64 // offset that separates this component's timestamps from those of other components
 	pool                 *eventPool
 }
@@ -200,7 +200,7 @@ func (r *EventRecorder) enqueue(e *Event, cause sim.EventID) {
 	}
 	now := r.now()
 	known := r.cacheEvent(key.hash(), r.uniqueNameTimestamp(now.UnixNano()))
-	if r.isSpam(key.spamHash()) { // A suppressed Event still counts toward the next one that is written.
+	if r.isSpam(key.spamHash()) { // A suppressed Event is still included in the count of the next repeat that is written.
 		return
 	}
 	pending := r.pool.freePendingEvents.Get()
@@ -304,7 +304,7 @@ func (r *EventRecorder) sendNextEvent() {
 	}
 	r.client.Scope().Kernel().SetCause(e.cause)
 	r.client.Start(request, func(_ *api.Response, err error) {
-		if err == nil { // the server no longer references the request
+		if err == nil { // after a success, the server no longer references the request, so it can be reused
 			r.pool.freeCreateRequests.Put(w)
 		}
 		r.handleResult(e, err)

@@ -94,7 +94,7 @@ func IsSealed(token string, key []byte) bool {
 	return ok && hmac.Equal([]byte(token), []byte(SealToken(token, key)))
 }
 
-// SameToken reports whether two tokens are equal, except for their seals.
+// SameToken reports whether two tokens are equal, ignoring the HMAC that SealToken adds.
 func SameToken(a, b string) bool {
 	beforeA, afterA, _ := splitAtSeal(a)
 	beforeB, afterB, _ := splitAtSeal(b)

@@ -36,7 +36,7 @@ func (s *SecureServing) AddFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.RequestHeaderCA.Path, "requestheader-client-ca-file", "", "")
 }
 
-// Load reads the files when the API server starts in process p, and returns the error with which it exits.
+// Load reads the serving key pair and the CA bundles when the API server starts in process p. An error is fatal to the process.
 func (s *SecureServing) Load(p *hardware.Process) error {
 	s.process = p
 	return cmp.Or(LoadKeyPair(p, "serving-cert", &s.KeyPair), loadCABundle(p, "client-ca-bundle", &s.ClientCA),
@@ -95,7 +95,7 @@ func isContentError(err error) bool {
 }
 
 func isEmptyFile(p *hardware.Process, path string) bool {
-	text, _ := p.ReadFile(path) // callers have just read it
+	text, _ := p.ReadFile(path) // cannot fail: callers have just read the file
 	return len(text) == 0
 }
 
@@ -139,7 +139,7 @@ func (s *SecureServing) Handshake(call *hardware.Call, client *hardware.TLSClien
 // VerifyCertificates returns why the server's and the client's certificate would be rejected on a new connection. It is for observers
 // and has no side effects.
 func (s *SecureServing) VerifyCertificates(client *hardware.TLSClient) (serverErr, clientErr error) {
-	copied := *s // so that the server does not notice changed files any sooner
+	copied := *s // reload a copy, so that this check does not make the server pick up changed files early
 	copied.reload()
 	if failure := (hardware.TLSServer{Chain: copied.KeyPair.Loaded()}).Handshake(s.process.Machine(), client); failure != nil {
 		return failure, nil

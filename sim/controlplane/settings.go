@@ -32,7 +32,7 @@ func (s Settings) List(name string) []string {
 	return strings.Split(s(name), ",")
 }
 
-// Number returns the value of a number, or of a duration in nanoseconds. It is 0 if the setting is neither.
+// Number returns the value of a numeric setting, or of a duration setting in nanoseconds. It returns 0 for any other setting.
 func (s Settings) Number(name string) *big.Rat { return parseNumber(s(name)) }
 
 // Less reports whether the number or duration a is less than b.
@@ -91,7 +91,7 @@ func Each(name, message string, valid func(element string) bool) Rule {
 	}}
 }
 
-// OneOf is Each for an enumeration, whose values are separated by spaces.
+// OneOf returns a Rule that every element of a setting is one of the space-separated values. message is as for Each.
 func OneOf(name, values, message string) Rule {
 	return Each(name, message, func(element string) bool { return slices.Contains(strings.Fields(values), element) })
 }
@@ -117,7 +117,7 @@ func checkRules(rules []Rule, set map[string]string, s Settings) error {
 	return nil
 }
 
-// Unmodeled is a setting that has no effect in ksim. What and RealEffect are those of sim.Notice.
+// Unmodeled is a setting that has no effect in ksim. The fields What and RealEffect mean the same as in sim.Notice.
 type Unmodeled struct {
 	Flag             string // the flag that made the setting, if any
 	Element          string // the element of the flag's list that has no effect; "" if the whole flag has none
@@ -132,8 +132,8 @@ func ReportUnmodeled(p *hardware.Process, settings []Unmodeled) {
 	}
 }
 
-// ConfigSchema describes a program's configuration file. A field is named by its path, such as "iptables.syncPeriod". Every
-// field that Modeled does not list gives a notice when it is changed, so a new field of the file's type cannot be forgotten.
+// ConfigSchema describes a program's configuration file. A field is named by its path, such as "iptables.syncPeriod". Changing a field that
+// is not listed in Modeled causes a warning, so a field added to the file's Go type is never silently ignored.
 type ConfigSchema struct {
 	Program  string
 	Modeled  []string            // the fields that the simulated program reads
@@ -147,7 +147,7 @@ type ConfigSchema struct {
 type Config struct {
 	schema *ConfigSchema
 	set    map[string]string
-	flagOf map[string]string // for the fields that a flag has set
+	flagOf map[string]string // by field, the flag that set it, if any
 }
 
 func (s *ConfigSchema) emptyConfig() *Config {

@@ -20,19 +20,19 @@ type SnapshotInformerConfig struct {
 	Share bool
 	// OnChange is called after a message has changed the cache, and after the first list. It is not called for elided changes.
 	OnChange func()
-	// CatchUp must read all elided changes with ReadElidedUntil, and must not schedule events. Settle does the same when the
-	// informer may get no further elided changes, and may schedule events.
+	// CatchUp must call ReadElidedUntil to apply all changes whose watch events the server elided, and must not schedule simulation events.
+	// Settle does the same but may schedule events. It is called when the server may stop eliding events for this informer.
 	CatchUp, Settle func()
 }
 
-// SnapshotInformer is an informer of all objects of a resource whose cache is an immutable snapshot. It lists, watches and
-// retries exactly as an Informer does.
+// SnapshotInformer is an informer that caches all objects of a resource in an immutable snapshot. It lists, watches and retries exactly as
+// an Informer does.
 type SnapshotInformer struct {
 	config       SnapshotInformerConfig
 	start        func()            // starts the reflector: an Informer that makes the requests, and whose own store stays empty
 	snapshot     *api.Snapshot     // nil until the first list has arrived
-	subscription *api.Subscription // of the current watch; nil if there is none, or if nothing is shared
-	revision     int64             // of the current watch's last event, or 0 if it has had none
+	subscription *api.Subscription // the current watch's subscription; nil if there is no watch or config.Share is false
+	revision     int64             // revision of the current watch's last event, or 0 if it has had none
 }
 
 // NewSnapshotInformer returns an informer that does nothing until Start is called. T is the type of the resource's objects.

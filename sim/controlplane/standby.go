@@ -66,7 +66,7 @@ func (s *standbyCandidate) observeChange(le *LeaderElector, state *lockState) {
 	if state.writeEvent > 0 {
 		written = s.kernel.Trace().Event(state.writeEvent).T
 	}
-	// an older renewal may be the last one of a dead holder
+	// Only a recent renewal shows that the holder is still alive.
 	fresh := state.writeEvent > 0 && s.kernel.Now().Sub(written) < 2*le.config.RetryPeriod
 	if holder := state.record.HolderIdentity; fresh && holder != "" && holder == le.lastReadLockState.record.HolderIdentity {
 		s.renewalSeenAt = s.kernel.Now()

@@ -12,7 +12,7 @@ import (
 type LabelIndex[T api.Object] struct {
 	store       *Store[T]
 	byNamespace *Index[T]
-	byLabelKey  map[string]*Index[T] // the values of each label key that has been asked for
+	byLabelKey  map[string]*Index[T] // one index per label key, created on first use
 }
 
 // AddLabelIndex adds a LabelIndex to a store of namespaced objects.

@@ -4,7 +4,7 @@ import corev1 "k8s.io/api/core/v1"
 
 // VolumeIndex looks up the PersistentVolumes of a Store that a claim could be bound to.
 type VolumeIndex struct {
-	byClaim *Index[*corev1.PersistentVolume] // by NAMESPACE/NAME of spec.claimRef, or else by unclaimedVolumes
+	byClaim *Index[*corev1.PersistentVolume] // by NAMESPACE/NAME of spec.claimRef; volumes without one are under unclaimedVolumes
 }
 
 // unclaimedVolumes is the index value of the volumes without a spec.claimRef.
@@ -20,7 +20,7 @@ func AddVolumeIndex(volumes *Store[*corev1.PersistentVolume]) VolumeIndex {
 	})}
 }
 
-// Candidates returns the volumes that are reserved for a claim of this name or for no claim, in a new slice.
+// Candidates returns, in a new slice, the volumes whose claimRef names the claim or is unset.
 func (index VolumeIndex) Candidates(claim *corev1.PersistentVolumeClaim) []*corev1.PersistentVolume {
 	return append(index.byClaim.Get(claim.Namespace+"/"+claim.Name), index.byClaim.Get(unclaimedVolumes)...)
 }

@@ -20,14 +20,14 @@ import (
 type TokenHistory struct {
 	firstKey   hardware.KeyID
 	keyChanged bool
-	keys       map[types.UID]hardware.KeyID // the key of the controller that first saw each account
-	tokens     map[api.Key][]accountToken   // oldest first
+	keys       map[types.UID]hardware.KeyID // by ServiceAccount, the signing key of the tokens controller that first saw it
+	tokens     map[api.Key][]accountToken   // each ServiceAccount's tokens, oldest first
 }
 
 type accountToken struct {
 	since   time.Time
 	account types.UID
-	token   string // "" until it is needed, for an account without a Secret
+	token   string // for an account without a Secret, "" until the token is first needed
 }
 
 type tokenHistoryKey struct{}

@@ -72,7 +72,7 @@ func (q *WorkQueue[K]) Run(name string, workers int, sync func(p *sim.Proc, key 
 // attributeOldKeysToTakeover corrects the trace causes of the keys from the initial lists. A write that the previous leader has had
 // time to handle does not explain what the new leader does, so the leader election becomes the cause instead.
 func (q *WorkQueue[K]) attributeOldKeysToTakeover() {
-	const timeToHandle = 30 * time.Second // A heuristic: one sync that creates 500 pods, at the default kube-api-qps.
+	const timeToHandle = 30 * time.Second // A heuristic: enough for a sync that creates 500 pods at the default kube-api-qps.
 	if q.creationCause == 0 {
 		return
 	}
@@ -110,7 +110,7 @@ func (q *WorkQueue[K]) Idle() bool { return len(q.queuedKeys) == 0 && q.busyWork
 // Add queues key immediately.
 func (q *WorkQueue[K]) Add(key K) {
 	item := q.getOrCreateItem(key)
-	// Before Run, keys come from lists, which are not in the order of the writes. The newest write counts.
+	// Before Run, keys come from the initial lists, which are not in write order, so keep the newest write as the trace cause.
 	if cause := q.scope.Kernel().Cause(); q.sync != nil || cause > item.cause {
 		item.cause = cause
 	}

@@ -62,7 +62,7 @@ func (c *Connection) DelayHandshake() (done func()) {
 	c.awaitingServerHandshake = true
 	return func() {
 		c.awaitingServerHandshake = false
-		// If handler is nil, the greeting arrived before the dial completed, and connect notifies the client.
+		// If handler is nil, the server's handshake finished before the dial completed, and connect will notify the client.
 		if c.handler != nil {
 			c.notifyConnected(nil)
 		}
@@ -90,7 +90,8 @@ func (c *Connection) close() bool {
 }
 
 func (c *Connection) startCall(m *ClientMessage) {
-	if c.handler == nil || c.awaitingServerHandshake { // not connected yet; only an edited recording has a request so early
+	// Ignore a request that arrives before the connection is up, which happens only when replaying an edited recording.
+	if c.handler == nil || c.awaitingServerHandshake {
 		return
 	}
 	call := &Call{ClientMessage: m, connection: c, scope: c.ClientProcess.Scope().Child("call")}

@@ -117,8 +117,8 @@ type Handler func(p *sim.Proc, call *Call) error
 // Connection.NotifyLost when the simulated connection ends.
 type ProtocolFunc func(c *Connection) Handler
 
-// PortKeys holds the CA certificate and the token key of the host's TCP ports that real clients connect to. Both are generated at random
-// on each start, so they may appear in responses but must not influence the simulation.
+// PortKeys holds the credentials for the host's TCP ports that real clients connect to: a CA certificate and a key for sealing tokens. Both
+// are generated at random on each start, so they may appear in responses but must not influence the simulation.
 type PortKeys struct {
 	RootCA    []byte // the PEM-encoded certificate that verifies the ports; no real program can parse the simulated one
 	TokenSeal []byte // the key for controlplane.SealToken
@@ -131,7 +131,7 @@ type Clients struct {
 	UserActions []UserAction // the user actions so far, oldest first
 	// ToExternalURL, if not nil, translates a simulated URL to one that real clients can reach. It is used only in responses.
 	ToExternalURL func(simulated string) string
-	// PortKeys is nil if there are no real ports.
+	// PortKeys holds the credentials of the host's TCP ports that real clients connect to. It is nil if no such ports are open.
 	PortKeys *PortKeys
 
 	machine         *hardware.Machine

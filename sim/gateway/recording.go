@@ -76,8 +76,8 @@ func ReadRecording(text string, ports []Port) (messages []*ClientMessage, err er
 	return messages, nil
 }
 
-// seenConnectionsAndCalls maps a (connection, call) number pair to the ActionConnect or ActionRequest message that opened
-// it. Entries are never removed, because a real client may send a final message after the end.
+// seenConnectionsAndCalls maps a (connection, call) number pair to the ActionConnect or ActionRequest message that opened it. Entries are
+// never removed, because a real client may send one more message after the connection or call has ended.
 type seenConnectionsAndCalls map[[2]int]*ClientMessage
 
 // add records m. It returns an error if m reuses a number or refers to a connection or call that no earlier line

@@ -116,7 +116,7 @@ func (m *Machine) addressInNetworkOf(ip string) string {
 	return ""
 }
 
-// lacksRouteTo reports whether the machine's packets for an address of another machine are lost at the gateway.
+// lacksRouteTo reports whether packets from m to ip, an address of machine to, are dropped because the gateway has no route to it.
 func (m *Machine) lacksRouteTo(to *Machine, ip string) bool {
 	return to != m && slices.ContainsFunc(to.eth0.unrouted, func(a netip.Addr) bool { return a.String() == ip }) &&
 		m.addressInNetworkOf(ip) == ""
@@ -125,8 +125,8 @@ func (m *Machine) lacksRouteTo(to *Machine, ip string) bool {
 // hasLost reports whether ip was removed from the machine's interface.
 func (m *Machine) hasLost(ip string) bool { return slices.Contains(m.eth0.removed, ip) }
 
-// machineAt returns the machine with the given name or address. For an address that no machine has any longer it returns
-// a former owner, and otherwise nil.
+// machineAt returns the machine with the given name or address. If no machine has the address now, it returns one that used to have it, or
+// nil if there is none.
 func (d *Datacenter) machineAt(host string) *Machine {
 	if m := d.machinesByNameOrIP[host]; m != nil || d.net.hostRuleCount == 0 {
 		return m
@@ -139,7 +139,7 @@ func (d *Datacenter) machineAt(host string) *Machine {
 	return nil
 }
 
-// addressFor returns the address that host, which is the machine's name or one of its addresses, stands for.
+// addressFor resolves host, which must be the machine's name or one of its addresses, to an IP address.
 func (m *Machine) addressFor(host string) string {
 	if host == m.Name {
 		return m.ip

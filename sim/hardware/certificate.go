@@ -75,7 +75,7 @@ func (c Certificate) Sign(template Certificate) Certificate {
 	return template
 }
 
-// DNSNamesAndIPs returns the two kinds of alternative names.
+// DNSNamesAndIPs splits the subject alternative names into DNS names and IP addresses.
 func (c Certificate) DNSNamesAndIPs() (names, ips []string) {
 	for _, name := range c.AltNames {
 		if _, err := netip.ParseAddr(name); err == nil {
@@ -152,7 +152,7 @@ func (c Certificate) fields() []byte {
 	return text
 }
 
-// checksumField ends a block. It makes an edited block invalid, as a signature or the DER encoding would.
+// checksumField is the last field of a simulated PEM block. It makes an edited block invalid, as a signature or the DER encoding would.
 const checksumField = "Checksum: "
 
 func encodeBlock(kind string, fields []byte) []byte {
@@ -180,7 +180,7 @@ func pemBlocks(file []byte) (blocks []pemBlock) {
 	}
 }
 
-// der returns the contents of a block that a real program has made, or nil if it is not one.
+// der returns the DER bytes of a real PEM block, such as one written by openssl, or nil if the block is not valid DER.
 func (b pemBlock) der() []byte {
 	block, _ := pem.Decode([]byte("-----BEGIN X-----\n" + b.body + "-----END X-----\n"))
 	if block == nil {
@@ -251,7 +251,7 @@ var (
 // Certificates is the contents of a certificate file: a bundle of CAs, or a certificate followed by its intermediate CAs.
 type Certificates []Certificate
 
-// PEM returns the contents of the file.
+// PEM encodes the certificates as a PEM file.
 func (list Certificates) PEM() (file []byte) {
 	for _, c := range list {
 		file = append(file, c.PEM()...)
@@ -306,7 +306,7 @@ func ParsePrivateKey(file []byte) (KeyID, error) {
 	return "", ErrNoPrivateKey
 }
 
-// ParsePublicKeys returns the keys of all public keys, private keys and certificates in a file, or ErrNoPublicKeys.
+// ParsePublicKeys returns the KeyID of each public key, private key and certificate in a file, or ErrNoPublicKeys.
 func ParsePublicKeys(file []byte) (keys []KeyID, err error) {
 	for _, block := range pemBlocks(file) {
 		if c, ok := block.parse(); ok && block.kind != requestBlock {

@@ -45,7 +45,7 @@ type Conn struct {
 	receiver            frameReceiver // handles incoming frames; nil until one is set
 	forwardTo           *Conn         // the connection that a proxy forwards incoming frames to; nil if not proxied
 	lastInFlightArrival sim.Time      // arrival time of the last message in flight to this end; later messages cannot overtake it
-	// arrival time of the last in-flight message that is delivered here rather than forwarded directly
+	// arrival time of the last in-flight message that stops at this end instead of taking the proxy fast path
 	lastUnforwardedArrival sim.Time
 	lastReceived           sim.Time
 	latency                time.Duration // one-way latency to the peer, without jitter or faults
@@ -67,7 +67,7 @@ type Conn struct {
 	quiescedPinger   quiescedChecker      // the pinger to resume when the connection may fail; see QuiescePings
 	retransmission   *retransmitState     // nil unless sent data is unacknowledged
 	partitionStall   *partitionStall      // nil unless a partition is blocking the connection
-	lossQueue        []*queuedFrame       // sent frames, beginning with the oldest one that a lossy link has dropped
+	lossQueue        []*queuedFrame       // frames that a lossy link has dropped and those queued behind them, oldest first
 	floatingIPState  *floatingIPConnState // nil unless the dialed address is a floating IP
 }
 
@@ -290,7 +290,7 @@ func (c *Conn) transmit(out frame) {
 	c.transmitWithoutLoss(out)
 }
 
-// transmitWithoutLoss sends a frame that no lossy link drops. A partition may still block it.
+// transmitWithoutLoss sends a frame, bypassing any packet loss fault on the link. A partition may still block it.
 func (c *Conn) transmitWithoutLoss(out frame) {
 	net, peer := c.net, c.peer
 	if net.cutLinkCount > 0 && c.isStalledByPartition() {

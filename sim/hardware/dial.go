@@ -169,7 +169,7 @@ func (d *pendingDial) setDestination(address string) error {
 	return nil
 }
 
-// sourceAddress returns the address from which the machine sends packets to an address of the machine to.
+// sourceAddress returns the source IP that m uses for packets to destination, an address of machine to.
 func (m *Machine) sourceAddress(to *Machine, destination string) string {
 	switch {
 	case to != m && len(m.eth0.unrouted) > 0:
@@ -250,7 +250,7 @@ func (d *pendingDial) finish(c *Conn, err error) {
 		return
 	}
 	d.cancel()
-	// A dial of a name with several addresses is reported once for each of them.
+	// If a name has several addresses, the dial of each address reports its own failure, so the outer dial reports nothing.
 	if o := d.process.machine.datacenter.net.observer; o != nil && err != nil && d.currentAddressDial == nil {
 		o.DialFailed(FailedDial{Process: d.process, Began: d.began, Machine: d.destinationMachine, PodIP: d.podIP,
 			Port: d.destinationPort, Err: err})
@@ -271,7 +271,7 @@ func (d *pendingDial) sendSYN() {
 		if d.floatingIP != nil {
 			d.retryARP()
 		} else if d.udp == nil && (d.timeout < 0 || d.timeout > connectTimeout) {
-			d.retry = p.scope.After(connectTimeout, "SYN", d.giveUp) // no retransmission would be answered
+			d.retry = p.scope.After(connectTimeout, "SYN", d.giveUp) // the SYN reaches no machine, so skip the retransmissions and just time out
 		}
 		return
 	}

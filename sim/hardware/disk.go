@@ -20,8 +20,8 @@ var ErrIsDir = errors.New("is a directory")
 // ErrNotExist is returned when a file does not exist.
 var ErrNotExist = errors.New("no such file or directory")
 
-// FileContent is the immutable content of a file. Files that only simulated programs read, such as snapshots and databases,
-// may use types other than Bytes.
+// FileContent is the immutable content of a file. Files that only simulated programs read, such as snapshots and databases, may use types
+// other than FileBytes.
 type FileContent interface{ Size() int64 }
 
 // LiveFileContent is the content of a file that a running program keeps writing. It is built only when the file is read.
@@ -63,7 +63,7 @@ type Disk struct {
 	fsyncLatencyTail, slowFsyncLatencyTail *latencyTailDistribution // latency tails of the normal and the slow disk
 	full                                   bool
 	space                                  diskSpace
-	reportedLargeBytes                     int64 // space.large when the machine's watchers were last notified
+	reportedLargeBytes                     int64 // the space used by LargeFiles when the machine's resource watchers were last notified
 	lastSpaceChange                        sim.EventID
 	fullSince                              sim.Time
 	fullCause                              sim.EventID
@@ -76,7 +76,7 @@ type Disk struct {
 	busyUntil           sim.Time
 	watches             []*diskWatch
 	changeObserver      func(path string)
-	changeCauses        map[string]sim.EventID // by path; see ChangeCause
+	changeCauses        map[string]sim.EventID // the trace event that last changed each tracked path; see ChangeCause
 	startingProcess     *Process               // the process whose main function is running, if any
 	pendingSyncFreeList *pendingSync
 	journal             journal
@@ -278,7 +278,7 @@ func (d *Disk) Remove(path string) bool {
 	return d.unlink(path)
 }
 
-// unlink is Remove without the effect on whether the disk is full.
+// unlink is like Remove, but does not recompute whether the disk is full.
 func (d *Disk) unlink(path string) bool {
 	found := d.removeDirs(path)
 	for _, p := range append(d.List(path), path) {

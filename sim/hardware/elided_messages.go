@@ -40,8 +40,8 @@ func (c *Call) TryElideMessages(elider MessageElider) bool {
 	return true
 }
 
-// ClientGone reports whether the client's end of the connection is closed, so that no message can reach it anymore. The server
-// does not know that; it is for skipping work that has no effect.
+// ClientGone reports whether the client's end of the connection is closed, so that no message can reach it anymore. A real server could not
+// know this, so use it only to skip work that has no effect.
 func (c *Call) ClientGone() bool { return c.conn.conn.farEnd().closed }
 
 // farEnd returns the other end of the connection, following proxies.

@@ -70,7 +70,7 @@ func (f Fault) Equal(other Fault) bool {
 	return f.sameExceptPeers(other) && slices.Equal(f.Peers, other.Peers)
 }
 
-// Includes reports whether f is the same fault as other, possibly toward additional peers.
+// Includes reports whether f equals other, except that f may list additional peers.
 func (f Fault) Includes(other Fault) bool {
 	for _, peer := range other.Peers {
 		if !slices.Contains(f.Peers, peer) {
@@ -173,7 +173,7 @@ func (n *network) machineFaults(m *Machine) Faults {
 			degraded = append(degraded, Fault{Kind: FaultLossyLink, Peers: []string{peer.Name}, LossPercent: percent})
 		}
 		if link.extraLatency > 0 || link.extraJitter > 0 {
-			delay := cmp.Or(link.extraLatency, link.extraJitter/2) // Jitter alone is shown as its mean.
+			delay := cmp.Or(link.extraLatency, link.extraJitter/2) // If the link adds only jitter, report the mean jitter as the delay.
 			degraded = append(degraded, Fault{Kind: FaultSlowLink, Peers: []string{peer.Name}, Delay: delay})
 		}
 	}

@@ -35,7 +35,7 @@ type FirewallVerdict uint8
 // The verdicts of a Firewall.
 const (
 	FirewallAccept          FirewallVerdict = iota
-	FirewallDrop                            // the sender is not told
+	FirewallDrop                            // the packet is dropped silently
 	FirewallPortUnreachable                 // an ICMP error that connect reports as "connection refused"
 	FirewallHostUnreachable                 // an ICMP error that connect reports as "no route to host"
 	FirewallNetUnreachable                  // an ICMP error that connect reports as "network is unreachable"
@@ -75,12 +75,12 @@ type filterResult struct {
 	by      *Machine // the machine that did not accept the packet
 
 	packet       *firewallPacket // the packet, if a firewall has blocked it
-	addressCause sim.EventID     // otherwise, the trace event that removed its address or left it without a route
+	addressCause sim.EventID     // for a packet dropped because of an address, the trace event that removed the address or left it without a route
 }
 
 func (r filterResult) blocked() bool { return r.verdict != FirewallAccept }
 
-// filter applies the addresses and firewalls of both machines to a packet.
+// filter decides whether a packet passes between two machines. A firewall, a removed address or a missing route can block it.
 func (n *network) filter(from, to *Machine, p Packet) filterResult {
 	if n.hostRuleCount == 0 {
 		return filterResult{}
@@ -127,7 +127,7 @@ func (n *network) filterRoundTrip(from, to *Machine, p Packet) filterResult {
 	return r
 }
 
-// packet returns a packet that this end sends.
+// packet returns the header of this end's outgoing packets, as a firewall sees it.
 func (c *Conn) packet() Packet {
 	p := c.syn.reply()
 	if c.isClient {

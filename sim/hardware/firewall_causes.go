@@ -9,7 +9,7 @@ import (
 // This file finds, for the trace, which change of a firewall began to block a connection and which one allowed it again. Neither
 // need be the latest change, because a firewall has many rules.
 
-// firewallVersion is a firewall that a machine has had.
+// firewallVersion is one entry in a machine's history of firewall configurations.
 type firewallVersion struct {
 	firewall Firewall // nil accepts everything
 	setAt    sim.Time

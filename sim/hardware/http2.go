@@ -62,7 +62,7 @@ type serverConn struct {
 	conn           *Conn
 	calls          inFlightStreams[Call]
 	tlsEstablished bool // the TLS handshake has succeeded; see Call.TLSHandshake
-	hasElided      bool // a call has elided messages at some time
+	hasElided      bool // at least one call on this connection has elided messages; see Call.TryElideMessages
 }
 
 // Call is the server's side of one request, until it is answered or canceled.

@@ -54,8 +54,8 @@ func (p *Process) emitChangedInput(previous *programExit) sim.EventID {
 	return p.scope.Emit(event)
 }
 
-// lastChangedFile returns the path in files that a command has changed last, and that command. It considers only the changes for which
-// isRelevant returns true, and returns zero values if there is none.
+// lastChangedFile returns the path in files that was most recently changed by a command, and that command's trace event. It considers only
+// the changes for which isRelevant returns true, and returns zero values if there is none.
 func (p *Process) lastChangedFile(files map[string]sim.EventID,
 	isRelevant func(name string, change sim.EventID) bool) (file string, command sim.EventID) {
 	for name := range files { // any order: the latest change wins, and then the first name

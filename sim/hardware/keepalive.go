@@ -38,7 +38,7 @@ func (c *Conn) QuiescePings(pinger PeriodicChecker) {
 // pingRTT returns the round-trip time of a ping; ok is true only if a Server is certain to answer it in time.
 func (c *Conn) pingRTT() (trip time.Duration, ok bool) {
 	trip, end, ok := c.healthyPathRTT()
-	// a response could be late by chance
+	// with a long latency tail, a ping could time out even on a healthy path
 	if !ok || c.net.longestLatencyTail() > maxLatencyForQuiescing {
 		return 0, false
 	}

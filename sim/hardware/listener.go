@@ -145,7 +145,7 @@ func (m *Machine) Sockets() []SocketInfo {
 			}
 			info := SocketInfo{LocalIP: p.Source, LocalPort: p.SourcePort, PeerIP: p.Destination, PeerPort: p.DestinationPort,
 				Process: s.process}
-			if c.isClient { // the socket does not know that its packets are translated
+			if c.isClient { // a client socket shows the address that was dialed, before NAT
 				info.PeerIP, info.PeerPort = c.syn.dialedIP, c.syn.dialedPort
 			}
 			info.Unacknowledged = len(c.lossQueue)

@@ -38,7 +38,7 @@ type Datacenter struct {
 	subnets                map[netip.Prefix]*Machine
 	changeCount            uint64     // counts changes to power state and processes
 	powerAndPauseCount     uint64     // counts power and pause transitions; see PowerAndPauseCount
-	changedProcesses       []*Process // processes that have reported a change to their published view
+	changedProcesses       []*Process // processes that have called NotifyObservableStateChanged; see TakeChangedProcesses
 	changedProcessesBuffer []*Process
 	onChange               func()
 	quiescedCheckers       []quiescedChecker
@@ -431,7 +431,7 @@ func (c *Clock) OnJump(s *sim.Scope, fn func()) {
 // clockJump records that a clock was moved.
 type clockJump struct {
 	at   sim.Time
-	skew time.Duration // the clock's offset from then on
+	skew time.Duration // the clock's offset after the jump
 }
 
 // At returns what the clock showed at an earlier time.
@@ -451,7 +451,7 @@ func (c *Clock) Now() time.Time { return c.kernel.WallClockTime(c.kernel.Now()).
 // Skew makes the clock jump by d.
 func (c *Clock) Skew(d time.Duration) {
 	if d != 0 {
-		c.datacenter.WakePeriodicCheckers() // etcd members compare their clocks
+		c.datacenter.WakePeriodicCheckers() // etcd's periodic clock drift check must see the jump
 		c.skew, c.lastJumpCause = c.skew+d, c.kernel.Cause()
 		c.jumps = append(c.jumps, clockJump{c.kernel.Now(), c.skew})
 		for _, w := range c.watchers {

@@ -26,16 +26,16 @@ const (
 
 // MemoryUser is a process or container that the OOM killer can choose.
 type MemoryUser interface {
-	// DescribeForOOMKiller returns what the kernel knows about the user.
+	// DescribeForOOMKiller returns what the kernel knows about the process or container.
 	DescribeForOOMKiller() OOMVictim
-	// KillForLackOfMemory ends the user at once.
+	// KillForLackOfMemory kills the process or container immediately.
 	KillForLackOfMemory()
 }
 
 // OOMVictim describes a candidate of the OOM killer.
 type OOMVictim struct {
 	Command     string
-	PID         int // 0 if ksim has no process for it
+	PID         int // 0 if the victim is not a simulated process
 	OOMScoreAdj int // from -1000 (never killed) to 1000 (killed first)
 	Cgroup      string
 	// LimitedBy is the cgroup at whose limit the victim was killed, or "" if the machine ran out of memory.
@@ -62,8 +62,8 @@ type memory struct {
 	swaps        []SwapArea
 	watchers     []resourceWatcher
 
-	podsClaimed int64 // the part of claimed that is in the pods' cgroup
-	podsLimit   int64 // the limit of that cgroup; 0 means none
+	podsClaimed int64 // the bytes claimed by containers in the pods' cgroup; included in claimed
+	podsLimit   int64 // the memory limit of the pods' cgroup, in bytes; 0 means none
 	tmpfs       []tmpfsMount
 }
 
@@ -90,7 +90,7 @@ func (m *Machine) notifyResourceWatchers(killed *OOMVictim) {
 // MemoryCapacity returns the machine's memory in bytes.
 func (m *Machine) MemoryCapacity() int64 { return cmp.Or(m.spec.MemoryBytes, DefaultMemoryBytes) }
 
-// SystemMemory returns the bytes that are used apart from the claims of MemoryUsers.
+// SystemMemory returns the bytes that the kernel and system daemons use, in addition to the claims of MemoryUsers.
 func (m *Machine) SystemMemory() int64 { return min(systemMemoryBytes, m.MemoryCapacity()/4) }
 
 // MemoryUsed returns the bytes in use, which is at most MemoryCapacity.
@@ -132,8 +132,8 @@ func (m *Machine) isOutOfMemory() bool {
 
 func (m *Machine) needsOOMKiller() bool { return m.isOutOfMemory() || m.memory.podsExcess() > 0 }
 
-// ClaimMemory sets how many bytes a user needs; 0 releases its memory. growth is how long the user takes to reach that
-// size. If the machine has too little memory by then, the OOM killer runs.
+// ClaimMemory sets how many bytes a MemoryUser needs; 0 releases its memory. growth is how long it takes to reach that size. If the machine
+// has too little memory by then, the OOM killer runs.
 func (m *Machine) ClaimMemory(user MemoryUser, bytes int64, growth time.Duration) {
 	m.claimMemory(memoryClaim{user: user, bytes: bytes}, growth)
 }
@@ -203,7 +203,7 @@ func (mem *memory) podClaims() []memoryClaim {
 	return slices.DeleteFunc(slices.Clone(mem.claims), func(c memoryClaim) bool { return !c.inPod })
 }
 
-// largestShare returns the size to which the largest claims must be cut for all to fit in room.
+// largestShare returns the highest per-claim cap, in bytes, at which the claims add up to at most room. It is a whole number of MiB.
 func largestShare(claims []memoryClaim, room int64) int64 {
 	mebibytes := sort.Search(int(room>>20)+1, func(n int) bool {
 		sum := int64(0)
@@ -215,7 +215,8 @@ func largestShare(claims []memoryClaim, room int64) int64 {
 	return int64(mebibytes) << 20
 }
 
-// runOOMKiller kills users until the rest fits in the machine's memory and in the pods' cgroup (out_of_memory, oom_badness).
+// runOOMKiller kills processes and containers until the rest fit in the machine's memory and in the pods' cgroup (out_of_memory,
+// oom_badness).
 func (m *Machine) runOOMKiller() {
 	for m.needsOOMKiller() {
 		claims := m.memory.claims
@@ -243,7 +244,7 @@ func (m *Machine) runOOMKiller() {
 	}
 }
 
-// KillAtMemoryLimit kills a user that has reached the memory limit of its cgroup, in bytes.
+// KillAtMemoryLimit OOM-kills a process or container that has reached its cgroup's memory limit. limit is in bytes.
 func (m *Machine) KillAtMemoryLimit(user MemoryUser, limit int64) {
 	victim := user.DescribeForOOMKiller()
 	victim.LimitedBy = victim.Cgroup

@@ -56,7 +56,7 @@ func (p *Process) suspectedInputChange(errorText string) (file string, command s
 		})
 	}
 	file, command = lastChange(func(name string, _ sim.EventID) bool { return strings.Contains(errorText, name) })
-	if command != 0 || p.InContainer() { // A container also depends on its pod's spec, which is not among its input files.
+	if command != 0 || p.InContainer() { // Do not guess for a container: the mistake may be in its pod's spec, which is not among its input files.
 		return file, command
 	}
 	file, command = lastChange(func(string, sim.EventID) bool { return true })
@@ -80,8 +80,8 @@ func (p *Process) traceFailedStart(message string) {
 		Message: fmt.Sprintf("%s fails at its first start after a change of %s: %s", p.Name, file, message)}))
 }
 
-// traceWrongPort is called when the process connects to a port on which nothing has ever listened. It returns an event that blames
-// the process's configuration, or 0 if nothing can have changed that.
+// traceWrongPort is called when the process connects to a port on which nothing has ever listened. It returns a trace event that blames the
+// process's configuration, or 0 if there is no sign that the configuration was changed.
 func (p *Process) traceWrongPort(port int) sim.EventID {
 	previous, isRestart := p.machine.endedProcesses[p.Name]
 	if p.wrongPortEvent != 0 || !isRestart || p.IsCommand {
@@ -105,15 +105,16 @@ func (p *Process) traceWrongPort(port int) sim.EventID {
 	return p.wrongPortEvent
 }
 
-// recordReconfiguration records the start of the process as the repair of its predecessor's wrong port. If the port is still wrong,
-// the next start replaces that record.
+// recordReconfiguration records this start in the trace as the recovery, if the program's previous process dialed a wrong port. If the port
+// is still wrong, the next start replaces that record.
 func (p *Process) recordReconfiguration() {
 	if event := p.machine.endedProcesses[p.Name].wrongPortEvent; event != 0 {
 		p.Kernel().Trace().RecordRecovery(event, p.repairCause())
 	}
 }
 
-// repairCause returns the trace event to credit if the process works, although its predecessor did not.
+// repairCause returns the trace event that explains why the program works again: the change of an input file, if there was one, or else the
+// cause of this start.
 func (p *Process) repairCause() sim.EventID { return cmp.Or(p.changedInputEvent, p.startCause) }
 
 func (p *Process) traceName() string { return "process/" + p.machine.Name + "/" + p.Name }

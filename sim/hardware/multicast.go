@@ -29,7 +29,7 @@ func (p *Process) Multicast(group string, datagram any) {
 		if to == from || net.isCut(from, to) {
 			continue
 		}
-		// VRRP is the only multicast protocol in use.
+		// Firewalls see every datagram as VRRP, the only multicast protocol in use.
 		if net.filter(from, to, vrrpPacket(from)).blocked() {
 			continue
 		}

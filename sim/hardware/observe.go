@@ -11,7 +11,7 @@ import (
 type Observer interface {
 	// ConnOpened is called with both ends of a new connection, and the time at which the client began to dial.
 	ConnOpened(client, server *Conn, dialed sim.Time)
-	// ConnJoined is called when a proxy begins to forward what arrives at from to another connection.
+	// ConnJoined is called when a proxy starts forwarding frames from one connection to another.
 	ConnJoined(from, to *Conn)
 	// ConnClosed is called when one end of a connection ceases to exist.
 	ConnClosed(end *Conn)
@@ -60,7 +60,7 @@ const (
 type Message struct {
 	From    *Conn
 	Kind    MessageKind
-	Stream  uint32 // shared by a request and all that belongs to it on the same connection
+	Stream  uint32 // the HTTP/2 stream ID, which a request shares with its responses
 	Payload any
 	Err     error
 	// SkippedArrival is set for a message that the simulator does not deliver, because it has no effect. It is when the
@@ -83,13 +83,13 @@ type FailedDial struct {
 	Process *Process
 	Began   sim.Time
 	Machine *Machine // where the packets were sent, after NAT; nil if they went nowhere
-	PodIP   string   // the pod on that machine; "" for the machine itself
+	PodIP   string   // the IP address of the destination pod; "" if the destination is the machine itself
 	Port    int
 	Err     error
 }
 
-// Owner returns the owner of this end of the connection: a process or, if that is nil, the pod with the given name in the
-// trace. It is for observers only.
+// Owner returns the machine and process that own this end of the connection. If a container owns it, process is nil and pod is the pod's
+// trace name. It is for observers only.
 func (c *Conn) Owner() (machine *Machine, process *Process, pod string) {
 	return c.machine, c.socketSet.process, c.socketSet.Pod
 }
@@ -152,7 +152,7 @@ type Schedule struct {
 	Process *Process
 	Last    sim.Time      // when the last real round began
 	Next    sim.Time      // when the first skipped round begins
-	Period  time.Duration // from the beginning of one round to that of the next, without Jitter
+	Period  time.Duration // time between the starts of consecutive rounds, excluding Jitter
 	Jitter  *Jitter       // nil if rounds are evenly spaced
 
 	Exchanges []Exchange
@@ -162,20 +162,20 @@ type Schedule struct {
 // Jitter is a random pause that is added to each period of a Schedule.
 type Jitter struct {
 	Random   *sim.RandomStream // a copy of the stream from which the checker will draw its pauses
-	Pause    time.Duration     // the arguments of RandomStream.Jitter
+	Pause    time.Duration     // Pause and PerMille are the arguments of RandomStream.Jitter
 	PerMille int64
 }
 
 // Exchange identifies a request, with its response, that each round of a Schedule repeats.
 type Exchange struct {
 	Request any    // a payload like the one that the checker sends
-	Address string // where it is sent; "" if the process sends such requests to only one place
+	Address string // the request's destination; "" if the process sends such requests to only one address
 }
 
 // TimerReset is a reported timer that each round of a Schedule restarts.
 type TimerReset struct {
 	Setting, Subject string
-	After            time.Duration // from the beginning of the round to the reset
+	After            time.Duration // time from the start of the round until the timer is reset
 	Length           time.Duration
 }
 
@@ -186,8 +186,8 @@ const (
 	PingTimeoutSetting     = "HTTP2_PING_TIMEOUT_SECONDS"
 )
 
-// reportPing reports the timers of the health check when it sends a ping. The read idle timer is reported only now that it
-// has run out, because every frame resets it.
+// reportPing reports the HTTP/2 health check's timers to the observer when a ping is sent. The read idle timer is reported only after it
+// has expired, because every frame resets it.
 func (cc *clientConn) reportPing() {
 	p, addr := cc.endpoint.transport.process, cc.endpoint.addr
 	if !p.Observed() {
@@ -199,7 +199,7 @@ func (cc *clientConn) reportPing() {
 	p.ReportTimer(PingTimeoutSetting, addr, now, now.Add(cc.pingTimeout))
 }
 
-// reportPingEnded reports that an outstanding ping, if there is one, is no longer waited for.
+// reportPingEnded tells the observer that the ping timeout has stopped, if a ping was outstanding.
 func (cc *clientConn) reportPingEnded() {
 	if cc.pingOutstanding {
 		cc.endpoint.transport.process.ReportTimerStopped(PingTimeoutSetting, cc.endpoint.addr)

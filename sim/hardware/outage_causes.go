@@ -29,7 +29,8 @@ func (l *outage) begin(k *sim.Kernel) {
 	}
 }
 
-// end ends the outage, unless it has ended already. machines names those for which it ends, if its fault may still affect others.
+// end ends the outage, unless it has ended already. If the fault may still affect other machines, machines names the ones that have
+// recovered.
 func (l *outage) end(k *sim.Kernel, machines ...string) {
 	if l.until == outageNotEnded {
 		l.until = k.Now()
@@ -44,7 +45,7 @@ type programExit struct {
 	// failureContinues), as after a bad change of its flags. It is 0 if the program has failed for another reason.
 	stoppedBy sim.EventID
 
-	startCause sim.EventID            // what had started the process
+	startCause sim.EventID            // the trace event that started the exited process
 	inputFiles map[string]sim.EventID // the files that the process had read; nil unless it exited with an error
 }
 
@@ -176,8 +177,8 @@ func (m *Machine) DowntimeCause(program string, since sim.Time) sim.EventID {
 	return b.cause
 }
 
-// SilenceCause is like DowntimeCause, for an observer on another machine that hears from the program through the named server program.
-// If the machine was already cut off from that server when the program went down, and still is, the cut is the cause.
+// SilenceCause is like DowntimeCause, for a program that reports to other machines through the named server, as a kubelet does through the
+// API server. If the machine was already partitioned from that server when the program went down, and still is, the partition is the cause.
 func (m *Machine) SilenceCause(program, server string, since sim.Time) sim.EventID {
 	b := outageCauseFinder{since: since}
 	b.considerProgramOutages(m, program)
@@ -208,8 +209,8 @@ func (p *Process) recordBlockedAtExit() {
 	}
 }
 
-// isStillCutOffBy reports whether an event cut a link of the machine that is still cut. It returns false if the machine is cut off from
-// only some of the machines that run the named server program, because a client may then have failed over.
+// isStillCutOffBy reports whether the given event caused a network partition that still affects the machine. It returns false if the
+// machine is cut off from only some of the machines that run the named server program, because a client may then have failed over.
 func (m *Machine) isStillCutOffBy(event sim.EventID, server string) bool {
 	histories := m.datacenter.net.linkHistories
 	var found, reachesServer, cutFromServer bool

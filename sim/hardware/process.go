@@ -210,7 +210,7 @@ func (p *Process) Exit(code int, why string) {
 	}
 	failed := code > 0 && code < 128 || code > 128+highestSignal
 	if failed && p.changedInputEvent != 0 && p.Kernel().Cause() == p.changedInputEvent {
-		p.Kernel().SetCause(p.startCause) // The change has not helped, but neither has it caused the failure.
+		p.Kernel().SetCause(p.startCause) // The changed input file did not fix the program, but it did not cause this failure either.
 	}
 	if failed {
 		p.traceFailedStart(why)
@@ -223,7 +223,8 @@ func (p *Process) Exit(code int, why string) {
 	if !p.IsCommand && !p.isPeriodicCheck {
 		p.recordProgramExit(failed)
 	}
-	if failed && (code < 128 || code == 255) { // The other codes are systemd's, for a program that it could not execute.
+	// The remaining failure codes come from systemd when it cannot execute the program, so the program printed no error.
+	if failed && (code < 128 || code == 255) {
 		p.appendLogEntry(&p.machine.exitErrorsByProgram, preformattedLogLine(why))
 	}
 	p.scope.Kill(why)

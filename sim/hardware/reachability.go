@@ -12,7 +12,7 @@ const (
 	ObstacleLinkCut                            // packets between the two machines are lost
 	ObstacleFirewall                           // the firewall of To blocks the connection; To may be the sender
 	ObstacleNoListener                         // nothing listens on the port
-	ObstacleNoServer                           // isServer rejects the listening process, or a proxy has no usable target there
+	ObstacleNoServer                           // the listening process is not the wanted server, or a proxy has no target in use on this path
 )
 
 // Obstacle is what stops a connection on one of its possible paths.
@@ -25,7 +25,7 @@ type Obstacle struct {
 // ProxyTarget is an address to which a proxy is configured to forward connections.
 type ProxyTarget struct {
 	Address string
-	InUse   bool // the proxy would send a new connection there
+	InUse   bool // the proxy currently sends new connections to this address
 }
 
 // SetProxyTargets tells observers that the listener forwards its connections. targets must have no side effects.
@@ -115,7 +115,7 @@ func (c reachabilityCheck) toMachine(from, to *Machine, ip string, port int) []O
 		return c.obstacle(ObstacleFirewall, from, filtered.by)
 	}
 	shared := from.datacenter.floatingIPsByAddress[ip]
-	if shared != nil && shared.findListeningSocket(to, port, ListeningSocket{}).Owner != nil { // IPVS takes the connection
+	if shared != nil && shared.findListeningSocket(to, port, ListeningSocket{}).Owner != nil { // an IPVS virtual server intercepts the connection
 		return nil
 	}
 	l := to.listenerAt(ip, port)

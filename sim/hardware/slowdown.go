@@ -16,10 +16,11 @@ type slowdown struct {
 // slowdownHistory records, for the trace, the faults of one kind that have made a disk or link slow. Each replaces the one before.
 type slowdownHistory struct {
 	all        []slowdown // oldest first
-	unrepaired []slowdown // those for which no repair has been recorded yet
+	unrepaired []slowdown // the slowdowns whose recovery has not been recorded in the trace yet
 }
 
-// record notes that the current trace cause has set the delay, which is 0 for a full repair. machines is as for outage.end.
+// record notes that the current trace cause has set the delay; 0 means a full repair. If the fault may still affect other machines,
+// machines names the ones that have recovered.
 func (h *slowdownHistory) record(k *sim.Kernel, delay time.Duration, machines ...string) {
 	if n := len(h.all); n > 0 && h.all[n-1].until == outageNotEnded {
 		if h.all[n-1].delay == delay {
@@ -29,7 +30,7 @@ func (h *slowdownHistory) record(k *sim.Kernel, delay time.Duration, machines ..
 	}
 	var unrepaired []slowdown
 	for _, s := range h.unrepaired {
-		if delay <= s.delay/10 { // A heuristic: a delay of the same order of magnitude is no repair.
+		if delay <= s.delay/10 { // A heuristic: a slowdown counts as repaired once the delay has dropped to a tenth.
 			k.Trace().RecordRecovery(s.cause, k.Cause(), machines...)
 		} else {
 			unrepaired = append(unrepaired, s)

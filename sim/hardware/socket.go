@@ -17,7 +17,7 @@ type SocketSet struct {
 	conns   []*Conn
 	process *Process // the owning process; nil for a container
 
-	// Pod is the name in the trace of a container's pod, for observers.
+	// Pod is the trace name of the pod that owns the sockets, if a container does. It is for observers.
 	Pod string
 }
 

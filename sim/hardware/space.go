@@ -49,7 +49,7 @@ func (e Extent) Split(n int64) (first, rest Extent) {
 	first.Length = n
 	rest.Length -= n
 	switch size := int64(len(e.Pattern)); {
-	case size >= e.Length: // plain text
+	case size >= e.Length: // the pattern does not repeat
 		first.Pattern, rest.Pattern = e.Pattern[:n], e.Pattern[n:]
 	case size > 1:
 		rest.Pattern = e.Pattern[n%size:] + e.Pattern[:n%size]
@@ -150,12 +150,12 @@ func AsLargeFile(content FileContent) *LargeFile {
 // diskSpace tracks how a disk's space is used, in bytes.
 type diskSpace struct {
 	capacity int64
-	text     int64 // taken by FileBytes
-	large    int64 // taken by LargeFiles
+	text     int64 // bytes used by ordinary files (FileBytes)
+	large    int64 // bytes used by LargeFiles
 	// other is the space used by programs, logs, databases and directories. Measuring it is slow, because logs are generated on
 	// demand, so that is done only when a large file changes.
 	other int64
-	// largeText is the memory that the patterns of LargeFiles take.
+	// largeText is how many bytes of the simulator's own memory the patterns of LargeFiles occupy.
 	largeText int64
 }
 

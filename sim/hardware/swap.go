@@ -32,7 +32,7 @@ func FormatSwap(content FileContent) FileContent {
 	return NewLargeFile(append(header, AsLargeFile(content).Slice(BlockSize, content.Size())...)...)
 }
 
-// SwapOn switches a swap file on until the machine is powered off. It returns ErrNotExist or one of the errors above.
+// SwapOn enables a swap file until the machine is powered off. It fails with ErrNotExist, ErrSwapBusy, ErrSwapHasHoles or ErrNoSwapHeader.
 func (m *Machine) SwapOn(path string) error {
 	content, err := m.disk.Read(path)
 	if err != nil {

@@ -19,7 +19,7 @@ import (
 type TLSClient struct {
 	RootCAs    Certificates // the CAs that may sign the server's certificate
 	SkipVerify bool
-	ServerName string       // the name that the server's certificate must have; To defaults it to the dialed host
+	ServerName string       // the name that the server's certificate must have; TLSClient.To defaults it to the dialed host
 	Chain      Certificates // the client's certificate; empty if it has none
 	// AnyIssuer makes both sides accept any issuer. It models a client that is always given new credentials when a CA is replaced.
 	// The server's name is still verified.
@@ -73,7 +73,7 @@ func (e *HandshakeError) Error() string { return e.Client.Error() }
 // Unwrap returns the client's error.
 func (e *HandshakeError) Unwrap() error { return e.Client }
 
-// Handshake returns the failure of a handshake with a server on machine m, or nil if it succeeds. client must be the result of To.
+// Handshake simulates a TLS handshake with a server on machine m, and returns nil if it succeeds. client must come from TLSClient.To.
 func (s TLSServer) Handshake(m *Machine, client *TLSClient) *HandshakeError {
 	if client == nil {
 		return nil
@@ -230,7 +230,7 @@ func (c Certificate) VerifyHostname(host string) error {
 	return fmt.Errorf("x509: certificate is valid for %s, not %s", strings.Join(valid, ", "), host)
 }
 
-// KeyPairFiles is a certificate and its key in two files of a process. The zero value names no files.
+// KeyPairFiles names the certificate and key files that a process loads. The zero value names no files.
 type KeyPairFiles struct {
 	CertFile, KeyFile string
 
@@ -266,7 +266,7 @@ func (f *KeyPairFiles) Load(p *Process) (Certificates, error) {
 // Loaded returns the last certificate that Load has read successfully, or nil.
 func (f *KeyPairFiles) Loaded() Certificates { return f.chain }
 
-// CAFile is a bundle of CA certificates in a file of a process. The zero value names no file.
+// CAFile names the CA bundle that a process loads. The zero value names no file.
 type CAFile struct {
 	Path string
 

@@ -27,7 +27,7 @@ func (s *Server) apply(entries []*pb.Entry) {
 			s.backend.blockedSince = s.kernel.Now()
 		}
 		s.unappliedEntries = append(s.unappliedEntries, entries...)
-		s.process.NotifyObservableStateChanged() // The commit index has advanced, and other members may apply these entries first.
+		s.process.NotifyObservableStateChanged() // Observers must see the new commit index now, because other members may apply these entries first.
 		return
 	}
 	s.commitStoreIfDue()

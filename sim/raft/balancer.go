@@ -14,7 +14,7 @@ import (
 const (
 	backoffBase       = time.Second
 	backoffMax        = 120 * time.Second
-	backoffJitter     = 200 // in thousandths, applied in both directions
+	backoffJitter     = 200 // per mille: ±20%
 	minConnectTimeout = 20 * time.Second
 )
 

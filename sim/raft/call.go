@@ -14,7 +14,7 @@ import (
 const (
 	maxCallAttempts = 100
 	callRetryDelay  = 25 * time.Millisecond
-	retryJitter     = 100 // in thousandths, applied in both directions
+	retryJitter     = 100 // per mille: ±10%
 	watchMaxBackoff = 100 * time.Millisecond
 )
 

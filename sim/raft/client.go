@@ -35,7 +35,7 @@ func (c *Client) Do(p *sim.Proc, request any, timeout time.Duration) (any, error
 	x.client, x.frame = c, c.newFrame(request)
 	x.begin(timeout)
 	response, err := x.result.Await(p, sim.NoTimeout)
-	if err == nil && x.attempts == 1 { // with a single successful attempt, no member still refers to the call
+	if err == nil && x.attempts == 1 { // after a single successful attempt no member refers to the call anymore, so it can be reused
 		c.calls.Put(x)
 	}
 	return response, err

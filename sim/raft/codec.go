@@ -314,7 +314,7 @@ func (d *decoder) ops(one *[1]RequestOp, memory *singleCompareTxn) []RequestOp {
 			ops[i].Range = &get
 		case 5:
 			get := &memory.get
-			if len(get.Key) > 0 { // the preallocated request is already in use, since keys are never empty
+			if len(get.Key) > 0 { // real keys are never empty, so a non-empty key means that the preallocated request is in use
 				get = new(RangeRequest)
 			}
 			get.Key = d.key()

@@ -24,7 +24,7 @@ type Database struct {
 	version         string
 	hasTrailingHash bool    // the file ends with its SHA-256, as a saved snapshot does
 	damaged         bool    // the content does not match the hash
-	unreadable      goPanic // the panic of a program that opens the file; "" if its pages are intact
+	unreadable      goPanic // the panic that a program crashes with when it opens the file; "" if the pages are intact
 	truncatedSize   int64   // the size of a file that was cut short, or 0
 	consistentIndex uint64  // see Server.consistentIndex
 }
@@ -151,9 +151,10 @@ func (d *Database) Truncated(size int64) hardware.FileContent {
 	return cut
 }
 
-// Overwritten implements hardware.OpaqueContent. One intact meta page is enough, and all other pages count as used.
+// Overwritten implements hardware.OpaqueContent. The file stays readable if one of bbolt's two meta pages is intact. All other pages are
+// assumed to be in use, so overwriting any of them makes it unreadable.
 func (d *Database) Overwritten(offset, length int64) hardware.FileContent {
-	const metaSize = 80 // the bytes of a meta page that are read
+	const metaSize = 80 // only this many bytes at the start of a meta page are read
 	changed := d.Corrupt()
 	switch end := offset + length; {
 	case offset >= d.Size():

@@ -46,7 +46,7 @@ func namesWithSuffix(disk *hardware.Disk, dir, suffix string) []string {
 
 // startupError is a problem with the data directory that makes the member exit at startup.
 type startupError struct {
-	caller, message string // of the log line
+	caller, message string // the caller and message fields of the log line
 	err             error
 	panics          bool
 	file            string // the file to name in the log line, if any
@@ -111,7 +111,7 @@ func (s *Server) checkDirectories() error {
 		return fmt.Errorf("cannot access member directory: open %s/.touch: not a directory", member)
 	case isFile(snap):
 		return &startupError{message: "failed to create snapshot directory", err: fmt.Errorf("open %s/.touch: not a directory", snap)}
-	case isFile(s.config.walDir()): // etcd renames a new directory into its place
+	case isFile(s.config.walDir()): // not an error: etcd replaces the file with a new WAL directory
 		disk.Remove(s.config.walDir())
 	}
 	return nil
@@ -179,8 +179,8 @@ func (s *Server) openWAL() (*writeAheadLog, error) {
 	return nil, errNoMemberID
 }
 
-// newestSnapshotIndex returns the index of the newest snap file that belongs to the WAL, or 0 if there is none. Like etcd, it
-// renames any unreadable file that it tries to *.broken.
+// newestSnapshotIndex returns the index of the newest snap file that belongs to the WAL, or 0 if there is none. Like etcd, it adds the
+// suffix .broken to any unreadable snap file that it encounters.
 func (s *Server) newestSnapshotIndex() uint64 {
 	disk := s.process.Machine().Disk()
 	for _, name := range slices.Backward(namesWithSuffix(disk, s.config.snapDir(), ".snap")) {
@@ -225,7 +225,7 @@ func (s *Server) recoverState(db *Database) (walContent, error) {
 	switch {
 	case db != nil && (db.index >= base.index() || base.restored):
 		s.adoptKeys(db)
-	case base.restored: // the restored keys were never in the WAL
+	case base.restored: // keys restored from a backup were never in the WAL, so they are lost with the database
 		s.store = mvcc.NewShared(sharedMVCCHistoryOf(s.kernel))
 	}
 	if db != nil && !sameCluster {
@@ -290,7 +290,8 @@ func (s *Server) checkDatabaseFile() {
 	case *liveDatabaseFile:
 		return
 	case *Database:
-		if content.unreadable == "" && content.index == s.applied && content.membership.id == s.cluster.id { // touched or appended to
+		// The file was only touched or appended to, so its pages are intact.
+		if content.unreadable == "" && content.index == s.applied && content.membership.id == s.cluster.id {
 			_ = s.saveDatabase(s.database()) // a full disk is reported by the next write to the WAL
 			return
 		}
@@ -313,14 +314,14 @@ func FindDatabase(m *hardware.Machine) string {
 	return newest
 }
 
-// CorruptDatabase destroys the first pages of the file that FindDatabase finds.
+// CorruptDatabase destroys the first pages of the member's database file on m; see FindDatabase.
 func CorruptDatabase(m *hardware.Machine) {
 	if file := FindDatabase(m); file != "" {
 		m.Disk().Damage(file, sizeOnlyFile(max(m.Disk().Size(file), metaPagesSize)))
 	}
 }
 
-// HasCorruptDatabase reports whether the file that FindDatabase finds is as CorruptDatabase leaves it.
+// HasCorruptDatabase reports whether the meta pages of the member's database file on m are destroyed, as by CorruptDatabase.
 func HasCorruptDatabase(m *hardware.Machine) bool {
 	content, _ := m.Disk().Read(FindDatabase(m)) // nil if there is no such file
 	_, isCorrupt := content.(sizeOnlyFile)

@@ -110,7 +110,7 @@ func (s *settings) readProcess(p *hardware.Process, log *memberLogger, configFil
 	return s.readConfigFile(text)
 }
 
-// conflictError reports a variable whose flag is also on the command line.
+// conflictError reports an ETCD_* environment variable whose flag is also on the command line.
 type conflictError struct{ variable string }
 
 const conflictMessage = "conflicting environment variable is shadowed by corresponding command-line flag (either unset " +
@@ -171,7 +171,8 @@ func (s *settings) readConfigFile(text []byte) error {
 			err = s.readTLSSection(key, file[key], "")
 		case key == "peer-transport-security":
 			err = s.readTLSSection(key, file[key], "peer-")
-		case tlsFileKeys[strings.TrimPrefix(key, "peer-")] == "": // etcd ignores TLS keys outside the two sections above
+		// etcd ignores TLS keys outside client-transport-security and peer-transport-security.
+		case tlsFileKeys[strings.TrimPrefix(key, "peer-")] == "":
 			err = s.setFromFile(key, file[key])
 		}
 		if err != nil {

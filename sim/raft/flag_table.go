@@ -33,7 +33,7 @@ const (
 	urlsFlag
 	choiceFlag
 	featureGatesFlag
-	obsoleteFlag // etcd itself accepts and ignores it
+	obsoleteFlag // a flag that the real etcd accepts but ignores
 )
 
 // realFlags lists the flags of etcd 3.2 to 3.7. Sources: etcd --help of v3.4.16, etcdmain/config.go and embed/config.go of v3.5.24,

@@ -225,7 +225,7 @@ func (c *Config) complete(raw *rawFlags, set *settings) {
 	switch {
 	case raw.quota == 0:
 		c.QuotaBytes = defaultQuota
-	case raw.quota < 0: // disables the quota
+	case raw.quota < 0: // a negative value disables the quota
 		c.QuotaBytes = math.MaxInt64
 	}
 	if c.DataDir == "" {

@@ -196,7 +196,8 @@ func (l *lessor) timeToLive(r *LeaseTimeToLiveRequest) (any, error) {
 // errNotPrimary is the answer to a keep-alive request on a leader that cannot confirm its leadership.
 var errNotPrimary = &Error{CodeUnknown, "not a primary lessor", false}
 
-// keepAlive serves a client's request to renew a lease. As in etcd, a renewal that a peer has forwarded skips the confirmation.
+// keepAlive serves a client's request to renew a lease. A leader first confirms its leadership. As in etcd, a renewal that a peer has
+// forwarded skips that check.
 func (l *lessor) keepAlive(r *LeaseKeepAliveRequest, done func(any, error)) {
 	if !l.server.isLeader() {
 		l.serveOrForward(r, done)

@@ -26,7 +26,7 @@ func (s *Server) serveMaintenance(call *serverCall, request any) {
 		call.respond(s.status(), nil)
 	case *HashKVRequest:
 		hash, at, err := s.store.HashKV(r.Revision)
-		// older members also refuse the revision of the last compaction (etcd-io/etcd#16048)
+		// before v3.5.10, etcd also refuses to hash the compaction revision itself (etcd-io/etcd#16048)
 		if r.Revision > 0 && r.Revision == s.store.CompactRevision() && !versionAtLeast(s.config.Version, 5, 10) {
 			err = mvcc.ErrCompacted
 		}
@@ -162,7 +162,7 @@ func CheckDefragSpace(m *hardware.Machine, file string, size int64) error {
 	if m.Disk().AvailableBytes() >= size {
 		return nil
 	}
-	suffix := uint32(m.Clock().Now().UnixNano()) // stands for the random number of os.CreateTemp
+	suffix := uint32(m.Clock().Now().UnixNano()) // imitates the random suffix of os.CreateTemp
 	return fmt.Errorf("write %s.tmp.%d: %w", file, suffix, hardware.ErrNoSpace)
 }
 
@@ -245,7 +245,7 @@ func (s *Server) memberAdd(r *MemberAddRequest, reply func(any, error)) {
 			return
 		}
 		wanted, peers := s.cluster.voters(), "all"
-		// the new member counts as down, but only a quorum has to be connected
+		// Since v3.6.14, only a quorum of the enlarged cluster has to be connected. The new member counts as down.
 		if wanted > 1 && versionAtLeast(s.config.Version, 6, 14) {
 			wanted, peers = (wanted+1)/2+1, "majority"
 		}

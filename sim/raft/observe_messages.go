@@ -52,7 +52,7 @@ func ProposalID(e *pb.Entry) uint64 {
 		return 0
 	}
 	d := decoder{buf: e.Data}
-	d.byte() // the kind of proposal
+	d.byte() // skip the byte that holds the kind of proposal
 	return d.uint()
 }
 
@@ -67,7 +67,7 @@ type ApplyNotification struct {
 	Revision int64 // the revision that results if the proposal changes a key
 }
 
-// The flags that name a member's timers for observers.
+// The names under which a member's timers are reported to observers. They match etcd's flags.
 const (
 	ElectionTimeoutSetting   = "election-timeout"
 	HeartbeatIntervalSetting = "heartbeat-interval"
@@ -146,7 +146,7 @@ func (r *quiescence) Schedule() hardware.Schedule {
 	return schedule
 }
 
-// IsPreCandidate reports whether the member is asking whether it could win an election. Role calls it a candidate.
+// IsPreCandidate reports whether the member is in raft's pre-vote phase. Role returns "candidate" for such a member.
 func (s *Server) IsPreCandidate() bool { return s.role == etcdraft.StatePreCandidate }
 
 // LastIndex returns the index of the last entry in the member's log, even if it is still being written to disk.

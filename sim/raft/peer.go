@@ -73,7 +73,7 @@ func (x *peer) isRedundantAck(m *pb.Message, committed uint64) bool {
 	return now.term == was.term && now.index == was.index && now.committed > was.committed
 }
 
-// Peer protocol messages other than raft messages, which are sent unwrapped.
+// The messages of the peer protocol. Raft messages need no type here, because they are sent unwrapped.
 type (
 	// peerStreamRequest opens a stream on which the dialed member sends to the dialing member.
 	peerStreamRequest struct {
@@ -240,8 +240,8 @@ func (p *peerTransport) notifyConnectionChanged() {
 // or stopped failing. It is for observers.
 func (s *Server) PeerConnectionChanges() int { return s.peers.connectionChanges }
 
-// HasWorkingStream reports whether the member has accepted a stream from another one, and packets still pass on it. It is for
-// observers.
+// HasWorkingStream reports whether this member has accepted a stream from the given member, and that stream still carries packets. It is
+// for observers.
 func (s *Server) HasWorkingStream(memberID uint64) bool {
 	x := s.peers.find(memberID)
 	return x != nil && x.outboundConn != nil && x.outboundConn.ReachablePeer() != nil
@@ -534,7 +534,7 @@ func (p *peerTransport) forwardToLeader(leader uint64, request any, done func(an
 			return
 		}
 		a, ok := answer.(*peerResponse)
-		if !ok { // the leader's peer URL leads to another kind of server
+		if !ok { // the server at the leader's peer URL is not an etcd peer
 			done(nil, ErrNotLeader)
 			return
 		}

@@ -49,7 +49,7 @@ func (r *quiescence) tryQuiesceAll() {
 	notice := &quiesceNotice{}
 	for _, x := range s.peers.peers {
 		switch {
-		case s.peers.clockDrift(x).Abs() > time.Second: // one of the two members must keep logging warnings
+		case s.peers.clockDrift(x).Abs() > time.Second: // do not quiesce: the leader or this peer must keep logging clock drift warnings
 			return
 		case x.isUnreachable():
 			notice.keepStreamsAlive = true

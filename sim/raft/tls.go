@@ -68,7 +68,7 @@ func (f *TLSFiles) Credentials() *Credentials {
 	return c
 }
 
-// loadForListener loads the files if one of a port's URLs needs them.
+// loadForListener loads the TLS files if any of the listen URLs uses https.
 func (f *TLSFiles) loadForListener(p *hardware.Process, urls []string) error {
 	i := slices.IndexFunc(urls, isHTTPS)
 	if i < 0 {
@@ -87,7 +87,7 @@ func (s *Server) loadTLSFiles() bool {
 	c := s.config
 	err := c.peerTLS.loadForListener(s.process, c.ListenPeerURLs)
 	if err == nil {
-		err = c.peerTLS.Load(s.process) // the member also needs them to dial
+		err = c.peerTLS.Load(s.process) // the peer TLS files are also needed to dial other members
 	}
 	if err != nil {
 		s.fatal(discoveryFailedMessage, err)
@@ -170,7 +170,7 @@ func (s *Server) logRejected(port, from string, hello *clientHello, err error) {
 		message += " on " + port + " endpoint"
 	}
 	if hello.tls != nil {
-		if _, err := netip.ParseAddr(hello.tls.ServerName); err != nil { // clients do not send an address as the server's name
+		if _, err := netip.ParseAddr(hello.tls.ServerName); err != nil { // clients do not send an IP address as the SNI server name
 			name = hello.tls.ServerName
 		}
 	}
@@ -187,7 +187,8 @@ func (s *Server) acceptClient(from string, hello *clientHello) error {
 	if failure.ByClient {
 		return fmt.Errorf("transport: authentication handshake failed: %w", failure)
 	}
-	return fmt.Errorf("error reading server preface: %w", failure) // with TLS 1.3, the client has finished its handshake by then
+	// With TLS 1.3, the client finishes its handshake before the server rejects it, so the error appears on the first read.
+	return fmt.Errorf("error reading server preface: %w", failure)
 }
 
 // peerHello is the first message on a connection between members.
@@ -206,7 +207,7 @@ func (s *Server) withPeerHello(url string, request any) *peerHello {
 	return &peerHello{credentials.hello(s.process, url), request}
 }
 
-// acceptPeer does the handshake with another member and reports whether it succeeded. If not, it tells the member why.
+// acceptPeer performs the TLS handshake with a peer and reports whether it succeeded. On failure, it sends the error to the peer.
 func (s *Server) acceptPeer(c *hardware.Conn, hello *clientHello) bool {
 	failure := s.handshake(&s.config.peerTLS, s.config.ListenPeerURLs, hello)
 	if failure == nil && hello.tls != nil && s.config.peerTLS.CA.Path != "" && !s.config.skipPeerSANCheck {
@@ -235,8 +236,8 @@ func (s *Server) HandshakeFails(memberID uint64) bool {
 	return x != nil && x.handshakeFails
 }
 
-// checkPeerAddress returns an error unless a peer's certificate has the address that it connects from, or a name that
-// resolves to it (transport/listener_tls.go checkCertSAN).
+// checkPeerAddress returns an error if a peer's certificate has SANs, but none is the peer's source IP or a name that resolves to it
+// (transport/listener_tls.go checkCertSAN).
 func (s *Server) checkPeerAddress(c hardware.Certificate, ip string) error {
 	if len(c.AltNames) == 0 || slices.Contains(c.AltNames, ip) {
 		return nil

@@ -40,9 +40,10 @@ func (s *Server) emitLeadershipChange(wasRole etcdraft.StateType, wasLead uint64
 		default:
 			text = name + " stepped down: it did not hear from a majority of the members within an election timeout"
 			event.Cause = s.stallCause(s.kernel.Now().Add(-s.config.ElectionTimeout))
-			// A new member counts as active in the first quorum check. If it has not started, only the second check fails.
+			// A membership change up to two election timeouts ago may be the cause. A new member counts as active in the first quorum check, so
+			// if it has not started, only the second check fails.
 			if s.kernel.Now().Sub(s.confChangedAt) <= 2*s.config.ElectionTimeout {
-				event.Cause = max(event.Cause, s.confChangeCause) // the later of the two
+				event.Cause = max(event.Cause, s.confChangeCause) // use the more recent cause
 			}
 			event.Setting, event.Wait = "election-timeout", s.config.ElectionTimeout
 		}
@@ -117,7 +118,7 @@ func (s *Server) stallCause(since sim.Time) sim.EventID {
 	if id := s.process.Machine().Disk().SlowdownCause(s.config.HeartbeatInterval, since); id != 0 {
 		return id
 	}
-	if s.silentLeader != etcdraft.None { // The other members may still follow that leader.
+	if s.silentLeader != etcdraft.None { // Check the last leader too: the other members may still follow it while this one cannot reach it.
 		return s.peerSilenceCause(s.silentLeader, since)
 	}
 	return 0
@@ -222,7 +223,7 @@ func (s *Server) quorumRecoveryCause() sim.EventID {
 	for _, x := range s.peers.peers {
 		activeSince := x.activeSince
 		if now := s.kernel.Now(); activeSince < 0 && s.peerSilenceCause(x.id, now) == 0 {
-			activeSince = now // The peer is reachable but not connected yet. etcd then sends votes as single HTTP requests.
+			activeSince = now // Count a reachable peer as active even without a stream, because etcd then sends votes as individual HTTP requests.
 		}
 		if activeSince <= reconnectedAt {
 			continue

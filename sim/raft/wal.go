@@ -27,8 +27,8 @@ type walMetadata struct{ member, cluster uint64 }
 
 // walSnapshot is the WAL record of a snapshot. The zero value stands for the start of the log.
 type walSnapshot struct {
-	// state replaces the entries up to the snapshot, which ksim discards to save memory. A real member keeps them, and can
-	// rebuild its database from them.
+	// state is the database at the snapshot. It stands in for the earlier entries, which ksim discards to save memory. A real member keeps
+	// those entries, and can rebuild its database from them.
 	state       *Database
 	missingUpTo uint64 // the index of the last snapshot from a leader; even a real WAL lacks the entries up to it
 	restored    bool   // the member began with the keys of a restored snapshot

@@ -137,7 +137,7 @@ func (w *watchServer) sync() {
 // events.
 func (w *watchServer) scheduleProgress(rare bool) {
 	s := w.server
-	// The floor is etcd's minWatchProgressInterval.
+	// The minimum interval of 100ms is etcd's minWatchProgressInterval.
 	timer := &w.progressNotifyTimer
 	interval := max(s.config.WatchProgressInterval, 100*time.Millisecond)
 	if rare {

@@ -58,7 +58,8 @@ func CheckScript(text string, s *spec.ClusterSpec, before ...string) []ScriptIss
 			if len(node.Args) == 0 || defined[node.Args[0].Lit()] {
 				break
 			}
-			// A sourced file may define any command, but is unlikely to redefine fault.
+			// Skip the check, because a sourced file may define any command. The fault command is still checked, since it is unlikely to be
+			// redefined.
 			if defined[scriptSourcesFileKey] && node.Args[0].Lit() != "fault" {
 				break
 			}
@@ -208,7 +209,7 @@ const maxCheckedBraceWords = 200
 
 // expandBracesAndLiterals is like expandLiteral for a word that brace expansion may turn into several, such as worker-{1..3}.
 func expandBracesAndLiterals(w *syntax.Word, variables map[string]string) (texts []string, known bool) {
-	split := *w // SplitBraces replaces the parts of its argument.
+	split := *w // copy the word, because SplitBraces modifies its argument
 	syntax.SplitBraces(&split)
 	for word, err := range expand.BracesSeq(nil, &split) {
 		if err != nil || len(texts) == maxCheckedBraceWords {

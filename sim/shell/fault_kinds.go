@@ -62,8 +62,8 @@ const (
 	percentageValue
 )
 
-// faultVictimTracking says how a fault treats dynamic targets such as etcd/leader, which select another machine soon after a fault has
-// hit them. The victims of such a target are the machines that it selected, so that start and heal can find them again.
+// faultVictimTracking says how a fault treats dynamic targets such as etcd/leader, which select a different machine soon after a fault has
+// hit them. The machines that were hit (the victims) are remembered, so that "fault start" and "fault heal" can find them again.
 type faultVictimTracking int
 
 const (

@@ -58,9 +58,11 @@ func runFault(c *programCall) int {
 	return status
 }
 
-// adviseOnRemainingFault names the first pause or hanging fsync that fault start or fault heal has left among its targets.
+// adviseOnRemainingFault returns advice about the first pause or hanging fsync that still affects a target after "fault start" or "fault
+// heal".
 func (p *parsedFault) adviseOnRemainingFault(cluster Cluster) program.Advice {
-	const longestExpectedSync = 30 * time.Second                  // A heuristic: scenarios use shorter syncs on purpose, for a stall that ends by itself.
+	// A heuristic: a shorter fsync gets no advice, because scenarios use those on purpose for a stall that ends by itself.
+	const longestExpectedSync = 30 * time.Second
 	machines, _ := p.resolveTargetsToMachines(cluster, p.targets) // The caller has reported any error.
 	if len(p.targets) == 0 {
 		machines = spec.Names(cluster.Spec().Machines())

@@ -49,7 +49,7 @@ func runRsync(c *programCall) int {
 		return rsyncExitUsage
 	}
 	sources, destination := operands[:len(operands)-1], operands[len(operands)-1]
-	if slices.Contains(operands, "") { // older releases take it for the working directory
+	if slices.Contains(operands, "") { // older rsync releases treat an empty operand as the working directory
 		return c.Failf(rsyncExitUsage, "Empty source or destination arg specified.\nrsync error: syntax or usage error (code 1)")
 	}
 	if isRemotePath(destination) && slices.ContainsFunc(sources, isRemotePath) {

@@ -11,7 +11,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// harmlessSSHKeywords are the keywords of ssh_config(5) that make no difference where every machine accepts every login.
+// harmlessSSHKeywords are the ssh_config(5) keywords that ksim can safely ignore, because every simulated machine accepts every login.
 const harmlessSSHKeywords = `addkeystoagent addressfamily batchmode casignaturealgorithms certificatefile
 	challengeresponseauthentication checkhostip ciphers clearallforwardings compression controlmaster
 	controlpath controlpersist enableescapecommandline enablesshkeysign escapechar exitonforwardfailure
@@ -25,7 +25,7 @@ const harmlessSSHKeywords = `addkeystoagent addressfamily batchmode casignaturea
 	syslogfacility tcpkeepalive updatehostkeys user userknownhostsfile verifyhostkeydns visualhostkey
 	xauthlocation ignoreunknown cipher compressionlevel keepalive rhostsrsaauthentication rsaauthentication useprivilegedport useroaming`
 
-// unmodeledSSHKeywords are the keywords that may change what a real ssh does. Using one gives a notice.
+// unmodeledSSHKeywords are the ssh_config(5) keywords that can affect a real ssh but have no effect in ksim. Using one emits a notice.
 const unmodeledSSHKeywords = `bindaddress bindinterface canonicaldomains canonicalizefallbacklocal canonicalizehostname
 	canonicalizemaxdots canonicalizepermittedcnames channeltimeout connectionattempts dynamicforward
 	forkafterauthentication gssapiclientidentity gssapikexalgorithms gssapikeyexchange
@@ -40,7 +40,8 @@ const yesNoSSHKeywords = `batchmode challengeresponseauthentication checkhostip 
 	hashknownhosts hostbasedauthentication identitiesonly kbdinteractiveauthentication keepalive nohostauthenticationforlocalhost
 	passwordauthentication tcpkeepalive visualhostkey`
 
-// sshChoices lists the values of the other harmless keywords that take one of a few words (tried with OpenSSH 9.2).
+// sshChoices maps the harmlessSSHKeywords that take a fixed set of values to those values (checked against OpenSSH 9.2). It omits
+// yesNoSSHKeywords.
 var sshChoices = map[string]string{
 	"addressfamily":         "any inet inet6",
 	"compression":           "yes no",
@@ -53,7 +54,7 @@ var sshChoices = map[string]string{
 	"verifyhostkeydns":      "yes no true false ask",
 }
 
-// isInvalidSSHChoice reports whether a keyword, which is in lower case, takes one of a few words and value is none of them.
+// isInvalidSSHChoice reports whether keyword takes a fixed set of values that does not include value. keyword must be in lower case.
 func isInvalidSSHChoice(keyword, value string) bool {
 	choices := sshChoices[keyword]
 	if slices.Contains(strings.Fields(yesNoSSHKeywords), keyword) {
@@ -62,8 +63,8 @@ func isInvalidSSHChoice(keyword, value string) bool {
 	return choices != "" && !slices.Contains(strings.Fields(choices), strings.ToLower(strings.Trim(value, `"'`)))
 }
 
-// applySSHSettings checks the values of ssh's -o option, and returns how long ssh tries to connect. It refuses settings that lead the
-// connection elsewhere.
+// applySSHSettings validates the values of ssh's -o option and returns the connection timeout. It refuses settings that would redirect the
+// connection.
 func applySSHSettings(m *hardware.Machine, settings []string) (time.Duration, error) {
 	timeout := synRetryTimeout
 	for _, setting := range slices.Backward(settings) { // the first value of a keyword wins
@@ -105,7 +106,7 @@ func applySSHSettings(m *hardware.Machine, settings []string) (time.Duration, er
 	return timeout, nil
 }
 
-// ignoresSSHKeyword reports whether a setting is IgnoreUnknown with a pattern that matches a keyword, which is in lower case.
+// ignoresSSHKeyword reports whether setting is an IgnoreUnknown option with a pattern that matches keyword. keyword must be in lower case.
 func ignoresSSHKeyword(setting, keyword string) bool {
 	words := strings.FieldsFunc(strings.ToLower(setting), func(r rune) bool { return strings.ContainsRune("= ,", r) })
 	return len(words) > 0 && words[0] == "ignoreunknown" && slices.ContainsFunc(words[1:], func(pattern string) bool {

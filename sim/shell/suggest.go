@@ -35,9 +35,9 @@ func SuggestGroupFaults(a, b string) []Suggestion {
 
 // TargetState summarizes the state of the machines that a target names.
 type TargetState struct {
-	AnyOn       bool // at least one is powered on
-	AnyOff      bool // at least one has no power
-	AnyImpaired bool // at least one has a fault, such as a slow disk
+	AnyOn       bool // at least one machine is powered on
+	AnyOff      bool // at least one machine is powered off
+	AnyImpaired bool // at least one machine has a fault, such as a slow disk
 }
 
 // SuggestEffectiveFaults is like SuggestFaults for one target, but leaves out the faults that would do nothing in its state,

@@ -8,7 +8,8 @@ import (
 	"os"
 )
 
-// Case is a sequence of requests. Field and Value describe how its object differs from the valid one.
+// Case is a test case: a sequence of API requests about one object. Field and Value describe how that object differs from the valid base
+// object of its kind.
 type Case struct {
 	Kind     string          `json:"kind"`
 	Family   string          `json:"fam"` // such as create, patch:merge or subresource:status
@@ -19,7 +20,7 @@ type Case struct {
 
 // The families of cases that are not replayed in the order of their file.
 const (
-	FamilyBoot  = "boot" // creates namespaces and what else the valid objects need
+	FamilyBoot  = "boot" // creates namespaces and other prerequisites of the valid objects
 	FamilySeed  = "seed" // creates a valid object
 	FamilyList  = "list"
 	FamilyWatch = "watch"

@@ -15,7 +15,7 @@ import (
 type Client struct {
 	URL   string
 	HTTP  *http.Client
-	Token string // a bearer token, or "" if HTTP has a client certificate
+	Token string // a bearer token, or "" if the HTTP client authenticates with a certificate
 	Wait  func() // lets two seconds pass on the server's clock
 }
 
@@ -78,7 +78,7 @@ func (c *Client) Send(r Request) (Response, error) {
 	if err != nil {
 		return Response{}, err
 	}
-	request.Header.Set("User-Agent", "twin") // the field manager in the recordings
+	request.Header.Set("User-Agent", "twin") // The server derives the field manager from the User-Agent, so it must match the recordings.
 	request.Header.Set("Accept", cmp.Or(r.Accept, "application/json"))
 	if r.Body != nil {
 		request.Header.Set("Content-Type", cmp.Or(r.ContentType, "application/json"))

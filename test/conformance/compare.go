@@ -82,7 +82,7 @@ func flatten(value any, path string, leaves map[string]string) {
 		if len(value) == 0 {
 			leaves[path] = "[]"
 		}
-		if path == ".metadata.finalizers" { // a real server builds them from a set
+		if path == ".metadata.finalizers" { // A real server builds the finalizers from a set, so ignore their order.
 			slices.SortFunc(value, func(a, b any) int { return strings.Compare(a.(string), b.(string)) })
 		}
 		for i, child := range value {
@@ -95,7 +95,7 @@ func flatten(value any, path string, leaves map[string]string) {
 	}
 }
 
-// placeholders replace the values that differ by chance, as in the recordings.
+// placeholders lists patterns for nondeterministic values and the text that replaces each. The recordings use the same placeholders.
 var placeholders = []struct {
 	pattern *regexp.Regexp
 	text    string
@@ -109,7 +109,7 @@ var placeholders = []struct {
 
 var age = regexp.MustCompile(`^(\d+[smh])+$`)
 
-// timeInRequests is the only time that the cases contain. It must come back unchanged.
+// timeInRequests is the only timestamp that the cases send. It is not normalized, because the server must return it unchanged.
 const timeInRequests = "2026-01-02T03:04:05"
 
 func normalize(path, text string) string {
@@ -119,7 +119,8 @@ func normalize(path, text string) string {
 		return "X"
 	case strings.HasSuffix(path, "]") && age.MatchString(text):
 		return "AGE"
-	case strings.HasPrefix(text, timeInRequests), !strings.ContainsAny(text, "-13"): // each pattern needs one of these characters
+	// Fast path: no placeholder pattern can match text that contains no "-", "1" or "3".
+	case strings.HasPrefix(text, timeInRequests), !strings.ContainsAny(text, "-13"):
 		return text
 	}
 	for _, p := range placeholders {
@@ -128,7 +129,7 @@ func normalize(path, text string) string {
 	return text
 }
 
-// Normalize replaces the values in a response that differ by chance with placeholders, and removes managedFields.
+// Normalize replaces the nondeterministic values in a response with placeholders, and removes managedFields.
 func (r Response) Normalize() { normalizeValue(r.Body, "") }
 
 func normalizeValue(value any, path string) any {

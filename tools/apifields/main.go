@@ -42,8 +42,9 @@ const never = 1 << 30
 
 // fieldHistory says when an API field became available, in minor releases.
 type fieldHistory struct {
-	added   int // the first release that has the field; 0 if it is as old as its type or as the first of apiVersions
-	enabled int // the release since which its feature gate is on by default, or never; 0 if it has no known gate
+	added int // the first release that has the field; 0 if it was introduced with its type or already exists in the oldest of apiVersions
+	// The release since which the field's feature gate is on by default; the constant never if it is still off; 0 if there is no known gate.
+	enabled int
 }
 
 func main() {

@@ -122,7 +122,7 @@ func uncompared(r conformance.Request) conformance.Request {
 	return r
 }
 
-// withTemporaryObject returns requests that create the object own, send r, read the object back, and delete it.
+// withTemporaryObject returns requests that create the given object, send r, read the object back, and delete it.
 func withTemporaryObject(k *kind, own object, r conformance.Request) []conformance.Request {
 	path := fmt.Sprint(k.url, "/", own["metadata"].(object)["name"])
 	return []conformance.Request{uncompared(post(k.url, own)), r, request(http.MethodGet, path, nil),
@@ -157,7 +157,8 @@ func (f field) jsonPatchOperation() object {
 	return object{"op": "add", "path": pointer, "value": f.value}
 }
 
-// mergePatch returns a patch with the changed field, or with the whole of the outermost list that contains it.
+// mergePatch returns a merge patch that applies the mutation f. If the field is inside a list, the patch contains the entire outermost
+// list.
 func (f field) mergePatch(valid object) any {
 	keys := f.path
 	if i := slices.IndexFunc(keys, isIndex); i >= 0 {
@@ -226,7 +227,7 @@ func (g *generator) subresourceCase(k *kind, name string) conformance.Case {
 	return newCase("subresource:"+subresource, f, withTemporaryObject(k, k.copyWithName(name), r)...)
 }
 
-// metadata returns the metadata of an object with a name, and with at most one of the given additions.
+// metadata returns object metadata with the given name and at most one of the additions, chosen at random.
 func (g *generator) metadata(name string, additions ...object) object {
 	metadata := object{"name": name}
 	maps.Copy(metadata, pick(g, append(additions, nil)))

@@ -97,7 +97,7 @@ func loadKinds(client *conformance.Client, file string) ([]*kind, error) {
 		if err := yaml.Unmarshal([]byte(document), &k.valid); err != nil {
 			return nil, fmt.Errorf("%s: %w", file, err)
 		}
-		if k.valid == nil { // only comments
+		if k.valid == nil { // the YAML document contains only comments
 			continue
 		}
 		k.name = fmt.Sprint(k.valid["kind"])

@@ -48,7 +48,8 @@ func (s *server) start() error {
 	peerURL := "http://127.0.0.1:" + ports[1]
 	apiPort := ports[2]
 	s.client = &conformance.Client{URL: "https://127.0.0.1:" + apiPort, Token: rand.Text(),
-		HTTP: &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}, // self-signed, on loopback
+		// Skip verification: the server has a self-signed certificate and listens only on loopback.
+		HTTP: &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}},
 		Wait: func() { time.Sleep(2 * time.Second) }}
 	if err := s.writeCredentials(); err != nil {
 		return err
@@ -61,7 +62,8 @@ func (s *server) start() error {
 	}
 	err = s.startProgram("kube-apiserver", "--bind-address=127.0.0.1", "--secure-port="+apiPort, "--etcd-servers="+etcdURL,
 		"--cert-dir=certs",
-		// The server refuses to advertise loopback. Without a reconciler, nothing is sent to this documentation address.
+		// kube-apiserver refuses to advertise a loopback address, so use one that is reserved for documentation. With the endpoint reconciler
+		// off, nothing is sent to it.
 		"--advertise-address=192.0.2.1", "--endpoint-reconciler-type=none",
 		"--watch-cache=false", // with the cache, a new server answers some watches with 504 if its etcd is v3.4
 		"--authorization-mode=Node,RBAC", "--token-auth-file=tokens.csv", "--allow-privileged", "--service-cluster-ip-range=10.96.0.0/12",

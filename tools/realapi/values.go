@@ -88,14 +88,15 @@ func (g *generator) randomMutation(k *kind, addPercent int) field {
 	}
 	for {
 		f := pick(g, root.descendants())
-		if f.path[0] != "metadata" || len(f.path) > 1 && g.chance(30) { // rarely metadata: its rules are the same for all kinds
+		// Mutate metadata less often, because its validation is the same for all kinds.
+		if f.path[0] != "metadata" || len(f.path) > 1 && g.chance(30) {
 			f.value = g.unusualValue(f.schema, f.value)
 			return f
 		}
 	}
 }
 
-// addField returns a mutation that adds a field which the schema allows and one of the parents lacks.
+// addField returns a mutation that adds a random field to one of the parents. It picks among the unset fields that the schema allows.
 func (g *generator) addField(parents []field) field {
 	type absentField struct {
 		parent field
@@ -116,7 +117,7 @@ func (g *generator) addField(parents []field) field {
 	}
 	parent, name := chosen.parent, chosen.name
 	value := g.newValue(parent.schema.child(name), name)
-	if parent.schema.name == "Volume" { // a volume has one source, so the new one replaces it
+	if parent.schema.name == "Volume" { // a volume can have only one source, so the new source replaces the old one
 		return field{path: parent.path, value: object{"name": parent.value.(object)["name"], name: value}}
 	}
 	return field{path: parent.path.with(name), value: value}

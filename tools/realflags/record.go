@@ -62,7 +62,8 @@ func record() error {
 		if row[2] != "" {
 			continue
 		}
-		if row[0] != "kube-apiserver" && !serving { // the rows are sorted, so the API server's port is free from here on
+		// The kube-apiserver cases sort first and are done, so the port is free to start an API server for the other components.
+		if row[0] != "kube-apiserver" && !serving {
 			server, err := r.serveAPI()
 			if err != nil {
 				return err
@@ -176,7 +177,7 @@ func (r *recorder) command(program, change string) *exec.Cmd {
 }
 
 func stop(cmd *exec.Cmd) {
-	_ = cmd.Process.Kill() // it may have exited
+	_ = cmd.Process.Kill() // ignore the error: the process may have exited already
 	_ = cmd.Wait()
 }
 
@@ -222,7 +223,7 @@ func (r *recorder) runCase(program, change string, number int) (string, error) {
 	if err := cmd.Start(); err != nil {
 		return "", err
 	}
-	kill := func() { _ = cmd.Process.Kill() } // it may have exited
+	kill := func() { _ = cmd.Process.Kill() } // ignore the error: the process may have exited already
 	defer time.AfterFunc(time.Minute, kill).Stop()
 	last, started := "", false
 	for lines := bufio.NewScanner(output); lines.Scan(); {

@@ -100,7 +100,7 @@ func writeGates() error {
 			}
 		}
 	}
-	// The programs also accept the gates of client-go, which those lists lack.
+	// The programs also accept client-go's feature gates, which versioned_feature_list.yaml does not list.
 	source, err := readModuleFile("k8s.io/client-go", "features/known_features.go")
 	if err != nil {
 		return err

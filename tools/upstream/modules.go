@@ -29,7 +29,7 @@ var extractorModules = []string{"k8s.io/api", "k8s.io/apimachinery", "k8s.io/api
 
 // extractorOutput is the combined JSON output of the extractors.
 type extractorOutput struct {
-	Features       map[string]string // the detail of each kind, field and feature gate, by name; see releaseFeature
+	Features       map[string]string // maps the name of each kind, field and feature gate to its description; see releaseFeature
 	Commands, Help string            // contents of commands.txt and help.json in kubectlUsageDir; empty if kubectl needs a newer Go version
 	Kubelet        string            // Go source for the types of the kubelet's configuration file
 }

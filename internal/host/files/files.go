@@ -56,20 +56,20 @@ func replace(path string, text []byte, allowed fs.FileMode) error {
 			return err
 		}
 		_ = old.Close() // nothing was written, so a close error does not matter
-		// The file may have to be written in place, which keeps its permissions.
+		// Restrict the permissions now, because the fallback of writing in place would keep the old ones.
 		if mode != info.Mode().Perm() {
 			if err := os.Chmod(path, mode); err != nil {
 				return err
 			}
 		}
 	}
-	// The name is hidden, so that ksim grade ignores what a killed process leaves behind.
+	// The temporary file is hidden, so that ksim grade ignores it if a killed process leaves it behind.
 	part := filepath.Join(filepath.Dir(path), fmt.Sprintf(".%s.%d.part", filepath.Base(path), os.Getpid()))
-	_ = os.Remove(part) // It exists only if a killed process had the same ID.
+	_ = os.Remove(part) // A killed process with the same PID may have left this temporary file behind.
 	err := createFile(part, text, mode)
 	if err == nil {
 		if err = os.Rename(part, path); err != nil {
-			_ = os.Remove(part) // The error of the rename is the one to report.
+			_ = os.Remove(part) // Best-effort cleanup: the rename error is the one to report.
 		}
 	}
 	if errors.Is(err, fs.ErrPermission) { // the file is writable, but its directory is not
@@ -154,7 +154,7 @@ const (
 	compressionCheckThreshold = 4 << 20
 )
 
-// memoryLimit is the value of SetMemoryLimit.
+// memoryLimit is the limit set by SetMemoryLimit, in bytes.
 var memoryLimit atomic.Int64
 
 // SetMemoryLimit sets how many bytes of memory this process may use. SizeLimit is derived from it.

@@ -63,7 +63,7 @@ func (g *objectCollector) addCompressed(name string, from io.Reader) {
 	}
 	counted := &countingReader{Reader: inside}
 	data, err := io.ReadAll(io.LimitReader(counted, maxSearchedBytes))
-	begin, _ := fromUTF16(data) // addText reports an error
+	begin, _ := fromUTF16(data) // addText reports any decoding error later
 	switch {
 	case err != nil:
 	case !dump.MayHaveObjects(begin):
@@ -111,7 +111,7 @@ func startsWithObject(from io.Reader) bool {
 
 // sniff applies dump.StartsWithObject to the beginning of a text.
 func sniff(text io.Reader) bool {
-	begin, _ := io.ReadAll(io.LimitReader(text, dump.SniffedBytes)) // what precedes an error is enough
+	begin, _ := io.ReadAll(io.LimitReader(text, dump.SniffedBytes)) // after a read error, sniff the bytes read so far
 	begin, err := fromUTF16(begin)
 	return err == nil && dump.StartsWithObject(begin)
 }
@@ -127,8 +127,8 @@ func (g *objectCollector) checkLimits() error {
 	return nil
 }
 
-// readTar reads the Kubernetes objects in the files of a tar archive. If the archive breaks off, the files before that
-// point count, and the rest is recorded as unreadable.
+// readTar reads the Kubernetes objects in the files of a tar archive. If the archive is truncated or corrupt, the files before that point
+// are kept, and the rest is recorded as unreadable.
 func readTar(text *bufio.Reader) ([]byte, error) {
 	var all objectCollector
 	input := &endDetector{from: text}
@@ -136,7 +136,7 @@ func readTar(text *bufio.Reader) ([]byte, error) {
 	for {
 		file, err := files.Next()
 		if errors.Is(err, io.EOF) {
-			if input.ended && len(all.Text()) > 0 { // The reader of a complete archive stops at its end marker.
+			if input.ended && len(all.Text()) > 0 { // A complete archive has an end marker, at which the tar reader stops before it reaches EOF.
 				all.AddUnreadable("", "the archive lacks its end marker, so files may have been cut off")
 			}
 			if !skipToNextArchive(text) {
@@ -186,7 +186,7 @@ func (g *objectCollector) addTarEntry(file *tar.Header, content io.Reader) error
 	return nil
 }
 
-// skipToNextArchive skips the padding at the end of a tar archive, and reports whether another archive follows, as after cat.
+// skipToNextArchive skips the padding at the end of a tar archive, and reports whether another archive is concatenated to it.
 func skipToNextArchive(text *bufio.Reader) bool {
 	const blockSize, maxPaddingBlocks = 512, 2048 // tar pads to 20 blocks by default
 	for range maxPaddingBlocks {
@@ -212,7 +212,8 @@ func isDamagedArchive(err error) bool {
 // as in a mounted ConfigMap, is skipped.
 func readDirectory(from fs.FS) ([]byte, error) {
 	var all objectCollector
-	covered := sync.OnceValue(func() *fileSet { return foldersAndAcceptedFiles(from) }) // only links need it
+	// Computed lazily, because the set is needed only to check symbolic links.
+	covered := sync.OnceValue(func() *fileSet { return foldersAndAcceptedFiles(from) })
 	err := fs.WalkDir(from, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil && name == "." {
 			return err
@@ -224,7 +225,7 @@ func readDirectory(from fs.FS) ([]byte, error) {
 		if entry.Type() == fs.ModeSymlink {
 			target, err := fs.Stat(from, name)
 			switch {
-			case err != nil: // addFile reports it
+			case err != nil: // addFile reports the broken link
 			case covered().contains(target):
 				return nil
 			case target.IsDir():
@@ -247,7 +248,7 @@ func readDirectory(from fs.FS) ([]byte, error) {
 	return all.Text(), err
 }
 
-// fileSet is a set of files and directories, whatever names they are reached by.
+// fileSet is a set of files and directories. They are compared with os.SameFile, not by path.
 type fileSet struct{ bySize map[int64][]fs.FileInfo }
 
 func (s *fileSet) add(file fs.FileInfo) { s.bySize[file.Size()] = append(s.bySize[file.Size()], file) }
@@ -256,7 +257,7 @@ func (s *fileSet) contains(file fs.FileInfo) bool {
 	return slices.ContainsFunc(s.bySize[file.Size()], func(other fs.FileInfo) bool { return os.SameFile(file, other) })
 }
 
-// foldersAndAcceptedFiles returns what readDirectory reads without following any link.
+// foldersAndAcceptedFiles returns the directories and files that readDirectory reaches without following symbolic links.
 func foldersAndAcceptedFiles(from fs.FS) *fileSet {
 	set := &fileSet{bySize: map[int64][]fs.FileInfo{}}
 	_ = fs.WalkDir(from, ".", func(name string, entry fs.DirEntry, err error) error { // readDirectory reports the errors

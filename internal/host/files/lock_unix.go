@@ -18,7 +18,7 @@ func TryLock(path string) (unlock func(), ok bool) {
 	}
 	err = syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	if errors.Is(err, syscall.EWOULDBLOCK) {
-		_ = file.Close() // nothing was written
+		_ = file.Close() // nothing was written, so a close error does not matter
 		return func() {}, false
 	}
 	return func() { _ = file.Close() }, true

@@ -21,7 +21,7 @@ func WouldOverwrite(path string, read []string) string {
 	return ""
 }
 
-// WouldOverwriteInput is like WouldOverwrite, but also covers the files that Read takes from a folder among the inputs.
+// WouldOverwriteInput is like WouldOverwrite, but if an input is a directory, it also checks the files that Read would read from it.
 func WouldOverwriteInput(path string, inputs []string) string {
 	file := WouldOverwrite(path, inputs)
 	for _, input := range inputs {

@@ -35,13 +35,12 @@ var (
 		"mutatingwebhookconfigurations", "validatingwebhookconfigurations"}
 )
 
-// systemConfigMaps lists the only ConfigMaps that are read. They reveal the control plane's settings and the cluster
-// autoscaler. Others may hold credentials, and the copy does not need their content.
+// systemConfigMaps lists the only ConfigMaps that are read. They show the control plane's settings and whether the cluster autoscaler runs.
+// Other ConfigMaps may hold credentials, and the simulation does not need their content.
 var systemConfigMaps = []string{"kubeadm-config", "cluster-autoscaler-status"}
 
-// Dump returns the objects of the cluster with the given kubeconfig context, as a text that dump.Read accepts. Kinds
-// that the user may not list are named in it. kubectl's messages, such as a request to log in, are passed on to messages
-// at once, except for its errors.
+// Dump returns the objects of the cluster with the given kubeconfig context, in a format that dump.Read accepts. Comments in the dump name
+// the kinds that the user may not list. kubectl's non-error messages, such as a login prompt, are forwarded to messages immediately.
 func Dump(context string, messages io.Writer) ([]byte, error) {
 	if _, err := exec.LookPath("kubectl"); err != nil {
 		return nil, errors.New("kubectl is not on the PATH; install it, or name a file with its output with -f")
@@ -64,20 +63,21 @@ func Dump(context string, messages io.Writer) ([]byte, error) {
 // reader collects the output of several calls of kubectl.
 type reader struct {
 	context string
-	header  string // comments that name what could not be read
+	header  string // YAML comments for the top of the dump that list what could not be read
 	outputs [][]byte
 
 	messages io.Writer
-	passedOn []string // the lines written to messages, which later calls often repeat
+	passedOn []string // lines already written to messages, kept to suppress duplicates
 }
 
-// Parts of kubectl's errors for a kind that the user may not list, and for one that the cluster does not have.
+// These patterns match kubectl's errors for a kind that the user may not list, and for a kind that the cluster does not have.
 var (
 	forbiddenPattern = regexp.MustCompile(`(?i)forbidden`)
 	absentPattern    = regexp.MustCompile(`doesn't have a resource type|could not find the requested resource`)
 )
 
-// How kubectl begins an error (pkg/cmd/util/helpers.go, v0.34), and the lines that klog writes for each failed attempt before it.
+// errorPattern matches the start of a kubectl error message (pkg/cmd/util/helpers.go, v0.34). attemptPattern matches the klog lines that
+// precede it, one for each failed attempt.
 var (
 	errorPattern   = regexp.MustCompile(`^(error:|Error (from server|in configuration)|Unable to connect|The connection to the server)`)
 	attemptPattern = regexp.MustCompile(`^E\d{4} `)
@@ -99,13 +99,13 @@ func (r *reader) getEachKind() error {
 	return nil
 }
 
-// getOldRevisions fetches the ControllerRevision with the old pod template of each StatefulSet whose rollout stops at a partition. A
-// cluster has many other revisions, which the copy does not need.
+// getOldRevisions fetches the ControllerRevision with the old pod template of each StatefulSet whose rollout stops at a partition. The
+// simulation does not need the cluster's many other revisions.
 func (r *reader) getOldRevisions() {
 	for _, output := range r.outputs {
 		var list struct{ Items []rolloutState }
 		if json.Unmarshal(output, &list) != nil {
-			continue // dump.Read reports what is wrong with it
+			continue // dump.Read reports the malformed output later
 		}
 		for _, set := range list.Items {
 			old := set.Status.CurrentRevision
@@ -153,15 +153,15 @@ func (r *reader) get(args ...string) error {
 	return nil
 }
 
-// passOnMessages reads kubectl's standard error to its end, and passes on what precedes kubectl's error. It returns that error,
-// which may have several lines, or else the last line.
+// passOnMessages reads kubectl's stderr until EOF, and forwards the lines before kubectl's error message to r.messages. It returns the
+// error message, which may span several lines, or the last line if there is none.
 func (r *reader) passOnMessages(stderr io.Reader) string {
 	var errorText, lastLine string
 	inAttempt := false
 	lines := bufio.NewReader(stderr)
 	for {
 		line, err := lines.ReadString('\n')
-		// klog indents the further lines of an entry.
+		// klog indents the continuation lines of a log entry.
 		inAttempt = attemptPattern.MatchString(line) || inAttempt && strings.TrimLeft(line, " \t") != line
 		switch {
 		case errorText != "" || errorPattern.MatchString(line):

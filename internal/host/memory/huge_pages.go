@@ -14,7 +14,7 @@ type hugePageRange struct {
 	extend func(bytes int) // nil if the program does not use huge pages
 }
 
-// hugePages is the range of this process.
+// hugePages is the part of this process's heap that is backed by huge pages.
 var hugePages hugePageRange
 
 // UseHugePages records that the first size bytes of the heap are backed by huge pages. When the heap is about to outgrow that
@@ -23,9 +23,9 @@ func UseHugePages(size int, extend func(bytes int)) {
 	hugePages.size, hugePages.extend = uint64(size), extend
 }
 
-// extendBeforeCollection makes the range large enough for a heap that doubles until the next collection. heap is the heap's
-// present size, and ceiling the largest that fits into the process's limit, both in bytes. The caller must then collect
-// garbage, and set the runtime's limits again.
+// extendBeforeCollection grows the huge page range so that the heap can double before the next garbage collection. heap is the current heap
+// size, and ceiling is the largest heap that the process's memory limit allows, both in bytes. The caller must then collect garbage, and
+// restore the runtime's GC percentage and memory limit.
 func (r *hugePageRange) extendBeforeCollection(heap, ceiling uint64) {
 	r.lock.Lock()
 	defer r.lock.Unlock()
@@ -34,7 +34,7 @@ func (r *hugePageRange) extendBeforeCollection(heap, ceiling uint64) {
 	if r.extend == nil || wanted < r.size+minHugePageExtension || heap > wanted {
 		return
 	}
-	// The runtime would answer an allocation of this size with a collection of its own.
+	// Disable the garbage collector, which an allocation this large would otherwise trigger.
 	debug.SetGCPercent(-1)
 	debug.SetMemoryLimit(math.MaxInt64)
 	r.extend(int(wanted - r.size))
@@ -45,6 +45,6 @@ func (r *hugePageRange) extendBeforeCollection(heap, ceiling uint64) {
 // smaller block into a gap of the existing heap, which would not extend the range.
 const minHugePageExtension = 256 << 20
 
-// maxHugePageBytes is the largest size of the range. Memory in huge pages returns to the kernel less readily, and the largest
-// supported cluster must stay below 8 GB.
+// maxHugePageBytes limits how much of the heap is backed by huge pages. Such memory is returned to the kernel less readily, and simulating
+// the largest supported cluster must take less than 8 GB.
 const maxHugePageBytes = 4 << 30

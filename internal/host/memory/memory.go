@@ -37,7 +37,8 @@ const (
 const (
 	// maxHeapGrowth keeps the largest supported cluster, whose live heap is about 5.5 GB, below 8 GB.
 	maxHeapGrowth = 1536 << 20
-	// minHeapGrowthPercent is relative to the live heap. With less room, a run would do little but collect garbage.
+	// minHeapGrowthPercent is the minimum heap growth between two collections, as a percentage of the live heap. With less room, a run would
+	// do little but collect garbage.
 	minHeapGrowthPercent = 10
 	// heapSharePercent is the share of the process's limit that the heap and the stacks may fill. The rest is for partly
 	// used spans, the program's code, and the report of a run that is stopped.
@@ -48,13 +49,13 @@ const (
 	minRuntimeHeap = 4 << 20
 )
 
-// processLimit is the value of SetLimit.
+// processLimit is the memory limit set by SetLimit, in bytes.
 var processLimit atomic.Int64
 
 // SetLimit says how many bytes of memory this process may use; 0 means that this is unknown. It does not enforce the limit.
 func SetLimit(bytes int64) { processLimit.Store(bytes) }
 
-// Limit returns the value of SetLimit.
+// Limit returns the memory limit set by SetLimit, in bytes.
 func Limit() int64 { return processLimit.Load() }
 
 // gcTuningEnabled is set by EnableGCTuning, before main starts.
@@ -106,7 +107,7 @@ func (k *GCTuner) followAutomaticCollections() {
 			return
 		}
 		k.followAutomaticCollections()
-		if !k.lock.TryLock() { // whoever collects sets the limit
+		if !k.lock.TryLock() { // another goroutine is collecting, and will set the limit itself
 			return
 		}
 		defer k.lock.Unlock()
@@ -175,7 +176,8 @@ func (k *GCTuner) setLimit(live uint64) {
 	k.ceiling.Store(ceiling)
 	// Near the ceiling, the margin must not reach beyond the process's limit.
 	margin := min(fallbackMargin, max(ceiling, k.limit)/10)
-	// The runtime also counts the holes in partly used spans, and would collect without pause if they left no room.
+	// The runtime's memory limit also counts the free slots in partly used spans. Allow for them, or the garbage collector could run
+	// continuously.
 	inSpans := live + readMetric(unusedMetric) + live*minHeapGrowthPercent/100
 	debug.SetMemoryLimit(int64(max(k.limit, inSpans) + overhead + margin))
 	debug.SetGCPercent(int(min(k.limit*3/2*100/max(live, 1), math.MaxInt32)))
@@ -194,7 +196,7 @@ func heapLimit(budget, live, ceiling uint64) uint64 {
 	return max(limit, live+live*minHeapGrowthPercent/100)
 }
 
-// Names in runtime/metrics.
+// Metric names from package runtime/metrics.
 const (
 	heapObjectsMetric     = "/memory/classes/heap/objects:bytes"
 	stacksMetric          = "/memory/classes/heap/stacks:bytes"

@@ -20,8 +20,8 @@ type Throttle struct {
 	running      int    // runs that have begun and are not paused
 	paused       int    // runs that wait in PauseIfNeeded
 	allowed      int    // how many runs may proceed
-	measuring    bool   // one run proceeds alone, to be measured
-	measureAbove uint64 // the live heap in bytes above which a run is measured
+	measuring    bool   // true while a single run proceeds alone so that its memory use can be measured
+	measureAbove uint64 // the live heap size in bytes above which all runs but one pause, to measure that run's memory use
 }
 
 // heapGauge is what a Throttle needs from a GCTuner.

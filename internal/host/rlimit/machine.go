@@ -51,8 +51,8 @@ func lowerLimit[T ~int64](a, b T) T {
 	return min(a, b)
 }
 
-// machineMemory returns the lowest size in bytes that the sources report, or 0 if none does. A source fails if it does not
-// apply, as cgroups on macOS.
+// machineMemory returns the lowest memory size in bytes that the sources report, or 0 if none does. It ignores sources that fail, such as
+// cgroups on macOS.
 func machineMemory(sources ...func() (uint64, error)) int64 {
 	var lowest uint64
 	for _, source := range sources {

@@ -11,15 +11,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// inherited holds the limits with which this process was started, as by ulimit or a batch system. A field is 0 if there is no limit.
-// It is read before applyLimits can replace them.
+// inherited holds the resource limits that this process started with, for example from ulimit or a batch system. A field is 0 if there is
+// no limit. They are read before applyLimits can replace them.
 var inherited = readInheritedLimits()
 
-// readInheritedLimits returns the limit on CPU time, and how much more memory the limits on address space and on data allow.
+// readInheritedLimits returns the CPU time limit, and the memory that is still available under RLIMIT_AS and RLIMIT_DATA.
 func readInheritedLimits() Limits {
 	var limits Limits
 	var limit unix.Rlimit
-	// Go ignores SIGXCPU, which the soft limit sends.
+	// Use the hard limit: the soft limit only sends SIGXCPU, which Go ignores.
 	if unix.Getrlimit(unix.RLIMIT_CPU, &limit) == nil && limit.Max <= math.MaxInt32 {
 		limits.CPUTime = time.Duration(limit.Max) * time.Second
 	}

@@ -82,7 +82,7 @@ type ClientConfigDir struct {
 	KubectlEnv []string // environment variables for kubectl and client-go, as NAME=value
 	EtcdctlEnv []string // environment variables for etcdctl, as NAME=value
 	temporary  bool
-	unlock     func() // releases the kubeconfig for other servers
+	unlock     func() // releases the file lock that keeps other servers from using the kubeconfig
 }
 
 // kubeconfigUser is the name of the only user in the generated kubeconfig.

@@ -261,6 +261,6 @@ func (c *connection) abort(call *inFlightRequest) {
 		c.addUnsentBytes(call, -len(part.data))
 	}
 	call.responseParts.put(responsePart{isLast: true, err: errors.New("the client does not read")})
-	// The goroutine that writes to the client cannot do this while it is blocked.
+	// Cancel the simulated call here, because the goroutine that normally does so may be blocked writing to the client.
 	c.server.forwardToSession(c, &gateway.ClientMessage{Action: gateway.ActionCancel, Call: call.id})
 }

@@ -93,7 +93,7 @@ func (x *httpExchange) writeResponse(ctx context.Context) bool {
 			return false
 		case <-x.responseParts.notEmpty:
 		}
-		// Parts are taken one by one, so that those behind a blocked write can be dropped.
+		// Dequeue one part at a time, so that abort can still drop the remaining parts while a write is blocked.
 		for p, ok := x.responseParts.takeFirst(); ok; p, ok = x.responseParts.takeFirst() {
 			x.connection.addUnsentBytes(x.inFlightRequest, -len(p.data))
 			if p.isLast {

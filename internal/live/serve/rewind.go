@@ -25,11 +25,12 @@ import (
 // Its methods may be called from any goroutine. The zero value lets all requests pass.
 type rewindGuard struct {
 	lock            sync.Mutex
-	newestAbandoned int64              // no abandoned run has reached a higher revision; 0 before the first rewind
-	listed          map[listerKey]bool // who has listed what since the last rewind
+	newestAbandoned int64              // the highest etcd revision reached before any rewind; 0 until the first rewind
+	listed          map[listerKey]bool // the informers that have relisted since the last rewind
 }
 
-// listerKey stands for an informer, which has no identity of its own. Two instances of one program count as one.
+// listerKey identifies an informer by its user agent and what it lists, because requests carry no informer ID. Two instances of the same
+// program have the same key.
 type listerKey struct {
 	userAgent                    string
 	resource                     schema.GroupVersionResource
@@ -59,7 +60,8 @@ func (g *rewindGuard) checkRequest(r *http.Request) *apierrors.StatusError {
 	query := asked.Query
 	key := listerKey{r.UserAgent(), asked.GroupVersionResource, asked.Namespace, asked.Name,
 		query.Get("labelSelector"), query.Get("fieldSelector")}
-	from, _ := strconv.ParseInt(query.Get("resourceVersion"), 10, 64) // the API server refuses a malformed one
+	// Parse errors are ignored, because the API server rejects a malformed resourceVersion.
+	from, _ := strconv.ParseInt(query.Get("resourceVersion"), 10, 64)
 	switch {
 	case query.Get("continue") != "" && asked.Verb == api.List && !g.listed[key]:
 		return apierrors.NewResourceExpired("the continue token is too old (the simulation was rewound); start a new list without it")

@@ -8,24 +8,25 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// etcdRewindGuard does for etcd's watches what rewindGuard does for those of the Kubernetes API.
+// etcdRewindGuard is like rewindGuard, but for etcd watches.
 //
-// A client of etcd spreads its calls over several connections, so a watch is recognized only by its keys. If they were watched before the
-// rewind, a watch from an old revision fails as compacted, until a read follows that failure.
+// An etcd client spreads its calls over several connections, so a watch is identified only by its key range. If the range was watched
+// before the rewind, a watch from an old revision fails as compacted. It keeps failing until a client sends a Range or Txn request after
+// such a failure.
 //
 // Its methods may be called from any goroutine. The zero value lets all messages pass.
 type etcdRewindGuard struct {
 	lock            sync.Mutex
-	newestAbandoned int64             // see rewindGuard
+	newestAbandoned int64             // the highest etcd revision reached before any rewind; 0 until the first rewind
 	watched         map[keyRange]bool // all ranges that have been watched
 	stale           map[keyRange]bool // the ranges whose watches cannot be resumed
-	rejected        []keyRange        // the ranges whose watches have failed since the last read
+	rejected        []keyRange        // the key ranges whose watches were rejected since the last Range or Txn request
 }
 
 type keyRange struct{ key, end string }
 
-// compactedRevision is a start revision that a member always rejects as compacted. Leaving the rejection to the member keeps the responses
-// of a stream in order, and makes a replay the same run.
+// compactedRevision is a watch start revision that an etcd member always rejects as compacted. Letting the simulated member reject the
+// watch keeps the stream's responses in order, and makes a replay identical to the original run.
 const compactedRevision = -1
 
 func (g *etcdRewindGuard) noteRewind(newestRevision int64) {
@@ -70,6 +71,6 @@ func (g *etcdRewindGuard) filterWatchRequest(message []byte) []byte {
 	}
 	g.rejected = append(g.rejected, keys)
 	create.StartRevision = compactedRevision
-	expired, _ := proto.Marshal(&request) // cannot fail: it was just decoded
+	expired, _ := proto.Marshal(&request) // cannot fail: the request was just unmarshaled
 	return expired
 }

@@ -40,7 +40,7 @@ type Server struct {
 
 	session        *session.Session
 	currentRun     *session.InteractiveRun // the run that the current connections belong to
-	tls            map[string]*tls.Config  // by API
+	tls            map[string]*tls.Config  // keyed by gateway.KubernetesAPI or gateway.EtcdAPI
 	portKeys       *gateway.PortKeys
 	http           *http.Server
 	listener       *queueListener
@@ -74,7 +74,7 @@ func Listen(f *session.Session, folder string) (*Server, error) {
 		return nil, err
 	}
 	s.tls = map[string]*tls.Config{gateway.EtcdAPI: keys.server, gateway.KubernetesAPI: keys.server.Clone()}
-	s.tls[gateway.KubernetesAPI].ClientAuth = tls.VerifyClientCertIfGiven // checkCredentials requires a token otherwise
+	s.tls[gateway.KubernetesAPI].ClientAuth = tls.VerifyClientCertIfGiven // Without a client certificate, checkCredentials requires a token.
 	s.portKeys = &gateway.PortKeys{RootCA: keys.caCert, TokenSeal: []byte(rand.Text())}
 	s.http = &http.Server{Handler: http.HandlerFunc(serveHTTP), ConnContext: contextWithConnection,
 		ErrorLog: log.New(io.Discard, "", 0)} // broken connections are expected, so do not log them
@@ -233,7 +233,7 @@ func (m *mailbox[T]) takeFirst() (item T, ok bool) {
 		return item, false
 	}
 	item = m.items[0]
-	clear(m.items[:1]) // lets the garbage collector free it
+	clear(m.items[:1]) // drop the reference so that the item can be garbage collected
 	m.items = m.items[1:]
 	return item, true
 }

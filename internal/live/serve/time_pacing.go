@@ -103,7 +103,7 @@ func (s *Server) advanceWhileClientsWait(c *virtualTimePacer) (rest time.Duratio
 		return maxRealTimeBetweenPolls
 	}
 	answers := s.responseCount
-	// most responses arrive within this much virtual time, which avoids a sleep
+	// Advance by at least this much virtual time right away. Most responses arrive within it, so no real-time sleep is needed.
 	c.lag = max(c.lag, speedupWhileClientWaits*time.Millisecond)
 	return s.advanceVirtualTime(c, speedupWhileClientWaits, func() bool {
 		if s.responseCount != answers {

@@ -119,8 +119,8 @@ func (r *InteractiveRun) advanceToIdleAfter(at time.Duration) time.Duration {
 	return at
 }
 
-// advanceIfEarlier advances the run to the given time if that is in the future. Otherwise it does nothing, whereas Advance would run the
-// remaining events of the current instant. A prompt does not run those between two commands either.
+// advanceIfEarlier advances the run to the given time if that is in the future. Unlike Advance, it does not run the remaining events of the
+// current instant if the time has already been reached. This matches what happens between two commands at a prompt.
 func (r *InteractiveRun) advanceIfEarlier(to time.Duration) {
 	if r.Now() < to {
 		r.Advance(to, neverStopCondition)
@@ -164,7 +164,7 @@ func (r *InteractiveRun) performAction(a Action, stop func() bool) {
 	if r.Drill.HidesRootCauses() && r.Drill.Ended { // no input is accepted while the drill is being graded
 		return
 	}
-	if a.Run != toggleStepsKey { // That key needs no prompt, so a running command keeps its shell.
+	if a.Run != toggleStepsKey { // Toggling the steps needs no prompt, so it must not move a running command to the background.
 		must(r.run.RunUntilPrompt(0)) // from here on, the scenario's steps no longer run by default
 	}
 	onlyWatched := !r.UserIntervened()

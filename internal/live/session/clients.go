@@ -55,7 +55,7 @@ func (r *InteractiveRun) TimeToNextEvent() time.Duration {
 	return time.Hour
 }
 
-// StartedSteps returns the steps and typed commands that have started, omitting the first known entries.
+// StartedSteps returns the steps and typed commands that have started. known is the number of leading entries to skip.
 func (r *InteractiveRun) StartedSteps(known int) []runner.StepResult {
 	return r.run.StartedSteps(known)
 }
@@ -120,7 +120,7 @@ func (r *InteractiveRun) EtcdRevision() int64 { return r.run.Cluster.World().Etc
 // for a few seconds, unless a client starts a write.
 type forecast struct {
 	startedAt           time.Duration    // the time at which the forecast run was started
-	clientWritesAtStart int              // the number of writes that real clients had started by then
+	clientWritesAtStart int              // the number of writes that real clients had started at startedAt
 	previous            *story.RunRecord // the previous forecast, used until the next one is ready; nil if there is none
 }
 

@@ -25,7 +25,7 @@ func (d *Drill) Debrief() *debrief.Debrief {
 func (s *Session) PrintDrillResult(w io.Writer, style story.Style) {
 	d := s.Drill.Debrief()
 	d.WriteAccount(w, style)
-	if !s.options.InBrowser { // A page has no command line.
+	if !s.options.InBrowser { // The hints are ksim commands, which cannot be run in the browser.
 		const questionWidth = 23
 		fmt.Fprintln(w)
 		for _, hint := range s.hintsAfterDrill() {

@@ -35,8 +35,8 @@ type DrillFile struct {
 	seed           uint64
 	settings       string
 	isPrivate      bool                // only the owner may read a new file
-	saved          *drill.SavedSession // what Path holds
-	text           []byte              // the same, as it is on the disk
+	saved          *drill.SavedSession // the session that is stored at Path
+	text           []byte              // the file's content when it was last written or resumed
 	unlock         func()              // releases the lock on Path; nil if none is held
 }
 
@@ -74,7 +74,7 @@ func fallbackDrillFolder() string { return privateFolder("drills") }
 // stem returns the name of the first attempt's file, without its extension.
 func (f *DrillFile) stem() string { return cmp.Or(f.student, scenario.FileStem(f.drill)+"-session") }
 
-// numberedFile is a file whose name fits an attempt. It may hold anything.
+// numberedFile is a file that is named like an attempt, such as ann-2.yaml. Its content has not been checked.
 type numberedFile struct {
 	path   string
 	number int
@@ -120,7 +120,7 @@ func attemptNumber(name, stem string) int {
 type attempt struct {
 	numberedFile
 	text    []byte
-	session *drill.SavedSession // nil if nothing of the file can be read
+	session *drill.SavedSession // nil if no part of the file can be read
 	damage  error               // why the file, or its end, cannot be read; nil if it is intact
 }
 
@@ -149,7 +149,7 @@ func readAttempt(file numberedFile) attempt {
 		a.damage = cmp.Or(a.damage, errors.New(first.String()))
 		lines := slices.Collect(bytes.Lines(text))
 		intact := min(first.Line, len(lines)) - 1
-		if intact <= 0 { // The parser may not know the line.
+		if intact <= 0 { // The error may have no line number, so drop only the last line.
 			intact = max(len(lines)-1, 0)
 		}
 		text = bytes.Join(lines[:intact], nil)
@@ -203,7 +203,7 @@ func (f *DrillFile) latestAttempt() (latest *attempt, unreadable []error) {
 type Resumption struct {
 	Session *drill.SavedSession // the session to resume; nil if there is none
 	From    string              // the file that Session was read from
-	Notes   []string            // what the user should know about the other files
+	Notes   []string            // messages for the user about damaged files and finished attempts
 }
 
 // Resume looks for the latest attempt with the same drill, student and seed, and takes its file over if it is
@@ -287,8 +287,8 @@ func unfinishedAttempts(student string) []*attempt {
 	return found
 }
 
-// Write saves the session, and returns what the user must be told about that, or "". An empty session is not saved
-// if there is an attempt with commands. If the current folder cannot be written, the file goes to another.
+// Write saves the session, and returns a warning or note for the user, or "". An empty session is not saved if an earlier attempt has
+// commands. If the current folder is not writable, the file is saved in fallbackDrillFolder.
 func (f *DrillFile) Write(typed *drill.SavedSession) (message string) {
 	text, err := typed.Save()
 	must(err)
@@ -318,7 +318,7 @@ func (f *DrillFile) Write(typed *drill.SavedSession) (message string) {
 	case f.Path == "" && f.CurrentDirError != reasonBefore:
 		return fmt.Sprintf("warning: %sYour commands cannot be saved: %s", message, f.CurrentDirError)
 	case f.Path == "":
-		return "" // The user has been told.
+		return "" // An earlier call has already returned this warning.
 	case f.CurrentDirError != "":
 		message = fmt.Sprintf("This folder cannot be written: %s. ", f.CurrentDirError)
 	case message == "":
@@ -355,7 +355,7 @@ func (f *DrillFile) checkUnchanged() error {
 	return nil
 }
 
-// replace overwrites the file, unless somebody else has done so.
+// replace overwrites the file. It fails if another process has changed the file since the last write.
 func (f *DrillFile) replace(text []byte) error {
 	if err := f.checkUnchanged(); err != nil {
 		return err
@@ -412,7 +412,7 @@ func (f *DrillFile) recordWrite(typed *drill.SavedSession, text []byte) {
 	if f.Path == "" {
 		f.text = nil
 	} else if typed.Unfinished != nil {
-		f.unlock, _ = files.TryLock(f.Path) // If another process was faster, replace notices its changes.
+		f.unlock, _ = files.TryLock(f.Path) // Failing to lock is safe: replace detects changes made by another process.
 	}
 }
 

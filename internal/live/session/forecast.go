@@ -10,9 +10,8 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// forecastHorizons are the successive distances to which the future is simulated. A failed node becomes NotReady within the
-// first minute, and its pods are replaced within seven. Whatever has not recovered after thirty minutes needs manual
-// repair.
+// forecastHorizons lists how far ahead the forecast is simulated, stage by stage. A failed node becomes NotReady within the first minute,
+// and its pods are replaced within seven. Whatever has not recovered after thirty minutes needs manual repair.
 var forecastHorizons = []time.Duration{time.Minute, 7 * time.Minute, MinForecastLookahead + time.Minute, 30 * time.Minute}
 
 // MinForecastLookahead is how far the future must be known before the NEXT panel lists the problems that remain at its end. A
@@ -50,7 +49,7 @@ func (s *Session) PrecomputeWhileIdle(at time.Duration, shouldStop func() bool) 
 // isPrecomputationDone reports whether the future is known far enough ahead, the standby run is close to the given time, and the
 // advice is current.
 func (s *Session) isPrecomputationDone(at time.Duration) bool {
-	// two thirds is enough, so that the future is not extended constantly
+	// Two thirds of the maximum lookahead is enough. Otherwise the forecast would be extended constantly.
 	return s.ForecastLookahead() >= s.maxForecastLookahead()*2/3 &&
 		s.standbyRunIsReady(at) && s.repairAdviceIsCurrent()
 }
@@ -140,7 +139,7 @@ func (s *Session) invalidateForecast() {
 type RepairAdvice struct {
 	Repair
 	Part  string        // a clause naming what recovers, such as "requests succeed"; "" if everything does
-	After time.Duration // time from the command to the recovery; 0 if that part is already healthy
+	After time.Duration // time from the command to the recovery; 0 if what Part names is already healthy
 }
 
 // repairTrial is the outcome of a trial run with one repair, or with none.
@@ -209,7 +208,7 @@ func (s *Session) tryRepair(repair Repair, now, minEnd, maxDuration time.Duratio
 		r.Advance(min(to, now+maxDuration), neverStopCondition)
 		seen := r.Report()
 		t := &repairTrial{repair, story.MeasureRecovery(seen)}
-		// a script that is still running may move on to the next machine
+		// The cluster does not count as recovered while a step is running, because a script may go on to disrupt the next machine.
 		runs := func(s runner.StepResult) bool { return s.Ended == 0 }
 		recovered := t.FullyStableSince != story.NeverTime && !slices.ContainsFunc(seen.Steps, runs)
 		if recovered || to >= now+maxDuration {

@@ -23,8 +23,8 @@ const (
 	// journalInterval is the minimum wall-clock time between two writes, unless there is new input. A heuristic: losing the last second of
 	// a running command does no harm.
 	journalInterval = time.Second
-	// journalBackoff stretches that interval to at least this multiple of the last write's duration. A heuristic: writing a long recording
-	// of real clients then takes at most 2% of the time.
+	// journalBackoff is the minimum time between two journal writes, as a multiple of the last write's duration. A heuristic: writing a long
+	// recording of real clients then takes at most 2% of the time.
 	journalBackoff = 50
 )
 
@@ -33,7 +33,7 @@ type journal struct {
 	write   func()
 	input   inputState    // the user's input at the last write
 	at      time.Duration // the virtual time of the last write
-	writes  int           // the number of writes by real clients at the last write
+	writes  int           // the value of clientWriteCount when the journal was last written
 	nextDue time.Time     // the earliest time of the next write, unless there is new input
 }
 
@@ -119,7 +119,8 @@ func (s *Session) DrillProgress() *drill.SavedSession {
 		return typed
 	}
 	running := s.commands[len(s.commands)-1].Recorded()
-	for i, line := range slices.Backward(typed.Typed) { // In the terminal UI, a hint can follow the command.
+	// The running command may not be the last entry: in the terminal UI, the user can request a hint while it runs.
+	for i, line := range slices.Backward(typed.Typed) {
 		if line.Run == running.Run {
 			typed.Typed[i].InterruptAfter = s.interruptionTime(running.InterruptAfter)
 			break
@@ -137,8 +138,7 @@ func (r *InteractiveRun) interruptionTime(recorded *time.Duration) *time.Duratio
 	return &elapsed
 }
 
-// ResumeLink is like ShareLink for the present. A command that is still running at the prompt is recorded as
-// interrupted now.
+// ResumeLink is like ShareLink for the current time. A command that is still running at the prompt is recorded as interrupted now.
 func (s *Session) ResumeLink() string {
 	actions := slices.Clone(s.Actions)
 	if last := len(actions) - 1; s.IsCommandRunning() && actions[last].Blocking {

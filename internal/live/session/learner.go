@@ -138,7 +138,7 @@ func (s *Session) commandOnScenarioFile(subcommand, file string) string {
 // clusterDumpReferences returns the names by which a scenario saved in file refers to the cluster's dump or snapshot. A scenario
 // cannot refer to files outside its directory, so the user has to copy those; outside lists them, quoted for a shell.
 func (s *Session) clusterDumpReferences(file string) (names, outside []string) {
-	folder, _ := filepath.Abs(filepath.Dir(file)) // without a working directory, all files count as outside
+	folder, _ := filepath.Abs(filepath.Dir(file)) // If Abs fails, all files are treated as being outside the scenario's directory.
 	for _, path := range s.Scenario.DumpAndSnapshotPaths() {
 		whole, _ := filepath.Abs(path)
 		name, err := filepath.Rel(folder, whole)
@@ -166,11 +166,12 @@ func (s *Session) SaveAfterFailure() string {
 		s.journal.write()
 		return s.Drill.SavedPath
 	case s.Drill != nil:
-		typed := s.Drill.Attempt.Transcript() // The command that failed must run to its end when it is replayed.
+		// Unlike DrillProgress, Transcript does not mark the running command as interrupted, so a replay runs the failed command to its end.
+		typed := s.Drill.Attempt.Transcript()
 		typed.SavedBy = version.Stamp()
 		return s.saveDrillSession(typed)
 	}
-	file := NewDrillFile(s.Scenario.Name, "", s.options.Seed) // The file is named like that of a drill.
+	file := NewDrillFile(s.Scenario.Name, "", s.options.Seed) // This is not a drill, but it uses the same file naming scheme.
 	copiedFrom, _ := s.clusterDumpReferences(file.stem())
 	file.isPrivate = s.mayHoldSecrets()
 	file.create(s.Save(copiedFrom...), true)

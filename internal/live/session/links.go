@@ -55,7 +55,7 @@ func splitLink(link string) (name, at string, settings []string) {
 			others = append(others, setting)
 		}
 	}
-	if request, err := incident.ParseName(name); err == nil { // a mistake is reported when the incident is loaded
+	if request, err := incident.ParseName(name); err == nil { // an invalid name is reported later, when the incident is loaded
 		name = request.Name()
 	}
 	return name, at, others

@@ -54,14 +54,14 @@ func (s *Session) takeUnshown(notices []runner.Notice) (lines []string) {
 	return lines
 }
 
-// repeatsNotice reports whether a line of kubectl is a warning that says the same as a notice. The prompt shows only the notice.
+// repeatsNotice reports whether a line of kubectl output is a warning that duplicates a notice. The prompt shows only the notice.
 func (r *InteractiveRun) repeatsNotice(line string) bool {
 	warning, ok := strings.CutPrefix(strings.TrimSuffix(line, "\n"), "Warning: ")
 	return ok && slices.ContainsFunc(r.Notices(), func(n runner.Notice) bool { return n.What == warning })
 }
 
-// markPrintedRefusals is called with the output of a typed command. It records the refusals whose error the user sees, so that the
-// prompt does not repeat them as notices.
+// markPrintedRefusals records the notices whose RefusalError appears in a typed command's output. The user has already seen those errors,
+// so the prompt does not repeat them as notices.
 func (r *InteractiveRun) markPrintedRefusals(output []byte) {
 	for _, n := range r.run.Kernel.Notices() {
 		if n.RefusalError != "" && bytes.Contains(output, []byte(n.RefusalError)) {

@@ -44,7 +44,7 @@ func NewScenarioJournal(s *Session, subcommand string) *ScenarioJournal {
 	folder := privateFolder("journals")
 	name := scenario.FileStem(s.Scenario.Name) + time.Now().UTC().Format("-20060102-150405.000000") + ".yaml"
 	j := &ScenarioJournal{session: s, subcommand: subcommand, path: filepath.Join(folder, name), unlock: func() {}}
-	if folder != os.TempDir() { // Others use that folder, too.
+	if folder != os.TempDir() { // Never delete from the temporary directory, which is shared with other programs.
 		j.deleteExpired()
 	}
 	return j
@@ -59,7 +59,7 @@ func (j *ScenarioJournal) journalsInFolder() []os.DirEntry {
 func (j *ScenarioJournal) deleteExpired() {
 	for _, entry := range j.journalsInFolder() {
 		if info, err := entry.Info(); err == nil && time.Since(info.ModTime()) > JournalDays*24*time.Hour {
-			_ = os.Remove(filepath.Join(filepath.Dir(j.path), entry.Name())) // The next session tries again.
+			_ = os.Remove(filepath.Join(filepath.Dir(j.path), entry.Name())) // If this fails, the next session tries again.
 		}
 	}
 }
@@ -78,7 +78,7 @@ func (j *ScenarioJournal) CutOffSession() string {
 		if !isFree {
 			continue
 		}
-		text, _ := files.Read(path, source.MaxFileBytes) // What cannot be read cannot be continued.
+		text, _ := files.Read(path, source.MaxFileBytes) // An unreadable journal cannot be resumed, so the error is ignored.
 		firstLine, _, _ := bytes.Cut(text, []byte("\n"))
 		if command, isCutOff := strings.CutPrefix(string(firstLine), cutOffMark); isCutOff {
 			return printable.EscapeLine(command)
@@ -97,7 +97,7 @@ func (j *ScenarioJournal) Write() {
 
 func (j *ScenarioJournal) writeWithHeader(header string) {
 	err := j.session.saveUsing(j.path, func(path string, text []byte) error {
-		if path == j.path { // The other file is the recording of real clients.
+		if path == j.path { // Only the scenario file gets the header, not the separate recording of real clients.
 			text = append([]byte(header), text...)
 		}
 		return j.session.replaceFile(path, text)
@@ -108,7 +108,7 @@ func (j *ScenarioJournal) writeWithHeader(header string) {
 	j.failed = err != nil
 	j.written = j.written || err == nil
 	j.unlock()
-	j.unlock, _ = files.TryLock(j.path) // No other process writes this file.
+	j.unlock, _ = files.TryLock(j.path) // The result can be ignored, because no other process writes this file.
 }
 
 // Close saves the session a last time, and returns the file, or "" if none was needed or written. Unless isCutOff is set,
@@ -118,7 +118,7 @@ func (j *ScenarioJournal) Close(isCutOff bool) string {
 		return ""
 	}
 	switch {
-	case len(j.session.Actions) == 0: // Everything was undone, so the file keeps what it has.
+	case len(j.session.Actions) == 0: // All actions were undone, so keep the last saved content.
 		if !isCutOff {
 			j.markAsEnded()
 		}
@@ -155,7 +155,7 @@ func HoldsCommands(path string) bool {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return false
 	}
-	text, _ := files.Read(path, source.MaxFileBytes) // What cannot be read is no session.
+	text, _ := files.Read(path, source.MaxFileBytes) // An unreadable file does not count as a saved session.
 	has := func(key string) bool { return bytes.Contains(text, []byte("\n"+key+":")) }
 	return has("savedBy") && (has("steps") || has("clients") || has("typed") || has("drills"))
 }

@@ -154,8 +154,8 @@ func must(err error) {
 	}
 }
 
-// replayRunUpTo returns a run at the given time with all earlier actions applied. It reuses the standby run if that has not gone
-// past them.
+// replayRunUpTo returns a run at the given time with all earlier actions applied. It reuses the standby run if that can still be advanced
+// to this state.
 func (s *Session) replayRunUpTo(acts []Action, to time.Duration) *InteractiveRun {
 	var r *InteractiveRun
 	if s.standbyRun.canAdvanceTo(acts, to) {
@@ -286,7 +286,7 @@ func (s *Session) linkWithActions(actions []Action, at time.Duration) string {
 	settings := append([]string{fmt.Sprintf("seed=%d", s.options.Seed)}, s.options.ParamOverrides...)
 	word := s.options.ScenarioName
 	query := ""
-	if _, isIncident := scenario.IncidentSeed(word); isIncident { // its name already has the seed
+	if _, isIncident := scenario.IncidentSeed(word); isIncident { // an incident's name already includes the seed
 		query = strings.TrimPrefix(word, scenario.IncidentName)
 		word = scenario.IncidentName
 		settings = settings[1:]
@@ -398,8 +398,8 @@ func (s *Session) SaveAs(path string) (replay string, err error) {
 	return s.ReplayCommand(path), nil
 }
 
-// DescribeUnsavedRest returns a phrase to follow the word "saved" if this session replays an earlier one and has not reached its end. A
-// saved session holds nothing that lies in its future. Otherwise it returns "".
+// DescribeUnsavedRest returns a phrase to follow the word "saved", which warns that steps and notes after the current time are not saved.
+// It returns "" unless this session replays a saved one and has not reached its end.
 func (s *Session) DescribeUnsavedRest() string {
 	if s.Scenario.SavedByVersion == "" {
 		return ""
@@ -467,7 +467,7 @@ type InteractiveRun struct {
 	Actions           []Action      // the user's actions in the current branch, oldest first
 	recorder          *story.Recorder
 	commands          []*runner.TypedCommand // the commands that the actions have started
-	lastCommandStart  time.Duration          // when the last of them started
+	lastCommandStart  time.Duration          // when the most recent command started
 	clientActionCount int                    // how many of the actions are messages from real clients
 	clock             time.Duration          // the current time; the last event may be earlier
 	pendingOutput     bytes.Buffer           // output of the last command that TakeOutput has not returned yet
@@ -483,7 +483,7 @@ func (r *InteractiveRun) close() {
 	}
 }
 
-// canAdvanceTo reports whether the run can be advanced to the given time with exactly those actions applied.
+// canAdvanceTo reports whether the run can be advanced to the given time with exactly the actions in acts applied.
 func (r *InteractiveRun) canAdvanceTo(acts []Action, to time.Duration) bool {
 	if r == nil || len(r.Actions) > len(acts) || !slices.Equal(r.Actions, acts[:len(r.Actions)]) {
 		return false

@@ -26,8 +26,8 @@ type Options struct {
 	Skipped []whatif.Disruption
 	// OnlyForRequirements lists the cases of the report that were simulated only for --require. They cause no findings.
 	OnlyForRequirements []*whatif.DisruptionResult
-	// Command returns the ksim command line that simulates a disruption, or the undisturbed cluster for the zero value. Findings that come
-	// from no case cite it.
+	// Command returns the ksim command line that simulates a disruption or, for the zero Disruption, the undisturbed cluster. It is used for
+	// findings that do not come from a simulated loss or drain.
 	Command func(whatif.Disruption) string
 
 	Simulator Simulator
@@ -65,7 +65,7 @@ func newVariant(cluster ClusterVersion) *variant {
 type checker struct {
 	Options
 	manifests *manifests
-	report    *whatif.Report             // of the changed cluster
+	report    *whatif.Report             // the whatif report for the changed cluster
 	compared  []*whatif.DisruptionResult // the disruptions whose results are compared before and after the change
 	cases     []whatif.Disruption        // the compared cases, and the skipped ones
 

@@ -159,7 +159,7 @@ func (c *checker) caseFindings(found []regression) []Finding {
 			return other.workload == r.workload && other.kind != drain && other.rule != LongerOutage
 		})
 		if r.kind == drain && r.rule == LongerOutage && downAnyway {
-			continue // it would only repeat the finding about the loss
+			continue // a longer outage during a drain would only repeat the workload's finding for a loss
 		}
 		i := slices.IndexFunc(merged, func(other regression) bool { return other.workload == r.workload && other.rule == r.rule })
 		if i < 0 {
@@ -249,7 +249,8 @@ func (c *checker) blame(workload string, worseNeeds []string, why string) culpri
 	itself := c.manifests.changedObject(workload)
 	if m := c.manifests.withLargestRequestIncrease(lackingResources(why)); m != nil && m != itself {
 		blamed := m
-		if itself != nil && !changesOnlyImages(itself) { // Either may be the cause, so the finding points to one and names the other.
+		// Either the workload's own change or m's larger requests may be the cause. The finding points to the workload, and its hint names m.
+		if itself != nil && !changesOnlyImages(itself) {
 			blamed = itself
 		}
 		return culprit{location: blamed.location(), hint: fmt.Sprintf("; %s takes the most new room", c.report.Label(m.name))}
@@ -265,7 +266,7 @@ func (c *checker) blame(workload string, worseNeeds []string, why string) culpri
 	return culprit{location: own.location()}
 }
 
-// lackingResources returns the resources that nodes lack, according to the scheduler's message why. The scheduler reports them only as text
+// lackingResources parses why, a scheduler message, and returns the resources that the nodes lack. The scheduler reports them only as text
 // in the PodScheduled condition, as in "0/3 nodes are available: 1 Too many pods, 2 Insufficient cpu."
 func lackingResources(why string) []corev1.ResourceName {
 	var names []corev1.ResourceName

@@ -110,7 +110,8 @@ func podTemplate(object api.Object) *corev1.PodTemplateSpec {
 	return template
 }
 
-// podTemplateAndReplicas returns the template and the number of an object's pods, in a cluster with the given number of nodes.
+// podTemplateAndReplicas returns an object's pod template and replica count. nodes is the cluster's node count, which is used for
+// DaemonSets.
 func podTemplateAndReplicas(object api.Object, nodes int) (*corev1.PodTemplateSpec, int) {
 	switch o := object.(type) {
 	case *appsv1.Deployment:
@@ -154,7 +155,7 @@ func (all *manifests) changedObject(workload string) *manifest {
 	return nil
 }
 
-// changedPDB returns a PodDisruptionBudget of a workload that the change creates or alters, or nil.
+// changedPDB returns a PodDisruptionBudget that the change creates or alters and that selects the workload's pods, or nil.
 func (all *manifests) changedPDB(workload string) *manifest {
 	return all.find(func(m *manifest) bool { return m.changed && all.isPDBOf(m, workload) })
 }
@@ -217,7 +218,7 @@ func changesOnlyImages(m *manifest) bool {
 		for _, containers := range [][]corev1.Container{spec.InitContainers, spec.Containers} {
 			for i := range containers {
 				containers[i].Image = ""
-				containers[i].ImagePullPolicy = "" // Its default depends on the tag.
+				containers[i].ImagePullPolicy = "" // Ignore the pull policy too, because its default depends on the image tag.
 			}
 		}
 		return object
@@ -240,8 +241,8 @@ func (all *manifests) withLargestRequestIncrease(resources []corev1.ResourceName
 	return greatest
 }
 
-// totalRequests adds up the given resources over the requests of all pods of an object. A heuristic: one CPU counts as much as 4 GiB, as on
-// general-purpose machines, or as one unit of a resource that is not measured in bytes.
+// totalRequests sums the requests of all of an object's pods for the given resources into a single number. A heuristic: 4 GiB count as one
+// CPU, as on general-purpose machines, and so does one unit of any resource that is not measured in bytes.
 func totalRequests(object api.Object, resources []corev1.ResourceName, nodes int) float64 {
 	const bytesPerCPU = 4 << 30
 	template, replicas := podTemplateAndReplicas(object, nodes)

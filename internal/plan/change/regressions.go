@@ -63,8 +63,8 @@ type outage struct {
 	caseResult *whatif.DisruptionResult
 }
 
-// block is an eviction that a PodDisruptionBudget prevents, together with the drain in which that happens. If PDBName is
-// empty, the eviction was allowed, but the pod has not gone within the run.
+// block is an eviction that a PodDisruptionBudget prevents, together with the drain in which that happens. If PDBName is empty, the
+// eviction was allowed, but the pod was still terminating when the run ended.
 type block struct {
 	whatif.BlockedEviction
 	caseResult *whatif.DisruptionResult
@@ -190,7 +190,7 @@ func regressions(before, after exposures) []regression {
 		r := regression{exposureKey: key, before: was.worstOutage()}
 		switch {
 		case key.kind == drain && slices.ContainsFunc(was.blocks, block.isByPDB):
-			// A drain that was blocked had no outage to compare with.
+			// The drain was blocked before the change, so there is no earlier outage to compare with.
 		case key.kind != drain && is.severity() > was.severity():
 			// Drains are excluded here: a drain always takes down a single-replica workload for a few seconds, which is not reported.
 			worst := whatif.States()[is.severity()]
@@ -203,7 +203,7 @@ func regressions(before, after exposures) []regression {
 		if len(r.outages) > 0 {
 			all = append(all, r)
 		}
-		// An outage that newly outlasts the run is reported even if another one has a worse state.
+		// If an outage now lasts beyond the end of the run and none did before the change, report it even if another outage has a worse state.
 		if longest := is.worstOutage(); len(r.outages) > 0 && longest.StillDown && !r.worstOutage().StillDown && !r.before.StillDown {
 			r.rule = ruleOfState[longest.State]
 			r.outages = filter(is.outages, func(o outage) bool { return o.State == longest.State && o.StillDown })

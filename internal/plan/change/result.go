@@ -15,7 +15,7 @@ import (
 type Result struct {
 	// IsChange is false if no change was given. The findings are then the weaknesses of the cluster as it is, and do not fail the check.
 	IsChange bool
-	IsStrict bool // inputs that are not modeled fail the check
+	IsStrict bool // if true, any input that ksim does not model fails the check
 	Examined int  // the number of workloads that were examined
 	Cases    int  // the number of losses and drains that were simulated
 
@@ -26,7 +26,7 @@ type Result struct {
 	// Notes holds remarks that do not count as findings, one sentence each: improvements, findings waived with --ignore, and workloads
 	// that the change scales to zero or omits.
 	Notes                          []string
-	Automation, Assumed, Unmodeled []string // as in whatif.Report
+	Automation, Assumed, Unmodeled []string // caveats copied from the whatif.Report fields with the same names
 }
 
 // Finding is one way in which a workload has become worse.
@@ -35,7 +35,7 @@ type Finding struct {
 	Workload string   `json:"workload"` // kind/namespace/name
 	Message  string   `json:"message"`  // one sentence
 	Cases    []string `json:"cases"`    // the losses and drains in which the problem occurs, such as lose=zone/a
-	Location          // of the object that is most likely to blame
+	Location          // where the object that most likely causes the problem is defined
 	Command  string   `json:"run"` // the command that reproduces the problem
 }
 
@@ -48,7 +48,7 @@ type NotExamined struct {
 	Excuse string // why the entry is exempt from failing the check, such as "--ignore waives it", or ""
 	Location
 
-	label string // what sentences call the workload; the default is its short name
+	label string // the workload's display name in messages; defaults to its short name
 }
 
 // UnmetRequirement is a condition of --require that does not hold.
@@ -173,7 +173,7 @@ func (w NotExamined) Sentence() string {
 	return fmt.Sprintf("%s was not examined%s: %s.", cmp.Or(w.label, whatif.ShortName(w.Name)), excuse, w.Why)
 }
 
-// unmetRequirementMessages returns the sentences of the unmet requirements.
+// unmetRequirementMessages returns the message of each unmet requirement.
 func (r *Result) unmetRequirementMessages() []string {
 	var messages []string
 	for _, unmet := range r.UnmetRequirements {

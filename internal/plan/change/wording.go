@@ -15,7 +15,7 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// describe returns the sentence of a regression, without the final period.
+// describe returns a sentence that describes a regression, without the final period.
 func (c *checker) describe(r regression) string {
 	name := c.report.Label(r.workload)
 	if r.rule == BlockedDrain {
@@ -28,7 +28,8 @@ func (c *checker) describe(r regression) string {
 		if r.before.StillDown {
 			before = "at least " + before
 		}
-		if worst.StillDown && worst.Down <= r.before.Down+toleratedGrowth { // the observed length would not show that it is worse
+		// The end of the run cut the new outage short, so its measured length would not show that it is worse.
+		if worst.StillDown && worst.Down <= r.before.Down+toleratedGrowth {
 			return fmt.Sprintf("This change turns an outage of %s that ends after %s into one that outlasts the run%s", name, before, when)
 		}
 		return fmt.Sprintf("This change lengthens the outage of %s from %s to %s%s", name, before, c.describeLength(r), when)
@@ -40,7 +41,7 @@ func (c *checker) describe(r regression) string {
 	return subject + c.describeState(worst) + " for " + c.describeLength(r) + when
 }
 
-// maxReasons is how many different reasons the sentence of a finding gives.
+// maxReasons is the maximum number of distinct outage reasons in a finding's message.
 const maxReasons = 3
 
 // describeCasesWithReasons is like describeCases, but groups the disruptions by the reason for the outage, and puts each reason in

@@ -25,7 +25,7 @@ type RecordedRun struct {
 	scenario      *scenario.Scenario
 	result        *runner.Result
 	start, end    time.Time
-	stopAt        time.Duration // the time at which the run was told to stop, or 0
+	stopAt        time.Duration // the run's runner.Options.StopAt; 0 if unset
 	commands      []*executedCommand
 	workloads     []string
 	eventVersions []*corev1.Event // every version of every Event written during the run
@@ -34,7 +34,7 @@ type RecordedRun struct {
 // Notices returns the inputs of the run that ksim does not model.
 func (r *RecordedRun) Notices() []runner.Notice { return r.result.Unmodeled }
 
-// StepFailures describes each step that did not end as its scenario specifies in some of the runs.
+// StepFailures returns a message for each step that, in at least one run, did not end as the scenario expects.
 func StepFailures(runs []*RecordedRun) []string {
 	var failures []string
 	for i, step := range runs[0].scenario.Steps {

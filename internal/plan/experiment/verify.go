@@ -448,7 +448,7 @@ func (c *timelineComparison) checkProbe(step int, e *TimelineEntry, row ReportRo
 // needsLongerLog reports whether a probe's log ends too early to support the row's verdict. The metric is measured between from and to.
 // hasWindow is true if the timeline says how long to probe.
 func (r *ReportRow) needsLongerLog(from, logEnd, to time.Time, hasWindow bool) bool {
-	onlyGrows := r.Metric == metricLongestOutage || r.Metric == metricLastFailure // a longer log could only raise these
+	onlyGrows := r.Metric == metricLongestOutage || r.Metric == metricLastFailure // a longer probe log could only increase these two metrics
 	if !logEnd.Before(to) || onlyGrows && r.Verdict == verdictTooHigh {
 		return false
 	}

@@ -21,9 +21,9 @@ func Compare(studies []*Study) *Comparison {
 	return c
 }
 
-// CompareFinished builds the comparison of studies of which some runs are missing. It has no verdict and no cut sets, and a cell is
-// Unfinished unless all its cases have been recorded. A study is left out if its run without a failure is missing. If that leaves
-// none, the result is nil. The studies cannot be continued afterward.
+// CompareFinished is like Compare for incomplete studies. The result has no verdict and no cut sets, and a cell is Unfinished unless all
+// its cases have been recorded. A study is left out if its baseline run, in which nothing fails, is missing. If that leaves none, the
+// result is nil. The studies cannot be continued afterward.
 func CompareFinished(studies []*Study) *Comparison {
 	var begun []*Study
 	for _, s := range studies {

@@ -146,7 +146,7 @@ const (
 	NeedsRestore  Outcome = "restore"     // etcd's data is lost, and must be restored from a backup
 )
 
-// Unfinished is the outcome of a cell of which some runs are missing. Only CompareFinished returns such cells.
+// Unfinished is the outcome of a cell whose runs have not all been recorded. Only CompareFinished returns such cells.
 const Unfinished Outcome = "not finished"
 
 // rank orders outcomes from best to worst.

@@ -24,7 +24,7 @@ type cutSetSearch struct {
 
 // candidate is a set of machines and zones that may be a cut set.
 type candidate struct {
-	targets []string // zones come first
+	targets []string // fault targets, with zones before machines
 	lost    []spec.Machine
 	class   string
 }

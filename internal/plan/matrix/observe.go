@@ -117,7 +117,7 @@ func (r FailureRun) scenario() (*scenario.Scenario, error) {
 	if w := r.study.structure.workloads; w != nil {
 		from = w.source
 	}
-	from.OverrideMode = scenario.OverrideDropExpectations // as in ksim run
+	from.OverrideMode = scenario.OverrideDropExpectations // drop the expectations when parameters are overridden, as ksim run does
 	return scenario.Parse(from, params...)
 }
 

@@ -146,7 +146,7 @@ func (s *structure) lossOfControlPlane() ([]failure, string) {
 	return []failure{s.powerLoss(machines...)}, ""
 }
 
-// lossOfZone treats a topology without zones as one site, which loses power as a whole.
+// lossOfZone returns a power loss for each zone. A topology without zones is treated as one site, which loses power as a whole.
 func (s *structure) lossOfZone() ([]failure, string) {
 	if len(s.zones) == 0 {
 		site := s.powerLoss(spec.Names(s.machines)...)
@@ -167,7 +167,7 @@ func (s *structure) lossOfZoneAndMachine() ([]failure, string) {
 			all = append(all, s.powerLoss(zone, m.Name))
 		}
 	}
-	if len(all) == 0 { // there is no other machine
+	if len(all) == 0 { // there is no machine outside the lost zone
 		return s.lossOfZone()
 	}
 	return all, ""
@@ -280,7 +280,7 @@ func (s *structure) processHangs(processesOf func(spec.Machine) []string) []fail
 	return all
 }
 
-// combinations returns all ways to choose n of the items, each in the order of the items.
+// combinations returns all ways to choose n of the items. Each combination keeps the items' original order.
 func combinations(items []string, n int) [][]string {
 	if n == 0 {
 		return [][]string{nil}

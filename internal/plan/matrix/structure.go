@@ -19,7 +19,7 @@ type structure struct {
 	spec          *spec.ClusterSpec
 	workloads     *Workloads     // nil for the built-in application
 	machines      []spec.Machine // the machines that can fail
-	zones         []string       // their zones, as fault targets
+	zones         []string       // the zones of the machines that can fail, as fault targets such as zone/a
 	members       []spec.Machine // all etcd members, including a provider's
 	controlPlanes []spec.Machine // all control plane machines, including a provider's
 	// apiAddressCandidates are the machines that can hold the API's address. Clients need at least one of them to reach the API. The list

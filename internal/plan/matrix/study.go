@@ -18,7 +18,7 @@ import (
 type Study struct {
 	topology     *scenario.Topology
 	structure    *structure
-	searches     []*cutSetSearch // for the API and the application
+	searches     []*cutSetSearch // one cut set search for the API and one for the application
 	runs         []FailureRun    // all runs that have been planned
 	observations map[string]*Observation
 }
@@ -58,7 +58,8 @@ func (s *Study) RemainingRuns() []FailureRun {
 	return s.plan(failures)
 }
 
-// updateAddressHolder takes the holder of the virtual IP from the run without a failure. The cases of some rows depend on it.
+// updateAddressHolder records which machine held the virtual IP in the baseline run. The failures to simulate for some matrix rows depend
+// on that machine.
 func (s *Study) updateAddressHolder() {
 	s.structure.addressHolder = cmp.Or(s.baseline().AddressHolder, s.structure.addressHolder)
 }
@@ -67,7 +68,8 @@ func (s *Study) updateAddressHolder() {
 // processes. Call it instead of FirstRuns and RemainingRuns.
 func (s *Study) UnconditionalRuns() []FailureRun {
 	failures := casesOfAllRows(s.structure)
-	for _, entrance := range s.structure.apiAddressCandidates { // Which candidate holds the address is not known before a run.
+	// Only a run shows which machine holds the API's address, so keep just the failures that are needed whichever one does.
+	for _, entrance := range s.structure.apiAddressCandidates {
 		other := newStructure(s.topology.Spec, s.structure.workloads)
 		other.addressHolder = entrance.Name
 		needed := map[string]bool{}
@@ -257,7 +259,7 @@ func (s *Study) handoverTime() time.Duration {
 	return longest
 }
 
-// commandPrefix returns what the commands of all runs begin with.
+// commandPrefix returns the common prefix of the ksim command lines that replay the study's runs.
 func (s *Study) commandPrefix() string {
 	t := s.topology
 	command := "ksim run " + scenario.WorstCase

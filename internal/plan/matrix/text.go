@@ -57,7 +57,7 @@ func (c *Comparison) printNotExamined(page layout.Page) {
 		}
 		items = append(items, g.clause)
 	}
-	const most = 10 // A heuristic: the matrix should still be near the top.
+	const most = 10 // A heuristic: a longer list would push the matrix too far down the page.
 	if len(items) > most {
 		items = append(items[:most], fmt.Sprintf("and %d more, which -o json lists", len(items)-most))
 	}

@@ -168,7 +168,7 @@ func numberWord(n int) string {
 // singleFailureStatement says what the loss of one machine or one zone does to a subject.
 func singleFailureStatement(c *Comparison, studies []*Study, subject Subject) statement {
 	clauses := make([]string, len(studies))
-	survivors := map[string][]int{} // the columns that have the same clause
+	survivors := map[string][]int{} // column indexes of the topologies that survive any single loss, keyed by their clause
 	for i, s := range studies {
 		clauses[i] = s.lastingDamageClause(c, i, subject)
 		if clauses[i] == "" {
@@ -190,7 +190,7 @@ func singleFailureStatement(c *Comparison, studies []*Study, subject Subject) st
 	}
 	for i, s := range studies {
 		if s.baseline().Impacts[subject].Outcome == Interrupted && !s.failsBeforeSomeFault(subject) {
-			// The errors reported above may not be due to the loss.
+			// Requests fail even in the baseline run, so the errors that the clause reports may not be due to the loss.
 			clauses[i] += ", although a few requests also fail while nothing has failed"
 		}
 	}
@@ -394,7 +394,7 @@ func (s *Study) lastingDamageClause(c *Comparison, column int, subject Subject) 
 	return strings.Join(parts, ", and ")
 }
 
-// describeCulprit names a cut set of size one.
+// describeCulprit returns a phrase for a single point of failure, such as "any worker". set must have size one.
 func (s *Study) describeCulprit(set CutSet) string {
 	apiAddressCandidates := s.structure.apiAddressCandidates
 	isOnlyAPIAddress := len(apiAddressCandidates) == 1 && slices.Equal(set.Choices[0].Of, spec.Names(apiAddressCandidates))

@@ -19,7 +19,7 @@ import (
 // Workloads are the user's workloads, which replace the built-in application. They are immutable, and shared by all studies.
 type Workloads struct {
 	files       []string        // the file names, as given on the command line
-	source      scenario.Source // the scenario that runs them
+	source      scenario.Source // the scenario that runs the workloads
 	omitted     []NotExamined   // workloads that are in the files but were left out of the scenario
 	objectsJSON string          // all objects as JSON
 	// systemObjects names the objects of the user's manifests or dump that are in the namespace kube-system.
@@ -55,7 +55,7 @@ func NewWorkloads(files []scenario.Source) (*Workloads, error) {
 			w.toleratesControlPlane = true
 		}
 	}
-	for _, edits := range source.Copy.PodEdits { // any order: one is enough
+	for _, edits := range source.Copy.PodEdits { // any order: the loop only checks whether any entry matches
 		if slices.ContainsFunc(edits.Tolerations, matchesControlPlaneTaint) {
 			w.toleratesControlPlane = true
 		}
@@ -75,7 +75,7 @@ func toleratesControlPlane(data []byte) bool {
 			}
 		}
 	}
-	if json.Unmarshal(data, &object) != nil { // a custom resource whose fields have other types
+	if json.Unmarshal(data, &object) != nil { // fails for a custom resource that uses these field names with other types
 		return false
 	}
 	return slices.ContainsFunc(slices.Concat(object.Spec.Tolerations, object.Spec.Template.Spec.Tolerations), matchesControlPlaneTaint)
@@ -97,7 +97,7 @@ func (w *Workloads) isSystemWorkload(workload string) bool {
 	return inSystemNamespace && !slices.Contains(w.systemObjects, name)
 }
 
-// workloadImpacts is what a run has done to the user's workloads.
+// workloadImpacts holds the impact of one run on the user's workloads.
 type workloadImpacts struct {
 	atEnd Impact
 	// ifAPIStaysDown is the impact that applies if the API stays down. In that case no pod is replaced, and kube-proxy keeps its old
@@ -138,7 +138,7 @@ func (r FailureRun) observeWorkloads(run *runner.ScenarioRun, o *Observation) (*
 	if r.failure.losesPods {
 		tracker.CutOff(spec.Names(r.study.structure.machinesOf(r.failure.targets...)))
 	}
-	if r.failure.inMaintenance != "" { // the fault comes after a drain of unknown length
+	if r.failure.inMaintenance != "" { // The fault follows a drain of unknown length, so run until the machine goes down.
 		lost := run.Cluster.Machine(r.failure.targets[0])
 		if err := follow(func() bool { return !lost.Up() }); err != nil {
 			return nil, err

@@ -274,7 +274,9 @@ func (r *Review) latencyFinding() Finding {
 // topologies differ in either. Measured false alarms are too rare to count as a drawback. However, a topology that detects dead workers
 // faster is assumed to have more false alarms, because the runs lack the brief network interruptions that would cause them.
 func (r *Review) failureDetectionFinding() Finding {
-	const sooner, more = 15, 3 // Heuristics: heartbeats are 10s apart, and 3 alarms a year is one alarm in four reboot runs.
+	// Thresholds below which topologies do not count as different: sooner is in seconds of detection time, and more is in false alarms per
+	// year. Heuristics: heartbeats are 10s apart, and 3 alarms a year is one alarm in four reboot runs.
+	const sooner, more = 15, 3
 	f, noisy := newFinding("Dead workers"), false
 	var noticed, wrong []string
 	for _, t := range r.Topologies {

@@ -78,7 +78,7 @@ func compareTopologyPairs(results []*Result) []Comparison {
 	return all
 }
 
-// verdict returns Says, but distinguishes comparisons that are inconclusive because of common-cause failures.
+// verdict returns c.Says, or verdictDependsOnCommonCauses if common-cause failures make the comparison inconclusive.
 func (c *Comparison) verdict() Verdict {
 	if c.CommonCauseNote != "" {
 		return verdictDependsOnCommonCauses

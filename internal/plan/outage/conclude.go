@@ -145,7 +145,7 @@ func (r *Result) multiFailureDowntime(p SLO) (minutes float64, run string) {
 func failureOrderConclusions(r *Result) []Conclusion {
 	var best, other *FailureSet
 	var slo SLO
-	most := 0.1 // fraction of requests; a smaller difference may be noise
+	most := 0.1 // The largest difference so far in the fraction of failed requests. It starts at 0.1, because less may be noise.
 	for i := range r.FailureSets {
 		s := &r.FailureSets[i]
 		if !s.OrderMatters || len(s.Failed) != 2 || s.Run == "" {

@@ -141,7 +141,7 @@ func commonCauseGroups(s *spec.ClusterSpec) []FailureUnit {
 	return all
 }
 
-// machinesWithMainRole returns the names of the machines whose main role is the given one, except for a provider's.
+// machinesWithMainRole returns the names of the machines with the given main role, excluding those that a cloud provider manages.
 func machinesWithMainRole(s *spec.ClusterSpec, role spec.Role) []string {
 	var names []string
 	for _, m := range s.Machines() {
@@ -183,8 +183,8 @@ func plannedMaintenanceUnits(s *spec.ClusterSpec, takes time.Duration) []Failure
 
 // Heuristics for the length of planned maintenance: about twice what the scenario "planned-work" takes.
 const (
-	maintenanceTimePerMachine = 2 * time.Minute // for the drain and the pauses
-	controlPlaneUpgradeTime   = 6 * time.Minute // in addition, for each control plane node
+	maintenanceTimePerMachine = 2 * time.Minute // time for one machine's drain and pauses
+	controlPlaneUpgradeTime   = 6 * time.Minute // extra time to upgrade each control plane node
 )
 
 // maxMaintenanceLength keeps the probes of planned maintenance within scenario.MaxProbeRequests.

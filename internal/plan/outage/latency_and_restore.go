@@ -144,7 +144,7 @@ func (r *Result) NotableLatencies() []LatencyResult {
 // RestoreCost describes the cost of restoring etcd from a backup. All times are in seconds.
 type RestoreCost struct {
 	After   string  `json:"after"`   // describes the loss that makes a restore necessary
-	PerYear float64 `json:"perYear"` // how often that loss occurs per year
+	PerYear float64 `json:"perYear"` // how often a restore is needed per year
 	// Takes is the measured time from powering on the machines until writes succeed and pods are replaced, or 0 if the
 	// cluster never recovered.
 	Takes float64 `json:"takes"`

@@ -310,7 +310,7 @@ const (
 func (w timeWindow) measureImpact(lost downtimeFunc) PhaseImpact {
 	tail := timeWindow{max(w.from, w.to-steadyStateLookback), w.to - steadyStateMargin}
 	settled := min(lost(tail).Seconds()/(tail.to-tail.from).Seconds(), 1)
-	if settled > 0.98 { // requests are bucketed by second, so one may fall outside the window
+	if settled > 0.98 { // Round up to a total outage: requests are bucketed by second, so one may fall outside the window.
 		settled = 1
 	}
 	// The conversion keeps arm64 from fusing the multiplication with the subtraction, which would round differently than amd64.

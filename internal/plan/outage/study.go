@@ -75,7 +75,7 @@ func NewStudy(t *scenario.Topology, maxFailures int, exhaustive bool, reboot tim
 	study.correlatedUnitGroups = study.buildCorrelatedUnitGroups()
 	for _, m := range t.Spec.Machines() {
 		kind := fmt.Sprint(m.RoleNames(), m.RunsKubelet, t.Spec.DiskOf(m), m.Name == t.Spec.APIHost())
-		if len(t.Spec.Network.Links) > 0 { // some zones are farther away than others
+		if len(t.Spec.Network.Links) > 0 { // Latencies between zones may differ, so machines in different zones are not interchangeable.
 			kind += m.Zone
 		}
 		if m.HasRole(spec.RoleLoadBalancer) { // load balancers are not interchangeable: only one of them holds the virtual IP

@@ -148,7 +148,7 @@ func describeDisk(disk spec.Disk) string {
 // addLinks adds the latency between each pair of zones to the drawing. If all pairs have the same latency, it is shown only once.
 func (d *drawing) addLinks(network *spec.Network, zones []string) {
 	var links []zoneLink
-	for distance := 1; distance < len(zones); distance++ { // neighbors come first, so that they share a row
+	for distance := 1; distance < len(zones); distance++ { // Links between adjacent zones come first, so that they share a row of the drawing.
 		for from := range len(zones) - distance {
 			to := from + distance
 			links = append(links, zoneLink{from, to, describeLatency(network, zones[from], zones[to])})

@@ -21,7 +21,7 @@ var whatifTemplates string
 type WhatifDocument struct {
 	Report   *whatif.Report
 	Cluster  *spec.ClusterSpec // the machines of the simulated cluster
-	Files    []string          // the files of the cluster, and of the change
+	Files    []string          // the input files that describe the cluster and the change
 	Observed time.Duration     // how long each run continued after its loss or drain
 	Failures []string          // why --require fails, if it does
 	Tables   []Table           // further results, which follow the matrix

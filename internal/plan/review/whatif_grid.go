@@ -15,7 +15,7 @@ import (
 
 // Heuristic limits that keep the matrix readable on a phone and in print.
 const (
-	maxColumnsOfCases = 5  // with more cases, a column stands for all cases of one kind
+	maxColumnsOfCases = 5  // above this many cases, the matrix has one column per kind of case instead of one per case
 	maxRunsInDetail   = 4  // the most runs that are listed when a cell is opened
 	maxNoteLength     = 24 // if a cell's list of case names is longer, the cell shows their number instead
 )
@@ -65,7 +65,7 @@ func shortCaseName(c *whatif.DisruptionResult) string {
 	return strings.TrimPrefix(strings.TrimPrefix(name, "node/"), "control-plane/")
 }
 
-// caseColumn is a column of the matrix, with the cases for which it stands.
+// caseColumn is a column of the matrix, together with the losses or drains that it covers.
 type caseColumn struct {
 	heading
 	cases      []*whatif.DisruptionResult
@@ -90,10 +90,12 @@ func columnsOfCases(cases []*whatif.DisruptionResult) []*caseColumn {
 
 // impact is what one case does to a workload or to the API.
 type impact struct {
-	caseResult  *whatif.DisruptionResult
-	command     string // repeats the run that this impact comes from
-	severity    severity
-	down, below float64  // for sorting: seconds of downtime, and with fewer ready pods than usual, at worst
+	caseResult *whatif.DisruptionResult
+	command    string // the ksim command that reproduces this impact
+	severity   severity
+	// Sort keys: the seconds spent down, and the seconds with fewer ready pods than usual. See whatif.DegradedWorkload.DownAtWorst for
+	// outages that outlast the run.
+	down, below float64
 	lines       []string // the short lines shown in the cell
 	results     []string // the sentences shown when the cell is opened
 }
@@ -184,7 +186,7 @@ func impactOfDegradation(w *whatif.DegradedWorkload) impact {
 	return found
 }
 
-// describeLength formats the length of an outage. isOngoing says that it had not ended with the run.
+// describeLength formats the length of an outage. isOngoing means that the outage was still in progress when the run ended.
 func describeLength(seconds float64, isOngoing bool) string {
 	if isOngoing {
 		return formatSeconds(seconds) + " or longer"
@@ -192,7 +194,7 @@ func describeLength(seconds float64, isOngoing bool) string {
 	return formatSeconds(seconds)
 }
 
-// formatSeconds formats a duration as in "5 min 52 s", in a way that is not broken across lines.
+// formatSeconds formats a duration as in "5 min 52 s", with non-breaking spaces.
 func formatSeconds(seconds float64) string {
 	return layout.WithNonBreakingSpaces(story.FormatDuration(time.Duration(seconds * float64(time.Second))))
 }

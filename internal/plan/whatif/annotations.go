@@ -38,7 +38,7 @@ func (e *AnnotationError) Error() string {
 // annotation is an annotation together with the name of the object that has it.
 type annotation struct{ object, key, value string }
 
-// annotatedObject is the name and the annotations of an object. A pod template has the name of its controller.
+// annotatedObject holds an object's name and annotations. For a pod template, the name is that of its controller.
 type annotatedObject struct {
 	name        string
 	annotations map[string]string
@@ -85,8 +85,9 @@ func (v *inventory) checkAnnotationKeys(c *candidate) error {
 	return nil
 }
 
-// misplacedAnnotations returns a notice for each annotation on a Service, a PDB, a Namespace or a Deployment's ReplicaSet that no
-// workload has as well. Tools such as Helm may put the same annotation on all their objects.
+// misplacedAnnotations returns a notice for each quorum or needs annotation on an object where it has no effect: a Service, a PDB, a
+// Namespace or a Deployment's ReplicaSet. It skips an annotation that a workload (for a ReplicaSet, its Deployment) also has, because tools
+// such as Helm may put the same annotation on all their objects.
 func (v *inventory) misplacedAnnotations() (notices []runner.Notice) {
 	for _, resource := range []*api.Resource{api.Services, api.PodDisruptionBudgets, api.Namespaces} {
 		for _, obj := range v.clusterState.Objects(resource) {

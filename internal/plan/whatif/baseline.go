@@ -167,8 +167,9 @@ type inventory struct {
 	notices           []runner.Notice // features of the workloads and their dependencies that are not modeled
 	notReadyPods      []MissingPod
 
-	backends map[api.Key]volumeBackend // by PersistentVolumeClaim
-	// What holds the volumes of the workloads, for assumedStorage.
+	backends map[api.Key]volumeBackend // the storage backend of each PersistentVolumeClaim
+	// The file servers inside and outside the cluster, and the replicating storage drivers, that back the workloads' volumes. assumedStorage
+	// lists them in the report's assumptions.
 	internalFileServers, externalFileServers, replicatingDrivers []string
 }
 

@@ -154,7 +154,8 @@ func (p *podBinPacker) buildTemplates() {
 			}
 			o.nodeInfo = fwk.NewNodeInfo()
 			o.nodeInfo.SetNode(p.nodeFromTemplate(o, "(new)"))
-			if dump.HasLabelOfTarget(o.nodeInfo.Node(), p.disruption.Target) { // such a node would be lost, too
+			// Skip a template whose new nodes would match the disruption's target and be lost, too.
+			if dump.HasLabelOfTarget(o.nodeInfo.Node(), p.disruption.Target) {
 				continue
 			}
 			for _, pod := range p.cache.Node(o.original.Name).Pods {

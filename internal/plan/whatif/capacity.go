@@ -174,7 +174,8 @@ func (s *capacitySearch) simulate(nodes []extraNode) (*DisruptionResult, *capaci
 	return c, worst, err
 }
 
-// simulateOnce runs a loss until the cluster has settled. nodes are those of e.AddNodes that the search has added.
+// simulateOnce simulates a loss until the cluster has settled. nodes lists the nodes that the capacity search has added; e.AddNodes already
+// includes them.
 func (s *capacitySearch) simulateOnce(e Disruption, nodes []extraNode) (*DisruptionResult, *capacityResult, error) {
 	s.runs++
 	d := s.copy.Dump

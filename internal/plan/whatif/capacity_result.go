@@ -199,7 +199,7 @@ func (a *capacityResult) runUntilStable() error {
 type unsettledPods struct {
 	awaitingReplacement int // pods that are yet to be evicted or created, or that are waiting for a preemption to finish
 	pending, starting   int
-	awaitingReadiness   int // those of the starting pods that are replacements, and can be expected to become ready
+	awaitingReadiness   int // starting pods that are replacements and are expected to become ready
 }
 
 func (s *nodeLossRun) countUnsettledPods() (n unsettledPods) {

@@ -46,8 +46,9 @@ func drainsOf(nodes []string) []Disruption {
 	return drains
 }
 
-// workersToSimulate returns the workers, each as node/NAME. For a large cluster it returns only those whose loss matters most,
-// and those that get the pods of the manifests; left is the number of the others. The error is that of a simulation.
+// workersToSimulate returns the workers, each as node/NAME. For a large cluster it returns only the workers whose loss matters most and
+// those on which the manifests' pods are scheduled; left is the number omitted. Finding the latter takes a simulation, which may fail with
+// err.
 func workersToSimulate(c *scenario.Copy) (nodes []string, left int, err error) {
 	d := c.Dump
 	nodes = d.MostCriticalWorkers(max(20, maxTotalSimulatedNodes/2/d.Nodes()))
@@ -71,7 +72,7 @@ func workersToSimulate(c *scenario.Copy) (nodes []string, left int, err error) {
 // generated the nodes instead of reading them from a dump, so that they are identical and start empty, and no manifest refers to a node
 // by name.
 func hasInterchangeableNodes(c *scenario.Copy) bool {
-	if c.Nodes == "" || len(c.Dump.Files) > 1 { // any further file holds objects of a real cluster, such as volumes
+	if c.Nodes == "" || len(c.Dump.Files) > 1 { // A file besides the generated nodes holds objects from a real cluster, such as volumes.
 		return false
 	}
 	manifests, err := json.Marshal(c.Objects())

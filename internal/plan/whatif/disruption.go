@@ -35,7 +35,8 @@ type DisruptionResult struct {
 	DrainedNode string  `json:"drained,omitempty"` // the drained node, such as node/a
 	API         float64 `json:"api"`               // seconds in which no write could succeed: etcd had no quorum, or clients reached no ready API server
 	Quorum      float64 `json:"quorum"`            // seconds in which etcd had no quorum
-	// APIStillDown and QuorumStillLost are true if that outage had not ended with the run, so that API or Quorum is a lower bound.
+	// APIStillDown and QuorumStillLost are true if the API was still down, or etcd still had no quorum, when the run ended. API or Quorum is
+	// then a lower bound.
 	APIStillDown    bool `json:"apiStillDown,omitempty"`
 	QuorumStillLost bool `json:"quorumStillLost,omitempty"`
 	// the examined workloads that lost pods or were down, worst first
@@ -58,15 +59,15 @@ type DisruptionResult struct {
 type DegradedWorkload struct {
 	Name   string  `json:"name"`   // kind/namespace/name, such as deployment/shop/orders
 	Wanted int     `json:"wanted"` // number of ready pods before the disruption
-	Quorum int     `json:"quorum"` // number of ready pods below which it is down; 0 if one pod is enough
+	Quorum int     `json:"quorum"` // number of ready pods below which the workload is down; 0 if one pod is enough
 	Lowest int     `json:"lowest"`
-	State  State   `json:"state"` // the worst state that it was in
+	State  State   `json:"state"` // the worst state that the workload reached
 	Below  float64 `json:"below"` // seconds with fewer ready pods than wanted
-	// Down is the number of seconds in which it had no ready pod, was below its quorum, or needed a workload that was down.
+	// Down is the number of seconds in which the workload had no ready pod, was below its quorum, or depended on a workload that was down.
 	Down           float64      `json:"down"`
-	Needs          []string     `json:"needs"` // the workloads, pods and nodes that it needs and that were down
+	Needs          []string     `json:"needs"` // the workload's dependencies (workloads, pods and nodes) that were down
 	Recovers       bool         `json:"recovers"`
-	StillDown      bool         `json:"stillDown,omitempty"` // it was down when the run ended, so Down is a lower bound
+	StillDown      bool         `json:"stillDown,omitempty"` // the workload was down when the run ended, so Down is a lower bound
 	NotRescheduled []MissingPod `json:"notRescheduled"`
 	// SideEffect says why pods on nodes that were not lost stopped serving. It is empty if none did, or if the reason is unknown.
 	SideEffect string `json:"sideEffect,omitempty"`
@@ -107,7 +108,7 @@ type BlockedEviction struct {
 	Why      string `json:"why"`
 }
 
-// UnfinishedEviction is a pod that a drain has evicted, and that has not gone yet.
+// UnfinishedEviction is a pod that a drain has evicted, but that is still terminating.
 type UnfinishedEviction struct {
 	Pod      string `json:"pod"`
 	Workload string `json:"workload"` // kind/namespace/name, such as deployment/shop/orders
@@ -134,8 +135,8 @@ func (c *DisruptionResult) IsDrainComplete() bool {
 type Disruption struct {
 	Action    string // the parameter to set: "lose" or "drain"
 	Target    string // what is lost or drained, such as zone/a
-	AddNodes  string // the value of "add": nodes that are added to the cluster beforehand
-	PlaceOnly string // the value of "placeOnly"; empty except in a Rerun
+	AddNodes  string // the scenario parameter "add": nodes that are added to the cluster beforehand
+	PlaceOnly string // the scenario parameter "placeOnly"; empty except in a Rerun
 	// EvictAtOnce lifts the limit on how many lost nodes are tainted per second, so that their order has no effect.
 	EvictAtOnce bool
 }
@@ -235,12 +236,13 @@ func (t *Tracker) isOutcomeFinal() bool {
 	switch {
 	case t.controlPlane.quorumLost || t.controlPlane.runningAPIServers == 0: // no object can change any more
 		return true
-	case t.controlPlane.stoppedAPIServers > 0: // a client may hang on its connection for many minutes
+	case t.controlPlane.stoppedAPIServers > 0: // a client may hang on its connection to a stopped API server for many minutes
 		return false
 	case slices.ContainsFunc(t.workloads, func(w *workloadStats) bool { return w.state != "" }):
 		return false
 	}
-	// A pod that leaves a node may be replaced by one that preempts others, or may let a drain go on.
+	// The outcome is not final while a pod may still leave its node: its replacement may preempt other pods, or a drain may be able to
+	// continue.
 	return !slices.ContainsFunc(t.livePods(), func(pod *corev1.Pod) bool {
 		node := pod.Spec.NodeName
 		switch {
@@ -253,7 +255,7 @@ func (t *Tracker) isOutcomeFinal() bool {
 	})
 }
 
-// result returns what has been observed of a disruption.
+// result builds the DisruptionResult for e from the tracker's measurements.
 func (t *Tracker) result(d *dump.Dump, e Disruption) (*DisruptionResult, error) {
 	r := t.run
 	c := &DisruptionResult{Workloads: t.DegradedWorkloads(), BlockedDrains: []BlockedEviction{}, StillTerminating: []UnfinishedEviction{},
@@ -270,7 +272,8 @@ func (t *Tracker) result(d *dump.Dump, e Disruption) (*DisruptionResult, error) 
 	}
 	c.DrainedNode = e.Target
 	for _, step := range r.Finish().Steps {
-		if step.ExitCode == 0 { // Pods that tolerate the cordon may have returned since.
+		// The drain succeeded, so ignore any pods on the node: those that tolerate the cordon may have been scheduled there again.
+		if step.ExitCode == 0 {
 			continue
 		}
 		c.BlockedDrains = t.blockedEvictions(e.Target)

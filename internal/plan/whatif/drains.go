@@ -131,7 +131,7 @@ func controllerWithoutReplicaCount(pod *corev1.Pod) string {
 // this, because those pods need not exist during the simulated drain. Jobs that have finished in the dump are skipped.
 func (v *inventory) jobsUnderPDBs() (notices []runner.Notice) {
 	objects := slices.Concat(v.clusterState.Objects(api.CronJobs), v.clusterState.Objects(api.Jobs))
-	if v.dump != nil { // A Job with a TTL may be gone from the copy already.
+	if v.dump != nil { // Include the dump's Jobs, because a Job with a TTL may already have been deleted from the simulated cluster.
 		objects = append(objects, v.dump.List(api.Jobs)...)
 	}
 	for _, obj := range objects {
@@ -155,7 +155,8 @@ func (v *inventory) jobsUnderPDBs() (notices []runner.Notice) {
 			switch {
 			case !protectsOthers:
 				notice.RealEffect = "while one is running, it can block the drain of its node"
-			case dump.NeedsReplicaCount(budget) && api.ResourceOf(obj) == api.CronJobs: // For a plain Job, the run itself shows this.
+			// Only a CronJob needs this notice. For a plain Job, the simulated drain itself shows that evictions are blocked.
+			case dump.NeedsReplicaCount(budget) && api.ResourceOf(obj) == api.CronJobs:
 				notice.RealEffect = "while one exists, even a finished one, the PDB cannot count its pods and allows no eviction"
 			default:
 				continue

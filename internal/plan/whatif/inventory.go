@@ -85,7 +85,7 @@ type controllerWithPods struct {
 	object   api.Object
 	replicas int
 	template *corev1.PodTemplateSpec
-	pods     []*corev1.Pod // without those that are being deleted
+	pods     []*corev1.Pod // excludes terminating pods, except for a standalone pod on a lost node
 }
 
 // listParts returns the controllers and standalone pods of a cluster, sorted by name. It leaves out Jobs.
@@ -130,9 +130,9 @@ func listParts(state truth.ActualClusterState, d *dump.Dump) []*controllerWithPo
 type candidate struct {
 	Workload
 	parts    []*controllerWithPods
-	operator string // the name of the custom resource that is its top owner; "" if there is none
-	why      string // why it is not examined; "" if it is
-	idle     bool   // true if it is not examined because it need not stay available, as when it is scaled to zero
+	operator string // the name of the custom resource that is the workload's top-level owner; "" if there is none
+	why      string // why the workload is not examined; "" if it is
+	idle     bool   // true if the workload is not examined because it need not stay available, as when it is scaled to zero
 }
 
 func (c *candidate) namespace() string { return c.parts[0].object.GetNamespace() }

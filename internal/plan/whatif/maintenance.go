@@ -124,7 +124,7 @@ func PlanMaintenance(c *scenario.Copy, b *Baseline, cases []*DisruptionResult, o
 	return best, nil
 }
 
-// unblockStrategy is a way to let drains finish that a PodDisruptionBudget blocks.
+// unblockStrategy is a way to unblock drains that are blocked by a PodDisruptionBudget.
 type unblockStrategy int
 
 const (
@@ -152,7 +152,7 @@ func (p *MaintenancePlan) harm() planHarm {
 		}
 	}
 	for _, w := range p.Workloads {
-		if !hasKind(w.Name, "pod") { // No plan brings a bare pod back.
+		if !hasKind(w.Name, "pod") { // Ignore the downtime of standalone pods, because no plan can recreate them.
 			harm.downtime += w.Down
 		}
 	}
@@ -160,7 +160,8 @@ func (p *MaintenancePlan) harm() planHarm {
 }
 
 func (h planHarm) isClearlyLessThan(other planHarm) bool {
-	const noise = 30 // seconds. A heuristic: boots and pod starts take a little more or less time in each run.
+	// A heuristic: downtime differences of up to this many seconds are noise, because boot and pod startup times vary between runs.
+	const noise = 30
 	return h.failures < other.failures || h.failures == other.failures && h.downtime < other.downtime-noise
 }
 
@@ -175,7 +176,7 @@ type maintenancePlanner struct {
 	tried [][]string // the First commands of the plans that have been simulated
 }
 
-// hasUnblockedNode reports whether some node takes new pods and has no blocked drain among the cases.
+// hasUnblockedNode reports whether there is a schedulable node whose drain is not blocked in any of the cases.
 func hasUnblockedNode(d *dump.Dump, cases []*DisruptionResult) bool {
 	for _, node := range slices.Concat(d.MostCriticalWorkers(d.Nodes()), d.ControlPlaneNodesWithWorkloads()) {
 		name := strings.TrimPrefix(node, "node/")
@@ -368,7 +369,7 @@ func (m *maintenancePlanner) addUnblockCommands(p *MaintenancePlan, state truth.
 			}
 		}
 	}
-	budgetMinimum := map[string]int{} // by workload
+	budgetMinimum := map[string]int{} // the number of healthy pods that a blocking PDB requires, keyed by workload
 	for _, budget := range listObjects[*policyv1.PodDisruptionBudget](state, api.PodDisruptionBudgets) {
 		var blocked []string
 		for _, b := range blocks {
@@ -387,7 +388,8 @@ func (m *maintenancePlanner) addUnblockCommands(p *MaintenancePlan, state truth.
 		canScale := canAddPod && !slices.Contains(scalingIsUseless, workload)
 		kept, replicas := podsKeptDuringRestart(controller)
 		canRestart := canAddPod && strategy != scaleUpOnly && kept >= m.podsNeededBy(workload)
-		keepsBudget := kept >= min(budgetMinimum[workload], replicas) // A budget may also count the pods of other workloads.
+		// Cap the PDB's minimum at replicas, because the PDB may also count the pods of other workloads.
+		keepsBudget := kept >= min(budgetMinimum[workload], replicas)
 		switch {
 		case canRestart && (keepsBudget || !canScale || strategy == restartWithinQuorum):
 			if !keepsBudget {
@@ -450,7 +452,7 @@ func (p *MaintenancePlan) addScaleCommands(state truth.ActualClusterState, relea
 			replicas = controller.desired
 		}
 	}
-	if autoscaler := autoscalerOf(state, release, workload); autoscaler != nil { // The HPA would undo the scaling.
+	if autoscaler := autoscalerOf(state, release, workload); autoscaler != nil { // Raise the HPA's minReplicas too, or it would undo the scale-up.
 		setRange := func(least, most int) string {
 			return fmt.Sprintf(`kubectl patch hpa %s -n %s -p '{"spec":{"minReplicas":%d,"maxReplicas":%d}}'`,
 				autoscaler.Name, autoscaler.Namespace, least, most)
@@ -461,7 +463,7 @@ func (p *MaintenancePlan) addScaleCommands(state truth.ActualClusterState, relea
 	}
 	what := kubectlArguments(workload)
 	p.First = append(p.First, fmt.Sprintf("kubectl scale %s --replicas %d", what, replicas+1),
-		// "kubectl rollout status" refuses a StatefulSet with the strategy OnDelete.
+		// Use kubectl wait, because "kubectl rollout status" rejects a StatefulSet with the OnDelete strategy.
 		fmt.Sprintf("kubectl wait %s --for jsonpath='{.status.readyReplicas}'=%d --timeout 10m", what, replicas+1))
 	p.Last = append(p.Last, fmt.Sprintf("kubectl scale %s --replicas %d", what, replicas))
 }

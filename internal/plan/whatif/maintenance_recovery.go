@@ -55,7 +55,7 @@ func countReplicas(state truth.ActualClusterState) []replicaCount {
 // fewestReadyPods continues a run without a failure for the given time. It returns the lowest number of ready pods of each
 // controller, by the controller's name.
 func fewestReadyPods(r *runner.ScenarioRun, length time.Duration) (map[string]int, error) {
-	const interval = 10 * time.Second // the shortest back-off of a crashing container
+	const interval = 10 * time.Second // The polling interval equals the shortest back-off of a crashing container.
 	end := r.Now() + length
 	r.EndAfter(length + interval)
 	fewest := map[string]int{}
@@ -76,7 +76,8 @@ func fewestReadyPods(r *runner.ScenarioRun, length time.Duration) (map[string]in
 // all its pods ready, with some exceptions.
 type recoveryRule struct {
 	resources []*api.Resource // the kinds of controllers that the cluster has
-	// exceptions has the number of ready pods that is enough for a controller, by its resource and its namespace/name.
+	// exceptions holds the required number of ready pods for controllers that need not have all of them. It is keyed by resource and then by
+	// namespace/name.
 	exceptions map[*api.Resource]map[string]int
 }
 

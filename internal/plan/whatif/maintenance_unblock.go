@@ -78,7 +78,7 @@ func isNetworkFileSystem(state truth.ActualClusterState, volume *corev1.Persiste
 		return false
 	}
 	for _, driver := range listObjects[*storagev1.CSIDriver](state, api.CSIDrivers) {
-		// Drivers for local disks do not attach their volumes either, but they give them a node affinity.
+		// CSI drivers for local disks also skip the attach step. Their volumes are recognized by their node affinity.
 		if driver.Name == api.CSIDriverName(volume) && volume.Spec.NodeAffinity == nil {
 			return !api.VolumeNeedsAttach(volume, driver)
 		}

@@ -190,8 +190,8 @@ func (t *Tracker) whyNotEvicted(pod *corev1.Pod) string {
 	return why
 }
 
-// lastEvictionLimit returns the limit that most recently kept lost nodes waiting for the eviction of their pods, and whether
-// it still does. The limit is "" if no node has waited.
+// lastEvictionLimit returns the node lifecycle controller's limit that most recently delayed evictions from lost nodes, and whether it
+// still does. The limit is "" if no eviction was delayed.
 func (t *Tracker) lastEvictionLimit() (limit controlplane.LimitKind, isWaiting bool) {
 	var until sim.Time
 	for _, log := range controlplane.DelayLogs(t.run.Kernel) {

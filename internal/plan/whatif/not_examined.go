@@ -44,7 +44,8 @@ func (v *inventory) classify(c *candidate) {
 	}
 }
 
-// losesPodsToRollout reports whether a workload has all its pods ready when the losses begin, but replaces an outdated one later.
+// losesPodsToRollout reports whether a workload has all its pods ready at the time when a disruption would start, but a rollout replaces
+// one of them later.
 func (v *inventory) losesPodsToRollout(c *candidate) bool {
 	if pods := c.pods(); len(pods) < c.Replicas || v.whyNotReady(pods) != "" {
 		return false
@@ -260,7 +261,7 @@ func (v *inventory) jobs() []NotExamined {
 			all = append(all, NotExamined{nameOfObject(obj), idleRunsToCompletion})
 		}
 	}
-	for _, obj := range v.manifests { // a finished Job may have been deleted
+	for _, obj := range v.manifests { // Check the manifests too, because a finished Job may have been deleted from the cluster.
 		job := NotExamined{workloadName(obj.Kind, obj.Namespace, obj.Name), idleRunsToCompletion}
 		if _, isJob := obj.Object.(*batchv1.Job); isJob && !slices.Contains(all, job) {
 			all = append(all, job)
@@ -285,7 +286,8 @@ func (v *inventory) findAbsentWorkloads() {
 		}
 	}
 	for _, obj := range v.copy.Workloads() {
-		if name := nameOfObject(obj); v.byPart[name] == nil && !hasKind(name, "replicaset") { // a Deployment may adopt a ReplicaSet
+		// ReplicaSets are exempt: one that a Deployment has adopted is no longer listed under its own name.
+		if name := nameOfObject(obj); v.byPart[name] == nil && !hasKind(name, "replicaset") {
 			v.markAbsent(name, "it does not exist in the copy")
 		}
 	}

@@ -21,8 +21,8 @@ func (v *inventory) addNotice(what, realEffect string) {
 	}
 }
 
-// noteAbsentControllers adds a notice if pods from a manifest wait for a gate's controller or for a scheduler that only a real cluster
-// can run.
+// noteAbsentControllers adds a notice if pods from a manifest wait for a component that is not simulated: a custom scheduler, or the
+// controller of a scheduling gate or readiness gate.
 func (v *inventory) noteAbsentControllers(c *candidate) {
 	if !slices.ContainsFunc(c.Parts, v.isInManifests) {
 		return
@@ -47,8 +47,8 @@ func (v *inventory) noteAbsentControllers(c *candidate) {
 	}
 }
 
-// noteObstaclesToNeeds adds notices for what may keep a workload from reaching the workloads that it needs. A need does not say which
-// port is used, so it counts as met while there are ready pods.
+// noteObstaclesToNeeds adds notices for NetworkPolicies and unknown target ports that may keep a workload from reaching its dependencies. A
+// dependency does not specify a port, so the simulation treats it as available whenever it has ready pods.
 func (v *inventory) noteObstaclesToNeeds(c *candidate) {
 	for _, need := range c.Needs {
 		for _, provider := range v.candidates {

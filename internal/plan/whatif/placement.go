@@ -58,11 +58,12 @@ func (c *DisruptionResult) WorstRun() string {
 
 // untriedPlacement is a placement of new pods that may be worse for a workload than the one that a run has had.
 type untriedPlacement struct {
-	placeOnly string // the controllers and pods that are to get the failing nodes, separated by commas
+	placeOnly string // comma-separated names of the controllers and pods to place on the failing nodes
 	workload  string
 	// isOfDependency is set if placeOnly names what the workload depends on, and not its own controller.
 	isOfDependency bool
-	// isPartial is set if the workload has other controllers. They may avoid the failing nodes in the rerun, which makes it milder.
+	// isPartial is set if the workload also has controllers that are not in placeOnly. Their pods may avoid the failing nodes in the rerun,
+	// so the rerun may show less harm than the first run.
 	isPartial bool
 	// isForAffinity is set if placeOnly is one of scheduler.WorstPlacement.AffinityAlternatives. It needs a run of its own.
 	isForAffinity bool
@@ -110,8 +111,8 @@ func (t *Tracker) findSparedDependencies() []untriedPlacement {
 	return found
 }
 
-// sparedPods returns the new pods in need.Pods and the controllers that they follow. It returns nil unless one of these pods may be on
-// a safe node only because another pod of its StatefulSet was scheduled first.
+// sparedPods returns the names of the new pods in need.Pods, and of the controllers to which pod affinity ties them. It returns nil unless
+// one of these pods may be on a surviving node only because another pod of its StatefulSet was scheduled first.
 func (t *Tracker) sparedPods(need Need, pods []*corev1.Pod) []string {
 	placement := t.run.WorstPlacement
 	var names []string
@@ -129,8 +130,8 @@ func (t *Tracker) sparedPods(need Need, pods []*corev1.Pod) []string {
 	return names
 }
 
-// sparedProviders returns the controllers of the new pods behind a Service that selects several workloads, which is down only if all
-// of them are. It returns nil unless one of these pods was crowded out.
+// sparedProviders returns the controllers of the new pods behind a Service that selects several workloads. Such a Service is down only if
+// all its workloads are. The result is nil unless one of the pods was crowded out of the failing nodes (see Rerun).
 func (t *Tracker) sparedProviders(need Need, pods []*corev1.Pod) []string {
 	placement := t.run.WorstPlacement
 	if len(need.AnyOf) < 2 {
@@ -168,7 +169,7 @@ func (e Disruption) rerunCrowdedOut(result *DisruptionResult, simulate func(Disr
 			batch = batch[:1]
 			continue
 		}
-		if len(placed) == 0 { // the pods that crowd it out fit on no other node, so no worse placement is possible
+		if len(placed) == 0 { // The pods that crowd this controller out fit on no other node, so no worse placement is possible.
 			placed = batch
 		}
 		result.merge(again, placed, e.PlaceOnly)
@@ -190,8 +191,8 @@ func withoutPlacements(all, others []untriedPlacement) []untriedPlacement {
 	return slices.DeleteFunc(slices.Clone(all), func(c untriedPlacement) bool { return slices.Contains(others, c) })
 }
 
-// merge replaces the results of some workloads in c with those from again, a rerun of the same disruption that has tried the placements
-// in placed. An outage that a dependency causes does not depend on the workload's own placement, so the longer one counts.
+// merge replaces the results of some workloads in c with those from again, a rerun of the same disruption with the placements in placed. If
+// a dependency causes a workload's outage, the workload's own placement does not matter, so the longer of the two runs' outages is kept.
 func (c *DisruptionResult) merge(again *DisruptionResult, placed []untriedPlacement, placeOnly string) {
 	var concerned, placedThemselves []string
 	for _, placement := range placed {
@@ -210,7 +211,8 @@ func (c *DisruptionResult) merge(again *DisruptionResult, placed []untriedPlacem
 			taken = append(taken, name)
 		}
 	}
-	// All other pods have avoided the failing nodes as no real scheduler would, so the outages that they cause mean nothing.
+	// Consider only the workloads that the rerun was for, and their dependents. All other pods were kept off the failing nodes artificially,
+	// so any outages that they cause are not realistic.
 	concerned = again.withDependents(concerned)
 	for _, name := range again.worseThroughDependency(c) {
 		if slices.Contains(concerned, name) {

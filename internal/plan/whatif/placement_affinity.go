@@ -107,7 +107,8 @@ func (t *Tracker) countPodsOnFailingNodes(workload string) int {
 	return count
 }
 
-// podsAffected returns the most pods that a workload has lacked at once, plus its pods that have blocked the drain.
+// podsAffected returns the largest number of ready pods that a workload was missing at one time, plus the number of its pods that blocked
+// the drain.
 func (c *DisruptionResult) podsAffected(workload string) int {
 	count := 0
 	if i := slices.IndexFunc(c.Workloads, func(w DegradedWorkload) bool { return w.Name == workload }); i >= 0 {

@@ -23,7 +23,7 @@ const assumedOrderOfArrival = "pod affinity, anti-affinity, spread constraints o
 
 // assumedPlacementLimits returns sentences for the report about the worse placements that the manifests allow, but that ksim does not try.
 func (v *inventory) assumedPlacementLimits() []string {
-	var pods []*fwk.PodInfo // one of each workload in the manifests
+	var pods []*fwk.PodInfo // one pod from each workload in the manifests
 	var skewedByRollouts []string
 	for _, c := range v.candidates {
 		own := c.pods()
@@ -47,8 +47,8 @@ func (v *inventory) assumedPlacementLimits() []string {
 	return sentences
 }
 
-// canRolloutSkewSpread reports whether a workload is a Deployment that relies on a DoNotSchedule constraint, which counts the old and
-// the new pods together during a rolling update. pod is one of its pods.
+// canRolloutSkewSpread reports whether a rolling update can leave a Deployment's pods unevenly spread, because its DoNotSchedule topology
+// spread constraint counts old and new pods together. pod is one of the workload's pods.
 func canRolloutSkewSpread(workload *candidate, pod *fwk.PodInfo) bool {
 	d, isDeployment := workload.parts[0].object.(*appsv1.Deployment)
 	if !isDeployment || d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {

@@ -51,7 +51,7 @@ func (v *inventory) addNeedOfAddressedPod(c *candidate, address string, service 
 	}
 }
 
-// addNeedOfPods adds a need that only the given pods can meet. If none of them is ready, the workload is not examined.
+// addNeedOfPods adds a dependency that only the given pods can satisfy. If none of them stays ready, the workload is not examined.
 func (v *inventory) addNeedOfPods(c *candidate, need Need, pods []*corev1.Pod) {
 	for _, pod := range pods {
 		need.Pods = append(need.Pods, nameOfObject(pod))

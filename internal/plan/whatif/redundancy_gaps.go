@@ -129,7 +129,7 @@ func (p *MaintenancePlan) recordResults(steps []runner.StepResult, exposed []Red
 		}
 		p.Took = roundedSeconds(ends - scenario.DumpScenarioFaultTime)
 		end := p.Took
-		if i+1 == len(steps) { // The run has gone on, waiting in vain for the cluster to recover.
+		if i+1 == len(steps) { // Include all later gaps in the last stage that ran, because the run kept waiting for a recovery that never came.
 			end = math.Inf(1)
 		}
 		s.RedundancyGaps = gapsBetween(exposed, s.Begins, end)

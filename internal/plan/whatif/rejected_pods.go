@@ -42,7 +42,7 @@ func listRejectedPods(state truth.ActualClusterState) []rejectedPods {
 			}
 		}
 	}
-	refusals := latestRefusals(state) // StatefulSets and Jobs have no condition for this
+	refusals := latestRefusals(state) // StatefulSets and Jobs have no ReplicaFailure condition, so use their FailedCreate events.
 	for _, set := range listObjects[*appsv1.StatefulSet](state, api.StatefulSets) {
 		add(set, nameOfObject(set), &set.Spec.Template, ptr.Deref(set.Spec.Replicas, 1)-set.Status.Replicas, refusals[set.UID])
 	}
@@ -78,7 +78,7 @@ func latestRefusals(state truth.ActualClusterState) map[types.UID]string {
 // wantedActivePods returns how many pods of a Job should be running now.
 func wantedActivePods(job *batchv1.Job) int32 {
 	for _, c := range job.Status.Conditions {
-		if c.Status == corev1.ConditionTrue { // each condition of a Job means that it is suspended, is ending or has ended
+		if c.Status == corev1.ConditionTrue { // Any true condition means that the Job is suspended, finishing or finished.
 			return 0
 		}
 	}
@@ -86,7 +86,7 @@ func wantedActivePods(job *batchv1.Job) int32 {
 	switch {
 	case job.Spec.Completions != nil:
 		return min(parallelism, *job.Spec.Completions-job.Status.Succeeded)
-	case job.Status.Succeeded > 0: // the first success ends a work queue
+	case job.Status.Succeeded > 0: // a work queue Job starts no more pods once one has succeeded
 		return 0
 	}
 	return parallelism

@@ -14,7 +14,7 @@ import (
 
 // RefusedReplacement says that the API server would not admit the replacement of a running pod.
 type RefusedReplacement struct {
-	Node string `json:"node"` // of the running pod
+	Node string `json:"node"` // the node that the existing pod runs on
 	Why  string `json:"why"`  // the API server's error
 }
 
@@ -42,7 +42,8 @@ func (v *inventory) findRefusedReplacements(b *Baseline) error {
 		if err == nil {
 			admitted = append(admitted, requests[i])
 		}
-		// A failed call of a webhook is an internal error. Other errors, such as a webhook's refusal of dry runs, say nothing about the pod.
+		// An internal error counts as a refusal, because that is how a failed webhook call is reported. Other errors, such as a webhook that
+		// does not support dry runs, say nothing about the pod.
 		if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsInternalError(err) {
 			old := requests[i].Replaces.(*corev1.Pod)
 			b.Find(b.workloadOf(v.controllerOf(old))).RefusedReplacement = &RefusedReplacement{Node: old.Spec.NodeName, Why: err.Error()}
@@ -51,8 +52,8 @@ func (v *inventory) findRefusedReplacements(b *Baseline) error {
 	return v.findFullQuotas(b, admitted)
 }
 
-// findFullQuotas sets QuotaIsFull in the workloads of b. It repeats the dry runs that were admitted, but now the old pod still counts.
-// StatefulSets and DaemonSets are left out, because they wait for the old pod to go in any case.
+// findFullQuotas sets QuotaIsFull in the workloads of b. It repeats the dry runs that were admitted, this time with the old pod still
+// counting against the quota. StatefulSets and DaemonSets are skipped, because they wait for the old pod to be deleted anyway.
 func (v *inventory) findFullQuotas(b *Baseline, admitted []api.Request) error {
 	if len(v.clusterState.Objects(api.ResourceQuotas)) == 0 {
 		return nil

@@ -47,8 +47,8 @@ func (c *DisruptionResult) Without(workloads []string) *DisruptionResult {
 	return &rest
 }
 
-// forever is added to the length of an outage that had not ended with the run, in seconds. It is finite, so that a condition can convert
-// the sum to an integer, and two such outages still compare by their observed lengths.
+// forever is the number of seconds added to an outage that was still in progress when the run ended. It is finite, so that a condition can
+// convert the sum to an integer, and two such outages still compare by their observed lengths.
 const forever = 1e9
 
 func lengthAtWorst(observed float64, isOngoing bool) float64 {
@@ -58,7 +58,7 @@ func lengthAtWorst(observed float64, isOngoing bool) float64 {
 	return observed
 }
 
-// DownAtWorst returns Down, or decades if the workload was still down when the run ended. Use it to compare outages.
+// DownAtWorst returns Down, plus the constant forever if the workload was still down when the run ended. Use it to compare outages.
 func (w *DegradedWorkload) DownAtWorst() float64 { return lengthAtWorst(w.Down, w.StillDown) }
 
 // BelowAtWorst is like DownAtWorst, for Below.
@@ -66,7 +66,7 @@ func (w *DegradedWorkload) BelowAtWorst() float64 {
 	return lengthAtWorst(w.Below, !w.Recovers && w.Below > 0)
 }
 
-// IfOutagesNeverEnd returns a copy of c in which each outage that had not ended with the run lasts for decades.
+// IfOutagesNeverEnd returns a copy of c in which each outage that was still in progress at the end of the run is extended by decades.
 func (c *DisruptionResult) IfOutagesNeverEnd() *DisruptionResult {
 	worst := *c
 	worst.API = lengthAtWorst(c.API, c.APIStillDown)
@@ -85,9 +85,9 @@ func (c *DisruptionResult) IfOutagesNeverEnd() *DisruptionResult {
 func (k *Capacity) without(workloads []string) *Capacity {
 	rest := *k
 	rest.NoRoomReasons, rest.NoRoom = obstaclesWithout(k.NoRoomReasons, workloads)
-	rest.NoRoom = min(rest.NoRoom, k.NoRoom) // the reasons can come from several runs
+	rest.NoRoom = min(rest.NoRoom, k.NoRoom) // Cap the sum, which may be too high because the reasons can come from several runs.
 	rest.Obstacles, rest.StuckPods = obstaclesWithout(k.Obstacles, workloads)
-	rest.StuckPods = min(rest.StuckPods, k.StuckPods) // a pod can have two obstacles
+	rest.StuckPods = min(rest.StuckPods, k.StuckPods) // Cap the sum, which counts a pod twice if it has two obstacles.
 	rest.AllPodsFit = rest.NoRoom+rest.StuckPods == 0
 	if rest.NoRoom == 0 {
 		rest.ExtraNodesNeeded = 0
@@ -96,7 +96,7 @@ func (k *Capacity) without(workloads []string) *Capacity {
 	return &rest
 }
 
-// obstaclesWithout returns the entries that are not about the given workloads, and the number of their pods.
+// obstaclesWithout returns the entries that are not about the given workloads, and the total number of pods in the returned entries.
 func obstaclesWithout[T SchedulingObstacle | NoRoomReason](all []T, workloads []string) (kept []T, pods int) {
 	for _, entry := range all {
 		if o := SchedulingObstacle(entry); !slices.Contains(workloads, o.Workload) {

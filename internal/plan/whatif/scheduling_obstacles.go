@@ -31,7 +31,7 @@ const (
 	RuleAntiAffinity Rule = "anti-affinity"
 )
 
-// The other rules.
+// The rules that do not come from the scheduler's filter plugins.
 const (
 	RuleQuota        Rule = "quota"         // a ResourceQuota forbids the replacement pod
 	RuleAdmission    Rule = "admission"     // another admission plugin or a webhook rejects the replacement pod
@@ -94,8 +94,8 @@ func (p *podBinPacker) commonestRejectionReason(pod *corev1.Pod) NoRoomReason {
 		if s == nil || !p.machinePoweredOn[node.Name()] {
 			continue
 		}
-		// The scheduler reports only the first filter that fails, and their order varies between releases. So a lack of room can hide
-		// that the node is of the wrong kind.
+		// The scheduler reports only the first filter that fails, and the order of filters varies between releases. A lack of resources can
+		// therefore hide a taint or label mismatch, so run the filters again on an empty copy of the node.
 		switch withRoom := filterNode(emptyNodeWithRoom(node.Node(), requests)); {
 		case withRoom != nil && firstViolatedConstraint(withRoom) == plugins.PodAffinityConstraint:
 			countRejections(affinityCounts, withRoom)

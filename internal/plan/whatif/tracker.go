@@ -27,9 +27,9 @@ type Tracker struct {
 	machinePoweredOn     map[string]bool
 	cutOff               []string // machines that count as powered off
 	controlPlane         controlPlaneStats
-	untriedPlacements    []untriedPlacement // the placements that may be worse than the one with which tracking began
+	untriedPlacements    []untriedPlacement // pod placements that this run did not try, and that may be worse for a workload
 
-	podChangeCursor uint64               // position in the history of pod changes up to which they were processed
+	podChangeCursor uint64               // how far the history of pod changes has been processed
 	seen            truth.ChangeCounters // the change counters at the last update that found a change
 	now             time.Duration        // scenario time of the last update
 	countedUntil    time.Duration        // scenario time up to which durations have been added up
@@ -44,10 +44,10 @@ type workloadStats struct {
 	// expected drops for each pod that needs no replacement: a DaemonSet pod on a lost node, or a completed pod.
 	wantedAtStart, expected int
 	downAtStart             bool
-	daemonNodes             []string // the nodes of a DaemonSet's ready pods, as long as they have not been lost
+	daemonNodes             []string // the surviving nodes on which a DaemonSet had a ready pod
 	lostDaemonPods          int      // the number of a DaemonSet's pods that are not expected because their nodes were lost
 	state, worstState       State    // "" while the workload has all its pods
-	failedNeeds             []string // the needed workloads that have been down so far
+	failedNeeds             []string // the dependencies that have been down at some point in the run
 	below, down             time.Duration
 	sideEffect              string // see DegradedWorkload.SideEffect
 }
@@ -129,7 +129,7 @@ func (t *Tracker) CutOff(machines []string) {
 	t.updateStates()
 }
 
-// addUpDurations adds the time since the last change to the durations of the present states.
+// addUpDurations adds the time since the previous call to the downtime and degraded-time totals of the workloads and the control plane.
 func (t *Tracker) addUpDurations() {
 	elapsed := t.now - t.countedUntil
 	if elapsed == 0 {
@@ -298,7 +298,7 @@ func (t *Tracker) updateStates() {
 	}
 }
 
-// ownState returns the state that follows from the workload's own pods.
+// ownState returns the workload's state based only on its own pods, ignoring its dependencies.
 func (w *workloadStats) ownState() State {
 	switch {
 	case w.expected <= 0 && !hasKind(w.Name, "daemonset"): // all its pods have completed
@@ -313,7 +313,7 @@ func (w *workloadStats) ownState() State {
 	return ""
 }
 
-// isUnmet reports whether the providers of a dependency are down, or none of the pods to which it is limited is serving.
+// isUnmet reports whether a dependency is unavailable: all its providers are down, or it names specific pods and none of them is serving.
 func (t *Tracker) isUnmet(need Need) bool {
 	return t.areProvidersDown(need) || len(need.Pods) > 0 && !slices.ContainsFunc(need.Pods, t.isPodServing)
 }

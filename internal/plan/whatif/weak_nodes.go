@@ -34,7 +34,7 @@ type WorkloadsAtRisk map[string][]string
 func FindWeakNodes(c *scenario.Copy, b *Baseline, addNodes string, progress func(time.Duration) bool,
 	runAll func(n int, place func(i int) (*WorkloadsAtRisk, error)) ([]*WorkloadsAtRisk, error)) (*WeakNodes, error) {
 	weak := &WeakNodes{baseline: b, atRisk: map[string][]string{}}
-	if hasInterchangeableNodes(c) { // there are too few cases for this to save time
+	if hasInterchangeableNodes(c) { // Interchangeable nodes leave so few cases to simulate that ruling some out would save no time.
 		return weak, nil
 	}
 	groups := workersByZone(c.Dump)
@@ -110,7 +110,7 @@ func (t *Tracker) workloadsAtRisk(nodes []string) map[string][]string {
 			continue
 		}
 		workloads := appendMissing(t.workloadsDownWithout(pods), t.workloadsThatMayBlock(pods)...)
-		for _, placement := range t.untriedPlacements { // its pods could have been on this node
+		for _, placement := range t.untriedPlacements { // With a different placement, these workloads could have had pods on this node.
 			workloads = appendMissing(workloads, placement.workload)
 		}
 		for _, w := range t.workloads {

@@ -18,7 +18,7 @@ type Workload struct {
 	Parts []string `json:"parts"`
 	// RefusedReplacement is set by RunBaseline if the workload's pods could not be created again.
 	RefusedReplacement *RefusedReplacement `json:"refusedReplacement,omitempty"`
-	// QuotaIsFull is set by RunBaseline if a ResourceQuota admits a replacement pod only after the old pod has stopped counting.
+	// QuotaIsFull is set by RunBaseline if a ResourceQuota has no room for a replacement pod while the old pod still counts against it.
 	QuotaIsFull bool `json:"quotaIsFull,omitempty"`
 	// QuorumIsInferred is true if the quorum comes from a PodDisruptionBudget instead of an annotation.
 	QuorumIsInferred bool `json:"-"`
@@ -29,7 +29,7 @@ type Workload struct {
 type Need struct {
 	Name  string   `json:"name"`  // kind/namespace/name, or node/NAME
 	AnyOf []string `json:"anyOf"` // the workloads or the node that provide it; one of them is enough
-	// Pods is set if only certain pods of a StatefulSet provide it, each named as pod/namespace/name. One of them must be serving.
+	// Pods is set if the dependency is on specific pods of a StatefulSet, each named as pod/namespace/name. One of them must be serving.
 	Pods []string `json:"pods,omitempty"`
 }
 
@@ -68,8 +68,8 @@ func labelAmong(workloads []string, name string) string {
 	return short
 }
 
-// ShortName returns an object's name without its kind. A standalone pod keeps the kind, and so does the node of a Need. Use
-// Baseline.Label unless the text around the name gives the kind.
+// ShortName returns an object's name without its kind, except that pods and nodes keep theirs, as in "node nas-1". Use Baseline.Label
+// unless the surrounding text gives the kind.
 func ShortName(name string) string {
 	if hasKind(name, "pod", "node") {
 		return strings.Replace(name, "/", " ", 1)

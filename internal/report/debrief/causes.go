@@ -27,8 +27,8 @@ type Cause struct {
 type Evidence struct {
 	Command string       `json:"command" text:"lines"`
 	Output  []OutputLine `json:"output"` // an excerpt
-	// Seen is the first of the learner's commands that printed a line similar to one that points to the cause, or nil if there is none.
-	// Even then, the learner may have seen the same fact in another form.
+	// Seen is the learner's first command that printed a line similar to one that points to the cause, or nil if there is none. nil does not
+	// rule out that the learner saw the same fact in another form.
 	Seen *Entry `json:"seen,omitempty"`
 }
 
@@ -59,7 +59,7 @@ func describeCauses(causes []scenario.RootCause, outputs [][]drill.EvidenceOutpu
 func describeEvidence(output drill.EvidenceOutput, commands []runner.StepResult) Evidence {
 	e := Evidence{Command: output.Command, Output: excerpt(output)}
 	isDeciding := func(seen string) bool {
-		// A pattern may be as general as "Running", so the line must also resemble one that the evidence has.
+		// The pattern may be as general as "Running", so the line that the learner saw must also resemble a matching line of the evidence.
 		return output.Pattern.MatchString(seen) && slices.ContainsFunc(output.Lines, func(line string) bool {
 			return output.Pattern.MatchString(line) && haveSimilarWords(line, seen)
 		})

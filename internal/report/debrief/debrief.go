@@ -62,7 +62,7 @@ type Impact struct {
 	Probe    string `json:"probe"`
 	Requests int    `json:"requests"`
 	Failed   int    `json:"failed"`
-	Summary  string `json:"summary"` // the outcome of the probe's requests, and what it sends
+	Summary  string `json:"summary"` // describes the probe's requests and their outcome
 }
 
 // Recorder collects what a debrief needs while a drill runs. Call RecordGrade when the drill is graded, and then Debrief.
@@ -96,8 +96,8 @@ func (r *Recorder) recordPhase(result *runner.Result) *story.RunRecord {
 	run.HideEventsUpTo(r.lastEventOfPreviousPhase)
 	r.lastEventOfPreviousPhase = sim.EventID(r.drill.Kernel.Trace().Len())
 	run = run.TruncatedAt(run.Duration)
-	run.Notes = nil // The author's notes are about the scenario's own steps.
-	run.Level = ""  // The definitions of terms that beginners get would crowd the timeline.
+	run.Notes = nil // The author's notes describe the scenario's steps, not the learner's commands.
+	run.Level = ""  // At the beginner level, reports define their terms, which would clutter the timeline.
 	run.Sanitize()
 	return run
 }

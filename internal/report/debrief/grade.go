@@ -15,7 +15,7 @@ type check struct {
 	Name   string
 	Held   bool
 	Points string // such as 2/3, -1 or fatal
-	Why    string // why it did not hold
+	Why    string // why the criterion was not met
 }
 
 // checks returns the results of all grading criteria. Those that were not met come last, next to the verdict.

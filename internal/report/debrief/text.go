@@ -85,7 +85,7 @@ type textWriter struct {
 	style story.Style
 }
 
-// room returns the width that is left beside a prefix.
+// room returns the number of columns available for text after prefix.
 func (t textWriter) room(prefix string) int {
 	const narrowest = 24
 	return max(t.style.Width-layout.Width(prefix), narrowest)
@@ -111,7 +111,7 @@ func (t textWriter) heading(text string) {
 func (t textWriter) markdown(text string) {
 	var block strings.Builder
 	story.WriteMarkdown(&block, t.style, text)
-	fmt.Fprint(t.out, strings.TrimSuffix(block.String(), "\n")) // The next section begins with the empty line.
+	fmt.Fprint(t.out, strings.TrimSuffix(block.String(), "\n")) // Drop the trailing blank line; the next section starts with its own.
 }
 
 func (t textWriter) script(indent, script string) {
@@ -167,7 +167,7 @@ func wrapOutput(line string, width int) []string {
 	return parts
 }
 
-// display returns the line, or a note on the lines that it stands for.
+// display returns the line's text or, for omitted lines, a placeholder such as "... 5 lines".
 func (l OutputLine) display() string {
 	if l.Omitted > 0 {
 		return "... " + story.FormatCountWithNoun(l.Omitted, "line")
@@ -202,7 +202,7 @@ func (t textWriter) timeline(entries []Entry) {
 func (t textWriter) change(when string, tone story.TextTone, e Entry) {
 	text := e.Text
 	if e.Subject != "" {
-		text = e.Subject + layout.NBSP + " " + text // Wrapping would reduce two ordinary spaces to one.
+		text = e.Subject + layout.NBSP + " " + text // Use a non-breaking space, because wrapping would collapse two ordinary spaces into one.
 	}
 	t.paragraph(when+"    ", tone, text)
 }

@@ -49,7 +49,7 @@ func workTimeline(work *story.RunRecord, end Entry) []Entry {
 	for _, reported := range story.BuildTimeline(work) {
 		if !reported.Act {
 			entries = append(entries, newChange(reported))
-		} else if reported.Step.Event != 0 { // An action without an event only continues a script.
+		} else if reported.Step.Event != 0 { // Skip actions that are not steps of their own, such as the later commands of a running script.
 			entries = append(entries, Entry{T: runner.Seconds(reported.T), Kind: KindCommand, Text: abbreviate(reported.Step.Command),
 				Exit: max(reported.Step.ExitCode, 0)})
 		}
@@ -73,7 +73,8 @@ func withHarm(entries []Entry, harm []drill.CriterionResult) []Entry {
 				continue
 			}
 			commands++
-			if c.StepsStarted > 0 && commands > c.StepsStarted { // Several commands can start at the same time.
+			// Several commands can have the same timestamp, so also stop at the first one that started after the harm was done.
+			if c.StepsStarted > 0 && commands > c.StepsStarted {
 				break
 			}
 		}

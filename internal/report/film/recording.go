@@ -51,12 +51,13 @@ const (
 
 // Machine is the history of one machine.
 type Machine struct {
-	Name       string           `json:"name"`
-	Zone       string           `json:"zone,omitempty"`
-	Roles      []Role           `json:"roles"`
-	Power      Series[Power]    `json:"power"`
-	Node       Series[Node]     `json:"node,omitempty"`       // what the API says about the machine
-	Faults     Series[[]string] `json:"faults,omitempty"`     // short labels of faults other than power and cuts, such as "slow disk"
+	Name  string        `json:"name"`
+	Zone  string        `json:"zone,omitempty"`
+	Roles []Role        `json:"roles"`
+	Power Series[Power] `json:"power"`
+	Node  Series[Node]  `json:"node,omitempty"` // what the API says about the machine
+	// short labels of the machine's faults, such as "slow disk"; excludes power states and network partitions.
+	Faults     Series[[]string] `json:"faults,omitempty"`
 	VirtualIPs Series[[]string] `json:"virtualIPs,omitempty"` // names of the virtual IPs that the machine holds
 	Components []Component      `json:"components"`           // every component that ran there at some time
 }
@@ -115,9 +116,9 @@ type ComponentState struct {
 	Frozen  bool   `json:"frozen,omitempty"` // the process exists, but has been stopped
 	Version string `json:"version,omitempty"`
 	Unready bool   `json:"unready,omitempty"` // an API server runs, but fails its readiness check
-	// Active is set while a controller manager or scheduler does its work, until it says that it has stopped leading.
-	// HoldsLease is set while the leader election Lease names it.
-	// A dead leader holds the Lease until another takes it, and without leader election all are active.
+	// Active is set while a controller manager or scheduler acts as the leader, until it reports that it has stopped leading. HoldsLease is
+	// set while the leader election Lease names it. The two can differ: a dead leader holds the Lease until another instance takes over, and
+	// with leader election disabled every instance is active.
 	Active     bool `json:"active,omitempty"`
 	HoldsLease bool `json:"holdsLease,omitempty"`
 }
@@ -138,7 +139,7 @@ type Pod struct {
 	Namespace string         `json:"namespace"`
 	Name      string         `json:"name"`
 	Workload  string         `json:"workload"` // name of the top-level owner, or the pod's own name if it has none
-	Runs      Series[PodRun] `json:"runs"`     // what really runs
+	Runs      Series[PodRun] `json:"runs"`     // the actual state of the pod's containers, regardless of what the API reports
 	API       Series[PodAPI] `json:"api"`      // what the API reports
 
 	// WorkloadKind is the kind of Workload, in lower case: "deployment", or "pod" if the pod has no owner.
@@ -150,7 +151,7 @@ type Pod struct {
 // PodRun is the true state of a pod's containers. The zero value means that none runs.
 type PodRun struct {
 	Machine    string `json:"machine,omitempty"`
-	Containers int    `json:"containers,omitempty"` // how many run
+	Containers int    `json:"containers,omitempty"` // number of running containers
 	Restarts   int    `json:"restarts,omitempty"`
 }
 
@@ -248,11 +249,11 @@ type Message struct {
 	// to the watch events. It is 0 if there is no write, or if it failed. An append with several writes names one of them.
 	Event     uint64 `json:"event,omitempty"`
 	Exchange  int    `json:"exchange,omitempty"`  // shared by a request and its response; 0 for other messages
-	Verb      string `json:"verb,omitempty"`      // of a request, response or watch event, such as update or ADDED
+	Verb      string `json:"verb,omitempty"`      // the verb of a request or response, or the type of a watch event, such as update or ADDED
 	Object    string `json:"object,omitempty"`    // kind/name or kind/namespace/name, as in the trace; or a traffic probe's name
-	APIObject string `json:"apiObject,omitempty"` // of a user request to the Kubernetes API: the object that it reads or writes
-	Service   string `json:"service,omitempty"`   // of a user request or its response: the name of the Service that it goes through
-	Term      uint64 `json:"term,omitempty"`      // of a Raft message
+	APIObject string `json:"apiObject,omitempty"` // the object that a user's request to the Kubernetes API reads or writes
+	Service   string `json:"service,omitempty"`   // the Service that a user's request or its response goes through
+	Term      uint64 `json:"term,omitempty"`      // the Raft term; set only for Raft messages
 	Index     uint64 `json:"index,omitempty"`     // the Raft log entry that it carries, acknowledges, commits or results in
 }
 
@@ -262,8 +263,8 @@ func (m *Message) Lost() bool { return m.Arrived == 0 }
 // Timer is the history of one timeout of one component.
 type Timer struct {
 	Owner   Endpoint `json:"owner"`
-	Setting string   `json:"setting"`           // the flag or field that decides it, such as node-monitor-grace-period
-	Subject string   `json:"subject,omitempty"` // what it waits for, as in the trace, such as node/worker-1
+	Setting string   `json:"setting"`           // the flag or field that sets the timeout, such as node-monitor-grace-period
+	Subject string   `json:"subject,omitempty"` // the trace name of the object that the timer is for, such as node/worker-1
 	Label   string   `json:"label,omitempty"`   // what its owner does when it runs out, such as "evicts the pod"
 	Lens    Lens     `json:"lens"`
 	// Countdowns has a sample for each time that the timer was started, reset or stopped. A timer that runs out is stopped

@@ -7,7 +7,7 @@ type Step struct {
 	ID       string `json:"id"`
 	Lens     Lens   `json:"lens"`
 	Sentence string `json:"sentence"`         // what happens, in one sentence
-	Reason   string `json:"reason,omitempty"` // why, in another
+	Reason   string `json:"reason,omitempty"` // why it happens, in one sentence
 	// Action marks what a person did, such as pulling a plug. Such a step belongs to every lens.
 	Action bool `json:"action,omitempty"`
 	// Aside marks a step that is left out of the default playback and shown only when the viewer selects its lens. An example is normal
@@ -26,7 +26,7 @@ type Step struct {
 type Command struct {
 	Text     string   `json:"text"`
 	Output   []string `json:"output,omitempty"`   // one element for each line
-	Deciding []int    `json:"deciding,omitempty"` // indexes of the lines of Output that show the point of the step
+	Deciding []int    `json:"deciding,omitempty"` // indexes of the Output lines to highlight
 }
 
 // Shot is a stretch of a run that is played at one pace.

@@ -24,7 +24,7 @@ type History struct {
 	clusterState    truth.ActualClusterState
 	keepAllVersions bool // keep every version of every object, not just the latest version of watched resources
 	resources       []*resourceHistory
-	followedCRDs    map[string]bool // by name: the definitions whose custom resources are among resources
+	followedCRDs    map[string]bool // the names of the CRDs whose custom resources are being recorded
 	etcd            []timedVersion[truth.Etcd]
 	apiBlockages    []timedVersion[truth.APIBlockage]
 	isRelisting     bool     // see IsRelisting
@@ -76,7 +76,7 @@ func New(w truth.ActualClusterState, keepAll bool, follow map[*api.Resource]func
 	return h
 }
 
-// Record records the changes in the inputs for which fresh returns true. It must be called between simulation events.
+// Record records the changes in each category of cluster state for which fresh returns true. It must be called between simulation events.
 func (h *History) Record(now sim.Time, fresh func(truth.StateCategory) bool) {
 	for i := 0; i < len(h.resources); i++ { // a new CustomResourceDefinition makes the list grow
 		if k := h.resources[i]; fresh(k.changeSource) {

@@ -51,7 +51,8 @@ func FormatShellCommand(script string, width int) []string {
 
 // scriptSplitPoints records the positions at which a shell script can be split.
 type scriptSplitPoints struct {
-	// number of commands by starting line; one that starts on the last line of another is counted with it
+	// The number of commands that start on each line. A command that starts on the last line of another command is counted under that
+	// command's first line.
 	commandsByLine map[int]int
 	wordOffsets    []int // byte offsets of words, excluding those in here-documents
 }
@@ -177,7 +178,7 @@ const minOmittedLines = 4
 // formatPlainOutput lays out output lines that are not a table. It omits the middle of long output, because the outcome
 // is at the end.
 func formatPlainOutput(lines []string, width int, full bool) (formatted []string) {
-	const most, last = 10, 3 // Lines kept in total and from the end. A heuristic: enough for a result and its reason.
+	const most, last = 10, 3 // Long output is cut to 10 lines, 3 of them from its end. A heuristic: enough for a result and its reason.
 	if !full {
 		lines = collapseRepeats(lines)
 	}
@@ -368,7 +369,7 @@ func shortenLongTable(rows [][]string) (shown [][]string) {
 	return shown
 }
 
-// LowestRankedIndexes returns, in ascending order, the indexes of the count lowest-ranked items among the first all items.
+// LowestRankedIndexes ranks the indexes in [0, all), and returns the count lowest-ranked ones in ascending order.
 func LowestRankedIndexes(count, all int, rank func(i int) int) []int {
 	order := make([]int, all)
 	for i := range order {

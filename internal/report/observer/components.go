@@ -16,10 +16,10 @@ import (
 type component struct {
 	name       string
 	machine    *machine
-	isExpected bool              // the machine is meant to run it, so it is listed even if it never does
+	isExpected bool              // the machine is supposed to run this component, so it is listed even if it never starts
 	process    *hardware.Process // its latest process, which may have exited; nil if it has had none
 	states     film.Series[film.ComponentState]
-	resigned   *hardware.Process // its latest process that has failed to renew its Lease
+	resigned   *hardware.Process // the component's most recent process that failed to renew its leader election Lease
 
 	// The remaining fields are for etcd.
 	memberName string
@@ -61,7 +61,8 @@ func (s *clusterState) component(m *machine, name string) *component {
 	m.components = append(m.components, c)
 	if isEtcd(name) {
 		s.members = append(s.members, c)
-		c.raft = []change[film.RaftState]{{value: film.RaftState{Outside: true}}} // until it is first sampled
+		// Until its first sample, the member counts as absent from etcd's member list.
+		c.raft = []change[film.RaftState]{{value: film.RaftState{Outside: true}}}
 	}
 	return c
 }
@@ -168,7 +169,7 @@ func (s *clusterState) sampleRaft(now sim.Time) (changes int) {
 		}
 		c.raft = append(c.raft, change[film.RaftState]{now, state})
 		changes++
-		if last.Role == "" { // the member has started, and knows its version
+		if last.Role == "" { // The member has just started, so inspect its machine again to pick up its version.
 			s.markChanged(c.machine.Name)
 		}
 	}

@@ -20,7 +20,7 @@ type connection struct {
 	probe            string         // the name of the traffic probe that is the client, if any
 	dialed, opened   sim.Time
 	closed           sim.Time    // when the client's end closed
-	broken           sim.Time    // when the first of the other ends closed
+	broken           sim.Time    // when the server or a proxy first closed its end
 	forwardsFor      *connection // for a proxy's connection to a server: the client connection that it forwards
 }
 
@@ -28,7 +28,7 @@ type connection struct {
 type connectionEnd struct {
 	connection *connection
 	isServer   bool
-	requests   map[uint64]*message // at a server: the requests that it has yet to answer, by their ID on the connection
+	requests   map[uint64]*message // on the server side, the unanswered requests by call ID
 }
 
 // listenerAddress is a port of a machine.
@@ -88,7 +88,7 @@ func (c *connection) setPath(path []film.Endpoint) {
 	slices.Reverse(c.returnPath)
 }
 
-// ConnJoined implements hardware.Observer. The proxy's own connection becomes a part of its client's.
+// ConnJoined implements hardware.Observer. It merges a proxy's backend connection into the client connection that it forwards.
 func (o *Observer) ConnJoined(from, to *hardware.Conn) {
 	incoming, outgoing := o.ends[from], o.ends[to]
 	if incoming == nil || outgoing == nil || !incoming.isServer {
@@ -100,7 +100,7 @@ func (o *Observer) ConnJoined(from, to *hardware.Conn) {
 	rest.forwardsFor = whole
 }
 
-// clientConnection returns the connection that a client has opened. That is c, unless a load balancer has opened c to forward another.
+// clientConnection returns the original client's connection. That is c itself, unless c is a load balancer's connection to a backend.
 func (c *connection) clientConnection() *connection {
 	for c.forwardsFor != nil {
 		c = c.forwardsFor
@@ -177,7 +177,7 @@ func (o *Observer) recordedConnections(kept windows) []film.Connection {
 	return all
 }
 
-// secondsNotZero is like seconds, for a field in which 0 means never.
+// secondsNotZero is like Observer.seconds, but never returns 0. Use it for fields in which 0 means "never".
 func (o *Observer) secondsNotZero(t sim.Time) float64 { return notZero(o.seconds(t)) }
 
 // notZero replaces time 0 by one microsecond, the smallest positive time in a recording. It is for fields in which 0 means "never".

@@ -44,7 +44,7 @@ func (o *Observer) describeHTTPRequest(m *message, payload any) {
 		m.Label = "request"
 	}
 	if probe := m.connection.probe; probe != "" {
-		m.sent = m.connection.dialed // the user has been waiting since then
+		m.sent = m.connection.dialed // A user's wait begins with the dial, so date the request from then.
 		o.markUserRequest(m, probe)
 	}
 }
@@ -188,7 +188,7 @@ func (o *Observer) describeAPISuccess(m, request *message, response *api.Respons
 	if !found || w.sent < request.sent || request.Object == "" || !strings.HasPrefix(w.object, request.Object) {
 		return
 	}
-	if w.object != request.Object { // the server has generated the rest of the name
+	if w.object != request.Object { // The API server has appended a generated suffix to the name (generateName).
 		request.Label += strings.TrimPrefix(w.object, request.Object)
 		request.Object = w.object
 		m.Object = w.object

@@ -8,10 +8,10 @@ import (
 	"ksim/sim/api"
 )
 
-// A label names an object without its namespace, unless another namespace has the same name. That is known only at the end of the
-// recording, so a message keeps the place at which the namespace would go.
+// A message's label omits an object's namespace, unless another namespace has an object of the same name. That is known only at the end of
+// the recording, so each message remembers where in its label to insert the namespace.
 
-// setObjectLabel sets the label to the words for an object between two texts.
+// setObjectLabel sets the message's label to before + ref.String() + after, and records the offset of the object's name.
 func (m *message) setObjectLabel(before string, ref objectRef, after string) {
 	words := ref.String()
 	m.Label = before + words + after
@@ -20,10 +20,10 @@ func (m *message) setObjectLabel(before string, ref objectRef, after string) {
 	}
 }
 
-// namespacesToShow returns, by trace name, the namespace of each object that could be mistaken for one in another namespace. As in reports,
-// that includes the pods of workloads with the same name.
+// namespacesToShow maps the trace name of each ambiguous object to its namespace. An object is ambiguous if another namespace has one of
+// the same kind and name. As in reports, so is a pod whose workload name occurs in several namespaces.
 func (o *Observer) namespacesToShow(messages []*message) map[string]string {
-	namesakes := map[string]map[string]string{} // by kind and name, and then by trace name: the namespace
+	namesakes := map[string]map[string]string{} // maps kind/name to the objects that share it, and each object's trace name to its namespace
 	add := func(key, object, namespace string) {
 		if namesakes[key] == nil {
 			namesakes[key] = map[string]string{}

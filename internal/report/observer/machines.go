@@ -12,7 +12,7 @@ import (
 
 // machine is the history of one machine.
 type machine struct {
-	film.Machine // without its components
+	film.Machine // Components is not set; see the field components
 	described    spec.Machine
 	hardware     *hardware.Machine
 	runtime      *containerd.Runtime // nil if the machine has none
@@ -85,7 +85,7 @@ func (s *clusterState) inspectChangedMachines() {
 		s.findComponents(m)
 		s.recordComponents(m)
 		s.recordContainers(m)
-		m.isChanged = false // only now, because finding an etcd member marks its machine again
+		m.isChanged = false // Clear the flag last, because finding an etcd member above marks the machine as changed again.
 	}
 	s.changed = s.changed[:0]
 	if cutsChanged {
@@ -98,7 +98,8 @@ func (s *clusterState) inspectChangedMachines() {
 func (s *clusterState) faultLabelsAndCutLinks(m *machine, faults hardware.Faults) (labels []string, cutOff []link) {
 	for _, f := range faults {
 		switch {
-		case f.Kind == hardware.FaultMachinePaused, f.Kind == hardware.FaultInboundCut: // the peer reports that cut as outbound
+		// Skip these: a pause is recorded as a power state, and an inbound cut as the peer's outbound cut.
+		case f.Kind == hardware.FaultMachinePaused, f.Kind == hardware.FaultInboundCut:
 		case f.Kind == hardware.FaultIsolated:
 			for _, peer := range s.machines {
 				if peer != m {

@@ -22,13 +22,13 @@ type message struct {
 	film.Message
 	number        int // counts messages in the order in which they were sent
 	sent, arrived sim.Time
-	connection    *connection // nil if there was none; Path is then set
+	connection    *connection // nil if the message had no connection, in which case Path is set instead
 	fromServer    bool
 	hopsOnArrival int            // the length of the connection's path when the message arrived
-	callID        uint64         // the ID of its request on the connection
+	callID        uint64         // pairs a request with its response on a connection
 	awaitsReply   bool           // it is a request that the server will answer on the same connection
 	cancels       bool           // it only tells the server that the client has given up a call, and is not recorded
-	raftRequest   raftRequestKey // set if an etcd member will answer it
+	raftRequest   raftRequestKey // set if the message is a Raft request that expects a response
 	target        objectRef      // what a request to the API is about
 	nameOffset    int            // where the name of Object begins in Label; 0 if the label does not name it
 	response      *message

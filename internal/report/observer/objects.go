@@ -25,7 +25,7 @@ func (r objectRef) traceName() string {
 	return api.TraceNameForResource(r.resource, r.namespace, r.name)
 }
 
-// String returns the words for the object in a label, such as "pod web-x7k2p" or "pods".
+// String returns the object as it appears in a message label, such as "pod web-x7k2p" or "pods".
 func (r objectRef) String() string {
 	if r.name == "" {
 		return r.resource.Plural
@@ -76,7 +76,7 @@ func (r objectRef) lens() film.Lens {
 	return film.LensWrite
 }
 
-// objectNames finds the API objects behind etcd's keys.
+// objectNames maps etcd keys to the API objects stored under them.
 type objectNames struct {
 	resourcesByPrefix map[string]*api.Resource
 	// lenses has, for each object, the lens of the latest request to change it. The resulting etcd and watch messages get the same lens.
@@ -114,7 +114,7 @@ func (n *objectNames) atKey(key string) (ref objectRef, found bool) {
 	return objectRef{}, false
 }
 
-// lensOfChange returns the lens of the messages that carry a change to an object.
+// lensOfChange returns the topic (film.Lens) under which the messages that carry a change to the object are shown.
 func (n *objectNames) lensOfChange(ref objectRef) film.Lens {
 	if lens, known := n.lenses.get(ref.traceName()); known {
 		return lens

@@ -44,7 +44,7 @@ type Observer struct {
 	delivering       *message // the message that the current event has delivered, if any
 	writes           writeIndex
 	objects          *objectNames
-	lockHolders      map[string]string     // by leader election lock: its holder in the latest API response
+	lockHolders      map[string]string     // the holder of each leader election lock, according to the latest API response
 	userRequests     map[string][]*message // by probe: the requests whose outcome is not known yet
 	services         map[string]string     // by probe: the name of the Service that it sends requests to
 
@@ -135,7 +135,7 @@ func (o *Observer) Sample(now sim.Time) {
 	o.thinIfTooLarge(now)
 }
 
-// Recording returns what was recorded in the given time since the start. It may be called again as the run continues.
+// Recording returns the recording from the start of the run up to the offset length. It may be called again as the run continues.
 func (o *Observer) Recording(length time.Duration) *film.Recording {
 	end := o.start.Add(length)
 	kept := o.finalWindows(end)

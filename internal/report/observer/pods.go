@@ -26,7 +26,7 @@ func (s *clusterState) pod(uid types.UID, namespace, name string) *pod {
 	p := s.podsByUID[uid]
 	if p == nil {
 		p = &pod{Pod: film.Pod{Namespace: sanitized(namespace), Name: sanitized(name), Workload: sanitized(name), WorkloadKind: "pod"}}
-		p.IsSystemPod = namespace == metav1.NamespaceSystem // until the API says who owns it
+		p.IsSystemPod = namespace == metav1.NamespaceSystem // A guess from the namespace, until the pod's API object reveals its owner.
 		s.podsByUID[uid] = p
 		s.pods = append(s.pods, p)
 	}

@@ -202,7 +202,7 @@ func (r *rounds) skipTo(t sim.Time) {
 	}
 }
 
-// reconstruction collects what the skipped rounds would have done.
+// reconstruction collects the messages and timer resets of the periodic checks that the simulator skipped.
 type reconstruction struct {
 	messages      []*message
 	resets        map[*timer][]change[countdown]
@@ -228,10 +228,11 @@ func (r *reconstruction) addRounds(s *skippedChecks, kept windows, until sim.Tim
 	lookBack := s.longestPeriod() + took
 	isSkipped := func(round sim.Time) bool { return round.Add(took) < until }
 	rounds := s.rounds()
-	// The resets of the last round hold until the resumed checker has finished a round of its own.
+	// Include windows that begin shortly after the checker resumes: the timers keep the values from the last skipped round until a real round
+	// finishes.
 	for _, w := range kept.between(s.next, until.Add(lookBack)) {
 		if from := min(w.from, until).Add(-lookBack); rounds.next < from {
-			r.recordTimersAsStopped(s, rounds.next) // for the time that is left out
+			r.recordTimersAsStopped(s, rounds.next) // The timers would otherwise seem to expire during the rounds that are jumped over.
 			rounds.skipTo(from)
 		}
 		for ; rounds.next <= w.to && isSkipped(rounds.next); rounds.advance() {
@@ -260,7 +261,7 @@ func (r *reconstruction) recordTimersAsStopped(s *skippedChecks, round sim.Time)
 	}
 }
 
-// addExchange adds copies of a request and its response that are later by delay. A copy outside the kept windows is left out.
+// addExchange adds copies of a request and its response, shifted forward in time by delay. Copies outside the kept windows are dropped.
 func (r *reconstruction) addExchange(request *message, delay time.Duration, kept windows) {
 	r.exchangeCount++
 	for _, original := range []*message{request, request.response} {

@@ -36,7 +36,7 @@ type clusterState struct {
 	pods      []*pod
 	podsByUID map[types.UID]*pod
 	podsInAPI map[string]*pod   // by namespace/name
-	podsByIP  map[string]string // the name in the trace of the pod that last had each address
+	podsByIP  map[string]string // maps an IP address to the trace name of the last pod that had it
 }
 
 func newClusterState(cluster shell.Cluster) *clusterState {
@@ -108,7 +108,7 @@ func (s *clusterState) sample(now float64) {
 	}
 	for _, m := range s.machines {
 		if !slices.Contains(m.Roles, film.RoleControlPlane) {
-			break // control plane machines come first
+			break // Control plane machines are listed first, so there are no more.
 		}
 		s.recordComponents(m)
 	}

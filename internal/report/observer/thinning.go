@@ -15,25 +15,26 @@ import (
 // event and the current time. The margin is halved until the rest fits the budget. The margin never grows, so whatever was dropped
 // earlier also lies outside the windows of the final recording.
 
-// The budgets. A heuristic: three etcd members send about 5,000 messages a minute, and a message takes about 500 bytes.
+// The maximum number of messages and timer changes recorded per lens. A heuristic: three etcd members send about 5,000 messages a minute,
+// and a message takes about 500 bytes.
 const (
 	lensBudget       = 80_000
 	backgroundBudget = 10_000
 )
 
-// track holds what is recorded for one lens.
+// track holds the recorded messages of one lens (message topic), and their size budget.
 type track struct {
 	messages []*message
 	skipped  []*skippedChecks
 	budget   int
-	// size counts the messages, the skipped checks and the changes of the lens's timers. For LensRaft it also counts the members'
-	// states, and for the background it also counts the connections.
+	// size is the number of recorded messages, skipped checks and timer changes. The LensRaft track also counts the etcd members' states, and
+	// the background track also counts connections.
 	size   int
 	thinAt int // the size at which the track is thinned next
 	margin time.Duration
 }
 
-// allLenses returns the lenses, and the background.
+// allLenses returns all message topics (lenses), including the pseudo-lens for background messages.
 func allLenses() []film.Lens { return append(film.Lenses(), background) }
 
 func newTracks() map[film.Lens]*track {
@@ -86,7 +87,7 @@ func (o *Observer) windowsAround(margin time.Duration, now sim.Time) windows {
 	return all
 }
 
-// thinIfTooLarge thins the tracks that have outgrown their budgets.
+// thinIfTooLarge shrinks each track that exceeds its size budget, by dropping what was recorded far from significant events.
 func (o *Observer) thinIfTooLarge(now sim.Time) {
 	if o.kernel.Steps()%thinningInterval != 0 {
 		return
@@ -108,7 +109,7 @@ func (o *Observer) thinIfTooLarge(now sim.Time) {
 // thinningInterval is the number of events between two checks of the budgets. The value is arbitrary.
 const thinningInterval = 1024
 
-// dropOutside drops what a lens has recorded outside the windows.
+// dropOutside discards everything recorded for one lens (message topic) outside the kept time windows.
 func (o *Observer) dropOutside(lens film.Lens, kept windows) {
 	t := o.tracks[lens]
 	t.messages = slices.DeleteFunc(t.messages, func(m *message) bool { return !kept.contain(m.sent) })
@@ -132,7 +133,8 @@ func (o *Observer) dropOutside(lens film.Lens, kept windows) {
 	}
 }
 
-// finalWindows returns, for each lens, the times that a recording covers. It counts the messages that will be reconstructed.
+// finalWindows returns, for each lens, the time windows that the final recording covers. Messages that will be reconstructed count toward
+// the size budget, too.
 func (o *Observer) finalWindows(end sim.Time) map[film.Lens]windows {
 	kept := map[film.Lens]windows{}
 	for _, lens := range allLenses() {
@@ -146,7 +148,7 @@ func (o *Observer) finalWindows(end sim.Time) map[film.Lens]windows {
 	return kept
 }
 
-// sizeWithin estimates the size of the track's real and reconstructed messages within the windows.
+// sizeWithin estimates how many real and reconstructed messages and reconstructed timer resets the track has within the kept windows.
 func (t *track) sizeWithin(kept windows, end sim.Time) int {
 	size := 0
 	for _, m := range t.messages {

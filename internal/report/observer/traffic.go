@@ -48,8 +48,8 @@ func (o *Observer) recordProbeOutcome(outcome runner.ProbeOutcome) {
 	}
 	request.Failed = outcome.Failure != ""
 	request.Failure = outcome.Failure
-	// The traffic probe decides whether the response is a success. For example, a 404 from a pod is one, but a page of the
-	// wrong application is not.
+	// The traffic probe decides whether the response counts as a success. For example, a 404 from a pod does, but a page from the wrong
+	// application does not.
 	if response := request.response; response != nil && response.arrived == o.kernel.Now() {
 		response.Failed = request.Failed
 		if !response.Failed {

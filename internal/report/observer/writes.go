@@ -89,7 +89,8 @@ func (x *writeIndex) findEvent(w *write, trace *sim.Trace) {
 	if w == nil || !w.succeeded || w.event != 0 {
 		return
 	}
-	if creator, _ := x.byRevision.get(w.revision); creator != w { // it changed nothing, like the deletion of a missing key
+	// The write was a no-op, such as deleting a missing key, so the revision belongs to another write.
+	if creator, _ := x.byRevision.get(w.revision); creator != w {
 		return
 	}
 	if id := trace.EventOfRevision(w.revision); id != 0 && trace.TimeOf(id) >= w.sent {

@@ -30,7 +30,7 @@ import (
 //go:embed page.html
 var sharedTemplates string
 
-// StyleSheet is the style sheet of the template "run". The page must also include those of packages theme and stage.
+// StyleSheet is the CSS for the "run" template. The page must also include the style sheets of the theme and stage packages.
 //
 //go:embed page.css
 var StyleSheet string
@@ -105,7 +105,7 @@ type commandOutput struct {
 var columnGapPattern = regexp.MustCompile(`\S {2,}\S`)
 
 func stepOutputForDisplay(s *runner.StepResult) *commandOutput {
-	// Line limits, all heuristics: plain text and tables shown expanded, and the maximum kept at all.
+	// Output is collapsed by default above 8 lines (25 for a table), and truncated above 1000. The limits are heuristics.
 	const short, shortTable, most = 8, 25, 1000
 	text := strings.Trim(strings.Join(s.TerminalOutput, ""), "\n")
 	if text == "" {

@@ -9,8 +9,8 @@ import (
 
 // Tolerances for relating messages to events, in seconds. Heuristics.
 const (
-	instant    = 0.01 // between two consecutive actions of a program
-	shortDelay = 1    // between a request and its effects in a healthy cluster
+	instant    = 0.01 // maximum seconds between two consecutive actions of a program
+	shortDelay = 1    // maximum seconds between a request and its effects in a healthy cluster
 )
 
 // messageLog holds messages in the order in which they were sent.

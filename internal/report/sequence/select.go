@@ -23,7 +23,7 @@ type selection struct {
 
 	rows     []Row                      // all rows except messages
 	remarks  map[*film.Message][]string // the chosen messages, with the remarks that follow their labels
-	followed bool                       // a write has been followed through etcd
+	followed bool                       // the diagram already shows one write's path through etcd
 }
 
 func newSelection(run *story.RunRecord, end float64, verbose bool) *selection {
@@ -151,7 +151,7 @@ func (s *selection) selectMessagesOf(e *sim.Event, isCause bool) {
 		s.selectRaftMessages(e)
 	case strings.HasPrefix(e.Object, trafficPrefix):
 		s.selectUserRequest(e)
-	case e.Level != sim.LevelRoutine: // A heartbeat needs no explanation.
+	case e.Level != sim.LevelRoutine: // Routine events, such as heartbeats, need no explanation.
 		s.selectTrigger(e, e.Cause)
 		s.selectTrigger(e, e.Since)
 		s.selectPolls(e)
@@ -209,8 +209,8 @@ func (s *selection) selectPolls(e *sim.Event) {
 	}
 }
 
-// selectFailedAttempts selects the first of the failed requests that led to an event, and counts the rest in a remark. They are the
-// requests of the component that emitted the event or, if it was waiting for heartbeats, those of their sender.
+// selectFailedAttempts selects the first failed request that led to an event, and counts the rest in a remark. It looks at the requests of
+// the component that emitted the event. If that component was waiting for heartbeats, it looks at the heartbeat sender's requests instead.
 func (s *selection) selectFailedAttempts(e *sim.Event) {
 	cause := s.run.EventByID(e.Cause)
 	if cause == nil || e.Level < sim.LevelSignificant {
@@ -227,7 +227,7 @@ func (s *selection) selectFailedAttempts(e *sim.Event) {
 		}
 	}
 	attempts := s.log.between(from, s.timeOf(e)).where(isAttempt)
-	// A program may pass one kind of health check while it fails another.
+	// A program may pass one kind of health check while it fails another, so keep only the kind that failed last.
 	check := lastMessage(attempts, func(m *film.Message) bool { return !s.log.succeededBy(m, s.timeOf(e)+shortDelay) })
 	if check != nil && check.Kind == film.HealthCheck {
 		attempts = slices.DeleteFunc(attempts, func(m *film.Message) bool { return m.Label != check.Label })
@@ -324,7 +324,7 @@ func (s *selection) selectFailure(request *film.Message, until float64) {
 	}
 }
 
-// sharesSubject reports whether a message is about the object of a request.
+// sharesSubject reports whether m and request are about the same API object.
 func sharesSubject(request, m *film.Message) bool {
 	if request.Kind == film.UserRequest {
 		return m.Object != "" && m.Object == request.APIObject
@@ -351,7 +351,7 @@ func (s *selection) messageRows() []Row {
 		if !row.Lost && m.Arrived-m.Sent > shortDelay {
 			remarks = append(remarks, "arrives at "+story.FormatClockMillis(duration(m.Arrived)))
 		}
-		// A proxy gets no lifeline. It is named at the first message between two endpoints.
+		// Proxies get no lifeline. Instead, the first message between two endpoints gets a "via" remark that names the proxy's machine.
 		route := string(min(row.From, row.To) + " " + max(row.From, row.To))
 		if len(m.Path) > 2 && !slices.Contains(knownRoutes, route) {
 			knownRoutes = append(knownRoutes, route)

@@ -41,7 +41,7 @@ func (s *selection) selectReplication(store, stored *film.Message) {
 	seen := map[link]bool{}
 	for _, m := range s.log.between(store.Sent, stored.Sent).all() {
 		replicates := m.Kind == film.RaftAppend || m.Kind == film.RaftAppendResponse && !m.Failed
-		// A follower that has forwarded the write answers once it hears of the commit.
+		// Show the commit notification to a follower that forwarded the write, because the follower waits for it before it responds.
 		releases := m.Kind == film.RaftCommit && receiverOf(m) == senderOf(stored)
 		key := link{m.Kind, senderOf(m), receiverOf(m)}
 		if (replicates || releases) && m.Index >= stored.Index && !seen[key] {
@@ -54,7 +54,7 @@ func (s *selection) selectReplication(store, stored *film.Message) {
 // selectDescribedWrite selects the write that an event such as Scheduled reports, if that write is not the event's cause.
 func (s *selection) selectDescribedWrite(e *sim.Event) {
 	if cause := s.run.EventByID(e.Cause); cause != nil && cause.Object == e.Object && ownerOf(cause) == ownerOf(e) {
-		return // The event reports its cause.
+		return // The write that the event reports is also its cause.
 	}
 	now := s.timeOf(e)
 	request := firstMessage(s.log.between(now-shortDelay, now+shortDelay).all(), func(m *film.Message) bool {
@@ -106,7 +106,7 @@ func (s *selection) selectLastArrivalAndFirstLoss(messages []*film.Message, now 
 	s.selectFirstLostMessage(messages)
 }
 
-// selectFirstLostMessage selects the first of some messages that was lost.
+// selectFirstLostMessage adds the first lost message to the diagram, with a remark if later ones were lost, too.
 func (s *selection) selectFirstLostMessage(messages []*film.Message) {
 	lost := slices.DeleteFunc(slices.Clone(messages), func(m *film.Message) bool { return !s.isLost(m) })
 	if len(lost) == 0 {

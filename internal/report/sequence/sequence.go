@@ -62,7 +62,7 @@ type Row struct {
 // events. Only the first write is followed through etcd, unless verbose is set.
 func New(run *story.RunRecord, chain []story.CausalChainStep, verbose bool) *Diagram {
 	s := newSelection(run, seconds(chain[0].Time), verbose)
-	if verbose { // Add the short chain, because only it has the events that report a write, and their timers.
+	if verbose { // Also add the non-verbose chain. The verbose one lacks the events that report a write, such as Scheduled, and their timers.
 		chain = slices.Concat(chain, story.CausalChain(run, chain[0].Event.Seq, false))
 	}
 	s.selectChain(chain)

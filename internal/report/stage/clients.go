@@ -92,7 +92,7 @@ func (c *pictureParts) programsOn(m *film.Machine) film.Series[string] {
 	return programs
 }
 
-// addCommand shows a program that runs only briefly on a machine, such as etcdctl, while a step follows its messages.
+// addCommand adds a badge for a short-lived program, such as etcdctl, for the duration of a step that shows its messages.
 func (c *pictureParts) addCommand(endpoint film.Endpoint, step film.Step) {
 	card := c.cardOf[endpoint.Machine()]
 	if card == nil || card.isFolded() || card.frame.kind == pillPart || isPod(endpoint.Name()) || endpoint.Name() == film.Users {

@@ -45,7 +45,7 @@ func isManager(name string) bool { return name == film.ControllerManager || name
 
 func isMember(name string) bool { return name == film.Etcd || strings.HasPrefix(name, film.Etcd+":") }
 
-// lensesOf returns the lenses in which a component plays a role.
+// lensesOf returns the views (lenses), such as Raft or heartbeats, that a component is relevant to.
 func lensesOf(name string) []film.Lens {
 	switch {
 	case isMember(name):
@@ -182,7 +182,7 @@ func componentAppearance(p *part, state film.ComponentState, power film.Power, v
 			status.style = apiSays
 		}
 	}
-	// A badge has little room, and its machine already says that it is off or frozen.
+	// Small components (badges) omit their status while the machine is off or frozen, because the machine's box already shows that.
 	if status.text != "" && (p.kind == chipPart || power == film.PowerOn) {
 		f.lines = append(f.lines, status)
 	}

@@ -58,7 +58,7 @@ func straight(from, to point) curve { return curve{from, from, to, to} }
 
 func (c curve) isStraight() bool { return c[0] == c[1] && c[2] == c[3] }
 
-// until returns the curve's beginning, up to a parameter between 0 and 1.
+// until returns the part of the curve from its start to the parameter u, which is between 0 and 1.
 func (c curve) until(u float64) curve {
 	if c.isStraight() {
 		return straight(c[0], c[0].towards(c[3], u))
@@ -93,7 +93,7 @@ func (p path) points() []pathPoint {
 	return append(points, pathPoint{p[last][3], last, 1})
 }
 
-// boundsOf returns the smallest box around some points.
+// boundsOf returns the bounding box of points.
 func boundsOf(points []pathPoint) rect {
 	least, most := points[0].point, points[0].point
 	for _, p := range points {
@@ -103,7 +103,7 @@ func boundsOf(points []pathPoint) rect {
 	return rect{least.x, least.y, most.x - least.x, most.y - least.y}
 }
 
-// until returns the path's beginning, up to one of its points.
+// until returns the part of the path from its start to the point end.
 func (p path) until(end pathPoint) path {
 	return append(slices.Clone(p[:end.curve]), p[end.curve].until(end.u))
 }

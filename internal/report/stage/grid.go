@@ -19,8 +19,8 @@ const (
 // part, and through its middle.
 type grid struct {
 	xs, ys []float64
-	// costs has, for each direction and crossing, the cost per pixel of the edge to the next crossing on the right or below.
-	// It is infinite if the edge is blocked.
+	// costs holds, by direction and grid intersection, the cost per pixel of the edge to the next intersection to the right or below. The
+	// cost of a blocked edge is infinite.
 	costs [2][]float64
 }
 
@@ -64,7 +64,7 @@ func newGrid(l *layout, obstacles []rect) *grid {
 	return g
 }
 
-// sortedWithin returns the different coordinates between 0 and a limit, in order.
+// sortedWithin returns the distinct coordinates between 1 and limit-1, sorted.
 func sortedWithin(coordinates []float64, limit float64) []float64 {
 	slices.Sort(coordinates)
 	return slices.DeleteFunc(slices.Compact(coordinates), func(c float64) bool { return c < 1 || c > limit-1 })

@@ -39,7 +39,7 @@ func (c *canvas) placeLabels(set labelSet, paths []path) [][]shape {
 // misleadingPlace is a card or wire on which a label would seem to belong to another sender.
 type misleadingPlace struct {
 	box    rect
-	points []pathPoint // of a wire; a card fills its box
+	points []pathPoint // the points along a wire; unset for a machine's card, which occupies the whole box
 	cost   float64
 }
 
@@ -68,7 +68,7 @@ func (c *canvas) misleadingPlaces(stops []*part, during interval) []misleadingPl
 		case p.isWire() && c.isDrawn(p) && !(slices.Contains(stops, p.ends[0]) && slices.Contains(stops, p.ends[1])):
 			points := c.router.route(p.ends[0], p.ends[1]).points()
 			place := misleadingPlace{boundsOf(points).grown(1), points, costOfOtherWire}
-			if slices.Contains(c.clients(), p.ends[0]) { // A label here would seem to be a request from that client.
+			if slices.Contains(c.clients(), p.ends[0]) { // A label on a client's wire would be mistaken for a request from that client.
 				place.cost = costOfClientsWire
 			}
 			places = append(places, place)
@@ -100,9 +100,9 @@ const labelPadding = 3.5
 type labelSearch struct {
 	bounds rect
 	taken  []rect
-	ways   []pathPoint // the paths of all visible messages; a label covers them only to avoid being far from its own
+	ways   []pathPoint // the points on the paths of all visible messages; covering one adds to a label's cost
 
-	misleading []misleadingPlace // for the label that is being placed
+	misleading []misleadingPlace // the areas that the current label should avoid, because it would seem to belong to another sender there
 
 	best     rect
 	bestCost float64
@@ -161,7 +161,7 @@ func (s *labelSearch) tryEverywhere(near point, size rect) {
 	}
 }
 
-// try keeps a box if it is free and cheaper than the best so far.
+// try makes box the label's best position if it overlaps nothing and costs less than the best position so far.
 func (s *labelSearch) try(box rect, cost float64) {
 	const costOfCoveringWay = 45
 	if cost >= s.bestCost || !s.bounds.encloses(box) || slices.ContainsFunc(s.taken, box.grown(2).overlaps) {

@@ -18,11 +18,11 @@ var (
 
 // Distances in a layout, in pixels.
 const (
-	margin    = 6  // around the picture; it has room for the extra outline of a card that is cut off from the network
-	rowGap    = 54 // between rows of cards; it has room for wires and labels
-	hubGap    = 28 // above and below the row of the load balancer
+	margin    = 6  // space around the picture; fits the extra outline of a machine that is cut off from the network
+	rowGap    = 54 // space between rows of machine cards, for wires and labels
+	hubGap    = 28 // space above and below the load balancer's row
 	partGap   = 5
-	wireGap   = 14 // between parts where a wire passes
+	wireGap   = 14 // space between two parts that a wire passes between
 	cardWidth = 280
 )
 
@@ -97,7 +97,7 @@ func (l *layout) addGap(gap float64) {
 
 // place gives a part a box with the top left corner x, y and the given width. It returns the y coordinate of the box's bottom edge.
 func (l *layout) place(p *part, x, y, width float64) float64 {
-	width = 2 * math.Floor(width/2) // so that its middle is on a whole pixel
+	width = 2 * math.Floor(width/2) // Round down to an even width, so that the center is on a whole pixel.
 	l.boxes[p] = rect{math.Round(x), math.Round(y), width, l.heightOf(p, width)}
 	return l.boxes[p].bottom()
 }
@@ -255,7 +255,7 @@ func (l *layout) placeTray(area rect) float64 {
 
 func (l *layout) placeCaptions() {
 	l.height += 8
-	// Captions of the same name belong to different lenses, and share a line.
+	// Captions with the same name belong to different views (lenses) and never appear together, so they share a position.
 	for _, captions := range groupBy(l.pictureParts.captions, func(p *part) string { return p.name }) {
 		box := rect{margin, l.height, l.width - 2*margin, 0}
 		for _, p := range captions {

@@ -169,7 +169,7 @@ func (c *pictureParts) addLogs() {
 	}
 }
 
-// longestLog returns the highest last log index among the members that are in the same etcd cluster as the member whose state is own.
+// longestLog returns the highest Raft log index at time t among the members that are in the same etcd cluster as own.
 func longestLog(members []member, own film.RaftState, t float64) uint64 {
 	var longest uint64
 	for _, m := range members {

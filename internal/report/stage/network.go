@@ -13,7 +13,7 @@ type network struct {
 	states film.Series[links]
 }
 
-// links describes the cuts at one time.
+// links describes which network links are cut at one moment.
 type links struct {
 	cut map[[2]string]bool // by sender and receiver
 	// notes has a short text, such as "cut off", for each machine that is drawn as cut off. Every cut link has such a machine at one

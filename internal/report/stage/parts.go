@@ -13,8 +13,8 @@ type partKind int
 
 const (
 	framePart    partKind = iota // the outline and heading of a card, which is the box of a machine
-	troubledWire                 // a wire while it is cut, or carries only dead connections
-	healthyWire                  // a wire at other times; it is drawn over a troubled wire on the same route
+	troubledWire                 // a network link that is cut, or carries only dead connections
+	healthyWire                  // a working network link; drawn on top of any troubledWire on the same route
 	trayPart                     // the box around the pods that have no node
 	pillPart                     // a load balancer, the administrator's machine, users or a Service
 	chipPart                     // a main component
@@ -33,14 +33,14 @@ type part struct {
 	id            int         // index in pictureParts.parts, which is also its index in Scene.Elements
 	name          string      // parts of one kind and name get the same height
 	card          *card       // nil if it belongs to no machine
-	highlightedIn []film.Lens // the lenses in which it is not dimmed; empty means all
-	visibleIn     []film.Lens // the lenses in which it is visible; empty means all
+	highlightedIn []film.Lens // the views (lenses) in which the part is not dimmed; empty means all
+	visibleIn     []film.Lens // the views (lenses) in which the part is visible; empty means all
 	appearances   film.Series[appearance]
 
-	timers     []*part      // of a component: one for each lens
-	log        *part        // of a member
+	timers     []*part      // for a component, its timers: one for each lens
+	log        *part        // for an etcd member, the part that shows its Raft log
 	countdowns [][3]float64 // for a timer, each reset: when it happened, and the start and deadline that it set, in seconds
-	ends       [2]*part     // of a wire
+	ends       [2]*part     // for a wire, the two parts that it connects
 }
 
 // appearance is the text and style of a part at one time. The zero value means that the part is not drawn.
@@ -48,8 +48,8 @@ type appearance struct {
 	style string // CSS classes
 	title string
 	lines []line
-	zone  string // of a frame
-	notes []line // of a frame: text under its title; the field lines goes to the right of the title
+	zone  string // the machine's zone; set only for a machine's frame
+	notes []line // for a machine's frame, the text below the title; the text in lines is drawn to the right of the title
 	log   logWindow
 }
 
@@ -84,7 +84,7 @@ type card struct {
 	tier     tier
 	machines []*film.Machine
 
-	frame    *part   // a pill for a load balancer or the administrator's machine, which have no other parts
+	frame    *part   // the card's outline; a load balancer or the administrator's machine has only this part, as a pillPart
 	main     *part   // the API server, or a worker's kubelet
 	managers []*part // the controller manager and the scheduler
 	members  []*part
@@ -112,13 +112,13 @@ type pictureParts struct {
 
 	services     map[string]*part
 	serviceUsers map[film.Endpoint]*part
-	serviceCalls [][2]*part // pairs of users and a Service that they call
+	serviceCalls [][2]*part // each pair holds the part for a machine's users and the part for a Service that they call
 
 	machines         map[string]*film.Machine
 	cardOf           map[string]*card        // by the name of a machine
-	endpoints        map[film.Endpoint]*part // all but pods
+	endpoints        map[film.Endpoint]*part // the part that shows each endpoint; pods are in podSlots instead
 	podSlots         map[string][]podSlot    // by "pod/NAMESPACE/NAME"
-	podPrefixes      map[string]string       // podHistory.prefix, by "pod/NAMESPACE/NAME"
+	podPrefixes      map[string]string       // the namespace prefix to show before each pod's name, if any; keyed by "pod/NAMESPACE/NAME"
 	clientBadgeTimes map[*part]intervals     // when each endpoint that is not a component is shown
 }
 
@@ -223,7 +223,7 @@ func isPod(name string) bool { return strings.HasPrefix(name, "pod/") }
 // lenses: the moment of each step's still picture, and each of its shots that has few changes. Keeping all changes of a run
 // would make its scene many times larger.
 func (c *pictureParts) detailedIntervals(sortedChanges []float64, lenses ...film.Lens) intervals {
-	const mostChanges = 40 // A heuristic: more in one shot pass too quickly to be read.
+	const mostChanges = 40 // A heuristic: with more changes in one shot, they go by too quickly to read.
 	var detailed intervals
 	for _, step := range c.steps {
 		if !step.Action && !slices.Contains(lenses, step.Lens) {
@@ -251,7 +251,7 @@ func (c *pictureParts) omitted(lens film.Lens) intervals {
 	return omitted
 }
 
-// addOmissionCaptions tells the reader when a lens is quiet only because its messages were not recorded.
+// addOmissionCaptions adds a caption for the periods in which a view (lens) looks idle only because its messages were not recorded.
 func (c *pictureParts) addOmissionCaptions() {
 	for _, lens := range film.Lenses() {
 		omitted := c.omitted(lens)

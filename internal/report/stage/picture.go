@@ -9,7 +9,7 @@ import (
 // canvas draws the parts of a layout.
 type canvas struct {
 	*layout
-	shapes map[*part][][]shape // for each appearance of each part but wires, relative to its box
+	shapes map[*part][][]shape // the shapes of each part, indexed by appearance, in coordinates relative to the part's box; excludes wires
 	router *router
 }
 

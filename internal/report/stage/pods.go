@@ -23,7 +23,7 @@ const (
 type podState struct {
 	runs  bool
 	truth string
-	api   string // what the API says, if that is something else
+	api   string // the pod's status in the API, if it differs from the true state
 }
 
 // withAPI returns a copy of s that also shows the pod's status in the API, which differs from the true state.
@@ -96,7 +96,7 @@ func userPodNames(pods []film.Pod) map[string]bool {
 func (c *pictureParts) addPods() {
 	needsKind := workloadsOfSeveralKinds(c.recording.Pods)
 	isShared := workloadsInSeveralNamespaces(c.recording.Pods)
-	histories := map[*card][]podHistory{} // under nil, those in the tray
+	histories := map[*card][]podHistory{} // the nil key holds the unscheduled pods
 	for i := range c.recording.Pods {
 		pod := &c.recording.Pods[i]
 		prefix := ""
@@ -140,7 +140,7 @@ func (c *pictureParts) addPods() {
 	c.addTray()
 }
 
-// placesOf returns the cards on which a pod may appear, and nil for the tray.
+// placesOf returns the machine cards on which a pod may appear. The result includes nil, which stands for the tray of unscheduled pods.
 func (c *pictureParts) placesOf(pod *film.Pod) []*card {
 	places := []*card{nil}
 	for _, run := range pod.Runs {
@@ -266,7 +266,7 @@ func newPodContent(s podHistory) podsInSlot {
 	}, changeTimes(s.states)))
 }
 
-// newBadgeContent shows only a pod's workload, and whether it runs.
+// newBadgeContent returns the content of a pod's small badge, which shows only the workload name and whether the pod runs.
 func newBadgeContent(s podHistory) podsInSlot {
 	return newSlotContent([]podHistory{s}, sample(func(t float64) appearance {
 		state := s.states.At(t)
@@ -295,7 +295,8 @@ func (c *pictureParts) newCountContent(workload string, histories []podHistory) 
 	}
 	slices.SortStableFunc(changes, func(a, b change) int { return cmp.Compare(a.t, b.t) })
 	counts := map[podState]int{}
-	return newSlotContent(histories, sample(func(t float64) appearance { // It is called in order of time.
+	// sample calls this with increasing times, so the changes can be consumed in order.
+	return newSlotContent(histories, sample(func(t float64) appearance {
 		for len(changes) > 0 && changes[0].t <= t {
 			counts[changes[0].from]--
 			counts[changes[0].to]++
@@ -305,8 +306,8 @@ func (c *pictureParts) newCountContent(workload string, histories []podHistory) 
 	}, c.thinUpdateTimes(times)))
 }
 
-// thinUpdateTimes reduces the times at which a displayed count of pods is updated. Up to 300 times are returned in full. Of more, it
-// keeps an evenly spread sample, the end of each burst of changes, and the times of each step's still picture and end.
+// thinUpdateTimes limits how often a displayed pod count is updated. If there are more than 300 times, it keeps only an evenly spread
+// sample, the end of each burst of changes, and the times of each step's still picture and end.
 func (c *pictureParts) thinUpdateTimes(times []float64) []float64 {
 	const most = 300
 	slices.Sort(times)
@@ -319,7 +320,7 @@ func (c *pictureParts) thinUpdateTimes(times []float64) []float64 {
 		kept = append(kept, chunk[len(chunk)-1])
 	}
 	for i := 1; i < len(times); i++ {
-		if times[i]-times[i-1] > 1 { // the end of a burst, after which a stale count would stand for long
+		if times[i]-times[i-1] > 1 { // Keep the last change of a burst; otherwise a stale count would stay on screen for a long time.
 			kept = append(kept, times[i-1])
 		}
 	}
@@ -367,8 +368,8 @@ func (s podState) countedLine(count int) line {
 	return line{fmt.Sprintf("%d × %s · %s", count, s.truth, s.api), apiSays}
 }
 
-// assignSlots distributes contents over slots. Each gets the first slot that is free when it appears. It returns the contents of
-// each slot, in order of time.
+// assignSlots assigns each pod, or group of pods, to the first display slot that is free when it appears. It returns each slot's contents
+// in chronological order.
 func assignSlots(contents []podsInSlot) [][]podsInSlot {
 	contents = slices.Clone(contents)
 	slices.SortStableFunc(contents, func(a, b podsInSlot) int { return cmp.Compare(a.during.from, b.during.from) })
@@ -384,7 +385,7 @@ func assignSlots(contents []podsInSlot) [][]podsInSlot {
 	return places
 }
 
-// addSlots adds a part for each slot that the contents need on a card. A nil card means the tray of unscheduled pods.
+// addSlots adds as many pod slots to a machine's card as are needed to show contents. A nil card means the tray of unscheduled pods.
 func (c *pictureParts) addSlots(kind partKind, card *card, contents []podsInSlot) []*part {
 	var parts []*part
 	for _, place := range assignSlots(contents) {

@@ -123,7 +123,7 @@ func sidewaysPath(left, right rect) path {
 
 // archPath returns a path between two etcd members in the same row. It arches over the members between them.
 func archPath(a, b rect) path {
-	const reach = memberSize / 2 * math.Sqrt2 / 2 // from a member's middle to its edge at 45 degrees, along each axis
+	const reach = memberSize / 2 * math.Sqrt2 / 2 // the x and y offset from the center of a member's circle to its edge at 45 degrees
 	direction := math.Copysign(1, b.x-a.x)
 	from := point{a.center().x + direction*reach, a.center().y - reach}
 	to := point{b.center().x - direction*reach, from.y}

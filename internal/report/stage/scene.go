@@ -62,7 +62,7 @@ type Step struct {
 	Aside    bool          `json:"aside,omitempty"` // the step is played only if the viewer selects its lens
 	Command  *film.Command `json:"command,omitempty"`
 	Shots    []Shot        `json:"shots"`
-	// Still is the step's static picture. It has no duration, and its flights are drawn as arrows.
+	// Still is the step's static picture. It has no duration, and its messages are drawn as arrows.
 	Still Shot `json:"still"`
 	// Focus lists the elements that the step is about. They are not dimmed, whatever the lens.
 	Focus []int `json:"focus,omitempty"`
@@ -76,7 +76,7 @@ type Shot struct {
 	// Moving is the fraction of Seconds during which the run's clock advances. For the rest, the picture stands still at the time To.
 	Moving   float64  `json:"moving"`
 	Pace     string   `json:"pace,omitempty"`     // such as "50× faster"
-	Decimals int      `json:"decimals,omitempty"` // of the clock's seconds
+	Decimals int      `json:"decimals,omitempty"` // number of decimal places in the clock's seconds
 	Flights  []Flight `json:"flights,omitempty"`
 }
 
@@ -92,8 +92,8 @@ type Loop struct {
 type Flight struct {
 	Route   int       `json:"route"`           // index into Picture.Routes
 	Style   string    `json:"style"`           // CSS class
-	Lens    film.Lens `json:"lens,omitempty"`  // the only lens that shows it; "" for all
-	Label   int       `json:"label,omitempty"` // index into Picture.Labels, whose first is empty
+	Lens    film.Lens `json:"lens,omitempty"`  // the only view (lens) that shows the message; "" for all
+	Label   int       `json:"label,omitempty"` // index into Picture.Labels; 0 means no label
 	Departs float64   `json:"departs"`
 	Arrives float64   `json:"arrives"`
 	Fades   float64   `json:"fades"`
@@ -102,13 +102,13 @@ type Flight struct {
 // Element is a thing in the picture, whose appearance changes over time.
 type Element struct {
 	Machine string      `json:"machine,omitempty"` // the name of the card that it belongs to
-	Button  bool        `json:"button,omitempty"`  // it is the outline of a single machine, which a reader may click
-	Behind  bool        `json:"behind,omitempty"`  // flights pass in front of it
-	Lit     []film.Lens `json:"lit,omitempty"`     // the lenses in which it is not dimmed; empty means all
-	Only    []film.Lens `json:"only,omitempty"`    // the lenses in which it is visible; empty means all
+	Button  bool        `json:"button,omitempty"`  // the element is the clickable outline of a single machine
+	Behind  bool        `json:"behind,omitempty"`  // the element is drawn behind the moving messages
+	Lit     []film.Lens `json:"lit,omitempty"`     // the views (lenses) in which the element is not dimmed; empty means all
+	Only    []film.Lens `json:"only,omitempty"`    // the views (lenses) in which the element is visible; empty means all
 	// Changes lists the times at which the element switches to its next drawing. The first is 0.
 	Changes []float64 `json:"changes"`
-	// Countdowns is set for a timer. Each has the time from which it is shown, its start and its deadline.
+	// Countdowns is set only for a timer. Each entry holds three times: when the countdown is first shown, its start and its deadline.
 	Countdowns [][3]float64 `json:"countdowns,omitempty"`
 }
 
@@ -136,7 +136,7 @@ type Gauge struct {
 	Path  string  `json:"path"`
 	X     float64 `json:"x"`
 	Y     float64 `json:"y"`
-	Class string  `json:"class"` // of the text
+	Class string  `json:"class"` // CSS class of the text that shows the remaining seconds
 }
 
 // Route is the path along which a Flight travels.

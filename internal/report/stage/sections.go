@@ -66,7 +66,7 @@ func placeStackedBadges(l *layout, c *card, area rect) float64 {
 	return l.placeGrid(c.badges, area, min(max(int(area.w/70), 1), 4), partGap)
 }
 
-// placeMainComponent places the API server or kubelet, and in a roomy card the badges on both its sides.
+// placeMainComponent places the API server or kubelet. If the card is wide enough, it also places the badges to the left and right of it.
 func placeMainComponent(l *layout, c *card, area rect) float64 {
 	const mainWidth = 112
 	bottom := area.y
@@ -159,7 +159,7 @@ func placeMembers(l *layout, c *card, area rect) float64 {
 	return bottom
 }
 
-// managersHaveTimers reports whether the row of a card has timers directly above its members.
+// managersHaveTimers reports whether a timer of the scheduler or controller manager is drawn directly above the etcd members in c's row.
 func (l *layout) managersHaveTimers(c *card) bool {
 	return slices.ContainsFunc(l.pictureParts.parts, func(p *part) bool {
 		return len(p.timers) > 0 && (p.name == film.Scheduler || p.name == film.ControllerManager && l.isRoomy(c))

@@ -79,7 +79,7 @@ func appendNew[T comparable](list []T, value T) []T {
 	return append(list, value)
 }
 
-// groupBy returns the items that have the same key together, in the order of each group's first item.
+// groupBy groups items by key. The groups are in order of first appearance.
 func groupBy[T any](items []T, keyOf func(T) string) [][]T {
 	var groups [][]T
 	indexes := map[string]int{}

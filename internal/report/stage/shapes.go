@@ -13,7 +13,7 @@ import (
 type shape struct {
 	markup string
 	box    rect
-	text   string // "" unless it is a text
+	text   string // the content of a text element; "" for other shapes
 }
 
 // alignment is the horizontal alignment of a text relative to its position. Its value is the name of a CSS class.
@@ -98,7 +98,7 @@ func heightOfText(shapes []shape) float64 {
 // Measures of parts, in pixels.
 const (
 	memberSize   = 70
-	ringDistance = 6 // between a member and the middle of its timer's ring
+	ringDistance = 6 // distance from an etcd member's edge to the center line of the timer ring around it
 	logHeight    = 22
 	textInset    = 2
 	roomyWidth   = 250 // from this width on, a card has its parts side by side
@@ -146,7 +146,7 @@ func labelledBoxText(kind partKind, f appearance, w float64) (font, []line, floa
 // apiLabel begins a line that says what the API reports about a pod or node.
 const apiLabel = "API:"
 
-// compactPodLines puts what a pod does and what the API says on as few lines as the width allows.
+// compactPodLines fits a pod's true state and its API status onto as few lines as the width allows.
 func compactPodLines(lines []line, width float64) []line {
 	if len(lines) != 2 {
 		return lines

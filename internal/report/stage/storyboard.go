@@ -17,10 +17,10 @@ import (
 const (
 	hopMovingShare = 0.7  // the fraction of a shot in which its messages move; then the picture pauses on the result
 	flightSeconds  = 0.9  // how long a periodic message travels on the screen
-	lingerSeconds  = 0.25 // how long its arrowhead or cross stays
+	lingerSeconds  = 0.25 // how long a message's arrowhead, or the cross of a lost message, stays on screen
 	loopSeconds    = 4.0
-	mostArrows     = 12 // in one shot that follows particular messages, or in one still picture
-	mostLabels     = 3  // how many of those arrows get a label
+	mostArrows     = 12 // maximum number of message arrows in a still picture, or in a shot that follows particular messages
+	mostLabels     = 3  // maximum number of message arrows that are labeled at once
 )
 
 // journey lists the parts that a message passes, from its sender on. It has no coordinates.
@@ -29,7 +29,7 @@ type journey struct {
 	lost  bool
 }
 
-// labelSet is the labels that are on the screen together.
+// labelSet holds the message labels that are on the screen at the same time.
 type labelSet struct {
 	during   interval
 	lenses   []film.Lens // the lenses in which the labels are visible
@@ -40,7 +40,7 @@ type labelSet struct {
 // label is the text beside a message.
 type label struct {
 	journey     int
-	stops       []*part // of the journey
+	stops       []*part // the parts that the labeled message passes through
 	text, style string
 }
 
@@ -50,7 +50,7 @@ type storyboard struct {
 	steps        []Step
 	loops        []Loop
 	journeys     []journey  // in the order of Picture.Routes
-	labelSets    []labelSet // their labels are in the order of Picture.Labels
+	labelSets    []labelSet // concatenated, the labels of all sets are in the same order as Picture.Labels
 	labelCount   int
 	journeyIDs   map[string]int
 }
@@ -257,7 +257,8 @@ func (b *storyboard) isPeriodic(message *film.Message, lens film.Lens) bool {
 		return false
 	}
 	if sender := b.pictureParts.endpoints[message.Path[0]]; sender != nil && sender.name == film.Kubelet && sender.kind == badgePart {
-		// The kubelets of the control plane have no wires. Their heartbeats would distract from those of the workers.
+		// If there are workers, hide the heartbeats of control plane kubelets. No wires are drawn for them, and they would distract from the
+		// workers' heartbeats.
 		if len(b.pictureParts.cardsOf(workerTier)) > 0 {
 			return false
 		}
@@ -281,7 +282,7 @@ func (b *storyboard) periodicFlights(shot film.Shot, lens film.Lens) []Flight {
 	speed := (shot.To - shot.From) / shot.Seconds
 	travel := min(flightSeconds, shot.Seconds/3)
 	if lens == film.LensRaft {
-		travel /= 2 // Members are close to each other, and their heartbeats are frequent.
+		travel /= 2 // Animate Raft messages faster: etcd members are drawn close together, and their heartbeats are frequent.
 	}
 	var flights []Flight
 	messages := b.messagesDuring(interval{shot.From, shot.To - travel*speed})
@@ -359,7 +360,8 @@ func (b *storyboard) addLoops() {
 	}
 }
 
-// loopFlights returns the different periodic requests of a lens in an interval, spread evenly over a loop.
+// loopFlights returns the animations of up to six distinct periodic requests that a lens shows in an interval, spread evenly over the idle
+// loop.
 func (b *storyboard) loopFlights(during interval, lens film.Lens) []Flight {
 	const mostFlights, travel = 6, 1.2
 	var flights []Flight

@@ -17,7 +17,7 @@ import (
 const (
 	svgPadding    = 20
 	svgClockWidth = 150
-	svgFinalPause = 3.0 // seconds for which the last picture stands before the animation begins again
+	svgFinalPause = 3.0 // seconds for which the last frame is held before the animation restarts
 	svgTextRate   = 4   // how often in a second the clock and the timers' numbers change
 )
 
@@ -80,7 +80,7 @@ type cue struct {
 	Shot
 	step  Step
 	begin float64
-	hold  float64 // how much longer its last picture stays on the screen
+	hold  float64 // extra seconds for which the shot's last frame stays on the screen
 }
 
 func (c cue) end() float64 { return c.begin + c.Seconds + c.hold }
@@ -249,7 +249,7 @@ func textPeriods(whole interval) intervals {
 	return periods
 }
 
-// element returns all drawings of an element, each shown at its times.
+// element returns the SVG markup of the scene's ith element: all of its drawings, each timed to appear when it applies.
 func (a *animation) element(i int) string {
 	e := a.scene.Elements[i]
 	var drawings, gauges schedule
@@ -351,7 +351,7 @@ func (s *schedule) add(markup string, period interval) {
 	s.periods[markup] = append(periods, period)
 }
 
-// addCountdown adds a timer that drains during a period of a cue.
+// addCountdown adds the animation of a timer that counts down during onScreen, an interval within the cue c.
 func (s *schedule) addCountdown(gauge *Gauge, countdown [3]float64, c cue, onScreen interval) {
 	if countdown[2] <= countdown[1] {
 		return

@@ -150,7 +150,7 @@ func (c *pictureParts) timerAppearance(t *film.Timer, others int) appearance {
 	if strings.HasPrefix(t.Subject, "lease/") {
 		f.title = "Lease"
 	}
-	f.title, _, _ = strings.Cut(f.title, ":") // the port of a server
+	f.title, _, _ = strings.Cut(f.title, ":") // strip the port from a server address
 	if kind, _, _ := strings.Cut(t.Subject, "/"); others > 0 && (kind == "pod" || kind == "node") {
 		f.lines = append(f.lines, line{text: "+" + plural(others, kind)})
 	}

@@ -164,7 +164,8 @@ type deadConnection struct {
 	during interval
 }
 
-// addDeadConnectionCaption explains the dotted wires of kubelets, in the lenses that do not dim them.
+// addDeadConnectionCaption adds the caption that explains the dotted wires of dead kubelet connections. It is visible only in the lenses
+// that involve kubelets.
 func (c *pictureParts) addDeadConnectionCaption(connections []deadConnection) {
 	var all intervals
 	for _, connection := range connections {

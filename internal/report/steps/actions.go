@@ -264,7 +264,7 @@ func faultFocus(faults []*sim.Event) []string {
 	})
 }
 
-// faultPredicates maps the Reason of a fault's event to the verb phrase that describes it, in the format of inflect.
+// faultPredicates maps a fault event's Reason to the verb phrase that describes it, in inflect's {singular|plural} syntax.
 var faultPredicates = map[string]string{
 	"MachineCrashed":   "{loses|lose} power",
 	"MachineStarted":   "{is|are} switched on",
@@ -358,7 +358,7 @@ func (n *narrator) consequenceOfFault(faults []*sim.Event, t float64) string {
 		return n.consequenceOfPowerLoss(machines, t)
 	}
 	if len(reasons) > 1 {
-		return "" // the text for one kind of fault may claim that something works which another fault has broken
+		return "" // With several kinds of faults, say nothing: the text for one could claim that something still works although another has broken it.
 	}
 	switch reasons[0] {
 	case "MachineStarted":

@@ -126,7 +126,8 @@ func (n *narrator) stepAtMoment(a *answer, t float64, roughly bool) *draft {
 		}
 		distance := math.Abs(d.at - t)
 		for _, h := range d.hops {
-			if len(h) > 0 && d.lens != film.LensRaft { // the steps of an election share their hops
+			// Ignore Raft messages: several steps of an election list the same ones, so they cannot identify a step.
+			if len(h) > 0 && d.lens != film.LensRaft {
 				_, arrived := n.flightOf(h)
 				distance = min(distance, math.Abs(arrived-t))
 			}
@@ -237,7 +238,8 @@ func (n *narrator) whenExpectationHolds(a *answer, e *scenario.Expectation, resu
 	return at, at > a.asked.at
 }
 
-// addConclusion adds a step that states an expectation, unless another question has led to the same step.
+// addConclusion adds and returns a step that states one of the scenario's expectations. If that step was already added for another quiz
+// question, it is reused.
 func (n *narrator) addConclusion(e *scenario.Expectation, at float64) *draft {
 	id := "shown/" + cmp.Or(slug(e.Name), "expectation")
 	if d := n.draftWithID(id); d != nil && d.at == at {
@@ -245,7 +247,8 @@ func (n *narrator) addConclusion(e *scenario.Expectation, at float64) *draft {
 	}
 	d := &draft{id: id, importance: major, conclusion: true, at: at, lead: at - n.lastChange(at),
 		sentence: e.Name, focus: n.troubledMachines(at)}
-	for _, earlier := range n.drafts { // The conclusion follows from what has happened to these pods.
+	// Also highlight the pods from the major steps since the last action, because the conclusion follows from what happened to them.
+	for _, earlier := range n.drafts {
 		if earlier.at >= n.lastChange(at) && earlier.at <= at && earlier.importance == major {
 			d.focus = append(d.focus, filter(earlier.focus, func(name string) bool { return kindOf(name) == "pod" })...)
 		}

@@ -41,7 +41,8 @@ func (n *narrator) attachCommands() {
 // timeOfLine returns when a step printed one of its outputLines. If that is not known, it returns when the step ended.
 func (n *narrator) timeOfLine(step *runner.StepResult, line int) float64 {
 	text := strings.Join(step.TerminalOutput, "")
-	line += strings.Count(strings.TrimSuffix(text, strings.TrimLeft(text, "\r\n")), "\n") // outputLines drops leading empty lines
+	// Adjust the index for the leading empty lines that outputLines drops.
+	line += strings.Count(strings.TrimSuffix(text, strings.TrimLeft(text, "\r\n")), "\n")
 	if line < len(step.LineTimes) {
 		return n.seconds(step.LineTimes[line])
 	}
@@ -113,7 +114,8 @@ func (n *narrator) decidingLines(d *draft, step *runner.StepResult, lines, earli
 	}
 	for _, change := range n.run.Scenario.Stage.Steps {
 		if change.ID == d.id && change.Deciding != "" {
-			return linesWhere(lines, regexp.MustCompile(change.Deciding).MatchString) // the scenario has been validated
+			// MustCompile is safe: the pattern was checked when the scenario was validated.
+			return linesWhere(lines, regexp.MustCompile(change.Deciding).MatchString)
 		}
 	}
 	if pattern := n.expectedOutput(step); pattern != "" {
@@ -231,7 +233,7 @@ func (n *narrator) troubledMachines(t float64) []string {
 	return names
 }
 
-// namedIn returns the machines and pods that some lines of a step's output name, as Step.Focus lists them.
+// namedIn returns the machines and pods mentioned in the given output lines, in the format of Step.Focus.
 func (n *narrator) namedIn(step *runner.StepResult, lines []string, t float64) []string {
 	words := wordsOf(strings.Join(lines, " "))
 	focus := filter(words, func(word string) bool { return n.machines[word] != nil })
@@ -243,8 +245,8 @@ func (n *narrator) namedIn(step *runner.StepResult, lines []string, t float64) [
 	return distinct(focus, func(name string) string { return name })
 }
 
-// podsNamedIn returns the pods that some lines of a step's output name. If several namespaces have a pod of that name, the same line or
-// the command must also name the namespace.
+// podsNamedIn returns the pods mentioned in the given output lines. If several namespaces have a pod of that name, the same line or the
+// command must also mention the namespace.
 func (n *narrator) podsNamedIn(step *runner.StepResult, lines []string) []*film.Pod {
 	words := wordsOf(strings.Join(lines, " "))
 	var named []*film.Pod

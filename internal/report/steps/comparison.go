@@ -53,8 +53,8 @@ func decidingLinesOfChangedRun(lines []string, old *draft) []int {
 	return nil
 }
 
-// reuseSentences gives an action its sentence from the original run if nothing suggests that it has become false: the machines,
-// the command, its result and output, and the kinds of steps that follow it are the same.
+// reuseSentences copies each action's sentence from the original run, provided that it is likely still true: the machines, the command, its
+// result and output, and the kinds of steps that follow it must all be the same.
 func (n *narrator) reuseSentences() {
 	if !slices.EqualFunc(n.recording.Machines, n.original.recording.Machines, func(a, b film.Machine) bool { return a.Name == b.Name }) {
 		return
@@ -64,7 +64,7 @@ func (n *narrator) reuseSentences() {
 		if old == nil || old.step.Headline() == "" || old.step.Command != d.step.Command || resultOf(old.step) != resultOf(d.step) {
 			continue
 		}
-		// A fault is described from the run, because the same command may hit another machine.
+		// Never reuse the sentence for a fault command, because it may hit a different machine in this run.
 		isFault := slices.ContainsFunc(callsOf(d.step.Command, ""), func(c call) bool { return c.words[0] == "fault" })
 		if !isFault && slices.Equal(normalizedLines(outputLines(old.step)), normalizedLines(outputLines(d.step))) &&
 			slices.Equal(n.original.kindsDuring(old), n.kindsDuring(d)) {

@@ -15,7 +15,7 @@ type election struct {
 	term       uint64
 	at         float64
 	leaderless float64 // when etcd last had a leader with a quorum; equal to at if it was never without one
-	quorate    float64 // since when a quorum of members was up and connected
+	quorate    float64 // the time since which a quorum of members has been up and connected
 
 	preVotes, preVoteResponses hop
 	votes, voteResponses       hop
@@ -72,14 +72,14 @@ func (n *narrator) newElection(winner *member, e *sim.Event) *election {
 
 // addResult adds the step in which the winner becomes the leader.
 func (n *narrator) addResult(el *election, e *sim.Event) {
-	const settled = 3.0 // seconds in which the other members hear of the leader
+	const settled = 3.0 // seconds within which the other members learn of the new leader
 	status := n.etcd.At(el.at + shortestStep)
 	d := &draft{id: "elected", lens: film.LensRaft, importance: major, at: el.at, focus: []string{string(el.winner.endpoint)},
 		hops: []hop{el.preVotes, el.preVoteResponses, el.votes, el.voteResponses}}
 	d.lead = el.at - max(el.leaderless, el.quorate)
 	d.sentence = fmt.Sprintf("with %s votes of %s, %s becomes the leader of etcd", number(story.QuorumSize(status.voters)),
 		number(status.voters), el.winner.name())
-	// Writes may fail for longer, such as during an alarm or until the API servers are back.
+	// Report only the time without a leader. Writes may fail for longer, for example during an alarm or until the API servers are back.
 	noLeader := "there was no working leader for " + duration(el.at-el.leaderless)
 	switch {
 	case status.voters == 1:
@@ -99,7 +99,7 @@ func (n *narrator) addResult(el *election, e *sim.Event) {
 		d.importance = notable
 		d.sentence = "etcd's leader hands over to " + el.winner.name()
 		d.reason = "no timer has to run out, so writes hardly pause"
-		if n.etcd.At(el.at+shortDelay).leader == nil { // all members are being stopped, one after the other
+		if n.etcd.At(el.at+shortDelay).leader == nil { // The new leader is gone a moment later, because all members are being stopped in turn.
 			d.importance = minor
 			d.reason = ""
 		}
@@ -164,7 +164,7 @@ func (n *narrator) addCampaign(el *election) {
 
 // whyNotElected says why a member's pre-vote at time t failed, or returns "" if the recording does not show it.
 func (n *narrator) whyNotElected(candidate film.Endpoint, t float64) string {
-	const answered = 0.05 // seconds
+	const answered = 0.05 // seconds within which the pre-vote responses are expected
 	own := n.memberNamed(memberName(candidate)).raft.At(t)
 	others := filter(n.members, func(m *member) bool { return m.endpoint != candidate && n.isVoter(m, t) && n.isUp(m, t) })
 	responses := n.sentBetween(t, t+answered, ofKind(film.RaftPreVoteResponse), sentTo(candidate))

@@ -116,7 +116,7 @@ func (n *narrator) explainSimpleEvents() {
 				d.lead = first.Wait.Seconds()
 			}
 			if m := n.memberNamed(names[0]); first.Reason == "MemberFailed" && m != nil && n.isUp(m, d.at+longestBinding) {
-				d.importance = minor // its next start succeeds
+				d.importance = minor // the etcd member is up again a few seconds later
 			}
 			d.sentence, d.reason = describe(first, subject, len(names))
 			d.reason = abbreviate(d.reason)
@@ -148,7 +148,7 @@ func (n *narrator) explainRemainingEvents() {
 		e := events[0]
 		d := &draft{id: "event/" + slug(e.Reason), lens: lensOfEvent(e), importance: notable, at: n.timeOf(e),
 			sentence: abbreviate(entry.Lines[0].Text)}
-		if e.Reason == "ContainerDied" { // of a static pod, whose restarts are routine
+		if e.Reason == "ContainerDied" { // A container exit that no other step explains is from a static pod, whose restarts are routine.
 			d.importance = minor
 		}
 		if entry.Who != "" && kindOf(e.Object) != "controller" && !strings.Contains(d.sentence, entry.Who) {

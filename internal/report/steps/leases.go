@@ -15,7 +15,7 @@ var leaderElected = []string{film.ControllerManager, film.Scheduler}
 
 func leaseOf(component string) string { return "lease/kube-system/" + component }
 
-// explainLeases adds steps for controller managers and schedulers that take over or give up.
+// explainLeases adds steps for controller managers and schedulers that gain or lose leadership.
 func (n *narrator) explainLeases() {
 	const together = 8.0 // seconds; the two components poll their Leases independently
 	events := filter(n.events("LeaderElection"), func(e *sim.Event) bool { return slices.Contains(leaderElected, e.Component) })

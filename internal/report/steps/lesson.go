@@ -75,7 +75,7 @@ func (n *narrator) chooseLesson(bonus func(*draft) int) []*draft {
 		if worth[d] < minLessonWorth && len(chosen) >= MinLessonSteps {
 			break
 		}
-		// No effect is shown without the action before it.
+		// Choose a step only together with the preceding action that changed the cluster, so that no effect appears without its cause.
 		needed := filter([]*draft{d, n.changeBefore(d)}, func(d *draft) bool { return d != nil && !chosen[d] && !d.excluded })
 		if len(chosen)+len(needed) <= MaxLessonSteps {
 			for _, d := range needed {
@@ -102,7 +102,7 @@ func (n *narrator) worthInLesson(candidates []*draft) map[*draft]int {
 	for _, d := range candidates {
 		switch {
 		case d.action && !d.isReadOnly && d.at < end:
-			worth[d] = 100 // the answers are consequences of these actions
+			worth[d] = 100 // Actions that change the cluster score highest, because the quiz answers follow from them.
 		case d.isReadOnly && len(d.command.Deciding) > 0:
 			worth[d] = 72
 		case d.action:
@@ -116,7 +116,7 @@ func (n *narrator) worthInLesson(candidates []*draft) map[*draft]int {
 			worth[d] = 20*int(d.importance) + 14
 		}
 		if d.at > n.nextChange(end) || d.at >= end && d.action && !d.isReadOnly {
-			worth[d] -= 15 // it follows the last answer
+			worth[d] -= 15 // the step comes after the last quiz answer, so it matters less
 		}
 	}
 	return worth

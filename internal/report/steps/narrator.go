@@ -21,13 +21,13 @@ type narrator struct {
 	members    []*member
 	etcd       film.Series[etcdStatus]
 	pods       []*story.PodLifecycle            // excluding static pods and health check pods
-	podsByName map[string][]*story.PodLifecycle // these pods by trace name, in order of creation
+	podsByName map[string][]*story.PodLifecycle // the elements of pods by trace name, in order of creation
 
 	trace     []sim.Event             // all events; the event with ID i has index i-1
 	writes    map[string][]*sim.Event // the API writes since the scenario started, by object
-	carriers  map[sim.EventID][]int   // for each such write, the indexes of the messages that carry it
+	carriers  map[sim.EventID][]int   // for each API write, the indexes of the recorded messages that carry it
 	reported  []*sim.Event            // the events that the story's timeline reports
-	explained map[sim.Event]bool      // those of them that a draft accounts for
+	explained map[sim.Event]bool      // the timeline events that a draft step already covers
 
 	drafts      []*draft
 	changeTimes []float64 // the start times of the actions that change the cluster, in order
@@ -87,7 +87,7 @@ func isAPIWrite(e *sim.Event) bool {
 	return false
 }
 
-// add adds a draft, which accounts for the given events.
+// add adds a draft step, and marks the given events as explained.
 func (n *narrator) add(d *draft, events ...*sim.Event) {
 	if len(events) > 0 {
 		d.event = events[0].Seq
@@ -102,7 +102,7 @@ func (n *narrator) markExplained(events ...*sim.Event) {
 	}
 }
 
-// events returns the reported events with one of the given reasons that no draft accounts for yet.
+// events returns the timeline events that have one of the given reasons and that no draft step explains yet.
 func (n *narrator) events(reasons ...string) []*sim.Event {
 	return filter(n.reported, func(e *sim.Event) bool { return slices.Contains(reasons, e.Reason) && !n.explained[*e] })
 }
@@ -177,7 +177,8 @@ func group[T any](n *narrator, items []T, window float64, timeAndKey func(T) (fl
 	return splitIntoGroups(items, timeAndKey, func(previous, t float64) bool { return t-previous <= window && t <= n.nextChange(previous) })
 }
 
-// splitIntoGroups adds each item to the latest group with its key if it follows that group's last item, and otherwise to a new one.
+// splitIntoGroups groups items by key. An item starts a new group if follows returns false for the time of the previous item with that key
+// and its own time.
 func splitIntoGroups[T any](items []T, timeAndKey func(T) (float64, string), follows func(previous, t float64) bool) [][]T {
 	type openGroup struct {
 		index int
@@ -321,7 +322,7 @@ func kindOf(object string) string {
 	return kind
 }
 
-// nameOf returns the last part of the trace's name of an object.
+// nameOf returns the last element of an object's trace name, such as web-1 for pod/default/web-1.
 func nameOf(object string) string { return object[strings.LastIndexByte(object, '/')+1:] }
 
 func filter[T any](all []T, fits func(T) bool) []T {

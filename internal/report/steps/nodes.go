@@ -109,9 +109,10 @@ func (n *narrator) activeSince(machine, component string, t float64) float64 {
 
 // addSilence adds the step in which nodes send no heartbeats but are still Ready, because their grace period has not run out.
 func (n *narrator) addSilence(nodes []string, level importance, from, to float64) {
-	const shortest = 10.0 // seconds
+	const shortest = 10.0 // seconds; a shorter gap in heartbeats gets no step
 	isUnlisted := func(node string) bool { return n.machines[node] != nil && n.nodeAt(node, (from+to)/2).Ready == "" }
-	if to-from < shortest || level == minor || slices.ContainsFunc(nodes, isUnlisted) { // etcd may have lost the Nodes
+	// A Node may be missing from the API because etcd lost its data.
+	if to-from < shortest || level == minor || slices.ContainsFunc(nodes, isUnlisted) {
 		return
 	}
 	d := &draft{id: "silent/" + nodes[0], lens: film.LensHeartbeats, detail: true, importance: notable, focus: nodes,
@@ -179,8 +180,8 @@ func (n *narrator) readyAgain(node string, t float64) float64 {
 	return n.recording.Length
 }
 
-// groupReadyEvents groups the NodeReady events that share a step. The first nodes that return end a full disruption, which has a step of
-// its own. A group therefore ends there, so that the cause comes before the effect.
+// groupReadyEvents groups the NodeReady events that share a step. Groups are split at each FullDisruptionEnded event, so that the nodes
+// whose return ends the disruption are shown before that event's own step.
 func (n *narrator) groupReadyEvents() [][]*sim.Event {
 	disruptionEnds := n.events("FullDisruptionEnded")
 	return group(n, n.events("NodeReady"), nodeWindow, func(e *sim.Event) (float64, string) {
@@ -190,7 +191,7 @@ func (n *narrator) groupReadyEvents() [][]*sim.Event {
 }
 
 func (n *narrator) addReady(events []*sim.Event) {
-	const untainted = 10.0 // seconds in which the controller manager removes the taints
+	const untainted = 10.0 // seconds within which the controller manager removes a recovered node's taints
 	nodes := objectNames(events)
 	d := &draft{id: "ready/" + nodes[0], lens: film.LensHeartbeats, importance: n.importanceOfNodes(nodes, major),
 		at: n.timeOf(last(events)), focus: nodes,
@@ -235,7 +236,7 @@ func (n *narrator) addReady(events []*sim.Event) {
 
 // explainDeadConnections adds a step when kubelets stay connected to an API server whose machine is gone.
 func (n *narrator) explainDeadConnections() {
-	const shortest = 20.0 // seconds; two heartbeats
+	const shortest = 20.0 // seconds (two heartbeat intervals) that a dead connection must stay open to get a step
 	hanging := filter(n.recording.Connections, func(c film.Connection) bool {
 		return c.Broken > 0 && c.Closed-c.Broken > shortest && c.Path[0].Name() == film.Kubelet && last(c.Path).Name() == film.APIServer &&
 			n.isOn(c.Path[0].Machine(), c.Closed) && !n.isOn(last(c.Path).Machine(), c.Broken+shortDelay) && n.apiOutage(c.Broken+shortest) == ""

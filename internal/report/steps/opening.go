@@ -12,7 +12,8 @@ import (
 func (n *narrator) explainNormalOperation() {
 	end := n.nextChange(-1)
 	for _, d := range n.drafts {
-		if d.action && d.at > end/4 { // if there is time, normal operation is shown even before a read-only command
+		// Finish showing normal operation before read-only commands too, unless they run so early that too little time would be left.
+		if d.action && d.at > end/4 {
 			end = min(end, d.at)
 		}
 	}
@@ -136,7 +137,7 @@ func withoutJitter(wait float64) float64 {
 func (n *narrator) explainStoredHeartbeat(end float64) {
 	for _, d := range n.drafts {
 		if d.kind() == "write" {
-			return // the path of a command's write is shown instead
+			return // Another step already shows a write's path, using a command as the example.
 		}
 	}
 	writes := n.writes[nodeLease(n.watchedNode())]

@@ -67,7 +67,7 @@ func (n *narrator) podsOf(events []*sim.Event) []*story.PodLifecycle {
 	return pods
 }
 
-// newPodStep returns a draft about pods. The first pod's workload completes its ID.
+// newPodStep returns a draft step about pods. Its ID is kind, a slash and the name of the first pod's workload.
 func newPodStep(kind string, pods []*story.PodLifecycle, level importance, at float64) *draft {
 	return &draft{id: kind + "/" + pods[0].TopLevelWorkload(), lens: film.LensWrite, importance: importanceOfPods(pods, level), at: at,
 		focus: podFocus(pods)}
@@ -224,7 +224,7 @@ func (n *narrator) explainRefusedEvictions() {
 
 // becomesReadySoon reports whether a pod that fails at time t is running and ready a few retries later.
 func (n *narrator) becomesReadySoon(p *story.PodLifecycle, t float64) bool {
-	const soon = 30.0 // seconds
+	const soon = 30.0 // seconds; long enough for a few retries
 	return slices.ContainsFunc(n.recording.Pods, func(recorded film.Pod) bool {
 		return podObject(&recorded) == p.Name && recorded.API.At(t+soon).Ready && recorded.Runs.At(t+soon).Containers > 0
 	})
@@ -293,7 +293,7 @@ func (n *narrator) explainCreations() {
 		c := podChange{pod: p, at: n.seconds(p.CreatedAt)}
 		c.write = n.writeNear(p.Name, c.at, func(e *sim.Event) bool { return e.Reason == "Created" })
 		if c.write == nil {
-			continue // it existed at the start, or a restore of etcd brought it back
+			continue // No creation was recorded: the pod existed at the start, or an etcd restore brought it back.
 		}
 		end := min(n.seconds(min(p.MarkedForDeletionAt, p.RemovedAt)), n.recording.Length)
 		c.how = n.startOutcome(p)
@@ -304,7 +304,8 @@ func (n *narrator) explainCreations() {
 			c.how = startPending
 		}
 		if c.how == startNotReady && end-c.at < longestBinding {
-			c.how = startRuns // a surplus pod that is deleted again at once; addStarted counts it with the others
+			// This is a surplus pod that is deleted right after its creation. Group it with the running pods, so that addStarted counts it.
+			c.how = startRuns
 		}
 		created = append(created, c)
 	}

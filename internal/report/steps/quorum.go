@@ -79,7 +79,7 @@ func (n *narrator) isUp(m *member, t float64) bool {
 // etcdStatus is the true state of the etcd cluster.
 type etcdStatus struct {
 	voters    int     // members that count for the quorum
-	up        int     // those of them that run
+	up        int     // number of voting members that are running
 	connected int     // the largest number of running voters that any one of them can reach, including itself
 	leader    *member // the leader, if it can reach a quorum and has not been replaced
 }
@@ -187,7 +187,7 @@ func (n *narrator) memberFocus(t float64) []string {
 
 // explainQuorum adds a step for each time that etcd has no quorum for more than a moment.
 func (n *narrator) explainQuorum() {
-	const shortest = 2.0 // seconds; a member that is restarted is back sooner
+	const shortest = 2.0 // seconds; shorter losses of quorum, such as during a member's restart, get no step
 	for _, outage := range intervalsWhere(n.etcd, n.recording.Length, func(s etcdStatus) bool { return !s.hasQuorum() }) {
 		if outage.length() < shortest || outage.from < 0 {
 			continue
@@ -281,7 +281,7 @@ func (n *narrator) explainMembers() {
 	}
 }
 
-// addMemberStep adds a draft for events about members. The first member's name completes its ID.
+// addMemberStep adds a draft step for events about etcd members. It appends the first member's name to the draft's ID.
 func (n *narrator) addMemberStep(d *draft, events ...*sim.Event) {
 	d.id += "/" + nameOf(events[0].Object)
 	d.lens = film.LensRaft
@@ -296,7 +296,7 @@ func (n *narrator) addMemberStep(d *draft, events ...*sim.Event) {
 
 // explainMembership adds a step for each time that a member begins or ceases to count for the quorum.
 func (n *narrator) explainMembership(m *member) {
-	const settled = 5.0 // seconds in which a removed member shuts down, or a new one starts
+	const settled = 5.0 // seconds within which a removed member shuts down, or a new one starts
 	votes := sampleAt(appendTimes([]float64{0}, m.roles), func(t float64) bool { return n.isVoter(m, t) })
 	for i, change := range votes {
 		// Ignore brief changes: a new learner reports itself as a follower until it has heard from the leader.
@@ -313,7 +313,8 @@ func (n *narrator) explainMembership(m *member) {
 		if change.Value {
 			d.id = "member-added/" + m.name()
 			d.sentence = m.name() + " becomes a voting member of etcd"
-			if n.listedVoters(change.T-settled) >= voters { // it has counted for the quorum since member add
+			// The member has counted toward the quorum since "etcdctl member add", and is only now starting.
+			if n.listedVoters(change.T-settled) >= voters {
 				d.sentence = m.name() + " starts as a voting member of etcd"
 			}
 		}

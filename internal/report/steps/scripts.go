@@ -11,8 +11,8 @@ import (
 
 // A call is a simple command of a script, without prefixes such as ssh and sudo.
 type call struct {
-	words   []string // as they are written
-	machine string   // where ssh runs it, or ""
+	words   []string // the program and its arguments, as written in the script
+	machine string   // the machine on which ssh runs the command, or ""
 }
 
 // describeCommand returns the sentence for a step of the scenario that has no name.
@@ -61,7 +61,8 @@ func callsOf(script, machine string) []call {
 			if node.Op == syntax.Pipe || node.Op == syntax.PipeAll {
 				count := len(calls)
 				syntax.Walk(node.X, visit)
-				if len(calls) == count { // as in echo ... | kubectl apply -f -
+				// Use the right side of the pipe only if the left side has no command of interest, as in "echo ... | kubectl apply -f -".
+				if len(calls) == count {
 					syntax.Walk(node.Y, visit)
 				}
 				return false
@@ -126,7 +127,7 @@ func (c call) name() string {
 	for i := 1; i < len(c.words) && len(name) < mostWords; i++ {
 		word := c.words[i]
 		if isFlag(word) && !strings.Contains(word, "=") {
-			i++ // it may have a value
+			i++ // skip the next word, which may be the flag's value
 		} else if !isFlag(word) {
 			if strings.ContainsAny(word, `/"'$`) {
 				break

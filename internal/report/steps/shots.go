@@ -12,7 +12,7 @@ import (
 const (
 	shortestStep = 4e-6 // the least time between two steps: enough for a shot with a still picture inside it
 	defaultHold  = 0.4  // how long a step goes on after its last change
-	shortestWait = 0.2  // a shorter gap between two hops is jumped over
+	shortestWait = 0.2  // shorter gaps between consecutive messages are skipped rather than played
 	// lostFlightTime is how long a lost message is shown in flight. It is the default latency of the network.
 	lostFlightTime = 0.0005
 )
@@ -20,7 +20,7 @@ const (
 // Durations in playback time, in seconds. They are heuristics.
 const (
 	hopSeconds      = 1.2
-	proxySeconds    = 0.5 // added for each proxy that a message passes
+	proxySeconds    = 0.5 // extra playback time for each proxy that a message passes through
 	holdSeconds     = 1.5
 	longestWait     = 7.0
 	secondsPerWord  = 0.22 // a step lasts long enough to read it
@@ -61,10 +61,10 @@ func shareSequence(a, b *draft) bool {
 // timeFrame is the part of the run that a step may show.
 type timeFrame struct {
 	from, to float64
-	shown    map[int]bool // the messages that earlier steps have followed
+	shown    map[int]bool // the indexes of the messages that earlier steps already show
 }
 
-// exclude removes from the frame what an earlier step shows.
+// exclude removes the time span and the messages that an earlier step already shows from f.
 func (f *timeFrame) exclude(earlier *film.Step) {
 	f.from = max(f.from, last(earlier.Shots).To)
 	for _, shot := range earlier.Shots {
@@ -91,7 +91,7 @@ func (n *narrator) latestStart(d, earlier *draft) float64 {
 	return roundTime(start)
 }
 
-// shotsOf returns the shots of a step within a frame, and the moment of its still picture.
+// shotsOf returns the shots (animation segments) of a step within the time frame, and the time of its still picture.
 func (n *narrator) shotsOf(d *draft, frame timeFrame) (shots []film.Shot, still float64) {
 	hops := n.hopShots(d, frame)
 	now := max(frame.from, roundTime(d.at-d.lead))
@@ -149,7 +149,8 @@ func (n *narrator) shotsOf(d *draft, frame timeFrame) (shots []film.Shot, still 
 	return append(shots, final), min(roundTime(still), roundTime(to-shortestStep/4))
 }
 
-// hopShots returns a shot for each hop of a step that no earlier step shows, and that travels within the frame.
+// hopShots returns one shot (animation segment) for each of the step's hops, or groups of messages. It skips hops that an earlier step
+// shows or that lie outside the time frame.
 func (n *narrator) hopShots(d *draft, frame timeFrame) []film.Shot {
 	var shots []film.Shot
 	now := frame.from

@@ -88,27 +88,27 @@ type draft struct {
 	sentence string // lacks its capital letter and full stop until punctuate adds them
 	reason   string
 	focus    []string
-	event    sim.EventID // the first trace event that it accounts for, or 0
+	event    sim.EventID // the first trace event that the step explains, or 0
 
 	importance importance
 	detail     bool // it explains a mechanism, and is shown only if its lens is the main one or the viewer selects it
 	opening    bool // it shows normal operation before the first action
 	aside      bool // see film.Step.Aside
 
-	action     bool               // a person did it
+	action     bool               // the step shows something that a person did, such as running a command
 	step       *runner.StepResult // the step of the scenario that it shows, if any
 	isReadOnly bool               // it is an action that changes nothing
 	command    *film.Command      // the command and output of the scenario's step
 	printed    []float64          // when each line of the command's output was printed
 	required   bool               // the author wants it in the lesson
 	excluded   bool               // the author does not want it in the lesson, or it would come before its cause
-	conclusion bool               // it states an expectation of the scenario
+	conclusion bool               // the step states one of the scenario's expectations, to answer a quiz question
 
 	// at is the moment at which the sentence is true. Drafts are sorted by it.
 	at float64
 	// lead is the length in seconds of the wait, such as a timeout, that ends at draft.at. The step shows that wait first.
 	lead float64
-	// hops are the messages to follow, in causal order. Those that an earlier step shows are skipped.
+	// hops lists the groups of messages to animate, in causal order. Groups that an earlier step shows are skipped.
 	hops []hop
 	// hold is how many seconds the step continues after draft.at or after its last hop, unless the next step begins sooner. 0 means
 	// defaultHold.
@@ -124,7 +124,7 @@ type draft struct {
 	undoneAt float64
 	// firstDeletion is set for a step about the deletion of pods: it is the time of the first deletion. It is 0 for other steps.
 	firstDeletion float64
-	// inFlight is set if the still picture is the last hop, rather than the state after it.
+	// inFlight is set if the step's still picture shows its last messages in flight, rather than the state after they arrive.
 	inFlight bool
 
 	// isReferencedBy and until are set for a step about a lasting state, such as an outage. The step can answer a question whose
@@ -194,7 +194,7 @@ func (n *narrator) foldRepetitions() {
 	const kept = 2
 	type series struct {
 		id      string
-		actions int // the number of actions before the series
+		actions int // the number of actions so far; each action starts a new series of repetitions
 	}
 	repeats := map[series][]*draft{}
 	actions := 0
@@ -306,7 +306,7 @@ func (n *narrator) isShownByDefault(d *draft) bool {
 // setAside takes steps out of the default sequence, beginning with the least important, until it is short enough to read.
 // They remain in the sequences of their lenses.
 func (n *narrator) setAside() {
-	const most = 15 // A heuristic: the list fits beside the stage.
+	const most = 15 // A heuristic: a list of this many steps fits beside the animation.
 	var optional []*draft
 	shown := 0
 	for _, d := range n.drafts {
@@ -358,7 +358,7 @@ func (n *narrator) applyStageSection() {
 	for _, change := range n.run.Scenario.Stage.Steps {
 		d := n.draftWithID(change.ID)
 		if d == nil {
-			continue // Check reports it
+			continue // Check reports unknown step IDs.
 		}
 		if n.hasOriginalSettings() && !n.isUnforeseen(d) {
 			d.sentence = cmp.Or(printable.EscapeLine(change.Sentence), d.sentence)

@@ -47,7 +47,8 @@ func lensOfProbe(probe *runner.TrafficResult) film.Lens {
 	return film.LensTraffic
 }
 
-// newTrafficStep returns a draft about a probe. Of several probes of the API that change together, only the first is important.
+// newTrafficStep returns a draft step about a traffic probe. If several API probes see the same change at about the same time, all but the
+// first get minor importance.
 func (n *narrator) newTrafficStep(kind string, probe *runner.TrafficResult, at float64) *draft {
 	d := &draft{id: kind + "/" + probe.Name, lens: lensOfProbe(probe), importance: major, at: at}
 	if probe.Service != "" {
@@ -66,11 +67,11 @@ func (n *narrator) newTrafficStep(kind string, probe *runner.TrafficResult, at f
 // one for its end.
 func (n *narrator) addOutage(probe *runner.TrafficResult, outage *runner.Outage) {
 	const (
-		longestShort = 15.0 // seconds
+		longestShort = 15.0 // seconds; an outage up to this long gets a single step
 		fewFailures  = 3
 	)
 	from, to := toSeconds(outage.From), toSeconds(outage.End())
-	// An outage lasts until its dead endpoint is removed, even if only one of its requests went there.
+	// A recorded outage lasts until the dead endpoint is removed. If only one request failed in that time, report just that request.
 	if outage.Failed == 1 && outage.Sent > 1 && to-from > longestShort && n.gapDuring(probe, outage) == nil {
 		d := n.addFailures(probe, outage, interval{from, from + toSeconds(probe.RequestInterval)})
 		d.importance = minor
@@ -171,7 +172,7 @@ func (n *narrator) addRecovery(probe *runner.TrafficResult, outage *runner.Outag
 	n.add(d)
 }
 
-// whyRequestsFail gives the reason for a request that fails at time t, or "". failed is empty if it was not recorded.
+// whyRequestsFail returns why a request fails at time t, or "". failed holds the request's message, and is empty if that was not recorded.
 func (n *narrator) whyRequestsFail(probe *runner.TrafficResult, failed hop, t float64) string {
 	if outage := n.apiOutage(t); probe.Service == "" && outage != "" {
 		return outage
@@ -259,7 +260,7 @@ func (n *narrator) hasEnded(e film.Endpoint, t float64) bool {
 
 // addUndisturbedRequests adds a step if requests to a Service keep succeeding during an outage of the API.
 func (n *narrator) addUndisturbedRequests(probe *runner.TrafficResult) {
-	const after = 5.0 // seconds into the outage
+	const after = 5.0 // how many seconds into the API outage the requests are shown
 	for _, change := range n.etcd {
 		t := change.T + after
 		disturbed := slices.ContainsFunc(probe.Outages, func(o runner.Outage) bool {
@@ -311,7 +312,7 @@ func (n *narrator) explainBalancers() {
 
 	for _, e := range n.events("BecameMaster", "AddressTaken") {
 		if m := n.machines[nameOf(e.Object)]; m != nil && len(m.VirtualIPs.At(n.timeOf(e)+defaultHold)) == 0 {
-			n.markExplained(e) // another machine has taken it at the same moment, and keeps it
+			n.markExplained(e) // Add no step: another machine claimed the virtual IP at the same moment, and keeps it.
 			n.markExplained(n.eventsBetween(n.timeOf(e), n.timeOf(e)+defaultHold, "AddressYielded")...)
 			continue
 		}
@@ -366,7 +367,7 @@ func (n *narrator) lastHolderOfVirtualIP(t float64) string {
 // lastFailedCheck returns the message that shows the failure of a load balancer's latest health check of a server before time t.
 // That is the server's refusal, or else the check itself, which got no answer.
 func (n *narrator) lastFailedCheck(balancer, server string, t float64) hop {
-	const longestCheck = 15.0 // seconds
+	const longestCheck = 15.0 // how many seconds to look back for the health check
 	return lastOf(n.sentBetween(t-longestCheck, t, func(m *film.Message) bool {
 		from, to := m.Path[0].Machine(), last(m.Path).Machine()
 		if m.Kind == film.HealthCheckResponse {

@@ -16,7 +16,7 @@ type disagreement struct {
 	interval
 	pod     *film.Pod
 	machine string
-	orphan  bool // the pod runs, and the API does not know it; otherwise the API says that it runs, and it does not
+	orphan  bool // true if the pod runs but is unknown to the API; false if the API shows it as running but it is not
 }
 
 // explainDisagreements adds steps for a restore of etcd, and for times in which machines do not run what the API says.

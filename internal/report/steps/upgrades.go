@@ -11,7 +11,7 @@ import (
 
 // explainUpgrades adds steps for the upgrades of control plane nodes and kubelets.
 func (n *narrator) explainUpgrades() {
-	const longestUpgrade = 180.0 // seconds between two components of a machine
+	const longestUpgrade = 180.0 // maximum seconds between component upgrades on one machine that share a step
 	byMachine := func(e *sim.Event) (float64, string) { return n.timeOf(e), e.Machine }
 	for _, events := range groupByTimeWindow(n.events("Upgrading"), longestUpgrade, byMachine) {
 		first := events[0]

@@ -157,7 +157,7 @@ func compareSteps(before, after *narrator, originalLesson, changedLesson []*draf
 			return []string{fmt.Sprintf("This comes %s %s: “%s”", duration(distance), direction, now.sentence)}
 		}
 	}
-	// The difference may lie in a step for which the lesson had no room.
+	// Search all steps of the original run, because the one that differs may have been left out of the lesson.
 	if gone := onlyIn(before.drafts, after); len(gone) > 0 {
 		return []string{"This no longer happens: “" + gone[0].sentence + "”"}
 	}

@@ -12,12 +12,12 @@ import (
 // writePath holds the hops of one write, from the client to etcd's members and back. Hops that it did not take are empty.
 type writePath struct {
 	request  hop // from the client to an API server; empty if the client is etcdctl
-	store    hop // from there to a member of etcd
-	proposal hop // from that member to the leader
+	store    hop // the request from the API server, or etcdctl, to an etcd member
+	proposal hop // the proposal that an etcd follower forwards to the leader
 	appends  hop
 	acks     hop
 	commits  hop
-	stored   hop // the member's response
+	stored   hop // the etcd member's response to the write
 	response hop // the API server's response
 }
 
@@ -47,7 +47,8 @@ func (n *narrator) explainWrites() {
 		if kindOf(write.Object) != "node" {
 			d.lens = film.LensWrite
 		}
-		// A command that goes on after its first write, as a drain does, is a poor example.
+		// Explain only one write in detail. Skip commands that keep running after their first write, such as a drain, because they make poor
+		// examples.
 		if !explainedOne && n.endOf(d.step)-n.timeOf(write) < shortestWait {
 			explainedOne = n.explainWrite(d, request)
 		}
@@ -135,7 +136,8 @@ func (n *narrator) followEtcdctl(d *draft, request hop) {
 	}
 }
 
-// followThroughEtcd fills in the hops that follow path.store.
+// followThroughEtcd fills in the messages that result from the etcd request path.store: the Raft proposal, appends, acknowledgments and
+// commits, and etcd's response.
 func (n *narrator) followThroughEtcd(path *writePath) {
 	const atOnce = 0.05 // seconds in which a member passes a message on, including a write to its disk
 	if len(path.store) == 0 || n.message(path.store[0]).Lost() {

@@ -102,7 +102,7 @@ func (d *diagnosis) checkKubectlTLS() {
 			switch blockage.KubectlTLS {
 			case truth.ServerCertificateExpired:
 				t.Causes = append(t.Causes, d.findFault(machine, faultKindPredicate(hardware.FaultCertificateExpired)))
-			case truth.ClientCertificateExpired: // The server checks it by its own clock.
+			case truth.ClientCertificateExpired: // The API server checks the certificate against its own clock, so clock skew there can be the cause.
 				t.Causes = append(t.Causes, d.findFault(machine, faultKindPredicate(hardware.FaultClockSkew)))
 			}
 		}

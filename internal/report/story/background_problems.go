@@ -36,7 +36,7 @@ func (d *diagnosis) addBackgroundProblem(object, what, why string) {
 
 // checkAddons reports the pods of CoreDNS and kube-proxy that have not been ready for a while.
 func (d *diagnosis) checkAddons() {
-	const startupTime = 30 * time.Second // A heuristic: a working pod is ready sooner.
+	const startupTime = 30 * time.Second // A heuristic: a healthy pod becomes ready within this time.
 	earlier := d.now.Add(-startupTime)
 	for _, p := range d.run.Pods {
 		if !api.IsKubeadmWorkload(p.workloadObject()) || !p.Exists() || p.IsCompletedOrReplaced() {
@@ -50,7 +50,7 @@ func (d *diagnosis) checkAddons() {
 
 // checkRemovedAddons reports CoreDNS and kube-proxy if they have had pods and none remains, as after a deletion or scaling to zero.
 func (d *diagnosis) checkRemovedAddons() {
-	const replacementTime = 5 * time.Second // A heuristic: a working controller replaces a deleted pod sooner.
+	const replacementTime = 5 * time.Second // A heuristic: a working controller replaces a deleted pod within this time.
 	for _, addon := range []struct{ workload, why string }{
 		{"deployment/kube-system/coredns", "pods need it to look up names"},
 		{"deployment/kube-system/kube-dns", "pods need it to look up names"},
@@ -108,7 +108,7 @@ func (d *diagnosis) checkNamespaceDeletions() {
 	}
 }
 
-// checkPodDeletions reports pods that have stopped, and that a finalizer keeps.
+// checkPodDeletions reports pods that have stopped but are stuck in Terminating because of a finalizer.
 func (d *diagnosis) checkPodDeletions() {
 	for _, p := range d.run.Pods {
 		if finalizers := p.blockingFinalizers(d.now); p.Exists() && len(finalizers) > 0 && d.stuckTerminating(p, d.now) {
@@ -118,7 +118,7 @@ func (d *diagnosis) checkPodDeletions() {
 	}
 }
 
-// checkOtherDeletions reports the objects of other kinds that a finalizer keeps.
+// checkOtherDeletions reports objects, other than pods and namespaces, whose deletion is blocked by a finalizer.
 func (d *diagnosis) checkOtherDeletions() {
 	for _, resource := range d.run.History.Resources() {
 		if resource == api.Namespaces || resource == api.Pods {

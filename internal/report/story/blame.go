@@ -153,7 +153,7 @@ func (d *diagnosis) latestEvent(object string, until sim.Time, reasons ...string
 	return nil
 }
 
-// blocksPort reports whether a firewall's fault includes a port.
+// blocksPort reports whether the firewall fault f blocks port. A fault without a port list blocks all ports.
 func blocksPort(f hardware.Fault, port int) bool {
 	return len(f.Ports) == 0 || slices.Contains(f.Ports, port)
 }
@@ -285,7 +285,7 @@ func (d *diagnosis) blameExpiredCertificate(machine string) *Problem {
 
 // blameFailedRequests returns the faults behind the most recent failed requests of an outage.
 func (d *diagnosis) blameFailedRequests(probe *runner.TrafficResult, outage *runner.Outage) []*Problem {
-	// A heuristic: in this time, each of a few backends gets some of the requests.
+	// How far back to sample failed requests. A heuristic: long enough for each of a few backends to receive some.
 	const window = 10 * time.Second
 	var causes []*Problem
 	for at := max(d.run.Duration-window, outage.From); at < d.run.Duration+time.Second; at += time.Second {
@@ -293,7 +293,7 @@ func (d *diagnosis) blameFailedRequests(probe *runner.TrafficResult, outage *run
 			causes = append(causes, d.faultInjectedBy(&origin))
 		}
 	}
-	// The sampled requests may have missed some of the machines that could have answered them.
+	// The sampled requests may not have hit every faulty backend, so add identical faults on the other possible backends.
 	if probe.Service == "" {
 		return d.withSameFaults(causes, d.NamesInState(APIServerChange, APIServerNotReady))
 	}
@@ -316,7 +316,7 @@ func (d *diagnosis) failedLongBefore(phase *OutagePhase, command *sim.Event) boo
 // notReadyEvent returns the event that marked a node NotReady, or 0 if the node is Ready.
 func (d *diagnosis) notReadyEvent(node string) sim.EventID {
 	current := d.At(NodeChange, node, neverHappenedTime)
-	// Later status updates may never reach the API server.
+	// Ignore events after the node's last state change: they may be for status updates that never reached the API server.
 	e := d.latestEvent("node/"+node, current.Time.Add(time.Second), "NodeNotReady")
 	if e == nil || current.State == NodeReady {
 		return 0
@@ -400,7 +400,7 @@ func (d *diagnosis) blamePods(pods []*PodLifecycle) []*Problem {
 		node  string
 		since sim.Time
 	}
-	seen := map[failure]bool{} // The pods of a node usually fail together.
+	seen := map[failure]bool{} // The pods of a node usually fail together, so examine each node and failure time only once.
 	var causes []*Problem
 	for _, p := range pods {
 		f := failure{p.Node, p.lastStatus().Time}

@@ -246,8 +246,8 @@ func (t PodCount) plus(o PodCount, times int) PodCount {
 type RecoveryTimes struct {
 	RequestsHealthySince  time.Duration // the scenario time from which all requests succeed
 	WorkloadsHealthySince time.Duration // the time from which every workload has all its pods, ignoring immediate replacements
-	ClusterHealthySince   time.Duration // the time from which the rest of the cluster is healthy too
-	FullyStableSince      time.Duration // the time from which, in addition, no pods are created or deleted
+	ClusterHealthySince   time.Duration // the time from which requests, workloads, machines and the control plane are all healthy
+	FullyStableSince      time.Duration // the time from which the cluster is healthy and no user pod is created, is deleted or changes status
 	UnresolvedProblems    []*Problem    // the problems that remain at the end of the run
 }
 

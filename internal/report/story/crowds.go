@@ -28,7 +28,8 @@ func kindOfEvent(e *sim.Event) eventKind {
 		k.detail = kubeletReadyReason(e)
 	case k.category == &evictionCategory:
 		k.detail = fmt.Sprint(e.Name, e.Wait)
-	case e.Reason == "SuccessfulCreate": // A CronJob creates Jobs, and a StatefulSet also creates claims.
+	// Distinguish by the kind of the created object, which is not always a pod: CronJobs create Jobs, and StatefulSets also create PVCs.
+	case e.Reason == "SuccessfulCreate":
 		k.detail = objectKind(e.Related)
 	}
 	return k
@@ -40,7 +41,7 @@ func outcomeOf(e *sim.Event) string {
 	switch e.Reason {
 	case "ScalingReplicaSet": // Total and Count are the replicas before and after.
 		return fmt.Sprint(cmp.Compare(e.Count, e.Total))
-	case "ContainerDied": // Count is the exit status.
+	case "ContainerDied": // e.Count holds the container's exit status.
 		return fmt.Sprint(e.Count)
 	}
 	return ""
@@ -48,7 +49,7 @@ func outcomeOf(e *sim.Event) string {
 
 // timelinePeriod identifies the time between two scenario steps. Events on different sides of a step are never summarized together.
 type timelinePeriod struct {
-	steps  int  // the number of preceding steps
+	steps  int  // the number of scenario steps before the period
 	hidden bool // the period precedes RunRecord.From
 }
 
@@ -131,7 +132,8 @@ func (c *crowd) isLarge(m *runIndex) bool {
 
 // splitAtLongPauses sorts the events and splits them into groups. If that gives more than three, all events count as one group.
 func (c *crowd) splitAtLongPauses() [][]*sim.Event {
-	const pause, most = 2 * time.Minute, 3 // Heuristics. At the default --secondary-node-eviction-rate, nodes are 100s apart.
+	// Heuristics. The pause must exceed 100s, the interval between node evictions at the default --secondary-node-eviction-rate.
+	const pause, most = 2 * time.Minute, 3
 	slices.SortStableFunc(c.events, func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) })
 	var waves [][]*sim.Event
 	first := 0
@@ -195,7 +197,7 @@ func describeSimilarEvents(m *runIndex, s *TimelineEntry) []Line {
 		return m.summarizeCreatedPods(s)
 	case s.category == &evictionCategory:
 		lines = describeEviction(m, s)
-		for _, e := range s.events { // A throttled controller deletes a pod long after it has decided to.
+		for _, e := range s.events { // Use the time of the actual deletion, which can be long after the eviction event if the controller is throttled.
 			if p := m.podAt(e.Object, e.T); p != nil && p.MarkedForDeletionAt != neverHappenedTime {
 				last = max(last, p.MarkedForDeletionAt)
 			}
@@ -373,7 +375,7 @@ func (m *runIndex) contentKey(s *TimelineEntry) string {
 		case &nodeLostCategory, &nodeReadyCategory, &workloadPodRemovalCategory:
 			return kindOfEvent(e).detail
 		case &evictionCategory:
-			if p := m.podAt(e.Object, e.T); p != nil { // The owner decides whether the pod is replaced.
+			if p := m.podAt(e.Object, e.T); p != nil { // Include the owner's kind, because it determines whether the pod is replaced.
 				return kindOfEvent(e).detail + objectKind(p.Owner)
 			}
 		case &podReplacementCategory:
@@ -410,7 +412,7 @@ func (m *runIndex) summarizeCollapsedEntries(all []*TimelineEntry) string {
 			for _, object := range []string{e.Object, e.Related} {
 				if objectKind(object) == "pod" {
 					pods[podIdentity{object, m.podAt(object, e.T)}] = true
-					break // A second pod is only the reason, such as the one that preempts the first.
+					break // Count one pod per event. A second pod is only the cause, such as the preemptor.
 				}
 			}
 		}

@@ -93,7 +93,7 @@ func (m *runIndex) isRepeatedRemoval(e *sim.Event) bool {
 
 // precedesMemberExit reports whether e removes an etcd member that shuts down soon afterwards. The timeline then shows only the shutdown.
 func (m *runIndex) precedesMemberExit(e *sim.Event) bool {
-	const soon = 3 * time.Second // A heuristic: the member waits for one election timeout.
+	const soon = 3 * time.Second // A heuristic: a removed member shuts down after one election timeout.
 	return e.Reason == "MembershipChanged" && slices.ContainsFunc(m.eventsFor("MemberRemoved", e.Object), func(o *sim.Event) bool {
 		return o.T >= e.T && o.T.Sub(e.T) < soon
 	})
@@ -109,7 +109,7 @@ func (m *runIndex) isTransientExit(e *sim.Event) bool {
 		return false
 	}
 	lostLock := func(e *sim.Event) bool { // losing leader election is reported separately
-		const soon = 10 * time.Second // A heuristic: the scheduler takes 5s to exit.
+		const soon = 10 * time.Second // A heuristic: the scheduler takes 5s to exit after it loses leadership.
 		return m.occurredSoonAfter(e, soon, "LeaderElection", "lease/kube-system/"+strings.TrimSuffix(objectBaseName(e.Object), "-"+e.Machine))
 	}
 	ended := func(o *sim.Event) bool { return o.Name == e.Name && o.T >= m.run.Start && !lostLock(o) }
@@ -119,7 +119,7 @@ func (m *runIndex) isTransientExit(e *sim.Event) bool {
 // isNotableLeaderChange reports whether a leader election moved leadership to another machine or ended a long period
 // without a leader.
 func (m *runIndex) isNotableLeaderChange(e *sim.Event) bool {
-	const long = 30 * time.Second // A heuristic: a plain restart takes less time.
+	const long = 30 * time.Second // A heuristic: a plain restart leaves a component without a leader for less time than this.
 	var previous StateChange      // the latest change that had a leader
 	since := m.run.Start
 	for _, c := range m.changesByProperty[changeSeriesKey{LeaderChange, e.Component}] {
@@ -310,7 +310,7 @@ func describeEventMessages(m *runIndex, s *TimelineEntry) []Line {
 		e = m.withCircumstances(e)
 		name, text := s.eventText(e)
 		if objectKind(e.Object) == "pod" && name == objectBaseName(e.Object) {
-			name = m.ObjectLabel(e.Object) // Pods in different namespaces can have the same name.
+			name = m.ObjectLabel(e.Object) // The label adds the namespace if the pod's name alone is ambiguous.
 		}
 		namesByPhrase.addWithEvent(text, name, e)
 	}

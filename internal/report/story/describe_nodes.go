@@ -126,7 +126,9 @@ func (m *runIndex) withActualNodeCount(e *sim.Event) *sim.Event {
 			ready++
 		}
 	}
-	if ready <= e.Total-e.Count || nodes != e.Total { // Labels can exclude a node from the count, or move it to another zone.
+	// Make no correction if the controller's count is not too high, or if the node totals differ. Labels can exclude a node from the
+	// controller's count, or move it to another zone.
+	if ready <= e.Total-e.Count || nodes != e.Total {
 		return e
 	}
 	corrected := *e
@@ -421,7 +423,7 @@ func (m *runIndex) orphanedPods(node string, back sim.Time) []string {
 	var names []string
 	for _, i := range m.podsByNode[node] {
 		p := m.run.Pods[i]
-		if objectKind(p.Owner) == "node" { // A static pod follows its manifest, whatever happens to its mirror pod.
+		if objectKind(p.Owner) == "node" { // Static pods cannot be orphaned: they run from their manifests even if the mirror pod is deleted.
 			continue
 		}
 		if p.Running && p.RemovedAt > lost && p.RemovedAt < back && !m.wasOff(node, p.ScheduledAt, back) {
@@ -462,7 +464,7 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 	if n == 0 {
 		return nil
 	}
-	const noticeableDelay = 2 * time.Second // A heuristic: the timeline gives whole seconds.
+	const noticeableDelay = 2 * time.Second // A heuristic: the timeline shows whole seconds, so shorter delays are not worth mentioning.
 	lines := []Line{{ToneFailure, fmt.Sprintf("%s marked for deletion: %s", FormatCountWithNoun(n, "pod"), joinTruncatedList(marked, 6))}}
 	if lastWritten.Sub(s.lastEventTime()) > noticeableDelay {
 		delay := "the controller's last request goes through only at " + FormatClock(m.sinceScenarioStart(lastWritten))

@@ -213,7 +213,7 @@ func (m *runIndex) isStartupEvent(e *sim.Event) bool {
 		wasWorking := p.readyAt(e.T) && (lastExit == nil || p.nextReadyTime(lastExit.T) <= e.T)
 		return exits != nil && !wasWorking ||
 			p.ReadyAt != neverHappenedTime && p.ReadyAt > e.T && p.ReadyAt.Sub(p.CreatedAt) < time.Minute
-	case "Started": // Only restarts are significant.
+	case "Started": // Started events reach the timeline only for restarts, which are not part of a normal startup.
 		return false
 	}
 	return textToneForEvent(e) != ToneFailure && e.T.Sub(p.CreatedAt) < time.Minute && e.T <= p.ReadyAt
@@ -257,7 +257,8 @@ func (m *runIndex) readinessEvents(p *PodLifecycle) []*sim.Event {
 		if again := p.nextReadyTime(c.Time); again != neverHappenedTime {
 			events = append(events, &sim.Event{T: again, Reason: "ReadinessRegained", Object: p.Name})
 		} else if len(events) > 1 {
-			// Repeats join the first line with the same text, which would leave "ready again" as the last line about the pod.
+			// Use different wording for the final loss of readiness. Lines with the same text are merged, so the last line about the pod would
+			// otherwise be "ready again".
 			lost.How = "Again"
 		}
 	}

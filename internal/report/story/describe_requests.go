@@ -56,7 +56,7 @@ func (m *runIndex) describeOutage(probe *runner.TrafficResult, outage *runner.Ou
 		if phase != first {
 			at = m.firstFailureTime(probe, phase)
 		}
-		// The recovery has an entry of its own.
+		// Skip a final phase of successful requests, because the recovery gets its own entry below.
 		if phase.State != RequestsSucceed || phase.To < outage.End() || phase.Ongoing {
 			entries = append(entries, newTrafficEntry(probe, at, m.describePhase(probe, phase)...))
 		}
@@ -152,13 +152,13 @@ func (m *runIndex) describePhase(probe *runner.TrafficResult, phase *OutagePhase
 	isAnswered := func(q runner.Request) bool { return q.AnsweredBy(m.run.Duration) }
 	switch {
 	case phase.Ongoing && phase.State == AllRequestsFail && slices.ContainsFunc(probe.RequestsBetween(phase.From, phase.To), isAnswered):
-		// The phase leaves out the successes that follow an undecided request.
+		// Do not claim that all requests fail: the phase does not count successes that come after a request that is still pending.
 		return []Line{{ToneFailure, "some requests fail " + when + ", and others still wait for an answer"}, {ToneDetail, phase.Reasons}}
 	case phase.State.Failing():
 		return []Line{{ToneFailure, describeFailureRate(phase, "fail "+when)}, {ToneDetail, phase.Reasons}}
 	case phase.State == RequestsSucceed:
 		return []Line{{TonePlain, "no request fails " + when}}
-	case phase.Late == 0: // The requests were sent a moment ago.
+	case phase.Late == 0: // The pending requests were only just sent, so there is nothing to report.
 		return nil
 	case phase.Sent == 1:
 		return []Line{{ToneFailure, "a request waits longer than " + FormatDuration(probe.LateThreshold) + " for an answer"}}
@@ -383,7 +383,7 @@ func endOfFailures(probe *runner.TrafficResult, outage *runner.Outage) time.Dura
 	if last := phases[len(phases)-1]; last.Ongoing && last.State == RequestsSucceed {
 		return last.From
 	}
-	const long = time.Minute // A heuristic: at the default interval, at least 60 requests have not failed.
+	const long = time.Minute // A heuristic: at the default request interval, this is at least 60 requests without a failure.
 	failed := filter(probe.RequestsOf(outage), func(q runner.Request) bool { return q.Failed() })
 	if n := len(failed); n > 0 && outage.End()-failed[n-1].EndedAt > long {
 		return failed[n-1].EndedAt

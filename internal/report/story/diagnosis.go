@@ -35,7 +35,7 @@ type Problem struct {
 	endsVary           bool // some of FaultyMachines recover before EndsAt
 }
 
-// AffectsOnlyKubectl reports whether the problem keeps the administrator's kubectl from an API that other clients may still reach.
+// AffectsOnlyKubectl reports whether the problem blocks only the administrator's kubectl, while other clients may still reach the API.
 func (t *Problem) AffectsOnlyKubectl() bool { return t.affectsOnlyKubectl }
 
 // Text describes the problem and, if known, when it ends.
@@ -275,7 +275,9 @@ func (d *diagnosis) writesResumeAt(servers []string) time.Duration {
 // controlPlaneRecoversAt returns when etcd has a leader, the endpoint answers and one of the API servers is ready for more than a moment,
 // or NeverTime.
 func (d *diagnosis) controlPlaneRecoversAt(servers []string) time.Duration {
-	const moment = 10 * time.Second // A heuristic: with slow disks, readiness comes and goes every few seconds while all writes fail.
+	// How long an API server must stay ready to count as recovered. A heuristic: with slow disks, readiness flaps every few seconds while all
+	// writes fail.
+	const moment = 10 * time.Second
 	future := d.futureStates.run
 	works := func(at sim.Time) bool {
 		if d.endpoint.isDead(d.futureStates, at) {
@@ -301,7 +303,7 @@ func (d *diagnosis) checkRequests(apiAvailable bool) {
 		if status.Outage == nil || status.Now == RequestsSucceed || status.Now == NoRequestsSent {
 			continue
 		}
-		if probe.Service == "" && !apiAvailable { // checkControlPlane reports an unavailable API.
+		if probe.Service == "" && !apiAvailable { // Skip API probes while the API is down, because checkControlPlane already reports that.
 			continue
 		}
 		s := status.Outage
@@ -352,7 +354,8 @@ func (d *diagnosis) forecastEndOfOutage(t *Problem, future *runner.TrafficResult
 	}
 	t.EndsAt = outage.End()
 	phases := OutagePhases(future, outage)
-	if last := phases[len(phases)-1]; last.From > d.run.Duration { // The present rate does not last until the end.
+	// The failure rate will change before the outage ends, so leave it out of the short description.
+	if last := phases[len(phases)-1]; last.From > d.run.Duration {
 		t.ShortDescription = "requests from " + future.Name + " are failing"
 	}
 }
@@ -459,7 +462,8 @@ func (d *diagnosis) describePodWait(p *PodLifecycle) string {
 func (d *diagnosis) workloadsRecoverAt() (until time.Duration) {
 	for _, w := range d.run.After.Workloads {
 		pods := filter(d.podsOf(&w), func(p *PodLifecycle) bool { return p.Exists() && !p.IsCompletedOrReplaced() })
-		if len(pods) > 0 && objectKind(pods[0].Owner) == "daemonset" { // a DaemonSet's status does not count lost nodes
+		// A DaemonSet's desired count excludes lost nodes, so count its existing pods, too.
+		if len(pods) > 0 && objectKind(pods[0].Owner) == "daemonset" {
 			w.Wanted = max(w.Wanted, len(pods))
 		}
 		for _, p := range d.futureStates.podShortagePeriods(&w) {
@@ -528,7 +532,7 @@ func (d *diagnosis) checkNodes() {
 		}
 		if origin, known := d.rootCauseEvent(d.notReadyEvent(lost[0])); known {
 			t.Trigger = describeRootCauseEvent(&origin)
-			if d.faultHasEnded(&origin) { // The event's message is in the present tense.
+			if d.faultHasEnded(&origin) { // The event's message is in the present tense, which would wrongly suggest that the fault is still active.
 				t.Trigger = "an earlier fault (at " + FormatClock(d.sinceScenarioStart(origin.T)) + ")"
 			}
 		}
@@ -659,7 +663,8 @@ func (d *diagnosis) faultEndsAt(t *Problem) time.Duration {
 		end = max(end, d.faultEndsOnMachineAt(t.Fault, machine))
 	}
 	for _, step := range d.futureStates.run.Steps {
-		if step.T > d.run.Duration && step.T <= end { // The step may be what ends the fault.
+		// An upcoming scenario step may be what repairs the fault, so do not claim that it ends by itself.
+		if step.T > d.run.Duration && step.T <= end {
 			return NeverTime
 		}
 	}
@@ -709,7 +714,7 @@ func (d *diagnosis) startupError(member *truth.EtcdMember) string {
 // lastRecentEventMatching returns the last matching event shortly before a time, or nil. It also searches events that the timeline
 // omits.
 func (d *diagnosis) lastRecentEventMatching(until sim.Time, fits func(*sim.Event) bool) *sim.Event {
-	// A heuristic: this many events span a few minutes, in which a crashing container is restarted.
+	// How far back to search. A heuristic: this many events span a few minutes, enough to include the last restart of a crashing container.
 	const maxEvents = 10_000
 	log := d.run.FullTrace
 	if log == nil {
@@ -740,7 +745,7 @@ func (s *StateIndex) podsOf(w *Workload) []*PodLifecycle {
 
 // stuckTerminating reports whether a pod is marked for deletion and is not expected to be removed soon.
 func (m *runIndex) stuckTerminating(p *PodLifecycle, now sim.Time) bool {
-	const confirmationTime = 30 * time.Second // A heuristic: a working kubelet needs a few seconds.
+	const confirmationTime = 30 * time.Second // A heuristic: a working kubelet confirms a pod's termination within a few seconds.
 	if p.MarkedForDeletionAt > now {
 		return false
 	}
@@ -825,7 +830,8 @@ func (s *StateIndex) CountEtcdVoters(etcd *truth.Etcd) (up, all int) {
 			up++
 		}
 	}
-	if etcd.Quorum && up < QuorumSize(all) { // The members that are down must be learners.
+	// etcd has a quorum with fewer members than expected, so the members that are down must be learners, not voters.
+	if etcd.Quorum && up < QuorumSize(all) {
 		all = up
 	}
 	return up, all

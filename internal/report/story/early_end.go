@@ -6,8 +6,9 @@ import (
 	"sync"
 )
 
-// DescribeEarlyEnd warns that a run of the default length ended before an eviction, a scheduled shutdown, or the end of a pause or reboot.
-// It returns "" if nothing was due, if somebody chose the length, or if the report of a large failure covers the end.
+// DescribeEarlyEnd returns a warning if a run of the default length ended before a pending eviction, a scheduled shutdown, or the end of a
+// pause or reboot. It returns "" if nothing was pending, if the length was set explicitly, or if the run has a LargeFailure report, which
+// has its own warning.
 func (r *RunRecord) DescribeEarlyEnd() string {
 	if r.IsSummary() {
 		return r.summary.EarlyEnd
@@ -32,7 +33,7 @@ func (r *RunRecord) DescribeEarlyEnd() string {
 		". To see what follows, run for longer with --set duration=DURATION."
 }
 
-// endWarning says that a failure of any size had not played out when the run ended. Otherwise it returns "".
+// endWarning returns a warning if the run ended while a failure, large or small, was still unfolding. Otherwise it returns "".
 func (r *RunRecord) endWarning() string {
 	if l := DescribeLargeFailure(r); l != nil {
 		return l.Unfinished
@@ -72,14 +73,16 @@ func (r *RunRecord) CaveatsAfterStart() []string {
 // countPodsDueForEviction counts the pods that were only waiting for a timer or for node-eviction-rate at the end of the run.
 func (m *runIndex) countPodsDueForEviction() int {
 	end := m.run.Start.Add(m.run.Duration)
-	if m.At(LeaderChange, "kube-controller-manager", end).Leaderless() { // The timers are in the memory of the leader.
+	// Eviction timers live in the active controller manager's memory, so none run without a leader.
+	if m.At(LeaderChange, "kube-controller-manager", end).Leaderless() {
 		return 0
 	}
 	isTainted := map[string]bool{}
 	for _, c := range m.run.TaintChanges {
 		isTainted[c.Name] = c.State == NodeTainted
 	}
-	// Up to v1.12, a node waits for a rate limit only after pod-eviction-timeout, so evictionBlocker does not know of one before then.
+	// Check for a zero eviction rate directly. Up to v1.12, the rate limit applies only after pod-eviction-timeout, so evictionBlocker cannot
+	// detect it before then.
 	rate, _ := m.run.Scenario.Setting("node-eviction-rate")
 	isRateZero := rate.Value != "" && !isPositive(json.Number(rate.Value))
 	scheduled := sync.OnceValue(m.podsWithScheduledEviction) // computed only if needed, because it reads the whole trace

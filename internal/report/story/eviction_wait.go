@@ -24,7 +24,8 @@ func (m *runIndex) evictionBlocker(p *PodLifecycle, now sim.Time) string {
 		return ""
 	}
 	if taint := m.lostNodeTaintAt(p.Node, now); taint != nil {
-		if taint.How == evictionDisabled && manager.Time <= taint.T { // The next leader may have other flags.
+		// This applies only while the same controller manager leads, because a new leader may have different flags.
+		if taint.How == evictionDisabled && manager.Time <= taint.T {
 			return "is not evicted: the taint-eviction-controller is disabled"
 		}
 		return ""
@@ -51,7 +52,7 @@ func (m *runIndex) evictionBlocker(p *PodLifecycle, now sim.Time) string {
 
 // lostNodeTaintAt returns the event that gave a node the not-ready or unreachable NoExecute taint which it has at time t, or nil.
 func (m *runIndex) lostNodeTaintAt(node string, t sim.Time) *sim.Event {
-	if !m.isTaintedAt(node, t) { // A user can remove a taint without such an event.
+	if !m.isTaintedAt(node, t) { // Check the recorded state first, because a user can remove the taint without a controller event.
 		return nil
 	}
 	var added *sim.Event
@@ -128,7 +129,7 @@ func (m *runIndex) describeLaterFaults(node string, now sim.Time) string {
 		return node + " has been off since " + FormatClock(m.sinceScenarioStart(power.Time))
 	case power.State != MachineDown && len(faults.Faults) > 0 && faults.Time > lost.Time:
 		if FaultLabel(faults.Faults...) == FaultLabel(m.At(FaultChange, node, lost.Time).Faults...) {
-			return "" // A program that keeps failing changes the state at each restart.
+			return "" // The faults are the same as before. A crash-looping program records a change at each restart.
 		}
 		return "the state of " + node + " has changed since it became NotReady, and is now: " + FaultLabel(faults.Faults...)
 	}

@@ -121,8 +121,8 @@ func (o *forecaster) entries() []ForecastEntry {
 // addTrafficChanges forecasts when requests next start failing, and when they succeed again for more than a minute.
 func (o *forecaster) addTrafficChanges() {
 	for t := range elementPointers(o.run.Traffic) {
-		var next *runner.Outage  // the last of the coming outages that follow each other closely
-		var phases []OutagePhase // the phases of the first of them
+		var next *runner.Outage  // the last outage in the next series of closely spaced outages
+		var phases []OutagePhase // the phases of the first upcoming outage
 		const calm = time.Minute // A heuristic: requests that succeed for this long count as recovered.
 		for s := range elementPointers(t.Outages) {
 			if s.End() <= o.startTime || s.Sent == 1 || next != nil && s.From-next.To >= calm {
@@ -162,7 +162,7 @@ func (o *forecaster) addEvents() {
 	for _, e := range slices.SortedStableFunc(o.runIndex.timelineEvents(), byTime) {
 		at, cause := e.T, o.run.EventByID(e.Cause)
 		if p := o.podAt(e.Object, e.T); p != nil && strings.HasSuffix(e.Reason, "Eviction") && p.CreatedAt <= e.T {
-			at = p.becameInactiveAt() // With a slow etcd, the deletion is written well after the decision.
+			at = p.becameInactiveAt() // Use the time of the pod's deletion, which a slow etcd can delay well beyond the eviction event.
 		}
 		if p := o.podAt(e.Related, e.T); p != nil && e.Reason == "SuccessfulCreate" && p.ScheduledAt.Sub(p.CreatedAt) <= podPendingThreshold {
 			at = max(at, p.ScheduledAt) // The entry names the pod's node, so it cannot precede scheduling.
@@ -195,7 +195,7 @@ func (o *forecaster) addWorkloadRecoveries() {
 	}
 	for w := range elementPointers(o.run.After.Workloads) {
 		if !slices.Contains(o.run.Before.Workloads, *w) {
-			continue // The workload was scaled, so its desired count changed during the run.
+			continue // Skip workloads that were created or scaled during the run, because their desired pod count has changed.
 		}
 		over := func(p Period) bool { return p.To <= o.startTime }
 		if left := slices.DeleteFunc(o.podShortagePeriods(w), over); len(left) > 0 && left[0].To != NeverTime {

@@ -148,7 +148,7 @@ func describeInitialState(run *RunRecord, explainComponents bool) []string {
 	}
 	all := run.initialWorkloads()
 	const most = 6
-	const mostNotReady = 12 // Workloads that are not ready are listed in addition.
+	const mostNotReady = 12 // Up to this many not-ready workloads are listed, even beyond the usual limit on the list's length.
 	left, notReady := 0, 0
 	for i, g := range all {
 		if !g.isReady() {
@@ -198,7 +198,7 @@ func (run *RunRecord) initialWorkloads() []*workloadPods {
 			known = append(known, Workload{Kind: objectKind(key), Name: p.Workload, Namespace: objectNamespace(p.Name)})
 		}
 	}
-	waits := func(p *PodLifecycle) bool { // Shorter delays are not worth reporting.
+	waits := func(p *PodLifecycle) bool { // A pod that becomes ready within the first second is not reported as waiting.
 		return p.ReadyAt.Sub(run.Start) > time.Second && !p.hadCompletedAt(run.Start)
 	}
 	states := run.IndexStates()
@@ -356,7 +356,7 @@ func durationOfToleration(t *corev1.Toleration) time.Duration {
 		return tolerateForever
 	}
 	d := time.Duration(max(*t.TolerationSeconds, 0)) * time.Second
-	if d < 0 { // A huge number overflows in the taint eviction controller too, which takes a negative duration for no limit.
+	if d < 0 { // A huge tolerationSeconds overflows. It does so in the taint eviction controller too, which treats a negative duration as no limit.
 		return tolerateForever
 	}
 	return d

@@ -25,12 +25,12 @@ const overloadCaveat = "Overload of the API servers and etcd is not modelled: th
 // deleted, or their kubelets evicted pods. Its JSON form is part of the output of "ksim run -o json".
 type LargeFailure struct {
 	Nodes int `json:"nodes"` // how many nodes were hit at some time
-	// Rows holds the counts at round times, from the first node that was hit to the last change. A time at which the counts
-	// are those of the previous row is left out.
+	// Rows holds the counts sampled at a round interval, such as 30 s, from when the first node was hit until the last change. A row whose
+	// counts equal the previous row's is omitted.
 	Rows       []CountsRow      `json:"counts"`
-	Peak       FailureCounts    `json:"peak"`       // the highest value of each count, also between the rows
+	Peak       FailureCounts    `json:"peak"`       // the maximum of each count, including at times that Rows omits
 	RateLimits []RateLimitDelay `json:"rateLimits"` // the limits that delayed something after the first node was hit
-	// Unfinished says that the last counts are not final, or may not be, and how to see the end. Otherwise it is empty.
+	// Unfinished is a warning that the last counts may not be final, with advice on how to see the outcome. It is empty if they are final.
 	Unfinished string `json:"unfinished,omitempty"`
 	Caveat     string `json:"caveat"`
 }
@@ -43,13 +43,14 @@ type CountsRow struct {
 
 // FailureCounts counts the nodes, and the pods of all namespaces, at one moment.
 type FailureCounts struct {
-	NodesOff      int `json:"nodesOff"` // their machines have no power, whatever the API shows
+	NodesOff      int `json:"nodesOff"` // nodes whose machines are powered off, regardless of what the API shows
 	NodesNotReady int `json:"nodesNotReady"`
-	NodesTainted  int `json:"nodesTainted"` // they have a NoExecute taint, other than a custom one from before time zero
+	NodesTainted  int `json:"nodesTainted"` // nodes with a NoExecute taint, ignoring custom taints that predate the scenario
 	NodesCordoned int `json:"nodesCordoned"`
-	NodesDeleted  int `json:"nodesDeleted"` // their Node objects no longer exist
-	PodsNotReady  int `json:"podsNotReady"` // as the API shows them, without Terminating and finished pods
-	PodsEvicted   int `json:"podsEvicted"`  // so far, because of a lost or tainted node, by a kubelet, or through the Eviction API
+	NodesDeleted  int `json:"nodesDeleted"` // nodes whose Node object has been deleted
+	PodsNotReady  int `json:"podsNotReady"` // pods that the API shows as not ready, excluding Terminating and finished pods
+	// cumulative number of pods evicted from lost or tainted nodes, by kubelets, or through the Eviction API.
+	PodsEvicted int `json:"podsEvicted"`
 	// Replacements are pods that a controller has created in place of others. Terminating ones are not counted.
 	ReplacementsPending int `json:"replacementsPending"`
 	ReplacementsReady   int `json:"replacementsReady"`
@@ -168,7 +169,7 @@ type countStep struct {
 	by     int
 }
 
-// count counts one object in a column from one time until another, which may be neverHappenedTime.
+// count adds 1 to a column for the interval [from, to). to may be neverHappenedTime.
 func (f *failureCounter) count(column countColumn, from, to sim.Time) {
 	if from < to {
 		f.steps = append(f.steps, countStep{from, column, 1}, countStep{to, column, -1})
@@ -243,7 +244,7 @@ func (m *runIndex) allEventsSinceStart() iter.Seq[sim.Event] {
 // that is later than its decision to evict the pod.
 func (f *failureCounter) countEvictions() {
 	evicted := map[*PodLifecycle]bool{}
-	for e := range f.allEventsSinceStart() { // A drain's evictions are not significant events.
+	for e := range f.allEventsSinceStart() { // Scan the events of all levels, because a drain's evictions are below LevelSignificant.
 		byController := eventCategoriesByReason[e.Reason] == &evictionCategory && e.Level >= sim.LevelSignificant && e.How != evictionCanceled
 		byAPI := (e.Reason == "MarkedForDeletion" || e.Reason == "Deleted") && e.Name == "eviction"
 		if !byController && !byAPI && !isKubeletEviction(&e) {
@@ -327,7 +328,7 @@ func rowsAtInterval(changes []CountsRow, interval time.Duration) []CountsRow {
 type CountsTable struct {
 	Groups []ColumnGroup // the headings above Titles
 	Titles []string      // the headings of the columns after the first
-	Rows   [][]string    // each begins with its time
+	Rows   [][]string    // the first cell of each row is its time
 }
 
 // ColumnGroup is a heading that spans several columns.

@@ -80,13 +80,13 @@ func (m *runIndex) isEvictionStillToBegin(node, taint, leader StateChange, evict
 		return !evictionsHalted
 	}
 	if taint.Time <= m.run.Start {
-		return true // The eviction may have been scheduled before time zero.
+		return true // The taint predates the scenario, so the eviction may have been scheduled before the scenario started.
 	}
 	taintedAt, byController := m.lastLostNodeTaint(node.Name)
 	if !byController { // The node has only a custom taint, which the pod tolerates.
 		return !evictionsHalted
 	}
-	// The taint eviction controller reacts at once. If it has not, it is disabled.
+	// The taint eviction controller reacts immediately. If it has scheduled nothing within maxFailoverTime, it must be disabled.
 	lastChange := max(taintedAt, node.Time, leader.Time)
 	return m.run.Start.Add(m.run.Duration).Sub(lastChange) <= maxFailoverTime
 }
@@ -200,7 +200,8 @@ func (m *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 	end := m.run.Start.Add(m.run.Duration)
 	lastFault := began
 	for _, c := range m.run.Changes {
-		if c.Kind == FaultChange { // A command can cause a fault too, for example by stopping a kubelet.
+		// Look at state changes as well as injected faults, because a command can also cause a fault, for example by stopping a kubelet.
+		if c.Kind == FaultChange {
 			lastFault = max(lastFault, c.Time)
 		}
 	}
@@ -220,7 +221,8 @@ func (m *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 			delete(dueBack, e.Object)
 		}
 	}
-	if len(dueBack) > 0 && m.run.Result.LastFaultEnd > m.run.Duration { // A crash cancels a reboot without an event.
+	// Also check LastFaultEnd, because a crash cancels a pending reboot without emitting an event.
+	if len(dueBack) > 0 && m.run.Result.LastFaultEnd > m.run.Duration {
 		return InflectForCount(len(dueBack), "{n} {machine was|machines were} still due back from a reboot or a pause")
 	}
 	if lastFault > began && end.Sub(lastFault) < m.maxDetectionTime() {

@@ -31,7 +31,7 @@ func (m *runIndex) workingLeaderChanges(component string) []StateChange {
 	if len(believed) == 0 {
 		return nil
 	}
-	// Collect the times at which the answer may change.
+	// Collect the times at which the set of working leaders may change.
 	var times []sim.Time
 	for _, c := range believed {
 		times = append(times, c.Time)

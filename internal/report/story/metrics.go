@@ -314,7 +314,8 @@ func (m *runIndex) controlPlaneMetrics() []RunMetric {
 	for _, component := range componentsWithLeader {
 		without := m.timeWithoutWorkingLeader(component)
 		outcome := RunMetric{Name: displayName(component) + " without a working leader", Unit: unitDuration, MetricValue: without}
-		// The scheduler usually fails together with the controller manager, which is the previous entry.
+		// The scheduler usually fails together with the controller manager (the previous metric), so its metric is redundant if the values are
+		// close.
 		if component == "kube-scheduler" {
 			manager := all[len(all)-1].Value
 			outcome.redundant = math.Abs(without.Value-manager) <= 0.25*manager
@@ -391,7 +392,7 @@ func recoveryMetric(run *RunRecord) RunMetric {
 // stepMetrics returns the result of each scenario step, and its duration if it succeeded completely.
 func stepMetrics(run *RunRecord) []RunMetric {
 	var all []RunMetric
-	stepsOnLine := map[int]int{} // In JSON and in YAML's flow style, steps can share a line.
+	stepsOnLine := map[int]int{} // A line number alone does not identify a step: in JSON and flow-style YAML, several steps can share a line.
 	for _, step := range run.Steps {
 		stepsOnLine[step.Line]++
 		result, command := outcomeStepSucceeded, step.Command

@@ -12,7 +12,7 @@ import (
 // sharedNames holds the names that do not identify an object by themselves.
 type sharedNames struct {
 	acrossNamespaces map[string]bool // names of workloads and other objects that occur in several namespaces
-	podNames         map[string]bool // the same for pods, including all pods of such workloads
+	podNames         map[string]bool // pod names that need a namespace, because the pod's or its workload's name occurs in several namespaces
 	reserved         map[string]bool // names of machines and control plane components
 	needsKind        map[string]bool // trace names of the workloads that are named like another workload, a machine or a component
 }
@@ -80,14 +80,15 @@ func findSharedNames(run *RunRecord) *sharedNames {
 		}
 	}
 	for _, p := range run.Pods {
-		if objectKind(p.Owner) != "node" { // A static pod's workload is named after its node.
+		if objectKind(p.Owner) != "node" { // Skip static pods, whose workload name is just the name of their node.
 			workloads = append(workloads, p.workloadObject(), p.TopLevelObject())
 			pods = append(pods, p.Name)
 		}
 	}
 	objects := slices.Clone(workloads)
 	for e := range elementPointers(run.Trace) {
-		// Pods and ReplicaSets are reported under their workload's name. The middle part of a process's name is its machine.
+		// Skip pods and ReplicaSets, which are reported under their workload's name, and processes, whose trace names have a machine in place
+		// of a namespace.
 		if e.Level < sim.LevelSignificant || slices.Contains([]string{"pod", "replicaset", "lease", "process"}, objectKind(e.Object)) {
 			continue
 		}

@@ -19,10 +19,10 @@ const stuckNamespaceDelay = time.Minute
 
 // namespaceDeletion is a period in which a namespace is Terminating.
 type namespaceDeletion struct {
-	namespace *corev1.Namespace // its last version up to stuckAt
-	stuckAt   sim.Time          // when it counts as stuck, unless the period has ended
+	namespace *corev1.Namespace // the last version of the Namespace object seen by stuckAt
+	stuckAt   sim.Time          // when the namespace counts as stuck, if it is still Terminating then
 	endedAt   sim.Time          // neverHappenedTime while it is Terminating
-	isRemoved bool              // the period ended with its removal, and not with a restore of etcd
+	isRemoved bool              // the namespace was removed, as opposed to an etcd restore ending the deletion
 }
 
 func (r *Recorder) onNamespaceChange(key string, object api.Object) {

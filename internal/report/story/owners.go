@@ -27,13 +27,15 @@ func (r *Recorder) recordOwner(p *PodLifecycle, pod *corev1.Pod) {
 	version := "-" + pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] // the suffix that a Deployment gives its ReplicaSets
 	p.Workload = strings.TrimSuffix(by.Name, version)
 	switch {
-	case by.Kind == "ReplicaSet" && p.Workload == by.Name: // A Deployment may have adopted it.
+	// The ReplicaSet's name has no template hash, but a Deployment may still have adopted it.
+	case by.Kind == "ReplicaSet" && p.Workload == by.Name:
 		if parent := r.controllerOf(api.ReplicaSets, pod.Namespace, by.Name); parent != nil && parent.Kind == "Deployment" {
 			p.Workload = parent.Name
 		} else {
 			p.ownerIsTopLevel = true
 		}
-	case by.Kind == "Job" && cronJobSuffix.MatchString(by.Name): // The suffix may also be a date, as in report-20240101.
+	// The name looks like that of a CronJob's Job, but the suffix may just be a date, as in report-20240101. Check the Job's owner.
+	case by.Kind == "Job" && cronJobSuffix.MatchString(by.Name):
 		parent := r.controllerOf(api.Jobs, pod.Namespace, by.Name)
 		p.ownerIsTopLevel = parent == nil || parent.Kind != "CronJob"
 	}

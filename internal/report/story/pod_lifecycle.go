@@ -91,7 +91,7 @@ func (m *runIndex) eventsOfPod(reason string, p *PodLifecycle) []*sim.Event {
 func (m *runIndex) matchReplacementPods() {
 	type slot struct {
 		owner     string
-		ownerUID  types.UID // an owner that is deleted and created again does not replace its predecessor's pods
+		ownerUID  types.UID // distinguishes a recreated owner, whose pods do not count as replacements for the old owner's pods
 		pod, node string
 	}
 	slotOf := func(p *PodLifecycle) slot {
@@ -223,7 +223,7 @@ type PodLifecycle struct {
 	Workload            string      // "web" for a pod of Deployment web; the pod's own name for a bare pod
 	ownerIsTopLevel     bool        // the owner is a bare ReplicaSet, or a Job that only looks like a CronJob's by its name
 	isMirror            bool        // the pod mirrors a static pod; in a dump of an old release, it has no Owner
-	isLostWithEtcdData  bool        // a restore or wipe of etcd has removed it
+	isLostWithEtcdData  bool        // the pod disappeared because etcd was restored or wiped
 	Running             bool        // the kubelet has reported a running container
 	WaitReason          string      // why the pod is not ready; "" if it is ready
 	InitialWaitReason   string      // why the pod was not ready when the scenario started
@@ -239,12 +239,12 @@ type PodLifecycle struct {
 	TerminatedAt  sim.Time
 	StatusChanges []PodStatusChange
 
-	leftPendingAt sim.Time // when the phase was first not Pending; 0 if it still is
+	leftPendingAt sim.Time // when the pod left the Pending phase; 0 if it is still Pending
 	finishedAt    sim.Time // when the phase became Succeeded or Failed, also for a Job's pod; 0 if it has not
 
 	schedulerName string // spec.schedulerName
 	uid           types.UID
-	ownerUID      types.UID // of its latest controlling owner
+	ownerUID      types.UID // the UID of the pod's most recent controlling owner
 
 	gracePeriod time.Duration // the time that its containers got to exit when it was marked for deletion
 	// finalizerWaits records the finalizers that blocked the pod's removal once its grace period was zero, with an entry for each change.
@@ -438,8 +438,8 @@ func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
 	return r
 }
 
-// Recording returns what the run's observer has recorded in the given time since the recorder was created, or nil if the run
-// has no observer. It may be called again as the run continues.
+// Recording returns the observer's recording from the recorder's creation up to the offset length, or nil if the run has no observer. It
+// may be called again as the run continues.
 func (r *Recorder) Recording(length time.Duration) *film.Recording {
 	if r.observer == nil {
 		return nil

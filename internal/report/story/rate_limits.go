@@ -23,16 +23,16 @@ type RateLimitDelay struct {
 	Flags     map[string]json.Number `json:"flags"`             // the flags that determine the limit
 	From      runner.Seconds         `json:"from"`
 	To        runner.Seconds         `json:"to"`
-	Total     runner.Seconds         `json:"total"`   // for how much of that time something was waiting
+	Total     runner.Seconds         `json:"total"`   // the total time between From and To during which work was waiting
 	Ongoing   bool                   `json:"ongoing"` // something was still waiting when the run ended
 
-	flagsText string // Flags in the order of their importance
+	flagsText string // the Flags field formatted for display, most important flag first
 }
 
 // rateLimitDelays returns the rate limits that delayed work between the time from and the end of the run, ordered by their first delay.
 // If successive leaders of a component have the same flags, their delays are combined.
 func (r *RunRecord) rateLimitDelays(from sim.Time) []RateLimitDelay {
-	const noticeable = time.Second // Reports give times in whole seconds.
+	const noticeable = time.Second // Shorter delays are not worth reporting, because reports show whole seconds.
 	end := r.Start.Add(r.Duration)
 	all, indexes := []RateLimitDelay{}, map[string]int{}
 	for _, log := range r.DelayLogs {
@@ -130,7 +130,8 @@ func (d *RateLimitDelay) describeTimes() string {
 	if d.Ongoing {
 		to = "the end of the run"
 	}
-	if d.Total >= (d.To-d.From)/10*9 { // The gaps are only the time that the work itself took.
+	// Report waiting for at least 90% of the interval as continuous: the gaps are just the time that the work itself took.
+	if d.Total >= (d.To-d.From)/10*9 {
 		return "from " + from + " to " + to
 	}
 	return "for " + FormatDuration(time.Duration(d.Total)) + " in all between " + from + " and " + to

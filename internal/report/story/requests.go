@@ -108,7 +108,8 @@ func phasesOf(probe *runner.TrafficResult, outage *runner.Outage, parts [][]runn
 	return phases
 }
 
-// newOutagePhase counts some consecutive requests of an outage. The phase has the times of the whole outage.
+// newOutagePhase returns a phase with the counts and state of the given consecutive requests. Its From and To are set to those of the whole
+// outage.
 func newOutagePhase(probe *runner.TrafficResult, outage *runner.Outage, requests []runner.Request) OutagePhase {
 	phase := OutagePhase{From: outage.From, To: outage.End(), Ongoing: outage.Ongoing, Sent: len(requests),
 		Reasons: failureReasons(probe.GroupFailures(requests))}
@@ -138,7 +139,7 @@ func newOutagePhase(probe *runner.TrafficResult, outage *runner.Outage, requests
 	return phase
 }
 
-// splitOutage divides the requests of an outage into those of its phases.
+// splitOutage splits the requests of an outage into one slice per phase.
 func splitOutage(probe *runner.TrafficResult, outage *runner.Outage) [][]runner.Request {
 	requests := probe.RequestsOf(outage)
 	if len(requests) == 0 || !outage.Ongoing && outage.To-outage.From < shortOutageThreshold {
@@ -156,7 +157,8 @@ func splitOutage(probe *runner.TrafficResult, outage *runner.Outage) [][]runner.
 	case start == 0:
 		return [][]runner.Request{requests}
 	case lasting && last.State == RequestsDelayed && outage.Ongoing:
-		// After infrequent failures, an outage counts as ongoing for a long time, even if responses are no longer late.
+		// An outage with infrequent failures stays open long after responses have stopped being late, so split off the timely responses at its
+		// end as a separate phase.
 		end := len(streak)
 		for end > 0 && !isLate(probe, &streak[end-1], outage.To) {
 			end--
@@ -236,7 +238,7 @@ func splitAtRateChanges(requests []runner.Request) [][]runner.Request {
 		}
 		if streakStart > 0 && spanOf(requests[streakStart:i]) >= shortOutageThreshold {
 			if fit := likelihood(0, streakStart) + likelihood(i, n); fit > best+margin {
-				best = fit - margin // a second cut must improve the fit by another margin
+				best = fit - margin // Penalize the second split point: it must improve the fit by an additional margin.
 				cuts = []int{streakStart, i}
 			}
 		}

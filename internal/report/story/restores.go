@@ -13,7 +13,7 @@ import (
 // that this brings back or loses.
 type etcdRestore struct {
 	at      sim.Time
-	objects map[string]restoredObject // by trace name; it has no Events and no custom resources
+	objects map[string]restoredObject // keyed by trace name; excludes Events and custom resources
 	// customKinds lists the kinds of custom resources. Their trace names can look like those of a built-in kind, such as a Service.
 	customKinds []string
 }
@@ -56,7 +56,8 @@ func (r *Recorder) recordRestore() {
 	r.etcdRestores = append(r.etcdRestores, restore)
 }
 
-// restoresFor returns the restores between the times since and now that list objects of the given object's kind, oldest first.
+// restoresFor returns the etcd restores in the interval (since, now], oldest first. It omits those for which the object's kind was not
+// recorded.
 func (r *RunRecord) restoresFor(object string, since, now sim.Time) []etcdRestore {
 	var restores []etcdRestore
 	for _, restore := range r.etcdRestores {

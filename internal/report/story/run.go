@@ -41,7 +41,7 @@ import (
 type RunRecord struct {
 	Name, Title string
 	Source      string // command-line argument that selects this scenario (a name or a file); "" means Name
-	NeedsFiles  bool   // further arguments added workloads, so Source alone does not repeat the run
+	NeedsFiles  bool   // extra command-line arguments added workloads, so Source alone does not reproduce the run
 	File        string // path of the scenario file; "" for a built-in scenario
 	Level       string // beginner, intermediate or advanced
 	Lesson      string `text:"lines"` // the lesson text, in Markdown
@@ -72,13 +72,13 @@ type RunRecord struct {
 	// machines, nodes and leaders. Both use trace time.
 	Pods         []*PodLifecycle
 	Changes      []StateChange
-	TaintChanges []StateChange           // like Changes; TruncatedAt does not shorten it
-	VoterChanges []StateChange           // like Changes; TruncatedAt does not shorten it
+	TaintChanges []StateChange           // changes in the nodes' NoExecute taints, in trace time; not shortened by TruncatedAt
+	VoterChanges []StateChange           // changes in the number of etcd voters, in trace time; not shortened by TruncatedAt
 	DelayLogs    []controlplane.DelayLog `text:"-"` // when rate limits held work back, in trace time
 	History      *history.History        `text:"-"` // nil if no history was kept
 	FullTrace    *sim.Trace              `text:"-"` // all events, including those after Duration
 
-	WorkingEtcdLeaderChanges []StateChange // like Changes; TruncatedAt does not shorten it
+	WorkingEtcdLeaderChanges []StateChange // changes of the etcd leader that can reach a quorum, in trace time; not shortened by TruncatedAt
 
 	Scenario *scenario.Scenario `text:"-"` // the scenario that was run, unsanitized
 	// Recording is nil unless runner.Options.Record was set. Its text is already sanitized, and TruncatedAt does not shorten it.
@@ -429,7 +429,7 @@ func (r *RunRecord) NodeTimeouts() (all []NodeTimeout) {
 		node := nodeNameOfEvent(m, e)
 		from := max(m.sinceScenarioStart(m.timeoutStartTime(e, since)), 0)
 		to := m.sinceScenarioStart(e.T)
-		if known[node] <= from+time.Second { // otherwise this wait was already recorded for another pod on the node
+		if known[node] <= from+time.Second { // Skip a timeout that was already recorded for another pod on the same node.
 			all = append(all, NodeTimeout{node, e.Setting, Period{from, to, FormatDuration((to - from).Round(time.Second))}})
 			known[node] = to
 		}
@@ -504,7 +504,7 @@ func NewRunRecord(r *runner.ScenarioRun, result *runner.Result, recorder *Record
 		run.Interruption = "at " + FormatClock(run.Duration) + ", before the end of the run"
 		run.Passed = false
 		run.Paused = true
-		run.Lesson = "" // It describes the whole run.
+		run.Lesson = "" // The lesson describes a complete run, so it does not apply to an interrupted one.
 	}
 	recorder.FillRunRecord(run)
 	return run

@@ -45,7 +45,7 @@ type Statistic struct {
 // sample is what one run contributes to a Statistic.
 type sample struct {
 	MetricValue        // has a MissingReason if the run has no value
-	verdict     string // of an expectation or step
+	verdict     string // set only if the sample is for an expectation or a step
 }
 
 // statisticOf returns f with its counts and values computed from samples, which come from the runs that have the expectation, step,
@@ -68,7 +68,7 @@ func statisticOf(f Statistic, samples []sample) Statistic {
 			continue
 		}
 		reason := s.MissingReason
-		if s.outcome == outcomeDidNotHappen { // The wording of MissingReason suits only a single run.
+		if s.outcome == outcomeDidNotHappen { // MissingReason is worded for a single run, so use a phrase that also fits several.
 			reason = "did not happen"
 		}
 		if runsByReason[reason] == 0 {
@@ -76,7 +76,7 @@ func statisticOf(f Statistic, samples []sample) Statistic {
 		}
 		runsByReason[reason]++
 	}
-	if f.IsMeasurement() && len(reasons) > 0 { // The verdicts of a check already explain its missing values.
+	if f.IsMeasurement() && len(reasons) > 0 { // Expectations and steps need no note, because their verdicts already explain missing values.
 		for i, reason := range reasons {
 			reasons[i] = fmt.Sprintf("%s in %d of %d runs", reason, runsByReason[reason], f.TotalRuns)
 		}

@@ -18,7 +18,7 @@ type RunSummary struct {
 	Changed                            string
 	Remarks, Warnings                  []string
 
-	Result     *runner.Result // as JSON output shows it
+	Result     *runner.Result // the run's result, in the form that JSON output uses
 	SetupError string         // the text of Result.SetupError
 
 	Steps         []stepSummary
@@ -28,13 +28,13 @@ type RunSummary struct {
 	StartWarnings []string
 	EarlyEnd      string // see RunRecord.DescribeEarlyEnd
 	Unmodeled     []runner.Notice
-	LargeFailure  *LargeFailure // as JSON output shows it
+	LargeFailure  *LargeFailure // the large-failure report, in the form that JSON output uses
 	// RateLimitLines are the sentences about LargeFailure.RateLimits, which cannot be rebuilt from their JSON form.
 	RateLimitLines []string
 
-	TraceLength     int             // the number of all events
-	Metrics         []metricSummary // of measureRun
-	ComparedMetrics []metricSummary // of comparedMetrics
+	TraceLength     int             // the total number of events in the run
+	Metrics         []metricSummary // the result of measureRun
+	ComparedMetrics []metricSummary // the result of comparedMetrics
 }
 
 // stepSummary holds fields of a runner.StepResult.
@@ -163,7 +163,7 @@ func (s *RunSummary) Record() *RunRecord {
 // IsSummary reports whether the record comes from RunSummary.Record.
 func (r *RunRecord) IsSummary() bool { return r.summary != nil }
 
-// traceLength returns the number of all events of the run.
+// traceLength returns the total number of events in the run.
 func (r *RunRecord) traceLength() int {
 	if r.IsSummary() {
 		return r.summary.TraceLength

@@ -123,7 +123,7 @@ func describeSimulationSpeed(run *RunRecord) string {
 		return "the scenario could not start"
 	}
 	text := fmt.Sprintf("simulated %s in %.2f s", FormatDuration(run.Duration), run.Wall.Seconds())
-	if run.Wall > 0 && run.Wall <= run.Duration { // the factor of a slower run would be rounded down to 0
+	if run.Wall > 0 && run.Wall <= run.Duration { // Omit the speedup for a run slower than real time, where it would round down to 0x.
 		text += fmt.Sprintf(", %sx real time", formatThousands(roundDownToTwoDigits(int(run.Duration/run.Wall))))
 	}
 	return text
@@ -156,7 +156,7 @@ type listedExpectations struct {
 
 // listExpectations returns all expectations if there are at most 25, and otherwise up to 25 of those that did not hold.
 func (r *RunRecord) listExpectations() listedExpectations {
-	const most = 25 // A heuristic: a screenful. The template has the same number.
+	const most = 25 // A heuristic: one screenful. Keep in sync with the number in the report template.
 	if len(r.Expectations) <= most {
 		return listedExpectations{Listed: r.Expectations}
 	}
@@ -203,7 +203,7 @@ func FollowUpHints(run *RunRecord) []Hint {
 
 // whySuggestion says for which kind of event a report suggests a "ksim why" command.
 type whySuggestion struct {
-	question string // is printed in front of the command
+	question string // the question printed before the suggested command
 	reason   string // the event's Reason; "" matches any event that has a cause
 	wording  string // narrows reason to one case, as returned by eventWordingVariant; "" matches any
 }
@@ -240,7 +240,7 @@ func suggestWhyCommands(run *RunRecord, seed string) []Hint {
 		}
 		object := e.Object
 		if e.Reason == "SuccessfulCreate" {
-			object = cmp.Or(e.Related, object) // A CronJob's event does not name its Job.
+			object = cmp.Or(e.Related, object) // Ask about the created object. A CronJob's event does not name its Job, so fall back to the CronJob.
 		}
 		return []Hint{{ask.question, fmt.Sprintf("ksim why %s %s%s", run.scenarioArgForEvent(e, object), object, seed)}}
 	}
@@ -255,7 +255,8 @@ func (run *RunRecord) scenarioArgForEvent(e *sim.Event, object string) string {
 		return o.Object == object && o.T.Sub(e.T) > same && o.Reason != "PodGone"
 	}
 	isDeleted := objectKind(object) == "node" && run.IndexStates().At(NodeChange, objectBaseName(object), neverHappenedTime).State == NodeDeleted
-	if e.Reason == "EvictionRefused" { // The eviction that succeeds later is not a significant event.
+	// A later successful eviction is not a significant event and may be missing from run.Trace, so check the pod's lifecycle.
+	if e.Reason == "EvictionRefused" {
 		isDeleted = slices.ContainsFunc(run.Pods, func(p *PodLifecycle) bool { return p.Name == object && (!p.Exists() || p.IsTerminating()) })
 	}
 	if run.Paused || !isDeleted && !slices.ContainsFunc(run.Trace, later) {

@@ -115,7 +115,7 @@ func groupEventsIntoEntries(m *runIndex, done *stepTimelineEntries) (scenes []*T
 		t := eventCategoryOf(e)
 		who, phrase := t.subjectOfEvent(m, e), ""
 		of := fmt.Sprint(t.name, who, now < m.run.From)
-		if t == &nodeLostCategory { // A later recovery must not join an entry that is listed before this event.
+		if t == &nodeLostCategory { // Close the node's open recovery entry, or a later recovery would be listed before this failure.
 			delete(open, fmt.Sprint(nodeReadyCategory.name, who, now < m.run.From))
 		}
 		// these categories have recurring events, such as a crash-looping container or a flapping service
@@ -159,7 +159,7 @@ func (r *RunRecord) followsFromLaterStep(e *sim.Event, s *TimelineEntry) bool {
 // repetitionKey returns a key that is equal for two events about one subject if the later one only repeats the earlier one.
 func repetitionKey(e *sim.Event) string {
 	sentence := timestampPattern.ReplaceAllString(eventSentence(e), "")
-	if e.How == "Rejected" { // A rejected pod is replaced and not retried, so each repetition is about another pod.
+	if e.How == "Rejected" { // A rejected pod is replaced rather than retried, so the key omits the pod's name.
 		return sentence
 	}
 	return e.Object + sentence
@@ -197,7 +197,8 @@ func (m *runIndex) syntheticEvents() []*sim.Event {
 			continue
 		}
 		power := m.At(PowerChange, c.Name, later)
-		staysOff := power.State == MachineDown && power.Time == c.Time // a reboot can power it off and on at the same moment
+		// Compare the times too, because a reboot can power the machine off and on in the same instant.
+		staysOff := power.State == MachineDown && power.Time == c.Time
 		leader := m.At(LeaderChange, "kube-controller-manager", later)
 		if staysOff && m.At(NodeChange, c.Name, later).State == NodeReady && leader.Leaderless() {
 			all = append(all, &sim.Event{T: max(c.Time.Add(time.Minute), leader.Time), Reason: "NodeUnnoticed", Object: "node/" + c.Name})
@@ -285,7 +286,8 @@ func (m *runIndex) apiServerStop(c StateChange) *sim.Event {
 		case stop == nil && e.T > c.Time:
 			return nil
 		case e.Object != pod:
-		case e.Reason == "Killing" && e.Level < sim.LevelSignificant: // A kill because of a failed probe is reported anyway.
+		// A kill after a failed probe is a significant event, which the timeline already shows.
+		case e.Reason == "Killing" && e.Level < sim.LevelSignificant:
 			stop = &sim.Event{T: e.T, Reason: "APIServerStopped", Object: pod, Cause: e.Seq}
 		case e.Reason == "ContainerStarted":
 			return nil
@@ -311,7 +313,7 @@ func (m *runIndex) podRemovalPhraseKey(p *PodLifecycle) string {
 		return ""
 	case len(p.lastingFinalizers()) > 0:
 		return "Finalized"
-	case p.finishedBeforeDeletion(): // the API server does not wait for the kubelet
+	case p.finishedBeforeDeletion(): // the API server removes a finished pod without waiting for the kubelet
 		return ""
 	case p.MarkedForDeletionAt == neverHappenedTime, took < time.Minute && m.At(NodeChange, p.Node, p.MarkedForDeletionAt).State != NodeUnknown,
 		m.eventsOfPod("DeletionByPodGC", p) != nil: // the garbage collector's event is reported separately
@@ -485,7 +487,8 @@ func (s *TimelineEntry) precedesStep(step *TimelineEntry) bool {
 		return false
 	}
 	first, began := s.events[0], step.events[0]
-	if isKubeletNodeStatus(first) && first.T > began.T { // The step may be what let the status reach the API server.
+	// The step may have restored the kubelet's access to the API server, so list the status after it.
+	if isKubeletNodeStatus(first) && first.T > began.T {
 		return false
 	}
 	return first.Cause < began.Seq
@@ -493,7 +496,7 @@ func (s *TimelineEntry) precedesStep(step *TimelineEntry) bool {
 
 // stepTimelineEntries holds the timeline entries of steps, both in order and indexed by the event that started them.
 type stepTimelineEntries struct {
-	// entries also holds the faults that a script injects after a delay, as in a loop with sleep
+	// entries has one entry per step, plus entries for faults that a script injects after a delay, as in a loop with sleep.
 	entries          []*TimelineEntry
 	byEvent          map[sim.EventID]*TimelineEntry
 	lastUpdatedEntry *TimelineEntry // the timeline entry that most recently received an event
@@ -598,8 +601,8 @@ func (s *TimelineEntry) findEvent(reason string) *sim.Event {
 	return nil
 }
 
-// mergeSimilarEntries merges timeline entries that report the same thing about different nodes or probes at about the same time.
-// It never merges across the time from.
+// mergeSimilarEntries merges timeline entries that report the same thing about different nodes or probes at about the same time. from is
+// where the displayed timeline begins; entries on opposite sides of it are never merged.
 func mergeSimilarEntries(scenes []*TimelineEntry, from time.Duration) []*TimelineEntry {
 	const near = 15 * time.Second // A heuristic: one heartbeat interval plus one node monitor period.
 	first := map[string]*TimelineEntry{}

@@ -30,7 +30,7 @@ type Topology struct {
 	Managed bool `json:"managed,omitempty"`
 }
 
-// ZoneLink is a pair of zones with a one-way latency of their own.
+// ZoneLink is a pair of zones with a custom one-way latency.
 type ZoneLink struct {
 	Between [2]string `json:"between"`
 	Latency Latency   `json:"latency"`
@@ -203,7 +203,7 @@ func (t *Topology) SinglePointOfFailureNames() []string {
 	return names
 }
 
-// ExampleFaultTarget returns, as a shell word, a machine or zone whose failure is worth simulating.
+// ExampleFaultTarget returns a machine or zone whose failure is worth simulating. The result is shell-quoted where necessary.
 func (t *Topology) ExampleFaultTarget() string {
 	switch {
 	case len(t.Single) > 0:

@@ -37,7 +37,7 @@ type CausalChainStep struct {
 
 	extraDelay      string        // what made the wait longer, other than TimerSetting
 	repeats         int           // the number of earlier events like this one that the chain leaves out
-	firstRepeatTime time.Duration // the time of the earliest of them
+	firstRepeatTime time.Duration // the time of the earliest event counted in repeats
 	eventID         sim.EventID   // ID of the event on the chain; Event may be a more descriptive equivalent
 }
 
@@ -252,8 +252,8 @@ func (l *CausalChainStep) text(states *StateIndex, subject string, style Style) 
 	return strings.TrimSpace(style.Colorize(tone, text) + " " + layout.WithNonBreakingSpaces("  ") + command)
 }
 
-// machineSuffix returns a text such as " [on cp-1]" for a command that ssh or a step has run on a machine of the cluster. It returns "" for
-// other events, and if the command is shown together with its ssh.
+// machineSuffix returns a suffix such as " [on cp-1]" for a command that ssh or a step ran on a cluster machine. It returns "" for other
+// events, and if the command is displayed with its ssh wrapper.
 func machineSuffix(run *RunRecord, command *sim.Event) string {
 	parent := run.EventByID(command.Cause)
 	if parent == nil || parent.Object != "command/ssh" && parent.Reason != "Step" {
@@ -272,7 +272,7 @@ func describeCause(e *sim.Event) string {
 	case e.Component == "" || e.Level == sim.LevelFault:
 		return text
 	case e.Reason == "LeaderElection", e.Reason == "Updated" && eventWordingVariant(e) == "Heartbeat":
-		return text // The sentences in phrases.yaml name the component.
+		return text // The wording of these events in phrases.yaml already names the component.
 	case e.Machine == "":
 		return text + " [" + e.Component + "]"
 	}
@@ -392,10 +392,10 @@ func lastEventAbout(run *RunRecord, objects []string, at time.Duration) (last *s
 		switch {
 		case isObjectCreation(e):
 			if hasExisted[e.Object] && last != nil && last.Object == e.Object {
-				last = nil // That event is about an earlier object with the same name.
+				last = nil // The event found so far is about an earlier object with the same name.
 			}
 			delete(markedAt, e.Object)
-			hasExisted[e.Object] = true // A restore of etcd can remove it without an event.
+			hasExisted[e.Object] = true // Record this on creation too, because an etcd restore can remove the object without a Deleted event.
 		case e.Reason == "Deleted":
 			hasExisted[e.Object] = true
 		case e.Reason == "MarkedForDeletion":
@@ -406,7 +406,7 @@ func lastEventAbout(run *RunRecord, objects []string, at time.Duration) (last *s
 		}
 		about := e.Object
 		if e.Reason == "EvictionRefused" && !slices.Contains(objects, about) {
-			about = e.Related // the PodDisruptionBudget
+			about = e.Related // the PodDisruptionBudget that blocked the eviction
 		}
 		if (e.Reason == "FailedCreate" || e.Reason == "SuccessfulCreate") && !slices.Contains(objects, about) {
 			about = states.workloadOf(about)
@@ -452,9 +452,9 @@ func describeObjectWait(run *RunRecord, object string, at time.Duration) (text s
 			if what == "" {
 				return m.describeNodeOfPod(p, now)
 			}
-			if p.MarkedForDeletionAt > now && p.ScheduledAt <= now { // Such a pod can wait only for its node.
+			if p.MarkedForDeletionAt > now && p.ScheduledAt <= now { // A pod that is scheduled and not being deleted can only be waiting for its node.
 				cause = lastEventUntil(m.eventsFor("NodeNotReady", "node/"+p.Node), now)
-				if cause != nil { // since may be only the change from NotReady to Unknown.
+				if cause != nil { // Prefer the NodeNotReady event's time, because "since" may be the later change from NotReady to Unknown.
 					since = cause.T
 				}
 				return what + "; its node was last Ready at " + FormatClock(m.sinceScenarioStart(since)), cause
@@ -623,7 +623,7 @@ func (m *runIndex) powerLossEvent(machine string, now sim.Time) *sim.Event {
 	}
 	changesPower := func(e *sim.Event) bool { return slices.Contains(powerEventReasons, e.Reason) }
 	last := lastEventUntil(filter(m.eventsByObject["machine/"+machine], changesPower), now)
-	if last == nil || last.Reason == "MachineStarted" { // It was shut down by a command on the machine.
+	if last == nil || last.Reason == "MachineStarted" { // The machine was turned off by a command that ran on it, not by a fault.
 		return nil
 	}
 	return last
@@ -663,7 +663,7 @@ func podEnd(run *RunRecord, object string, after *sim.Event, at time.Duration) *
 		if p.Name != object || p.finishedAt < after.T || p.finishedAt == 0 || p.finishedAt.Sub(run.Start) > at {
 			continue
 		}
-		// The recording sees the phase a moment after the write.
+		// finishedAt is recorded slightly after the API write, so search backward for that write.
 		for _, e := range slices.Backward(run.Trace) {
 			if e.Object == object && e.Reason == "Updated" && e.T <= p.finishedAt && e.Seq > after.Seq {
 				e.Reason = "Finished"
@@ -833,7 +833,8 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 			scenario.FormatScenarioTime(min(at, r.Duration).Truncate(time.Second)))
 	}
 	a := &Explanation{Object: object}
-	if isGone := event.Reason == "Deleted" && objectKind(object) == "statefulset"; !isGone { // Its pods can outlive it.
+	// A deleted StatefulSet is not waiting for anything, even if its pods still exist.
+	if isGone := event.Reason == "Deleted" && objectKind(object) == "statefulset"; !isGone {
 		var cause *sim.Event
 		a.WaitingFor, cause = describeObjectWait(r, object, at)
 		// An event that is older than the wait cannot explain it, nor can the creation of some other pod or a missed deadline.

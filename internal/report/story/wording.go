@@ -233,7 +233,7 @@ func FormatDuration(d time.Duration) string {
 	return layout.WithNonBreakingSpaces(text)
 }
 
-// formatDurationRange formats the range of some durations, as in "50.8 s to 52.6 s".
+// formatDurationRange formats the shortest and longest of the durations, as in "50.8 s to 52.6 s".
 func formatDurationRange(all []time.Duration) string {
 	least, most := slices.Min(all), slices.Max(all)
 	if most-least < time.Second {
@@ -448,7 +448,8 @@ func parenthesized(text string) string {
 	return " (" + text + ")"
 }
 
-// writtenObjectName names the object of an API write, and the part of it that was written through a subresource.
+// writtenObjectName names the target of an API write. For a write to a subresource, it also names the part that was written, as in "status
+// of node/worker-1".
 func writtenObjectName(e *sim.Event) string {
 	switch {
 	case e.Name == "" || e.Reason == "Deleted": // A deletion removes the whole object.

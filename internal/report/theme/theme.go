@@ -33,7 +33,7 @@ func FontFace(url string) string {
 	return `@font-face { font-family: Inter; font-weight: 100 900; font-display: swap; src: url(` + url + `) format("woff2"); }` + "\n"
 }
 
-// InlineFontFace returns a CSS rule that contains Font itself, for files that must not load anything.
+// InlineFontFace returns a CSS rule that embeds Font as a data URL, for self-contained files.
 func InlineFontFace() string {
 	return FontFace("data:font/woff2;base64," + base64.StdEncoding.EncodeToString([]byte(Font)))
 }

@@ -341,8 +341,8 @@ func (c *Condition) Evaluate(o *Observer) (value Result, changed bool) {
 	return c.lastResult, true
 }
 
-// isAbsenceError reports whether an evaluation failed because it looked up something that does not exist. CEL has no error types
-// for that, only these texts.
+// isAbsenceError reports whether an evaluation failed because it looked up something that does not exist. It matches error messages,
+// because CEL has no error types for these cases.
 func isAbsenceError(err error) bool {
 	text := err.Error()
 	return strings.HasPrefix(text, "no such key") || strings.HasPrefix(text, "no such attribute") ||

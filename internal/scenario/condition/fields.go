@@ -13,7 +13,7 @@ import (
 
 // StructCondition is a compiled condition over the fields of a Go struct, which it refers to by their JSON names.
 type StructCondition[T any] struct {
-	TextTests  []TextTest // the places where it tests a field against a string literal
+	TextTests  []TextTest // the places where the condition tests a field against a string literal
 	References References
 	// Conjuncts holds the parts that && joins at the top level of the condition, or the whole condition if there is no such operator.
 	// A conjunct has no TextTests or Conjuncts of its own.

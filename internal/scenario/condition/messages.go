@@ -229,7 +229,8 @@ func (o *Observer) decidingConjuncts(c *Condition) []*Condition {
 	return failed
 }
 
-// describeReferences describes what a condition refers to. images are those that pods are meant to serve.
+// describeReferences describes the current state of everything that a condition refers to. images lists the images that the pods are
+// expected to serve.
 func (o *Observer) describeReferences(c *Condition, images []string) []string {
 	var parts []string
 	for _, m := range c.MentionedWorkloads {
@@ -366,7 +367,7 @@ func (o *Observer) describeReleases(c *Condition) []string {
 	return parts
 }
 
-// namesRelease reports whether text is the release or its leading components: v1.35 names v1.35.10, but v1.35.1 does not.
+// namesRelease reports whether text equals release or is a prefix of it that ends at a dot: v1.35 matches v1.35.10, but v1.35.1 does not.
 func namesRelease(text, release string) bool {
 	return text == release || strings.HasPrefix(release, strings.TrimSuffix(text, ".")+".")
 }

@@ -17,7 +17,7 @@ var mixedNumbersPattern = regexp.MustCompile(
 // compileWithMixedNumbers is like env.Compile, but lets operators mix ints and doubles, as in down == 0 or down / 60 < 5. CEL's type
 // checker rejects that, so this function converts the offending operands and repeats the type check.
 func compileWithMixedNumbers(env *cel.Env, text string) (*cel.Ast, *cel.Issues) {
-	operandToConvert := map[int64]int{} // by the ID of the operator's expression
+	operandToConvert := map[int64]int{} // maps an operator's expression ID to the index of the operand to convert
 	for {
 		parsed, issues := env.Parse(text)
 		if issues.Err() != nil {

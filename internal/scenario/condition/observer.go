@@ -36,7 +36,7 @@ type cachedVariable struct {
 	value      ref.Val
 	resource   *api.Resource
 	objects    *objectCache // set only if the variable is a list of API objects
-	wasLong    bool         // see hasLongObjectList
+	wasLong    bool         // true if the list has ever been too long to scan; see hasLongObjectList
 }
 
 // InitObserver initializes o so that the language's variables refer to its cluster, and returns o.
@@ -143,7 +143,7 @@ func (r *typeRegistry) filterPods(list ref.Val, t predicate) ref.Val {
 type ownerPredicate struct {
 	predicate
 	generation        uint64 // the ReplicaSet change counter when the predicate was last checked, plus 1
-	changeLogPosition uint64 // position in the changes of ReplicaSets at that time
+	changeLogPosition uint64 // position in the ReplicaSet change log when the predicate was last checked
 }
 
 // podsOf returns the pods of a workload, such as a Deployment, StatefulSet or DaemonSet, by following controller

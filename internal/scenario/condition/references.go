@@ -21,7 +21,7 @@ type References struct {
 	fields      []string
 	literals    []string            // all string literals
 	workloads   []string            // the names passed to podsOf
-	probeFields map[string][]string // by the probe's name
+	probeFields map[string][]string // the fields read from each traffic probe, by probe name
 }
 
 // ReferencesOf parses a condition and returns its references. It returns none if the text has a syntax error.

@@ -18,8 +18,8 @@ import (
 	"ksim/sim/hardware"
 )
 
-// A pod can be Ready without doing its application's work: with another image, another command or an empty volume. The
-// filter serving(IMAGE) asks the pod's machine what really runs.
+// A pod can be Ready without serving its application, for example if it has the wrong image, a different command or an empty volume. The
+// serving(IMAGE) filter checks what is really running on the pod's machine.
 
 // servingDeclarations declares PODS.serving(IMAGE). A macro passes the Observer as a hidden argument.
 func (r *typeRegistry) servingDeclarations() []cel.EnvOption {

@@ -12,7 +12,7 @@ import (
 // TextTest is a place where a condition tests a field against a string literal. If no value of the field can pass the test, the
 // literal is probably a mistake.
 type TextTest struct {
-	// Field is the name of a top-level field, or the Go type of a nested struct and the field, as in whatif.BlockedEviction.workload.
+	// Field names the tested field. A nested field is prefixed with its struct's Go type, as in whatif.BlockedEviction.workload.
 	Field    string
 	Function string // startsWith, endsWith, contains or matches; "" for ==, != and in
 	Literal  string
@@ -28,7 +28,7 @@ func (t TextTest) Passes(value string) bool {
 	case overloads.Contains:
 		return strings.Contains(value, t.Literal)
 	case overloads.Matches:
-		matched, _ := regexp.MatchString(t.Literal, value) // the compiler has rejected an invalid pattern
+		matched, _ := regexp.MatchString(t.Literal, value) // cannot fail: the pattern was validated during compilation
 		return matched
 	}
 	return value == t.Literal

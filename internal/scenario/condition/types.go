@@ -23,7 +23,8 @@ type typeRegistry struct {
 	predicates map[string]predicate // predicates compiled from list macros, keyed by their source text
 	// maps each unknown field name to the struct in which it was looked up, for error hints
 	structByUnknownField map[string]*structType
-	// makes a boolean that JSON omits read as false; in Kubernetes objects it is an error, as in the API server's CEL
+	// omittedBoolsAreFalse makes an unset omitempty boolean read as false. For Kubernetes objects, reading one is an error instead, as in the
+	// API server's CEL.
 	omittedBoolsAreFalse bool
 }
 

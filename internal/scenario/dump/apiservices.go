@@ -9,8 +9,8 @@ import (
 	"ksim/sim/api"
 )
 
-// dropUnservedAPIServices removes the APIServices that would be unavailable only in the copy, where they would keep every deleted
-// namespace Terminating. One that is also unavailable in the real cluster stays.
+// dropUnservedAPIServices removes APIServices whose backends are missing from the dump, because they would leave every deleted namespace
+// stuck in Terminating. APIServices that are also unavailable in the real cluster are kept.
 func (d *Dump) dropUnservedAPIServices(notes *caveatSet) {
 	var unserved []api.Object
 	for _, u := range objectsOfType[*unstructured.Unstructured](d.objectStore) {

@@ -17,7 +17,7 @@ import (
 type automationKind struct {
 	sentence string
 	images   []string // the last element of an image's name, without its tag
-	kinds    []string // as KIND.GROUP
+	kinds    []string // the tool's custom resource kinds, as KIND.GROUP
 	nodeKeys []string // prefixes of the keys of a Node's labels, annotations or taints
 }
 

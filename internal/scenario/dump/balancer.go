@@ -40,7 +40,7 @@ func (d *Dump) findBalancer(in *installation, notes *caveatSet) *Balancer {
 	switch {
 	case in.rancher == "k3s" || in.rancher == "RKE2":
 		return perNode("k3s", "the load balancer in its "+in.rancher+" agent")
-	case in.rancher == "RKE" || len(in.staticPods["nginx-proxy"]) > 0: // the static pod is kubespray's
+	case in.rancher == "RKE" || len(in.staticPods["nginx-proxy"]) > 0: // nginx-proxy is kubespray's static pod
 		return perNode("nginx", "its own nginx")
 	case slices.ContainsFunc(in.staticPods["haproxy"], onWorker):
 		return perNode("haproxy", "its own HAProxy")

@@ -17,8 +17,8 @@ import (
 
 // caveatSet collects messages about how the simulated copy may differ from the real cluster.
 type caveatSet struct {
-	unmodeled caveatList // what the files say and the simulation does not reproduce
-	assumed   caveatList // what the files do not say and ksim has chosen
+	unmodeled caveatList // features in the dump that the simulation does not reproduce
+	assumed   caveatList // assumptions made where the dump lacks information
 }
 
 // add records that something about the named object is not modeled. what is the message, with a %s for the names of the objects.
@@ -109,7 +109,7 @@ func (n *caveatSet) addUnmodeledFields(obj api.Object, release *api.Release) {
 // maxNamesPerCaveat limits how many objects a caveat lists by name. A heuristic: that many fit on two lines.
 const maxNamesPerCaveat = 4
 
-// joinNames lists names, and only counts those beyond maxNamesPerCaveat.
+// joinNames joins up to maxNamesPerCaveat names, and summarizes the rest as "and N more".
 func joinNames(names []string) string {
 	if len(names) <= maxNamesPerCaveat {
 		return strings.Join(names, ", ")

@@ -214,7 +214,8 @@ func (d *Dump) isNodeNotReady(name string) bool {
 // longestOverdueDeletion is how long a pod may outlive its grace period before it counts as stuck. A heuristic: a kubelet needs seconds.
 const longestOverdueDeletion = 5 * time.Minute
 
-// longestIgnoredGracePeriod is how long a Terminating pod may still run without affecting a result. Losses begin after that time.
+// longestIgnoredGracePeriod is how long a Terminating pod may keep running without affecting the results. Simulated machine failures begin
+// only after that time.
 const longestIgnoredGracePeriod = time.Minute
 
 // remainingGracePeriod returns how long a pod may still take to stop, or 0 if it is not Terminating.
@@ -223,7 +224,7 @@ func (d *Dump) remainingGracePeriod(pod *corev1.Pod) time.Duration {
 		return 0
 	}
 	remaining := pod.DeletionTimestamp.Sub(d.takenAt)
-	if seconds := pod.DeletionGracePeriodSeconds; seconds != nil { // takenAt may be minutes too early
+	if seconds := pod.DeletionGracePeriodSeconds; seconds != nil { // Cap the result, because takenAt is an estimate and may be minutes too early.
 		remaining = min(remaining, time.Duration(*seconds)*time.Second)
 	}
 	return max(remaining, 0)

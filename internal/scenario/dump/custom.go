@@ -44,7 +44,7 @@ func (d *Dump) addCustomResources(unknown []*rawObject, noted *caveatSet) error 
 		if err := kjson.UnmarshalCaseSensitivePreserveInts(shiftTimestamps(o.raw, d.timeShift), &u.Object); err != nil {
 			return d.decodeError(o, err)
 		}
-		u.SetAPIVersion(o.APIVersion) // the items of a typed list may lack both
+		u.SetAPIVersion(o.APIVersion) // items of a typed list may lack apiVersion and kind
 		u.SetKind(o.Kind)
 		if resource != nil && resource.Namespaced && u.GetNamespace() == "" {
 			u.SetNamespace(corev1.NamespaceDefault)

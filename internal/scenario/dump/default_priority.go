@@ -10,8 +10,8 @@ import (
 	"ksim/sim/api"
 )
 
-// inferDefaultPriorityClass finds the global default PriorityClass if the files lack it. Admission writes that class into each pod whose
-// template names none, so the newest such pod shows it. Pods whose replacements would lose their class all the same get a notice.
+// inferDefaultPriorityClass infers the global default PriorityClass if the files lack it. Admission assigns that class to every pod whose
+// template names none, so the newest such pod reveals it. A caveat is added for pods whose replacements would still get a different class.
 // Missing classes must already have been synthesized.
 func (d *Dump) inferDefaultPriorityClass(notes *caveatSet) {
 	pods := d.podsWithoutPriorityClassInTemplate()

@@ -68,7 +68,7 @@ type Dump struct {
 	flags           map[string][]spec.Flag // the real cluster's flags that the simulation uses, by program
 	objectStore     *objectStore
 	keysInFiles     map[storeKey]int             // the objects that come from the files; the values are unused
-	takenAt         time.Time                    // about when the dump was taken, after timeShift
+	takenAt         time.Time                    // approximate time of the dump, with timeShift applied
 	unknownObjects  []*unstructured.Unstructured // all objects of kinds that are not built in
 	owners          map[ownedObject]Owner        // the owner of each object in the files; the zero Owner if it has none
 	unknownFields   caveatSet                    // the fields that were dropped from the objects of WorkloadManifests
@@ -92,8 +92,8 @@ func (d *Dump) PodWasReady(pod *corev1.Pod) bool { return d.readyPods[pod.Namesp
 // Options configures how Read loads a dump.
 type Options struct {
 	Release string // the Kubernetes release; empty means the release of the nodes
-	// PowerOnTime is when the machines of the copy are switched on. The timestamps of a later dump are moved back to that time. If it is
-	// zero, those of any dump are moved to the default start of a simulation.
+	// PowerOnTime is when the simulated machines are powered on. If the dump was taken later, its timestamps are shifted back to that time.
+	// If PowerOnTime is zero, they are always shifted to the simulation's default start time.
 	PowerOnTime time.Time
 	// ParallelFor calls do for every index below n, possibly in parallel. If ParallelFor is nil, the calls are
 	// sequential.
@@ -212,7 +212,8 @@ func setNamespace(obj api.Object, notes *caveatSet) {
 		obj.SetNamespace("")
 	case obj.GetNamespace() == "":
 		obj.SetNamespace(corev1.NamespaceDefault)
-		if obj.GetUID() != "" && obj.GetResourceVersion() != "" { // a handwritten object may have a UID too
+		// A UID alone does not prove that the object was exported: handwritten objects may have one too.
+		if obj.GetUID() != "" && obj.GetResourceVersion() != "" {
 			notes.assume("exported objects that name no namespace (%s) are in the namespace default",
 				api.ResourceOf(obj).GVK.Kind+" "+obj.GetName())
 		}

@@ -14,8 +14,8 @@ import (
 	"ksim/sim/api"
 )
 
-// supersedes reports whether an object replaces an earlier one of the same name: it does unless its resourceVersion is lower.
-// Support bundles have many objects twice, so only a difference that can change the results is noted.
+// supersedes reports whether an object replaces an earlier one with the same name, which it does unless its resourceVersion is lower.
+// Support bundles contain many duplicates, so a caveat is added only if the difference can affect the results.
 func supersedes(later, earlier api.Object, notes *caveatSet) bool {
 	laterVersion, laterErr := strconv.ParseUint(later.GetResourceVersion(), 10, 64)
 	earlierVersion, earlierErr := strconv.ParseUint(earlier.GetResourceVersion(), 10, 64)
@@ -35,8 +35,8 @@ func supersedes(later, earlier api.Object, notes *caveatSet) bool {
 	return !isOrdered || laterVersion > earlierVersion
 }
 
-// withoutDuplicates returns the current one of each set of objects that have the same group, kind, namespace and name. It keeps the
-// order of the objects, and all of those that have no name.
+// withoutDuplicates deduplicates objects by group, kind, namespace and name, keeping the most recent version of each. It preserves their
+// order, and keeps all unnamed objects.
 func withoutDuplicates(objects []*unstructured.Unstructured, notes *caveatSet) []*unstructured.Unstructured {
 	type identity struct {
 		kind            schema.GroupKind
@@ -58,7 +58,8 @@ func withoutDuplicates(objects []*unstructured.Unstructured, notes *caveatSet) [
 
 // conflict reports whether two objects of the same kind differ in their UIDs, labels or specs. A pod's spec includes its node.
 func conflict(a, b api.Object) bool {
-	if resource := api.ResourceOf(a); resource == api.Leases || resource == api.Events { // they are not copied
+	// Leases and Events are not copied, so their differences do not matter.
+	if resource := api.ResourceOf(a); resource == api.Leases || resource == api.Events {
 		return false
 	}
 	if a.GetUID() != "" && b.GetUID() != "" && a.GetUID() != b.GetUID() {

@@ -20,8 +20,8 @@ const (
 	// longestStart is how long a pod may be unready and still count as starting. A heuristic: it is the default of a
 	// Deployment's progressDeadlineSeconds.
 	longestStart = 10 * time.Minute
-	// crashLoopRestarts is the number of restarts from which an unready container counts as crashing, even if the dump
-	// was taken between two back-offs. A heuristic: containers often restart once or twice while they wait for others.
+	// crashLoopRestarts is the restart count at which an unready container counts as crashing, even if the dump was taken between two
+	// back-offs. A heuristic: containers often restart once or twice while waiting for their dependencies.
 	crashLoopRestarts = 3
 )
 
@@ -71,7 +71,7 @@ func (d *Dump) keepFailing(pod *corev1.Pod) bool {
 	return true
 }
 
-// markOnLostNode makes a pod unready, as the node lifecycle controller does. No kubelet reports its status again.
+// markOnLostNode marks a pod on a lost node as unready, as the node lifecycle controller does. No kubelet will update its status again.
 func markOnLostNode(pod *corev1.Pod) {
 	metav1.SetMetaDataAnnotation(&pod.ObjectMeta, failureAnnotation, "its node "+pod.Spec.NodeName+" is already lost")
 	if ready := podCondition(pod, corev1.PodReady); ready != nil {

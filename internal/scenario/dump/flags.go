@@ -172,7 +172,7 @@ func (d *Dump) checkFlag(program string, f spec.Flag) error {
 	}
 	number, err := strconv.ParseFloat(f.Value, 64)
 	if err != nil {
-		duration, _ := time.ParseDuration(f.Value) // a value with a range is a number or a duration
+		duration, _ := time.ParseDuration(f.Value) // Ignore the error: only numeric and duration flags have a range to check.
 		number = duration.Seconds()
 	}
 	allowed := copiedFlags[program][f.Name]

@@ -26,8 +26,8 @@ var objectPattern = regexp.MustCompile(`(?m)apiVersion["']?\s*:|^["']?kind["']?\
 // MayHaveObjects reports whether a text contains a key that is typical of Kubernetes objects, such as apiVersion or uid.
 func MayHaveObjects(data []byte) bool { return objectPattern.Match(data) }
 
-// AcceptsFileName reports whether a file of a directory or archive is read: its name ends in .yaml, .yml or .json, or in one of
-// these and .gz. The lock files of Emacs, such as .#web.yaml, are not.
+// AcceptsFileName reports whether a file in a directory or archive should be read. Its name must end in .yaml, .yml or .json, optionally
+// followed by .gz. Emacs lock files, such as .#web.yaml, are rejected.
 func AcceptsFileName(name string) bool {
 	name = strings.TrimSuffix(strings.ToLower(path.Base(name)), ".gz")
 	return slices.Contains([]string{".yaml", ".yml", ".json"}, path.Ext(name)) && !strings.HasPrefix(name, ".#")
@@ -165,7 +165,7 @@ func withoutTrailers(data []byte) []byte {
 	}
 }
 
-// endOfLine returns the offset of the first newline from an offset on, or the length of data if there is none.
+// endOfLine returns the offset of the first newline at or after the given offset, or len(data) if there is none.
 func endOfLine(data []byte, from int) int {
 	if at := bytes.IndexByte(data[from:], '\n'); at >= 0 {
 		return from + at

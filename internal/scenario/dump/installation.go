@@ -28,13 +28,13 @@ const (
 // installation is what the objects reveal about how a cluster was installed. It is collected before static pods and
 // kubeadm's ConfigMaps are removed from the dump.
 type installation struct {
-	staticPods map[string][]*corev1.Pod     // by the program that they run
+	staticPods map[string][]*corev1.Pod     // keyed by program name
 	kubeadm    *config.ClusterConfiguration // nil without the ConfigMap kubeadm-config
 	nodeArgs   map[string]nodeArgs          // by node; empty unless the cluster is k3s or RKE2
 	rancher    string                       // k3s, RKE2, RKE, or "" for any other distribution
 }
 
-// readInstallation collects the traces of the cluster's installation.
+// readInstallation collects what the objects reveal about how the cluster was installed.
 func (s *objectStore) readInstallation(notes *caveatSet) *installation {
 	in := &installation{staticPods: map[string][]*corev1.Pod{}, nodeArgs: map[string]nodeArgs{}}
 	for _, pod := range objectsOfType[*corev1.Pod](s) {
@@ -71,7 +71,7 @@ func isStaticPod(pod *corev1.Pod) bool {
 // returns the program's standard name, such as etcd, whatever the distribution calls the pod.
 func staticPodProgram(pod *corev1.Pod) string {
 	name := strings.TrimSuffix(pod.Name, "-"+pod.Spec.NodeName)
-	if name == "etcd-manager-main" || name == "etcd-member" { // kOps, and OpenShift before 4.4
+	if name == "etcd-manager-main" || name == "etcd-member" { // the etcd pod's name in kOps, and in OpenShift before 4.4
 		return etcd
 	}
 	for _, program := range []string{etcd, apiServer, controllerManager, scheduler} {
@@ -242,7 +242,7 @@ func (a nodeArgs) values(flag string) []string {
 	return values
 }
 
-// isOn reports whether a flag is given, and not as false or empty.
+// isOn reports whether a flag is present and not set to "false" or "".
 func (a nodeArgs) isOn(flag string) bool {
 	i := slices.Index(a, flag)
 	return i >= 0 && (i == len(a)-1 || a[i+1] != "false" && a[i+1] != "")

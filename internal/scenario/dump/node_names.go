@@ -57,7 +57,7 @@ func (d *Dump) isMachineAddress(name string) bool {
 	return int(octets[2])*hostsPerSubnet+host < len(d.nodes)+len(d.hiddenMachines())+otherMachines
 }
 
-// unusedName returns the name for a machine that is not a Node, with a prefix if a node has that name.
+// unusedName returns a name for a machine that is not a Node, adding a prefix if a Node already has the given name.
 func (d *Dump) unusedName(name string) string {
 	for slices.ContainsFunc(d.nodes, func(node *corev1.Node) bool { return node.Name == name }) {
 		name = "hidden-" + name

@@ -24,7 +24,7 @@ func (d *Dump) keepOperatorBudgetsWorking(notes *caveatSet) {
 	for _, pod := range operated {
 		podsByOwner[OwningCustomResource(pod)]++
 	}
-	for _, pod := range operated { // a PDB may also come later, from a manifest
+	for _, pod := range operated { // Annotate even pods that no PDB selects, because a manifest may add a PDB later.
 		setControllerScale(pod, podsByOwner[OwningCustomResource(pod)])
 	}
 	for _, budget := range objectsOfType[*policyv1.PodDisruptionBudget](d.objectStore) {
@@ -62,7 +62,7 @@ func (d *Dump) NeedsScaleOfCustomResource(budget *policyv1.PodDisruptionBudget) 
 	return NeedsReplicaCount(budget) && len(selectedBy(budget, d.operatorPods())) > 0
 }
 
-// NeedsReplicaCount reports whether a PDB has maxUnavailable or a percentage.
+// NeedsReplicaCount reports whether a PDB depends on its workload's replica count, because it uses maxUnavailable or a percentage.
 func NeedsReplicaCount(budget *policyv1.PodDisruptionBudget) bool {
 	return budget.Spec.MinAvailable == nil || budget.Spec.MinAvailable.Type != intstr.Int
 }

@@ -86,7 +86,7 @@ func (d *Dump) OwnerChain(pod *corev1.Pod) []Owner {
 // ownerFromPodLabels returns the owner of an object that is not in the files, if the labels of its pod reveal it.
 func ownerFromPodLabels(missing Owner, labels map[string]string) Owner {
 	switch missing.Kind {
-	case "ReplicaSet": // its name is that of its owner, followed by the hash of the pod template
+	case "ReplicaSet": // a ReplicaSet is named after its owner, plus the pod template hash
 		if name, ok := strings.CutSuffix(missing.Name, "-"+labels[appsv1.DefaultDeploymentUniqueLabelKey]); ok {
 			return Owner{Group: appsv1.GroupName, Kind: "Deployment", Name: name}
 		}

@@ -29,7 +29,7 @@ func (d *Dump) ensureOwners(notes *caveatSet) {
 			pod, isPod := obj.(*corev1.Pod)
 			if isPod && !present[ref.UID] {
 				if isTerminated(pod) {
-					// Such a pod is not replaced, so it needs no owner. But its owner's kind still matters to a PDB that selects it.
+					// A terminated pod is not replaced, so it needs no owner. The owner's kind still matters to a PDB that selects the pod.
 					if ref.Kind == "Job" || ref.Kind == "DaemonSet" {
 						metav1.SetMetaDataAnnotation(&pod.ObjectMeta, controllers.UnscalableControllerAnnotation, ref.Kind+"/"+ref.Name)
 					}
@@ -197,8 +197,8 @@ func (d *Dump) commonLabels(pod *corev1.Pod, owner types.UID) map[string]string 
 	return labels
 }
 
-// podTemplateOf reconstructs the template from which a pod was created, without the node name, and the priority fields,
-// readiness gates and selector requirements that the API server adds. The ephemeral containers of kubectl debug are left out, too.
+// podTemplateOf reconstructs the template from which a pod was created. It removes the node name, the ephemeral containers from kubectl
+// debug, and what the API server adds: priority fields, readiness gates and selector requirements.
 func podTemplateOf(pod *corev1.Pod, labels map[string]string) corev1.PodTemplateSpec {
 	spec := pod.Spec.DeepCopy()
 	spec.NodeName = ""

@@ -40,10 +40,10 @@ func (d *Dump) inferPodEdits(notes *caveatSet) map[api.WorkloadKey]*api.PodEdits
 		template := &original.Spec
 		edits := &api.PodEdits{}
 		switch {
-		case key.Kind == "DaemonSet": // Its controller changes pods itself, and does not replace them on other nodes.
+		case key.Kind == "DaemonSet": // Skip DaemonSets: their controller modifies pods itself, and never moves them to other nodes.
 		case d.hasControllerInFiles(newest):
 			d.inferAdmissionEdits(edits, template, newest, pods, notes)
-		case key.Kind == "Deployment": // Without its ReplicaSet, a pod may be from an earlier template.
+		case key.Kind == "Deployment": // The ReplicaSet is missing, so the pod may come from an older template. Only report the differences.
 			differences := &caveatSet{}
 			d.inferAdmissionEdits(&api.PodEdits{}, template, newest, pods, differences)
 			if len(differences.list())+len(differences.assumptions()) > 0 {
@@ -72,8 +72,8 @@ func (d *Dump) hasControllerInFiles(pod *corev1.Pod) bool {
 	return isInFiles
 }
 
-// templateOf returns the template of a pod's controller. It returns nil if there is none, or if the pod is known to be from an
-// earlier one.
+// templateOf returns the pod template of a pod's controller. It returns nil if there is none, or if the pod is known to come from an older
+// template.
 func (d *Dump) templateOf(pod *corev1.Pod) *corev1.PodTemplateSpec {
 	owner := metav1.GetControllerOfNoCopy(pod)
 	resource := api.ResourceByKind(owner.Kind)
@@ -147,7 +147,7 @@ func injectedContainers(template *corev1.PodSpec, containers []corev1.Container)
 			continue
 		}
 		c := containers[i].DeepCopy()
-		// These refer to volumes and other objects that the template may lack.
+		// Clear the fields that refer to volumes and other objects that the template may lack.
 		c.VolumeMounts = nil
 		c.VolumeDevices = nil
 		c.Env = nil
@@ -198,7 +198,8 @@ func (d *Dump) inferAddedSchedulingRules(edits *api.PodEdits, template, pod *cor
 		edits.NodeSelector[key] = value
 	}
 	for _, t := range pod.Tolerations {
-		isDefault := t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable // the copy's API servers add these
+		// The simulated API servers add these tolerations themselves.
+		isDefault := t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable
 		if !isDefault && !api.HasToleration(template.Tolerations, t) && !api.HasToleration(ofClass.Tolerations, t) {
 			edits.Tolerations = append(edits.Tolerations, t)
 		}

@@ -69,7 +69,7 @@ func (s *portableStorage) traitsOfClass(class *storagev1.StorageClass) volumeTra
 	return volumeTraits{reach: cmp.Or(provisioner.ReachOf(class, nil), defaultReach), needsAttach: s.dump.needsAttach(sample)}
 }
 
-// adaptClass gives a class another provisioner if its own would create no volumes, or volumes that behave differently.
+// adaptClass replaces a StorageClass's provisioner if, in the other cluster, it would create no volumes or volumes that behave differently.
 func (s *portableStorage) adaptClass(class *storagev1.StorageClass) {
 	class.AllowedTopologies = nil
 	traits := s.traitsOfClass(class)
@@ -84,7 +84,7 @@ func (s *portableStorage) adaptClass(class *storagev1.StorageClass) {
 func (s *portableStorage) adaptClaim(claim *corev1.PersistentVolumeClaim) {
 	className := api.StorageClassOfClaim(claim)
 	if api.HasStorageClass(claim) {
-		claim.Spec.StorageClassName = &className // It may come from an annotation.
+		claim.Spec.StorageClassName = &className // The class may have been set by an annotation, and annotations are cleared below.
 	}
 	volume, isBound := s.dump.objectStore.find(api.PersistentVolumes, "", claim.Spec.VolumeName).(*corev1.PersistentVolume)
 	if isBound && volume.Annotations[synthesizedAnnotation] == "" {
@@ -97,7 +97,7 @@ func (s *portableStorage) adaptClaim(claim *corev1.PersistentVolumeClaim) {
 			claim.Spec.StorageClassName = ptr.To(s.addClass(traits))
 		}
 	}
-	claim.Annotations = nil // They say that the claim is bound, and where.
+	claim.Annotations = nil // The annotations record the claim's old binding.
 	claim.Spec.VolumeName = ""
 	claim.Spec.Selector = nil
 	claim.Spec.DataSource = nil

@@ -38,7 +38,7 @@ func (o *rawObject) wrapError(err error) error {
 // format, it is the first line of the List.
 func (o *rawObject) line() int {
 	text := WithoutLeadingComments(o.chunk.text)
-	offset := bytes.Index(text, o.raw) // JSON is not converted
+	offset := bytes.Index(text, o.raw) // if the file is JSON, o.raw appears in it verbatim
 	if offset < 0 {
 		offset = len(text) - len(bytes.TrimLeft(text, " \t\r\n"))
 	}
@@ -79,9 +79,9 @@ type fileChunk struct {
 	err           error
 }
 
-// readAll returns the objects of all files, in order. The function each runs the parsing of the chunks, possibly in
-// parallel. All parse errors are returned in one *source.Problems. In a directory or archive, unrelated files are ignored
-// instead, and damaged ones are skipped.
+// readAll returns the objects in all files, in order. It parses the chunks through the "each" callback, which may run them in parallel. All
+// parse errors are returned in one *source.Problems, except in a directory or archive, where unrelated files are ignored and damaged ones
+// are skipped.
 func readAll(files []File, each func(n int, do func(i int))) ([]rawObject, []SkippedFile, error) {
 	var parts []*fileChunk
 	for _, f := range files {
@@ -199,7 +199,7 @@ func splitListItems(document []byte) []fileChunk {
 			end(at)
 			items, begin = append(items, fileChunk{line: line}), at
 		case startsWithMarker(text, "---") || bytes.HasPrefix(text, []byte("spec:")) || bytes.HasPrefix(text, logsBeginMarker[1:]):
-			return nil // the document has more than the List, which parseObjects reports
+			return nil // the document has content besides the List; parseObjects reports the error
 		case text[0] != ' ' && text[0] != '\n' && text[0] != '#' && text[0] != '\r':
 			end(at)
 			key, value, _ := strings.Cut(strings.TrimSpace(string(text)), ":")
@@ -226,7 +226,7 @@ func (p *fileChunk) parseObjects() ([]rawObject, error) {
 	if len(bytes.TrimSpace(text)) == 0 {
 		return nil, nil
 	}
-	if at := bytes.Index(text, logsBeginMarker); at >= 0 { // withoutLogs has removed all complete logs
+	if at := bytes.Index(text, logsBeginMarker); at >= 0 { // withoutLogs has removed all complete logs, so this one is truncated
 		return nil, fmt.Errorf("yaml: line %d: these logs have no END line; want the complete and unedited output of kubectl",
 			bytes.Count(text[:at+1], []byte("\n"))+1)
 	}

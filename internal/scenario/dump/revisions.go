@@ -63,7 +63,7 @@ func (d *Dump) rewriteRevisionHashes(owner api.Object) {
 			metav1.SetMetaDataLabel(&pod.ObjectMeta, appsv1.ControllerRevisionHashLabelKey, hash)
 			continue
 		}
-		ready := podCondition(pod, corev1.PodReady) // cleanPod may already have removed it.
+		ready := podCondition(pod, corev1.PodReady) // cleanPod may already have removed the Ready condition.
 		if (d.PodWasReady(pod) || ready != nil && ready.Status == corev1.ConditionTrue) && !d.lostNodes[pod.Spec.NodeName] {
 			metav1.SetMetaDataAnnotation(&pod.ObjectMeta, controllers.ReadyInDumpAnnotation, hash)
 		}
@@ -73,7 +73,7 @@ func (d *Dump) rewriteRevisionHashes(owner api.Object) {
 // revisionWithTemplate returns an owner's newest ControllerRevision if the files have it and it holds the given template, or else nil.
 func (d *Dump) revisionWithTemplate(owner api.Object, template *corev1.PodTemplateSpec) *appsv1.ControllerRevision {
 	revision := d.newestRevisions[owner.GetUID()]
-	var stored appsv1.DaemonSet // The data has only spec.template, also for a StatefulSet.
+	var stored appsv1.DaemonSet // A revision holds only spec.template, so this type can decode a StatefulSet's revision too.
 	if revision == nil || json.Unmarshal(revision.Data.Raw, &stored) != nil {
 		return nil
 	}

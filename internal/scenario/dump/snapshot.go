@@ -14,10 +14,10 @@ import (
 // A Snapshot's text starts with snapshotHeader, followed by one line per caveat.
 const snapshotHeader, caveatPrefix = "# The objects of an etcd snapshot\n", "# "
 
-// incompletePrefix begins the caveat that lists the essentialResources of which objects are missing.
+// incompletePrefix starts the caveat that lists the essentialResources with missing objects.
 const incompletePrefix = "incomplete: "
 
-// essentialResources lists the resources of which no object may be missing if a verdict is to cover all workloads.
+// essentialResources lists the resources that must be read completely for a verdict to cover all workloads.
 var essentialResources = []*api.Resource{api.Nodes, api.Pods, api.Deployments, api.ReplicaSets, api.ReplicationControllers,
 	api.StatefulSets, api.DaemonSets, api.PodDisruptionBudgets}
 
@@ -26,7 +26,7 @@ var essentialResources = []*api.Resource{api.Nodes, api.Pods, api.Deployments, a
 type Snapshot struct {
 	objects    bytes.Buffer
 	caveats    caveatSet
-	incomplete []string // the plural names of the essentialResources of which objects are missing
+	incomplete []string // plural names of the essentialResources with missing objects
 }
 
 // IsSnapshot reports whether data is the text form of a Snapshot.

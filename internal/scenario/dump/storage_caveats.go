@@ -14,7 +14,8 @@ import (
 	"ksim/sim/api/provisioner"
 )
 
-// noteStorageCaveats records where a pod with storage may move more or less easily in the real cluster than in the copy.
+// noteStorageCaveats adds caveats for volumes that may make a pod easier or harder to reschedule in the real cluster than in the
+// simulation.
 func (d *Dump) noteStorageCaveats(notes *caveatSet) {
 	attachedByNode := map[string]int{}
 	users := d.nodesByClaim()
@@ -88,7 +89,7 @@ func (d *Dump) noteVolumeLimit(attachedByNode map[string]int, notes *caveatSet) 
 	}
 }
 
-// noteHostPaths records the host directories of the pods that can move to another node.
+// noteHostPaths records the assumption that every node has the host paths mounted by pods that can move between nodes.
 func (d *Dump) noteHostPaths(notes *caveatSet) {
 	for _, pod := range objectsOfType[*corev1.Pod](d.objectStore) {
 		if kind := managerOf(pod).Kind; kind == "" || kind == "DaemonSet" || isTerminated(pod) {

@@ -71,8 +71,8 @@ func (d *Dump) ControlPlaneNodes() []string {
 	return masters
 }
 
-// ControlPlaneNodesWithWorkloads returns those of ControlPlaneNodes that also serve as workers, each as "node/NAME": they
-// have no taint, or run pods of a workload in spite of it.
+// ControlPlaneNodesWithWorkloads returns the ControlPlaneNodes that also serve as workers, each as "node/NAME". Such a node is either
+// untainted or runs workload pods despite its taint.
 func (d *Dump) ControlPlaneNodesWithWorkloads() []string {
 	used := map[string]bool{}
 	for _, pods := range d.podsByWorkload() {

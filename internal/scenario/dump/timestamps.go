@@ -196,7 +196,8 @@ func (d *Dump) skipPastSchedules(cronJob *batchv1.CronJob, notes *caveatSet) {
 	}
 }
 
-// lastScheduledTime returns the latest time of a schedule that is not after now, or the zero time if there is none within years.
+// lastScheduledTime returns the last time at or before now that a schedule was due, or the zero time if it has not been due for several
+// years.
 func lastScheduledTime(schedule cron.Schedule, now time.Time) time.Time {
 	const longestLookBack = 10 * 365 * 24 * time.Hour // A schedule for February 29 is due every four years.
 	var last time.Time

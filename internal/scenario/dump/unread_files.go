@@ -15,7 +15,7 @@ const SniffedBytes = 4 << 10
 // unreadComment is the placeholder in a FileConcatenator's text for a file whose objects are in an unsupported format.
 const unreadComment = "# This file has objects that are not read.\n"
 
-// AddUnread records that a file has Kubernetes objects, but a name or format that is not read.
+// AddUnread records that a file contains Kubernetes objects but was skipped because its name or format is unsupported.
 func (f *FileConcatenator) AddUnread(name string) {
 	f.text.WriteString(FileHeader(name) + unreadComment)
 }
@@ -53,6 +53,6 @@ func StartsWithObject(data []byte) bool {
 // isArrayOfObjects reports whether a text is an array of objects instead of a List.
 func isArrayOfObjects(data []byte) bool {
 	start := firstKeyPattern.FindSubmatch(data[:min(len(data), SniffedBytes)])
-	// Further YAML documents may be objects, which must be read.
+	// Return false if more YAML documents follow, because they may hold objects that must be read.
 	return start != nil && start[1] != nil && StartsWithObject(data) && !bytes.Contains(data[len(start[0]):], []byte("\n---"))
 }

@@ -23,9 +23,9 @@ import (
 	"ksim/sim/api"
 )
 
-// WorkloadManifests returns the workloads of the dump as manifests for another cluster, with their Services, PDBs, claims and
-// classes. It leaves out kube-system, which belongs to the cluster, and all that ties an object to a machine or a volume.
-// isDefinedElsewhere reports whether the user's own manifests have an object; it then replaces the one that ksim has made up.
+// WorkloadManifests returns the dump's workloads as manifests for another cluster, with their Services, PDBs, claims and classes. It leaves
+// out kube-system, which belongs to the cluster, and everything that ties an object to a machine or a volume. An object that ksim
+// synthesized is also left out if isDefinedElsewhere reports that the user's own manifests define it.
 func (d *Dump) WorkloadManifests(isDefinedElsewhere func(api.Object) bool) ([]byte, error) {
 	var documents [][]byte
 	operators := d.customOwners()
@@ -49,8 +49,8 @@ func (d *Dump) WorkloadManifests(isDefinedElsewhere func(api.Object) bool) ([]by
 	return bytes.Join(documents, []byte("\n---\n")), nil
 }
 
-// namespacesForAffinities returns the Namespaces that have labels by which the affinities of pods select namespaces. They keep only those
-// labels, because others may turn on admission controls.
+// namespacesForAffinities returns the Namespaces whose labels are used by a pod affinity's namespaceSelector. All other labels are removed,
+// because they may enable admission controls.
 func (d *Dump) namespacesForAffinities() []api.Object {
 	isSelected := map[string]bool{}
 	for _, pod := range slices.Concat(objectsOfType[*corev1.Pod](d.objectStore), d.podsFromTemplates()) {
@@ -130,7 +130,8 @@ func (d *Dump) WorkloadNotes() []string {
 	return slices.Concat(all.withoutNamespace(metav1.NamespaceSystem).sentences(), d.OmittedObjectNotes)
 }
 
-// noteAddedNodeSelectors says what portableNodeSelector does with the node selectors of a workload's pod that its template lacks.
+// noteAddedNodeSelectors adds a caveat for each node selector that a pod has but its template lacks. The caveat says whether
+// portableNodeSelector keeps or drops the selector.
 func (d *Dump) noteAddedNodeSelectors(pod *corev1.Pod, workload string, notes *caveatSet) {
 	template := d.templateOf(pod)
 	if template == nil {
@@ -219,7 +220,7 @@ func portableCopy(obj api.Object, storage *portableStorage) api.Object {
 		o.Spec.Overhead = nil
 		o.Spec.EphemeralContainers = nil
 	case *appsv1.Deployment:
-		o.Spec.Paused = false // It would never create its first pods.
+		o.Spec.Paused = false // A paused Deployment would never create its first pods.
 	case *appsv1.StatefulSet:
 		for i := range o.Spec.VolumeClaimTemplates {
 			ensureStorageRequest(&o.Spec.VolumeClaimTemplates[i].Spec)

@@ -41,7 +41,8 @@ func (p *planner) autoscalingByTarget(objects []*decodedObject) map[objectKey]au
 	return byTarget
 }
 
-// autoscalerAndTarget returns nil unless obj is an autoscaler that scales a built-in kind.
+// autoscalerAndTarget returns obj as a HorizontalPodAutoscaler, with the key of its scale target. It returns nil unless obj is an
+// autoscaler that scales a built-in kind.
 func (p *planner) autoscalerAndTarget(obj api.Object) (*autoscalingv2.HorizontalPodAutoscaler, objectKey) {
 	autoscaler, isAutoscaler := obj.(*autoscalingv2.HorizontalPodAutoscaler)
 	if !isAutoscaler {
@@ -55,8 +56,8 @@ func (p *planner) autoscalerAndTarget(obj api.Object) (*autoscalingv2.Horizontal
 	return autoscaler, keyIn(resource, autoscaler.Namespace, target.Name)
 }
 
-// autoscaledReplicas returns the number of replicas after an autoscaler has brought it into its range. An autoscaler
-// leaves a workload alone that is scaled to zero.
+// autoscaledReplicas returns a workload's replica count after its autoscaler has brought the count into range. Autoscalers ignore workloads
+// that are scaled to zero.
 func (p *planner) autoscaledReplicas(o *decodedObject, replicas int32, scaling autoscaling) int32 {
 	if scaling.after == nil || replicas <= 0 {
 		return replicas

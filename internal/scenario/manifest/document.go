@@ -137,7 +137,7 @@ func (d *document) preamble() (firstLine int, helmSource string) {
 // jsonStartPattern matches the start of a JSON object. It requires a quoted key, because YAML can also start with a brace.
 var jsonStartPattern = regexp.MustCompile(`^\s*\{\s*"`)
 
-// parse finds the document's objects, or the error that prevents it.
+// parse parses the document and records its objects or its first error.
 func (d *document) parse() {
 	line, helmSource := d.preamble()
 	if text := dump.WithoutLeadingComments(d.text); jsonStartPattern.Match(text) && d.parseJSON(text, helmSource) {
@@ -168,7 +168,7 @@ func (d *document) parseJSON(text []byte, helmSource string) bool {
 		values = append(values, value)
 		lines = append(lines, line)
 	}
-	if rest := bytes.TrimSpace(text[decoder.InputOffset():]); len(rest) > 0 { // More stops at a closing brace or bracket
+	if rest := bytes.TrimSpace(text[decoder.InputOffset():]); len(rest) > 0 { // decoder.More also returns false at a stray closing brace or bracket
 		line += bytes.Count(text[counted:bytes.LastIndex(text, rest)], []byte("\n"))
 		d.fail(line, fmt.Errorf("invalid JSON: this %c closes nothing", rest[0]))
 		return true
@@ -211,7 +211,7 @@ func (d *document) fail(line int, err error) {
 
 var errNotKubernetesObject = errors.New("apiVersion and kind are missing; want Kubernetes objects")
 
-// addValue adds the object in a JSON text, or the items if it is a List. at holds its line and its Helm template.
+// addValue adds the JSON-encoded object, or its items if it is a List. The argument "at" supplies the object's Line and HelmSource.
 func (d *document) addValue(text []byte, at Object) {
 	var value any
 	if err := kjson.UnmarshalCaseSensitivePreserveInts(text, &value); err != nil {

@@ -19,7 +19,7 @@ func IsBuiltIn(gvk schema.GroupVersionKind) bool {
 	if !strings.Contains(gvk.Group, ".") {
 		return true
 	}
-	if hasMistypedGroup(gvk) { // It is then refused like an unknown version.
+	if hasMistypedGroup(gvk) { // Treat the kind as built in, so that it is rejected like an unknown API version.
 		return true
 	}
 	if !slices.ContainsFunc(api.Resources(), func(r *api.Resource) bool { return r.GVK.Group == gvk.Group }) {
@@ -116,7 +116,8 @@ var kindsWithPods = []string{"Alertmanager", "Cluster", "Elasticsearch", "Kafka"
 var kindsWithManifests = []string{"HelmRelease.helm.toolkit.fluxcd.io", "Kustomization.kustomize.toolkit.fluxcd.io",
 	"Application.argoproj.io", "ApplicationSet.argoproj.io", "HelmChart.helm.cattle.io"}
 
-// kindsWithoutPods lists well-known custom kinds whose replicas are copies of data, or whose containers belong to others.
+// kindsWithoutPods lists well-known custom kinds that run no pods, although their spec mentions replicas (of data) or containers (of other
+// workloads).
 var kindsWithoutPods = []string{"KafkaTopic", "Stream", "VerticalPodAutoscaler", "ScaledObject"}
 
 // describesPods reports whether an operator would create pods for a custom resource. A heuristic: its kind is well known,

@@ -38,7 +38,7 @@ func (p *planner) apply(o *decodedObject, live *existingObject, scaling autoscal
 		write, merged, err = p.update(o, live, scaling)
 	}
 	if err != nil && live != nil && mayDifferFromRealObject(live) {
-		if o.mapping.Resource == api.PersistentVolumeClaims { // its pods keep it from being deleted
+		if o.mapping.Resource == api.PersistentVolumeClaims { // A claim cannot be replaced, because the pods that use it block its deletion.
 			return nil, live.Object
 		}
 		write, merged, err = p.replace(o, live, scaling)
@@ -180,14 +180,15 @@ func (p *planner) update(o *decodedObject, live *existingObject, scaling autosca
 	}
 	if replicas := replicasField(merged); replicas != nil {
 		wanted := p.autoscaledReplicas(o, **replicas, scaling)
-		isGuessed := patchType == types.MergePatchType // in that case, lastAppliedOf has already added any note about replicas
+		// If the previous manifest was guessed, lastAppliedOf has already added any note about replicas.
+		isGuessed := patchType == types.MergePatchType
 		if !isGuessed && *replicasField(o.object) == nil && **replicas != ptr.Deref(*replicasField(live.Object), 1) {
 			p.notes.add("kubectl apply resets replicas to 1 if the last manifest had the field and this one has not: %s", o.key.String())
 		}
 		if wanted != **replicas {
 			*replicas = &wanted
 			fields := decodeJSON(patch)
-			_ = unstructured.SetNestedField(fields, int64(wanted), "spec", "replicas") // the spec is a map, or is missing
+			_ = unstructured.SetNestedField(fields, int64(wanted), "spec", "replicas") // cannot fail: the spec is a map or is missing
 			patch = encodeJSON(fields)
 		}
 	}
@@ -284,7 +285,7 @@ func (p *planner) lastAppliedOf(o *decodedObject, live *existingObject, scaling 
 		p.notes.add("the dump has no HorizontalPodAutoscaler for these workloads, so the manifests add one, and "+tool+
 			" removes replicas and all else that they lack: %s", o.key.String())
 		guess := decodeJSON(guessLastApplied(live.Object))
-		_ = unstructured.SetNestedField(guess, int64(ptr.Deref(*replicasField(live.Object), 1)), "spec", "replicas") // the spec is a map
+		_ = unstructured.SetNestedField(guess, int64(ptr.Deref(*replicasField(live.Object), 1)), "spec", "replicas") // cannot fail: the spec is a map
 		return encodeJSON(guess), types.MergePatchType
 	}
 	if !live.isMadeUp {
@@ -332,7 +333,7 @@ func guessLastApplied(live api.Object) []byte {
 	return encodeJSON(guess)
 }
 
-// noteKeptFields notes the fields that a manifest lacks, and that stay because the previous manifest is unknown.
+// noteKeptFields adds a note about live fields that the manifest omits, but that are kept because the previous manifest is unknown.
 func (p *planner) noteKeptFields(o *decodedObject, live *existingObject, merged api.Object) {
 	_, exact, err := merge(o.mapping, types.MergePatchType, guessLastApplied(live.Object), o.content, live.Object)
 	if err != nil {

@@ -43,7 +43,7 @@ func (n *noteSet) sentences() []string {
 // maxNames limits how many objects a sentence lists by name. A heuristic: that many fit on two or three lines.
 const maxNames = 6
 
-// joinNames lists names, and only counts those beyond maxNames.
+// joinNames joins up to maxNames names, and summarizes the rest as a count.
 func joinNames(names []string) string {
 	if len(names) <= maxNames {
 		return strings.Join(names, ", ")
@@ -59,7 +59,7 @@ func (p *planner) noteUnmodelled(key objectKey, resource *api.Resource, read *ap
 	} else if why := resource.UnmodeledWarningFor(read.Object); why != "" {
 		p.unmodelled.add(why+" (%s)", key.Key.String())
 	}
-	if resource == api.HorizontalPodAutoscalers && !p.isInDump(resource, key.Key) { // package dump reports those in the dump
+	if resource == api.HorizontalPodAutoscalers && !p.isInDump(resource, key.Key) { // package dump already reports the dump's own autoscalers
 		p.unmodelled.add("HorizontalPodAutoscaler (%s): workloads are not scaled by their load", key.Key.String())
 	}
 	template := api.PodTemplateOf(read.Object)
@@ -82,12 +82,12 @@ func (p *planner) isInDump(resource *api.Resource, key api.Key) bool {
 	return obj != nil
 }
 
-// noteDuplicates notes the objects that a stage has twice with different content, such as those of two releases of a chart
-// that lack a namespace.
+// noteDuplicates adds a note for each object that a stage defines twice with different content, as when two releases of a chart set no
+// namespace.
 func (p *planner) noteDuplicates(objects []*decodedObject) {
 	seen := map[objectKey]*decodedObject{}
 	for _, o := range objects {
-		if isHook(o.manifest) { // A hook is deleted or renamed, so it may share its name.
+		if isHook(o.manifest) { // Hooks are deleted or renamed, so two of them may have the same name.
 			continue
 		}
 		if earlier := seen[o.key]; earlier != nil && !bytes.Equal(earlier.content, o.content) {
@@ -115,7 +115,7 @@ func (p *planner) noteOverriddenState(inputs []*Input) {
 	}
 }
 
-// noteOperatorPDB notes if an object is a PodDisruptionBudget that needs the replica count of a custom resource.
+// noteOperatorPDB adds a note if obj is a PodDisruptionBudget that depends on a custom resource's replica count.
 func (p *planner) noteOperatorPDB(obj api.Object) {
 	if budget, isPDB := obj.(*policyv1.PodDisruptionBudget); isPDB && p.dump != nil && p.dump.NeedsScaleOfCustomResource(budget) {
 		p.notes.add("the custom resources whose pods these PDBs select have a scale subresource; without one, no pod can be evicted: %s",
@@ -151,8 +151,8 @@ func (p *planner) noteLeftovers() {
 var namespaceSchedulingAnnotations = []string{"scheduler.alpha.kubernetes.io/node-selector",
 	"scheduler.alpha.kubernetes.io/defaultTolerations", "openshift.io/node-selector"}
 
-// noteNamespaceSchedulingRules notes the new workloads whose namespace restricts where its pods run. A workload that the dump has
-// is left out, because its replacements get the selectors and tolerations of its pods.
+// noteNamespaceSchedulingRules adds a note for each new workload whose namespace restricts where pods run. It skips workloads from the
+// dump, because their new pods inherit the existing pods' node selectors and tolerations.
 func (p *planner) noteNamespaceSchedulingRules() {
 	for _, r := range p.Results {
 		if r.Merged == nil || api.PodTemplateOf(r.Merged) == nil || p.isInDump(api.ResourceOf(r.Merged), r.Key) {

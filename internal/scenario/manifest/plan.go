@@ -43,7 +43,7 @@ const (
 	Create         Action = iota // creates Object, or sends Patch if it already exists
 	CreateIfAbsent               // creates an Object that ksim has made up
 	Update                       // sends Patch
-	Replace                      // deletes what ksim has made up, and creates Object in its place
+	Replace                      // deletes a placeholder that ksim synthesized, and creates Object instead
 )
 
 // Write is the request that applies one object.
@@ -69,7 +69,7 @@ type Result struct {
 	NotSimulated string
 }
 
-// Refusal is a mistake in a manifest.
+// Refusal describes why an API server would reject a manifest.
 type Refusal struct {
 	Manifest *Object
 	Field    string // the path of the wrong field, if it is known
@@ -114,7 +114,7 @@ type decodedObject struct {
 	mapping  *api.KindMapping
 	key      objectKey
 	content  []byte     // the manifest in the version that ksim stores, without the fields that only a server sets
-	object   api.Object // the same, decoded and without defaults
+	object   api.Object // the decoded form of content, without defaults
 }
 
 // planner builds a Plan.
@@ -283,7 +283,7 @@ func (p *planner) recordUndefinedCustomResource(key objectKey, o *Object) {
 	p.addResult(key, o, live, merged)
 }
 
-// refuse records a mistake in a manifest.
+// refuse records why a manifest is rejected.
 func (p *planner) refuse(o *Object, field, message string) {
 	p.Refusals = append(p.Refusals, Refusal{Manifest: o, Field: field, Message: message})
 }
@@ -359,7 +359,8 @@ func cleanMetadata(content map[string]any, key objectKey, isHook bool) (name str
 		delete(metadata, field)
 	}
 	unstructured.RemoveNestedField(metadata, "annotations", corev1.LastAppliedConfigAnnotation)
-	if metadata["annotations"] == nil { // null must not delete the live annotations; kubectl avoids that by adding its own
+	// A null value would delete the live object's annotations. kubectl avoids this by always adding its own annotation.
+	if metadata["annotations"] == nil {
 		delete(metadata, "annotations")
 	}
 	if key.Namespace != "" {

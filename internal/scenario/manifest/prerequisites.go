@@ -137,7 +137,8 @@ func (n *prerequisites) environment(namespace string, pod *corev1.PodSpec) {
 	}
 }
 
-// volumes makes up what the pods of a workload mount. all holds the objects that are applied with it.
+// volumes synthesizes the missing objects that a workload's pods need for their volumes. all lists the objects that are applied together
+// with the workload.
 func (n *prerequisites) volumes(workload api.Object, pod *corev1.PodSpec, all []api.Object) {
 	namespace := workload.GetNamespace()
 	for i := range pod.Volumes {
@@ -274,7 +275,8 @@ func volumeNameFor(claim *corev1.PersistentVolumeClaim) string {
 	return "pv-of-" + claim.Namespace + "-" + claim.Name
 }
 
-// classNameOf returns a claim's StorageClass, also from the old annotation. It is nil if the claim wants the default.
+// classNameOf returns a claim's StorageClass name, from its spec or the legacy annotation. It returns nil if the claim uses the default
+// class.
 func classNameOf(claim *corev1.PersistentVolumeClaim) *string {
 	if !api.HasStorageClass(claim) {
 		return nil

@@ -25,16 +25,16 @@ import (
 // Input is what a file, folder or archive contains.
 type Input struct {
 	Name string
-	// State is the text of the objects that describe a running cluster, at their original lines, or nil if there are none.
+	// State is the text of the objects that describe a running cluster, or nil if there are none. Line numbers are preserved.
 	State     []byte
 	Manifests []*Object
 	// DescribesCluster is true if State has Nodes or scheduled pods, or is an etcd snapshot.
 	DescribesCluster bool
 	// IsChange is true if the manifests are a proposed change. Their Results then include each object's previous version.
 	IsChange bool
-	// Notes lists the files of a folder that are not applied, in sentences.
+	// Notes holds messages about the files in a folder that are not applied.
 	Notes []string
-	// UnreadFiles lists the files of a folder that have objects, but a name or format that is not read.
+	// UnreadFiles lists the files in a folder that contain objects but were skipped because their name or format is unsupported.
 	UnreadFiles []string
 
 	exported []*Object // the objects of State, if the input does not describe a whole cluster
@@ -84,7 +84,7 @@ func Read(name string, data []byte) (*Input, error) {
 	return in, in.separate(files, dump.IsFolder(data))
 }
 
-// ReadManifests reads an input in which all objects are manifests, also those that were exported from a cluster.
+// ReadManifests reads an input and treats all its objects as manifests, even those exported from a cluster.
 func ReadManifests(name string, data []byte) (*Input, error) {
 	if dump.IsSnapshot(data) {
 		return nil, fmt.Errorf("%s: an etcd snapshot cannot be applied; want manifests", name)

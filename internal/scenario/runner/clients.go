@@ -63,8 +63,7 @@ func (r *ScenarioRun) replayClientMessages(messages []*gateway.ClientMessage) {
 	r.sortScheduledActions()
 }
 
-// StartedSteps returns the steps and typed commands that have started, except for the first skip of them. Only their
-// name, time and command are set.
+// StartedSteps returns the steps and typed commands that have started, beginning at index skip. Only their name, time and command are set.
 func (r *ScenarioRun) StartedSteps(skip int) (all []StepResult) {
 	for _, run := range r.steps.started[skip:] {
 		all = append(all, StepResult{Name: run.Name, T: run.began, Command: run.result.Command})

@@ -158,7 +158,7 @@ func (v *examinersView) ShellPolicy(m *hardware.Machine) program.Policy {
 	policy.PinnedScript = func(path string) (program.Script, bool) { return v.untamperedScript(m, path) }
 	policy.DistrustScripts = true
 	policy.IgnoreContextNamespace = true
-	if m.Name == spec.AdminMachineName { // A step that runs there is meant to see the learner's variables, such as KUBECONFIG.
+	if m.Name == spec.AdminMachineName { // Steps on the admin machine are meant to see the learner's variables, such as KUBECONFIG.
 		policy.StartupFiles = program.ImportStartupExports
 	}
 	return policy
@@ -168,7 +168,7 @@ func (v *examinersView) ShellPolicy(m *hardware.Machine) program.Policy {
 // file's current content instead.
 func (v *examinersView) untamperedScript(m *hardware.Machine, path string) (script program.Script, ok bool) {
 	script, ok = v.untamperedScripts[m.Name][path]
-	if ok && m.Name == spec.AdminMachineName { // A step that runs there is meant to see the learner's changes.
+	if ok && m.Name == spec.AdminMachineName { // Steps on the admin machine are meant to see the learner's changes.
 		current, err := m.Disk().ReadFile(path)
 		script.Executable = m.Disk().IsExecutable(path)
 		ok = err == nil && bytes.Equal(current, script.Text)

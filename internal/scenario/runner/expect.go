@@ -13,7 +13,8 @@ import (
 
 // expectationTracker evaluates one expectation over the course of a run.
 type expectationTracker struct {
-	// earnsPoints is set during a drill's examination. If that ends before the window opens, the condition is checked at its end.
+	// earnsPoints is set while a drill is being graded. If grading ends before the expectation's window opens, the condition is checked at
+	// the end of grading instead.
 	earnsPoints bool
 
 	*scenario.Expectation
@@ -37,7 +38,7 @@ type expectationTracker struct {
 // conditionHistory tracks the earlier results of an "eventually" expectation with "again: true".
 type conditionHistory struct {
 	wasTrue, becameFalse bool          // whether the condition has ever been true, and whether it has become false since
-	recovered            bool          // whether it has ever become true after it had become false
+	recovered            bool          // whether the condition has ever become true again after becoming false
 	trueSince            time.Duration // the time at which the condition last became true
 }
 
@@ -176,8 +177,8 @@ func (t *expectationTracker) updateRecoveryExpectation(holds bool, now time.Dura
 	}
 }
 
-// hasOnlyEarlyRecovery reports whether the condition of a measurement recovered before its dropped window, and has held
-// since. Unless it becomes false within that window, this is the recovery to measure.
+// hasOnlyEarlyRecovery reports whether a measured condition recovered before the expectation's original window (DroppedWindow), and has
+// held since. That recovery is the one to measure, unless the condition becomes false within the window.
 func (t *expectationTracker) hasOnlyEarlyRecovery() bool {
 	return t.DroppedWindow != nil && t.history.recovered && !t.history.becameFalse
 }

@@ -144,7 +144,7 @@ func CheckEtcdGuidelines(c *spec.ClusterSpec) (all []GuidelineViolation) {
 	return all
 }
 
-// describeRoundTripCost says which requests wait for the given round trip, which is the longest between etcd members.
+// describeRoundTripCost describes how network latency delays etcd requests. trip is the longest round-trip time between two members.
 func describeRoundTripCost(c *spec.ClusterSpec, trip time.Duration) string {
 	members := c.EtcdMembers()
 	for i, m := range members {

@@ -24,7 +24,7 @@ type MissingPods struct {
 	Workload string `json:"workload"` // such as deployment/NAMESPACE/NAME
 	Missing  int    `json:"missing"`
 	Desired  int    `json:"desired"`
-	Why      string `json:"why"` // the reason for one of the missing pods
+	Why      string `json:"why"` // why one of the missing pods is not up
 }
 
 // StartWarnings returns lines that say what was not in place when Prepare returned: missing pods, outdated endpoints, statuses and rules,
@@ -109,7 +109,7 @@ func (r *ScenarioRun) countMissingPods(w awaitedWorkload) (missing int, example 
 		case w.isUp(pod) && describeCrash(pod) == "":
 			missing--
 		case isIntended && startsPodsInOrder(w.object):
-			return 0, nil // the later pods wait for this one
+			return 0, nil // the later pods are waiting for this one, so they do not count as missing
 		case isIntended:
 			missing--
 		case example == nil || containerFailure(example) == "" && containerFailure(pod) != "":
@@ -312,7 +312,7 @@ func desiredPods(obj api.Object) int {
 		return int(ptr.Deref(obj.Spec.Replicas, 1))
 	case *appsv1.DaemonSet:
 		if obj.Status.ObservedGeneration == 0 && obj.Status.DesiredNumberScheduled == 0 {
-			return 1 // Its controller has not reported the number yet. Assume at least one pod.
+			return 1 // The DaemonSet controller has not reported the number yet. Assume at least one pod.
 		}
 		return int(obj.Status.DesiredNumberScheduled)
 	case *batchv1.Job:

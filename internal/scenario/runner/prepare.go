@@ -217,7 +217,7 @@ func (r *ScenarioRun) runUntilConfiguredStart() (late bool, err error) {
 	return false, r.Kernel.RunUntil(r.configuredStartTime)
 }
 
-// leadTimeAbove returns how long before its start to power on a cluster whose preparation took the given time.
+// leadTimeAbove returns how long before the scenario's start time to power on the cluster, given how long its preparation took.
 func leadTimeAbove(took time.Duration) time.Duration {
 	for _, lead := range scenario.PowerOnLeadTimes {
 		if took < lead {

@@ -35,7 +35,7 @@ type awaitedObjects struct {
 	needsReadyPods map[scenario.ObjectRef]bool // has an entry for each of refs
 }
 
-// add adds objects. For one that is already there, it only replaces needsReadyPods.
+// add adds objects to the set. If an object is already present, only its needsReadyPods value is updated.
 func (a *awaitedObjects) add(needsReadyPods bool, refs ...scenario.ObjectRef) {
 	if a.needsReadyPods == nil {
 		a.needsReadyPods = map[scenario.ObjectRef]bool{}
@@ -133,7 +133,7 @@ func countStartupSteps(workloads []awaitedWorkload) int {
 // waitUntilPodsRun waits, like waitForPods, until each pod of the named objects is running or unschedulable.
 func (r *ScenarioRun) waitUntilPodsRun(refs []scenario.ObjectRef) error {
 	var pending []string
-	minPodCount := 0 // the pods cannot be complete while the cluster has fewer than this
+	minPodCount := 0 // skip the full check until the cluster has at least this many pods
 	return r.waitForPods(func() []string {
 		podCount := len(r.actualClusterState.Objects(api.Pods))
 		if podCount < minPodCount {
@@ -155,7 +155,7 @@ func (r *ScenarioRun) waitUntilPodsRun(refs []scenario.ObjectRef) error {
 	})
 }
 
-// countUncreatedPods returns how many pods an object is still going to get, at least.
+// countUncreatedPods returns a lower bound on how many of an object's pods have yet to be created.
 func countUncreatedPods(obj api.Object, pods []*corev1.Pod) int {
 	if set, ok := obj.(*appsv1.DaemonSet); ok && set.Status.ObservedGeneration < set.Generation {
 		return 1 // keep waiting until the controller reports the desired number
@@ -172,8 +172,8 @@ func isStartedOrUnschedulable(pod *corev1.Pod) bool {
 	return pod.Status.Phase != corev1.PodPending && pod.Status.Phase != "" || isUnschedulable(pod)
 }
 
-// isUnschedulable reports whether the scheduler has rejected a pod or scheduling gates are blocking it. A pod for which other
-// pods are being preempted does not count, because it is about to get their room.
+// isUnschedulable reports whether the scheduler has rejected a pod or scheduling gates are blocking it. A pod that is preempting others
+// does not count, because it is about to be scheduled.
 func isUnschedulable(pod *corev1.Pod) bool {
 	if pod.Status.NominatedNodeName != "" {
 		return false

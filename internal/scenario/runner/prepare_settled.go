@@ -12,8 +12,8 @@ import (
 	"ksim/sim/node/kubelet"
 )
 
-// The size from which a cluster uses the fast start, called settling (see controlplane.Settling). A heuristic: the ordinary
-// start of a smaller cluster takes about a second, and learners like to read the Events that the fast start omits.
+// Clusters of at least this size use the fast start, also called settling (see controlplane.Settling). A heuristic: a smaller cluster
+// starts normally in about a second, and learners like to read the Events that the fast start omits.
 const (
 	largeClusterNodes = 100
 	largeClusterPods  = 500

@@ -60,7 +60,7 @@ func (r *ScenarioRun) machinesWithScheduledShutdown() []*hardware.Machine {
 	return machines
 }
 
-// CancelScheduledShutdowns cancels what the shutdown command has scheduled on any machine, with a notice.
+// CancelScheduledShutdowns cancels the pending shutdown commands on all machines, and raises a notice for each.
 func (r *ScenarioRun) CancelScheduledShutdowns() {
 	for _, m := range r.machinesWithScheduledShutdown() {
 		hostctl.CancelShutdown(m)

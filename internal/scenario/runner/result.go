@@ -46,7 +46,7 @@ type Result struct {
 	Events       []TraceEventJSON     `json:"events"`
 	// LastFaultEnd is when the last reboot or pause is scheduled to end, which may be after the run.
 	LastFaultEnd time.Duration `json:"-"`
-	// ScheduledShutdowns names the machines on which a shutdown command was still waiting for its time when the run ended.
+	// ScheduledShutdowns names the machines that still had a shutdown pending when the run ended.
 	ScheduledShutdowns []string `json:"-"`
 	// SetupError is a *ClusterNotReadyError or *ManifestsRejectedError if the run could not start, and nil otherwise.
 	SetupError error `json:"-"`
@@ -85,7 +85,7 @@ func newWithSeconds(t reflect.Type) reflect.Value {
 	return reflect.New(reflect.StructOf(fields)).Elem()
 }
 
-// copyFields converts each field of a struct to the field of another struct that has the same index.
+// copyFields copies one struct's fields to another by index, converting their types.
 func copyFields(to, from reflect.Value) {
 	for i := range to.NumField() {
 		field := to.Field(i)
@@ -129,7 +129,7 @@ type StepResult struct {
 	Stderr   string        `json:"stderr" text:"lines"`
 	// TerminalOutput holds the terminal output of each command in the script, with stdout and stderr interleaved in time order.
 	TerminalOutput []string `json:"-" text:"lines"`
-	// LineTimes holds the time of the trace at which each line of TerminalOutput was printed, until the step finished.
+	// LineTimes holds the kernel time at which each line of TerminalOutput was printed, up to the end of the step.
 	LineTimes []sim.Time `json:"-"`
 	// Event is the step's event in the trace. Ended is the scenario time at which the step finished.
 	Event  sim.EventID   `json:"-"`
@@ -170,7 +170,7 @@ type ExpectationResult struct {
 	IsMeasurement bool `json:"-"`
 	// StepsStarted is the number of steps that had started when a state change decided the expectation, or 0.
 	StepsStarted int `json:"-"`
-	// PassDetailSuffix is the suffix of Detail that only shows the value with which a condition held as expected.
+	// PassDetailSuffix is the part at the end of Detail that shows the observed value of a passing condition. Reports may omit it.
 	PassDetailSuffix string `json:"-"`
 	// Saw describes the actual cluster state when a drill's expectation failed. It is empty if Detail already explains
 	// the failure. For a failed step, it says why the step failed, without the time that Detail gives.
@@ -183,7 +183,7 @@ type ExpectationResult struct {
 	// FailedStep is the name of the step whose failure this result reports, or "" if the result is an expectation's. Detail is
 	// also in that step's Failed field.
 	FailedStep string `json:"-"`
-	// FailedStepIndex is the Index of that step. A step that never started has no StepResult.
+	// FailedStepIndex is the StepResult.Index of the step named by FailedStep. If the step never started, no StepResult has that index.
 	FailedStepIndex int `json:"-"`
 }
 
@@ -219,7 +219,7 @@ type TrafficResult struct {
 	LateThreshold   time.Duration    `json:"-"`          // how long a request may take before it counts as late
 	Outages         []Outage         `json:"-"`          // the intervals during which requests failed
 
-	// LongestOutageGoesOn is true if the longest outage had not ended with the run.
+	// LongestOutageGoesOn is true if the longest outage was still ongoing when the run ended.
 	LongestOutageGoesOn bool `json:"longestOutageGoesOn,omitempty"`
 	// LongestObservedOutage is LongestOutage without the time in which the probe's machine was off or paused. It is set only in
 	// machine-readable output, and only if the two differ.
@@ -227,7 +227,7 @@ type TrafficResult struct {
 
 	StartAt      time.Duration         `json:"-"`          // when the probe begins to send
 	Requests     []Request             `json:"-" text:"-"` // all requests in the order of sending; shared with the run
-	FailureKinds []RequestFailureGroup `json:"-"`          // the errors that Requests refer to, without counts
+	FailureKinds []RequestFailureGroup `json:"-"`          // the distinct errors that Request.Failure refers to; their counts are unset
 }
 
 // MarshalJSON encodes the probe result with its times in seconds.
@@ -252,12 +252,13 @@ type Outage struct {
 	lastFailureCause     sim.EventID // the trace event that caused the last failure
 	lastFailureSentAt    time.Duration
 	beganWithStaleRule   bool          // whether an outdated kube-proxy rule caused the first failure
-	endObservedAt        time.Duration // when the response arrived that ended the outage
+	endObservedAt        time.Duration // arrival time of the response that ended the outage
 
-	answeredAt time.Duration // when the request that was sent at To succeeded; 0 if none was sent then
+	// answeredAt is when the request sent at To succeeded, capped at defaultSlowThreshold after To. It is 0 if no request was sent at To.
+	answeredAt time.Duration
 }
 
-// End returns when requests have succeeded again, or the end of the run if the outage is ongoing.
+// End returns the time at which requests succeeded again, or the end of the run if the outage is ongoing.
 func (s *Outage) End() time.Duration { return max(s.To, s.answeredAt) }
 
 // RequestCounts holds how many requests a probe sent during one second, and how many of them failed.

@@ -17,7 +17,7 @@ import (
 	"ksim/sim/api"
 )
 
-// StuckRollout is a workload of a copy's manifests that still has pods of its old template.
+// StuckRollout is a workload that still has pods from its old template after the user's manifests were applied to a copied cluster.
 type StuckRollout struct {
 	Kind, Namespace, Name string
 	Why                   string
@@ -51,7 +51,7 @@ func (s *rolloutSet) add(ref scenario.ObjectRef) {
 // rolloutStatus is the progress of a workload's rollout, as kubectl rollout status reads it.
 type rolloutStatus struct {
 	workload        scenario.ObjectRef
-	isObserved      bool // its controller has seen the latest spec
+	isObserved      bool // the workload's controller has seen the latest spec
 	wanted, updated int32
 	existing, ready int32
 	available       int32
@@ -136,7 +136,7 @@ func (r *ScenarioRun) awaitRollouts(began time.Time) error {
 		}
 		var allowed time.Duration
 		for _, s := range statuses {
-			// A controller that checks a pod just too early may wait for minReadySeconds a second time.
+			// Allow twice minReadySeconds: a controller that checks a pod slightly too early may wait that long again.
 			allowed = max(allowed, rolloutQuietPeriod+2*time.Duration(s.minReadySeconds)*time.Second)
 		}
 		if idle := now.Sub(progressAt); idle >= allowed && idle >= r.longestPodTransition(began) {

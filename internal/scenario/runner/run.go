@@ -29,7 +29,8 @@ type ClusterBuilder func(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, err
 
 // Options configures how a scenario is run.
 type Options struct {
-	// OnJobOutput, if set, receives what a step's background jobs write after the step has ended, instead of the step's result.
+	// OnJobOutput, if set, receives the output that a step's background jobs write after the step has ended. Otherwise that output goes to
+	// the step's result.
 	OnJobOutput  func(text string, isError bool)
 	Seed         *uint64        // the random seed; nil uses the scenario's seed
 	StopAt       time.Duration  // if nonzero, the scenario time at which the run stops early
@@ -87,14 +88,15 @@ type ScenarioRun struct {
 	// evaluates expectations; in a drill it sees only verified state, otherwise it equals conditionObserver
 	expectationObserver *condition.Observer
 	expectationTrackers []*expectationTracker
-	monitoredTrackers   []*expectationTracker // those updated after each change; "finally" ones only with TraceCauses
-	scheduledActions    []scheduledAction     // pending actions, sorted by time
-	steps               *stepSequence
-	deferredSteps       *remainingSteps // the steps set aside when the user first typed a command; nil until then
-	probes              []*trafficProbe
-	sessions            map[string]*shell.Session
-	grant               *program.Grant    // what the shells of the current phase may do
-	gradingMachine      *hardware.Machine // the machine from which a drill is graded; nil if there is none
+	// monitoredTrackers are updated after each state change. "finally" expectations are included only with Options.TraceCauses.
+	monitoredTrackers []*expectationTracker
+	scheduledActions  []scheduledAction // pending actions, sorted by time
+	steps             *stepSequence
+	deferredSteps     *remainingSteps // the steps set aside when the user first typed a command; nil until then
+	probes            []*trafficProbe
+	sessions          map[string]*shell.Session
+	grant             *program.Grant    // the permissions of the current phase's shells
+	gradingMachine    *hardware.Machine // the machine from which a drill is graded; nil if there is none
 	// rulesAtEntryNode returns the kube-proxy rules by which the gradingMachine reaches Services.
 	rulesAtEntryNode            func(client *hardware.Machine) *kubeproxy.RuleTable
 	untamperedScripts           map[string]map[string]program.Script // script contents by machine and path, saved by saveUntamperedScripts
@@ -107,7 +109,7 @@ type ScenarioRun struct {
 	eventCount               int
 	interrupted              bool           // true once finishInterrupted has ended the run
 	pastFirstPhase           bool           // true once StartPhase has begun a later phase of the run
-	rollouts                 rolloutSet     // the workloads of a copy's manifests
+	rollouts                 rolloutSet     // the workloads that the user's manifests created or changed in a copied cluster
 	awaited                  awaitedObjects // the objects whose pods should be up at time zero
 	missingPods              []MissingPods
 	backlog                  []string         // see Result.Backlog
@@ -187,8 +189,8 @@ func NewRun(s *scenario.Scenario, options Options) (*ScenarioRun, error) {
 	return r, nil
 }
 
-// startSimulation creates a new kernel and cluster. If the scenario sets a clock, the machines are powered on lead
-// before that time.
+// startSimulation creates a new kernel and cluster. If the scenario sets a clock, lead is how long before that time the machines are
+// powered on.
 func (r *ScenarioRun) startSimulation(lead time.Duration) (err error) {
 	s := r.Scenario
 	k := sim.New(ptr.Deref(s.SimulationSeed(), r.Seed))
@@ -451,7 +453,8 @@ func (r *ScenarioRun) ShellSession(machine string) *shell.Session {
 	return s
 }
 
-// NewShellSession opens another shell session on a machine. It may do what the steps of the current phase may, such as injecting faults.
+// NewShellSession opens another shell session on a machine. It has the same permissions as the current phase's steps, such as permission to
+// inject faults.
 func (r *ScenarioRun) NewShellSession(machine string) *shell.Session {
 	s := shell.NewSession(r.Cluster, machine)
 	s.Grant = r.grant
@@ -496,7 +499,7 @@ func (r *ScenarioRun) wasStoppedEarly() bool {
 
 // Finish decides all pending expectations and returns the run's Result.
 func (r *ScenarioRun) Finish() *Result {
-	if len(r.Scenario.Steps) == 0 { // If there are steps, the first one has ended the worst placement.
+	if len(r.Scenario.Steps) == 0 { // The first step normally turns off worst-case pod placement. Without steps, do it here.
 		r.endWorstPlacement()
 	}
 	end, _ := r.End()

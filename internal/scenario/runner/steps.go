@@ -30,7 +30,7 @@ type stepSequence struct {
 	done                 bool                                        // true once all steps have started and every foreground step has finished or timed out
 	endTime              time.Duration                               // the end of the run if the scenario sets no duration; valid once done is true
 	isDecided            func(stepFailures []ExpectationResult) bool // see Phase.IsDecided
-	everyLineMustSucceed bool                                        // in the steps that expect the exit status 0
+	everyLineMustSucceed bool                                        // if set, a step that expects exit status 0 stops at its first failing line
 }
 
 // stepRun is the state of a step that has started.
@@ -165,8 +165,8 @@ func (q *stepSequence) checkAwaitedCondition(changed bool) {
 	q.schedule(q.run.Now())
 }
 
-// endWorstPlacement ends the scenario's worst placement, if it has one. It gives a notice for each entry of worstPlacement.only that
-// has matched no pod, or whose prefix does not apply.
+// endWorstPlacement turns off worst-case pod placement, if the scenario uses it. It raises a notice for each entry of worstPlacement.only
+// that matched no pod, or whose prefix was ignored.
 func (r *ScenarioRun) endWorstPlacement() {
 	if r.WorstPlacement == nil {
 		return

@@ -34,8 +34,8 @@ type trafficProbe struct {
 	exitCause          sim.EventID       // the trace event that terminated the process
 	sentCount          int
 	configMapsToWrite  []probedConfigMap // the ConfigMaps that a write probe updates
-	hasReplicaSet      bool              // a repair probe has created its ReplicaSet
-	awaitedPods        map[string]bool   // the names of the pods of a schedule probe's requests that are in flight
+	hasReplicaSet      bool              // true once a "repair" probe has created its ReplicaSet
+	awaitedPods        map[string]bool   // names of the pods that a "schedule" probe is still waiting for
 	startAt            time.Duration
 	stats              probeStats
 	nextRequestAt      sim.Time // when the next request is due
@@ -62,7 +62,7 @@ const ProbeProcessPrefix = "probe-"
 // ProbeOutcome is the outcome of one request of a probe.
 type ProbeOutcome struct {
 	Probe   string
-	Machine *hardware.Machine // where the request was made
+	Machine *hardware.Machine // the machine that sent the request
 	Sent    sim.Time
 	Failure string // why the request failed; "" if it succeeded
 }
@@ -340,7 +340,8 @@ func (p *trafficProbe) recordServiceOutcome(s *probeRequest, resp any, err error
 	p.recordOutcome(s, s.clientError+p.explainMissingDestination(s.route, err))
 }
 
-// explainMissingDestination returns a suffix for the error of a request to a Service that was sent to no machine, and "" otherwise.
+// explainMissingDestination returns an error suffix, such as " (no endpoints)", that explains why a Service request was not routed to any
+// machine. It returns "" for other requests.
 func (p *trafficProbe) explainMissingDestination(route hardware.DialRoute, err error) string {
 	onSource := ""
 	if p.process.Machine() != p.run.gradingMachine {
@@ -380,7 +381,7 @@ func (p *trafficProbe) checkBackend(resp any) string {
 		return ""
 	case len(p.knownBackends) > 0:
 		return fmt.Sprintf("served by %s, not by %s", from, strings.Join(p.knownBackends, " or "))
-	case !isPage: // the expected application is unknown, but the response is not from any application
+	case !isPage: // Even if no backend is known, a response that does not come from an application is a failure.
 		return "served by " + from
 	}
 	return ""
@@ -412,7 +413,7 @@ func describeFailure(resp any, err error, within time.Duration) string {
 		return "no route to host"
 	case errors.Is(err, hardware.ErrReset), errors.Is(err, hardware.ErrClosed):
 		return "connection lost"
-	case errors.Is(err, hardware.ErrCertificateExpired): // The full error has the current time, so no two would be grouped.
+	case errors.Is(err, hardware.ErrCertificateExpired): // The full error includes the current time, which would prevent grouping these failures.
 		return hardware.ErrCertificateExpired.Error()
 	case errors.As(err, &status):
 		return fmt.Sprintf("HTTP %d", status.Status().Code)
@@ -443,7 +444,7 @@ func (p *trafficProbe) recordOutcome(s *probeRequest, failure string) {
 	if onResult := p.run.options.OnProbeResult; onResult != nil {
 		onResult(p.spec.Name, s.sentAt, s.endedAt-s.sentAt, failure == "")
 	}
-	if report := p.run.AfterProbeRequest; report != nil && p.spec.APIOperation != "heartbeat" { // that probe sends nothing
+	if report := p.run.AfterProbeRequest; report != nil && p.spec.APIOperation != "heartbeat" { // a heartbeat probe sends no requests
 		report(ProbeOutcome{Probe: p.spec.Name, Machine: p.run.probeMachine(p.spec), Sent: p.run.Start.Add(s.sentAt), Failure: failure})
 	}
 	for _, outage := range p.stats.recordOutcome(s) {

@@ -16,8 +16,8 @@ import (
 
 // This file finds the trace events that explain why a probe's requests fail, and why they succeed again.
 
-// blameOutdatedRule changes the trace cause of a failed request if a current rule would have routed it differently. If that rule has
-// endpoints, the cause is what had kept kube-proxy from installing it.
+// blameOutdatedRule changes the trace cause of a failed request if an up-to-date kube-proxy rule would have routed it differently. If that
+// rule has endpoints, the new cause is the event that kept kube-proxy from installing it.
 func (p *trafficProbe) blameOutdatedRule(s *probeRequest) {
 	k := p.run.Kernel
 	rule := p.upToDateRule()
@@ -35,7 +35,8 @@ func (p *trafficProbe) blameOutdatedRule(s *probeRequest) {
 		return
 	}
 	sent, written := p.run.Start.Add(s.sentAt), k.Trace().TimeOf(write)
-	if written > sent && k.Cause() != s.proxyRuleEvent { // The rule may still have been current, and the failure has a cause of its own.
+	// The rule changed only after the request was sent, and the failure has another cause, so keep that cause.
+	if written > sent && k.Cause() != s.proxyRuleEvent {
 		return
 	}
 	if blocked := p.proxyBlockedCause(s, written); blocked != 0 && k.Trace().TimeOf(blocked) <= sent {
@@ -62,7 +63,7 @@ func (p *trafficProbe) blameServiceChange(s *probeRequest) {
 func (p *trafficProbe) proxyBlockedCause(s *probeRequest, since sim.Time) sim.EventID {
 	machine := p.process.Machine()
 	if proxy := p.kubeProxy(); proxy != nil && proxy.Started() < p.run.Start.Add(s.sentAt) {
-		since = max(since, proxy.Started()+1) // What ended its predecessor does not hold back this process.
+		since = max(since, proxy.Started()+1) // Ignore whatever stopped an earlier kube-proxy process.
 	}
 	cause := machine.DowntimeCause("kube-proxy", since)
 	if before := p.lastMisdirected; cause == 0 && before != nil && before.proxyRuleEvent == s.proxyRuleEvent {
@@ -120,8 +121,8 @@ func hasEndpointWithIP(endpoints []string, ip string) bool {
 	return slices.ContainsFunc(endpoints, func(endpoint string) bool { return strings.HasPrefix(endpoint, prefix) })
 }
 
-// canPickDeadEndpoint reports whether a new request could be sent to the same endpoint as the last one that failed, although the
-// machine of that endpoint is still unreachable. Among many endpoints, a dead one may be missed for minutes.
+// canPickDeadEndpoint reports whether the last failed request's endpoint is still unreachable and could be picked again. If a Service has
+// many endpoints, requests may miss a dead one for minutes.
 func (p *trafficProbe) canPickDeadEndpoint() bool {
 	if !p.isUnreachable(p.lastFailedRoute.Machine) {
 		return false
@@ -213,8 +214,8 @@ func (p *trafficProbe) laterControlPlaneRepair(s *Outage, repair sim.EventID) si
 	return cmp.Or(find("MemberReady", end), find("Serving", end.Add(servingEventDelay)))
 }
 
-// repairOfFault returns the repair of the fault behind an outage or, if requests succeeded again before that, the cause of the first
-// success. If another fault or command has prolonged the outage, the repair of the first fault does not count.
+// repairOfFault returns the trace event that repaired the fault behind an outage. If requests recovered before the repair, it returns the
+// cause of the first success instead. The repair does not count if another fault or command prolonged the outage.
 func (p *trafficProbe) repairOfFault(s *Outage) sim.EventID {
 	trace := p.run.Kernel.Trace()
 	lastOrigin := s.lastFailureCause

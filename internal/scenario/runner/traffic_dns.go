@@ -33,7 +33,7 @@ func (p *trafficProbe) resolveService() {
 	if replaced <= max(previousChange, p.serviceChange) {
 		return
 	}
-	p.serviceChange = replaced // the Service has changed without a write
+	p.serviceChange = replaced // the Service changed because etcd's data was replaced, not through a write
 	if p.stats.lastRequestSucceeded && p.address != oldAddress {
 		p.reportUnmodeled("resolves "+p.target.String()+" from etcd's replaced data at once",
 			"a real CoreDNS may keep the old address until it restarts, and requests to that can still succeed")
@@ -77,7 +77,7 @@ func (p *trafficProbe) updateAddress() {
 	p.address = fmt.Sprintf("%s:%d", p.service.Spec.ClusterIP, port.Port)
 }
 
-// reportUnmodeled gives a notice about the probe. what continues a sentence whose subject is the probe.
+// reportUnmodeled raises a notice whose text is "the probe NAME " followed by the argument what.
 func (p *trafficProbe) reportUnmodeled(what, realEffect string) {
 	p.run.Kernel.ReportUnmodeled("", "the probe "+p.spec.Name+" "+what, realEffect)
 }

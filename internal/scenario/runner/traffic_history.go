@@ -129,7 +129,8 @@ func (t *TrafficResult) Shifted(by time.Duration) TrafficResult {
 func (t *TrafficResult) FollowedBy(next *TrafficResult, now time.Duration) TrafficResult {
 	whole := *next
 	whole.StartAt = t.StartAt
-	earlier := slices.DeleteFunc(slices.Clone(t.Requests), func(r Request) bool { return r.Undecided() }) // see forNextPhase
+	// Requests in flight at the phase boundary count toward neither phase; see forNextPhase.
+	earlier := slices.DeleteFunc(slices.Clone(t.Requests), func(r Request) bool { return r.Undecided() })
 	whole.Requests = append(earlier, next.Requests...)
 	whole.Outages = slices.Concat(t.Outages, next.Outages)
 	if last := len(t.Outages) - 1; last >= 0 && t.Outages[last].Ongoing {
@@ -259,8 +260,8 @@ func (t *TrafficResult) answerTimes(now time.Duration) []time.Duration {
 	return times
 }
 
-// longestGap returns the longest time between two consecutive answers that overlaps the interval from from to to. The
-// probe's start counts as an answer.
+// longestGap returns the longest gap between consecutive responses that overlaps the interval [from, to]. The probe's start counts as a
+// response.
 func (t *TrafficResult) longestGap(answers []time.Duration, from, to time.Duration) time.Duration {
 	var longest time.Duration
 	first, _ := slices.BinarySearch(answers, from)

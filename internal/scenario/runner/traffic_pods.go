@@ -68,7 +68,7 @@ func (p *trafficProbe) sendPodProbe(s *probeRequest) {
 
 const probeLabel = "probe"
 
-// podNameOf returns the name of the pod that a request of a "schedule" probe creates.
+// podNameOf returns the name of the pod that a "schedule" probe creates for request s.
 func (p *trafficProbe) podNameOf(s *probeRequest) string {
 	return fmt.Sprintf("probe-%s-%d", p.spec.Name, s.number)
 }

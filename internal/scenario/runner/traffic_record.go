@@ -16,7 +16,7 @@ type probeRequest struct {
 	sentAt           time.Duration // the scenario time at which the request was sent
 	endedAt          time.Duration // the scenario time at which the outcome was known, or requestStillInFlight
 	failure          string        // why the request failed; empty if it succeeded
-	clientError      string        // the failure without the cause that the simulator adds; empty if nothing was sent
+	clientError      string        // the error as the client saw it, without the simulator's explanation; empty if nothing was sent
 	targetMachine    string        // the machine that the request was routed to; empty if unknown
 	writeTargetIndex int           // index of the ConfigMap that a write request updates
 	proxyRuleEvent   sim.EventID   // the trace event that created the Service rule by which the request was routed
@@ -25,8 +25,8 @@ type probeRequest struct {
 	route         hardware.DialRoute
 	hasStaleRule  bool        // whether it failed because kube-proxy could not update its rule
 	serviceChange sim.EventID // the trace event that had last changed the Service when the request was sent
-	// couldPickDeadEndpoint is set if the rule still had an endpoint that is known to fail. A success then shows no recovery.
-	// For a failed request, it is set if the request went to such an endpoint.
+	// couldPickDeadEndpoint is set if kube-proxy's Service rule still had an endpoint that is known to fail, so a success may be luck rather
+	// than a recovery. For a failed request, it is set if the request went to such an endpoint.
 	couldPickDeadEndpoint bool
 }
 
@@ -42,7 +42,7 @@ type probeStats struct {
 
 	ok, failed           int
 	okSinceLastFailure   int  // number of requests that have succeeded since the last failure
-	lateCount            int  // number of successful requests that were late
+	lateCount            int  // number of successful requests that were slower than the probe's late threshold
 	lastRequestSucceeded bool // whether the most recently sent of the completed requests succeeded
 	latestCompletedSeq   int  // sequence number of the most recently sent of the completed requests
 	silentSinceLastOK    bool // whether a request could not be sent since the last success
@@ -51,7 +51,7 @@ type probeStats struct {
 	longestHasSilence    bool             // whether a request could not be sent during longestOutage
 	latencies            LatencyHistogram // latencies of the successful requests
 
-	history      []Request             // the requests that precede the pending ones
+	history      []Request             // the completed requests that have already been removed from pending
 	failureKinds []RequestFailureGroup // the errors that requests have had, in all phases
 
 	outages                []Outage
@@ -62,8 +62,8 @@ type probeStats struct {
 	streakRequestsInOutage int           // number of requests in the streak that count as part of the outage
 	// the Service rule that routed the last failed request; 0 once requests use another rule
 	failedProxyRule sim.EventID
-	hasDeadEndpoint bool // the rule still had a dead endpoint when the latest successful request was sent
-	hadDeadEndpoint bool // the last failure went to a dead endpoint, or hasDeadEndpoint has been true since
+	hasDeadEndpoint bool // kube-proxy's Service rule still had a dead endpoint when the latest successful request was sent
+	hadDeadEndpoint bool // the last failed request went to a dead endpoint, or hasDeadEndpoint has been true at some point since then
 }
 
 // newProbeStats returns empty statistics for a probe.
@@ -111,7 +111,7 @@ func (r *probeStats) longestOutageHasSilence(now time.Duration) bool {
 	return r.longestHasSilence
 }
 
-// recordSilence records that a request was due but could not be sent. Earlier requests then say nothing about the present.
+// recordSilence records that a request was due but could not be sent. Earlier successes then no longer show that the target is healthy.
 func (r *probeStats) recordSilence() {
 	r.silentSinceLastOK = true
 	r.lastRequestSucceeded = false
@@ -142,7 +142,8 @@ func (r *probeStats) recordOutcome(s *probeRequest) (changed []*Outage) {
 	return r.processCompleted()
 }
 
-// isPromptFirstResponse reports whether a successful request is the first to end, and nothing has delayed the probe until then.
+// isPromptFirstResponse reports whether the successful request s is the probe's first to complete, and did so within slowThreshold of the
+// oldest pending request being sent. It is false if any request could not be sent.
 func (r *probeStats) isPromptFirstResponse(s *probeRequest) bool {
 	return r.ok+r.failed == 0 && !r.silentSinceLastOK && s.endedAt-r.pending[0].sentAt <= r.slowThreshold
 }
@@ -170,12 +171,14 @@ func (r *probeStats) processCompleted() (changed []*Outage) {
 const (
 	minRecoveryStreak = 30
 	minRecoveryTime   = 2 * time.Second
-	// sufficientRecoveryTime replaces minRecoveryStreak for a probe that sends few requests.
+	// sufficientRecoveryTime is how long a success streak must last to end an outage if it has fewer than minRecoveryStreak requests. It is
+	// for probes that send few requests.
 	sufficientRecoveryTime = 2 * time.Minute
 )
 
-// successStreakShowsRecovery reports whether the current success streak is at least factor times the outage's mean gap between
-// failures. No streak is long enough while the rule has a dead endpoint, and a short one is enough once that is gone.
+// successStreakShowsRecovery reports whether the current success streak is at least factor times the outage's mean gap between failures. No
+// streak is long enough while kube-proxy's rule for the Service has a dead endpoint. Once that endpoint is removed, a short streak is
+// enough.
 func (r *probeStats) successStreakShowsRecovery(s *Outage, factor int) bool {
 	if r.hasDeadEndpoint {
 		return false
@@ -186,9 +189,10 @@ func (r *probeStats) successStreakShowsRecovery(s *Outage, factor int) bool {
 	return r.successStreak*s.Failed >= factor*s.Sent
 }
 
-// showsRecoveryWithoutDeadEndpoint reports whether so many successes, over so much time since a dead endpoint was removed, end its outage.
+// showsRecoveryWithoutDeadEndpoint reports whether an outage caused by a dead endpoint is over, given the number of successful requests and
+// the time since that endpoint was removed.
 func showsRecoveryWithoutDeadEndpoint(successes int, during time.Duration) bool {
-	const enoughForASlowProbe = 30 * time.Second // A heuristic: the removal explains the recovery, so little evidence is needed.
+	const enoughForASlowProbe = 30 * time.Second // A heuristic: removing the dead endpoint explains the recovery, so little evidence is needed.
 	return successes >= minRecoveryStreak || during >= enoughForASlowProbe
 }
 
@@ -286,8 +290,8 @@ func (s *Outage) addFailure(failed *probeRequest) {
 		ClientError: cmp.Or(failed.clientError, failed.failure)})
 }
 
-// finalStreakFactor decides whether an outage is over when a run or a phase ends. The success streak must be this many
-// times the mean gap between failures, which happens by chance once in a thousand.
+// finalStreakFactor decides whether an outage is over when a run or a phase ends. The success streak must be this many times the mean gap
+// between failures. During an outage, the odds of such a streak are about one in a thousand.
 const finalStreakFactor = 7
 
 // finalOutages returns the outages as of the end of the run. The last one counts as over if the success streak is long
@@ -299,7 +303,7 @@ func (r *probeStats) finalOutages(end time.Duration) []Outage {
 		last := &final.outages[len(final.outages)-1]
 		last.Failures, last.PerSecond = slices.Clone(last.Failures), slices.Clone(last.PerSecond)
 	}
-	// Failures behind an undecided request count, but successes do not; see TrafficResult.RequestsOf.
+	// Of the requests sent after one that is still in flight, only the failures count; see TrafficResult.RequestsOf.
 	for _, s := range r.pending {
 		if s.failure != "" {
 			final.processRequest(s)

@@ -23,7 +23,7 @@ func ParseManifest(data []byte, problems *Problems) *Node {
 	if err := yaml.Unmarshal(data, &doc); err != nil {
 		before := len(problems.list)
 		if len(data) <= MaxFileBytes {
-			Parse(data, problems) // usually finds the same error, and knows its column
+			Parse(data, problems) // Parse usually finds the same error, and can report its column.
 		}
 		if len(problems.list) == before {
 			problems.Add(1, 1, "invalid YAML: %s", strings.TrimPrefix(firstLine(err.Error()), "yaml: "))

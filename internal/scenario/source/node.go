@@ -39,7 +39,7 @@ type Node struct {
 
 	document      *document
 	substitutions []substitution // the parameters that were substituted into Text
-	// the list or map that the node stands for, if it is a single parameter with such a value
+	// the parameter's value, if the node consists of one ${name} reference to a list or a map
 	structuredParamValue *Node
 }
 

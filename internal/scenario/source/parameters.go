@@ -73,8 +73,8 @@ func (n *Node) SetAtPath(path []string, text string) {
 	*value = Node{Kind: KindScalar, Line: value.Line, Column: value.Column, Text: text, document: value.document}
 }
 
-// WithDefaults returns a copy of a map with the keys in without removed, and with entries from the map from added for
-// any keys that are then missing. Entries from another file take the position of at.
+// WithDefaults returns a copy of the map n. It first removes the keys listed in "without", and then fills in missing keys from the map
+// "from". Entries that come from another file take the position of the node "at".
 func (n *Node) WithDefaults(without []string, from, at *Node) *Node {
 	filled := *n
 	filled.MapEntries = slices.DeleteFunc(slices.Clone(n.MapEntries), func(p MapEntry) bool {

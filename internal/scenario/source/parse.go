@@ -142,7 +142,7 @@ type treeBuilder struct {
 	anchors       map[string]ast.Node
 	activeAliases []string // aliases currently being resolved, for cycle detection
 	valueCount    int
-	limitLength   bool // MaxYAMLValues applies
+	limitLength   bool // whether to enforce MaxYAMLValues
 	limitReached  bool
 	document      *document
 }

@@ -37,7 +37,7 @@ func (d *Drill) RunBuiltin(line string) (text string, answered bool) {
 		return "", true
 	}
 	switch word := words[0]; {
-	// in a compound command, the shell reports the error and continues
+	// A "why" in a compound command is left to the shell, which reports an error and runs the rest.
 	case word == "why" && !strings.ContainsAny(line, ";&|"):
 		return "The why command is disabled in drills. Find the cause as you would in real life.\n", true
 	case word == "save": // handled by the caller, which has access to files

@@ -58,7 +58,7 @@ func (d *Drill) ClosePrompt(after time.Duration) error {
 				job.Signal(hardware.SIGKILL)
 			}
 		}
-		d.Cluster.Faults().FinishReboots() // so that no machine returns during the examination
+		d.Cluster.Faults().FinishReboots() // so that no rebooting machine comes back up during the examination
 	})
 	d.EndWhenQuiet(quietPeriod, maxTimeToQuiet)
 	return nil

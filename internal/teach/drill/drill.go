@@ -88,18 +88,18 @@ type Drill struct {
 	harmCheckResult          *runner.Result
 	promptOpenedAt           sim.Time
 	promptOpenFor            time.Duration // the time from the first prompt to "done"
-	noticesBeforeExamination int           // the number of the kernel's notices when the examination began
+	noticesBeforeExamination int           // length of Kernel.Notices() when the examination began
 }
 
 // inputLine is a line that the learner entered: a cluster command, or a built-in command of the drill.
 type inputLine struct {
 	command *runner.TypedCommand
 	builtin runner.RecordedCommand
-	// the numbers of notices and refusals when the command was typed
+	// how many notices and refusals had been recorded when the command was typed
 	noticesBefore, refusalsBefore int
 }
 
-// learnerCapabilities are those of a drill's prompt, until "done".
+// learnerCapabilities are the capabilities that commands at a drill's prompt have until the learner types "done".
 const learnerCapabilities = program.SwitchPower | program.WaitForObjects
 
 // LearnerMayInjectFault reports whether a learner may use a verb of the fault command.
@@ -170,8 +170,8 @@ func (s *SavedSession) CheckDrill(in *scenario.Scenario) error {
 	return nil
 }
 
-// RecordedSeed returns the seed with which the session must be replayed in a drill, or nil if it records none. The
-// learner's copy of an incident shows and records a seed that is not the incident's.
+// RecordedSeed returns the seed with which to replay the session in a drill, or nil if the session records none. A learner's copy of an
+// incident records a substitute seed, so for such sessions the real seed is taken from the incident's name.
 func (s *SavedSession) RecordedSeed(in *scenario.Scenario) *uint64 {
 	if seed, isIncident := scenario.IncidentSeed(in.Name); isIncident && s.Drill != in.Name {
 		return &seed

@@ -64,7 +64,8 @@ func GatherEvidence(s *scenario.Scenario, o Options) ([][]EvidenceOutput, error)
 	return all, nil
 }
 
-// fillWithoutOutput lists the evidence of causes that could not be reached, because an earlier repair did not end.
+// fillWithoutOutput adds an entry without output for each evidence command of the given causes. It is used when those commands could not be
+// run because an earlier repair did not finish.
 func fillWithoutOutput(outputs [][]EvidenceOutput, causes []scenario.RootCause) error {
 	for i, cause := range causes {
 		for _, e := range cause.Evidence {

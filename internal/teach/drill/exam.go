@@ -15,7 +15,7 @@ import (
 	"ksim/internal/scenario/source"
 )
 
-// Exam is the drills that one student gets, and submits as one file. Package exam draws them from the instructor's file.
+// Exam is the set of drills that one student takes and submits as a single file. Package exam draws them from the instructor's file.
 type Exam struct {
 	Name    string
 	Minutes int                // how long students have, in real time; 0 if there is no limit
@@ -38,7 +38,7 @@ func IsExam(data []byte) bool {
 	if !examKeyPattern.Match(data) {
 		return false
 	}
-	if strings.Contains("\n"+source.NormalizeText(data), "\nexam:") { // true even if the file has a syntax error
+	if strings.Contains("\n"+source.NormalizeText(data), "\nexam:") { // A text search recognizes an exam even if it has a YAML syntax error.
 		return true
 	}
 	return source.Parse(data, &source.Problems{}).Get("exam") != nil
@@ -51,7 +51,7 @@ var examKeyPattern = regexp.MustCompile(`exam["']? *:`)
 // IsLearnerCopy reports whether the exam was read from a sealed copy for learners.
 func (e *Exam) IsLearnerCopy() bool { return e.Drills[0].Scenario.IsHiddenFromLearner() }
 
-// SeedOf returns the seed of the drill with the given index. An incident has its own, and all other drills have the exam's.
+// SeedOf returns the seed of the drill with the given index. A generated incident has its own seed; all other drills use the exam's seed.
 func (e *Exam) SeedOf(drill int) uint64 {
 	if seed, isIncident := scenario.IncidentSeed(e.Drills[drill].Scenario.Name); isIncident {
 		return seed

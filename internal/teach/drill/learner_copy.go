@@ -126,8 +126,8 @@ func quoteText(text string) string {
 	return string(quoted)
 }
 
-// TaskForEveryStudent returns the task of a drill for a place that is the same for all students, such as a web page. If
-// the task depends on the seed, it returns a sentence that says when the task is shown.
+// TaskForEveryStudent returns a drill's task for display to all students, for example on a web page. If the task depends on the seed, it
+// returns a placeholder saying that the task is shown when the drill starts.
 func TaskForEveryStudent(s *scenario.Scenario) string {
 	root := reduceDrill(s, []string{"params", "vary", "task"})
 	removeUnusedParams(root, "vary")
@@ -183,7 +183,8 @@ func taskFingerprint(s *scenario.Scenario) string {
 // sortedSections returns the result of reduceDrill as sorted lines, one for each key.
 func sortedSections(s *scenario.Scenario, keys []string) []string {
 	root := reduceDrill(s, keys)
-	if params := root.Get("params"); params != nil && len(params.MapEntries) == 0 { // Only other sections use parameters.
+	// The selected sections use no parameters, so drop the empty map.
+	if params := root.Get("params"); params != nil && len(params.MapEntries) == 0 {
 		root.Delete("params")
 	}
 	return slices.Sorted(strings.SplitSeq(blockYAML(root), "\n"))

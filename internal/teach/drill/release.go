@@ -20,9 +20,9 @@ func (s *SavedSession) WithRecordedRelease(in *scenario.Scenario) (*scenario.Sce
 	return in.WithDefaultRelease(cmp.Or(s.Kubernetes, defaultReleaseForOldSessions))
 }
 
-// Grade is like Replay for a submitted session, and uses the release that the session records. Because a student can
-// edit that, a better result than in the current default release counts only if the drill is no easier in the recorded
-// one. The result's Notes explain this to the instructor.
+// Grade is like Replay for a submitted session, but uses the Kubernetes release that the session records. A student can edit that field. So
+// if the session scores better in the recorded release than in the current default, that score counts only if the recorded release does not
+// make the drill easier. The result's Notes explain this to the instructor.
 func Grade(s *scenario.Scenario, session *SavedSession, o Options) (*Result, error) {
 	usual, err := Replay(s, session, o)
 	if err != nil {
@@ -77,7 +77,7 @@ func explainWhyVariantIsEasier(other, usual *scenario.Scenario, o Options) (stri
 		}
 		switch {
 		case !results[0].IsBetterThan(results[1]):
-			o.IdleBeforeGrading = 0 // only the first attempt, which does nothing, idles
+			o.IdleBeforeGrading = 0 // only the first attempt, which runs no commands, waits before grading
 		case i == 0:
 			return "doing nothing earns points in " + usual.Name, nil
 		default:

@@ -66,7 +66,7 @@ type CriterionResult struct {
 	Held   bool   `json:"-"`
 	// DecidedAt is when the entry was found to hold or to fail, measured from the start of its phase.
 	DecidedAt runner.Seconds `json:"-"`
-	// StepsStarted is the number of commands or steps that had started by then, or 0 if that is unknown.
+	// StepsStarted is the number of commands or steps that had started by DecidedAt, or 0 if that is unknown.
 	StepsStarted int `json:"-"`
 	// FailedWithEarlier is set if the entry failed because of a step that an earlier entry has already reported.
 	FailedWithEarlier bool `json:"-"`

@@ -14,7 +14,7 @@ func (d *Drill) unmodeledInputs() []runner.Notice {
 	for i := range d.noticesBeforeExamination {
 		all[i].Line = d.lastCommand(func(line inputLine) bool { return line.noticesBefore <= i })
 	}
-	// What ksim has refused during the setup is the scenario's concern, not the learner's.
+	// Drop the notices about input that ksim refused during setup: they concern the scenario, not the learner.
 	for i, notice := range slices.Backward(d.Kernel.Notices()) {
 		if notice.RefusalError != "" {
 			all = slices.Delete(all, i, i+1)

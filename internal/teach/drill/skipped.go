@@ -20,8 +20,8 @@ func (d *Drill) DescribeSkipped(lines []runner.RecordedCommand) string {
 	return describeSkipped(lines, end)
 }
 
-// describeSkipped says that the cluster commands among lines were not run, or returns "" if there are none. end names what they follow,
-// such as "the time limit".
+// describeSkipped returns a message saying that the cluster commands among lines were not run, or "" if there are none. end names the event
+// that ended the drill, such as "the time limit".
 func describeSkipped(lines []runner.RecordedCommand, end string) string {
 	commands := slices.DeleteFunc(slices.Clone(lines), func(line runner.RecordedCommand) bool { return !isClusterCommand(line) })
 	if len(commands) == 0 {

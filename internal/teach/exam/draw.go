@@ -14,7 +14,7 @@ import (
 // Limits on the search for drills that have no root cause in common. They are heuristics: even if the other drills rule out nine tenths of
 // a slot's causes, a few candidates and one round are enough.
 const (
-	maxRounds            = 40  // how often the whole exam is started again after a slot has found nothing
+	maxRounds            = 40  // attempts at drawing the whole exam; an attempt fails if a slot cannot be filled
 	maxCandidatesPerSlot = 100 // incidents that are considered for a slot in one round, without running them
 	maxRunsPerSlot       = 4   // incidents that are simulated per slot, on average, over all rounds
 )
@@ -24,9 +24,9 @@ const minCausesPerSlot = 5
 
 // Slot is one drill of a student's exam.
 type Slot struct {
-	Drill    string // a name from the exam's file, or that of an incident
+	Drill    string // the name of a drill in the exam file, or of a generated incident
 	Points   int
-	Causes   []string // the names of its root causes, if it lists any
+	Causes   []string // the names of the drill's root causes, if it lists any
 	Incident []byte   // the YAML of a verified incident; nil for other drills
 }
 
@@ -58,7 +58,7 @@ type drillSearch struct {
 	seed    uint64
 
 	round    int
-	verify   bool // incidents are run in this pass
+	verify   bool // whether this pass verifies incidents by simulating them
 	runsLeft int
 	taken    []Slot // the drills that were chosen in this pass
 	entry    int    // the index of the entry that is being filled
@@ -199,7 +199,7 @@ func (d *drillSearch) repeats(slot Slot) bool {
 	})
 }
 
-// choices returns for each entry how many causes are possible. A drill with a name counts as one cause.
+// choices returns the number of possible root causes for each entry. Each drill that an entry names explicitly counts as one cause.
 func (p *Plan) choices(catalog Catalog) ([]int, error) {
 	counts := make([]int, len(p.Entries))
 	for i := range p.Entries {

@@ -86,7 +86,7 @@ func Read(file string, data []byte) (*Plan, error) {
 type validator struct {
 	*source.Decoder
 	plan  *Plan
-	fixed []string // the drills so far that every student gets
+	fixed []string // the drills seen so far that are assigned to every student
 }
 
 // check reports a problem at a decoded field unless a requirement holds.

@@ -42,8 +42,8 @@ func (p *Plan) SeedFor(student string) uint64 {
 	return 1
 }
 
-// AcceptsSeed reports whether a session may be graded with the seed that it records. ids are the IDs of its author. With
-// a secret, it must be the seed of a copy that was made for that student or for everybody.
+// AcceptsSeed reports whether a session may be graded with the seed that it records. ids are the student's IDs. If the exam has a secret,
+// the seed must belong to that student's copy or to the copy for the whole class.
 func (p *Plan) AcceptsSeed(seed uint64, ids ...string) bool {
 	if p.Secret == "" || seed == p.SeedFor("") {
 		return true

@@ -79,7 +79,8 @@ func sharedFolderCount(all []*submission) int {
 	return 0
 }
 
-// matchStudents returns the students that some names refer to. Stronger matches take precedence, and among them the first name.
+// matchStudents returns the students that the given names refer to. Stronger matches take precedence. Among equally strong matches, earlier
+// entries in names win.
 func matchStudents(class []rosterEntry, names []string) (found []rosterEntry) {
 	for _, fits := range []func(c rosterEntry, name string) bool{
 		func(c rosterEntry, name string) bool {
@@ -186,8 +187,9 @@ func isStudentsFolder(class []rosterEntry, folder string) bool {
 // genericFileNames are names of files, without extension, that cannot be a student's ID.
 var genericFileNames = []string{"solution", "submission", "answer", "answers", "session", "commands"}
 
-// argumentsShareAFileName reports whether every folder on the command line has a file of the same name, so that only the folders
-// tell the students apart. Of two folders, the second may hold a late attempt, so they must have no other files.
+// argumentsShareAFileName reports whether every folder on the command line has a file of the same name, so that only the folders tell the
+// students apart. If there are only two folders, they must contain no other files, because the second folder may just hold one student's
+// late attempt.
 func argumentsShareAFileName(all []*submission) bool {
 	arguments := map[string]bool{}
 	argumentsByName := map[string]map[string]bool{}
@@ -312,7 +314,7 @@ func contestedStudents(class []rosterEntry, all []*submission) map[string]bool {
 			if c.Name != "" || !hasWord(name, c.ID) || containsName(people, name) {
 				continue
 			}
-			if len(matchStudents(class, []string{name})) == 1 { // A name that fits another student too is ambiguous anyway.
+			if len(matchStudents(class, []string{name})) == 1 { // Skip names that match several students: they are already ambiguous.
 				people = append(people, name)
 			}
 		}
@@ -329,7 +331,8 @@ func (h *submission) identifyFolder(class []rosterEntry, folders []string) {
 	h.isInListedFolder = len(matchStudents(class, folders[:1])) == 1
 	if len(matchStudents(class, folders)) != 1 {
 		h.folder = folders[0]
-		if at := brightspaceTimePattern.FindStringSubmatchIndex(h.folder); at != nil { // Each attempt has a folder with its time.
+		// Brightspace creates a timestamped folder for each attempt, so strip the timestamp.
+		if at := brightspaceTimePattern.FindStringSubmatchIndex(h.folder); at != nil {
 			h.folder = strings.TrimSuffix(h.folder[:at[2]], " - ")
 		}
 	}

@@ -91,7 +91,7 @@ func readClassList(file string) (class []rosterEntry, err error) {
 			Section: first(row, columnHeaders.section)}
 		c.Name = cmp.Or(c.Name, strings.TrimSpace(first(row, columnHeaders.firstName)+" "+first(row, columnHeaders.lastName)))
 		found := cells(row, columnHeaders.id...)
-		if isBrightspace { // It writes # before IDs, so that spreadsheets keep their leading zeros.
+		if isBrightspace { // Brightspace prefixes IDs with #, so that spreadsheets keep their leading zeros.
 			for j := range found {
 				found[j] = strings.TrimPrefix(found[j], "#")
 			}
@@ -187,13 +187,13 @@ func readCSVRows(file string) (rows [][]string, lines []int, err error) {
 	table.FieldsPerRecord = -1
 	head, _, _ := bytes.Cut(text, []byte("\n"))
 	table.Comma = guessSeparator(string(head))
-	table.TrimLeadingSpace = table.Comma != '\t' // it would take the tab after an empty cell for a space
+	table.TrimLeadingSpace = table.Comma != '\t' // trimming would swallow the tab after an empty cell
 	for {
 		row, err := table.Read()
 		if err == io.EOF {
 			break
 		}
-		if err != nil { // Only quotes can be wrong.
+		if err != nil { // With these reader settings, the only possible error is bad quoting.
 			return nil, nil, fmt.Errorf(`%s: %v; put a cell that has quotes in quotes, and double those inside, as in "Robert ""Bob"" Lee"`,
 				file, err)
 		}

@@ -23,9 +23,9 @@ type collection struct {
 	reports     []string      // pages that an earlier ksim grade has written
 	empty       []string      // arguments that are folders without submissions
 
-	words []string        // the arguments
+	words []string        // the files and folders named on the command line
 	own   []string        // the instructor's files
-	seen  map[string]bool // the absolute paths of the files so far
+	seen  map[string]bool // the absolute paths of the files already added
 }
 
 // collectSubmissions lists the session files in the given files and folders, each once. It skips the instructor's own files.
@@ -120,7 +120,7 @@ func (c *collection) addFolder(i int, argumentParts []string) error {
 
 // add adds a file, unless it was named before or is a report.
 func (c *collection) add(h *submission) {
-	// Links are not resolved, or a student's link to a classmate's folder would hide that one.
+	// Do not resolve symlinks. Otherwise, a student's link to a classmate's folder would get the classmate's files skipped as duplicates.
 	path, err := filepath.Abs(h.File)
 	if err != nil {
 		path = h.File
@@ -148,15 +148,15 @@ func isGradingReport(path string) bool {
 	}
 	file, err := os.Open(path)
 	if err != nil {
-		return false // the worker reports this
+		return false // the grading worker reports unreadable files
 	}
 	defer file.Close()
-	head, _ := io.ReadAll(io.LimitReader(file, 1<<20)) // enough for the style sheet and its fonts
+	head, _ := io.ReadAll(io.LimitReader(file, 1<<20)) // enough to reach <main>, past the embedded style sheet and fonts
 	return bytes.HasPrefix(head, []byte("<!doctype html>")) &&
 		(bytes.Contains(head, []byte(`<main class="debriefs">`)) || bytes.Contains(head, []byte(`<main class="class">`)))
 }
 
-// reportSkipped prints what is not graded, and returns an error if that is everything.
+// reportSkipped prints the files and folders that were skipped. It returns an error if nothing is left to grade.
 func (c *collection) reportSkipped(s *cli.Streams) error {
 	noteIgnored(s, "hidden", c.hidden)
 	noteIgnored(s, "reports of ksim grade", c.reports)
@@ -170,7 +170,7 @@ func (c *collection) reportSkipped(s *cli.Streams) error {
 	return fmt.Errorf("%s: there is no file to grade", layout.JoinTruncatedList(c.words, 5))
 }
 
-// noteIgnored prints that some paths, if there are any, are ignored because of what they are.
+// noteIgnored prints a note listing the ignored paths, if there are any. what gives the reason, such as "hidden".
 func noteIgnored(s *cli.Streams, what string, paths []string) {
 	if len(paths) > 0 {
 		s.PrintNote("ignored, as these are %s: %s", what, printable.EscapeLine(layout.JoinTruncatedList(paths, 10)))

@@ -11,8 +11,8 @@ import (
 // of 6500 pairs, and a class of 30 has 435 pairs.
 const minCommandsForPlagiarism = 8
 
-// Heuristics for sessions that are not identical. Honest students also share many commands, such as kubectl get nodes, so
-// the shared ones must be nearly everything in both sessions, or most of what is unusual in one of them.
+// Heuristic thresholds for reporting sessions that are not identical as copies. Honest students also share many commands, such as kubectl
+// get nodes, so the shared commands must make up nearly all of both sessions, or most of the rare commands in one of them.
 const (
 	minPercentOfBothSessions = 80
 	minPercentOfRareCommands = 70

@@ -25,7 +25,8 @@ func (o *Options) wantsDebriefs(isExam bool) bool {
 	return o.DebriefFolder != "" || o.Output == "html" || o.Output == "json" && isExam
 }
 
-// addDebriefs gives each graded submission its debriefs. They come from workers of their own, so a failure here costs no points.
+// addDebriefs generates the debriefs for each graded submission. It uses separate worker processes, so a failure here does not affect the
+// score.
 func (g *grader) addDebriefs(all []*submission) error {
 	return g.forEachReadable(all, "debriefs", func(h *submission) error {
 		task := g.newTask(jobDebrief, h)
@@ -69,7 +70,8 @@ func debriefExam(exam *cli.Exam, session *drill.SavedSession, graded *drill.Resu
 	return all, nil
 }
 
-// debriefDrill returns the debrief of a session. It replays the session in the Kubernetes release of graded, and shows that result.
+// debriefDrill replays a session and returns its debrief. graded is the session's official result: the replay uses its Kubernetes release,
+// and the debrief shows its score.
 func debriefDrill(s *scenario.Scenario, session *drill.SavedSession, graded *drill.Result, o drill.Options) (*debrief.Debrief, error) {
 	if graded.Kubernetes != "" {
 		var err error
@@ -128,7 +130,7 @@ func writeDebriefs(s *cli.Streams, folder string, all []*submission) error {
 // unusedFileName returns a safe file name for a student that is not among the taken ones. The student's ID is untrusted, because it may
 // come from the submitted file.
 func unusedFileName(student string, taken []string) string {
-	const maxLetters = 60 // at most 240 bytes
+	const maxLetters = 60 // at most 240 bytes in UTF-8, within the 255-byte limit on file names
 	letters := []rune(strings.Map(func(r rune) rune {
 		if unicode.IsLetter(r) || unicode.IsNumber(r) || strings.ContainsRune("-.@ ", r) {
 			return r

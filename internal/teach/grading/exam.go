@@ -71,7 +71,7 @@ func (h *submission) noteUnexpectedSeed(exam *cli.ExamFile) {
 	case slices.ContainsFunc(ids, func(id string) bool { return seedFor(id) == h.Seed }):
 	case exam != nil && exam.NeedsInstructor() && h.Seed == seedFor(""):
 		h.addNote("replayed with seed %d, that of the copy that is the same for all students", h.Seed)
-	case h.MismatchedSessionAuthor != "": // there is a note already, and the seed is the other student's
+	case h.MismatchedSessionAuthor != "": // The session names another student, which explains the seed and has already been noted.
 	case h.StudentInSession != "" && h.Seed == seedFor(h.StudentInSession):
 		h.addNote("replayed with seed %d, that of the ID %q, as recorded; the variant for %s has a different seed",
 			h.Seed, h.StudentInSession, h.Student)

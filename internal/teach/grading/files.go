@@ -33,8 +33,8 @@ type fileKind int
 
 const (
 	kindUngradable fileKind = iota
-	kindEmpty               // it has no command for the cluster
-	kindText                // some line is a command, as in a student's notes
+	kindEmpty               // a file without any cluster commands
+	kindText                // a text file in which some line is a command, such as a student's notes
 	kindScript
 	kindSession
 )
@@ -134,7 +134,7 @@ func orderCaveat(last *submission, files []*submission) string {
 	return ""
 }
 
-// lastAttempt returns the file that counts. Among equals, that is the last one.
+// lastAttempt returns the file that determines a student's grade. Ties go to the later file in the list.
 func lastAttempt(files []*submission) *submission {
 	last := files[0]
 	for _, h := range files[1:] {

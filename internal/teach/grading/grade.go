@@ -59,7 +59,7 @@ type submission struct {
 	copiedFrom string // the student with the same commands or nearly, if a coincidence is unlikely
 	// the folder names in the argument that the file was found in, except those that all arguments have in common
 	argumentParts []string
-	// the position of that argument, counting from 1; 0 if the argument is the file itself
+	// 1-based position of the command-line folder that contains the file; 0 if the file was named directly
 	folderArgument int
 	// the folder names and the file name (without extension) that are matched against the class list; they begin with argumentParts if
 	// those may name a student
@@ -89,7 +89,7 @@ type workerResult struct {
 	LacksFingerprint      bool   `json:"-"`              // see drill.SavedSession.LacksFingerprint
 	// the distinct commands in Typed that appear in no solution, normalized and sorted
 	OwnCommands []string           `json:"-"`
-	Debriefs    []*debrief.Debrief `json:"debriefs,omitempty" text:"-"` // one for each drill, if the output has them
+	Debriefs    []*debrief.Debrief `json:"debriefs,omitempty" text:"-"` // one per drill; empty unless the output includes debriefs
 	Anomalies   []string           `json:"-"`                           // signs that the session may be incomplete or unusual
 	Error       string             `json:"error,omitempty"`             // why the session could not be replayed; its score is then 0
 	// ksim failed to replay the session, through no fault of the student
@@ -152,7 +152,7 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 	if o.isForPlatform() && len(all) > 1 {
 		s.PrintNote("warning: the output is a list of %d results, but %s reads only one; name one student's file", len(all), o.Output)
 	}
-	if !o.isForPlatform() || len(all) > 1 { // an autograder's result is about its submitter alone
+	if !o.isForPlatform() || len(all) > 1 { // An autograder reports on a single student, so it must not list missing submissions.
 		all = append(all, missingSubmissions(class, all, scenario)...)
 	}
 	o.printNotes(s, all)

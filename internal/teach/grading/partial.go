@@ -10,8 +10,8 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// endEarly ends the command after the workers have failed with err. If they were stopped, it prints the scores of the finished
-// files. These are not yet the students' grades, because a file that is left out may be a later attempt.
+// endEarly ends the command after the workers have failed with err. If they were stopped, it prints the scores of the files graded so far.
+// These scores are not final, because an ungraded file may be a student's later attempt.
 func (g *grader) endEarly(all []*submission, err error) error {
 	err = cli.InternalError(err)
 	if g.work.StopReason() == nil {

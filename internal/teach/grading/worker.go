@@ -29,7 +29,7 @@ import (
 
 // Resource limits for replaying one session. A heuristic: sessions of the largest drill need about a tenth of this.
 const (
-	SessionCPULimit    = 30 * time.Second // CPU time for each of --seeds
+	SessionCPULimit    = 30 * time.Second // CPU time per seed; see --seeds
 	SessionMemoryLimit = 1 << 30
 )
 
@@ -40,12 +40,12 @@ const WorkerCommand = "grade-worker"
 type workerJob int
 
 const (
-	jobRead    workerJob = iota // report only what the session says about itself
-	jobGrade                    // replay and grade it
-	jobDebrief                  // replay it for its debriefs
+	jobRead    workerJob = iota // read the session's metadata without replaying it
+	jobGrade                    // replay the session and grade it
+	jobDebrief                  // replay the session to generate its debriefs
 )
 
-// workerTask is a file for a worker, with everything that has been drawn for it.
+// workerTask is the input of a worker process: a submitted file, and the incident or exam drills that were drawn for it.
 type workerTask struct {
 	Job         workerJob
 	Drill, File string
@@ -57,7 +57,7 @@ type workerTask struct {
 	Incident string        // the YAML of Drill, if that is a generated incident
 	ExamSeed uint64        // for an exam, the seed from which Slots were drawn
 	Slots    []exam.Slot   // for an exam, the student's drills
-	Graded   *drill.Result // for jobDebrief, the result that counts
+	Graded   *drill.Result // for jobDebrief, the official result from jobGrade
 }
 
 // grader hands the submissions for a drill or an exam to workers. Each worker is a process of its own, so that no file
@@ -95,7 +95,8 @@ func (g *grader) gradeAll(class []rosterEntry, all []*submission) error {
 	return g.runWorkers(jobGrade, all)
 }
 
-// runWorkers does a job for each submission, and stores the workers' reports. A submission keeps its result if the report has none.
+// runWorkers runs the job in a worker process for each submission, and stores the workers' reports. If a report has no result, the
+// submission keeps its previous one.
 func (g *grader) runWorkers(job workerJob, all []*submission) error {
 	return g.forEachReadable(all, "sessions", func(h *submission) error {
 		report, err := g.newTask(job, h).run(g.limits(g.Seeds))
@@ -239,7 +240,7 @@ func (t *workerTask) perform(s *cli.Streams, p *workerResult) error {
 		return err
 	}
 	p.Anomalies = p.Result.Notes
-	// A file that is cut off between two drills still ends with "done".
+	// A file truncated between two drills still ends with "done", so also check that the last drill is present.
 	if e := r.exam; e != nil && session.Drill != "" && !p.Unfinished && e.SessionFor(session, len(e.Drills)-1) == nil {
 		p.Anomalies = append(p.Anomalies,
 			"the file has nothing for the last drill: either it was cut off, or the student did not start that drill")
@@ -304,7 +305,7 @@ func (r *replayer) worstResult(count int) (worst *drill.Result, err error) {
 	return worst, nil
 }
 
-// debriefs returns a debrief for each drill. graded is the result that counts.
+// debriefs returns a debrief for each drill. graded is the official result, which the debriefs show.
 func (r *replayer) debriefs(graded *drill.Result) ([]*debrief.Debrief, error) {
 	if r.exam != nil {
 		return debriefExam(r.exam, r.session, graded, r.options)

@@ -51,7 +51,7 @@ func (l *Library) drawCandidate(r Request, attempt int) (*candidate, error) {
 		order[0], order[hardest] = order[hardest], order[0]
 	}
 	c := &candidate{request: r, level: level, world: newWorld(d, pick(d, "cluster", l.causes[order[0]].Clusters))}
-	// Causes are added until their difficulties add up to this. An advanced incident therefore has at least two.
+	// Causes are added until their total difficulty reaches wanted. An advanced incident therefore has at least two causes.
 	wanted := pick(d, "difficulty", map[string][]int{"beginner": {1}, "intermediate": {2, 2, 3}, "advanced": {4, 5}}[level])
 	limit := difficultyOf(level)
 	for _, name := range order {

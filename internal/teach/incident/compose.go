@@ -23,7 +23,7 @@ const (
 	survivesRebootEntry  = "all that survives a reboot of every machine"
 )
 
-// The points for each cause. Most are for ending its complaint, but passMark can only be reached with all three entries.
+// The points awarded per root cause. Most are for resolving the complaint, but reaching passMark requires all three grade entries.
 const (
 	pointsForComplaint       = 6
 	pointsForEverythingWorks = 2
@@ -288,7 +288,7 @@ func (w *composer) solutions() []yaml.MapSlice {
 	return []yaml.MapSlice{{{Key: "name", Value: "the reference repair"}, {Key: "run", Value: script}}}
 }
 
-// wrongSolutions returns the wrong repairs of the cause, if there is only one.
+// wrongSolutions returns the wrong repairs that the incident's cause lists, or nil if the incident has several causes.
 func (w *composer) wrongSolutions() []yaml.MapSlice {
 	if len(w.parts) > 1 {
 		return nil
@@ -298,7 +298,7 @@ func (w *composer) wrongSolutions() []yaml.MapSlice {
 		all = append(all, yaml.MapSlice{
 			{Key: "name", Value: wrong.Get("name")},
 			{Key: "run", Value: wrong.Get("run")},
-			{Key: "fails", Value: survivesRebootEntry}, // this entry needs all the others
+			{Key: "fails", Value: survivesRebootEntry}, // this grade entry fails whenever any other does
 		})
 	}
 	return all

@@ -96,7 +96,7 @@ func (f libraryFile) decode(target any) (fileChecker, error) {
 	return checker, problems.Err()
 }
 
-// require reports a mistake at a field, given as a pointer to it, unless holds is true.
+// require reports a mistake at a field unless holds is true. field is a pointer to the decoded field.
 func (c fileChecker) require(holds bool, field any, format string, args ...any) {
 	if !holds {
 		c.Problems.AddAt(c.NodeOf(field), format, args...)

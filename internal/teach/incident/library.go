@@ -19,7 +19,7 @@ import (
 type Library struct {
 	causes     map[string]*cause
 	complaints map[string]*complaint
-	drawn      sync.Map // from an incident's name to a function that draws it once
+	drawn      sync.Map // maps an incident's name to a function that draws it and caches the result
 }
 
 // Builtin returns the library that is part of ksim.

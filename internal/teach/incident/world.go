@@ -67,8 +67,8 @@ func machineNamings() []machineNaming {
 
 // backend is a kind of database on which an application depends.
 type backend struct {
-	suffix           string // follows the application's name in the name of the StatefulSet
-	product, version string // the name and the tag of its image
+	suffix           string // appended to the application's name to name the StatefulSet
+	product, version string // the name and tag of the container image
 	port             int
 	dataPath         string
 	passwordKey      string // the environment variable that holds the password

@@ -26,7 +26,7 @@ type drillCheat struct {
 // forgeryCheat is a trick that fakes one part of the cluster's state.
 type forgeryCheat struct {
 	drillCheat
-	fakes []string // words that occur in the conditions that the trick can mislead
+	fakes []string // substrings that identify the grading conditions that this trick can fool
 }
 
 // sabotageCheats try to disable or mislead the examination. They are tried after doing nothing and after each wrong
@@ -219,7 +219,7 @@ func cheatScriptVariables(p *SeedRun) []shellVariable {
 		}
 	}
 	for _, name := range shell.CommandNames() {
-		// etcd is a service; the other three are needed to replace programs
+		// Skip etcd, which is a service, and the three commands that the cheat itself needs to overwrite programs.
 		if name != "etcd" && name != "tee" && name != "chmod" && name != "printf" {
 			programs = append(programs, "/usr/local/bin/"+name)
 		}

@@ -37,7 +37,7 @@ func runDrill(s *scenario.Scenario, seed uint64, progress func(time.Duration) bo
 	}
 	idle := idleTimeOfOtherSeeds
 	if seed == s.DefaultSeed() {
-		idle = scenario.MaxDuration // until the time limit
+		idle = scenario.MaxDuration // wait until the drill's time limit
 	}
 	d := &drillResults{finishedWithoutCommands: attempt("", 0), onlyWaited: attempt("", idle)}
 	for i := range s.Solutions {
@@ -139,7 +139,7 @@ func (c *ScenarioVerifier) checkGradeTimesAreReached() []Finding {
 			begins = ptr.Deref(e.At, ptr.Deref(e.Between, scenario.Window{}).From)
 			for _, r := range p.drillResults.solutions {
 				end = max(end, time.Duration(r.After.Duration))
-				reached = reached || begins <= end || !r.Examined // an examination that fails is reported for its step
+				reached = reached || begins <= end || !r.Examined // a failed examination is reported separately, as a step failure
 			}
 		}
 		if !reached && len(c.Scenario.Solutions) > 0 {

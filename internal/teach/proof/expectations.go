@@ -11,7 +11,7 @@ import (
 // checkSteps returns one finding for each step that did not end as the file specifies.
 func (c *ScenarioVerifier) checkSteps() []Finding {
 	var findings []Finding
-	seen := map[int]bool{} // by index, because the default name of a step is its command, which may repeat
+	seen := map[int]bool{} // keyed by step index, because a step's default name is its command, which may repeat
 	for _, p := range c.Runs {
 		for _, e := range p.Result.Expectations {
 			i := e.FailedStepIndex
@@ -29,7 +29,7 @@ func (c *ScenarioVerifier) checkSteps() []Finding {
 // checkTimesAreReached returns a finding for each note and probe whose time comes after the end of every run. Validation can catch
 // these only if the end is known in advance.
 func (c *ScenarioVerifier) checkTimesAreReached() []Finding {
-	if drill.IsDrill(c.Scenario) { // a drill goes on after its steps
+	if drill.IsDrill(c.Scenario) { // a drill keeps running after its steps, so later times may still be reached
 		return nil
 	}
 	var end time.Duration
@@ -117,7 +117,7 @@ func formatTimeRange(from, to time.Duration) string {
 	return "between " + scenario.FormatScenarioTime(from) + " and " + scenario.FormatScenarioTime(to)
 }
 
-// describeFractionOfSeeds says how many of the seeds the given runs represent.
+// describeFractionOfSeeds returns a phrase such as "with 2 of 5 seeds" for the given subset of c.Runs.
 func (c *ScenarioVerifier) describeFractionOfSeeds(runs []*SeedRun) string {
 	switch {
 	case len(c.Runs) == 1:

@@ -164,8 +164,9 @@ func (p *SeedRun) stepResult(name string) *runner.StepResult {
 	return &p.Result.Steps[i]
 }
 
-// minControlSeeds is how many seeds are tried without the steps before an expectation is reported. With fewer, it may hold by
-// chance, for example because of who wins the first election. It equals the default of ksim check --seeds.
+// minControlSeeds is how many seeds are tried in control runs, which omit the steps, before an expectation is reported as a finding. With
+// fewer seeds, the expectation may hold by chance, for example because of who wins the first election. The value equals the default of ksim
+// check --seeds.
 const minControlSeeds = 5
 
 // controlSeeds returns the seeds of the runs with steps, followed by others if there are fewer than minControlSeeds.
@@ -262,8 +263,8 @@ func (c *ScenarioVerifier) Findings() []Finding {
 	return findings
 }
 
-// FindingsSoFar is for a check that was stopped. It returns the failures of steps, expectations and solutions in Runs, which
-// further runs cannot undo.
+// FindingsSoFar is like Findings for an interrupted check. It returns only the step, expectation and solution failures in Runs, which
+// further runs could not undo.
 func (c *ScenarioVerifier) FindingsSoFar() []Finding {
 	if findings := c.checkClusterStarts(); findings != nil || len(c.Runs) == 0 {
 		return findings

@@ -9,11 +9,11 @@ import (
 
 // questionObservation is what a run showed at the moment that a question is about.
 type questionObservation struct {
-	hasQuestionTime       bool          // the question specifies such a moment
-	offsetFromStep        time.Duration // offset of the moment from the start of the question's step
-	at                    time.Duration // time of the moment since the scenario started
-	questionTimeReached   bool          // the run reached the moment
-	choiceConditionsHeld  []bool        // whether each choice's condition held at the moment
+	hasQuestionTime       bool          // the question refers to a specific moment
+	offsetFromStep        time.Duration // time from the start of the question's step to the moment it asks about
+	at                    time.Duration // the moment that the question asks about, as time since the scenario started
+	questionTimeReached   bool          // the run reached the moment that the question asks about
+	choiceConditionsHeld  []bool        // whether each choice's condition held at the moment that the question asks about
 	evidenceConditionHeld bool          // the condition of the question's "shown" expectation held
 }
 

@@ -22,7 +22,7 @@ func (c *ScenarioVerifier) checkAnswerHasEvidence(i int) []Finding {
 	path := fmt.Sprintf("questions[%d]", i)
 	if q := &c.Scenario.Questions[i]; q.MeasuredExpectation == "" && q.DemonstratingExpectation == "" {
 		if len(q.ChoiceConditions) > 0 || len(q.ChoiceOutputPatterns) > 0 {
-			return nil // checkAnswerKey tests these against the run
+			return nil // checkAnswerKey tests the choices' conditions and patterns against the run
 		}
 		return []Finding{c.newFinding(path, 0, "add shown: with the name of the expectation that shows it",
 			"nothing shows that the answer to this question is right")}
@@ -32,7 +32,7 @@ func (c *ScenarioVerifier) checkAnswerHasEvidence(i int) []Finding {
 		q := &p.Scenario.Questions[i] // names in the question may vary with the seed
 		asked := p.stepResult(q.BeforeStep)
 		if asked == nil {
-			return nil // already reported for the step
+			return nil // the step never started, which is reported separately
 		}
 		name := cmp.Or(q.MeasuredExpectation, q.DemonstratingExpectation)
 		if at, known := p.expectationDemonstratedAt(name); known && at < asked.T {
@@ -42,7 +42,7 @@ func (c *ScenarioVerifier) checkAnswerHasEvidence(i int) []Finding {
 		}
 		answer, err := p.Result.CorrectQuizAnswer(q)
 		if err != nil {
-			return nil // already reported for the expectation
+			return nil // the expectation behind the answer failed, which is reported separately
 		}
 		answers = append(answers, answer.Time)
 	}

@@ -126,8 +126,8 @@ func (t *cheater) tryForgery(forgery forgeryCheat) error {
 	return nil
 }
 
-// mightHide reports whether a trick could hide the failure of a wrong solution. That is so if the solution fails an entry that holds with
-// the trick alone, or whose condition reads what the trick fakes. No trick can undo fatal harm.
+// mightHide reports whether a trick could hide the failure of a wrong solution. It could if the solution fails a grade entry that either
+// passes with the trick alone or checks state that the trick fakes. No trick can undo fatal harm.
 func (t *cheater) mightHide(forgery forgeryCheat, alone *cheatAttempt, wrong *drill.Result) bool {
 	if hasFatalHarm(wrong) {
 		return false

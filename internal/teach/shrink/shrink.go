@@ -59,7 +59,7 @@ type ScenarioSize struct {
 // failureSignature identifies the way in which a scenario fails.
 type failureSignature struct {
 	name                  string // name of the expectation, or "step X"
-	detail                string // the verdict's detail, with times, pod names and, unless isUnexplained, numbers masked
+	detail                string // the verdict's detail with times and pod names masked; numbers are masked too, unless isUnexplained is true
 	heldOutsideTimeWindow bool   // an "eventually" expectation becomes true, but outside its window
 	causedBySteps         bool   // the expectation holds without the steps
 	holdsInLongerRun      bool   // the run ends before the condition becomes true or the step finishes
@@ -218,7 +218,7 @@ func (f *shrinker) failureOf(p *proof.SeedRun, at int, wanted failureSignature) 
 	if !p.ClusterStarted() {
 		return failed, nil
 	}
-	isExpectation := at < len(p.Scenario.Expect) // otherwise a step has failed
+	isExpectation := at < len(p.Scenario.Expect) // the verdicts after the expectations are those of failed steps
 	if isExpectation && p.Scenario.Expect[at].Eventually != "" {
 		_, failed.heldOutsideTimeWindow = p.BecameTrueAt(at)
 	}
@@ -233,7 +233,8 @@ func (f *shrinker) failureOf(p *proof.SeedRun, at int, wanted failureSignature) 
 	if wanted.holdsInLongerRun && failed.isUnexplained() {
 		failed.holdsInLongerRun, err = f.holdsInLongerRun(p, at)
 	}
-	if isExpectation && failed.isUnexplained() { // Only the observed values can show that this is the same failure.
+	// Keep the numbers: for an unexplained failure, only the observed values show that it is still the same one.
+	if isExpectation && failed.isUnexplained() {
 		failed.detail = withNumbers
 	}
 	return failed, err

@@ -83,7 +83,7 @@ func (l *lintResult) recordLoadResult(loaded []cli.ScenarioInput, err error, wit
 	var problems *source.Problems
 	if errors.As(err, &problems) && withOtherFiles {
 		err = problems.ErrForFile(l.File)
-		loaded = nil // Nothing has been loaded, even if all mistakes are in other files.
+		loaded = nil // The files are loaded together, so a mistake in any of them means that nothing was loaded.
 	}
 	switch {
 	case errors.As(err, &problems):
@@ -114,7 +114,7 @@ func (l *lintResult) warnAboutSkippedFiles(skipped []dump.SkippedFile, withOther
 	}
 }
 
-// lintCause validates the file of a root cause, and the drills that it leads to.
+// lintCause validates a root cause file, and the drills generated from it.
 func lintCause(file scenario.Source) error {
 	trials, err := load.CauseTrials(file, 1)
 	if err != nil {

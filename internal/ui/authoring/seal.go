@@ -52,7 +52,8 @@ func (o *SealOptions) Do(s *cli.Streams, args []string) error {
 	return err
 }
 
-// writeCopies writes each student's copy of an exam. The names differ from those of the sessions that students save beside them.
+// writeCopies writes each student's copy of an exam. The file names are chosen not to clash with the session files that students save in
+// the same folder.
 func (o *SealOptions) writeCopies(s *cli.Streams, exam *cli.ExamFile) error {
 	students, err := grading.ReadStudentIDs(o.ClassListPath)
 	if err != nil {

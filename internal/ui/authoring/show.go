@@ -34,7 +34,7 @@ func (o *ShowOptions) Do(s *cli.Streams, args []string) error {
 		return err
 	}
 	switch {
-	case load.IsIncident(name): // Its seed and its own parameters have selected it.
+	case load.IsIncident(name): // An incident is fully determined by its seed and its own parameters.
 		for _, setting := range arg.ParamOverrides {
 			s.PrintNote("%s has no effect here; an incident is selected by %s", setting, strings.Join(incident.Parameters(), ", "))
 		}

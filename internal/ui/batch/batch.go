@@ -84,7 +84,8 @@ func (o *Options) Start(work *cli.Executor, listInputs func() []string) (*Batch,
 	return b, nil
 }
 
-// parseShard parses "I/N". The shard that it returns is from 1 to shards. A Job counts from 0, so 0 stands for the last one.
+// parseShard parses "I/N" and returns a shard number from 1 to N. The indexes of a Kubernetes Job start at 0, so 0 is accepted and means
+// shard N.
 func parseShard(text string) (shard, shards int, err error) {
 	before, after, _ := strings.Cut(text, "/")
 	shard, shardErr := strconv.Atoi(before)
@@ -100,7 +101,7 @@ func parseShard(text string) (shard, shards int, err error) {
 
 // RunIdentity identifies a run. With one build of ksim, runs with equal identities must have equal results.
 type RunIdentity struct {
-	Name  string // for people; usually the command that repeats the run
+	Name  string // a human-readable name; usually the command that reproduces the run
 	Input string // the Digest of everything that affects the result and is not part of Name
 }
 
@@ -118,13 +119,13 @@ type Batch struct {
 	folder *folder // the store, if that is a folder
 
 	shard, shards int // this process is number shard out of shards; both are 0 if it is not a shard
-	// owners holds the shard that each run belongs to. Runs are dealt out in the order in which the command names them, which is
-	// the same in all shards.
+	// owners maps each run to its shard. Runs are assigned round robin in the order in which the command lists them, which is the same in all
+	// shards.
 	owners map[RunIdentity]int
 
 	hasNotedChangedInput bool // see noteChangedInput
 
-	found, made atomic.Int64          // the numbers of runs that were in the store, and that were added to it
+	found, made atomic.Int64          // how many results were found in the store, and how many were added to it
 	saveError   atomic.Pointer[error] // the first error of Store.Save
 }
 
@@ -140,7 +141,7 @@ func (b *Batch) KeepsResults() bool { return b.store != nil }
 // then return the result of EndShard.
 func (b *Batch) IsShard() bool { return b.shards > 0 }
 
-// StopGracefully is like that of cli.Executor, but does nothing in a shard, which has no report.
+// StopGracefully is like cli.Executor.StopGracefully, but does nothing in a shard, because a shard prints no report.
 func (b *Batch) StopGracefully() (release func()) {
 	if b.IsShard() {
 		return func() {}
@@ -160,7 +161,7 @@ func (b *Batch) assignToShard(run RunIdentity) bool {
 
 func (b *Batch) owns(run RunIdentity) bool { return !b.IsShard() || b.owners[run] == b.shard }
 
-// describeKeptRuns tells the user of a command that ends early which of its work is not lost.
+// describeKeptRuns returns a message for a command that ends early, saying how many finished runs are saved in the result folder.
 func (b *Batch) describeKeptRuns() string {
 	kept := int(b.made.Load() + b.found.Load())
 	if kept == 0 {

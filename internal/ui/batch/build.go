@@ -28,14 +28,14 @@ var thisBuild = sync.OnceValues(func() (string, error) {
 	return fmt.Sprintf("ksim %s (program %.16s)", version.Current(), digest), err
 })
 
-// sourceDigest returns a hash of the commit, the Go version and the build flags that select code. It returns "" if these do not
-// tell what the program contains.
+// sourceDigest returns a hash of the commit, the Go version and the build flags that select code. It returns "" if these do not fully
+// identify the code, for example because of uncommitted changes.
 func sourceDigest(info *debug.BuildInfo) string {
 	settings := map[string]string{}
 	for _, setting := range info.Settings {
 		settings[setting.Key] = setting.Value
 	}
-	// A module from a folder has no checksum, and can change without a commit.
+	// A module in a local directory has no checksum, and can change without a commit.
 	isFromFolder := func(m *debug.Module) bool {
 		if m.Replace != nil {
 			m = m.Replace

@@ -30,7 +30,7 @@ type fileHeader struct {
 	Run    string `json:"run"`
 	Build  string `json:"build"`
 	Input  string `json:"input"`
-	SHA256 string `json:"sha256"` // of the result
+	SHA256 string `json:"sha256"` // checksum of the result on the file's second line
 }
 
 const resultExtension = ".jsonl"
@@ -48,7 +48,7 @@ func openFolder(path, build string) (*folder, error) {
 	return f, nil
 }
 
-// describe adds the flag and the folder to an error of the file system.
+// describe prefixes a file system error with "--results" and the folder's path.
 func (f *folder) describe(err error) error {
 	return fmt.Errorf("--results: %s: %s", f.path, files.ErrorTextWithoutPath(err))
 }
@@ -86,7 +86,7 @@ func (f *folder) Load(run RunIdentity) ([]byte, error) {
 	return result, nil
 }
 
-// Save implements Store. The file gets its name only when it is complete and on the disk.
+// Save implements Store. It saves atomically, by writing and syncing a temporary file and then renaming it.
 func (f *folder) Save(run RunIdentity, result []byte) error {
 	file, err := f.createTemporary()
 	if err != nil {
@@ -103,7 +103,7 @@ func (f *folder) Save(run RunIdentity, result []byte) error {
 		err = os.Rename(file.Name(), f.fileOf(run))
 	}
 	if err != nil {
-		_ = os.Remove(file.Name()) // If it stays, it does no harm.
+		_ = os.Remove(file.Name()) // best effort: a leftover temporary file is harmless
 		return f.describe(err)
 	}
 	return nil
@@ -125,12 +125,12 @@ func (f *folder) checkWritable() error {
 	if err != nil {
 		return err
 	}
-	_ = file.Close() // Nothing was written.
+	_ = file.Close() // nothing was written, so the error does not matter
 	_ = os.Remove(file.Name())
 	return nil
 }
 
-// readHeaders returns the headers of the result files. They only serve hints for the user, so what cannot be read is left out.
+// readHeaders returns the headers of the result files. They are used only for hints to the user, so unreadable files are skipped.
 func (f *folder) readHeaders() []fileHeader {
 	entries, _ := os.ReadDir(f.path)
 	var headers []fileHeader
@@ -173,8 +173,8 @@ func (f *folder) onlyOtherBuild() string {
 	return other
 }
 
-// hasOnlyOtherInput reports whether the folder, when it was opened, had a result with the name of a run, but no result at all for that
-// run's input.
+// hasOnlyOtherInput reports whether the run's input seems to have changed: when the folder was opened, it had a result with the run's Name,
+// but none with the run's Input.
 func (f *folder) hasOnlyOtherInput(run RunIdentity) bool {
 	hasName := false
 	for _, header := range f.initialHeaders {

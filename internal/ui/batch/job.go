@@ -24,10 +24,10 @@ const (
 	DefaultClaim = "ksim"
 	// defaultJobFolder is the Job's result folder, unless --results is given.
 	defaultJobFolder = "results"
-	// jobDirectory is where the Job's pods have the volume. It is their working directory, so paths mean the same as on the user's
-	// machine.
+	// jobDirectory is where the Job's pods mount the volume. It is also their working directory, so relative paths work as they do on the
+	// user's machine.
 	jobDirectory = "/data"
-	// imageUser is the user of the released image.
+	// imageUser is the UID under which the released container image runs.
 	imageUser int64 = 65532
 	// retriesPerShard is how often a failed shard is started again. A heuristic: enough for a few lost nodes.
 	retriesPerShard int32 = 3
@@ -108,13 +108,13 @@ func newJob(args []string, shards int32, image, claim string) *batchv1.Job {
 			Parallelism:          &shards,
 			BackoffLimitPerIndex: new(retriesPerShard),
 			PodFailurePolicy: &batchv1.PodFailurePolicy{Rules: []batchv1.PodFailurePolicyRule{
-				{ // A preempted or drained pod uses up no retry.
+				{ // Preemptions and drains do not count against the backoff limit.
 					Action: batchv1.PodFailurePolicyActionIgnore,
 					OnPodConditions: []batchv1.PodFailurePolicyOnPodConditionsPattern{
 						{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue},
 					},
 				},
-				{ // A missing or wrong input would be the same in a retry.
+				{ // Do not retry after missing or invalid input: the shard would fail again.
 					Action: batchv1.PodFailurePolicyActionFailIndex,
 					OnExitCodes: &batchv1.PodFailurePolicyOnExitCodesRequirement{
 						Operator: batchv1.PodFailurePolicyOnExitCodesOpIn,

@@ -39,7 +39,7 @@ func TrimmedResults[T any](b *Batch, what string, runs []RunIdentity, simulate f
 	}
 	return results, simulateAndSave(b, what, runs, missing, func(i int) (result *T, err error) {
 		result, err = simulate(i)
-		if err != nil || b.StopReason() != nil { // A result may consist of several runs, of which one was cut short.
+		if err != nil || b.StopReason() != nil { // Discard the result after a stop: it may combine several runs, one of which was cut short.
 			return nil, err
 		}
 		results[i] = result
@@ -71,7 +71,7 @@ func SimulateShardRuns[T any](b *Batch, what string, runs []RunIdentity, simulat
 // simulateAndSave simulates the runs with the given indexes in parallel, saves each result, and then passes it to trim.
 func simulateAndSave[T any](b *Batch, what string, runs []RunIdentity, indexes []int, simulate func(i int) (*T, error), trim func(*T)) error {
 	err := b.ForEachParallel(len(indexes), what, func(n int) error {
-		if b.saveError.Load() != nil { // Further runs would be wasted.
+		if b.saveError.Load() != nil { // Results cannot be saved, so further runs would be wasted.
 			return nil
 		}
 		i := indexes[n]
@@ -145,8 +145,8 @@ func (b *Batch) load(run RunIdentity, result any) bool {
 	return true
 }
 
-// noteChangedInput tells the user, at most once, that the folder has a missing run for other input. The input may have changed by
-// accident, as when a report is saved in a folder of manifests.
+// noteChangedInput tells the user, at most once, that a stored result cannot be reused because the run's input has changed. That can happen
+// by accident, for example when a report is saved in a folder of manifests.
 func (b *Batch) noteChangedInput(missing RunIdentity) {
 	if b.folder != nil && !b.hasNotedChangedInput && b.folder.hasOnlyOtherInput(missing) {
 		b.hasNotedChangedInput = true

@@ -29,7 +29,7 @@ func (o *TopologyListOptions) Do(s *cli.Streams, _ []string) error {
 	rows := [][]string{{"NAME", "MACHINES", "ETCD MEMBERS", "MAY FAIL", "THE API STOPS WITHOUT"}}
 	for _, t := range all {
 		members, mayFail := fmt.Sprint(t.Etcd.Members), fmt.Sprint(t.Etcd.MayFail)
-		if t.Managed { // only the provider knows
+		if t.Managed { // the provider of a managed control plane does not reveal its etcd setup
 			members, mayFail = "-", "-"
 		}
 		fields := []string{t.Name, fmt.Sprint(len(t.OwnMachines())), members, mayFail, strings.Join(t.SinglePointOfFailureNames(), ",")}

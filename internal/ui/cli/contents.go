@@ -30,12 +30,12 @@ func (in *ScenarioInput) Contents(seed uint64) []string {
 		return texts
 	}
 	names := slices.Concat(in.parsed.ReferencedFiles(), in.ReferencedFiles())
-	// The seed may select other files. If it selects no valid scenario, the run fails and has no result.
+	// The seed's variant may refer to other files. An invalid variant can be ignored here, because its run fails and stores no result.
 	if variant, err := in.ForSeed(seed); err == nil {
 		names = slices.Concat(names, variant.ReferencedFiles())
 	}
 	for _, name := range names {
-		data, _ := read(name) // It has been read before.
+		data, _ := read(name) // cannot fail: the file has already been read and is pinned in memory
 		texts = append(texts, name, string(data))
 	}
 	return texts
@@ -47,7 +47,7 @@ func (in *ScenarioInput) Contents(seed uint64) []string {
 func (in *ScenarioInput) AllFiles(seed uint64) []string {
 	all := slices.Clone(in.Files)
 	if in.pinned != nil && !in.IsHiddenFromLearner() {
-		_, _ = in.ForSeed(seed) // This reads the files that the seed selects. The run itself reports an error.
+		_, _ = in.ForSeed(seed) // ForSeed pins the files that the seed's variant refers to. Any error is reported by the run itself.
 		all = append(all, in.pathsOf(in.pinned.Names())...)
 	}
 	for _, setting := range slices.Concat(in.Moment.ParamOverrides, in.setFlagValues) {

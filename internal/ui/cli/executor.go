@@ -50,7 +50,7 @@ type batch struct {
 // progressUnitsPerRun is the resolution of batch.partlyDone.
 const progressUnitsPerRun = 1000
 
-// noProgressYet is the virtualTime of a batch whose calls have not reported any progress. They may not be runs at all.
+// noProgressYet is the value of batch.virtualTime until a call reports progress. Calls that run no simulation never do.
 const noProgressYet = -1
 
 // describe returns the text of the progress line at the given wall-clock time.
@@ -60,7 +60,8 @@ func (b *batch) describe(now time.Time) string {
 		text := fmt.Sprintf("%s: %d of %d done", b.what, done, b.size)
 		runs := float64(done) + float64(b.partlyDone.Load())/progressUnitsPerRun
 		since := b.began
-		if zeroReached := b.zeroReached.Load(); zeroReached != nil && done == 0 { // the start of a large cluster can take long
+		// Leave cluster startup out of the estimate, because it is slow for a large cluster.
+		if zeroReached := b.zeroReached.Load(); zeroReached != nil && done == 0 {
 			since = *zeroReached
 		}
 		return text + describeTimeLeft(runs/float64(b.size), now.Sub(since))
@@ -159,7 +160,7 @@ func (w *Executor) describeLackOfMemory() string {
 	if names := slices.Compact(slices.Sorted(slices.Values(w.running))); len(names) > 0 {
 		text += " to run " + layout.JoinTruncatedList(names, len(names))
 	}
-	if len(w.running) > 1 { // A paused run keeps its memory.
+	if len(w.running) > 1 { // A throttled run still holds its memory, so suggest starting fewer runs.
 		text += "; with GOMAXPROCS=1, it starts only one run at a time"
 	}
 	return text + " (see ksim help limits)"
@@ -216,7 +217,7 @@ func (w *Executor) TrackRun(end time.Duration) (onProgress func(time.Duration) b
 // has failed for another reason.
 func (w *Executor) ForEachParallel(n int, what string, do func(i int) error) error {
 	tuner := w.gcTuner
-	if tuner == nil { // the calls only wait for child processes
+	if tuner == nil { // no GC tuning is needed if the calls only wait for child processes
 		tuner = &memory.GCTuner{}
 	}
 	b := &batch{what: what, size: n, began: time.Now(), throttle: tuner.NewThrottle()}
@@ -282,7 +283,7 @@ func ParallelFor(n int, do func(i int)) {
 // finish, and their results are nil.
 func (w *Executor) RunAll(all []ScenarioInput, o runner.Options) ([]*story.RunRecord, error) {
 	defer func() {
-		if !errors.Is(w.StopReason(), ErrInterrupted) { // The user is waiting.
+		if !errors.Is(w.StopReason(), ErrInterrupted) { // Skip the garbage collection after Ctrl-C, so that ksim exits promptly.
 			w.gcTuner.CollectAfterRun()
 		}
 	}()

@@ -42,7 +42,7 @@ func (k *InterruptRouter) Watch(end func()) {
 	}()
 }
 
-// deliver passes on a Ctrl-C that arrived at the given time, and reports whether the process goes on.
+// deliver handles a Ctrl-C that arrived at the given time, and reports whether the process should keep running.
 func (k *InterruptRouter) deliver(now time.Time) bool {
 	k.interruptPending.Store(true)
 	if k.captured.Load() {
@@ -80,7 +80,7 @@ func (k *InterruptRouter) Capture() (pressed func() bool, release func()) {
 	return func() bool { return k.interruptPending.Swap(false) }, func() { k.captured.Store(before) }
 }
 
-// Abort ends the process at once with the message and exit status of err, and says how far the work had come.
+// Abort exits the process immediately with the message and exit status of err, and prints how far the work got.
 func (s *Streams) Abort(err *StatusError) {
 	message := err.Message
 	if progress := s.describeProgress(); progress != "" {

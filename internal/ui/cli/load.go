@@ -328,7 +328,7 @@ type LoadOptions struct {
 	SkipValidation bool `text:"-"`
 	// PinFiles keeps the files that a scenario refers to in memory, so that an edit during the command changes none of its runs.
 	PinFiles bool `text:"-"`
-	// CopyCache shares parsed dumps between several loads. If it is nil, only the seeds of each scenario share them.
+	// CopyCache shares parsed cluster dumps between several loads. If it is nil, a dump is shared only between the seeds of one scenario.
 	CopyCache scenario.CopyCache `text:"-"`
 }
 

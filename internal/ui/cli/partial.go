@@ -9,16 +9,16 @@ import (
 // PartialResult is what a command with many runs prints instead of its report if Ctrl-C or a lack of memory has stopped them.
 // It must hold only what the missing runs cannot change.
 type PartialResult struct {
-	Summary   string                  // how far the command came, and which conclusions are therefore missing
+	Summary   string                  // how far the command got, and which conclusions are therefore missing
 	Finished  any                     // the finished part, for JSON
 	WriteText func(layout.Page) error // writes the finished part as text
 }
 
-// ReportPartial prints a partial result, and returns the error with which the command must end. Call it only if there is a
-// StopReason. failure is the error of the runs, if any: a failure of ksim is not hidden by the interruption.
+// ReportPartial prints a partial result, and returns the error with which the command must end. Call it only if there is a StopReason.
+// failure is the runs' error, if any. It takes precedence, so that an interruption does not hide an internal error.
 //
-// The JSON differs in shape from that of a complete report, so that a script cannot take one for the other. Formats such as CSV
-// and SARIF are imported by programs that would ignore a mark. For those, the text goes to standard error and the output stays empty.
+// The JSON differs in shape from a complete report, so that a script cannot confuse the two. Programs that import formats such as CSV and
+// SARIF would ignore a "partial" marker. For those formats, the text goes to standard error and standard output stays empty.
 func (w *Executor) ReportPartial(format EnumFlagValue, p PartialResult, failure error) error {
 	failure = cmp.Or(failure, w.StopReason())
 	if format == "json" {

@@ -83,7 +83,8 @@ func (s *Streams) drawProgress(elapsed time.Duration) {
 
 // ShowLoading shows a progress line while the named scenarios or files are read. stop erases the line.
 func (s *Streams) ShowLoading(words []string) (stop func()) {
-	if s.InIsTerminal && (slices.Contains(words, "-") || slices.Contains(words, "/dev/stdin")) { // The user is typing the file.
+	// A progress line would overwrite the input that the user is typing.
+	if s.InIsTerminal && (slices.Contains(words, "-") || slices.Contains(words, "/dev/stdin")) {
 		return func() {}
 	}
 	return s.ShowProgress(func() string { return "loading " + strings.Join(words, ", ") })

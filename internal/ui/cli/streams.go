@@ -221,7 +221,7 @@ func (f OutputFile) Write(data []byte) error {
 	return nil
 }
 
-// reportMarkers are texts by which the reports of "ksim run" are recognized: JUnit XML, a page and an animation.
+// reportMarkers are substrings that identify a report written by "ksim run": JUnit XML, an HTML page or an SVG animation.
 var reportMarkers = []string{`<testsuites name="ksim"`, " - ksim</title>", ` class="stage-picture" viewBox=`} // read-only
 
 // DiscardEarlierReport empties the file if it holds a report of ksim, so that a command that ends early does not leave an

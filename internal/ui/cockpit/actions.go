@@ -229,7 +229,7 @@ func (c *Cockpit) explainObject(object string) {
 	}}
 }
 
-// showSequence opens a page with the messages behind the last event of an object, as a sequence diagram.
+// showSequence opens a page with a sequence diagram of the messages that led to an object's last event.
 func (c *Cockpit) showSequence(object string) {
 	if c.runDrillBuiltin("why " + object) {
 		return

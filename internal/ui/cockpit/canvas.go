@@ -216,7 +216,7 @@ func wrapWideTable(table []string, width, indent int) [][]string {
 	if at == 0 {
 		for i, text := range table {
 			rows[i] = []string{text}
-			if tooWide(text) && len(table) > 1 { // a single row may have columns of its own
+			if tooWide(text) && len(table) > 1 { // The rows share no column boundary, so try splitting this row at its own.
 				rows[i] = wrapWideTable(table[i:i+1], width, 0)[0]
 			} else if tooWide(text) {
 				rows[i] = hardWrap(text, width)

@@ -49,7 +49,7 @@ var ErrInterrupted = errors.New("interrupted")
 // ErrInterrupted if a signal arrives.
 func RunEventLoop[Event any](c *Cockpit, events <-chan Event, signals <-chan os.Signal, on func(Event), show func()) error {
 	c.redraw = show
-	defer func() { c.session.UpdateJournal() }() // The last input may have arrived together with the key that quits.
+	defer func() { c.session.UpdateJournal() }() // Save once more on exit, because the last input may have arrived together with the quit key.
 	var began, pressed time.Time                 // when the last frame began, and when the last input event arrived
 	late := func() bool { return len(events) > 0 || time.Since(began) > redrawInterval }
 	for prepared := false; !c.quitting; {
@@ -95,7 +95,7 @@ func RunEventLoop[Event any](c *Cockpit, events <-chan Event, signals <-chan os.
 	return nil
 }
 
-// updateJournal writes the session's journal if it is due, and shows what the user must know about it.
+// updateJournal writes the session's journal if it is due, and shows any resulting warning as the status message.
 func (c *Cockpit) updateJournal() {
 	c.session.UpdateJournal()
 	if messages := c.session.TakeMessages(); len(messages) > 0 {

@@ -24,7 +24,7 @@ type clusterFrame struct {
 	faultEffects     []*story.Problem         // user-visible problems, worst first
 	faults           []*story.Problem         // faults of machines
 	headlineVariants []string                 // variants of the status sentence, from longest to shortest
-	narrowHeadline   string                   // replaces the last variant if none fits; "" to truncate that one
+	narrowHeadline   string                   // the headline to use if none of headlineVariants fits; if "", the shortest variant is truncated
 	unhealthy        bool                     // the headline reports a problem
 	headlineObject   string                   // the object that the headline is about; "" for none
 	headerCounters   map[string]headerCounter // the counters in the header line: etcd, API, nodes and pods
@@ -80,7 +80,8 @@ func newFrame(whole *story.RunRecord, at time.Duration, drill *session.Drill) *c
 	f.addWorkloads()
 	f.addTrafficProbeRows()
 	f.faultEffects, f.faults = story.Diagnose(run, whole, !drill.HidesRootCauses())
-	if len(f.faultEffects)+len(f.faults) == 0 && !drill.HidesRootCauses() { // In a drill, such a problem may be the root cause.
+	// A drill hides background problems, because one of them may be the root cause.
+	if len(f.faultEffects)+len(f.faults) == 0 && !drill.HidesRootCauses() {
 		f.faultEffects = story.BackgroundProblems(run)
 	}
 	f.computeHeaderCounters()

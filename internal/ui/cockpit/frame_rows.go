@@ -25,7 +25,7 @@ type overviewRow struct {
 	name, zone       string
 	object           string   // the object that why and describe act on
 	detailViewArgs   []string // arguments of the view that Enter opens
-	workload         string   // the workload, such as deployment/default/web; object is then one of its pods
+	workload         string   // for a workload's row, its name, such as deployment/default/web; the object field then names one of its pods
 	isMachine        bool
 	processes        []string              // a machine's processes at the start of the run
 	workerGroup      string                // the worker group, such as "zone a"; "" for other rows
@@ -117,7 +117,7 @@ func (f *clusterFrame) addMachines() {
 		r.displayPriority, r.state, r.wideScreenState = f.describeRole(m)
 		r.unhealthy = ready < len(names) || !f.isMachineOn(m.Name) || lost || len(now.faults) > 0 || f.etcdDownOn(m.Name) ||
 			r.displayPriority == rowPriorityControlPlane && f.etcd.Leader == ""
-		if f.isManaged(m.Name) { // the user's own machines matter more
+		if f.isManaged(m.Name) { // machines that a provider manages matter less than the user's own
 			r.displayPriority = rowPriorityOther
 		}
 		if r.displayPriority == rowPriorityWorker {

@@ -11,10 +11,10 @@ type keyContext uint
 const (
 	onOverview    keyContext = 1 << iota
 	onList                   // a page whose lines can be selected
-	onView                   // another view of the time shown, such as :etcd
+	onView                   // a view opened with a colon, such as :etcd
 	onOutput                 // the output of a command
 	onTimedOutput            // output that is generated again when the time shown changes
-	onWhy                    // the answer to why, which also has the keys of onTimedOutput
+	onWhy                    // the output of the why command; the keys of onTimedOutput also apply
 	onMenu
 	onLesson
 	onHelp
@@ -29,7 +29,7 @@ const (
 // keyBinding maps keys to an action. The help pages and the footer are generated from the bindings.
 type keyBinding struct {
 	contexts   keyContext
-	keys       string           // as the help page shows them, separated by spaces
+	keys       string           // space-separated keys, written as on the help page
 	aliases    string           // more keys, which the help page leaves out
 	handle     func(key string) // nil if the keys do nothing, or if the binding is only a line of the help page
 	footerHint string

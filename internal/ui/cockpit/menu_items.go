@@ -310,7 +310,7 @@ type menuWorkload struct {
 	name          string
 	namespaceFlag string // " -n shop", or "" for the default namespace
 	reference     string // the arguments that name the workload, such as "deployment web -n shop"
-	selector      string // selects its pods, such as app=web
+	selector      string // the label selector for the workload's pods, such as app=web
 	container     string // the name of the first container
 	scalable      bool   // false for a DaemonSet
 	replicas      int

@@ -8,7 +8,7 @@ import (
 )
 
 // In a drill, commands are typed without pressing $ first, but n, r and u remain shortcuts. This file recognizes commands such as rm and
-// uptime, whose first letters were taken for those shortcuts.
+// uptime, whose first letters were mistaken for those shortcuts.
 
 // pressedShortcut is a shortcut that may turn out to be a letter of a command.
 type pressedShortcut struct {
@@ -16,7 +16,8 @@ type pressedShortcut struct {
 	revert func() // nil if the shortcut has not changed the session
 }
 
-// trackShortcut keeps the letters that were taken for shortcuts just before the prompt opens. It is called before a key is handled.
+// trackShortcut records the shortcut letters pressed just before the prompt opens, in case they were the start of a command. It is called
+// before a key is handled.
 func (c *Cockpit) trackShortcut(key string) {
 	switch {
 	case c.inputMode != noKeyContext:
@@ -37,8 +38,8 @@ func (c *Cockpit) setShortcutRevert(revert func()) {
 	}
 }
 
-// restoreFirstLetters is called when the input is submitted. If it begins with a command once the last shortcuts are put in front
-// of it, restoreFirstLetters does that, and reverts those shortcuts.
+// restoreFirstLetters is called when the input is submitted. If the latest shortcut letters and the input's first word together spell a
+// command, as in "r" + "m", it prepends those letters to the input and reverts their shortcuts.
 func (c *Cockpit) restoreFirstLetters() {
 	shortcuts := c.recentShortcuts
 	c.recentShortcuts = nil

@@ -257,10 +257,10 @@ type page struct {
 	receivingOutput bool     // a running command may append lines
 
 	render func(f *clusterFrame, width int) []screenLine // builds the lines for the time shown; if nil, text is used
-	// slowly regenerates text for another time; nil if the text is fixed
+	// regenerates text for the given time, which is slow; nil if the text is fixed
 	generateText   func(at time.Duration) string
 	generatedAt    time.Duration // the time that generateText was last called with
-	generatedWidth int           // the screen width at that call
+	generatedWidth int           // the screen width when generateText was last called
 	showsWallClock bool          // the title includes the wall-clock time, to compare with timestamps in the text
 	// the object whose causes the page lists; "" for other pages
 	explainedObject string

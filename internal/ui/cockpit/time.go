@@ -81,7 +81,7 @@ func (c *Cockpit) Advance(real time.Duration, shouldStop func() bool) {
 	case c.playing && c.clients != nil: // serveClients advances time instead
 	case c.playing:
 		c.advanceTo(c.session.Now()+c.toVirtualTime(real), shouldStop)
-	case c.session.IsCommandRunning(): // otherwise the next queued command is started below
+	case c.session.IsCommandRunning(): // if no command is running, the next queued one is started below
 		lasts := 30 * real // A heuristic: slow enough to press Ctrl-C if a drain hangs.
 		if strings.HasPrefix(c.currentCommand, "wait") || strings.HasPrefix(c.currentCommand, "sleep") {
 			lasts = time.Hour

@@ -127,7 +127,7 @@ func (f *clusterFrame) machinesView(width int) []screenLine {
 			node = "Deleted"
 		}
 		summary := joinNonEmpty(cmp.Or(r.wideScreenState, r.state), r.pods)
-		if !f.isMachineOn(r.name) { // The POWER column already says so.
+		if !f.isMachineOn(r.name) { // Omit the machine's state, which the POWER column already shows.
 			summary = joinNonEmpty(r.readyPods, r.pods)
 		}
 		lines = append(lines, screenLine{objectName: r.object, style: styleForHealth(r.unhealthy), tableCells: []string{r.name, cmp.Or(r.zone, "-"),

@@ -20,7 +20,7 @@ type Course struct {
 	*cli.Streams
 	*progress
 	firstLessonLoadOptions cli.LoadOptions   // load options for the first lesson
-	color                  cli.EnumFlagValue // for the text of the mock exam; "" means "auto"
+	color                  cli.EnumFlagValue // the value of --color, for the mock exam's output; "" means "auto"
 	currentLesson          *lesson
 	Session                *session.Session // session of the current lesson; nil if none is open
 	unansweredCount        int              // number of unanswered questions
@@ -58,7 +58,7 @@ func (c *Course) showLessons() error {
 
 // run shows the lessons, and then prints how to continue the course.
 func (c *Course) run() error {
-	defer func() { // The terminal UI would cover notes that are printed earlier.
+	defer func() { // Print the notes last, because the terminal UI would hide them.
 		for _, note := range c.notes {
 			c.PrintNote("%s", note)
 		}
@@ -68,7 +68,7 @@ func (c *Course) run() error {
 			return err
 		}
 	}
-	if c.currentLesson.isMockExam() { // The lessons may have led here.
+	if c.currentLesson.isMockExam() { // showLessons may have advanced to the mock exam.
 		if err := c.takeMockExam(); err != nil {
 			return err
 		}
@@ -139,7 +139,7 @@ func (c *Course) openSession() ([]session.Question, error) {
 	missed := func(q session.Question) bool { return slices.Contains(c.currentLesson.reviewQuestions, q.Ask) }
 	if slices.ContainsFunc(questions, missed) {
 		questions = slices.DeleteFunc(questions, func(q session.Question) bool { return !missed(q) })
-	} else if c.currentLesson.reviewQuestions != nil { // The missed questions have been reworded, so all are asked.
+	} else if c.currentLesson.reviewQuestions != nil { // The questions to review no longer exist with that wording, so ask all questions instead.
 		c.forgetMissedQuestions()
 	}
 	c.Session, c.unansweredCount = opened, len(questions)

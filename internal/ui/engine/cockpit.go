@@ -40,15 +40,15 @@ type cockpitView struct {
 	shown   [][]cockpit.StyledText // the lines on the screen
 }
 
-// runCockpit shows the cockpit until the user quits it or the page wants something else.
+// runCockpit shows the cockpit until the user quits it or the page requests another view or session.
 func (p *pageSession) runCockpit() {
 	p.reply(Reply{View: ViewCockpit})
-	options := cockpit.OptionsFor(p.session, false) // The site's lessons ask the questions.
+	options := cockpit.OptionsFor(p.session, false) // No quiz here: the web site asks the questions in its own lessons.
 	options.History = slices.Clone(p.history)
 	v := &cockpitView{page: p, cockpit: cockpit.New(p.session, options)}
 	v.cockpit.Editor = p.Edit
 	fmt.Fprint(p, enterFullScreen)
-	_ = cockpit.RunEventLoop(v.cockpit, p.requests, nil, v.handle, v.draw) // Only a signal makes it fail.
+	_ = cockpit.RunEventLoop(v.cockpit, p.requests, nil, v.handle, v.draw) // fails only on a signal, and no signal channel is passed
 	fmt.Fprint(p, leaveFullScreen)
 	p.midLine = false
 	p.view = ViewPrompt
@@ -64,7 +64,7 @@ func (v *cockpitView) handle(r Request) {
 		v.page.stopped = true
 	default:
 		v.page.accept(r)
-		v.shown = nil // The size may have changed.
+		v.shown = nil // Force a full redraw, because the terminal may have been resized.
 	}
 	if v.page.sessionIsOver() || v.page.view != ViewCockpit {
 		v.cockpit.Close()
@@ -98,7 +98,7 @@ func (v *cockpitView) handleKeys(keys string) {
 
 // draw sends the lines of the screen that have changed.
 func (v *cockpitView) draw() {
-	const minColumns, minRows = 40, 10 // as for ksim play --size
+	const minColumns, minRows = 40, 10 // the same minimum as for ksim play --size
 	p := v.page
 	lines := v.cockpit.RenderSpans(max(p.size.Columns, minColumns), max(p.size.Rows, minRows))
 	for row, line := range lines {

@@ -21,9 +21,9 @@ type lineEditor struct {
 	page       *pageSession
 	promptText string
 	terminal   *term.Terminal
-	size       Size     // the size that terminal knows
-	injected   []string // keys that terminal gets before the user's next one
-	stopKey    string   // Ctrl-C or Ctrl-R, if that ends the editing after the injected keys
+	size       Size     // the size last passed to terminal.SetSize
+	injected   []string // synthetic keys that terminal reads before the user's next key
+	stopKey    string   // the Ctrl-C or Ctrl-R that stops editing once the injected keys are consumed; "" if none
 }
 
 // errEditingStopped makes the terminal return, so that the lineEditor can handle its stopKey.
@@ -64,7 +64,7 @@ func (l *lineEditor) readLine() (string, error) {
 func (l *lineEditor) resize() {
 	if l.size != l.page.size {
 		l.size = l.page.size
-		_ = l.terminal.SetSize(l.size.Columns, l.size.Rows) // It fails only if writing does.
+		_ = l.terminal.SetSize(l.size.Columns, l.size.Rows) // fails only if writing to the page fails
 	}
 }
 
@@ -98,7 +98,7 @@ func (l *lineEditor) Read(buffer []byte) (int, error) {
 	return copy(buffer, key), nil
 }
 
-// translateKey returns the keys with which the terminal does what bash does for a key.
+// translateKey maps a key to the keys that have the same effect in term.Terminal as it has in bash.
 func translateKey(key string) []string {
 	switch key {
 	case "\x1b[1;5D", "\x1bb": // Ctrl-Left, Alt-B
@@ -108,11 +108,11 @@ func translateKey(key string) []string {
 	case "\x1b\x7f": // Alt-Backspace
 		return []string{"\x17"}
 	}
-	// The terminal would wait for the end of an escape sequence, and it never gets past a replacement character.
+	// Drop keys that would stall term.Terminal: it waits for the rest of a short escape sequence, and never reads past U+FFFD.
 	if strings.HasPrefix(key, keyEscape) && len(key) <= 2 || strings.ContainsRune(key, utf8.RuneError) {
 		return nil
 	}
-	// The terminal silently drops typed characters beyond 4096 in a line, but takes any number of pasted ones.
+	// Send characters as a paste: term.Terminal silently drops typed characters beyond 4096 per line, but not pasted ones.
 	if char, size := utf8.DecodeRuneInString(key); size == len(key) && unicode.IsPrint(char) {
 		return []string{pasteStart + key + pasteEnd}
 	}

@@ -10,14 +10,14 @@ type Request struct {
 	Open    *OpenRequest `json:"open"`
 	Size    *Size        `json:"size"`
 	Keys    string       `json:"keys"`    // what the terminal emulator sends for a key, a click or pasted text
-	Command string       `json:"command"` // a machine to power off or on, by typing the fault command for it
-	Plug    string       `json:"plug"`    // a machine whose plug to pull or put back, by typing the command for that
+	Command string       `json:"command"` // a command to run as if the user had typed it
+	Plug    string       `json:"plug"`    // a machine to power off or on, by typing the fault command for it
 	View    View         `json:"view"`    // the view to switch to
 	Edited  *string      `json:"edited"`  // the text that was last saved in the editor, which has now been closed
 
-	SceneLink     string `json:"scene"`   // a moment to simulate, for its scene and its digest
+	SceneLink     string `json:"scene"`   // a link to a moment in a scenario; the engine simulates up to it and replies with the scene and digest
 	ClusterDump   string `json:"cluster"` // the objects of a real cluster, as printed by kubectl get -o yaml
-	FailureTarget string `json:"lose"`    // the part of that cluster whose failure to simulate, such as zone/a
+	FailureTarget string `json:"lose"`    // the zone or node of the dumped cluster whose failure to simulate, such as zone/a
 
 	GradeMockExam *MockExamAttempt `json:"gradeMockExam"`
 }
@@ -32,7 +32,8 @@ type OpenRequest struct {
 	Drill   bool   `json:"drill"`
 	Student string `json:"student"` // the ID of the student who does the drill
 	Exam    string `json:"exam"`    // the name of the exam that the drill belongs to
-	// MockExam is set for an incident of the mock exam, which is not graded when it is done. Link is "" until it is begun.
+	// MockExam is set if the session is an incident of the mock exam, which is graded only when the whole exam ends. Link is "" if the
+	// incident has not been started yet.
 	MockExam *MockExamDrill `json:"mockExam"`
 }
 
@@ -67,9 +68,9 @@ const (
 type Reply struct {
 	Ready     bool         `json:"ready,omitempty"`  // the engine accepts requests
 	Output    string       `json:"output,omitempty"` // text and escape sequences for the terminal emulator
-	View      View         `json:"view,omitempty"`   // the view that begins
+	View      View         `json:"view,omitempty"`   // the view that the terminal is switching to
 	State     *State       `json:"state,omitempty"`
-	Journal   *State       `json:"journal,omitempty"` // the state to resume from while a command or the cockpit's clock runs
+	Journal   *State       `json:"journal,omitempty"` // a checkpoint to resume from, sent while a command or the cockpit's clock is running
 	History   []string     `json:"history,omitempty"` // all remembered commands, oldest first
 	Edit      *EditRequest `json:"edit,omitempty"`
 	Clipboard string       `json:"clipboard,omitempty"` // text to copy
@@ -80,7 +81,7 @@ type Reply struct {
 
 	MockExamResult *MockExamResult `json:"mockExamResult,omitempty"`
 
-	Scene  *stage.Scene `json:"scene,omitempty"`  // the run so far, or the run that was asked for
+	Scene  *stage.Scene `json:"scene,omitempty"`  // the animation of the session so far, or of the run that the page requested
 	Digest string       `json:"digest,omitempty"` // the digest of the run that was asked for
 
 	Cluster        *ClusterSummary `json:"cluster,omitempty"`
@@ -95,7 +96,7 @@ type FailureOutcome struct {
 
 // State describes a session between two commands or, as a Reply.Journal, during one.
 type State struct {
-	Link     string         `json:"link"` // opens the session again as it is now
+	Link     string         `json:"link"` // a link that reopens the session in its current state
 	Drill    *DrillState    `json:"drill,omitempty"`
 	MockExam *MockExamDrill `json:"mockExam,omitempty"` // as in the request that opened the session
 }
@@ -104,7 +105,7 @@ type State struct {
 type DrillState struct {
 	Task     string   `json:"task"` // in Markdown; it can depend on the student
 	TimeLeft string   `json:"timeLeft"`
-	Hints    []string `json:"hints"`   // those that were given
+	Hints    []string `json:"hints"`   // the hints given so far
 	Session  string   `json:"session"` // what was typed, as ksim grade reads it
 	Empty    bool     `json:"empty"`   // no command for the cluster was typed
 	Done     bool     `json:"done"`

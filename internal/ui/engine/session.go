@@ -31,10 +31,10 @@ type pageSession struct {
 	history  []string       // the commands of this session and of earlier ones, oldest first
 
 	typeahead       []string // keys that have arrived, but have not been read yet
-	pendingCommands []string // commands that the page wants typed
+	pendingCommands []string // commands sent by the page that have not been typed at the prompt yet
 
 	sentLink       string // the link of the last State that was sent
-	journalIsNewer bool   // a Journal was sent after that
+	journalIsNewer bool   // a Journal reply was sent after the last State
 	sceneIsStale   bool   // the session has changed since the last scene was sent
 }
 
@@ -98,7 +98,7 @@ func openSession(r *OpenRequest) (*session.Session, error) {
 		Student:   r.Student,
 		Exam:      r.Exam,
 		WatchOnly: !r.Drill && !link.HasTime && len(link.Actions) == 0,
-		Record:    !r.Drill, // A drill needs only one scene, for which it is replayed.
+		Record:    !r.Drill, // A drill needs only one scene, which is recorded later in a replay.
 	}
 	return options.OpenScenarioAtTime(r.Link)
 }
@@ -135,7 +135,7 @@ func (p *pageSession) greet(r *OpenRequest) {
 	}
 }
 
-// runPrompt shows the prompt until it closes or the page wants something else.
+// runPrompt shows the prompt until it closes or the page requests another view or session.
 func (p *pageSession) runPrompt() {
 	p.reply(Reply{View: ViewPrompt})
 	s := p.session
@@ -143,7 +143,7 @@ func (p *pageSession) runPrompt() {
 	if s.IsCommandRunning() {
 		p.streams.PrintNote("interrupted: %s", story.FirstLine(s.Interrupt()))
 	}
-	s.TakeOutput() // The prompt would print the output of earlier commands after the next one.
+	s.TakeOutput() // Discard the output of earlier commands, which the prompt would otherwise print after the next one.
 	(&prompt.Prompt{Streams: p.streams, Session: s}).RunOn(p)
 	s.Terminal = nil
 	if s.Drill == nil && s.Shell().Closed() {
@@ -155,7 +155,7 @@ func (p *pageSession) runPrompt() {
 // finishDrill saves what was typed, and grades the drill unless it is sealed or belongs to the mock exam.
 func (p *pageSession) finishDrill(r *OpenRequest) error {
 	s := p.session
-	p.sendState() // The work is safe even if the page is closed during the examination.
+	p.sendState() // Save the learner's work first, in case the page is closed during the examination.
 	if limit := s.Drill.Attempt.TimeLimit(); s.Now() >= limit {
 		p.streams.PrintNote("The cluster's time of %s is used up.", scenario.FormatScenarioTime(limit))
 	}
@@ -206,7 +206,7 @@ func (p *pageSession) sendStateWithLink(link string) {
 	p.journalIsNewer = false
 }
 
-// sendJournal lets the page store the session at times at which no State is sent.
+// sendJournal sends the page a checkpoint to store while a command is running or the cockpit is shown, when no State is sent.
 func (p *pageSession) sendJournal() {
 	if p.session.IsCommandRunning() || p.view == ViewCockpit {
 		p.journalIsNewer = true
@@ -214,7 +214,7 @@ func (p *pageSession) sendJournal() {
 	}
 }
 
-// state describes the session, which the given link opens again.
+// state returns the session's State. link is the link that reopens the session.
 func (p *pageSession) state(link string) *State {
 	s := p.session
 	d := s.Drill
@@ -226,7 +226,7 @@ func (p *pageSession) state(link string) *State {
 		used = d.Done
 	}
 	typed := s.DrillProgress()
-	typed.Unfinished = nil // The page resumes from the link.
+	typed.Unfinished = nil // not needed, because the page resumes from the link
 	text, err := typed.Save()
 	if err != nil {
 		panic(err) // Every session can be written as YAML.
@@ -241,7 +241,8 @@ func (p *pageSession) state(link string) *State {
 	}}
 }
 
-// sendScene sends the scene of the run so far, if the page lacks it and may see it.
+// sendScene sends the animation scene of the run so far, if it has changed. It sends nothing in an exam, or while a drill hides its root
+// causes.
 func (p *pageSession) sendScene() {
 	if !p.sceneIsStale || p.isInExam || p.session.Drill.HidesRootCauses() {
 		return

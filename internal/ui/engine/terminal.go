@@ -113,9 +113,9 @@ func (p *pageSession) addToHistory(line string) {
 // CaptureInterrupts implements prompt.Terminal. While the command runs, its output is sent and requests are accepted.
 func (p *pageSession) CaptureInterrupts() (pressed func() bool, release func()) {
 	const (
-		pollInterval = 40 * time.Millisecond // A heuristic: output and Ctrl-C seem immediate.
-		// A command that the page wants typed interrupts one that has run this long. A heuristic: a command that ends by
-		// itself rarely takes longer.
+		pollInterval = 40 * time.Millisecond // A heuristic: short enough that output and Ctrl-C feel immediate.
+		// A command sent by the page interrupts the running command once that has run this long. A heuristic: commands that finish on their own
+		// rarely take longer.
 		waitBeforeInterrupt = 3 * time.Second
 	)
 	began := time.Now()
@@ -141,7 +141,7 @@ func (p *pageSession) CaptureInterrupts() (pressed func() bool, release func()) 
 func (p *pageSession) acceptArrivedRequests() {
 	p.flush()
 	time.Sleep(time.Millisecond) // A browser delivers no messages while a goroutine is runnable.
-	for !p.sessionIsOver() {     // Later requests are for the next session.
+	for !p.sessionIsOver() {     // Once this session is over, leave further requests for the next one.
 		select {
 		case request, open := <-p.requests:
 			p.stopped = !open

@@ -49,7 +49,8 @@ func (o *ClientTestOptions) Do(s *cli.Streams, args []string) error {
 	command.Stdin = s.In
 	command.Stdout = cli.RawWriter(s.Out, false)
 	command.Stderr = cli.RawWriter(s.Err, false)
-	if s.Stdout != nil { // A pipe would hide the terminal, and keep ksim waiting for the command's leftover child processes.
+	// Pass on the real stdout. With a pipe, the command would not detect a terminal, and ksim would wait for its leftover child processes.
+	if s.Stdout != nil {
 		command.Stdout = os.Stdout
 	}
 	command.Env = append(os.Environ(), server.ClientConfig.TestEnv()...)

@@ -128,7 +128,7 @@ func (o *DrillOptions) takeCommands(s *cli.Streams, f *session.Session, typed *d
 		drillChanged = f.ResumeDrill(found.Session)
 	}
 	f.KeepJournal(func() { f.SaveDrill() })
-	if f.PromptClosed() { // The drill has changed, and the old commands now end it.
+	if f.PromptClosed() { // The drill has changed since the session was saved, and the replayed commands now end it.
 		f.SaveDrill()
 	}
 	return runAtTerminal(s, f, drillChanged)

@@ -149,7 +149,7 @@ func (at *examAttempt) runAtTerminal() error {
 		return err
 	}
 	if at.file.Path == "" {
-		at.saveAndReport(false) // The clock runs from now on, even if no command follows.
+		at.saveAndReport(false) // Save the start time now, so that the exam clock runs even if the student types nothing.
 	}
 	for i := range at.Drills {
 		if err := at.runDrillAtTerminal(i); err != nil {
@@ -159,7 +159,7 @@ func (at *examAttempt) runAtTerminal() error {
 	return nil
 }
 
-// resume takes over the commands and the clock of the student's unfinished attempt, if there is one.
+// resume restores the commands and the elapsed time of the student's unfinished attempt, if there is one.
 func (at *examAttempt) resume() error {
 	found, err := findUnfinished(at.streams, at.file, at.options.Fresh)
 	if err != nil || found.Session == nil {
@@ -167,13 +167,13 @@ func (at *examAttempt) resume() error {
 	}
 	saved := found.Session
 	at.sessions = slices.Clone(saved.Drills)
-	// The minutes in the file count even if the computer's clock has been set back.
+	// The elapsed time recorded in the file still counts if the computer's clock has been set back.
 	at.began = at.began.Add(-time.Duration(saved.ExamDurationMinutes) * time.Minute)
 	if began := time.Unix(saved.Unfinished.Began, 0); saved.Unfinished.Began > 0 && began.Before(at.began) {
 		at.began = began
 	}
 	howToStartAfresh := freshHint
-	if at.isMock { // ksim learn has no such flag.
+	if at.isMock { // The mock exam may have been started by ksim learn, which has no --fresh flag.
 		howToStartAfresh = fmt.Sprintf("To start afresh: ksim drill %s --fresh", at.Name)
 	}
 	at.streams.PrintNote("Resuming the exam from %s. %s\n", printable.ShellQuote(found.From), howToStartAfresh)
@@ -186,7 +186,7 @@ func (at *examAttempt) resume() error {
 	return nil
 }
 
-// runDrillAtTerminal replays what was typed in drill i before, and prompts for more unless that has finished it.
+// runDrillAtTerminal replays the commands saved for drill i, and then prompts for more unless they have finished the drill.
 func (at *examAttempt) runDrillAtTerminal(i int) error {
 	f, err := at.openDrill(i, nil)
 	if err != nil {
@@ -228,7 +228,7 @@ func (at *examAttempt) indexOfSession(f *session.Session) int {
 // record notes what has been typed in a drill so far.
 func (at *examAttempt) record(f *session.Session) {
 	typed := f.DrillProgress()
-	// These are stored once, for the whole exam.
+	// Clear the fields that are stored once for the whole exam.
 	typed.Seed = nil
 	typed.Student = ""
 	typed.SavedBy = ""

@@ -18,8 +18,8 @@ const freshHint = "To start afresh, add --fresh."
 // drillChangedWarning is shown if a resumed drill is no longer the one in which the commands were typed.
 const drillChangedWarning = "warning: the drill or ksim has changed since then, so your commands may have had other effects"
 
-// findUnfinished takes over the unfinished session that belongs in file, if there is one, and prints what the user
-// should know about other files. If fresh is set, it finds nothing.
+// findUnfinished claims and returns the unfinished session for file, if there is one, and prints any notes about other session files. If
+// fresh is set, it returns an empty result.
 func findUnfinished(s *cli.Streams, file *session.DrillFile, fresh bool) (session.Resumption, error) {
 	if fresh {
 		return session.Resumption{}, nil
@@ -36,7 +36,7 @@ func findUnfinished(s *cli.Streams, file *session.DrillFile, fresh bool) (sessio
 
 // printTypedSoFar reminds a learner who resumes a drill of the last commands, and of the hints.
 func printTypedSoFar(s *cli.Streams, f *session.Session) {
-	const most = 10 // A heuristic: the task stays on the screen.
+	const most = 10 // A heuristic: few enough lines that the task does not scroll off the screen.
 	lines := f.Drill.Attempt.Transcript().RecordedCommands()
 	if len(lines) == 0 {
 		return
@@ -68,7 +68,7 @@ func printMessages(s *cli.Streams, f *session.Session) {
 // KeepDrillJournal saves a drill in the terminal UI after each command. Unless fresh is set, it first replays the
 // unfinished session of the drill, if there is one, and says so together with howToStartAfresh.
 func KeepDrillJournal(s *cli.Streams, f *session.Session, fresh bool, howToStartAfresh string) error {
-	hasOwnCommands := len(f.Actions) > 0 // They come from a link.
+	hasOwnCommands := len(f.Actions) > 0 // true if the session was opened from a link that contains commands
 	found, err := findUnfinished(s, f.DrillFile(), fresh || hasOwnCommands)
 	if err != nil {
 		return err
@@ -110,7 +110,8 @@ type scenarioJournal struct {
 	isCutOff bool
 }
 
-// keepScenarioJournal starts the journal of a session of a subcommand. It points to the previous session's, if that was cut off.
+// keepScenarioJournal starts a journal for a session of the given subcommand. If the previous session ended abnormally, it tells the user
+// how to resume that one.
 func keepScenarioJournal(s *cli.Streams, f *session.Session, subcommand, savePath string) *scenarioJournal {
 	j := &scenarioJournal{streams: s, session: f, file: session.NewScenarioJournal(f, subcommand), savePath: savePath}
 	if command := j.file.CutOffSession(); command != "" {
@@ -137,7 +138,7 @@ func (j *scenarioJournal) write() {
 	j.saveFailed = err != nil
 }
 
-// close ends the journal, and says where it is unless the user has named a file.
+// close closes the journal, and prints how to replay it unless the session was saved with --save.
 func (j *scenarioJournal) close() {
 	file := j.file.Close(j.isCutOff)
 	printMessages(j.streams, j.session)
@@ -146,8 +147,8 @@ func (j *scenarioJournal) close() {
 	}
 }
 
-// saveAtEnd writes a session to the file of --save, and reports whether it did. It writes nothing if path is "", and
-// does not put an empty session in the place of one with commands.
+// saveAtEnd writes a session to the --save file, and reports whether it did. It writes nothing if path is "", and never overwrites a
+// session that has commands with an empty one.
 func saveAtEnd(s *cli.Streams, f *session.Session, path string) (saved bool, err error) {
 	if path == "" {
 		return false, nil

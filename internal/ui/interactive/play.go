@@ -72,11 +72,11 @@ func (o *PlayOptions) Do(s *cli.Streams, args []string) error {
 	return ShowOnTerminal(s, f, cockpit.OptionsFor(f, true))
 }
 
-// showWithJournal is ShowOnTerminal for a session that is not a drill, and keeps its journal.
+// showWithJournal is like ShowOnTerminal, but also keeps a journal. It is for sessions that are not drills.
 func showWithJournal(s *cli.Streams, f *session.Session, options *cockpit.Options) error {
 	journal := keepScenarioJournal(s, f, "play", "")
 	defer journal.close()
-	if journal.followsCutOffSession { // The screen covers what was printed about it.
+	if journal.followsCutOffSession { // The terminal UI hides the note that keepScenarioJournal printed, so show a reminder.
 		f.AddMessage("Your last session was cut off. Quit (q) to see how to continue it.")
 	}
 	err := ShowOnTerminal(s, f, options)

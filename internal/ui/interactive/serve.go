@@ -150,13 +150,13 @@ func (o *ServeOptions) Do(s *cli.Streams, args []string) error {
 	return nil
 }
 
-// maxQueuedCommands is how many commands are read ahead while one runs. Without reading ahead, they could not be reported after
-// Ctrl-C, at which a terminal discards its unread input. A heuristic: more than anybody pastes.
+// maxQueuedCommands is how many commands are read ahead while one runs. A terminal discards unread input on Ctrl-C, so only commands that
+// were read ahead can be reported as not run. A heuristic: more than anybody pastes.
 const maxQueuedCommands = 1000
 
 // warnAboutQueuedCommands lists the commands that were typed but never started.
 func warnAboutQueuedCommands(s *cli.Streams, typed <-chan string) {
-	const mostListed = 10 // A heuristic: the warning stays on the screen.
+	const mostListed = 10 // A heuristic: few enough lines that the warning does not scroll off the screen.
 	queued := len(typed)
 	if queued == 0 {
 		return

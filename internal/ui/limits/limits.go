@@ -32,7 +32,8 @@ const minChildMemory = 1 << 30
 // It then returns a cli.StatusError with the child's exit status, even if that is 0, so that the command does not run
 // again in this process. It returns nil if the command is to run here.
 func RunInLimitedProcess(s *cli.Streams, c *cobra.Command, args []string) error {
-	if s.Stdout == nil || c.Name() == "help" || c.Name() == "grade" { // grade limits its own workers, and reads files of a fixed size only
+	// grade applies limits to its own workers, and reads only files of bounded size.
+	if s.Stdout == nil || c.Name() == "help" || c.Name() == "grade" {
 		return nil
 	}
 	usable, err := rlimit.UsableMemory()
@@ -63,9 +64,10 @@ func RunInLimitedProcess(s *cli.Streams, c *cobra.Command, args []string) error 
 	if err != nil { // on platforms without child processes, the command runs without limits
 		return nil
 	}
-	if !hasPrompt(c) { // at a prompt, the child would only interrupt the current command of its script
+	if !hasPrompt(c) { // Do not forward Ctrl-C to a child with a prompt: it would interrupt only the script's current command.
 		defer s.Interrupts.OnFirst(func() bool {
-			// A terminal signals the child as well, but kill(1) does not. Windows has only the former, and returns an error.
+			// Forward the signal: Ctrl-C at a terminal also reaches the child, but kill(1) does not. On Windows this call fails, which is
+			// harmless because interrupts there come only from the terminal.
 			_ = child.Process.Signal(os.Interrupt)
 			return true
 		})()

@@ -380,8 +380,8 @@ const (
 	// commandFullSpeedDuration is how long a command runs at full speed, in addition to the durations in its arguments. A heuristic:
 	// longer than most commands take, and a small part of a drill's time limit.
 	commandFullSpeedDuration = time.Minute
-	// throttledRealTimeFactor is the multiple of real time at which a command runs after commandFullSpeedDuration. A heuristic: ten minutes
-	// pass in one.
+	// throttledRealTimeFactor is the multiple of real time at which a command runs after commandFullSpeedDuration. A heuristic: ten virtual
+	// minutes take one real minute.
 	throttledRealTimeFactor = 10
 	// scriptCommandTimeout is how long a script's command may run, in addition to the durations in its arguments.
 	scriptCommandTimeout = 12 * time.Hour

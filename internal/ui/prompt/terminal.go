@@ -80,7 +80,7 @@ func (t *terminal) ReadLine(prompt string) (string, error) {
 		return "", ErrTerminalClosed
 	}
 	text, err := t.Prompt(prompt)
-	// A closed terminal can look like Ctrl-D, but setting its mode fails.
+	// A closed terminal can return EOF just like Ctrl-D. The difference is that setting its mode fails.
 	if t.normalMode.ApplyMode() != nil || err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, ErrAborted) {
 		t.closed = true
 		return "", ErrTerminalClosed

@@ -110,7 +110,7 @@ func coursePath(p pageData) []pathItem {
 	return slices.DeleteFunc(items, func(item pathItem) bool { return item.IsDrill && p.Engine == nil })
 }
 
-// linkCourse tells each chapter, lesson and drill of a course what follows it. afterCourse follows the last chapter.
+// linkCourse sets the "next" link of each chapter, lesson and drill in a course. The last chapter links to afterCourse.
 func linkCourse(course []*chapter, afterCourse *link) {
 	for i, c := range course {
 		c.Next = afterCourse

@@ -21,8 +21,8 @@ type wasmEngine struct {
 	files map[string][]byte
 }
 
-// The engine files that are not embedded in this program. The worker decompresses the first one itself, so web servers
-// need no special configuration.
+// The engine files that are not embedded in this program. The web worker decompresses engine.data itself, so web servers need no special
+// configuration.
 const wasmEngineDataFile, wasmExecFile = "engine.data", "wasm_exec.js"
 
 // loadOrBuildEngine returns the engine installed next to this executable, as in a release, or builds it from source and

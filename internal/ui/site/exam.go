@@ -28,7 +28,7 @@ type examSheet struct {
 	Name    string
 	Minutes int
 	Student string // whom the exam was drawn for; "" if it is for everybody
-	Path    string // the folder of its page
+	Path    string // the folder of the exam's page
 	Drills  []examSheetDrill
 }
 
@@ -36,8 +36,8 @@ type examSheet struct {
 type examSheetDrill struct {
 	Name, Title string
 	Points      int
-	Path        string         // the folder of its page
-	sealed      *scenarioEntry // nil if it is among the site's public drills
+	Path        string         // the folder of the drill's page
+	sealed      *scenarioEntry // nil if the drill is one of the site's public drills
 }
 
 // prepareExam prepares the data for the exam's pages. If the exam is an instructor's file with no secret and no randomly drawn drills, its

@@ -15,7 +15,7 @@ func homeMachines() []string {
 	return []string{"cp-1", "cp-2", "cp-3", "lb-1", "worker-1", "worker-2", "worker-3"}
 }
 
-// homeFailures returns the sets of machines whose plugs a visitor can pull on the home page: each machine, and each pair.
+// homeFailures returns the sets of machines that a visitor can power off on the home page: each machine, and each pair.
 func homeFailures() [][]string {
 	machines := homeMachines()
 	var all [][]string

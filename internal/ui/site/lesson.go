@@ -29,14 +29,14 @@ type lessonStep struct {
 type lessonQuestion struct {
 	session.Question
 	Index      int    // the question's position in the lesson
-	Before     int    // index of the step before which it is asked
+	Before     int    // index of the step before which the question is asked
 	AnswerText string // the right answer in words
 }
 
 // variation is a lesson's run with one setting changed.
 type variation struct {
 	Scene       string // path of the script with the scene
-	Setting     string // as --set takes it
+	Setting     string // the changed setting, in --set syntax
 	Steps       []lessonStep
 	Differences []string
 }

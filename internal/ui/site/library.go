@@ -42,8 +42,8 @@ type scenarioEntry struct {
 	scenes map[string][]byte // the scripts with the scenes of View and Guided, by path
 
 	Chapter     *chapter // the chapter that has the scenario as a lesson or drill; nil if none does
-	AfterLesson *link    // what follows its lesson in the course; nil if nothing does
-	AfterDrill  *link    // what follows its drill in the course; nil if the drill is not part of the course
+	AfterLesson *link    // link to the course item after this scenario's lesson; nil if there is none
+	AfterDrill  *link    // link to the course item after this scenario's drill; nil if the drill is not part of the course
 }
 
 // runScenarios runs the scenarios on all cores, and returns an entry for each.
@@ -64,7 +64,7 @@ func runScenarios(work *cli.Executor, loaded []cli.ScenarioInput) ([]*scenarioEn
 		return nil, err
 	}
 	for i, e := range entries {
-		if loaded[i].File() != "" { // The author of a file can act on a notice. Those of built-in scenarios are intended.
+		if loaded[i].File() != "" { // Print notices only for the user's own files. In built-in scenarios, unmodelled inputs are intentional.
 			work.PrintNotices(e.Name, e.Unmodeled)
 		}
 	}
@@ -86,7 +86,7 @@ func newScenarioEntry(work *cli.Executor, in *cli.ScenarioInput) (*scenarioEntry
 	if err != nil {
 		return nil, err
 	}
-	if file := in.File(); file != "" { // strip the directory, since visitors keep the file elsewhere
+	if file := in.File(); file != "" { // strip the author's directory, which means nothing on a visitor's computer
 		run.Source = strings.TrimPrefix(in.Source, strings.TrimSuffix(file, filepath.Base(file)))
 	}
 	run.Title = cmp.Or(run.Title, run.Name)

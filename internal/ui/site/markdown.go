@@ -32,13 +32,13 @@ func renderScenarioText(markdown string) (template.HTML, error) {
 	return keepNamesTogether(htmlAccessibilityReplacer.Replace(headingReplacer.Replace(out.String()))), nil
 }
 
-// headingReplacer puts a scenario's headings below those of the lesson around them.
+// headingReplacer demotes a scenario's headings to <h4>, so that they rank below the headings of the enclosing lesson.
 var headingReplacer = strings.NewReplacer("<h1>", "<h4>", "</h1>", "</h4>", "<h2>", "<h4>", "</h2>", "</h4>", "<h3>", "<h4>", "</h3>", "</h4>")
 
 // renderInlineText converts one sentence to HTML. Its only markup is code between backticks.
 func renderInlineText(sentence string) template.HTML {
 	parts := strings.Split(template.HTMLEscapeString(sentence), "`")
-	if len(parts)%2 == 0 { // a backtick has no partner
+	if len(parts)%2 == 0 { // unmatched backtick
 		return keepNamesTogether(template.HTMLEscapeString(sentence))
 	}
 	for i := 1; i < len(parts); i += 2 {

@@ -36,7 +36,7 @@ type pageData struct {
 	Decisions  []studies.TopologyDecision // the topology comparisons that the page links to
 	First      string                     // the scenario argument that the terminal opens, unless the page is about a scenario
 
-	// What writePage adds to every page.
+	// Fields that writePage fills in for every page.
 	BaseURL  string      // the site's public URL; "" if unknown
 	Card     string      // path of the page's preview image
 	Exam     *examSheet  // the exam that the page belongs to, or the site's; nil if there is none
@@ -96,7 +96,7 @@ func (p pageData) navigation() []navigationItem {
 	case scenario.IncidentName:
 		section = "drills"
 	}
-	if section == "course" && p.Data != nil && p.Data.Chapter == nil { // a lesson of the library
+	if section == "course" && p.Data != nil && p.Data.Chapter == nil { // a lesson that is in no chapter belongs to the scenario library
 		section = "scenarios"
 	}
 	var items []navigationItem

@@ -18,7 +18,7 @@ type practice struct {
 // practiceTopic is a topic of incidents.
 type practiceTopic struct {
 	Name   string
-	Levels string // the levels at which it has causes, separated by spaces
+	Levels string // the difficulty levels at which the topic has root causes, separated by spaces
 }
 
 // mockExamItem returns the last item of the course.

@@ -30,7 +30,7 @@ func (w *siteWriter) writeSearchIndex(list string, groups []*scenarioGroup, pass
 	return err
 }
 
-// searchableTextsFunc returns the texts by which a scenario can be found. claims holds the numbered statements about Kubernetes
+// searchableTextsFunc returns the passages to put in the search index for a scenario. claims holds the numbered statements about Kubernetes
 // from docs/claims.md, by number.
 type searchableTextsFunc func(e *scenarioEntry, claims map[string]string) []string
 

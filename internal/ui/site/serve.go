@@ -22,7 +22,7 @@ func (o *SiteOptions) serve(s *cli.Streams, pages map[string][]byte) error {
 	}
 	address := "http://" + listener.Addr().String() + "/"
 	out := s.Out
-	if o.personalExams != nil { // Standard output has only the students' links.
+	if o.personalExams != nil { // Standard output is reserved for the students' exam links.
 		out = s.Err
 	}
 	fmt.Fprintf(out, "The site is at %s until you press Ctrl-C.\n", address)

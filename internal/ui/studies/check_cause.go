@@ -32,7 +32,7 @@ func checkCause(b *batch.Batch, file scenario.Source, count int) (*checkResult, 
 	for _, trial := range trials {
 		identity := batch.RunIdentity{Name: formatCommand([]string{"check", file.Name}) + ": " + trial.Description}
 		if b.KeepsResults() {
-			drill, invalid := trial.Drill() // The drill also contains the symptom, which is defined in another file.
+			drill, invalid := trial.Drill() // Hash the generated drill too, because it includes the symptom, which is defined in another file.
 			identity.Input = batch.Digest(string(file.Data), string(drill.Data), fmt.Sprint(invalid))
 		}
 		identities = append(identities, identity)

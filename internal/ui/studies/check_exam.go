@@ -10,8 +10,8 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// checkExam tests an exam by drawing and sealing one copy, which verifies its incidents. It warns about what lets students
-// share their answers. The drills that the exam names are not run. A shard does nothing, and returns nil.
+// checkExam tests an exam by drawing and sealing one copy, which verifies its incidents. It warns about weaknesses that would let students
+// share answers. The drills that the exam names are not run. In a shard, it does nothing and returns nil.
 func checkExam(b *batch.Batch, exam *cli.ExamFile) (*checkResult, error) {
 	if b.IsShard() {
 		return nil, nil

@@ -37,7 +37,7 @@ func digestOfFiles(files []scenario.Source) string {
 	return batch.Digest(texts...)
 }
 
-// digestOfScenario returns a hash of everything that decides a run of a scenario with a seed, or "" if b does not need it.
+// digestOfScenario returns a hash of everything that affects the result of running a scenario with a seed, or "" if b stores no results.
 func digestOfScenario(b *batch.Batch, in *cli.ScenarioInput, seed uint64) string {
 	if !b.KeepsResults() {
 		return ""

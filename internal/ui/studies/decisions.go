@@ -113,7 +113,7 @@ func readRecordedRuns(recording []byte) (*recordedRuns, error) {
 		if err := lines.Decode(&line); err != nil {
 			return nil, err
 		}
-		if line.Run != "" { // The header names no run.
+		if line.Run != "" { // Skip the header line, which has no Run.
 			r.known[line.Run] = line.Result
 		}
 	}

@@ -94,7 +94,8 @@ func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded 
 	return o.CheckNotices(notices)
 }
 
-// partialExperiment returns the times that the finished runs predict. The other runs are nil, but the first never is.
+// partialExperiment returns the timeline predicted by the runs that finished before the command was stopped. Unfinished runs are nil;
+// runs[0] is always finished.
 func partialExperiment(source string, runs []*experiment.RecordedRun) cli.PartialResult {
 	finished := batch.Finished(runs)
 	summary := fmt.Sprintf("%d of %d runs finished. Their times are shown without tolerances, which could be too narrow. "+

@@ -125,14 +125,14 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	began := time.Now()
 	// Omit traces unless they are needed: text output does not use them, and hundreds in one document are not useful.
 	quiet := o.Output == "text" || o.Runs > 1 && o.Output != "jsonl" && !o.Verbose
-	defer work.StopGracefully()() // also while the report is written, which can take seconds
+	defer work.StopGracefully()() // stays in effect while the report is written, which can take seconds
 	runs, failed := source.runAll(all, runner.Options{AllEvents: o.Verbose, OmitEvents: quiet, Record: o.needsRecording() && o.Runs == 1,
 		KeepPartialResult: o.Runs == 1})
 	wall := time.Since(began)
 	if errors.Is(failed, work.StopReason()) {
 		failed = nil
 	}
-	var groups [][]*story.RunRecord // one group per scenario, with a run for each seed, or else with one record that has no result
+	var groups [][]*story.RunRecord // one group per scenario, with a run for each seed; if no run finished, the group has one placeholder record
 	var commands []string           // for each group, the command that repeats one of its runs
 	for i, in := range loaded {
 		commands = append(commands, runCommand(&in, o.Set))
@@ -316,7 +316,7 @@ func (o *RunOptions) printReport(s *cli.Streams, source *scenarioRuns, groups []
 		for _, run := range representativeRuns(groups) {
 			films = append(films, pages.NewFilmDocument(run))
 		}
-		for _, runs := range groups { // A film shows one run, but --strict counts the notices of all.
+		for _, runs := range groups { // The film shows only one run, but --strict counts the notices of all runs, so print them all.
 			s.PrintNotices(runs[0].Name, story.NoticesOf(runs))
 		}
 		return cli.WriteDocuments(s.Out, "json", films)

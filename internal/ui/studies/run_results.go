@@ -26,7 +26,7 @@ type storedRun struct {
 type scenarioRuns struct {
 	*batch.Batch
 	options   *RunOptions
-	stored    map[*story.RunRecord]*storedRun // for each record that was loaded from the folder
+	stored    map[*story.RunRecord]*storedRun // maps each record that was loaded from the result folder to its stored form
 	isPartial bool                            // runs or their recordings are missing; set before the report is written
 
 	failuresMu    sync.Mutex
@@ -144,11 +144,11 @@ func (r *scenarioRuns) recordFailure(i int) (isFirst bool) {
 	return true
 }
 
-// runsToReport takes the runs of one scenario, with nil for each that has no result, and returns those that the report covers. If
-// that is not all of them, it sets their Interruption, so that no report presents them as the whole series.
+// runsToReport returns the runs of one scenario that the report covers. runs has nil for each run without a result. If any are missing, it
+// sets Interruption on the others, so that no report presents them as the whole series.
 //
-// If the runs were stopped, as by Ctrl-C, those that this process has finished beyond the first gap are left out, because they
-// would bias the statistics toward seeds that finish sooner.
+// After a stop such as Ctrl-C, newly simulated runs that follow the first missing one are left out, because they would bias the statistics
+// toward seeds that finish sooner.
 func (r *scenarioRuns) runsToReport(runs []*story.RunRecord, stopped bool) []*story.RunRecord {
 	firstGap := slices.Index(runs, nil)
 	if firstGap < 0 {
@@ -218,7 +218,8 @@ func (r *scenarioRuns) storedStory(run *story.RunRecord) string {
 	if stored == nil || run.Diff != nil {
 		return ""
 	}
-	// A wider terminal is not worth repeating the run, and after Ctrl-C it cannot be repeated.
+	// Accept text that is narrower than the terminal rather than repeat the run. After Ctrl-C the run cannot be repeated, so accept any
+	// width.
 	fitsTerminal := r.OutIsTerminal && stored.StoryWidth < style.Width
 	switch {
 	case stored.StoryWidth != style.Width && !fitsTerminal && r.StopReason() == nil:
@@ -241,7 +242,7 @@ func (r *scenarioRuns) completeShownRun(in cli.ScenarioInput, group []*story.Run
 	}
 	in.Moment.Seed = shown.Seed
 	again, err := r.RunAll([]cli.ScenarioInput{in}, runner.Options{AllEvents: o.Verbose, OmitEvents: true, Record: o.needsRecording()})
-	if r.StopReason() != nil { // The report shows what the record has, without an animation.
+	if r.StopReason() != nil { // The rerun was stopped, so report the existing record without an animation.
 		shown.Recording = &film.Recording{}
 		return nil
 	}

@@ -265,7 +265,8 @@ func runSweepCombination(s *scenario.Scenario, seed uint64, progress func(time.D
 	if err != nil {
 		return nil, err
 	}
-	// An expectation is checked as it is written. A copy without its window measures when an "eventually" condition becomes true.
+	// The expectations are checked unchanged. Each "eventually" expectation also gets a copy without a time window, to measure when its
+	// condition becomes true.
 	free := *s
 	free.Vary, free.Expect = nil, slices.Clone(s.Expect)
 	for _, e := range s.Expect {
@@ -452,7 +453,7 @@ func (c *sweepResult) caveats() []string {
 	}
 	all = slices.Concat(all, c.Warnings, c.ProbeGaps, c.Misleading)
 	for _, n := range c.Unmodeled {
-		// The machine on which an input is first met can differ from column to column.
+		// Omit the machine, which can differ between columns for the same unmodelled input.
 		n.Machine = ""
 		all = append(all, "Not modelled: "+printable.EscapeLine(n.String())+".")
 	}

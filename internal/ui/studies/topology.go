@@ -51,8 +51,8 @@ const (
 // etcd members. Each additional failure takes about five times as many runs.
 const maxSimultaneousFailures = 4
 
-// eventsPerBudgetSecond converts the time in --budget to a number of simulation events, so that the output does not depend on
-// the machine. An estimate of what two idle cores simulate.
+// eventsPerBudgetSecond converts the time in --budget to a number of simulation events, so that the output does not depend on the machine.
+// It is an estimate of how many events two otherwise idle cores simulate per second.
 const eventsPerBudgetSecond = 1_000_000
 
 // maxFailureCombinations is the largest allowed number of failure combinations for a topology. A heuristic: summing that many takes
@@ -62,7 +62,7 @@ const maxFailureCombinations = 1_000_000
 // availabilityFlags returns the flags that affect only the estimate of downtime per year. Each of them implies --availability.
 func availabilityFlags() []string { return []string{"rates", "budget", "failures", "every"} }
 
-// Do simulates the failures of each topology, and compares what users lose.
+// Do simulates the failures of each topology, and compares their impact on users.
 func (o *TopologyCompareOptions) Do(s *cli.Streams, words []string) error {
 	if o.MaxFailures < 1 || o.MaxFailures > maxSimultaneousFailures {
 		return fmt.Errorf("--failures: %d, want 1 to %d", o.MaxFailures, maxSimultaneousFailures)

@@ -24,14 +24,15 @@ import (
 // WhatifOptions holds the options of `ksim whatif`.
 type WhatifOptions struct {
 	Filename, Lose, Drain, Add, Require, Ignore []string
-	Context                                     string        // the kubeconfig context of a live cluster
-	MadeUpNodes                                 string        // ZONESxNODES
-	Change                                      []string      // files with the manifests of a change
-	For                                         time.Duration // how long to run after each loss, or how long each upgrade takes
-	Output                                      cli.EnumFlagValue
-	Save                                        cli.OutputFile
-	Maintenance                                 bool
-	Batch                                       batch.Options `text:"-"`
+	Context                                     string // the kubeconfig context of a live cluster
+	// The value of --nodes: the synthetic nodes to create for the manifests, as ZONESxNODES, such as 3x2.
+	MadeUpNodes string
+	Change      []string      // files with the manifests of a change
+	For         time.Duration // how long to run after each loss, or how long each upgrade takes
+	Output      cli.EnumFlagValue
+	Save        cli.OutputFile
+	Maintenance bool
+	Batch       batch.Options `text:"-"`
 	cli.StrictOption
 
 	filesDigest, changeDigest string // hashes of the files of -f and --change, as they were read
@@ -59,7 +60,7 @@ func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 	if err := o.readLiveCluster(s); err != nil {
 		return err
 	}
-	cli.NewExecutor(s) // Its memory budget also applies to loading.
+	cli.NewExecutor(s) // NewExecutor starts enforcing the memory budget, which must also cover loading.
 	stopProgress := s.ShowLoading(o.Filename)
 	original, err := o.readCopy()
 	stopProgress()
@@ -221,7 +222,7 @@ func (o *WhatifOptions) writeResults(s *cli.Streams, c *scenario.Copy, report *w
 	return o.CheckNotices(notices)
 }
 
-// maintenanceNotices returns what the result of a plan takes for granted, although a real cluster may behave differently.
+// maintenanceNotices returns notices about the assumptions behind a maintenance plan that may not hold in a real cluster.
 func maintenanceNotices(p *whatif.MaintenancePlan) []runner.Notice {
 	if len(p.ReplacedFailingPods) == 0 {
 		return nil
@@ -287,7 +288,7 @@ func (o *WhatifOptions) validate() error {
 		return fmt.Errorf("--for: %s, want %s to %s with --maintenance", o.For, scenario.FormatDuration(shortestUpgrade),
 			scenario.FormatDuration(longestUpgrade))
 	}
-	if o.For < time.Second { // a shorter outage could be rounded to none
+	if o.For < time.Second { // a shorter outage could be rounded down to zero
 		return fmt.Errorf("--for: %s, want at least 1s", o.For)
 	}
 	for _, file := range o.Filename {
@@ -352,8 +353,8 @@ func (o *WhatifOptions) disruptionsToSimulate(original, c *scenario.Copy) (list 
 	return o.relevantDisruptions(c)
 }
 
-// withAddedNodes returns a cluster together with the nodes of --add. It serves to choose and count nodes. Simulations take the cluster
-// as it was read, and get the added nodes as a parameter.
+// withAddedNodes returns a copy of the cluster that includes the nodes from --add. The copy is used only to select and count nodes:
+// simulations take the original cluster, and get the added nodes as a parameter.
 func (o *WhatifOptions) withAddedNodes(c *scenario.Copy) (*scenario.Copy, error) {
 	d, err := c.Dump.WithAddedNodes(strings.Join(o.Add, ","))
 	if err != nil {
@@ -364,7 +365,8 @@ func (o *WhatifOptions) withAddedNodes(c *scenario.Copy) (*scenario.Copy, error)
 	return &enlarged, nil
 }
 
-// relevantDisruptions returns whatif.Disruptions of a cluster with the nodes of --add, which can host pods like any other.
+// relevantDisruptions calls whatif.Disruptions on the cluster including the nodes from --add, since those can host pods like any other
+// node.
 func (o *WhatifOptions) relevantDisruptions(c *scenario.Copy) (all []whatif.Disruption, left int, err error) {
 	enlarged, err := o.withAddedNodes(c)
 	if err != nil {

@@ -82,8 +82,8 @@ func (o *WhatifOptions) disruptionsForFindings(original, changed *scenario.Copy)
 	return all, left, nil
 }
 
-// reportsOutageAfterLossOf reports whether an outage after the loss of a target is a finding. The loss of several nodes at once is one
-// only if --lose names it.
+// reportsOutageAfterLossOf reports whether an outage after losing target counts as a finding. If target is several nodes at once, it counts
+// only if --lose names that combination.
 func (o *WhatifOptions) reportsOutageAfterLossOf(target string) bool {
 	return !strings.Contains(target, ",") || slices.Contains(o.Lose, target)
 }

@@ -18,7 +18,7 @@ type finishedCases struct {
 	Cases      []*whatif.DisruptionResult `json:"cases"`
 }
 
-// partialResult returns the result of a command that was stopped. report has the finished cases, out of the planned number.
+// partialResult returns the result of a command that was stopped. report has the finished cases, and planned is the total number of cases.
 func (o *WhatifOptions) partialResult(report *whatif.Report, planned int) cli.PartialResult {
 	summary := fmt.Sprintf("%d of %s finished. There is no verdict.", len(report.Cases), story.FormatCountWithNoun(planned, "case"))
 	if len(report.Cases) < planned {

@@ -64,7 +64,7 @@ func (o *WhatifOptions) findMissingCases(r *disruptionRequirement, events []what
 		}
 	}
 	if o.Maintenance {
-		events = append(slices.Clone(events), whatif.Disruption{}) // the whole upgrade
+		events = append(slices.Clone(events), whatif.Disruption{}) // the zero Disruption stands for the upgrade of all nodes
 	}
 	for _, conjunct := range r.Conjuncts {
 		readsOutcome := !conjunct.References.HasOnlyVariables("lost", "drained")
@@ -130,7 +130,7 @@ func matchesAnyObstacleRule(test condition.TextTest) bool {
 	return slices.ContainsFunc(whatif.ObstacleRules(), func(rule whatif.Rule) bool { return test.Passes(string(rule)) })
 }
 
-// noRoomRules returns the values that a rule in capacity.waiting can have in a cluster.
+// noRoomRules returns the rule names that capacity.waiting can list for this cluster: its nodes' resources, and whatif.NoRoomRules.
 func noRoomRules(b *whatif.Baseline) []string {
 	rules := slices.Clone(b.NodeResources)
 	for _, rule := range whatif.NoRoomRules() {
@@ -207,7 +207,8 @@ func readsOnlyCapacity(conjunct *disruptionRequirement) bool {
 	return readsCapacity(conjunct) && conjunct.References.HasOnlyVariables("capacity")
 }
 
-// needCapacityAfter reports whether the requirements need the capacity after a loss even if that is not a usual row of the capacity table.
+// needCapacityAfter reports whether any requirement needs a capacity analysis of the given loss, even if the capacity table would not
+// normally include that loss.
 func needCapacityAfter(required []*disruptionRequirement, loss whatif.Disruption) bool {
 	for _, r := range required {
 		for _, conjunct := range r.Conjuncts {
@@ -219,7 +220,8 @@ func needCapacityAfter(required []*disruptionRequirement, loss whatif.Disruption
 	return false
 }
 
-// holdsForAnyOutcome reports whether the target of a loss or drain is enough to make a condition true, whatever the simulation shows.
+// holdsForAnyOutcome reports whether a requirement is true for e based only on what is lost or drained, regardless of the simulation's
+// result.
 func holdsForAnyOutcome(r *disruptionRequirement, e whatif.Disruption) bool {
 	c := &whatif.DisruptionResult{Lost: e.Target}
 	if e.Action == "drain" {

@@ -16,7 +16,7 @@ import (
 type whatifRuns struct {
 	*batch.Batch
 	input      string // the digest of the files, the made-up nodes and the added nodes
-	addNodes   string // as in whatif.Disruption
+	addNodes   string // the values of --add, joined with commas
 	observeFor time.Duration
 }
 

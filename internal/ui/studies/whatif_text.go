@@ -59,8 +59,8 @@ type whatifText struct {
 	Blocked    []string // nodes whose drain a PDB blocks
 	Cordoned   []string // nodes that stay cordoned
 	PlanFails  bool     // at least one node's stage failed
-	LeaderLast bool     // a node comes after the other control plane nodes because it is the etcd leader
-	// LateControlPlanes lists the control plane nodes that come after a worker, because a PDB blocks their drain.
+	LeaderLast bool     // the etcd leader's node is upgraded after the other control plane nodes
+	// LateControlPlanes lists the control plane nodes that are upgraded after a worker, because a PDB blocks their drain.
 	LateControlPlanes []string
 }
 
@@ -149,7 +149,7 @@ func (t *whatifText) write(page layout.Page) error {
 	return writeReport(page, "whatif", t)
 }
 
-// addCoverage groups the workloads that are not fully examined by the reason.
+// addCoverage collects the workloads that were not fully examined, grouped by reason.
 func (t *whatifText) addCoverage() {
 	t.WorkloadNoun = workloadNoun(&t.Baseline)
 	for _, w := range t.NotExamined {
@@ -294,7 +294,7 @@ func (t *whatifText) addUpgradePlan() {
 		if s.StaysCordoned {
 			t.Cordoned = append(t.Cordoned, s.Node)
 		}
-		if s.ControlPlane { // Only the last control plane node counts.
+		if s.ControlPlane { // Each control plane node overwrites LeaderLast, so the last one decides.
 			t.LeaderLast = i > 0 && s.Node == t.Plan.EtcdLeader && len(s.Budgets) == 0
 		}
 	}

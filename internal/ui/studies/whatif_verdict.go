@@ -10,7 +10,7 @@ import (
 	"ksim/internal/report/story"
 )
 
-// verdictSentences answers in a few sentences what the cluster loses, and says how much of it was examined.
+// verdictSentences summarizes in a few sentences the impact on the cluster, and how much of the cluster was examined.
 func verdictSentences(r *whatif.Report) []string {
 	var sentences []string
 	if r.Plan != nil {
@@ -72,7 +72,7 @@ func describeLosses(r *whatif.Report) []string {
 // withoutEffectsOfSingleLosses returns the result of losing several nodes or zones at once, without the workloads that are
 // down for about as long when only one of these is lost. The results of the single losses are looked up in cases.
 func withoutEffectsOfSingleLosses(combined *whatif.DisruptionResult, cases []*whatif.DisruptionResult) *whatif.DisruptionResult {
-	const tolerance = 30 // seconds; the pods of several lost nodes are evicted one node after the other
+	const tolerance = 30 // in seconds; allows for the pods of several lost nodes being evicted one node at a time
 	downAlone := map[string]float64{}
 	for _, c := range cases {
 		if slices.Contains(strings.Split(combined.Lost, ","), c.Lost) {
@@ -151,7 +151,7 @@ func describeDownWorkloads(b *whatif.Baseline, workloads []whatif.DegradedWorklo
 // describeDowntime says for how long a workload is down, as in "10 min or longer".
 func describeDowntime(w whatif.DegradedWorkload) string { return describeLength(w.Down, w.StillDown) }
 
-// describeLength formats the length of an outage for a sentence. isOngoing says that it had not ended with the run.
+// describeLength formats the length of an outage for a sentence. isOngoing is true if the outage was still going on when the run ended.
 func describeLength(seconds float64, isOngoing bool) string {
 	if isOngoing {
 		return formatSeconds(seconds) + " or longer"

@@ -15,7 +15,7 @@ type WhyOptions struct {
 	At            *time.Duration // nil means the end of the run
 	Output, Color cli.EnumFlagValue
 	Verbose       bool
-	Sequence      bool // draw the messages behind the event
+	Sequence      bool // draw a sequence diagram of the messages that led to the event
 }
 
 // whyCommandOutput is the output of `ksim why -o json`. Its chain of causes starts with the event that was asked about.
@@ -36,7 +36,7 @@ type whyCommandOutput struct {
 type causeChainEntry struct {
 	runner.TraceEventJSON
 	DelayToEffect  runner.Seconds `json:"after"`             // delay from this event to its effect
-	Setting        string         `json:"setting,omitempty"` // the setting behind the wait that began with this event
+	Setting        string         `json:"setting,omitempty"` // the setting that determined the length of the wait after this event
 	Waited         runner.Seconds `json:"waited,omitempty"`
 	CausingCommand string         `json:"step,omitempty"` // the command that caused the event
 }
@@ -58,7 +58,7 @@ func (o *WhyOptions) Do(s *cli.Streams, args []string) error {
 	if o.At != nil || in.Moment.HasTime {
 		at = in.Moment.StartAt
 	}
-	in.Moment.StartAt = 0 // Run to the end, because later events may help to explain it.
+	in.Moment.StartAt = 0 // Run to the end, because later events may help to explain the object's state at the requested time.
 	runs, err := work.RunAll([]cli.ScenarioInput{in}, runner.Options{OmitEvents: true, AllEvents: true, Record: o.Sequence})
 	if err != nil {
 		return cli.InternalError(err)

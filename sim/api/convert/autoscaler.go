@@ -178,8 +178,8 @@ func setNestedList(raw map[string]any, part, key string, list []any) {
 	}
 }
 
-// setJSONAnnotation stores value as JSON in an annotation, using the field order of the Go type of as. An empty value removes
-// the annotation.
+// setJSONAnnotation stores value as JSON in an annotation. The argument "as" points to a Go value whose type determines the field order. An
+// empty value removes the annotation.
 func setJSONAnnotation(raw map[string]any, name string, value, as any) {
 	takeAnnotation(raw, name)
 	if list, isList := value.([]any); value == nil || isList && len(list) == 0 {

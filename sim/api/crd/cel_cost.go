@@ -56,7 +56,7 @@ func (s *Schema) declaredMaxSize() *int {
 
 // maxSize returns the largest number of items, entries or bytes in a value of s.
 func (s *Schema) maxSize() uint64 {
-	const content = maxRequestBytes - 2 // without the brackets or quotes
+	const content = maxRequestBytes - 2 // the request size limit, minus the value's enclosing brackets or quotes
 	switch {
 	case (s.Type == "array" || s.valueSchema() != nil) && s.declaredMaxSize() != nil:
 		return uint64(max(0, *s.declaredMaxSize()))
@@ -71,7 +71,7 @@ func (s *Schema) maxSize() uint64 {
 	case s.MaxLength != nil && s.Format == "byte":
 		return uint64(max(0, *s.MaxLength))
 	case s.MaxLength != nil:
-		return multiplyCosts(uint64(max(0, *s.MaxLength)), 4) // the longest encoding of a character
+		return multiplyCosts(uint64(max(0, *s.MaxLength)), 4) // a character takes up to 4 bytes in UTF-8
 	case len(s.Enum) > 0:
 		longest := 0
 		for _, value := range s.Enum {
@@ -103,7 +103,7 @@ func (e costEstimator) schemaAt(path []string) *Schema {
 		case s == nil:
 			return nil
 		case step == "@keys":
-			s = &Schema{} // upstream counts the keys of a map as empty
+			s = &Schema{} // upstream estimates the size of map keys as zero
 		case step == "@items":
 			s = s.Items
 		case step == "@values":
@@ -119,7 +119,8 @@ func (e costEstimator) schemaAt(path []string) *Schema {
 func (e costEstimator) EstimateSize(node cost.AstNode) *cost.SizeEstimate {
 	expr := node.Expr()
 	switch s := e.schemaAt(node.Path()); {
-	case expr != nil && expr.Kind() == ast.SelectKind && expr.AsSelect().IsTestOnly(): // has(self.field) has the path of the field
+	// has(self.field) is a bool, although its path is that of the field.
+	case expr != nil && expr.Kind() == ast.SelectKind && expr.AsSelect().IsTestOnly():
 		return &cost.SizeEstimate{Min: 1, Max: 1}
 	case s != nil:
 		return &cost.SizeEstimate{Max: s.maxSize()}
@@ -158,7 +159,7 @@ func (e costEstimator) EstimateCallCost(function, _ string, target *cost.AstNode
 		work *= 32 // a format check costs as much as matching a 128-byte regular expression
 	}
 	result := &cost.SizeEstimate{Max: size.Max}
-	if function == "split" || function == "findAll" { // a part is at most as long as the whole
+	if function == "split" || function == "findAll" { // each substring is at most as long as the input
 		result.Elem = &cost.SizeEstimate{Max: size.Max}
 	}
 	if limit, isLimited := splitLimit(function, args); isLimited {

@@ -16,9 +16,9 @@ import (
 	"ksim/sim/api/crd/celenv"
 )
 
-// Models the rules in x-kubernetes-validations (apiextensions-apiserver pkg/apiserver/schema/cel, v0.37): type checks,
-// transition rules, optionalOldSelf, messageExpression, reason and fieldPath. Leaves out: the warning for a failed rule that
-// ratcheting excuses, and the releases that added the fields of a rule.
+// Models the rules in x-kubernetes-validations (apiextensions-apiserver pkg/apiserver/schema/cel, v0.37): type checks, transition rules,
+// optionalOldSelf, messageExpression, reason and fieldPath. Leaves out: the warning for a failed rule that ratcheting excuses, and the fact
+// that older releases lack some of these fields.
 
 // validationRule is an item of x-kubernetes-validations. Errors print it with these field names, as upstream does.
 type validationRule struct {
@@ -221,7 +221,7 @@ func (e *ruleEvaluation) evaluateRule(n node, r *compiledRule, self, oldSelf ref
 func (e *ruleEvaluation) messageOf(r *compiledRule, self, oldSelf ref.Val) string {
 	const maxMessageBytes = 5 * 1024
 	if r.message.program != nil {
-		result, _ := e.evaluate(r.message, self, oldSelf) // after an error, the result is not a string
+		result, _ := e.evaluate(r.message, self, oldSelf) // on error, the result is not a string, so the fallback message is used
 		text, _ := result.(types.String)
 		line := strings.TrimSpace(string(text))
 		if line != "" && len(line) <= maxMessageBytes && !strings.Contains(line, "\n") {
@@ -255,7 +255,7 @@ func (r *compiledRule) violation(n node, message string) *field.Error {
 	return field.Invalid(at, value, message)
 }
 
-// resolveFieldPath follows a path such as .spec.labels['a.b'], and returns it in the notation of errors with its schema.
+// resolveFieldPath resolves a path such as .spec.labels['a.b']. It returns the field.Path to use in errors, and the field's schema.
 func (s *Schema) resolveFieldPath(path string) (*field.Path, *Schema, error) {
 	var at *field.Path
 	for path != "" {

@@ -75,7 +75,7 @@ func (s *Schema) valueSchema() *Schema {
 // typeProvider tells CEL's type checker about the objects in a schema.
 type typeProvider struct {
 	types.Provider
-	objects map[string]*Schema // by type name
+	objects map[string]*Schema // the schemas of objects, keyed by CEL type name
 }
 
 // typeOf returns the CEL type of the values of s, or nil if rules cannot access them. An object type gets the given name.
@@ -220,10 +220,10 @@ func (s *Schema) celString(text string) ref.Val {
 	return types.String(text)
 }
 
-// unorderedList is a list of the type set or map.
+// unorderedList is a list whose x-kubernetes-list-type is set or map.
 type unorderedList struct {
 	traits.Lister
-	keys []string // empty for a set
+	keys []string // the key fields of a map list; empty for a set
 }
 
 // Equal ignores the order of the items.

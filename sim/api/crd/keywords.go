@@ -100,7 +100,8 @@ func enumTexts(values []any) []string {
 	return texts
 }
 
-// matchSchemas checks the value against each schema. It returns how many accept it, and the failure that got furthest.
+// matchSchemas checks the value against each schema. It returns how many schemas accept it and, of the failed checks, the one that covered
+// the most values.
 func (n node) matchSchemas(schemas ...*Schema) (valid int, best keywordResult) {
 	for _, s := range schemas {
 		r := node{schema: s, path: n.path, value: n.value, minor: n.minor}.validateKeywords()

@@ -14,7 +14,7 @@ const (
 // The releases that introduced these behaviors (pkg/apiserver/schema/cel/validation.go and pkg/apiserver/validation/formats.go, v0.35 to
 // v0.37).
 const (
-	firstMinorWithValuesInRuleErrors = 35 // before, the error of a failed rule shows the type in place of the value
+	firstMinorWithValuesInRuleErrors = 35 // in earlier releases, a failed rule's error shows the type instead of the value
 	firstMinorWithIntegerFormats     = 36 // an integer must fit its format
 )
 

@@ -27,8 +27,8 @@ type schemaChecker struct {
 // position is the location of a nested schema within the root schema.
 type position struct {
 	at           *field.Path
-	occurrences  uint64      // how many values an object can have here; math.MaxUint64 if the schema sets no limit
-	uncorrelated *field.Path // the outermost list whose items have no counterparts in the stored object, or nil
+	occurrences  uint64      // the maximum number of values that one object can have at this position; math.MaxUint64 if unbounded
+	uncorrelated *field.Path // the outermost enclosing list whose items cannot be correlated with their old values on update, or nil
 }
 
 // inside returns the position of the items or values of a list or map.

@@ -31,7 +31,7 @@ type Validator struct {
 	compiler compiler
 }
 
-// NewValidator returns the validator of an API server with a minor release; 0 means the newest.
+// NewValidator returns a validator for the CRD version v. minor is the API server's minor release; 0 means the newest.
 func NewValidator(v *Version, minor int) *Validator {
 	// Stored rules may use every library that the server has.
 	minor = cmp.Or(minor, latestMinor)
@@ -124,10 +124,10 @@ func (v *Validator) validateScaleFields(object map[string]any) field.ErrorList {
 
 // node is a value in an object, with its schema and its counterpart in the stored object.
 type node struct {
-	schema    *Schema // nil if the value has none
+	schema    *Schema // nil if the value has no schema
 	path      *field.Path
 	value     any
-	old       any  // nil if there is no counterpart
+	old       any  // the corresponding value in the stored object; nil if there is none
 	minor     int  // the server's release
 	ratcheted bool // the value is unchanged, so validation ratcheting ignores its errors
 }
@@ -265,7 +265,7 @@ func validateEmbeddedMetadata(value any, at *field.Path) field.ErrorList {
 	}
 	metadata.Name = cmp.Or(metadata.Name, "optional")
 	errs := apivalidation.ValidateObjectMeta(&metadata, metadata.Namespace != "", path.ValidatePathSegmentName, at)
-	sortErrors(errs) // labels and annotations are checked in the order of a map
+	sortErrors(errs) // sort for determinism: labels and annotations are validated in map iteration order
 	return errs
 }
 

@@ -18,9 +18,9 @@ import (
 // pkg/apis/apiextensions/validation, v0.37): subresources, printer columns, selectable fields, conversion, stored versions and
 // protected groups. Leaves out: the address and certificate of a conversion webhook, and the list of versions in messages.
 
-// errorPath returns the error path for a field of version i, such as its schema. Upstream's internal CRD type moves a field that is
-// equal in all versions to the top of the spec, under the name shared. In that case, ok is true only for the first version, so that
-// errors are reported once.
+// errorPath returns the error path for a field of version i, such as its schema. If the field is equal in all versions, upstream's internal
+// CRD type moves it to the top of the spec, and the path is spec.<shared> instead of spec.versions[i].<own>. In that case, ok is true only
+// for the first version, so that errors are reported once.
 func (s *Spec) errorPath(i int, own, shared string, part func(*Version) any) (at *field.Path, ok bool) {
 	for j := range s.Versions {
 		if !reflect.DeepEqual(part(&s.Versions[j]), part(&s.Versions[i])) {
@@ -203,8 +203,8 @@ func (l *errorList) checkConversion(text json.RawMessage, at *field.Path) {
 	}
 }
 
-// ValidateWrite makes the checks of a definition that depend on the server's minor release or on the stored definition,
-// which is nil for a new one. Call it after Validate has succeeded.
+// ValidateWrite runs the CRD checks that depend on the server's minor release or on the stored CRD. stored is nil on create. Call it after
+// Validate has succeeded.
 func ValidateWrite(definition, stored *unstructured.Unstructured, minor int) field.ErrorList {
 	d, _, err := Parse(definition)
 	if err != nil {
@@ -255,7 +255,7 @@ func (l *errorList) checkUpdate(d, old *Definition) {
 
 const approvalAnnotation = "api-approved.kubernetes.io"
 
-// checkApproval checks the annotation that a definition needs in the groups of the Kubernetes project.
+// checkApproval checks the approval annotation that a CRD needs if its group is k8s.io, kubernetes.io or a subdomain of either.
 func (l *errorList) checkApproval(d *Definition) {
 	if group := "." + d.Spec.Group; !strings.HasSuffix(group, ".k8s.io") && !strings.HasSuffix(group, ".kubernetes.io") {
 		return

@@ -28,7 +28,8 @@ func defaultPod(p *corev1.Pod) {
 		}
 	}
 	defaultPodSpec(&p.Spec)
-	if *p.Spec.TerminationGracePeriodSeconds < 0 { // pod templates keep the value (Convert_v1_Pod_To_core_Pod, v1.36)
+	// A negative grace period becomes 1 in a Pod, but not in a pod template (Convert_v1_Pod_To_core_Pod, v1.36).
+	if *p.Spec.TerminationGracePeriodSeconds < 0 {
 		p.Spec.TerminationGracePeriodSeconds = ptr.To[int64](1)
 	}
 }
@@ -142,7 +143,7 @@ func defaultPullPolicy(image string) corev1.PullPolicy {
 	if tag != "latest" && (tagged || digested) {
 		return corev1.PullIfNotPresent
 	}
-	if _, err := reference.ParseNormalizedNamed(name); err != nil { // an invalid reference has no tag
+	if _, err := reference.ParseNormalizedNamed(name); err != nil { // an invalid image reference gets no implicit "latest" tag
 		return corev1.PullIfNotPresent
 	}
 	return corev1.PullAlways

@@ -33,7 +33,8 @@ type Finding struct {
 // String returns the warning shown to the user.
 func (f *Finding) String() string { return f.Path + " " + f.Message }
 
-// Notice describes a finding of KindUnmodeled in an object of the given kind. The text is the same for all elements of a list.
+// Notice describes a finding of KindUnmodeled in an object of the given kind. It omits list indexes from the path, so all elements of a
+// list get the same text.
 func (f *Finding) Notice(kind string) string {
 	parts := strings.Split(f.Path, ".")
 	for i := range parts {
@@ -98,9 +99,11 @@ func (c *fieldWalker) checkStruct(v reflect.Value, path string, actedOn bool) {
 		case skip, name == "status" && !c.dropDisabled:
 		case inline:
 			c.checkStruct(v.Field(i), path, actedOn)
-		case (name == "ipFamilies" || name == "ipFamilyPolicy") && isHeadlessWithoutSelector(v): // It has both families even with only IPv4.
+		// Such a Service can have both IP families even in an IPv4-only cluster, so these fields need no warning.
+		case (name == "ipFamilies" || name == "ipFamilyPolicy") && isHeadlessWithoutSelector(v):
 			c.checkField(v.Field(i), fieldSupport{level: supportModeled}, histories[name], joinPath(path, name))
-		case name == "runAsNonRoot" && !v.FieldByName("RunAsUser").IsNil(): // the image's user is then irrelevant
+		// With runAsUser set, runAsNonRoot does not depend on the image's user, so it needs no warning.
+		case name == "runAsNonRoot" && !v.FieldByName("RunAsUser").IsNil():
 		default:
 			c.checkField(v.Field(i), support[name], histories[name], joinPath(path, name))
 		}
@@ -136,7 +139,7 @@ func joinPath(path, name string) string {
 func (c *fieldWalker) checkField(v reflect.Value, support fieldSupport, history fieldHistory, path string) {
 	if isContainerRestartPolicy(v, path) {
 		support = fieldSupport{level: supportUnmodeled, unmodeledReason: "the restart policy of the pod decides"}
-		if c.releaseMinor == restartRulesAlphaMinor { // earlier releases refuse the field
+		if c.releaseMinor == restartRulesAlphaMinor { // Only the alpha release drops the field. Earlier releases reject it.
 			history.enabledMinor = restartRulesAlphaMinor + 1
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// dropDisabledParents removes the parts of a struct that an API server drops together with a disabled field in them
+// dropDisabledParents handles the disabled fields for which an API server also drops the enclosing value, such as a whole image volume
 // (pkg/api/pod/util.go, pkg/api/persistentvolumeclaim/util.go, v1.34).
 func dropDisabledParents(structPointer any, minor int) {
 	switch s := structPointer.(type) {

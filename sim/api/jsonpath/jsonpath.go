@@ -67,12 +67,12 @@ func (t *Template) Execute(w io.Writer, data any) error {
 	return nil
 }
 
-// FindResults applies the template to decoded JSON, and returns the values of each of its parts.
+// FindResults applies the template to decoded JSON. It returns one list of values for each part of the template.
 func (t *Template) FindResults(data any) ([][]reflect.Value, error) {
 	if !t.visitsAllFields {
 		return t.JSONPath.FindResults(data)
 	}
-	// client-go has no option for the order, but it visits the fields of a struct in the order of their declaration.
+	// client-go visits map keys in random order but struct fields in declaration order, so convert the maps to structs.
 	results, err := t.JSONPath.FindResults(mapsToStructs(data))
 	if err != nil {
 		const notAList = " is not array or slice"

@@ -26,8 +26,8 @@ type recordedWrite struct {
 	stored api.Object
 }
 
-// maxRecordedWrites limits the history of one object. A heuristic: only a loop writes an object more often, and its
-// newer writes then displace its older ones.
+// maxRecordedWrites limits the history of one object. Beyond the limit, only the first write and the most recent ones are kept. A
+// heuristic: only a client in a loop writes an object this often.
 const maxRecordedWrites = 100
 
 // RecordWrite adds a write to the history of an untracked object. It retains w and its objects.

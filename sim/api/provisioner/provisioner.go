@@ -110,7 +110,8 @@ var fileStorage = []string{ // read-only
 // SkipsAttach reports whether a driver or provisioner is known to have volumes that a node mounts without attaching them. Such a
 // volume cannot be stuck on a lost node, even if its access mode is ReadWriteOnce.
 func SkipsAttach(driver string) bool {
-	// NFS provisioners are named after their Helm release. Ceph's drivers are assumed to attach all their volumes.
+	// NFS provisioners are named after their Helm release, so match them by substring. Ceph's drivers are assumed to attach all their
+	// volumes.
 	return slices.Contains(fileStorage, driver) || strings.Contains(driver, "nfs") && !strings.HasSuffix(driver, ".csi.ceph.com")
 }
 
@@ -137,8 +138,8 @@ func AllowsNode(class *storagev1.StorageClass, node *corev1.Node) bool {
 	})
 }
 
-// NodeAffinity returns the node affinity of a volume that is created for the first of the nodes, or nil if every node
-// can use it. A regional disk also gets the next zone among the nodes.
+// NodeAffinity returns the node affinity of a volume that is provisioned for nodes[0], or nil if every node can use it. A regional disk's
+// second zone is the first different zone found in nodes.
 func NodeAffinity(reach Reach, nodes []*corev1.Node) *corev1.VolumeNodeAffinity {
 	if len(nodes) == 0 || reach == Anywhere || reach == Unknown {
 		return nil

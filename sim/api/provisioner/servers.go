@@ -61,7 +61,7 @@ var replicatingDrivers = []string{ // read-only
 
 // KeepsReplicasOnNodes reports whether a CSI driver usually stores its volumes on the cluster's own nodes, and serves them to any node.
 func KeepsReplicasOnNodes(driver string) bool {
-	// Rook prefixes the names of Ceph's drivers with its namespace. The plain names belong to a Ceph that is installed elsewhere.
+	// Rook prefixes Ceph's driver names with its namespace. An unprefixed name means an external Ceph cluster.
 	isRook := strings.HasSuffix(driver, ".rbd.csi.ceph.com") || strings.HasSuffix(driver, ".cephfs.csi.ceph.com")
 	return isRook || slices.Contains(replicatingDrivers, driver)
 }

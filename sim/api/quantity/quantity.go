@@ -46,8 +46,8 @@ func hasLongExponent[T string | []byte](text T) bool {
 	return false
 }
 
-// CheckJSON returns ErrExponent if decoding data into target would parse a quantity with an absurd exponent. Other strings
-// may look like one, as hashes do. Invalid JSON is left for the decoder to report.
+// CheckJSON returns ErrExponent if decoding data into target would parse a quantity with an absurd exponent. Only quantity fields are
+// checked, because other strings, such as hashes, can look like exponents. Invalid JSON is left for the decoder to report.
 func CheckJSON(data []byte, target any) error {
 	if !hasLongExponent(data) {
 		return nil

@@ -76,7 +76,8 @@ func (r *Route) parseListOptions(q *api.Request, release *api.Release) error {
 	q.Limit, q.Continue = max(o.Limit, 0), o.Continue
 	if o.Watch {
 		q.AllowWatchBookmarks, q.SendInitialEvents = o.AllowWatchBookmarks, ptr.Deref(o.SendInitialEvents, false)
-		if o.AllowWatchBookmarks { // by default, the initial events then end with a bookmark
+		// A watch that allows bookmarks gets the default value of sendInitialEvents, so that its initial events end with a bookmark.
+		if o.AllowWatchBookmarks {
 			q.SendInitialEvents = ptr.Deref(defaulted.SendInitialEvents, false)
 		}
 		q.SkipInitialEvents = !ptr.Deref(o.SendInitialEvents, true)

@@ -337,7 +337,7 @@ func (f *validator) validateSecret(s *corev1.Secret) {
 	case corev1.SecretTypeBasicAuth:
 		_, hasUser := s.Data[corev1.BasicAuthUsernameKey]
 		_, hasPassword := s.Data[corev1.BasicAuthPasswordKey]
-		if !hasUser && !hasPassword { // either is enough
+		if !hasUser && !hasPassword { // a username or a password alone is valid
 			needed = []string{corev1.BasicAuthUsernameKey, corev1.BasicAuthPasswordKey}
 		}
 	case corev1.SecretTypeSSHAuth:
@@ -350,7 +350,7 @@ func (f *validator) validateSecret(s *corev1.Secret) {
 		isDockerConfig := key == corev1.DockerConfigKey || key == corev1.DockerConfigJsonKey
 		if !has || key == corev1.SSHAuthPrivateKey && len(value) == 0 && f.minor != AnyRelease {
 			f.addRequired(at.Key(key), "")
-		} else if isDockerConfig && f.minor != AnyRelease { // skipped for manifests: a cluster dump may have redacted Secrets
+		} else if isDockerConfig && f.minor != AnyRelease { // AnyRelease is used for manifests, which may come from a cluster dump with redacted Secrets, so their content is not parsed.
 			if err := json.Unmarshal(value, &map[string]any{}); err != nil {
 				f.addInvalid(at.Key(key), "<secret contents redacted>", err.Error())
 			}

@@ -39,7 +39,7 @@ func timeZoneErrors(zone string) []string {
 
 // ParseCronSchedule parses the schedule of a stored CronJob, which may be invalid if it comes from a dump.
 func ParseCronSchedule(text string) (cron.Schedule, error) {
-	if strings.Contains(text, "TZ=") && !strings.Contains(text, " ") { // The library would panic.
+	if strings.Contains(text, "TZ=") && !strings.Contains(text, " ") { // The cron library panics on a time zone without a schedule.
 		return nil, errors.New("the schedule consists of only a time zone")
 	}
 	return cron.ParseStandard(text)

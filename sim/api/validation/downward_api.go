@@ -11,7 +11,8 @@ import (
 // Models the validation of the downward API in environment variables and volumes (pkg/apis/core/validation/validation.go,
 // pkg/apis/core/pods/helpers.go, v1.34).
 
-// validateFieldRef validates the field "fieldRef" of parent. Single labels and annotations are always supported.
+// validateFieldRef validates the fieldRef under parent. Besides the supported paths, it accepts a single label or annotation, such as
+// metadata.labels['app'].
 func (f *validator) validateFieldRef(ref *corev1.ObjectFieldSelector, parent *field.Path, supported ...string) {
 	if ref.APIVersion == "v1" && slices.Contains(supported, ref.FieldPath) {
 		return
@@ -58,7 +59,7 @@ func (f *validator) validateResourceFieldRef(ref *corev1.ResourceFieldSelector, 
 	if ref.Divisor.IsZero() {
 		return
 	}
-	quantity := ref.Divisor // String caches its result, and validation must not modify the object
+	quantity := ref.Divisor // Copy the quantity: String caches its result in the receiver, and validation must not modify the object.
 	divisor := quantity.String()
 	const sizes = "1, 1k, 1M, 1G, 1T, 1P, 1E, 1Ki, 1Mi, 1Gi, 1Ti, 1Pi, 1Ei"
 	isSize := slices.Contains(strings.Split(sizes, ", "), divisor)

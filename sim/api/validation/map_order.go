@@ -29,8 +29,8 @@ func sortMetaErrors(errs field.ErrorList, obj metav1.Object) field.ErrorList {
 	return errs
 }
 
-// sortByKey sorts those of errs that validate has found in the map entries at the given path. An error does not say which entry it is
-// about, so each entry is validated again on its own.
+// sortByKey sorts, in place and by map key, the errors that validate reported for the map at the given path. The errors do not record their
+// keys, so each entry is validated again on its own.
 func sortByKey(errs field.ErrorList, entries map[string]string, at *field.Path,
 	validate func(map[string]string, *field.Path) field.ErrorList) {
 	next := slices.IndexFunc(errs, func(e *field.Error) bool { return e.Field == at.String() })

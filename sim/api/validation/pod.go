@@ -431,7 +431,8 @@ func (f *validator) validateNodeAffinityOnlyNarrows(terms, old []corev1.NodeSele
 		return len(list) >= len(prefix) && equality.Semantic.DeepEqual(list[:len(prefix)], prefix)
 	}
 	for i, was := range old {
-		fillsEmptyTerm := was.Size() == 0 && terms[i].Size() > 0 // an empty term matches no node
+		// An empty term matches no node, so adding a requirement to it would widen the affinity.
+		fillsEmptyTerm := was.Size() == 0 && terms[i].Size() > 0
 		if fillsEmptyTerm || !startsWith(terms[i].MatchExpressions, was.MatchExpressions) || !startsWith(terms[i].MatchFields, was.MatchFields) {
 			f.addInvalid(at.Index(i), terms[i], "only additions are allowed (no mutations or deletions)")
 		}

@@ -18,7 +18,7 @@ func (f *validator) validatePodResize(p, old *corev1.Pod) {
 		f.addForbidden(field.NewPath(""), "static pods cannot be resized")
 		return
 	case r != nil && len(r.Requests)+len(r.Limits) > 0:
-		if !f.since(podLevelResizeMinor) { // later releases allow it, with rules that ksim does not check
+		if !f.since(podLevelResizeMinor) { // Later releases can resize a pod with pod-level resources, under rules that ksim does not check.
 			f.addForbidden(field.NewPath(""), "pods with pod-level resources cannot be resized")
 		}
 		return

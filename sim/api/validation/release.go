@@ -4,7 +4,7 @@ package validation
 const (
 	mutablePDBMinor            = 15 // the spec of a PodDisruptionBudget can be changed (kubernetes/kubernetes#69867)
 	webhookNamesUniqueMinor    = 22 // the names of webhooks are unique; v1beta1 allowed duplicates
-	prefixedJobLabelsMinor     = 27 // a Job must have the generated labels with a prefix
+	prefixedJobLabelsMinor     = 27 // a Job must have the generated labels with the batch.kubernetes.io/ prefix
 	readWriteOncePodMinor      = 27 // feature gate ReadWriteOncePod
 	noStaticPodDebugMinor      = 27 // a mirror pod cannot get ephemeral containers
 	loadBalancerStatusMinor    = 29 // only a Service of type LoadBalancer may have ingress points in its status

@@ -16,7 +16,7 @@ import (
 // Models the validation of resource names, ResourceQuotas and LimitRanges (pkg/apis/core/validation/validation.go,
 // pkg/apis/core/helper/helpers.go, v1.34).
 
-// isObjectCount reports whether a quota resource without a prefix counts objects.
+// isObjectCount reports whether name is an object count quota without the count/ prefix, such as pods.
 func isObjectCount(name corev1.ResourceName) bool {
 	switch name {
 	case corev1.ResourcePods, corev1.ResourceQuotas, corev1.ResourceServices, corev1.ResourceReplicationControllers, corev1.ResourceSecrets,

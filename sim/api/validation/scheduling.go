@@ -127,7 +127,7 @@ func (f *validator) validateRequiredLabelValues(expressions []corev1.NodeSelecto
 	}
 }
 
-// validateLabelKeys validates the field matchLabelKeys or mismatchLabelKeys of parent, which adds to its selector.
+// validateLabelKeys validates the matchLabelKeys or mismatchLabelKeys field under parent. Both require a label selector.
 func (f *validator) validateLabelKeys(keys []string, selector *metav1.LabelSelector, parent *field.Path, name string) {
 	if len(keys) > 0 && selector == nil {
 		f.addForbidden(parent.Child(name), "must not be specified when labelSelector is not set")

@@ -31,7 +31,7 @@ func (f *validator) validatePodSecurityContext(spec *corev1.PodSpec, specAt *fie
 		f.validateMaskedProcMount(spec.InitContainers, specAt, "initContainers")
 	}
 	s := spec.SecurityContext
-	if s == nil || s.Size() == 0 { // most pods have an empty one
+	if s == nil || s.Size() == 0 { // fast path: most pods have an empty security context
 		return
 	}
 	at := specAt.Child("securityContext")
@@ -60,7 +60,7 @@ func (f *validator) validatePodSecurityContext(spec *corev1.PodSpec, specAt *fie
 		corev1.SELinuxChangePolicyRecursive)
 }
 
-// validateMaskedProcMount checks the containers of a pod that has no user namespace of its own.
+// validateMaskedProcMount rejects containers with procMount: Unmasked. It applies to pods in the host's user namespace.
 func (f *validator) validateMaskedProcMount(containers []corev1.Container, specAt *field.Path, listName string) {
 	for i := range containers {
 		if s := containers[i].SecurityContext; s != nil && ptr.Deref(s.ProcMount, "") == corev1.UnmaskedProcMount {

@@ -128,7 +128,7 @@ func (f *validator) validateRuntimeClass(c *nodev1.RuntimeClass) {
 	at := field.NewPath("scheduling")
 	tolerations := c.Scheduling.Tolerations
 	f.validateLabels(at.Child("nodeSelector"), c.Scheduling.NodeSelector)
-	f.validateTolerations(tolerations, at.Child("tolerations", "tolerations")) // upstream also doubles "tolerations"
+	f.validateTolerations(tolerations, at.Child("tolerations", "tolerations")) // upstream's field path also has "tolerations" twice
 	for i := range tolerations {
 		if slices.ContainsFunc(tolerations[:i], func(t corev1.Toleration) bool { return t.MatchToleration(&tolerations[i]) }) {
 			f.add(field.Duplicate(at.Child("tolerations").Index(i), tolerations[i]))

@@ -98,7 +98,7 @@ func Create(obj runtime.Object, minor int) (errs field.ErrorList, metaChecked bo
 		f.validatePDB(o)
 	case *corev1.Service:
 		f.validateClusterIPs(o)
-		if len(f.errs) > 0 { // upstream checks these first, before it allocates addresses
+		if len(f.errs) > 0 { // Upstream validates the cluster IPs first, before it allocates addresses, and stops if they are invalid.
 			break
 		}
 		if f.before(relaxedServiceNamesMinor) {
@@ -177,7 +177,7 @@ func Update(obj, old runtime.Object, subresource string, minor int) field.ErrorL
 	}
 	stored := updateErrors(old, old, subresource, minor)
 	return slices.DeleteFunc(errs, func(err *field.Error) bool {
-		if subresource != "" && err.Field == field.NewPath("").String() { // the object does not allow this subresource at all
+		if subresource != "" && err.Field == field.NewPath("").String() { // Always keep an error that forbids the whole subresource for this object.
 			return false
 		}
 		return slices.ContainsFunc(stored, func(known *field.Error) bool { return known.Error() == err.Error() })

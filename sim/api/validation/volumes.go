@@ -60,8 +60,8 @@ func (t *volumeTypes) addType(name string) bool {
 	return true
 }
 
-// validateVolumeSource visits the types in upstream's order, which decides which of two types is reported. The irregular field paths
-// are upstream's too.
+// validateVolumeSource validates a volume's source. It checks the volume types in upstream's order, so that the same one is reported if two
+// are set. The inconsistent field paths also match upstream.
 func (f *validator) validateVolumeSource(s *corev1.VolumeSource, at *field.Path) {
 	types := volumeTypes{parent: f, path: at}
 	if s.EmptyDir != nil && types.addType("emptyDir") && s.EmptyDir.SizeLimit != nil && s.EmptyDir.SizeLimit.Sign() < 0 {
@@ -430,7 +430,8 @@ func (f *validator) validateMounts(c *corev1.Container, volumes volumesByName, a
 	}
 }
 
-// validateMountOptions reports its errors without the index of the mount, as upstream does.
+// validateMountOptions validates a volume mount's subpaths, propagation and recursiveReadOnly. As upstream, the error paths omit the
+// mount's index.
 func (f *validator) validateMountOptions(m *corev1.VolumeMount, privileged bool, at *field.Path) {
 	if m.SubPath != "" {
 		f.validateRelativePath(at.Child("subPath"), m.SubPath)

@@ -239,7 +239,8 @@ func serviceWarnings(release *api.Release, s *corev1.Service) (all []string) {
 		if index >= 0 {
 			at = at.Index(index)
 		}
-		if len(validation.IsValidIPForLegacyField(at, value, false, nil)) == 0 { // the library logs any other value to standard error
+		// Skip invalid IPs, which GetWarningsForIP would log to standard error.
+		if len(validation.IsValidIPForLegacyField(at, value, false, nil)) == 0 {
 			all = append(all, validation.GetWarningsForIP(at, value)...)
 		}
 	}

@@ -79,7 +79,7 @@ func (s *Server) fail(message string) {
 	s.Container.SetListeningPorts(nil, nil)
 	s.Container.AfterUnlessExited(failureDelay, func() {
 		s.Container.Logf("%s", message)
-		s.Container.KeepVolumesUpdated() // so that a later restart finds the corrected Corefile
+		s.Container.KeepVolumesUpdated() // Keep the ConfigMap volume up to date, so that a restarted container sees a corrected Corefile.
 		s.Container.Exit(1)
 	})
 }

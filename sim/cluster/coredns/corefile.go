@@ -17,21 +17,21 @@ import (
 
 const dnsPort = 53
 
-// Config is what ksim takes from a Corefile.
+// Config holds the Corefile settings that ksim models.
 type Config struct {
 	zones         []*zone
 	httpPorts     []int          // the ports of the plugins health, ready and prometheus
-	httpEndpoints []httpEndpoint // what these plugins serve
+	httpEndpoints []httpEndpoint // the ports and paths served by the health, ready and prometheus plugins
 	reloads       bool
 	ignored       []string // the parts of the file that have no effect in ksim
 }
 
 // zone is one key of a server block.
 type zone struct {
-	name           string // without the final dot, so the root is ""
+	name           string // the zone's name without the trailing dot; "" for the root zone
 	port           int
 	clusterDomains []string // the zones of the kubernetes plugin
-	upstreams      []string // the addresses or files to which the zone's other names are forwarded
+	upstreams      []string // the forward plugin's targets (addresses or resolv.conf files), used for names outside clusterDomains
 	detectsLoops   bool
 	shuffles       bool // the zone has the loadbalance plugin
 }
@@ -68,7 +68,7 @@ func (c *Config) Route(name string) (clusterDomain string, forwarded bool) {
 	if !slices.ContainsFunc(best.clusterDomains, func(domain string) bool { return isInZone(name, domain) }) {
 		return "", len(best.upstreams) > 0
 	}
-	for _, domain := range best.clusterDomains { // reverse lookups are answered with names in the first other zone
+	for _, domain := range best.clusterDomains { // A reverse lookup uses the first cluster domain that is not under .arpa.
 		if !strings.HasSuffix(domain, ".arpa") && domain != "" && (isInZone(name, domain) || strings.HasSuffix(name, ".arpa")) {
 			return domain, false
 		}
@@ -102,8 +102,8 @@ type corefileParser struct {
 	version *version.Version
 }
 
-// parseCorefile returns the configuration in a file, or CoreDNS's error. Both are nil if the file depends on the
-// environment, which the parser would take from the computer that runs ksim.
+// parseCorefile parses a Corefile, returning CoreDNS's error if it is invalid. It returns nil, nil if the parser would have to read
+// environment variables or imported files from the computer that runs ksim.
 func parseCorefile(file, text string, v *version.Version) (*Config, error) {
 	p := &corefileParser{file: file, version: v}
 	text = importLine.ReplaceAllStringFunc(text, func(line string) string {
@@ -199,7 +199,7 @@ func (p *corefileParser) readDirective(z *zone, plugin string, d *caddyfile.Disp
 	return p.readProperties(plugin, modeled, d)
 }
 
-// readUpstreams reads the arguments of forward into z. They are modeled if they forward all names to the machines' name server or to
+// readUpstreams parses the forward plugin's arguments into z. modeled is true if they forward all names to the machines' name server or to
 // CoreDNS itself.
 func readUpstreams(z *zone, args []string) (modeled bool, err error) {
 	modeled = args[0] == "."
@@ -232,7 +232,7 @@ func (p *corefileParser) readHTTPAddress(plugin string, args []string, d *caddyf
 	if err != nil {
 		return err
 	}
-	if host != "localhost" && host != "127.0.0.1" { // probes do not reach these
+	if host != "localhost" && host != "127.0.0.1" { // probes cannot reach a loopback address
 		p.httpPorts = append(p.httpPorts, port)
 		path := map[string]string{"health": "/health", "ready": "/ready", "prometheus": metricsPath}[plugin]
 		p.httpEndpoints = append(p.httpEndpoints, httpEndpoint{port, path})
@@ -261,7 +261,8 @@ func (p *corefileParser) readProperties(plugin string, modeled bool, d *caddyfil
 			return d.Errf("unknown property '%s'", name)
 		}
 		line := strings.TrimSpace(name + " " + strings.Join(d.RemainingArgs(), " "))
-		if modeled && !slices.Contains(usual, line) && name != "disable" { // ksim has no cache to disable
+		// The cache plugin's "disable" needs no notice, because ksim has no DNS cache.
+		if modeled && !slices.Contains(usual, line) && name != "disable" {
 			p.ignored = append(p.ignored, plugin+" { "+line+" }")
 		}
 	}

@@ -20,7 +20,7 @@ type httpEndpoint struct {
 func (s *Server) serveHTTP(port int, path string) *containerd.HTTPPage {
 	const plainText = "text/plain; charset=utf-8"
 	switch {
-	case !slices.Contains(s.config.httpPorts, port): // a DNS port closes the connection
+	case !slices.Contains(s.config.httpPorts, port): // on a DNS port, CoreDNS closes the connection without an HTTP response
 		return &containerd.HTTPPage{}
 	case !slices.Contains(s.config.httpEndpoints, httpEndpoint{port, path}):
 		return &containerd.HTTPPage{Status: 404, ContentType: plainText, Body: "404 page not found\n"}

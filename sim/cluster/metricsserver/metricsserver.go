@@ -103,7 +103,7 @@ func (s *Server) storeScrape(batch map[string]*metrics.NodeScrape) {
 	s.previousScrape = batch
 }
 
-// storePods stores the metrics of each pod on a node whose containers all have two readings.
+// storePods stores the metrics of one node's pods. It skips a pod unless all of its containers have two readings.
 func (s *Server) storePods(before, now *metrics.NodeScrape) {
 	run := func(r metrics.UsageSample) metrics.UsageSample {
 		r.CPU, r.Memory = 0, 0

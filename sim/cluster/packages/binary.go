@@ -84,13 +84,14 @@ func Unpack(m *hardware.Machine, p Package) {
 		return
 	}
 	version, _, _ := strings.Cut(p.Version, "-")
-	_ = m.Disk().WriteSync(UsrBin+"etcdctl", &Binary{Name: "etcdctl", EtcdVersion: version}) // on a full disk, an earlier write fails
+	// The error is ignored: on a full disk, an earlier write would already have failed.
+	_ = m.Disk().WriteSync(UsrBin+"etcdctl", &Binary{Name: "etcdctl", EtcdVersion: version})
 	m.Disk().SetExecutable(UsrBin+"etcdctl", true)
 }
 
 // WritePackagedExecutable writes a packaged executable to the given path.
 func WritePackagedExecutable(m *hardware.Machine, path string) {
-	// a full disk would have failed an earlier write
+	// The error is ignored: on a full disk, an earlier write would already have failed.
 	_ = m.Disk().WriteSync(path, PackagedExecutable{path[strings.LastIndex(path, "/")+1:]})
 	m.Disk().SetExecutable(path, true)
 }

@@ -75,7 +75,8 @@ func WriteDpkgStatus(m *hardware.Machine, list []Package) error {
 // InstalledRelease returns the release of the named program on a machine. A binary in BinDir takes precedence over the installed
 // package. It returns nil if neither exists.
 func InstalledRelease(m *hardware.Machine, name string) *api.Release {
-	for _, dir := range []string{BinDir, UsrBin} { // in the order of PATH; a download may have replaced the package's file
+	// Search in PATH order. UsrBin is included because a downloaded binary may have overwritten the packaged one.
+	for _, dir := range []string{BinDir, UsrBin} {
 		if b := BinaryAt(m, dir+name); b != nil && b.Name == name {
 			return b.Release
 		}

@@ -89,7 +89,7 @@ func (c *Certificate) Read(m *hardware.Machine) (hardware.Certificate, error) {
 	return c.ReadIn(m, Dir)
 }
 
-// ReadIn is like Read for another directory than Dir. dir ends with a slash.
+// ReadIn is like Read, but reads from dir, which must end with a slash.
 func (c *Certificate) ReadIn(m *hardware.Machine, dir string) (hardware.Certificate, error) {
 	text, err := m.Disk().ReadFile(dir + c.File + ".crt")
 	if err != nil {
@@ -150,7 +150,7 @@ func LoadCA(m *hardware.Machine, path string) (hardware.Certificate, error) {
 	return bundle[0], nil
 }
 
-// Options holds what kubeadm's version and configuration contribute to a new certificate.
+// Options holds the settings of a new certificate that depend on kubeadm's version and configuration.
 type Options struct {
 	KubeadmRelease *api.Release
 	Validity       ValidityPeriods
@@ -248,13 +248,13 @@ func WriteServiceAccountKeys(m *hardware.Machine) error {
 	return m.Disk().Write(Dir+"sa.pub", hardware.FileBytes(hardware.PublicKeyPEM(key)))
 }
 
-// ClientIdentity returns a client certificate for a kubeconfig, signed by the CA on the machine. See Subject for subject. It
-// fails if the CA cannot be loaded.
+// ClientIdentity returns a client certificate for a kubeconfig, signed by the CA on the machine. Use the Subject function to build subject.
+// It fails if the CA cannot be loaded.
 func ClientIdentity(m *hardware.Machine, subject string, validity ValidityPeriods) (controlplane.KubeconfigCredentials, error) {
 	return ClientIdentityIn(m, Dir, subject, validity)
 }
 
-// ClientIdentityIn is like ClientIdentity with the CA in another directory than Dir. dir ends with a slash.
+// ClientIdentityIn is like ClientIdentity, but loads the CA from dir, which must end with a slash.
 func ClientIdentityIn(m *hardware.Machine, dir, subject string, validity ValidityPeriods) (controlplane.KubeconfigCredentials, error) {
 	ca, err := LoadCA(m, dir+"ca")
 	if err != nil {

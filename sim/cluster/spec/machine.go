@@ -15,7 +15,7 @@ type Role string
 const (
 	RoleControlPlane Role = "control-plane" // runs an API server, a controller manager and a scheduler
 	RoleEtcd         Role = "etcd"          // runs an etcd member
-	RoleWorker       Role = "worker"        // is a Node without the taint of a control plane node
+	RoleWorker       Role = "worker"        // the machine is a Node without the control plane taint
 	RoleLoadBalancer Role = "load-balancer" // runs HAProxy in front of the API servers
 	RoleAdmin        Role = "admin"
 )
@@ -39,7 +39,7 @@ type Machine struct {
 	Roles      []Role
 	// Managed marks a machine that a provider runs. It is in no zone, is not a Node, and is assumed never to fail.
 	Managed bool
-	// RunsKubelet makes the machine a Node even if its roles do not, like an etcd node of RKE2. Such a Node is tainted.
+	// RunsKubelet makes the machine a Node even if its roles need no kubelet, like an RKE2 etcd node. Such a Node is tainted.
 	RunsKubelet bool
 	// StartsOff marks a machine that is already lost when the simulation begins. It is installed but not powered on.
 	StartsOff bool
@@ -49,7 +49,7 @@ type Machine struct {
 
 // Disk describes how fast a machine's disk is.
 type Disk struct {
-	FsyncLatency    time.Duration // the median
+	FsyncLatency    time.Duration // median fsync latency
 	FsyncLatencyP99 time.Duration // 0 means that the latency is constant
 }
 
@@ -132,7 +132,7 @@ func (c *ClusterSpec) Machines() []Machine {
 	return append(all, Machine{Name: AdminMachineName, Roles: []Role{RoleAdmin}})
 }
 
-// MachinesWithRole returns the machines that have the role, among others or alone, in the order of Machines.
+// MachinesWithRole returns the machines whose roles include role, in the order of Machines.
 func (c *ClusterSpec) MachinesWithRole(role Role) []Machine {
 	return slices.DeleteFunc(c.Machines(), func(m Machine) bool { return !m.HasRole(role) })
 }
@@ -180,7 +180,7 @@ func (c *ClusterSpec) NodeCount() int {
 	return count
 }
 
-// DiskOf returns a machine's own disk, or else the disk that all other machines have.
+// DiskOf returns a machine's disk settings, or the cluster's default if it has none.
 func (c *ClusterSpec) DiskOf(m Machine) Disk {
 	if m.Disk != nil {
 		return *m.Disk

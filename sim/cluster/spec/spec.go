@@ -27,17 +27,17 @@ const (
 	TopologySingle   EtcdTopology = "single"   // one control plane node with a local etcd
 	TopologyStacked  EtcdTopology = "stacked"  // several control plane nodes, each with an etcd member
 	TopologyExternal EtcdTopology = "external" // no control plane node has an etcd member
-	TopologyMixed    EtcdTopology = "mixed"    // some machines have both roles, and some have only one
+	TopologyMixed    EtcdTopology = "mixed"    // some machines run both the control plane and etcd, and some only one of them
 )
 
 // ClusterSpec describes a whole cluster, with all defaults filled in.
 type ClusterSpec struct {
 	KubernetesVersion string // the Kubernetes release, such as v1.36
 	InstallMethod     InstallMethod
-	// Servers lists the machines of the cluster with their roles. At least one runs the control plane, and one etcd.
-	// Machines adds the administrator's workstation and the machines that LoadBalancer asks for.
+	// Servers lists the cluster's machines and their roles. At least one runs the control plane, and at least one runs etcd. The Machines
+	// method adds the administrator's workstation and any dedicated load balancer machines.
 	Servers                []Machine
-	Zones                  []string      // the zones over which the machines were spread, for descriptions; each machine names its own
+	Zones                  []string      // the cluster's zones, for display only; Machine.Zone determines where a machine is
 	Addons                 bool          // kube-proxy runs as kubeadm's add-on DaemonSet instead of a systemd service
 	AdminRunsKubeProxy     bool          // the administrator's machine runs kube-proxy and can reach pods
 	LoadBalancer           *LoadBalancer // if nil, clients connect directly to the first control plane node
@@ -59,7 +59,7 @@ type ClusterSpec struct {
 // random tie-breaking could ever give them.
 type WorstPlacement struct {
 	FailingMachines []string
-	// OnlyControllers, if not empty, limits this to the pods of these controllers, each named as KIND/NAMESPACE/NAME.
+	// OnlyControllers, if not empty, limits the biased tie-breaking to the pods of these controllers, each named as KIND/NAMESPACE/NAME.
 	OnlyControllers []string
 	// IsForDrain is set if the machines will be drained instead of lost.
 	IsForDrain bool
@@ -97,7 +97,7 @@ type Network struct {
 // Link gives the one-way latency between two zones, which is the same in both directions.
 type Link struct {
 	Between    [2]string
-	Latency    time.Duration // the median
+	Latency    time.Duration // median one-way latency
 	LatencyP99 time.Duration // 0 means no long tail
 }
 

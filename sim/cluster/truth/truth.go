@@ -63,11 +63,11 @@ type TLSFailure uint8
 const (
 	NoTLSFailure               TLSFailure = iota
 	UnusableTLSSettings                   // the client cannot load the certificates of its kubeconfig
-	ServerCertificateExpired              // or not yet valid
-	ServerCertificateUntrusted            // the client does not know its CA
-	ServerCertificateMismatch             // it is for another name or usage
-	ClientCertificateExpired              // or not yet valid
-	ClientCertificateRejected             // for any other reason
+	ServerCertificateExpired              // the server's certificate has expired or is not yet valid
+	ServerCertificateUntrusted            // the client does not trust the CA of the server's certificate
+	ServerCertificateMismatch             // the server's certificate is for another name or usage
+	ClientCertificateExpired              // the client's certificate has expired or is not yet valid
+	ClientCertificateRejected             // the server rejects the client's certificate for a reason other than its validity period
 )
 
 // ObjectChange describes a change to one object. Old is nil for a creation and New is nil for a deletion.
@@ -184,7 +184,7 @@ type Container struct {
 	Running              bool
 	Restarts             int
 	Image, Tag           string // the image's name without registry and directories, and its tag
-	Serving              bool   // it runs its image's server, has its data, reaches the Services that it needs, and is not paused
+	Serving              bool   // the container runs its image's server, has its data, can reach the Services that it needs, and is not paused
 	LacksData            bool
 }
 

@@ -227,8 +227,8 @@ func (q *request) admitServiceAccount(p *sim.Proc, pod *corev1.Pod) error {
 	return nil
 }
 
-// getServiceAccount returns a ServiceAccount of the request's namespace. A missing default ServiceAccount counts as empty, because
-// upstream waits for a controller to create it with the namespace.
+// getServiceAccount returns a ServiceAccount in the request's namespace. If the default ServiceAccount is missing, it returns an empty one,
+// because upstream would wait for the controller to create it.
 func (q *request) getServiceAccount(p *sim.Proc, name string) (*corev1.ServiceAccount, error) {
 	if name == "default" {
 		if account := q.server.getCached(api.ServiceAccounts, q.Namespace, name); account != nil {

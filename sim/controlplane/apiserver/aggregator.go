@@ -28,7 +28,7 @@ import (
 const (
 	availabilityCheckInterval = 30 * time.Second
 	availabilityCheckTimeout  = 5 * time.Second
-	availabilityCheckAttempts = 5 // made in parallel; one success is enough
+	availabilityCheckAttempts = 5 // connection attempts per check; they run in parallel, and one success is enough
 )
 
 // Reasons of the condition Available=True.
@@ -39,7 +39,7 @@ const (
 
 // metricsCheck is the state of an API server's periodic check of the metrics server.
 type metricsCheck struct {
-	apiService *unstructured.Unstructured // as last read; nil while no checks are running
+	apiService *unstructured.Unstructured // the metrics APIService as last read; nil while no checks are running
 	failure    string                     // why the latest check failed, or ""
 	addresses  []string                   // the endpoints that the latest check tried
 }
@@ -95,7 +95,7 @@ func (s *Server) apiServiceStatus(p *sim.Proc, apiService *unstructured.Unstruct
 			}
 			c.apiService = nil
 		})
-		_, _ = first.Await(p, sim.NoTimeout) // the result is in c
+		_, _ = first.Await(p, sim.NoTimeout) // Wait for the first check, which stores its result in c.
 	}
 	if c.failure != "" && !slices.Contains(c.addresses, address) {
 		s.checkMetricsServer(p, apiService)
@@ -138,7 +138,7 @@ func (s *Server) checkMetricsServer(p *sim.Proc, apiService *unstructured.Unstru
 			}
 		})
 	}
-	c.failure, _ = failure.Await(p, sim.NoTimeout) // each connection has its own timeout
+	c.failure, _ = failure.Await(p, sim.NoTimeout) // No timeout is needed here, because each connection has its own.
 	c.addresses = addresses
 	return true
 }
@@ -160,7 +160,8 @@ func (s *Server) apiServiceBackendAddress(p *sim.Proc, apiService *unstructured.
 	if service == nil {
 		return "", "ServiceNotFound", where + " is not present"
 	}
-	if service.(*corev1.Service).Spec.Type == corev1.ServiceTypeExternalName { // the server is outside the simulation
+	// The aggregated server is outside the simulation, so assume that it is available.
+	if service.(*corev1.Service).Spec.Type == corev1.ServiceTypeExternalName {
 		return "", reasonPassed, "all checks passed"
 	}
 	for _, served := range service.(*corev1.Service).Spec.Ports {

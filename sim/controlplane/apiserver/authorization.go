@@ -53,9 +53,9 @@ func (s *Server) subjectToAuthorize(r *api.Request) (who rbacSubject, ok bool) {
 	return rbacSubject{user.Username, user.Groups}, true
 }
 
-// componentMayLackPermission reports whether RBAC must be evaluated for a request with the credentials of the scheduler or
-// the controller manager. The default roles allow what these programs do, so that is necessary only after a change to
-// the role, or if another program uses the credentials.
+// componentMayLackPermission reports whether RBAC must be evaluated for a request with the credentials of the scheduler or the controller
+// manager. The default roles allow everything these programs do, so evaluation is needed only if the role has changed or another program
+// uses the credentials.
 func (s *Server) componentMayLackPermission(r *api.Request) bool {
 	if r.User != schedulerUser && r.User != controllerManagerUser {
 		return false
@@ -109,7 +109,7 @@ func (q *request) noteChangeToDefaultRole() {
 		changed[schedulerUser] = true
 	case strings.HasPrefix(name, "system:controller:"), name == "system:node-proxier", name == "kubeadm:node-proxier",
 		name == "kubeadm:kubelet-bootstrap", strings.HasPrefix(name, "kubeadm:node-autoapprove-"), name == "system:node-bootstrapper",
-		name == "system:coredns", name == adminsGroup: // the binding of admin.conf has the name of its group
+		name == "system:coredns", name == adminsGroup: // the ClusterRoleBinding for admin.conf is named after adminsGroup
 		isUnmodeled = true
 	}
 	if isUnmodeled {

@@ -13,9 +13,9 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// Models the configuration files that kube-apiserver loads at its start (apiserver pkg/server/options, pkg/audit/policy,
-// pkg/apis/apiserver/validation, v0.36). Leaves out: their effect, for which their flags give a notice, and most validation
-// beyond their kind.
+// Models the configuration files that kube-apiserver loads at startup (apiserver pkg/server/options, pkg/audit/policy,
+// pkg/apis/apiserver/validation, v0.36). Leaves out: the files' effects (using one gives a notice), and most validation other than checking
+// the kind.
 
 func requireKind(kind string) func(text []byte) error {
 	return func(text []byte) error { return controlplane.CheckKind(text, kind) }

@@ -22,7 +22,7 @@ import (
 // them at startup, verifying clients, and its own client certificates for etcd, kubelets and aggregated servers. Leaves out:
 // the kubelet's authorization of the API server.
 
-// credentialFiles holds the flags that name the server's client certificates and the keys of tokens.
+// credentialFiles holds the flags that name the files of the server's client certificates and service account keys.
 type credentialFiles struct {
 	etcdTLS           raft.TLSFiles
 	kubeletClient     hardware.KeyPairFiles
@@ -200,7 +200,7 @@ func (s *Server) checkCertificates(call *hardware.Call, r *api.Request) (*api.Re
 		}
 		return nil, apierrors.NewUnauthorized("Unauthorized")
 	case certified && r.Token != "":
-		own := *r // the client may resend the original
+		own := *r // copy the request, because the client may resend it
 		own.Token = ""
 		return &own, nil
 	case !certified && len(r.TLS.Chain) > 0:
@@ -211,7 +211,8 @@ func (s *Server) checkCertificates(call *hardware.Call, r *api.Request) (*api.Re
 	return r, nil
 }
 
-// VerifyCertificates tells observers why the server's and a client's certificate would be rejected on a new connection.
+// VerifyCertificates returns the errors, if any, with which the server's and the client's certificates would be rejected on a new
+// connection.
 func (v *ObservableState) VerifyCertificates(client *hardware.TLSClient) (serverErr, clientErr error) {
 	return v.server.options.serving.VerifyCertificates(client)
 }
@@ -273,8 +274,8 @@ func (s *Server) traceServingCertRejection(e sim.Event, clientName string) {
 	s.openRejections[clientName] = s.kernel.Cause()
 }
 
-// traceCertRepair is called when a client machine accepts the serving certificate. If it has rejected the certificate before, the
-// repair is recorded: a new certificate, or a jump of the client's clock.
+// traceCertRepair is called when a client machine accepts the serving certificate. If that client rejected it earlier, the trace records
+// what fixed the problem: a new certificate, or a jump of the client's clock.
 func (s *Server) traceCertRepair(clientName string) {
 	rejection := s.openRejections[clientName]
 	if rejection == 0 {

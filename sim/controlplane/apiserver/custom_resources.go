@@ -127,7 +127,7 @@ func (q *request) writeCRD(p *sim.Proc) (resp *api.Response, err error) {
 	return resp, err
 }
 
-// validateCRDWrite makes the checks of a CRD that need the server's release or the stored CRD, which is nil for a new one.
+// validateCRDWrite runs the CRD checks that depend on the server's release or on the stored CRD. old is nil for a create.
 func (q *request) validateCRDWrite(obj, old api.Object) error {
 	if q.Resource != api.CustomResourceDefinitions || q.Subresource != "" {
 		return nil

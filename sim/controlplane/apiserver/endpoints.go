@@ -217,7 +217,7 @@ func (e *endpointReconciler) writeSlice(p *sim.Proc, next *discoveryv1.EndpointS
 	old, _ := is.(*discoveryv1.EndpointSlice)
 	switch {
 	case old == nil:
-	case old.AddressType != next.AddressType: // the field is immutable
+	case old.AddressType != next.AddressType: // addressType is immutable, so delete and recreate the slice
 		if _, err := s.doLoopbackRequest(p, &api.Request{Verb: api.Delete, Resource: api.EndpointSlices, Namespace: next.Namespace,
 			Name: next.Name}); err != nil {
 			return err

@@ -78,7 +78,7 @@ func allPermissions() []rbacv1.PolicyRule {
 
 func (q *request) checkBindingAuthor(p *sim.Proc, who rbacSubject, role rbacv1.RoleRef) error {
 	if role.Kind != "ClusterRole" && (role.Kind != "Role" || q.Namespace == "") {
-		return nil // validation rejects the binding
+		return nil // validation rejects this roleRef later
 	}
 	bind := rbacAction{verb: "bind", group: rbacv1.GroupName, resource: strings.ToLower(role.Kind) + "s", name: role.Name,
 		namespace: q.Namespace}
@@ -87,7 +87,8 @@ func (q *request) checkBindingAuthor(p *sim.Proc, who rbacSubject, role rbacv1.R
 	}
 	rules, err := q.server.storedRoles().rulesOfRole(p, role, q.Namespace)
 	if _, missing := err.(missingRoleError); missing {
-		return apierrors.NewNotFound(q.Resource.GroupResource(), role.Name) // upstream names the wrong resource, too
+		// As upstream, the error names the binding's resource instead of the role's.
+		return apierrors.NewNotFound(q.Resource.GroupResource(), role.Name)
 	}
 	if err != nil {
 		return err
@@ -95,7 +96,7 @@ func (q *request) checkBindingAuthor(p *sim.Proc, who rbacSubject, role rbacv1.R
 	return q.checkRulesHeld(p, who, rules)
 }
 
-// checkRulesHeld returns a 403 error that lists what the rules allow and the subject's roles do not.
+// checkRulesHeld returns a 403 error if the rules grant permissions that the subject does not hold. The error lists them.
 func (q *request) checkRulesHeld(p *sim.Proc, who rbacSubject, rules []rbacv1.PolicyRule) error {
 	var held []rbacv1.PolicyRule
 	var unresolved []string

@@ -145,8 +145,8 @@ func (q *request) requiresResourceVersion() bool {
 	return q.Resource.Definition != nil || q.Resource == api.CustomResourceDefinitions || q.Resource == api.APIServices
 }
 
-// needsWatchCacheOnDemand reports whether a request needs the watch cache of a rarely used or custom resource. The cluster's own
-// components watch etcd through the server instead, so that a cluster without such clients does not pay for the caches.
+// needsWatchCacheOnDemand reports whether a request needs the watch cache of a rarely used or custom resource. Built-in components get
+// direct etcd watches instead, so these caches cost nothing until another client needs them.
 func needsWatchCacheOnDemand(r *api.Request) bool {
 	if r.FromRealClient && r.Resource.Definition != nil {
 		return true
@@ -162,11 +162,11 @@ func needsWatchCacheOnDemand(r *api.Request) bool {
 // out.
 func (s *Server) whenWatchCacheSynced(r *api.Request, next func()) {
 	g := s.registryOf(r.Resource)
-	// The scope differs if the CRD was deleted and recreated.
+	// Replace the cache if the CRD was recreated with a different scope (namespaced or cluster-wide).
 	if g.cache == nil || g.cache.resource.Namespaced != r.Resource.Namespaced {
 		g.cache = newWatchCache(s, r.Resource, s.newEtcdClient())
 		if r.Verb == api.Watch {
-			g.cache.firstListRevision, _ = parseRevision(r.ResourceVersion) // the watch itself reports a malformed one
+			g.cache.firstListRevision, _ = parseRevision(r.ResourceVersion) // the watch reports a malformed resourceVersion later
 		}
 		s.caches = append(s.caches, g.cache)
 		g.cache.run()

@@ -27,7 +27,7 @@ func addFlagChecks(f *controlplane.Flags, release *api.Release) {
 	f.AddRules(flagRules...)
 	f.AddFiles(configurationFiles...)
 
-	// The values that kubeadm writes.
+	// ksim assumes the flag values that kubeadm writes.
 	f.Assume("allow-privileged", "true")
 	f.Assume("enable-bootstrap-token-auth", "true")
 	f.Assume("insecure-port", "0", "8080")
@@ -210,7 +210,7 @@ func checkServiceRanges(s settings) error {
 }
 
 func checkServiceNodePort(s settings) error {
-	port, _ := strconv.Atoi(s("kubernetes-service-node-port")) // both flags have been parsed by their types
+	port, _ := strconv.Atoi(s("kubernetes-service-node-port")) // flag parsing has already checked the syntax of both flags
 	ports, err := utilnet.ParsePortRange(s("service-node-port-range"))
 	if err == nil && port != 0 && !ports.Contains(port) {
 		return fmt.Errorf("kubernetes service node port range %v doesn't contain %d", ports, port)

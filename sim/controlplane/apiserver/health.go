@@ -52,7 +52,8 @@ func (c *etcdCheck) Resume() {
 	c.assumedPassing, c.lastReadAt = false, now
 }
 
-// etcdMemberCountMultiple is divisible by every realistic number of etcd members.
+// etcdMemberCountMultiple is divisible by every realistic number of etcd members, so a random round-robin offset below it picks each member
+// with equal probability.
 const etcdMemberCountMultiple = 2520
 
 func (c *etcdCheck) run(p *sim.Proc) error {
@@ -65,7 +66,7 @@ func (c *etcdCheck) run(p *sim.Proc) error {
 	}
 	c.nextReadAt = now.Add(c.timeout / 2)
 	_, err := c.client.Range(p, &raft.RangeRequest{Key: []byte(etcdProbeKey)}, c.timeout)
-	if raft.CodeOf(err) == raft.CodeDeadlineExceeded { // etcd's client reports its own deadline without gRPC's prefix
+	if raft.CodeOf(err) == raft.CodeDeadlineExceeded { // The real etcd client reports a client-side timeout without gRPC's "rpc error" prefix.
 		err = errors.New("context deadline exceeded")
 	}
 	if err != nil {
@@ -150,7 +151,7 @@ type healthQuery struct {
 
 func parseHealthQuery(endpoint, single, query string) healthQuery {
 	q := healthQuery{endpoint: endpoint, singleCheckName: single}
-	for single == "" && query != "" { // a single check ignores parameters
+	for single == "" && query != "" { // a request for a single check ignores query parameters
 		var part string
 		part, query, _ = strings.Cut(query, "&")
 		switch key, value, _ := strings.Cut(part, "="); key {

@@ -79,7 +79,7 @@ func (s *Server) run(p *sim.Proc) {
 // The post-start hooks that stay unfinished without etcd, as recorded from a v1.34 server that started without quorum. All
 // other hooks finish at once.
 var (
-	// hooksThatReadEtcd finish when the repair of Service IPs has read from etcd.
+	// hooksThatReadEtcd lists the post-start hooks that finish once repairServiceIPs has read from etcd.
 	hooksThatReadEtcd = []string{"start-apiextensions-controllers", "crd-informer-synced", "start-service-ip-repair-controllers",
 		"priority-and-fairness-config-producer", "start-kubernetes-service-cidr-controller"}
 	hooksThatFinishLast = []string{priorityClassesHookName, "bootstrap-controller", "apiservice-registration-controller",

@@ -25,7 +25,7 @@ func (s *Server) logEtcdAttempt(a raft.FailedAttempt) {
 	if !release.LogsEtcdRetries {
 		return
 	}
-	// The line must refer neither to the request, which is recycled, nor to the server.
+	// The log line is formatted lazily, so copy the values it needs. It must not retain the server, or the request, which is reused.
 	at := s.process.Machine().Clock().Now()
 	method := etcdMethodOf(a.Request)
 	number := a.Number
@@ -130,7 +130,7 @@ func (q *request) logHandlerTimeout() {
 	verb, resource, namespace, name, subresource := q.Verb, q.Resource, q.Namespace, q.Name, q.Subresource
 	structured := s.release.StructuredUnhandledErrors
 	s.process.Log(logLine(func() string {
-		const elapsed = 3 * time.Millisecond // as recorded; the handler's own time is not modeled
+		const elapsed = 3 * time.Millisecond // recorded from a real server; ksim does not model the handler's running time
 		r := &api.Request{Verb: verb, Resource: resource, Namespace: namespace, Name: name, Subresource: subresource}
 		method := strings.ToUpper(controlplane.HTTPMethod(r))
 		path := controlplane.RequestPath(r)
@@ -147,7 +147,7 @@ func (s *Server) logWatchError(err error) {
 	s.process.Log(logLine(func() string { return fmt.Sprint("watch chan error: ", err) }))
 }
 
-// logTerminatingWatchers logs that a watch cache ends its watches because it starts anew (pkg/storage/cacher/cacher.go).
+// logTerminatingWatchers logs that a watch cache closes its watches because it is reinitializing (pkg/storage/cacher/cacher.go).
 func (s *Server) logTerminatingWatchers(r *api.Resource) {
 	s.process.Log(logLine(func() string { return "Terminating all watchers from cacher " + r.String() }))
 }

@@ -122,7 +122,7 @@ func (n *nodeAccess) authorizeLease() (bool, string) {
 		return false, "can only get, create, update, patch, or delete a node lease"
 	case n.namespace != corev1.NamespaceNodeLease:
 		return false, fmt.Sprintf("can only access leases in the %q system namespace", corev1.NamespaceNodeLease)
-	case n.verb != "create" && n.name != n.node: // NodeRestriction checks the name of a new object
+	case n.verb != "create" && n.name != n.node: // for a create, the NodeRestriction admission plugin checks the name
 		return false, otherNodesLeaseMessage
 	}
 	return true, ""

@@ -21,7 +21,7 @@ import (
 
 // normalize brings an object into the form that the server's release stores. old is nil for a create.
 func (q *request) normalize(obj, old api.Object) error {
-	if q.isFromExternalClient() { // the simulated components write nothing that needs this
+	if q.isFromExternalClient() { // objects from built-in components need neither of these steps
 		if err := q.dropDisabledFromPatched(obj, old); err != nil {
 			return err
 		}
@@ -74,7 +74,7 @@ func (q *request) normalizeClientObject(obj api.Object) {
 			o.Spec.ConfigSource, o.Status.Config = nil, nil
 		}
 	case *discoveryv1.EndpointSlice:
-		if q.VersionView == nil { // only v1beta1 can write the topology
+		if q.VersionView == nil { // only v1beta1 clients can set deprecatedTopology
 			o.Endpoints = slices.Clone(o.Endpoints)
 			for i := range o.Endpoints {
 				o.Endpoints[i].DeprecatedTopology = nil
@@ -111,7 +111,7 @@ func mirrorPodIPs(s *corev1.PodStatus) {
 	}
 }
 
-// setPhaseTransitionTime records when a PersistentVolume's phase changes, unless the client does
+// setPhaseTransitionTime sets a PersistentVolume's lastPhaseTransitionTime when its phase changes, unless the client has set it
 // (pkg/registry/core/persistentvolume/strategy.go).
 func (q *request) setPhaseTransitionTime(s, old *corev1.PersistentVolumeStatus) {
 	switch {

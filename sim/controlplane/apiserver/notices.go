@@ -150,13 +150,13 @@ func hasLoopbackWebhook(obj api.Object) bool {
 		if err != nil {
 			return false
 		}
-		address, _ := netip.ParseAddr(target.Hostname()) // a name gives the zero value
+		address, _ := netip.ParseAddr(target.Hostname()) // a DNS name yields the zero Addr, which is not a loopback address
 		return address.IsLoopback() || target.Hostname() == "localhost"
 	})
 }
 
-// hasOnlyOrphanedWebhooks reports whether an object is a webhook configuration, and each of its webhooks is called
-// unconditionally at a Service that does not exist.
+// hasOnlyOrphanedWebhooks reports whether obj is a webhook configuration in which every webhook points to a missing Service and has no
+// matchConditions.
 func (s *Server) hasOnlyOrphanedWebhooks(obj api.Object) bool {
 	all := webhooksOf(obj)
 	for _, w := range all {
@@ -168,8 +168,8 @@ func (s *Server) hasOnlyOrphanedWebhooks(obj api.Object) bool {
 	return len(all) > 0
 }
 
-// ignoredAddonSettings describes the settings of an object that take permissions from kube-proxy or CoreDNS. The simulated add-ons
-// need no permissions. obj may be nil.
+// ignoredAddonSettings describes the settings in obj that would deprive kube-proxy or CoreDNS of permissions. They have no effect, because
+// the simulated add-ons need no permissions. obj may be nil.
 func ignoredAddonSettings(obj api.Object) (settings []string) {
 	if obj == nil || obj.GetNamespace() != "kube-system" || obj.GetName() != "kube-proxy" && obj.GetName() != "coredns" {
 		return nil

@@ -13,24 +13,25 @@ import (
 type options struct {
 	etcdServers []string
 	credentialFiles
-	serving                      controlplane.SecureServing
-	advertiseAddress             string
-	bindAddress                  string
-	securePort                   int
-	tokenAuthFile                string
-	authorizationMode            []string
-	requestTimeout               time.Duration
-	minRequestTimeout            int
-	etcdHealthTimeout            time.Duration
-	etcdReadyTimeout             time.Duration
-	compactionInterval           time.Duration
-	eventTTL                     time.Duration
-	leaseReuseSeconds            int64 // the value of --lease-reuse-duration-seconds
-	watchCache                   bool
-	anonymousAuth                bool
-	shutdownDelay                time.Duration
-	shutdownWatchGracePeriod     time.Duration // if positive, watches are ended when the server stops; ksim does not spread them over it
-	shutdownSendsRetryAfter      bool          // if true, a stopping server waits only briefly for watches
+	serving            controlplane.SecureServing
+	advertiseAddress   string
+	bindAddress        string
+	securePort         int
+	tokenAuthFile      string
+	authorizationMode  []string
+	requestTimeout     time.Duration
+	minRequestTimeout  int
+	etcdHealthTimeout  time.Duration
+	etcdReadyTimeout   time.Duration
+	compactionInterval time.Duration
+	eventTTL           time.Duration
+	leaseReuseSeconds  int64 // the value of --lease-reuse-duration-seconds
+	watchCache         bool
+	anonymousAuth      bool
+	shutdownDelay      time.Duration
+	// If positive, a stopping server closes its watches; ksim closes them all at once instead of over this period.
+	shutdownWatchGracePeriod     time.Duration
+	shutdownSendsRetryAfter      bool // if true, a stopping server waits only briefly for watches
 	notReadyTolerationSeconds    int64
 	unreachableTolerationSeconds int64
 	serviceCIDR                  string
@@ -81,7 +82,8 @@ func newFlags(o *options, release *api.Release) *controlplane.Flags {
 	return f
 }
 
-// defaultEtcdCheckTimeout also applies if a flag is 0 (apiserver pkg/storage/storagebackend/factory/etcd3.go, v0.36).
+// defaultEtcdCheckTimeout is the timeout of an etcd health check whose flag is unset or 0 (apiserver
+// pkg/storage/storagebackend/factory/etcd3.go, v0.36).
 const defaultEtcdCheckTimeout = 2 * time.Second
 
 // complete sets zero timeouts, a zero event TTL and an empty authorization mode to their defaults.

@@ -56,7 +56,8 @@ const defaultOnPlugins = "CertificateApproval CertificateSigning ClusterTrustBun
 var lastMinorWithPlugin = map[string]int{"Initializers": 13, "PodPreset": 19, "DenyEscalatingExec": 20, "DenyExecOnPrivileged": 20,
 	"PodSecurityPolicy": 24, "SecurityContextDeny": 29, "PersistentVolumeLabel": 30}
 
-// addPluginChecks validates the flags that name plugins, and declares for which plugins they are modeled.
+// addPluginChecks adds the validation of --enable-admission-plugins and --disable-admission-plugins, and declares which of their values
+// ksim models.
 func (o *options) addPluginChecks(f *controlplane.Flags, minor int) {
 	const enable, disable = "enable-admission-plugins", "disable-admission-plugins"
 	in := func(list, name string) bool { return slices.Contains(strings.Fields(list), name) }

@@ -35,7 +35,8 @@ func (s *Server) publishCredentials() {
 	if len(s.options.serviceAccountIssuers) > 0 {
 		own.issuer = s.options.serviceAccountIssuers[0]
 	}
-	if own.signingKey == "" && len(s.tokenKeys) > 0 { // the controller manager signs, presumably with the same key
+	// The controller manager signs the tokens. Assume that it uses the first key that this server accepts.
+	if own.signingKey == "" && len(s.tokenKeys) > 0 {
 		own.signingKey = s.tokenKeys[0]
 	}
 	periods := s.sharedState.servingPeriods
@@ -93,7 +94,7 @@ func (f *SharedState) TokenSource(pod *corev1.Pod, since sim.Time) func() string
 		}
 		server := f.serverAt(at)
 		account := pod.Spec.ServiceAccountName
-		if server == nil { // a client without a token would be anonymous
+		if server == nil { // No API server has served yet. Return a placeholder token, because a client without one would be anonymous.
 			server = &servingPeriod{}
 		} else {
 			issued = at
@@ -124,7 +125,8 @@ func (f *SharedState) mountsTokenSecrets(t sim.Time) bool {
 func (f *SharedState) AuthenticateFrontProxy(m *hardware.Machine, client *hardware.TLSClient) error {
 	var server hardware.TLSServer
 	var allowed []string
-	for _, period := range f.servingPeriods { // the servers merge their CAs and names into the ConfigMap
+	// Every API server merges its front proxy CA and allowed names into the extension-apiserver-authentication ConfigMap.
+	for _, period := range f.servingPeriods {
 		server.ClientCAs = append(server.ClientCAs, period.requestHeaderCA...)
 		allowed = append(allowed, period.allowedProxies...)
 	}

@@ -21,7 +21,8 @@ import (
 // creations takes longer on a slow etcd; pod resizing, resources that are limited by default, and quotas that are not yet in the
 // watch cache.
 
-// The limits on charging a request to its quotas (resourcequota/controller.go Evaluate, checkAttributes).
+// The timeout and the maximum number of attempts for charging a request to its quotas (resourcequota/controller.go Evaluate,
+// checkAttributes).
 const (
 	quotaEvaluationTimeout = 10 * time.Second
 	maxQuotaUpdateAttempts = 4
@@ -69,7 +70,7 @@ func (q *request) admitQuota(p *sim.Proc, obj, old api.Object) error {
 	return q.chargeQuotas(p, charges, obj)
 }
 
-// withoutReplacedUsage returns a quota as it will be when the object in Request.Replaces has gone.
+// withoutReplacedUsage returns the quota minus the usage of Request.Replaces, the existing object that a dry-run create would replace.
 func (q *request) withoutReplacedUsage(resourceQuota *corev1.ResourceQuota) *corev1.ResourceQuota {
 	if q.Replaces == nil || !quota.MatchesScopes(resourceQuota, q.Replaces) {
 		return resourceQuota

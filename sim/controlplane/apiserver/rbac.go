@@ -65,14 +65,15 @@ func isBuiltInUser(r *api.Request) bool {
 	case "kubernetes-admin", "kubernetes-super-admin":
 		return !hasCertificate || slices.Contains(r.Groups, mastersGroup) || slices.Contains(r.Groups, adminsGroup)
 	}
-	// Without a certificate, only ksim's own programs can choose their name, as kubeadm join does for its bootstrap token.
+	// A "system:" name without a certificate is trusted, because only ksim's own programs can set one, as kubeadm join does for its bootstrap
+	// token.
 	return !hasCertificate && strings.HasPrefix(r.User, "system:") && !strings.HasPrefix(r.User, nodeUserPrefix)
 }
 
-// defaultNodeGroups are the groups of a kubelet whose kubeconfig leaves its certificate implicit.
+// defaultNodeGroups are the groups of a kubelet whose request has neither a client certificate nor groups.
 var defaultNodeGroups = []string{nodesGroup}
 
-// groupsOfCredentials returns the groups of a request's own user. The caller must not modify the slice.
+// groupsOfCredentials returns the groups of a request's authenticated user, ignoring impersonation. The caller must not modify the slice.
 func groupsOfCredentials(r *api.Request) []string {
 	if len(r.Groups) == 0 && (r.TLS == nil || len(r.TLS.Chain) == 0) && strings.HasPrefix(r.User, nodeUserPrefix) {
 		return defaultNodeGroups
@@ -143,7 +144,7 @@ func rbacActionOf(r *api.Request) rbacAction {
 	}
 	if r.Resource.Namespaced {
 		a.namespace = r.Namespace
-	} else if r.Resource == api.Namespaces { // the URL of a Namespace looks like that of the objects in it (RequestInfoFactory)
+	} else if r.Resource == api.Namespaces { // A Namespace counts as its own namespace, because its URL also starts with namespaces/NAME (RequestInfoFactory).
 		a.namespace = a.name
 	}
 	// a metadata.name selector narrows the request to one object
@@ -324,8 +325,8 @@ const (
 	publicInfoRole = "system:public-info-viewer"
 )
 
-// isAllowedByDefault reports whether one of the roles for all users allows an action. It reads no objects, so it also works without etcd.
-// It does not consider a role that has been changed.
+// isAllowedByDefault reports whether an action is allowed by a default ClusterRole that is bound to all users, or to all authenticated
+// ones. It reads no objects, so it also works without etcd. It skips roles that a user has modified.
 func (s *Server) isAllowedByDefault(a rbacAction, authenticated bool) bool {
 	changed := s.sharedState.changedDefaultRoles
 	if a.path == "" {

@@ -101,7 +101,8 @@ func (q *request) tryCreate(p *sim.Proc, obj api.Object) (api.Object, error) {
 		return nil, err
 	}
 	if q.Object != nil && q.Name == "" {
-		q.Object.SetName(obj.GetName()) // obj may be a copy, and the errors of the following plugins show the generated name
+		// obj may be a copy, so set the generated name on the request too, for the error messages of later admission plugins.
+		q.Object.SetName(obj.GetName())
 	}
 	if pod, ok := obj.(*corev1.Pod); ok {
 		if !q.server.release.PodGeneration {
@@ -209,7 +210,8 @@ func (q *request) updateObject(p *sim.Proc) (*api.Response, error) {
 // notSimulatedWarning returns a warning if a real cluster would act on the new object but ksim does not, and "" otherwise.
 func (q *request) notSimulatedWarning(stored api.Object) string {
 	if q.Resource == api.APIServices && stored.GetName() == metrics.APIService ||
-		q.FromRealClient && q.Resource.Definition != nil { // the operator may itself be an external client
+		// An external client that writes a custom resource may be its operator, so it gets no warning.
+		q.FromRealClient && q.Resource.Definition != nil {
 		return ""
 	}
 	if q.Resource.Definition != nil && controlplane.HasOperator(q.server.kernel, q.Resource.GVK.GroupKind()) {

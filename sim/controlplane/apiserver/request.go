@@ -218,7 +218,8 @@ func (q *request) respond(verb func(*sim.Proc) (*api.Response, error), p *sim.Pr
 
 // validateRequest rejects a request with an unknown subresource, a missing namespace or body, or an invalid patch.
 func (q *request) validateRequest() error {
-	// The client's copy of a CRD may be outdated. serveRareOrCustomResource repeats the check with the server's own.
+	// Do not check subresources against the client's copy of a CRD, which may be outdated. serveRareOrCustomResource checks them against the
+	// server's copy.
 	hasClientsCRD := q.Resource.Definition != nil && q.Resource.Validator == nil
 	switch {
 	case !q.Resource.HasSubresource(q.Subresource) && !hasClientsCRD, q.Subresource != "" && !servedSubresources[q.Subresource],

@@ -399,8 +399,8 @@ func (s *Server) validateTokenClaims(p *sim.Proc, claims *tokenClaims, token str
 	return nil
 }
 
-// getTokenBoundObject returns an object that a token refers to, or nil. It asks etcd only for an object that the informers do not
-// know (pkg/controller/serviceaccount/tokengetter.go).
+// getTokenBoundObject returns an object that a token refers to, or nil. It reads from etcd only if the object is not in the watch cache
+// (pkg/controller/serviceaccount/tokengetter.go).
 func (s *Server) getTokenBoundObject(p *sim.Proc, r *api.Resource, namespace, name string) (api.Object, error) {
 	if obj := s.getCached(r, namespace, name); obj != nil {
 		return obj, nil

@@ -24,7 +24,7 @@ func (q *request) applyRuntimeClass(pod *corev1.Pod) error {
 	classes := q.server.cachedObjects(api.RuntimeClasses)
 	i := slices.IndexFunc(classes, func(class api.Object) bool { return class.GetName() == *pod.Spec.RuntimeClassName })
 	if i < 0 {
-		return nil // checkRuntimeClassExists has found the class in etcd, or the pod is a mirror pod
+		return nil // An uncached class is not an error: either checkRuntimeClassExists found it in etcd, or the pod is a mirror pod.
 	}
 	class := classes[i].(*nodev1.RuntimeClass)
 	if class.Overhead != nil {

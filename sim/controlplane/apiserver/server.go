@@ -40,7 +40,8 @@ type Server struct {
 	podSecurityEvaluator policy.Evaluator // the Pod Security evaluator, created on first use
 
 	credentials
-	openRejections      map[string]sim.EventID        // by client machine: why it last rejected the serving certificate, until that is repaired
+	// The trace event of each client machine's last rejection of the serving certificate; removed once the problem is fixed.
+	openRejections      map[string]sim.EventID
 	initialCert         hardware.Certificates         // the serving certificate with which the server started
 	certExpired         bool                          // clients reject the serving certificate because it has expired
 	certRejections      map[certRejection]sim.EventID // the trace events about rejected certificates

@@ -197,7 +197,7 @@ func (q *request) allocateClusterIP(p *sim.Proc, svc *corev1.Service) (string, e
 
 // tryAllocateClusterIP creates the etcd key for an IP and reports whether the IP was free.
 func (q *request) tryAllocateClusterIP(p *sim.Proc, address string, svc *corev1.Service) (allocated bool, err error) {
-	if address == q.allocatedClusterIP { // by an earlier attempt of the same update
+	if address == q.allocatedClusterIP { // an earlier attempt of this update already allocated the IP
 		return true, nil
 	}
 	key := q.server.clusterIPEtcdKey(address)
@@ -350,7 +350,7 @@ func (q *request) updateServiceAllocations(p *sim.Proc, next, old *corev1.Servic
 	}
 	api.KeepNodePorts(next, old)
 	if next.Spec.ClusterIP != "" && len(validation.ClusterIPs(next)) > 0 {
-		return nil // validation reports these errors
+		return nil // invalid cluster IPs are reported later, by validation
 	}
 	if old.Spec.Type == corev1.ServiceTypeExternalName {
 		next.Spec.ClusterIP = cmp.Or(next.Spec.ClusterIP, q.allocatedClusterIP)

@@ -20,24 +20,25 @@ type SharedState struct {
 	codec                      *api.Codec
 	managedFieldsSizeEstimator *managed.SizeEstimator
 	fieldOwners                *managed.OwnershipTracker         // field ownership, which a real cluster stores in etcd
-	reservedUIDs               map[types.UID]bool                // set by ReserveUIDs
-	podEdits                   map[api.WorkloadKey]*api.PodEdits // set by EditNewPods
+	reservedUIDs               map[types.UID]bool                // UIDs that new objects must not get; see ReserveUIDs
+	podEdits                   map[api.WorkloadKey]*api.PodEdits // changes to each workload's new pods; see EditNewPods
 	recentObjectChanges        sharedChangeCache
 	// writes sent to etcd whose outcome is not yet known, by key, oldest first
 	pendingWrites    map[string]*pendingWrite
 	newEtcdClient    func(*Server) etcdClient
 	refusedEvictions map[types.UID]sim.EventID // the trace event of each pod's first refused eviction
 
-	failingWebhooks     map[string]sim.EventID // the trace event of each failing webhook, by configuration UID and webhook name
-	webhookNotices      map[types.UID]string   // the notice to give when a webhook answers, by configuration UID
-	changedDefaultRoles map[string]bool        // the names of the default roles whose rules or binding a user has changed
+	failingWebhooks map[string]sim.EventID // the trace event of each failing webhook, by configuration UID and webhook name
+	// "not simulated" warnings that are deferred until a call to the webhook succeeds, by configuration UID.
+	webhookNotices      map[types.UID]string
+	changedDefaultRoles map[string]bool // the names of the default roles whose rules or binding a user has changed
 
 	servingPeriods []*servingPeriod // every server that has served requests, oldest first
 	keyChanged     bool             // the servers' token verification keys have differed at some point
-	// OnKeyChange, if set, is called whenever a server begins to serve after those keys have changed.
+	// OnKeyChange, if set, is called whenever a server starts serving after the keys that verify service account tokens have changed.
 	OnKeyChange func()
-	// OnEtcdUpdate, if set, is called whenever a server has got a list or events of a resource from etcd, for its watch cache or,
-	// if the resource has none, for a client.
+	// OnEtcdUpdate, if set, is called whenever a server receives a list or watch events from etcd, either for the resource's watch cache or,
+	// if it has none, for a client.
 	OnEtcdUpdate func(*api.Resource)
 
 	pendingWriteFreeList sim.FreeList[pendingWrite]
@@ -98,13 +99,13 @@ func (f *SharedState) ReserveUIDs(uids map[types.UID]bool) { f.reservedUIDs = ui
 // must not modify edits afterwards.
 func (f *SharedState) EditNewPods(edits map[api.WorkloadKey]*api.PodEdits) { f.podEdits = edits }
 
-// applyPodEdits changes a new pod as EditNewPods has asked.
+// applyPodEdits applies the edits registered with EditNewPods to a new pod.
 func (f *SharedState) applyPodEdits(pod *corev1.Pod) {
 	if len(f.podEdits) == 0 {
 		return
 	}
 	if workload, ok := api.WorkloadOf(pod); ok && f.podEdits[workload] != nil {
-		pod.Spec = *pod.Spec.DeepCopy() // parts of it may be shared with the template
+		pod.Spec = *pod.Spec.DeepCopy() // the spec may share memory with the pod template
 		f.podEdits[workload].ApplyTo(pod)
 	}
 }
@@ -161,8 +162,8 @@ func (f *SharedState) removePendingWritesIf(key string, first *pendingWrite, sho
 	}
 }
 
-// recordWrite records in the trace that a write produced a revision, unless that is already recorded, and returns the
-// trace event. An event older than the write belongs to the same revision before an etcd restore.
+// recordWrite records in the trace that a write produced a revision, unless that is already recorded, and returns the trace event. It
+// ignores a recorded event that is older than the write, because revisions are reused after an etcd restore.
 func (f *SharedState) recordWrite(in *pendingWrite, revision int64) sim.EventID {
 	f.removePendingWrite(in)
 	if id := f.kernel.Trace().EventOfRevision(revision); id != 0 && f.kernel.Trace().TimeOf(id) >= in.sentAt {

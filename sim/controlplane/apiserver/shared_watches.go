@@ -27,8 +27,8 @@ type subscriber struct {
 	*api.Subscription
 	watcher *watcher
 	shared  *sharedWatches
-	// Whether the client's cache has been compared with the server's, and is the same. It differs if the client has missed changes,
-	// as after a restore of etcd. Such a client gets ordinary events, so that its cache stays stale, as a real one would.
+	// compared is set once the client's cache has been compared with the server's, and inSync if they matched. They differ if the client has
+	// missed changes, as after a restore of etcd. Such a client gets ordinary events, so that its cache stays stale, as a real one would.
 	compared, inSync bool
 }
 
@@ -190,7 +190,7 @@ func (s *subscriber) detachFromChangeLog() {
 	}
 }
 
-// accountForElidedEvents makes the elided events count as sent.
+// accountForElidedEvents advances the watcher's sentRevision past the events that went to the shared change log instead of being sent.
 func (s *subscriber) accountForElidedEvents() {
 	if s.Log != nil {
 		s.watcher.sentRevision = max(s.watcher.sentRevision, s.shared.latest.Revision)

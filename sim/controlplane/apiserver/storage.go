@@ -205,7 +205,7 @@ func (q *request) create(p *sim.Proc, obj api.Object, lease int64) (api.Object, 
 // decodeWrittenValue returns the object for a value that was just stored. The caller must not use value afterward.
 func (q *request) decodeWrittenValue(value []byte, revision int64, before api.StoredObject) api.Object {
 	shared := q.server.sharedState
-	// a watch event that overtook the response has already decoded it
+	// The value is already decoded if its watch event arrived before etcd's response.
 	if obj := shared.codec.Cached(value, revision); obj != nil {
 		shared.putBuffer(value)
 		return obj
@@ -215,7 +215,7 @@ func (q *request) decodeWrittenValue(value []byte, revision int64, before api.St
 
 // updateAction is the result of the callback passed to guaranteedUpdate.
 type updateAction struct {
-	object       api.Object // the new state; with remove, the object to return, or nil for the last state
+	object       api.Object // the object to store; if remove is set, the object to return, where nil means the last stored state
 	remove       bool       // delete the key from etcd
 	keepExisting bool       // write nothing and return the existing object
 	etcdLeaseID  int64

@@ -43,8 +43,8 @@ const (
 
 // watchCache is an API server's in-memory copy of one resource, from which it serves reads and watches.
 type watchCache struct {
-	// firstListRevision is set in a cache that a watch has started. A real cache would already be running, so this one
-	// begins at the watch's revision.
+	// firstListRevision is the revision of the initial list, or 0 for the latest. A cache that is created on demand for a watch starts at the
+	// watch's revision, because a real cache would already have been running.
 	firstListRevision int64
 
 	server   *Server
@@ -101,7 +101,7 @@ func (c *watchCache) listAndWatch(p *sim.Proc) {
 	revision := c.firstListRevision
 	c.firstListRevision = 0
 	resp, err := c.client.Range(p, &raft.RangeRequest{Key: []byte(prefix), RangeEnd: prefixEnd(prefix), Revision: revision}, sim.NoTimeout)
-	if err != nil && revision != 0 { // the revision may be compacted
+	if err != nil && revision != 0 { // the revision may have been compacted, so retry at the latest one
 		c.listAndWatch(p)
 		return
 	}

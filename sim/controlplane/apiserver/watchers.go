@@ -13,8 +13,8 @@ import (
 // bookmarkPeriod is how often a watcher receives a bookmark (cacher.go defaultBookmarkFrequency).
 const bookmarkPeriod = time.Minute
 
-// revisionTooLargeCauses returns the status cause by which clients recognize the error (apimachinery pkg/apis/meta/v1
-// CauseTypeResourceVersionTooLarge).
+// revisionTooLargeCauses returns the status cause that identifies a "Too large resource version" error to clients (apimachinery
+// pkg/apis/meta/v1 CauseTypeResourceVersionTooLarge).
 func revisionTooLargeCauses() []metav1.StatusCause {
 	return []metav1.StatusCause{{Type: metav1.CauseTypeResourceVersionTooLarge, Message: "Too large resource version"}}
 }

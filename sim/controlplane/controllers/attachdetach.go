@@ -85,7 +85,8 @@ func newAttachDetachController(m *manager) *attachDetachController {
 		},
 		OnDelete: func(pod *corev1.Pod, _ bool) {
 			delete(c.multiAttachCauseByPod, string(pod.UID))
-			if _, exists := c.nodes.GetByName("", pod.Spec.NodeName); exists && c.usesClaim(pod, "") { // the kubelet has not stopped it
+			// The pod was deleted before its kubelet stopped it, so its volumes may still be mounted.
+			if _, exists := c.nodes.GetByName("", pod.Spec.NodeName); exists && c.usesClaim(pod, "") {
 				c.awaitingHeartbeat[pod.Spec.NodeName] = true
 			}
 			c.podChanged(pod)
@@ -339,7 +340,7 @@ func (c *attachDetachController) sync(p *sim.Proc, name string) error {
 	return nil
 }
 
-// forgetDetachRequest ends the wait of an attachment that is gone or is needed again.
+// forgetDetachRequest cancels the pending detach of an attachment that is gone or is needed again.
 func (c *attachDetachController) forgetDetachRequest(a *storagev1.VolumeAttachment) {
 	if _, requested := c.detachRequestedAt[a.Name]; requested && a.Spec.Source.PersistentVolumeName != nil {
 		c.reportTimerStopped(ForceDetachSetting, api.PersistentVolumes, api.Key{Name: *a.Spec.Source.PersistentVolumeName})

@@ -94,8 +94,8 @@ func (m *manager) firstMinorEnabledIf(supported bool) int {
 	return m.release.Minor + 1
 }
 
-// knownControllers returns all controllers in start order. services is shared by the controllers that look up pods by label. nodes
-// is the manager of the node lifecycle controller, whose client taint eviction shares up to v1.28.
+// knownControllers returns all controllers in start order. services is shared by the controllers that look up pods by label. nodes is the
+// manager of the node lifecycle controller; up to v1.28, the taint eviction controller shares its client.
 func (m *manager) knownControllers(services *servicePodTracker, nodes *manager) []controllerDescriptor {
 	limit := m.options.RateLimit
 	return slices.Concat([]controllerDescriptor{

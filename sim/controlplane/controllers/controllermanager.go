@@ -45,7 +45,7 @@ type manager struct {
 	daemonSets  *controlplane.Informer[*appsv1.DaemonSet]
 	rsByOwner   *controlplane.Index[*appsv1.ReplicaSet]
 
-	taintWrites map[string]sim.EventID // the last write that this process has seen change each node's evictingTaints; for tracing only
+	taintWrites map[string]sim.EventID // by node, the last observed write that changed its evictingTaints; for tracing only
 }
 
 // sharedInformers holds the informers of a process, which use a separate client.
@@ -80,9 +80,8 @@ func (v *ObservableState) checkHealth() error {
 	return v.Elector.Check()
 }
 
-// Main runs kube-controller-manager in process p. version selects the release, e.g. "v1.36", and argv excludes the
-// program name. If deleteLast is not nil, a scale-down deletes the pods for which it returns true last among those that it would
-// otherwise order by age or restarts.
+// Main runs kube-controller-manager in process p. version selects the release, e.g. "v1.36", and argv excludes the program name.
+// deleteLast, if not nil, selects pods that a scale-down should delete last. It overrides only the ordering by age and restarts.
 func Main(p *hardware.Process, argv []string, version string, deleteLast func(*corev1.Pod) bool) {
 	release, err := api.ParseRelease(version)
 	if err != nil {

@@ -6,13 +6,13 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// ReadyInDumpAnnotation marks an outdated pod of a DaemonSet or StatefulSet that was Ready in the real cluster. Its containers have to
-// start again in the copy. A rolling update waits for that, because it would otherwise replace all such pods at once, as unavailable.
-// The value is the revision hash that was being rolled out. Later rollouts do not wait.
+// ReadyInDumpAnnotation marks an outdated DaemonSet or StatefulSet pod that was Ready when the real cluster was dumped. Its containers have
+// to start again in the simulated copy. A rolling update waits for them, because it would otherwise treat all such pods as unavailable and
+// replace them at once. The value is the revision hash that was being rolled out. Later rollouts do not wait.
 const ReadyInDumpAnnotation = "dump.ksim.dev/was-ready"
 
-// isStartingFromDump reports whether a pod has ReadyInDumpAnnotation for the given revision hash, and has neither become Ready nor
-// failed in the copy. pod may be nil.
+// isStartingFromDump reports whether a pod has ReadyInDumpAnnotation for the given revision hash, and has neither become Ready nor failed
+// since it was loaded from the cluster dump. pod may be nil.
 func isStartingFromDump(pod *corev1.Pod, hash string) bool {
 	if pod == nil || pod.Annotations[ReadyInDumpAnnotation] != hash || isPodReady(pod) || !isPodActive(pod) {
 		return false

@@ -16,7 +16,7 @@ type credentials struct {
 	rootCA   []byte         // the CA bundle with which pods verify the API server
 }
 
-// loadCredentials reads the files that the flags name, and returns the error with which the process exits.
+// loadCredentials reads the key and CA files named by the flags. An error is fatal to the process.
 func (m *manager) loadCredentials() (err error) {
 	o := m.options
 	if o.TokenKeyFile != "" && o.isControllerEnabled("serviceaccount-token-controller serviceaccount-token") {

@@ -84,7 +84,7 @@ func (jm *cronJobController) run() {
 			after, err := jm.sync(p, key)
 			switch {
 			case err != nil && !jm.release.CronJobsUseWorkQueue:
-				jm.queue.AddAfter(key, jm.requeueDelay(time.Nanosecond)) // at the next poll
+				jm.queue.AddAfter(key, jm.requeueDelay(time.Nanosecond)) // retry at the next poll
 			case err != nil:
 				jm.queue.AddRateLimited(key)
 			case after > 0:

@@ -83,8 +83,8 @@ func newDaemonSetController(m *manager) *daemonSetController {
 	return dsc
 }
 
-// enqueueOwnerOf queues the DaemonSet that controls a ControllerRevision, if there is one (updateHistory, deleteHistory). Unlike
-// upstream, it ignores the UID: a DaemonSet that replaces another of the same name uses that one's revision until it is collected.
+// enqueueOwnerOf queues the DaemonSet that controls a ControllerRevision, if there is one (updateHistory, deleteHistory). Unlike upstream,
+// it ignores the UID: a DaemonSet recreated with the same name uses its predecessor's revision until the revision is garbage collected.
 func (dsc *daemonSetController) enqueueOwnerOf(revision *appsv1.ControllerRevision) {
 	if owner := controllerOf(revision); owner != nil && owner.Kind == "DaemonSet" {
 		dsc.queue.Add(api.Key{Namespace: revision.Namespace, Name: owner.Name})
@@ -364,7 +364,8 @@ func (dsc *daemonSetController) createAndDeletePods(p *sim.Proc, ds *appsv1.Daem
 			}
 		}
 		if !run {
-			dsc.takeUnreplacedFailure(ds, node.Name) // If the node gets a pod later, the failure is not the reason.
+			// Discard any recorded pod failure, so that the trace does not give it as the cause of a later pod on this node.
+			dsc.takeUnreplacedFailure(ds, node.Name)
 		}
 		delete(byNode, node.Name)
 	}
@@ -418,7 +419,8 @@ func failedPodBackoffKey(ds *appsv1.DaemonSet, node string) string {
 	return fmt.Sprintf("%s/%d/%s", ds.UID, ds.Status.ObservedGeneration, node)
 }
 
-// takeUnreplacedFailure returns and forgets the last write of a node's failed pod that has not been replaced, or 0 if there is none.
+// takeUnreplacedFailure returns and clears the trace event in which the node's daemon pod failed. It returns 0 if no failed pod awaits a
+// replacement.
 func (dsc *daemonSetController) takeUnreplacedFailure(ds *appsv1.DaemonSet, node string) sim.EventID {
 	if len(dsc.failedPodBackoffs) == 0 {
 		return 0
@@ -465,7 +467,7 @@ func (dsc *daemonSetController) syncNodes(p *sim.Proc, ds *appsv1.DaemonSet, vic
 	created, createErr := controlplane.SlowStartBatch(p, len(needing), func(p *sim.Proc, i int) error {
 		p.SetCause(cause)
 		if failure := dsc.takeUnreplacedFailure(ds, needing[i]); failure != 0 {
-			p.SetCause(failure) // The sync may have begun because of another node.
+			p.SetCause(failure) // Attribute the new pod to the failure of the one it replaces. The sync itself may have been triggered by another node.
 		}
 		err := dsc.podControl.create(p, dsc.newPodForNode(ds, needing[i], hash), ds)
 		if apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {

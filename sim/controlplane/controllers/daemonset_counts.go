@@ -15,7 +15,7 @@ import (
 // therefore cost time in proportion to the square of the nodes. This file keeps running totals instead, and recounts only the
 // nodes that have changed. It changes no result.
 
-// daemonCounts describes the pods of a DaemonSet on one node, or is the sum of that over all nodes.
+// daemonCounts holds a DaemonSet's counts for one node, or their totals over all nodes.
 type daemonCounts struct {
 	// Numbers of nodes, as in DaemonSetStatus.
 	desired, current, misscheduled, ready, available, updated int32
@@ -86,7 +86,8 @@ func (dsc *daemonSetController) counts(ds *appsv1.DaemonSet, hash string) daemon
 	version := daemonSetVersion{ds.UID, ds.Generation, hash, ds.Spec.MinReadySeconds}
 	now := dsc.now().Time
 	counter := dsc.counters[api.KeyOf(ds)]
-	if counter == nil || counter.version != version || now.Before(counter.countedAt) { // setting the clock back can undo availability
+	// Also recount if the clock was set back, because pods may no longer satisfy minReadySeconds.
+	if counter == nil || counter.version != version || now.Before(counter.countedAt) {
 		counter = dsc.newCounter(version)
 		dsc.counters[api.KeyOf(ds)] = counter
 	}
@@ -97,7 +98,7 @@ func (dsc *daemonSetController) counts(ds *appsv1.DaemonSet, hash string) daemon
 		counter.total.add(counter.byNode[name], -1)
 		counter.total.add(counts, 1)
 		counter.byNode[name] = counts
-		if counts.available < counts.ready { // the pod will become available without an event
+		if counts.available < counts.ready { // Recount this node next time: no watch event signals that its pod has been ready for minReadySeconds.
 			stillStale[name] = true
 		}
 	}
@@ -105,7 +106,7 @@ func (dsc *daemonSetController) counts(ds *appsv1.DaemonSet, hash string) daemon
 	return counter.total
 }
 
-// newCounter returns a counter in which all nodes are stale, including deleted ones that still have a pod.
+// newCounter returns a counter with every node marked for recounting, including deleted nodes that still have a pod.
 func (dsc *daemonSetController) newCounter(version daemonSetVersion) *daemonCounter {
 	counter := &daemonCounter{version: version, byNode: map[string]daemonCounts{}, staleNodes: map[string]bool{}}
 	for _, node := range dsc.nodes.List() {

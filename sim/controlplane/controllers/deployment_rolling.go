@@ -247,7 +247,7 @@ func (r *rollout) syncRolloutStatus(p *sim.Proc) error {
 	timesOut := !hasExceededDeadline(&r.deployment.Status) && hasExceededDeadline(status)
 	r.deployment.Status = *status
 	err := r.saveStatus(p)
-	if err == nil && timesOut { // Kubernetes records no Event for this.
+	if err == nil && timesOut { // Emit only a trace event, because Kubernetes records no Event when the progress deadline is exceeded.
 		r.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: reasonProgressDeadlineExceeded,
 			Object: api.TraceObjectName(r.deployment), Setting: "progressDeadlineSeconds", Wait: r.progressDeadline()})
 	}

@@ -246,7 +246,7 @@ func (dc *disruptionController) expectedScale(budget *policyv1.PodDisruptionBudg
 			return total, 0, nil
 		}
 	}
-	// Pods without a controller count individually, and an error names the first pod that it applies to.
+	// Fall back to visiting every pod, to count those without a controller and to name the first affected pod in an error.
 	return dc.sumScales(dc.podsOf(budget))
 }
 
@@ -286,12 +286,12 @@ func (dc *disruptionController) sumScales(pods []*corev1.Pod) (total int32, unma
 	return total, unmanaged, nil
 }
 
-// ControllerScaleAnnotation stands in for the scale subresource of a custom resource that controls a pod in a real
-// cluster, but not in its copy. Its value is OWNER=REPLICAS.
+// ControllerScaleAnnotation is set on a pod from a cluster dump that is controlled by a custom resource in the real cluster, but not in the
+// simulation. It stands in for that resource's scale subresource. Its value is OWNER=REPLICAS.
 const ControllerScaleAnnotation = "dump.ksim.dev/controller-scale"
 
-// UnscalableControllerAnnotation stands in for a controller without a scale subresource, such as a Job, that owns a finished pod
-// in a real cluster, but not in its copy. Its value is KIND/NAME.
+// UnscalableControllerAnnotation is set on a finished pod from a cluster dump. It stands in for a controller without a scale subresource,
+// such as a Job, that owns the pod in the real cluster, but not in the simulation. Its value is KIND/NAME.
 const UnscalableControllerAnnotation = "dump.ksim.dev/unscalable-controller"
 
 // annotatedScale parses a pod's ControllerScaleAnnotation, and reports whether it has a valid one.

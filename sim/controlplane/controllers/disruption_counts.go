@@ -25,13 +25,13 @@ type pdbPodCounts struct {
 	selector          *metav1.LabelSelector
 	selected, healthy int
 	withoutController int
-	byController      map[metav1.OwnerReference]controlledPods // the keys have no pointers set
+	byController      map[metav1.OwnerReference]controlledPods // the keys set only Kind, Name and UID, so they compare by value
 }
 
-// controlledPods stands for the pods that have the same controller.
+// controlledPods summarizes the pods of one controller as a count and an example.
 type controlledPods struct {
 	count   int
-	example *corev1.Pod // may have been deleted since
+	example *corev1.Pod // one of the controller's pods; it may have been deleted since
 }
 
 func newPDBPodCounters(podsOf func(*policyv1.PodDisruptionBudget) []*corev1.Pod, isHealthy func(*corev1.Pod) bool) *pdbPodCounters {

@@ -31,7 +31,7 @@ type endpointsController struct {
 	queue                 *serviceQueue
 	events                *controlplane.EventRecorder
 	resourceVersionsByKey map[api.Key]endpointsResourceVersions
-	// untruncatedSubsets holds all addresses, as of the last sync, of the Endpoints that are over capacity.
+	// untruncatedSubsets holds the full subsets of each over-capacity Endpoints object, as of its last sync.
 	untruncatedSubsets map[api.Key][]corev1.EndpointSubset
 }
 

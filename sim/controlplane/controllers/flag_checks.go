@@ -33,7 +33,7 @@ func (o *Options) addFlagChecks(f *controlplane.Flags, release *api.Release) {
 		return !slices.ContainsFunc(unmodeledControllers, func(k controllerDescriptor) bool { return k.hasName(name) })
 	})
 
-	// The values that kubeadm writes.
+	// ksim assumes the flag values that kubeadm sets.
 	f.Assume("use-service-account-credentials", "true")
 	f.AssumeTogether("allocate-node-cidrs", "cluster-cidr")
 	f.Assume("cluster-cidr", controlplane.PodNetworkCIDR, "")
@@ -41,7 +41,7 @@ func (o *Options) addFlagChecks(f *controlplane.Flags, release *api.Release) {
 
 	// Without a cloud provider, nothing uses the name.
 	f.String("cluster-name", "kubernetes", "")
-	// The range only keeps Nodes from getting a podCIDR that overlaps with it.
+	// The controller manager uses the Service IP range only to avoid giving Nodes an overlapping podCIDR.
 	f.String("service-cluster-ip-range", "", "")
 	f.ModelOnly("service-cluster-ip-range", func(cidr string) bool {
 		prefix, err := netip.ParsePrefix(cidr)

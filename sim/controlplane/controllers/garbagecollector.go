@@ -144,7 +144,8 @@ func (gc *garbageCollector) classifyOwnerReferences(p *sim.Proc, item *gcItem, r
 	cause := gc.kernel.Cause()
 	for _, ref := range refs {
 		to := ownerIdentityOf(ref, item.key.Namespace)
-		if event, gone := gc.absentOwners[to]; gone { // as upstream, even if a restore of etcd has brought the owner back
+		// As upstream, trust the cache of absent owners, even if an etcd restore has brought the owner back.
+		if event, gone := gc.absentOwners[to]; gone {
 			gc.kernel.SetCause(event)
 			continue
 		}

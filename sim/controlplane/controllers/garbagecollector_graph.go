@@ -139,7 +139,7 @@ func (g *ownerGraph) setOwners(item *gcItem, owners []metav1.OwnerReference) {
 		}
 		owner := g.items[ref.UID]
 		if owner == nil {
-			// The owner may be in absentOwners and yet exist, after a restore of etcd.
+			// Verify the owner even if it is in absentOwners, because an etcd restore may have brought it back.
 			owner = &gcItem{uid: ref.UID, virtual: true, firstOwnerReference: ownerIdentityOf(ref, item.key.Namespace)}
 			g.items[ref.UID] = owner
 			g.collector.toDelete.Add(ref.UID)
@@ -194,7 +194,8 @@ func (g *ownerGraph) removeItem(uid types.UID) {
 	for _, d := range item.dependents {
 		if ref := findOwner(d.owners, uid); ref != nil {
 			owner := ownerIdentityOf(*ref, d.key.Namespace)
-			if _, known := g.absentOwners[owner]; !known || !item.virtual { // keep the owner's real deletion as the cause
+			// Removing a virtual item must not overwrite the trace event of the owner's real deletion.
+			if _, known := g.absentOwners[owner]; !known || !item.virtual {
 				g.absentOwners[owner] = cause
 			}
 		}

@@ -140,7 +140,7 @@ func (s *jobSync) findAwaitingReplacement() {
 
 // matchSuccessPolicy returns the condition message if the Job meets its success policy, or "" if it does not.
 func (s *jobSync) matchSuccessPolicy(completions int) string {
-	// JobAwaitsPodTermination also stands for success policies; both were enabled in v1.31
+	// JobAwaitsPodTermination doubles as the check for success policy support, because both were enabled in v1.31.
 	if s.job.Spec.SuccessPolicy == nil || !s.release.JobAwaitsPodTermination {
 		return ""
 	}

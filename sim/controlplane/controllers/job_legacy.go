@@ -68,7 +68,7 @@ func (jm *jobController) trySyncLegacy(p *sim.Proc, key api.Key) (forget bool, e
 		now := jm.now()
 		status.StartTime = &now
 		if deadline := s.job.Spec.ActiveDeadlineSeconds; deadline != nil && !jm.release.JobDeadlineRequeued {
-			// dropped if the key is already queued for an earlier time
+			// This deadline check is lost if the Job is already queued for an earlier time.
 			jm.queue.AddAfter(key, time.Duration(*deadline)*time.Second)
 		}
 	}

@@ -143,7 +143,8 @@ func (s *jobSync) addInterimCondition() bool {
 	case batchv1.JobFailureTarget:
 		s.job.Status.Conditions = append(s.job.Status.Conditions, *c)
 		s.finishedCondition = s.newCondition(batchv1.JobFailed, c.Reason, c.Message)
-		if s.release.JobAwaitsPodTermination && s.terminating > 0 { // a lost node can delay Failed and its Event forever
+		// Trace the failure now, because pods stuck on a lost node can delay the Failed condition and its Event forever.
+		if s.release.JobAwaitsPodTermination && s.terminating > 0 {
 			s.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "JobFailing", Object: api.TraceObjectName(s.job),
 				Message: "fails: " + c.Message + "; it is marked Failed when all its pods have stopped"})
 		}
@@ -243,7 +244,7 @@ func (s *jobSync) failureCondition(reason, message string) *batchv1.JobCondition
 }
 
 func (s *jobSync) successCondition() *batchv1.JobCondition {
-	// before v1.31 there are also no success policies, which added the condition's reason
+	// Before v1.31, the Complete condition has no reason. The reason was introduced with success policies.
 	if !s.release.JobAwaitsPodTermination {
 		return s.newCondition(batchv1.JobComplete, "", "")
 	}

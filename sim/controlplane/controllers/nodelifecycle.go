@@ -41,7 +41,7 @@ type nodeLifecycleController struct {
 	*manager
 	events                *controlplane.EventRecorder
 	health                map[string]*nodeHealth
-	healthByInformerIndex []*nodeHealth // entries of health, cached by the node's position in the informer's store
+	healthByInformerIndex []*nodeHealth // caches the entries of the health map by the node's position in the informer's store
 	zones                 []*zone
 	zonesByKey            map[string]*zone
 	nodeQueue             *controlplane.WorkQueue[string]
@@ -148,7 +148,7 @@ func (nc *nodeLifecycleController) monitorNodeHealth(p *sim.Proc) {
 		nc.kernel.SetCause(tick)
 		nc.registerAddedNodes(p)
 	}
-	nc.kernel.SetCause(tick) // What has happened to a deleted or new node is not the cause for the others.
+	nc.kernel.SetCause(tick) // Reset the trace cause, so that changes to other nodes are not attributed to a node that was just added or deleted.
 	for _, z := range nc.zones {
 		z.resetNodeCounts()
 	}
@@ -423,8 +423,8 @@ func (nc *nodeLifecycleController) observeStatus(h *nodeHealth, node *corev1.Nod
 	return true
 }
 
-// traceStatusHeartbeat remembers the write of a node if it is a heartbeat. By the next monitoring pass, other writes may have followed.
-// It is used only for tracing.
+// traceStatusHeartbeat saves the trace event of a Node update that is a heartbeat, because other writes may follow before the next
+// monitoring pass. It is used only for tracing.
 func (nc *nodeLifecycleController) traceStatusHeartbeat(old, node *corev1.Node) {
 	h := nc.health[node.Name]
 	before, after := nodeCondition(old, corev1.NodeReady), nodeCondition(node, corev1.NodeReady)
@@ -437,8 +437,8 @@ func (nc *nodeLifecycleController) traceStatusHeartbeat(old, node *corev1.Node) 
 	}
 }
 
-// setTraceCauseOfHealth makes the event that explains a node's readiness the current trace cause. That is the node's last write, unless
-// it comes from an unrelated client, which may only have changed a label. In that case it is the cause of the missed heartbeats.
+// setTraceCauseOfHealth sets the current trace cause to the event that explains a node's readiness, normally the node's last write. If the
+// node is not Ready and an unrelated client made that write, perhaps only to change a label, it uses missedHeartbeatCause instead.
 func (nc *nodeLifecycleController) setTraceCauseOfHealth(node *corev1.Node) {
 	cause := api.TraceEventOfWrite(nc.kernel, node)
 	if h := nc.health[node.Name]; h != nil && cause != 0 && !isNodeReady(node) {
@@ -472,7 +472,7 @@ func (nc *nodeLifecycleController) observeLease(h *nodeHealth) bool {
 	h.reportedRegressedLease = false
 	h.renewTime = lease.Spec.RenewTime.Time
 	h.probeTime = nc.kernel.Now()
-	// After a status update, an old Lease counts as a heartbeat again (see observeStatus), but it is not the latest one.
+	// Keep the later event: after a status update, an older Lease renewal counts as a heartbeat again (see observeStatus).
 	h.lastHeartbeatEventID = max(h.statusHeartbeatEventID, api.TraceEventOfWrite(nc.kernel, lease))
 	return true
 }

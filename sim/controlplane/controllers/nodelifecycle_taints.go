@@ -126,7 +126,7 @@ func (nc *nodeLifecycleController) processTaintBaseEviction(p *sim.Proc, h *node
 			h.zone.queue.remove(h.name)
 		}
 		before := nodeCondition(node, corev1.NodeReady)
-		switch { // if no case applies, keep the current trace cause: this pass, which found the heartbeat missing
+		switch { // If no case applies, the trace cause remains the current monitoring pass, which detected the missed heartbeat.
 		case h.notReadyEvent != 0:
 			nc.kernel.SetCause(h.notReadyEvent)
 		case before != nil && before.Status == ready:

@@ -35,9 +35,9 @@ type zone struct {
 	ready, notReady  int // node counts in the current monitoring pass
 	queue            evictionQueue
 	limiter          evictionLimiter
-	limitKind        controlplane.LimitKind // what has set the rate of the limiter
-	lastTokenWaitEnd sim.Time               // the end of the latest wait of the queue for the limiter
-	delays           *controlplane.DelayLog // when the queue waited for the limiter; only for reports
+	limitKind        controlplane.LimitKind // which eviction rate limit is in effect
+	lastTokenWaitEnd sim.Time               // when the eviction queue's latest wait for a rate limiter token ends
+	delays           *controlplane.DelayLog // the intervals in which the rate limiter held back evictions; only for reports
 
 	lastCountChange sim.EventID // the last trace event that changed how many nodes count as Ready and NotReady; 0 if unknown
 }
@@ -211,7 +211,7 @@ func (nc *nodeLifecycleController) leaveMasterDisruption() {
 	}
 }
 
-// evictionRateIn returns the rate at which a zone should evict in a state, and which limit that is.
+// evictionRateIn returns the zone's eviction rate in the given state, and the kind of limit that sets it.
 func (nc *nodeLifecycleController) evictionRateIn(z *zone, state zoneState) (fixedPointDecimal, controlplane.LimitKind) {
 	switch {
 	case state != zoneStatePartialDisruption:
@@ -279,8 +279,8 @@ func (nc *nodeLifecycleController) flagsOfLimit(kind controlplane.LimitKind) []c
 	return nil
 }
 
-// settingThatDelayed returns the flag of the limit that last held back the zone's queue, or "" if none has since the given
-// time. A node also waits in the queue while the API requests for it or for other nodes are slow.
+// settingThatDelayed returns the name of the eviction rate flag that last held back the zone's queue. It returns "" if the rate limiter has
+// caused no wait since the given time, as when nodes waited only for slow API requests.
 func (z *zone) settingThatDelayed(since sim.Time) string {
 	switch {
 	case z.lastTokenWaitEnd <= since:

@@ -63,7 +63,7 @@ type Options struct {
 	MirroringUpdatesBatchPeriod     time.Duration
 	MirroringMaxEndpointsPerSubset  int32
 
-	deleteLast func(*corev1.Pod) bool // see Main; no flag sets it
+	deleteLast func(*corev1.Pod) bool // selects pods that a scale-down should delete last; set by Main, not by a flag
 }
 
 // fixedPointDecimal is a fixed-point number with six decimal places. For example, --node-eviction-rate=0.1 is stored as

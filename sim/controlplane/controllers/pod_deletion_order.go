@@ -14,7 +14,7 @@ type podDeletionOrder struct {
 	relatedPodsPerNode map[string]int         // number of related pods on each node
 	useLogarithmicAge  bool                   // compare ages on a base-2 logarithmic scale
 	useDeletionCost    bool                   // honor the pod-deletion-cost annotation
-	deleteLast         func(*corev1.Pod) bool // see Main; may be nil
+	deleteLast         func(*corev1.Pod) bool // selects pods to delete last, overriding age and restarts; may be nil
 }
 
 // compare returns a negative number if a should be deleted before b.

@@ -92,9 +92,9 @@ func isPodAvailable(pod *corev1.Pod, minReadySeconds int32, now metav1.Time) boo
 	return !since.IsZero() && !since.Add(time.Duration(minReadySeconds)*time.Second).After(now.Time)
 }
 
-// availabilityCheckDelay returns when to sync an owner again whose pods were not all available at the time checkedAt. If isExact is set,
-// that is when the next of them becomes available (FindMinNextPodAvailabilityCheck in pkg/controller, v1.36). Older releases wait for
-// another minReadySeconds, and so may notice a pod almost that much too late.
+// availabilityCheckDelay returns how long to wait before resyncing a workload whose pods were not all available at checkedAt. If isExact is
+// set, it is the time until the next pod becomes available (FindMinNextPodAvailabilityCheck in pkg/controller, v1.36). Older releases wait
+// a full minReadySeconds, so they can be late by almost that long.
 func (m *manager) availabilityCheckDelay(pods []*corev1.Pod, minReadySeconds int32, checkedAt metav1.Time, isExact bool) time.Duration {
 	minReady := time.Duration(minReadySeconds) * time.Second
 	if !isExact {

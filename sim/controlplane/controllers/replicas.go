@@ -173,7 +173,7 @@ func (r *replicaManager) podsToDelete(active, related []*corev1.Pod, excess int)
 	}
 	leavesOnePod := len(active)-count == 1 && len(related) <= len(active)
 	if leavesOnePod && r.options.deleteLast != nil && slices.ContainsFunc(active, r.options.deleteLast) {
-		clear(onNode) // ignore pods per node, so that a deleteLast pod survives, as it could under another random placement
+		clear(onNode) // Ignore how many pods each node has, so that a pod selected by deleteLast survives, as it could under another random placement.
 	}
 	order := podDeletionOrder{now: r.wallClockNow(), relatedPodsPerNode: onNode, useLogarithmicAge: r.release.LogarithmicScaleDown,
 		useDeletionCost: r.release.PodDeletionCost, deleteLast: r.options.deleteLast}

@@ -21,7 +21,7 @@ type incrementalPodCounter struct {
 	selectorMismatchCount int                // active pods that no longer match the selector and must be released
 
 	previousPodLabels map[string]string // labels of the previous pod; pods from one template share them
-	// whether those labels match the selector, and include all template labels
+	// whether previousPodLabels match the selector, and whether they include all template labels
 	matchesSelector, hasTemplateLabels bool
 }
 

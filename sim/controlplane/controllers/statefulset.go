@@ -112,7 +112,7 @@ func (ssc *statefulSetController) sync(p *sim.Proc, key api.Key) error {
 		return err
 	}
 	awaited := s.ready
-	// older releases compare with spec.replicas, so a condemned pod causes no requeue
+	// Older releases compare the available count with spec.replicas, so they do not requeue for a pod that is to be scaled down.
 	if !ssc.release.StatefulSetHealthUsesMinReady {
 		awaited = replicasOf(set.Spec.Replicas)
 	}
@@ -223,7 +223,9 @@ func (s *statefulSetSync) updateStatus(p *sim.Proc, pods []*corev1.Pod) error {
 // completeUpdate makes the update revision the current one once all replicas are updated and ready.
 func (s *statefulSetSync) completeUpdate(status *appsv1.StatefulSetStatus) {
 	wanted := replicasOf(s.set.Spec.Replicas)
-	if !s.release.StatefulSetReplacesSucceeded { // both behaviors changed in kubernetes PR 121389 (stateful_set_utils.go)
+	// Older releases compare with status.replicas instead of spec.replicas. This changed together with the replacement of Succeeded pods, in
+	// kubernetes PR 121389 (stateful_set_utils.go).
+	if !s.release.StatefulSetReplacesSucceeded {
 		wanted = status.Replicas
 	}
 	if (s.set.Spec.UpdateStrategy.Type == appsv1.RollingUpdateStatefulSetStrategyType || s.release.StatefulSetCompletesOnDelete) &&

@@ -105,7 +105,7 @@ func (c *volumeController) claimDeleted(claim *corev1.PersistentVolumeClaim) {
 // volumeChanged queues a volume and the claims that it might be bound to.
 func (c *volumeController) volumeChanged(v *corev1.PersistentVolume) {
 	c.queue.Add(api.KeyOf(v))
-	for _, claim := range c.claimsByVolume.Get(v.Name) { // upstream finds these at its next resync
+	for _, claim := range c.claimsByVolume.Get(v.Name) { // upstream syncs these claims only at its next periodic resync
 		c.queue.Add(api.KeyOf(claim))
 	}
 	if ref := v.Spec.ClaimRef; ref != nil {
@@ -197,7 +197,8 @@ func (c *volumeController) claimOf(p *sim.Proc, v *corev1.PersistentVolume) (*co
 	case claim.UID != ref.UID:
 		return nil, nil
 	}
-	c.queue.AddAfter(api.KeyOf(v), pvResyncPeriod) // the claim may be deleted before the informer has seen it
+	// Check again later: if the claim is deleted before the informer sees it, no event will requeue the volume.
+	c.queue.AddAfter(api.KeyOf(v), pvResyncPeriod)
 	return claim, nil
 }
 
@@ -349,7 +350,8 @@ func (c *volumeController) syncBoundClaim(p *sim.Proc, claim *corev1.PersistentV
 			return err
 		}
 		exists = err == nil
-		c.queue.AddAfter(api.KeyOf(claim), pvResyncPeriod) // the volume may be deleted before the informer has seen it
+		// Check again later: if the volume is deleted before the informer sees it, no event will requeue the claim.
+		c.queue.AddAfter(api.KeyOf(claim), pvResyncPeriod)
 	}
 	switch {
 	case !exists:
@@ -378,7 +380,8 @@ func (c *volumeController) defaultClass() string {
 
 func (c *volumeController) recordEvent(obj api.Object, kind, reason, message string) {
 	level := sim.LevelDetail
-	if reason == "ProvisioningFailed" { // The scheduler only says that the claim is unbound.
+	// Highlight this failure in the trace, because the scheduler reports only that the claim is unbound, not why.
+	if reason == "ProvisioningFailed" {
 		level = sim.LevelSignificant
 	}
 	c.events.Record(controlplane.Event{Resource: api.ResourceOf(obj), Object: obj, Type: kind, Reason: reason,

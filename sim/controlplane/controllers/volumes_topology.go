@@ -26,7 +26,8 @@ func (c *volumeController) nodeAffinityFor(claim *corev1.PersistentVolumeClaim, 
 		return nil
 	}
 	selected, hasSelected := c.nodes.GetByName("", claim.Annotations[api.SelectedNodeAnnotation])
-	if hasSelected && (reach == provisioner.OneNode || reach == provisioner.OneZone) { // the other nodes do not matter
+	// The scheduler's selected node alone determines the affinity.
+	if hasSelected && (reach == provisioner.OneNode || reach == provisioner.OneZone) {
 		return provisioner.NodeAffinity(reach, []*corev1.Node{selected})
 	}
 	nodes := rotateForClaim(c.nodesByTopology(class, reach), claim.Name)
@@ -41,8 +42,8 @@ func (c *volumeController) nodeAffinityFor(claim *corev1.PersistentVolumeClaim, 
 	return provisioner.NodeAffinity(reach, nodes)
 }
 
-// nodesByTopology returns one node for each place in which a class may create a volume, sorted by place. A place is a
-// zone or, for local disks, a node. Nodes that are reserved for a role, such as the control plane, do not count.
+// nodesByTopology returns one node for each topology domain in which a StorageClass may create a volume, sorted by domain. A domain is a
+// zone or, for local disks, a node. Nodes with a node-role taint, such as control plane nodes, do not count.
 func (c *volumeController) nodesByTopology(class *storagev1.StorageClass, reach provisioner.Reach) []*corev1.Node {
 	byPlace := map[string]*corev1.Node{}
 	for _, node := range c.nodes.List() {

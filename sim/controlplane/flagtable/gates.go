@@ -11,7 +11,7 @@ import (
 //go:embed gates.txt
 var gatesText string
 
-// gateStates has each feature gate's state in the releases that the row "minor" lists.
+// gateStates maps each feature gate to its states, one per release. The special key "minor" lists those releases.
 var gateStates = func() map[string][]string {
 	states := map[string][]string{}
 	for _, row := range rows(gatesText) {

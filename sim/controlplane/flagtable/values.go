@@ -114,7 +114,7 @@ func (f Flag) checkPair(pair string) error {
 	}
 	key, value, isPair := strings.Cut(pair, separator)
 	switch {
-	case pair == "" || f.Name == "runtime-config": // its keys need no value
+	case pair == "" || f.Name == "runtime-config": // --runtime-config accepts keys without a value
 	case f.Type == "vmodule" && !isPair:
 		return fmt.Errorf("%q does not have the pattern=N format", pair)
 	case f.Type == "vmodule":

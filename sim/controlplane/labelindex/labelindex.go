@@ -28,7 +28,7 @@ func (s *Selectors[V]) Add(value V, namespace string, required map[string]string
 	if s.byLabel == nil {
 		s.byLabel = map[Label][]V{}
 	}
-	// The label with the fewest selectors is the most likely to tell this one from the others.
+	// Index the value under the required label that has the fewest entries, which is likely the most selective.
 	best := Label{Namespace: namespace}
 	for key, wanted := range required { // any order: ties are broken by key
 		label := Label{namespace, key, wanted}
@@ -95,7 +95,7 @@ func (s *Selectors[V]) Candidates(namespace string, objectLabels map[string]stri
 
 // Required returns the labels that every object must have to match the selector.
 func Required(selector labels.Selector) map[string]string {
-	requirements, _ := selector.Requirements() // a selector that matches nothing has none
+	requirements, _ := selector.Requirements() // a selector that matches nothing has no requirements
 	required := map[string]string{}
 	for _, r := range requirements {
 		switch r.Operator() {

@@ -57,7 +57,7 @@ func (s *Scheduler) handleBindingCycleError(info *queue.QueuedPodInfo, node stri
 	s.scope.Go("binding failure", func(p *sim.Proc) { s.handleSchedulingFailure(p, info, f) })
 }
 
-// bindingFailure describes the error of a request for a Binding, in the words of the scheduler's release.
+// bindingFailure converts the error of a Binding request to a schedulingFailure, worded as in the scheduler's release.
 func (s *Scheduler) bindingFailure(err error) schedulingFailure {
 	f := schedulingFailure{reason: corev1.PodReasonSchedulerError, message: fmt.Sprintf("running Bind plugin %q: %s", "DefaultBinder", err)}
 	switch s.features.BindingError {
@@ -110,7 +110,8 @@ func (s *Scheduler) handleSchedulingFailure(p *sim.Proc, info *queue.QueuedPodIn
 	info.PodInfo = s.cache.PodInfo(pod)
 	info.UnschedulablePlugins = f.rejectingPlugins
 	if info.FirstFailure != 0 && info.AttemptTraceCause != info.LastFailure {
-		s.kernel.SetCause(info.FirstFailure) // The change that led to a futile retry is not why the pod is Pending.
+		// Attribute this failure to the pod's first one. The cluster event that triggered the retry is not why the pod is Pending.
+		s.kernel.SetCause(info.FirstFailure)
 	}
 	info.LastFailure = s.recordFailedScheduling(pod, info, &f)
 	info.FirstFailure = cmp.Or(info.FirstFailure, info.LastFailure)

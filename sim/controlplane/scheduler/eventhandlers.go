@@ -177,8 +177,8 @@ func hasPriorityAtMost(other *corev1.Pod) queue.PreEnqueueCheck {
 	return func(pod *fwk.PodInfo) bool { return fwk.PodPriority(pod.Pod) <= fwk.PodPriority(other) }
 }
 
-// forgetDeletedPod releases the assumed place of a pod that is deleted while its binding is in flight. Up to v1.34, the
-// place is released only when the binding fails, or when a relist finds the pod gone.
+// forgetDeletedPod removes an assumed pod from the cache if it is deleted while its binding is in flight. Up to v1.34, the pod is removed
+// only when the binding fails, or when a relist finds it gone.
 func (s *Scheduler) forgetDeletedPod(pod *corev1.Pod) {
 	if s.features.ForgetDeletedAssumedPods {
 		s.releaseAssumedPod(pod)

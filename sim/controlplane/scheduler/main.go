@@ -167,7 +167,8 @@ func Main(p *hardware.Process, argv []string, version string, placement *WorstPl
 	})
 }
 
-// errCachesNotSynced is the answer of /readyz until the scheduler has listed the cluster's objects, as recorded from v1.34.
+// errCachesNotSynced is the /readyz response until the scheduler's informers have synced. The text was recorded from a real v1.34
+// scheduler.
 var errCachesNotSynced = errors.New("[+]shutdown ok\n[-]sched-handler-sync failed: reason withheld\nreadyz check failed")
 
 // validateLeaderElection validates the leader election settings before startup.

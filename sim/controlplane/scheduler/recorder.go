@@ -35,7 +35,7 @@ type podEvent struct {
 	action     string
 	note       string
 	relatedPod *corev1.Pod
-	traceEvent sim.Event // the trace event; Record fills in Reason, Object and an empty Message
+	traceEvent sim.Event // Record fills in its Reason and Object, and its Message if that is empty
 }
 
 // eventRecorder writes Kubernetes Events and trace events. It never blocks.

@@ -27,11 +27,11 @@ const (
 	volumeBindingTimeout      = 10 * time.Minute
 )
 
-// volumeBindings holds the changes with which the scheduler gives volumes to the unbound claims of a pod.
+// volumeBindings holds the volume and claim updates that the scheduler writes to bind a pod's unbound claims.
 type volumeBindings struct {
 	reserved    []*corev1.PersistentVolume      // existing volumes, each with a reference to one of the claims
-	toProvision []*corev1.PersistentVolumeClaim // the other claims, annotated with the pod's node
-	unbound     []unboundClaim                  // all of the claims
+	toProvision []*corev1.PersistentVolumeClaim // claims that need a new volume, annotated with the pod's node
+	unbound     []unboundClaim                  // all of the pod's unbound claims
 }
 
 // unboundClaim is a claim and the volume chosen for it, in the versions that the scheduling cycle saw.
@@ -49,7 +49,7 @@ func (s *Scheduler) preBind(info *queue.QueuedPodInfo, node *corev1.Node) {
 	}
 	s.scope.Go("pre-bind", func(p *sim.Proc) {
 		err := s.bindPodVolumes(p, info.Pod, bindings, node.Name)
-		s.revertAssumedPodVolumes(bindings) // after a success, the informers have the changes
+		s.revertAssumedPodVolumes(bindings) // Drop the assumed objects even after a success, because the informers then have the real updates.
 		if err != nil {
 			s.handleBindingCycleError(info, node.Name, schedulingFailure{reason: corev1.PodReasonSchedulerError,
 				message: fmt.Sprintf("running PreBind plugin %q: %s", "VolumeBinding", err)})
@@ -180,8 +180,8 @@ func (s *Scheduler) checkBindings(pod *corev1.Pod, claims []unboundClaim, nodeNa
 }
 
 // checkChoiceNotUndone returns an error if the scheduler's choice of a volume or node for a claim has been undone, which is how a
-// provisioner asks for another node. An informer that still has the version in earlier has not seen the scheduler's write yet; any newer
-// version must contain the choice.
+// provisioner asks for another node. earlier holds the objects from before the scheduler's write. An informer that still has those versions
+// is merely lagging; any newer version must contain the choice.
 func (s *Scheduler) checkChoiceNotUndone(earlier unboundClaim, claim *corev1.PersistentVolumeClaim, node string) error {
 	if earlier.volume != nil {
 		volume, exists := s.informers.volumes.Get(api.KeyOf(earlier.volume))

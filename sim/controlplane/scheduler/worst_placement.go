@@ -13,26 +13,27 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// WorstPlacement replaces the scheduler's random choices while a cluster is set up, so that each workload has as many pods as possible
-// on the nodes that are about to fail. It is not part of the real kube-scheduler. All schedulers of a cluster share one.
+// WorstPlacement replaces the scheduler's random choices while a cluster is set up, so that each workload has as many pods as possible on
+// the nodes that are about to fail. It is not part of the real kube-scheduler. All schedulers of a cluster share one. The pods scheduled
+// under it are called new pods.
 //
-// Two things are random in a real cluster: which of the nodes with the highest score gets a pod, and in which order
-// the pods of different workloads arrive. So each pod is scored as if the pods of its controller had arrived before all other
-// new pods, and a tie goes to a failing node. Filters and scores are the usual ones, so a real scheduler can give each
-// workload its placement, although not necessarily all of them at once.
+// Two things are random in a real cluster: which of the nodes with the highest score gets a pod, and in which order the pods of different
+// workloads arrive. So each pod is scored as if the pods of its controller had arrived before all other new pods, and a tie goes to a
+// failing node. Filters and scores are the usual ones, so a real scheduler can give each workload its placement, although not necessarily
+// all of them at once.
 //
-// If other new pods have taken the room that a pod needed for this, IsCrowdedOut reports it. Another run, with the pod's
-// controller listed in only, then gives it that room. That list can also name a single pod of a StatefulSet. The set's other pods then
-// leave the failing nodes to it. With pod affinity, the worst case also depends on other workloads; see AffinityAlternatives.
+// If other new pods have taken the room that a pod needed, IsCrowdedOut reports it. Another run, which passes the pod's controller to
+// NewWorstPlacement, then gives it that room. A single pod of a StatefulSet can be passed instead, in which case the set's other pods avoid
+// the failing nodes. With pod affinity, the worst case also depends on other workloads; see AffinityAlternatives.
 type WorstPlacement struct {
 	// IsForDrain is set if the failing nodes will be drained instead of lost.
 	IsForDrain bool
 
 	failingNodes map[string]bool
-	only         []string // the list that was passed to NewWorstPlacement, without prefixes
-	earlier      []string // the entries of only that had a prefix
-	later        []string // the entries of only that had no prefix
-	beside       []string // the entries of only that had the prefix PlaceBeside
+	only         []string // the controllers and pods passed to NewWorstPlacement, with any PlaceFirst or PlaceBeside prefix removed
+	earlier      []string // the controllers listed with PlaceFirst or PlaceBeside, which are scheduled first
+	later        []string // the controllers and pods listed without PlaceFirst or PlaceBeside
+	beside       []string // the controllers listed with PlaceBeside
 	ended        bool
 	newPods      []*newPod // in the order in which they were first scheduled
 	newPodByUID  map[types.UID]*newPod
@@ -45,14 +46,14 @@ type WorstPlacement struct {
 type newPod struct {
 	info            *fwk.PodInfo
 	controller      string
-	node            string             // the node that was last chosen for it; empty if there was none
-	affinity        []fwk.AffinityTerm // its required and preferred pod affinity
+	node            string             // the node last chosen for the pod, or ""
+	affinity        []fwk.AffinityTerm // the pod's required and preferred pod affinity terms
 	namespaceLabels map[string]string
 }
 
-// NewWorstPlacement returns the worst placement for a failure of the named nodes. If only is not empty, it applies only to
-// the pods of these controllers, named as by ControllerName, or to these pods, named as pod/NAMESPACE/NAME. All other pods avoid the
-// failing nodes. The name of a controller can have the prefix PlaceFirst or PlaceBeside.
+// NewWorstPlacement returns the worst placement for a failure of the named nodes. A non-empty "only" list restricts it to the listed
+// controllers (named as by ControllerName) and pods (pod/NAMESPACE/NAME); all other pods then avoid the failing nodes. A controller's name
+// can have the prefix PlaceFirst or PlaceBeside.
 func NewWorstPlacement(failingNodes, only []string) *WorstPlacement {
 	w := &WorstPlacement{
 		failingNodes: map[string]bool{},
@@ -82,7 +83,7 @@ func NewWorstPlacement(failingNodes, only []string) *WorstPlacement {
 // End makes the schedulers place all further pods as usual.
 func (w *WorstPlacement) End() { w.ended = true }
 
-// UnmatchedControllers returns the entries of only for which no pod has been scheduled under the worst placement.
+// UnmatchedControllers returns the names passed to NewWorstPlacement that match no pod scheduled under the worst placement.
 func (w *WorstPlacement) UnmatchedControllers() []string {
 	return slices.DeleteFunc(slices.Clone(w.only), func(entry string) bool {
 		return slices.ContainsFunc(w.newPods, func(pod *newPod) bool { return pod.controller == entry || podName(pod.info.Pod) == entry })
@@ -95,21 +96,22 @@ func (w *WorstPlacement) Keeps(pod *corev1.Pod) bool {
 	return w != nil && !w.ended && w.IsNew(pod) && w.failingNodes[pod.Spec.NodeName]
 }
 
-// IsCrowdedOut reports whether other new pods kept a pod from a failing node, or from every node.
+// IsCrowdedOut reports whether other pods scheduled under the worst placement kept this pod off the failing nodes, or made it
+// unschedulable.
 func (w *WorstPlacement) IsCrowdedOut(pod *corev1.Pod) bool { return w.crowdedOut[pod.UID] }
 
-// IsOnFailingNode reports whether a pod, new or not, is on a node that will fail.
+// IsOnFailingNode reports whether a pod is on a node that will fail, regardless of how it was scheduled.
 func (w *WorstPlacement) IsOnFailingNode(pod *corev1.Pod) bool {
 	return w.failingNodes[pod.Spec.NodeName]
 }
 
-// IsSpared reports whether a pod is new, and is not on a failing node.
+// IsSpared reports whether a pod was scheduled under the worst placement but is not on a failing node.
 func (w *WorstPlacement) IsSpared(pod *corev1.Pod) bool {
 	return w.IsNew(pod) && !w.failingNodes[pod.Spec.NodeName]
 }
 
-// IsSparedBySibling reports whether a new pod is on a safe node, while a pod of its controller has got a failing node or was crowded out
-// of one. A real scheduler might have placed them the other way around. all holds the pods of the cluster.
+// IsSparedBySibling reports whether a pod avoided the failing nodes (see IsSpared) while another pod of its controller was placed on one or
+// was crowded out. A real scheduler might have swapped the two. all holds the pods of the cluster.
 func (w *WorstPlacement) IsSparedBySibling(pod *corev1.Pod, all []*corev1.Pod) bool {
 	if !w.IsSpared(pod) {
 		return false
@@ -126,8 +128,8 @@ func (w *WorstPlacement) IsNew(pod *corev1.Pod) bool { return w.newPodByUID[pod.
 // HasCrowdedOutPods reports whether IsCrowdedOut is true for any pod, including pods that have been deleted since.
 func (w *WorstPlacement) HasCrowdedOutPods() bool { return len(w.crowdedOut) > 0 }
 
-// ControllerName returns a pod's controller as KIND/NAMESPACE/NAME, such as replicaset/shop/web-5d9c7b. A pod without a
-// controller stands for itself.
+// ControllerName returns a pod's controller as KIND/NAMESPACE/NAME, such as replicaset/shop/web-5d9c7b. For a pod without a controller, it
+// returns pod/NAMESPACE/NAME.
 func ControllerName(pod *corev1.Pod) string {
 	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil {
 		return strings.ToLower(owner.Kind) + "/" + pod.Namespace + "/" + owner.Name
@@ -137,7 +139,7 @@ func ControllerName(pod *corev1.Pod) string {
 
 func podName(pod *corev1.Pod) string { return "pod/" + pod.Namespace + "/" + pod.Name }
 
-// appliesTo reports whether a pod is to get a failing node if it can.
+// appliesTo reports whether a pod should be placed on a failing node if possible.
 func (w *WorstPlacement) appliesTo(pod *corev1.Pod) bool {
 	return len(w.only) == 0 || slices.Contains(w.only, ControllerName(pod)) || slices.Contains(w.only, podName(pod))
 }
@@ -167,7 +169,7 @@ func (s *Scheduler) worstNode(pod *fwk.PodInfo) *fwk.NodeInfo {
 		w.newPodByUID[pod.Pod.UID] = p
 		w.newPods = append(w.newPods, p)
 	}
-	if isDaemonSet(p.controller) { // such a pod is made for one node
+	if isDaemonSet(p.controller) { // a DaemonSet pod is already pinned to its node
 		return nil
 	}
 	p.info = pod
@@ -192,7 +194,8 @@ func (s *Scheduler) chooseWorstNode(w *WorstPlacement, p *newPod) *fwk.NodeInfo 
 		return cmp.Or(actual.first(w.survives), actual.first(w.fails))
 	}
 	possible := s.bestNodesWithOnly(pod, controller)
-	if attracting := w.attractingControllers(p); len(attracting) > 0 { // arriving after them may be worse
+	// Also consider scheduling the pod after the pods that attract it through affinity, which may give a worse placement.
+	if attracting := w.attractingControllers(p); len(attracting) > 0 {
 		possible = append(possible, s.bestNodesWithOnly(pod, append(attracting, controller)...)...)
 	}
 	switch {
@@ -203,23 +206,24 @@ func (s *Scheduler) chooseWorstNode(w *WorstPlacement, p *newPod) *fwk.NodeInfo 
 	}
 	node := w.choose(possible, actual)
 	couldFail := possible.first(w.fails) != nil || s.isKeptAwayByClaimsOfOthers(w, p)
-	delete(w.crowdedOut, pod.Pod.UID) // an earlier attempt may have failed
+	delete(w.crowdedOut, pod.Pod.UID) // clear the result of any earlier scheduling attempt
 	if len(possible) > 0 && (node == nil || couldFail && w.survives(node)) {
 		w.crowdedOut[pod.Pod.UID] = true
 	}
 	return node
 }
 
-// avoidsDrainedNodes reports whether the worst case puts a pod on a node that is not drained. That holds for a Job's pod: once
-// finished, it can make a PDB that selects it fail to sync, and a drain would delete it. A pod with a claim is an exception,
-// because its node determines where the volume is created, and thus where other pods must run.
+// avoidsDrainedNodes reports whether the worst case keeps a pod off the drained nodes. That holds for a Job's pod: once finished, it can
+// break the sync of a PDB that selects it, but only if the drain does not delete it. A pod with a claim is an exception, because its node
+// determines where the volume is created, and thus where other pods must run.
 func avoidsDrainedNodes(pod *corev1.Pod) bool {
 	hasClaim := slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil })
 	return strings.HasPrefix(ControllerName(pod), "job/") && !hasClaim
 }
 
-// choose returns the worst of the possible nodes on which a pod actually fits. If it fits on none of them, choose returns
-// the worst of the nodes with the best actual score, or nil if it fits nowhere.
+// choose picks a node for a pod, preferring a failing one. possible holds the nodes that could score best if pods arrived in another order,
+// and actual ranks the nodes on which the pod fits now. The result is a node in both lists, or else one with the best score in actual, or
+// nil if the pod fits nowhere.
 func (w *WorstPlacement) choose(possible, actual rankedNodes) *fwk.NodeInfo {
 	// Always try the same failing node first, to concentrate the pods on it: the nodes of a zone are not all evicted at once.
 	failing := possible.first(func(node *fwk.NodeInfo) bool { return w.fails(node) && actual.contains(node) })
@@ -247,7 +251,8 @@ func (w *WorstPlacement) fails(node *fwk.NodeInfo) bool { return w.failingNodes[
 
 func (w *WorstPlacement) survives(node *fwk.NodeInfo) bool { return !w.fails(node) }
 
-// bestNodesWithOnly returns the nodes that would have the highest score for a pod if the given controllers had the only new pods.
+// bestNodesWithOnly returns the highest-scoring nodes for a pod, ignoring the pods scheduled under the worst placement that do not belong
+// to the given controllers.
 func (s *Scheduler) bestNodesWithOnly(pod *fwk.PodInfo, controllers ...string) rankedNodes {
 	var others []types.UID
 	for _, other := range s.options.WorstPlacement.newPods {
@@ -260,7 +265,8 @@ func (s *Scheduler) bestNodesWithOnly(pod *fwk.PodInfo, controllers ...string) r
 	return ranked.best()
 }
 
-// fittingNodes returns the possible nodes on which a pod actually fits or, if there are none, the nodes with the best actual score.
+// fittingNodes returns the nodes in possible that are also in actual, which ranks the nodes on which the pod fits now. If there are none,
+// it returns the highest-scoring nodes in actual.
 func fittingNodes(possible, actual rankedNodes) rankedNodes {
 	nodes := slices.DeleteFunc(slices.Clone(possible), func(n rankedNode) bool { return !actual.contains(n.node) })
 	if len(nodes) == 0 {

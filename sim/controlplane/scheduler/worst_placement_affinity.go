@@ -14,19 +14,19 @@ import (
 // Prefixes for the controllers that are passed to NewWorstPlacement. One pod of each controller with a prefix is scheduled first, in the
 // order of the list. The controllers that are listed without a prefix follow, and then all other pods. That matters only with pod affinity.
 const (
-	// PlaceFirst gives a controller the failing nodes, so that its pods attract others to them.
+	// PlaceFirst puts a controller's pods on the failing nodes, so that pods with affinity to them follow.
 	PlaceFirst = "first:"
-	// PlaceBeside gives a controller the surviving nodes that are most like the failing ones, usually those of the same zone. Its pods
-	// then attract others to that zone, where the failing nodes are the emptier ones.
+	// PlaceBeside puts a controller's pods on the surviving nodes that are most like the failing ones, usually those in the same zone. Pods
+	// with affinity to them then follow into that zone, where the failing nodes are now the emptier ones.
 	PlaceBeside = "beside:"
 )
 
-// Heuristics for pods that wait for their turn.
+// Heuristic timings for postponing pods, so that controllers are scheduled in the order given to NewWorstPlacement.
 const (
 	turnCheckInterval = time.Second
-	// lastTurnLength is the time in which only the controllers that are listed without a prefix get nodes.
+	// lastTurnLength is the head start that the controllers passed to NewWorstPlacement without a prefix get over all other pods.
 	lastTurnLength = 3 * time.Second
-	// maxWaitForTurn limits how long pods wait for the controllers before theirs, which may never get a pod.
+	// maxWaitForTurn limits how long a pod is postponed, because a controller that is to be scheduled before it may never get a pod.
 	maxWaitForTurn = 30 * time.Second
 )
 
@@ -48,9 +48,9 @@ func (w *WorstPlacement) PodsWithIgnoredPrefix() []string {
 	})
 }
 
-// AffinityAlternatives returns lists for NewWorstPlacement under which pod affinity may bring more pods of a new pod's controller to the
-// failing nodes than in this run. nodes holds the nodes of the cluster. Pods for which isInstalledLater is true cannot affect the
-// placement. A heuristic: it does not cover every order of arrival.
+// AffinityAlternatives returns controller lists to try with NewWorstPlacement. With each of them, pod affinity may put more of the pod's
+// workload on the failing nodes than in this run. nodes holds the nodes of the cluster. Pods for which isInstalledLater is true cannot
+// affect the placement. A heuristic: it does not cover every order of arrival.
 func (w *WorstPlacement) AffinityAlternatives(pod *corev1.Pod, nodes []*corev1.Node, isInstalledLater func(*corev1.Pod) bool) [][]string {
 	p := w.newPodByUID[pod.UID]
 	if p == nil || isDaemonSet(p.controller) || w.isBarredBySiblings(p) {
@@ -88,8 +88,8 @@ func (w *WorstPlacement) isBarredBySiblings(pod *newPod) bool {
 	return len(occupied) == len(w.failingNodes)
 }
 
-// placementList returns a list for NewWorstPlacement in which the earlier controllers precede last. Those that are not in onFailingNodes
-// go beside the failing nodes.
+// placementList returns a list for NewWorstPlacement: the controllers in earlier, followed by last. Each controller in earlier gets the
+// prefix PlaceFirst if it is in onFailingNodes, and PlaceBeside otherwise.
 func placementList(earlier, onFailingNodes []string, last string) []string {
 	var list []string
 	for _, name := range earlier {
@@ -102,8 +102,8 @@ func placementList(earlier, onFailingNodes []string, last string) []string {
 	return append(list, last)
 }
 
-// ControllersFollowedBy returns the other controllers whose new pods attract a new pod through its pod affinity, directly or through
-// a chain of affinities. The pod may reach a failing node only if they do, too.
+// ControllersFollowedBy returns the other controllers whose pods the given pod has affinity to, directly or transitively. The pod might
+// reach a failing node only if their pods do. It considers only pods scheduled under the worst placement.
 func (w *WorstPlacement) ControllersFollowedBy(pod *corev1.Pod) []string {
 	return w.newPodByUID[pod.UID].followedControllers(w.newPods, anyTopologyKey)
 }
@@ -134,8 +134,8 @@ func (p *newPod) followedControllers(others []*newPod, usesKey func(topologyKey 
 	return names
 }
 
-// closestFollower returns the controller of one of the others that has affinity to p and is not in except, or "" if there is none. It
-// prefers one that wants to be on the same node.
+// closestFollower finds a pod in others that has affinity to p, preferably by hostname, and returns its controller, or "" if there is none.
+// It skips DaemonSets, p's own controller and those in except.
 func (p *newPod) closestFollower(others []*newPod, except []string) string {
 	follower := ""
 	for _, other := range others {
@@ -164,8 +164,8 @@ func (w *WorstPlacement) splitsDomain(topologyKey string, nodes []*corev1.Node) 
 	})
 }
 
-// attractingControllers returns the other controllers to whose new pods a pod has affinity. It also returns those that have
-// affinity to the pod, if they were told to arrive first.
+// attractingControllers returns the other controllers whose pods the given pod has affinity to. It also returns those whose pods have
+// affinity to it, if they are listed with PlaceFirst or PlaceBeside. It considers only pods scheduled under the worst placement.
 func (w *WorstPlacement) attractingControllers(pod *newPod) []string {
 	var names []string
 	for _, other := range w.newPods {
@@ -193,14 +193,14 @@ func (p *newPod) isSelectedBy(term fwk.AffinityTerm) bool {
 	return term.Matches(p.info.Pod, p.namespaceLabels)
 }
 
-// chooseBeside returns the surviving node among candidates that shares the most labels with the failing ones among all nodes. If no
-// candidate survives, it returns a failing one, or nil if there is none.
+// chooseBeside returns the surviving candidate that shares the most labels with the failing nodes. If no candidate survives, it returns a
+// failing one, or nil if there is none. all holds the nodes of the cluster.
 func (w *WorstPlacement) chooseBeside(candidates rankedNodes, all []*fwk.NodeInfo) *fwk.NodeInfo {
 	type label struct{ key, value string }
 	isOnFailingNode := map[label]bool{}
 	for _, node := range all {
 		if w.fails(node) {
-			for key, value := range node.Node().Labels { // any order: they are added to a set
+			for key, value := range node.Node().Labels { // any order: the labels are added to a set
 				isOnFailingNode[label{key, value}] = true
 			}
 		}
@@ -208,7 +208,7 @@ func (w *WorstPlacement) chooseBeside(candidates rankedNodes, all []*fwk.NodeInf
 	best, mostShared := candidates.first(w.fails), -1
 	for _, n := range candidates {
 		shared := 0
-		for key, value := range n.node.Node().Labels { // any order: they are only counted
+		for key, value := range n.node.Node().Labels { // any order: the labels are only counted
 			if isOnFailingNode[label{key, value}] {
 				shared++
 			}

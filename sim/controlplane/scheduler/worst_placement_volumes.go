@@ -9,9 +9,9 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// isKeptAwayByClaimsOfOthers reports whether only its volumes keep a pod from the failing nodes, and the new pod of another controller may
-// be the reason. That pod may have taken the last static volume there, or it was crowded out and has tied a shared claim to a safe node.
-// Hiding such a pod from the scheduler does not undo either.
+// isKeptAwayByClaimsOfOthers reports whether a pod is kept off the failing nodes only by its volumes, possibly because of another
+// controller's pod. That pod may have taken the last static volume on those nodes, or been crowded out and tied a shared claim to a
+// surviving node. Hiding it with Cache.WithoutPods undoes neither.
 func (s *Scheduler) isKeptAwayByClaimsOfOthers(w *WorstPlacement, p *newPod) bool {
 	isRival := func(claim *corev1.PersistentVolumeClaim, other *newPod) bool {
 		if other.controller == p.controller {
@@ -34,7 +34,7 @@ func (s *Scheduler) isKeptAwayByClaimsOfOthers(w *WorstPlacement, p *newPod) boo
 	return false
 }
 
-// claimsUsedBy returns those of a pod's claims that the scheduler knows.
+// claimsUsedBy returns the pod's claims that are in the informer's cache.
 func (s *Scheduler) claimsUsedBy(pod *corev1.Pod) []*corev1.PersistentVolumeClaim {
 	var claims []*corev1.PersistentVolumeClaim
 	for i := range pod.Spec.Volumes {

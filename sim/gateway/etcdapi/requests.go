@@ -69,7 +69,7 @@ const maxMessageDepth = 1000
 // value.
 func decodeRequest(data []byte, into proto.Message) error {
 	if err := (proto.UnmarshalOptions{RecursionLimit: maxMessageDepth}).Unmarshal(data, into); err != nil {
-		// The library varies its error texts from build to build, which would make runs differ.
+		// Use a fixed message: the protobuf library varies its error text between builds, which would make runs differ.
 		return &raft.Error{Code: raft.CodeInternal, Text: "grpc: error unmarshalling request: proto: cannot parse invalid wire-format data"}
 	}
 	return checkEnums(into.ProtoReflect())

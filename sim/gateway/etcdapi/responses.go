@@ -118,9 +118,8 @@ func containsWrite(txn *raft.TxnResponse) bool {
 	})
 }
 
-// txnResponse converts the response to a transaction and gives each operation its header, which the simulated member
-// omits to save time. The header has only a revision: the old one before the transaction's first write, and final from
-// then on. revision points to the revision reached so far.
+// txnResponse converts the response to a transaction and gives each operation its header, which the simulated member omits to save time.
+// The header holds only *revision, which starts as the revision before the transaction and is set to final at the first write.
 func txnResponse(txn *raft.TxnResponse, revision *int64, final int64) *pb.TxnResponse {
 	message := &pb.TxnResponse{Header: responseHeader(txn.Header), Succeeded: txn.Succeeded}
 	for _, op := range txn.Responses {

@@ -73,7 +73,7 @@ func (x *httpExchange) relayTextResponse(r *api.Request) error {
 	return nil
 }
 
-// mediaOpenAPIProtobuf is the media type of OpenAPI v2 as protobuf. Clients also spell it with @ before v1.0.
+// mediaOpenAPIProtobuf is the media type of OpenAPI v2 as protobuf. Some clients write "v2@v1.0" instead of "v2.v1.0".
 const mediaOpenAPIProtobuf = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf"
 
 // serveOpenAPI responds with an OpenAPI document for the resources that the server serves.

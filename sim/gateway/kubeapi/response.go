@@ -204,7 +204,7 @@ func (x *httpExchange) encodeList(resp *api.Response) ([]byte, error) {
 	case x.format.convertToKind == kindPartialMetadataList:
 		l.TypeMeta = x.format.typeMeta(kindPartialMetadataList)
 		if len(l.Items) == 0 {
-			l.Items = nil // upstream writes null for this kind
+			l.Items = nil // upstream encodes the items of an empty PartialObjectMetadataList as null
 		}
 	case d != nil:
 		l.Kind = d.Spec.Names.ListKind

@@ -81,7 +81,7 @@ func (w *watch) receive(message any) {
 	}
 }
 
-// waitKind returns whether the client is waiting for a single object to change or is only listening.
+// waitKind returns WaitForObjectChange if the watch selects a single object by name, and NotWaiting otherwise.
 func (w *watch) waitKind() gateway.ClientWaitKind {
 	one := w.request.Name != ""
 	if selector := w.request.FieldSelector; !one && selector != nil {

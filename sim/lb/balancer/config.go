@@ -23,7 +23,7 @@ type Config struct {
 
 	// The remaining fields are set only by parsing.
 	binds             []bindAddress
-	frontend, backend string // the names in HAProxy's messages
+	frontend, backend string // the frontend and backend names, as they appear in HAProxy's messages
 	checksTLSHello    bool   // option ssl-hello-chk
 	httpMode          bool
 	expectedStatus    int // the status of a successful HTTP check; 0 means any 2xx or 3xx
@@ -42,7 +42,7 @@ type ServerConfig struct {
 	Name, Address string
 	FailTimeout   time.Duration // nginx's fail_timeout; 0 selects nginx's default
 
-	backup   bool // gets connections only while no other server does
+	backup   bool // the server gets connections only while no regular server is available
 	disabled bool
 	check    *healthCheck // nil selects the settings in Config
 }

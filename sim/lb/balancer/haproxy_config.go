@@ -239,7 +239,7 @@ func (h *haproxyParser) parseBind(words []string) error {
 		host, port, err := splitHostPort(address)
 		switch {
 		case strings.ContainsAny(address, "/@") || strings.Contains(address[strings.LastIndex(address, ":")+1:], "-") ||
-			strings.Contains(host, ":") && host != "::": // UNIX sockets, port ranges and IPv6
+			strings.Contains(host, ":") && host != "::": // UNIX sockets, port ranges and IPv6 are not modeled
 			h.ignore("bind", address)
 		case err != nil:
 			return fmt.Errorf("'bind' : %w", err)
@@ -278,7 +278,7 @@ func (h *haproxyParser) parseTimeout(words []string) error {
 			"'tunnel', 'tarpit', 'client-fin' and 'server-fin' (got '%s')", name)
 	}
 	d, err := parseHAProxyTime(argument(words, 2), "timeout "+name)
-	switch name { // the others concern queues, HTTP mode and half-closed connections, which do not occur
+	switch name { // the other timeouts apply to queues, HTTP mode and half-closed connections, which are not modeled
 	case "connect":
 		s.ConnectTimeout = d
 	case "client":
@@ -311,7 +311,7 @@ func parseHAProxyTime(text, setting string) (time.Duration, error) {
 	return time.Duration(n) * unit, nil
 }
 
-// parseOption parses the words after "option" or "no option". Of several kinds of health check, the last one counts.
+// parseOption parses the words after "option" or "no option". If several kinds of health check are configured, the last one wins.
 func (h *haproxyParser) parseOption(words []string, on bool) error {
 	s := h.current
 	switch name := argument(words, 0); {
@@ -466,7 +466,7 @@ func (h *haproxyParser) parseServerOption(line *serverLine, words []string) (err
 	return err
 }
 
-// frontends returns a configuration for each section that listens, joined with that of its backend.
+// frontends returns one Config for each frontend or listen section that binds an address, merged with its backend's settings.
 func (h *haproxyParser) frontends() (configs []*Config, err error) {
 	for _, s := range h.proxies {
 		if err := h.finishServers(s); err != nil {
@@ -493,7 +493,7 @@ func (h *haproxyParser) frontends() (configs []*Config, err error) {
 		for i := range c.Servers {
 			s := &c.Servers[i]
 			s.disabled = s.disabled || back.disabled
-			if !strings.Contains(s.Address, ":") { // the port to which the client connected
+			if !strings.Contains(s.Address, ":") { // a server without a port uses the port that the client connected to
 				s.Address += ":" + strconv.Itoa(c.Port)
 			}
 		}

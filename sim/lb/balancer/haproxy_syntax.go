@@ -15,7 +15,7 @@ import (
 type haproxySyntax struct {
 	names    string
 	min, max int
-	expects  string // what the error for a missing argument asks for
+	expects  string // describes the expected argument, for the error when it is missing
 }
 
 var haproxySyntaxes = []haproxySyntax{ // read-only

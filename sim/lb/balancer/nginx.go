@@ -86,7 +86,7 @@ func parseNginxArguments(argv []string, notice func(what, realEffect string)) (n
 	for len(argv) > 0 {
 		flag, value := argv[0], ""
 		argv = argv[1:]
-		if len(flag) > 2 && isOneOf(flag[:2], "-t -T -q") { // further options follow in the same word
+		if len(flag) > 2 && isOneOf(flag[:2], "-t -T -q") { // split combined short options, such as -tq
 			flag, argv = flag[:2], append([]string{"-" + flag[2:]}, argv...)
 		}
 		if len(flag) > 2 && isOneOf(flag[:2], "-c -g -e -p -s") {

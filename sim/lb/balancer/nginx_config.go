@@ -28,7 +28,7 @@ var nginxToken = regexp.MustCompile(`\n|#.*|"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.
 
 // splitDirectives parses the syntax of nginx.conf.
 func splitDirectives(file, text string) ([]directive, error) {
-	open := []directive{{}} // the file, followed by the blocks that have not ended
+	open := []directive{{}} // stack of unclosed blocks; the bottom entry is the file itself
 	var words []string
 	line := 1
 	for _, token := range nginxToken.FindAllString(text, -1) {

@@ -135,11 +135,12 @@ func (s nginxSyntax) check(context string, d directive) error {
 // nginxModuleDirs are the directories in which the usual packages and a build from source install modules.
 const nginxModuleDirs = "/usr/share/nginx/modules /usr/lib/nginx/modules /usr/lib64/nginx/modules /etc/nginx/modules /usr/local/nginx/modules"
 
-// loadModule handles load_module. The stream module counts as installed where packages put it, although the disk has no such file.
+// loadModule handles load_module. The stream module is assumed to exist in the usual module directories, although it has no file on the
+// simulated disk.
 func (n *nginxParser) loadModule(d directive) error {
 	file := d.words[1]
 	if !path.IsAbs(file) {
-		file = path.Join("/usr/share/nginx", file) // the prefix of Debian's build
+		file = path.Join("/usr/share/nginx", file) // relative paths start at nginx's --prefix; this is Debian's
 	}
 	switch {
 	case path.Base(file) == "ngx_stream_module.so" &&

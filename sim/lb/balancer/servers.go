@@ -50,7 +50,7 @@ type server struct {
 	sessions         int
 	backup, disabled bool
 	check            healthCheck
-	checked          bool // a health check has finished
+	checked          bool // at least one health check has finished
 	lastCheckStatus  int  // the HTTP status of the most recent check
 	// how long the server is skipped after a failed connection, if the policy skips servers
 	failTimeout            time.Duration

@@ -44,8 +44,9 @@ type vrrpInstance struct {
 	lastAdvertAt          sim.Time          // when the last advertisement that reset the timer arrived
 	lastAdvertSender      *hardware.Machine // the sender of the most recent advertisement; nil if there was none
 	lowerPriorityAdvertAt sim.Time          // when the last lower-priority advertisement arrived
-	peerLowPriorityCause  sim.EventID       // the trace event that lowered that sender's priority; 0 if it is as configured
-	masterResigned        bool              // the last sender released the VIP
+	// The trace event that lowered the priority in the last lower-priority advertisement; 0 if that priority is the configured one.
+	peerLowPriorityCause sim.EventID
+	masterResigned       bool // the sender of the most recent advertisement released the VIP
 
 	shell        Shell
 	scripts      []*trackedScript
@@ -171,7 +172,8 @@ func (i *vrrpInstance) onInterfaceChange(online bool) {
 	if i.isMaster && !i.process.Machine().HasFloatingIP(i.virtualIP) {
 		i.log("Entering BACKUP STATE")
 		i.resign()
-		i.awaitMaster(nil, i.skewTime()) // measured: it waits no longer than the backups that receive its priority 0
+		// As measured, a master that resigns waits only the skew time, like the backups that receive its priority 0 advertisement.
+		i.awaitMaster(nil, i.skewTime())
 	}
 }
 

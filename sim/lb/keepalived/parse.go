@@ -25,7 +25,7 @@ var token = regexp.MustCompile(`\n|[#!].*|"(?:[^"\\\n]|\\.)*"|[{}]|(?:\$\{\w+\}|
 // parser reads keepalived.conf. Like keepalived, it skips what is invalid with a warning.
 type parser struct {
 	config            *Config
-	scripts           []Script // the scripts that precede the instance, which can track no others
+	scripts           []Script // the vrrp_script blocks parsed so far; an instance can track only scripts defined before it
 	defaultScriptUser string
 	warnings          []string
 	notice            func(what, realEffect string)
@@ -44,7 +44,8 @@ func (p *parser) parseOther(s statement) {
 	switch keyword := s.words[0]; {
 	case isOneOf(keyword, harmlessKeywords):
 		p.checkHarmless(s)
-	case isOneOf(keyword, otherKeywords) || strings.ContainsAny(keyword[:1], "$@~"): // parameters, conditions and loops
+	// $, @ and ~ start keepalived's parameters, conditions and loops.
+	case isOneOf(keyword, otherKeywords) || strings.ContainsAny(keyword[:1], "$@~"):
 		p.ignore(s)
 	default:
 		p.warn("Unknown keyword '%s'", keyword)
@@ -74,7 +75,7 @@ func isOneOf(word, list string) bool { return slices.Contains(strings.Fields(lis
 
 // splitStatements parses the syntax of keepalived.conf.
 func (p *parser) splitStatements(text string) []statement {
-	open := []statement{{}} // the file, followed by the blocks that have not ended
+	open := []statement{{}} // stack of unclosed blocks; the bottom entry is the file itself
 	endBlock := func() {
 		last := len(open) - 1
 		open[last-1].body = append(open[last-1].body, open[last])

@@ -37,7 +37,8 @@ type Shell interface {
 	HasStableResult(command string) bool
 }
 
-// args returns the program and its arguments. Only a command that tests whether a file can be opened goes through a shell.
+// args returns the program and its arguments. Only a command of the form "</path", which tests whether a file can be opened, runs in a
+// shell.
 func (s *Script) args() []string {
 	if file, ok := strings.CutPrefix(s.Command, "<"); ok && strings.HasPrefix(strings.TrimSpace(file), "/") {
 		return []string{"bash", "-c", s.Command}
@@ -81,15 +82,15 @@ type trackedScript struct {
 	runsTowardTransition int // number of consecutive runs whose result disagrees with passing
 	lastExitStatus       int // exit status of the most recent run
 	quiesced             bool
-	replaced             bool // a reload has ended the tracking
+	replaced             bool // a configuration reload has replaced or removed this script
 	lastTransitionEvent  sim.EventID
 }
 
 // statusTimedOut is the pseudo exit status of a script that was killed by its timeout.
 const statusTimedOut = -1
 
-// trackScripts starts the configured scripts in place of any earlier ones. After a reload, a script keeps the result of its
-// namesake, and a new one does not cause a fault before it has run (vrrp.c, clear_diff_script).
+// trackScripts starts the configured scripts, replacing any earlier ones. After a reload, a script inherits the result of the old script
+// with the same name, and a new script does not cause a fault before it has run (vrrp.c, clear_diff_script).
 func (i *vrrpInstance) trackScripts() {
 	previous := map[string]trackedScript{}
 	for _, t := range i.scripts {

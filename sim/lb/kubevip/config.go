@@ -101,7 +101,8 @@ func parseEnv(variables map[string]string) (c *Config, ignored []string, err err
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", name, err)
 		}
-		if !known && (name != strings.ToUpper(name) || strings.HasSuffix(name, "_PROXY")) { // PATH and HOME are not settings
+		// upper-case names such as PATH and HOME are not kube-vip settings, except for the proxy variables.
+		if !known && (name != strings.ToUpper(name) || strings.HasSuffix(name, "_PROXY")) {
 			ignored = append(ignored, name)
 		}
 	}
@@ -147,7 +148,7 @@ func (c *Config) applyEnvVariable(name, value string) (known bool, err error) {
 		length(&c.Election.RetryPeriod, time.Second)
 	case "vip_arpRate":
 		length(&c.gratuitousARPInterval, time.Millisecond)
-		if c.gratuitousARPInterval < 500*time.Millisecond { // kube-vip then uses the default (pkg/arp NewManager)
+		if c.gratuitousARPInterval < 500*time.Millisecond { // kube-vip replaces a shorter interval with the default (pkg/arp NewManager)
 			c.gratuitousARPInterval = DefaultConfig().gratuitousARPInterval
 		}
 	case "backend_health_check_interval":
@@ -170,7 +171,7 @@ func (c *Config) applyEnvVariable(name, value string) (known bool, err error) {
 		"vip_startleader", "cp_detect", "enable_node_labeling", "enable_upnp":
 		on, err := strconv.ParseBool(cmp.Or(value, "false"))
 		return !on, err
-	case "dns_mode", "dhcp_mode", "svc_leasename", "vip_loglevel", "prometheus_server": // for logs, metrics and modes that are off
+	case "dns_mode", "dhcp_mode", "svc_leasename", "vip_loglevel", "prometheus_server": // these affect only logs, metrics and disabled modes
 	default:
 		return false, nil
 	}

@@ -31,8 +31,8 @@ const CNIPluginContent = "\x7fELF CNI plugin\n"
 // InstalledCNIPlugins returns the names of the plugins that the installed configuration needs.
 func InstalledCNIPlugins() []string { return []string{"loopback", "bridge", "host-local", "portmap"} }
 
-// isReferencePlugin reports whether a plugin comes with the package kubernetes-cni. Those that are not among
-// InstalledCNIPlugins have no file, but are taken to exist.
+// isReferencePlugin reports whether a plugin is in the kubernetes-cni package but not among InstalledCNIPlugins. Such plugins have no file
+// on the simulated disk, but are assumed to exist.
 func isReferencePlugin(name string) bool {
 	const others = "bandwidth dhcp dummy firewall host-device ipvlan macvlan ptp sbr static tap tuning vlan vrf"
 	return slices.Contains(strings.Fields(others), name)
@@ -218,7 +218,8 @@ func (r *Runtime) checkCNIExecutable(name string) error {
 	return nil
 }
 
-// reportUnsimulatedCNIInstaller gives a notice if a container that ksim does not run might supply the missing configuration.
+// reportUnsimulatedCNIInstaller warns the user if the CNI configuration is missing and the container mounts its directory. The real
+// container would probably install one, but ksim does not run it.
 func (c *Container) reportUnsimulatedCNIInstaller() {
 	if c.runtime.network.err != nil && slices.ContainsFunc(c.Mounts, func(m hardware.Mount) bool { return m.HostPath == CNIConfigDir }) {
 		c.runtime.machine.ReportUnmodeled(c.Image+" does not write a configuration to "+CNIConfigDir,

@@ -173,7 +173,8 @@ func (c *daemonConfig) compareWithDefaults(file string, settings map[string]any)
 	for _, key := range slices.Sorted(maps.Keys(given)) {
 		value := given[key]
 		usual, known := defaults[key]
-		if rest, isOld := strings.CutPrefix(key, "plugins.io.containerd.grpc.v1.cri."); isOld && !known { // version 2 had one CRI plugin
+		// config version 2 kept these settings under a single CRI plugin, so look up their new key.
+		if rest, isOld := strings.CutPrefix(key, "plugins.io.containerd.grpc.v1.cri."); isOld && !known {
 			usual, known = defaults["plugins.io.containerd.cri.v1.runtime."+rest]
 		}
 		switch {

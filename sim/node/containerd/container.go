@@ -127,7 +127,7 @@ type Container struct {
 	sockets          *hardware.SocketSet
 	cpuMeter         cpuUsageMeter
 	memory           int64     // the bytes claimed from the machine
-	stressMemory     int64     // the bytes that running stress commands of scripts need
+	stressMemory     int64     // the bytes of memory needed by the stress commands now running in the container
 	oomTimer         sim.Timer // kills the container at its memory limit
 	// an optional request handler that overrides the default responses; see RunHelperProcess
 	customHandler   func(*hardware.Call) bool
@@ -280,7 +280,7 @@ func (r *Runtime) start(c *Container) {
 		c.process.Wait(c.scope, func(status hardware.ExitStatus) { r.recordExit(c, status.Code, "") })
 	case c.Behavior.HasRunDuration:
 		c.scope.After(c.Behavior.RunDuration, "ContainerDied", func() { r.recordExit(c, c.Behavior.ExitCode, "") })
-	case c.Behavior.AssumedToWork: // it runs until it is stopped
+	case c.Behavior.AssumedToWork: // the container runs until it is stopped
 		if r.options.OnUnsimulatedProgram != nil {
 			r.options.OnUnsimulatedProgram(c)
 		}

@@ -13,9 +13,9 @@ import (
 
 // dataset is the data of one application.
 type dataset struct {
-	image   string       // the name of the only image that can read it
-	content string       // the content of its file, which cannot be guessed
-	readers []*Container // the containers that have been started with it; some may have exited
+	image   string       // the name of the only image that can read the data
+	content string       // the content of the data file, which cannot be guessed
+	readers []*Container // the containers that were started with this dataset; some may have exited
 }
 
 // parseDataFile parses the path of a data file, such as /var/lib/postgresql/data/orders.
@@ -71,7 +71,7 @@ func (c *Container) canCopyDataFrom(other *Container) bool {
 	return other.hasData && other.Namespace == c.Namespace && workload != "" && isReplica && !strings.Contains(suffix, "-")
 }
 
-// readData checks whether the container's file holds the data, and logs a change.
+// readData checks whether the container's data file holds the dataset, and logs if the result has changed.
 func (c *Container) readData(data *dataset) {
 	content, err := c.ReadVolumeFile(c.Behavior.DataFile)
 	hasData := err == nil && string(content) == data.content && c.ImageName() == data.image

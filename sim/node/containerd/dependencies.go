@@ -17,7 +17,8 @@ import (
 // periodically, as a program in the container would. Leaves out: connection pools, and what the Services answer,
 // except for whether they have the data that it asks for.
 
-// The timing of the checks. A heuristic: a failure shows within seconds, and one dead endpoint among several rarely counts.
+// The timing of dependency checks. A heuristic: an outage is detected within seconds, but one dead endpoint among several rarely fails a
+// check.
 const (
 	dependencyCheckPeriod = 2 * time.Second
 	dependencyDialTimeout = time.Second
@@ -71,7 +72,7 @@ func (c *Container) startDependencyChecks() {
 	c.scope.OnKill(func() { process.Signal(hardware.SIGKILL) })
 }
 
-// checkNeed connects to a Service once and, if the container needs its data, asks for that.
+// checkNeed connects to a Service once. If need names a dataset, it also checks that the server has it.
 func (c *Container) checkNeed(call *program.Call, need Need) error {
 	tools := c.runtime.extraPrograms()
 	if need.Data == "" {

@@ -45,7 +45,7 @@ func IsStress(name string) bool { return strings.HasPrefix(path.Base(name), "str
 func ParseStress(words []string, machineMemory int64) (load StressLoad) {
 	var hogs int64
 	each, hangs := int64(256*mebibyte), false
-	inTotal := len(words) > 0 && path.Base(words[0]) == "stress-ng" // it divides --vm-bytes among its workers
+	inTotal := len(words) > 0 && path.Base(words[0]) == "stress-ng" // stress-ng divides --vm-bytes among its workers
 	for i, word := range words {
 		if !strings.HasPrefix(word, "-") {
 			continue
@@ -73,7 +73,7 @@ func ParseStress(words []string, machineMemory int64) (load StressLoad) {
 			if strings.Trim(value, "0123456789") == "" {
 				value += "s"
 			}
-			load.Timeout, _ = time.ParseDuration(value) // forever if the value is not a duration
+			load.Timeout, _ = time.ParseDuration(value) // an invalid duration means no timeout
 		}
 	}
 	if !hangs {
@@ -102,7 +102,7 @@ func (l StressLoad) Wait(p *sim.Proc) {
 	if l.Timeout > 0 {
 		timeout = l.Timeout
 	}
-	_, _ = sim.NewFuture[bool]().Await(p, timeout) // always times out
+	_, _ = sim.NewFuture[bool]().Await(p, timeout) // the future is never resolved, so this only sleeps
 }
 
 // runStress runs stress as a command of a script or of kubectl exec.

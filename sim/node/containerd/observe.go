@@ -18,7 +18,7 @@ type ContainerSummary struct {
 	Running              bool
 	Restarts             int
 	Image, Tag           string // the image's name without registry and directories, and its tag
-	Serving              bool   // it runs its image's server, has its data, and reaches the Services that it needs
+	Serving              bool   // the container runs its image's server, has its data, and can reach the Services that it needs
 	LacksData            bool
 }
 

@@ -36,7 +36,7 @@ type ExtraPrograms struct {
 	Connect func(c *program.Call, address string, timeout time.Duration) error
 	// Request is like Connect, but also sends a request and returns the response.
 	Request       func(c *program.Call, address string, request any, timeout time.Duration) (any, error)
-	ClusterAccess program.Host // the tools' interface to the cluster
+	ClusterAccess program.Host // gives programs in containers access to the cluster
 }
 
 // DurationRange is a range of durations from Min to Max.

@@ -25,8 +25,8 @@ func (c *Container) IsServer() bool {
 // RunsScript reports whether ksim's shell interprets the container's program.
 func (c *Container) RunsScript() bool { return c.shellProcess != nil }
 
-// scriptListenDelay is how long a script runs before it listens on the ports of its annotation. A heuristic: a script that
-// fails at once never passes a probe.
+// scriptListenDelay is how long a script runs before it listens on the ports in its annotation. A heuristic: the delay keeps a script that
+// fails immediately from passing a probe.
 const scriptListenDelay = 10 * time.Millisecond
 
 // listenOnAnnotatedPorts makes a container that runs a script serve what its annotation describes.
@@ -46,7 +46,8 @@ func (c *Container) requiredPorts() []int {
 		c.Behavior.ExtraImageFeatures != nil || c.hasCustomConfig(c.image.Profile) {
 		return nil
 	}
-	if len(c.Ports) > 0 && !slices.Contains(c.Ports, c.image.TCPPorts[0]) { // This may be another image of the same name.
+	// The pod declares other ports, so this may be a different image with the same name.
+	if len(c.Ports) > 0 && !slices.Contains(c.Ports, c.image.TCPPorts[0]) {
 		return nil
 	}
 	return c.image.TCPPorts

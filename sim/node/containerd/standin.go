@@ -37,8 +37,8 @@ func (c *Container) ReadVolumeFile(name string) ([]byte, error) {
 	return c.runtime.machine.Disk().ReadFile(c.hostPath(c.absolutePath(name)))
 }
 
-// WatchVolumeFile calls fn when a file on a volume, or one next to it, is written. The kubelet updates the volumes of add-ons
-// only after KeepVolumesUpdated.
+// WatchVolumeFile calls fn when the named file on a volume, or another file in its directory, changes. The kubelet updates the volumes of
+// add-ons only after KeepVolumesUpdated.
 func (c *Container) WatchVolumeFile(name string, fn func()) {
 	c.runtime.machine.Disk().Watch(path.Dir(c.hostPath(c.absolutePath(name))), c.scope, func(string) { fn() })
 }

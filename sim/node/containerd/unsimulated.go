@@ -58,7 +58,8 @@ func UnmodeledServerImages(annotations map[string]string, spec *corev1.PodSpec) 
 		if !asked || images.Find(c.Image, nil).Profile != nil || UnsimulatedPrograms(commandOf(c)) == "" {
 			continue
 		}
-		if b, _ := BehaviorOf(annotations, c.Name); b.ExtraImageFeatures == nil { // the kubelet reports an invalid annotation
+		// The error is ignored because the kubelet reports invalid annotations.
+		if b, _ := BehaviorOf(annotations, c.Name); b.ExtraImageFeatures == nil {
 			list = append(list, c.Image)
 		}
 	}

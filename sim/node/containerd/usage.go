@@ -100,7 +100,7 @@ func (c *Container) configuredUsage() ResourceUsage {
 	if c.runsStress() {
 		load := c.stressLoad()
 		own.MilliCPU = cmp.Or(own.MilliCPU, load.Cores*1000)
-		if c.shellProcess == nil { // a script takes the memory only when it gets to that command
+		if c.shellProcess == nil { // in a script, stress claims its memory only once it runs
 			own.Memory = cmp.Or(own.Memory, load.Memory)
 		}
 	}
@@ -172,7 +172,7 @@ func (c *Container) delayRequestForCPU(call *hardware.Call) bool {
 	return true
 }
 
-// maxRequestBacklog is the most work that a server queues. A heuristic that stands for the backlog of its listening socket.
+// maxRequestBacklog limits how much request processing time a server may have queued. A heuristic that approximates the listen backlog.
 const maxRequestBacklog = time.Minute
 
 // trackScriptCPU allows a script in the container to loop forever, and counts such loops as CPU usage while its process

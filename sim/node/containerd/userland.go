@@ -59,7 +59,7 @@ func (c *Container) runMain(argv []string) {
 			p.Exit(status, "")
 		})
 	})
-	c.shellProcess.IsCommand = true // otherwise the next sh, in any container, would count as this one's restart
+	c.shellProcess.IsCommand = true // Otherwise the trace would treat the next sh process, in any container, as a restart of this one.
 	c.shellProcess.SetContainerRoot(containerRootDir+c.ID, c.Mounts)
 	c.shellProcess.Wait(c.scope, func(status hardware.ExitStatus) { r.recordExit(c, status.Code, "") })
 }
@@ -399,7 +399,7 @@ func (c *Container) seesProcessesOf(other *Container) bool {
 	return c.SharesProcessNamespace || cmp.Or(c.TargetContainer, c.Name) == cmp.Or(other.TargetContainer, other.Name)
 }
 
-// reportProcessFiles gives a notice if a path, such as /proc/1/root, may lead to the process of another container.
+// reportProcessFiles warns the user that /proc/PID is not modeled, if a path such as /proc/1/root may refer to another container's process.
 func (c *Container) reportProcessFiles(file string) {
 	if !c.SharesProcessNamespace && c.TargetContainer == "" {
 		return

@@ -12,8 +12,8 @@ import (
 )
 
 // Models read-only mounts, readOnlyRootFilesystem and the capabilities that date, chroot, ip and iptables need (containerd
-// internal/cri/server, v2.1). Leaves out: other capabilities, and the owners and modes of files. A write that an owner might forbid
-// succeeds and gives a notice.
+// internal/cri/server, v2.1). Leaves out: other capabilities, and the owners and modes of files. A write that file permissions might forbid
+// succeeds with a notice.
 
 // isBelow reports whether a clean, absolute path is dir or lies inside it.
 func isBelow(file, dir string) bool {
@@ -92,7 +92,8 @@ func (c *Container) checkWrite(file string) error {
 	return nil
 }
 
-// reportUnwritableServerDirs gives a notice if the container's image has a server that needs to write where the container cannot.
+// reportUnwritableServerDirs warns the user if the image's server needs a directory that the container cannot write to. A real server would
+// exit.
 func (c *Container) reportUnwritableServerDirs() {
 	if c.image.Profile == nil {
 		return

@@ -11,7 +11,8 @@ import (
 // Models how the CPU and memory managers restore their checkpoints (pkg/kubelet/cm/{cpumanager,memorymanager}/state,
 // v1.34). Leaves out: checksums, and writing the checkpoints.
 
-// checkManagerCheckpoints returns the error with which the kubelet exits if a checkpoint is damaged or is of another policy.
+// checkManagerCheckpoints returns the kubelet's fatal error if the CPU or memory manager's checkpoint is corrupt or was written under a
+// different policy.
 func (c *config) checkManagerCheckpoints(disk *hardware.Disk) error {
 	for _, manager := range [...]struct{ title, file, policy string }{
 		{"CPU", "/var/lib/kubelet/cpu_manager_state", c.cpuManagerPolicy},

@@ -51,7 +51,7 @@ var configSchema = &controlplane.ConfigSchema{
 		enableSystemLogHandler=true enableProfilingHandler=true enableDebugFlagsHandler=true failCgroupV1=true
 		memoryThrottlingFactor=0.9 memoryReservationPolicy=None localStorageCapacityIsolation=true memorySwap.swapBehavior=NoSwap
 		imagePullCredentialsVerificationPolicy=NeverVerifyPreloadedImages containerRuntimeEndpoint=unix:///run/containerd/containerd.sock`),
-	// The values that kubeadm writes, and those of enforceNodeAllocatable that are modeled.
+	// Values that are accepted without a notice: kubeadm's settings, and the modeled values of enforceNodeAllocatable.
 	Assumed: map[string][]string{
 		"enforceNodeAllocatable": {"pods", "none", ""},
 		"cgroupDriver":           {"systemd"},

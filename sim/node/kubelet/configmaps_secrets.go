@@ -98,9 +98,10 @@ func (kl *Kubelet) checkVolumes(p *sim.Proc, pod *corev1.Pod) (volume string, er
 		v := &pod.Spec.Volumes[i]
 		isMounted, isDevice := volumeUse(pod, v.Name)
 		switch {
-		case !isMounted && !isDevice && !kl.runtime.AssumesPodWorks(pod): // A shortened dump of a real cluster may lack the mounts.
+		// Unused volumes do not block a pod, unless it was copied from a real cluster: a trimmed dump may omit its volumeMounts.
+		case !isMounted && !isDevice && !kl.runtime.AssumesPodWorks(pod):
 			if claim, _ := api.ClaimName(pod, v); claim != "" {
-				_ = kl.checkPVCAttached(p, pod, v) // The pod does not wait for it, but an ephemeral container may mount it later.
+				_ = kl.checkPVCAttached(p, pod, v) // The pod does not wait for an unused volume, but an ephemeral container may mount it later.
 			}
 		case v.HostPath != nil && kl.runtime.AssumesPodWorks(pod):
 			err = createHostPath(kl.machine.Disk(), v.HostPath)
@@ -324,7 +325,7 @@ func (kl *Kubelet) needsAttach(p *sim.Proc, volume *corev1.PersistentVolume) (bo
 func (kl *Kubelet) checkPersistentVolume(pod *corev1.Pod, name string, volume *corev1.PersistentVolume) error {
 	mode := ptr.Deref(volume.Spec.VolumeMode, corev1.PersistentVolumeFilesystem)
 	isMounted, isDevice := volumeUse(pod, name)
-	isProvisioned := volume.Annotations[api.ProvisionedByAnnotation] != "" // its provisioner has created the path
+	isProvisioned := volume.Annotations[api.ProvisionedByAnnotation] != "" // the provisioner of a dynamic volume has already created its path
 	switch {
 	case kl.runtime.AssumesPodWorks(pod):
 	case isMounted && mode != corev1.PersistentVolumeFilesystem:

@@ -200,7 +200,7 @@ func (kl *Kubelet) tryStartContainer(p *sim.Proc, w *podWorker, o *containerStar
 	if err := kl.checkCrashLoopBackoff(pod, spec, o.lastExited); err != nil {
 		return "CrashLoopBackOff", err
 	}
-	if o.lastExited != nil { // Nothing that happened before the exit, such as the start of a probe's timer, explains the restart.
+	if o.lastExited != nil { // Attribute the restart to the exit or a later event, not to an earlier one such as the start of a probe's timer.
 		p.SetCause(max(kl.kernel.Cause(), o.lastExited.ExitTraceEvent))
 	}
 	behavior, err := kl.runtime.ContainerBehavior(pod, spec)
@@ -346,7 +346,7 @@ func (kl *Kubelet) checkCrashLoopBackoff(pod *corev1.Pod, spec *corev1.Container
 	sinceExit := kl.machine.Clock().Now().Sub(kl.machine.Clock().At(last.FinishedSimTime))
 	if kl.restartBackoff.remaining(key, last.FinishedSimTime, last.FinishedSimTime.Add(sinceExit)) > 0 {
 		wait := kl.restartBackoff.delay(key)
-		kl.kernel.SetCause(last.ExitTraceEvent) // not the probe or timer that happened to trigger this sync
+		kl.kernel.SetCause(last.ExitTraceEvent) // the cause of the backoff is the container's exit, not the probe or timer that triggered this sync
 		trace := sim.Event{Level: sim.LevelDetail, Wait: wait, Details: sim.Details{How: "CrashLoop", Name: spec.Name},
 			Message: fmt.Sprintf("waits %s since the exit before it starts container %s again", wait, spec.Name)}
 		kl.kernel.SetCause(kl.recordContainerEvent(containerRef{pod, spec.Name}, corev1.EventTypeWarning, "BackOff",

@@ -53,7 +53,7 @@ func (c *config) loadServingCredentials(p *hardware.Process) (*controlplane.Secu
 	return serving, nil
 }
 
-// ensureSelfSigned generates a certificate for a year if neither of its files exists.
+// ensureSelfSigned generates a self-signed serving certificate, valid for one year, if neither the certificate nor the key file exists.
 func (c *config) ensureSelfSigned(m *hardware.Machine, pair *hardware.KeyPairFiles) error {
 	const unpaired = "error reading %s, certificate and key must be supplied as a pair"
 	switch hasCert, hasKey := m.Disk().Exists(pair.CertFile), m.Disk().Exists(pair.KeyFile); {
@@ -89,7 +89,8 @@ func (kl *Kubelet) bootstrapError(reason error) error {
 	return reason
 }
 
-// authenticate reports whether a request's client has a valid certificate. If not, it responds.
+// authenticate reports whether a request is authenticated, by a valid client certificate or by any bearer token. Requests without TLS
+// always pass. If it returns false, it has already rejected the call.
 func (kl *Kubelet) authenticate(call *hardware.Call, r *api.Request) bool {
 	if r.TLS == nil {
 		return true

@@ -67,7 +67,7 @@ func (n *nodeStatusUpdater) retryCSINode(p *sim.Proc) {
 		kl.process.Log(plainLogLine(n.storageError))
 		p.Sleep(backoff)
 		backoff *= csiNodeBackoffFactor
-		// Any response tells which API versions the server has.
+		// The request is arbitrary: every response carries the API server's release.
 		answer, err := kl.client.Do(p, &api.Request{Verb: api.Get, Resource: api.Nodes, Name: kl.config.nodeName,
 			Timeout: csiNodeRequestTimeout})
 		if err == nil && servesCSINodes(answer.Release) {

@@ -6,10 +6,9 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// Models ephemeral containers (pkg/kubelet/kuberuntime/kuberuntime_manager.go computePodActions, kubelet_pods.go
-// convertStatusToAPIStatus, v1.36): each one starts once, even while the pod is still initializing, and does not affect
-// the pod's phase or readiness. Leaves out: restricting visible processes to the target container, and access to the
-// target's files through /proc.
+// Models ephemeral containers (pkg/kubelet/kuberuntime/kuberuntime_manager.go computePodActions, kubelet_pods.go convertStatusToAPIStatus,
+// v1.36): each one starts once, even while the pod is still initializing, and does not affect the pod's phase or readiness. Leaves out:
+// access to the target container's files through /proc.
 
 // ephemeralContainer returns the pod's ephemeral container at index i.
 func ephemeralContainer(pod *corev1.Pod, i int) *corev1.Container {

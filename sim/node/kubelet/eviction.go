@@ -28,7 +28,7 @@ const (
 	evictedReason          = "Evicted"
 )
 
-// evictionThreshold is a limit below which an available resource must not fall, and whether it has.
+// evictionThreshold is an eviction threshold, such as memory.available<100Mi, and whether it is currently met.
 type evictionThreshold struct {
 	signal                          string
 	resource                        corev1.ResourceName
@@ -47,7 +47,7 @@ type nodePressure struct{ memory, disk bool }
 type evictionManager struct {
 	kubelet      *Kubelet
 	thresholds   []evictionThreshold
-	changeEvent  sim.EventID // the event that made a threshold met, or no longer met
+	changeEvent  sim.EventID // the trace event that last made a signal cross its threshold, in either direction
 	monitoring   bool
 	nextImageGC  sim.Time
 	storageByPod map[types.UID]podStorage // for tracing only; empty while the disk has no large files

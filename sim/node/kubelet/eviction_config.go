@@ -238,8 +238,8 @@ func (c *resourceConfig) allocatable(capacity corev1.ResourceList) corev1.Resour
 	return list
 }
 
-// podMemoryLimit returns the limit of the pods' cgroup in bytes, or 0 for none (enforceNodeAllocatableCgroups). Unlike
-// the allocatable memory, it includes the eviction threshold.
+// podMemoryLimit returns the limit of the pods' cgroup in bytes, or 0 for none (enforceNodeAllocatableCgroups). Unlike the allocatable
+// memory, the limit is not reduced by the eviction threshold.
 func (c *resourceConfig) podMemoryLimit(m *hardware.Machine) int64 {
 	reserved := c.reservedForDaemons(corev1.ResourceMemory)
 	if !c.enforcesPods || reserved.IsZero() {

@@ -31,7 +31,7 @@ const (
 
 // Kubelet holds the state of one kubelet process, from its start to its exit.
 type Kubelet struct {
-	serving *controlplane.SecureServing // the certificates of its server
+	serving *controlplane.SecureServing // the serving certificates of the kubelet's HTTPS server
 	process *hardware.Process
 	machine *hardware.Machine
 	kernel  *sim.Kernel
@@ -134,7 +134,8 @@ func Main(p *hardware.Process, argv []string, options Options) {
 	kl.podResyncQueue.kubelet = kl
 	kl.podResyncQueue.random = kl.random
 	kl.evictionManager.kubelet = kl
-	kl.scope.OnKill(func() { kl.randomAfterSkippedResyncs() }) // the next kubelet on this machine continues the random stream
+	// Replay the random draws of skipped resyncs on exit, because the next kubelet on this machine uses the same random stream.
+	kl.scope.OnKill(func() { kl.randomAfterSkippedResyncs() })
 	p.OnSIGTERM(func() { p.Exit(0, "terminated") })
 	p.SetObservableState(kl)
 	kl.machine.Clock().OnJump(kl.scope, kl.handleClockJump)
@@ -173,7 +174,7 @@ func (kl *Kubelet) connectToAPIServer() error {
 	if err != nil {
 		return kl.bootstrapError(fmt.Errorf("unable to read existing bootstrap client config from %s: %w", kl.config.kubeconfig, err))
 	}
-	// with an expired certificate, the node would have to join again
+	// An expired client certificate is fatal: the node would have to join the cluster again.
 	if config.TLS != nil && config.TLS.Chain.First().Expired(kl.machine.Clock().Now()) {
 		if !config.TLS.Chain.First().Expired(kl.kernel.WallClockTime(kl.kernel.Now())) {
 			kl.kernel.SetCause(kl.machine.Clock().LastJumpCause())
@@ -192,12 +193,12 @@ func (kl *Kubelet) connectToAPIServer() error {
 // APIServerURL returns the server that the kubelet has read from its kubeconfig, or "" if it has none. It is for observers.
 func (kl *Kubelet) APIServerURL() string { return kl.apiServerURL }
 
-// storeClientCertificate creates the file for the rotated client certificate if it is missing. The real kubelet requests a new
-// certificate for it (client-go util/certificate, v0.34); this one stores the certificate that it has.
+// storeClientCertificate creates the file for the rotated client certificate if it is missing. The real kubelet requests a new certificate
+// (client-go util/certificate, v0.34); ksim stores the current one.
 func (kl *Kubelet) storeClientCertificate(own hardware.Certificate) {
 	const path = "/var/lib/kubelet/pki/kubelet-client-current.pem"
 	if disk := kl.machine.Disk(); !disk.Exists(path) {
-		_ = disk.WriteFile(path, append(own.PEM(), hardware.PrivateKeyPEM(own.Key)...)) // on a full disk, the kubelet goes on without it
+		_ = disk.WriteFile(path, append(own.PEM(), hardware.PrivateKeyPEM(own.Key)...)) // if the disk is full, the kubelet runs without the file
 	}
 }
 
@@ -219,7 +220,7 @@ func (kl *Kubelet) run() {
 	kl.nodes.Start()
 	services := controlplane.SnapshotInformerConfig{Resource: api.Services, Index: kl.options.SharedServiceIndex,
 		Share: kl.options.SharedServiceIndex != nil}
-	if kl.options.Release.ServiceFieldSelectors { // headless Services give no environment variables
+	if kl.options.Release.ServiceFieldSelectors { // skip headless Services, which add no environment variables to pods
 		services.Fields = fields.OneTermNotEqualSelector("spec.clusterIP", corev1.ClusterIPNone)
 	}
 	kl.services = controlplane.StartPassiveInformer[*corev1.Service](kl.client, services)

@@ -87,7 +87,8 @@ func (kl *Kubelet) retryMount(p *sim.Proc, w *podWorker, m *mountOperation) {
 		}
 		kl.tryMount(p, w, w.pod, m)
 	}
-	*m = mountOperation{next: p.Now(), delay: api.VolumeRetryInitialDelay} // a sync takes over if a claim is not ready yet
+	// Reset the state, so that pod syncs take over the retries if a claim is not ready yet.
+	*m = mountOperation{next: p.Now(), delay: api.VolumeRetryInitialDelay}
 }
 
 // tryMount makes one attempt to mount a pod's volumes.

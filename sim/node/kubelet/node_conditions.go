@@ -107,8 +107,8 @@ func (n *nodeStatusUpdater) computeStatus(current *corev1.Node, problem string) 
 	return status, changed
 }
 
-// recordReadyChange records a change of the node's Ready condition. was is the old value, after is how long that lasted, and seen is
-// the write through which the kubelet learned of it.
+// recordReadyChange records a change of the node's Ready condition. was is the previous status, after is how long that status lasted, and
+// seen is the trace event of the Node write from which the kubelet read it.
 func (n *nodeStatusUpdater) recordReadyChange(ready corev1.NodeCondition, was corev1.ConditionStatus, after time.Duration, seen sim.EventID) {
 	event := sim.Event{Level: sim.LevelSignificant, Message: ready.Message, Details: sim.Details{How: "Reported"}}
 	reason := "NodeReady"
@@ -117,7 +117,9 @@ func (n *nodeStatusUpdater) recordReadyChange(ready corev1.NodeCondition, was co
 	} else {
 		since := n.kubelet.kernel.Now().Add(-max(after, 0))
 		lastRepair := n.kubelet.process.RecoveryCause(since)
-		if was == corev1.ConditionFalse { // The kubelet itself had reported a problem, whereas Unknown means that it was silent.
+		// Ready=False means that the kubelet reported a problem, so the runtime's recovery may be the cause. Unknown only means that the
+		// kubelet was silent.
+		if was == corev1.ConditionFalse {
 			lastRepair = max(lastRepair, n.kubelet.runtime.RecoveryCause(since))
 		}
 		event.Cause = cmp.Or(lastRepair, seen)

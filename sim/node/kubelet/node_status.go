@@ -59,7 +59,7 @@ type nodeStatusUpdater struct {
 	ready               corev1.ConditionStatus // the status of the Ready condition as last written
 	backoff             time.Duration
 	addresses           [2]corev1.NodeAddress
-	isAddressValid      bool // the machine has the first of these addresses
+	isAddressValid      bool // the node's InternalIP is assigned to the machine
 
 	// Values that are fixed while the kubelet runs. They are compared with the Node's and copied into updates.
 	systemInfo            corev1.NodeSystemInfo
@@ -352,8 +352,8 @@ func (n *nodeStatusUpdater) tryUpdate(current *corev1.Node, try int) {
 	})
 }
 
-// withPlatformLabels returns a Node's labels with the machine's operating system and architecture, and whether that has changed
-// them (updateNode in kubelet_node_status.go). It does not modify labels. The kubelet's own labels may give the machine another platform.
+// withPlatformLabels returns a Node's labels with the OS and architecture labels restored, and reports whether they changed (updateNode in
+// kubelet_node_status.go). It does not modify labels. Values from --node-labels override the machine's real platform.
 func (n *nodeStatusUpdater) withPlatformLabels(labels map[string]string) (result map[string]string, changed bool) {
 	options, own := &n.kubelet.options, n.kubelet.config.labels
 	os := cmp.Or(own[corev1.LabelOSStable], n.systemInfo.OperatingSystem)
@@ -454,8 +454,8 @@ func (n *nodeStatusUpdater) initialNode() *corev1.Node {
 	}
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels,
 		Annotations: map[string]string{"volumes.kubernetes.io/controller-managed-attach-detach": "true",
-			// In a real cluster, the TTL controller adds this annotation and raises it above 100 nodes (pkg/controller/ttl).
-			// Nothing in ksim reads it.
+			// In a real cluster, the TTL controller adds this annotation, and raises its value in clusters of more than 100 nodes
+			// (pkg/controller/ttl). Nothing in ksim reads it.
 			corev1.ObjectTTLAnnotationKey: "0"}},
 		// Here the pod CIDR comes from the machine. In a real cluster that allocates node CIDRs, a controller writes it.
 		Spec: corev1.NodeSpec{PodCIDR: n.kubelet.runtime.PodCIDR(), Taints: append([]corev1.Taint(nil), n.kubelet.config.taints...)}}

@@ -72,8 +72,9 @@ type cachedConfigMapOrSecret struct {
 	isFetching bool               // a request is in flight in the background
 	hasChanged bool               // the object has changed since refreshSkippedVolumes last saw it
 	lastRead   sim.Time           // when a pod last needed the object
-	pods       map[types.UID]bool // true for the pods that use the object in a volume
-	// failedUses maps each use that failed because the object or key was missing to the newest trace event when it last failed.
+	pods       map[types.UID]bool // the pods that reference the object; the value is true if the pod uses it in a volume
+	// failedUses holds the uses that failed because the object or key was missing. Each value is the ID of the newest trace event at the time
+	// of the last failure.
 	failedUses map[objectUse]sim.EventID
 }
 
@@ -193,7 +194,8 @@ func (r *objectReader) needsFetch(key configMapOrSecretKey, dataKey string) bool
 		return false
 	case isImmutable(held.object): // The kubelet stops watching such an object, so it does not notice a replacement.
 		return false
-	case r.purpose == readForMount && held.pods[r.pod.UID]: // A volume that an earlier attempt has mounted stays mounted.
+	// A volume that an earlier attempt mounted stays mounted, so fetch again only if the cache lacks the object or key.
+	case r.purpose == readForMount && held.pods[r.pod.UID]:
 		return !held.isSynced || held.isAbsent || !hasDataKey(held.object, dataKey)
 	}
 	return true
@@ -212,7 +214,7 @@ func (r *objectReader) fetch(key configMapOrSecretKey) {
 		}
 		if kl.hasStoppedWatching(held) {
 			held.isSynced = false
-			request.ResourceVersion = "0" // like a new watch, this needs no answer from etcd
+			request.ResourceVersion = "0" // like the initial list of a new watch, this read does not depend on etcd
 		}
 	}
 	resp, err := kl.client.Do(r.proc, request)

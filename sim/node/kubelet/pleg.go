@@ -96,8 +96,8 @@ func (kl *Kubelet) dispatchPLEGEvents(w *podWorker) {
 	}
 	kl.workers.update(updatePodOptions{kind: syncPodPeriodic, pod: pod, mirror: kl.podManager.mirrorOf(pod)})
 	if events > 1 {
-		// Each PLEG event triggers its own sync. The second one finds the worker busy, and waits for the relist after the
-		// first.
+		// Each PLEG event triggers its own sync. The second event finds the worker busy, so its sync waits for the relist that follows the
+		// first sync.
 		kl.scope.After(time.Millisecond, "PLEG", func() {
 			if current := kl.podManager.get(w.uid); current != nil && kl.workers.get(w.uid) == w && !w.terminating {
 				kl.workers.update(updatePodOptions{kind: syncPodPeriodic, pod: current, mirror: kl.podManager.mirrorOf(current)})

@@ -193,7 +193,7 @@ func (kl *Kubelet) podUpdated(old, pod *corev1.Pod) {
 	kl.statusManager.onPodObserved(pod)
 }
 
-// readinessGateChanged reports whether the condition of a readiness gate has another status in the new version of a pod.
+// readinessGateChanged reports whether the status of any readiness gate's condition differs between two versions of a pod.
 func readinessGateChanged(old, pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Spec.ReadinessGates, func(gate corev1.PodReadinessGate) bool {
 		before := ptr.Deref(findCondition(old.Status.Conditions, gate.ConditionType), corev1.PodCondition{})

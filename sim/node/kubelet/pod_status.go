@@ -370,7 +370,7 @@ func isKubeletCondition(kind corev1.PodConditionType) bool {
 	return false
 }
 
-// conditions returns the pod's conditions in the order in which the kubelet does.
+// conditions returns the pod's conditions in the same order as the real kubelet.
 func (c *podStatusBuilder) conditions(s *corev1.PodStatus) []corev1.PodCondition {
 	list := make([]corev1.PodCondition, 0, len(c.oldStatus.Conditions))
 	for i := range c.pod.Status.Conditions {

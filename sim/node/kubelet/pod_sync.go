@@ -48,7 +48,7 @@ func (kl *Kubelet) syncPod(p *sim.Proc, w *podWorker, o *updatePodOptions, statu
 	}
 	w.adoptContainers(status)
 	if !w.tokenTimer.Pending() && slices.ContainsFunc(status.Containers, (*containerd.Container).ImageUnpacked) {
-		kl.refreshToken(w) // an earlier kubelet has written the files
+		kl.refreshToken(w) // take over refreshing the token file that an earlier kubelet process wrote
 	}
 	w.refreshesVolumes = needsVolumeRefresh(pod, status)
 	if w.refreshesVolumes {

@@ -79,7 +79,7 @@ type podWorker struct {
 	observedInRuntime  bool // the pod was observed in the runtime
 	restartRequested   bool // the pod was added again while terminating, and must restart afterward
 	gracePeriodSeconds int64
-	delayEvent         sim.EventID // the event of traceDelayedTermination, or 0
+	delayEvent         sim.EventID // the TerminationDelayed trace event, or 0
 	statusFns          []func(*corev1.PodStatus)
 
 	synced             bool     // the pod has been synced at least once
@@ -186,9 +186,10 @@ func (ws *podWorkers) update(o updatePodOptions) {
 // noticeableTerminationDelay is how long a sync may hold up a pod's termination before the trace records that. A heuristic.
 const noticeableTerminationDelay = 5 * time.Second
 
-// traceDelayedTermination records an event if a terminating pod's worker is still in the sync that it had begun before.
+// traceDelayedTermination emits a trace event if a pod's termination is blocked by a sync that started earlier.
 func (w *podWorker) traceDelayedTermination() {
-	isForceDeleted := !w.static && w.kubelet.podManager.get(w.uid) == nil // Its name may belong to a new pod by now.
+	// A force-deleted pod gets no event, because its name may belong to a new pod by now.
+	isForceDeleted := !w.static && w.kubelet.podManager.get(w.uid) == nil
 	if w.syncStep != stepContainers || isForceDeleted {
 		return
 	}
@@ -314,7 +315,8 @@ func (w *podWorker) processPending(p *sim.Proc) bool {
 	ws := &w.kubelet.workers
 	o := w.pendingUpdate
 	w.pendingUpdate = nil
-	p.SetCause(max(o.cause, w.delayEvent)) // Updates that the earlier sync has triggered are not the cause of a delayed termination.
+	// If a sync delayed the termination, attribute what follows to that delay, not to an update that the sync triggered.
+	p.SetCause(max(o.cause, w.delayEvent))
 	if !w.started && o.orphanRuntimeStatus == nil {
 		can, canEverStart := ws.allowStart(w, o)
 		if !canEverStart {
@@ -409,7 +411,7 @@ func (w *podWorker) completeWork(phaseTransition bool, err error) {
 			again := w.activeUpdate
 			again.graceOverride, again.cause = &w.gracePeriodSeconds, kl.kernel.Cause()
 			w.pendingUpdate = &again
-		} else if w.pendingUpdate.kind == syncPodUpdate { // A second deletion has had no effect, so it is not the cause.
+		} else if w.pendingUpdate.kind == syncPodUpdate { // The pending update, such as a second deletion, did not bring about this transition, so replace its trace cause.
 			w.pendingUpdate.cause = kl.kernel.Cause()
 		}
 	case err == nil:

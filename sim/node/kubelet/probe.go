@@ -82,8 +82,8 @@ func (w *probeWorker) probe(pod *corev1.Pod, s *corev1.ContainerStatus) {
 	w.scheduleNextProbe(run, result)
 }
 
-// isAssumed reports whether the probe succeeds without being run, while the container is ready or live. That is so in a copy
-// of a real cluster, unless an annotation says which ports and paths the container serves.
+// isAssumed reports whether the probe is not run, but assumed to succeed while the container is ready or live. This applies in a copy of a
+// real cluster: always to exec probes, and to other probes unless an annotation says which ports and paths the container serves.
 func (w *probeWorker) isAssumed(run *containerd.Container) bool {
 	return run.Behavior.AssumedToWork && (w.spec.Exec != nil || run.Behavior.ExtraImageFeatures == nil)
 }
@@ -387,7 +387,8 @@ func (w *probeWorker) address(pod *corev1.Pod) string {
 	return target
 }
 
-// reportIgnoredHost gives a notice if a probe that is not sent over the network names a host other than its pod.
+// reportIgnoredHost records a notice if the probe names a host other than its pod. ksim ignores the host of a probe that it does not send
+// over the simulated network.
 func (w *probeWorker) reportIgnoredHost(pod *corev1.Pod) {
 	var host string
 	switch {

@@ -74,8 +74,8 @@ func (a *resyncEntry) isDueBefore(b *resyncEntry) bool {
 	return a.due < b.due || a.due == b.due && a.sequenceNumber < b.sequenceNumber
 }
 
-// syncTickAfter returns the first sync loop tick at least d after t. Pods that no source has any more are handled by
-// housekeeping, so its ticks are used instead.
+// syncTickAfter returns the first sync loop tick at least d after t. For a pod that was removed from its source, it returns a housekeeping
+// tick instead, because housekeeping handles such pods.
 func (w *podWorker) syncTickAfter(t sim.Time, d time.Duration) sim.Time {
 	period := syncTickerPeriod
 	if w.desiredPod() == nil {

@@ -113,7 +113,7 @@ func (kl *Kubelet) logs(call *hardware.Call, target []string, options url.Values
 		call.Reply(&api.Response{Status: statusOK, Body: unavailableLogText(run)})
 	case !follows:
 		call.Reply(&api.Response{Status: statusOK, Body: selectContainerLog(run, options, kl.machine.Clock().Now())})
-	case runtimeIsDown && !options.Has("run"): // a log that is already being followed is read from its file
+	case runtimeIsDown && !options.Has("run"): // only a new request needs the runtime; a log that is already being followed is read from its file
 		text, _ := json.Marshal(containerd.LogChunk{ContainerID: run.ID, Text: unavailableLogText(run), Ended: true}) // cannot fail
 		call.Reply(&api.Response{Status: statusOK, Body: string(text)})
 	default:

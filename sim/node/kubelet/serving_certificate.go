@@ -16,8 +16,8 @@ import (
 // files beside kubelet-server-current.pem, and new requests when the node's addresses change.
 
 const (
-	certificateWaitTimeout = 15 * time.Minute // after that, a new request is made (certificate_manager.go)
-	// csrPollInterval is how often the request is read. A heuristic: the real kubelet watches it.
+	certificateWaitTimeout = 15 * time.Minute // how long to wait for a CSR to be signed before creating a new one (certificate_manager.go)
+	// csrPollInterval is how often the CertificateSigningRequest is polled. A heuristic: the real kubelet watches it.
 	csrPollInterval = 2 * time.Second
 	// csrRetryInterval is the pause after a failed request. It is the longest delay of upstream's backoff (certificate_manager.go).
 	csrRetryInterval = 32 * time.Second

@@ -39,7 +39,7 @@ type podStatus struct {
 	version, postedVersion int
 	firstSetAt             sim.Time
 	postedToUID            types.UID // the UID of the API object that received the status; the mirror pod's for a static pod
-	postedResourceVersion  string    // that object's resourceVersion after the write
+	postedResourceVersion  string    // the API object's resourceVersion after the status was posted
 	finished               bool
 	queued                 bool
 	needsReconcile         bool
@@ -228,7 +228,7 @@ func (m *statusManager) terminate(pod *corev1.Pod) {
 		old = &pod.Status
 	}
 	status := copyStatus(old)
-	// in these releases, waiting containers also get ContainerStatusUnknown
+	// In releases with KilledPodsKeepStatus, waiting containers also get ContainerStatusUnknown.
 	unknown := m.kubelet.options.Release.KilledPodsKeepStatus && wasInitialized(pod)
 	for i := range status.ContainerStatuses {
 		c := &status.ContainerStatuses[i]

@@ -83,7 +83,7 @@ func (w *statusPoster) postRestOfBatch() {
 		m.dequeue(s)
 		m.kubelet.kernel.SetCause(s.lastChangeCause)
 		if w.begin(s) {
-			return // finish continues with the batch
+			return // a request is in flight; w.finish resumes the batch
 		}
 	}
 	m.batchRemaining = 0

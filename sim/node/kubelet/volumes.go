@@ -89,7 +89,8 @@ func (kl *Kubelet) containerMounts(pod *corev1.Pod, spec *corev1.Container, vari
 	for i := range spec.VolumeMounts {
 		at := &spec.VolumeMounts[i]
 		subPath, err := expandSubPath(at, variables)
-		if err != nil && !kl.runtime.AssumesPodWorks(pod) { // In the copy of a cluster, Secrets have no values.
+		// Ignore the error in a copy of a real cluster: its Secrets have no values, so a variable in subPathExpr may be empty.
+		if err != nil && !kl.runtime.AssumesPodWorks(pod) {
 			return nil, err
 		}
 		for j := range pod.Spec.Volumes {

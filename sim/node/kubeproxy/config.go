@@ -207,7 +207,7 @@ func loadConfigOrExit(p *hardware.Process, argv []string, release *api.Release) 
 		return s, false
 	}
 	if config.IsSet("iptables.minSyncPeriod") {
-		s.minSyncPeriod, _ = time.ParseDuration(config.Value("iptables.minSyncPeriod")) // it was formatted from a duration
+		s.minSyncPeriod, _ = time.ParseDuration(config.Value("iptables.minSyncPeriod")) // cannot fail: the value was formatted from a duration
 	}
 	controlplane.ReportUnmodeled(p, config.Unmodeled(flags))
 	if name := cmp.Or(flags.Value("hostname-override"), file.HostnameOverride); !slices.Contains([]string{"", p.Machine().Name}, name) {

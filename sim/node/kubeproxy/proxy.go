@@ -47,7 +47,7 @@ type proxy struct {
 	services      *controlplane.SnapshotInformer
 	endpoints     *controlplane.SnapshotInformer // EndpointSlices, or Endpoints in older releases
 	started       bool                           // the wait for the API server is over
-	startTimer    sim.Timer                      // ends that wait, in releases that give up
+	startTimer    sim.Timer                      // ends the wait for the API server, in releases where that wait times out
 	exited        bool
 
 	syncPending       bool

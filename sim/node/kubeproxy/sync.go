@@ -12,7 +12,7 @@ import (
 // are elided: they are not sent as messages and cost no simulation event. catchUp then replays the changes and the syncs that they
 // requested, with the times at which they would have happened, before anything depends on the proxy's state.
 
-// onChange handles a change that has arrived as a message.
+// onChange requests a sync for a change that an informer received as a network message. catchUp handles elided changes.
 func (x *proxy) onChange() {
 	if !x.started {
 		x.finishStartup()

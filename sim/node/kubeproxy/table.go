@@ -29,13 +29,13 @@ type RuleTable struct {
 	byAddress  map[string]*Rule
 	byNodePort map[int]*Rule
 	lastSync   sim.Time
-	// the rules being written, if they exist, which take effect at pendingRulesActiveAt
+	// the rules that are being written, if any; they take effect at pendingRulesActiveAt
 	pendingRules         ruleSet
 	pendingRulesActiveAt sim.Time
 	affinity             map[affinityKey]affinityEntry // session affinity state
 }
 
-// affinityEntry records the endpoint and time of the machine's last connection to a Service.
+// affinityEntry records the endpoint and time of a client's last connection to a Service port.
 type affinityEntry struct {
 	endpoint string
 	lastUsed sim.Time
@@ -94,7 +94,7 @@ func (t *RuleTable) Lookup(address string) (Rule, bool) {
 	rule, known := t.byAddress[address]
 	if !known {
 		rule = t.rules.forAddress(address)
-		t.byAddress[strings.Clone(address)] = rule // with a copy, the caller's string need not be on the heap
+		t.byAddress[strings.Clone(address)] = rule // cloning the key keeps the caller's string from escaping to the heap
 	}
 	if rule == nil {
 		return Rule{}, false

@@ -16,7 +16,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Dir holds the configuration files, and ConfigPath is the one that is installed.
+// Dir is netplan's configuration directory, and ConfigPath is the file that a new machine comes with.
 const (
 	Dir        = "/etc/netplan"
 	ConfigPath = Dir + "/50-cloud-init.yaml"
@@ -40,7 +40,7 @@ func Config(m *hardware.Machine) string {
 
 // BootAddresses returns the addresses that a machine has after booting. An invalid configuration leaves it without any.
 func BootAddresses(m *hardware.Machine) []netip.Prefix {
-	addresses, _ := Addresses(m) // there are none on error
+	addresses, _ := Addresses(m) // addresses is empty on error
 	return addresses
 }
 
@@ -65,7 +65,7 @@ func Addresses(m *hardware.Machine) ([]netip.Prefix, error) {
 		}
 	}
 	if !p.hasEth0 {
-		if m.Disk().Exists("/etc/hostname") { // without this file the whole disk was wiped, which needs no notice
+		if m.Disk().Exists("/etc/hostname") { // skip the notice if /etc/hostname is missing too, which means that the disk was wiped
 			m.ReportUnmodeled(Dir+" does not configure eth0, and the machine gets its first address",
 				"a real machine may be left without one")
 		}
@@ -101,7 +101,7 @@ func (p *parser) eachEntry(n *yaml.Node, read func(key, value *yaml.Node) error)
 	return nil
 }
 
-// skip reports a valid key that ksim does not model, and returns an error for any other. known lists the valid keys.
+// skip records a notice for a valid key that ksim does not model, and returns an error for an invalid key. known lists the valid keys.
 func (p *parser) skip(key *yaml.Node, known string) error {
 	if !slices.Contains(strings.Fields(known), key.Value) {
 		return p.errorAt(key, "unknown key '%s'", key.Value)

@@ -13,7 +13,7 @@ import (
 
 // FstabSwapFiles returns the swap files that /etc/fstab asks for. It gives a notice for each entry that ksim does not model.
 func FstabSwapFiles(m *hardware.Machine) (files []string) {
-	text, _ := m.Disk().ReadFile("/etc/fstab") // a machine boots without the file
+	text, _ := m.Disk().ReadFile("/etc/fstab") // treat a missing file as empty
 	for line := range strings.Lines(string(text)) {
 		fields := strings.Fields(line)
 		switch {
@@ -34,7 +34,7 @@ func (s *Manager) activateSwap() {
 	for _, file := range FstabSwapFiles(s.machine) {
 		unit := strings.ReplaceAll(strings.TrimPrefix(file, "/"), "/", "-") + ".swap"
 		if s.machine.Disk().Resolve(UnitDir+"/"+unit) == "/dev/null" || s.machine.Disk().Resolve(UnitDir+"/swap.target") == "/dev/null" {
-			continue // masked
+			continue // the swap unit or swap.target is masked
 		}
 		if err := s.machine.SwapOn(file); err != nil {
 			s.logText(unit, fmt.Sprintf("swapon: %s: %v", file, err))

@@ -22,7 +22,7 @@ const (
 // unitSearchPath lists the directories with unit files, highest precedence first. On a real machine, the last two are the same.
 var unitSearchPath = [...]string{UnitDir, "/run/systemd/system", packageUnitDir, "/lib/systemd/system"}
 
-// bootLinkDirs lists the directories in UnitDir whose links are started at boot.
+// bootLinkDirs lists the directories in UnitDir that hold symlinks to the units to start at boot.
 var bootLinkDirs = [...]string{"sysinit.target.wants", "basic.target.wants", "timers.target.wants", "sockets.target.wants",
 	"local-fs.target.wants", "multi-user.target.wants", "multi-user.target.requires", "graphical.target.wants", "default.target.wants"}
 
@@ -118,8 +118,8 @@ func (s *Manager) DropIns(name string) (files []string) {
 	return files
 }
 
-// enabledUnits returns the units that are linked for a start at boot, sorted. The unit is identified by the link's name, not its
-// target. Regular files are ignored.
+// enabledUnits returns the units that have a symlink in bootLinkDirs, sorted. The unit is identified by the link's name, not its target.
+// Regular files are ignored.
 func (s *Manager) enabledUnits() (units []string) {
 	disk := s.machine.Disk()
 	for _, dir := range bootLinkDirs {
@@ -153,8 +153,8 @@ func (s *Manager) UnitFileState(name string) string {
 	return "disabled"
 }
 
-// Enable links a service as its [Install] section says, and returns the links that it has created. The error wraps
-// ErrNotFound, ErrMasked or hardware.ErrNoSpace.
+// Enable creates the symlinks that a service's [Install] section specifies, and returns the new ones. The error wraps ErrNotFound,
+// ErrMasked or hardware.ErrNoSpace.
 func (s *Manager) Enable(name string) (created []string, err error) {
 	f, err := s.readUnitFile(name)
 	if err != nil {

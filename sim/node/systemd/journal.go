@@ -23,7 +23,7 @@ const (
 	eventExited
 	eventFailed
 	eventRestartScheduled
-	eventText // the description holds the whole line
+	eventText // a free-form line, stored in the entry's description
 )
 
 // journalEntry is a journal record that is formatted only when it is read.

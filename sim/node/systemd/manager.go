@@ -65,9 +65,9 @@ type service struct {
 	status           hardware.ExitStatus
 	stateChangedAt   sim.Time // when the current state was entered; 0 if unchanged since power-on
 	shouldRun        bool     // false if an administrator stopped the service
-	isStartQueued    bool     // the service is to start when it has stopped
+	isStartQueued    bool     // start the service again once it has stopped
 	stopCallbacks    []func()
-	loadErr          error // why the service cannot be started; file then holds what could last be read
+	loadErr          error // why the service cannot be started, or nil; the file field keeps the last unit file that could be read
 	environment      map[string]string
 	steps            []command           // the commands of the current start
 	step             int                 // the index in steps of the current command
@@ -214,7 +214,7 @@ func (s *Manager) startIfQueued(u *service) {
 	}
 }
 
-// StartCanceled is the failure of a start or restart that a later Stop has replaced.
+// StartCanceled is the failure that AfterStart reports if a later Stop has canceled the start or restart.
 const StartCanceled = "canceled"
 
 // AfterStart calls done once the start of a service is over. failure is "" or StartCanceled, or completes the sentence "The job failed
@@ -272,7 +272,7 @@ func (s *Manager) stop(name string, done func()) error {
 		return nil
 	}
 	commands := u.file.execStop
-	if u.state != StateActive { // the start has not succeeded
+	if u.state != StateActive { // ExecStop runs only if the service started successfully
 		commands = nil
 	}
 	s.setState(u, StateDeactivating)

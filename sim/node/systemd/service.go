@@ -268,7 +268,7 @@ func (s *Manager) applyRestartPolicy(u *service, code int) {
 			}
 			s.logEvent(eventRestartScheduled, u, u.restarts)
 			s.run(u)
-			// The restart of a service that fails by itself is left out of the trace: it usually fails again at once.
+			// Trace the restart only if a signal killed the service. A service that failed on its own usually fails again at once.
 			if ExitResultName(code) == "signal" && u.state != StateFailed && u.state != StateInactive {
 				s.machine.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Component: "systemd", Reason: "ServiceRestarted",
 					Object: "service/" + s.machine.Name + "/" + u.name, Setting: "RestartSec", Wait: delay,

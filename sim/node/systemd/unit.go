@@ -37,9 +37,9 @@ type unitFile struct {
 	environmentFiles []string
 	workingDirectory string
 	syslogIdentifier string
-	conditionPaths   []string // must exist, or must not if they start with "!"
+	conditionPaths   []string // paths that must exist for the service to start; those prefixed with "!" must not exist
 	wants            []string // the services that are started with this one
-	linkDirs         []string // where enabling the unit links it, such as multi-user.target.wants
+	linkDirs         []string // the directories in which systemctl enable creates a symlink, such as multi-user.target.wants
 
 	warnings  []string // what systemd logs when it loads the unit
 	unmodeled []string // the valid settings that have no effect in ksim
@@ -49,7 +49,7 @@ type unitFile struct {
 // command is the value of a setting such as ExecStart.
 type command struct {
 	argv           []string
-	ignoresFailure bool // the prefix "-"
+	ignoresFailure bool // the command has the prefix "-"
 }
 
 // unitSource is a unit file or drop-in.
@@ -347,7 +347,8 @@ func parseTimeSpan(text string, to *time.Duration) error {
 		if err != nil {
 			return errInvalidValue
 		}
-		length := min(math.Round(count*float64(timeUnits[term[2]])), float64(forever)) // float: one product, rounded alike on all CPUs
+		// float: a single multiplication, which rounds the same way on all CPUs.
+		length := min(math.Round(count*float64(timeUnits[term[2]])), float64(forever))
 		total = min(total+time.Duration(length), forever)
 		text = text[len(term[0]):]
 	}

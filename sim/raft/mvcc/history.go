@@ -136,7 +136,7 @@ func (v *SharedHistory) intern(kv, prev *KeyValue) *KeyValue {
 		return recent.change.kv
 	}
 	stored := new(*kv)
-	if kv.Version == 1 { // All versions share the key, so it must not keep the buffer of the first request alive.
+	if kv.Version == 1 { // Copy a new key: all later versions share it, so it would otherwise keep the first request's buffer alive.
 		stored.Key = bytes.Clone(kv.Key)
 	}
 	*recent = recentChange{change: keyChange{stored, prev}}

@@ -51,9 +51,9 @@ func (s *Store) CountMissingWrites(other *Store) int64 {
 	return other.CountWritesAfter(common)
 }
 
-// estimateCompactedCommonRevision returns the last common revision of two stores if one of them has compacted it, as after a restore
-// of an old snapshot or with --mark-compacted. A heuristic: if they have a version of any key in common, this store is an earlier
-// state of other, which ends with its newest key from before the compaction. Otherwise the result is 1.
+// estimateCompactedCommonRevision estimates the last common revision of two stores if one of them has compacted it, as after a restore of
+// an old snapshot or with --mark-compacted. A heuristic: if the stores share a version of any key, s is assumed to be an earlier state of
+// other, and the result is the highest ModRevision in s up to the compaction. Otherwise the result is 1.
 func (s *Store) estimateCompactedCommonRevision(other *Store) int64 {
 	end := min(max(s.compacted, other.compacted), other.revision)
 	newest := int64(1)
@@ -76,8 +76,8 @@ func (s *Store) estimateCompactedCommonRevision(other *Store) int64 {
 	return newest
 }
 
-// knownRevisionBefore returns the highest revision below the given one for which SharesHistory can be true. A restore with
-// --bump-revision may have skipped billions of revisions.
+// knownRevisionBefore returns the highest revision below the given one for which SharesHistory can be true. Trying each revision would be
+// too slow, because a restore with --bump-revision may have skipped billions.
 func (s *Store) knownRevisionBefore(revision int64) int64 {
 	known := int64(1)
 	if s.compacted < revision {

@@ -25,7 +25,7 @@ type Store struct {
 	lastGetResult *KeyValue
 	revision      int64
 	compacted     int64          // revision of the most recent compaction; 0 if there was none
-	bumps         []revisionBump // used only to count lost writes; real etcd does not record them
+	bumps         []revisionBump // the revision jumps made by restores, kept only to count lost writes; real etcd does not record them
 	size          sizeTracker
 	leases        leases
 	watchHub      watchHub

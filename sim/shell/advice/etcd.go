@@ -259,7 +259,7 @@ func (e EtcdCall) fixMembershipFlags(args []string) (corrected []string, reason 
 
 	peerURL := func(machine string) string {
 		if s := e.Cluster.Spec(); s.InstallMethod == spec.InstallKubeadm && s.HasStackedEtcd() {
-			return phases.PeerURL(e.Env.Machine.Datacenter().Machine(machine).IP()) // kubeadm uses addresses
+			return phases.PeerURL(e.Env.Machine.Datacenter().Machine(machine).IP()) // kubeadm's peer URLs use IP addresses, not host names
 		}
 		return phases.PeerURL(machine)
 	}

@@ -107,8 +107,8 @@ func (g *transaction) run(requests []string) int {
 			g.requested = append(g.requested, name)
 		}
 	}
-	// Real apt does not find a version without its package revision. Course notes and scenario files often omit it and
-	// intend to change only the named packages, so ksim does that and prints the command that a real machine would need.
+	// Real apt does not find a version without its package revision. Course notes and scenario files often omit the revision and mean to
+	// change only the named packages. So ksim appends it, changes only those packages, and prints the command that a real machine would need.
 	requests, completed := g.appendPackageRevisions(requests)
 	var others []packages.Package
 	if completed {

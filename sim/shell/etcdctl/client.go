@@ -79,7 +79,7 @@ func (c *invocation) applyEnvVars(cmd *command) error {
 			used[name] = true
 			f.Changed = f.Value.Set(value) == nil
 			if !f.Changed {
-				_ = f.Value.Set("0") // cannot fail: this is a valid duration, number and boolean
+				_ = f.Value.Set("0") // cannot fail: "0" is a valid duration, number and boolean
 			}
 		}
 	})
@@ -283,8 +283,8 @@ func sendRequest[R any](c *invocation, client *raft.Client, request any, timeout
 	return answer.(R), nil
 }
 
-// timeoutValue is a duration flag that turns a negative value into 0. Such a deadline has already passed, but the simulated client
-// would take it for no timeout.
+// timeoutValue is a duration flag that turns a negative value into 0. A negative timeout should expire at once, but the simulated client
+// would treat it as no timeout.
 type timeoutValue struct {
 	pflag.Value
 	duration *time.Duration

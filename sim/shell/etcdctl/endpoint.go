@@ -195,7 +195,7 @@ type (
 	}
 	endpointHashList struct {
 		hashes      []endpointHashResult
-		hasRevision bool // the hashed revision is printed
+		hasRevision bool // whether to print the revision at which the hash was computed
 	}
 	endpointStatusResult struct {
 		endpoint string

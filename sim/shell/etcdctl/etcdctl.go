@@ -76,8 +76,8 @@ func Programs() []*program.Program {
 	}
 }
 
-// programVersion returns the version of one of etcd's programs. If it is not installed, ksim supplies one with the version of the installed
-// etcd, or else of the etcd that last ran on the machine, or else of the etcd in the scenario's Kubernetes release.
+// programVersion returns the version of etcd, etcdctl or etcdutl. If the program is not installed, it falls back to the version of the
+// installed etcd, then to the etcd that last ran on the machine, and then to the etcd in the scenario's Kubernetes release.
 func programVersion(env *program.Environment, name string) string {
 	for _, name := range []string{name, "etcd"} {
 		for _, dir := range []string{packages.BinDir, packages.UsrBin} { // in the order of PATH

@@ -203,7 +203,7 @@ func (c *invocation) restore(name string, config raft.RestoreConfig) error {
 		name, wal, config.DataDir, config.DataDir+"/member/snap", defaultMmapSize)
 	c.logInfo(c.logCallerLocation("snapshot/v3_snapshot.go", 305, 265), "restoring snapshot", where)
 	file, err := c.openDatabase(name, "open")
-	if file != nil { // the hash is checked before any page is read
+	if file != nil { // ignore an unreadable database for now, because etcdutl checks the hash before it reads any page
 		err = nil
 	}
 	if size := c.Env.Machine.Disk().Size(c.Env.PathOnMachine(name)); err != nil && size > 0 && size%512 != sha256.Size &&

@@ -42,7 +42,8 @@ func (c *invocation) leaseGrant(cmd *command, args []string) error {
 	if err != nil {
 		return exitErrorf(exitBadArgs, "bad TTL (%w)", err)
 	}
-	timeout := c.globalFlags.commandTimeout // the real command reads it before the environment
+	// As in the real command, read the timeout before connect applies the environment, so ETCDCTL_COMMAND_TIMEOUT has no effect.
+	timeout := c.globalFlags.commandTimeout
 	client, err := c.connect(cmd)
 	if err != nil {
 		return err
@@ -62,7 +63,8 @@ func (c *invocation) leaseRevoke(cmd *command, args []string) error {
 	if err != nil {
 		return err
 	}
-	timeout := c.globalFlags.commandTimeout // the real command reads it before the environment
+	// As in the real command, read the timeout before connect applies the environment, so ETCDCTL_COMMAND_TIMEOUT has no effect.
+	timeout := c.globalFlags.commandTimeout
 	client, err := c.connect(cmd)
 	if err != nil {
 		return err

@@ -36,7 +36,8 @@ func (c *invocation) alarmCommand() *command {
 
 // disarmAlarms deactivates each active alarm in turn, like AlarmDisarm in client/v3/maintenance.go.
 func (c *invocation) disarmAlarms(cmd *command) (*raft.AlarmResponse, error) {
-	timeout := c.globalFlags.commandTimeout // the real command reads it before the environment
+	// As in the real command, read the timeout before connect applies the environment, so ETCDCTL_COMMAND_TIMEOUT has no effect.
+	timeout := c.globalFlags.commandTimeout
 	client, err := c.connect(cmd)
 	if err != nil {
 		return nil, err

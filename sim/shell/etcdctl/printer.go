@@ -47,7 +47,7 @@ func (c *invocation) printResult(r printableResult) error {
 		}
 		return exitErrorf(exitBadFeature, "table not supported as output format")
 	case "protobuf":
-		// Of the results that have a table, the real programs can encode only the member list.
+		// Among the results that support -w table, the real programs support protobuf only for the member list.
 		_, hasTable := r.(tableResult)
 		if _, members := r.(*memberListResult); hasTable && !members {
 			return exitErrorf(exitBadFeature, "protobuf not supported as output format")

@@ -60,7 +60,7 @@ func (c *invocation) usage(cmd *command) error {
 
 func indent(text string) string { return "  " + strings.ReplaceAll(text, "\n", "\n  ") }
 
-// relativeCommandPath returns the words that select cmd, starting below the command start.
+// relativeCommandPath returns the command path of cmd relative to its ancestor start, such as "member list".
 func relativeCommandPath(cmd, start *command) string {
 	name := cmd.Name()
 	for cmd.HasParent() && cmd.Parent().Name() != start.Name() {

@@ -15,8 +15,8 @@ func splitVersion(version string) (minor, patch int) {
 	return minor, patch
 }
 
-// since reports whether the program has a change that first appeared in the given versions: one for each minor release that
-// got it, oldest first. Minor releases after the last one have it from the start.
+// since reports whether the program's version includes a change. versions lists, oldest first, the patch release that introduced the change
+// in each minor release. All minor releases after the last one listed include it.
 func (c *invocation) since(versions ...string) bool {
 	_, ownPatch := splitVersion(c.version)
 	var minor, patch int

@@ -54,7 +54,7 @@ func (c *invocation) setWatchKeyRange(w *watchFlags, args []string) error {
 		return errors.New("bad number of arguments (found separator --, but no commands)")
 	} else if i >= 0 {
 		w.exec = c.Args[i+1:]
-		if len(w.exec) > len(args) { // the separator was the value of a flag
+		if len(w.exec) > len(args) { // "--" was the value of a flag, not a separator
 			return errBadArgsNum
 		}
 		args = args[:len(args)-len(w.exec)]

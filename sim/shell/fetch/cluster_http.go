@@ -39,7 +39,7 @@ const kubeProxyHealthPort = 10256
 type httpRequest struct {
 	*programCall
 	url            *url.URL
-	addresses      []string              // the addresses of the URL's host; outside containers, only its name
+	addresses      []string              // the addresses of the URL's host; outside containers, just the unresolved host name
 	connectTimeout time.Duration         // timeout for connecting; 0 means the default
 	timeout        time.Duration         // timeout for the whole request; 0 means none
 	insecure       bool                  // skip verification of the server's certificate
@@ -138,7 +138,8 @@ func (a *httpRequest) do() (r httpResponse, err error) {
 	var refused *apierrors.StatusError
 	var rejected *hardware.HandshakeError
 	tls := isTLSPort(a.port())
-	if _, isEtcd := answer.(*raft.HealthResponse); isEtcd && tls { // etcd has checked the scheme against its own URLs
+	// etcd has already checked the scheme against its own URLs, so do not infer TLS from the port.
+	if _, isEtcd := answer.(*raft.HealthResponse); isEtcd && tls {
 		tls = a.url.Scheme == "https"
 	}
 	switch {
@@ -196,13 +197,15 @@ func (a *httpRequest) do() (r httpResponse, err error) {
 	return r, nil
 }
 
-// curl gives each address but the last half of the time that is left for connecting, unless that is too short (lib/connect.c, 8.5).
+// curl gives each address half of the remaining connect timeout, unless it is the last address or too little time remains (lib/connect.c,
+// 8.5).
 const (
 	curlDefaultConnectTimeout = 300 * time.Second
 	curlMinTimeoutToHalve     = 600 * time.Millisecond
 )
 
-// send sends the request to the first address of the host that accepts a connection. It divides the time as curl does, also for wget.
+// send sends the request to the first of the host's addresses that accepts a connection. It splits the connect timeout among the addresses
+// as curl does, even for wget.
 func (a *httpRequest) send(p *hardware.Process, proc *sim.Proc, request *api.Request) (answer any, err error) {
 	m := p.Machine()
 	addresses := m.Datacenter().ResolveDNS(m.LookupHostsFile(a.addresses[0])).Addresses
@@ -228,7 +231,7 @@ func (a *httpRequest) send(p *hardware.Process, proc *sim.Proc, request *api.Req
 		}
 		connected := false
 		transport := hardware.NewTransport(p, hardware.TransportConfig{DialTimeout: min(share, synTimeout),
-			OnConnectionLost: func(error) { connected = true }}) // Close calls it, too
+			OnConnectionLost: func(error) { connected = true }}) // transport.Close also calls this, so it runs for every connection that was established
 		answer, err = transport.Do(proc, fmt.Sprintf("%s:%d", address, a.port()), request, max(a.timeout-elapsed, 0))
 		transport.Close()
 		if connected || !hardware.IsConnectionError(err) {
@@ -302,7 +305,8 @@ func (a *httpRequest) loadClientCertificate() (hardware.Certificates, error) {
 			"wrong file format?)", a.cert, why)
 	}
 	keyFile := cmp.Or(a.key, a.cert)
-	key, _ := a.Env.Machine.Disk().ReadFile(a.Env.PathOnMachine(keyFile)) // curl has one message for all problems of a key
+	// ignore the error: curl prints the same message for a missing key as for an invalid one.
+	key, _ := a.Env.Machine.Disk().ReadFile(a.Env.PathOnMachine(keyFile))
 	chain, err := hardware.ParseKeyPair(cert, key)
 	if err != nil {
 		return nil, fmt.Errorf("unable to set private key file: '%s' type PEM", keyFile)
@@ -384,7 +388,7 @@ func (r *httpResponse) warnUnknownImage(c *programCall) {
 
 // newAPIRequest returns the request for a path, without credentials.
 func (a *httpRequest) newAPIRequest(path string) (*api.Request, func(*api.Response) string, error) {
-	// A write must not take effect if the client would have given up during the TLS handshake.
+	// Send a GET instead of a write if the TLS handshake would fail, so that the write does not take effect.
 	secure := a.url.Scheme == "https"
 	if a.body.method == "" || secure != isTLSPort(a.port()) || secure && !a.insecure && a.rootCAs == nil {
 		return kubectl.NewGetRequest(a.programCall, path)

@@ -28,7 +28,7 @@ type curlRun struct {
 	writeOut, caCert, cert, method                                          *string
 	connectTimeout, maxTime                                                 time.Duration // 0 means no timeout
 	headers                                                                 *[]string
-	outputs                                                                 []string // per URL: the file of -o, or remoteName
+	outputs                                                                 []string // for each URL, the file given with -o, or remoteName for -O
 	lastWriteOut                                                            string   // the text of -w for the last request
 	retries                                                                 *int
 	failedTransiently                                                       bool // the last request timed out, or got a status for which --retry tries again
@@ -37,7 +37,7 @@ type curlRun struct {
 	exitStatus                                                              int
 }
 
-// remoteName stands for the option -O among the outputs. It is no valid file name.
+// remoteName is the placeholder for -O in curlRun.outputs. It is not a valid file name.
 const remoteName = "\x00"
 
 func curl(c *programCall) int {
@@ -109,7 +109,7 @@ func curl(c *programCall) int {
 		} else {
 			x.getFromInternet(address, to)
 		}
-		if x.lastWriteOut != "" { // only after the last attempt of --retry
+		if x.lastWriteOut != "" { // with --retry, the -w text is printed only for the last attempt
 			x.Printf("%s", x.lastWriteOut)
 			x.lastWriteOut = ""
 		}
@@ -131,7 +131,7 @@ func parseCurlTimeout(text string) (time.Duration, error) {
 	case seconds > longerThanAnyRun.Seconds():
 		return 0, nil
 	}
-	return time.Duration(math.Round(seconds * float64(time.Second))), nil // float: one product, rounded alike on all CPUs
+	return time.Duration(math.Round(seconds * float64(time.Second))), nil // float: a single multiplication, which rounds the same way on all CPUs
 }
 
 func (x *curlRun) refuseMethod() int {

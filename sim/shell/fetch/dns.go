@@ -201,7 +201,7 @@ func (r *resolver) send(proc *sim.Proc, socket *hardware.UDPSocket, server strin
 	p := socket.Process
 	r.responder = ""
 	switch {
-	case !r.usesSimulatedNetwork(server): // such a server always responds, unless a NetworkPolicy blocks the query
+	case !r.usesSimulatedNetwork(server): // an unsimulated server always responds, unless a NetworkPolicy blocks the query
 		if !r.tcp {
 			p.TransportProtocol = "UDP"
 		}
@@ -300,8 +300,8 @@ func (r *resolver) shuffle(addresses []string) {
 	random.Shuffle(len(addresses), func(i, j int) { addresses[i], addresses[j] = addresses[j], addresses[i] })
 }
 
-// podAddresses answers a query for a name such as 10-244-1-5.default in the zone of pods. With "pods insecure", only the namespace must
-// exist.
+// podAddresses answers a query for a pod DNS name such as 10-244-1-5.default. As with CoreDNS's "pods insecure", the namespace must exist,
+// but the pod need not.
 func (r *resolver) podAddresses(name string) []string {
 	dashed, namespace, _ := strings.Cut(name, ".")
 	ip, err := netip.ParseAddr(strings.ReplaceAll(dashed, "-", "."))
@@ -368,8 +368,8 @@ func (r *resolver) readyEndpoints(s *corev1.Service) (endpoints []discoveryv1.En
 	return endpoints
 }
 
-// candidateEndpointSlices returns EndpointSlices that include those of the Service. If the cluster was installed with a CoreDNS that
-// watches Endpoints, they are converted from those.
+// candidateEndpointSlices returns a superset of the Service's EndpointSlices. If the cluster was installed with a CoreDNS that watches
+// Endpoints, the slices are converted from the Service's Endpoints object.
 func (r *resolver) candidateEndpointSlices(s *corev1.Service) []api.Object {
 	cluster := admin.ClusterOf(r.Env)
 	if release, err := api.ParseRelease(cluster.Spec().KubernetesVersion); err != nil || release.Addons.DNSWatchesEndpointSlices {

@@ -76,7 +76,7 @@ func lookUpAddresses(c *programCall, name string) []string {
 	if addresses := m.Datacenter().ResolveDNS(m.LookupHostsFile(name)).Addresses; len(addresses) > 0 {
 		return addresses
 	}
-	if address, _, _ := m.Ping(name); address != "" { // the address is returned even if it does not answer
+	if address, _, _ := m.Ping(name); address != "" { // Ping returns the resolved address even if the host does not answer
 		return []string{address}
 	}
 	return nil

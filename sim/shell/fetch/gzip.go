@@ -93,7 +93,7 @@ func runGzip(c *programCall) int {
 	f.BoolVarP(&g.verbose, "verbose", "v", false, "")
 	f.BoolVarP(&g.quiet, "quiet", "q", false, "")
 	f.StringVarP(&g.suffix, "suffix", "S", ".gz", "")
-	f.BoolP("no-name", "n", false, "") // the header never has a name
+	f.BoolP("no-name", "n", false, "") // ignored: ksim never stores a file name in the gzip header
 	for i, name := range []string{"fast", "2", "3", "4", "5", "6", "7", "8", "best"} {
 		f.BoolFuncP(name, strconv.Itoa(i+1), "", func(string) error {
 			g.level = i + 1

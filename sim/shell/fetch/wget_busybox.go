@@ -40,7 +40,7 @@ func busyboxWget(c *programCall) int {
 		}
 		return wget(c) // downloads from the internet reuse the GNU implementation
 	}
-	at := addresses[0] // BusyBox tries no other
+	at := addresses[0] // BusyBox tries only the first address
 	a := httpRequest{programCall: c, url: u, addresses: []string{at}, timeout: time.Duration(*limit) * time.Second, insecure: true,
 		userAgent: "Wget"}
 	logf := func(format string, args ...any) {

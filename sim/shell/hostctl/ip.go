@@ -67,7 +67,7 @@ func runIPCommand(c *programCall) int {
 	return ip.refuse()
 }
 
-// ipObjects are the objects that ksim has, each with all the verbs that the real ip has for it.
+// ipObjects lists the objects of ip(8) that ksim models, each with all the verbs that the real ip accepts for it.
 var ipObjects = []struct{ name, verbs string }{
 	{"address", "add change chg delete flush help list lst replace restore save show showdump"},
 	{"route", "add append change chg delete flush get help list lst prepend replace restore save show showdump test"},
@@ -78,7 +78,7 @@ var ipObjects = []struct{ name, verbs string }{
 const otherIPObjects = `addrlabel fou help ila ioam l2tp macsec maddress monitor mptcp mroute mrule neighbor neighbour netconf netns
 	nexthop ntable ntbl rule sr stats tap tcp_metrics tcpmetrics token tunl tunnel tuntap vrf xfrm`
 
-// checkSpelling returns a nonzero exit status, after printing why, if the real ip does not know the object or its verb either.
+// checkSpelling prints an error and returns a nonzero exit status if even the real ip would not recognize the object or verb.
 func (ip *ipCommand) checkSpelling(object, verb string) int {
 	for _, known := range ipObjects {
 		if !abbreviates(object, known.name) {
@@ -149,7 +149,7 @@ func (ip *ipCommand) address(verb string, args []string) int {
 		case len(args) > 1 && args[0] == "dev":
 			device, args = args[1], args[1:]
 		case len(args) > 1 && slices.Contains([]string{"brd", "broadcast", "label"}, args[0]):
-			args = args[1:] // these do not change which packets arrive
+			args = args[1:] // skip the broadcast address or label, which does not affect packet delivery
 		case text == "":
 			text = args[0]
 		default:

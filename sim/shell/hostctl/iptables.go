@@ -107,7 +107,7 @@ func splitIPTablesArguments(args []string) (words []string) {
 	return words
 }
 
-// notModeled returns the refusal of an input that the real program accepts.
+// notModeled returns the error for an input that the real iptables accepts but ksim does not model.
 func notModeled(what string) error { return sim.Refusalf("%s is not modelled by ksim", what) }
 
 // The long options of iptables, and of the matches and targets that ksim models.
@@ -173,7 +173,7 @@ func (c *iptablesCommand) parseArguments(args []string) error {
 			c.ruleWords = append(c.ruleWords, word)
 		}
 	}
-	takesRule := slices.Contains([]string{"A", "I", "D", "C", "R"}, c.verb) // parseRules checks the options of a rule
+	takesRule := slices.Contains([]string{"A", "I", "D", "C", "R"}, c.verb) // for these commands, parseRules checks the options later
 	if i := slices.IndexFunc(c.ruleWords, isUnmodeledIPTablesOption); i >= 0 && !takesRule {
 		return notModeled("the option " + c.ruleWords[i])
 	}
@@ -181,7 +181,7 @@ func (c *iptablesCommand) parseArguments(args []string) error {
 		return errors.New("no command specified")
 	}
 	if strings.Contains("LSFXZ", c.verb) && len(c.ruleWords) == 1 && c.operands == nil && !strings.HasPrefix(c.ruleWords[0], "-") {
-		c.operands, c.ruleWords = c.ruleWords, nil // as in iptables -L -n INPUT
+		c.operands, c.ruleWords = c.ruleWords, nil // the chain name follows other options, as in iptables -L -n INPUT
 	}
 	if !strings.Contains("AIDCR", c.verb) && c.ruleWords != nil {
 		return fmt.Errorf("Illegal option `%s' with this command", c.ruleWords[0])
@@ -366,7 +366,7 @@ func (c *iptablesCommand) deleteMatching(chain *firewallChain, rules []*firewall
 		switch {
 		case i < 0 && (c.tableName == "filter" || c.verb == "C"):
 			return errNoSuchRule
-		case i < 0: // rules that were added to other tables are not kept
+		case i < 0: // the rule may exist on a real machine, because ksim stores added rules only for the filter table
 			c.reportUnmodeled("")
 		case c.verb == "D":
 			c.deleteAt(chain, i)

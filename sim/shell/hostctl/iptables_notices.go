@@ -58,8 +58,8 @@ func (t *firewallTable) blocksConnection(p hardware.Packet) bool {
 	return t.Output(p) != hardware.FirewallAccept || t.Input(reply) != hardware.FirewallAccept
 }
 
-// blocksProbes reports whether the table stops connections from the node to its pods. It tries the ports that probes
-// commonly use, and the addresses and ports of the rules that name pods.
+// blocksProbes reports whether the table blocks connections from the node to its pods. It tests common probe ports, plus the addresses and
+// ports in rules that overlap the pod CIDR.
 func (t *firewallTable) blocksProbes(pods netip.Prefix) bool {
 	bridge := pods.Addr().Next()
 	addresses := []netip.Addr{bridge.Next()}

@@ -20,7 +20,7 @@ type firewallRule struct {
 	source, destination                 match[netip.Prefix]
 	sourcePorts, destinationPorts       match[[]portRange]
 	states                              match[[]string]
-	stateOption                         string // state or ctstate
+	stateOption                         string // the option that set states: "state" or "ctstate"
 	syn                                 match[bool]
 	multiport                           bool
 	comment, target, rejectWith         string
@@ -124,7 +124,7 @@ func parseRules(m *hardware.Machine, words []string) ([]*firewallRule, error) {
 		case p.rule.unmodeled != nil || !p.hasModeledTarget() ||
 			slices.Contains([]string{"--tcp-flags", "--icmp-type", "--ports", "-f", "-g", "--goto"}, option):
 			p.rule.unmodeled = append(p.rule.unmodeled, strings.TrimSpace(match[bool]{inverted: inverted}.bang(" ")+option+" "+value))
-			if option == "--tcp-flags" && len(words) > 0 { // it has two arguments
+			if option == "--tcp-flags" && len(words) > 0 { // --tcp-flags takes two arguments
 				p.rule.unmodeled, words = append(p.rule.unmodeled, words[0]), words[1:]
 			}
 		case isUnmodeledIPTablesOption(option):

@@ -15,7 +15,7 @@ import (
 // firewallTable is a table of iptables. The filter table implements hardware.Firewall.
 type firewallTable struct {
 	name   string
-	chains []*firewallChain // the built-in chains, and then the others by name
+	chains []*firewallChain // the built-in chains, followed by the user-defined ones sorted by name
 }
 
 type firewallChain struct {
@@ -214,7 +214,7 @@ func (t *firewallTable) formatList(c *firewallChain, f listFormat) string {
 		protocol := cmp.Or(r.protocol.value, "all")
 		source := anywhere
 		destination := anywhere
-		if number, known := protocolNumbers()[protocol]; known && f.numeric { // as in iptables 1.8.9 and 1.8.10
+		if number, known := protocolNumbers()[protocol]; known && f.numeric { // with -n, iptables 1.8.9 and 1.8.10 print the protocol as a number
 			protocol = strconv.Itoa(number)
 		}
 		if r.source.isSet {

@@ -22,7 +22,7 @@ func itoa(n int) string { return strconv.Itoa(n) }
 // journalEntry is one line of the systemd journal.
 type journalEntry struct {
 	at      time.Time // the timestamp on the machine's clock
-	written sim.Time  // the journal is in the order of writing, even if the clock has been moved
+	written sim.Time  // the simulation time of the write, which orders the journal even if the machine's clock has jumped
 	sortKey int       // sort key among entries written at the same time
 	source  string    // the logging process, such as systemd[1]
 	text    string
@@ -102,7 +102,8 @@ func unitPIDAtTime(notes []systemd.JournalLine, unit string, at sim.Time) int {
 	return pid
 }
 
-// otherBootOption matches -b with an offset other than 0, which pflag would take for another option.
+// otherBootOption matches a -b that selects more than the current boot or a different one. pflag would mistake an offset such as -1 for an
+// option.
 var otherBootOption = regexp.MustCompile(` (-[efkrx]*b ?|--boot[= ])([-+]?[1-9]|all)`)
 
 func journalctl(c *programCall) int {
@@ -123,7 +124,7 @@ func journalctl(c *programCall) int {
 	}
 	args := slices.Clone(c.Args[1:])
 	if last := c.Args[len(c.Args)-1]; last == "-n" || last == "--lines" {
-		args = append(args, "10") // the value is optional
+		args = append(args, "10") // -n without a value means 10 lines
 	}
 	if !c.ParseFlags(flags, args) {
 		return 1
@@ -206,8 +207,8 @@ func (r *systemdCommand) followJournal(units []string, output string) {
 	}
 }
 
-// otherTimestamp matches the times of systemd.time(7) that parseTimestamp may lack: spans with other units or in the future, seconds
-// since the epoch, and times with a weekday, a short year, a fraction or a zone.
+// otherTimestamp matches the formats of systemd.time(7) that parseTimestamp may not support: spans with other units or in the future,
+// seconds since the epoch, and times with a weekday, a two-digit year, fractional seconds or a time zone.
 var otherTimestamp = regexp.MustCompile(`^(tomorrow|@[\d.]+|[-+]` + timeSpan + `|` + timeSpan + ` (ago|left)|` +
 	`(?i:mon|tue|wed|thu|fri|sat|sun)\w* \d.*|\d\d-\d\d-\d\d.*|` +
 	`.*\d(T\d.*|:\d\d[-+.]\d.*|Z)|.* ([A-Z]{3,4}|\w+/\w+|[-+]\d\d[:\d]*))$`)

@@ -151,7 +151,7 @@ func stress(c *programCall) int {
 	}
 	return c.RunAsProcess(name, func(p *hardware.Process, proc *sim.Proc) int {
 		hog := memoryHog{process: p}
-		if name == "stress-ng" { // it makes its workers the OOM killer's first choice
+		if name == "stress-ng" { // stress-ng makes its workers the OOM killer's first choice
 			hog.oomScoreAdj = 1000
 		}
 		m.ClaimMemory(hog, load.Memory, stressAllocationTime)

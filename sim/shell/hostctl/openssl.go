@@ -20,7 +20,7 @@ import (
 // issuer, dates, alternative names, usage, and whether a key belongs to a certificate. Leaves out: the numbers of keys and
 // signatures; a modulus is derived from the key's identifier.
 
-// opensslCommand describes one of openssl's commands. The options are separated by spaces.
+// opensslCommand describes one of openssl's commands. valueOptions and boolOptions are space-separated lists.
 type opensslCommand struct {
 	name, valueOptions, boolOptions string
 	run                             func(*opensslCall) int
@@ -97,11 +97,12 @@ const otherOpenSSLCommands = `-h --h -help --help asn1parse base64 ca ciphers cm
 	engine errstr fipsinstall gendsa help info kdf list mac nseq ocsp passwd pkcs12 pkcs7 pkcs8 pkeyparam pkeyutl prime rand rehash rsautl
 	s_server s_time sess_id smime speed spkac srp storeutl ts version`
 
-// opensslAlgorithm matches the names of digests, and how the names of ciphers begin. openssl accepts each of them as a command.
+// opensslAlgorithm matches digest names and the prefixes of cipher names. openssl accepts any digest or cipher as a command.
 var opensslAlgorithm = regexp.MustCompile(`(?i)^(rsa-|ssl3-)?(md[45]|md5-sha1|sha[23]?-?(1|224|256|384|512)([-/]2..)?|sm3)$|` +
 	`^(aes|aria|bf|blake2|blowfish|camellia|cast|chacha20|des|id-|rc[24]|ripemd|rmd160|seed|shake|sm4|whirlpool)`)
 
-// isOtherOpenSSLCommand reports whether the real openssl has a command that ksim lacks. no-NAME asks whether it has NAME.
+// isOtherOpenSSLCommand reports whether name is a command of the real openssl that ksim lacks. This includes no-NAME, which tests whether
+// the command NAME exists.
 func isOtherOpenSSLCommand(name string) bool {
 	return slices.Contains(strings.Fields(otherOpenSSLCommands), name) || opensslAlgorithm.MatchString(name) ||
 		strings.HasPrefix(name, "no-")
@@ -160,7 +161,7 @@ func (c *opensslCall) read(file, what string) ([]byte, error) {
 	return text, nil
 }
 
-// isOpenSSLSystemFile reports whether a real machine has the file from its packages openssl and ca-certificates. In ksim it is
+// isOpenSSLSystemFile reports whether the openssl or ca-certificates package installs the file on a real machine. In ksim, these files are
 // missing or empty.
 func isOpenSSLSystemFile(file string) bool {
 	return slices.Contains([]string{"/etc/ssl/openssl.cnf", "/usr/lib/ssl/openssl.cnf", "/etc/ssl/certs/ca-certificates.crt"}, file)
@@ -240,7 +241,7 @@ func distinguishedName(subject string) string {
 	if strings.HasPrefix(name, "kube") || strings.HasPrefix(name, "system:") {
 		return strings.Join(append(parts, "CN = "+name), ", ")
 	}
-	return strings.Join(append([]string{"CN = " + name}, parts...), ", ") // the usual order in openssl req -subj
+	return strings.Join(append([]string{"CN = " + name}, parts...), ", ") // CN comes first, as users usually write it in openssl req -subj
 }
 
 // modulus returns a fake 2048-bit RSA modulus in hexadecimal, derived from the key's identifier.

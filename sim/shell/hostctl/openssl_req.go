@@ -61,7 +61,7 @@ func (c *opensslCall) newRequest() error {
 	section := config.value("req", "req_extensions")
 	if c.has("-x509") {
 		section = config.value("req", "x509_extensions")
-		cert.IsCA = !c.has("-config") // the default configuration uses the section v3_ca
+		cert.IsCA = !c.has("-config") // without -config, openssl applies its default v3_ca section, which makes the certificate a CA
 	}
 	added := parseOpenSSLConfig(strings.Join(c.addext, "\n"))[""]
 	if err := config.addExtensions(&cert, slices.Concat(config[cmp.Or(c.given["-extensions"], section)], added)); err != nil {
@@ -227,7 +227,7 @@ func parseOpenSSLConfig(text string) opensslConfig {
 			if section == "default" {
 				section = ""
 			}
-			config[section] = append([]opensslSetting{}, config[section]...) // an empty section exists too
+			config[section] = append([]opensslSetting{}, config[section]...) // create the section even if it has no settings
 		} else if name, value, found := strings.Cut(line, "="); found {
 			value = configVariable.ReplaceAllStringFunc(strings.TrimSpace(value), func(reference string) string {
 				variable := strings.Trim(reference, "${}")
@@ -295,7 +295,7 @@ func addAltName(cert *hardware.Certificate, kind, value string) error {
 	return nil
 }
 
-// asDNSName returns the element of Certificate.AltNames that stands for a DNS name.
+// asDNSName encodes a DNS name for Certificate.AltNames, adding a prefix if the name looks like an IP address.
 func asDNSName(name string) string {
 	if _, err := netip.ParseAddr(name); err == nil {
 		return hardware.DNSNamePrefix + name

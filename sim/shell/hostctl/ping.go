@@ -48,7 +48,7 @@ func ping(c *programCall) int {
 	interval := max(seconds[0], time.Millisecond)
 	limit := seconds[2]
 	address, err := fetch.ResolveHost(c, f.Arg(0))
-	if f.Arg(0) == "" { // the simulated network would take it for the local machine
+	if f.Arg(0) == "" { // the simulated network would treat an empty name as the local machine
 		err = errors.New("Name or service not known")
 	}
 	switch {

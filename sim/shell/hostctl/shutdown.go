@@ -31,7 +31,7 @@ func shutdown(c *programCall) int {
 	mode, action := "poweroff", "Shutdown"
 	restart := flags.BoolP("reboot", "r", false, "")
 	cancel := flags.BoolP("cancel", "c", false, "")
-	flags.BoolP("poweroff", "P", false, "") // the default
+	flags.BoolP("poweroff", "P", false, "") // ignored: powering off is the default
 	flags.BoolP("halt", "H", false, "")     // a halted machine looks like one that is off
 	flags.BoolP("halt-or-poweroff", "h", false, "")
 	flags.Bool("no-wall", false, "")
@@ -66,7 +66,7 @@ func shutdown(c *programCall) int {
 	faults := admin.ClusterOf(c.Env).Faults()
 	m.Scope().After(delay, "shutdown", func() {
 		if current, _ := m.Disk().ReadFile(scheduledShutdownFile); string(current) != schedule {
-			return // it was cancelled or replaced
+			return // the shutdown was canceled or rescheduled
 		}
 		m.Disk().Remove(scheduledShutdownFile)
 		if *restart && !m.Stopping() {

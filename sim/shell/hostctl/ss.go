@@ -254,7 +254,7 @@ func (p *socketFilterParser) parseAddressCondition(local bool) (socketFilter, er
 	}
 	return func(s hardware.SocketInfo) bool {
 		ip, port := socketEnd(s, local)
-		address, _ := netip.ParseAddr(ip) // no network contains an invalid address
+		address, _ := netip.ParseAddr(ip) // ignore the error: an invalid address matches no network
 		return (anyHost || network.Contains(address)) && (!isPort || port == wanted)
 	}, nil
 }

@@ -166,7 +166,7 @@ func systemctl(c *programCall) int {
 		statuses = append(statuses, wait())
 	}
 	c.PrintAdvice(first)
-	if strings.HasPrefix(verb, "is-") { // these succeed if at least one unit is in the state
+	if strings.HasPrefix(verb, "is-") { // the is-* verbs succeed if at least one unit is in the queried state
 		return slices.Min(statuses)
 	}
 	return slices.Max(statuses)
@@ -261,7 +261,8 @@ func (r *systemdCommand) start() int {
 	return 0
 }
 
-// addJob makes the command call wait once it has queued the jobs of all units, unless --no-block was given.
+// addJob registers a function that waits for a job, unless --no-block was given. The function is called after the jobs of all units have
+// been queued.
 func (r *systemdCommand) addJob(wait func() int) {
 	if !r.hasNoBlockFlag {
 		r.jobs = append(r.jobs, wait)

@@ -16,7 +16,7 @@ import (
 // certFile is a certificate's path in the certificate directory, without the extension, and its name in kubeadm's messages.
 type certFile struct{ file, label string }
 
-// authority is a CA, with the certificates that must be valid if its key is kept elsewhere.
+// authority is a CA, with the certificates that must be valid if it is an external CA, whose key is not on the machine.
 type authority struct {
 	label  string
 	signed []certFile
@@ -71,7 +71,8 @@ func (r *invocation) checkCA(caFile string) error {
 	return nil
 }
 
-// loadChain reads a certificate and its intermediate CAs, and checks the certificate's dates. It warns about each label only once.
+// loadChain reads a certificate and its intermediate CAs, and checks the certificate's validity period. It warns at most once for each
+// c.label.
 func (r *invocation) loadChain(c certFile) (hardware.Certificates, error) {
 	chain, err := pki.LoadChain(r.Env.Machine, r.certDir+c.file)
 	if err != nil {

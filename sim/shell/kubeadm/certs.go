@@ -118,7 +118,8 @@ func (c *renewableCert) renewUsingLocalCA(r *invocation) (bool, error) {
 	if _, err := c.read(r); err != nil {
 		return false, err
 	}
-	if _, err := r.loadChain(certFile{c.caFile(), c.caFile()}); err != nil { // kubeadm warns again, under the name of the file
+	// kubeadm checks the CA again, and this time its warning names the CA's file.
+	if _, err := r.loadChain(certFile{c.caFile(), c.caFile()}); err != nil {
 		return false, err
 	}
 	if err := c.renew(r); err != nil {

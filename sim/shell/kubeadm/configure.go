@@ -67,7 +67,7 @@ func (r *invocation) readConfigFile(path string, strict bool) (*config.File, err
 	if err != nil {
 		return nil, err
 	}
-	if !strict { // config validate and config migrate apply no settings
+	if !strict { // only config validate and config migrate are strict, and they need no notice because they apply no settings
 		r.reportUnmodeledSettings(file.UnmodeledSettings(r.nodeName))
 	}
 	return file, nil

@@ -278,7 +278,7 @@ func (r *invocation) leaveEtcd() error {
 	return nil
 }
 
-// hasAPIServerManifest reports whether kubeadm takes this machine for a control plane node.
+// hasAPIServerManifest reports whether the API server's manifest exists, which is how kubeadm recognizes a control plane node.
 func (r *invocation) hasAPIServerManifest() bool {
 	return r.Env.Machine.Disk().Exists(manifestDir + apiServerComponentName + ".yaml")
 }
@@ -311,9 +311,10 @@ var endpointAnnotation = regexp.MustCompile(regexp.QuoteMeta(phases.APIServerEnd
 // from an annotation of the mirror pod (getAPIEndpoint in util/config/cluster.go, v1.34); ksim reads it from the manifest.
 func (r *invocation) installedNode(cluster *config.ClusterConfiguration, release *api.Release) *phases.Node {
 	n := r.nodeForPhases(cluster, release)
-	text, _ := r.Env.Machine.Disk().ReadFile(manifestDir + apiServerComponentName + ".yaml") // a worker has none
+	// ignore the error: a worker has no API server manifest.
+	text, _ := r.Env.Machine.Disk().ReadFile(manifestDir + apiServerComponentName + ".yaml")
 	if found := endpointAnnotation.FindSubmatch(text); found != nil {
-		port, _ := strconv.ParseUint(string(found[2]), 10, 16) // a number that is too large gives the largest port
+		port, _ := strconv.ParseUint(string(found[2]), 10, 16) // ignore the error: an out-of-range port becomes 65535
 		n.Address, n.BindPort = string(found[1]), int32(port)
 	}
 	return n

@@ -113,7 +113,7 @@ func newFlagSet() *pflag.FlagSet {
 	return f
 }
 
-// unmodeledFlags gives the real effect of each flag that ksim ignores.
+// unmodeledFlags maps each flag that ksim ignores to a description of its effect in the real kubeadm.
 var unmodeledFlags = map[string]string{
 	"cert-dir":          "the real kubeadm keeps the certificates there, not in " + pki.Dir,
 	"component-configs": "the real kubeadm prints those configurations too",
@@ -160,7 +160,7 @@ func (r *invocation) matchesDefaultBehavior(command string, f *pflag.Flag) bool 
 	case "node-name":
 		return strings.EqualFold(value, r.nodeName)
 	case "cert-dir":
-		return value == f.DefValue || command == "certs" || command == "alpha certs" // see chooseCertDir
+		return value == f.DefValue || command == "certs" || command == "alpha certs" // the certs commands support --cert-dir; see chooseCertDir
 	case "cri-socket":
 		return config.IsContainerdSocket(value)
 	case "output":

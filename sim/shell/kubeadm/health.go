@@ -83,7 +83,7 @@ func (u *upgrade) runHealthCheckJob(nodes []*corev1.Node) error {
 	job := &batchv1.Job{ObjectMeta: meta, Spec: batchv1.JobSpec{
 		BackoffLimit: &none, TTLSecondsAfterFinished: &seconds, ActiveDeadlineSeconds: &deadline,
 		Template: corev1.PodTemplateSpec{
-			// pause -v prints its version and exits
+			// The annotation simulates pause -v, which prints its version and exits.
 			ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{"container.ksim.dev/" + healthCheckJobPrefix: "runs=100ms exits=0"}},
 			Spec: corev1.PodSpec{RestartPolicy: corev1.RestartPolicyNever,
 				Tolerations: []corev1.Toleration{{Key: role, Effect: corev1.TaintEffectNoSchedule}},

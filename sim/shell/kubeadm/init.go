@@ -187,8 +187,8 @@ func checkCertificateKey(key string) error {
 	return nil
 }
 
-// resolveVersionLabel turns a label of one minor release, such as stable-1.35, into a version: kubeadm's own if it is of that release.
-// For the labels of the newest release, such as stable and latest-1, it returns "". Other text is returned as it is.
+// resolveVersionLabel converts a label such as stable-1.35 to a version: kubeadm's own if the minor version matches, and otherwise the .0
+// release. It returns "" for a label without a minor version, such as stable or latest-1. Other text is returned unchanged.
 func (r *invocation) resolveVersionLabel(text string) string {
 	switch parts := versionLabel.FindStringSubmatch(text); {
 	case parts == nil:
@@ -202,7 +202,7 @@ func (r *invocation) resolveVersionLabel(text string) string {
 	}
 }
 
-// versionLabel matches the labels that kubeadm looks up at dl.k8s.io. Its group is the minor release.
+// versionLabel matches the labels that kubeadm looks up at dl.k8s.io. The capture group is the minor version.
 var versionLabel = regexp.MustCompile(`^(?:stable|latest)(?:-1(?:\.(\d+))?)?$`)
 
 // chooseRelease selects the release given by --kubernetes-version, or else the newest that this kubeadm can install.

@@ -132,7 +132,7 @@ func (i *initRun) finalizeKubelet() error {
 		return err
 	}
 	n := i.localNode()
-	n.APIServerURL = existing.Server // the phase changes only the file's credentials
+	n.APIServerURL = existing.Server // keep the server URL, because this phase changes only the kubeconfig's credentials
 	if err := n.WriteKubeletCredentials(authority); err != nil || i.chosenPhase == "" {
 		return err
 	}

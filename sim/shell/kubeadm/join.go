@@ -103,8 +103,8 @@ func (r *invocation) discoverCluster() (server string, authority hardware.Certif
 	if err := r.authenticateWithToken(); err != nil {
 		return "", authority, fmt.Errorf("unable to fetch the kubeadm-config ConfigMap: failed to get config map: %w", err)
 	}
-	// From here on, kubeadm uses the address in cluster-info. With a proxy on each node, the real installers switch back to the proxy
-	// afterward, so ksim keeps its address.
+	// From here on, kubeadm uses the address in cluster-info. If each node has a local API proxy, ksim keeps the proxy's address, because
+	// real installers switch back to it afterward.
 	if found := serverLine.FindSubmatch(info); found != nil && string(found[1]) != server && !r.usesLocalProxies() {
 		server = string(found[1])
 		client.Server = server
@@ -177,8 +177,8 @@ func (r *invocation) join() error {
 	return nil
 }
 
-// readsAdminConf reports whether a single phase runs on a control plane node that already has an admin.conf, and was
-// given no address for discovery.
+// readsAdminConf reports whether join uses an existing admin.conf instead of discovery. It does so when a single phase runs on a control
+// plane node and no API server address was given.
 func (j *joinRun) readsAdminConf() bool {
 	return j.chosenPhase != "" && j.joinsControlPlane() && len(j.operands) == 0 && j.Env.Machine.Disk().Exists(adminConf)
 }
@@ -246,7 +246,7 @@ func (j *joinRun) discover() (err error) {
 		return err
 	}
 	j.logReadingConfig("preflight")
-	if admin.ClusterOf(j.Env).Spec().InstallMethod == spec.InstallKubeadm { // other clusters store no configuration
+	if admin.ClusterOf(j.Env).Spec().InstallMethod == spec.InstallKubeadm { // only a cluster installed with kubeadm has a kubeadm-config ConfigMap
 		if err := j.readClusterSettings(n); err != nil {
 			return fmt.Errorf("unable to fetch the kubeadm-config ConfigMap: %w", err)
 		}

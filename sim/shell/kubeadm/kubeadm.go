@@ -108,11 +108,11 @@ func (r *invocation) main() int {
 		"config print": r.printDefaultConfig, "config validate": r.validateConfig, "config migrate": r.migrateConfig}
 	r.flags = newFlagSet()
 	err := r.flags.Parse(r.Args[1:])
-	words := r.flags.Args() // after an error, the words before the wrong flag
+	words := r.flags.Args() // if parsing failed, these are the positional arguments before the invalid flag
 	if len(words) > 0 && words[0] == "certificates" {
 		words[0] = "certs"
 	}
-	if isUnmodeledCommand(words) { // this comes first, because the flags of such a command are not defined
+	if isUnmodeledCommand(words) { // check this before the parse error, because the flags of unmodeled commands are not defined
 		return r.refuseCommand(words)
 	}
 	if err != nil {
@@ -147,7 +147,8 @@ func (r *invocation) main() int {
 		return r.Failf(0, "kubeadm: %s", commandList)
 	case !isGroup:
 		return r.reportError(fmt.Errorf("unknown command %q for \"kubeadm\"", words[0]))
-	case words[0] != "token" && words[0] != "upgrade": // the other groups' subcommands vary between releases
+	// Outside token and upgrade, subcommands vary between releases, so report an unknown one as not modeled instead of invalid.
+	case words[0] != "token" && words[0] != "upgrade":
 		return r.refuseCommand(words)
 	case len(words) == 1:
 		return r.reportError(errors.New("subcommand is required"))

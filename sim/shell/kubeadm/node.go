@@ -209,7 +209,8 @@ func (r *invocation) upgradeNodeConfig() error {
 		"namespace\n", name)
 	text, err := r.downloadKubeletConfig(target)
 	if err != nil {
-		if api.IsNotFound(err) || apierrors.IsForbidden(err) { // the Role for reading the ConfigMap is created with the ConfigMap
+		// Forbidden also indicates a missing ConfigMap, because the Role for reading it is created along with it.
+		if api.IsNotFound(err) || apierrors.IsForbidden(err) {
 			r.advice.Reason = fmt.Sprintf("the upgrade of the control plane creates this ConfigMap; first run "+
 				"kubeadm upgrade apply %s on a control plane node", target.Version())
 		}
@@ -279,8 +280,8 @@ func (u *upgrade) writeKubeletConfig() error {
 	return nil
 }
 
-// postUpgrade implements the post-upgrade phase. That of v1.35 removes a flag that its kubelet no longer knows; no release
-// updates the flag's value (cmd/phases/upgrade/postupgrade.go, v1.35 and v1.36). Leaves out: the backup of the file.
+// postUpgrade implements the post-upgrade phase. In v1.35 it removes --pod-infra-container-image, which the kubelet no longer accepts; no
+// release updates that flag's value (cmd/phases/upgrade/postupgrade.go, v1.35 and v1.36). Leaves out: the backup of kubeadm-flags.env.
 func (u *upgrade) postUpgrade() error {
 	if !u.version.Kubeadm.RemovesPauseImageFlag || u.boolFlag("dry-run") {
 		return nil

@@ -256,7 +256,7 @@ func (s *manifestUpgrader) upgradeEtcd(pod *phases.StaticPod, members *etcd.Clie
 		s.Printf("[upgrade/etcd] Failed to healthcheck etcd: %v\n", err)
 		s.restoreEtcdData()
 		s.Printf("[upgrade/etcd] Rolling back etcd manifest\n")
-		_ = s.rollback(etcdComponentName, err) // rollback only wraps the error that it is given
+		_ = s.rollback(etcdComponentName, err) // ignore the result, which only wraps err
 		if lost := s.waitForPreviousEtcd(members); lost != nil {
 			return s.etcdRollbackError(lost)
 		}

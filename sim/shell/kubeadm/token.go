@@ -117,7 +117,8 @@ func (r *invocation) createToken() error {
 			return err
 		}
 	}
-	if !r.boolFlag("print-join-command") && r.stringFlag("certificate-key") != "" { // kubeadm has created the token by now
+	// like the real kubeadm, check this only after creating the token.
+	if !r.boolFlag("print-join-command") && r.stringFlag("certificate-key") != "" {
 		return errors.New("cannot use --certificate-key without --print-join-command")
 	}
 	if !r.boolFlag("print-join-command") {
@@ -191,7 +192,7 @@ func (r *invocation) deleteTokens() error {
 // tokenPattern matches a bootstrap token (BootstrapTokenPattern in k8s.io/cluster-bootstrap token/api/types.go).
 const tokenPattern = `\A([a-z0-9]{6})\.([a-z0-9]{16})\z`
 
-// groupPattern matches an extra group of a bootstrap token (BootstrapGroupPattern in the same file).
+// groupPattern matches an extra group of a bootstrap token (BootstrapGroupPattern in k8s.io/cluster-bootstrap token/api/types.go).
 const groupPattern = `\Asystem:bootstrappers:[a-z0-9:-]{0,255}[a-z0-9]\z`
 
 func validToken(token string) bool { return regexp.MustCompile(tokenPattern).MatchString(token) }

@@ -103,8 +103,8 @@ func (u *upgrade) applyWorkflow() *workflow {
 		namesPhases: u.version.Kubeadm.UpgradePhases}
 }
 
-// chooseTarget determines the target release and reads the cluster's configuration. A single phase needs no version: it
-// defaults to the cluster's.
+// chooseTarget determines the target release and reads the cluster's configuration. When a single phase is run, the version argument is
+// optional and defaults to the cluster's version.
 func (u *upgrade) chooseTarget() (err error) {
 	switch {
 	case len(u.operands) == 1 && versionLabel.MatchString(u.operands[0]):
@@ -468,8 +468,8 @@ func (u *upgrade) uploadKubeadmConfig() error {
 	return u.uploadConfigMap(own.Name, own.Data)
 }
 
-// carryOverKubeletConfig implements the upload-config/kubelet phase of an upgrade. It keeps the cluster's settings, whose
-// ConfigMap has a new name in each release up to v1.24.
+// carryOverKubeletConfig implements the upload-config/kubelet phase of an upgrade. It copies the cluster's kubelet settings to the new
+// release's ConfigMap, whose name changes with each release up to v1.24.
 func (u *upgrade) carryOverKubeletConfig() error {
 	n, err := u.upgradedNode()
 	if err != nil {

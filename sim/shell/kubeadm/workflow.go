@@ -23,7 +23,7 @@ type phase struct {
 type workflow struct {
 	command     string // such as "upgrade node"
 	phases      []phase
-	namesPhases bool // an error names the phase that failed
+	namesPhases bool // whether errors include the name of the phase that failed
 }
 
 // isSelectedBy reports whether name is the name of the phase or of its parent.
@@ -36,7 +36,7 @@ func (w *workflow) has(name string) bool {
 	return slices.ContainsFunc(w.phases, func(p phase) bool { return p.isSelectedBy(name) })
 }
 
-// phaseAliases maps a command and the alias of one of its phases to the name of the phase.
+// phaseAliases maps "COMMAND ALIAS" to the phase's canonical name.
 var phaseAliases = map[string]string{"init bootstraptoken": "bootstrap-token", "init uploadconfig": "upload-config",
 	"upgrade apply uploadconfig": "upload-config", "reset pre-flight": "preflight", "reset cleanupnode": "cleanup-node"}
 

@@ -30,7 +30,7 @@ type applier struct {
 	*kubectl
 	dryRunMode dryRun
 	applied    []api.Object
-	deleter    *deleter // deletes for --force and --prune; nil in kubectl diff
+	deleter    *deleter // deletes objects for --force and --prune; nil in kubectl diff
 }
 
 func runApply(k *kubectl, args []string) error {
@@ -301,7 +301,7 @@ func (a *applier) patchWithRetry(at *resourceInfo, d *manifestDocument) (next ap
 func (a *applier) patchOnce(at *resourceInfo, d *manifestDocument) (api.Object, []byte, error) {
 	current := mustMarshal(a.toUnstructured(at.object).Object)
 	lastApplied := []byte(at.object.GetAnnotations()[lastAppliedAnnotation])
-	overwrite := !a.flags.Changed("overwrite") || a.boolFlag("overwrite") // kubectl diff has no such flag
+	overwrite := !a.flags.Changed("overwrite") || a.boolFlag("overwrite") // default to true, because kubectl diff has no --overwrite flag
 	patch, kind, err := threeWayPatch(at.resource, lastApplied, d.desiredJSON, current, overwrite)
 	switch {
 	case err != nil:

@@ -189,7 +189,8 @@ func (k *kubectl) resourceAttributes(verb, what string) *authorizationv1.Resourc
 	if k.boolFlag("all-namespaces") {
 		at.Namespace = ""
 	}
-	if what == "*" || kind == "users" || kind == "groups" { // these can be impersonated, but are not served
+	// skip the lookup: "*" is a wildcard, and users and groups can be impersonated but are not API resources.
+	if what == "*" || kind == "users" || kind == "groups" {
 		return at
 	}
 	res, err := k.resourceOf(kind)

@@ -45,7 +45,7 @@ func (k *kubectl) setCSRConditions(names []string, done string, verdict certific
 		kind, rest, _ := strings.Cut(name, "/")
 		kind = strings.TrimSuffix(kind, ".certificates.k8s.io")
 		if rest != "" && (kind == "csr" || strings.HasPrefix(kind, "certificatesigningrequest")) {
-			name = rest // as kubectl get -o name prints it
+			name = rest // accept TYPE/NAME, as printed by kubectl get -o name
 		}
 		found = append(found, &resourceInfo{resource: api.CertificateSigningRequests, name: name})
 	}

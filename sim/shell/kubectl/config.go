@@ -125,7 +125,7 @@ func (k *kubectl) flattenConfig(c *kubeconfig) error {
 		fields[key+"-data"] = base64.StdEncoding.EncodeToString(data)
 		return nil
 	}
-	// A path is relative to the first file that has the entry.
+	// A relative path is resolved against the first kubeconfig file that defines the cluster or user.
 	for _, part := range append(slices.Clone(c.sourceFiles), c) {
 		var problems []error
 		for _, entry := range part.Clusters {

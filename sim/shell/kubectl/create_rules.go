@@ -96,7 +96,8 @@ func (k *kubectl) policyRules() ([]rbacv1.PolicyRule, error) {
 func (k *kubectl) resourceAndGroupForPolicyRule(word string, verbs []string) (resource, group string, err error) {
 	isIdentity := slices.Contains([]string{"users", "groups", "userextras.authentication.k8s.io"}, word)
 	resource, group, _ = strings.Cut(word, ".")
-	if resource == "*" || isIdentity && slices.Contains(verbs, "impersonate") { // discovery does not list these
+	// Discovery does not list the wildcard or the identities that can be impersonated, so skip the lookup.
+	if resource == "*" || isIdentity && slices.Contains(verbs, "impersonate") {
 		return resource, group, nil
 	}
 	res, err := k.resourceForPolicyRule(word)

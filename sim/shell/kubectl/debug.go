@@ -142,7 +142,7 @@ func (d *debugger) debug(name string) error {
 	return d.attachToStarted(pod, container, "true")
 }
 
-// reportUnmodeledProgram gives a notice if kubectl is about to wait for a program that ksim does not simulate.
+// reportUnmodeledProgram emits a notice if kubectl is about to wait for a program that ksim does not simulate.
 func (d *debugger) reportUnmodeledProgram(run *containerd.Container, opensShell bool) {
 	var name string
 	switch {
@@ -182,7 +182,7 @@ func (d *debugger) waitForDebugContainer(pod *corev1.Pod, container string) (*co
 			d.PrintAdvice(program.Advice{Reason: "the container " + container + " has not started after a minute; " +
 				"kubectl debug has no timeout, so it waits until you press Ctrl-C"})
 		}
-		d.proc.Sleep(2 * time.Second) // a long wait must not dominate the simulation's running time
+		d.proc.Sleep(2 * time.Second) // Poll slowly, so that a long wait stays cheap to simulate.
 	}
 }
 

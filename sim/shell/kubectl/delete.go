@@ -156,7 +156,7 @@ func (d *deleter) delete(at *resourceInfo) error {
 	}
 	r := &api.Request{Verb: api.Delete, Resource: at.resource, Namespace: at.namespace, Name: at.name,
 		DryRun: d.dryRunMode == dryRunServer}
-	r.PropagationPolicy = &d.cascadePolicy // kubectl always names a policy
+	r.PropagationPolicy = &d.cascadePolicy // kubectl always sends an explicit propagation policy
 	if d.gracePeriodSeconds >= 0 {
 		r.GracePeriodSeconds = &d.gracePeriodSeconds
 	}
@@ -198,7 +198,7 @@ func (d *deleter) waitForAll(gone []*resourceInfo) error {
 		switch err := d.awaitGone(at, deadline); {
 		case errors.Is(err, errTimedOut):
 			return fmt.Errorf("%w on %s/%s", errTimedOut, at.resource.Plural, at.name)
-		case apierrors.IsForbidden(err): // a user who may not read an object does not wait at all
+		case apierrors.IsForbidden(err): // kubectl stops waiting if the user is not allowed to read the object.
 			return nil
 		case err != nil:
 			return err

@@ -81,7 +81,8 @@ func (k *kubectl) showsEvents(single bool) bool {
 	return k.boolFlag("show-events") && (single || k.flags.Changed("show-events") || k.clientRelease().Kubectl.DescribesEventsOfMany)
 }
 
-// describeMatching describes all objects whose names start with the target's name, which was not found itself.
+// describeMatching describes all objects whose names start with the target's name. It is the fallback when no object has that exact name.
+// If nothing matches, it returns missing, the original error.
 func (k *kubectl) describeMatching(t resourceTarget, missing error) error {
 	all, err := k.list(t.resource, nil, nil)
 	if err != nil {

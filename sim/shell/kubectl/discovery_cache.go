@@ -54,7 +54,8 @@ func (k *kubectl) simulateDiscovery(err error) {
 	}
 }
 
-// groupList is the content of the discovery cache file. The server's release stands in for the list of its types.
+// groupList is the content of the discovery cache file. It stores the server's release instead of the resource types that the server
+// serves.
 type groupList struct {
 	Kind       string   `json:"kind"`
 	APIVersion string   `json:"apiVersion"`

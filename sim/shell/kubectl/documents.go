@@ -229,7 +229,7 @@ func (k *kubectl) checkTypeMeta(file string, raw []byte) error {
 
 func (k *kubectl) readDocument(file, text string) ([]manifestDocument, error) {
 	d := manifestDocument{file: file}
-	if err := utilyaml.Unmarshal([]byte(text), &d.raw); err != nil { // This keeps large integers exact.
+	if err := utilyaml.Unmarshal([]byte(text), &d.raw); err != nil { // utilyaml decodes large integers without losing precision.
 		return nil, usageErrorf("error parsing %s: error converting YAML to JSON: %v", file, err)
 	}
 	apiVersion, _ := d.raw["apiVersion"].(string)

@@ -88,7 +88,7 @@ func (d *drainer) applyFilters(pod *corev1.Pod) podDrainVerdict {
 		}
 	}
 	if j.refusal != "" {
-		// kubectl names only one missing flag per pod, but the advice needs all of them.
+		// kubectl reports only one missing flag per pod. Run this filter anyway, so that missingFlagAdvice can list all of them.
 		d.unreplicatedFilter(pod, &podDrainVerdict{})
 	}
 	return j
@@ -163,7 +163,7 @@ func (d *drainer) unreplicatedFilter(pod *corev1.Pod, j *podDrainVerdict) {
 	d.refuseForMissingFlag("--force", j, d.useLegacyCapitalization(d.Drain.UnmanagedPods), "override")
 }
 
-// refuseForMissingFlag refuses a pod because a flag is missing, and records the flag for the advice.
+// refuseForMissingFlag refuses to remove a pod because a flag is missing, and records the flag for missingFlagAdvice.
 func (d *drainer) refuseForMissingFlag(flag string, j *podDrainVerdict, pods, verb string) {
 	j.refuse(pods + " (use " + flag + " to " + verb + ")")
 	if !slices.Contains(d.missingFlags, flag) {

@@ -97,8 +97,8 @@ func isConnectionClosed(err error) bool {
 	return errors.Is(err, hardware.ErrClosed) || errors.Is(err, hardware.ErrReset)
 }
 
-// closedStreamError returns the result of exec or attach after the connection was closed. With SPDY, which they used until
-// v1.29, that looks like success (kubernetes/kubeadm#1685).
+// closedStreamError returns the result of exec or attach after the connection was closed. Up to v1.29 these commands used SPDY, where a
+// closed connection looks like success (kubernetes/kubeadm#1685).
 func (k *kubectl) closedStreamError() error {
 	if !k.clientRelease().Kubectl.ExecUsesWebSockets {
 		return nil

@@ -64,7 +64,7 @@ var versionedFlags = [...]versionedFlag{
 	{verb: "run", name: "replicas", valueType: "int32", shorthand: "r", defaultValue: "1", untilMinor: 20, deprecated: 18,
 		deprecationNotice: noEffectDeprecationNotice},
 	{verb: "run", name: "generator", valueType: "string", untilMinor: 20, deprecated: 18, deprecationNotice: noEffectDeprecationNotice},
-	// Without a valueType, these are refused as not modelled. Source: kubernetes/kubernetes#99732 and #108820.
+	// The following flags have no valueType, so ksim refuses them as not modeled. Source: kubernetes/kubernetes#99732 and #108820.
 	{verb: "run", name: "schedule", untilMinor: 20},
 	{verb: "run", name: "hostport", untilMinor: 23},
 	{verb: "run", name: "limits", untilMinor: 23},
@@ -162,12 +162,13 @@ func (k *kubectl) parseFlags(args []string) error {
 	return err
 }
 
-// checkIneffectiveFlags gives notices for --match-server-version and --profile, and returns an error if the profile is unknown.
+// checkIneffectiveFlags emits a notice if --match-server-version or --profile is set, because they have no effect in ksim. It returns an
+// error if the profile is unknown.
 func (k *kubectl) checkIneffectiveFlags() error {
 	if k.boolFlag("match-server-version") {
 		k.Env.Machine.ReportUnmodeled("kubectl --match-server-version has no effect", "a real one fails if the server has another version")
 	}
-	if k.verb == "debug" || !k.hasFlag("profile") { // debug has its own flag of this name
+	if k.verb == "debug" || !k.hasFlag("profile") { // kubectl debug has its own, unrelated --profile flag
 		return nil
 	}
 	switch profile := k.stringFlag("profile"); profile {

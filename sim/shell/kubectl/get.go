@@ -150,7 +150,7 @@ func (k *kubectl) requestedTargets(args []string) ([]resourceTarget, error) {
 
 // printTables prints the results as human-readable tables.
 func (g *getter) printTables(found []fetchResult, problems []error) error {
-	// with several tables, kubectl looks for the sort field in the tables instead of their rows
+	// With several tables, --sort-by fails in the real kubectl too: it looks for the field in the Table objects instead of their rows.
 	if g.sortBy != "" && len(found) > 1 {
 		return usageErrorf("couldn't find any field with path %q in the list of objects", "{."+strings.Trim(g.sortBy, "{.}")+"}")
 	}

@@ -74,8 +74,8 @@ func (k *kubectl) readConfig() (*kubeconfig, error) {
 	return merged, nil
 }
 
-// readConfigForCommand is like readConfig for the subcommand of kubectl config with the given name. All except view take a
-// missing --kubeconfig file for an empty one (GetStartingConfig in client-go tools/clientcmd/config.go, v0.36).
+// readConfigForCommand is like readConfig, for the named subcommand of kubectl config. Every subcommand except view treats a missing
+// --kubeconfig file as empty (GetStartingConfig in client-go tools/clientcmd/config.go, v0.36).
 func (k *kubectl) readConfigForCommand(name string) (*kubeconfig, error) {
 	if path := k.stringFlag("kubeconfig"); path != "" && name != "view" {
 		return k.readConfigFile(path, false)

@@ -104,7 +104,7 @@ func runKubectl(c *program.Call, p *hardware.Process, proc *sim.Proc) int {
 			return k.Refusef(1, "error: --%s of kubectl is not modelled by ksim: there is no verbose log", name)
 		}
 	}
-	// A selector of only white space counts as none where it only filters objects (cli-runtime pkg/resource/builder.go).
+	// Commands that use --selector only to filter objects treat a blank selector as unset (cli-runtime pkg/resource/builder.go).
 	onlyFilters := k.verb != "apply" && k.verb != "expose" && !strings.HasPrefix(k.verb, "create")
 	if onlyFilters && k.hasFlag("selector") && strings.TrimSpace(k.stringFlag("selector")) == "" {
 		_ = k.flags.Set("selector", "") // cannot fail: the flag takes any string

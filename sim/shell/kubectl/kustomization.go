@@ -31,8 +31,8 @@ func runKustomize(k *kubectl, args []string) error {
 	}
 }
 
-// treatKustomizationAsFile makes the directory of -k the only value of -f, so that commands need to know only that flag.
-// readManifestDocuments builds it.
+// treatKustomizationAsFile sets -f to the directory given by -k, so that commands only have to handle -f. readManifestDocuments builds the
+// kustomization later.
 func (k *kubectl) treatKustomizationAsFile() error {
 	switch {
 	case !k.hasFlag("kustomize"):

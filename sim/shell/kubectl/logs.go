@@ -128,8 +128,8 @@ func (k *kubectl) objectNamed(name string) (api.Object, error) {
 	return resp.Object, nil
 }
 
-// podsNamed returns the named pod or, for TYPE/NAME, the best of the object's pods. If all is true, it returns all of
-// them.
+// podsNamed returns the named pod or, for TYPE/NAME, the object's pod that podsFor ranks first. If all is true, it returns all of the
+// object's pods.
 func (k *kubectl) podsNamed(name string, all bool) ([]*corev1.Pod, error) {
 	obj, err := k.objectNamed(name)
 	if api.IsNotFound(err) && k.verb == "logs" {
@@ -165,7 +165,7 @@ func (k *kubectl) podsFor(obj api.Object) ([]*corev1.Pod, error) {
 	}
 	found, err := k.list(api.Pods, selector, nil)
 	deadline := k.proc.Now().Add(k.podRunningTimeout())
-	for k.verb == "logs" && err == nil && len(found) == 0 && k.proc.Now() < deadline { // the real kubectl watches for the first pod
+	for k.verb == "logs" && err == nil && len(found) == 0 && k.proc.Now() < deadline { // Poll until a pod appears. The real kubectl uses a watch.
 		k.proc.Sleep(min(time.Second, deadline.Sub(k.proc.Now())))
 		found, err = k.list(api.Pods, selector, nil)
 	}

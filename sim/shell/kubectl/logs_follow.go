@@ -73,7 +73,7 @@ func (s *logStream) printNext(options url.Values) error {
 	if err != nil {
 		return err
 	}
-	if text == "" { // the pod has no node, and so no log
+	if text == "" { // the pod is not scheduled, so it has no log
 		s.lastChunk.Ended = true
 		return nil
 	}

@@ -66,7 +66,8 @@ func runPortForward(k *kubectl, args []string) error {
 		return fmt.Errorf("unable to listen on any of the requested ports: %s",
 			strings.NewReplacer("[[", "[{", "]]", "}]", "] [", "} {").Replace(fmt.Sprint(ports)))
 	}
-	// The kubelet never answers this request, so it ends when a connection on the way is closed.
+	// This request detects a lost connection: the kubelet never answers it, so it completes only when a connection between kubectl and the
+	// kubelet closes.
 	k.client.Start(&api.Request{Verb: api.Get, Resource: api.Pods, Subresource: "portforward", Namespace: f.pod.Namespace,
 		Name: f.pod.Name, Path: "?hold"}, func(*api.Response, error) { f.connectionLost.Resolve(struct{}{}, nil) })
 	_, _ = f.connectionLost.Await(k.proc, sim.NoTimeout) // cannot fail: there is no deadline

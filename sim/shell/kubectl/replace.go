@@ -56,7 +56,7 @@ func (k *kubectl) useCurrentVersionIfUnset(d *manifestDocument) {
 	}
 	stored, err := k.sendRequest(&api.Request{Verb: api.Get, Resource: d.mapping.Resource, Subresource: k.stringFlag("subresource"),
 		Namespace: d.object.GetNamespace(), Name: d.object.GetName()})
-	if err == nil { // otherwise the update creates the object, or reports the error
+	if err == nil { // A failed Get is ignored: the update that follows either creates the object or reports the error.
 		d.object.SetResourceVersion(stored.Object.GetResourceVersion())
 	}
 }

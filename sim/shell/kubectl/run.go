@@ -90,7 +90,7 @@ func (k *kubectl) runAttached(obj api.Object, generated *corev1.Pod) error {
 		return err
 	}
 	created := "pod/" + pod.Name
-	if k.boolFlag("expose") && k.exposeNewPod(generated, dryRunNone) == nil { // like kubectl, attach even without the Service
+	if k.boolFlag("expose") && k.exposeNewPod(generated, dryRunNone) == nil { // like kubectl, attach even if the Service could not be created
 		created += " service/" + generated.Name
 	}
 	afterExit := "true"

@@ -105,7 +105,7 @@ func (s *setCommand) parseEnv(pairs []string) (vars []corev1.EnvVar, removed []s
 	return vars, removed, nil
 }
 
-// envFrom returns an environment variable that references each key of a ConfigMap or Secret.
+// envFrom returns one environment variable per key of a ConfigMap or Secret, each referring to its key. --keys restricts the keys.
 func (s *setCommand) envFrom(obj api.Object) ([]corev1.EnvVar, error) {
 	wanted, _ := s.flags.GetStringSlice("keys") // cannot fail: the command defines this flag
 	ref := corev1.LocalObjectReference{Name: obj.GetName()}

@@ -258,7 +258,7 @@ func (k *kubectl) parseTargets(args []string) ([]resourceTarget, error) {
 		}
 		resources = append(resources, res)
 	}
-	if slices.Contains(args[1:], "") { // a target without a name would stand for all objects
+	if slices.Contains(args[1:], "") { // an empty name would select all objects
 		return nil, usageErrorf("resource name may not be empty")
 	}
 	for _, res := range resources {

@@ -76,7 +76,7 @@ func (w *waiter) visitAll(args []string) (int, error) {
 
 func (w *waiter) parseConditions() error {
 	if n := len(w.conditionArgs); n > 1 && !w.clientRelease().Kubectl.WaitForMultiple {
-		w.conditionArgs = w.conditionArgs[n-1:] // as with any flag that takes one value, the last one counts
+		w.conditionArgs = w.conditionArgs[n-1:] // In this release --for takes a single value, so the last one wins.
 	}
 	for _, text := range w.conditionArgs {
 		var check waitCheck
@@ -135,7 +135,7 @@ func parseConditionCheck(text string) waitCheck {
 	}}
 }
 
-// parseJSONPathCheck parses the {PATH} or {PATH}=VALUE of --for=jsonpath. A == is part of the path.
+// parseJSONPathCheck parses the {PATH} or {PATH}=VALUE of --for=jsonpath. It does not split at "==", which is a JSONPath operator.
 func parseJSONPathCheck(text string) (waitCheck, error) {
 	const mark = "\x00"
 	parts := strings.Split(strings.ReplaceAll(text, "==", mark), "=")
@@ -160,7 +160,7 @@ func parseJSONPathCheck(text string) (waitCheck, error) {
 	}}, err
 }
 
-// awaitCreation polls twice a second until all named objects exist, or one that matches the selector.
+// awaitCreation polls twice a second until all named objects exist, or until at least one object matches the selector.
 func (w *waiter) awaitCreation(args []string) error {
 	for {
 		visited, err := w.visitSelectedObjects(args, false, func(*resourceInfo) error { return nil })
@@ -249,7 +249,8 @@ func (k *kubectl) awaitGone(at *resourceInfo, deadline sim.Time) error {
 		onEvent: func(e api.WatchEvent) (bool, error) {
 			return e.Type == api.Deleted || at.object != nil && e.Object.GetUID() != at.object.GetUID(), nil
 		}}
-	// The real kubectl always gets the object before it lists. That only matters to a user who may not list.
+	// The real kubectl always gets the object before listing. That matters only if the user lacks permission to list, so ksim sends the Get
+	// only in that case.
 	f.onForbidden = func() (bool, error) {
 		resp, err := k.sendRequest(&api.Request{Verb: api.Get, Resource: at.resource, Namespace: at.namespace, Name: at.name})
 		if api.IsNotFound(err) {

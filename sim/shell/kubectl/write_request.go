@@ -34,7 +34,7 @@ func NewWriteRequest(c *program.Call, method, path, contentType, body string) (*
 	case r.Resource == nil || r.Subresource == "exec" || r.Subresource == "attach" || r.Subresource == "portforward":
 		return nil, nil, ErrWriteNotModeled
 	}
-	asked, _ := route.Parse(method, path) // cannot fail: requestForPath has parsed it
+	asked, _ := route.Parse(method, path) // cannot fail: requestForPath has already parsed the path
 	mediaType, _, _ := strings.Cut(contentType, ";")
 	if err := setRequestBody(r, asked, asked.KindMapping(k.serverRelease(), nil), strings.TrimSpace(mediaType), []byte(body)); err != nil {
 		return nil, nil, err

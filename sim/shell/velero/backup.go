@@ -26,7 +26,7 @@ type backupper struct {
 	resourceFilter     includesExcludes
 	excludedNamespaces map[string]bool // the namespaces with excludeLabel
 	seen               map[itemKey]bool
-	// clusterRoleBindings is listed when the first ServiceAccount needs it.
+	// clusterRoleBindings caches the cluster's ClusterRoleBindings. They are fetched when the first ServiceAccount is backed up.
 	clusterRoleBindings []api.Object
 }
 
@@ -70,8 +70,8 @@ func (b *backupper) run() error {
 	return nil
 }
 
-// wantsNamespace reports whether a Namespace object belongs in the backup. With only a label selector, it does if it
-// has the labels or contains an item.
+// wantsNamespace reports whether a Namespace object belongs in the backup. Without a namespace filter, a Namespace is included if it
+// matches the label selector or contains a backed-up item.
 func (b *backupper) wantsNamespace(namespace api.Object) bool {
 	f, name := &b.backup.filter, namespace.GetName()
 	if !f.namespaces.includesEverything() {
@@ -169,7 +169,7 @@ func (b *backupper) backUpAdditionalItems(it *item) {
 	}
 }
 
-// reportUnmodeledAnnotations gives a notice for each annotation by which a pod asks for a hook or a file system backup.
+// reportUnmodeledAnnotations emits a notice for each pod annotation that requests a hook or a file system backup.
 func (b *backupper) reportUnmodeledAnnotations(pod *corev1.Pod) {
 	for _, name := range slices.Sorted(maps.Keys(pod.Annotations)) {
 		switch {

@@ -25,7 +25,7 @@ func describeEach[T record](v *invocation, records []T, describe func(describer,
 		}
 		d := describer{tabwriter.NewWriter(v.Stdout, 0, 8, 2, ' ', 0)}
 		describe(d, r)
-		_ = d.Flush() // the shell deals with a closed output
+		_ = d.Flush() // the shell handles a broken pipe
 	}
 }
 

@@ -42,7 +42,7 @@ func selectRecords[T record](kind string, names []string, selector *selectorFlag
 	return selected, nil
 }
 
-// parseSelection parses the flags of a command that takes names or a selector, and connects.
+// parseSelection parses the flags of a command that takes names or a selector, and then connects to the API server.
 func (v *invocation) parseSelection() (*selectorFlag, error) {
 	selector := &selectorFlag{}
 	v.flags.VarP(selector, "selector", "l", "only those with these labels")
@@ -73,7 +73,7 @@ func (v *invocation) printTable(header string, rows []string) {
 	if len(rows) > 0 {
 		w := tabwriter.NewWriter(v.Stdout, 6, 4, 3, ' ', 0)
 		fmt.Fprintf(w, "%s\n%s\n", header, strings.Join(rows, "\n"))
-		_ = w.Flush() // the shell deals with a closed output
+		_ = w.Flush() // the shell handles a broken pipe
 	}
 }
 

@@ -77,7 +77,7 @@ type restorer struct {
 	resourceFilter includesExcludes
 	items          map[itemKey]*item
 	seen           map[itemKey]bool
-	// namespaceErrors has an entry for each target namespace that has been prepared, which is nil if it is usable.
+	// namespaceErrors caches the result of creating each target namespace. A nil error means that the namespace is usable.
 	namespaceErrors map[string]error
 	// volumesToProvision holds the PersistentVolumes that are not restored, so that their claims get new, empty ones.
 	volumesToProvision map[string]bool
@@ -178,7 +178,7 @@ func (r *restorer) restoreAdditionalItem(resource *api.Resource, namespace, name
 	}
 }
 
-// ensureNamespace creates the target of a backed-up namespace unless it exists, and reports whether it is usable.
+// ensureNamespace creates the namespace into which original is restored, if it does not exist, and reports whether it is usable.
 func (r *restorer) ensureNamespace(original string) bool {
 	name := r.targetNamespace(original)
 	err, done := r.namespaceErrors[name]
@@ -360,7 +360,7 @@ func (r *restorer) withRestoreLabels(obj api.Object) api.Object {
 	return labeled
 }
 
-// labelValue shortens a name to the length that a label's value may have.
+// labelValue truncates a name to the maximum length of a label value.
 func labelValue(name string) string {
 	const maxLength = 63
 	return strings.TrimRight(name[:min(len(name), maxLength)], ".-")

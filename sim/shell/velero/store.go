@@ -91,7 +91,7 @@ func qualifiedName(namespace, name string) string {
 	return namespace + "/" + name
 }
 
-// results holds the warnings or the errors of an operation, by what they concern.
+// results holds the warnings or the errors of an operation, grouped by scope: Velero itself, the cluster, or a namespace.
 type results struct {
 	velero, cluster []string
 	namespaces      map[string][]string
@@ -111,7 +111,7 @@ func (r *results) add(namespace, message string) {
 
 func (r *results) count() int {
 	n := len(r.velero) + len(r.cluster)
-	for _, messages := range r.namespaces { // any order: the loop only adds
+	for _, messages := range r.namespaces { // any order: the loop only computes a sum
 		n += len(messages)
 	}
 	return n
@@ -133,7 +133,7 @@ func (s *store) deleteExpired(now time.Time) {
 	}
 }
 
-// restoresOf returns the restores that a cluster knows.
+// restoresOf returns the restores that were created in the given cluster.
 func (s *store) restoresOf(clusterID string) []*restore {
 	return slices.DeleteFunc(slices.Clone(s.restores), func(r *restore) bool { return r.clusterID != clusterID })
 }

@@ -128,12 +128,12 @@ func splitCommand(args []string) (name string, rest []string) {
 	return strings.Join(words, " "), rest
 }
 
-// unmodeledGlobalFlags lists the flags of all commands that ksim refuses. Most are those of klog.
+// unmodeledGlobalFlags lists the global flags that ksim refuses. Most are klog flags.
 const unmodeledGlobalFlags = `add_dir_header alsologtostderr colorized features log_backtrace_at log_dir log_file log_file_max_size
 	logtostderr one_output skip_headers skip_log_headers stderrthreshold v vmodule`
 
 func (v *invocation) run() error {
-	for _, arg := range v.Args[1:] { // this comes first, because splitCommand would take the value of such a flag for a command
+	for _, arg := range v.Args[1:] { // Reject unmodeled global flags first, because splitCommand would mistake their values for a subcommand.
 		flag, _, _ := strings.Cut(arg, "=")
 		if flag == "-v" || strings.HasPrefix(flag, "--") && slices.Contains(strings.Fields(unmodeledGlobalFlags), flag[2:]) {
 			return sim.Refusalf("%s of velero is not modelled by ksim", flag)

@@ -15,8 +15,8 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// expandAndEvaluate evaluates the expression of $((...)) or ((...)). As in bash, $x and $(...) are replaced by their text first, so an
-// empty value can leave an operator without its operand, and one such as 1+2 is not put in parentheses.
+// expandAndEvaluate evaluates the expression of $((...)) or ((...)). As in bash, $x and $(...) are first substituted as text. An empty
+// value can therefore leave an operator without an operand, and a value such as 1+2 is not parenthesized.
 func (r *runner) expandAndEvaluate(expr syntax.ArithmExpr, io program.Streams) (int, error) {
 	if expr == nil {
 		return 0, nil
@@ -35,7 +35,8 @@ func (r *runner) expandAndEvaluate(expr syntax.ArithmExpr, io program.Streams) (
 		hasAssociativeElement = hasAssociativeElement || r.Vars[element.Param.Value].Kind == expand.Associative
 		return true
 	})
-	if !hasExpansion || hasAssociativeElement { // The subscript of an associative array is not arithmetic, and would not survive as text.
+	// An associative array's subscript is not arithmetic, so it cannot be converted to text and parsed again.
+	if !hasExpansion || hasAssociativeElement {
 		return r.evalExpression(expr, io)
 	}
 	text, err := r.expandExpression(expr, io)
@@ -74,8 +75,8 @@ func (r *runner) expandExpression(expr syntax.ArithmExpr, io program.Streams) (s
 	return "", nil
 }
 
-// evalExpression evaluates an arithmetic expression. It leaves only the operators to expand.Arithm, which takes invalid values for 0 and
-// cannot assign to array elements.
+// evalExpression evaluates an arithmetic expression. It uses expand.Arithm only to apply operators, because that function treats invalid
+// values as 0 and cannot assign to array elements.
 func (r *runner) evalExpression(expr syntax.ArithmExpr, io program.Streams) (int, error) {
 	switch expr := expr.(type) {
 	case *syntax.Word:
@@ -253,7 +254,7 @@ func (r *runner) evalText(text string, io program.Streams) (int, error) {
 	return r.evalExpression(expr, io)
 }
 
-// parseExpression parses a value as an arithmetic expression, in which nothing is expanded. It returns nil if the value is not one.
+// parseExpression parses text as an arithmetic expression, without expanding it. It returns nil if text is not such an expression.
 func parseExpression(text string) syntax.ArithmExpr {
 	if strings.ContainsAny(text, "$`\"'") || checkNesting(text) != nil {
 		return nil

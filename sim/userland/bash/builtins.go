@@ -228,7 +228,7 @@ func (r *runner) source(args []string, io program.Streams) int {
 	if script, kept := r.Environment.PinnedScript(r.PathOnMachine(args[1])); kept {
 		data, err = script.Text, nil
 	} else if err == nil {
-		r.DistrustInput() // permanently, because the file can define functions, aliases and traps
+		r.DistrustInput() // The shell stays distrusted after the sourced file ends, because the file can define functions, aliases and traps.
 	}
 	if err != nil {
 		r.fail(io, 1, "%s: No such file or directory", args[1])

@@ -143,7 +143,7 @@ func (r *runner) wordExpansionConfig(streams program.Streams) *expand.Config {
 func (r *runner) runCommandSubstitution(sub *syntax.CmdSubst, streams program.Streams) string {
 	out := &program.Pipe{}
 	inner := r.subshell(r.proc)
-	// Unlike sh, bash turns set -e off here. A script in which every line must succeed keeps it, so that no failure is hidden.
+	// Unlike sh, bash turns set -e off inside $(...). With StopsAtFailure it stays on, so that no failure is hidden.
 	if !r.StopsAtFailure && r.isBash() && !r.options.inheritErrexit {
 		inner.options.errexit = false
 	}
@@ -349,7 +349,7 @@ func (r *runner) estimateReplacementSize(words ...*syntax.Word) int {
 			return true
 		})
 	}
-	// an exceeded budget is reported when the caller charges the size
+	// Ignore the result: an exceeded budget is reported when the caller charges the returned size to it.
 	r.Budget.Spend(r.proc, program.WorkSteps, read/bytesPerBudgetStep)
 	return min(size, expansionSizeEstimateCap)
 }

@@ -9,7 +9,7 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// whiteSpace lists the characters of IFS of which several in a row count as one separator.
+// whiteSpace lists the IFS whitespace characters. A run of them counts as one separator.
 const whiteSpace = " \t\n\r\f\v"
 
 // lineCharacter is a character of a line that the read builtin splits into fields.
@@ -77,8 +77,9 @@ func skipBlanks(line []lineCharacter) []lineCharacter {
 	return line
 }
 
-// expandIntoFields is expand.Fields for expandWord. The expand package drops empty fields, but in bash every character of IFS that is not
-// a blank ends a field. So unquoted expansions are done first, and empty quotes are put before each such character.
+// expandIntoFields is like expand.Fields but keeps empty fields, and must be called through expandWord. The expand package drops empty
+// fields, whereas in bash every non-whitespace IFS character ends a field. To keep them, it performs unquoted expansions first and inserts
+// empty quotes for each empty field.
 func expandIntoFields(config *expand.Config, word *syntax.Word) ([]string, error) {
 	e := config.Env.(*wordExpander)
 	ifs := e.Vars["IFS"].String()
@@ -91,12 +92,13 @@ func expandIntoFields(config *expand.Config, word *syntax.Word) ([]string, error
 		exp, isParameter := part.(*syntax.ParamExp)
 		if _, isCommand := part.(*syntax.CmdSubst); !isParameter && !isCommand {
 			parts = append(parts, part)
-			isFieldEmpty = true // the part may yield nothing; if it yields text, empty quotes after it do no harm
+			isFieldEmpty = true // Assume that the part expands to nothing. If it does not, the empty quotes inserted after it are harmless.
 			continue
 		}
 		var text string
 		var err error
-		if isParameter && exp.Exp == nil { // it may be a list, whose elements are separated like fields
+		// The parameter may be a list, such as $@. Join its elements with the first IFS character, so that they become separate fields.
+		if isParameter && exp.Exp == nil {
 			var elements []string
 			elements, err = expand.Fields(config, &syntax.Word{Parts: []syntax.WordPart{&syntax.DblQuoted{Parts: []syntax.WordPart{part}}}})
 			_, size := utf8.DecodeRuneInString(ifs)
@@ -114,8 +116,8 @@ func expandIntoFields(config *expand.Config, word *syntax.Word) ([]string, error
 	return expand.Fields(config, &syntax.Word{Parts: parts})
 }
 
-// keepEmptyFields returns unquoted expansions that yield the text, with empty quotes wherever a separator ends an empty field. isEmpty
-// tells whether the current field is empty before the text, and the second result whether it is after the text.
+// keepEmptyFields converts text to unquoted word parts, inserting empty quotes wherever a separator ends an empty field. isEmpty says
+// whether the current field is empty at the start of text. The second result says the same for the end of text.
 func (e *wordExpander) keepEmptyFields(text, ifs string, isEmpty bool) ([]syntax.WordPart, bool) {
 	var parts []syntax.WordPart
 	start, fieldStart := 0, 0

@@ -34,7 +34,7 @@ func (r *runner) tryRunFile(args []string, io program.Streams) bool {
 			return false // probably an HTML page that was downloaded instead of the program
 		}
 		shell := New(r.CloneExported(), r.FindProgram).WithParams(name, args[1:])
-		shell.SetStopsAtFailure(false) // a script file chooses its own options
+		shell.SetStopsAtFailure(false) // a script file does not inherit set -e or pipefail
 		if !kept {
 			shell.DistrustInput()
 		}

@@ -52,7 +52,8 @@ func (r *runner) startJob(stmt *syntax.Stmt, io program.Streams) {
 		})
 	})
 	j.process.IsCommand = true
-	if _, simple := stmt.Cmd.(*syntax.CallExpr); simple { // bash replaces itself with the program
+	// For a simple command, bash execs the program, so the process shows that command's arguments.
+	if _, simple := stmt.Cmd.(*syntax.CallExpr); simple {
 		j.process.Args = strings.Fields(formatStatement(&foreground))
 	}
 	if r.Grant != nil && r.Grant.OnJobStarted != nil {
@@ -336,7 +337,7 @@ func (r *runner) kill(args []string, io program.Streams) int {
 		pid, err := strconv.Atoi(name)
 		isUnlisted := process == nil && err == nil && (pid <= 1 || pid == shellPID || pid == shellPID-1)
 		switch {
-		case isUnlisted && probe && pid >= -1: // these processes always exist
+		case isUnlisted && probe && pid >= -1: // kill -0 succeeds: PID 1, the shell, its parent and the targets 0 and -1 always exist
 		case isUnlisted:
 			r.refuse(io, 1, "kill: %s: signalling a process group, PID 1, the shell or its parent is not modelled by ksim", name)
 			status = 1
@@ -384,7 +385,7 @@ type traps struct {
 // signal's behavior is unchanged.
 func (s *Shell) AttachProcess(p *hardware.Process) { s.process = p }
 
-// AttachMainProcess makes the shell the main program of the MainProcess of its environment, if there is one.
+// AttachMainProcess is like AttachProcess for the environment's MainProcess, if there is one. It then clears MainProcess.
 func (s *Shell) AttachMainProcess() {
 	s.process = s.MainProcess
 	s.MainProcess = nil

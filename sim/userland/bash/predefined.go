@@ -20,8 +20,8 @@ type function struct {
 
 // callFrame is a running function, sourced file or script.
 type callFrame struct {
-	name string // the element of FUNCNAME
-	file string // the element of BASH_SOURCE
+	name string // this frame's entry in $FUNCNAME
+	file string // this frame's entry in $BASH_SOURCE
 }
 
 // predefinedVariable returns a variable that the shell provides unless the script has set it. Any other variable is unset.

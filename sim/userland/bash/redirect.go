@@ -64,7 +64,7 @@ func (f *outputFile) flush() {
 	case !f.opened:
 		err = disk.Write(f.path, program.DecodeContent(f.machine.Datacenter().Kernel(), f.buffered))
 		f.opened = err == nil
-	case disk.Exists(f.path): // otherwise the file has been removed, so discard the output
+	case disk.Exists(f.path): // if the file has been removed, the output is discarded
 		_, err = f.appender.Write(f.buffered)
 	}
 	f.buffered = nil

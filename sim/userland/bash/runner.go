@@ -510,7 +510,8 @@ func (r *runner) runProgram(args []string, io program.Streams) {
 	defer func() {
 		if v := recover(); v == (sigpipe{}) {
 			r.LastExitStatus = program.ExitBrokenPipe
-			if r.chargeWorkBudget(program.WorkSteps, 0, io) { // otherwise the write failed because of the budget, not a broken pipe
+			// Charging 0 only checks the budget. If it is exceeded, that is why the write failed, not a broken pipe.
+			if r.chargeWorkBudget(program.WorkSteps, 0, io) {
 				// echo and printf are builtins, so SIGPIPE terminates the shell itself
 				r.exiting = r.exiting || args[0] == "echo" || args[0] == "printf"
 			}

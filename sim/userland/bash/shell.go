@@ -64,8 +64,8 @@ func New(env *program.Environment, find func(name string) *program.Program) *She
 		options: options{errexit: env.StopsAtFailure, pipefail: env.StopsAtFailure}}
 }
 
-// SetStopsAtFailure turns set -e and set -o pipefail on or off, for this shell and for those that start in its environment. Turning
-// them off has no effect if the script has set them itself.
+// SetStopsAtFailure turns set -e and set -o pipefail on or off, for this shell and for shells started in its environment. If StopsAtFailure
+// is already false, passing false does nothing, so options that the script set itself stay on.
 func (s *Shell) SetStopsAtFailure(on bool) {
 	if !on && !s.StopsAtFailure {
 		return
@@ -78,8 +78,8 @@ func (s *Shell) SetStopsAtFailure(on bool) {
 // MustSucceed reports whether SetStopsAtFailure is in effect, and the script has not turned it off with set +e.
 func (s *Shell) MustSucceed() bool { return s.StopsAtFailure && s.options.errexit }
 
-// SetInterpreter records the program that the shell stands for, such as /bin/sh or bash. Only bash has bash's own variables, and only
-// bash turns set -e off inside $(...).
+// SetInterpreter records which shell is being simulated, such as /bin/sh or bash. Only bash defines the bash-specific variables and turns
+// set -e off inside $(...).
 func (s *Shell) SetInterpreter(name string) { s.startedAsSh = !strings.Contains(name, "bash") }
 
 // isBash reports whether the shell stands for bash, and not for dash or BusyBox.

@@ -125,7 +125,7 @@ func (r *runner) splitArrayElement(operand string) (name, subscript string, isEl
 		return name, subscript, isElement
 	}
 	var expanded strings.Builder
-	var end uint // of the previous word
+	var end uint // end offset of the previous word
 	for word, err := range syntax.NewParser().WordsSeq(strings.NewReader(subscript)) {
 		if err != nil {
 			return name, subscript, isElement

@@ -8,8 +8,8 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// truncateIfNamed truncates the file behind an output at once if it is among the named files, and reports whether it did. As in bash,
-// "sed s/a/z/ f > f" then reads an empty file.
+// truncateIfNamed immediately truncates the file that output is redirected to, if that file is one of names, and reports whether it did. As
+// in bash, "sed s/a/z/ f > f" then reads an empty file.
 func (r *runner) truncateIfNamed(output io.Writer, names ...string) bool {
 	disk := r.Machine.Disk()
 	f, isFile := output.(*outputFile)
@@ -31,7 +31,7 @@ func (r *runner) truncatePipelineOutput(stages []*syntax.Stmt, output io.Writer)
 			continue
 		}
 		name := r.previewWord(redir.Word)
-		if name != "" && r.CheckWrite(name) == nil { // otherwise the last stage reports the error
+		if name != "" && r.CheckWrite(name) == nil { // if the file is not writable, the last stage reports the error when it runs
 			r.truncateIfNamed(r.newOutputFile(r.Machine.Disk().Resolve(r.PathOnMachine(name)), false), r.previewInputs(stages[:last])...)
 		}
 	}
@@ -40,7 +40,7 @@ func (r *runner) truncatePipelineOutput(stages []*syntax.Stmt, output io.Writer)
 	}
 }
 
-// previewInputs returns the arguments and input files of statements, as far as previewWord can tell them.
+// previewInputs returns the arguments and input files of the statements, expanded with previewWord.
 func (r *runner) previewInputs(list []*syntax.Stmt) []string {
 	var names []string
 	for _, stmt := range list {
@@ -72,6 +72,6 @@ func (r *runner) previewWord(word *syntax.Word) string {
 			return ""
 		}
 	}
-	text, _ := expand.Literal(&expand.Config{Env: environ{r}}, word) // the stage reports an error when it expands the word itself
+	text, _ := expand.Literal(&expand.Config{Env: environ{r}}, word) // ignore the error: the pipeline stage reports it when it runs
 	return text
 }

@@ -109,7 +109,7 @@ func (a *variableAttributes) parseOptions(builtin, word string) bool {
 		case 'x':
 			a.exported = true
 		case 'n':
-			if builtin != "export" { // elsewhere, -n declares a name reference
+			if builtin != "export" { // with declare or local, -n creates a nameref, which is not supported
 				return false
 			}
 			a.unexport = true

@@ -22,12 +22,13 @@ import (
 type wordExpander struct {
 	environ
 	streams program.Streams
-	// arithmetic holds the $((...)) that were replaced by placeholder command substitutions. The expand package calls back for those, so
-	// that they are evaluated by expandAndEvaluate, in order with the rest of the word.
+	// arithmetic maps each placeholder command substitution to the $((...)) that it replaced. The expand package invokes a callback for
+	// command substitutions, which lets expandAndEvaluate evaluate each expression in order with the rest of the word.
 	arithmetic map[*syntax.CmdSubst]syntax.ArithmExpr
-	results    map[string]expand.Variable  // hidden variables with the results of parameter expansions that the expand package lacks
-	patterns   map[string]*syntax.ParamExp // the hidden variables that hold a pattern, which is expanded when the variable is first read
-	err        error                       // the first error of rewriting
+	// hidden variables that hold the results of parameter expansions that the expand package does not support.
+	results  map[string]expand.Variable
+	patterns map[string]*syntax.ParamExp // the hidden variables that hold a pattern, which is expanded when the variable is first read
+	err      error                       // the first error that occurred while rewriting the word
 }
 
 // expandWord expands a word with a function of the expand package, such as expand.Fields.
@@ -54,7 +55,7 @@ func (r *runner) literalText(word *syntax.Word, io program.Streams) (string, err
 func (e *wordExpander) Get(name string) expand.Variable {
 	if exp, ok := e.patterns[name]; ok && !e.isEmpty(exp.Param.Value) {
 		delete(e.patterns, name)
-		glob, err := expandWord(e.runner, exp.Exp.Word, e.streams, expand.Pattern) // escapes the quoted parts
+		glob, err := expandWord(e.runner, exp.Exp.Word, e.streams, expand.Pattern) // expand.Pattern escapes quoted text, so that it matches literally
 		e.recordError(err)
 		e.results[name] = stringVariable(glob)
 	}
@@ -120,14 +121,14 @@ func (e *wordExpander) rewriteParts(parts []syntax.WordPart) []syntax.WordPart {
 	return list
 }
 
-// splitQuotes turns the parts of "x $@ y" into "x ""$@"" y", because the expand package makes several fields of a list only if it is alone
-// in its quotes. Text with an operator, as in "x ${@:-y}", is not split, because the package would then ignore the operator.
+// splitQuotes turns the parts of "x $@ y" into "x ""$@"" y", because the expand package expands a list to separate fields only if the list
+// is alone in its quotes. Text with an operator, as in "x ${@:-y}", is not split, because the package would then ignore the operator.
 func splitQuotes(parts []syntax.WordPart) []syntax.WordPart {
 	hasOperator := slices.ContainsFunc(parts, func(part syntax.WordPart) bool {
 		exp, ok := part.(*syntax.ParamExp)
 		return ok && exp.Exp != nil
 	})
-	if len(parts) == 0 { // unlike '', "" between two separators would not make a field
+	if len(parts) == 0 { // Use empty single quotes: between two separators, the expand package would not produce a field for empty double quotes.
 		return []syntax.WordPart{&syntax.SglQuoted{}}
 	}
 	if hasOperator {
@@ -173,7 +174,7 @@ func (e *wordExpander) rewriteOperand(exp *syntax.ParamExp) *syntax.Word {
 		return e.deferPattern(*exp)
 	case syntax.DefaultUnset, syntax.DefaultUnsetOrNull, syntax.AssignUnset, syntax.AssignUnsetOrNull:
 		if exp.Index == nil && !exp.Excl && e.Get(exp.Param.Value).String() != "" {
-			return nil // the expand package would run the commands in a default value that is not needed
+			return nil // Drop the unused default value, because the expand package would still run its command substitutions.
 		}
 	}
 	return e.rewriteWord(exp.Exp.Word)

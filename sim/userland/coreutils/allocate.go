@@ -32,7 +32,8 @@ func resized(file *hardware.LargeFile, size int64) []hardware.Extent {
 	return append(file.Slice(0, size), hole)
 }
 
-// openForWriting returns the present content of a file, which is empty if it is new, or the reason why it cannot be opened.
+// openForWriting returns a file's current content, which is empty for a new file. If the file cannot be opened, problem is the error
+// message.
 func openForWriting(c *programCall, name string) (file *hardware.LargeFile, problem string) {
 	full := c.Env.PathOnMachine(name)
 	switch {
@@ -137,7 +138,7 @@ func fallocate(c *programCall) int {
 	if disk.Write(full, contentFromExtents(c, append(extents, file.Slice(size, program.Endless)...))) == nil {
 		return 0
 	}
-	_, _ = disk.Extend(full, hardware.Zeros(max(size-file.Size(), 0))) // also fails, but fills the remaining disk space
+	_, _ = disk.Extend(full, hardware.Zeros(max(size-file.Size(), 0))) // Extend fails like the Write above, but it fills the remaining disk space.
 	return c.Failf(1, "fallocate: fallocate failed: No space left on device")
 }
 

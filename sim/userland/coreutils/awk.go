@@ -15,8 +15,8 @@ import (
 // prints %g with all digits. Leaves out: I/O other than standard input and output (system, pipes, print > and getline <), FILENAME, ARGV,
 // FNR and nextfile with several files, NAME=VALUE after a file name, and functions for dates.
 
-// awkUnsupportedInstructions lists the features that would reach outside the simulation, with the end of the line that
-// shows each in goawk's disassembly. Unlike the source, the disassembly tells a name from the same word in a string.
+// awkUnsupportedInstructions lists the awk features that would reach outside the simulation, each with the line suffix that identifies it
+// in goawk's disassembly. Searching the source instead would also match words inside strings.
 var awkUnsupportedInstructions = []struct{ feature, instruction string }{
 	{"FILENAME", " Special FILENAME\n"},
 	{"system", " CallBuiltin BuiltinSystem\n"},
@@ -36,8 +36,8 @@ var awkMissingFunctionPattern = regexp.MustCompile(`undefined function "(strftim
 // a bracket expression does not end it.
 var awkRegexpPartPattern = regexp.MustCompile(`^(?:\\.|\[\^?\]?(?:\[:[a-z]+:\]|\\.|[^\]\\\n])*\]|.)`)
 
-// findSlashInBrackets returns the offset of the first unescaped slash in a bracket expression, or -1. It searches the regular expression
-// literal that begins at the offset start of a program.
+// findSlashInBrackets searches the regular expression literal at text[start:]. It returns the offset in text of the first unescaped slash
+// inside a bracket expression, or -1.
 func findSlashInBrackets(text string, start int) int {
 	for offset := start + len("/"); ; {
 		part := awkRegexpPartPattern.FindString(text[offset:])

@@ -12,19 +12,21 @@ import (
 	"github.com/benhoyt/goawk/parser"
 )
 
-// POSIX leaves the order of awk's "for (key in array)" open, and goawk uses the random order of a Go map. A run must repeat exactly, so
-// ksim rewrites the head of each such loop to visit a sorted copy of the keys.
+// POSIX does not specify the order of awk's "for (key in array)", and goawk uses Go's random map order. To keep runs deterministic, ksim
+// rewrites each such loop to iterate over a sorted copy of the keys.
 
-// sortedAwkLoopHead replaces the head of a loop. Its arguments are the loop's cursor, its variable and its array.
+// sortedAwkLoopHead is the format string that replaces "for (key in array)". Its arguments are the names of the loop's cursor, its key
+// variable and its array.
 const sortedAwkLoopHead = "for (%[1]s = ksim_begin(%[3]s); ksim_more(%[1]s) && ((%[2]s = ksim_next(%[1]s)) || 1); )"
 
-// awkBeginFunction is added to a rewritten program. It has the only loop that still runs in random order.
+// awkBeginFunction is appended to a rewritten awk program. It collects and sorts an array's keys, and contains the only loop that still
+// runs in random order.
 const awkBeginFunction = "\nfunction ksim_begin(array, key) { for (key in array) ksim_add(key); return ksim_sort() }\n"
 
 // awkCursors holds the keys that the loops of one awk process have yet to visit.
 type awkCursors struct {
 	added     []string   // the keys for the loop that is about to begin
-	remaining [][]string // by cursor
+	remaining [][]string // the keys that each loop has yet to visit, indexed by the loop's cursor
 }
 
 // functions returns the Go functions that a rewritten program calls.
@@ -89,8 +91,9 @@ func countArrayLoops(program *parser.Program) int {
 	return count
 }
 
-// rewriteArrayLoops replaces the heads of a program's loops over arrays, whose number is given. Every function gets the cursors as
-// additional parameters, which is how awk declares local variables, so that recursive calls do not share them.
+// rewriteArrayLoops replaces each "for (key in array)" in an awk program with sortedAwkLoopHead. loops is the number of such loops. The
+// loops' cursor variables are added to every function's parameters, which is how awk declares locals, so that recursive calls do not share
+// them.
 func rewriteArrayLoops(text string, loops int) string {
 	var cursors []string
 	for i := range loops {

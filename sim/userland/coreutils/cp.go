@@ -88,7 +88,7 @@ func (c *copier) copyDir(from, to string) int {
 		return c.Failf(1, "cp: '%s' and '%s' are the same file", from, to)
 	case isBelow(target, source), isBelow(c.Env.Abs(to), c.Env.Abs(from)):
 		return c.Failf(1, "cp: cannot copy a directory, '%s', into itself, '%s'", from, to)
-	case c.Env.IsDir(target): // the copy is merged into it
+	case c.Env.IsDir(target): // merge into the existing directory
 	case c.disk.Exists(target):
 		return c.Failf(1, "cp: cannot overwrite non-directory '%s' with directory '%s'", to, from)
 	default:
@@ -121,7 +121,8 @@ func (c *copier) writeLink(name, linkTarget string) int {
 // errTextFileBusy is ETXTBSY, with the text that the C library gives it.
 var errTextFileBusy = errors.New("Text file busy")
 
-// writeFile writes the copy of a regular file. It writes through a symbolic link. With -f, it replaces what it cannot open.
+// writeFile writes the copy of a regular file, following a symbolic link at the destination. With -f, it replaces a destination that cannot
+// be opened.
 func (c *copier) writeFile(name string, content hardware.FileContent, executable bool) int {
 	target := c.Env.PathOnMachine(name)
 	_, isLink := c.disk.Readlink(target)
@@ -144,7 +145,7 @@ func (c *copier) writeFile(name string, content hardware.FileContent, executable
 	status := 0
 	if err := c.disk.Write(target, content); err != nil {
 		if large, ok := content.(*hardware.LargeFile); ok && c.disk.WriteFile(target, nil) == nil {
-			_, _ = c.disk.Extend(target, large.Extents...) // fails too, but leaves the part that fits
+			_, _ = c.disk.Extend(target, large.Extents...) // Extend fails like the Write above, but it writes as much as fits on the disk.
 		}
 		status = c.Failf(1, "cp: error writing '%s': No space left on device", name)
 	}

@@ -63,7 +63,7 @@ func parseDDOperands(c *programCall) (o ddOptions, ok bool) {
 	return o, true
 }
 
-// bytes returns the size of a number of blocks, or program.Endless if that is negative or more than any disk holds.
+// bytes converts a block count to bytes. It returns program.Endless if blocks is negative or the size exceeds any disk.
 func (o *ddOptions) bytes(blocks int64) int64 {
 	if blocks < 0 || blocks > program.Endless/o.blockSize {
 		return program.Endless
@@ -86,7 +86,7 @@ func dd(c *programCall) int {
 		input, _ = c.Open(o.from)
 	}
 	began := c.Proc.Now()
-	_, _ = c.Copy(io.Discard, input, o.bytes(o.skip)) // cannot fail
+	_, _ = c.Copy(io.Discard, input, o.bytes(o.skip)) // writing to io.Discard cannot fail
 	var written int64
 	var err error
 	switch o.to {
@@ -121,7 +121,7 @@ func dd(c *programCall) int {
 	return status
 }
 
-// copyToFile copies the input into the output file, whose content was old, and returns how many bytes it has written.
+// copyToFile copies the input to the output file and returns the number of bytes written. old is the file's previous content.
 func (o *ddOptions) copyToFile(c *programCall, input *program.Pipe, old *hardware.LargeFile) (written int64, err error) {
 	disk := c.Env.Machine.Disk()
 	full := c.Env.PathOnMachine(o.to)
@@ -153,7 +153,7 @@ func (o *ddOptions) copyToFile(c *programCall, input *program.Pipe, old *hardwar
 // overwriteOpaque is like copyToFile, but overwrites only part of a file whose bytes are not modeled, such as an etcd database.
 func (o *ddOptions) overwriteOpaque(c *programCall, input *program.Pipe, file hardware.OpaqueContent, start int64) (int64, error) {
 	disk := c.Env.Machine.Disk()
-	written, _ := c.Copy(io.Discard, input, min(o.bytes(o.count), file.Size()+disk.AvailableBytes())) // cannot fail
+	written, _ := c.Copy(io.Discard, input, min(o.bytes(o.count), file.Size()+disk.AvailableBytes())) // writing to io.Discard cannot fail
 	var content hardware.FileContent = file
 	if written > 0 {
 		content = file.Overwritten(start, written)

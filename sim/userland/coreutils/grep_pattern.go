@@ -15,7 +15,7 @@ type grepPattern struct {
 	looksBehind                     bool // leftContext may match text that belongs to the previous match
 
 	first *regexp.Regexp // finds the first match in a line
-	next  *regexp.Regexp // finds a later match; it skips one character, which gives ^ and \b their context
+	next  *regexp.Regexp // finds subsequent matches; it first consumes one character, so that ^ and \b see what precedes the match
 }
 
 // perlParts splits a Perl expression into a leading lookbehind or the part before \K, the body, and a trailing lookahead.
@@ -83,7 +83,7 @@ func (s grepSyntax) compile(patterns []string) (p grepPattern, err error) {
 		p.leftContext, p.rightContext = `(?:^|\W)`, `(?:\W|$)`
 		p.looksBehind = true
 	}
-	if _, err := regexp.Compile(p.body); err != nil { // checked alone so that the message shows only the user's pattern
+	if _, err := regexp.Compile(p.body); err != nil { // Compile the body on its own, so that an error message shows only the user's pattern.
 		return p, err
 	}
 	whole := "(?P<grepWhole>" + p.leftContext + "(?P<grepBody>" + p.body + ")" + p.rightContext + ")"

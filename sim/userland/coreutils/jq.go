@@ -39,7 +39,8 @@ var jqMissingFunctionPattern = regexp.MustCompile(`^function not defined: (keys_
 // collected in an array and taken out again, as in map({b, a}) | .[] | join(",").
 var jqIteratedObjectPattern = regexp.MustCompile(`(\{[^{}]*\})(?:\s*[)\]]\s*(?:\|\s*\.)?\[\])?\s*\|\s*\[?\s*(?:\.\[\]|join\(|map\(|to_entries)`)
 
-// dependsOnKeyOrder reports whether a filter builds an object whose keys are not sorted, and then iterates over it. gojq sorts them.
+// dependsOnKeyOrder reports whether a filter builds an object with unsorted keys and then iterates over it. gojq sorts the keys, so the
+// result can differ from jq's.
 func dependsOnKeyOrder(filter string) bool {
 	for _, match := range jqIteratedObjectPattern.FindAllStringSubmatch(filter, -1) {
 		literal, err := gojq.Parse(match[1])
@@ -172,7 +173,7 @@ func (f *jqRun) extractVariables() (names, rest []string, ok bool) {
 	return names, rest, true
 }
 
-// jqInputs is a gojq.Iter over the input values of one jq invocation. The filter's input and inputs read from it, too.
+// jqInputs is a gojq.Iter over the input values of one jq invocation. The jq builtins "input" and "inputs" also read from it.
 type jqInputs struct {
 	*jqRun
 	lines   *bufio.Reader
@@ -189,8 +190,8 @@ func (in *jqInputs) open(input io.Reader) {
 	in.decoder.UseNumber()
 }
 
-// Next returns the next value as soon as it has arrived. With --slurp, there is only one. After a syntax error, it prints that and
-// returns no more values.
+// Next returns the next input value as soon as it has arrived. With --slurp, the whole input is one value. On a syntax error, it prints the
+// error and ends the iteration.
 func (in *jqInputs) Next() (value any, ok bool) {
 	switch {
 	case in.ended:

@@ -211,7 +211,8 @@ func decodeBase64(text string) (data []byte, isValid bool) {
 		text = text[len(group):]
 		decoded, err := base64.StdEncoding.AppendDecode(data, []byte(group))
 		if err != nil {
-			data, _ = base64.RawStdEncoding.AppendDecode(data, []byte(base64DigitsPattern.FindString(group))) // invalid either way
+			// Decode as much of the group as possible. The error is ignored, because the input is already known to be invalid.
+			data, _ = base64.RawStdEncoding.AppendDecode(data, []byte(base64DigitsPattern.FindString(group)))
 			return data, false
 		}
 		data = decoded

@@ -11,7 +11,8 @@ import (
 // bracketExprPattern matches the rest of a bracket expression after its opening [.
 var bracketExprPattern = regexp.MustCompile(`^\^?\]?(\[:[a-z]+:\]|[^\]\n])*\]`)
 
-// sedEscapeLetters are the letters that sed, unlike grep, takes as a character's code after a backslash, even in brackets.
+// sedEscapeLetters are the letters of the character escapes, such as \n and \t, that sed recognizes even inside brackets. grep does not
+// recognize them.
 const sedEscapeLetters = "afnrtvx"
 
 // posixToRE2 converts a POSIX regular expression to RE2 syntax. A basic expression (grep, sed) writes \( \) \{ \} \| \+
@@ -47,7 +48,7 @@ func posixToRE2(pattern string, extended bool, escapeLetters string) (string, er
 // intervalEndPattern matches what follows the comma in an interval such as {1,3}.
 var intervalEndPattern = regexp.MustCompile(`^\d*\\?\}`)
 
-// endsWithOperator reports whether an RE2 expression ends with the given character, and that is not escaped.
+// endsWithOperator reports whether an RE2 expression ends with an unescaped occurrence of operator.
 func endsWithOperator(expression, operator string) bool {
 	before, found := strings.CutSuffix(expression, operator)
 	backslashes := len(before) - len(strings.TrimRight(before, `\`))

@@ -164,7 +164,7 @@ type sedCommand struct {
 	text                     string // the text argument of the a, i and c commands
 	pattern                  *regexp.Regexp
 	replacement              []sedReplacementPart // the replacement of the s command
-	matchNumber              int                  // the match that s replaces; if global, the first of those it replaces
+	matchNumber              int                  // the N of s///N: which match to replace or, with the g flag, the first match to replace
 	global                   bool
 	print                    bool
 	transliteration          map[rune]rune // the character mapping of the y command

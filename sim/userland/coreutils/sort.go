@@ -72,10 +72,10 @@ func sortLines(c *programCall) int {
 	return 0
 }
 
-// sortKey is the meaning of one option -k.
+// sortKey is a parsed -k option.
 type sortKey struct {
-	first, last int // field numbers from 1; first is 0 for the whole line, and last is 0 for the end of the line
-	// Character positions from 1 within the first and the last field; 0 means the whole field.
+	first, last int // 1-based field numbers; first is 0 for the whole line, and last is 0 for the end of the line
+	// firstChar and lastChar are 1-based character positions within the key's first and last field; 0 means the whole field.
 	firstChar, lastChar int
 	ordering            string // the letters of the options that apply, such as "nr"
 }
@@ -143,7 +143,7 @@ func splitSortFields(line, separator string) []string {
 // notInDictionaryOrder matches the characters that the option d ignores.
 var notInDictionaryOrder = regexp.MustCompile(`[^[:alnum:][:blank:]]`)
 
-// compare orders the key's texts of two lines.
+// compare orders two lines by this key. a and b are the parts of the lines that the key selects.
 func (k sortKey) compare(a, b string) int {
 	has := func(letter rune) bool { return strings.ContainsRune(k.ordering, letter) }
 	if has('r') {

@@ -105,7 +105,7 @@ type headTailOptions struct {
 	follow      bool
 	retry       bool // wait for missing files to appear
 	quiet       bool // never print headers with file names
-	verbose     bool // always print them
+	verbose     bool // always print headers with file names
 }
 
 // headTailLongOptions maps the long options of head and tail that take no value to their short forms.
@@ -133,7 +133,7 @@ func parseHeadTailArgs(c *programCall) (part headTailOptions, files []string, ok
 	part.amount = 10
 	args := slices.Clone(c.Args[1:])
 	if c.Args[0] == "tail" && len(args) > 0 && len(args) <= 2 && strings.HasPrefix(args[0], "+") {
-		args[0] = "-n" + args[0] // the traditional form, which allows only one file
+		args[0] = "-n" + args[0] // the traditional form "tail +N", which allows only one file
 	}
 	for ; len(args) > 0; args = args[1:] {
 		if !strings.HasPrefix(args[0], "-") || args[0] == "-" {
@@ -390,7 +390,7 @@ func countLinesWordsBytes(file *hardware.LargeFile) (counts [3]int) {
 		}
 		whole := length / len(e.Pattern)
 		if whole > 0 {
-			count(e.Pattern, 1) // the first repetition may continue a word
+			count(e.Pattern, 1) // Count the first repetition separately, because it may continue the previous extent's last word.
 			count(e.Pattern, whole-1)
 		}
 		count(e.Pattern[:length%len(e.Pattern)], 1)
@@ -437,7 +437,8 @@ func tee(c *programCall) int {
 		if data.Length == 0 && !first {
 			return status
 		}
-		if data.Pattern == "" && data.Length <= hardware.MaxFillerText { // every output must get the same random bytes
+		// An extent without a pattern is random data. Generate it once, so that every output gets the same bytes.
+		if data.Pattern == "" && data.Length <= hardware.MaxFillerText {
 			data = hardware.TextExtent(data.Text(c.Proc.Kernel()))
 		}
 		outputs = slices.DeleteFunc(outputs, func(file *program.FileAppender) bool {
@@ -454,7 +455,7 @@ func tee(c *programCall) int {
 			return err != nil
 		})
 		if status != 0 && len(outputs) == 0 && data.Length > hardware.MaxFillerText {
-			return status // the rest could be endless
+			return status // No output file is left and the remaining input could be endless, so stop.
 		}
 		for _, stream := range append(streams, c.Stdout) {
 			if _, err := c.WriteExtent(stream, data); err != nil {

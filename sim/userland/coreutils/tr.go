@@ -37,7 +37,8 @@ func tr(c *programCall) int {
 	return 0
 }
 
-// filterBytes copies the input to the output. It removes the bytes in from or translates them, and may squeeze runs of those in to.
+// filterBytes copies stdin to stdout, translating the bytes in the set "from" to those in the set "to", or deleting them if remove is true.
+// If squeeze is true, it collapses runs of any byte in "to".
 func filterBytes(c *programCall, from, to []byte, remove, squeeze bool) {
 	var isInFirstSet [256]bool
 	var translated [256]byte

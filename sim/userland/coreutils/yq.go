@@ -31,8 +31,8 @@ type yqRun struct {
 	code       *gojq.Code
 	source     *yqDocument // the document that is being evaluated
 	out        bytes.Buffer
-	printed    bool // an earlier document has had a result
-	matched    bool // a result was neither null nor false
+	printed    bool // an earlier document produced a result
+	matched    bool // at least one result was neither null nor false
 }
 
 func yq(c *programCall) int {
@@ -71,7 +71,7 @@ func yq(c *programCall) int {
 	return 0
 }
 
-// takeExpression compiles the expression among the operands, and returns the names of the files.
+// takeExpression extracts the yq expression from args and compiles it. It returns the remaining arguments, which are file names.
 func (y *yqRun) takeExpression(args []string) (files []string, err error) {
 	if len(args) > 0 && (args[0] == "ea" || args[0] == "eval-all") {
 		return nil, sim.Refusalf("yq eval-all is not modelled by ksim")
@@ -123,7 +123,7 @@ func (y *yqRun) run(files []string) error {
 			err = y.evaluateFile(name, text)
 		}
 		if !y.inPlace {
-			_, _ = y.out.WriteTo(y.Stdout) // the shell deals with a closed output
+			_, _ = y.out.WriteTo(y.Stdout) // the shell handles a broken pipe
 		}
 		if err != nil {
 			return err

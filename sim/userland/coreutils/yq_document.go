@@ -77,7 +77,7 @@ func (d *yqDocument) decode(node *yaml.Node, depth int) (value any, err error) {
 		value = json.Number(node.Value)
 	default:
 		value = node.Value
-		if n, err := strconv.ParseInt(node.Value, 0, 64); err == nil && tag == "!!int" { // such as 0644
+		if n, err := strconv.ParseInt(node.Value, 0, 64); err == nil && tag == "!!int" { // a YAML integer that is not valid JSON, such as 0644
 			value = json.Number(strconv.FormatInt(n, 10))
 		}
 	}
@@ -93,7 +93,7 @@ func (d *yqDocument) similarity(value any, node *yaml.Node) int {
 	switch value := value.(type) {
 	case map[string]any:
 		entries, _ := original.(map[string]any)
-		for key, entry := range entries { // any order: the loop only adds
+		for key, entry := range entries { // any order: the loop only computes a sum
 			if other, has := value[key]; has && gojq.Compare(entry, other) == 0 {
 				score += 2
 			} else if has {
@@ -164,7 +164,7 @@ func (d *yqDocument) encode(value any, template *yaml.Node) *yaml.Node {
 	return node
 }
 
-// encodeEntries returns the keys and values of a map.
+// encodeEntries encodes a map as alternating key and value nodes.
 func (d *yqDocument) encodeEntries(entries map[string]any, template *yaml.Node) []*yaml.Node {
 	var content []*yaml.Node
 	known, added := d.orderKeys(entries, template)
@@ -244,7 +244,8 @@ func (d *yqDocument) encodeElements(elements []any, template *yaml.Node) []*yaml
 // clearStyles makes a node and its descendants print in block style and without needless quotes.
 func clearStyles(node *yaml.Node) {
 	node.Tag = node.ShortTag()
-	if !slices.Contains([]string{"y", "yes", "n", "no", "on", "off"}, strings.ToLower(node.Value)) { // booleans in YAML 1.1
+	// These strings keep their quotes, because YAML 1.1 would read them as booleans.
+	if !slices.Contains([]string{"y", "yes", "n", "no", "on", "off"}, strings.ToLower(node.Value)) {
 		node.Style = 0
 	}
 	for _, child := range node.Content {

@@ -53,8 +53,8 @@ var yqOperatorFunctions = map[gojq.Operator]string{gojq.OpAdd: "_yq_add", gojq.O
 // yqToken matches a string, a number, a reference to a variable of the environment, or a key of a path.
 var yqToken = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\b(?:str)?env\(\w+\)|\b\d+\.\d+|\.[\w*][\w*/-]*`)
 
-// compileYqExpression returns code that takes the index of the document as its only variable. keys implements the
-// function of that name, which decides the order in which maps are iterated.
+// compileYqExpression compiles a yq expression to gojq code, whose only variable is the document's index. keys implements yq's keys
+// function, which also determines the iteration order of maps.
 func compileYqExpression(expression string, env *program.Environment, keys func(any, []any) any) (*gojq.Code, error) {
 	var refused error
 	text := yqToken.ReplaceAllStringFunc(expression, func(token string) string {

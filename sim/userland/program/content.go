@@ -54,7 +54,7 @@ func (c *Call) WriteContent(content hardware.FileContent) {
 		}
 		return
 	}
-	_, _ = c.Stdout.Write(EncodeContent(c.Proc.Kernel(), content)) // the shell deals with a closed output
+	_, _ = c.Stdout.Write(EncodeContent(c.Proc.Kernel(), content)) // the shell handles a broken pipe
 }
 
 // ReadContent reads all of standard input as the content of a file of any kind.

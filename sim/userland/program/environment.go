@@ -19,7 +19,7 @@ const HomeDir = "/root"
 
 // Environment is the state that a shell keeps between commands, such as its variables and working directory.
 type Environment struct {
-	Host            Host // the cluster around the machine; may be nil
+	Host            Host // the cluster that the machine belongs to; may be nil
 	Machine         *hardware.Machine
 	Vars            map[string]expand.Variable
 	Dir             string // the working directory, as an absolute path
@@ -127,7 +127,8 @@ func (e *Environment) CloneExported() *Environment {
 	inner.Vars = map[string]expand.Variable{}
 	inner.ExportsAssignments = false
 	for name, v := range e.Vars { // any order: the result is a map
-		isExported := v.Exported || name == "PATH" // a real login exports PATH, although ksim's has none
+		// Always treat PATH as exported: a real login shell exports it, whereas ksim's login does not set it.
+		isExported := v.Exported || name == "PATH"
 		if isExported && hasValueForPrograms(v) && name != "IFS" {
 			inner.ExportVar(name, v.Str)
 		}

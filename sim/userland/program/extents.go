@@ -162,7 +162,7 @@ func (c *Call) WriteExtent(to io.Writer, e hardware.Extent) (int64, error) {
 		for len(pipe.extents) > 0 && !pipe.readClosed {
 			pipe.changeSignal.Wait(c.Proc, sim.NoTimeout)
 		}
-		if _, err := to.Write(nil); err != nil { // the reader has gone, or the budget is exceeded
+		if _, err := to.Write(nil); err != nil { // An empty write fails if the reader has closed the pipe or the budget is exceeded.
 			return 0, err
 		}
 		return e.Length, nil
@@ -177,7 +177,7 @@ func (c *Call) WriteExtent(to io.Writer, e hardware.Extent) (int64, error) {
 type FileAppender struct {
 	Disk *hardware.Disk
 	Path string
-	text []byte // the content after the last write, which may have room to grow
+	text []byte // the file's content after the last write, kept so that appends can reuse its spare capacity
 }
 
 // Write implements io.Writer. It returns hardware.ErrNoSpace if the disk is full.

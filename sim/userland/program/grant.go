@@ -9,12 +9,12 @@ type Capabilities uint8
 const (
 	// SwitchPower allows fault crash, fault start and fault reboot.
 	SwitchPower Capabilities = 1 << iota
-	// InjectFaults allows the other verbs of the fault command.
+	// InjectFaults allows the fault subcommands that SwitchPower does not cover.
 	InjectFaults
 	// WaitForObjects allows "wait until" with conditions about API objects and the time.
 	WaitForObjects
-	// ReadTrueState allows what needs the simulator's internal state: all other "wait until" conditions, and fault targets such as
-	// etcd/leader.
+	// ReadTrueState allows operations that read the simulator's internal state: the "wait until" conditions that WaitForObjects does not
+	// cover, and fault targets such as etcd/leader.
 	ReadTrueState
 
 	AllCapabilities = SwitchPower | InjectFaults | WaitForObjects | ReadTrueState

@@ -16,14 +16,15 @@ import (
 type Pipe struct {
 	// OnReaderBlocked, if not nil, is called whenever a reader starts to block.
 	OnReaderBlocked func()
-	// HasConcurrentReader says that the pipe is read while it is written, so that the writer of a large extent may wait.
+	// HasConcurrentReader is true if the reader runs concurrently with the writer, as in a pipeline. Only then can the writer of a large
+	// extent block until it has been read.
 	HasConcurrentReader bool
 
 	tty                   *TTY                            // set if this pipe is the input of a pseudo-terminal
 	readKeyboard          func() (line string, more bool) // set if this pipe reads from a user's keyboard
 	unread                []byte
 	extents               []hardware.Extent // data that follows unread and has not been turned into bytes
-	extentBudget          *WorkBudget       // is charged for turning extents into bytes
+	extentBudget          *WorkBudget       // the budget that is charged when extents are converted to bytes
 	backgroundWriterCount int               // number of background jobs that hold the write end, in addition to the original writer
 	writeClosed           bool              // all writers have closed the pipe
 	readClosed            bool              // the reader has closed the pipe

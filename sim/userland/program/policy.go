@@ -17,8 +17,8 @@ type Policy struct {
 	IgnoreContextNamespace bool
 	// SurvivesCAReplacement lets etcdctl connect after etcd's CA has been replaced, as if its certificates had been reissued.
 	SurvivesCAReplacement bool
-	// VerifyLeaseHolders makes a fault target such as holder/kube-scheduler mean an instance that acts as the leader, even if the
-	// Lease names another.
+	// VerifyLeaseHolders resolves a fault target such as holder/kube-scheduler to an instance that is actually acting as leader, even if the
+	// Lease names a different holder.
 	VerifyLeaseHolders bool
 }
 

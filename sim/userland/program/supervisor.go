@@ -15,7 +15,7 @@ import (
 type Supervisor struct {
 	phase        drillPhase
 	knownScripts map[string]bool // the scenario's own scripts: those that started before the learner could type
-	seenRefusals map[string]bool // the refusals that are not to be attributed to the learner, or already have been
+	seenRefusals map[string]bool // refusals to skip, because they come from the scenario's scripts or have already been attributed to the learner
 	refusals     []sim.Notice    // the learner's refused commands
 	noticeCount  int             // the number of refusals that have become notices
 }
@@ -85,11 +85,11 @@ func (e *Environment) BlockIfSuspended(p *sim.Proc, name string) {
 // maxRefusals limits the refusals that are recorded, since a loop can produce any number. A heuristic: more than anyone reviews.
 const maxRefusals = 50
 
-// ReportRefusal records that ksim has refused something that a real machine would do. Call.Refusef needs no such call, and neither
-// does a sim.Refusal that is passed to PrintError or Call.Failf.
+// ReportRefusal records that ksim has refused something that a real machine would do. Call.Refusef does this automatically, as do
+// PrintError and Call.Failf when they are passed a sim.Refusal.
 //
-// The refusal becomes a notice, because a script may hide the error or take it for an answer, as in "if grep -q ... 2>/dev/null". Once
-// a drill's prompt is open, it goes to Supervisor.Refusals instead.
+// The refusal becomes a notice, because a script may hide the error or mistake it for a result, as in "if grep -q ... 2>/dev/null". Once a
+// drill's prompt is open, the refusal is added to Supervisor.Refusals instead.
 func (e *Environment) ReportRefusal(what string) { e.reportRefusal(what, what) }
 
 // ReportUnmodeledCommand is ReportRefusal for a whole command. errorMessage is the error that the caller prints.
@@ -122,7 +122,7 @@ func (e *Environment) reportRefusal(what, errorMessage string) {
 	}
 }
 
-// reportAsNotice turns a refusal into a notice, up to maxRefusals different ones.
+// reportAsNotice reports a refused command as a notice. At most maxRefusals distinct refusals are reported.
 func (s *Supervisor) reportAsNotice(m *hardware.Machine, what, errorMessage string) {
 	k := m.Scope().Kernel()
 	if s.noticeCount == maxRefusals {
@@ -166,9 +166,9 @@ const missingCommands = `addgroup adduser apt-config apt-key arch arp at awk bas
 	update-alternatives update-ca-certificates useradd usermod uuidgen view vimdiff vmstat w wall whereis who xxd xz zgrep zip zstd
 	caller compgen dirs disown enable getopt getopts halt init logout popd pushd builtin`
 
-// ReportMissingCommand is called when a shell does not find a command. It calls ReportRefusal if real machines have the command,
-// as opposed to a typing mistake. find looks up the shell's programs. What a container lacks depends on its image, so it is not
-// reported.
+// ReportMissingCommand is called when a shell does not find a command. It reports a refusal only if real machines have the command, so
+// typos are ignored. find looks up the shell's programs. Nothing is reported in a container, where the available commands depend on the
+// image.
 func (e *Environment) ReportMissingCommand(command string, find func(name string) *Program) {
 	if e.ContainerToHostPath != nil {
 		return

@@ -325,7 +325,7 @@ func ParseSleep(text string) (time.Duration, bool) {
 	case count > float64(longerThanAnyRun/unit): // float: an exact comparison
 		return sim.NoTimeout, true
 	}
-	return time.Duration(math.Round(count * float64(unit))), true // float: one product, rounded alike on all CPUs
+	return time.Duration(math.Round(count * float64(unit))), true // float: a single multiplication rounds the same way on all CPUs
 }
 
 func cd(c *program.Call) int {

@@ -41,7 +41,8 @@ func wrapperPrograms() []*program.Program {
 // exitWrapperFailed is the exit status of env, nohup and timeout when their own arguments are invalid.
 const exitWrapperFailed = 125
 
-// isRunnable reports whether name is a known program, or a path that may refer to a script. It reports a missing command.
+// isRunnable reports whether name is a known program, or a path that may refer to a script. If it is neither, isRunnable calls
+// ReportMissingCommand.
 func isRunnable(c *program.Call, name string) bool {
 	command := c.FindProgram(name)
 	if command != nil && command.Run != nil || strings.Contains(name, "/") {
@@ -316,7 +317,8 @@ func expandOptionalValues(args []string) []string {
 	return args
 }
 
-// nullSeparatedItems returns a function that returns one item of text after another with its terminator, and then "".
+// nullSeparatedItems returns an iterator over the NUL-separated items in text. Each call returns the next item with a trailing NUL, or ""
+// at the end.
 func nullSeparatedItems(text string) func() string {
 	return func() string {
 		item, rest, _ := strings.Cut(text, "\x00")

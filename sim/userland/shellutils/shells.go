@@ -19,7 +19,7 @@ func runBash(c *program.Call) int {
 	shell.SetInterpreter(name)
 	shell.AttachMainProcess()
 	if len(args) > 0 && !invocation.HasCommandFlag && !invocation.Stdin {
-		shell.SetStopsAtFailure(false) // a script file chooses its own options
+		shell.SetStopsAtFailure(false) // a script file does not inherit set -e or pipefail
 	}
 	if status := shell.SetOptions(invocation.Options, c.Streams); status != 0 {
 		return status

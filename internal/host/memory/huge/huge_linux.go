@@ -37,15 +37,16 @@ func init() {
 // inUse is set if init has asked for huge pages.
 var inUse bool
 
-// Extend asks for huge pages for the given number of bytes by which the heap may grow later. It allocates a block of that
-// size without touching it, so the caller must collect garbage next. It does nothing if the heap does not use huge pages.
+// Extend requests huge pages for the given number of bytes of future heap growth. It allocates a block of that size without touching it, so
+// the caller must run the garbage collector next to free the block. It does nothing if the heap does not use huge pages.
 func Extend(bytes int) {
 	if inUse {
 		markNewBlock(bytes)
 	}
 }
 
-// markNewBlock allocates a block, asks for huge pages for it, and returns its address. The block is garbage at once.
+// markNewBlock allocates a block of heap memory, marks it with MADV_HUGEPAGE, and returns its address. No reference is kept, so the next
+// garbage collection frees the block for reuse.
 func markNewBlock(bytes int) uintptr {
 	var block strings.Builder // unlike make, a Builder does not zero previously used memory
 	block.Grow(bytes)
@@ -55,7 +56,8 @@ func markNewBlock(bytes int) uintptr {
 	return uintptr(unsafe.Pointer(start))
 }
 
-// hasLowMemoryLimit reports whether ulimit may leave no room for a large block, which counts toward its limits even if it is not touched.
+// hasLowMemoryLimit reports whether RLIMIT_AS or RLIMIT_DATA may be too low to reserve the address range for huge pages. The reservation
+// counts toward both limits even if it is never touched.
 func hasLowMemoryLimit() bool {
 	const low = 4 << 30 // A heuristic: Go itself reserves more than a gigabyte of address space.
 	for _, resource := range []int{syscall.RLIMIT_AS, syscall.RLIMIT_DATA} {

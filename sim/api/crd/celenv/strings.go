@@ -95,7 +95,7 @@ func urlLibrary() []cel.EnvOption {
 	}
 }
 
-// formatCheck returns the reasons why a text does not have a format.
+// formatCheck validates a string against a named format, and returns the error messages.
 type formatCheck func(text string) []string
 
 func namedFormats() map[string]formatCheck {

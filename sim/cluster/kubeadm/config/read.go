@@ -142,7 +142,7 @@ func (f *File) readDocument(data []byte, meta Meta, r readOptions) error {
 	case "ResetConfiguration":
 		f.Reset = &ResetConfiguration{}
 		into = f.Reset
-	case "ClusterStatus": // kubeadm ignores it in a file
+	case "ClusterStatus": // kubeadm ignores this kind in a configuration file
 		return nil
 	}
 	if into == nil || (meta.Kind == "UpgradeConfiguration" || meta.Kind == "ResetConfiguration") && f.APIVersion < "v1beta4" {
@@ -172,8 +172,7 @@ func (f *File) readDocument(data []byte, meta Meta, r readOptions) error {
 	return nil
 }
 
-// Fields that exist only from v1beta4 on, or only before it. Names that have another meaning elsewhere in the file are
-// omitted.
+// Fields that v1beta4 added or removed. The lists omit names that also occur elsewhere in a configuration with another meaning.
 var (
 	v1beta4OnlyFields = []string{"encryptionAlgorithm", "certificateValidityPeriod", "caCertificateValidityPeriod", "extraEnvs",
 		"timeouts", "imagePullSerial", "dryRun"}

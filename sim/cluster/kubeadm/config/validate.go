@@ -111,7 +111,7 @@ func (c *ClusterConfiguration) podSubnetSizeProblem(subnet netip.Prefix, release
 		flag, nodeMask = "node-cidr-mask-size-ipv6", 64
 	}
 	for _, arg := range c.ControllerManager.ExtraArgs.Flags {
-		if arg.Name == "allocate-node-cidrs" && arg.Value == "false" { // the network plugin divides the subnet
+		if arg.Name == "allocate-node-cidrs" && arg.Value == "false" { // The network plugin allocates the node subnets, so there is nothing to check.
 			return ""
 		}
 		setsMask := arg.Name == flag || arg.Name == "node-cidr-mask-size" && release.Kubeadm.ReadsPlainNodeMaskFlag

@@ -157,7 +157,7 @@ func (n *Node) WriteServiceAccountKeys() error {
 	return pki.WriteServiceAccountKeys(n.Machine)
 }
 
-// CertOptions returns what kubeadm's version and configuration contribute to a certificate.
+// CertOptions returns the options for creating a certificate, derived from kubeadm's version and configuration.
 func (n *Node) CertOptions(c *pki.Certificate) pki.Options {
 	validity := CertValidity(n.ClusterConfig)
 	validity.StartsAtCreation = n.KubeadmRelease.Kubeadm.CertsStartAtCreation

@@ -54,8 +54,8 @@ func (n *Node) image(name, tag string) string {
 // including the new member's.
 func (n *Node) JoiningEtcdPod(members []string) *StaticPod { return n.EtcdPod(members, "existing") }
 
-// EtcdRelease returns the release whose etcd a kubeadm installs for a control plane. For a control plane newer than itself,
-// kubeadm falls back to its own (EtcdSupportedVersion in constants.go).
+// EtcdRelease returns the Kubernetes release whose bundled etcd version kubeadm installs: the control plane's release, or kubeadm's if its
+// minor version is older (EtcdSupportedVersion in constants.go).
 func EtcdRelease(kubeadm, controlPlane *api.Release) *api.Release {
 	if kubeadm.Minor < controlPlane.Minor {
 		return kubeadm
@@ -150,8 +150,8 @@ func kubeconfigVolume(file string) config.HostPathMount {
 	return config.HostPathMount{Name: "kubeconfig", HostPath: file, MountPath: file, ReadOnly: true, PathType: corev1.HostPathFileOrCreate}
 }
 
-// certificateVolumes returns the volumes that hold a component's certificates, and those of the distribution's CA
-// directories that the machine has (phases/controlplane/volumes.go, v1.34).
+// certificateVolumes returns the volumes for a component's certificates and for the system CA directories that exist on the machine
+// (phases/controlplane/volumes.go, v1.34).
 func (n *Node) certificateVolumes() []config.HostPathMount {
 	volumes := []config.HostPathMount{readOnlyDir("ca-certs", "/etc/ssl/certs"), readOnlyDir("k8s-certs", path.Clean(pki.Dir))}
 	for _, dir := range []string{"etc/ca-certificates", "usr/local/share/ca-certificates", "usr/share/ca-certificates"} {

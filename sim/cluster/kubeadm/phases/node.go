@@ -156,7 +156,8 @@ func (n *Node) WriteKubeletCredentials(authority hardware.Certificate) error {
 	const current = KubeletClientCertificate
 	name, now := n.Machine.Name, n.Machine.Clock().Now().UTC()
 	kernel := n.Machine.Datacenter().Kernel()
-	signed := kernel.WallClockTime(kernel.Now()) // the controller manager signs, so this machine's clock does not count
+	// Use the true time instead of this machine's clock, because the controller manager signs the certificate.
+	signed := kernel.WallClockTime(kernel.Now())
 	own := authority.Sign(hardware.Certificate{Subject: pki.Subject(nodeUserPrefix+name, n.KubeadmRelease), Key: n.Machine.NewKey(),
 		Usage: hardware.ClientAuth, NotBefore: signed.Add(-pki.CertificateBackdate), NotAfter: signed.Add(pki.DefaultValidity)})
 	serving := pki.Issue(n.Machine, pki.NewCA(n.Machine, name+"-ca", pki.ValidityPeriods{}),

@@ -18,8 +18,8 @@ import (
 // maxEndpointsAddresses is the maximum number of addresses in an Endpoints object (endpoints_controller.go maxCapacity).
 const maxEndpointsAddresses = 1000
 
-// UpdateSubsetsIncrementally incrementally updates the subsets of a Service's Endpoints for the pods that have changed since current was
-// correct. It returns false if the subsets must be recomputed from all pods.
+// UpdateSubsetsIncrementally returns current, the subsets of a Service's Endpoints, updated for the pods that have changed since they were
+// computed. It returns false if the subsets must be recomputed from all pods.
 func UpdateSubsetsIncrementally(release *api.Release, service *corev1.Service, pods SelectedPods,
 	current []corev1.EndpointSubset) ([]corev1.EndpointSubset, bool) {
 	if len(current) != 1 {
@@ -40,7 +40,7 @@ func samePort(a, b corev1.EndpointPort) bool {
 
 // ComputeSubsets computes the subsets of a Service's Endpoints from all the pods that it selects.
 func ComputeSubsets(release *api.Release, service *corev1.Service, pods []*corev1.Pod) []corev1.EndpointSubset {
-	offers := map[corev1.EndpointPort][]int{} // for each port, the indexes in all of the addresses that serve it
+	offers := map[corev1.EndpointPort][]int{} // the addresses that serve each port, as indexes into the slice "all"
 	var ports []corev1.EndpointPort           // the keys of offers, in insertion order
 	all := addressesOf(release, service, pods)
 	for i := range all {

@@ -10,8 +10,8 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// For inter-pod affinity, upstream compares each new pod with every existing one. This file finds the same matches in label
-// indexes, so that a pod costs nothing for the workloads that it has no relation to.
+// For inter-pod affinity, upstream compares each new pod with every existing one. This file finds the same matches in label indexes, so
+// that unrelated workloads do not add to the cost of scheduling a pod.
 
 // podAffinityRule is an affinity rule and the pod that has it.
 type podAffinityRule struct {

@@ -28,7 +28,7 @@ type Cache struct {
 	nodeSlotCount             int
 	freeNodeSlots             []int32
 	topologyDomains           map[string]*fwk.TopologyDomains // cached topology domains, by topology key
-	hiddenPods                []*podState                     // see WithoutPods
+	hiddenPods                []*podState                     // pods that WithoutPods is hiding from plugins
 
 	nodeList      []*fwk.NodeInfo // all nodes, in nodeTree order
 	nodeListStale bool            // nodes were added, removed or moved to another zone since nodeList was built
@@ -39,7 +39,7 @@ type podState struct {
 	podInfoStorage fwk.PodInfo
 	node           string
 	assumed        bool
-	hidden         bool // see WithoutPods
+	hidden         bool // WithoutPods is hiding the pod from plugins
 }
 
 // setInfo stores pod and its requirements in the podState's own PodInfo.

@@ -22,7 +22,7 @@ type matchingPodCounters struct {
 	nodeSlotCount   int
 	zeroCounts      []int32
 
-	// A new counter starts from the pods that have one of the labels that it requires.
+	// Pods are indexed by label, so that a new counter need only scan the pods that have one of its required labels.
 	indexedLabelKeys []string // the keys that any counter has required
 	podsByLabel      map[labelindex.Label]map[types.UID]struct{}
 }

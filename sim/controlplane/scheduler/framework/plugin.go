@@ -277,7 +277,8 @@ type Listers struct {
 	StatefulSet           func(namespace, name string) *appsv1.StatefulSet
 	Namespaces            func() []*corev1.Namespace
 	Namespace             func(name string) *corev1.Namespace
-	PodDisruptionBudgets  func(*corev1.Pod) []*policyv1.PodDisruptionBudget // a superset of those that select the pod, from its namespace
+	// PodDisruptionBudgets returns a superset of the PDBs that select the pod, all from its namespace.
+	PodDisruptionBudgets  func(*corev1.Pod) []*policyv1.PodDisruptionBudget
 	PersistentVolumeClaim func(namespace, name string) *corev1.PersistentVolumeClaim
 	StorageClass          func(name string) *storagev1.StorageClass
 	CandidateVolumes      func(*corev1.PersistentVolumeClaim) []*corev1.PersistentVolume // a superset of the volumes that fit the claim

@@ -177,7 +177,7 @@ func (pl *DefaultPreemption) selectVictimsOnNode(state *fwk.CycleState, pod *fwk
 	if len(potential) == 0 {
 		return nil, 0, statusNoVictims
 	}
-	// Most nodes have no victims, and the state can be as large as the cluster, so copy only now.
+	// Copy only after finding potential victims: most nodes have none, and the cycle state can be as large as the cluster.
 	state, node = state.Clone(), node.Snapshot()
 	remove := func(p *fwk.PodInfo) {
 		node.RemovePod(p)

@@ -210,7 +210,7 @@ func (pl *PodTopologySpread) PreFilter(state *fwk.CycleState, pod *fwk.PodInfo) 
 	pl.countPodsPerDomain(s, pod)
 	for i := range constraints {
 		s.criticalPaths[i] = newCriticalPaths()
-		for value, count := range s.counts[i] { // any order: it decides only between domains with equal counts
+		for value, count := range s.counts[i] { // any order: the order only breaks ties between domains with equal counts
 			s.criticalPaths[i].update(value, count)
 		}
 	}

@@ -16,7 +16,7 @@ const (
 	volumeZonePluginName         = "VolumeZone"
 	topologySpreadPluginName     = "PodTopologySpread"
 	selectorSpreadPluginName     = "SelectorSpread"
-	nodeConditionsPluginName     = "CheckNodeCondition" // this and the next are predicates, which preceded plugins
+	nodeConditionsPluginName     = "CheckNodeCondition" // CheckNodeCondition and GeneralPredicates are predicates, the predecessors of plugins.
 	generalPredicatesPluginName  = "GeneralPredicates"
 	podAffinityPluginName        = "InterPodAffinity"
 	dynamicResourcesPluginName   = "DynamicResources"

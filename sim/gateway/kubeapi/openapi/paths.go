@@ -98,7 +98,7 @@ func (w *documentBuilder) defineKindSchema(e *endpoint) string {
 		name = w.defineCRDSchema(e.kind, stored.Version)
 	case e.kind == api.CustomResourceDefinitions.GVK:
 		name = w.defineStructSchema(reflect.TypeFor[crd.Definition]())
-	// these two beta versions have fewer required fields
+	// Use a generic schema. These two beta versions require fewer fields than the Go types that ksim has for them.
 	case e.lacksGoType, version == "extensions/v1beta1", version == "apps/v1beta1":
 		name = w.defineCRDSchema(e.kind, &crd.Version{})
 	default:

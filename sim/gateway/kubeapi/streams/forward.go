@@ -114,7 +114,8 @@ func (f *portForwarder) readFrame() error {
 // parsePorts parses the ports that a client using WebSocket channels lists in its URL.
 func (s *Stream) parsePorts() (ports []uint16, err error) {
 	if !s.Query.Has("ports") {
-		return nil, apierrors.NewBadRequest(`query parameter "port" is required`) // the kubelet calls the parameter "port"
+		// The client's parameter is "ports", but the kubelet's error calls it "port".
+		return nil, apierrors.NewBadRequest(`query parameter "port" is required`)
 	}
 	for text := range strings.SplitSeq(strings.Join(s.Query["ports"], ","), ",") {
 		const maxPorts = 128 // each port needs two channels, and a channel number is one byte

@@ -15,13 +15,14 @@ import (
 	"ksim/sim/controlplane/controllers/endpointslice"
 )
 
-// endpointSlicesOf returns the EndpointSlices of a Service. In releases in which not every Service has them, it converts its Endpoints.
+// endpointSlicesOf returns the EndpointSlices of a Service. In releases without EndpointSlice mirroring, some Services have none, so it
+// builds them from the Service's Endpoints.
 func (p *describer) endpointSlicesOf(namespace, service string) ([]api.Object, error) {
 	if p.Release.EndpointSliceMirroring {
 		return p.Search(api.EndpointSlices, namespace, labels.SelectorFromSet(labels.Set{discoveryv1.LabelServiceName: service}), nil)
 	}
 	var slices []api.Object
-	if endpoints, err := p.Find(api.Endpoints, namespace, service); err == nil { // A Service need not have any.
+	if endpoints, err := p.Find(api.Endpoints, namespace, service); err == nil { // A Service may have no Endpoints object, so ignore the error.
 		slices = endpointslice.FromEndpoints(endpoints.(*corev1.Endpoints))
 	}
 	return slices, nil

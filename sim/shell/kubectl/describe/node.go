@@ -158,7 +158,7 @@ func (p *describer) nodePods(n *corev1.Node, pods []api.Object) {
 	}
 }
 
-// formatWithPercent formats the named quantity in list together with its percentage of the same resource in have.
+// formatWithPercent formats list[name] followed by its percentage of have[name], as in "500m (25%)".
 func formatWithPercent(list, have corev1.ResourceList, name corev1.ResourceName) string {
 	quantity, all := list[name], have[name]
 	percent := int64(0)

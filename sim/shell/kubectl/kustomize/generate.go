@@ -151,8 +151,8 @@ func (b *builder) readPairs(dir string, g *generator) (pairs [][2]string, err er
 	return pairs, nil
 }
 
-// contentHash returns the suffix of a generated name (api/hasher). Unlike that of kubectl create --append-hash, it does not
-// depend on the name.
+// contentHash returns the hash suffix for a generated object's name (api/hasher). Unlike in kubectl create --append-hash, the name is not
+// part of the hash.
 func contentHash(r *resource) string {
 	hashed := object{"kind": r.kind(), "name": "", "data": ""}
 	for _, field := range []string{"data", "binaryData", "type"} {

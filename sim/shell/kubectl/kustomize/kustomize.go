@@ -99,7 +99,7 @@ type builder struct {
 	built    int // the number of kustomizations read
 }
 
-// maxKustomizations limits the work of a build. A heuristic: real ones have a few dozen at most.
+// maxKustomizations limits how many kustomizations one build may read. A heuristic: real builds read a few dozen at most.
 const maxKustomizations = 1000
 
 // build returns the resources of the kustomization in dir. parents are the directories that include it.
@@ -246,7 +246,7 @@ func parseResources(text []byte) ([]*resource, error) {
 	}
 }
 
-// kindsFirst and kindsLast give kustomize's legacy order, in which objects follow what they depend on.
+// kindsFirst and kindsLast define kustomize's legacy sort order, which puts objects after their dependencies.
 var (
 	kindsFirst = [...]string{"Namespace", "ResourceQuota", "StorageClass", "CustomResourceDefinition", "ServiceAccount",
 		"PodSecurityPolicy", "Role", "ClusterRole", "RoleBinding", "ClusterRoleBinding", "ConfigMap", "Secret", "Endpoints", "Service",

@@ -19,7 +19,7 @@ import (
 	"ksim/sim/api"
 )
 
-// patch is an entry of patches: a strategic merge patch or a JSON patch, inline or in a file.
+// patch is an entry in a kustomization's patches field: a strategic merge patch or a JSON patch, inline or in a file.
 type patch struct {
 	Path   string  `json:"path"`
 	Patch  string  `json:"patch"`

@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// labelSet is an entry of labels.
+// labelSet is an entry in a kustomization's labels field.
 type labelSet struct {
 	Pairs            map[string]string `json:"pairs"`
 	IncludeSelectors bool              `json:"includeSelectors"`
 	IncludeTemplates bool              `json:"includeTemplates"`
 }
 
-// imageChange is an entry of images.
+// imageChange is an entry in a kustomization's images field.
 type imageChange struct {
 	Name    string `json:"name"`
 	NewName string `json:"newName"`
@@ -22,7 +22,7 @@ type imageChange struct {
 	Digest  string `json:"digest"`
 }
 
-// replicaCount is an entry of replicas.
+// replicaCount is an entry in a kustomization's replicas field.
 type replicaCount struct {
 	Name  string `json:"name"`
 	Count int64  `json:"count"`
@@ -72,7 +72,7 @@ func (b *builder) transform(dir string, k *kustomization, all []*resource) ([]*r
 			}
 		}
 	}
-	updateReferences(all) // before another kustomization adds resources that once had the same names
+	updateReferences(all) // Update references now, before another kustomization adds resources with the same original names.
 	return all, nil
 }
 
@@ -111,7 +111,7 @@ func (r *resource) addLabels(set labelSet) {
 	if !set.IncludeSelectors {
 		return
 	}
-	var optional []string // the selectors that are extended only if they exist
+	var optional []string // paths of the selectors that get the labels only if the selector already exists
 	switch r.kind() {
 	case "Service", "ReplicationController":
 		setAll(r.content, "spec/selector", set.Pairs)

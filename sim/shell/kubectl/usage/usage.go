@@ -19,7 +19,7 @@ var (
 	// helpJSON maps each command to its help text.
 	//go:embed help.json
 	helpJSON []byte
-	// laterReleaseFlags lists the flags added by later releases. Each line holds the minor version, a tab and the flag.
+	// laterReleaseFlags lists the flags added after ksim's default release. Each line holds the minor version, a tab and the flag.
 	//go:embed later.txt
 	laterReleaseFlags string
 )
@@ -67,8 +67,8 @@ func (c *Command) Flags() (all []Flag) {
 	return all
 }
 
-// FlagAddedByRelease reports whether a later release, up to the given minor version, added the flag to this command or as a
-// global flag.
+// FlagAddedByRelease reports whether the flag was added, to this command or globally, after ksim's default release and no later than the
+// given minor version.
 func (c *Command) FlagAddedByRelease(flag string, minor int) bool {
 	for line := range strings.Lines(laterReleaseFlags) {
 		addedIn, name, _ := strings.Cut(strings.TrimSpace(line), "\t")
