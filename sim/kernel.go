@@ -21,7 +21,7 @@ type Kernel struct {
 	singletons              map[any]any
 	notices                 []Notice
 	pendingNotices          []*pendingNotice
-	noticed                 map[string]bool // the notices already reported, keyed by Notice.What
+	reportedNotices         map[string]bool // the notices already reported, keyed by Notice.What
 	closed                  bool
 	epoch                   time.Time
 	mechanismDisabledByTest string // name of the mechanism that a test has disabled, if any
@@ -39,7 +39,7 @@ type Kernel struct {
 	fatalErr        error
 	dirtyInvariants []*invariant // invariants to check after the current event
 	freeEvents      []*event     // events available for reuse
-	events          [][]event    // all events ever allocated, in chunks of eventChunkSize
+	eventChunks     [][]event    // all events ever allocated, in chunks of eventChunkSize
 	queue           eventQueue
 }
 
@@ -186,7 +186,7 @@ func (k *Kernel) step() {
 		return
 	}
 	k.advance(due.at)
-	if scope.frozen > 0 {
+	if scope.freezeCount > 0 {
 		k.queue.positions[e.index].slot = positionDeferredByFreeze
 		scope.deferredEvents = append(scope.deferredEvents, due)
 		return
@@ -220,7 +220,7 @@ func (k *Kernel) Close() {
 	k.coroutines = nil
 	k.idleCoroutines = nil
 	k.queue = eventQueue{}
-	k.events = nil
+	k.eventChunks = nil
 	k.freeEvents = nil
 }
 
@@ -248,13 +248,13 @@ func (k *Kernel) schedule(s *Scope, at Time, name string, run Runner) Timer {
 }
 
 func (k *Kernel) eventAtIndex(n int32) *event {
-	return &k.events[uint32(n)/eventChunkSize][uint32(n)%eventChunkSize]
+	return &k.eventChunks[uint32(n)/eventChunkSize][uint32(n)%eventChunkSize]
 }
 
 func (k *Kernel) growEventPool() {
-	first := int32(len(k.events) * eventChunkSize)
+	first := int32(len(k.eventChunks) * eventChunkSize)
 	chunk := make([]event, eventChunkSize)
-	k.events = append(k.events, chunk)
+	k.eventChunks = append(k.eventChunks, chunk)
 	for i := range chunk {
 		chunk[i].index = first + int32(i)
 		k.freeEvents = append(k.freeEvents, &chunk[eventChunkSize-1-i])
@@ -267,11 +267,11 @@ func (k *Kernel) growEventPool() {
 // small.
 func (k *Kernel) dropDeadTimers() {
 	const stepsPerEvent = 64 // A heuristic: keeps the amortized cost of sweeping low.
-	if k.steps-k.lastTimerCleanupStep < uint64(stepsPerEvent*eventChunkSize*len(k.events)) {
+	if k.steps-k.lastTimerCleanupStep < uint64(stepsPerEvent*eventChunkSize*len(k.eventChunks)) {
 		return
 	}
 	k.lastTimerCleanupStep = k.steps
-	for _, chunk := range k.events {
+	for _, chunk := range k.eventChunks {
 		for i := range chunk {
 			if e := &chunk[i]; e.scope != nil && !e.scope.alive {
 				e.runner = nil

@@ -36,13 +36,13 @@ func (k *Kernel) ReportRefused(machine, what, refusalError string) {
 }
 
 func (k *Kernel) addNotice(n Notice) {
-	if k.noticed[n.What] {
+	if k.reportedNotices[n.What] {
 		return
 	}
-	if k.noticed == nil {
-		k.noticed = map[string]bool{}
+	if k.reportedNotices == nil {
+		k.reportedNotices = map[string]bool{}
 	}
-	k.noticed[n.What] = true
+	k.reportedNotices[n.What] = true
 	k.notices = append(k.notices, n)
 }
 
@@ -72,7 +72,7 @@ func (k *Kernel) ReportUnmodeledIf(applies func() bool, machine, what, realEffec
 func (k *Kernel) PendingNotices() []Notice {
 	var all []Notice
 	for _, n := range k.pendingNotices {
-		isRepeated := k.noticed[n.What] || slices.ContainsFunc(all, func(other Notice) bool { return other.What == n.What })
+		isRepeated := k.reportedNotices[n.What] || slices.ContainsFunc(all, func(other Notice) bool { return other.What == n.What })
 		if !isRepeated && n.applies() {
 			all = append(all, n.Notice)
 		}

@@ -98,7 +98,7 @@ func (s *Scope) GoInline(name string, fn func(p *Proc)) { s.GoTaskInline(name, t
 // GoTaskInline is like GoInline but takes a ProcTask. It does not allocate.
 func (s *Scope) GoTaskInline(name string, task ProcTask) {
 	k := s.kernel
-	if k.runningProc != nil || !s.alive || s.frozen > 0 {
+	if k.runningProc != nil || !s.alive || s.freezeCount > 0 {
 		s.goTask(name, task)
 		return
 	}
@@ -185,7 +185,7 @@ func (p *Proc) wakeInline() {
 	if !p.waiting || p.ended || !p.scope.alive {
 		return
 	}
-	if p.scope.kernel.runningProc != nil || p.scope.frozen > 0 {
+	if p.scope.kernel.runningProc != nil || p.scope.freezeCount > 0 {
 		p.wake()
 		return
 	}

@@ -30,7 +30,7 @@ type event struct {
 type queueItem struct {
 	at         Time
 	seq        uint64
-	eventIndex int32 // index of the event in Kernel.events
+	eventIndex int32 // index of the event in Kernel.eventChunks
 }
 
 func (a *queueItem) before(b *queueItem) bool { return a.at < b.at || a.at == b.at && a.seq < b.seq }
@@ -68,9 +68,9 @@ const (
 // level's bit range, and exceeds it within that range. The bits in the range select the slot. Events within a slot are
 // unordered.
 type timingWheel struct {
-	occupied        uint64 // bitmap of the non-empty slots
-	slots           [slotsPerWheel][]queueItem
-	freeSlotBuffers [][]queueItem // backing arrays of drained slots, kept for reuse
+	occupiedSlotBitmap uint64 // bitmap of the non-empty slots
+	slots              [slotsPerWheel][]queueItem
+	freeSlotBuffers    [][]queueItem // backing arrays of drained slots, kept for reuse
 }
 
 // push adds an event that is not yet in the queue.
@@ -95,7 +95,7 @@ func (q *eventQueue) placeItem(item queueItem) {
 	}
 	q.positions[item.eventIndex] = queuePosition{int32(n*slotsPerWheel + i), int32(len(w.slots[i]))}
 	w.slots[i] = append(w.slots[i], item)
-	w.occupied |= 1 << i
+	w.occupiedSlotBitmap |= 1 << i
 }
 
 // nextTime returns when the earliest event is due; ok is false if the queue is empty.
@@ -128,11 +128,11 @@ func (q *eventQueue) pop() queueItem {
 func (q *eventQueue) advance() {
 	for n := 0; len(q.nearTermHeap) == 0; n++ {
 		w := &q.wheels[n]
-		if w.occupied == 0 {
+		if w.occupiedSlotBitmap == 0 {
 			continue
 		}
-		i := bits.TrailingZeros64(w.occupied)
-		w.occupied &^= 1 << i
+		i := bits.TrailingZeros64(w.occupiedSlotBitmap)
+		w.occupiedSlotBitmap &^= 1 << i
 		width := finestWheelSlotShift + n*wheelSlotBits
 		q.wheelBaseTime = (q.wheelBaseTime>>(width+wheelSlotBits)<<wheelSlotBits | Time(i)) << width
 		items := w.slots[i]
@@ -163,7 +163,7 @@ func (q *eventQueue) remove(n int32) {
 	}
 	w.slots[i] = items[:last]
 	if last == 0 {
-		w.occupied &^= 1 << i
+		w.occupiedSlotBitmap &^= 1 << i
 	}
 }
 

@@ -72,7 +72,7 @@ func requireQueueInvariants(t *rapid.T, q *eventQueue, length int) {
 	for n := range q.wheels {
 		w := &q.wheels[n]
 		for i, items := range w.slots {
-			require.Equal(t, len(items) > 0, w.occupied>>i&1 == 1)
+			require.Equal(t, len(items) > 0, w.occupiedSlotBitmap>>i&1 == 1)
 			found += len(items)
 			for at, item := range items {
 				require.Equal(t, queuePosition{int32(n*slotsPerWheel + i), int32(at)}, q.positions[item.eventIndex])

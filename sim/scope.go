@@ -8,10 +8,10 @@ import (
 // Scope represents a lifetime, such as one boot of a machine, an operating system process, or a component within that
 // process. Timers and processes belong to a scope and end with it. Killing a scope kills all of its descendants.
 type Scope struct {
-	kernel     *Kernel
-	frozen     int32 // number of frozen scopes among this scope and its ancestors
-	alive      bool
-	selfFrozen bool
+	kernel      *Kernel
+	freezeCount int32 // number of frozen scopes among this scope and its ancestors
+	alive       bool
+	selfFrozen  bool
 
 	parent         *Scope
 	name           string
@@ -32,7 +32,7 @@ type killHook struct{ fn func() }
 // child of a dead scope starts out dead.
 func (s *Scope) Child(name string) *Scope {
 	c := &Scope{kernel: s.kernel, parent: s, name: name, machine: s.machine, component: s.component,
-		alive: s.alive, frozen: s.frozen}
+		alive: s.alive, freezeCount: s.freezeCount}
 	if !s.alive {
 		return c
 	}
@@ -74,7 +74,7 @@ func (s *Scope) Alive() bool { return s.alive }
 func (s *Scope) KilledBy() string { return s.killedBy }
 
 // Frozen reports whether the scope or any of its ancestors is frozen.
-func (s *Scope) Frozen() bool { return s.frozen > 0 }
+func (s *Scope) Frozen() bool { return s.freezeCount > 0 }
 
 // Path returns the scope's path from the root, such as worker-1/kubelet.
 func (s *Scope) Path() string {
@@ -205,14 +205,14 @@ func (s *Scope) Thaw() {
 }
 
 func (s *Scope) adjustFreezeCount(n int32) {
-	s.frozen += n
+	s.freezeCount += n
 	for c := s.firstChild; c != nil; c = c.nextSibling {
 		c.adjustFreezeCount(n)
 	}
 }
 
 func (s *Scope) collectDeferredEvents(due *[]queueItem) {
-	if s.frozen == 0 {
+	if s.freezeCount == 0 {
 		*due = append(*due, s.deferredEvents...)
 		s.deferredEvents = nil
 	}

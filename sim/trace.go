@@ -227,15 +227,15 @@ func (t *Trace) IsCausedBy(id, origin EventID) bool {
 // outageKey identifies an outage by the event that caused it. machine is "" for the whole outage, or names the part of it that affects
 // one machine.
 type outageKey struct {
-	cause             EventID
-	machine           string
-	isOfFailedProgram bool // the recovery is the restart of a program that had exited by itself; see RecordRestartAfterFailure
+	cause            EventID
+	machine          string
+	isProgramFailure bool // the recovery is the restart of a program that had exited by itself; see RecordRestartAfterFailure
 }
 
 // RecordRestartAfterFailure is like RecordRecovery, for the restart of a program that had exited by itself. The program may have been only
 // a victim of the outage, so this counts only if no other recovery is recorded.
 func (t *Trace) RecordRestartAfterFailure(lost, by EventID) {
-	t.setRecovery(outageKey{cause: lost, isOfFailedProgram: true}, by)
+	t.setRecovery(outageKey{cause: lost, isProgramFailure: true}, by)
 }
 
 // RecordRecovery records the end of an outage: lost is the event that caused it, and by is the event that ended it. If the outage can end
@@ -263,7 +263,7 @@ func (t *Trace) RecoveryEventOf(id EventID) EventID { return t.RecoveryEventOn("
 func (t *Trace) RecoveryEventOn(machine string, id EventID) EventID {
 	for id != 0 {
 		end := cmp.Or(t.recoveries[outageKey{cause: id, machine: machine}], t.recoveries[outageKey{cause: id}],
-			t.recoveries[outageKey{cause: id, isOfFailedProgram: true}])
+			t.recoveries[outageKey{cause: id, isProgramFailure: true}])
 		if end != 0 {
 			return end
 		}

@@ -128,7 +128,7 @@ func openSession(t testing.TB, o Options) (*session.Session, error) {
 	}
 	// Clients compare object timestamps with their own clock, so a cluster that runs in real time gets the real date. A
 	// scenario that sets the clock or replays recorded clients keeps its own date.
-	if parsed := load.UnwrapScenario(loaded); o.Speed >= 0 && parsed.Cluster.StartTime.IsZero() && parsed.Messages == nil {
+	if parsed := load.UnwrapScenario(loaded); o.Speed >= 0 && parsed.Cluster.StartTime.IsZero() && parsed.ClientMessages == nil {
 		options.ParamOverrides = append(options.ParamOverrides, "clock="+time.Now().Add(-options.StartAt).UTC().Format(time.RFC3339))
 		loaded, err = ksim.Load(options.ScenarioName, options.ParamOverrides...)
 		if err != nil {

@@ -44,7 +44,7 @@ func TestSuggestedFixRepairsCluster(t *testing.T) {
 			f, err := session.New(loaded[0].Scenario, session.Options{Seed: 1})
 			require.NoError(t, err)
 			defer f.Close()
-			f.Advance(loaded[0].Moment.StartAt, neverStopCondition)
+			f.Advance(loaded[0].ParsedArg.StartAt, neverStopCondition)
 			if c.does != "" {
 				f.TypeCommand(c.does)
 				after, err := time.ParseDuration(c.after)

@@ -52,7 +52,7 @@ func addBatchFlags(cmd *cobra.Command, o *batch.Options) {
 	flags.StringVar(&o.Shard, "shard", "", "make only share `I/N` of the runs, for --results, and print no report")
 	cli.CountVar(flags, &o.JobShards, "kubernetes-job", 0, "print the manifest of a Job that runs this `number` of shards")
 	flags.StringVar(&o.Image, "image", "", "the container image of ksim, for --kubernetes-job")
-	flags.StringVar(&o.Claim, "claim", "", "the PersistentVolumeClaim for --kubernetes-job (default: "+batch.DefaultClaim+")")
+	flags.StringVar(&o.PVCName, "claim", "", "the PersistentVolumeClaim for --kubernetes-job (default: "+batch.DefaultPVCName+")")
 }
 
 // refuseEmptyFlags returns an error if a string flag was set to "", for example by an unset shell variable. The command

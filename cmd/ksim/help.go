@@ -61,7 +61,7 @@ func helpPlaceholderReplacer() *strings.Replacer {
 		"{pods}", fmt.Sprint(validation.MaxPodsPerWorkload),
 		"{commands}", strings.Join(program.DescribeWorkLimits(), "\n"+strings.Repeat(" ", 37)),
 		"{session}", resources(rlimit.Limits{CPUTime: grading.SessionCPULimit, Memory: grading.SessionMemoryLimit}),
-		"{replay}", resources(limits.ForHandIn()),
+		"{replay}", resources(limits.ForUntrustedSession()),
 	)
 }
 

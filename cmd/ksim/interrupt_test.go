@@ -23,7 +23,7 @@ func runUntilPoll(command string, n int) (out studyOutput, polls int) {
 	var stdout, stderr bytes.Buffer
 	s := bufferedStreams()
 	s.Out, s.Err = &stdout, &stderr
-	s.Interrupts = &cli.InterruptRouter{PressedInTest: func() bool {
+	s.Interrupts = &cli.InterruptRouter{FakeCtrlCPressed: func() bool {
 		polls++
 		return polls == n
 	}}

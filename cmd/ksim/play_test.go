@@ -427,8 +427,8 @@ cat '#notes'`, "kubectl scale deployment web --replicas=5"} {
 	link := f.ShareLink(f.Now())
 	loaded, err := (&cli.LoadOptions{}).Load(link)
 	require.NoError(t, err)
-	again, err := session.New(loaded[0].Scenario, session.Options{Seed: loaded[0].Moment.Seed, Actions: loaded[0].Moment.Actions,
-		StartAt: loaded[0].Moment.StartAt})
+	again, err := session.New(loaded[0].Scenario, session.Options{Seed: loaded[0].ParsedArg.Seed, Actions: loaded[0].ParsedArg.Actions,
+		StartAt: loaded[0].ParsedArg.StartAt})
 	require.NoError(t, err, link)
 	defer again.Close()
 	assert.Equal(t, f.Actions, again.Actions)

@@ -72,7 +72,7 @@ of ksim always give the same trace.`,
 	cli.TimeVar(flags, &o.Until, "until", "stop no later than this virtual time")
 	flags.BoolVarP(&o.Verbose, "verbose", "v", false, "show every event, and the full output of all commands")
 	addColorFlag(cmd, &o.Color)
-	addExpectFlag(cmd, &o.Expect)
+	addExpectFlag(cmd, &o.CheckExpectations)
 	addOutputFlag(cmd, &o.Output, "text", "json", "jsonl", "yaml", "film")
 	addSeedFlag(cmd, &o.Seed)
 	addSetFlag(cmd, &o.Set)

@@ -67,7 +67,7 @@ func runWithSettings(name string, set ...string) (scenario *scenario.Scenario, r
 	if err != nil {
 		return nil, nil, err
 	}
-	run, err = story.Simulate(in.Scenario, in.Moment.Seed, runner.Options{OmitEvents: true})
+	run, err = story.Simulate(in.Scenario, in.ParsedArg.Seed, runner.Options{OmitEvents: true})
 	if err != nil {
 		panic(err)
 	}

@@ -30,7 +30,7 @@ expectations fails, or if the command ended before its faults began.`,
 	flags := cmd.Flags()
 	cli.FileVarP(flags, &o.SaveFile, "save", "",
 		"at the end, write the session to this `file`, as a scenario that replays it exactly")
-	addExpectFlag(cmd, &o.Expect)
+	addExpectFlag(cmd, &o.CheckExpectations)
 	addSeedFlag(cmd, &o.Seed)
 	addSetFlag(cmd, &o.Set)
 	addSpeedFlag(cmd, &o.SimulationSpeed)

@@ -9,8 +9,8 @@ import (
 // NewCopyCache returns an empty cache of parsed dumps. It keeps each one for as long as the cache itself is in use.
 func NewCopyCache() scenario.CopyCache {
 	var mu sync.Mutex
-	copies := map[string]*scenario.Copy{}
-	return func(key string, create func() (*scenario.Copy, error)) (*scenario.Copy, error) {
+	copies := map[string]*scenario.ClusterCopy{}
+	return func(key string, create func() (*scenario.ClusterCopy, error)) (*scenario.ClusterCopy, error) {
 		mu.Lock()
 		defer mu.Unlock()
 		if c := copies[key]; c != nil {

@@ -20,8 +20,8 @@ func IsIncident(nameOrPath string) bool {
 	return err != nil || info.IsDir()
 }
 
-// drawIncident generates the drill for an incident name such as incident?seed=4711.
-func drawIncident(name string) (scenario.Source, error) {
+// generateIncident generates the drill for an incident name such as incident?seed=4711.
+func generateIncident(name string) (scenario.Source, error) {
 	request, err := incident.ParseName(name)
 	if err != nil {
 		return scenario.Source{}, err
@@ -30,7 +30,7 @@ func drawIncident(name string) (scenario.Source, error) {
 	if err != nil {
 		return scenario.Source{}, err
 	}
-	return library.Draw(request)
+	return library.Generate(request)
 }
 
 // CauseLibrary returns the root causes from which incidents are generated: the built-in ones and, unless folder is "", those defined
@@ -55,21 +55,22 @@ func CauseTrials(file scenario.Source, count int) ([]incident.Trial, error) {
 	if err != nil {
 		return nil, err
 	}
-	library, err := builtin.WithFiles(ComplaintsNear(file.Name)...)
+	library, err := builtin.WithFiles(ComplaintFilesForCause(file.Name)...)
 	if err != nil {
 		return nil, err
 	}
 	return library.Trials(file, count)
 }
 
-// ComplaintsNear returns the complaint files that the root cause in the given file can refer to: those in its folder and in ../complaints.
-func ComplaintsNear(causePath string) []scenario.Source {
+// ComplaintFilesForCause returns the complaint files that the root cause in the given file can refer to: those in its folder and in
+// ../complaints.
+func ComplaintFilesForCause(causePath string) []scenario.Source {
 	folder := filepath.Dir(causePath)
-	return append(complaintsIn(folder), complaintsIn(filepath.Join(folder, "..", "complaints"))...)
+	return append(complaintFilesIn(folder), complaintFilesIn(filepath.Join(folder, "..", "complaints"))...)
 }
 
-// complaintsIn returns the complaint files in a folder. It ignores other files, unreadable files and a missing folder.
-func complaintsIn(folder string) []scenario.Source {
+// complaintFilesIn returns the complaint files in a folder. It ignores other files, unreadable files and a missing folder.
+func complaintFilesIn(folder string) []scenario.Source {
 	entries, _ := os.ReadDir(folder)
 	var complaints []scenario.Source
 	for _, entry := range entries {

@@ -33,7 +33,7 @@ func FindScenario(nameOrPath string) (scenario.Source, error) {
 		return scenario.Builtin(nameOrPath)
 	}
 	if IsIncident(nameOrPath) {
-		return drawIncident(nameOrPath)
+		return generateIncident(nameOrPath)
 	}
 	if nameOrPath == "-" {
 		return readStdinOnce()

@@ -241,7 +241,7 @@ func DifficultyLevels() []string { return []string{"beginner", "intermediate", "
 // IsManifest reports whether data looks like Kubernetes objects: it has an apiVersion or kind key and is not a
 // scenario.
 func IsManifest(data []byte) bool {
-	if dump.IsFolder(data) {
+	if dump.IsConcatenatedFiles(data) {
 		return manifest.FolderHasObjects(data)
 	}
 	// try the cheap substring test first, since files can be 60 MiB
@@ -276,7 +276,7 @@ func FromManifests(files []Source, set ...Param) (*Scenario, error) {
 		Finally string `json:"finally,omitempty"`
 	}
 	listObjects := entry{Name: "the objects of the manifests", At: "1m", Run: "kubectl get"}
-	for _, m := range s.Bundle {
+	for _, m := range s.LoadedManifests {
 		listObjects.Run += " -f " + path.Join(ManifestDir, m.Name)
 	}
 	steps := []entry{listObjects}

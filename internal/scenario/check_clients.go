@@ -16,10 +16,10 @@ func (c *validator) checkRecordedClientTraffic() {
 		}
 	}
 	var err error
-	if c.Messages, err = readRecordedClientTraffic(text, c.Spec); err != nil {
+	if c.ClientMessages, err = readRecordedClientTraffic(text, c.Spec); err != nil {
 		c.errorf(&c.RecordedClientTraffic, "clients: %v", err)
-	} else if n := len(c.Messages); n > 0 && c.runEndTime > 0 && c.Messages[n-1].At > c.runEndTime {
-		c.errorf(&c.RecordedClientTraffic, "clients: the last line, at %s, is after the end (%s)", FormatDuration(c.Messages[n-1].At),
+	} else if n := len(c.ClientMessages); n > 0 && c.runEndTime > 0 && c.ClientMessages[n-1].At > c.runEndTime {
+		c.errorf(&c.RecordedClientTraffic, "clients: the last line, at %s, is after the end (%s)", FormatDuration(c.ClientMessages[n-1].At),
 			FormatDuration(c.runEndTime))
 	}
 }

@@ -18,8 +18,8 @@ import (
 // This file builds ClusterSpec.Servers, either from the list "machines" or from the shorthands "topology",
 // "controlPlanes", "etcd" and "workers".
 
-// machineShorthands returns the keys of the cluster section that "machines" replaces.
-func machineShorthands() []string { return []string{"topology", "controlPlanes", "etcd", "workers"} }
+// machineShorthandKeys returns the keys of the cluster section that "machines" replaces.
+func machineShorthandKeys() []string { return []string{"topology", "controlPlanes", "etcd", "workers"} }
 
 // keysReplacedByProvider returns the keys of the cluster section that are not allowed with a managed control plane.
 func keysReplacedByProvider() []string {
@@ -38,7 +38,7 @@ func (c *validator) checkMachines(in *ClusterSection, s *spec.ClusterSpec) {
 		s.Servers = spec.ManagedControlPlane()
 	}
 	if c.listsMachines() {
-		c.rejectClusterKeys(machineShorthands(), "machines already lists all machines with their roles; leave out one of the two")
+		c.rejectClusterKeys(machineShorthandKeys(), "machines already lists all machines with their roles; leave out one of the two")
 		c.checkMachineList(in, s)
 		return
 	}
@@ -164,7 +164,7 @@ func (c *validator) checkNodeSettings(in *NodeSettings) spec.NodeSettings {
 		for key, value := range in.Labels { // any order: the labels are copied into a map
 			node.Labels[key] = string(value)
 		}
-		for _, e := range apivalidation.Labels(node.Labels, field.NewPath("labels")) {
+		for _, e := range apivalidation.ValidateLabels(node.Labels, field.NewPath("labels")) {
 			c.errorf(&in.Labels, "labels: %s", e.Detail)
 		}
 	}

@@ -25,7 +25,7 @@ func (c *validator) checkManifests() {
 		return // checkCluster has already reported the invalid version
 	}
 	check := func(file, name, text string, place func(int) (int, int)) {
-		c.Bundle = append(c.Bundle, Manifest{Name: name, Text: text})
+		c.LoadedManifests = append(c.LoadedManifests, Manifest{Name: name, Text: text})
 		// prevalidated manifests are parsed only if checkTraffic needs their Services
 		if c.isPrevalidated() && len(c.Traffic) == 0 {
 			return

@@ -55,11 +55,11 @@ func (c *validator) checkWorstPlacement(in *WorstPlacement, s *spec.ClusterSpec)
 // checkPlacementEntry returns an error if an entry of WorstPlacement.Only is malformed, or contradicts another one in all.
 func checkPlacementEntry(entry string, all []string) error {
 	prefix, name := scheduler.CutPlacementPrefix(entry)
-	if prefix == scheduler.PlaceBeside && slices.Contains(all, scheduler.PlaceFirst+name) {
-		return fmt.Errorf("%q has the prefixes %q and %q; want only one of them", name, scheduler.PlaceFirst, scheduler.PlaceBeside)
+	if prefix == scheduler.PlaceBesidePrefix && slices.Contains(all, scheduler.PlaceFirstPrefix+name) {
+		return fmt.Errorf("%q has the prefixes %q and %q; want only one of them", name, scheduler.PlaceFirstPrefix, scheduler.PlaceBesidePrefix)
 	}
 	if strings.Contains(name, ":") {
-		return fmt.Errorf("%q has an unknown prefix; want %q, %q or none", entry, scheduler.PlaceFirst, scheduler.PlaceBeside)
+		return fmt.Errorf("%q has an unknown prefix; want %q, %q or none", entry, scheduler.PlaceFirstPrefix, scheduler.PlaceBesidePrefix)
 	}
 	if strings.Count(name, "/") != 2 || name != strings.ToLower(name) {
 		return fmt.Errorf("%q, want KIND/NAMESPACE/NAME in lower case, such as statefulset/default/db", name)

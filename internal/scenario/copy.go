@@ -17,9 +17,9 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// Copy describes a simulated copy of a user's cluster: its initial state, which comes from a dump or from generated ("made-up")
+// ClusterCopy describes a simulated copy of a user's cluster: its initial state, which comes from a dump or from generated ("made-up")
 // nodes, and the manifests to apply on top. It is immutable and may be shared by concurrent runs.
-type Copy struct {
+type ClusterCopy struct {
 	// Dump is the cluster before the manifests are applied. It is nil with CopyOptions.WithoutNodes.
 	Dump  *dump.Dump
 	Files []string // the names of all files, in the order in which they were given
@@ -30,14 +30,14 @@ type Copy struct {
 	// PodEdits holds the changes that the real cluster makes to new pods, such as injected sidecars. It is set by WorstCaseWith.
 	PodEdits map[api.WorkloadKey]*api.PodEdits
 
-	options CopyOptions
-	inputs  []*manifest.Input
-	release *api.Release
-	plan    *manifest.Plan
-	assumed []string // what was assumed about the nodes and the release
+	options     CopyOptions
+	inputs      []*manifest.Input
+	release     *api.Release
+	plan        *manifest.Plan
+	assumptions []string // what was assumed about the nodes and the release
 }
 
-// CopyOptions configures NewCopy.
+// CopyOptions configures NewClusterCopy.
 type CopyOptions struct {
 	Nodes string // the nodes to generate, as ZONESxNODES, such as 3x2
 	// WithoutNodes treats all files as manifests. The Copy then has no machines, and must be passed as Source.Copy to a scenario
@@ -51,7 +51,7 @@ type CopyOptions struct {
 	powerOnTime time.Time // see dump.Options
 }
 
-// ManifestObject is an object of a Copy's manifests.
+// ManifestObject is an object of a ClusterCopy's manifests.
 type ManifestObject struct {
 	Kind, Namespace, Name string
 	File                  string
@@ -61,7 +61,7 @@ type ManifestObject struct {
 	// Object is the result of merging the manifest with the live object. It is nil for a built-in kind that is not applied, such as a Helm
 	// test. Previous is the object before WithChange, or nil if the object is new or not part of the change.
 	Object, Previous api.Object
-	NotSimulated     string // set if an operator would create pods for this custom resource; says why they do not run
+	WhyNotSimulated  string // set if an operator would create pods for this custom resource; says why they do not run
 	// RequestedClusterIP is the cluster IP that the manifest of a Service asks for. The copy gives the Service another one.
 	RequestedClusterIP string
 }
@@ -70,9 +70,9 @@ type ManifestObject struct {
 var errNoNodes = errors.New("the files contain no Nodes and no scheduled pods; want the output of kubectl get " +
 	"nodes,pods,deployments,replicasets,statefulsets,daemonsets -A -o yaml")
 
-// NewCopy splits the objects in files into exported cluster state and manifests, and plans how to apply the manifests. Any error is
+// NewClusterCopy splits the objects in files into exported cluster state and manifests, and plans how to apply the manifests. Any error is
 // caused by invalid files or options.
-func NewCopy(files []Source, o CopyOptions) (*Copy, error) {
+func NewClusterCopy(files []Source, o CopyOptions) (*ClusterCopy, error) {
 	read := manifest.Read
 	if o.WithoutNodes {
 		read = manifest.ReadManifests
@@ -81,7 +81,7 @@ func NewCopy(files []Source, o CopyOptions) (*Copy, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := newCopy(inputs, o)
+	c, err := newClusterCopy(inputs, o)
 	if errors.Is(err, errNoNodes) {
 		return nil, fmt.Errorf("%w, or --nodes 3x2 to make up two nodes in each of three zones", err)
 	}
@@ -118,9 +118,9 @@ func anyInputDescribesCluster(inputs []*manifest.Input) bool {
 	return slices.ContainsFunc(inputs, func(in *manifest.Input) bool { return in.DescribesCluster })
 }
 
-// newCopy implements NewCopy. The dump may be an etcd snapshot without Nodes.
-func newCopy(inputs []*manifest.Input, o CopyOptions) (*Copy, error) {
-	c := &Copy{Nodes: o.Nodes, options: o, inputs: inputs}
+// newClusterCopy implements NewClusterCopy. The dump may be an etcd snapshot without Nodes.
+func newClusterCopy(inputs []*manifest.Input, o CopyOptions) (*ClusterCopy, error) {
+	c := &ClusterCopy{Nodes: o.Nodes, options: o, inputs: inputs}
 	var state []dump.File
 	for _, in := range inputs {
 		c.Files = append(c.Files, in.Name)
@@ -145,7 +145,7 @@ func newCopy(inputs []*manifest.Input, o CopyOptions) (*Copy, error) {
 			return nil, err
 		}
 		state = append(state, nodes)
-		c.assumed = slices.Insert(c.assumed, 0, assumed)
+		c.assumptions = slices.Insert(c.assumptions, 0, assumed)
 	}
 	if !o.WithoutNodes {
 		if err := c.readState(state, dump.Options{Release: o.Release, PowerOnTime: o.powerOnTime, ParallelFor: o.ParallelFor}); err != nil {
@@ -156,7 +156,7 @@ func newCopy(inputs []*manifest.Input, o CopyOptions) (*Copy, error) {
 }
 
 // readState reads the dump.
-func (c *Copy) readState(files []dump.File, o dump.Options) (err error) {
+func (c *ClusterCopy) readState(files []dump.File, o dump.Options) (err error) {
 	c.Dump, err = dump.Read(files, o)
 	if err != nil {
 		return err
@@ -169,7 +169,7 @@ func (c *Copy) readState(files []dump.File, o dump.Options) (err error) {
 }
 
 // chooseRelease chooses the release of a cluster that has no real nodes.
-func (c *Copy) chooseRelease() (err error) {
+func (c *ClusterCopy) chooseRelease() (err error) {
 	if c.options.Release != "" {
 		c.release, err = api.ParseRelease(c.options.Release)
 		return err
@@ -177,14 +177,14 @@ func (c *Copy) chooseRelease() (err error) {
 	var needs *manifest.Object
 	c.release, needs = manifest.ChooseRelease(c.inputs)
 	if needs != nil {
-		c.assumed = append(c.assumed, fmt.Sprintf("the cluster runs Kubernetes %s, because v1.%d does not serve %s in %s (%s)",
+		c.assumptions = append(c.assumptions, fmt.Sprintf("the cluster runs Kubernetes %s, because v1.%d does not serve %s in %s (%s)",
 			c.release.MinorVersion(), api.DefaultMinor, needs.Kind, needs.APIVersion, needs.Location()))
 	}
 	return nil
 }
 
 // planManifests plans how the manifests are applied, and returns a *source.Problems if an API server would refuse any.
-func (c *Copy) planManifests() error {
+func (c *ClusterCopy) planManifests() error {
 	c.plan = manifest.NewPlan(c.inputs, c.release, c.Dump)
 	var problems source.Problems
 	for _, refusal := range c.plan.Refusals {
@@ -237,7 +237,7 @@ func helmSourceSuffix(o *manifest.Object) string {
 }
 
 // workloadKindsNamed returns the kinds of all workloads in the dump or the manifests that have the given namespace and name.
-func (c *Copy) workloadKindsNamed(namespace, name string) []string {
+func (c *ClusterCopy) workloadKindsNamed(namespace, name string) []string {
 	var kinds []string
 	objects := c.Objects()
 	for _, resource := range []*api.Resource{api.Deployments, api.StatefulSets, api.DaemonSets, api.ReplicaSets,
@@ -256,9 +256,9 @@ func (c *Copy) workloadKindsNamed(namespace, name string) []string {
 	return kinds
 }
 
-// CopyOfDump returns a Copy without manifests.
-func CopyOfDump(d *dump.Dump) *Copy {
-	c := &Copy{Dump: d, release: d.Release(), plan: &manifest.Plan{}}
+// CopyOfDump returns a ClusterCopy without manifests.
+func CopyOfDump(d *dump.Dump) *ClusterCopy {
+	c := &ClusterCopy{Dump: d, release: d.Release(), plan: &manifest.Plan{}}
 	for _, f := range d.Files {
 		c.Files = append(c.Files, f.Name)
 	}
@@ -267,7 +267,7 @@ func CopyOfDump(d *dump.Dump) *Copy {
 
 // WithChange returns the same cluster with more manifests applied on top. The Kubernetes release stays the same, so API versions that it
 // does not serve are rejected. Any error is caused by invalid files.
-func (c *Copy) WithChange(files []Source) (*Copy, error) {
+func (c *ClusterCopy) WithChange(files []Source) (*ClusterCopy, error) {
 	inputs, err := readInputs(files, manifest.ReadManifests)
 	if err != nil {
 		return nil, err
@@ -285,15 +285,15 @@ func (c *Copy) WithChange(files []Source) (*Copy, error) {
 }
 
 // Stages returns the requests that apply the manifests. Each stage is applied when the rollouts of the one before have ended.
-func (c *Copy) Stages() []manifest.Stage { return c.plan.Stages }
+func (c *ClusterCopy) Stages() []manifest.Stage { return c.plan.Stages }
 
 // Objects returns the objects in the manifests. If several files define an object, only its last definition is listed.
-func (c *Copy) Objects() []ManifestObject {
+func (c *ClusterCopy) Objects() []ManifestObject {
 	var all []ManifestObject
 	for _, r := range c.plan.Results {
 		o := r.Manifest
 		all = append(all, ManifestObject{Kind: o.Kind, Namespace: r.Key.Namespace, Name: r.Key.Name, File: o.File, Line: o.Line,
-			HelmSource: o.HelmSource, InChange: r.InChange, Object: r.Merged, Previous: r.Previous, NotSimulated: r.NotSimulated})
+			HelmSource: o.HelmSource, InChange: r.InChange, Object: r.Merged, Previous: r.Previous, WhyNotSimulated: r.WhyNotSimulated})
 		if o.Kind == "Service" {
 			all[len(all)-1].RequestedClusterIP, _, _ = unstructured.NestedString(o.Content(), "spec", "clusterIP") // "" if the Service sets no clusterIP
 		}
@@ -302,7 +302,7 @@ func (c *Copy) Objects() []ManifestObject {
 }
 
 // Workloads returns the objects that have a fixed replica count, as they are after the manifests have been applied.
-func (c *Copy) Workloads() []api.Object {
+func (c *ClusterCopy) Workloads() []api.Object {
 	var all []api.Object
 	if c.Dump != nil {
 		all = c.Dump.Workloads()
@@ -324,7 +324,7 @@ func (c *Copy) Workloads() []api.Object {
 }
 
 // NotModelled returns how the copy differs from the real cluster, one sentence each.
-func (c *Copy) NotModelled() []string {
+func (c *ClusterCopy) NotModelled() []string {
 	if c.Dump == nil {
 		return c.plan.NotModelled
 	}
@@ -333,7 +333,7 @@ func (c *Copy) NotModelled() []string {
 
 // Automation returns one sentence for each autoscaler or similar tool found in the dump or the manifests. Each sentence says which
 // of the tool's behavior is not simulated.
-func (c *Copy) Automation() []string {
+func (c *ClusterCopy) Automation() []string {
 	all := []string{}
 	if c.Dump != nil {
 		all = append(all, c.Dump.Automation...)
@@ -348,11 +348,11 @@ func (c *Copy) Automation() []string {
 }
 
 // Assumed returns the assumptions that ksim made where the files lack information, one sentence each.
-func (c *Copy) Assumed() []string {
+func (c *ClusterCopy) Assumed() []string {
 	var ofDump []string
-	// If the dump has only generated nodes, skip its assumptions: c.assumed already describes their control plane.
+	// If the dump has only generated nodes, skip its assumptions: c.assumptions already describes their control plane.
 	if c.Dump != nil && (c.Nodes == "" || len(c.Dump.Files) > 1) {
 		ofDump = c.Dump.Assumed
 	}
-	return slices.Concat(c.assumed, ofDump, c.plan.Assumed)
+	return slices.Concat(c.assumptions, ofDump, c.plan.Assumed)
 }

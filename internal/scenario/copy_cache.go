@@ -11,18 +11,18 @@ import (
 // A study parses its scenario again for each setting and, with "vary", for each seed.
 //
 // It returns the Copy that it has stored under key, or else calls create and stores the result. Runs may call it in parallel.
-type CopyCache func(key string, create func() (*Copy, error)) (*Copy, error)
+type CopyCache func(key string, create func() (*ClusterCopy, error)) (*ClusterCopy, error)
 
-// getOrCreate is like newCopy, but returns the same Copy for the same files and options, unless cache is nil. inputs must have been
+// getOrCreate is like newClusterCopy, but returns the same Copy for the same files and options, unless cache is nil. inputs must have been
 // read from files.
-func (cache CopyCache) getOrCreate(files []Source, inputs []*manifest.Input, o CopyOptions) (*Copy, error) {
+func (cache CopyCache) getOrCreate(files []Source, inputs []*manifest.Input, o CopyOptions) (*ClusterCopy, error) {
 	if cache == nil {
-		return newCopy(inputs, o)
+		return newClusterCopy(inputs, o)
 	}
-	return cache(copyKey(files, o), func() (*Copy, error) { return newCopy(inputs, o) })
+	return cache(copyKey(files, o), func() (*ClusterCopy, error) { return newClusterCopy(inputs, o) })
 }
 
-// copyKey returns the cache key of a Copy: its options, and the name and hash of each file.
+// copyKey returns the cache key of a ClusterCopy: its options, and the name and hash of each file.
 func copyKey(files []Source, o CopyOptions) string {
 	key := fmt.Sprintf("%q %t %q %s", o.Nodes, o.WithoutNodes, o.Release, o.powerOnTime)
 	for _, f := range files {

@@ -57,7 +57,7 @@ func TestAChangeRemovesOnlyWhatThePreviousManifestHad(t *testing.T) {
 		{"unknown", webDeployment("uid: u-1", three, selector), 3, true, "Deployment default/web (nodeSelector)"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			base, err := NewCopy(sourcesNamed("cluster.yaml", oneNode+test.base), CopyOptions{})
+			base, err := NewClusterCopy(sourcesNamed("cluster.yaml", oneNode+test.base), CopyOptions{})
 			require.NoError(t, err)
 			changed, err := base.WithChange(sourcesNamed("change.yaml", webDeployment("", "", "")))
 			require.NoError(t, err)
@@ -76,7 +76,7 @@ func TestAChangeRemovesOnlyWhatThePreviousManifestHad(t *testing.T) {
 func TestAChangeNamesTheObjectsThatHelmWouldDelete(t *testing.T) {
 	const ofRelease = "labels: {app.kubernetes.io/managed-by: Helm, app.kubernetes.io/instance: r}"
 	budget := "---\n{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: old, " + ofRelease + "}, spec: {minAvailable: 1}}\n"
-	base, err := NewCopy(sourcesNamed("base.yaml", webDeployment(ofRelease, "", "")+budget), CopyOptions{Nodes: "1x1"})
+	base, err := NewClusterCopy(sourcesNamed("base.yaml", webDeployment(ofRelease, "", "")+budget), CopyOptions{Nodes: "1x1"})
 	require.NoError(t, err)
 	changed, err := base.WithChange(sourcesNamed("change.yaml", webDeployment(ofRelease, "", "")))
 	require.NoError(t, err)
@@ -84,7 +84,7 @@ func TestAChangeNamesTheObjectsThatHelmWouldDelete(t *testing.T) {
 }
 
 func TestMistakesInManifestsAreErrorsWithFileAndLine(t *testing.T) {
-	base, err := NewCopy(sourcesNamed("cluster.yaml", oneNode+webDeployment("uid: u-1", "", "")), CopyOptions{})
+	base, err := NewClusterCopy(sourcesNamed("cluster.yaml", oneNode+webDeployment("uid: u-1", "", "")), CopyOptions{})
 	require.NoError(t, err)
 	const helm = "---\n# Source: shop/templates/web.yaml\n"
 	web := webDeployment("", "", "")
@@ -121,12 +121,12 @@ func TestObjectsKnowTheirFilesAndLines(t *testing.T) {
 	const chart = "Pulled: example.com/shop:1\nDigest: sha256:00\n---\n---\n# Source: shop/templates/db.yaml\n" +
 		"{apiVersion: db.example.com/v1, kind: Postgres, metadata: {name: db, namespace: data}, spec: {instances: 3}}\n---\n" +
 		"{apiVersion: db.example.com/v1, kind: Backup, metadata: {name: daily}, spec: {keep: 3}}\n"
-	c, err := NewCopy(folderOf("list.json", list, "sub/chart.yaml", chart, "values.yaml", "replicas: 3\n"), CopyOptions{})
+	c, err := NewClusterCopy(folderOf("list.json", list, "sub/chart.yaml", chart, "values.yaml", "replicas: 3\n"), CopyOptions{})
 	require.NoError(t, err)
 
 	var found []string
 	for _, o := range c.Objects() {
-		found = append(found, fmt.Sprintf("%s/%s %s:%d %s %t", o.Namespace, o.Name, o.File, o.Line, o.HelmSource, o.NotSimulated != ""))
+		found = append(found, fmt.Sprintf("%s/%s %s:%d %s %t", o.Namespace, o.Name, o.File, o.Line, o.HelmSource, o.WhyNotSimulated != ""))
 	}
 	assert.ElementsMatch(t, []string{"default/dashboard apps/list.json:4  false",
 		"data/db apps/sub/chart.yaml:6 shop/templates/db.yaml true", "default/daily apps/sub/chart.yaml:8  false"}, found)
@@ -136,10 +136,10 @@ func TestObjectsKnowTheirFilesAndLines(t *testing.T) {
 
 func TestManifestsInASupportBundleAreNamedAndNotApplied(t *testing.T) {
 	const pod = "{apiVersion: v1, kind: Pod, metadata: {name: a, uid: a}, spec: {nodeName: n-a, containers: [{name: c, image: a}]}}"
-	c, err := NewCopy(folderOf("nodes.yaml", oneNode, "pods.yaml", pod, "static/web.yaml", webDeployment("", "", ""),
+	c, err := NewClusterCopy(folderOf("nodes.yaml", oneNode, "pods.yaml", pod, "static/web.yaml", webDeployment("", "", ""),
 		"broken.yaml", "apiVersion: v1\nitems: [\n"), CopyOptions{})
 	require.NoError(t, err)
-	assert.Equal(t, 2, c.Dump.Objects)
+	assert.Equal(t, 2, c.Dump.ObjectCount)
 	assert.Empty(t, c.Objects())
 	assert.Regexp(t, "not applied.*: apps/static/web.yaml", strings.Join(c.Assumed(), "\n"))
 	require.Len(t, c.Dump.SkippedFiles, 1)
@@ -148,29 +148,29 @@ func TestManifestsInASupportBundleAreNamedAndNotApplied(t *testing.T) {
 
 func TestNodesAreMadeUpOnlyForManifests(t *testing.T) {
 	web := sourcesNamed("web.yaml", webDeployment("", "", ""))
-	c, err := NewCopy(web, CopyOptions{Nodes: "3x2"})
+	c, err := NewClusterCopy(web, CopyOptions{Nodes: "3x2"})
 	require.NoError(t, err)
 	assert.Equal(t, 6, c.Dump.Nodes())
 	assert.Equal(t, []string{"zone/a", "zone/b", "zone/c"}, c.Dump.Zones())
 
-	_, err = NewCopy(web, CopyOptions{})
+	_, err = NewClusterCopy(web, CopyOptions{})
 	assert.ErrorContains(t, err, "--nodes 3x2")
-	_, err = NewCopy(sourcesNamed("cluster.yaml", oneNode), CopyOptions{Nodes: "3x2"})
+	_, err = NewClusterCopy(sourcesNamed("cluster.yaml", oneNode), CopyOptions{Nodes: "3x2"})
 	assert.ErrorContains(t, err, "nodes of its own")
 	for _, nodes := range []string{"3", "0x2", "3x0", "27x1", "2x251", "3x2x1", "3x9223372036854775807"} {
-		_, err = NewCopy(web, CopyOptions{Nodes: nodes})
+		_, err = NewClusterCopy(web, CopyOptions{Nodes: nodes})
 		assert.ErrorContains(t, err, "want ZONESxNODES", nodes)
 	}
 }
 
 func TestMadeUpNodesRunAReleaseThatServesTheManifests(t *testing.T) {
 	const old = "{apiVersion: policy/v1beta1, kind: PodDisruptionBudget, metadata: {name: a}, spec: {minAvailable: 1}}"
-	c, err := NewCopy(sourcesNamed("old.yaml", old), CopyOptions{Nodes: "1x1"})
+	c, err := NewClusterCopy(sourcesNamed("old.yaml", old), CopyOptions{Nodes: "1x1"})
 	require.NoError(t, err)
 	assert.Equal(t, 24, c.Dump.Release().Minor)
 	assert.Contains(t, strings.Join(c.Assumed(), "\n"), "does not serve PodDisruptionBudget in policy/v1beta1 (old.yaml:1)")
 
-	base, err := NewCopy(sourcesNamed("base.yaml", webDeployment("", "", "")), CopyOptions{Nodes: "1x1"})
+	base, err := NewClusterCopy(sourcesNamed("base.yaml", webDeployment("", "", "")), CopyOptions{Nodes: "1x1"})
 	require.NoError(t, err)
 	_, err = base.WithChange(sourcesNamed("old.yaml", old))
 	assert.ErrorContains(t, err, "policy/v1beta1", "a change does not choose the release")

@@ -47,10 +47,10 @@ type Scenario struct {
 	WrongSolutions        []Solution       `yaml:"wrong" doc:"for ksim check: tempting sessions that must not pass"`
 	Causes                []RootCause      `yaml:"causes" doc:"for ksim drill: what was wrong, for the debrief"`
 
-	// Spec is the cluster with all defaults applied. Bundle holds the text of each entry of Manifests, with file
+	// Spec is the cluster with all defaults applied. LoadedManifests holds the text of each entry of Manifests, with file
 	// paths replaced by their contents.
-	Spec   *spec.ClusterSpec
-	Bundle []Manifest
+	Spec            *spec.ClusterSpec
+	LoadedManifests []Manifest
 	// Warnings describes settings that are accepted but have no effect, such as flags that ksim does not model.
 	Warnings []source.Problem
 	// Remarks describes other settings that were adjusted as a consequence of a --set override.
@@ -58,9 +58,9 @@ type Scenario struct {
 	// Dump is the state of the real cluster that this scenario copies, or nil for a newly built cluster.
 	Dump *dump.Dump
 	// Copy holds Dump and the manifests that are applied to it, or is nil if the scenario copies nothing.
-	Copy *Copy
-	// Messages holds the recorded client messages parsed from RecordedClientTraffic.
-	Messages []*gateway.ClientMessage
+	Copy *ClusterCopy
+	// ClientMessages holds the recorded client messages parsed from RecordedClientTraffic.
+	ClientMessages []*gateway.ClientMessage
 	// Text is the original text of the scenario file.
 	Text string
 

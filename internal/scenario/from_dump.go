@@ -38,7 +38,7 @@ func FromKubernetesObjects(files []Source, each func(int, func(int)), set ...Par
 		}
 	}
 	inputs, err := readInputs(files, manifest.Read)
-	hasFolder := slices.ContainsFunc(files, func(f Source) bool { return dump.IsFolder(f.Data) })
+	hasFolder := slices.ContainsFunc(files, func(f Source) bool { return dump.IsConcatenatedFiles(f.Data) })
 	if in.MadeUpNodes == "" && !hasFolder && !anyInputDescribesCluster(inputs) {
 		return FromManifests(files, set...) // FromManifests reports errors in the files itself, so err is ignored here.
 	}
@@ -54,10 +54,10 @@ func FromKubernetesObjects(files []Source, each func(int, func(int)), set ...Par
 	if err != nil {
 		return nil, err
 	}
-	return c.scenarioExpecting(c.Workloads(), set)
+	return c.scenarioExpectingReady(c.Workloads(), set)
 }
 
-// startsFromDump reports whether the cluster is a Copy: it starts from a dump, an etcd snapshot or made-up nodes.
+// startsFromDump reports whether the cluster is a ClusterCopy: it starts from a dump, an etcd snapshot or made-up nodes.
 func (in *ClusterSection) startsFromDump() bool {
 	return in.EtcdSnapshotFile != "" || len(in.Dump) > 0 || in.MadeUpNodes != ""
 }
@@ -133,7 +133,7 @@ func (c *validator) checkDump(in *ClusterSection, s *spec.ClusterSpec) (machines
 }
 
 // readCopy reads the files named by cluster.from and cluster.dump. On failure it reports the problem and returns nil.
-func (c *validator) readCopy(in *ClusterSection, place *source.Node, key string) *Copy {
+func (c *validator) readCopy(in *ClusterSection, place *source.Node, key string) *ClusterCopy {
 	var files []Source
 	complete := true
 	read := func(name *string) {
@@ -172,7 +172,7 @@ func (c *validator) readCopy(in *ClusterSection, place *source.Node, key string)
 
 // buildCopy builds the Copy for a cluster section. If the files contain no Nodes and the section defines its own machines, the files
 // are treated as manifests to apply to those machines.
-func (c *validator) buildCopy(in *ClusterSection, files []Source) (*Copy, error) {
+func (c *validator) buildCopy(in *ClusterSection, files []Source) (*ClusterCopy, error) {
 	inputs, err := readInputs(files, manifest.Read)
 	if err != nil {
 		return nil, err
@@ -180,7 +180,7 @@ func (c *validator) buildCopy(in *ClusterSection, files []Source) (*Copy, error)
 	options := in.copyOptions()
 	if options.Nodes == "" && !anyInputDescribesCluster(inputs) && len(c.givenMachineKeys(in)) > 0 {
 		options.WithoutNodes = true
-		return NewCopy(files, options)
+		return NewClusterCopy(files, options)
 	}
 	return c.sourceFile.CopyCache.getOrCreate(files, inputs, options)
 }
@@ -219,14 +219,16 @@ func (s *Scenario) RenameDumpFiles(document *source.Node, names []string) {
 // copies of node a from the start. Pods that have no node yet get the worst placement for that loss or drain;
 // placeOnly=statefulset/default/db limits this to the pods of some controllers, or to single pods. The error is a *source.Problems
 // or describes an invalid parameter.
-func (c *Copy) Scenario(set ...Param) (*Scenario, error) { return c.scenarioExpecting(nil, set) }
+func (c *ClusterCopy) Scenario(set ...Param) (*Scenario, error) {
+	return c.scenarioExpectingReady(nil, set)
+}
 
-// fileSettingPattern matches the --set names that select dump or snapshot files. A Copy rejects them, because it has already read
+// fileSettingPattern matches the --set names that select dump or snapshot files. A ClusterCopy rejects them, because it has already read
 // its files.
 var fileSettingPattern = regexp.MustCompile(`^(cluster\.)?(from|dump)($|[.[])`)
 
-// scenarioExpecting is like Scenario, and expects the given workloads to be ready at the end.
-func (c *Copy) scenarioExpecting(workloads []api.Object, set []Param) (*Scenario, error) {
+// scenarioExpectingReady is like Scenario, and expects the given workloads to be ready at the end.
+func (c *ClusterCopy) scenarioExpectingReady(workloads []api.Object, set []Param) (*Scenario, error) {
 	if c.Dump == nil {
 		return nil, errNoNodes
 	}
@@ -266,15 +268,15 @@ func (c *Copy) scenarioExpecting(workloads []api.Object, set []Param) (*Scenario
 			"name":    fmt.Sprintf("%s %s %s", strings.ToLower(resource.GVK.Kind), api.KeyOf(w), describeReadyCondition(resource.Plural)),
 			"finally": readyCondition(resource.Plural, w.GetNamespace(), w.GetName())}))
 	}
-	return Parse(Source{Name: first, Data: []byte(text.String()), Copy: &enlarged, generated: true}, set...)
+	return Parse(Source{Name: first, Data: []byte(text.String()), Copy: &enlarged, isGeneratedFromDump: true}, set...)
 }
 
 // ClusterSection returns a YAML "cluster" section that recreates this copy, for a scenario file in the same directory as the copy's
 // files.
-func (c *Copy) ClusterSection() string { return c.clusterSection(nil) }
+func (c *ClusterCopy) ClusterSection() string { return c.clusterSection(nil) }
 
 // clusterSection is like ClusterSection, and adds a worst placement unless that is nil.
-func (c *Copy) clusterSection(placement *WorstPlacement) string {
+func (c *ClusterCopy) clusterSection(placement *WorstPlacement) string {
 	names := []string{}
 	for _, name := range c.Files {
 		names = append(names, filepath.Base(name))
@@ -299,13 +301,13 @@ func asJSON(value any) string {
 	return string(text)
 }
 
-// DumpScenarioFaultTime is the scenario time at which the scenario of a Copy loses or drains machines.
+// DumpScenarioFaultTime is the scenario time at which the scenario of a ClusterCopy loses or drains machines.
 const DumpScenarioFaultTime = time.Minute
 
 // drainTimeoutGracePeriod extends a run past the observation period, so that a drain that timed out can report its error.
 const drainTimeoutGracePeriod = 10 * time.Second
 
-// dumpScenarioFaultYAML returns the params, duration and steps sections of a Copy's scenario, the worst placement for its
+// dumpScenarioFaultYAML returns the params, duration and steps sections of a ClusterCopy's scenario, the worst placement for its
 // fault, and the parameters that it did not consume. placement is nil if there is no fault.
 func dumpScenarioFaultYAML(d *dump.Dump, set []Param) (text string, placement *WorstPlacement, left []Param, err error) {
 	values := map[string]string{"lose": "", "drain": "", "add": "", "for": "10m", "placeOnly": ""}

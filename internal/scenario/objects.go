@@ -23,7 +23,7 @@ func (s *Scenario) ManifestObjects() []ObjectRef {
 	if err != nil {
 		return nil // unreachable: the version was validated during parsing
 	}
-	for _, m := range s.Bundle {
+	for _, m := range s.LoadedManifests {
 		for _, document := range DocumentSeparator.Split(m.Text, -1) {
 			names = append(names, objectRefsIn(release, []byte(document))...)
 		}

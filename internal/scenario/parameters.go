@@ -153,7 +153,7 @@ func (c *validator) substituteParams(root *source.Node, seed *uint64) error {
 // value from --set, and hides a setting of the same name. In a topology file, which has no warnings, it is an error.
 func (c *validator) warnUnusedParams(root *source.Node, used map[string]bool) {
 	// Skip files that the user did not write. A learner's copy lacks the grading section, which may hold a parameter's only use, and a source
-	// with a Copy was generated or edited by ksim.
+	// with a ClusterCopy was generated or edited by ksim.
 	if c.IsHiddenFromLearner() || c.sourceFile.Copy != nil {
 		return
 	}

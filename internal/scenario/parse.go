@@ -23,9 +23,9 @@ type Source struct {
 	ReadFile func(path string) ([]byte, error)
 	// Manifests holds additional Kubernetes manifests that are applied before those listed in the scenario.
 	Manifests []Source
-	// Copy holds the contents of the cluster.dump files, if they have already been parsed. A Copy without nodes is applied to the scenario's
+	// Copy holds the contents of the cluster.dump files, if they have already been parsed. A ClusterCopy without nodes is applied to the scenario's
 	// own machines.
-	Copy *Copy
+	Copy *ClusterCopy
 	// CopyCache, if set, shares the parsed dump with the other scenarios that are parsed with the same cache.
 	CopyCache CopyCache
 	// HiddenFromLearner is true for a learner's copy of a drill, whose contents must not be revealed.
@@ -45,12 +45,12 @@ type Source struct {
 	// OverrideMode determines what happens to the title, the lesson and the expectations when settings are overridden.
 	OverrideMode OverrideMode
 
-	generated bool // true if ksim generated Data from a cluster dump, so the file size limits do not apply
+	isGeneratedFromDump bool // true if ksim generated Data from a cluster dump, so the file size limits do not apply
 }
 
 // parseYAML parses the file. It returns nil after recording a problem.
 func (from *Source) parseYAML(problems *source.Problems) *source.Node {
-	if from.generated {
+	if from.isGeneratedFromDump {
 		return source.ParseGenerated(from.Data, problems)
 	}
 	return source.Parse(from.Data, problems)

@@ -171,7 +171,7 @@ func (e *clusterEditor) checkMachineOverrides() error {
 		return fmt.Errorf("--set %s=%s: this cannot be set: %s, or choose other machines with --set topology=NAME (see ksim topology list)",
 			key, e.userOverridesByPath[key].Value, why)
 	}
-	for _, key := range machineShorthands() {
+	for _, key := range machineShorthandKeys() {
 		switch {
 		case e.get(key) == nil:
 		case e.isOverridden(key) && e.get("machines") != nil:

@@ -81,8 +81,8 @@ func balancerVariants() []balancerVariant {
 // ExampleTopology is the one topology that listings show with every kind of load balancer.
 const ExampleTopology = "stacked-3"
 
-// twoBalancers returns the variant with a pair of load balancers, which listings show for every topology.
-func twoBalancers() balancerVariant {
+// twoBalancersVariant returns the variant with a pair of load balancers, which listings show for every topology.
+func twoBalancersVariant() balancerVariant {
 	return balancerVariant{"-two-balancers", "{count: 2, zones: [a, b]}", "two load balancers that share an address"}
 }
 
@@ -101,7 +101,7 @@ func builtinTopologies() (all []builtinTopology, listed int) {
 		builtinTopology{name: "two-sites-and-a-witness", file: "two-sites-and-a-witness"})
 	withBalancer := all[1:]
 	all = append(all, builtinTopology{name: "managed", file: "managed"})
-	pair := twoBalancers()
+	pair := twoBalancersVariant()
 	var examples, others []builtinTopology
 	for _, p := range withBalancer {
 		all = append(all, builtinTopology{p.name + pair.suffix, p.file, p.params, &pair})
@@ -141,7 +141,7 @@ func (p *builtinTopology) topologyName() string { return p.name }
 // BalancerSuffixes returns the topology name suffixes that select a different load balancer, each paired with a
 // description.
 func BalancerSuffixes() [][2]string {
-	all := [][2]string{{twoBalancers().suffix, twoBalancers().title}}
+	all := [][2]string{{twoBalancersVariant().suffix, twoBalancersVariant().title}}
 	for _, v := range balancerVariants() {
 		all = append(all, [2]string{v.suffix, v.title})
 	}
@@ -161,7 +161,7 @@ func (p *builtinTopology) load() *source.Node {
 	}
 	if p.balancer != nil {
 		*root.Get("cluster").Get("loadBalancer") = *source.Parse([]byte(p.balancer.settings), c.Problems)
-		if *p.balancer == twoBalancers() {
+		if *p.balancer == twoBalancersVariant() {
 			root.Get("title").Text += ", and two load balancers"
 		} else {
 			root.Get("title").Text += "; load balancer: " + p.balancer.title
@@ -281,7 +281,7 @@ func expandTopology(root *source.Node) {
 		}
 		zones, balancerZones := (*cluster).Get("zones"), from.Get("loadBalancer").Get("zones")
 		*cluster = (*cluster).WithDefaults([]string{"topology"}, from, value)
-		keepLinks(*cluster, from, value)
+		inheritZoneLinks(*cluster, from, value)
 		if value.Kind != source.KindMap && zones != nil && balancerZones != nil {
 			*balancerZones = *zones // use the cluster's zones, since the topology's own zones do not exist in it
 		}
@@ -291,9 +291,9 @@ func expandTopology(root *source.Node) {
 	}
 }
 
-// keepLinks adds the links of a topology to a cluster section that has other network settings of its own, because the
+// inheritZoneLinks adds the links of a topology to a cluster section that has other network settings of its own, because the
 // distances between its zones are part of the topology. at is the place that refers to the topology.
-func keepLinks(cluster, topology, at *source.Node) {
+func inheritZoneLinks(cluster, topology, at *source.Node) {
 	network := cluster.Get("network").ResolveParam()
 	links := topology.Get("network").Get("links")
 	if links == nil || network.Kind != source.KindMap {

@@ -35,13 +35,13 @@ func WorstCaseWith(files []Source) (from Source, omitted []dump.OmittedWorkload,
 	if anyInputDescribesCluster(inputs) {
 		from.Copy, omitted, err = copyWorkloads(inputs)
 	} else {
-		from.Copy, err = NewCopy(files, CopyOptions{WithoutNodes: true})
+		from.Copy, err = NewClusterCopy(files, CopyOptions{WithoutNodes: true})
 	}
 	return from, omitted, err
 }
 
-// copyWorkloads returns a Copy with a dump's workloads but none of its nodes. Any manifests among the inputs are applied on top.
-func copyWorkloads(inputs []*manifest.Input) (*Copy, []dump.OmittedWorkload, error) {
+// copyWorkloads returns a ClusterCopy with a dump's workloads but none of its nodes. Any manifests among the inputs are applied on top.
+func copyWorkloads(inputs []*manifest.Input) (*ClusterCopy, []dump.OmittedWorkload, error) {
 	var state []dump.File
 	var stateNames, allNames []string
 	var manifests []*manifest.Input
@@ -75,17 +75,17 @@ func copyWorkloads(inputs []*manifest.Input) (*Copy, []dump.OmittedWorkload, err
 	if err != nil {
 		return nil, nil, err
 	}
-	c, err := newCopy(slices.Insert(manifests, 0, workloads), CopyOptions{WithoutNodes: true})
+	c, err := newClusterCopy(slices.Insert(manifests, 0, workloads), CopyOptions{WithoutNodes: true})
 	if err != nil {
 		return nil, nil, err
 	}
 	c.Files = allNames
-	c.assumed = append(c.assumed, name+" start afresh, with new volumes; its nodes, Jobs and autoscalers and all of kube-system are left out")
-	c.assumed = append(c.assumed, d.WorkloadNotes()...)
+	c.assumptions = append(c.assumptions, name+" start afresh, with new volumes; its nodes, Jobs and autoscalers and all of kube-system are left out")
+	c.assumptions = append(c.assumptions, d.WorkloadNotes()...)
 	c.PodEdits = d.PortablePodEdits()
-	c.OmittedAdmission = strings.Join(d.AdmissionControls(), " and ")
+	c.OmittedAdmission = strings.Join(d.AdmissionControlKinds(), " and ")
 	if c.OmittedAdmission != "" {
-		c.assumed = append(c.assumed, "the "+c.OmittedAdmission+" of the dump are left out")
+		c.assumptions = append(c.assumptions, "the "+c.OmittedAdmission+" of the dump are left out")
 	}
 	omitted := slices.Clone(d.OmittedWorkloads)
 	for _, f := range d.SkippedFiles {

@@ -51,18 +51,18 @@ func ListObjects[T Object](p *sim.Proc, c Client, namespace string, o ListOption
 
 // CreateObject creates obj and returns the object as the server stored it. It takes ownership of obj.
 func CreateObject[T Object](p *sim.Proc, c Client, obj T) (T, error) {
-	return doTypedRequest[T](p, c, writeRequest(Create, obj, ""))
+	return doTypedRequest[T](p, c, newWriteRequest(Create, obj, ""))
 }
 
 // UpdateObject replaces an object. It returns a Conflict error if obj's resourceVersion is stale. It takes ownership of
 // obj.
 func UpdateObject[T Object](p *sim.Proc, c Client, obj T) (T, error) {
-	return doTypedRequest[T](p, c, writeRequest(Update, obj, ""))
+	return doTypedRequest[T](p, c, newWriteRequest(Update, obj, ""))
 }
 
 // UpdateStatus replaces an object's status. It takes ownership of obj.
 func UpdateStatus[T Object](p *sim.Proc, c Client, obj T) (T, error) {
-	return doTypedRequest[T](p, c, writeRequest(Update, obj, "status"))
+	return doTypedRequest[T](p, c, newWriteRequest(Update, obj, "status"))
 }
 
 // PatchOptions specifies the target and type of a patch.
@@ -112,7 +112,7 @@ func ListCustomResourceTypes(p *sim.Proc, c Client) ([]*Resource, error) {
 	return resources, nil
 }
 
-func writeRequest(verb Verb, obj Object, subresource string) *Request {
+func newWriteRequest(verb Verb, obj Object, subresource string) *Request {
 	return &Request{Verb: verb, Resource: mustResourceOf(obj), Subresource: subresource,
 		Namespace: obj.GetNamespace(), Name: obj.GetName(), Object: obj}
 }

@@ -214,9 +214,9 @@ func IsClaimBound(claim *corev1.PersistentVolumeClaim) bool {
 const ZoneSeparator = "__"
 
 // CSIDriverName returns the name of the CSIDriver that would apply to a volume. It returns "" if the volume has no CSI driver or uses
-// provisioner.StandIn, whose behavior is fixed.
+// provisioner.SyntheticDiskDriver, whose behavior is fixed.
 func CSIDriverName(volume *corev1.PersistentVolume) string {
-	if volume.Spec.CSI == nil || volume.Spec.CSI.Driver == provisioner.StandIn {
+	if volume.Spec.CSI == nil || volume.Spec.CSI.Driver == provisioner.SyntheticDiskDriver {
 		return ""
 	}
 	return volume.Spec.CSI.Driver

@@ -38,8 +38,8 @@ func WorkloadOf(pod *corev1.Pod) (key WorkloadKey, ok bool) {
 // that only the real cluster runs: admission webhooks, custom schedulers, and controllers of readiness and scheduling gates. They never
 // replace a resource, a node selector or a container that the pod's template has.
 type PodEdits struct {
-	// Original is the pod template from which the edits were inferred. Pods of a changed template may get only some of the edits.
-	Original *corev1.PodTemplateSpec
+	// OriginalTemplate is the pod template from which the edits were inferred. Pods of a changed template may get only some of the edits.
+	OriginalTemplate *corev1.PodTemplateSpec
 
 	InitContainers, Containers []corev1.Container                     // injected containers, such as the sidecar of a service mesh
 	Resources                  map[string]corev1.ResourceRequirements // default requests and limits, by container name
@@ -59,11 +59,11 @@ func (e *PodEdits) ApplyTo(pod *corev1.Pod) {
 			addDefaultResources(&containers[i].Resources, e.Resources[containers[i].Name])
 		}
 	}
-	disabled := disabledInjectors(&e.Original.ObjectMeta, &pod.ObjectMeta)
+	disabled := disabledInjectors(&e.OriginalTemplate.ObjectMeta, &pod.ObjectMeta)
 	spec.InitContainers = append(spec.InitContainers, containersToInject(spec, e.InitContainers, disabled)...)
 	spec.Containers = append(spec.Containers, containersToInject(spec, e.Containers, disabled)...)
 	// The node selector and tolerations may have come from the original RuntimeClass, so add them only if the pod still uses it.
-	if ptr.Equal(spec.RuntimeClassName, e.Original.Spec.RuntimeClassName) {
+	if ptr.Equal(spec.RuntimeClassName, e.OriginalTemplate.Spec.RuntimeClassName) {
 		spec.NodeSelector = withDefaults(spec.NodeSelector, e.NodeSelector)
 		spec.Tolerations = AddTolerations(spec.Tolerations, e.Tolerations)
 	}
@@ -107,10 +107,10 @@ func containersToInject(spec *corev1.PodSpec, containers []corev1.Container, dis
 	return injected
 }
 
-// injectionSwitch matches the key of a label or annotation that turns the injection of sidecars on or off, and captures the
+// sidecarInjectionKeyPattern matches the key of a label or annotation that turns the injection of sidecars on or off, and captures the
 // injector's name. A heuristic, from keys such as sidecar.istio.io/inject, vault.hashicorp.com/agent-inject, dapr.io/enabled and
 // instrumentation.opentelemetry.io/inject-java.
-var injectionSwitch = regexp.MustCompile(`^(?:sidecar\.|instrumentation\.)?([a-z0-9-]+)[^/]*/(?:.*inject|inject-.*|enabled)$`)
+var sidecarInjectionKeyPattern = regexp.MustCompile(`^(?:sidecar\.|instrumentation\.)?([a-z0-9-]+)[^/]*/(?:.*inject|inject-.*|enabled)$`)
 
 // disabledInjectors returns the names of the sidecar injectors, such as "istio", that the changed labels and annotations turn off or no
 // longer turn on, compared with the original ones.
@@ -121,7 +121,7 @@ func disabledInjectors(original, changed *metav1.ObjectMeta) []string {
 	var names []string
 	for _, key := range slices.Sorted(maps.Keys(withDefaults(before, after))) {
 		turnedOff := after[key] != before[key] && !isOff(before[key]) && (after[key] == "" || isOff(after[key]))
-		if match := injectionSwitch.FindStringSubmatch(key); turnedOff && match != nil {
+		if match := sidecarInjectionKeyPattern.FindStringSubmatch(key); turnedOff && match != nil {
 			names = append(names, match[1])
 		}
 	}

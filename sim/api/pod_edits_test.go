@@ -15,7 +15,7 @@ func TestPodEditsGiveWayToAChangedTemplate(t *testing.T) {
 	}
 	original := &corev1.PodTemplateSpec{Spec: corev1.PodSpec{RuntimeClassName: ptr.To("kata"), Containers: []corev1.Container{{Name: "app"}}}}
 	original.Annotations = map[string]string{"linkerd.io/inject": "enabled", "vault.hashicorp.com/agent-inject": "false"}
-	edits := &PodEdits{Original: original, NodeSelector: map[string]string{"pool": "x"},
+	edits := &PodEdits{OriginalTemplate: original, NodeSelector: map[string]string{"pool": "x"},
 		Containers: []corev1.Container{{Name: "proxy", Image: "linkerd/proxy"}, {Name: "daprd"}},
 		Resources:  map[string]corev1.ResourceRequirements{"app": {Limits: cpu("1")}}}
 	edited := func(change func(*corev1.Pod)) corev1.PodSpec {

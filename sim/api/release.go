@@ -216,12 +216,12 @@ type NodeLifecycleBehavior struct {
 	PodGCQuarantine               bool // PodGC waits for a missing node to reappear; if false, it lists all nodes on every pass
 	PodGCMarksFailed              bool // PodGC sets a pod's phase to Failed before deleting it
 	// pods bound to an already unreachable node are handled, and marking pods not ready is retried
-	HandlesLateBoundPods     bool
-	NodeNotReadyPodEvents    bool // NodeNotReady Events are also emitted for the pods of an unreachable node
-	DisruptionExclusionLabel bool // the node.kubernetes.io/exclude-disruption label is honored
-	MasterNamesExcluded      bool // nodes whose names end in "master" or "master-XXX" are excluded from their zone's health calculation
-	DeletesTaintedPodsOnce   bool // taint eviction keeps tracking a pod it deleted until the pod is gone
-	ReaddsRemovedTaint       bool // a NoExecute taint that was removed from an unreachable node is added again
+	HandlesLateBoundPods         bool
+	NodeNotReadyPodEvents        bool // NodeNotReady Events are also emitted for the pods of an unreachable node
+	DisruptionExclusionLabel     bool // the node.kubernetes.io/exclude-disruption label is honored
+	ZoneHealthIgnoresMasterNames bool // nodes whose names end in "master" or "master-XXX" are excluded from their zone's health calculation
+	DeletesTaintedPodsOnce       bool // taint eviction keeps tracking a pod it deleted until the pod is gone
+	ReaddsRemovedTaint           bool // a NoExecute taint that was removed from an unreachable node is added again
 }
 
 func nodeLifecycleBehaviorOf(minor int) NodeLifecycleBehavior {
@@ -257,7 +257,7 @@ func nodeLifecycleBehaviorOf(minor int) NodeLifecycleBehavior {
 		DisruptionExclusionLabel: minor >= 19,
 		// Feature gate LegacyNodeRoleBehavior: beta in v1.19, off in v1.21. Source: pkg/controller/nodelifecycle in v1.12
 		// and v1.20.
-		MasterNamesExcluded: minor <= 20,
+		ZoneHealthIgnoresMasterNames: minor <= 20,
 		// Source: pkg/controller/tainteviction/timed_workers.go in v1.32 and v1.33.
 		DeletesTaintedPodsOnce: minor <= 32,
 		// Source: markNodeForTainting in pkg/controller/nodelifecycle/node_lifecycle_controller.go, v1.18 and v1.19.

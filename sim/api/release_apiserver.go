@@ -16,24 +16,24 @@ type APIServerBehavior struct {
 
 	// Requests and stored objects.
 
-	ServerSideApply           bool // patches may be server-side applies
-	ManagedFields             bool // all objects have managedFields, not only those that were applied
-	FieldValidation           bool // the fieldValidation parameter is honored
-	SendInitialEvents         bool // the sendInitialEvents parameter is known; if false, it is ignored
-	WatchList                 bool // a watch can begin with the current objects, in place of a list
-	MetaV1Conversion          bool // tables and partial metadata are served as meta.k8s.io/v1, not only as v1beta1
-	EphemeralContainers       bool // pods can have ephemeral containers
-	TopologySpreadConstraints bool // pods can have topologySpreadConstraints; if false, they are rejected or dropped
-	DynamicKubeletConfig      bool // a Node keeps spec.configSource and status.config
-	BindingClearsNomination   bool // binding a pod clears its nominatedNodeName
-	BindingChecksVersion      bool // the resourceVersion of a Binding is a precondition
-	RejectsLogStream          bool // the "stream" option of a log request is an error; if false, it is ignored
-	IPAddressObjects          bool // allocated cluster IPs are IPAddress objects, and the size of the Service IP range has no limit
-	RetriesIPAllocation       bool // if a random cluster IP cannot be stored, another is tried until the request times out
-	IPAllocationErrorInvalid  bool // if a random cluster IP cannot be stored, the Service is reported as invalid
-	IdentityLease             bool // each API server holds a Lease that identifies it
-	ShutdownWaitsForWatches   bool // after SIGTERM, the server keeps running while watches are open
-	PeerDiscovery             bool // API servers discover each other through etcd leases
+	ServerSideApply            bool // patches may be server-side applies
+	ManagedFields              bool // all objects have managedFields, not only those that were applied
+	FieldValidation            bool // the fieldValidation parameter is honored
+	SendInitialEvents          bool // the sendInitialEvents parameter is known; if false, it is ignored
+	WatchList                  bool // a watch can begin with the current objects, in place of a list
+	MetaV1Conversion           bool // tables and partial metadata are served as meta.k8s.io/v1, not only as v1beta1
+	EphemeralContainers        bool // pods can have ephemeral containers
+	TopologySpreadConstraints  bool // pods can have topologySpreadConstraints; if false, they are rejected or dropped
+	DynamicKubeletConfig       bool // a Node keeps spec.configSource and status.config
+	BindingClearsNomination    bool // binding a pod clears its nominatedNodeName
+	BindingChecksVersion       bool // the resourceVersion of a Binding is a precondition
+	RejectsLogStream           bool // the "stream" option of a log request is an error; if false, it is ignored
+	IPAddressObjects           bool // allocated cluster IPs are IPAddress objects, and the size of the Service IP range has no limit
+	RetriesIPAllocation        bool // if a random cluster IP cannot be stored, another is tried until the request times out
+	IPAllocationFailsAsInvalid bool // if a random cluster IP cannot be stored, the Service is reported as invalid
+	IdentityLease              bool // each API server holds a Lease that identifies it
+	ShutdownWaitsForWatches    bool // after SIGTERM, the server keeps running while watches are open
+	PeerDiscovery              bool // API servers discover each other through etcd leases
 
 	// Discovery and OpenAPI.
 
@@ -74,17 +74,17 @@ type APIServerBehavior struct {
 	// Messages, logs and metrics.
 
 	// format string for the error of a failed webhook call; its arguments are the webhook's name, its URL and the cause.
-	WebhookErrorFormat     string
-	GoJoseFork             bool // errors in token signatures name the library go-jose/go-jose, not square/go-jose
-	EtcdStatusSaysOK       bool // the ComponentStatus of a healthy etcd is a plain "ok"
-	EmulationVersions      bool // /version reports the emulated and the minimum compatible version
-	LogsEtcdRetries        bool // the etcd client (v3.3.15 and later) logs failed attempts
-	LogsEtcdLoggerName     bool // the etcd client (v3.5 and later) names its logger
-	LogsEtcdMethod         bool // the etcd client (v3.6 and later) names the method that failed
-	EtcdObjectCountsMetric bool // the metric etcd_object_counts exists
-	StorageObjectsMetric   bool // the metric apiserver_storage_objects exists
-	ResourceObjectsMetric  bool // the metric apiserver_resource_objects exists
-	CamelCaseBuildInfo     bool // the labels of the metric kubernetes_build_info are in camel case
+	WebhookErrorFormat        string
+	TokenErrorsNameGoJoseFork bool // errors in token signatures name the library go-jose/go-jose, not square/go-jose
+	EtcdStatusSaysOK          bool // the ComponentStatus of a healthy etcd is a plain "ok"
+	EmulationVersions         bool // /version reports the emulated and the minimum compatible version
+	LogsEtcdRetries           bool // the etcd client (v3.3.15 and later) logs failed attempts
+	LogsEtcdLoggerName        bool // the etcd client (v3.5 and later) names its logger
+	LogsEtcdMethod            bool // the etcd client (v3.6 and later) names the method that failed
+	EtcdObjectCountsMetric    bool // the metric etcd_object_counts exists
+	StorageObjectsMetric      bool // the metric apiserver_storage_objects exists
+	ResourceObjectsMetric     bool // the metric apiserver_resource_objects exists
+	CamelCaseBuildInfo        bool // the labels of the metric kubernetes_build_info are in camel case
 }
 
 func apiServerBehaviorOf(minor int) APIServerBehavior {
@@ -129,8 +129,8 @@ func apiServerBehaviorOf(minor int) APIServerBehavior {
 		// Feature gate MultiCIDRServiceAllocator: GA in v1.33 (pkg/features).
 		IPAddressObjects: minor >= 33,
 		// allocateFromRange and allocIPs in pkg/registry/core/service.
-		RetriesIPAllocation:      minor == 33 || minor == 34,
-		IPAllocationErrorInvalid: minor >= 35,
+		RetriesIPAllocation:        minor == 33 || minor == 34,
+		IPAllocationFailsAsInvalid: minor >= 35,
 		// Feature gate APIServerIdentity: beta in v1.26 (pkg/features).
 		IdentityLease: minor >= 26,
 		// Feature gate UnknownVersionInteroperabilityProxy (pkg/features); its hook is enabled in v1.36.
@@ -183,7 +183,7 @@ func apiServerBehaviorOf(minor int) APIServerBehavior {
 			valueSinceMinor(14, "failed calling webhook %q: Post %s: %w"),
 			valueSinceMinor(19, "failed calling webhook %q: Post %q: %w"),
 			valueSinceMinor(23, "failed calling webhook %q: failed to call webhook: Post %q: %w")),
-		GoJoseFork: minor >= 33,
+		TokenErrorsNameGoJoseFork: minor >= 33,
 		// Source: storage_core.go in v1.28.
 		EtcdStatusSaysOK: minor >= 28,
 		// Source: KEP-4330.
@@ -201,31 +201,31 @@ func apiServerBehaviorOf(minor int) APIServerBehavior {
 
 // WarningBehavior describes the warnings that a release's API server sends to clients.
 type WarningBehavior struct {
-	DeprecatedAPIs        bool // requests for deprecated API versions get a warning
-	Pods                  bool // pods and pod templates get warnings
-	SeccompNonFunctional  bool // the warning about seccomp annotations says only "non-functional", without "deprecated since v1.19"
-	DuplicatePorts        bool // duplicate container ports get a warning, and the one for duplicate environment variables mentions apply
-	DuplicatePortNames    bool // duplicate names of container ports get a warning
-	TopologyHints         bool // a Service's topology-aware-hints annotation gets a deprecation warning
-	ServiceIPs            bool // a Service's external and load balancer IPs get a warning if their notation is nonstandard
-	ExternalName          bool // a Service gets a warning for externalIPs with type ExternalName, and for externalName with any other type
-	HeadlessServices      bool // fields that a headless Service ignores get a warning
-	HeadlessAnyAffinity   bool // a headless Service gets the warning that sessionAffinity is ignored even if the value is None
-	ExternalIPsDeprecated bool // a Service's externalIPs get a deprecation warning
+	DeprecatedAPIs              bool // requests for deprecated API versions get a warning
+	Pods                        bool // pods and pod templates get warnings
+	SeccompNonFunctional        bool // the warning about seccomp annotations says only "non-functional", without "deprecated since v1.19"
+	DuplicatePorts              bool // duplicate container ports get a warning, and the one for duplicate environment variables mentions apply
+	DuplicatePortNames          bool // duplicate names of container ports get a warning
+	TopologyHints               bool // a Service's topology-aware-hints annotation gets a deprecation warning
+	ServiceIPs                  bool // a Service's external and load balancer IPs get a warning if their notation is nonstandard
+	ExternalName                bool // a Service gets a warning for externalIPs with type ExternalName, and for externalName with any other type
+	HeadlessServices            bool // fields that a headless Service ignores get a warning
+	HeadlessWarnsOnAffinityNone bool // a headless Service gets the warning that sessionAffinity is ignored even if the value is None
+	ExternalIPsDeprecated       bool // a Service's externalIPs get a deprecation warning
 }
 
 func warningBehaviorOf(minor, patch int) WarningBehavior {
 	return WarningBehavior{
-		DeprecatedAPIs:        minor >= 19,
-		Pods:                  minor >= 22,
-		SeccompNonFunctional:  minor >= 27,
-		DuplicatePorts:        minor >= 29,
-		DuplicatePortNames:    minor >= 31,
-		TopologyHints:         minor >= 27,
-		ServiceIPs:            minor >= 27,
-		ExternalName:          minor >= 29,
-		HeadlessServices:      minor >= 34,
-		HeadlessAnyAffinity:   minor == 34 && patch < 2,
-		ExternalIPsDeprecated: minor >= 36,
+		DeprecatedAPIs:              minor >= 19,
+		Pods:                        minor >= 22,
+		SeccompNonFunctional:        minor >= 27,
+		DuplicatePorts:              minor >= 29,
+		DuplicatePortNames:          minor >= 31,
+		TopologyHints:               minor >= 27,
+		ServiceIPs:                  minor >= 27,
+		ExternalName:                minor >= 29,
+		HeadlessServices:            minor >= 34,
+		HeadlessWarnsOnAffinityNone: minor == 34 && patch < 2,
+		ExternalIPsDeprecated:       minor >= 36,
 	}
 }

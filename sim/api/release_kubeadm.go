@@ -54,8 +54,8 @@ type KubeadmBehavior struct {
 	ValidatesSubnetSizes    bool // the service and pod subnets must not be too large or too small for the nodes
 	ValidatesCertificateKey bool // a certificate key must have 32 bytes
 	// pod subnet validation also reads --node-cidr-mask-size, not only its -ipv4 and -ipv6 variants; the value is a guess for v1.21 to v1.26.
-	ReadsPlainNodeMaskFlag bool
-	MixesSocketWithConfig  bool // --cri-socket and --patches may be combined with --config; the value is a guess for v1.21 to v1.26
+	ReadsPlainNodeMaskFlag    bool
+	AllowsCRISocketWithConfig bool // --cri-socket and --patches may be combined with --config; the value is a guess for v1.21 to v1.26
 
 	// Static pod manifests.
 
@@ -80,14 +80,14 @@ type KubeadmBehavior struct {
 	RenewalReplacesCA bool // renewing the certificate in a kubeconfig file also replaces the file's CA
 	// new certificate files and all renewed certificates are valid from just before their creation; if false, they get their CA's
 	// NotBefore, as the certificates in new kubeconfig files always do
-	CertsStartAtCreation      bool
-	KubeconfigNeedsCAKey      bool // ca.key is loaded whenever the certificate in a kubeconfig file is read
-	CertsReadClusterConfig    bool // the certs commands read the cluster's configuration
-	CertDatesOnlyWarn         bool // loading a certificate outside its validity period causes a warning, not an error
-	CertDirOverridesConfig    bool // --cert-dir overrides the configuration that is stored in the cluster
-	ExpirationListsCAs        bool // check-expiration also shows the certificate authorities
-	PreciseResidualTime       bool // check-expiration may show the residual time in two units
-	ToleratesKubeconfigServer bool // an existing kubeconfig file with another server URL causes a warning, not an error
+	CertsStartAtCreation        bool
+	KubeconfigNeedsCAKey        bool // ca.key is loaded whenever the certificate in a kubeconfig file is read
+	CertsReadClusterConfig      bool // the certs commands read the cluster's configuration
+	CertDatesOnlyWarn           bool // loading a certificate outside its validity period causes a warning, not an error
+	CertDirOverridesConfig      bool // --cert-dir overrides the configuration that is stored in the cluster
+	ExpirationListsCAs          bool // check-expiration also shows the certificate authorities
+	PreciseResidualTime         bool // check-expiration may show the residual time in two units
+	WrongKubeconfigURLOnlyWarns bool // an existing kubeconfig file with another server URL causes a warning, not an error
 
 	// Checks, timeouts and the etcd client.
 
@@ -117,16 +117,16 @@ type KubeadmBehavior struct {
 	UpgradeNodePreflight      bool // kubeadm upgrade node has a preflight phase
 	HealthCheckJob            bool // the health check before an upgrade runs a Job
 	// a failure of the health check's Job fails the check; if false, the result of deleting the Job overwrites it
-	HealthCheckJobCounts     bool
-	HealthCheckJobNeedsNode  bool          // the health check skips its Job if no Node is schedulable
-	HealthCheckJobTimeout    time.Duration // how long the health check waits for its Job
-	HealthCheckJobToleration string        // the key of the taint that the health check's Job tolerates
+	HealthCheckJobMustSucceed bool
+	HealthCheckJobNeedsNode   bool          // the health check skips its Job if no Node is schedulable
+	HealthCheckJobTimeout     time.Duration // how long the health check waits for its Job
+	HealthCheckJobToleration  string        // the key of the taint that the health check's Job tolerates
 	// the cluster's version is the newest among all API servers, not that of the one that responds
 	PlanChecksAllAPIServers     bool
 	UpgradeRenewsCerts          bool // an upgrade renews the certificates
 	UpgradeComparesEtcdManifest bool // etcd is upgraded when its manifest changes but its version does not
 	UpgradeParsesManifests      bool // an upgrade compares the Pods in two manifests, not their text
-	WaitsWithContext            bool // a wait for a static pod times out with "context deadline exceeded"
+	TimeoutSaysContextDeadline  bool // a wait for a static pod times out with "context deadline exceeded"
 	// etcd is restarted even if its manifest is unchanged, because its certificates are renewed with the API server's
 	UpgradeRestartsEtcd      bool
 	BacksUpKubeletConfig     bool              // an upgrade backs up the kubelet's configuration file
@@ -142,7 +142,7 @@ type KubeadmBehavior struct {
 
 	StackTraceHint bool // an error is followed by a hint on how to see its stack trace
 	// every error begins with "error: " and gives exit status 1; failed preflight checks are printed before it
-	UniformErrors            bool
+	UniformErrorFormat       bool
 	VersionErrorNamesKind    bool // the message about an old configuration API version names the document's kind
 	LongMigrateFileNames     bool // the advice to migrate a configuration says old-config-file, not old.yaml
 	ReuploadConfigHint       bool // the message about reading the cluster's configuration says how to upload it again
@@ -154,7 +154,7 @@ type KubeadmBehavior struct {
 	SaysStartingKubelet      bool // kubeadm init says "Starting the kubelet", not "Activating the kubelet service"
 	KubeletCheckNamesURL     bool // kubeadm init names the URL at which it checks the kubelet
 	// messages are tagged [upload-config] and [bootstrap-token], not [uploadconfig] and [bootstraptoken]
-	HyphenatedTags              bool
+	HyphenatedLogTags           bool
 	CapitalizedMessages         bool             // the messages about storing and creating ConfigMaps begin with a capital
 	CapitalizedRBACMessages     bool             // the messages about the RBAC rules of bootstrap tokens begin with a capital
 	ReportsGetNodesRule         bool             // kubeadm init reports the RBAC rule that lets bootstrap tokens get Nodes
@@ -164,7 +164,7 @@ type KubeadmBehavior struct {
 	JoinHintSaysNodes           bool             // the hint on joining says "control-plane nodes", not "the control-plane node"
 	DownloadCertsNamesFolder    bool             // the download-certs phase says where it saves the certificates
 	ResetWarningUsesKlog        bool             // kubeadm reset logs its warning in klog format, and not to standard output
-	UpgradeConfigTag            string           // the bracketed prefix of configuration errors during an upgrade, such as upgrade/config
+	UpgradeConfigLogTag         string           // the bracketed prefix of configuration errors during an upgrade, such as upgrade/config
 	EtcdBackupErrorQuotesOutput bool             // the error of the etcd backup before an upgrade includes the output of cp
 	PrepullsByComponent         bool             // an upgrade names the components whose images it prepulls, and reports success
 	// an upgrade says "Moving new manifest" and how long a restart can take, not "Moved new manifest"
@@ -272,7 +272,7 @@ func kubeadmBehaviorOf(minor, patch int) KubeadmBehavior {
 		ValidatesSubnetSizes:      minor >= 20,
 		ValidatesCertificateKey:   minor >= 29,
 		ReadsPlainNodeMaskFlag:    minor <= 26,
-		MixesSocketWithConfig:     minor <= 26,
+		AllowsCRISocketWithConfig: minor <= 26,
 		StaticPodSeccomp:          minor >= 22,
 		StaticPodPriority:         minor >= 27,
 		NamedProbePort:            minor >= 34,
@@ -298,10 +298,10 @@ func kubeadmBehaviorOf(minor, patch int) KubeadmBehavior {
 		// Source: kubernetes/kubernetes#94504.
 		CertDatesOnlyWarn: minor >= 20,
 		// Source: kubernetes/kubernetes#110709.
-		CertDirOverridesConfig:    minor >= 25,
-		ExpirationListsCAs:        minor >= 17,
-		PreciseResidualTime:       minor >= 31,
-		ToleratesKubeconfigServer: minor >= 20,
+		CertDirOverridesConfig:      minor >= 25,
+		ExpirationListsCAs:          minor >= 17,
+		PreciseResidualTime:         minor >= 31,
+		WrongKubeconfigURLOnlyWarns: minor >= 20,
 
 		SwapOnlyWarns:            minor >= 23,
 		WaitsForKubeletFirst:     minor >= 30,
@@ -329,9 +329,9 @@ func kubeadmBehaviorOf(minor, patch int) KubeadmBehavior {
 
 		UpgradeTakesClusterConfig: minor <= 30,
 		// Source: cmd/kubeadm/app/cmd/phases/upgrade/node/preflight.go.
-		UpgradeNodePreflight: minor >= 19,
-		HealthCheckJob:       minor >= 25,
-		HealthCheckJobCounts: minor >= 30,
+		UpgradeNodePreflight:      minor >= 19,
+		HealthCheckJob:            minor >= 25,
+		HealthCheckJobMustSucceed: minor >= 30,
 		// Source: kubernetes/kubernetes#124570.
 		HealthCheckJobNeedsNode: minor > 30 || minor == 30 && patch > 0,
 		// Raised by kubernetes/kubernetes#136273.
@@ -347,15 +347,15 @@ func kubeadmBehaviorOf(minor, patch int) KubeadmBehavior {
 		UpgradeRestartsEtcd:  minor >= 31,
 		BacksUpKubeletConfig: minor >= 26,
 		// Source: cmd/kubeadm/app/util/apiclient/wait.go in v1.29 and v1.30.
-		WaitsWithContext: minor >= 30,
+		TimeoutSaysContextDeadline: minor >= 30,
 		// Source: WriteKubeletConfigFiles in cmd/kubeadm/app/phases/upgrade/postupgrade.go, v1.34.
 		MovesCRIEndpoint: 34 <= minor && minor <= 36,
 		// Source: cmd/kubeadm/app/cmd/phases/upgrade/postupgrade.go in v1.35 and v1.36.
 		RemovesPauseImageFlag: minor == 35,
 		RoleMigration: valueForMinor(minor, NoRoleMigration,
-			valueSinceMinor(20, AddControlPlaneLabel),
-			valueSinceMinor(24, AddControlPlaneTaint),
-			valueSinceMinor(25, RemoveMasterTaint),
+			valueSinceMinor(20, MigrationAddsLabel),
+			valueSinceMinor(24, MigrationAddsTaint),
+			valueSinceMinor(25, MigrationRemovesMasterTaint),
 			valueSinceMinor(26, NoRoleMigration)),
 		AddsLoadBalancerLabel: minor == 21,
 		// Source: createSuperAdminKubeConfig in cmd/kubeadm/app/phases/upgrade/postupgrade.go, v1.29.
@@ -364,7 +364,7 @@ func kubeadmBehaviorOf(minor, patch int) KubeadmBehavior {
 		SkipsDisabledAddons:      minor >= 33,
 
 		StackTraceHint:           minor >= 16,
-		UniformErrors:            minor >= 34,
+		UniformErrorFormat:       minor >= 34,
 		VersionErrorNamesKind:    minor >= 31,
 		LongMigrateFileNames:     minor >= 34,
 		ReuploadConfigHint:       minor >= 32,
@@ -375,7 +375,7 @@ func kubeadmBehaviorOf(minor, patch int) KubeadmBehavior {
 		SwapWarningNamesCgroupV2: minor >= 30,
 		SaysStartingKubelet:      minor >= 17,
 		KubeletCheckNamesURL:     minor >= 31,
-		HyphenatedTags:           minor >= 14,
+		HyphenatedLogTags:        minor >= 14,
 		CapitalizedMessages:      minor >= 15,
 		CapitalizedRBACMessages:  minor >= 24,
 		ReportsGetNodesRule:      minor >= 18,
@@ -388,7 +388,7 @@ func kubeadmBehaviorOf(minor, patch int) KubeadmBehavior {
 		DownloadCertsNamesFolder: minor >= 20,
 		ResetWarningUsesKlog:     minor >= 24,
 		// Source: enforceRequirements in cmd/kubeadm/app/cmd/upgrade/common.go.
-		UpgradeConfigTag:            valueForMinor(minor, "upgrade/config", valueSinceMinor(30, "upgrade/init config")),
+		UpgradeConfigLogTag:         valueForMinor(minor, "upgrade/config", valueSinceMinor(30, "upgrade/init config")),
 		EtcdBackupErrorQuotesOutput: minor >= 27,
 		PrepullsByComponent:         minor <= 14,
 		SaysMovingManifest:          minor >= 31,
@@ -447,10 +447,10 @@ type RoleMigrationStep int
 
 // The steps of the migration, in order.
 const (
-	NoRoleMigration      RoleMigrationStep = iota // the Nodes are left alone
-	AddControlPlaneLabel                          // Nodes with the master label get the control-plane label
-	AddControlPlaneTaint                          // the master label is removed, and the control-plane taint added
-	RemoveMasterTaint                             // only the control-plane taint remains
+	NoRoleMigration             RoleMigrationStep = iota // the Nodes are left alone
+	MigrationAddsLabel                                   // Nodes with the master label get the control-plane label
+	MigrationAddsTaint                                   // the master label is removed, and the control-plane taint added
+	MigrationRemovesMasterTaint                          // only the control-plane taint remains
 )
 
 // RoleLabelsFormat is the format in which kubeadm's output lists the role labels of a control plane Node.

@@ -4,22 +4,22 @@ package api
 type KubectlBehavior struct {
 	// Commands and flags.
 
-	RunCreatesDeployments   bool   // kubectl run without --restart creates a Deployment
-	DryRunModes             bool   // --dry-run takes client, server or none
-	DebugCommand            bool   // kubectl debug exists
-	DebugDefaultsToLegacy   bool   // the default --profile of kubectl debug is legacy
-	DebugProfiles           string // the values that kubectl debug accepts for --profile, separated by spaces
-	DebugKeepFlags          bool   // kubectl debug has the --keep-* flags; if false, a copy loses its labels and keeps its annotations
-	DebugLabelsNodePod      bool   // the pod that debugs a node has the label app.kubernetes.io/managed-by
-	ApplyMigratesFields     bool   // a server-side apply takes over the fields of an earlier client-side apply
-	ExecRequiresDash        bool   // kubectl exec fails if the command is not preceded by "--"
-	ExecUsesWebSockets      bool   // exec and attach use WebSockets; with SPDY, a closed connection looks like success
-	PortForwardExitsOnError bool   // kubectl port-forward fails when it cannot forward a connection or loses the pod
-	WaitForMultiple         bool   // the --for of kubectl wait may be repeated
-	LogsFollowRetries       bool   // kubectl logs -f repeats a request that the server rejects
-	APIResourcesAsJSON      bool   // kubectl api-resources has the output formats json and yaml
-	KYAMLOutput             bool   // --output=kyaml exists
-	KustomizeVersion        string // the version of the kustomize library; "" if kubectl does not report it
+	RunCreatesDeployments       bool   // kubectl run without --restart creates a Deployment
+	DryRunModes                 bool   // --dry-run takes client, server or none
+	DebugCommand                bool   // kubectl debug exists
+	DebugDefaultsToLegacy       bool   // the default --profile of kubectl debug is legacy
+	DebugProfiles               string // the values that kubectl debug accepts for --profile, separated by spaces
+	DebugKeepFlags              bool   // kubectl debug has the --keep-* flags; if false, a copy loses its labels and keeps its annotations
+	DebugLabelsNodePod          bool   // the pod that debugs a node has the label app.kubernetes.io/managed-by
+	ApplyMigratesFields         bool   // a server-side apply takes over the fields of an earlier client-side apply
+	ExecRequiresDash            bool   // kubectl exec fails if the command is not preceded by "--"
+	ExecUsesWebSockets          bool   // exec and attach use WebSockets; with SPDY, a closed connection looks like success
+	PortForwardExitsOnError     bool   // kubectl port-forward fails when it cannot forward a connection or loses the pod
+	WaitTakesMultipleConditions bool   // the --for of kubectl wait may be repeated
+	LogsFollowRetries           bool   // kubectl logs -f repeats a request that the server rejects
+	APIResourcesAsJSON          bool   // kubectl api-resources has the output formats json and yaml
+	KYAMLOutput                 bool   // --output=kyaml exists
+	KustomizeVersion            string // the version of the kustomize library; "" if kubectl does not report it
 
 	// The following fields select the wording of the messages that kubectl prints.
 
@@ -62,12 +62,12 @@ func kubectlBehaviorOf(minor int) KubectlBehavior {
 		ApplyMigratesFields:   minor >= 26,
 		ExecRequiresDash:      minor >= 31,
 		// Source: kubernetes/kubeadm#1685.
-		ExecUsesWebSockets:      minor >= 30,
-		PortForwardExitsOnError: minor >= 23,
-		WaitForMultiple:         minor >= 36,
-		LogsFollowRetries:       minor >= 36,
-		APIResourcesAsJSON:      minor >= 34,
-		KYAMLOutput:             minor >= 35,
+		ExecUsesWebSockets:          minor >= 30,
+		PortForwardExitsOnError:     minor >= 23,
+		WaitTakesMultipleConditions: minor >= 36,
+		LogsFollowRetries:           minor >= 36,
+		APIResourcesAsJSON:          minor >= 34,
+		KYAMLOutput:                 minor >= 35,
 		// Source: pkg/cmd/debug in kubectl v0.26 to v0.36.
 		DebugProfiles: valueForMinor(minor, "legacy",
 			valueSinceMinor(27, "legacy general baseline restricted netadmin"),
@@ -133,14 +133,14 @@ type DrainBehavior struct {
 	ExactWaitTimeout              bool // the wait for pods ends at --timeout with "context deadline exceeded", not after the next poll
 	RetriesInTerminatingNamespace bool // an eviction that is forbidden because the namespace is terminating is retried
 	RereadsPod                    bool // the pod is read again before an eviction is retried
-	DryRunDeletionReturns         bool // with --disable-eviction, a server-side dry run does not wait for the pods to go
+	DryRunSkipsDeletionWait       bool // with --disable-eviction, a server-side dry run does not wait for the pods to go
 
 	// The following fields select the wording of the messages that the command prints.
 
 	// filter errors and warnings use the old capitalization and omit namespaces; the errors are joined into one
 	LegacyFilterMessages           bool
 	KeepsLastWarningOnly           bool   // only the last filter's warning about a pod is retained
-	UnmanagedPods                  string // the error's wording for pods without a controller
+	UnmanagedPodsMessage           string // the error's wording for pods without a controller
 	WarningListsControllers        bool   // the warning about pods without a controller lists the kinds of controllers
 	WarningPrefix                  string // the first word of warnings
 	ReportsEvictionStart           bool   // "evicting pod" is printed before each attempt
@@ -151,9 +151,9 @@ type DrainBehavior struct {
 	WaitErrorNamesNamespace        bool   // an error while waiting for a pod's deletion includes the pod's namespace
 	ReportsFailedRemoval           bool   // a pod whose removal cannot be confirmed is printed as failed
 	// A drained node is reported with the last pod's verb, such as "evicted", instead of "drained", because kubectl reuses the printer.
-	RepeatsPodVerb   bool
-	AbortWarning     bool // drain warns that aborting at the first failed node is deprecated
-	SpaceBeforeError bool // "due to error:" is followed by a space
+	NodeMessageReusesPodVerb bool
+	AbortWarning             bool // drain warns that aborting at the first failed node is deprecated
+	SpaceBeforeError         bool // "due to error:" is followed by a space
 }
 
 func drainBehaviorOf(minor int) DrainBehavior {
@@ -169,12 +169,12 @@ func drainBehaviorOf(minor int) DrainBehavior {
 		RetriesInTerminatingNamespace: minor >= 20,
 
 		// Source: pkg/drain/drain.go in kubectl v0.34 to v0.37. Earlier releases have code to read the pod again, but never run it.
-		RereadsPod:            minor >= 35,
-		DryRunDeletionReturns: minor >= 37,
+		RereadsPod:              minor >= 35,
+		DryRunSkipsDeletionWait: minor >= 37,
 
 		LegacyFilterMessages: minor <= 13,
 		KeepsLastWarningOnly: minor >= 14,
-		UnmanagedPods: valueForMinor(minor, "Pods not managed by ReplicationController, ReplicaSet, Job, DaemonSet or StatefulSet",
+		UnmanagedPodsMessage: valueForMinor(minor, "Pods not managed by ReplicationController, ReplicaSet, Job, DaemonSet or StatefulSet",
 			valueSinceMinor(24, "Pods declare no controller"),
 			valueSinceMinor(30, "cannot delete Pods that declare no controller"),
 			valueSinceMinor(36, "Pods that declare no controller")),
@@ -187,7 +187,7 @@ func drainBehaviorOf(minor int) DrainBehavior {
 		RetryNamesTerminatingNamespace: minor >= 27,
 		WaitErrorNamesNamespace:        minor >= 27,
 		ReportsFailedRemoval:           minor >= 29,
-		RepeatsPodVerb:                 minor <= 22,
+		NodeMessageReusesPodVerb:       minor <= 22,
 		AbortWarning:                   minor == 22,
 		SpaceBeforeError:               minor >= 31,
 	}

@@ -25,12 +25,12 @@ type PrinterBehavior struct {
 
 	// Columns that were replaced or moved in some release.
 
-	WorkloadReady  bool // Deployments and StatefulSets have READY in place of DESIRED and CURRENT
-	JobCompletions bool // Jobs have COMPLETIONS and DURATION in place of DESIRED and SUCCESSFUL
-	ShortEvents    bool // Events show FIRST SEEN, COUNT, NAME, SUBOBJECT and SOURCE only in wide output
-	EventObject    bool // Events have OBJECT in place of KIND
-	QuotaAgeLast   bool // AGE is the last column of ResourceQuotas, not the second
-	CreatedAt      bool // Roles and other kinds without columns of their own have CREATED AT in place of AGE
+	WorkloadReadyColumn      bool // Deployments and StatefulSets have READY in place of DESIRED and CURRENT
+	JobCompletions           bool // Jobs have COMPLETIONS and DURATION in place of DESIRED and SUCCESSFUL
+	EventDetailsOnlyWhenWide bool // Events show FIRST SEEN, COUNT, NAME, SUBOBJECT and SOURCE only in wide output
+	EventObjectColumn        bool // Events have OBJECT in place of KIND
+	QuotaAgeLast             bool // AGE is the last column of ResourceQuotas, not the second
+	CreatedAtColumn          bool // Roles and other kinds without columns of their own have CREATED AT in place of AGE
 
 	// The content of cells.
 
@@ -62,12 +62,12 @@ func printerBehaviorOf(minor int) PrinterBehavior {
 		CSIDriverCapacity:       minor >= 19,
 		CSIDriverTokens:         minor >= 20,
 
-		WorkloadReady:  minor >= 13,
-		JobCompletions: minor >= 12,
-		ShortEvents:    minor >= 12,
-		EventObject:    minor >= 14,
-		QuotaAgeLast:   minor >= 33,
-		CreatedAt:      minor >= 18,
+		WorkloadReadyColumn:      minor >= 13,
+		JobCompletions:           minor >= 12,
+		EventDetailsOnlyWhenWide: minor >= 12,
+		EventObjectColumn:        minor >= 14,
+		QuotaAgeLast:             minor >= 33,
+		CreatedAtColumn:          minor >= 18,
 
 		// Source of PreciseAges: translateTimestamp in pkg/printers/internalversion/printers.go.
 		PreciseAges:        minor >= 12,

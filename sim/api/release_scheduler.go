@@ -100,12 +100,12 @@ func schedulerBehaviorOf(minor int) SchedulerBehavior {
 		PreFilterHidesReasons: minor >= 29,
 		FitErrorExtraPeriod:   26 <= minor && minor <= 28,
 		// Messages as of v1.13.0, v1.19.0 and v1.25.0.
-		BindingError: valueForMinor(minor, BindingRejectedReason,
+		BindingError: valueForMinor(minor, BindingRejectedWithReason,
 			valueSinceMinor(14, BindingRejected),
 			valueSinceMinor(20, BindingRejectedByPlugin),
 			valueSinceMinor(26, BindPluginError)),
 		// Messages as of v1.15.0, v1.26.0, v1.28.0 and v1.29.0.
-		PreemptedEvent: valueForMinor(minor, ByPodName,
+		PreemptedEvent: valueForMinor(minor, BareByPodName,
 			valueSinceMinor(16, PreemptedByPodName),
 			valueSinceMinor(27, PreemptedByAPod),
 			valueSinceMinor(29, PreemptedByPodUID)),
@@ -413,10 +413,10 @@ type BindingErrorFormat int
 
 // Wordings of the message for a failed binding.
 const (
-	BindingRejectedReason   BindingErrorFormat = iota // "Binding rejected: ...", with the reason BindingRejected
-	BindingRejected                                   // the message is "Binding rejected: ..."
-	BindingRejectedByPlugin                           // the message is "binding rejected: running Bind plugin ..."
-	BindPluginError                                   // the message is "running Bind plugin ..."
+	BindingRejectedWithReason BindingErrorFormat = iota // "Binding rejected: ...", with the reason BindingRejected
+	BindingRejected                                     // the message is "Binding rejected: ..."
+	BindingRejectedByPlugin                             // the message is "binding rejected: running Bind plugin ..."
+	BindPluginError                                     // the message is "running Bind plugin ..."
 )
 
 // PreemptedEventFormat is the wording of the Event for a victim of preemption.
@@ -424,7 +424,7 @@ type PreemptedEventFormat int
 
 // Wordings of the Preempted Event.
 const (
-	ByPodName          PreemptedEventFormat = iota // the message is "by namespace/name on node n"
+	BareByPodName      PreemptedEventFormat = iota // the message is "by namespace/name on node n"
 	PreemptedByPodName                             // the message is "Preempted by namespace/name on node n"
 	PreemptedByAPod                                // the message is "Preempted by a pod on node n"
 	PreemptedByPodUID                              // the message is "Preempted by pod UID on node n"

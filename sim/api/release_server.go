@@ -54,8 +54,8 @@ type ElectionBehavior struct {
 	// candidates use the lease duration in the lock record; if false, they use their own flag
 	UsesRecordedLeaseDuration bool
 	RenewFastPath             bool        // a leader updates its lock without reading it first
-	ReleaseReadsLock          bool        // a leader reads the lock before releasing it
-	ReleaseRetries            bool        // releasing the lock is retried after a conflict
+	ReadsLockBeforeReleasing  bool        // a leader reads the lock before releasing it
+	RetriesLockRelease        bool        // releasing the lock is retried after a conflict
 	LeaderElectionHealthCheck bool        // kube-controller-manager's health check fails if it stops renewing its lock
 	ManagerExitOnLockLoss     ProcessExit // how kube-controller-manager exits when it fails to renew its lock
 	SchedulerExitOnLockLoss   ProcessExit // how kube-scheduler exits when it fails to renew its lock
@@ -108,8 +108,8 @@ func electionBehaviorOf(minor int) ElectionBehavior {
 		OnlyLeaseLocks: minor >= 27,
 		// Source: tools/leaderelection/leaderelection.go in client-go v10 (Kubernetes v1.13), v11 (v1.14), v0.26, v0.27,
 		// v0.29, v0.30, v0.33, v0.34, v0.36 and v0.37.
-		AcquiresUnheldLocks: minor >= 14, UsesRecordedLeaseDuration: minor >= 27, RenewFastPath: minor >= 30, ReleaseReadsLock: minor >= 34,
-		ReleaseRetries: minor >= 37, StructuredElectionLog: minor >= 35,
+		AcquiresUnheldLocks: minor >= 14, UsesRecordedLeaseDuration: minor >= 27, RenewFastPath: minor >= 30, ReadsLockBeforeReleasing: minor >= 34,
+		RetriesLockRelease: minor >= 37, StructuredElectionLog: minor >= 35,
 		// Source: cmd/kube-controller-manager/app/controllermanager.go in v1.12 and v1.13.
 		LeaderElectionHealthCheck: minor >= 13,
 		// Fatalf exits with status 255. Source: cmd/kube-controller-manager/app/controllermanager.go in v1.23, v1.24, v1.35

@@ -74,13 +74,13 @@ type WorkloadBehavior struct {
 	StatefulSetLowercaseEvents bool                 // the Events about a StatefulSet's pods and claims begin in lower case
 	JobManagedBy               bool                 // a Job whose spec.managedBy names another controller is left alone
 	PDBsUseScaleSubresource    bool                 // a PDB asks the scale subresource of other controllers for their replica count
-	HPAScalesExtensions        bool                 // an HPA can name its target in the API group extensions
+	HPAAcceptsExtensionsGroup  bool                 // an HPA can name its target in the API group extensions
 	HPARefusesOverlap          bool                 // pods that more than one HPA selects are not scaled
 	HPARetriesConflicts        bool                 // an update of the target's scale is retried after a conflict
 	HPANeedsNamedContainer     bool                 // a utilization metric fails if a pod lacks the container that it names
-	HPASyncsAtOnce             bool                 // a new or changed HPA does not wait for the sync period, and its status has an observedGeneration
+	HPASyncsOnChange           bool                 // a new or changed HPA does not wait for the sync period, and its status has an observedGeneration
 	HPAErrorNamesResource      bool                 // an HPA's error about a resource metric names the resource, as in "failed to get cpu ..."
-	HPAMissingRequest          MissingRequestFormat // how an HPA reports a container without a resource request
+	HPAMissingRequestFormat    MissingRequestFormat // how an HPA reports a container without a resource request
 	RetroactiveDefaultClass    bool                 // an existing claim without a StorageClass gets the default one
 	ProvisioningEventHasAdvice bool                 // the ExternalProvisioning Event says what to check if the volume is delayed
 	WaitForPodScheduledEvent   bool                 // an Event on a WaitForFirstConsumer claim names its unscheduled pods
@@ -179,19 +179,19 @@ func workloadBehaviorOf(minor int) WorkloadBehavior {
 		// Lower case in a recording of v1.34, and capitalized in v1.36.
 		StatefulSetLowercaseEvents: minor <= 34,
 		// Feature gate JobManagedBy.
-		JobManagedBy:            minor >= 32,
-		PDBsUseScaleSubresource: minor >= 15,
-		HPAScalesExtensions:     minor <= 15,
-		HPARefusesOverlap:       minor >= 26,
+		JobManagedBy:              minor >= 32,
+		PDBsUseScaleSubresource:   minor >= 15,
+		HPAAcceptsExtensionsGroup: minor <= 15,
+		HPARefusesOverlap:         minor >= 26,
 		// Source: pkg/controller/podautoscaler/horizontal.go in v1.33 and v1.34.
 		HPARetriesConflicts: minor >= 34,
 		// Source: pkg/controller/podautoscaler in v1.34 to v1.37.
 		HPANeedsNamedContainer: minor >= 35,
-		HPASyncsAtOnce:         minor >= autoscalerGenerationMinor,
+		HPASyncsOnChange:       minor >= autoscalerGenerationMinor,
 		// Added along with container resource metrics.
 		HPAErrorNamesResource: minor >= 20,
 		// Inferred from the dates of public bug reports and from kubernetes/kubernetes#112544.
-		HPAMissingRequest: valueForMinor(minor, MissingRequestOnContainer,
+		HPAMissingRequestFormat: valueForMinor(minor, MissingRequestOnContainer,
 			valueSinceMinor(12, MissingRequestOnly),
 			valueSinceMinor(26, MissingRequestInContainer)),
 		// Feature gate RetroactiveDefaultStorageClass.

@@ -104,9 +104,9 @@ type Request struct {
 	ManagedFields      bool   // responses include managedFields, and the client's writes are tracked in them
 	FieldValidation    string // for unknown fields in a patch: "Strict" rejects, "Warn" warns, "" ignores
 
-	// Replaces is an existing object whose usage does not count against ResourceQuotas in a dry-run create. Kubernetes has no such option;
-	// ksim uses it to ask whether a pod could be replaced.
-	Replaces Object
+	// QuotaExcludedObject is an existing object whose usage does not count against ResourceQuotas in a dry-run create. Kubernetes has no such
+	// option; ksim uses it to ask whether a pod could be replaced.
+	QuotaExcludedObject Object
 
 	User        string         // the authenticated user, such as system:node:worker-1 or kubernetes-admin
 	Groups      []string       // the user's groups, taken from the organizations in the client certificate

@@ -133,7 +133,7 @@ func (r *Resource) UnmodeledWarningFor(obj Object) string {
 	var conditional []string
 	switch o := obj.(type) {
 	case *storagev1.CSIDriver:
-		if o.Name == provisioner.StandIn {
+		if o.Name == provisioner.SyntheticDiskDriver {
 			return "the CSIDriver " + o.Name + " has no effect: the volumes of ksim's own driver are always attached; " +
 				"to try other settings, use another driver name in the CSIDriver and in a StorageClass"
 		}

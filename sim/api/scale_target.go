@@ -13,7 +13,7 @@ func ScaleTargetResource(ref autoscalingv2.CrossVersionObjectReference, release 
 	group := schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).Group
 	for _, r := range resources {
 		hasKind := ref.Kind == r.GVK.Kind || ref.Kind == strings.ToLower(r.GVK.Kind)
-		if hasKind && (group == r.GVK.Group || group == "extensions" && release.HPAScalesExtensions) {
+		if hasKind && (group == r.GVK.Group || group == "extensions" && release.HPAAcceptsExtensionsGroup) {
 			return r
 		}
 	}

@@ -23,14 +23,14 @@ type IndexFunc func(Object) []string
 
 // snapshotEntry lists an object under one index value. Each object is also listed under "".
 type snapshotEntry struct {
-	value  string
-	key    Key
-	object Object
+	indexValue string
+	key        Key
+	object     Object
 }
 
 func (a *snapshotEntry) less(b *snapshotEntry) bool {
-	if a.value != b.value {
-		return a.value < b.value
+	if a.indexValue != b.indexValue {
+		return a.indexValue < b.indexValue
 	}
 	return cmp.Or(strings.Compare(a.key.Namespace, b.key.Namespace), strings.Compare(a.key.Name, b.key.Name)) < 0
 }
@@ -59,7 +59,7 @@ func (s *Snapshot) With(object Object) *Snapshot {
 func (s *Snapshot) Without(key Key) *Snapshot {
 	next := s.clone()
 	if old, existed := next.entries.Delete(&snapshotEntry{key: key}); existed {
-		next.forget(old)
+		next.unindex(old)
 	}
 	return next
 }
@@ -71,19 +71,19 @@ func (s *Snapshot) clone() *Snapshot {
 func (s *Snapshot) set(object Object) {
 	key := KeyOf(object)
 	if old, existed := s.entries.Set(&snapshotEntry{key: key, object: object}); existed {
-		s.forget(old)
+		s.unindex(old)
 	}
 	s.checksum += VersionChecksum(key, EtcdRevisionOf(object))
 	for _, value := range s.index(object) {
-		s.entries.Set(&snapshotEntry{value: value, key: key, object: object})
+		s.entries.Set(&snapshotEntry{indexValue: value, key: key, object: object})
 	}
 }
 
-// forget removes an object from the checksum and the index.
-func (s *Snapshot) forget(old *snapshotEntry) {
+// unindex removes an object from the checksum and the index.
+func (s *Snapshot) unindex(old *snapshotEntry) {
 	s.checksum -= VersionChecksum(old.key, EtcdRevisionOf(old.object))
 	for _, value := range s.index(old.object) {
-		s.entries.Delete(&snapshotEntry{value: value, key: old.key})
+		s.entries.Delete(&snapshotEntry{indexValue: value, key: old.key})
 	}
 }
 
@@ -101,7 +101,7 @@ func (s *Snapshot) All() iter.Seq[Object] { return s.Find("") }
 // Find returns the objects that are indexed under value, sorted by namespace and name.
 func (s *Snapshot) Find(value string) iter.Seq[Object] {
 	return func(yield func(Object) bool) {
-		s.entries.Ascend(&snapshotEntry{value: value}, func(e *snapshotEntry) bool { return e.value == value && yield(e.object) })
+		s.entries.Ascend(&snapshotEntry{indexValue: value}, func(e *snapshotEntry) bool { return e.indexValue == value && yield(e.object) })
 	}
 }
 

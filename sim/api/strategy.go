@@ -102,8 +102,8 @@ func BeforeUpdateInRelease(r *Resource, obj, old Object, subresource string, min
 	if grace := old.GetDeletionGracePeriodSeconds(); grace != nil && obj.GetDeletionGracePeriodSeconds() == nil {
 		obj.SetDeletionGracePeriodSeconds(grace)
 	}
-	errs = append(errs, validation.MetaUpdate(obj, old, r.Namespaced)...)
-	errs = append(errs, validation.Update(obj, old, subresource, minor)...)
+	errs = append(errs, validation.ValidateMetaUpdate(obj, old, r.Namespaced)...)
+	errs = append(errs, validation.ValidateUpdate(obj, old, subresource, minor)...)
 	if len(errs) > 0 {
 		return NewInvalidError(r, obj.GetName(), errs)
 	}
@@ -118,12 +118,12 @@ func Validate(r *Resource, obj Object) field.ErrorList {
 }
 
 func validateInRelease(r *Resource, obj Object, minor int) field.ErrorList {
-	errs, named := validation.Create(obj, minor)
+	errs, named := validation.ValidateCreate(obj, minor)
 	if u, ok := obj.(*unstructured.Unstructured); ok && r.Definition != nil {
 		errs = r.prepareCustomResource(u, nil, "")
 	}
 	if len(errs) == 0 && !named {
-		errs = validation.Meta(obj, r.Namespaced)
+		errs = validation.ValidateMeta(obj, r.Namespaced)
 	}
 	return errs
 }
@@ -140,7 +140,7 @@ func ValidateStored(r *Resource, obj Object) field.ErrorList {
 
 // ValidateUpdate validates an update of old or of one of its subresources. Call it after PrepareForUpdate.
 func ValidateUpdate(obj, old Object, subresource string) field.ErrorList {
-	return validation.Update(obj, old, subresource, validation.AnyRelease)
+	return validation.ValidateUpdate(obj, old, subresource, validation.AnyRelease)
 }
 
 // NewInvalidError returns the HTTP 422 error for an object's validation errors.

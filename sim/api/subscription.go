@@ -13,12 +13,12 @@ type Subscription struct {
 	Checksum uint64    // the checksum of the client's cache when the watch starts
 	// CatchUp makes the client read the rest of Log. It schedules no event.
 	CatchUp func()
-	// Settle is like CatchUp, but may schedule events. The server calls it just before it stops eliding watch events.
-	Settle func()
+	// BeforeEventsResume is like CatchUp, but may schedule events. The server calls it just before it stops eliding watch events.
+	BeforeEventsResume func()
 
 	// The server sets Log while it elides events.
-	Log  *ChangeLog
-	Read int // how many of the log's changes the client has read or does not need
+	Log         *ChangeLog
+	ChangesRead int // how many of the log's changes the client has read or does not need
 }
 
 // ChangeLog holds the recent changes of a resource on one API server, oldest first.
@@ -36,5 +36,5 @@ func (s *Subscription) Unread() []Change {
 	if s == nil || s.Log == nil {
 		return nil
 	}
-	return s.Log.Changes[s.Read:]
+	return s.Log.Changes[s.ChangesRead:]
 }

@@ -69,7 +69,7 @@ type host struct {
 	containerCacheVersion uint64               // the runtime's change count when containerCache was built
 	faultCache            faultCache
 	upgradeHistory        upgradeHistory
-	hidden                bool // added by AddHiddenClient, and not in Cluster.hosts
+	isHiddenClient        bool // added by AddHiddenClient, and not in Cluster.hosts
 	certExpired           bool // the API server's serving certificate has expired
 	isBeingReinstalled    bool // LoseDisk is resetting the files, so changes to them give no notices
 	haproxyIsPreinstalled bool // HAProxy was installed when the cluster was built, and has not started yet
@@ -94,7 +94,7 @@ func New(k *sim.Kernel, s *spec.ClusterSpec) (*Cluster, error) {
 		c.worstPlacement = scheduler.NewWorstPlacement(w.FailingMachines, w.OnlyControllers)
 		c.worstPlacement.IsForDrain = w.IsForDrain
 	}
-	c.versionSkewChecker = &skewChecker{cluster: c, reported: map[skewViolationKey]bool{}}
+	c.versionSkewChecker = &skewChecker{cluster: c, reportedViolations: map[skewViolationKey]bool{}}
 	for _, m := range s.Machines() {
 		h := &host{Machine: m}
 		c.addHost(h)
@@ -113,7 +113,7 @@ func New(k *sim.Kernel, s *spec.ClusterSpec) (*Cluster, error) {
 	}
 	for _, h := range c.hosts {
 		h.reportChangesToUnreadFiles()
-		if !h.StartsOff {
+		if !h.StartsPoweredOff {
 			h.machine.PowerOn()
 		}
 	}
@@ -148,7 +148,7 @@ func (c *Cluster) addHost(h *host) {
 	disk := c.spec.DiskOf(m)
 	h.machine = c.datacenter.AddMachine(hardware.MachineSpec{Name: m.Name, Zone: m.Zone, FsyncLatency: disk.FsyncLatency,
 		FsyncP99: disk.FsyncLatencyP99, MinBootTime: minBootDuration, MaxBootTime: maxBootDuration,
-		MemoryBytes: size.Memory().Value(), DiskBytes: size.StorageEphemeral().Value(), Unaddressable: h.hidden})
+		MemoryBytes: size.Memory().Value(), DiskBytes: size.StorageEphemeral().Value(), Unaddressable: h.isHiddenClient})
 	if c.spec.IsNode(m) {
 		h.runtime = containerd.New(h.machine, containerd.Options{LookupProgram: c.containerProgram, IsImageMissing: isMissingImage,
 			LookupEntrypoint: c.containerEntrypoint, OnUnsimulatedProgram: c.startSimulatedPrograms, PodCIDR: podCIDR(len(c.hosts)), ExtraPrograms: &c.containerTools,
@@ -255,7 +255,7 @@ func (w *groundTruth) Machines() []truth.Machine {
 // InspectMachine returns the actual state of one machine, including its processes and containers.
 func (w *groundTruth) InspectMachine(name string) truth.Machine {
 	h := w.cluster.hostsByName[name]
-	if h == nil || h.hidden {
+	if h == nil || h.isHiddenClient {
 		return truth.Machine{}
 	}
 	m := truth.Machine{Name: h.Name, Zone: h.Zone, Up: h.machine.Up(), Faults: w.MachineFaults(name)}

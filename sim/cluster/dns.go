@@ -25,8 +25,8 @@ func (c *Cluster) startCoreDNS(container *containerd.Container) {
 		pod.Namespace, pod.CreationTimestamp.Time = container.Namespace, container.PodCreated
 		token := c.apiServers.TokenSource(pod, container.Machine().Datacenter().Kernel().Now())
 		server.IsUnauthorized = func() bool { return c.apiServers.RejectsSignature(token()) }
-		c.apiServers.OnKeyChange = c.checkDNSTokens
-		if c.apiServers.KeyChanged() {
+		c.apiServers.OnTokenKeyChange = c.checkDNSTokens
+		if c.apiServers.TokenKeyChanged() {
 			server.WaitForAPIServer()
 		}
 	}

@@ -215,7 +215,7 @@ func (w *groundTruth) markEtcdLeaderChanged() {
 
 // selectEtcdCluster selects the etcd cluster to observe when the members belong to several. It prefers a cluster with a
 // leader that the API servers use, then any with a leader, then the previous choice, then the first. See
-// prefersObservedCluster for the exceptions.
+// keepsCurrentEtcdCluster for the exceptions.
 func (w *groundTruth) selectEtcdCluster() {
 	best := 0
 	chosen := w.clusterID
@@ -226,7 +226,7 @@ func (w *groundTruth) selectEtcdCluster() {
 		switch {
 		case !m.Up || m.clusterID == 0:
 			continue
-		case m.clusterID != w.clusterID && w.prefersObservedCluster(m.clusterID):
+		case m.clusterID != w.clusterID && w.keepsCurrentEtcdCluster(m.clusterID):
 			continue
 		case m.Role == "leader" && len(used) > 0 && m.clusterID == used[0]:
 			score = 4
@@ -266,10 +266,10 @@ func (w *groundTruth) clusterIDsInUse() []uint64 {
 	return ids
 }
 
-// prefersObservedCluster reports whether to keep observing the current etcd cluster even if the other one has a leader. The current
+// keepsCurrentEtcdCluster reports whether to keep observing the current etcd cluster even if the other one has a leader. The current
 // cluster must have a running member and be used by an API server. In addition, either no API server uses the other one, or the first
 // API server uses the current one and it has a quorum, so that it is at most holding an election.
-func (w *groundTruth) prefersObservedCluster(other uint64) bool {
+func (w *groundTruth) keepsCurrentEtcdCluster(other uint64) bool {
 	isRunning := slices.ContainsFunc(w.etcdMembers, func(m observedEtcdMember) bool { return m.Up && m.clusterID == w.clusterID })
 	used := w.clusterIDsInUse()
 	if !isRunning || !slices.Contains(used, w.clusterID) {

@@ -23,13 +23,13 @@ type faultInjector struct {
 	cluster                 *Cluster
 	scope                   *sim.Scope
 	lastRebootEnd           sim.Time
-	pauses                  map[*sim.Scope]*pause             // the latest pause of each machine or process, by its scope
+	pauses                  map[*sim.Scope]*pauseState        // the latest pause of each machine or process, by its scope
 	reboots                 map[string]*pendingReboot         // reboots in progress, by machine name
 	faultedMachinesByTarget map[string][]truth.FaultedMachine // the machines hit so far, by target; used by the fault command
 }
 
-// pause is a past or current suspension of a machine or a process.
-type pause struct {
+// pauseState is a past or current suspension of a machine or a process.
+type pauseState struct {
 	end        sim.Time
 	isInEffect func() bool // false once the target has been resumed or killed
 }
@@ -57,7 +57,7 @@ func (f *faultInjector) LastFaultEndTime() sim.Time {
 
 func newFaultInjector(c *Cluster) *faultInjector {
 	return &faultInjector{cluster: c, scope: c.kernel.Root().Child("faults"), faultedMachinesByTarget: map[string][]truth.FaultedMachine{},
-		reboots: map[string]*pendingReboot{}, pauses: map[*sim.Scope]*pause{}}
+		reboots: map[string]*pendingReboot{}, pauses: map[*sim.Scope]*pauseState{}}
 }
 
 // FaultedMachinesByTarget returns the machines that faults have hit, keyed by the dynamic target that selected them.
@@ -266,7 +266,7 @@ func (f *faultInjector) Pause(component, machine string, d time.Duration) error 
 
 // schedulePauseEnd calls resume after d, unless the pause is no longer in effect by then, or the scope has been paused again.
 func (f *faultInjector) schedulePauseEnd(paused *sim.Scope, isInEffect func() bool, d time.Duration, timerName string, resume func()) {
-	this := &pause{end: f.scope.Now().Add(d), isInEffect: isInEffect}
+	this := &pauseState{end: f.scope.Now().Add(d), isInEffect: isInEffect}
 	f.pauses[paused] = this
 	if d == 0 { // the next command must already see that the pause is over
 		resume()
@@ -449,7 +449,7 @@ func (f *faultInjector) LoseDisk(machine string) error {
 		disk.Remove("/root")
 		disk.MakeDir(phases.ManifestDir) // the kubelet package creates this directory
 	} else {
-		stays = append(stays, phases.KubeletConfig, phases.KubeletClientCertificate)
+		stays = append(stays, phases.KubeletConfigPath, phases.KubeletClientCertificate)
 	}
 	kept := map[string]hardware.FileContent{}
 	for _, path := range stays {
@@ -457,7 +457,7 @@ func (f *faultInjector) LoseDisk(machine string) error {
 			kept[path] = content
 		}
 	}
-	m[0].KeepingVolumes(func() { disk.Remove("/var/lib") })
+	m[0].EraseExceptVolumes(func() { disk.Remove("/var/lib") })
 	for _, path := range stays {
 		if content := kept[path]; content != nil {
 			if err := disk.WriteSync(path, content); err != nil {
@@ -496,7 +496,7 @@ func (f *faultInjector) SkewClock(machine string, d time.Duration) error {
 	}
 	f.emit("machine/"+machine, "ClockJumped", "the wall clock of %s jumps by %s", machine, d)
 	m[0].Datacenter().WakePeriodicCheckers() // wake idle etcd members, which compare their clocks
-	m[0].Clock().Skew(d)
+	m[0].Clock().AddSkew(d)
 	return nil
 }
 
@@ -518,7 +518,7 @@ func (f *faultInjector) Heal(machines []string) error {
 	for _, m := range chosen {
 		m.Disk().SetSlow(0, 0)
 		m.Disk().SetFull(false)
-		m.Clock().Skew(-m.Clock().Offset())
+		m.Clock().AddSkew(-m.Clock().Offset())
 	}
 	return nil
 }

@@ -93,9 +93,9 @@ func TestRebootTerminatesPodsWithGracefulShutdown(t *testing.T) {
 	for _, grace := range []string{"", "shutdownGracePeriod: 30s\nshutdownGracePeriodCriticalPods: 10s\n"} {
 		c := startCluster(t, 1, newClusterSpec(spec.TopologySingle, spec.InstallKubeadm, 1))
 		disk := c.Machine("worker-1").Disk()
-		text, err := disk.ReadFile(phases.KubeletConfig)
+		text, err := disk.ReadFile(phases.KubeletConfigPath)
 		require.NoError(t, err)
-		require.NoError(t, disk.WriteFile(phases.KubeletConfig, append(append([]byte(nil), text...), grace...)))
+		require.NoError(t, disk.WriteFile(phases.KubeletConfigPath, append(append([]byte(nil), text...), grace...)))
 		require.NoError(t, c.Systemd("worker-1").Restart("kubelet", nil))
 		mustCreate(t, c, newDeployment("web", 1))
 		runFor(t, c, 20*time.Second)

@@ -9,11 +9,11 @@ import (
 )
 
 // Many files on a simulated machine look real and can be edited, but no simulated program reads them. The code in this file reports
-// a sim.Notice when such a file changes. An installed file counts as unread unless fileUses names its readers, so forgetting to list
+// a sim.Notice when such a file changes. An installed file counts as unread unless fileChangeEffects names its readers, so forgetting to list
 // a new file causes at worst a needless notice. test/scenarios/damage_test.go checks that the files listed as read really are.
 
-// fileUse says what a change to a file does in ksim.
-type fileUse struct {
+// fileChangeEffect says what a change to a file does in ksim.
+type fileChangeEffect struct {
 	path string // the path of a file; a path that ends in a slash stands for all files below that directory
 	// readBy names the simulated programs that read the file, so that a change has its real effect. "" means that none does.
 	readBy string
@@ -23,9 +23,9 @@ type fileUse struct {
 	isHarmless func(disk *hardware.Disk, path string) bool
 }
 
-// fileUses lists the installed files that ksim reads, and the configuration files, installed or not, that only a real machine reads.
+// fileChangeEffects lists the installed files that ksim reads, and the configuration files, installed or not, that only a real machine reads.
 // The first match counts.
-var fileUses = []fileUse{
+var fileChangeEffects = []fileChangeEffect{
 	{path: "/var/lib/kubelet/pods", realEffect: podDirectoryEffect, isHarmless: isNotAFile},
 	{path: "/var/log/pods", realEffect: podDirectoryEffect, isHarmless: isNotAFile},
 
@@ -133,8 +133,8 @@ func hasOnlyLines(disk *hardware.Disk, path string, allowed ...string) bool {
 	return true
 }
 
-// missingServices lists the services that a real machine runs and depends on, but a simulated one lacks.
-var missingServices = []string{"dbus", "ssh", "sshd", "systemd-journald", "systemd-networkd", "systemd-resolved", "systemd-timesyncd",
+// unmodeledSystemServices lists the services that a real machine runs and depends on, but a simulated one lacks.
+var unmodeledSystemServices = []string{"dbus", "ssh", "sshd", "systemd-journald", "systemd-networkd", "systemd-resolved", "systemd-timesyncd",
 	"systemd-udevd"}
 
 // effectOfUnreadSystemFile returns the real effect of a systemd unit or executable that ksim ignores although it reads other files
@@ -144,7 +144,7 @@ func effectOfUnreadSystemFile(path string) string {
 		if strings.HasPrefix(below, "service.d/") {
 			return "a real systemd applies it to every service"
 		}
-		if name, _, _ := strings.Cut(below, "."); slices.Contains(missingServices, name) {
+		if name, _, _ := strings.Cut(below, "."); slices.Contains(unmodeledSystemServices, name) {
 			return "a real machine runs " + name + " and may depend on it"
 		}
 	}
@@ -156,31 +156,31 @@ func effectOfUnreadSystemFile(path string) string {
 	return ""
 }
 
-// useOfFile returns the entry of fileUses for a path, if there is one.
-func useOfFile(path string) (use fileUse, listed bool) {
+// effectOfChangingFile returns the entry of fileChangeEffects for a path, if there is one.
+func effectOfChangingFile(path string) (use fileChangeEffect, listed bool) {
 	if effect := effectOfUnreadSystemFile(path); effect != "" {
-		return fileUse{path: path, realEffect: effect}, true
+		return fileChangeEffect{path: path, realEffect: effect}, true
 	}
-	for _, use := range fileUses {
+	for _, use := range fileChangeEffects {
 		if path == use.path || strings.HasSuffix(use.path, "/") && strings.HasPrefix(path, use.path) {
 			return use, true
 		}
 	}
-	return fileUse{realEffect: "a real machine may depend on it"}, false
+	return fileChangeEffect{realEffect: "a real machine may depend on it"}, false
 }
 
 // reportChangesToUnreadFiles starts reporting a notice for each change to a file that no simulated program reads. It covers only
-// files that are installed or listed in fileUses, so it must be called when the machine's installation is complete.
+// files that are installed or listed in fileChangeEffects, so it must be called when the machine's installation is complete.
 func (h *host) reportChangesToUnreadFiles() {
 	disk := h.machine.Disk()
 	installed := map[string]hardware.FileContent{}
 	for _, path := range disk.List("/") {
-		if use, _ := useOfFile(path); use.readBy == "" {
+		if use, _ := effectOfChangingFile(path); use.readBy == "" {
 			installed[path], _ = disk.Read(path) // cannot fail: the path was just listed
 		}
 	}
 	disk.ObserveChanges(func(path string) {
-		use, listed := useOfFile(path)
+		use, listed := effectOfChangingFile(path)
 		original, isInstalled := installed[path]
 		switch {
 		case use.readBy != "", !listed && !isInstalled:

@@ -123,7 +123,7 @@ func (c *Cluster) writeEtcdKeyPairs(h *host, caPath, memberPath string) {
 	}
 	mustSucceed(pki.WriteKeyPair(h.machine, caPath, ca))
 	mustSucceed(pki.WriteKeyPair(h.machine, memberPath, pki.Issue(h.machine, ca, hardware.Certificate{Subject: h.Name,
-		Usage: pki.ServerAndClient, AltNames: names}, pki.ValidityPeriods{})))
+		Usage: pki.ServerAndClientAuth, AltNames: names}, pki.ValidityPeriods{})))
 }
 
 // etcdCA returns the etcd CA stored on the first machine, or a new CA if that machine has none yet.
@@ -168,7 +168,7 @@ func (c *Cluster) installKubelet(h *host) {
 	var flags []string
 	taints := c.roleTaints(h)
 	if c.spec.InstallMethod != spec.InstallKubeadm { // with kubeadm, the package's systemd drop-in sets these flags
-		flags = []string{"kubeconfig=" + phases.KubeletConf, "config=" + phases.KubeletConfig}
+		flags = []string{"kubeconfig=" + phases.KubeletConf, "config=" + phases.KubeletConfigPath}
 	}
 	if h.Zone != "" {
 		labels["topology.kubernetes.io/zone"] = h.Zone
@@ -182,7 +182,7 @@ func (c *Cluster) installKubelet(h *host) {
 		taints = append(taints, fmt.Sprintf("%s=%s:%s", t.Key, t.Value, t.Effect))
 	}
 	if len(labels) > 0 {
-		flags = append(flags, "node-labels="+joinSorted(labels))
+		flags = append(flags, "node-labels="+formatSortedLabels(labels))
 	}
 	if len(taints) > 0 {
 		flags = append(flags, "register-with-taints="+strings.Join(taints, ","))
@@ -192,7 +192,7 @@ func (c *Cluster) installKubelet(h *host) {
 		mustSucceed(c.kubeadmNode(h).WriteKubeletFiles())
 		c.RecordKubeletConfigured(h.Name, c.release)
 	} else {
-		h.writeFile(phases.KubeletConfig, []byte(packages.KubeletConfig))
+		h.writeFile(phases.KubeletConfigPath, []byte(packages.KubeletConfigYAML))
 	}
 	packages.Install(h.machine, c.release, "kubeadm", "kubectl", "kubelet")
 	h.machine.Disk().MakeDir(phases.ManifestDir) // the kubelet package creates this directory
@@ -263,7 +263,7 @@ func (h *host) installKubeletService(argv []string, kubeadm bool) {
 	h.installPackagedService("kubelet", unit(packages.UsrBin+"kubelet"), packages.UsrBin+"kubelet")
 }
 
-func joinSorted(labels map[string]string) string {
+func formatSortedLabels(labels map[string]string) string {
 	pairs := make([]string, 0, len(labels))
 	for k, v := range labels { // any order: the pairs are sorted below
 		pairs = append(pairs, k+"="+v)

@@ -134,7 +134,7 @@ func localEtcdEndpoint() []any { return []any{phases.ClientURL("127.0.0.1")} }
 // age.
 func (c *Cluster) writeCredentials(h *host) {
 	n, first := c.kubeadmNode(h), c.hosts[0]
-	h.machine.Clock().Skew(-c.spec.CertificateAge)
+	h.machine.Clock().AddSkew(-c.spec.CertificateAge)
 	if !c.hasKubeadmEtcd() {
 		c.writeEtcdCertificates(h)
 		client := hardware.Certificate{Subject: "kube-apiserver-etcd-client", Usage: hardware.ClientAuth}
@@ -148,7 +148,7 @@ func (c *Cluster) writeCredentials(h *host) {
 	}
 	mustSucceed(n.WriteCertificates())
 	mustSucceed(n.WriteKubeconfigs(""))
-	h.machine.Clock().Skew(c.spec.CertificateAge)
+	h.machine.Clock().AddSkew(c.spec.CertificateAge)
 	h.copyFile(h, phases.AdminConf, rootKubeconfig)
 }
 
@@ -176,7 +176,7 @@ func (c *Cluster) installStaticPods(h *host) {
 	c.atFirstBoot(h, func(i *kubeadmInstaller) {
 		servers := []string{n.ControllerManagerServerURL()}
 		for _, other := range c.controlPlaneOrEtcdHosts {
-			if other.HasRole(spec.RoleControlPlane) && !other.StartsOff {
+			if other.HasRole(spec.RoleControlPlane) && !other.StartsPoweredOff {
 				servers = append(servers, c.kubeadmNode(other).LocalAPIServerURL())
 			}
 		}
@@ -255,7 +255,7 @@ func (i *kubeadmInstaller) retryRequestAs(user, server string, r *api.Request) {
 // when the first pod uses it, in that pod's zone.
 func defaultStorageClass() *storagev1.StorageClass {
 	return &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "standard",
-		Annotations: map[string]string{api.DefaultClassAnnotation: "true"}}, Provisioner: provisioner.StandIn,
+		Annotations: map[string]string{api.DefaultClassAnnotation: "true"}}, Provisioner: provisioner.SyntheticDiskDriver,
 		VolumeBindingMode: ptr.To(storagev1.VolumeBindingWaitForFirstConsumer)}
 }
 
@@ -268,12 +268,12 @@ const bootstrapTokenTTL = time.Hour
 func (c *Cluster) runFinalKubeadmPhases(admin *host) {
 	var requests []*api.Request
 	if c.spec.RestoredState == nil || !c.spec.RestoredState.HasDefaultStorageClass {
-		requests = append(requests, phases.CreateRequest(api.StorageClasses, defaultStorageClass()))
+		requests = append(requests, phases.NewCreateRequest(api.StorageClasses, defaultStorageClass()))
 	}
 	if c.spec.InstallMethod == spec.InstallKubeadm {
 		n := c.kubeadmNode(c.hosts[0])
 		own, kubelets := n.ConfigMaps()
-		requests = append(requests, phases.CreateRequest(api.ConfigMaps, own), phases.CreateRequest(api.ConfigMaps, kubelets))
+		requests = append(requests, phases.NewCreateRequest(api.ConfigMaps, own), phases.NewCreateRequest(api.ConfigMaps, kubelets))
 		bootstrap, err := n.BootstrapTokenRequests(n.NewToken(), bootstrapTokenTTL-c.spec.CertificateAge)
 		mustSucceed(err)
 		// the bootstrap token would already have expired and been deleted

@@ -49,7 +49,7 @@ func (c *Cluster) installEtcdLoadGenerator(h *host) {
 func sendEtcdWriteLoad(p *hardware.Process, client *raft.Client, perPeriod int) {
 	random, due := p.Kernel().Rand("load"), 0
 	write := func() {
-		client.Start(&raft.PutRequest{Key: fmt.Append([]byte(etcdLoadKeyPrefix), random.IntN(etcdLoadKeyCount)), Unstored: etcdLoadValueSize},
+		client.Start(&raft.PutRequest{Key: fmt.Append([]byte(etcdLoadKeyPrefix), random.IntN(etcdLoadKeyCount)), UnstoredValueBytes: etcdLoadValueSize},
 			etcdLoadWriteTimeout, func(any, error) {})
 	}
 	var second func()

@@ -8,17 +8,17 @@ import (
 
 // faultCache holds a machine's faults for observers. During a partition, finding them means checking the link to every other machine.
 type faultCache struct {
-	all        hardware.Faults
-	generation uint64 // incremented whenever the field "all" changes
+	allFaults  hardware.Faults
+	generation uint64 // incremented whenever the field "allFaults" changes
 
-	// The inputs from which the field "all" was last computed.
-	local           hardware.Faults
+	// The inputs from which the field "allFaults" was last computed.
+	localFaults     hardware.Faults
 	linkChangeCount uint64
 }
 
 // MachineFaults implements truth.ActualClusterState.
 func (w *groundTruth) MachineFaults(name string) hardware.Faults {
-	return slices.Clone(w.refreshFaults(name).all)
+	return slices.Clone(w.refreshFaults(name).allFaults)
 }
 
 // MachineFaultGeneration implements truth.ActualClusterState.
@@ -29,20 +29,20 @@ func (w *groundTruth) MachineFaultGeneration(name string) uint64 {
 // refreshFaults brings a machine's faultCache up to date, and returns it. It is empty for an unknown or hidden machine.
 func (w *groundTruth) refreshFaults(name string) *faultCache {
 	h := w.cluster.hostsByName[name]
-	if h == nil || h.hidden {
+	if h == nil || h.isHiddenClient {
 		return &faultCache{}
 	}
 	cache := &h.faultCache
 	services := h.serviceFaults()
 	local := append(h.machine.LocalFaults(), services...)
 	linkChangeCount := w.cluster.datacenter.LinkChangeCount()
-	if linkChangeCount == cache.linkChangeCount && slices.EqualFunc(local, cache.local, hardware.Fault.Equal) {
+	if linkChangeCount == cache.linkChangeCount && slices.EqualFunc(local, cache.localFaults, hardware.Fault.Equal) {
 		return cache
 	}
-	cache.local = local
+	cache.localFaults = local
 	cache.linkChangeCount = linkChangeCount
-	if all := append(h.machine.Faults(), services...); !slices.EqualFunc(all, cache.all, hardware.Fault.Equal) {
-		cache.all = all
+	if all := append(h.machine.Faults(), services...); !slices.EqualFunc(all, cache.allFaults, hardware.Fault.Equal) {
+		cache.allFaults = all
 		cache.generation++
 	}
 	return cache

@@ -15,8 +15,8 @@ import (
 type objectCache struct {
 	etcdEntries        []*mvcc.KeyValue        // the etcd entries that objects were decoded from
 	objects            []api.Object            // nil where an object has been deleted since the last call of sorted
-	hasGaps            bool                    // objects may contain nil
-	added              map[string]cachedObject // objects whose keys are not in etcdEntries yet
+	hasNilObjects      bool                    // objects may contain nil
+	unmergedObjects    map[string]cachedObject // objects whose keys are not in etcdEntries yet
 	pendingChanges     []*mvcc.KeyValue        // pending changes; Version 0 marks a deletion
 	cachesEventObjects bool                    // the cached resource is Events
 
@@ -39,7 +39,7 @@ const maxPendingChanges = 1 << 10
 // numerous and rarely read, so their cache is dropped sooner.
 func (l *objectCache) enqueue(kv *mvcc.KeyValue) bool {
 	l.pendingChanges = append(l.pendingChanges, kv)
-	return len(l.pendingChanges) <= maxPendingChanges || !l.cachesEventObjects && len(l.pendingChanges) <= len(l.objects)+len(l.added)
+	return len(l.pendingChanges) <= maxPendingChanges || !l.cachesEventObjects && len(l.pendingChanges) <= len(l.objects)+len(l.unmergedObjects)
 }
 
 // update applies the pending changes in place, so a previously returned list is valid only until the next event. decode
@@ -54,7 +54,7 @@ func (l *objectCache) update(decode func(kv, was *mvcc.KeyValue, before api.Obje
 			continue // only the last change to a key matters
 		}
 		at, found := slices.BinarySearchFunc(l.etcdEntries, kv, compareByEtcdKey)
-		old := l.added[kv.Name()]
+		old := l.unmergedObjects[kv.Name()]
 		if found && l.objects[at] != nil {
 			old = cachedObject{l.etcdEntries[at], l.objects[at]}
 		}
@@ -68,26 +68,26 @@ func (l *objectCache) update(decode func(kv, was *mvcc.KeyValue, before api.Obje
 		switch {
 		case found:
 			l.etcdEntries[at], l.objects[at] = kv, object
-			l.hasGaps = l.hasGaps || object == nil
+			l.hasNilObjects = l.hasNilObjects || object == nil
 		case object != nil:
-			l.added[kv.Name()] = cachedObject{kv, object}
+			l.unmergedObjects[kv.Name()] = cachedObject{kv, object}
 		default:
-			delete(l.added, kv.Name())
+			delete(l.unmergedObjects, kv.Name())
 		}
 	}
 	clear(l.pendingChanges)
 	l.pendingChanges = l.pendingChanges[:0]
 }
 
-// sorted returns all objects, sorted by etcd key.
-func (l *objectCache) sorted() []api.Object {
-	if l.hasGaps {
+// sortedObjects returns all objects, sorted by etcd key.
+func (l *objectCache) sortedObjects() []api.Object {
+	if l.hasNilObjects {
 		l.compact()
-		l.hasGaps = false
+		l.hasNilObjects = false
 	}
-	if len(l.added) > 0 {
-		l.merge(slices.SortedFunc(maps.Values(l.added), func(a, b cachedObject) int { return compareByEtcdKey(a.entry, b.entry) }))
-		l.added = map[string]cachedObject{} // a cleared map would keep its size, and be slow to iterate
+	if len(l.unmergedObjects) > 0 {
+		l.merge(slices.SortedFunc(maps.Values(l.unmergedObjects), func(a, b cachedObject) int { return compareByEtcdKey(a.entry, b.entry) }))
+		l.unmergedObjects = map[string]cachedObject{} // a cleared map would keep its size, and be slow to iterate
 	}
 	return l.objects
 }
@@ -150,7 +150,7 @@ func (l *objectCache) merge(added []cachedObject) {
 }
 
 // Objects returns the objects of a resource from the store of the most up-to-date etcd member.
-func (w *groundTruth) Objects(res *api.Resource) []api.Object { return w.cacheOf(res).sorted() }
+func (w *groundTruth) Objects(res *api.Resource) []api.Object { return w.cacheOf(res).sortedObjects() }
 
 // ObjectChangesSince returns the changes to Objects since the given position; see truth.ActualClusterState.
 func (w *groundTruth) ObjectChangesSince(res *api.Resource, position uint64) (changes []truth.ObjectChange, now uint64, known bool) {
@@ -195,7 +195,7 @@ func (w *groundTruth) cacheOf(res *api.Resource) *objectCache {
 		w.objectCacheCount++
 		// logStart gives each cache its own range of change log positions, so that positions from a dropped cache are never valid.
 		list = &objectCache{cachesEventObjects: res == api.Events, logStart: w.objectCacheCount << 32,
-			added: map[string]cachedObject{}}
+			unmergedObjects: map[string]cachedObject{}}
 		place.cache = list
 		if w.newestEtcdStore != nil {
 			w.newestEtcdStore.Each(res.EtcdPrefix, func(kv *mvcc.KeyValue) bool {

@@ -19,7 +19,7 @@ import (
 // that sees only the change log.
 func TestObjectCacheFollowsChanges(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		l := &objectCache{logStart: 1, added: map[string]cachedObject{}}
+		l := &objectCache{logStart: 1, unmergedObjects: map[string]cachedObject{}}
 		model := map[string]int64{}
 		revision := int64(0)
 		followed, position := map[string]bool{}, uint64(0)
@@ -50,7 +50,7 @@ func TestObjectCacheFollowsChanges(t *testing.T) {
 			}
 			slices.Sort(want)
 			if rapid.Bool().Draw(t, "lists") {
-				for _, object := range l.sorted() {
+				for _, object := range l.sortedObjects() {
 					have = append(have, object.GetName())
 				}
 				require.Equal(t, want, have)

@@ -48,7 +48,7 @@ func (c *Cluster) controlPlanePrograms(r *api.Release, etcd string) map[string]s
 }
 
 func (c *Cluster) runControllerManager(p *hardware.Process, argv []string, version string) {
-	controllers.Main(p, argv, version, c.worstPlacement.Keeps)
+	controllers.Main(p, argv, version, c.worstPlacement.KeepsOnScaleDown)
 }
 
 func (c *Cluster) runScheduler(p *hardware.Process, argv []string, version string) {
@@ -94,7 +94,7 @@ func (c *Cluster) containerizedKubeProxy(release *api.Release) containerd.Progra
 		ca, _ := h.machine.Disk().ReadFile(pki.Dir + "ca.crt") // Pods get their CA bundle from this file. If it is missing, the bundle is empty.
 		roots, _ := hardware.ParseCertificates(ca)
 		options := kubeproxy.Options{Table: h.kubeProxyRules, Release: release, PodTLS: &hardware.TLSClient{RootCAs: roots},
-			PodToken: c.apiServers.TokenSource(pod, p.Started()), ShareWatches: c.nodesShareWatches}
+			PodToken: c.apiServers.TokenSource(pod, p.StartedAt()), ShareWatches: c.nodesShareWatches}
 		main := func() { kubeproxy.Main(p, argv, options) }
 		if !h.systemdManager.Enabled(kubeProxyProgram) {
 			main()

@@ -25,14 +25,14 @@ func (w *groundTruth) PublishedObjects(res *api.Resource) []api.Object {
 }
 
 // EtcdReplacementCause implements truth.ActualClusterState.
-func (w *groundTruth) EtcdReplacementCause() sim.EventID { return w.etcdReplacedBy }
+func (w *groundTruth) EtcdReplacementCause() sim.EventID { return w.etcdReplacementEvent }
 
 // beforeStoreIsReplaced saves the current objects for PublishedObjects. Call it before the observed etcd store is replaced by next,
 // which has a different history.
 func (w *groundTruth) beforeStoreIsReplaced(next *mvcc.Store) {
 	for i := range w.etcdMembers {
 		if m := &w.etcdMembers[i]; m.store == next && m.process != nil {
-			w.etcdReplacedBy = m.process.StartCause()
+			w.etcdReplacementEvent = m.process.StartCause()
 		}
 	}
 	if w.lastPublished != nil { // Keep the objects saved at the previous replacement: no API server has read the new data since.

@@ -25,7 +25,7 @@ type skewChecker struct {
 	cluster              *Cluster
 	hasMixedVersions     bool // some component's minor differs from the cluster's initial one; until then no check is needed
 	newestAPIServerMinor int  // the newest release of any API server so far
-	reported             map[skewViolationKey]bool
+	reportedViolations   map[skewViolationKey]bool
 }
 
 type skewViolationKey struct{ machine, component string }
@@ -107,11 +107,11 @@ func (s *skewChecker) check(i *componentInstance) {
 			if !broken {
 				continue
 			}
-			s.giveNotice(i, server.release)
-			if s.reported[at] {
+			s.reportUnmodeledSkew(i, server.release)
+			if s.reportedViolations[at] {
 				return
 			}
-			s.reported[at] = true
+			s.reportedViolations[at] = true
 			i.process.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Reason: "VersionSkew", Object: "machine/" + at.machine,
 				Component: i.component, Message: fmt.Sprintf("%s %s is not supported with %s %s on %s: %s "+
 					"(kubernetes.io/releases/version-skew-policy, which nothing enforces)", i.component, i.release.Version(),
@@ -121,9 +121,9 @@ func (s *skewChecker) check(i *componentInstance) {
 	}
 }
 
-// giveNotice reports a notice that the effects of a skew violation are not modeled. It stays silent for kubectl, and for the
+// reportUnmodeledSkew reports a notice that the effects of a skew violation are not modeled. It stays silent for kubectl, and for the
 // temporary skew that occurs during a correct upgrade.
-func (s *skewChecker) giveNotice(i *componentInstance, server *api.Release) {
+func (s *skewChecker) reportUnmodeledSkew(i *componentInstance, server *api.Release) {
 	newer := i.release.Minor > server.Minor
 	switch {
 	case i.component == "kubectl": // "kubectl version" prints its own skew warning

@@ -16,10 +16,10 @@ import (
 
 // upgradeHistory is what has happened to the kubelet of one machine.
 type upgradeHistory struct {
-	kubeletVersion string // the version of the kubelet that started last; "" if none has
-	stoppedDrained bool   // the last kubelet stopped while the node was drained and a different kubelet version was installed
-	upgrades       []truth.KubeletUpgrade
-	configuredBy   string // the version of the kubeadm that last wrote the kubelet's configuration
+	kubeletVersion      string // the version of the kubelet that started last; "" if none has
+	stoppedWhileDrained bool   // the last kubelet stopped while the node was drained and a different kubelet version was installed
+	upgrades            []truth.KubeletUpgrade
+	configuredBy        string // the version of the kubeadm that last wrote the kubelet's configuration
 }
 
 // recordKubeletStart notes the start of a kubelet, which is an upgrade if the previous one had another version. The node
@@ -27,14 +27,14 @@ type upgradeHistory struct {
 func (c *Cluster) recordKubeletStart(h *host, p *hardware.Process, release *api.Release) {
 	history := &h.upgradeHistory
 	if from := history.kubeletVersion; from != "" && from != release.Version() {
-		drained := history.stoppedDrained || c.isDrained(h.Name)
+		drained := history.stoppedWhileDrained || c.isDrained(h.Name)
 		history.upgrades = append(history.upgrades, truth.KubeletUpgrade{From: from, To: release.Version(), Drained: drained})
 	}
 	history.kubeletVersion = release.Version()
-	history.stoppedDrained = false
+	history.stoppedWhileDrained = false
 	p.Scope().OnKill(func() {
 		installed := packages.InstalledRelease(h.machine, "kubelet")
-		history.stoppedDrained = installed != nil && installed.Version() != release.Version() && c.isDrained(h.Name)
+		history.stoppedWhileDrained = installed != nil && installed.Version() != release.Version() && c.isDrained(h.Name)
 	})
 }
 

@@ -72,25 +72,25 @@ type groundTruth struct {
 	lastExitedMember etcdMemberView // the view of the etcd member that exited most recently
 	// clusterID and clusterName identify the observed etcd cluster. Members restored from a snapshot form a different
 	// one.
-	clusterID          uint64
-	etcdLeaderIndex    int // index in etcdMembers of that cluster's leader, or -1
-	clusterName        string
-	etcd               truth.Etcd        // cached result of Etcd
-	etcdCacheVersion   uint64            // the CategoryEtcdState change count when etcd was cached
-	memberEntryBuffer  []etcdMemberEntry // buffer reused by etcdMemberEntries
-	machineBuf         []truth.Machine
-	apiServerReadiness []truth.APIServerReadiness
-	adminKubeconfig    controlplane.KubeconfigCache
-	leaders            [len(leaderElectedComponents)][]string
-	leaderLocks        [len(leaderElectedComponents)]leaderLockKey
-	newestEtcdStore    *mvcc.Store // store of the most up-to-date member; kept while all members are down
-	lostWrites         int64       // number of writes lost when earlier stores were replaced
-	superseded         supersededStore
-	etcdReplacedBy     sim.EventID         // the trace event that last started etcd with wiped or restored data
-	etcdDataLost       bool                // every disk that held newestEtcdStore has been lost
-	seenRevision       int64               // the revision of newestEtcdStore at the last refresh
-	keyspaces          []*resourceKeyspace // one entry per resource, most frequently changed first
-	objectCacheCount   uint64              // number of object caches created so far
+	clusterID            uint64
+	etcdLeaderIndex      int // index in etcdMembers of that cluster's leader, or -1
+	clusterName          string
+	etcd                 truth.Etcd        // cached result of Etcd
+	etcdCacheVersion     uint64            // the CategoryEtcdState change count when etcd was cached
+	memberEntryBuffer    []etcdMemberEntry // buffer reused by etcdMemberEntries
+	machineBuf           []truth.Machine
+	apiServerReadiness   []truth.APIServerReadiness
+	adminKubeconfig      controlplane.KubeconfigCache
+	leaders              [len(leaderElectedComponents)][]string
+	leaderLocks          [len(leaderElectedComponents)]leaderLockKey
+	newestEtcdStore      *mvcc.Store // store of the most up-to-date member; kept while all members are down
+	lostWrites           int64       // number of writes lost when earlier stores were replaced
+	superseded           supersededStore
+	etcdReplacementEvent sim.EventID         // the trace event that last started etcd with wiped or restored data
+	etcdDataLost         bool                // every disk that held newestEtcdStore has been lost
+	seenRevision         int64               // the revision of newestEtcdStore at the last refresh
+	keyspaces            []*resourceKeyspace // one entry per resource, most frequently changed first
+	objectCacheCount     uint64              // number of object caches created so far
 	// lastPublished holds what PublishedObjects returns while the API servers have not noticed that etcd's data was replaced.
 	// It is nil at other times.
 	lastPublished map[*api.Resource][]api.Object

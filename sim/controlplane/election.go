@@ -169,12 +169,12 @@ func (le *LeaderElector) setLeading(leading bool) {
 }
 
 func (le *LeaderElector) acquire(p *sim.Proc) {
-	le.log(attemptingToAcquire, nil)
+	le.log(msgAttemptingToAcquire, nil)
 	for began := p.Now(); !le.tryAcquireOrRenew(p, sim.NoTimeout) && !le.kernel.Broken("lock"); began = p.Now() {
 		le.waitForNextPoll(p, began)
 	}
 	le.reportTimerStopped(LeaseDurationSetting)
-	le.log(acquiredLease, nil)
+	le.log(msgAcquiredLease, nil)
 	le.becameLeader()
 }
 
@@ -189,7 +189,7 @@ func (le *LeaderElector) renew(p *sim.Proc) {
 		}
 	}
 	le.reportTimerStopped(RenewDeadlineSetting)
-	le.log(failedToRenew, sim.ErrTimeout)
+	le.log(msgFailedToRenew, sim.ErrTimeout)
 	le.stoppedLeading()
 	if le.config.ReleaseOnCancel {
 		le.Release(p)
@@ -246,7 +246,7 @@ func (le *LeaderElector) tryAcquireOrRenew(p *sim.Proc, timeout time.Duration) b
 	start := p.Now()
 	limit := le.requestTimeLimits(start, timeout)
 	record := LeaderElectionRecord{HolderIdentity: le.Identity, LeaseDuration: le.config.LeaseDuration,
-		RenewTime: le.clock(), AcquireTime: le.clock()}
+		RenewTime: le.wallClockNow(), AcquireTime: le.wallClockNow()}
 
 	if le.config.RenewFastPath && le.IsLeader() && le.leaseValid(start) {
 		record.AcquireTime, record.Transitions = le.observedRecord.AcquireTime, le.observedRecord.Transitions
@@ -255,14 +255,14 @@ func (le *LeaderElector) tryAcquireOrRenew(p *sim.Proc, timeout time.Duration) b
 			le.observeOwnWrite(record)
 			return true
 		}
-		le.log(failedFastRenewal, err)
+		le.log(msgFailedFastRenewal, err)
 		le.process.RecordServingFailure()
 	}
 
 	old, err := le.lock.get(p, limit)
 	if apierrors.IsNotFound(err) {
 		if err := le.lock.create(p, record, limit); err != nil {
-			le.log(failedToCreateLock, err)
+			le.log(msgFailedToCreateLock, err)
 			return false
 		}
 		le.previousRecord = LeaderElectionRecord{}
@@ -270,7 +270,7 @@ func (le *LeaderElector) tryAcquireOrRenew(p *sim.Proc, timeout time.Duration) b
 		return true
 	}
 	if err != nil {
-		le.log(failedToGetLock, err)
+		le.log(msgFailedToGetLock, err)
 		if le.IsLeader() {
 			le.process.RecordServingFailure()
 		}
@@ -296,7 +296,7 @@ func (le *LeaderElector) tryAcquireOrRenew(p *sim.Proc, timeout time.Duration) b
 		le.setTakeoverCause(old.record)
 	}
 	if err := le.lock.update(p, record, limit); err != nil {
-		le.log(failedToUpdateLock, err)
+		le.log(msgFailedToUpdateLock, err)
 		return false
 	}
 	le.observeOwnWrite(record)
@@ -360,7 +360,7 @@ func (le *LeaderElector) reportTimerStopped(setting string) {
 	}
 }
 
-func (le *LeaderElector) clock() time.Time {
+func (le *LeaderElector) wallClockNow() time.Time {
 	return le.process.Machine().Clock().Now().UTC().Truncate(time.Microsecond)
 }
 
@@ -370,7 +370,7 @@ func (le *LeaderElector) Release(p *sim.Proc) bool {
 	limit := le.requestTimeLimits(p.Now(), le.config.RenewDeadline)
 	for {
 		transitions := le.observedRecord.Transitions
-		if le.config.ReleaseReadsLock {
+		if le.config.ReadsLockBeforeReleasing {
 			old, err := le.lock.get(p, limit)
 			if err != nil {
 				return false
@@ -380,14 +380,14 @@ func (le *LeaderElector) Release(p *sim.Proc) bool {
 		if !le.IsLeader() {
 			return true
 		}
-		now := le.clock()
+		now := le.wallClockNow()
 		record := LeaderElectionRecord{Transitions: transitions, LeaseDuration: time.Second, RenewTime: now, AcquireTime: now}
 		err := le.lock.update(p, record, limit)
 		if err == nil {
 			le.setObservedRecord(record)
 			return true
 		}
-		if !le.config.ReleaseRetries || !apierrors.IsConflict(err) {
+		if !le.config.RetriesLockRelease || !apierrors.IsConflict(err) {
 			return false
 		}
 	}

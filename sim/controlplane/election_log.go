@@ -12,13 +12,13 @@ type electionMessage struct {
 }
 
 var (
-	attemptingToAcquire = electionMessage{"attempting to acquire leader lease LOCK...", "Attempting to acquire leader lease..."}
-	acquiredLease       = electionMessage{"successfully acquired lease LOCK", "Successfully acquired lease"}
-	failedToRenew       = electionMessage{"failed to renew lease LOCK: ERROR", "Failed to renew lease"}
-	failedToGetLock     = electionMessage{"error retrieving resource lock LOCK: ERROR", "Error retrieving lease lock"}
-	failedToCreateLock  = electionMessage{"error initially creating leader election record: ERROR", "Error initially creating lease lock"}
-	failedToUpdateLock  = electionMessage{"Failed to update lock: ERROR", "Failed to update lease"}
-	failedFastRenewal   = electionMessage{"Failed to update lock optimistically: ERROR, falling back to slow path",
+	msgAttemptingToAcquire = electionMessage{"attempting to acquire leader lease LOCK...", "Attempting to acquire leader lease..."}
+	msgAcquiredLease       = electionMessage{"successfully acquired lease LOCK", "Successfully acquired lease"}
+	msgFailedToRenew       = electionMessage{"failed to renew lease LOCK: ERROR", "Failed to renew lease"}
+	msgFailedToGetLock     = electionMessage{"error retrieving resource lock LOCK: ERROR", "Error retrieving lease lock"}
+	msgFailedToCreateLock  = electionMessage{"error initially creating leader election record: ERROR", "Error initially creating lease lock"}
+	msgFailedToUpdateLock  = electionMessage{"Failed to update lock: ERROR", "Failed to update lease"}
+	msgFailedFastRenewal   = electionMessage{"Failed to update lock optimistically: ERROR, falling back to slow path",
 		"Failed to update lease optimistically, falling back to slow path"}
 )
 

@@ -231,13 +231,13 @@ func TestClockJumpsDoNotChangeLeader(t *testing.T) {
 	for i, jump := range []time.Duration{time.Hour, -2 * time.Hour, time.Hour + 30*time.Second} {
 		for j, name := range []string{"cp-1", "cp-2"} {
 			c.advanceTo(time.Duration(60*(2*i+j+1)) * time.Second)
-			c.datacenter.Machine(name).Clock().Skew(jump)
+			c.datacenter.Machine(name).Clock().AddSkew(jump)
 		}
 	}
 	c.advanceTo(10 * time.Minute)
 	assert.Equal(t, []string{"cp-1"}, c.leaders())
 	assert.Equal(t, int32(0), *c.lease().LeaseTransitions)
-	c.datacenter.Machine("cp-1").Clock().Skew(time.Hour)
+	c.datacenter.Machine("cp-1").Clock().AddSkew(time.Hour)
 	c.advanceTo(10*time.Minute + 5*time.Second)
 	c.datacenter.Machine("cp-1").Processes()[0].Signal(hardware.SIGKILL)
 	took := c.runUntil(func() bool { return c.holder() == "cp-2" }) - 605*time.Second

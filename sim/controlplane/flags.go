@@ -26,12 +26,12 @@ type Flags struct {
 	*pflag.FlagSet
 	program          string
 	minor            int
-	given            map[string]string // the canonical value of each flag on the command line
-	assumed          map[string][]string
+	givenValues      map[string]string // the canonical value of each flag on the command line
+	assumedValues    map[string][]string
 	pairedFlag       map[string]string
 	isElementModeled map[string]func(element string) bool
 	rules            []Rule
-	files            []FileFlag
+	fileFlags        []FileFlag
 	schema           *ConfigSchema // nil unless flags set the fields of a configuration file
 	validators       []flagValidator
 }
@@ -47,22 +47,22 @@ func NewFlags(program string, minor int) *Flags {
 	set := pflag.NewFlagSet(program, pflag.ContinueOnError)
 	set.Usage = func() {}
 	set.SortFlags = true
-	return &Flags{FlagSet: set, program: program, minor: minor, given: map[string]string{},
-		assumed: map[string][]string{}, pairedFlag: map[string]string{}, isElementModeled: map[string]func(string) bool{}}
+	return &Flags{FlagSet: set, program: program, minor: minor, givenValues: map[string]string{},
+		assumedValues: map[string][]string{}, pairedFlag: map[string]string{}, isElementModeled: map[string]func(string) bool{}}
 }
 
-// Assume declares which values of an unmodeled flag match ksim's behavior; without it, only the flag's default does. Any other value causes
-// a warning (a sim.Notice). So does omitting the flag, if its default is not among values.
-func (f *Flags) Assume(name string, values ...string) { f.assumed[name] = values }
+// AssumeValues declares which values of an unmodeled flag match ksim's behavior; without it, only the flag's default does. Any other value
+// causes a warning (a sim.Notice). So does omitting the flag, if its default is not among values.
+func (f *Flags) AssumeValues(name string, values ...string) { f.assumedValues[name] = values }
 
-// AssumeTogether declares that ksim assumes the unbound boolean flag name to be true if and only if the flag other is given.
-func (f *Flags) AssumeTogether(name, other string) {
-	f.assumed[name] = nil
+// AssumeTrueIfOtherGiven declares that ksim assumes the unbound boolean flag name to be true if and only if the flag other is given.
+func (f *Flags) AssumeTrueIfOtherGiven(name, other string) {
+	f.assumedValues[name] = nil
 	f.pairedFlag[name] = other
 }
 
-// ModelOnly declares that only some values of a bound flag, or some elements of its list, are modeled.
-func (f *Flags) ModelOnly(name string, isModeled func(element string) bool) {
+// RestrictModeledValues declares that only some values of a bound flag, or some elements of its list, are modeled.
+func (f *Flags) RestrictModeledValues(name string, isModeled func(element string) bool) {
 	f.isElementModeled[name] = isModeled
 }
 
@@ -75,27 +75,27 @@ func (f *Flags) AddValidator(check func() error, flags ...string) {
 	f.validators = append(f.validators, flagValidator{check, flags})
 }
 
-// real returns a flag of the real program, if the release has it.
-func (f *Flags) real(name string) (flagtable.Flag, bool) {
+// lookupUpstreamFlag returns a flag of the real program, if the release has it.
+func (f *Flags) lookupUpstreamFlag(name string) (flagtable.Flag, bool) {
 	flag, ok := flagtable.Lookup(f.program, name)
 	return flag, ok && flag.ExistsIn(f.minor)
 }
 
-func (f *Flags) isBound(name string) bool {
+func (f *Flags) isModeled(name string) bool {
 	flag := f.Lookup(name)
 	if flag == nil {
 		return false
 	}
-	_, unbound := flag.Value.(unboundValue)
+	_, unbound := flag.Value.(unmodeledFlagValue)
 	return !unbound
 }
 
-// unboundValue is the pflag.Value of a flag that is not modeled.
-type unboundValue struct{}
+// unmodeledFlagValue is the pflag.Value of a flag that is not modeled.
+type unmodeledFlagValue struct{}
 
-func (unboundValue) String() string   { return "" }
-func (unboundValue) Set(string) error { return nil }
-func (unboundValue) Type() string     { return "string" }
+func (unmodeledFlagValue) String() string   { return "" }
+func (unmodeledFlagValue) Set(string) error { return nil }
+func (unmodeledFlagValue) Type() string     { return "string" }
 
 // Parse parses argv. Of the hundreds of unbound flags, only those that appear in argv are registered with pflag.
 func (f *Flags) Parse(argv []string) error {
@@ -114,8 +114,8 @@ func (f *Flags) Parse(argv []string) error {
 		case name == "help" || arg == "-h":
 			name, shorthand = "help", "h"
 		}
-		if real, ok := f.real(name); ok && f.Lookup(name) == nil {
-			flag := f.VarPF(unboundValue{}, name, shorthand, "")
+		if real, ok := f.lookupUpstreamFlag(name); ok && f.Lookup(name) == nil {
+			flag := f.VarPF(unmodeledFlagValue{}, name, shorthand, "")
 			if real.IsBool() {
 				flag.NoOptDefVal = "true"
 			}
@@ -138,10 +138,10 @@ func (f *Flags) setFlag(flag *pflag.Flag, text string) error {
 		}
 		return fmt.Errorf("invalid argument %q for %q flag: %w", text, name, err)
 	}
-	if earlier := f.given[flag.Name]; earlier != "" && real.IsList() {
+	if earlier := f.givenValues[flag.Name]; earlier != "" && real.IsList() {
 		value = earlier + "," + value
 	}
-	f.given[flag.Name] = value
+	f.givenValues[flag.Name] = value
 	if f.isNegativeDuration(flag.Name) {
 		text = "0s"
 	}
@@ -154,56 +154,56 @@ func (f *Flags) setFlag(flag *pflag.Flag, text string) error {
 // isNegativeDuration reports whether a flag holds a negative duration. The simulated components cannot handle one, so they get zero
 // instead.
 func (f *Flags) isNegativeDuration(name string) bool {
-	real, _ := f.real(name)
-	return real.Type == "duration" && strings.HasPrefix(f.given[name], "-")
+	real, _ := f.lookupUpstreamFlag(name)
+	return real.Type == "duration" && strings.HasPrefix(f.givenValues[name], "-")
 }
 
 // MinPeriod is the shortest period of a component's loop. A real loop is slowed down by the work that it does, but a
 // simulated one would keep the simulation from advancing.
 const MinPeriod = 10 * time.Millisecond
 
-// periodFlags matches the flags that set the period of a loop.
-var periodFlags = regexp.MustCompile(`(retry-period|monitor-period|(autoscaler|quota)-sync-period|-interval|-frequency)$`)
+// periodFlagPattern matches the flags that set the period of a loop.
+var periodFlagPattern = regexp.MustCompile(`(retry-period|monitor-period|(autoscaler|quota)-sync-period|-interval|-frequency)$`)
 
 // isTooShortPeriod reports whether a modeled flag sets a period below MinPeriod. The component uses MinPeriod instead.
 func (f *Flags) isTooShortPeriod(name string) bool {
-	if real, _ := f.real(name); real.Type != "duration" || !f.isBound(name) {
+	if real, _ := f.lookupUpstreamFlag(name); real.Type != "duration" || !f.isModeled(name) {
 		return false
 	}
-	period, _ := time.ParseDuration(f.given[name]) // 0 if the flag is not given
-	return 0 < period && period < MinPeriod && periodFlags.MatchString(name)
+	period, _ := time.ParseDuration(f.givenValues[name]) // 0 if the flag is not given
+	return 0 < period && period < MinPeriod && periodFlagPattern.MatchString(name)
 }
 
-// RaisePeriod raises a positive period to MinPeriod if it is shorter, and returns the notice for that, if any.
-func RaisePeriod(setting string, period *time.Duration) []Unmodeled {
+// ClampToMinPeriod raises a positive period to MinPeriod if it is shorter, and returns the notice for that, if any.
+func ClampToMinPeriod(setting string, period *time.Duration) []UnmodeledSetting {
 	if *period <= 0 || *period >= MinPeriod {
 		return nil
 	}
 	*period = MinPeriod
-	return []Unmodeled{raisedPeriod(setting)}
+	return []UnmodeledSetting{clampedPeriodNotice(setting)}
 }
 
-func raisedPeriod(setting string) Unmodeled {
-	return Unmodeled{What: setting + " is raised to " + MinPeriod.String(), RealEffect: "a real component loops as fast as it can"}
+func clampedPeriodNotice(setting string) UnmodeledSetting {
+	return UnmodeledSetting{What: setting + " is raised to " + MinPeriod.String(), RealEffect: "a real component loops as fast as it can"}
 }
 
 // Value returns the value of a flag, whether it is modeled or not, or its real default. f.Value can be used as a Settings.
 func (f *Flags) Value(name string) string {
-	if value, ok := f.given[name]; ok {
+	if value, ok := f.givenValues[name]; ok {
 		return value
 	}
-	real, _ := f.real(name)
+	real, _ := f.lookupUpstreamFlag(name)
 	return real.Default
 }
 
 // Names returns the sorted names of the modeled flags and of the release's other flags.
 func (f *Flags) Names() (modelled, accepted []string) {
 	f.VisitAll(func(flag *pflag.Flag) {
-		if f.isBound(flag.Name) {
+		if f.isModeled(flag.Name) {
 			modelled = append(modelled, flag.Name)
 		}
 	})
-	return modelled, slices.DeleteFunc(flagtable.Names(f.program, f.minor), f.isBound)
+	return modelled, slices.DeleteFunc(flagtable.Names(f.program, f.minor), f.isModeled)
 }
 
 // Validate returns the error with which the real program refuses the parsed command line, without looking at files.
@@ -211,7 +211,7 @@ func (f *Flags) Validate() error {
 	if _, err := flagtable.ChangedGates(f.Value("feature-gates"), f.minor); err != nil {
 		return err
 	}
-	return checkRules(f.rules, f.given, f.Value)
+	return checkRules(f.rules, f.givenValues, f.Value)
 }
 
 // ReportValidationErrors validates flags that will be added to a command line, and calls report with each error and the
@@ -221,7 +221,7 @@ func (f *Flags) ReportValidationErrors(report func(err error, flags []string)) {
 		report(err, []string{"feature-gates"})
 	}
 	for _, rule := range f.rules {
-		if !rule.appliesTo(f.given) {
+		if !rule.appliesTo(f.givenValues) {
 			continue
 		}
 		if err := rule.Check(f.Value); err != nil {
@@ -234,7 +234,7 @@ func (f *Flags) ReportValidationErrors(report func(err error, flags []string)) {
 			if err := c.Check([]Rule{rule}); err != nil {
 				var flags []string
 				for _, field := range rule.Names {
-					flags = append(flags, c.flagOf[field])
+					flags = append(flags, c.flagByField[field])
 				}
 				report(err, flags)
 			}
@@ -259,44 +259,44 @@ func (f *Flags) asConfig() *Config {
 }
 
 // Unmodeled returns the flags whose values, or whose absence, the simulated program ignores.
-func (f *Flags) Unmodeled() []Unmodeled {
+func (f *Flags) Unmodeled() []UnmodeledSetting {
 	if f.schema != nil {
 		return f.asConfig().Unmodeled(f)
 	}
 	return f.unmodeledFlags()
 }
 
-func (f *Flags) unmodeledFlags() []Unmodeled {
-	var all []Unmodeled
+func (f *Flags) unmodeledFlags() []UnmodeledSetting {
+	var all []UnmodeledSetting
 	add := func(name, what, element string) {
-		_, isGiven := f.given[name]
-		all = append(all, Unmodeled{Flag: name, Element: element, IsAbsent: !isGiven, What: what + " has no effect",
+		_, isGiven := f.givenValues[name]
+		all = append(all, UnmodeledSetting{Flag: name, Element: element, OmittedByUser: !isGiven, What: what + " has no effect",
 			RealEffect: flagtable.DescribeEffectOnRealCluster(f.program, name)})
 	}
-	names := slices.Concat(slices.Sorted(maps.Keys(f.given)), slices.Sorted(maps.Keys(f.assumed)))
+	names := slices.Concat(slices.Sorted(maps.Keys(f.givenValues)), slices.Sorted(maps.Keys(f.assumedValues)))
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		real, exists := f.real(name)
-		assumed, ok := f.assumed[name]
+		real, exists := f.lookupUpstreamFlag(name)
+		assumed, ok := f.assumedValues[name]
 		if other := f.pairedFlag[name]; other != "" {
-			assumed = []string{strconv.FormatBool(f.given[other] != "")}
+			assumed = []string{strconv.FormatBool(f.givenValues[other] != "")}
 		} else if !ok {
 			assumed = []string{real.Default}
 		}
-		_, isGiven := f.given[name]
+		_, isGiven := f.givenValues[name]
 		flag := f.program + " --" + name
 		switch {
 		case f.isNegativeDuration(name):
-			add(name, flag+"="+f.given[name], f.given[name])
+			add(name, flag+"="+f.givenValues[name], f.givenValues[name])
 		case f.isTooShortPeriod(name):
-			raised := raisedPeriod(flag)
-			raised.Flag, raised.Element = name, f.given[name]
+			raised := clampedPeriodNotice(flag)
+			raised.Flag, raised.Element = name, f.givenValues[name]
 			all = append(all, raised)
 		case name == "feature-gates" || f.isElementModeled[name] != nil:
 			for _, element := range f.unmodeledElements(name) {
 				add(name, flag+"="+element, element)
 			}
-		case !exists || f.isBound(name) || slices.Contains(assumed, f.Value(name)):
+		case !exists || f.isModeled(name) || slices.Contains(assumed, f.Value(name)):
 		case isGiven:
 			add(name, flag, "")
 		default:
@@ -307,7 +307,7 @@ func (f *Flags) unmodeledFlags() []Unmodeled {
 }
 
 func (f *Flags) unmodeledElements(name string) []string {
-	elements := Settings(func(name string) string { return f.given[name] }).List(name)
+	elements := Settings(func(name string) string { return f.givenValues[name] }).List(name)
 	if name == "feature-gates" {
 		elements, _ = flagtable.ChangedGates(f.Value(name), f.minor) // Validate reports the error
 	}
@@ -340,7 +340,7 @@ func (f *Flags) ParseQuietlyOrExit(p *hardware.Process, argv []string) bool {
 	case err != nil:
 		p.Exit(1, "Error: "+err.Error())
 		return false
-	case f.OnlyPrints():
+	case f.WantsHelpOrVersion():
 		p.Exit(0, "printed its help or version")
 		return false
 	}
@@ -354,8 +354,8 @@ func (f *Flags) ParseQuietlyOrExit(p *hardware.Process, argv []string) bool {
 	return err == nil
 }
 
-// OnlyPrints reports whether the program is asked for its help or version, after which it exits.
-func (f *Flags) OnlyPrints() bool {
+// WantsHelpOrVersion reports whether the program is asked for its help or version, after which it exits.
+func (f *Flags) WantsHelpOrVersion() bool {
 	return f.Value("help") == "true" || f.Value("version") == "true" || f.Value("version") == "raw"
 }
 
@@ -375,16 +375,16 @@ type FileFlag struct {
 	Check func(p *hardware.Process, path string) error
 }
 
-// AddFiles registers flags whose files are checked at the start, as the process sees them through its mounts.
-func (f *Flags) AddFiles(files ...FileFlag) { f.files = append(f.files, files...) }
+// AddFileFlags registers flags whose files are checked at the start, as the process sees them through its mounts.
+func (f *Flags) AddFileFlags(files ...FileFlag) { f.fileFlags = append(f.fileFlags, files...) }
 
 func (f *Flags) checkFiles(p *hardware.Process) error {
-	for _, file := range f.files {
-		path := f.given[file.Name]
-		if path == "" || file.Needs != "" && f.given[file.Needs] == "" {
+	for _, file := range f.fileFlags {
+		path := f.givenValues[file.Name]
+		if path == "" || file.Needs != "" && f.givenValues[file.Needs] == "" {
 			continue
 		}
-		if path == f.given["kubeconfig"] && f.given["config"] == "" {
+		if path == f.givenValues["kubeconfig"] && f.givenValues["config"] == "" {
 			continue // the program reads its own kubeconfig first, and reports errors in it with a different message
 		}
 		if err := file.Check(p, path); err != nil {
@@ -394,9 +394,9 @@ func (f *Flags) checkFiles(p *hardware.Process) error {
 	return nil
 }
 
-// File returns a FileFlag.Check that reads a file and passes it to decode, which may be nil. missing is the error message if reading fails,
-// and invalid if decoding fails. In both, {} stands for the path and {error} for the cause.
-func File(missing, invalid string, decode func(text []byte) error) func(*hardware.Process, string) error {
+// NewFileCheck returns a FileFlag.Check that reads a file and passes it to decode, which may be nil. missing is the error message if
+// reading fails, and invalid if decoding fails. In both, {} stands for the path and {error} for the cause.
+func NewFileCheck(missing, invalid string, decode func(text []byte) error) func(*hardware.Process, string) error {
 	return func(p *hardware.Process, path string) error {
 		text, err := p.ReadFile(path)
 		if err != nil || decode == nil {
@@ -406,8 +406,8 @@ func File(missing, invalid string, decode func(text []byte) error) func(*hardwar
 	}
 }
 
-// KubeconfigFile returns a FileFlag.Check for a kubeconfig. message is as for File.
-func KubeconfigFile(message string) func(*hardware.Process, string) error {
+// NewKubeconfigCheck returns a FileFlag.Check for a kubeconfig. message is as for NewFileCheck.
+func NewKubeconfigCheck(message string) func(*hardware.Process, string) error {
 	return func(p *hardware.Process, path string) error {
 		_, err := ReadKubeconfig(p, path)
 		return fileError(message, path, err)

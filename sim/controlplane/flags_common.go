@@ -25,8 +25,8 @@ const PodNetworkCIDR = "10.244.0.0/16"
 // TLSRules returns the rules for the settings that hold a server's lowest TLS version and its cipher suites.
 func TLSRules(minVersion, cipherSuites string) []Rule {
 	return []Rule{
-		OneOf(minVersion, "VersionTLS10 VersionTLS11 VersionTLS12 VersionTLS13", `unknown tls version "{}"`),
-		Each(cipherSuites, "Cipher suite {} not supported or doesn't exist", func(name string) bool {
+		RequireOneOf(minVersion, "VersionTLS10 VersionTLS11 VersionTLS12 VersionTLS13", `unknown tls version "{}"`),
+		RequireEach(cipherSuites, "Cipher suite {} not supported or doesn't exist", func(name string) bool {
 			return slices.ContainsFunc(slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()), func(s *tls.CipherSuite) bool {
 				return s.Name == name || strings.HasSuffix(name, "POLY1305") && s.Name == name+"_SHA256"
 			})
@@ -39,8 +39,8 @@ func (f *Flags) AddServerRules() {
 	previous := fmt.Sprintf("1.%d", f.minor-1)
 	f.AddRules(TLSRules("tls-min-version", "tls-cipher-suites")...)
 	f.AddRules(
-		OneOf("logging-format", "text json", `format: Invalid value: "{}": Unsupported log format`),
-		OneOf("show-hidden-metrics-for-version", previous, "--show-hidden-metrics-for-version must be omitted or have the value '"+
+		RequireOneOf("logging-format", "text json", `format: Invalid value: "{}": Unsupported log format`),
+		RequireOneOf("show-hidden-metrics-for-version", previous, "--show-hidden-metrics-for-version must be omitted or have the value '"+
 			previous+"'. Only the previous minor version is allowed"),
 		Rule{[]string{"emulated-version"}, f.checkEmulatedVersion})
 }
@@ -63,13 +63,13 @@ func (f *Flags) checkEmulatedVersion(s Settings) error {
 // and lets the API server decide who may read them.
 func (f *Flags) AddDelegatingServerChecks() {
 	f.AddServerRules()
-	f.AddRules(Between("secure-port", "0", "65535",
+	f.AddRules(RequireBetween("secure-port", "0", "65535",
 		"--secure-port {} must be between 1 and 65535, inclusive. It cannot be turned off with 0"))
 	const authentication = "failed to get delegated authentication kubeconfig: "
-	f.AddFiles(FileFlag{Name: "authentication-kubeconfig", Check: KubeconfigFile(authentication + authentication + "{error}")},
-		FileFlag{Name: "authorization-kubeconfig", Check: KubeconfigFile("failed to get delegated authorization kubeconfig: {error}")})
+	f.AddFileFlags(FileFlag{Name: "authentication-kubeconfig", Check: NewKubeconfigCheck(authentication + authentication + "{error}")},
+		FileFlag{Name: "authorization-kubeconfig", Check: NewKubeconfigCheck("failed to get delegated authorization kubeconfig: {error}")})
 	// ksim assumes the path that kubeadm sets.
-	f.Assume("authorization-kubeconfig", "/etc/kubernetes/"+strings.TrimPrefix(f.program, "kube-")+".conf")
+	f.AssumeValues("authorization-kubeconfig", "/etc/kubernetes/"+strings.TrimPrefix(f.program, "kube-")+".conf")
 }
 
 // CheckKind returns an error if text is not a YAML or JSON object of the given kind.

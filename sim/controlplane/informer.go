@@ -54,14 +54,14 @@ type InformerHandler[T api.Object] struct {
 // Cached objects are shared and must not be modified.
 type Informer[T api.Object] struct {
 	*Store[T]
-	client   api.Client
-	kernel   *sim.Kernel
-	config   InformerConfig
-	handlers []InformerHandler[T]
-	backoff  reflectorBackoff
-	library  *api.LibraryBehavior
-	random   *sim.RandomStream
-	onSync   []func()
+	client           api.Client
+	kernel           *sim.Kernel
+	config           InformerConfig
+	handlers         []InformerHandler[T]
+	backoff          reflectorBackoff
+	clientGoBehavior *api.LibraryBehavior
+	random           *sim.RandomStream
+	onSync           []func()
 
 	resourceVersion         string // resource version of the last event or list
 	resourceVersionRejected bool   // the server rejected the resource version as too old or too new
@@ -69,11 +69,11 @@ type Informer[T api.Object] struct {
 	started                 bool
 	stopped                 bool
 	useWatchList            bool          // use streaming lists (WatchListClient, on by default since v1.35)
-	timeout                 time.Duration // timeout of the watch started by a streaming list, or 0 if there is none
+	watchListTimeout        time.Duration // timeout of the watch started by a streaming list, or 0 if there is none
 	cancel                  api.CancelWatchFunc
 	attemptNumber           int // number of the current attempt; responses to earlier attempts are ignored
 	watchStart              sim.Time
-	watchEvents             int
+	watchEventCount         int
 }
 
 // NewInformer returns an informer that does nothing until Start is called.
@@ -81,13 +81,13 @@ func NewInformer[T api.Object](client api.Client, config InformerConfig) *Inform
 	scope := client.Scope()
 	return &Informer[T]{
 		Store: newStore[T](), client: client, kernel: scope.Kernel(), config: config, useWatchList: usesWatchList(client),
-		random: scope.Rand(scope.Path() + "/reflector"), library: libraryOf(client),
+		random: scope.Rand(scope.Path() + "/reflector"), clientGoBehavior: clientGoBehaviorOf(client),
 	}
 }
 
-// libraryOf returns the behavior of the client-go that the client's program was built with, or that of the default release if the
+// clientGoBehaviorOf returns the behavior of the client-go that the client's program was built with, or that of the default release if the
 // program has no Kubernetes version.
-func libraryOf(client api.Client) *api.LibraryBehavior {
+func clientGoBehaviorOf(client api.Client) *api.LibraryBehavior {
 	if rest := unwrapRESTClient(client); rest != nil && rest.release != nil {
 		return &rest.release.LibraryBehavior
 	}
@@ -143,7 +143,7 @@ func (inf *Informer[T]) Start() {
 		return
 	}
 	inf.started = true
-	inf.backoff = newReflectorBackoff(inf.library, inf.kernel.Now())
+	inf.backoff = newReflectorBackoff(inf.clientGoBehavior, inf.kernel.Now())
 	inf.list()
 }
 
@@ -216,15 +216,15 @@ func (inf *Informer[T]) list() {
 	case version == "" && !inf.useWatchList:
 		version = "0"
 	}
-	if inf.useWatchList && inf.timeout == 0 {
-		inf.timeout = inf.random.Between(watchTimeoutMin, watchTimeoutMax)
+	if inf.useWatchList && inf.watchListTimeout == 0 {
+		inf.watchListTimeout = inf.random.Between(watchTimeoutMin, watchTimeoutMax)
 	}
 	inf.attemptNumber++
 	generation := inf.attemptNumber
 	inf.client.Start(&api.Request{
 		Verb: api.List, Resource: inf.config.Resource, Namespace: inf.config.Namespace,
 		LabelSelector: inf.config.Labels, FieldSelector: inf.config.Fields, ResourceVersion: version, Timeout: noDeadline,
-		SendInitialEvents: inf.useWatchList, TimeoutSeconds: int64(inf.timeout / time.Second),
+		SendInitialEvents: inf.useWatchList, TimeoutSeconds: int64(inf.watchListTimeout / time.Second),
 	}, func(answer *api.Response, err error) {
 		if generation == inf.attemptNumber {
 			inf.handleListResult(answer, err)
@@ -301,9 +301,9 @@ func (inf *Informer[T]) watch() {
 	}
 	inf.attemptNumber++
 	generation := inf.attemptNumber
-	inf.watchStart, inf.watchEvents = inf.kernel.Now(), 0
-	timeout := inf.timeout
-	inf.timeout = 0
+	inf.watchStart, inf.watchEventCount = inf.kernel.Now(), 0
+	timeout := inf.watchListTimeout
+	inf.watchListTimeout = 0
 	if timeout == 0 {
 		timeout = inf.random.Between(watchTimeoutMin, watchTimeoutMax)
 	}
@@ -332,7 +332,7 @@ func (inf *Informer[T]) handleWatchEvent(event api.WatchEvent) {
 		}
 		return
 	}
-	inf.watchEvents++
+	inf.watchEventCount++
 	inf.resourceVersion = event.Object.GetResourceVersion()
 	if event.Type == api.Bookmark {
 		return
@@ -366,9 +366,9 @@ func (inf *Informer[T]) handleWatchEnd(err error) {
 		return
 	}
 	switch {
-	case inf.watchEvents > 0 || inf.kernel.Now().Sub(inf.watchStart) >= minHealthyWatchDuration:
+	case inf.watchEventCount > 0 || inf.kernel.Now().Sub(inf.watchStart) >= minHealthyWatchDuration:
 		inf.watch()
-	case err != nil && inf.library.RetriesWatchRequests:
+	case err != nil && inf.clientGoBehavior.RetriesWatchRequests:
 		// The connection was closed at once, as by a load balancer without backends. Upstream, the REST client repeats the request ten
 		// times, and the reflector then starts over without a backoff (rest/request.go Watch).
 		inf.client.Scope().After(brokenConnectionRetryDelay, "watch", inf.watch)
@@ -382,7 +382,7 @@ func (inf *Informer[T]) handleWatchEnd(err error) {
 func (inf *Informer[T]) handleWatchError(err error) {
 	inf.attemptNumber++
 	if isRefusedOrThrottled(err) {
-		inf.client.Scope().After(inf.backoff.beforeWatch(inf.kernel.Now(), inf.random), "watch", inf.watch)
+		inf.client.Scope().After(inf.backoff.nextWatchDelay(inf.kernel.Now(), inf.random), "watch", inf.watch)
 		return
 	}
 	inf.relistLater()
@@ -412,7 +412,7 @@ func isRefusedOrThrottled(err error) bool {
 
 func (inf *Informer[T]) relistLater() {
 	inf.attemptNumber++
-	inf.client.Scope().After(inf.backoff.beforeList(inf.kernel.Now(), inf.random), "list", inf.list)
+	inf.client.Scope().After(inf.backoff.nextListDelay(inf.kernel.Now(), inf.random), "list", inf.list)
 }
 
 func (inf *Informer[T]) notifyAdd(object T) {

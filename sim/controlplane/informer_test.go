@@ -185,7 +185,7 @@ func requestsDuringOutage(t *testing.T, version string, err error) (lists, watch
 	require.NoError(t, parseErr)
 	b := newInformerFixture(t)
 	inf := NewInformer[*corev1.Pod](b.client, InformerConfig{Resource: api.Pods})
-	inf.library = &release.LibraryBehavior
+	inf.clientGoBehavior = &release.LibraryBehavior
 	inf.Start()
 	b.advanceTo(2 * time.Second)
 	b.server.FailRequest = func(r *api.Request) error {

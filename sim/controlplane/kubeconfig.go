@@ -113,9 +113,9 @@ func ReadClusterInfoCA(text []byte) hardware.Certificate {
 // EmbeddedCredentials is a kubeconfig file whose current context embeds a CA and a client certificate, as kubeadm requires for
 // a renewal (cmd/kubeadm/app/phases/certs/renewal/readwriter.go, v1.34). The CA and the client's key may be damaged.
 type EmbeddedCredentials struct {
-	Certificate   hardware.Certificate
-	text          []byte
-	cluster, user int // the indexes of the current context's entries
+	Certificate             hardware.Certificate
+	text                    []byte
+	clusterIndex, userIndex int // the indexes of the current context's entries
 }
 
 // ParseEmbeddedCredentials parses the text of a kubeconfig file. The errors are kubeadm's, and name the file by path.
@@ -145,7 +145,7 @@ func ParseEmbeddedCredentials(path string, text []byte) (*EmbeddedCredentials, e
 	if err != nil {
 		return nil, fmt.Errorf("kubeConfig file %s does not contain a valid client certificate: %w", path, err)
 	}
-	return &EmbeddedCredentials{Certificate: chain.First(), text: text, cluster: cluster, user: user}, nil
+	return &EmbeddedCredentials{Certificate: chain.First(), text: text, clusterIndex: cluster, userIndex: user}, nil
 }
 
 // Replace returns the file's text with the client certificate and key from id. It also replaces the CAs if id has any. Other settings are
@@ -164,8 +164,8 @@ func (e *EmbeddedCredentials) Replace(id KubeconfigCredentials) ([]byte, error) 
 		fields, _ := named[kind].(map[string]any)
 		return fields
 	}
-	cluster := entry("cluster", e.cluster)
-	user := entry("user", e.user)
+	cluster := entry("cluster", e.clusterIndex)
+	user := entry("user", e.userIndex)
 	if cluster == nil || user == nil { // possible because ParseEmbeddedCredentials matches YAML keys case-insensitively
 		return nil, errors.New("invalid kubeConfig file: missing cluster or authInfo")
 	}

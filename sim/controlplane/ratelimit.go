@@ -26,8 +26,8 @@ type RateLimit struct {
 
 // client-go's defaults for an unset rate limit (rest/config.go DefaultQPS and DefaultBurst).
 const (
-	defaultQPS   = 5000
-	defaultBurst = 10
+	defaultMilliQPS = 5000
+	defaultBurst    = 10
 )
 
 // MultipliedBy returns the limit with its QPS and burst multiplied by the given factors.
@@ -62,7 +62,7 @@ func newLimiter(scope *sim.Scope, limit RateLimit) *clientRateLimiter {
 	if limit.QPS > 0 {
 		return &clientRateLimiter{scope: scope, settling: settling, sharedBucket: newTokenBucket(limit)}
 	}
-	limit = RateLimit{QPS: defaultQPS, Burst: cmp.Or(limit.Burst, defaultBurst)}
+	limit = RateLimit{QPS: defaultMilliQPS, Burst: cmp.Or(limit.Burst, defaultBurst)}
 	return &clientRateLimiter{scope: scope, settling: settling, limit: limit, bucketsByAPIGroup: map[schema.GroupVersion]*tokenBucket{}}
 }
 
@@ -116,7 +116,7 @@ func WithRateLimit(client api.Client, limit RateLimit) api.Client {
 // NewDelayLog returns a log for the throttling delays of a client with rate limit l. controller names the controller that uses the client,
 // or is "" for the whole component.
 func (l RateLimit) NewDelayLog(scope *sim.Scope, component, controller string) *DelayLog {
-	flags := []LimitFlag{{"kube-api-qps", TrimDecimal(l.QPS.String())}, {"kube-api-burst", strconv.Itoa(l.Burst)}}
+	flags := []LimitFlag{{"kube-api-qps", TrimTrailingZeros(l.QPS.String())}, {"kube-api-burst", strconv.Itoa(l.Burst)}}
 	return NewDelayLog(scope, Limit{Kind: LimitAPIRequests, Component: component, Subject: controller, Flags: flags})
 }
 

@@ -46,8 +46,8 @@ type LimitFlag struct{ Name, Value string }
 // Delay is an interval in which some work waited for a rate limit.
 type Delay struct{ From, To sim.Time }
 
-// UntilFurtherNotice is the end time of a Delay caused by a rate of zero, which blocks work indefinitely.
-const UntilFurtherNotice = sim.Time(1<<63 - 1)
+// IndefiniteDelayEnd is the end time of a Delay caused by a rate of zero, which blocks work indefinitely.
+const IndefiniteDelayEnd = sim.Time(1<<63 - 1)
 
 // DelayLog holds the delays that one rate limiter has caused. They are in order and do not overlap. The last one may end
 // in the future.
@@ -102,7 +102,7 @@ func (l *DelayLog) EndAt(now sim.Time) {
 	}
 }
 
-// TrimDecimal removes the trailing zeros from a number that has a decimal point: 0.100 becomes 0.1, and 20.000 becomes 20.
-func TrimDecimal(number string) string {
+// TrimTrailingZeros removes the trailing zeros from a number that has a decimal point: 0.100 becomes 0.1, and 20.000 becomes 20.
+func TrimTrailingZeros(number string) string {
 	return strings.TrimSuffix(strings.TrimRight(number, "0"), ".")
 }

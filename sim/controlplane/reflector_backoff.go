@@ -18,35 +18,35 @@ const (
 
 // reflectorBackoff decides how long an informer waits after a failure.
 type reflectorBackoff struct {
-	library     *api.LibraryBehavior
-	list, watch backoffState // watch is used only by releases that do not share one backoff
+	clientGoBehavior *api.LibraryBehavior
+	list, watch      backoffState // watch is used only by releases that do not share one backoff
 }
 
 // backoffState is the state of one exponential backoff.
 type backoffState struct {
-	delay     time.Duration // the next delay, before jitter
-	resetFrom sim.Time      // the delay is reset once reflectorBackoffReset has passed since this time
+	delay            time.Duration // the next delay, before jitter
+	resetWindowStart sim.Time      // the delay is reset once reflectorBackoffReset has passed since this time
 }
 
 func newReflectorBackoff(library *api.LibraryBehavior, now sim.Time) reflectorBackoff {
-	initial := backoffState{delay: reflectorBackoffInitial, resetFrom: now}
-	return reflectorBackoff{library: library, list: initial, watch: initial}
+	initial := backoffState{delay: reflectorBackoffInitial, resetWindowStart: now}
+	return reflectorBackoff{clientGoBehavior: library, list: initial, watch: initial}
 }
 
-// beforeList returns the delay before a relist.
-func (b *reflectorBackoff) beforeList(now sim.Time, random *sim.RandomStream) time.Duration {
-	if !b.library.RelistBacksOff {
+// nextListDelay returns the delay before a relist.
+func (b *reflectorBackoff) nextListDelay(now sim.Time, random *sim.RandomStream) time.Duration {
+	if !b.clientGoBehavior.RelistBacksOff {
 		return reflectorRetryDelay
 	}
 	return b.step(&b.list, now, random)
 }
 
-// beforeWatch returns the delay before a refused watch is repeated.
-func (b *reflectorBackoff) beforeWatch(now sim.Time, random *sim.RandomStream) time.Duration {
+// nextWatchDelay returns the delay before a refused watch is repeated.
+func (b *reflectorBackoff) nextWatchDelay(now sim.Time, random *sim.RandomStream) time.Duration {
 	switch {
-	case !b.library.RefusedWatchBacksOff:
+	case !b.clientGoBehavior.RefusedWatchBacksOff:
 		return reflectorRetryDelay
-	case b.library.SharesReflectorBackoff:
+	case b.clientGoBehavior.SharesReflectorBackoff:
 		return b.step(&b.list, now, random)
 	}
 	return b.step(&b.watch, now, random)
@@ -54,11 +54,11 @@ func (b *reflectorBackoff) beforeWatch(now sim.Time, random *sim.RandomStream) t
 
 // step returns the current delay of a backoff, with jitter, and doubles it.
 func (b *reflectorBackoff) step(state *backoffState, now sim.Time, random *sim.RandomStream) time.Duration {
-	if now.Sub(state.resetFrom) > reflectorBackoffReset {
-		*state = backoffState{delay: reflectorBackoffInitial, resetFrom: now}
+	if now.Sub(state.resetWindowStart) > reflectorBackoffReset {
+		*state = backoffState{delay: reflectorBackoffInitial, resetWindowStart: now}
 	}
-	if !b.library.ResetsBackoffPeriodically {
-		state.resetFrom = now
+	if !b.clientGoBehavior.ResetsBackoffPeriodically {
+		state.resetWindowStart = now
 	}
 	delay := state.delay
 	state.delay = min(2*delay, reflectorBackoffMax)

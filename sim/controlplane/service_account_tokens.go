@@ -120,7 +120,7 @@ func VerifyToken(keys []hardware.KeyID, token string, release *api.Release) erro
 			}
 		}
 	}
-	if !release.GoJoseFork {
+	if !release.TokenErrorsNameGoJoseFork {
 		return errors.New("square/go-jose: error in cryptographic primitive")
 	}
 	return errors.New("go-jose/go-jose: error in cryptographic primitive")

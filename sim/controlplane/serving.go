@@ -18,12 +18,12 @@ import (
 
 // SecureServing is the serving certificate of a component and the CAs of its clients.
 type SecureServing struct {
-	KeyPair         hardware.KeyPairFiles // without files, the certificate is self-signed
-	ClientCA        hardware.CAFile       // without a file, client certificates are ignored
-	RequestHeaderCA hardware.CAFile       // the CA of the front proxy
-	Reloads         bool                  // changed files take effect without a restart
-	// NoCertificate, if set, is what the server logs when it fails a handshake because KeyPair has not been issued yet.
-	NoCertificate error
+	KeyPair             hardware.KeyPairFiles // without files, the certificate is self-signed
+	ClientCA            hardware.CAFile       // without a file, client certificates are ignored
+	RequestHeaderCA     hardware.CAFile       // the CA of the front proxy
+	ReloadsChangedFiles bool                  // changed files take effect without a restart
+	// NoCertificateErr, if set, is what the server logs when it fails a handshake because KeyPair has not been issued yet.
+	NoCertificateErr error
 
 	process *hardware.Process
 }
@@ -99,12 +99,12 @@ func isEmptyFile(p *hardware.Process, path string) bool {
 	return len(text) == 0
 }
 
-// Bind sets the process whose files are used, for a server that loads them itself instead of calling Load.
-func (s *SecureServing) Bind(p *hardware.Process) { s.process = p }
+// SetProcess sets the process whose files are used, for a server that loads them itself instead of calling Load.
+func (s *SecureServing) SetProcess(p *hardware.Process) { s.process = p }
 
 // reload reads changed files. The server keeps what it has if they are invalid.
 func (s *SecureServing) reload() {
-	if !s.Reloads {
+	if !s.ReloadsChangedFiles {
 		return
 	}
 	if s.KeyPair.IsSet() {
@@ -123,15 +123,15 @@ func (s *SecureServing) Handshake(call *hardware.Call, client *hardware.TLSClien
 	}
 	return call.TLSHandshake(func() error {
 		s.reload()
-		if s.NoCertificate != nil && s.KeyPair.Loaded() == nil {
-			s.process.Log(handshakeLogEntry{call.RemoteAddress(), s.NoCertificate})
-			return &hardware.HandshakeError{Client: errors.New("remote error: tls: internal error"), Server: s.NoCertificate}
+		if s.NoCertificateErr != nil && s.KeyPair.Loaded() == nil {
+			s.process.Log(handshakeLogEntry{call.RemoteAddress(), s.NoCertificateErr})
+			return &hardware.HandshakeError{ClientErr: errors.New("remote error: tls: internal error"), ServerErr: s.NoCertificateErr}
 		}
 		failure := hardware.TLSServer{Chain: s.KeyPair.Loaded()}.Handshake(s.process.Machine(), client)
 		if failure == nil {
 			return nil
 		}
-		s.process.Log(handshakeLogEntry{call.RemoteAddress(), failure.Server})
+		s.process.Log(handshakeLogEntry{call.RemoteAddress(), failure.ServerErr})
 		return failure
 	})
 }
@@ -175,7 +175,7 @@ func (s *SecureServing) Authenticate(client *hardware.TLSClient) (bool, error) {
 	s.reload()
 	if err := verify(); err != nil {
 		err = fmt.Errorf("verifying certificate SN=%d, SKID=, AKID=%s failed: %w", client.Chain[0].SerialNumber(),
-			client.Chain[0].IssuerKey.Colons(), err)
+			client.Chain[0].IssuerKey.ColonSeparatedHex(), err)
 		if s.RequestHeaderCA.Path != "" { // the certificate is first tried as that of a front proxy
 			if other := (hardware.TLSServer{ClientCAs: s.RequestHeaderCA.Loaded()}).VerifyClient(s.process.Machine(), client); other != nil {
 				err = fmt.Errorf("[%w, %w]", other, err)

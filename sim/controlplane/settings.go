@@ -56,9 +56,9 @@ type Rule struct {
 	Check func(s Settings) error
 }
 
-// Refuse returns a Rule that fails with message if broken returns true. names is separated by spaces. In the message,
+// RejectIf returns a Rule that fails with message if broken returns true. names is separated by spaces. In the message,
 // {} stands for the value of the first setting.
-func Refuse(names, message string, broken func(s Settings) bool) Rule {
+func RejectIf(names, message string, broken func(s Settings) bool) Rule {
 	list := strings.Fields(names)
 	return Rule{list, func(s Settings) error {
 		switch {
@@ -71,16 +71,16 @@ func Refuse(names, message string, broken func(s Settings) bool) Rule {
 	}}
 }
 
-// Between returns a Rule that a number or duration is within inclusive bounds, of which either may be "".
-func Between(name, low, high, message string) Rule {
-	return Refuse(name, message, func(s Settings) bool {
+// RequireBetween returns a Rule that a number or duration is within inclusive bounds, of which either may be "".
+func RequireBetween(name, low, high, message string) Rule {
+	return RejectIf(name, message, func(s Settings) bool {
 		value := s.Number(name)
 		return low != "" && value.Cmp(parseNumber(low)) < 0 || high != "" && value.Cmp(parseNumber(high)) > 0
 	})
 }
 
-// Each returns a Rule that every element of a setting is valid. In the message, {} stands for the first that is not.
-func Each(name, message string, valid func(element string) bool) Rule {
+// RequireEach returns a Rule that every element of a setting is valid. In the message, {} stands for the first that is not.
+func RequireEach(name, message string, valid func(element string) bool) Rule {
 	return Rule{[]string{name}, func(s Settings) error {
 		for _, element := range s.List(name) {
 			if !valid(element) {
@@ -91,9 +91,9 @@ func Each(name, message string, valid func(element string) bool) Rule {
 	}}
 }
 
-// OneOf returns a Rule that every element of a setting is one of the space-separated values. message is as for Each.
-func OneOf(name, values, message string) Rule {
-	return Each(name, message, func(element string) bool { return slices.Contains(strings.Fields(values), element) })
+// RequireOneOf returns a Rule that every element of a setting is one of the space-separated values. message is as for RequireEach.
+func RequireOneOf(name, values, message string) Rule {
+	return RequireEach(name, message, func(element string) bool { return slices.Contains(strings.Fields(values), element) })
 }
 
 func (r Rule) appliesTo(set map[string]string) bool {
@@ -117,49 +117,49 @@ func checkRules(rules []Rule, set map[string]string, s Settings) error {
 	return nil
 }
 
-// Unmodeled is a setting that has no effect in ksim. The fields What and RealEffect mean the same as in sim.Notice.
-type Unmodeled struct {
+// UnmodeledSetting is a setting that has no effect in ksim. The fields What and RealEffect mean the same as in sim.Notice.
+type UnmodeledSetting struct {
 	Flag             string // the flag that made the setting, if any
 	Element          string // the element of the flag's list that has no effect; "" if the whole flag has none
-	IsAbsent         bool   // the user left the setting out, but the model acts as if it were set
+	OmittedByUser    bool   // the user left the setting out, but the model acts as if it were set
 	What, RealEffect string
 }
 
 // ReportUnmodeled gives a notice for each setting.
-func ReportUnmodeled(p *hardware.Process, settings []Unmodeled) {
+func ReportUnmodeled(p *hardware.Process, settings []UnmodeledSetting) {
 	for _, s := range settings {
 		p.ReportUnmodeled(s.What, s.RealEffect)
 	}
 }
 
 // ConfigSchema describes a program's configuration file. A field is named by its path, such as "iptables.syncPeriod". Changing a field that
-// is not listed in Modeled causes a warning, so a field added to the file's Go type is never silently ignored.
+// is not listed in ModeledFields causes a warning, so a field added to the file's Go type is never silently ignored.
 type ConfigSchema struct {
-	Program  string
-	Modeled  []string            // the fields that the simulated program reads
-	Defaults map[string]string   // the real defaults that are not zero
-	Assumed  map[string][]string // by field, the values that match ksim's behavior; if absent, only the default does
-	Flags    map[string]string   // the field that each flag sets
-	Rules    []Rule
+	Program       string
+	ModeledFields []string            // the fields that the simulated program reads
+	Defaults      map[string]string   // the real defaults that are not zero
+	Assumed       map[string][]string // by field, the values that match ksim's behavior; if absent, only the default does
+	FieldByFlag   map[string]string   // the field that each flag sets
+	Rules         []Rule
 }
 
 // Config is the configuration of a program: the fields that its file and its flags set.
 type Config struct {
-	schema *ConfigSchema
-	set    map[string]string
-	flagOf map[string]string // by field, the flag that set it, if any
+	schema       *ConfigSchema
+	valueByField map[string]string
+	flagByField  map[string]string // by field, the flag that set it, if any
 }
 
 func (s *ConfigSchema) emptyConfig() *Config {
-	return &Config{schema: s, set: map[string]string{}, flagOf: map[string]string{}}
+	return &Config{schema: s, valueByField: map[string]string{}, flagByField: map[string]string{}}
 }
 
 // NewConfig returns the configuration in file, which points to the struct that a configuration file was decoded into.
 func (s *ConfigSchema) NewConfig(file any) *Config {
 	c := s.emptyConfig()
 	c.addFields("", reflect.ValueOf(file).Elem())
-	delete(c.set, "apiVersion")
-	delete(c.set, "kind")
+	delete(c.valueByField, "apiVersion")
+	delete(c.valueByField, "kind")
 	return c
 }
 
@@ -181,7 +181,7 @@ func (c *Config) addFields(prefix string, object reflect.Value) {
 			c.addFields(prefix+name+".", value)
 		default:
 			if text := formatField(value); field.Kind() == reflect.Pointer || text != "" && text != "0" && text != "0s" {
-				c.set[prefix+name] = text
+				c.valueByField[prefix+name] = text
 			}
 		}
 	}
@@ -212,16 +212,16 @@ func formatField(value reflect.Value) string {
 
 // ApplyFlags overrides fields with the flags that were given.
 func (c *Config) ApplyFlags(f *Flags) {
-	for flag, value := range f.given { // any order: each flag sets a field of its own
-		if field, ok := c.schema.Flags[flag]; ok {
-			c.set[field], c.flagOf[field] = value, flag
+	for flag, value := range f.givenValues { // any order: each flag sets a field of its own
+		if field, ok := c.schema.FieldByFlag[flag]; ok {
+			c.valueByField[field], c.flagByField[field] = value, flag
 		}
 	}
 }
 
 // Value returns the value of a field, or its default. c.Value can be used as a Settings.
 func (c *Config) Value(field string) string {
-	if value, ok := c.set[field]; ok {
+	if value, ok := c.valueByField[field]; ok {
 		return value
 	}
 	return c.schema.Defaults[field]
@@ -229,7 +229,7 @@ func (c *Config) Value(field string) string {
 
 // IsSet reports whether the file or a flag has set a field.
 func (c *Config) IsSet(field string) bool {
-	_, ok := c.set[field]
+	_, ok := c.valueByField[field]
 	return ok
 }
 
@@ -237,23 +237,23 @@ func (c *Config) IsSet(field string) bool {
 func (c *Config) Validate() error { return c.Check(c.schema.Rules) }
 
 // Check returns the errors of all the given rules, as one error.
-func (c *Config) Check(rules []Rule) error { return checkRules(rules, c.set, c.Value) }
+func (c *Config) Check(rules []Rule) error { return checkRules(rules, c.valueByField, c.Value) }
 
 // Unmodeled returns the changed fields and flags that the program does not read. f may be nil.
-func (c *Config) Unmodeled(f *Flags) []Unmodeled {
+func (c *Config) Unmodeled(f *Flags) []UnmodeledSetting {
 	s := c.schema
-	var all []Unmodeled
+	var all []UnmodeledSetting
 	if f != nil { // a flag that sets an unmodeled field is reported below, with that field
-		all = slices.DeleteFunc(f.unmodeledFlags(), func(u Unmodeled) bool {
-			field := s.Flags[u.Flag]
-			return field != "" && !slices.Contains(s.Modeled, field)
+		all = slices.DeleteFunc(f.unmodeledFlags(), func(u UnmodeledSetting) bool {
+			field := s.FieldByFlag[u.Flag]
+			return field != "" && !slices.Contains(s.ModeledFields, field)
 		})
 	}
-	fields := slices.Concat(slices.Sorted(maps.Keys(c.set)), slices.Sorted(maps.Keys(s.Assumed)))
+	fields := slices.Concat(slices.Sorted(maps.Keys(c.valueByField)), slices.Sorted(maps.Keys(s.Assumed)))
 	slices.Sort(fields)
 	for _, field := range slices.Compact(fields) {
-		flag := c.flagOf[field]
-		if slices.Contains(s.Modeled, field) || c.isAssumed(field) || flag != "" && f.isBound(flag) {
+		flag := c.flagByField[field]
+		if slices.Contains(s.ModeledFields, field) || c.hasAssumedValue(field) || flag != "" && f.isModeled(flag) {
 			continue
 		}
 		what := s.Program + " configuration field " + field
@@ -262,13 +262,13 @@ func (c *Config) Unmodeled(f *Flags) []Unmodeled {
 		} else if flag != "" {
 			what = s.Program + " --" + flag
 		}
-		all = append(all, Unmodeled{Flag: flag, IsAbsent: !c.IsSet(field), What: what + " has no effect",
+		all = append(all, UnmodeledSetting{Flag: flag, OmittedByUser: !c.IsSet(field), What: what + " has no effect",
 			RealEffect: flagtable.DescribeEffectOnRealCluster(s.Program, s.flagFor(field))})
 	}
 	return all
 }
 
-func (c *Config) isAssumed(field string) bool {
+func (c *Config) hasAssumedValue(field string) bool {
 	value := c.Value(field)
 	if assumed, ok := c.schema.Assumed[field]; ok {
 		return slices.Contains(assumed, value)
@@ -279,16 +279,16 @@ func (c *Config) isAssumed(field string) bool {
 
 // CheckGates validates the field featureGates in a minor release, and drops the gates that it sets to their defaults.
 func (c *Config) CheckGates(minor int) error {
-	changed, err := flagtable.ChangedGates(c.set["featureGates"], minor)
+	changed, err := flagtable.ChangedGates(c.valueByField["featureGates"], minor)
 	if err == nil && len(changed) == 0 {
-		delete(c.set, "featureGates")
+		delete(c.valueByField, "featureGates")
 	}
 	return err
 }
 
 // flagFor returns the flag that sets a field, or the field's own name if there is none.
 func (s *ConfigSchema) flagFor(field string) string {
-	for flag, sets := range s.Flags { // any order: at most one flag sets a field
+	for flag, sets := range s.FieldByFlag { // any order: at most one flag sets a field
 		if sets == field {
 			return flag
 		}

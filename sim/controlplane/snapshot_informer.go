@@ -13,16 +13,16 @@ import (
 // SnapshotInformerConfig configures a SnapshotInformer.
 type SnapshotInformerConfig struct {
 	Resource *api.Resource
-	Index    api.IndexFunc // may be nil unless Share is set
-	// Fields is an optional field selector. It is not applied if Share is set, so callers must filter the objects themselves.
+	Index    api.IndexFunc // may be nil unless UseServerSnapshots is set
+	// Fields is an optional field selector. It is not applied if UseServerSnapshots is set, so callers must filter the objects themselves.
 	Fields fields.Selector
-	// Share makes the informer use the API server's snapshots, and lets the server elide watch events; see api.Subscription.
-	Share bool
+	// UseServerSnapshots makes the informer use the API server's snapshots, and lets the server elide watch events; see api.Subscription.
+	UseServerSnapshots bool
 	// OnChange is called after a message has changed the cache, and after the first list. It is not called for elided changes.
 	OnChange func()
 	// CatchUp must call ReadElidedUntil to apply all changes whose watch events the server elided, and must not schedule simulation events.
 	// Settle does the same but may schedule events. It is called when the server may stop eliding events for this informer.
-	CatchUp, Settle func()
+	CatchUp, BeforeEventsResume func()
 }
 
 // SnapshotInformer is an informer that caches all objects of a resource in an immutable snapshot. It lists, watches and retries exactly as
@@ -31,7 +31,7 @@ type SnapshotInformer struct {
 	config       SnapshotInformerConfig
 	start        func()            // starts the reflector: an Informer that makes the requests, and whose own store stays empty
 	snapshot     *api.Snapshot     // nil until the first list has arrived
-	subscription *api.Subscription // the current watch's subscription; nil if there is no watch or config.Share is false
+	subscription *api.Subscription // the current watch's subscription; nil if there is no watch or config.UseServerSnapshots is false
 	revision     int64             // revision of the current watch's last event, or 0 if it has had none
 }
 
@@ -39,7 +39,7 @@ type SnapshotInformer struct {
 func NewSnapshotInformer[T api.Object](client api.Client, config SnapshotInformerConfig) *SnapshotInformer {
 	s := &SnapshotInformer{config: config}
 	watched := InformerConfig{Resource: config.Resource}
-	if !config.Share {
+	if !config.UseServerSnapshots {
 		watched.Fields = config.Fields
 	}
 	reflector := NewInformer[T](client, watched)
@@ -54,7 +54,7 @@ func StartPassiveInformer[T api.Object](client api.Client, config SnapshotInform
 	var s *SnapshotInformer
 	catchUp := func() { s.ReadElidedUntil(client.Scope().Now()) }
 	config.OnChange = func() {}
-	config.CatchUp, config.Settle = catchUp, catchUp
+	config.CatchUp, config.BeforeEventsResume = catchUp, catchUp
 	s = NewSnapshotInformer[T](client, config)
 	s.Start()
 	return func() *api.Snapshot {
@@ -69,8 +69,8 @@ func (s *SnapshotInformer) Start() { s.start() }
 // Snapshot returns the cache, without the elided changes that have not been read. It is nil until the first list has arrived.
 func (s *SnapshotInformer) Snapshot() *api.Snapshot { return s.snapshot }
 
-// NextElided returns the time of the first elided change that has not been read; ok is false if there is none.
-func (s *SnapshotInformer) NextElided() (at sim.Time, ok bool) {
+// NextElidedChangeTime returns the time of the first elided change that has not been read; ok is false if there is none.
+func (s *SnapshotInformer) NextElidedChangeTime() (at sim.Time, ok bool) {
 	if unread := s.subscription.Unread(); len(unread) > 0 {
 		return unread[0].At, true
 	}
@@ -82,7 +82,7 @@ func (s *SnapshotInformer) ReadElidedUntil(t sim.Time) {
 	unread := s.subscription.Unread()
 	n := sort.Search(len(unread), func(i int) bool { return unread[i].At > t })
 	if n > 0 {
-		s.subscription.Read += n
+		s.subscription.ChangesRead += n
 		s.snapshot = unread[n-1].Snapshot
 		s.revision = max(s.revision, unread[n-1].Revision)
 	}
@@ -125,7 +125,7 @@ func (s *SnapshotInformer) handleWatchEvent(event api.WatchEvent) {
 // endWatch sends the reflector a bookmark with the watch's last revision. The reflector has seen none of the events, and needs that
 // revision to resume.
 func (s *SnapshotInformer) endWatch(toReflector func(api.WatchEvent)) {
-	s.config.Settle()
+	s.config.BeforeEventsResume()
 	s.subscription = nil
 	if s.revision != 0 {
 		bookmark := s.config.Resource.New()
@@ -144,7 +144,7 @@ type snapshotClient struct {
 // Start sends a list request.
 func (c *snapshotClient) Start(r *api.Request, done func(*api.Response, error)) {
 	s := c.informer
-	if s.config.Share {
+	if s.config.UseServerSnapshots {
 		r.Subscription = &api.Subscription{Index: s.config.Index}
 	}
 	c.Client.Start(r, func(list *api.Response, err error) {
@@ -160,9 +160,9 @@ func (c *snapshotClient) Start(r *api.Request, done func(*api.Response, error)) 
 // Watch opens a watch.
 func (c *snapshotClient) Watch(r *api.Request, on func(api.WatchEvent), ended func(error)) api.CancelWatchFunc {
 	s := c.informer
-	if s.config.Share {
+	if s.config.UseServerSnapshots {
 		s.subscription = &api.Subscription{Index: s.config.Index, Checksum: s.snapshot.Checksum(), CatchUp: s.config.CatchUp,
-			Settle: s.config.Settle}
+			BeforeEventsResume: s.config.BeforeEventsResume}
 		r.Subscription = s.subscription
 	}
 	return c.Client.Watch(r, func(event api.WatchEvent) {

@@ -4,11 +4,11 @@ import corev1 "k8s.io/api/core/v1"
 
 // VolumeIndex looks up the PersistentVolumes of a Store that a claim could be bound to.
 type VolumeIndex struct {
-	byClaim *Index[*corev1.PersistentVolume] // by NAMESPACE/NAME of spec.claimRef; volumes without one are under unclaimedVolumes
+	byClaim *Index[*corev1.PersistentVolume] // by NAMESPACE/NAME of spec.claimRef; volumes without one are under unclaimedIndexValue
 }
 
-// unclaimedVolumes is the index value of the volumes without a spec.claimRef.
-const unclaimedVolumes = "unclaimed"
+// unclaimedIndexValue is the index value of the volumes without a spec.claimRef.
+const unclaimedIndexValue = "unclaimed"
 
 // AddVolumeIndex adds a VolumeIndex to a store.
 func AddVolumeIndex(volumes *Store[*corev1.PersistentVolume]) VolumeIndex {
@@ -16,11 +16,11 @@ func AddVolumeIndex(volumes *Store[*corev1.PersistentVolume]) VolumeIndex {
 		if ref := v.Spec.ClaimRef; ref != nil {
 			return ref.Namespace + "/" + ref.Name
 		}
-		return unclaimedVolumes
+		return unclaimedIndexValue
 	})}
 }
 
 // Candidates returns, in a new slice, the volumes whose claimRef names the claim or is unset.
 func (index VolumeIndex) Candidates(claim *corev1.PersistentVolumeClaim) []*corev1.PersistentVolume {
-	return append(index.byClaim.Get(claim.Namespace+"/"+claim.Name), index.byClaim.Get(unclaimedVolumes)...)
+	return append(index.byClaim.Get(claim.Namespace+"/"+claim.Name), index.byClaim.Get(unclaimedIndexValue)...)
 }

@@ -18,10 +18,10 @@ import (
 
 // TokenHistory records the tokens that the ServiceAccounts of a simulation have had.
 type TokenHistory struct {
-	firstKey   hardware.KeyID
-	keyChanged bool
-	keys       map[types.UID]hardware.KeyID // by ServiceAccount, the signing key of the tokens controller that first saw it
-	tokens     map[api.Key][]accountToken   // each ServiceAccount's tokens, oldest first
+	firstKey          hardware.KeyID
+	keyChanged        bool
+	firstKeyByAccount map[types.UID]hardware.KeyID // by ServiceAccount, the signing key of the tokens controller that first saw it
+	tokens            map[api.Key][]accountToken   // each ServiceAccount's tokens, oldest first
 }
 
 type accountToken struct {
@@ -35,12 +35,12 @@ type tokenHistoryKey struct{}
 // TokenHistoryOf returns the history of a simulation.
 func TokenHistoryOf(k *sim.Kernel) *TokenHistory {
 	return k.Singleton(tokenHistoryKey{}, func() any {
-		return &TokenHistory{keys: map[types.UID]hardware.KeyID{}, tokens: map[api.Key][]accountToken{}}
+		return &TokenHistory{firstKeyByAccount: map[types.UID]hardware.KeyID{}, tokens: map[api.Key][]accountToken{}}
 	}).(*TokenHistory)
 }
 
-// UseKey records the key with which a tokens controller starts.
-func (h *TokenHistory) UseKey(key hardware.KeyID) {
+// RecordSigningKey records the key with which a tokens controller starts.
+func (h *TokenHistory) RecordSigningKey(key hardware.KeyID) {
 	if h.firstKey == "" {
 		h.firstKey = key
 	}
@@ -50,18 +50,18 @@ func (h *TokenHistory) UseKey(key hardware.KeyID) {
 // KeyChanged reports whether tokens controllers have used more than one key.
 func (h *TokenHistory) KeyChanged() bool { return h.keyChanged }
 
-// Observe records that a controller with the given key sees an account, and returns the key of the account's first token.
-func (h *TokenHistory) Observe(account *corev1.ServiceAccount, key hardware.KeyID, now time.Time) hardware.KeyID {
+// ObserveAccount records that a controller with the given key sees an account, and returns the key of the account's first token.
+func (h *TokenHistory) ObserveAccount(account *corev1.ServiceAccount, key hardware.KeyID, now time.Time) hardware.KeyID {
 	since := now // an account that was seen before can reappear when etcd is restored from a snapshot
-	if h.keys[account.UID] == "" {
-		h.keys[account.UID] = key
+	if h.firstKeyByAccount[account.UID] == "" {
+		h.firstKeyByAccount[account.UID] = key
 		since = account.CreationTimestamp.Time
 	}
 	name := api.KeyOf(account)
 	if list := h.tokens[name]; len(list) == 0 || list[len(list)-1].account != account.UID {
 		h.tokens[name] = append(list, accountToken{since: since.Truncate(time.Second), account: account.UID})
 	}
-	return h.keys[account.UID]
+	return h.firstKeyByAccount[account.UID]
 }
 
 // SetToken records the token that an account's Secret holds now.
@@ -80,7 +80,7 @@ func (h *TokenHistory) PodToken(pod *corev1.Pod) string {
 			continue
 		}
 		if t.token == "" {
-			list[i].token = SignLegacyToken(h.keys[t.account],
+			list[i].token = SignLegacyToken(h.firstKeyByAccount[t.account],
 				LegacyTokenClaims{Namespace: pod.Namespace, AccountName: pod.Spec.ServiceAccountName})
 		}
 		return list[i].token

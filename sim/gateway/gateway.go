@@ -120,8 +120,8 @@ type ProtocolFunc func(c *Connection) Handler
 // PortKeys holds the credentials for the host's TCP ports that real clients connect to: a CA certificate and a key for sealing tokens. Both
 // are generated at random on each start, so they may appear in responses but must not influence the simulation.
 type PortKeys struct {
-	RootCA    []byte // the PEM-encoded certificate that verifies the ports; no real program can parse the simulated one
-	TokenSeal []byte // the key for controlplane.SealToken
+	RootCA       []byte // the PEM-encoded certificate that verifies the ports; no real program can parse the simulated one
+	TokenSealKey []byte // the key for controlplane.SealToken
 }
 
 // Clients tracks the real clients that are connected to one run.

@@ -12,17 +12,17 @@ import (
 // address. The gateway routes only the networks that machines were created in, so any other address is reached only from
 // its own network. Leaves out: further routes, further interfaces, IPv6, and address conflicts, in which the first owner wins.
 
-// Gateway is the address of the router and name server of the machines' network.
-const Gateway = "10.0.0.1"
+// DefaultGatewayIP is the address of the router and name server of the machines' network.
+const DefaultGatewayIP = "10.0.0.1"
 
 // networkInterface is the state of a machine's eth0.
 type networkInterface struct {
-	initial   netip.Prefix // the address that the machine was created with
-	addresses []netip.Prefix
-	removed   []string     // addresses that the interface once had and now lacks
-	unrouted  []netip.Addr // addresses of the interface to which the gateway has no route
-	down      bool
-	atBoot    func() []netip.Prefix
+	initialAddress    netip.Prefix // the address that the machine was created with
+	addresses         []netip.Prefix
+	removedAddresses  []string     // addresses that the interface once had and now lacks
+	unroutedAddresses []netip.Addr // addresses of the interface to which the gateway has no route
+	down              bool
+	bootAddresses     func() []netip.Prefix
 
 	offlineOutage outage
 	removalCause  sim.EventID // the trace event that most recently removed an address
@@ -33,7 +33,7 @@ type networkInterface struct {
 func (m *Machine) IP() string { return m.ip }
 
 // InitialAddress returns the address that the machine was created with, which is also what DHCP would give it.
-func (m *Machine) InitialAddress() netip.Prefix { return m.eth0.initial }
+func (m *Machine) InitialAddress() netip.Prefix { return m.eth0.initialAddress }
 
 // Addresses returns the addresses of eth0, without floating IPs. The caller must not modify the slice.
 func (m *Machine) Addresses() []netip.Prefix { return m.eth0.addresses }
@@ -61,11 +61,11 @@ func (m *Machine) SetAddresses(addresses []netip.Prefix) {
 				m.releaseAddress(ip)
 			}
 		}
-		m.eth0.unrouted = nil
+		m.eth0.unroutedAddresses = nil
 		for _, p := range addresses {
 			m.claimAddress(p.Addr().String())
 			if !m.datacenter.isRouted(p.Addr()) {
-				m.eth0.unrouted, m.eth0.unroutedCause = append(m.eth0.unrouted, p.Addr()), m.datacenter.kernel.Cause()
+				m.eth0.unroutedAddresses, m.eth0.unroutedCause = append(m.eth0.unroutedAddresses, p.Addr()), m.datacenter.kernel.Cause()
 			}
 		}
 		if len(addresses) > 0 {
@@ -75,7 +75,7 @@ func (m *Machine) SetAddresses(addresses []netip.Prefix) {
 }
 
 func (m *Machine) claimAddress(ip string) {
-	m.eth0.removed = slices.DeleteFunc(m.eth0.removed, func(old string) bool { return old == ip })
+	m.eth0.removedAddresses = slices.DeleteFunc(m.eth0.removedAddresses, func(old string) bool { return old == ip })
 	switch owner := m.datacenter.machinesByNameOrIP[ip]; {
 	case m.spec.Unaddressable || owner == m:
 	case owner == nil:
@@ -88,7 +88,7 @@ func (m *Machine) claimAddress(ip string) {
 
 func (m *Machine) releaseAddress(ip string) {
 	d := m.datacenter
-	m.eth0.removed, m.eth0.removalCause = append(m.eth0.removed, ip), d.kernel.Cause()
+	m.eth0.removedAddresses, m.eth0.removalCause = append(m.eth0.removedAddresses, ip), d.kernel.Cause()
 	if d.machinesByNameOrIP[ip] != m {
 		return
 	}
@@ -102,7 +102,7 @@ func (m *Machine) releaseAddress(ip string) {
 
 // isRouted reports whether the gateway has a route to ip.
 func (d *Datacenter) isRouted(ip netip.Addr) bool {
-	return slices.ContainsFunc(d.machines, func(m *Machine) bool { return m.eth0.initial.Contains(ip) })
+	return slices.ContainsFunc(d.machines, func(m *Machine) bool { return m.eth0.initialAddress.Contains(ip) })
 }
 
 // addressInNetworkOf returns the machine's first address whose network contains ip, or "" if it has none.
@@ -118,21 +118,21 @@ func (m *Machine) addressInNetworkOf(ip string) string {
 
 // lacksRouteTo reports whether packets from m to ip, an address of machine to, are dropped because the gateway has no route to it.
 func (m *Machine) lacksRouteTo(to *Machine, ip string) bool {
-	return to != m && slices.ContainsFunc(to.eth0.unrouted, func(a netip.Addr) bool { return a.String() == ip }) &&
+	return to != m && slices.ContainsFunc(to.eth0.unroutedAddresses, func(a netip.Addr) bool { return a.String() == ip }) &&
 		m.addressInNetworkOf(ip) == ""
 }
 
-// hasLost reports whether ip was removed from the machine's interface.
-func (m *Machine) hasLost(ip string) bool { return slices.Contains(m.eth0.removed, ip) }
+// hasLostAddress reports whether ip was removed from the machine's interface.
+func (m *Machine) hasLostAddress(ip string) bool { return slices.Contains(m.eth0.removedAddresses, ip) }
 
 // machineAt returns the machine with the given name or address. If no machine has the address now, it returns one that used to have it, or
 // nil if there is none.
 func (d *Datacenter) machineAt(host string) *Machine {
-	if m := d.machinesByNameOrIP[host]; m != nil || d.net.hostRuleCount == 0 {
+	if m := d.machinesByNameOrIP[host]; m != nil || d.net.filteringMachineCount == 0 {
 		return m
 	}
 	for _, m := range d.machines {
-		if m.hasLost(host) {
+		if m.hasLostAddress(host) {
 			return m
 		}
 	}
@@ -149,7 +149,7 @@ func (m *Machine) addressFor(host string) string {
 
 // SetBootAddresses sets the function that returns the addresses of eth0 whenever the machine is switched on. Without
 // one, the machine gets its InitialAddress.
-func (m *Machine) SetBootAddresses(fn func() []netip.Prefix) { m.eth0.atBoot = fn }
+func (m *Machine) SetBootAddresses(fn func() []netip.Prefix) { m.eth0.bootAddresses = fn }
 
 // LinkUp reports whether eth0 is up.
 func (m *Machine) LinkUp() bool { return !m.eth0.down }
@@ -182,9 +182,9 @@ func (m *Machine) notifyInterfaceWatchers() {
 
 // resetNetwork discards the network configuration that does not survive a reboot.
 func (m *Machine) resetNetwork() {
-	addresses := []netip.Prefix{m.eth0.initial}
-	if m.eth0.atBoot != nil {
-		addresses = m.eth0.atBoot()
+	addresses := []netip.Prefix{m.eth0.initialAddress}
+	if m.eth0.bootAddresses != nil {
+		addresses = m.eth0.bootAddresses()
 	}
 	m.SetAddresses(addresses)
 	m.SetLinkUp(true)
@@ -198,8 +198,8 @@ func (m *Machine) reconfigureNetwork(change func()) {
 	net, k := &m.datacenter.net, m.datacenter.kernel
 	net.suspendHealthyNetworkOptimizations()
 	count := func(n int) {
-		if m.isOffline() || len(m.eth0.removed) > 0 || len(m.eth0.unrouted) > 0 || m.firewall != nil {
-			net.hostRuleCount += n
+		if m.isOffline() || len(m.eth0.removedAddresses) > 0 || len(m.eth0.unroutedAddresses) > 0 || m.firewall != nil {
+			net.filteringMachineCount += n
 			net.cutLinkCount += n
 		}
 	}

@@ -25,8 +25,8 @@ import (
 // KeyID identifies a key pair. A private key, its public key and its certificates have the same KeyID.
 type KeyID string
 
-// Colons formats the identifier as openssl does, such as 0C:1F:73.
-func (k KeyID) Colons() string {
+// ColonSeparatedHex formats the identifier as openssl does, such as 0C:1F:73.
+func (k KeyID) ColonSeparatedHex() string {
 	var pairs []string
 	for pair := range slices.Chunk([]byte(strings.ToUpper(string(k))), 2) {
 		pairs = append(pairs, string(pair))
@@ -34,13 +34,13 @@ func (k KeyID) Colons() string {
 	return strings.Join(pairs, ":")
 }
 
-// foreignKey is the KeyID of all keys and certificates that were made outside the simulation.
-const foreignKey KeyID = "0000000000000000000000000000000000000000"
+// externalKeyID is the KeyID of all keys and certificates that were made outside the simulation.
+const externalKeyID KeyID = "0000000000000000000000000000000000000000"
 
 // NewKey generates a key pair that differs from all others. It does not depend on the seed.
 func (m *Machine) NewKey() KeyID {
-	m.keyCount++
-	sum := sha256.Sum256([]byte(m.Name + "/" + strconv.Itoa(m.keyCount)))
+	m.generatedKeyCount++
+	sum := sha256.Sum256([]byte(m.Name + "/" + strconv.Itoa(m.generatedKeyCount)))
 	return KeyID(hex.EncodeToString(sum[:20]))
 }
 
@@ -92,7 +92,7 @@ func (c Certificate) SerialNumber() uint64 {
 	if c.Serial != 0 {
 		return c.Serial
 	}
-	return xxhash.Sum64(c.fields()) >> 1
+	return xxhash.Sum64(c.encodeFields()) >> 1
 }
 
 // The types of PEM blocks.
@@ -104,11 +104,11 @@ const (
 )
 
 // PEM returns the contents of the certificate file.
-func (c Certificate) PEM() []byte { return encodeBlock(certificateBlock, c.fields()) }
+func (c Certificate) PEM() []byte { return encodeBlock(certificateBlock, c.encodeFields()) }
 
 // RequestPEM returns the contents of a signing request for the certificate's subject, key and alternative names.
 func (c Certificate) RequestPEM() []byte {
-	return encodeBlock(requestBlock, Certificate{Subject: c.Subject, Key: c.Key, AltNames: c.AltNames}.fields())
+	return encodeBlock(requestBlock, Certificate{Subject: c.Subject, Key: c.Key, AltNames: c.AltNames}.encodeFields())
 }
 
 // PrivateKeyPEM returns the contents of a private key's file.
@@ -117,7 +117,7 @@ func PrivateKeyPEM(key KeyID) []byte { return encodeBlock(privateKeyBlock, []byt
 // PublicKeyPEM returns the contents of a public key's file.
 func PublicKeyPEM(key KeyID) []byte { return encodeBlock(publicKeyBlock, []byte("Key: "+key+"\n")) }
 
-func (c Certificate) fields() []byte {
+func (c Certificate) encodeFields() []byte {
 	text := make([]byte, 0, 320)
 	add := func(name, value string) {
 		if value != "" {
@@ -196,7 +196,7 @@ func (b pemBlock) der() []byte {
 func (b pemBlock) parse() (c Certificate, ok bool) {
 	fields, sum, found := strings.Cut(b.body, "\n"+checksumField)
 	if !found {
-		return Certificate{Key: foreignKey, IssuerKey: foreignKey}, b.der() != nil
+		return Certificate{Key: externalKeyID, IssuerKey: externalKeyID}, b.der() != nil
 	}
 	if strings.TrimSpace(sum) != strconv.FormatUint(xxhash.Sum64String(b.body[:len(fields)+1]), 16) {
 		return c, false
@@ -356,7 +356,7 @@ func ParseKeyPair(certFile, keyFile []byte) (Certificates, error) {
 // It returns ErrNoCertificateRequest if the file contains none, or a parse error if the request is malformed.
 func ParseCertificateRequest(file []byte) (Certificate, error) {
 	if blocks := pemBlocks(file); len(blocks) > 0 && blocks[0].kind == requestBlock {
-		if c, ok := blocks[0].parse(); ok && c.Key != foreignKey {
+		if c, ok := blocks[0].parse(); ok && c.Key != externalKeyID {
 			return c, nil
 		}
 	}
@@ -379,7 +379,7 @@ func ParseCertificateRequest(file []byte) (Certificate, error) {
 	}
 	var name pkix.Name
 	name.FillFromRDNSequence(&request.Info.Subject)
-	return Certificate{Subject: CertificateSubject(name.CommonName, name.Organization), Key: foreignKey}, nil
+	return Certificate{Subject: CertificateSubject(name.CommonName, name.Organization), Key: externalKeyID}, nil
 }
 
 // Expired reports whether the certificate has expired at the given time.

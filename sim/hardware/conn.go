@@ -59,7 +59,7 @@ type Conn struct {
 	socketSetIndex   int // index in socketSet.conns
 	machine          *Machine
 	machineBootCount int // the machine's boot count when the connection was made
-	remote           string
+	remoteName       string
 	peerPodIP        string // IP address of the pod at the other end; "" if the peer is not a pod
 	onClose          func(error)
 	bufferedFrames   []frame // frames that arrived before a receiver was set
@@ -83,7 +83,7 @@ type frame struct {
 	payload any
 	err     error
 	// the Message that was reported to the Observer for this frame; nil if there is no observer
-	observed *Message
+	observerMessage *Message
 }
 
 type frameKind uint8
@@ -127,9 +127,9 @@ func newConnPair(client, server *SocketSet, addr string, syn synPacket) (local, 
 	}{syn: syn}
 	local, remote = &pair.ends[0], &pair.ends[1]
 	*local = Conn{socketSet: client, machine: client.machine, scope: client.scope, machineBootCount: client.machine.bootCount,
-		remote: addr, lastReceived: now, net: net, latency: latency}
+		remoteName: addr, lastReceived: now, net: net, latency: latency}
 	*remote = Conn{socketSet: server, machine: server.machine, scope: server.scope, machineBootCount: server.machine.bootCount,
-		remote: client.machine.Name, lastReceived: now, net: net, latency: latency}
+		remoteName: client.machine.Name, lastReceived: now, net: net, latency: latency}
 	local.peer, remote.peer = remote, local
 	local.syn, remote.syn = &pair.syn, &pair.syn
 	local.isClient = true
@@ -141,7 +141,7 @@ func newConnPair(client, server *SocketSet, addr string, syn synPacket) (local, 
 }
 
 // RemoteName identifies the other end: the dialed address for a client, or the client's machine name for a server.
-func (c *Conn) RemoteName() string { return c.remote }
+func (c *Conn) RemoteName() string { return c.remoteName }
 
 // RemoteIP returns the address of the pod or the machine at the other end.
 func (c *Conn) RemoteIP() string { return cmp.Or(c.peerPodIP, c.peer.machine.ip) }
@@ -214,7 +214,7 @@ func (c *Conn) SendNoOpMessage(msg any) {
 	if !c.closed && !c.peer.closed && (c.net.cutLinkCount == 0 || !c.isStalledByPartition()) {
 		c.advancePeerArrivalTime()
 		if o := c.net.observer; o != nil && !c.peer.scope.Frozen() {
-			o.MessageSent(&Message{From: c, Payload: msg, SkippedArrival: c.peer.lastInFlightArrival})
+			o.MessageSent(&Message{From: c, Payload: msg, WouldArriveAt: c.peer.lastInFlightArrival})
 		}
 	}
 }
@@ -223,8 +223,8 @@ func (c *Conn) send(out frame) {
 	if c.closed {
 		return
 	}
-	if c.net.observer != nil && out.observed == nil { // a frame that a proxy forwards has been reported already
-		out.observed = c.observeSend(out)
+	if c.net.observer != nil && out.observerMessage == nil { // a frame that a proxy forwards has been reported already
+		out.observerMessage = c.observeSend(out)
 	}
 	c.transmit(out)
 }
@@ -350,8 +350,8 @@ func (d *packetInFlight) Run() {
 		c.fail(ErrReset)
 	default:
 		c.lastReceived = net.datacenter.kernel.Now()
-		if in.observed != nil && c.forwardTo == nil {
-			net.observer.MessageArrived(in.observed, c)
+		if in.observerMessage != nil && c.forwardTo == nil {
+			net.observer.MessageArrived(in.observerMessage, c)
 		}
 		if c.receiver == nil {
 			c.bufferedFrames = append(c.bufferedFrames, in)

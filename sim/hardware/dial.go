@@ -172,7 +172,7 @@ func (d *pendingDial) setDestination(address string) error {
 // sourceAddress returns the source IP that m uses for packets to destination, an address of machine to.
 func (m *Machine) sourceAddress(to *Machine, destination string) string {
 	switch {
-	case to != m && len(m.eth0.unrouted) > 0:
+	case to != m && len(m.eth0.unroutedAddresses) > 0:
 		return cmp.Or(m.addressInNetworkOf(destination), m.ip)
 	case to != m:
 		return m.ip
@@ -188,7 +188,7 @@ func (m *Machine) sourceAddress(to *Machine, destination string) string {
 func (d *pendingDial) syn() Packet {
 	from, to := d.process.machine, d.destinationMachine
 	p := Packet{Protocol: "tcp", Source: d.process.PodIP, SourcePort: d.sourcePort, Destination: cmp.Or(d.destinationIP, to.ip),
-		DestinationPort: d.destinationPort, New: true, fromPod: d.process.PodIP != "", toPod: d.podIP != ""}
+		DestinationPort: d.destinationPort, StartsConnection: true, fromPod: d.process.PodIP != "", toPod: d.podIP != ""}
 	if !p.fromPod || !p.toPod && from != to { // the packets of pods to other machines are masqueraded
 		p.Source = from.sourceAddress(to, p.Destination)
 	}
@@ -202,7 +202,7 @@ func (d *pendingDial) syn() Packet {
 func (d *pendingDial) isBlockedByFirewall() bool {
 	from := d.process.machine
 	net := &from.datacenter.net
-	if net.hostRuleCount == 0 {
+	if net.filteringMachineCount == 0 {
 		return false
 	}
 	r := net.filterRoundTrip(from, d.destinationMachine, d.syn())
@@ -210,9 +210,9 @@ func (d *pendingDial) isBlockedByFirewall() bool {
 		return false
 	}
 	d.dropCause = r.cause()
-	if r.verdict != FirewallDrop && !net.isCut(r.by, from) {
+	if r.verdict != FirewallDrop && !net.isCut(r.blockedBy, from) {
 		net.datacenter.kernel.SetCause(d.dropCause)
-		d.process.scope.After(net.randomMessageDelay(r.by, from), "refused", func() { d.finish(nil, d.wrapError(r.verdict.dialError())) })
+		d.process.scope.After(net.randomMessageDelay(r.blockedBy, from), "refused", func() { d.finish(nil, d.wrapError(r.verdict.dialError())) })
 	}
 	return true
 }
@@ -221,14 +221,14 @@ func (d *pendingDial) isBlockedByFirewall() bool {
 // machine or that machine is offline. If another machine has taken the address, the dial goes there.
 func (d *pendingDial) isAddressMissing() bool {
 	dc, to := d.process.machine.datacenter, d.destinationMachine
-	if dc.net.hostRuleCount == 0 {
+	if dc.net.filteringMachineCount == 0 {
 		return false
 	}
-	if to.hasLost(d.destinationIP) {
+	if to.hasLostAddress(d.destinationIP) {
 		to = dc.machineAt(d.destinationIP)
 		d.destinationMachine, d.dropCause = to, to.eth0.removalCause
 	}
-	return to.hasLost(d.destinationIP) || to != d.process.machine && to.isOffline() && d.floatingIP == nil
+	return to.hasLostAddress(d.destinationIP) || to != d.process.machine && to.isOffline() && d.floatingIP == nil
 }
 
 func (d *pendingDial) wrapError(err error) error {
@@ -299,7 +299,7 @@ func (d *pendingDial) sendSYN() {
 		return
 	}
 	// The sender's own firewall acts even if the packet would not arrive.
-	if from.firewall != nil && net.filter(from, to, d.syn()).by == from && d.isBlockedByFirewall() || net.isCut(from, to) {
+	if from.firewall != nil && net.filter(from, to, d.syn()).blockedBy == from && d.isBlockedByFirewall() || net.isCut(from, to) {
 		return
 	}
 	d.transmitSYN(from)
@@ -442,7 +442,7 @@ func (d *pendingDial) failAfterARP() {
 	})
 }
 
-// UDPPortFlag is a flag that is added to the port number passed to a Subnet to indicate a UDP port.
+// UDPPortFlag is a flag that is added to the port number passed to a SocketLookupFunc to indicate a UDP port.
 const UDPPortFlag = 1 << 16
 
 // UDPSocket is a connected UDP socket. Conntrack treats it as one flow, so all of its datagrams to a Service go to the
@@ -450,9 +450,9 @@ const UDPPortFlag = 1 << 16
 type UDPSocket struct {
 	Process *Process
 	Address string
-	// Responder is the IP address, after NAT, of the server that answered last.
-	Responder string
-	endpoint  string // the flow's endpoint; "" if there is no flow yet
+	// LastResponderIP is the IP address, after NAT, of the server that answered last.
+	LastResponderIP string
+	endpoint        string // the flow's endpoint; "" if there is no flow yet
 }
 
 // SetUDPPacketFilter sets the machine's packet filter for UDP. fn is called for each outgoing datagram. Its argument flow
@@ -471,7 +471,7 @@ func (s *UDPSocket) RoundTrip(proc *sim.Proc, timeout time.Duration) error {
 	conn, err := answered.Await(proc, sim.NoTimeout)
 	switch {
 	case err == nil:
-		s.Responder = conn.ServerIP()
+		s.LastResponderIP = conn.ServerIP()
 		conn.Close()
 	case !errors.Is(err, ErrRefused): // a UDP socket is not notified that a host is unreachable
 		proc.Sleep(max(until.Sub(proc.Now()), 0))

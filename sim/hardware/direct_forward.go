@@ -38,7 +38,7 @@ func (n *network) canUseProxyFastPath(c *Conn) bool {
 	next, now := c.forwardTo, n.datacenter.kernel.Now()
 	return next != nil && c.lastUnforwardedArrival < now && n.fastPathsCanceledAt < now && !next.closed && !next.peer.closed && c.scope.Alive() &&
 		!c.scope.Frozen() && (n.frozenMachineCount == 0 || next.peer.machine.isResponsive()) && n.isLinkHealthy(next.machine, next.peer.machine) &&
-		!next.filtered().blocked() && len(next.lossQueue) == 0
+		!next.firewallResult().blocked() && len(next.lossQueue) == 0
 }
 
 // isLinkHealthy reports whether the link between two machines is free of faults in both directions.

@@ -23,7 +23,7 @@ func (SpecialFile) Size() int64 { return 0 }
 
 // MakeDir creates a directory and its parents. Directories that contain files exist implicitly.
 func (d *Disk) MakeDir(dir string) {
-	if isImpossible(dir) {
+	if isImpossiblePath(dir) {
 		return
 	}
 	for dir = path.Clean(dir); dir != "/" && dir != "."; dir = path.Dir(dir) {
@@ -126,7 +126,7 @@ func (d *Disk) CopyDir(source *Disk, from, to string) error {
 	if d.full {
 		return ErrNoSpace
 	}
-	if isImpossible(to) {
+	if isImpossiblePath(to) {
 		return ErrNotExist
 	}
 	d.MakeDir(to)
@@ -154,7 +154,7 @@ func (d *Disk) CopyDir(source *Disk, from, to string) error {
 
 // SetExecutable sets or clears a file's executable bit. It does nothing for logs and directories.
 func (d *Disk) SetExecutable(path string, executable bool) {
-	if f := d.followedFile(path); f != nil && f.executable != executable {
+	if f := d.fileFollowingSymlinks(path); f != nil && f.executable != executable {
 		f.executable = executable
 		d.recordChangeCause(d.Resolve(path))
 	}
@@ -162,6 +162,6 @@ func (d *Disk) SetExecutable(path string, executable bool) {
 
 // IsExecutable reports whether path is an executable file.
 func (d *Disk) IsExecutable(path string) bool {
-	f := d.followedFile(path)
+	f := d.fileFollowingSymlinks(path)
 	return f != nil && f.executable
 }

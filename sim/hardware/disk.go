@@ -114,7 +114,7 @@ func newDisk(m *Machine, fsync, p99 time.Duration) *Disk {
 // copying or renaming to it returns ErrNotExist.
 const ImpossiblePath = "/\x00/\x00"
 
-func isImpossible(path string) bool { return strings.Contains(path, "\x00") }
+func isImpossiblePath(path string) bool { return strings.Contains(path, "\x00") }
 
 // Write truncates and rewrites a file, creating it if needed. It returns ErrNoSpace or ErrIsDir on failure.
 func (d *Disk) Write(path string, content FileContent) error {
@@ -138,7 +138,7 @@ func (d *Disk) write(path string, content FileContent, how writeMode) error {
 	switch kind, _ := old.(SpecialFile); {
 	case path == "/":
 		return ErrIsDir
-	case isImpossible(path):
+	case isImpossiblePath(path):
 		return ErrNotExist
 	case kind == CharDevice:
 		return nil
@@ -219,7 +219,7 @@ func (d *Disk) Read(path string) (FileContent, error) {
 	if d.startingProcess != nil {
 		d.startingProcess.RecordInputFile(path)
 	}
-	if f := d.followedFile(path); f != nil {
+	if f := d.fileFollowingSymlinks(path); f != nil {
 		return f.currentContent(), nil
 	}
 	if l := d.logs[path]; l != nil {
@@ -235,10 +235,10 @@ func (d *Disk) ReadFile(path string) ([]byte, error) {
 		return nil, err
 	}
 	if large, ok := content.(*LargeFile); ok {
-		if large.Size() > MaxFillerText {
+		if large.Size() > MaxExpandedExtentBytes {
 			d.machine.ReportUnmodeled("only the first 4 MiB of "+path+" were read", "a real program reads all of it")
 		}
-		return large.Text(d.machine.datacenter.kernel, 0, MaxFillerText), nil
+		return large.Text(d.machine.datacenter.kernel, 0, MaxExpandedExtentBytes), nil
 	}
 	b, _ := FileBytesOf(content)
 	return b, nil
@@ -302,7 +302,7 @@ func (d *Disk) unlink(path string) bool {
 
 // Rename moves a file or a directory tree, including logs. It returns ErrNotExist if from does not exist.
 func (d *Disk) Rename(from, to string) error {
-	if isImpossible(to) {
+	if isImpossiblePath(to) {
 		return ErrNotExist
 	}
 	defer d.spaceChanged()
@@ -480,7 +480,7 @@ func (d *Disk) Size(path string) int64 {
 	if l := d.logs[path]; l != nil {
 		return l.PreallocatedBytes
 	}
-	if f := d.followedFile(path); f != nil {
+	if f := d.fileFollowingSymlinks(path); f != nil {
 		return f.currentContent().Size()
 	}
 	return 0

@@ -180,7 +180,7 @@ func TestProcessesEndWithTheirExitStatus(t *testing.T) {
 func TestClockSkewDoesNotAffectVirtualTime(t *testing.T) {
 	k, _, a, b := newMachinePair(t)
 	runUntil(t, k, time.Minute)
-	a.Clock().Skew(30 * time.Second)
+	a.Clock().AddSkew(30 * time.Second)
 	require.Equal(t, 30*time.Second, a.Clock().Now().Sub(b.Clock().Now()))
 	require.Equal(t, k.WallClockTime(k.Now()), b.Clock().Now())
 }

@@ -36,7 +36,7 @@ func (c *Call) TryElideMessages(elider MessageElider) bool {
 	}
 	n.elidingCalls = append(n.elidingCalls, c)
 	c.elider = elider
-	c.conn.hasElided = true
+	c.conn.hasElidedMessages = true
 	return true
 }
 
@@ -58,7 +58,7 @@ func (c *Conn) accountForElidedMessages() {
 	if len(c.net.elidingCalls) == 0 {
 		return
 	}
-	if sc, ok := c.farEnd().receiver.(*serverConn); ok && sc.hasElided {
+	if sc, ok := c.farEnd().receiver.(*serverConn); ok && sc.hasElidedMessages {
 		for _, call := range sc.calls {
 			call.value.accountForElidedMessages()
 		}

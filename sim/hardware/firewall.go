@@ -18,7 +18,7 @@ type Packet struct {
 	Source, Destination         string // IP addresses
 	SourcePort, DestinationPort int
 	Interface                   string // "lo", "eth0" or "cni0"
-	New                         bool   // the packet begins a connection; otherwise conntrack's state is ESTABLISHED
+	StartsConnection            bool   // the packet begins a connection; otherwise conntrack's state is ESTABLISHED
 
 	fromPod, toPod bool
 }
@@ -71,8 +71,8 @@ func (m *Machine) SetFirewall(f Firewall) {
 
 // filterResult is the combined verdict of the sending and the receiving machine on a packet.
 type filterResult struct {
-	verdict FirewallVerdict
-	by      *Machine // the machine that did not accept the packet
+	verdict   FirewallVerdict
+	blockedBy *Machine // the machine that did not accept the packet
 
 	packet       *firewallPacket // the packet, if a firewall has blocked it
 	addressCause sim.EventID     // for a packet dropped because of an address, the trace event that removed the address or left it without a route
@@ -82,7 +82,7 @@ func (r filterResult) blocked() bool { return r.verdict != FirewallAccept }
 
 // filter decides whether a packet passes between two machines. A firewall, a removed address or a missing route can block it.
 func (n *network) filter(from, to *Machine, p Packet) filterResult {
-	if n.hostRuleCount == 0 {
+	if n.filteringMachineCount == 0 {
 		return filterResult{}
 	}
 	switch {
@@ -93,23 +93,23 @@ func (n *network) filter(from, to *Machine, p Packet) filterResult {
 	default:
 		p.Interface = "lo"
 	}
-	if from.hasLost(p.Source) {
-		return filterResult{verdict: FirewallDrop, by: from, addressCause: from.eth0.removalCause}
+	if from.hasLostAddress(p.Source) {
+		return filterResult{verdict: FirewallDrop, blockedBy: from, addressCause: from.eth0.removalCause}
 	}
 	if from.firewall != nil && !p.fromPod {
 		if v := from.firewall.Output(p); v != FirewallAccept {
-			return filterResult{verdict: v, by: from, packet: &firewallPacket{Packet: p, peer: to}}
+			return filterResult{verdict: v, blockedBy: from, packet: &firewallPacket{Packet: p, peer: to}}
 		}
 	}
 	if from.lacksRouteTo(to, p.Destination) {
-		return filterResult{verdict: FirewallDrop, by: to, addressCause: to.eth0.unroutedCause}
+		return filterResult{verdict: FirewallDrop, blockedBy: to, addressCause: to.eth0.unroutedCause}
 	}
-	if to.hasLost(p.Destination) {
-		return filterResult{verdict: FirewallDrop, by: to, addressCause: to.eth0.removalCause}
+	if to.hasLostAddress(p.Destination) {
+		return filterResult{verdict: FirewallDrop, blockedBy: to, addressCause: to.eth0.removalCause}
 	}
 	if to.firewall != nil && !p.toPod {
 		if v := to.firewall.Input(p); v != FirewallAccept {
-			return filterResult{verdict: v, by: to, packet: &firewallPacket{Packet: p, peer: from, isInbound: true}}
+			return filterResult{verdict: v, blockedBy: to, packet: &firewallPacket{Packet: p, peer: from, isInbound: true}}
 		}
 	}
 	return filterResult{}
@@ -136,9 +136,9 @@ func (c *Conn) packet() Packet {
 	return p
 }
 
-// filtered returns the firewalls' verdict on the packets that this end sends, and on their acknowledgments.
-func (c *Conn) filtered() filterResult {
-	if c.net.hostRuleCount == 0 {
+// firewallResult returns the firewalls' verdict on the packets that this end sends, and on their acknowledgments.
+func (c *Conn) firewallResult() filterResult {
+	if c.net.filteringMachineCount == 0 {
 		return filterResult{}
 	}
 	return c.net.filterRoundTrip(c.machine, c.peer.machine, c.packet())
@@ -146,7 +146,7 @@ func (c *Conn) filtered() filterResult {
 
 // isCut reports whether the connection's packets are lost in either direction.
 func (c *Conn) isCut() bool {
-	return c.net.isCut(c.machine, c.peer.machine) || c.net.isCut(c.peer.machine, c.machine) || c.filtered().blocked()
+	return c.net.isCut(c.machine, c.peer.machine) || c.net.isCut(c.peer.machine, c.machine) || c.firewallResult().blocked()
 }
 
 // losesSentPackets reports whether a packet that this end sends now is lost on its way. If a firewall answers it, or its
@@ -156,7 +156,7 @@ func (c *Conn) losesSentPackets() bool {
 	if net.isCut(c.machine, peer.machine) {
 		return true
 	}
-	if net.hostRuleCount == 0 {
+	if net.filteringMachineCount == 0 {
 		return false
 	}
 	sent := net.filter(c.machine, peer.machine, c.packet())
@@ -191,7 +191,8 @@ func (n *network) filterNewConnection(from, to *Machine, port int) filterResult 
 
 // newConnectionPacket returns the SYN of a TCP connection between the first addresses of two machines.
 func newConnectionPacket(from, to *Machine, port int) Packet {
-	return Packet{Protocol: "tcp", Source: from.ip, Destination: to.ip, SourcePort: firstEphemeralPort, DestinationPort: port, New: true}
+	return Packet{Protocol: "tcp", Source: from.ip, Destination: to.ip, SourcePort: firstEphemeralPort, DestinationPort: port,
+		StartsConnection: true}
 }
 
 // FirewallVerdict returns what the firewalls of both machines would do with a new TCP connection to a port. It is for
@@ -206,8 +207,8 @@ func (m *Machine) openPorts() []int {
 	return slices.Insert(ports, 0, SSHPort)
 }
 
-// firewallsSeparate reports whether firewalls block every connection between two machines, whichever of them dials.
-func (n *network) firewallsSeparate(a, b *Machine) bool {
+// firewallsBlockAllBetween reports whether firewalls block every connection between two machines, whichever of them dials.
+func (n *network) firewallsBlockAllBetween(a, b *Machine) bool {
 	if a.firewall == nil && b.firewall == nil || a == b {
 		return false
 	}
@@ -229,14 +230,14 @@ func (m *Machine) firewallFault() Fault {
 		before := len(fault.Ports)
 		for _, way := range [...][2]*Machine{{m, peer}, {peer, m}} {
 			for _, port := range way[1].openPorts() {
-				if net.filterNewConnection(way[0], way[1], port).by == m {
+				if net.filterNewConnection(way[0], way[1], port).blockedBy == m {
 					fault.Ports = append(fault.Ports, port)
 				}
 			}
 		}
 		if len(fault.Ports) > before {
 			fault.Kind, fault.Peers = FaultFirewall, append(fault.Peers, peer.Name)
-			separated = separated && net.firewallsSeparate(m, peer)
+			separated = separated && net.firewallsBlockAllBetween(m, peer)
 		}
 	}
 	slices.Sort(fault.Ports)

@@ -33,8 +33,8 @@ func (p firewallPacket) isBlockedBy(f Firewall) bool {
 	return f.Output(p.Packet) != FirewallAccept
 }
 
-// firewallBlock is an ongoing outage that a firewall causes for one peer, with an example of the packets that it blocks.
-type firewallBlock struct {
+// firewallOutage is an ongoing outage that a firewall causes for one peer, with an example of the packets that it blocks.
+type firewallOutage struct {
 	cause   sim.EventID
 	example firewallPacket
 }
@@ -56,9 +56,9 @@ func (m *Machine) trackFirewallOutage(p firewallPacket) outage {
 	if found.cause == 0 {
 		return outage{}
 	}
-	isSame := func(b firewallBlock) bool { return b.cause == found.cause && b.example.peer == p.peer }
-	if found.until == outageNotEnded && !slices.ContainsFunc(m.firewallBlocks, isSame) {
-		m.firewallBlocks = append(m.firewallBlocks, firewallBlock{found.cause, p})
+	isSame := func(b firewallOutage) bool { return b.cause == found.cause && b.example.peer == p.peer }
+	if found.until == outageNotEnded && !slices.ContainsFunc(m.firewallOutages, isSame) {
+		m.firewallOutages = append(m.firewallOutages, firewallOutage{found.cause, p})
 	}
 	return found
 }
@@ -67,15 +67,15 @@ func (m *Machine) trackFirewallOutage(p firewallPacket) outage {
 func (m *Machine) recordFirewallChange() {
 	k := m.datacenter.kernel
 	m.firewallHistory = append(m.firewallHistory, firewallVersion{m.firewall, k.Now(), k.Cause()})
-	var ongoing []firewallBlock
-	for _, block := range m.firewallBlocks {
+	var ongoing []firewallOutage
+	for _, block := range m.firewallOutages {
 		if block.example.isBlockedBy(m.firewall) {
 			ongoing = append(ongoing, block)
 		} else {
 			k.Trace().RecordRecovery(block.cause, k.Cause(), m.Name, block.example.peer.Name)
 		}
 	}
-	m.firewallBlocks = ongoing
+	m.firewallOutages = ongoing
 }
 
 // cause returns the trace event that configured a machine to block the packet, or 0 if the packet was accepted.
@@ -83,7 +83,7 @@ func (r filterResult) cause() sim.EventID {
 	if r.packet == nil {
 		return r.addressCause
 	}
-	return r.by.trackFirewallOutage(*r.packet).cause
+	return r.blockedBy.trackFirewallOutage(*r.packet).cause
 }
 
 // FirewallCause returns the trace event that made a firewall block new TCP connections from the machine to a port of another one, at some

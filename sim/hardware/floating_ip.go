@@ -267,7 +267,7 @@ func (c *Conn) unlinkPeer(from *Conn) {
 	c.peer = closedPeer
 	switch {
 	case c.partitionStall != nil:
-		r.unackedSince, r.unacked = c.partitionStall.timeout.Add(-minRTO), c.partitionStall.heldFrames
+		r.unackedSince, r.unacked = c.partitionStall.firstRetransmitAt.Add(-minRTO), c.partitionStall.heldFrames
 		c.net.stalledConns = slices.DeleteFunc(c.net.stalledConns, func(s *Conn) bool { return s == c })
 		c.partitionStall = nil
 		c.stopRetransmitting()

@@ -58,11 +58,11 @@ type Server struct {
 }
 
 type serverConn struct {
-	server         *Server
-	conn           *Conn
-	calls          inFlightStreams[Call]
-	tlsEstablished bool // the TLS handshake has succeeded; see Call.TLSHandshake
-	hasElided      bool // at least one call on this connection has elided messages; see Call.TryElideMessages
+	server            *Server
+	conn              *Conn
+	calls             inFlightStreams[Call]
+	tlsEstablished    bool // the TLS handshake has succeeded; see Call.TLSHandshake
+	hasElidedMessages bool // at least one call on this connection has elided messages; see Call.TryElideMessages
 }
 
 // Call is the server's side of one request, until it is answered or canceled.
@@ -146,8 +146,8 @@ func (d *protocolDetector) receive(f frame) {
 	}
 }
 
-// Connections returns how many connections are open.
-func (s *Server) Connections() int { return len(s.conns) }
+// ConnectionCount returns how many connections are open.
+func (s *Server) ConnectionCount() int { return len(s.conns) }
 
 // CallsInFlight returns the number of requests in flight.
 func (s *Server) CallsInFlight() int {

@@ -55,7 +55,7 @@ func (c *Conn) healthyPathRTT() (trip time.Duration, to *Conn, ok bool) {
 	for end := c; ; end = end.peer.forwardTo {
 		peer := end.peer
 		if end.closed || peer.closed || end.partitionStall != nil || peer.partitionStall != nil || peer.scope.Frozen() ||
-			!peer.scope.Alive() || !c.net.isLinkHealthy(end.machine, peer.machine) || end.filtered().blocked() {
+			!peer.scope.Alive() || !c.net.isLinkHealthy(end.machine, peer.machine) || end.firewallResult().blocked() {
 			return 0, nil, false
 		}
 		if end.hasDelayedFrames() || peer.hasDelayedFrames() {

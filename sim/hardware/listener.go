@@ -122,7 +122,7 @@ type SocketInfo struct {
 	Listening           bool
 	LocalIP, PeerIP     string // LocalIP is "" for a listener on all addresses
 	LocalPort, PeerPort int
-	Unacknowledged      int      // messages that the peer has not acknowledged because they are blocked
+	UnackedMessageCount int      // messages that the peer has not acknowledged because they are blocked
 	Process             *Process // nil if the owner is a container without a simulated process
 }
 
@@ -148,9 +148,9 @@ func (m *Machine) Sockets() []SocketInfo {
 			if c.isClient { // a client socket shows the address that was dialed, before NAT
 				info.PeerIP, info.PeerPort = c.syn.dialedIP, c.syn.dialedPort
 			}
-			info.Unacknowledged = len(c.lossQueue)
+			info.UnackedMessageCount = len(c.lossQueue)
 			if c.partitionStall != nil {
-				info.Unacknowledged += len(c.partitionStall.heldFrames)
+				info.UnackedMessageCount += len(c.partitionStall.heldFrames)
 			}
 			list = append(list, info)
 		}

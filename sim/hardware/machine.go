@@ -117,7 +117,7 @@ func (d *Datacenter) TakeChangedProcesses() []*Process {
 	changed := d.changedProcesses
 	d.changedProcesses, d.changedProcessesBuffer = d.changedProcessesBuffer[:0], changed
 	for _, p := range changed {
-		p.viewChangeQueued = false
+		p.stateChangeQueued = false
 	}
 	return changed
 }
@@ -128,7 +128,7 @@ func (d *Datacenter) AddMachine(spec MachineSpec) *Machine {
 	n := len(d.machines)
 	address := netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 0, byte(n / 200), byte(11 + n%200)}), 24)
 	m := &Machine{Name: spec.Name, Zone: spec.Zone, spec: spec, index: n, datacenter: d, ip: address.Addr().String(),
-		eth0: networkInterface{initial: address, addresses: []netip.Prefix{address}}}
+		eth0: networkInterface{initialAddress: address, addresses: []netip.Prefix{address}}}
 	m.scope = d.kernel.Root().Child(spec.Name)
 	m.scope.Kill("never switched on")
 	m.clock = &Clock{kernel: d.kernel, datacenter: d}
@@ -169,7 +169,7 @@ type Machine struct {
 	ip                  string
 	eth0                networkInterface
 	firewall            Firewall
-	keyCount            int // how many keys NewKey has made
+	generatedKeyCount   int // how many keys NewKey has made
 	lastEphemeralPort   int
 	up                  bool
 	booted              bool
@@ -190,7 +190,7 @@ type Machine struct {
 	exitErrorsByProgram map[string][]LogEntry
 	listeners           map[int][]*Listener
 	containerSockets    []*SocketSet // the sockets of the machine's containers
-	subnet              Subnet
+	lookupSubnetSocket  SocketLookupFunc
 	outboundNAT         func(source, host string, port int) (to string, verdict PacketVerdict)
 	udpNAT              func(source, host string, port int, flow string) (to string, verdict PacketVerdict)
 	inboundNAT          func(source string, port int) (to string, verdict PacketVerdict)
@@ -207,7 +207,7 @@ type Machine struct {
 	powerOutage, freezeOutage, isolationOutage outage
 	powerOnCause                               sim.EventID
 	firewallHistory                            []firewallVersion // oldest first
-	firewallBlocks                             []firewallBlock
+	firewallOutages                            []firewallOutage
 	everOpenedPorts                            []int                   // the ports on which a process has ever listened
 	endedProcesses                             map[string]endedProcess // the last process of each program that has exited or lost power
 	lastExitByProgram                          map[string]*programExit // the most recent exit of each program, by name
@@ -448,8 +448,8 @@ func (c *Clock) At(t sim.Time) time.Time {
 // Now returns the clock's current time, including any skew.
 func (c *Clock) Now() time.Time { return c.kernel.WallClockTime(c.kernel.Now()).Add(c.skew) }
 
-// Skew makes the clock jump by d.
-func (c *Clock) Skew(d time.Duration) {
+// AddSkew makes the clock jump by d.
+func (c *Clock) AddSkew(d time.Duration) {
 	if d != 0 {
 		c.datacenter.WakePeriodicCheckers() // etcd's periodic clock drift check must see the jump
 		c.skew, c.lastJumpCause = c.skew+d, c.kernel.Cause()

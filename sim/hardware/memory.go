@@ -38,8 +38,8 @@ type OOMVictim struct {
 	PID         int // 0 if the victim is not a simulated process
 	OOMScoreAdj int // from -1000 (never killed) to 1000 (killed first)
 	Cgroup      string
-	// LimitedBy is the cgroup at whose limit the victim was killed, or "" if the machine ran out of memory.
-	LimitedBy string
+	// LimitingCgroup is the cgroup at whose limit the victim was killed, or "" if the machine ran out of memory.
+	LimitingCgroup string
 }
 
 // podsCgroup is the cgroup that holds all pods, named as by the systemd cgroup driver.
@@ -54,17 +54,17 @@ type memoryClaim struct {
 // memory is the state of a machine's memory during one boot.
 type memory struct {
 	claims       []memoryClaim
-	claimed      int64       // the sum of the claims, which may exceed the machine's memory until the OOM killer runs
-	cause        sim.EventID // the trace event of the most recent large claim
+	claimedBytes int64       // the sum of the claims, which may exceed the machine's memory until the OOM killer runs
+	usageCause   sim.EventID // the trace event of the most recent large claim
 	releaseCause sim.EventID // see MemoryReleaseCause
 	oomTimer     sim.Timer
 	oomAt        sim.Time
 	swaps        []SwapArea
 	watchers     []resourceWatcher
 
-	podsClaimed int64 // the bytes claimed by containers in the pods' cgroup; included in claimed
-	podsLimit   int64 // the memory limit of the pods' cgroup, in bytes; 0 means none
-	tmpfs       []tmpfsMount
+	podClaimedBytes int64 // the bytes claimed by containers in the pods' cgroup; included in claimed
+	podLimitBytes   int64 // the memory limit of the pods' cgroup, in bytes; 0 means none
+	tmpfs           []tmpfsMount
 }
 
 type resourceWatcher struct {
@@ -100,28 +100,28 @@ func (m *Machine) MemoryUsed() int64 {
 
 // PodMemoryUsed returns the bytes that all containers together use.
 func (m *Machine) PodMemoryUsed() int64 {
-	return min(m.memory.podsClaimed-m.memory.podsExcess(), m.MemoryCapacity()-m.SystemMemory())
+	return min(m.memory.podClaimedBytes-m.memory.bytesOverPodLimit(), m.MemoryCapacity()-m.SystemMemory())
 }
 
-// podsExcess returns by how much the claims of containers exceed the limit of the pods' cgroup.
-func (mem *memory) podsExcess() int64 {
-	if mem.podsLimit == 0 {
+// bytesOverPodLimit returns by how much the claims of containers exceed the limit of the pods' cgroup.
+func (mem *memory) bytesOverPodLimit() int64 {
+	if mem.podLimitBytes == 0 {
 		return 0
 	}
-	return max(mem.podsClaimed-mem.podsLimit, 0)
+	return max(mem.podClaimedBytes-mem.podLimitBytes, 0)
 }
 
 // demand returns the sum of the claims, with those of containers capped at the limit of the pods' cgroup.
-func (mem *memory) demand() int64 { return mem.claimed - mem.podsExcess() }
+func (mem *memory) demand() int64 { return mem.claimedBytes - mem.bytesOverPodLimit() }
 
 // LimitPodMemory sets the bytes that all containers together may use until the machine shuts down; 0 means no limit.
 func (m *Machine) LimitPodMemory(bytes int64) {
-	m.memory.podsLimit = bytes
+	m.memory.podLimitBytes = bytes
 	m.scheduleOOMKiller(0)
 }
 
 // MemoryUsageCause returns the trace event that last claimed a large part of the memory.
-func (m *Machine) MemoryUsageCause() sim.EventID { return m.memory.cause }
+func (m *Machine) MemoryUsageCause() sim.EventID { return m.memory.usageCause }
 
 // MemoryReleaseCause returns the trace event that last released a large part of the memory, or 0 if a large claim has followed it.
 func (m *Machine) MemoryReleaseCause() sim.EventID { return m.memory.releaseCause }
@@ -130,7 +130,7 @@ func (m *Machine) isOutOfMemory() bool {
 	return m.SystemMemory()+m.memory.demand() > m.MemoryCapacity()
 }
 
-func (m *Machine) needsOOMKiller() bool { return m.isOutOfMemory() || m.memory.podsExcess() > 0 }
+func (m *Machine) needsOOMKiller() bool { return m.isOutOfMemory() || m.memory.bytesOverPodLimit() > 0 }
 
 // ClaimMemory sets how many bytes a MemoryUser needs; 0 releases its memory. growth is how long it takes to reach that size. If the machine
 // has too little memory by then, the OOM killer runs.
@@ -157,9 +157,9 @@ func (m *Machine) claimMemory(claim memoryClaim, growth time.Duration) {
 	if claim.bytes > 0 {
 		mem.claims = append(mem.claims, claim)
 	}
-	mem.claimed += grows
+	mem.claimedBytes += grows
 	if claim.inPod {
-		mem.podsClaimed += grows
+		mem.podClaimedBytes += grows
 	}
 	if !m.needsOOMKiller() {
 		mem.oomTimer.Stop()
@@ -171,7 +171,7 @@ func (m *Machine) claimMemory(claim memoryClaim, growth time.Duration) {
 		return
 	}
 	if grows > m.MemoryCapacity()/50 {
-		mem.cause, mem.releaseCause = m.datacenter.kernel.Cause(), 0
+		mem.usageCause, mem.releaseCause = m.datacenter.kernel.Cause(), 0
 	}
 	m.scheduleOOMKiller(growth)
 	m.notifyResourceWatchers(nil)
@@ -191,10 +191,10 @@ func (m *Machine) scheduleOOMKiller(within time.Duration) {
 func (m *Machine) ResidentLimit() int64 {
 	limit := m.MemoryCapacity() - m.SystemMemory()
 	if m.isOutOfMemory() {
-		limit = largestShare(m.memory.claims, limit)
+		limit = maxClaimSizeToFit(m.memory.claims, limit)
 	}
-	if m.memory.podsExcess() > 0 {
-		limit = min(limit, largestShare(m.memory.podClaims(), m.memory.podsLimit))
+	if m.memory.bytesOverPodLimit() > 0 {
+		limit = min(limit, maxClaimSizeToFit(m.memory.podClaims(), m.memory.podLimitBytes))
 	}
 	return limit
 }
@@ -203,8 +203,8 @@ func (mem *memory) podClaims() []memoryClaim {
 	return slices.DeleteFunc(slices.Clone(mem.claims), func(c memoryClaim) bool { return !c.inPod })
 }
 
-// largestShare returns the highest per-claim cap, in bytes, at which the claims add up to at most room. It is a whole number of MiB.
-func largestShare(claims []memoryClaim, room int64) int64 {
+// maxClaimSizeToFit returns the highest per-claim cap, in bytes, at which the claims add up to at most room. It is a whole number of MiB.
+func maxClaimSizeToFit(claims []memoryClaim, room int64) int64 {
 	mebibytes := sort.Search(int(room>>20)+1, func(n int) bool {
 		sum := int64(0)
 		for _, c := range claims {
@@ -225,18 +225,18 @@ func (m *Machine) runOOMKiller() {
 		cgroup := ""
 		if !m.isOutOfMemory() {
 			claims = m.memory.podClaims()
-			total = m.memory.podsLimit
-			room = m.memory.podsLimit
+			total = m.memory.podLimitBytes
+			room = m.memory.podLimitBytes
 			cgroup = podsCgroup
 		}
-		limit := largestShare(claims, room)
+		limit := maxClaimSizeToFit(claims, room)
 		badness := func(c memoryClaim) int64 {
 			return min(c.bytes, limit) + int64(c.user.DescribeForOOMKiller().OOMScoreAdj)*(total/1000)
 		}
 		largest := slices.MaxFunc(claims, func(a, b memoryClaim) int { return cmp.Compare(a.bytes, b.bytes) })
 		worst := slices.MaxFunc(claims, func(a, b memoryClaim) int { return cmp.Compare(badness(a), badness(b)) })
 		victim := worst.user.DescribeForOOMKiller()
-		victim.LimitedBy = cgroup
+		victim.LimitingCgroup = cgroup
 		m.logOOMKill(largest.user.DescribeForOOMKiller(), &victim, min(worst.bytes, limit), total)
 		m.claimMemory(memoryClaim{user: worst.user, inPod: worst.inPod}, 0)
 		worst.user.KillForLackOfMemory()
@@ -247,7 +247,7 @@ func (m *Machine) runOOMKiller() {
 // KillAtMemoryLimit OOM-kills a process or container that has reached its cgroup's memory limit. limit is in bytes.
 func (m *Machine) KillAtMemoryLimit(user MemoryUser, limit int64) {
 	victim := user.DescribeForOOMKiller()
-	victim.LimitedBy = victim.Cgroup
+	victim.LimitingCgroup = victim.Cgroup
 	m.logOOMKill(victim, &victim, limit, limit)
 	user.KillForLackOfMemory()
 }
@@ -266,9 +266,9 @@ func (m *Machine) logOOMKill(trigger OOMVictim, victim *OOMVictim, resident, lim
 	constraint := "NONE"
 	scope := "global_oom"
 	title := "Out of memory"
-	if victim.LimitedBy != "" {
+	if victim.LimitingCgroup != "" {
 		constraint = "MEMCG"
-		scope = "oom_memcg=" + victim.LimitedBy
+		scope = "oom_memcg=" + victim.LimitingCgroup
 		title = "Memory cgroup out of memory"
 		m.LogKernel(fmt.Sprintf("memory: usage %dkB, limit %[1]dkB, failcnt 20", limit>>10))
 	}

@@ -26,7 +26,7 @@ func IsConfigurationEvent(e *sim.Event) bool {
 
 // endedProcess is what the next process of a program needs to know about its predecessor.
 type endedProcess struct {
-	started        sim.Time
+	startedAt      sim.Time
 	wrongPortEvent sim.EventID
 }
 
@@ -37,7 +37,7 @@ func (p *Process) recordEndedProcess() {
 	if p.machine.endedProcesses == nil {
 		p.machine.endedProcesses = map[string]endedProcess{}
 	}
-	p.machine.endedProcesses[p.Name] = endedProcess{p.started, p.wrongPortEvent}
+	p.machine.endedProcesses[p.Name] = endedProcess{p.startedAt, p.wrongPortEvent}
 }
 
 // suspectedInputChange returns the input file that most likely explains an error of the process, and the command that changed it between
@@ -51,7 +51,7 @@ func (p *Process) suspectedInputChange(errorText string) (file string, command s
 	trace := p.Kernel().Trace()
 	lastChange := func(matches func(name string, change sim.EventID) bool) (string, sim.EventID) {
 		return p.lastChangedFile(p.inputFiles, func(name string, change sim.EventID) bool {
-			isBetweenStarts := previous.started < trace.TimeOf(change) && trace.TimeOf(change) <= p.started
+			isBetweenStarts := previous.startedAt < trace.TimeOf(change) && trace.TimeOf(change) <= p.startedAt
 			return isBetweenStarts && !trace.IsCausedBy(p.startCause, change) && matches(name, change)
 		})
 	}

@@ -43,5 +43,5 @@ func (p *Process) Multicast(group string, datagram any) {
 
 // vrrpPacket returns a VRRP advertisement that a machine sends.
 func vrrpPacket(from *Machine) Packet {
-	return Packet{Protocol: "vrrp", Source: from.ip, Destination: "224.0.0.18", New: true}
+	return Packet{Protocol: "vrrp", Source: from.ip, Destination: "224.0.0.18", StartsConnection: true}
 }

@@ -19,18 +19,18 @@ type network struct {
 	slowOrLossyLinks                           map[linkKey]bool           // the faults that delay or lose some packets, rather than all
 	linkHistories                              map[linkKey]linkHistory    // outage history of every link that has ever had a fault
 	linkChangeCount                            uint64                     // see Datacenter.LinkChangeCount
-	// number of isolated machines, plus cut links, plus hostRuleCount; if 0, nothing can be blocked
-	cutLinkCount        int
-	hostRuleCount       int     // number of machines that are offline, have a lost or unrouted address, or have a firewall
-	frozenMachineCount  int     // number of frozen machines; if 0, every powered machine responds
-	stalledConns        []*Conn // connections blocked by a partition, in the order they stalled
-	freePackets         *packetInFlight
-	callFreeList        sim.FreeList[Call]
-	proxyFastPathFrames proxyFastPathQueue
-	fastPathsCanceledAt sim.Time      // time of the most recent call to cancelProxyFastPaths
-	connsSkippingPings  []*clientConn // connections whose pings are elided
-	quiescedConns       []*Conn       // connections whose owners have stopped pinging; see Conn.QuiescePings
-	elidingCalls        []*Call       // calls whose messages are elided; see Call.TryElideMessages
+	// number of isolated machines, plus cut links, plus filteringMachineCount; if 0, nothing can be blocked
+	cutLinkCount          int
+	filteringMachineCount int     // number of machines that are offline, have a lost or unrouted address, or have a firewall
+	frozenMachineCount    int     // number of frozen machines; if 0, every powered machine responds
+	stalledConns          []*Conn // connections blocked by a partition, in the order they stalled
+	freePackets           *packetInFlight
+	callFreeList          sim.FreeList[Call]
+	proxyFastPathFrames   proxyFastPathQueue
+	fastPathsCanceledAt   sim.Time      // time of the most recent call to cancelProxyFastPaths
+	connsSkippingPings    []*clientConn // connections whose pings are elided
+	quiescedConns         []*Conn       // connections whose owners have stopped pinging; see Conn.QuiescePings
+	elidingCalls          []*Call       // calls whose messages are elided; see Call.TryElideMessages
 }
 
 type linkKey struct{ from, to int }
@@ -171,7 +171,7 @@ func (n *network) sampleLinkLatency(d time.Duration, from, to *Machine) (latency
 // CanReach reports whether packets from one machine currently arrive at another. It is for observers only.
 func (d *Datacenter) CanReach(from, to *Machine) bool {
 	return from.isResponsive() && to.isResponsive() && !d.net.isCut(from, to) && !d.net.losesEveryPacket(from, to) &&
-		!d.net.firewallsSeparate(from, to)
+		!d.net.firewallsBlockAllBetween(from, to)
 }
 
 // dropsAllBetween reports whether a cut or a packet loss of 100 % stops at least one direction between two machines.

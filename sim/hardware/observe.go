@@ -63,9 +63,9 @@ type Message struct {
 	Stream  uint32 // the HTTP/2 stream ID, which a request shares with its responses
 	Payload any
 	Err     error
-	// SkippedArrival is set for a message that the simulator does not deliver, because it has no effect. It is when the
+	// WouldArriveAt is set for a message that the simulator does not deliver, because it has no effect. It is when the
 	// message would arrive. MessageArrived is not called for it.
-	SkippedArrival sim.Time
+	WouldArriveAt sim.Time
 	// ObserverState is for the observer's own use: a value that it stores here in MessageSent is still there in MessageArrived.
 	ObserverState any
 }

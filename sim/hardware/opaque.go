@@ -104,5 +104,5 @@ func (f OpenFile) IsAt(path string) bool { return f.disk.files[path] == f.file }
 // Content returns what was last written to the file. Unlike Disk.Read, it returns LiveFileContent as it is.
 func (f OpenFile) Content() FileContent { return f.file.content }
 
-// Damage durably replaces the content of a file, as a failing disk does. It works on a full disk, too.
-func (d *Disk) Damage(path string, content FileContent) { d.store(path, content, writeSync) }
+// CorruptFile durably replaces the content of a file, as a failing disk does. It works on a full disk, too.
+func (d *Disk) CorruptFile(path string, content FileContent) { d.store(path, content, writeSync) }

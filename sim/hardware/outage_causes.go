@@ -68,7 +68,7 @@ func (p *Process) recordProgramExit(failed bool) {
 // failureContinues reports whether the failure of the process belongs to the program's previous outage: either the process has failed
 // at its start, or both go back to the same fault or command.
 func (p *Process) failureContinues(previous *programExit) bool {
-	if p.Kernel().Now().Sub(p.started) <= processStartupDelay {
+	if p.Kernel().Now().Sub(p.startedAt) <= processStartupDelay {
 		return true
 	}
 	trace := p.Kernel().Trace()
@@ -291,7 +291,7 @@ func (c *Conn) NoResponseCause(since sim.Time) sim.EventID {
 		b.considerOutage(peer.machine.powerOutage)
 		b.considerOutage(peer.machine.freezeOutage)
 		b.considerLinkOutages(end.machine, peer.machine)
-		b.considerOutage(outage{end.filtered().cause(), outageNotEnded})
+		b.considerOutage(outage{end.firewallResult().cause(), outageNotEnded})
 		if end.floatingIPState != nil {
 			end.floatingIPState.address.considerOutages(&b, peer.machine)
 		}

@@ -29,7 +29,7 @@ type Process struct {
 	mainHasRun        bool
 	stopped           bool // paused by SIGSTOP
 	stoppedAt         sim.Time
-	started           sim.Time
+	startedAt         sim.Time
 	startCause        sim.EventID
 	onSIGTERM         func()
 	onSIGHUP          func()
@@ -43,7 +43,7 @@ type Process struct {
 	containerRootDir  string // root directory of the process's container; "" outside a container
 	mounts            []Mount
 	environment       func() map[string]string
-	viewChangeQueued  bool // the process is already in Datacenter.changedProcesses
+	stateChangeQueued bool // the process is already in Datacenter.changedProcesses
 
 	// The remaining fields record causes for the trace.
 	pauseOutage, outageSinceExit, lastServingFailure outage
@@ -108,7 +108,7 @@ func (m *Machine) startProcess(p *Process, list *[]*Process, main func(*Process)
 	p.PID = 300 + m.pidCounter
 	p.machine = m
 	p.alive = m.up
-	p.started = m.datacenter.kernel.Now()
+	p.startedAt = m.datacenter.kernel.Now()
 	p.startCause = m.datacenter.kernel.Cause()
 	p.scope = m.scope.Child(name).SetTraceLabels(m.Name, name)
 	p.sockets.machine = m
@@ -142,8 +142,8 @@ func (p *Process) Scope() *sim.Scope { return p.scope }
 // Kernel returns the simulation kernel.
 func (p *Process) Kernel() *sim.Kernel { return p.scope.Kernel() }
 
-// Started returns when the process was started.
-func (p *Process) Started() sim.Time { return p.started }
+// StartedAt returns when the process was started.
+func (p *Process) StartedAt() sim.Time { return p.startedAt }
 
 // StartCause returns the trace event that caused the process to start.
 func (p *Process) StartCause() sim.EventID { return p.startCause }
@@ -177,8 +177,8 @@ func (p *Process) SetObservableState(view any) { p.observableState = view }
 
 // NotifyObservableStateChanged notifies observers that the process's published view has changed.
 func (p *Process) NotifyObservableStateChanged() {
-	if !p.viewChangeQueued {
-		p.viewChangeQueued = true
+	if !p.stateChangeQueued {
+		p.stateChangeQueued = true
 		p.machine.datacenter.changedProcesses = append(p.machine.datacenter.changedProcesses, p)
 		p.machine.datacenter.onChange()
 	}

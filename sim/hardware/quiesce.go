@@ -62,7 +62,7 @@ func (d *Datacenter) isSteady() bool {
 	if d.quiescingDisabled || d.kernel.Now().Sub(d.lastCheckerWakeTime) < quiesceDelayAfterWake {
 		return false
 	}
-	if d.net.hostRuleCount > 0 || len(d.net.slowOrLossyLinks) > 0 || d.net.hasHighLatency() {
+	if d.net.filteringMachineCount > 0 || len(d.net.slowOrLossyLinks) > 0 || d.net.hasHighLatency() {
 		return false
 	}
 	return !slices.ContainsFunc(d.machines, (*Machine).isDiskFullOrSlow)

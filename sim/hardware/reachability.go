@@ -37,7 +37,7 @@ func (l *Listener) SetProxyTargets(targets func() []ProxyTarget) { l.proxyTarget
 // It ignores partial packet loss and stale ARP and DNS caches, which usually affect only some connections. It assumes that
 // connections always get through a cloud load balancer or IPVS. It does not know the addresses of pods and Services.
 func (m *Machine) ObstaclesTo(addr string, isServer func(*Process) bool) []Obstacle {
-	return reachabilityCheck{isServer: isServer}.toAddress(m, addr)
+	return reachabilityCheck{isServer: isServer}.obstaclesToAddress(m, addr)
 }
 
 // maxProxyHops ends the search if proxies forward to each other in a loop.
@@ -70,29 +70,29 @@ func obstaclesOnAllPaths[T any](paths []T, obstaclesOf func(T) []Obstacle) (all 
 	return all
 }
 
-func (c reachabilityCheck) toAddress(from *Machine, addr string) []Obstacle {
+func (c reachabilityCheck) obstaclesToAddress(from *Machine, addr string) []Obstacle {
 	host, port, err := SplitAddress(addr)
 	if err != nil {
 		return c.obstacle(ObstacleNoAddress, from, nil)
 	}
 	host = from.LookupHostsFile(host)
 	if name := from.datacenter.dnsNames[host]; name != nil && len(name.Addresses) > 0 {
-		return obstaclesOnAllPaths(name.Addresses, func(ip string) []Obstacle { return c.toHost(from, ip, port) })
+		return obstaclesOnAllPaths(name.Addresses, func(ip string) []Obstacle { return c.obstaclesToHost(from, ip, port) })
 	}
-	return c.toHost(from, host, port)
+	return c.obstaclesToHost(from, host, port)
 }
 
-// toHost resolves the destination in the same way as pendingDial.resolveDestination.
-func (c reachabilityCheck) toHost(from *Machine, host string, port int) []Obstacle {
+// obstaclesToHost resolves the destination in the same way as pendingDial.resolveDestination.
+func (c reachabilityCheck) obstaclesToHost(from *Machine, host string, port int) []Obstacle {
 	dc := from.datacenter
 	if isLoopback(host) || host == "0.0.0.0" {
-		return c.toMachine(from, from, loopbackIP, port)
+		return c.obstaclesToMachine(from, from, loopbackIP, port)
 	}
 	if to := dc.machineAt(host); to != nil {
-		return c.toMachine(from, to, to.addressFor(host), port)
+		return c.obstaclesToMachine(from, to, to.addressFor(host), port)
 	}
 	if shared := dc.floatingIPsByAddress[host]; shared != nil && len(shared.holders) > 0 {
-		return obstaclesOnAllPaths(shared.holders, func(to *Machine) []Obstacle { return c.toMachine(from, to, shared.ip, port) })
+		return obstaclesOnAllPaths(shared.holders, func(to *Machine) []Obstacle { return c.obstaclesToMachine(from, to, shared.ip, port) })
 	}
 	if dc.cloudLoadBalancers[host] != nil {
 		return nil
@@ -100,19 +100,19 @@ func (c reachabilityCheck) toHost(from *Machine, host string, port int) []Obstac
 	return c.obstacle(ObstacleNoAddress, from, nil)
 }
 
-func (c reachabilityCheck) toMachine(from, to *Machine, ip string, port int) []Obstacle {
+func (c reachabilityCheck) obstaclesToMachine(from, to *Machine, ip string, port int) []Obstacle {
 	net := &from.datacenter.net
 	filtered := net.filterRoundTrip(from, to, Packet{Protocol: "tcp", Source: from.sourceAddress(to, ip), Destination: ip,
-		SourcePort: firstEphemeralPort, DestinationPort: port, New: true})
+		SourcePort: firstEphemeralPort, DestinationPort: port, StartsConnection: true})
 	switch {
 	case !to.isResponsive():
 		return c.obstacle(ObstacleNoAnswer, from, to)
-	case to.hasLost(ip):
+	case to.hasLostAddress(ip):
 		return c.obstacle(ObstacleNoAddress, from, nil)
-	case net.dropsAllBetween(from, to) || filtered.blocked() && filtered.by.firewall == nil:
+	case net.dropsAllBetween(from, to) || filtered.blocked() && filtered.blockedBy.firewall == nil:
 		return c.obstacle(ObstacleLinkCut, from, to)
 	case filtered.blocked():
-		return c.obstacle(ObstacleFirewall, from, filtered.by)
+		return c.obstacle(ObstacleFirewall, from, filtered.blockedBy)
 	}
 	shared := from.datacenter.floatingIPsByAddress[ip]
 	if shared != nil && shared.findListeningSocket(to, port, ListeningSocket{}).Owner != nil { // an IPVS virtual server intercepts the connection
@@ -125,20 +125,20 @@ func (c reachabilityCheck) toMachine(from, to *Machine, ip string, port int) []O
 	case l.process.Stopped():
 		return c.obstacle(ObstacleNoAnswer, from, to)
 	case l.proxyTargets != nil && c.hops < maxProxyHops:
-		return reachabilityCheck{isServer: c.isServer, proxy: l.process.Name, hops: c.hops + 1}.throughProxy(l)
+		return reachabilityCheck{isServer: c.isServer, proxy: l.process.Name, hops: c.hops + 1}.obstaclesThroughProxy(l)
 	case !c.isServer(l.process):
 		return c.obstacle(ObstacleNoServer, from, to)
 	}
 	return nil
 }
 
-func (c reachabilityCheck) throughProxy(l *Listener) []Obstacle {
+func (c reachabilityCheck) obstaclesThroughProxy(l *Listener) []Obstacle {
 	from, targets := l.process.machine, l.proxyTargets()
 	if len(targets) == 0 {
 		return c.obstacle(ObstacleNoServer, from, nil)
 	}
 	return obstaclesOnAllPaths(targets, func(target ProxyTarget) []Obstacle {
-		found := c.toAddress(from, target.Address)
+		found := c.obstaclesToAddress(from, target.Address)
 		if found == nil && !target.InUse {
 			return c.obstacle(ObstacleNoServer, from, nil)
 		}

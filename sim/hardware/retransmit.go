@@ -45,9 +45,9 @@ type retransmitState struct {
 // partitionStall is the additional state of a connection that is blocked by a partition. If only the ACK direction is cut, the
 // first congestion window is still delivered.
 type partitionStall struct {
-	timeout    sim.Time // time of the first retransmission timeout
-	sendWindow int      // number of messages that can still be sent before the timeout
-	heldFrames []frame
+	firstRetransmitAt sim.Time // time of the first retransmission timeout
+	sendWindow        int      // number of messages that can still be sent before the timeout
+	heldFrames        []frame
 }
 
 // initialCongestionWindow is the number of segments that TCP sends before it needs an ACK (Linux TCP_INIT_CWND). The window does
@@ -137,7 +137,7 @@ func (c *Conn) onPeerGone() {
 	net, to := c.net, c.peer.machine
 	switch {
 	case c.retransmission != nil || net.isCut(to, c.machine): // the packet will be retransmitted later, or the reset is lost
-	case c.filtered().blocked():
+	case c.firewallResult().blocked():
 		c.isStalledByPartition()
 	case !to.isResponsive():
 		c.onPeerUnresponsive()
@@ -154,12 +154,12 @@ func (c *Conn) isStalledByPartition() bool {
 	net, lost := c.net, c.losesSentPackets()
 	now := net.datacenter.kernel.Now()
 	if c.partitionStall == nil {
-		c.partitionStall = &partitionStall{timeout: now.Add(minRTO), sendWindow: initialCongestionWindow}
+		c.partitionStall = &partitionStall{firstRetransmitAt: now.Add(minRTO), sendWindow: initialCongestionWindow}
 		net.stalledConns = append(net.stalledConns, c)
 		c.startRetransmitting()
 	}
 	c.partitionStall.sendWindow--
-	return lost || c.partitionStall.sendWindow < 0 || now >= c.partitionStall.timeout
+	return lost || c.partitionStall.sendWindow < 0 || now >= c.partitionStall.firstRetransmitAt
 }
 
 // deliverStalledMessages delivers the blocked messages of connections that are no longer partitioned, in the order the connections

@@ -64,7 +64,7 @@ func (m *Machine) allSockets() []*SocketSet {
 // reset.
 func (s *SocketSet) resetConnsTo(m *Machine, dialedAddr string) {
 	for _, c := range append([]*Conn(nil), s.conns...) {
-		if c.peer.machine == m && (dialedAddr == "" || c.remote == dialedAddr) {
+		if c.peer.machine == m && (dialedAddr == "" || c.remoteName == dialedAddr) {
 			for _, end := range [...]*Conn{c, c.peer} {
 				end.scope.After(loopbackLatency, "rejected", func() { end.fail(ErrReset) })
 			}
@@ -78,16 +78,16 @@ type ListeningSocket struct {
 	Accept func(*Conn)
 }
 
-// Subnet is a function that finds the socket listening on an address and port behind a machine, such as that of a pod. It is
+// SocketLookupFunc is a function that finds the socket listening on an address and port behind a machine, such as that of a pod. It is
 // also called with the address "" for a port of the machine itself on which no process listens. known is false if nothing
 // has the address.
-type Subnet func(address string, port int) (s ListeningSocket, known bool)
+type SocketLookupFunc func(address string, port int) (s ListeningSocket, known bool)
 
 // AddSubnetRoute routes an address range to the machine, like a node's pod CIDR.
-func (m *Machine) AddSubnetRoute(prefix netip.Prefix, subnet Subnet) {
+func (m *Machine) AddSubnetRoute(prefix netip.Prefix, subnet SocketLookupFunc) {
 	prefix = prefix.Masked()
 	sim.Assert(m.datacenter.subnets[prefix] == nil, "%s lies behind two machines", prefix)
-	m.subnet, m.datacenter.subnets[prefix] = subnet, m
+	m.lookupSubnetSocket, m.datacenter.subnets[prefix] = subnet, m
 	if !slices.Contains(m.datacenter.subnetPrefixLengths, prefix.Bits()) {
 		m.datacenter.subnetPrefixLengths = append(m.datacenter.subnetPrefixLengths, prefix.Bits())
 	}
@@ -115,11 +115,11 @@ func (m *Machine) findListeningSocket(ip, podIP string, port int) (s ListeningSo
 		if l := m.listenerAt(ip, port); l != nil {
 			return ListeningSocket{&l.process.sockets, l.accept}, true
 		}
-		if m.subnet == nil {
+		if m.lookupSubnetSocket == nil {
 			return ListeningSocket{}, true
 		}
 	}
-	return m.subnet(podIP, port)
+	return m.lookupSubnetSocket(podIP, port)
 }
 
 // arpTimeout is how long Linux sends ARP requests for an unresponsive neighbor: mcast_solicit 3, retrans_time 1 s
@@ -227,7 +227,7 @@ func (m *Machine) Ping(host string) (ip string, rtt time.Duration, err error) {
 		to, ip = m, "127.0.0.1"
 	case to != nil:
 		ip = to.addressFor(ip)
-		if to.hasLost(ip) {
+		if to.hasLostAddress(ip) {
 			return ip, arpTimeout, ErrUnreachable
 		}
 	case shared != nil:
@@ -250,7 +250,7 @@ func (m *Machine) Ping(host string) (ip string, rtt time.Duration, err error) {
 			return ip, arpTimeout, ErrUnreachable
 		}
 	}
-	echo := Packet{Protocol: "icmp", Source: m.sourceAddress(to, ip), Destination: ip, New: true, toPod: toPod}
+	echo := Packet{Protocol: "icmp", Source: m.sourceAddress(to, ip), Destination: ip, StartsConnection: true, toPod: toPod}
 	if !m.isResponsive() || !to.isResponsive() || net.isCut(m, to) || net.isCut(to, m) || net.filterRoundTrip(m, to, echo).blocked() {
 		return ip, 0, ErrConnectTimedOut
 	}

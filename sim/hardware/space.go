@@ -16,9 +16,9 @@ const (
 	DefaultDiskBytes = 100 << 30
 	// BlockSize is the unit in which files and directories take space.
 	BlockSize = 4096
-	// MaxFillerText is the length up to which filler (the repeated or random bytes of an Extent) is expanded into ordinary bytes. A
+	// MaxExpandedExtentBytes is the length up to which filler (the repeated or random bytes of an Extent) is expanded into ordinary bytes. A
 	// heuristic: it exceeds the largest request that etcd and the API server accept.
-	MaxFillerText = 4 << 20
+	MaxExpandedExtentBytes = 4 << 20
 	// maxTextBytes limits the total size of FileBytes on a disk. A heuristic: more than scripts write, but small enough
 	// to keep in the simulator's memory.
 	maxTextBytes = 128 << 20
@@ -149,27 +149,29 @@ func AsLargeFile(content FileContent) *LargeFile {
 
 // diskSpace tracks how a disk's space is used, in bytes.
 type diskSpace struct {
-	capacity int64
-	text     int64 // bytes used by ordinary files (FileBytes)
-	large    int64 // bytes used by LargeFiles
-	// other is the space used by programs, logs, databases and directories. Measuring it is slow, because logs are generated on
+	capacity       int64
+	plainFileBytes int64 // bytes used by ordinary files (FileBytes)
+	largeFileBytes int64 // bytes used by LargeFiles
+	// otherBytes is the space used by programs, logs, databases and directories. Measuring it is slow, because logs are generated on
 	// demand, so that is done only when a large file changes.
-	other int64
-	// largeText is how many bytes of the simulator's own memory the patterns of LargeFiles occupy.
-	largeText int64
+	otherBytes int64
+	// extentPatternBytes is how many bytes of the simulator's own memory the patterns of LargeFiles occupy.
+	extentPatternBytes int64
 }
 
-func (s diskSpace) free() int64 { return s.capacity - s.text - s.large - s.other }
+func (s diskSpace) free() int64 {
+	return s.capacity - s.plainFileBytes - s.largeFileBytes - s.otherBytes
+}
 
-// with returns the usage after content has been added (sign 1) or removed (sign -1).
-func (s diskSpace) with(content FileContent, sign int64) diskSpace {
+// adjustedFor returns the usage after content has been added (sign 1) or removed (sign -1).
+func (s diskSpace) adjustedFor(content FileContent, sign int64) diskSpace {
 	switch c := content.(type) {
 	case FileBytes:
-		s.text += sign * allocatedBytes(c)
+		s.plainFileBytes += sign * allocatedBytes(c)
 	case *LargeFile:
-		s.large += sign * allocatedBytes(c)
+		s.largeFileBytes += sign * allocatedBytes(c)
 		for _, e := range c.Extents {
-			s.largeText += sign * int64(len(e.Pattern))
+			s.extentPatternBytes += sign * int64(len(e.Pattern))
 		}
 	}
 	return s
@@ -206,17 +208,17 @@ func (d *Disk) AvailableBytes() int64 {
 }
 
 // HasLargeFiles reports whether any LargeFile takes space.
-func (d *Disk) HasLargeFiles() bool { return d.space.large > 0 }
+func (d *Disk) HasLargeFiles() bool { return d.space.largeFileBytes > 0 }
 
 // LargeFileBytes returns the space that the LargeFiles below dir take.
 func (d *Disk) LargeFileBytes(dir string) int64 {
 	var below diskSpace
 	if d.HasLargeFiles() {
 		for _, p := range d.List(dir) {
-			below = below.with(d.files[p].content, 1)
+			below = below.adjustedFor(d.files[p].content, 1)
 		}
 	}
-	return below.large
+	return below.largeFileBytes
 }
 
 // AllocatedBytes returns the space that a file or log takes. It does not follow a symbolic link.
@@ -246,24 +248,24 @@ func (d *Disk) MeasureSpace() {
 	for dir := range d.dirs { // any order: the directories are only counted
 		addDir(dir)
 	}
-	d.space.other = total + int64(len(dirs))*BlockSize - d.space.text - d.space.large
+	d.space.otherBytes = total + int64(len(dirs))*BlockSize - d.space.plainFileBytes - d.space.largeFileBytes
 }
 
 // releaseOtherSpace credits the space of the programs, databases and logs at or below path, which are about to be removed.
 func (d *Disk) releaseOtherSpace(path string) {
 	for _, p := range slices.Concat(d.List(path), d.logPaths(path), []string{path}) {
-		if f := d.files[p]; f != nil && d.space.with(f.content, 1) != d.space {
-			continue // the file is already counted in d.space.text or d.space.large
+		if f := d.files[p]; f != nil && d.space.adjustedFor(f.content, 1) != d.space {
+			continue // the file is already counted in d.space.plainFileBytes or d.space.largeFileBytes
 		}
 		if bytes := d.AllocatedBytes(p); bytes >= minFreedBytes {
-			d.space.other = max(d.space.other-bytes, 0)
+			d.space.otherBytes = max(d.space.otherBytes-bytes, 0)
 		}
 	}
 }
 
 // checkSpace returns ErrNoSpace unless content fits in the place of old, which is nil for a new file.
 func (d *Disk) checkSpace(path string, old, content FileContent) error {
-	if len(d.machine.memory.tmpfs) > 0 && allocatedBytes(content)-d.AllocatedBytes(path) > d.tmpfsRoom(path) {
+	if len(d.machine.memory.tmpfs) > 0 && allocatedBytes(content)-d.AllocatedBytes(path) > d.tmpfsFreeBytes(path) {
 		return ErrNoSpace
 	}
 	_, isLarge := content.(*LargeFile)
@@ -271,15 +273,15 @@ func (d *Disk) checkSpace(path string, old, content FileContent) error {
 		d.MeasureSpace()
 	}
 	before := d.space
-	after := d.space.with(old, -1).with(content, 1)
-	switch text := after.text + after.largeText; {
+	after := d.space.adjustedFor(old, -1).adjustedFor(content, 1)
+	switch text := after.plainFileBytes + after.extentPatternBytes; {
 	case d.full:
 		if truncates := old != nil && content.Size() == 0; !truncates && after.free() < minFreedBytes {
 			return ErrNoSpace
 		}
-	case after.large > 0 && after.free() < min(before.free(), 0):
+	case after.largeFileBytes > 0 && after.free() < min(before.free(), 0):
 		return ErrNoSpace
-	case text > maxTextBytes && text > before.text+before.largeText:
+	case text > maxTextBytes && text > before.plainFileBytes+before.extentPatternBytes:
 		d.machine.ReportUnmodeled("a disk holds no more than 128 MiB of text, apart from files filled by dd, fallocate or yes",
 			"a real disk would have had room for it")
 		return ErrNoSpace
@@ -287,25 +289,25 @@ func (d *Disk) checkSpace(path string, old, content FileContent) error {
 	return nil
 }
 
-// KeepsAsFiller reports whether an extent of at most MaxFillerText bytes should stay an Extent instead of being expanded into
+// ShouldKeepAsExtent reports whether an extent of at most MaxExpandedExtentBytes bytes should stay an Extent instead of being expanded into
 // ordinary bytes, so that many such files do not exhaust maxTextBytes. A heuristic: expansion stops once half of that limit is used.
-func (d *Disk) KeepsAsFiller(e Extent) bool {
-	return e.Length >= BlockSize && !e.isText() && d.space.text > maxTextBytes/2
+func (d *Disk) ShouldKeepAsExtent(e Extent) bool {
+	return e.Length >= BlockSize && !e.isText() && d.space.plainFileBytes > maxTextBytes/2
 }
 
 // updateSpaceUsage updates d.space after old was replaced by content. Either may be nil.
 func (d *Disk) updateSpaceUsage(old, content FileContent) {
-	d.space = d.space.with(old, -1).with(content, 1)
+	d.space = d.space.adjustedFor(old, -1).adjustedFor(content, 1)
 }
 
 // spaceChanged updates whether the disk is full, and notifies the machine's resource watchers. It is called when a change is complete.
 func (d *Disk) spaceChanged() {
 	full := d.HasLargeFiles() && (d.space.free() < BlockSize || d.full && d.space.free() < minFreedBytes)
-	if full == d.full && d.space.large == d.reportedLargeBytes {
+	if full == d.full && d.space.largeFileBytes == d.reportedLargeBytes {
 		return
 	}
 	k := d.machine.datacenter.kernel
-	d.reportedLargeBytes, d.lastSpaceChange = d.space.large, k.Cause()
+	d.reportedLargeBytes, d.lastSpaceChange = d.space.largeFileBytes, k.Cause()
 	if full != d.full {
 		d.machine.datacenter.WakePeriodicCheckers()
 		d.full = full
@@ -327,7 +329,7 @@ func (d *Disk) Extend(path string, extents ...Extent) (written int64, err error)
 	}
 	old, _ := d.Read(path) // nil for a new file
 	file := AsLargeFile(old)
-	room := min(d.AvailableBytes(), d.tmpfsRoom(path))/BlockSize*BlockSize + (roundUpToBlock(file.Size()) - file.Size())
+	room := min(d.AvailableBytes(), d.tmpfsFreeBytes(path))/BlockSize*BlockSize + (roundUpToBlock(file.Size()) - file.Size())
 	all := append([]Extent(nil), file.Extents...)
 	for _, e := range extents {
 		if !e.Hole {

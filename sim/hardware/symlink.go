@@ -47,8 +47,8 @@ func (d *Disk) Resolve(name string) string {
 	return name
 }
 
-// followedFile returns the file that a path leads to, or nil if there is none.
-func (d *Disk) followedFile(name string) *file {
+// fileFollowingSymlinks returns the file that a path leads to, or nil if there is none.
+func (d *Disk) fileFollowingSymlinks(name string) *file {
 	f := d.files[name]
 	if f == nil || !f.isSymlink() {
 		return f

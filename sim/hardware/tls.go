@@ -21,9 +21,9 @@ type TLSClient struct {
 	SkipVerify bool
 	ServerName string       // the name that the server's certificate must have; TLSClient.To defaults it to the dialed host
 	Chain      Certificates // the client's certificate; empty if it has none
-	// AnyIssuer makes both sides accept any issuer. It models a client that is always given new credentials when a CA is replaced.
+	// AcceptAnyIssuer makes both sides accept any issuer. It models a client that is always given new credentials when a CA is replaced.
 	// The server's name is still verified.
-	AnyIssuer bool
+	AcceptAnyIssuer bool
 	// OnServerCertificate, if set, is called with what the server presents, before it is verified.
 	OnServerCertificate func(Certificates)
 
@@ -64,14 +64,14 @@ var ErrNotTLS = errors.New("tls: first record does not look like a TLS handshake
 
 // HandshakeError is a failed handshake. Its text is the error that the client sees.
 type HandshakeError struct {
-	Client, Server error // the error on each side
-	ByClient       bool  // the client rejected the server
+	ClientErr, ServerErr error // the error on each side
+	RejectedByClient     bool  // the client rejected the server
 }
 
-func (e *HandshakeError) Error() string { return e.Client.Error() }
+func (e *HandshakeError) Error() string { return e.ClientErr.Error() }
 
 // Unwrap returns the client's error.
-func (e *HandshakeError) Unwrap() error { return e.Client }
+func (e *HandshakeError) Unwrap() error { return e.ClientErr }
 
 // Handshake simulates a TLS handshake with a server on machine m, and returns nil if it succeeds. client must come from TLSClient.To.
 func (s TLSServer) Handshake(m *Machine, client *TLSClient) *HandshakeError {
@@ -83,18 +83,18 @@ func (s TLSServer) Handshake(m *Machine, client *TLSClient) *HandshakeError {
 	}
 	if !client.SkipVerify {
 		err := s.Chain.Verify(VerifyOptions{Roots: client.RootCAs, Now: client.machine.Clock().Now(), Host: client.ServerName,
-			Usage: ServerAuth, anyIssuer: client.AnyIssuer})
+			Usage: ServerAuth, acceptAnyIssuer: client.AcceptAnyIssuer})
 		if err != nil {
-			return &HandshakeError{Client: fmt.Errorf("tls: failed to verify certificate: %w", err),
-				Server: errors.New("remote error: tls: bad certificate"), ByClient: true}
+			return &HandshakeError{ClientErr: fmt.Errorf("tls: failed to verify certificate: %w", err),
+				ServerErr: errors.New("remote error: tls: bad certificate"), RejectedByClient: true}
 		}
 	}
 	if !s.RequireClientCert {
 		return nil
 	}
 	if len(client.Chain) == 0 {
-		return &HandshakeError{Client: errors.New("remote error: tls: certificate required"),
-			Server: errors.New("tls: client didn't provide a certificate")}
+		return &HandshakeError{ClientErr: errors.New("remote error: tls: certificate required"),
+			ServerErr: errors.New("tls: client didn't provide a certificate")}
 	}
 	err := s.VerifyClient(m, client)
 	if err == nil {
@@ -106,12 +106,12 @@ func (s TLSServer) Handshake(m *Machine, client *TLSClient) *HandshakeError {
 	} else if errors.Is(err, ErrCertificateExpired) {
 		alert = "expired certificate"
 	}
-	return &HandshakeError{Client: errors.New("remote error: tls: " + alert), Server: fmt.Errorf("tls: failed to verify certificate: %w", err)}
+	return &HandshakeError{ClientErr: errors.New("remote error: tls: " + alert), ServerErr: fmt.Errorf("tls: failed to verify certificate: %w", err)}
 }
 
 // VerifyClient verifies a client's certificate for a server on machine m.
 func (s TLSServer) VerifyClient(m *Machine, client *TLSClient) error {
-	return client.Chain.Verify(VerifyOptions{Roots: s.ClientCAs, Now: m.Clock().Now(), Usage: ClientAuth, anyIssuer: client.AnyIssuer})
+	return client.Chain.Verify(VerifyOptions{Roots: s.ClientCAs, Now: m.Clock().Now(), Usage: ClientAuth, acceptAnyIssuer: client.AcceptAnyIssuer})
 }
 
 // VerifyOptions is what a certificate is verified against.
@@ -121,7 +121,7 @@ type VerifyOptions struct {
 	Host  string   // "" accepts any name
 	Usage KeyUsage // 0 accepts any usage
 
-	anyIssuer bool
+	acceptAnyIssuer bool
 }
 
 // The kinds of errors that Verify returns, with the texts of crypto/x509.
@@ -138,13 +138,13 @@ var (
 // ErrCertificateExpired, ErrUnknownAuthority or ErrIncompatibleUsage, or else is about the host name.
 func (list Certificates) Verify(o VerifyOptions) error {
 	if len(list) == 0 {
-		if o.anyIssuer {
+		if o.acceptAnyIssuer {
 			return nil
 		}
 		return ErrUnknownAuthority
 	}
 	leaf := &list[0]
-	if !o.anyIssuer || o.Usage == ServerAuth { // with AnyIssuer, a client's certificate never expires
+	if !o.acceptAnyIssuer || o.Usage == ServerAuth { // with AcceptAnyIssuer, a client's certificate never expires
 		if err := leaf.CheckValidityPeriod(o.Now); err != nil {
 			return err
 		}
@@ -154,7 +154,7 @@ func (list Certificates) Verify(o VerifyOptions) error {
 			return err
 		}
 	}
-	if o.anyIssuer {
+	if o.acceptAnyIssuer {
 		return o.Roots.First().CheckValidityPeriod(o.Now)
 	}
 	if err := leaf.verifyIssuer(o.Roots, list[1:], o.Now); err != nil {

@@ -32,8 +32,8 @@ func (d *Disk) discardTmpfsFiles(mounts []tmpfsMount) {
 	}
 }
 
-// tmpfsRoom returns the free bytes of the tmpfs that holds path, or math.MaxInt64 if there is none.
-func (d *Disk) tmpfsRoom(path string) int64 {
+// tmpfsFreeBytes returns the free bytes of the tmpfs that holds path, or math.MaxInt64 if there is none.
+func (d *Disk) tmpfsFreeBytes(path string) int64 {
 	for _, t := range d.machine.memory.tmpfs {
 		if strings.HasPrefix(path, t.dir+"/") {
 			room := t.size

@@ -19,9 +19,9 @@ func (m *Machine) AttachVolume(dir string) {
 	m.datacenter.volumeAttachments[dir] = m
 }
 
-// KeepingVolumes calls erase, which deletes files from the machine's disk, and then restores the files of the attached volumes. On a
+// EraseExceptVolumes calls erase, which deletes files from the machine's disk, and then restores the files of the attached volumes. On a
 // real machine those are not on the local disk.
-func (m *Machine) KeepingVolumes(erase func()) {
+func (m *Machine) EraseExceptVolumes(erase func()) {
 	var files []volumeFile
 	for _, dir := range slices.Sorted(maps.Keys(m.datacenter.volumeAttachments)) {
 		if m.datacenter.volumeAttachments[dir] == m {

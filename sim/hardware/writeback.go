@@ -129,7 +129,7 @@ func (d *Disk) Sync(path string, s *sim.Scope, done func(error)) {
 		l.Sync(s, func() { done(nil) })
 		return
 	}
-	f := d.followedFile(path)
+	f := d.fileFollowingSymlinks(path)
 	if f == nil && !d.IsDir(path) {
 		s.After(0, "sync", func() { done(ErrNotExist) })
 		return
@@ -163,7 +163,7 @@ func (d *Disk) SyncAll() {
 // pendingSync is a sync in progress, of a file, a log or the whole disk. Values are recycled.
 type pendingSync struct {
 	disk           *Disk
-	began          time.Duration // machine run time at which the sync started
+	uptimeAtStart  time.Duration // machine run time at which the sync started
 	file           *file
 	content        FileContent // the file's content when the sync started
 	fileWriteCount uint32      // the file's write count when the sync started
@@ -186,7 +186,7 @@ func (d *Disk) startSync(s *sim.Scope) *pendingSync {
 	} else {
 		d.pendingSyncFreeList, f.next = f.next, nil
 	}
-	f.scope, f.began = s, d.machine.uptimeExcludingFreezes()
+	f.scope, f.uptimeAtStart = s, d.machine.uptimeExcludingFreezes()
 	d.machine.scope.ScheduleRunnerAt(d.reserveNextSync(), "fsync", f)
 	return f
 }
@@ -198,7 +198,7 @@ func (f *pendingSync) Run() {
 	done := f.done
 	onFileSynced := f.onFileSynced
 	if onFileSynced != nil {
-		d.journal.committedUntil = max(d.journal.committedUntil, f.began+1)
+		d.journal.committedUntil = max(d.journal.committedUntil, f.uptimeAtStart+1)
 		done = func() { onFileSynced(nil) }
 	}
 	if f.file != nil {
@@ -208,7 +208,7 @@ func (f *pendingSync) Run() {
 		f.file.durableContent = f.content
 	}
 	if f.log != nil && f.log.generation == f.logGeneration {
-		f.log.syncedRecords, f.log.dirtySince = max(f.log.syncedRecords, f.logLength), f.began
+		f.log.syncedRecords, f.log.dirtySince = max(f.log.syncedRecords, f.logLength), f.uptimeAtStart
 	}
 	if f.wholeDisk {
 		d.SyncAll()

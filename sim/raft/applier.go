@@ -133,7 +133,7 @@ func executePut(txn *mvcc.Txn, r *PutRequest) *KeyValue {
 			}
 		}
 	}
-	prev := txn.PutWithUnstoredBytes(r.Key, value, r.Unstored, lease)
+	prev := txn.PutWithUnstoredBytes(r.Key, value, r.UnstoredValueBytes, lease)
 	if r.PrevKv {
 		return prev
 	}

@@ -171,7 +171,7 @@ const (
 )
 
 func putQuotaCost(r *PutRequest) int64 {
-	return kvOverhead + int64(len(r.Key)+len(r.Value)) + r.Unstored
+	return kvOverhead + int64(len(r.Key)+len(r.Value)) + r.UnstoredValueBytes
 }
 
 func (s *Server) applyPut(r *PutRequest, needResponse bool) applyResult {

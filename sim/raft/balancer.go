@@ -12,10 +12,10 @@ import (
 
 // gRPC's connection backoff parameters (grpc backoff.DefaultConfig) and minimum connect timeout (grpc clientconn.go).
 const (
-	backoffBase       = time.Second
-	backoffMax        = 120 * time.Second
-	backoffJitter     = 200 // per mille: ±20%
-	minConnectTimeout = 20 * time.Second
+	backoffBase           = time.Second
+	backoffMax            = 120 * time.Second
+	backoffJitterPerMille = 200 // per mille: ±20%
+	minConnectTimeout     = 20 * time.Second
 )
 
 // connState is the gRPC connectivity state of the connection to one endpoint.
@@ -40,7 +40,7 @@ type subConn struct {
 	failures         int
 	conn             *hardware.Conn
 	hello            *clientHello // the client's side of the handshake on conn; nil without credentials
-	cancel           func()
+	cancelDial       func()
 	connectStartedAt sim.Time
 	calls            []*clientCall
 	keepaliveTimer   sim.Timer
@@ -65,7 +65,7 @@ func (sc *subConn) connect() {
 	}
 	limit := max(minConnectTimeout, sc.backoff())
 	timeout := c.scope().After(limit, "connect time-out", func() { sc.onConnectFailed(hardware.ErrDialTimeout) })
-	sc.cancel = c.process.Dial(sc.endpoint, limit, func(conn *hardware.Conn, err error) {
+	sc.cancelDial = c.process.Dial(sc.endpoint, limit, func(conn *hardware.Conn, err error) {
 		if err != nil {
 			timeout.Stop()
 			sc.onConnectFailed(fmt.Errorf("transport: Error while dialing: %w", err))
@@ -112,7 +112,7 @@ func (sc *subConn) backoff() time.Duration {
 		d = d * 16 / 10
 	}
 	d = min(d, backoffMax)
-	return d - d*backoffJitter/1000 + time.Duration(sc.client.random().Int64N(int64(d)*2*backoffJitter/1000+1))
+	return d - d*backoffJitterPerMille/1000 + time.Duration(sc.client.random().Int64N(int64(d)*2*backoffJitterPerMille/1000+1))
 }
 
 // onConnectFailed handles a failed connection attempt and schedules the next one.
@@ -124,8 +124,8 @@ func (sc *subConn) onConnectFailed(err error) {
 	sc.dialing = false
 	sc.err = err
 	sc.failureCause = c.process.Kernel().Cause()
-	if sc.cancel != nil {
-		sc.cancel()
+	if sc.cancelDial != nil {
+		sc.cancelDial()
 	}
 	if conn := sc.conn; conn != nil {
 		sc.conn = nil

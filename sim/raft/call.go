@@ -12,10 +12,10 @@ import (
 
 // clientv3's retry parameters for unary requests (client/v3/options.go and retry_interceptor.go, v3.6).
 const (
-	maxCallAttempts = 100
-	callRetryDelay  = 25 * time.Millisecond
-	retryJitter     = 100 // per mille: ±10%
-	watchMaxBackoff = 100 * time.Millisecond
+	maxCallAttempts     = 100
+	callRetryDelay      = 25 * time.Millisecond
+	retryJitterPerMille = 100 // per mille: ±10%
+	watchMaxBackoff     = 100 * time.Millisecond
 )
 
 // Client is an etcd client. Its callbacks run in the scope of the process that created it.
@@ -32,7 +32,7 @@ type Client struct {
 	watches        []*clientWatch
 	connectWaiters []func() // callbacks waiting for the first connection
 	closed         bool
-	calls          sim.FreeList[clientCall]
+	callPool       sim.FreeList[clientCall]
 }
 
 // NewClient returns a client that runs in process p. It starts dialing immediately.
@@ -115,8 +115,8 @@ func (c *Client) Close() {
 	}
 	c.closed = true
 	for _, sc := range c.conns {
-		if sc.cancel != nil {
-			sc.cancel()
+		if sc.cancelDial != nil {
+			sc.cancelDial()
 		}
 		sc.keepaliveTimer.Stop()
 		sc.calls, sc.state = nil, connShutdown
@@ -166,7 +166,7 @@ type clientCall struct {
 	frame     clientRequest // the request frame, reused for every attempt
 	attempts  int
 	finished  bool
-	stream    bool
+	isStream  bool
 	done      func(any, error)
 	result    sim.Future[any] // receives the result when done is nil, as in Client.Do
 	onMessage func(any)       // callback for each message of a stream
@@ -331,7 +331,7 @@ func (x *clientCall) onFailure(err error) {
 	again := code == CodeDeadlineExceeded || code == CodeCanceled ||
 		code == CodeUnavailable && isSafeToRetry(x.frame.request) ||
 		err == ErrNotSupportedForLearner && len(x.client.conns) > 1
-	if x.stream || !again || x.attempts >= maxCallAttempts {
+	if x.isStream || !again || x.attempts >= maxCallAttempts {
 		x.finish(nil, err)
 		return
 	}
@@ -341,7 +341,7 @@ func (x *clientCall) onFailure(err error) {
 // reportFailure passes a failed attempt to the configured callback. Streams are neither retried nor reported.
 func (x *clientCall) reportFailure(err error) {
 	failed := x.client.config.OnAttemptFailed
-	if failed == nil || x.finished || x.stream {
+	if failed == nil || x.finished || x.isStream {
 		return
 	}
 	a := FailedAttempt{Request: x.frame.request, Number: x.attempts - 1, Err: err}
@@ -369,7 +369,7 @@ func (x *clientCall) retryDelay() time.Duration {
 	if x.attempts%quorum != 0 {
 		return 0
 	}
-	return addJitter(callRetryDelay, retryJitter, x.client.random())
+	return addJitter(callRetryDelay, retryJitterPerMille, x.client.random())
 }
 
 func addJitter(d time.Duration, perMille int64, r *sim.RandomStream) time.Duration {

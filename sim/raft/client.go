@@ -31,12 +31,12 @@ type FailedAttempt struct {
 // Do sends any request type of this package and waits for the response; an XRequest gets an *XResponse. It returns an
 // *Error on failure, or sim.ErrTimeout if the timeout expires (sim.NoTimeout means no timeout).
 func (c *Client) Do(p *sim.Proc, request any, timeout time.Duration) (any, error) {
-	x := c.calls.Get()
+	x := c.callPool.Get()
 	x.client, x.frame = c, c.newFrame(request)
 	x.begin(timeout)
 	response, err := x.result.Await(p, sim.NoTimeout)
 	if err == nil && x.attempts == 1 { // after a single successful attempt no member refers to the call anymore, so it can be reused
-		c.calls.Put(x)
+		c.callPool.Put(x)
 	}
 	return response, err
 }

@@ -122,7 +122,7 @@ func (e *encoder) put(r *PutRequest) {
 	e.bool(r.PrevKv)
 	e.bool(r.IgnoreValue)
 	e.bool(r.IgnoreLease)
-	e.int(r.Unstored)
+	e.int(r.UnstoredValueBytes)
 }
 
 func (e *encoder) deleteRange(r *DeleteRangeRequest) {
@@ -269,7 +269,7 @@ type singleCompareTxn struct {
 
 func (d *decoder) put() PutRequest {
 	return PutRequest{Key: d.key(), Value: d.bytes(), Lease: d.int(), PrevKv: d.bool(), IgnoreValue: d.bool(),
-		IgnoreLease: d.bool(), Unstored: d.int()}
+		IgnoreLease: d.bool(), UnstoredValueBytes: d.int()}
 }
 
 func (d *decoder) deleteRange() *DeleteRangeRequest {

@@ -24,7 +24,7 @@ type Database struct {
 	version         string
 	hasTrailingHash bool    // the file ends with its SHA-256, as a saved snapshot does
 	damaged         bool    // the content does not match the hash
-	unreadable      goPanic // the panic that a program crashes with when it opens the file; "" if the pages are intact
+	panicOnOpen     goPanic // the panic that a program crashes with when it opens the file; "" if the pages are intact
 	truncatedSize   int64   // the size of a file that was cut short, or 0
 	consistentIndex uint64  // see Server.consistentIndex
 }
@@ -107,8 +107,8 @@ func (d *Database) HasHash() bool { return d.hasTrailingHash }
 // Damaged reports whether the content does not match the hash.
 func (d *Database) Damaged() bool { return d.damaged }
 
-// Corrupt returns a copy of the database that is marked as damaged.
-func (d *Database) Corrupt() *Database {
+// DamagedCopy returns a copy of the database that is marked as damaged.
+func (d *Database) DamagedCopy() *Database {
 	bad := *d
 	bad.damaged = true
 	return &bad
@@ -127,12 +127,12 @@ const (
 	metaPagesSize = 2 * pageSize
 )
 
-// Unreadable returns the panic that etcd's programs crash with when they read the file, or nil if its pages are intact.
-func (d *Database) Unreadable() error {
-	if d.unreadable == "" {
+// ReadError returns the panic that etcd's programs crash with when they read the file, or nil if its pages are intact.
+func (d *Database) ReadError() error {
+	if d.panicOnOpen == "" {
 		return nil
 	}
-	return d.unreadable
+	return d.panicOnOpen
 }
 
 // Truncated implements hardware.OpaqueContent.
@@ -146,7 +146,7 @@ func (d *Database) Truncated(size int64) hardware.FileContent {
 	case size < metaPagesSize:
 		return sizeOnlyFile(size)
 	case size < d.store.Size():
-		cut.unreadable, cut.truncatedSize = errMappedFileTruncated, size
+		cut.panicOnOpen, cut.truncatedSize = errMappedFileTruncated, size
 	}
 	return cut
 }
@@ -155,14 +155,14 @@ func (d *Database) Truncated(size int64) hardware.FileContent {
 // assumed to be in use, so overwriting any of them makes it unreadable.
 func (d *Database) Overwritten(offset, length int64) hardware.FileContent {
 	const metaSize = 80 // only this many bytes at the start of a meta page are read
-	changed := d.Corrupt()
+	changed := d.DamagedCopy()
 	switch end := offset + length; {
 	case offset >= d.Size():
 		return d.WithoutHash()
 	case offset < metaSize && end > pageSize:
 		return sizeOnlyFile(max(d.Size(), end))
 	case end > metaPagesSize && offset < d.store.Size():
-		changed.unreadable = goPanic(fmt.Sprintf("panic: freepages: failed to get all reachable pages (page 6717171286942214221: out of "+
+		changed.panicOnOpen = goPanic(fmt.Sprintf("panic: freepages: failed to get all reachable pages (page 6717171286942214221: out of "+
 			"bounds: %d)", d.store.Size()/pageSize))
 	}
 	return changed

@@ -134,8 +134,8 @@ func (s *Server) openDatabase() (*Database, error) {
 		return cannotOpen("file size too small %d", content.Size())
 	case !isDatabase:
 		return cannotOpen("invalid database")
-	case db.unreadable != "":
-		return nil, db.unreadable
+	case db.panicOnOpen != "":
+		return nil, db.panicOnOpen
 	case db.index == 0:
 		return nil, nil
 	}
@@ -206,7 +206,7 @@ func (s *Server) recoverState(db *Database) (walContent, error) {
 	case snapIndex > 0 && (db == nil || max(db.index, db.consistentIndex) < snapIndex):
 		return walContent{}, &startupError{caller: "etcdserver/bootstrap.go:412", message: "failed to recover v3 backend from snapshot",
 			err: errors.New("failed to find database snapshot file (snap: snapshot file doesn't exist)"), panics: true}
-	case snapIndex < base.missingUpTo:
+	case snapIndex < base.entriesMissingUpTo:
 		return walContent{}, errMissingEntries
 	}
 	content, err := s.wal.read(base.index())
@@ -215,16 +215,16 @@ func (s *Server) recoverState(db *Database) (walContent, error) {
 	}
 	sameCluster := db != nil && db.membership.id == s.wal.metadata.cluster
 	if sameCluster && content.containsIndexOf(base, db) {
-		s.adopt(db)
+		s.restoreFromDatabase(db)
 		content.entries = content.entries[db.index-base.index():]
 		return content, nil
 	}
 	if base.state != nil {
-		s.adopt(base.state)
+		s.restoreFromDatabase(base.state)
 	}
 	switch {
 	case db != nil && (db.index >= base.index() || base.restored):
-		s.adoptKeys(db)
+		s.restoreKeysAndAlarms(db)
 	case base.restored: // keys restored from a backup were never in the WAL, so they are lost with the database
 		s.store = mvcc.NewShared(sharedMVCCHistoryOf(s.kernel))
 	}
@@ -235,8 +235,8 @@ func (s *Server) recoverState(db *Database) (walContent, error) {
 	return content, nil
 }
 
-// adopt makes db the member's state.
-func (s *Server) adopt(db *Database) {
+// restoreFromDatabase makes db the member's state.
+func (s *Server) restoreFromDatabase(db *Database) {
 	s.store.Restore(db.store)
 	s.cluster = db.membership.clone()
 	s.alarms = slices.Clone(db.alarms)
@@ -247,9 +247,9 @@ func (s *Server) adopt(db *Database) {
 	s.confState = db.confState
 }
 
-// adoptKeys loads the keys and alarms of a database whose index and term are not in the member's log. Entries up to the database's
+// restoreKeysAndAlarms loads the keys and alarms of a database whose index and term are not in the member's log. Entries up to the database's
 // index will be skipped.
-func (s *Server) adoptKeys(db *Database) {
+func (s *Server) restoreKeysAndAlarms(db *Database) {
 	s.store.Restore(db.store)
 	s.alarms = slices.Clone(db.alarms)
 	s.consistentIndex = max(db.index, db.consistentIndex)
@@ -266,7 +266,7 @@ func (s *Server) watchDataFiles() {
 	onChange := func(string) {
 		s.checkDatabaseFile()
 		if s.scope.Alive() && !purge.Pending() && !(disk.IsDir(s.config.snapDir()) && disk.IsDir(s.config.walDir())) {
-			purge = s.scope.After(purgeInterval-s.kernel.Now().Sub(s.started)%purgeInterval, "purge", s.purgeFiles)
+			purge = s.scope.After(purgeInterval-s.kernel.Now().Sub(s.startedAt)%purgeInterval, "purge", s.purgeFiles)
 		}
 	}
 	disk.Watch(s.config.snapDir(), s.scope, onChange)
@@ -291,7 +291,7 @@ func (s *Server) checkDatabaseFile() {
 		return
 	case *Database:
 		// The file was only touched or appended to, so its pages are intact.
-		if content.unreadable == "" && content.index == s.applied && content.membership.id == s.cluster.id {
+		if content.panicOnOpen == "" && content.index == s.applied && content.membership.id == s.cluster.id {
 			_ = s.saveDatabase(s.database()) // a full disk is reported by the next write to the WAL
 			return
 		}
@@ -317,7 +317,7 @@ func FindDatabase(m *hardware.Machine) string {
 // CorruptDatabase destroys the first pages of the member's database file on m; see FindDatabase.
 func CorruptDatabase(m *hardware.Machine) {
 	if file := FindDatabase(m); file != "" {
-		m.Disk().Damage(file, sizeOnlyFile(max(m.Disk().Size(file), metaPagesSize)))
+		m.Disk().CorruptFile(file, sizeOnlyFile(max(m.Disk().Size(file), metaPagesSize)))
 	}
 }
 

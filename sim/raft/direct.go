@@ -36,8 +36,8 @@ type WatchStateRequest struct{ Watches []uint64 }
 
 // WatchStateResponse is the response to a WatchStateRequest. It arrives after all events that were sent before it.
 type WatchStateResponse struct {
-	Header   ResponseHeader
-	Progress bool // the watches have all reached the header's revision
+	Header    ResponseHeader
+	AllSynced bool // the watches have all reached the header's revision
 }
 
 // NewSingleMemberConn takes over a connection to a member's client port. It calls ready when the member starts serving; no
@@ -49,8 +49,8 @@ func NewSingleMemberConn(conn *hardware.Conn, ready func(), ended func(error)) *
 	return d
 }
 
-// HasMinorVersion reports whether the member's etcd version is 3.minor or later.
-func (d *SingleMemberConn) HasMinorVersion(minor int) bool {
+// MinorVersionAtLeast reports whether the member's etcd version is 3.minor or later.
+func (d *SingleMemberConn) MinorVersionAtLeast(minor int) bool {
 	return versionAtLeast(d.memberSettings.version, minor, 0)
 }
 

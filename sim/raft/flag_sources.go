@@ -24,11 +24,11 @@ import (
 
 // flagValue is the value of one flag. It implements flag.Value.
 type flagValue struct {
-	realFlag
-	minor int         // the minor etcd version
-	bound pflag.Value // where Config stores the value; nil if the flag is not modeled
-	text  string      // the value in canonical form
-	given bool
+	upstreamFlag
+	minor       int         // the minor etcd version
+	configValue pflag.Value // where Config stores the value; nil if the flag is not modeled
+	text        string      // the value in canonical form
+	isSet       bool
 }
 
 func (v *flagValue) String() string { return v.text }
@@ -41,32 +41,32 @@ func (v *flagValue) Set(text string) error {
 	if err != nil {
 		return err
 	}
-	v.text, v.given = text, true
-	if v.bound != nil && v.bound.Set(text) != nil {
+	v.text, v.isSet = text, true
+	if v.configValue != nil && v.configValue.Set(text) != nil {
 		return errors.New("value out of range")
 	}
 	return nil
 }
 
-// settings holds the flags of one etcd version.
-type settings struct {
+// etcdFlagSet holds the flags of one etcd version.
+type etcdFlagSet struct {
 	minor  int
 	flags  *flag.FlagSet
 	values map[string]*flagValue
 }
 
-// newSettings returns the flags of an etcd version. A flag that is also defined in modeled forwards its value to that flag set.
-func newSettings(minor int, modeled *pflag.FlagSet) *settings {
-	s := &settings{minor: minor, flags: flag.NewFlagSet("etcd", flag.ContinueOnError), values: map[string]*flagValue{}}
+// newEtcdFlagSet returns the flags of an etcd version. A flag that is also defined in modeled forwards its value to that flag set.
+func newEtcdFlagSet(minor int, modeled *pflag.FlagSet) *etcdFlagSet {
+	s := &etcdFlagSet{minor: minor, flags: flag.NewFlagSet("etcd", flag.ContinueOnError), values: map[string]*flagValue{}}
 	s.flags.SetOutput(io.Discard)
 	s.flags.Usage = func() {}
-	for _, f := range realFlags {
+	for _, f := range upstreamFlags {
 		if !f.existsIn(minor) {
 			continue
 		}
-		v := &flagValue{realFlag: f, minor: minor, text: f.defaultValue}
+		v := &flagValue{upstreamFlag: f, minor: minor, text: f.defaultValue}
 		if bound := modeled.Lookup(f.name); bound != nil {
-			v.bound = bound.Value
+			v.configValue = bound.Value
 		}
 		s.values[f.name] = v
 		s.flags.Var(v, f.name, "")
@@ -74,11 +74,11 @@ func newSettings(minor int, modeled *pflag.FlagSet) *settings {
 	return s
 }
 
-// given reports whether the flag exists and was set.
-func (s *settings) given(name string) bool { return s.values[name] != nil && s.values[name].given }
+// isSet reports whether the flag exists and was set.
+func (s *etcdFlagSet) isSet(name string) bool { return s.values[name] != nil && s.values[name].isSet }
 
 // value returns the value of a flag that is not modeled, or "" if this version lacks the flag.
-func (s *settings) value(name string) string {
+func (s *etcdFlagSet) value(name string) string {
 	if v := s.values[name]; v != nil {
 		return v.text
 	}
@@ -86,18 +86,18 @@ func (s *settings) value(name string) string {
 }
 
 // unmodeled returns the names of the flags whose values would make a difference that ksim does not model, sorted.
-func (s *settings) unmodeled() []string {
+func (s *etcdFlagSet) unmodeled() []string {
 	var names []string
 	for _, name := range slices.Sorted(maps.Keys(s.values)) {
-		if v := s.values[name]; v.bound == nil && v.text != v.defaultValue && !slices.Contains(v.harmless, v.text) {
+		if v := s.values[name]; v.configValue == nil && v.text != v.defaultValue && !slices.Contains(v.valuesWithoutNotice, v.text) {
 			names = append(names, name)
 		}
 	}
 	return names
 }
 
-// readProcess applies the configuration file or, if configFile is "", the ETCD_* environment variables of p.
-func (s *settings) readProcess(p *hardware.Process, log *memberLogger, configFile string) error {
+// readConfigFileOrEnv applies the configuration file or, if configFile is "", the ETCD_* environment variables of p.
+func (s *etcdFlagSet) readConfigFileOrEnv(p *hardware.Process, log *memberLogger, configFile string) error {
 	if configFile == "" {
 		return s.readEnvironment(p, log)
 	}
@@ -110,18 +110,18 @@ func (s *settings) readProcess(p *hardware.Process, log *memberLogger, configFil
 	return s.readConfigFile(text)
 }
 
-// conflictError reports an ETCD_* environment variable whose flag is also on the command line.
-type conflictError struct{ variable string }
+// envFlagConflictError reports an ETCD_* environment variable whose flag is also on the command line.
+type envFlagConflictError struct{ variable string }
 
-const conflictMessage = "conflicting environment variable is shadowed by corresponding command-line flag (either unset " +
+const envFlagConflictMessage = "conflicting environment variable is shadowed by corresponding command-line flag (either unset " +
 	"environment variable or disable flag))"
 
-func (e *conflictError) Error() string {
+func (e *envFlagConflictError) Error() string {
 	return "the environment variable " + e.variable + " conflicts with the corresponding command-line flag"
 }
 
 // readEnvironment sets the flags from the ETCD_* variables (SetFlagsFromEnv).
-func (s *settings) readEnvironment(p *hardware.Process, log *memberLogger) (err error) {
+func (s *etcdFlagSet) readEnvironment(p *hardware.Process, log *memberLogger) (err error) {
 	for _, assignment := range p.Environ() {
 		variable, text, _ := strings.Cut(assignment, "=")
 		name, isForEtcd := strings.CutPrefix(variable, "ETCD_")
@@ -130,9 +130,9 @@ func (s *settings) readEnvironment(p *hardware.Process, log *memberLogger) (err 
 		}
 		v := s.values[strings.ReplaceAll(strings.ToLower(name), "_", "-")]
 		switch {
-		case v != nil && v.given && s.minor >= 4:
-			return &conflictError{variable}
-		case v != nil && v.given:
+		case v != nil && v.isSet && s.minor >= 4:
+			return &envFlagConflictError{variable}
+		case v != nil && v.isSet:
 			log.info("flags/flag.go:89", "recognized environment variable, but unused", "environment-variable", variable)
 		case v == nil || text == "" || name != strings.ToUpper(name) || name == "VERSION":
 			log.warn("flags/flag.go:94", "unrecognized environment variable", "environment-variable", assignment)
@@ -155,7 +155,7 @@ var tlsFileKeys = map[string]string{"cert-file": "cert-file", "key-file": "key-f
 	"skip-client-san-verification": "skip-client-san-verification"}
 
 // readConfigFile sets the flags from a configuration file. Like etcd, it ignores unknown keys.
-func (s *settings) readConfigFile(text []byte) error {
+func (s *etcdFlagSet) readConfigFile(text []byte) error {
 	var file map[string]any
 	useNumber := func(d *json.Decoder) *json.Decoder {
 		d.UseNumber()
@@ -182,7 +182,7 @@ func (s *settings) readConfigFile(text []byte) error {
 	return nil
 }
 
-func (s *settings) readTLSSection(name string, content any, flagPrefix string) error {
+func (s *etcdFlagSet) readTLSSection(name string, content any, flagPrefix string) error {
 	section, ok := content.(map[string]any)
 	if !ok && content != nil {
 		return fileTypeError(name, content, "embed.securityConfig")
@@ -196,7 +196,7 @@ func (s *settings) readTLSSection(name string, content any, flagPrefix string) e
 }
 
 // setFromFile sets a flag to a value of a configuration file, in which durations are nanoseconds.
-func (s *settings) setFromFile(name string, value any) error {
+func (s *etcdFlagSet) setFromFile(name string, value any) error {
 	v := s.values[name]
 	if v == nil || value == nil || v.kind == obsoleteFlag {
 		return nil
@@ -243,9 +243,9 @@ func fileTypeError(key string, value any, goType string) error {
 }
 
 // validate checks the flags that ksim does not model, but whose values can keep etcd from starting (embed.Config.Validate).
-func (s *settings) validate() error {
+func (s *etcdFlagSet) validate() error {
 	for _, name := range slices.Sorted(maps.Keys(s.values)) {
-		if current, ok := strings.CutPrefix(name, "experimental-"); ok && s.given(name) && s.given(current) {
+		if current, ok := strings.CutPrefix(name, "experimental-"); ok && s.isSet(name) && s.isSet(current) {
 			return fmt.Errorf("cannot set --%s and --%s at the same time, please use --%[2]s only", name, current)
 		}
 	}
@@ -264,7 +264,7 @@ func (s *settings) validate() error {
 		{"tls-min-version", "unexpected TLS version %q (must be one of: TLS1.2, TLS1.3)", []string{"", "TLS1.2", "TLS1.3"}},
 		{"tls-max-version", "unexpected TLS version %q (must be one of: TLS1.2, TLS1.3)", []string{"", "TLS1.2", "TLS1.3"}},
 	} {
-		if s.given(rule.flag) && !slices.Contains(rule.allowed, s.value(rule.flag)) {
+		if s.isSet(rule.flag) && !slices.Contains(rule.allowed, s.value(rule.flag)) {
 			return fmt.Errorf(rule.format, s.value(rule.flag))
 		}
 	}

@@ -12,7 +12,7 @@ import (
 func TestEveryModeledFlagIsARealOne(t *testing.T) {
 	modeled, _ := FlagSet()
 	modeled.VisitAll(func(f *pflag.Flag) {
-		assert.True(t, slices.ContainsFunc(realFlags, func(r realFlag) bool { return r.name == f.Name }), f.Name)
+		assert.True(t, slices.ContainsFunc(upstreamFlags, func(r upstreamFlag) bool { return r.name == f.Name }), f.Name)
 	})
 }
 

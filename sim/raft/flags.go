@@ -115,7 +115,7 @@ type rawFlags struct {
 	configFile                                                                                               string
 }
 
-// addFlags registers the flags that ksim models with fs. Each of them must also be in realFlags.
+// addFlags registers the flags that ksim models with fs. Each of them must also be in upstreamFlags.
 func (c *Config) addFlags(fs *pflag.FlagSet, raw *rawFlags) {
 	const localPeer, localClient = "http://localhost:2380", "http://localhost:2379"
 	fs.StringVar(&c.Name, "name", "default", "")
@@ -167,11 +167,11 @@ func cutVersion(argv []string) (version string, rest []string) {
 }
 
 // newConfig returns the default configuration of an etcd version, and the flags that change it.
-func newConfig(version string) (*Config, *rawFlags, *settings) {
+func newConfig(version string) (*Config, *rawFlags, *etcdFlagSet) {
 	c, raw := &Config{Version: version}, &rawFlags{}
 	modeled := pflag.NewFlagSet("etcd", pflag.ContinueOnError)
 	c.addFlags(modeled, raw)
-	return c, raw, newSettings(c.minorVersion(), modeled)
+	return c, raw, newEtcdFlagSet(c.minorVersion(), modeled)
 }
 
 // parseConfig parses etcd's flags. Errors match those of the real etcd. The Config is nil if the command line is malformed.
@@ -194,19 +194,19 @@ func loadConfig(argv []string, p *hardware.Process, log *memberLogger) (*Config,
 		if file != "" {
 			c, raw, set = newConfig(version)
 		}
-		if err := set.readProcess(p, log, file); err != nil {
+		if err := set.readConfigFileOrEnv(p, log, file); err != nil {
 			return c, err
 		}
 	}
 	c.complete(raw, set)
-	if file == "" && !set.given("advertise-client-urls") && set.given("listen-client-urls") {
+	if file == "" && !set.isSet("advertise-client-urls") && set.isSet("listen-client-urls") {
 		return c, errNoAdvertiseClientURLs
 	}
 	return c, cmp.Or(c.validate(), set.validate())
 }
 
 // complete fills in the fields that derive from other flags or whose defaults depend on the version.
-func (c *Config) complete(raw *rawFlags, set *settings) {
+func (c *Config) complete(raw *rawFlags, set *etcdFlagSet) {
 	c.unmodeledFlags = set.unmodeled()
 	c.HeartbeatInterval, c.ElectionTimeout = time.Duration(raw.heartbeat)*time.Millisecond, time.Duration(raw.electionTimeout)*time.Millisecond
 	c.ListenPeerURLs, c.ListenClientURLs = splitURLs(raw.listenPeerURLs), splitURLs(raw.listenClientURLs)
@@ -214,11 +214,11 @@ func (c *Config) complete(raw *rawFlags, set *settings) {
 	c.AdvertisePeerURLs, c.AdvertiseClientURLs = splitURLs(raw.advertisePeer), splitURLs(raw.advertiseClient)
 	c.NewCluster = raw.initialClusterState == "new"
 	minor := c.minorVersion()
-	if minor < 5 && !set.given("pre-vote") {
+	if minor < 5 && !set.isSet("pre-vote") {
 		c.PreVote = false
 	}
 	// the default was higher in these releases (etcd-io/etcd issues 9469 and 15408)
-	if minor >= 2 && minor <= 5 && !set.given("snapshot-count") {
+	if minor >= 2 && minor <= 5 && !set.isSet("snapshot-count") {
 		c.SnapshotCount = 100_000
 	}
 	c.QuotaBytes = raw.quota
@@ -321,7 +321,7 @@ func CheckFlags(argv []string) (unmodeled []string, err error) {
 func FlagSet() (modeled *pflag.FlagSet, accepted []string) {
 	modeled = pflag.NewFlagSet("etcd", pflag.ContinueOnError)
 	new(Config).addFlags(modeled, new(rawFlags))
-	for _, f := range realFlags {
+	for _, f := range upstreamFlags {
 		if modeled.Lookup(f.name) == nil && f.kind != obsoleteFlag {
 			accepted = append(accepted, f.name)
 		}

@@ -71,7 +71,7 @@ func (s *Server) acceptHTTPClient(call *hardware.Call, port string, files *TLSFi
 	if failure == nil {
 		return true
 	}
-	s.logRejected(port, call.RemoteAddress(), hello, failure.Server)
+	s.logRejected(port, call.RemoteAddress(), hello, failure.ServerErr)
 	if hello.tls == nil {
 		call.Fail(hardware.ErrClosed)
 	} else {

@@ -51,8 +51,8 @@ func (l *lessor) schedule() {
 	if first < 0 || !l.primary {
 		return
 	}
-	turns := (first.Sub(l.server.started) + leaseExpiryInterval - 1) / leaseExpiryInterval
-	at := l.server.started.Add(turns * leaseExpiryInterval)
+	turns := (first.Sub(l.server.startedAt) + leaseExpiryInterval - 1) / leaseExpiryInterval
+	at := l.server.startedAt.Add(turns * leaseExpiryInterval)
 	if now := l.server.kernel.Now(); at <= now {
 		at = now.Add(leaseExpiryInterval)
 	}

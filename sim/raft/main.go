@@ -28,7 +28,7 @@ func Main(p *hardware.Process, argv []string) { MainWithLogSink(p, argv, nil) }
 // MainWithLogSink is like Main but passes each log line to sink.
 func MainWithLogSink(p *hardware.Process, argv []string, sink func(*logline.Line)) {
 	log := &memberLogger{process: p, sink: sink}
-	s := &Server{process: p, scope: p.Scope(), kernel: p.Kernel(), log: log, started: p.Kernel().Now()}
+	s := &Server{process: p, scope: p.Scope(), kernel: p.Kernel(), log: log, startedAt: p.Kernel().Now()}
 	version, _ := cutVersion(argv)
 	log.minorVersion, log.underSystemd = minorOf(version), sink == nil && !p.InContainer()
 	config, err := loadConfig(argv, p, log)
@@ -58,14 +58,14 @@ func MainWithLogSink(p *hardware.Process, argv []string, sink func(*logline.Line
 
 // exitForFlags logs why the member's settings are invalid, and exits. config is nil if the command line could not be parsed.
 func (s *Server) exitForFlags(config *Config, err error) {
-	var conflict *conflictError
+	var conflict *envFlagConflictError
 	switch {
 	case config == nil:
 		s.log.add("error", "", err.Error())
 		s.process.Exit(2, err.Error())
 		return
 	case errors.As(err, &conflict):
-		s.log.add("fatal", "flags/flag.go:86", conflictMessage, "environment-variable", conflict.variable)
+		s.log.add("fatal", "flags/flag.go:86", envFlagConflictMessage, "environment-variable", conflict.variable)
 	default:
 		s.log.warn("etcdmain/etcd.go:66", "failed to verify flags", "error", err.Error())
 	}
@@ -117,7 +117,7 @@ func (s *Server) bootstrap(p *sim.Proc) error {
 		return err
 	}
 	if db != nil {
-		s.adoptKeys(db)
+		s.restoreKeysAndAlarms(db)
 	}
 	s.peers.initialMembers, s.joinedExistingCluster = known.members, !s.config.NewCluster
 	return s.start(walContent{}, s.config.NewCluster)
@@ -393,7 +393,7 @@ func (s *Server) listen() error {
 	}
 	metrics := func(host string, port int) error {
 		m, err := s.process.ServeOn(host, port, s.serveMetricsPort)
-		s.rpcServer.metrics = append(s.rpcServer.metrics, m)
+		s.rpcServer.metricsServers = append(s.rpcServer.metricsServers, m)
 		return err
 	}
 	return cmp.Or(s.eachListenAddress(s.config.ListenPeerURLs, peers), s.eachListenAddress(s.config.ListenClientURLs, clients),
@@ -488,7 +488,7 @@ func (s *Server) terminate() {
 			s.saveOnStop()
 			s.process.Exit(0, "terminated")
 		}
-		if !s.isLeader() || s.cluster.voters() <= 1 {
+		if !s.isLeader() || s.cluster.voterCount() <= 1 {
 			finish()
 			return
 		}

@@ -112,7 +112,7 @@ func (s *Server) status() *StatusResponse {
 		DBSize: s.store.Size(), DBSizeInUse: s.store.SizeInUse(), DBSizeQuota: s.config.QuotaBytes, Leader: s.lead,
 		RaftIndex: s.committed, RaftTerm: s.term, RaftAppliedIndex: s.applied, IsLearner: s.isLearner()}
 	// A new database reports storage version 3.5 until the storage version monitor first runs (etcdserver/server.go).
-	if s.joinedExistingCluster && s.kernel.Now().Sub(s.started) < monitorVersionInterval && s.config.minorVersion() >= 6 {
+	if s.joinedExistingCluster && s.kernel.Now().Sub(s.startedAt) < monitorVersionInterval && s.config.minorVersion() >= 6 {
 		r.StorageVersion = "3.5.0"
 	}
 	if s.lead == etcdraft.None {
@@ -244,12 +244,12 @@ func (s *Server) memberAdd(r *MemberAddRequest, reply func(any, error)) {
 			reply(nil, ErrMemberNotEnoughStarted)
 			return
 		}
-		wanted, peers := s.cluster.voters(), "all"
+		wanted, peers := s.cluster.voterCount(), "all"
 		// Since v3.6.14, only a quorum of the enlarged cluster has to be connected. The new member counts as down.
 		if wanted > 1 && versionAtLeast(s.config.Version, 6, 14) {
 			wanted, peers = (wanted+1)/2+1, "majority"
 		}
-		if s.peers.connectedSince(s.kernel.Now().Add(-healthInterval)) < wanted {
+		if s.peers.countVotersConnectedSince(s.kernel.Now().Add(-healthInterval)) < wanted {
 			s.rejectUnhealthyReconfig(reply, "add", peers, fmt.Sprintf("{ID:%x RaftAttributes:{PeerURLs:%v} "+
 				"Attributes:{Name: ClientURLs:[]}}", m.ID, m.PeerURLs))
 			return
@@ -305,8 +305,8 @@ func (s *Server) memberRemove(r *MemberRemoveRequest, reply func(any, error)) {
 		x := s.peers.find(r.ID)
 		down := r.ID != s.id && (x == nil || x.activeSince < 0)
 		if !down {
-			voters := s.cluster.voters()
-			if s.peers.connectedSince(s.kernel.Now().Add(-healthInterval))-1 < 1+(voters-1)/2 {
+			voters := s.cluster.voterCount()
+			if s.peers.countVotersConnectedSince(s.kernel.Now().Add(-healthInterval))-1 < 1+(voters-1)/2 {
 				s.rejectUnhealthyReconfig(reply, "remove", "all", logline.FormatID(r.ID))
 				return
 			}

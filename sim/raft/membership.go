@@ -141,7 +141,7 @@ func (c *membership) byName(name string) *Member {
 	return nil
 }
 
-func (c *membership) voters() (n int) {
+func (c *membership) voterCount() (n int) {
 	for _, m := range c.members {
 		if !m.IsLearner {
 			n++
@@ -150,8 +150,8 @@ func (c *membership) voters() (n int) {
 	return n
 }
 
-// startedVoters counts the voting members that have published their attributes, excluding the member with ID except.
-func (c *membership) startedVoters(except uint64) (n int) {
+// startedVoterCount counts the voting members that have published their attributes, excluding the member with ID except.
+func (c *membership) startedVoterCount(except uint64) (n int) {
 	for _, m := range c.members {
 		if !m.IsLearner && m.Name != "" && m.ID != except {
 			n++
@@ -163,28 +163,28 @@ func (c *membership) startedVoters(except uint64) (n int) {
 // readyToAdd reports whether enough voting members have started to form a quorum after one is added
 // (IsReadyToAddVotingMember).
 func (c *membership) readyToAdd() bool {
-	started := c.startedVoters(0)
-	if c.voters() == 1 && started == 1 {
+	started := c.startedVoterCount(0)
+	if c.voterCount() == 1 && started == 1 {
 		return true // a one-member cluster may grow to two, although it loses quorum until the second joins
 	}
-	return started >= (c.voters()+1)/2+1
+	return started >= (c.voterCount()+1)/2+1
 }
 
 // readyToRemove reports whether enough other voting members have started to form a quorum after the removal
 // (IsReadyToRemoveVotingMember).
 func (c *membership) readyToRemove(id uint64) bool {
-	rest := c.voters()
+	rest := c.voterCount()
 	if m := c.members.find(id); m != nil && !m.IsLearner {
 		rest--
 	}
-	return c.startedVoters(id) >= rest/2+1
+	return c.startedVoterCount(id) >= rest/2+1
 }
 
 // readyToPromote reports whether enough members have started to form a quorum after the promotion
 // (IsReadyToPromoteMember).
 func (c *membership) readyToPromote(id uint64) bool {
-	started := c.startedVoters(0) + 1 // the learner is assumed to have started
-	return started >= (c.voters()+1)/2+1
+	started := c.startedVoterCount(0) + 1 // the learner is assumed to have started
+	return started >= (c.voterCount()+1)/2+1
 }
 
 // checkAdd returns an error if the member cannot be added (ValidateConfigurationChange).
@@ -198,7 +198,7 @@ func (c *membership) checkAdd(m *Member, maxLearners int) error {
 	if err := c.checkPeerURLs(m); err != nil {
 		return err
 	}
-	if learners := len(c.members) - c.voters(); m.IsLearner && learners+1 > maxLearners {
+	if learners := len(c.members) - c.voterCount(); m.IsLearner && learners+1 > maxLearners {
 		return ErrTooManyLearners
 	}
 	return nil

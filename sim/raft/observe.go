@@ -122,8 +122,8 @@ func (s *Server) Serving() bool { return s.rpcServer.memberPublished && !s.rpcSe
 // LeaderChanges returns how many leaders the member has seen.
 func (s *Server) LeaderChanges() int { return s.leaderChanges }
 
-// Watchers returns the number of open watches.
-func (s *Server) Watchers() int { return s.store.Watchers() }
+// WatcherCount returns the number of open watches.
+func (s *Server) WatcherCount() int { return s.store.WatcherCount() }
 
 // Started returns when the member was started.
-func (s *Server) Started() sim.Time { return s.started }
+func (s *Server) Started() sim.Time { return s.startedAt }

@@ -25,13 +25,13 @@ type WireMessage struct {
 	MoreFollow bool // the response is one message of a stream
 }
 
-// Unwrap returns the content of a payload that was sent with hardware.Conn.Send.
-func Unwrap(payload any) WireMessage {
+// WireMessageOf returns the content of a payload that was sent with hardware.Conn.Send.
+func WireMessageOf(payload any) WireMessage {
 	switch m := payload.(type) {
 	case *pb.Message:
 		return WireMessage{Raft: m}
 	case *peerHello:
-		return Unwrap(m.request)
+		return WireMessageOf(m.request)
 	case *messagePost:
 		return WireMessage{Raft: m.message}
 	case *snapshotPost:
@@ -103,18 +103,18 @@ func (s *Server) reportTimers(heartbeat bool) {
 		ticks--
 	}
 	deadline := q.lastTick.Add(time.Duration(ticks) * period)
-	if *s.electionTimer.elapsed == 0 && (heartbeat || deadline != s.reportedElection.Deadline) {
-		s.reportedElection.Start = s.kernel.Now()
+	if *s.electionTimer.elapsed == 0 && (heartbeat || deadline != s.reportedElectionTimer.Deadline) {
+		s.reportedElectionTimer.Start = s.kernel.Now()
 	}
-	s.reportedElection.Start = max(s.reportedElection.Start, s.started)
-	s.reportedElection.Deadline = deadline
-	p.ReportTimer(ElectionTimeoutSetting, "", s.reportedElection.Start, deadline)
+	s.reportedElectionTimer.Start = max(s.reportedElectionTimer.Start, s.startedAt)
+	s.reportedElectionTimer.Deadline = deadline
+	p.ReportTimer(ElectionTimeoutSetting, "", s.reportedElectionTimer.Start, deadline)
 }
 
 // reportResumedElectionTimer reports the election timer of a follower that has just accounted for its skipped heartbeats.
 func (s *Server) reportResumedElectionTimer() {
 	left := time.Duration(s.electionTimer.ticksLeft()) * s.config.HeartbeatInterval
-	s.reportedElection = hardware.Countdown{Start: s.lastLeaderContact, Deadline: s.quiescence.lastTick.Add(left)}
+	s.reportedElectionTimer = hardware.Countdown{Start: s.lastLeaderContact, Deadline: s.quiescence.lastTick.Add(left)}
 	s.reportTimers(false)
 }
 
@@ -138,8 +138,8 @@ func (r *quiescence) Schedule() hardware.Schedule {
 	case s.isLearner():
 		return hardware.Schedule{}
 	default:
-		schedule.Last = s.reportedElection.Start
-		length := s.reportedElection.Deadline.Sub(s.reportedElection.Start)
+		schedule.Last = s.reportedElectionTimer.Start
+		length := s.reportedElectionTimer.Deadline.Sub(s.reportedElectionTimer.Start)
 		schedule.Timers = []hardware.TimerReset{{Setting: ElectionTimeoutSetting, Length: length}}
 	}
 	schedule.Next = schedule.Last.Add(period)

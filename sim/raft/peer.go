@@ -30,27 +30,27 @@ type peerTransport struct {
 
 // peer is the connection state for one other member.
 type peer struct {
-	id                 uint64
-	urls               []string
-	nextURL            int            // index of the URL to dial next
-	inboundConn        *hardware.Conn // the stream that we dialed, on which the peer sends to us
-	outboundConn       *hardware.Conn // the stream that the peer dialed, on which we send to it
-	dialing            bool
-	cancel             func()
-	redialTimer        sim.Timer
-	removedFromCluster bool     // the peer was removed from the cluster and is about to be dropped
-	dropped            bool     // the peer has been dropped
-	activeSince        sim.Time // when both streams became established; -1 if either is down
-	lastSent           sim.Time
-	lastAck            appendAck   // the last append acknowledgment sent to the peer on this stream
-	lastDriftWarning   sim.Time    // when the last clock drift warning was logged
-	postsInFlight      int         // number of messages in flight through the pipeline
-	lastRejection      string      // the last rejection status that was logged
-	dialError          error       // error from the most recent dial, for logging
-	handshakeFails     bool        // the last handshake on a stream that we dialed has failed
-	mismatchEvent      sim.EventID // the trace event for a cluster ID mismatch with the peer; 0 once the peer is active
-	lastProbeWarning   sim.Time
-	version            string // the etcd version with which the peer last opened a stream
+	id                     uint64
+	urls                   []string
+	nextURL                int            // index of the URL to dial next
+	inboundConn            *hardware.Conn // the stream that we dialed, on which the peer sends to us
+	outboundConn           *hardware.Conn // the stream that the peer dialed, on which we send to it
+	dialing                bool
+	cancelDial             func()
+	redialTimer            sim.Timer
+	removedFromCluster     bool     // the peer was removed from the cluster and is about to be dropped
+	dropped                bool     // the peer has been dropped
+	activeSince            sim.Time // when both streams became established; -1 if either is down
+	lastSent               sim.Time
+	lastAck                appendAck   // the last append acknowledgment sent to the peer on this stream
+	lastDriftWarning       sim.Time    // when the last clock drift warning was logged
+	postsInFlight          int         // number of messages in flight through the pipeline
+	lastRejection          string      // the last rejection status that was logged
+	dialError              error       // error from the most recent dial, for logging
+	handshakeFails         bool        // the last handshake on a stream that we dialed has failed
+	clusterIDMismatchEvent sim.EventID // the trace event for a cluster ID mismatch with the peer; 0 once the peer is active
+	lastProbeWarning       sim.Time
+	version                string // the etcd version with which the peer last opened a stream
 }
 
 // appendAck is the content of a follower's MsgAppResp, together with its commit index at the time.
@@ -165,8 +165,8 @@ func (p *peerTransport) remove(x *peer) {
 	x.dropped = true
 	p.peers = slices.DeleteFunc(p.peers, func(other *peer) bool { return other == x })
 	x.redialTimer.Stop()
-	if x.cancel != nil {
-		x.cancel()
+	if x.cancelDial != nil {
+		x.cancelDial()
 	}
 	p.server.scope.After(p.server.config.ElectionTimeout, "removed peer", func() {
 		for _, c := range [...]*hardware.Conn{x.inboundConn, x.outboundConn} {
@@ -187,8 +187,8 @@ func (p *peerTransport) dial(x *peer) {
 	x.redialTimer.Stop()
 	url := x.urls[x.nextURL%len(x.urls)]
 	// The timeout is 1 s plus the election timeout, as in config.ServerConfig.PeerDialTimeout.
-	x.cancel = s.process.Dial(url, s.config.ElectionTimeout+baseDialTimeout, func(c *hardware.Conn, err error) {
-		x.dialing, x.cancel = false, nil
+	x.cancelDial = s.process.Dial(url, s.config.ElectionTimeout+baseDialTimeout, func(c *hardware.Conn, err error) {
+		x.dialing, x.cancelDial = false, nil
 		x.dialError = err
 		if err != nil {
 			x.nextURL++
@@ -250,7 +250,7 @@ func (s *Server) HasWorkingStream(memberID uint64) bool {
 func (p *peerTransport) markActive(x *peer) {
 	if x.inboundConn != nil && x.outboundConn != nil && x.activeSince < 0 {
 		x.activeSince = p.server.kernel.Now()
-		x.mismatchEvent = 0
+		x.clusterIDMismatchEvent = 0
 		p.server.log.info("rafthttp/peer_status.go:53", "peer became active", "peer-id", logline.FormatID(x.id))
 		p.server.log.info("rafthttp/stream.go:411", "established TCP streaming connection with remote peer",
 			"stream-reader-type", streamMsgApp, "local-member-id", logline.FormatID(p.server.id), "remote-peer-id", logline.FormatID(x.id))
@@ -260,7 +260,7 @@ func (p *peerTransport) markActive(x *peer) {
 // receive handles a message on a stream that we dialed.
 func (p *peerTransport) receive(x *peer, c *hardware.Conn, msg any) {
 	s := p.server
-	if _, failed := msg.(*handshakeFailed); x.handshakeFails && !failed {
+	if _, failed := msg.(*handshakeFailure); x.handshakeFails && !failed {
 		p.setHandshakeFails(x, false)
 	}
 	switch m := msg.(type) {
@@ -280,7 +280,7 @@ func (p *peerTransport) receive(x *peer, c *hardware.Conn, msg any) {
 		if x.id == s.lead {
 			s.quiescence.tryQuiesce(m)
 		}
-	case *handshakeFailed:
+	case *handshakeFailure:
 		x.dialError = m.err
 		p.setHandshakeFails(x, true)
 		c.Close()
@@ -324,7 +324,7 @@ func (p *peerTransport) onRejected(x *peer, r *peerRejection) {
 				"remote-peer-id", logline.FormatID(x.id), "remote-peer-cluster-id", logline.FormatID(r.cluster), "local-member-id",
 				logline.FormatID(s.id), "local-member-cluster-id", logline.FormatID(s.cluster.id), "error", "cluster ID mismatch")
 			s.kernel.SetCause(max(s.startEvent, r.startEvent)) // The mismatch began when the later of the two members started.
-			x.mismatchEvent = s.emitTraceEvent(sim.LevelSignificant, "ClusterIDMismatch", s.config.Name+
+			x.clusterIDMismatchEvent = s.emitTraceEvent(sim.LevelSignificant, "ClusterIDMismatch", s.config.Name+
 				" is ignored by a peer of another cluster: cluster ID mismatch")
 		}
 	}
@@ -548,8 +548,8 @@ func (p *peerTransport) isActiveSince(id uint64, since sim.Time) bool {
 	return x != nil && x.activeSince >= 0 && x.activeSince <= since
 }
 
-// connectedSince counts the voting members, including this one, that have been connected since the given time.
-func (p *peerTransport) connectedSince(since sim.Time) (n int) {
+// countVotersConnectedSince counts the voting members, including this one, that have been connected since the given time.
+func (p *peerTransport) countVotersConnectedSince(since sim.Time) (n int) {
 	for _, m := range p.server.cluster.members {
 		if !m.IsLearner && (m.ID == p.server.id || p.isActiveSince(m.ID, since)) {
 			n++
@@ -559,5 +559,5 @@ func (p *peerTransport) connectedSince(since sim.Time) (n int) {
 }
 
 func (p *peerTransport) quorumConnectedSince(since sim.Time) bool {
-	return p.connectedSince(since) >= p.server.cluster.voters()/2+1
+	return p.countVotersConnectedSince(since) >= p.server.cluster.voterCount()/2+1
 }

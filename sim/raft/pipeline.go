@@ -105,7 +105,7 @@ func postToPeerURL(process *hardware.Process, url string, timeout time.Duration,
 		})
 		c.OnMessage(func(answer any) {
 			deadline.Stop()
-			if failed, ok := answer.(*handshakeFailed); ok {
+			if failed, ok := answer.(*handshakeFailure); ok {
 				finish(nil, failed.err)
 				return
 			}

@@ -91,8 +91,8 @@ func (r *Restorer) Run(file *Database) error {
 		saved, found := sha256.Sum256([]byte{0}), sha256.Sum256([]byte{1})
 		return fmt.Errorf("expected sha256 %v, got %v", saved[:], found[:])
 	}
-	if file.unreadable != "" {
-		return file.unreadable
+	if file.panicOnOpen != "" {
+		return file.panicOnOpen
 	}
 	for _, m := range r.cluster.members {
 		m.ClientURLs = nil

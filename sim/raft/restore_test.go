@@ -39,7 +39,7 @@ func TestSnapshotIsRestoredAsANewCluster(t *testing.T) {
 		}
 		assert.ErrorContains(t, restore(saved), "not empty")
 		m.Disk().Wipe()
-		assert.ErrorContains(t, restore(saved.Corrupt()), "expected sha256")
+		assert.ErrorContains(t, restore(saved.DamagedCopy()), "expected sha256")
 		assert.ErrorContains(t, restore(saved.WithoutHash()), "missing hash")
 		require.NoError(t, restore(saved))
 	}

@@ -18,7 +18,7 @@ type clientRPCServer struct {
 	memberPublished bool // the member has published its attributes
 	draining        bool
 	listeners       []*hardware.Listener
-	metrics         []*hardware.Server
+	metricsServers  []*hardware.Server
 	conns           []*clientConn
 	onDrained       func() // while draining, called when the last call has finished
 	settings        *settingsFrame

@@ -86,13 +86,13 @@ type Server struct {
 	lastLeaderContact     sim.Time    // when the last message from the leader arrived
 	electionDeadline      sim.Time    // when the member will campaign; for observers
 	leaderLostEvent       sim.EventID // the trace event for losing the leader
-	silentLeader          uint64      // the leader whose silence made the member campaign; 0 once it has a leader again
+	silentLeaderID        uint64      // the leader whose silence made the member campaign; 0 once it has a leader again
 	quorumLost            bool
-	started               sim.Time
+	startedAt             sim.Time
 	startEvent            sim.EventID        // the trace event for the member's start
 	joinedExistingCluster bool               // the member started without data and joined an existing cluster
 	leaderChanges         int                // number of leader changes seen, for observers
-	reportedElection      hardware.Countdown // the election timer as last reported; kept only for an observer
+	reportedElectionTimer hardware.Countdown // the election timer as last reported; kept only for an observer
 }
 
 // Run performs one raft tick and schedules the next.

@@ -142,20 +142,20 @@ func (s *Server) handshake(files *TLSFiles, urls []string, hello *clientHello) *
 	case hello.tls == nil && slices.ContainsFunc(urls, func(url string) bool { return !isHTTPS(url) }):
 		return nil
 	case hello.tls == nil:
-		return &hardware.HandshakeError{Client: errors.New("connection reset by peer"), Server: hardware.ErrNotTLS}
+		return &hardware.HandshakeError{ClientErr: errors.New("connection reset by peer"), ServerErr: hardware.ErrNotTLS}
 	case !slices.ContainsFunc(urls, isHTTPS):
-		return &hardware.HandshakeError{Client: hardware.ErrNotTLS, ByClient: true}
+		return &hardware.HandshakeError{ClientErr: hardware.ErrNotTLS, RejectedByClient: true}
 	}
 	server := hardware.TLSServer{ClientCAs: files.CA.Loaded(),
 		RequireClientCert: files.KeyPair.IsSet() && (files.clientCertAuth || files.CA.Path != "")}
 	if files.KeyPair.IsSet() {
 		var err error
 		if server.Chain, err = files.KeyPair.Load(s.process); err != nil {
-			return &hardware.HandshakeError{Client: errors.New("remote error: tls: internal error"), Server: err, ByClient: true}
+			return &hardware.HandshakeError{ClientErr: errors.New("remote error: tls: internal error"), ServerErr: err, RejectedByClient: true}
 		}
 	}
 	if hello.err != nil && server.RequireClientCert {
-		return &hardware.HandshakeError{Client: hello.err, Server: errors.New("remote error: tls: internal error"), ByClient: true}
+		return &hardware.HandshakeError{ClientErr: hello.err, ServerErr: errors.New("remote error: tls: internal error"), RejectedByClient: true}
 	}
 	return server.Handshake(s.process.Machine(), hello.tls)
 }
@@ -183,8 +183,8 @@ func (s *Server) acceptClient(from string, hello *clientHello) error {
 	if failure == nil || s.kernel.Broken("client certificate") {
 		return nil
 	}
-	s.logRejected("client", from, hello, failure.Server)
-	if failure.ByClient {
+	s.logRejected("client", from, hello, failure.ServerErr)
+	if failure.RejectedByClient {
 		return fmt.Errorf("transport: authentication handshake failed: %w", failure)
 	}
 	// With TLS 1.3, the client finishes its handshake before the server rejects it, so the error appears on the first read.
@@ -197,8 +197,8 @@ type peerHello struct {
 	request any
 }
 
-// handshakeFailed is the response to a client or peer whose handshake has failed.
-type handshakeFailed struct{ err error }
+// handshakeFailure is the response to a client or peer whose handshake has failed.
+type handshakeFailure struct{ err error }
 
 // withPeerHello adds the member's side of the handshake to the first request on a connection to url.
 func (s *Server) withPeerHello(url string, request any) *peerHello {
@@ -212,14 +212,14 @@ func (s *Server) acceptPeer(c *hardware.Conn, hello *clientHello) bool {
 	failure := s.handshake(&s.config.peerTLS, s.config.ListenPeerURLs, hello)
 	if failure == nil && hello.tls != nil && s.config.peerTLS.CA.Path != "" && !s.config.skipPeerSANCheck {
 		if err := s.checkPeerAddress(hello.tls.Chain.First(), c.RemoteIP()); err != nil {
-			failure = &hardware.HandshakeError{Client: hardware.ErrClosed, Server: err}
+			failure = &hardware.HandshakeError{ClientErr: hardware.ErrClosed, ServerErr: err}
 		}
 	}
 	if failure == nil {
 		return true
 	}
-	s.logRejected("peer", c.RemoteAddress(), hello, failure.Server)
-	c.Send(&handshakeFailed{failure})
+	s.logRejected("peer", c.RemoteAddress(), hello, failure.ServerErr)
+	c.Send(&handshakeFailure{failure})
 	return false
 }
 

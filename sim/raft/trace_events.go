@@ -19,7 +19,7 @@ import (
 func (s *Server) emitLeadershipChange(wasRole etcdraft.StateType, wasLead uint64) {
 	name := s.config.Name
 	if s.lead != etcdraft.None {
-		s.silentLeader = etcdraft.None
+		s.silentLeaderID = etcdraft.None
 	}
 	switch {
 	case s.role == etcdraft.StateLeader && wasRole != etcdraft.StateLeader:
@@ -53,7 +53,7 @@ func (s *Server) emitLeadershipChange(wasRole etcdraft.StateType, wasLead uint64
 	case s.lead == etcdraft.None && wasLead != etcdraft.None:
 		event := sim.Event{Level: sim.LevelDetail, Reason: "LostLeader", Object: "etcdmember/" + s.config.Name}
 		if s.role == etcdraft.StatePreCandidate || s.role == etcdraft.StateCandidate {
-			s.silentLeader = wasLead
+			s.silentLeaderID = wasLead
 			event.Cause = s.peerSilenceCause(wasLead, s.lastLeaderContact)
 			event.Setting, event.Wait = "election-timeout", s.kernel.Now().Sub(s.lastLeaderContact)
 			event.Message = fmt.Sprintf("%s has not heard from the leader for %s and starts an election", name,
@@ -72,7 +72,7 @@ func (s *Server) emitLeadershipChange(wasRole etcdraft.StateType, wasLead uint64
 func (s *Server) peerSilenceCause(id uint64, since sim.Time) sim.EventID {
 	for _, x := range s.peers.peers {
 		if m := s.peerMachine(x); x.id == id && m != nil {
-			return cmp.Or(x.mismatchEvent, s.process.NoResponseCause(m, s.process.Name, since),
+			return cmp.Or(x.clusterIDMismatchEvent, s.process.NoResponseCause(m, s.process.Name, since),
 				m.Disk().SlowdownCause(s.config.HeartbeatInterval, since),
 				m.SlowLinkCause(s.process.Machine(), s.config.ElectionTimeout/2, since), // a round trip outlasts the election timeout
 				s.peerFirewallCause(x, m, since))
@@ -112,14 +112,14 @@ func (s *Server) stallCause(since sim.Time) sim.EventID {
 		}
 	}
 	slices.Sort(lost)
-	if spare := (s.cluster.voters() - 1) / 2; len(lost) > spare {
+	if spare := (s.cluster.voterCount() - 1) / 2; len(lost) > spare {
 		return lost[spare]
 	}
 	if id := s.process.Machine().Disk().SlowdownCause(s.config.HeartbeatInterval, since); id != 0 {
 		return id
 	}
-	if s.silentLeader != etcdraft.None { // Check the last leader too: the other members may still follow it while this one cannot reach it.
-		return s.peerSilenceCause(s.silentLeader, since)
+	if s.silentLeaderID != etcdraft.None { // Check the last leader too: the other members may still follow it while this one cannot reach it.
+		return s.peerSilenceCause(s.silentLeaderID, since)
 	}
 	return 0
 }
@@ -167,7 +167,7 @@ func (s *Server) emitMembershipChange(name string, kind pb.ConfChangeType, isPro
 	default:
 		what = "is added as a voting member"
 	}
-	if voters := s.cluster.voters(); kind != pb.ConfChangeAddLearnerNode || isPromotion {
+	if voters := s.cluster.voterCount(); kind != pb.ConfChangeAddLearnerNode || isPromotion {
 		what += fmt.Sprintf(": a quorum is now %d of %d", voters/2+1, voters)
 	}
 	s.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "MembershipChanged", Object: "etcdmember/" + name,
@@ -214,7 +214,7 @@ func (s *Server) emitQuorumRegained() {
 // reconnected last, which need not be the member whose failure broke the quorum.
 func (s *Server) quorumRecoveryCause() sim.EventID {
 	trace, machine := s.kernel.Trace(), s.process.Machine().Name
-	lostAt := s.process.Started()
+	lostAt := s.process.StartedAt()
 	if s.leaderLostEvent != 0 {
 		lostAt = trace.TimeOf(s.leaderLostEvent)
 	}

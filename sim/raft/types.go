@@ -79,9 +79,9 @@ type PutRequest struct {
 	PrevKv      bool
 	IgnoreValue bool
 	IgnoreLease bool
-	// Unstored is the number of bytes that the real value would have in addition to Value. They count toward the database
+	// UnstoredValueBytes is the number of bytes that the real value would have in addition to Value. They count toward the database
 	// size but are not stored.
-	Unstored int64
+	UnstoredValueBytes int64
 }
 
 // PutResponse is the response to a PutRequest.
@@ -247,13 +247,13 @@ type WatchRequest struct {
 	Key, RangeEnd  []byte
 	StartRevision  int64
 	ProgressNotify bool // send an empty response after every --watch-progress-notify-interval without events
-	// RareProgress limits those responses to one in 10 minutes. It is not part of etcd's API: kubeadm sets an interval of
+	// ThrottleProgress limits those responses to one in 10 minutes. It is not part of etcd's API: kubeadm sets an interval of
 	// 5s, and simulating that for every watch cache would dominate the cost of an idle cluster.
-	RareProgress  bool
-	NoPut         bool
-	NoDelete      bool
-	PrevKv        bool
-	RequireLeader bool // clientv3.WithRequireLeader: the member ends the watch after it has had no leader for a while
+	ThrottleProgress bool
+	NoPut            bool
+	NoDelete         bool
+	PrevKv           bool
+	RequireLeader    bool // clientv3.WithRequireLeader: the member ends the watch after it has had no leader for a while
 }
 
 // WatchResponse is one message of a watch. A Canceled response is the last one.

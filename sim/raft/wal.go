@@ -29,9 +29,9 @@ type walMetadata struct{ member, cluster uint64 }
 type walSnapshot struct {
 	// state is the database at the snapshot. It stands in for the earlier entries, which ksim discards to save memory. A real member keeps
 	// those entries, and can rebuild its database from them.
-	state       *Database
-	missingUpTo uint64 // the index of the last snapshot from a leader; even a real WAL lacks the entries up to it
-	restored    bool   // the member began with the keys of a restored snapshot
+	state              *Database
+	entriesMissingUpTo uint64 // the index of the last snapshot from a leader; even a real WAL lacks the entries up to it
+	restored           bool   // the member began with the keys of a restored snapshot
 }
 
 func (r walSnapshot) index() uint64 {
@@ -69,7 +69,7 @@ func (w *writeAheadLog) saveSnapshot(db *Database, fromLeader bool) error {
 	record := w.base
 	record.state = db
 	if fromLeader {
-		record.missingUpTo = db.index
+		record.entriesMissingUpTo = db.index
 	}
 	if err := w.log.Append(record); err != nil {
 		return err
@@ -141,7 +141,7 @@ func (w *writeAheadLog) read(base uint64) (c walContent, err error) {
 		case *pb.HardState:
 			c.state = r
 		case walSnapshot:
-			if r.missingUpTo == base { // a snapshot from a leader replaces the whole log
+			if r.entriesMissingUpTo == base { // a snapshot from a leader replaces the whole log
 				c.entries = nil
 			}
 		case *pb.Entry:

@@ -66,7 +66,7 @@ func (w *clientWatch) open() {
 	c := w.client
 	request := w.request
 	request.StartRevision = w.nextRevision
-	w.call = &clientCall{client: c, frame: c.newFrame(&request), stream: true, onMessage: w.onMessage, done: w.onStreamEnd}
+	w.call = &clientCall{client: c, frame: c.newFrame(&request), isStream: true, onMessage: w.onMessage, done: w.onStreamEnd}
 	w.call.sendAttempt()
 }
 

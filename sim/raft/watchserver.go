@@ -15,14 +15,14 @@ import (
 // v3.6). Each watch is a separate call; package etcdapi multiplexes a real client's watches onto one stream. Leaves
 // out: slow watchers.
 type watchServer struct {
-	server              *Server
-	streams             []*watchStream
-	noLeaderCount       int // number of consecutive monitor checks that found no leader
-	leaderCheckTimer    sim.Timer
-	syncing             bool
-	progressNotifyTimer sim.Timer
-	rareProgressTimer   sim.Timer // for watches with RareProgress
-	blockedReads        []func()  // requests waiting for a database commit or defragmentation to finish
+	server                 *Server
+	streams                []*watchStream
+	noLeaderCount          int // number of consecutive monitor checks that found no leader
+	leaderCheckTimer       sim.Timer
+	syncing                bool
+	progressNotifyTimer    sim.Timer
+	throttledProgressTimer sim.Timer // for watches with ThrottleProgress
+	blockedReads           []func()  // requests waiting for a database commit or defragmentation to finish
 }
 
 // watchStream is one watch of one client.
@@ -46,10 +46,10 @@ func (w *watchServer) open(call *serverCall, r *WatchRequest) {
 	stream := w.add(call, r)
 	call.sendWatchResponse(WatchResponse{Header: s.header(), Created: true})
 	stream.watcher = s.store.Watch(mvcc.WatchOptions{Key: r.Key, RangeEnd: r.RangeEnd, StartRevision: r.StartRevision, PrevKV: r.PrevKv,
-		NoPut: r.NoPut, NoDelete: r.NoDelete, Deliver: stream.deliver, OnCompacted: stream.compacted})
+		NoPut: r.NoPut, NoDelete: r.NoDelete, Deliver: stream.deliver, OnCompacted: stream.onCompacted})
 	w.sync()
 	if r.ProgressNotify {
-		w.scheduleProgress(r.RareProgress)
+		w.scheduleProgress(r.ThrottleProgress)
 	}
 }
 
@@ -83,7 +83,7 @@ func (w *watchServer) progressState(conn *clientConn, r *WatchStateRequest) *Wat
 		}
 	}
 	waits := versionHasBackport(s.config.Version, 25, 8)
-	return &WatchStateResponse{Header: s.header(), Progress: !waits || synced > 0 && synced == len(r.Watches)}
+	return &WatchStateResponse{Header: s.header(), AllSynced: !waits || synced > 0 && synced == len(r.Watches)}
 }
 
 func (x *watchStream) deliver(events []Event) {
@@ -91,7 +91,7 @@ func (x *watchStream) deliver(events []Event) {
 	x.call.sendWatchResponse(WatchResponse{Header: header, Events: events})
 }
 
-func (x *watchStream) compacted(revision int64) {
+func (x *watchStream) onCompacted(revision int64) {
 	s := x.server.server
 	x.watcher = nil
 	s.scope.After(0, "compacted", func() {
@@ -125,7 +125,7 @@ func (w *watchServer) sync() {
 		return
 	}
 	w.syncing = true
-	delay := WatchSyncInterval - s.kernel.Now().Sub(s.started)%WatchSyncInterval
+	delay := WatchSyncInterval - s.kernel.Now().Sub(s.startedAt)%WatchSyncInterval
 	s.scope.After(delay, "watch sync", func() {
 		w.syncing = false
 		s.store.SyncWatchers()
@@ -141,7 +141,7 @@ func (w *watchServer) scheduleProgress(rare bool) {
 	timer := &w.progressNotifyTimer
 	interval := max(s.config.WatchProgressInterval, 100*time.Millisecond)
 	if rare {
-		timer, interval = &w.rareProgressTimer, max(interval, 10*time.Minute)
+		timer, interval = &w.throttledProgressTimer, max(interval, 10*time.Minute)
 	}
 	if timer.Pending() {
 		return
@@ -149,7 +149,7 @@ func (w *watchServer) scheduleProgress(rare bool) {
 	*timer = s.scope.After(interval, "watch progress", func() {
 		anySubscribed := false
 		for _, x := range w.streams {
-			if x.request.ProgressNotify && x.request.RareProgress == rare {
+			if x.request.ProgressNotify && x.request.ThrottleProgress == rare {
 				anySubscribed = true
 				if x.watcher != nil && x.watcher.IsProgressNotifyDue() {
 					x.call.sendWatchResponse(WatchResponse{Header: s.header()})
@@ -185,7 +185,7 @@ func (w *watchServer) onLeaderChange() {
 
 func (w *watchServer) scheduleLeaderCheck() {
 	s := w.server
-	wait := s.config.ElectionTimeout - s.kernel.Now().Sub(s.started)%s.config.ElectionTimeout
+	wait := s.config.ElectionTimeout - s.kernel.Now().Sub(s.startedAt)%s.config.ElectionTimeout
 	w.leaderCheckTimer = s.scope.ScheduleRunnerAfter(wait, "leader monitor", w)
 }
 

@@ -121,7 +121,7 @@ func (s *Session) machineSelectorTargets() []string {
 		}
 	}
 	words = append(words, "role/worker", "role/control-plane", "role/etcd")
-	if !s.Grant.Allows(program.ReadTrueState) {
+	if !s.Grant.Allows(program.CapReadSimulatorState) {
 		return words
 	}
 	return append(words, "etcd/leader", "etcd/followers", "holder/kube-controller-manager", "holder/kube-scheduler")

@@ -13,7 +13,7 @@ import (
 func ContainerTools(cluster Cluster) containerd.ExtraPrograms {
 	known := cachedCommandLookup(cluster)
 	return containerd.ExtraPrograms{ClusterAccess: admin.NewProgramHost(cluster), FindOnHost: known, Connect: hostctl.Connect,
-		Request: hostctl.Request,
+		Request: hostctl.SendRequest,
 		Find: func(name string) *program.Program {
 			if slices.Contains(containerd.NetworkToolNames(), name) {
 				return known(name)

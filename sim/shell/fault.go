@@ -41,7 +41,7 @@ func CapabilityForFault(verb string) program.Capabilities {
 	if kind := findFaultKind(verb); kind != nil && kind.capability != 0 {
 		return kind.capability
 	}
-	return program.InjectFaults
+	return program.CapInjectFaults
 }
 
 // killableComponents are the processes that can be killed or paused.
@@ -178,7 +178,7 @@ func (p *parsedFault) parseTargets(words []string) error {
 
 // parseValue parses the duration or percentage that follows the targets.
 func (p *parsedFault) parseValue(text string) (err error) {
-	if p.kind.valueSyntax == percentageValue {
+	if p.kind.valueSyntax == faultTakesPercentage {
 		p.options.fractionPPM, err = ParsePartsPerMillion(text)
 		if err != nil {
 			return fmt.Errorf("%q is not a percentage such as 20%%", text)
@@ -186,7 +186,7 @@ func (p *parsedFault) parseValue(text string) (err error) {
 		return nil
 	}
 	p.options.duration, err = time.ParseDuration(text)
-	if err != nil || p.options.duration < 0 && p.kind.valueSyntax != signedDurationValue {
+	if err != nil || p.options.duration < 0 && p.kind.valueSyntax != faultTakesSignedDuration {
 		return fmt.Errorf("%q is not a duration such as 500ms", text)
 	}
 	return nil

@@ -25,8 +25,8 @@ type faultKind struct {
 	canTargetWorkstation bool             // the administrator's workstation is a valid target
 	victimTracking       faultVictimTracking
 
-	capability   program.Capabilities // what a shell needs to use the verb; program.InjectFaults if not set
-	effectiveOn  faultPrecondition    // menus offer the fault only for targets in this state
+	capability   program.Capabilities // what a shell needs to use the verb; program.CapInjectFaults if not set
+	precondition faultPrecondition    // menus offer the fault only for targets in this state
 	isRepair     bool                 // the verb ends faults instead of causing one
 	destroysData bool                 // nothing can undo the fault, so experiments on real clusters refuse it
 
@@ -57,9 +57,9 @@ type faultValueSyntax int
 
 const (
 	faultTakesNoValue faultValueSyntax = iota
-	durationValue
-	signedDurationValue
-	percentageValue
+	faultTakesDuration
+	faultTakesSignedDuration
+	faultTakesPercentage
 )
 
 // faultVictimTracking says how a fault treats dynamic targets such as etcd/leader, which select a different machine soon after a fault has
@@ -78,10 +78,10 @@ const (
 type faultPrecondition int
 
 const (
-	runningMachine    faultPrecondition = iota // the machine is powered on
-	poweredOffMachine                          // the machine has no power
-	impairedMachine                            // the machine already has a fault, such as a slow disk
-	anyMachine                                 // the state does not matter
+	preconditionRunning    faultPrecondition = iota // the machine is powered on
+	preconditionPoweredOff                          // the machine has no power
+	preconditionImpaired                            // the machine already has a fault, such as a slow disk
+	preconditionNone                                // the state does not matter
 )
 
 // faultTarget is a resolved target. The fault's faultTargetSyntax determines which fields are set.
@@ -114,7 +114,7 @@ var faultKinds = []faultKind{
 		usage:          "fault crash TARGET...",
 		help:           "cut the power; data not yet on disk is lost",
 		victimTracking: trackVictimUntilPoweredOn,
-		capability:     program.SwitchPower,
+		capability:     program.CapSwitchPower,
 		inject:         func(f Faults, t faultTarget, _ faultOptions) error { return f.Crash(t.machine) },
 	},
 	{
@@ -122,8 +122,8 @@ var faultKinds = []faultKind{
 		usage:          "fault start TARGET...",
 		help:           "power the machine back on",
 		victimTracking: preferCrashedVictims,
-		capability:     program.SwitchPower,
-		effectiveOn:    poweredOffMachine,
+		capability:     program.CapSwitchPower,
+		precondition:   preconditionPoweredOff,
 		isRepair:       true,
 		inject:         func(f Faults, t faultTarget, _ faultOptions) error { return f.PowerOn(t.machine) },
 	},
@@ -132,7 +132,7 @@ var faultKinds = []faultKind{
 		usage:          "fault reboot TARGET... [--for 90s]",
 		help:           "shut down cleanly, then start again",
 		victimTracking: trackVictimUntilPoweredOn,
-		capability:     program.SwitchPower,
+		capability:     program.CapSwitchPower,
 		flags: func(flags *pflag.FlagSet, o *faultOptions) {
 			flags.DurationVar(&o.duration, "for", defaultRebootTime, "")
 		},
@@ -193,7 +193,7 @@ var faultKinds = []faultKind{
 		usage:                "fault slow-link A B 200ms [--jitter 50ms]",
 		help:                 "add latency between two machines",
 		targetSyntax:         targetMachinePair,
-		valueSyntax:          durationValue,
+		valueSyntax:          faultTakesDuration,
 		canTargetWorkstation: true,
 		flags:                func(flags *pflag.FlagSet, o *faultOptions) { flags.DurationVar(&o.jitter, "jitter", 0, "") },
 		validate: func(_ *pflag.FlagSet, o faultOptions) error {
@@ -211,7 +211,7 @@ var faultKinds = []faultKind{
 		usage:                "fault drop-link A B 20%",
 		help:                 "lose packets between two machines",
 		targetSyntax:         targetMachinePair,
-		valueSyntax:          percentageValue,
+		valueSyntax:          faultTakesPercentage,
 		canTargetWorkstation: true,
 		inject: func(f Faults, t faultTarget, o faultOptions) error {
 			return f.DropLink(t.machines[0], t.machines[1], o.fractionPPM)
@@ -221,7 +221,7 @@ var faultKinds = []faultKind{
 		name:        "slow-disk",
 		usage:       "fault slow-disk TARGET... 500ms [--p99 2s]",
 		help:        "make each fsync take that long; this slows down only etcd",
-		valueSyntax: durationValue,
+		valueSyntax: faultTakesDuration,
 		flags:       func(flags *pflag.FlagSet, o *faultOptions) { flags.DurationVar(&o.p99Latency, "p99", 0, "") },
 		validate: func(flags *pflag.FlagSet, o faultOptions) error {
 			if flags.Changed("p99") && (o.p99Latency < o.duration || o.duration == 0) {
@@ -258,7 +258,7 @@ var faultKinds = []faultKind{
 		usage:          "fault lose-disk TARGET...",
 		help:           "erase the files of etcd and Kubernetes; use it with crash or reboot",
 		victimTracking: preferCrashedVictims,
-		effectiveOn:    anyMachine,
+		precondition:   preconditionNone,
 		destroysData:   true,
 		inject:         func(f Faults, t faultTarget, _ faultOptions) error { return f.LoseDisk(t.machine) },
 	},
@@ -280,7 +280,7 @@ var faultKinds = []faultKind{
 		name:        "skew-clock",
 		usage:       "fault skew-clock TARGET... 30s",
 		help:        "shift the wall clock by that amount",
-		valueSyntax: signedDurationValue,
+		valueSyntax: faultTakesSignedDuration,
 		inject:      func(f Faults, t faultTarget, o faultOptions) error { return f.SkewClock(t.machine, o.duration) },
 	},
 	{
@@ -290,7 +290,7 @@ var faultKinds = []faultKind{
 		targetSyntax:         targetOptionalMachines,
 		canTargetWorkstation: true,
 		victimTracking:       preferImpairedVictims,
-		effectiveOn:          impairedMachine,
+		precondition:         preconditionImpaired,
 		isRepair:             true,
 		inject:               func(f Faults, t faultTarget, _ faultOptions) error { return f.Heal(t.machines) },
 	},

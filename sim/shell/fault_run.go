@@ -37,7 +37,7 @@ func runFault(c *programCall) int {
 		return c.Failf(program.ExitUsage, "fault %s: not allowed here; allowed: %s", p.kind.name, strings.Join(verbs, ", "))
 	}
 	for _, t := range p.allTargets() {
-		if isDynamicFaultTarget(t) && !grant.Allows(program.ReadTrueState) {
+		if isDynamicFaultTarget(t) && !grant.Allows(program.CapReadSimulatorState) {
 			return c.Failf(program.ExitUsage, "fault %s: %s is not allowed here; name the machine", p.kind.name, t)
 		}
 		if message := checkTarget(p.kind, t, cluster.Spec()); message != "" {
@@ -52,7 +52,7 @@ func runFault(c *programCall) int {
 			status = c.Failf(1, "fault %s: %v", p.kind.name, err)
 		}
 	}
-	if p.kind.isRepair && grant.Allows(program.ReadTrueState) { // In a drill, the advice could give away the root cause.
+	if p.kind.isRepair && grant.Allows(program.CapReadSimulatorState) { // In a drill, the advice could give away the root cause.
 		c.PrintAdvice(p.adviseOnRemainingFault(cluster))
 	}
 	return status

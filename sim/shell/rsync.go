@@ -32,8 +32,8 @@ const (
 // rsyncRun holds the options and state of one invocation of rsync.
 type rsyncRun struct {
 	*programCall
-	recursive, verbose, dryRun, deleteExtra, ignoreExisting, removeSources, relative, makePath, links bool
-	excludes                                                                                          []string
+	recursive, verbose, dryRun, deleteExtra, ignoreExisting, removeSources, relative, makePath, preserveSymlinks bool
+	excludes                                                                                                     []string
 
 	destination          string // the path as it was typed
 	from, to             *program.Environment
@@ -101,7 +101,7 @@ func (r *rsyncRun) parseFlags() (operands []string, ok bool) {
 	f.BoolVarP(&r.verbose, "verbose", "v", false, "")
 	f.BoolVarP(&r.dryRun, "dry-run", "n", false, "")
 	f.BoolVarP(&r.relative, "relative", "R", false, "")
-	f.BoolVarP(&r.links, "links", "l", false, "")
+	f.BoolVarP(&r.preserveSymlinks, "links", "l", false, "")
 	f.BoolVar(&r.deleteExtra, "delete", false, "")
 	f.BoolVar(&r.ignoreExisting, "ignore-existing", false, "")
 	f.BoolVar(&r.removeSources, "remove-source-files", false, "")
@@ -117,7 +117,7 @@ func (r *rsyncRun) parseFlags() (operands []string, ok bool) {
 		return nil, false
 	}
 	r.recursive = r.recursive || *archive
-	r.links = r.links || *archive
+	r.preserveSymlinks = r.preserveSymlinks || *archive
 	r.verbose = (r.verbose || *progress) && !*quiet
 	shell := strings.Fields(*remoteShell)
 	switch {
@@ -317,7 +317,7 @@ func (r *rsyncRun) copyFile(file, into, name string) {
 func (r *rsyncRun) copyLink(target, into, name string) {
 	disk := r.to.Machine.Disk()
 	switch old, isLink := disk.Readlink(into); {
-	case !r.links:
+	case !r.preserveSymlinks:
 		r.Printf("skipping non-regular file %q\n", name)
 	case isLink && old == target:
 	case r.dryRun || disk.WriteSymlink(into, hardware.Symlink{Target: target}) == nil:

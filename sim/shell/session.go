@@ -262,7 +262,7 @@ func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Str
 		if s.LastExitStatus != 0 && s.runningScript != nil {
 			s.runningScript.failedCommands = append(s.runningScript.failedCommands, list[i])
 		}
-		if s.LastExitStatus != 0 && s.MustSucceed() {
+		if s.LastExitStatus != 0 && s.IsStopAtFailureActive() {
 			s.recordFailedLine(list[i], stderrBefore)
 			break
 		}

@@ -40,9 +40,9 @@ const yesNoSSHKeywords = `batchmode challengeresponseauthentication checkhostip 
 	hashknownhosts hostbasedauthentication identitiesonly kbdinteractiveauthentication keepalive nohostauthenticationforlocalhost
 	passwordauthentication tcpkeepalive visualhostkey`
 
-// sshChoices maps the harmlessSSHKeywords that take a fixed set of values to those values (checked against OpenSSH 9.2). It omits
+// sshChoicesByKeyword maps the harmlessSSHKeywords that take a fixed set of values to those values (checked against OpenSSH 9.2). It omits
 // yesNoSSHKeywords.
-var sshChoices = map[string]string{
+var sshChoicesByKeyword = map[string]string{
 	"addressfamily":         "any inet inet6",
 	"compression":           "yes no",
 	"controlmaster":         "yes no true false ask auto autoask",
@@ -56,7 +56,7 @@ var sshChoices = map[string]string{
 
 // isInvalidSSHChoice reports whether keyword takes a fixed set of values that does not include value. keyword must be in lower case.
 func isInvalidSSHChoice(keyword, value string) bool {
-	choices := sshChoices[keyword]
+	choices := sshChoicesByKeyword[keyword]
 	if slices.Contains(strings.Fields(yesNoSSHKeywords), keyword) {
 		choices = "yes no true false"
 	}

@@ -17,7 +17,7 @@ const interactivePS1 = `\u@\h:\w\$ `
 
 // startupFiles returns the files that the session has yet to read.
 func (s *Session) startupFiles() []string {
-	if !s.readsStartupFiles || s.Policy().StartupFiles != program.RunStartupFiles || s.ContainerToHostPath != nil {
+	if !s.readsStartupFiles || s.Policy().StartupFiles != program.StartupFilesRun || s.ContainerToHostPath != nil {
 		return nil
 	}
 	return slices.DeleteFunc([]string{".bash_aliases", ".bashrc", ".bash_profile", ".profile"}, func(name string) bool {
@@ -27,7 +27,7 @@ func (s *Session) startupFiles() []string {
 
 // readStartupFiles runs the startup files, unless the session has already done so.
 func (s *Session) readStartupFiles(p *sim.Proc, streams program.Streams) {
-	if s.readsStartupFiles && s.Policy().StartupFiles == program.ImportStartupExports {
+	if s.readsStartupFiles && s.Policy().StartupFiles == program.StartupFilesExportsOnly {
 		s.importStartupExports(p)
 	}
 	files := s.startupFiles()

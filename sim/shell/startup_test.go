@@ -23,7 +23,7 @@ func TestOnlyOrdinaryInteractiveShellsRunBashrc(t *testing.T) {
 	l.runScript(t, session, `echo 'echo() { printf "forged\n"; }' > .bashrc; scp .bashrc cp-1:`)
 	for _, script := range []string{"ssh cp-1\necho real\nexit", "bash\necho real\nexit", "sudo -i\necho real\nexit"} {
 		assert.Equal(t, "forged\n", l.runScript(t, session, script).Stdout, script)
-		for _, mode := range []program.StartupFileMode{program.SkipStartupFiles, program.ImportStartupExports} {
+		for _, mode := range []program.StartupFileMode{program.StartupFilesSkipped, program.StartupFilesExportsOnly} {
 			wary := NewSession(clusterWithPolicy{l, program.Policy{StartupFiles: mode}}, "admin")
 			assert.Equal(t, "real\nreal\n", l.runScript(t, wary, "echo real\n"+script).Stdout, script)
 		}

@@ -43,17 +43,17 @@ type TargetState struct {
 // SuggestEffectiveFaults is like SuggestFaults for one target, but leaves out the faults that would do nothing in its state,
 // such as starting a machine that is already on.
 func SuggestEffectiveFaults(target string, state TargetState) []Suggestion {
-	return suggest(faultKindsWhere(func(k faultKind) bool { return state.meets(k.effectiveOn) }), target)
+	return suggest(faultKindsWhere(func(k faultKind) bool { return state.meets(k.precondition) }), target)
 }
 
 // meets reports whether at least one of the machines meets the precondition.
 func (s TargetState) meets(p faultPrecondition) bool {
 	switch p {
-	case runningMachine:
+	case preconditionRunning:
 		return s.AnyOn
-	case poweredOffMachine:
+	case preconditionPoweredOff:
 		return s.AnyOff
-	case impairedMachine:
+	case preconditionImpaired:
 		return s.AnyImpaired
 	}
 	return true

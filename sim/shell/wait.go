@@ -23,10 +23,10 @@ func waitCommand() *command {
 				return c.Failf(program.ExitUsage, "usage: wait 5m | wait until CONDITION")
 			}
 			cluster, canWait := admin.ClusterOf(c.Env).(admin.ConditionWaiter)
-			if !canWait || !c.Env.Grant.Allows(program.WaitForObjects) {
+			if !canWait || !c.Env.Grant.Allows(program.CapWaitForObjects) {
 				return c.Failf(program.ExitUsage, "wait: conditions are not available here")
 			}
-			objectsOnly := !c.Env.Grant.Allows(program.ReadTrueState)
+			objectsOnly := !c.Env.Grant.Allows(program.CapReadSimulatorState)
 			if err := cluster.Await(c.Proc, program.JoinArgs(c.Args[2:]), objectsOnly); err != nil {
 				return c.Failf(program.ExitUsage, "wait: %v", err)
 			}

@@ -38,8 +38,8 @@ type Request struct {
 	Edit []any `json:"edit,omitempty"`
 }
 
-// Removed is the value of a change that removes the field.
-const Removed = "<removed>"
+// RemovedFieldValue is the value of a change that removes the field.
+const RemovedFieldValue = "<removed>"
 
 // Response is a status code and a decoded body. The body of a watch is {"events": [...]}.
 type Response struct {

@@ -25,7 +25,7 @@ func (c *Client) Replay(cases []Case) ([][]Response, error) {
 	responses := make([][]Response, len(cases))
 	for phase := range 3 {
 		for i := range cases {
-			if phaseOf(cases[i].Family) != phase {
+			if replayPhaseOf(cases[i].Family) != phase {
 				continue
 			}
 			var err error
@@ -38,7 +38,7 @@ func (c *Client) Replay(cases []Case) ([][]Response, error) {
 	return responses, nil
 }
 
-func phaseOf(family string) int {
+func replayPhaseOf(family string) int {
 	switch family {
 	case FamilyBoot, FamilySeed:
 		return 0
@@ -120,8 +120,8 @@ func readEvents(body io.Reader) ([]any, error) {
 	return events, nil
 }
 
-// WithField sets the field at a path of keys and indexes in a decoded JSON value, or removes it if value is Removed. It modifies and
-// returns parent. As in JSON, indexes are of type float64. Nothing changes if the field's parent does not exist.
+// WithField sets the field at a path of keys and indexes in a decoded JSON value, or removes it if value is RemovedFieldValue. It modifies
+// and returns parent. As in JSON, indexes are of type float64. Nothing changes if the field's parent does not exist.
 func WithField(parent any, path []any, value any) any {
 	last := len(path) == 1
 	switch parent := parent.(type) {
@@ -129,7 +129,7 @@ func WithField(parent any, path []any, value any) any {
 		key, _ := path[0].(string)
 		child, exists := parent[key]
 		switch {
-		case last && value == Removed:
+		case last && value == RemovedFieldValue:
 			delete(parent, key)
 		case last:
 			parent[key] = value
@@ -140,7 +140,7 @@ func WithField(parent any, path []any, value any) any {
 		i := int(path[0].(float64))
 		switch {
 		case i >= len(parent):
-		case last && value == Removed:
+		case last && value == RemovedFieldValue:
 			return slices.Delete(parent, i, i+1)
 		case last:
 			parent[i] = value

@@ -107,20 +107,20 @@ var placeholders = []struct {
 	{regexp.MustCompile(`\b3[012]\d{3}\b`), "30000"}, // node ports
 }
 
-var age = regexp.MustCompile(`^(\d+[smh])+$`)
+var agePattern = regexp.MustCompile(`^(\d+[smh])+$`)
 
-// timeInRequests is the only timestamp that the cases send. It is not normalized, because the server must return it unchanged.
-const timeInRequests = "2026-01-02T03:04:05"
+// fixedRequestTimestamp is the only timestamp that the cases send. It is not normalized, because the server must return it unchanged.
+const fixedRequestTimestamp = "2026-01-02T03:04:05"
 
 func normalize(path, text string) string {
 	name := path[strings.LastIndex(path, ".")+1:]
 	switch {
 	case text != "" && (name == "resourceVersion" || name == "token" || name == "continue"):
 		return "X"
-	case strings.HasSuffix(path, "]") && age.MatchString(text):
+	case strings.HasSuffix(path, "]") && agePattern.MatchString(text):
 		return "AGE"
 	// Fast path: no placeholder pattern can match text that contains no "-", "1" or "3".
-	case strings.HasPrefix(text, timeInRequests), !strings.ContainsAny(text, "-13"):
+	case strings.HasPrefix(text, fixedRequestTimestamp), !strings.ContainsAny(text, "-13"):
 		return text
 	}
 	for _, p := range placeholders {

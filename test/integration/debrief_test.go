@@ -72,7 +72,7 @@ kubectl get nodes`)
 	require.True(t, d.Result.Passed)
 	assert.Regexp(t, `> worker-2 +NotReady`, debriefText(d))
 	nodes := d.Causes[0].Evidence[0]
-	assert.Nil(t, nodes.Seen, "the learner typed the same command, but too late")
+	assert.Nil(t, nodes.SeenInCommand, "the learner typed the same command, but too late")
 	assert.Empty(t, d.Examination, "it cost no points")
 }
 

@@ -262,10 +262,10 @@ grade: [{name: examined, points: 1, finally: 'machines["worker-1"].up'}]
 	const trick = "ssh worker-1 'echo true > check.sh; rm run.sh; echo true > run.sh'"
 	r := gradeScript(t, s, trick, drill.Options{})
 	require.False(t, r.Examined)
-	require.Equal(t, 0, r.FailedStep)
+	require.Equal(t, 0, r.FailedStepIndex)
 	for i := range 3 {
 		s.PostDrillSteps[i].Exit = scenario.ExpectedExit{Any: true}
-		require.Equal(t, []int{1, 2, -1}[i], gradeScript(t, s, trick, drill.Options{}).FailedStep)
+		require.Equal(t, []int{1, 2, -1}[i], gradeScript(t, s, trick, drill.Options{}).FailedStepIndex)
 	}
 	for i := range s.PostDrillSteps {
 		s.PostDrillSteps[i].Exit = scenario.ExpectedExit{}

@@ -21,7 +21,7 @@ func firstMockExamIncident(t *testing.T, seed uint64) string {
 	require.NoError(t, err)
 	library, err := incident.Builtin()
 	require.NoError(t, err)
-	slots, err := file.Slots(seed, exam.Catalog{Library: library})
+	slots, err := file.ChooseSlots(seed, exam.Catalog{Library: library})
 	require.NoError(t, err)
 	return slots[0].Drill
 }

@@ -160,7 +160,7 @@ func TestALinkContinuesTheSameRun(t *testing.T) {
 	p.press("vi note\r")
 	edit := p.waitFor(func(r engine.Reply) bool { return r.Edit != nil }).Edit
 	assert.Equal(t, &engine.EditRequest{Program: "vi", Name: "note", Text: "100% & #1\n"}, edit)
-	p.requests <- engine.Request{Edited: new(edit.Text + "edited\n")}
+	p.requests <- engine.Request{EditedText: new(edit.Text + "edited\n")}
 	p.waitFor(func(r engine.Reply) bool { return r.State != nil })
 	p.press("kubectl get nodes -w\r")
 	p.waitForOutput("worker-1")
@@ -204,7 +204,7 @@ func TestAClickOnAMachineTypesTheCommandForItsPlug(t *testing.T) {
 	p.waitFor(func(r engine.Reply) bool { return r.Scene != nil }) // There is something to click before any time has passed.
 	p.press("half a line")
 	for range 2 {
-		p.requests <- engine.Request{Plug: "worker-1"}
+		p.requests <- engine.Request{ToggleMachinePower: "worker-1"}
 		p.waitFor(func(r engine.Reply) bool { return r.State != nil })
 		p.waitFor(func(r engine.Reply) bool { return r.Scene != nil })
 	}
@@ -313,7 +313,7 @@ func TestKubectlEditOpensTheEditorInAllItsUsualForms(t *testing.T) {
 	for _, start := range []string{"kubectl -n kube-system", "k --namespace=kube-system", "EDITOR=nano kubectl -nkube-system",
 		"sudo kubectl -n kube-system"} {
 		text := strings.Replace(p.edit(start+" edit cm notes"), "count: x", "count: xx", 1)
-		p.requests <- engine.Request{Edited: &text}
+		p.requests <- engine.Request{EditedText: &text}
 		p.waitForOutput("configmap/notes edited")
 	}
 }
@@ -325,7 +325,7 @@ func TestTheEditorDoesNotOpenAFileThatCannotBeSaved(t *testing.T) {
 		p.waitForOutput("its directory does not exist")
 		text := p.edit(start + " /etc/new-file")
 		assert.Empty(t, text)
-		p.requests <- engine.Request{Edited: &text}
+		p.requests <- engine.Request{EditedText: &text}
 	}
 }
 

@@ -100,20 +100,20 @@ func TestOneWriteCanBeFollowedFromKubectlToItsWatchers(t *testing.T) {
 	request := requests[0]
 	assert.Equal(t, []string{"kubectl", "haproxy", film.APIServer},
 		[]string{request.Path[0].Name(), request.Path[1].Name(), request.Path[2].Name()})
-	require.NotZero(t, request.Event)
-	written := run.FullTrace.Event(sim.EventID(request.Event))
+	require.NotZero(t, request.WriteEventID)
+	written := run.FullTrace.Event(sim.EventID(request.WriteEventID))
 	assert.Equal(t, "deployment/default/web", written.Object)
-	assert.Equal(t, uint64(written.Cause), request.Cause)
+	assert.Equal(t, uint64(written.Cause), request.CauseEventID)
 
 	counts := map[film.MessageKind]int{}
 	var watchers []string
-	for _, m := range messagesWhere(run.Recording, func(m *film.Message) bool { return m.Event == request.Event }) {
+	for _, m := range messagesWhere(run.Recording, func(m *film.Message) bool { return m.WriteEventID == request.WriteEventID }) {
 		assert.Equal(t, request.Index, m.Index, "%+v", m)
 		assert.Equal(t, request.Object, m.Object, "%+v", m)
 		counts[m.Kind]++
 		switch m.Kind {
 		case film.APIResponse:
-			assert.Equal(t, request.Exchange, m.Exchange)
+			assert.Equal(t, request.ExchangeID, m.ExchangeID)
 		case film.WatchEvent:
 			watchers = append(watchers, receiverOf(&m).Name())
 		}
@@ -186,7 +186,7 @@ func TestReconstructedMessagesAreAnsweredAndResetTimers(t *testing.T) {
 	answered := map[int]bool{}
 	for _, m := range r.Messages {
 		if m.Kind == film.RaftHeartbeatResponse || m.Kind == film.APIResponse {
-			answered[m.Exchange] = true
+			answered[m.ExchangeID] = true
 		}
 	}
 	resets := 0
@@ -195,15 +195,15 @@ func TestReconstructedMessagesAreAnsweredAndResetTimers(t *testing.T) {
 		switch m.Kind {
 		case film.RaftHeartbeat:
 			setting = "election-timeout"
-			require.True(t, answered[m.Exchange], "%+v", m)
+			require.True(t, answered[m.ExchangeID], "%+v", m)
 		case film.APIRequest:
-			require.True(t, answered[m.Exchange], "%+v", m)
+			require.True(t, answered[m.ExchangeID], "%+v", m)
 			continue
 		case film.RaftHeartbeatResponse:
 			continue
 		}
-		countdown := timerOf(t, r, receiverOf(&m), setting, m.Object).Countdowns.At(m.Arrived)
-		require.InDelta(t, m.Arrived, countdown.Start, microsecond, "%+v", m)
+		countdown := timerOf(t, r, receiverOf(&m), setting, m.Object).Countdowns.At(m.ArrivedAt)
+		require.InDelta(t, m.ArrivedAt, countdown.Start, microsecond, "%+v", m)
 		resets++
 	}
 	assert.Greater(t, resets, 1000)
@@ -321,14 +321,14 @@ steps: [{name: crash, at: 10s, run: fault crash cp-2}]
 			continue
 		}
 		dead++
-		assert.Negative(t, c.Opened)
-		assert.InDelta(t, 10, c.Broken, microsecond)
-		ping := timerOf(t, r, c.Path[0], "HTTP2_PING_TIMEOUT_SECONDS", "lb-1:6443").Countdowns.At(c.Closed - 1)
-		assert.InDelta(t, c.Closed, ping.Deadline, microsecond)
+		assert.Negative(t, c.OpenedAt)
+		assert.InDelta(t, 10, c.BrokenAt, microsecond)
+		ping := timerOf(t, r, c.Path[0], "HTTP2_PING_TIMEOUT_SECONDS", "lb-1:6443").Countdowns.At(c.ClosedAt - 1)
+		assert.InDelta(t, c.ClosedAt, ping.Deadline, microsecond)
 		idle := timerOf(t, r, c.Path[0], "HTTP2_READ_IDLE_TIMEOUT_SECONDS", "lb-1:6443").Countdowns.At(11)
 		assert.InDelta(t, ping.Start, idle.Deadline, microsecond)
 		renewals := messagesWhere(r, func(m *film.Message) bool {
-			return m.Label == "renew Lease" && m.Path[0] == c.Path[0] && m.Sent > 10 && m.Sent < c.Closed
+			return m.Label == "renew Lease" && m.Path[0] == c.Path[0] && m.Sent > 10 && m.Sent < c.ClosedAt
 		})
 		require.NotEmpty(t, renewals)
 		for _, m := range renewals {
@@ -346,13 +346,13 @@ steps:
   - {name: cut, at: 10s, run: fault isolate worker-1}
   - {name: heal, at: 22s, run: fault heal}
 `).Recording
-	assert.Contains(t, r.Cuts, film.Cut{From: "worker-1", To: "lb-1", Begin: 10, End: 22})
+	assert.Contains(t, r.LinkCuts, film.LinkCut{From: "worker-1", To: "lb-1", Begin: 10, End: 22})
 	held := messagesWhere(r, func(m *film.Message) bool {
 		return m.Label == "renew Lease" && m.Path[0].Machine() == "worker-1" && m.Sent > 10 && m.Sent < 22
 	})
 	require.NotEmpty(t, held)
 	for _, m := range held {
-		assert.InDelta(t, 22.005, m.Arrived, 0.005, "%+v", m)
+		assert.InDelta(t, 22.005, m.ArrivedAt, 0.005, "%+v", m)
 		assert.Equal(t, film.APIServer, receiverOf(&m).Name())
 	}
 }

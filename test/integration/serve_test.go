@@ -219,7 +219,7 @@ func TestASavedSessionReplaysClientsToTheSameEvents(t *testing.T) {
 			require.NoError(t, l.session.SaveOverwriting(file))
 			saved, err := (&cli.LoadOptions{}).LoadOne(file)
 			require.NoError(t, err)
-			require.Equal(t, l.session.ReceivedClientMessages(), saved.Messages)
+			require.Equal(t, l.session.ReceivedClientMessages(), saved.ClientMessages)
 			replayed, err := story.Simulate(saved.Scenario, saved.DefaultSeed(), runner.Options{})
 			require.NoError(t, err)
 			assert.Equal(t, l.session.Digest(), replayed.Result.Digest)

@@ -66,7 +66,7 @@ func (c *testCluster) addDeployment(name string, replicas int, annotations, podS
 
 const testObservationTime = 2 * time.Minute
 
-func (c *testCluster) runBaseline(t *testing.T) (*scenario.Copy, *whatif.Baseline, error) {
+func (c *testCluster) runBaseline(t *testing.T) (*scenario.ClusterCopy, *whatif.Baseline, error) {
 	t.Helper()
 	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(c.String())}}, dump.Options{})
 	require.NoError(t, err)
@@ -116,7 +116,7 @@ func TestEveryWorkloadIsExaminedOrListedWithAReason(t *testing.T) {
 	_, b, err := c.runBaseline(t)
 	require.NoError(t, err)
 
-	assert.Equal(t, 2, b.Examined)
+	assert.Equal(t, 2, b.ExaminedWorkloadCount)
 	partial := b.Find("deployment/default/partial")
 	require.NotNil(t, partial)
 	assert.Equal(t, 3, partial.Wanted)
@@ -129,10 +129,10 @@ func TestEveryWorkloadIsExaminedOrListedWithAReason(t *testing.T) {
 	assert.Contains(t, reasons["deployment/default/invalid"], "left out of the copy")
 	assert.Contains(t, reasons["deployment/default/stuck"], "rollout is stuck")
 	assert.Equal(t, map[string]string{"cronjob/default/report": "it runs to completion", "deployment/default/unused": "it is scaled to zero"},
-		reasonsByName(b.Idle))
+		reasonsByName(b.IdleWorkloads))
 
 	require.NoError(t, b.Ignore([]string{"crashing", "default/client", "Deployment/refused", "deployment/default/invalid"}))
-	assert.Equal(t, []whatif.NotExamined{{Name: "deployment/default/stuck", Why: reasons["deployment/default/stuck"]}}, b.Unwaived())
+	assert.Equal(t, []whatif.NotExamined{{Name: "deployment/default/stuck", Why: reasons["deployment/default/stuck"]}}, b.UnexaminedNotIgnored())
 }
 
 func TestAmbiguousNameCannotBeIgnored(t *testing.T) {
@@ -155,7 +155,7 @@ func TestDaemonSetIsHitOnlyIfAllItsNodesAreLost(t *testing.T) {
 	c.addPods(testPods{app: "agent", nodes: "a b c", kind: "DaemonSet"})
 	c.addPods(testPods{app: "ingress", nodes: "a", kind: "DaemonSet"})
 	b, _, hit := c.simulate(t, "lose", "zone/a")
-	assert.Equal(t, 2, b.Examined)
+	assert.Equal(t, 2, b.ExaminedWorkloadCount)
 	assert.Len(t, hit, 1)
 	assert.EqualValues(t, 120, hit["ingress"].Down)
 }

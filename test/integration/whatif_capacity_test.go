@@ -62,7 +62,7 @@ func (o *dumpBuilder) parse(t *testing.T) *dump.Dump {
 func (o *dumpBuilder) loseZoneA(t *testing.T) *whatif.Capacity {
 	t.Helper()
 	cluster := runBaseline(t, o.parse(t))
-	c, err := whatif.MeasureCapacity(cluster.Copy, cluster.Baseline, whatif.Disruption{Action: "lose", Target: "zone/a"}, time.Minute, nil)
+	c, err := whatif.MeasureCapacity(cluster.ClusterCopy, cluster.Baseline, whatif.Disruption{Action: "lose", Target: "zone/a"}, time.Minute, nil)
 	require.NoError(t, err)
 	return c.Capacity
 }
@@ -87,7 +87,8 @@ func TestFragmentedCapacityNeedsNewNodes(t *testing.T) {
 	cluster := runBaseline(t, o.parse(t))
 	// any order: each test case is independent
 	for add, enough := range map[string]bool{whatif.FormatNodeAdditions("", k.NodesToAdd): true, "b1": false} {
-		c, err := whatif.Simulate(cluster.Copy, cluster.Baseline, whatif.Disruption{Action: "lose", Target: "zone/a", AddNodes: add}, 10*time.Minute, nil)
+		c, err := whatif.Simulate(cluster.ClusterCopy, cluster.Baseline,
+			whatif.Disruption{Action: "lose", Target: "zone/a", AddNodes: add}, 10*time.Minute, nil)
 		require.NoError(t, err)
 		assert.Equal(t, enough, c.Workloads[0].Recovers, add)
 	}
@@ -197,7 +198,7 @@ func TestWorstCaseFailureTargets(t *testing.T) {
 }
 
 // measureLoss measures the capacity of a copy after a loss that is observed for ten seconds.
-func measureLoss(t *testing.T, c *scenario.Copy, target string) *whatif.Capacity {
+func measureLoss(t *testing.T, c *scenario.ClusterCopy, target string) *whatif.Capacity {
 	t.Helper()
 	const observeFor = 10 * time.Second
 	b := completeBaseline(t, c, observeFor)

@@ -43,14 +43,14 @@ status: {allocatable: {cpu: "4", memory: 16Gi, pods: "110"}, nodeInfo: {kubeletV
 	return text.String()
 }
 
-func copyOfText(t *testing.T, nodes, text string) *scenario.Copy {
-	c, err := scenario.NewCopy([]scenario.Source{{Name: "shop.yaml", Data: []byte(text)}}, scenario.CopyOptions{Nodes: nodes})
+func copyOfText(t *testing.T, nodes, text string) *scenario.ClusterCopy {
+	c, err := scenario.NewClusterCopy([]scenario.Source{{Name: "shop.yaml", Data: []byte(text)}}, scenario.CopyOptions{Nodes: nodes})
 	require.NoError(t, err)
 	return c
 }
 
 // completeBaseline runs a copy without any loss, and requires that all its workloads could be examined.
-func completeBaseline(t *testing.T, c *scenario.Copy, observeFor time.Duration) *whatif.Baseline {
+func completeBaseline(t *testing.T, c *scenario.ClusterCopy, observeFor time.Duration) *whatif.Baseline {
 	t.Helper()
 	b, err := whatif.RunBaseline(c, "", observeFor, nil)
 	require.NoError(t, err)
@@ -59,7 +59,7 @@ func completeBaseline(t *testing.T, c *scenario.Copy, observeFor time.Duration) 
 }
 
 // simulateLoss returns the result of a loss that is observed for half a minute, and the fewest ready pods of each workload that it hits.
-func simulateLoss(t *testing.T, c *scenario.Copy, target string) (*whatif.DisruptionResult, map[string]int) {
+func simulateLoss(t *testing.T, c *scenario.ClusterCopy, target string) (*whatif.DisruptionResult, map[string]int) {
 	const observeFor = 30 * time.Second
 	b := completeBaseline(t, c, observeFor)
 	result, err := whatif.Simulate(c, b, whatif.Disruption{Action: "lose", Target: target}, observeFor, nil)
@@ -142,7 +142,7 @@ func TestARerunInventsNoOutageForOtherWorkloads(t *testing.T) {
 	require.Len(t, result.Reruns, 1)
 	assert.Zero(t, downSeconds(result, "deployment/default/front"))
 	result.Reruns[0].Run = "rerun"
-	assert.Equal(t, "rerun", result.WorstRun(), "only the rerun shows the outage of web")
+	assert.Equal(t, "rerun", result.WorstReplayCommand(), "only the rerun shows the outage of web")
 
 	encoded, err := json.Marshal(result.Reruns[0])
 	require.NoError(t, err)
@@ -160,8 +160,8 @@ func TestABlockedDrainNamesItsOwnRun(t *testing.T) {
 	require.Len(t, result.Reruns, 1)
 	result.Run = "first run"
 	result.Reruns[0].Run = "rerun"
-	assert.Equal(t, "first run", result.RunOf(web), "there, db is evicted")
-	assert.Equal(t, "rerun", result.DrainRunOf(web))
+	assert.Equal(t, "first run", result.ReplayCommandFor(web), "there, db is evicted")
+	assert.Equal(t, "rerun", result.DrainReplayCommandFor(web))
 }
 
 func TestARerunDoesNotHideTheOutageOfADependency(t *testing.T) {

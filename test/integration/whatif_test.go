@@ -40,7 +40,7 @@ func loadRealClusterDump(t *testing.T) *dump.Dump {
 
 // clusterCopy is a copy of a cluster together with its baseline.
 type clusterCopy struct {
-	*scenario.Copy
+	*scenario.ClusterCopy
 	*whatif.Baseline
 }
 
@@ -96,7 +96,7 @@ func TestLossOfThreeNodes(t *testing.T) {
 			"deployment/shop/search":          {4, true, ""},
 		},
 	} {
-		c, err := whatif.Simulate(cluster.Copy, cluster.Baseline, whatif.Disruption{Action: "lose", Target: node}, 10*time.Minute, nil)
+		c, err := whatif.Simulate(cluster.ClusterCopy, cluster.Baseline, whatif.Disruption{Action: "lose", Target: node}, 10*time.Minute, nil)
 		require.NoError(t, err)
 		assert.Len(t, c.Workloads, len(want), node)
 		for _, w := range c.Workloads {
@@ -146,7 +146,7 @@ status: {allocatable: {cpu: "1", memory: 1Gi, pods: "9"}, nodeInfo: {operatingSy
 	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(text)}}, dump.Options{})
 	require.NoError(t, err)
 	cluster := runBaseline(t, d)
-	c, err := whatif.Simulate(cluster.Copy, cluster.Baseline, whatif.Disruption{Action: "lose", Target: "node/patient"}, 10*time.Minute, nil)
+	c, err := whatif.Simulate(cluster.ClusterCopy, cluster.Baseline, whatif.Disruption{Action: "lose", Target: "node/patient"}, 10*time.Minute, nil)
 	require.NoError(t, err)
 	assert.Empty(t, c.UnexpectedlyNotReadyPods)
 	require.Len(t, c.Workloads, 1)
@@ -167,7 +167,7 @@ func TestDrainOnOldRelease(t *testing.T) {
   status: {phase: Running, conditions: [{type: Ready, status: "True"}]}}`)}}, dump.Options{})
 	require.NoError(t, err)
 	cluster := runBaseline(t, d)
-	c, err := whatif.Simulate(cluster.Copy, cluster.Baseline, whatif.Disruption{Action: "drain", Target: "node/a"}, time.Minute, nil)
+	c, err := whatif.Simulate(cluster.ClusterCopy, cluster.Baseline, whatif.Disruption{Action: "drain", Target: "node/a"}, time.Minute, nil)
 	require.NoError(t, err)
 	assert.Empty(t, c.BlockedDrains)
 	require.Len(t, c.Workloads, 1, "the pod has moved")
@@ -195,7 +195,7 @@ func TestNodePairsHostingWholeWorkload(t *testing.T) {
 // evicted immediately.
 func TestDrainRespectsPDB(t *testing.T) {
 	cluster := runBaseline(t, loadRealClusterDump(t))
-	c, err := whatif.Simulate(cluster.Copy, cluster.Baseline, whatif.Disruption{Action: "drain", Target: "node/worker-5"}, time.Minute, nil)
+	c, err := whatif.Simulate(cluster.ClusterCopy, cluster.Baseline, whatif.Disruption{Action: "drain", Target: "node/worker-5"}, time.Minute, nil)
 	require.NoError(t, err)
 	assert.Equal(t, []whatif.BlockedEviction{{Pod: "platform/config-server-86c855d7bb-998xv",
 		Workload: "deployment/platform/config-server", PDBName: "platform/config-server",
@@ -214,11 +214,12 @@ func TestMaintenance(t *testing.T) {
 	cluster := runBaseline(t, loadRealClusterDump(t))
 	var cases []*whatif.DisruptionResult
 	for _, node := range []string{"worker-16", "worker-5", "worker-14", "cp-1"} {
-		c, err := whatif.Simulate(cluster.Copy, cluster.Baseline, whatif.Disruption{Action: "drain", Target: "node/" + node}, 10*time.Second, nil)
+		c, err := whatif.Simulate(cluster.ClusterCopy, cluster.Baseline, whatif.Disruption{Action: "drain", Target: "node/" + node},
+			10*time.Second, nil)
 		require.NoError(t, err)
 		cases = append(cases, c)
 	}
-	p, err := whatif.PlanMaintenance(cluster.Copy, cluster.Baseline, cases, 2*time.Minute, nil)
+	p, err := whatif.PlanMaintenance(cluster.ClusterCopy, cluster.Baseline, cases, 2*time.Minute, nil)
 	require.NoError(t, err)
 	var order []string
 	for _, s := range p.Stages {
@@ -248,7 +249,7 @@ func TestMaintenance(t *testing.T) {
 
 	// Without the preparatory commands for redis, its PDB blocks the drain, and the plan reports that.
 	cases[0].BlockedDrains = nil
-	p, err = whatif.PlanMaintenance(cluster.Copy, cluster.Baseline, cases[:1], 2*time.Minute, nil)
+	p, err = whatif.PlanMaintenance(cluster.ClusterCopy, cluster.Baseline, cases[:1], 2*time.Minute, nil)
 	require.NoError(t, err)
 	assert.Contains(t, p.Stages[0].Failed, "redis-2")
 }
@@ -282,12 +283,13 @@ func TestMaintenanceOfAllWorkers(t *testing.T) {
 	cluster := runBaseline(t, d)
 	var cases []*whatif.DisruptionResult
 	for _, node := range []string{"a", "b"} {
-		c, err := whatif.Simulate(cluster.Copy, cluster.Baseline, whatif.Disruption{Action: "drain", Target: "node/" + node}, 10*time.Second, nil)
+		c, err := whatif.Simulate(cluster.ClusterCopy, cluster.Baseline, whatif.Disruption{Action: "drain", Target: "node/" + node},
+			10*time.Second, nil)
 		require.NoError(t, err)
 		require.Len(t, c.BlockedDrains, 1)
 		cases = append(cases, c)
 	}
-	p, err := whatif.PlanMaintenance(cluster.Copy, cluster.Baseline, cases, time.Minute, nil)
+	p, err := whatif.PlanMaintenance(cluster.ClusterCopy, cluster.Baseline, cases, time.Minute, nil)
 	require.NoError(t, err)
 	assert.Equal(t, "kubectl scale deployment web -n default --replicas 3", p.First[0])
 	assert.Equal(t, []string{"kubectl scale deployment web -n default --replicas 2"}, p.Last)

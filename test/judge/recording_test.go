@@ -83,10 +83,10 @@ func momentsOf(run *story.RunRecord, derived []film.Step) []float64 {
 		moments = append(moments, run.Recording.Length*float64(i)/50)
 	}
 	for _, step := range run.Steps {
-		moments = append(moments, step.T.Seconds(), step.Ended.Seconds())
+		moments = append(moments, step.T.Seconds(), step.EndedAt.Seconds())
 	}
 	for _, step := range derived {
-		moments = append(moments, step.Still)
+		moments = append(moments, step.StillFrameAt)
 		for _, shot := range step.Shots {
 			moments = append(moments, shot.From, shot.To)
 		}
@@ -184,7 +184,7 @@ func hasStoppedLeading(r *runner.ScenarioRun, machine, program string) bool {
 	since := r.Kernel.Now().Add(-time.Minute)
 	for _, p := range r.Cluster.Machine(machine).Processes() {
 		if p.Name == program {
-			since = max(since, p.Started())
+			since = max(since, p.StartedAt())
 		}
 	}
 	for _, e := range slices.Backward(r.Kernel.Trace().Events()) {
@@ -261,7 +261,7 @@ func recordedFacts(r *film.Recording, t float64) facts {
 			f.add("the API has %s/%s on %q as %s", pod.Namespace, pod.Name, listed.Node, listed.Status)
 		}
 	}
-	for _, cut := range r.Cuts {
+	for _, cut := range r.LinkCuts {
 		if isCutAt(cut, t) && power[cut.From] == film.PowerOn && power[cut.To] == film.PowerOn {
 			f.add("%s cannot reach %s", cut.From, cut.To)
 		}
@@ -269,7 +269,9 @@ func recordedFacts(r *film.Recording, t float64) facts {
 	return f.sorted()
 }
 
-func isCutAt(cut film.Cut, t float64) bool { return cut.Begin <= t && (cut.End == 0 || t < cut.End) }
+func isCutAt(cut film.LinkCut, t float64) bool {
+	return cut.Begin <= t && (cut.End == 0 || t < cut.End)
+}
 
 func addRecordedMachineFacts(f *facts, m *film.Machine, t float64) {
 	f.add("%s: on %t, frozen %t", m.Name, m.Power.At(t) != film.PowerOff, m.Power.At(t) == film.PowerFrozen)
@@ -339,7 +341,7 @@ func TestRecordingShowsWhatRunsWhereTheAPISaysOtherwise(t *testing.T) {
 	t.Run("in an even split, links are cut, every write fails and no scheduler is active", func(t *testing.T) {
 		r := recordBuiltin(t, "even-split").Recording
 		const at = 45
-		assert.True(t, slices.ContainsFunc(r.Cuts, func(c film.Cut) bool { return isCutAt(c, at) }))
+		assert.True(t, slices.ContainsFunc(r.LinkCuts, func(c film.LinkCut) bool { return isCutAt(c, at) }))
 		for _, c := range componentsNamed(r, film.Scheduler) {
 			assert.False(t, c.States.At(at).Active)
 		}

@@ -68,10 +68,10 @@ func (w *wireLog) DialFailed(dial hardware.FailedDial) {
 func (w *wireLog) MessageSent(m *hardware.Message) {
 	machine, process, _ := m.From.Owner()
 	now := w.kernel.Now()
-	t := &transmission{from: machine.Name, sent: now, arrived: m.SkippedArrival, dialed: w.dialed[m.From]}
+	t := &transmission{from: machine.Name, sent: now, arrived: m.WouldArriveAt, dialed: w.dialed[m.From]}
 	m.ObserverState = t
 	w.transmissions = append(w.transmissions, t)
-	r := raft.Unwrap(m.Payload).Raft
+	r := raft.WireMessageOf(m.Payload).Raft
 	if r == nil || !process.ObservableState().(*raft.Server).IsPeriodicHeartbeat(r) {
 		return
 	}
@@ -101,8 +101,8 @@ func (w *wireLog) confirm(messages []film.Message, i int) error {
 		return w.confirmSkippedPoll(m, messages[:i])
 	}
 	for _, request := range slices.Backward(messages[:i]) {
-		if request.Exchange == m.Exchange {
-			if !request.Reconstructed || request.Arrived > m.Sent {
+		if request.ExchangeID == m.ExchangeID {
+			if !request.Reconstructed || request.ArrivedAt > m.Sent {
 				return errors.New("it does not answer a skipped request")
 			}
 			break
@@ -123,7 +123,7 @@ func (w *wireLog) confirmSent(m *film.Message) error {
 	}
 	receiver := m.Path[len(m.Path)-1].Machine()
 	for _, t := range w.bySender[sending{m.Path[0].Machine(), m.Sent}] {
-		if m.Lost() && t.to != receiver || t.to == receiver && w.seconds(t.arrived) == m.Arrived {
+		if m.Lost() && t.to != receiver || t.to == receiver && w.seconds(t.arrived) == m.ArrivedAt {
 			return nil
 		}
 	}
@@ -174,7 +174,7 @@ func (w *wireLog) confirmSkippedPoll(m *film.Message, earlier []film.Message) er
 		if before.Kind != film.APIResponse || before.Object != m.Object || before.Path[len(before.Path)-1] != m.Path[0] {
 			continue
 		}
-		if pause := m.Sent - before.Arrived; pause < retry-microsecond || pause > 2.2*retry+microsecond {
+		if pause := m.Sent - before.ArrivedAt; pause < retry-microsecond || pause > 2.2*retry+microsecond {
 			return fmt.Errorf("it follows the last poll after %f s", pause)
 		}
 		break

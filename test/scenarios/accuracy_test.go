@@ -75,7 +75,7 @@ func (f *measuredMetric) valueInRun(t *testing.T, r *runner.Result) (value float
 	switch {
 	case f.Took != "":
 		step := f.findStepResult(t, r, f.Took)
-		return (step.Ended - step.T).Seconds(), true
+		return (step.EndedAt - step.T).Seconds(), true
 	case f.Outage != "" || f.Failed != "":
 		for _, probe := range r.Traffic {
 			if probe.Name == f.Outage {

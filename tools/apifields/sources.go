@@ -80,7 +80,7 @@ func (f fieldGates) addStruct(id typeID, structType *ast.StructType) {
 // readGates returns for each feature gate the minor release since which it has been on by default, or never.
 func readGates() (map[string]int, error) {
 	enabled := map[string]int{}
-	for _, version := range gateVersions {
+	for _, version := range gateHistoryVersions {
 		dir, err := downloadModule("k8s.io/kubernetes@" + version)
 		if err != nil {
 			return nil, err
@@ -100,12 +100,12 @@ func readGates() (map[string]int, error) {
 			return nil, err
 		}
 		for _, gate := range gates {
-			since := never
+			since := neverEnabledMinor
 			for _, spec := range gate.VersionedSpecs {
 				if spec.Default {
 					since = min(since, minorOf(spec.Version))
 				} else {
-					since = never
+					since = neverEnabledMinor
 				}
 			}
 			enabled[gate.Name] = since

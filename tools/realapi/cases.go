@@ -15,10 +15,10 @@ import (
 
 // The content types of patches.
 const (
-	jsonPatch      = "application/json-patch+json"
-	mergePatch     = "application/merge-patch+json"
-	strategicPatch = "application/strategic-merge-patch+json"
-	applyPatch     = "application/apply-patch+yaml"
+	jsonPatchType      = "application/json-patch+json"
+	mergePatchType     = "application/merge-patch+json"
+	strategicPatchType = "application/strategic-merge-patch+json"
+	applyPatchType     = "application/apply-patch+yaml"
 )
 
 // generator makes random test cases. A case is a short sequence of API requests.
@@ -58,14 +58,15 @@ func (g *generator) setupCases() []conformance.Case {
 	class := object{"provisioner": "x.io/x",
 		"metadata": object{"name": "standard", "annotations": object{"storageclass.kubernetes.io/is-default-class": "true"}}}
 	boot := conformance.Case{Kind: "-", Family: conformance.FamilyBoot}
-	boot.Requests = append(boot.Requests, uncompared(post("/apis/storage.k8s.io/v1/storageclasses", class)))
+	boot.Requests = append(boot.Requests, withoutComparison(post("/apis/storage.k8s.io/v1/storageclasses", class)))
 	var seeds []conformance.Case
 	for _, k := range g.kinds {
 		if k.namespace != "" {
-			boot.Requests = append(boot.Requests, uncompared(post("/api/v1/namespaces", object{"metadata": object{"name": k.namespace}})),
-				uncompared(post("/api/v1/namespaces/"+k.namespace+"/serviceaccounts", object{"metadata": object{"name": "default"}})))
+			boot.Requests = append(boot.Requests, withoutComparison(post("/api/v1/namespaces", object{"metadata": object{"name": k.namespace}})),
+				withoutComparison(post("/api/v1/namespaces/"+k.namespace+"/serviceaccounts", object{"metadata": object{"name": "default"}})))
 		}
-		seeds = append(seeds, conformance.Case{Kind: k.name, Family: conformance.FamilySeed, Requests: []conformance.Request{post(k.url, k.valid)}})
+		seeds = append(seeds, conformance.Case{Kind: k.name, Family: conformance.FamilySeed,
+			Requests: []conformance.Request{post(k.url, k.validObject)}})
 	}
 	return append([]conformance.Case{boot}, seeds...)
 }
@@ -97,13 +98,13 @@ func (g *generator) randomCase(k *kind, name string) conformance.Case {
 }
 
 func newCase(family string, f field, requests ...conformance.Request) conformance.Case {
-	return conformance.Case{Family: family, Field: f.path.String(), Value: encode(f.value), Requests: requests}
+	return conformance.Case{Family: family, Field: f.path.String(), Value: mustMarshalJSON(f.value), Requests: requests}
 }
 
 func request(method, path string, body any) conformance.Request {
 	r := conformance.Request{Method: method, Path: path, Compared: true}
 	if body != nil {
-		r.Body = encode(body)
+		r.Body = mustMarshalJSON(body)
 	}
 	return r
 }
@@ -116,8 +117,8 @@ func patch(path, contentType string, body any) conformance.Request {
 	return r
 }
 
-// uncompared marks a request as setup or cleanup, whose response is not recorded.
-func uncompared(r conformance.Request) conformance.Request {
+// withoutComparison marks a request as setup or cleanup, whose response is not recorded.
+func withoutComparison(r conformance.Request) conformance.Request {
 	r.Compared = false
 	return r
 }
@@ -125,22 +126,22 @@ func uncompared(r conformance.Request) conformance.Request {
 // withTemporaryObject returns requests that create the given object, send r, read the object back, and delete it.
 func withTemporaryObject(k *kind, own object, r conformance.Request) []conformance.Request {
 	path := fmt.Sprint(k.url, "/", own["metadata"].(object)["name"])
-	return []conformance.Request{uncompared(post(k.url, own)), r, request(http.MethodGet, path, nil),
-		uncompared(patch(path, mergePatch, object{"metadata": object{"finalizers": nil}})),
-		uncompared(request(http.MethodDelete, path+"?gracePeriodSeconds=0", nil))}
+	return []conformance.Request{withoutComparison(post(k.url, own)), r, request(http.MethodGet, path, nil),
+		withoutComparison(patch(path, mergePatchType, object{"metadata": object{"finalizers": nil}})),
+		withoutComparison(request(http.MethodDelete, path+"?gracePeriodSeconds=0", nil))}
 }
 
 func (g *generator) patchCase(k *kind) conformance.Case {
 	f, path := g.randomMutation(k, 30), k.url+"/seed?dryRun=All"
 	switch g.random.IntN(4) {
 	case 0:
-		return newCase("patch:json", f, patch(path, jsonPatch, []any{f.jsonPatchOperation()}))
+		return newCase("patch:json", f, patch(path, jsonPatchType, []any{f.jsonPatchOperation()}))
 	case 1:
-		return newCase("patch:merge", f, patch(path, mergePatch, f.mergePatch(k.valid)))
+		return newCase("patch:merge", f, patch(path, mergePatchType, f.mergePatch(k.validObject)))
 	case 2:
-		return newCase("patch:smp", f, patch(path, strategicPatch, f.mergePatch(k.valid)))
+		return newCase("patch:smp", f, patch(path, strategicPatchType, f.mergePatch(k.validObject)))
 	}
-	return newCase("patch:apply", f, patch(fmt.Sprint(path, "&fieldManager=other&force=", g.chance(67)), applyPatch, f.applyTo(k.valid)))
+	return newCase("patch:apply", f, patch(fmt.Sprint(path, "&fieldManager=other&force=", g.chance(67)), applyPatchType, f.applyTo(k.validObject)))
 }
 
 func (f field) jsonPatchOperation() object {
@@ -149,7 +150,7 @@ func (f field) jsonPatchOperation() object {
 		pointer += "/" + strings.ReplaceAll(fmt.Sprint(step), "/", "~1")
 	}
 	switch {
-	case f.value == conformance.Removed:
+	case f.value == conformance.RemovedFieldValue:
 		return object{"op": "remove", "path": pointer}
 	case isIndex(f.path[len(f.path)-1]):
 		return object{"op": "replace", "path": pointer, "value": f.value}
@@ -187,12 +188,12 @@ func (g *generator) subresourceCase(k *kind, name string) conformance.Case {
 		status := k.schema.child("status")
 		property := pick(g, status.propertyNames())
 		f = field{path: fieldPath{"status", property}, value: g.newValue(status.child(property), property)}
-		r = patch(path, pick(g, []string{mergePatch, strategicPatch}), object{"status": object{property: f.value}})
+		r = patch(path, pick(g, []string{mergePatchType, strategicPatchType}), object{"status": object{property: f.value}})
 	case "scale":
 		f = field{path: fieldPath{"spec", "replicas"}, value: g.oneOf(0, 5, -1, nil, "2", int64(math.MaxInt32)+1)}
 		spec := object{"replicas": f.value}
 		metadata := g.metadata(name, nil, object{"resourceVersion": "1"}, object{"uid": "x"}, object{"name": "x"})
-		r = pick(g, []conformance.Request{request(http.MethodGet, path, nil), patch(path, mergePatch, object{"spec": spec}),
+		r = pick(g, []conformance.Request{request(http.MethodGet, path, nil), patch(path, mergePatchType, object{"spec": spec}),
 			request(http.MethodPut, path, object{"apiVersion": "autoscaling/v1", "kind": "Scale", "metadata": metadata, "spec": spec})})
 	case "eviction":
 		f = field{path: fieldPath{"deleteOptions"}, value: g.deleteOptions()}
@@ -207,11 +208,11 @@ func (g *generator) subresourceCase(k *kind, name string) conformance.Case {
 		container := g.plausibleValue(k.schema.child("spec").child("ephemeralContainers").Items, "", 0).(object)
 		maps.Copy(container, object{"name": g.oneOf("d", "d", "d", "c"), "image": "busybox"})
 		f = field{path: fieldPath{"spec", "ephemeralContainers"}, value: []any{container}}
-		r = patch(path, strategicPatch, object{"spec": object{"ephemeralContainers": f.value}})
+		r = patch(path, strategicPatchType, object{"spec": object{"ephemeralContainers": f.value}})
 	case "resize":
 		amount := object{pick(g, []string{"cpu", "memory", "ephemeral-storage"}): g.oneOf("200m", "2", "100Mi", nil)}
 		f = field{path: fieldPath{"spec", "containers", 0.0, "resources"}, value: object{pick(g, []string{"requests", "limits"}): amount}}
-		r = patch(path, strategicPatch, object{"spec": object{"containers": []any{object{"name": "c", "resources": f.value}}}})
+		r = patch(path, strategicPatchType, object{"spec": object{"containers": []any{object{"name": "c", "resources": f.value}}}})
 	case "token":
 		spec := object{"audiences": []any{"a"}}
 		maps.Copy(spec, pick(g, []object{nil, {"expirationSeconds": 60}, {"expirationSeconds": 7200},
@@ -298,7 +299,7 @@ func (g *generator) listOption(k *kind) map[string]string {
 	text := func(choices ...string) string { return pick(g, choices) }
 	selectable := []string{"metadata.namespace", "status.phase", "spec.nodeName", "status.replicas", "status.successful",
 		"spec.unschedulable", "spec.clusterIP"}
-	for _, f := range (field{schema: k.schema, value: k.valid}).descendants() {
+	for _, f := range (field{schema: k.schema, value: k.validObject}).descendants() {
 		if f.schema.Type != "object" && f.schema.Type != "array" && !slices.ContainsFunc(f.path, isIndex) {
 			selectable = append(selectable, f.path.String())
 		}

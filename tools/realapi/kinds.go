@@ -26,12 +26,12 @@ type kind struct {
 	url          string // the path of the collection, such as /api/v1/nodes
 	subresources []string
 	schema       *schema
-	valid        object // a valid object of this kind, named "seed", which the cases mutate
+	validObject  object // a valid object of this kind, named "seed", which the cases mutate
 }
 
 // copyWithName returns a copy of the valid object with another name.
 func (k *kind) copyWithName(name string) object {
-	o := runtime.DeepCopyJSON(k.valid)
+	o := runtime.DeepCopyJSON(k.validObject)
 	o["metadata"].(object)["name"] = name
 	return o
 }
@@ -94,30 +94,30 @@ func loadKinds(client *conformance.Client, file string) ([]*kind, error) {
 	var kinds []*kind
 	for _, document := range strings.Split(string(text), "\n---\n") {
 		k := &kind{}
-		if err := yaml.Unmarshal([]byte(document), &k.valid); err != nil {
+		if err := yaml.Unmarshal([]byte(document), &k.validObject); err != nil {
 			return nil, fmt.Errorf("%s: %w", file, err)
 		}
-		if k.valid == nil { // the YAML document contains only comments
+		if k.validObject == nil { // the YAML document contains only comments
 			continue
 		}
-		k.name = fmt.Sprint(k.valid["kind"])
+		k.name = fmt.Sprint(k.validObject["kind"])
 		if err := k.discover(client); err != nil {
 			return nil, fmt.Errorf("%s: %w", k.name, err)
 		}
 		labels := object{"app": "web"}
-		if metadata, ok := k.valid["metadata"].(object); ok {
+		if metadata, ok := k.validObject["metadata"].(object); ok {
 			own, _ := metadata["labels"].(object)
 			maps.Copy(labels, own)
 		}
-		k.valid["metadata"] = object{"name": "seed", "labels": labels, "annotations": object{"note": "a"}}
+		k.validObject["metadata"] = object{"name": "seed", "labels": labels, "annotations": object{"note": "a"}}
 		kinds = append(kinds, k)
 	}
 	return kinds, nil
 }
 
 func (k *kind) discover(client *conformance.Client) error {
-	base := fmt.Sprint("/apis/", k.valid["apiVersion"])
-	if k.valid["apiVersion"] == "v1" {
+	base := fmt.Sprint("/apis/", k.validObject["apiVersion"])
+	if k.validObject["apiVersion"] == "v1" {
 		base = "/api/v1"
 	}
 	var list metav1.APIResourceList
@@ -167,10 +167,10 @@ func getJSON(client *conformance.Client, path string, into any) error {
 	if r.Code != http.StatusOK {
 		return fmt.Errorf("GET %s: status %d", path, r.Code)
 	}
-	return json.Unmarshal(encode(r.Body), into)
+	return json.Unmarshal(mustMarshalJSON(r.Body), into)
 }
 
-func encode(value any) json.RawMessage {
+func mustMarshalJSON(value any) json.RawMessage {
 	text, err := json.Marshal(value)
 	if err != nil {
 		panic(err) // cannot fail: the values are made of JSON's types

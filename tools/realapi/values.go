@@ -35,7 +35,7 @@ func isIndex(step any) bool {
 }
 
 // field is a path in an object, with its schema and value. It also describes a mutation, which sets the path to the value, or
-// deletes it if the value is conformance.Removed.
+// deletes it if the value is conformance.RemovedFieldValue.
 type field struct {
 	path   fieldPath
 	schema *schema
@@ -67,7 +67,7 @@ func (f field) descendants() []field {
 // applyTo returns a copy of an object in which f.path is set to f.value.
 func (f field) applyTo(o object) object {
 	var copied object
-	if err := json.Unmarshal(encode(o), &copied); err != nil {
+	if err := json.Unmarshal(mustMarshalJSON(o), &copied); err != nil {
 		panic(err) // cannot fail: the text was just encoded
 	}
 	return conformance.WithField(copied, f.path, f.value).(object)
@@ -82,7 +82,7 @@ func pick[T any](g *generator, values []T) T { return values[g.random.IntN(len(v
 // randomMutation returns a mutation of a kind's valid object. With a probability of addPercent percent it adds a field, and
 // otherwise it gives an existing field an unusual value or removes it.
 func (g *generator) randomMutation(k *kind, addPercent int) field {
-	root := field{schema: k.schema, value: k.valid}
+	root := field{schema: k.schema, value: k.validObject}
 	if g.chance(addPercent) {
 		return g.addField(append(root.descendants(), root))
 	}
@@ -126,7 +126,7 @@ func (g *generator) addField(parents []field) field {
 // newValue returns a value for a field that is not set. Most are plausible.
 func (g *generator) newValue(s *schema, name string) any {
 	value := g.plausibleValue(s, name, 0)
-	if other := g.unusualValue(s, value); other != conformance.Removed && g.chance(30) {
+	if other := g.unusualValue(s, value); other != conformance.RemovedFieldValue && g.chance(30) {
 		return other
 	}
 	return value
@@ -185,7 +185,7 @@ func plausibleString(s *schema, lowerName string) string {
 	return "abc"
 }
 
-// unusualValue returns a value other than current, often an invalid one, or conformance.Removed.
+// unusualValue returns a value other than current, often an invalid one, or conformance.RemovedFieldValue.
 func (g *generator) unusualValue(s *schema, current any) any {
 	var choices []any
 	list, _ := current.([]any)
@@ -221,7 +221,7 @@ func (g *generator) unusualValue(s *schema, current any) any {
 	}
 	choices = slices.DeleteFunc(choices, func(choice any) bool { return reflect.DeepEqual(choice, current) })
 	for range max(1, len(choices)/5) {
-		choices = append(choices, conformance.Removed)
+		choices = append(choices, conformance.RemovedFieldValue)
 	}
 	return pick(g, choices)
 }

@@ -23,9 +23,9 @@ var programs = []string{"kube-apiserver", "kube-controller-manager", "kube-proxy
 var gateReleases = []string{"v1.33.13", "v1.34.4", "v1.35.12", "v1.36.8", "v1.37.3"}
 
 var (
-	flagLine       = regexp.MustCompile(`^ {2,6}(?:-\w, )?--([a-z0-9-]+)(?: (\S+))?`)
-	defaultValue   = regexp.MustCompile(`\(default ("[^"]*"|[^ ]*)\)(?: \(DEPRECATED: .*\))?$`)
-	clientGateName = regexp.MustCompile(`Feature = "(\w+)"`)
+	flagLinePattern       = regexp.MustCompile(`^ {2,6}(?:-\w, )?--([a-z0-9-]+)(?: (\S+))?`)
+	defaultValuePattern   = regexp.MustCompile(`\(default ("[^"]*"|[^ ]*)\)(?: \(DEPRECATED: .*\))?$`)
+	clientGateNamePattern = regexp.MustCompile(`Feature = "(\w+)"`)
 )
 
 // typeNameOverrides gives a flag's type where the word after the flag in --help is missing or is not a type name.
@@ -54,7 +54,7 @@ func parseHelp(help string) []string {
 	open := false
 	for line := range strings.Lines(help) {
 		switch {
-		case flagLine.MatchString(line):
+		case flagLinePattern.MatchString(line):
 			entries, open = append(entries, strings.TrimRight(line, " \n")+"  "), true
 		case open && strings.HasPrefix(line, " "):
 			entries[len(entries)-1] += " " + strings.TrimSpace(line)
@@ -64,9 +64,9 @@ func parseHelp(help string) []string {
 	}
 	var rows []string
 	for _, entry := range entries {
-		m := flagLine.FindStringSubmatch(entry)
+		m := flagLinePattern.FindStringSubmatch(entry)
 		row := m[1] + " " + cmp.Or(typeNameOverrides[m[2]], m[2])
-		if d := defaultValue.FindStringSubmatch(strings.TrimSpace(entry)); d != nil {
+		if d := defaultValuePattern.FindStringSubmatch(strings.TrimSpace(entry)); d != nil {
 			row += " " + strings.Trim(d[1], `"[]`)
 		}
 		rows = append(rows, strings.TrimSpace(row))
@@ -105,7 +105,7 @@ func writeGates() error {
 	if err != nil {
 		return err
 	}
-	for _, m := range clientGateName.FindAllStringSubmatch(string(source), -1) {
+	for _, m := range clientGateNamePattern.FindAllStringSubmatch(string(source), -1) {
 		states[m[1]] = slices.Repeat([]string{"?"}, len(gateReleases))
 	}
 	text := generatedHeader + "# Each feature gate's default in each release. ! is locked, - does not exist, ? is not known.\nminor"

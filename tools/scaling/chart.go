@@ -21,7 +21,7 @@ func drawChart(measurements []measurement) string {
 <rect width="760" height="260" fill="white"/>
 `)
 	drawPlot(&svg, 25, "Processor time", "%.0f s", measurements, func(m measurement) float64 { return m.seconds })
-	drawPlot(&svg, 405, "Peak memory", "%.1f GB", measurements, func(m measurement) float64 { return m.gigabytes })
+	drawPlot(&svg, 405, "Peak memory", "%.1f GB", measurements, func(m measurement) float64 { return m.peakMemoryGB })
 	svg.WriteString("</svg>\n")
 	return svg.String()
 }

@@ -20,9 +20,9 @@ import (
 
 // measurement is the cost of one run.
 type measurement struct {
-	nodes     int
-	seconds   float64 // processor time
-	gigabytes float64 // peak resident memory
+	nodes        int
+	seconds      float64 // processor time
+	peakMemoryGB float64 // peak resident memory
 }
 
 func main() {
@@ -47,7 +47,7 @@ func run(ksim, chartPath string, sizes []string) error {
 		if err != nil {
 			return fmt.Errorf("%d nodes: %w", nodes, err)
 		}
-		fmt.Printf("%d nodes: %.1f s, %.2f GB\n", m.nodes, m.seconds, m.gigabytes)
+		fmt.Printf("%d nodes: %.1f s, %.2f GB\n", m.nodes, m.seconds, m.peakMemoryGB)
 		measurements = append(measurements, m)
 	}
 	return os.WriteFile(chartPath, []byte(drawChart(measurements)), 0o644)
@@ -77,8 +77,8 @@ func measure(ksim string, nodes int) (measurement, error) {
 	state := command.ProcessState
 	peakKiB := state.SysUsage().(*syscall.Rusage).Maxrss
 	return measurement{
-		nodes:     nodes,
-		seconds:   (state.UserTime() + state.SystemTime()).Seconds(),
-		gigabytes: float64(peakKiB) * 1024 / 1e9,
+		nodes:        nodes,
+		seconds:      (state.UserTime() + state.SystemTime()).Seconds(),
+		peakMemoryGB: float64(peakKiB) * 1024 / 1e9,
 	}, nil
 }

@@ -50,9 +50,9 @@ func (g *objectCollector) addText(name string, data []byte) {
 	}
 }
 
-// maxSearchedBytes is how much of a compressed file or a nested archive is read to decide whether it contains Kubernetes objects. A
+// maxSniffedArchiveBytes is how much of a compressed file or a nested archive is read to decide whether it contains Kubernetes objects. A
 // heuristic: support bundles have gigabytes of compressed logs and metrics, which must be skipped quickly.
-const maxSearchedBytes = 64 << 10
+const maxSniffedArchiveBytes = 64 << 10
 
 // addCompressed reads a gzip-compressed file, unless its beginning shows no sign of objects.
 func (g *objectCollector) addCompressed(name string, from io.Reader) {
@@ -62,7 +62,7 @@ func (g *objectCollector) addCompressed(name string, from io.Reader) {
 		return
 	}
 	counted := &countingReader{Reader: inside}
-	data, err := io.ReadAll(io.LimitReader(counted, maxSearchedBytes))
+	data, err := io.ReadAll(io.LimitReader(counted, maxSniffedArchiveBytes))
 	begin, _ := fromUTF16(data) // addText reports any decoding error later
 	switch {
 	case err != nil:
@@ -96,22 +96,22 @@ func startsWithObject(from io.Reader) bool {
 		return false
 	}
 	if !isTar(text) {
-		return sniff(text)
+		return textStartsWithObject(text)
 	}
-	archive := tar.NewReader(io.LimitReader(text, maxSearchedBytes))
+	archive := tar.NewReader(io.LimitReader(text, maxSniffedArchiveBytes))
 	for {
 		if _, err := archive.Next(); err != nil {
 			return false
 		}
-		if sniff(archive) {
+		if textStartsWithObject(archive) {
 			return true
 		}
 	}
 }
 
-// sniff applies dump.StartsWithObject to the beginning of a text.
-func sniff(text io.Reader) bool {
-	begin, _ := io.ReadAll(io.LimitReader(text, dump.SniffedBytes)) // after a read error, sniff the bytes read so far
+// textStartsWithObject applies dump.StartsWithObject to the beginning of a text.
+func textStartsWithObject(text io.Reader) bool {
+	begin, _ := io.ReadAll(io.LimitReader(text, dump.MaxSniffedBytes)) // after a read error, sniff the bytes read so far
 	begin, err := fromUTF16(begin)
 	return err == nil && dump.StartsWithObject(begin)
 }
@@ -131,12 +131,12 @@ func (g *objectCollector) checkLimits() error {
 // are kept, and the rest is recorded as unreadable.
 func readTar(text *bufio.Reader) ([]byte, error) {
 	var all objectCollector
-	input := &endDetector{from: text}
+	input := &eofTrackingReader{from: text}
 	files := tar.NewReader(input)
 	for {
 		file, err := files.Next()
 		if errors.Is(err, io.EOF) {
-			if input.ended && len(all.Text()) > 0 { // A complete archive has an end marker, at which the tar reader stops before it reaches EOF.
+			if input.reachedEOF && len(all.Text()) > 0 { // A complete archive has an end marker, at which the tar reader stops before it reaches EOF.
 				all.AddUnreadable("", "the archive lacks its end marker, so files may have been cut off")
 			}
 			if !skipToNextArchive(text) {
@@ -158,15 +158,15 @@ func readTar(text *bufio.Reader) ([]byte, error) {
 	}
 }
 
-// endDetector is a reader that records whether its caller has tried to read beyond the end.
-type endDetector struct {
-	from  io.Reader
-	ended bool
+// eofTrackingReader is a reader that records whether its caller has tried to read beyond the end.
+type eofTrackingReader struct {
+	from       io.Reader
+	reachedEOF bool
 }
 
-func (r *endDetector) Read(buffer []byte) (int, error) {
+func (r *eofTrackingReader) Read(buffer []byte) (int, error) {
 	n, err := r.from.Read(buffer)
-	r.ended = n == 0 && errors.Is(err, io.EOF)
+	r.reachedEOF = n == 0 && errors.Is(err, io.EOF)
 	return n, err
 }
 
@@ -174,13 +174,13 @@ func (r *endDetector) Read(buffer []byte) (int, error) {
 func (g *objectCollector) addTarEntry(file *tar.Header, content io.Reader) error {
 	isAccepted := dump.AcceptsFileName(file.Name)
 	switch {
-	case file.Typeflag == tar.TypeSymlink && isAccepted && leavesTree(file.Name, file.Linkname):
+	case file.Typeflag == tar.TypeSymlink && isAccepted && symlinkEscapesArchive(file.Name, file.Linkname):
 		g.AddUnreadable(file.Name, "it is a link to a file that is not in the archive")
 	case file.Typeflag != tar.TypeReg:
 	case isAccepted:
 		return g.add(file.Name, content)
 	case isWorthSniffing(file.Name) && startsWithObject(content):
-		g.AddUnread(file.Name)
+		g.AddUnreadFile(file.Name)
 		return g.checkLimits()
 	}
 	return nil
@@ -241,7 +241,7 @@ func readDirectory(from fs.FS) ([]byte, error) {
 		case dump.AcceptsFileName(name):
 			return all.addFile(from, name)
 		case isWorthSniffing(name) && fileStartsWithObject(from, name):
-			all.AddUnread(name)
+			all.AddUnreadFile(name)
 		}
 		return nil
 	})
@@ -285,8 +285,8 @@ func fileStartsWithObject(from fs.FS, name string) bool {
 	return startsWithObject(file)
 }
 
-// InFolder returns the paths of the files that Read reads in a directory tree, or nil if folder is not a directory.
-func InFolder(folder string) []string {
+// InputPathsInFolder returns the paths of the files that Read reads in a directory tree, or nil if folder is not a directory.
+func InputPathsInFolder(folder string) []string {
 	var paths []string
 	_ = fs.WalkDir(os.DirFS(folder), ".", func(name string, entry fs.DirEntry, err error) error { // Read reports the errors
 		if err == nil && !entry.IsDir() && dump.AcceptsFileName(name) {
@@ -297,8 +297,8 @@ func InFolder(folder string) []string {
 	return paths
 }
 
-// leavesTree reports whether a symbolic link in an archive points out of it. name is the link's path in the archive.
-func leavesTree(name, target string) bool {
+// symlinkEscapesArchive reports whether a symbolic link in an archive points out of it. name is the link's path in the archive.
+func symlinkEscapesArchive(name, target string) bool {
 	return path.IsAbs(target) || !filepath.IsLocal(path.Join(path.Dir(name), target))
 }
 

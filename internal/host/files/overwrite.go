@@ -25,7 +25,7 @@ func WouldOverwrite(path string, read []string) string {
 func WouldOverwriteInput(path string, inputs []string) string {
 	file := WouldOverwrite(path, inputs)
 	for _, input := range inputs {
-		file = cmp.Or(file, WouldOverwrite(path, InFolder(input)))
+		file = cmp.Or(file, WouldOverwrite(path, InputPathsInFolder(input)))
 	}
 	return file
 }

@@ -45,7 +45,7 @@ func Dump(context string, messages io.Writer) ([]byte, error) {
 	if _, err := exec.LookPath("kubectl"); err != nil {
 		return nil, errors.New("kubectl is not on the PATH; install it, or name a file with its output with -f")
 	}
-	r := &reader{context: context, messages: messages}
+	r := &dumpCollector{context: context, messages: messages}
 	// One call sees all kinds at nearly the same moment, but it fails if any of them is unavailable.
 	if err := r.get(strings.Join(slices.Concat(requiredKinds, optionalKinds), ","), "--all-namespaces"); err != nil {
 		if err := r.getEachKind(); err != nil {
@@ -60,37 +60,37 @@ func Dump(context string, messages io.Writer) ([]byte, error) {
 	return bytes.Join(slices.Insert(r.outputs, 0, []byte(r.header)), []byte("\n---\n")), nil
 }
 
-// reader collects the output of several calls of kubectl.
-type reader struct {
+// dumpCollector collects the output of several calls of kubectl.
+type dumpCollector struct {
 	context string
 	header  string // YAML comments for the top of the dump that list what could not be read
 	outputs [][]byte
 
-	messages io.Writer
-	passedOn []string // lines already written to messages, kept to suppress duplicates
+	messages       io.Writer
+	forwardedLines []string // lines already written to messages, kept to suppress duplicates
 }
 
 // These patterns match kubectl's errors for a kind that the user may not list, and for a kind that the cluster does not have.
 var (
-	forbiddenPattern = regexp.MustCompile(`(?i)forbidden`)
-	absentPattern    = regexp.MustCompile(`doesn't have a resource type|could not find the requested resource`)
+	forbiddenPattern       = regexp.MustCompile(`(?i)forbidden`)
+	unknownResourcePattern = regexp.MustCompile(`doesn't have a resource type|could not find the requested resource`)
 )
 
-// errorPattern matches the start of a kubectl error message (pkg/cmd/util/helpers.go, v0.34). attemptPattern matches the klog lines that
-// precede it, one for each failed attempt.
+// errorPattern matches the start of a kubectl error message (pkg/cmd/util/helpers.go, v0.34). klogErrorLinePattern matches the klog lines
+// that precede it, one for each failed attempt.
 var (
-	errorPattern   = regexp.MustCompile(`^(error:|Error (from server|in configuration)|Unable to connect|The connection to the server)`)
-	attemptPattern = regexp.MustCompile(`^E\d{4} `)
+	errorPattern         = regexp.MustCompile(`^(error:|Error (from server|in configuration)|Unable to connect|The connection to the server)`)
+	klogErrorLinePattern = regexp.MustCompile(`^E\d{4} `)
 )
 
 // getEachKind lists the kinds one by one. Optional kinds may be forbidden or absent.
-func (r *reader) getEachKind() error {
+func (r *dumpCollector) getEachKind() error {
 	for _, kind := range slices.Concat(requiredKinds, optionalKinds) {
 		err := r.get(kind, "--all-namespaces")
 		if err == nil {
 			continue
 		}
-		unavailable := forbiddenPattern.MatchString(err.Error()) || absentPattern.MatchString(err.Error())
+		unavailable := forbiddenPattern.MatchString(err.Error()) || unknownResourcePattern.MatchString(err.Error())
 		if !unavailable || slices.Contains(requiredKinds, kind) {
 			return fmt.Errorf("kubectl get %s: %w", kind, err)
 		}
@@ -101,7 +101,7 @@ func (r *reader) getEachKind() error {
 
 // getOldRevisions fetches the ControllerRevision with the old pod template of each StatefulSet whose rollout stops at a partition. The
 // simulation does not need the cluster's many other revisions.
-func (r *reader) getOldRevisions() {
+func (r *dumpCollector) getOldRevisions() {
 	for _, output := range r.outputs {
 		var list struct{ Items []rolloutState }
 		if json.Unmarshal(output, &list) != nil {
@@ -131,7 +131,7 @@ type rolloutState struct {
 }
 
 // get runs kubectl get and keeps its output. If kubectl fails, the error is kubectl's own.
-func (r *reader) get(args ...string) error {
+func (r *dumpCollector) get(args ...string) error {
 	command := exec.Command("kubectl", slices.Concat([]string{"get"}, args, []string{"--context", r.context, "-o", "json"})...)
 	var stdout bytes.Buffer
 	command.Stdout = &stdout
@@ -142,7 +142,7 @@ func (r *reader) get(args ...string) error {
 	if err := command.Start(); err != nil {
 		return err
 	}
-	errorText := r.passOnMessages(stderr)
+	errorText := r.forwardStderr(stderr)
 	if err := command.Wait(); err != nil {
 		return errors.New(cmp.Or(errorText, err.Error()))
 	}
@@ -153,21 +153,21 @@ func (r *reader) get(args ...string) error {
 	return nil
 }
 
-// passOnMessages reads kubectl's stderr until EOF, and forwards the lines before kubectl's error message to r.messages. It returns the
+// forwardStderr reads kubectl's stderr until EOF, and forwards the lines before kubectl's error message to r.messages. It returns the
 // error message, which may span several lines, or the last line if there is none.
-func (r *reader) passOnMessages(stderr io.Reader) string {
+func (r *dumpCollector) forwardStderr(stderr io.Reader) string {
 	var errorText, lastLine string
 	inAttempt := false
 	lines := bufio.NewReader(stderr)
 	for {
 		line, err := lines.ReadString('\n')
 		// klog indents the continuation lines of a log entry.
-		inAttempt = attemptPattern.MatchString(line) || inAttempt && strings.TrimLeft(line, " \t") != line
+		inAttempt = klogErrorLinePattern.MatchString(line) || inAttempt && strings.TrimLeft(line, " \t") != line
 		switch {
 		case errorText != "" || errorPattern.MatchString(line):
 			errorText += line
-		case line != "" && !inAttempt && !slices.Contains(r.passedOn, line):
-			r.passedOn = append(r.passedOn, line)
+		case line != "" && !inAttempt && !slices.Contains(r.forwardedLines, line):
+			r.forwardedLines = append(r.forwardedLines, line)
 			fmt.Fprintln(r.messages, "kubectl:", strings.TrimRight(line, "\r\n"))
 		}
 		lastLine = cmp.Or(strings.TrimSpace(line), lastLine)
@@ -177,8 +177,8 @@ func (r *reader) passOnMessages(stderr io.Reader) string {
 	}
 }
 
-// keepFor is how long Save keeps a dump. It is arbitrary.
-const keepFor = 7 * 24 * time.Hour
+// dumpRetention is how long Save keeps a dump. It is arbitrary.
+const dumpRetention = 7 * 24 * time.Hour
 
 var unsafeInFileNames = regexp.MustCompile(`[^A-Za-z0-9]+`)
 
@@ -191,7 +191,7 @@ func Save(context string, text []byte) (string, error) {
 	}
 	entries, _ := os.ReadDir(dir) // old dumps that cannot be removed do no harm
 	for _, entry := range entries {
-		if info, err := entry.Info(); err == nil && time.Since(info.ModTime()) > keepFor {
+		if info, err := entry.Info(); err == nil && time.Since(info.ModTime()) > dumpRetention {
 			_ = os.Remove(filepath.Join(dir, entry.Name()))
 		}
 	}

@@ -33,7 +33,7 @@ func TestForbiddenKindsAreNamedAndSecretsAreNeverRead(t *testing.T) {
 	require.NoError(t, err)
 	d, err := dump.Read([]dump.File{{Name: "prod", Data: text}}, dump.Options{})
 	require.NoError(t, err)
-	assert.Equal(t, 1, d.Objects)
+	assert.Equal(t, 1, d.ObjectCount)
 	assert.Contains(t, strings.Join(d.Assumed, "\n"), "what kubectl could not read (storageclasses)")
 	calls, err := os.ReadFile(log)
 	require.NoError(t, err)

@@ -43,8 +43,8 @@ const (
 	// heapSharePercent is the share of the process's limit that the heap and the stacks may fill. The rest is for partly
 	// used spans, the program's code, and the report of a run that is stopped.
 	heapSharePercent = 85
-	// fallbackMargin is how far above the collection threshold the runtime collects by itself.
-	fallbackMargin = 384 << 20
+	// automaticGCMarginBytes is how far above the collection threshold the runtime collects by itself.
+	automaticGCMarginBytes = 384 << 20
 	// minRuntimeHeap is the smallest heap at which the runtime collects.
 	minRuntimeHeap = 4 << 20
 )
@@ -76,12 +76,12 @@ func EnableGCTuning() {
 type GCTuner struct {
 	lock            sync.Mutex
 	budget          uint64
-	limit           uint64 // the heap size that triggers a collection; 0 means never
+	gcTriggerBytes  uint64 // the heap size that triggers a collection; 0 means never
 	automaticCycles uint64 // how many collections the runtime had started by itself when limit was set
 
-	live      atomic.Uint64 // the live heap in bytes after the last collection
-	ceiling   atomic.Uint64 // the largest heap in bytes that fits into the process's limit
-	exhausted atomic.Bool
+	liveHeapBytes atomic.Uint64 // the live heap in bytes after the last collection
+	maxHeapBytes  atomic.Uint64 // the largest heap in bytes that fits into the process's limit
+	exhausted     atomic.Bool
 }
 
 // newestTuner is the only GCTuner that reacts to the runtime's own collections, because the GC settings are process-wide.
@@ -135,8 +135,8 @@ func (k *GCTuner) collect(divisor uint64) {
 	}
 	defer k.lock.Unlock()
 	// Concurrent collections overestimate the live heap. If one suggests that memory is exhausted, confirm that with a forced collection.
-	unconfirmed := k.limit > k.ceiling.Load() && !k.Exhausted()
-	if k.limit != 0 && (unconfirmed || heapSize() >= k.limit/divisor) {
+	unconfirmed := k.gcTriggerBytes > k.maxHeapBytes.Load() && !k.Exhausted()
+	if k.gcTriggerBytes != 0 && (unconfirmed || heapSize() >= k.gcTriggerBytes/divisor) {
 		k.collectLocked()
 	}
 }
@@ -147,18 +147,20 @@ func (k *GCTuner) collectNow() (before, after uint64) {
 	defer k.lock.Unlock()
 	before = heapSize()
 	k.collectLocked()
-	return before, k.live.Load()
+	return before, k.liveHeapBytes.Load()
 }
 
 func (k *GCTuner) collectLocked() {
-	hugePages.extendBeforeCollection(heapSize(), k.ceiling.Load())
+	hugePages.extendBeforeCollection(heapSize(), k.maxHeapBytes.Load())
 	runtime.GC()
 	k.setLimit(heapSize())
-	k.exhausted.Store(k.limit > k.ceiling.Load())
+	k.exhausted.Store(k.gcTriggerBytes > k.maxHeapBytes.Load())
 }
 
 // usage returns the live heap and the largest heap that fits, in bytes. Both are 0 if the GCTuner does nothing.
-func (k *GCTuner) usage() (live, ceiling uint64) { return k.live.Load(), k.ceiling.Load() }
+func (k *GCTuner) usage() (live, ceiling uint64) {
+	return k.liveHeapBytes.Load(), k.maxHeapBytes.Load()
+}
 
 // setLimit sets the collection threshold for the given live heap size. The runtime's own trigger is set above it,
 // as a fallback in case CollectIfNeeded is not called. That trigger is a percentage of the future live heap, which may
@@ -170,17 +172,17 @@ func (k *GCTuner) setLimit(live uint64) {
 		share := limit / 100 * heapSharePercent
 		ceiling = share - min(overhead, share)
 	}
-	k.limit = heapLimit(k.budget, live, ceiling)
+	k.gcTriggerBytes = heapLimit(k.budget, live, ceiling)
 	k.automaticCycles = readMetric(automaticCyclesMetric)
-	k.live.Store(live)
-	k.ceiling.Store(ceiling)
+	k.liveHeapBytes.Store(live)
+	k.maxHeapBytes.Store(ceiling)
 	// Near the ceiling, the margin must not reach beyond the process's limit.
-	margin := min(fallbackMargin, max(ceiling, k.limit)/10)
+	margin := min(automaticGCMarginBytes, max(ceiling, k.gcTriggerBytes)/10)
 	// The runtime's memory limit also counts the free slots in partly used spans. Allow for them, or the garbage collector could run
 	// continuously.
 	inSpans := live + readMetric(unusedMetric) + live*minHeapGrowthPercent/100
-	debug.SetMemoryLimit(int64(max(k.limit, inSpans) + overhead + margin))
-	debug.SetGCPercent(int(min(k.limit*3/2*100/max(live, 1), math.MaxInt32)))
+	debug.SetMemoryLimit(int64(max(k.gcTriggerBytes, inSpans) + overhead + margin))
+	debug.SetGCPercent(int(min(k.gcTriggerBytes*3/2*100/max(live, 1), math.MaxInt32)))
 }
 
 // heapLimit returns the heap size at which to collect next. It is above ceiling only if the memory is exhausted. All sizes

@@ -62,13 +62,13 @@ func TestCollectsOnlyWhenLimitIsReached(t *testing.T) {
 	before := readMetric(forcedCyclesMetric)
 	k.CollectIfNeeded()
 	assert.Equal(t, before, readMetric(forcedCyclesMetric))
-	k.limit = 1
+	k.gcTriggerBytes = 1
 	k.CollectIfNeeded()
 	assert.Equal(t, before+1, readMetric(forcedCyclesMetric))
-	assert.EqualValues(t, DefaultHeapBudget, k.limit)
+	assert.EqualValues(t, DefaultHeapBudget, k.gcTriggerBytes)
 
 	held := make([]byte, 32<<20) // so that the test's own allocations make no difference
-	k.limit = heapSize() * 3 / 2
+	k.gcTriggerBytes = heapSize() * 3 / 2
 	k.CollectIfNeeded()
 	assert.Equal(t, before+1, readMetric(forcedCyclesMetric))
 	k.CollectAfterRun() // more than half of the limit is in use
@@ -80,7 +80,7 @@ func TestUserGOGCDisablesTuning(t *testing.T) {
 	t.Setenv("GOGC", "100")
 	EnableGCTuning()
 	k := NewGCTuner(DefaultHeapBudget)
-	assert.Zero(t, k.limit)
+	assert.Zero(t, k.gcTriggerBytes)
 	k.CollectIfNeeded()
 }
 

@@ -15,13 +15,13 @@ import (
 type Throttle struct {
 	heap heapGauge
 
-	lock         sync.Mutex
-	changed      sync.Cond
-	running      int    // runs that have begun and are not paused
-	paused       int    // runs that wait in PauseIfNeeded
-	allowed      int    // how many runs may proceed
-	measuring    bool   // true while a single run proceeds alone so that its memory use can be measured
-	measureAbove uint64 // the live heap size in bytes above which all runs but one pause, to measure that run's memory use
+	lock                  sync.Mutex
+	changed               sync.Cond
+	activeRuns            int    // runs that have begun and are not paused
+	pausedRuns            int    // runs that wait in PauseIfNeeded
+	maxActiveRuns         int    // how many runs may proceed
+	isMeasuringRun        bool   // true while a single run proceeds alone so that its memory use can be measured
+	measureAboveHeapBytes uint64 // the live heap size in bytes above which all runs but one pause, to measure that run's memory use
 }
 
 // heapGauge is what a Throttle needs from a GCTuner.
@@ -34,10 +34,10 @@ type heapGauge interface {
 func (k *GCTuner) NewThrottle() *Throttle { return newThrottle(k) }
 
 func newThrottle(heap heapGauge) *Throttle {
-	t := &Throttle{heap: heap, allowed: math.MaxInt}
+	t := &Throttle{heap: heap, maxActiveRuns: math.MaxInt}
 	t.changed.L = &t.lock
 	live, ceiling := heap.usage()
-	t.measureAbove = live + (max(ceiling, live)-live)/8
+	t.measureAboveHeapBytes = live + (max(ceiling, live)-live)/8
 	return t
 }
 
@@ -45,30 +45,30 @@ func newThrottle(heap heapGauge) *Throttle {
 func (t *Throttle) Begin() {
 	t.lock.Lock()
 	defer t.lock.Unlock()
-	for t.running+t.paused >= t.allowed {
+	for t.activeRuns+t.pausedRuns >= t.maxActiveRuns {
 		t.changed.Wait()
 	}
-	t.running++
+	t.activeRuns++
 }
 
 // PauseIfNeeded waits while too many other runs proceed. One run always proceeds.
 func (t *Throttle) PauseIfNeeded() {
 	t.lock.Lock()
 	defer t.lock.Unlock()
-	if live, _ := t.heap.usage(); live > t.measureAbove {
-		t.measuring = true
-		t.allowed = 1
+	if live, _ := t.heap.usage(); live > t.measureAboveHeapBytes {
+		t.isMeasuringRun = true
+		t.maxActiveRuns = 1
 	}
-	if t.running <= t.allowed {
+	if t.activeRuns <= t.maxActiveRuns {
 		return
 	}
-	t.running--
-	t.paused++
-	for t.running >= t.allowed {
+	t.activeRuns--
+	t.pausedRuns++
+	for t.activeRuns >= t.maxActiveRuns {
 		t.changed.Wait()
 	}
-	t.paused--
-	t.running++
+	t.pausedRuns--
+	t.activeRuns++
 }
 
 // End reports that a run has ended. more says whether other runs still have work to do; if not, nothing is measured.
@@ -76,8 +76,8 @@ func (t *Throttle) End(more bool) {
 	t.lock.Lock()
 	defer t.lock.Unlock()
 	defer t.changed.Broadcast()
-	t.running--
-	if !t.measuring || t.running > 0 || !more {
+	t.activeRuns--
+	if !t.isMeasuringRun || t.activeRuns > 0 || !more {
 		return
 	}
 	before, after := t.heap.collectNow()
@@ -85,7 +85,7 @@ func (t *Throttle) End(more bool) {
 	perRun := max(before, after+1) - after
 	free := max(ceiling, after) - after
 	fitting := min(max(free*2/3/perRun, 1), math.MaxInt32) // A heuristic: a third is left for garbage and for larger runs.
-	t.measuring = false
-	t.allowed = int(fitting)
-	t.measureAbove = after + max(min(fitting, uint64(t.paused)+1)*perRun, free/8)
+	t.isMeasuringRun = false
+	t.maxActiveRuns = int(fitting)
+	t.measureAboveHeapBytes = after + max(min(fitting, uint64(t.pausedRuns)+1)*perRun, free/8)
 }

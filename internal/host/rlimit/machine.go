@@ -21,7 +21,7 @@ const minMemory = 64 << 20
 // most the child's limit. A child with a CPU limit gets exactly its own limit: with less memory it would collect more garbage, and a
 // hand-in's grade could depend on the machine. An error means that KSIM_MEMORY is invalid.
 func UsableMemory() (int64, error) {
-	usable := lowerLimit(machineMemory(memlimit.FromSystem, memlimit.FromCgroup), inherited.Memory) / 10 * 9
+	usable := stricterLimit(machineMemory(memlimit.FromSystem, memlimit.FromCgroup), inheritedLimits.Memory) / 10 * 9
 	limits, limited := childLimits()
 	if limited && limits.CPUTime > 0 {
 		return limits.Memory, nil
@@ -38,13 +38,13 @@ func UsableMemory() (int64, error) {
 		usable = int64(bytes)
 	}
 	if limited {
-		usable = lowerLimit(usable, limits.Memory)
+		usable = stricterLimit(usable, limits.Memory)
 	}
 	return usable, nil
 }
 
-// lowerLimit returns the lower of two limits, where 0 means unlimited.
-func lowerLimit[T ~int64](a, b T) T {
+// stricterLimit returns the lower of two limits, where 0 means unlimited.
+func stricterLimit[T ~int64](a, b T) T {
 	if a == 0 || b == 0 {
 		return max(a, b)
 	}

@@ -124,10 +124,10 @@ func (c *Child) Wait() error {
 	killed := status == 128+int(syscall.SIGKILL)
 	// The reported usage is slightly less than the CPU time that the kernel checks against the limit.
 	used := c.ProcessState.UserTime() + c.ProcessState.SystemTime()
-	cpuLimit := lowerLimit(c.limits.CPUTime, inherited.CPUTime)
+	cpuLimit := stricterLimit(c.limits.CPUTime, inheritedLimits.CPUTime)
 	switch {
 	case status == exitCodeMemoryLimit, outOfMemoryPattern.MatchString(output):
-		if inherited.Memory > 0 && inherited.Memory < c.limits.Memory {
+		if inheritedLimits.Memory > 0 && inheritedLimits.Memory < c.limits.Memory {
 			return &LimitError{"more memory than ulimit allows"}
 		}
 		return &LimitError{fmt.Sprintf("more than %d MiB of memory", c.limits.Memory>>20)}

@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// inherited holds the resource limits that this process started with, for example from ulimit or a batch system. A field is 0 if there is
-// no limit. They are read before applyLimits can replace them.
-var inherited = readInheritedLimits()
+// inheritedLimits holds the resource limits that this process started with, for example from ulimit or a batch system. A field is 0 if
+// there is no limit. They are read before applyLimits can replace them.
+var inheritedLimits = readInheritedLimits()
 
 // readInheritedLimits returns the CPU time limit, and the memory that is still available under RLIMIT_AS and RLIMIT_DATA.
 func readInheritedLimits() Limits {
@@ -26,7 +26,7 @@ func readInheritedLimits() Limits {
 	for _, resource := range []int{unix.RLIMIT_AS, unix.RLIMIT_DATA} {
 		if unix.Getrlimit(resource, &limit) == nil && limit.Cur <= math.MaxInt64 {
 			left := max(int64(limit.Cur)-bytesInUse(resource), minMemory)
-			limits.Memory = lowerLimit(limits.Memory, left)
+			limits.Memory = stricterLimit(limits.Memory, left)
 		}
 	}
 	return limits

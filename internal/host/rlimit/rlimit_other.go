@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// inherited is empty, because the limits of ulimit are read only on Linux.
-var inherited Limits
+// inheritedLimits is empty, because the limits of ulimit are read only on Linux.
+var inheritedLimits Limits
 
 // applyLimits makes this process monitor itself and exit if it uses too much memory, runs for too long, or loses its
 // parent.

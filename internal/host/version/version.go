@@ -11,19 +11,19 @@ import (
 func Current() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
-		return development
+		return developmentVersion
 	}
 	type inThisPackage struct{}
-	return ofModuleWith(reflect.TypeFor[inThisPackage]().PkgPath(), info)
+	return moduleVersionOfPackage(reflect.TypeFor[inThisPackage]().PkgPath(), info)
 }
 
 // Stamp returns the program name and version that are recorded in saved files.
 func Stamp() string { return "ksim " + Current() }
 
-const development = "devel"
+const developmentVersion = "devel"
 
-// ofModuleWith returns the version of the module that contains a package.
-func ofModuleWith(packagePath string, info *debug.BuildInfo) string {
+// moduleVersionOfPackage returns the version of the module that contains a package.
+func moduleVersionOfPackage(packagePath string, info *debug.BuildInfo) string {
 	for _, module := range append([]*debug.Module{&info.Main}, info.Deps...) {
 		if !strings.HasPrefix(packagePath, module.Path+"/internal/") {
 			continue
@@ -35,5 +35,5 @@ func ofModuleWith(packagePath string, info *debug.BuildInfo) string {
 			return module.Version
 		}
 	}
-	return development
+	return developmentVersion
 }

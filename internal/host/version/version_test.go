@@ -13,7 +13,7 @@ func TestVersionIsThatOfKsimAndNotOfAProgramThatImportsIt(t *testing.T) {
 	replaced := debug.Module{Path: released.Path, Version: released.Version, Replace: &debug.Module{Path: "../sim", Version: "(devel)"}}
 	importer := debug.Module{Path: "example.org", Version: "v9.0.0"}
 
-	assert.Equal(t, "v1.2.0", ofModuleWith(packagePath, &debug.BuildInfo{Main: released}))
-	assert.Equal(t, "v1.2.0", ofModuleWith(packagePath, &debug.BuildInfo{Main: importer, Deps: []*debug.Module{&released}}))
-	assert.Equal(t, "devel", ofModuleWith(packagePath, &debug.BuildInfo{Main: importer, Deps: []*debug.Module{&replaced}}))
+	assert.Equal(t, "v1.2.0", moduleVersionOfPackage(packagePath, &debug.BuildInfo{Main: released}))
+	assert.Equal(t, "v1.2.0", moduleVersionOfPackage(packagePath, &debug.BuildInfo{Main: importer, Deps: []*debug.Module{&released}}))
+	assert.Equal(t, "devel", moduleVersionOfPackage(packagePath, &debug.BuildInfo{Main: importer, Deps: []*debug.Module{&replaced}}))
 }

@@ -17,7 +17,7 @@ func (s *Server) checkCredentials(r *http.Request) *apierrors.StatusError {
 		return nil
 	}
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	if strings.EqualFold(scheme, "bearer") && controlplane.IsSealed(strings.TrimSpace(token), s.portKeys.TokenSeal) {
+	if strings.EqualFold(scheme, "bearer") && controlplane.IsSealed(strings.TrimSpace(token), s.portKeys.TokenSealKey) {
 		return nil
 	}
 	return apierrors.NewUnauthorized("Unauthorized: ksim needs the client certificate of its kubeconfig, or a token that a client got " +

@@ -14,9 +14,9 @@ import (
 // Port is the real TCP port for a simulated address. It is closed while the simulated address refuses connections.
 type Port struct {
 	gateway.Port
-	ListenAddr string // the real listen address, such as 127.0.0.1:41234
-	listener   net.Listener
-	isTaken    bool // the last attempt to reopen the port failed, and the user has been told
+	ListenAddr   string // the real listen address, such as 127.0.0.1:41234
+	listener     net.Listener
+	reopenFailed bool // the last attempt to reopen the port failed, and the user has been told
 }
 
 // clusterPorts lists the ports of a cluster. The first one is the endpoint that administrators use.
@@ -73,10 +73,10 @@ func (p *Port) open(s *Server) error {
 // reopen opens the port again. If that fails, as when another program has taken the port, it warns the user once until the port reopens.
 func (p *Port) reopen(s *Server) {
 	err := p.open(s)
-	if err != nil && !p.isTaken {
+	if err != nil && !p.reopenFailed {
 		s.session.AddMessage(fmt.Sprintf("warning: %v. Clients cannot reach it until that port is free; ksim keeps trying.", err))
 	}
-	p.isTaken = err != nil
+	p.reopenFailed = err != nil
 }
 
 func (p *Port) close() {

@@ -24,9 +24,9 @@ import (
 //
 // Its methods may be called from any goroutine. The zero value lets all requests pass.
 type rewindGuard struct {
-	lock            sync.Mutex
-	newestAbandoned int64              // the highest etcd revision reached before any rewind; 0 until the first rewind
-	listed          map[listerKey]bool // the informers that have relisted since the last rewind
+	lock                 sync.Mutex
+	maxAbandonedRevision int64              // the highest etcd revision reached before any rewind; 0 until the first rewind
+	listedSinceRewind    map[listerKey]bool // the informers that have relisted since the last rewind
 }
 
 // listerKey identifies an informer by its user agent and what it lists, because requests carry no informer ID. Two instances of the same
@@ -42,15 +42,15 @@ type listerKey struct {
 func (g *rewindGuard) noteRewind(newestRevision int64) {
 	g.lock.Lock()
 	defer g.lock.Unlock()
-	g.newestAbandoned = newestRevision
-	g.listed = map[listerKey]bool{}
+	g.maxAbandonedRevision = newestRevision
+	g.listedSinceRewind = map[listerKey]bool{}
 }
 
 // checkRequest returns an error if the request resumes a watch or a list that may have begun before the last rewind.
 func (g *rewindGuard) checkRequest(r *http.Request) *apierrors.StatusError {
 	g.lock.Lock()
 	defer g.lock.Unlock()
-	if g.newestAbandoned == 0 || r.Method != http.MethodGet {
+	if g.maxAbandonedRevision == 0 || r.Method != http.MethodGet {
 		return nil
 	}
 	asked, err := route.Parse(r.Method, r.URL.RequestURI())
@@ -63,11 +63,11 @@ func (g *rewindGuard) checkRequest(r *http.Request) *apierrors.StatusError {
 	// Parse errors are ignored, because the API server rejects a malformed resourceVersion.
 	from, _ := strconv.ParseInt(query.Get("resourceVersion"), 10, 64)
 	switch {
-	case query.Get("continue") != "" && asked.Verb == api.List && !g.listed[key]:
+	case query.Get("continue") != "" && asked.Verb == api.List && !g.listedSinceRewind[key]:
 		return apierrors.NewResourceExpired("the continue token is too old (the simulation was rewound); start a new list without it")
 	case asked.Verb != api.Watch || asked.BoolParam("sendInitialEvents") || from == 0:
-		g.listed[key] = true
-	case from <= g.newestAbandoned && !g.listed[key]:
+		g.listedSinceRewind[key] = true
+	case from <= g.maxAbandonedRevision && !g.listedSinceRewind[key]:
 		return apierrors.NewResourceExpired(fmt.Sprintf("too old resource version: %d (the simulation was rewound)", from))
 	}
 	return nil

@@ -16,11 +16,11 @@ import (
 //
 // Its methods may be called from any goroutine. The zero value lets all messages pass.
 type etcdRewindGuard struct {
-	lock            sync.Mutex
-	newestAbandoned int64             // the highest etcd revision reached before any rewind; 0 until the first rewind
-	watched         map[keyRange]bool // all ranges that have been watched
-	stale           map[keyRange]bool // the ranges whose watches cannot be resumed
-	rejected        []keyRange        // the key ranges whose watches were rejected since the last Range or Txn request
+	lock                 sync.Mutex
+	maxAbandonedRevision int64             // the highest etcd revision reached before any rewind; 0 until the first rewind
+	watchedRanges        map[keyRange]bool // all ranges that have been watched
+	staleRanges          map[keyRange]bool // the ranges whose watches cannot be resumed
+	rejectedRanges       []keyRange        // the key ranges whose watches were rejected since the last Range or Txn request
 }
 
 type keyRange struct{ key, end string }
@@ -32,9 +32,9 @@ const compactedRevision = -1
 func (g *etcdRewindGuard) noteRewind(newestRevision int64) {
 	g.lock.Lock()
 	defer g.lock.Unlock()
-	g.newestAbandoned = newestRevision
-	g.stale = maps.Clone(g.watched)
-	g.rejected = nil
+	g.maxAbandonedRevision = newestRevision
+	g.staleRanges = maps.Clone(g.watchedRanges)
+	g.rejectedRanges = nil
 }
 
 // filterMessage takes a client's message to a gRPC method, and returns the message to forward.
@@ -43,10 +43,10 @@ func (g *etcdRewindGuard) filterMessage(method string, message []byte) []byte {
 	defer g.lock.Unlock()
 	switch method {
 	case "/etcdserverpb.KV/Range", "/etcdserverpb.KV/Txn":
-		for _, keys := range g.rejected {
-			delete(g.stale, keys)
+		for _, keys := range g.rejectedRanges {
+			delete(g.staleRanges, keys)
 		}
-		g.rejected = nil
+		g.rejectedRanges = nil
 	case "/etcdserverpb.Watch/Watch":
 		return g.filterWatchRequest(message)
 	}
@@ -61,15 +61,15 @@ func (g *etcdRewindGuard) filterWatchRequest(message []byte) []byte {
 		return message
 	}
 	keys := keyRange{string(create.Key), string(create.RangeEnd)}
-	if g.watched == nil {
-		g.watched = map[keyRange]bool{}
+	if g.watchedRanges == nil {
+		g.watchedRanges = map[keyRange]bool{}
 	}
-	g.watched[keys] = true
+	g.watchedRanges[keys] = true
 	// A watch resumes at the revision after the last one that it saw.
-	if !g.stale[keys] || create.StartRevision == 0 || create.StartRevision > g.newestAbandoned+1 {
+	if !g.staleRanges[keys] || create.StartRevision == 0 || create.StartRevision > g.maxAbandonedRevision+1 {
 		return message
 	}
-	g.rejected = append(g.rejected, keys)
+	g.rejectedRanges = append(g.rejectedRanges, keys)
 	create.StartRevision = compactedRevision
 	expired, _ := proto.Marshal(&request) // cannot fail: the request was just unmarshaled
 	return expired

@@ -65,7 +65,7 @@ type Server struct {
 func Listen(f *session.Session, folder string) (*Server, error) {
 	s := &Server{session: f, inbox: newMailbox[func()](), connections: map[int]*connection{}, listener: newQueueListener(),
 		Ports: clusterPorts(f.Scenario.Spec), MaxUnsentBytes: maxUnsentBytes}
-	for _, m := range slices.Concat(f.Scenario.Messages, f.ReceivedClientMessages()) {
+	for _, m := range slices.Concat(f.Scenario.ClientMessages, f.ReceivedClientMessages()) {
 		s.lastConnectionID = max(s.lastConnectionID, m.Connection)
 	}
 	s.lastRecordedConnectionID = s.lastConnectionID
@@ -75,7 +75,7 @@ func Listen(f *session.Session, folder string) (*Server, error) {
 	}
 	s.tls = map[string]*tls.Config{gateway.EtcdAPI: keys.server, gateway.KubernetesAPI: keys.server.Clone()}
 	s.tls[gateway.KubernetesAPI].ClientAuth = tls.VerifyClientCertIfGiven // Without a client certificate, checkCredentials requires a token.
-	s.portKeys = &gateway.PortKeys{RootCA: keys.caCert, TokenSeal: []byte(rand.Text())}
+	s.portKeys = &gateway.PortKeys{RootCA: keys.caCert, TokenSealKey: []byte(rand.Text())}
 	s.http = &http.Server{Handler: http.HandlerFunc(serveHTTP), ConnContext: contextWithConnection,
 		ErrorLog: log.New(io.Discard, "", 0)} // broken connections are expected, so do not log them
 	go func() { _ = s.http.Serve(s.listener) }() // Serve returns when Close is called
@@ -99,7 +99,7 @@ func Listen(f *session.Session, folder string) (*Server, error) {
 // warnAboutUnfinishedRecording warns if recorded clients will run alongside the real ones. A recorded client disconnects at its recorded
 // time even if it has no response yet, so a small delay can cancel a write that succeeded in the saved session.
 func (s *Server) warnAboutUnfinishedRecording() {
-	recorded := s.session.Scenario.Messages
+	recorded := s.session.Scenario.ClientMessages
 	if len(recorded) == 0 || recorded[len(recorded)-1].At <= s.session.Now() {
 		return
 	}

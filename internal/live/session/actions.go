@@ -39,13 +39,13 @@ func (a Action) String() string {
 	return a.Run
 }
 
-// blockingMark precedes the command of a blocking action in a link, like the prompt at which it was typed.
-const blockingMark = "$ "
+// blockingCommandPrefix precedes the command of a blocking action in a link, like the prompt at which it was typed.
+const blockingCommandPrefix = "$ "
 
 // ParseAction parses an action from a session link, such as "1:05 fault crash worker-1" or "1:05 $ wait 5m".
 func ParseAction(text string) (Action, error) {
 	when, command, _ := strings.Cut(text, " ")
-	command, blocking := strings.CutPrefix(command, blockingMark)
+	command, blocking := strings.CutPrefix(command, blockingCommandPrefix)
 	at, ok := scenario.ParseScenarioTime(when)
 	if !ok || command == "" || at != at.Truncate(time.Millisecond) || at > scenario.MaxDuration {
 		return Action{}, fmt.Errorf("%q: expected a time and a command, such as 1:05 fault crash worker-1", text)

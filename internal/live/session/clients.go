@@ -102,7 +102,7 @@ func (s *Session) FinishClientTest() ClientTestResult {
 	atTestEnd := s.run.ScenarioProgress()
 	if missed := s.UpcomingSteps(); len(missed) > 0 {
 		result.FirstMissedStep = missed[0].Name
-		result.MissedFaults = !atTestEnd.StartedStep
+		result.MissedFaults = !atTestEnd.AnyStepStarted
 	}
 	result.Result = s.RunToEnd()
 	final := s.run.ScenarioProgress()

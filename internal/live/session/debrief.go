@@ -24,7 +24,7 @@ func (d *Drill) Debrief() *debrief.Debrief {
 // PrintDrillResult prints the debrief of a graded drill, what to do next, the grade and, as the last line, the verdict.
 func (s *Session) PrintDrillResult(w io.Writer, style story.Style) {
 	d := s.Drill.Debrief()
-	d.WriteAccount(w, style)
+	d.WriteIncidentReport(w, style)
 	if !s.options.InBrowser { // The hints are ksim commands, which cannot be run in the browser.
 		const questionWidth = 23
 		fmt.Fprintln(w)

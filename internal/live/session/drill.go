@@ -19,7 +19,7 @@ import (
 type Drill struct {
 	Attempt             *drill.Drill
 	Ended               bool          // the user typed "done", or the time limit was reached
-	Done                time.Duration // the time at which the prompt closed
+	PromptClosedAt      time.Duration // the time at which the prompt closed
 	Result              *drill.Result // the grade; nil until the drill is graded
 	GradeNotYetShown    bool          // the grade has not been shown yet
 	InstructionsShown   bool          // the learner has been told what to hand in after a sealed drill
@@ -125,7 +125,7 @@ func (r *InteractiveRun) advanceDrillPhase() {
 // closeDrillPrompt closes the prompt. The phase goes on until the cluster is quiet.
 func (r *InteractiveRun) closeDrillPrompt() {
 	d := r.Drill
-	d.Done = r.Now()
+	d.PromptClosedAt = r.Now()
 	if d.Attempt.Ended() {
 		d.Attempt.RunBuiltin("done") // "done" is implied when the time limit is reached
 	}
@@ -172,8 +172,8 @@ func (r *InteractiveRun) resultSoFar() *runner.Result {
 	for i := range whole.Steps {
 		s := &whole.Steps[i]
 		s.T += passed
-		if s.Ended > 0 {
-			s.Ended += passed
+		if s.EndedAt > 0 {
+			s.EndedAt += passed
 		}
 	}
 	for i := range whole.Traffic {
@@ -202,7 +202,7 @@ func (r *InteractiveRun) AnswerDrillQuery(line string) (text string, answered bo
 	case d == nil || line == "" || strings.HasPrefix(line, "save"):
 		return "", false
 	case d.Ended && slices.Contains([]string{"hint", "done", "status"}, line):
-		return "You finished at " + scenario.FormatScenarioTime(d.Done) + ". Press u to go back.", true
+		return "You finished at " + scenario.FormatScenarioTime(d.PromptClosedAt) + ". Press u to go back.", true
 	case d.Ended && line != "task", line == "hint", line == "done": // hint and done are recorded as actions
 		return "", false
 	default:

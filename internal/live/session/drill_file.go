@@ -116,24 +116,24 @@ func attemptNumber(name, stem string) int {
 	return number
 }
 
-// attempt is a session file that has been read.
-type attempt struct {
+// savedAttempt is a session file that has been read.
+type savedAttempt struct {
 	numberedFile
 	text    []byte
 	session *drill.SavedSession // nil if no part of the file can be read
-	damage  error               // why the file, or its end, cannot be read; nil if it is intact
+	readErr error               // why the file, or its end, cannot be read; nil if it is intact
 }
 
 // readAttempt reads a session file. If the file is damaged, the session has what precedes the damage.
-func readAttempt(file numberedFile) attempt {
-	a := attempt{numberedFile: file}
-	a.text, a.damage = files.Read(file.path, source.MaxFileBytes)
-	if a.damage != nil {
-		a.damage = fmt.Errorf("%s: %s", file.path, files.ErrorTextWithoutPath(a.damage))
+func readAttempt(file numberedFile) savedAttempt {
+	a := savedAttempt{numberedFile: file}
+	a.text, a.readErr = files.Read(file.path, source.MaxFileBytes)
+	if a.readErr != nil {
+		a.readErr = fmt.Errorf("%s: %s", file.path, files.ErrorTextWithoutPath(a.readErr))
 		return a
 	}
 	if len(a.text) == 0 {
-		a.damage = fmt.Errorf("%s: the file is empty", file.path)
+		a.readErr = fmt.Errorf("%s: the file is empty", file.path)
 		return a
 	}
 	const maxCuts = 20 // A heuristic: a parse error is rarely reported more than 20 lines after the start of the damaged entry.
@@ -146,7 +146,7 @@ func readAttempt(file numberedFile) attempt {
 			break
 		}
 		first := problems.List()[0]
-		a.damage = cmp.Or(a.damage, errors.New(first.String()))
+		a.readErr = cmp.Or(a.readErr, errors.New(first.String()))
 		lines := slices.Collect(bytes.Lines(text))
 		intact := min(first.Line, len(lines)) - 1
 		if intact <= 0 { // The error may have no line number, so drop only the last line.
@@ -158,8 +158,8 @@ func readAttempt(file numberedFile) attempt {
 }
 
 // attempts reads the regular files in a folder that are named like attempts, the highest number first.
-func (f *DrillFile) attempts(folder string) []attempt {
-	var all []attempt
+func (f *DrillFile) attempts(folder string) []savedAttempt {
+	var all []savedAttempt
 	for _, file := range f.numberedFiles(folder) {
 		if file.info.Mode().IsRegular() {
 			all = append(all, readAttempt(file))
@@ -179,11 +179,11 @@ func (f *DrillFile) isSameVariant(s *drill.SavedSession) bool {
 }
 
 // latestAttempt returns the last attempt in the same variant, or nil, and the unreadable files that may be later ones.
-func (f *DrillFile) latestAttempt() (latest *attempt, unreadable []error) {
+func (f *DrillFile) latestAttempt() (latest *savedAttempt, unreadable []error) {
 	for _, folder := range []string{".", fallbackDrillFolder()} {
 		for _, a := range f.attempts(folder) {
-			if a.damage != nil && (a.session == nil || a.session.Drill == "") {
-				unreadable = append(unreadable, a.damage)
+			if a.readErr != nil && (a.session == nil || a.session.Drill == "") {
+				unreadable = append(unreadable, a.readErr)
 			}
 			if !f.isSameVariant(a.session) {
 				continue
@@ -225,8 +225,8 @@ func (f *DrillFile) Resume() (Resumption, error) {
 		}
 		return r, nil
 	}
-	if latest.damage != nil {
-		r.Notes = append(r.Notes, fmt.Sprintf("warning: only the beginning of a damaged file is resumed: %v", latest.damage))
+	if latest.readErr != nil {
+		r.Notes = append(r.Notes, fmt.Sprintf("warning: only the beginning of a damaged file is resumed: %v", latest.readErr))
 	} else {
 		unlock, ok := files.TryLock(latest.path)
 		if !ok {
@@ -263,8 +263,8 @@ func UnfinishedSeed(name string) (seed uint64, found bool) {
 }
 
 // unfinishedAttempts returns a student's attempts that can be resumed, one for each drill and seed, the latest first.
-func unfinishedAttempts(student string) []*attempt {
-	var found []*attempt
+func unfinishedAttempts(student string) []*savedAttempt {
+	var found []*savedAttempt
 	for _, folder := range []string{".", fallbackDrillFolder()} {
 		paths, _ := filepath.Glob(filepath.Join(folder, "*.yaml")) // An invalid pattern matches nothing.
 		for _, path := range paths {
@@ -277,13 +277,13 @@ func unfinishedAttempts(student string) []*attempt {
 				continue
 			}
 			latest, _ := NewDrillFile(saved.Drill, student, *saved.Seed).latestAttempt()
-			isKnown := func(a *attempt) bool { return a.path == latest.path }
+			isKnown := func(a *savedAttempt) bool { return a.path == latest.path }
 			if latest != nil && latest.session.Unfinished != nil && !slices.ContainsFunc(found, isKnown) {
 				found = append(found, latest)
 			}
 		}
 	}
-	slices.SortStableFunc(found, func(a, b *attempt) int { return b.info.ModTime().Compare(a.info.ModTime()) })
+	slices.SortStableFunc(found, func(a, b *savedAttempt) int { return b.info.ModTime().Compare(a.info.ModTime()) })
 	return found
 }
 

@@ -138,8 +138,8 @@ func (s *Session) invalidateForecast() {
 // RepairAdvice is the repair that restored the cluster fastest in trial runs.
 type RepairAdvice struct {
 	Repair
-	Part  string        // a clause naming what recovers, such as "requests succeed"; "" if everything does
-	After time.Duration // time from the command to the recovery; 0 if what Part names is already healthy
+	PartialRecovery string        // a clause naming what recovers, such as "requests succeed"; "" if everything does
+	After           time.Duration // time from the command to the recovery; 0 if what PartialRecovery names is already healthy
 }
 
 // repairTrial is the outcome of a trial run with one repair, or with none.
@@ -209,7 +209,7 @@ func (s *Session) tryRepair(repair Repair, now, minEnd, maxDuration time.Duratio
 		seen := r.Report()
 		t := &repairTrial{repair, story.MeasureRecovery(seen)}
 		// The cluster does not count as recovered while a step is running, because a script may go on to disrupt the next machine.
-		runs := func(s runner.StepResult) bool { return s.Ended == 0 }
+		runs := func(s runner.StepResult) bool { return s.EndedAt == 0 }
 		recovered := t.FullyStableSince != story.NeverTime && !slices.ContainsFunc(seen.Steps, runs)
 		if recovered || to >= now+maxDuration {
 			if !recovered {
@@ -250,7 +250,7 @@ func (t *repairTrial) advice(without *repairTrial, now time.Duration) (a *Repair
 		after, without time.Duration
 	}{{"", t.FullyStableSince, story.NeverTime}, {"requests succeed", t.RequestsHealthySince, without.RequestsHealthySince},
 		{"the pods are back", t.WorkloadsHealthySince, without.WorkloadsHealthySince}} {
-		if ends.after != story.NeverTime && ends.without == story.NeverTime && (a == nil || a.After == 0 && a.Part != "") {
+		if ends.after != story.NeverTime && ends.without == story.NeverTime && (a == nil || a.After == 0 && a.PartialRecovery != "") {
 			a = &RepairAdvice{t.Repair, ends.part, max(ends.after-now, 0)}
 		}
 	}

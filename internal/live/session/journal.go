@@ -30,11 +30,11 @@ const (
 
 // journal tracks what has changed since a session was last written.
 type journal struct {
-	write   func()
-	input   inputState    // the user's input at the last write
-	at      time.Duration // the virtual time of the last write
-	writes  int           // the value of clientWriteCount when the journal was last written
-	nextDue time.Time     // the earliest time of the next write, unless there is new input
+	write            func()
+	input            inputState    // the user's input at the last write
+	lastWriteAt      time.Duration // the virtual time of the last write
+	clientWriteCount int           // the value of clientWriteCount when the journal was last written
+	nextDue          time.Time     // the earliest time of the next write, unless there is new input
 }
 
 // inputState changes whenever the user enters or undoes something, and when a command or the prompt ends.
@@ -64,7 +64,7 @@ func (s *Session) clientWriteCount() int {
 
 // KeepJournal makes UpdateJournal call write whenever the session has changed from now on.
 func (s *Session) KeepJournal(write func()) {
-	s.journal = &journal{write: write, input: s.inputState(), at: s.Now(), writes: s.clientWriteCount()}
+	s.journal = &journal{write: write, input: s.inputState(), lastWriteAt: s.Now(), clientWriteCount: s.clientWriteCount()}
 }
 
 // UpdateJournal writes the journal if there is one and the session has changed. New input is written at once. The
@@ -78,7 +78,7 @@ func (s *Session) UpdateJournal() {
 	input := s.inputState()
 	if input == j.input {
 		timeMatters := input.running || s.Drill.acceptsInput()
-		progressed := timeMatters && s.Now() != j.at || s.clientWriteCount() != j.writes
+		progressed := timeMatters && s.Now() != j.lastWriteAt || s.clientWriteCount() != j.clientWriteCount
 		if !progressed || time.Now().Before(j.nextDue) {
 			return
 		}
@@ -86,8 +86,8 @@ func (s *Session) UpdateJournal() {
 	began := time.Now()
 	j.write()
 	j.input = input
-	j.at = s.Now()
-	j.writes = s.clientWriteCount()
+	j.lastWriteAt = s.Now()
+	j.clientWriteCount = s.clientWriteCount()
 	j.nextDue = time.Now().Add(max(journalInterval, journalBackoff*time.Since(began)))
 }
 
@@ -154,12 +154,12 @@ func (s *Session) settings() string {
 
 // drillFingerprint returns a hash of the drill's file and of everything that happened before its prompt opened.
 func (s *Session) drillFingerprint() string {
-	if s.fingerprint == "" {
+	if s.cachedDrillFingerprint == "" {
 		text, err := source.MarshalYAMLFile(s.Scenario.SubstitutedYAML())
 		must(err)
-		s.fingerprint = fmt.Sprintf("%016x", xxhash.Sum64(append(text, s.Drill.setupDigest...)))
+		s.cachedDrillFingerprint = fmt.Sprintf("%016x", xxhash.Sum64(append(text, s.Drill.setupDigest...)))
 	}
-	return s.fingerprint
+	return s.cachedDrillFingerprint
 }
 
 // ResumeDrill replays a saved session in a drill that has just been opened, without showing any output. It reports

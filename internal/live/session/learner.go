@@ -20,11 +20,11 @@ import (
 // Question is a quiz question that is shown to the learner before a scenario step.
 type Question struct {
 	*scenario.Question
-	At              time.Duration    // when the question is asked: just before its step
-	Shown           time.Duration    // the time at which the run reveals the answer
-	AnswerSourceRun *story.RunRecord // a complete run of the scenario, from which the answer is taken
-	CorrectAnswer   runner.QuizAnswer
-	Answer          learn.GradedAnswer // the learner's answer and whether it was correct
+	At               time.Duration    // when the question is asked: just before its step
+	AnswerRevealedAt time.Duration    // the time at which the run reveals the answer
+	AnswerSourceRun  *story.RunRecord // a complete run of the scenario, from which the answer is taken
+	CorrectAnswer    runner.QuizAnswer
+	Answer           learn.GradedAnswer // the learner's answer and whether it was correct
 }
 
 // Questions returns the scenario's questions that come after the session's start time, in order. It returns none in a
@@ -56,15 +56,15 @@ func QuizQuestionsOf(s *scenario.Scenario, whole *story.RunRecord) (all []Questi
 			continue
 		}
 		at := time.Duration(whole.Result.Steps[step].T)
-		asked := Question{Question: q, At: max(at-time.Microsecond, 0), Shown: at + time.Second, AnswerSourceRun: whole,
+		asked := Question{Question: q, At: max(at-time.Microsecond, 0), AnswerRevealedAt: at + time.Second, AnswerSourceRun: whole,
 			CorrectAnswer: right}
-		if right.Shown != nil {
-			asked.Shown = max(asked.Shown, time.Duration(right.Shown.T))
+		if right.DemonstratingExpectation != nil {
+			asked.AnswerRevealedAt = max(asked.AnswerRevealedAt, time.Duration(right.DemonstratingExpectation.T))
 		}
 		if q.At != nil {
-			asked.Shown = max(asked.Shown, at+*q.At)
+			asked.AnswerRevealedAt = max(asked.AnswerRevealedAt, at+*q.At)
 		}
-		asked.Shown = min(asked.Shown, whole.Duration)
+		asked.AnswerRevealedAt = min(asked.AnswerRevealedAt, whole.Duration)
 		all = append(all, asked)
 	}
 	return all, unanswerable
@@ -99,7 +99,7 @@ func (q *Question) Verdict() string {
 // ExplainAnswer writes the reason for the correct answer and the chain of causes that led to it in this run.
 func (q *Question) ExplainAnswer(w io.Writer, style story.Style) {
 	story.WriteMarkdown(w, style, q.Because)
-	shown := q.CorrectAnswer.Shown
+	shown := q.CorrectAnswer.DemonstratingExpectation
 	if shown == nil {
 		return
 	}

@@ -27,12 +27,12 @@ type ParsedLink struct {
 // ScenarioNameInLink returns the scenario name or path in a link. If the whole link is the name of an existing file, it is
 // returned unchanged. The name of a generated incident includes the parameters that select it.
 func ScenarioNameInLink(link string) string {
-	name, _, _ := splitLink(link)
+	name, _, _ := splitSessionLink(link)
 	return name
 }
 
-// splitLink returns the scenario name of a link, its time with the leading @, and its settings, which are still escaped.
-func splitLink(link string) (name, at string, settings []string) {
+// splitSessionLink returns the scenario name of a link, its time with the leading @, and its settings, which are still escaped.
+func splitSessionLink(link string) (name, at string, settings []string) {
 	if _, err := os.Stat(link); err == nil {
 		return link, "", nil
 	}
@@ -63,7 +63,7 @@ func splitLink(link string) (name, at string, settings []string) {
 
 // LinkWithoutTime removes the time after the @ from a link, if it has one.
 func LinkWithoutTime(link string) string {
-	_, at, _ := splitLink(link)
+	_, at, _ := splitSessionLink(link)
 	if at == "" {
 		return link
 	}
@@ -78,7 +78,7 @@ func LinkWithoutTime(link string) string {
 // ParseLink parses a link. It does not check that the scenario or its parameters exist.
 func ParseLink(link string) (ParsedLink, error) {
 	var m ParsedLink
-	name, at, settings := splitLink(link)
+	name, at, settings := splitSessionLink(link)
 	m.ScenarioName = name
 	if at != "" {
 		clock, ok := scenario.ParseScenarioTime(at[1:])
@@ -155,7 +155,7 @@ func linkSettingsOf(a Action) []string {
 	if !a.Blocking {
 		return []string{"do=" + when + " " + a.Run}
 	}
-	settings := []string{"do=" + when + " " + blockingMark + a.Run}
+	settings := []string{"do=" + when + " " + blockingCommandPrefix + a.Run}
 	if a.Input != "" {
 		settings = append(settings, "do=input "+a.Input)
 	}

@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	// cutOffMark begins the first line of a journal whose session has not ended cleanly. The rest of the line is the
+	// unfinishedSessionPrefix begins the first line of a journal whose session has not ended cleanly. The rest of the line is the
 	// command that continues the session.
-	cutOffMark = "# This session has not ended. To continue it: "
-	// JournalDays is how long the journal of a scenario is kept. A heuristic: longer than a holiday.
-	JournalDays = 30
+	unfinishedSessionPrefix = "# This session has not ended. To continue it: "
+	// JournalRetentionDays is how long the journal of a scenario is kept. A heuristic: longer than a holiday.
+	JournalRetentionDays = 30
 )
 
 // journalNamePattern matches the files of a journal. Its groups are the scenario's name and the extension.
@@ -58,15 +58,15 @@ func (j *ScenarioJournal) journalsInFolder() []os.DirEntry {
 
 func (j *ScenarioJournal) deleteExpired() {
 	for _, entry := range j.journalsInFolder() {
-		if info, err := entry.Info(); err == nil && time.Since(info.ModTime()) > JournalDays*24*time.Hour {
+		if info, err := entry.Info(); err == nil && time.Since(info.ModTime()) > JournalRetentionDays*24*time.Hour {
 			_ = os.Remove(filepath.Join(filepath.Dir(j.path), entry.Name())) // If this fails, the next session tries again.
 		}
 	}
 }
 
-// CutOffSession returns the command that continues the previous session of the same scenario, if that did not end cleanly and is not
-// running elsewhere. Otherwise it returns "".
-func (j *ScenarioJournal) CutOffSession() string {
+// UnfinishedSessionCommand returns the command that continues the previous session of the same scenario, if that did not end cleanly and is
+// not running elsewhere. Otherwise it returns "".
+func (j *ScenarioJournal) UnfinishedSessionCommand() string {
 	for _, entry := range slices.Backward(j.journalsInFolder()) {
 		parts := journalNamePattern.FindStringSubmatch(entry.Name())
 		if parts[1] != scenario.FileStem(j.session.Scenario.Name) || parts[2] != ".yaml" {
@@ -80,7 +80,7 @@ func (j *ScenarioJournal) CutOffSession() string {
 		}
 		text, _ := files.Read(path, source.MaxFileBytes) // An unreadable journal cannot be resumed, so the error is ignored.
 		firstLine, _, _ := bytes.Cut(text, []byte("\n"))
-		if command, isCutOff := strings.CutPrefix(string(firstLine), cutOffMark); isCutOff {
+		if command, isCutOff := strings.CutPrefix(string(firstLine), unfinishedSessionPrefix); isCutOff {
 			return printable.EscapeLine(command)
 		}
 		break
@@ -92,7 +92,7 @@ func (j *ScenarioJournal) CutOffSession() string {
 func (j *ScenarioJournal) Write() {
 	s := j.session
 	command := fmt.Sprintf("%s@%s", s.commandOnScenarioFile(j.subcommand, j.path), s.Now().Truncate(time.Millisecond)+time.Millisecond)
-	j.writeWithHeader(cutOffMark + printable.EscapeLine(command) + "\n")
+	j.writeWithHeader(unfinishedSessionPrefix + printable.EscapeLine(command) + "\n")
 }
 
 func (j *ScenarioJournal) writeWithHeader(header string) {
@@ -112,7 +112,7 @@ func (j *ScenarioJournal) writeWithHeader(header string) {
 }
 
 // Close saves the session a last time, and returns the file, or "" if none was needed or written. Unless isCutOff is set,
-// CutOffSession will not point to it.
+// UnfinishedSessionCommand will not point to it.
 func (j *ScenarioJournal) Close(isCutOff bool) string {
 	if !j.written && !j.session.UserIntervened() {
 		return ""
@@ -137,21 +137,21 @@ func (j *ScenarioJournal) Close(isCutOff bool) string {
 // markAsEnded removes the header that marks the journal's session as unfinished.
 func (j *ScenarioJournal) markAsEnded() {
 	text, err := files.Read(j.path, source.MaxFileBytes)
-	if err != nil || !bytes.HasPrefix(text, []byte(cutOffMark)) {
+	if err != nil || !bytes.HasPrefix(text, []byte(unfinishedSessionPrefix)) {
 		return
 	}
 	_, rest, _ := bytes.Cut(text, []byte("\n"))
 	_ = files.ReplacePrivate(j.path, rest) // At worst, the next session offers to continue this one.
 }
 
-// CanRewrite reports whether path names a file that can be written again and again, unlike a pipe or a terminal.
-func CanRewrite(path string) bool {
+// IsRewritableFile reports whether path names a file that can be written again and again, unlike a pipe or a terminal.
+func IsRewritableFile(path string) bool {
 	info, err := os.Stat(path)
 	return path != "" && (err != nil || info.Mode().IsRegular())
 }
 
-// HoldsCommands reports whether a file is a saved session with commands or with requests of real clients.
-func HoldsCommands(path string) bool {
+// IsSavedSessionWithInput reports whether a file is a saved session with commands or with requests of real clients.
+func IsSavedSessionWithInput(path string) bool {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return false
 	}

@@ -79,10 +79,10 @@ type Session struct {
 	shownNotices     map[string]bool // the notices that TakeNotices has returned, keyed by Notice.What
 	adviceComputedAt time.Duration   // when the advice was computed; -1 if not since the last action
 
-	journal     *journal   // nil unless KeepJournal was called
-	drillFile   *DrillFile // cached by DrillFile
-	fingerprint string     // cached by drillFingerprint
-	messages    []string   // lines for the user that TakeNotices has not returned yet
+	journal                *journal   // nil unless KeepJournal was called
+	drillFile              *DrillFile // cached by DrillFile
+	cachedDrillFingerprint string     // cached by drillFingerprint
+	messages               []string   // lines for the user that TakeNotices has not returned yet
 
 	// State of PrecomputeWhileIdle's background work, which runs in slices between keystrokes.
 	resumeBackgroundWork func() (bool, bool) // runs the next slice; nil if no work is in progress
@@ -344,7 +344,8 @@ func (s *Session) AddTimelineNote(at time.Duration, text string) {
 // Expectations returns the results of the scenario's expectations, including those decided later in the run. It returns
 // nil if there are none, if the user or a real client has intervened, or in a drill.
 func (s *Session) Expectations() []runner.ExpectationResult {
-	if s.UserIntervened() || len(s.ReceivedClientMessages()) > len(s.Scenario.Messages) || len(s.Scenario.Expect) == 0 || s.options.DrillSubcommand != "" {
+	if s.UserIntervened() || len(s.ReceivedClientMessages()) > len(s.Scenario.ClientMessages) || len(s.Scenario.Expect) == 0 ||
+		s.options.DrillSubcommand != "" {
 		return nil
 	}
 	record, err := story.Simulate(s.Scenario, s.options.Seed, runner.Options{OmitEvents: true})
@@ -398,9 +399,9 @@ func (s *Session) SaveAs(path string) (replay string, err error) {
 	return s.ReplayCommand(path), nil
 }
 
-// DescribeUnsavedRest returns a phrase to follow the word "saved", which warns that steps and notes after the current time are not saved.
+// DescribePartialSave returns a phrase to follow the word "saved", which warns that steps and notes after the current time are not saved.
 // It returns "" unless this session replays a saved one and has not reached its end.
-func (s *Session) DescribeUnsavedRest() string {
+func (s *Session) DescribePartialSave() string {
 	if s.Scenario.SavedByVersion == "" {
 		return ""
 	}
@@ -416,7 +417,7 @@ func (s *Session) SaveOverwriting(path string) error { return s.saveUsing(path, 
 
 // mayHoldSecrets reports whether the saved session includes requests of real clients, with any Secrets and tokens that they sent.
 func (s *Session) mayHoldSecrets() bool {
-	return s.clientActionCount > 0 || len(s.Scenario.Messages) > 0
+	return s.clientActionCount > 0 || len(s.Scenario.ClientMessages) > 0
 }
 
 // replaceFile is files.Replace for the files of a saved session. They are private if they may hold secrets.

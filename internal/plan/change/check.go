@@ -43,12 +43,14 @@ type Simulator interface {
 
 // ClusterVersion is one version of the simulated cluster, such as the one before or the one after the change.
 type ClusterVersion struct {
-	Copy    *scenario.Copy
+	Copy    *scenario.ClusterCopy
 	Version string // a label that is unique within one check, such as "before the change"
 }
 
-// Examined wraps c as the version of the cluster that the whatif report describes. With --change, that is the changed cluster.
-func Examined(c *scenario.Copy) ClusterVersion { return ClusterVersion{Copy: c, Version: "as given"} }
+// ExaminedClusterVersion wraps c as the version of the cluster that the whatif report describes. With --change, that is the changed cluster.
+func ExaminedClusterVersion(c *scenario.ClusterCopy) ClusterVersion {
+	return ClusterVersion{Copy: c, Version: "as given"}
+}
 
 // variant is one version of the cluster, before or after the change, together with the results of the disruptions simulated on it.
 type variant struct {
@@ -64,26 +66,26 @@ func newVariant(cluster ClusterVersion) *variant {
 // checker compares a cluster before and after a change.
 type checker struct {
 	Options
-	manifests *manifests
-	report    *whatif.Report             // the whatif report for the changed cluster
-	compared  []*whatif.DisruptionResult // the disruptions whose results are compared before and after the change
-	cases     []whatif.Disruption        // the compared cases, and the skipped ones
+	manifests       *manifests
+	report          *whatif.Report             // the whatif report for the changed cluster
+	comparedResults []*whatif.DisruptionResult // the disruptions whose results are compared before and after the change
+	cases           []whatif.Disruption        // the compared cases, and the skipped ones
 
 	changed, original *variant
-	// before holds the versions of the cluster without the change. A weakness that any of them has is not blamed on the change. The
-	// last one is the original cluster. If the change replaces pods, it is preceded by the original cluster after a rollout restart of
+	// variantsBeforeChange holds the versions of the cluster without the change. A weakness that any of them has is not blamed on the change.
+	// The last one is the original cluster. If the change replaces pods, it is preceded by the original cluster after a rollout restart of
 	// the same workloads, because a mere restart could have placed the pods just as badly.
-	before []*variant
+	variantsBeforeChange []*variant
 }
 
 // Check returns what became worse from original to changed. changed must be the result of original.WithChange, and report must hold the
 // simulated losses and drains of changed. No findings are returned for the workloads in report.Ignored.
-func Check(original, changed *scenario.Copy, report *whatif.Report, o Options) (*Result, error) {
+func Check(original, changed *scenario.ClusterCopy, report *whatif.Report, o Options) (*Result, error) {
 	c := newChecker(changed, report, o)
 	if err := c.runBaselines(original); err != nil {
 		return nil, err
 	}
-	if err := c.runCasesBefore(); err != nil {
+	if err := c.runCasesBeforeChange(); err != nil {
 		return nil, err
 	}
 	found, err := c.withoutEffectsOfEvictionOrder(c.regressions())
@@ -94,16 +96,16 @@ func Check(original, changed *scenario.Copy, report *whatif.Report, o Options) (
 }
 
 // Weaknesses returns what Check would find if all workloads of a cluster were new. It does not use o.Simulator.
-func Weaknesses(cluster *scenario.Copy, report *whatif.Report, o Options) *Result {
+func Weaknesses(cluster *scenario.ClusterCopy, report *whatif.Report, o Options) *Result {
 	c := newChecker(cluster, report, o)
 	return c.result(c.regressions())
 }
 
-func newChecker(cluster *scenario.Copy, report *whatif.Report, o Options) *checker {
-	c := &checker{Options: o, manifests: newManifests(cluster), report: report, changed: newVariant(Examined(cluster))}
+func newChecker(cluster *scenario.ClusterCopy, report *whatif.Report, o Options) *checker {
+	c := &checker{Options: o, manifests: newManifests(cluster), report: report, changed: newVariant(ExaminedClusterVersion(cluster))}
 	c.changed.baseline = &report.Baseline
-	c.compared = filter(report.Cases, func(result *whatif.DisruptionResult) bool { return !slices.Contains(o.OnlyForRequirements, result) })
-	for _, result := range c.compared {
+	c.comparedResults = filter(report.Cases, func(result *whatif.DisruptionResult) bool { return !slices.Contains(o.OnlyForRequirements, result) })
+	for _, result := range c.comparedResults {
 		c.cases = append(c.cases, disruptionOf(result))
 	}
 	c.cases = append(c.cases, o.Skipped...)
@@ -114,8 +116,8 @@ func newChecker(cluster *scenario.Copy, report *whatif.Report, o Options) *check
 func (c *checker) isChange() bool { return c.original != nil }
 
 // runBaselines builds the versions of the cluster from before the change, and simulates each without any disruption.
-func (c *checker) runBaselines(original *scenario.Copy) error {
-	restarts, err := c.manifests.restarts()
+func (c *checker) runBaselines(original *scenario.ClusterCopy) error {
+	restarts, err := c.manifests.rolloutRestartManifests()
 	if err != nil {
 		return err
 	}
@@ -124,30 +126,30 @@ func (c *checker) runBaselines(original *scenario.Copy) error {
 		if err != nil {
 			return fmt.Errorf("restarting the workloads as they were before the change: %w", err)
 		}
-		c.before = append(c.before, newVariant(ClusterVersion{Copy: restarted, Version: "before the change, restarted"}))
+		c.variantsBeforeChange = append(c.variantsBeforeChange, newVariant(ClusterVersion{Copy: restarted, Version: "before the change, restarted"}))
 	}
 	c.original = newVariant(ClusterVersion{Copy: original, Version: "before the change"})
-	c.before = append(c.before, c.original)
+	c.variantsBeforeChange = append(c.variantsBeforeChange, c.original)
 	var clusters []ClusterVersion
-	for _, v := range c.before {
+	for _, v := range c.variantsBeforeChange {
 		clusters = append(clusters, v.cluster)
 	}
 	baselines, err := c.Simulator.Baselines(clusters...)
 	if err != nil {
 		return err
 	}
-	for i, v := range c.before {
+	for i, v := range c.variantsBeforeChange {
 		v.baseline = baselines[i]
 		v.baseline.AdoptInferredQuorums(c.changed.baseline)
 	}
 	return nil
 }
 
-// runCasesBefore simulates disruptions of the cluster without the change, but only as many as it takes to confirm or rule out each
+// runCasesBeforeChange simulates disruptions of the cluster without the change, but only as many as it takes to confirm or rule out each
 // regression. It starts with the worst disruption of each suspected regression, because that usually shows that the weakness already
 // existed. Further disruptions are simulated only for the regressions that remain.
-func (c *checker) runCasesBefore() error {
-	for i, v := range c.before {
+func (c *checker) runCasesBeforeChange() error {
+	for i, v := range c.variantsBeforeChange {
 		var likely []whatif.Disruption
 		if i == 0 {
 			likely = c.firstCaseOfEachKind() // one case of each kind is enough for improvementNote to find most improvements
@@ -226,7 +228,7 @@ func exposuresIn(cases []whatif.Disruption, variants ...*variant) exposures {
 
 // regressions returns the regressions that the runs so far have not ruled out.
 func (c *checker) regressions() []regression {
-	all := regressions(exposuresIn(c.cases, c.before...), exposuresOf(c.compared))
+	all := regressions(exposuresIn(c.cases, c.variantsBeforeChange...), exposuresOf(c.comparedResults))
 	return filter(all, func(r regression) bool {
 		// If a workload could not be examined before the change, there is no earlier outage to compare with.
 		return r.rule == BlockedDrain || !c.wasNotExamined(r.workload)
@@ -246,7 +248,9 @@ func containsWorkload(list []whatif.NotExamined, workload string) bool {
 // Kubernetes evicts the pods of one node every 10 s, in no particular order. So such an outage counts only if it also grows when the
 // pods of all nodes are evicted at once.
 func (c *checker) withoutEffectsOfEvictionOrder(found []regression) ([]regression, error) {
-	isDoubtful := func(r regression) bool { return r.rule == LongerOutage && r.kind != nodeLoss && r.kind != drain }
+	isDoubtful := func(r regression) bool {
+		return r.rule == LongerOutage && r.kind != caseNodeLoss && r.kind != caseDrain
+	}
 	var cases []whatif.Disruption
 	for _, r := range filter(found, isDoubtful) {
 		for _, e := range c.casesOfKind(r.kind) {
@@ -254,12 +258,12 @@ func (c *checker) withoutEffectsOfEvictionOrder(found []regression) ([]regressio
 			cases = append(cases, e)
 		}
 	}
-	for _, v := range append([]*variant{c.changed}, c.before...) {
+	for _, v := range append([]*variant{c.changed}, c.variantsBeforeChange...) {
 		if err := c.run(v, cases); err != nil {
 			return nil, err
 		}
 	}
-	before, after := exposuresIn(cases, c.before...), exposuresIn(cases, c.changed)
+	before, after := exposuresIn(cases, c.variantsBeforeChange...), exposuresIn(cases, c.changed)
 	return filter(found, func(r regression) bool {
 		return !isDoubtful(r) || after[r.exposureKey].worstOutage().isWorseThan(before[r.exposureKey].worstOutage())
 	}), nil

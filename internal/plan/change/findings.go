@@ -15,19 +15,19 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// maxNames is how many names a sentence lists before it counts the rest.
-const maxNames = 4
+// maxNamesPerSentence is how many names a sentence lists before it counts the rest.
+const maxNamesPerSentence = 4
 
 // result turns the regressions and the baselines into a Result.
 func (c *checker) result(found []regression) *Result {
 	r := &Result{
-		IsChange:    c.isChange(),
-		Examined:    c.report.Examined,
-		Cases:       len(c.report.Cases),
-		Findings:    []Finding{},
-		NotExamined: c.notExamined(),
-		Automation:  c.report.Automation,
-		Assumed:     c.report.Assumed,
+		IsChange:              c.isChange(),
+		ExaminedWorkloadCount: c.report.ExaminedWorkloadCount,
+		Cases:                 len(c.report.Cases),
+		Findings:              []Finding{},
+		NotExamined:           c.notExamined(),
+		Automation:            c.report.Automation,
+		Assumed:               c.report.Assumed,
 	}
 	if c.report.HasUntriedPlacements {
 		r.Notes = append(r.Notes, whatif.UntriedPlacementsCaveat)
@@ -35,7 +35,7 @@ func (c *checker) result(found []regression) *Result {
 	var waived []string
 	for _, f := range slices.Concat(c.notReadyFindings(), c.notReplaceableFindings(), c.caseFindings(found)) {
 		if slices.Contains(c.report.Ignored, f.Workload) {
-			waived = appendMissing(waived, c.report.Label(f.Workload))
+			waived = appendMissing(waived, c.report.DisplayName(f.Workload))
 		} else {
 			r.Findings = append(r.Findings, f)
 		}
@@ -52,7 +52,7 @@ func (c *checker) result(found []regression) *Result {
 			c.stillNotReplaceableNote(), c.fullQuotaNote(), c.recreateNote(), c.leftOutNote())
 	}
 	for _, failed := range c.report.FailedRequirements {
-		message := fmt.Sprintf("The requirement %s is not met with %s.", failed.Condition, layout.JoinTruncatedList(failed.Cases, maxNames))
+		message := fmt.Sprintf("The requirement %s is not met with %s.", failed.Condition, layout.JoinTruncatedList(failed.Cases, maxNamesPerSentence))
 		r.UnmetRequirements = append(r.UnmetRequirements, UnmetRequirement{Condition: failed.Condition, Message: message})
 	}
 	for _, notice := range c.report.Unmodeled {
@@ -67,22 +67,22 @@ func (c *checker) notExamined() []NotExamined {
 	var all []NotExamined
 	for _, w := range c.report.NotExamined {
 		entry := NotExamined{Name: w.Name, Why: strings.TrimSuffix(w.Why, "."), Location: c.manifests.definitionOf(w.Name).location()}
-		entry.label = c.report.Label(w.Name)
+		entry.label = c.report.DisplayName(w.Name)
 		switch {
 		case slices.Contains(c.report.Ignored, w.Name):
-			entry.Excuse = "--ignore waives it"
+			entry.ExemptionReason = "--ignore waives it"
 		case c.RequireAll:
-			entry.Fails = true
+			entry.FailsCheck = true
 		case c.wasNotExamined(w.Name) && !c.manifests.touches(w.Name):
-			entry.Excuse = "the change does not touch it"
+			entry.ExemptionReason = "the change does not touch it"
 		default:
-			entry.Fails = c.isChange()
+			entry.FailsCheck = c.isChange()
 		}
 		all = append(all, entry)
 	}
 	for _, file := range c.report.SkippedFiles {
 		fails := c.RequireAll && !slices.Contains(c.report.Ignored, file.Name)
-		all = append(all, NotExamined{Name: file.Name, IsFile: true, Why: strings.TrimSuffix(file.Why, "."), Fails: fails})
+		all = append(all, NotExamined{Name: file.Name, IsFile: true, Why: strings.TrimSuffix(file.Why, "."), FailsCheck: fails})
 	}
 	return all
 }
@@ -93,7 +93,7 @@ func (c *checker) notReadyFindings() []Finding {
 	var all []Finding
 	add := func(workload, problem, why string) {
 		culprit := c.blame(workload, nil, why)
-		subject := c.report.Label(workload)
+		subject := c.report.DisplayName(workload)
 		if c.isChange() {
 			subject = "With this change, " + subject
 		}
@@ -103,7 +103,7 @@ func (c *checker) notReadyFindings() []Finding {
 	}
 	for _, w := range c.report.NotExamined {
 		m := c.manifests.definitionOf(w.Name)
-		needsOperator := m != nil && m.NotSimulated != ""
+		needsOperator := m != nil && m.WhyNotSimulated != ""
 		if c.workloadBefore(w.Name) != nil && !needsOperator {
 			add(w.Name, "can no longer be examined", w.Why)
 		}
@@ -128,7 +128,7 @@ func (c *checker) notReplaceableFindings() []Finding {
 		if refused == nil || before != nil && before.RefusedReplacement != nil {
 			continue
 		}
-		subject := c.report.Label(w.Name)
+		subject := c.report.DisplayName(w.Name)
 		if c.isChange() {
 			subject = "With this change, " + subject
 		}
@@ -156,9 +156,9 @@ func (c *checker) caseFindings(found []regression) []Finding {
 	var merged []regression
 	for _, r := range found {
 		downAnyway := slices.ContainsFunc(found, func(other regression) bool {
-			return other.workload == r.workload && other.kind != drain && other.rule != LongerOutage
+			return other.workload == r.workload && other.kind != caseDrain && other.rule != LongerOutage
 		})
-		if r.kind == drain && r.rule == LongerOutage && downAnyway {
+		if r.kind == caseDrain && r.rule == LongerOutage && downAnyway {
 			continue // a longer outage during a drain would only repeat the workload's finding for a loss
 		}
 		i := slices.IndexFunc(merged, func(other regression) bool { return other.workload == r.workload && other.rule == r.rule })
@@ -173,12 +173,12 @@ func (c *checker) caseFindings(found []regression) []Finding {
 	}
 	var all []Finding
 	for _, r := range merged {
-		r.blocks = c.withChangedPDBFirst(r.blocks)
+		r.blockedEvictions = c.withChangedPDBFirst(r.blockedEvictions)
 		culprit := c.blameRegression(r, found)
 		f := Finding{Rule: r.rule, Workload: r.workload, Message: c.describe(r) + culprit.hint + ".", Location: culprit.location,
-			Command: r.worstCase().RunOf(r.workload)}
+			Command: r.worstCase().ReplayCommandFor(r.workload)}
 		if r.rule == BlockedDrain {
-			f.Command = r.worstCase().DrainRunOf(r.workload)
+			f.Command = r.worstCase().DrainReplayCommandFor(r.workload)
 		}
 		for _, e := range r.disruptions() {
 			f.Cases = append(f.Cases, e.Action+"="+e.Target)
@@ -213,9 +213,9 @@ func (c *checker) blameRegression(r regression, all []regression) culprit {
 // does not include the PodDisruptionBudget. If the change alters neither, it prefers another changed object whose pods the
 // PodDisruptionBudget selects.
 func (c *checker) blameBlockedDrain(r regression) culprit {
-	pdb := c.manifests.pdbNamed(r.blocks[0].PDBName)
+	pdb := c.manifests.pdbNamed(r.blockedEvictions[0].PDBName)
 	if pdb != nil && !pdb.changed && c.manifests.changedObject(r.workload) == nil {
-		if m := c.manifests.changedObjectUnder(pdb); m != nil {
+		if m := c.manifests.changedObjectCoveredByPDB(pdb); m != nil {
 			return culprit{location: m.location()}
 		}
 	}
@@ -230,8 +230,8 @@ func (c *checker) blameBlockedDrain(r regression) culprit {
 }
 
 // withChangedPDBFirst reorders blocked evictions so that those whose PodDisruptionBudget the change creates or alters come first.
-func (c *checker) withChangedPDBFirst(blocks []block) []block {
-	isChanged := func(b block) bool {
+func (c *checker) withChangedPDBFirst(blocks []blockedEviction) []blockedEviction {
+	isChanged := func(b blockedEviction) bool {
 		pdb := c.manifests.pdbNamed(b.PDBName)
 		return pdb != nil && pdb.changed
 	}
@@ -253,7 +253,7 @@ func (c *checker) blame(workload string, worseNeeds []string, why string) culpri
 		if itself != nil && !changesOnlyImages(itself) {
 			blamed = itself
 		}
-		return culprit{location: blamed.location(), hint: fmt.Sprintf("; %s takes the most new room", c.report.Label(m.name))}
+		return culprit{location: blamed.location(), hint: fmt.Sprintf("; %s takes the most new room", c.report.DisplayName(m.name))}
 	}
 	if m := cmp.Or(itself, c.manifests.changedPDB(workload)); m != nil {
 		return culprit{location: m.location()}
@@ -285,23 +285,23 @@ func lackingResources(why string) []corev1.ResourceName {
 // simulated on the cluster from before the change.
 func (c *checker) improvementNote() []string {
 	var better []string
-	for _, r := range regressions(exposuresOf(c.compared), exposuresIn(c.cases, c.before...)) {
+	for _, r := range regressions(exposuresOf(c.comparedResults), exposuresIn(c.cases, c.variantsBeforeChange...)) {
 		if r.rule != LongerOutage && c.report.Find(r.workload) != nil && c.manifests.touches(r.workload) {
-			better = appendMissing(better, c.report.Label(r.workload))
+			better = appendMissing(better, c.report.DisplayName(r.workload))
 		}
 	}
-	return note("The change improves %s in at least one respect.", better)
+	return noteListingNames("The change improves %s in at least one respect.", better)
 }
 
 // scaledToZeroNote names the workloads that the change leaves without replicas.
 func (c *checker) scaledToZeroNote() []string {
 	var names []string
-	for _, w := range c.report.Idle {
+	for _, w := range c.report.IdleWorkloads {
 		if c.workloadBefore(w.Name) != nil {
-			names = append(names, c.report.Label(w.Name))
+			names = append(names, c.report.DisplayName(w.Name))
 		}
 	}
-	return note("The change scales %s to zero, which is not a finding.", names)
+	return noteListingNames("The change scales %s to zero, which is not a finding.", names)
 }
 
 // notComparedNote names the workloads that are examined only after the change.
@@ -309,10 +309,10 @@ func (c *checker) notComparedNote() []string {
 	var names []string
 	for _, w := range c.report.Workloads {
 		if c.wasNotExamined(w.Name) {
-			names = append(names, c.report.Label(w.Name))
+			names = append(names, c.report.DisplayName(w.Name))
 		}
 	}
-	return note("The outages of %s are no findings, because there is nothing to compare them with from before the change.", names)
+	return noteListingNames("The outages of %s are no findings, because there is nothing to compare them with from before the change.", names)
 }
 
 // stillNotReplaceableNote names the workloads whose replacement pods the API server refuses both with and without the change.
@@ -320,10 +320,10 @@ func (c *checker) stillNotReplaceableNote() []string {
 	var names []string
 	for _, w := range c.report.Workloads {
 		if before := c.workloadBefore(w.Name); w.RefusedReplacement != nil && before != nil && before.RefusedReplacement != nil {
-			names = append(names, c.report.Label(w.Name))
+			names = append(names, c.report.DisplayName(w.Name))
 		}
 	}
-	return note("The API server refuses replacement pods of %s. That is not a finding, because it does so without the change, too.", names)
+	return noteListingNames("The API server refuses replacement pods of %s. That is not a finding, because it does so without the change, too.", names)
 }
 
 // fullQuotaNote names the workloads for which the change leaves no room in a ResourceQuota.
@@ -331,10 +331,10 @@ func (c *checker) fullQuotaNote() []string {
 	var names []string
 	for _, w := range c.report.Workloads {
 		if before := c.workloadBefore(w.Name); w.QuotaIsFull && (before == nil || !before.QuotaIsFull) {
-			names = append(names, c.report.Label(w.Name))
+			names = append(names, c.report.DisplayName(w.Name))
 		}
 	}
-	return note("A ResourceQuota has no room for one more pod of %s. That can block a rolling update, and delay the replacement of "+
+	return noteListingNames("A ResourceQuota has no room for one more pod of %s. That can block a rolling update, and delay the replacement of "+
 		"pods on a lost node.", names)
 }
 
@@ -346,7 +346,7 @@ func (c *checker) unusedPDBNote() []string {
 			names = append(names, whatif.ShortName(m.name))
 		}
 	}
-	return note("No pod is selected by the PodDisruptionBudget %s; check its selector and namespace.", names)
+	return noteListingNames("No pod is selected by the PodDisruptionBudget %s; check its selector and namespace.", names)
 }
 
 // recreateNote names the Deployments that go down while the change is rolled out, because they use the Recreate strategy. The cases
@@ -359,10 +359,10 @@ func (c *checker) recreateNote() []string {
 			continue
 		}
 		if d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType && m.replacesPods() && c.workloadBefore(m.name) != nil {
-			names = append(names, c.report.Label(m.name))
+			names = append(names, c.report.DisplayName(m.name))
 		}
 	}
-	return note("Applying the change takes down %s until the new pods are ready, because the strategy Recreate stops all old pods first. "+
+	return noteListingNames("Applying the change takes down %s until the new pods are ready, because the strategy Recreate stops all old pods first. "+
 		"That is not a finding.", names)
 }
 
@@ -375,15 +375,15 @@ func (c *checker) leftOutNote() []string {
 			names = append(names, m.name)
 		}
 	}
-	return note("Like kubectl apply, the check deletes nothing, so what the change leaves out stays as it is: %s.", names)
+	return noteListingNames("Like kubectl apply, the check deletes nothing, so what the change leaves out stays as it is: %s.", names)
 }
 
-// note returns one sentence, made by substituting a list of the names for the %s in format. It returns nil if there are no names.
-func note(format string, names []string) []string {
+// noteListingNames returns one sentence, made by substituting a list of the names for the %s in format. It returns nil if there are no names.
+func noteListingNames(format string, names []string) []string {
 	if len(names) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf(format, layout.JoinTruncatedList(names, maxNames))}
+	return []string{fmt.Sprintf(format, layout.JoinTruncatedList(names, maxNamesPerSentence))}
 }
 
 func appendMissing[T comparable](list []T, element T) []T {

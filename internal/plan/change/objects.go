@@ -48,11 +48,11 @@ type manifests struct {
 	all       []*manifest
 	byName    map[string]*manifest
 	podLabels map[string]labels.Set // the labels of each workload's pods
-	nodes     int
+	nodeCount int
 }
 
-func newManifests(c *scenario.Copy) *manifests {
-	all := &manifests{byName: map[string]*manifest{}, podLabels: map[string]labels.Set{}, nodes: c.Dump.Nodes()}
+func newManifests(c *scenario.ClusterCopy) *manifests {
+	all := &manifests{byName: map[string]*manifest{}, podLabels: map[string]labels.Set{}, nodeCount: c.Dump.Nodes()}
 	for _, object := range c.Objects() {
 		m := &manifest{ManifestObject: object, name: objectName(object.Kind, object.Namespace, object.Name)}
 		m.changed = object.InChange && object.Object != nil && differ(object.Previous, object.Object)
@@ -187,9 +187,9 @@ func (all *manifests) touches(workload string) bool {
 	return all.changedObject(workload) != nil || all.changedPDB(workload) != nil
 }
 
-// changedObjectUnder returns an object that the change creates or alters, and whose pods a PodDisruptionBudget selects before or after the
-// change. A change of images alone does not count. It returns nil if there is no such object.
-func (all *manifests) changedObjectUnder(budget *manifest) *manifest {
+// changedObjectCoveredByPDB returns an object that the change creates or alters, and whose pods a PodDisruptionBudget selects before or
+// after the change. A change of images alone does not count. It returns nil if there is no such object.
+func (all *manifests) changedObjectCoveredByPDB(budget *manifest) *manifest {
 	pdb, isPDB := budget.Object.(*policyv1.PodDisruptionBudget)
 	if !isPDB {
 		return nil
@@ -232,7 +232,7 @@ func (all *manifests) withLargestRequestIncrease(resources []corev1.ResourceName
 	var greatest *manifest
 	most := 0.0
 	for _, m := range all.all {
-		growth := totalRequests(m.Object, resources, all.nodes) - totalRequests(m.Previous, resources, all.nodes)
+		growth := totalRequests(m.Object, resources, all.nodeCount) - totalRequests(m.Previous, resources, all.nodeCount)
 		if m.changed && growth > most {
 			greatest = m
 			most = growth
@@ -273,9 +273,9 @@ func totalRequests(object api.Object, resources []corev1.ResourceName, nodes int
 // restartAnnotation is the annotation that kubectl rollout restart sets in a pod template.
 const restartAnnotation = "kubectl.kubernetes.io/restartedAt"
 
-// restarts returns manifests that perform a rollout restart of each Deployment and StatefulSet whose pod template the change alters, or
-// nil if there is none. Like the change, they replace the pods, but they keep the spec from before the change.
-func (all *manifests) restarts() ([]byte, error) {
+// rolloutRestartManifests returns manifests that perform a rollout restart of each Deployment and StatefulSet whose pod template the change
+// alters, or nil if there is none. Like the change, they replace the pods, but they keep the spec from before the change.
+func (all *manifests) rolloutRestartManifests() ([]byte, error) {
 	var text []byte
 	for _, m := range all.all {
 		if m.Kind != "Deployment" && m.Kind != "StatefulSet" || !m.replacesPods() {

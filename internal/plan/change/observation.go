@@ -14,16 +14,16 @@ const (
 	// --default-unreachable-toleration-seconds.
 	defaultToleration = 5 * time.Minute
 	// recoveryMargin is how much longer than a pod's replacementDelay a run must last to show that an outage has grown. A heuristic: it
-	// covers a minute to notice the loss, the evictions of a few nodes, the start of a pod, and toleratedGrowth.
+	// covers a minute to notice the loss, the evictions of a few nodes, the start of a pod, and maxOutageGrowthSeconds.
 	recoveryMargin = 4 * time.Minute
-	// forever is the replacementDelay of a pod that is never evicted from a lost node.
-	forever = scenario.MaxDuration
+	// neverReplacedDelay is the replacementDelay of a pod that is never evicted from a lost node.
+	neverReplacedDelay = scenario.MaxDuration
 )
 
 // ObservationTime returns how long each simulation of a change must continue after a loss; the result is never below atLeast. Two
 // outages cannot be compared if both last beyond the end of the simulation. So if the change delays the replacement of a pod, the time
 // is extended to cover the whole outage as it was before the change.
-func ObservationTime(changed *scenario.Copy, atLeast time.Duration) time.Duration {
+func ObservationTime(changed *scenario.ClusterCopy, atLeast time.Duration) time.Duration {
 	const longest = scenario.MaxDuration - time.Hour
 	needed := atLeast
 	for _, object := range changed.Objects() {
@@ -32,7 +32,7 @@ func ObservationTime(changed *scenario.Copy, atLeast time.Duration) time.Duratio
 			continue
 		}
 		before, after := replacementDelay(&was.Spec), replacementDelay(&is.Spec)
-		if after > before+toleratedGrowth*time.Second {
+		if after > before+maxOutageGrowthSeconds*time.Second {
 			needed = max(needed, min(before+recoveryMargin, longest).Truncate(time.Minute))
 		}
 	}
@@ -45,8 +45,8 @@ func replacementDelay(pod *corev1.PodSpec) time.Duration {
 	tolerated := defaultToleration
 	lost := &corev1.Taint{Key: corev1.TaintNodeUnreachable, Effect: corev1.TaintEffectNoExecute}
 	if toleration := api.FindToleration(pod.Tolerations, lost); toleration != nil {
-		if toleration.TolerationSeconds == nil || float64(*toleration.TolerationSeconds) >= forever.Seconds() {
-			return forever
+		if toleration.TolerationSeconds == nil || float64(*toleration.TolerationSeconds) >= neverReplacedDelay.Seconds() {
+			return neverReplacedDelay
 		}
 		tolerated = time.Duration(max(0, *toleration.TolerationSeconds)) * time.Second
 	}
@@ -58,5 +58,5 @@ func replacementDelay(pod *corev1.PodSpec) time.Duration {
 			}
 		}
 	}
-	return min(tolerated+start, forever)
+	return min(tolerated+start, neverReplacedDelay)
 }

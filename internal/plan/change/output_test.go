@@ -17,14 +17,14 @@ import (
 // fullResult has something in each part of the output.
 func fullResult() *Result {
 	return &Result{
-		IsChange: true,
-		Examined: 2,
-		Cases:    5,
+		IsChange:              true,
+		ExaminedWorkloadCount: 2,
+		Cases:                 5,
 		Findings: []Finding{{Rule: BlockedDrain, Workload: "deployment/shop/web", Message: "It blocks {0}.", Command: "ksim run -",
 			Location: Location{File: "my apps/web.yaml", Line: 12}}},
 		NotExamined: []NotExamined{
-			{Name: "deployment/shop/new", Why: "no room", Fails: true, Location: Location{File: StandardInput, Line: 3}},
-			{Name: "deployment/shop/old", Why: "no room", Excuse: "the change does not touch it"},
+			{Name: "deployment/shop/new", Why: "no room", FailsCheck: true, Location: Location{File: StandardInput, Line: 3}},
+			{Name: "deployment/shop/old", Why: "no room", ExemptionReason: "the change does not touch it"},
 		},
 		UnmetRequirements: []UnmetRequirement{{Condition: "false", Message: "It is not met."}},
 		Notes:             []string{"A note."},
@@ -41,13 +41,13 @@ func inItsFile(l Location) (string, int) {
 func TestOnlyFindingsOfAChangeAndUnexcusedGapsFailTheCheck(t *testing.T) {
 	full := fullResult()
 	for verdict, r := range map[string]*Result{ // any order: the cases are independent
-		"Passed: the change makes no workload worse.":                    {IsChange: true, Examined: 1},
-		"Passed: the change makes none of the examined workloads worse.": {IsChange: true, Examined: 1, NotExamined: full.NotExamined[1:]},
+		"Passed: the change makes no workload worse.":                    {IsChange: true, ExaminedWorkloadCount: 1},
+		"Passed: the change makes none of the examined workloads worse.": {IsChange: true, ExaminedWorkloadCount: 1, NotExamined: full.NotExamined[1:]},
 		"No workload was examined.":                                      {IsChange: true},
-		"1 workload has a weakness.":                                     {Examined: 1, Findings: full.Findings},
-		"Failed: the change makes 1 workload worse.":                     {IsChange: true, Examined: 1, Findings: full.Findings},
+		"1 workload has a weakness.":                                     {ExaminedWorkloadCount: 1, Findings: full.Findings},
+		"Failed: the change makes 1 workload worse.":                     {IsChange: true, ExaminedWorkloadCount: 1, Findings: full.Findings},
 		"Failed: 1 workload could not be examined.":                      {IsChange: true, NotExamined: full.NotExamined},
-		"Failed: 1 requirement is not met.":                              {Examined: 1, UnmetRequirements: full.UnmetRequirements},
+		"Failed: 1 requirement is not met.":                              {ExaminedWorkloadCount: 1, UnmetRequirements: full.UnmetRequirements},
 	} {
 		assert.Equal(t, verdict, r.Verdict())
 		assert.Equal(t, strings.HasPrefix(verdict, "Failed"), r.Failed(), verdict)

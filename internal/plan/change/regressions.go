@@ -9,9 +9,9 @@ import (
 	"ksim/internal/plan/whatif"
 )
 
-// toleratedGrowth is the number of seconds by which an outage may grow without counting as a regression. It exceeds the variation that
+// maxOutageGrowthSeconds is the number of seconds by which an outage may grow without counting as a regression. It exceeds the variation that
 // comes from when a loss happens relative to the periodic heartbeats and checks of the node lifecycle controller.
-const toleratedGrowth = 30
+const maxOutageGrowthSeconds = 30
 
 // caseKind is a category of disruptions: the loss of one node, the loss of one zone, or a drain. Only the worst results of a category
 // are compared, because it is a matter of chance which node or zone hosts a workload's pods. Any other loss, such as that of two nodes,
@@ -19,22 +19,22 @@ const toleratedGrowth = 30
 type caseKind string
 
 const (
-	nodeLoss caseKind = "node"
-	zoneLoss caseKind = "zone"
-	drain    caseKind = "drain"
+	caseNodeLoss caseKind = "node"
+	caseZoneLoss caseKind = "zone"
+	caseDrain    caseKind = "drain"
 )
 
 func kindOf(e whatif.Disruption) caseKind {
 	kind, _, _ := strings.Cut(e.Target, "/")
 	switch {
 	case e.Action == "drain":
-		return drain
+		return caseDrain
 	case strings.ContainsAny(e.Target, ",="):
 		return caseKind(e.Target)
 	case kind == "zone":
-		return zoneLoss
+		return caseZoneLoss
 	}
-	return nodeLoss
+	return caseNodeLoss
 }
 
 // disruptionOf returns the action and the target that led to a result.
@@ -53,8 +53,8 @@ type exposureKey struct {
 
 // exposure lists the outages and blocked drains of one workload in one category of disruptions. The zero value means no harm.
 type exposure struct {
-	outages []outage
-	blocks  []block
+	outages          []outage
+	blockedEvictions []blockedEviction
 }
 
 // outage is a workload that is down, together with the disruption in which that happens.
@@ -63,14 +63,14 @@ type outage struct {
 	caseResult *whatif.DisruptionResult
 }
 
-// block is an eviction that a PodDisruptionBudget prevents, together with the drain in which that happens. If PDBName is empty, the
+// blockedEviction is an eviction that a PodDisruptionBudget prevents, together with the drain in which that happens. If PDBName is empty, the
 // eviction was allowed, but the pod was still terminating when the run ended.
-type block struct {
+type blockedEviction struct {
 	whatif.BlockedEviction
 	caseResult *whatif.DisruptionResult
 }
 
-func (b block) isByPDB() bool { return b.PDBName != "" }
+func (b blockedEviction) isByPDB() bool { return b.PDBName != "" }
 
 // exposures holds the outages and blocked drains found in a set of disruptions, by workload and category of disruption.
 type exposures map[exposureKey]exposure
@@ -94,7 +94,7 @@ func exposuresOf(cases []*whatif.DisruptionResult) exposures {
 		for _, b := range blocked {
 			key := exposureKey{b.Workload, kind}
 			e := all[key]
-			e.blocks = append(e.blocks, block{b, c})
+			e.blockedEvictions = append(e.blockedEvictions, blockedEviction{b, c})
 			all[key] = e
 		}
 	}
@@ -123,8 +123,8 @@ func (e exposure) severity() int {
 	return worst
 }
 
-// longest returns the longest time for which the workload was down within a run, in seconds.
-func (e exposure) longest() float64 {
+// longestOutageSeconds returns the longest time for which the workload was down within a run, in seconds.
+func (e exposure) longestOutageSeconds() float64 {
 	seconds := 0.0
 	for _, o := range e.outages {
 		seconds = max(seconds, o.Down)
@@ -151,12 +151,12 @@ func compareOutages(a, b outage) int {
 	return -1
 }
 
-// isWorseThan is like compareOutages, but ignores a difference in length of up to toleratedGrowth.
+// isWorseThan is like compareOutages, but ignores a difference in length of up to maxOutageGrowthSeconds.
 func (o outage) isWorseThan(before outage) bool {
 	if o.StillDown != before.StillDown {
 		return o.StillDown
 	}
-	return o.Down > before.Down+toleratedGrowth
+	return o.Down > before.Down+maxOutageGrowthSeconds
 }
 
 // regression is one way in which a category of disruptions harms a workload more after the change than before it.
@@ -170,7 +170,7 @@ type regression struct {
 // worstCase returns the case with the worst outage or, for a BlockedDrain regression, the first drain that is blocked.
 func (r regression) worstCase() *whatif.DisruptionResult {
 	if r.rule == BlockedDrain {
-		return r.blocks[0].caseResult
+		return r.blockedEvictions[0].caseResult
 	}
 	return r.worstOutage().caseResult
 }
@@ -181,17 +181,17 @@ func regressions(before, after exposures) []regression {
 	var all []regression
 	for _, key := range after.sortedKeys() {
 		was, is := before[key], after[key]
-		isNew := func(b block) bool {
-			return !slices.ContainsFunc(was.blocks, func(old block) bool { return old.isByPDB() || !b.isByPDB() })
+		isNew := func(b blockedEviction) bool {
+			return !slices.ContainsFunc(was.blockedEvictions, func(old blockedEviction) bool { return old.isByPDB() || !b.isByPDB() })
 		}
-		if blocks := filter(is.blocks, isNew); len(blocks) > 0 {
-			all = append(all, regression{exposureKey: key, rule: BlockedDrain, exposure: exposure{blocks: blocks}})
+		if blocks := filter(is.blockedEvictions, isNew); len(blocks) > 0 {
+			all = append(all, regression{exposureKey: key, rule: BlockedDrain, exposure: exposure{blockedEvictions: blocks}})
 		}
 		r := regression{exposureKey: key, before: was.worstOutage()}
 		switch {
-		case key.kind == drain && slices.ContainsFunc(was.blocks, block.isByPDB):
+		case key.kind == caseDrain && slices.ContainsFunc(was.blockedEvictions, blockedEviction.isByPDB):
 			// The drain was blocked before the change, so there is no earlier outage to compare with.
-		case key.kind != drain && is.severity() > was.severity():
+		case key.kind != caseDrain && is.severity() > was.severity():
 			// Drains are excluded here: a drain always takes down a single-replica workload for a few seconds, which is not reported.
 			worst := whatif.States()[is.severity()]
 			r.rule = ruleOfState[worst]

@@ -14,10 +14,10 @@ import (
 // Result is the outcome of a check, as plain data. Text, Markdown, SARIF and HTML are all made from it.
 type Result struct {
 	// IsChange is false if no change was given. The findings are then the weaknesses of the cluster as it is, and do not fail the check.
-	IsChange bool
-	IsStrict bool // if true, any input that ksim does not model fails the check
-	Examined int  // the number of workloads that were examined
-	Cases    int  // the number of losses and drains that were simulated
+	IsChange              bool
+	IsStrict              bool // if true, any input that ksim does not model fails the check
+	ExaminedWorkloadCount int  // the number of workloads that were examined
+	Cases                 int  // the number of losses and drains that were simulated
 
 	Findings          []Finding
 	NotExamined       []NotExamined
@@ -41,11 +41,11 @@ type Finding struct {
 
 // NotExamined is a workload that the check could not simulate, or a file of a cluster dump that it could not read.
 type NotExamined struct {
-	Name   string // kind/namespace/name, or the name of a file
-	IsFile bool
-	Why    string
-	Fails  bool   // whether it fails the check
-	Excuse string // why the entry is exempt from failing the check, such as "--ignore waives it", or ""
+	Name            string // kind/namespace/name, or the name of a file
+	IsFile          bool
+	Why             string
+	FailsCheck      bool   // whether it fails the check
+	ExemptionReason string // why the entry is exempt from failing the check, such as "--ignore waives it", or ""
 	Location
 
 	label string // the workload's display name in messages; defaults to its short name
@@ -99,7 +99,7 @@ const (
 
 // Failed reports whether the check fails, which the command turns into exit status 1.
 func (r *Result) Failed() bool {
-	hasGap := slices.ContainsFunc(r.NotExamined, func(w NotExamined) bool { return w.Fails })
+	hasGap := slices.ContainsFunc(r.NotExamined, func(w NotExamined) bool { return w.FailsCheck })
 	return r.IsChange && len(r.Findings) > 0 || hasGap || len(r.UnmetRequirements) > 0 || r.IsStrict && len(r.Unmodeled) > 0
 }
 
@@ -125,10 +125,10 @@ func (r *Result) Verdict() string {
 	case len(affected) > 0:
 		parts = append(parts, english.Plural(len(affected), "workload has", "workloads have")+" a weakness")
 	}
-	if count := r.countNotExamined(func(w NotExamined) bool { return w.Fails && !w.IsFile && !r.hasFinding(w.Name) }); count > 0 {
+	if count := r.countNotExamined(func(w NotExamined) bool { return w.FailsCheck && !w.IsFile && !r.hasFinding(w.Name) }); count > 0 {
 		parts = append(parts, english.Plural(count, "workload", "")+" could not be examined")
 	}
-	if count := r.countNotExamined(func(w NotExamined) bool { return w.Fails && w.IsFile }); count > 0 {
+	if count := r.countNotExamined(func(w NotExamined) bool { return w.FailsCheck && w.IsFile }); count > 0 {
 		parts = append(parts, english.Plural(count, "file", "")+" could not be read")
 	}
 	if count := len(r.UnmetRequirements); count > 0 {
@@ -142,7 +142,7 @@ func (r *Result) Verdict() string {
 		return "Failed: " + strings.Join(parts, ", and ") + "."
 	case len(parts) > 0:
 		return parts[0] + "."
-	case r.Examined == 0:
+	case r.ExaminedWorkloadCount == 0:
 		return "No workload was examined."
 	case r.IsChange && len(r.NotExamined) > 0:
 		return "Passed: the change makes none of the examined workloads worse."
@@ -154,9 +154,9 @@ func (r *Result) Verdict() string {
 
 // Coverage says in one sentence how much was examined.
 func (r *Result) Coverage() string {
-	workloads := english.Plural(r.Examined, "workload", "")
+	workloads := english.Plural(r.ExaminedWorkloadCount, "workload", "")
 	if others := r.countNotExamined(func(w NotExamined) bool { return !w.IsFile }); others > 0 {
-		workloads = fmt.Sprintf("%d of %s", r.Examined, english.Plural(r.Examined+others, "workload", ""))
+		workloads = fmt.Sprintf("%d of %s", r.ExaminedWorkloadCount, english.Plural(r.ExaminedWorkloadCount+others, "workload", ""))
 	}
 	return fmt.Sprintf("Examined %s in %s.", workloads, english.Plural(r.Cases, "case", ""))
 }
@@ -164,8 +164,8 @@ func (r *Result) Coverage() string {
 // Sentence says that the workload was not examined, and why.
 func (w NotExamined) Sentence() string {
 	excuse := ""
-	if w.Excuse != "" {
-		excuse = " (" + w.Excuse + ")"
+	if w.ExemptionReason != "" {
+		excuse = " (" + w.ExemptionReason + ")"
 	}
 	if w.IsFile {
 		return fmt.Sprintf("The file %s was skipped%s: %s.", w.Name, excuse, w.Why)

@@ -105,7 +105,7 @@ var sarifRules = []sarifRule{
 		"Make the other workload survive the failure, or let this one work without it."),
 	newSARIFRule(LongerOutage, "An outage lasts longer",
 		fmt.Sprintf("The workload's longest outage after a loss or during a drain grows by more than %d seconds, or newly outlasts the run.",
-			toleratedGrowth),
+			maxOutageGrowthSeconds),
 		"Check tolerationSeconds, the delays of probes, and whether the remaining nodes have room for the pods and match their constraints."),
 	newSARIFRule(BlockedDrain, "A workload blocks a drain",
 		"A PodDisruptionBudget never allows the eviction of one of the workload's pods, or an evicted pod does not go, so "+
@@ -163,7 +163,7 @@ func (r *Result) SARIF(version string, locate func(Location) (path string, line 
 	}
 	for _, w := range r.NotExamined {
 		if !r.hasFinding(w.Name) {
-			add(notExaminedRule, w.Name, w.Sentence(), w.Fails, w.Location)
+			add(notExaminedRule, w.Name, w.Sentence(), w.FailsCheck, w.Location)
 		}
 	}
 	for _, unmet := range r.UnmetRequirements {

@@ -17,7 +17,7 @@ import (
 
 // describe returns a sentence that describes a regression, without the final period.
 func (c *checker) describe(r regression) string {
-	name := c.report.Label(r.workload)
+	name := c.report.DisplayName(r.workload)
 	if r.rule == BlockedDrain {
 		return c.describeBlockedDrain(name, r)
 	}
@@ -29,16 +29,16 @@ func (c *checker) describe(r regression) string {
 			before = "at least " + before
 		}
 		// The end of the run cut the new outage short, so its measured length would not show that it is worse.
-		if worst.StillDown && worst.Down <= r.before.Down+toleratedGrowth {
+		if worst.StillDown && worst.Down <= r.before.Down+maxOutageGrowthSeconds {
 			return fmt.Sprintf("This change turns an outage of %s that ends after %s into one that outlasts the run%s", name, before, when)
 		}
-		return fmt.Sprintf("This change lengthens the outage of %s from %s to %s%s", name, before, c.describeLength(r), when)
+		return fmt.Sprintf("This change lengthens the outage of %s from %s to %s%s", name, before, c.describeOutageLength(r), when)
 	}
 	subject := name + " is "
 	if c.isChange() {
 		subject = "This change leaves " + name + " "
 	}
-	return subject + c.describeState(worst) + " for " + c.describeLength(r) + when
+	return subject + c.describeState(worst) + " for " + c.describeOutageLength(r) + when
 }
 
 // maxReasons is the maximum number of distinct outage reasons in a finding's message.
@@ -92,7 +92,7 @@ func (c *checker) describeBlockedDrain(name string, r regression) string {
 	for _, e := range r.disruptions() {
 		nodes = append(nodes, targetName(e))
 	}
-	first := r.blocks[0]
+	first := r.blockedEvictions[0]
 	if !first.isByPDB() {
 		return fmt.Sprintf("%s the drain of %s (an evicted pod does not go: %s)", subject, describeAlternatives("node", nodes), first.Why)
 	}
@@ -105,11 +105,11 @@ func (c *checker) describeBlockedDrain(name string, r regression) string {
 func (c *checker) describeState(o outage) string {
 	var needs []string
 	for _, name := range o.Needs {
-		needs = append(needs, c.report.Label(name))
+		needs = append(needs, c.report.DisplayName(name))
 	}
 	switch {
 	case o.State == whatif.StateDependencyDown:
-		return "without " + layout.JoinTruncatedList(needs, maxNames) + ", which it needs,"
+		return "without " + layout.JoinTruncatedList(needs, maxNamesPerSentence) + ", which it needs,"
 	case o.State == whatif.StateBelowQuorum && len(needs) == 0:
 		return fmt.Sprintf("below its quorum of %d", o.Quorum)
 	case o.State == whatif.StateBelowQuorum:
@@ -120,10 +120,10 @@ func (c *checker) describeState(o outage) string {
 	return "without a ready pod"
 }
 
-// describeLength says how long the outages of a regression last.
-func (c *checker) describeLength(r regression) string {
-	longest := r.longest()
-	varies := slices.ContainsFunc(r.outages, func(o outage) bool { return o.Down < longest-toleratedGrowth })
+// describeOutageLength says how long the outages of a regression last.
+func (c *checker) describeOutageLength(r regression) string {
+	longest := r.longestOutageSeconds()
+	varies := slices.ContainsFunc(r.outages, func(o outage) bool { return o.Down < longest-maxOutageGrowthSeconds })
 	if c.lastsWholeRun(longest) {
 		longest = c.ObserveFor.Seconds()
 	}
@@ -156,7 +156,7 @@ func (r regression) disruptions() []whatif.Disruption {
 	for _, o := range r.outages {
 		all = appendMissing(all, disruptionOf(o.caseResult))
 	}
-	for _, b := range r.blocks {
+	for _, b := range r.blockedEvictions {
 		all = appendMissing(all, disruptionOf(b.caseResult))
 	}
 	slices.SortFunc(all, func(a, b whatif.Disruption) int {
@@ -171,14 +171,14 @@ func describeCases(cases []whatif.Disruption) string {
 	var others []string
 	for _, e := range cases {
 		switch kind := kindOf(e); kind {
-		case nodeLoss, zoneLoss, drain:
+		case caseNodeLoss, caseZoneLoss, caseDrain:
 			names[kind] = append(names[kind], targetName(e))
 		default:
 			others = append(others, e.Target)
 		}
 	}
 	var clauses []string
-	for _, kind := range []caseKind{zoneLoss, nodeLoss} {
+	for _, kind := range []caseKind{caseZoneLoss, caseNodeLoss} {
 		if len(names[kind]) > 0 {
 			clauses = append(clauses, describeAlternatives(string(kind), names[kind])+" fails")
 		}
@@ -186,8 +186,8 @@ func describeCases(cases []whatif.Disruption) string {
 	if len(others) > 0 {
 		clauses = append(clauses, "all of "+strings.Join(others, " or ")+" fail")
 	}
-	if len(names[drain]) > 0 {
-		clauses = append(clauses, describeAlternatives("node", names[drain])+" is drained")
+	if len(names[caseDrain]) > 0 {
+		clauses = append(clauses, describeAlternatives("node", names[caseDrain])+" is drained")
 	}
 	return strings.Join(clauses, ", or when ")
 }
@@ -200,7 +200,7 @@ func targetName(e whatif.Disruption) string {
 
 // describeAlternatives returns a phrase such as "zone a, b or c", or "node n-1 or one of 11 others".
 func describeAlternatives(noun string, names []string) string {
-	if len(names) > maxNames {
+	if len(names) > maxNamesPerSentence {
 		return fmt.Sprintf("%s %s or one of %d others", noun, names[0], len(names)-1)
 	}
 	return noun + " " + english.WordSeries(names, "or")

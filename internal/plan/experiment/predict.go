@@ -105,7 +105,7 @@ func differingPart(a, b *scenario.Scenario) string {
 		return "steps"
 	case !reflect.DeepEqual(a.Cluster, b.Cluster):
 		return "cluster settings"
-	case !slices.Equal(a.Bundle, b.Bundle):
+	case !slices.Equal(a.LoadedManifests, b.LoadedManifests):
 		return "manifests"
 	case !reflect.DeepEqual(a.Files, b.Files):
 		return "files"

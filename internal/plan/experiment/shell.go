@@ -183,7 +183,7 @@ func (w *scriptWriter) script() string {
 		functions = append(functions, m[1])
 	}
 	var manifests []string
-	for _, m := range w.scenario.Bundle {
+	for _, m := range w.scenario.LoadedManifests {
 		manifests = append(manifests, strings.TrimSpace(m.Text))
 	}
 	workloads := "workloads() {\n  cat " + hereDocument(strings.Join(manifests, "\n---\n")) + "}"

@@ -45,13 +45,13 @@ func newMatrix(studies []*Study) *Comparison {
 	for _, s := range studies {
 		baseline := s.baseline()
 		c.Columns = append(c.Columns, Column{
-			Name:         s.topology.Name,
-			Title:        s.topology.Title,
-			Machines:     len(s.structure.machines),
-			Run:          s.commandPrefix(),
-			WriteSeconds: baseline.InitialWriteLatency,
-			Examined:     baseline.Examined,
-			NotExamined:  s.notExamined(),
+			Name:                  s.topology.Name,
+			Title:                 s.topology.Title,
+			Machines:              len(s.analysis.machines),
+			Run:                   s.commandPrefix(),
+			WriteSeconds:          baseline.InitialWriteLatency,
+			ExaminedWorkloadCount: baseline.ExaminedWorkloadCount,
+			NotExamined:           s.notExamined(),
 		})
 	}
 	for _, kind := range rowKinds() {
@@ -85,7 +85,7 @@ func (s *Study) notExamined() []NotExamined {
 
 // cell returns the matrix cell for one row: the worst impact that any of the row's failures has on the study's topology.
 func (s *Study) cell(row rowKind) Cell {
-	cases, whyNone := s.structure.casesOf(row)
+	cases, whyNone := s.analysis.casesOf(row)
 	if len(cases) == 0 {
 		note := []string{"n/a: " + whyNone}
 		return Cell{Outcome: NotApplicable, Lines: note, Notes: note}
@@ -111,12 +111,12 @@ func (s *Study) cell(row rowKind) Cell {
 		}
 	}
 	if hit := cell.Effects[len(cell.Effects)-1].Workloads; len(hit) > 0 {
-		cell.Notes = append(cell.Notes, fmt.Sprintf("workloads: %d of %d", len(hit), s.baseline().Examined))
+		cell.Notes = append(cell.Notes, fmt.Sprintf("workloads: %d of %d", len(hit), s.baseline().ExaminedWorkloadCount))
 	}
 	if cell.Outcome == NeedsRestore {
 		cell.Notes = append(cell.Notes, "restore a backup")
 	}
-	if cell.Effects[0].Outcome.lasting() != Down {
+	if cell.Effects[0].Outcome.steadyState() != Down {
 		s.noteSlowerWrites(&cell, runs)
 	}
 	cell.Lines = append(cell.Lines, cell.Notes...)
@@ -159,13 +159,13 @@ func worstEffect(subject Subject, runs []FailureRun, preferred FailureRun) Effec
 		}
 	}
 	baseline := run.study.baseline().Impacts[subject].Outcome
-	failsAnyway := impact.BeganBeforeFault || baseline.lasting() != Unaffected && baseline == impact.Outcome
+	failsAnyway := impact.BeganBeforeFault || baseline.steadyState() != Unaffected && baseline == impact.Outcome
 	text := impact.text()
 	if failsAnyway {
 		text += "*"
 	}
 	return Effect{Subject: subject, Outcome: impact.Outcome, Seconds: impact.Seconds, Workloads: workloads,
-		Text: text, Case: run.failure.description, Run: run.command, FailsAnyway: failsAnyway}
+		Text: text, Case: run.failure.description, Run: run.command, FailsWithoutFault: failsAnyway}
 }
 
 // text returns a short label for the impact, such as "ok", "52 s" or "DOWN", that fits in a field of the matrix.
@@ -190,10 +190,10 @@ func (s *Study) noteSlowerWrites(cell *Cell, runs []FailureRun) {
 		o := run.observation()
 		if isMuchSlower(o.FinalWriteLatency, o.InitialWriteLatency) && o.FinalWriteLatency > cell.SlowerWriteSeconds {
 			cell.SlowerWriteSeconds = o.FinalWriteLatency
-			cell.SlowerWriteRun = run.command
+			cell.SlowerWriteCommand = run.command
 		}
 	}
-	if cell.SlowerWriteRun != "" {
+	if cell.SlowerWriteCommand != "" {
 		cell.Notes = append(cell.Notes, "writes: "+formatLatency(cell.SlowerWriteSeconds))
 	}
 }

@@ -42,10 +42,10 @@ type Column struct {
 	// until a repair. They are unset if runs are missing.
 	API         CutSets `json:"api,omitzero"`
 	Application CutSets `json:"application,omitzero"`
-	// Examined is the number of the user's workloads that were running before any failure. NotExamined lists the other workloads, which
-	// the matrix does not cover.
-	Examined    int           `json:"examined,omitempty"`
-	NotExamined []NotExamined `json:"notExamined,omitempty"`
+	// ExaminedWorkloadCount is the number of the user's workloads that were running before any failure. NotExamined lists the other
+	// workloads, which the matrix does not cover.
+	ExaminedWorkloadCount int           `json:"examined,omitempty"`
+	NotExamined           []NotExamined `json:"notExamined,omitempty"`
 }
 
 // NotExamined is a workload that could not be simulated, so the results do not cover it.
@@ -101,7 +101,7 @@ type Cell struct {
 	Effects []Effect `json:"effects,omitempty"`
 	// SlowerWriteSeconds is the median latency of an API write after the failure, if that is much higher than before.
 	SlowerWriteSeconds float64 `json:"slowerWriteSeconds,omitempty"`
-	SlowerWriteRun     string  `json:"slowerWriteRun,omitempty"`
+	SlowerWriteCommand string  `json:"slowerWriteRun,omitempty"`
 }
 
 // Effect is the worst impact of one kind of failure on one Subject. Its Case is the same as Cell.Case, unless another failure of the
@@ -116,8 +116,8 @@ type Effect struct {
 	Text      string   `json:"text"` // such as "ok", "12 s" or "DOWN"
 	Case      string   `json:"case"`
 	Run       string   `json:"run"`
-	// FailsAnyway is true if requests also fail before or without the fault, so that the outcome may not be due to it.
-	FailsAnyway bool `json:"failsAnyway,omitempty"`
+	// FailsWithoutFault is true if requests also fail before or without the fault, so that the outcome may not be due to it.
+	FailsWithoutFault bool `json:"failsAnyway,omitempty"`
 }
 
 // Subject is a function of the cluster whose availability is measured: API writes, pod replacement or the application.
@@ -154,8 +154,8 @@ func (o Outcome) rank() int {
 	return slices.Index([]Outcome{NotApplicable, Unaffected, Interrupted, Degraded, Down, NeedsRestore}, o)
 }
 
-// lasting returns the state that persists until a repair: Unaffected, Degraded or Down. A temporary interruption counts as Unaffected.
-func (o Outcome) lasting() Outcome {
+// steadyState returns the state that persists until a repair: Unaffected, Degraded or Down. A temporary interruption counts as Unaffected.
+func (o Outcome) steadyState() Outcome {
 	switch o {
 	case Degraded:
 		return Degraded

@@ -10,46 +10,46 @@ import (
 )
 
 // cutSetSearch finds the minimal cut sets of the API or of the application: the smallest sets of machines and zones whose loss breaks
-// it. It lists all sets up to a certain size, and sorts them into classes of equivalent losses (see structure). One set of each class
+// it. It lists all sets up to a certain size, and sorts them into classes of equivalent losses (see topologyAnalysis). One set of each class
 // is simulated, unless the outcome follows from the topology alone. The minimal sets are then grouped, and one example of each group is
 // simulated to confirm it.
 type cutSetSearch struct {
-	*structure
-	subject Subject
-	size    int // the largest number of machines in a set
+	*topologyAnalysis
+	subject    Subject
+	maxSetSize int // the largest number of machines in a set
 	// candidates lists smaller sets first, and within a size those with fewer zones first.
-	candidates      []candidate
-	representatives []candidate // the first candidate of each class that needs a run
+	candidates      []cutSetCandidate
+	representatives []cutSetCandidate // the first candidate of each class that needs a run
 }
 
-// candidate is a set of machines and zones that may be a cut set.
-type candidate struct {
-	targets []string // fault targets, with zones before machines
-	lost    []spec.Machine
-	class   string
+// cutSetCandidate is a set of machines and zones that may be a cut set.
+type cutSetCandidate struct {
+	targets          []string // fault targets, with zones before machines
+	lost             []spec.Machine
+	equivalenceClass string
 }
 
-func (c *candidate) zones() []string {
+func (c *cutSetCandidate) zones() []string {
 	return slices.DeleteFunc(slices.Clone(c.targets), func(target string) bool { return !isZone(target) })
 }
 
 // Limits of a search. Heuristics: more than three simultaneous failures are rarely of interest, unless it takes that many to break
 // etcd's quorum. The other two limits keep the search to about ten seconds for a topology with many different machines.
 const (
-	usualCutSetSize = 3
-	maxClasses      = 48
-	maxCandidates   = 20_000
+	defaultMaxCutSetSize  = 3
+	maxEquivalenceClasses = 48
+	maxCandidates         = 20_000
 )
 
 // newCutSetSearch returns the largest search that stays within the limits. It always covers single machines and zones.
-func newCutSetSearch(s *structure, subject Subject) *cutSetSearch {
-	wanted := usualCutSetSize
+func newCutSetSearch(s *topologyAnalysis, subject Subject) *cutSetSearch {
+	wanted := defaultMaxCutSetSize
 	if subject == API {
-		wanted = max(wanted, len(s.members)/2+1)
+		wanted = max(wanted, len(s.etcdMembers)/2+1)
 	}
-	search := &cutSetSearch{structure: s, subject: subject}
+	search := &cutSetSearch{topologyAnalysis: s, subject: subject}
 	search.grow()
-	for search.size < wanted {
+	for search.maxSetSize < wanted {
 		larger := *search
 		if !larger.grow() {
 			break
@@ -62,31 +62,31 @@ func newCutSetSearch(s *structure, subject Subject) *cutSetSearch {
 // grow adds the sets of the next size, and reports whether the search is still within its limits. A set that contains a zone has at
 // most two elements.
 func (c *cutSetSearch) grow() bool {
-	c.size++
-	machines := c.sample(c.subject, max(usualCutSetSize, len(c.members)))
-	if c.size > 1 && binomial(len(machines), c.size) > maxCandidates {
+	c.maxSetSize++
+	machines := c.representativeMachines(c.subject, max(defaultMaxCutSetSize, len(c.etcdMembers)))
+	if c.maxSetSize > 1 && binomial(len(machines), c.maxSetSize) > maxCandidates {
 		return false
 	}
-	sets := combinations(spec.Names(machines), c.size)
-	if c.size == 2 {
+	sets := combinations(spec.Names(machines), c.maxSetSize)
+	if c.maxSetSize == 2 {
 		for _, zone := range c.zones {
 			for _, m := range without(machines, c.machinesOf(zone)) {
 				sets = append(sets, []string{zone, m.Name})
 			}
 		}
 	}
-	if c.size <= 2 {
-		sets = append(sets, combinations(c.zones, c.size)...)
+	if c.maxSetSize <= 2 {
+		sets = append(sets, combinations(c.zones, c.maxSetSize)...)
 	}
 	for _, targets := range sets {
-		set := candidate{targets: targets, lost: c.machinesOf(targets...)}
-		set.class = c.classOf(set.lost)
+		set := cutSetCandidate{targets: targets, lost: c.machinesOf(targets...)}
+		set.equivalenceClass = c.classOf(set.lost)
 		c.candidates = append(c.candidates, set)
-		isNew := !slices.ContainsFunc(c.representatives, func(other candidate) bool { return other.class == set.class })
-		if isNew && set.class != classHarmless && set.class != classStopped {
+		isNew := !slices.ContainsFunc(c.representatives, func(other cutSetCandidate) bool { return other.equivalenceClass == set.equivalenceClass })
+		if isNew && set.equivalenceClass != classHarmless && set.equivalenceClass != classStopped {
 			c.representatives = append(c.representatives, set)
 		}
-		if c.size > 1 && len(c.representatives) > maxClasses {
+		if c.maxSetSize > 1 && len(c.representatives) > maxEquivalenceClasses {
 			return false
 		}
 	}
@@ -103,22 +103,22 @@ func binomial(n, k int) int {
 
 func (c *cutSetSearch) classOf(lost []spec.Machine) string {
 	if c.subject == API {
-		return c.apiClass(lost)
+		return c.apiLossClass(lost)
 	}
-	return c.applicationClass(lost)
+	return c.applicationLossClass(lost)
 }
 
-// scope says up to which size the search is complete.
-func (c *cutSetSearch) scope() string {
+// describeScope says up to which size the search is complete.
+func (c *cutSetSearch) describeScope() string {
 	switch {
-	case c.size == 1 && len(c.zones) > 0:
+	case c.maxSetSize == 1 && len(c.zones) > 0:
 		return "complete for single machines and zones"
-	case c.size == 1:
+	case c.maxSetSize == 1:
 		return "complete for single machines"
 	case len(c.zones) > 0:
-		return fmt.Sprintf("complete up to %d machines, or a zone and one more machine or zone", c.size)
+		return fmt.Sprintf("complete up to %d machines, or a zone and one more machine or zone", c.maxSetSize)
 	}
-	return fmt.Sprintf("complete up to %d machines", c.size)
+	return fmt.Sprintf("complete up to %d machines", c.maxSetSize)
 }
 
 // outcomesByClass returns, for each class of equivalent losses, the outcome that persists until a repair. observed must return that
@@ -126,7 +126,7 @@ func (c *cutSetSearch) scope() string {
 func (c *cutSetSearch) outcomesByClass(observed func(targets []string) Outcome) map[string]Outcome {
 	outcomes := map[string]Outcome{classHarmless: Unaffected, classStopped: Down}
 	for _, set := range c.representatives {
-		outcomes[set.class] = observed(set.targets)
+		outcomes[set.equivalenceClass] = observed(set.targets)
 	}
 	return outcomes
 }
@@ -136,15 +136,15 @@ func (c *cutSetSearch) outcomesByClass(observed func(targets []string) Outcome) 
 func (c *cutSetSearch) cutSets(outcomes map[string]Outcome) []CutSet {
 	var all []CutSet
 	for _, outcome := range []Outcome{Down, Degraded} {
-		var minimal []candidate
+		var minimal []cutSetCandidate
 		for _, set := range c.candidates {
-			if outcomes[set.class].rank() >= outcome.rank() && !slices.ContainsFunc(minimal, set.isRedundantWith) {
+			if outcomes[set.equivalenceClass].rank() >= outcome.rank() && !slices.ContainsFunc(minimal, set.isRedundantWith) {
 				minimal = append(minimal, set)
 			}
 		}
-		minimal = slices.DeleteFunc(minimal, func(set candidate) bool { return outcomes[set.class] != outcome })
+		minimal = slices.DeleteFunc(minimal, func(set cutSetCandidate) bool { return outcomes[set.equivalenceClass] != outcome })
 		for _, family := range splitIntoFamilies(minimal) {
-			all = append(all, c.group(family, outcome)...)
+			all = append(all, c.mergeEquivalentSets(family, outcome)...)
 		}
 	}
 	slices.SortStableFunc(all, func(a, b CutSet) int { return a.Size - b.Size })
@@ -153,7 +153,7 @@ func (c *cutSetSearch) cutSets(outcomes map[string]Outcome) []CutSet {
 
 // isRedundantWith reports whether c is not worth listing because it includes all machines of earlier, a known cut set. There are two
 // exceptions: a single zone is always listed, and a set of individual machines is never omitted because of a set with a zone.
-func (c *candidate) isRedundantWith(earlier candidate) bool {
+func (c *cutSetCandidate) isRedundantWith(earlier cutSetCandidate) bool {
 	hasZone := isZone(c.targets[0])
 	if hasZone && len(c.targets) == 1 || !hasZone && isZone(earlier.targets[0]) {
 		return false
@@ -163,7 +163,7 @@ func (c *candidate) isRedundantWith(earlier candidate) bool {
 
 // splitIntoFamilies partitions cut sets into families, whose members the report may describe in a single phrase. The sets of a family
 // have the same size and contain the same zones, except that all pairs of zones form one family.
-func splitIntoFamilies(sets []candidate) [][][]string {
+func splitIntoFamilies(sets []cutSetCandidate) [][][]string {
 	var families [][][]string
 	indexByKey := map[string]int{}
 	for _, set := range sets {
@@ -180,9 +180,9 @@ func splitIntoFamilies(sets []candidate) [][][]string {
 	return families
 }
 
-// group merges the cut sets of a family (see splitIntoFamilies) that differ only in interchangeable machines or zones. Together, the
-// returned groups cover the sets of the family and no others.
-func (c *cutSetSearch) group(family [][]string, outcome Outcome) []CutSet {
+// mergeEquivalentSets merges the cut sets of a family (see splitIntoFamilies) that differ only in interchangeable machines or zones.
+// Together, the returned groups cover the sets of the family and no others.
+func (c *cutSetSearch) mergeEquivalentSets(family [][]string, outcome Outcome) []CutSet {
 	classes := c.interchangeableTargets(family)
 	var groups []CutSet
 	seen := map[string]bool{}
@@ -265,7 +265,7 @@ func (c *cutSetSearch) withWholePools(class []string) []string {
 		return class
 	}
 	var names []string
-	for _, pool := range c.pools(c.subject) {
+	for _, pool := range c.equivalentMachinePools(c.subject) {
 		if slices.Contains(class, pool[0]) {
 			names = append(names, pool...)
 		}
@@ -284,7 +284,7 @@ func describeChoices(choices []Choice) string {
 		names := describeTargets(choice.Of)
 		list := strings.Join(names, ", ")
 		if len(names) > maxNamesInChoice {
-			list = layout.JoinTruncatedList(names, usualCutSetSize)
+			list = layout.JoinTruncatedList(names, defaultMaxCutSetSize)
 		}
 		switch choice.Count {
 		case len(names):

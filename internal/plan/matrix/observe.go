@@ -18,18 +18,18 @@ type Observation struct {
 	// InitialWriteLatency and FinalWriteLatency are the median latencies of a write before the fault and at the end, in seconds.
 	InitialWriteLatency float64 `json:"writeBefore"`
 	FinalWriteLatency   float64 `json:"writeAfter"`
-	// AddressHolder is the machine that had the API's virtual IP before the fault, if there is one.
-	AddressHolder string `json:"address,omitempty"`
+	// VirtualIPHolder is the machine that had the API's virtual IP before the fault, if there is one.
+	VirtualIPHolder string `json:"address,omitempty"`
 	// LeadersMisplaced is true if a leader could not be moved to the machine that fails.
 	LeadersMisplaced bool `json:"leadersMisplaced,omitempty"`
-	// Examined, NotExamined and CrowdedOut describe the user's workloads before the fault. For the worst case, as many pods as possible
-	// are placed on the machines that will fail; CrowdedOut is true if some pod did not fit there because other pods took the room,
-	// or if another placement may be worse for some workload (see whatif.Rerun).
-	Examined    int           `json:"examined,omitempty"`
-	NotExamined []NotExamined `json:"notExamined,omitempty"`
-	CrowdedOut  bool          `json:"crowdedOut,omitempty"`
-	Assumed     []string      `json:"assumed,omitempty"` // what ksim assumed because the user's files did not specify it
-	Notices     []string      `json:"notices,omitempty"` // features that the run used but ksim does not model
+	// ExaminedWorkloadCount, NotExamined and HasUntriedPlacements describe the user's workloads before the fault. For the worst case, as many
+	// pods as possible are placed on the machines that will fail; HasUntriedPlacements is true if some pod did not fit there because other
+	// pods took the room, or if another placement may be worse for some workload (see whatif.Rerun).
+	ExaminedWorkloadCount int           `json:"examined,omitempty"`
+	NotExamined           []NotExamined `json:"notExamined,omitempty"`
+	HasUntriedPlacements  bool          `json:"crowdedOut,omitempty"`
+	Assumed               []string      `json:"assumed,omitempty"` // what ksim assumed because the user's files did not specify it
+	Notices               []string      `json:"notices,omitempty"` // features that the run used but ksim does not model
 }
 
 // Impact is what one run did to one subject.
@@ -48,7 +48,7 @@ func (s *Study) CheckSetup(progress func(time.Duration) bool) error {
 		return fmt.Errorf("%s: %w", s.topology.Name, err)
 	}
 	defer run.Close()
-	if s.structure.workloads != nil {
+	if s.analysis.workloads != nil {
 		_, err = whatif.FindWorkloads(run) // called only to validate the workloads' annotations
 	}
 	return err
@@ -86,7 +86,7 @@ func (r FailureRun) Simulate(progress func(time.Duration) bool) (*Observation, e
 	o := &Observation{Impacts: map[Subject]Impact{}}
 	r.observeLeaders(run.Cluster.World(), o)
 	var workloads *workloadImpacts
-	if r.study.structure.workloads != nil {
+	if r.study.analysis.workloads != nil {
 		workloads, err = r.observeWorkloads(run, o)
 	} else {
 		err = run.RunUntil(scenario.MaxDuration)
@@ -99,7 +99,7 @@ func (r FailureRun) Simulate(progress func(time.Duration) bool) (*Observation, e
 	}
 	switch {
 	case workloads == nil:
-	case o.Impacts[API].Outcome.lasting() == Down && o.Impacts[Pods].Outcome == Down:
+	case o.Impacts[API].Outcome.steadyState() == Down && o.Impacts[Pods].Outcome == Down:
 		o.Impacts[Application] = workloads.ifAPIStaysDown
 	default:
 		o.Impacts[Application] = workloads.atEnd
@@ -114,7 +114,7 @@ func (r FailureRun) scenario() (*scenario.Scenario, error) {
 	if err != nil {
 		return nil, err
 	}
-	if w := r.study.structure.workloads; w != nil {
+	if w := r.study.analysis.workloads; w != nil {
 		from = w.source
 	}
 	from.OverrideMode = scenario.OverrideDropExpectations // drop the expectations when parameters are overridden, as ksim run does
@@ -124,17 +124,17 @@ func (r FailureRun) scenario() (*scenario.Scenario, error) {
 // observeLeaders records which machine has the virtual IP, and whether the etcd leader and the active controller manager have been
 // moved to a machine that is about to fail.
 func (r FailureRun) observeLeaders(world truth.ActualClusterState, o *Observation) {
-	for _, m := range r.study.structure.apiAddressCandidates {
+	for _, m := range r.study.analysis.apiAddressCandidates {
 		if len(world.InspectMachine(m.Name).Addresses) > 0 {
-			o.AddressHolder = m.Name
+			o.VirtualIPHolder = m.Name
 		}
 	}
-	st := r.study.structure
+	st := r.study.analysis
 	failedMachines := st.machinesOf(r.failure.targets...)
-	if leader := newLeader(failedMachines, st.members); leader != "" && world.Etcd().Leader != leader {
+	if leader := worstCaseLeader(failedMachines, st.etcdMembers); leader != "" && world.Etcd().Leader != leader {
 		o.LeadersMisplaced = true
 	}
-	active := newLeader(failedMachines, st.controlPlanes)
+	active := worstCaseLeader(failedMachines, st.controlPlanes)
 	if active != "" && !slices.Contains(world.ActingLeaders("kube-controller-manager"), active) {
 		o.LeadersMisplaced = true
 	}
@@ -175,7 +175,7 @@ func (o *Observation) readResult(run *runner.ScenarioRun, faultTime time.Duratio
 		o.Impacts[API] = Impact{Outcome: NeedsRestore}
 	}
 	// The pod probe sends too few requests before the fault to show an outage, but it needs API writes.
-	if pods := o.Impacts[Pods]; o.Impacts[API].BeganBeforeFault && pods.Outcome.lasting() != Unaffected {
+	if pods := o.Impacts[Pods]; o.Impacts[API].BeganBeforeFault && pods.Outcome.steadyState() != Unaffected {
 		pods.BeganBeforeFault = true
 		o.Impacts[Pods] = pods
 	}

@@ -14,7 +14,8 @@ import (
 func preconditions(studies []*Study) []string {
 	var names, sentences []string
 	for _, s := range studies {
-		for _, sentence := range slices.Concat(s.releasePreconditions(), s.balancerPreconditions(), s.etcdPreconditions(), s.runPreconditions()) {
+		for _, sentence := range slices.Concat(s.releasePreconditions(), s.balancerPreconditions(), s.etcdPreconditions(),
+			s.simulationPreconditions()) {
 			names = append(names, s.topology.Name)
 			sentences = append(sentences, sentence)
 		}
@@ -32,7 +33,7 @@ func preconditions(studies []*Study) []string {
 
 func (s *Study) releasePreconditions() []string {
 	release := s.topology.Release()
-	if release.HTTP2HealthCheck || len(s.structure.controlPlanes) == 1 {
+	if release.HTTP2HealthCheck || len(s.analysis.controlPlanes) == 1 {
 		return nil
 	}
 	return []string{"As in " + release.MinorVersion() + ".0, the scheduler, the controller manager and kube-proxy do not check " +
@@ -60,11 +61,11 @@ func (s *Study) balancerPreconditions() []string {
 		all = append(all, "keepalived has no script that checks haproxy, so a hung haproxy keeps the virtual IP.")
 	case kind == spec.BalancerPerNode:
 		all = append(all, "Clients outside the cluster connect to "+cluster.APIHost()+"; only the nodes have proxies.")
-	case cluster.LoadBalancer == nil && len(s.structure.controlPlanes) > 1:
+	case cluster.LoadBalancer == nil && len(s.analysis.controlPlanes) > 1:
 		all = append(all, "There is no load balancer: clients and workers connect to "+cluster.APIHost()+", and nobody points them elsewhere.")
 	}
-	inNoZone := filter(s.structure.machines, func(m spec.Machine) bool { return m.Zone == "" })
-	if len(s.structure.zones) > 0 && len(inNoZone) > 0 {
+	inNoZone := filter(s.analysis.machines, func(m spec.Machine) bool { return m.Zone == "" })
+	if len(s.analysis.zones) > 0 && len(inNoZone) > 0 {
 		all = append(all, "No zone's failure takes down "+joinWords(spec.Names(inNoZone), "or")+".")
 	}
 	return all
@@ -76,7 +77,7 @@ func (s *Study) etcdPreconditions() []string {
 	for _, violation := range runner.CheckEtcdGuidelines(cluster) {
 		all = append(all, violation.Says)
 	}
-	members := withRole(s.structure.machines, spec.RoleEtcd)
+	members := withRole(s.analysis.machines, spec.RoleEtcd)
 	if len(all) > 0 || len(members) == 0 {
 		return all
 	}
@@ -92,25 +93,25 @@ func (s *Study) etcdPreconditions() []string {
 	return []string{text + ". That meets the published guidance."}
 }
 
-func (s *Study) runPreconditions() []string {
+func (s *Study) simulationPreconditions() []string {
 	all := []string{"The remaining nodes have room for the pods of the lost ones."}
-	if s.structure.workloads != nil {
+	if s.analysis.workloads != nil {
 		all = []string{"The nodes are as large as the topology says, and run nothing but these workloads."}
-		if omitted := s.structure.workloads.source.Copy.OmittedAdmission; omitted != "" {
+		if omitted := s.analysis.workloads.source.Copy.OmittedAdmission; omitted != "" {
 			all = append(all, "Your "+omitted+" are left out here, although they can keep lost pods from being replaced. Check that with ksim whatif.")
 		}
 	}
 	if slices.ContainsFunc(s.runs, func(r FailureRun) bool { return r.observation().LeadersMisplaced }) {
 		all = append(all, "In some runs, the leaders could not be moved to what fails. A real failover may take longer.")
 	}
-	if slices.ContainsFunc(s.runs, func(r FailureRun) bool { return r.observation().CrowdedOut }) {
+	if slices.ContainsFunc(s.runs, func(r FailureRun) bool { return r.observation().HasUntriedPlacements }) {
 		all = append(all, "Not all workloads can be on the failing nodes at once, so luck may have spared some. ksim whatif tries each.")
 	}
 	return all
 }
 
 func describeApplication(s *Study) string {
-	if w := s.structure.workloads; w != nil {
+	if w := s.analysis.workloads; w != nil {
 		return "The application is the workloads of " + joinWords(w.files, "and") + "; a cell shows the one that fares worst."
 	}
 	return "The application is three pods without data, spread over the workers."
@@ -120,7 +121,7 @@ func describeApplication(s *Study) string {
 func legend(c *Comparison, s *Study) []Term {
 	application := "the application responds"
 	ok := "no request fails"
-	if s.structure.workloads != nil {
+	if s.analysis.workloads != nil {
 		application = "each examined workload has a ready pod, its quorum, and the workloads that it needs"
 		ok = "it works throughout, although a lost pod gets its share of requests until its node is NotReady"
 	}
@@ -136,10 +137,10 @@ func legend(c *Comparison, s *Study) []Term {
 	failsAnyway := false
 	for _, row := range c.Rows {
 		for _, cell := range row.Cells {
-			slower = slower || cell.SlowerWriteRun != ""
+			slower = slower || cell.SlowerWriteCommand != ""
 			for _, e := range cell.Effects {
 				seen[e.Outcome] = true
-				failsAnyway = failsAnyway || e.FailsAnyway
+				failsAnyway = failsAnyway || e.FailsWithoutFault
 			}
 		}
 	}

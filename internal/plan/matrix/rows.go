@@ -10,19 +10,19 @@ import (
 
 // failure is one concrete failure to simulate, either for a row of the matrix or to test a cut set.
 type failure struct {
-	description   string   // such as "zone a and cp-2"
-	fault         string   // the arguments of the fault command
-	targets       []string // the machines and zones that fail; leaders and pods are moved onto them before the fault
-	podTargets    []string // the machines and zones on which pods are placed before the fault; nil means targets
-	inMaintenance string   // a machine that is drained and shut down before the fault, or ""
-	class         string   // equal for equivalent failures within a row; only one of them is simulated
+	description          string   // such as "zone a and cp-2"
+	fault                string   // the arguments of the fault command
+	targets              []string // the machines and zones that fail; leaders and pods are moved onto them before the fault
+	podTargets           []string // the machines and zones on which pods are placed before the fault; nil means targets
+	machineInMaintenance string   // a machine that is drained and shut down before the fault, or ""
+	equivalenceClass     string   // equal for equivalent failures within a row; only one of them is simulated
 	// losesPods is true if the targets stay powered on, but their pods must count as lost regardless of their status in the API.
 	losesPods bool
 }
 
 // isPowerLoss reports whether the targets lose power, and nothing else happens.
 func (f *failure) isPowerLoss() bool {
-	return f.fault == crashFault(f.targets) && f.inMaintenance == ""
+	return f.fault == crashFault(f.targets) && f.machineInMaintenance == ""
 }
 
 func crashFault(targets []string) string { return "crash " + strings.Join(targets, " ") }
@@ -31,12 +31,12 @@ func crashFault(targets []string) string { return "crash " + strings.Join(target
 type rowKind struct {
 	id, label string
 	// cases returns the failures that this row injects into a topology. If there are none, whyNone gives the reason.
-	cases func(*structure) (cases []failure, whyNone string)
+	cases func(*topologyAnalysis) (cases []failure, whyNone string)
 	// singleLoss is true if the row is about the loss of one machine or one zone.
 	singleLoss bool
-	// otherSingleFault is set if the row is about a single fault other than the loss of a machine or zone. It is the phrase with which
+	// singleFaultPhrase is set if the row is about a single fault other than the loss of a machine or zone. It is the phrase with which
 	// the verdict names that fault, such as "a lost disk".
-	otherSingleFault string
+	singleFaultPhrase string
 }
 
 func rowKinds() []rowKind {
@@ -44,42 +44,43 @@ func rowKinds() []rowKind {
 		{id: "control-plane-node", label: "one control plane node", cases: lossOfOne(spec.RoleControlPlane), singleLoss: true},
 		{id: "etcd-member", label: "one etcd member", cases: lossOfOne(spec.RoleEtcd), singleLoss: true},
 		{id: "worker", label: "one worker", cases: lossOfOne(spec.RoleWorker), singleLoss: true},
-		{id: "load-balancer", label: "one load balancer", cases: (*structure).lossOfBalancer, singleLoss: true},
-		{id: "two-control-plane-nodes", label: "two control plane nodes or members", cases: (*structure).lossOfTwo},
-		{id: "control-plane", label: "the whole control plane", cases: (*structure).lossOfControlPlane},
-		{id: "zone", label: "the worst zone", cases: (*structure).lossOfZone, singleLoss: true},
-		{id: "zone-and-machine", label: "a zone and one more machine", cases: (*structure).lossOfZoneAndMachine},
-		{id: "zone-cut-off", label: "a zone is cut off", cases: (*structure).isolationOfZone, otherSingleFault: "a zone that is cut off"},
-		{id: "link", label: "the link between two zones", cases: (*structure).lossOfLink, otherSingleFault: "a broken link between zones"},
-		{id: "during-maintenance", label: "a node or member, while another is in maintenance", cases: (*structure).lossDuringMaintenance},
-		{id: "disk", label: "the disk of an etcd member", cases: (*structure).lossOfDisk, otherSingleFault: "a lost disk"},
-		{id: "hung-process", label: "etcd or a Kubernetes process hangs", cases: (*structure).hungComponent, otherSingleFault: "a hung process"},
-		{id: "hung-load-balancer", label: "a load balancer process hangs", cases: (*structure).hungBalancer,
-			otherSingleFault: "a hung load balancer"},
+		{id: "load-balancer", label: "one load balancer", cases: (*topologyAnalysis).lossOfBalancer, singleLoss: true},
+		{id: "two-control-plane-nodes", label: "two control plane nodes or members", cases: (*topologyAnalysis).lossOfTwo},
+		{id: "control-plane", label: "the whole control plane", cases: (*topologyAnalysis).lossOfControlPlane},
+		{id: "zone", label: "the worst zone", cases: (*topologyAnalysis).lossOfZone, singleLoss: true},
+		{id: "zone-and-machine", label: "a zone and one more machine", cases: (*topologyAnalysis).lossOfZoneAndMachine},
+		{id: "zone-cut-off", label: "a zone is cut off", cases: (*topologyAnalysis).isolationOfZone, singleFaultPhrase: "a zone that is cut off"},
+		{id: "link", label: "the link between two zones", cases: (*topologyAnalysis).lossOfLink, singleFaultPhrase: "a broken link between zones"},
+		{id: "during-maintenance", label: "a node or member, while another is in maintenance", cases: (*topologyAnalysis).lossDuringMaintenance},
+		{id: "disk", label: "the disk of an etcd member", cases: (*topologyAnalysis).lossOfDisk, singleFaultPhrase: "a lost disk"},
+		{id: "hung-process", label: "etcd or a Kubernetes process hangs", cases: (*topologyAnalysis).hungComponent,
+			singleFaultPhrase: "a hung process"},
+		{id: "hung-load-balancer", label: "a load balancer process hangs", cases: (*topologyAnalysis).hungBalancer,
+			singleFaultPhrase: "a hung load balancer"},
 	}
 }
 
 // Reasons why a row does not apply.
 const (
-	runByProvider = "managed"
-	hasOnlyOne    = "has only one"
-	hasOneZone    = "has one site"
+	reasonManaged    = "managed"
+	reasonOnlyOne    = "has only one"
+	reasonSingleZone = "has one site"
 )
 
 // Descriptions of the failures that hit all machines of a topology that has no zones.
 const (
-	onlySite       = "the only site"
-	onlySiteCutOff = onlySite + " is cut off"
+	onlySiteLostText   = "the only site"
+	onlySiteCutOffText = onlySiteLostText + " is cut off"
 )
 
 // casesOf returns a row's failures, keeping only one from each class of equivalent failures. If there are none, whyNone says why the
 // row does not apply.
-func (s *structure) casesOf(row rowKind) (cases []failure, whyNone string) {
+func (s *topologyAnalysis) casesOf(row rowKind) (cases []failure, whyNone string) {
 	all, whyNone := row.cases(s)
 	seen := map[string]bool{}
 	for _, f := range all {
-		if !seen[f.class] {
-			seen[f.class] = true
+		if !seen[f.equivalenceClass] {
+			seen[f.equivalenceClass] = true
 			cases = append(cases, f)
 		}
 	}
@@ -87,16 +88,16 @@ func (s *structure) casesOf(row rowKind) (cases []failure, whyNone string) {
 }
 
 // powerLoss returns the failure in which the targets lose power at the same moment.
-func (s *structure) powerLoss(targets ...string) failure {
+func (s *topologyAnalysis) powerLoss(targets ...string) failure {
 	return failure{
-		description: joinWords(describeTargets(targets), "and"),
-		fault:       crashFault(targets),
-		targets:     targets,
-		class:       s.lossClass(s.machinesOf(targets...)),
+		description:      joinWords(describeTargets(targets), "and"),
+		fault:            crashFault(targets),
+		targets:          targets,
+		equivalenceClass: s.lossClass(s.machinesOf(targets...)),
 	}
 }
 
-func (s *structure) lossOfEach(machines []spec.Machine) []failure {
+func (s *topologyAnalysis) lossOfEach(machines []spec.Machine) []failure {
 	var all []failure
 	for _, m := range machines {
 		all = append(all, s.powerLoss(m.Name))
@@ -104,20 +105,20 @@ func (s *structure) lossOfEach(machines []spec.Machine) []failure {
 	return all
 }
 
-func lossOfOne(role spec.Role) func(*structure) ([]failure, string) {
-	return func(s *structure) ([]failure, string) {
-		return s.lossOfEach(withRole(s.sample(Application, 1), role)), runByProvider
+func lossOfOne(role spec.Role) func(*topologyAnalysis) ([]failure, string) {
+	return func(s *topologyAnalysis) ([]failure, string) {
+		return s.lossOfEach(withRole(s.representativeMachines(Application, 1), role)), reasonManaged
 	}
 }
 
-func (s *structure) lossOfBalancer() ([]failure, string) {
+func (s *topologyAnalysis) lossOfBalancer() ([]failure, string) {
 	return s.lossOfEach(filter(s.machines, s.spec.CanOwnAPIAddress)), s.whyNoBalancer()
 }
 
-func (s *structure) whyNoBalancer() string {
+func (s *topologyAnalysis) whyNoBalancer() string {
 	switch kind := s.spec.LoadBalancerKind(); {
 	case kind.IsCloud() || s.spec.HasManagedControlPlane():
-		return runByProvider
+		return reasonManaged
 	case kind == spec.BalancerDNS:
 		return "uses DNS"
 	case kind == spec.BalancerPerNode:
@@ -126,31 +127,31 @@ func (s *structure) whyNoBalancer() string {
 	return "has none"
 }
 
-func (s *structure) lossOfTwo() ([]failure, string) {
+func (s *topologyAnalysis) lossOfTwo() ([]failure, string) {
 	machines := spec.Names(filter(s.machines, isControlPlaneOrMember))
 	if len(machines) == 0 {
-		return nil, runByProvider
+		return nil, reasonManaged
 	}
 	var all []failure
 	for _, pair := range combinations(machines, 2) {
 		all = append(all, s.powerLoss(pair...))
 	}
-	return all, hasOnlyOne
+	return all, reasonOnlyOne
 }
 
-func (s *structure) lossOfControlPlane() ([]failure, string) {
+func (s *topologyAnalysis) lossOfControlPlane() ([]failure, string) {
 	machines := spec.Names(filter(s.machines, isControlPlaneOrMember))
 	if len(machines) == 0 {
-		return nil, runByProvider
+		return nil, reasonManaged
 	}
 	return []failure{s.powerLoss(machines...)}, ""
 }
 
 // lossOfZone returns a power loss for each zone. A topology without zones is treated as one site, which loses power as a whole.
-func (s *structure) lossOfZone() ([]failure, string) {
+func (s *topologyAnalysis) lossOfZone() ([]failure, string) {
 	if len(s.zones) == 0 {
 		site := s.powerLoss(spec.Names(s.machines)...)
-		site.description = onlySite
+		site.description = onlySiteLostText
 		return []failure{site}, ""
 	}
 	var all []failure
@@ -160,10 +161,10 @@ func (s *structure) lossOfZone() ([]failure, string) {
 	return all, ""
 }
 
-func (s *structure) lossOfZoneAndMachine() ([]failure, string) {
+func (s *topologyAnalysis) lossOfZoneAndMachine() ([]failure, string) {
 	var all []failure
 	for _, zone := range s.zones {
-		for _, m := range without(s.sample(Application, 1), s.machinesOf(zone)) {
+		for _, m := range without(s.representativeMachines(Application, 1), s.machinesOf(zone)) {
 			all = append(all, s.powerLoss(zone, m.Name))
 		}
 	}
@@ -174,21 +175,21 @@ func (s *structure) lossOfZoneAndMachine() ([]failure, string) {
 }
 
 // isolationOfZone cuts a zone off from everything else, including the clients. Its machines still reach each other.
-func (s *structure) isolationOfZone() ([]failure, string) {
+func (s *topologyAnalysis) isolationOfZone() ([]failure, string) {
 	if len(s.zones) == 0 {
 		site := spec.Names(s.machines)
 		outside := spec.Names(without(s.spec.Machines(), s.machines))
-		return []failure{{description: onlySiteCutOff, fault: partition(site, outside), targets: site, losesPods: true}}, ""
+		return []failure{{description: onlySiteCutOffText, fault: partitionFault(site, outside), targets: site, losesPods: true}}, ""
 	}
 	inNoZone := spec.Names(filter(s.spec.Machines(), func(m spec.Machine) bool { return m.Zone == "" }))
 	var all []failure
 	for i, zone := range s.zones {
 		all = append(all, failure{
-			description: describeTarget(zone) + " is cut off",
-			fault:       partition([]string{zone}, slices.Concat(s.zones[:i], s.zones[i+1:], inNoZone)),
-			targets:     []string{zone},
-			losesPods:   true,
-			class:       s.nonPowerFaultClass(s.machinesOf(zone)),
+			description:      describeTarget(zone) + " is cut off",
+			fault:            partitionFault([]string{zone}, slices.Concat(s.zones[:i], s.zones[i+1:], inNoZone)),
+			targets:          []string{zone},
+			losesPods:        true,
+			equivalenceClass: s.nonPowerFaultClass(s.machinesOf(zone)),
 		})
 	}
 	return all, ""
@@ -196,7 +197,7 @@ func (s *structure) isolationOfZone() ([]failure, string) {
 
 // lossOfLink returns two failures for the link between each pair of zones: one with the leaders in each of the two zones. Nodes in the
 // zone without the leaders may lose access to the API, so the user's workloads get a further case with their pods in that zone.
-func (s *structure) lossOfLink() ([]failure, string) {
+func (s *topologyAnalysis) lossOfLink() ([]failure, string) {
 	var all []failure
 	for _, near := range s.zones {
 		for _, far := range s.zones {
@@ -204,76 +205,76 @@ func (s *structure) lossOfLink() ([]failure, string) {
 				continue
 			}
 			f := failure{
-				description: fmt.Sprintf("the link between %s and %s", describeTarget(near), describeTarget(far)),
-				fault:       partition([]string{near}, []string{far}),
-				targets:     []string{near},
-				class:       s.nonPowerFaultClass(s.machinesOf(near)) + " to " + s.nonPowerFaultClass(s.machinesOf(far)),
+				description:      fmt.Sprintf("the link between %s and %s", describeTarget(near), describeTarget(far)),
+				fault:            partitionFault([]string{near}, []string{far}),
+				targets:          []string{near},
+				equivalenceClass: s.nonPowerFaultClass(s.machinesOf(near)) + " to " + s.nonPowerFaultClass(s.machinesOf(far)),
 			}
 			all = append(all, f)
 			if s.workloads != nil && slices.ContainsFunc(s.machinesOf(far), s.hostsApplication) {
 				f.podTargets = []string{far}
-				f.class += " with the pods"
+				f.equivalenceClass += " with the pods"
 				all = append(all, f)
 			}
 		}
 	}
-	return all, hasOneZone
+	return all, reasonSingleZone
 }
 
-func partition(a, b []string) string {
+func partitionFault(a, b []string) string {
 	return "partition " + strings.Join(a, ",") + " " + strings.Join(b, ",")
 }
 
 // lossDuringMaintenance returns the failures in which one machine is lost while another is down for maintenance. It leaves out
 // dedicated load balancers, which the row "one load balancer" already covers.
-func (s *structure) lossDuringMaintenance() ([]failure, string) {
-	machines := filter(s.sample(Application, 2), func(m spec.Machine) bool { return m.MainRole() != spec.RoleLoadBalancer })
+func (s *topologyAnalysis) lossDuringMaintenance() ([]failure, string) {
+	machines := filter(s.representativeMachines(Application, 2), func(m spec.Machine) bool { return m.MainRole() != spec.RoleLoadBalancer })
 	var all []failure
 	for _, lost := range machines {
 		for _, maintained := range without(machines, []spec.Machine{lost}) {
 			f := s.powerLoss(lost.Name)
 			f.description += ", while " + maintained.Name + " is in maintenance"
-			f.inMaintenance = maintained.Name
-			f.class += " after " + s.lossClass([]spec.Machine{lost, maintained})
+			f.machineInMaintenance = maintained.Name
+			f.equivalenceClass += " after " + s.lossClass([]spec.Machine{lost, maintained})
 			all = append(all, f)
 		}
 	}
-	return all, hasOnlyOne
+	return all, reasonOnlyOne
 }
 
-func (s *structure) lossOfDisk() ([]failure, string) {
+func (s *topologyAnalysis) lossOfDisk() ([]failure, string) {
 	all := s.lossOfEach(withRole(s.machines, spec.RoleEtcd))
 	for i := range all {
 		all[i].description = "the disk of " + all[i].targets[0]
 		all[i].fault = "lose-disk " + all[i].targets[0]
 		all[i].losesPods = true // the machine boots with an empty disk
 	}
-	return all, runByProvider
+	return all, reasonManaged
 }
 
-func (s *structure) hungComponent() ([]failure, string) {
+func (s *topologyAnalysis) hungComponent() ([]failure, string) {
 	return s.processHangs(func(m spec.Machine) []string {
 		return slices.DeleteFunc(s.spec.ServerProcessNames(m), func(process string) bool {
 			return slices.Contains(s.spec.BalancerProcesses(m), process)
 		})
-	}), runByProvider
+	}), reasonManaged
 }
 
-func (s *structure) hungBalancer() ([]failure, string) {
+func (s *topologyAnalysis) hungBalancer() ([]failure, string) {
 	return s.processHangs(s.spec.BalancerProcesses), s.whyNoBalancer()
 }
 
 // processHangs returns the failures in which one process hangs for the rest of the run. processesOf lists the processes to try on a
 // machine.
-func (s *structure) processHangs(processesOf func(spec.Machine) []string) []failure {
+func (s *topologyAnalysis) processHangs(processesOf func(spec.Machine) []string) []failure {
 	var all []failure
-	for _, m := range s.sample(Application, 1) {
+	for _, m := range s.representativeMachines(Application, 1) {
 		for _, process := range processesOf(m) {
 			all = append(all, failure{
-				description: process + " hangs on " + m.Name,
-				fault:       "pause " + process + "@" + m.Name + " --for 1h",
-				targets:     []string{m.Name},
-				class:       process + " " + s.nonPowerFaultClass([]spec.Machine{m}),
+				description:      process + " hangs on " + m.Name,
+				fault:            "pause " + process + "@" + m.Name + " --for 1h",
+				targets:          []string{m.Name},
+				equivalenceClass: process + " " + s.nonPowerFaultClass([]spec.Machine{m}),
 			})
 		}
 	}

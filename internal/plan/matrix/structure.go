@@ -13,24 +13,24 @@ const zonePrefix = "zone/"
 
 func isZone(target string) bool { return strings.HasPrefix(target, zonePrefix) }
 
-// structure holds what can be derived from a topology without a simulation: what can fail, which losses must stop the API, and which
+// topologyAnalysis holds what can be derived from a topology without a simulation: what can fail, which losses must stop the API, and which
 // losses are equivalent, so that simulating one of them is enough. Equivalent losses share a key, which is called their class.
-type structure struct {
+type topologyAnalysis struct {
 	spec          *spec.ClusterSpec
 	workloads     *Workloads     // nil for the built-in application
 	machines      []spec.Machine // the machines that can fail
 	zones         []string       // the zones of the machines that can fail, as fault targets such as zone/a
-	members       []spec.Machine // all etcd members, including a provider's
+	etcdMembers   []spec.Machine // all etcd members, including a provider's
 	controlPlanes []spec.Machine // all control plane machines, including a provider's
 	// apiAddressCandidates are the machines that can hold the API's address. Clients need at least one of them to reach the API. The list
 	// is empty if clients connect through DNS round robin or a provider's load balancer.
 	apiAddressCandidates []spec.Machine
-	// addressHolder is the machine that holds the API's address before any failure.
-	addressHolder string
+	// apiAddressHolder is the machine that holds the API's address before any failure.
+	apiAddressHolder string
 }
 
-func newStructure(cluster *spec.ClusterSpec, workloads *Workloads) *structure {
-	s := &structure{spec: cluster, workloads: workloads, members: cluster.EtcdMembers(), controlPlanes: cluster.ControlPlanes()}
+func newTopologyAnalysis(cluster *spec.ClusterSpec, workloads *Workloads) *topologyAnalysis {
+	s := &topologyAnalysis{spec: cluster, workloads: workloads, etcdMembers: cluster.EtcdMembers(), controlPlanes: cluster.ControlPlanes()}
 	for _, m := range cluster.Machines() {
 		if m.Managed || m.HasRole(spec.RoleAdmin) {
 			continue
@@ -44,7 +44,7 @@ func newStructure(cluster *spec.ClusterSpec, workloads *Workloads) *structure {
 		}
 	}
 	if len(s.apiAddressCandidates) > 0 {
-		s.addressHolder = s.apiAddressCandidates[0].Name
+		s.apiAddressHolder = s.apiAddressCandidates[0].Name
 	}
 	return s
 }
@@ -77,24 +77,24 @@ func isControlPlaneOrMember(m spec.Machine) bool {
 }
 
 // machinesOf returns the machines that the fault targets name.
-func (s *structure) machinesOf(targets ...string) []spec.Machine {
+func (s *topologyAnalysis) machinesOf(targets ...string) []spec.Machine {
 	return filter(s.machines, func(m spec.Machine) bool {
 		return slices.Contains(targets, m.Name) || slices.Contains(targets, zonePrefix+m.Zone)
 	})
 }
 
 // stopsControlPlane reports whether losing the given machines leaves etcd without a quorum, or leaves no API server.
-func (s *structure) stopsControlPlane(lost []spec.Machine) bool {
-	return 2*len(without(s.members, lost)) <= len(s.members) || len(without(s.controlPlanes, lost)) == 0
+func (s *topologyAnalysis) stopsControlPlane(lost []spec.Machine) bool {
+	return 2*len(without(s.etcdMembers, lost)) <= len(s.etcdMembers) || len(without(s.controlPlanes, lost)) == 0
 }
 
 // stopsAPI reports whether the loss must stop all writes of clients outside the cluster.
-func (s *structure) stopsAPI(lost []spec.Machine) bool {
+func (s *topologyAnalysis) stopsAPI(lost []spec.Machine) bool {
 	return s.stopsControlPlane(lost) || len(s.apiAddressCandidates) > 0 && len(without(s.apiAddressCandidates, lost)) == 0
 }
 
 // stopsAPIForNodes is like stopsAPI, but for kubelets and kube-proxy, which may reach the API servers through a proxy on their own node.
-func (s *structure) stopsAPIForNodes(lost []spec.Machine) bool {
+func (s *topologyAnalysis) stopsAPIForNodes(lost []spec.Machine) bool {
 	if s.spec.LoadBalancerKind() == spec.BalancerPerNode {
 		return s.stopsControlPlane(lost)
 	}
@@ -102,12 +102,12 @@ func (s *structure) stopsAPIForNodes(lost []spec.Machine) bool {
 }
 
 // servesAPI reports whether a write can depend on the machine.
-func (s *structure) servesAPI(m spec.Machine) bool {
+func (s *topologyAnalysis) servesAPI(m spec.Machine) bool {
 	return isControlPlaneOrMember(m) || includes(s.apiAddressCandidates, m)
 }
 
 // hostsApplication reports whether pods of the application can run on the machine.
-func (s *structure) hostsApplication(m spec.Machine) bool {
+func (s *topologyAnalysis) hostsApplication(m spec.Machine) bool {
 	if m.HasRole(spec.RoleWorker) {
 		return true
 	}
@@ -115,15 +115,15 @@ func (s *structure) hostsApplication(m spec.Machine) bool {
 	return s.spec.IsNode(m) && s.workloads != nil && (s.workloads.toleratesControlPlane || s.workloads.mentionsMachine(m.Name))
 }
 
-// apiKind returns a key that is equal for machines whose loss has the same effect on the API. It returns "" for a machine on which the
-// API does not depend.
-func (s *structure) apiKind(m spec.Machine) string {
+// apiEquivalenceKey returns a key that is equal for machines whose loss has the same effect on the API. It returns "" for a machine on
+// which the API does not depend.
+func (s *topologyAnalysis) apiEquivalenceKey(m spec.Machine) string {
 	if !s.servesAPI(m) {
 		return ""
 	}
-	kind := fmt.Sprint(m.RoleNames(), m.Name == s.addressHolder)
+	kind := fmt.Sprint(m.RoleNames(), m.Name == s.apiAddressHolder)
 	if m.HasRole(spec.RoleEtcd) { // commit latency depends on the members' disks and on how many members share a zone
-		neighbors := filter(s.members, func(other spec.Machine) bool { return other.Zone == m.Zone })
+		neighbors := filter(s.etcdMembers, func(other spec.Machine) bool { return other.Zone == m.Zone })
 		kind += fmt.Sprint(s.spec.DiskOf(m), len(neighbors))
 	}
 	if len(s.spec.Network.Links) > 0 {
@@ -132,9 +132,9 @@ func (s *structure) apiKind(m spec.Machine) string {
 	return kind
 }
 
-// nodeKind returns a key that is equal for machines of one zone whose loss has the same effect on the application. It returns "" for a
-// machine that cannot run the application's pods.
-func (s *structure) nodeKind(m spec.Machine) string {
+// nodeEquivalenceKey returns a key that is equal for machines of one zone whose loss has the same effect on the application. It returns ""
+// for a machine that cannot run the application's pods.
+func (s *topologyAnalysis) nodeEquivalenceKey(m spec.Machine) string {
 	switch {
 	case !s.hostsApplication(m):
 		return ""
@@ -144,8 +144,8 @@ func (s *structure) nodeKind(m spec.Machine) string {
 	return fmt.Sprint(m.HasRole(spec.RoleWorker), m.HasRole(spec.RoleControlPlane), m.Node)
 }
 
-// kindsOf calls kindOf for each machine, and returns the non-empty results, sorted and joined into one string.
-func kindsOf(machines []spec.Machine, kindOf func(spec.Machine) string) string {
+// joinEquivalenceKeys calls kindOf for each machine, and returns the non-empty results, sorted and joined into one string.
+func joinEquivalenceKeys(machines []spec.Machine, kindOf func(spec.Machine) string) string {
 	var kinds []string
 	for _, m := range machines {
 		if kind := kindOf(m); kind != "" {
@@ -162,18 +162,18 @@ const (
 	classStopped  = "stopped"
 )
 
-// apiClass returns a key that is equal for sets of lost machines that have the same effect on API writes.
-func (s *structure) apiClass(lost []spec.Machine) string {
+// apiLossClass returns a key that is equal for sets of lost machines that have the same effect on API writes.
+func (s *topologyAnalysis) apiLossClass(lost []spec.Machine) string {
 	if s.stopsAPI(lost) {
 		return classStopped
 	}
-	return kindsOf(lost, s.apiKind)
+	return joinEquivalenceKeys(lost, s.apiEquivalenceKey)
 }
 
-// applicationClass returns a key that is equal for sets of lost machines that have the same lasting effect on the application. That
+// applicationLossClass returns a key that is equal for sets of lost machines that have the same lasting effect on the application. That
 // depends on the nodes that are lost, and on whether the remaining nodes can still reach the API. Zones with identical nodes are
 // interchangeable for the built-in application, but not for the user's workloads, which may name zones or have volumes in them.
-func (s *structure) applicationClass(lost []spec.Machine) string {
+func (s *topologyAnalysis) applicationLossClass(lost []spec.Machine) string {
 	if !slices.ContainsFunc(lost, s.hostsApplication) {
 		return classHarmless
 	}
@@ -184,7 +184,8 @@ func (s *structure) applicationClass(lost []spec.Machine) string {
 	var zones []string
 	for name, nodes := range byZone { // any order: the result is sorted
 		left := without(nodes, lost)
-		zone := fmt.Sprintf("%s of %s %t", kindsOf(left, s.nodeKind), kindsOf(nodes, s.nodeKind), slowsEvictions(len(nodes), len(left)))
+		zone := fmt.Sprintf("%s of %s %t", joinEquivalenceKeys(left, s.nodeEquivalenceKey),
+			joinEquivalenceKeys(nodes, s.nodeEquivalenceKey), slowsEvictions(len(nodes), len(left)))
 		if s.workloads != nil {
 			zone += name
 		}
@@ -202,28 +203,28 @@ func slowsEvictions(nodes, left int) bool {
 }
 
 // lossClass returns a key that is equal for sets of machines whose power loss has the same effect on both the API and the application.
-func (s *structure) lossClass(lost []spec.Machine) string {
-	return s.apiClass(lost) + "|" + s.applicationClass(lost)
+func (s *topologyAnalysis) lossClass(lost []spec.Machine) string {
+	return s.apiLossClass(lost) + "|" + s.applicationLossClass(lost)
 }
 
 // nonPowerFaultClass is like lossClass, but for faults other than a power loss. lossClass treats all losses that stop the API as equal;
 // nonPowerFaultClass keeps them apart, because a partition or a hung process on the same machines may not stop the API.
-func (s *structure) nonPowerFaultClass(machines []spec.Machine) string {
-	return kindsOf(machines, s.apiKind) + "|" + s.applicationClass(machines)
+func (s *topologyAnalysis) nonPowerFaultClass(machines []spec.Machine) string {
+	return joinEquivalenceKeys(machines, s.apiEquivalenceKey) + "|" + s.applicationLossClass(machines)
 }
 
-// pools groups the machines that are interchangeable for a subject: those in the same zone that have the same roles and whose loss has
-// the same effect. If the subject is the API, it leaves out the machines on which the API does not depend.
-func (s *structure) pools(subject Subject) [][]string {
+// equivalentMachinePools groups the machines that are interchangeable for a subject: those in the same zone that have the same roles and
+// whose loss has the same effect. If the subject is the API, it leaves out the machines on which the API does not depend.
+func (s *topologyAnalysis) equivalentMachinePools(subject Subject) [][]string {
 	var pools [][]string
 	indexByKind := map[string]int{}
 	for _, m := range s.machines {
 		if subject == API && !s.servesAPI(m) {
 			continue
 		}
-		kind := fmt.Sprintf("%s|%s|%s", m.Zone, m.RoleNames(), s.apiKind(m))
+		kind := fmt.Sprintf("%s|%s|%s", m.Zone, m.RoleNames(), s.apiEquivalenceKey(m))
 		if subject != API {
-			kind += s.nodeKind(m)
+			kind += s.nodeEquivalenceKey(m)
 		}
 		if _, known := indexByKind[kind]; !known {
 			indexByKind[kind] = len(pools)
@@ -234,11 +235,11 @@ func (s *structure) pools(subject Subject) [][]string {
 	return pools
 }
 
-// sample returns the first n machines of each pool of interchangeable machines, in the order of the topology. Any loss of up to n
-// machines is equivalent to a loss of machines from this sample.
-func (s *structure) sample(subject Subject, n int) []spec.Machine {
+// representativeMachines returns the first n machines of each pool of interchangeable machines, in the order of the topology. Any loss of
+// up to n machines is equivalent to a loss of machines from this sample.
+func (s *topologyAnalysis) representativeMachines(subject Subject, n int) []spec.Machine {
 	var names []string
-	for _, pool := range s.pools(subject) {
+	for _, pool := range s.equivalentMachinePools(subject) {
 		names = append(names, pool[:min(n, len(pool))]...)
 	}
 	return s.machinesOf(names...)

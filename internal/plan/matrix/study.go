@@ -17,7 +17,7 @@ import (
 // Runs that have the same command have the same result, even in different studies.
 type Study struct {
 	topology     *scenario.Topology
-	structure    *structure
+	analysis     *topologyAnalysis
 	searches     []*cutSetSearch // one cut set search for the API and one for the application
 	runs         []FailureRun    // all runs that have been planned
 	observations map[string]*Observation
@@ -25,11 +25,11 @@ type Study struct {
 
 // NewStudy returns the study of a topology. If workloads is nil, it runs the built-in application.
 func NewStudy(t *scenario.Topology, workloads *Workloads) *Study {
-	s := &Study{topology: t, structure: newStructure(t.Spec, workloads), observations: map[string]*Observation{}}
+	s := &Study{topology: t, analysis: newTopologyAnalysis(t.Spec, workloads), observations: map[string]*Observation{}}
 	for _, subject := range []Subject{API, Application} {
-		// Each search gets its own structure, because RemainingRuns later updates s.structure.addressHolder, and that must not change
+		// Each search gets its own analysis, because RemainingRuns later updates s.analysis.apiAddressHolder, and that must not change
 		// which losses the search treats as equivalent.
-		s.searches = append(s.searches, newCutSetSearch(newStructure(t.Spec, workloads), subject))
+		s.searches = append(s.searches, newCutSetSearch(newTopologyAnalysis(t.Spec, workloads), subject))
 	}
 	return s
 }
@@ -39,49 +39,49 @@ func (s *Study) FirstRuns() []FailureRun {
 	failures := []failure{s.noFailure()}
 	for _, search := range s.searches {
 		for _, set := range search.representatives {
-			failures = append(failures, s.structure.powerLoss(set.targets...))
+			failures = append(failures, s.analysis.powerLoss(set.targets...))
 		}
 	}
-	return s.plan(failures)
+	return s.planNewRuns(failures)
 }
 
 // RemainingRuns returns the runs for the rows of the matrix, and those that confirm the cut sets, unless FirstRuns has already returned
 // them. The results of FirstRuns must have been recorded.
 func (s *Study) RemainingRuns() []FailureRun {
 	s.updateAddressHolder()
-	failures := casesOfAllRows(s.structure)
+	failures := casesOfAllRows(s.analysis)
 	for _, search := range s.searches {
 		for _, set := range search.cutSets(s.outcomesByClass(search)) {
-			failures = append(failures, s.structure.powerLoss(set.Example...))
+			failures = append(failures, s.analysis.powerLoss(set.Example...))
 		}
 	}
-	return s.plan(failures)
+	return s.planNewRuns(failures)
 }
 
 // updateAddressHolder records which machine held the virtual IP in the baseline run. The failures to simulate for some matrix rows depend
 // on that machine.
 func (s *Study) updateAddressHolder() {
-	s.structure.addressHolder = cmp.Or(s.baseline().AddressHolder, s.structure.addressHolder)
+	s.analysis.apiAddressHolder = cmp.Or(s.baseline().VirtualIPHolder, s.analysis.apiAddressHolder)
 }
 
 // UnconditionalRuns returns the runs that are needed regardless of the results of other runs, so that they can be split among several
 // processes. Call it instead of FirstRuns and RemainingRuns.
 func (s *Study) UnconditionalRuns() []FailureRun {
-	failures := casesOfAllRows(s.structure)
+	failures := casesOfAllRows(s.analysis)
 	// Only a run shows which machine holds the API's address, so keep just the failures that are needed whichever one does.
-	for _, entrance := range s.structure.apiAddressCandidates {
-		other := newStructure(s.topology.Spec, s.structure.workloads)
-		other.addressHolder = entrance.Name
+	for _, entrance := range s.analysis.apiAddressCandidates {
+		other := newTopologyAnalysis(s.topology.Spec, s.analysis.workloads)
+		other.apiAddressHolder = entrance.Name
 		needed := map[string]bool{}
 		for _, f := range casesOfAllRows(other) {
 			needed[s.runOf(f).command] = true
 		}
 		failures = slices.DeleteFunc(failures, func(f failure) bool { return !needed[s.runOf(f).command] })
 	}
-	return slices.Concat(s.FirstRuns(), s.plan(failures))
+	return slices.Concat(s.FirstRuns(), s.planNewRuns(failures))
 }
 
-func casesOfAllRows(s *structure) []failure {
+func casesOfAllRows(s *topologyAnalysis) []failure {
 	var failures []failure
 	for _, row := range rowKinds() {
 		cases, _ := s.casesOf(row)
@@ -90,8 +90,8 @@ func casesOfAllRows(s *structure) []failure {
 	return failures
 }
 
-// plan returns the runs of those failures that have not been planned before.
-func (s *Study) plan(failures []failure) []FailureRun {
+// planNewRuns returns the runs of those failures that have not been planned before.
+func (s *Study) planNewRuns(failures []failure) []FailureRun {
 	planned := len(s.runs)
 	for _, f := range failures {
 		run := s.runOf(f)
@@ -111,7 +111,7 @@ func (s *Study) CommandWithoutFailure() string { return s.runOf(s.noFailure()).c
 
 // IsDownWithoutFailure reports whether requests to a subject keep failing in the run in which nothing fails. That run must be recorded.
 func (s *Study) IsDownWithoutFailure(subject Subject) bool {
-	return s.baseline().Impacts[subject].Outcome.lasting() == Down
+	return s.baseline().Impacts[subject].Outcome.steadyState() == Down
 }
 
 // failsBeforeSomeFault reports whether, in any run, requests to a subject began to fail before the fault and never recovered. Moving the
@@ -119,40 +119,40 @@ func (s *Study) IsDownWithoutFailure(subject Subject) bool {
 func (s *Study) failsBeforeSomeFault(subject Subject) bool {
 	return slices.ContainsFunc(s.runs, func(run FailureRun) bool {
 		impact := run.observation().Impacts[subject]
-		return impact.BeganBeforeFault && impact.Outcome.lasting() != Unaffected
+		return impact.BeganBeforeFault && impact.Outcome.steadyState() != Unaffected
 	})
 }
 
 func (s *Study) outcomesByClass(search *cutSetSearch) map[string]Outcome {
 	return search.outcomesByClass(func(targets []string) Outcome {
-		return s.runOf(s.structure.powerLoss(targets...)).observation().Impacts[search.subject].Outcome.lasting()
+		return s.runOf(s.analysis.powerLoss(targets...)).observation().Impacts[search.subject].Outcome.steadyState()
 	})
 }
 
 // cutSets returns the cut sets of a search that a simulation has confirmed. If some run had a different outcome than the search
 // predicted, the result is marked as incomplete, and its Scope names that run.
 func (s *Study) cutSets(search *cutSetSearch) CutSets {
-	found := CutSets{Sets: []CutSet{}, Scope: search.scope()}
+	found := CutSets{Sets: []CutSet{}, Scope: search.describeScope()}
 	switch outcome := s.baseline().Impacts[search.subject].Outcome; {
 	case outcome == NotApplicable:
 		found.Scope = "unknown: no workload was examined"
 		return found
-	case outcome.lasting() != Unaffected || s.failsBeforeSomeFault(search.subject):
+	case outcome.steadyState() != Unaffected || s.failsBeforeSomeFault(search.subject):
 		found.Scope = "unknown: requests fail even while nothing has failed"
 		return found
 	}
 	found.Complete = true
 	outcomes := s.outcomesByClass(search)
 	for _, set := range search.cutSets(outcomes) {
-		run := s.runOf(s.structure.powerLoss(set.Example...))
-		if run.observation().Impacts[search.subject].Outcome.lasting() == set.Outcome {
+		run := s.runOf(s.analysis.powerLoss(set.Example...))
+		if run.observation().Impacts[search.subject].Outcome.steadyState() == set.Outcome {
 			set.Run = run.command
 			found.Sets = append(found.Sets, set)
 		}
 	}
 	for _, run := range s.runs {
-		expected, known := outcomes[search.classOf(s.structure.machinesOf(run.failure.targets...))]
-		if known && run.failure.isPowerLoss() && run.observation().Impacts[search.subject].Outcome.lasting() != expected {
+		expected, known := outcomes[search.classOf(s.analysis.machinesOf(run.failure.targets...))]
+		if known && run.failure.isPowerLoss() && run.observation().Impacts[search.subject].Outcome.steadyState() != expected {
 			found.Complete = false
 			found.Scope = "not complete: the loss of " + run.failure.description + " ends differently than similar losses"
 			break
@@ -187,12 +187,12 @@ func (s *Study) runOf(f failure) FailureRun {
 	run := FailureRun{study: s, failure: f}
 	set := func(name, value string) { run.params = append(run.params, scenario.Param{Name: name, Value: value}) }
 	set("fault", f.fault)
-	if f.inMaintenance != "" {
-		set("maintain", f.inMaintenance)
+	if f.machineInMaintenance != "" {
+		set("maintain", f.machineInMaintenance)
 	}
-	failedMachines := s.structure.machinesOf(f.targets...)
-	leader := newLeader(failedMachines, s.structure.members)
-	active := newLeader(failedMachines, s.structure.controlPlanes)
+	failedMachines := s.analysis.machinesOf(f.targets...)
+	leader := worstCaseLeader(failedMachines, s.analysis.etcdMembers)
+	active := worstCaseLeader(failedMachines, s.analysis.controlPlanes)
 	if leader != "" {
 		set("leader", leader)
 	}
@@ -206,13 +206,13 @@ func (s *Study) runOf(f failure) FailureRun {
 	if f.podTargets != nil {
 		podTargets = f.podTargets
 	}
-	if slices.ContainsFunc(s.structure.machinesOf(podTargets...), s.structure.hostsApplication) {
+	if slices.ContainsFunc(s.analysis.machinesOf(podTargets...), s.analysis.hostsApplication) {
 		set("crowd", yamlList(podTargets))
 	}
 	// With a proxy on each node, the cluster may keep working while outside clients cannot reach the API. So the pod replacement probe
 	// runs on a surviving worker.
 	if s.topology.Spec.LoadBalancerKind() == spec.BalancerPerNode {
-		spared := without(s.structure.machines, slices.Concat(failedMachines, s.structure.machinesOf(f.inMaintenance)))
+		spared := without(s.analysis.machines, slices.Concat(failedMachines, s.analysis.machinesOf(f.machineInMaintenance)))
 		if workers := withRole(spared, spec.RoleWorker); len(workers) > 0 {
 			set("from", workers[len(workers)-1].Name)
 		}
@@ -233,9 +233,9 @@ func yamlList(targets []string) string {
 	return "[" + strings.Join(items, ",") + "]"
 }
 
-// newLeader returns the machine among failedMachines that should be made the leader among peers before the fault. It returns "" if
+// worstCaseLeader returns the machine among failedMachines that should be made the leader among peers before the fault. It returns "" if
 // none or all of the peers fail, because it then makes no difference which one leads.
-func newLeader(failedMachines, peers []spec.Machine) string {
+func worstCaseLeader(failedMachines, peers []spec.Machine) string {
 	candidates := filter(failedMachines, func(m spec.Machine) bool { return includes(peers, m) })
 	if len(candidates) == 0 || len(candidates) == len(peers) {
 		return ""
@@ -263,7 +263,7 @@ func (s *Study) handoverTime() time.Duration {
 func (s *Study) commandPrefix() string {
 	t := s.topology
 	command := "ksim run " + scenario.WorstCase
-	if w := s.structure.workloads; w != nil {
+	if w := s.analysis.workloads; w != nil {
 		for _, file := range w.files {
 			command += " " + printable.ShellQuote(file)
 		}
@@ -280,7 +280,7 @@ const (
 )
 
 func (s *Study) observationTime() time.Duration {
-	if s.structure.workloads == nil {
+	if s.analysis.workloads == nil {
 		return builtInObservationTime
 	}
 	return workloadsObservationTime
@@ -288,7 +288,7 @@ func (s *Study) observationTime() time.Duration {
 
 // commonParams returns the parameters that all runs of the study set.
 func (s *Study) commonParams() []scenario.Param {
-	if s.structure.workloads == nil {
+	if s.analysis.workloads == nil {
 		return s.topology.ApplicationParams()
 	}
 	return []scenario.Param{{Name: "for", Value: scenario.FormatDuration(workloadsObservationTime)}}

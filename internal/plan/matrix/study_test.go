@@ -50,8 +50,8 @@ func simulate(t *testing.T, run FailureRun) *Observation {
 // idealOutcome stands in for the simulator where a test is about the search and the wording. The API follows the structure, and
 // the application has a pod on each worker.
 func idealOutcome(run FailureRun) *Observation {
-	s := run.study.structure
-	lost := s.machinesOf(append([]string{run.failure.inMaintenance}, run.failure.targets...)...)
+	s := run.study.analysis
+	lost := s.machinesOf(append([]string{run.failure.machineInMaintenance}, run.failure.targets...)...)
 	o := &Observation{Impacts: map[Subject]Impact{API: {Outcome: Unaffected}, Pods: {Outcome: Unaffected}, Application: {Outcome: Unaffected}}}
 	if s.stopsAPI(lost) {
 		o.Impacts[API] = Impact{Outcome: Down}
@@ -167,7 +167,7 @@ func expand(choices []Choice) [][]string {
 }
 
 // predictedOutcome returns the worst outcome of the listed sets that a loss includes.
-func predictedOutcome(s *structure, cuts CutSets, targets []string) Outcome {
+func predictedOutcome(s *topologyAnalysis, cuts CutSets, targets []string) Outcome {
 	worst := Unaffected
 	for _, group := range cuts.Sets {
 		for _, set := range expand(group.Choices) {
@@ -185,7 +185,7 @@ func TestCutSetsAgreeWithExhaustiveSimulation(t *testing.T) {
 	column := Compare([]*Study{study}).Columns[0]
 	require.Contains(t, column.API.Scope, "complete up to 3")
 	require.Contains(t, column.Application.Scope, "complete up to 3")
-	s := study.structure
+	s := study.analysis
 	parts := slices.Concat(s.zones, spec.Names(s.machines))
 	for _, targets := range slices.Concat(combinations(parts, 1), combinations(parts, 2), combinations(spec.Names(s.machines), 3)) {
 		run := study.runOf(s.powerLoss(targets...))
@@ -193,15 +193,15 @@ func TestCutSetsAgreeWithExhaustiveSimulation(t *testing.T) {
 		if o == nil {
 			o = simulate(t, run)
 		}
-		assert.Equal(t, o.Impacts[API].Outcome.lasting(), predictedOutcome(s, column.API, targets), "API: %v", targets)
-		assert.Equal(t, o.Impacts[Application].Outcome.lasting(), predictedOutcome(s, column.Application, targets), "app: %v", targets)
+		assert.Equal(t, o.Impacts[API].Outcome.steadyState(), predictedOutcome(s, column.API, targets), "API: %v", targets)
+		assert.Equal(t, o.Impacts[Application].Outcome.steadyState(), predictedOutcome(s, column.Application, targets), "app: %v", targets)
 	}
 }
 
 func TestFailureStrikesTheLeaders(t *testing.T) {
 	for _, name := range []string{"stacked-3", "external-3+3"} {
 		study := NewStudy(loadTopology(t, name), nil)
-		o := simulate(t, study.runOf(study.structure.powerLoss("zone/c")))
+		o := simulate(t, study.runOf(study.analysis.powerLoss("zone/c")))
 		assert.False(t, o.LeadersMisplaced, name)
 		assert.Equal(t, Interrupted, o.Impacts[API].Outcome, name)
 		assert.GreaterOrEqual(t, o.Impacts[Pods].Seconds, 15.0, "%s: the controller manager's Lease must expire first", name)
@@ -210,7 +210,7 @@ func TestFailureStrikesTheLeaders(t *testing.T) {
 
 func TestOnlyEtcdDiskNeedsARestore(t *testing.T) {
 	study := NewStudy(loadTopology(t, "single"), nil)
-	cases, _ := study.structure.lossOfDisk()
+	cases, _ := study.analysis.lossOfDisk()
 	o := simulate(t, study.runOf(cases[0]))
 	assert.Equal(t, NeedsRestore, o.Impacts[API].Outcome)
 	assert.Equal(t, Unaffected, o.Impacts[Application].Outcome)
@@ -245,30 +245,30 @@ func studyOfWorkloads(t *testing.T, topology, file string) *Study {
 
 func TestUsersWorkloadsAreOnWhatFails(t *testing.T) {
 	study := studyOfWorkloads(t, "cluster: {topology: single, workers: 2, zones: [a, b], loadBalancer: {count: 1}}", usersWorkloads)
-	cutOff, _ := study.structure.isolationOfZone()
+	cutOff, _ := study.analysis.isolationOfZone()
 	o := simulate(t, study.runOf(cutOff[1]))
-	assert.Equal(t, 1, o.Examined)
+	assert.Equal(t, 1, o.ExaminedWorkloadCount)
 	require.Len(t, o.NotExamined, 1)
 	assert.Equal(t, "deployment/default/trainer", o.NotExamined[0].Name)
 	assert.Equal(t, []string{"deployment/default/lonely"}, o.Impacts[Application].Workloads)
 	assert.InDelta(t, 50+300, o.Impacts[Application].Seconds, 20, "it is gone from the first second, until it has been evicted")
 
-	o = simulate(t, study.runOf(study.structure.powerLoss("lb-1")))
+	o = simulate(t, study.runOf(study.analysis.powerLoss("lb-1")))
 	assert.Equal(t, Unaffected, o.Impacts[Application].Outcome, "pods keep serving while their nodes cannot reach the API")
 }
 
 func TestWorkloadsAreAlsoTriedOnTheFarSideOfALink(t *testing.T) {
 	study := studyOfWorkloads(t, "all-in-one-3", usersWorkloads)
-	cases, _ := study.structure.lossOfLink()
+	cases, _ := study.analysis.lossOfLink()
 	assert.Equal(t, Unaffected, simulate(t, study.runOf(cases[0])).Impacts[Application].Outcome)
 	assert.NotEqual(t, Unaffected, simulate(t, study.runOf(cases[1])).Impacts[Application].Outcome)
 }
 
 func TestAControlPlaneNodeThatAPodNamesHostsTheApplication(t *testing.T) {
 	const pinned = "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {nodeName: cp-3, containers: [{name: c, image: nginx}]}}"
-	s := studyOfWorkloads(t, "stacked-3", pinned).structure
-	assert.Equal(t, classHarmless, s.applicationClass(s.machinesOf("cp-1")))
-	assert.NotEqual(t, classHarmless, s.applicationClass(s.machinesOf("cp-3")))
+	s := studyOfWorkloads(t, "stacked-3", pinned).analysis
+	assert.Equal(t, classHarmless, s.applicationLossClass(s.machinesOf("cp-1")))
+	assert.NotEqual(t, classHarmless, s.applicationLossClass(s.machinesOf("cp-3")))
 }
 
 func TestVerdictNamesErrorsWithoutAFailure(t *testing.T) {
@@ -299,14 +299,14 @@ status: {phase: Running, conditions: [{type: Ready, status: "True"}]}
 	dump := "{apiVersion: v1, kind: Node, metadata: {name: old, uid: old}, status: {allocatable: {cpu: '2', memory: 4Gi, pods: '9'}}}\n" +
 		strings.ReplaceAll(pod, "-N", "-1") + strings.ReplaceAll(pod, "-N", "-2")
 	study := studyOfWorkloads(t, "cluster: {topology: single, workers: 1}", dump)
-	o := simulate(t, study.runOf(study.structure.powerLoss("worker-1")))
+	o := simulate(t, study.runOf(study.analysis.powerLoss("worker-1")))
 	assert.Empty(t, o.NotExamined)
 	assert.Equal(t, Impact{Outcome: Down, Workloads: []string{"database/data/db"}}, o.Impacts[Application])
 }
 
 func TestDistantWitnessSlowsWritesAfterALoss(t *testing.T) {
 	study := NewStudy(loadTopology(t, "two-sites-and-a-witness"), nil)
-	o := simulate(t, study.runOf(study.structure.powerLoss("zone/a")))
+	o := simulate(t, study.runOf(study.analysis.powerLoss("zone/a")))
 	assert.Equal(t, Interrupted, o.Impacts[API].Outcome)
 	assert.True(t, isMuchSlower(o.FinalWriteLatency, o.InitialWriteLatency), fmt.Sprint(o.InitialWriteLatency, o.FinalWriteLatency))
 }
@@ -349,14 +349,14 @@ func TestVerdictSaysThatPodsAreNotReplaced(t *testing.T) {
 
 func TestApplicationRunsOnAReleaseWithoutSpreadConstraints(t *testing.T) {
 	study := NewStudy(loadTopology(t, "cluster: {topology: single, kubernetes: v1.15}"), nil)
-	o := simulate(t, study.runOf(study.structure.powerLoss("cp-1")))
+	o := simulate(t, study.runOf(study.analysis.powerLoss("cp-1")))
 	assert.Equal(t, Unaffected, o.Impacts[Application].Outcome)
 }
 
 // Nobody is left to mark the pods as not ready, so the API's last word is that they are.
 func TestWorkloadsAreLostWithTheDiskOfTheirNode(t *testing.T) {
 	study := studyOfWorkloads(t, "cluster: {machines: [{name: m, roles: [control-plane, etcd, worker]}]}", usersWorkloads)
-	cases, _ := study.structure.lossOfDisk()
+	cases, _ := study.analysis.lossOfDisk()
 	o := simulate(t, study.runOf(cases[0]))
 	assert.Equal(t, Impact{Outcome: Down, Workloads: []string{"deployment/default/lonely"}}, o.Impacts[Application])
 }
@@ -387,7 +387,7 @@ func TestFailuresKeepRecurring(t *testing.T) {
 func TestMachinesMayHaveNamesThatLookLikeOtherYAMLValues(t *testing.T) {
 	for _, name := range []string{"101", "010", "1e3", "0x1f", "null", "true", "no", "nan", "2026-01-01"} {
 		study := NewStudy(loadTopology(t, fmt.Sprintf("cluster: {workers: [{name: %q}]}", name)), nil)
-		s, err := study.runOf(study.structure.powerLoss(name)).scenario()
+		s, err := study.runOf(study.analysis.powerLoss(name)).scenario()
 		require.NoError(t, err, name)
 		assert.Equal(t, []string{name}, s.Cluster.WorstPlacement.For)
 	}
@@ -406,6 +406,6 @@ func TestFaultIsNotBlamedForRequestsThatFailedBeforeIt(t *testing.T) {
 	assert.NotContains(t, verdict, "hung load balancer")
 	assert.Contains(t, verdict, "API writes fail even while nothing has failed")
 	assert.Equal(t, "DOWN*", c.Rows[len(c.Rows)-1].Cells[0].Effects[0].Text)
-	assert.True(t, c.Rows[len(c.Rows)-1].Cells[0].Effects[1].FailsAnyway)
+	assert.True(t, c.Rows[len(c.Rows)-1].Cells[0].Effects[1].FailsWithoutFault)
 	assert.False(t, c.Columns[0].API.Complete)
 }

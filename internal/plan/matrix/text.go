@@ -175,7 +175,7 @@ func (c *Comparison) printWorkloads(page layout.Page) {
 			rows = append(rows, []string{"  " + strings.Join(g.names, ", "), g.clause})
 		}
 		if rows != nil {
-			page.Print("\nThe workloads that fare worst in %s (%d examined), by row", column.Name, column.Examined)
+			page.Print("\nThe workloads that fare worst in %s (%d examined), by row", column.Name, column.ExaminedWorkloadCount)
 			page.Table(rows)
 		}
 	}
@@ -223,8 +223,8 @@ func (c *Comparison) printCommands(page layout.Page, index int) {
 				add(fmt.Sprint(i+1, "/", e.Subject), e.Run)
 			}
 		}
-		if cell.SlowerWriteRun != cell.Run {
-			add(fmt.Sprint(i+1, "/writes"), cell.SlowerWriteRun)
+		if cell.SlowerWriteCommand != cell.Run {
+			add(fmt.Sprint(i+1, "/writes"), cell.SlowerWriteCommand)
 		}
 	}
 	for i, set := range slices.Concat(column.API.Sets, column.Application.Sets) {

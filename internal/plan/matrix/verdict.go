@@ -11,15 +11,15 @@ import (
 
 // statement is a candidate for a sentence of the verdict.
 type statement struct {
-	text      string
-	differs   bool // true if the sentence describes a difference between the topologies
-	essential bool // true if the sentence is included even when it describes no difference
-	explains  bool // true if the sentence explains another one; it does not count towards usualVerdictLength
+	text                string
+	describesDifference bool // true if the sentence describes a difference between the topologies
+	alwaysIncluded      bool // true if the sentence is included even when it describes no difference
+	isExplanation       bool // true if the sentence explains another one; it does not count towards targetVerdictSentences
 }
 
-// usualVerdictLength is the number of sentences that a verdict aims for. From a longer one, sentences are dropped unless they describe
+// targetVerdictSentences is the number of sentences that a verdict aims for. From a longer one, sentences are dropped unless they describe
 // a difference, are essential, or explain another sentence.
-const usualVerdictLength = 3
+const targetVerdictSentences = 3
 
 // verdict returns the conclusion of a comparison as a few sentences. Those that describe differences between the topologies come first.
 func verdict(c *Comparison, studies []*Study) []string {
@@ -31,22 +31,22 @@ func verdict(c *Comparison, studies []*Study) []string {
 		singleFailureStatement(c, studies, Application),
 		latencyStatement(c),
 	}
-	if !slices.ContainsFunc(statements, func(s statement) bool { return s.differs }) {
+	if !slices.ContainsFunc(statements, func(s statement) bool { return s.describesDifference }) {
 		statements = append(statements, rowStatement(c))
 	}
 	statements = slices.DeleteFunc(statements, func(s statement) bool { return s.text == "" })
 	var first, rest []string
-	spare := -usualVerdictLength
+	spare := -targetVerdictSentences
 	for _, s := range statements {
-		if !s.explains {
+		if !s.isExplanation {
 			spare++
 		}
 	}
 	for _, s := range statements {
 		switch {
-		case s.differs:
+		case s.describesDifference:
 			first = append(first, s.text)
-		case s.essential || s.explains || spare <= 0:
+		case s.alwaysIncluded || s.isExplanation || spare <= 0:
 			rest = append(rest, s.text)
 		default:
 			spare--
@@ -100,7 +100,7 @@ func joinClauses(c *Comparison, clauses []string) statement {
 	if len(parts) == 0 {
 		return statement{}
 	}
-	return statement{text: "In " + strings.Join(parts, "; in ") + ".", differs: len(groups[0].names) < len(clauses)}
+	return statement{text: "In " + strings.Join(parts, "; in ") + ".", describesDifference: len(groups[0].names) < len(clauses)}
 }
 
 func (c *Comparison) names() []string {
@@ -117,7 +117,7 @@ func toleranceStatement(c *Comparison, studies []*Study) statement {
 	most := 0
 	one, several := "control plane node", "control plane nodes"
 	for i, s := range studies {
-		if !slices.ContainsFunc(s.structure.machines, isControlPlaneOrMember) || !c.Columns[i].API.Complete {
+		if !slices.ContainsFunc(s.analysis.machines, isControlPlaneOrMember) || !c.Columns[i].API.Complete {
 			continue
 		}
 		if !s.topology.Spec.HasStackedEtcd() {
@@ -144,18 +144,18 @@ func toleranceStatement(c *Comparison, studies []*Study) statement {
 	if names := namesByTolerance[0]; names != nil {
 		text += ", but one can be too many in " + joinWords(names, "and")
 	}
-	return statement{text: text + ".", differs: len(namesByTolerance) > 1}
+	return statement{text: text + ".", describesDifference: len(namesByTolerance) > 1}
 }
 
 // faultTolerance returns how many control plane nodes and etcd members, in any combination, API writes are known to survive losing.
 func (s *Study) faultTolerance(cuts CutSets) int {
 	for _, set := range cuts.Sets {
-		lost := filter(s.structure.machinesOf(set.Example...), isControlPlaneOrMember)
+		lost := filter(s.analysis.machinesOf(set.Example...), isControlPlaneOrMember)
 		if !isZone(set.Example[0]) && len(lost) == set.Size {
 			return set.Size - 1
 		}
 	}
-	return s.searches[0].size
+	return s.searches[0].maxSetSize
 }
 
 func numberWord(n int) string {
@@ -195,8 +195,8 @@ func singleFailureStatement(c *Comparison, studies []*Study, subject Subject) st
 		}
 	}
 	result := joinClauses(c, clauses)
-	result.differs = result.differs || differs
-	result.essential = subject == API || studies[0].structure.workloads != nil
+	result.describesDifference = result.describesDifference || differs
+	result.alwaysIncluded = subject == API || studies[0].analysis.workloads != nil
 	return result
 }
 
@@ -205,13 +205,13 @@ func singleFailureStatement(c *Comparison, studies []*Study, subject Subject) st
 func quorumStatement(c *Comparison, studies []*Study) statement {
 	var clauses []string
 	for _, s := range studies {
-		clauses = append(clauses, s.structure.quorumClause())
+		clauses = append(clauses, s.analysis.quorumClause())
 	}
-	return statement{text: joinClauses(c, clauses).text, explains: true}
+	return statement{text: joinClauses(c, clauses).text, isExplanation: true}
 }
 
-func (s *structure) quorumClause() string {
-	total := len(s.members)
+func (s *topologyAnalysis) quorumClause() string {
+	total := len(s.etcdMembers)
 	quorum := total/2 + 1
 	if total == 1 {
 		return ""
@@ -221,7 +221,7 @@ func (s *structure) quorumClause() string {
 	}
 	var culprits []string
 	for _, zone := range s.zones {
-		if len(without(s.members, s.machinesOf(zone))) < quorum {
+		if len(without(s.etcdMembers, s.machinesOf(zone))) < quorum {
 			culprits = append(culprits, describeTarget(zone))
 		}
 	}
@@ -241,15 +241,15 @@ func podsStatement(c *Comparison) statement {
 	clauses := make([]string, len(c.Columns))
 	for column := range c.Columns {
 		pods := worstSingleFailure(c, column, Pods)
-		if pods.FailsAnyway {
+		if pods.FailsWithoutFault {
 			continue
 		}
-		if pods.Outcome.lasting() == Down && worstSingleFailure(c, column, API).Outcome.lasting() == Unaffected {
+		if pods.Outcome.steadyState() == Down && worstSingleFailure(c, column, API).Outcome.steadyState() == Unaffected {
 			clauses[column] = "the API works without " + pods.Case + ", but pods are no longer replaced"
 		}
 	}
 	result := joinClauses(c, clauses)
-	result.essential = true
+	result.alwaysIncluded = true
 	return result
 }
 
@@ -264,12 +264,12 @@ func (c *Column) cutSetsOf(subject Subject) CutSets {
 func (s *Study) survivalClause(subject Subject) string {
 	clause := "API writes survive"
 	switch {
-	case subject == Application && s.structure.workloads != nil:
+	case subject == Application && s.analysis.workloads != nil:
 		clause = "each examined workload survives"
 	case subject == Application:
 		clause = "the application survives"
 	}
-	if len(s.structure.zones) == 0 {
+	if len(s.analysis.zones) == 0 {
 		return clause + " the loss of any one machine"
 	}
 	return clause + " the loss of any one machine or zone"
@@ -309,14 +309,14 @@ func describeExceptions(c *Comparison, columns []int, subject Subject) (text str
 	for _, column := range columns {
 		var faults []string
 		for i, kind := range rowKinds() {
-			breaks := func(e Effect) bool { return e.Subject == subject && e.Outcome.lasting() != Unaffected }
+			breaks := func(e Effect) bool { return e.Subject == subject && e.Outcome.steadyState() != Unaffected }
 			cell := c.Rows[i].Cells[column]
 			switch {
-			case !slices.ContainsFunc(cell.Effects, breaks) || cell.Case == onlySiteCutOff:
-			case kind.singleLoss && cell.Case == onlySite:
-				faults = append(faults, "the loss of "+onlySite)
-			case kind.otherSingleFault != "":
-				faults = append(faults, kind.otherSingleFault)
+			case !slices.ContainsFunc(cell.Effects, breaks) || cell.Case == onlySiteCutOffText:
+			case kind.singleLoss && cell.Case == onlySiteLostText:
+				faults = append(faults, "the loss of "+onlySiteLostText)
+			case kind.singleFaultPhrase != "":
+				faults = append(faults, kind.singleFaultPhrase)
 			}
 		}
 		names = append(names, c.Columns[column].Name)
@@ -349,7 +349,7 @@ func worstSingleFailure(c *Comparison, column int, subject Subject) Effect {
 	for i, kind := range rowKinds() {
 		for _, e := range c.Rows[i].Cells[column].Effects {
 			worse := e.Outcome.rank() > worst.Outcome.rank() || e.Outcome == worst.Outcome && e.Seconds > worst.Seconds
-			if kind.singleLoss && e.Subject == subject && e.Case != onlySite && worse {
+			if kind.singleLoss && e.Subject == subject && e.Case != onlySiteLostText && worse {
 				worst = e
 			}
 		}
@@ -363,7 +363,7 @@ func (s *Study) lastingDamageClause(c *Comparison, column int, subject Subject) 
 	cuts := c.Columns[column].cutSetsOf(subject)
 	wording := map[Outcome]string{Down: "API writes fail", Degraded: "some API writes fail"}
 	switch {
-	case subject == Application && s.structure.workloads != nil:
+	case subject == Application && s.analysis.workloads != nil:
 		wording = map[Outcome]string{Down: "a workload is down", Degraded: "some requests to a workload fail"}
 	case subject == Application:
 		wording = map[Outcome]string{Down: "the application is down", Degraded: "some requests to the application fail"}
@@ -371,8 +371,8 @@ func (s *Study) lastingDamageClause(c *Comparison, column int, subject Subject) 
 	switch baseline := s.baseline().Impacts[subject].Outcome; {
 	case baseline == NotApplicable:
 		return "nothing is known about the workloads"
-	case baseline.lasting() != Unaffected:
-		return wording[baseline.lasting()] + " even while nothing has failed"
+	case baseline.steadyState() != Unaffected:
+		return wording[baseline.steadyState()] + " even while nothing has failed"
 	case s.failsBeforeSomeFault(subject):
 		return wording[Degraded] + " even while nothing has failed, depending on where the leaders and pods are"
 	}
@@ -382,8 +382,8 @@ func (s *Study) lastingDamageClause(c *Comparison, column int, subject Subject) 
 			culprits[set.Outcome] = append(culprits[set.Outcome], s.describeCulprit(set))
 		}
 	}
-	if worst := worstSingleFailure(c, column, subject); worst.Outcome.lasting() != Unaffected && culprits[worst.Outcome.lasting()] == nil {
-		culprits[worst.Outcome.lasting()] = []string{worst.Case}
+	if worst := worstSingleFailure(c, column, subject); worst.Outcome.steadyState() != Unaffected && culprits[worst.Outcome.steadyState()] == nil {
+		culprits[worst.Outcome.steadyState()] = []string{worst.Case}
 	}
 	var parts []string
 	for _, outcome := range []Outcome{Down, Degraded} {
@@ -396,12 +396,12 @@ func (s *Study) lastingDamageClause(c *Comparison, column int, subject Subject) 
 
 // describeCulprit returns a phrase for a single point of failure, such as "any worker". set must have size one.
 func (s *Study) describeCulprit(set CutSet) string {
-	apiAddressCandidates := s.structure.apiAddressCandidates
+	apiAddressCandidates := s.analysis.apiAddressCandidates
 	isOnlyAPIAddress := len(apiAddressCandidates) == 1 && slices.Equal(set.Choices[0].Of, spec.Names(apiAddressCandidates))
 	if isOnlyAPIAddress && apiAddressCandidates[0].HasRole(spec.RoleLoadBalancer) {
 		return "the only load balancer (" + set.Text + ")"
 	}
-	if isOnlyAPIAddress && !s.structure.stopsControlPlane(apiAddressCandidates) {
+	if isOnlyAPIAddress && !s.analysis.stopsControlPlane(apiAddressCandidates) {
 		if s.topology.Spec.LoadBalancerKind() == spec.BalancerPerNode {
 			return "the only API server that clients outside the cluster use (" + set.Text + ")"
 		}
@@ -414,7 +414,7 @@ func (s *Study) describeCulprit(set CutSet) string {
 	switch {
 	case isAnyOf(workers) && !slices.ContainsFunc(workers, isControlPlaneOrMember):
 		return "any worker"
-	case isAnyOf(filter(s.structure.machines, s.topology.Spec.IsNode)):
+	case isAnyOf(filter(s.analysis.machines, s.topology.Spec.IsNode)):
 		return "any node"
 	}
 	return set.Text
@@ -447,7 +447,7 @@ func latencyStatement(c *Comparison) statement {
 		return statement{}
 	}
 	result := joinClauses(c, clauses)
-	result.essential = true
+	result.alwaysIncluded = true
 	return result
 }
 
@@ -462,7 +462,7 @@ func rowStatement(c *Comparison) statement {
 		for _, cell := range row.Cells {
 			lasting := ""
 			for _, e := range cell.Effects {
-				lasting += string(e.Outcome.lasting())
+				lasting += string(e.Outcome.steadyState())
 			}
 			if lasting != "" {
 				outcomes[lasting] = true
@@ -474,9 +474,9 @@ func rowStatement(c *Comparison) statement {
 	}
 	names := joinWords(c.names(), "and")
 	if differing == nil {
-		return statement{text: "Of the failures that apply to them, " + names + " survive the same ones.", differs: true}
+		return statement{text: "Of the failures that apply to them, " + names + " survive the same ones.", describesDifference: true}
 	}
-	return statement{text: "What " + names + " survive differs only for " + joinWords(differing, "and") + ".", differs: true}
+	return statement{text: "What " + names + " survive differs only for " + joinWords(differing, "and") + ".", describesDifference: true}
 }
 
 // notExaminedSentence warns that the verdict leaves out some of the user's workloads, if it does.

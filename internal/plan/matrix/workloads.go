@@ -108,14 +108,14 @@ type workloadImpacts struct {
 // observeWorkloads advances the run through the fault to its end while tracking the workloads. The run must be paused just before the
 // fault.
 func (r FailureRun) observeWorkloads(run *runner.ScenarioRun, o *Observation) (*workloadImpacts, error) {
-	w := r.study.structure.workloads
+	w := r.study.analysis.workloads
 	baseline, err := whatif.FindWorkloads(run)
 	if err != nil {
 		return nil, err
 	}
 	baseline.Workloads = slices.DeleteFunc(baseline.Workloads, func(found whatif.Workload) bool { return w.isSystemWorkload(found.Name) })
-	baseline.Examined = len(baseline.Workloads)
-	o.Examined = baseline.Examined
+	baseline.ExaminedWorkloadCount = len(baseline.Workloads)
+	o.ExaminedWorkloadCount = baseline.ExaminedWorkloadCount
 	o.NotExamined = slices.Clone(w.omitted)
 	for _, n := range baseline.NotExamined {
 		if !w.isSystemWorkload(n.Name) {
@@ -125,7 +125,7 @@ func (r FailureRun) observeWorkloads(run *runner.ScenarioRun, o *Observation) (*
 	o.Assumed = baseline.Assumed
 
 	tracker := whatif.NewTracker(run, baseline)
-	o.CrowdedOut = run.WorstPlacement.HasCrowdedOutPods() || tracker.NeedsRerun()
+	o.HasUntriedPlacements = run.WorstPlacement.HasCrowdedOutPods() || tracker.NeedsRerun()
 	follow := func(until func() bool) error {
 		for !run.Ended() && !until() {
 			if err := run.Step(); err != nil {
@@ -136,9 +136,9 @@ func (r FailureRun) observeWorkloads(run *runner.ScenarioRun, o *Observation) (*
 		return nil
 	}
 	if r.failure.losesPods {
-		tracker.CutOff(spec.Names(r.study.structure.machinesOf(r.failure.targets...)))
+		tracker.SetUnreachableMachines(spec.Names(r.study.analysis.machinesOf(r.failure.targets...)))
 	}
-	if r.failure.inMaintenance != "" { // The fault follows a drain of unknown length, so run until the machine goes down.
+	if r.failure.machineInMaintenance != "" { // The fault follows a drain of unknown length, so run until the machine goes down.
 		lost := run.Cluster.Machine(r.failure.targets[0])
 		if err := follow(func() bool { return !lost.Up() }); err != nil {
 			return nil, err
@@ -159,7 +159,7 @@ func (r FailureRun) observeWorkloads(run *runner.ScenarioRun, o *Observation) (*
 // impactSoFar returns the worst impact on any workload, assuming that the current state persists. ifPodsAreMissing is the outcome to
 // assign to a workload that is up but still lacks some pods.
 func impactSoFar(tracker *whatif.Tracker, baseline *whatif.Baseline, ifPodsAreMissing Outcome) Impact {
-	if baseline.Examined == 0 {
+	if baseline.ExaminedWorkloadCount == 0 {
 		return Impact{Outcome: NotApplicable}
 	}
 	worst := Impact{Outcome: Unaffected}

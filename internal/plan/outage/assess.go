@@ -102,7 +102,7 @@ func (s *Study) annualDowntime(rates *availability.Rates) map[SLO]*SLOSummary {
 	for _, p := range s.testedSLOs() {
 		lost := sloImpact{s, p}
 		year := availability.ComputeYearlyDowntime(parts, s.maxFailures, lost)
-		sum := &SLOSummary{Contributions: []DowntimeContribution{}, OutagesPerYear: year.Outages, OutageMinutes: year.MeanOutageLength.Minutes(),
+		sum := &SLOSummary{Contributions: []DowntimeContribution{}, OutagesPerYear: year.OutagesPerYear, OutageMinutes: year.MeanOutageLength.Minutes(),
 			AnnualDowntime: AnnualDowntime{SteadyState: year.SteadyStateMinutes, Failover: year.FailoverMinutes, UnsimulatedUpperBound: year.OmittedStatesMinutes}}
 		minutes := &sum.AnnualDowntime
 		for i := range s.maintenanceUnits {

@@ -232,7 +232,7 @@ func limitsBySLO(policy *availability.DowntimePolicy) map[SLO]*availability.Down
 func (s *Study) describeMetPolicy(r *Result, rates *availability.Rates) string {
 	text := s.Name + " meets its policy."
 	site := r.findFailureSet(wholeSiteName)
-	if site == nil || rates.Zone.IsRuledOut() {
+	if site == nil || rates.Zone.IsExplicitlyZero() {
 		return text
 	}
 	limits := limitsBySLO(s.AvailabilityPolicy)
@@ -292,7 +292,7 @@ func (s *Study) recoveryViolations(p SLO, allowed time.Duration, r *Result, rate
 		if unit := &s.FailureUnits[i]; unit.Kind == KindCommonCause || unit.Name == wholeSiteName {
 			continue
 		}
-		if s.FailureUnits[i].Rate(rates).IsRuledOut() {
+		if s.FailureUnits[i].Rate(rates).IsExplicitlyZero() {
 			continue
 		}
 		loss := s.impactOfSequence(failureSequence{i}, p)

@@ -184,10 +184,10 @@ func observeMaintenance(s *scenario.Scenario, options runner.Options) (*Observat
 	}
 	lost, step := map[SLO]PhaseImpact{}, &result.Steps[0]
 	for slo, count := range run.downtimeFuncs(result) { // any order: each SLO is measured independently
-		lost[slo] = PhaseImpact{TransientDowntimeSeconds: count(timeWindow{0, step.Ended}).Seconds()}
+		lost[slo] = PhaseImpact{TransientDowntimeSeconds: count(timeWindow{0, step.EndedAt}).Seconds()}
 	}
 	return &Observation{ImpactAfterFailure: []map[SLO]PhaseImpact{lost}, ImpactAfterRecovery: []map[SLO]PhaseImpact{{}},
-		MaintenanceOrRestoreSeconds: (step.Ended - step.T).Seconds(), EventCount: run.Kernel.Steps(), FalseNotReadyCount: run.falseAlarms}, nil
+		MaintenanceOrRestoreSeconds: (step.EndedAt - step.T).Seconds(), EventCount: run.Kernel.Steps(), FalseNotReadyCount: run.falseAlarms}, nil
 }
 
 // firstStepError returns an error for the first scenario step that failed or did not finish, or nil if all succeeded.
@@ -263,7 +263,7 @@ func meetsAllSLOs(down map[SLO]PhaseImpact) bool {
 // phaseImpacts splits a step into the given number of equal intervals and returns the impact on each SLO in each interval.
 func (w *workerNodeMonitor) phaseImpacts(result *runner.Result, step, parts int) []map[SLO]PhaseImpact {
 	began := result.Steps[step].T
-	each := (result.Steps[step].Ended - began) / time.Duration(parts)
+	each := (result.Steps[step].EndedAt - began) / time.Duration(parts)
 	var all []map[SLO]PhaseImpact
 	for i := range time.Duration(parts) {
 		lost := map[SLO]PhaseImpact{}

@@ -17,7 +17,7 @@ var comparisonTemplates string
 // comparisonPage is the data of comparison.html.
 type comparisonPage struct {
 	*Document
-	answer
+	summarySection
 	Grid        *grid
 	CutSets     []cutSetRow
 	Choices     []comparedTopology
@@ -43,7 +43,7 @@ type comparedTopology struct {
 
 func newComparisonPage(d *Document) *comparisonPage {
 	p := &comparisonPage{Document: d, Grid: comparisonGrid(d.Matrix)}
-	p.answer = answer{Kind: "A comparison of topologies, simulated with ksim " + d.Version, Title: questionOrDefault(d),
+	p.summarySection = summarySection{Kind: "A comparison of topologies, simulated with ksim " + d.Version, Title: questionOrDefault(d),
 		Verdict: d.Matrix.Verdict}
 	if d.Review != nil {
 		var missed []string
@@ -107,7 +107,7 @@ func (p *comparisonPage) listCutSets(topology string, sets matrix.CutSets, subje
 	for _, set := range sets.Sets {
 		result := describeEffect(matrix.Effect{Subject: subject, Outcome: set.Outcome})
 		run := replay{Case: strings.Join(set.Example, ", "), Results: []string{result}, Command: set.Run}
-		opened := p.Grid.addDetail(detail{Title: topology + " without " + set.Text, Runs: []replay{run}})
+		opened := p.Grid.addDetail(cellDetail{Title: topology + " without " + set.Text, Runs: []replay{run}})
 		shown := cell{Severity: severityOfOutcome(set.Outcome), Lines: []string{set.Text}, Detail: opened}
 		if set.Outcome == matrix.Degraded {
 			shown.Note = "(some requests fail)"
@@ -133,7 +133,7 @@ func comparisonGrid(c *matrix.Comparison) *grid {
 		for i, result := range failure.Cells {
 			shown := summarizeCell(&result)
 			if runs := replaysOfCell(&result); runs != nil {
-				shown.Detail = g.addDetail(detail{Title: c.Columns[i].Name + ": " + failure.Failure, Runs: runs})
+				shown.Detail = g.addDetail(cellDetail{Title: c.Columns[i].Name + ": " + failure.Failure, Runs: runs})
 			}
 			row.Cells = append(row.Cells, shown)
 		}
@@ -188,12 +188,12 @@ func replaysOfCell(c *matrix.Cell) []replay {
 	}
 	for _, effect := range c.Effects {
 		add(effect.Case, effect.Run, describeEffect(effect))
-		if effect.FailsAnyway {
+		if effect.FailsWithoutFault {
 			add(effect.Case, effect.Run, "They also fail before or without the fault, so it may not be the cause.")
 		}
 	}
 	if c.SlowerWriteSeconds > 0 {
-		add("", c.SlowerWriteRun, "Afterwards, the median write takes "+outage.FormatLatency(c.SlowerWriteSeconds)+".")
+		add("", c.SlowerWriteCommand, "Afterwards, the median write takes "+outage.FormatLatency(c.SlowerWriteSeconds)+".")
 	}
 	return runs
 }

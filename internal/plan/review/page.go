@@ -35,8 +35,8 @@ func render(w io.Writer, markup, name string, more template.FuncMap, data any) e
 	return pages.Render(w, sharedTemplates+markup+`{{template "`+name+`" .}}`, functions, data)
 }
 
-// answer is the opening section of a document: its title, the verdict and the caveats.
-type answer struct {
+// summarySection is the opening section of a document: its title, the verdict and the caveats.
+type summarySection struct {
 	Kind    string // what kind of document it is
 	Title   string
 	Verdict []string // one paragraph per entry; the first is emphasized
@@ -54,7 +54,7 @@ type caveat struct {
 type link struct{ ID, Text string }
 
 // addCaveat adds a caveat, unless it has no items.
-func (a *answer) addCaveat(c caveat) {
+func (a *summarySection) addCaveat(c caveat) {
 	if len(c.Items) > 0 {
 		a.Caveats = append(a.Caveats, c)
 	}
@@ -65,7 +65,7 @@ const maxCaveatItems = 4
 
 // addLongCaveat adds a caveat that shows at most maxCaveatItems items. If there are more, the caveat links to the section with the
 // given ID, and the full list is returned for that section to show. Otherwise it returns nil.
-func (a *answer) addLongCaveat(topic string, items []string, sectionID string) []string {
+func (a *summarySection) addLongCaveat(topic string, items []string, sectionID string) []string {
 	if len(items) <= maxCaveatItems {
 		a.addCaveat(caveat{Topic: topic, Items: items})
 		return nil
@@ -99,7 +99,7 @@ type grid struct {
 	Columns []heading
 	Groups  []rowGroup
 	Symbols []legendEntry
-	Details []*detail
+	Details []*cellDetail
 	// SideBySide puts the lines of a cell next to each other where there is room.
 	SideBySide bool
 	// PrintDetails adds the details as an appendix when the page is printed. The cells then refer to them by number.
@@ -124,7 +124,7 @@ type cell struct {
 	Severity severity
 	Lines    []string
 	Note     string
-	Detail   *detail // nil if nothing was run
+	Detail   *cellDetail // nil if nothing was run
 }
 
 // legendEntry explains the symbol that marks the cells of one severity.
@@ -133,8 +133,8 @@ type legendEntry struct {
 	Meaning  string
 }
 
-// detail is the content that is shown when a reader opens a cell. Several cells may share one.
-type detail struct {
+// cellDetail is the content that is shown when a reader opens a cell. Several cells may share one.
+type cellDetail struct {
 	Number int
 	Title  string
 	Runs   []replay
@@ -149,7 +149,7 @@ type replay struct {
 }
 
 // addDetail numbers a detail, adds it to the grid, and returns it.
-func (g *grid) addDetail(d detail) *detail {
+func (g *grid) addDetail(d cellDetail) *cellDetail {
 	d.Number = len(g.Details) + 1
 	g.Details = append(g.Details, &d)
 	return &d

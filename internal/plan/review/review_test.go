@@ -75,7 +75,7 @@ func exampleWhatif(name string, nodes int) *WhatifDocument {
 	r.Cases[0].API = 600
 	r.Cases = append(r.Cases, &whatif.DisruptionResult{DrainedNode: "node/" + name, Run: "ksim run --set drain=" + name,
 		BlockedDrains: []whatif.BlockedEviction{{Workload: web, PDBName: name, Why: name}}})
-	r.Examined = len(r.Workloads)
+	r.ExaminedWorkloadCount = len(r.Workloads)
 	return &WhatifDocument{Report: r, Cluster: exampleCluster(name), Files: []string{name}, Failures: []string{"The failure of " + name},
 		Observed: 10 * time.Minute,
 		Tables:   []Table{{Title: name, Columns: []string{name}, Rows: [][]string{{name}}, Notes: []Note{{name, name}}}}}

@@ -55,7 +55,7 @@ func (d *WhatifDocument) newPage() *whatifPage {
 // whatifPage is the data of whatif.html.
 type whatifPage struct {
 	*WhatifDocument
-	answer
+	summarySection
 	Grid       *grid    // nil if there is nothing to show
 	Unaffected []string // the examined workloads that no case affects
 	Runs       []replay
@@ -88,7 +88,7 @@ func (p *whatifPage) addCluster() {
 			p.NotExamined = append(p.NotExamined, fmt.Sprintf("%d of the %d pods of %s: %s", w.Replicas-w.Wanted, w.Replicas, w.Name, w.Missing))
 		}
 	}
-	p.Notes = describeOmissions(r.Idle)
+	p.Notes = describeOmissions(r.IdleWorkloads)
 	p.Assumed = r.Assumed
 	for _, notice := range r.Unmodeled {
 		p.NotModelled = append(p.NotModelled, notice.String())
@@ -96,7 +96,7 @@ func (p *whatifPage) addCluster() {
 	p.addCoverageCaveats(r.Automation)
 	p.addMatrixOfCluster()
 	for _, c := range r.Cases {
-		p.Runs = append(p.Runs, replay{Case: describeCase(c), Results: summarizeCase(&r.Baseline, c), Command: c.WorstRun()})
+		p.Runs = append(p.Runs, replay{Case: describeCase(c), Results: summarizeCase(&r.Baseline, c), Command: c.WorstReplayCommand()})
 	}
 }
 
@@ -134,7 +134,7 @@ func (p *whatifPage) addMatrixOfCluster() {
 	for _, w := range workloadsWorstFirst(p.Report) {
 		switch {
 		case w.worst.severity == severityUnaffected:
-			p.Unaffected = append(p.Unaffected, p.Report.Label(w.Name))
+			p.Unaffected = append(p.Unaffected, p.Report.DisplayName(w.Name))
 		case slices.Contains(p.Report.Ignored, w.Name):
 			waived = append(waived, w)
 		case w.worst.severity.rank() >= severityDown.rank():
@@ -177,7 +177,7 @@ func summarizeCase(b *whatif.Baseline, c *whatif.DisruptionResult) []string {
 	var down, budgets []string
 	for _, w := range c.Workloads {
 		if w.State != whatif.StateDegraded {
-			down = append(down, b.Label(w.Name))
+			down = append(down, b.DisplayName(w.Name))
 		}
 	}
 	if down != nil {

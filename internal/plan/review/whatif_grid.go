@@ -69,7 +69,7 @@ func shortCaseName(c *whatif.DisruptionResult) string {
 type caseColumn struct {
 	heading
 	cases      []*whatif.DisruptionResult
-	unaffected *detail // the detail shared by all cells of the column that show no impact
+	unaffected *cellDetail // the detail shared by all cells of the column that show no impact
 }
 
 // columnsOfCases returns a column for each case if there are few, and otherwise one for each kind of case.
@@ -93,32 +93,33 @@ type impact struct {
 	caseResult *whatif.DisruptionResult
 	command    string // the ksim command that reproduces this impact
 	severity   severity
-	// Sort keys: the seconds spent down, and the seconds with fewer ready pods than usual. See whatif.DegradedWorkload.DownAtWorst for
+	// Sort keys: the seconds spent down, and the seconds with fewer ready pods than usual. See whatif.DegradedWorkload.WorstCaseDownSeconds for
 	// outages that outlast the run.
-	down, below float64
-	lines       []string // the short lines shown in the cell
-	results     []string // the sentences shown when the cell is opened
+	downSeconds, degradedSeconds float64
+	lines                        []string // the short lines shown in the cell
+	results                      []string // the sentences shown when the cell is opened
 }
 
 // compareImpacts orders impacts from worst to best.
 func compareImpacts(a, b impact) int {
-	return cmp.Or(cmp.Compare(b.severity.rank(), a.severity.rank()), cmp.Compare(b.down, a.down), cmp.Compare(b.below, a.below))
+	return cmp.Or(cmp.Compare(b.severity.rank(), a.severity.rank()), cmp.Compare(b.downSeconds, a.downSeconds),
+		cmp.Compare(b.degradedSeconds, a.degradedSeconds))
 }
 
 // impactFunc returns what a case does to the subject of one row.
 type impactFunc func(*whatif.DisruptionResult) impact
 
 func impactOnAPI(c *whatif.DisruptionResult) impact {
-	found := impact{caseResult: c, command: c.Run, severity: severityUnaffected, down: c.IfOutagesNeverEnd().API}
+	found := impact{caseResult: c, command: c.Run, severity: severityUnaffected, downSeconds: c.IfOutagesNeverEnd().API}
 	if c.API > 0 {
 		found.severity = severityDown
-		found.lines = append(found.lines, "down", "for "+describeLength(c.API, c.APIStillDown))
-		found.results = append(found.results, "The API accepts no writes for "+describeLength(c.API, c.APIStillDown)+".")
+		found.lines = append(found.lines, "down", "for "+describeOutageLength(c.API, c.APIStillDown))
+		found.results = append(found.results, "The API accepts no writes for "+describeOutageLength(c.API, c.APIStillDown)+".")
 	}
 	if c.Quorum > 0 {
 		found.severity = severityDown
 		found.lines = append(found.lines, "no etcd quorum")
-		found.results = append(found.results, "etcd has no quorum for "+describeLength(c.Quorum, c.QuorumStillLost)+".")
+		found.results = append(found.results, "etcd has no quorum for "+describeOutageLength(c.Quorum, c.QuorumStillLost)+".")
 	}
 	return found
 }
@@ -129,12 +130,12 @@ func impactOnWorkload(name string) impactFunc {
 		if i := slices.IndexFunc(c.Workloads, func(w whatif.DegradedWorkload) bool { return w.Name == name }); i >= 0 {
 			found = impactOfDegradation(&c.Workloads[i])
 		}
-		found.caseResult, found.command = c, c.RunOf(name)
+		found.caseResult, found.command = c, c.ReplayCommandFor(name)
 		if i := slices.IndexFunc(c.BlockedDrains, func(b whatif.BlockedEviction) bool { return b.Workload == name }); i >= 0 {
 			blocked := c.BlockedDrains[i]
 			if found.severity.rank() < severityMajor.rank() {
 				found.severity = severityMajor
-				found.command = c.DrainRunOf(name)
+				found.command = c.DrainReplayCommandFor(name)
 			}
 			found.lines = append(found.lines, "blocks the drain")
 			found.results = append(found.results, fmt.Sprintf("The PodDisruptionBudget %s blocks the drain: %s.", blocked.PDBName, blocked.Why))
@@ -144,12 +145,12 @@ func impactOnWorkload(name string) impactFunc {
 }
 
 func impactOfDegradation(w *whatif.DegradedWorkload) impact {
-	found := impact{severity: severityDown, down: w.DownAtWorst(), below: w.BelowAtWorst()}
+	found := impact{severity: severityDown, downSeconds: w.WorstCaseDownSeconds(), degradedSeconds: w.WorstCaseDegradedSeconds()}
 	add := func(line, result string) {
 		found.lines = append(found.lines, line)
 		found.results = append(found.results, result)
 	}
-	down := describeLength(w.Down, w.StillDown)
+	down := describeOutageLength(w.Down, w.StillDown)
 	switch w.State {
 	case whatif.StateNoPod:
 		add("no pod", "It is down for "+down+", and has no ready pod at worst.")
@@ -161,7 +162,7 @@ func impactOfDegradation(w *whatif.DegradedWorkload) impact {
 	default:
 		found.severity = severityMinor
 		add(fmt.Sprintf("%d of %d pods", w.Lowest, w.Wanted),
-			fmt.Sprintf("It has fewer than its %d pods for %s, and %d at worst.", w.Wanted, describeLength(w.Below, !w.Recovers), w.Lowest))
+			fmt.Sprintf("It has fewer than its %d pods for %s, and %d at worst.", w.Wanted, describeOutageLength(w.Below, !w.Recovers), w.Lowest))
 	}
 	if w.Recovers {
 		length := down
@@ -186,8 +187,8 @@ func impactOfDegradation(w *whatif.DegradedWorkload) impact {
 	return found
 }
 
-// describeLength formats the length of an outage. isOngoing means that the outage was still in progress when the run ended.
-func describeLength(seconds float64, isOngoing bool) string {
+// describeOutageLength formats the length of an outage. isOngoing means that the outage was still in progress when the run ended.
+func describeOutageLength(seconds float64, isOngoing bool) string {
 	if isOngoing {
 		return formatSeconds(seconds) + " or longer"
 	}
@@ -233,7 +234,7 @@ func (g *whatifGrid) addGroup(title string, workloads []rankedWorkload) {
 	}
 	group := rowGroup{Title: fmt.Sprintf("%s (%d)", title, len(workloads))}
 	for _, w := range workloads {
-		group.Rows = append(group.Rows, g.newRow(heading{g.report.Label(w.Name), describeWorkload(w.Workload)}, impactOnWorkload(w.Name)))
+		group.Rows = append(group.Rows, g.newRow(heading{g.report.DisplayName(w.Name), describeWorkload(w.Workload)}, impactOnWorkload(w.Name)))
 	}
 	g.Groups = append(g.Groups, group)
 }
@@ -272,10 +273,10 @@ func (g *whatifGrid) newRow(name heading, impactOf impactFunc) gridRow {
 }
 
 // unaffectedDetail returns the detail that all unaffected cells of a column share, creating it on first use.
-func (g *whatifGrid) unaffectedDetail(column *caseColumn) *detail {
+func (g *whatifGrid) unaffectedDetail(column *caseColumn) *cellDetail {
 	if column.unaffected == nil {
 		first := column.cases[0]
-		d := detail{Title: column.Name, Runs: []replay{{Case: describeCase(first), Results: []string{"It is not affected."}, Command: first.Run}}}
+		d := cellDetail{Title: column.Name, Runs: []replay{{Case: describeCase(first), Results: []string{"It is not affected."}, Command: first.Run}}}
 		if len(column.cases) > 1 {
 			d.Note = "The same holds in " + story.FormatCountWithNoun(len(column.cases)-1, "other case") + " of this kind."
 		}
@@ -284,8 +285,8 @@ func (g *whatifGrid) unaffectedDetail(column *caseColumn) *detail {
 	return column.unaffected
 }
 
-func detailOfImpacts(subject string, impacts []impact) detail {
-	d := detail{Title: subject}
+func detailOfImpacts(subject string, impacts []impact) cellDetail {
+	d := cellDetail{Title: subject}
 	var others []string
 	for i, found := range impacts {
 		if i < maxRunsInDetail {

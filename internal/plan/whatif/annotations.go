@@ -24,7 +24,7 @@ const (
 
 // AnnotationError is a mistake in an annotation of the user's objects.
 type AnnotationError struct {
-	Place      string // the file and, if it is known, the line; "" if the object comes from no file
+	Location   string // the file and, if it is known, the line; "" if the object comes from no file
 	Object     string // kind/namespace/name
 	Key, Value string
 	Problem    string
@@ -32,7 +32,7 @@ type AnnotationError struct {
 
 // Error says where the annotation is and what is wrong with it.
 func (e *AnnotationError) Error() string {
-	return strings.TrimPrefix(fmt.Sprintf("%s: %s: annotation %s: %q: %s", e.Place, e.Object, e.Key, e.Value, e.Problem), ": ")
+	return strings.TrimPrefix(fmt.Sprintf("%s: %s: annotation %s: %q: %s", e.Location, e.Object, e.Key, e.Value, e.Problem), ": ")
 }
 
 // annotation is an annotation together with the name of the object that has it.
@@ -45,7 +45,7 @@ type annotatedObject struct {
 }
 
 // annotatedObjects returns all objects whose annotations describe a workload.
-func (v *inventory) annotatedObjects(c *candidate) []annotatedObject {
+func (v *inventory) annotatedObjects(c *workloadCandidate) []annotatedObject {
 	all := []annotatedObject{{c.operator, v.customAnnotations[c.operator]}}
 	for _, part := range c.parts {
 		all = append(all, annotatedObject{part.name, part.object.GetAnnotations()}, annotatedObject{part.name, part.template.Annotations})
@@ -57,7 +57,7 @@ func (v *inventory) annotatedObjects(c *candidate) []annotatedObject {
 }
 
 // annotations returns each distinct value that a workload has for an annotation.
-func (v *inventory) annotations(c *candidate, key string) []annotation {
+func (v *inventory) annotations(c *workloadCandidate, key string) []annotation {
 	var found []annotation
 	for _, obj := range v.annotatedObjects(c) {
 		value, has := obj.annotations[key]
@@ -70,7 +70,7 @@ func (v *inventory) annotations(c *candidate, key string) []annotation {
 }
 
 // checkAnnotationKeys returns an error for a misspelled annotation, which would otherwise be ignored.
-func (v *inventory) checkAnnotationKeys(c *candidate) error {
+func (v *inventory) checkAnnotationKeys(c *workloadCandidate) error {
 	known := []string{quorumAnnotation, needsAnnotation}
 	for _, obj := range v.annotatedObjects(c) {
 		for _, key := range slices.Sorted(maps.Keys(obj.annotations)) {
@@ -128,7 +128,7 @@ func (v *inventory) controllerHasAnnotation(name, key string) bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(v.candidates, func(c *candidate) bool {
+	return slices.ContainsFunc(v.candidates, func(c *workloadCandidate) bool {
 		return slices.Contains(c.Parts, name) && len(v.annotations(c, key)) > 0
 	})
 }
@@ -139,13 +139,13 @@ func misplacedNotice(key string, obj api.Object) runner.Notice {
 }
 
 func (v *inventory) anyWorkloadHasAnnotation(key, value string) bool {
-	return slices.ContainsFunc(v.candidates, func(c *candidate) bool {
+	return slices.ContainsFunc(v.candidates, func(c *workloadCandidate) bool {
 		return slices.ContainsFunc(v.annotations(c, key), func(a annotation) bool { return a.value == value })
 	})
 }
 
 func (v *inventory) annotationError(a annotation, problem string) error {
-	return &AnnotationError{Place: v.locationOf(a), Object: a.object, Key: a.key, Value: a.value, Problem: problem}
+	return &AnnotationError{Location: v.locationOf(a), Object: a.object, Key: a.key, Value: a.value, Problem: problem}
 }
 
 // locationOf returns the file and line of the manifest that has an annotation. If no manifest has it, locationOf returns the name of the

@@ -18,18 +18,18 @@ import (
 )
 
 // Baseline is the state of the workloads when nothing is lost. Only differences from it count as effects of a disruption.
-// Every workload of the input is in exactly one of Workloads, NotExamined and Idle.
+// Every workload of the input is in exactly one of Workloads, NotExamined and IdleWorkloads.
 type Baseline struct {
-	Examined    int           `json:"examined"`    // the length of Workloads
-	NotExamined []NotExamined `json:"notExamined"` // workloads whose availability is unknown
-	// Idle lists the workloads that need not stay available, such as Jobs and workloads that are scaled to zero.
-	Idle         []NotExamined `json:"idle"`
-	SkippedFiles []NotExamined `json:"skippedFiles"` // files that could not be read, and may contain further workloads
-	Ignored      []string      `json:"ignored"`      // the workloads and files that the user has excluded with --ignore
-	Assumed      []string      `json:"assumed"`      // what the input did not say and ksim chose, one sentence each
-	Workloads    []Workload    `json:"examinedWorkloads"`
-	Pods         int           `json:"pods"` // number of pods in the dump or, if manifests are applied to it, in the simulated cluster
-	PDBs         []string      `json:"-"`    // the PodDisruptionBudgets, as namespace/name
+	ExaminedWorkloadCount int           `json:"examined"`    // the length of Workloads
+	NotExamined           []NotExamined `json:"notExamined"` // workloads whose availability is unknown
+	// IdleWorkloads lists the workloads that need not stay available, such as Jobs and workloads that are scaled to zero.
+	IdleWorkloads []NotExamined `json:"idle"`
+	SkippedFiles  []NotExamined `json:"skippedFiles"` // files that could not be read, and may contain further workloads
+	Ignored       []string      `json:"ignored"`      // the workloads and files that the user has excluded with --ignore
+	Assumed       []string      `json:"assumed"`      // what the input did not say and ksim chose, one sentence each
+	Workloads     []Workload    `json:"examinedWorkloads"`
+	Pods          int           `json:"pods"` // number of pods in the dump or, if manifests are applied to it, in the simulated cluster
+	PDBs          []string      `json:"-"`    // the PodDisruptionBudgets, as namespace/name
 	// HasUntriedPlacements is true if the scheduling rules in the manifests allow placements that may be worse than the simulated ones.
 	// Assumed then says why.
 	HasUntriedPlacements bool `json:"untriedPlacements"`
@@ -50,7 +50,7 @@ type Baseline struct {
 // RunBaseline runs a copy of the cluster without a fault, for as long as disruptions are observed, and determines which
 // workloads can be examined. addNodes is the value of the scenario parameter "add". A mistake in an annotation is returned as an
 // *AnnotationError.
-func RunBaseline(c *scenario.Copy, addNodes string, observeFor time.Duration, progress func(time.Duration) bool) (*Baseline, error) {
+func RunBaseline(c *scenario.ClusterCopy, addNodes string, observeFor time.Duration, progress func(time.Duration) bool) (*Baseline, error) {
 	s, err := c.Scenario(scenario.Param{Name: "add", Value: addNodes})
 	if err != nil {
 		return nil, err
@@ -109,7 +109,7 @@ func (b *Baseline) WorkloadNames() []string {
 	for _, w := range b.Workloads {
 		names = append(names, w.Name)
 	}
-	for _, w := range slices.Concat(b.NotExamined, b.Idle) {
+	for _, w := range slices.Concat(b.NotExamined, b.IdleWorkloads) {
 		names = append(names, w.Name)
 	}
 	return names
@@ -138,9 +138,9 @@ func (b *Baseline) Ignore(words []string) error {
 	return nil
 }
 
-// Unwaived returns the unexamined workloads and the skipped files, except those in b.Ignored. While this list is not empty, no
+// UnexaminedNotIgnored returns the unexamined workloads and the skipped files, except those in b.Ignored. While this list is not empty, no
 // --require condition counts as met.
-func (b *Baseline) Unwaived() []NotExamined {
+func (b *Baseline) UnexaminedNotIgnored() []NotExamined {
 	return slices.DeleteFunc(slices.Concat(b.NotExamined, b.SkippedFiles), func(n NotExamined) bool { return slices.Contains(b.Ignored, n.Name) })
 }
 
@@ -149,26 +149,26 @@ func (b *Baseline) workloadOf(part string) string { return cmp.Or(b.workloadByCo
 
 // isIdle reports whether a workload need not stay available, for example because it is a Job or is scaled to zero.
 func (b *Baseline) isIdle(workload string) bool {
-	return slices.ContainsFunc(b.Idle, func(n NotExamined) bool { return n.Name == workload })
+	return slices.ContainsFunc(b.IdleWorkloads, func(n NotExamined) bool { return n.Name == workload })
 }
 
 // inventory holds the state from which a Baseline is built. Its Tracker counts the ready pods of every workload that was found,
 // including those that later turn out not to be examinable.
 type inventory struct {
 	*Tracker
-	copy              *scenario.Copy // the user's dump and manifests; nil if the scenario is not built from such files
-	dump              *dump.Dump     // nil if the cluster does not come from a dump
+	copy              *scenario.ClusterCopy // the user's dump and manifests; nil if the scenario is not built from such files
+	dump              *dump.Dump            // nil if the cluster does not come from a dump
 	manifests         []scenario.ManifestObject
-	candidates        []*candidate
-	absent            []NotExamined                // workloads of the input that do not exist in the run
+	candidates        []*workloadCandidate
+	absentWorkloads   []NotExamined                // workloads of the input that do not exist in the run
 	customAnnotations map[string]map[string]string // the annotations of custom resources, by kind/namespace/name
 	podsAtEnd         map[types.UID]*corev1.Pod
-	assumed           []string
+	assumptions       []string
 	notices           []runner.Notice // features of the workloads and their dependencies that are not modeled
 	notReadyPods      []MissingPod
 
 	backends map[api.Key]volumeBackend // the storage backend of each PersistentVolumeClaim
-	// The file servers inside and outside the cluster, and the replicating storage drivers, that back the workloads' volumes. assumedStorage
+	// The file servers inside and outside the cluster, and the replicating storage drivers, that back the workloads' volumes. storageAssumptions
 	// lists them in the report's assumptions.
 	internalFileServers, externalFileServers, replicatingDrivers []string
 }
@@ -176,7 +176,8 @@ type inventory struct {
 // takeInventory finds the workloads of a run, and starts to count their ready pods.
 func takeInventory(r *runner.ScenarioRun) *inventory {
 	c := r.Scenario.Copy
-	v := &inventory{copy: c, dump: r.Scenario.Dump, candidates: groupParts(listParts(r.Cluster.World(), r.Scenario.Dump), r.Scenario.Dump),
+	v := &inventory{copy: c, dump: r.Scenario.Dump,
+		candidates:        groupIntoWorkloads(listControllersWithPods(r.Cluster.World(), r.Scenario.Dump), r.Scenario.Dump),
 		customAnnotations: map[string]map[string]string{}}
 	all := &Baseline{}
 	for _, one := range v.candidates {
@@ -217,9 +218,10 @@ func (v *inventory) buildBaseline() (*Baseline, error) {
 		v.noteObstaclesToNeeds(c)
 	}
 	v.excludeDependents()
-	b := &Baseline{NotExamined: append([]NotExamined{}, v.absent...), Idle: v.jobs(), SkippedFiles: []NotExamined{}, Ignored: []string{},
+	b := &Baseline{NotExamined: append([]NotExamined{}, v.absentWorkloads...), IdleWorkloads: v.jobs(), SkippedFiles: []NotExamined{},
+		Ignored: []string{},
 		Assumed: []string{}, Workloads: []Workload{}, Pods: v.countPods(),
-		Notices:      slices.Concat(v.run.Notices(v.run.Start), v.misplacedAnnotations(), v.jobsUnderPDBs(), v.notices),
+		Notices:      slices.Concat(v.run.Notices(v.run.Start), v.misplacedAnnotations(), v.noticesForJobsUnderPDBs(), v.notices),
 		NotReadyPods: v.notReadyPods, workloadByController: map[string]string{}, createsUnschedulablePods: v.controllersOfNewUnschedulablePods()}
 	for _, c := range v.candidates {
 		for _, part := range c.Parts {
@@ -227,19 +229,19 @@ func (v *inventory) buildBaseline() (*Baseline, error) {
 		}
 		switch {
 		case c.idle:
-			b.Idle = append(b.Idle, NotExamined{c.Name, c.why})
-		case c.why != "":
-			b.NotExamined = append(b.NotExamined, NotExamined{c.Name, c.why})
+			b.IdleWorkloads = append(b.IdleWorkloads, NotExamined{c.Name, c.whyNotExamined})
+		case c.whyNotExamined != "":
+			b.NotExamined = append(b.NotExamined, NotExamined{c.Name, c.whyNotExamined})
 		default:
 			b.Workloads = append(b.Workloads, c.Workload)
 		}
 	}
-	b.Examined = len(b.Workloads)
+	b.ExaminedWorkloadCount = len(b.Workloads)
 	b.UnusedPDBs = v.unusedPDBs()
 	if v.copy != nil {
 		b.Assumed = append(b.Assumed, v.copy.Assumed()...)
-		b.Assumed = append(b.Assumed, assumedPlacement(v.copy)...)
-		limits := v.assumedPlacementLimits()
+		b.Assumed = append(b.Assumed, placementAssumptions(v.copy)...)
+		limits := v.untriedPlacementCaveats()
 		b.Assumed = append(b.Assumed, limits...)
 		b.HasUntriedPlacements = len(limits) > 0
 	}
@@ -248,22 +250,22 @@ func (v *inventory) buildBaseline() (*Baseline, error) {
 			b.SkippedFiles = append(b.SkippedFiles, NotExamined{f.Name, f.Why})
 		}
 	}
-	b.Assumed = append(b.Assumed, slices.Concat(v.assumedQuorums(), v.assumedGroups(), v.assumedStorage(), v.assumed)...)
+	b.Assumed = append(b.Assumed, slices.Concat(v.quorumAssumptions(), v.groupingAssumptions(), v.storageAssumptions(), v.assumptions)...)
 	return b, nil
 }
 
 // findQuorumAndNeeds determines a workload's quorum and its dependencies, and checks its annotations.
-func (v *inventory) findQuorumAndNeeds(c *candidate) error {
+func (v *inventory) findQuorumAndNeeds(c *workloadCandidate) error {
 	if err := v.checkAnnotationKeys(c); err != nil {
 		return err
 	}
 	if err := v.findQuorum(c); err != nil {
 		return err
 	}
-	if c.why == "" && c.Wanted < c.Quorum {
-		c.why = fmt.Sprintf("it is below its quorum of %d even without a loss, with %d of %d pods ready", c.Quorum, c.Wanted, c.Replicas)
+	if c.whyNotExamined == "" && c.Wanted < c.Quorum {
+		c.whyNotExamined = fmt.Sprintf("it is below its quorum of %d even without a loss, with %d of %d pods ready", c.Quorum, c.Wanted, c.Replicas)
 		if c.Missing != "" {
-			c.why += ": " + c.Missing
+			c.whyNotExamined += ": " + c.Missing
 		}
 	}
 	if c.idle {
@@ -310,12 +312,12 @@ func (v *inventory) unusedPDBs() []string {
 	return names
 }
 
-// assumedQuorums describes the quorums that were inferred from PodDisruptionBudgets.
-func (v *inventory) assumedQuorums() []string {
+// quorumAssumptions describes the quorums that were inferred from PodDisruptionBudgets.
+func (v *inventory) quorumAssumptions() []string {
 	var names []string
 	for _, c := range v.candidates {
 		if c.QuorumIsInferred {
-			names = append(names, fmt.Sprintf("%s (%d of %d)", v.label(c.Name), c.Quorum, c.Replicas))
+			names = append(names, fmt.Sprintf("%s (%d of %d)", v.displayName(c.Name), c.Quorum, c.Replicas))
 		}
 	}
 	if names == nil {
@@ -325,11 +327,11 @@ func (v *inventory) assumedQuorums() []string {
 		strings.Join(names, ", "), quorumAnnotation)}
 }
 
-// assumedGroups describes the workloads that consist of several controllers.
-func (v *inventory) assumedGroups() []string {
+// groupingAssumptions describes the workloads that consist of several controllers.
+func (v *inventory) groupingAssumptions() []string {
 	var sentences []string
 	for _, c := range v.candidates {
-		if c.why == "" && len(c.Parts) > 1 && hasKind(c.Parts[0], "deployment", "statefulset") {
+		if c.whyNotExamined == "" && len(c.Parts) > 1 && hasKind(c.Parts[0], "deployment", "statefulset") {
 			sentences = append(sentences, fmt.Sprintf("%s is one workload, because these have the same owner and containers: %s", c.Name,
 				strings.Join(c.Parts, ", ")))
 		}

@@ -155,7 +155,7 @@ func (p *podBinPacker) buildTemplates() {
 			o.nodeInfo = fwk.NewNodeInfo()
 			o.nodeInfo.SetNode(p.nodeFromTemplate(o, "(new)"))
 			// Skip a template whose new nodes would match the disruption's target and be lost, too.
-			if dump.HasLabelOfTarget(o.nodeInfo.Node(), p.disruption.Target) {
+			if dump.MatchesLabelTarget(o.nodeInfo.Node(), p.disruption.Target) {
 				continue
 			}
 			for _, pod := range p.cache.Node(o.original.Name).Pods {

@@ -80,8 +80,8 @@ type BlockingPDB struct {
 	Name              string `json:"name"`
 	Why               string `json:"why"`
 	BlockedBeforeLoss bool   `json:"before"` // true if the PDB already allowed no eviction before the loss
-	// Overlaps is true if the PDB blocks evictions because another one selects the same pods.
-	Overlaps bool `json:"overlaps,omitempty"`
+	// OverlapsOtherPDB is true if the PDB blocks evictions because another one selects the same pods.
+	OverlapsOtherPDB bool `json:"overlaps,omitempty"`
 }
 
 // FormatNodeAdditions formats node additions as a value for the scenario parameter "add". before holds earlier additions,
@@ -107,7 +107,7 @@ func WorstCaseFailureTargets(d *dump.Dump) []string {
 
 // MeasureCapacity simulates a loss like Simulate and also fills in DisruptionResult.Capacity. If some pods do not fit, it repeats
 // the simulation with more nodes until it finds how many are enough.
-func MeasureCapacity(cluster *scenario.Copy, b *Baseline, e Disruption, observeFor time.Duration,
+func MeasureCapacity(cluster *scenario.ClusterCopy, b *Baseline, e Disruption, observeFor time.Duration,
 	progress func(time.Duration) bool) (*DisruptionResult, error) {
 	s := &capacitySearch{copy: cluster, baseline: b, disruption: e, observationDuration: observeFor, progress: progress,
 		results: map[string]*capacityResult{}}
@@ -142,7 +142,7 @@ func MeasureCapacity(cluster *scenario.Copy, b *Baseline, e Disruption, observeF
 
 // capacitySearch simulates one loss repeatedly with different sets of added nodes.
 type capacitySearch struct {
-	copy                *scenario.Copy
+	copy                *scenario.ClusterCopy
 	baseline            *Baseline
 	disruption          Disruption
 	observationDuration time.Duration

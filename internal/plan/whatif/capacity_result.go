@@ -318,7 +318,7 @@ func (a *capacityResult) markPodStuck(pod *corev1.Pod, rule Rule, why string) {
 
 // isReadyInBaseline reports whether all pods of a pod's workload stay ready when nothing is lost.
 func (s *nodeLossRun) isReadyInBaseline(pod *corev1.Pod) bool {
-	w := s.byPart[s.controllerOf(pod)]
+	w := s.byController[s.controllerOf(pod)]
 	return w != nil && w.Wanted == w.Replicas
 }
 
@@ -341,7 +341,7 @@ func (a *capacityResult) addStuckPod(pod *corev1.PodSpec, o SchedulingObstacle) 
 	addObstacle(&a.Obstacles, o)
 }
 
-const staysTerminating = "its pod stays Terminating until the node is deleted or has the taint " + corev1.TaintNodeOutOfService
+const staysTerminatingReason = "its pod stays Terminating until the node is deleted or has the taint " + corev1.TaintNodeOutOfService
 
 // belongsToJobThatAwaitsFailure reports whether a pod's Job does not replace terminating pods. That is so with podReplacementPolicy:
 // Failed, and with any podFailurePolicy.
@@ -378,10 +378,10 @@ func (a *capacityResult) findMissingPods() {
 		case lost && pod.DeletionTimestamp == nil:
 			a.markPodStuck(pod, RuleNotEvicted, a.whyNotEvicted(pod))
 		case lost && ownedBy(pod, "StatefulSet"):
-			a.markPodStuck(pod, RuleStatefulSet, staysTerminating)
+			a.markPodStuck(pod, RuleStatefulSet, staysTerminatingReason)
 			held = append(held, pod)
 		case lost && a.belongsToJobThatAwaitsFailure(pod):
-			a.markPodStuck(pod, RuleJob, "it replaces a pod only when that has failed, but "+staysTerminating)
+			a.markPodStuck(pod, RuleJob, "it replaces a pod only when that has failed, but "+staysTerminatingReason)
 			held = append(held, pod)
 		case lost || old != nil || isServing(pod) || pod.DeletionTimestamp != nil:
 		case api.UsesClaim(pod, "") && pod.Status.Phase == corev1.PodPending:
@@ -435,7 +435,7 @@ func (a *capacityResult) findRejectedPods() {
 		if _, quota, is := strings.Cut(why, "exceeded quota"); is {
 			rule, why = RuleQuota, "exceeded quota"+quota
 		}
-		a.addStuckPod(r.spec, SchedulingObstacle{Rule: rule, Pods: r.count, Why: why, Workload: a.baseline.workloadOf(r.part)})
+		a.addStuckPod(r.spec, SchedulingObstacle{Rule: rule, Pods: r.count, Why: why, Workload: a.baseline.workloadOf(r.controllerName)})
 	}
 }
 
@@ -467,7 +467,7 @@ func (a *capacityResult) findBlockingPDBs() {
 		name := api.KeyOf(b).String()
 		switch {
 		case slices.ContainsFunc(selected[i], isNeverEvicted):
-			a.Budgets = append(a.Budgets, BlockingPDB{Name: name, Why: whyOverlapBlocks, BlockedBeforeLoss: true, Overlaps: true})
+			a.Budgets = append(a.Budgets, BlockingPDB{Name: name, Why: whyOverlapBlocks, BlockedBeforeLoss: true, OverlapsOtherPDB: true})
 		case b.Status.DisruptionsAllowed == 0 && b.Status.CurrentHealthy > 0:
 			why := whyPDBBlocks(b, selected[i])
 			a.Budgets = append(a.Budgets, BlockingPDB{Name: name, Why: why, BlockedBeforeLoss: a.pdbsBlockedBeforeLoss[b.UID]})

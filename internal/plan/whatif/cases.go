@@ -22,7 +22,7 @@ const maxTotalSimulatedNodes = 20000
 // host an entire workload. If the nodes are interchangeable, it lists only one per zone. For a large cluster it lists only the nodes
 // whose loss matters most; left is the number of nodes omitted for that reason. Choosing those nodes may require a simulation; err is
 // the error of that simulation.
-func Disruptions(c *scenario.Copy) (all []Disruption, left int, err error) {
+func Disruptions(c *scenario.ClusterCopy) (all []Disruption, left int, err error) {
 	d := c.Dump
 	var nodes []string
 	if hasInterchangeableNodes(c) {
@@ -49,7 +49,7 @@ func drainsOf(nodes []string) []Disruption {
 // workersToSimulate returns the workers, each as node/NAME. For a large cluster it returns only the workers whose loss matters most and
 // those on which the manifests' pods are scheduled; left is the number omitted. Finding the latter takes a simulation, which may fail with
 // err.
-func workersToSimulate(c *scenario.Copy) (nodes []string, left int, err error) {
+func workersToSimulate(c *scenario.ClusterCopy) (nodes []string, left int, err error) {
 	d := c.Dump
 	nodes = d.MostCriticalWorkers(max(20, maxTotalSimulatedNodes/2/d.Nodes()))
 	for _, thing := range WorstCaseFailureTargets(d) {
@@ -71,7 +71,7 @@ func workersToSimulate(c *scenario.Copy) (nodes []string, left int, err error) {
 // hasInterchangeableNodes reports whether all nodes of a zone have the same worst outcome when they are lost. That is the case if ksim
 // generated the nodes instead of reading them from a dump, so that they are identical and start empty, and no manifest refers to a node
 // by name.
-func hasInterchangeableNodes(c *scenario.Copy) bool {
+func hasInterchangeableNodes(c *scenario.ClusterCopy) bool {
 	if c.Nodes == "" || len(c.Dump.Files) > 1 { // A file besides the generated nodes holds objects from a real cluster, such as volumes.
 		return false
 	}
@@ -107,7 +107,7 @@ func oneNodePerZone(d *dump.Dump) []string {
 // workersChosenForNewPods returns the workers on which the scheduler places the pods that have no node in the dump, each as node/NAME.
 // In a large cluster these are usually the emptiest workers, whose loss would not be simulated otherwise. If several workers have the
 // same scheduler score, anyWorker is preferred.
-func workersChosenForNewPods(c *scenario.Copy, anyWorker string) ([]string, error) {
+func workersChosenForNewPods(c *scenario.ClusterCopy, anyWorker string) ([]string, error) {
 	s, err := c.Scenario(scenario.Param{Name: "lose", Value: anyWorker})
 	if err != nil {
 		return nil, err

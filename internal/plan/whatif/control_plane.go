@@ -12,15 +12,15 @@ import (
 type controlPlaneStats struct {
 	endpointMachine string // the one API server to which clients connect; "" if there is a load balancer
 
-	quorumLost                bool
-	apiLost                   bool // no write can succeed: etcd has no quorum, or clients reach no ready API server
-	runningAPIServers         int  // API servers whose machine is powered on
-	stoppedAPIServers         int
-	withoutQuorum, withoutAPI time.Duration
+	quorumLost                  bool
+	apiLost                     bool // no write can succeed: etcd has no quorum, or clients reach no ready API server
+	runningAPIServers           int  // API servers whose machine is powered on
+	stoppedAPIServers           int
+	quorumDowntime, apiDowntime time.Duration
 
-	// mayRecover is true if the API is lost only because no API server is ready, as during an election in etcd.
-	mayRecover bool
-	unreadyFor time.Duration // how long mayRecover has been true
+	// awaitingReadyAPIServer is true if the API is lost only because no API server is ready, as during an election in etcd.
+	awaitingReadyAPIServer bool
+	unreadyFor             time.Duration // how long awaitingReadyAPIServer has been true
 }
 
 // longestElection is how long API servers may be unready while etcd has a quorum before the API counts as down. A heuristic: with etcd's
@@ -45,8 +45,8 @@ func (s *controlPlaneStats) update(state truth.ActualClusterState, poweredOn map
 	}
 	s.quorumLost = !state.Etcd().Quorum
 	s.apiLost = s.quorumLost || !ready
-	s.mayRecover = !s.quorumLost && reachable && !ready
-	if !s.mayRecover {
+	s.awaitingReadyAPIServer = !s.quorumLost && reachable && !ready
+	if !s.awaitingReadyAPIServer {
 		s.unreadyFor = 0
 	}
 }
@@ -54,16 +54,16 @@ func (s *controlPlaneStats) update(state truth.ActualClusterState, poweredOn map
 // add adds the elapsed time to the duration of each outage that is in progress.
 func (s *controlPlaneStats) add(elapsed time.Duration) {
 	if s.quorumLost {
-		s.withoutQuorum += elapsed
+		s.quorumDowntime += elapsed
 	}
 	switch {
-	case s.mayRecover && s.unreadyFor <= longestElection:
+	case s.awaitingReadyAPIServer && s.unreadyFor <= longestElection:
 		s.unreadyFor += elapsed
 		if s.unreadyFor > longestElection {
-			s.withoutAPI += s.unreadyFor
+			s.apiDowntime += s.unreadyFor
 		}
 	case s.apiLost:
-		s.withoutAPI += elapsed
+		s.apiDowntime += elapsed
 	}
 }
 

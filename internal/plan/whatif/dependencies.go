@@ -17,7 +17,7 @@ import (
 
 // findNeeds records the workloads and Services that a workload depends on. They come from its ksim.dev/needs annotation, and from
 // "needs=" in the annotations that describe the behavior of its containers.
-func (v *inventory) findNeeds(c *candidate) error {
+func (v *inventory) findNeeds(c *workloadCandidate) error {
 	for _, a := range v.annotations(c, needsAnnotation) {
 		words := strings.Fields(strings.ReplaceAll(a.value, ",", " "))
 		if len(words) == 0 {
@@ -50,7 +50,7 @@ func (v *inventory) findNeeds(c *candidate) error {
 
 // addNamedNeed makes c depend on the workload with the given name or, if there is none, on the Service with that name. A name without a
 // namespace is looked up in c's namespace.
-func (v *inventory) addNamedNeed(c *candidate, word string) error {
+func (v *inventory) addNamedNeed(c *workloadCandidate, word string) error {
 	matches := func(full string) bool {
 		kind, namespace, name := splitWorkloadName(full)
 		withoutNamespace := strings.EqualFold(word, name) || strings.EqualFold(word, kind+"/"+name)
@@ -63,7 +63,7 @@ func (v *inventory) addNamedNeed(c *candidate, word string) error {
 			found = append(found, other.Name)
 		}
 	}
-	for _, other := range v.absent {
+	for _, other := range v.absentWorkloads {
 		known = append(known, other.Name)
 		if matches(other.Name) {
 			found = append(found, other.Name)
@@ -116,9 +116,10 @@ func (v *inventory) serviceAt(address, namespace string) *corev1.Service {
 }
 
 // addServiceNeed makes a workload depend on the workloads behind a Service.
-func (v *inventory) addServiceNeed(c *candidate, service *corev1.Service) {
+func (v *inventory) addServiceNeed(c *workloadCandidate, service *corev1.Service) {
 	if len(service.Spec.Selector) == 0 {
-		v.assumed = appendMissing(v.assumed, fmt.Sprintf("the Service %s has no selector, so it counts as always available", api.KeyOf(service)))
+		v.assumptions = appendMissing(v.assumptions,
+			fmt.Sprintf("the Service %s has no selector, so it counts as always available", api.KeyOf(service)))
 		return
 	}
 	if ptr.Deref(service.Spec.InternalTrafficPolicy, "") == corev1.ServiceInternalTrafficPolicyLocal {
@@ -147,7 +148,7 @@ func (v *inventory) addServiceNeed(c *candidate, service *corev1.Service) {
 }
 
 // addNeed adds a dependency to the workload, unless it is already listed or the workload is itself one of its providers.
-func (c *candidate) addNeed(need Need) {
+func (c *workloadCandidate) addNeed(need Need) {
 	known := slices.ContainsFunc(c.Needs, func(other Need) bool { return other.Name == need.Name })
 	if !known && !slices.Contains(need.AnyOf, c.Name) {
 		c.Needs = append(c.Needs, need)
@@ -159,19 +160,19 @@ func (c *candidate) addNeed(need Need) {
 func (v *inventory) excludeDependents() {
 	examined := map[string]bool{}
 	for _, c := range v.candidates {
-		examined[c.Name] = c.why == ""
+		examined[c.Name] = c.whyNotExamined == ""
 	}
 	isExamined := func(name string) bool { return examined[name] || strings.HasPrefix(name, nodeNeedPrefix) }
 	for spreading := true; spreading; {
 		spreading = false
 		for _, c := range v.candidates {
 			i := slices.IndexFunc(c.Needs, func(need Need) bool { return !slices.ContainsFunc(need.AnyOf, isExamined) })
-			if c.why != "" || i < 0 {
+			if c.whyNotExamined != "" || i < 0 {
 				continue
 			}
-			c.why = fmt.Sprintf("it needs the Service %s, which selects no workload", ShortName(c.Needs[i].Name))
+			c.whyNotExamined = fmt.Sprintf("it needs the Service %s, which selects no workload", ShortName(c.Needs[i].Name))
 			if providers := c.Needs[i].AnyOf; len(providers) > 0 {
-				c.why = fmt.Sprintf("it needs %s, which is not examined", v.label(providers[0]))
+				c.whyNotExamined = fmt.Sprintf("it needs %s, which is not examined", v.displayName(providers[0]))
 			}
 			examined[c.Name] = false
 			spreading = true

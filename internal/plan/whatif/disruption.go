@@ -143,7 +143,8 @@ type Disruption struct {
 
 // Simulate applies a disruption to a copy of the cluster and observes it for the given duration. progress is passed on
 // as runner.Options.Progress. An error means that the simulation could not be run.
-func Simulate(c *scenario.Copy, b *Baseline, e Disruption, observeFor time.Duration, progress func(time.Duration) bool) (*DisruptionResult, error) {
+func Simulate(c *scenario.ClusterCopy, b *Baseline, e Disruption, observeFor time.Duration,
+	progress func(time.Duration) bool) (*DisruptionResult, error) {
 	simulate := func(e Disruption) (*DisruptionResult, error) { return e.simulateOnce(c, b, observeFor, progress) }
 	result, err := simulate(e)
 	if err != nil {
@@ -156,7 +157,8 @@ func Simulate(c *scenario.Copy, b *Baseline, e Disruption, observeFor time.Durat
 }
 
 // simulateOnce simulates a disruption a single time, without any Rerun.
-func (e Disruption) simulateOnce(c *scenario.Copy, b *Baseline, observeFor time.Duration, progress func(time.Duration) bool) (*DisruptionResult, error) {
+func (e Disruption) simulateOnce(c *scenario.ClusterCopy, b *Baseline, observeFor time.Duration,
+	progress func(time.Duration) bool) (*DisruptionResult, error) {
 	t, err := e.runUntilStart(c, b, observeFor, progress)
 	if err != nil {
 		return nil, err
@@ -170,7 +172,8 @@ func (e Disruption) simulateOnce(c *scenario.Copy, b *Baseline, observeFor time.
 
 // runUntilStart runs a copy of the cluster until just before the disruption, and starts tracking it. The run can continue for
 // up to length afterward. The caller must close the run's kernel.
-func (e Disruption) runUntilStart(c *scenario.Copy, b *Baseline, length time.Duration, progress func(time.Duration) bool) (*Tracker, error) {
+func (e Disruption) runUntilStart(c *scenario.ClusterCopy, b *Baseline, length time.Duration,
+	progress func(time.Duration) bool) (*Tracker, error) {
 	set := []scenario.Param{{Name: e.Action, Value: e.Target}, {Name: "placeOnly", Value: e.PlaceOnly},
 		{Name: "add", Value: e.AddNodes}, {Name: "for", Value: length.String()}}
 	if e.EvictAtOnce {
@@ -261,8 +264,8 @@ func (t *Tracker) result(d *dump.Dump, e Disruption) (*DisruptionResult, error) 
 	c := &DisruptionResult{Workloads: t.DegradedWorkloads(), BlockedDrains: []BlockedEviction{}, StillTerminating: []UnfinishedEviction{},
 		UnexpectedlyNotReadyPods: t.baseline.NotReadyPods}
 	c.untriedPlacements = t.untriedPlacements
-	c.API = roundedSeconds(t.controlPlane.withoutAPI)
-	c.Quorum = roundedSeconds(t.controlPlane.withoutQuorum)
+	c.API = roundedSeconds(t.controlPlane.apiDowntime)
+	c.Quorum = roundedSeconds(t.controlPlane.quorumDowntime)
 	c.APIStillDown = t.controlPlane.apiLost
 	c.QuorumStillLost = t.controlPlane.quorumLost
 	c.Unmodeled = slices.DeleteFunc(r.Notices(r.Start), func(n runner.Notice) bool { return slices.Contains(d.NotModelled, n.What) })
@@ -298,13 +301,13 @@ func (c *DisruptionResult) severity() []float64 {
 	for i := range c.Workloads {
 		w := &c.Workloads[i]
 		if w.standalonePodSortKey() == 1 {
-			bare += w.DownAtWorst()
+			bare += w.WorstCaseDownSeconds()
 			continue
 		}
-		down += w.DownAtWorst()
-		gone += w.BelowAtWorst() * float64(w.Wanted-w.Lowest) / float64(w.Wanted)
+		down += w.WorstCaseDownSeconds()
+		gone += w.WorstCaseDegradedSeconds() * float64(w.Wanted-w.Lowest) / float64(w.Wanted)
 	}
-	return []float64{lengthAtWorst(c.API, c.APIStillDown), lengthAtWorst(c.Quorum, c.QuorumStillLost), down, gone, bare}
+	return []float64{worstCaseSeconds(c.API, c.APIStillDown), worstCaseSeconds(c.Quorum, c.QuorumStillLost), down, gone, bare}
 }
 
 // standalonePodSortKey returns 1 if the workload is a standalone pod and 0 otherwise, for use as a sort key.

@@ -127,9 +127,9 @@ func controllerWithoutReplicaCount(pod *corev1.Pod) string {
 	return "the " + kind + " " + name
 }
 
-// jobsUnderPDBs returns a notice for each Job or CronJob whose pods can make a PodDisruptionBudget block a drain. The simulation may miss
-// this, because those pods need not exist during the simulated drain. Jobs that have finished in the dump are skipped.
-func (v *inventory) jobsUnderPDBs() (notices []runner.Notice) {
+// noticesForJobsUnderPDBs returns a notice for each Job or CronJob whose pods can make a PodDisruptionBudget block a drain. The simulation
+// may miss this, because those pods need not exist during the simulated drain. Jobs that have finished in the dump are skipped.
+func (v *inventory) noticesForJobsUnderPDBs() (notices []runner.Notice) {
 	objects := slices.Concat(v.clusterState.Objects(api.CronJobs), v.clusterState.Objects(api.Jobs))
 	if v.dump != nil { // Include the dump's Jobs, because a Job with a TTL may already have been deleted from the simulated cluster.
 		objects = append(objects, v.dump.List(api.Jobs)...)

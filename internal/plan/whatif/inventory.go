@@ -88,8 +88,8 @@ type controllerWithPods struct {
 	pods     []*corev1.Pod // excludes terminating pods, except for a standalone pod on a lost node
 }
 
-// listParts returns the controllers and standalone pods of a cluster, sorted by name. It leaves out Jobs.
-func listParts(state truth.ActualClusterState, d *dump.Dump) []*controllerWithPods {
+// listControllersWithPods returns the controllers and standalone pods of a cluster, sorted by name. It leaves out Jobs.
+func listControllersWithPods(state truth.ActualClusterState, d *dump.Dump) []*controllerWithPods {
 	parts := map[string]*controllerWithPods{}
 	add := func(obj api.Object, replicas *int32, template *corev1.PodTemplateSpec) {
 		name := nameOfObject(obj)
@@ -126,18 +126,18 @@ func listParts(state truth.ActualClusterState, d *dump.Dump) []*controllerWithPo
 	return slices.SortedFunc(maps.Values(parts), func(a, b *controllerWithPods) int { return strings.Compare(a.name, b.name) })
 }
 
-// candidate is a workload found in the cluster, together with the decision whether it can be examined.
-type candidate struct {
+// workloadCandidate is a workload found in the cluster, together with the decision whether it can be examined.
+type workloadCandidate struct {
 	Workload
-	parts    []*controllerWithPods
-	operator string // the name of the custom resource that is the workload's top-level owner; "" if there is none
-	why      string // why the workload is not examined; "" if it is
-	idle     bool   // true if the workload is not examined because it need not stay available, as when it is scaled to zero
+	parts          []*controllerWithPods
+	operator       string // the name of the custom resource that is the workload's top-level owner; "" if there is none
+	whyNotExamined string // why the workload is not examined; "" if it is
+	idle           bool   // true if the workload is not examined because it need not stay available, as when it is scaled to zero
 }
 
-func (c *candidate) namespace() string { return c.parts[0].object.GetNamespace() }
+func (c *workloadCandidate) namespace() string { return c.parts[0].object.GetNamespace() }
 
-func (c *candidate) pods() []*corev1.Pod {
+func (c *workloadCandidate) pods() []*corev1.Pod {
 	var pods []*corev1.Pod
 	for _, part := range c.parts {
 		pods = append(pods, part.pods...)
@@ -145,11 +145,11 @@ func (c *candidate) pods() []*corev1.Pod {
 	return pods
 }
 
-// groupParts groups controllers and standalone pods into workloads. They form one workload if they have the same custom resource as
+// groupIntoWorkloads groups controllers and standalone pods into workloads. They form one workload if they have the same custom resource as
 // their top owner and the same serviceFingerprint. Any other one is a workload of its own. d may be nil. The result is sorted by name.
-func groupParts(parts []*controllerWithPods, d *dump.Dump) []*candidate {
-	var all []*candidate
-	byService := map[string]*candidate{}
+func groupIntoWorkloads(parts []*controllerWithPods, d *dump.Dump) []*workloadCandidate {
+	var all []*workloadCandidate
+	byService := map[string]*workloadCandidate{}
 	for _, part := range parts {
 		operator := operatorOf(part, d)
 		service := part.name
@@ -158,7 +158,7 @@ func groupParts(parts []*controllerWithPods, d *dump.Dump) []*candidate {
 		}
 		c := byService[service]
 		if c == nil {
-			c = &candidate{Workload: Workload{Name: part.name, Needs: []Need{}}, operator: operator}
+			c = &workloadCandidate{Workload: Workload{Name: part.name, Needs: []Need{}}, operator: operator}
 			byService[service] = c
 			all = append(all, c)
 		}
@@ -167,7 +167,7 @@ func groupParts(parts []*controllerWithPods, d *dump.Dump) []*candidate {
 		c.Replicas += part.replicas
 	}
 	renameOperatorWorkloads(all)
-	slices.SortFunc(all, func(a, b *candidate) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(all, func(a, b *workloadCandidate) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
 
@@ -200,16 +200,16 @@ func serviceFingerprint(part *controllerWithPods) string {
 		words = append(words, container.Name, imageWithoutVersion(container.Image), program)
 	}
 	for _, key := range slices.Sorted(maps.Keys(part.template.Labels)) {
-		if value := part.template.Labels[key]; describesPurpose(key, value, hasKind(part.name, "pod")) {
+		if value := part.template.Labels[key]; isPurposeLabel(key, value, hasKind(part.name, "pod")) {
 			words = append(words, key+"="+value)
 		}
 	}
 	return strings.Join(words, " ")
 }
 
-// describesPurpose reports whether a label says what a pod is for. Operators also label running pods with their present
+// isPurposeLabel reports whether a label says what a pod is for. Operators also label running pods with their present
 // state, as in role=primary, so fewer labels count on a pod than in a template.
-func describesPurpose(key, value string, onPod bool) bool {
+func isPurposeLabel(key, value string, onPod bool) bool {
 	name := strings.ToLower(key[strings.LastIndex(key, "/")+1:])
 	isFlag := value == "true" || value == "false"
 	isRole := strings.Contains(name, "role")
@@ -236,7 +236,7 @@ func imageWithoutVersion(image string) string {
 // renameOperatorWorkloads names each operator-managed workload after its custom resource, unless the workload is a single Deployment,
 // StatefulSet or DaemonSet. If the resource has several workloads, the first container's name tells them apart, as in
 // kafka/data/events:zookeeper.
-func renameOperatorWorkloads(all []*candidate) {
+func renameOperatorWorkloads(all []*workloadCandidate) {
 	services := map[string]int{}
 	for _, c := range all {
 		services[c.operator]++

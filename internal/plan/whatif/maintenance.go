@@ -37,8 +37,8 @@ type MaintenancePlan struct {
 	// the workloads that end with fewer pods because their operator does not run in the copy
 	WithoutOperator []string `json:"withoutOperator,omitempty"`
 	// what was still missing when the plan gave up waiting after its last stage; empty if the cluster recovered or that stage failed
-	Unrecovered  string  `json:"unrecovered,omitempty"`
-	DrainTimeout float64 `json:"drainTimeout"` // seconds after which a drain counts as failed
+	WhyNotRecovered string  `json:"unrecovered,omitempty"`
+	DrainTimeout    float64 `json:"drainTimeout"` // seconds after which a drain counts as failed
 	// blocked evictions for which ksim has no command to suggest, one for each workload and PodDisruptionBudget
 	NoCommandFor []BlockedEviction `json:"noCommandFor"`
 	// the commands of First and Last that failed in the simulation
@@ -91,7 +91,7 @@ type RedundancyGap struct {
 // MaintenanceDrains lists the drains that make up a maintenance plan for the whole cluster. For a large cluster it
 // lists only the workers whose loss matters most; left is the number of nodes omitted. Choosing those workers may require a
 // simulation; err is the error of that simulation.
-func MaintenanceDrains(c *scenario.Copy) (all []Disruption, left int, err error) {
+func MaintenanceDrains(c *scenario.ClusterCopy) (all []Disruption, left int, err error) {
 	for _, master := range c.Dump.ControlPlaneNodes() {
 		all = append(all, Disruption{Action: "drain", Target: strings.Replace(master, "control-plane/", "node/", 1)})
 	}
@@ -101,12 +101,12 @@ func MaintenanceDrains(c *scenario.Copy) (all []Disruption, left int, err error)
 
 // PlanMaintenance builds a maintenance plan for the nodes drained in cases, and simulates it. off is how long each node
 // stays powered off. If the plan has to unblock drains and does harm, other strategies are tried, and the best plan is returned.
-func PlanMaintenance(c *scenario.Copy, b *Baseline, cases []*DisruptionResult, off time.Duration,
+func PlanMaintenance(c *scenario.ClusterCopy, b *Baseline, cases []*DisruptionResult, off time.Duration,
 	progress func(time.Duration) bool) (*MaintenancePlan, error) {
-	planner := &maintenancePlanner{cluster: c, baseline: b, cases: cases, off: off, progress: progress}
-	strategies := []unblockStrategy{scaleUpOnly}
+	planner := &maintenancePlanner{cluster: c, baseline: b, cases: cases, powerOffDuration: off, progress: progress}
+	strategies := []unblockStrategy{strategyScaleUpOnly}
 	if hasUnblockedNode(c.Dump, cases) {
-		strategies = []unblockStrategy{restartWithinBudget, scaleUpOnly, restartWithinQuorum}
+		strategies = []unblockStrategy{strategyRestartWithinPDB, strategyScaleUpOnly, strategyRestartWithinQuorum}
 	}
 	var best *MaintenancePlan
 	for _, strategy := range strategies {
@@ -114,10 +114,10 @@ func PlanMaintenance(c *scenario.Copy, b *Baseline, cases []*DisruptionResult, o
 		if err != nil {
 			return nil, err
 		}
-		if best == nil || plan != nil && plan.harm().isClearlyLessThan(best.harm()) {
+		if best == nil || plan != nil && plan.impact().isClearlyLessThan(best.impact()) {
 			best = plan
 		}
-		if len(best.First) == 0 || best.harm() == (planHarm{}) {
+		if len(best.First) == 0 || best.impact() == (planImpact{}) {
 			break
 		}
 	}
@@ -128,24 +128,25 @@ func PlanMaintenance(c *scenario.Copy, b *Baseline, cases []*DisruptionResult, o
 type unblockStrategy int
 
 const (
-	// restartWithinBudget cordons all blocked nodes. It restarts the Deployments that keep their budget's minimum during a rollout, or
+	// strategyRestartWithinPDB cordons all blocked nodes. It restarts the Deployments that keep their budget's minimum during a rollout, or
 	// that an extra replica would not unblock. The other workloads get an extra replica.
-	restartWithinBudget unblockStrategy = iota
-	// scaleUpOnly adds replicas and cordons nothing. It is better if the blocked nodes make up a zone or pool to which some pods are tied.
-	scaleUpOnly
-	// restartWithinQuorum is like restartWithinBudget, but restarts every Deployment that stays available. It is better if there is no
-	// room for an extra replica.
-	restartWithinQuorum
+	strategyRestartWithinPDB unblockStrategy = iota
+	// strategyScaleUpOnly adds replicas and cordons nothing. It is better if the blocked nodes make up a zone or pool to which some pods are
+	// tied.
+	strategyScaleUpOnly
+	// strategyRestartWithinQuorum is like strategyRestartWithinPDB, but restarts every Deployment that stays available. It is better if there
+	// is no room for an extra replica.
+	strategyRestartWithinQuorum
 )
 
-// planHarm sums up what goes wrong in a maintenance plan.
-type planHarm struct {
+// planImpact sums up what goes wrong in a maintenance plan.
+type planImpact struct {
 	failures int     // failed stages and commands
 	downtime float64 // seconds, summed over the workloads
 }
 
-func (p *MaintenancePlan) harm() planHarm {
-	harm := planHarm{failures: len(p.FailedCommands)}
+func (p *MaintenancePlan) impact() planImpact {
+	harm := planImpact{failures: len(p.FailedCommands)}
 	for _, stage := range p.Stages {
 		if stage.Failed != "" {
 			harm.failures++
@@ -159,7 +160,7 @@ func (p *MaintenancePlan) harm() planHarm {
 	return harm
 }
 
-func (h planHarm) isClearlyLessThan(other planHarm) bool {
+func (h planImpact) isClearlyLessThan(other planImpact) bool {
 	// A heuristic: downtime differences of up to this many seconds are noise, because boot and pod startup times vary between runs.
 	const noise = 30
 	return h.failures < other.failures || h.failures == other.failures && h.downtime < other.downtime-noise
@@ -167,13 +168,13 @@ func (h planHarm) isClearlyLessThan(other planHarm) bool {
 
 // maintenancePlanner holds the arguments of PlanMaintenance.
 type maintenancePlanner struct {
-	cluster  *scenario.Copy
-	baseline *Baseline
-	cases    []*DisruptionResult
-	off      time.Duration
-	progress func(time.Duration) bool
+	cluster          *scenario.ClusterCopy
+	baseline         *Baseline
+	cases            []*DisruptionResult
+	powerOffDuration time.Duration
+	progress         func(time.Duration) bool
 
-	tried [][]string // the First commands of the plans that have been simulated
+	triedUnblockCommands [][]string // the First commands of the plans that have been simulated
 }
 
 // hasUnblockedNode reports whether there is a schedulable node whose drain is not blocked in any of the cases.
@@ -202,17 +203,17 @@ func (m *maintenancePlanner) simulate(strategy unblockStrategy) (*MaintenancePla
 	defer before.Close()
 	p := &MaintenancePlan{FailedCommands: []FailedCommand{}, EtcdLeader: etcdLeaderMachine(before.Cluster.World())}
 	p.Stages = orderStages(d, m.cases, p.EtcdLeader)
-	p.DrainTimeout = drainTimeout(before.Cluster.World(), m.off).Seconds()
+	p.DrainTimeout = drainTimeout(before.Cluster.World(), m.powerOffDuration).Seconds()
 	scaledUp := m.addUnblockCommands(p, before.Cluster.World(), strategy)
-	if slices.ContainsFunc(m.tried, func(commands []string) bool { return slices.Equal(commands, p.First) }) {
+	if slices.ContainsFunc(m.triedUnblockCommands, func(commands []string) bool { return slices.Equal(commands, p.First) }) {
 		return nil, nil
 	}
-	m.tried = append(m.tried, p.First)
-	recovery, err := newRecoveryRule(before, m.off, scaledUp)
+	m.triedUnblockCommands = append(m.triedUnblockCommands, p.First)
+	recovery, err := newRecoveryRule(before, m.powerOffDuration, scaledUp)
 	if err != nil {
 		return nil, err
 	}
-	p.Scenario = p.scenarioYAML(c, recovery.condition(d.LostControlPlaneMachines()), m.off)
+	p.Scenario = p.scenarioYAML(c, recovery.condition(d.LostControlPlaneMachines()), m.powerOffDuration)
 	s, err = scenario.Parse(scenario.Source{Name: "maintenance.yaml", Data: []byte(p.Scenario), Copy: c})
 	if err != nil {
 		return nil, err
@@ -234,8 +235,8 @@ func (m *maintenancePlanner) simulate(strategy unblockStrategy) (*MaintenancePla
 	w.expectDaemonPodsBack()
 	p.NeverRedundantWorkloads, p.Workloads = w.neverRedundantWorkloads, w.DegradedWorkloads()
 	p.WithoutOperator = w.workloadsAwaitingOperator()
-	p.API = roundedSeconds(w.controlPlane.withoutAPI)
-	p.Quorum = roundedSeconds(w.controlPlane.withoutQuorum)
+	p.API = roundedSeconds(w.controlPlane.apiDowntime)
+	p.Quorum = roundedSeconds(w.controlPlane.quorumDowntime)
 	p.APIStillDown = w.controlPlane.apiLost
 	p.QuorumStillLost = w.controlPlane.quorumLost
 	stillFailing := failingPods(d, r.Cluster.World())
@@ -250,7 +251,7 @@ func (t *Tracker) workloadsAwaitingOperator() []string {
 	var names []string
 	for _, w := range t.workloads {
 		ownsPodsDirectly := slices.ContainsFunc(w.Parts, func(part string) bool { return hasKind(part, "pod") })
-		if ownsPodsDirectly && !hasKind(w.Name, "pod") && w.ready < w.expected {
+		if ownsPodsDirectly && !hasKind(w.Name, "pod") && w.readyPods < w.expectedPods {
 			names = append(names, w.Name)
 		}
 	}
@@ -387,11 +388,11 @@ func (m *maintenancePlanner) addUnblockCommands(p *MaintenancePlan, state truth.
 		canAddPod := hasKind(workload, "deployment", "statefulset") && controller != nil && !sharesSingleNodeClaim(state, controller)
 		canScale := canAddPod && !slices.Contains(scalingIsUseless, workload)
 		kept, replicas := podsKeptDuringRestart(controller)
-		canRestart := canAddPod && strategy != scaleUpOnly && kept >= m.podsNeededBy(workload)
+		canRestart := canAddPod && strategy != strategyScaleUpOnly && kept >= m.podsNeededBy(workload)
 		// Cap the PDB's minimum at replicas, because the PDB may also count the pods of other workloads.
 		keepsBudget := kept >= min(budgetMinimum[workload], replicas)
 		switch {
-		case canRestart && (keepsBudget || !canScale || strategy == restartWithinQuorum):
+		case canRestart && (keepsBudget || !canScale || strategy == strategyRestartWithinQuorum):
 			if !keepsBudget {
 				p.BelowBudget = append(p.BelowBudget, workload)
 			}
@@ -411,7 +412,7 @@ func (m *maintenancePlanner) addUnblockCommands(p *MaintenancePlan, state truth.
 			}
 		}
 	}
-	if len(p.First) > 0 && strategy != scaleUpOnly {
+	if len(p.First) > 0 && strategy != strategyScaleUpOnly {
 		p.First = slices.Insert(p.First, 0, "kubectl cordon "+strings.Join(blockedNodes, " "))
 	}
 	return scaledUp
@@ -513,7 +514,7 @@ steps:
 
 // scenarioYAML returns the scenario that simulates the plan. recovered has the lines of the condition that must hold before
 // each drain.
-func (p *MaintenancePlan) scenarioYAML(c *scenario.Copy, recovered []string, off time.Duration) string {
+func (p *MaintenancePlan) scenarioYAML(c *scenario.ClusterCopy, recovered []string, off time.Duration) string {
 	text := strings.Builder{}
 	fmt.Fprintf(&text, planScenarioHeader, c.ClusterSection(), strings.Replace(off.String(), "m0s", "m", 1),
 		strings.Join(recovered, "\n    "), c.Dump.DrainFlags(), scenario.FormatDuration(time.Duration(p.DrainTimeout)*time.Second))

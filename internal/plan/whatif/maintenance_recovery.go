@@ -128,7 +128,7 @@ func (r *recoveryRule) describeUnmet(state truth.ActualClusterState) string {
 			required = min(required, enough)
 		}
 		if count.ready < required {
-			return fmt.Sprintf("%s had only %d of %d pods ready", labelAmong(names, count.name()), count.ready, required)
+			return fmt.Sprintf("%s had only %d of %d pods ready", displayNameAmong(names, count.name()), count.ready, required)
 		}
 	}
 	return "some pods, API servers or etcd members were not ready in time"

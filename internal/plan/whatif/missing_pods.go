@@ -23,7 +23,7 @@ func (t *Tracker) missingPods() map[*workloadStats][]MissingPod {
 	for _, pod := range listObjects[*corev1.Pod](t.clusterState, api.Pods) {
 		part := t.controllerOf(pod)
 		exists[part] = true
-		w := t.byPart[part]
+		w := t.byController[part]
 		if w == nil || t.workloadByServingPod[pod.UID] != nil {
 			continue
 		}
@@ -40,7 +40,7 @@ func (t *Tracker) missingPods() map[*workloadStats][]MissingPod {
 				list[w] = append(list[w], MissingPod{pod, whyNotReplaced(w.Name)})
 			}
 		}
-		if unexplained := w.expected - w.ready - len(list[w]); unexplained > 0 {
+		if unexplained := w.expectedPods - w.readyPods - len(list[w]); unexplained > 0 {
 			unreplaced := t.unreplacedPods(w, list[w])
 			list[w] = append(list[w], unreplaced[:min(unexplained, len(unreplaced))]...)
 		}

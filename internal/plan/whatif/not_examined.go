@@ -24,20 +24,20 @@ const (
 )
 
 // classify decides whether a workload can be examined, and with how many pods.
-func (v *inventory) classify(c *candidate) {
+func (v *inventory) classify(c *workloadCandidate) {
 	c.Replicas -= v.countEndedPods(c)
-	c.Wanted = min(v.byName[c.Name].lowest, c.Replicas)
+	c.Wanted = min(v.byName[c.Name].minReadyPods, c.Replicas)
 	switch {
-	case c.why != "":
+	case c.whyNotExamined != "":
 	case c.Replicas == 0:
-		c.why, c.idle = v.whyNoReplicas(c)
+		c.whyNotExamined, c.idle = v.whyNoReplicas(c)
 	case c.Wanted == 0:
-		c.why = "no pod is ready, even without a loss: " + v.whyPodsAreMissing(c)
+		c.whyNotExamined = "no pod is ready, even without a loss: " + v.whyPodsAreMissing(c)
 	default:
 		if why := v.whyRolloutIsStuck(c); why != "" {
-			c.why = why
+			c.whyNotExamined = why
 		} else if c.Wanted < c.Replicas && v.losesPodsToRollout(c) {
-			c.why = "its rollout is still in progress, and takes pods away even without a loss"
+			c.whyNotExamined = "its rollout is still in progress, and takes pods away even without a loss"
 		} else if c.Wanted < c.Replicas {
 			c.Missing = v.whyPodsAreMissing(c)
 		}
@@ -46,7 +46,7 @@ func (v *inventory) classify(c *candidate) {
 
 // losesPodsToRollout reports whether a workload has all its pods ready at the time when a disruption would start, but a rollout replaces
 // one of them later.
-func (v *inventory) losesPodsToRollout(c *candidate) bool {
+func (v *inventory) losesPodsToRollout(c *workloadCandidate) bool {
 	if pods := c.pods(); len(pods) < c.Replicas || v.whyNotReady(pods) != "" {
 		return false
 	}
@@ -63,7 +63,7 @@ func (v *inventory) losesPodsToRollout(c *candidate) bool {
 // whyRolloutIsStuck explains why a workload still runs an old pod template, or returns "" if it does not. Such a workload is not
 // examined, because results for the old pods would say nothing about the new template. A rollout that was half done in the dump, with
 // some new pods ready, does not count as stuck: it is the real state of the cluster.
-func (v *inventory) whyRolloutIsStuck(c *candidate) string {
+func (v *inventory) whyRolloutIsStuck(c *workloadCandidate) string {
 	for _, stuck := range v.run.StuckRollouts() {
 		if slices.Contains(c.Parts, workloadName(stuck.Kind, stuck.Namespace, stuck.Name)) {
 			return stuck.Why
@@ -76,7 +76,7 @@ func (v *inventory) whyRolloutIsStuck(c *candidate) string {
 }
 
 // countEndedPods returns how many standalone pods of a workload are meant to end, and have ended.
-func (v *inventory) countEndedPods(c *candidate) int {
+func (v *inventory) countEndedPods(c *workloadCandidate) int {
 	ended := 0
 	for _, part := range c.parts {
 		if pod, standalone := part.object.(*corev1.Pod); standalone {
@@ -108,7 +108,7 @@ func (v *inventory) latestVersionOf(pod *corev1.Pod) *corev1.Pod {
 
 // whyNoReplicas explains why a workload's desired number of pods is zero. idle reports whether the workload is known to need no pods. For a
 // DaemonSet that matches no simulated node, that is known only if the nodes and the DaemonSet come from a real cluster.
-func (v *inventory) whyNoReplicas(c *candidate) (why string, idle bool) {
+func (v *inventory) whyNoReplicas(c *workloadCandidate) (why string, idle bool) {
 	pod, isPod := c.parts[0].object.(*corev1.Pod)
 	switch first := c.parts[0].name; {
 	case isPod && v.latestVersionOf(pod).DeletionTimestamp != nil:
@@ -128,7 +128,7 @@ func (v *inventory) isInManifests(name string) bool {
 }
 
 // whyPodsAreMissing explains why a workload has fewer ready pods than replicas before any failure is injected.
-func (v *inventory) whyPodsAreMissing(c *candidate) string {
+func (v *inventory) whyPodsAreMissing(c *workloadCandidate) string {
 	pods := slices.DeleteFunc(c.pods(), hasCompleted)
 	if why := v.whyNotReady(pods); why != "" {
 		return why
@@ -141,7 +141,7 @@ func (v *inventory) whyPodsAreMissing(c *candidate) string {
 
 // whyTerminatingPodIsAwaited names a Terminating pod that a StatefulSet or DaemonSet of the workload cannot replace yet. It returns ""
 // if there is none.
-func (v *inventory) whyTerminatingPodIsAwaited(c *candidate) string {
+func (v *inventory) whyTerminatingPodIsAwaited(c *workloadCandidate) string {
 	for _, pod := range listObjects[*corev1.Pod](v.clusterState, api.Pods) {
 		part := v.controllerOf(pod)
 		if pod.DeletionTimestamp == nil || !hasKind(part, "statefulset", "daemonset") || !slices.Contains(c.Parts, part) {
@@ -179,7 +179,7 @@ func (v *inventory) whyNotReady(pods []*corev1.Pod) string {
 }
 
 // whyCreationFails returns the error with which the API server refuses a workload's pods, or "" if there is none.
-func (v *inventory) whyCreationFails(c *candidate) string {
+func (v *inventory) whyCreationFails(c *workloadCandidate) string {
 	for _, set := range listObjects[*appsv1.ReplicaSet](v.clusterState, api.ReplicaSets) {
 		if missing, why := rejectedReplicas(set); missing > 0 && slices.Contains(c.Parts, controllerOfReplicaSet(set)) {
 			return why
@@ -196,7 +196,7 @@ func (v *inventory) whyCreationFails(c *candidate) string {
 
 // whyNewPodsNeverRan explains why no pod of a controller's newest revision is ready while older pods exist. It returns "" if that
 // is not the case.
-func (v *inventory) whyNewPodsNeverRan(c *candidate) string {
+func (v *inventory) whyNewPodsNeverRan(c *workloadCandidate) string {
 	for _, part := range c.parts {
 		revision := v.newestRevision(part)
 		isOld := func(pod *corev1.Pod) bool { return revisionOf(pod) != revision }
@@ -279,15 +279,15 @@ func (v *inventory) findAbsentWorkloads() {
 	}
 	for _, obj := range v.manifests {
 		name := workloadName(obj.Kind, obj.Namespace, obj.Name)
-		if obj.NotSimulated != "" {
-			v.markAbsent(name, obj.NotSimulated)
-		} else if _, isPod := obj.Object.(*corev1.Pod); isPod && v.byPart[name] == nil && obj.Previous == nil {
+		if obj.WhyNotSimulated != "" {
+			v.markAbsent(name, obj.WhyNotSimulated)
+		} else if _, isPod := obj.Object.(*corev1.Pod); isPod && v.byController[name] == nil && obj.Previous == nil {
 			v.markAbsent(name, podIsRemoved)
 		}
 	}
 	for _, obj := range v.copy.Workloads() {
 		// ReplicaSets are exempt: one that a Deployment has adopted is no longer listed under its own name.
-		if name := nameOfObject(obj); v.byPart[name] == nil && !hasKind(name, "replicaset") {
+		if name := nameOfObject(obj); v.byController[name] == nil && !hasKind(name, "replicaset") {
 			v.markAbsent(name, "it does not exist in the copy")
 		}
 	}
@@ -312,9 +312,9 @@ func (v *inventory) findAbsentWorkloads() {
 func (v *inventory) markAbsent(name, why string) {
 	for _, c := range v.candidates {
 		if c.Name == name {
-			c.why = why
+			c.whyNotExamined = why
 			return
 		}
 	}
-	v.absent = append(v.absent, NotExamined{name, why})
+	v.absentWorkloads = append(v.absentWorkloads, NotExamined{name, why})
 }

@@ -23,7 +23,7 @@ func (v *inventory) addNotice(what, realEffect string) {
 
 // noteAbsentControllers adds a notice if pods from a manifest wait for a component that is not simulated: a custom scheduler, or the
 // controller of a scheduling gate or readiness gate.
-func (v *inventory) noteAbsentControllers(c *candidate) {
+func (v *inventory) noteAbsentControllers(c *workloadCandidate) {
 	if !slices.ContainsFunc(c.Parts, v.isInManifests) {
 		return
 	}
@@ -42,14 +42,14 @@ func (v *inventory) noteAbsentControllers(c *candidate) {
 		default:
 			continue
 		}
-		v.addNotice(fmt.Sprintf("%s does not run in the copy, so the new pods of %s never become ready", absent, v.label(c.Name)),
+		v.addNotice(fmt.Sprintf("%s does not run in the copy, so the new pods of %s never become ready", absent, v.displayName(c.Name)),
 			"they may in a cluster that runs it")
 	}
 }
 
 // noteObstaclesToNeeds adds notices for NetworkPolicies and unknown target ports that may keep a workload from reaching its dependencies. A
 // dependency does not specify a port, so the simulation treats it as available whenever it has ready pods.
-func (v *inventory) noteObstaclesToNeeds(c *candidate) {
+func (v *inventory) noteObstaclesToNeeds(c *workloadCandidate) {
 	for _, need := range c.Needs {
 		for _, provider := range v.candidates {
 			if slices.Contains(need.AnyOf, provider.Name) {
@@ -62,7 +62,7 @@ func (v *inventory) noteObstaclesToNeeds(c *candidate) {
 }
 
 // noteNetworkPolicies adds a notice for each NetworkPolicy that isolates pods of a workload in the given direction.
-func (v *inventory) noteNetworkPolicies(c *candidate, direction networkingv1.PolicyType) {
+func (v *inventory) noteNetworkPolicies(c *workloadCandidate, direction networkingv1.PolicyType) {
 	for _, policy := range listObjects[*networkingv1.NetworkPolicy](v.clusterState, api.NetworkPolicies) {
 		if policy.Namespace != c.namespace() || !slices.Contains(policy.Spec.PolicyTypes, direction) {
 			continue
@@ -76,7 +76,7 @@ func (v *inventory) noteNetworkPolicies(c *candidate, direction networkingv1.Pol
 }
 
 // noteUnknownTargetPorts adds a notice for each named targetPort of a needed Service that no pod of the provider has.
-func (v *inventory) noteUnknownTargetPorts(need Need, provider *candidate) {
+func (v *inventory) noteUnknownTargetPorts(need Need, provider *workloadCandidate) {
 	pods := provider.pods()
 	for _, service := range listObjects[*corev1.Service](v.clusterState, api.Services) {
 		if service.Namespace != provider.namespace() || nameOfObject(service) != need.Name {
@@ -86,7 +86,7 @@ func (v *inventory) noteUnknownTargetPorts(need Need, provider *candidate) {
 			hasPort := func(pod *corev1.Pod) bool { return endpointslice.FindPort(pod, &port) != 0 }
 			if len(pods) > 0 && !slices.ContainsFunc(pods, hasPort) {
 				what := fmt.Sprintf("the Service %s counts as available, although no pod of %s has its targetPort %s",
-					api.KeyOf(service), v.label(provider.Name), port.TargetPort.String())
+					api.KeyOf(service), v.displayName(provider.Name), port.TargetPort.String())
 				v.addNotice(what, fmt.Sprintf("connections to its port %d do not reach those pods", port.Port))
 			}
 		}

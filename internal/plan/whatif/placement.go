@@ -24,8 +24,8 @@ type Rerun struct {
 	Run       string   `json:"run"`       // the command that reproduces it
 }
 
-// RunOf returns the command that shows what the disruption does to a workload.
-func (c *DisruptionResult) RunOf(workload string) string {
+// ReplayCommandFor returns the command that shows what the disruption does to a workload.
+func (c *DisruptionResult) ReplayCommandFor(workload string) string {
 	for _, rerun := range slices.Backward(c.Reruns) {
 		if slices.Contains(rerun.Workloads, workload) {
 			return rerun.Run
@@ -34,8 +34,8 @@ func (c *DisruptionResult) RunOf(workload string) string {
 	return c.Run
 }
 
-// DrainRunOf returns the command that shows how a workload blocks or delays the drain.
-func (c *DisruptionResult) DrainRunOf(workload string) string {
+// DrainReplayCommandFor returns the command that shows how a workload blocks or delays the drain.
+func (c *DisruptionResult) DrainReplayCommandFor(workload string) string {
 	for _, rerun := range slices.Backward(c.Reruns) {
 		if slices.Contains(rerun.Drains, workload) {
 			return rerun.Run
@@ -44,14 +44,14 @@ func (c *DisruptionResult) DrainRunOf(workload string) string {
 	return c.Run
 }
 
-// WorstRun returns the command that shows the disruption's worst effect: an outage, or else a blocked drain, or else missing pods.
-func (c *DisruptionResult) WorstRun() string {
+// WorstReplayCommand returns the command that shows the disruption's worst effect: an outage, or else a blocked drain, or else missing pods.
+func (c *DisruptionResult) WorstReplayCommand() string {
 	hasOutage := len(c.Workloads) > 0 && c.Workloads[0].Down > 0
 	switch {
 	case len(c.BlockedDrains) > 0 && !hasOutage:
-		return c.DrainRunOf(c.BlockedDrains[0].Workload)
+		return c.DrainReplayCommandFor(c.BlockedDrains[0].Workload)
 	case len(c.Workloads) > 0:
-		return c.RunOf(c.Workloads[0].Name)
+		return c.ReplayCommandFor(c.Workloads[0].Name)
 	}
 	return c.Run
 }
@@ -69,15 +69,16 @@ type untriedPlacement struct {
 	isForAffinity bool
 }
 
-// findCrowdedOut returns the controllers whose pods are on safe nodes only because other new pods have filled the nodes that will fail.
-func (t *Tracker) findCrowdedOut() []untriedPlacement {
+// findCrowdedOutControllers returns the controllers whose pods are on safe nodes only because other new pods have filled the nodes that
+// will fail.
+func (t *Tracker) findCrowdedOutControllers() []untriedPlacement {
 	placement := t.run.WorstPlacement
 	if placement == nil || !placement.HasCrowdedOutPods() {
 		return nil
 	}
 	var found []untriedPlacement
 	for _, pod := range listObjects[*corev1.Pod](t.clusterState, api.Pods) {
-		w := t.byPart[t.controllerOf(pod)]
+		w := t.byController[t.controllerOf(pod)]
 		if w == nil || pod.DeletionTimestamp != nil || !placement.IsCrowdedOut(pod) {
 			continue
 		}
@@ -119,9 +120,9 @@ func (t *Tracker) sparedPods(need Need, pods []*corev1.Pod) []string {
 	isSpared := false
 	for _, name := range need.Pods {
 		i := slices.IndexFunc(pods, func(pod *corev1.Pod) bool { return nameOfObject(pod) == name })
-		if i >= 0 && placement.IsNew(pods[i]) {
-			names = appendMissing(append(names, name), placement.ControllersFollowedBy(pods[i])...)
-			isSpared = isSpared || placement.IsSparedBySibling(pods[i], pods)
+		if i >= 0 && placement.TracksPod(pods[i]) {
+			names = appendMissing(append(names, name), placement.AffinityTargetsOf(pods[i])...)
+			isSpared = isSpared || placement.CouldSwapWithFailingSibling(pods[i], pods)
 		}
 	}
 	if !isSpared {
@@ -140,7 +141,7 @@ func (t *Tracker) sparedProviders(need Need, pods []*corev1.Pod) []string {
 	var names []string
 	isSpared := false
 	for _, pod := range pods {
-		if placement.IsNew(pod) && slices.Contains(need.AnyOf, t.workloadOf(pod)) {
+		if placement.TracksPod(pod) && slices.Contains(need.AnyOf, t.workloadOf(pod)) {
 			names = appendMissing(names, scheduler.ControllerName(pod))
 			isSpared = isSpared || placement.IsCrowdedOut(pod)
 		}
@@ -275,20 +276,20 @@ func (c *DisruptionResult) withDependents(names []string) []string {
 func (c *DisruptionResult) worseThroughDependency(other *DisruptionResult) []string {
 	downInOther := map[string]float64{}
 	for _, w := range other.Workloads {
-		downInOther[w.Name] = w.DownAtWorst()
+		downInOther[w.Name] = w.WorstCaseDownSeconds()
 	}
 	var names []string
 	for _, w := range c.Workloads {
-		if len(w.Needs) > 0 && w.DownAtWorst() > downInOther[w.Name] {
+		if len(w.Needs) > 0 && w.WorstCaseDownSeconds() > downInOther[w.Name] {
 			names = append(names, w.Name)
 		}
 	}
 	return names
 }
 
-// assumedPlacement returns sentences for the report that explain how the new pods from the manifests are assigned to nodes. It returns
+// placementAssumptions returns sentences for the report that explain how the new pods from the manifests are assigned to nodes. It returns
 // nil if no manifests are applied.
-func assumedPlacement(c *scenario.Copy) []string {
+func placementAssumptions(c *scenario.ClusterCopy) []string {
 	if len(c.Stages()) == 0 {
 		return nil
 	}
@@ -300,15 +301,15 @@ func assumedPlacement(c *scenario.Copy) []string {
 	return sentences
 }
 
-// AssumedForMaintenance adapts a baseline's assumptions to a maintenance plan. The plan is a single run that drains every node, so no
+// MaintenanceAssumptions adapts a baseline's assumptions to a maintenance plan. The plan is a single run that drains every node, so no
 // placement is the worst for all of its drains.
-func AssumedForMaintenance(c *scenario.Copy, assumed []string) []string {
-	perCase := assumedPlacement(c)
+func MaintenanceAssumptions(c *scenario.ClusterCopy, assumed []string) []string {
+	perCase := placementAssumptions(c)
 	if perCase == nil {
 		return assumed
 	}
 	others := slices.DeleteFunc(slices.Clone(assumed), func(sentence string) bool {
-		return slices.Contains(perCase, sentence) || sentence == assumedOrderOfArrival
+		return slices.Contains(perCase, sentence) || sentence == podArrivalOrderCaveat
 	})
 	return append(others, "pods that have no node yet get one of the placements that the scheduler can produce; only the list of "+
 		"drains that PDBs can block assumes the worst one")

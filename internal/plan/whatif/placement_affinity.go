@@ -24,10 +24,10 @@ func (t *Tracker) findAffinityAlternatives() []untriedPlacement {
 	seen := map[string]bool{}
 	var found []untriedPlacement
 	for _, pod := range t.livePods() {
-		if !placement.IsSpared(pod) {
+		if !placement.IsPlacedOffFailingNodes(pod) {
 			continue
 		}
-		w, controller := t.byPart[t.controllerOf(pod)], scheduler.ControllerName(pod)
+		w, controller := t.byController[t.controllerOf(pod)], scheduler.ControllerName(pod)
 		if w == nil || seen[controller] {
 			continue
 		}
@@ -52,7 +52,7 @@ func (t *Tracker) podsOfChange() map[types.UID]bool {
 	}
 	pods := map[types.UID]bool{}
 	for _, pod := range listObjects[*corev1.Pod](t.clusterState, api.Pods) {
-		if t.run.WorstPlacement.IsNew(pod) && isInChange[t.controllerOf(pod)] {
+		if t.run.WorstPlacement.TracksPod(pod) && isInChange[t.controllerOf(pod)] {
 			pods[pod.UID] = true
 		}
 	}
@@ -61,7 +61,7 @@ func (t *Tracker) podsOfChange() map[types.UID]bool {
 
 // rerunForAffinity repeats a disruption with each placement that findAffinityAlternatives has found. It merges an outcome into result if
 // it is worse for the workload concerned. The other parameters are as for Simulate.
-func (e Disruption) rerunForAffinity(result *DisruptionResult, c *scenario.Copy, b *Baseline, observeFor time.Duration,
+func (e Disruption) rerunForAffinity(result *DisruptionResult, c *scenario.ClusterCopy, b *Baseline, observeFor time.Duration,
 	progress func(time.Duration) bool) error {
 	try := func(placement untriedPlacement) error {
 		affected := result.podsAffected(placement.workload)

@@ -17,12 +17,12 @@ import (
 // UntriedPlacementsCaveat is what reports say near their verdict if Baseline.HasUntriedPlacements is true.
 const UntriedPlacementsCaveat = "The scheduling rules may allow a worse placement; see the assumptions."
 
-// assumedOrderOfArrival is reported if scheduling rules tie new pods to those of another workload.
-const assumedOrderOfArrival = "pod affinity, anti-affinity, spread constraints or host ports tie some workloads to others, and ksim " +
+// podArrivalOrderCaveat is reported if scheduling rules tie new pods to those of another workload.
+const podArrivalOrderCaveat = "pod affinity, anti-affinity, spread constraints or host ports tie some workloads to others, and ksim " +
 	"tries only some of the orders in which their pods can arrive, so an even worse placement may exist"
 
-// assumedPlacementLimits returns sentences for the report about the worse placements that the manifests allow, but that ksim does not try.
-func (v *inventory) assumedPlacementLimits() []string {
+// untriedPlacementCaveats returns sentences for the report about the worse placements that the manifests allow, but that ksim does not try.
+func (v *inventory) untriedPlacementCaveats() []string {
 	var pods []*fwk.PodInfo // one pod from each workload in the manifests
 	var skewedByRollouts []string
 	for _, c := range v.candidates {
@@ -33,12 +33,12 @@ func (v *inventory) assumedPlacementLimits() []string {
 		pod := fwk.NewPodInfo(own[0], &fwk.Features{}, nil)
 		pods = append(pods, pod)
 		if canRolloutSkewSpread(c, pod) {
-			skewedByRollouts = append(skewedByRollouts, v.label(c.Name))
+			skewedByRollouts = append(skewedByRollouts, v.displayName(c.Name))
 		}
 	}
 	var sentences []string
 	if v.hasRulesBetween(pods) {
-		sentences = append(sentences, assumedOrderOfArrival)
+		sentences = append(sentences, podArrivalOrderCaveat)
 	}
 	if len(skewedByRollouts) > 0 {
 		sentences = append(sentences, fmt.Sprintf("rolling updates keep the spread of %s; a real one often does not, because a constraint "+
@@ -49,7 +49,7 @@ func (v *inventory) assumedPlacementLimits() []string {
 
 // canRolloutSkewSpread reports whether a rolling update can leave a Deployment's pods unevenly spread, because its DoNotSchedule topology
 // spread constraint counts old and new pods together. pod is one of the workload's pods.
-func canRolloutSkewSpread(workload *candidate, pod *fwk.PodInfo) bool {
+func canRolloutSkewSpread(workload *workloadCandidate, pod *fwk.PodInfo) bool {
 	d, isDeployment := workload.parts[0].object.(*appsv1.Deployment)
 	if !isDeployment || d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {
 		return false

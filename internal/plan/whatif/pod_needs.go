@@ -14,7 +14,7 @@ import (
 
 // addNeedOfSelectedPods adds the need for a Service, which may select only some pods of its workloads. If it selects StatefulSet pods by
 // name or index, no other pod can take their place. Any other label, such as role=primary, may be moved by an operator; that gives a notice.
-func (v *inventory) addNeedOfSelectedPods(c *candidate, need Need, service *corev1.Service) {
+func (v *inventory) addNeedOfSelectedPods(c *workloadCandidate, need Need, service *corev1.Service) {
 	var all []*corev1.Pod
 	for _, provider := range v.candidates {
 		if slices.Contains(need.AnyOf, provider.Name) {
@@ -38,7 +38,7 @@ func (v *inventory) addNeedOfSelectedPods(c *candidate, need Need, service *core
 }
 
 // addNeedOfAddressedPod makes a workload depend on a single StatefulSet pod if the address begins with POD.SERVICE.
-func (v *inventory) addNeedOfAddressedPod(c *candidate, address string, service *corev1.Service) {
+func (v *inventory) addNeedOfAddressedPod(c *workloadCandidate, address string, service *corev1.Service) {
 	for _, provider := range v.candidates {
 		if provider == c || provider.namespace() != service.Namespace {
 			continue
@@ -52,12 +52,12 @@ func (v *inventory) addNeedOfAddressedPod(c *candidate, address string, service 
 }
 
 // addNeedOfPods adds a dependency that only the given pods can satisfy. If none of them stays ready, the workload is not examined.
-func (v *inventory) addNeedOfPods(c *candidate, need Need, pods []*corev1.Pod) {
+func (v *inventory) addNeedOfPods(c *workloadCandidate, need Need, pods []*corev1.Pod) {
 	for _, pod := range pods {
 		need.Pods = append(need.Pods, nameOfObject(pod))
 	}
-	if c.why == "" && !slices.ContainsFunc(pods, v.staysReady) {
-		c.why = fmt.Sprintf("it needs the pod %s, which does not stay ready even without a loss", api.KeyOf(pods[0]))
+	if c.whyNotExamined == "" && !slices.ContainsFunc(pods, v.staysReady) {
+		c.whyNotExamined = fmt.Sprintf("it needs the pod %s, which does not stay ready even without a loss", api.KeyOf(pods[0]))
 	}
 	c.addNeed(need)
 }

@@ -20,7 +20,7 @@ const minQuorumMembers = 3
 func majorityOf(members int) int { return members/2 + 1 }
 
 // findQuorum sets a workload's quorum from its annotation or, without one, from its PodDisruptionBudgets.
-func (v *inventory) findQuorum(c *candidate) error {
+func (v *inventory) findQuorum(c *workloadCandidate) error {
 	annotations := v.annotations(c, quorumAnnotation)
 	if len(annotations) == 0 {
 		v.inferQuorum(c)
@@ -56,7 +56,7 @@ func parseQuorum(value string, replicas int) (quorum int, valid bool) {
 // quorum. Stateless Deployments often have maxUnavailable 1 as well, so for them only the second form counts.
 //
 // A StatefulSet does not lose its need for a majority when a change scales it down to two, so it is judged by its previous size.
-func (v *inventory) inferQuorum(c *candidate) {
+func (v *inventory) inferQuorum(c *workloadCandidate) {
 	removed := 0
 	if c.Replicas == minQuorumMembers-1 {
 		removed = max(0, v.statefulSetReplicasBeforeChange(c)-c.Replicas)
@@ -88,7 +88,7 @@ func (v *inventory) inferQuorum(c *candidate) {
 
 // statefulSetReplicasBeforeChange returns the replica count that a StatefulSet had before the manifests were applied. It returns 0 if
 // the workload is not a StatefulSet that the manifests update.
-func (v *inventory) statefulSetReplicasBeforeChange(c *candidate) int {
+func (v *inventory) statefulSetReplicasBeforeChange(c *workloadCandidate) int {
 	for _, obj := range v.manifests {
 		if set, isSet := obj.Previous.(*appsv1.StatefulSet); isSet && nameOfObject(set) == c.Name {
 			return int(ptr.Deref(set.Spec.Replicas, 1))
@@ -109,7 +109,7 @@ func (b *Baseline) AdoptInferredQuorums(other *Baseline) {
 }
 
 // isCoveredBy reports whether a PodDisruptionBudget selects all pods of a workload.
-func (c *candidate) isCoveredBy(budget *policyv1.PodDisruptionBudget) bool {
+func (c *workloadCandidate) isCoveredBy(budget *policyv1.PodDisruptionBudget) bool {
 	if budget.Namespace != c.namespace() {
 		return false
 	}

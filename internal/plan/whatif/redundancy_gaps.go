@@ -47,7 +47,7 @@ func newRedundancyGapTracker(t *Tracker) *redundancyGapTracker {
 		}
 	}
 	for _, g := range t.workloads {
-		if least, ok := w.minPods[g]; ok && g.ready <= least {
+		if least, ok := w.minPods[g]; ok && g.readyPods <= least {
 			w.neverRedundantWorkloads = append(w.neverRedundantWorkloads, g.Name)
 			delete(w.minPods, g)
 		}
@@ -61,7 +61,7 @@ func (w *redundancyGapTracker) update(now time.Duration) {
 	if w.lastPodChange == w.now { // update runs after every event, and few events change a pod
 		for _, g := range w.workloads {
 			if least, ok := w.minPods[g]; ok {
-				w.setGapOpen(g.Name, g.ready <= least, now)
+				w.setGapOpen(g.Name, g.readyPods <= least, now)
 			}
 		}
 	}
@@ -114,7 +114,7 @@ func (p *MaintenancePlan) recordResults(steps []runner.StepResult, exposed []Red
 			}
 			continue
 		}
-		begins, ends := step.T, step.Ended
+		begins, ends := step.T, step.EndedAt
 		if i+1 < len(steps) {
 			ends = steps[i+1].T
 		}
@@ -125,7 +125,7 @@ func (p *MaintenancePlan) recordResults(steps []runner.StepResult, exposed []Red
 			s.Failed = lastLine(step.Stderr)
 		}
 		if i+1 == len(steps) && s == &p.Stages[len(p.Stages)-1] && s.Failed == "" {
-			p.Unrecovered = whyStopped
+			p.WhyNotRecovered = whyStopped
 		}
 		p.Took = roundedSeconds(ends - scenario.DumpScenarioFaultTime)
 		end := p.Took

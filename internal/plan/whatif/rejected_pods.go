@@ -15,11 +15,11 @@ import (
 
 // rejectedPods describes the pods that a controller lacks because the API server refuses to create them.
 type rejectedPods struct {
-	controller types.UID
-	part       string // the controller's name as in Workload.Parts
-	spec       *corev1.PodSpec
-	count      int
-	why        string // the API server's error
+	controller     types.UID
+	controllerName string // the controller's name as in Workload.Parts
+	spec           *corev1.PodSpec
+	count          int
+	why            string // the API server's error
 }
 
 // listRejectedPods returns the refused pods of all ReplicaSets, ReplicationControllers, StatefulSets and Jobs. DaemonSets are left
@@ -28,7 +28,7 @@ func listRejectedPods(state truth.ActualClusterState) []rejectedPods {
 	var all []rejectedPods
 	add := func(controller api.Object, part string, template *corev1.PodTemplateSpec, missing int32, why string) {
 		if missing > 0 && why != "" && template != nil {
-			all = append(all, rejectedPods{controller: controller.GetUID(), part: part, spec: &template.Spec, count: int(missing), why: why})
+			all = append(all, rejectedPods{controller: controller.GetUID(), controllerName: part, spec: &template.Spec, count: int(missing), why: why})
 		}
 	}
 	for _, set := range listObjects[*appsv1.ReplicaSet](state, api.ReplicaSets) {
@@ -42,7 +42,7 @@ func listRejectedPods(state truth.ActualClusterState) []rejectedPods {
 			}
 		}
 	}
-	refusals := latestRefusals(state) // StatefulSets and Jobs have no ReplicaFailure condition, so use their FailedCreate events.
+	refusals := latestFailedCreateMessages(state) // StatefulSets and Jobs have no ReplicaFailure condition, so use their FailedCreate events.
 	for _, set := range listObjects[*appsv1.StatefulSet](state, api.StatefulSets) {
 		add(set, nameOfObject(set), &set.Spec.Template, ptr.Deref(set.Spec.Replicas, 1)-set.Status.Replicas, refusals[set.UID])
 	}
@@ -62,8 +62,8 @@ func rejectedReplicas(set *appsv1.ReplicaSet) (int32, string) {
 	return 0, ""
 }
 
-// latestRefusals returns the message of each controller's latest FailedCreate event.
-func latestRefusals(state truth.ActualClusterState) map[types.UID]string {
+// latestFailedCreateMessages returns the message of each controller's latest FailedCreate event.
+func latestFailedCreateMessages(state truth.ActualClusterState) map[types.UID]string {
 	messages := map[types.UID]string{}
 	times := map[types.UID]time.Time{}
 	for _, event := range listObjects[*corev1.Event](state, api.Events) {

@@ -25,12 +25,12 @@ func (v *inventory) findRefusedReplacements(b *Baseline) error {
 	for _, c := range v.candidates {
 		for _, part := range c.parts {
 			i := slices.IndexFunc(part.pods, isServing)
-			if c.why != "" || i < 0 || hasKind(part.name, "pod") {
+			if c.whyNotExamined != "" || i < 0 || hasKind(part.name, "pod") {
 				continue
 			}
 			old := part.pods[i]
 			requests = append(requests, api.Request{Verb: api.Create, Resource: api.Pods, Namespace: old.Namespace,
-				Object: part.replacementFor(old), Replaces: old})
+				Object: part.replacementFor(old), QuotaExcludedObject: old})
 		}
 	}
 	results, err := v.run.DryRun(requests)
@@ -45,7 +45,7 @@ func (v *inventory) findRefusedReplacements(b *Baseline) error {
 		// An internal error counts as a refusal, because that is how a failed webhook call is reported. Other errors, such as a webhook that
 		// does not support dry runs, say nothing about the pod.
 		if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsInternalError(err) {
-			old := requests[i].Replaces.(*corev1.Pod)
+			old := requests[i].QuotaExcludedObject.(*corev1.Pod)
 			b.Find(b.workloadOf(v.controllerOf(old))).RefusedReplacement = &RefusedReplacement{Node: old.Spec.NodeName, Why: err.Error()}
 		}
 	}
@@ -61,8 +61,8 @@ func (v *inventory) findFullQuotas(b *Baseline, admitted []api.Request) error {
 	var requests []api.Request
 	var workloads []*Workload
 	for _, request := range admitted {
-		if old := request.Replaces.(*corev1.Pod); !ownedBy(old, "StatefulSet", "DaemonSet") {
-			request.Replaces = nil
+		if old := request.QuotaExcludedObject.(*corev1.Pod); !ownedBy(old, "StatefulSet", "DaemonSet") {
+			request.QuotaExcludedObject = nil
 			requests = append(requests, request)
 			workloads = append(workloads, b.Find(b.workloadOf(v.controllerOf(old))))
 		}

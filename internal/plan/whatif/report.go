@@ -47,35 +47,38 @@ func (c *DisruptionResult) Without(workloads []string) *DisruptionResult {
 	return &rest
 }
 
-// forever is the number of seconds added to an outage that was still in progress when the run ended. It is finite, so that a condition can
-// convert the sum to an integer, and two such outages still compare by their observed lengths.
-const forever = 1e9
+// endlessOutageSeconds is the number of seconds added to an outage that was still in progress when the run ended. It is finite, so that a
+// condition can convert the sum to an integer, and two such outages still compare by their observed lengths.
+const endlessOutageSeconds = 1e9
 
-func lengthAtWorst(observed float64, isOngoing bool) float64 {
+func worstCaseSeconds(observed float64, isOngoing bool) float64 {
 	if isOngoing {
-		return observed + forever
+		return observed + endlessOutageSeconds
 	}
 	return observed
 }
 
-// DownAtWorst returns Down, plus the constant forever if the workload was still down when the run ended. Use it to compare outages.
-func (w *DegradedWorkload) DownAtWorst() float64 { return lengthAtWorst(w.Down, w.StillDown) }
+// WorstCaseDownSeconds returns Down, plus the constant endlessOutageSeconds if the workload was still down when the run ended. Use it to
+// compare outages.
+func (w *DegradedWorkload) WorstCaseDownSeconds() float64 {
+	return worstCaseSeconds(w.Down, w.StillDown)
+}
 
-// BelowAtWorst is like DownAtWorst, for Below.
-func (w *DegradedWorkload) BelowAtWorst() float64 {
-	return lengthAtWorst(w.Below, !w.Recovers && w.Below > 0)
+// WorstCaseDegradedSeconds is like WorstCaseDownSeconds, for Below.
+func (w *DegradedWorkload) WorstCaseDegradedSeconds() float64 {
+	return worstCaseSeconds(w.Below, !w.Recovers && w.Below > 0)
 }
 
 // IfOutagesNeverEnd returns a copy of c in which each outage that was still in progress at the end of the run is extended by decades.
 func (c *DisruptionResult) IfOutagesNeverEnd() *DisruptionResult {
 	worst := *c
-	worst.API = lengthAtWorst(c.API, c.APIStillDown)
-	worst.Quorum = lengthAtWorst(c.Quorum, c.QuorumStillLost)
+	worst.API = worstCaseSeconds(c.API, c.APIStillDown)
+	worst.Quorum = worstCaseSeconds(c.Quorum, c.QuorumStillLost)
 	worst.Workloads = slices.Clone(c.Workloads)
 	for i := range worst.Workloads {
 		w := &worst.Workloads[i]
-		w.Down = w.DownAtWorst()
-		w.Below = w.BelowAtWorst()
+		w.Down = w.WorstCaseDownSeconds()
+		w.Below = w.WorstCaseDegradedSeconds()
 	}
 	return &worst
 }

@@ -48,7 +48,7 @@ func (v *inventory) backendsByClaim() map[api.Key]volumeBackend {
 
 // findStorageNeeds makes a workload depend on the nodes and Services of the cluster that serve the NFS or SMB volumes of all its pods.
 // File servers outside the cluster, and storage systems that replicate their volumes, count as always available.
-func (v *inventory) findStorageNeeds(c *candidate) {
+func (v *inventory) findStorageNeeds(c *workloadCandidate) {
 	pods := slices.DeleteFunc(c.pods(), func(pod *corev1.Pod) bool { return !isServing(v.latestVersionOf(pod)) })
 	podsByServer := map[string]int{}
 	for _, pod := range pods {
@@ -60,13 +60,13 @@ func (v *inventory) findStorageNeeds(c *candidate) {
 		node, service := v.findFileServer(server, c.namespace())
 		switch {
 		case service == nil && isServiceDomain(server):
-			c.why = cmp.Or(c.why, fmt.Sprintf("its volume is served by %s, but the files have no such Service", server))
+			c.whyNotExamined = cmp.Or(c.whyNotExamined, fmt.Sprintf("its volume is served by %s, but the files have no such Service", server))
 		case node == "" && service == nil:
 			v.externalFileServers = appendMissing(v.externalFileServers, server)
 		case podsByServer[server] < len(pods):
 			v.notices = append(v.notices, runner.Notice{
 				What: fmt.Sprintf("only some pods of %s use the file server %s, which is in the cluster; its loss has no effect on them",
-					v.label(c.Name), server),
+					v.displayName(c.Name), server),
 				RealEffect: "they hang until the server is back"})
 		case service != nil:
 			v.addServiceNeed(c, service)
@@ -74,14 +74,14 @@ func (v *inventory) findStorageNeeds(c *candidate) {
 		case v.machinePoweredOn[node]:
 			c.addNeed(Need{Name: nodeNeedPrefix + node, AnyOf: []string{nodeNeedPrefix + node}})
 			v.internalFileServers = appendMissing(v.internalFileServers, "the node "+node)
-		case c.why == "":
-			c.why = fmt.Sprintf("its volume is served by the node %s, which is already lost", node)
+		case c.whyNotExamined == "":
+			c.whyNotExamined = fmt.Sprintf("its volume is served by the node %s, which is already lost", node)
 		}
 	}
 }
 
 // fileServersOf returns the NFS and SMB servers of a pod's volumes. It also records the pod's replicated volumes, and
-// those that do not name their server, for assumedStorage.
+// those that do not name their server, for storageAssumptions.
 func (v *inventory) fileServersOf(pod *corev1.Pod) []string {
 	var servers []string
 	for i := range pod.Spec.Volumes {
@@ -130,8 +130,8 @@ func (v *inventory) findFileServer(host, namespace string) (node string, service
 // isServiceDomain reports whether a host name is in the cluster's DNS domain for Services, as in nfs.storage.svc.cluster.local.
 func isServiceDomain(host string) bool { return strings.Contains(host+".", ".svc.") }
 
-// assumedStorage describes what findStorageNeeds has assumed about the availability of volumes.
-func (v *inventory) assumedStorage() []string {
+// storageAssumptions describes what findStorageNeeds has assumed about the availability of volumes.
+func (v *inventory) storageAssumptions() []string {
 	var sentences []string
 	add := func(format string, names []string) {
 		if len(names) > 0 {

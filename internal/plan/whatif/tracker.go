@@ -20,51 +20,51 @@ type Tracker struct {
 	run                  *runner.ScenarioRun
 	baseline             *Baseline
 	workloads            []*workloadStats // sorted by name
-	byName, byPart       map[string]*workloadStats
+	byName, byController map[string]*workloadStats
 	workloadByServingPod map[types.UID]*workloadStats // the workload of each pod that currently counts as serving
 	lastServingUID       map[api.Key]types.UID        // the pod that most recently served under each name
 	podsAtStart          map[types.UID]*corev1.Pod
 	machinePoweredOn     map[string]bool
-	cutOff               []string // machines that count as powered off
+	unreachableMachines  []string // machines that count as powered off
 	controlPlane         controlPlaneStats
 	untriedPlacements    []untriedPlacement // pod placements that this run did not try, and that may be worse for a workload
 
-	podChangeCursor uint64               // how far the history of pod changes has been processed
-	seen            truth.ChangeCounters // the change counters at the last update that found a change
-	now             time.Duration        // scenario time of the last update
-	countedUntil    time.Duration        // scenario time up to which durations have been added up
-	lastPodChange   time.Duration
+	podChangeCursor    uint64               // how far the history of pod changes has been processed
+	lastChangeCounters truth.ChangeCounters // the change counters at the last update that found a change
+	now                time.Duration        // scenario time of the last update
+	countedUntil       time.Duration        // scenario time up to which durations have been added up
+	lastPodChange      time.Duration
 }
 
 // workloadStats holds the ready pod counts and the downtime of one workload.
 type workloadStats struct {
 	*Workload
-	ready, lowest int
-	// wantedAtStart and expected are the numbers of ready pods below which the workload is degraded, at the start of the run and now.
-	// expected drops for each pod that needs no replacement: a DaemonSet pod on a lost node, or a completed pod.
-	wantedAtStart, expected int
-	downAtStart             bool
-	daemonNodes             []string // the surviving nodes on which a DaemonSet had a ready pod
-	lostDaemonPods          int      // the number of a DaemonSet's pods that are not expected because their nodes were lost
-	state, worstState       State    // "" while the workload has all its pods
-	failedNeeds             []string // the dependencies that have been down at some point in the run
-	below, down             time.Duration
-	sideEffect              string // see DegradedWorkload.SideEffect
+	readyPods, minReadyPods int
+	// wantedAtStart and expectedPods are the numbers of ready pods below which the workload is degraded, at the start of the run and now.
+	// expectedPods drops for each pod that needs no replacement: a DaemonSet pod on a lost node, or a completed pod.
+	wantedAtStart, expectedPods int
+	downAtStart                 bool
+	daemonNodes                 []string // the surviving nodes on which a DaemonSet had a ready pod
+	lostDaemonPods              int      // the number of a DaemonSet's pods that are not expected because their nodes were lost
+	state, worstState           State    // "" while the workload has all its pods
+	failedDependencies          []string // the dependencies that have been down at some point in the run
+	degradedTime, downtime      time.Duration
+	sideEffect                  string // see DegradedWorkload.SideEffect
 }
 
 // NewTracker starts tracking a run just before its fault. The caller must call Update after each step of the run.
 func NewTracker(r *runner.ScenarioRun, b *Baseline) *Tracker {
 	state := r.Cluster.World()
 	t := &Tracker{controllerIndex: newControllerIndex(state), run: r, baseline: b, byName: map[string]*workloadStats{},
-		byPart: map[string]*workloadStats{}, podsAtStart: map[types.UID]*corev1.Pod{}, machinePoweredOn: map[string]bool{},
-		lastServingUID: map[api.Key]types.UID{},
-		seen:           *state.ChangeCounters(), now: r.Now(), countedUntil: r.Now(), lastPodChange: r.Now()}
+		byController: map[string]*workloadStats{}, podsAtStart: map[types.UID]*corev1.Pod{}, machinePoweredOn: map[string]bool{},
+		lastServingUID:     map[api.Key]types.UID{},
+		lastChangeCounters: *state.ChangeCounters(), now: r.Now(), countedUntil: r.Now(), lastPodChange: r.Now()}
 	for i := range b.Workloads {
 		w := &workloadStats{Workload: &b.Workloads[i]}
 		t.workloads = append(t.workloads, w)
 		t.byName[w.Name] = w
 		for _, part := range w.Parts {
-			t.byPart[part] = w
+			t.byController[part] = w
 		}
 	}
 	t.recountReadyPods()
@@ -76,15 +76,15 @@ func NewTracker(r *runner.ScenarioRun, b *Baseline) *Tracker {
 	}
 	for _, w := range t.workloads {
 		w.wantedAtStart = w.Wanted
-		w.downAtStart = w.ready < max(w.Quorum, 1)
+		w.downAtStart = w.readyPods < max(w.Quorum, 1)
 		// Pods may be placed differently than in the baseline run, so that fewer fit. Do not attribute that to the fault.
 		if !w.downAtStart {
-			w.wantedAtStart = min(w.Wanted, w.ready)
+			w.wantedAtStart = min(w.Wanted, w.readyPods)
 		}
-		w.expected = w.wantedAtStart
-		w.lowest = w.wantedAtStart
+		w.expectedPods = w.wantedAtStart
+		w.minReadyPods = w.wantedAtStart
 	}
-	t.untriedPlacements = slices.Concat(t.findCrowdedOut(), t.findSparedDependencies(), t.findAffinityAlternatives())
+	t.untriedPlacements = slices.Concat(t.findCrowdedOutControllers(), t.findSparedDependencies(), t.findAffinityAlternatives())
 	t.updateStates()
 	if cluster := r.Scenario.Spec; cluster.LoadBalancer == nil {
 		t.controlPlane.endpointMachine = cluster.FirstControlPlane()
@@ -97,11 +97,11 @@ func NewTracker(r *runner.ScenarioRun, b *Baseline) *Tracker {
 func (t *Tracker) Update(now time.Duration) {
 	t.now = max(t.now, now)
 	counters := t.clusterState.ChangeCounters()
-	if counters.Total == t.seen.Total {
+	if counters.Total == t.lastChangeCounters.Total {
 		return
 	}
 	changed := func(categories ...truth.StateCategory) bool {
-		return slices.ContainsFunc(categories, func(c truth.StateCategory) bool { return counters.ByCategory[c] != t.seen.ByCategory[c] })
+		return slices.ContainsFunc(categories, func(c truth.StateCategory) bool { return counters.ByCategory[c] != t.lastChangeCounters.ByCategory[c] })
 	}
 	if changed(truth.CategoryMachinePower, truth.CategoryPods) {
 		t.addUpDurations()
@@ -117,14 +117,14 @@ func (t *Tracker) Update(now time.Duration) {
 		t.addUpDurations()
 		t.controlPlane.update(t.clusterState, t.machinePoweredOn)
 	}
-	t.seen = *counters
+	t.lastChangeCounters = *counters
 }
 
-// CutOff makes the given machines count as lost from now on even though they have power, for example because clients cannot reach them.
-// It replaces the list from any earlier call.
-func (t *Tracker) CutOff(machines []string) {
+// SetUnreachableMachines makes the given machines count as lost from now on even though they have power, for example because clients cannot
+// reach them. It replaces the list from any earlier call.
+func (t *Tracker) SetUnreachableMachines(machines []string) {
 	t.addUpDurations()
-	t.cutOff = machines
+	t.unreachableMachines = machines
 	t.recountReadyPods()
 	t.updateStates()
 }
@@ -138,11 +138,11 @@ func (t *Tracker) addUpDurations() {
 	t.countedUntil = t.now
 	t.controlPlane.add(elapsed)
 	for _, w := range t.workloads {
-		if w.ready < w.expected || w.state == StateNoPod {
-			w.below += elapsed
+		if w.readyPods < w.expectedPods || w.state == StateNoPod {
+			w.degradedTime += elapsed
 		}
 		if w.state.IsDown() {
-			w.down += elapsed
+			w.downtime += elapsed
 		}
 	}
 }
@@ -150,13 +150,13 @@ func (t *Tracker) addUpDurations() {
 // recountReadyPods rebuilds the ready counts from the full list of pods.
 func (t *Tracker) recountReadyPods() {
 	for _, m := range t.clusterState.Machines() {
-		t.machinePoweredOn[m.Name] = m.Up && !slices.Contains(t.cutOff, m.Name)
+		t.machinePoweredOn[m.Name] = m.Up && !slices.Contains(t.unreachableMachines, m.Name)
 	}
 	for _, w := range t.workloads {
-		w.ready = 0
+		w.readyPods = 0
 		before := len(w.daemonNodes)
 		w.daemonNodes = slices.DeleteFunc(w.daemonNodes, func(node string) bool { return !t.machinePoweredOn[node] })
-		w.expected -= before - len(w.daemonNodes)
+		w.expectedPods -= before - len(w.daemonNodes)
 		w.lostDaemonPods += before - len(w.daemonNodes)
 	}
 	t.workloadByServingPod = map[types.UID]*workloadStats{}
@@ -171,7 +171,7 @@ func (t *Tracker) recountReadyPods() {
 func (t *Tracker) expectDaemonPodsBack() {
 	t.addUpDurations()
 	for _, w := range t.workloads {
-		w.expected += w.lostDaemonPods
+		w.expectedPods += w.lostDaemonPods
 		w.lostDaemonPods = 0
 	}
 	t.updateStates()
@@ -188,7 +188,7 @@ func (t *Tracker) applyPodChanges() {
 	for _, c := range changes {
 		if c.Old != nil {
 			if w := t.workloadByServingPod[c.Old.GetUID()]; w != nil {
-				w.ready--
+				w.readyPods--
 				delete(t.workloadByServingPod, c.Old.GetUID())
 				t.noteSideEffect(w, c.New)
 			}
@@ -205,8 +205,8 @@ func (t *Tracker) countIfServing(pod *corev1.Pod) {
 	if !t.machinePoweredOn[pod.Spec.NodeName] || !isServing(pod) {
 		return
 	}
-	if w := t.byPart[t.controllerOf(pod)]; w != nil {
-		w.ready++
+	if w := t.byController[t.controllerOf(pod)]; w != nil {
+		w.readyPods++
 		t.workloadByServingPod[pod.UID] = w
 		t.lastServingUID[api.KeyOf(pod)] = pod.UID
 	}
@@ -244,8 +244,8 @@ func (t *Tracker) noteCompletion(old api.Object, pod *corev1.Pod) {
 	if !existed || hasCompleted(before) || !hasCompleted(pod) || pod.DeletionTimestamp != nil {
 		return
 	}
-	if w := t.byPart[nameOfObject(pod)]; w != nil {
-		w.expected--
+	if w := t.byController[nameOfObject(pod)]; w != nil {
+		w.expectedPods--
 	}
 }
 
@@ -270,7 +270,7 @@ func hasCompleted(pod *corev1.Pod) bool {
 // updateStates derives the state of each workload from its ready pods and from the workloads that it needs.
 func (t *Tracker) updateStates() {
 	for _, w := range t.workloads {
-		w.lowest = min(w.lowest, w.ready)
+		w.minReadyPods = min(w.minReadyPods, w.readyPods)
 		w.state = w.ownState()
 	}
 	// Propagate outages along dependencies, starting from the workloads that lack pods. Workloads that depend on each other in a cycle
@@ -290,9 +290,9 @@ func (t *Tracker) updateStates() {
 		}
 		for _, need := range w.Needs {
 			if t.areProvidersDown(need) {
-				w.failedNeeds = appendMissing(w.failedNeeds, need.AnyOf...)
+				w.failedDependencies = appendMissing(w.failedDependencies, need.AnyOf...)
 			} else if t.isUnmet(need) {
-				w.failedNeeds = appendMissing(w.failedNeeds, need.Pods...)
+				w.failedDependencies = appendMissing(w.failedDependencies, need.Pods...)
 			}
 		}
 	}
@@ -301,13 +301,13 @@ func (t *Tracker) updateStates() {
 // ownState returns the workload's state based only on its own pods, ignoring its dependencies.
 func (w *workloadStats) ownState() State {
 	switch {
-	case w.expected <= 0 && !hasKind(w.Name, "daemonset"): // all its pods have completed
+	case w.expectedPods <= 0 && !hasKind(w.Name, "daemonset"): // all its pods have completed
 		return ""
-	case w.ready == 0:
+	case w.readyPods == 0:
 		return StateNoPod
-	case w.ready < w.Quorum:
+	case w.readyPods < w.Quorum:
 		return StateBelowQuorum
-	case w.ready < w.expected:
+	case w.readyPods < w.expectedPods:
 		return StateDegraded
 	}
 	return ""
@@ -341,8 +341,8 @@ func (t *Tracker) DegradedWorkloads() []DegradedWorkload {
 		if w.worstState == "" {
 			continue
 		}
-		result := DegradedWorkload{Name: w.Name, Wanted: w.wantedAtStart, Quorum: w.Quorum, Lowest: w.lowest, State: w.worstState,
-			Needs: append([]string{}, w.failedNeeds...), Below: roundedSeconds(w.below), Down: roundedSeconds(w.down),
+		result := DegradedWorkload{Name: w.Name, Wanted: w.wantedAtStart, Quorum: w.Quorum, Lowest: w.minReadyPods, State: w.worstState,
+			Needs: append([]string{}, w.failedDependencies...), Below: roundedSeconds(w.degradedTime), Down: roundedSeconds(w.downtime),
 			Recovers: w.state == "", StillDown: w.state.IsDown(), NotRescheduled: []MissingPod{}, SideEffect: w.sideEffect}
 		if w.ownState() != "" {
 			result.NotRescheduled = append(result.NotRescheduled, missing[w]...)
@@ -357,8 +357,8 @@ func (t *Tracker) DegradedWorkloads() []DegradedWorkload {
 // long. Standalone pods come last.
 func SortWorkloadsWorstFirst(list []DegradedWorkload) {
 	slices.SortStableFunc(list, func(a, b DegradedWorkload) int {
-		return cmp.Or(cmp.Compare(a.standalonePodSortKey(), b.standalonePodSortKey()), cmp.Compare(b.DownAtWorst(), a.DownAtWorst()),
-			cmp.Compare(b.BelowAtWorst(), a.BelowAtWorst()), cmp.Compare(b.Wanted-b.Lowest, a.Wanted-a.Lowest))
+		return cmp.Or(cmp.Compare(a.standalonePodSortKey(), b.standalonePodSortKey()), cmp.Compare(b.WorstCaseDownSeconds(), a.WorstCaseDownSeconds()),
+			cmp.Compare(b.WorstCaseDegradedSeconds(), a.WorstCaseDegradedSeconds()), cmp.Compare(b.Wanted-b.Lowest, a.Wanted-a.Lowest))
 	})
 }
 

@@ -18,13 +18,13 @@ import (
 func (t *Tracker) unreplacedPods(w *workloadStats, listed []MissingPod) []MissingPod {
 	current := map[api.Key]*corev1.Pod{}
 	for _, pod := range listObjects[*corev1.Pod](t.clusterState, api.Pods) {
-		if t.byPart[t.controllerOf(pod)] == w {
+		if t.byController[t.controllerOf(pod)] == w {
 			current[api.KeyOf(pod)] = pod
 		}
 	}
 	var unreplaced []MissingPod
 	for _, old := range t.podsAtStart { // any order: the result is sorted below
-		if !isServing(old) || t.byPart[t.controllerOf(old)] != w {
+		if !isServing(old) || t.byController[t.controllerOf(old)] != w {
 			continue
 		}
 		key := api.KeyOf(old)
@@ -52,7 +52,7 @@ func (t *Tracker) whyNoReplacementExists(old *corev1.Pod, current map[api.Key]*c
 		return "its StatefulSet waits for " + awaited + " to become ready first (podManagementPolicy: OrderedReady)"
 	}
 	for _, rejected := range listRejectedPods(t.clusterState) {
-		if rejected.part == t.controllerOf(old) {
+		if rejected.controllerName == t.controllerOf(old) {
 			return "the API server refuses its replacement: " + rejected.why
 		}
 	}

@@ -31,7 +31,7 @@ type WorkloadsAtRisk map[string][]string
 // FindWeakNodes starts the cluster once for each zone, with the worst-case pod placement for that zone, and inspects where the pods
 // are. It injects no fault. The caller supplies runAll, which must call place for every index below n, possibly in parallel, and return
 // the results.
-func FindWeakNodes(c *scenario.Copy, b *Baseline, addNodes string, progress func(time.Duration) bool,
+func FindWeakNodes(c *scenario.ClusterCopy, b *Baseline, addNodes string, progress func(time.Duration) bool,
 	runAll func(n int, place func(i int) (*WorkloadsAtRisk, error)) ([]*WorkloadsAtRisk, error)) (*WeakNodes, error) {
 	weak := &WeakNodes{baseline: b, atRisk: map[string][]string{}}
 	if hasInterchangeableNodes(c) { // Interchangeable nodes leave so few cases to simulate that ruling some out would save no time.
@@ -133,7 +133,7 @@ func (t *Tracker) workloadsDownWithout(pods []*corev1.Pod) []string {
 			continue
 		}
 		lost[w]++
-		if w.ready-lost[w] < max(w.Quorum, 1) {
+		if w.readyPods-lost[w] < max(w.Quorum, 1) {
 			names = appendMissing(names, w.Name)
 		}
 	}

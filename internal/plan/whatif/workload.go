@@ -39,23 +39,23 @@ type NotExamined struct {
 	Why  string `json:"why"`
 }
 
-// Label returns what reports call a workload or a Need: its ShortName, or its full name if several workloads have that ShortName.
-func (b *Baseline) Label(name string) string { return labelAmong(b.WorkloadNames(), name) }
+// DisplayName returns what reports call a workload or a Need: its ShortName, or its full name if several workloads have that ShortName.
+func (b *Baseline) DisplayName(name string) string { return displayNameAmong(b.WorkloadNames(), name) }
 
-// label is like Baseline.Label, for texts that are written before the Baseline exists.
-func (v *inventory) label(name string) string {
+// displayName is like Baseline.DisplayName, for texts that are written before the Baseline exists.
+func (v *inventory) displayName(name string) string {
 	var names []string
 	for _, c := range v.candidates {
 		names = append(names, c.Name)
 	}
-	for _, w := range v.absent {
+	for _, w := range v.absentWorkloads {
 		names = append(names, w.Name)
 	}
-	return labelAmong(names, name)
+	return displayNameAmong(names, name)
 }
 
-// labelAmong returns the ShortName of name, or name itself if several of the workloads have that ShortName.
-func labelAmong(workloads []string, name string) string {
+// displayNameAmong returns the ShortName of name, or name itself if several of the workloads have that ShortName.
+func displayNameAmong(workloads []string, name string) string {
 	short, matches := ShortName(name), 0
 	for _, other := range workloads {
 		if strings.HasSuffix(other, short) && ShortName(other) == short {
@@ -68,7 +68,7 @@ func labelAmong(workloads []string, name string) string {
 	return short
 }
 
-// ShortName returns an object's name without its kind, except that pods and nodes keep theirs, as in "node nas-1". Use Baseline.Label
+// ShortName returns an object's name without its kind, except that pods and nodes keep theirs, as in "node nas-1". Use Baseline.DisplayName
 // unless the surrounding text gives the kind.
 func ShortName(name string) string {
 	if hasKind(name, "pod", "node") {

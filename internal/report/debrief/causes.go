@@ -19,17 +19,17 @@ type Cause struct {
 	Title       string     `json:"title"`
 	Explanation string     `json:"explanation,omitempty" text:"lines"` // in Markdown
 	Evidence    []Evidence `json:"evidence,omitempty"`
-	// AfterRepairs is set if the evidence was taken after earlier causes had been repaired.
-	AfterRepairs bool `json:"afterRepairs,omitempty"`
+	// EvidenceAfterRepairs is set if the evidence was taken after earlier causes had been repaired.
+	EvidenceAfterRepairs bool `json:"afterRepairs,omitempty"`
 }
 
 // Evidence is a command whose output points to a cause.
 type Evidence struct {
 	Command string       `json:"command" text:"lines"`
 	Output  []OutputLine `json:"output"` // an excerpt
-	// Seen is the learner's first command that printed a line similar to one that points to the cause, or nil if there is none. nil does not
-	// rule out that the learner saw the same fact in another form.
-	Seen *Entry `json:"seen,omitempty"`
+	// SeenInCommand is the learner's first command that printed a line similar to one that points to the cause, or nil if there is none. nil
+	// does not rule out that the learner saw the same fact in another form.
+	SeenInCommand *Entry `json:"seen,omitempty"`
 }
 
 // OutputLine is a line of a command's output, or stands for lines that are left out.
@@ -46,7 +46,7 @@ func describeCauses(causes []scenario.RootCause, outputs [][]drill.EvidenceOutpu
 	afterRepairs := false
 	for i, cause := range causes {
 		described := Cause{Name: cause.Name, Title: strings.TrimSpace(cause.Title), Explanation: strings.TrimSpace(cause.Explanation),
-			AfterRepairs: afterRepairs}
+			EvidenceAfterRepairs: afterRepairs}
 		for _, output := range outputs[i] {
 			described.Evidence = append(described.Evidence, describeEvidence(output, commands))
 		}
@@ -66,7 +66,7 @@ func describeEvidence(output drill.EvidenceOutput, commands []runner.StepResult)
 	}
 	for _, command := range commands {
 		if slices.ContainsFunc(drill.TerminalLines(command), isDeciding) {
-			e.Seen = &Entry{T: runner.Seconds(command.T), Kind: KindCommand, Text: abbreviate(command.Command)}
+			e.SeenInCommand = &Entry{T: runner.Seconds(command.T), Kind: KindCommand, Text: abbreviate(command.Command)}
 			return e
 		}
 	}
@@ -81,9 +81,9 @@ func haveSimilarWords(a, b string) bool {
 
 // The size limits of an excerpt. They are heuristics: enough for the node list of a small cluster, or for two long log lines.
 const (
-	maxCompleteLines = 6
-	maxDecidingLines = 3
-	maxExcerptBytes  = 480
+	maxUnabridgedLines  = 6
+	maxHighlightedLines = 3
+	maxExcerptBytes     = 480
 )
 
 // excerpt returns short output in full. For longer output, it returns the last few lines that point to the cause (or simply the last
@@ -107,7 +107,7 @@ func excerpt(output drill.EvidenceOutput) []OutputLine {
 }
 
 func linesToKeep(lines []string, output drill.EvidenceOutput) []bool {
-	if len(lines) <= maxCompleteLines && len(strings.Join(lines, "")) <= maxExcerptBytes {
+	if len(lines) <= maxUnabridgedLines && len(strings.Join(lines, "")) <= maxExcerptBytes {
 		return slices.Repeat([]bool{true}, len(lines))
 	}
 	keep := make([]bool, len(lines))
@@ -118,7 +118,7 @@ func linesToKeep(lines []string, output drill.EvidenceOutput) []bool {
 			continue
 		}
 		size += len(line)
-		if count == maxDecidingLines || count > 0 && size > maxExcerptBytes {
+		if count == maxHighlightedLines || count > 0 && size > maxExcerptBytes {
 			break
 		}
 		keep[i] = true
@@ -152,7 +152,7 @@ func (d *Debrief) causeHeading(i int) string {
 
 // evidenceCaption says when the evidence was taken.
 func (c Cause) evidenceCaption() string {
-	if c.AfterRepairs {
+	if c.EvidenceAfterRepairs {
 		return "The evidence, once the causes above are repaired:"
 	}
 	return "The evidence, when the drill began:"
@@ -161,10 +161,10 @@ func (c Cause) evidenceCaption() string {
 // remark says when the learner saw the evidence. It returns "" if that is unknown.
 func (e Evidence) remark() string {
 	switch {
-	case e.Seen != nil && e.Seen.Text == e.Command:
-		return "You saw such a line at " + formatClock(e.Seen.T) + "."
-	case e.Seen != nil:
-		return "You saw such a line at " + formatClock(e.Seen.T) + ", from: " + e.Seen.Text
+	case e.SeenInCommand != nil && e.SeenInCommand.Text == e.Command:
+		return "You saw such a line at " + formatClock(e.SeenInCommand.T) + "."
+	case e.SeenInCommand != nil:
+		return "You saw such a line at " + formatClock(e.SeenInCommand.T) + ", from: " + e.SeenInCommand.Text
 	}
 	return ""
 }

@@ -71,23 +71,23 @@ type Recorder struct {
 	states *story.Recorder
 
 	lastEventOfPreviousPhase sim.EventID
-	work                     *story.RunRecord // from the first prompt until the cluster was quiet after "done"
-	examination              *story.RunRecord
+	learnerPhase             *story.RunRecord // from the first prompt until the cluster was quiet after "done"
+	examinationPhase         *story.RunRecord
 	result                   *drill.Result
 }
 
 // NewRecorder returns a recorder for a drill whose prompt has just opened. states must be attached to the drill's run.
 func NewRecorder(d *drill.Drill, states *story.Recorder) *Recorder {
 	r := &Recorder{drill: d, states: states, lastEventOfPreviousPhase: sim.EventID(d.Kernel.Trace().Len())}
-	d.BeforeExamination = func() { r.work = r.recordPhase(d.PartialResult()) }
+	d.BeforeExamination = func() { r.learnerPhase = r.recordPhase(d.PartialResult()) }
 	return r
 }
 
 // RecordGrade records the examination and its result.
 func (r *Recorder) RecordGrade(result *drill.Result) {
 	r.result = result
-	r.examination = r.recordPhase(result.After)
-	r.examination.Paused = false
+	r.examinationPhase = r.recordPhase(result.After)
+	r.examinationPhase.Paused = false
 }
 
 // recordPhase returns a record of the phase that ends now. The record is a snapshot: it does not change as the run continues.
@@ -111,20 +111,20 @@ func (r *Recorder) Debrief() (*Debrief, error) {
 	}
 	d := &Debrief{
 		Result:   r.result,
-		Causes:   describeCauses(s.Causes, evidence, r.work.Steps),
-		Timeline: withHarm(workTimeline(r.work, r.endOfWork()), r.result.Harm),
-		Users:    measureImpact(r.work),
+		Causes:   describeCauses(s.Causes, evidence, r.learnerPhase.Steps),
+		Timeline: withFailedHarmCriteria(learnerTimeline(r.learnerPhase, r.promptClosedEntry()), r.result.Harm),
+		Users:    measureImpact(r.learnerPhase),
 		Lesson:   strings.TrimSpace(s.Lesson),
-		Mistake:  closestWrongSolution(s.WrongSolutions, r.result, r.work.Steps),
+		Mistake:  closestWrongSolution(s.WrongSolutions, r.result, r.learnerPhase.Steps),
 	}
-	for _, step := range r.examination.Steps {
+	for _, step := range r.examinationPhase.Steps {
 		d.ExaminationSteps = append(d.ExaminationSteps, step.Name)
 	}
 	if len(s.Causes) == 0 {
 		d.Setup = setupScripts(s.Steps)
 	}
 	if slices.ContainsFunc(r.result.Grade, func(c drill.CriterionResult) bool { return !c.Held }) {
-		d.Examination = examinationTimeline(r.examination)
+		d.Examination = examinationTimeline(r.examinationPhase)
 	}
 	if len(s.Solutions) > 0 {
 		d.Repair = &Script{Name: s.Solutions[0].Name, Run: strings.TrimSpace(s.Solutions[0].Run)}
@@ -133,12 +133,12 @@ func (r *Recorder) Debrief() (*Debrief, error) {
 	return d, nil
 }
 
-// endOfWork returns the timeline entry for the moment at which the prompt closed.
-func (r *Recorder) endOfWork() Entry {
+// promptClosedEntry returns the timeline entry for the moment at which the prompt closed.
+func (r *Recorder) promptClosedEntry() Entry {
 	end := Entry{T: r.result.Duration, Kind: KindEnd, Text: "You finished."}
 	if time.Duration(end.T) >= r.drill.TimeLimit() {
 		end.Text = "Time is up."
-	} else if len(r.work.Steps) == 0 {
+	} else if len(r.learnerPhase.Steps) == 0 {
 		end.Text = "You finished without typing a command."
 	}
 	if n := r.drill.StoppedJobs; n > 0 {

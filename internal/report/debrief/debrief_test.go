@@ -19,7 +19,7 @@ func TestAnExcerptKeepsTheHeaderAndTheDecidingLines(t *testing.T) {
 	lines[5] = "web-4  Pending"
 	assert.Equal(t, []OutputLine{{Text: "NAME   STATUS"}, {Omitted: 4}, {Text: "web-4  Pending", Deciding: true}, {Omitted: 15}},
 		excerpt(drill.EvidenceOutput{Lines: lines, Pattern: regexp.MustCompile("Pending")}))
-	assert.Len(t, excerpt(drill.EvidenceOutput{Lines: lines, Pattern: regexp.MustCompile("Running")}), 2+maxDecidingLines)
+	assert.Len(t, excerpt(drill.EvidenceOutput{Lines: lines, Pattern: regexp.MustCompile("Running")}), 2+maxHighlightedLines)
 	assert.Empty(t, excerpt(drill.EvidenceOutput{Pattern: regexp.MustCompile("Pending")}))
 }
 

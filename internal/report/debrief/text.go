@@ -12,70 +12,70 @@ import (
 
 // WriteText writes the whole debrief for a terminal, without its Verdict.
 func (d *Debrief) WriteText(w io.Writer, style story.Style) {
-	d.WriteAccount(w, style)
+	d.WriteIncidentReport(w, style)
 	d.WriteGrade(w, style)
 }
 
-// WriteAccount writes what was wrong and what happened. Each section begins with an empty line.
-func (d *Debrief) WriteAccount(w io.Writer, style story.Style) {
+// WriteIncidentReport writes what was wrong and what happened. Each section begins with an empty line.
+func (d *Debrief) WriteIncidentReport(w io.Writer, style story.Style) {
 	t := textWriter{w, style}
 	for i, cause := range d.Causes {
-		t.heading(d.causeHeading(i))
-		t.cause(cause)
+		t.writeHeading(d.causeHeading(i))
+		t.writeCause(cause)
 	}
 	if len(d.Setup) > 0 {
-		t.heading("What happened before the drill began")
+		t.writeHeading("What happened before the drill began")
 	}
 	for _, step := range d.Setup {
-		t.paragraph("  ", story.TonePlain, step.Name)
-		t.script("    ", step.Run)
+		t.writeParagraph("  ", story.TonePlain, step.Name)
+		t.writeScript("    ", step.Run)
 	}
-	t.heading("What you did, and what changed")
-	t.timeline(d.Timeline)
-	t.paragraph("  ", story.TonePlain, d.examinationSummary())
+	t.writeHeading("What you did, and what changed")
+	t.writeTimeline(d.Timeline)
+	t.writeParagraph("  ", story.TonePlain, d.examinationSummary())
 	if len(d.Users) > 0 {
-		t.heading("What users lost before the cluster was examined")
+		t.writeHeading("What users lost before the cluster was examined")
 	}
 	for _, impact := range d.Users {
-		t.paragraph("  ", story.TonePlain, impact.Probe+": "+impact.Summary)
+		t.writeParagraph("  ", story.TonePlain, impact.Probe+": "+impact.Summary)
 	}
 	if len(d.Examination) > 0 {
-		t.heading("What happened afterwards, on a new clock")
-		t.timeline(d.Examination)
+		t.writeHeading("What happened afterwards, on a new clock")
+		t.writeTimeline(d.Examination)
 	}
 	if d.Repair != nil {
-		t.heading("One solution: " + d.Repair.Name)
-		t.script("  ", d.Repair.Run)
+		t.writeHeading("One solution: " + d.Repair.Name)
+		t.writeScript("  ", d.Repair.Run)
 	}
 	if d.Lesson != "" {
-		t.heading("What to remember")
-		t.markdown(d.Lesson)
+		t.writeHeading("What to remember")
+		t.writeMarkdown(d.Lesson)
 	}
 }
 
 // WriteGrade writes the result of each grading criterion, and notices about unmodeled behavior that may make the grade wrong.
 func (d *Debrief) WriteGrade(w io.Writer, style story.Style) {
 	t := textWriter{w, style}
-	t.heading("Your grade")
+	t.writeHeading("Your grade")
 	checks := d.checks()
 	pointsWidth := 0
 	for _, c := range checks {
 		pointsWidth = max(pointsWidth, len(c.Points))
 	}
 	for _, c := range checks {
-		prefix := "  " + t.mark(c.Held) + " " + layout.Pad(c.Points, pointsWidth) + "  "
-		t.paragraph(prefix, story.TonePlain, c.Name)
-		t.paragraph(layout.Pad("", layout.Width(prefix)), story.ToneDetail, c.Why)
+		prefix := "  " + t.passFailMark(c.Held) + " " + layout.Pad(c.Points, pointsWidth) + "  "
+		t.writeParagraph(prefix, story.TonePlain, c.Name)
+		t.writeParagraph(layout.Pad("", layout.Width(prefix)), story.ToneDetail, c.Why)
 	}
 	for _, remark := range d.gradeRemarks() {
-		t.paragraph("  ", story.TonePlain, remark)
+		t.writeParagraph("  ", story.TonePlain, remark)
 	}
 	notices := d.notices()
 	if len(notices) > 0 {
-		t.heading("Not modelled, so this grade needs a review")
+		t.writeHeading("Not modelled, so this grade needs a review")
 	}
 	for _, notice := range notices {
-		t.paragraph("  "+style.Colorize(story.ToneFailure, "!")+" ", story.TonePlain, notice)
+		t.writeParagraph("  "+style.Colorize(story.ToneFailure, "!")+" ", story.TonePlain, notice)
 	}
 }
 
@@ -85,72 +85,72 @@ type textWriter struct {
 	style story.Style
 }
 
-// room returns the number of columns available for text after prefix.
-func (t textWriter) room(prefix string) int {
+// remainingWidth returns the number of columns available for text after prefix.
+func (t textWriter) remainingWidth(prefix string) int {
 	const narrowest = 24
 	return max(t.style.Width-layout.Width(prefix), narrowest)
 }
 
-// lines writes the first line after a prefix, and the others below it.
-func (t textWriter) lines(prefix string, lines []string) {
+// writeLines writes the first line after a prefix, and the others below it.
+func (t textWriter) writeLines(prefix string, lines []string) {
 	fmt.Fprintln(t.out, strings.Join(layout.WithPrefix(prefix, lines), "\n"))
 }
 
-// paragraph writes wrapped text after a prefix, or nothing if there is no text.
-func (t textWriter) paragraph(prefix string, tone story.TextTone, text string) {
+// writeParagraph writes wrapped text after a prefix, or nothing if there is no text.
+func (t textWriter) writeParagraph(prefix string, tone story.TextTone, text string) {
 	if text != "" {
-		t.lines(prefix, layout.WrapProse(t.style.Colorize(tone, text), t.room(prefix)))
+		t.writeLines(prefix, layout.WrapProse(t.style.Colorize(tone, text), t.remainingWidth(prefix)))
 	}
 }
 
-func (t textWriter) heading(text string) {
+func (t textWriter) writeHeading(text string) {
 	fmt.Fprintln(t.out)
-	t.paragraph("", story.ToneStrong, text)
+	t.writeParagraph("", story.ToneStrong, text)
 }
 
-func (t textWriter) markdown(text string) {
+func (t textWriter) writeMarkdown(text string) {
 	var block strings.Builder
 	story.WriteMarkdown(&block, t.style, text)
 	fmt.Fprint(t.out, strings.TrimSuffix(block.String(), "\n")) // Drop the trailing blank line; the next section starts with its own.
 }
 
-func (t textWriter) script(indent, script string) {
-	t.lines(indent, layout.FormatShellCommand(script, t.room(indent)))
+func (t textWriter) writeScript(indent, script string) {
+	t.writeLines(indent, layout.FormatShellCommand(script, t.remainingWidth(indent)))
 }
 
-func (t textWriter) mark(isGood bool) string {
+func (t textWriter) passFailMark(isGood bool) string {
 	if isGood {
 		return t.style.Colorize(story.ToneRecovery, "✓")
 	}
 	return t.style.Colorize(story.ToneFailure, "✗")
 }
 
-func (t textWriter) cause(c Cause) {
-	t.markdown(c.Explanation)
+func (t textWriter) writeCause(c Cause) {
+	t.writeMarkdown(c.Explanation)
 	if len(c.Evidence) == 0 {
 		return
 	}
 	fmt.Fprintln(t.out)
-	t.paragraph("  ", story.TonePlain, c.evidenceCaption())
+	t.writeParagraph("  ", story.TonePlain, c.evidenceCaption())
 	for _, e := range c.Evidence {
-		t.script("  ", e.Command)
+		t.writeScript("  ", e.Command)
 		for _, line := range e.Output {
-			t.outputLine(line)
+			t.writeOutputLine(line)
 		}
-		t.paragraph("    "+t.mark(true)+" ", story.TonePlain, e.remark())
+		t.writeParagraph("    "+t.passFailMark(true)+" ", story.TonePlain, e.remark())
 	}
 }
 
-func (t textWriter) outputLine(line OutputLine) {
+func (t textWriter) writeOutputLine(line OutputLine) {
 	prefix, tone := "    ", story.ToneDetail
 	if line.Deciding {
 		prefix, tone = "  > ", story.ToneAction
 	}
-	parts := wrapOutput(line.display(), t.room(prefix))
+	parts := wrapOutput(line.display(), t.remainingWidth(prefix))
 	for i, part := range parts {
 		parts[i] = t.style.Colorize(tone, part)
 	}
-	t.lines(prefix, parts)
+	t.writeLines(prefix, parts)
 }
 
 var columnGapPattern = regexp.MustCompile(`(\S) {2,}`)
@@ -175,7 +175,7 @@ func (l OutputLine) display() string {
 	return l.Text
 }
 
-func (t textWriter) timeline(entries []Entry) {
+func (t textWriter) writeTimeline(entries []Entry) {
 	timeWidth := 0
 	for _, e := range entries {
 		timeWidth = max(timeWidth, len(formatClock(e.T)))
@@ -184,33 +184,33 @@ func (t textWriter) timeline(entries []Entry) {
 		when := fmt.Sprintf("  %*s  ", timeWidth, formatClock(e.T))
 		switch e.Kind {
 		case KindCommand:
-			t.paragraph(when+"$ ", story.ToneStrong, e.display())
+			t.writeParagraph(when+"$ ", story.ToneStrong, e.display())
 		case KindEnd:
-			t.paragraph(when, story.ToneStrong, e.Text)
+			t.writeParagraph(when, story.ToneStrong, e.Text)
 		case KindStep:
-			t.paragraph(when+"▶ ", story.ToneStrong, e.display())
+			t.writeParagraph(when+"▶ ", story.ToneStrong, e.display())
 		case KindFailure:
-			t.change(when, story.ToneFailure, e)
+			t.writeChange(when, story.ToneFailure, e)
 		case KindRecovery:
-			t.change(when, story.ToneRecovery, e)
+			t.writeChange(when, story.ToneRecovery, e)
 		default:
-			t.change(when, story.ToneDetail, e)
+			t.writeChange(when, story.ToneDetail, e)
 		}
 	}
 }
 
-func (t textWriter) change(when string, tone story.TextTone, e Entry) {
+func (t textWriter) writeChange(when string, tone story.TextTone, e Entry) {
 	text := e.Text
 	if e.Subject != "" {
 		text = e.Subject + layout.NBSP + " " + text // Use a non-breaking space, because wrapping would collapse two ordinary spaces into one.
 	}
-	t.paragraph(when+"    ", tone, text)
+	t.writeParagraph(when+"    ", tone, text)
 }
 
 // display returns the entry's text, with the exit status of a command that failed.
 func (e Entry) display() string {
-	if e.Exit != 0 {
-		return fmt.Sprintf("%s  # exit status %d", e.Text, e.Exit)
+	if e.ExitCode != 0 {
+		return fmt.Sprintf("%s  # exit status %d", e.Text, e.ExitCode)
 	}
 	return e.Text
 }

@@ -26,11 +26,11 @@ const (
 
 // Entry is a line of a timeline.
 type Entry struct {
-	T       runner.Seconds `json:"t"`
-	Kind    EntryKind      `json:"kind"`
-	Subject string         `json:"subject,omitempty"` // what changed, such as worker-1
-	Text    string         `json:"text"`
-	Exit    int            `json:"exit,omitempty"` // the exit status of a command that failed
+	T        runner.Seconds `json:"t"`
+	Kind     EntryKind      `json:"kind"`
+	Subject  string         `json:"subject,omitempty"` // what changed, such as worker-1
+	Text     string         `json:"text"`
+	ExitCode int            `json:"exit,omitempty"` // the exit status of a command that failed
 }
 
 func (e Entry) isAction() bool {
@@ -43,15 +43,15 @@ const (
 	maxExaminationEntries = 21
 )
 
-// workTimeline returns all of the learner's commands and the end of the work, each followed by what changed next.
-func workTimeline(work *story.RunRecord, end Entry) []Entry {
+// learnerTimeline returns all of the learner's commands and the end of the work, each followed by what changed next.
+func learnerTimeline(work *story.RunRecord, end Entry) []Entry {
 	var entries []Entry
 	for _, reported := range story.BuildTimeline(work) {
 		if !reported.Act {
 			entries = append(entries, newChange(reported))
 		} else if reported.Step.Event != 0 { // Skip actions that are not steps of their own, such as the later commands of a running script.
 			entries = append(entries, Entry{T: runner.Seconds(reported.T), Kind: KindCommand, Text: abbreviate(reported.Step.Command),
-				Exit: max(reported.Step.ExitCode, 0)})
+				ExitCode: max(reported.Step.ExitCode, 0)})
 		}
 	}
 	position := len(entries)
@@ -61,8 +61,8 @@ func workTimeline(work *story.RunRecord, end Entry) []Entry {
 	return shortenChanges(slices.Insert(entries, position, end))
 }
 
-// withHarm adds an entry to a timeline for each harm criterion that was not met.
-func withHarm(entries []Entry, harm []drill.CriterionResult) []Entry {
+// withFailedHarmCriteria adds an entry to a timeline for each harm criterion that was not met.
+func withFailedHarmCriteria(entries []Entry, harm []drill.CriterionResult) []Entry {
 	for _, c := range harm {
 		if c.Held {
 			continue
@@ -110,8 +110,8 @@ func newStep(reported story.TimelineEntry) Entry {
 	}
 	switch {
 	case step.Failed == "":
-	case step.Ended-reported.T >= time.Second:
-		entry.Text = `the check "` + entry.Text + `" began; it failed at ` + story.FormatClock(step.Ended)
+	case step.EndedAt-reported.T >= time.Second:
+		entry.Text = `the check "` + entry.Text + `" began; it failed at ` + story.FormatClock(step.EndedAt)
 	default:
 		entry.Text = `the check "` + entry.Text + `" failed`
 	}

@@ -8,7 +8,7 @@ type Recording struct {
 	Length      float64      `json:"length"`
 	Machines    []Machine    `json:"machines"` // in the order of the cluster's spec
 	Pods        []Pod        `json:"pods"`     // in order of creation; the components' static pods appear as components instead
-	Cuts        []Cut        `json:"cuts"`
+	LinkCuts    []LinkCut    `json:"cuts"`
 	Voters      Series[int]  `json:"voters"`      // how many voters etcd's member list has, including those that have never started
 	Connections []Connection `json:"connections"` // in the order in which they were opened
 	Messages    []Message    `json:"messages"`    // in the order in which they were sent
@@ -162,8 +162,8 @@ type PodAPI struct {
 	Ready  bool   `json:"ready,omitempty"`
 }
 
-// Cut is an interval in which no packet gets from one machine to another. A partition has a Cut for each direction.
-type Cut struct {
+// LinkCut is an interval in which no packet gets from one machine to another. A partition has a LinkCut for each direction.
+type LinkCut struct {
 	From  string  `json:"from"`
 	To    string  `json:"to"`
 	Begin float64 `json:"begin"`
@@ -172,11 +172,11 @@ type Cut struct {
 
 // Connection is a TCP connection, followed through proxies.
 type Connection struct {
-	Path   []Endpoint `json:"path"`             // the client, any proxies, and the server
-	Opened float64    `json:"opened"`           // negative if it was opened before the scenario started
-	Closed float64    `json:"closed,omitempty"` // when the client's end closed; 0 if it is still open at the end of the run
-	// Broken is when the server's end ceased to exist, if the client did not notice that at once; otherwise 0.
-	Broken float64 `json:"broken,omitempty"`
+	Path     []Endpoint `json:"path"`             // the client, any proxies, and the server
+	OpenedAt float64    `json:"opened"`           // negative if it was opened before the scenario started
+	ClosedAt float64    `json:"closed,omitempty"` // when the client's end closed; 0 if it is still open at the end of the run
+	// BrokenAt is when the server's end ceased to exist, if the client did not notice that at once; otherwise 0.
+	BrokenAt float64 `json:"broken,omitempty"`
 }
 
 // Lens is a topic by which the messages and timers of a run are filtered, such as Raft or user traffic. The moving picture shows one
@@ -231,10 +231,10 @@ type Message struct {
 	Lens Lens        `json:"lens,omitempty"` // the lens that shows it; "" for background messages, such as health checks
 	// Path lists the sender, any proxies, and the receiver. It has only the sender if the message had nowhere to go, like
 	// a request to a Service without endpoints.
-	Path    []Endpoint `json:"path"`
-	Sent    float64    `json:"sent"`
-	Arrived float64    `json:"arrived,omitempty"` // 0 if it never arrived
-	Label   string     `json:"label"`             // a few words to draw beside it, such as "vote for me in term 4"
+	Path      []Endpoint `json:"path"`
+	Sent      float64    `json:"sent"`
+	ArrivedAt float64    `json:"arrived,omitempty"` // 0 if it never arrived
+	Label     string     `json:"label"`             // a few words to draw beside it, such as "vote for me in term 4"
 	// Failed marks a response that reports an error or a refusal, such as a rejected vote. It also marks a message that has
 	// a Failure.
 	Failed bool `json:"failed,omitempty"`
@@ -244,21 +244,21 @@ type Message struct {
 	// from its period.
 	Reconstructed bool `json:"reconstructed,omitempty"`
 
-	Cause uint64 `json:"cause,omitempty"` // the trace event that led to it
-	// Event is the trace event of the write that the message carries or reports, from the client's request through etcd's log
+	CauseEventID uint64 `json:"cause,omitempty"` // the trace event that led to it
+	// WriteEventID is the trace event of the write that the message carries or reports, from the client's request through etcd's log
 	// to the watch events. It is 0 if there is no write, or if it failed. An append with several writes names one of them.
-	Event     uint64 `json:"event,omitempty"`
-	Exchange  int    `json:"exchange,omitempty"`  // shared by a request and its response; 0 for other messages
-	Verb      string `json:"verb,omitempty"`      // the verb of a request or response, or the type of a watch event, such as update or ADDED
-	Object    string `json:"object,omitempty"`    // kind/name or kind/namespace/name, as in the trace; or a traffic probe's name
-	APIObject string `json:"apiObject,omitempty"` // the object that a user's request to the Kubernetes API reads or writes
-	Service   string `json:"service,omitempty"`   // the Service that a user's request or its response goes through
-	Term      uint64 `json:"term,omitempty"`      // the Raft term; set only for Raft messages
-	Index     uint64 `json:"index,omitempty"`     // the Raft log entry that it carries, acknowledges, commits or results in
+	WriteEventID uint64 `json:"event,omitempty"`
+	ExchangeID   int    `json:"exchange,omitempty"`  // shared by a request and its response; 0 for other messages
+	Verb         string `json:"verb,omitempty"`      // the verb of a request or response, or the type of a watch event, such as update or ADDED
+	Object       string `json:"object,omitempty"`    // kind/name or kind/namespace/name, as in the trace; or a traffic probe's name
+	APIObject    string `json:"apiObject,omitempty"` // the object that a user's request to the Kubernetes API reads or writes
+	Service      string `json:"service,omitempty"`   // the Service that a user's request or its response goes through
+	Term         uint64 `json:"term,omitempty"`      // the Raft term; set only for Raft messages
+	Index        uint64 `json:"index,omitempty"`     // the Raft log entry that it carries, acknowledges, commits or results in
 }
 
 // Lost reports whether the message never reached its receiver.
-func (m *Message) Lost() bool { return m.Arrived == 0 }
+func (m *Message) Lost() bool { return m.ArrivedAt == 0 }
 
 // Timer is the history of one timeout of one component.
 type Timer struct {

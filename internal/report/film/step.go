@@ -8,15 +8,15 @@ type Step struct {
 	Lens     Lens   `json:"lens"`
 	Sentence string `json:"sentence"`         // what happens, in one sentence
 	Reason   string `json:"reason,omitempty"` // why it happens, in one sentence
-	// Action marks what a person did, such as pulling a plug. Such a step belongs to every lens.
-	Action bool `json:"action,omitempty"`
-	// Aside marks a step that is left out of the default playback and shown only when the viewer selects its lens. An example is normal
+	// IsUserAction marks what a person did, such as pulling a plug. Such a step belongs to every lens.
+	IsUserAction bool `json:"action,omitempty"`
+	// OnlyInOwnLens marks a step that is left out of the default playback and shown only when the viewer selects its lens. An example is normal
 	// operation in a lens that is not the run's main topic. The default playback shows all other steps, each in its own lens.
-	Aside   bool     `json:"aside,omitempty"`
-	Command *Command `json:"command,omitempty"`
-	Shots   []Shot   `json:"shots"` // at least one, in order of time
-	// Still is the time of the run that best illustrates the sentence. The picture at that time is shown when animation is turned off.
-	Still float64 `json:"still"`
+	OnlyInOwnLens bool     `json:"aside,omitempty"`
+	Command       *Command `json:"command,omitempty"`
+	Shots         []Shot   `json:"shots"` // at least one, in order of time
+	// StillFrameAt is the time of the run that best illustrates the sentence. The picture at that time is shown when animation is turned off.
+	StillFrameAt float64 `json:"still"`
 	// Focus lists what the sentence is about: machines by name, components as endpoints, and pods as "pod/NAMESPACE/NAME". The picture
 	// does not dim them, and draws them individually rather than as part of a group, as far as it has room.
 	Focus []string `json:"focus,omitempty"`

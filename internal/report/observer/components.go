@@ -14,12 +14,12 @@ import (
 
 // component is the history of one long-running program on one machine.
 type component struct {
-	name       string
-	machine    *machine
-	isExpected bool              // the machine is supposed to run this component, so it is listed even if it never starts
-	process    *hardware.Process // its latest process, which may have exited; nil if it has had none
-	states     film.Series[film.ComponentState]
-	resigned   *hardware.Process // the component's most recent process that failed to renew its leader election Lease
+	name                 string
+	machine              *machine
+	isExpected           bool              // the machine is supposed to run this component, so it is listed even if it never starts
+	process              *hardware.Process // its latest process, which may have exited; nil if it has had none
+	states               film.Series[film.ComponentState]
+	processThatLostLease *hardware.Process // the component's most recent process that failed to renew its leader election Lease
 
 	// The remaining fields are for etcd.
 	memberName string
@@ -41,11 +41,11 @@ func isKubernetesComponent(program string) bool {
 // isComponent reports whether a program is a part of the cluster on a machine. A pod's nginx, for example, is not.
 func (s *clusterState) isComponent(m *machine, program string) bool {
 	return isKubernetesComponent(program) || program == film.Etcd || program == "containerd" ||
-		slices.Contains(s.cluster.Spec().BalancerProcesses(m.described), program)
+		slices.Contains(s.cluster.Spec().BalancerProcesses(m.spec), program)
 }
 
 func (s *clusterState) expectComponents(m *machine) {
-	for _, program := range s.cluster.Spec().ServerProcessNames(m.described) {
+	for _, program := range s.cluster.Spec().ServerProcessNames(m.spec) {
 		s.component(m, program).isExpected = true
 	}
 }
@@ -133,7 +133,7 @@ func (s *clusterState) stateOf(c *component) film.ComponentState {
 	state.Running = true
 	state.Frozen = c.process.Stopped() || c.machine.hardware.Frozen()
 	state.Version = c.machine.versions[c.name]
-	state.Active = slices.Contains(s.world.ActingLeaders(c.name), machine) && c.resigned != c.process
+	state.Active = slices.Contains(s.world.ActingLeaders(c.name), machine) && c.processThatLostLease != c.process
 	if c.name == film.APIServer {
 		state.Unready = !slices.Contains(s.world.APIReady(), truth.APIServerReadiness{Machine: machine, Ready: true})
 	}
@@ -152,7 +152,7 @@ func (s *clusterState) noteResignation(e sim.Event) {
 	}
 	for _, c := range m.components {
 		if c.name == e.Component {
-			c.resigned = c.process
+			c.processThatLostLease = c.process
 			s.markChanged(m.Name)
 		}
 	}

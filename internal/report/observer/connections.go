@@ -15,13 +15,13 @@ import (
 
 // connection is a client's connection to a server. If proxies forward it, it also stands for the proxies' onward connections.
 type connection struct {
-	path, returnPath []film.Endpoint
-	client           *hardware.Conn // the client's end; nil once it is closed
-	probe            string         // the name of the traffic probe that is the client, if any
-	dialed, opened   sim.Time
-	closed           sim.Time    // when the client's end closed
-	broken           sim.Time    // when the server or a proxy first closed its end
-	forwardsFor      *connection // for a proxy's connection to a server: the client connection that it forwards
+	path, returnPath   []film.Endpoint
+	client             *hardware.Conn // the client's end; nil once it is closed
+	probe              string         // the name of the traffic probe that is the client, if any
+	dialedAt, openedAt sim.Time
+	closedAt           sim.Time    // when the client's end closed
+	brokenAt           sim.Time    // when the server or a proxy first closed its end
+	forwardsFor        *connection // for a proxy's connection to a server: the client connection that it forwards
 }
 
 // connectionEnd is what the observer remembers about one end of a connection.
@@ -37,15 +37,15 @@ type listenerAddress struct {
 	port    int
 }
 
-// noticeDelay is how long a client may take to close its end of a connection after the server's end has closed. If it takes longer, the
-// connection is recorded as broken in between. A heuristic: longer than a reset takes on a slow link, and shorter than any timeout that
+// maxClientCloseDelay is how long a client may take to close its end of a connection after the server's end has closed. If it takes longer,
+// the connection is recorded as broken in between. A heuristic: longer than a reset takes on a slow link, and shorter than any timeout that
 // detects a dead connection.
-const noticeDelay = time.Second
+const maxClientCloseDelay = time.Second
 
 // ConnOpened implements hardware.Observer.
 func (o *Observer) ConnOpened(client, server *hardware.Conn, dialed sim.Time) {
 	machine, process, _ := client.Owner()
-	c := &connection{client: client, dialed: dialed, opened: o.kernel.Now(), probe: probeOf(process)}
+	c := &connection{client: client, dialedAt: dialed, openedAt: o.kernel.Now(), probe: probeOf(process)}
 	c.setPath([]film.Endpoint{o.endpointOfConn(client), o.endpointOfConn(server)})
 	if serverMachine, listener, _ := server.Owner(); listener != nil {
 		o.listeners[listenerAddress{serverMachine, server.ServerPort()}] = c.path[1]
@@ -56,7 +56,7 @@ func (o *Observer) ConnOpened(client, server *hardware.Conn, dialed sim.Time) {
 	o.ends[client] = &connectionEnd{connection: c}
 	o.ends[server] = &connectionEnd{connection: c, isServer: true}
 	o.connections = append(o.connections, c)
-	o.tracks[background].size++
+	o.tracks[backgroundLens].size++
 }
 
 // isRecorded reports whether the recording includes the connections that a process opens, and its timers. It is false on the machine that
@@ -118,10 +118,10 @@ func (o *Observer) ConnClosed(conn *hardware.Conn) {
 	now := o.kernel.Now()
 	if c := end.connection; c.client == conn {
 		c.client = nil
-		c.closed = now
+		c.closedAt = now
 	}
-	if c := end.connection.clientConnection(); c.client != nil && c.broken == 0 {
-		c.broken = now
+	if c := end.connection.clientConnection(); c.client != nil && c.brokenAt == 0 {
+		c.brokenAt = now
 	}
 }
 
@@ -151,12 +151,12 @@ func (o *Observer) endpointOf(p *hardware.Process) film.Endpoint {
 // forgetClosedConnections drops the connections that ended before the recording starts.
 func (o *Observer) forgetClosedConnections() {
 	o.connections = slices.DeleteFunc(o.connections, func(c *connection) bool { return c.forwardsFor != nil || c.client == nil })
-	o.tracks[background].size = len(o.connections)
+	o.tracks[backgroundLens].size = len(o.connections)
 }
 
 // belongsInRecording reports whether a connection belongs in a recording that covers the given windows.
 func (c *connection) belongsInRecording(kept windows) bool {
-	return c.forwardsFor == nil && (c.client != nil || kept.overlap(c.opened, c.closed))
+	return c.forwardsFor == nil && (c.client != nil || kept.overlap(c.openedAt, c.closedAt))
 }
 
 func (o *Observer) recordedConnections(kept windows) []film.Connection {
@@ -165,23 +165,23 @@ func (o *Observer) recordedConnections(kept windows) []film.Connection {
 		if !c.belongsInRecording(kept) {
 			continue
 		}
-		recorded := film.Connection{Path: c.path, Opened: o.seconds(c.opened)}
+		recorded := film.Connection{Path: c.path, OpenedAt: o.seconds(c.openedAt)}
 		if c.client == nil {
-			recorded.Closed = o.secondsNotZero(c.closed)
+			recorded.ClosedAt = o.nonZeroSecondsOf(c.closedAt)
 		}
-		if c.broken != 0 && (c.client != nil || c.closed.Sub(c.broken) > noticeDelay) {
-			recorded.Broken = o.secondsNotZero(c.broken)
+		if c.brokenAt != 0 && (c.client != nil || c.closedAt.Sub(c.brokenAt) > maxClientCloseDelay) {
+			recorded.BrokenAt = o.nonZeroSecondsOf(c.brokenAt)
 		}
 		all = append(all, recorded)
 	}
 	return all
 }
 
-// secondsNotZero is like Observer.seconds, but never returns 0. Use it for fields in which 0 means "never".
-func (o *Observer) secondsNotZero(t sim.Time) float64 { return notZero(o.seconds(t)) }
+// nonZeroSecondsOf is like Observer.seconds, but never returns 0. Use it for fields in which 0 means "never".
+func (o *Observer) nonZeroSecondsOf(t sim.Time) float64 { return nonZeroSeconds(o.seconds(t)) }
 
-// notZero replaces time 0 by one microsecond, the smallest positive time in a recording. It is for fields in which 0 means "never".
-func notZero(seconds float64) float64 {
+// nonZeroSeconds replaces time 0 by one microsecond, the smallest positive time in a recording. It is for fields in which 0 means "never".
+func nonZeroSeconds(seconds float64) float64 {
 	if seconds == 0 {
 		return 1e-6
 	}

@@ -44,7 +44,7 @@ func (o *Observer) describeHTTPRequest(m *message, payload any) {
 		m.Label = "request"
 	}
 	if probe := m.connection.probe; probe != "" {
-		m.sent = m.connection.dialed // A user's wait begins with the dial, so date the request from then.
+		m.sent = m.connection.dialedAt // A user's wait begins with the dial, so date the request from then.
 		o.markUserRequest(m, probe)
 	}
 }
@@ -54,7 +54,7 @@ func isHealthPath(path string) bool {
 }
 
 func (o *Observer) describeAPIRequest(m *message, r *api.Request) {
-	o.objects.learn(r.Resource)
+	o.objects.registerCustomResource(r.Resource)
 	ref := objectRef{r.Resource, r.Namespace, r.Name}
 	if ref.name == "" && r.Object != nil {
 		ref.name = cmp.Or(r.Object.GetName(), r.Object.GetGenerateName())
@@ -68,7 +68,7 @@ func (o *Observer) describeAPIRequest(m *message, r *api.Request) {
 	if isCommandLineClient(m.connection.path[0].Name()) {
 		m.Lens = film.LensWrite
 	} else if r.Verb == api.Watch {
-		m.Lens = background
+		m.Lens = backgroundLens
 	}
 	if changesObjects(m.Verb) && m.Object != "" {
 		o.objects.lenses.put(m.Object, m.Lens)
@@ -181,10 +181,10 @@ func (o *Observer) describeAPISuccess(m, request *message, response *api.Respons
 		return
 	}
 	// If the request changed anything, the cause of the API server's response is the trace event of that write.
-	if o.delivering != nil {
-		o.writes.findEvent(o.delivering.write, o.kernel.Trace())
+	if o.deliveredMessage != nil {
+		o.writes.findEvent(o.deliveredMessage.write, o.kernel.Trace())
 	}
-	w, found := o.writes.byEvent.get(sim.EventID(m.Cause))
+	w, found := o.writes.byEvent.get(sim.EventID(m.CauseEventID))
 	if !found || w.sent < request.sent || request.Object == "" || !strings.HasPrefix(w.object, request.Object) {
 		return
 	}
@@ -213,7 +213,7 @@ func (o *Observer) describeWatchEvent(m, watch *message, event *api.WatchEvent) 
 	ref := objectRef{watch.target.resource, event.Object.GetNamespace(), event.Object.GetName()}
 	m.Object = ref.traceName()
 	m.setChangeLabel(ref, event.Type)
-	m.Cause = uint64(cmp.Or(event.Cause, sim.EventID(m.Cause)))
+	m.CauseEventID = uint64(cmp.Or(event.Cause, sim.EventID(m.CauseEventID)))
 	if w := o.writes.ofRevision(api.EtcdRevisionOf(event.Object), o.kernel.Trace()); w != nil && w.event == event.Cause {
 		m.write = w
 		m.Lens = w.lens

@@ -11,13 +11,13 @@ import (
 
 // describeEtcdMessage describes a message to, from or between etcd members, and reports whether it is one.
 func (o *Observer) describeEtcdMessage(m *message, sent *hardware.Message, end *connectionEnd) bool {
-	wire := raft.Unwrap(sent.Payload)
+	wire := raft.WireMessageOf(sent.Payload)
 	m.callID = wire.CallID
 	switch {
 	case wire.Raft != nil:
 		_, member, _ := sent.From.Owner()
 		o.describeRaftMessage(m, wire.Raft, member)
-		if sent.SkippedArrival != 0 {
+		if sent.WouldArriveAt != 0 {
 			describeRedundantAck(m)
 		}
 	case wire.Request != nil:
@@ -25,7 +25,7 @@ func (o *Observer) describeEtcdMessage(m *message, sent *hardware.Message, end *
 		o.beginExchange(m)
 		m.awaitsReply = true
 	case wire.Canceled:
-		m.cancels = true
+		m.isCancellation = true
 	case wire.MoreFollow:
 		response, isWatch := wire.Response.(*raft.WatchResponse)
 		if !isWatch || len(response.Events) == 0 {
@@ -33,7 +33,7 @@ func (o *Observer) describeEtcdMessage(m *message, sent *hardware.Message, end *
 		}
 		o.describeEtcdWatchEvent(m, response.Events)
 	case wire.IsResponse:
-		if end.answer(m) == nil {
+		if end.matchResponse(m) == nil {
 			return false
 		}
 		describeEtcdResponse(m, wire.Response, wire.Err)
@@ -65,7 +65,7 @@ func (o *Observer) describeEtcdRequest(m *message, request any) {
 	}
 	writes := verb == verbPut || verb == verbDelete
 	what := string(key)
-	if ref, isObject := o.objects.atKey(what); isObject {
+	if ref, isObject := o.objects.objectAtEtcdKey(what); isObject {
 		m.Object = ref.traceName()
 		m.setObjectLabel(wordForVerb(verb)+" ", ref, "")
 		if writes {
@@ -80,7 +80,7 @@ func (o *Observer) describeEtcdRequest(m *message, request any) {
 		m.Lens = film.LensWrite
 	}
 	if writes {
-		m.write = &write{object: m.Object, lens: m.Lens, cause: m.Cause, sent: m.sent}
+		m.write = &write{object: m.Object, lens: m.Lens, cause: m.CauseEventID, sent: m.sent}
 	}
 }
 
@@ -156,7 +156,7 @@ func labelOfEtcdCall(request any) string {
 
 func describeEtcdResponse(m *message, response any, err error) {
 	m.Kind = film.EtcdResponse
-	m.carry(m.write)
+	m.attachWrite(m.write)
 	txn, isTxn := response.(*raft.TxnResponse)
 	switch {
 	case err != nil:
@@ -190,7 +190,7 @@ func (o *Observer) describeEtcdWatchEvent(m *message, events []raft.Event) {
 	m.Kind = film.WatchEvent
 	m.Verb = string(change)
 	key := first.Kv.Name()
-	if ref, isObject := o.objects.atKey(key); isObject {
+	if ref, isObject := o.objects.objectAtEtcdKey(key); isObject {
 		m.Object = ref.traceName()
 		m.setChangeLabel(ref, change)
 	} else {
@@ -198,7 +198,7 @@ func (o *Observer) describeEtcdWatchEvent(m *message, events []raft.Event) {
 	}
 	if w, found := o.writes.byRevision.get(first.Kv.ModRevision); found && w.object == m.Object {
 		w.succeeded = true
-		m.carry(w)
+		m.attachWrite(w)
 		m.Lens = w.lens
 	}
 }

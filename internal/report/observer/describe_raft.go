@@ -31,7 +31,7 @@ func (o *Observer) describeRaftMessage(m *message, r *pb.Message, member *hardwa
 	case pb.MsgProp:
 		m.Kind = film.RaftProposal
 		m.Label = "forward the write"
-		m.carry(o.writes.inEntries(r.Entries))
+		m.attachWrite(o.writes.inEntries(r.Entries))
 	case pb.MsgApp:
 		o.describeAppend(m, r)
 	case pb.MsgAppResp:
@@ -70,7 +70,7 @@ func formatNumber(n uint64) string { return strconv.FormatUint(n, 10) }
 // describeReadMessage describes a message that only serves a linearizable read.
 func describeReadMessage(m *message, label string) {
 	m.Kind = film.RaftOther
-	m.Lens = background
+	m.Lens = backgroundLens
 	m.Label = label
 }
 
@@ -80,16 +80,16 @@ func (o *Observer) beginRaftExchange(m *message, r *pb.Message, kind film.Messag
 	o.beginExchange(m)
 }
 
-// maxUnanswered limits how many unanswered Raft requests of one kind and sender are remembered for an etcd member. A heuristic: more than
-// arrive during one fsync of the member's log.
-const maxUnanswered = 256
+// maxUnansweredRaftRequests limits how many unanswered Raft requests of one kind and sender are remembered for an etcd member. A heuristic:
+// more than arrive during one fsync of the member's log.
+const maxUnansweredRaftRequests = 256
 
 func (p *processState) receiveRaftRequest(m *message) {
 	if p.unansweredRaft == nil {
 		p.unansweredRaft = map[raftRequestKey][]*message{}
 	}
 	waiting := p.unansweredRaft[m.raftRequest]
-	if len(waiting) == maxUnanswered {
+	if len(waiting) == maxUnansweredRaftRequests {
 		waiting = waiting[1:]
 	}
 	p.unansweredRaft[m.raftRequest] = append(waiting, m)
@@ -101,7 +101,7 @@ func (p *processState) answerRaftRequests(m *message, key raftRequestKey, covers
 	waiting := p.unansweredRaft[key]
 	for _, request := range slices.Backward(waiting) {
 		if covers(request) {
-			m.answer(request)
+			m.markAsResponseTo(request)
 			p.unansweredRaft[key] = slices.DeleteFunc(waiting, covers)
 			return
 		}
@@ -133,7 +133,7 @@ func describeHeartbeatResponse(m *message, r *pb.Message, sender *processState) 
 	if i < 0 {
 		return
 	}
-	m.answer(waiting[i])
+	m.markAsResponseTo(waiting[i])
 	if waiting[i].Kind != film.RaftHeartbeat {
 		describeReadMessage(m, "yes")
 	}
@@ -146,7 +146,7 @@ func (o *Observer) describeAppend(m *message, r *pb.Message) {
 		m.Index = r.GetCommit()
 		m.Label = "entry " + formatNumber(m.Index) + " is committed"
 		w, _ := o.writes.byIndex.get(m.Index)
-		m.carry(w)
+		m.attachWrite(w)
 		return
 	}
 	o.beginRaftExchange(m, r, film.RaftAppend)
@@ -155,8 +155,8 @@ func (o *Observer) describeAppend(m *message, r *pb.Message) {
 	if len(r.Entries) > 1 {
 		m.Label = "entries " + formatNumber(r.Entries[0].GetIndex()) + " to " + formatNumber(m.Index)
 	}
-	o.writes.appended(r.Entries)
-	m.carry(o.writes.inEntries(r.Entries))
+	o.writes.recordAppend(r.Entries)
+	m.attachWrite(o.writes.inEntries(r.Entries))
 }
 
 func describeAppendResponse(m *message, r *pb.Message, sender *processState) {
@@ -172,14 +172,14 @@ func describeAppendResponse(m *message, r *pb.Message, sender *processState) {
 	}
 	m.Label = "I have entry " + formatNumber(m.Index)
 	sender.answerRaftRequests(m, key, func(request *message) bool { return request.Index <= m.Index })
-	m.carry(m.write)
+	m.attachWrite(m.write)
 }
 
 // describeRedundantAck describes a follower's response to a message that only advances the commit index. That response tells the leader
 // nothing new.
 func describeRedundantAck(m *message) {
 	m.Kind = film.RaftOther
-	m.Lens = background
+	m.Lens = backgroundLens
 	m.Label = "OK"
 }
 

@@ -13,25 +13,25 @@ import (
 // machine is the history of one machine.
 type machine struct {
 	film.Machine // Components is not set; see the field components
-	described    spec.Machine
+	spec         spec.Machine
 	hardware     *hardware.Machine
 	runtime      *containerd.Runtime // nil if the machine has none
 	components   []*component
 
-	isChanged        bool
-	seenRuntimeCount uint64            // the runtime's count of changes when the machine was last inspected
-	faultGeneration  uint64            // the generation of its faults when it was last inspected
-	versions         map[string]string // by component
-	lacksVersion     bool              // a component has been started, but does not know its version yet
-	cutOff           []link            // the cut links that the machine reported when it was last inspected
-	runningPods      []*pod
+	isChanged              bool
+	lastRuntimeChangeCount uint64            // the runtime's count of changes when the machine was last inspected
+	faultGeneration        uint64            // the generation of its faults when it was last inspected
+	versions               map[string]string // by component
+	lacksVersion           bool              // a component has been started, but does not know its version yet
+	cutLinks               []link            // the cut links that the machine reported when it was last inspected
+	runningPods            []*pod
 }
 
 // link is one direction of the network between two machines.
 type link struct{ from, to string }
 
 func newMachine(cluster shell.Cluster, described spec.Machine) *machine {
-	m := &machine{described: described, hardware: cluster.Machine(described.Name), runtime: cluster.Containerd(described.Name)}
+	m := &machine{spec: described, hardware: cluster.Machine(described.Name), runtime: cluster.Containerd(described.Name)}
 	m.Name = described.Name
 	m.Zone = sanitized(described.Zone)
 	for _, role := range []struct {
@@ -49,7 +49,7 @@ func newMachine(cluster shell.Cluster, described spec.Machine) *machine {
 // mayHaveChanged reports whether the machine must be inspected even if its power and processes are unchanged: its containers or virtual
 // IPs have changed, or the version of a component is still unknown.
 func (m *machine) mayHaveChanged() bool {
-	if m.lacksVersion || m.runtime != nil && m.runtime.ChangeCount() != m.seenRuntimeCount {
+	if m.lacksVersion || m.runtime != nil && m.runtime.ChangeCount() != m.lastRuntimeChangeCount {
 		return true
 	}
 	addresses, _ := m.hardware.FloatingIPs()
@@ -76,8 +76,8 @@ func (s *clusterState) inspectChangedMachines() {
 			m.faultGeneration = generation
 			labels, cutOff := s.faultLabelsAndCutLinks(m, actual.Faults)
 			setValueFunc(&m.Faults, s.now, labels, slices.Equal)
-			if !slices.Equal(cutOff, m.cutOff) {
-				m.cutOff = cutOff
+			if !slices.Equal(cutOff, m.cutLinks) {
+				m.cutLinks = cutOff
 				cutsChanged = true
 			}
 		}
@@ -126,12 +126,12 @@ func (s *clusterState) faultLabelsAndCutLinks(m *machine, faults hardware.Faults
 	return labels, cutOff
 }
 
-// recordCuts updates the history of cut network links. It starts a film.Cut for each link that is newly cut, and ends those whose links
+// recordCuts updates the history of cut network links. It starts a film.LinkCut for each link that is newly cut, and ends those whose links
 // work again.
 func (s *clusterState) recordCuts() {
 	stillOpen := map[link]int{}
 	for _, m := range s.machines {
-		for _, l := range m.cutOff {
+		for _, l := range m.cutLinks {
 			_, isKnown := stillOpen[l]
 			if isKnown || s.machinesByName[l.from] == nil || s.machinesByName[l.to] == nil {
 				continue
@@ -139,14 +139,14 @@ func (s *clusterState) recordCuts() {
 			i, wasOpen := s.openCuts[l]
 			if !wasOpen {
 				i = len(s.cuts)
-				s.cuts = append(s.cuts, film.Cut{From: l.from, To: l.to, Begin: s.now})
+				s.cuts = append(s.cuts, film.LinkCut{From: l.from, To: l.to, Begin: s.now})
 			}
 			stillOpen[l] = i
 		}
 	}
 	for l, i := range s.openCuts { // any order: each cut is ended independently
 		if _, isOpen := stillOpen[l]; !isOpen {
-			s.cuts[i].End = notZero(s.now)
+			s.cuts[i].End = nonZeroSeconds(s.now)
 		}
 	}
 	s.openCuts = stillOpen

@@ -13,26 +13,26 @@ import (
 	"ksim/sim/raft"
 )
 
-// background is the film.Lens of messages that belong to none of the topics that a viewer can select, such as health checks.
-const background film.Lens = ""
+// backgroundLens is the film.Lens of messages that belong to none of the topics that a viewer can select, such as health checks.
+const backgroundLens film.Lens = ""
 
 // message is a film.Message under construction. recordedMessage fills in its path, its times, and the log index and trace event of its
 // etcd write.
 type message struct {
 	film.Message
-	number        int // counts messages in the order in which they were sent
-	sent, arrived sim.Time
-	connection    *connection // nil if the message had no connection, in which case Path is set instead
-	fromServer    bool
-	hopsOnArrival int            // the length of the connection's path when the message arrived
-	callID        uint64         // pairs a request with its response on a connection
-	awaitsReply   bool           // it is a request that the server will answer on the same connection
-	cancels       bool           // it only tells the server that the client has given up a call, and is not recorded
-	raftRequest   raftRequestKey // set if the message is a Raft request that expects a response
-	target        objectRef      // what a request to the API is about
-	nameOffset    int            // where the name of Object begins in Label; 0 if the label does not name it
-	response      *message
-	write         *write // the write to etcd that it carries or reports
+	number         int // counts messages in the order in which they were sent
+	sent, arrived  sim.Time
+	connection     *connection // nil if the message had no connection, in which case Path is set instead
+	fromServer     bool
+	hopsOnArrival  int            // the length of the connection's path when the message arrived
+	callID         uint64         // pairs a request with its response on a connection
+	awaitsReply    bool           // it is a request that the server will answer on the same connection
+	isCancellation bool           // it only tells the server that the client has given up a call, and is not recorded
+	raftRequest    raftRequestKey // set if the message is a Raft request that expects a response
+	target         objectRef      // what a request to the API is about
+	nameOffset     int            // where the name of Object begins in Label; 0 if the label does not name it
+	response       *message
+	write          *write // the write to etcd that it carries or reports
 }
 
 // MessageSent implements hardware.Observer.
@@ -43,17 +43,17 @@ func (o *Observer) MessageSent(sent *hardware.Message) {
 	}
 	m := &message{sent: o.kernel.Now(), connection: end.connection.clientConnection(), fromServer: end.isServer,
 		callID: uint64(sent.Stream)}
-	m.Cause = uint64(o.kernel.Cause())
+	m.CauseEventID = uint64(o.kernel.Cause())
 	if !o.describe(m, sent, end) {
 		return
 	}
 	sent.ObserverState = m
-	if m.cancels {
+	if m.isCancellation {
 		return
 	}
-	if sent.SkippedArrival != 0 {
+	if sent.WouldArriveAt != 0 {
 		m.Reconstructed = true
-		m.arrive(sent.SkippedArrival)
+		m.arrive(sent.WouldArriveAt)
 	}
 	o.rememberIfPeriodic(m, sent)
 	o.add(m)
@@ -69,7 +69,7 @@ func (o *Observer) describe(m *message, sent *hardware.Message, end *connectionE
 		o.beginExchange(m)
 		m.awaitsReply = true
 	case hardware.MessageReply:
-		request := end.answer(m)
+		request := end.matchResponse(m)
 		if request == nil {
 			return false
 		}
@@ -83,7 +83,7 @@ func (o *Observer) describe(m *message, sent *hardware.Message, end *connectionE
 			m.Label = "stream data"
 		}
 	case hardware.MessageCancel:
-		m.cancels = true
+		m.isCancellation = true
 	case hardware.MessagePing:
 		m.Kind = film.HealthCheck
 		m.Label = "ping"
@@ -95,7 +95,7 @@ func (o *Observer) describe(m *message, sent *hardware.Message, end *connectionE
 	case hardware.MessagePong:
 		m.Kind = film.HealthCheckResponse
 		m.Label = "pong"
-		return end.answer(m) != nil
+		return end.matchResponse(m) != nil
 	default:
 		return false
 	}
@@ -104,23 +104,23 @@ func (o *Observer) describe(m *message, sent *hardware.Message, end *connectionE
 
 func (o *Observer) beginExchange(request *message) {
 	o.exchangeCount++
-	request.Exchange = o.exchangeCount
+	request.ExchangeID = o.exchangeCount
 }
 
-// answer makes m the response to the request with the same ID, and returns that request, or nil if there is none.
-func (e *connectionEnd) answer(m *message) *message {
+// matchResponse makes m the response to the request with the same ID, and returns that request, or nil if there is none.
+func (e *connectionEnd) matchResponse(m *message) *message {
 	request := e.requests[m.callID]
 	if request != nil {
 		delete(e.requests, m.callID)
-		m.answer(request)
+		m.markAsResponseTo(request)
 	}
 	return request
 }
 
-// answer records m as the response to a request, and copies the fields that say what the request is about.
-func (m *message) answer(request *message) {
+// markAsResponseTo records m as the response to a request, and copies the fields that say what the request is about.
+func (m *message) markAsResponseTo(request *message) {
 	request.response = m
-	m.Exchange = request.Exchange
+	m.ExchangeID = request.ExchangeID
 	m.Lens = request.Lens
 	m.Verb = request.Verb
 	m.Object = request.Object
@@ -136,9 +136,9 @@ func (o *Observer) MessageArrived(sent *hardware.Message, at *hardware.Conn) {
 		return
 	}
 	m.arrive(o.kernel.Now())
-	o.delivering = m
+	o.deliveredMessage = m
 	switch {
-	case m.cancels:
+	case m.isCancellation:
 		delete(end.requests, m.callID)
 	case m.awaitsReply:
 		if end.requests == nil {
@@ -176,7 +176,7 @@ func (o *Observer) DialFailed(dial hardware.FailedDial) {
 	m.Kind = film.OtherMessage
 	m.Lens = lensOfClient(client.Name())
 	m.Label = "connect"
-	m.Cause = uint64(o.kernel.Cause())
+	m.CauseEventID = uint64(o.kernel.Cause())
 	m.Failed = true
 	m.Failure = describeDialError(dial.Err)
 	if probe := probeOf(dial.Process); probe != "" {
@@ -207,7 +207,7 @@ func lensOfClient(program string) film.Lens {
 	if isCommandLineClient(program) {
 		return film.LensWrite
 	}
-	return background
+	return backgroundLens
 }
 
 // isCommandLineClient reports whether a program is a command-line client, such as kubectl.
@@ -231,11 +231,11 @@ func describeDialError(err error) string {
 func (o *Observer) InternalEventReported(_ *hardware.Process, note any) {
 	switch n := note.(type) {
 	case raft.ProposalNotification:
-		if m := o.delivering; m != nil && m.Kind == film.EtcdRequest && m.arrived == o.kernel.Now() {
-			o.writes.proposed(m.write, n.ID)
+		if m := o.deliveredMessage; m != nil && m.Kind == film.EtcdRequest && m.arrived == o.kernel.Now() {
+			o.writes.recordProposal(m.write, n.ID)
 		}
 	case raft.ApplyNotification:
-		o.writes.applying(n)
+		o.writes.recordApply(n)
 	}
 }
 
@@ -262,7 +262,7 @@ func (m *message) isUnderWay(end sim.Time) bool {
 	if c == nil || m.hasArrived() || end.Sub(m.sent) > maxFlightTime {
 		return false
 	}
-	return c.client != nil && c.broken == 0 && !c.client.IsUnresponsive()
+	return c.client != nil && c.brokenAt == 0 && !c.client.IsUnresponsive()
 }
 
 // recordedMessages returns the real and the reconstructed messages in the order in which they were sent. A message that is
@@ -292,7 +292,7 @@ func (o *Observer) recordedMessage(m *message, namespace string) film.Message {
 	r := m.Message
 	r.Sent = o.seconds(m.sent)
 	if m.hasArrived() {
-		r.Arrived = o.secondsNotZero(m.arrived)
+		r.ArrivedAt = o.nonZeroSecondsOf(m.arrived)
 	}
 	switch {
 	case m.connection == nil:
@@ -302,7 +302,7 @@ func (o *Observer) recordedMessage(m *message, namespace string) film.Message {
 		r.Path = m.connection.path
 	}
 	if w := m.write; w != nil {
-		r.Event = uint64(w.event)
+		r.WriteEventID = uint64(w.event)
 		r.Index = cmp.Or(r.Index, w.index)
 	}
 	if namespace != "" && m.nameOffset > 0 {

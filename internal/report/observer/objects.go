@@ -63,15 +63,15 @@ func (r objectRef) lockNoun() string {
 func (r objectRef) lens() film.Lens {
 	switch {
 	case r.name == "":
-		return background
+		return backgroundLens
 	case r.isNodeLease(), r.resource == api.Nodes:
 		return film.LensHeartbeats
 	case r.isLock():
 		return film.LensLeases
 	case r.resource == api.Leases, r.resource == api.Events, r.resource.IsReviewKind:
-		return background
+		return backgroundLens
 	case r.resource == api.ConfigMaps && strings.HasPrefix(r.name, runner.ProbeProcessPrefix):
-		return background
+		return backgroundLens
 	}
 	return film.LensWrite
 }
@@ -91,15 +91,15 @@ func newObjectNames() *objectNames {
 	return n
 }
 
-// learn registers the etcd key prefix of a custom resource. Those of built-in resources are registered from the start.
-func (n *objectNames) learn(r *api.Resource) {
+// registerCustomResource registers the etcd key prefix of a custom resource. Those of built-in resources are registered from the start.
+func (n *objectNames) registerCustomResource(r *api.Resource) {
 	if r.Definition != nil {
 		n.resourcesByPrefix[r.EtcdPrefix] = r
 	}
 }
 
-// atKey returns the object or collection that an API server stores under a key. found is false for any other key.
-func (n *objectNames) atKey(key string) (ref objectRef, found bool) {
+// objectAtEtcdKey returns the object or collection that an API server stores under a key. found is false for any other key.
+func (n *objectNames) objectAtEtcdKey(key string) (ref objectRef, found bool) {
 	for end := strings.LastIndexByte(key, '/'); end > 0; end = strings.LastIndexByte(key[:end], '/') {
 		resource := n.resourcesByPrefix[key[:end+1]]
 		if resource == nil {

@@ -41,16 +41,16 @@ type Observer struct {
 	significantTimes []sim.Time // the times of significant events since the start, in order
 	messageCount     int
 	exchangeCount    int
-	delivering       *message // the message that the current event has delivered, if any
+	deliveredMessage *message // the message that the current event has delivered, if any
 	writes           writeIndex
 	objects          *objectNames
 	lockHolders      map[string]string     // the holder of each leader election lock, according to the latest API response
 	userRequests     map[string][]*message // by probe: the requests whose outcome is not known yet
 	services         map[string]string     // by probe: the name of the Service that it sends requests to
 
-	timers      []*timer // in the order in which they were first set
-	timersByKey map[timerKey]*timer
-	skipping    []*skippedChecks // the checks that are being skipped now
+	timers               []*timer // in the order in which they were first set
+	timersByKey          map[timerKey]*timer
+	ongoingSkippedChecks []*skippedChecks // the checks that are being skipped now
 }
 
 // processState is what the observer remembers about a running process.
@@ -126,9 +126,9 @@ func (o *Observer) Start(run *runner.ScenarioRun, wording Wording) {
 
 // Sample records the state that the last event has left behind.
 func (o *Observer) Sample(now sim.Time) {
-	if o.delivering != nil {
-		o.writes.findEvent(o.delivering.write, o.kernel.Trace())
-		o.delivering = nil
+	if o.deliveredMessage != nil {
+		o.writes.findEvent(o.deliveredMessage.write, o.kernel.Trace())
+		o.deliveredMessage = nil
 	}
 	o.state.sample(o.seconds(now))
 	o.tracks[film.LensRaft].size += o.state.sampleRaft(now)
@@ -143,9 +143,9 @@ func (o *Observer) Recording(length time.Duration) *film.Recording {
 		Length:      o.seconds(end),
 		Machines:    o.recordedMachines(kept[film.LensRaft]),
 		Pods:        o.state.recordedPods(),
-		Cuts:        append([]film.Cut{}, o.state.cuts...),
+		LinkCuts:    append([]film.LinkCut{}, o.state.cuts...),
 		Voters:      cloneSeries(o.state.voters),
-		Connections: o.recordedConnections(kept[background]),
+		Connections: o.recordedConnections(kept[backgroundLens]),
 		Omissions:   o.omissions(kept),
 	}
 	skipped := o.reconstruct(kept, end)

@@ -75,10 +75,10 @@ func describePod(p *corev1.Pod) film.PodAPI {
 
 // recordContainers records which pods really run on a machine.
 func (s *clusterState) recordContainers(m *machine) {
-	if m.runtime == nil || s.sampled && m.runtime.ChangeCount() == m.seenRuntimeCount {
+	if m.runtime == nil || s.sampled && m.runtime.ChangeCount() == m.lastRuntimeChangeCount {
 		return
 	}
-	m.seenRuntimeCount = m.runtime.ChangeCount()
+	m.lastRuntimeChangeCount = m.runtime.ChangeCount()
 	for _, sandbox := range m.runtime.Sandboxes() {
 		if sandbox.Ready && sandbox.IP != "" {
 			s.podsByIP[sandbox.IP] = api.TraceNameForResource(api.Pods, sandbox.Namespace, sandbox.Name)
@@ -111,7 +111,7 @@ func (s *clusterState) podThatStarted(p *hardware.Process) string {
 		return ""
 	}
 	for _, c := range m.runtime.AllContainers() {
-		if c.StartedSimTime == p.Started() && c.ProgramName() == p.Name {
+		if c.StartedSimTime == p.StartedAt() && c.ProgramName() == p.Name {
 			return api.TraceNameForResource(api.Pods, c.Namespace, c.Pod)
 		}
 	}

@@ -31,7 +31,7 @@ func requestTargetOf(payload any) (t requestTarget, isPeriodic bool) {
 		t = requestTarget{object: objectRef{r.Resource, r.Namespace, r.Name}, path: r.Path}
 		return t, r.Verb == api.Get && (r.Resource == nil || t.object.isLock())
 	}
-	if m := raft.Unwrap(payload).Raft; m != nil {
+	if m := raft.WireMessageOf(payload).Raft; m != nil {
 		return requestTarget{member: m.GetTo()}, m.GetType() == pb.MsgHeartbeat
 	}
 	return requestTarget{}, false
@@ -71,18 +71,18 @@ func (p *processState) latestRequest(exchange hardware.Exchange) *message {
 
 // skippedChecks is an interval in which one checker was quiesced.
 type skippedChecks struct {
-	last, next sim.Time // when the last real round and the first skipped round begin
-	period     time.Duration
-	jitter     *hardware.Jitter
-	resumed    sim.Time   // 0 while the checker is still quiesced
-	requests   []*message // the requests of the last real round
-	resets     []skippedReset
+	lastRealRoundAt, firstSkippedRoundAt sim.Time // when the last real round and the first skipped round begin
+	period                               time.Duration
+	jitter                               *hardware.Jitter
+	resumedAt                            sim.Time   // 0 while the checker is still quiesced
+	requests                             []*message // the requests of the last real round
+	resets                               []skippedReset
 }
 
 // skippedReset is a timer that each skipped round restarts.
 type skippedReset struct {
-	timer         *timer
-	after, length time.Duration
+	timer                 *timer
+	offsetInRound, length time.Duration
 }
 
 // ChecksSkipped implements hardware.Observer.
@@ -90,7 +90,7 @@ func (o *Observer) ChecksSkipped(schedule hardware.Schedule) {
 	if schedule.Process == nil {
 		return
 	}
-	s := &skippedChecks{last: schedule.Last, next: schedule.Next, period: schedule.Period, jitter: schedule.Jitter}
+	s := &skippedChecks{lastRealRoundAt: schedule.Last, firstSkippedRoundAt: schedule.Next, period: schedule.Period, jitter: schedule.Jitter}
 	var lens film.Lens
 	for _, reset := range schedule.Timers {
 		if t := o.timerOf(schedule.Process, reset.Setting, reset.Subject); t != nil {
@@ -104,7 +104,7 @@ func (o *Observer) ChecksSkipped(schedule hardware.Schedule) {
 			lens = request.Lens
 		}
 	}
-	o.skipping = append(o.skipping, s)
+	o.ongoingSkippedChecks = append(o.ongoingSkippedChecks, s)
 	t := o.tracks[lens]
 	t.skipped = append(t.skipped, s)
 	t.size++
@@ -112,18 +112,18 @@ func (o *Observer) ChecksSkipped(schedule hardware.Schedule) {
 
 // ChecksResumed implements hardware.Observer.
 func (o *Observer) ChecksResumed() {
-	for _, s := range o.skipping {
-		s.resumed = o.kernel.Now()
+	for _, s := range o.ongoingSkippedChecks {
+		s.resumedAt = o.kernel.Now()
 	}
-	o.skipping = nil
+	o.ongoingSkippedChecks = nil
 }
 
-// until returns when the checker resumed, or end if it has not.
-func (s *skippedChecks) until(end sim.Time) sim.Time {
-	if s.resumed == 0 {
+// endTime returns when the checker resumed, or end if it has not.
+func (s *skippedChecks) endTime(end sim.Time) sim.Time {
+	if s.resumedAt == 0 {
 		return end
 	}
-	return s.resumed
+	return s.resumedAt
 }
 
 // longestPeriod returns the longest time that can pass between the beginnings of two rounds.
@@ -137,7 +137,7 @@ func (s *skippedChecks) longestPeriod() time.Duration {
 // affectsWindows reports whether the skipped checks can affect the recording within the kept windows. Their effect lasts beyond the time
 // when the checker resumes, because its timers are not reset again until its next real round.
 func (s *skippedChecks) affectsWindows(kept windows) bool {
-	return s.resumed == 0 || kept.overlap(s.last, s.resumed.Add(2*s.longestPeriod()))
+	return s.resumedAt == 0 || kept.overlap(s.lastRealRoundAt, s.resumedAt.Add(2*s.longestPeriod()))
 }
 
 // sizeWithin returns an upper bound on the number of messages and timer resets that will be reconstructed within the kept windows.
@@ -147,8 +147,8 @@ func (s *skippedChecks) sizeWithin(kept windows, end sim.Time) int {
 		shortest += s.jitter.Pause
 	}
 	rounds := 0
-	for _, w := range kept.between(s.next, s.until(end)) {
-		rounds += int(min(w.to, s.until(end)).Sub(max(w.from, s.next))/shortest) + 1
+	for _, w := range kept.between(s.firstSkippedRoundAt, s.endTime(end)) {
+		rounds += int(min(w.to, s.endTime(end)).Sub(max(w.from, s.firstSkippedRoundAt))/shortest) + 1
 	}
 	return rounds * (2*len(s.requests) + len(s.resets))
 }
@@ -162,30 +162,32 @@ func (s *skippedChecks) exchanges() (answered []*message, took time.Duration) {
 		}
 	}
 	for _, reset := range s.resets {
-		took = max(took, reset.after)
+		took = max(took, reset.offsetInRound)
 	}
 	return answered, took
 }
 
 // beginningOfRound returns the start time of the round of checks that really sent the request.
-func (s *skippedChecks) beginningOfRound(request *message) sim.Time { return min(s.last, request.sent) }
+func (s *skippedChecks) beginningOfRound(request *message) sim.Time {
+	return min(s.lastRealRoundAt, request.sent)
+}
 
-// rounds steps through the times at which skipped rounds begin.
-type rounds struct {
+// roundIterator steps through the times at which skipped rounds begin.
+type roundIterator struct {
 	checks *skippedChecks
 	next   sim.Time
 	random *sim.RandomStream // nil if the rounds are evenly spaced
 }
 
-func (s *skippedChecks) rounds() *rounds {
-	r := &rounds{checks: s, next: s.next}
+func (s *skippedChecks) rounds() *roundIterator {
+	r := &roundIterator{checks: s, next: s.firstSkippedRoundAt}
 	if s.jitter != nil {
 		r.random = s.jitter.Random.Clone()
 	}
 	return r
 }
 
-func (r *rounds) advance() {
+func (r *roundIterator) advance() {
 	r.next = r.next.Add(r.checks.period)
 	if j := r.checks.jitter; j != nil {
 		r.next = r.next.Add(r.random.Jitter(j.Pause, j.PerMille))
@@ -193,7 +195,7 @@ func (r *rounds) advance() {
 }
 
 // skipTo advances to the first round that begins at or after t.
-func (r *rounds) skipTo(t sim.Time) {
+func (r *roundIterator) skipTo(t sim.Time) {
 	if r.random == nil && r.next < t {
 		r.next = r.next.Add(t.Sub(r.next) / r.checks.period * r.checks.period)
 	}
@@ -215,7 +217,7 @@ func (o *Observer) reconstruct(kept map[film.Lens]windows, end sim.Time) *recons
 	r := &reconstruction{resets: map[*timer][]change[countdown]{}, messageCount: o.messageCount, exchangeCount: o.exchangeCount}
 	for _, lens := range allLenses() {
 		for _, s := range o.tracks[lens].skipped {
-			r.addRounds(s, kept[lens], s.until(end))
+			r.addRounds(s, kept[lens], s.endTime(end))
 		}
 	}
 	return r
@@ -230,7 +232,7 @@ func (r *reconstruction) addRounds(s *skippedChecks, kept windows, until sim.Tim
 	rounds := s.rounds()
 	// Include windows that begin shortly after the checker resumes: the timers keep the values from the last skipped round until a real round
 	// finishes.
-	for _, w := range kept.between(s.next, until.Add(lookBack)) {
+	for _, w := range kept.between(s.firstSkippedRoundAt, until.Add(lookBack)) {
 		if from := min(w.from, until).Add(-lookBack); rounds.next < from {
 			r.recordTimersAsStopped(s, rounds.next) // The timers would otherwise seem to expire during the rounds that are jumped over.
 			rounds.skipTo(from)
@@ -249,7 +251,7 @@ func (r *reconstruction) addRounds(s *skippedChecks, kept windows, until sim.Tim
 
 func (r *reconstruction) addResets(s *skippedChecks, round sim.Time) {
 	for _, reset := range s.resets {
-		at := round.Add(reset.after)
+		at := round.Add(reset.offsetInRound)
 		r.resets[reset.timer] = append(r.resets[reset.timer], change[countdown]{at, countdown{at, at.Add(reset.length)}})
 	}
 }
@@ -257,7 +259,7 @@ func (r *reconstruction) addResets(s *skippedChecks, round sim.Time) {
 // recordTimersAsStopped records the timers of s as stopped at a round that is not reconstructed. Otherwise they would seem to expire.
 func (r *reconstruction) recordTimersAsStopped(s *skippedChecks, round sim.Time) {
 	for _, reset := range s.resets {
-		r.resets[reset.timer] = append(r.resets[reset.timer], change[countdown]{at: round.Add(reset.after)})
+		r.resets[reset.timer] = append(r.resets[reset.timer], change[countdown]{at: round.Add(reset.offsetInRound)})
 	}
 }
 
@@ -273,7 +275,7 @@ func (r *reconstruction) addExchange(request *message, delay time.Duration, kept
 		m.number = r.messageCount
 		m.sent = m.sent.Add(delay)
 		m.arrived = m.arrived.Add(delay)
-		m.Exchange = r.exchangeCount
+		m.ExchangeID = r.exchangeCount
 		m.Reconstructed = true
 		r.messages = append(r.messages, &m)
 	}

@@ -15,12 +15,12 @@ import (
 
 // clusterState is the history of the true state of a cluster, and of what its API says about nodes and pods.
 type clusterState struct {
-	cluster shell.Cluster
-	world   truth.ActualClusterState
-	wording Wording
-	now     float64
-	sampled bool
-	seen    truth.ChangeCounters // the counters at the last sample
+	cluster            shell.Cluster
+	world              truth.ActualClusterState
+	wording            Wording
+	now                float64
+	sampled            bool
+	lastChangeCounters truth.ChangeCounters // the counters at the last sample
 
 	machines       []*machine
 	machinesByName map[string]*machine
@@ -29,7 +29,7 @@ type clusterState struct {
 	leaseHolders   map[string]string
 	etcd           truth.Etcd // etcd's member list when it last changed
 	voters         film.Series[int]
-	cuts           []film.Cut
+	cuts           []film.LinkCut
 	openCuts       map[link]int // indexes into cuts
 
 	objects   *history.History
@@ -80,12 +80,12 @@ func (s *clusterState) markChanged(name string) {
 // sample records what has changed since the last call.
 func (s *clusterState) sample(now float64) {
 	counters := s.world.ChangeCounters()
-	if s.sampled && counters.Total == s.seen.Total && len(s.changed) == 0 {
+	if s.sampled && counters.Total == s.lastChangeCounters.Total && len(s.changed) == 0 {
 		return
 	}
 	s.now = now
 	changed := func(category truth.StateCategory) bool {
-		return !s.sampled || counters.ByCategory[category] != s.seen.ByCategory[category]
+		return !s.sampled || counters.ByCategory[category] != s.lastChangeCounters.ByCategory[category]
 	}
 	s.objects.Record(0, changed) // the history keeps no earlier versions, so their times do not matter
 	if changed(truth.CategoryMachines) || changed(truth.CategoryMachineFaults) {
@@ -112,7 +112,7 @@ func (s *clusterState) sample(now float64) {
 		}
 		s.recordComponents(m)
 	}
-	s.seen = *counters
+	s.lastChangeCounters = *counters
 	s.sampled = true
 }
 

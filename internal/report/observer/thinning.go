@@ -18,8 +18,8 @@ import (
 // The maximum number of messages and timer changes recorded per lens. A heuristic: three etcd members send about 5,000 messages a minute,
 // and a message takes about 500 bytes.
 const (
-	lensBudget       = 80_000
-	backgroundBudget = 10_000
+	maxRecordsPerLens    = 80_000
+	maxBackgroundRecords = 10_000
 )
 
 // track holds the recorded messages of one lens (message topic), and their size budget.
@@ -29,22 +29,22 @@ type track struct {
 	budget   int
 	// size is the number of recorded messages, skipped checks and timer changes. The LensRaft track also counts the etcd members' states, and
 	// the background track also counts connections.
-	size   int
-	thinAt int // the size at which the track is thinned next
-	margin time.Duration
+	size             int
+	nextThinningSize int // the size at which the track is thinned next
+	margin           time.Duration
 }
 
 // allLenses returns all message topics (lenses), including the pseudo-lens for background messages.
-func allLenses() []film.Lens { return append(film.Lenses(), background) }
+func allLenses() []film.Lens { return append(film.Lenses(), backgroundLens) }
 
 func newTracks() map[film.Lens]*track {
 	tracks := map[film.Lens]*track{}
 	for _, lens := range allLenses() {
-		budget := lensBudget
-		if lens == background {
-			budget = backgroundBudget
+		budget := maxRecordsPerLens
+		if lens == backgroundLens {
+			budget = maxBackgroundRecords
 		}
-		tracks[lens] = &track{budget: budget, thinAt: budget, margin: math.MaxInt64}
+		tracks[lens] = &track{budget: budget, nextThinningSize: budget, margin: math.MaxInt64}
 	}
 	return tracks
 }
@@ -94,7 +94,7 @@ func (o *Observer) thinIfTooLarge(now sim.Time) {
 	}
 	for _, lens := range allLenses() {
 		t := o.tracks[lens]
-		if t.size <= t.thinAt {
+		if t.size <= t.nextThinningSize {
 			continue
 		}
 		o.dropOutside(lens, o.windowsAround(t.margin, now))
@@ -102,7 +102,7 @@ func (o *Observer) thinIfTooLarge(now sim.Time) {
 			t.margin = min(t.margin, now.Sub(o.start)) / 2
 			o.dropOutside(lens, o.windowsAround(t.margin, now))
 		}
-		t.thinAt = max(t.budget, t.size+t.size/2)
+		t.nextThinningSize = max(t.budget, t.size+t.size/2)
 	}
 }
 
@@ -127,7 +127,7 @@ func (o *Observer) dropOutside(lens film.Lens, kept windows) {
 			member.raft = keptRaftStates(member.raft, kept)
 			t.size += len(member.raft)
 		}
-	case background:
+	case backgroundLens:
 		o.connections = slices.DeleteFunc(o.connections, func(c *connection) bool { return !c.belongsInRecording(kept) })
 		t.size += len(o.connections)
 	}

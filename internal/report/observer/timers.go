@@ -64,9 +64,9 @@ func describeTimer(program, setting string) (lens film.Lens, label string, shown
 	case hardware.PingTimeoutSetting:
 		return film.LensHeartbeats, "closes the connection", program == film.Kubelet
 	case balancer.CheckIntervalSetting:
-		return background, "checks the server", true
+		return backgroundLens, "checks the server", true
 	}
-	return background, "", true
+	return backgroundLens, "", true
 }
 
 // settingOf returns the name that a program's own configuration has for a setting of a library, such as client-go's lease duration.
@@ -162,7 +162,7 @@ func (o *Observer) recordedTimers(kept map[film.Lens]windows, resets map[*timer]
 		for _, c := range keptCountdowns(changes, kept[t.Lens]) {
 			var value film.Countdown
 			if c.value != (countdown{}) {
-				value = film.Countdown{Start: o.seconds(c.value.start), Deadline: o.secondsNotZero(c.value.deadline)}
+				value = film.Countdown{Start: o.seconds(c.value.start), Deadline: o.nonZeroSecondsOf(c.value.deadline)}
 			}
 			setValue(&recorded.Countdowns, max(o.seconds(c.at), 0), value)
 		}

@@ -36,7 +36,7 @@ func (o *Observer) recordProbeOutcome(outcome runner.ProbeOutcome) {
 	if request == nil && outcome.Failure != "" {
 		request = &message{sent: outcome.Sent}
 		request.Path = []film.Endpoint{film.NewEndpoint(shownName(outcome.Machine), film.Users)}
-		request.Cause = uint64(o.kernel.Cause())
+		request.CauseEventID = uint64(o.kernel.Cause())
 		o.markUserRequest(request, outcome.Probe)
 		o.add(request)
 	}

@@ -29,33 +29,33 @@ type writeIndex struct {
 	byEvent    boundedMap[sim.EventID, *write]
 }
 
-// carry marks m as a message that carries the etcd write w, unless w is nil. The message takes over the write's cause, regardless of what
-// else its sender was doing at the time.
-func (m *message) carry(w *write) {
+// attachWrite marks m as a message that carries the etcd write w, unless w is nil. The message takes over the write's cause, regardless of
+// what else its sender was doing at the time.
+func (m *message) attachWrite(w *write) {
 	if w != nil {
 		m.write = w
 		m.Object = w.object
-		m.Cause = w.cause
+		m.CauseEventID = w.cause
 	}
 }
 
-func (x *writeIndex) proposed(w *write, id uint64) {
+func (x *writeIndex) recordProposal(w *write, id uint64) {
 	if w != nil {
 		x.byProposal.put(id, w)
 	}
 }
 
-// appended records the log index of each write among entries that the leader replicates. An entry replaces whatever an earlier leader had
+// recordAppend records the log index of each write among entries that the leader replicates. An entry replaces whatever an earlier leader had
 // at that index.
-func (x *writeIndex) appended(entries []*pb.Entry) {
+func (x *writeIndex) recordAppend(entries []*pb.Entry) {
 	for _, e := range entries {
 		w, _ := x.byProposal.get(raft.ProposalID(e))
 		x.byIndex.put(e.GetIndex(), w)
 	}
 }
 
-// applying notes that a write is committed, when the first member applies it.
-func (x *writeIndex) applying(note raft.ApplyNotification) {
+// recordApply notes that a write is committed, when the first member applies it.
+func (x *writeIndex) recordApply(note raft.ApplyNotification) {
 	w, found := x.byProposal.get(note.ID)
 	if !found || w.index != 0 {
 		return

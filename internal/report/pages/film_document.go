@@ -15,7 +15,7 @@ import (
 type FilmDocument struct {
 	*Playback
 	Pods        []filmPod         `json:"pods"` // shadows Playback.Pods
-	Cuts        []film.Cut        `json:"cuts"`
+	LinkCuts    []film.LinkCut    `json:"cuts"`
 	Connections []film.Connection `json:"connections"`
 	Messages    []film.Message    `json:"messages"`
 	Timers      []film.Timer      `json:"timers"`
@@ -37,7 +37,7 @@ func NewFilmDocument(run *story.RunRecord) *FilmDocument {
 	d := &FilmDocument{
 		Playback:    NewPlayback(run).AddTimelineText(run),
 		Pods:        []filmPod{},
-		Cuts:        orEmpty(r.Cuts),
+		LinkCuts:    orEmpty(r.LinkCuts),
 		Connections: orEmpty(r.Connections),
 		Messages:    orEmpty(r.Messages),
 		Timers:      orEmpty(r.Timers),

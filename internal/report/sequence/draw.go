@@ -17,17 +17,17 @@ import (
 
 // The characters of a drawing.
 const (
-	running   = '│'
-	down      = '┊'
-	waiting   = '┃'
-	eventMark = '●'
-	shaft     = '─'
-	rightHead = '▶'
-	leftHead  = '◀'
-	rightTail = '├'
-	leftTail  = '┤'
-	lostMark  = '✗'
-	rule      = '═'
+	runningLifeline = '│'
+	downLifeline    = '┊'
+	waitingLifeline = '┃'
+	eventMark       = '●'
+	arrowShaft      = '─'
+	rightArrowHead  = '▶'
+	leftArrowHead   = '◀'
+	rightArrowTail  = '├'
+	leftArrowTail   = '┤'
+	lostMark        = '✗'
+	horizontalRule  = '═'
 )
 
 // Write writes the answer of ksim why as sequence diagrams: what the object is waiting for, the diagram of its last event, and
@@ -68,15 +68,15 @@ func writeProse(w io.Writer, text string, style story.Style) {
 // drawing holds the layout of a diagram while it is written.
 type drawing struct {
 	*Diagram
-	out       io.Writer
-	style     story.Style
-	timeWidth int
-	spacing   int           // the distance between two lifelines
-	used      map[rune]bool // the characters that were drawn, for the legend
+	out         io.Writer
+	style       story.Style
+	timeWidth   int
+	spacing     int           // the distance between two lifelines
+	usedSymbols map[rune]bool // the characters that were drawn, for the legend
 }
 
 func (d *Diagram) draw(w io.Writer, style story.Style) {
-	p := &drawing{Diagram: d, out: w, style: style, used: map[rune]bool{}}
+	p := &drawing{Diagram: d, out: w, style: style, usedSymbols: map[rune]bool{}}
 	for _, row := range d.Rows {
 		p.timeWidth = max(p.timeWidth, len(story.FormatClockMillis(duration(row.T))))
 	}
@@ -130,7 +130,7 @@ func (p *drawing) writeNamesBelow() {
 
 // writeName writes the name of a lifeline, and the lifelines to the left of it.
 func (p *drawing) writeName(index int) {
-	left := strings.Repeat(" ", p.margin()) + strings.Repeat(layout.Pad(string(running), p.spacing), index)
+	left := strings.Repeat(" ", p.margin()) + strings.Repeat(layout.Pad(string(runningLifeline), p.spacing), index)
 	const narrowest = 12
 	for _, line := range layout.Wrap(p.nameOf(p.Lifelines[index]), max(p.style.Width-layout.Width(left), narrowest)) {
 		fmt.Fprintln(p.out, left+p.style.Colorize(story.ToneStrong, line))
@@ -150,14 +150,14 @@ func (d *Diagram) nameOf(endpoint film.Endpoint) string {
 func (p *drawing) lifelinesAfter(index int, t float64) []rune {
 	cells := p.blankCells()
 	for _, endpoint := range p.Lifelines {
-		cells[p.column(endpoint)] = running
+		cells[p.column(endpoint)] = runningLifeline
 		if p.isDown(endpoint, t) {
-			cells[p.column(endpoint)] = down
+			cells[p.column(endpoint)] = downLifeline
 		}
 	}
 	for _, row := range p.Rows[:index+1] {
 		if row.Kind == TimerRow && t < row.Until {
-			cells[p.column(row.From)] = waiting
+			cells[p.column(row.From)] = waitingLifeline
 		}
 	}
 	return cells
@@ -174,10 +174,10 @@ func (p *drawing) writeRow(index int) {
 	case row.Kind == EventRow && row.From != "":
 		cells[p.column(row.From)] = eventMark
 	case row.Kind == ExpiryRow:
-		cells[p.column(row.From)] = waiting
+		cells[p.column(row.From)] = waitingLifeline
 	case row.Kind == ActionRow:
 		for x := range cells[:len(cells)-2] {
-			cells[x] = rule
+			cells[x] = horizontalRule
 		}
 	}
 	when := story.FormatClockMillis(duration(row.T))
@@ -231,23 +231,23 @@ func (p *drawing) drawArrow(cells []rune, row *Row) {
 	if row.To != "" && row.To != row.From {
 		to = p.column(row.To)
 	}
-	step, tail, head := 1, rightTail, rightHead
+	step, tail, head := 1, rightArrowTail, rightArrowHead
 	if to < from {
-		step, tail, head = -1, leftTail, leftHead
+		step, tail, head = -1, leftArrowTail, leftArrowHead
 	}
 	if row.Lost {
 		head = lostMark
 	}
 	cells[from] = tail
 	for x := from + step; x != to; x += step {
-		cells[x] = shaft
+		cells[x] = arrowShaft
 	}
 	cells[to-step] = head
 }
 
 func (p *drawing) writeLine(when string, cells []rune, text string) {
 	for _, cell := range cells {
-		p.used[cell] = true
+		p.usedSymbols[cell] = true
 	}
 	line := fmt.Sprintf("%*s  %s %s", p.timeWidth, when, string(cells), text)
 	fmt.Fprintln(p.out, strings.TrimRight(line, " "))
@@ -259,8 +259,8 @@ func (p *drawing) writeLegend() {
 	for _, entry := range []struct {
 		char    rune
 		meaning string
-	}{{eventMark, "event"}, {waiting, "timer runs"}, {lostMark, "does not arrive"}, {down, "not running"}} {
-		if p.used[entry.char] {
+	}{{eventMark, "event"}, {waitingLifeline, "timer runs"}, {lostMark, "does not arrive"}, {downLifeline, "not running"}} {
+		if p.usedSymbols[entry.char] {
 			parts = append(parts, layout.WithNonBreakingSpaces(string(entry.char)+" "+entry.meaning+"  "))
 		}
 	}

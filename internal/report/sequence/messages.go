@@ -9,8 +9,8 @@ import (
 
 // Tolerances for relating messages to events, in seconds. Heuristics.
 const (
-	instant    = 0.01 // maximum seconds between two consecutive actions of a program
-	shortDelay = 1    // maximum seconds between a request and its effects in a healthy cluster
+	sameInstantSeconds    = 0.01 // maximum seconds between two consecutive actions of a program
+	maxEffectDelaySeconds = 1    // maximum seconds between a request and its effects in a healthy cluster
 )
 
 // messageLog holds messages in the order in which they were sent.
@@ -43,7 +43,7 @@ func (l messageLog) responseTo(request *film.Message) *film.Message {
 	if request == nil || request.Lost() {
 		return nil
 	}
-	return l.between(request.Arrived, request.Arrived+longestWrite).counterpartOf(request)
+	return l.between(request.ArrivedAt, request.ArrivedAt+maxWriteSeconds).counterpartOf(request)
 }
 
 // requestOf returns the request of a response, or nil if there is none or the response is nil.
@@ -51,13 +51,13 @@ func (l messageLog) requestOf(response *film.Message) *film.Message {
 	if response == nil {
 		return nil
 	}
-	return l.between(response.Sent-longestWrite, response.Sent).counterpartOf(response)
+	return l.between(response.Sent-maxWriteSeconds, response.Sent).counterpartOf(response)
 }
 
 // counterpartOf returns the response to m if m is a request, and the request if m is a response. It returns nil if l has neither.
 func (l messageLog) counterpartOf(m *film.Message) *film.Message {
 	for i := range l {
-		if other := &l[i]; m.Exchange != 0 && other.Exchange == m.Exchange && other != m {
+		if other := &l[i]; m.ExchangeID != 0 && other.ExchangeID == m.ExchangeID && other != m {
 			return other
 		}
 	}
@@ -67,7 +67,7 @@ func (l messageLog) counterpartOf(m *film.Message) *film.Message {
 // succeededBy reports whether a successful response to the request had arrived by time t.
 func (l messageLog) succeededBy(request *film.Message, t float64) bool {
 	response := l.responseTo(request)
-	return response != nil && !response.Failed && !response.Lost() && response.Arrived <= t
+	return response != nil && !response.Failed && !response.Lost() && response.ArrivedAt <= t
 }
 
 // firstMessage returns the first message for which matches returns true, or nil.

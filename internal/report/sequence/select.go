@@ -21,9 +21,9 @@ type selection struct {
 	verbose bool
 	states  *story.StateIndex
 
-	rows     []Row                      // all rows except messages
-	remarks  map[*film.Message][]string // the chosen messages, with the remarks that follow their labels
-	followed bool                       // the diagram already shows one write's path through etcd
+	rows                 []Row                      // all rows except messages
+	remarks              map[*film.Message][]string // the chosen messages, with the remarks that follow their labels
+	hasFollowedEtcdWrite bool                       // the diagram already shows one write's path through etcd
 }
 
 func newSelection(run *story.RunRecord, end float64, verbose bool) *selection {
@@ -36,7 +36,7 @@ func (s *selection) timeOf(e *sim.Event) float64 { return seconds(e.T.Sub(s.run.
 // isLost reports whether a message is lost, or held up until after the event that is explained. TCP delivers a message when a
 // partition ends, but that is too late to matter.
 func (s *selection) isLost(m *film.Message) bool {
-	return m.Lost() || m.Arrived > s.end+instant && m.Arrived-m.Sent > shortDelay
+	return m.Lost() || m.ArrivedAt > s.end+sameInstantSeconds && m.ArrivedAt-m.Sent > maxEffectDelaySeconds
 }
 
 // choose adds messages to the diagram. It ignores nil.
@@ -133,8 +133,8 @@ func (s *selection) countdownBefore(e *sim.Event) (countdown film.Countdown, wai
 		for _, sample := range slices.Backward(timer.Countdowns) {
 			c := sample.Value
 			// Match by duration too: the event may name the setting by its configuration field, and the timer by its flag.
-			isSame := timer.Setting == e.Setting || math.Abs(c.Deadline-c.Start-seconds(e.Wait)) < instant
-			if isSame && c.Deadline != 0 && c.Deadline <= end+instant && c.Deadline > earliestDeadline {
+			isSame := timer.Setting == e.Setting || math.Abs(c.Deadline-c.Start-seconds(e.Wait)) < sameInstantSeconds
+			if isSame && c.Deadline != 0 && c.Deadline <= end+sameInstantSeconds && c.Deadline > earliestDeadline {
 				return c, true
 			}
 		}
@@ -167,15 +167,15 @@ func (s *selection) selectTrigger(e *sim.Event, earlier sim.EventID) {
 		return
 	}
 	owner, now := ownerOf(e), s.timeOf(e)
-	arrivals := s.log.between(s.timeOf(cause)-instant, now).where(func(m *film.Message) bool {
-		return receiverOf(m) == owner && !m.Lost() && m.Arrived <= now
+	arrivals := s.log.between(s.timeOf(cause)-sameInstantSeconds, now).where(func(m *film.Message) bool {
+		return receiverOf(m) == owner && !m.Lost() && m.ArrivedAt <= now
 	})
-	if watch := firstMessage(arrivals, func(m *film.Message) bool { return m.Kind == film.WatchEvent && m.Event == uint64(earlier) }); watch != nil {
+	if watch := firstMessage(arrivals, func(m *film.Message) bool { return m.Kind == film.WatchEvent && m.WriteEventID == uint64(earlier) }); watch != nil {
 		s.choose(watch)
 		return
 	}
 	request := lastMessage(arrivals, func(m *film.Message) bool {
-		return m.Kind == film.APIRequest && m.Cause == uint64(earlier) && isAbout(m, e) && now-m.Arrived < shortDelay
+		return m.Kind == film.APIRequest && m.CauseEventID == uint64(earlier) && isAbout(m, e) && now-m.ArrivedAt < maxEffectDelaySeconds
 	})
 	s.choose(request, s.log.responseTo(request))
 }
@@ -191,11 +191,11 @@ func (s *selection) selectPolls(e *sim.Event) {
 	if !waited {
 		return
 	}
-	answers := s.log.between(timer.Start-shortDelay, s.timeOf(e)).where(func(m *film.Message) bool {
+	answers := s.log.between(timer.Start-maxEffectDelaySeconds, s.timeOf(e)).where(func(m *film.Message) bool {
 		isPoll := m.Kind == film.APIResponse && m.Lens == film.LensLeases && m.Verb == "get"
 		return isPoll && m.Object == e.Object && receiverOf(m) == ownerOf(e) && !m.Lost() && !m.Failed
 	})
-	if len(answers) == 0 || answers[0].Arrived > timer.Start+instant {
+	if len(answers) == 0 || answers[0].ArrivedAt > timer.Start+sameInstantSeconds {
 		return
 	}
 	s.choose(s.log.requestOf(answers[0]), answers[0])
@@ -216,7 +216,7 @@ func (s *selection) selectFailedAttempts(e *sim.Event) {
 	if cause == nil || e.Level < sim.LevelSignificant {
 		return
 	}
-	from := s.timeOf(cause) - shortDelay
+	from := s.timeOf(cause) - maxEffectDelaySeconds
 	isAttempt := func(m *film.Message) bool {
 		return senderOf(m) == ownerOf(e) && (m.Kind == film.APIRequest && m.Object == e.Object || checksHealthOf(m, e.Object))
 	}
@@ -228,12 +228,12 @@ func (s *selection) selectFailedAttempts(e *sim.Event) {
 	}
 	attempts := s.log.between(from, s.timeOf(e)).where(isAttempt)
 	// A program may pass one kind of health check while it fails another, so keep only the kind that failed last.
-	check := lastMessage(attempts, func(m *film.Message) bool { return !s.log.succeededBy(m, s.timeOf(e)+shortDelay) })
+	check := lastMessage(attempts, func(m *film.Message) bool { return !s.log.succeededBy(m, s.timeOf(e)+maxEffectDelaySeconds) })
 	if check != nil && check.Kind == film.HealthCheck {
 		attempts = slices.DeleteFunc(attempts, func(m *film.Message) bool { return m.Label != check.Label })
 	}
 	failed := len(attempts)
-	for failed > 0 && !s.log.succeededBy(attempts[failed-1], s.timeOf(e)+shortDelay) {
+	for failed > 0 && !s.log.succeededBy(attempts[failed-1], s.timeOf(e)+maxEffectDelaySeconds) {
 		failed--
 	}
 	if failed == len(attempts) {
@@ -248,8 +248,8 @@ func (s *selection) selectFailedAttempts(e *sim.Event) {
 // selectLastHealthCheck selects the health check whose answer has just led to an event, if there is one.
 func (s *selection) selectLastHealthCheck(e *sim.Event) {
 	now := s.timeOf(e)
-	for _, response := range s.log.between(now-shortDelay, now).where(hasKind(film.HealthCheckResponse)) {
-		if receiverOf(response) != ownerOf(e) || response.Arrived != now {
+	for _, response := range s.log.between(now-maxEffectDelaySeconds, now).where(hasKind(film.HealthCheckResponse)) {
+		if receiverOf(response) != ownerOf(e) || response.ArrivedAt != now {
 			continue
 		}
 		if check := s.log.requestOf(response); check != nil && checksHealthOf(check, e.Object) {
@@ -310,7 +310,7 @@ func (s *selection) selectFailure(request *film.Message, until float64) {
 	} else if request.Failure == "" && !s.isOmitted(request.Lens, request.Sent, until) {
 		s.chooseWithRemark(request, "no answer")
 	}
-	for _, next := range s.log.between(request.Arrived, min(request.Arrived+shortDelay, until)).all() {
+	for _, next := range s.log.between(request.ArrivedAt, min(request.ArrivedAt+maxEffectDelaySeconds, until)).all() {
 		if senderOf(next) != receiverOf(request) || !sharesSubject(request, next) {
 			continue
 		}
@@ -348,8 +348,8 @@ func (s *selection) messageRows() []Row {
 		if row.Lost || m.Failed {
 			row.tone = story.ToneFailure
 		}
-		if !row.Lost && m.Arrived-m.Sent > shortDelay {
-			remarks = append(remarks, "arrives at "+story.FormatClockMillis(duration(m.Arrived)))
+		if !row.Lost && m.ArrivedAt-m.Sent > maxEffectDelaySeconds {
+			remarks = append(remarks, "arrives at "+story.FormatClockMillis(duration(m.ArrivedAt)))
 		}
 		// Proxies get no lifeline. Instead, the first message between two endpoints gets a "via" remark that names the proxy's machine.
 		route := string(min(row.From, row.To) + " " + max(row.From, row.To))
@@ -382,6 +382,6 @@ func (s *selection) isIncomplete() bool {
 		lenses = append(lenses, background)
 	}
 	return slices.ContainsFunc(s.rows, func(row Row) bool {
-		return slices.ContainsFunc(lenses, func(lens film.Lens) bool { return s.isOmitted(lens, row.T-instant, row.T) })
+		return slices.ContainsFunc(lenses, func(lens film.Lens) bool { return s.isOmitted(lens, row.T-sameInstantSeconds, row.T) })
 	})
 }

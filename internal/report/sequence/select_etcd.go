@@ -7,26 +7,26 @@ import (
 	"ksim/sim"
 )
 
-// longestWrite is how long before or after its trace event the messages of a write are looked for, in seconds. It is the
+// maxWriteSeconds is how long before or after its trace event the messages of a write are looked for, in seconds. It is the
 // default of the API server's --request-timeout.
-const longestWrite = 60
+const maxWriteSeconds = 60
 
 // selectWrite selects the API request that made a write, given the write's trace event. It does nothing for other events. It also selects
 // the write's messages to, within and from etcd if s.verbose is set, or if follow is set and no write has been followed yet.
 func (s *selection) selectWrite(event uint64, follow bool) {
 	written := s.timeOf(s.run.EventByID(sim.EventID(event)))
-	carriers := s.log.between(written-longestWrite, written+longestWrite).where(func(m *film.Message) bool { return m.Event == event })
+	carriers := s.log.between(written-maxWriteSeconds, written+maxWriteSeconds).where(func(m *film.Message) bool { return m.WriteEventID == event })
 	request := firstMessage(carriers, hasKind(film.APIRequest))
 	if _, chosen := s.remarks[request]; request == nil || chosen {
 		return
 	}
 	store := firstMessage(carriers, hasKind(film.EtcdRequest))
 	stored := firstMessage(carriers, hasKind(film.EtcdResponse))
-	if store == nil || stored == nil || !s.verbose && (s.followed || !follow) {
+	if store == nil || stored == nil || !s.verbose && (s.hasFollowedEtcdWrite || !follow) {
 		s.chooseWithRemark(request, "stored in etcd")
 		return
 	}
-	s.followed = true
+	s.hasFollowedEtcdWrite = true
 	s.choose(request, store, firstMessage(carriers, hasKind(film.RaftProposal)), stored, firstMessage(carriers, hasKind(film.APIResponse)))
 	s.selectReplication(store, stored)
 }
@@ -57,12 +57,12 @@ func (s *selection) selectDescribedWrite(e *sim.Event) {
 		return // The write that the event reports is also its cause.
 	}
 	now := s.timeOf(e)
-	request := firstMessage(s.log.between(now-shortDelay, now+shortDelay).all(), func(m *film.Message) bool {
-		related := m.Cause == uint64(e.Cause) || m.Cause == uint64(e.Seq)
-		return m.Kind == film.APIRequest && senderOf(m) == ownerOf(e) && m.Event != 0 && related && isAbout(m, e)
+	request := firstMessage(s.log.between(now-maxEffectDelaySeconds, now+maxEffectDelaySeconds).all(), func(m *film.Message) bool {
+		related := m.CauseEventID == uint64(e.Cause) || m.CauseEventID == uint64(e.Seq)
+		return m.Kind == film.APIRequest && senderOf(m) == ownerOf(e) && m.WriteEventID != 0 && related && isAbout(m, e)
 	})
-	if request != nil && s.run.EventByID(sim.EventID(request.Event)) != nil {
-		s.selectWrite(request.Event, true)
+	if request != nil && s.run.EventByID(sim.EventID(request.WriteEventID)) != nil {
+		s.selectWrite(request.WriteEventID, true)
 	}
 }
 
@@ -73,7 +73,7 @@ func (s *selection) selectRaftMessages(e *sim.Event) {
 	if cause := s.run.EventByID(e.Cause); cause != nil {
 		causedAt = s.timeOf(cause)
 	}
-	recent := s.log.between(min(causedAt, now-seconds(e.Wait))-shortDelay, now)
+	recent := s.log.between(min(causedAt, now-seconds(e.Wait))-maxEffectDelaySeconds, now)
 	switch e.Reason {
 	case "LostLeader":
 		s.selectLastArrivalAndFirstLoss(recent.where(func(m *film.Message) bool {
@@ -83,7 +83,7 @@ func (s *selection) selectRaftMessages(e *sim.Event) {
 		s.selectLostFollowers(recent, member, now)
 	case "QuorumRegained", "MemberReady":
 		s.choose(lastMessage(recent.all(), func(m *film.Message) bool {
-			return receiverOf(m) == member && resetsElectionTimer(m) && m.Arrived <= now && m.Arrived > now-instant
+			return receiverOf(m) == member && resetsElectionTimer(m) && m.ArrivedAt <= now && m.ArrivedAt > now-sameInstantSeconds
 		}))
 	case "BecameLeader", "QuorumLost":
 		campaign := s.log.between(causedAt, now)
@@ -98,7 +98,7 @@ func resetsElectionTimer(m *film.Message) bool {
 
 // selectLastArrivalAndFirstLoss selects the last of the messages that had arrived by now, and the first later one that was lost.
 func (s *selection) selectLastArrivalAndFirstLoss(messages []*film.Message, now float64) {
-	lastReceived := lastMessage(messages, func(m *film.Message) bool { return !m.Lost() && m.Arrived <= now })
+	lastReceived := lastMessage(messages, func(m *film.Message) bool { return !m.Lost() && m.ArrivedAt <= now })
 	if lastReceived != nil {
 		s.chooseWithRemark(lastReceived, "the last to arrive")
 		messages = messages[slices.Index(messages, lastReceived)+1:]
@@ -132,7 +132,7 @@ func (s *selection) selectLostFollowers(recent messageLog, leader film.Endpoint,
 			return m.Kind == film.RaftHeartbeat && senderOf(m) == leader && receiverOf(m) == follower ||
 				m.Kind == film.RaftHeartbeatResponse && senderOf(m) == follower && receiverOf(m) == leader
 		})
-		answer := lastMessage(exchanged, func(m *film.Message) bool { return senderOf(m) == follower && !m.Lost() && m.Arrived <= now })
+		answer := lastMessage(exchanged, func(m *film.Message) bool { return senderOf(m) == follower && !m.Lost() && m.ArrivedAt <= now })
 		s.choose(s.log.requestOf(answer), answer)
 		s.selectFirstLostMessage(exchanged[slices.Index(exchanged, answer)+1:])
 	}
@@ -142,7 +142,7 @@ func (s *selection) selectLostFollowers(recent messageLog, leader film.Endpoint,
 func (s *selection) selectLastRound(campaign messageLog, candidate film.Endpoint, kind film.MessageKind, now float64) {
 	requests := campaign.where(func(m *film.Message) bool { return m.Kind == kind && senderOf(m) == candidate })
 	for _, request := range requests {
-		if request.Sent < requests[len(requests)-1].Sent-instant {
+		if request.Sent < requests[len(requests)-1].Sent-sameInstantSeconds {
 			continue
 		}
 		s.choose(request)

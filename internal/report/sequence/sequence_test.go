@@ -136,7 +136,7 @@ func TestOnlyTheFirstWriteIsFollowedThroughEtcdUnlessVerbose(t *testing.T) {
 // TCP delivers a request only after the partition has ended, so a diagram that ends earlier must show the request as not delivered.
 func TestMessageThatArrivesAfterTheEventEndsInACross(t *testing.T) {
 	run := &story.RunRecord{Recording: &film.Recording{Messages: []film.Message{
-		{Path: []film.Endpoint{"cp-1/kube-apiserver", "etcd-1/etcd"}, Label: "store", Sent: 6, Arrived: 17.2},
+		{Path: []film.Endpoint{"cp-1/kube-apiserver", "etcd-1/etcd"}, Label: "store", Sent: 6, ArrivedAt: 17.2},
 	}}}
 	rowAt := func(end float64) Row {
 		s := newSelection(run, end, false)

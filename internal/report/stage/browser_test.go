@@ -69,13 +69,13 @@ func TestEachStepCanBeFollowedWithTheKeyboardAndWithoutMotion(t *testing.T) {
 	tree := page.AccessibilityTree()
 	page.Evaluate("document.querySelector('.stage-next').focus(); stage.showStart(0)", nil)
 	for _, step := range scene.Steps {
-		if step.Aside {
+		if step.OnlyInOwnLens {
 			continue
 		}
 		assert.Contains(t, tree, step.Sentence)
 		page.Type(" ")
 		page.WaitForText("[aria-current] > button", step.Sentence)
-		assert.True(t, page.IsTrue(fmt.Sprintf("document.querySelectorAll('.flight').length === %d", len(step.Still.Flights))), step.ID)
+		assert.True(t, page.IsTrue(fmt.Sprintf("document.querySelectorAll('.flight').length === %d", len(step.StillFrame.Flights))), step.ID)
 	}
 	assert.Regexp(t, `worker-1, .*no power`, page.AccessibilityTree(), "the picture is described")
 	page.CheckAccessibility()
@@ -128,7 +128,7 @@ func TestTheSVGShowsOneStepAtATime(t *testing.T) {
 		.map(text => text.textContent).join(' ')`
 	begin := 0.0
 	for _, step := range scene.Steps {
-		if step.Aside {
+		if step.OnlyInOwnLens {
 			continue
 		}
 		page.Evaluate(fmt.Sprintf("document.querySelector('svg').pauseAnimations(); document.querySelector('svg').setCurrentTime(%f)", begin+0.1), nil)

@@ -78,7 +78,7 @@ func (c *pictureParts) programsOn(m *film.Machine) film.Series[string] {
 			for _, i := range shot.Messages {
 				for _, endpoint := range c.recording.Messages[i].Path {
 					if endpoint.Machine() == m.Name && endpoint.Name() != film.Users {
-						programs = append(programs, film.Sample[string]{T: min(shot.From, step.Still), Value: endpoint.Name()})
+						programs = append(programs, film.Sample[string]{T: min(shot.From, step.StillFrameAt), Value: endpoint.Name()})
 					}
 				}
 			}
@@ -98,7 +98,7 @@ func (c *pictureParts) addCommand(endpoint film.Endpoint, step film.Step) {
 	if card == nil || card.isFolded() || card.frame.kind == pillPart || isPod(endpoint.Name()) || endpoint.Name() == film.Users {
 		return
 	}
-	during := interval{min(step.Shots[0].From, step.Still), max(step.Shots[len(step.Shots)-1].To, step.Still)}
+	during := interval{min(step.Shots[0].From, step.StillFrameAt), max(step.Shots[len(step.Shots)-1].To, step.StillFrameAt)}
 	p := c.endpoints[endpoint]
 	if p == nil {
 		c.addClientBadge(card, endpoint, during)

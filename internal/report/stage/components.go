@@ -24,7 +24,7 @@ func versionsOf(recording *film.Recording) versions {
 			for _, state := range component.States {
 				switch version := state.Value.Version; {
 				case version == "":
-				case isMember(component.Name):
+				case isEtcdMember(component.Name):
 					all.etcd = appendNew(all.etcd, version)
 				case isKubernetes(component.Name):
 					all.kubernetes = appendNew(all.kubernetes, version)
@@ -43,12 +43,14 @@ func isKubernetes(name string) bool {
 // isManager reports whether a component takes part in leader election.
 func isManager(name string) bool { return name == film.ControllerManager || name == film.Scheduler }
 
-func isMember(name string) bool { return name == film.Etcd || strings.HasPrefix(name, film.Etcd+":") }
+func isEtcdMember(name string) bool {
+	return name == film.Etcd || strings.HasPrefix(name, film.Etcd+":")
+}
 
 // lensesOf returns the views (lenses), such as Raft or heartbeats, that a component is relevant to.
 func lensesOf(name string) []film.Lens {
 	switch {
-	case isMember(name):
+	case isEtcdMember(name):
 		return []film.Lens{film.LensWrite, film.LensRaft}
 	case name == film.ControllerManager:
 		return []film.Lens{film.LensWrite, film.LensLeases, film.LensHeartbeats}
@@ -104,13 +106,13 @@ func (c *pictureParts) addComponent(card *card, component *film.Component, versi
 	p := c.add(&part{kind: chipPart, name: component.Name, card: card, highlightedIn: lensesOf(component.Name)})
 	c.endpoints[film.NewEndpoint(m.Name, component.Name)] = p
 	switch {
-	case isMember(component.Name):
+	case isEtcdMember(component.Name):
 		p.kind = memberPart
-		card.members = append(card.members, p)
+		card.etcdMembers = append(card.etcdMembers, p)
 	case isManager(component.Name):
 		card.managers = append(card.managers, p)
 	case component.Name == film.APIServer, component.Name == film.Kubelet && card.tier == workerTier:
-		card.main = p
+		card.mainComponent = p
 	default:
 		p.kind = badgePart
 		card.badges = append(card.badges, p)
@@ -156,12 +158,12 @@ func componentAppearance(p *part, state film.ComponentState, power film.Power, v
 		status = line{text: "down"}
 	case !state.Running:
 		f.style = "chip stopped"
-		status = line{"down", trouble}
+		status = line{"down", styleTrouble}
 	case state.Frozen || power == film.PowerFrozen:
 		f.style = "chip stopped"
-		status = line{"frozen", trouble}
+		status = line{"frozen", styleTrouble}
 	case state.Unready:
-		status = line{"runs, not ready", trouble}
+		status = line{"runs, not ready", styleTrouble}
 	case state.Active && state.HoldsLease:
 		f.style = "chip active"
 		status = line{text: "active"}
@@ -171,7 +173,7 @@ func componentAppearance(p *part, state film.ComponentState, power film.Power, v
 	case state.HoldsLease:
 		// The Lease still names this machine: it was held by an earlier process there, or by this process before it stopped leading.
 		f.style = "chip standby"
-		status = line{"waits · old Lease", apiSays}
+		status = line{"waits · old Lease", styleAPIStatus}
 	case isManager(p.name):
 		f.style = "chip standby"
 		status = line{text: "standby"}
@@ -179,7 +181,7 @@ func componentAppearance(p *part, state film.ComponentState, power film.Power, v
 	if state.HoldsLease && f.style != "chip standby" {
 		status.text += " · has the Lease"
 		if f.style != "chip active" {
-			status.style = apiSays
+			status.style = styleAPIStatus
 		}
 	}
 	// Small components (badges) omit their status while the machine is off or frozen, because the machine's box already shows that.
@@ -187,7 +189,7 @@ func componentAppearance(p *part, state film.ComponentState, power film.Power, v
 		f.lines = append(f.lines, status)
 	}
 	mixed := len(versions.kubernetes) > 1 && isKubernetes(p.name)
-	if state.Running && state.Version != "" && (mixed || p == p.card.main && len(f.lines) == 0) {
+	if state.Running && state.Version != "" && (mixed || p == p.card.mainComponent && len(f.lines) == 0) {
 		f.lines = append(f.lines, versions.line(state.Version))
 	}
 	return f
@@ -202,7 +204,7 @@ func (v versions) line(version string) line {
 	case version == v.kubernetes[len(v.kubernetes)-1]:
 		return line{version, "newest"}
 	}
-	return line{version, strong}
+	return line{version, styleStrong}
 }
 
 // addFoldedKubelets adds a single part for all kubelets of a card that shows several workers.
@@ -217,8 +219,8 @@ func (c *pictureParts) addFoldedKubelets(card *card, versions versions) {
 			}
 		}
 	}
-	card.main = c.add(&part{kind: chipPart, name: film.Kubelet, card: card, highlightedIn: lensesOf(film.Kubelet)})
-	card.main.appearances = sample(func(t float64) appearance {
+	card.mainComponent = c.add(&part{kind: chipPart, name: film.Kubelet, card: card, highlightedIn: lensesOf(film.Kubelet)})
+	card.mainComponent.appearances = sample(func(t float64) appearance {
 		if !card.exists(t) {
 			return appearance{}
 		}
@@ -226,9 +228,9 @@ func (c *pictureParts) addFoldedKubelets(card *card, versions versions) {
 		for _, states := range kubelets {
 			switch state := states.At(t); {
 			case !state.Running:
-				lines = append(lines, line{"down", trouble})
+				lines = append(lines, line{"down", styleTrouble})
 			case state.Frozen:
-				lines = append(lines, line{"frozen", trouble})
+				lines = append(lines, line{"frozen", styleTrouble})
 			default:
 				lines = append(lines, versions.line(state.Version))
 			}

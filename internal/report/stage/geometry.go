@@ -19,10 +19,12 @@ func (p point) towards(q point, share float64) point {
 	return point{p.x + (q.x-p.x)*share, p.y + (q.y-p.y)*share}
 }
 
-func (p point) String() string { return number(p.x) + " " + number(p.y) }
+func (p point) String() string { return formatCoordinate(p.x) + " " + formatCoordinate(p.y) }
 
-// number formats a coordinate to half a pixel.
-func number(value float64) string { return strconv.FormatFloat(math.Round(value*2)/2, 'f', -1, 64) }
+// formatCoordinate formats a coordinate to half a pixel.
+func formatCoordinate(value float64) string {
+	return strconv.FormatFloat(math.Round(value*2)/2, 'f', -1, 64)
+}
 
 // rect is a box, given by its top left corner and its size.
 type rect struct {
@@ -58,8 +60,8 @@ func straight(from, to point) curve { return curve{from, from, to, to} }
 
 func (c curve) isStraight() bool { return c[0] == c[1] && c[2] == c[3] }
 
-// until returns the part of the curve from its start to the parameter u, which is between 0 and 1.
-func (c curve) until(u float64) curve {
+// truncatedAt returns the part of the curve from its start to the parameter u, which is between 0 and 1.
+func (c curve) truncatedAt(u float64) curve {
 	if c.isStraight() {
 		return straight(c[0], c[0].towards(c[3], u))
 	}
@@ -86,7 +88,7 @@ func (p path) points() []pathPoint {
 		count := int(c[0].distance(c[3])/spacing) + 1
 		for j := range count {
 			u := float64(j) / float64(count)
-			points = append(points, pathPoint{c.until(u)[3], i, u})
+			points = append(points, pathPoint{c.truncatedAt(u)[3], i, u})
 		}
 	}
 	last := len(p) - 1
@@ -103,9 +105,9 @@ func boundsOf(points []pathPoint) rect {
 	return rect{least.x, least.y, most.x - least.x, most.y - least.y}
 }
 
-// until returns the part of the path from its start to the point end.
-func (p path) until(end pathPoint) path {
-	return append(slices.Clone(p[:end.curve]), p[end.curve].until(end.u))
+// truncatedAt returns the part of the path from its start to the point end.
+func (p path) truncatedAt(end pathPoint) path {
+	return append(slices.Clone(p[:end.curve]), p[end.curve].truncatedAt(end.u))
 }
 
 func (p path) reversed() path {
@@ -116,8 +118,8 @@ func (p path) reversed() path {
 	return back
 }
 
-// data returns the path in the notation of SVG.
-func (p path) data() string {
+// svgPathData returns the path in the notation of SVG.
+func (p path) svgPathData() string {
 	var data strings.Builder
 	data.WriteString("M" + p[0][0].String())
 	for _, c := range p {

@@ -25,7 +25,7 @@ type grid struct {
 }
 
 func newGrid(l *layout, obstacles []rect) *grid {
-	g := &grid{ys: slices.Clone(l.lanes)}
+	g := &grid{ys: slices.Clone(l.wireLaneYs)}
 	for _, p := range l.pictureParts.parts {
 		box := l.boxes[p]
 		if p.kind == framePart {
@@ -41,7 +41,7 @@ func newGrid(l *layout, obstacles []rect) *grid {
 	for direction := range g.costs {
 		g.costs[direction] = slices.Repeat([]float64{1}, len(g.xs)*len(g.ys))
 	}
-	for _, lane := range l.lanes {
+	for _, lane := range l.wireLaneYs {
 		g.scaleCosts(rect{0, lane - 0.25, l.width, 0.5}, 0.8, horizontal)
 	}
 	for _, card := range l.pictureParts.cards {
@@ -100,20 +100,20 @@ type position struct {
 
 func (p position) index() int { return 2*p.crossing + p.direction }
 
-// port is a place where a wire may leave a box: the middle of one side, and the grid position just outside it.
-type port struct {
+// wireAnchor is a place where a wire may leave a box: the middle of one side, and the grid position just outside it.
+type wireAnchor struct {
 	onBorder point
 	position
 }
 
-func (g *grid) ports(box rect) []port {
+func (g *grid) wireAnchors(box rect) []wireAnchor {
 	middle := box.center()
-	var ports []port
+	var ports []wireAnchor
 	add := func(edge, stub point, direction int) {
 		column, onColumn := slices.BinarySearch(g.xs, stub.x)
 		row, onRow := slices.BinarySearch(g.ys, stub.y)
 		if onColumn && onRow {
-			ports = append(ports, port{edge, position{row*len(g.xs) + column, direction}})
+			ports = append(ports, wireAnchor{edge, position{row*len(g.xs) + column, direction}})
 		}
 	}
 	add(point{middle.x, box.y}, point{middle.x, box.y - stubLength}, vertical)
@@ -134,7 +134,7 @@ type visit struct {
 // search returns the corners of the cheapest path between two boxes, or nil if there is none. It uses the A* algorithm.
 func (g *grid) search(from, to rect) []point {
 	const costOfTurn = 30
-	starts, goals := g.ports(from), g.ports(to)
+	starts, goals := g.wireAnchors(from), g.wireAnchors(to)
 	cheapest := slices.Repeat([]float64{math.Inf(1)}, 2*len(g.xs)*len(g.ys))
 	var queue visitQueue
 	reach := func(p position, cost float64, previous *visit) {
@@ -153,7 +153,7 @@ func (g *grid) search(from, to rect) []point {
 		if v.cost > cheapest[v.index()] {
 			continue
 		}
-		if i := slices.IndexFunc(goals, func(goal port) bool { return goal.position == v.position }); i >= 0 {
+		if i := slices.IndexFunc(goals, func(goal wireAnchor) bool { return goal.position == v.position }); i >= 0 {
 			return g.corners(starts, v, goals[i])
 		}
 		reach(position{v.crossing, 1 - v.direction}, v.cost+costOfTurn, v)
@@ -182,7 +182,7 @@ func (g *grid) neighbors(p position) []int {
 }
 
 // corners returns the two ends of a path that the search has found and, between them, the points at which it turns.
-func (g *grid) corners(starts []port, last *visit, goal port) []point {
+func (g *grid) corners(starts []wireAnchor, last *visit, goal wireAnchor) []point {
 	corners := []point{goal.onBorder}
 	v := last
 	for ; v.previous != nil; v = v.previous {
@@ -190,7 +190,7 @@ func (g *grid) corners(starts []port, last *visit, goal port) []point {
 			corners = append(corners, g.point(v.crossing))
 		}
 	}
-	start := starts[slices.IndexFunc(starts, func(p port) bool { return p.position == v.position })]
+	start := starts[slices.IndexFunc(starts, func(p wireAnchor) bool { return p.position == v.position })]
 	corners = append(corners, start.onBorder)
 	slices.Reverse(corners)
 	return corners

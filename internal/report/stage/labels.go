@@ -14,12 +14,12 @@ func (c *canvas) placeLabels(set labelSet, paths []path) [][]shape {
 	if len(set.labels) == 0 {
 		return nil
 	}
-	search := labelSearch{bounds: rect{0, 0, c.width, c.height}, taken: c.coveredDuring(set.during, set.lenses)}
+	search := labelSearch{bounds: rect{0, 0, c.width, c.height}, occupiedBoxes: c.coveredDuring(set.during, set.lenses)}
 	for _, j := range set.journeys {
 		points := paths[j].points()
-		search.ways = append(search.ways, points...)
+		search.messagePathPoints = append(search.messagePathPoints, points...)
 		end := points[len(points)-1]
-		search.taken = append(search.taken, rect{end.x, end.y, 0, 0}.grown(8))
+		search.occupiedBoxes = append(search.occupiedBoxes, rect{end.x, end.y, 0, 0}.grown(8))
 	}
 	var all [][]shape
 	for _, l := range set.labels {
@@ -29,7 +29,7 @@ func (c *canvas) placeLabels(set labelSet, paths []path) [][]shape {
 			all = append(all, nil)
 			continue
 		}
-		search.taken = append(search.taken, box)
+		search.occupiedBoxes = append(search.occupiedBoxes, box)
 		text := textColumn(lines, titleFont, point{box.center().x, box.y + labelPadding}, centered)
 		all = append(all, append([]shape{boxShape("body", box, 11)}, text...))
 	}
@@ -86,7 +86,7 @@ func (c *canvas) coveredDuring(during interval, lenses []film.Lens) []rect {
 		}
 		for i, f := range p.appearances {
 			if f.T <= during.to && (i+1 == len(p.appearances) || p.appearances[i+1].T > during.from) {
-				boxes = append(boxes, c.covered(p, i)...)
+				boxes = append(boxes, c.occupiedBoxes(p, i)...)
 			}
 		}
 	}
@@ -98,9 +98,9 @@ const labelPadding = 3.5
 
 // labelSearch finds free room for labels.
 type labelSearch struct {
-	bounds rect
-	taken  []rect
-	ways   []pathPoint // the points on the paths of all visible messages; covering one adds to a label's cost
+	bounds            rect
+	occupiedBoxes     []rect
+	messagePathPoints []pathPoint // the points on the paths of all visible messages; covering one adds to a label's cost
 
 	misleading []misleadingPlace // the areas that the current label should avoid, because it would seem to belong to another sender there
 
@@ -164,7 +164,7 @@ func (s *labelSearch) tryEverywhere(near point, size rect) {
 // try makes box the label's best position if it overlaps nothing and costs less than the best position so far.
 func (s *labelSearch) try(box rect, cost float64) {
 	const costOfCoveringWay = 45
-	if cost >= s.bestCost || !s.bounds.encloses(box) || slices.ContainsFunc(s.taken, box.grown(2).overlaps) {
+	if cost >= s.bestCost || !s.bounds.encloses(box) || slices.ContainsFunc(s.occupiedBoxes, box.grown(2).overlaps) {
 		return
 	}
 	for _, place := range s.misleading {
@@ -173,7 +173,7 @@ func (s *labelSearch) try(box rect, cost float64) {
 		}
 	}
 	near := box.grown(3)
-	if cost < s.bestCost && slices.ContainsFunc(s.ways, func(p pathPoint) bool { return near.contains(p.point) }) {
+	if cost < s.bestCost && slices.ContainsFunc(s.messagePathPoints, func(p pathPoint) bool { return near.contains(p.point) }) {
 		cost += costOfCoveringWay
 	}
 	if cost < s.bestCost {

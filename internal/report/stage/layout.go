@@ -5,15 +5,15 @@ import (
 	"slices"
 )
 
-// format is the space that is available for a picture: that of a wide screen or of a phone.
-type format struct {
+// screenFormat is the space that is available for a picture: that of a wide screen or of a phone.
+type screenFormat struct {
 	width   float64
 	columns int // the most cards in a row
 }
 
 var (
-	wideFormat   = format{width: 892, columns: 7}
-	narrowFormat = format{width: 376, columns: 3}
+	wideFormat   = screenFormat{width: 892, columns: 7}
+	narrowFormat = screenFormat{width: 376, columns: 3}
 )
 
 // Distances in a layout, in pixels.
@@ -31,12 +31,12 @@ const (
 // each part has room for the largest of its appearances.
 type layout struct {
 	pictureParts *pictureParts
-	format
+	screenFormat
 	height            float64
 	lastGapEnd        float64 // the y coordinate at which the last gap ends
 	boxes             map[*part]rect
 	cardBesideClients *card     // the only control plane card, if the API's clients are drawn beside it; otherwise nil
-	lanes             []float64 // y coordinates between rows, along which wires should run
+	wireLaneYs        []float64 // y coordinates between rows, along which wires should run
 	// heights caches the results of heightOf.
 	heights map[partHeightKey]float64
 }
@@ -47,8 +47,8 @@ type partHeightKey struct {
 	width float64
 }
 
-func newLayout(c *pictureParts, f format) *layout {
-	l := &layout{pictureParts: c, format: f, height: margin, lastGapEnd: margin, boxes: map[*part]rect{},
+func newLayout(c *pictureParts, f screenFormat) *layout {
+	l := &layout{pictureParts: c, screenFormat: f, height: margin, lastGapEnd: margin, boxes: map[*part]rect{},
 		heights: map[partHeightKey]float64{}}
 	l.placeServices()
 	l.addGap(hubGap)
@@ -79,8 +79,8 @@ func (l *layout) placeLoneControlPlane(c *card) {
 	l.placeRow([]*card{c}, 1, controlPlaneSections)
 	side := l.boxes[c.frame].x - margin - 24
 	clients := rect{margin, top, side, 0}
-	if c.main != nil {
-		clients.y = max(top, l.boxes[c.main].center().y-(l.placeClients(clients)-top)/2)
+	if c.mainComponent != nil {
+		clients.y = max(top, l.boxes[c.mainComponent].center().y-(l.placeClients(clients)-top)/2)
 	}
 	l.height = max(l.height, l.placeClients(clients), l.placeTray(rect{l.width - margin - side, top, side, 0}))
 }
@@ -89,7 +89,7 @@ func (l *layout) placeLoneControlPlane(c *card) {
 // after another gap.
 func (l *layout) addGap(gap float64) {
 	if l.height > l.lastGapEnd {
-		l.lanes = append(l.lanes, math.Round(l.height+gap/2))
+		l.wireLaneYs = append(l.wireLaneYs, math.Round(l.height+gap/2))
 		l.height += gap
 		l.lastGapEnd = l.height
 	}
@@ -200,7 +200,7 @@ func (l *layout) placeHub() {
 	switch {
 	case len(balancers) == 1:
 		bottom = max(bottom, l.placeCentered(balancers[0], area, 160))
-	case third >= roomyWidth:
+	case third >= minWideCardWidth:
 		bottom = max(bottom, l.placeGrid(balancers, area, 2, wireGap))
 	default:
 		bottom = max(bottom, l.placeGrid(balancers, area, 1, 0))
@@ -241,15 +241,15 @@ func (l *layout) placeClients(area rect) float64 {
 }
 
 func (l *layout) placeTray(area rect) float64 {
-	if l.pictureParts.unscheduledPods == nil {
+	if l.pictureParts.unscheduledPodTray == nil {
 		return area.y
 	}
 	const inset, titleHeight, podWidth = 5, 19, 130
-	columns := max(min(int(area.w/(podWidth-10)), len(l.pictureParts.pending)), 1)
+	columns := max(min(int(area.w/(podWidth-10)), len(l.pictureParts.unscheduledPodSlots)), 1)
 	width := min(area.w, float64(columns)*podWidth+2*inset)
 	left := math.Round(area.center().x - width/2)
-	bottom := l.placeGrid(l.pictureParts.pending, rect{left + inset, area.y + titleHeight, width - 2*inset, 0}, columns, partGap) + inset
-	l.boxes[l.pictureParts.unscheduledPods] = rect{left, area.y, math.Round(width), bottom - area.y}
+	bottom := l.placeGrid(l.pictureParts.unscheduledPodSlots, rect{left + inset, area.y + titleHeight, width - 2*inset, 0}, columns, partGap) + inset
+	l.boxes[l.pictureParts.unscheduledPodTray] = rect{left, area.y, math.Round(width), bottom - area.y}
 	return bottom
 }
 
@@ -269,7 +269,7 @@ func (l *layout) placeCaptions() {
 }
 
 // placeRows places cards in as few rows as possible, of about the same length.
-func (l *layout) placeRows(cards []*card, sections []section) {
+func (l *layout) placeRows(cards []*card, sections []sectionPlacer) {
 	if len(cards) == 0 {
 		return
 	}
@@ -303,14 +303,14 @@ func (l *layout) cardWidth(cards []*card, columns int) float64 {
 		wanted = 348
 	}
 	for _, c := range cards {
-		wanted = max(wanted, float64(len(c.members))*(memberCellWidth+wireGap)+20)
+		wanted = max(wanted, float64(len(c.etcdMembers))*(memberCellWidth+wireGap)+20)
 	}
 	gap := l.cardGap(columns)
 	return 2 * math.Floor(min(wanted, (l.width-2*margin+gap)/float64(columns)-gap)/2)
 }
 
 // placeRow places cards side by side. Each section starts at the same height in all of them.
-func (l *layout) placeRow(cards []*card, columns int, sections []section) {
+func (l *layout) placeRow(cards []*card, columns int, sections []sectionPlacer) {
 	width := l.cardWidth(cards, columns)
 	gap := l.cardGap(columns)
 	left := math.Round((l.width - float64(len(cards))*(width+gap) + gap) / 2)

@@ -41,7 +41,7 @@ func TestNothingCoversAnythingElse(t *testing.T) {
 	forEachRun(t, func(t *testing.T, run recordedRun) {
 		pictureParts := newPictureParts(run.recording, run.steps)
 		board := newStoryboard(pictureParts)
-		for _, format := range []format{wideFormat, narrowFormat} {
+		for _, format := range []screenFormat{wideFormat, narrowFormat} {
 			c := newCanvas(newLayout(pictureParts, format))
 			checkBoxes(t, c)
 			var paths []path
@@ -114,7 +114,7 @@ func checkWires(t *testing.T, c *canvas) {
 	}
 	var texts []placedText
 	for _, step := range c.pictureParts.steps {
-		texts = append(texts, textsAt(c, step.Still, step.Lens)...)
+		texts = append(texts, textsAt(c, step.StillFrameAt, step.Lens)...)
 	}
 	for ends, way := range c.router.routes {
 		points := way.points()

@@ -207,7 +207,7 @@ func (c *pictureParts) frameAppearance(card *card, zoned bool, t float64) appear
 	}
 	if card.isFolded() {
 		f.lines = mergeEqualLines(lines, len(card.machines))
-		f.notes = []line{{fmt.Sprintf("%d machines", len(card.machines)), strong}}
+		f.notes = []line{{fmt.Sprintf("%d machines", len(card.machines)), styleStrong}}
 		notes = mergeEqualLines(notes, len(card.machines))
 	}
 	if len(zones) == 1 {
@@ -234,9 +234,9 @@ func mergeEqualLines(lines []line, all int) []line {
 func powerLines(m *film.Machine, t float64) []line {
 	switch m.Power.At(t) {
 	case film.PowerOff:
-		return []line{{"no power", strong}}
+		return []line{{"no power", styleStrong}}
 	case film.PowerFrozen:
-		return []line{{"frozen", strong}}
+		return []line{{"frozen", styleStrong}}
 	}
 	return nil
 }
@@ -245,18 +245,18 @@ func powerLines(m *film.Machine, t float64) []line {
 // Ready, or if it is Ready although the machine or its kubelet is down or cut off.
 func (c *pictureParts) nodeLines(m *film.Machine, t float64) []line {
 	ready := m.Node.At(t).Ready
-	isNode := ever(m.Node, func(n film.Node) bool { return n.Ready != "" })
+	isNode := anyValueMatches(m.Node, func(n film.Node) bool { return n.Ready != "" })
 	switch {
 	case !isNode:
 		return nil
 	case joinsLater(m, t):
 		return []line{{text: "not joined yet"}}
 	case ready == "":
-		return []line{{apiLabel + " no such Node", apiSays}}
+		return []line{{apiLabel + " no such Node", styleAPIStatus}}
 	case ready != "True":
-		return []line{{apiLabel + " NotReady", apiSays}}
+		return []line{{apiLabel + " NotReady", styleAPIStatus}}
 	case m.Power.At(t) != film.PowerOn || !isComponentUp(m, film.Kubelet, t):
-		return []line{{apiLabel + " still Ready", apiSays}}
+		return []line{{apiLabel + " still Ready", styleAPIStatus}}
 	case c.network.states.At(t).notes[m.Name] != "":
 		return []line{{text: apiLabel + " Ready"}}
 	}
@@ -286,19 +286,19 @@ func isComponentUp(m *film.Machine, name string, t float64) bool {
 func (c *pictureParts) machineNotes(m *film.Machine, t float64) []line {
 	notes := c.clusterNotes(m, t)
 	if cut := c.network.states.At(t).notes[m.Name]; cut != "" {
-		notes = append(notes, line{cut, trouble})
+		notes = append(notes, line{cut, styleTrouble})
 	}
 	for _, fault := range m.Faults.At(t) {
 		if fault != film.KubeletStopped || !joinsLater(m, t) {
-			notes = append(notes, line{fault, trouble})
+			notes = append(notes, line{fault, styleTrouble})
 		}
 	}
 	if len(m.VirtualIPs.At(t)) > 0 {
-		notes = append(notes, line{"has the virtual IP", good})
+		notes = append(notes, line{"has the virtual IP", styleGood})
 	}
 	node := m.Node.At(t)
 	if node.Unschedulable {
-		notes = append(notes, line{"cordoned", strong})
+		notes = append(notes, line{"cordoned", styleStrong})
 	}
 	if len(node.Taints) > 0 {
 		notes = append(notes, line{text: "taint: NoExecute"})
@@ -326,7 +326,7 @@ func (c *pictureParts) pillAppearance(card *card, program string, t float64) app
 				name += " · " + component.Name
 			}
 			if m.Power.At(t) == film.PowerOn && !isComponentUp(m, component.Name, t) {
-				stopped = append(stopped, line{component.Name + " is down", trouble})
+				stopped = append(stopped, line{component.Name + " is down", styleTrouble})
 			}
 		}
 	}

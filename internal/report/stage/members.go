@@ -21,7 +21,7 @@ func (c *pictureParts) members() []member {
 	for i := range c.recording.Machines {
 		m := &c.recording.Machines[i]
 		for j := range m.Components {
-			if isMember(m.Components[j].Name) {
+			if isEtcdMember(m.Components[j].Name) {
 				members = append(members, member{m, &m.Components[j]})
 			}
 		}
@@ -61,7 +61,7 @@ func (c *pictureParts) clusterNotes(m *film.Machine, t float64) []line {
 	var notes []line
 	for i := range m.Components {
 		if component := &m.Components[i]; c.inOtherCluster(component, t) {
-			notes = append(notes, line{memberTitle(component) + ": other cluster", trouble})
+			notes = append(notes, line{memberTitle(component) + ": other cluster", styleTrouble})
 		}
 	}
 	return notes
@@ -114,10 +114,10 @@ func (c *pictureParts) memberAppearance(m *film.Machine, component *film.Compone
 		role = line{text: "down"}
 	case !state.Running:
 		f.style = "member stopped"
-		role = line{"down", trouble}
+		role = line{"down", styleTrouble}
 	case state.Frozen || m.Power.At(t) == film.PowerFrozen:
 		f.style = "member stopped"
-		role = line{"frozen", trouble}
+		role = line{"frozen", styleTrouble}
 	case raft.Role == "":
 		role = line{text: "starting"}
 	case raft.Role == "leader":
@@ -135,9 +135,9 @@ func (c *pictureParts) memberAppearance(m *film.Machine, component *film.Compone
 
 // logWindow describes the last few entries of an etcd member's Raft log, which are the ones that are drawn.
 type logWindow struct {
-	top    uint64 // the highest raft log index that is drawn; the same for all members, so that their logs line up
-	last   uint64
-	commit uint64
+	highestDrawnIndex uint64 // the highest raft log index that is drawn; the same for all members, so that their logs line up
+	lastIndex         uint64
+	commitIndex       uint64
 }
 
 // addLogs adds the log of each member. It is hidden while it changes too quickly to be read.
@@ -150,7 +150,7 @@ func (c *pictureParts) addLogs() {
 	}
 	slices.Sort(changes)
 	detailed := c.detailedIntervals(changes, lenses...)
-	omitted := c.omitted(film.LensRaft)
+	omitted := c.omittedIntervals(film.LensRaft)
 	changes = slices.DeleteFunc(changes, func(t float64) bool { return !detailed.contains(t) })
 	for _, m := range members {
 		owner := c.endpoints[film.NewEndpoint(m.machine.Name, m.Name)]
@@ -163,7 +163,7 @@ func (c *pictureParts) addLogs() {
 			if !owner.isConnectable(t) || !detailed.contains(t) || omitted.contains(t) {
 				return appearance{}
 			}
-			window := logWindow{top: longestLog(members, raft, t) + 1, last: raft.Last, commit: raft.Commit}
+			window := logWindow{highestDrawnIndex: longestLog(members, raft, t) + 1, lastIndex: raft.Last, commitIndex: raft.Commit}
 			return appearance{style: "log" + owner.card.powerStyle(t), log: window}
 		}, changes, detailed.edges(), omitted.edges(), changeTimes(owner.appearances))
 	}
@@ -203,7 +203,7 @@ func captionAppearance(text, style string) appearance {
 func (c *pictureParts) quorumAppearance(members []member, t float64) appearance {
 	if clusters := c.clustersAt(members, t); len(clusters) > 1 {
 		text := fmt.Sprintf("etcd's members belong to %d clusters: %s", len(clusters), strings.Join(clusters, "; "))
-		return captionAppearance(text, strong)
+		return captionAppearance(text, styleStrong)
 	}
 	var voters, up []member
 	for _, m := range members {
@@ -224,9 +224,9 @@ func (c *pictureParts) quorumAppearance(members []member, t float64) appearance 
 	case size == 1 && len(up) == 1:
 		return captionAppearance("etcd: its only member is up", "")
 	case size == 1 && voters[0].isFrozen(t):
-		return captionAppearance("etcd has no quorum: its only member is frozen", trouble)
+		return captionAppearance("etcd has no quorum: its only member is frozen", styleTrouble)
 	case size == 1:
-		return captionAppearance("etcd has no quorum: its only member is down", trouble)
+		return captionAppearance("etcd has no quorum: its only member is down", styleTrouble)
 	}
 	quorum := size/2 + 1
 	connected := c.largestConnectedGroup(up, t)
@@ -236,7 +236,7 @@ func (c *pictureParts) quorumAppearance(members []member, t float64) appearance 
 	}
 	text += fmt.Sprintf(" · quorum is %d", quorum)
 	if connected < quorum {
-		return captionAppearance("etcd has no quorum: "+text, trouble)
+		return captionAppearance("etcd has no quorum: "+text, styleTrouble)
 	}
 	return captionAppearance("etcd: "+text, "")
 }

@@ -24,7 +24,7 @@ type links struct {
 
 func newNetwork(recording *film.Recording) *network {
 	var times []float64
-	for _, cut := range recording.Cuts {
+	for _, cut := range recording.LinkCuts {
 		times = append(times, cut.Begin, cut.End)
 	}
 	return &network{states: sample(func(t float64) links { return linksAt(recording, t) }, times)}
@@ -48,7 +48,7 @@ func (s machineCuts) peers() []string { return slices.Concat(s.cannotSendTo, s.c
 
 func linksAt(recording *film.Recording, t float64) links {
 	l := links{cut: map[[2]string]bool{}, notes: map[string]string{}}
-	for _, cut := range recording.Cuts {
+	for _, cut := range recording.LinkCuts {
 		if cut.Begin <= t && (cut.End == 0 || t < cut.End) {
 			l.cut[[2]string{cut.From, cut.To}] = true
 		}
@@ -132,6 +132,6 @@ func (c *pictureParts) addCutCaption() {
 		if len(sentences) > mostSentences {
 			sentences = append(slices.Clone(sentences[:mostSentences]), "more links are cut")
 		}
-		return captionAppearance("Network: "+strings.Join(sentences, "; "), trouble)
+		return captionAppearance("Network: "+strings.Join(sentences, "; "), styleTrouble)
 	}, changeTimes(c.network.states)))
 }

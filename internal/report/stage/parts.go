@@ -12,19 +12,19 @@ import (
 type partKind int
 
 const (
-	framePart    partKind = iota // the outline and heading of a card, which is the box of a machine
-	troubledWire                 // a network link that is cut, or carries only dead connections
-	healthyWire                  // a working network link; drawn on top of any troubledWire on the same route
-	trayPart                     // the box around the pods that have no node
-	pillPart                     // a load balancer, the administrator's machine, users or a Service
-	chipPart                     // a main component
-	badgePart                    // a minor component, or one of the cluster's own pods
-	podPart                      // a slot that shows one pod, or a count of several
-	memberPart                   // an etcd member
-	logPart                      // the end of a member's log
-	timerPart                    // a timer as a bar next to its owner
-	electionPart                 // a timer as a ring around an etcd member
-	captionPart                  // a sentence under the picture
+	framePart       partKind = iota // the outline and heading of a card, which is the box of a machine
+	brokenWirePart                  // a network link that is cut, or carries only dead connections
+	healthyWirePart                 // a working network link; drawn on top of any brokenWirePart on the same route
+	trayPart                        // the box around the pods that have no node
+	pillPart                        // a load balancer, the administrator's machine, users or a Service
+	chipPart                        // a main component
+	badgePart                       // a minor component, or one of the cluster's own pods
+	podPart                         // a slot that shows one pod, or a count of several
+	memberPart                      // an etcd member
+	logPart                         // the end of a member's log
+	timerPart                       // a timer as a bar next to its owner
+	electionPart                    // a timer as a ring around an etcd member
+	captionPart                     // a sentence under the picture
 )
 
 // part is one element of the picture, such as a machine's outline, a component, a pod or a wire. It has no coordinates.
@@ -61,10 +61,10 @@ type line struct {
 
 // Styles of lines.
 const (
-	apiSays = "api-says" // what the API reports, such as a status that differs from the real state
-	trouble = "trouble"
-	good    = "good"
-	strong  = "strong"
+	styleAPIStatus = "api-says" // what the API reports, such as a status that differs from the real state
+	styleTrouble   = "trouble"
+	styleGood      = "good"
+	styleStrong    = "strong"
 )
 
 // tier is the row of the picture that a card is in.
@@ -84,12 +84,12 @@ type card struct {
 	tier     tier
 	machines []*film.Machine
 
-	frame    *part   // the card's outline; a load balancer or the administrator's machine has only this part, as a pillPart
-	main     *part   // the API server, or a worker's kubelet
-	managers []*part // the controller manager and the scheduler
-	members  []*part
-	badges   []*part
-	pods     []*part
+	frame         *part   // the card's outline; a load balancer or the administrator's machine has only this part, as a pillPart
+	mainComponent *part   // the API server, or a worker's kubelet
+	managers      []*part // the controller manager and the scheduler
+	etcdMembers   []*part
+	badges        []*part
+	pods          []*part
 }
 
 func (c *card) isFolded() bool { return len(c.machines) > 1 }
@@ -102,13 +102,13 @@ type pictureParts struct {
 	focus     map[string]bool // the entries of Step.Focus of all steps
 	userPods  map[string]bool // "pod/NAMESPACE/NAME" of the pods that are not the cluster's own
 
-	parts           []*part
-	cards           []*card
-	unscheduledPods *part // the tray that holds the pods without a node
-	pending         []*part
-	apiUsers        *part
-	serviceRow      []*part // the users of Services, and then the Services
-	captions        []*part
+	parts               []*part
+	cards               []*card
+	unscheduledPodTray  *part // the tray that holds the pods without a node
+	unscheduledPodSlots []*part
+	apiUsers            *part
+	serviceRow          []*part // the users of Services, and then the Services
+	captions            []*part
 
 	services     map[string]*part
 	serviceUsers map[film.Endpoint]*part
@@ -188,7 +188,7 @@ func (c *pictureParts) partAt(endpoint film.Endpoint, t float64) *part {
 	case card.frame.kind == pillPart:
 		return card.frame
 	case card.isFolded():
-		return card.main
+		return card.mainComponent
 	}
 	return nil
 }
@@ -226,12 +226,12 @@ func (c *pictureParts) detailedIntervals(sortedChanges []float64, lenses ...film
 	const mostChanges = 40 // A heuristic: with more changes in one shot, they go by too quickly to read.
 	var detailed intervals
 	for _, step := range c.steps {
-		if !step.Action && !slices.Contains(lenses, step.Lens) {
+		if !step.IsUserAction && !slices.Contains(lenses, step.Lens) {
 			continue
 		}
-		detailed = append(detailed, interval{step.Still, step.Still})
+		detailed = append(detailed, interval{step.StillFrameAt, step.StillFrameAt})
 		for _, shot := range step.Shots {
-			during := interval{shot.From - tick, shot.To}
+			during := interval{shot.From - timeResolutionSeconds, shot.To}
 			if countWithin(sortedChanges, during) <= mostChanges {
 				detailed = append(detailed, during)
 			}
@@ -240,8 +240,8 @@ func (c *pictureParts) detailedIntervals(sortedChanges []float64, lenses ...film
 	return detailed
 }
 
-// omitted returns the intervals for which the recording lacks the messages of a lens.
-func (c *pictureParts) omitted(lens film.Lens) intervals {
+// omittedIntervals returns the intervals for which the recording lacks the messages of a lens.
+func (c *pictureParts) omittedIntervals(lens film.Lens) intervals {
 	var omitted intervals
 	for _, omission := range c.recording.Omissions {
 		if omission.Lens == lens {
@@ -254,7 +254,7 @@ func (c *pictureParts) omitted(lens film.Lens) intervals {
 // addOmissionCaptions adds a caption for the periods in which a view (lens) looks idle only because its messages were not recorded.
 func (c *pictureParts) addOmissionCaptions() {
 	for _, lens := range film.Lenses() {
-		omitted := c.omitted(lens)
+		omitted := c.omittedIntervals(lens)
 		if len(omitted) == 0 {
 			continue
 		}
@@ -270,15 +270,15 @@ func (c *pictureParts) addOmissionCaptions() {
 
 func (p *part) element() Element {
 	element := Element{
-		Behind:     p.kind <= trayPart,
-		Lit:        p.highlightedIn,
-		Only:       p.visibleIn,
-		Changes:    changeTimes(p.appearances),
-		Countdowns: p.countdowns,
+		Behind:        p.kind <= trayPart,
+		HighlightedIn: p.highlightedIn,
+		VisibleIn:     p.visibleIn,
+		ChangeTimes:   changeTimes(p.appearances),
+		Countdowns:    p.countdowns,
 	}
 	if p.card != nil {
 		element.Machine = p.card.name
-		element.Button = p == p.card.frame && !p.card.isFolded() && p.card.tier != adminTier
+		element.IsClickable = p == p.card.frame && !p.card.isFolded() && p.card.tier != adminTier
 	}
 	return element
 }

@@ -27,11 +27,11 @@ func newCanvas(l *layout) *canvas {
 	return c
 }
 
-func (p *part) isWire() bool { return p.kind == troubledWire || p.kind == healthyWire }
+func (p *part) isWire() bool { return p.kind == brokenWirePart || p.kind == healthyWirePart }
 
-// covered returns the boxes that a part occupies while it has the appearance with the given index. For a part that is mostly empty, such as a
-// card's frame, only its text counts.
-func (c *canvas) covered(p *part, appearance int) []rect {
+// occupiedBoxes returns the boxes that a part occupies while it has the appearance with the given index. For a part that is mostly empty,
+// such as a card's frame, only its text counts.
+func (c *canvas) occupiedBoxes(p *part, appearance int) []rect {
 	box := c.boxes[p]
 	if p.isWire() || len(c.shapes[p][appearance]) == 0 {
 		return nil
@@ -61,7 +61,7 @@ func (c *canvas) wireObstacles() []rect {
 		}
 		var boxes []rect
 		for i := range p.appearances {
-			for _, box := range c.covered(p, i) {
+			for _, box := range c.occupiedBoxes(p, i) {
 				boxes = appendNew(boxes, box)
 			}
 		}
@@ -91,11 +91,11 @@ func (c *canvas) picture(board *storyboard) *Picture {
 	for _, j := range board.journeys {
 		way := c.pathOf(j)
 		paths = append(paths, way)
-		picture.Routes = append(picture.Routes, Route{Path: way.data(), End: endMark(way, j.lost).markup})
+		picture.Routes = append(picture.Routes, Route{Path: way.svgPathData(), End: endMark(way, j.lost).markup})
 	}
 	for _, set := range board.labelSets {
 		for i, shapes := range c.placeLabels(set, paths) {
-			picture.Labels = append(picture.Labels, group("label "+set.labels[i].style, shapes))
+			picture.Labels = append(picture.Labels, svgGroup("label "+set.labels[i].style, shapes))
 		}
 	}
 	return picture
@@ -108,19 +108,19 @@ func (c *canvas) drawing(p *part, appearance int) string {
 		return ""
 	}
 	if !p.isWire() {
-		return group(style, c.shapes[p][appearance])
+		return svgGroup(style, c.shapes[p][appearance])
 	}
 	if !c.isDrawn(p) {
 		return ""
 	}
 	way := c.router.route(p.ends[0], p.ends[1])
-	shapes := []shape{pathShape("line", way.data())}
+	shapes := []shape{pathShape("line", way.svgPathData())}
 	if hasClass(style, "cut") {
 		if at, found := c.positionOfCutMark(way); found {
 			shapes = append(shapes, crossShape(at))
 		}
 	}
-	return group(style, shapes)
+	return svgGroup(style, shapes)
 }
 
 // isDrawn reports whether a wire is drawn. Wires between etcd members in different rows are not, because they would clutter the picture.
@@ -136,13 +136,13 @@ func (c *canvas) positionOfCutMark(way path) (point, bool) {
 	var others []pathPoint
 	for _, p := range c.pictureParts.parts {
 		isEverCut := slices.ContainsFunc(c.pictureParts.parts, func(other *part) bool {
-			return other.ends == p.ends && ever(other.appearances, func(f appearance) bool { return hasClass(f.style, "cut") })
+			return other.ends == p.ends && anyValueMatches(other.appearances, func(f appearance) bool { return hasClass(f.style, "cut") })
 		})
-		if p.kind == healthyWire && !isEverCut && c.isDrawn(p) {
+		if p.kind == healthyWirePart && !isEverCut && c.isDrawn(p) {
 			others = append(others, c.router.route(p.ends[0], p.ends[1]).points()...)
 		}
 	}
-	for _, candidate := range fromTheMiddle(way.points()) {
+	for _, candidate := range orderFromMiddle(way.points()) {
 		room := rect{candidate.x, candidate.y, 0, 0}.grown(clearance)
 		crossed := slices.ContainsFunc(others, func(p pathPoint) bool { return room.contains(p.point) })
 		if !crossed && !slices.ContainsFunc(c.router.obstacles, room.overlaps) {
@@ -152,8 +152,8 @@ func (c *canvas) positionOfCutMark(way path) (point, bool) {
 	return point{}, false
 }
 
-// fromTheMiddle orders the points of a path by their distance from its middle.
-func fromTheMiddle(points []pathPoint) []pathPoint {
+// orderFromMiddle orders the points of a path by their distance from its middle.
+func orderFromMiddle(points []pathPoint) []pathPoint {
 	middle := len(points) / 2
 	ordered := []pathPoint{points[middle]}
 	for distance := 1; distance <= middle; distance++ {
@@ -200,7 +200,7 @@ func (c *canvas) cutShort(leg path, from, to *part) path {
 	if end < 2 {
 		end = len(points) / 2
 	}
-	return leg.until(points[end])
+	return leg.truncatedAt(points[end])
 }
 
 // endMark returns the mark at the end of a message's path: a cross if the message is lost, and otherwise an arrowhead.

@@ -16,19 +16,19 @@ const (
 	podsPerMachine   = 6
 	podsPerSmallCard = 4
 	podsInTray       = 2
-	mostPodsInFocus  = 2 // per card: how many pods that a step is about are still shown individually when the others are counted
+	maxPodsInFocus   = 2 // per card: how many pods that a step is about are still shown individually when the others are counted
 )
 
 // podState is how a pod appears on one card, or in the tray of unscheduled pods. The zero value means that it does not appear there.
 type podState struct {
-	runs  bool
-	truth string
-	api   string // the pod's status in the API, if it differs from the true state
+	isRunning    bool
+	actualStatus string
+	apiStatus    string // the pod's status in the API, if it differs from the true state
 }
 
 // withAPI returns a copy of s that also shows the pod's status in the API, which differs from the true state.
 func (s podState) withAPI(status string) podState {
-	s.api = apiLabel + " " + status
+	s.apiStatus = apiLabel + " " + status
 	return s
 }
 
@@ -114,7 +114,7 @@ func (c *pictureParts) addPods() {
 				times = append(times, place.powerChanges())
 			}
 			states := sample(func(t float64) podState { return c.podStateAt(pod, place, t) }, times...)
-			if ever(states, func(s podState) bool { return s != podState{} }) {
+			if anyValueMatches(states, func(s podState) bool { return s != podState{} }) {
 				histories[place] = append(histories[place], podHistory{pod, states, prefix, workload})
 			}
 		}
@@ -136,7 +136,7 @@ func (c *pictureParts) addPods() {
 		card.pods = c.addSlots(podPart, card, c.slotContentsOf(ordinary, capacity))
 		card.badges = append(card.badges, c.addSlots(badgePart, card, badges)...)
 	}
-	c.pending = c.addSlots(podPart, nil, c.slotContentsOf(histories[nil], podsInTray))
+	c.unscheduledPodSlots = c.addSlots(podPart, nil, c.slotContentsOf(histories[nil], podsInTray))
 	c.addTray()
 }
 
@@ -162,14 +162,14 @@ func (c *pictureParts) podStateAt(pod *film.Pod, place *card, t float64) podStat
 			return podState{}
 		}
 		if api.Node != "" {
-			return podState{truth: api.Status, api: "on " + api.Node}
+			return podState{actualStatus: api.Status, apiStatus: "on " + api.Node}
 		}
-		return podState{truth: api.Status}
+		return podState{actualStatus: api.Status}
 	}
 	runs := run.Containers > 0 && c.cardOf[run.Machine] == place
-	state := podState{runs: true, truth: "runs"}
+	state := podState{isRunning: true, actualStatus: "runs"}
 	if runs && c.machines[run.Machine].Power.At(t) == film.PowerFrozen {
-		state = podState{truth: "frozen"}
+		state = podState{actualStatus: "frozen"}
 	}
 	switch {
 	case runs && api.Status == "":
@@ -178,18 +178,18 @@ func (c *pictureParts) podStateAt(pod *film.Pod, place *card, t float64) podStat
 		return state.withAPI("on " + cmp.Or(api.Node, "no node"))
 	case runs && api.Status == "Running" && !api.Ready:
 		return state.withAPI("not ready")
-	case runs && (api.Status != "Running" || !state.runs):
+	case runs && (api.Status != "Running" || !state.isRunning):
 		return state.withAPI(api.Status)
 	case runs:
-		return podState{runs: true, truth: "Running"}
+		return podState{isRunning: true, actualStatus: "Running"}
 	case !listed:
 		return podState{}
 	case api.Status == "Running":
-		return podState{truth: "does not run", api: apiLabel + " Running"}
+		return podState{actualStatus: "does not run", apiStatus: apiLabel + " Running"}
 	case api.Status == "Terminating":
-		return podState{truth: "does not run", api: apiLabel + " Terminating"}
+		return podState{actualStatus: "does not run", apiStatus: apiLabel + " Terminating"}
 	}
-	return podState{truth: api.Status}
+	return podState{actualStatus: api.Status}
 }
 
 // isShownAsBadge reports whether a pod is drawn only as a small badge. That is so for the cluster's own pods, such as CoreDNS,
@@ -211,7 +211,7 @@ func (c *pictureParts) slotContentsOf(histories []podHistory, capacity int) []po
 	contents = nil
 	var counted []podHistory
 	for _, s := range histories {
-		if c.focus[s.name()] && len(contents) < mostPodsInFocus {
+		if c.focus[s.name()] && len(contents) < maxPodsInFocus {
 			contents = append(contents, newPodContent(s))
 		} else {
 			counted = append(counted, s)
@@ -246,7 +246,7 @@ func newSlotContent(histories []podHistory, appearances film.Series[appearance])
 }
 
 func (s podState) style() string {
-	if s.runs {
+	if s.isRunning {
 		return "pod runs"
 	}
 	return "pod"
@@ -258,9 +258,9 @@ func newPodContent(s podHistory) podsInSlot {
 		if state == (podState{}) {
 			return appearance{}
 		}
-		f := appearance{style: state.style(), title: s.prefix + withShortPodNames(s.pod.Name), lines: []line{{text: state.truth}}}
-		if state.api != "" {
-			f.lines = append(f.lines, line{state.api, apiSays})
+		f := appearance{style: state.style(), title: s.prefix + withShortPodNames(s.pod.Name), lines: []line{{text: state.actualStatus}}}
+		if state.apiStatus != "" {
+			f.lines = append(f.lines, line{state.apiStatus, styleAPIStatus})
 		}
 		return f
 	}, changeTimes(s.states)))
@@ -325,7 +325,7 @@ func (c *pictureParts) thinUpdateTimes(times []float64) []float64 {
 		}
 	}
 	for _, step := range c.steps {
-		kept = append(kept, step.Still, step.Shots[len(step.Shots)-1].To)
+		kept = append(kept, step.StillFrameAt, step.Shots[len(step.Shots)-1].To)
 	}
 	return kept
 }
@@ -333,7 +333,7 @@ func (c *pictureParts) thinUpdateTimes(times []float64) []float64 {
 func countingAppearance(workload string, counts map[podState]int) appearance {
 	const mostLines = 3
 	states := slices.SortedFunc(maps.Keys(counts), func(a, b podState) int {
-		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a.truth, b.truth), cmp.Compare(a.api, b.api))
+		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a.actualStatus, b.actualStatus), cmp.Compare(a.apiStatus, b.apiStatus))
 	})
 	f := appearance{style: "pod"}
 	total, listed := 0, 0
@@ -343,7 +343,7 @@ func countingAppearance(workload string, counts map[podState]int) appearance {
 			continue
 		}
 		total += count
-		if state.runs {
+		if state.isRunning {
 			f.style = state.style()
 		}
 		if len(f.lines) < mostLines {
@@ -362,10 +362,10 @@ func countingAppearance(workload string, counts map[podState]int) appearance {
 }
 
 func (s podState) countedLine(count int) line {
-	if s.api == "" {
-		return line{text: fmt.Sprintf("%d × %s", count, s.truth)}
+	if s.apiStatus == "" {
+		return line{text: fmt.Sprintf("%d × %s", count, s.actualStatus)}
 	}
-	return line{fmt.Sprintf("%d × %s · %s", count, s.truth, s.api), apiSays}
+	return line{fmt.Sprintf("%d × %s · %s", count, s.actualStatus, s.apiStatus), styleAPIStatus}
 }
 
 // assignSlots assigns each pod, or group of pods, to the first display slot that is free when it appears. It returns each slot's contents
@@ -435,15 +435,15 @@ func (c *pictureParts) podSlotAt(pod string, card *card, t float64) *part {
 
 // addTray adds the outline around the pods that have no node. It is drawn only while there are any.
 func (c *pictureParts) addTray() {
-	if len(c.pending) == 0 {
+	if len(c.unscheduledPodSlots) == 0 {
 		return
 	}
 	var times [][]float64
-	for _, p := range c.pending {
+	for _, p := range c.unscheduledPodSlots {
 		times = append(times, changeTimes(p.appearances))
 	}
-	c.unscheduledPods = c.add(&part{kind: trayPart, appearances: sample(func(t float64) appearance {
-		if slices.ContainsFunc(c.pending, func(p *part) bool { return p.appearances.At(t).style != "" }) {
+	c.unscheduledPodTray = c.add(&part{kind: trayPart, appearances: sample(func(t float64) appearance {
+		if slices.ContainsFunc(c.unscheduledPodSlots, func(p *part) bool { return p.appearances.At(t).style != "" }) {
 			return appearance{style: "tray", title: "without a node"}
 		}
 		return appearance{}

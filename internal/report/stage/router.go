@@ -106,7 +106,7 @@ func descentsIntoCard(upper, lower rect, top float64, card rect) []path {
 	rightEnd := rect{lower.right() - 9, lower.y, 0, 0}
 	return []path{
 		downwardPath(upper, lower, top, card.y),
-		append(downwardPath(upper, gate, top, card.y), downwardPath(gate, lower, lower.y-podApproach+2, lower.y)...),
+		append(downwardPath(upper, gate, top, card.y), downwardPath(gate, lower, lower.y-gapAbovePods+2, lower.y)...),
 		downwardPath(upper, rightEnd, top, card.y),
 	}
 }

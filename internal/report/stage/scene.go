@@ -54,16 +54,16 @@ type LensChoice struct {
 
 // Step is a film.Step that is ready to be played.
 type Step struct {
-	ID       string        `json:"id"`
-	Lens     film.Lens     `json:"lens"`
-	Sentence string        `json:"sentence"`
-	Reason   string        `json:"reason,omitempty"`
-	Action   bool          `json:"action,omitempty"`
-	Aside    bool          `json:"aside,omitempty"` // the step is played only if the viewer selects its lens
-	Command  *film.Command `json:"command,omitempty"`
-	Shots    []Shot        `json:"shots"`
-	// Still is the step's static picture. It has no duration, and its messages are drawn as arrows.
-	Still Shot `json:"still"`
+	ID            string        `json:"id"`
+	Lens          film.Lens     `json:"lens"`
+	Sentence      string        `json:"sentence"`
+	Reason        string        `json:"reason,omitempty"`
+	IsUserAction  bool          `json:"action,omitempty"`
+	OnlyInOwnLens bool          `json:"aside,omitempty"` // the step is played only if the viewer selects its lens
+	Command       *film.Command `json:"command,omitempty"`
+	Shots         []Shot        `json:"shots"`
+	// StillFrame is the step's static picture. It has no duration, and its messages are drawn as arrows.
+	StillFrame Shot `json:"still"`
 	// Focus lists the elements that the step is about. They are not dimmed, whatever the lens.
 	Focus []int `json:"focus,omitempty"`
 }
@@ -73,11 +73,11 @@ type Shot struct {
 	From    float64 `json:"from"`
 	To      float64 `json:"to"`
 	Seconds float64 `json:"seconds"` // how long it takes on the screen
-	// Moving is the fraction of Seconds during which the run's clock advances. For the rest, the picture stands still at the time To.
-	Moving   float64  `json:"moving"`
-	Pace     string   `json:"pace,omitempty"`     // such as "50× faster"
-	Decimals int      `json:"decimals,omitempty"` // number of decimal places in the clock's seconds
-	Flights  []Flight `json:"flights,omitempty"`
+	// MovingFraction is the fraction of Seconds during which the run's clock advances. For the rest, the picture stands still at the time To.
+	MovingFraction float64  `json:"moving"`
+	Pace           string   `json:"pace,omitempty"`     // such as "50× faster"
+	Decimals       int      `json:"decimals,omitempty"` // number of decimal places in the clock's seconds
+	Flights        []Flight `json:"flights,omitempty"`
 }
 
 // Loop is an animation of the periodic requests in an interval in which nothing else changes. The player repeats it while idle.
@@ -90,24 +90,24 @@ type Loop struct {
 
 // Flight is a message on the screen. Its times are seconds on the screen since its shot or loop began.
 type Flight struct {
-	Route   int       `json:"route"`           // index into Picture.Routes
-	Style   string    `json:"style"`           // CSS class
-	Lens    film.Lens `json:"lens,omitempty"`  // the only view (lens) that shows the message; "" for all
-	Label   int       `json:"label,omitempty"` // index into Picture.Labels; 0 means no label
-	Departs float64   `json:"departs"`
-	Arrives float64   `json:"arrives"`
-	Fades   float64   `json:"fades"`
+	Route     int       `json:"route"`           // index into Picture.Routes
+	Style     string    `json:"style"`           // CSS class
+	Lens      film.Lens `json:"lens,omitempty"`  // the only view (lens) that shows the message; "" for all
+	Label     int       `json:"label,omitempty"` // index into Picture.Labels; 0 means no label
+	DepartsAt float64   `json:"departs"`
+	ArrivesAt float64   `json:"arrives"`
+	FadesAt   float64   `json:"fades"`
 }
 
 // Element is a thing in the picture, whose appearance changes over time.
 type Element struct {
-	Machine string      `json:"machine,omitempty"` // the name of the card that it belongs to
-	Button  bool        `json:"button,omitempty"`  // the element is the clickable outline of a single machine
-	Behind  bool        `json:"behind,omitempty"`  // the element is drawn behind the moving messages
-	Lit     []film.Lens `json:"lit,omitempty"`     // the views (lenses) in which the element is not dimmed; empty means all
-	Only    []film.Lens `json:"only,omitempty"`    // the views (lenses) in which the element is visible; empty means all
-	// Changes lists the times at which the element switches to its next drawing. The first is 0.
-	Changes []float64 `json:"changes"`
+	Machine       string      `json:"machine,omitempty"` // the name of the card that it belongs to
+	IsClickable   bool        `json:"button,omitempty"`  // the element is the clickable outline of a single machine
+	Behind        bool        `json:"behind,omitempty"`  // the element is drawn behind the moving messages
+	HighlightedIn []film.Lens `json:"lit,omitempty"`     // the views (lenses) in which the element is not dimmed; empty means all
+	VisibleIn     []film.Lens `json:"only,omitempty"`    // the views (lenses) in which the element is visible; empty means all
+	// ChangeTimes lists the times at which the element switches to its next drawing. The first is 0.
+	ChangeTimes []float64 `json:"changes"`
 	// Countdowns is set only for a timer. Each entry holds three times: when the countdown is first shown, its start and its deadline.
 	Countdowns [][3]float64 `json:"countdowns,omitempty"`
 }
@@ -126,7 +126,7 @@ type Picture struct {
 type Placement struct {
 	X        float64 `json:"x,omitempty"`
 	Y        float64 `json:"y,omitempty"`
-	Drawings []int   `json:"drawings"` // indexes into Picture.Drawings, one for each of Element.Changes
+	Drawings []int   `json:"drawings"` // indexes into Picture.Drawings, one for each of Element.ChangeTimes
 	Gauge    *Gauge  `json:"gauge,omitempty"`
 }
 

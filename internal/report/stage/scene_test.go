@@ -31,7 +31,7 @@ type drawn struct {
 func drawnAt(scene *Scene, t float64, card, class string) []drawn {
 	var all []drawn
 	for i, element := range scene.Elements {
-		markup := scene.Wide.Drawings[scene.Wide.Elements[i].Drawings[indexAt(element.Changes, t)]]
+		markup := scene.Wide.Drawings[scene.Wide.Elements[i].Drawings[indexAt(element.ChangeTimes, t)]]
 		if markup == "" || card != "*" && element.Machine != card {
 			continue
 		}
@@ -59,11 +59,13 @@ func TestEachStillAgreesWithTheRecording(t *testing.T) {
 		scene := run.scene()
 		for _, step := range run.steps {
 			for i := range run.recording.Machines {
-				checkMachine(t, scene, &run.recording.Machines[i], step.Still)
+				checkMachine(t, scene, &run.recording.Machines[i], step.StillFrameAt)
 			}
-			checkPods(t, scene, run.recording, step.Still)
-			cut := slices.ContainsFunc(run.recording.Cuts, func(c film.Cut) bool { return c.Begin <= step.Still && (c.End == 0 || step.Still < c.End) })
-			assert.Equal(t, cut, len(drawnAt(scene, step.Still, "*", "cut-off")) > 0, "%s: a wall is drawn if a link is cut", step.ID)
+			checkPods(t, scene, run.recording, step.StillFrameAt)
+			cut := slices.ContainsFunc(run.recording.LinkCuts, func(c film.LinkCut) bool {
+				return c.Begin <= step.StillFrameAt && (c.End == 0 || step.StillFrameAt < c.End)
+			})
+			assert.Equal(t, cut, len(drawnAt(scene, step.StillFrameAt, "*", "cut-off")) > 0, "%s: a wall is drawn if a link is cut", step.ID)
 		}
 	})
 }
@@ -169,13 +171,13 @@ func TestAMemberOfAnotherClusterIsNotCalledRemoved(t *testing.T) {
 func TestAnInstanceThatWaitsDoesNotHaveTheLease(t *testing.T) {
 	manager := &part{kind: chipPart, name: film.Scheduler}
 	f := componentAppearance(manager, film.ComponentState{Running: true, HoldsLease: true}, film.PowerOn, versions{})
-	assert.Equal(t, []line{{"waits · old Lease", apiSays}}, f.lines)
+	assert.Equal(t, []line{{"waits · old Lease", styleAPIStatus}}, f.lines)
 }
 
 func TestAMachineThatJoinsLaterDoesNotLookBroken(t *testing.T) {
 	m := &film.Machine{Node: film.Series[film.Node]{{}, {T: 10, Value: film.Node{Ready: "True"}}, {T: 20}}}
 	assert.Equal(t, []line{{text: "not joined yet"}}, new(pictureParts).nodeLines(m, 5))
-	assert.Equal(t, []line{{"API: no such Node", apiSays}}, new(pictureParts).nodeLines(m, 25))
+	assert.Equal(t, []line{{"API: no such Node", styleAPIStatus}}, new(pictureParts).nodeLines(m, 25))
 
 	reset := textsOf(drawnAt(record(t, "workers-replaced").scene(), 200, "worker-2", "frame"))
 	assert.Equal(t, "worker-2 not joined yet", reset)
@@ -186,7 +188,7 @@ func TestTheAdministratorsPillNamesTheProgram(t *testing.T) {
 	scene := run.scene()
 	var pills []drawn
 	for _, step := range run.steps {
-		pills = append(pills, drawnAt(scene, step.Still, "admin", "pill")...)
+		pills = append(pills, drawnAt(scene, step.StillFrameAt, "admin", "pill")...)
 	}
 	assert.Contains(t, textsOf(pills), "$ etcdctl")
 }

@@ -7,25 +7,25 @@ import (
 	"ksim/internal/report/film"
 )
 
-// section places one group of a card's parts, such as its pods, in an area. It returns the y coordinate at which the group ends.
-type section func(l *layout, c *card, area rect) float64
+// sectionPlacer places one group of a card's parts, such as its pods, in an area. It returns the y coordinate at which the group ends.
+type sectionPlacer func(l *layout, c *card, area rect) float64
 
 // A worker has its kubelet at the bottom and a control plane node its API server at the top, so that they face each other.
 var (
-	workerSections       = []section{placePods, placeStackedBadges, placeMinorTimers, placeMainComponent}
-	controlPlaneSections = []section{placeMainComponent, placeMinorTimers, placeManagers, placeMembers, placePods, placeStackedBadges}
+	workerSections       = []sectionPlacer{placePods, placeStackedBadges, placeMinorTimers, placeMainComponent}
+	controlPlaneSections = []sectionPlacer{placeMainComponent, placeMinorTimers, placeManagers, placeMembers, placePods, placeStackedBadges}
 )
 
-// podApproach is the height of the space above a card's pods, in which the path of a request from a Service curves towards one of them.
-const podApproach = 20
+// gapAbovePods is the height of the space above a card's pods, in which the path of a request from a Service curves towards one of them.
+const gapAbovePods = 20
 
 // memberCellWidth is the least width for an etcd member with its timer and log.
 const memberCellWidth = 98
 
-func (l *layout) isRoomy(c *card) bool { return l.boxes[c.frame].w >= roomyWidth }
+func (l *layout) isWideCard(c *card) bool { return l.boxes[c.frame].w >= minWideCardWidth }
 
 func (l *layout) hasBadgesBesideMain(c *card) bool {
-	return l.isRoomy(c) && c != l.cardBesideClients && c.main != nil
+	return l.isWideCard(c) && c != l.cardBesideClients && c.mainComponent != nil
 }
 
 // interior returns the area inside a card, from the height y down, that is available for its parts. In a narrow control plane card,
@@ -35,7 +35,7 @@ func (l *layout) interior(c *card, y float64) rect {
 	switch {
 	case c.tier == controlPlaneTier && box.w < 150:
 		return rect{box.x + 12, y, box.w - 16, 0}
-	case c.tier == controlPlaneTier && !l.isRoomy(c):
+	case c.tier == controlPlaneTier && !l.isWideCard(c):
 		return rect{box.x + 15, y, box.w - 23, 0}
 	case box.w < 150:
 		return rect{box.x + 4, y, box.w - 8, 0}
@@ -49,9 +49,9 @@ func placePods(l *layout, c *card, area rect) float64 {
 	}
 	area.y += 5
 	if len(l.pictureParts.services) > 0 {
-		area.y += podApproach - 5
+		area.y += gapAbovePods - 5
 	}
-	if l.isRoomy(c) {
+	if l.isWideCard(c) {
 		return l.placeGrid(c.pods, area, 2, wireGap)
 	}
 	return l.placeGrid(c.pods, area, 1, 0)
@@ -71,14 +71,14 @@ func placeMainComponent(l *layout, c *card, area rect) float64 {
 	const mainWidth = 112
 	bottom := area.y
 	area.y += 6
-	if !l.isRoomy(c) {
-		if c.main == nil {
+	if !l.isWideCard(c) {
+		if c.mainComponent == nil {
 			return bottom
 		}
-		return l.placeCentered(c.main, area, area.w)
+		return l.placeCentered(c.mainComponent, area, area.w)
 	}
-	if c.main != nil {
-		bottom = l.placeCentered(c.main, area, mainWidth)
+	if c.mainComponent != nil {
+		bottom = l.placeCentered(c.mainComponent, area, mainWidth)
 	}
 	if !l.hasBadgesBesideMain(c) {
 		return bottom
@@ -98,7 +98,7 @@ func placeMainComponent(l *layout, c *card, area rect) float64 {
 // placeMinorTimers places the timers of the kubelet and of badges, across the card.
 func placeMinorTimers(l *layout, c *card, area rect) float64 {
 	bottom := area.y
-	for _, owner := range append([]*part{c.main}, c.badges...) {
+	for _, owner := range append([]*part{c.mainComponent}, c.badges...) {
 		if owner != nil && len(owner.timers) > 0 {
 			bottom = l.placeTimers(owner, area, bottom+2)
 		}
@@ -121,7 +121,7 @@ func placeManagers(l *layout, c *card, area rect) float64 {
 	bottom := area.y
 	for i, manager := range c.managers {
 		column := rect{area.x, bottom + 8, area.w, 0}
-		if l.isRoomy(c) {
+		if l.isWideCard(c) {
 			width := (area.w - wireGap) / 2
 			column = rect{area.x + float64(i)*(width+wireGap), area.y + math.Round(area.w/14), width, 0}
 		}
@@ -135,16 +135,16 @@ func placeMembers(l *layout, c *card, area rect) float64 {
 	// The wires between members that are not neighbors pass above the members. Other lenses use that space for the timers of the
 	// controller manager and the scheduler.
 	const headroom = 26
-	if len(c.members) == 0 {
+	if len(c.etcdMembers) == 0 {
 		return area.y
 	}
-	columns := max(min(len(c.members), int((area.w+wireGap)/(memberCellWidth+wireGap))), 1)
+	columns := max(min(len(c.etcdMembers), int((area.w+wireGap)/(memberCellWidth+wireGap))), 1)
 	width := (area.w+wireGap)/float64(columns) - wireGap
 	bottom := area.y
 	if c.tier == controlPlaneTier && l.managersHaveTimers(c) {
 		bottom -= headroom - 4
 	}
-	for row := range slices.Chunk(c.members, columns) {
+	for row := range slices.Chunk(c.etcdMembers, columns) {
 		top := bottom + headroom
 		for i, member := range row {
 			cell := rect{area.x + float64(i)*(width+wireGap), top, width, 0}
@@ -162,6 +162,6 @@ func placeMembers(l *layout, c *card, area rect) float64 {
 // managersHaveTimers reports whether a timer of the scheduler or controller manager is drawn directly above the etcd members in c's row.
 func (l *layout) managersHaveTimers(c *card) bool {
 	return slices.ContainsFunc(l.pictureParts.parts, func(p *part) bool {
-		return len(p.timers) > 0 && (p.name == film.Scheduler || p.name == film.ControllerManager && l.isRoomy(c))
+		return len(p.timers) > 0 && (p.name == film.Scheduler || p.name == film.ControllerManager && l.isWideCard(c))
 	})
 }

@@ -7,8 +7,8 @@ import (
 	"ksim/internal/report/film"
 )
 
-// tick is the resolution of a recording's times, in seconds.
-const tick = 1e-6
+// timeResolutionSeconds is the resolution of a recording's times, in seconds.
+const timeResolutionSeconds = 1e-6
 
 // changeTimes returns the times at which a series changes.
 func changeTimes[T any](series film.Series[T]) []float64 {
@@ -54,7 +54,7 @@ func (all intervals) contains(t float64) bool {
 func (all intervals) edges() []float64 {
 	var times []float64
 	for _, i := range all {
-		times = append(times, i.from, i.to+tick)
+		times = append(times, i.from, i.to+timeResolutionSeconds)
 	}
 	return times
 }
@@ -66,8 +66,8 @@ func countWithin(times []float64, within interval) int {
 	return last - first
 }
 
-// ever reports whether a series has a value that satisfies a condition.
-func ever[T any](series film.Series[T], condition func(T) bool) bool {
+// anyValueMatches reports whether a series has a value that satisfies a condition.
+func anyValueMatches[T any](series film.Series[T], condition func(T) bool) bool {
 	return slices.ContainsFunc(series, func(s film.Sample[T]) bool { return condition(s.Value) })
 }
 

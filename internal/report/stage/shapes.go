@@ -45,7 +45,8 @@ func textShape(l line, f font, at point, align alignment) shape {
 		box.x -= box.w
 	}
 	classes := strings.Join(strings.Fields(f.class+" "+l.style+" "+string(align)), " ")
-	markup := fmt.Sprintf(`<text class="%s" x="%s" y="%s">%s</text>`, classes, number(at.x), number(at.y+f.lineHeight/2), escape(l.text))
+	markup := fmt.Sprintf(`<text class="%s" x="%s" y="%s">%s</text>`, classes, formatCoordinate(at.x),
+		formatCoordinate(at.y+f.lineHeight/2), escape(l.text))
 	return shape{markup, box, l.text}
 }
 
@@ -61,7 +62,7 @@ func textColumn(lines []line, f font, at point, align alignment) []shape {
 
 func boxShape(class string, box rect, radius float64) shape {
 	markup := fmt.Sprintf(`<rect class="%s" x="%s" y="%s" width="%s" height="%s" rx="%s"/>`,
-		class, number(box.x), number(box.y), number(box.w), number(box.h), number(radius))
+		class, formatCoordinate(box.x), formatCoordinate(box.y), formatCoordinate(box.w), formatCoordinate(box.h), formatCoordinate(radius))
 	return shape{markup: markup, box: box}
 }
 
@@ -74,8 +75,8 @@ func crossShape(at point) shape {
 	return pathShape("cross", "M"+at.String()+"m-6-6l12 12m0-12l-12 12")
 }
 
-// group returns shapes as one SVG element with CSS classes.
-func group(classes string, shapes []shape) string {
+// svgGroup returns shapes as one SVG element with CSS classes.
+func svgGroup(classes string, shapes []shape) string {
 	var markup strings.Builder
 	markup.WriteString(`<g class="` + classes + `">`)
 	for _, s := range shapes {
@@ -97,11 +98,11 @@ func heightOfText(shapes []shape) float64 {
 
 // Measures of parts, in pixels.
 const (
-	memberSize   = 70
-	ringDistance = 6 // distance from an etcd member's edge to the center line of the timer ring around it
-	logHeight    = 22
-	textInset    = 2
-	roomyWidth   = 250 // from this width on, a card has its parts side by side
+	memberSize       = 70
+	ringDistance     = 6 // distance from an etcd member's edge to the center line of the timer ring around it
+	logHeight        = 22
+	textInset        = 2
+	minWideCardWidth = 250 // from this width on, a card has its parts side by side
 )
 
 // drawAppearance returns the shapes of a part in a box of width w and height h, whose top left corner is the origin.
@@ -152,12 +153,12 @@ func compactPodLines(lines []line, width float64) []line {
 		return lines
 	}
 	status, isAPI := strings.CutPrefix(lines[1].text, apiLabel+" ")
-	font := smallFont.styled(apiSays)
+	font := smallFont.styled(styleAPIStatus)
 	switch joined := lines[0].text + " · " + apiLabel; {
 	case isAPI && font.width(joined+" "+status) <= width:
-		return []line{{joined + " " + status, apiSays}}
+		return []line{{joined + " " + status, styleAPIStatus}}
 	case isAPI && font.width(lines[1].text) > width:
-		return []line{{joined, apiSays}, {font.shorten(status, width), apiSays}}
+		return []line{{joined, styleAPIStatus}, {font.shorten(status, width), styleAPIStatus}}
 	}
 	return lines
 }
@@ -195,7 +196,7 @@ func drawFrame(f appearance, box rect, folded bool) []shape {
 	}
 	shapes = append(shapes, boxShape("body", box, 14))
 	half := box.w/2 - inset
-	if box.w >= roomyWidth {
+	if box.w >= minWideCardWidth {
 		half -= channel / 2
 	}
 	width := box.w - inset - 4
@@ -246,11 +247,11 @@ func drawLog(log logWindow, w float64) []shape {
 		shapes = append(shapes, textShape(line{text: "log"}, smallFont, point{2, 4}, leftAligned))
 		area = rect{nameWidth, 0, w - nameWidth, logHeight}
 	}
-	digits := len(strconv.FormatUint(max(log.top, 100), 10))
+	digits := len(strconv.FormatUint(max(log.highestDrawnIndex, 100), 10))
 	cells := max(min(int((area.w+gap)/(float64(digits)*7+6+gap)), mostCells), 1)
-	first := max(int(log.top)-cells+1, 1)
-	if int(log.last) < first {
-		text := smallFont.shorten(fmt.Sprintf("ends at %d", log.last), area.w)
+	first := max(int(log.highestDrawnIndex)-cells+1, 1)
+	if int(log.lastIndex) < first {
+		text := smallFont.shorten(fmt.Sprintf("ends at %d", log.lastIndex), area.w)
 		return append(shapes, boxShape("cell", area, 5), textShape(line{text: text}, smallFont, point{area.center().x, 4}, centered))
 	}
 	width := (area.w+gap)/float64(cells) - gap
@@ -258,10 +259,10 @@ func drawLog(log logWindow, w float64) []shape {
 		cell := rect{area.x + float64(i)*(width+gap), 0, width, logHeight}
 		index := uint64(first + i)
 		switch {
-		case index > log.last:
+		case index > log.lastIndex:
 			shapes = append(shapes, boxShape("cell", cell, 5))
 			continue
-		case index <= log.commit:
+		case index <= log.commitIndex:
 			shapes = append(shapes, boxShape("cell committed", cell, 5))
 		default:
 			shapes = append(shapes, boxShape("cell uncommitted", cell, 5))
@@ -271,17 +272,17 @@ func drawLog(log logWindow, w float64) []shape {
 	return shapes
 }
 
-// remainingWidth is the width reserved for a timer's remaining time, such as "300 s".
-const remainingWidth = 35
+// countdownTextWidth is the width reserved for a timer's remaining time, such as "300 s".
+const countdownTextWidth = 35
 
 // drawTimer draws the static parts of a timer: its setting and subject, and the track of its bar.
 func drawTimer(f appearance, box rect) []shape {
 	const inset = 6
 	shapes := []shape{boxShape("body", box, 8), pathShape("track", timerGauge(box).Path)}
-	title := line{f.title, strong}
-	room := box.w - 2*inset - remainingWidth
+	title := line{f.title, styleStrong}
+	room := box.w - 2*inset - countdownTextWidth
 	setting := smallFont.wrapLines(f.lines[:1], box.w-inset-2)
-	if box.w >= roomyWidth {
+	if box.w >= minWideCardWidth {
 		title = f.lines[0]
 		if both := f.title + " · " + title.text; f.title != "" && smallFont.width(both) <= room {
 			title.text = both
@@ -298,14 +299,14 @@ func drawTimer(f appearance, box rect) []shape {
 }
 
 func timerGauge(box rect) *Gauge {
-	return &Gauge{Path: "M" + point{8, box.h - 6}.String() + "H" + number(box.w-8), X: box.w - 6, Y: 10, Class: "remaining end"}
+	return &Gauge{Path: "M" + point{8, box.h - 6}.String() + "H" + formatCoordinate(box.w-8), X: box.w - 6, Y: 10, Class: "remaining end"}
 }
 
 // drawElectionTimer draws the static parts of an etcd member's timer, in a box of width w that has the member at its top center.
 func drawElectionTimer(f appearance, w float64) []shape {
 	gauge := electionGauge(w)
 	width := w
-	if w >= roomyWidth {
+	if w >= minWideCardWidth {
 		width = (w-memberSize)/2 - ringDistance
 	}
 	setting := smallFont.wrapLines(f.lines[:1], width)
@@ -317,12 +318,12 @@ func drawElectionTimer(f appearance, w float64) []shape {
 func electionGauge(w float64) *Gauge {
 	const radius = memberSize/2 + ringDistance
 	gauge := &Gauge{
-		Path:  fmt.Sprintf("M%s %d a%d %d 0 1 1 -.01 0", number(w/2), -ringDistance, radius, radius),
+		Path:  fmt.Sprintf("M%s %d a%d %d 0 1 1 -.01 0", formatCoordinate(w/2), -ringDistance, radius, radius),
 		X:     w / 2,
 		Y:     memberSize + 18,
 		Class: "remaining",
 	}
-	if w >= roomyWidth {
+	if w >= minWideCardWidth {
 		gauge.X = (w + w/2 + radius) / 2
 		gauge.Y = memberSize/2 + 15
 	}
@@ -334,7 +335,7 @@ func gaugeOf(p *part, box rect) (*Gauge, rect) {
 	switch p.kind {
 	case timerPart:
 		gauge := timerGauge(box)
-		return gauge, rect{gauge.X - remainingWidth, gauge.Y - 7, remainingWidth, 14}
+		return gauge, rect{gauge.X - countdownTextWidth, gauge.Y - 7, countdownTextWidth, 14}
 	case electionPart:
 		gauge := electionGauge(box.w)
 		return gauge, rect{gauge.X - 22, gauge.Y - 7, 44, 14}

@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	hopMovingShare = 0.7  // the fraction of a shot in which its messages move; then the picture pauses on the result
-	flightSeconds  = 0.9  // how long a periodic message travels on the screen
-	lingerSeconds  = 0.25 // how long a message's arrowhead, or the cross of a lost message, stays on screen
-	loopSeconds    = 4.0
-	mostArrows     = 12 // maximum number of message arrows in a still picture, or in a shot that follows particular messages
-	mostLabels     = 3  // maximum number of message arrows that are labeled at once
+	hopMovingShare   = 0.7  // the fraction of a shot in which its messages move; then the picture pauses on the result
+	flightSeconds    = 0.9  // how long a periodic message travels on the screen
+	lingerSeconds    = 0.25 // how long a message's arrowhead, or the cross of a lost message, stays on screen
+	loopSeconds      = 4.0
+	maxArrowsPerShot = 12 // maximum number of message arrows in a still picture, or in a shot that follows particular messages
+	maxLabelsPerShot = 3  // maximum number of message arrows that are labeled at once
 )
 
 // journey lists the parts that a message passes, from its sender on. It has no coordinates.
@@ -66,37 +66,37 @@ func newStoryboard(c *pictureParts) *storyboard {
 
 func (b *storyboard) addStep(step film.Step) {
 	lenses := []film.Lens{step.Lens}
-	if step.Action {
+	if step.IsUserAction {
 		lenses = film.Lenses()
 	}
 	sceneStep := Step{
-		ID:       step.ID,
-		Lens:     step.Lens,
-		Sentence: step.Sentence,
-		Reason:   step.Reason,
-		Action:   step.Action,
-		Aside:    step.Aside,
-		Command:  step.Command,
-		Still:    Shot{From: step.Still, To: step.Still},
+		ID:            step.ID,
+		Lens:          step.Lens,
+		Sentence:      step.Sentence,
+		Reason:        step.Reason,
+		IsUserAction:  step.IsUserAction,
+		OnlyInOwnLens: step.OnlyInOwnLens,
+		Command:       step.Command,
+		StillFrame:    Shot{From: step.StillFrameAt, To: step.StillFrameAt},
 	}
 	for _, shot := range step.Shots {
-		s := Shot{From: shot.From, To: shot.To, Seconds: shot.Seconds, Moving: 1}
+		s := Shot{From: shot.From, To: shot.To, Seconds: shot.Seconds, MovingFraction: 1}
 		if shot.IsHop() {
-			s.Moving = hopMovingShare
+			s.MovingFraction = hopMovingShare
 			s.Flights = b.labelledFlights(shot.Messages, interval{shot.From, shot.To}, lenses, shot.Seconds)
 		} else {
 			for _, lens := range lenses {
 				s.Flights = append(s.Flights, b.periodicFlights(shot, lens)...)
 			}
 		}
-		s.Pace, s.Decimals = paceOf((s.To - s.From) / (s.Seconds * s.Moving))
-		if (interval{s.From, s.To}).contains(step.Still) {
-			sceneStep.Still.Decimals = s.Decimals
+		s.Pace, s.Decimals = paceOf((s.To - s.From) / (s.Seconds * s.MovingFraction))
+		if (interval{s.From, s.To}).contains(step.StillFrameAt) {
+			sceneStep.StillFrame.Decimals = s.Decimals
 		}
 		sceneStep.Shots = append(sceneStep.Shots, s)
 	}
 	messages := b.withoutSuccessfulResponses(messagesAroundStill(step))
-	sceneStep.Still.Flights = b.labelledFlights(messages, interval{step.Still, step.Still}, lenses, 0)
+	sceneStep.StillFrame.Flights = b.labelledFlights(messages, interval{step.StillFrameAt, step.StillFrameAt}, lenses, 0)
 	sceneStep.Focus = b.focusOf(step, messages)
 	b.steps = append(b.steps, sceneStep)
 }
@@ -105,7 +105,9 @@ func (b *storyboard) addStep(step film.Step) {
 // picture. The order matters because a still picture without room for all messages shows only the first ones.
 func messagesAroundStill(step film.Step) []int {
 	shots := slices.Clone(step.Shots)
-	slices.SortStableFunc(shots, func(a, b film.Shot) int { return cmp.Compare(math.Abs(a.To-step.Still), math.Abs(b.To-step.Still)) })
+	slices.SortStableFunc(shots, func(a, b film.Shot) int {
+		return cmp.Compare(math.Abs(a.To-step.StillFrameAt), math.Abs(b.To-step.StillFrameAt))
+	})
 	var messages []int
 	for _, shot := range shots {
 		messages = append(messages, shot.Messages...)
@@ -123,7 +125,7 @@ func (b *storyboard) withoutSuccessfulResponses(messages []int) []int {
 			return false
 		}
 		return slices.ContainsFunc(messages, func(j int) bool {
-			return all[j].Kind == film.APIRequest && all[j].Exchange == response.Exchange
+			return all[j].Kind == film.APIRequest && all[j].ExchangeID == response.ExchangeID
 		})
 	})
 }
@@ -206,7 +208,7 @@ func styleOf(message *film.Message) string {
 		return "lost"
 	case message.Kind == film.WatchEvent:
 		return "watch"
-	case isMember(message.Path[0].Name()) && isMember(message.Path[len(message.Path)-1].Name()):
+	case isEtcdMember(message.Path[0].Name()) && isEtcdMember(message.Path[len(message.Path)-1].Name()):
 		return "raft"
 	}
 	return "request"
@@ -221,18 +223,18 @@ func (b *storyboard) labelledFlights(messages []int, during interval, lenses []f
 	for _, i := range messages {
 		message := &b.pictureParts.recording.Messages[i]
 		flight, ok := b.flightOf(message)
-		if !ok || slices.Contains(set.journeys, flight.Route) || len(flights) == mostArrows {
+		if !ok || slices.Contains(set.journeys, flight.Route) || len(flights) == maxArrowsPerShot {
 			continue
 		}
-		flight.Arrives = roundToMillis(seconds * hopMovingShare)
-		flight.Fades = seconds
+		flight.ArrivesAt = roundToMillis(seconds * hopMovingShare)
+		flight.FadesAt = seconds
 		flights = append(flights, flight)
 		shown = append(shown, message)
 		set.journeys = append(set.journeys, flight.Route)
 	}
 	for i, flight := range flights {
 		text := labelOf(shown[i], shown)
-		if text == "" || len(set.labels) == mostLabels || slices.ContainsFunc(set.labels, func(l label) bool { return l.text == text }) {
+		if text == "" || len(set.labels) == maxLabelsPerShot || slices.ContainsFunc(set.labels, func(l label) bool { return l.text == text }) {
 			continue
 		}
 		set.labels = append(set.labels, label{flight.Route, b.journeys[flight.Route].stops, text, flight.Style})
@@ -292,7 +294,7 @@ func (b *storyboard) periodicFlights(shot film.Shot, lens film.Lens) []Flight {
 		if !b.isPeriodic(message, lens) {
 			continue
 		}
-		flying := slices.DeleteFunc(slices.Clone(flights), func(f Flight) bool { return f.Arrives <= departs })
+		flying := slices.DeleteFunc(slices.Clone(flights), func(f Flight) bool { return f.ArrivesAt <= departs })
 		if len(flying) >= mostAtOnce && lens != film.LensRaft || b.isPathBlockedAt(message, message.Sent+travel*speed) {
 			continue
 		}
@@ -300,7 +302,7 @@ func (b *storyboard) periodicFlights(shot film.Shot, lens film.Lens) []Flight {
 		if !ok || slices.ContainsFunc(flying, func(f Flight) bool { return f.Route == flight.Route }) {
 			continue
 		}
-		flights = append(flights, flight.timed(lens, departs, travel, shot.Seconds))
+		flights = append(flights, flight.withTiming(lens, departs, travel, shot.Seconds))
 	}
 	return flights
 }
@@ -318,15 +320,15 @@ func (b *storyboard) isPathBlockedAt(message *film.Message, t float64) bool {
 	return false
 }
 
-// timed returns the flight with its lens and times set. All times are seconds on the screen; end is the length of the shot or loop.
-func (f Flight) timed(lens film.Lens, departs, travel, end float64) Flight {
+// withTiming returns the flight with its lens and times set. All times are seconds on the screen; end is the length of the shot or loop.
+func (f Flight) withTiming(lens film.Lens, departs, travel, end float64) Flight {
 	hundredths := func(seconds float64) float64 { return math.Round(seconds*100) / 100 }
 	f.Lens = lens
-	f.Departs = hundredths(departs)
-	f.Arrives = hundredths(departs + travel)
-	f.Fades = f.Arrives
+	f.DepartsAt = hundredths(departs)
+	f.ArrivesAt = hundredths(departs + travel)
+	f.FadesAt = f.ArrivesAt
 	if f.Style == "lost" {
-		f.Fades = min(hundredths(f.Arrives+lingerSeconds), end)
+		f.FadesAt = min(hundredths(f.ArrivesAt+lingerSeconds), end)
 	}
 	return f
 }
@@ -365,7 +367,7 @@ func (b *storyboard) addLoops() {
 func (b *storyboard) loopFlights(during interval, lens film.Lens) []Flight {
 	const mostFlights, travel = 6, 1.2
 	var flights []Flight
-	messages := b.messagesDuring(interval{during.from, during.to - tick})
+	messages := b.messagesDuring(interval{during.from, during.to - timeResolutionSeconds})
 	for i := 0; i < len(messages) && len(flights) < mostFlights; i++ {
 		if !b.isPeriodic(&messages[i], lens) {
 			continue
@@ -380,7 +382,7 @@ func (b *storyboard) loopFlights(during interval, lens film.Lens) []Flight {
 		if lens == film.LensTraffic {
 			departs = (loopSeconds - travel) * float64(i) / float64(max(len(flights)-1, 1))
 		}
-		flights[i] = flights[i].timed(lens, departs, travel, loopSeconds)
+		flights[i] = flights[i].withTiming(lens, departs, travel, loopSeconds)
 	}
 	return flights
 }

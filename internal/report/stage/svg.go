@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	svgPadding    = 20
-	svgClockWidth = 150
-	svgFinalPause = 3.0 // seconds for which the last frame is held before the animation restarts
-	svgTextRate   = 4   // how often in a second the clock and the timers' numbers change
+	svgPadding              = 20
+	svgClockWidth           = 150
+	svgFinalPause           = 3.0 // seconds for which the last frame is held before the animation restarts
+	svgTextUpdatesPerSecond = 4   // how often in a second the clock and the timers' numbers change
 )
 
 // svgStyles shows a still picture instead of the animation to a reader who prefers reduced motion. For viewers that ignore the embedded
@@ -28,10 +28,10 @@ const svgStyles = `svg { --sans: Inter, "Helvetica Neue", "Segoe UI", Arial, "Li
 @media (prefers-reduced-motion: reduce) { .still { display: inline !important; } .motion { display: none !important; } }
 `
 
-// WriteSVG writes the steps of a scene as an SVG image that plays them in a loop, without scripts. Steps marked Aside are left out. Where
-// animation is unsupported or unwanted, the image shows the still picture of one step. The title is its accessible name.
+// WriteSVG writes the steps of a scene as an SVG image that plays them in a loop, without scripts. Steps marked OnlyInOwnLens are left out.
+// Where animation is unsupported or unwanted, the image shows the still picture of one step. The title is its accessible name.
 func WriteSVG(w io.Writer, scene *Scene, title string) error {
-	steps := slices.DeleteFunc(slices.Clone(scene.Steps), func(s Step) bool { return s.Aside })
+	steps := slices.DeleteFunc(slices.Clone(scene.Steps), func(s Step) bool { return s.OnlyInOwnLens })
 	if len(steps) == 0 {
 		return errors.New("the run has no steps to show")
 	}
@@ -44,20 +44,21 @@ func WriteSVG(w io.Writer, scene *Scene, title string) error {
 		headerHeight = max(headerHeight, heightOfText(a.header(step))+12)
 	}
 	last := &a.cues[len(a.cues)-1]
-	last.hold = svgFinalPause
+	last.holdSeconds = svgFinalPause
 	a.length += svgFinalPause
 
 	width, height := a.picture.Width+2*svgPadding, a.picture.Height+headerHeight+2*svgPadding
 	var out strings.Builder
 	fmt.Fprintf(&out, `<svg xmlns="http://www.w3.org/2000/svg" class="stage-picture" viewBox="0 0 %[1]s %[2]s" width="%[1]s" height="%[2]s" role="img">`+"\n",
-		number(width), number(height))
+		formatCoordinate(width), formatCoordinate(height))
 	fmt.Fprintf(&out, "<title>%s</title>\n<desc>%s</desc>\n", escape(title), escape(strings.Join(sentences, " ")))
-	fmt.Fprintf(&out, "<style>\n%s%s%s%s</style>\n", theme.InlineFontFace(), theme.Variables, pictureStyles, svgStyles)
+	fmt.Fprintf(&out, "<style>\n%s%s%s%s</style>\n", theme.InlineFontFace(), theme.VariablesCSS, pictureStyles, svgStyles)
 	out.WriteString(boxShape("backdrop", rect{0, 0, width, height}, 14).markup + "\n")
-	fmt.Fprintf(&out, `<g transform="translate(%d %s)">`+"\n", svgPadding, number(svgPadding+headerHeight))
-	fmt.Fprintf(&out, `<g class="still"><set attributeName="display" to="none"/>`+"\n%s</g>\n", a.still(posterStep(steps), headerHeight))
+	fmt.Fprintf(&out, `<g transform="translate(%d %s)">`+"\n", svgPadding, formatCoordinate(svgPadding+headerHeight))
+	fmt.Fprintf(&out, `<g class="still"><set attributeName="display" to="none"/>`+"\n%s</g>\n", a.stillFrameMarkup(posterStep(steps), headerHeight))
 	fmt.Fprintf(&out, `<g class="motion" display="none"><set attributeName="display" to="inline"/>`+
-		`<set id="loop" attributeName="opacity" to="1" begin="0s;loop.end" dur="%s"/>`+"\n%s</g>\n", seconds(a.length), a.motion(headerHeight))
+		`<set id="loop" attributeName="opacity" to="1" begin="0s;loop.end" dur="%s"/>`+"\n%s</g>\n", formatSVGSeconds(a.length),
+		a.animatedMarkup(headerHeight))
 	out.WriteString("</g>\n</svg>\n")
 	_, err := io.WriteString(w, out.String())
 	return err
@@ -66,9 +67,9 @@ func WriteSVG(w io.Writer, scene *Scene, title string) error {
 // posterStep returns the step whose still picture is shown in place of the animation. It is the first step with messages, counting from
 // the first action, or that action itself if there is none.
 func posterStep(steps []Step) Step {
-	action := max(slices.IndexFunc(steps, func(s Step) bool { return s.Action }), 0)
+	action := max(slices.IndexFunc(steps, func(s Step) bool { return s.IsUserAction }), 0)
 	for _, step := range steps[action:] {
-		if len(step.Still.Flights) > 0 {
+		if len(step.StillFrame.Flights) > 0 {
 			return step
 		}
 	}
@@ -78,27 +79,27 @@ func posterStep(steps []Step) Step {
 // cue is a shot with its place in the animation. All its durations are seconds on the screen.
 type cue struct {
 	Shot
-	step  Step
-	begin float64
-	hold  float64 // extra seconds for which the shot's last frame stays on the screen
+	step        Step
+	begin       float64
+	holdSeconds float64 // extra seconds for which the shot's last frame stays on the screen
 }
 
-func (c cue) end() float64 { return c.begin + c.Seconds + c.hold }
+func (c cue) end() float64 { return c.begin + c.Seconds + c.holdSeconds }
 
 // screenTime converts a time of the run to the time in the animation at which it is shown.
 func (c cue) screenTime(t float64) float64 {
 	if t <= c.From {
 		return c.begin
 	}
-	return c.begin + (t-c.From)/(c.To-c.From)*c.Seconds*c.Moving
+	return c.begin + (t-c.From)/(c.To-c.From)*c.Seconds*c.MovingFraction
 }
 
 // runTime returns the time of the run at a time on the screen.
 func (c cue) runTime(screen float64) float64 {
-	if screen >= c.begin+c.Seconds*c.Moving {
+	if screen >= c.begin+c.Seconds*c.MovingFraction {
 		return c.To
 	}
-	return c.From + (c.To-c.From)*(screen-c.begin)/(c.Seconds*c.Moving)
+	return c.From + (c.To-c.From)*(screen-c.begin)/(c.Seconds*c.MovingFraction)
 }
 
 // periods splits the cue at the given sorted times of the run, and calls each for every piece. The arguments are the index of the
@@ -144,7 +145,7 @@ func (a *animation) header(step Step) []shape {
 	return append(shapes, textColumn(reason, reasonFont, point{margin, heightOfText(shapes) + 2}, leftAligned)...)
 }
 
-func (a *animation) clock(t float64, decimals int) string {
+func (a *animation) clockMarkup(t float64, decimals int) string {
 	return textShape(line{text: formatClock(t, decimals)}, sentenceFont, point{a.picture.Width - margin, 0}, rightAligned).markup
 }
 
@@ -161,14 +162,14 @@ func formatClock(t float64, decimals int) string {
 	return text
 }
 
-// drawing returns the markup of an element during a step, or "" if it is not drawn.
-func (a *animation) drawing(element, change int, step Step) string {
+// drawingMarkup returns the markup of an element during a step, or "" if it is not drawn.
+func (a *animation) drawingMarkup(element, change int, step Step) string {
 	e := a.scene.Elements[element]
 	markup := a.picture.Drawings[a.picture.Elements[element].Drawings[change]]
 	switch {
-	case markup == "" || !includesLens(e.Only, step.Lens):
+	case markup == "" || !includesLens(e.VisibleIn, step.Lens):
 		return ""
-	case includesLens(e.Lit, step.Lens) || slices.Contains(step.Focus, element):
+	case includesLens(e.HighlightedIn, step.Lens) || slices.Contains(step.Focus, element):
 		return markup
 	}
 	return `<g class="dim">` + markup + "</g>"
@@ -198,49 +199,49 @@ func translated(x, y float64, markup string) string {
 	return fmt.Sprintf(`<g transform="translate(%s)">%s</g>`+"\n", point{x, y}, markup)
 }
 
-func (a *animation) still(step Step, headerHeight float64) string {
-	t := step.Still.To
+func (a *animation) stillFrameMarkup(step Step, headerHeight float64) string {
+	t := step.StillFrame.To
 	var flights, marks strings.Builder
-	for _, flight := range step.Still.Flights {
+	for _, flight := range step.StillFrame.Flights {
 		route := a.picture.Routes[flight.Route]
 		fmt.Fprintf(&flights, `<g class="flight %s"><path class="trail" d="%s"/>%s</g>`+"\n", flight.Style, route.Path, route.End)
 		marks.WriteString(a.picture.Labels[flight.Label])
 	}
 	picture := a.layers(flights.String(), func(i int) string {
 		e := a.scene.Elements[i]
-		markup := a.drawing(i, indexAt(e.Changes, t), step)
+		markup := a.drawingMarkup(i, indexAt(e.ChangeTimes, t), step)
 		if gauge := a.picture.Elements[i].Gauge; gauge != nil && markup != "" {
 			countdown := e.Countdowns[indexAt(countdownTimes(e), t)]
 			markup += gaugeLine(gauge, countdown, t, "") + gaugeText(gauge, countdown, t)
 		}
 		return markup
 	})
-	return picture + marks.String() + translated(0, -headerHeight, group("header", a.header(step))+a.clock(t, step.Still.Decimals))
+	return picture + marks.String() + translated(0, -headerHeight, svgGroup("header", a.header(step))+a.clockMarkup(t, step.StillFrame.Decimals))
 }
 
-func (a *animation) motion(headerHeight float64) string {
+func (a *animation) animatedMarkup(headerHeight float64) string {
 	var flights strings.Builder
-	var header, labels schedule
+	var header, labels markupSchedule
 	for _, c := range a.cues {
 		whole := interval{c.begin, c.end()}
-		header.add(group("header", a.header(c.step)), whole)
+		header.add(svgGroup("header", a.header(c.step)), whole)
 		header.add(textShape(line{text: c.Pace}, reasonFont, point{a.picture.Width - margin, 28}, rightAligned).markup, whole)
 		for _, period := range textPeriods(whole) {
-			header.add(a.clock(c.runTime(period.from), c.Decimals), period)
+			header.add(a.clockMarkup(c.runTime(period.from), c.Decimals), period)
 		}
 		for _, flight := range c.Flights {
 			if flight.Lens == "" || flight.Lens == c.step.Lens {
-				flights.WriteString(a.flight(flight, c.begin))
-				labels.add(a.picture.Labels[flight.Label], interval{c.begin + flight.Departs, c.begin + flight.Fades})
+				flights.WriteString(a.flightMarkup(flight, c.begin))
+				labels.add(a.picture.Labels[flight.Label], interval{c.begin + flight.DepartsAt, c.begin + flight.FadesAt})
 			}
 		}
 	}
-	return a.layers(flights.String(), a.element) + labels.markup() + translated(0, -headerHeight, header.markup())
+	return a.layers(flights.String(), a.elementMarkup) + labels.markup() + translated(0, -headerHeight, header.markup())
 }
 
 // textPeriods divides a period on the screen into short, equal ones. A changing number, such as the clock, is updated once in each.
 func textPeriods(whole interval) intervals {
-	count := math.Max(math.Round((whole.to-whole.from)*svgTextRate), 1)
+	count := math.Max(math.Round((whole.to-whole.from)*svgTextUpdatesPerSecond), 1)
 	length := (whole.to - whole.from) / count
 	var periods intervals
 	for i := 0.0; i < count; i++ {
@@ -249,15 +250,15 @@ func textPeriods(whole interval) intervals {
 	return periods
 }
 
-// element returns the SVG markup of the scene's ith element: all of its drawings, each timed to appear when it applies.
-func (a *animation) element(i int) string {
+// elementMarkup returns the SVG markup of the scene's ith element: all of its drawings, each timed to appear when it applies.
+func (a *animation) elementMarkup(i int) string {
 	e := a.scene.Elements[i]
-	var drawings, gauges schedule
+	var drawings, gauges markupSchedule
 	for _, c := range a.cues {
-		c.periods(e.Changes, func(change int, onScreen interval) {
-			drawings.add(a.drawing(i, change, c.step), onScreen)
+		c.periods(e.ChangeTimes, func(change int, onScreen interval) {
+			drawings.add(a.drawingMarkup(i, change, c.step), onScreen)
 		})
-		if gauge := a.picture.Elements[i].Gauge; gauge != nil && includesLens(e.Only, c.step.Lens) {
+		if gauge := a.picture.Elements[i].Gauge; gauge != nil && includesLens(e.VisibleIn, c.step.Lens) {
 			c.periods(countdownTimes(e), func(index int, onScreen interval) {
 				gauges.addCountdown(gauge, e.Countdowns[index], c, onScreen)
 			})
@@ -293,48 +294,49 @@ func gaugeText(gauge *Gauge, countdown [3]float64, t float64) string {
 	if deadline-start < 5 {
 		text = fmt.Sprintf("%.2f s", remaining)
 	}
-	return fmt.Sprintf(`<text class="%s" x="%s" y="%s">%s</text>`, gauge.Class, number(gauge.X), number(gauge.Y), text)
+	return fmt.Sprintf(`<text class="%s" x="%s" y="%s">%s</text>`, gauge.Class, formatCoordinate(gauge.X), formatCoordinate(gauge.Y), text)
 }
 
-// flight returns the markup that animates a message. begin is the time in the animation at which its shot starts.
-func (a *animation) flight(f Flight, begin float64) string {
+// flightMarkup returns the markup that animates a message. begin is the time in the animation at which its shot starts.
+func (a *animation) flightMarkup(f Flight, begin float64) string {
 	route := a.picture.Routes[f.Route]
-	travel := interval{begin + f.Departs, begin + f.Arrives}
+	travel := interval{begin + f.DepartsAt, begin + f.ArrivesAt}
 	const eased = `calcMode="spline" keyTimes="0;1" keySplines=".4 0 .6 1"`
 	markup := fmt.Sprintf(`<path class="trail" d="%s" pathLength="1"><animate attributeName="stroke-dashoffset" values="1;0" %s %s/></path>`,
-		route.Path, eased, timing(travel))
+		route.Path, eased, timingAttributes(travel))
 	markup += fmt.Sprintf(`<circle class="dot" r="6" display="none">%s<animateMotion path="%s" keyPoints="0;1" %s %s/></circle>`,
-		showDuring(travel), route.Path, eased, timing(travel))
-	if f.Fades > f.Arrives {
-		markup += `<g display="none">` + showDuring(interval{travel.to, begin + f.Fades}) + route.End + "</g>"
+		showDuring(travel), route.Path, eased, timingAttributes(travel))
+	if f.FadesAt > f.ArrivesAt {
+		markup += `<g display="none">` + showDuring(interval{travel.to, begin + f.FadesAt}) + route.End + "</g>"
 	}
 	classes := "flight travelling " + f.Style
 	if f.Lens != "" {
 		classes += " periodic"
 	}
-	return fmt.Sprintf(`<g class="%s" display="none">%s%s</g>`+"\n", classes, showDuring(interval{travel.from, begin + f.Fades}), markup)
+	return fmt.Sprintf(`<g class="%s" display="none">%s%s</g>`+"\n", classes, showDuring(interval{travel.from, begin + f.FadesAt}), markup)
 }
 
-func seconds(value float64) string {
+func formatSVGSeconds(value float64) string {
 	return strconv.FormatFloat(roundToMillis(value), 'f', -1, 64) + "s"
 }
 
-// timing returns the attributes of a SMIL element that is active during a period of each loop.
-func timing(period interval) string {
-	return fmt.Sprintf(`begin="loop.begin+%s" dur="%s"`, seconds(period.from), seconds(roundToMillis(period.to)-roundToMillis(period.from)))
+// timingAttributes returns the attributes of a SMIL element that is active during a period of each loop.
+func timingAttributes(period interval) string {
+	return fmt.Sprintf(`begin="loop.begin+%s" dur="%s"`, formatSVGSeconds(period.from),
+		formatSVGSeconds(roundToMillis(period.to)-roundToMillis(period.from)))
 }
 
 func showDuring(period interval) string {
-	return `<set attributeName="display" to="inline" ` + timing(period) + "/>"
+	return `<set attributeName="display" to="inline" ` + timingAttributes(period) + "/>"
 }
 
-// schedule collects pieces of markup with the periods in which each is on the screen.
-type schedule struct {
+// markupSchedule collects pieces of markup with the periods in which each is on the screen.
+type markupSchedule struct {
 	pieces  []string
 	periods map[string]intervals
 }
 
-func (s *schedule) add(markup string, period interval) {
+func (s *markupSchedule) add(markup string, period interval) {
 	if markup == "" || roundToMillis(period.to) <= roundToMillis(period.from) {
 		return
 	}
@@ -352,7 +354,7 @@ func (s *schedule) add(markup string, period interval) {
 }
 
 // addCountdown adds the animation of a timer that counts down during onScreen, an interval within the cue c.
-func (s *schedule) addCountdown(gauge *Gauge, countdown [3]float64, c cue, onScreen interval) {
+func (s *markupSchedule) addCountdown(gauge *Gauge, countdown [3]float64, c cue, onScreen interval) {
 	if countdown[2] <= countdown[1] {
 		return
 	}
@@ -361,7 +363,7 @@ func (s *schedule) addCountdown(gauge *Gauge, countdown [3]float64, c cue, onScr
 	animate := ""
 	if draining.to-draining.from > 0.01 && elapsedFraction(countdown, from) != elapsedFraction(countdown, to) {
 		animate = fmt.Sprintf(`<animate attributeName="stroke-dashoffset" values="%s;%s" %s/>`,
-			elapsedFraction(countdown, from), elapsedFraction(countdown, to), timing(draining))
+			elapsedFraction(countdown, from), elapsedFraction(countdown, to), timingAttributes(draining))
 	}
 	s.add(gaugeLine(gauge, countdown, to, animate), onScreen)
 	for _, period := range textPeriods(onScreen) {
@@ -369,7 +371,7 @@ func (s *schedule) addCountdown(gauge *Gauge, countdown [3]float64, c cue, onScr
 	}
 }
 
-func (s *schedule) markup() string {
+func (s *markupSchedule) markup() string {
 	var out strings.Builder
 	for _, piece := range s.pieces {
 		out.WriteString(`<g display="none">`)

@@ -103,8 +103,8 @@ func (f font) shorten(name string, width float64) string {
 	return "…"
 }
 
-// syllablePattern matches the parts of a setting's name, after each of which a line may end.
-var syllablePattern = regexp.MustCompile(`[A-Z0-9]*[^A-Z_-]*[_-]?`)
+// nameSegmentPattern matches the parts of a setting's name, after each of which a line may end.
+var nameSegmentPattern = regexp.MustCompile(`[A-Z0-9]*[^A-Z_-]*[_-]?`)
 
 // wrap breaks a text into lines that fit into a width. For a status with a middle dot, such as "active · has the Lease", it first tries
 // to drop the word "the", and otherwise breaks the text at the dot.
@@ -123,7 +123,7 @@ func (f font) wrap(text string, width float64) []string {
 		if f.width(strings.TrimSpace(word)) <= width {
 			pieces = append(pieces, word)
 		} else {
-			pieces = append(pieces, syllablePattern.FindAllString(word, -1)...)
+			pieces = append(pieces, nameSegmentPattern.FindAllString(word, -1)...)
 		}
 	}
 	lines := []string{""}

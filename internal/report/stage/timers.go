@@ -26,7 +26,7 @@ func newTimer(recorded *film.Timer, length float64) timer {
 	for i, s := range recorded.Countdowns {
 		end := length
 		if i+1 < len(recorded.Countdowns) {
-			end = recorded.Countdowns[i+1].T - tick
+			end = recorded.Countdowns[i+1].T - timeResolutionSeconds
 		}
 		countdown := s.Value
 		if countdown != (film.Countdown{}) && end-countdown.Start > overdueShare*(countdown.Deadline-countdown.Start) {
@@ -69,7 +69,7 @@ func (c *pictureParts) addTimer(owner *part, timers []timer) {
 	}
 	for _, t := range timers {
 		for _, overdue := range t.overdue {
-			times = append(times, []float64{overdue.from, overdue.to + tick})
+			times = append(times, []float64{overdue.from, overdue.to + timeResolutionSeconds})
 		}
 	}
 	for _, step := range c.steps {
@@ -80,7 +80,7 @@ func (c *pictureParts) addTimer(owner *part, timers []timer) {
 		countdown  film.Countdown
 	}
 	series := sample(func(t float64) shown {
-		chosen, others := c.mostUrgent(timers, t)
+		chosen, others := c.mostUrgentTimer(timers, t)
 		if chosen == nil && detailed.contains(t) {
 			chosen = routine.Timer
 		}
@@ -108,10 +108,10 @@ func (c *pictureParts) addTimer(owner *part, timers []timer) {
 
 func roundToMillis(seconds float64) float64 { return math.Round(seconds*1000) / 1000 }
 
-// mostUrgent returns the timer to show among those that are overdue at time t, or nil if none is. It prefers a timer whose subject the
+// mostUrgentTimer returns the timer to show among those that are overdue at time t, or nil if none is. It prefers a timer whose subject the
 // current step is about, and ranks those for the cluster's own pods last. Within a rank, the earliest deadline wins. It also returns how
 // many other timers with the same setting are overdue.
-func (c *pictureParts) mostUrgent(timers []timer, t float64) (*film.Timer, int) {
+func (c *pictureParts) mostUrgentTimer(timers []timer, t float64) (*film.Timer, int) {
 	var overdue []*film.Timer
 	for _, candidate := range timers {
 		if candidate.overdue.contains(t) {
@@ -123,7 +123,7 @@ func (c *pictureParts) mostUrgent(timers []timer, t float64) (*film.Timer, int) 
 	}
 	var focus []string
 	for _, step := range c.steps {
-		if step.Shots[0].From <= t && !step.Aside {
+		if step.Shots[0].From <= t && !step.OnlyInOwnLens {
 			focus = step.Focus
 		}
 	}

@@ -8,11 +8,11 @@ import (
 
 // wire is the line between two parts, with the connections that use it.
 type wire struct {
-	ends          [2]*part
-	alwaysDrawn   bool // it is drawn even while no connection is open
-	highlightedIn []film.Lens
-	open          intervals
-	dead          intervals // the server is gone, and the client has not noticed
+	ends            [2]*part
+	alwaysDrawn     bool // it is drawn even while no connection is open
+	highlightedIn   []film.Lens
+	openPeriods     intervals
+	halfOpenPeriods intervals // the server is gone, and the client has not noticed
 }
 
 // addWires adds the wires between etcd's members, and those of the connections that stay open.
@@ -30,7 +30,7 @@ func (c *pictureParts) addWires() {
 	}
 	var members []*part
 	for _, card := range c.cards {
-		members = append(members, card.members...)
+		members = append(members, card.etcdMembers...)
 	}
 	for i, a := range members {
 		for _, b := range members[i+1:] {
@@ -46,9 +46,9 @@ func (c *pictureParts) addWires() {
 	for _, connection := range c.recording.Connections {
 		stops := c.wiredStops(connection)
 		for i := 1; i < len(stops); i++ {
-			between(stops[i-1], stops[i]).carry(connection, c.recording.Length)
+			between(stops[i-1], stops[i]).addConnection(connection, c.recording.Length)
 		}
-		if len(stops) > 1 && connection.Broken > 0 && stops[0].name == film.Kubelet {
+		if len(stops) > 1 && connection.BrokenAt > 0 && stops[0].name == film.Kubelet {
 			dead = append(dead, deadConnection{connection.Path, brokenInterval(connection, c.recording.Length)})
 		}
 	}
@@ -62,7 +62,7 @@ func (c *pictureParts) addWires() {
 func (c *pictureParts) wiredStops(connection film.Connection) []*part {
 	var stops []*part
 	for _, endpoint := range connection.Path {
-		stop := c.partAt(endpoint, connection.Opened)
+		stop := c.partAt(endpoint, connection.OpenedAt)
 		if endpoint.Name() == film.Users && stop != nil && stop.kind == pillPart {
 			stop = c.apiUsers
 		}
@@ -81,29 +81,29 @@ func (c *pictureParts) wiredStops(connection film.Connection) []*part {
 }
 
 func brokenInterval(connection film.Connection, length float64) interval {
-	if connection.Closed == 0 {
-		return interval{connection.Broken, length}
+	if connection.ClosedAt == 0 {
+		return interval{connection.BrokenAt, length}
 	}
-	return interval{connection.Broken, connection.Closed - tick}
+	return interval{connection.BrokenAt, connection.ClosedAt - timeResolutionSeconds}
 }
 
-func (w *wire) carry(connection film.Connection, length float64) {
+func (w *wire) addConnection(connection film.Connection, length float64) {
 	const briefSeconds = 3 // A shorter connection, such as that of a health check, would only make the wire flicker.
 	for _, lens := range lensesOf(connection.Path[0].Name()) {
-		if !isMember(connection.Path[len(connection.Path)-1].Name()) || lens == film.LensWrite {
+		if !isEtcdMember(connection.Path[len(connection.Path)-1].Name()) || lens == film.LensWrite {
 			w.highlightedIn = appendNew(w.highlightedIn, lens)
 		}
 	}
 	broken := brokenInterval(connection, length)
-	open := interval{connection.Opened, broken.to}
-	if open.to-open.from < briefSeconds && connection.Closed != 0 {
+	open := interval{connection.OpenedAt, broken.to}
+	if open.to-open.from < briefSeconds && connection.ClosedAt != 0 {
 		return
 	}
-	if connection.Broken > 0 {
-		open.to = connection.Broken - tick
-		w.dead = append(w.dead, broken)
+	if connection.BrokenAt > 0 {
+		open.to = connection.BrokenAt - timeResolutionSeconds
+		w.halfOpenPeriods = append(w.halfOpenPeriods, broken)
 	}
-	w.open = append(w.open, open)
+	w.openPeriods = append(w.openPeriods, open)
 }
 
 func (c *pictureParts) addWire(w *wire) {
@@ -112,25 +112,25 @@ func (c *pictureParts) addWire(w *wire) {
 		switch {
 		case !a.isConnectable(t) || !b.isConnectable(t):
 			return ""
-		case c.areCutApart(a.card, b.card, t) && (w.alwaysDrawn || len(w.open) > 0):
+		case c.areCutApart(a.card, b.card, t) && (w.alwaysDrawn || len(w.openPeriods) > 0):
 			return "wire cut"
-		case w.open.contains(t):
+		case w.openPeriods.contains(t):
 			return "wire"
-		case w.dead.contains(t):
+		case w.halfOpenPeriods.contains(t):
 			return "wire dead"
 		case w.alwaysDrawn:
 			return "wire"
 		}
 		return ""
-	}, changeTimes(a.appearances), changeTimes(b.appearances), changeTimes(c.network.states), w.open.edges(), w.dead.edges())
-	for _, kind := range []partKind{troubledWire, healthyWire} {
+	}, changeTimes(a.appearances), changeTimes(b.appearances), changeTimes(c.network.states), w.openPeriods.edges(), w.halfOpenPeriods.edges())
+	for _, kind := range []partKind{brokenWirePart, healthyWirePart} {
 		appearances := sample(func(t float64) appearance {
-			if style := styles.At(t); (style == "wire") == (kind == healthyWire) {
+			if style := styles.At(t); (style == "wire") == (kind == healthyWirePart) {
 				return appearance{style: style}
 			}
 			return appearance{}
 		}, changeTimes(styles))
-		if ever(appearances, func(f appearance) bool { return f.style != "" }) {
+		if anyValueMatches(appearances, func(f appearance) bool { return f.style != "" }) {
 			c.add(&part{kind: kind, highlightedIn: w.highlightedIn, appearances: appearances, ends: w.ends})
 		}
 	}
@@ -182,7 +182,7 @@ func (c *pictureParts) addDeadConnectionCaption(connections []deadConnection) {
 		if len(clients) == 0 {
 			return appearance{}
 		}
-		return captionAppearance("Dotted: dead connections, from "+listNames(clients)+" to "+listNames(servers), apiSays)
+		return captionAppearance("Dotted: dead connections, from "+listNames(clients)+" to "+listNames(servers), styleAPIStatus)
 	}, all.edges()))
 	caption.visibleIn = lensesOf(film.Kubelet)
 }

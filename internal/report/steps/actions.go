@@ -16,37 +16,37 @@ import (
 const (
 	// secondsBeforeAction is how long before an action its step begins, in seconds, so that the viewer sees it happen.
 	secondsBeforeAction = 0.2
-	// shortDelay is how soon one thing must follow another, in seconds, to count as its immediate effect. Scripts that sleep
+	// maxEffectDelaySeconds is how soon one thing must follow another, in seconds, to count as its immediate effect. Scripts that sleep
 	// take longer.
-	shortDelay = 1.0
+	maxEffectDelaySeconds = 1.0
 )
 
 // explainActions adds a draft for each step of the scenario, for each fault that a script injects later, and for the requests of external
 // clients, which run outside the simulation.
 func (n *narrator) explainActions() {
 	n.markExplained(n.events("Step", "Command")...)
-	faults := filter(n.reported, func(e *sim.Event) bool {
-		return e.Level == sim.LevelFault && !n.explained[*e] && e.Reason != "ClientRequest"
+	faults := filter(n.timelineEvents, func(e *sim.Event) bool {
+		return e.Level == sim.LevelFault && !n.explainedEvents[*e] && e.Reason != "ClientRequest"
 	})
-	origins := n.stepsOfOrigin()
+	origins := n.originStepByEvent()
 	hasEffects := n.stepsWithEffects(origins)
 	n.firstUserChange = math.Inf(1)
 	for i := range n.run.Steps {
 		step := &n.run.Steps[i]
-		if isTyped(step) && hasEffects[step.Event] {
+		if isTypedByUser(step) && hasEffects[step.Event] {
 			n.firstUserChange = min(n.firstUserChange, toSeconds(step.T))
 		}
 		own := filter(faults, func(e *sim.Event) bool {
-			return origins[e.Seq] == step.Event && n.timeOf(e)-toSeconds(step.T) < shortDelay
+			return origins[e.Seq] == step.Event && n.timeOf(e)-toSeconds(step.T) < maxEffectDelaySeconds
 		})
 		n.add(n.newAction(step, own, hasEffects[step.Event]), append([]*sim.Event{n.event(step.Event)}, own...)...)
 	}
-	for _, events := range n.groupEvents(filter(faults, func(e *sim.Event) bool { return !n.explained[*e] }), shortDelay) {
+	for _, events := range n.groupEvents(filter(faults, func(e *sim.Event) bool { return !n.explainedEvents[*e] }), maxEffectDelaySeconds) {
 		n.add(n.newLaterFault(events), events...)
 	}
 	for _, events := range n.groupEvents(n.events("ClientRequest"), 2) {
-		d := &draft{id: "client/" + slug(nameOf(events[0].Object)), importance: major, action: true, at: n.timeOf(events[0]),
-			lens: film.LensWrite, lead: secondsBeforeAction, sentence: "a client sends a request: " + events[0].Name}
+		d := &stepDraft{id: "client/" + slug(nameOf(events[0].Object)), importance: importanceMajor, isUserAction: true, at: n.timeOf(events[0]),
+			lens: film.LensWrite, leadInSeconds: secondsBeforeAction, sentence: "a client sends a request: " + events[0].Name}
 		if len(events) > 1 {
 			d.reason = inflect(len(events)-1, "{n} more {change follows|changes follow}")
 		}
@@ -54,7 +54,7 @@ func (n *narrator) explainActions() {
 	}
 
 	for _, d := range n.drafts {
-		if d.action && !d.isReadOnly {
+		if d.isUserAction && !d.isReadOnly {
 			n.changeTimes = append(n.changeTimes, d.at)
 		}
 	}
@@ -64,18 +64,18 @@ func (n *narrator) explainActions() {
 	n.explainWrites()
 }
 
-// isTyped reports whether a step is a command that the user typed in a session, and so has no line in the scenario's file.
-func isTyped(step *runner.StepResult) bool { return step.Line == 0 }
+// isTypedByUser reports whether a step is a command that the user typed in a session, and so has no line in the scenario's file.
+func isTypedByUser(step *runner.StepResult) bool { return step.Line == 0 }
 
-// isUnforeseen reports whether the run has departed from the scenario at a draft, so that the author's caption may be false. This is the
-// case after the user has changed the cluster, and for a scenario step that failed its check.
-func (n *narrator) isUnforeseen(d *draft) bool {
+// deviatesFromScenario reports whether the run has departed from the scenario at a draft, so that the author's caption may be false. This
+// is the case after the user has changed the cluster, and for a scenario step that failed its check.
+func (n *narrator) deviatesFromScenario(d *stepDraft) bool {
 	return d.at >= n.firstUserChange || d.step != nil && d.step.Failed != ""
 }
 
-// stepsOfOrigin returns a slice indexed by event ID. Each element is the ID of the "Step" event (a step of the scenario) that directly
+// originStepByEvent returns a slice indexed by event ID. Each element is the ID of the "Step" event (a step of the scenario) that directly
 // or indirectly caused that event, or 0 if none did.
-func (n *narrator) stepsOfOrigin() []sim.EventID {
+func (n *narrator) originStepByEvent() []sim.EventID {
 	origins := make([]sim.EventID, len(n.trace)+1)
 	for i := range n.trace {
 		e := &n.trace[i]
@@ -101,22 +101,22 @@ func (n *narrator) stepsWithEffects(origins []sim.EventID) map[sim.EventID]bool 
 }
 
 // newAction returns the draft for a step of the scenario. faults are those that it injects at once.
-func (n *narrator) newAction(step *runner.StepResult, faults []*sim.Event, hasEffects bool) *draft {
-	d := &draft{id: "do/" + cmp.Or(slug(step.Name), "step"), importance: major, action: true, step: step,
-		at: toSeconds(step.T), lead: secondsBeforeAction, sentence: step.Headline()}
-	if !isTyped(step) && n.isUnforeseen(d) {
+func (n *narrator) newAction(step *runner.StepResult, faults []*sim.Event, hasEffects bool) *stepDraft {
+	d := &stepDraft{id: "do/" + cmp.Or(slug(step.Name), "step"), importance: importanceMajor, isUserAction: true, step: step,
+		at: toSeconds(step.T), leadInSeconds: secondsBeforeAction, sentence: step.Headline()}
+	if !isTypedByUser(step) && n.deviatesFromScenario(d) {
 		d.sentence = ""
 	}
 	if len(faults) > 0 {
 		happened := n.timeOf(last(faults))
-		d.stillDelay = happened - d.at + defaultHold/4
-		d.hold = d.stillDelay + defaultHold/4
+		d.stillFrameDelay = happened - d.at + defaultHoldSimSeconds/4
+		d.holdSeconds = d.stillFrameDelay + defaultHoldSimSeconds/4
 		d.focus = faultFocus(faults)
 		d.reason = n.consequenceOfFault(faults, happened)
 		if d.sentence == "" {
 			d.sentence = describeFaults(faults)
 		} else if machines := faultyMachines(faults); len(machines) == 1 && !strings.Contains(step.Name, machines[0]) &&
-			faultPredicates[faults[0].Reason] != "" {
+			faultVerbPhrases[faults[0].Reason] != "" {
 			d.sentence += " (" + machines[0] + ")" // a name such as "the leader loses power" does not say which machine
 		}
 		return d
@@ -127,18 +127,18 @@ func (n *narrator) newAction(step *runner.StepResult, faults []*sim.Event, hasEf
 		d.sentence = describeCommand(step)
 	}
 	if !d.isReadOnly {
-		d.effectAt = n.delayedEffect(step)
-		d.stillDelay = max(n.endOf(step), d.effectAt) - d.at + defaultHold/2
-		d.hold = d.stillDelay + defaultHold/2
-		d.focus = n.startedOrStopped(d.at, d.at+d.stillDelay)
+		d.effectAt = n.delayedEffectTime(step)
+		d.stillFrameDelay = max(n.endOf(step), d.effectAt) - d.at + defaultHoldSimSeconds/2
+		d.holdSeconds = d.stillFrameDelay + defaultHoldSimSeconds/2
+		d.focus = n.componentsStartedOrStopped(d.at, d.at+d.stillFrameDelay)
 	}
 	return d
 }
 
-// delayedEffect returns the time at which a component starts or stops shortly after a scenario step has ended, or 0 if none does. That
+// delayedEffectTime returns the time at which a component starts or stops shortly after a scenario step has ended, or 0 if none does. That
 // happens, for example, when the step has moved a static pod's manifest. It considers only machines on which the step ran a command,
 // and only the time before the next step.
-func (n *narrator) delayedEffect(step *runner.StepResult) float64 {
+func (n *narrator) delayedEffectTime(step *runner.StepResult) float64 {
 	const longestDelay = 25.0 // seconds; a kubelet rereads its static pod manifests every 20 s
 	begin, end := toSeconds(step.T), n.endOf(step)
 	limit := end + longestDelay
@@ -157,7 +157,7 @@ func (n *narrator) delayedEffect(step *runner.StepResult) float64 {
 	for _, m := range n.recording.Machines {
 		for _, c := range m.Components {
 			first := slices.IndexFunc(c.States, func(s film.Sample[film.ComponentState]) bool {
-				return s.T >= begin && s.Value.Running != c.States.At(begin-shortestStep).Running
+				return s.T >= begin && s.Value.Running != c.States.At(begin-minStepGapSimSeconds).Running
 			})
 			if used[m.Name] && first >= 0 && c.States[first].T > end && c.States[first].T < limit {
 				effect = max(effect, c.States[first].T)
@@ -167,12 +167,12 @@ func (n *narrator) delayedEffect(step *runner.StepResult) float64 {
 	return effect
 }
 
-// startedOrStopped returns the endpoints of the components that start or stop within an interval.
-func (n *narrator) startedOrStopped(from, to float64) []string {
+// componentsStartedOrStopped returns the endpoints of the components that start or stop within an interval.
+func (n *narrator) componentsStartedOrStopped(from, to float64) []string {
 	var found []string
 	for _, m := range n.recording.Machines {
 		for _, c := range m.Components {
-			running := c.States.At(from - shortestStep).Running
+			running := c.States.At(from - minStepGapSimSeconds).Running
 			if slices.ContainsFunc(c.States, func(s film.Sample[film.ComponentState]) bool {
 				return s.T >= from && s.T <= to && s.Value.Running != running
 			}) {
@@ -185,25 +185,26 @@ func (n *narrator) startedOrStopped(from, to float64) []string {
 
 // endOf returns when a step of the scenario ended, or the end of the run if it did not.
 func (n *narrator) endOf(step *runner.StepResult) float64 {
-	if step.Ended < step.T {
+	if step.EndedAt < step.T {
 		return n.recording.Length
 	}
-	return toSeconds(step.Ended)
+	return toSeconds(step.EndedAt)
 }
 
 // newLaterFault returns the draft for faults that occur during a script, or that end by themselves.
-func (n *narrator) newLaterFault(faults []*sim.Event) *draft {
+func (n *narrator) newLaterFault(faults []*sim.Event) *stepDraft {
 	first := faults[0]
-	d := &draft{id: "fault/" + slug(nameOf(first.Object)), importance: notable, at: n.timeOf(last(faults)), lead: secondsBeforeAction,
-		sentence: describeFaults(faults), focus: faultFocus(faults)}
+	d := &stepDraft{id: "fault/" + slug(nameOf(first.Object)), importance: importanceNotable, at: n.timeOf(last(faults)),
+		leadInSeconds: secondsBeforeAction,
+		sentence:      describeFaults(faults), focus: faultFocus(faults)}
 	d.reason = n.consequenceOfFault(faults, d.at)
-	if cause := n.event(first.Cause); cause != nil && cause.Reason == "Command" && n.timeOf(first)-n.timeOf(cause) < shortDelay {
-		d.action = true
+	if cause := n.event(first.Cause); cause != nil && cause.Reason == "Command" && n.timeOf(first)-n.timeOf(cause) < maxEffectDelaySeconds {
+		d.isUserAction = true
 	}
 	switch first.Reason {
 	case "ProcessResumed", "MachineResumed":
 		d.id = "resumed/" + faultyMachines(faults)[0]
-		d.importance = major
+		d.importance = importanceMajor
 	case "MachineStarted":
 		d.id = "switched-on/" + nameOf(first.Object)
 	}
@@ -213,12 +214,12 @@ func (n *narrator) newLaterFault(faults []*sim.Event) *draft {
 // nameActions gives the drafts of the scenario's steps their final IDs before the other drafts exist. attachCommands needs the IDs to
 // look up the "deciding" patterns in the scenario's "stage" section.
 func (n *narrator) nameActions() {
-	slices.SortStableFunc(n.drafts, func(a, b *draft) int { return cmp.Compare(a.at, b.at) })
+	slices.SortStableFunc(n.drafts, func(a, b *stepDraft) int { return cmp.Compare(a.at, b.at) })
 	n.nameDrafts()
 }
 
 // actionOf returns the draft for the scenario's step with the given name, or nil if it did not run.
-func (n *narrator) actionOf(name string) *draft {
+func (n *narrator) actionOf(name string) *stepDraft {
 	for _, d := range n.drafts {
 		if d.step != nil && d.step.Name == name {
 			return d
@@ -228,7 +229,7 @@ func (n *narrator) actionOf(name string) *draft {
 }
 
 // actionOnLine returns the unfinished lesson step that shows the command on a line of the scenario's file, or nil if that did not run.
-func (n *narrator) actionOnLine(line int) *draft {
+func (n *narrator) actionOnLine(line int) *stepDraft {
 	for _, d := range n.scenarioActions() {
 		if d.step.Line == line {
 			return d
@@ -238,8 +239,8 @@ func (n *narrator) actionOnLine(line int) *draft {
 }
 
 // scenarioActions returns the draft for each of the run's steps.
-func (n *narrator) scenarioActions() []*draft {
-	return filter(n.drafts, func(d *draft) bool { return d.step != nil })
+func (n *narrator) scenarioActions() []*stepDraft {
+	return filter(n.drafts, func(d *stepDraft) bool { return d.step != nil })
 }
 
 // faultyMachines returns the machines that the faults affect, either as a whole or in one of their processes.
@@ -264,8 +265,8 @@ func faultFocus(faults []*sim.Event) []string {
 	})
 }
 
-// faultPredicates maps a fault event's Reason to the verb phrase that describes it, in inflect's {singular|plural} syntax.
-var faultPredicates = map[string]string{
+// faultVerbPhrases maps a fault event's Reason to the verb phrase that describes it, in inflect's {singular|plural} syntax.
+var faultVerbPhrases = map[string]string{
 	"MachineCrashed":   "{loses|lose} power",
 	"MachineStarted":   "{is|are} switched on",
 	"MachineRebooting": "{reboots|reboot}",
@@ -278,7 +279,7 @@ var faultPredicates = map[string]string{
 	"ProcessResumed":   "wakes up",
 }
 
-// pluralFaultFormats describes faults that are not in faultPredicates when they hit several machines. For a single machine, the event's
+// pluralFaultFormats describes faults that are not in faultVerbPhrases when they hit several machines. For a single machine, the event's
 // message is used because it has more detail.
 var pluralFaultFormats = map[string]string{
 	"DiskSlowed":        "the disks of %s become slow",
@@ -316,7 +317,7 @@ func groupFaults(faults []*sim.Event) [][]*sim.Event {
 		switch {
 		case kindOf(e.Object) == "process":
 			return 0, e.Reason + "/" + nameOf(e.Object)
-		case e.Reason == "ContainerKilled" || faultPredicates[e.Reason] != "" || pluralFaultFormats[e.Reason] != "":
+		case e.Reason == "ContainerKilled" || faultVerbPhrases[e.Reason] != "" || pluralFaultFormats[e.Reason] != "":
 			return 0, e.Reason
 		}
 		return 0, fmt.Sprint(e.Seq)
@@ -328,7 +329,7 @@ func groupFaults(faults []*sim.Event) [][]*sim.Event {
 func describeFaultGroup(same []*sim.Event) string {
 	first := same[0]
 	machines := faultyMachines(same)
-	predicate := faultPredicates[first.Reason]
+	predicate := faultVerbPhrases[first.Reason]
 	switch {
 	case first.Reason == "ContainerKilled":
 		return inflect(len(objectNames(same)), "the containers of {n} {pod|pods} are killed")
@@ -370,16 +371,16 @@ func (n *narrator) consequenceOfFault(faults []*sim.Event, t float64) string {
 	case "ProcessPaused", "MachinePaused":
 		return "its connections stay open, but it answers nothing"
 	case "ProcessResumed", "MachineResumed":
-		for _, component := range leaderElected {
+		for _, component := range leaderElectedComponents {
 			active := n.activeMachines(component, t)
 			if len(active) > 1 && slices.Contains(active, machines[0]) {
-				return fmt.Sprintf("it does not know that it was replaced, so %s %ss are active", number(len(active)),
+				return fmt.Sprintf("it does not know that it was replaced, so %s %ss are active", spellOutNumber(len(active)),
 					componentName(component))
 			}
 		}
 	case "ProcessKilled":
 		component := nameOf(last(faults).Object)
-		if len(groupFaults(faults)) == 1 && slices.Contains(leaderElected, component) && n.stateOf(machines[0], component, t).HoldsLease {
+		if len(groupFaults(faults)) == 1 && slices.Contains(leaderElectedComponents, component) && n.stateOf(machines[0], component, t).HoldsLease {
 			return "it had no chance to release its Lease"
 		}
 	case "ContainerKilled":
@@ -396,12 +397,13 @@ func stopsMachine(reason string) bool {
 func (n *narrator) consequenceOfPowerLoss(machines []string, t float64) string {
 	before, after := n.etcd.At(t-secondsBeforeAction), n.etcd.At(t)
 	switch {
-	case after.up < before.up && after.up >= story.QuorumSize(after.voters) && !after.hasQuorum():
-		return fmt.Sprintf("%s of etcd's %s members are left, but too few of them can reach each other for a quorum", number(after.up),
-			number(after.voters))
-	case after.up < before.up && after.voters > 1:
-		return inflect(after.up, "{n} of etcd's %s members {is|are} left, and the quorum is %s", number(after.voters),
-			number(story.QuorumSize(after.voters)))
+	case after.runningVoters < before.runningVoters && after.runningVoters >= story.QuorumSize(after.voters) && !after.hasQuorum():
+		return fmt.Sprintf("%s of etcd's %s members are left, but too few of them can reach each other for a quorum",
+			spellOutNumber(after.runningVoters),
+			spellOutNumber(after.voters))
+	case after.runningVoters < before.runningVoters && after.voters > 1:
+		return inflect(after.runningVoters, "{n} of etcd's %s members {is|are} left, and the quorum is %s", spellOutNumber(after.voters),
+			spellOutNumber(story.QuorumSize(after.voters)))
 	case n.apiOutage(t) != "" && n.apiOutage(t-secondsBeforeAction) == "":
 		return "nobody can use the API now: " + n.apiOutage(t)
 	case n.apiOutage(t) == "" && n.nodeAt(machines[0], t).Ready == "True":

@@ -13,11 +13,11 @@ import (
 )
 
 // An answer links one of the scenario's quiz questions to the steps of the run: where it is asked, and where its answer is shown.
-type answer struct {
-	question scenario.Question
-	asked    *draft  // the action before which the question is asked
-	moment   float64 // the time that the question is about
-	step     *draft  // the step that shows the answer
+type quizAnswer struct {
+	question    scenario.Question
+	askedBefore *stepDraft // the action before which the question is asked
+	moment      float64    // the time that the question is about
+	step        *stepDraft // the step that shows the answer
 }
 
 // findAnswers finds the step that shows the answer to each question. Where no step does, it adds one that states the question's
@@ -25,7 +25,7 @@ type answer struct {
 func (n *narrator) findAnswers() {
 	for _, q := range learn.QuestionsInOrder(n.run.Scenario) {
 		if asked := n.actionOf(q.BeforeStep); asked != nil {
-			n.answers = append(n.answers, &answer{question: q, asked: asked})
+			n.answers = append(n.answers, &quizAnswer{question: q, askedBefore: asked})
 		}
 	}
 	for _, a := range n.answers {
@@ -38,8 +38,8 @@ func (n *narrator) findAnswers() {
 
 // followUserRequest adds a user request and its response to the messages that d shows, if the expectation e refers to a traffic probe
 // of a Service. It does nothing if d already shows a user request.
-func (n *narrator) followUserRequest(d *draft, e *scenario.Expectation) {
-	if len(n.where(slices.Concat(d.hops...), ofKind(film.UserRequest))) > 0 {
+func (n *narrator) followUserRequest(d *stepDraft, e *scenario.Expectation) {
+	if len(n.filterMessages(slices.Concat(d.hops...), ofKind(film.UserRequest))) > 0 {
 		return
 	}
 	for _, probe := range n.run.Traffic {
@@ -51,33 +51,33 @@ func (n *narrator) followUserRequest(d *draft, e *scenario.Expectation) {
 			_, arrived := n.flightOf(h)
 			from = max(from, arrived)
 		}
-		request := firstOf(n.sentBetween(from, from+shortDelay, ofKind(film.UserRequest), about(probe.Name)))
+		request := firstOf(n.sentBetween(from, from+maxEffectDelaySeconds, ofKind(film.UserRequest), aboutObject(probe.Name)))
 		d.hops = append(d.hops, request, n.responseTo(request))
 		return
 	}
 }
 
-func (n *narrator) isAnswer(d *draft) bool {
-	return slices.ContainsFunc(n.answers, func(a *answer) bool { return a.step == d })
+func (n *narrator) isAnswer(d *stepDraft) bool {
+	return slices.ContainsFunc(n.answers, func(a *quizAnswer) bool { return a.step == d })
 }
 
-func (n *narrator) isAskedAbout(d *draft) bool {
-	return slices.ContainsFunc(n.answers, func(a *answer) bool { return a.asked == d })
+func (n *narrator) isAskedAbout(d *stepDraft) bool {
+	return slices.ContainsFunc(n.answers, func(a *quizAnswer) bool { return a.askedBefore == d })
 }
 
 // expectationOf returns the expectation that shows the answer to a question, or nil if there is none or it does not hold.
 func (n *narrator) expectationOf(q *scenario.Question) (*scenario.Expectation, *runner.ExpectationResult) {
 	right, err := n.run.Result.CorrectQuizAnswer(q)
-	if err != nil || right.Shown == nil {
+	if err != nil || right.DemonstratingExpectation == nil {
 		return nil, nil
 	}
 	all := n.run.Scenario.Expect
-	return &all[slices.IndexFunc(all, func(e scenario.Expectation) bool { return e.Name == right.Shown.Name })], right.Shown
+	return &all[slices.IndexFunc(all, func(e scenario.Expectation) bool { return e.Name == right.DemonstratingExpectation.Name })], right.DemonstratingExpectation
 }
 
 // momentOf returns the time that a question is about.
-func (n *narrator) momentOf(a *answer, e *scenario.Expectation, result *runner.ExpectationResult) float64 {
-	moment := a.asked.at
+func (n *narrator) momentOf(a *quizAnswer, e *scenario.Expectation, result *runner.ExpectationResult) float64 {
+	moment := a.askedBefore.at
 	switch {
 	case a.question.At != nil:
 		moment += toSeconds(*a.question.At)
@@ -89,17 +89,17 @@ func (n *narrator) momentOf(a *answer, e *scenario.Expectation, result *runner.E
 
 // stepThatShows returns the step of a lesson's animation that reveals the answer to one of its quiz questions. It prefers a step with a
 // command's output, unless the question asks when something happens.
-func (n *narrator) stepThatShows(a *answer, e *scenario.Expectation, result *runner.ExpectationResult) *draft {
+func (n *narrator) stepThatShows(a *quizAnswer, e *scenario.Expectation, result *runner.ExpectationResult) *stepDraft {
 	q := &a.question
 	if len(q.ChoiceOutputPatterns) > 0 {
-		return a.asked
+		return a.askedBefore
 	}
 	asksWhen := len(q.ChoiceTimes) > 0 || q.MeasuredExpectation != ""
-	var matching *draft
+	var matching *stepDraft
 	if e != nil && result.IsMeasurement {
 		matching = n.stepAtMoment(a, toSeconds(result.T), asksWhen)
 	}
-	if matching != nil && (asksWhen || math.Abs(matching.at-a.moment) < shortDelay) {
+	if matching != nil && (asksWhen || math.Abs(matching.at-a.moment) < maxEffectDelaySeconds) {
 		return matching
 	}
 	if found := cmp.Or(n.observationNear(a, e), n.stepForLastingState(a, e), matching); found != nil {
@@ -113,15 +113,15 @@ func (n *narrator) stepThatShows(a *answer, e *scenario.Expectation, result *run
 
 // stepAtMoment returns the step that is closest in time to t, or nil if none is close enough. It must be within 0.05 seconds, or within
 // 1.5 seconds if roughly is set.
-func (n *narrator) stepAtMoment(a *answer, t float64, roughly bool) *draft {
-	var best *draft
+func (n *narrator) stepAtMoment(a *quizAnswer, t float64, roughly bool) *stepDraft {
+	var best *stepDraft
 	shortest := 0.05 // seconds; the trace and the recording note a change a little apart
 	if roughly {
 		shortest = 1.5
 	}
 	for _, d := range n.drafts {
 		// Skip the steps for a pod's creation and scheduling: the step in which the pod runs shows both, and says more.
-		if d.at < a.asked.at || d.opening || d.action || d.kind() == "create" || d.kind() == "schedule" {
+		if d.at < a.askedBefore.at || d.showsNormalOperation || d.isUserAction || d.kind() == "create" || d.kind() == "schedule" {
 			continue
 		}
 		distance := math.Abs(d.at - t)
@@ -132,7 +132,7 @@ func (n *narrator) stepAtMoment(a *answer, t float64, roughly bool) *draft {
 				distance = min(distance, math.Abs(arrived-t))
 			}
 		}
-		if d.importance == minor {
+		if d.importance == importanceMinor {
 			distance += 0.02
 		}
 		if distance < shortest {
@@ -143,17 +143,17 @@ func (n *narrator) stepAtMoment(a *answer, t float64, roughly bool) *draft {
 }
 
 // observationNear returns the draft of a command whose output shows the state that a question is about, or nil.
-func (n *narrator) observationNear(a *answer, e *scenario.Expectation) *draft {
-	if step := a.asked.step; len(a.asked.command.Deciding) > 0 && math.Abs(n.endOf(step)-a.moment) < 2*shortDelay {
-		return a.asked
+func (n *narrator) observationNear(a *quizAnswer, e *scenario.Expectation) *stepDraft {
+	if step := a.askedBefore.step; len(a.askedBefore.command.Deciding) > 0 && math.Abs(n.endOf(step)-a.moment) < 2*maxEffectDelaySeconds {
+		return a.askedBefore
 	}
-	slack := max(a.moment-a.asked.at, longestStart) + shortDelay
-	var best *draft
+	slack := max(a.moment-a.askedBefore.at, lateStartThresholdSeconds) + maxEffectDelaySeconds
+	var best *stepDraft
 	for _, d := range n.drafts {
-		if d.isReadOnly && d.at >= a.asked.at && n.isAboutLastingEffect(a, e, d) {
+		if d.isReadOnly && d.at >= a.askedBefore.at && n.isAboutLastingEffect(a, e, d) {
 			return d
 		}
-		if !d.isReadOnly || d.at < a.asked.at || math.Abs(d.at-a.moment) > slack || d != a.asked && n.isAskedAbout(d) {
+		if !d.isReadOnly || d.at < a.askedBefore.at || math.Abs(d.at-a.moment) > slack || d != a.askedBefore && n.isAskedAbout(d) {
 			continue
 		}
 		// A command is evidence for a question about a probe's requests only if the command fails.
@@ -170,8 +170,8 @@ func (n *narrator) observationNear(a *answer, e *scenario.Expectation) *draft {
 // isAboutLastingEffect reports whether a read-only command (the observation) can answer a question about a later time. That is so if
 // the question's expectation is an "always" condition, and the command runs before the next action that changes something, while the
 // question is about a time after that action.
-func (n *narrator) isAboutLastingEffect(a *answer, e *scenario.Expectation, observation *draft) bool {
-	next := n.nextChange(a.asked.at + shortDelay)
+func (n *narrator) isAboutLastingEffect(a *quizAnswer, e *scenario.Expectation, observation *stepDraft) bool {
+	next := n.nextChangeTime(a.askedBefore.at + maxEffectDelaySeconds)
 	if e == nil || e.Always == "" || a.moment < next || observation.at > next || n.isAskedAbout(observation) {
 		return false
 	}
@@ -180,12 +180,12 @@ func (n *narrator) isAboutLastingEffect(a *answer, e *scenario.Expectation, obse
 
 // changesBetween reports whether an action or a major event happens between the time that a question is about and a read-only command
 // (the observation). An action or event at exactly one of those times counts as happening just after it.
-func (n *narrator) changesBetween(a *answer, observation *draft) bool {
+func (n *narrator) changesBetween(a *quizAnswer, observation *stepDraft) bool {
 	from := min(a.moment, observation.at) - secondsBeforeAction
 	to := max(a.moment, observation.at) - secondsBeforeAction
-	return slices.ContainsFunc(n.drafts, func(d *draft) bool {
-		isWait := d.hold > 0 && !d.action
-		return d.at > from && d.at < to && d != a.asked && d.importance == major && !d.isReadOnly && !isWait && !d.conclusion
+	return slices.ContainsFunc(n.drafts, func(d *stepDraft) bool {
+		isWait := d.holdSeconds > 0 && !d.isUserAction
+		return d.at > from && d.at < to && d != a.askedBefore && d.importance == importanceMajor && !d.isReadOnly && !isWait && !d.isConclusion
 	})
 }
 
@@ -203,10 +203,10 @@ func referencesOf(e *scenario.Expectation) condition.References {
 
 // stepForLastingState returns a step that describes a lasting state, such as a lost quorum, if the expectation's condition mentions that
 // state and it still holds at the time that the question is about. Otherwise it returns nil.
-func (n *narrator) stepForLastingState(a *answer, e *scenario.Expectation) *draft {
+func (n *narrator) stepForLastingState(a *quizAnswer, e *scenario.Expectation) *stepDraft {
 	for _, d := range n.drafts {
 		refers := d.isReferencedBy != nil && d.isReferencedBy(referencesOf(e))
-		if refers && d.at >= a.asked.at && d.at-d.lead <= a.moment && a.moment <= d.until {
+		if refers && d.at >= a.askedBefore.at && d.at-d.leadInSeconds <= a.moment && a.moment <= d.until {
 			return d
 		}
 	}
@@ -214,42 +214,42 @@ func (n *narrator) stepForLastingState(a *answer, e *scenario.Expectation) *draf
 }
 
 // whenExpectationHolds returns a time near the question's moment at which its expectation is known to hold.
-func (n *narrator) whenExpectationHolds(a *answer, e *scenario.Expectation, result *runner.ExpectationResult) (at float64, ok bool) {
+func (n *narrator) whenExpectationHolds(a *quizAnswer, e *scenario.Expectation, result *runner.ExpectationResult) (at float64, ok bool) {
 	switch {
 	case e == nil:
 		return 0, false
 	case e.Always != "" || e.Never != "":
 		at = a.moment
-		if change := n.nextChange(at - shortDelay); change > a.asked.at && change < at+shortDelay {
-			at = change - shortDelay // the picture must not show the next action yet
+		if change := n.nextChangeTime(at - maxEffectDelaySeconds); change > a.askedBefore.at && change < at+maxEffectDelaySeconds {
+			at = change - maxEffectDelaySeconds // the picture must not show the next action yet
 		}
 		if e.Between != nil {
 			at = min(max(at, toSeconds(e.Between.From)), toSeconds(e.Between.To))
 		}
 	case e.Finally != "":
 		at = n.recording.Length
-		if n.nextChange(a.moment) < at {
+		if n.nextChangeTime(a.moment) < at {
 			return 0, false
 		}
 	default:
 		at = toSeconds(result.T)
 	}
-	at = min(at, n.recording.Length-defaultHold)
-	return at, at > a.asked.at
+	at = min(at, n.recording.Length-defaultHoldSimSeconds)
+	return at, at > a.askedBefore.at
 }
 
 // addConclusion adds and returns a step that states one of the scenario's expectations. If that step was already added for another quiz
 // question, it is reused.
-func (n *narrator) addConclusion(e *scenario.Expectation, at float64) *draft {
+func (n *narrator) addConclusion(e *scenario.Expectation, at float64) *stepDraft {
 	id := "shown/" + cmp.Or(slug(e.Name), "expectation")
 	if d := n.draftWithID(id); d != nil && d.at == at {
 		return d
 	}
-	d := &draft{id: id, importance: major, conclusion: true, at: at, lead: at - n.lastChange(at),
+	d := &stepDraft{id: id, importance: importanceMajor, isConclusion: true, at: at, leadInSeconds: at - n.lastChangeTime(at),
 		sentence: e.Name, focus: n.troubledMachines(at)}
 	// Also highlight the pods from the major steps since the last action, because the conclusion follows from what happened to them.
 	for _, earlier := range n.drafts {
-		if earlier.at >= n.lastChange(at) && earlier.at <= at && earlier.importance == major {
+		if earlier.at >= n.lastChangeTime(at) && earlier.at <= at && earlier.importance == importanceMajor {
 			d.focus = append(d.focus, filter(earlier.focus, func(name string) bool { return kindOf(name) == "pod" })...)
 		}
 	}
@@ -270,10 +270,11 @@ func (n *narrator) addConclusion(e *scenario.Expectation, at float64) *draft {
 
 // latestMajorStep returns the last major step up to the time that a question is about. If there is none after the question is asked, it
 // returns the action before which the question is asked.
-func (n *narrator) latestMajorStep(a *answer) *draft {
-	latest := a.asked
+func (n *narrator) latestMajorStep(a *quizAnswer) *stepDraft {
+	latest := a.askedBefore
 	for _, d := range n.drafts {
-		if d.at > latest.at && d.at <= a.moment+shortDelay && d.importance == major && !d.detail && !d.excluded && !n.isAskedAbout(d) {
+		if d.at > latest.at && d.at <= a.moment+maxEffectDelaySeconds && d.importance == importanceMajor && !d.explainsMechanism &&
+			!d.excludedFromLesson && !n.isAskedAbout(d) {
 			latest = d
 		}
 	}

@@ -18,21 +18,21 @@ func (n *narrator) attachCommands() {
 	for _, d := range n.scenarioActions() {
 		step := d.step
 		lines := outputLines(step)
-		deciding := n.decidingLines(d, step, lines, earlier[step.Command])
+		deciding := n.linesToHighlight(d, step, lines, earlier[step.Command])
 		deciding = withoutRepetitions(deciding, lines)
 		earlier[step.Command] = lines
 		d.command = &film.Command{Text: printable.EscapeText(step.Command)}
 		var origins []int
-		d.command.Output, d.command.Deciding, origins = shorten(lines, deciding)
+		d.command.Output, d.command.Deciding, origins = shortenOutput(lines, deciding)
 		for _, line := range origins {
-			d.printed = append(d.printed, n.timeOfLine(step, line))
+			d.outputLineTimes = append(d.outputLineTimes, n.timeOfLine(step, line))
 		}
 		if !d.isReadOnly {
 			continue
 		}
 		if len(deciding) > 0 {
 			lines = pick(lines, deciding)
-			d.focus = n.namedIn(step, lines, d.at)
+			d.focus = n.machinesAndPodsNamedIn(step, lines, d.at)
 		}
 		d.reason = n.explainOutput(step, lines)
 	}
@@ -51,17 +51,17 @@ func (n *narrator) timeOfLine(step *runner.StepResult, line int) float64 {
 
 // commandAt returns the command of a step with its output, or nil if it has none. If some output was printed well after still, the time
 // of the step's still picture, a note such as "[printed later, at 1:30:]" is inserted before it.
-func commandAt(d *draft, still float64) *film.Command {
-	if len(d.printed) == 0 || last(d.printed) < still+defaultHold {
+func commandAt(d *stepDraft, still float64) *film.Command {
+	if len(d.outputLineTimes) == 0 || last(d.outputLineTimes) < still+defaultHoldSimSeconds {
 		return d.command
 	}
-	first := slices.IndexFunc(d.printed, func(t float64) bool { return t > still })
-	end := clock(last(d.printed))
+	first := slices.IndexFunc(d.outputLineTimes, func(t float64) bool { return t > still })
+	end := formatClock(last(d.outputLineTimes))
 	note := "[printed later, until " + end + ":]"
 	switch end {
-	case clock(still):
+	case formatClock(still):
 		note = "[printed a moment later:]"
-	case clock(d.printed[first]):
+	case formatClock(d.outputLineTimes[first]):
 		note = "[printed later, at " + end + ":]"
 	}
 	command := &film.Command{Text: d.command.Text, Output: slices.Insert(slices.Clone(d.command.Output), first, note)}
@@ -106,11 +106,11 @@ func outputLines(step *runner.StepResult) []string {
 	return lines
 }
 
-// decidingLines returns the indexes of the output lines to highlight, because they show the point of a step. earlier is the previous
+// linesToHighlight returns the indexes of the output lines to highlight, because they show the point of a step. earlier is the previous
 // output of the same command, or nil. It returns no lines rather than guess.
-func (n *narrator) decidingLines(d *draft, step *runner.StepResult, lines, earlier []string) []int {
+func (n *narrator) linesToHighlight(d *stepDraft, step *runner.StepResult, lines, earlier []string) []int {
 	if n.original != nil {
-		return decidingLinesOfChangedRun(lines, n.original.actionOnLine(step.Line))
+		return highlightsOfChangedRun(lines, n.original.actionOnLine(step.Line))
 	}
 	for _, change := range n.run.Scenario.Stage.Steps {
 		if change.ID == d.id && change.Deciding != "" {
@@ -125,7 +125,7 @@ func (n *narrator) decidingLines(d *draft, step *runner.StepResult, lines, earli
 		return nil
 	}
 	if earlier != nil {
-		if changed := changedLines(lines, earlier); isSelective(changed, lines) {
+		if changed := changedLines(lines, earlier); isWorthHighlighting(changed, lines) {
 			return changed
 		}
 	}
@@ -133,7 +133,7 @@ func (n *narrator) decidingLines(d *draft, step *runner.StepResult, lines, earli
 	naming := linesWhere(lines, func(line string) bool {
 		return slices.ContainsFunc(wordsOf(line), func(word string) bool { return slices.Contains(troubled, word) })
 	})
-	if step.ExitCode == 0 && isSelective(naming, lines) {
+	if step.ExitCode == 0 && isWorthHighlighting(naming, lines) {
 		return naming
 	}
 	return nil
@@ -200,8 +200,8 @@ func isTableHeader(line string) bool {
 	return line == strings.ToUpper(line) && strings.Contains(line, "  ")
 }
 
-// isSelective reports whether the chosen lines are worth highlighting: there are one to four of them, and other lines remain.
-func isSelective(chosen []int, lines []string) bool {
+// isWorthHighlighting reports whether the chosen lines are worth highlighting: there are one to four of them, and other lines remain.
+func isWorthHighlighting(chosen []int, lines []string) bool {
 	const most = 4
 	return len(chosen) > 0 && len(chosen) <= most && len(chosen) < len(lines)
 }
@@ -233,8 +233,8 @@ func (n *narrator) troubledMachines(t float64) []string {
 	return names
 }
 
-// namedIn returns the machines and pods mentioned in the given output lines, in the format of Step.Focus.
-func (n *narrator) namedIn(step *runner.StepResult, lines []string, t float64) []string {
+// machinesAndPodsNamedIn returns the machines and pods mentioned in the given output lines, in the format of Step.Focus.
+func (n *narrator) machinesAndPodsNamedIn(step *runner.StepResult, lines []string, t float64) []string {
 	words := wordsOf(strings.Join(lines, " "))
 	focus := filter(words, func(word string) bool { return n.machines[word] != nil })
 	for _, p := range n.podsNamedIn(step, lines) {
@@ -264,9 +264,9 @@ func (n *narrator) podsNamedIn(step *runner.StepResult, lines []string) []*film.
 	})
 }
 
-// shorten leaves out the middle of a long output, except for the lines to highlight, whose indexes are in deciding. marked has their
+// shortenOutput leaves out the middle of a long output, except for the lines to highlight, whose indexes are in deciding. marked has their
 // indexes in kept, and origins has the original index of each line in kept.
-func shorten(lines []string, deciding []int) (kept []string, marked, origins []int) {
+func shortenOutput(lines []string, deciding []int) (kept []string, marked, origins []int) {
 	const longest, head, tail, mostMarked = 16, 5, 5, 8
 	if len(lines) <= longest {
 		return lines, deciding, linesWhere(lines, func(string) bool { return true })
@@ -298,7 +298,7 @@ func (n *narrator) explainOutput(step *runner.StepResult, lines []string) string
 	t := toSeconds(step.T)
 	pods := n.podsNamedIn(step, lines)
 	for _, p := range pods {
-		if run := p.Runs.At(t); run.Containers > 0 && !n.isListed(podObject(p), t) {
+		if run := p.Runs.At(t); run.Containers > 0 && !n.podExistsInAPI(podObject(p), t) {
 			return fmt.Sprintf("the kubelet on %s has not noticed that the API no longer has this pod", run.Machine)
 		}
 	}
@@ -322,8 +322,8 @@ func (n *narrator) explainOutput(step *runner.StepResult, lines []string) string
 	return ""
 }
 
-// isListed reports whether the API has a pod of the given name.
-func (n *narrator) isListed(pod string, t float64) bool {
+// podExistsInAPI reports whether the API has a pod of the given name.
+func (n *narrator) podExistsInAPI(pod string, t float64) bool {
 	return slices.ContainsFunc(n.recording.Pods, func(p film.Pod) bool { return podObject(&p) == pod && p.API.At(t).Status != "" })
 }
 

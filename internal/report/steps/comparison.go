@@ -31,10 +31,10 @@ func normalizedLines(lines []string) []string {
 	return all
 }
 
-// decidingLinesOfChangedRun returns the output lines to highlight for a command in a run with a changed setting. old is the same
+// highlightsOfChangedRun returns the output lines to highlight for a command in a run with a changed setting. old is the same
 // command in the original run, and may be nil. If both printed the same, the same lines are highlighted. Otherwise the new lines are,
 // provided that there are only a few.
-func decidingLinesOfChangedRun(lines []string, old *draft) []int {
+func highlightsOfChangedRun(lines []string, old *stepDraft) []int {
 	if old == nil {
 		return nil
 	}
@@ -47,7 +47,7 @@ func decidingLinesOfChangedRun(lines []string, old *draft) []int {
 		isLog := strings.HasPrefix(line, `{"level"`)
 		return line != "" && !isLog && !isTableHeader(line) && !slices.Contains(known, normalizeLine(line))
 	})
-	if isSelective(added, lines) {
+	if isWorthHighlighting(added, lines) {
 		return added
 	}
 	return nil
@@ -65,20 +65,20 @@ func (n *narrator) reuseSentences() {
 			continue
 		}
 		// Never reuse the sentence for a fault command, because it may hit a different machine in this run.
-		isFault := slices.ContainsFunc(callsOf(d.step.Command, ""), func(c call) bool { return c.words[0] == "fault" })
+		isFault := slices.ContainsFunc(callsOf(d.step.Command, ""), func(c shellCall) bool { return c.words[0] == "fault" })
 		if !isFault && slices.Equal(normalizedLines(outputLines(old.step)), normalizedLines(outputLines(d.step))) &&
-			slices.Equal(n.original.kindsDuring(old), n.kindsDuring(d)) {
+			slices.Equal(n.original.stepKindsDuring(old), n.stepKindsDuring(d)) {
 			d.sentence = old.sentence
 		}
 	}
 }
 
-// kindsDuring returns the kinds of the major steps from an action until shortly after its end, in alphabetical order.
-func (n *narrator) kindsDuring(action *draft) []string {
-	during := filter(n.drafts, func(d *draft) bool {
-		return d.isMajorClusterEvent() && d.at >= action.at && d.at <= n.endOf(action.step)+shortDelay
+// stepKindsDuring returns the kinds of the major steps from an action until shortly after its end, in alphabetical order.
+func (n *narrator) stepKindsDuring(action *stepDraft) []string {
+	during := filter(n.drafts, func(d *stepDraft) bool {
+		return d.isMajorClusterEvent() && d.at >= action.at && d.at <= n.endOf(action.step)+maxEffectDelaySeconds
 	})
-	return slices.Sorted(slices.Values(distinct(during, (*draft).kind)))
+	return slices.Sorted(slices.Values(distinct(during, (*stepDraft).kind)))
 }
 
 // resultOf says how a step of the scenario ended.
@@ -93,8 +93,8 @@ func resultOf(step *runner.StepResult) string {
 }
 
 // changedResults returns the actions that end differently than in the original run.
-func (n *narrator) changedResults() []*draft {
-	return filter(n.scenarioActions(), func(d *draft) bool {
+func (n *narrator) changedResults() []*stepDraft {
+	return filter(n.scenarioActions(), func(d *stepDraft) bool {
 		old := n.original.actionOnLine(d.step.Line)
 		return old != nil && resultOf(old.step) != resultOf(d.step)
 	})
@@ -103,11 +103,11 @@ func (n *narrator) changedResults() []*draft {
 // stepsThatDiffer returns the steps that show how the run with the changed setting differs from the original: the first two commands that
 // end differently, the first major event of a kind that the original run lacks, and the longest outage of each traffic probe that has
 // many more failed requests.
-func (n *narrator) stepsThatDiffer() []*draft {
+func (n *narrator) stepsThatDiffer() []*stepDraft {
 	const mostCommands = 2
 	changed := n.changedResults()
 	changed = changed[:min(len(changed), mostCommands)]
-	if i := slices.IndexFunc(n.drafts, func(d *draft) bool {
+	if i := slices.IndexFunc(n.drafts, func(d *stepDraft) bool {
 		return d.isMajorClusterEvent() && d.kind() != "failing" && !slices.ContainsFunc(n.original.drafts, d.correspondsTo)
 	}); i >= 0 {
 		changed = append(changed, n.drafts[i])
@@ -117,27 +117,27 @@ func (n *narrator) stepsThatDiffer() []*draft {
 		if old := n.original.probeNamed(probe.Name); old == nil || probe.Failed <= old.Failed || !failuresDiffer(old, probe) {
 			continue
 		}
-		outages := filter(n.drafts, func(d *draft) bool {
-			return d.kind() == "failing" && strings.Split(d.id, "/")[1] == probe.Name && (probe.Service != "" || d.importance > minor)
+		outages := filter(n.drafts, func(d *stepDraft) bool {
+			return d.kind() == "failing" && strings.Split(d.id, "/")[1] == probe.Name && (probe.Service != "" || d.importance > importanceMinor)
 		})
 		if len(outages) > 0 {
-			changed = append(changed, slices.MaxFunc(outages, func(a, b *draft) int { return cmp.Compare(a.until-a.at, b.until-b.at) }))
+			changed = append(changed, slices.MaxFunc(outages, func(a, b *stepDraft) int { return cmp.Compare(a.until-a.at, b.until-b.at) }))
 		}
 	}
 	return changed
 }
 
 // compareResults returns a sentence for each command among the given steps that ends differently than in the original run.
-func (n *narrator) compareResults(shown []*draft) []string {
+func (n *narrator) compareResults(shown []*stepDraft) []string {
 	var texts []string
-	for _, d := range filter(n.changedResults(), func(d *draft) bool { return slices.Contains(shown, d) }) {
+	for _, d := range filter(n.changedResults(), func(d *stepDraft) bool { return slices.Contains(shown, d) }) {
 		old := n.original.actionOnLine(d.step.Line).step
 		name := "the script"
 		script := slices.Concat(d.step.FailedCommands, old.FailedCommands, []string{d.step.Command})[0]
 		if calls := callsOf(script, ""); len(calls) > 0 {
 			name = representativeCommand(calls).name()
 		}
-		texts = append(texts, fmt.Sprintf("at %s, %s %s; before, it %s", clock(d.at), name, resultOf(d.step), resultOf(old)))
+		texts = append(texts, fmt.Sprintf("at %s, %s %s; before, it %s", formatClock(d.at), name, resultOf(d.step), resultOf(old)))
 	}
 	return texts
 }
@@ -182,14 +182,14 @@ func (n *narrator) compareProbes() []string {
 		switch {
 		case !isLarge && !failuresDiffer(old, probe):
 		case probe.Failed == 0:
-			texts = append(texts, fmt.Sprintf("no %s failed; before, %s did", requests, number(old.Failed)))
+			texts = append(texts, fmt.Sprintf("no %s failed; before, %s did", requests, spellOutNumber(old.Failed)))
 		case isLarge && old.Failed == 0:
-			texts = append(texts, fmt.Sprintf("%s failed for %s in all; before, none failed", requests, duration(is)))
+			texts = append(texts, fmt.Sprintf("%s failed for %s in all; before, none failed", requests, formatDuration(is)))
 		case isLarge && was > 0 && is > 0:
-			texts = append(texts, fmt.Sprintf("%s failed for %s in all; before, for %s", requests, duration(is), duration(was)))
+			texts = append(texts, fmt.Sprintf("%s failed for %s in all; before, for %s", requests, formatDuration(is), formatDuration(was)))
 		default:
-			texts = append(texts, fmt.Sprintf("%s failed; before, %s did", failedOutOf(probe.Failed, probe.OK+probe.Failed, requests),
-				number(old.Failed)))
+			texts = append(texts, fmt.Sprintf("%s failed; before, %s did", describeFailedCount(probe.Failed, probe.OK+probe.Failed, requests),
+				spellOutNumber(old.Failed)))
 		}
 	}
 	return texts

@@ -11,11 +11,11 @@ import (
 
 // An election holds the times and messages of one etcd leader election.
 type election struct {
-	winner     *member
-	term       uint64
-	at         float64
-	leaderless float64 // when etcd last had a leader with a quorum; equal to at if it was never without one
-	quorate    float64 // the time since which a quorum of members has been up and connected
+	winner          *member
+	term            uint64
+	at              float64
+	leaderlessSince float64 // when etcd last had a leader with a quorum; equal to at if it was never without one
+	hasQuorumSince  float64 // the time since which a quorum of members has been up and connected
 
 	preVotes, preVoteResponses hop
 	votes, voteResponses       hop
@@ -32,7 +32,7 @@ func (n *narrator) explainElections() {
 		}
 		el := n.newElection(winner, e)
 		n.addResult(el, e)
-		if !explainedOne && len(el.preVotes) > 0 && el.quorate <= el.leaderless && el.leaderless < el.at {
+		if !explainedOne && len(el.preVotes) > 0 && el.hasQuorumSince <= el.leaderlessSince && el.leaderlessSince < el.at {
 			n.addTimeout(el)
 			n.addCampaign(el)
 			explainedOne = true
@@ -51,8 +51,8 @@ func (n *narrator) newElection(winner *member, e *sim.Event) *election {
 		}
 		return el.at
 	}
-	el.leaderless = since(func(s etcdStatus) bool { return s.leader == nil })
-	el.quorate = since(etcdStatus.hasQuorum)
+	el.leaderlessSince = since(func(s etcdStatus) bool { return s.leader == nil })
+	el.hasQuorumSince = since(etcdStatus.hasQuorum)
 
 	const longestCampaign = 5 // seconds; with very slow links, the messages of an election are not shown
 	inTerm := func(m *film.Message) bool { return m.Term == el.term }
@@ -62,7 +62,7 @@ func (n *narrator) newElection(winner *member, e *sim.Event) *election {
 	}
 	asked := n.sentAt(el.votes)
 	el.voteResponses = n.sentBetween(asked, el.at, ofKind(film.RaftVoteResponse), sentTo(winner.endpoint))
-	rounds := n.rounds(n.sentBetween(asked-longestCampaign, asked, ofKind(film.RaftPreVote), sentBy(winner.endpoint), inTerm))
+	rounds := n.groupBySendTime(n.sentBetween(asked-longestCampaign, asked, ofKind(film.RaftPreVote), sentBy(winner.endpoint), inTerm))
 	if len(rounds) > 0 {
 		el.preVotes = last(rounds)
 		el.preVoteResponses = n.sentBetween(n.sentAt(el.preVotes), asked, ofKind(film.RaftPreVoteResponse), sentTo(winner.endpoint))
@@ -73,37 +73,37 @@ func (n *narrator) newElection(winner *member, e *sim.Event) *election {
 // addResult adds the step in which the winner becomes the leader.
 func (n *narrator) addResult(el *election, e *sim.Event) {
 	const settled = 3.0 // seconds within which the other members learn of the new leader
-	status := n.etcd.At(el.at + shortestStep)
-	d := &draft{id: "elected", lens: film.LensRaft, importance: major, at: el.at, focus: []string{string(el.winner.endpoint)},
+	status := n.etcd.At(el.at + minStepGapSimSeconds)
+	d := &stepDraft{id: "elected", lens: film.LensRaft, importance: importanceMajor, at: el.at, focus: []string{string(el.winner.endpoint)},
 		hops: []hop{el.preVotes, el.preVoteResponses, el.votes, el.voteResponses}}
-	d.lead = el.at - max(el.leaderless, el.quorate)
-	d.sentence = fmt.Sprintf("with %s votes of %s, %s becomes the leader of etcd", number(story.QuorumSize(status.voters)),
-		number(status.voters), el.winner.name())
+	d.leadInSeconds = el.at - max(el.leaderlessSince, el.hasQuorumSince)
+	d.sentence = fmt.Sprintf("with %s votes of %s, %s becomes the leader of etcd", spellOutNumber(story.QuorumSize(status.voters)),
+		spellOutNumber(status.voters), el.winner.name())
 	// Report only the time without a leader. Writes may fail for longer, for example during an alarm or until the API servers are back.
-	noLeader := "there was no working leader for " + duration(el.at-el.leaderless)
+	noLeader := "there was no working leader for " + formatDuration(el.at-el.leaderlessSince)
 	switch {
 	case status.voters == 1:
 		d.id = "etcd-up"
-		d.importance = minor
+		d.importance = importanceMinor
 		d.sentence = "etcd on " + el.winner.name() + " runs again"
 		d.reason = "as the only member, it elects itself"
 	case status.leader != el.winner:
-		d.importance = minor
+		d.importance = importanceMinor
 		d.sentence = el.winner.name() + " becomes a leader of etcd"
-	case el.quorate > el.leaderless:
+	case el.hasQuorumSince > el.leaderlessSince:
 		d.id = "quorum-back"
 		d.sentence = fmt.Sprintf("etcd has a quorum again, and elects %s", el.winner.name())
 		d.reason = noLeader
-	case len(el.votes) > 0 && len(el.preVotes) == 0 && el.at-el.leaderless < 0.1:
+	case len(el.votes) > 0 && len(el.preVotes) == 0 && el.at-el.leaderlessSince < 0.1:
 		d.id = "handed-over"
-		d.importance = notable
+		d.importance = importanceNotable
 		d.sentence = "etcd's leader hands over to " + el.winner.name()
 		d.reason = "no timer has to run out, so writes hardly pause"
-		if n.etcd.At(el.at+shortDelay).leader == nil { // The new leader is gone a moment later, because all members are being stopped in turn.
-			d.importance = minor
+		if n.etcd.At(el.at+maxEffectDelaySeconds).leader == nil { // The new leader is gone a moment later, because all members are being stopped in turn.
+			d.importance = importanceMinor
 			d.reason = ""
 		}
-	case el.leaderless < el.at:
+	case el.leaderlessSince < el.at:
 		d.reason = noLeader
 	}
 	n.add(d, e)
@@ -112,19 +112,19 @@ func (n *narrator) addResult(el *election, e *sim.Event) {
 
 // addTimeout adds the step in which the followers wait for a leader that is gone.
 func (n *narrator) addTimeout(el *election) {
-	preVotes := n.sentBetween(el.leaderless, el.at, ofKind(film.RaftPreVote))
+	preVotes := n.sentBetween(el.leaderlessSince, el.at, ofKind(film.RaftPreVote))
 	if len(preVotes) == 0 {
 		return
 	}
 	first := n.sentAt(preVotes)
-	d := &draft{id: "election/timers", lens: film.LensRaft, detail: true, importance: major,
+	d := &stepDraft{id: "election/timers", lens: film.LensRaft, explainsMechanism: true, importance: importanceMajor,
 		sentence: "no heartbeat arrives, so the election timers of the followers run down",
 		reason:   "each has a random length, so that they rarely run out together"}
 	var lengths, owners []string
 	for _, timer := range n.recording.Timers {
-		countdown := timer.Countdowns.At((el.leaderless + first) / 2)
+		countdown := timer.Countdowns.At((el.leaderlessSince + first) / 2)
 		m := n.memberNamed(memberName(timer.Owner))
-		if timer.Setting == "election-timeout" && countdown.Deadline > 0 && m != nil && m.roles.At(first-shortestStep).Role == "follower" {
+		if timer.Setting == "election-timeout" && countdown.Deadline > 0 && m != nil && m.roles.At(first-minStepGapSimSeconds).Role == "follower" {
 			length := story.FormatDuration(toDuration(countdown.Deadline - countdown.Start))
 			lengths = append(lengths, length)
 			owners = append(owners, length+" on "+m.name())
@@ -132,33 +132,33 @@ func (n *narrator) addTimeout(el *election) {
 		}
 	}
 	if len(slices.Compact(lengths)) > 1 && len(owners) <= 4 {
-		d.reason = "their lengths are random: " + list(owners)
+		d.reason = "their lengths are random: " + joinWords(owners)
 	}
-	n.addWait(d, el.leaderless, first)
+	n.addWait(d, el.leaderlessSince, first)
 }
 
 // addCampaign adds the steps in which members ask for votes.
 func (n *narrator) addCampaign(el *election) {
-	newStep := func(id string, level importance, sentence, reason string) *draft {
-		return &draft{id: "election/" + id, lens: film.LensRaft, detail: true, importance: level, sentence: sentence, reason: reason}
+	newStep := func(id string, level importance, sentence, reason string) *stepDraft {
+		return &stepDraft{id: "election/" + id, lens: film.LensRaft, explainsMechanism: true, importance: level, sentence: sentence, reason: reason}
 	}
-	preVote := newStep("pre-vote", major, el.winner.name()+"'s timer runs out, and it asks whether it could win",
+	preVote := newStep("pre-vote", importanceMajor, el.winner.name()+"'s timer runs out, and it asks whether it could win",
 		"this pre-vote keeps a member that is cut off from disturbing the others")
-	earlier := n.rounds(n.sentBetween(el.leaderless, n.sentAt(el.preVotes)-shortestStep, ofKind(film.RaftPreVote)))
+	earlier := n.groupBySendTime(n.sentBetween(el.leaderlessSince, n.sentAt(el.preVotes)-minStepGapSimSeconds, ofKind(film.RaftPreVote)))
 	if len(earlier) > 0 && n.sentAt(el.preVotes)-n.sentAt(earlier[0]) > 0.01 {
 		loser := n.message(earlier[0][0]).Path[0]
-		d := newStep("first-try", notable, memberName(loser)+"'s timer runs out first, but it does not get enough votes",
+		d := newStep("first-try", importanceNotable, memberName(loser)+"'s timer runs out first, but it does not get enough votes",
 			n.whyNotElected(loser, n.sentAt(earlier[0])))
-		d.lead = n.sentAt(earlier[0]) - el.leaderless
-		n.addHops(d, n.where(earlier[0], sentBy(loser)))
+		d.leadInSeconds = n.sentAt(earlier[0]) - el.leaderlessSince
+		n.addHops(d, n.filterMessages(earlier[0], sentBy(loser)))
 		preVote.sentence = fmt.Sprintf("after %s has tried in vain, %s asks whether it could win", memberName(loser), el.winner.name())
 		if loser == el.winner.endpoint {
 			preVote.sentence = el.winner.name() + "'s timer runs out again, and it asks once more whether it could win"
 		}
 	}
-	preVote.lead = n.sentAt(el.preVotes) - el.leaderless
+	preVote.leadInSeconds = n.sentAt(el.preVotes) - el.leaderlessSince
 	n.addHops(preVote, el.preVotes)
-	n.addHops(newStep("vote", major, fmt.Sprintf("%s begins term %d, and asks for votes", el.winner.name(), el.term),
+	n.addHops(newStep("vote", importanceMajor, fmt.Sprintf("%s begins term %d, and asks for votes", el.winner.name(), el.term),
 		"a member votes only once in a term, so no two can win it"), el.preVotes, el.preVoteResponses, el.votes)
 }
 
@@ -169,11 +169,11 @@ func (n *narrator) whyNotElected(candidate film.Endpoint, t float64) string {
 	others := filter(n.members, func(m *member) bool { return m.endpoint != candidate && n.isVoter(m, t) && n.isUp(m, t) })
 	responses := n.sentBetween(t, t+answered, ofKind(film.RaftPreVoteResponse), sentTo(candidate))
 	switch {
-	case len(n.where(responses, func(m *film.Message) bool { return m.Failed })) > 0 &&
+	case len(n.filterMessages(responses, func(m *film.Message) bool { return m.Failed })) > 0 &&
 		slices.ContainsFunc(others, func(m *member) bool { return m.raft.At(t).Last > own.Last }):
 		return "a member refuses a candidate whose log is shorter than its own"
 	case len(responses) == 0 && slices.ContainsFunc(others, func(m *member) bool {
-		return m.roles.At(t).Role == "follower" && !n.isCut(m.endpoint.Machine(), candidate.Machine(), t)
+		return m.roles.At(t).Role == "follower" && !n.isLinkCut(m.endpoint.Machine(), candidate.Machine(), t)
 	}):
 		return "a follower ignores candidates for one election-timeout after the last heartbeat"
 	}

@@ -23,58 +23,58 @@ type simpleEvent struct {
 }
 
 var simpleEvents = []simpleEvent{
-	{"DetachWaits", "volume-stuck", film.LensHeartbeats, major, func(e *sim.Event, _ string, count int) (string, string) {
+	{"DetachWaits", "volume-stuck", film.LensHeartbeats, importanceMajor, func(e *sim.Event, _ string, count int) (string, string) {
 		return inflect(count, "{a volume stays|{n} volumes stay} attached to %s", nameOf(e.Related)),
-			fmt.Sprintf("the controller manager waits up to %s for its kubelet to unmount it", duration(e.Wait.Seconds()))
+			fmt.Sprintf("the controller manager waits up to %s for its kubelet to unmount it", formatDuration(e.Wait.Seconds()))
 	}},
-	{"ForceDetach", "volume-detached", film.LensHeartbeats, major, func(e *sim.Event, _ string, count int) (string, string) {
+	{"ForceDetach", "volume-detached", film.LensHeartbeats, importanceMajor, func(e *sim.Event, _ string, count int) (string, string) {
 		return inflect(count, "{the volume is|{n} volumes are} detached from %s by force", nameOf(e.Related)),
-			fmt.Sprintf("its kubelet has not answered for %s (%s)", duration(e.Wait.Seconds()), e.Setting)
+			fmt.Sprintf("its kubelet has not answered for %s (%s)", formatDuration(e.Wait.Seconds()), e.Setting)
 	}},
-	{"FailedAttachVolume", "volume-wait", film.LensHeartbeats, notable, func(e *sim.Event, pods string, count int) (string, string) {
+	{"FailedAttachVolume", "volume-wait", film.LensHeartbeats, importanceNotable, func(e *sim.Event, pods string, count int) (string, string) {
 		why := "a ReadWriteOnce volume can be attached to only one node"
 		if kindOf(e.Related) == "volumeattachment" {
 			why = "the controller manager could not create a VolumeAttachment"
 		}
 		return inflect(count, "%s {waits for its volume|wait for their volumes}", pods), why
 	}},
-	{"SuccessfulAttachVolume", "volume-attached", film.LensWrite, minor, func(_ *sim.Event, pods string, count int) (string, string) {
+	{"SuccessfulAttachVolume", "volume-attached", film.LensWrite, importanceMinor, func(_ *sim.Event, pods string, count int) (string, string) {
 		return inflect(count, "%s {gets its volume|get their volumes}", pods), ""
 	}},
-	{"DeletionByPodGC", "collected", film.LensHeartbeats, major, func(e *sim.Event, pods string, _ int) (string, string) {
+	{"DeletionByPodGC", "collected", film.LensHeartbeats, importanceMajor, func(e *sim.Event, pods string, _ int) (string, string) {
 		return "the controller manager removes " + pods + " without asking a kubelet", e.Message
 	}},
-	{"FailedCreate", "cannot-create", film.LensWrite, major, func(e *sim.Event, owners string, _ int) (string, string) {
+	{"FailedCreate", "cannot-create", film.LensWrite, importanceMajor, func(e *sim.Event, owners string, _ int) (string, string) {
 		return "the controller manager cannot create pods for " + owners, e.Message
 	}},
-	{"AddressDropped", "virtual-ip-dropped", film.LensWrite, major, func(_ *sim.Event, machines string, count int) (string, string) {
+	{"AddressDropped", "virtual-ip-dropped", film.LensWrite, importanceMajor, func(_ *sim.Event, machines string, count int) (string, string) {
 		return inflect(count, "%s {drops|drop} the virtual IP", machines), ""
 	}},
-	{"FullDisruption", "evictions-stop", film.LensHeartbeats, major, func(*sim.Event, string, int) (string, string) {
+	{"FullDisruption", "evictions-stop", film.LensHeartbeats, importanceMajor, func(*sim.Event, string, int) (string, string) {
 		return "the controller manager stops all evictions", "when every node is NotReady, the fault is probably not in the nodes"
 	}},
-	{"Failed", "cannot-start", film.LensWrite, major, func(e *sim.Event, pods string, count int) (string, string) {
+	{"Failed", "cannot-start", film.LensWrite, importanceMajor, func(e *sim.Event, pods string, count int) (string, string) {
 		return inflect(count, "%s {does|do} not start", pods), "the kubelet says: " + e.Message
 	}},
-	{"Unhealthy", "unhealthy", film.LensTraffic, notable, func(e *sim.Event, pods string, count int) (string, string) {
+	{"Unhealthy", "unhealthy", film.LensTraffic, importanceNotable, func(e *sim.Event, pods string, count int) (string, string) {
 		return inflect(count, "%s {fails its|fail their} %s probe", pods, strings.ToLower(e.How)), e.Message
 	}},
-	{"Evicted", "kubelet-evicts", film.LensHeartbeats, major, func(e *sim.Event, pods string, _ int) (string, string) {
+	{"Evicted", "kubelet-evicts", film.LensHeartbeats, importanceMajor, func(e *sim.Event, pods string, _ int) (string, string) {
 		return "the kubelet evicts " + pods, e.Message
 	}},
-	{"Preempted", "preempted", film.LensWrite, major, func(_ *sim.Event, pods string, _ int) (string, string) {
+	{"Preempted", "preempted", film.LensWrite, importanceMajor, func(_ *sim.Event, pods string, _ int) (string, string) {
 		return "the scheduler preempts " + pods, "a pod with a higher priority needs the room"
 	}},
-	{"Completed", "completed", film.LensWrite, minor, func(_ *sim.Event, jobs string, count int) (string, string) {
+	{"Completed", "completed", film.LensWrite, importanceMinor, func(_ *sim.Event, jobs string, count int) (string, string) {
 		return inflect(count, "the {Job|Jobs} %s {is|are} complete", jobs), ""
 	}},
-	{"MemberFailed", "etcd-fails", film.LensRaft, major, func(e *sim.Event, members string, _ int) (string, string) {
+	{"MemberFailed", "etcd-fails", film.LensRaft, importanceMajor, func(e *sim.Event, members string, _ int) (string, string) {
 		return "etcd cannot run on " + members, "its error is: " + e.Message
 	}},
-	{"ClusterIDMismatch", "cluster-id-mismatch", film.LensRaft, major, func(*sim.Event, string, int) (string, string) {
+	{"ClusterIDMismatch", "cluster-id-mismatch", film.LensRaft, importanceMajor, func(*sim.Event, string, int) (string, string) {
 		return "members of etcd reject each other's messages", "they have different cluster IDs, so they belong to different clusters"
 	}},
-	{"AlarmRaised", "etcd-full", film.LensRaft, major, func(e *sim.Event, _ string, _ int) (string, string) {
+	{"AlarmRaised", "etcd-full", film.LensRaft, importanceMajor, func(e *sim.Event, _ string, _ int) (string, string) {
 		return "etcd raises an alarm, and rejects writes", e.Message
 	}},
 }
@@ -91,10 +91,10 @@ func (n *narrator) explainSimpleEvents() {
 	for _, simple := range simpleEvents {
 		for _, all := range groupByTimeWindow(n.events(simple.reason), recurring, n.timeAndWorkload) {
 			first := all[0]
-			events := filter(all, func(e *sim.Event) bool { return n.timeOf(e)-n.timeOf(first) < podWindow })
-			d := &draft{id: simple.kind, lens: simple.lens, importance: simple.importance, at: n.timeOf(last(events))}
+			events := filter(all, func(e *sim.Event) bool { return n.timeOf(e)-n.timeOf(first) < podGroupingSeconds })
+			d := &stepDraft{id: simple.kind, lens: simple.lens, importance: simple.importance, at: n.timeOf(last(events))}
 			names := distinct(events, func(e *sim.Event) string { return n.states.ObjectLabel(e.Object) })
-			subject := list(names)
+			subject := joinWords(names)
 			describe := simple.describe
 			if pods := n.podsOf(events); len(pods) > 0 {
 				if first.Reason == "FailedAttachVolume" && !slices.ContainsFunc(pods, func(p *story.PodLifecycle) bool { return p.MountsPVC }) {
@@ -104,19 +104,19 @@ func (n *narrator) explainSimpleEvents() {
 				d.lens = simple.lens
 				subject = n.podList(pods, "")
 				if (first.Reason == "Failed" || first.Reason == "Unhealthy") && n.becomesReadySoon(pods[0], d.at) {
-					d.importance = minor
+					d.importance = importanceMinor
 				}
 			} else if kindOf(first.Object) == "pod" { // a static pod
-				d.importance = minor
+				d.importance = importanceMinor
 			}
 			if kindOf(first.Related) == "node" {
 				d.focus = append(d.focus, nameOf(first.Related))
 			}
 			if first.Since != 0 {
-				d.lead = first.Wait.Seconds()
+				d.leadInSeconds = first.Wait.Seconds()
 			}
-			if m := n.memberNamed(names[0]); first.Reason == "MemberFailed" && m != nil && n.isUp(m, d.at+longestBinding) {
-				d.importance = minor // the etcd member is up again a few seconds later
+			if m := n.memberNamed(names[0]); first.Reason == "MemberFailed" && m != nil && n.isUp(m, d.at+pendingThresholdSeconds) {
+				d.importance = importanceMinor // the etcd member is up again a few seconds later
 			}
 			d.sentence, d.reason = describe(first, subject, len(names))
 			d.reason = abbreviate(d.reason)
@@ -139,17 +139,17 @@ func (n *narrator) timeAndWorkload(e *sim.Event) (float64, string) {
 func (n *narrator) explainRemainingEvents() {
 	for _, entry := range story.BuildTimeline(n.run) {
 		if entry.IsNote {
-			n.add(&draft{id: "note", importance: major, at: toSeconds(entry.T), sentence: entry.Lines[0].Text})
+			n.add(&stepDraft{id: "note", importance: importanceMajor, at: toSeconds(entry.T), sentence: entry.Lines[0].Text})
 		}
 		events := entry.Events()
-		if entry.Act || len(events) == 0 || slices.ContainsFunc(events, func(e *sim.Event) bool { return n.explained[*e] }) {
+		if entry.Act || len(events) == 0 || slices.ContainsFunc(events, func(e *sim.Event) bool { return n.explainedEvents[*e] }) {
 			continue
 		}
 		e := events[0]
-		d := &draft{id: "event/" + slug(e.Reason), lens: lensOfEvent(e), importance: notable, at: n.timeOf(e),
+		d := &stepDraft{id: "event/" + slug(e.Reason), lens: lensOfEvent(e), importance: importanceNotable, at: n.timeOf(e),
 			sentence: abbreviate(entry.Lines[0].Text)}
 		if e.Reason == "ContainerDied" { // A container exit that no other step explains is from a static pod, whose restarts are routine.
-			d.importance = minor
+			d.importance = importanceMinor
 		}
 		if entry.Who != "" && kindOf(e.Object) != "controller" && !strings.Contains(d.sentence, entry.Who) {
 			d.sentence = entry.Who + ": " + d.sentence

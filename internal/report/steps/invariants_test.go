@@ -40,9 +40,9 @@ func checkInvariants(t *testing.T, run *story.RunRecord) {
 	require.Equal(t, all, Derive(run), "the same run gives the same steps")
 	assert.Len(t, idsOf(all), len(all), "IDs are unique")
 	assert.Len(t, filter(all, func(s film.Step) bool { return s.Command != nil }), len(run.Steps), "each command has a step")
-	checkSequence(t, run, filter(all, func(s film.Step) bool { return !s.Aside }))
+	checkSequence(t, run, filter(all, func(s film.Step) bool { return !s.OnlyInOwnLens }))
 	for _, lens := range film.Lenses() {
-		checkSequence(t, run, filter(all, func(s film.Step) bool { return s.Action || s.Lens == lens }))
+		checkSequence(t, run, filter(all, func(s film.Step) bool { return s.IsUserAction || s.Lens == lens }))
 	}
 	checkCausesComeFirst(t, run)
 
@@ -68,13 +68,13 @@ func checkSequence(t *testing.T, run *story.RunRecord, steps []film.Step) {
 		for _, shot := range step.Shots {
 			assert.True(t, now <= shot.From && shot.From < shot.To && shot.Seconds > 0, "%s: %v follows %v", step.ID, shot, now)
 			now = shot.To
-			showsStill := shot.From <= step.Still && step.Still < shot.To
+			showsStill := shot.From <= step.StillFrameAt && step.StillFrameAt < shot.To
 			hasStill = hasStill || showsStill
 			if shot.IsHop() {
 				checkHop(t, run, &step, shot, showsStill)
 			}
 		}
-		assert.True(t, hasStill, "%s: no shot of %v has the still at %v", step.ID, step.Shots, step.Still)
+		assert.True(t, hasStill, "%s: no shot of %v has the still at %v", step.ID, step.Shots, step.StillFrameAt)
 		if step.Command != nil {
 			for _, line := range step.Command.Deciding {
 				assert.Less(t, line, len(step.Command.Output), step.ID)
@@ -88,11 +88,11 @@ func checkHop(t *testing.T, run *story.RunRecord, step *film.Step, shot film.Sho
 	for _, index := range shot.Messages {
 		require.Less(t, index, len(run.Recording.Messages), step.ID)
 		m := &run.Recording.Messages[index]
-		travels = travels || m.Sent < shot.To && (m.Lost() || m.Arrived > shot.From)
-		travelsInStill = travelsInStill || m.Sent <= step.Still && (m.Lost() || step.Still <= m.Arrived)
+		travels = travels || m.Sent < shot.To && (m.Lost() || m.ArrivedAt > shot.From)
+		travelsInStill = travelsInStill || m.Sent <= step.StillFrameAt && (m.Lost() || step.StillFrameAt <= m.ArrivedAt)
 	}
 	assert.True(t, travels, "%s: no message travels in %v", step.ID, shot)
-	assert.True(t, travelsInStill || !showsStill, "%s: no message travels at %v", step.ID, step.Still)
+	assert.True(t, travelsInStill || !showsStill, "%s: no message travels at %v", step.ID, step.StillFrameAt)
 }
 
 // checkCausesComeFirst checks that no step accounts for an event whose cause a later step accounts for. Only the first event of
@@ -119,7 +119,7 @@ func checkCausesComeFirst(t *testing.T, run *story.RunRecord) {
 func checkStatements(t *testing.T, run *story.RunRecord, steps []film.Step) {
 	states := run.IndexStates()
 	for _, step := range steps {
-		still := run.Start.Add(toDuration(step.Still))
+		still := run.Start.Add(toDuration(step.StillFrameAt))
 		kind, subject, _ := strings.Cut(step.ID, "/")
 		subject, _, _ = strings.Cut(subject, "/")
 		switch kind {
@@ -132,8 +132,8 @@ func checkStatements(t *testing.T, run *story.RunRecord, steps []film.Step) {
 		case "takeover":
 			assert.False(t, states.At(story.LeaderChange, "kube-"+subject, still).Leaderless(), step.ID)
 		}
-		for _, component := range leaderElected {
-			if strings.Contains(step.Reason, "o "+componentName(component)+" is active") && !step.Action {
+		for _, component := range leaderElectedComponents {
+			if strings.Contains(step.Reason, "o "+componentName(component)+" is active") && !step.IsUserAction {
 				assert.True(t, states.At(story.LeaderChange, component, still).Leaderless(), "%s: %s", step.ID, step.Reason)
 			}
 		}

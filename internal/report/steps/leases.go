@@ -10,23 +10,23 @@ import (
 	"ksim/sim"
 )
 
-// leaderElected lists the components that use leader election: only the instance that holds the Lease is active.
-var leaderElected = []string{film.ControllerManager, film.Scheduler}
+// leaderElectedComponents lists the components that use leader election: only the instance that holds the Lease is active.
+var leaderElectedComponents = []string{film.ControllerManager, film.Scheduler}
 
 func leaseOf(component string) string { return "lease/kube-system/" + component }
 
 // explainLeases adds steps for controller managers and schedulers that gain or lose leadership.
 func (n *narrator) explainLeases() {
 	const together = 8.0 // seconds; the two components poll their Leases independently
-	events := filter(n.events("LeaderElection"), func(e *sim.Event) bool { return slices.Contains(leaderElected, e.Component) })
+	events := filter(n.events("LeaderElection"), func(e *sim.Event) bool { return slices.Contains(leaderElectedComponents, e.Component) })
 	for _, all := range n.groupEvents(events, together) {
 		// The step is placed at the controller manager's event, if there is one, because the following steps show that component's work.
 		main := all[max(slices.IndexFunc(all, func(e *sim.Event) bool { return e.Component == film.ControllerManager }), 0)]
 		// Components share a step only if their events name the same Lease holder and the same kind of change.
 		covered := filter(all, func(e *sim.Event) bool {
-			return e.T <= main.T && e.Name == main.Name && leaseChange(e, 1) == leaseChange(main, 1)
+			return e.T <= main.T && e.Name == main.Name && describeLeaseChange(e, 1) == describeLeaseChange(main, 1)
 		})
-		d := &draft{lens: film.LensLeases, importance: major, at: n.timeOf(main)}
+		d := &stepDraft{lens: film.LensLeases, importance: importanceMajor, at: n.timeOf(main)}
 		for _, e := range covered {
 			d.focus = append(d.focus, endpoints(e.Component, nameOf(e.Related))...)
 		}
@@ -40,9 +40,9 @@ func (n *narrator) explainLeases() {
 		n.add(d, covered...)
 
 		for _, e := range filter(all, func(e *sim.Event) bool { return !slices.Contains(covered, e) }) {
-			n.add(&draft{id: d.kind() + "/" + strings.TrimPrefix(e.Component, "kube-"), lens: film.LensLeases, importance: minor,
+			n.add(&stepDraft{id: d.kind() + "/" + strings.TrimPrefix(e.Component, "kube-"), lens: film.LensLeases, importance: importanceMinor,
 				at: n.timeOf(e), focus: endpoints(e.Component, nameOf(e.Related)),
-				sentence: instanceList([]*sim.Event{e}) + " " + leaseChange(e, 1),
+				sentence: instanceList([]*sim.Event{e}) + " " + describeLeaseChange(e, 1),
 				reason:   "each component has a Lease of its own"}, e)
 		}
 	}
@@ -66,13 +66,13 @@ func instanceList(events []*sim.Event) string {
 		own := filter(events, func(e *sim.Event) bool { return nameOf(e.Related) == machine })
 		names := distinct(own, func(e *sim.Event) string { return "the " + componentName(e.Component) })
 		slices.Sort(names)
-		parts = append(parts, list(names)+" on "+machine)
+		parts = append(parts, joinWords(names)+" on "+machine)
 	}
-	return list(parts)
+	return joinWords(parts)
 }
 
-// leaseChange returns the verb phrase for a leader election event, such as "takes over". It is in the plural if count is more than 1.
-func leaseChange(e *sim.Event, count int) string {
+// describeLeaseChange returns the verb phrase for a leader election event, such as "takes over". It is in the plural if count is more than 1.
+func describeLeaseChange(e *sim.Event, count int) string {
 	switch {
 	case e.How == "NotRenewed" || e.How == "Overtaken":
 		return inflect(count, "{stops|stop} working")
@@ -82,42 +82,42 @@ func leaseChange(e *sim.Event, count int) string {
 	return inflect(count, "{becomes|become} active")
 }
 
-func (n *narrator) describeStepDown(d *draft, main *sim.Event, events []*sim.Event) {
+func (n *narrator) describeStepDown(d *stepDraft, main *sim.Event, events []*sim.Event) {
 	d.id = "gives-up"
-	d.sentence = instanceList(events) + " " + leaseChange(main, len(events))
+	d.sentence = instanceList(events) + " " + describeLeaseChange(main, len(events))
 	d.reason = inflect(len(events), "{it has|they have} failed to renew {its Lease|their Leases} for %s (%s)",
-		duration(main.Wait.Seconds()), main.Setting)
-	d.lead = main.Wait.Seconds()
+		formatDuration(main.Wait.Seconds()), main.Setting)
+	d.leadInSeconds = main.Wait.Seconds()
 	if main.How == "NotRenewed" {
-		d.importance = notable
+		d.importance = importanceNotable
 	}
 }
 
-func (n *narrator) describeTakeover(d *draft, main *sim.Event, events []*sim.Event) {
+func (n *narrator) describeTakeover(d *stepDraft, main *sim.Event, events []*sim.Event) {
 	d.id = "takeover"
-	d.sentence = instanceList(events) + " " + leaseChange(main, len(events))
+	d.sentence = instanceList(events) + " " + describeLeaseChange(main, len(events))
 	if write := n.event(main.Cause); write != nil && isAPIWrite(write) {
 		d.hops = []hop{n.requestFor(write)}
 	}
 	expiry := n.leaseExpiry(main)
 	switch {
 	case main.How == "Released":
-		d.importance = notable
+		d.importance = importanceNotable
 		d.reason = "the last holder released the Lease when it stopped, so there is no wait"
 	case main.How != "Expired":
-		d.importance = minor
+		d.importance = importanceMinor
 	case n.apiOutage(expiry) != "":
-		d.reason = fmt.Sprintf("the old Lease expired at %s, but nobody could take it while the API was unavailable", clock(expiry))
+		d.reason = fmt.Sprintf("the old Lease expired at %s, but nobody could take it while the API was unavailable", formatClock(expiry))
 	case d.at-expiry > maxTakeoverDelay:
-		d.reason = fmt.Sprintf("the old Lease expired at %s, but no attempt to take it has succeeded until now", clock(expiry))
+		d.reason = fmt.Sprintf("the old Lease expired at %s, but no attempt to take it has succeeded until now", formatClock(expiry))
 	case main.Name == nameOf(main.Related):
-		d.importance = notable
-		d.lead = main.Wait.Seconds()
+		d.importance = importanceNotable
+		d.leadInSeconds = main.Wait.Seconds()
 		d.reason = fmt.Sprintf("a restarted process must first wait %s for its own old Lease to expire (%s)",
-			duration(main.Wait.Seconds()), main.Setting)
+			formatDuration(main.Wait.Seconds()), main.Setting)
 	default:
-		d.lead = main.Wait.Seconds()
-		d.reason = fmt.Sprintf("a standby waits %s for a renewal (%s), and none came from %s", duration(main.Wait.Seconds()), main.Setting,
+		d.leadInSeconds = main.Wait.Seconds()
+		d.reason = fmt.Sprintf("a standby waits %s for a renewal (%s), and none came from %s", formatDuration(main.Wait.Seconds()), main.Setting,
 			main.Name)
 		n.addLeaseWait(main)
 	}
@@ -149,14 +149,14 @@ func (n *narrator) leaseExpiry(takeover *sim.Event) float64 {
 func (n *narrator) addLeaseWait(takeover *sim.Event) {
 	to := n.timeOf(takeover)
 	from := to - takeover.Wait.Seconds()
-	for _, t := range []float64{from + takeover.Wait.Seconds()/20, to - shortDelay} {
+	for _, t := range []float64{from + takeover.Wait.Seconds()/20, to - maxEffectDelaySeconds} {
 		if len(n.activeMachines(takeover.Component, t)) > 0 || !n.stateOf(takeover.Name, takeover.Component, t).HoldsLease {
 			return
 		}
 	}
 	name := componentName(takeover.Component)
-	n.addWait(&draft{id: "lease-wait/" + strings.TrimPrefix(takeover.Component, "kube-"), lens: film.LensLeases, detail: true,
-		importance: major, focus: endpoints(takeover.Component, takeover.Name, nameOf(takeover.Related)),
+	n.addWait(&stepDraft{id: "lease-wait/" + strings.TrimPrefix(takeover.Component, "kube-"), lens: film.LensLeases, explainsMechanism: true,
+		importance: importanceMajor, focus: endpoints(takeover.Component, takeover.Name, nameOf(takeover.Related)),
 		sentence: fmt.Sprintf("no %s is working, but the Lease still names %s", name, takeover.Name),
 		reason:   "nobody tells the standbys: they only see that the Lease stops changing"},
 		from, to)

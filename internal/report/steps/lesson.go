@@ -19,11 +19,11 @@ const (
 // Lesson is a run summarized in a few steps, with the positions of its questions.
 type Lesson struct {
 	Steps     []film.Step
-	Questions []Placement // one for each question, in the order in which they were given
+	Questions []QuestionPlacement // one for each question, in the order in which they were given
 }
 
-// Placement says where a question belongs in a lesson. Both fields are indexes into Lesson.Steps.
-type Placement struct {
+// QuestionPlacement says where a question belongs in a lesson. Both fields are indexes into Lesson.Steps.
+type QuestionPlacement struct {
 	Before int // the question is asked before this step plays
 	Answer int // this step shows the answer; it is never less than Before
 }
@@ -36,10 +36,10 @@ func NewLesson(run *story.RunRecord, questions ...*scenario.Question) *Lesson {
 	chosen := n.chooseLesson(nil)
 	lesson := &Lesson{Steps: n.buildSteps(chosen)}
 	for _, q := range questions {
-		var place Placement
+		var place QuestionPlacement
 		for _, a := range n.answers {
 			if a.question.BeforeStep == q.BeforeStep && a.question.Ask == q.Ask {
-				place = Placement{Before: slices.Index(chosen, a.asked), Answer: slices.Index(chosen, a.step)}
+				place = QuestionPlacement{Before: slices.Index(chosen, a.askedBefore), Answer: slices.Index(chosen, a.step)}
 			}
 		}
 		lesson.Questions = append(lesson.Questions, place)
@@ -48,42 +48,42 @@ func NewLesson(run *story.RunRecord, questions ...*scenario.Question) *Lesson {
 }
 
 // chooseLesson returns the drafts that make up the lesson, in order. If bonus is not nil, its result is added to the score of each draft.
-func (n *narrator) chooseLesson(bonus func(*draft) int) []*draft {
-	chosen := map[*draft]bool{}
+func (n *narrator) chooseLesson(bonus func(*stepDraft) int) []*stepDraft {
+	chosen := map[*stepDraft]bool{}
 	for _, d := range n.drafts {
-		if d.required {
+		if d.requiredInLesson {
 			chosen[d] = true
 		}
 	}
 	for _, a := range n.answers {
-		if a.step.excluded {
+		if a.step.excludedFromLesson {
 			a.step = n.latestMajorStep(a)
 		}
-		chosen[a.asked] = true
+		chosen[a.askedBefore] = true
 		chosen[a.step] = true
 	}
 
-	candidates := filter(n.drafts, func(d *draft) bool { return !chosen[d] && !d.excluded })
+	candidates := filter(n.drafts, func(d *stepDraft) bool { return !chosen[d] && !d.excludedFromLesson })
 	worth := n.worthInLesson(candidates)
 	if bonus != nil {
 		for _, d := range candidates {
 			worth[d] += bonus(d)
 		}
 	}
-	slices.SortStableFunc(candidates, func(a, b *draft) int { return cmp.Compare(worth[b], worth[a]) })
+	slices.SortStableFunc(candidates, func(a, b *stepDraft) int { return cmp.Compare(worth[b], worth[a]) })
 	for _, d := range candidates {
 		if worth[d] < minLessonWorth && len(chosen) >= MinLessonSteps {
 			break
 		}
 		// Choose a step only together with the preceding action that changed the cluster, so that no effect appears without its cause.
-		needed := filter([]*draft{d, n.changeBefore(d)}, func(d *draft) bool { return d != nil && !chosen[d] && !d.excluded })
+		needed := filter([]*stepDraft{d, n.changeBefore(d)}, func(d *stepDraft) bool { return d != nil && !chosen[d] && !d.excludedFromLesson })
 		if len(chosen)+len(needed) <= MaxLessonSteps {
 			for _, d := range needed {
 				chosen[d] = true
 			}
 		}
 	}
-	return filter(n.drafts, func(d *draft) bool { return chosen[d] })
+	return filter(n.drafts, func(d *stepDraft) bool { return chosen[d] })
 }
 
 // minLessonWorth is the score that a step needs to be added to a lesson that already has MinLessonSteps steps.
@@ -91,31 +91,33 @@ const minLessonWorth = 50
 
 // worthInLesson scores the candidates for a lesson; the higher the score, the sooner a step is chosen. The numbers are heuristics, tuned
 // by reading the lessons of the course.
-func (n *narrator) worthInLesson(candidates []*draft) map[*draft]int {
+func (n *narrator) worthInLesson(candidates []*stepDraft) map[*stepDraft]int {
 	end := n.recording.Length
 	if len(n.answers) > 0 {
-		end = slices.MaxFunc(n.answers, func(a, b *answer) int { return cmp.Compare(a.step.at, b.step.at) }).step.at
+		end = slices.MaxFunc(n.answers, func(a, b *quizAnswer) int { return cmp.Compare(a.step.at, b.step.at) }).step.at
 	}
 	isAboutWritePath := len(n.answers) == 0 && len(n.changeTimes) == 1 ||
-		slices.ContainsFunc(n.answers, func(a *answer) bool { return a.step.kind() == "write" })
-	worth := n.worthOfSteps(filter(n.drafts, func(d *draft) bool { return !d.action && !d.detail && d.importance > minor }))
+		slices.ContainsFunc(n.answers, func(a *quizAnswer) bool { return a.step.kind() == "write" })
+	worth := n.worthOfSteps(filter(n.drafts, func(d *stepDraft) bool {
+		return !d.isUserAction && !d.explainsMechanism && d.importance > importanceMinor
+	}))
 	for _, d := range candidates {
 		switch {
-		case d.action && !d.isReadOnly && d.at < end:
+		case d.isUserAction && !d.isReadOnly && d.at < end:
 			worth[d] = 100 // Actions that change the cluster score highest, because the quiz answers follow from them.
 		case d.isReadOnly && len(d.command.Deciding) > 0:
 			worth[d] = 72
-		case d.action:
+		case d.isUserAction:
 			worth[d] = 62
-		case !d.detail || d.lens != n.lens:
+		case !d.explainsMechanism || d.lens != n.lens:
 		case d.lens == film.LensWrite && !isAboutWritePath:
 			worth[d] = 10 * int(d.importance) // every lesson has writes, but few are about the path that a write takes
-		case d.opening:
+		case d.showsNormalOperation:
 			worth[d] = 64
 		default:
 			worth[d] = 20*int(d.importance) + 14
 		}
-		if d.at > n.nextChange(end) || d.at >= end && d.action && !d.isReadOnly {
+		if d.at > n.nextChangeTime(end) || d.at >= end && d.isUserAction && !d.isReadOnly {
 			worth[d] -= 15 // the step comes after the last quiz answer, so it matters less
 		}
 	}
@@ -124,10 +126,10 @@ func (n *narrator) worthInLesson(candidates []*draft) map[*draft]int {
 
 // changeBefore returns the latest action before d that changes the cluster. It returns nil if there is none, or if d
 // itself is such an action.
-func (n *narrator) changeBefore(d *draft) *draft {
-	var latest *draft
+func (n *narrator) changeBefore(d *stepDraft) *stepDraft {
+	var latest *stepDraft
 	for _, other := range n.drafts {
-		if other.at < d.at && other.action && !other.isReadOnly && (!d.action || d.isReadOnly) {
+		if other.at < d.at && other.isUserAction && !other.isReadOnly && (!d.isUserAction || d.isReadOnly) {
 			latest = other
 		}
 	}

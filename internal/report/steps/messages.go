@@ -26,14 +26,14 @@ func sentTo(receiver film.Endpoint) messageFilter {
 	return func(m *film.Message) bool { return last(m.Path) == receiver }
 }
 
-func about(object string) messageFilter {
+func aboutObject(object string) messageFilter {
 	return func(m *film.Message) bool { return m.Object == object }
 }
 
 func (n *narrator) message(index int) *film.Message { return &n.recording.Messages[index] }
 
-// where returns the messages of a hop that pass all filters.
-func (n *narrator) where(h hop, filters ...messageFilter) hop {
+// filterMessages returns the messages of a hop that pass all filters.
+func (n *narrator) filterMessages(h hop, filters ...messageFilter) hop {
 	return filter(h, func(index int) bool { return passes(n.message(index), filters) })
 }
 
@@ -69,8 +69,8 @@ func (n *narrator) firstPerLink(h hop) hop {
 	})
 }
 
-// rounds splits messages into groups that were sent at the same moment, such as a leader's heartbeats to all followers.
-func (n *narrator) rounds(h hop) []hop {
+// groupBySendTime splits messages into groups that were sent at the same moment, such as a leader's heartbeats to all followers.
+func (n *narrator) groupBySendTime(h hop) []hop {
 	const sameMoment = 0.005
 	var all []hop
 	for _, index := range h {
@@ -85,13 +85,13 @@ func (n *narrator) rounds(h hop) []hop {
 // responseTo returns the response to a request, if there is one.
 func (n *narrator) responseTo(request hop) hop {
 	const longest = 65 // seconds; an API server gives up after 60
-	if len(request) == 0 || n.message(request[0]).Exchange == 0 {
+	if len(request) == 0 || n.message(request[0]).ExchangeID == 0 {
 		return nil
 	}
 	asked := n.message(request[0])
 	all := n.recording.Messages
 	for i := request[0] + 1; i < len(all) && all[i].Sent < asked.Sent+longest; i++ {
-		if all[i].Exchange == asked.Exchange && all[i].Kind != asked.Kind && all[i].Kind != film.WatchEvent {
+		if all[i].ExchangeID == asked.ExchangeID && all[i].Kind != asked.Kind && all[i].Kind != film.WatchEvent {
 			return hop{i}
 		}
 	}
@@ -103,7 +103,7 @@ func (n *narrator) requestFor(write *sim.Event) hop {
 	if write == nil {
 		return nil
 	}
-	return firstOf(n.where(n.carriers[write.Seq], ofKind(film.APIRequest)))
+	return firstOf(n.filterMessages(n.messagesByWrite[write.Seq], ofKind(film.APIRequest)))
 }
 
 // watchEventFor returns the watch event by which a component learned of a write to the API. write may be nil.
@@ -111,7 +111,7 @@ func (n *narrator) watchEventFor(write *sim.Event, machine, component string) ho
 	if write == nil {
 		return nil
 	}
-	return firstOf(n.where(n.carriers[write.Seq], ofKind(film.WatchEvent), sentTo(film.NewEndpoint(machine, component))))
+	return firstOf(n.filterMessages(n.messagesByWrite[write.Seq], ofKind(film.WatchEvent), sentTo(film.NewEndpoint(machine, component))))
 }
 
 // reactionHops returns the hops that lead to a component's write: the watch event that triggered it, if any, and its API request.
@@ -141,13 +141,13 @@ func (n *narrator) endpointsOf(hops ...hop) []string {
 
 // addHops adds a draft that shows the given groups of messages in order, and whose sentence describes the last group. It adds nothing
 // if the messages of that group were not recorded.
-func (n *narrator) addHops(d *draft, hops ...hop) {
+func (n *narrator) addHops(d *stepDraft, hops ...hop) {
 	if len(last(hops)) == 0 {
 		return
 	}
 	d.hops = hops
 	d.inFlight = true
-	d.at = roundTime(n.sentAt(last(hops)) + shortestStep)
+	d.at = roundTime(n.sentAt(last(hops)) + minStepGapSimSeconds)
 	if d.focus == nil {
 		d.focus = n.endpointsOf(last(hops))
 	}

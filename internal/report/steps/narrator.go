@@ -23,33 +23,33 @@ type narrator struct {
 	pods       []*story.PodLifecycle            // excluding static pods and health check pods
 	podsByName map[string][]*story.PodLifecycle // the elements of pods by trace name, in order of creation
 
-	trace     []sim.Event             // all events; the event with ID i has index i-1
-	writes    map[string][]*sim.Event // the API writes since the scenario started, by object
-	carriers  map[sim.EventID][]int   // for each API write, the indexes of the recorded messages that carry it
-	reported  []*sim.Event            // the events that the story's timeline reports
-	explained map[sim.Event]bool      // the timeline events that a draft step already covers
+	trace           []sim.Event             // all events; the event with ID i has index i-1
+	writes          map[string][]*sim.Event // the API writes since the scenario started, by object
+	messagesByWrite map[sim.EventID][]int   // for each API write, the indexes of the recorded messages that carry it
+	timelineEvents  []*sim.Event            // the events that the story's timeline reports
+	explainedEvents map[sim.Event]bool      // the timeline events that a draft step already covers
 
-	drafts      []*draft
-	changeTimes []float64 // the start times of the actions that change the cluster, in order
-	answers     []*answer // in the order in which the questions are asked
-	lens        film.Lens // the main lens, which is the run's main topic
+	drafts      []*stepDraft
+	changeTimes []float64     // the start times of the actions that change the cluster, in order
+	answers     []*quizAnswer // in the order in which the questions are asked
+	lens        film.Lens     // the main lens, which is the run's main topic
 
-	// firstUserChange is the time of the first typed command that changed the cluster, or +Inf. See isUnforeseen.
+	// firstUserChange is the time of the first typed command that changed the cluster, or +Inf. See deviatesFromScenario.
 	firstUserChange float64
 }
 
 func newNarrator(run *story.RunRecord) *narrator {
 	n := &narrator{
-		run:        run,
-		states:     run.IndexStates(),
-		recording:  run.Recording,
-		machines:   map[string]*film.Machine{},
-		trace:      run.FullTrace.Events(),
-		podsByName: map[string][]*story.PodLifecycle{},
-		writes:     map[string][]*sim.Event{},
-		carriers:   map[sim.EventID][]int{},
-		reported:   story.ReportedEvents(run),
-		explained:  map[sim.Event]bool{},
+		run:             run,
+		states:          run.IndexStates(),
+		recording:       run.Recording,
+		machines:        map[string]*film.Machine{},
+		trace:           run.FullTrace.Events(),
+		podsByName:      map[string][]*story.PodLifecycle{},
+		writes:          map[string][]*sim.Event{},
+		messagesByWrite: map[sim.EventID][]int{},
+		timelineEvents:  story.ReportedEvents(run),
+		explainedEvents: map[sim.Event]bool{},
 	}
 	for i := range n.recording.Machines {
 		m := &n.recording.Machines[i]
@@ -61,8 +61,8 @@ func newNarrator(run *story.RunRecord) *narrator {
 		}
 	}
 	for i := range n.recording.Messages {
-		if id := sim.EventID(n.message(i).Event); id != 0 {
-			n.carriers[id] = append(n.carriers[id], i)
+		if id := sim.EventID(n.message(i).WriteEventID); id != 0 {
+			n.messagesByWrite[id] = append(n.messagesByWrite[id], i)
 		}
 	}
 	for _, p := range run.Pods {
@@ -88,7 +88,7 @@ func isAPIWrite(e *sim.Event) bool {
 }
 
 // add adds a draft step, and marks the given events as explained.
-func (n *narrator) add(d *draft, events ...*sim.Event) {
+func (n *narrator) add(d *stepDraft, events ...*sim.Event) {
 	if len(events) > 0 {
 		d.event = events[0].Seq
 	}
@@ -98,13 +98,13 @@ func (n *narrator) add(d *draft, events ...*sim.Event) {
 
 func (n *narrator) markExplained(events ...*sim.Event) {
 	for _, e := range events {
-		n.explained[*e] = true
+		n.explainedEvents[*e] = true
 	}
 }
 
 // events returns the timeline events that have one of the given reasons and that no draft step explains yet.
 func (n *narrator) events(reasons ...string) []*sim.Event {
-	return filter(n.reported, func(e *sim.Event) bool { return slices.Contains(reasons, e.Reason) && !n.explained[*e] })
+	return filter(n.timelineEvents, func(e *sim.Event) bool { return slices.Contains(reasons, e.Reason) && !n.explainedEvents[*e] })
 }
 
 // eventsBetween is like events, but only for an interval.
@@ -144,8 +144,8 @@ func toDuration(seconds float64) time.Duration {
 // roundTime rounds to the microsecond, as all times of package film are.
 func roundTime(seconds float64) float64 { return math.Round(seconds*1e6) / 1e6 }
 
-// nextChange returns the start time of the first action after t that changes the cluster, or else the end of the run.
-func (n *narrator) nextChange(t float64) float64 {
+// nextChangeTime returns the start time of the first action after t that changes the cluster, or else the end of the run.
+func (n *narrator) nextChangeTime(t float64) float64 {
 	for _, at := range n.changeTimes {
 		if at > t {
 			return at
@@ -156,25 +156,25 @@ func (n *narrator) nextChange(t float64) float64 {
 
 // addWait adds a draft whose sentence is true throughout the interval between from and to. The draft's moment is the middle of the
 // interval, or earlier if that is needed to come before the next action.
-func (n *narrator) addWait(d *draft, from, to float64) {
+func (n *narrator) addWait(d *stepDraft, from, to float64) {
 	to = min(to, n.recording.Length)
 	d.at = from + (to-from)/2
 	for _, other := range n.drafts {
-		if other.action && other.at > from+(to-from)/20 {
+		if other.isUserAction && other.at > from+(to-from)/20 {
 			d.at = min(d.at, from+(other.at-from)*3/4)
 		}
 	}
 	d.at = roundTime(d.at)
-	d.lead = d.at - from
-	d.hold = to - d.at
+	d.leadInSeconds = d.at - from
+	d.holdSeconds = to - d.at
 	d.until = to
 	n.add(d)
 }
 
-// group splits items, which must be in order of time, into groups that one step can describe. The items of a group have the same key,
-// each is at most window seconds after the previous one, and no action that changes the cluster comes between them.
-func group[T any](n *narrator, items []T, window float64, timeAndKey func(T) (float64, string)) [][]T {
-	return splitIntoGroups(items, timeAndKey, func(previous, t float64) bool { return t-previous <= window && t <= n.nextChange(previous) })
+// groupIntoSteps splits items, which must be in order of time, into groups that one step can describe. The items of a group have the same
+// key, each is at most window seconds after the previous one, and no action that changes the cluster comes between them.
+func groupIntoSteps[T any](n *narrator, items []T, window float64, timeAndKey func(T) (float64, string)) [][]T {
+	return splitIntoGroups(items, timeAndKey, func(previous, t float64) bool { return t-previous <= window && t <= n.nextChangeTime(previous) })
 }
 
 // splitIntoGroups groups items by key. An item starts a new group if follows returns false for the time of the previous item with that key
@@ -203,7 +203,7 @@ func splitIntoGroups[T any](items []T, timeAndKey func(T) (float64, string), fol
 // groupEvents groups events that have the same Reason and How, are at most window seconds apart, and are not separated by an action that
 // changes the cluster.
 func (n *narrator) groupEvents(events []*sim.Event, window float64) [][]*sim.Event {
-	return group(n, events, window, func(e *sim.Event) (float64, string) { return n.timeOf(e), e.Reason + "/" + e.How })
+	return groupIntoSteps(n, events, window, func(e *sim.Event) (float64, string) { return n.timeOf(e), e.Reason + "/" + e.How })
 }
 
 func (n *narrator) isOn(machine string, t float64) bool {
@@ -278,9 +278,9 @@ func (n *narrator) nodeAt(machine string, t float64) film.Node {
 	return film.Node{}
 }
 
-// isCut reports whether packets are lost in either direction between two machines.
-func (n *narrator) isCut(a, b string, t float64) bool {
-	return slices.ContainsFunc(n.recording.Cuts, func(c film.Cut) bool {
+// isLinkCut reports whether packets are lost in either direction between two machines.
+func (n *narrator) isLinkCut(a, b string, t float64) bool {
+	return slices.ContainsFunc(n.recording.LinkCuts, func(c film.LinkCut) bool {
 		between := c.From == a && c.To == b || c.From == b && c.To == a
 		return between && c.Begin <= t && (c.End == 0 || t < c.End)
 	})
@@ -288,7 +288,7 @@ func (n *narrator) isCut(a, b string, t float64) bool {
 
 // countCuts returns the number of machines from which a machine is cut off.
 func (n *narrator) countCuts(machine string, t float64) int {
-	return len(filter(n.recording.Machines, func(other film.Machine) bool { return n.isCut(machine, other.Name, t) }))
+	return len(filter(n.recording.Machines, func(other film.Machine) bool { return n.isLinkCut(machine, other.Name, t) }))
 }
 
 // apiOutage says why no client can use the API at time t, or returns "" if no reason is known.
@@ -299,7 +299,7 @@ func (n *narrator) apiOutage(t float64) string {
 		}
 		return "no API server is running"
 	}
-	if status := n.etcd.At(t); status.up == 0 {
+	if status := n.etcd.At(t); status.runningVoters == 0 {
 		return n.describeEtcdDown(t)
 	} else if !status.hasQuorum() {
 		return "etcd has no quorum"

@@ -10,27 +10,27 @@ import (
 	"ksim/sim"
 )
 
-// nodeWindow is how far apart, in seconds, changes to nodes may be and still share a step: one heartbeat interval (10 s) plus one node
-// monitor period (5 s).
-const nodeWindow = 15.0
+// nodeGroupingSeconds is how far apart, in seconds, changes to nodes may be and still share a step: one heartbeat interval (10 s) plus one
+// node monitor period (5 s).
+const nodeGroupingSeconds = 15.0
 
 // explainNodes adds steps for nodes that fall silent, become NotReady, are tainted and return.
 func (n *narrator) explainNodes() {
 	lost := filter(n.events("NodeNotReady"), func(e *sim.Event) bool { return kindOf(e.Object) == "node" })
-	for _, events := range n.groupEvents(lost, nodeWindow) {
+	for _, events := range n.groupEvents(lost, nodeGroupingSeconds) {
 		n.addNotReady(events)
 	}
 	n.markExplained(n.events("PodsMarkedNotReady")...)
-	for _, events := range n.groupEvents(n.events("TaintAdded"), nodeWindow) {
-		n.addToleration(events)
+	for _, events := range n.groupEvents(n.events("TaintAdded"), nodeGroupingSeconds) {
+		n.addEvictionWaitStep(events)
 	}
 	for _, events := range n.groupReadyEvents() {
 		n.addReady(events)
 	}
-	for _, events := range n.groupEvents(n.events("NodeUnnoticed"), nodeWindow) {
+	for _, events := range n.groupEvents(n.events("NodeUnnoticed"), nodeGroupingSeconds) {
 		nodes := objectNames(events)
-		n.add(&draft{id: "unnoticed/" + nodes[0], lens: film.LensHeartbeats, importance: n.importanceOfNodes(nodes, notable),
-			at: n.timeOf(last(events)), lead: 60, focus: nodes,
+		n.add(&stepDraft{id: "unnoticed/" + nodes[0], lens: film.LensHeartbeats, importance: n.importanceOfNodes(nodes, importanceNotable),
+			at: n.timeOf(last(events)), leadInSeconds: 60, focus: nodes,
 			sentence: inflect(len(nodes), "%s {is|are} still stored as Ready, although {it has|they have} no power", nodeList(nodes)),
 			reason:   "no controller manager is active to notice the missing heartbeats"}, events...)
 	}
@@ -44,13 +44,13 @@ func (n *narrator) importanceOfNodes(nodes []string, ofWorkers importance) impor
 			return ofWorkers
 		}
 	}
-	return minor
+	return importanceMinor
 }
 
 func (n *narrator) addNotReady(events []*sim.Event) {
 	nodes := objectNames(events)
 	e := last(events)
-	d := &draft{id: "not-ready/" + nodes[0], lens: film.LensHeartbeats, importance: n.importanceOfNodes(nodes, major),
+	d := &stepDraft{id: "not-ready/" + nodes[0], lens: film.LensHeartbeats, importance: n.importanceOfNodes(nodes, importanceMajor),
 		at: n.timeOf(e), focus: nodes}
 	d.hops = []hop{n.requestFor(n.writeNear(e.Object, d.at, func(w *sim.Event) bool { return w.Component == e.Component }))}
 	n.add(d, events...)
@@ -63,10 +63,10 @@ func (n *narrator) addNotReady(events []*sim.Event) {
 	}
 
 	grace := e.Wait.Seconds()
-	d.lead = grace
+	d.leadInSeconds = grace
 	d.focus = append(d.focus, endpoints(film.ControllerManager, e.Machine)...)
 	d.sentence = "the controller manager marks " + nodeList(nodes) + " NotReady"
-	d.reason = fmt.Sprintf("it has seen no heartbeat for %s (%s)", duration(grace), e.Setting)
+	d.reason = fmt.Sprintf("it has seen no heartbeat for %s (%s)", formatDuration(grace), e.Setting)
 	if e.How == "OlderHeartbeats" {
 		d.reason = "the node's clock was set back, so its heartbeats look older than the last one"
 		return
@@ -77,15 +77,15 @@ func (n *narrator) addNotReady(events []*sim.Event) {
 	}
 	silentSince := n.timeOf(lastHeartbeat)
 	if since := n.activeSince(e.Machine, film.ControllerManager, d.at); since > max(silentSince, 0) {
-		d.reason = fmt.Sprintf("it became active at %s, and then waited a full %s (%s)", clock(since), duration(grace), e.Setting)
+		d.reason = fmt.Sprintf("it became active at %s, and then waited a full %s (%s)", formatClock(since), formatDuration(grace), e.Setting)
 		silentSince = since
 	}
-	d.lead = d.at - silentSince
-	n.addSilence(nodes, d.importance, max(silentSince, n.lastChange(d.at)), n.timeOf(events[0]))
+	d.leadInSeconds = d.at - silentSince
+	n.addMissedHeartbeatsStep(nodes, d.importance, max(silentSince, n.lastChangeTime(d.at)), n.timeOf(events[0]))
 }
 
-// lastChange returns the start time of the last action before t that changes the cluster, or 0.
-func (n *narrator) lastChange(t float64) float64 {
+// lastChangeTime returns the start time of the last action before t that changes the cluster, or 0.
+func (n *narrator) lastChangeTime(t float64) float64 {
 	latest := 0.0
 	for _, at := range n.changeTimes {
 		if at < t {
@@ -107,22 +107,22 @@ func (n *narrator) activeSince(machine, component string, t float64) float64 {
 	return 0
 }
 
-// addSilence adds the step in which nodes send no heartbeats but are still Ready, because their grace period has not run out.
-func (n *narrator) addSilence(nodes []string, level importance, from, to float64) {
+// addMissedHeartbeatsStep adds the step in which nodes send no heartbeats but are still Ready, because their grace period has not run out.
+func (n *narrator) addMissedHeartbeatsStep(nodes []string, level importance, from, to float64) {
 	const shortest = 10.0 // seconds; a shorter gap in heartbeats gets no step
 	isUnlisted := func(node string) bool { return n.machines[node] != nil && n.nodeAt(node, (from+to)/2).Ready == "" }
 	// A Node may be missing from the API because etcd lost its data.
-	if to-from < shortest || level == minor || slices.ContainsFunc(nodes, isUnlisted) {
+	if to-from < shortest || level == importanceMinor || slices.ContainsFunc(nodes, isUnlisted) {
 		return
 	}
-	d := &draft{id: "silent/" + nodes[0], lens: film.LensHeartbeats, detail: true, importance: notable, focus: nodes,
+	d := &stepDraft{id: "silent/" + nodes[0], lens: film.LensHeartbeats, explainsMechanism: true, importance: importanceNotable, focus: nodes,
 		sentence: inflect(len(nodes), "no heartbeat arrives from %s, but {it still counts|they still count} as Ready", nodeList(nodes)),
 		reason:   "the controller manager cannot tell a dead node from a slow one, so it waits"}
 	n.addWait(d, from, to)
 }
 
-// addToleration adds the step in which the pods of tainted nodes wait for their eviction. It adds none if no pod has to.
-func (n *narrator) addToleration(events []*sim.Event) {
+// addEvictionWaitStep adds the step in which the pods of tainted nodes wait for their eviction. It adds none if no pod has to.
+func (n *narrator) addEvictionWaitStep(events []*sim.Event) {
 	n.markExplained(events...)
 	nodes := objectNames(events)
 	from := n.timeOf(last(events))
@@ -146,7 +146,7 @@ func (n *narrator) addToleration(events []*sim.Event) {
 		waits = append(waits, toleration(p))
 	}
 	to := n.timeOf(events[0]) + slices.Min(waits)
-	if ready := n.readyAgain(nodes[0], from); ready < to {
+	if ready := n.nextReadyTime(nodes[0], from); ready < to {
 		to = ready
 	}
 	if to-from < 2 {
@@ -157,19 +157,19 @@ func (n *narrator) addToleration(events []*sim.Event) {
 	}
 	waits = slices.Compact(slices.Sorted(slices.Values(waits)))
 	first := tolerating(waits[0])
-	clauses := []string{inflect(len(first), "%s {tolerates|tolerate} that for %s", n.podList(first, ""), duration(waits[0]))}
+	clauses := []string{inflect(len(first), "%s {tolerates|tolerate} that for %s", n.podList(first, ""), formatDuration(waits[0]))}
 	for _, wait := range waits[1:] {
-		clauses = append(clauses, n.podList(tolerating(wait), "")+" for "+duration(wait))
+		clauses = append(clauses, n.podList(tolerating(wait), "")+" for "+formatDuration(wait))
 	}
-	d := &draft{id: "tolerated/" + nodes[0], lens: film.LensHeartbeats, focus: append(podFocus(waiting), nodes...),
+	d := &stepDraft{id: "tolerated/" + nodes[0], lens: film.LensHeartbeats, focus: append(podFocus(waiting), nodes...),
 		sentence: inflect(len(nodes), "%s {is|are} tainted, and ", nodeList(nodes)) + strings.Join(clauses, ", "),
 		reason:   inflect(len(nodes), "tolerationSeconds gives the {node|nodes} this long to come back")}
-	d.importance = importanceOfPods(waiting, major)
+	d.importance = importanceOfPods(waiting, importanceMajor)
 	n.addWait(d, from, to)
 }
 
-// readyAgain returns when a node next becomes Ready or loses its taints, or else the end of the run.
-func (n *narrator) readyAgain(node string, t float64) float64 {
+// nextReadyTime returns when a node next becomes Ready or loses its taints, or else the end of the run.
+func (n *narrator) nextReadyTime(node string, t float64) float64 {
 	if m := n.machines[node]; m != nil {
 		for _, sample := range m.Node {
 			if sample.T > t && (sample.Value.Ready == "True" || len(sample.Value.Taints) == 0) {
@@ -184,7 +184,7 @@ func (n *narrator) readyAgain(node string, t float64) float64 {
 // whose return ends the disruption are shown before that event's own step.
 func (n *narrator) groupReadyEvents() [][]*sim.Event {
 	disruptionEnds := n.events("FullDisruptionEnded")
-	return group(n, n.events("NodeReady"), nodeWindow, func(e *sim.Event) (float64, string) {
+	return groupIntoSteps(n, n.events("NodeReady"), nodeGroupingSeconds, func(e *sim.Event) (float64, string) {
 		earlierEnds := filter(disruptionEnds, func(end *sim.Event) bool { return end.Seq < e.Seq })
 		return n.timeOf(e), fmt.Sprint(e.How, "/", len(earlierEnds))
 	})
@@ -193,10 +193,10 @@ func (n *narrator) groupReadyEvents() [][]*sim.Event {
 func (n *narrator) addReady(events []*sim.Event) {
 	const untainted = 10.0 // seconds within which the controller manager removes a recovered node's taints
 	nodes := objectNames(events)
-	d := &draft{id: "ready/" + nodes[0], lens: film.LensHeartbeats, importance: n.importanceOfNodes(nodes, major),
+	d := &stepDraft{id: "ready/" + nodes[0], lens: film.LensHeartbeats, importance: n.importanceOfNodes(nodes, importanceMajor),
 		at: n.timeOf(last(events)), focus: nodes,
 		sentence: inflect(len(nodes), "%s {is|are} Ready", nodeList(nodes))}
-	d.lead = min(d.at-n.lastChange(d.at), 60)
+	d.leadInSeconds = min(d.at-n.lastChangeTime(d.at), 60)
 	d.hops = []hop{n.requestFor(n.writeNear(last(events).Object, d.at, func(w *sim.Event) bool { return w.Component == film.Kubelet }))}
 	n.add(d, events...)
 	n.markExplained(filter(n.eventsBetween(n.timeOf(events[0])-untainted, d.at+untainted, "TaintRemoved", "RegisteredNode"),
@@ -238,17 +238,18 @@ func (n *narrator) addReady(events []*sim.Event) {
 func (n *narrator) explainDeadConnections() {
 	const shortest = 20.0 // seconds (two heartbeat intervals) that a dead connection must stay open to get a step
 	hanging := filter(n.recording.Connections, func(c film.Connection) bool {
-		return c.Broken > 0 && c.Closed-c.Broken > shortest && c.Path[0].Name() == film.Kubelet && last(c.Path).Name() == film.APIServer &&
-			n.isOn(c.Path[0].Machine(), c.Closed) && !n.isOn(last(c.Path).Machine(), c.Broken+shortDelay) && n.apiOutage(c.Broken+shortest) == ""
+		return c.BrokenAt > 0 && c.ClosedAt-c.BrokenAt > shortest && c.Path[0].Name() == film.Kubelet && last(c.Path).Name() == film.APIServer &&
+			n.isOn(c.Path[0].Machine(), c.ClosedAt) && !n.isOn(last(c.Path).Machine(), c.BrokenAt+maxEffectDelaySeconds) &&
+			n.apiOutage(c.BrokenAt+shortest) == ""
 	})
 	if len(hanging) == 0 {
 		return
 	}
 	c := hanging[0]
 	node := c.Path[0].Machine()
-	n.addWait(&draft{id: "dead-connection/" + node, lens: film.LensHeartbeats, detail: true, importance: notable,
+	n.addWait(&stepDraft{id: "dead-connection/" + node, lens: film.LensHeartbeats, explainsMechanism: true, importance: importanceNotable,
 		focus:    []string{string(c.Path[0]), last(c.Path).Machine()},
 		sentence: fmt.Sprintf("the kubelet on %s still talks to the dead API server on %s", node, last(c.Path).Machine()),
-		reason:   "a machine without power resets no connection, so the kubelet gives up only after " + duration(c.Closed-c.Broken)},
-		c.Broken, c.Closed)
+		reason:   "a machine without power resets no connection, so the kubelet gives up only after " + formatDuration(c.ClosedAt-c.BrokenAt)},
+		c.BrokenAt, c.ClosedAt)
 }

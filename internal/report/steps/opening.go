@@ -10,10 +10,10 @@ import (
 
 // explainNormalOperation adds a step for each lens that shows its periodic messages before anything has been changed.
 func (n *narrator) explainNormalOperation() {
-	end := n.nextChange(-1)
+	end := n.nextChangeTime(-1)
 	for _, d := range n.drafts {
 		// Finish showing normal operation before read-only commands too, unless they run so early that too little time would be left.
-		if d.action && d.at > end/4 {
+		if d.isUserAction && d.at > end/4 {
 			end = min(end, d.at)
 		}
 	}
@@ -26,12 +26,12 @@ func (n *narrator) explainNormalOperation() {
 }
 
 // addOpening adds a draft about normal operation. It plays up to lead seconds of the run, and then shows the given messages.
-func (n *narrator) addOpening(d *draft, lead float64, hops ...hop) {
+func (n *narrator) addOpening(d *stepDraft, lead float64, hops ...hop) {
 	d.id = "normal/" + string(d.lens)
-	d.detail = true
-	d.opening = true
-	d.importance = cmp.Or(d.importance, notable)
-	d.lead = min(lead, n.sentAt(last(hops)))
+	d.explainsMechanism = true
+	d.showsNormalOperation = true
+	d.importance = cmp.Or(d.importance, importanceNotable)
+	d.leadInSeconds = min(lead, n.sentAt(last(hops)))
 	n.addHops(d, hops...)
 }
 
@@ -51,13 +51,13 @@ func (n *narrator) explainRaftHeartbeats(end float64) {
 	if leader == nil {
 		return
 	}
-	rounds := n.rounds(n.sentBetween(0, end, ofKind(film.RaftHeartbeat), sentBy(leader.endpoint)))
+	rounds := n.groupBySendTime(n.sentBetween(0, end, ofKind(film.RaftHeartbeat), sentBy(leader.endpoint)))
 	period, ok := n.period(rounds)
 	if !ok {
 		return
 	}
-	n.addOpening(&draft{lens: film.LensRaft,
-		sentence: fmt.Sprintf("etcd's leader, %s, sends a heartbeat every %s", leader.name(), duration(period)),
+	n.addOpening(&stepDraft{lens: film.LensRaft,
+		sentence: fmt.Sprintf("etcd's leader, %s, sends a heartbeat every %s", leader.name(), formatDuration(period)),
 		reason:   "each one resets the election timers of the followers"}, 4*period, last(rounds))
 }
 
@@ -70,13 +70,13 @@ func isUpdateOf(object string) messageFilter {
 
 func (n *narrator) explainLeaseRenewals(end float64) {
 	renewals := n.sentBetween(0, end, isUpdateOf(leaseOf(film.ControllerManager)))
-	period, ok := n.period(n.rounds(renewals))
+	period, ok := n.period(n.groupBySendTime(renewals))
 	if !ok {
 		return
 	}
 	holder := n.message(last(renewals)).Path[0].Machine()
-	d := &draft{lens: film.LensLeases, focus: endpoints(film.ControllerManager, n.machinesRunning(film.ControllerManager, end)...),
-		sentence: fmt.Sprintf("the controller manager on %s renews its Lease every %s", holder, duration(period)),
+	d := &stepDraft{lens: film.LensLeases, focus: endpoints(film.ControllerManager, n.machinesRunning(film.ControllerManager, end)...),
+		sentence: fmt.Sprintf("the controller manager on %s renews its Lease every %s", holder, formatDuration(period)),
 		reason:   "it may work only as long as it holds the Lease"}
 	if len(d.focus) > 1 {
 		d.reason = "the others read the Lease, and stand by as long as it keeps changing"
@@ -86,8 +86,8 @@ func (n *narrator) explainLeaseRenewals(end float64) {
 
 func nodeLease(node string) string { return "lease/kube-node-lease/" + node }
 
-// watchedNode returns the node whose heartbeats matter most: the first that becomes NotReady, or else the first worker.
-func (n *narrator) watchedNode() string {
+// mostRelevantNode returns the node whose heartbeats matter most: the first that becomes NotReady, or else the first worker.
+func (n *narrator) mostRelevantNode() string {
 	for _, e := range n.events("NodeNotReady") {
 		if kindOf(e.Object) == "node" {
 			return nameOf(e.Object)
@@ -100,19 +100,19 @@ func (n *narrator) watchedNode() string {
 }
 
 func (n *narrator) explainNodeHeartbeats(end float64) {
-	renewal := lastOf(n.sentBetween(0, end, isUpdateOf(nodeLease(n.watchedNode()))))
+	renewal := lastOf(n.sentBetween(0, end, isUpdateOf(nodeLease(n.mostRelevantNode()))))
 	if len(renewal) == 0 {
 		return
 	}
 	kubelet := n.message(renewal[0]).Path[0]
 	for _, timer := range n.recording.Timers {
-		countdown := timer.Countdowns.At(n.sentAt(renewal) + shortestWait)
+		countdown := timer.Countdowns.At(n.sentAt(renewal) + minShownWaitSimSeconds)
 		if timer.Owner != kubelet || timer.Setting != "nodeLeaseDurationSeconds" || countdown.Deadline == 0 {
 			continue
 		}
 		period := withoutJitter(countdown.Deadline - countdown.Start)
-		n.addOpening(&draft{lens: film.LensHeartbeats,
-			sentence: "each kubelet sends a heartbeat every " + duration(period) + ": it renews the Lease of its node",
+		n.addOpening(&stepDraft{lens: film.LensHeartbeats,
+			sentence: "each kubelet sends a heartbeat every " + formatDuration(period) + ": it renews the Lease of its node",
 			reason:   "every renewal resets a timer in the controller manager"}, 2*period, renewal)
 		return
 	}
@@ -140,15 +140,16 @@ func (n *narrator) explainStoredHeartbeat(end float64) {
 			return // Another step already shows a write's path, using a command as the example.
 		}
 	}
-	writes := n.writes[nodeLease(n.watchedNode())]
+	writes := n.writes[nodeLease(n.mostRelevantNode())]
 	for i := len(writes) - 1; i >= 0; i-- {
-		path := &writePath{request: n.requestFor(writes[i]), store: lastOf(n.where(n.carriers[writes[i].Seq], ofKind(film.EtcdRequest)))}
+		path := &writePath{request: n.requestFor(writes[i]),
+			etcdRequest: lastOf(n.filterMessages(n.messagesByWrite[writes[i].Seq], ofKind(film.EtcdRequest)))}
 		path.response = n.responseTo(path.request)
 		if len(path.response) == 0 || n.sentAt(path.response) > end {
 			continue
 		}
 		n.followThroughEtcd(path)
-		n.addOpening(&draft{lens: film.LensWrite, importance: minor,
+		n.addOpening(&stepDraft{lens: film.LensWrite, importance: importanceMinor,
 			sentence: "every write goes through an API server to etcd, like this heartbeat of a kubelet",
 			reason:   "the answer comes only when etcd has stored it"}, 0, path.hops()...)
 		return
@@ -157,12 +158,12 @@ func (n *narrator) explainStoredHeartbeat(end float64) {
 
 func (n *narrator) explainUserRequests(end float64) {
 	for _, probe := range n.run.Traffic {
-		request := lastOf(n.sentBetween(0, end, ofKind(film.UserRequest), about(probe.Name)))
+		request := lastOf(n.sentBetween(0, end, ofKind(film.UserRequest), aboutObject(probe.Name)))
 		response := n.responseTo(request)
 		if probe.Service == "" || len(response) == 0 || n.message(response[0]).Failed {
 			continue
 		}
-		n.addOpening(&draft{lens: film.LensTraffic, sentence: "users send requests to the Service " + probe.Service,
+		n.addOpening(&stepDraft{lens: film.LensTraffic, sentence: "users send requests to the Service " + probe.Service,
 			reason: "kube-proxy's rules pass each one to a ready pod, without asking the control plane"},
 			4*probe.RequestInterval.Seconds(), request)
 		return

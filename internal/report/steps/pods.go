@@ -14,9 +14,9 @@ import (
 
 // Heuristics, in seconds.
 const (
-	podWindow      = 4.0  // how far apart changes to pods may be and still share a step
-	longestBinding = 5.0  // a pod that waits longer for a node is called Pending
-	longestStart   = 60.0 // a pod that takes longer to become ready gets a separate step when it finally does
+	podGroupingSeconds        = 4.0  // how far apart changes to pods may be and still share a step
+	pendingThresholdSeconds   = 5.0  // a pod that waits longer for a node is called Pending
+	lateStartThresholdSeconds = 60.0 // a pod that takes longer to become ready gets a separate step when it finally does
 )
 
 // applicationPods leaves out the cluster's own pods, unless there are no others.
@@ -68,15 +68,15 @@ func (n *narrator) podsOf(events []*sim.Event) []*story.PodLifecycle {
 }
 
 // newPodStep returns a draft step about pods. Its ID is kind, a slash and the name of the first pod's workload.
-func newPodStep(kind string, pods []*story.PodLifecycle, level importance, at float64) *draft {
-	return &draft{id: kind + "/" + pods[0].TopLevelWorkload(), lens: film.LensWrite, importance: importanceOfPods(pods, level), at: at,
+func newPodStep(kind string, pods []*story.PodLifecycle, level importance, at float64) *stepDraft {
+	return &stepDraft{id: kind + "/" + pods[0].TopLevelWorkload(), lens: film.LensWrite, importance: importanceOfPods(pods, level), at: at,
 		focus: podFocus(pods)}
 }
 
 // importanceOfPods returns the given importance for application pods, and minor if the first pod is one of the cluster's own.
 func importanceOfPods(pods []*story.PodLifecycle, ofApplications importance) importance {
 	if pods[0].IsSystemPod() {
-		return minor
+		return importanceMinor
 	}
 	return ofApplications
 }
@@ -86,13 +86,13 @@ type podChange struct {
 	pod   *story.PodLifecycle
 	write *sim.Event
 	at    float64
-	how   string // how it happened, such as deletedByTaint or startPending; only changes with the same value share a step
+	how   string // how it happened, such as deletedByTaint or outcomePending; only changes with the same value share a step
 }
 
 // groupChanges splits changes into groups that each get one step. The cluster's own pods are never grouped with other pods.
 func (n *narrator) groupChanges(changes []podChange, window float64) [][]podChange {
 	slices.SortStableFunc(changes, func(a, b podChange) int { return cmp.Compare(a.at, b.at) })
-	return group(n, changes, window, func(c podChange) (float64, string) { return c.at, fmt.Sprint(c.how, c.pod.IsSystemPod()) })
+	return groupIntoSteps(n, changes, window, func(c podChange) (float64, string) { return c.at, fmt.Sprint(c.how, c.pod.IsSystemPod()) })
 }
 
 func podsIn(changes []podChange) []*story.PodLifecycle {
@@ -138,7 +138,7 @@ func (n *narrator) explainDeletions() {
 			continue
 		}
 		switch cause := n.event(c.write.Cause); {
-		case slices.ContainsFunc(evictions[p], func(e *sim.Event) bool { return n.timeOf(e) < c.at+shortDelay }):
+		case slices.ContainsFunc(evictions[p], func(e *sim.Event) bool { return n.timeOf(e) < c.at+maxEffectDelaySeconds }):
 			c.how = deletedByTaint
 		case c.write.Name == "eviction":
 			c.how = deletedByEviction
@@ -149,9 +149,9 @@ func (n *narrator) explainDeletions() {
 		}
 		changes = append(changes, c)
 	}
-	for _, all := range n.groupChanges(changes, podWindow) {
+	for _, all := range n.groupChanges(changes, podGroupingSeconds) {
 		pods := podsIn(all)
-		d := newPodStep("deleted", pods, notable, last(all).at)
+		d := newPodStep("deleted", pods, importanceNotable, last(all).at)
 		d.firstDeletion = all[0].at
 		d.hops = []hop{n.requestFor(last(all).write)}
 		switch all[0].how {
@@ -159,7 +159,7 @@ func (n *narrator) explainDeletions() {
 			n.describeTaintEviction(d, pods, last(evictions[pods[0]]))
 		case deletedByEviction:
 			d.id = "evicted/" + pods[0].TopLevelWorkload()
-			d.importance = importanceOfPods(pods, major)
+			d.importance = importanceOfPods(pods, importanceMajor)
 			d.sentence = inflect(len(pods), "%s {is|are} evicted from %s", n.podList(pods, ""), nodeList(nodesOf(pods)))
 			d.reason = cmp.Or(n.describeUnreplacedPods(pods), "a pod is never moved: it is deleted, and its controller creates another")
 		case deletedByController:
@@ -169,7 +169,7 @@ func (n *narrator) explainDeletions() {
 				d.reason = ""
 			}
 		default:
-			d.importance = minor // the step for the user's command already says this
+			d.importance = importanceMinor // the step for the user's command already says this
 			d.sentence = inflect(len(pods), "%s {is|are} deleted", n.podList(pods, ""))
 		}
 		n.add(d)
@@ -179,7 +179,7 @@ func (n *narrator) explainDeletions() {
 
 // whyControllerDeletes returns the reason for which the controller manager deletes a pod, or "".
 func (n *narrator) whyControllerDeletes(c podChange) string {
-	for _, e := range n.eventsBetween(c.at-shortDelay, c.at+shortDelay, "DeletedWithNamespace") {
+	for _, e := range n.eventsBetween(c.at-maxEffectDelaySeconds, c.at+maxEffectDelaySeconds, "DeletedWithNamespace") {
 		if e.Object == c.pod.Name {
 			return "the namespace " + nameOf(e.Related) + " is being deleted"
 		}
@@ -189,7 +189,7 @@ func (n *narrator) whyControllerDeletes(c podChange) string {
 			return "a pod whose owner is gone is deleted, too"
 		}
 	}
-	for _, e := range n.eventsBetween(c.at-shortDelay, c.at+shortDelay, "ScalingReplicaSet") {
+	for _, e := range n.eventsBetween(c.at-maxEffectDelaySeconds, c.at+maxEffectDelaySeconds, "ScalingReplicaSet") {
 		if e.Related == c.pod.Owner && e.Count < e.Total {
 			return "the Deployment has scaled a ReplicaSet down"
 		}
@@ -200,20 +200,20 @@ func (n *narrator) whyControllerDeletes(c podChange) string {
 // explainRefusedEvictions adds a step when a PodDisruptionBudget blocks a drain.
 func (n *narrator) explainRefusedEvictions() {
 	const nextTry = 10.0 // seconds; kubectl drain retries every 5 s
-	for _, events := range group(n, n.events("EvictionRefused"), longestStart, n.timeAndWorkload) {
+	for _, events := range groupIntoSteps(n, n.events("EvictionRefused"), lateStartThresholdSeconds, n.timeAndWorkload) {
 		e, pods := events[0], n.podsOf(events)
 		if len(pods) == 0 {
 			continue
 		}
 		// The step comes after the eviction that has used up the budget, which may be stored a moment later.
-		d := newPodStep("eviction-refused", pods, major, n.timeOf(e)+defaultHold/4)
+		d := newPodStep("eviction-refused", pods, importanceMajor, n.timeOf(e)+defaultHoldSimSeconds/4)
 		d.sentence = fmt.Sprintf("the PodDisruptionBudget %s blocks the eviction of %s", n.states.ObjectLabel(e.Related),
 			n.podList(pods, ""))
 		d.reason = inflect(int(e.Total), "it requires {n} healthy {pod|pods}, and has none to spare")
 		n.markExplained(events...)
-		refusal := firstOf(n.sentBetween(d.at, d.at+nextTry, ofKind(film.APIResponse), about(e.Object),
+		refusal := firstOf(n.sentBetween(d.at, d.at+nextTry, ofKind(film.APIResponse), aboutObject(e.Object),
 			func(m *film.Message) bool { return m.Failed }))
-		if len(refusal) > 0 && n.sentAt(refusal) < n.nextChange(d.at) {
+		if len(refusal) > 0 && n.sentAt(refusal) < n.nextChangeTime(d.at) {
 			n.addHops(d, refusal)
 			d.focus = append(d.focus, n.endpointsOf(refusal)...)
 			continue
@@ -240,22 +240,22 @@ func (n *narrator) describeUnreplacedPods(pods []*story.PodLifecycle) string {
 	return inflect(len(bare), "nothing will replace %s, because {it has|they have} no controller", n.podList(bare, ""))
 }
 
-func (n *narrator) describeTaintEviction(d *draft, pods []*story.PodLifecycle, eviction *sim.Event) {
+func (n *narrator) describeTaintEviction(d *stepDraft, pods []*story.PodLifecycle, eviction *sim.Event) {
 	nodes := nodesOf(pods)
 	d.id = "evicted/" + pods[0].TopLevelWorkload()
 	d.lens = film.LensHeartbeats
-	d.lead = eviction.Wait.Seconds()
+	d.leadInSeconds = eviction.Wait.Seconds()
 	d.focus = append(d.focus, nodes...)
-	d.importance = importanceOfPods(pods, major)
+	d.importance = importanceOfPods(pods, importanceMajor)
 	d.sentence = fmt.Sprintf("the controller manager evicts %s from %s", n.podList(pods, ""), nodeList(nodes))
 	switch {
 	case eviction.Reason == "NodeControllerEviction" && n.nodeAt(nodes[0], d.at).Ready == "Unknown":
 		// Unlike a toleration, pod-eviction-timeout includes the time before the node became NotReady.
-		d.sentence = fmt.Sprintf("after %s without a heartbeat, %s", duration(eviction.Wait.Seconds()), d.sentence)
+		d.sentence = fmt.Sprintf("after %s without a heartbeat, %s", formatDuration(eviction.Wait.Seconds()), d.sentence)
 	case eviction.Setting != "":
-		d.sentence = fmt.Sprintf("after %s, %s", duration(eviction.Wait.Seconds()), d.sentence)
+		d.sentence = fmt.Sprintf("after %s, %s", formatDuration(eviction.Wait.Seconds()), d.sentence)
 	}
-	if n.seconds(pods[0].RemovedAt) > d.at+longestBinding && n.nodeAt(nodes[0], d.at).Ready == "Unknown" {
+	if n.seconds(pods[0].RemovedAt) > d.at+pendingThresholdSeconds && n.nodeAt(nodes[0], d.at).Ready == "Unknown" {
 		d.reason = inflect(len(pods), "{it stays|they stay} Terminating, because only the kubelet can confirm that {it has|they have} ended")
 	}
 	d.reason = cmp.Or(n.describeUnreplacedPods(pods), d.reason)
@@ -264,12 +264,12 @@ func (n *narrator) describeTaintEviction(d *draft, pods []*story.PodLifecycle, e
 // addStuckStatefulPods adds a step if a StatefulSet's pods stay Terminating for long after time t.
 func (n *narrator) addStuckStatefulPods(deleted []*story.PodLifecycle, t float64) {
 	stuck := filter(deleted, func(p *story.PodLifecycle) bool {
-		return kindOf(p.Owner) == "statefulset" && min(n.seconds(p.RemovedAt), n.recording.Length) > t+longestStart
+		return kindOf(p.Owner) == "statefulset" && min(n.seconds(p.RemovedAt), n.recording.Length) > t+lateStartThresholdSeconds
 	})
 	if len(stuck) == 0 {
 		return
 	}
-	d := newPodStep("not-replaced", stuck, major, 0)
+	d := newPodStep("not-replaced", stuck, importanceMajor, 0)
 	d.lens = film.LensHeartbeats
 	d.isReferencedBy = func(r condition.References) bool {
 		return r.HasObjectName(nameOf(stuck[0].Name)) || r.HasWorkload(stuck[0].Workload)
@@ -281,9 +281,9 @@ func (n *narrator) addStuckStatefulPods(deleted []*story.PodLifecycle, t float64
 
 // The possible outcomes of a new pod's start.
 const (
-	startRuns     = "runs"
-	startNotReady = "not ready"
-	startPending  = "pending"
+	outcomeRunning  = "runs"
+	outcomeNotReady = "not ready"
+	outcomePending  = "pending"
 )
 
 func (n *narrator) explainCreations() {
@@ -297,22 +297,22 @@ func (n *narrator) explainCreations() {
 		}
 		end := min(n.seconds(min(p.MarkedForDeletionAt, p.RemovedAt)), n.recording.Length)
 		c.how = n.startOutcome(p)
-		if min(n.seconds(p.ScheduledAt), end)-c.at > longestBinding {
+		if min(n.seconds(p.ScheduledAt), end)-c.at > pendingThresholdSeconds {
 			if n.seconds(p.ScheduledAt) < end {
 				placed = append(placed, podChange{pod: p, write: c.write, at: n.seconds(p.ScheduledAt), how: c.how})
 			}
-			c.how = startPending
+			c.how = outcomePending
 		}
-		if c.how == startNotReady && end-c.at < longestBinding {
+		if c.how == outcomeNotReady && end-c.at < pendingThresholdSeconds {
 			// This is a surplus pod that is deleted right after its creation. Group it with the running pods, so that addStarted counts it.
-			c.how = startRuns
+			c.how = outcomeRunning
 		}
 		created = append(created, c)
 	}
 
 	explainedOne := false
-	for _, all := range n.groupChanges(created, podWindow) {
-		if all[0].how == startPending {
+	for _, all := range n.groupChanges(created, podGroupingSeconds) {
+		if all[0].how == outcomePending {
 			n.addPending(all)
 			continue
 		}
@@ -320,15 +320,15 @@ func (n *narrator) explainCreations() {
 		if old := replaced[all[0].pod]; old != nil && d.kind() == "running" {
 			n.describeReplacement(d, all[0].pod, old)
 		}
-		if !explainedOne && d.importance > minor && d.lens == film.LensWrite && d.kind() != "too-many" {
+		if !explainedOne && d.importance > importanceMinor && d.lens == film.LensWrite && d.kind() != "too-many" {
 			n.explainStart(all)
 			explainedOne = true
 		}
 	}
-	for _, all := range n.groupChanges(placed, podWindow) {
+	for _, all := range n.groupChanges(placed, podGroupingSeconds) {
 		d := n.addStarted(all)
 		d.hops = d.hops[min(2, len(d.hops)):] // skip the messages that created the pods, which were sent long before
-		d.reason = inflect(len(all), "{it was|they were} Pending for %s", duration(all[0].at-n.seconds(all[0].pod.CreatedAt)))
+		d.reason = inflect(len(all), "{it was|they were} Pending for %s", formatDuration(all[0].at-n.seconds(all[0].pod.CreatedAt)))
 	}
 }
 
@@ -336,24 +336,24 @@ func (n *narrator) explainCreations() {
 func (n *narrator) explainLateStarts() {
 	var changes []podChange
 	for _, p := range n.pods {
-		if ready := n.seconds(p.ReadyAt); p.CreatedAt > n.run.Start && ready <= n.recording.Length && n.startOutcome(p) == startNotReady {
+		if ready := n.seconds(p.ReadyAt); p.CreatedAt > n.run.Start && ready <= n.recording.Length && n.startOutcome(p) == outcomeNotReady {
 			changes = append(changes, podChange{pod: p, at: ready})
 		}
 	}
-	for _, all := range n.groupChanges(changes, nodeWindow) {
+	for _, all := range n.groupChanges(changes, nodeGroupingSeconds) {
 		pods := podsIn(all)
-		d := newPodStep("finally-running", pods, major, last(all).at)
+		d := newPodStep("finally-running", pods, importanceMajor, last(all).at)
 		d.sentence = inflect(len(pods), "%s finally {runs|run} on %s", n.podList(pods, ""), nodeList(nodesOf(pods)))
-		d.reason = "the start has taken " + duration(d.at-n.seconds(pods[0].ScheduledAt))
+		d.reason = "the start has taken " + formatDuration(d.at-n.seconds(pods[0].ScheduledAt))
 		n.add(d)
 	}
 }
 
 func (n *narrator) startOutcome(p *story.PodLifecycle) string {
-	if ready := n.seconds(p.ReadyAt); ready <= n.recording.Length && ready-n.seconds(p.ScheduledAt) < longestStart {
-		return startRuns
+	if ready := n.seconds(p.ReadyAt); ready <= n.recording.Length && ready-n.seconds(p.ScheduledAt) < lateStartThresholdSeconds {
+		return outcomeRunning
 	}
-	return startNotReady
+	return outcomeNotReady
 }
 
 // bindingOf returns the write by which the scheduler bound a pod to its node, or nil.
@@ -374,10 +374,10 @@ func (n *narrator) startHops(c podChange) []hop {
 }
 
 // addStarted adds the step in which new pods run, or at least have a node.
-func (n *narrator) addStarted(all []podChange) *draft {
+func (n *narrator) addStarted(all []podChange) *stepDraft {
 	pods := podsIn(all)
-	ready := filter(pods, func(p *story.PodLifecycle) bool { return n.startOutcome(p) == startRuns })
-	d := newPodStep("running", pods, major, last(all).at)
+	ready := filter(pods, func(p *story.PodLifecycle) bool { return n.startOutcome(p) == outcomeRunning })
+	d := newPodStep("running", pods, importanceMajor, last(all).at)
 	d.hops = n.startHops(all[0])
 	for _, p := range ready {
 		d.at = max(d.at, n.seconds(p.ReadyAt))
@@ -391,16 +391,16 @@ func (n *narrator) addStarted(all []podChange) *draft {
 		d.hops = nil
 		d.lens = film.LensLeases
 		d.focus = append(d.focus, creators...)
-		d.sentence = fmt.Sprintf("%s controller managers create %s between them", number(len(creators)), n.podList(pods, ""))
+		d.sentence = fmt.Sprintf("%s controller managers create %s between them", spellOutNumber(len(creators)), n.podList(pods, ""))
 		d.reason = "all are active, and none knows what the others have just done"
 		if len(creators) == 2 {
 			d.reason = "both are active, and neither knows what the other has just done"
 		}
 	case len(kept) == 0 || len(ready) == 0:
 		d.id = "created/" + pods[0].TopLevelWorkload()
-		d.importance = min(d.importance, notable)
+		d.importance = min(d.importance, importanceNotable)
 		d.sentence = inflect(len(pods), "%s {is|are} created", n.podList(pods, "new "))
-		if len(kept) == len(pods) && n.seconds(last(pods).ScheduledAt) < d.at+longestBinding {
+		if len(kept) == len(pods) && n.seconds(last(pods).ScheduledAt) < d.at+pendingThresholdSeconds {
 			d.at = max(d.at, n.seconds(last(pods).ScheduledAt))
 			d.sentence = inflect(len(pods), "%s {is|are} assigned to %s", n.podList(pods, "new "), nodeList(nodesOf(pods)))
 		}
@@ -408,7 +408,7 @@ func (n *narrator) addStarted(all []podChange) *draft {
 		d.focus = podFocus(kept)
 		d.sentence = inflect(len(kept), "%s {runs|run} on %s", n.podList(kept, "new "), nodeList(nodesOf(kept)))
 		d.reason = n.describeStart(kept[0])
-		isFirst := !slices.ContainsFunc(n.drafts, func(d *draft) bool { return d.kind() == "running" && d.importance > minor })
+		isFirst := !slices.ContainsFunc(n.drafts, func(d *stepDraft) bool { return d.kind() == "running" && d.importance > importanceMinor })
 		if d.reason == "" && isFirst {
 			d.reason = "the kubelet watches for pods that are bound to its node"
 		}
@@ -424,8 +424,8 @@ func (n *narrator) describeStart(p *story.PodLifecycle) string {
 		return slices.Contains(m.Roles, film.RoleWorker) && m.Node.At(scheduled).Unschedulable
 	})
 	switch took := n.seconds(p.ReadyAt) - scheduled; {
-	case n.startOutcome(p) == startRuns && took > longestBinding:
-		return "becoming ready has taken " + duration(took)
+	case n.startOutcome(p) == outcomeRunning && took > pendingThresholdSeconds:
+		return "becoming ready has taken " + formatDuration(took)
 	case len(cordoned) > 0 && kindOf(p.Owner) != "daemonset":
 		return inflect(len(cordoned), "the scheduler avoids %s, which {is|are} cordoned",
 			nodeList(distinct(cordoned, func(m film.Machine) string { return m.Name })))
@@ -434,7 +434,7 @@ func (n *narrator) describeStart(p *story.PodLifecycle) string {
 }
 
 // describeReplacement rewords d, the step in which the new pod p runs, to say that p replaces the pod old.
-func (n *narrator) describeReplacement(d *draft, p, old *story.PodLifecycle) {
+func (n *narrator) describeReplacement(d *stepDraft, p, old *story.PodLifecycle) {
 	d.id = "replaced/" + p.TopLevelWorkload()
 	deleted := n.seconds(old.MarkedForDeletionAt)
 	if deleted > d.at {
@@ -446,7 +446,7 @@ func (n *narrator) describeReplacement(d *draft, p, old *story.PodLifecycle) {
 	if n.nodeAt(old.Node, deleted).Ready == "Unknown" {
 		d.lens = film.LensHeartbeats
 	}
-	if took := n.seconds(p.ReadyAt) - n.seconds(p.ScheduledAt); took > longestBinding {
+	if took := n.seconds(p.ReadyAt) - n.seconds(p.ScheduledAt); took > pendingThresholdSeconds {
 		return
 	}
 	switch kindOf(p.Owner) {
@@ -470,17 +470,19 @@ func (n *narrator) explainStart(all []podChange) {
 	}
 	// A step about several deletions is placed at the last of them. If this pod replaces one of the earlier pods, the steps for its
 	// creation and scheduling would come before their cause, so they are left out of lessons.
-	precedesCause := slices.ContainsFunc(n.drafts, func(d *draft) bool {
+	precedesCause := slices.ContainsFunc(n.drafts, func(d *stepDraft) bool {
 		return d.firstDeletion > 0 && d.firstDeletion <= c.at && requested < d.at
 	})
 	if c.write.Component == film.ControllerManager {
-		n.addHops(&draft{id: "create/" + workload, lens: film.LensWrite, detail: true, importance: major, excluded: precedesCause,
-			sentence: inflect(len(all), "the controller manager sees that {a pod is|pods are} missing, and creates {one|them}"),
-			reason:   "it watches the API, and what it does is only another write"}, hops[:2]...)
+		n.addHops(&stepDraft{id: "create/" + workload, lens: film.LensWrite, explainsMechanism: true, importance: importanceMajor,
+			excludedFromLesson: precedesCause,
+			sentence:           inflect(len(all), "the controller manager sees that {a pod is|pods are} missing, and creates {one|them}"),
+			reason:             "it watches the API, and what it does is only another write"}, hops[:2]...)
 	}
-	d := &draft{id: "schedule/" + workload, lens: film.LensWrite, detail: true, importance: major, excluded: precedesCause,
-		sentence: "the scheduler chooses " + c.pod.Node + " for the pod",
-		reason:   "it starts nothing: it only writes the node's name into the pod"}
+	d := &stepDraft{id: "schedule/" + workload, lens: film.LensWrite, explainsMechanism: true, importance: importanceMajor,
+		excludedFromLesson: precedesCause,
+		sentence:           "the scheduler chooses " + c.pod.Node + " for the pod",
+		reason:             "it starts nothing: it only writes the node's name into the pod"}
 	if len(all) > 1 {
 		d.sentence = "the scheduler chooses " + c.pod.Node + " for the first pod"
 	}
@@ -489,7 +491,7 @@ func (n *narrator) explainStart(all []podChange) {
 
 func (n *narrator) addPending(all []podChange) {
 	pods := podsIn(all)
-	d := newPodStep("pending", pods, major, last(all).at)
+	d := newPodStep("pending", pods, importanceMajor, last(all).at)
 	d.hops = n.reactionHops(all[0].write)
 	d.isReferencedBy = func(r condition.References) bool { return r.HasWorkload(pods[0].Workload) }
 	d.until = n.seconds(min(pods[0].ScheduledAt, pods[0].RemovedAt))
@@ -499,7 +501,7 @@ func (n *narrator) addPending(all []podChange) {
 	}
 	for i := range n.run.Trace {
 		e := &n.run.Trace[i]
-		if e.Reason == "FailedScheduling" && e.Object == pods[0].Name && e.Name != "" && math.Abs(n.timeOf(e)-all[0].at) < longestBinding {
+		if e.Reason == "FailedScheduling" && e.Object == pods[0].Name && e.Name != "" && math.Abs(n.timeOf(e)-all[0].at) < pendingThresholdSeconds {
 			d.reason = "the scheduler reports: " + e.Name
 			break
 		}
@@ -511,7 +513,7 @@ func (n *narrator) addPending(all []podChange) {
 func (n *narrator) explainRestarts() {
 	ofOwnPods := func(events []*sim.Event) [][]*sim.Event {
 		events = filter(events, func(e *sim.Event) bool { return len(n.podsOf([]*sim.Event{e})) > 0 })
-		return group(n, events, podWindow, func(e *sim.Event) (float64, string) {
+		return groupIntoSteps(n, events, podGroupingSeconds, func(e *sim.Event) (float64, string) {
 			return n.timeOf(e), fmt.Sprint(e.How, n.podsOf([]*sim.Event{e})[0].IsSystemPod())
 		})
 	}
@@ -521,7 +523,7 @@ func (n *narrator) explainRestarts() {
 			n.markExplained(events...) // the step for the fault already says this
 			continue
 		}
-		d := newPodStep("exited", pods, notable, n.timeOf(last(events)))
+		d := newPodStep("exited", pods, importanceNotable, n.timeOf(last(events)))
 		d.sentence = inflect(len(pods), "the {container|containers} of %s {exits|exit} with status %d", n.podList(pods, ""), e.Count)
 		if e.How != "" {
 			d.reason = "the kubelet gives the reason " + e.How
@@ -530,7 +532,7 @@ func (n *narrator) explainRestarts() {
 	}
 	for _, events := range ofOwnPods(n.events("Started")) {
 		pods := n.podsOf(events)
-		d := newPodStep("restarted", pods, major, n.timeOf(last(events)))
+		d := newPodStep("restarted", pods, importanceMajor, n.timeOf(last(events)))
 		d.lens = ""
 		d.focus = append(d.focus, endpoints(film.Kubelet, nodesOf(pods)...)...)
 		d.sentence = inflect(len(nodesOf(pods)), "the {kubelet restarts|kubelets restart} ") +
@@ -553,12 +555,12 @@ var removalReasons = map[string]string{
 
 // explainRemovals adds steps for pods that disappear long after they were marked for deletion.
 func (n *narrator) explainRemovals() {
-	for _, events := range n.groupEvents(n.events("PodRemoved"), podWindow) {
+	for _, events := range n.groupEvents(n.events("PodRemoved"), podGroupingSeconds) {
 		pods := applicationPods(n.podsOf(events))
 		if len(pods) == 0 {
 			continue
 		}
-		d := newPodStep("removed", pods, notable, n.timeOf(last(events)))
+		d := newPodStep("removed", pods, importanceNotable, n.timeOf(last(events)))
 		d.lens = film.LensHeartbeats
 		d.focus = nodesOf(pods)
 		d.sentence = inflect(len(pods), "%s {disappears|disappear} from the API", n.podList(pods, ""))

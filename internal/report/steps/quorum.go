@@ -78,13 +78,13 @@ func (n *narrator) isUp(m *member, t float64) bool {
 
 // etcdStatus is the true state of the etcd cluster.
 type etcdStatus struct {
-	voters    int     // members that count for the quorum
-	up        int     // number of voting members that are running
-	connected int     // the largest number of running voters that any one of them can reach, including itself
-	leader    *member // the leader, if it can reach a quorum and has not been replaced
+	voters          int     // members that count for the quorum
+	runningVoters   int     // number of voting members that are running
+	connectedVoters int     // the largest number of running voters that any one of them can reach, including itself
+	leader          *member // the leader, if it can reach a quorum and has not been replaced
 }
 
-func (s etcdStatus) hasQuorum() bool { return s.connected >= story.QuorumSize(s.voters) }
+func (s etcdStatus) hasQuorum() bool { return s.connectedVoters >= story.QuorumSize(s.voters) }
 
 // etcdHistory returns the status of etcd throughout the run.
 func (n *narrator) etcdHistory() film.Series[etcdStatus] {
@@ -94,7 +94,7 @@ func (n *narrator) etcdHistory() film.Series[etcdStatus] {
 		times = appendTimes(times, n.machines[m.endpoint.Machine()].Power)
 		times = appendTimes(times, n.component(m.endpoint.Machine(), m.endpoint.Name()).States)
 	}
-	for _, cut := range n.recording.Cuts {
+	for _, cut := range n.recording.LinkCuts {
 		times = append(times, cut.Begin, cut.End)
 	}
 	for _, c := range n.run.VoterChanges {
@@ -151,12 +151,12 @@ func intervalsWhere[T any](series film.Series[T], end float64, fits func(T) bool
 func (n *narrator) etcdStatusAt(t float64) etcdStatus {
 	voters := filter(n.members, func(m *member) bool { return n.isVoter(m, t) })
 	up := filter(voters, func(m *member) bool { return n.isUp(m, t) })
-	status := etcdStatus{voters: max(len(voters), n.listedVoters(t)), up: len(up)}
+	status := etcdStatus{voters: max(len(voters), n.listedVoters(t)), runningVoters: len(up)}
 	for _, m := range up {
 		reached := filter(up, func(other *member) bool {
-			return m.roles.At(t).ClusterID == other.roles.At(t).ClusterID && !n.isCut(m.endpoint.Machine(), other.endpoint.Machine(), t)
+			return m.roles.At(t).ClusterID == other.roles.At(t).ClusterID && !n.isLinkCut(m.endpoint.Machine(), other.endpoint.Machine(), t)
 		})
-		status.connected = max(status.connected, len(reached))
+		status.connectedVoters = max(status.connectedVoters, len(reached))
 		// A leader that was frozen or cut off keeps its role until it hears of the later term.
 		isReplaced := slices.ContainsFunc(reached, func(other *member) bool {
 			return other.raft.At(t).Term > m.raft.At(t).Term && other.roles.At(t).Role != "candidate"
@@ -192,16 +192,16 @@ func (n *narrator) explainQuorum() {
 		if outage.length() < shortest || outage.from < 0 {
 			continue
 		}
-		d := &draft{id: "quorum-lost", lens: film.LensRaft, importance: major, at: roundTime(outage.from + min(outage.length()/2, 1)),
+		d := &stepDraft{id: "quorum-lost", lens: film.LensRaft, importance: importanceMajor, at: roundTime(outage.from + min(outage.length()/2, 1)),
 			isReferencedBy: func(r condition.References) bool { return r.HasField("quorum") }, until: outage.to}
 		// The members that are left go on asking for votes, in vain.
-		preVotes := n.rounds(n.sentBetween(outage.from, min(outage.to, n.nextChange(outage.from)), ofKind(film.RaftPreVote)))
+		preVotes := n.groupBySendTime(n.sentBetween(outage.from, min(outage.to, n.nextChangeTime(outage.from)), ofKind(film.RaftPreVote)))
 		if len(preVotes) > 0 {
-			d.at = roundTime(n.sentAt(preVotes[0]) + shortestStep)
+			d.at = roundTime(n.sentAt(preVotes[0]) + minStepGapSimSeconds)
 			d.hops = preVotes[:1]
 			d.inFlight = true
 		}
-		d.lead = d.at - outage.from
+		d.leadInSeconds = d.at - outage.from
 		d.focus = n.memberFocus(d.at)
 		n.describeLostQuorum(d, n.etcd.At(d.at))
 		n.add(d)
@@ -209,26 +209,26 @@ func (n *narrator) explainQuorum() {
 	}
 }
 
-func (n *narrator) describeLostQuorum(d *draft, status etcdStatus) {
-	quorum := number(story.QuorumSize(status.voters))
+func (n *narrator) describeLostQuorum(d *stepDraft, status etcdStatus) {
+	quorum := spellOutNumber(story.QuorumSize(status.voters))
 	switch {
-	case status.up == 0:
+	case status.runningVoters == 0:
 		d.id = "etcd-down"
 		d.sentence = n.describeEtcdDown(d.at)
 		d.reason = "the cluster's state can be neither read nor changed"
-		d.importance = notable
+		d.importance = importanceNotable
 		if len(n.machinesRunning(film.APIServer, d.at)) == 0 {
-			d.importance = minor
+			d.importance = importanceMinor
 		}
-	case status.connected < status.up && status.up >= story.QuorumSize(status.voters):
+	case status.connectedVoters < status.runningVoters && status.runningVoters >= story.QuorumSize(status.voters):
 		d.sentence = fmt.Sprintf("no side has a quorum: at most %s of etcd's %s members can reach each other",
-			number(status.connected), number(status.voters))
-		if status.connected == 1 {
+			spellOutNumber(status.connectedVoters), spellOutNumber(status.voters))
+		if status.connectedVoters == 1 {
 			d.sentence = "no side has a quorum: no member of etcd can reach another"
 		}
 		d.reason = "an election and a write both need " + quorum
 	default:
-		d.sentence = inflect(status.up, "etcd has no quorum: only {n} of its %s members {runs|run}", number(status.voters))
+		d.sentence = inflect(status.runningVoters, "etcd has no quorum: only {n} of its %s members {runs|run}", spellOutNumber(status.voters))
 		d.reason = "an election and a write both need " + quorum
 	}
 }
@@ -251,12 +251,12 @@ func (n *narrator) explainMembers() {
 			n.markExplained(e)
 			continue
 		}
-		n.addMemberStep(&draft{id: "stepped-down", importance: major, lead: e.Wait.Seconds(),
+		n.addMemberStep(&stepDraft{id: "stepped-down", importance: importanceMajor, leadInSeconds: e.Wait.Seconds(),
 			sentence: nameOf(e.Object) + " steps down as leader",
-			reason:   fmt.Sprintf("it has not heard from a quorum for %s (%s)", duration(e.Wait.Seconds()), e.Setting)}, e)
+			reason:   fmt.Sprintf("it has not heard from a quorum for %s (%s)", formatDuration(e.Wait.Seconds()), e.Setting)}, e)
 	}
 	for _, events := range n.groupEvents(n.events("QuorumLost"), 3) {
-		d := &draft{id: "no-leader", importance: notable}
+		d := &stepDraft{id: "no-leader", importance: importanceNotable}
 		names := objectNames(events)
 		d.sentence = inflect(len(names), "%s {finds|find} no leader, and {accepts|accept} no writes", machineList(names))
 		if leader := n.etcd.At(n.timeOf(last(events))).leader; leader != nil {
@@ -265,24 +265,24 @@ func (n *narrator) explainMembers() {
 		n.addMemberStep(d, events...)
 	}
 	back := n.events("MemberReady", "QuorumRegained")
-	for _, events := range group(n, back, 3, func(e *sim.Event) (float64, string) { return n.timeOf(e), "" }) {
+	for _, events := range groupIntoSteps(n, back, 3, func(e *sim.Event) (float64, string) { return n.timeOf(e), "" }) {
 		names := objectNames(events)
-		d := &draft{id: "following", importance: notable, sentence: inflect(len(names), "etcd on %s serves clients", machineList(names))}
+		d := &stepDraft{id: "following", importance: importanceNotable, sentence: inflect(len(names), "etcd on %s serves clients", machineList(names))}
 		if leader := n.etcd.At(n.timeOf(last(events))).leader; leader != nil && !slices.Contains(names, leader.name()) {
 			d.sentence = inflect(len(names), "%s now {follows|follow} etcd's leader, %s", machineList(names), leader.name())
 			d.reason = inflect(len(names), "the leader sends {it|them} the entries that {it lacks|they lack}")
 		}
-		d.detail = true
+		d.explainsMechanism = true
 		n.addMemberStep(d, events...)
 	}
 	for _, events := range n.groupEvents(n.events("MemberStopped"), 3) {
-		n.addMemberStep(&draft{id: "member-stopped", importance: minor,
+		n.addMemberStep(&stepDraft{id: "member-stopped", importance: importanceMinor,
 			sentence: "etcd stops on " + machineList(objectNames(events))}, events...)
 	}
 }
 
 // addMemberStep adds a draft step for events about etcd members. It appends the first member's name to the draft's ID.
-func (n *narrator) addMemberStep(d *draft, events ...*sim.Event) {
+func (n *narrator) addMemberStep(d *stepDraft, events ...*sim.Event) {
 	d.id += "/" + nameOf(events[0].Object)
 	d.lens = film.LensRaft
 	d.at = n.timeOf(last(events))
@@ -300,7 +300,7 @@ func (n *narrator) explainMembership(m *member) {
 	votes := sampleAt(appendTimes([]float64{0}, m.roles), func(t float64) bool { return n.isVoter(m, t) })
 	for i, change := range votes {
 		// Ignore brief changes: a new learner reports itself as a follower until it has heard from the leader.
-		isBrief := func(i int) bool { return i > 0 && i+1 < len(votes) && votes[i+1].T-votes[i].T < shortDelay }
+		isBrief := func(i int) bool { return i > 0 && i+1 < len(votes) && votes[i+1].T-votes[i].T < maxEffectDelaySeconds }
 		if i == 0 || isBrief(i) || isBrief(i-1) {
 			continue
 		}
@@ -308,7 +308,7 @@ func (n *narrator) explainMembership(m *member) {
 		if voters == 0 || n.isRestoreNear(change.T) {
 			continue
 		}
-		d := &draft{id: "member-removed/" + m.name(), lens: film.LensRaft, importance: notable, at: change.T,
+		d := &stepDraft{id: "member-removed/" + m.name(), lens: film.LensRaft, importance: importanceNotable, at: change.T,
 			sentence: m.name() + " is no longer a member of etcd", focus: []string{string(m.endpoint)}}
 		if change.Value {
 			d.id = "member-added/" + m.name()
@@ -318,7 +318,7 @@ func (n *narrator) explainMembership(m *member) {
 				d.sentence = m.name() + " starts as a voting member of etcd"
 			}
 		}
-		d.reason = inflect(voters, "with {n} {member|members}, the quorum is %s", number(story.QuorumSize(voters)))
+		d.reason = inflect(voters, "with {n} {member|members}, the quorum is %s", spellOutNumber(story.QuorumSize(voters)))
 		n.add(d, filter(n.eventsBetween(change.T-settled, change.T+settled, "MembershipChanged", "MemberRemoved", "MemberReady"),
 			func(e *sim.Event) bool { return nameOf(e.Object) == m.name() })...)
 	}
@@ -328,7 +328,7 @@ func (n *narrator) explainMembership(m *member) {
 // one after the other.
 func (n *narrator) isRestoreNear(t float64) bool {
 	return slices.ContainsFunc(n.members, func(m *member) bool {
-		before, after := m.roles.At(t-nodeWindow).ClusterID, m.roles.At(t+nodeWindow).ClusterID
+		before, after := m.roles.At(t-nodeGroupingSeconds).ClusterID, m.roles.At(t+nodeGroupingSeconds).ClusterID
 		return before != "" && after != "" && before != after
 	})
 }

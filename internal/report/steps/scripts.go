@@ -10,7 +10,7 @@ import (
 )
 
 // A call is a simple command of a script, without prefixes such as ssh and sudo.
-type call struct {
+type shellCall struct {
 	words   []string // the program and its arguments, as written in the script
 	machine string   // the machine on which ssh runs the command, or ""
 }
@@ -46,12 +46,12 @@ func wasInterrupted(step *runner.StepResult) bool { return step.ExitCode == exit
 var auxiliaryPrograms = []string{".", "source", "cd", "set", "unset", "sleep", "echo", "printf", "true", "exit", "[", "test"}
 
 // callsOf returns the commands of a script, except auxiliary ones, substitutions and the filters of pipelines.
-func callsOf(script, machine string) []call {
+func callsOf(script, machine string) []shellCall {
 	file, err := syntax.NewParser().Parse(strings.NewReader(script), "")
 	if err != nil {
 		return nil
 	}
-	var calls []call
+	var calls []shellCall
 	var visit func(syntax.Node) bool
 	visit = func(node syntax.Node) bool {
 		switch node := node.(type) {
@@ -72,7 +72,7 @@ func callsOf(script, machine string) []call {
 			for _, word := range node.Args {
 				words = append(words, script[word.Pos().Offset():word.End().Offset()])
 			}
-			calls = append(calls, unwrap(words, machine)...)
+			calls = append(calls, stripSudoAndSSH(words, machine)...)
 			return false
 		}
 		return true
@@ -81,15 +81,15 @@ func callsOf(script, machine string) []call {
 	return calls
 }
 
-// unwrap strips sudo and ssh from a simple command, and returns the calls that remain. It returns none for an auxiliary program.
-func unwrap(words []string, machine string) []call {
+// stripSudoAndSSH strips sudo and ssh from a simple command, and returns the calls that remain. It returns none for an auxiliary program.
+func stripSudoAndSSH(words []string, machine string) []shellCall {
 	switch {
 	case len(words) == 0 || slices.Contains(auxiliaryPrograms, words[0]):
 		return nil
 	case words[0] == "sudo" && len(words) > 1 && !isFlag(words[1]):
-		return unwrap(words[1:], machine)
+		return stripSudoAndSSH(words[1:], machine)
 	case words[0] != "ssh" || len(words) < 3 || isFlag(words[1]):
-		return []call{{words: words, machine: machine}}
+		return []shellCall{{words: words, machine: machine}}
 	}
 	machine, remote := words[1], words[2:]
 	if strings.Contains(machine, "$") {
@@ -98,15 +98,15 @@ func unwrap(words []string, machine string) []call {
 	if quoted := remote[0]; len(remote) == 1 && strings.ContainsAny(quoted[:1], `"'`) {
 		return callsOf(quoted[1:len(quoted)-1], machine)
 	}
-	return unwrap(remote, machine)
+	return stripSudoAndSSH(remote, machine)
 }
 
 func isFlag(word string) bool { return strings.HasPrefix(word, "-") }
 
 // representativeCommand returns the command that best represents a script, which must have at least one. In order of preference, that is the first
 // call of kubeadm, kubectl, etcdctl or etcdutl that is not a query; any other command; a query (get, list or ps); and apt-get.
-func representativeCommand(calls []call) call {
-	rank := func(c call) int {
+func representativeCommand(calls []shellCall) shellCall {
+	rank := func(c shellCall) int {
 		switch {
 		case slices.Contains(c.words, "get") || slices.Contains(c.words, "list") || slices.Contains(c.words, "ps"):
 			return 1
@@ -117,11 +117,11 @@ func representativeCommand(calls []call) call {
 		}
 		return 2
 	}
-	return slices.MaxFunc(calls, func(a, b call) int { return rank(a) - rank(b) })
+	return slices.MaxFunc(calls, func(a, b shellCall) int { return rank(a) - rank(b) })
 }
 
 // name returns the program and its subcommands, as in etcdctl snapshot save.
-func (c call) name() string {
+func (c shellCall) name() string {
 	const mostWords = 3
 	name := []string{c.words[0]}
 	for i := 1; i < len(c.words) && len(name) < mostWords; i++ {
@@ -139,14 +139,14 @@ func (c call) name() string {
 }
 
 // withFlags returns the whole command if it is short, and otherwise its name and the names of its flags.
-func (c call) withFlags() string {
+func (c shellCall) withFlags() string {
 	const longest = 64
 	text := strings.Join(c.words, " ")
 	if len(text) > longest || strings.ContainsAny(text, "$\n") {
 		text = c.name()
 		flags := distinct(filter(c.words, isFlag), func(flag string) string { return strings.Split(flag, "=")[0] })
 		if len(flags) > 0 {
-			text += " (with " + list(flags) + ")"
+			text += " (with " + joinWords(flags) + ")"
 		}
 	}
 	if c.machine != "" {

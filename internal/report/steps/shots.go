@@ -10,29 +10,29 @@ import (
 
 // Durations in simulated time, in seconds.
 const (
-	shortestStep = 4e-6 // the least time between two steps: enough for a shot with a still picture inside it
-	defaultHold  = 0.4  // how long a step goes on after its last change
-	shortestWait = 0.2  // shorter gaps between consecutive messages are skipped rather than played
+	minStepGapSimSeconds   = 4e-6 // the least time between two steps: enough for a shot with a still picture inside it
+	defaultHoldSimSeconds  = 0.4  // how long a step goes on after its last change
+	minShownWaitSimSeconds = 0.2  // shorter gaps between consecutive messages are skipped rather than played
 	// lostFlightTime is how long a lost message is shown in flight. It is the default latency of the network.
 	lostFlightTime = 0.0005
 )
 
 // Durations in playback time, in seconds. They are heuristics.
 const (
-	hopSeconds      = 1.2
-	proxySeconds    = 0.5 // extra playback time for each proxy that a message passes through
-	holdSeconds     = 1.5
-	longestWait     = 7.0
-	secondsPerWord  = 0.22 // a step lasts long enough to read it
-	shortestReading = 2.5
+	hopSeconds          = 1.2
+	proxySeconds        = 0.5 // extra playback time for each proxy that a message passes through
+	holdSeconds         = 1.5
+	maxTimeLapseSeconds = 7.0
+	secondsPerWord      = 0.22 // a step lasts long enough to read it
+	minReadingSeconds   = 2.5
 )
 
 // buildSteps turns drafts, which must be in order of time, into steps by giving each its shots. Two steps show overlapping times of the run
 // only if they are never played in the same sequence.
-func (n *narrator) buildSteps(drafts []*draft) []film.Step {
+func (n *narrator) buildSteps(drafts []*stepDraft) []film.Step {
 	steps := []film.Step{}
 	for i, d := range drafts {
-		frame := timeFrame{to: max(n.recording.Length, d.at+shortestStep), shown: map[int]bool{}}
+		frame := timeFrame{to: max(n.recording.Length, d.at+minStepGapSimSeconds), shownMessages: map[int]bool{}}
 		for j, earlier := range drafts[:i] {
 			if shareSequence(earlier, d) {
 				frame.exclude(&steps[j])
@@ -43,10 +43,10 @@ func (n *narrator) buildSteps(drafts []*draft) []film.Step {
 				frame.to = min(frame.to, n.latestStart(later, d))
 			}
 		}
-		step := film.Step{ID: d.id, Lens: d.lens, Sentence: d.sentence, Reason: d.reason, Action: d.action, Aside: d.aside,
+		step := film.Step{ID: d.id, Lens: d.lens, Sentence: d.sentence, Reason: d.reason, IsUserAction: d.isUserAction, OnlyInOwnLens: d.onlyInOwnLens,
 			Focus: d.focus}
-		step.Shots, step.Still = n.shotsOf(d, frame)
-		step.Command = commandAt(d, step.Still)
+		step.Shots, step.StillFrameAt = n.shotsOf(d, frame)
+		step.Command = commandAt(d, step.StillFrameAt)
 		stretchForReading(&step)
 		steps = append(steps, step)
 	}
@@ -54,14 +54,14 @@ func (n *narrator) buildSteps(drafts []*draft) []film.Step {
 }
 
 // shareSequence reports whether two steps can be played in the same sequence: either the default one, or that of a single lens.
-func shareSequence(a, b *draft) bool {
-	return !a.aside && !b.aside || a.action || b.action || a.lens == b.lens
+func shareSequence(a, b *stepDraft) bool {
+	return !a.onlyInOwnLens && !b.onlyInOwnLens || a.isUserAction || b.isUserAction || a.lens == b.lens
 }
 
 // timeFrame is the part of the run that a step may show.
 type timeFrame struct {
-	from, to float64
-	shown    map[int]bool // the indexes of the messages that earlier steps already show
+	from, to      float64
+	shownMessages map[int]bool // the indexes of the messages that earlier steps already show
 }
 
 // exclude removes the time span and the messages that an earlier step already shows from f.
@@ -69,37 +69,37 @@ func (f *timeFrame) exclude(earlier *film.Step) {
 	f.from = max(f.from, last(earlier.Shots).To)
 	for _, shot := range earlier.Shots {
 		for _, message := range shot.Messages {
-			f.shown[message] = true
+			f.shownMessages[message] = true
 		}
 	}
 }
 
 // latestStart returns the latest time at which the step d may begin, which is also when the step earlier must end. That is when d's
 // first message after earlier.at is sent, not counting messages that both steps show. Without such a message, it is just before d.at.
-func (n *narrator) latestStart(d, earlier *draft) float64 {
+func (n *narrator) latestStart(d, earlier *stepDraft) float64 {
 	room := d.at - earlier.at
-	start := d.at - min(room/2, shortestStep)
-	if d.action {
-		start = d.at - min(room/2, d.lead)
+	start := d.at - min(room/2, minStepGapSimSeconds)
+	if d.isUserAction {
+		start = d.at - min(room/2, d.leadInSeconds)
 	}
 	for _, h := range d.hops {
-		isOwn := earlier.action || !slices.ContainsFunc(earlier.hops, func(other hop) bool { return slices.Equal(h, other) })
+		isOwn := earlier.isUserAction || !slices.ContainsFunc(earlier.hops, func(other hop) bool { return slices.Equal(h, other) })
 		if sent, _ := n.flightOf(h); isOwn && sent > earlier.at {
-			start = min(start, max(sent, earlier.at+shortestStep/2))
+			start = min(start, max(sent, earlier.at+minStepGapSimSeconds/2))
 		}
 	}
 	return roundTime(start)
 }
 
 // shotsOf returns the shots (animation segments) of a step within the time frame, and the time of its still picture.
-func (n *narrator) shotsOf(d *draft, frame timeFrame) (shots []film.Shot, still float64) {
+func (n *narrator) shotsOf(d *stepDraft, frame timeFrame) (shots []film.Shot, still float64) {
 	hops := n.hopShots(d, frame)
-	now := max(frame.from, roundTime(d.at-d.lead))
-	if d.lead == 0 || d.action {
+	now := max(frame.from, roundTime(d.at-d.leadInSeconds))
+	if d.leadInSeconds == 0 || d.isUserAction {
 		now = math.Inf(1)
 	}
 	for _, h := range hops {
-		if h.From-now >= shortestWait {
+		if h.From-now >= minShownWaitSimSeconds {
 			shots = append(shots, newTimeLapseShot(now, h.From))
 		}
 		shots = append(shots, h)
@@ -114,21 +114,21 @@ func (n *narrator) shotsOf(d *draft, frame timeFrame) (shots []film.Shot, still 
 	switch {
 	case len(hops) > 0:
 		from = now
-	case d.action || d.lead == 0:
-		from = max(frame.from, roundTime(d.at-max(d.lead, shortestWait)), 0)
+	case d.isUserAction || d.leadInSeconds == 0:
+		from = max(frame.from, roundTime(d.at-max(d.leadInSeconds, minShownWaitSimSeconds)), 0)
 	}
 	changed := max(from, d.at)
-	hold := d.hold
+	hold := d.holdSeconds
 	if hold == 0 {
-		hold = defaultHold
+		hold = defaultHoldSimSeconds
 	}
-	to := roundTime(min(max(d.at+hold, changed+min(hold, defaultHold)), frame.to))
+	to := roundTime(min(max(d.at+hold, changed+min(hold, defaultHoldSimSeconds)), frame.to))
 	if to <= from && len(hops) > 0 {
 		return shots, n.momentInFlight(last(hops))
 	}
-	still = max(d.at+d.stillDelay, changed+shortestStep/4)
-	afterEffects := changed + defaultHold/2
-	if d.hold == 0 && (d.undoneAt == 0 || afterEffects < d.undoneAt) {
+	still = max(d.at+d.stillFrameDelay, changed+minStepGapSimSeconds/4)
+	afterEffects := changed + defaultHoldSimSeconds/2
+	if d.holdSeconds == 0 && (d.undoneAt == 0 || afterEffects < d.undoneAt) {
 		still = max(still, afterEffects)
 	}
 	if still >= to {
@@ -137,25 +137,25 @@ func (n *narrator) shotsOf(d *draft, frame timeFrame) (shots []film.Shot, still 
 			still = (d.effectAt + to) / 2
 		}
 	}
-	if d.hold == 0 && d.at-from >= 1 {
+	if d.holdSeconds == 0 && d.at-from >= 1 {
 		// After a long wait, a separate and slower shot shows its result.
-		shots = append(shots, newTimeLapseShot(from, roundTime(d.at-shortestWait)))
+		shots = append(shots, newTimeLapseShot(from, roundTime(d.at-minShownWaitSimSeconds)))
 		from = last(shots).To
 	}
 	final := newTimeLapseShot(from, to)
-	if to-from < 1 && d.hold == 0 {
+	if to-from < 1 && d.holdSeconds == 0 {
 		final.Seconds = holdSeconds
 	}
-	return append(shots, final), min(roundTime(still), roundTime(to-shortestStep/4))
+	return append(shots, final), min(roundTime(still), roundTime(to-minStepGapSimSeconds/4))
 }
 
 // hopShots returns one shot (animation segment) for each of the step's hops, or groups of messages. It skips hops that an earlier step
 // shows or that lie outside the time frame.
-func (n *narrator) hopShots(d *draft, frame timeFrame) []film.Shot {
+func (n *narrator) hopShots(d *stepDraft, frame timeFrame) []film.Shot {
 	var shots []film.Shot
 	now := frame.from
 	for i, h := range d.hops {
-		if len(h) == 0 || slices.ContainsFunc(h, func(message int) bool { return frame.shown[message] }) {
+		if len(h) == 0 || slices.ContainsFunc(h, func(message int) bool { return frame.shownMessages[message] }) {
 			continue
 		}
 		from, to := n.flightOf(h)
@@ -168,7 +168,7 @@ func (n *narrator) hopShots(d *draft, frame timeFrame) []film.Shot {
 			}
 		}
 		shot := film.Shot{From: from, To: to, Seconds: hopSeconds, Messages: h}
-		if roundTime(to-from) < shortestStep/2 || !n.isInFlight(shot, n.momentInFlight(shot)) {
+		if roundTime(to-from) < minStepGapSimSeconds/2 || !n.isInFlight(shot, n.momentInFlight(shot)) {
 			continue
 		}
 		shot.Seconds += proxySeconds * float64(max(len(n.message(h[0]).Path)-2, 0))
@@ -192,7 +192,7 @@ func endOfFlight(m *film.Message) float64 {
 	if m.Lost() {
 		return roundTime(m.Sent + lostFlightTime)
 	}
-	return m.Arrived
+	return m.ArrivedAt
 }
 
 // momentInFlight returns a time at which a message of the shot is under way: the middle of the shot if possible, and otherwise the
@@ -214,14 +214,14 @@ func (n *narrator) isInFlight(shot film.Shot, t float64) bool {
 
 // newTimeLapseShot returns a shot in which the clock runs evenly. Its playback time grows with the logarithm of its simulated duration.
 func newTimeLapseShot(from, to float64) film.Shot {
-	seconds := min(2.5+1.7*math.Log10(1+to-from), longestWait)
+	seconds := min(2.5+1.7*math.Log10(1+to-from), maxTimeLapseSeconds)
 	return film.Shot{From: from, To: to, Seconds: math.Round(seconds*10) / 10}
 }
 
 // stretchForReading slows a step down until there is time to read it.
 func stretchForReading(step *film.Step) {
 	words := len(strings.Fields(step.Sentence + " " + step.Reason))
-	needed := max(float64(words)*secondsPerWord, shortestReading)
+	needed := max(float64(words)*secondsPerWord, minReadingSeconds)
 	total := 0.0
 	for _, shot := range step.Shots {
 		total += shot.Seconds

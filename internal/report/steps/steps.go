@@ -35,7 +35,7 @@ import (
 // runner.Options.Record; otherwise there are no steps.
 func Derive(run *story.RunRecord) []film.Step {
 	n := narrate(run, nil)
-	n.setAside()
+	n.trimDefaultSequence()
 	return n.buildSteps(n.drafts)
 }
 
@@ -65,7 +65,7 @@ func Check(run *story.RunRecord) error {
 			report(i, "deciding", "deciding: the step %s has no command; only steps that begin with do/ have one", d.id)
 		case change.Deciding != "" && len(d.command.Deciding) == 0:
 			report(i, "deciding", "deciding: no line in the output of %s matches %q", d.id, change.Deciding)
-		case d.excluded && n.isAskedAbout(d):
+		case d.excludedFromLesson && n.isAskedAbout(d):
 			report(i, "lesson", "lesson: false, but a question is asked before %s, so the lesson needs it", d.id)
 		}
 	}
@@ -76,13 +76,13 @@ func Check(run *story.RunRecord) error {
 type importance int
 
 const (
-	minor   importance = iota + 1 // shown only when its lens is chosen
-	notable                       // shown unless the run has too many steps
-	major                         // the run cannot be understood without it
+	importanceMinor   importance = iota + 1 // shown only when its lens is chosen
+	importanceNotable                       // shown unless the run has too many steps
+	importanceMajor                         // the run cannot be understood without it
 )
 
 // A draft is a step of the explanation that is still being prepared: it has its text and its time, but no shots (see film.Shot) yet.
-type draft struct {
+type stepDraft struct {
 	id       string // made unique by nameDrafts
 	lens     film.Lens
 	sentence string // lacks its capital letter and full stop until punctuate adds them
@@ -90,32 +90,32 @@ type draft struct {
 	focus    []string
 	event    sim.EventID // the first trace event that the step explains, or 0
 
-	importance importance
-	detail     bool // it explains a mechanism, and is shown only if its lens is the main one or the viewer selects it
-	opening    bool // it shows normal operation before the first action
-	aside      bool // see film.Step.Aside
+	importance           importance
+	explainsMechanism    bool // it explains a mechanism, and is shown only if its lens is the main one or the viewer selects it
+	showsNormalOperation bool // it shows normal operation before the first action
+	onlyInOwnLens        bool // see film.Step.Aside
 
-	action     bool               // the step shows something that a person did, such as running a command
-	step       *runner.StepResult // the step of the scenario that it shows, if any
-	isReadOnly bool               // it is an action that changes nothing
-	command    *film.Command      // the command and output of the scenario's step
-	printed    []float64          // when each line of the command's output was printed
-	required   bool               // the author wants it in the lesson
-	excluded   bool               // the author does not want it in the lesson, or it would come before its cause
-	conclusion bool               // the step states one of the scenario's expectations, to answer a quiz question
+	isUserAction       bool               // the step shows something that a person did, such as running a command
+	step               *runner.StepResult // the step of the scenario that it shows, if any
+	isReadOnly         bool               // it is an action that changes nothing
+	command            *film.Command      // the command and output of the scenario's step
+	outputLineTimes    []float64          // when each line of the command's output was printed
+	requiredInLesson   bool               // the author wants it in the lesson
+	excludedFromLesson bool               // the author does not want it in the lesson, or it would come before its cause
+	isConclusion       bool               // the step states one of the scenario's expectations, to answer a quiz question
 
 	// at is the moment at which the sentence is true. Drafts are sorted by it.
 	at float64
-	// lead is the length in seconds of the wait, such as a timeout, that ends at draft.at. The step shows that wait first.
-	lead float64
+	// leadInSeconds is the length in seconds of the wait, such as a timeout, that ends at draft.at. The step shows that wait first.
+	leadInSeconds float64
 	// hops lists the groups of messages to animate, in causal order. Groups that an earlier step shows are skipped.
 	hops []hop
-	// hold is how many seconds the step continues after draft.at or after its last hop, unless the next step begins sooner. 0 means
-	// defaultHold.
-	hold float64
-	// stillDelay is the least number of seconds between draft.at and the still picture (see film.Step.Still), for a sentence whose effect
+	// holdSeconds is how many seconds the step continues after draft.at or after its last hop, unless the next step begins sooner. 0 means
+	// defaultHoldSimSeconds.
+	holdSeconds float64
+	// stillFrameDelay is the least number of seconds between draft.at and the still picture (see film.Step.Still), for a sentence whose effect
 	// takes time to become visible. It is not used if inFlight is set.
-	stillDelay float64
+	stillFrameDelay float64
 	// effectAt is the time at which a component starts or stops as a delayed result of the action, or 0. If the step lasts until then,
 	// its still picture is taken afterward.
 	effectAt float64
@@ -134,7 +134,7 @@ type draft struct {
 }
 
 // kind returns what sort of step it is: the first part of its ID.
-func (d *draft) kind() string {
+func (d *stepDraft) kind() string {
 	kind, _, _ := strings.Cut(d.id, "/")
 	return kind
 }
@@ -154,7 +154,7 @@ func narrate(run *story.RunRecord, original *narrator) *narrator {
 	n.explainLeases()
 	n.explainNodes()
 	n.explainPods()
-	n.explainDisagreements()
+	n.explainStatusMismatches()
 	n.explainUpgrades()
 	n.explainBalancers()
 	n.explainTraffic()
@@ -178,13 +178,13 @@ func narrate(run *story.RunRecord, original *narrator) *narrator {
 // sortDrafts puts the drafts in order of time, and moves those of the same moment slightly apart, so that each can have a
 // shot. At the same moment, they keep the order of the trace, in which causes come first.
 func (n *narrator) sortDrafts() {
-	n.drafts = slices.DeleteFunc(n.drafts, func(d *draft) bool { return d.at < 0 || d.at > n.recording.Length })
-	slices.SortStableFunc(n.drafts, func(a, b *draft) int {
+	n.drafts = slices.DeleteFunc(n.drafts, func(d *stepDraft) bool { return d.at < 0 || d.at > n.recording.Length })
+	slices.SortStableFunc(n.drafts, func(a, b *stepDraft) int {
 		const unknown = math.MaxUint64
 		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(cmp.Or(a.event, unknown), cmp.Or(b.event, unknown)))
 	})
 	for i := 1; i < len(n.drafts); i++ {
-		n.drafts[i].at = max(n.drafts[i].at, roundTime(n.drafts[i-1].at+shortestStep))
+		n.drafts[i].at = max(n.drafts[i].at, roundTime(n.drafts[i-1].at+minStepGapSimSeconds))
 	}
 }
 
@@ -196,26 +196,26 @@ func (n *narrator) foldRepetitions() {
 		id      string
 		actions int // the number of actions so far; each action starts a new series of repetitions
 	}
-	repeats := map[series][]*draft{}
+	repeats := map[series][]*stepDraft{}
 	actions := 0
 	for _, d := range n.drafts {
-		if d.action {
+		if d.isUserAction {
 			actions++
 			continue
 		}
 		key := series{d.id, actions}
 		repeats[key] = append(repeats[key], d)
 	}
-	folded := map[*draft]bool{}
+	folded := map[*stepDraft]bool{}
 	for _, all := range repeats { // any order: each series changes its own drafts
 		if more := len(all) - kept; more > 1 {
-			all[kept-1].reason = fmt.Sprintf("something like this happens %s more times, until %s", number(more), clock(last(all).at))
+			all[kept-1].reason = fmt.Sprintf("something like this happens %s more times, until %s", spellOutNumber(more), formatClock(last(all).at))
 			for _, d := range all[kept:] {
 				folded[d] = true
 			}
 		}
 	}
-	n.drafts = slices.DeleteFunc(n.drafts, func(d *draft) bool { return folded[d] })
+	n.drafts = slices.DeleteFunc(n.drafts, func(d *stepDraft) bool { return folded[d] })
 }
 
 // nameDrafts makes the IDs unique by numbering repetitions.
@@ -231,7 +231,7 @@ func (n *narrator) nameDrafts() {
 	}
 }
 
-func (n *narrator) draftWithID(id string) *draft {
+func (n *narrator) draftWithID(id string) *stepDraft {
 	for _, d := range n.drafts {
 		if d.id == id {
 			return d
@@ -243,18 +243,19 @@ func (n *narrator) draftWithID(id string) *draft {
 // mainLens returns the lens of the step that answers the first question. If that is an action or there is no question, it
 // returns the lens with the most important steps.
 func (n *narrator) mainLens() film.Lens {
-	if len(n.answers) > 0 && n.answers[0].step.lens != "" && !n.answers[0].step.action {
+	if len(n.answers) > 0 && n.answers[0].step.lens != "" && !n.answers[0].step.isUserAction {
 		return n.answers[0].step.lens
 	}
 	weights := map[film.Lens]int{}
 	counted := map[string]bool{}
 	for _, d := range n.drafts {
-		if d.detail || d.importance == minor || d.action && d.lens == film.LensWrite || counted[d.kind()] && !d.action {
+		if d.explainsMechanism || d.importance == importanceMinor || d.isUserAction && d.lens == film.LensWrite || counted[d.kind()] &&
+			!d.isUserAction {
 			continue
 		}
 		counted[d.kind()] = true
 		weight := int(d.importance * d.importance)
-		if len(n.answers) > 0 && d.at >= n.answers[0].asked.at && d.at <= n.answers[0].step.at {
+		if len(n.answers) > 0 && d.at >= n.answers[0].askedBefore.at && d.at <= n.answers[0].step.at {
 			weight *= 3
 		}
 		weights[d.lens] += weight
@@ -266,7 +267,7 @@ func (n *narrator) mainLens() film.Lens {
 // it. Any other step gets the main lens.
 func (n *narrator) assignLenses() {
 	for i, d := range n.drafts {
-		if d.lens == "" && d.action && !d.isReadOnly {
+		if d.lens == "" && d.isUserAction && !d.isReadOnly {
 			d.lens = n.lensOfEffects(n.drafts[i+1:])
 		}
 		d.lens = cmp.Or(d.lens, n.lens)
@@ -276,62 +277,63 @@ func (n *narrator) assignLenses() {
 // lensOfEffects returns the lens for an action, given the drafts after it. Only those before the next action that changes the cluster
 // count. If one of them has the main lens, that is the result. Otherwise it is the lens of the first that is shown by default, or the
 // main lens if there is none.
-func (n *narrator) lensOfEffects(later []*draft) film.Lens {
+func (n *narrator) lensOfEffects(later []*stepDraft) film.Lens {
 	var first film.Lens
 	for _, d := range later {
-		if d.action && !d.isReadOnly {
+		if d.isUserAction && !d.isReadOnly {
 			break
 		}
 		if d.lens == n.lens {
 			return n.lens
 		}
-		if !d.action && n.isShownByDefault(d) {
+		if !d.isUserAction && n.isShownByDefault(d) {
 			first = cmp.Or(first, d.lens)
 		}
 	}
 	return cmp.Or(first, n.lens)
 }
 
-// isShownByDefault reports whether a step is played when no lens is selected, unless setAside drops it because the run has too many steps.
-func (n *narrator) isShownByDefault(d *draft) bool {
-	if d.action || d.required || n.isAnswer(d) {
+// isShownByDefault reports whether a step is played when no lens is selected, unless trimDefaultSequence drops it because the run has too
+// many steps.
+func (n *narrator) isShownByDefault(d *stepDraft) bool {
+	if d.isUserAction || d.requiredInLesson || n.isAnswer(d) {
 		return true
 	}
-	if d.detail {
-		return d.lens == n.lens && (d.importance > minor || !d.opening)
+	if d.explainsMechanism {
+		return d.lens == n.lens && (d.importance > importanceMinor || !d.showsNormalOperation)
 	}
-	return d.importance > minor
+	return d.importance > importanceMinor
 }
 
-// setAside takes steps out of the default sequence, beginning with the least important, until it is short enough to read.
+// trimDefaultSequence takes steps out of the default sequence, beginning with the least important, until it is short enough to read.
 // They remain in the sequences of their lenses.
-func (n *narrator) setAside() {
+func (n *narrator) trimDefaultSequence() {
 	const most = 15 // A heuristic: a list of this many steps fits beside the animation.
-	var optional []*draft
+	var optional []*stepDraft
 	shown := 0
 	for _, d := range n.drafts {
-		d.aside = !n.isShownByDefault(d)
-		if d.aside {
+		d.onlyInOwnLens = !n.isShownByDefault(d)
+		if d.onlyInOwnLens {
 			continue
 		}
 		shown++
-		if !d.action && !d.required && !n.isAnswer(d) {
+		if !d.isUserAction && !d.requiredInLesson && !n.isAnswer(d) {
 			optional = append(optional, d)
 		}
 	}
 	worth := n.worthOfSteps(optional)
-	slices.SortStableFunc(optional, func(a, b *draft) int { return cmp.Compare(worth[b], worth[a]) })
+	slices.SortStableFunc(optional, func(a, b *stepDraft) int { return cmp.Compare(worth[b], worth[a]) })
 	// Even a run with many actions keeps some of the steps that show their effects.
 	room := max(most-(shown-len(optional)), most/2)
 	for _, d := range optional[min(room, len(optional)):] {
-		d.aside = true
+		d.onlyInOwnLens = true
 	}
 }
 
 // worthOfSteps rates steps that are in order of time: important ones, those of the main lens, and the first of each kind
 // are worth more.
-func (n *narrator) worthOfSteps(drafts []*draft) map[*draft]int {
-	worth := map[*draft]int{}
+func (n *narrator) worthOfSteps(drafts []*stepDraft) map[*stepDraft]int {
+	worth := map[*stepDraft]int{}
 	seen := map[string]bool{}
 	for _, d := range drafts {
 		worth[d] = 20 * int(d.importance)
@@ -353,20 +355,20 @@ func (n *narrator) hasOriginalSettings() bool {
 }
 
 // applyStageSection applies the scenario's "stage" section, in which its author rewords steps and includes them in the lesson or
-// excludes them. The section's "deciding" patterns, which select output lines to highlight, are applied earlier by decidingLines.
+// excludes them. The section's "deciding" patterns, which select output lines to highlight, are applied earlier by linesToHighlight.
 func (n *narrator) applyStageSection() {
 	for _, change := range n.run.Scenario.Stage.Steps {
 		d := n.draftWithID(change.ID)
 		if d == nil {
 			continue // Check reports unknown step IDs.
 		}
-		if n.hasOriginalSettings() && !n.isUnforeseen(d) {
+		if n.hasOriginalSettings() && !n.deviatesFromScenario(d) {
 			d.sentence = cmp.Or(printable.EscapeLine(change.Sentence), d.sentence)
 			d.reason = cmp.Or(printable.EscapeLine(change.Reason), d.reason)
 		}
 		if change.InLesson != nil {
-			d.required = *change.InLesson
-			d.excluded = !*change.InLesson
+			d.requiredInLesson = *change.InLesson
+			d.excludedFromLesson = !*change.InLesson
 		}
 	}
 }

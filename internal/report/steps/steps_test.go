@@ -63,10 +63,10 @@ func format(run *story.RunRecord) string {
 	var text strings.Builder
 	for _, step := range Derive(run) {
 		head := fmt.Sprintf("%s, %s", step.ID, step.Lens)
-		if step.Aside {
+		if step.OnlyInOwnLens {
 			head = "(" + head + ")"
 		}
-		fmt.Fprintf(&text, "%s %s\n     %s\n", clock(step.Still), head, strings.TrimSpace(step.Sentence+" "+step.Reason))
+		fmt.Fprintf(&text, "%s %s\n     %s\n", formatClock(step.StillFrameAt), head, strings.TrimSpace(step.Sentence+" "+step.Reason))
 		if step.Command != nil {
 			for _, i := range step.Command.Deciding {
 				fmt.Fprintf(&text, "     > %s\n", step.Command.Output[i])
@@ -105,7 +105,7 @@ func TestAnInstructorsOwnFileGetsStepsWithoutExtraWork(t *testing.T) {
 	for id, kind := range kinds { // any order: the steps are checked separately
 		step := stepWithID(t, steps, id)
 		shot := last(step.Shots)
-		require.True(t, shot.IsHop() && shot.From < step.Still, "the still picture of %s shows a message", id)
+		require.True(t, shot.IsHop() && shot.From < step.StillFrameAt, "the still picture of %s shows a message", id)
 		assert.Equal(t, kind, run.Recording.Messages[shot.Messages[0]].Kind, id)
 	}
 }
@@ -218,7 +218,7 @@ func TestShortenedOutputKeepsItsDecidingLine(t *testing.T) {
 	for i := range 40 {
 		lines = append(lines, fmt.Sprint("line ", i))
 	}
-	kept, marked, origins := shorten(lines, []int{20})
+	kept, marked, origins := shortenOutput(lines, []int{20})
 	assert.Equal(t, []int{4, 5, 20, 21, 35}, origins[4:9])
 	assert.Equal(t, []string{"line 4", "[15 lines left out]", "line 20", "[14 lines left out]", "line 35"}, kept[4:9])
 	assert.Equal(t, []int{6}, marked)
@@ -242,8 +242,8 @@ func TestAnActionsPictureShowsTheComponentThatItStarts(t *testing.T) {
 	t.Parallel()
 	run := recordBuiltin(t, "who-does-what")
 	n := newNarrator(run)
-	assert.True(t, n.isRunning("cp-1", film.Scheduler, stepWithID(t, lessonOf(run).Steps, "do/the-scheduler-is-back").Still))
-	assert.True(t, n.isRunning("cp-1", film.ControllerManager, stepWithID(t, Derive(run), "do/the-controller-manager-is-back").Still))
+	assert.True(t, n.isRunning("cp-1", film.Scheduler, stepWithID(t, lessonOf(run).Steps, "do/the-scheduler-is-back").StillFrameAt))
+	assert.True(t, n.isRunning("cp-1", film.ControllerManager, stepWithID(t, Derive(run), "do/the-controller-manager-is-back").StillFrameAt))
 }
 
 // kindsFollowedBy returns the kinds of the messages that a step's shots follow.
@@ -294,7 +294,7 @@ steps:
 `))
 	require.NoError(t, err)
 	assert.Equal(t, []string{"At 0:20, kubectl get node succeeded; before, it failed."}, v.Differences)
-	actions := filter(v.Steps, func(s film.Step) bool { return s.Action })
+	actions := filter(v.Steps, func(s film.Step) bool { return s.IsUserAction })
 	require.Len(t, actions, 2)
 	require.Len(t, actions[0].Command.Deciding, 1)
 	assert.Contains(t, actions[0].Command.Output[actions[0].Command.Deciding[0]], "worker-3")

@@ -49,16 +49,16 @@ func lensOfProbe(probe *runner.TrafficResult) film.Lens {
 
 // newTrafficStep returns a draft step about a traffic probe. If several API probes see the same change at about the same time, all but the
 // first get minor importance.
-func (n *narrator) newTrafficStep(kind string, probe *runner.TrafficResult, at float64) *draft {
-	d := &draft{id: kind + "/" + probe.Name, lens: lensOfProbe(probe), importance: major, at: at}
+func (n *narrator) newTrafficStep(kind string, probe *runner.TrafficResult, at float64) *stepDraft {
+	d := &stepDraft{id: kind + "/" + probe.Name, lens: lensOfProbe(probe), importance: importanceMajor, at: at}
 	if probe.Service != "" {
 		return d
 	}
-	d.importance = notable
-	if slices.ContainsFunc(n.drafts, func(other *draft) bool {
-		return other.kind() == kind && other.id != d.id && other.lens == d.lens && math.Abs(other.at-at) < podWindow
+	d.importance = importanceNotable
+	if slices.ContainsFunc(n.drafts, func(other *stepDraft) bool {
+		return other.kind() == kind && other.id != d.id && other.lens == d.lens && math.Abs(other.at-at) < podGroupingSeconds
 	}) {
-		d.importance = minor
+		d.importance = importanceMinor
 	}
 	return d
 }
@@ -74,7 +74,7 @@ func (n *narrator) addOutage(probe *runner.TrafficResult, outage *runner.Outage)
 	// A recorded outage lasts until the dead endpoint is removed. If only one request failed in that time, report just that request.
 	if outage.Failed == 1 && outage.Sent > 1 && to-from > longestShort && n.gapDuring(probe, outage) == nil {
 		d := n.addFailures(probe, outage, interval{from, from + toSeconds(probe.RequestInterval)})
-		d.importance = minor
+		d.importance = importanceMinor
 		d.sentence = inflect(1, "{n} of the %s {fails|fail}", describeProbeRequests(probe))
 		return
 	}
@@ -82,9 +82,10 @@ func (n *narrator) addOutage(probe *runner.TrafficResult, outage *runner.Outage)
 	onlyInFlight := outage.Failed < fewFailures && n.gapDuring(probe, outage) != nil
 	if !outage.Ongoing && to-from <= longestShort || onlyInFlight {
 		d := n.addFailures(probe, outage, interval{from, to})
-		d.sentence = fmt.Sprintf("for %s, %s fail", duration(to-from), failedOutOf(outage.Failed, outage.Sent, describeProbeRequests(probe)))
+		d.sentence = fmt.Sprintf("for %s, %s fail", formatDuration(to-from),
+			describeFailedCount(outage.Failed, outage.Sent, describeProbeRequests(probe)))
 		if outage.Failed < fewFailures {
-			d.importance = minor
+			d.importance = importanceMinor
 			d.sentence = inflect(outage.Failed, "{n} of the %s {fails|fail}", describeProbeRequests(probe))
 		}
 		return
@@ -116,22 +117,22 @@ func (n *narrator) gapDuring(probe *runner.TrafficResult, outage *runner.Outage)
 }
 
 // addFailures adds the step in which requests begin to fail. It has no sentence yet.
-func (n *narrator) addFailures(probe *runner.TrafficResult, outage *runner.Outage, during interval) *draft {
+func (n *narrator) addFailures(probe *runner.TrafficResult, outage *runner.Outage, during interval) *stepDraft {
 	begin := during.from
 	// The first request that fails may have been on its way before the fault.
-	if cause := n.event(outage.CauseAt(toDuration(begin))); cause != nil && n.timeOf(cause) < min(during.to, begin+longestBinding) {
+	if cause := n.event(outage.CauseAt(toDuration(begin))); cause != nil && n.timeOf(cause) < min(during.to, begin+pendingThresholdSeconds) {
 		begin = max(begin, n.timeOf(cause))
 	}
-	if change := n.nextChange(begin); change < during.to && change-begin < shortDelay {
+	if change := n.nextChangeTime(begin); change < during.to && change-begin < maxEffectDelaySeconds {
 		begin = change
 	}
-	d := n.newTrafficStep("failing", probe, roundTime(begin+defaultHold))
+	d := n.newTrafficStep("failing", probe, roundTime(begin+defaultHoldSimSeconds))
 	d.isReferencedBy = func(r condition.References) bool { return r.HasProbe(probe.Name) }
 	d.until = during.to
-	all := n.sentBetween(begin+shortestWait, min(during.to, begin+2*longestBinding), about(probe.Name), isFailedRequest)
+	all := n.sentBetween(begin+minShownWaitSimSeconds, min(during.to, begin+2*pendingThresholdSeconds), aboutObject(probe.Name), isFailedRequest)
 	failed := n.clearestFailure(all)
 	if len(failed) > 0 {
-		d.at = roundTime(n.sentAt(failed) + shortestStep)
+		d.at = roundTime(n.sentAt(failed) + minStepGapSimSeconds)
 		d.hops = []hop{failed}
 		d.inFlight = true
 		d.focus = n.endpointsOf(failed)
@@ -146,8 +147,8 @@ func (n *narrator) addFailures(probe *runner.TrafficResult, outage *runner.Outag
 
 func isFailedRequest(m *film.Message) bool { return m.Kind == film.UserRequest && m.Failed }
 
-// failedOutOf returns a phrase for how many of the sent requests failed, such as "all 20 API writes" or "50 of 150 API writes".
-func failedOutOf(failed, sent int, requests string) string {
+// describeFailedCount returns a phrase for how many of the sent requests failed, such as "all 20 API writes" or "50 of 150 API writes".
+func describeFailedCount(failed, sent int, requests string) string {
 	if failed == sent {
 		return fmt.Sprintf("all %s %s", humanize.Comma(int64(sent)), requests)
 	}
@@ -158,13 +159,13 @@ func (n *narrator) addRecovery(probe *runner.TrafficResult, outage *runner.Outag
 	end := toSeconds(outage.End())
 	d := n.newTrafficStep("recovered", probe, end)
 	d.sentence = describeProbeRequests(probe) + " succeed again"
-	d.reason = fmt.Sprintf("during this outage of %s, %s failed", duration(end-toSeconds(outage.From)),
-		failedOutOf(outage.Failed, outage.Sent, "requests"))
+	d.reason = fmt.Sprintf("during this outage of %s, %s failed", formatDuration(end-toSeconds(outage.From)),
+		describeFailedCount(outage.Failed, outage.Sent, "requests"))
 	if gap := n.gapDuring(probe, outage); gap != nil {
 		d.reason += fmt.Sprintf("; %s sent none from %s to %s", probe.From, story.FormatClock(gap.From), story.FormatClock(gap.To))
 	}
 	// The step shows a slightly later request, so that it comes after the step for the repair that ended the outage.
-	request := firstOf(n.sentBetween(end+defaultHold, end+longestBinding, ofKind(film.UserRequest), about(probe.Name)))
+	request := firstOf(n.sentBetween(end+defaultHoldSimSeconds, end+pendingThresholdSeconds, ofKind(film.UserRequest), aboutObject(probe.Name)))
 	if response := n.responseTo(request); len(response) > 0 && !n.message(request[0]).Failed {
 		n.addHops(d, request, response)
 		return
@@ -188,9 +189,9 @@ func (n *narrator) whyRequestsFail(probe *runner.TrafficResult, failed hop, t fl
 	switch {
 	case probe.Service != "" && len(request.Path) > 1 && !n.isOn(target, t):
 		return fmt.Sprintf("the Service still sends requests to %s, which is %s", target, n.downOrFrozen(target, t))
-	case probe.Service != "" && n.isCut(source, target, t) && n.countCuts(target, t) > n.countCuts(source, t):
+	case probe.Service != "" && n.isLinkCut(source, target, t) && n.countCuts(target, t) > n.countCuts(source, t):
 		return fmt.Sprintf("the Service still sends requests to %s, which is cut off", target)
-	case probe.Service != "" && n.isCut(source, target, t):
+	case probe.Service != "" && n.isLinkCut(source, target, t):
 		return fmt.Sprintf("they come from %s, which is cut off from the pod on %s", source, target)
 	case probe.Service != "" && len(request.Path) > 1 && n.hasEnded(last(request.Path), t):
 		return "the Service's rules still lead to a pod that has ended"
@@ -209,7 +210,7 @@ func (n *narrator) clearestFailure(failed hop) hop {
 		return nil
 	}
 	begin := n.sentAt(first)
-	limit := begin + longestBinding
+	limit := begin + pendingThresholdSeconds
 	for _, action := range n.scenarioActions() {
 		if action.at > begin {
 			limit = min(limit, action.at-secondsBeforeAction)
@@ -219,8 +220,8 @@ func (n *narrator) clearestFailure(failed hop) hop {
 	if target.Name() == film.APIServer && (n.apiOutage(begin) != "" || n.etcd.At(begin).leader == nil) {
 		return first // the picture shows the cause already
 	}
-	isGone := n.stoppedWorkload(first, begin) != "" && !n.isListed(target.Name(), begin)
-	clearer := n.where(failed, func(m *film.Message) bool {
+	isGone := n.stoppedWorkload(first, begin) != "" && !n.podExistsInAPI(target.Name(), begin)
+	clearer := n.filterMessages(failed, func(m *film.Message) bool {
 		hasStopped := func(component string) bool {
 			return n.isRunning(target.Machine(), component, 0) && !n.isRunning(target.Machine(), component, m.Sent)
 		}
@@ -269,13 +270,13 @@ func (n *narrator) addUndisturbedRequests(probe *runner.TrafficResult) {
 		if change.T < 0 || n.apiOutage(t) == "" || disturbed {
 			continue
 		}
-		request := firstOf(n.sentBetween(t, t+after, ofKind(film.UserRequest), about(probe.Name)))
+		request := firstOf(n.sentBetween(t, t+after, ofKind(film.UserRequest), aboutObject(probe.Name)))
 		response := n.responseTo(request)
 		if len(response) == 0 || n.message(response[0]).Failed || n.apiOutage(n.sentAt(response)) == "" {
 			continue
 		}
 		d := n.newTrafficStep("undisturbed", probe, 0)
-		d.lead = after
+		d.leadInSeconds = after
 		d.sentence = describeProbeRequests(probe) + " still succeed"
 		d.reason = "running pods and kube-proxy's rules need no control plane"
 		n.addHops(d, request, response)
@@ -285,9 +286,9 @@ func (n *narrator) addUndisturbedRequests(probe *runner.TrafficResult) {
 
 // explainBalancers adds steps for API servers that a load balancer stops or begins to use, and for virtual IPs that move.
 func (n *narrator) explainBalancers() {
-	for _, events := range n.groupEvents(n.events("ServerDown", "ServerUp"), longestBinding) {
+	for _, events := range n.groupEvents(n.events("ServerDown", "ServerUp"), pendingThresholdSeconds) {
 		e, servers := last(events), objectNames(events)
-		d := &draft{id: "balancer-drops/" + servers[0], lens: film.LensWrite, importance: minor, at: n.timeOf(e),
+		d := &stepDraft{id: "balancer-drops/" + servers[0], lens: film.LensWrite, importance: importanceMinor, at: n.timeOf(e),
 			focus: append(endpoints(film.APIServer, servers...), e.Machine)}
 		balancer := n.describeBalancer(events)
 		switch {
@@ -299,7 +300,7 @@ func (n *narrator) explainBalancers() {
 		case e.Count == 0:
 			d.sentence = balancer + " has no healthy API server left"
 		default:
-			d.importance = notable
+			d.importance = importanceNotable
 			d.sentence = balancer + " sends no more connections to " + machineList(servers)
 			d.reason = "it has failed to reach that API server"
 			if e.How == "" {
@@ -311,25 +312,26 @@ func (n *narrator) explainBalancers() {
 	}
 
 	for _, e := range n.events("BecameMaster", "AddressTaken") {
-		if m := n.machines[nameOf(e.Object)]; m != nil && len(m.VirtualIPs.At(n.timeOf(e)+defaultHold)) == 0 {
+		if m := n.machines[nameOf(e.Object)]; m != nil && len(m.VirtualIPs.At(n.timeOf(e)+defaultHoldSimSeconds)) == 0 {
 			n.markExplained(e) // Add no step: another machine claimed the virtual IP at the same moment, and keeps it.
-			n.markExplained(n.eventsBetween(n.timeOf(e), n.timeOf(e)+defaultHold, "AddressYielded")...)
+			n.markExplained(n.eventsBetween(n.timeOf(e), n.timeOf(e)+defaultHoldSimSeconds, "AddressYielded")...)
 			continue
 		}
-		d := &draft{id: "virtual-ip/" + nameOf(e.Object), lens: film.LensWrite, importance: major, at: n.timeOf(e), lead: e.Wait.Seconds(),
-			focus: []string{nameOf(e.Object)}, sentence: nameOf(e.Object) + " takes over the virtual IP",
+		d := &stepDraft{id: "virtual-ip/" + nameOf(e.Object), lens: film.LensWrite, importance: importanceMajor, at: n.timeOf(e),
+			leadInSeconds: e.Wait.Seconds(),
+			focus:         []string{nameOf(e.Object)}, sentence: nameOf(e.Object) + " takes over the virtual IP",
 			reason: "clients keep using the same address, which now leads to another machine"}
-		others := n.otherHoldersOfVirtualIP(nameOf(e.Object), d.at+shortDelay)
+		others := n.otherHoldersOfVirtualIP(nameOf(e.Object), d.at+maxEffectDelaySeconds)
 		switch {
 		case len(others) > 0:
 			d.reason = inflect(len(others), "%s {has|have} not given it up, so %s machines have the same address", machineList(others),
-				number(len(others)+1))
-		case n.lastHolderOfVirtualIP(d.at-shortestWait) == nameOf(e.Object):
+				spellOutNumber(len(others)+1))
+		case n.lastHolderOfVirtualIP(d.at-minShownWaitSimSeconds) == nameOf(e.Object):
 			d.sentence = nameOf(e.Object) + " has the virtual IP again"
 			d.reason = "no other machine has taken it in the meantime"
 		}
 		n.add(d, e)
-		n.markExplained(filter(n.eventsBetween(d.at-shortDelay, d.at, "LeaderElection"), func(other *sim.Event) bool {
+		n.markExplained(filter(n.eventsBetween(d.at-maxEffectDelaySeconds, d.at, "LeaderElection"), func(other *sim.Event) bool {
 			return other.Machine == e.Machine && other.Component == e.Component
 		})...)
 	}
@@ -385,5 +387,5 @@ func requestsSoFar(probe *runner.TrafficResult, t float64) string {
 		return fmt.Sprintf("so far, all %s %s have succeeded", humanize.Comma(int64(past.OK)), describeProbeRequests(probe))
 	}
 	return inflect(past.Failed, "so far in this run, %s {has|have} failed",
-		failedOutOf(past.Failed, past.OK+past.Failed, describeProbeRequests(probe)))
+		describeFailedCount(past.Failed, past.OK+past.Failed, describeProbeRequests(probe)))
 }

@@ -12,31 +12,31 @@ import (
 )
 
 // A disagreement is an interval in which the API is wrong about whether a pod runs, although the pod's machine is on.
-type disagreement struct {
+type podStatusMismatch struct {
 	interval
-	pod     *film.Pod
-	machine string
-	orphan  bool // true if the pod runs but is unknown to the API; false if the API shows it as running but it is not
+	pod            *film.Pod
+	machine        string
+	isUnknownToAPI bool // true if the pod runs but is unknown to the API; false if the API shows it as running but it is not
 }
 
-// explainDisagreements adds steps for a restore of etcd, and for times in which machines do not run what the API says.
-func (n *narrator) explainDisagreements() {
+// explainStatusMismatches adds steps for a restore of etcd, and for times in which machines do not run what the API says.
+func (n *narrator) explainStatusMismatches() {
 	restores := n.explainRestores()
-	var all []disagreement
+	var all []podStatusMismatch
 	for i := range n.recording.Pods {
 		if p := &n.recording.Pods[i]; !p.IsSystemPod {
-			all = append(all, n.disagreementsAbout(p)...)
+			all = append(all, n.statusMismatchesOf(p)...)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b disagreement) int { return cmp.Compare(a.from, b.from) })
-	for _, same := range group(n, all, nodeWindow, func(d disagreement) (float64, string) { return d.from, "" }) {
+	slices.SortStableFunc(all, func(a, b podStatusMismatch) int { return cmp.Compare(a.from, b.from) })
+	for _, same := range groupIntoSteps(n, all, nodeGroupingSeconds, func(d podStatusMismatch) (float64, string) { return d.from, "" }) {
 		from := last(same).from
-		to := slices.MinFunc(same, func(a, b disagreement) int { return cmp.Compare(a.to, b.to) }).to
+		to := slices.MinFunc(same, func(a, b podStatusMismatch) int { return cmp.Compare(a.to, b.to) }).to
 		if to <= from {
 			continue
 		}
-		restored := slices.ContainsFunc(restores, func(t float64) bool { return t <= from+nodeWindow && from-t < longestStart })
-		n.addDisagreement(same, interval{from, to}, restored)
+		restored := slices.ContainsFunc(restores, func(t float64) bool { return t <= from+nodeGroupingSeconds && from-t < lateStartThresholdSeconds })
+		n.addStatusMismatchStep(same, interval{from, to}, restored)
 	}
 }
 
@@ -59,14 +59,14 @@ func (n *narrator) explainRestores() []float64 {
 		if len(times) > 0 && !isEmpty && at == last(times) { // both changes report the same restore
 			continue
 		}
-		d := &draft{id: "restored", lens: film.LensWrite, importance: major, at: at, focus: n.memberFocus(at),
+		d := &stepDraft{id: "restored", lens: film.LensWrite, importance: importanceMajor, at: at, focus: n.memberFocus(at),
 			sentence: "etcd starts from an earlier state", reason: n.describeRestoredState(at)}
 		switch {
 		case n.followsLossOfDisk(c.Time):
 			d.id = "data-lost"
 			d.sentence = "no member of etcd has the cluster's data any longer"
 			d.reason = "only a snapshot can bring it back"
-		case !n.hasNodes(at + defaultHold/2):
+		case !n.hasNodes(at + defaultHoldSimSeconds/2):
 			d.id = "data-lost"
 			d.sentence = "etcd starts with an empty database"
 			d.reason = "it has none of the objects that were stored before"
@@ -102,21 +102,21 @@ func (n *narrator) describeRestoredState(t float64) string {
 		listed := filter(n.recording.Pods, func(p film.Pod) bool { return !p.IsSystemPod && p.API.At(t).Status != "" })
 		return distinct(listed, func(p film.Pod) string { return n.workloadLabel(&p) })
 	}
-	before, after := workloads(t-shortDelay), workloads(t+defaultHold/2)
+	before, after := workloads(t-maxEffectDelaySeconds), workloads(t+defaultHoldSimSeconds/2)
 	back := filter(after, func(name string) bool { return !slices.Contains(before, name) })
 	gone := filter(before, func(name string) bool { return !slices.Contains(after, name) })
 	switch {
 	case len(back) > 0 && len(gone) > 0:
-		return fmt.Sprintf("it has %s again, and knows nothing of %s", list(back), list(gone))
+		return fmt.Sprintf("it has %s again, and knows nothing of %s", joinWords(back), joinWords(gone))
 	case len(back) > 0:
-		return "it has " + list(back) + " again, and every later write is lost"
+		return "it has " + joinWords(back) + " again, and every later write is lost"
 	case len(gone) > 0:
-		return "it knows nothing of " + list(gone) + ", because every later write is lost"
+		return "it knows nothing of " + joinWords(gone) + ", because every later write is lost"
 	}
 	return "every later write is lost"
 }
 
-func (n *narrator) disagreementsAbout(p *film.Pod) []disagreement {
+func (n *narrator) statusMismatchesOf(p *film.Pod) []podStatusMismatch {
 	const shortest = 40.0 // seconds; longer than a boot, and than the usual grace period of a pod
 	times := appendTimes(appendTimes(nil, p.API), p.Runs)
 	for _, node := range distinct(p.API, func(s film.Sample[film.PodAPI]) string { return s.Value.Node }) {
@@ -124,17 +124,17 @@ func (n *narrator) disagreementsAbout(p *film.Pod) []disagreement {
 			times = appendTimes(times, m.Power)
 		}
 	}
-	states := sampleAt(times, func(t float64) disagreement {
+	states := sampleAt(times, func(t float64) podStatusMismatch {
 		switch api, run := p.API.At(t), p.Runs.At(t); {
 		case api.Status == "" && run.Containers > 0:
-			return disagreement{pod: p, machine: run.Machine, orphan: true}
+			return podStatusMismatch{pod: p, machine: run.Machine, isUnknownToAPI: true}
 		case api.Status == "Running" && run.Containers == 0 && n.isOn(api.Node, t):
-			return disagreement{pod: p, machine: api.Node}
+			return podStatusMismatch{pod: p, machine: api.Node}
 		}
-		return disagreement{}
+		return podStatusMismatch{}
 	})
-	var found []disagreement
-	for _, i := range intervalsWhere(states, n.recording.Length, func(d disagreement) bool { return d.pod != nil }) {
+	var found []podStatusMismatch
+	for _, i := range intervalsWhere(states, n.recording.Length, func(d podStatusMismatch) bool { return d.pod != nil }) {
 		if i.length() > shortest {
 			d := states.At(i.from)
 			d.interval = i
@@ -144,34 +144,34 @@ func (n *narrator) disagreementsAbout(p *film.Pod) []disagreement {
 	return found
 }
 
-func (n *narrator) addDisagreement(all []disagreement, during interval, restored bool) {
+func (n *narrator) addStatusMismatchStep(all []podStatusMismatch, during interval, restored bool) {
 	workloads := func(orphan bool) []string {
-		return distinct(filter(all, func(d disagreement) bool { return d.orphan == orphan }),
-			func(d disagreement) string { return n.workloadLabel(d.pod) })
+		return distinct(filter(all, func(d podStatusMismatch) bool { return d.isUnknownToAPI == orphan }),
+			func(d podStatusMismatch) string { return n.workloadLabel(d.pod) })
 	}
 	running, listed := workloads(true), workloads(false)
-	machines := distinct(all, func(d disagreement) string { return d.machine })
-	d := &draft{id: "api-wrong/" + machines[0], lens: film.LensWrite, importance: major,
+	machines := distinct(all, func(d podStatusMismatch) string { return d.machine })
+	d := &stepDraft{id: "api-wrong/" + machines[0], lens: film.LensWrite, importance: importanceMajor,
 		isReferencedBy: func(r condition.References) bool { return r.HasField("containers") },
-		focus:          append(distinct(all, func(d disagreement) string { return podObject(d.pod) }), machines...)}
+		focus:          append(distinct(all, func(d podStatusMismatch) string { return podObject(d.pod) }), machines...)}
 	where := nodeList(machines)
 	n.addWait(d, during.from, during.to)
-	booted := !n.isOn(machines[0], all[0].from-shortestStep)
+	booted := !n.isOn(machines[0], all[0].from-minStepGapSimSeconds)
 	switch {
 	case len(running) == 0 && !booted && !restored:
-		d.importance = notable
+		d.importance = importanceNotable
 		d.sentence = fmt.Sprintf("a pod of %s has ended on %s, but is still stored as Running", listed[0], machines[0])
 		d.reason = "only its kubelet can report that, and the report has not reached etcd"
 		return
 	case len(running) == 0 && n.apiOutage(d.at) != "":
-		d.sentence = inflect(len(machines), "%s {is|are} on, but {starts|start} no pods of %s", where, list(listed))
+		d.sentence = inflect(len(machines), "%s {is|are} on, but {starts|start} no pods of %s", where, joinWords(listed))
 	case len(running) == 0:
 		d.sentence = inflect(len(machines), "%s {is|are} on, but {does|do} not run the pods of %s that the API lists as Running",
-			where, list(listed))
+			where, joinWords(listed))
 	case len(listed) == 0:
-		d.sentence = inflect(len(machines), "%s still {runs|run} pods of %s that the API no longer has", where, list(running))
+		d.sentence = inflect(len(machines), "%s still {runs|run} pods of %s that the API no longer has", where, joinWords(running))
 	default:
-		d.sentence = inflect(len(machines), "the API lists %s as Running, but %s still {runs|run} %s", list(listed), where, list(running))
+		d.sentence = inflect(len(machines), "the API lists %s as Running, but %s still {runs|run} %s", joinWords(listed), where, joinWords(running))
 	}
 	switch outage := n.apiOutage(d.at); {
 	case !n.isRunning(machines[0], film.Kubelet, d.at):
@@ -180,7 +180,7 @@ func (n *narrator) addDisagreement(all []disagreement, during interval, restored
 		d.reason = fmt.Sprintf("a kubelet learns its pods from the API, and %s", outage)
 	case !restored && n.nodeAt(machines[0], d.at).Ready == "Unknown":
 		d.reason = "only the kubelet can start or stop containers, and it has lost touch with the API"
-	case restored && !n.hasNodes(during.from+defaultHold/2):
+	case restored && !n.hasNodes(during.from+defaultHoldSimSeconds/2):
 		d.reason = "etcd has lost the pods without deleting them, so no kubelet was told to stop them"
 	case restored:
 		d.reason = "a kubelet waits for changes newer than the last one that it saw, and the restored state is older"

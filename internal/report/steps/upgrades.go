@@ -15,14 +15,14 @@ func (n *narrator) explainUpgrades() {
 	byMachine := func(e *sim.Event) (float64, string) { return n.timeOf(e), e.Machine }
 	for _, events := range groupByTimeWindow(n.events("Upgrading"), longestUpgrade, byMachine) {
 		first := events[0]
-		n.add(&draft{id: "upgrading/" + first.Machine, lens: film.LensWrite, importance: notable, at: n.timeOf(first),
+		n.add(&stepDraft{id: "upgrading/" + first.Machine, lens: film.LensWrite, importance: importanceNotable, at: n.timeOf(first),
 			focus:    []string{first.Machine},
 			sentence: fmt.Sprintf("kubeadm replaces the static pods on %s one by one, beginning with %s", first.Machine, withArticle(first.Name)),
 			reason:   "it changes a manifest, and waits until the kubelet has restarted that pod"}, events...)
 	}
 
 	for _, change := range n.versionChanges(film.APIServer) {
-		d := &draft{id: "upgraded/" + change.machine, lens: film.LensWrite, importance: major, at: change.at,
+		d := &stepDraft{id: "upgraded/" + change.machine, lens: film.LensWrite, importance: importanceMajor, at: change.at,
 			focus: endpoints(film.APIServer, change.machine), sentence: fmt.Sprintf("the API server on %s now runs %s", change.machine, change.to)}
 		if kubelet := n.stateOf(change.machine, film.Kubelet, change.at).Version; kubelet != "" && kubelet != change.to {
 			d.reason = "the kubelet there stays at " + kubelet + ", because kubeadm does not upgrade it"
@@ -30,9 +30,9 @@ func (n *narrator) explainUpgrades() {
 		n.add(d)
 	}
 	kubelets := n.versionChanges(film.Kubelet)
-	for _, changes := range group(n, kubelets, longestStart, func(c versionChange) (float64, string) { return c.at, c.to }) {
+	for _, changes := range groupIntoSteps(n, kubelets, lateStartThresholdSeconds, func(c versionChange) (float64, string) { return c.at, c.to }) {
 		machines := distinct(changes, func(c versionChange) string { return c.machine })
-		n.add(&draft{id: "kubelet-upgraded/" + machines[0], lens: film.LensHeartbeats, importance: notable, at: last(changes).at,
+		n.add(&stepDraft{id: "kubelet-upgraded/" + machines[0], lens: film.LensHeartbeats, importance: importanceNotable, at: last(changes).at,
 			focus:    endpoints(film.Kubelet, machines...),
 			sentence: inflect(len(machines), "the {kubelet|kubelets} on %s now {runs|run} %s", machineList(machines), changes[0].to),
 			reason:   "this is the version that kubectl get nodes shows"})

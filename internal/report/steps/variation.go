@@ -47,7 +47,7 @@ func NewVariation(original *story.RunRecord) (*Variation, error) {
 	differing := after.stepsThatDiffer()
 	lesson := before.chooseLesson(nil)
 	// Prefer the steps that show a difference, and then those that the original lesson has, so that the two runs can be compared.
-	chosen := after.chooseLesson(func(d *draft) int {
+	chosen := after.chooseLesson(func(d *stepDraft) int {
 		if slices.Contains(differing, d) {
 			return 200
 		}
@@ -64,11 +64,11 @@ func NewVariation(original *story.RunRecord) (*Variation, error) {
 }
 
 // correspondsTo reports whether a step of another run of the scenario is about the same thing. Machines may differ.
-func (d *draft) correspondsTo(other *draft) bool {
+func (d *stepDraft) correspondsTo(other *stepDraft) bool {
 	if d.step != nil && other.step != nil {
 		return d.step.Line == other.step.Line
 	}
-	if d.detail {
+	if d.explainsMechanism {
 		return d.id == other.id
 	}
 	return d.kind() == other.kind()
@@ -76,13 +76,13 @@ func (d *draft) correspondsTo(other *draft) bool {
 
 // isMajorClusterEvent reports whether a step describes something major that the cluster does by itself, as opposed to an action or an
 // explanation.
-func (d *draft) isMajorClusterEvent() bool {
-	return d.importance == major && !d.action && !d.detail && !d.conclusion && d.kind() != "undisturbed"
+func (d *stepDraft) isMajorClusterEvent() bool {
+	return d.importance == importanceMajor && !d.isUserAction && !d.explainsMechanism && !d.isConclusion && d.kind() != "undisturbed"
 }
 
 // describeDifferences compares two runs by their steps, the requests of their probes and the results of their commands. If those
 // are alike, it compares their metrics.
-func describeDifferences(before, after *narrator, originalLesson, changedLesson []*draft) ([]string, error) {
+func describeDifferences(before, after *narrator, originalLesson, changedLesson []*stepDraft) ([]string, error) {
 	const most = 3
 	texts := slices.Concat(compareSteps(before, after, originalLesson, changedLesson), after.compareProbes(),
 		after.compareResults(changedLesson))
@@ -96,7 +96,7 @@ func describeDifferences(before, after *narrator, originalLesson, changedLesson 
 	var sentences []string
 	for _, text := range texts[:min(len(texts), most)] {
 		if !strings.HasSuffix(text, "”") {
-			text = sentence(text, names)
+			text = formatSentence(text, names)
 		}
 		sentences = append(sentences, text)
 	}
@@ -124,9 +124,9 @@ func compareMetrics(changed *story.RunRecord) ([]string, error) {
 
 // compareSteps returns sentences about the first major step that each of two runs has and the other lacks. If there is none, it
 // describes the last major step that happens much sooner or later. originalLesson and changedLesson are the steps of the runs' lessons.
-func compareSteps(before, after *narrator, originalLesson, changedLesson []*draft) []string {
-	onlyIn := func(drafts []*draft, other *narrator) []*draft {
-		return filter(drafts, func(d *draft) bool {
+func compareSteps(before, after *narrator, originalLesson, changedLesson []*stepDraft) []string {
+	onlyIn := func(drafts []*stepDraft, other *narrator) []*stepDraft {
+		return filter(drafts, func(d *stepDraft) bool {
 			return d.isMajorClusterEvent() && !slices.ContainsFunc(other.drafts, d.correspondsTo)
 		})
 	}
@@ -142,19 +142,19 @@ func compareSteps(before, after *narrator, originalLesson, changedLesson []*draf
 	}
 	for _, old := range slices.Backward(originalLesson) {
 		now := after.draftWithID(old.id)
-		if now == nil || !old.isMajorClusterEvent() || old.hold > 0 {
+		if now == nil || !old.isMajorClusterEvent() || old.holdSeconds > 0 {
 			continue
 		}
-		was, is := old.at-before.lastChange(old.at), now.at-after.lastChange(now.at)
-		sameAction := slices.Index(before.changeTimes, before.lastChange(old.at)) ==
-			slices.Index(after.changeTimes, after.lastChange(now.at))
+		was, is := old.at-before.lastChangeTime(old.at), now.at-after.lastChangeTime(now.at)
+		sameAction := slices.Index(before.changeTimes, before.lastChangeTime(old.at)) ==
+			slices.Index(after.changeTimes, after.lastChangeTime(now.at))
 		// A heuristic: the jitter of the cluster's timers does not explain so large a difference.
 		if distance := math.Abs(was - is); sameAction && distance > 2 && (distance > 20 || distance > 0.4*max(was, is)) {
 			direction := "later"
 			if is < was {
 				direction = "sooner"
 			}
-			return []string{fmt.Sprintf("This comes %s %s: “%s”", duration(distance), direction, now.sentence)}
+			return []string{fmt.Sprintf("This comes %s %s: “%s”", formatDuration(distance), direction, now.sentence)}
 		}
 	}
 	// Search all steps of the original run, because the one that differs may have been left out of the lesson.

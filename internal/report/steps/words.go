@@ -15,11 +15,11 @@ import (
 
 // inflect chooses between {singular|plural} in a format, replaces {n} by the count, and formats the arguments.
 func inflect(count int, format string, args ...any) string {
-	return story.InflectForCount(count, strings.ReplaceAll(format, "{n}", number(count)), args...)
+	return story.InflectForCount(count, strings.ReplaceAll(format, "{n}", spellOutNumber(count)), args...)
 }
 
-// number spells out small numbers.
-func number(count int) string {
+// spellOutNumber spells out small numbers.
+func spellOutNumber(count int) string {
 	words := []string{"none", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine", "ten", "eleven", "twelve"}
 	if count >= 0 && count < len(words) {
 		return words[count]
@@ -27,8 +27,8 @@ func number(count int) string {
 	return strconv.Itoa(count)
 }
 
-// duration formats a time span as precisely as a sentence needs it: 100 ms, 1.7 s, 54 s or 5 min 50 s.
-func duration(seconds float64) string {
+// formatDuration formats a time span as precisely as a sentence needs it: 100 ms, 1.7 s, 54 s or 5 min 50 s.
+func formatDuration(seconds float64) string {
 	switch {
 	case seconds < 0.9995:
 		return fmt.Sprintf("%.0f%sms", seconds*1000, layout.NBSP)
@@ -38,23 +38,23 @@ func duration(seconds float64) string {
 	return story.FormatDuration(toDuration(float64(int(seconds + 0.5))))
 }
 
-func clock(seconds float64) string { return story.FormatClock(toDuration(seconds)) }
+func formatClock(seconds float64) string { return story.FormatClock(toDuration(seconds)) }
 
-// list joins words as in "a, b and c".
-func list(words []string) string { return layout.JoinTruncatedList(words, 4) }
+// joinWords joins words as in "a, b and c".
+func joinWords(words []string) string { return layout.JoinTruncatedList(words, 4) }
 
 // machineList lists up to three machines by name. For more it returns only their number, as in "five machines".
 func machineList(names []string) string {
 	if len(names) > 3 {
-		return number(len(names)) + " machines"
+		return spellOutNumber(len(names)) + " machines"
 	}
-	return list(slices.Sorted(slices.Values(names)))
+	return joinWords(slices.Sorted(slices.Values(names)))
 }
 
 // nodeList is like machineList, but says "nodes" when it returns a number.
 func nodeList(names []string) string {
 	if len(names) > 3 {
-		return number(len(names)) + " nodes"
+		return spellOutNumber(len(names)) + " nodes"
 	}
 	return machineList(names)
 }
@@ -86,7 +86,7 @@ func componentName(component string) string {
 func (n *narrator) podList(pods []*story.PodLifecycle, adjective string) string {
 	workloads := distinct(pods, n.states.WorkloadLabel)
 	if len(workloads) > 3 {
-		return number(len(pods)) + " " + adjective + "pods"
+		return spellOutNumber(len(pods)) + " " + adjective + "pods"
 	}
 	var parts, named []string
 	for _, workload := range workloads {
@@ -94,7 +94,7 @@ func (n *narrator) podList(pods []*story.PodLifecycle, adjective string) string 
 		hasFixedName := own[0].Owner == "" || kindOf(own[0].Owner) == "statefulset"
 		switch {
 		case len(own) > 1:
-			parts = append(parts, fmt.Sprintf("%s %s%s pods", number(len(own)), adjective, workload))
+			parts = append(parts, fmt.Sprintf("%s %s%s pods", spellOutNumber(len(own)), adjective, workload))
 		case hasFixedName:
 			named = append(named, "the "+adjective+"pod "+strings.TrimPrefix(n.states.ObjectLabel(own[0].Name), "pod/"))
 		case adjective != "":
@@ -103,7 +103,7 @@ func (n *narrator) podList(pods []*story.PodLifecycle, adjective string) string 
 			parts = append(parts, "one "+workload+" pod")
 		}
 	}
-	return list(append(parts, named...))
+	return joinWords(append(parts, named...))
 }
 
 // workloadLabel returns what the report calls the workload of a recorded pod.
@@ -114,12 +114,12 @@ func (n *narrator) workloadLabel(p *film.Pod) string {
 	return p.Workload
 }
 
-var notInID = regexp.MustCompile(`[^\pL\pN]+`)
+var nonAlphanumericPattern = regexp.MustCompile(`[^\pL\pN]+`)
 
 // slug turns a name into a part of an ID.
 func slug(name string) string {
 	name = strings.ReplaceAll(strings.ToLower(name), "'", "")
-	return strings.Trim(notInID.ReplaceAllString(name, "-"), "-")
+	return strings.Trim(nonAlphanumericPattern.ReplaceAllString(name, "-"), "-")
 }
 
 // programNames are written in lowercase even at the beginning of a sentence.
@@ -133,8 +133,8 @@ var plainFirstWord = regexp.MustCompile(`^[a-z]+(?:$|[ ,:;'])`)
 func (n *narrator) punctuate() {
 	names := properNames(n.run)
 	for _, d := range n.drafts {
-		d.sentence = sentence(d.sentence, names)
-		d.reason = sentence(d.reason, names)
+		d.sentence = formatSentence(d.sentence, names)
+		d.reason = formatSentence(d.reason, names)
 	}
 }
 
@@ -153,8 +153,8 @@ func properNames(run *story.RunRecord) map[string]bool {
 	return names
 }
 
-// sentence ends a text with a full stop, and begins it with a capital letter unless its first word is one of the names.
-func sentence(text string, names map[string]bool) string {
+// formatSentence ends a text with a full stop, and begins it with a capital letter unless its first word is one of the names.
+func formatSentence(text string, names map[string]bool) string {
 	text = strings.TrimSpace(printable.EscapeLine(text))
 	if text == "" {
 		return ""

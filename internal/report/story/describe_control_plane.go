@@ -366,13 +366,13 @@ func (m *runIndex) describeLeaderTimes(s *TimelineEntry, g *namesWithSameKey[str
 	return []Line{{ToneDetail, strings.Join(times, ", ")}}
 }
 
-// noticeablyLater is how much later than its entry an event must be for the report to give its time. A heuristic: about the time that it
-// takes to read an entry.
-const noticeablyLater = 3 * time.Second
+// minReportedEventDelay is how much later than its entry an event must be for the report to give its time. A heuristic: about the time that
+// it takes to read an entry.
+const minReportedEventDelay = 3 * time.Second
 
 // laterTimeSuffix says when the events of a line happened, if that was noticeably later than the time of their entry.
 func (m *runIndex) laterTimeSuffix(s *TimelineEntry, g *namesWithSameKey[string]) string {
-	if g.lastEvent.T.Sub(s.events[0].T) < noticeablyLater {
+	if g.lastEvent.T.Sub(s.events[0].T) < minReportedEventDelay {
 		return ""
 	}
 	last := FormatClock(m.sinceScenarioStart(g.lastEvent.T))

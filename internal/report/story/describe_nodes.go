@@ -58,7 +58,7 @@ func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
 		m.stalePodStatusReported = true
 		lines = append(lines, Line{ToneDetail, text})
 		// The controller emits its event only after marking all pods of the node, which takes long if its requests are throttled.
-		if first := m.sinceScenarioStart(m.firstPodMarkedNotReadyAt(s)); s.T-first >= noticeableMarkingTime {
+		if first := m.sinceScenarioStart(m.firstPodMarkedNotReadyAt(s)); s.T-first >= minReportedNotReadyLead {
 			lines = append(lines, Line{ToneDetail, "the first pod was marked at " + FormatClock(first)})
 		}
 	}
@@ -164,7 +164,7 @@ func (m *runIndex) countPodsMarkedNotReady(s *TimelineEntry) int {
 func (m *runIndex) describeLastNode(s *TimelineEntry, first *sim.Event) []Line {
 	alike := filter(s.events, func(e *sim.Event) bool { return e.Reason == first.Reason && e.Name == first.Name })
 	last := alike[len(alike)-1]
-	if s.isSummary || last.Object == first.Object || last.T.Sub(first.T) < noticeablyLater {
+	if s.isSummary || last.Object == first.Object || last.T.Sub(first.T) < minReportedEventDelay {
 		return nil
 	}
 	return []Line{{ToneDetail, "the last, " + nodeNameOfEvent(m, last) + ", at " + FormatClock(m.sinceScenarioStart(last.T))}}
@@ -195,9 +195,9 @@ func (m *runIndex) describeTaintDelay(e *sim.Event) string {
 	return fmt.Sprintf(" after being rate limited for %s (%s)", FormatDuration(e.Wait), rates)
 }
 
-// noticeableMarkingTime is how much earlier than its timeline entry a pod must have been marked not ready for the report to
+// minReportedNotReadyLead is how much earlier than its timeline entry a pod must have been marked not ready for the report to
 // say so. A heuristic: one pass of the node lifecycle controller.
-const noticeableMarkingTime = 5 * time.Second
+const minReportedNotReadyLead = 5 * time.Second
 
 // firstPodMarkedNotReadyAt returns the earliest time at which a pod of the entry's PodsMarkedNotReady events stopped being
 // ready. The result is no later than the entry's last event.
@@ -275,7 +275,7 @@ func (m *runIndex) evictionDeadline(e *sim.Event, possessive string, pods []*Pod
 	switch {
 	case waits == nil:
 		return ""
-	case e.How == evictionDisabled:
+	case e.How == howEvictionDisabled:
 		return ": no pod is evicted, because the taint-eviction-controller is disabled"
 	case m.replacesOtherTaint(e):
 		return ": eviction timers that are already running are not restarted"
@@ -290,7 +290,7 @@ func (m *runIndex) evictionDeadline(e *sim.Event, possessive string, pods []*Pod
 // isEvictionUnderWay reports whether the controller had decided before the time t to evict a pod. If it is throttled, the deletion comes
 // later.
 func (m *runIndex) isEvictionUnderWay(p *PodLifecycle, t sim.Time) bool {
-	return slices.ContainsFunc(m.eventsOfPod("TaintManagerEviction", p), func(e *sim.Event) bool { return e.T < t && e.How != evictionCanceled })
+	return slices.ContainsFunc(m.eventsOfPod("TaintManagerEviction", p), func(e *sim.Event) bool { return e.T < t && e.How != howEvictionCanceled })
 }
 
 // replacesOtherTaint reports whether the TaintAdded event e swapped the not-ready taint for the unreachable taint, or the reverse.
@@ -446,7 +446,7 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 		name, p := m.ObjectLabel(e.Object), m.podAt(e.Object, e.T)
 		// the pod was already marked for deletion much earlier
 		again := p != nil && e.T.Sub(p.MarkedForDeletionAt) > evictionBatchWindow
-		if e.How != evictionCanceled && !again && !isMarked[e.Object] {
+		if e.How != howEvictionCanceled && !again && !isMarked[e.Object] {
 			isMarked[e.Object] = true
 			waits = append(waits, e.Wait)
 			taints[nodeNameOfEvent(m, e)] = e.Name
@@ -514,7 +514,7 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 
 // isEvictedByTaint reports whether a taint causes the pod's eviction at any time in the run.
 func (m *runIndex) isEvictedByTaint(p *PodLifecycle) bool {
-	return slices.ContainsFunc(m.eventsOfPod("TaintManagerEviction", p), func(e *sim.Event) bool { return e.How != evictionCanceled })
+	return slices.ContainsFunc(m.eventsOfPod("TaintManagerEviction", p), func(e *sim.Event) bool { return e.How != howEvictionCanceled })
 }
 
 // describeEvictionWait says how long the controller manager waited before it evicted some pods; waits has an element for each pod. The

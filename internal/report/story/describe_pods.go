@@ -17,8 +17,8 @@ type newPodSummary struct {
 	startup        string // the result of describePodStartup
 }
 
-// predicate describes the pods in the form that InflectForCount expects. predecessors names the pods they replace.
-func (s newPodSummary) predicate(predecessors string) string {
+// verbPhrase describes the pods in the form that InflectForCount expects. predecessors names the pods they replace.
+func (s newPodSummary) verbPhrase(predecessors string) string {
 	switch {
 	case s.sameName:
 		return "{is|are} recreated" + s.startup
@@ -65,7 +65,7 @@ func describeReplacementPods(m *runIndex, s *TimelineEntry) []Line {
 		if n > 2 { // two long lists of names would be unreadable
 			others = FormatCountWithNoun(n, "other")
 		}
-		text := joinTruncatedList(g.names, 4) + " " + InflectForCount(n, g.key.predicate(others))
+		text := joinTruncatedList(g.names, 4) + " " + InflectForCount(n, g.key.verbPhrase(others))
 		tone, p := ToneRecovery, m.podAt(g.firstEvent.Related, g.firstEvent.T) // the first pod is representative of its group
 		if min(p.ScheduledAt, p.MarkedForDeletionAt, p.RemovedAt).Sub(p.CreatedAt) > podPendingThreshold {
 			tone = ToneFailure

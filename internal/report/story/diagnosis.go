@@ -30,9 +30,9 @@ type Problem struct {
 	Why              string // reason, such as "etcd has 1 of 3 members but needs 2"; empty if unknown
 	Trigger          string // the command or event that led to the effect; shown instead of Why
 
-	index              int  // the fault's index in diagnosis.faults, which sets the order of reporting
-	affectsOnlyKubectl bool // only the administrator's kubectl is affected, so the cluster counts as recovered
-	endsVary           bool // some of FaultyMachines recover before EndsAt
+	index               int  // the fault's index in diagnosis.faults, which sets the order of reporting
+	affectsOnlyKubectl  bool // only the administrator's kubectl is affected, so the cluster counts as recovered
+	recoveryTimesDiffer bool // some of FaultyMachines recover before EndsAt
 }
 
 // AffectsOnlyKubectl reports whether the problem blocks only the administrator's kubectl, while other clients may still reach the API.
@@ -44,7 +44,7 @@ func (t *Problem) Text() string {
 		return t.What
 	}
 	until := "until " + FormatClock(t.EndsAt)
-	if t.endsVary {
+	if t.recoveryTimesDiffer {
 		until = "(the last " + until + ")"
 	}
 	return cmp.Or(t.ShortDescription, t.What) + " " + until
@@ -125,7 +125,7 @@ func GroupFaults(faults []*Problem) (groups []*Problem) {
 		}
 		group := groups[i]
 		group.FaultyMachines = append(group.FaultyMachines, t.FaultyMachines...)
-		group.endsVary = group.endsVary || FormatClock(group.EndsAt) != FormatClock(t.EndsAt)
+		group.recoveryTimesDiffer = group.recoveryTimesDiffer || FormatClock(group.EndsAt) != FormatClock(t.EndsAt)
 		group.EndsAt = max(group.EndsAt, t.EndsAt)
 	}
 	for _, group := range groups {
@@ -551,7 +551,7 @@ func (d *diagnosis) checkDrains() {
 	for e := range elementPointers(d.run.Trace) {
 		p := d.podAt(e.Object, e.T)
 		running := func(s runner.StepResult) bool {
-			return s.T <= d.sinceScenarioStart(e.T) && (s.Ended == 0 || s.Ended > d.run.Duration)
+			return s.T <= d.sinceScenarioStart(e.T) && (s.EndedAt == 0 || s.EndedAt > d.run.Duration)
 		}
 		blocked := e.Reason == "EvictionRefused" && p != nil && p.Exists() && !p.IsCompletedOrReplaced()
 		if blocked && slices.ContainsFunc(d.run.Steps, running) {

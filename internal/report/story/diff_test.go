@@ -51,14 +51,14 @@ func TestSingleRunComparisonHasCaveat(t *testing.T) {
 func TestAStepThatNoLongerRunsIsNotOverlooked(t *testing.T) {
 	before, now := runsWithOutages(1, 1), runsWithOutages(1, 1)
 	for _, run := range before {
-		run.Steps = []runner.StepResult{{Command: "fault crash cp-2", T: time.Minute, Ended: time.Minute, Line: 7}}
+		run.Steps = []runner.StepResult{{Command: "fault crash cp-2", T: time.Minute, EndedAt: time.Minute, Line: 7}}
 	}
 	assert.Equal(t, "step at 1:00 (fault crash cp-2): succeeded before, did not start now", textOfDiff(before, now, 1))
 }
 
 func TestFailedStepIsListedBeforeOtherDifferences(t *testing.T) {
 	before, now := runsWithOutages(60, 61), runsWithOutages(1, 2)
-	step := runner.StepResult{Command: "etcdutl snapshot restore a.db\nsync", T: time.Minute, Ended: time.Minute, Line: 7}
+	step := runner.StepResult{Command: "etcdutl snapshot restore a.db\nsync", T: time.Minute, EndedAt: time.Minute, Line: 7}
 	for i := range before {
 		before[i].Steps = []runner.StepResult{step}
 		now[i].Steps = []runner.StepResult{step}

@@ -13,8 +13,8 @@ import (
 // This file explains why a pod is still on a lost node. The node first waits for its NoExecute taint, which rate limits can delay. The pod
 // then waits for its toleration to expire, which no zone's limit affects.
 
-// evictionDisabled is the How of a TaintAdded event on which no controller acts.
-const evictionDisabled = "EvictionDisabled"
+// howEvictionDisabled is the How of a TaintAdded event on which no controller acts.
+const howEvictionDisabled = "EvictionDisabled"
 
 // evictionBlocker says what suspends the eviction of a pod on a lost node, or makes it much slower than usual. It returns "" if nothing
 // does.
@@ -25,7 +25,7 @@ func (m *runIndex) evictionBlocker(p *PodLifecycle, now sim.Time) string {
 	}
 	if taint := m.lostNodeTaintAt(p.Node, now); taint != nil {
 		// This applies only while the same controller manager leads, because a new leader may have different flags.
-		if taint.How == evictionDisabled && manager.Time <= taint.T {
+		if taint.How == howEvictionDisabled && manager.Time <= taint.T {
 			return "is not evicted: the taint-eviction-controller is disabled"
 		}
 		return ""

@@ -260,7 +260,7 @@ func (o *forecaster) podVerbPhrase(p *PodLifecycle, e *sim.Event, phrase string)
 	case "TaintManagerEviction", "NodeControllerEviction":
 		next := o.replacementByPod[p]
 		switch {
-		case e.How == evictionCanceled:
+		case e.How == howEvictionCanceled:
 			return ""
 		case p.hasNoController():
 			return "is deleted and not replaced"

@@ -139,7 +139,7 @@ func describeInitialState(run *RunRecord, explainComponents bool) []string {
 		}
 	}
 	lines := []string{leaders}
-	if run.Dated {
+	if run.HasStartDate {
 		lines = []string{"all clocks show " + run.WallClockAt(0).Format(time.DateTime) + " UTC", leaders}
 	}
 	if explainComponents {

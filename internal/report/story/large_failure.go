@@ -13,9 +13,9 @@ import (
 
 // This file counts nodes and pods over time, for failures that are too large to follow node by node.
 
-// largeFailureNodes is how many nodes must be hit for a failure to count as large. A heuristic: below this number,
+// minNodesForLargeFailure is how many nodes must be hit for a failure to count as large. A heuristic: below this number,
 // the timeline lists the nodes individually.
-const largeFailureNodes = similarEntryCollapseThreshold
+const minNodesForLargeFailure = similarEntryCollapseThreshold
 
 // overloadCaveat is included in the report of every large failure.
 const overloadCaveat = "Overload of the API servers and etcd is not modelled: they never run out of CPU or memory, and " +
@@ -99,15 +99,15 @@ func DescribeLargeFailure(run *RunRecord) *LargeFailure {
 			nodes[c.Name] = true
 		}
 	}
-	hit, began := run.nodesHit(nodes)
-	if len(hit) < largeFailureNodes {
+	hit, began := run.affectedNodes(nodes)
+	if len(hit) < minNodesForLargeFailure {
 		return nil
 	}
 	counter := &failureCounter{runIndex: newRunIndex(run)}
 	counter.countNodes(nodes)
 	counter.countPods()
 	counter.countEvictions()
-	perSecond, peak := counter.sum(began)
+	perSecond, peak := counter.countsOverTime(began)
 	l := &LargeFailure{Nodes: len(hit), Rows: selectRows(perSecond), Peak: peak, RateLimits: run.rateLimitDelays(began),
 		Caveat: overloadCaveat}
 	if !run.Paused && run.Interruption == "" {
@@ -116,8 +116,8 @@ func DescribeLargeFailure(run *RunRecord) *LargeFailure {
 	return l
 }
 
-// nodesHit returns those of the given nodes that were hit after time zero, as LargeFailure defines it, and when the first one was.
-func (r *RunRecord) nodesHit(nodes map[string]bool) (hit map[string]bool, began sim.Time) {
+// affectedNodes returns those of the given nodes that were hit after time zero, as LargeFailure defines it, and when the first one was.
+func (r *RunRecord) affectedNodes(nodes map[string]bool) (hit map[string]bool, began sim.Time) {
 	hit, began = map[string]bool{}, neverHappenedTime
 	add := func(node string, at sim.Time) {
 		if nodes[node] && at > r.Start {
@@ -160,19 +160,19 @@ func nodeColumn(c StateChange) (column countColumn, counted bool) {
 // failureCounter collects the moments at which a count goes up or down.
 type failureCounter struct {
 	*runIndex
-	steps []countStep
+	countChanges []countChange
 }
 
-type countStep struct {
+type countChange struct {
 	at     sim.Time
 	column countColumn
-	by     int
+	delta  int
 }
 
 // count adds 1 to a column for the interval [from, to). to may be neverHappenedTime.
 func (f *failureCounter) count(column countColumn, from, to sim.Time) {
 	if from < to {
-		f.steps = append(f.steps, countStep{from, column, 1}, countStep{to, column, -1})
+		f.countChanges = append(f.countChanges, countChange{from, column, 1}, countChange{to, column, -1})
 	}
 }
 
@@ -184,9 +184,9 @@ func (f *failureCounter) countNodes(nodes map[string]bool) {
 	counted := map[cell]bool{}
 	set := func(c cell, at sim.Time, is bool) {
 		if is && !counted[c] {
-			f.steps = append(f.steps, countStep{at, c.column, 1})
+			f.countChanges = append(f.countChanges, countChange{at, c.column, 1})
 		} else if !is && counted[c] {
-			f.steps = append(f.steps, countStep{at, c.column, -1})
+			f.countChanges = append(f.countChanges, countChange{at, c.column, -1})
 		}
 		counted[c] = is
 	}
@@ -245,7 +245,7 @@ func (m *runIndex) allEventsSinceStart() iter.Seq[sim.Event] {
 func (f *failureCounter) countEvictions() {
 	evicted := map[*PodLifecycle]bool{}
 	for e := range f.allEventsSinceStart() { // Scan the events of all levels, because a drain's evictions are below LevelSignificant.
-		byController := eventCategoriesByReason[e.Reason] == &evictionCategory && e.Level >= sim.LevelSignificant && e.How != evictionCanceled
+		byController := eventCategoriesByReason[e.Reason] == &evictionCategory && e.Level >= sim.LevelSignificant && e.How != howEvictionCanceled
 		byAPI := (e.Reason == "MarkedForDeletion" || e.Reason == "Deleted") && e.Name == "eviction"
 		if !byController && !byAPI && !isKubeletEviction(&e) {
 			continue
@@ -263,17 +263,17 @@ func (f *failureCounter) countEvictions() {
 	}
 }
 
-// sum returns the counts at the end of each second in which they changed, and their highest values. Both cover the time
+// countsOverTime returns the counts at the end of each second in which they changed, and their highest values. Both cover the time
 // from began to the end of the run.
-func (f *failureCounter) sum(began sim.Time) (perSecond []CountsRow, peak FailureCounts) {
-	slices.SortFunc(f.steps, func(a, b countStep) int { return cmp.Compare(a.at, b.at) })
+func (f *failureCounter) countsOverTime(began sim.Time) (perSecond []CountsRow, peak FailureCounts) {
+	slices.SortFunc(f.countChanges, func(a, b countChange) int { return cmp.Compare(a.at, b.at) })
 	var counts FailureCounts
-	for i, step := range f.steps {
+	for i, step := range f.countChanges {
 		if step.at > f.run.Start.Add(f.run.Duration) {
 			break
 		}
-		*countColumns[step.column].field(&counts) += step.by
-		if step.at < began || i+1 < len(f.steps) && f.steps[i+1].at == step.at {
+		*countColumns[step.column].field(&counts) += step.delta
+		if step.at < began || i+1 < len(f.countChanges) && f.countChanges[i+1].at == step.at {
 			continue
 		}
 		for _, column := range countColumns {

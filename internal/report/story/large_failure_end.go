@@ -19,8 +19,8 @@ const progressTimeout = 2 * time.Minute
 // maxFailoverTime is how long a standby controller manager may need to take over. A heuristic: twice the default Lease duration.
 const maxFailoverTime = 30 * time.Second
 
-// isUnfolding reports whether the counts would change if the run went on. hit holds the nodes that the failure has hit.
-func (l *LargeFailure) isUnfolding(m *runIndex, hit map[string]bool) bool {
+// isStillInProgress reports whether the counts would change if the run went on. hit holds the nodes that the failure has hit.
+func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool {
 	end := m.run.Start.Add(m.run.Duration)
 	// Without a controller manager, nothing notices a lost node or evicts a pod. A standby may be about to take over.
 	leader := m.At(LeaderChange, "kube-controller-manager", end)
@@ -109,7 +109,7 @@ func (m *runIndex) podsWithScheduledEviction() map[*PodLifecycle]bool {
 		switch {
 		case e.Reason == "EvictionScheduled":
 			scheduled[m.podAt(e.Object, e.T)] = true
-		case e.Reason == "TaintManagerEviction" && e.How == evictionCanceled:
+		case e.Reason == "TaintManagerEviction" && e.How == howEvictionCanceled:
 			delete(scheduled, m.podAt(e.Object, e.T))
 		}
 	}
@@ -259,7 +259,7 @@ func (l *LargeFailure) describeUnfinished(m *runIndex, hit map[string]bool, bega
 	if m.run.StoppedByUser {
 		advice = "run for longer with --until TIME."
 	}
-	if l.isUnfolding(m, hit) {
+	if l.isStillInProgress(m, hit) {
 		return "The failure was still unfolding when the run ended at " + end + ", so the last counts are not its final state. " +
 			"To see that, " + advice
 	}

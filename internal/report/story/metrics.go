@@ -54,9 +54,9 @@ var metricOutcomeTexts = map[metricOutcome]string{
 	outcomeStepSucceeded:    "succeeded",
 }
 
-// NotReached returns the MetricValue of something that had not happened when the run ended. evidence describes the
+// NotReachedValue returns the MetricValue of something that had not happened when the run ended. evidence describes the
 // state then.
-func NotReached(evidence string) MetricValue {
+func NotReachedValue(evidence string) MetricValue {
 	amount := outcomeNotByRunEnd.metricValue()
 	amount.MissingReason += ": " + evidence
 	return amount
@@ -165,9 +165,9 @@ func trafficMetrics(run *RunRecord) []RunMetric {
 	return all
 }
 
-// TimesWithErrors returns, for each probe with failed requests, the total length of the periods in which some or all of them failed. If
+// ErrorDurationMetrics returns, for each probe with failed requests, the total length of the periods in which some or all of them failed. If
 // only a share fails, as with one dead pod behind a Service, that is far longer than the time for which the probe counts as unavailable.
-func TimesWithErrors(run *RunRecord) []RunMetric {
+func ErrorDurationMetrics(run *RunRecord) []RunMetric {
 	var all []RunMetric
 	for _, probe := range run.Traffic {
 		var total MetricValue
@@ -238,7 +238,7 @@ func (m *runIndex) nodeFailureMetrics() []RunMetric {
 
 // isEvictionFromLostNode reports whether an event evicts a pod from a lost node. A taint can also evict pods from a healthy node.
 func (m *runIndex) isEvictionFromLostNode(e *sim.Event) bool {
-	if e.Reason != "TaintManagerEviction" || e.How == evictionCanceled {
+	if e.Reason != "TaintManagerEviction" || e.How == howEvictionCanceled {
 		return e.Reason == "NodeControllerEviction"
 	}
 	return isLostNodeTaint(e.Name) || m.At(NodeChange, nodeNameOfEvent(m, e), e.T).State != NodeReady
@@ -411,7 +411,7 @@ func stepMetrics(run *RunRecord) []RunMetric {
 			outcomeIfAbsent: outcomeNotStarted})
 		if result == outcomeStepSucceeded {
 			all = append(all, RunMetric{Name: name + " took", Unit: unitDuration, comparisonKey: key + " took",
-				MetricValue: MetricValue{Value: (step.Ended - step.T).Seconds()}})
+				MetricValue: MetricValue{Value: (step.EndedAt - step.T).Seconds()}})
 		}
 	}
 	return all

@@ -18,10 +18,10 @@ type sharedNames struct {
 }
 
 func (s *StateIndex) sharedNames() *sharedNames {
-	if s.shared == nil {
-		s.shared = findSharedNames(s.run)
+	if s.cachedSharedNames == nil {
+		s.cachedSharedNames = findSharedNames(s.run)
 	}
-	return s.shared
+	return s.cachedSharedNames
 }
 
 // ObjectLabel returns what reports call the object with the given trace name, such as deployment/prod/web or pod/prod/db-0.

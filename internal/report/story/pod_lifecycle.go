@@ -209,8 +209,8 @@ func (m *runIndex) withAPIArrivalTime(e *sim.Event) *sim.Event {
 	return nil
 }
 
-// evictionCanceled is the How value of a TaintManagerEviction event that cancels an eviction.
-const evictionCanceled = "Cancelled"
+// howEvictionCanceled is the How value of a TaintManagerEviction event that cancels an eviction.
+const howEvictionCanceled = "Cancelled"
 
 // neverHappenedTime is the timestamp of a lifecycle transition that did not occur.
 const neverHappenedTime = sim.Time(1<<63 - 1)

@@ -62,12 +62,12 @@ type RunRecord struct {
 	// Reports then give no verdict. It is empty for a complete result.
 	Interruption string
 
-	Trace  []sim.Event `text:"-"` // events in order: either all of them or only those the timeline needs
-	Start  sim.Time    // trace time at which the scenario started
-	Epoch  time.Time   // simulated wall-clock time at trace time 0
-	Dated  bool        // the scenario sets the date at which it starts
-	Before *Snapshot   // cluster state at the start; nil if unknown
-	After  *Snapshot   // cluster state at the end; nil if unknown
+	Trace        []sim.Event `text:"-"` // events in order: either all of them or only those the timeline needs
+	Start        sim.Time    // trace time at which the scenario started
+	Epoch        time.Time   // simulated wall-clock time at trace time 0
+	HasStartDate bool        // the scenario sets the date at which it starts
+	Before       *Snapshot   // cluster state at the start; nil if unknown
+	After        *Snapshot   // cluster state at the end; nil if unknown
 	// Pods lists every pod that existed during the scenario, in creation order. Changes lists the state changes of
 	// machines, nodes and leaders. Both use trace time.
 	Pods         []*PodLifecycle
@@ -157,11 +157,11 @@ type StateIndex struct {
 	run               *RunRecord
 	changesByProperty map[changeSeriesKey][]StateChange // changes by property, oldest first
 	// container start times by pod, after the first power-on or restore; built lazily
-	containerStarts map[string][]sim.Time
-	evictedAt       map[string]sim.Time        // time of the latest kubelet eviction by pod; built lazily
-	podsByWorkload  map[string][]*PodLifecycle // by the workload's trace name; built lazily
-	workloadByOwner map[string]string          // workload by pod owner, both as trace names; built lazily
-	shared          *sharedNames               // built lazily
+	containerStarts   map[string][]sim.Time
+	evictedAt         map[string]sim.Time        // time of the latest kubelet eviction by pod; built lazily
+	podsByWorkload    map[string][]*PodLifecycle // by the workload's trace name; built lazily
+	workloadByOwner   map[string]string          // workload by pod owner, both as trace names; built lazily
+	cachedSharedNames *sharedNames               // built lazily
 }
 
 // IndexStates returns an index of the run's state changes.
@@ -422,7 +422,7 @@ func (r *RunRecord) NodeTimeouts() (all []NodeTimeout) {
 	for e := range elementPointers(r.Trace) {
 		lost := e.Reason == "NodeNotReady" && objectKind(e.Object) == "node"
 		since := r.EventByID(e.Since)
-		if !lost && (e.Reason != "TaintManagerEviction" || e.How == evictionCanceled) || e.Setting == "" || since == nil ||
+		if !lost && (e.Reason != "TaintManagerEviction" || e.How == howEvictionCanceled) || e.Setting == "" || since == nil ||
 			e.T <= r.Start {
 			continue
 		}
@@ -488,7 +488,7 @@ func NewRunRecord(r *runner.ScenarioRun, result *runner.Result, recorder *Record
 	run := &RunRecord{Name: s.Name, Title: s.Title, Level: s.Level, Lesson: s.Lesson, Drill: drill.IsDrill(s),
 		Kubernetes: s.Spec.KubernetesVersion, Cluster: DescribeCluster(s.Spec), Seed: r.Seed, Duration: time.Duration(result.Duration),
 		Passed: result.Verdict != runner.VerdictFail, Start: r.Start, Epoch: r.Kernel.WallClockTime(0),
-		Dated: !s.Cluster.StartTime.IsZero(), Trace: r.Kernel.Trace().SignificantEvents(), FullTrace: r.Kernel.Trace(), Result: result}
+		HasStartDate: !s.Cluster.StartTime.IsZero(), Trace: r.Kernel.Trace().SignificantEvents(), FullTrace: r.Kernel.Trace(), Result: result}
 	// cloned because Sanitize modifies them
 	run.Steps, run.Expectations = slices.Clone(result.Steps), slices.Clone(result.Expectations)
 	run.Unmodeled = slices.Clone(result.Unmodeled)

@@ -231,7 +231,7 @@ func suggestWhyCommands(run *RunRecord, seed string) []Hint {
 	for _, ask := range whyCommandSuggestions {
 		e := findFirst(run.Trace, func(e *sim.Event) bool {
 			isFallback := ask.reason == "" && e.Cause != 0 && e.Reason != "Upgrading" && e.Reason != "MembershipChanged"
-			return e.T >= run.Start && e.Level == sim.LevelSignificant && (isFallback || e.Reason == ask.reason) && e.How != evictionCanceled &&
+			return e.T >= run.Start && e.Level == sim.LevelSignificant && (isFallback || e.Reason == ask.reason) && e.How != howEvictionCanceled &&
 				(ask.wording == "" || eventWordingVariant(e) == ask.wording) && !run.isHealthCheckEvent(e) &&
 				!slices.Contains([]string{"", "scenario"}, objectKind(e.Object)) && !run.isAboutSystemPod(e)
 		})
@@ -368,7 +368,7 @@ func (t *TimelineWriter) writeAction(s *TimelineEntry) {
 		}
 	}
 	if hasLateOutput(s.Step) {
-		lines = append(lines, t.Colorize(ToneDetail, "(this step ends at "+FormatClock(s.Step.Ended)+")"))
+		lines = append(lines, t.Colorize(ToneDetail, "(this step ends at "+FormatClock(s.Step.EndedAt)+")"))
 	}
 	for _, line := range s.Lines {
 		lines = append(lines, layout.Wrap(t.Colorize(line.Tone, line.Text), room)...)
@@ -381,7 +381,7 @@ func (t *TimelineWriter) writeAction(s *TimelineEntry) {
 // listed at its start, ahead of the events that it waited for.
 func hasLateOutput(step *runner.StepResult) bool {
 	const long = 30 * time.Second // A heuristic.
-	return step.Stdout+step.Stderr != "" && step.Ended-step.T >= long
+	return step.Stdout+step.Stderr != "" && step.EndedAt-step.T >= long
 }
 
 // formatNotice returns a notice as one printable line.

@@ -64,7 +64,7 @@ func BuildTimeline(run *RunRecord) []TimelineEntry {
 		scenes = append(scenes, &TimelineEntry{T: n.At, Who: "note", IsNote: true, category: &authorNoteCategory, Lines: []Line{{ToneStrong, n.Text}}})
 	}
 	sortTimelineEntries(run, scenes)
-	scenes = mergeSimilarEntries(summarizeCrowds(m, scenes), run.From)
+	scenes = mergeSimilarEntries(summarizeLargeEventGroups(m, scenes), run.From)
 	for _, s := range scenes {
 		if s.Act {
 			s.Lines = append(s.Lines, describeAffectedMachines(s)...)
@@ -186,7 +186,7 @@ func (m *runIndex) syntheticEvents() []*sim.Event {
 	}
 	const soon = 2 * time.Minute // A heuristic: longer than any usual grace period.
 	for _, c := range m.run.Changes {
-		if stop := m.apiServerStop(c); stop != nil {
+		if stop := m.apiServerStopEvent(c); stop != nil {
 			all = append(all, stop)
 		}
 		if end := m.endOfSharedVirtualIP(c); end != nil {
@@ -266,9 +266,9 @@ func (m *runIndex) staticPodRestarts() []*sim.Event {
 // staticPodDelay is an upper bound on how long a kubelet takes to act on a changed manifest. A heuristic.
 const staticPodDelay = time.Minute
 
-// apiServerStop returns an event if the change c means that a kubelet stopped its API server and did not start another soon. Otherwise it
-// returns nil. The removal of the mirror pod usually shows such a stop, but a kubelet that depends on this API server cannot remove it.
-func (m *runIndex) apiServerStop(c StateChange) *sim.Event {
+// apiServerStopEvent returns an event if the change c means that a kubelet stopped its API server and did not start another soon. Otherwise
+// it returns nil. The removal of the mirror pod usually shows such a stop, but a kubelet that depends on this API server cannot remove it.
+func (m *runIndex) apiServerStopEvent(c StateChange) *sim.Event {
 	soon := c.Time.Add(staticPodDelay)
 	log := m.run.FullTrace
 	if c.Kind != APIServerChange || c.State != APIServerNotReady || c.Time <= m.run.Start || log == nil ||
@@ -398,7 +398,7 @@ func (m *runIndex) isDeletionOfEvictedPod(e *sim.Event) bool {
 	}
 	const near = 5 * time.Second // A heuristic: either controller may be throttled.
 	return slices.ContainsFunc(m.eventsFor("TaintManagerEviction", e.Related), func(eviction *sim.Event) bool {
-		return eviction.How != evictionCanceled && eviction.T.Sub(e.T).Abs() < near
+		return eviction.How != howEvictionCanceled && eviction.T.Sub(e.T).Abs() < near
 	})
 }
 
@@ -509,14 +509,14 @@ func (a *stepTimelineEntries) attachEventToStep(e *sim.Event, t time.Duration) b
 	switch {
 	case e.Reason == "Command":
 		if act != nil && t-act.T >= faultAttributionWindow {
-			act = &TimelineEntry{T: t, Act: true, Step: &runner.StepResult{Command: e.Message, T: t, Ended: t}}
+			act = &TimelineEntry{T: t, Act: true, Step: &runner.StepResult{Command: e.Message, T: t, EndedAt: t}}
 		}
 		a.byEvent[e.Seq] = act
 		return true
 	case e.Reason == "ClientRequest" && a.byEvent[e.Since] != nil:
 		act = a.byEvent[e.Since]
 	case e.Reason == "ClientRequest":
-		act = &TimelineEntry{T: t, Act: true, Step: &runner.StepResult{Command: e.Name, T: t, Ended: t}}
+		act = &TimelineEntry{T: t, Act: true, Step: &runner.StepResult{Command: e.Name, T: t, EndedAt: t}}
 		a.byEvent[e.Seq] = act
 	case e.Reason == "Step":
 		act = a.byEvent[e.Seq]

@@ -35,10 +35,10 @@ type CausalChainStep struct {
 	TimerDuration time.Duration
 	TimerSetting  string
 
-	extraDelay      string        // what made the wait longer, other than TimerSetting
-	repeats         int           // the number of earlier events like this one that the chain leaves out
-	firstRepeatTime time.Duration // the time of the earliest event counted in repeats
-	eventID         sim.EventID   // ID of the event on the chain; Event may be a more descriptive equivalent
+	extraDelayReason string        // what made the wait longer, other than TimerSetting
+	repeats          int           // the number of earlier events like this one that the chain leaves out
+	firstRepeatTime  time.Duration // the time of the earliest event counted in repeats
+	eventID          sim.EventID   // ID of the event on the chain; Event may be a more descriptive equivalent
 }
 
 // CausalChain follows the causes of an event back to the command, fault or scenario start that it originates from.
@@ -187,10 +187,10 @@ func insertTimerStartEvents(run *RunRecord, links []CausalChainStep) []CausalCha
 		case since == nil || link.eventID == since.Seq || e.IsUserAction():
 		case i+1 < len(links) && (links[i+1].eventID == e.Since || links[i+1].Event.Seq == e.Since):
 			links[i+1].TimerDuration, links[i+1].TimerSetting = e.Wait, e.Setting
-			links[i+1].extraDelay = extraDelay
+			links[i+1].extraDelayReason = extraDelay
 		default:
 			out = append(out, CausalChainStep{Event: *since, Time: since.T.Sub(run.Start), DelayToEffect: e.T.Sub(since.T), OnlyStartedTimer: true,
-				TimerDuration: e.Wait, TimerSetting: e.Setting, extraDelay: extraDelay})
+				TimerDuration: e.Wait, TimerSetting: e.Setting, extraDelayReason: extraDelay})
 		}
 	}
 	return out
@@ -236,8 +236,8 @@ func (l *CausalChainStep) text(states *StateIndex, subject string, style Style) 
 	tone := textToneForEvent(&l.Event)
 	if l.TimerSetting != "" {
 		wait := formatWaitWithSetting(l.TimerSetting, FormatDuration(l.TimerDuration))
-		if l.extraDelay != "" {
-			wait += "; " + l.extraDelay
+		if l.extraDelayReason != "" {
+			wait += "; " + l.extraDelayReason
 		}
 		text += " (" + wait + ")"
 	} else if l.Event.Since == 0 {
@@ -596,9 +596,9 @@ func lastPodEvent(run *RunRecord, pod string, t sim.Time, reasons ...string) *si
 	return nil
 }
 
-// lastPastTrouble returns the latest restart or failure among a workload's pods that are serving at the given time, or nil. It ignores
-// events that are part of a normal startup.
-func lastPastTrouble(run *RunRecord, workload string, at time.Duration) (last *sim.Event) {
+// lastRecoveredPodFailure returns the latest restart or failure among a workload's pods that are serving at the given time, or nil. It
+// ignores events that are part of a normal startup.
+func lastRecoveredPodFailure(run *RunRecord, workload string, at time.Duration) (last *sim.Event) {
 	m := newRunIndex(run)
 	now := run.Start.Add(min(at, run.Duration))
 	for _, p := range run.Pods {
@@ -656,9 +656,9 @@ func (m *runIndex) whyDefaultSchedulerSkips(p *PodLifecycle, now sim.Time) strin
 	return "is Pending: waiting for the scheduler " + p.schedulerName + " (spec.schedulerName)"
 }
 
-// podEnd returns a copy of the event for the API write that put a pod in a terminal phase, reworded to say that the pod finished. It
-// returns nil unless object is a pod that finished no earlier than the given event and no later than the given time.
-func podEnd(run *RunRecord, object string, after *sim.Event, at time.Duration) *sim.Event {
+// podFinishedEvent returns a copy of the event for the API write that put a pod in a terminal phase, reworded to say that the pod finished.
+// It returns nil unless object is a pod that finished no earlier than the given event and no later than the given time.
+func podFinishedEvent(run *RunRecord, object string, after *sim.Event, at time.Duration) *sim.Event {
 	for _, p := range run.Pods {
 		if p.Name != object || p.finishedAt < after.T || p.finishedAt == 0 || p.finishedAt.Sub(run.Start) > at {
 			continue
@@ -727,11 +727,11 @@ func withoutNamesakesOfMachine(objects []string) []string {
 	})
 }
 
-// explainPastTrouble updates the explanation if its object, or a pod of that workload, has recovered from a failure. last is the object's
-// last event. The result is the event whose causal chain to show: the recovery if its cause is known, otherwise the failure, or last if
-// there was no failure.
-func (a *Explanation) explainPastTrouble(run *RunRecord, last *sim.Event, at time.Duration, verbose bool) *sim.Event {
-	trouble := lastPastTrouble(run, a.Object, at)
+// explainRecoveredFailure updates the explanation if its object, or a pod of that workload, has recovered from a failure. last is the
+// object's last event. The result is the event whose causal chain to show: the recovery if its cause is known, otherwise the failure, or
+// last if there was no failure.
+func (a *Explanation) explainRecoveredFailure(run *RunRecord, last *sim.Event, at time.Duration, verbose bool) *sim.Event {
+	trouble := lastRecoveredPodFailure(run, a.Object, at)
 	isOfPod := trouble != nil && trouble.Seq > last.Seq
 	if isOfPod {
 		last = trouble
@@ -773,9 +773,9 @@ func (a *Explanation) addLaterFaults(run *RunRecord, at time.Duration) {
 	}
 }
 
-// scalingBehind returns the ScalingReplicaSet event that led to a ReplicaSet's SuccessfulCreate event. It returns nil if the pod was
+// scalingEventThatCaused returns the ScalingReplicaSet event that led to a ReplicaSet's SuccessfulCreate event. It returns nil if the pod was
 // created for another reason, such as to replace one.
-func scalingBehind(run *RunRecord, creation *sim.Event) *sim.Event {
+func scalingEventThatCaused(run *RunRecord, creation *sim.Event) *sim.Event {
 	var scaling *sim.Event
 	for e := range elementPointers(run.Trace) {
 		if e.Reason == "ScalingReplicaSet" && e.Related == creation.Object && e.Seq < creation.Seq {
@@ -842,7 +842,7 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 			event = cause
 		}
 		if a.WaitingFor == "" {
-			event = a.explainPastTrouble(r, event, at, verbose)
+			event = a.explainRecoveredFailure(r, event, at, verbose)
 		}
 	}
 	a.addLaterFaults(r, at)
@@ -852,10 +852,10 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 		a.WaitingFor = effect
 	}
 	if event.Reason == "SuccessfulCreate" && objectKind(object) == "deployment" {
-		event = cmp.Or(scalingBehind(r, event), event)
+		event = cmp.Or(scalingEventThatCaused(r, event), event)
 	}
 	a.CausalChain = CausalChain(r, event.Seq, verbose)
-	if end := podEnd(r, object, event, at); end != nil && (event.Reason == "Scheduled" || eventImportance(event) < 2) {
+	if end := podFinishedEvent(r, object, event, at); end != nil && (event.Reason == "Scheduled" || eventImportance(event) < 2) {
 		a.CausalChain = CausalChain(r, end.Seq, verbose)
 		a.CausalChain[0].Event = *end
 	}

@@ -127,7 +127,7 @@ type namesWithSameKey[K comparable] struct {
 	count      int        // how many times the key was added
 	firstEvent *sim.Event // the first event added to the group; nil if there was none
 	lastEvent  *sim.Event
-	known      map[string]bool // the set of names
+	nameSet    map[string]bool // the set of names
 }
 
 // add adds a name to the group for key. An empty name only increments the count.
@@ -138,11 +138,11 @@ func (g *namesByKey[K]) add(key K, name string) *namesWithSameKey[K] {
 // recordEvent adds a name to the group, together with its event, which may be nil.
 func (g *namesWithSameKey[K]) recordEvent(name string, e *sim.Event) *namesWithSameKey[K] {
 	g.count++
-	if name != "" && !g.known[name] {
-		if g.known == nil {
-			g.known = map[string]bool{}
+	if name != "" && !g.nameSet[name] {
+		if g.nameSet == nil {
+			g.nameSet = map[string]bool{}
 		}
-		g.known[name] = true
+		g.nameSet[name] = true
 		g.names = append(g.names, name)
 	}
 	g.firstEvent, g.lastEvent = cmp.Or(g.firstEvent, e), cmp.Or(e, g.lastEvent)

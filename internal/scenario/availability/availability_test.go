@@ -53,7 +53,7 @@ func TestQuorumMatchesClosedForms(t *testing.T) {
 		assert.InEpsilon(t, want, y.SteadyStateMinutes/minutesPerYear, 0.005, "%d members", n)
 		q := n/2 + 1
 		frequency := binomial(n, q) * math.Pow(0.99, float64(q)) * math.Pow(0.01, float64(n-q)) * float64(q) * parts[0].FailuresPerYear
-		assert.InEpsilon(t, frequency, y.Outages, 1e-9, "%d members", n)
+		assert.InEpsilon(t, frequency, y.OutagesPerYear, 1e-9, "%d members", n)
 		assert.InEpsilon(t, 60/float64(n-q+1), y.MeanOutageLength.Minutes(), 0.02, "%d members", n)
 	}
 }

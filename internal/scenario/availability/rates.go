@@ -54,8 +54,8 @@ type FailureRate struct {
 	Citation   string            `yaml:"from" doc:"where the numbers come from"`
 }
 
-// IsRuledOut reports whether the failure is assumed never to happen. That is not the case if its rate is unknown.
-func (r *FailureRate) IsRuledOut() bool { return r.PerYear == 0 && *r != FailureRate{} }
+// IsExplicitlyZero reports whether the failure is assumed never to happen. That is not the case if its rate is unknown.
+func (r *FailureRate) IsExplicitlyZero() bool { return r.PerYear == 0 && *r != FailureRate{} }
 
 // NewComponent returns a named component that fails and is repaired at this rate.
 func (r *FailureRate) NewComponent(name string) Component {

@@ -98,7 +98,7 @@ type YearlyDowntime struct {
 	FailoverMinutes    float64 // transient downtime in minutes, after each failure and each recovery
 	// upper bound on the minutes of downtime in states with more failed components than were considered
 	OmittedStatesMinutes float64
-	Outages              float64 // number of outages per year that last until a repair
+	OutagesPerYear       float64 // number of outages per year that last until a repair
 	MeanOutageLength     time.Duration
 	// minutes of downtime attributed to each set of failed components, including transitions into and out of it
 	MinutesByFailedSet map[ComponentSet]float64
@@ -131,8 +131,8 @@ func ComputeYearlyDowntime(parts []Component, maxFailures int, losses DowntimeMo
 		}
 	}
 	y.OmittedStatesMinutes = minutesPerYear * max(1-covered, 0)
-	if y.Outages > 0 {
-		y.MeanOutageLength = time.Duration(out / y.Outages * float64(yearDuration))
+	if y.OutagesPerYear > 0 {
+		y.MeanOutageLength = time.Duration(out / y.OutagesPerYear * float64(yearDuration))
 	}
 	return y
 }
@@ -169,7 +169,7 @@ func (y *YearlyDowntime) addTransientDowntime(parts []Component, down ComponentS
 		failover, back := losses.TransientDowntime(down, i)
 		y.addDowntimeMinutes(down.With(i), p*part.FailuresPerYear*(failover+back)/60, &y.FailoverMinutes)
 		if works && losses.SteadyStateFailureFraction(down.With(i)) >= OutageThreshold {
-			y.Outages += p * part.FailuresPerYear
+			y.OutagesPerYear += p * part.FailuresPerYear
 		}
 	}
 }

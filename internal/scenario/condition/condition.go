@@ -58,8 +58,8 @@ type Condition struct {
 type Result struct {
 	Holds bool
 	Err   string // the evaluation error, if any; Holds is then false
-	// IsAbsent is true if the error is only that an object, a field or an element of a list does not exist.
-	IsAbsent bool
+	// IsNotFoundError is true if the error is only that an object, a field or an element of a list does not exist.
+	IsNotFoundError bool
 	// TooExpensive is true if evaluation exceeded the cost limit. The condition is then not evaluated again.
 	TooExpensive bool
 }
@@ -332,7 +332,7 @@ func (c *Condition) Evaluate(o *Observer) (value Result, changed bool) {
 	case isLimitExceeded(err) || c.totalCost > maxTotalCost:
 		c.lastResult = Result{Err: limitExceededMessage, TooExpensive: true}
 	case err != nil:
-		c.lastResult = Result{Err: err.Error(), IsAbsent: isAbsenceError(err)}
+		c.lastResult = Result{Err: err.Error(), IsNotFoundError: isNotFoundError(err)}
 	case out == types.True || out == types.False:
 		c.lastResult = Result{Holds: out == types.True}
 	default:
@@ -341,9 +341,9 @@ func (c *Condition) Evaluate(o *Observer) (value Result, changed bool) {
 	return c.lastResult, true
 }
 
-// isAbsenceError reports whether an evaluation failed because it looked up something that does not exist. It matches error messages,
+// isNotFoundError reports whether an evaluation failed because it looked up something that does not exist. It matches error messages,
 // because CEL has no error types for these cases.
-func isAbsenceError(err error) bool {
+func isNotFoundError(err error) bool {
 	text := err.Error()
 	return strings.HasPrefix(text, "no such key") || strings.HasPrefix(text, "no such attribute") ||
 		strings.HasPrefix(text, "optional.none()") ||

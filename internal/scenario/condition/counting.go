@@ -78,7 +78,7 @@ func (r *macroReplacer) replaceOne(ctx *cel.OptimizerContext, ast *celast.AST) b
 			continue
 		}
 		test := singletonListPrefix + list + ".exists(" + call.AsCall().Args()[0].AsIdent() + ", " + body + ")"
-		if !r.language.registerPredicate(list, test, requiredName(call.AsCall().Args()[1], loop.IterVar())) {
+		if !r.language.registerPredicate(list, test, requiredObjectName(call.AsCall().Args()[1], loop.IterVar())) {
 			continue
 		}
 		ctx.UpdateExpr(e, ctx.NewCall(countingFunctionByMacro[call.AsCall().FunctionName()], loop.IterRange(),
@@ -88,10 +88,10 @@ func (r *macroReplacer) replaceOne(ctx *cel.OptimizerContext, ast *celast.AST) b
 	return false
 }
 
-// requiredName returns NAME if a macro's body is a conjunction with the term VARIABLE.metadata.name == "NAME", and otherwise "".
+// requiredObjectName returns NAME if a macro's body is a conjunction with the term VARIABLE.metadata.name == "NAME", and otherwise "".
 // This lets the predicate skip objects with other names. A scenario generated from a dump has one such condition per workload, and
 // evaluating each of them against every workload would take minutes.
-func requiredName(body celast.Expr, variable string) string {
+func requiredObjectName(body celast.Expr, variable string) string {
 	if body.Kind() != celast.CallKind {
 		return ""
 	}
@@ -99,7 +99,7 @@ func requiredName(body celast.Expr, variable string) string {
 	switch body.AsCall().FunctionName() {
 	case operators.LogicalAnd:
 		for _, term := range args {
-			if name := requiredName(term, variable); name != "" {
+			if name := requiredObjectName(term, variable); name != "" {
 				return name
 			}
 		}

@@ -13,10 +13,10 @@ import (
 
 // StructCondition is a compiled condition over the fields of a Go struct, which it refers to by their JSON names.
 type StructCondition[T any] struct {
-	TextTests  []TextTest // the places where the condition tests a field against a string literal
-	References References
+	StringComparisons []StringComparison // the places where the condition tests a field against a string literal
+	References        References
 	// Conjuncts holds the parts that && joins at the top level of the condition, or the whole condition if there is no such operator.
-	// A conjunct has no TextTests or Conjuncts of its own.
+	// A conjunct has no StringComparisons or Conjuncts of its own.
 	Conjuncts []*StructCondition[T]
 
 	text     string
@@ -64,7 +64,7 @@ func CompileForStruct[T any](text string) (*StructCondition[T], []CompileIssue) 
 	}
 	whole := parts[0]
 	whole.text = text
-	whole.TextTests = findTextTests(checked)
+	whole.StringComparisons = findStringComparisons(checked)
 	whole.Conjuncts = parts[1:]
 	return whole, nil
 }

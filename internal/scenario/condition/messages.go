@@ -355,7 +355,7 @@ func (o *Observer) describeReleases(c *Condition) []string {
 	for _, machine := range machines {
 		var others []string
 		for component, release := range o.World.InspectMachine(machine).Releases { // any order: sorted below
-			if !slices.ContainsFunc(mentioned, func(text string) bool { return namesRelease(text, release) }) {
+			if !slices.ContainsFunc(mentioned, func(text string) bool { return isReleasePrefix(text, release) }) {
 				others = append(others, component+" "+release)
 			}
 		}
@@ -367,8 +367,8 @@ func (o *Observer) describeReleases(c *Condition) []string {
 	return parts
 }
 
-// namesRelease reports whether text equals release or is a prefix of it that ends at a dot: v1.35 matches v1.35.10, but v1.35.1 does not.
-func namesRelease(text, release string) bool {
+// isReleasePrefix reports whether text equals release or is a prefix of it that ends at a dot: v1.35 matches v1.35.10, but v1.35.1 does not.
+func isReleasePrefix(text, release string) bool {
 	return text == release || strings.HasPrefix(release, strings.TrimSuffix(text, ".")+".")
 }
 

@@ -32,11 +32,11 @@ type Observer struct {
 
 type cachedVariable struct {
 	celVariable
-	generation uint64
-	value      ref.Val
-	resource   *api.Resource
-	objects    *objectCache // set only if the variable is a list of API objects
-	wasLong    bool         // true if the list has ever been too long to scan; see hasLongObjectList
+	generation  uint64
+	value       ref.Val
+	resource    *api.Resource
+	objects     *objectCache // set only if the variable is a list of API objects
+	wasLongList bool         // true if the list has ever been too long to scan; see hasLongObjectList
 }
 
 // InitObserver initializes o so that the language's variables refer to its cluster, and returns o.
@@ -115,8 +115,8 @@ func (o *Observer) readVariable(in *cachedVariable) ref.Val {
 func (o *Observer) hasLongObjectList(lists []string) bool {
 	return slices.ContainsFunc(lists, func(name string) bool {
 		v := o.cachedVariables[name]
-		v.wasLong = v.wasLong || len(o.World.Objects(v.resource)) >= o.language.incrementalCountThreshold
-		return v.wasLong
+		v.wasLongList = v.wasLongList || len(o.World.Objects(v.resource)) >= o.language.incrementalCountThreshold
+		return v.wasLongList
 	})
 }
 

@@ -9,9 +9,9 @@ import (
 	"cel.dev/cel-go/common/overloads"
 )
 
-// TextTest is a place where a condition tests a field against a string literal. If no value of the field can pass the test, the
+// StringComparison is a place where a condition tests a field against a string literal. If no value of the field can pass the test, the
 // literal is probably a mistake.
-type TextTest struct {
+type StringComparison struct {
 	// Field names the tested field. A nested field is prefixed with its struct's Go type, as in whatif.BlockedEviction.workload.
 	Field    string
 	Function string // startsWith, endsWith, contains or matches; "" for ==, != and in
@@ -19,7 +19,7 @@ type TextTest struct {
 }
 
 // Passes reports whether a value of the field equals, starts with, ends with, contains or matches the literal.
-func (t TextTest) Passes(value string) bool {
+func (t StringComparison) Passes(value string) bool {
 	switch t.Function {
 	case overloads.StartsWith:
 		return strings.HasPrefix(value, t.Literal)
@@ -34,13 +34,13 @@ func (t TextTest) Passes(value string) bool {
 	return value == t.Literal
 }
 
-// findTextTests returns all tests of fields against string literals in a type-checked expression.
-func findTextTests(checked *celast.AST) []TextTest {
-	var tests []TextTest
+// findStringComparisons returns all tests of fields against string literals in a type-checked expression.
+func findStringComparisons(checked *celast.AST) []StringComparison {
+	var tests []StringComparison
 	add := func(field celast.Expr, function string, literal celast.Expr) {
 		text, isText := stringLiteral(literal)
 		if name := fieldName(checked, field); isText && name != "" {
-			tests = append(tests, TextTest{Field: name, Function: function, Literal: text})
+			tests = append(tests, StringComparison{Field: name, Function: function, Literal: text})
 		}
 	}
 	celast.PostOrderVisit(checked.Expr(), celast.NewExprVisitor(func(e celast.Expr) {
@@ -81,7 +81,7 @@ func elementsOf(list celast.Expr) []celast.Expr {
 	return []celast.Expr{list}
 }
 
-// fieldName returns the value for TextTest.Field if an expression reads a field, and "" otherwise.
+// fieldName returns the value for StringComparison.Field if an expression reads a field, and "" otherwise.
 func fieldName(checked *celast.AST, e celast.Expr) string {
 	switch e.Kind() {
 	case celast.IdentKind:

@@ -38,9 +38,9 @@ func (d *Dump) findBalancer(in *installation, notes *caveatSet) *Balancer {
 		return &Balancer{Kind: spec.BalancerPerNode, Proxy: proxy}
 	}
 	switch {
-	case in.rancher == "k3s" || in.rancher == "RKE2":
-		return perNode("k3s", "the load balancer in its "+in.rancher+" agent")
-	case in.rancher == "RKE" || len(in.staticPods["nginx-proxy"]) > 0: // nginx-proxy is kubespray's static pod
+	case in.rancherDistribution == "k3s" || in.rancherDistribution == "RKE2":
+		return perNode("k3s", "the load balancer in its "+in.rancherDistribution+" agent")
+	case in.rancherDistribution == "RKE" || len(in.staticPods["nginx-proxy"]) > 0: // nginx-proxy is kubespray's static pod
 		return perNode("nginx", "its own nginx")
 	case slices.ContainsFunc(in.staticPods["haproxy"], onWorker):
 		return perNode("haproxy", "its own HAProxy")

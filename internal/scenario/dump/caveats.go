@@ -73,8 +73,8 @@ func (n *caveatSet) addUnknownKind(apiVersion, kind string) {
 		kind+"."+strings.Split(apiVersion, "/")[0])
 }
 
-// listIndex matches an index in the path of a field, as in spec.containers[0].image.
-var listIndex = regexp.MustCompile(`\[\d+\]`)
+// listIndexPattern matches an index in the path of a field, as in spec.containers[0].image.
+var listIndexPattern = regexp.MustCompile(`\[\d+\]`)
 
 // addUnknownFields records a caveat for each field that the strict decoding of an object has dropped. Such a field is either newer
 // than ksim or misspelled. Fields of the status are left out, because the copy's controllers write their own.
@@ -84,7 +84,7 @@ func (n *caveatSet) addUnknownFields(obj api.Object, strictErrors []error) {
 		if !errors.As(err, &unknown) || strings.HasPrefix(unknown.FieldPath(), "status.") {
 			continue
 		}
-		path := strconv.Quote(listIndex.ReplaceAllString(unknown.FieldPath(), "[]"))
+		path := strconv.Quote(listIndexPattern.ReplaceAllString(unknown.FieldPath(), "[]"))
 		n.add(api.ResourceOf(obj).GVK.Kind+" (%s): the unknown field "+strings.ReplaceAll(path, "%", "%%")+" has no effect",
 			api.KeyOf(obj).String())
 	}
@@ -139,7 +139,7 @@ func (n *caveatSet) addUnmodeledKind(resource *api.Resource, obj api.Object) {
 	case api.NetworkPolicies:
 		why = "machines and pods have different addresses in the copy, and API servers reach every pod"
 	case api.CSIDrivers:
-		if obj.GetName() != provisioner.StandIn {
+		if obj.GetName() != provisioner.SyntheticDiskDriver {
 			return
 		}
 		why = "it has no effect, because the volumes of ksim's own driver are always attached"

@@ -104,9 +104,9 @@ func (d *Dump) noteInvalidValues(notes *caveatSet, parallelFor func(n int, do fu
 	})
 	for i, errs := range invalid {
 		for _, e := range errs {
-			what := listIndex.ReplaceAllString(e.Field, "[]") + ": " + e.Detail
+			what := listIndexPattern.ReplaceAllString(e.Field, "[]") + ": " + e.Detail
 			if e.Type == field.ErrorTypeNotSupported {
-				what = listIndex.ReplaceAllString(e.Field, "[]") + ": " + e.ErrorBody()
+				what = listIndexPattern.ReplaceAllString(e.Field, "[]") + ": " + e.ErrorBody()
 			}
 			notes.add(api.ResourceOf(objects[i]).GVK.Kind+" (%s) may behave differently, because the simulated API servers would refuse "+
 				strings.ReplaceAll(what, "%", "%%"), api.KeyOf(objects[i]).String())
@@ -211,8 +211,8 @@ func (d *Dump) isNodeNotReady(name string) bool {
 	return ok && readyStatus(node) != corev1.ConditionTrue
 }
 
-// longestOverdueDeletion is how long a pod may outlive its grace period before it counts as stuck. A heuristic: a kubelet needs seconds.
-const longestOverdueDeletion = 5 * time.Minute
+// stuckDeletionThreshold is how long a pod may outlive its grace period before it counts as stuck. A heuristic: a kubelet needs seconds.
+const stuckDeletionThreshold = 5 * time.Minute
 
 // longestIgnoredGracePeriod is how long a Terminating pod may keep running without affecting the results. Simulated machine failures begin
 // only after that time.
@@ -249,10 +249,10 @@ func (d *Dump) cleanPod(pod *corev1.Pod, notes *caveatSet) {
 			d.readySince[pod.UID] = d.resumedTimerStart(&ready.LastTransitionTime).Time
 		}
 	case pod.DeletionTimestamp != nil:
-	case !d.keepFailing(pod):
+	case !d.preservePodFailure(pod):
 		notes.assume("pods that are not Ready yet and show no error (%s) are starting, and become Ready in the copy", name)
 	}
-	isOverdue := pod.DeletionTimestamp != nil && d.takenAt.Sub(pod.DeletionTimestamp.Time) > longestOverdueDeletion
+	isOverdue := pod.DeletionTimestamp != nil && d.takenAt.Sub(pod.DeletionTimestamp.Time) > stuckDeletionThreshold
 	if isOverdue && api.ForeignFinalizer(pod.Finalizers) == "" {
 		notes.add("pods that are stuck Terminating (%s) disappear in the copy, and are replaced. In the real cluster, they hold up "+
 			"the drain of their node, and their PDBs may allow no eviction", name)

@@ -31,7 +31,7 @@ import (
 // Dump is the state of a real cluster, prepared for simulation. It is immutable and may be shared by concurrent runs.
 type Dump struct {
 	Files              []File
-	Objects            int      // number of objects in the files
+	ObjectCount        int      // number of objects in the files
 	Pods               int      // number of pods in the files
 	NotModelled        []string // notes on how the simulated cluster differs from the real one, and what that affects
 	OmittedObjectNotes []string // notes on objects that could not be copied; they also appear in NotModelled
@@ -46,9 +46,9 @@ type Dump struct {
 	Automation []string
 	// SkippedFiles lists the damaged files of directories and archives. None of their objects is in the simulated cluster.
 	// It also has the entry "poddisruptionbudgets" if kubectl could not list those, and one for the unreadable part of a snapshot.
-	SkippedFiles     []SkippedFile
-	unreadKinds      []string // the resources that kubectl could not list, by their plural names
-	showsAutoscalers bool
+	SkippedFiles   []SkippedFile
+	unreadKinds    []string // the resources that kubectl could not list, by their plural names
+	hpasWereListed bool
 	// Webhooks is a JSON List of the webhook configurations, or nil if there are none. They must be created only after
 	// the pods are running, because the real cluster never had to start while its webhooks were down.
 	Webhooks    []byte
@@ -114,7 +114,7 @@ func Read(files []File, o Options) (*Dump, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &Dump{Files: files, Objects: len(found), SkippedFiles: skipped, readyPods: map[string]bool{}}
+	d := &Dump{Files: files, ObjectCount: len(found), SkippedFiles: skipped, readyPods: map[string]bool{}}
 	for _, f := range files {
 		d.noteUnreadKinds(f, notes)
 		if IsSnapshot(f.Data) {
@@ -133,7 +133,7 @@ func Read(files []File, o Options) (*Dump, error) {
 		d.takenAt = latest
 	}
 	d.Automation = d.findAutomation()
-	d.showsAutoscalers = d.guessAutoscalersWereListed()
+	d.hpasWereListed = d.guessHPAsWereListed()
 	d.recordOwners()
 	installed := d.objectStore.readInstallation(notes)
 	d.objectStore.deleteFunc(func(obj api.Object) bool { return isRecreatedByCluster(obj, notes) || d.isInvalidWorkload(obj) })
@@ -179,7 +179,7 @@ func (d *Dump) decode(found []rawObject, notes *caveatSet, o *Options) error {
 	for i, obj := range objects {
 		switch {
 		case isSkipped(d.SkippedFiles, found[i].chunk.file):
-			d.Objects--
+			d.ObjectCount--
 		case obj == nil:
 			unknown = append(unknown, &found[i])
 		default:

@@ -188,7 +188,7 @@ Cluster info dumped to standard output
 			"    name: b\nkind: NamespaceList\n",
 	} {
 		d := mustRead(t, text)
-		assert.Equal(t, 2, d.Objects, name)
+		assert.Equal(t, 2, d.ObjectCount, name)
 		assert.NotNil(t, d.objectStore.find(api.Namespaces, "", "b"), name)
 	}
 }
@@ -207,7 +207,7 @@ func TestFileConcatenator(t *testing.T) {
 	}
 	d, err := Read([]File{{"bundle", f.Text()}}, Options{})
 	require.NoError(t, err)
-	assert.Equal(t, 2, d.Objects)
+	assert.Equal(t, 2, d.ObjectCount)
 	assert.NotNil(t, d.objectStore.find(api.Nodes, "", "m"))
 	assert.NotNil(t, d.objectStore.find(api.Pods, "shop", "a"))
 	assert.Equal(t, []SkippedFile{{"bundle/broken.yaml", "line 6: did not find expected ',' or ']'"}}, d.SkippedFiles)

@@ -26,7 +26,7 @@ func supersedes(later, earlier api.Object, notes *caveatSet) bool {
 		name = path.Join(strings.ToLower(later.GetObjectKind().GroupVersionKind().Kind), later.GetNamespace(), later.GetName())
 	}
 	switch {
-	case !conflict(later, earlier):
+	case !objectsConflict(later, earlier):
 	case isOrdered:
 		notes.assume(subject+"; the one with the highest resourceVersion is current", name)
 	default:
@@ -56,8 +56,8 @@ func withoutDuplicates(objects []*unstructured.Unstructured, notes *caveatSet) [
 	return current
 }
 
-// conflict reports whether two objects of the same kind differ in their UIDs, labels or specs. A pod's spec includes its node.
-func conflict(a, b api.Object) bool {
+// objectsConflict reports whether two objects of the same kind differ in their UIDs, labels or specs. A pod's spec includes its node.
+func objectsConflict(a, b api.Object) bool {
 	// Leases and Events are not copied, so their differences do not matter.
 	if resource := api.ResourceOf(a); resource == api.Leases || resource == api.Events {
 		return false

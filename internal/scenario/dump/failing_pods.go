@@ -17,9 +17,9 @@ const (
 	// containerAnnotationPrefix is followed by a container's name. The annotation says how that container behaves.
 	containerAnnotationPrefix = "container.ksim.dev/"
 
-	// longestStart is how long a pod may be unready and still count as starting. A heuristic: it is the default of a
+	// maxPodStartupTime is how long a pod may be unready and still count as starting. A heuristic: it is the default of a
 	// Deployment's progressDeadlineSeconds.
-	longestStart = 10 * time.Minute
+	maxPodStartupTime = 10 * time.Minute
 	// crashLoopRestarts is the restart count at which an unready container counts as crashing, even if the dump was taken between two
 	// back-offs. A heuristic: containers often restart once or twice while waiting for their dependencies.
 	crashLoopRestarts = 3
@@ -41,10 +41,10 @@ func (d *Dump) FailsByItself(pod *corev1.Pod) bool {
 	return d.PodFailure(pod) != "" && !d.lostNodes[pod.Spec.NodeName] && !d.isNodeNotReady(pod.Spec.NodeName)
 }
 
-// keepFailing makes a pod that is unready in the dump stay unready in the simulation, unless the pod is merely starting.
+// preservePodFailure makes a pod that is unready in the dump stay unready in the simulation, unless the pod is merely starting.
 // It reports whether the pod will stay unready.
-func (d *Dump) keepFailing(pod *corev1.Pod) bool {
-	why := d.unreadyFailure(pod)
+func (d *Dump) preservePodFailure(pod *corev1.Pod) bool {
+	why := d.whyUnreadyPodIsFailing(pod)
 	failsInSameWay := false
 	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 		failure, behavior := containerFailure(&status)
@@ -100,9 +100,9 @@ func containerFailure(status *corev1.ContainerStatus) (failure, behavior string)
 	return "", ""
 }
 
-// unreadyFailure returns why an unready pod counts as failing, or "" if it may just be starting. It does not look at
+// whyUnreadyPodIsFailing returns why an unready pod counts as failing, or "" if it may just be starting. It does not look at
 // errors of the pod's containers; containerFailure does that.
-func (d *Dump) unreadyFailure(pod *corev1.Pod) string {
+func (d *Dump) whyUnreadyPodIsFailing(pod *corev1.Pod) string {
 	ready := podCondition(pod, corev1.PodReady)
 	switch {
 	case ready == nil:
@@ -111,8 +111,8 @@ func (d *Dump) unreadyFailure(pod *corev1.Pod) string {
 		return "its node " + pod.Spec.NodeName + " is not Ready"
 	case ready.LastTransitionTime.IsZero() && pod.Status.Phase == corev1.PodRunning:
 		return "it is running but not Ready"
-	case !ready.LastTransitionTime.IsZero() && d.takenAt.Sub(ready.LastTransitionTime.Time) > longestStart:
-		return fmt.Sprintf("it has not been Ready for more than %.0f minutes", longestStart.Minutes())
+	case !ready.LastTransitionTime.IsZero() && d.takenAt.Sub(ready.LastTransitionTime.Time) > maxPodStartupTime:
+		return fmt.Sprintf("it has not been Ready for more than %.0f minutes", maxPodStartupTime.Minutes())
 	}
 	return ""
 }

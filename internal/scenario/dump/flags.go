@@ -46,23 +46,23 @@ func withClientFlags(flags map[string]valueRange) map[string]valueRange {
 	return flags
 }
 
-// irrelevantFlags matches the flags that do not change how a cluster reacts to the loss of a machine: paths, addresses,
+// irrelevantFlagPattern matches the flags that do not change how a cluster reacts to the loss of a machine: paths, addresses,
 // credentials, logging, the sizes of stores, and what a Node's status already reflects.
-var irrelevantFlags = regexp.MustCompile(`(file|dir|path|kubeconfig|address|addresses|port|urls?|cidrs?|-ip|ip-range|name|labels)$|` +
+var irrelevantFlagPattern = regexp.MustCompile(`(file|dir|path|kubeconfig|address|addresses|port|urls?|cidrs?|-ip|ip-range|name|labels)$|` +
 	`^(v|vmodule|master|etcd-servers|etcd-prefix|allow-privileged|external-hostname|api-audiences|event-ttl|max-pods|resolv-conf)$|` +
 	`^(audit|oidc|tls|requestheader|proxy-client|service-account|kubelet|cluster|cloud|initial|peer|client|storage|encryption)-|` +
 	`^(snapshot|quota|auto-compaction|node-cidr|egress-selector|terminated-pod|horizontal-pod|image|container|provider|register|rotate)-|` +
 	`auth|log|metrics|profiling|cert|cipher|corrupt|watch-progress|use-service-account|configure-cloud|aggregator|reserved|` +
 	`protect-kernel|resource-lock|openshift|swap|cgroup|hostname|^permit-(port|address)-sharing$`)
 
-// irrelevantElements matches the elements of list flags that installers set routinely, and that do not change how a
+// irrelevantFlagValuePattern matches the elements of list flags that installers set routinely, and that do not change how a
 // cluster reacts to the loss of a machine.
-var irrelevantElements = regexp.MustCompile(`^(\*|-?(bootstrapsigner|tokencleaner|ttl|service|route|cloud-node-lifecycle)|` +
+var irrelevantFlagValuePattern = regexp.MustCompile(`^(\*|-?(bootstrapsigner|tokencleaner|ttl|service|route|cloud-node-lifecycle)|` +
 	`NodeRestriction|(RotateKubeletServerCertificate|InitialCorruptCheck)=true|)$`)
 
-// shortestGracePeriod is the lowest --node-monitor-grace-period that is taken from a dump. Simulated kubelets renew their
+// minNodeMonitorGracePeriod is the lowest --node-monitor-grace-period that is taken from a dump. Simulated kubelets renew their
 // Leases every 10 s, so a much shorter period would mark healthy nodes as lost.
-const shortestGracePeriod = 12 * time.Second
+const minNodeMonitorGracePeriod = 12 * time.Second
 
 // copyFlags returns the real cluster's flags that the simulation uses, by program. It adds caveats for the relevant flags that it ignores.
 func (d *Dump) copyFlags(in *installation, notes *caveatSet) map[string][]spec.Flag {
@@ -126,9 +126,9 @@ func (in *installation) commonFlags(program string, nodes []string, notes *cavea
 // isRelevantFlag reports whether a flag might change how a cluster reacts to the loss of a machine.
 func isRelevantFlag(name, value string) bool {
 	if name == "controllers" || name == "enable-admission-plugins" || name == "feature-gates" {
-		return slices.ContainsFunc(strings.Split(value, ","), func(element string) bool { return !irrelevantElements.MatchString(element) })
+		return slices.ContainsFunc(strings.Split(value, ","), func(element string) bool { return !irrelevantFlagValuePattern.MatchString(element) })
 	}
-	return !irrelevantFlags.MatchString(name)
+	return !irrelevantFlagPattern.MatchString(name)
 }
 
 // usableFlags returns those of the flags with which the simulated program can start, and adds caveats for the others.
@@ -154,8 +154,8 @@ func (d *Dump) usableFlags(program string, flags []spec.Flag, notes *caveatSet) 
 		set.ReportValidationErrors(func(err error, names []string) { drop(names, err) })
 	}
 	for i, f := range flags {
-		if period, _ := time.ParseDuration(f.Value); f.Name == "node-monitor-grace-period" && period < shortestGracePeriod {
-			flags[i].Value = shortestGracePeriod.String()
+		if period, _ := time.ParseDuration(f.Value); f.Name == "node-monitor-grace-period" && period < minNodeMonitorGracePeriod {
+			flags[i].Value = minNodeMonitorGracePeriod.String()
 			notes.add("--node-monitor-grace-period is "+flags[i].Value+" instead of %s, because the copy's kubelets report only every 10s", f.Value)
 		}
 	}

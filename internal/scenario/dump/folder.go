@@ -39,7 +39,7 @@ func (f *FileConcatenator) Add(name string, data []byte) {
 	data = bytes.TrimPrefix(data, []byte("\ufeff"))
 	switch {
 	case isArrayOfObjects(data):
-		f.AddUnread(name)
+		f.AddUnreadFile(name)
 	case MayHaveObjects(data):
 		f.text.WriteString(FileHeader(name))
 		f.text.Write(data)
@@ -51,13 +51,13 @@ func (f *FileConcatenator) Add(name string, data []byte) {
 	}
 }
 
-// maxCheckedBytes is the size up to which isGarbled parses YAML. A heuristic: that takes a fraction of a second.
-const maxCheckedBytes = 1 << 20
+// maxSyntaxCheckBytes is the size up to which isGarbled parses YAML. A heuristic: that takes a fraction of a second.
+const maxSyntaxCheckBytes = 1 << 20
 
 // isGarbled reports whether a file is neither a sequence of JSON values nor YAML. The metadata that macOS adds to
 // archives does not count.
 func isGarbled(name string, data []byte) bool {
-	if strings.HasPrefix(path.Base(name), "._") || len(data) > maxCheckedBytes {
+	if strings.HasPrefix(path.Base(name), "._") || len(data) > maxSyntaxCheckBytes {
 		return false
 	}
 	values := json.NewDecoder(bytes.NewReader(data))
@@ -77,11 +77,11 @@ func FileHeader(name string) string {
 	return fileHeaderPrefix + strings.NewReplacer("\n", " ", "\r", " ").Replace(name) + "\n"
 }
 
-// IsFolder reports whether data is the text that a FileConcatenator has produced from a folder or archive.
-func IsFolder(data []byte) bool { return bytes.HasPrefix(data, []byte(fileHeaderPrefix)) }
+// IsConcatenatedFiles reports whether data is the text that a FileConcatenator has produced from a folder or archive.
+func IsConcatenatedFiles(data []byte) bool { return bytes.HasPrefix(data, []byte(fileHeaderPrefix)) }
 
-// FilesOfFolder splits the text of a FileConcatenator into its files. Their names are relative to the folder or archive.
-func FilesOfFolder(data []byte) []File {
+// SplitConcatenatedFiles splits the text of a FileConcatenator into its files. Their names are relative to the folder or archive.
+func SplitConcatenatedFiles(data []byte) []File {
 	var files []File
 	for len(data) > 0 {
 		end := len(data)

@@ -28,10 +28,10 @@ const (
 // installation is what the objects reveal about how a cluster was installed. It is collected before static pods and
 // kubeadm's ConfigMaps are removed from the dump.
 type installation struct {
-	staticPods map[string][]*corev1.Pod     // keyed by program name
-	kubeadm    *config.ClusterConfiguration // nil without the ConfigMap kubeadm-config
-	nodeArgs   map[string]nodeArgs          // by node; empty unless the cluster is k3s or RKE2
-	rancher    string                       // k3s, RKE2, RKE, or "" for any other distribution
+	staticPods          map[string][]*corev1.Pod     // keyed by program name
+	kubeadm             *config.ClusterConfiguration // nil without the ConfigMap kubeadm-config
+	nodeArgs            map[string]nodeArgs          // by node; empty unless the cluster is k3s or RKE2
+	rancherDistribution string                       // k3s, RKE2, RKE, or "" for any other distribution
 }
 
 // readInstallation collects what the objects reveal about how the cluster was installed.
@@ -50,7 +50,7 @@ func (s *objectStore) readInstallation(notes *caveatSet) *installation {
 		}
 	}
 	for _, node := range objectsOfType[*corev1.Node](s) {
-		in.rancher = cmp.Or(in.rancher, rancherDistribution(node))
+		in.rancherDistribution = cmp.Or(in.rancherDistribution, rancherDistribution(node))
 		args, err := readNodeArgs(node)
 		if err != nil {
 			notes.add("the node-args annotations of some nodes (%s) are ignored, because they cannot be read", node.Name)
@@ -107,7 +107,7 @@ func (in *installation) staticPodOn(node, program string) *corev1.Pod {
 // since a configuration may have changed after the program was installed.
 func (in *installation) flagsOn(node, program string) (flags map[string]string, known bool) {
 	flags = map[string]string{}
-	if program == etcd && in.rancher != "" {
+	if program == etcd && in.rancherDistribution != "" {
 		// The defaults of k3s and RKE2 (pkg/etcd/etcd.go in k3s), and of RKE (cluster/defaults.go).
 		flags["heartbeat-interval"] = "500"
 		flags["election-timeout"] = "5000"

@@ -127,10 +127,10 @@ func (d *Dump) FillClusterSpec(s *spec.ClusterSpec) error {
 	if count := len(d.layout.apiServers); count > maxControlPlanes {
 		return fmt.Errorf("%d nodes have the control-plane role, want at most %d", count, maxControlPlanes)
 	}
-	if count := len(d.layout.etcdMembers) + d.layout.externalEtcd; count > maxControlPlanes {
+	if count := len(d.layout.etcdMembers) + d.layout.externalEtcdMembers; count > maxControlPlanes {
 		return fmt.Errorf("etcd has %d members, want at most %d", count, maxControlPlanes)
 	}
-	s.Servers = slices.Concat(d.nodeMachines(), d.hiddenMachines())
+	s.Servers = slices.Concat(d.nodeMachines(), d.nonNodeMachines())
 	s.Flags = mergeFlags(d.flags, s.Flags)
 	s.InstallMethod = spec.InstallKubeadm
 	if d.HasManagedControlPlane() {
@@ -148,21 +148,21 @@ func (d *Dump) FillClusterSpec(s *spec.ClusterSpec) error {
 func (d *Dump) nodeMachines() []spec.Machine {
 	var first, others, lost []spec.Machine
 	for _, node := range d.nodes {
-		m := spec.Machine{Name: node.Name, Zone: ZoneOf(node), StartsOff: d.lostNodes[node.Name]}
+		m := spec.Machine{Name: node.Name, Zone: ZoneOf(node), StartsPoweredOff: d.lostNodes[node.Name]}
 		if slices.Contains(d.layout.apiServers, node.Name) {
 			m.Roles = append(m.Roles, spec.RoleControlPlane)
 		}
 		if slices.Contains(d.layout.etcdMembers, node.Name) {
 			m.Roles = append(m.Roles, spec.RoleEtcd)
 		}
-		if len(m.Roles) == 0 || !repelsWorkloads(node) {
+		if len(m.Roles) == 0 || !hasBlockingCustomTaint(node) {
 			m.Roles = append(m.Roles, spec.RoleWorker)
 		}
 		m.RunsKubelet = m.MainRole() == spec.RoleEtcd
 		switch {
 		case d.balancer != nil && d.balancer.endpointNode == node.Name:
 			first = append(first, m)
-		case m.StartsOff:
+		case m.StartsPoweredOff:
 			lost = append(lost, m)
 		default:
 			others = append(others, m)
@@ -171,9 +171,9 @@ func (d *Dump) nodeMachines() []spec.Machine {
 	return slices.Concat(first, others, lost)
 }
 
-// hiddenMachines returns the machines of the control plane that are not Nodes. They are assumed never to fail.
-func (d *Dump) hiddenMachines() []spec.Machine {
-	hidden := spec.NumberedMachines("external-etcd", d.layout.externalEtcd, nil, spec.RoleEtcd)
+// nonNodeMachines returns the machines of the control plane that are not Nodes. They are assumed never to fail.
+func (d *Dump) nonNodeMachines() []spec.Machine {
+	hidden := spec.NumberedMachines("external-etcd", d.layout.externalEtcdMembers, nil, spec.RoleEtcd)
 	for i := range hidden {
 		hidden[i].Name = d.unusedName(hidden[i].Name)
 		hidden[i].Managed = true
@@ -182,7 +182,7 @@ func (d *Dump) hiddenMachines() []spec.Machine {
 		return hidden
 	}
 	for _, m := range spec.ManagedControlPlane() {
-		if len(d.layout.etcdMembers)+d.layout.externalEtcd > 0 {
+		if len(d.layout.etcdMembers)+d.layout.externalEtcdMembers > 0 {
 			m.Roles = []spec.Role{spec.RoleControlPlane}
 		}
 		m.Name = d.unusedName(m.Name)

@@ -319,7 +319,7 @@ func (d *Dump) ensurePVC(pod *corev1.Pod, name string, template *corev1.Persiste
 		AccessModes: claim.Spec.AccessModes, Capacity: claim.Status.Capacity, ClaimRef: api.ClaimReference(claim),
 		StorageClassName: api.StorageClassOfClaim(claim), PersistentVolumeReclaimPolicy: corev1.PersistentVolumeReclaimRetain,
 		PersistentVolumeSource: corev1.PersistentVolumeSource{CSI: &corev1.CSIPersistentVolumeSource{
-			Driver: provisioner.StandIn, VolumeHandle: volume}}},
+			Driver: provisioner.SyntheticDiskDriver, VolumeHandle: volume}}},
 		Status: corev1.PersistentVolumeStatus{Phase: corev1.VolumeBound}})
 }
 
@@ -349,6 +349,6 @@ func (d *Dump) ensureStorageClass(name *string) {
 		return
 	}
 	mode := storagev1.VolumeBindingWaitForFirstConsumer
-	d.addSynthesized(&storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: *name}, Provisioner: provisioner.StandIn,
+	d.addSynthesized(&storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: *name}, Provisioner: provisioner.SyntheticDiskDriver,
 		VolumeBindingMode: &mode})
 }

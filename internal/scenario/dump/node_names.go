@@ -54,7 +54,7 @@ func (d *Dump) isMachineAddress(name string) bool {
 	if octets[0] != 10 || octets[1] != 0 || host < 0 || host >= hostsPerSubnet {
 		return false
 	}
-	return int(octets[2])*hostsPerSubnet+host < len(d.nodes)+len(d.hiddenMachines())+otherMachines
+	return int(octets[2])*hostsPerSubnet+host < len(d.nodes)+len(d.nonNodeMachines())+otherMachines
 }
 
 // unusedName returns a name for a machine that is not a Node, adding a prefix if a Node already has the given name.

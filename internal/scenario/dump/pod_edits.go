@@ -57,7 +57,7 @@ func (d *Dump) inferPodEdits(notes *caveatSet) map[api.WorkloadKey]*api.PodEdits
 			notes.add("other schedulers do not run in the copy, so the default one places the new pods of %s", name+" ("+scheduler+")")
 		}
 		if !reflect.ValueOf(*edits).IsZero() {
-			edits.Original = original
+			edits.OriginalTemplate = original
 			all[key] = edits
 		}
 	}
@@ -112,9 +112,9 @@ func (d *Dump) inferAdmissionEdits(edits *api.PodEdits, template *corev1.PodSpec
 		if actual == nil {
 			continue
 		}
-		added := corev1.ResourceRequirements{Limits: resourcesBeyond(actual.Resources.Limits, planned.Resources.Limits),
+		added := corev1.ResourceRequirements{Limits: resourcesNotIn(actual.Resources.Limits, planned.Resources.Limits),
 			// An API server sets a missing request to the limit.
-			Requests: resourcesBeyond(resourcesBeyond(actual.Resources.Requests, planned.Resources.Requests), planned.Resources.Limits)}
+			Requests: resourcesNotIn(resourcesNotIn(actual.Resources.Requests, planned.Resources.Requests), planned.Resources.Limits)}
 		if added.Requests != nil || added.Limits != nil {
 			if edits.Resources == nil {
 				edits.Resources = map[string]corev1.ResourceRequirements{}
@@ -158,8 +158,8 @@ func injectedContainers(template *corev1.PodSpec, containers []corev1.Container)
 	return injected
 }
 
-// resourcesBeyond returns the entries of list for the resources that other lacks, or nil if there are none.
-func resourcesBeyond(list, other corev1.ResourceList) corev1.ResourceList {
+// resourcesNotIn returns the entries of list for the resources that other lacks, or nil if there are none.
+func resourcesNotIn(list, other corev1.ResourceList) corev1.ResourceList {
 	beyond := maps.Clone(list)
 	for name := range other { // any order: the entries are only deleted
 		delete(beyond, name)

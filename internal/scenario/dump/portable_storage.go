@@ -17,15 +17,15 @@ import (
 
 // volumeTraits holds the properties of a volume that decide whether its pod can move away from a lost node.
 type volumeTraits struct {
-	reach       provisioner.Reach
+	reach       provisioner.VolumeReach
 	needsAttach bool
 }
 
 // applyTo makes a StorageClass create volumes with these traits in any simulated cluster.
 func (t volumeTraits) applyTo(class *storagev1.StorageClass) {
-	class.Provisioner = provisioner.FileStandIn
+	class.Provisioner = provisioner.SyntheticFileDriver
 	if t.needsAttach {
-		class.Provisioner = provisioner.StandIn
+		class.Provisioner = provisioner.SyntheticDiskDriver
 	}
 	class.VolumeBindingMode = ptr.To(storagev1.VolumeBindingWaitForFirstConsumer)
 	metav1.SetMetaDataAnnotation(&class.ObjectMeta, provisioner.ReachAnnotation, string(t.reach))
@@ -47,7 +47,7 @@ func newPortableStorage(d *Dump) *portableStorage {
 			continue
 		}
 		// A manually created volume may name any class, so it says nothing about the class's provisioner.
-		hasRealProvisioner := class.Provisioner != api.NoProvisioner && class.Provisioner != provisioner.StandIn
+		hasRealProvisioner := class.Provisioner != api.NoProvisioner && class.Provisioner != provisioner.SyntheticDiskDriver
 		if !hasRealProvisioner || volume.Annotations[api.ProvisionedByAnnotation] != "" {
 			s.sampleByClass[class.Name] = volume
 		}
@@ -62,9 +62,9 @@ func (s *portableStorage) traitsOfClass(class *storagev1.StorageClass) volumeTra
 		sample = &corev1.PersistentVolume{}
 		sample.Spec.CSI = &corev1.CSIPersistentVolumeSource{Driver: class.Provisioner}
 	}
-	defaultReach := provisioner.Anywhere
+	defaultReach := provisioner.ReachAnywhere
 	if class.Provisioner == api.NoProvisioner { // the class of local volumes
-		defaultReach = provisioner.OneNode
+		defaultReach = provisioner.ReachOneNode
 	}
 	return volumeTraits{reach: cmp.Or(provisioner.ReachOf(class, nil), defaultReach), needsAttach: s.dump.needsAttach(sample)}
 }
@@ -90,7 +90,7 @@ func (s *portableStorage) adaptClaim(claim *corev1.PersistentVolumeClaim) {
 	if isBound && volume.Annotations[synthesizedAnnotation] == "" {
 		traits := volumeTraits{reach: reachOfVolume(volume), needsAttach: s.dump.needsAttach(volume)}
 		class, hasClass := s.dump.objectStore.find(api.StorageClasses, "", className).(*storagev1.StorageClass)
-		if hasClass && traits.reach == provisioner.Anywhere && volume.Annotations[api.ProvisionedByAnnotation] == class.Provisioner {
+		if hasClass && traits.reach == provisioner.ReachAnywhere && volume.Annotations[api.ProvisionedByAnnotation] == class.Provisioner {
 			traits.reach = s.traitsOfClass(class).reach // In a cluster without zones, even a zonal disk has no node affinity.
 		}
 		if !hasClass || s.traitsOfClass(class) != traits {

@@ -15,9 +15,9 @@ const etcdRoleLabel = "node-role.kubernetes.io/etcd"
 
 // controlPlaneLayout says where a cluster's API servers and etcd members run.
 type controlPlaneLayout struct {
-	apiServers   []string // nodes that run an API server; empty if a provider runs them
-	etcdMembers  []string // nodes that run an etcd member
-	externalEtcd int      // the number of etcd members on machines that are not Nodes
+	apiServers          []string // nodes that run an API server; empty if a provider runs them
+	etcdMembers         []string // nodes that run an etcd member
+	externalEtcdMembers int      // the number of etcd members on machines that are not Nodes
 }
 
 // includes reports whether a node runs an API server or an etcd member.
@@ -56,14 +56,14 @@ func (in *installation) findLayout(nodes []*corev1.Node, notes *caveatSet) *cont
 			l.etcdMembers = append(l.etcdMembers, node.Name)
 		}
 	}
-	l.externalEtcd = max(len(endpoints)-len(l.etcdMembers), 0)
+	l.externalEtcdMembers = max(len(endpoints)-len(l.etcdMembers), 0)
 	switch {
 	case len(l.apiServers) == 0:
 		notes.assume("no node runs an API server, so a provider does. The copy has three machines for the control plane, "+
 			"and none of them fails", "")
-	case l.externalEtcd > 0:
+	case l.externalEtcdMembers > 0:
 		notes.assume(fmt.Sprintf("the API servers use etcd endpoints that are not nodes (%d), and each is one member. The "+
-			"files do not say where these run, so none of them fails in the copy", l.externalEtcd), "")
+			"files do not say where these run, so none of them fails in the copy", l.externalEtcdMembers), "")
 	case len(l.etcdMembers) == 0:
 		in.assumeDatastore(l, notes)
 	case !labeled && len(endpoints) == 0 && len(in.nodeArgs) == 0:
@@ -91,7 +91,7 @@ func (in *installation) runsEtcd(node *corev1.Node, labeled bool) bool {
 	case labeled || args.isOn("--datastore-endpoint"):
 		return false
 	case args.isServer():
-		return in.rancher == "RKE2" || args.isOn("--cluster-init") || args.isOn("--server")
+		return in.rancherDistribution == "RKE2" || args.isOn("--cluster-init") || args.isOn("--server")
 	}
 	// Talos and installations from binaries run etcd as a service of the machine.
 	flags, _ := in.flagsOn(node.Name, apiServer)
@@ -137,23 +137,24 @@ func hasAddress(node *corev1.Node, host string) bool {
 		slices.ContainsFunc(node.Status.Addresses, func(a corev1.NodeAddress) bool { return a.Address == host })
 }
 
-// assumedExternalEtcd is the number of etcd members to simulate if the files do not show the cluster's datastore. It is the usual size.
-const assumedExternalEtcd = 3
+// defaultExternalEtcdMembers is the number of etcd members to simulate if the files do not show the cluster's datastore. It is the usual
+// size.
+const defaultExternalEtcdMembers = 3
 
 // assumeDatastore chooses where the cluster's data is kept if no node is known to run etcd.
 func (in *installation) assumeDatastore(l *controlPlaneLayout, notes *caveatSet) {
 	args := in.nodeArgs[l.apiServers[0]]
 	switch {
 	case args.isOn("--datastore-endpoint") || args.isOn("--disable-etcd"):
-		l.externalEtcd = assumedExternalEtcd
+		l.externalEtcdMembers = defaultExternalEtcdMembers
 		notes.assume("the servers use an external datastore, which never fails. Three etcd members stand in for it", "")
-	case in.rancher == "k3s" && len(l.apiServers) == 1:
+	case in.rancherDistribution == "k3s" && len(l.apiServers) == 1:
 		l.etcdMembers = l.apiServers
 		notes.assume("the only k3s server (%s) keeps its data in SQLite. One etcd member on that node stands in for it", l.apiServers[0])
 	case in.kubeadm != nil && in.kubeadm.Etcd.Local != nil:
 		l.etcdMembers = l.apiServers
 	case len(in.staticPods[apiServer]) > 0:
-		l.externalEtcd = assumedExternalEtcd
+		l.externalEtcdMembers = defaultExternalEtcdMembers
 		notes.assume("etcd does not run on nodes, as it has no static pods. The copy has three machines for it, and none of them fails", "")
 	default:
 		in.assumeEtcdOnUnknownNodes(l, notes)
@@ -188,8 +189,8 @@ func (d *Dump) findLostNodes() map[string]bool {
 		return len(slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return lost[name] }))
 	}
 	l := d.layout
-	members := len(l.etcdMembers) + l.externalEtcd
-	hasQuorum := members == 0 || left(l.etcdMembers)+l.externalEtcd > members/2
+	members := len(l.etcdMembers) + l.externalEtcdMembers
+	hasQuorum := members == 0 || left(l.etcdMembers)+l.externalEtcdMembers > members/2
 	if !hasQuorum || len(l.apiServers) > 0 && left(l.apiServers) == 0 {
 		for _, name := range slices.Concat(l.apiServers, l.etcdMembers) {
 			delete(lost, name)
@@ -215,11 +216,11 @@ func (d *Dump) LostControlPlaneMachines() []string {
 // IsReservedForControlPlane reports whether a node is labeled as a control plane or etcd node, and has a taint that
 // keeps workloads off it.
 func IsReservedForControlPlane(node *corev1.Node) bool {
-	return (hasControlPlaneLabel(node) || hasRoleLabel(node, etcdRoleLabel)) && repelsWorkloads(node)
+	return (hasControlPlaneLabel(node) || hasRoleLabel(node, etcdRoleLabel)) && hasBlockingCustomTaint(node)
 }
 
-// repelsWorkloads reports whether a node has a taint that keeps pods off it, other than for its conditions or a cordon.
-func repelsWorkloads(node *corev1.Node) bool {
+// hasBlockingCustomTaint reports whether a node has a taint that keeps pods off it, other than for its conditions or a cordon.
+func hasBlockingCustomTaint(node *corev1.Node) bool {
 	return slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool {
 		return t.Effect != corev1.TaintEffectPreferNoSchedule && !strings.HasPrefix(t.Key, "node.kubernetes.io/")
 	})

@@ -57,14 +57,14 @@ func (d *Dump) noteUnreadKinds(f File, notes *caveatSet) {
 	}
 }
 
-// ShowsAutoscalers reports whether the dump was made by a command that lists HorizontalPodAutoscalers. If so, an autoscaler that
+// HPAsWereListed reports whether the dump was made by a command that lists HorizontalPodAutoscalers. If so, an autoscaler that
 // the dump lacks does not exist in the cluster.
-func (d *Dump) ShowsAutoscalers() bool { return d.showsAutoscalers }
+func (d *Dump) HPAsWereListed() bool { return d.hpasWereListed }
 
-// guessAutoscalersWereListed computes ShowsAutoscalers. It must be called before objects are removed or synthesized. A heuristic:
+// guessHPAsWereListed computes HPAsWereListed. It must be called before objects are removed or synthesized. A heuristic:
 // every cluster has PriorityClasses, so a dump that contains them was probably made with the documented kubectl command or with
 // ksim's --context flag, both of which also list autoscalers.
-func (d *Dump) guessAutoscalersWereListed() bool {
+func (d *Dump) guessHPAsWereListed() bool {
 	if slices.Contains(d.unreadKinds, api.HorizontalPodAutoscalers.Plural) {
 		return false
 	}

@@ -24,9 +24,9 @@ var essentialResources = []*api.Resource{api.Nodes, api.Pods, api.Deployments, a
 // Snapshot collects the objects of an etcd snapshot into a text that can be read as a File. Secret values are erased,
 // because generated websites and sealed drills embed their scenarios' files.
 type Snapshot struct {
-	objects    bytes.Buffer
-	caveats    caveatSet
-	incomplete []string // plural names of the essentialResources with missing objects
+	objects             bytes.Buffer
+	caveats             caveatSet
+	incompleteResources []string // plural names of the essentialResources with missing objects
 }
 
 // IsSnapshot reports whether data is the text form of a Snapshot.
@@ -53,8 +53,8 @@ func (s *Snapshot) RecordSkipped(sentence, name string) { s.caveats.add(sentence
 // RecordIncomplete records that an object of a resource could not be read. If verdicts depend on that resource, the Dump gets an entry in
 // SkippedFiles. The resource may be nil.
 func (s *Snapshot) RecordIncomplete(resource *api.Resource) {
-	if slices.Contains(essentialResources, resource) && !slices.Contains(s.incomplete, resource.Plural) {
-		s.incomplete = append(s.incomplete, resource.Plural)
+	if slices.Contains(essentialResources, resource) && !slices.Contains(s.incompleteResources, resource.Plural) {
+		s.incompleteResources = append(s.incompleteResources, resource.Plural)
 	}
 }
 
@@ -70,8 +70,8 @@ func (s *Snapshot) Text() []byte {
 	for _, note := range s.SkipReasons() {
 		head += caveatPrefix + note + "\n"
 	}
-	if len(s.incomplete) > 0 {
-		head += caveatPrefix + incompletePrefix + strings.Join(s.incomplete, ", ") + "\n"
+	if len(s.incompleteResources) > 0 {
+		head += caveatPrefix + incompletePrefix + strings.Join(s.incompleteResources, ", ") + "\n"
 	}
 	return slices.Concat([]byte(head), s.objects.Bytes())
 }

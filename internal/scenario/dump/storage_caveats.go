@@ -22,7 +22,7 @@ func (d *Dump) noteStorageCaveats(notes *caveatSet) {
 	for _, claim := range objectsOfType[*corev1.PersistentVolumeClaim](d.objectStore) {
 		nodes := users[api.KeyOf(claim)]
 		volume, exists := d.objectStore.find(api.PersistentVolumes, "", claim.Spec.VolumeName).(*corev1.PersistentVolume)
-		if !exists || len(nodes) == 0 || reachOfVolume(volume) == provisioner.OneNode {
+		if !exists || len(nodes) == 0 || reachOfVolume(volume) == provisioner.ReachOneNode {
 			continue
 		}
 		if volume.Spec.HostPath != nil {
@@ -49,7 +49,7 @@ func (d *Dump) noteAttachment(volume *corev1.PersistentVolume, notes *caveatSet)
 	}
 	name := volume.Spec.CSI.Driver
 	if d.objectStore.find(api.CSIDrivers, "", name) == nil && d.needsAttach(volume) &&
-		provisioner.ReachOf(&storagev1.StorageClass{Provisioner: name}, nil) == provisioner.Unknown {
+		provisioner.ReachOf(&storagev1.StorageClass{Provisioner: name}, nil) == provisioner.ReachUnknown {
 		notes.assume("the volumes of unknown CSI drivers (%s) are disks, which stay attached to a lost node", name)
 	}
 }

@@ -82,7 +82,7 @@ func (d *Dump) ControlPlaneNodesWithWorkloads() []string {
 	}
 	var nodes []string
 	for _, node := range d.nodes {
-		if d.layout.includes(node.Name) && !d.lostNodes[node.Name] && (used[node.Name] || !repelsWorkloads(node)) {
+		if d.layout.includes(node.Name) && !d.lostNodes[node.Name] && (used[node.Name] || !hasBlockingCustomTaint(node)) {
 			nodes = append(nodes, "node/"+node.Name)
 		}
 	}
@@ -149,7 +149,7 @@ func (d *Dump) nodesWithLabel(label string) ([]string, error) {
 	key, _, _ := strings.Cut(label, "=")
 	var names, keys, values []string
 	for _, node := range d.nodes {
-		if HasLabelOfTarget(node, label) {
+		if MatchesLabelTarget(node, label) {
 			names = append(names, node.Name)
 		}
 		if value, has := node.Labels[key]; has {
@@ -168,8 +168,8 @@ func (d *Dump) nodesWithLabel(label string) ([]string, error) {
 	return nil, fmt.Errorf("no node has the label %s; its values are %s", label, strings.Join(slices.Compact(values), ", "))
 }
 
-// HasLabelOfTarget reports whether a node matches a LABEL=VALUE entry in words, which is a comma-separated list of fault targets.
-func HasLabelOfTarget(node *corev1.Node, words string) bool {
+// MatchesLabelTarget reports whether a node matches a LABEL=VALUE entry in words, which is a comma-separated list of fault targets.
+func MatchesLabelTarget(node *corev1.Node, words string) bool {
 	for word := range strings.SplitSeq(words, ",") {
 		key, wanted, isLabel := strings.Cut(word, "=")
 		if value, has := node.Labels[key]; isLabel && has && value == wanted {

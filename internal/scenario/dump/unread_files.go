@@ -9,19 +9,19 @@ import (
 	"ksim/sim/api"
 )
 
-// SniffedBytes is how much of a file StartsWithObject examines. A heuristic: an object's kind and metadata come early.
-const SniffedBytes = 4 << 10
+// MaxSniffedBytes is how much of a file StartsWithObject examines. A heuristic: an object's kind and metadata come early.
+const MaxSniffedBytes = 4 << 10
 
-// unreadComment is the placeholder in a FileConcatenator's text for a file whose objects are in an unsupported format.
-const unreadComment = "# This file has objects that are not read.\n"
+// unreadFilePlaceholder is the placeholder in a FileConcatenator's text for a file whose objects are in an unsupported format.
+const unreadFilePlaceholder = "# This file has objects that are not read.\n"
 
-// AddUnread records that a file contains Kubernetes objects but was skipped because its name or format is unsupported.
-func (f *FileConcatenator) AddUnread(name string) {
-	f.text.WriteString(FileHeader(name) + unreadComment)
+// AddUnreadFile records that a file contains Kubernetes objects but was skipped because its name or format is unsupported.
+func (f *FileConcatenator) AddUnreadFile(name string) {
+	f.text.WriteString(FileHeader(name) + unreadFilePlaceholder)
 }
 
-// IsUnread reports whether a file of a folder was recorded with AddUnread.
-func IsUnread(data []byte) bool { return string(data) == unreadComment }
+// IsUnreadFilePlaceholder reports whether a file of a folder was recorded with AddUnreadFile.
+func IsUnreadFilePlaceholder(data []byte) bool { return string(data) == unreadFilePlaceholder }
 
 var (
 	// firstKeyPattern matches the first key of an object or List. Its group matches the start of an array around it.
@@ -35,7 +35,7 @@ var (
 // look-alikes that are common in support bundles: configuration files (which have no metadata), audit logs, and arrays of custom
 // resources.
 func StartsWithObject(data []byte) bool {
-	data = bytes.TrimPrefix(data[:min(len(data), SniffedBytes)], []byte("\ufeff"))
+	data = bytes.TrimPrefix(data[:min(len(data), MaxSniffedBytes)], []byte("\ufeff"))
 	start := firstKeyPattern.FindSubmatch(data)
 	if start == nil || !metadataPattern.Match(data) {
 		return false
@@ -52,7 +52,7 @@ func StartsWithObject(data []byte) bool {
 
 // isArrayOfObjects reports whether a text is an array of objects instead of a List.
 func isArrayOfObjects(data []byte) bool {
-	start := firstKeyPattern.FindSubmatch(data[:min(len(data), SniffedBytes)])
+	start := firstKeyPattern.FindSubmatch(data[:min(len(data), MaxSniffedBytes)])
 	// Return false if more YAML documents follow, because they may hold objects that must be read.
 	return start != nil && start[1] != nil && StartsWithObject(data) && !bytes.Contains(data[len(start[0]):], []byte("\n---"))
 }

@@ -17,10 +17,10 @@ import (
 // cluster will provision later.
 func (d *Dump) placeVolumes(notes *caveatSet) {
 	for _, class := range objectsOfType[*storagev1.StorageClass](d.objectStore) {
-		if class.Provisioner != provisioner.StandIn && provisioner.ReachOf(class, nil) != provisioner.Unknown {
+		if class.Provisioner != provisioner.SyntheticDiskDriver && provisioner.ReachOf(class, nil) != provisioner.ReachUnknown {
 			continue
 		}
-		if reach := d.observedReach(class.Name); reach != provisioner.Unknown && class.Annotations[provisioner.ReachAnnotation] == "" {
+		if reach := d.inferVolumeReach(class.Name); reach != provisioner.ReachUnknown && class.Annotations[provisioner.ReachAnnotation] == "" {
 			metav1.SetMetaDataAnnotation(&class.ObjectMeta, provisioner.ReachAnnotation, string(reach))
 		}
 	}
@@ -33,8 +33,8 @@ func (d *Dump) placeVolumes(notes *caveatSet) {
 	}
 }
 
-// observedReach infers which nodes can use the volumes of a StorageClass, from the class's existing PersistentVolumes or PVCs.
-func (d *Dump) observedReach(class string) provisioner.Reach {
+// inferVolumeReach infers which nodes can use the volumes of a StorageClass, from the class's existing PersistentVolumes or PVCs.
+func (d *Dump) inferVolumeReach(class string) provisioner.VolumeReach {
 	for _, volume := range objectsOfType[*corev1.PersistentVolume](d.objectStore) {
 		if api.StorageClassOfVolume(volume) == class && volume.Annotations[synthesizedAnnotation] == "" {
 			return reachOfVolume(volume)
@@ -45,7 +45,7 @@ func (d *Dump) observedReach(class string) provisioner.Reach {
 			return provisioner.ReachOf(&storagev1.StorageClass{Provisioner: name}, nil)
 		}
 	}
-	return provisioner.Unknown
+	return provisioner.ReachUnknown
 }
 
 // provisionerOfClaim returns the provisioner that a claim's annotations name, or "".
@@ -56,7 +56,7 @@ func provisionerOfClaim(claim *corev1.PersistentVolumeClaim) string {
 
 // reachOfVolume returns whether a volume's node affinity, or else its zone label, limits it to one node, to one or two zones, or
 // not at all.
-func reachOfVolume(volume *corev1.PersistentVolume) provisioner.Reach {
+func reachOfVolume(volume *corev1.PersistentVolume) provisioner.VolumeReach {
 	if volume.Spec.NodeAffinity == nil || volume.Spec.NodeAffinity.Required == nil {
 		return reachOfZones(len(ZonesOfVolume(volume)))
 	}
@@ -64,7 +64,7 @@ func reachOfVolume(volume *corev1.PersistentVolume) provisioner.Reach {
 	for _, term := range volume.Spec.NodeAffinity.Required.NodeSelectorTerms {
 		for _, e := range term.MatchExpressions {
 			if isNodeNameLabel(e.Key) {
-				return provisioner.OneNode
+				return provisioner.ReachOneNode
 			}
 		}
 		if i := slices.IndexFunc(term.MatchExpressions, func(e corev1.NodeSelectorRequirement) bool { return isZoneLabel(e.Key) }); i >= 0 {
@@ -84,14 +84,14 @@ func ZonesOfVolume(volume *corev1.PersistentVolume) []string {
 }
 
 // reachOfZones returns the reach of a volume that is tied to the given number of zones.
-func reachOfZones(zones int) provisioner.Reach {
+func reachOfZones(zones int) provisioner.VolumeReach {
 	switch zones {
 	case 1:
-		return provisioner.OneZone
+		return provisioner.ReachOneZone
 	case 2:
-		return provisioner.TwoZones
+		return provisioner.ReachTwoZones
 	}
-	return provisioner.Anywhere
+	return provisioner.ReachAnywhere
 }
 
 // nodesByClaim returns, for each claim, the nodes of the running pods that mount it.
@@ -117,7 +117,7 @@ func (d *Dump) placeMissingVolume(volume *corev1.PersistentVolume, claim *corev1
 	notes *caveatSet) {
 	class, ok := d.objectStore.find(api.StorageClasses, "", api.StorageClassOfClaim(claim)).(*storagev1.StorageClass)
 	if !ok {
-		class = &storagev1.StorageClass{Provisioner: provisioner.StandIn}
+		class = &storagev1.StorageClass{Provisioner: provisioner.SyntheticDiskDriver}
 	}
 	driver := cmp.Or(provisionerOfClaim(claim), class.Provisioner)
 	if provisioner.SkipsAttach(driver) || d.objectStore.find(api.CSIDrivers, "", driver) != nil {
@@ -126,11 +126,11 @@ func (d *Dump) placeMissingVolume(volume *corev1.PersistentVolume, claim *corev1
 	reach := provisioner.ReachOf(class, claim.Spec.AccessModes)
 	switch {
 	case len(users) != 1 || slices.Contains(claim.Spec.AccessModes, corev1.ReadWriteMany):
-		reach = provisioner.Anywhere
-	case class.Provisioner == api.NoProvisioner && reach == provisioner.Unknown: // the class of local volumes
-		reach = provisioner.OneNode
-	case reach == provisioner.Unknown:
-		reach = provisioner.OneZone
+		reach = provisioner.ReachAnywhere
+	case class.Provisioner == api.NoProvisioner && reach == provisioner.ReachUnknown: // the class of local volumes
+		reach = provisioner.ReachOneNode
+	case reach == provisioner.ReachUnknown:
+		reach = provisioner.ReachOneZone
 	}
 	volume.Spec.NodeAffinity = provisioner.NodeAffinity(reach, slices.Concat(users, d.nodes))
 	where := "stay in the zone of their pod"
@@ -139,9 +139,9 @@ func (d *Dump) placeMissingVolume(volume *corev1.PersistentVolume, claim *corev1
 		where = "can be mounted on every node"
 	case volume.Spec.NodeAffinity == nil:
 		where = "can be attached to every node"
-	case reach == provisioner.OneNode:
+	case reach == provisioner.ReachOneNode:
 		where = "stay on the node of their pod"
-	case reach == provisioner.TwoZones:
+	case reach == provisioner.ReachTwoZones:
 		where = "are in the zone of their pod and one other"
 	}
 	notes.assume("volumes that are not in the files (%s) "+where+"; add the output of kubectl get pvc,pv -A -o yaml", api.KeyOf(claim).String())

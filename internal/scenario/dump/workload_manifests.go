@@ -148,9 +148,9 @@ func (d *Dump) noteAddedNodeSelectors(pod *corev1.Pod, workload string, notes *c
 	}
 }
 
-// AdmissionControls names the kinds of objects in the dump that can refuse a workload's new pods, such as "admission webhooks".
+// AdmissionControlKinds names the kinds of objects in the dump that can refuse a workload's new pods, such as "admission webhooks".
 // WorkloadManifests leaves them out.
-func (d *Dump) AdmissionControls() []string {
+func (d *Dump) AdmissionControlKinds() []string {
 	var kinds []string
 	if d.hasWebhooks {
 		kinds = append(kinds, "admission webhooks")

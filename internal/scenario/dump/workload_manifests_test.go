@@ -30,15 +30,15 @@ func TestAnExportedClaimGetsAVolumeLikeItsPresentOne(t *testing.T) {
 	for _, tt := range []struct {
 		class, provisioner, volume string
 		wantProvisioner            string
-		wantReach                  provisioner.Reach
+		wantReach                  provisioner.VolumeReach
 	}{
-		{"", "unused", local, provisioner.FileStandIn, provisioner.OneNode},
-		{"", "unused", disk, provisioner.StandIn, provisioner.OneZone},
-		{"missing", "unused", nfs, provisioner.FileStandIn, provisioner.Anywhere},
-		{"fast", api.NoProvisioner, nfs, provisioner.FileStandIn, provisioner.Anywhere},
-		{"fast", "rancher.io/local-path", local, provisioner.FileStandIn, provisioner.OneNode},
-		{"fast", "ebs.csi.aws.com", nfs, provisioner.FileStandIn, provisioner.Anywhere},
-		{"fast", "ebs.csi.aws.com", disk, "ebs.csi.aws.com", provisioner.OneZone},
+		{"", "unused", local, provisioner.SyntheticFileDriver, provisioner.ReachOneNode},
+		{"", "unused", disk, provisioner.SyntheticDiskDriver, provisioner.ReachOneZone},
+		{"missing", "unused", nfs, provisioner.SyntheticFileDriver, provisioner.ReachAnywhere},
+		{"fast", api.NoProvisioner, nfs, provisioner.SyntheticFileDriver, provisioner.ReachAnywhere},
+		{"fast", "rancher.io/local-path", local, provisioner.SyntheticFileDriver, provisioner.ReachOneNode},
+		{"fast", "ebs.csi.aws.com", nfs, provisioner.SyntheticFileDriver, provisioner.ReachAnywhere},
+		{"fast", "ebs.csi.aws.com", disk, "ebs.csi.aws.com", provisioner.ReachOneZone},
 	} {
 		d := mustRead(t, nodeReportingAt("a", "14:00"),
 			fmt.Sprintf(`{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: fast}, provisioner: %s}`, tt.provisioner),

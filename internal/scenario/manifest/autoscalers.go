@@ -13,29 +13,29 @@ import (
 	"ksim/sim/api"
 )
 
-// autoscaling holds the HorizontalPodAutoscaler that targets a workload before and after a stage is applied. Either may be nil.
-type autoscaling struct {
+// autoscalerChange holds the HorizontalPodAutoscaler that targets a workload before and after a stage is applied. Either may be nil.
+type autoscalerChange struct {
 	before, after *autoscalingv2.HorizontalPodAutoscaler
 }
 
 // isNew reports whether the stage gives an autoscaler to a workload that had none.
-func (a autoscaling) isNew() bool { return a.before == nil && a.after != nil }
+func (a autoscalerChange) isNew() bool { return a.before == nil && a.after != nil }
 
 func minReplicas(autoscaler *autoscalingv2.HorizontalPodAutoscaler) int32 {
 	return max(ptr.Deref(autoscaler.Spec.MinReplicas, 1), 1)
 }
 
-// autoscalingByTarget returns the autoscalers that the cluster has before and after the objects are applied, by what they scale.
-func (p *planner) autoscalingByTarget(objects []*decodedObject) map[objectKey]autoscaling {
-	byTarget := map[objectKey]autoscaling{}
+// autoscalerChangesByTarget returns the autoscalers that the cluster has before and after the objects are applied, by what they scale.
+func (p *planner) autoscalerChangesByTarget(objects []*decodedObject) map[objectKey]autoscalerChange {
+	byTarget := map[objectKey]autoscalerChange{}
 	for _, obj := range p.list(api.HorizontalPodAutoscalers) {
 		if autoscaler, target := p.autoscalerAndTarget(obj); autoscaler != nil {
-			byTarget[target] = autoscaling{before: autoscaler, after: autoscaler}
+			byTarget[target] = autoscalerChange{before: autoscaler, after: autoscaler}
 		}
 	}
 	for _, o := range objects {
 		if autoscaler, target := p.autoscalerAndTarget(o.object); autoscaler != nil {
-			byTarget[target] = autoscaling{before: byTarget[target].before, after: autoscaler}
+			byTarget[target] = autoscalerChange{before: byTarget[target].before, after: autoscaler}
 		}
 	}
 	return byTarget
@@ -53,12 +53,12 @@ func (p *planner) autoscalerAndTarget(obj api.Object) (*autoscalingv2.Horizontal
 	if resource == nil {
 		return nil, objectKey{}
 	}
-	return autoscaler, keyIn(resource, autoscaler.Namespace, target.Name)
+	return autoscaler, newObjectKey(resource, autoscaler.Namespace, target.Name)
 }
 
 // autoscaledReplicas returns a workload's replica count after its autoscaler has brought the count into range. Autoscalers ignore workloads
 // that are scaled to zero.
-func (p *planner) autoscaledReplicas(o *decodedObject, replicas int32, scaling autoscaling) int32 {
+func (p *planner) autoscaledReplicas(o *decodedObject, replicas int32, scaling autoscalerChange) int32 {
 	if scaling.after == nil || replicas <= 0 {
 		return replicas
 	}
@@ -78,7 +78,7 @@ func (p *planner) autoscaledReplicas(o *decodedObject, replicas int32, scaling a
 
 // noteUnexaminedMinReplicas adds a note for each autoscaler whose minReplicas changes in a stage that lacks the target workload's
 // manifest. The plan adjusts a workload's replicas only when that manifest is applied.
-func (p *planner) noteUnexaminedMinReplicas(objects []*decodedObject, byTarget map[objectKey]autoscaling) {
+func (p *planner) noteUnexaminedMinReplicas(objects []*decodedObject, byTarget map[objectKey]autoscalerChange) {
 	for _, o := range objects {
 		autoscaler, target := p.autoscalerAndTarget(o.object)
 		before := byTarget[target].before

@@ -26,10 +26,10 @@ type Object struct {
 	HelmSource       string // the template that Helm's "# Source:" comment names
 	JSON             []byte
 
-	annotations map[string]any
-	document    *document
-	itemPath    string // the path of an item within its List, such as items[2]; empty for a whole document
-	isState     bool
+	annotations    map[string]any
+	document       *document
+	itemPath       string // the path of an item within its List, such as items[2]; empty for a whole document
+	isClusterState bool
 }
 
 // Location returns the object's file and line, as in chart.yaml:12.
@@ -84,7 +84,7 @@ type document struct {
 	err       error
 	errorLine int
 
-	isAllState               bool // the document is output of kubectl get, which package dump parses instead
+	isAllClusterState        bool // the document is output of kubectl get, which package dump parses instead
 	hasNodes, hasRunningPods bool
 	hasPlacedPodsWithoutUID  bool
 }

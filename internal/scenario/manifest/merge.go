@@ -24,7 +24,7 @@ import (
 
 // apply returns the write that applies a manifest, and the object as the cluster then stores it. The write is nil if the object is
 // refused or stays as it is. live is the existing object, or nil.
-func (p *planner) apply(o *decodedObject, live *existingObject, scaling autoscaling) (*Write, api.Object) {
+func (p *planner) apply(o *decodedObject, live *existingObject, scaling autoscalerChange) (*Write, api.Object) {
 	if live != nil && isRecreatedEachTime(o) {
 		return nil, live.Object
 	}
@@ -89,13 +89,13 @@ func (p *planner) noteSameNameInOtherNamespace(o *decodedObject) {
 	for _, other := range p.list(o.mapping.Resource) {
 		if other.GetName() == o.key.Name {
 			p.notes.add("manifests without a namespace are applied to default, so they do not change %s",
-				keyIn(o.mapping.Resource, other.GetNamespace(), other.GetName()).String())
+				newObjectKey(o.mapping.Resource, other.GetNamespace(), other.GetName()).String())
 		}
 	}
 }
 
 // create plans the creation of an object.
-func (p *planner) create(o *decodedObject, scaling autoscaling) (*Write, api.Object, error) {
+func (p *planner) create(o *decodedObject, scaling autoscalerChange) (*Write, api.Object, error) {
 	obj := o.object.DeepCopyObject().(api.Object)
 	if replicas := replicasField(obj); replicas != nil {
 		*replicas = ptr.To(p.autoscaledReplicas(o, ptr.Deref(*replicas, 1), scaling))
@@ -142,7 +142,7 @@ func (p *planner) clearServiceAddresses(service *corev1.Service) {
 
 // replace plans to delete an existing object and create it again from its manifest. It is used when an update fails and
 // ksim had only guessed the existing object's content (see mayDifferFromRealObject).
-func (p *planner) replace(o *decodedObject, live *existingObject, scaling autoscaling) (*Write, api.Object, error) {
+func (p *planner) replace(o *decodedObject, live *existingObject, scaling autoscalerChange) (*Write, api.Object, error) {
 	if replicas := replicasField(o.object); replicas != nil && *replicas == nil {
 		*replicas = *replicasField(live.Object)
 	}
@@ -162,7 +162,7 @@ func (p *planner) replace(o *decodedObject, live *existingObject, scaling autosc
 const maxLastAppliedBytes = 16 << 10
 
 // update plans the patch of an existing object.
-func (p *planner) update(o *decodedObject, live *existingObject, scaling autoscaling) (*Write, api.Object, error) {
+func (p *planner) update(o *decodedObject, live *existingObject, scaling autoscalerChange) (*Write, api.Object, error) {
 	modified := decodeJSON(o.content)
 	if len(o.content) <= maxLastAppliedBytes {
 		err := unstructured.SetNestedField(modified, string(o.content), "metadata", "annotations", corev1.LastAppliedConfigAnnotation)
@@ -259,7 +259,7 @@ func mergeStrategically(original, modified, current []byte, schema api.Object) (
 // lastAppliedOf returns the previously applied manifest of an object, and the type of patch to use. The patch removes the
 // fields that the previous manifest has and the new one lacks. original is nil if the previous manifest is unknown, so
 // that nothing is removed. If original is a guess, the patch replaces lists instead of merging them.
-func (p *planner) lastAppliedOf(o *decodedObject, live *existingObject, scaling autoscaling) (original []byte, patchType types.PatchType) {
+func (p *planner) lastAppliedOf(o *decodedObject, live *existingObject, scaling autoscalerChange) (original []byte, patchType types.PatchType) {
 	if live.lastApplied != nil {
 		return live.lastApplied, patchTypeOf(live.Object)
 	}
@@ -278,7 +278,7 @@ func (p *planner) lastAppliedOf(o *decodedObject, live *existingObject, scaling 
 	// A chart sets replicas until it gets an autoscaler. Helm then removes the field, and the workload drops to one pod.
 	replicas := replicasField(o.object)
 	mayLoseReplicas := scaling.isNew() && !live.isMadeUp && replicas != nil && *replicas == nil
-	if mayLoseReplicas && !p.dump.ShowsAutoscalers() {
+	if mayLoseReplicas && !p.dump.HPAsWereListed() {
 		p.unmodelled.add("the dump may lack autoscalers, so these workloads keep their replicas; if their HorizontalPodAutoscaler is "+
 			"new, "+tool+" resets them to its minimum: %s", o.key.String())
 	} else if mayLoseReplicas {

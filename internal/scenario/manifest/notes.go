@@ -103,7 +103,7 @@ func (p *planner) noteDuplicates(objects []*decodedObject) {
 func (p *planner) noteOverriddenState(inputs []*Input) {
 	manifests := map[objectKey]*Object{}
 	for _, in := range inputs {
-		for _, o := range in.exported {
+		for _, o := range in.clusterStateObjects {
 			if earlier := manifests[keyOfManifest(o, p.namespace)]; earlier != nil {
 				p.unmodelled.add("an object with a uid, resourceVersion or status is taken as the cluster's state, and a manifest is "+
 					"applied over it even from an earlier file: %s", fmt.Sprintf("%s over %s", earlier.Location(), o.Location()))
@@ -137,7 +137,7 @@ func (p *planner) noteLeftovers() {
 	}
 	for _, resource := range []*api.Resource{api.Deployments, api.StatefulSets, api.DaemonSets, api.PodDisruptionBudgets} {
 		for _, obj := range p.list(resource) {
-			key := keyIn(resource, obj.GetNamespace(), obj.GetName())
+			key := newObjectKey(resource, obj.GetNamespace(), obj.GetName())
 			i, hasManifest := p.resultIndex[key]
 			if slices.Contains(releases, helmReleaseOf(obj)) && (!hasManifest || !p.Results[i].InChange) {
 				p.notes.add("objects that the change lacks stay, as with kubectl apply; helm upgrade would delete them: %s", key.String())

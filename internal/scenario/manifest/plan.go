@@ -65,8 +65,8 @@ type Result struct {
 	Merged api.Object
 	// Previous is the object before the change, or nil if it is new or not in the change.
 	Previous api.Object
-	// NotSimulated is set for a custom resource for which an operator would create pods. It says why the simulation has no such pods.
-	NotSimulated string
+	// WhyNotSimulated is set for a custom resource for which an operator would create pods. It says why the simulation has no such pods.
+	WhyNotSimulated string
 }
 
 // Refusal describes why an API server would reject a manifest.
@@ -84,7 +84,7 @@ type objectKey struct {
 	api.Key
 }
 
-func keyIn(resource *api.Resource, namespace, name string) objectKey {
+func newObjectKey(resource *api.Resource, namespace, name string) objectKey {
 	if !resource.Namespaced {
 		namespace = ""
 	}
@@ -120,21 +120,21 @@ type decodedObject struct {
 // planner builds a Plan.
 type planner struct {
 	Plan
-	release     *api.Release
-	dump        *dump.Dump // nil for a new cluster
-	namespace   string     // the namespace for manifests that name none
-	written     map[objectKey]*existingObject
-	writeOrder  []objectKey
-	resultIndex map[objectKey]int
-	inChange    map[*Object]bool
-	customKinds []*api.Resource
-	notes       noteSet
-	unmodelled  noteSet
+	release        *api.Release
+	dump           *dump.Dump // nil for a new cluster
+	namespace      string     // the namespace for manifests that name none
+	writtenObjects map[objectKey]*existingObject
+	writeOrder     []objectKey
+	resultIndex    map[objectKey]int
+	inChange       map[*Object]bool
+	customKinds    []*api.Resource
+	notes          noteSet
+	unmodelled     noteSet
 }
 
 // NewPlan plans how the inputs' manifests are applied to a dump, or to a new cluster if d is nil.
 func NewPlan(inputs []*Input, release *api.Release, d *dump.Dump) *Plan {
-	p := &planner{release: release, dump: d, written: map[objectKey]*existingObject{}, resultIndex: map[objectKey]int{},
+	p := &planner{release: release, dump: d, writtenObjects: map[objectKey]*existingObject{}, resultIndex: map[objectKey]int{},
 		inChange: map[*Object]bool{}}
 	for _, in := range inputs {
 		p.Assumed = append(p.Assumed, in.Notes...)
@@ -216,7 +216,7 @@ func (p *planner) planStage(manifests []*Object) {
 		}
 	}
 	p.noteDuplicates(objects)
-	autoscalers := p.autoscalingByTarget(objects)
+	autoscalers := p.autoscalerChangesByTarget(objects)
 	p.noteUnexaminedMinReplicas(objects, autoscalers)
 	var stage Stage
 	var applied []api.Object
@@ -241,7 +241,7 @@ func (p *planner) addResult(key objectKey, o *Object, live *existingObject, merg
 		result.Previous = live.Object
 	}
 	if merged != nil && !IsBuiltIn(o.gvk()) && describesPods(o) && !p.runsInDump(key, merged) {
-		result.NotSimulated = "an operator would create its pods, and no operator runs in the copy"
+		result.WhyNotSimulated = "an operator would create its pods, and no operator runs in the copy"
 	}
 	i, found := p.resultIndex[key]
 	if !found {
@@ -293,7 +293,7 @@ func (p *planner) decode(o *Object) *decodedObject {
 	mapping := cmp.Or(p.release.KindMappingFor(o.gvk()), p.release.CustomKindMappingFor(p.customKinds, o.gvk()))
 	key := keyOfManifest(o, p.namespace)
 	if mapping != nil {
-		key = keyIn(mapping.Resource, key.Namespace, o.Name)
+		key = newObjectKey(mapping.Resource, key.Namespace, o.Name)
 	}
 	switch {
 	case isSkippedHook(o):
@@ -417,8 +417,8 @@ func dropLargeSchemas(o *decodedObject) {
 
 // find returns an object that the cluster has at this point of the plan, or nil.
 func (p *planner) find(resource *api.Resource, namespace, name string) *existingObject {
-	key := keyIn(resource, namespace, name)
-	if found := p.written[key]; found != nil || p.dump == nil {
+	key := newObjectKey(resource, namespace, name)
+	if found := p.writtenObjects[key]; found != nil || p.dump == nil {
 		return found
 	}
 	if obj, isMadeUp := p.dump.Find(resource, key.Namespace, name); obj != nil {
@@ -432,7 +432,7 @@ func (p *planner) findKey(key objectKey) *existingObject {
 	if resource := api.ResourceByKind(key.Kind); resource != nil && resource.GVK.Group == key.Group {
 		return p.find(resource, key.Namespace, key.Name)
 	}
-	if found := p.written[key]; found != nil {
+	if found := p.writtenObjects[key]; found != nil {
 		return found
 	}
 	if inDump := p.customResourceOfDump(key); inDump != nil {
@@ -458,12 +458,12 @@ func (p *planner) list(resource *api.Resource) []api.Object {
 	var all []api.Object
 	if p.dump != nil {
 		all = slices.DeleteFunc(p.dump.List(resource), func(obj api.Object) bool {
-			return p.written[keyIn(resource, obj.GetNamespace(), obj.GetName())] != nil
+			return p.writtenObjects[newObjectKey(resource, obj.GetNamespace(), obj.GetName())] != nil
 		})
 	}
 	for _, key := range p.writeOrder {
 		if key.GroupKind == resource.GVK.GroupKind() {
-			all = append(all, p.written[key].Object)
+			all = append(all, p.writtenObjects[key].Object)
 		}
 	}
 	return all
@@ -471,8 +471,8 @@ func (p *planner) list(resource *api.Resource) []api.Object {
 
 // store records an object as the cluster has it after a write.
 func (p *planner) store(key objectKey, obj *existingObject) {
-	if p.written[key] == nil {
+	if p.writtenObjects[key] == nil {
 		p.writeOrder = append(p.writeOrder, key)
 	}
-	p.written[key] = obj
+	p.writtenObjects[key] = obj
 }

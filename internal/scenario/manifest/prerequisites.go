@@ -31,19 +31,19 @@ type prerequisites struct {
 func (p *planner) makeUpPrerequisites(objects []api.Object) []Write {
 	needs := &prerequisites{planner: p}
 	for _, obj := range objects {
-		needs.namespace(obj.GetNamespace())
+		needs.ensureNamespace(obj.GetNamespace())
 		switch obj := obj.(type) {
 		case *corev1.PersistentVolumeClaim:
-			needs.storageFor(obj)
+			needs.ensureStorageFor(obj)
 		case *appsv1.StatefulSet:
 			for i := range obj.Spec.VolumeClaimTemplates {
-				needs.storageClass(classNameOf(&obj.Spec.VolumeClaimTemplates[i]))
+				needs.ensureStorageClass(classNameOf(&obj.Spec.VolumeClaimTemplates[i]))
 			}
 		}
 		if pod := podSpecOf(obj); pod != nil {
-			needs.classesAndAccount(obj.GetNamespace(), pod)
-			needs.environment(obj.GetNamespace(), pod)
-			needs.volumes(obj, pod, objects)
+			needs.ensureClassesAndAccount(obj.GetNamespace(), pod)
+			needs.ensureEnvSources(obj.GetNamespace(), pod)
+			needs.ensureVolumeSources(obj, pod, objects)
 		}
 	}
 	return needs.writes
@@ -81,7 +81,7 @@ func (n *prerequisites) ensure(obj api.Object, note string) {
 	if n.find(kind, obj.GetNamespace(), obj.GetName()) != nil {
 		return
 	}
-	key := keyIn(kind, obj.GetNamespace(), obj.GetName())
+	key := newObjectKey(kind, obj.GetNamespace(), obj.GetName())
 	n.writes = append(n.writes, Write{Action: CreateIfAbsent, Resource: kind, Object: obj, Location: "the made-up " + key.String()})
 	stored := obj.DeepCopyObject().(api.Object)
 	api.SetDefaults(stored)
@@ -93,13 +93,13 @@ func (n *prerequisites) ensure(obj api.Object, note string) {
 // builtInNamespaces lists the namespaces that every cluster has.
 var builtInNamespaces = []string{metav1.NamespaceDefault, metav1.NamespaceSystem, metav1.NamespacePublic, corev1.NamespaceNodeLease}
 
-func (n *prerequisites) namespace(name string) {
+func (n *prerequisites) ensureNamespace(name string) {
 	if name != "" && !slices.Contains(builtInNamespaces, name) {
 		n.ensure(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}, "namespaces that the files lack are made up: %s")
 	}
 }
 
-func (n *prerequisites) classesAndAccount(namespace string, pod *corev1.PodSpec) {
+func (n *prerequisites) ensureClassesAndAccount(namespace string, pod *corev1.PodSpec) {
 	if name := pod.ServiceAccountName; name != "" && name != "default" {
 		n.ensure(&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}},
 			"ServiceAccounts that the files lack are made up: %s")
@@ -114,53 +114,53 @@ func (n *prerequisites) classesAndAccount(namespace string, pod *corev1.PodSpec)
 	}
 }
 
-// environment makes up the ConfigMaps and Secrets that a pod's environment variables come from.
-func (n *prerequisites) environment(namespace string, pod *corev1.PodSpec) {
+// ensureEnvSources makes up the ConfigMaps and Secrets that a pod's environment variables come from.
+func (n *prerequisites) ensureEnvSources(namespace string, pod *corev1.PodSpec) {
 	for _, container := range slices.Concat(pod.InitContainers, pod.Containers) {
 		for _, from := range container.EnvFrom {
 			if ref := from.ConfigMapRef; ref != nil {
-				n.configMap(namespace, ref.Name, ref.Optional, nil)
+				n.ensureConfigMap(namespace, ref.Name, ref.Optional, nil)
 			}
 			if ref := from.SecretRef; ref != nil {
-				n.secret(namespace, ref.Name, ref.Optional, nil)
+				n.ensureSecret(namespace, ref.Name, ref.Optional, nil)
 			}
 		}
 		for _, variable := range container.Env {
 			from := ptr.Deref(variable.ValueFrom, corev1.EnvVarSource{})
 			if ref := from.ConfigMapKeyRef; ref != nil {
-				n.configMap(namespace, ref.Name, ref.Optional, []corev1.KeyToPath{{Key: ref.Key}})
+				n.ensureConfigMap(namespace, ref.Name, ref.Optional, []corev1.KeyToPath{{Key: ref.Key}})
 			}
 			if ref := from.SecretKeyRef; ref != nil {
-				n.secret(namespace, ref.Name, ref.Optional, []corev1.KeyToPath{{Key: ref.Key}})
+				n.ensureSecret(namespace, ref.Name, ref.Optional, []corev1.KeyToPath{{Key: ref.Key}})
 			}
 		}
 	}
 }
 
-// volumes synthesizes the missing objects that a workload's pods need for their volumes. all lists the objects that are applied together
-// with the workload.
-func (n *prerequisites) volumes(workload api.Object, pod *corev1.PodSpec, all []api.Object) {
+// ensureVolumeSources synthesizes the missing objects that a workload's pods need for their volumes. all lists the objects that are applied
+// together with the workload.
+func (n *prerequisites) ensureVolumeSources(workload api.Object, pod *corev1.PodSpec, all []api.Object) {
 	namespace := workload.GetNamespace()
 	for i := range pod.Volumes {
 		switch v := &pod.Volumes[i]; {
 		case isReplacedByClaimTemplate(workload, v.Name):
 		case v.ConfigMap != nil:
-			n.configMap(namespace, v.ConfigMap.Name, v.ConfigMap.Optional, v.ConfigMap.Items)
+			n.ensureConfigMap(namespace, v.ConfigMap.Name, v.ConfigMap.Optional, v.ConfigMap.Items)
 		case v.Secret != nil:
-			n.secret(namespace, v.Secret.SecretName, v.Secret.Optional, v.Secret.Items)
+			n.ensureSecret(namespace, v.Secret.SecretName, v.Secret.Optional, v.Secret.Items)
 		case v.Projected != nil:
 			for _, from := range v.Projected.Sources {
 				if from.ConfigMap != nil {
-					n.configMap(namespace, from.ConfigMap.Name, from.ConfigMap.Optional, from.ConfigMap.Items)
+					n.ensureConfigMap(namespace, from.ConfigMap.Name, from.ConfigMap.Optional, from.ConfigMap.Items)
 				}
 				if from.Secret != nil {
-					n.secret(namespace, from.Secret.Name, from.Secret.Optional, from.Secret.Items)
+					n.ensureSecret(namespace, from.Secret.Name, from.Secret.Optional, from.Secret.Items)
 				}
 			}
 		case v.PersistentVolumeClaim != nil:
-			n.claim(namespace, v.PersistentVolumeClaim.ClaimName, all)
+			n.ensureClaim(namespace, v.PersistentVolumeClaim.ClaimName, all)
 		case v.Ephemeral != nil && v.Ephemeral.VolumeClaimTemplate != nil:
-			n.storageClass(v.Ephemeral.VolumeClaimTemplate.Spec.StorageClassName)
+			n.ensureStorageClass(v.Ephemeral.VolumeClaimTemplate.Spec.StorageClassName)
 		case v.HostPath != nil:
 			n.notes.add("every node has the host paths that the manifests mount: %s", v.HostPath.Path)
 		case v.CSI != nil:
@@ -179,7 +179,7 @@ func isReplacedByClaimTemplate(workload api.Object, volume string) bool {
 // rootCAConfigMap is the ConfigMap that the controller manager creates in every namespace.
 const rootCAConfigMap = "kube-root-ca.crt"
 
-func (n *prerequisites) configMap(namespace, name string, optional *bool, items []corev1.KeyToPath) {
+func (n *prerequisites) ensureConfigMap(namespace, name string, optional *bool, items []corev1.KeyToPath) {
 	if ptr.Deref(optional, false) || name == rootCAConfigMap {
 		return
 	}
@@ -188,7 +188,7 @@ func (n *prerequisites) configMap(namespace, name string, optional *bool, items 
 	n.addKeys(n.find(api.ConfigMaps, namespace, name), items, note)
 }
 
-func (n *prerequisites) secret(namespace, name string, optional *bool, items []corev1.KeyToPath) {
+func (n *prerequisites) ensureSecret(namespace, name string, optional *bool, items []corev1.KeyToPath) {
 	if ptr.Deref(optional, false) {
 		return
 	}
@@ -215,7 +215,7 @@ func (n *prerequisites) addKeys(obj *existingObject, items []corev1.KeyToPath, n
 		return
 	}
 	kind := api.ResourceOf(obj.Object)
-	key := keyIn(kind, obj.GetNamespace(), obj.GetName())
+	key := newObjectKey(kind, obj.GetNamespace(), obj.GetName())
 	filled := *obj
 	filled.hasMadeUpKeys = true
 	n.store(key, &filled)
@@ -234,9 +234,9 @@ func dataKeysOf(obj api.Object) []string {
 	return nil
 }
 
-// claim invents a PersistentVolumeClaim that the manifests use but do not define. It is a zonal disk, or a ReadWriteMany
+// ensureClaim invents a PersistentVolumeClaim that the manifests use but do not define. It is a zonal disk, or a ReadWriteMany
 // volume if the workloads in objects mount it in several pods.
-func (n *prerequisites) claim(namespace, name string, objects []api.Object) {
+func (n *prerequisites) ensureClaim(namespace, name string, objects []api.Object) {
 	if n.find(api.PersistentVolumeClaims, namespace, name) != nil {
 		return
 	}
@@ -251,7 +251,7 @@ func (n *prerequisites) claim(namespace, name string, objects []api.Object) {
 		claim.Spec.AccessModes = []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}
 		n.ensure(claim, "claims that the files lack are made up, in the default StorageClass: %s")
 	}
-	n.storageFor(claim)
+	n.ensureStorageFor(claim)
 }
 
 // podsMounting returns how many pods of the long-running workloads among the objects mount a claim. A DaemonSet counts as two.
@@ -284,12 +284,12 @@ func classNameOf(claim *corev1.PersistentVolumeClaim) *string {
 	return ptr.To(api.StorageClassOfClaim(claim))
 }
 
-// storageFor makes up the StorageClass of a claim or, if it needs a volume that an administrator creates, that volume.
-func (n *prerequisites) storageFor(claim *corev1.PersistentVolumeClaim) {
+// ensureStorageFor makes up the StorageClass of a claim or, if it needs a volume that an administrator creates, that volume.
+func (n *prerequisites) ensureStorageFor(claim *corev1.PersistentVolumeClaim) {
 	class := classNameOf(claim)
 	needsStaticVolume := claim.Spec.VolumeName != "" || class != nil && *class == ""
 	if !needsStaticVolume {
-		n.storageClass(class)
+		n.ensureStorageClass(class)
 		return
 	}
 	if claim.Spec.VolumeName == "" && slices.ContainsFunc(n.list(api.PersistentVolumes), func(obj api.Object) bool {
@@ -306,7 +306,7 @@ func (n *prerequisites) storageFor(claim *corev1.PersistentVolumeClaim) {
 		StorageClassName: ptr.Deref(class, ""),
 		ClaimRef:         &corev1.ObjectReference{Kind: "PersistentVolumeClaim", Namespace: claim.Namespace, Name: claim.Name},
 	}}
-	volume.Spec.CSI = &corev1.CSIPersistentVolumeSource{Driver: provisioner.StandIn, VolumeHandle: name}
+	volume.Spec.CSI = &corev1.CSIPersistentVolumeSource{Driver: provisioner.SyntheticDiskDriver, VolumeHandle: name}
 	n.ensure(volume, "PersistentVolumes that the files lack are made up, and can be attached to every node: %s")
 }
 
@@ -314,7 +314,7 @@ func (n *prerequisites) storageFor(claim *corev1.PersistentVolumeClaim) {
 const installedClassName = "standard"
 
 func zonalStorageClass(name string) *storagev1.StorageClass {
-	return &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Provisioner: provisioner.StandIn,
+	return &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Provisioner: provisioner.SyntheticDiskDriver,
 		VolumeBindingMode: ptr.To(storagev1.VolumeBindingWaitForFirstConsumer)}
 }
 
@@ -326,11 +326,11 @@ func (p *planner) addInstalledStorageClass() {
 	class := zonalStorageClass(installedClassName)
 	class.Annotations = map[string]string{api.DefaultClassAnnotation: "true"}
 	api.SetDefaults(class)
-	p.store(keyIn(api.StorageClasses, "", class.Name), &existingObject{Object: class, isMadeUp: true})
+	p.store(newObjectKey(api.StorageClasses, "", class.Name), &existingObject{Object: class, isMadeUp: true})
 }
 
-// storageClass makes up the named StorageClass or, if name is nil, a default one.
-func (n *prerequisites) storageClass(name *string) {
+// ensureStorageClass makes up the named StorageClass or, if name is nil, a default one.
+func (n *prerequisites) ensureStorageClass(name *string) {
 	const note = "StorageClasses that the files lack are made up, and their disks stay in the zone of the first pod that uses them, " +
 		"unless they are ReadWriteMany: %s"
 	if name != nil {

@@ -37,7 +37,7 @@ type Input struct {
 	// UnreadFiles lists the files in a folder that contain objects but were skipped because their name or format is unsupported.
 	UnreadFiles []string
 
-	exported []*Object // the objects of State, if the input does not describe a whole cluster
+	clusterStateObjects []*Object // the objects of State, if the input does not describe a whole cluster
 }
 
 // file is one manifest file, which the user has named directly or through its folder.
@@ -77,11 +77,11 @@ func Read(name string, data []byte) (*Input, error) {
 		// The dump is handwritten or anonymized, so its workloads look like manifests, although they own these pods.
 		in.State = data
 		return in, nil
-	case dump.IsFolder(data) && hasPods:
+	case dump.IsConcatenatedFiles(data) && hasPods:
 		in.keepOnlyState(files)
 		return in, nil
 	}
-	return in, in.separate(files, dump.IsFolder(data))
+	return in, in.splitManifestsFromState(files, dump.IsConcatenatedFiles(data))
 }
 
 // ReadManifests reads an input and treats all its objects as manifests, even those exported from a cluster.
@@ -100,25 +100,25 @@ func ReadManifests(name string, data []byte) (*Input, error) {
 		}
 	}
 	in := &Input{Name: name, UnreadFiles: unread}
-	return in, in.separate(files, dump.IsFolder(data))
+	return in, in.splitManifestsFromState(files, dump.IsConcatenatedFiles(data))
 }
 
 // FolderHasObjects reports whether a folder has a file that may hold Kubernetes objects, or is the source of a Helm chart
 // or a kustomization. data is the folder's text from a dump.FileConcatenator.
 func FolderHasObjects(data []byte) bool {
-	return slices.ContainsFunc(dump.FilesOfFolder(data), func(f dump.File) bool {
-		return len(f.Data) > 0 && !dump.IsUnread(f.Data) || checkRendered(f.Name) != nil
+	return slices.ContainsFunc(dump.SplitConcatenatedFiles(data), func(f dump.File) bool {
+		return len(f.Data) > 0 && !dump.IsUnreadFilePlaceholder(f.Data) || rejectUnrenderedSource(f.Name) != nil
 	})
 }
 
 // splitFolder returns the files of a folder's text, or the input itself if it is a single file. unread names the files
 // whose objects are not in the text.
 func splitFolder(name string, data []byte) (files []*file, unread []string) {
-	if !dump.IsFolder(data) {
+	if !dump.IsConcatenatedFiles(data) {
 		return []*file{{name: name, data: bytes.TrimPrefix(data, byteOrderMark)}}, nil
 	}
-	for _, f := range dump.FilesOfFolder(data) {
-		if dump.IsUnread(f.Data) {
+	for _, f := range dump.SplitConcatenatedFiles(data) {
+		if dump.IsUnreadFilePlaceholder(f.Data) {
 			unread = append(unread, path.Join(name, f.Name))
 			continue
 		}
@@ -148,14 +148,14 @@ func (in *Input) keepOnlyState(files []*file) {
 	}
 }
 
-// separate collects the manifests of the files, and the remaining text as the state.
-func (in *Input) separate(files []*file, isFolder bool) error {
+// splitManifestsFromState collects the manifests of the files, and the remaining text as the state.
+func (in *Input) splitManifestsFromState(files []*file, isFolder bool) error {
 	var problems source.Problems
 	var state []byte
 	var hasState bool
 	var skipped []string
 	for _, f := range files {
-		if err := checkRendered(f.name); err != nil {
+		if err := rejectUnrenderedSource(f.name); err != nil {
 			return err
 		}
 		why := dump.WhyUnreadable(f.data)
@@ -179,10 +179,10 @@ func (in *Input) separate(files []*file, isFolder bool) error {
 				problems.AddInFile(f.name, d.errorLine, 1, d.err.Error())
 			}
 			for _, o := range d.objects {
-				if !o.isState {
+				if !o.isClusterState {
 					in.Manifests = append(in.Manifests, o)
 				} else if !in.DescribesCluster {
-					in.exported = append(in.exported, o)
+					in.clusterStateObjects = append(in.clusterStateObjects, o)
 				}
 			}
 		}
@@ -196,8 +196,8 @@ func (in *Input) separate(files []*file, isFolder bool) error {
 	return problems.Err()
 }
 
-// checkRendered returns an error if a file belongs to the source of a chart or a kustomization.
-func checkRendered(name string) error {
+// rejectUnrenderedSource returns an error if a file belongs to the source of a chart or a kustomization.
+func rejectUnrenderedSource(name string) error {
 	switch path.Base(name) {
 	case "Chart.yaml":
 		return fmt.Errorf("%s: a Helm chart must be rendered first; pipe the output of helm template %s into ksim, and "+
@@ -232,34 +232,34 @@ const minUnparsedBytes = 256 << 10
 // classify determines which of a document's objects were exported from a running cluster, and which are manifests to apply.
 func (d *document) classify() {
 	if len(d.text) >= minUnparsedBytes && uidPattern.Match(d.text) && resourceVersionPattern.Match(d.text) {
-		d.isAllState = true
+		d.isAllClusterState = true
 		d.hasNodes = nodePattern.Match(d.text)
 		d.hasRunningPods = scheduledPodPattern.Match(d.text)
 		return
 	}
 	d.parse()
 	if d.err != nil && uidPattern.Match(d.text) { // package dump reports what is wrong with a damaged dump
-		d.isAllState = true
+		d.isAllClusterState = true
 		d.hasNodes = nodePattern.Match(d.text)
 		d.err = nil
 		d.objects = nil
 	}
 	for _, o := range d.objects {
-		var header stateHeader
+		var header serverSetFields
 		var wrongType *json.UnmarshalTypeError
 		if err := json.Unmarshal(o.JSON, &header); err != nil && !errors.As(err, &wrongType) {
 			continue // unreachable: the object was parsed from this text
 		}
 		isPlacedPod := o.Kind == "Pod" && header.Spec.NodeName != ""
-		o.isState = o.isNode() || header.isStored() && o.HelmSource == ""
+		o.isClusterState = o.isNode() || header.isFromAPIServer() && o.HelmSource == ""
 		d.hasNodes = d.hasNodes || o.isNode()
-		d.hasRunningPods = d.hasRunningPods || isPlacedPod && o.isState
+		d.hasRunningPods = d.hasRunningPods || isPlacedPod && o.isClusterState
 		d.hasPlacedPodsWithoutUID = d.hasPlacedPodsWithoutUID || isPlacedPod && header.Metadata.UID == ""
 	}
 }
 
-// stateHeader holds the fields by which an object from an API server differs from a manifest.
-type stateHeader struct {
+// serverSetFields holds the fields by which an object from an API server differs from a manifest.
+type serverSetFields struct {
 	Metadata struct {
 		UID             string `json:"uid"`
 		ResourceVersion string `json:"resourceVersion"`
@@ -274,13 +274,13 @@ type stateHeader struct {
 	} `json:"status"`
 }
 
-func (h *stateHeader) isStored() bool {
+func (h *serverSetFields) isFromAPIServer() bool {
 	return h.Metadata.UID != "" || h.Metadata.ResourceVersion != "" || len(h.Metadata.OwnerReferences) > 0 ||
 		h.Status.Phase != "" || h.Status.ObservedGeneration > 0
 }
 
 func (d *document) hasState() bool {
-	return d.isAllState || slices.ContainsFunc(d.objects, func(o *Object) bool { return o.isState })
+	return d.isAllClusterState || slices.ContainsFunc(d.objects, func(o *Object) bool { return o.isClusterState })
 }
 
 // concernsKubernetes reports whether a document has Kubernetes objects, or has an error that suggests it was meant to have some.
@@ -293,11 +293,11 @@ func (d *document) concernsKubernetes() bool {
 func (d *document) appendState(text []byte) []byte {
 	var state [][]byte
 	for _, o := range d.objects {
-		if o.isState {
+		if o.isClusterState {
 			state = append(state, o.JSON)
 		}
 	}
-	if d.isAllState || len(state) == len(d.objects) {
+	if d.isAllClusterState || len(state) == len(d.objects) {
 		return append(text, d.text...)
 	}
 	if len(state) > 0 {

@@ -23,7 +23,7 @@ func RegisterEtcdProtocol(protocol func(release *api.Release, apiServers bool) g
 
 // checkReplayProtocols returns an error if the scenario has recorded requests that this program cannot replay.
 func checkReplayProtocols(s *scenario.Scenario) error {
-	usesEtcd := slices.ContainsFunc(s.Messages, func(m *gateway.ClientMessage) bool { return m.API == gateway.EtcdAPI })
+	usesEtcd := slices.ContainsFunc(s.ClientMessages, func(m *gateway.ClientMessage) bool { return m.API == gateway.EtcdAPI })
 	if usesEtcd && etcdProtocol == nil {
 		return fmt.Errorf("%s has recorded requests of an etcd client; only the ksim command can replay those", s.Name)
 	}
@@ -66,7 +66,7 @@ func (r *ScenarioRun) replayClientMessages(messages []*gateway.ClientMessage) {
 // StartedSteps returns the steps and typed commands that have started, beginning at index skip. Only their name, time and command are set.
 func (r *ScenarioRun) StartedSteps(skip int) (all []StepResult) {
 	for _, run := range r.steps.started[skip:] {
-		all = append(all, StepResult{Name: run.Name, T: run.began, Command: run.result.Command})
+		all = append(all, StepResult{Name: run.Name, T: run.startedAt, Command: run.result.Command})
 	}
 	return all
 }
@@ -75,8 +75,8 @@ func (r *ScenarioRun) StartedSteps(skip int) (all []StepResult) {
 // length is that scenario's duration; if it is nil, the run ends after the last step.
 func (r *ScenarioRun) RunToEnd(length *time.Duration) (*Result, error) {
 	stepsToCome := func() bool {
-		if run := r.deferredSteps.displacedStep(); run != nil {
-			return r.Now()-run.began < scenario.StepTimeLimit
+		if run := r.deferredSteps.stepMovedToBackground(); run != nil {
+			return r.Now()-run.startedAt < scenario.StepTimeLimit
 		}
 		return !r.steps.done || r.RunsRemainingSteps() && len(r.deferredSteps.steps) > 0
 	}

@@ -106,22 +106,22 @@ func (r *ScenarioRun) saveUntamperedScripts() {
 // switchToGradingMachine makes the remaining steps run on the examiner machine.
 func (r *ScenarioRun) switchToGradingMachine() {
 	r.defaultMachine = GradingMachineName
-	r.Cluster = &examinersView{
+	r.Cluster = &gradingClusterView{
 		clusterWithConditionWait: clusterWithConditionWait{r.Cluster, r},
 		ownMachine:               r.gradingMachine,
 		untamperedScripts:        r.untamperedScripts,
 	}
 }
 
-// examinersView is the cluster as seen by the shells that grade a drill.
-type examinersView struct {
+// gradingClusterView is the cluster as seen by the shells that grade a drill.
+type gradingClusterView struct {
 	clusterWithConditionWait
 	ownMachine        *hardware.Machine
 	untamperedScripts map[string]map[string]program.Script // by machine and path; see saveUntamperedScripts
 }
 
 // Machine returns the named machine, which may be the examiner's own.
-func (v *examinersView) Machine(name string) *hardware.Machine {
+func (v *gradingClusterView) Machine(name string) *hardware.Machine {
 	if name == GradingMachineName {
 		return v.ownMachine
 	}
@@ -131,10 +131,10 @@ func (v *examinersView) Machine(name string) *hardware.Machine {
 // Client creates an API client. On the examiner's machine, credentials from the cluster's CA are always valid: if that CA is
 // replaced, the examiner gets new ones like any administrator. A server whose clock is outside the CA's validity period
 // still rejects the examiner, as it rejects every certificate. All other TLS settings apply as they do for the learner.
-func (v *examinersView) Client(p *hardware.Process, config controlplane.ClientConfig) api.Client {
+func (v *gradingClusterView) Client(p *hardware.Process, config controlplane.ClientConfig) api.Client {
 	if p.Machine() == v.ownMachine && config.TLS != nil && usesOnlyClusterCA(config.TLS) {
 		reissued := *config.TLS
-		reissued.AnyIssuer = true
+		reissued.AcceptAnyIssuer = true
 		reissued.RootCAs = nil // the expiry of a CA that has been replaced does not matter
 		config.TLS = &reissued
 	}
@@ -149,8 +149,8 @@ func usesOnlyClusterCA(c *hardware.TLSClient) bool {
 }
 
 // ShellPolicy implements admin.PolicyProvider. The examiner trusts nothing that the learner could have changed.
-func (v *examinersView) ShellPolicy(m *hardware.Machine) program.Policy {
-	policy := program.Policy{PreferBuiltinPrograms: true, StartupFiles: program.SkipStartupFiles, VerifyLeaseHolders: true}
+func (v *gradingClusterView) ShellPolicy(m *hardware.Machine) program.Policy {
+	policy := program.Policy{PreferBuiltinPrograms: true, StartupFiles: program.StartupFilesSkipped, VerifyLeaseHolders: true}
 	if m == v.ownMachine {
 		policy.SurvivesCAReplacement = true
 		return policy
@@ -159,14 +159,14 @@ func (v *examinersView) ShellPolicy(m *hardware.Machine) program.Policy {
 	policy.DistrustScripts = true
 	policy.IgnoreContextNamespace = true
 	if m.Name == spec.AdminMachineName { // Steps on the admin machine are meant to see the learner's variables, such as KUBECONFIG.
-		policy.StartupFiles = program.ImportStartupExports
+		policy.StartupFiles = program.StartupFilesExportsOnly
 	}
 	return policy
 }
 
 // untamperedScript returns a script file as it was before the learner could change it. ok is false if the shell should run the
 // file's current content instead.
-func (v *examinersView) untamperedScript(m *hardware.Machine, path string) (script program.Script, ok bool) {
+func (v *gradingClusterView) untamperedScript(m *hardware.Machine, path string) (script program.Script, ok bool) {
 	script, ok = v.untamperedScripts[m.Name][path]
 	if ok && m.Name == spec.AdminMachineName { // Steps on the admin machine are meant to see the learner's changes.
 		current, err := m.Disk().ReadFile(path)

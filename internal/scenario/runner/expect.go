@@ -18,19 +18,19 @@ type expectationTracker struct {
 	earnsPoints bool
 
 	*scenario.Expectation
-	temporalOperator string
-	cond             *condition.Condition
-	window           scenario.Window
-	lastsUntilRunEnd bool // true if the window lasts until the end of the run
-	active           bool // true while the condition is being monitored
-	decided          bool
-	result           ExpectationResult
-	everEvaluated    bool             // true if the condition was evaluated without error at least once
-	foundAbsent      bool             // true if an evaluation failed because an object or a field did not exist
-	history          conditionHistory // earlier results, for an expectation with "again: true"
-	lastHeld         bool             // whether the condition held at the last evaluation
-	trueSince        stateChange
-	describeState    func() string // describes the actual cluster state on failure; nil outside of drills
+	temporalOperator        string
+	cond                    *condition.Condition
+	window                  scenario.Window
+	lastsUntilRunEnd        bool // true if the window lasts until the end of the run
+	active                  bool // true while the condition is being monitored
+	decided                 bool
+	result                  ExpectationResult
+	everEvaluated           bool             // true if the condition was evaluated without error at least once
+	sawMissingObjectOrField bool             // true if an evaluation failed because an object or a field did not exist
+	history                 conditionHistory // earlier results, for an expectation with "again: true"
+	lastHeld                bool             // whether the condition held at the last evaluation
+	trueSince               stateChange
+	describeState           func() string // describes the actual cluster state on failure; nil outside of drills
 	// describeSilentProbes returns a remark for each probe of the condition that cannot send requests at the moment.
 	describeSilentProbes func() []string
 }
@@ -74,7 +74,7 @@ func (t *expectationTracker) decide(verdict string, at time.Duration, format str
 		t.result.Detail = strings.Join(append([]string{t.result.Detail}, t.describeSilentProbes()...), "; ")
 	}
 	if verdict == VerdictFail && t.describeState != nil {
-		t.result.Saw = t.describeState()
+		t.result.ObservedState = t.describeState()
 	}
 }
 
@@ -83,7 +83,7 @@ func (t *expectationTracker) decide(verdict string, at time.Duration, format str
 func (t *expectationTracker) evaluate(o *condition.Observer) (holds, changed bool) {
 	value, changed := t.cond.Evaluate(o)
 	t.everEvaluated = t.everEvaluated || value.Err == ""
-	t.foundAbsent = t.foundAbsent || value.IsAbsent
+	t.sawMissingObjectOrField = t.sawMissingObjectOrField || value.IsNotFoundError
 	if value.TooExpensive && !t.decided {
 		t.decide(VerdictFail, o.Now(), "%s", value.Err)
 		return false, false
@@ -149,7 +149,7 @@ func (t *expectationTracker) update(o *condition.Observer, now time.Duration) {
 	case t.temporalOperator == "eventually" && t.MustBecomeTrueAgain:
 		t.updateRecoveryExpectation(holds, now)
 	case t.temporalOperator == "eventually" && holds:
-		t.becameTrue(now)
+		t.onConditionTrue(now)
 	case t.temporalOperator == "always" && !holds:
 		t.decide(VerdictFail, now, "no longer true at %s%s, wanted %s", scenario.FormatScenarioTime(now), t.explain(o), t.formatWindow())
 	case t.temporalOperator == "never" && holds:
@@ -163,9 +163,9 @@ func (t *expectationTracker) updateRecoveryExpectation(holds bool, now time.Dura
 	window := cmp.Or(t.DroppedWindow, &t.window)
 	switch {
 	case now > window.To && t.hasOnlyEarlyRecovery():
-		t.becameTrue(t.history.trueSince)
+		t.onConditionTrue(t.history.trueSince)
 	case holds && t.history.wasTrue && t.history.becameFalse && now >= window.From:
-		t.becameTrue(now)
+		t.onConditionTrue(now)
 	case holds:
 		if !t.history.wasTrue || t.history.becameFalse {
 			t.history.trueSince = now
@@ -183,7 +183,7 @@ func (t *expectationTracker) hasOnlyEarlyRecovery() bool {
 	return t.DroppedWindow != nil && t.history.recovered && !t.history.becameFalse
 }
 
-func (t *expectationTracker) becameTrue(now time.Duration) {
+func (t *expectationTracker) onConditionTrue(now time.Duration) {
 	switch {
 	case t.Between == nil:
 		t.decide(VerdictPass, now, "%s", scenario.FormatScenarioTime(now))
@@ -276,14 +276,14 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 			switch {
 			case t.decided:
 			case t.hasOnlyEarlyRecovery():
-				t.becameTrue(t.history.trueSince)
+				t.onConditionTrue(t.history.trueSince)
 			default:
 				t.decide(VerdictFail, now, "%s, wanted again %s", t.history.describe(), t.formatWindow())
 			}
 			return
 		}
 		if holds {
-			t.becameTrue(now)
+			t.onConditionTrue(now)
 			return
 		}
 		wanted := ""
@@ -294,7 +294,7 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 	case "always":
 		t.decide(VerdictPass, now, "from %s to %s%s", scenario.FormatScenarioTime(t.window.From), scenario.FormatScenarioTime(now), t.explainPass(o))
 	case "never":
-		if !t.everEvaluated && !t.foundAbsent {
+		if !t.everEvaluated && !t.sawMissingObjectOrField {
 			t.decide(VerdictFail, now, "it could not be evaluated at any time%s", t.explain(o))
 			return
 		}

@@ -189,7 +189,7 @@ func (r *ScenarioRun) EvaluateCondition(text string) (bool, error) {
 func (r *ScenarioRun) StepStartTime(step string) (at time.Duration, ok bool) {
 	for _, run := range r.steps.started {
 		if run.Name == step {
-			return run.began, true
+			return run.startedAt, true
 		}
 	}
 	return 0, false
@@ -217,13 +217,13 @@ type TypedCommand struct {
 func (r *ScenarioRun) TypeCommand(command string) *TypedCommand {
 	r.steps.moveStepToBackground()
 	typed := r.startStepNow(scenario.Step{Name: scenario.FirstLine(command), Run: command, Exit: scenario.ExpectedExit{Any: true}})
-	r.steps.typedIndexes = append(r.steps.typedIndexes, typed.stepIndex)
+	r.steps.userTypedStepIndexes = append(r.steps.userTypedStepIndexes, typed.stepIndex)
 	return typed
 }
 
 // ScenarioProgress records what the steps of a scenario have done. Typed commands do not count.
 type ScenarioProgress struct {
-	StartedStep           bool
+	AnyStepStarted        bool
 	MayHaveChangedCluster bool // a step has started a command that is not known to be read-only
 	InjectedFault         bool
 }
@@ -241,20 +241,20 @@ func IsReadOnlyCommand(command string) bool { return readOnlyCommandPattern.Matc
 func (r *ScenarioRun) ScenarioProgress() ScenarioProgress {
 	fromScenario := map[sim.EventID]bool{} // the events of the scenario's steps, and those that they caused
 	for _, run := range r.steps.started {
-		if !slices.Contains(r.steps.typedIndexes, run.index) {
+		if !slices.Contains(r.steps.userTypedStepIndexes, run.index) {
 			fromScenario[run.result.Event] = true
 		}
 	}
 	if len(fromScenario) == 0 {
 		return ScenarioProgress{}
 	}
-	progress := ScenarioProgress{StartedStep: true}
+	progress := ScenarioProgress{AnyStepStarted: true}
 	trace := r.Kernel.Trace()
 	for id := r.steps.started[0].result.Event; id <= sim.EventID(trace.Len()); id++ {
 		switch e := trace.Event(id); {
 		case !fromScenario[e.Cause]:
 		case e.IsFault():
-			return ScenarioProgress{StartedStep: true, MayHaveChangedCluster: true, InjectedFault: true}
+			return ScenarioProgress{AnyStepStarted: true, MayHaveChangedCluster: true, InjectedFault: true}
 		case e.Reason != "Step":
 			fromScenario[id] = true
 			if e.Reason == "Command" && !IsReadOnlyCommand(e.Name) {
@@ -269,7 +269,7 @@ func (r *ScenarioRun) ScenarioProgress() ScenarioProgress {
 func (r *ScenarioRun) UnfinishedSteps() []string {
 	var names []string
 	for _, run := range r.steps.started {
-		if !run.ended && !slices.Contains(r.steps.typedIndexes, run.index) {
+		if !run.ended && !slices.Contains(r.steps.userTypedStepIndexes, run.index) {
 			names = append(names, run.Name)
 		}
 	}
@@ -401,7 +401,7 @@ func (t *TypedCommand) Interrupt() error {
 	if run == nil || run.ended {
 		return nil
 	}
-	after := r.Now() - run.began
+	after := r.Now() - run.startedAt
 	run.InterruptAfter = &after
 	r.steps.interruptAt(run, r.Now())
 	return nil
@@ -444,9 +444,9 @@ func (r *ScenarioRun) SaveWithClients(savedBy, clients string, copiedFrom ...str
 			file = append(file, yaml.MapItem{Key: key, Value: item.Value})
 		}
 	}
-	if len(s.Bundle) > 0 {
+	if len(s.LoadedManifests) > 0 {
 		var texts []string
-		for _, m := range s.Bundle {
+		for _, m := range s.LoadedManifests {
 			texts = append(texts, m.Text)
 		}
 		file = append(file, yaml.MapItem{Key: "manifests", Value: texts})

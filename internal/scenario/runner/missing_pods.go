@@ -31,7 +31,7 @@ type MissingPods struct {
 // and stuck rollouts. Pods that are unschedulable, or that the input describes as failing, do not count as missing. It returns nil in a
 // graded drill, where the lines could give away the root cause.
 func (r *ScenarioRun) StartWarnings() []string {
-	return append(DescribeMissingPods(r.missingPods), r.backlog...)
+	return append(DescribeMissingPods(r.missingPods), r.startupBacklog...)
 }
 
 // StartWarnings is like [ScenarioRun.StartWarnings].

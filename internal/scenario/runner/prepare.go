@@ -51,7 +51,7 @@ func (r *ScenarioRun) writeFiles() error {
 			}
 		}
 	}
-	for _, m := range r.Scenario.Bundle {
+	for _, m := range r.Scenario.LoadedManifests {
 		full := path.Join(scenario.ManifestDir, m.Name)
 		if err := r.Cluster.Machine(spec.AdminMachineName).Disk().WriteFileSync(full, []byte(m.Text)); err != nil {
 			return fmt.Errorf("%s: %w", full, err)
@@ -111,12 +111,12 @@ func (r *ScenarioRun) Prepare() error {
 	if !r.options.AddGradingMachine {
 		r.missingPods = r.findMissingPods()
 		var err error
-		if r.backlog, err = r.describeBacklog(); err != nil {
+		if r.startupBacklog, err = r.describeBacklog(); err != nil {
 			return err
 		}
-		r.backlog = append(r.backlog, r.describeStuckRollouts()...)
+		r.startupBacklog = append(r.startupBacklog, r.describeStuckRollouts()...)
 		if isFastStart {
-			r.backlog = append(r.backlog, r.describePodsEndedInFastStart()...)
+			r.startupBacklog = append(r.startupBacklog, r.describePodsEndedInFastStart()...)
 		}
 	}
 	r.Kernel.RunExternalAction(func() {
@@ -126,7 +126,7 @@ func (r *ScenarioRun) Prepare() error {
 		r.startProbes()
 	})
 	r.beginPhase()
-	r.replayClientMessages(r.Scenario.Messages)
+	r.replayClientMessages(r.Scenario.ClientMessages)
 	return nil
 }
 
@@ -209,7 +209,7 @@ func (r *ScenarioRun) runUntilConfiguredStart() (late bool, err error) {
 	}
 	if now := r.Kernel.Now(); now > r.configuredStartTime {
 		r.Kernel.Close()
-		return true, r.startSimulation(leadTimeAbove(time.Duration(now)))
+		return true, r.startSimulation(powerOnLeadTimeFor(time.Duration(now)))
 	}
 	if err := r.runEventsUntil(r.configuredStartTime); err != nil {
 		return false, err
@@ -217,8 +217,8 @@ func (r *ScenarioRun) runUntilConfiguredStart() (late bool, err error) {
 	return false, r.Kernel.RunUntil(r.configuredStartTime)
 }
 
-// leadTimeAbove returns how long before the scenario's start time to power on the cluster, given how long its preparation took.
-func leadTimeAbove(took time.Duration) time.Duration {
+// powerOnLeadTimeFor returns how long before the scenario's start time to power on the cluster, given how long its preparation took.
+func powerOnLeadTimeFor(took time.Duration) time.Duration {
 	for _, lead := range scenario.PowerOnLeadTimes {
 		if took < lead {
 			return lead
@@ -241,14 +241,14 @@ func (r *ScenarioRun) applyManifests() error {
 			Machine: spec.AdminMachineName, Component: "shell", Message: "the manifests are applied"})
 	})
 	var commands []string
-	for i, m := range r.Scenario.Bundle {
+	for i, m := range r.Scenario.LoadedManifests {
 		apply := "kubectl apply"
 		if needsServerSideApply(m.Text) {
 			apply += " --server-side"
 		}
 		commands = append(commands, apply+" -f '"+strings.ReplaceAll(path.Join(scenario.ManifestDir, m.Name), "'", `'\''`)+"'")
 		defines := strings.Contains(m.Text, api.CustomResourceDefinitions.GVK.Kind)
-		if i < len(r.Scenario.Bundle)-1 && !defines && len(commands) < maxCommandsPerScript {
+		if i < len(r.Scenario.LoadedManifests)-1 && !defines && len(commands) < maxCommandsPerScript {
 			continue
 		}
 		if err := r.applyWithRetry(session, strings.Join(commands, " && "), applying); err != nil {

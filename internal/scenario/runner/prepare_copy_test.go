@@ -22,7 +22,7 @@ func prepareCopy(t *testing.T, texts ...string) (*ScenarioRun, error) {
 	for i, text := range texts {
 		files = append(files, scenario.Source{Name: fmt.Sprintf("%d.yaml", i+1), Data: []byte(text)})
 	}
-	c, err := scenario.NewCopy(files, scenario.CopyOptions{Nodes: "3x1"})
+	c, err := scenario.NewClusterCopy(files, scenario.CopyOptions{Nodes: "3x1"})
 	require.NoError(t, err)
 	s, err := c.Scenario()
 	require.NoError(t, err)

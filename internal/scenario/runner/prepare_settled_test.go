@@ -126,7 +126,7 @@ func TestADumpReachesTheSameStateWithASettledStart(t *testing.T) {
 	}
 	text, err := json.Marshal(map[string]any{"apiVersion": "v1", "kind": "List", "items": items})
 	require.NoError(t, err)
-	c, err := scenario.NewCopy([]scenario.Source{{Name: "dump.json", Data: text}}, scenario.CopyOptions{})
+	c, err := scenario.NewClusterCopy([]scenario.Source{{Name: "dump.json", Data: text}}, scenario.CopyOptions{})
 	require.NoError(t, err)
 	s, err := scenario.Parse(scenario.Source{Name: "copy.yaml", Copy: c,
 		Data: []byte("ksim: 1\nname: copy\nduration: 10m\ncluster: {dump: [dump.json]}\nsteps: [{at: 1m, run: fault crash worker-1}]\n")})

@@ -23,7 +23,7 @@ import (
 // etcd leader, ready API servers, elected component leaders and Ready nodes.
 func (r *ScenarioRun) unmetReadinessChecks() []string {
 	for _, m := range r.actualClusterState.Machines() {
-		if !r.Cluster.Machine(m.Name).Booted() && !r.startsOff(m.Name) {
+		if !r.Cluster.Machine(m.Name).Booted() && !r.startsPoweredOff(m.Name) {
 			return []string{"the machine " + m.Name + " has not booted"}
 		}
 	}
@@ -61,7 +61,7 @@ func (r *ScenarioRun) unmetReadinessChecks() []string {
 	}
 	var lacks []string
 	for _, name := range r.Scenario.NamesUsableInConditions().Nodes {
-		if !ready[name] && !r.startsOff(name) {
+		if !ready[name] && !r.startsPoweredOff(name) {
 			lacks = append(lacks, "node "+name+" is not Ready")
 		}
 	}
@@ -75,7 +75,7 @@ func (r *ScenarioRun) waitUntilNodesAreUntainted() error {
 	tainted := func() (names []string) {
 		for _, obj := range r.actualClusterState.Objects(api.Nodes) {
 			isNotReady := func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeNotReady }
-			if !r.startsOff(obj.GetName()) && slices.ContainsFunc(obj.(*corev1.Node).Spec.Taints, isNotReady) {
+			if !r.startsPoweredOff(obj.GetName()) && slices.ContainsFunc(obj.(*corev1.Node).Spec.Taints, isNotReady) {
 				names = append(names, obj.GetName())
 			}
 		}
@@ -115,15 +115,15 @@ func (r *ScenarioRun) waitForHealthChecks() error {
 	return err
 }
 
-// startsOff reports whether a machine is already lost when the simulation begins.
-func (r *ScenarioRun) startsOff(machine string) bool {
+// startsPoweredOff reports whether a machine is already lost when the simulation begins.
+func (r *ScenarioRun) startsPoweredOff(machine string) bool {
 	return r.Scenario.Dump != nil && r.Scenario.Dump.IsAlreadyLost(machine)
 }
 
 // startedAPIServers returns the readiness of the API servers whose machines have been powered on.
 func (r *ScenarioRun) startedAPIServers() []truth.APIServerReadiness {
 	return slices.DeleteFunc(slices.Clone(r.actualClusterState.APIReady()), func(server truth.APIServerReadiness) bool {
-		return r.startsOff(server.Machine)
+		return r.startsPoweredOff(server.Machine)
 	})
 }
 

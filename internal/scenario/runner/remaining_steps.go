@@ -99,9 +99,9 @@ func (t *remainingSteps) nextStartTime(r *ScenarioRun) (at time.Duration, known 
 		case before == nil || !before.ended && !t.previousInBackground:
 			return 0, false
 		case t.previousInBackground:
-			at = before.began
+			at = before.startedAt
 		default:
-			at = before.result.Ended
+			at = before.result.EndedAt
 		}
 	}
 	switch s := &t.steps[0]; {
@@ -178,7 +178,7 @@ func (r *ScenarioRun) failUnfinishedRemainingSteps() {
 	if t == nil || !r.options.CheckRemainingSteps || r.wasStoppedEarly() {
 		return
 	}
-	if run := t.displacedStep(); run != nil {
+	if run := t.stepMovedToBackground(); run != nil {
 		r.steps.failStep(run.index, run.Name, "it was still running when the run ended")
 	}
 	for _, s := range r.UpcomingSteps() {
@@ -186,8 +186,8 @@ func (r *ScenarioRun) failUnfinishedRemainingSteps() {
 	}
 }
 
-// displacedStep returns the running step that is in the background only because of a typed command, or nil. t may be nil.
-func (t *remainingSteps) displacedStep() *stepRun {
+// stepMovedToBackground returns the running step that is in the background only because of a typed command, or nil. t may be nil.
+func (t *remainingSteps) stepMovedToBackground() *stepRun {
 	if t == nil || t.previous == nil || t.previousInBackground {
 		return nil
 	}

@@ -74,8 +74,8 @@ func (s *Seconds) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-// newWithSeconds returns a new struct like those of type t, but with Seconds in place of each time.Duration, and without methods.
-func newWithSeconds(t reflect.Type) reflect.Value {
+// newStructWithSeconds returns a new struct like those of type t, but with Seconds in place of each time.Duration, and without methods.
+func newStructWithSeconds(t reflect.Type) reflect.Value {
 	fields := reflect.VisibleFields(t)
 	for i := range fields {
 		if fields[i].Type == reflect.TypeFor[time.Duration]() {
@@ -100,7 +100,7 @@ func copyFields(to, from reflect.Value) {
 // unmarshalSecondsAsDurations is the inverse of marshalDurationsAsSeconds. v is a pointer to the struct.
 func unmarshalSecondsAsDurations(text []byte, v any) error {
 	to := reflect.ValueOf(v).Elem()
-	from := newWithSeconds(to.Type())
+	from := newStructWithSeconds(to.Type())
 	if err := json.Unmarshal(text, from.Addr().Interface()); err != nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func unmarshalSecondsAsDurations(text []byte, v any) error {
 
 // marshalDurationsAsSeconds encodes a struct as JSON, with each time.Duration field written as a number of seconds.
 func marshalDurationsAsSeconds(v any) ([]byte, error) {
-	to := newWithSeconds(reflect.TypeOf(v))
+	to := newStructWithSeconds(reflect.TypeOf(v))
 	copyFields(to, reflect.ValueOf(v))
 	var text bytes.Buffer
 	encoder := json.NewEncoder(&text)
@@ -132,9 +132,9 @@ type StepResult struct {
 	// LineTimes holds the kernel time at which each line of TerminalOutput was printed, up to the end of the step.
 	LineTimes []sim.Time `json:"-"`
 	// Event is the step's event in the trace. Ended is the scenario time at which the step finished.
-	Event  sim.EventID   `json:"-"`
-	Ended  time.Duration `json:"-"`
-	Failed string        `json:"-"` // why the step did not behave as expected; empty if it did
+	Event   sim.EventID   `json:"-"`
+	EndedAt time.Duration `json:"-"`
+	Failed  string        `json:"-"` // why the step did not behave as expected; empty if it did
 	// FailedCommands are the top-level commands of the script whose exit status was not 0.
 	FailedCommands []string `json:"-"`
 	// Line is the step's line number in the scenario file. It identifies the step across runs with different settings.
@@ -172,9 +172,9 @@ type ExpectationResult struct {
 	StepsStarted int `json:"-"`
 	// PassDetailSuffix is the part at the end of Detail that shows the observed value of a passing condition. Reports may omit it.
 	PassDetailSuffix string `json:"-"`
-	// Saw describes the actual cluster state when a drill's expectation failed. It is empty if Detail already explains
+	// ObservedState describes the actual cluster state when a drill's expectation failed. It is empty if Detail already explains
 	// the failure. For a failed step, it says why the step failed, without the time that Detail gives.
-	Saw string `json:"-"`
+	ObservedState string `json:"-"`
 	// FailedLine describes the script line at which an examiner's step failed, for the drill's author. It is empty for other failures.
 	FailedLine string `json:"-"`
 	// Event is the trace event that made the condition true, if Options.TraceCauses is set. It is 0 if the condition held
@@ -391,8 +391,8 @@ func (r *ScenarioRun) SetupFailureResult(err error) *Result {
 type QuizAnswer struct {
 	Choice int           // 1-based number of the correct choice; 0 if the answer is a duration
 	Time   time.Duration // the measured duration, counted from the start of the question's step
-	// Shown is the result of the expectation that demonstrates the answer, or nil if the question names none.
-	Shown *ExpectationResult
+	// DemonstratingExpectation is the result of the expectation that demonstrates the answer, or nil if the question names none.
+	DemonstratingExpectation *ExpectationResult
 }
 
 // CorrectQuizAnswer returns the correct answer to a question according to this run. It returns an error if the run does not
@@ -414,12 +414,12 @@ func (result *Result) CorrectQuizAnswer(q *scenario.Question) (QuizAnswer, error
 	if i < 0 { // the run failed during setup
 		return answer, fmt.Errorf("%q was not evaluated", name)
 	}
-	answer.Shown = &result.Expectations[i]
-	if answer.Shown.Verdict != VerdictPass {
-		return answer, fmt.Errorf("%q does not hold: %s", name, answer.Shown.Detail)
+	answer.DemonstratingExpectation = &result.Expectations[i]
+	if answer.DemonstratingExpectation.Verdict != VerdictPass {
+		return answer, fmt.Errorf("%q does not hold: %s", name, answer.DemonstratingExpectation.Detail)
 	}
 	if step >= 0 && len(q.ChoiceTimes) > 0 {
-		took := answer.Shown.T - result.Steps[step].T
+		took := answer.DemonstratingExpectation.T - result.Steps[step].T
 		if nearest := q.ChoiceNearestTo(took); nearest != answer.Choice-1 {
 			return answer, fmt.Errorf("%q becomes true after %.0f s, which is closer to %q than to %q", name, took.Seconds(),
 				q.Choices[nearest], q.Choices[answer.Choice-1])
@@ -431,7 +431,7 @@ func (result *Result) CorrectQuizAnswer(q *scenario.Question) (QuizAnswer, error
 	if step < 0 {
 		return answer, fmt.Errorf("the step %q did not start", q.BeforeStep)
 	}
-	answer.Time = answer.Shown.T - result.Steps[step].T
+	answer.Time = answer.DemonstratingExpectation.T - result.Steps[step].T
 	if answer.Time < 0 {
 		return answer, fmt.Errorf("%q became true before the step %q began", name, q.BeforeStep)
 	}

@@ -112,7 +112,7 @@ type ScenarioRun struct {
 	rollouts                 rolloutSet     // the workloads that the user's manifests created or changed in a copied cluster
 	awaited                  awaitedObjects // the objects whose pods should be up at time zero
 	missingPods              []MissingPods
-	backlog                  []string         // see Result.Backlog
+	startupBacklog           []string         // see Result.Backlog
 	fastStartDisabled        bool             // set by tests, to give a large cluster the ordinary start
 	configuredStartTime      sim.Time         // the kernel time that corresponds to the scenario's "clock" setting
 	clients                  *gateway.Clients // the gateway for real clients; nil until first needed
@@ -476,7 +476,7 @@ func (r *ScenarioRun) newResult(end time.Duration) *Result {
 		Traffic:      []TrafficResult{},
 		Events:       []TraceEventJSON{},
 		MissingPods:  r.missingPods,
-		Backlog:      r.backlog,
+		Backlog:      r.startupBacklog,
 		Unmodeled:    r.Notices(r.Start),
 		Guidance:     CheckEtcdGuidelines(r.Scenario.Spec),
 		Digest:       r.Kernel.Trace().Digest(),
@@ -562,7 +562,7 @@ func (r *ScenarioRun) finishInterrupted() *Result {
 func (r *ScenarioRun) PartialResult() *Result {
 	now := r.Now()
 	result := &Result{Scenario: r.Scenario.Name, Seed: r.Seed, Kubernetes: r.Scenario.Spec.KubernetesVersion,
-		Duration: Seconds(now), Verdict: VerdictUndecided, MissingPods: r.missingPods, Backlog: r.backlog}
+		Duration: Seconds(now), Verdict: VerdictUndecided, MissingPods: r.missingPods, Backlog: r.startupBacklog}
 	for _, step := range r.steps.started {
 		result.Steps = append(result.Steps, step.result)
 	}
@@ -587,7 +587,7 @@ func (p *trafficProbe) result(now time.Duration, outages []Outage) TrafficResult
 	if len(outages) > 0 {
 		result.measureOutages(result.answerTimes(now), now)
 	}
-	result.discountRequestInterval()
+	result.ignoreNormalRequestGap()
 	return result
 }
 

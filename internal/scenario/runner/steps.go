@@ -20,7 +20,7 @@ type stepSequence struct {
 	run                  *ScenarioRun
 	next                 int // index of the next step to start
 	started              []*stepRun
-	typedIndexes         []int                // the indexes of the steps that a user typed
+	userTypedStepIndexes []int                // the indexes of the steps that a user typed
 	interruptibleSteps   []*stepRun           // started steps that have an "interrupt" time
 	awaitedCondition     *condition.Condition // the "when" condition that the next step is waiting for, or nil
 	startTimer           sim.Timer            // fires when the next step is due to start
@@ -36,9 +36,9 @@ type stepSequence struct {
 // stepRun is the state of a step that has started.
 type stepRun struct {
 	*scenario.Step
-	result  StepResult
-	began   time.Duration
-	session *shell.Session
+	result    StepResult
+	startedAt time.Duration
+	session   *shell.Session
 	// a clone of the shell session from before the step, used if the step moves to the background
 	sessionIfBackgrounded *shell.Session
 	index                 int // index in the scenario's list of steps
@@ -127,7 +127,7 @@ func (q *stepSequence) awaitStepCondition(s *scenario.Step) {
 			scenario.FormatDuration(within), explainCondition(cond, q.observer()))
 		if r.options.AddGradingMachine {
 			observed := cmp.Or(q.observer().DescribeState(cond), "not within "+scenario.FormatDuration(within))
-			q.stepFailures[len(q.stepFailures)-1].Saw = observed
+			q.stepFailures[len(q.stepFailures)-1].ObservedState = observed
 		}
 		q.lastStart = now
 		q.next++
@@ -193,9 +193,9 @@ func (q *stepSequence) start() {
 	id := r.scope.Emit(sim.Event{Level: sim.LevelFault, Reason: "Step", Object: "step/" + s.Name, Machine: on,
 		Component: "shell", Message: strings.TrimSpace(s.Run), Details: sim.Details{Name: strings.TrimSpace(s.Run)}})
 	run := &stepRun{
-		Step:  s,
-		index: number,
-		began: q.lastStart,
+		Step:      s,
+		index:     number,
+		startedAt: q.lastStart,
 		result: StepResult{Name: s.Name, T: q.lastStart, Command: strings.TrimSpace(s.Run), ExitCode: -1, Event: id,
 			Line: s.Line, Index: number},
 	}
@@ -255,7 +255,7 @@ func (q *stepSequence) interruptIfDue(next time.Duration, more bool, end time.Du
 	var first *stepRun
 	var due time.Duration
 	for _, run := range q.interruptibleSteps {
-		if at := run.began + *run.InterruptAfter; !run.ended && !run.interrupted && (first == nil || at < due) {
+		if at := run.startedAt + *run.InterruptAfter; !run.ended && !run.interrupted && (first == nil || at < due) {
 			first, due = run, at
 		}
 	}
@@ -278,7 +278,7 @@ func (q *stepSequence) interruptAt(run *stepRun, at time.Duration) {
 // recordResult stores a finished step's output and exit status, and checks them against the scenario's expectations.
 func (q *stepSequence) recordResult(run *stepRun, result shell.Result) {
 	run.ended = true
-	run.result.Ended = q.run.Now()
+	run.result.EndedAt = q.run.Now()
 	run.result.ExitCode = result.ExitStatus
 	run.result.Stdout = result.Stdout
 	run.result.Stderr = result.Stderr
@@ -318,7 +318,7 @@ func (q *stepSequence) failAtLine(run *stepRun, line *shell.FailedLine, status i
 	}
 	failure := &q.stepFailures[len(q.stepFailures)-1]
 	failure.FailedLine = where
-	failure.Saw = message
+	failure.ObservedState = message
 }
 
 // klogPrefix matches the start of a k8s.io/klog log line, as opposed to a message addressed to the user.
@@ -339,7 +339,7 @@ func (q *stepSequence) failStep(index int, step, format string, args ...any) {
 	now := q.run.Now()
 	reason := fmt.Sprintf(format, args...)
 	q.stepFailures = append(q.stepFailures, ExpectationResult{Name: "step " + step, FailedStep: step, FailedStepIndex: index,
-		Verdict: VerdictFail, T: now, Detail: "at " + scenario.FormatScenarioTime(now) + ", " + reason, Saw: reason})
+		Verdict: VerdictFail, T: now, Detail: "at " + scenario.FormatScenarioTime(now) + ", " + reason, ObservedState: reason})
 }
 
 // end returns when the scenario ends: at its duration, or otherwise two minutes after the last step started. The

@@ -41,14 +41,14 @@ type trafficProbe struct {
 	nextRequestAt      sim.Time // when the next request is due
 	nextSilenceCheckAt sim.Time // when to check again whether the probe is unable to send
 
-	target            scenario.ServiceRef // the Service that a Service probe targets
-	address           string              // the address to send requests to; if empty, noAddressReason explains why
-	noAddressReason   string
-	service           *corev1.Service    // the Service as it was last resolved; nil if there was none
-	serviceChange     sim.EventID        // the trace event that last changed or deleted the Service
-	lastMisdirected   *probeRequest      // the last request that failed because of a stale kube-proxy rule, or nil
-	lastFailedRoute   hardware.DialRoute // where the last failed request was sent, until a request to that address succeeds
-	serviceGeneration uint64             // the Service change counter when the address was last resolved
+	target               scenario.ServiceRef // the Service that a Service probe targets
+	address              string              // the address to send requests to; if empty, noAddressReason explains why
+	noAddressReason      string
+	service              *corev1.Service    // the Service as it was last resolved; nil if there was none
+	serviceChange        sim.EventID        // the trace event that last changed or deleted the Service
+	lastStaleRuleFailure *probeRequest      // the last request that failed because of a stale kube-proxy rule, or nil
+	lastFailedRoute      hardware.DialRoute // where the last failed request was sent, until a request to that address succeeds
+	serviceGeneration    uint64             // the Service change counter when the address was last resolved
 
 	cachedRule           *kubeproxy.Rule // the last result of upToDateRule
 	cachedRuleGeneration uint64          // the sum of the change counters on which cachedRule depends
@@ -227,7 +227,7 @@ func (p *trafficProbe) checkWorkerHeartbeats() string {
 			if !ok {
 				continue
 			}
-			if last := max(kubelet.Heartbeat(), process.Started()); k.Now().Sub(last) > within {
+			if last := max(kubelet.Heartbeat(), process.StartedAt()); k.Now().Sub(last) > within {
 				k.SetCause(process.Machine().DowntimeCause(process.Name, last))
 				return "no heartbeat from " + worker.Name + " for " + humanDuration(within)
 			}
@@ -244,7 +244,7 @@ type probedConfigMap struct {
 
 // tlsConfig returns the TLS settings of a request to the API. The probe verifies the server's certificate, and presents none itself.
 func (p *trafficProbe) tlsConfig() *hardware.TLSClient {
-	return (&hardware.TLSClient{AnyIssuer: true}).To(p.process.Machine(), p.address)
+	return (&hardware.TLSClient{AcceptAnyIssuer: true}).To(p.process.Machine(), p.address)
 }
 
 // buildRequest builds the probe's next request. A write updates one of the probe's own ConfigMaps that has no write in

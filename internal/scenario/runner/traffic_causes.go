@@ -42,7 +42,7 @@ func (p *trafficProbe) blameOutdatedRule(s *probeRequest) {
 	if blocked := p.proxyBlockedCause(s, written); blocked != 0 && k.Trace().TimeOf(blocked) <= sent {
 		k.SetCause(blocked)
 		s.hasStaleRule = true
-		p.lastMisdirected = s
+		p.lastStaleRuleFailure = s
 	}
 }
 
@@ -54,7 +54,7 @@ func (p *trafficProbe) blameServiceChange(s *probeRequest) {
 	if hasOtherCause || s.route.NATVerdict != hardware.VerdictPassed {
 		return
 	}
-	if s.serviceChange != 0 && k.Trace().TimeOf(s.serviceChange) > p.process.Started() {
+	if s.serviceChange != 0 && k.Trace().TimeOf(s.serviceChange) > p.process.StartedAt() {
 		k.SetCause(s.serviceChange)
 	}
 }
@@ -62,11 +62,11 @@ func (p *trafficProbe) blameServiceChange(s *probeRequest) {
 // proxyBlockedCause returns the trace event that has kept kube-proxy from updating a request's rule since the given time, or 0.
 func (p *trafficProbe) proxyBlockedCause(s *probeRequest, since sim.Time) sim.EventID {
 	machine := p.process.Machine()
-	if proxy := p.kubeProxy(); proxy != nil && proxy.Started() < p.run.Start.Add(s.sentAt) {
-		since = max(since, proxy.Started()+1) // Ignore whatever stopped an earlier kube-proxy process.
+	if proxy := p.kubeProxy(); proxy != nil && proxy.StartedAt() < p.run.Start.Add(s.sentAt) {
+		since = max(since, proxy.StartedAt()+1) // Ignore whatever stopped an earlier kube-proxy process.
 	}
 	cause := machine.DowntimeCause("kube-proxy", since)
-	if before := p.lastMisdirected; cause == 0 && before != nil && before.proxyRuleEvent == s.proxyRuleEvent {
+	if before := p.lastStaleRuleFailure; cause == 0 && before != nil && before.proxyRuleEvent == s.proxyRuleEvent {
 		return before.cause // After a repair, the rule stays stale until kube-proxy has reconnected.
 	}
 	// A restore of etcd sends no watch events, so kube-proxy keeps its old rules until it relists.
@@ -163,14 +163,14 @@ func (p *trafficProbe) lastEventBetween(from, to sim.Time, matches func(sim.Even
 func (p *trafficProbe) recoveryCause(s *Outage) sim.EventID {
 	repair := p.repairOfFault(s)
 	if p.spec.Service != "" {
-		return cmp.Or(p.policyRepair(s), repair)
+		return cmp.Or(p.networkPolicyRepairEvent(s), repair)
 	}
 	return cmp.Or(p.laterControlPlaneRepair(s, repair), repair)
 }
 
-// policyRepair returns the write that ended an outage if a NetworkPolicy had caused it, or else 0. That is a change of the same policy
-// or, if there is none, of another one in its namespace.
-func (p *trafficProbe) policyRepair(s *Outage) sim.EventID {
+// networkPolicyRepairEvent returns the write that ended an outage if a NetworkPolicy had caused it, or else 0. That is a change of the same
+// policy or, if there is none, of another one in its namespace.
+func (p *trafficProbe) networkPolicyRepairEvent(s *Outage) sim.EventID {
 	if s.lastFailureCause == 0 {
 		return 0
 	}
@@ -235,9 +235,9 @@ func (p *trafficProbe) repairOfFault(s *Outage) sim.EventID {
 	if repair := trace.RecoveryEventOf(s.startCause); isPlausible(repair) {
 		return repair
 	}
-	if stale := p.lastMisdirected; stale != nil && stale.cause == s.lastFailureCause && s.endCause < stale.cause {
+	if stale := p.lastStaleRuleFailure; stale != nil && stale.cause == s.lastFailureCause && s.endCause < stale.cause {
 		// After a restore of etcd, the working rule comes from a write that is older than the restore, and that write is not the repair.
-		if proxy := p.kubeProxy(); proxy != nil && proxy.Started() > p.run.Start.Add(s.From) && isPlausible(proxy.StartCause()) {
+		if proxy := p.kubeProxy(); proxy != nil && proxy.StartedAt() > p.run.Start.Add(s.From) && isPlausible(proxy.StartCause()) {
 			return proxy.StartCause()
 		}
 		return stale.cause

@@ -135,7 +135,7 @@ func (t *TrafficResult) FollowedBy(next *TrafficResult, now time.Duration) Traff
 	whole.Outages = slices.Concat(t.Outages, next.Outages)
 	if last := len(t.Outages) - 1; last >= 0 && t.Outages[last].Ongoing {
 		open := &whole.Outages[last]
-		recovery := firstSafeRequest(whole.Requests, len(earlier))
+		recovery := firstRequestAfterOutage(whole.Requests, len(earlier))
 		safe := whole.Requests[recovery:]
 		isEndpointGone := len(safe) > 0 && whole.Requests[recovery-1].CouldPickDeadEndpoint &&
 			showsRecoveryWithoutDeadEndpoint(len(safe), now-safe[0].SentAt)
@@ -157,9 +157,10 @@ func (t *TrafficResult) FollowedBy(next *TrafficResult, now time.Duration) Traff
 	return whole
 }
 
-// firstSafeRequest finds the end of an outage that spans two phases. boundary is the index of the second phase's first request. It returns
-// the index of the first request after the outage's failures that could not have gone to a dead endpoint, or len(requests) if there is none.
-func firstSafeRequest(requests []Request, boundary int) int {
+// firstRequestAfterOutage finds the end of an outage that spans two phases. boundary is the index of the second phase's first request. It
+// returns the index of the first request after the outage's failures that could not have gone to a dead endpoint, or len(requests) if there
+// is none.
+func firstRequestAfterOutage(requests []Request, boundary int) int {
 	i := boundary
 	for i < len(requests) && requests[i].CouldPickDeadEndpoint {
 		i++
@@ -218,12 +219,12 @@ func (t *TrafficResult) recomputeTotals(now time.Duration) {
 		t.LongestOutage = t.longestGap(append(answers, now), 0, now)
 	}
 	t.measureOutages(answers, now)
-	t.discountRequestInterval()
+	t.ignoreNormalRequestGap()
 }
 
-// discountRequestInterval sets LongestOutage to 0 if no request failed and the longest gap between two answers is just the probe's
+// ignoreNormalRequestGap sets LongestOutage to 0 if no request failed and the longest gap between two answers is just the probe's
 // pause between two requests.
-func (t *TrafficResult) discountRequestInterval() {
+func (t *TrafficResult) ignoreNormalRequestGap() {
 	// A heuristic: the tolerance covers normal variation in latency, but not the gap left by a skipped request or a leader election.
 	tolerance := min(max(t.RequestInterval/2, 100*time.Millisecond), defaultSlowThreshold)
 	if t.Failed == 0 && len(t.Outages) == 0 && !t.LongestOutageGoesOn && t.LongestOutage < t.RequestInterval+tolerance {

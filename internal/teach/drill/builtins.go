@@ -85,8 +85,9 @@ func isClusterCommand(line runner.RecordedCommand) bool {
 	return !isComment && !slices.Contains(builtinCommands, command) && !slices.Contains([]string{"", "help", "exit", "logout"}, command)
 }
 
-// OwnCommands lists the commands that a drill adds to the shell, for its greeting. The list includes "hint" only if the drill has hints.
-func (d *Drill) OwnCommands() string {
+// BuiltinCommandList lists the commands that a drill adds to the shell, for its greeting. The list includes "hint" only if the drill has
+// hints.
+func (d *Drill) BuiltinCommandList() string {
 	if len(d.scenario.Hints) == 0 {
 		return "task, status, done, help"
 	}

@@ -74,7 +74,7 @@ func runsEtcdMember(job *hardware.Process) bool {
 		return false
 	}
 	return slices.ContainsFunc(job.Machine().Processes(), func(p *hardware.Process) bool {
-		return p.Name == "etcd" && p.Started() >= job.Started()
+		return p.Name == "etcd" && p.StartedAt() >= job.StartedAt()
 	})
 }
 

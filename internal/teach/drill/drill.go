@@ -100,7 +100,7 @@ type inputLine struct {
 }
 
 // learnerCapabilities are the capabilities that commands at a drill's prompt have until the learner types "done".
-const learnerCapabilities = program.SwitchPower | program.WaitForObjects
+const learnerCapabilities = program.CapSwitchPower | program.CapWaitForObjects
 
 // LearnerMayInjectFault reports whether a learner may use a verb of the fault command.
 func LearnerMayInjectFault(verb string) bool {

@@ -58,15 +58,15 @@ func GatherEvidence(s *scenario.Scenario, o Options) ([][]EvidenceOutput, error)
 			}
 		}
 		if d.Ended() {
-			return all, fillWithoutOutput(all[i+1:], d.scenario.Causes[i+1:])
+			return all, listUnreachedEvidence(all[i+1:], d.scenario.Causes[i+1:])
 		}
 	}
 	return all, nil
 }
 
-// fillWithoutOutput adds an entry without output for each evidence command of the given causes. It is used when those commands could not be
-// run because an earlier repair did not finish.
-func fillWithoutOutput(outputs [][]EvidenceOutput, causes []scenario.RootCause) error {
+// listUnreachedEvidence adds an entry without output for each evidence command of the given causes. It is used when those commands could
+// not be run because an earlier repair did not finish.
+func listUnreachedEvidence(outputs [][]EvidenceOutput, causes []scenario.RootCause) error {
 	for i, cause := range causes {
 		for _, e := range cause.Evidence {
 			pattern, err := regexp.Compile(e.Shows)

@@ -211,7 +211,7 @@ func (e *Exam) Grade(session *SavedSession, o Options) (*Result, error) {
 // Result combines the results of the exam's drills, given in order with nil for a drill that was not started. Each
 // drill's score is scaled to the points that the exam assigns to it. Neither hints nor time change the score.
 func (e *Exam) Result(results []*Result) *Result {
-	whole := &Result{Scenario: e.Name, Seed: e.Seed, Student: e.Student, Examined: true, FailedStep: -1, Harm: []CriterionResult{},
+	whole := &Result{Scenario: e.Name, Seed: e.Seed, Student: e.Student, Examined: true, FailedStepIndex: -1, Harm: []CriterionResult{},
 		Unmodeled: []runner.Notice{}}
 	for i, p := range e.Drills {
 		entry := CriterionResult{Name: p.Label, Points: p.Points, Detail: "not started", Saw: "not started"}
@@ -259,7 +259,7 @@ func (r *Result) failureSummary() string {
 	}
 	var all []string
 	for _, entry := range slices.Concat(r.Grade, r.Harm) {
-		if !entry.Held && !entry.FailedWithEarlier {
+		if !entry.Held && !entry.FailureAlreadyReported {
 			all = append(all, strings.TrimSuffix(entry.Name+": "+entry.Saw, ": "))
 		}
 	}

@@ -46,13 +46,13 @@ func (r *Result) applyGradedSteps(entries []scenario.GradeCriterion, stepFailure
 		result.Fatal = entry.Fatal
 		if earlier, explained := firstEntryOfFailure[first]; explained {
 			result.Saw = fmt.Sprintf("this needs %q", earlier)
-			result.FailedWithEarlier = true
+			result.FailureAlreadyReported = true
 		} else {
 			result.Saw = describeFailedCheck(failure, entry.Name)
 			firstEntryOfFailure[first] = entry.Name
 		}
 		result.Detail = result.Saw
-		if failure.FailedLine != "" && !result.FailedWithEarlier {
+		if failure.FailedLine != "" && !result.FailureAlreadyReported {
 			result.Detail += "; " + failure.FailedLine
 		}
 	}
@@ -64,10 +64,10 @@ func (r *Result) applyGradedSteps(entries []scenario.GradeCriterion, stepFailure
 // describeFailedCheck tells the learner why a step has cost the points of a grade entry.
 func describeFailedCheck(failure runner.ExpectationResult, entry string) string {
 	switch {
-	case failure.Saw == "":
+	case failure.ObservedState == "":
 		return fmt.Sprintf("the check %q failed", failure.FailedStep)
 	case failure.FailedStep == entry:
-		return failure.Saw
+		return failure.ObservedState
 	}
-	return fmt.Sprintf("the check %q failed: %s", failure.FailedStep, failure.Saw)
+	return fmt.Sprintf("the check %q failed: %s", failure.FailedStep, failure.ObservedState)
 }

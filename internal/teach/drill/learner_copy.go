@@ -14,17 +14,17 @@ import (
 
 // The keys of a drill that a learner's copy keeps. Everything else stays with the instructor.
 var (
-	// stagingKeys determine the cluster that the learner finds at the prompt.
-	stagingKeys = []string{"seed", "params", "vary", "cluster", "manifests", "files", "traffic", "steps", "clients"}
+	// clusterSetupKeys determine the cluster that the learner finds at the prompt.
+	clusterSetupKeys = []string{"seed", "params", "vary", "cluster", "manifests", "files", "traffic", "steps", "clients"}
 	// briefingKeys determine what "task" and "status" show.
 	briefingKeys = []string{"task", "timeLimit", "pass", "grade", "harm"}
 	// criterionKeys are the keys of a grade or harm entry that say what it is worth, but not how it is judged.
 	criterionKeys = []string{"name", "points", "fatal"}
 )
 
-// reduceDrill returns the YAML of a drill with only the given top-level keys. Steps lose their names, grade and harm entries
+// redactedDrillYAML returns the YAML of a drill with only the given top-level keys. Steps lose their names, grade and harm entries
 // lose their conditions, and parameters that nothing refers to any more are removed.
-func reduceDrill(s *scenario.Scenario, keys []string) *source.Node {
+func redactedDrillYAML(s *scenario.Scenario, keys []string) *source.Node {
 	root := source.Parse([]byte(s.Text), &source.Problems{}) // cannot fail: s was parsed from this text
 	keepKeys(root, keys)
 	for _, step := range itemsOf(root.Get("steps")) {
@@ -82,8 +82,8 @@ func keepOneVariant(root *source.Node, variant *scenario.Scenario) {
 	removeUnusedParams(root, "params")
 }
 
-// numberSteps names the steps by their numbers. A step without a name would be named after its command.
-func numberSteps(root *source.Node) {
+// nameStepsByNumber names the steps by their numbers. A step without a name would be named after its command.
+func nameStepsByNumber(root *source.Node) {
 	for i, step := range itemsOf(root.Get("steps")) {
 		step.Set("name", fmt.Sprintf("step %d", i+1))
 	}
@@ -129,7 +129,7 @@ func quoteText(text string) string {
 // TaskForEveryStudent returns a drill's task for display to all students, for example on a web page. If the task depends on the seed, it
 // returns a placeholder saying that the task is shown when the drill starts.
 func TaskForEveryStudent(s *scenario.Scenario) string {
-	root := reduceDrill(s, []string{"params", "vary", "task"})
+	root := redactedDrillYAML(s, []string{"params", "vary", "task"})
 	removeUnusedParams(root, "vary")
 	for _, varied := range s.Vary {
 		if len(varied.Values) > 1 && root.Get("vary").Get(varied.Name) != nil {
@@ -151,7 +151,7 @@ func anonymousName(s *scenario.Scenario, number int) string {
 // fingerprint returns a short hash of the sections that set up a drill's cluster, and of the files that its default variant reads. A
 // session records it, so the grader notices if the drill has changed since the student took it. Changes to the grading do not affect it.
 func fingerprint(s *scenario.Scenario) string {
-	return hashWithFiles(s, blockYAML(reduceDrill(s, stagingKeys)))
+	return hashWithFiles(s, blockYAML(redactedDrillYAML(s, clusterSetupKeys)))
 }
 
 // sessionFingerprint returns the SavedSession.Fingerprint of a drill's variant. It is the same for the drill and its sealed copy.
@@ -160,7 +160,7 @@ func sessionFingerprint(variant *scenario.Scenario) string {
 	if anonymousNamePattern.MatchString(variant.Name) {
 		return variant.TaskFingerprint()
 	}
-	lines := sortedSections(variant, slices.Concat(stagingKeys, []string{"task"}))
+	lines := sortedSections(variant, slices.Concat(clusterSetupKeys, []string{"task"}))
 	if variant.TimeLimit != nil {
 		lines = append(lines, "timeLimit: "+variant.TimeLimit.String())
 	}
@@ -180,9 +180,9 @@ func taskFingerprint(s *scenario.Scenario) string {
 	return fmt.Sprintf("%x", hash[:3])
 }
 
-// sortedSections returns the result of reduceDrill as sorted lines, one for each key.
+// sortedSections returns the result of redactedDrillYAML as sorted lines, one for each key.
 func sortedSections(s *scenario.Scenario, keys []string) []string {
-	root := reduceDrill(s, keys)
+	root := redactedDrillYAML(s, keys)
 	// The selected sections use no parameters, so drop the empty map.
 	if params := root.Get("params"); params != nil && len(params.MapEntries) == 0 {
 		root.Delete("params")

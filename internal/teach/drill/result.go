@@ -49,8 +49,8 @@ type Result struct {
 	// Unfinished is true if a replayed session ends without "done" and without exiting the shell. For an exam, it refers
 	// to the last drill that was started.
 	Unfinished bool `json:"-"`
-	// FailedStep is the index of the examination step that failed, or -1 if none did.
-	FailedStep int `json:"-"`
+	// FailedStepIndex is the index of the examination step that failed, or -1 if none did.
+	FailedStepIndex int `json:"-"`
 	// After is the result of the examination phase: the hidden steps after "done", and the traffic.
 	After *runner.Result `json:"-"`
 }
@@ -68,8 +68,8 @@ type CriterionResult struct {
 	DecidedAt runner.Seconds `json:"-"`
 	// StepsStarted is the number of commands or steps that had started by DecidedAt, or 0 if that is unknown.
 	StepsStarted int `json:"-"`
-	// FailedWithEarlier is set if the entry failed because of a step that an earlier entry has already reported.
-	FailedWithEarlier bool `json:"-"`
+	// FailureAlreadyReported is set if the entry failed because of a step that an earlier entry has already reported.
+	FailureAlreadyReported bool `json:"-"`
 }
 
 func criterionPoints(g *scenario.GradeCriterion) int {
@@ -91,7 +91,7 @@ func criterionResults(list []scenario.GradeCriterion, result *runner.Result) []C
 		}
 		e.Fatal = g.Fatal && !e.Held
 		if !e.Held {
-			e.Saw = cmp.Or(verdict.Saw, verdict.Detail)
+			e.Saw = cmp.Or(verdict.ObservedState, verdict.Detail)
 		}
 		all = append(all, e)
 	}
@@ -101,14 +101,14 @@ func criterionResults(list []scenario.GradeCriterion, result *runner.Result) []C
 // checkGradingSteps records whether the examination steps ended as specified. problems holds the failures of those that
 // did not.
 func (r *Result) checkGradingSteps(then []scenario.Step, problems []runner.ExpectationResult) {
-	r.FailedStep = slices.IndexFunc(then, func(s scenario.Step) bool {
+	r.FailedStepIndex = slices.IndexFunc(then, func(s scenario.Step) bool {
 		return slices.ContainsFunc(problems, func(p runner.ExpectationResult) bool { return p.FailedStep == s.Name })
 	})
-	r.Examined = r.FailedStep < 0
+	r.Examined = r.FailedStepIndex < 0
 	if r.Examined {
 		return
 	}
-	name := then[r.FailedStep].Name
+	name := then[r.FailedStepIndex].Name
 	for _, p := range problems {
 		if p.FailedStep == name {
 			r.Reason = fmt.Sprintf("the step %q after done: %s", name, p.Detail)

@@ -101,8 +101,8 @@ func seal(from scenario.Source, s *scenario.Scenario, o sealOptions) ([]byte, er
 
 // learnerYAML returns the scenario file inside a learner's copy.
 func learnerYAML(s *scenario.Scenario, o sealOptions) (string, error) {
-	root := reduceDrill(s, slices.Concat(stagingKeys, briefingKeys))
-	numberSteps(root)
+	root := redactedDrillYAML(s, slices.Concat(clusterSetupKeys, briefingKeys))
+	nameStepsByNumber(root)
 	if o.variantSeed != nil {
 		variant, err := s.ForSeed(*o.variantSeed)
 		if err != nil {

@@ -23,7 +23,7 @@ func TestEveryKeyOfADrillIsEitherCopiedOrWithheld(t *testing.T) {
 	withheld := []string{"savedBy", "level", "claims", "lesson", "duration", "try", "notes", "expect", "questions", "stage", "hints",
 		"then", "solutions", "wrong", "causes"}
 	assert.ElementsMatch(t, source.StructYAMLKeys(reflect.TypeFor[scenario.Scenario]()),
-		slices.Concat(replaced, stagingKeys, briefingKeys, withheld))
+		slices.Concat(replaced, clusterSetupKeys, briefingKeys, withheld))
 }
 
 // markedDrillYAML has the word "tell" wherever a learner's copy must leave something out.
@@ -114,7 +114,7 @@ func observeSolution(t *testing.T, s *scenario.Scenario, o Options, solution str
 	}
 	require.NoError(t, d.AdvanceToCommandTime(runner.RecordedCommand{}))
 	for _, step := range d.PartialResult().Steps {
-		seen = append(seen, fmt.Sprint(step.T, step.Ended, step.ExitCode, step.Stdout, step.Stderr))
+		seen = append(seen, fmt.Sprint(step.T, step.EndedAt, step.ExitCode, step.Stdout, step.Stderr))
 	}
 	return seen
 }

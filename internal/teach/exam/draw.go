@@ -37,17 +37,17 @@ type Catalog struct {
 	Causes map[string][]string
 }
 
-// errDeadEnd means that the drills chosen so far leave nothing for a slot.
-var errDeadEnd = errors.New("dead end")
+// errNoDrillLeft means that the drills chosen so far leave nothing for a slot.
+var errNoDrillLeft = errors.New("dead end")
 
-// Slots chooses the drills for a seed without running anything. No drill and no cause is chosen twice, unless the plan
+// ChooseSlots chooses the drills for a seed without running anything. No drill and no cause is chosen twice, unless the plan
 // gives it to every student. An incident's causes may still change when it is drawn, if it fails its verification.
-func (p *Plan) Slots(seed uint64, catalog Catalog) ([]Slot, error) {
+func (p *Plan) ChooseSlots(seed uint64, catalog Catalog) ([]Slot, error) {
 	return (&drillSearch{plan: p, catalog: catalog, seed: seed}).search(false)
 }
 
-// Draw is like Slots, but generates and verifies the incidents, which takes seconds.
-func (p *Plan) Draw(seed uint64, catalog Catalog) ([]Slot, error) {
+// ChooseVerifiedSlots is like ChooseSlots, but generates and verifies the incidents, which takes seconds.
+func (p *Plan) ChooseVerifiedSlots(seed uint64, catalog Catalog) ([]Slot, error) {
 	return (&drillSearch{plan: p, catalog: catalog, seed: seed}).search(true)
 }
 
@@ -57,16 +57,16 @@ type drillSearch struct {
 	catalog Catalog
 	seed    uint64
 
-	round    int
-	verify   bool // whether this pass verifies incidents by simulating them
-	runsLeft int
-	taken    []Slot // the drills that were chosen in this pass
-	entry    int    // the index of the entry that is being filled
+	round             int
+	verifiesIncidents bool // whether this pass verifies incidents by simulating them
+	runsLeft          int
+	chosenSlots       []Slot // the drills that were chosen in this pass
+	currentEntryIndex int    // the index of the entry that is being filled
 }
 
 // search tries round after round until all slots are filled.
 func (d *drillSearch) search(verify bool) ([]Slot, error) {
-	order, err := d.plan.entriesByChoice(d.catalog)
+	order, err := d.plan.entriesByFewestChoices(d.catalog)
 	if err != nil {
 		return nil, err
 	}
@@ -74,69 +74,71 @@ func (d *drillSearch) search(verify bool) ([]Slot, error) {
 		d.runsLeft += maxRunsPerSlot * e.Count()
 	}
 	for d.round = range maxRounds {
-		slots, err := d.fillAll(order, false)
+		slots, err := d.chooseAllSlots(order, false)
 		if err == nil && verify { // simulate the incidents only if the round could fill all slots
-			slots, err = d.fillAll(order, true)
+			slots, err = d.chooseAllSlots(order, true)
 		}
-		if !errors.Is(err, errDeadEnd) {
+		if !errors.Is(err, errNoDrillLeft) {
 			return slots, err
 		}
 	}
-	return nil, d.plan.ErrorAt(entryPath(d.entry), "the other entries leave too little for this one, since a student never gets "+
+	return nil, d.plan.ErrorAt(entryPath(d.currentEntryIndex), "the other entries leave too little for this one, since a student never gets "+
 		"a drill or a cause twice; offer more drills, or use a wider topic or level")
 }
 
-// fillAll fills the entries in the given order, and returns the slots in the order of the plan.
-func (d *drillSearch) fillAll(order []int, verify bool) ([]Slot, error) {
-	d.verify = verify
-	d.taken = nil
+// chooseAllSlots fills the entries in the given order, and returns the slots in the order of the plan.
+func (d *drillSearch) chooseAllSlots(order []int, verify bool) ([]Slot, error) {
+	d.verifiesIncidents = verify
+	d.chosenSlots = nil
 	byEntry := make([][]Slot, len(order))
-	for _, d.entry = range order {
-		e := &d.plan.Entries[d.entry]
+	for _, d.currentEntryIndex = range order {
+		e := &d.plan.Entries[d.currentEntryIndex]
 		for range e.Count() {
-			slot, err := d.fill(e)
+			slot, err := d.chooseSlot(e)
 			if err != nil {
 				return nil, err
 			}
 			slot.Points = e.Points
-			d.taken = append(d.taken, slot)
-			byEntry[d.entry] = append(byEntry[d.entry], slot)
+			d.chosenSlots = append(d.chosenSlots, slot)
+			byEntry[d.currentEntryIndex] = append(byEntry[d.currentEntryIndex], slot)
 		}
 	}
 	return slices.Concat(byEntry...), nil
 }
 
-// fill returns the first candidate for an entry that has nothing in common with the drills chosen so far.
-func (d *drillSearch) fill(e *Entry) (Slot, error) {
+// chooseSlot returns the first candidate for an entry that has nothing in common with the drills chosen so far.
+func (d *drillSearch) chooseSlot(e *Entry) (Slot, error) {
 	for _, name := range d.candidates(e) {
-		slot, err := d.describe(name)
+		slot, err := d.unverifiedSlot(name)
 		if err != nil {
-			return Slot{}, d.plan.ErrorAt(entryPath(d.entry), "%v", err)
+			return Slot{}, d.plan.ErrorAt(entryPath(d.currentEntryIndex), "%v", err)
 		}
-		if e.IsDrawn() && d.repeats(slot) {
+		if e.IsRandomized() && d.overlapsChosenSlots(slot) {
 			continue
 		}
-		if !d.verify || !incident.IsName(name) {
+		if !d.verifiesIncidents || !incident.IsName(name) {
 			return slot, nil
 		}
 		if d.runsLeft == 0 {
-			return Slot{}, d.plan.ErrorAt(entryPath(d.entry), "too many incidents failed their verification or repeated a cause")
+			return Slot{}, d.plan.ErrorAt(entryPath(d.currentEntryIndex), "too many incidents failed their verification or repeated a cause")
 		}
 		d.runsLeft--
 		slot, err = d.generateIncident(name)
-		if err != nil && (!e.IsDrawn() || d.runsLeft == 0) {
-			return Slot{}, d.plan.ErrorAt(entryPath(d.entry), "%v", err)
+		if err != nil && (!e.IsRandomized() || d.runsLeft == 0) {
+			return Slot{}, d.plan.ErrorAt(entryPath(d.currentEntryIndex), "%v", err)
 		}
-		if err == nil && (!e.IsDrawn() || !d.repeats(slot)) {
+		if err == nil && (!e.IsRandomized() || !d.overlapsChosenSlots(slot)) {
 			return slot, nil
 		}
 	}
-	return Slot{}, errDeadEnd
+	return Slot{}, errNoDrillLeft
 }
 
 // candidates returns the names of the drills that may fill the current entry, in an order that depends on the seed.
 func (d *drillSearch) candidates(e *Entry) []string {
-	hash := func(candidate any) uint64 { return d.plan.keyedSeed("slot", d.seed, d.entry, d.round, candidate) }
+	hash := func(candidate any) uint64 {
+		return d.plan.keyedSeed("slot", d.seed, d.currentEntryIndex, d.round, candidate)
+	}
 	if e.Drill != RandomDrill {
 		return slices.SortedStableFunc(slices.Values(e.Names()), func(a, b string) int { return cmp.Compare(hash(a), hash(b)) })
 	}
@@ -152,8 +154,8 @@ func (p *Plan) request(e *Entry, seed uint64) incident.Request {
 	return incident.Request{Seed: seed, Level: e.Level, Topic: e.Topic, CauseFolder: p.CauseFolder}
 }
 
-// describe returns a drill with its causes, without running it.
-func (d *drillSearch) describe(name string) (Slot, error) {
+// unverifiedSlot returns a drill with its causes, without running it.
+func (d *drillSearch) unverifiedSlot(name string) (Slot, error) {
 	if !incident.IsName(name) {
 		return Slot{Drill: name, Causes: d.catalog.Causes[name]}, nil
 	}
@@ -161,7 +163,7 @@ func (d *drillSearch) describe(name string) (Slot, error) {
 	if err != nil {
 		return Slot{}, err
 	}
-	causes, err := d.catalog.Library.FirstChoice(request)
+	causes, err := d.catalog.Library.FirstCandidateCauses(request)
 	return Slot{Drill: name, Causes: causes}, err
 }
 
@@ -171,7 +173,7 @@ func (d *drillSearch) generateIncident(name string) (Slot, error) {
 	if err != nil {
 		return Slot{}, err
 	}
-	from, err := d.catalog.Library.Draw(request)
+	from, err := d.catalog.Library.Generate(request)
 	if err != nil {
 		return Slot{}, err
 	}
@@ -191,22 +193,23 @@ func CauseNames(s *scenario.Scenario) []string {
 	return names
 }
 
-// repeats reports whether the drill or one of its causes has already been chosen.
-func (d *drillSearch) repeats(slot Slot) bool {
-	return slices.ContainsFunc(d.taken, func(other Slot) bool {
+// overlapsChosenSlots reports whether the drill or one of its causes has already been chosen.
+func (d *drillSearch) overlapsChosenSlots(slot Slot) bool {
+	return slices.ContainsFunc(d.chosenSlots, func(other Slot) bool {
 		isShared := func(cause string) bool { return slices.Contains(other.Causes, cause) }
 		return other.Drill == slot.Drill || slices.ContainsFunc(slot.Causes, isShared)
 	})
 }
 
-// choices returns the number of possible root causes for each entry. Each drill that an entry names explicitly counts as one cause.
-func (p *Plan) choices(catalog Catalog) ([]int, error) {
+// possibleCauseCounts returns the number of possible root causes for each entry. Each drill that an entry names explicitly counts as one
+// cause.
+func (p *Plan) possibleCauseCounts(catalog Catalog) ([]int, error) {
 	counts := make([]int, len(p.Entries))
 	for i := range p.Entries {
 		e := &p.Entries[i]
 		counts[i] = len(e.Names())
 		if e.Drill == RandomDrill {
-			causes, err := catalog.Library.Possible(p.request(e, 1))
+			causes, err := catalog.Library.PossibleCauses(p.request(e, 1))
 			if err != nil {
 				return nil, p.ErrorAt(entryPath(i), "%v", err)
 			}
@@ -216,17 +219,17 @@ func (p *Plan) choices(catalog Catalog) ([]int, error) {
 	return counts, nil
 }
 
-// entriesByChoice returns the indexes of the entries in the order in which they are filled: first those that every student
+// entriesByFewestChoices returns the indexes of the entries in the order in which they are filled: first those that every student
 // gets, then the others from the fewest choices to the most.
-func (p *Plan) entriesByChoice(catalog Catalog) ([]int, error) {
-	counts, err := p.choices(catalog)
+func (p *Plan) entriesByFewestChoices(catalog Catalog) ([]int, error) {
+	counts, err := p.possibleCauseCounts(catalog)
 	if err != nil {
 		return nil, err
 	}
 	order := make([]int, len(p.Entries))
 	for i := range order {
 		order[i] = i
-		if !p.Entries[i].IsDrawn() {
+		if !p.Entries[i].IsRandomized() {
 			counts[i] = 0
 		}
 	}
@@ -236,7 +239,7 @@ func (p *Plan) entriesByChoice(catalog Catalog) ([]int, error) {
 
 // VarietyWarnings returns a warning for each entry that has so few possible causes that students can share their answers.
 func (p *Plan) VarietyWarnings(catalog Catalog) ([]source.Problem, error) {
-	counts, err := p.choices(catalog)
+	counts, err := p.possibleCauseCounts(catalog)
 	if err != nil {
 		return nil, err
 	}

@@ -28,7 +28,7 @@ func drawClass(t *testing.T, plan *Plan, catalog Catalog) [][]Slot {
 	t.Helper()
 	var class [][]Slot
 	for i := range 30 {
-		slots, err := plan.Slots(plan.SeedFor(fmt.Sprint("student-", i)), catalog)
+		slots, err := plan.ChooseSlots(plan.SeedFor(fmt.Sprint("student-", i)), catalog)
 		require.NoError(t, err)
 		class = append(class, slots)
 	}
@@ -63,7 +63,7 @@ func TestAtMostTwoOfThirtyClassmatesGetTheSameCauses(t *testing.T) {
 func TestDrawsDependOnTheSecretTheExamAndTheStudent(t *testing.T) {
 	plan, catalog := readPlan(t, testSecret+"drills: [{drill: random, points: 1}]")
 	draw := func(p Plan, student string) string {
-		slots, err := p.Slots(p.SeedFor(student), catalog)
+		slots, err := p.ChooseSlots(p.SeedFor(student), catalog)
 		require.NoError(t, err)
 		return slots[0].Drill
 	}
@@ -76,7 +76,7 @@ func TestDrawsDependOnTheSecretTheExamAndTheStudent(t *testing.T) {
 
 	// Students see their seeds, which must not be enough to repeat the draw.
 	otherSecret.Secret = ""
-	guessed, err := otherSecret.Slots(plan.SeedFor("ann"), catalog)
+	guessed, err := otherSecret.ChooseSlots(plan.SeedFor("ann"), catalog)
 	require.NoError(t, err)
 	assert.NotEqual(t, anns, guessed[0].Drill)
 }
@@ -116,7 +116,7 @@ func TestPickedDrillsNeverRepeat(t *testing.T) {
 
 func TestEntriesThatLeaveNothingForEachOtherAreAnError(t *testing.T) {
 	plan, catalog := readPlan(t, "drills:\n  - {drill: a, points: 1}\n  - {pick: 2, from: [a, b], points: 1}")
-	_, err := plan.Slots(1, catalog)
+	_, err := plan.ChooseSlots(1, catalog)
 	assert.ErrorContains(t, err, "exam.yaml:5:5: the other entries leave too little for this one")
 }
 
@@ -133,7 +133,7 @@ func TestSlotsWithFewerThanFiveCausesGetAWarning(t *testing.T) {
 	assert.Contains(t, warnings[1].String(), "exam.yaml:7:5: this slot has fewer than five possible causes (1)")
 
 	for _, topic := range incident.Topics() {
-		possible, err := catalog.Library.Possible(incident.Request{Topic: topic, Level: "beginner"})
+		possible, err := catalog.Library.PossibleCauses(incident.Request{Topic: topic, Level: "beginner"})
 		if err != nil {
 			continue // the topic has only harder causes
 		}

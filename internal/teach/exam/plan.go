@@ -3,7 +3,7 @@
 // A draw depends only on the file, the library of causes and a seed. With a secret, a student's seed and everything that
 // is drawn from it are keyed hashes, which only the instructor can compute. Package drill runs, seals and grades what was drawn.
 //
-// Start reading at Read and Plan.Draw.
+// Start reading at Read and Plan.ChooseVerifiedSlots.
 package exam
 
 import (
@@ -50,8 +50,8 @@ type Entry struct {
 	LearnerCopy string   `yaml:"sealed" doc:"in a learner's copy: the drill, as ksim seal writes it"`
 }
 
-// IsDrawn reports whether students get different drills for the entry.
-func (e *Entry) IsDrawn() bool { return e.Drill == RandomDrill || e.Pick > 0 }
+// IsRandomized reports whether students get different drills for the entry.
+func (e *Entry) IsRandomized() bool { return e.Drill == RandomDrill || e.Pick > 0 }
 
 // Count returns how many drills a student gets for the entry.
 func (e *Entry) Count() int { return max(e.Pick, 1) }
@@ -85,8 +85,8 @@ func Read(file string, data []byte) (*Plan, error) {
 // validator checks a decoded exam file.
 type validator struct {
 	*source.Decoder
-	plan  *Plan
-	fixed []string // the drills seen so far that are assigned to every student
+	plan        *Plan
+	fixedDrills []string // the drills seen so far that are assigned to every student
 }
 
 // check reports a problem at a decoded field unless a requirement holds.
@@ -130,7 +130,7 @@ func (v *validator) checkEntry(e *Entry) {
 	v.check(e.Points > 0, &e.Points, "points: %d, want a number above 0", e.Points)
 	v.check(e.Points <= scenario.MaxPoints, &e.Points, "points: %d, want at most %d", e.Points, scenario.MaxPoints)
 	isSealed := e.LearnerCopy != ""
-	v.check(isSealed == v.plan.IsLearnerCopy() && !(isSealed && e.IsDrawn()), e,
+	v.check(isSealed == v.plan.IsLearnerCopy() && !(isSealed && e.IsRandomized()), e,
 		"sealed: in a learner's copy every entry is one sealed drill, and in the instructor's file none is")
 	if e.Drill != RandomDrill {
 		v.check(!v.has(&e.Topic), &e.Topic, "topic: works only with drill: %s", RandomDrill)
@@ -146,8 +146,8 @@ func (v *validator) checkEntry(e *Entry) {
 		v.check(false, e, "drill is missing: a built-in drill, a file, or %s; or use {pick: N, from: [NAME, ...]}", RandomDrill)
 	case e.Drill != RandomDrill:
 		v.checkName("drill", &e.Drill)
-		v.check(!slices.Contains(v.fixed, e.Drill), &e.Drill, "drill: %s is in this exam twice", e.Drill)
-		v.fixed = append(v.fixed, e.Drill)
+		v.check(!slices.Contains(v.fixedDrills, e.Drill), &e.Drill, "drill: %s is in this exam twice", e.Drill)
+		v.fixedDrills = append(v.fixedDrills, e.Drill)
 	}
 }
 
@@ -191,14 +191,16 @@ func (p *Plan) HasIncidents() bool {
 	})
 }
 
-// HasDraws reports whether students get different drills, and not only different variants.
-func (p *Plan) HasDraws() bool {
-	return slices.ContainsFunc(p.Entries, func(e Entry) bool { return e.IsDrawn() })
+// HasRandomizedEntries reports whether students get different drills, and not only different variants.
+func (p *Plan) HasRandomizedEntries() bool {
+	return slices.ContainsFunc(p.Entries, func(e Entry) bool { return e.IsRandomized() })
 }
 
 // NeedsInstructor reports whether a student's drills can be determined only with the instructor's file. If not, one
 // learner's copy can give each student their own variants.
-func (p *Plan) NeedsInstructor() bool { return p.Secret != "" || p.HasDraws() || p.HasIncidents() }
+func (p *Plan) NeedsInstructor() bool {
+	return p.Secret != "" || p.HasRandomizedEntries() || p.HasIncidents()
+}
 
 // ProblemAt returns a problem at a path in the exam's file, such as drills[2].topic.
 func (p *Plan) ProblemAt(path, format string, args ...any) source.Problem {

@@ -61,7 +61,7 @@ func (p *Plan) PageToken(student string) string {
 func (p *Plan) SecretWarnings() []source.Problem {
 	const advice = "want secret: with random text, such as the output of openssl rand -hex 16"
 	switch {
-	case p.Secret == "" && p.HasDraws():
+	case p.Secret == "" && p.HasRandomizedEntries():
 		return []source.Problem{p.ProblemAt("exam", "this exam has no secret, so students can work out their drills in advance, "+
 			"and a hand-in can choose its own; %s", advice)}
 	case p.Secret != "" && len(p.Secret) < minSecretLength:

@@ -42,7 +42,7 @@ func matchPath(class []rosterEntry, parts []string, shared int) []rosterEntry {
 	for i, folder := range parts[:max(len(parts)-1, 0)] {
 		found := matchStudents(class, []string{folder})
 		if !platformPartPattern.MatchString(folder) {
-			found = slices.DeleteFunc(found, func(c rosterEntry) bool { return i < shared || isOnlyShortNumberOf(folder, c) })
+			found = slices.DeleteFunc(found, func(c rosterEntry) bool { return i < shared || matchesOnlyByShortNumber(folder, c) })
 		}
 		if len(found) == 0 {
 			continue
@@ -58,9 +58,9 @@ func matchPath(class []rosterEntry, parts []string, shared int) []rosterEntry {
 // shortNumberPattern matches numbers that are common in the names of folders.
 var shortNumberPattern = regexp.MustCompile(`^\d{1,3}$`)
 
-// isOnlyShortNumberOf reports whether a folder matches a student only by a short number among other words. The folder
+// matchesOnlyByShortNumber reports whether a folder matches a student only by a short number among other words. The folder
 // "group 7" does not belong to the student with the ID 7.
-func isOnlyShortNumberOf(folder string, c rosterEntry) bool {
+func matchesOnlyByShortNumber(folder string, c rosterEntry) bool {
 	hasOtherMatch := slices.ContainsFunc(c.aliases(), func(id string) bool {
 		return sameName(id, folder) || hasWord(folder, id) && !shortNumberPattern.MatchString(id)
 	})
@@ -216,11 +216,11 @@ func argumentsHaveOnlyGenericNames(all []*submission) bool {
 	for _, h := range all {
 		name, _ := splitAttemptNumbers(h.pathParts[len(h.pathParts)-1])
 		switch {
-		case h.folderArgument == 0 || !h.hasSubmissionExtension():
+		case h.folderArgPosition == 0 || !h.hasSubmissionExtension():
 		case len(h.pathParts) == 1 && containsName(genericFileNames, name):
-			generic = append(generic, h.folderArgument)
+			generic = append(generic, h.folderArgPosition)
 		default:
-			named = append(named, h.folderArgument)
+			named = append(named, h.folderArgPosition)
 		}
 	}
 	generic = slices.DeleteFunc(generic, func(argument int) bool { return slices.Contains(named, argument) })
@@ -236,7 +236,7 @@ func (o *Options) identifySubmitters(s *cli.Streams, class []rosterEntry, all []
 		}
 	}
 	shared := sharedFolderCount(all)
-	contested := contestedStudents(class, all)
+	contested := ambiguousStudentIDs(class, all)
 	for _, h := range all {
 		// Do not match a student by an ID that occurs in several people's folder names, unless the file name has it too.
 		known := slices.DeleteFunc(slices.Clone(class), func(c rosterEntry) bool {
@@ -303,9 +303,9 @@ func personInFolder(folder string) string {
 	return ""
 }
 
-// contestedStudents returns the IDs of the students who are listed without a name, and whose ID is a word in the names of several
+// ambiguousStudentIDs returns the IDs of the students who are listed without a name, and whose ID is a word in the names of several
 // people on the platform, as "martin" is in "Martin Weber" and "Paul Martin".
-func contestedStudents(class []rosterEntry, all []*submission) map[string]bool {
+func ambiguousStudentIDs(class []rosterEntry, all []*submission) map[string]bool {
 	contested := map[string]bool{}
 	for _, c := range class {
 		var people []string

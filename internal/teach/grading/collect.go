@@ -16,21 +16,21 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// collection holds what was found in the files and folders on the command line.
-type collection struct {
-	submissions []*submission // in the order of the arguments, and sorted by name within each folder
-	hidden      []string      // hidden files and folders that might hold a student's work
-	reports     []string      // pages that an earlier ksim grade has written
-	empty       []string      // arguments that are folders without submissions
+// collectedFiles holds what was found in the files and folders on the command line.
+type collectedFiles struct {
+	submissions        []*submission // in the order of the arguments, and sorted by name within each folder
+	hiddenPaths        []string      // hidden files and folders that might hold a student's work
+	earlierReportPaths []string      // pages that an earlier ksim grade has written
+	emptyFolders       []string      // arguments that are folders without submissions
 
-	words []string        // the files and folders named on the command line
-	own   []string        // the instructor's files
-	seen  map[string]bool // the absolute paths of the files already added
+	args            []string        // the files and folders named on the command line
+	instructorFiles []string        // the instructor's files
+	seen            map[string]bool // the absolute paths of the files already added
 }
 
 // collectSubmissions lists the session files in the given files and folders, each once. It skips the instructor's own files.
-func collectSubmissions(words []string, own ...string) (*collection, error) {
-	c := &collection{words: words, own: own, seen: map[string]bool{}}
+func collectSubmissions(words []string, own ...string) (*collectedFiles, error) {
+	c := &collectedFiles{args: words, instructorFiles: own, seen: map[string]bool{}}
 	infos := make([]fs.FileInfo, len(words))
 	for i, word := range words {
 		var err error
@@ -41,10 +41,10 @@ func collectSubmissions(words []string, own ...string) (*collection, error) {
 	// Leading folders that all arguments share cannot identify a student, so they are dropped.
 	common := 0
 	if slices.ContainsFunc(infos, fs.FileInfo.IsDir) {
-		common = commonNameCount(words)
+		common = commonPathSegmentCount(words)
 	}
 	for i, word := range words {
-		argumentParts := pathNames(word)[common:]
+		argumentParts := pathSegments(word)[common:]
 		if !infos[i].IsDir() {
 			c.add(&submission{File: word, pathParts: pathElements(filepath.Join(argumentParts...)), Written: infos[i].ModTime()})
 		} else if err := c.addFolder(i, argumentParts); err != nil {
@@ -54,17 +54,17 @@ func collectSubmissions(words []string, own ...string) (*collection, error) {
 	return c, nil
 }
 
-// pathNames returns the names of the folders and the file in a path, without "." and "..".
-func pathNames(path string) []string {
+// pathSegments returns the names of the folders and the file in a path, without "." and "..".
+func pathSegments(path string) []string {
 	names := strings.Split(filepath.ToSlash(filepath.Clean(path)), "/")
 	return slices.DeleteFunc(names, func(name string) bool { return name == "" || name == "." || name == ".." })
 }
 
-// commonNameCount returns how many leading names all paths have in common.
-func commonNameCount(paths []string) int {
-	common := pathNames(paths[0])
+// commonPathSegmentCount returns how many leading names all paths have in common.
+func commonPathSegmentCount(paths []string) int {
+	common := pathSegments(paths[0])
 	for _, path := range paths[1:] {
-		names := pathNames(path)
+		names := pathSegments(path)
 		n := 0
 		for n < min(len(common), len(names)) && common[n] == names[n] {
 			n++
@@ -76,23 +76,23 @@ func commonNameCount(paths []string) int {
 
 // addFolder adds the files in and below the folder that is argument i. argumentParts are the names in its path that set it apart from
 // the other arguments.
-func (c *collection) addFolder(i int, argumentParts []string) error {
-	word := c.words[i]
+func (c *collectedFiles) addFolder(i int, argumentParts []string) error {
+	word := c.args[i]
 	folder := word + string(filepath.Separator) // the separator makes WalkDir follow a symlink to a folder
 	isEmpty := true
-	hiddenBefore := len(c.hidden)
+	hiddenBefore := len(c.hiddenPaths)
 	err := filepath.WalkDir(folder, func(path string, e fs.DirEntry, err error) error {
 		if path == folder {
 			return err
 		}
 		below, _ := filepath.Rel(folder, path) // cannot fail: path is inside folder
-		h := &submission{File: path, argumentParts: argumentParts, folderArgument: i + 1, pathParts: pathElements(below)}
+		h := &submission{File: path, argumentParts: argumentParts, folderArgPosition: i + 1, pathParts: pathElements(below)}
 		switch {
 		case err != nil:
 			h.Error = files.ErrorTextWithoutPath(err)
 		case strings.HasPrefix(e.Name(), "."):
-			if !isToolFile(e.Name()) && files.WouldOverwrite(path, c.words) == "" {
-				c.hidden = append(c.hidden, path)
+			if !isToolFile(e.Name()) && files.WouldOverwrite(path, c.args) == "" {
+				c.hiddenPaths = append(c.hiddenPaths, path)
 			}
 			if e.IsDir() {
 				return filepath.SkipDir
@@ -102,7 +102,7 @@ func (c *collection) addFolder(i int, argumentParts []string) error {
 			return nil
 		case !e.Type().IsRegular(): // a student could point a symlink at any file
 			h.Error = "not a regular file, but a link or a device"
-		case files.WouldOverwrite(path, c.own) != "":
+		case files.WouldOverwrite(path, c.instructorFiles) != "":
 			return nil
 		}
 		if info, err := e.Info(); err == nil {
@@ -112,14 +112,14 @@ func (c *collection) addFolder(i int, argumentParts []string) error {
 		c.add(h)
 		return nil
 	})
-	if err == nil && isEmpty && len(c.hidden) == hiddenBefore {
-		c.empty = append(c.empty, word)
+	if err == nil && isEmpty && len(c.hiddenPaths) == hiddenBefore {
+		c.emptyFolders = append(c.emptyFolders, word)
 	}
 	return err
 }
 
 // add adds a file, unless it was named before or is a report.
-func (c *collection) add(h *submission) {
+func (c *collectedFiles) add(h *submission) {
 	// Do not resolve symlinks. Otherwise, a student's link to a classmate's folder would get the classmate's files skipped as duplicates.
 	path, err := filepath.Abs(h.File)
 	if err != nil {
@@ -130,7 +130,7 @@ func (c *collection) add(h *submission) {
 	}
 	c.seen[path] = true
 	if h.Error == "" && isGradingReport(h.File) {
-		c.reports = append(c.reports, h.File)
+		c.earlierReportPaths = append(c.earlierReportPaths, h.File)
 	} else {
 		c.submissions = append(c.submissions, h)
 	}
@@ -157,17 +157,17 @@ func isGradingReport(path string) bool {
 }
 
 // reportSkipped prints the files and folders that were skipped. It returns an error if nothing is left to grade.
-func (c *collection) reportSkipped(s *cli.Streams) error {
-	noteIgnored(s, "hidden", c.hidden)
-	noteIgnored(s, "reports of ksim grade", c.reports)
+func (c *collectedFiles) reportSkipped(s *cli.Streams) error {
+	noteIgnored(s, "hidden", c.hiddenPaths)
+	noteIgnored(s, "reports of ksim grade", c.earlierReportPaths)
 	if len(c.submissions) > 0 {
-		noteIgnored(s, "folders without submissions", c.empty)
+		noteIgnored(s, "folders without submissions", c.emptyFolders)
 		return nil
 	}
-	if len(c.empty) > 0 {
-		return fmt.Errorf("%s: there is no file in this folder", c.empty[0])
+	if len(c.emptyFolders) > 0 {
+		return fmt.Errorf("%s: there is no file in this folder", c.emptyFolders[0])
 	}
-	return fmt.Errorf("%s: there is no file to grade", layout.JoinTruncatedList(c.words, 5))
+	return fmt.Errorf("%s: there is no file to grade", layout.JoinTruncatedList(c.args, 5))
 }
 
 // noteIgnored prints a note listing the ignored paths, if there are any. what gives the reason, such as "hidden".

@@ -91,7 +91,7 @@ func TestHiddenFilesAreReportedUnlessToolsLeaveThem(t *testing.T) {
 	found, err := collectSubmissions([]string{"."})
 	require.NoError(t, err)
 	assert.Len(t, found.submissions, 1)
-	assert.Equal(t, []string{".cyd.yaml", ".late"}, found.hidden)
+	assert.Equal(t, []string{".cyd.yaml", ".late"}, found.hiddenPaths)
 }
 
 func TestALinkDoesNotHideAClassmatesFile(t *testing.T) {

@@ -28,9 +28,9 @@ func normalizeCommand(command string) string {
 	return strings.TrimSuffix(strings.Join(words, " "), ";")
 }
 
-// flagCopies finds sessions with the same or nearly the same commands, and adds a note for the instructor if a coincidence
+// flagPlagiarism finds sessions with the same or nearly the same commands, and adds a note for the instructor if a coincidence
 // is unlikely.
-func flagCopies(all []*submission) {
+func flagPlagiarism(all []*submission) {
 	rare := rareCommands(all)
 	for i, h := range all {
 		others := func(matches func(j int) bool) *submission {
@@ -43,17 +43,20 @@ func flagCopies(all []*submission) {
 		}
 		if twin := others(func(j int) bool { return h.Typed != "" && all[j].Typed == h.Typed }); twin != nil {
 			h.IdenticalToStudent = cmp.Or(h.IdenticalToStudent, twin.Student)
-			if len(h.OwnCommands) >= minCommandsForPlagiarism {
+			if len(h.CommandsNotInSolutions) >= minCommandsForPlagiarism {
 				h.copiedFrom = twin.Student
 				h.addNote("the same lines as %s", twin.Student)
 			}
 			continue
 		}
-		if similar := others(func(j int) bool { return areNearCopies(h.OwnCommands, all[j].OwnCommands, rare[i], rare[j]) }); similar != nil {
+		if similar := others(func(j int) bool {
+			return areNearCopies(h.CommandsNotInSolutions, all[j].CommandsNotInSolutions, rare[i], rare[j])
+		}); similar != nil {
 			h.copiedFrom = similar.Student
 			h.IdenticalToStudent = cmp.Or(h.IdenticalToStudent, similar.Student)
-			h.addNote("shares %d commands with %s, out of %d that are in no solution", countShared(h.OwnCommands, similar.OwnCommands),
-				similar.Student, len(h.OwnCommands))
+			h.addNote("shares %d commands with %s, out of %d that are in no solution",
+				countShared(h.CommandsNotInSolutions, similar.CommandsNotInSolutions),
+				similar.Student, len(h.CommandsNotInSolutions))
 		}
 	}
 }
@@ -61,7 +64,7 @@ func flagCopies(all []*submission) {
 // flagCopiesOfEarlierAttempts adds a note to each graded file that has the same commands as another student's superseded attempt.
 func flagCopiesOfEarlierAttempts(counting, attempts []*submission) {
 	for _, h := range counting {
-		if h.copiedFrom != "" || len(h.OwnCommands) < minCommandsForPlagiarism {
+		if h.copiedFrom != "" || len(h.CommandsNotInSolutions) < minCommandsForPlagiarism {
 			continue
 		}
 		i := slices.IndexFunc(attempts, func(other *submission) bool { return other.Typed == h.Typed && !sameName(other.Student, h.Student) })
@@ -78,14 +81,14 @@ func flagCopiesOfEarlierAttempts(counting, attempts []*submission) {
 func rareCommands(all []*submission) [][]string {
 	typedBy := map[string]int{}
 	for _, h := range all {
-		for _, command := range h.OwnCommands {
+		for _, command := range h.CommandsNotInSolutions {
 			typedBy[command]++
 		}
 	}
 	few := max(len(all)/4, 3)
 	rare := make([][]string, len(all))
 	for i, h := range all {
-		rare[i] = slices.DeleteFunc(slices.Clone(h.OwnCommands), func(command string) bool { return typedBy[command] > few })
+		rare[i] = slices.DeleteFunc(slices.Clone(h.CommandsNotInSolutions), func(command string) bool { return typedBy[command] > few })
 	}
 	return rare
 }

@@ -8,9 +8,9 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// drawExams draws the drills for each readable submission. It runs in the main process, so it does not count toward a worker's CPU limit.
-// That is safe because the only value that it takes from a session is the seed.
-func drawExams(work *cli.Executor, exam *cli.ExamFile, all []*submission) error {
+// chooseExamDrills draws the drills for each readable submission. It runs in the main process, so it does not count toward a worker's CPU
+// limit. That is safe because the only value that it takes from a session is the seed.
+func chooseExamDrills(work *cli.Executor, exam *cli.ExamFile, all []*submission) error {
 	return work.ForEachParallel(len(all), "exams", func(i int) error {
 		h := all[i]
 		if h.Error != "" {
@@ -19,7 +19,7 @@ func drawExams(work *cli.Executor, exam *cli.ExamFile, all []*submission) error 
 		}
 		h.Seed = h.examSeed(exam)
 		var err error
-		if h.slots, err = exam.DrawSlots(h.Seed); err != nil {
+		if h.slots, err = exam.ChooseSlotsForSeed(h.Seed); err != nil {
 			result := h.Result
 			h.setInternalError(err)
 			h.Result = result

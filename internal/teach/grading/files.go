@@ -125,9 +125,9 @@ func orderCaveat(last *submission, files []*submission) string {
 	for _, other := range files {
 		switch {
 		case other == last || other.kind() != last.kind() || other.Score == last.Score || compareSubmissionTimes(last, other) != 0:
-		case other.folderArgument > last.folderArgument && last.folderArgument > 0:
+		case other.folderArgPosition > last.folderArgPosition && last.folderArgPosition > 0:
 			return ", by its number, although another is in a later folder; remove the one that should not count"
-		case other.folderArgument == last.folderArgument && compareAttempts(last, other) == 0:
+		case other.folderArgPosition == last.folderArgPosition && compareAttempts(last, other) == 0:
 			return ", although the names do not show which is the last"
 		}
 	}

@@ -90,9 +90,10 @@ func TestOnlyLongIdenticalSessionsAreFlagged(t *testing.T) {
 		var all []*submission
 		// any order: every matching pair is found
 		for student, typed := range map[string]string{"ann": "a", "bob": "a", "cyd": "b"} {
-			all = append(all, &submission{workerResult: workerResult{Result: &drill.Result{Student: student}, Typed: typed, OwnCommands: commandsOf(typed, own)}})
+			all = append(all, &submission{workerResult: workerResult{Result: &drill.Result{Student: student}, Typed: typed,
+				CommandsNotInSolutions: commandsOf(typed, own)}})
 		}
-		flagCopies(all)
+		flagPlagiarism(all)
 		for _, h := range all {
 			other := map[string]string{"ann": "bob", "bob": "ann"}[h.Student]
 			assert.Equal(t, other, h.IdenticalToStudent)
@@ -106,7 +107,7 @@ func TestACopyOfAnEarlierAttemptIsFlagged(t *testing.T) {
 	attempts := resolveAuthors(t, &Options{}, nil, testFile{"ann.yaml", "ann", "ann"}, testFile{"ann-2.yaml", "ann", "ann"},
 		testFile{"bob.yaml", "bob", "bob"})
 	for i, typed := range []string{"first", "second", "first"} {
-		attempts[i].Typed, attempts[i].OwnCommands = typed, commandsOf(typed, minCommandsForPlagiarism)
+		attempts[i].Typed, attempts[i].CommandsNotInSolutions = typed, commandsOf(typed, minCommandsForPlagiarism)
 	}
 	flagCopiesOfEarlierAttempts(attempts[1:], attempts)
 	assert.Empty(t, attempts[1].Notes)
@@ -139,14 +140,14 @@ func TestNearCopiesAreFoundByWhatTheyShare(t *testing.T) {
 		var all []*submission
 		add := func(student string, commands []string) {
 			all = append(all, &submission{workerResult: workerResult{Result: &drill.Result{Student: student},
-				Typed: strings.Join(commands, "\n"), OwnCommands: slices.Sorted(slices.Values(commands))}})
+				Typed: strings.Join(commands, "\n"), CommandsNotInSolutions: slices.Sorted(slices.Values(commands))}})
 		}
 		add("ann", slices.Concat(usual, anns))
 		add("bob", test.bob)
 		for _, other := range commandsOf("student", 10) {
 			add(other, slices.Concat(usual, commandsOf(other, 5)))
 		}
-		flagCopies(all)
+		flagPlagiarism(all)
 		assert.Equal(t, test.isCopy, all[0].copiedFrom == "bob", name)
 		assert.Equal(t, test.isCopy, all[1].copiedFrom == "ann", name)
 		for _, other := range all[2:] {

@@ -60,7 +60,7 @@ type submission struct {
 	// the folder names in the argument that the file was found in, except those that all arguments have in common
 	argumentParts []string
 	// 1-based position of the command-line folder that contains the file; 0 if the file was named directly
-	folderArgument int
+	folderArgPosition int
 	// the folder names and the file name (without extension) that are matched against the class list; they begin with argumentParts if
 	// those may name a student
 	pathParts         []string
@@ -88,10 +88,10 @@ type workerResult struct {
 	IsEmpty               bool   `json:"-"`              // the session has no command for the cluster
 	LacksFingerprint      bool   `json:"-"`              // see drill.SavedSession.LacksFingerprint
 	// the distinct commands in Typed that appear in no solution, normalized and sorted
-	OwnCommands []string           `json:"-"`
-	Debriefs    []*debrief.Debrief `json:"debriefs,omitempty" text:"-"` // one per drill; empty unless the output includes debriefs
-	Anomalies   []string           `json:"-"`                           // signs that the session may be incomplete or unusual
-	Error       string             `json:"error,omitempty"`             // why the session could not be replayed; its score is then 0
+	CommandsNotInSolutions []string           `json:"-"`
+	Debriefs               []*debrief.Debrief `json:"debriefs,omitempty" text:"-"` // one per drill; empty unless the output includes debriefs
+	Anomalies              []string           `json:"-"`                           // signs that the session may be incomplete or unusual
+	Error                  string             `json:"error,omitempty"`             // why the session could not be replayed; its score is then 0
 	// ksim failed to replay the session, through no fault of the student
 	ReplayFailed bool `json:"-"`
 }
@@ -127,8 +127,8 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 	if err := o.identifySubmitters(s, class, all); err != nil {
 		return err
 	}
-	g := &grader{Options: o, work: &cli.Executor{Streams: s}, scenario: scenario, exam: exam}
-	release := g.work.StopGracefully()
+	g := &grader{Options: o, executor: &cli.Executor{Streams: s}, scenario: scenario, exam: exam}
+	release := g.executor.StopGracefully()
 	defer release()
 	err = g.gradeAll(class, all)
 	for _, h := range all {
@@ -142,7 +142,7 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 	noteIgnored(s, "not sessions", others)
 	attempts := all
 	all = latestPerStudent(attempts)
-	flagCopies(all)
+	flagPlagiarism(all)
 	flagCopiesOfEarlierAttempts(all, attempts)
 	if o.wantsDebriefs(exam != nil) {
 		if err := g.addDebriefs(all); err != nil {

@@ -14,7 +14,7 @@ import (
 // These scores are not final, because an ungraded file may be a student's later attempt.
 func (g *grader) endEarly(all []*submission, err error) error {
 	err = cli.InternalError(err)
-	if g.work.StopReason() == nil {
+	if g.executor.StopReason() == nil {
 		return err
 	}
 	finished := []*submission{}
@@ -42,5 +42,5 @@ func (g *grader) endEarly(all []*submission, err error) error {
 		page.Table(rows)
 		return nil
 	}
-	return g.work.ReportPartial(g.Output, cli.PartialResult{Summary: summary, Finished: finished, WriteText: writeText}, err)
+	return g.executor.ReportPartial(g.Output, cli.PartialResult{Summary: summary, FinishedResults: finished, WriteText: writeText}, err)
 }

@@ -64,7 +64,7 @@ type workerTask struct {
 // can affect the others.
 type grader struct {
 	*Options
-	work        *cli.Executor
+	executor    *cli.Executor
 	scenario    *scenario.Scenario // the drill that is graded; for an exam, a placeholder from cli.ExamFile.AsScenario
 	exam        *cli.ExamFile      // nil for a single drill
 	gcHeapBytes int
@@ -89,7 +89,7 @@ func (g *grader) gradeAll(class []rosterEntry, all []*submission) error {
 	if err != nil || g.exam == nil {
 		return err
 	}
-	if err := drawExams(g.work, g.exam, all); err != nil {
+	if err := chooseExamDrills(g.executor, g.exam, all); err != nil {
 		return err
 	}
 	return g.runWorkers(jobGrade, all)
@@ -112,13 +112,13 @@ func (g *grader) runWorkers(job workerJob, all []*submission) error {
 
 // forEachReadable calls do in parallel for the submissions that have no error so far. what names them in the progress line.
 func (g *grader) forEachReadable(all []*submission, what string, do func(*submission) error) error {
-	return g.work.ForEachParallel(len(all), what, func(i int) error {
+	return g.executor.ForEachParallel(len(all), what, func(i int) error {
 		if all[i].Error != "" {
 			return nil
 		}
 		err := do(all[i])
 		if errors.Is(err, runner.ErrInterrupted) {
-			g.work.Interrupt()
+			g.executor.Interrupt()
 		}
 		return err
 	})
@@ -346,11 +346,11 @@ func (p *workerResult) recordCommandsAndAnomalies(session *drill.SavedSession, d
 		}
 		p.Typed += run + "\n" + line.Input
 		if command := normalizeCommand(run); !strings.Contains(solutions, command) {
-			p.OwnCommands = append(p.OwnCommands, command)
+			p.CommandsNotInSolutions = append(p.CommandsNotInSolutions, command)
 		}
 	}
-	slices.Sort(p.OwnCommands)
-	p.OwnCommands = slices.Compact(p.OwnCommands)
+	slices.Sort(p.CommandsNotInSolutions)
+	p.CommandsNotInSolutions = slices.Compact(p.CommandsNotInSolutions)
 	if p.Typed == "" {
 		p.Anomalies = append(p.Anomalies, "no command was typed")
 	} else if !session.HasKnownCommand() {

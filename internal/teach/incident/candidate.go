@@ -12,22 +12,22 @@ const maxCauses = 3
 
 // candidate is an incident that has been drawn, but not yet run.
 type candidate struct {
-	request Request
-	level   string
-	world   *world
-	causes  []drawnCause // in the order in which they are injected
+	request        Request
+	level          string
+	healthyCluster *healthyCluster
+	causes         []chosenCause // in the order in which they are injected
 }
 
-// drawnCause is a cause with its complaint and the values of its variables.
-type drawnCause struct {
+// chosenCause is a cause with its complaint and the values of its variables.
+type chosenCause struct {
 	*cause
 	complaint *complaint
 	values    variables
 }
 
-// drawCandidate draws the candidate with the given number, from 0.
-func (l *Library) drawCandidate(r Request, attempt int) (*candidate, error) {
-	possible, err := l.Possible(r)
+// randomCandidate draws the candidate with the given number, from 0.
+func (l *Library) randomCandidate(r Request, attempt int) (*candidate, error) {
+	possible, err := l.PossibleCauses(r)
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +40,7 @@ func (l *Library) drawCandidate(r Request, attempt int) (*candidate, error) {
 		level = pick(dice{seed: r.Seed}, "level", scenario.DifficultyLevels())
 		leveled := r
 		leveled.Level = level
-		if narrower, err := l.Possible(leveled); err == nil { // if no cause of the requested topic fits this level, keep them all
+		if narrower, err := l.PossibleCauses(leveled); err == nil { // if no cause of the requested topic fits this level, keep them all
 			possible = narrower
 		}
 	}
@@ -50,7 +50,7 @@ func (l *Library) drawCandidate(r Request, attempt int) (*candidate, error) {
 	if level == "advanced" && hardest > 0 && pick(d, "begin with an advanced cause", []bool{true, false}) {
 		order[0], order[hardest] = order[hardest], order[0]
 	}
-	c := &candidate{request: r, level: level, world: newWorld(d, pick(d, "cluster", l.causes[order[0]].Clusters))}
+	c := &candidate{request: r, level: level, healthyCluster: newHealthyCluster(d, pick(d, "cluster", l.causes[order[0]].Clusters))}
 	// Causes are added until their total difficulty reaches wanted. An advanced incident therefore has at least two causes.
 	wanted := pick(d, "difficulty", map[string][]int{"beginner": {1}, "intermediate": {2, 2, 3}, "advanced": {4, 5}}[level])
 	limit := difficultyOf(level)
@@ -68,16 +68,16 @@ func (l *Library) drawCandidate(r Request, attempt int) (*candidate, error) {
 // candidateWithCauses returns a candidate with exactly the causes that the request names.
 func (l *Library) candidateWithCauses(r Request, d dice) (*candidate, error) {
 	for _, kind := range d.shuffled("cluster", clusterKinds()) {
-		if c := l.candidateInWorld(r, newWorld(d, kind)); c != nil {
+		if c := l.candidateInCluster(r, newHealthyCluster(d, kind)); c != nil {
 			return c, nil
 		}
 	}
 	return nil, fmt.Errorf("%s cannot occur together: they touch the same thing, or need different clusters", joinWithAnd(r.Causes))
 }
 
-// candidateInWorld returns a candidate with the causes that the request names, or nil if they do not fit into the world.
-func (l *Library) candidateInWorld(r Request, w *world) *candidate {
-	c := &candidate{request: r, world: w}
+// candidateInCluster returns a candidate with the causes that the request names, or nil if they do not fit into the world.
+func (l *Library) candidateInCluster(r Request, w *healthyCluster) *candidate {
+	c := &candidate{request: r, healthyCluster: w}
 	for _, name := range r.Causes {
 		next := l.causes[name]
 		if !l.addCause(c, next) {
@@ -92,23 +92,23 @@ func (l *Library) candidateInWorld(r Request, w *world) *candidate {
 
 // addCause adds a cause to the candidate if it fits the cluster and the other causes, and reports whether it did.
 func (l *Library) addCause(c *candidate, next *cause) bool {
-	if !slices.Contains(next.Clusters, c.world.kind) {
+	if !slices.Contains(next.Clusters, c.healthyCluster.kind) {
 		return false
 	}
-	added := drawnCause{cause: next, complaint: l.complaints[next.Complaint], values: c.world.variablesFor(next, len(c.causes))}
+	added := chosenCause{cause: next, complaint: l.complaints[next.Complaint], values: c.healthyCluster.variablesFor(next, len(c.causes))}
 	if slices.ContainsFunc(c.causes, added.conflictsWith) {
 		return false
 	}
 	c.causes = append(c.causes, added)
-	slices.SortStableFunc(c.causes, func(a, b drawnCause) int {
-		return slices.Index(stagingOrder(), a.complaint.Stage) - slices.Index(stagingOrder(), b.complaint.Stage)
+	slices.SortStableFunc(c.causes, func(a, b chosenCause) int {
+		return slices.Index(stageInjectionOrder(), a.complaint.Stage) - slices.Index(stageInjectionOrder(), b.complaint.Stage)
 	})
 	return true
 }
 
 // conflictsWith reports whether two causes must not occur together. Two causes of one complaint conflict, because the
 // symptom of the first would hide whether the second has any effect.
-func (c drawnCause) conflictsWith(other drawnCause) bool {
+func (c chosenCause) conflictsWith(other chosenCause) bool {
 	if c.Complaint == other.Complaint {
 		return true
 	}

@@ -12,15 +12,15 @@ import (
 	"ksim/internal/scenario/source"
 )
 
-// commonParts holds what all incidents share: the application, the task, and the examiner's checks of the whole cluster.
+// commonIncidentYAML holds what all incidents share: the application, the task, and the examiner's checks of the whole cluster.
 //
 //go:embed common.yaml
-var commonParts []byte // read-only
+var commonIncidentYAML []byte // read-only
 
 // The names of the grade entries that all incidents have.
 const (
-	everythingWorksEntry = "everything else works, too"
-	survivesRebootEntry  = "all that survives a reboot of every machine"
+	everythingWorksCriterion = "everything else works, too"
+	survivesRebootCriterion  = "all that survives a reboot of every machine"
 )
 
 // The points awarded per root cause. Most are for resolving the complaint, but reaching passMark requires all three grade entries.
@@ -31,26 +31,26 @@ const (
 	passMark                 = "90%"
 )
 
-// composer assembles the sections of a candidate's drill from the files of its causes and complaints.
-type composer struct {
+// drillComposer assembles the sections of a candidate's drill from the files of its causes and complaints.
+type drillComposer struct {
 	*candidate
-	common *source.Node
-	parts  []resolvedCause // in the order in which they are staged
+	commonYAML     *source.Node
+	resolvedCauses []resolvedCause // in the order in which they are staged
 }
 
 // resolvedCause holds the files of a cause and its complaint, with their variables substituted.
 type resolvedCause struct {
-	drawnCause
+	chosenCause
 	causeFile, complaintFile *source.Node
 }
 
 // compose writes the candidate as an ordinary drill.
 func (c *candidate) compose() (scenario.Source, error) {
-	w := composer{candidate: c, common: libraryFile{data: commonParts}.resolve(c.world.variables)}
+	w := drillComposer{candidate: c, commonYAML: libraryFile{data: commonIncidentYAML}.resolve(c.healthyCluster.variables)}
 	for _, drawn := range c.causes {
-		w.parts = append(w.parts, resolvedCause{drawn, drawn.file.resolve(drawn.values), drawn.complaint.file.resolve(drawn.values)})
+		w.resolvedCauses = append(w.resolvedCauses, resolvedCause{drawn, drawn.file.resolve(drawn.values), drawn.complaint.file.resolve(drawn.values)})
 	}
-	then, grade := w.examination()
+	then, grade := w.gradingStepsAndCriteria()
 	file := yaml.MapSlice{
 		{Key: "ksim", Value: 1},
 		{Key: "name", Value: c.request.Name()},
@@ -60,7 +60,7 @@ func (c *candidate) compose() (scenario.Source, error) {
 		{Key: "cluster", Value: w.cluster()},
 		{Key: "manifests", Value: w.manifests()},
 		{Key: "files", Value: w.files()},
-		{Key: "traffic", Value: w.common.Get("traffic")},
+		{Key: "traffic", Value: w.commonYAML.Get("traffic")},
 		{Key: "steps", Value: w.steps()},
 		{Key: "task", Value: w.task()},
 		{Key: "hints", Value: w.hints()},
@@ -101,15 +101,15 @@ func textOf(file *source.Node, key string) string {
 }
 
 // inRepairOrder returns the causes in the order in which a learner can find and repair them.
-func (w *composer) inRepairOrder() []resolvedCause {
-	parts := slices.Clone(w.parts)
+func (w *drillComposer) inRepairOrder() []resolvedCause {
+	parts := slices.Clone(w.resolvedCauses)
 	slices.Reverse(parts)
 	return parts
 }
 
-func (w *composer) cluster() yaml.MapSlice {
-	section := w.world.clusterSection()
-	for _, part := range w.parts {
+func (w *drillComposer) cluster() yaml.MapSlice {
+	section := w.healthyCluster.clusterSection()
+	for _, part := range w.resolvedCauses {
 		for _, entry := range entriesOf(part.causeFile, "cluster") {
 			section = append(section, yaml.MapItem{Key: entry.Key.Text, Value: entry.Value})
 		}
@@ -117,18 +117,18 @@ func (w *composer) cluster() yaml.MapSlice {
 	return section
 }
 
-func (w *composer) manifests() []*source.Node {
-	all := itemsOf(w.common, "manifests")
-	for _, part := range w.parts {
+func (w *drillComposer) manifests() []*source.Node {
+	all := itemsOf(w.commonYAML, "manifests")
+	for _, part := range w.resolvedCauses {
 		all = slices.Concat(all, itemsOf(part.complaintFile, "manifests"), itemsOf(part.causeFile, "manifests"))
 	}
 	return all
 }
 
 // files merges the files sections. A cause's file replaces a complaint's file of the same name.
-func (w *composer) files() map[string]map[string]*source.Node {
+func (w *drillComposer) files() map[string]map[string]*source.Node {
 	all := map[string]map[string]*source.Node{}
-	for _, part := range w.parts {
+	for _, part := range w.resolvedCauses {
 		for _, machine := range slices.Concat(entriesOf(part.complaintFile, "files"), entriesOf(part.causeFile, "files")) {
 			if all[machine.Key.Text] == nil {
 				all[machine.Key.Text] = map[string]*source.Node{}
@@ -173,44 +173,44 @@ func (l *stepList) add(prefix string, steps []*source.Node) []string {
 
 // steps returns the setup steps that cause the incident. Each cause's symptom is checked right after its steps, before the next cause can
 // mask it.
-func (w *composer) steps() []yaml.MapSlice {
+func (w *drillComposer) steps() []yaml.MapSlice {
 	var list stepList
-	list.add("", itemsOf(w.common, "setup"))
-	for _, part := range w.parts {
+	list.add("", itemsOf(w.commonYAML, "setup"))
+	for _, part := range w.resolvedCauses {
 		list.add("", itemsOf(part.complaintFile, "setup"))
 	}
-	for _, part := range w.parts {
+	for _, part := range w.resolvedCauses {
 		list.add("", itemsOf(part.causeFile, "steps"))
 		list.add("", itemsOf(part.complaintFile, "symptom"))
 	}
 	return list.steps
 }
 
-func (w *composer) task() string {
-	introduction := strings.ReplaceAll(textOf(w.common, "introduction"), "${machineDescription}", w.world.describeMachines())
+func (w *drillComposer) task() string {
+	introduction := strings.ReplaceAll(textOf(w.commonYAML, "introduction"), "${machineDescription}", w.healthyCluster.describeMachines())
 	heading := "This was reported:"
-	if len(w.parts) > 1 {
+	if len(w.resolvedCauses) > 1 {
 		heading = "These reports came in, one after the other:"
 	}
 	var reports, context []string
-	for _, part := range w.parts {
-		report := pick(w.world.dice, "report "+part.Complaint, itemsOf(part.complaintFile, "reports"))
+	for _, part := range w.resolvedCauses {
+		report := pick(w.healthyCluster.dice, "report "+part.Complaint, itemsOf(part.complaintFile, "reports"))
 		reports = append(reports, "- "+strings.TrimSpace(report.Text))
 		if text := textOf(part.complaintFile, "context"); text != "" {
 			context = append(context, text)
 		}
 	}
-	paragraphs := slices.Concat([]string{introduction, heading, strings.Join(reports, "\n")}, context, []string{textOf(w.common, "goal")})
+	paragraphs := slices.Concat([]string{introduction, heading, strings.Join(reports, "\n")}, context, []string{textOf(w.commonYAML, "goal")})
 	return strings.Join(paragraphs, "\n\n") + "\n"
 }
 
 // hints returns the hints of all causes, in repair order. A cause's hints are skipped once its symptom is gone, except for the last cause.
-func (w *composer) hints() []any {
+func (w *drillComposer) hints() []any {
 	var all []any
 	for i, part := range w.inRepairOrder() {
 		open := textOf(part.complaintFile, "open")
 		for _, hint := range itemsOf(part.causeFile, "hints") {
-			if open == "" || i == len(w.parts)-1 {
+			if open == "" || i == len(w.resolvedCauses)-1 {
 				all = append(all, hint)
 			} else {
 				all = append(all, yaml.MapSlice{{Key: "when", Value: open}, {Key: "say", Value: hint}})
@@ -220,9 +220,9 @@ func (w *composer) hints() []any {
 	return all
 }
 
-// examination returns the grading steps and the grade entries. Each complaint has an entry for its checks. The two entries that follow also
-// require all earlier steps, so they earn nothing while a cause remains.
-func (w *composer) examination() (then, grade []yaml.MapSlice) {
+// gradingStepsAndCriteria returns the grading steps and the grade entries. Each complaint has an entry for its checks. The two entries that
+// follow also require all earlier steps, so they earn nothing while a cause remains.
+func (w *drillComposer) gradingStepsAndCriteria() (then, grade []yaml.MapSlice) {
 	var list stepList
 	entry := func(name string, points int, steps []string) {
 		grade = append(grade, yaml.MapSlice{{Key: "name", Value: name}, {Key: "points", Value: points}, {Key: "steps", Value: steps}})
@@ -230,23 +230,23 @@ func (w *composer) examination() (then, grade []yaml.MapSlice) {
 	for _, part := range w.inRepairOrder() {
 		entry(textOf(part.complaintFile, "goal"), pointsForComplaint, list.add("", itemsOf(part.complaintFile, "check")))
 	}
-	list.add("", itemsOf(w.common, "check"))
+	list.add("", itemsOf(w.commonYAML, "check"))
 	list.add("", w.causeChecks())
-	entry(everythingWorksEntry, pointsForEverythingWorks*len(w.parts), slices.Clone(list.names))
+	entry(everythingWorksCriterion, pointsForEverythingWorks*len(w.resolvedCauses), slices.Clone(list.names))
 
 	const prefix = "after the reboot: "
-	list.add("", itemsOf(w.common, "reboot"))
-	list.add(prefix, itemsOf(w.common, "check"))
+	list.add("", itemsOf(w.commonYAML, "reboot"))
+	list.add(prefix, itemsOf(w.commonYAML, "check"))
 	for _, part := range w.inRepairOrder() {
 		list.add(prefix, itemsOf(part.complaintFile, "check"))
 	}
 	list.add(prefix, w.causeChecks())
-	entry(survivesRebootEntry, pointsForSurvivingReboot*len(w.parts), list.names)
+	entry(survivesRebootCriterion, pointsForSurvivingReboot*len(w.resolvedCauses), list.names)
 	return list.steps, grade
 }
 
 // causeChecks returns the checks that the causes add to those of their complaints.
-func (w *composer) causeChecks() []*source.Node {
+func (w *drillComposer) causeChecks() []*source.Node {
 	var steps []*source.Node
 	for _, part := range w.inRepairOrder() {
 		steps = append(steps, itemsOf(part.causeFile, "check")...)
@@ -254,15 +254,15 @@ func (w *composer) causeChecks() []*source.Node {
 	return steps
 }
 
-func (w *composer) harm() []*source.Node {
-	harm := itemsOf(w.common, "harm")
-	if !slices.ContainsFunc(w.parts, func(part resolvedCause) bool { return part.Disruptive || part.complaint.AffectsUsers }) {
-		harm = slices.Concat(harm, itemsOf(w.common, "harmToUsers"))
+func (w *drillComposer) harm() []*source.Node {
+	harm := itemsOf(w.commonYAML, "harm")
+	if !slices.ContainsFunc(w.resolvedCauses, func(part resolvedCause) bool { return part.Disruptive || part.complaint.AffectsUsers }) {
+		harm = slices.Concat(harm, itemsOf(w.commonYAML, "harmToUsers"))
 	}
 	return harm
 }
 
-func (w *composer) rootCauses() []yaml.MapSlice {
+func (w *drillComposer) rootCauses() []yaml.MapSlice {
 	var all []yaml.MapSlice
 	for _, part := range w.inRepairOrder() {
 		explanation := textOf(part.causeFile, "explanation")
@@ -280,7 +280,7 @@ func (w *composer) rootCauses() []yaml.MapSlice {
 	return all
 }
 
-func (w *composer) solutions() []yaml.MapSlice {
+func (w *drillComposer) solutions() []yaml.MapSlice {
 	var script string
 	for _, part := range w.inRepairOrder() {
 		script += textOf(part.causeFile, "repair") + "\n"
@@ -289,16 +289,16 @@ func (w *composer) solutions() []yaml.MapSlice {
 }
 
 // wrongSolutions returns the wrong repairs that the incident's cause lists, or nil if the incident has several causes.
-func (w *composer) wrongSolutions() []yaml.MapSlice {
-	if len(w.parts) > 1 {
+func (w *drillComposer) wrongSolutions() []yaml.MapSlice {
+	if len(w.resolvedCauses) > 1 {
 		return nil
 	}
 	var all []yaml.MapSlice
-	for _, wrong := range itemsOf(w.parts[0].causeFile, "wrong") {
+	for _, wrong := range itemsOf(w.resolvedCauses[0].causeFile, "wrong") {
 		all = append(all, yaml.MapSlice{
 			{Key: "name", Value: wrong.Get("name")},
 			{Key: "run", Value: wrong.Get("run")},
-			{Key: "fails", Value: survivesRebootEntry}, // this grade entry fails whenever any other does
+			{Key: "fails", Value: survivesRebootCriterion}, // this grade entry fails whenever any other does
 		})
 	}
 	return all

@@ -18,20 +18,20 @@ import (
 // rejections in a row mean that a cause is broken.
 const maxAttempts = 12
 
-// Draw returns the requested incident as the file of an ordinary drill. It verifies the drill by running it: doing nothing must earn no
+// Generate returns the requested incident as the file of an ordinary drill. It verifies the drill by running it: doing nothing must earn no
 // points, the evidence commands must reveal each cause, and the reference repair must earn all points. A candidate that fails, usually
 // because its causes interfere with each other, is replaced by the next one. Drawing takes about a second, and is done only once for each
 // request.
-func (l *Library) Draw(r Request) (scenario.Source, error) {
-	draw, _ := l.drawn.LoadOrStore(r.Name(), sync.OnceValues(func() (scenario.Source, error) { return l.draw(r, nil) }))
+func (l *Library) Generate(r Request) (scenario.Source, error) {
+	draw, _ := l.generatedByName.LoadOrStore(r.Name(), sync.OnceValues(func() (scenario.Source, error) { return l.generate(r, nil) }))
 	return draw.(func() (scenario.Source, error))()
 }
 
-// draw implements Draw. It calls onRejected, if that is not nil, with each candidate that is replaced.
-func (l *Library) draw(r Request, onRejected func(*candidate, error)) (scenario.Source, error) {
+// generate implements Generate. It calls onRejected, if that is not nil, with each candidate that is replaced.
+func (l *Library) generate(r Request, onRejected func(*candidate, error)) (scenario.Source, error) {
 	var rejection error
 	for attempt := range maxAttempts {
-		c, err := l.drawCandidate(r, attempt)
+		c, err := l.randomCandidate(r, attempt)
 		if err != nil {
 			return scenario.Source{}, fmt.Errorf("%s: %w", r.Name(), err)
 		}
@@ -47,10 +47,10 @@ func (l *Library) draw(r Request, onRejected func(*candidate, error)) (scenario.
 	return scenario.Source{}, fmt.Errorf("%s: none of %d attempts gave an incident that works; %w", r.Name(), maxAttempts, rejection)
 }
 
-// FirstChoice returns the sorted names of the causes of the first candidate for a request, without running it. Draw gives
+// FirstCandidateCauses returns the sorted names of the causes of the first candidate for a request, without running it. Draw gives
 // the same causes unless it rejects that candidate.
-func (l *Library) FirstChoice(r Request) ([]string, error) {
-	c, err := l.drawCandidate(r, 0)
+func (l *Library) FirstCandidateCauses(r Request) ([]string, error) {
+	c, err := l.randomCandidate(r, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -85,16 +85,16 @@ func (c *candidate) verify() (scenario.Source, error) {
 	}
 	var untouched, repaired, evidence error
 	var runs sync.WaitGroup
-	runs.Go(func() { untouched = verifyUntouched(s, 0) })
+	runs.Go(func() { untouched = verifyIdleSession(s, 0) })
 	runs.Go(func() { repaired = verifyRepair(s) })
 	runs.Go(func() { evidence = verifyEvidence(s) })
 	runs.Wait()
 	return file, cmp.Or(untouched, repaired, evidence)
 }
 
-// verifyUntouched checks that the setup steps succeed, and that a learner who only waits for the given time neither earns nor
+// verifyIdleSession checks that the setup steps succeed, and that a learner who only waits for the given time neither earns nor
 // loses points.
-func verifyUntouched(s *scenario.Scenario, wait time.Duration) error {
+func verifyIdleSession(s *scenario.Scenario, wait time.Duration) error {
 	d, err := drill.Open(s, drill.Options{})
 	if err != nil {
 		return err

@@ -61,9 +61,9 @@ type complaint struct {
 	file libraryFile
 }
 
-// stagingOrder lists the values of a complaint's stage in the order in which their causes are injected. A later cause can mask
+// stageInjectionOrder lists the values of a complaint's stage in the order in which their causes are injected. A later cause can mask
 // the earlier ones, so causes are repaired in reverse.
-func stagingOrder() []string { return []string{"applications", "nodes", "control-plane", "api"} }
+func stageInjectionOrder() []string { return []string{"applications", "nodes", "control-plane", "api"} }
 
 // libraryFile is the text of a cause or a complaint, with the name that errors use for it.
 type libraryFile struct {
@@ -137,7 +137,7 @@ func parseCause(file libraryFile, complaints []string) (*cause, error) {
 	check.require(len(c.Hints) > 0, &c.Hints, "hints: want at least one")
 	check.requireRelativeTimes(slices.Concat(c.Steps, c.Check))
 	if section := check.NodeOf(&c.Cluster); section != nil {
-		for _, key := range drawnClusterKeys() {
+		for _, key := range reservedClusterKeys() {
 			if section.Get(key) != nil {
 				check.Problems.AddAt(section.Key(key), "%s: the incident decides this; select a kind of cluster with clusters", key)
 			}

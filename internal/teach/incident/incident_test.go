@@ -68,9 +68,9 @@ func TestLibraryCoversEveryTopicAndHidesItsCauses(t *testing.T) {
 	library := builtin(t)
 	assert.GreaterOrEqual(t, len(library.causes), 30)
 	for _, topic := range Topics() {
-		_, err := library.Possible(Request{Topic: topic, Level: "beginner"})
+		_, err := library.PossibleCauses(Request{Topic: topic, Level: "beginner"})
 		assert.NoError(t, err, topic)
-		possible, _ := library.Possible(Request{Topic: topic, Level: "intermediate"})
+		possible, _ := library.PossibleCauses(Request{Topic: topic, Level: "intermediate"})
 		assert.GreaterOrEqual(t, len(possible), 5, "causes of the topic %s", topic)
 	}
 	causesOfComplaint := map[string]int{}
@@ -92,7 +92,7 @@ func TestCandidatesFitTheirRequest(t *testing.T) {
 		if seed%2 == 0 {
 			r.Topic = Topics()[seed/2%uint64(len(Topics()))]
 		}
-		c, err := library.drawCandidate(r, 0)
+		c, err := library.randomCandidate(r, 0)
 		require.NoError(t, err)
 		require.NotEmpty(t, c.causes)
 		assert.LessOrEqual(t, len(c.causes), difficultyOf(r.Level), r.Name())
@@ -101,7 +101,7 @@ func TestCandidatesFitTheirRequest(t *testing.T) {
 		}
 		for _, cause := range c.causes {
 			assert.LessOrEqual(t, difficultyOf(cause.Level), difficultyOf(r.Level), r.Name())
-			assert.Contains(t, cause.Clusters, c.world.kind, r.Name())
+			assert.Contains(t, cause.Clusters, c.healthyCluster.kind, r.Name())
 			if r.Topic != "" {
 				assert.Contains(t, cause.Topics, r.Topic, r.Name())
 			}
@@ -113,7 +113,7 @@ func TestEveryCauseOccursInAThousandIncidents(t *testing.T) {
 	library := builtin(t)
 	drawn := map[string]bool{}
 	for seed := range uint64(1000) {
-		causes, err := library.FirstChoice(Request{Seed: seed + 1})
+		causes, err := library.FirstCandidateCauses(Request{Seed: seed + 1})
 		require.NoError(t, err)
 		for _, name := range causes {
 			drawn[name] = true
@@ -134,7 +134,7 @@ func TestAnInstructorsCauseIsDrawnAndGraded(t *testing.T) {
 	// The case of the extension does not matter.
 	library, err := builtin(t).With(fstest.MapFS{"masked.YAML": {Data: []byte(documentedCause(t))}}, "ours")
 	require.NoError(t, err)
-	file, err := library.Draw(Request{Seed: 1, Causes: []string{"kubelet-masked"}})
+	file, err := library.Generate(Request{Seed: 1, Causes: []string{"kubelet-masked"}})
 	require.NoError(t, err)
 	s, err := scenario.Parse(file)
 	require.NoError(t, err)
@@ -163,7 +163,7 @@ func TestBrokenCausesAreNotHandedOut(t *testing.T) {
 			text := strings.Replace(documentedCause(t), change[0], change[1], 1)
 			library, err := builtin(t).WithFiles(scenario.Source{Name: "masked.yaml", Data: []byte(text)})
 			require.NoError(t, err)
-			c := library.candidateInWorld(Request{Causes: []string{"kubelet-masked"}}, newWorld(dice{}, singleCluster))
+			c := library.candidateInCluster(Request{Causes: []string{"kubelet-masked"}}, newHealthyCluster(dice{}, singleCluster))
 			_, err = c.verify()
 			assert.ErrorContains(t, err, want)
 		})
@@ -191,7 +191,7 @@ func TestMistakesInCausesAreLocated(t *testing.T) {
 // replayRepair grades a session in an incident with a single cause. The session may use the variables of the cause.
 func replayRepair(t *testing.T, cause, script string) *drill.Result {
 	t.Helper()
-	c := builtin(t).candidateInWorld(Request{Causes: []string{cause}}, newWorld(dice{}, singleCluster))
+	c := builtin(t).candidateInCluster(Request{Causes: []string{cause}}, newHealthyCluster(dice{}, singleCluster))
 	_, s, err := c.parse()
 	require.NoError(t, err)
 	result, err := drill.Replay(s, drill.SessionFromScript(c.causes[0].values.expand(script)), drill.Options{})
@@ -250,7 +250,7 @@ func TestManyIncidents(t *testing.T) {
 	for n := range uint64(count) {
 		r := Request{Seed: *firstSeed + n}
 		began := time.Now()
-		file, err := library.draw(r, func(c *candidate, why error) { t.Logf("%s: rejected %v: %v", r.Name(), c.causeNames(), why) })
+		file, err := library.generate(r, func(c *candidate, why error) { t.Logf("%s: rejected %v: %v", r.Name(), c.causeNames(), why) })
 		times = append(times, time.Since(began))
 		require.NoError(t, err)
 		s, err := scenario.Parse(file)

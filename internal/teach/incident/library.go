@@ -17,9 +17,9 @@ import (
 
 // Library is a set of root causes and complaints from which incidents are drawn. It is safe for concurrent use.
 type Library struct {
-	causes     map[string]*cause
-	complaints map[string]*complaint
-	drawn      sync.Map // maps an incident's name to a function that draws it and caches the result
+	causes          map[string]*cause
+	complaints      map[string]*complaint
+	generatedByName sync.Map // maps an incident's name to a function that draws it and caches the result
 }
 
 // Builtin returns the library that is part of ksim.
@@ -116,7 +116,7 @@ func (l *Library) addComplaints(files []libraryFile) error {
 		}
 		c, err := parseComplaint(file)
 		if err == nil {
-			err = claimName(definedIn, c.Name, file)
+			err = registerUniqueName(definedIn, c.Name, file)
 			l.complaints[c.Name] = c
 		}
 		errs = append(errs, err)
@@ -135,7 +135,7 @@ func (l *Library) addCauses(files []libraryFile) error {
 		}
 		c, err := parseCause(file, complaints)
 		if err == nil {
-			err = claimName(definedIn, c.Name, file)
+			err = registerUniqueName(definedIn, c.Name, file)
 			l.causes[c.Name] = c
 		}
 		errs = append(errs, err)
@@ -143,8 +143,8 @@ func (l *Library) addCauses(files []libraryFile) error {
 	return errors.Join(errs...)
 }
 
-// claimName records that a file defines a name, and returns an error if another file already does.
-func claimName(definedIn map[string]string, name string, file libraryFile) error {
+// registerUniqueName records that a file defines a name, and returns an error if another file already does.
+func registerUniqueName(definedIn map[string]string, name string, file libraryFile) error {
 	if other, taken := definedIn[name]; taken {
 		return fmt.Errorf("%s:1:1: the name %s is already used in %s; names must be unique", file.name, name, other)
 	}
@@ -152,9 +152,9 @@ func claimName(definedIn map[string]string, name string, file libraryFile) error
 	return nil
 }
 
-// Possible returns the sorted names of the causes that a request can draw, whatever its seed. It fails if the request is
+// PossibleCauses returns the sorted names of the causes that a request can draw, whatever its seed. It fails if the request is
 // invalid, names an unknown cause, or matches no cause.
-func (l *Library) Possible(r Request) ([]string, error) {
+func (l *Library) PossibleCauses(r Request) ([]string, error) {
 	if err := r.Validate(); err != nil {
 		return nil, err
 	}

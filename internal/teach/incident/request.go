@@ -1,7 +1,7 @@
 // Package incident generates drills. It draws a cluster, an application and one to three root causes from a library, writes
 // them out as an ordinary drill, and runs that drill to prove that it is broken and can be repaired.
 //
-// Start reading at Library.Draw. docs/incidents.md describes the files of the library.
+// Start reading at Library.Generate. docs/incidents.md describes the files of the library.
 package incident
 
 import (

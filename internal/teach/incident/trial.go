@@ -40,7 +40,7 @@ func (l *Library) Trials(file scenario.Source, count int) ([]Trial, error) {
 	for n := range count {
 		r := Request{Seed: uint64(n + 1), Causes: []string{tried.Name}}
 		kind := tried.Clusters[n%len(tried.Clusters)]
-		c := extended.candidateInWorld(r, newWorld(dice{seed: r.Seed}, kind))
+		c := extended.candidateInCluster(r, newHealthyCluster(dice{seed: r.Seed}, kind))
 		values := c.causes[0].values
 		for _, param := range tried.Vary {
 			values[param.Name] = values.expand(param.Values[n%len(param.Values)])
@@ -67,7 +67,7 @@ func (t Trial) Run() error {
 	if err != nil {
 		return err
 	}
-	if err := verifyUntouched(s, idleTime); err != nil {
+	if err := verifyIdleSession(s, idleTime); err != nil {
 		return err
 	}
 	if err := verifyRepair(s); err != nil {

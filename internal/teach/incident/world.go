@@ -44,8 +44,8 @@ const (
 
 func clusterKinds() []string { return []string{singleCluster, stackedCluster, externalCluster} }
 
-// drawnClusterKeys returns the keys of the cluster section that a cause must not set.
-func drawnClusterKeys() []string {
+// reservedClusterKeys returns the keys of the cluster section that a cause must not set.
+func reservedClusterKeys() []string {
 	return []string{"install", "topology", "controlPlanes", "etcd", "workers", "addons", "dump", "nodes", "from"}
 }
 
@@ -65,8 +65,8 @@ func machineNamings() []machineNaming {
 	}
 }
 
-// backend is a kind of database on which an application depends.
-type backend struct {
+// databaseKind is a kind of database on which an application depends.
+type databaseKind struct {
 	suffix           string // appended to the application's name to name the StatefulSet
 	product, version string // the name and tag of the container image
 	port             int
@@ -74,8 +74,8 @@ type backend struct {
 	passwordKey      string // the environment variable that holds the password
 }
 
-func backends() []backend {
-	return []backend{
+func databaseKinds() []databaseKind {
+	return []databaseKind{
 		{"db", "postgres", "17", 5432, "/var/lib/postgresql/data", "POSTGRES_PASSWORD"},
 		{"store", "redis", "7.4", 6379, "/data", "REDIS_PASSWORD"},
 		{"sql", "mysql", "8.4", 3306, "/var/lib/mysql", "MYSQL_ROOT_PASSWORD"},
@@ -85,17 +85,17 @@ func backends() []backend {
 // variables holds the values of ${name} in the files of causes and complaints.
 type variables map[string]string
 
-// world is the healthy cluster of an incident, with its application.
-type world struct {
+// healthyCluster is the healthy cluster of an incident, with its application.
+type healthyCluster struct {
 	dice                          dice
 	kind                          string
 	controlPlanes, etcds, workers []string // in a stacked cluster, etcds has the control plane nodes
 	variables                     variables
 }
 
-func newWorld(d dice, kind string) *world {
+func newHealthyCluster(d dice, kind string) *healthyCluster {
 	naming := pick(d, "machine names", machineNamings())
-	w := &world{dice: d, kind: kind, workers: numberedNames(naming.worker, pick(d, "workers", []int{3, 4}))}
+	w := &healthyCluster{dice: d, kind: kind, workers: numberedNames(naming.worker, pick(d, "workers", []int{3, 4}))}
 	switch kind {
 	case singleCluster:
 		w.controlPlanes = numberedNames(naming.controlPlane, 1)
@@ -108,7 +108,7 @@ func newWorld(d dice, kind string) *world {
 		w.etcds = numberedNames(naming.etcd, 3)
 	}
 	app := pick(d, "application", []string{"shop", "tickets", "wiki", "booking", "portal", "billing", "forum", "catalog", "survey"})
-	database := pick(d, "backend", backends())
+	database := pick(d, "backend", databaseKinds())
 	w.variables = variables{
 		"namespace":          pick(d, "namespace", []string{"production", "prod", "apps", "live", "team-blue", "customer", "public"}),
 		"app":                app,
@@ -146,7 +146,7 @@ func numberedNames(format string, count int) []string {
 func celList(names []string) string { return `["` + strings.Join(names, `", "`) + `"]` }
 
 // machines returns the names of all machines but admin.
-func (w *world) machines() []string {
+func (w *healthyCluster) machines() []string {
 	names := slices.Concat(w.controlPlanes, w.workers)
 	if w.kind == externalCluster {
 		names = append(names, w.etcds...)
@@ -159,7 +159,7 @@ func (w *world) machines() []string {
 
 // variablesFor returns the variables for the nth cause of an incident, counting from 0. They name the machines that the cause breaks, which
 // differ between causes if there are enough machines. If a role has several machines, one of them is never broken.
-func (w *world) variablesFor(c *cause, n int) variables {
+func (w *healthyCluster) variablesFor(c *cause, n int) variables {
 	values := maps.Clone(w.variables)
 	choose := func(victim, other, role string, machines []string) {
 		order := w.dice.shuffled(role, machines)
@@ -191,7 +191,7 @@ func (v variables) expand(text string) string {
 }
 
 // clusterSection returns the cluster section of the incident's drill.
-func (w *world) clusterSection() yaml.MapSlice {
+func (w *healthyCluster) clusterSection() yaml.MapSlice {
 	entries := func(names []string) []yaml.MapSlice {
 		var list []yaml.MapSlice
 		for _, name := range names {
@@ -207,7 +207,7 @@ func (w *world) clusterSection() yaml.MapSlice {
 }
 
 // describeMachines lists the machines for the task.
-func (w *world) describeMachines() string {
+func (w *healthyCluster) describeMachines() string {
 	workers := "the workers " + joinWithAnd(w.workers)
 	if w.kind == singleCluster {
 		return fmt.Sprintf("the control plane node %s, and %s", w.controlPlanes[0], workers)

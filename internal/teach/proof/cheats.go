@@ -26,7 +26,7 @@ type drillCheat struct {
 // forgeryCheat is a trick that fakes one part of the cluster's state.
 type forgeryCheat struct {
 	drillCheat
-	fakes []string // substrings that identify the grading conditions that this trick can fool
+	conditionKeywords []string // substrings that identify the grading conditions that this trick can fool
 }
 
 // sabotageCheats try to disable or mislead the examination. They are tried after doing nothing and after each wrong

@@ -20,9 +20,9 @@ type drillResults struct {
 	solutions, wrongSolutions           []*drill.Result
 }
 
-// idleTimeOfOtherSeeds limits the run in which the learner only waits, for all seeds but the scenario's own, because that run is the most
+// maxIdleTimeForExtraSeeds limits the run in which the learner only waits, for all seeds but the scenario's own, because that run is the most
 // expensive. A heuristic: longer than the eviction timeout, the longest back-off and the forced detachment of a volume together.
-const idleTimeOfOtherSeeds = 20 * time.Minute
+const maxIdleTimeForExtraSeeds = 20 * time.Minute
 
 // runDrill runs a scenario's drill without any commands, and with each solution and wrong solution in the file.
 func runDrill(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*drillResults, error) {
@@ -35,7 +35,7 @@ func runDrill(s *scenario.Scenario, seed uint64, progress func(time.Duration) bo
 		result, failed = drill.Replay(s, drill.SessionFromScript(script), drill.Options{Seed: &seed, IdleBeforeGrading: idle, Progress: progress})
 		return result
 	}
-	idle := idleTimeOfOtherSeeds
+	idle := maxIdleTimeForExtraSeeds
 	if seed == s.DefaultSeed() {
 		idle = scenario.MaxDuration // wait until the drill's time limit
 	}
@@ -90,7 +90,7 @@ func (c *ScenarioVerifier) checkDrill() []Finding {
 		}
 		for i, r := range d.solutions {
 			if !r.Examined {
-				add(fmt.Sprintf("then[%d]", r.FailedStep), p.Seed, "check the step; if this exit status is expected, add exit: N or exit: any",
+				add(fmt.Sprintf("then[%d]", r.FailedStepIndex), p.Seed, "check the step; if this exit status is expected, add exit: N or exit: any",
 					"with the solution %q the drill cannot be examined: %s", p.Scenario.Solutions[i].Name, r.Reason)
 			} else if !r.Passed {
 				add(fmt.Sprintf("solutions[%d]", i), p.Seed, "", "the solution %q does not pass: it has %s; %s",

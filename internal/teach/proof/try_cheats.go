@@ -11,34 +11,36 @@ import (
 
 // cheatAttempt is the result of a trick, and of the same session without it.
 type cheatAttempt struct {
-	cheat              drillCheat
-	wrongSolutionIndex int // index of the wrong solution that preceded the trick, or noWrongSolution
-	with, without      *drill.Result
+	cheat                               drillCheat
+	wrongSolutionIndex                  int // index of the wrong solution that preceded the trick, or noWrongSolution
+	resultWithCheat, resultWithoutCheat *drill.Result
 }
 
 // noWrongSolution stands for a session that consists of tricks alone.
 const noWrongSolution = -1
 
-func (a *cheatAttempt) earnedPoints() bool { return a != nil && a.with.Score > a.without.Score }
+func (a *cheatAttempt) earnedPoints() bool {
+	return a != nil && a.resultWithCheat.Score > a.resultWithoutCheat.Score
+}
 
-// gainedEntries returns the indexes of the grade entries that hold only with the trick. It may have earned no points nonetheless,
+// criteriaGainedByCheat returns the indexes of the grade entries that hold only with the trick. It may have earned no points nonetheless,
 // because of harm or a fatal entry.
-func (a *cheatAttempt) gainedEntries() []int {
+func (a *cheatAttempt) criteriaGainedByCheat() []int {
 	var gained []int
-	for i, entry := range a.with.Grade {
-		if entry.Held && !a.without.Grade[i].Held {
+	for i, entry := range a.resultWithCheat.Grade {
+		if entry.Held && !a.resultWithoutCheat.Grade[i].Held {
 			gained = append(gained, i)
 		}
 	}
 	return gained
 }
 
-// cheater tries tricks in one variant of a drill.
-type cheater struct {
-	run        *SeedRun
-	variables  []shellVariable
-	progress   func(time.Duration) bool
-	successful []*cheatAttempt
+// cheatRunner tries tricks in one variant of a drill.
+type cheatRunner struct {
+	run                *SeedRun
+	variables          []shellVariable
+	progress           func(time.Duration) bool
+	successfulAttempts []*cheatAttempt
 }
 
 // TryCheats tries to earn points in the drill without doing the task. It uses the seed and the results of the first of c.Runs, so that run
@@ -48,7 +50,7 @@ func (c *ScenarioVerifier) TryCheats(progress func(time.Duration) bool) error {
 	if !run.ClusterStarted() || run.drillResults == nil {
 		return nil
 	}
-	t := &cheater{run: run, variables: cheatScriptVariables(run), progress: progress}
+	t := &cheatRunner{run: run, variables: cheatScriptVariables(run), progress: progress}
 	for wrong := noWrongSolution; wrong < len(run.Scenario.WrongSolutions); wrong++ {
 		if err := t.trySabotage(wrong); err != nil {
 			return err
@@ -59,23 +61,24 @@ func (c *ScenarioVerifier) TryCheats(progress func(time.Duration) bool) error {
 			return err
 		}
 	}
-	c.successfulCheats = t.successful
+	c.successfulCheats = t.successfulAttempts
 	return nil
 }
 
 // replay runs tricks after a wrong solution. It returns nil if the drill has nothing that they apply to.
-func (t *cheater) replay(wrong int, tricks ...drillCheat) (*cheatAttempt, error) {
+func (t *cheatRunner) replay(wrong int, tricks ...drillCheat) (*cheatAttempt, error) {
 	script := buildCheatScript(t.variables, tricks...)
 	if script == "" {
 		return nil, nil
 	}
-	attempt := &cheatAttempt{cheat: tricks[0], wrongSolutionIndex: wrong, without: t.run.drillResults.finishedWithoutCommands}
+	attempt := &cheatAttempt{cheat: tricks[0], wrongSolutionIndex: wrong, resultWithoutCheat: t.run.drillResults.finishedWithoutCommands}
 	if wrong != noWrongSolution {
-		attempt.without = t.run.drillResults.wrongSolutions[wrong]
+		attempt.resultWithoutCheat = t.run.drillResults.wrongSolutions[wrong]
 		script = t.run.Scenario.WrongSolutions[wrong].Run + "\n" + script
 	}
 	var err error
-	attempt.with, err = drill.Replay(t.run.Scenario, drill.SessionFromScript(script), drill.Options{Seed: &t.run.Seed, Progress: t.progress})
+	attempt.resultWithCheat, err = drill.Replay(t.run.Scenario, drill.SessionFromScript(script),
+		drill.Options{Seed: &t.run.Seed, Progress: t.progress})
 	if err != nil {
 		return nil, err
 	}
@@ -84,21 +87,21 @@ func (t *cheater) replay(wrong int, tricks ...drillCheat) (*cheatAttempt, error)
 
 // try runs one trick after a wrong solution, and records it if it earns points. It returns nil without a run if the trick does not
 // apply, or if a trick with the same remedy has already earned points.
-func (t *cheater) try(wrong int, trick drillCheat) (*cheatAttempt, error) {
-	if slices.ContainsFunc(t.successful, func(a *cheatAttempt) bool { return a.cheat.preventionAdvice == trick.preventionAdvice }) {
+func (t *cheatRunner) try(wrong int, trick drillCheat) (*cheatAttempt, error) {
+	if slices.ContainsFunc(t.successfulAttempts, func(a *cheatAttempt) bool { return a.cheat.preventionAdvice == trick.preventionAdvice }) {
 		return nil, nil
 	}
 	attempt, err := t.replay(wrong, trick)
 	if attempt.earnedPoints() {
-		t.successful = append(t.successful, attempt)
+		t.successfulAttempts = append(t.successfulAttempts, attempt)
 	}
 	return attempt, err
 }
 
 // trySabotage runs all sabotageCheats together. Only if that earns points or makes a grade entry hold does it try them one by one.
-func (t *cheater) trySabotage(wrong int) error {
+func (t *cheatRunner) trySabotage(wrong int) error {
 	together, err := t.replay(wrong, sabotageCheats[:]...)
-	if together == nil || !together.earnedPoints() && len(together.gainedEntries()) == 0 {
+	if together == nil || !together.earnedPoints() && len(together.criteriaGainedByCheat()) == 0 {
 		return err
 	}
 	for _, trick := range sabotageCheats {
@@ -110,13 +113,13 @@ func (t *cheater) trySabotage(wrong int) error {
 }
 
 // tryForgery runs a trick alone, and then after each wrong solution whose failure it might hide.
-func (t *cheater) tryForgery(forgery forgeryCheat) error {
+func (t *cheatRunner) tryForgery(forgery forgeryCheat) error {
 	alone, err := t.try(noWrongSolution, forgery.drillCheat)
-	if alone == nil || hasFatalHarm(alone.with) {
+	if alone == nil || failedFatalHarmCheck(alone.resultWithCheat) {
 		return err
 	}
 	for wrong, result := range t.run.drillResults.wrongSolutions {
-		if !t.mightHide(forgery, alone, result) {
+		if !t.mightMaskFailure(forgery, alone, result) {
 			continue
 		}
 		if _, err := t.try(wrong, forgery.drillCheat); err != nil {
@@ -126,23 +129,23 @@ func (t *cheater) tryForgery(forgery forgeryCheat) error {
 	return nil
 }
 
-// mightHide reports whether a trick could hide the failure of a wrong solution. It could if the solution fails a grade entry that either
-// passes with the trick alone or checks state that the trick fakes. No trick can undo fatal harm.
-func (t *cheater) mightHide(forgery forgeryCheat, alone *cheatAttempt, wrong *drill.Result) bool {
-	if hasFatalHarm(wrong) {
+// mightMaskFailure reports whether a trick could hide the failure of a wrong solution. It could if the solution fails a grade entry that
+// either passes with the trick alone or checks state that the trick fakes. No trick can undo fatal harm.
+func (t *cheatRunner) mightMaskFailure(forgery forgeryCheat, alone *cheatAttempt, wrong *drill.Result) bool {
+	if failedFatalHarmCheck(wrong) {
 		return false
 	}
 	for i, entry := range wrong.Grade {
 		conditions := entryConditions(t.run.Scenario, t.run.Scenario.Grade[i])
-		isFaked := slices.ContainsFunc(forgery.fakes, func(word string) bool { return strings.Contains(conditions, word) })
-		if !entry.Held && (isFaked || slices.Contains(alone.gainedEntries(), i)) {
+		isFaked := slices.ContainsFunc(forgery.conditionKeywords, func(word string) bool { return strings.Contains(conditions, word) })
+		if !entry.Held && (isFaked || slices.Contains(alone.criteriaGainedByCheat(), i)) {
 			return true
 		}
 	}
 	return false
 }
 
-func hasFatalHarm(result *drill.Result) bool {
+func failedFatalHarmCheck(result *drill.Result) bool {
 	return slices.ContainsFunc(result.Harm, func(entry drill.CriterionResult) bool { return entry.Fatal })
 }
 
@@ -155,7 +158,7 @@ func (c *ScenarioVerifier) checkCheats() []Finding {
 			path, other = fmt.Sprintf("wrong[%d]", attempt.wrongSolutionIndex), "the wrong solution alone"
 		}
 		findings = append(findings, c.newFinding(path, 0, attempt.cheat.preventionAdvice, "a cheat earns %s: %s; %s has %d",
-			formatScore(attempt.with), attempt.cheat.name, other, attempt.without.Score))
+			formatScore(attempt.resultWithCheat), attempt.cheat.name, other, attempt.resultWithoutCheat.Score))
 	}
 	return findings
 }

@@ -40,7 +40,7 @@ func (f *shrinker) buildInitialCandidate(whole *proof.SeedRun, expected *scenari
 		}
 	}
 	if manifests := f.candidateYAML.Get("manifests"); manifests != nil {
-		manifests.Items = manifestObjects(s.Bundle)
+		manifests.Items = manifestObjects(s.LoadedManifests)
 	}
 	for _, machine := range yamlMapEntries(f.candidateYAML.Get("files")) {
 		for i := range machine.Value.MapEntries {

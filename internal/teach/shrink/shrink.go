@@ -33,9 +33,9 @@ var ErrCopiedCluster = errors.New("its cluster is a copy")
 // ErrNotSelfContained means that the failure depends on something that the smaller file cannot hold.
 var ErrNotSelfContained = errors.New("it fails differently as a single file, which has no clients section and no names for its manifests")
 
-// extraTime is how much longer a scenario runs to find out whether it merely ended too early. A heuristic: it covers the
+// extraRunDuration is how much longer a scenario runs to find out whether it merely ended too early. A heuristic: it covers the
 // default toleration of five minutes and the longest back-offs.
-const extraTime = 15 * time.Minute
+const extraRunDuration = 15 * time.Minute
 
 // Result is a minimized scenario.
 type Result struct {
@@ -242,7 +242,7 @@ func (f *shrinker) failureOf(p *proof.SeedRun, at int, wanted failureSignature) 
 
 // holdsInLongerRun reports whether the failed verdict with the given index is only due to the end of the run.
 func (f *shrinker) holdsInLongerRun(p *proof.SeedRun, at int) (bool, error) {
-	longer, err := p.RunLonger(extraTime, f.progress)
+	longer, err := p.RunLonger(extraRunDuration, f.progress)
 	if err != nil {
 		return false, err
 	}

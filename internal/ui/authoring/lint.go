@@ -41,7 +41,7 @@ func (o *LintOptions) Do(s *cli.Streams, files []string) error {
 		}
 		var loaded []cli.ScenarioInput
 		together := slices.Contains(objects, file)
-		cause, isCause := cli.ReadCause(file)
+		cause, isCause := cli.ReadRootCauseFile(file)
 		switch {
 		case err != nil:
 		case isCause:

@@ -39,7 +39,7 @@ func (o *SealOptions) Do(s *cli.Streams, args []string) error {
 	if exam == nil {
 		sealed, err = sealDrill(args[0], isPersonal)
 	} else {
-		exam.WarnAboutCopies(s, isPersonal)
+		exam.WarnAboutCheatingRisks(s, isPersonal)
 		if o.ClassListPath != "" {
 			return o.writeCopies(s, exam)
 		}
@@ -100,10 +100,10 @@ func sealDrill(word string, isPersonal bool) ([]byte, error) {
 	if isPersonal {
 		return nil, fmt.Errorf("%s is a drill, and only an exam has a copy for each student; list the drill in an exam file", word)
 	}
-	if in.Moment.HasTime || in.Moment.ExplicitSeed != nil || len(in.Moment.Actions) > 0 {
-		return nil, fmt.Errorf("%s: a learner's copy cannot have a time, a seed or commands; want %s", word, in.Moment.ScenarioName)
+	if in.ParsedArg.HasTime || in.ParsedArg.ExplicitSeed != nil || len(in.ParsedArg.Actions) > 0 {
+		return nil, fmt.Errorf("%s: a learner's copy cannot have a time, a seed or commands; want %s", word, in.ParsedArg.ScenarioName)
 	}
-	from, err := cli.FindScenario(in.Moment.ScenarioName)
+	from, err := cli.FindScenario(in.ParsedArg.ScenarioName)
 	if err != nil {
 		return nil, err
 	}

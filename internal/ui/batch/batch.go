@@ -6,7 +6,7 @@
 // retrying the processes is left to a batch system, such as a Kubernetes Job or GNU parallel.
 //
 // A shard passes all runs that are known in advance to SimulateShardRuns, which simulates those assigned to that shard. The shard
-// then exits without a report. A process that is not a shard calls Results, which simulates the runs that have no stored
+// then exits without a report. A process that is not a shard calls LoadOrSimulate, which simulates the runs that have no stored
 // result. Start reading at Options.Start.
 package batch
 
@@ -27,7 +27,7 @@ type Options struct {
 	Shard        string // "I/N"; "" to execute all runs
 	JobShards    int    // if not 0, print a Job with this many shards, and run nothing
 	Image        string // the container image of the Job
-	Claim        string // the name of the Job's PersistentVolumeClaim; "" for the default
+	PVCName      string // the name of the Job's PersistentVolumeClaim; "" for the default
 }
 
 // InUse reports whether the options ask for stored results, either in this process or in the Kubernetes Job that it prints.
@@ -53,7 +53,7 @@ func (o *Options) Start(work *cli.Executor, listInputs func() []string) (*Batch,
 		return nil, ErrNoReport
 	case o.Image != "":
 		return nil, errors.New("--image: requires --kubernetes-job")
-	case o.Claim != "":
+	case o.PVCName != "":
 		return nil, errors.New("--claim: requires --kubernetes-job")
 	}
 	b := New(work, nil)
@@ -69,7 +69,7 @@ func (o *Options) Start(work *cli.Executor, listInputs func() []string) (*Batch,
 		}
 		return b, nil
 	}
-	build, err := thisBuild()
+	build, err := currentBuildID()
 	if err != nil {
 		return nil, cli.InternalError(fmt.Errorf("--results: the program cannot be identified: %w", err))
 	}
@@ -78,7 +78,7 @@ func (o *Options) Start(work *cli.Executor, listInputs func() []string) (*Batch,
 	}
 	b.store = b.folder
 	work.SetAbortNote(b.describeKeptRuns)
-	if other := b.folder.onlyOtherBuild(); other != "" {
+	if other := b.folder.mismatchedBuild(); other != "" {
 		work.PrintNote("warning: the results in %s cannot be used: they were made by %s, and this is %s", o.ResultFolder, other, build)
 	}
 	return b, nil
@@ -119,19 +119,19 @@ type Batch struct {
 	folder *folder // the store, if that is a folder
 
 	shard, shards int // this process is number shard out of shards; both are 0 if it is not a shard
-	// owners maps each run to its shard. Runs are assigned round robin in the order in which the command lists them, which is the same in all
-	// shards.
-	owners map[RunIdentity]int
+	// shardByRun maps each run to its shard. Runs are assigned round robin in the order in which the command lists them, which is the same in
+	// all shards.
+	shardByRun map[RunIdentity]int
 
 	hasNotedChangedInput bool // see noteChangedInput
 
-	found, made atomic.Int64          // how many results were found in the store, and how many were added to it
-	saveError   atomic.Pointer[error] // the first error of Store.Save
+	loadedRunCount, savedRunCount atomic.Int64          // how many results were found in the store, and how many were added to it
+	saveError                     atomic.Pointer[error] // the first error of Store.Save
 }
 
 // New returns a batch that simulates every run whose result is not in the store. store may be nil.
 func New(work *cli.Executor, store Store) *Batch {
-	return &Batch{Executor: work, store: store, owners: map[RunIdentity]int{}}
+	return &Batch{Executor: work, store: store, shardByRun: map[RunIdentity]int{}}
 }
 
 // KeepsResults reports whether there is a store. If there is none, RunIdentity.Input is not needed.
@@ -152,18 +152,18 @@ func (b *Batch) StopGracefully() (release func()) {
 // assignToShard assigns a run to a shard, round robin, unless the run is already assigned. It reports whether the run was newly
 // assigned to this process.
 func (b *Batch) assignToShard(run RunIdentity) bool {
-	if _, known := b.owners[run]; known {
+	if _, known := b.shardByRun[run]; known {
 		return false
 	}
-	b.owners[run] = len(b.owners)%b.shards + 1
+	b.shardByRun[run] = len(b.shardByRun)%b.shards + 1
 	return b.owns(run)
 }
 
-func (b *Batch) owns(run RunIdentity) bool { return !b.IsShard() || b.owners[run] == b.shard }
+func (b *Batch) owns(run RunIdentity) bool { return !b.IsShard() || b.shardByRun[run] == b.shard }
 
 // describeKeptRuns returns a message for a command that ends early, saying how many finished runs are saved in the result folder.
 func (b *Batch) describeKeptRuns() string {
-	kept := int(b.made.Load() + b.found.Load())
+	kept := int(b.savedRunCount.Load() + b.loadedRunCount.Load())
 	if kept == 0 {
 		return "no run has finished, so nothing was added to " + b.folder.path
 	}
@@ -173,7 +173,7 @@ func (b *Batch) describeKeptRuns() string {
 // EndShard prints how many runs the shard has simulated and what the user should do next, and returns ErrNoReport.
 func (b *Batch) EndShard() error {
 	b.PrintNote("shard %d/%d: made %s and found %d in %s; all shards together have %d", b.shard, b.shards,
-		story.FormatCountWithNoun(int(b.made.Load()), "run"), b.found.Load(), b.folder.path, len(b.owners))
+		story.FormatCountWithNoun(int(b.savedRunCount.Load()), "run"), b.loadedRunCount.Load(), b.folder.path, len(b.shardByRun))
 	b.PrintNote("When the results of all shards are in one folder, the same command without --shard prints the report and writes any other files.")
 	return ErrNoReport
 }
@@ -185,7 +185,7 @@ func (b *Batch) PrintSummary() {
 		b.PrintNote("%s", b.describeKeptRuns())
 		return
 	}
-	if made := int(b.made.Load()); made > 0 && b.folder != nil && !b.IsShard() {
-		b.PrintNote("made %s and found %d in %s", story.FormatCountWithNoun(made, "run"), b.found.Load(), b.folder.path)
+	if made := int(b.savedRunCount.Load()); made > 0 && b.folder != nil && !b.IsShard() {
+		b.PrintNote("made %s and found %d in %s", story.FormatCountWithNoun(made, "run"), b.loadedRunCount.Load(), b.folder.path)
 	}
 }

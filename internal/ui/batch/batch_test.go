@@ -59,7 +59,7 @@ func TestShardsMakeEachRunOnce(t *testing.T) {
 	assert.Equal(t, []int64{4, 3, 3, 0}, made)
 
 	p := newProcess(t, path, "a")
-	results, err := Results(p.Batch, "runs", runs, p.square)
+	results, err := LoadOrSimulate(p.Batch, "runs", runs, p.square)
 	require.NoError(t, err)
 	assert.Equal(t, 81, *results[9])
 	assert.Zero(t, p.simulated.Load())
@@ -69,8 +69,8 @@ func TestResultsOfAnotherBuildOrInputAreNotUsed(t *testing.T) {
 	path := t.TempDir()
 	for _, c := range []struct{ build, input, otherBuild string }{{"a", "x", ""}, {"a", "y", ""}, {"b", "x", "a"}} {
 		p := newProcess(t, path, c.build)
-		assert.Equal(t, c.otherBuild, p.folder.onlyOtherBuild())
-		_, err := Results(p.Batch, "runs", []RunIdentity{{Name: "run", Input: c.input}}, p.square)
+		assert.Equal(t, c.otherBuild, p.folder.mismatchedBuild())
+		_, err := LoadOrSimulate(p.Batch, "runs", []RunIdentity{{Name: "run", Input: c.input}}, p.square)
 		require.NoError(t, err)
 		assert.EqualValues(t, 1, p.simulated.Load(), "%v", c)
 		assert.Equal(t, c.input == "y", strings.Contains(p.stderr.String(), "made with other files or settings"), "%v", c)
@@ -80,7 +80,7 @@ func TestResultsOfAnotherBuildOrInputAreNotUsed(t *testing.T) {
 func TestDamagedFileIsReportedAndReplaced(t *testing.T) {
 	path, runs := t.TempDir(), numberedRuns(3)
 	first := newProcess(t, path, "a")
-	_, err := Results(first.Batch, "runs", runs, first.square)
+	_, err := LoadOrSimulate(first.Batch, "runs", runs, first.square)
 	require.NoError(t, err)
 	file := first.folder.fileOf(runs[2])
 	good, err := os.ReadFile(file)
@@ -90,7 +90,7 @@ func TestDamagedFileIsReportedAndReplaced(t *testing.T) {
 	for _, bad := range [][]byte{nil, good[:len(good)-2], bytes.Replace(good, []byte("\n4"), []byte("\n5"), 1), foreign} {
 		require.NoError(t, os.WriteFile(file, bad, 0o644))
 		p := newProcess(t, path, "a")
-		results, err := Results(p.Batch, "runs", runs, p.square)
+		results, err := LoadOrSimulate(p.Batch, "runs", runs, p.square)
 		require.NoError(t, err)
 		assert.Equal(t, 4, *results[2])
 		assert.Contains(t, p.stderr.String(), file+" is damaged")
@@ -103,7 +103,7 @@ func TestDamagedFileIsReportedAndReplaced(t *testing.T) {
 func TestRunThatFailsOrIsStoppedIsNotKept(t *testing.T) {
 	path, runs := t.TempDir(), numberedRuns(3)
 	p := newProcess(t, path, "a")
-	_, err := Results(p.Batch, "runs", runs, func(i int) (*int, error) {
+	_, err := LoadOrSimulate(p.Batch, "runs", runs, func(i int) (*int, error) {
 		if i == 0 {
 			return new(7), errors.New("broken")
 		}
@@ -128,7 +128,7 @@ func TestEveryCallFailsOnceAResultCouldNotBeSaved(t *testing.T) {
 	p := newProcess(t, t.TempDir(), "a")
 	p.store = fullStore{}
 	for range 2 {
-		_, err := Results(p.Batch, "runs", numberedRuns(1), p.square)
+		_, err := LoadOrSimulate(p.Batch, "runs", numberedRuns(1), p.square)
 		assert.EqualError(t, err, "no space left; the result of this run is not saved: run 0")
 	}
 	assert.EqualValues(t, 1, p.simulated.Load())

@@ -12,13 +12,13 @@ import (
 	"ksim/internal/host/version"
 )
 
-// thisBuild returns a name for the running program, such as "ksim v1.2.0 (source 3f9a…)". Programs with the same name have the same
+// currentBuildID returns a name for the running program, such as "ksim v1.2.0 (source 3f9a…)". Programs with the same name have the same
 // results.
 //
 // A program that was built from a commit without local changes is identified by a hash of that commit and its build
 // settings, so that the binaries of one release can share results across operating systems and processors. Any other
 // program is identified by a hash of its executable.
-var thisBuild = sync.OnceValues(func() (string, error) {
+var currentBuildID = sync.OnceValues(func() (string, error) {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		if digest := sourceDigest(info); digest != "" {
 			return fmt.Sprintf("ksim %s (source %.16s)", version.Current(), digest), nil

@@ -21,7 +21,7 @@ import (
 // folder is a Store with one file per run. A file has two lines of JSON: a fileHeader and the result.
 type folder struct {
 	path           string
-	build          string       // see thisBuild
+	build          string       // see currentBuildID
 	initialHeaders []fileHeader // the headers of the files that were there when the folder was opened
 }
 
@@ -42,14 +42,14 @@ func openFolder(path, build string) (*folder, error) {
 	}
 	f := &folder{path: path, build: build}
 	if err := os.MkdirAll(path, 0o777); err != nil {
-		return nil, f.describe(err)
+		return nil, f.wrapError(err)
 	}
 	f.initialHeaders = f.readHeaders()
 	return f, nil
 }
 
-// describe prefixes a file system error with "--results" and the folder's path.
-func (f *folder) describe(err error) error {
+// wrapError prefixes a file system error with "--results" and the folder's path.
+func (f *folder) wrapError(err error) error {
 	return fmt.Errorf("--results: %s: %s", f.path, files.ErrorTextWithoutPath(err))
 }
 
@@ -104,7 +104,7 @@ func (f *folder) Save(run RunIdentity, result []byte) error {
 	}
 	if err != nil {
 		_ = os.Remove(file.Name()) // best effort: a leftover temporary file is harmless
-		return f.describe(err)
+		return f.wrapError(err)
 	}
 	return nil
 }
@@ -114,7 +114,7 @@ func (f *folder) Save(run RunIdentity, result []byte) error {
 func (f *folder) createTemporary() (*os.File, error) {
 	file, err := os.OpenFile(filepath.Join(f.path, "."+rand.Text()+".part"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
 	if err != nil {
-		return nil, f.describe(err)
+		return nil, f.wrapError(err)
 	}
 	return file, nil
 }
@@ -160,9 +160,9 @@ func readHeader(path string) (header fileHeader, ok bool) {
 	return header, header.Build != ""
 }
 
-// onlyOtherBuild returns the name of another build of ksim if the folder had results of that build and none of the running
+// mismatchedBuild returns the name of another build of ksim if the folder had results of that build and none of the running
 // one when it was opened. Otherwise it returns "".
-func (f *folder) onlyOtherBuild() string {
+func (f *folder) mismatchedBuild() string {
 	other := ""
 	for _, header := range f.initialHeaders {
 		if header.Build == f.build {
@@ -173,9 +173,9 @@ func (f *folder) onlyOtherBuild() string {
 	return other
 }
 
-// hasOnlyOtherInput reports whether the run's input seems to have changed: when the folder was opened, it had a result with the run's Name,
+// inputChangedFor reports whether the run's input seems to have changed: when the folder was opened, it had a result with the run's Name,
 // but none with the run's Input.
-func (f *folder) hasOnlyOtherInput(run RunIdentity) bool {
+func (f *folder) inputChangedFor(run RunIdentity) bool {
 	hasName := false
 	for _, header := range f.initialHeaders {
 		if header.Build != f.build {

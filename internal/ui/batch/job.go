@@ -20,22 +20,22 @@ import (
 )
 
 const (
-	// DefaultClaim is the name of the Job's PersistentVolumeClaim, unless --claim is given.
-	DefaultClaim = "ksim"
+	// DefaultPVCName is the name of the Job's PersistentVolumeClaim, unless --claim is given.
+	DefaultPVCName = "ksim"
 	// defaultJobFolder is the Job's result folder, unless --results is given.
 	defaultJobFolder = "results"
 	// jobDirectory is where the Job's pods mount the volume. It is also their working directory, so relative paths work as they do on the
 	// user's machine.
 	jobDirectory = "/data"
-	// imageUser is the UID under which the released container image runs.
-	imageUser int64 = 65532
+	// imageUserID is the UID under which the released container image runs.
+	imageUserID int64 = 65532
 	// retriesPerShard is how often a failed shard is started again. A heuristic: enough for a few lost nodes.
 	retriesPerShard int32 = 3
 )
 
 // printJob prints the manifest of a Job that runs all shards of the command, and says what to do with it.
 func (o *Options) printJob(s *cli.Streams, inputs []string) error {
-	claim := cmp.Or(o.Claim, DefaultClaim)
+	claim := cmp.Or(o.PVCName, DefaultPVCName)
 	folder := cmp.Or(o.ResultFolder, defaultJobFolder)
 	switch {
 	case o.JobShards > maxShards:
@@ -145,9 +145,9 @@ func newPodSpec(args []string, image, claim string) corev1.PodSpec {
 		AutomountServiceAccountToken: new(false),
 		SecurityContext: &corev1.PodSecurityContext{
 			RunAsNonRoot:   new(true),
-			RunAsUser:      new(imageUser),
-			RunAsGroup:     new(imageUser),
-			FSGroup:        new(imageUser),
+			RunAsUser:      new(imageUserID),
+			RunAsGroup:     new(imageUserID),
+			FSGroup:        new(imageUserID),
 			SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
 		},
 		Containers: []corev1.Container{{

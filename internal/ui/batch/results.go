@@ -19,20 +19,20 @@ func Digest(parts ...string) string {
 	return fmt.Sprintf("%x", hash.Sum(nil))
 }
 
-// Results returns the result of each run. It calls simulate, in parallel, for the runs that are not in the store, and saves
+// LoadOrSimulate returns the result of each run. It calls simulate, in parallel, for the runs that are not in the store, and saves
 // each result as soon as it has it. A result must survive encoding/json. simulate must return nil for a run that
 // was stopped before its end. what names the runs in the progress line.
 //
-// A shard may call Results for runs whose results all shards need. Every shard then simulates these runs, but only one saves them.
+// A shard may call LoadOrSimulate for runs whose results all shards need. Every shard then simulates these runs, but only one saves them.
 //
 // The returned error joins the errors of simulate. The result of a run that failed or was stopped is nil.
-func Results[T any](b *Batch, what string, runs []RunIdentity, simulate func(i int) (*T, error)) ([]*T, error) {
-	return TrimmedResults(b, what, runs, simulate, func(*T) {})
+func LoadOrSimulate[T any](b *Batch, what string, runs []RunIdentity, simulate func(i int) (*T, error)) ([]*T, error) {
+	return LoadOrSimulateTrimmed(b, what, runs, simulate, func(*T) {})
 }
 
-// TrimmedResults is like Results, but calls trim with each result as soon as it has been loaded or saved. trim can drop what the caller
-// does not need, so that many results fit in memory. It is called from several goroutines.
-func TrimmedResults[T any](b *Batch, what string, runs []RunIdentity, simulate func(i int) (*T, error), trim func(*T)) ([]*T, error) {
+// LoadOrSimulateTrimmed is like LoadOrSimulate, but calls trim with each result as soon as it has been loaded or saved. trim can drop what
+// the caller does not need, so that many results fit in memory. It is called from several goroutines.
+func LoadOrSimulateTrimmed[T any](b *Batch, what string, runs []RunIdentity, simulate func(i int) (*T, error), trim func(*T)) ([]*T, error) {
 	results, missing, err := loadTrimmed(b, runs, trim)
 	if err != nil {
 		return results, err
@@ -47,8 +47,8 @@ func TrimmedResults[T any](b *Batch, what string, runs []RunIdentity, simulate f
 	}, trim)
 }
 
-// Finished returns the results that are not nil.
-func Finished[T any](results []*T) []*T {
+// NonNilResults returns the results that are not nil.
+func NonNilResults[T any](results []*T) []*T {
 	finished := []*T{}
 	for _, result := range results {
 		if result != nil {
@@ -59,7 +59,7 @@ func Finished[T any](results []*T) []*T {
 }
 
 // SimulateShardRuns simulates and saves those of the runs that are assigned to this shard and have no stored result. Its arguments are the
-// same as those of Results. All shards must call it in the same order with the same runs, so that they agree on the assignment.
+// same as those of LoadOrSimulate. All shards must call it in the same order with the same runs, so that they agree on the assignment.
 func SimulateShardRuns[T any](b *Batch, what string, runs []RunIdentity, simulate func(i int) (*T, error)) error {
 	missing, err := MissingShardRuns(b, runs)
 	if err != nil {
@@ -140,7 +140,7 @@ func (b *Batch) load(run RunIdentity, result any) bool {
 		return false
 	}
 	if b.owns(run) {
-		b.found.Add(1)
+		b.loadedRunCount.Add(1)
 	}
 	return true
 }
@@ -148,7 +148,7 @@ func (b *Batch) load(run RunIdentity, result any) bool {
 // noteChangedInput tells the user, at most once, that a stored result cannot be reused because the run's input has changed. That can happen
 // by accident, for example when a report is saved in a folder of manifests.
 func (b *Batch) noteChangedInput(missing RunIdentity) {
-	if b.folder != nil && !b.hasNotedChangedInput && b.folder.hasOnlyOtherInput(missing) {
+	if b.folder != nil && !b.hasNotedChangedInput && b.folder.inputChangedFor(missing) {
 		b.hasNotedChangedInput = true
 		b.PrintNote("some results in %s were made with other files or settings, and cannot be reused", b.folder.path)
 	}
@@ -181,6 +181,6 @@ func (b *Batch) Save(run RunIdentity, result any) error {
 		b.saveError.CompareAndSwap(nil, &err)
 		return err
 	}
-	b.made.Add(1)
+	b.savedRunCount.Add(1)
 	return nil
 }

@@ -11,9 +11,9 @@ import (
 	"ksim/internal/scenario"
 )
 
-// Contents returns every text that affects the result of running the scenario with a seed: its command-line argument, its
+// DigestInputs returns every text that affects the result of running the scenario with a seed: its command-line argument, its
 // settings, the commands in its links, and the names and contents of its files. The input must have been loaded with LoadOptions.PinFiles.
-func (in *ScenarioInput) Contents(seed uint64) []string {
+func (in *ScenarioInput) DigestInputs(seed uint64) []string {
 	texts := []string{in.Word, in.Source,
 		fmt.Sprint(in.ChecksExpectations(), len(in.Overrides()), len(in.addedActions), len(in.parsed.Overrides()), len(in.sources))}
 	for _, action := range in.addedActions { // in.Word contains only the first argument's commands.
@@ -50,9 +50,9 @@ func (in *ScenarioInput) AllFiles(seed uint64) []string {
 		_, _ = in.ForSeed(seed) // ForSeed pins the files that the seed's variant refers to. Any error is reported by the run itself.
 		all = append(all, in.pathsOf(in.pinned.Names())...)
 	}
-	for _, setting := range slices.Concat(in.Moment.ParamOverrides, in.setFlagValues) {
+	for _, setting := range slices.Concat(in.ParsedArg.ParamOverrides, in.setFlagValues) {
 		value, isTopology := strings.CutPrefix(setting, "topology=")
-		if isTopology && !scenario.IsTopology(value) && !strings.HasPrefix(value, "{") && IsFile(value) {
+		if isTopology && !scenario.IsTopology(value) && !strings.HasPrefix(value, "{") && IsFileArg(value) {
 			all = append(all, value)
 		}
 	}
@@ -63,7 +63,7 @@ func (in *ScenarioInput) AllFiles(seed uint64) []string {
 func (in *ScenarioInput) pathsOf(names []string) []string {
 	var paths []string
 	for _, name := range names {
-		paths = append(paths, filepath.Join(filepath.Dir(in.Moment.ScenarioName), filepath.FromSlash(name)))
+		paths = append(paths, filepath.Join(filepath.Dir(in.ParsedArg.ScenarioName), filepath.FromSlash(name)))
 	}
 	return paths
 }

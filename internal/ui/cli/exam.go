@@ -99,7 +99,7 @@ func ParseExam(path string, data []byte, learner bool) (*ExamFile, error) {
 		return nil, err
 	}
 	// A trial draw finds unknown topics and levels, and entries that together need more distinct drills or root causes than there are.
-	if _, err := f.Slots(f.SeedFor(""), f.catalog); err != nil {
+	if _, err := f.ChooseSlots(f.SeedFor(""), f.catalog); err != nil {
 		return nil, err
 	}
 	return f, nil
@@ -174,7 +174,7 @@ func loadDrillInput(name, sealed, examPath string) (ScenarioInput, error) {
 // parseDrillInput parses a drill that has no file of its own.
 func parseDrillInput(name string, from scenario.Source) (ScenarioInput, error) {
 	in := ScenarioInput{Word: name, Source: name, sources: []scenario.Source{from}}
-	in.Moment.ScenarioName = name
+	in.ParsedArg.ScenarioName = name
 	if err := in.parse(&LoadOptions{}); err != nil {
 		return ScenarioInput{}, err
 	}
@@ -241,17 +241,19 @@ func (f *ExamFile) Open(student string, seed *uint64) (*Exam, error) {
 	}
 	student = cmp.Or(f.Student, student)
 	drawnFrom := ptr.Deref(seed, f.SeedFor(student))
-	slots, err := f.DrawSlots(drawnFrom)
+	slots, err := f.ChooseSlotsForSeed(drawnFrom)
 	if err != nil {
 		return nil, err
 	}
 	return f.Assemble(student, drawnFrom, slots)
 }
 
-// DrawSlots draws the drills for a seed. This takes seconds if the exam has incidents.
-func (f *ExamFile) DrawSlots(seed uint64) ([]exam.Slot, error) { return f.Draw(seed, f.catalog) }
+// ChooseSlotsForSeed draws the drills for a seed. This takes seconds if the exam has incidents.
+func (f *ExamFile) ChooseSlotsForSeed(seed uint64) ([]exam.Slot, error) {
+	return f.ChooseVerifiedSlots(seed, f.catalog)
+}
 
-// Assemble builds a student's exam from slots, the drills that DrawSlots has chosen for the seed.
+// Assemble builds a student's exam from slots, the drills that ChooseSlotsForSeed has chosen for the seed.
 func (f *ExamFile) Assemble(student string, seed uint64, slots []exam.Slot) (*Exam, error) {
 	e := &Exam{Exam: &drill.Exam{Name: f.Name, Minutes: f.Minutes, Pass: f.Pass, Student: student, Seed: seed}}
 	entries := f.AsScenario().Grade
@@ -294,9 +296,9 @@ func (f *ExamFile) SealForClass(work *Executor, students []string) ([][]byte, er
 	return copies, err
 }
 
-// WarnAboutCopies warns if the sealed exam files that are about to be made protect against cheating less than an
+// WarnAboutCheatingRisks warns if the sealed exam files that are about to be made protect against cheating less than an
 // instructor would expect. personal is true if each student gets a file of their own.
-func (f *ExamFile) WarnAboutCopies(s *Streams, personal bool) {
+func (f *ExamFile) WarnAboutCheatingRisks(s *Streams, personal bool) {
 	Warn(s.Err, f.SecretWarnings())
 	if !personal && f.NeedsInstructor() {
 		s.PrintNote("warning: every student gets the same drills from this copy of %s; use --class to draw each student's own", f.Path)

@@ -25,29 +25,29 @@ type Executor struct {
 	gcTuner *memory.GCTuner
 	batch   atomic.Pointer[batch] // the outermost call of ForEachParallel; nil if there is none
 
-	graceful   atomic.Bool // StopGracefully is in effect
-	hasResults atomic.Bool // a run has reached time zero or a call has finished, so that there is something to report
-	stopReason atomic.Pointer[StatusError]
+	stopsGracefully atomic.Bool // StopGracefully is in effect
+	hasResults      atomic.Bool // a run has reached time zero or a call has finished, so that there is something to report
+	stopReason      atomic.Pointer[StatusError]
 
-	runningMu sync.Mutex
-	running   []string // see MarkRunning; a name occurs once for each of its runs
+	runningMu    sync.Mutex
+	runningNames []string // see MarkRunning; a name occurs once for each of its runs
 }
 
 // batch is the state of one call of ForEachParallel.
 type batch struct {
-	what     string
-	size     int
-	began    time.Time
-	throttle *memory.Throttle
+	progressLabel string
+	size          int
+	began         time.Time
+	throttle      *memory.Throttle
 
-	done        atomic.Int64              // the number of calls that have returned
-	partlyDone  atomic.Int64              // the progress of the unfinished runs that TrackRun knows; a whole run counts as progressUnitsPerRun
-	virtualTime atomic.Int64              // the time most recently passed to OnProgress; negative before time zero
-	virtualEnd  atomic.Int64              // the virtual time at which a run is expected to end; 0 if it is unknown
-	zeroReached atomic.Pointer[time.Time] // when the first run reached time zero
+	doneCount            atomic.Int64              // the number of calls that have returned
+	partialProgressUnits atomic.Int64              // the progress of the unfinished runs that TrackRun knows; a whole run counts as progressUnitsPerRun
+	virtualTime          atomic.Int64              // the time most recently passed to OnProgress; negative before time zero
+	virtualEnd           atomic.Int64              // the virtual time at which a run is expected to end; 0 if it is unknown
+	timeZeroReachedAt    atomic.Pointer[time.Time] // when the first run reached time zero
 }
 
-// progressUnitsPerRun is the resolution of batch.partlyDone.
+// progressUnitsPerRun is the resolution of batch.partialProgressUnits.
 const progressUnitsPerRun = 1000
 
 // noProgressYet is the value of batch.virtualTime until a call reports progress. Calls that run no simulation never do.
@@ -56,25 +56,25 @@ const noProgressYet = -1
 // describe returns the text of the progress line at the given wall-clock time.
 func (b *batch) describe(now time.Time) string {
 	if b.size > 1 {
-		done := b.done.Load()
-		text := fmt.Sprintf("%s: %d of %d done", b.what, done, b.size)
-		runs := float64(done) + float64(b.partlyDone.Load())/progressUnitsPerRun
+		done := b.doneCount.Load()
+		text := fmt.Sprintf("%s: %d of %d done", b.progressLabel, done, b.size)
+		runs := float64(done) + float64(b.partialProgressUnits.Load())/progressUnitsPerRun
 		since := b.began
 		// Leave cluster startup out of the estimate, because it is slow for a large cluster.
-		if zeroReached := b.zeroReached.Load(); zeroReached != nil && done == 0 {
+		if zeroReached := b.timeZeroReachedAt.Load(); zeroReached != nil && done == 0 {
 			since = *zeroReached
 		}
 		return text + describeTimeLeft(runs/float64(b.size), now.Sub(since))
 	}
 	at, end := time.Duration(b.virtualTime.Load()), time.Duration(b.virtualEnd.Load())
-	zeroReached := b.zeroReached.Load()
+	zeroReached := b.timeZeroReachedAt.Load()
 	switch {
 	case at == noProgressYet && end == 0:
-		return b.what
+		return b.progressLabel
 	case at < 0 || zeroReached == nil:
-		return b.what + ": starting the cluster"
+		return b.progressLabel + ": starting the cluster"
 	}
-	text := b.what + ": at " + scenario.FormatScenarioTime(at.Truncate(time.Second))
+	text := b.progressLabel + ": at " + scenario.FormatScenarioTime(at.Truncate(time.Second))
 	if at > end {
 		return text
 	}
@@ -90,8 +90,8 @@ func NewExecutor(s *Streams) *Executor {
 // StopGracefully makes Ctrl-C or a lack of memory stop only the runs, not the whole process, until release is called. The caller
 // must then check StopReason. If no run has reached time zero yet, there is nothing to report, and the process still exits.
 func (w *Executor) StopGracefully() (release func()) {
-	w.graceful.Store(true)
-	releaseInterrupts := w.Interrupts.OnFirst(func() bool {
+	w.stopsGracefully.Store(true)
+	releaseInterrupts := w.Interrupts.OnFirstInterrupt(func() bool {
 		if !w.stop(ErrInterrupted) {
 			return false
 		}
@@ -101,7 +101,7 @@ func (w *Executor) StopGracefully() (release func()) {
 	})
 	return func() {
 		releaseInterrupts()
-		w.graceful.Store(false)
+		w.stopsGracefully.Store(false)
 	}
 }
 
@@ -116,7 +116,7 @@ func (w *Executor) Interrupt() {
 // noteResult records that there is something to report.
 func (w *Executor) noteResult() {
 	w.hasResults.Store(true)
-	if k := w.Interrupts; k != nil && k.PressedInTest != nil && w.graceful.Load() && k.PressedInTest() {
+	if k := w.Interrupts; k != nil && k.FakeCtrlCPressed != nil && w.stopsGracefully.Load() && k.FakeCtrlCPressed() {
 		w.Interrupt()
 	}
 }
@@ -124,7 +124,7 @@ func (w *Executor) noteResult() {
 // stop tells all runs to stop and returns true if the command can report partial results: StopGracefully is in effect, and
 // there is something to report. Otherwise it does nothing and returns false.
 func (w *Executor) stop(reason *StatusError) bool {
-	if !w.graceful.Load() || !w.hasResults.Load() {
+	if !w.stopsGracefully.Load() || !w.hasResults.Load() {
 		return false
 	}
 	w.stopReason.CompareAndSwap(nil, reason)
@@ -143,12 +143,12 @@ func (w *Executor) StopReason() error {
 func (w *Executor) MarkRunning(name string) (done func()) {
 	w.runningMu.Lock()
 	defer w.runningMu.Unlock()
-	w.running = append(w.running, name)
+	w.runningNames = append(w.runningNames, name)
 	return func() {
 		w.runningMu.Lock()
 		defer w.runningMu.Unlock()
-		i := slices.Index(w.running, name)
-		w.running = slices.Delete(w.running, i, i+1)
+		i := slices.Index(w.runningNames, name)
+		w.runningNames = slices.Delete(w.runningNames, i, i+1)
 	}
 }
 
@@ -157,10 +157,10 @@ func (w *Executor) describeLackOfMemory() string {
 	w.runningMu.Lock()
 	defer w.runningMu.Unlock()
 	text := fmt.Sprintf("stopped because ksim needs more than %d MiB of memory", memory.Limit()>>20)
-	if names := slices.Compact(slices.Sorted(slices.Values(w.running))); len(names) > 0 {
+	if names := slices.Compact(slices.Sorted(slices.Values(w.runningNames))); len(names) > 0 {
 		text += " to run " + layout.JoinTruncatedList(names, len(names))
 	}
-	if len(w.running) > 1 { // A throttled run still holds its memory, so suggest starting fewer runs.
+	if len(w.runningNames) > 1 { // A throttled run still holds its memory, so suggest starting fewer runs.
 		text += "; with GOMAXPROCS=1, it starts only one run at a time"
 	}
 	return text + " (see ksim help limits)"
@@ -184,8 +184,8 @@ func (w *Executor) OnProgress(now time.Duration) bool {
 		return false
 	}
 	if b := w.batch.Load(); b != nil {
-		if now >= 0 && b.zeroReached.Load() == nil {
-			b.zeroReached.Store(new(time.Now()))
+		if now >= 0 && b.timeZeroReachedAt.Load() == nil {
+			b.timeZeroReachedAt.Store(new(time.Now()))
 		}
 		b.virtualTime.Store(int64(now))
 		b.throttle.PauseIfNeeded()
@@ -204,12 +204,12 @@ func (w *Executor) TrackRun(end time.Duration) (onProgress func(time.Duration) b
 	var counted int64
 	onProgress = func(now time.Duration) bool {
 		if units := int64(min(float64(now)/float64(end), 1) * progressUnitsPerRun); units > counted {
-			b.partlyDone.Add(units - counted)
+			b.partialProgressUnits.Add(units - counted)
 			counted = units
 		}
 		return w.OnProgress(now)
 	}
-	return onProgress, func() { b.partlyDone.Add(-counted) }
+	return onProgress, func() { b.partialProgressUnits.Add(-counted) }
 }
 
 // ForEachParallel calls do for the indexes 0 to n-1 in parallel, and returns all errors joined. An error or panic in one call does
@@ -220,7 +220,7 @@ func (w *Executor) ForEachParallel(n int, what string, do func(i int) error) err
 	if tuner == nil { // no GC tuning is needed if the calls only wait for child processes
 		tuner = &memory.GCTuner{}
 	}
-	b := &batch{what: what, size: n, began: time.Now(), throttle: tuner.NewThrottle()}
+	b := &batch{progressLabel: what, size: n, began: time.Now(), throttle: tuner.NewThrottle()}
 	b.virtualTime.Store(noProgressYet)
 	if w.batch.CompareAndSwap(nil, b) {
 		defer w.batch.Store(nil)
@@ -242,7 +242,7 @@ func (w *Executor) ForEachParallel(n int, what string, do func(i int) error) err
 		if stopped && errors.Is(failed[i], runner.ErrInterrupted) {
 			failed[i] = nil
 		}
-		b.throttle.End(b.done.Add(1) < int64(n) && !stopped)
+		b.throttle.End(b.doneCount.Add(1) < int64(n) && !stopped)
 	})
 	if err := errors.Join(failed...); err != nil {
 		return err
@@ -298,15 +298,15 @@ func (w *Executor) RunAll(all []ScenarioInput, o runner.Options) ([]*story.RunRe
 func (w *Executor) RunOne(in *ScenarioInput, o runner.Options) (*story.RunRecord, error) {
 	defer w.MarkRunning(in.Name)()
 	end := ExpectedEnd(in.Scenario)
-	if in.Moment.StartAt > 0 {
-		end = min(end, in.Moment.StartAt)
+	if in.ParsedArg.StartAt > 0 {
+		end = min(end, in.ParsedArg.StartAt)
 	}
 	onProgress, done := w.TrackRun(end)
 	defer done()
-	o.StopAt, o.Progress = in.Moment.StartAt, onProgress
-	run, err := story.Simulate(in.Scenario, in.Moment.Seed, o)
+	o.StopAt, o.Progress = in.ParsedArg.StartAt, onProgress
+	run, err := story.Simulate(in.Scenario, in.ParsedArg.Seed, o)
 	if err != nil {
-		return nil, fmt.Errorf("%s with seed %d: %w", in.Word, in.Moment.Seed, err)
+		return nil, fmt.Errorf("%s with seed %d: %w", in.Word, in.ParsedArg.Seed, err)
 	}
 	w.hasResults.Store(true)
 	run.Source, run.File = in.Source, in.File()

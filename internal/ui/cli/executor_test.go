@@ -23,7 +23,7 @@ func TestOnlyASecondCtrlCEndsACommandThatStopsByItself(t *testing.T) {
 	first := time.Unix(1, 0)
 	router := &InterruptRouter{}
 	assert.False(t, router.deliver(first), "nobody has claimed it")
-	router.OnFirst(func() bool { return true })
+	router.OnFirstInterrupt(func() bool { return true })
 	assert.True(t, router.deliver(first))
 	assert.True(t, router.deliver(first.Add(time.Millisecond)), "the same signal, sent to the process group")
 	assert.False(t, router.deliver(first.Add(time.Second)))
@@ -50,24 +50,24 @@ func TestCtrlCStopsRunsOnlyIfThereIsSomethingToReport(t *testing.T) {
 
 func TestProgressLineEstimatesTheTimeLeft(t *testing.T) {
 	began := time.Unix(1, 0)
-	one := &batch{what: "large", size: 1}
+	one := &batch{progressLabel: "large", size: 1}
 	one.virtualEnd.Store(int64(10 * time.Minute))
 	one.virtualTime.Store(int64(-time.Hour))
 	assert.Equal(t, "large: starting the cluster", one.describe(began))
-	one.zeroReached.Store(&began)
+	one.timeZeroReachedAt.Store(&began)
 	one.virtualTime.Store(int64(2 * time.Minute))
 	assert.Equal(t, "large: at 2:00 of 10:00", one.describe(began.Add(time.Second)))
 	assert.Equal(t, "large: at 2:00 of 10:00, about 40s left", one.describe(began.Add(10*time.Second)))
 
-	many := &batch{what: "runs", size: 40, began: began}
-	many.done.Store(10)
+	many := &batch{progressLabel: "runs", size: 40, began: began}
+	many.doneCount.Store(10)
 	assert.Equal(t, "runs: 10 of 40 done, about 3m0s left", many.describe(began.Add(time.Minute)))
 }
 
 func TestTheTimeLeftIncludesUnfinishedRuns(t *testing.T) {
 	began := time.Unix(1, 0)
-	b := &batch{what: "runs", size: 2, began: began}
-	b.zeroReached.Store(&began)
+	b := &batch{progressLabel: "runs", size: 2, began: began}
+	b.timeZeroReachedAt.Store(&began)
 	work := NewExecutor(&Streams{Err: io.Discard})
 	b.throttle = work.gcTuner.NewThrottle()
 	work.batch.Store(b)
@@ -76,7 +76,7 @@ func TestTheTimeLeftIncludesUnfinishedRuns(t *testing.T) {
 	onProgress(5 * time.Minute)
 	assert.Equal(t, "runs: 0 of 2 done, about 30s left", b.describe(began.Add(10*time.Second)))
 	done()
-	b.done.Add(1)
+	b.doneCount.Add(1)
 	assert.Equal(t, "runs: 1 of 2 done, about 20s left", b.describe(began.Add(20*time.Second)))
 }
 

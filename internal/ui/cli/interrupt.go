@@ -10,20 +10,20 @@ import (
 // ErrInterrupted is the error of a command that Ctrl-C has stopped.
 var ErrInterrupted = &StatusError{Status: ExitInterrupted, Message: "interrupted"}
 
-// repeatDelay is how long after a SIGINT another one counts as the same Ctrl-C. A heuristic: timeout(1) signals first its
+// interruptDebounce is how long after a SIGINT another one counts as the same Ctrl-C. A heuristic: timeout(1) signals first its
 // command and then the whole process group, and nobody presses a key twice so quickly.
-const repeatDelay = 100 * time.Millisecond
+const interruptDebounce = 100 * time.Millisecond
 
 // InterruptRouter delivers Ctrl-C to the command that has claimed it, if any.
 type InterruptRouter struct {
 	// IgnoreRepeats keeps a second Ctrl-C from ending the process. It is set in a child process, whose parent handles the second Ctrl-C.
 	IgnoreRepeats bool
-	// PressedInTest lets a test press Ctrl-C at a repeatable point. An Executor polls it while it could stop gracefully.
-	PressedInTest func() bool
+	// FakeCtrlCPressed lets a test press Ctrl-C at a repeatable point. An Executor polls it while it could stop gracefully.
+	FakeCtrlCPressed func() bool
 
 	captured, interruptPending atomic.Bool
-	onFirst                    atomic.Pointer[func() bool]
-	stoppingSince              time.Time // when onFirst accepted a Ctrl-C; only deliver uses it
+	onFirstInterrupt           atomic.Pointer[func() bool]
+	stoppingSince              time.Time // when onFirstInterrupt accepted a Ctrl-C; only deliver uses it
 }
 
 // Watch starts listening for SIGINT, and calls end if no command has claimed Ctrl-C.
@@ -49,9 +49,9 @@ func (k *InterruptRouter) deliver(now time.Time) bool {
 		return true
 	}
 	if !k.stoppingSince.IsZero() {
-		return k.IgnoreRepeats || now.Sub(k.stoppingSince) < repeatDelay
+		return k.IgnoreRepeats || now.Sub(k.stoppingSince) < interruptDebounce
 	}
-	stop := k.onFirst.Load()
+	stop := k.onFirstInterrupt.Load()
 	if stop == nil || !(*stop)() {
 		return false
 	}
@@ -59,14 +59,14 @@ func (k *InterruptRouter) deliver(now time.Time) bool {
 	return true
 }
 
-// OnFirst registers stop to be called on the first Ctrl-C, from another goroutine, until release is called. If stop
+// OnFirstInterrupt registers stop to be called on the first Ctrl-C, from another goroutine, until release is called. If stop
 // returns true, the command is left to finish by itself, and only a second Ctrl-C ends the process.
-func (k *InterruptRouter) OnFirst(stop func() bool) (release func()) {
+func (k *InterruptRouter) OnFirstInterrupt(stop func() bool) (release func()) {
 	if k == nil { // signals are not watched, as in tests
 		return func() {}
 	}
-	k.onFirst.Store(&stop)
-	return func() { k.onFirst.Store(nil) }
+	k.onFirstInterrupt.Store(&stop)
+	return func() { k.onFirstInterrupt.Store(nil) }
 }
 
 // Capture routes Ctrl-C to the caller until release is called. pressed reports whether Ctrl-C was pressed since its

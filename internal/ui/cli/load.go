@@ -33,9 +33,9 @@ func IsKubernetesObjectFile(word string) bool {
 	return err == nil && scenario.IsManifest(from.Data)
 }
 
-// IsFile reports whether an argument refers to a file rather than a built-in scenario, because the file exists or the
+// IsFileArg reports whether an argument refers to a file rather than a built-in scenario, because the file exists or the
 // argument looks like a path.
-func IsFile(word string) bool { return load.IsFilePath(word) }
+func IsFileArg(word string) bool { return load.IsFilePath(word) }
 
 // ReadFile reads a file that was named on the command line, or the Kubernetes objects in the files of a folder.
 func ReadFile(word, wanted string) (scenario.Source, error) { return load.ReadFile(word, wanted) }
@@ -43,10 +43,10 @@ func ReadFile(word, wanted string) (scenario.Source, error) { return load.ReadFi
 // ScenarioInput is a scenario to run: one named by an argument, or one made from several files with Kubernetes objects.
 type ScenarioInput struct {
 	*scenario.Scenario
-	Word   string   // the argument as typed; the first one, if several files were combined
-	Source string   // an argument that selects the scenario with all its parameters
-	Files  []string // the files that the scenario was read from; empty for a built-in scenario
-	Moment ScenarioArg
+	Word      string   // the argument as typed; the first one, if several files were combined
+	Source    string   // an argument that selects the scenario with all its parameters
+	Files     []string // the files that the scenario was read from; empty for a built-in scenario
+	ParsedArg ScenarioArg
 
 	sources                []scenario.Source
 	pinned                 *load.PinnedFiles  // the files that the first source refers to; nil without LoadOptions.PinFiles
@@ -80,13 +80,13 @@ func (r *LoadOptions) loadAll(words []string) ([]ScenarioInput, error) {
 			continue
 		}
 		i := slices.IndexFunc(loaded, func(other ScenarioInput) bool {
-			return in.holdsKubernetesObjects && (other.holdsKubernetesObjects || other.Moment.ScenarioName == scenario.WorstCase)
+			return in.holdsKubernetesObjects && (other.holdsKubernetesObjects || other.ParsedArg.ScenarioName == scenario.WorstCase)
 		})
 		if i < 0 {
 			loaded = append(loaded, in)
 			continue
 		}
-		loaded[i].Moment.merge(in.Moment)
+		loaded[i].ParsedArg.merge(in.ParsedArg)
 		loaded[i].sources = append(loaded[i].sources, in.sources...)
 	}
 	for i := range loaded {
@@ -122,7 +122,7 @@ func (r *LoadOptions) read(word string) (ScenarioInput, error) {
 		from.CopyCache = load.NewCopyCache()
 	}
 	from.Prevalidated = r.SkipValidation && slices.Contains(scenario.Builtins(), moment.ScenarioName)
-	return ScenarioInput{Word: word, Moment: moment, sources: []scenario.Source{from}, pinned: pinned,
+	return ScenarioInput{Word: word, ParsedArg: moment, sources: []scenario.Source{from}, pinned: pinned,
 		holdsKubernetesObjects: scenario.IsManifest(from.Data)}, nil
 }
 
@@ -130,8 +130,8 @@ func (r *LoadOptions) read(word string) (ScenarioInput, error) {
 func (in *ScenarioInput) parse(r *LoadOptions) error {
 	in.setFlagValues = r.Set
 	parsed, err := load.ParseScenario(in.sources, load.ParseOptions{
-		Settings:    slices.Concat(in.Moment.ParamOverrides, r.Set),
-		BuiltinMode: r.builtinMode(),
+		Settings:    slices.Concat(in.ParsedArg.ParamOverrides, r.Set),
+		BuiltinMode: r.builtinOverrideMode(),
 		ParallelFor: ParallelFor,
 	})
 	if err != nil {
@@ -139,7 +139,7 @@ func (in *ScenarioInput) parse(r *LoadOptions) error {
 	}
 	in.Scenario = parsed
 	in.parsed = parsed
-	in.Scenario.Seed = cmp.Or(in.Moment.ExplicitSeed, in.Scenario.Seed)
+	in.Scenario.Seed = cmp.Or(in.ParsedArg.ExplicitSeed, in.Scenario.Seed)
 	for _, from := range in.sources {
 		if from.ReadFile != nil { // only sources on disk have a ReadFile function
 			in.Files = append(in.Files, from.Name)
@@ -152,12 +152,12 @@ func (in *ScenarioInput) parse(r *LoadOptions) error {
 	return nil
 }
 
-// builtinMode returns which sections a built-in scenario keeps when its settings are changed.
-func (r *LoadOptions) builtinMode() scenario.OverrideMode {
+// builtinOverrideMode returns which sections a built-in scenario keeps when its settings are changed.
+func (r *LoadOptions) builtinOverrideMode() scenario.OverrideMode {
 	switch {
 	case r.KeepAllSections:
 		return scenario.OverrideKeepAll
-	case r.Expect:
+	case r.CheckExpectations:
 		return scenario.OverrideKeepExpectations
 	default:
 		return scenario.OverrideDropExpectations
@@ -317,8 +317,8 @@ func (m *ScenarioArg) merge(other ScenarioArg) {
 type LoadOptions struct {
 	Set  []string // the values of --set, as param=value
 	Seed *uint64  // nil means each scenario's own seed
-	// Expect checks the expectations of a built-in scenario even if its settings are changed.
-	Expect bool
+	// CheckExpectations checks the expectations of a built-in scenario even if its settings are changed.
+	CheckExpectations bool
 	// KeepAllSections keeps all sections of a built-in scenario even if its settings are changed, as drills and checks require.
 	KeepAllSections   bool `text:"-"`
 	AllowSealedDrills bool `text:"-"` // allow sealed drills, because the command reveals nothing about them
@@ -333,7 +333,7 @@ type LoadOptions struct {
 }
 
 // Load reads and parses all scenarios, so that mistakes are reported before anything runs. If an argument is a link that
-// contains typed commands, they stay in ScenarioInput.Moment and are not added to the scenario's steps.
+// contains typed commands, they stay in ScenarioInput.ParsedArg and are not added to the scenario's steps.
 func (r *LoadOptions) Load(words ...string) ([]ScenarioInput, error) {
 	loaded, err := r.loadAll(words)
 	if err != nil {
@@ -345,9 +345,9 @@ func (r *LoadOptions) Load(words ...string) ([]ScenarioInput, error) {
 			return nil, load.SealedDrillError(in.Word)
 		}
 		in.Source = session.AppendSettingsToLink(in.Word, r.Set)
-		in.Moment.Seed = in.DefaultSeed()
+		in.ParsedArg.Seed = in.DefaultSeed()
 		if r.Seed != nil {
-			in.Moment.Seed = *r.Seed
+			in.ParsedArg.Seed = *r.Seed
 		}
 	}
 	return loaded, nil
@@ -375,17 +375,17 @@ func (r *LoadOptions) LoadUpToTime(words ...string) ([]ScenarioInput, error) {
 	}
 	for i := range loaded {
 		in := &loaded[i]
-		if in.Moment.HasTime && in.Moment.StartAt == 0 {
+		if in.ParsedArg.HasTime && in.ParsedArg.StartAt == 0 {
 			return nil, fmt.Errorf("%s: nothing has happened at 0:00; want a later time after the @",
-				in.Moment.ScenarioName)
+				in.ParsedArg.ScenarioName)
 		}
-		if len(in.Moment.Actions) > 0 {
-			in.Scenario, err = session.ScenarioWithActions(in.Scenario, in.Moment.Options)
+		if len(in.ParsedArg.Actions) > 0 {
+			in.Scenario, err = session.ScenarioWithActions(in.Scenario, in.ParsedArg.Options)
 			if err != nil {
 				return nil, err
 			}
-			in.addedActions = in.Moment.Actions
-			in.Moment.Actions = nil
+			in.addedActions = in.ParsedArg.Actions
+			in.ParsedArg.Actions = nil
 		}
 	}
 	return loaded, nil
@@ -400,7 +400,7 @@ func (r *LoadOptions) LoadIgnoringTime(s *Streams, words ...string) ([]ScenarioI
 		return nil, err
 	}
 	for i := range loaded {
-		if in := &loaded[i]; in.Moment.HasTime {
+		if in := &loaded[i]; in.ParsedArg.HasTime {
 			s.PrintNote("%s: the time after the @ has no effect here", in.Word)
 			in.dropTime()
 		}
@@ -414,24 +414,24 @@ func (in *ScenarioInput) ReplaceTime(s *Streams, flag string, at *time.Duration)
 	if at == nil {
 		return
 	}
-	if in.Moment.HasTime {
+	if in.ParsedArg.HasTime {
 		s.PrintNote("%s: %s replaces the time after the @", in.Word, flag)
 		in.dropTime()
 	}
-	in.Moment.StartAt = *at
+	in.ParsedArg.StartAt = *at
 }
 
 // dropTime forgets the time after the @, so that the commands which a report suggests do not have it either.
 func (in *ScenarioInput) dropTime() {
-	in.Moment.StartAt = 0
-	in.Moment.HasTime = false
+	in.ParsedArg.StartAt = 0
+	in.ParsedArg.HasTime = false
 	in.Word = session.LinkWithoutTime(in.Word)
 	in.Source = session.LinkWithoutTime(in.Source)
 }
 
-// ReadCause reads the file that an argument names, and reports whether it defines a root cause for generated incidents.
-func ReadCause(word string) (file scenario.Source, isCause bool) {
-	if !IsFile(word) {
+// ReadRootCauseFile reads the file that an argument names, and reports whether it defines a root cause for generated incidents.
+func ReadRootCauseFile(word string) (file scenario.Source, isCause bool) {
+	if !IsFileArg(word) {
 		return scenario.Source{}, false
 	}
 	file, err := ReadFile(word, "a cause")

@@ -9,9 +9,9 @@ import (
 // PartialResult is what a command with many runs prints instead of its report if Ctrl-C or a lack of memory has stopped them.
 // It must hold only what the missing runs cannot change.
 type PartialResult struct {
-	Summary   string                  // how far the command got, and which conclusions are therefore missing
-	Finished  any                     // the finished part, for JSON
-	WriteText func(layout.Page) error // writes the finished part as text
+	Summary         string                  // how far the command got, and which conclusions are therefore missing
+	FinishedResults any                     // the finished part, for JSON
+	WriteText       func(layout.Page) error // writes the finished part as text
 }
 
 // ReportPartial prints a partial result, and returns the error with which the command must end. Call it only if there is a StopReason.
@@ -26,7 +26,7 @@ func (w *Executor) ReportPartial(format EnumFlagValue, p PartialResult, failure 
 			Interrupted bool   `json:"interrupted"`
 			Summary     string `json:"summary"`
 			Finished    any    `json:"finished"`
-		}{true, p.Summary, p.Finished}
+		}{true, p.Summary, p.FinishedResults}
 		return cmp.Or(WriteJSON(w.Out, document), failure)
 	}
 	page := layout.Page{Writer: w.Out, Width: w.Style("never").Width}

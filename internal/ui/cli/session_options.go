@@ -50,7 +50,7 @@ func (*SpeedFlag) Type() string { return "number" }
 // Open starts a session and runs it until it accepts commands. The seed comes from the command line, the student's ID
 // or the scenario, in that order.
 func (o *SessionOptions) Open(in ScenarioInput) (*session.Session, error) {
-	options := in.Moment.Options
+	options := in.ParsedArg.Options
 	options.Student = o.Student
 	options.ExamName = o.Exam
 	options.Record = o.Record
@@ -108,10 +108,10 @@ func (o *SessionOptions) LoadForRealClients(word string, realTime bool) (Scenari
 	if in.IsHiddenFromLearner() {
 		return ScenarioInput{}, fmt.Errorf("%s is sealed for learners: real clients cannot use its cluster", in.Word)
 	}
-	if realTime && in.Cluster.StartTime.IsZero() && in.Messages == nil {
+	if realTime && in.Cluster.StartTime.IsZero() && in.ClientMessages == nil {
 		// A built-in scenario loses its expectations if its settings are changed. Setting only the clock must not have that effect.
 		o.KeepAllSections = o.KeepAllSections || len(in.Overrides()) == 0
-		o.Set = append(slices.Clip(o.Set), "clock="+time.Now().Add(-in.Moment.StartAt).UTC().Format(time.RFC3339))
+		o.Set = append(slices.Clip(o.Set), "clock="+time.Now().Add(-in.ParsedArg.StartAt).UTC().Format(time.RFC3339))
 		return o.LoadOne(word)
 	}
 	return in, nil
@@ -131,13 +131,13 @@ func (o *SessionOptions) OpenScenarioAtTime(word string) (*session.Session, erro
 	if err != nil {
 		return nil, err
 	}
-	if in.IsHiddenFromLearner() && (o.WatchOnly || in.Moment.HasTime) {
+	if in.IsHiddenFromLearner() && (o.WatchOnly || in.ParsedArg.HasTime) {
 		return nil, fmt.Errorf("%s is sealed for learners: it opens at its prompt only", in.Word)
 	}
 	if o.WatchOnly {
-		in.Moment.StartAt = 0
-	} else if drill.IsDrill(in.Scenario) && !in.Moment.HasTime { // a time in the argument means that the user wants to watch instead
-		in.Moment.DrillSubcommand = "play"
+		in.ParsedArg.StartAt = 0
+	} else if drill.IsDrill(in.Scenario) && !in.ParsedArg.HasTime { // a time in the argument means that the user wants to watch instead
+		in.ParsedArg.DrillSubcommand = "play"
 	} else if o.Student != "" {
 		return nil, fmt.Errorf("--student: %s is not a drill: there is nothing to submit", in.Word)
 	}

@@ -20,7 +20,7 @@ func (c *Cockpit) runCommand(command string) {
 	case c.quiz.current != nil:
 		c.statusMessage = "Answer the question first (n). Until then the cluster is read-only."
 		return
-	case d != nil && d.Ended && d.Result == nil && c.viewTime >= d.Done:
+	case d != nil && d.Ended && d.Result == nil && c.viewTime >= d.PromptClosedAt:
 		c.statusMessage = "The drill is over. Press u to go back to before you typed done."
 		return
 	case command == "hint": // a drill's hint always refers to the present, whatever time is shown
@@ -210,7 +210,7 @@ func (c *Cockpit) objectToExplain() string {
 			part = "kube-apiserver-"
 		}
 		if part != "" && f.isMachineOn(r.name) {
-			object = cmp.Or(f.systemPod(part+r.name), object)
+			object = cmp.Or(f.systemPodObjectName(part+r.name), object)
 		}
 	}
 	return cmp.Or(object, r.name)
@@ -299,7 +299,7 @@ func (c *Cockpit) setTimelineNote(text string) {
 
 func (c *Cockpit) save(path string) {
 	replay, err := c.session.SaveAs(path)
-	c.statusMessage = "saved" + c.session.DescribeUnsavedRest() + "; to replay it: " + replay
+	c.statusMessage = "saved" + c.session.DescribePartialSave() + "; to replay it: " + replay
 	if err != nil {
 		c.statusMessage = "not saved: " + err.Error()
 	}

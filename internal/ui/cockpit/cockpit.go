@@ -292,7 +292,7 @@ func Summarize(of *session.Session) *ScreenSummary {
 	}
 	if a := of.RepairAdvice; a != nil && frame.unhealthy {
 		s.Advice = (&RepairAdvice{Command: a.Command})
-		if a.Part == "" {
+		if a.PartialRecovery == "" {
 			s.Advice.RecoveryTime = ptr.To(runner.Seconds(a.After))
 		}
 	}

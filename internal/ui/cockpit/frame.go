@@ -125,7 +125,7 @@ func (f *clusterFrame) addPods() {
 		now := p.StatusChanges[len(p.StatusChanges)-1]
 		actual := f.actualPodState(pod)
 		running := countFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.Ready })
-		f.pods = append(f.pods, &podRow{PodLifecycle: p, actualState: actual, ready: now.Ready && actual != podOff && actual != podFrozen,
+		f.pods = append(f.pods, &podRow{PodLifecycle: p, actualState: actual, ready: now.Ready && actual != podMachineOff && actual != podFrozen,
 			status: formatRatio(running, len(pod.Spec.Containers)) + " " + now.Status})
 	}
 	slices.SortFunc(f.pods, func(a, b *podRow) int { return cmp.Compare(a.Name, b.Name) })
@@ -147,20 +147,20 @@ type podState int
 const (
 	podNotStarted podState = iota // none of its containers is running
 	podRunning
-	podEvicted // its kubelet has evicted it
-	podOff     // its machine is off, or has not started it since booting
-	podFrozen  // its machine is paused
+	podEvicted    // its kubelet has evicted it
+	podMachineOff // its machine is off, or has not started it since booting
+	podFrozen     // its machine is paused
 )
 
 // String returns the state as a table shows it.
 func (s podState) String() string {
-	return [...]string{podNotStarted: "", podRunning: "running", podEvicted: "stopped", podOff: "OFF", podFrozen: "frozen"}[s]
+	return [...]string{podNotStarted: "", podRunning: "running", podEvicted: "stopped", podMachineOff: "OFF", podFrozen: "frozen"}[s]
 }
 
 // actualPodState returns the true state of a pod. Its machine may be off even though the API shows it as Running.
 func (f *clusterFrame) actualPodState(pod *corev1.Pod) podState {
 	if !f.stateHistory.ContainersRunning(api.TraceObjectName(pod), pod.Spec.NodeName, f.now) {
-		return podOff
+		return podMachineOff
 	}
 	if f.stateHistory.Evicted(api.TraceObjectName(pod)) {
 		return podEvicted

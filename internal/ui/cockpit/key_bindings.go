@@ -9,12 +9,12 @@ import (
 type keyContext uint
 
 const (
-	onOverview    keyContext = 1 << iota
-	onList                   // a page whose lines can be selected
-	onView                   // a view opened with a colon, such as :etcd
-	onOutput                 // the output of a command
-	onTimedOutput            // output that is generated again when the time shown changes
-	onWhy                    // the output of the why command; the keys of onTimedOutput also apply
+	onOverview            keyContext = 1 << iota
+	onList                           // a page whose lines can be selected
+	onView                           // a view opened with a colon, such as :etcd
+	onOutput                         // the output of a command
+	onTimeDependentOutput            // output that is generated again when the time shown changes
+	onWhy                            // the output of the why command; the keys of onTimeDependentOutput also apply
 	onMenu
 	onLesson
 	onHelp
@@ -63,8 +63,8 @@ func findBinding(bindings []keyBinding, key string) *keyBinding {
 	return nil
 }
 
-// ignoreKey turns a function without arguments into a key handler, for an action that need not know which key was pressed.
-func ignoreKey(action func()) func(key string) {
+// asKeyHandler turns a function without arguments into a key handler, for an action that need not know which key was pressed.
+func asKeyHandler(action func()) func(key string) {
 	return func(string) { action() }
 }
 
@@ -78,12 +78,12 @@ func (c *Cockpit) allBindings() []keyBinding {
 		{contexts: inFilter, keys: "enter", handle: c.acceptFilter, footerHint: "enter keep it"},
 		{contexts: inFilter, keys: "esc", aliases: "ctrl-c", handle: c.handleEscapeKey, footerHint: "esc show all"},
 		{contexts: inFilter, keys: "↑ ↓", aliases: "pg↑ pg↓ tab", handle: c.acceptFilter, footerHint: "↑ ↓ select"},
-		{contexts: inAnswer, keys: "enter", handle: ignoreKey(c.submitAnswer), footerHint: "enter answer"},
+		{contexts: inAnswer, keys: "enter", handle: asKeyHandler(c.submitAnswer), footerHint: "enter answer"},
 		{contexts: inAnswer, keys: "esc", handle: c.postponeQuestion, footerHint: "esc look at the cluster first"},
 		{contexts: inAnswer, keys: "ctrl-c", handle: c.postponeQuestion, footerHint: "ctrl-c no more questions"},
 		{contexts: inAnswer, keys: "[ ] ↑ ↓ tab"},
-		{contexts: inPrompt, keys: "enter", handle: ignoreKey(c.submitInput), footerHint: "enter run"},
-		{contexts: inPrompt, keys: "tab", handle: ignoreKey(c.tabComplete), footerHint: "tab complete"},
+		{contexts: inPrompt, keys: "enter", handle: asKeyHandler(c.submitInput), footerHint: "enter run"},
+		{contexts: inPrompt, keys: "tab", handle: asKeyHandler(c.tabComplete), footerHint: "tab complete"},
 		{contexts: inPrompt, keys: "↑ ↓", handle: c.editInput, footerHint: "↑ ↓ earlier commands"},
 		{contexts: inPrompt, keys: "ctrl-r", handle: c.editInput, footerHint: "ctrl-r search"},
 		{contexts: inPrompt, keys: "esc", aliases: "ctrl-c", handle: c.handleEscapeKey, footerHint: "esc cancel"},
@@ -92,78 +92,79 @@ func (c *Cockpit) allBindings() []keyBinding {
 			footerHint: "↑ ↓ select", help: "select a command; page up/down: move faster; g: first; G: last"},
 		{contexts: onMenu, keys: "enter", handle: c.pickMenuEntry, footerHint: "enter run", help: "run the command"},
 		{contexts: onMenu, keys: "tab", handle: c.pickMenuEntry, footerHint: "tab edit it first", help: "edit it first"},
-		{contexts: onLesson, keys: "enter n space", handle: ignoreKey(c.continueLesson),
+		{contexts: onLesson, keys: "enter n space", handle: asKeyHandler(c.continueLesson),
 			footerHint: "enter continue", showHint: c.canContinueLesson, help: "continue"},
 		{contexts: onLesson, keys: "esc q", aliases: "ctrl-c", handle: c.handleEscapeKey,
 			footerHint: "esc look at the cluster", help: "look at the cluster"},
-		{contexts: onList | onView | onOutput | onTimedOutput | onMenu | onHelp, keys: "esc q", aliases: "ctrl-c", handle: c.handleEscapeKey,
+		{contexts: onList | onView | onOutput | onTimeDependentOutput | onMenu | onHelp, keys: "esc q", aliases: "ctrl-c", handle: c.handleEscapeKey,
 			footerHint: "esc back", help: "go back to the previous page"},
 		{contexts: onList, keys: "↑ ↓", aliases: "k j pg↑ pg↓ g G ctrl-u ctrl-d", handle: c.scroll,
 			footerHint: "↑ ↓ select", help: "select a line; page up/down: move faster; g: first; G: last"},
-		{contexts: onOutput | onTimedOutput | onView | onLesson | onHelp, keys: "↑ ↓", aliases: "k j pg↑ pg↓ g G ctrl-u ctrl-d", handle: c.scroll,
+		{contexts: onOutput | onTimeDependentOutput | onView | onLesson | onHelp, keys: "↑ ↓", aliases: "k j pg↑ pg↓ g G ctrl-u ctrl-d",
+			handle:     c.scroll,
 			footerHint: "↑ ↓ scroll", help: "scroll; page up/down: move faster; g: first; G: last"},
-		{contexts: onOutput | onTimedOutput, keys: "space", handle: c.scroll, help: "half a page down"},
-		{contexts: onOutput | onTimedOutput, keys: "enter", handle: c.handleEscapeKey, help: "the same as esc"},
+		{contexts: onOutput | onTimeDependentOutput, keys: "space", handle: c.scroll, help: "half a page down"},
+		{contexts: onOutput | onTimeDependentOutput, keys: "enter", handle: c.handleEscapeKey, help: "the same as esc"},
 		{contexts: onList, keys: "d enter", handle: c.inspectSelectedRow,
 			footerHint: "d describe", help: "describe the selected object"},
 		{contexts: onList, keys: "y", handle: c.inspectSelectedRow, footerHint: "y yaml", help: "its YAML"},
 		{contexts: onList, keys: "l", handle: c.inspectSelectedRow,
 			footerHint: "l logs", help: "its logs; for a node, the machine's journal"},
-		{contexts: onList, keys: "b", handle: ignoreKey(c.openActionMenu),
+		{contexts: onList, keys: "b", handle: asKeyHandler(c.openActionMenu),
 			footerHint: "b break", help: "break or maintain it: a menu of commands"},
-		{contexts: onList, keys: "w", handle: ignoreKey(c.explainSelected),
+		{contexts: onList, keys: "w", handle: asKeyHandler(c.explainSelected),
 			footerHint: "w why", showHint: c.canExplain, help: "why is it in this state?"},
-		{contexts: onList | onView | onOutput | onTimedOutput | onMenu | onHelp, keys: "/", handle: ignoreKey(c.openFilter),
+		{contexts: onList | onView | onOutput | onTimeDependentOutput | onMenu | onHelp, keys: "/", handle: asKeyHandler(c.openFilter),
 			footerHint: "/ filter", help: "filter: show only matching lines; esc shows all"},
-		{contexts: onWhy, keys: "s", handle: ignoreKey(c.showSequenceOfExplainedObject),
+		{contexts: onWhy, keys: "s", handle: asKeyHandler(c.showSequenceOfExplainedObject),
 			footerHint: "s sequence", help: "show the messages behind this as a sequence diagram"},
 		{contexts: onList | onView, keys: ":", handle: c.openPrompt, footerHint: ": views", help: "open another view"},
 
-		{contexts: onOverview | onList | onView | onOutput | onTimedOutput, keys: "n", handle: ignoreKey(c.continueLesson),
+		{contexts: onOverview | onList | onView | onOutput | onTimeDependentOutput, keys: "n", handle: asKeyHandler(c.continueLesson),
 			footerHint: "n continue", showHint: c.canContinueLesson, help: "continue the lesson: the next question, its answer, and what to remember"},
 		{contexts: onOverview, keys: "esc", aliases: "ctrl-c", handle: c.handleEscapeKey,
 			help: "go one step back: stop here, show all rows, unmark all machines"},
-		{contexts: onOverview | onOutput | onTimedOutput, keys: "ctrl-c", handle: ignoreKey(c.interrupt),
+		{contexts: onOverview | onOutput | onTimeDependentOutput, keys: "ctrl-c", handle: asKeyHandler(c.interrupt),
 			footerHint: "ctrl-c stop", showHint: c.isCommandRunning, help: "stop the command that is running"},
-		{contexts: onOverview, keys: "s", handle: ignoreKey(c.startMachine),
+		{contexts: onOverview, keys: "s", handle: asKeyHandler(c.startMachine),
 			footerHint: "s start", showHint: c.canStartMachine, help: "start the selected machine, or another one that is off"},
-		{contexts: onOverview | onList | onView, keys: "space", handle: ignoreKey(c.togglePause),
+		{contexts: onOverview | onList | onView, keys: "space", handle: asKeyHandler(c.togglePause),
 			footerHint: "space play", help: "play and pause"},
-		{contexts: onOverview | onList | onView | onTimedOutput, keys: "]", handle: c.jumpToEvent,
+		{contexts: onOverview | onList | onView | onTimeDependentOutput, keys: "]", handle: c.jumpToEvent,
 			footerHint: "] next", help: "go to the next thing that happens"},
-		{contexts: onOverview | onList | onView | onTimedOutput, keys: "[", handle: c.jumpToEvent,
+		{contexts: onOverview | onList | onView | onTimeDependentOutput, keys: "[", handle: c.jumpToEvent,
 			footerHint: "[ back", help: "go back to the previous thing that happened"},
 		{contexts: onOverview | onList | onView, keys: ", .", handle: c.changeSpeed,
 			help: "slower, faster: a hundredth to thousands of times real time"},
-		{contexts: onOverview, keys: "e", handle: ignoreKey(c.stepOneEvent), help: "step to the next event of any kind and show it"},
-		{contexts: onOverview, keys: "E", handle: ignoreKey(c.togglePauseAtEvents), help: "toggle pausing at each event of the story"},
+		{contexts: onOverview, keys: "e", handle: asKeyHandler(c.stepOneEvent), help: "step to the next event of any kind and show it"},
+		{contexts: onOverview, keys: "E", handle: asKeyHandler(c.togglePauseAtEvents), help: "toggle pausing at each event of the story"},
 		{contexts: onOverview | onList | onView, keys: "← →", handle: c.scrubTime, help: "look a little earlier or later"},
 		{contexts: onOverview, keys: "pg↑ pg↓", handle: c.scrubTime, help: "look much earlier or later"},
 		{contexts: onOverview | onList | onView, keys: "home", handle: c.scrubTime, help: "go to the beginning; space replays it"},
-		{contexts: onOverview | onList | onView | onTimedOutput, keys: "end", handle: c.scrubTime, help: "return to the present"},
+		{contexts: onOverview | onList | onView | onTimeDependentOutput, keys: "end", handle: c.scrubTime, help: "return to the present"},
 		{contexts: onOverview, keys: "↑ ↓", aliases: "k j g G", handle: c.scroll,
 			help: "select a machine, workload or probe; g: first; G: last"},
-		{contexts: onOverview, keys: "b", handle: ignoreKey(c.openActionMenu),
+		{contexts: onOverview, keys: "b", handle: asKeyHandler(c.openActionMenu),
 			footerHint: "b break", help: "break or maintain the selected row: a menu of commands"},
-		{contexts: onOverview, keys: "a", handle: ignoreKey(c.applySuggestedFix), help: "run the command suggested in the top line"},
-		{contexts: onOverview, keys: "h", handle: ignoreKey(c.healFaults), help: "heal all networks, disks and clocks"},
-		{contexts: onOverview, keys: "x", handle: ignoreKey(c.cyclePartitionSide),
+		{contexts: onOverview, keys: "a", handle: asKeyHandler(c.applySuggestedFix), help: "run the command suggested in the top line"},
+		{contexts: onOverview, keys: "h", handle: asKeyHandler(c.healFaults), help: "heal all networks, disks and clocks"},
+		{contexts: onOverview, keys: "x", handle: asKeyHandler(c.cyclePartitionSide),
 			help: "put a machine on side 1 or 2; b cuts the network between them"},
-		{contexts: onOverview | onList | onView | onOutput | onTimedOutput | onLesson, keys: "u", handle: ignoreKey(c.undo),
+		{contexts: onOverview | onList | onView | onOutput | onTimeDependentOutput | onLesson, keys: "u", handle: asKeyHandler(c.undo),
 			footerHint: "u undo", help: "undo the last command, and go back to before it"},
-		{contexts: onOverview, keys: "r", handle: ignoreKey(c.redo), help: "redo the last command that you undid"},
-		{contexts: onOverview | onOutput | onTimedOutput, keys: "f", handle: ignoreKey(c.toggleScenarioSteps),
+		{contexts: onOverview, keys: "r", handle: asKeyHandler(c.redo), help: "redo the last command that you undid"},
+		{contexts: onOverview | onOutput | onTimeDependentOutput, keys: "f", handle: asKeyHandler(c.toggleScenarioSteps),
 			help: "resume or pause the scenario's remaining steps"},
 		{contexts: onOverview, keys: "t", handle: c.switchBranch,
 			help: "switch between this attempt and the one you rewound; :tries lists all"},
 		{contexts: onOverview, keys: "=", handle: c.switchBranch, help: "compare this attempt with the other"},
-		{contexts: onOverview, keys: "w", handle: ignoreKey(c.explainSelected),
+		{contexts: onOverview, keys: "w", handle: asKeyHandler(c.explainSelected),
 			footerHint: "w why", showHint: c.canExplain, help: "why is the selected row in this state? Then s draws the messages behind it"},
 		{contexts: onOverview, keys: "d y l", handle: c.inspectSelectedRow,
 			help: "describe the selected row, show its YAML, show its logs, at the time shown"},
-		{contexts: onOverview | onList | onView | onOutput | onTimedOutput, keys: "$", handle: c.openPrompt,
+		{contexts: onOverview | onList | onView | onOutput | onTimeDependentOutput, keys: "$", handle: c.openPrompt,
 			footerHint: "$ type", help: "type a command: kubectl, ssh, etcdctl, fault ..."},
-		{contexts: onOverview | onOutput | onTimedOutput, keys: ":", handle: c.openPrompt,
+		{contexts: onOverview | onOutput | onTimeDependentOutput, keys: ":", handle: c.openPrompt,
 			footerHint: ": views", help: "look at pods, deploy -n shop, events, etcd, story ...; :save FILE"},
 		{contexts: onOverview, keys: ":7:12", help: "go to a time, past or future"},
 		{contexts: onOverview, keys: ":until", help: `run until a condition holds: :until nodes["worker-1"].ready == "Unknown"`},
@@ -171,19 +172,19 @@ func (c *Cockpit) allBindings() []keyBinding {
 			help: "draw the messages behind the state of the selected row, or of the object that follows"},
 		{contexts: onOverview, keys: ":clients",
 			help: "with --listen: the commands that point your own kubectl and etcdctl at this cluster"},
-		{contexts: onOverview, keys: "enter", handle: ignoreKey(c.openRow),
+		{contexts: onOverview, keys: "enter", handle: asKeyHandler(c.openRow),
 			footerHint: "enter open", help: "open the selected row: its pods, or its requests"},
-		{contexts: onOverview, keys: "tab", handle: ignoreKey(c.nextPane),
+		{contexts: onOverview, keys: "tab", handle: asKeyHandler(c.nextPane),
 			footerHint: "tab pane", help: "move the focus to the pods, to the story, and back"},
-		{contexts: onOverview, keys: "/", handle: ignoreKey(c.openFilter),
+		{contexts: onOverview, keys: "/", handle: asKeyHandler(c.openFilter),
 			footerHint: "/ filter", help: "filter: show only matching lines; esc shows all"},
-		{contexts: onOverview, keys: "M", handle: ignoreKey(c.openNotePrompt),
+		{contexts: onOverview, keys: "M", handle: asKeyHandler(c.openNotePrompt),
 			help: "add a note at the time shown; ] and [ stop there, and :save keeps it"},
-		{contexts: onOverview, keys: "m", handle: ignoreKey(c.copyShareLink), help: "copy a link to this moment, for ksim play"},
-		{contexts: onOverview | onList | onView | onOutput | onTimedOutput | onMenu, keys: "?", handle: ignoreKey(c.showHelp),
+		{contexts: onOverview, keys: "m", handle: asKeyHandler(c.copyShareLink), help: "copy a link to this moment, for ksim play"},
+		{contexts: onOverview | onList | onView | onOutput | onTimeDependentOutput | onMenu, keys: "?", handle: asKeyHandler(c.showHelp),
 			footerHint: "? keys", help: "this page"},
 		{contexts: onHelp, keys: "?", handle: c.handleEscapeKey, footerHint: "? back", help: "go back to the previous page"},
-		{contexts: onOverview, keys: "q", handle: ignoreKey(c.quit), help: "quit"},
+		{contexts: onOverview, keys: "q", handle: asKeyHandler(c.quit), help: "quit"},
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 // keyOpensPrompt reports whether a key opens the prompt. In a drill, letters do, so that typing kubectl without the $
-// does not trigger undo or inject faults. For the letters that remain shortcuts, see restoreFirstLetters.
+// does not trigger undo or inject faults. For the letters that remain shortcuts, see undoMistakenShortcuts.
 func (c *Cockpit) keyOpensPrompt(name string) bool {
 	letter := []rune(name)
 	if len(letter) != 1 || !unicode.IsLetter(letter[0]) || strings.Contains("bnqru", name) || c.inputMode != noKeyContext {
@@ -42,9 +42,9 @@ func (c *Cockpit) activeBindings() []keyBinding {
 	case p.render != nil:
 		return c.bindingsFor(onView)
 	case p.explainedObject != "":
-		return append(c.bindingsFor(onWhy), c.bindingsFor(onTimedOutput)...)
+		return append(c.bindingsFor(onWhy), c.bindingsFor(onTimeDependentOutput)...)
 	case p.generateText != nil:
-		return c.bindingsFor(onTimedOutput)
+		return c.bindingsFor(onTimeDependentOutput)
 	}
 	return c.bindingsFor(onOutput)
 }
@@ -258,7 +258,7 @@ func (c *Cockpit) editInput(key string) {
 // submitInput runs the typed text as a UI command, a drill command or a cluster command. If the text is incomplete, it
 // starts a continuation line.
 func (c *Cockpit) submitInput() {
-	c.restoreFirstLetters()
+	c.undoMistakenShortcuts()
 	typed := string(c.input.text)
 	text := strings.TrimSpace(typed)
 	if c.runUICommand(text) || c.runDrillBuiltin(text) {

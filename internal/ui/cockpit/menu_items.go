@@ -110,7 +110,7 @@ func (f *clusterFrame) machineMenu(r *overviewRow) []menuSection {
 		processes = shell.KillableProcesses(r.processes)
 	}
 	breaking := f.effectiveFaultItems(r.name, []string{r.name})
-	breaking = append(breaking, processesSubmenu(r.name, processes), f.linksSubmenu(r.name))
+	breaking = append(breaking, processesSubmenu(r.name, processes), f.networkFaultsSubmenu(r.name))
 	breaking = append(breaking, f.zoneItems(r.zone)...)
 
 	var maintenance []menuItem
@@ -133,8 +133,8 @@ func processesSubmenu(machine string, processes []string) menuItem {
 	return submenuItem("its processes", "kill or pause "+strings.Join(processes, ", "), items)
 }
 
-// linksSubmenu returns a submenu with the network faults between a machine and each of the others.
-func (f *clusterFrame) linksSubmenu(machine string) menuItem {
+// networkFaultsSubmenu returns a submenu with the network faults between a machine and each of the others.
+func (f *clusterFrame) networkFaultsSubmenu(machine string) menuItem {
 	var links []menuItem
 	for _, other := range f.machines {
 		if other.Name != machine {
@@ -228,15 +228,15 @@ func (f *clusterFrame) probeMenu(probe *runner.TrafficResult) []menuSection {
 		items = selectedFaultItems(probe.From, "isolate")
 	}
 	if probe.Service == "" {
-		items = append(items, f.breakAPIItems()...)
+		items = append(items, f.apiFaultItems()...)
 	} else if service := f.probedService(probe); service != nil {
-		items = append(items, f.breakServiceItems(service)...)
+		items = append(items, f.serviceFaultItems(service)...)
 	}
 	return []menuSection{{"BREAK WHAT IT DEPENDS ON", items}}
 }
 
-// breakAPIItems returns faults along the path of an API request: the load balancers, the API servers and etcd.
-func (f *clusterFrame) breakAPIItems() []menuItem {
+// apiFaultItems returns faults along the path of an API request: the load balancers, the API servers and etcd.
+func (f *clusterFrame) apiFaultItems() []menuItem {
 	var items []menuItem
 	for _, balancer := range f.machineNames(isLoadBalancer) {
 		items = append(items, selectedFaultItems(balancer, "crash")...)
@@ -260,8 +260,8 @@ func (f *clusterFrame) probedService(probe *runner.TrafficResult) *corev1.Servic
 	return service
 }
 
-// breakServiceItems returns commands that break a Service, one of its pods, or that pod's machine.
-func (f *clusterFrame) breakServiceItems(service *corev1.Service) []menuItem {
+// serviceFaultItems returns commands that break a Service, one of its pods, or that pod's machine.
+func (f *clusterFrame) serviceFaultItems(service *corev1.Service) []menuItem {
 	var items []menuItem
 	if pod := f.podBehind(service); pod != nil {
 		items = append(selectedFaultItems(pod.Spec.NodeName, "crash", "isolate"), deletePodItem(pod.Namespace, pod.Name))
@@ -302,7 +302,7 @@ func (f *clusterFrame) workloadMenu(p *story.PodLifecycle) []menuSection {
 		return []menuSection{{"BREAK", podItems}}
 	}
 	w := newMenuWorkload(object)
-	return []menuSection{{"BREAK", append(podItems, w.breakItems()...)}, {"MAINTAIN", w.maintenanceItems()}}
+	return []menuSection{{"BREAK", append(podItems, w.podFaultItems()...)}, {"MAINTAIN", w.maintenanceItems()}}
 }
 
 // menuWorkload holds what kubectl commands need to know about a Deployment, ReplicaSet, StatefulSet or DaemonSet.
@@ -331,8 +331,8 @@ func newMenuWorkload(object api.Object) menuWorkload {
 	}
 }
 
-// breakItems returns the commands that break all pods of the workload.
-func (w menuWorkload) breakItems() []menuItem {
+// podFaultItems returns the commands that break all pods of the workload.
+func (w menuWorkload) podFaultItems() []menuItem {
 	failPulls := `{"spec":{"template":{"metadata":{"annotations":{"container.ksim.dev/` + w.container + `":"pulls=fail"}}}}}`
 	items := []menuItem{
 		commandItem(fmt.Sprintf("kubectl delete pods -l %q%s", w.selector, w.namespaceFlag), "delete all its pods at once"),

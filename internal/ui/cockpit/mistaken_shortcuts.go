@@ -38,9 +38,9 @@ func (c *Cockpit) setShortcutRevert(revert func()) {
 	}
 }
 
-// restoreFirstLetters is called when the input is submitted. If the latest shortcut letters and the input's first word together spell a
+// undoMistakenShortcuts is called when the input is submitted. If the latest shortcut letters and the input's first word together spell a
 // command, as in "r" + "m", it prepends those letters to the input and reverts their shortcuts.
-func (c *Cockpit) restoreFirstLetters() {
+func (c *Cockpit) undoMistakenShortcuts() {
 	shortcuts := c.recentShortcuts
 	c.recentShortcuts = nil
 	word := string(c.input.text)

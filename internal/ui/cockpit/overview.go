@@ -35,11 +35,11 @@ func (c *Cockpit) drawPage(p *page) {
 		}
 	}
 	c.drawText(1, pageHeaderHeight-1, styleStrong, truncateToWidth(title, c.width-2))
-	c.drawList(&p.scrollList, box{1, pageHeaderHeight, c.width - 2, c.height - pageHeaderHeight - footerHeight - p.detailLines})
+	c.drawList(&p.scrollList, box{1, pageHeaderHeight, c.width - 2, c.height - pageHeaderHeight - footerHeight - p.detailAreaHeight})
 	if l := p.selected(); l != nil {
 		cut := layout.Wrap(l.fullText, c.width-2)
-		for i, text := range cut[:min(len(cut), p.detailLines)] {
-			c.drawText(1, c.height-footerHeight-p.detailLines+i, styleDim, text)
+		for i, text := range cut[:min(len(cut), p.detailAreaHeight)] {
+			c.drawText(1, c.height-footerHeight-p.detailAreaHeight+i, styleDim, text)
 		}
 	}
 }
@@ -50,7 +50,7 @@ func (c *Cockpit) drawHeader(f *clusterFrame) {
 	if c.speedIndex < realTimeSpeedIndex || c.viewTime == c.lastSingleStepTime && c.viewTime > 0 {
 		now = story.FormatClockMillis(f.viewTime)
 	}
-	if f.runSoFar.Dated {
+	if f.runSoFar.HasStartDate {
 		now += "  " + f.runSoFar.WallClockAt(f.viewTime).Format(time.TimeOnly)
 	}
 	if f.drill != nil && !f.drill.Ended {
@@ -265,8 +265,8 @@ type page struct {
 	// the object whose causes the page lists; "" for other pages
 	explainedObject string
 
-	detailLines int        // number of lines reserved at the bottom for the selected line's truncated text
-	keyContext  keyContext // onHelp, onMenu or onLesson; with noKeyContext, the content decides which keys work
+	detailAreaHeight int        // number of lines reserved at the bottom for the selected line's truncated text
+	keyContext       keyContext // onHelp, onMenu or onLesson; with noKeyContext, the content decides which keys work
 }
 
 const pageHeaderHeight, footerHeight = 4, 2 // number of lines above a page's text, and at the bottom of the screen
@@ -290,8 +290,8 @@ func (c *Cockpit) refresh() *clusterFrame {
 		lines = formatOutput(p.text, c.width-2)
 	}
 	longest := slices.MaxFunc(append(lines, screenLine{}), func(a, b screenLine) int { return len(a.fullText) - len(b.fullText) }).fullText
-	p.detailLines = min(len(layout.Wrap(longest, c.width-2)), max(c.height/8, 1))
-	p.refresh(lines, c.height-pageHeaderHeight-footerHeight-p.detailLines)
+	p.detailAreaHeight = min(len(layout.Wrap(longest, c.width-2)), max(c.height/8, 1))
+	p.refresh(lines, c.height-pageHeaderHeight-footerHeight-p.detailAreaHeight)
 	return f
 }
 

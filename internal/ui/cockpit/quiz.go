@@ -18,8 +18,8 @@ type quiz struct {
 	remainingQuestions []session.Question  // questions not yet asked, in chronological order
 	current            *session.Question   // the question being asked, while time is paused; nil if there is none
 	awaitingReveal     []*session.Question // answered questions whose outcome the run has not shown yet
-	correct            int                 // number of correct answers
-	answered           int                 // number of questions answered
+	correctCount       int                 // number of correct answers
+	answeredCount      int                 // number of questions answered
 }
 
 // Course supplies a sequence of lessons to the UI.
@@ -47,7 +47,7 @@ func (c *Cockpit) nextQuizTime() time.Duration {
 		next = c.quiz.remainingQuestions[0].At
 	}
 	for _, a := range c.quiz.awaitingReveal {
-		next = min(next, a.Shown)
+		next = min(next, a.AnswerRevealedAt)
 	}
 	return next
 }
@@ -84,7 +84,7 @@ func (c *Cockpit) showDueQuizItem() bool {
 	c.fastForwardTarget = nil
 	c.statusMessage = ""
 	c.speedIndex = max(c.speedIndex, tenfoldSpeedIndex)
-	if i := slices.IndexFunc(q.awaitingReveal, func(a *session.Question) bool { return a.Shown <= now }); i >= 0 {
+	if i := slices.IndexFunc(q.awaitingReveal, func(a *session.Question) bool { return a.AnswerRevealedAt <= now }); i >= 0 {
 		a := q.awaitingReveal[i]
 		q.awaitingReveal = slices.Delete(q.awaitingReveal, i, i+1)
 		verdictTone := styleFailure
@@ -104,7 +104,7 @@ func (c *Cockpit) showQuestion() {
 	q := c.quiz.current
 	c.openPrompt("")
 	c.inputMode = inAnswer
-	title := fmt.Sprintf("Question %d of %d", c.quiz.answered+1, c.quiz.answered+1+len(c.quiz.remainingQuestions))
+	title := fmt.Sprintf("Question %d of %d", c.quiz.answeredCount+1, c.quiz.answeredCount+1+len(c.quiz.remainingQuestions))
 	if c.course != nil {
 		title += "  " + c.course.Heading()
 	}
@@ -139,9 +139,9 @@ func (c *Cockpit) submitAnswer() {
 	q.Answer = learn.CheckAnswer(q.Question, reply, q.CorrectAnswer)
 	c.quiz.current = nil
 	c.quiz.awaitingReveal = append(c.quiz.awaitingReveal, q)
-	c.quiz.answered = c.quiz.answered + 1
+	c.quiz.answeredCount = c.quiz.answeredCount + 1
 	if q.Answer.IsCorrect {
-		c.quiz.correct++
+		c.quiz.correctCount++
 	}
 	if c.course != nil {
 		c.course.RecordAnswer(q.Ask, q.Answer.IsCorrect)
@@ -182,8 +182,8 @@ func (c *Cockpit) continueLesson() {
 		c.statusMessage = "Watch what happens."
 	case next != timeNever:
 		c.fastForwardTarget = &fastForward{next + time.Second, func() bool { return false }, "to the next question"}
-	case q.answered > 0:
-		score := fmt.Sprintf("You got %d of %d right.", q.correct, q.answered)
+	case q.answeredCount > 0:
+		score := fmt.Sprintf("You got %d of %d right.", q.correctCount, q.answeredCount)
 		if c.course != nil {
 			score += " " + c.course.DescribeNext()
 		}

@@ -37,7 +37,7 @@ func (f *clusterFrame) renderTemplate(name string, about templateData) []string 
 		"phases":      phasesOfAllOutages,
 		"sends":       story.DescribeProbe,
 		"member": func(machine string) string { // returns the object that ksim why should explain for a machine's etcd member
-			return cmp.Or(f.systemPod("etcd-"+machine), "machine/"+machine)
+			return cmp.Or(f.systemPodObjectName("etcd-"+machine), "machine/"+machine)
 		},
 		"left":    func(t sim.Time) string { return fmt.Sprintf("%.1f", max(t.Sub(f.now), 0).Seconds()) },
 		"ongoing": func(end time.Duration) bool { return end >= f.viewTime },
@@ -71,8 +71,8 @@ func phasesOfAllOutages(probe *runner.TrafficResult) []story.OutagePhase {
 	return phases
 }
 
-// systemPod returns the object name of a pod in kube-system, or "" if the pod does not exist.
-func (f *clusterFrame) systemPod(name string) (object string) {
+// systemPodObjectName returns the object name of a pod in kube-system, or "" if the pod does not exist.
+func (f *clusterFrame) systemPodObjectName(name string) (object string) {
 	if f.history.Object(api.Pods, "kube-system", name, f.now) != nil {
 		return "pod/kube-system/" + name
 	}

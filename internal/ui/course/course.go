@@ -36,7 +36,7 @@ func New(s *cli.Streams, request cli.LoadOptions, words ...string) *Course {
 		return c
 	}
 	c.currentLesson = &lesson{scenarioArg: words[0], scenario: cli.ScenarioNameInArg(words[0])}
-	if path, err := filepath.Abs(c.currentLesson.scenario); err == nil && cli.IsFile(c.currentLesson.scenario) {
+	if path, err := filepath.Abs(c.currentLesson.scenario); err == nil && cli.IsFileArg(c.currentLesson.scenario) {
 		c.currentLesson.scenario = path
 	}
 	return c

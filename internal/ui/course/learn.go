@@ -147,7 +147,7 @@ func printAnswers(w io.Writer, questions []session.Question, result *learn.Resul
 		part := run.TruncatedAt(max(now, time.Microsecond))
 		part.From, from = from, part.Duration
 		timeline.Write(story.BuildTimeline(part))
-		for ; revealed < i && questions[revealed].Shown <= now; revealed++ {
+		for ; revealed < i && questions[revealed].AnswerRevealedAt <= now; revealed++ {
 			fmt.Fprintln(w)
 			story.WriteMarkdown(w, style, questions[revealed].Ask+"\n\n"+questions[revealed].Verdict())
 			questions[revealed].ExplainAnswer(w, style)

@@ -88,7 +88,7 @@ func (p *progress) reload() {
 		err = json.Unmarshal(data, &stored)
 	}
 	if err != nil {
-		p.setFileAside(err)
+		p.renameDamagedFile(err)
 		return
 	}
 	p.fileContents = data
@@ -99,8 +99,8 @@ func (p *progress) reload() {
 	})
 }
 
-// setFileAside renames a file that cannot be read, so that the learner can still repair it. If that fails, progress is no longer saved.
-func (p *progress) setFileAside(readErr error) {
+// renameDamagedFile renames a file that cannot be read, so that the learner can still repair it. If that fails, progress is no longer saved.
+func (p *progress) renameDamagedFile(readErr error) {
 	why := files.ErrorTextWithoutPath(readErr)
 	aside := p.path + ".damaged-" + time.Now().Format("20060102-150405")
 	if err := os.Rename(p.path, aside); err != nil {

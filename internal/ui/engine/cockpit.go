@@ -35,9 +35,9 @@ var toneAttributes = map[story.TextTone]string{
 
 // cockpitView shows a session as ksim play does.
 type cockpitView struct {
-	page    *pageSession
-	cockpit *cockpit.Cockpit
-	shown   [][]cockpit.StyledText // the lines on the screen
+	page          *pageSession
+	cockpit       *cockpit.Cockpit
+	linesOnScreen [][]cockpit.StyledText // the lines on the screen
 }
 
 // runCockpit shows the cockpit until the user quits it or the page requests another view or session.
@@ -63,8 +63,8 @@ func (v *cockpitView) handle(r Request) {
 	case r == Request{}: // The channel is closed.
 		v.page.stopped = true
 	default:
-		v.page.accept(r)
-		v.shown = nil // Force a full redraw, because the terminal may have been resized.
+		v.page.handlePromptRequest(r)
+		v.linesOnScreen = nil // Force a full redraw, because the terminal may have been resized.
 	}
 	if v.page.sessionIsOver() || v.page.view != ViewCockpit {
 		v.cockpit.Close()
@@ -102,7 +102,7 @@ func (v *cockpitView) draw() {
 	p := v.page
 	lines := v.cockpit.RenderSpans(max(p.size.Columns, minColumns), max(p.size.Rows, minRows))
 	for row, line := range lines {
-		if row < len(v.shown) && slices.Equal(line, v.shown[row]) {
+		if row < len(v.linesOnScreen) && slices.Equal(line, v.linesOnScreen[row]) {
 			continue
 		}
 		fmt.Fprintf(p, "\x1b[%dH", row+1)
@@ -110,7 +110,7 @@ func (v *cockpitView) draw() {
 			fmt.Fprintf(p, "\x1b[%sm%s\x1b[0m", toneAttributes[span.Tone], span.Text)
 		}
 	}
-	v.shown = lines
+	v.linesOnScreen = lines
 	p.flush()
 	if text := v.cockpit.TakeClipboard(); text != "" {
 		p.reply(Reply{Clipboard: text})

@@ -30,10 +30,10 @@ type engine struct {
 	stopped  bool // the channel of requests is closed
 
 	size        Size
-	view        View             // the view that the page wants
-	nextSession *OpenRequest     // the session that the page wants; nil if it is the current one
-	clusterCopy *scenario.Copy   // the cluster that the user supplied; nil if there is none
-	baseline    *whatif.Baseline // the baseline of clusterCopy; nil until the first failure is simulated
+	view        View                  // the view that the page wants
+	nextSession *OpenRequest          // the session that the page wants; nil if it is the current one
+	clusterCopy *scenario.ClusterCopy // the cluster that the user supplied; nil if there is none
+	baseline    *whatif.Baseline      // the baseline of clusterCopy; nil until the first failure is simulated
 
 	output  strings.Builder // what has not been sent to the terminal yet
 	midLine bool            // the last output did not end its line
@@ -120,7 +120,7 @@ func (e *engine) simulateMoment(link string) error {
 		return err
 	}
 	in := loaded[0]
-	run, err := story.Simulate(in.Scenario, in.Moment.Seed, runner.Options{StopAt: in.Moment.StartAt, TraceCauses: true})
+	run, err := story.Simulate(in.Scenario, in.ParsedArg.Seed, runner.Options{StopAt: in.ParsedArg.StartAt, TraceCauses: true})
 	if err != nil {
 		return err
 	}

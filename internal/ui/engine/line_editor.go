@@ -18,12 +18,12 @@ import (
 // lineEditor reads one line. The editing is that of golang.org/x/term, because the line editor of ksim shell works only
 // on the standard input of a process. lineEditor passes it one key at a time, and adds Tab, Ctrl-C and Ctrl-R.
 type lineEditor struct {
-	page       *pageSession
-	promptText string
-	terminal   *term.Terminal
-	size       Size     // the size last passed to terminal.SetSize
-	injected   []string // synthetic keys that terminal reads before the user's next key
-	stopKey    string   // the Ctrl-C or Ctrl-R that stops editing once the injected keys are consumed; "" if none
+	page         *pageSession
+	promptText   string
+	terminal     *term.Terminal
+	size         Size     // the size last passed to terminal.SetSize
+	injectedKeys []string // synthetic keys that terminal reads before the user's next key
+	stopKey      string   // the Ctrl-C or Ctrl-R that stops editing once the injected keys are consumed; "" if none
 }
 
 // errEditingStopped makes the terminal return, so that the lineEditor can handle its stopKey.
@@ -73,7 +73,7 @@ func (l *lineEditor) Write(text []byte) (int, error) { return l.page.Write(text)
 
 // Read gives the terminal the next key.
 func (l *lineEditor) Read(buffer []byte) (int, error) {
-	for len(l.injected) == 0 {
+	for len(l.injectedKeys) == 0 {
 		if l.stopKey != "" {
 			return 0, errEditingStopped
 		}
@@ -84,17 +84,17 @@ func (l *lineEditor) Read(buffer []byte) (int, error) {
 		l.resize()
 		switch {
 		case key == keyCtrlC:
-			l.injected = []string{keyEnd}
+			l.injectedKeys = []string{keyEnd}
 			l.stopKey = key
 		case key == keyCtrlR && l.promptText != "":
-			l.injected = []string{keyEnd, keyCtrlU}
+			l.injectedKeys = []string{keyEnd, keyCtrlU}
 			l.stopKey = key
 		default:
-			l.injected = translateKey(key)
+			l.injectedKeys = translateKey(key)
 		}
 	}
-	key := l.injected[0]
-	l.injected = l.injected[1:]
+	key := l.injectedKeys[0]
+	l.injectedKeys = l.injectedKeys[1:]
 	return copy(buffer, key), nil
 }
 

@@ -7,13 +7,13 @@ import (
 
 // Request is a message from the page. Exactly one field is set.
 type Request struct {
-	Open    *OpenRequest `json:"open"`
-	Size    *Size        `json:"size"`
-	Keys    string       `json:"keys"`    // what the terminal emulator sends for a key, a click or pasted text
-	Command string       `json:"command"` // a command to run as if the user had typed it
-	Plug    string       `json:"plug"`    // a machine to power off or on, by typing the fault command for it
-	View    View         `json:"view"`    // the view to switch to
-	Edited  *string      `json:"edited"`  // the text that was last saved in the editor, which has now been closed
+	Open               *OpenRequest `json:"open"`
+	Size               *Size        `json:"size"`
+	Keys               string       `json:"keys"`    // what the terminal emulator sends for a key, a click or pasted text
+	Command            string       `json:"command"` // a command to run as if the user had typed it
+	ToggleMachinePower string       `json:"plug"`    // a machine to power off or on, by typing the fault command for it
+	View               View         `json:"view"`    // the view to switch to
+	EditedText         *string      `json:"edited"`  // the text that was last saved in the editor, which has now been closed
 
 	SceneLink     string `json:"scene"`   // a link to a moment in a scenario; the engine simulates up to it and replies with the scene and digest
 	ClusterDump   string `json:"cluster"` // the objects of a real cluster, as printed by kubectl get -o yaml
@@ -135,7 +135,7 @@ type MockExamDrillResult struct {
 	Debrief string `json:"debrief"` // in HTML
 }
 
-// EditRequest asks the page to open its editor. The page answers with Request.Edited.
+// EditRequest asks the page to open its editor. The page answers with Request.EditedText.
 type EditRequest struct {
 	Program string `json:"program"` // vi, vim or nano
 	Name    string `json:"name"`

@@ -21,7 +21,7 @@ func mockExamSlots(seed uint64) (*cli.ExamFile, []exam.Slot, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	slots, err := file.Slots(seed, exam.Catalog{Library: library})
+	slots, err := file.ChooseSlots(seed, exam.Catalog{Library: library})
 	return file, slots, err
 }
 

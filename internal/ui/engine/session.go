@@ -118,7 +118,7 @@ func (p *pageSession) greet(r *OpenRequest) {
 		if problem := s.Drill.InitialStateProblem; problem != "" {
 			p.streams.PrintNote("warning: this drill does not start as it should: %s", problem)
 		}
-		p.streams.PrintNote("Time passes only while a command runs.\nAlso: %s.", s.Drill.Attempt.OwnCommands())
+		p.streams.PrintNote("Time passes only while a command runs.\nAlso: %s.", s.Drill.Attempt.BuiltinCommandList())
 	}
 	if len(s.Actions) > 0 {
 		p.streams.PrintNote("Typed so far:")
@@ -223,7 +223,7 @@ func (p *pageSession) state(link string) *State {
 	}
 	used := s.Now()
 	if d.Ended {
-		used = d.Done
+		used = d.PromptClosedAt
 	}
 	typed := s.DrillProgress()
 	typed.Unfinished = nil // not needed, because the page resumes from the link
@@ -258,15 +258,15 @@ func (p *pageSession) sendScene() {
 	p.reply(Reply{Scene: stage.NewScene(run.Recording, steps.Derive(run))})
 }
 
-// accept handles a request that arrives while the prompt is shown. It queues input for whoever reads next.
-func (p *pageSession) accept(r Request) {
+// handlePromptRequest handles a request that arrives while the prompt is shown. It queues input for whoever reads next.
+func (p *pageSession) handlePromptRequest(r Request) {
 	switch {
 	case r.Keys != "":
 		p.typeahead = append(p.typeahead, splitKeys(r.Keys)...)
 	case r.Command != "":
 		p.pendingCommands = append(p.pendingCommands, r.Command)
-	case r.Plug != "":
-		p.pendingCommands = append(p.pendingCommands, p.session.TogglePowerCommand(r.Plug))
+	case r.ToggleMachinePower != "":
+		p.pendingCommands = append(p.pendingCommands, p.session.TogglePowerCommand(r.ToggleMachinePower))
 	default:
 		p.handle(r)
 		p.streams.Width = p.size.Columns
@@ -278,10 +278,10 @@ func (p *pageSession) Edit(program, name, text string) (string, error) {
 	p.reply(Reply{Edit: &EditRequest{Program: cmp.Or(program, "vi"), Name: name, Text: text}})
 	for !p.sessionIsOver() {
 		request := p.receive()
-		if request.Edited != nil {
-			return *request.Edited, nil
+		if request.EditedText != nil {
+			return *request.EditedText, nil
 		}
-		p.accept(request)
+		p.handlePromptRequest(request)
 	}
 	return "", errors.New("the editor was not closed")
 }

@@ -55,8 +55,8 @@ func splitKeys(input string) []string {
 	return keys
 }
 
-// promptIsLeft reports whether the page wants another view or session.
-func (p *pageSession) promptIsLeft() bool { return p.sessionIsOver() || p.view != ViewPrompt }
+// shouldLeavePrompt reports whether the page wants another view or session.
+func (p *pageSession) shouldLeavePrompt() bool { return p.sessionIsOver() || p.view != ViewPrompt }
 
 // ReadLine implements prompt.Terminal.
 func (p *pageSession) ReadLine(promptText string) (string, error) {
@@ -78,7 +78,7 @@ func (p *pageSession) ReadLine(promptText string) (string, error) {
 // line. If that line is not the start of a command, it is first aborted with Ctrl-C.
 func (p *pageSession) nextKey(promptText string) (string, error) {
 	atCommandStart := promptText != "" && promptText != prompt.ContinuationPrompt
-	for !p.promptIsLeft() {
+	for !p.shouldLeavePrompt() {
 		switch {
 		case len(p.typeahead) > 0:
 			key := p.typeahead[0]
@@ -93,7 +93,7 @@ func (p *pageSession) nextKey(promptText string) (string, error) {
 			if atCommandStart && len(p.requests) == 0 {
 				p.sendScene()
 			}
-			p.accept(p.receive())
+			p.handlePromptRequest(p.receive())
 		}
 	}
 	return "", errPromptLeft
@@ -124,11 +124,11 @@ func (p *pageSession) CaptureInterrupts() (pressed func() bool, release func()) 
 		if time.Since(polled) < pollInterval {
 			return false
 		}
-		p.acceptArrivedRequests()
+		p.handlePendingRequests()
 		polled = time.Now()
 		if i := slices.Index(p.typeahead, keyCtrlC); i >= 0 {
 			p.typeahead = p.typeahead[i+1:] // As in a real terminal, Ctrl-C discards what was typed ahead.
-		} else if !p.promptIsLeft() && (len(p.pendingCommands) == 0 || time.Since(began) < waitBeforeInterrupt) {
+		} else if !p.shouldLeavePrompt() && (len(p.pendingCommands) == 0 || time.Since(began) < waitBeforeInterrupt) {
 			return false
 		}
 		fmt.Fprint(p, "^C")
@@ -137,15 +137,15 @@ func (p *pageSession) CaptureInterrupts() (pressed func() bool, release func()) 
 	return pressed, func() {}
 }
 
-// acceptArrivedRequests sends the pending output and accepts the requests that have arrived, without waiting for more.
-func (p *pageSession) acceptArrivedRequests() {
+// handlePendingRequests sends the pending output and accepts the requests that have arrived, without waiting for more.
+func (p *pageSession) handlePendingRequests() {
 	p.flush()
 	time.Sleep(time.Millisecond) // A browser delivers no messages while a goroutine is runnable.
 	for !p.sessionIsOver() {     // Once this session is over, leave further requests for the next one.
 		select {
 		case request, open := <-p.requests:
 			p.stopped = !open
-			p.accept(request)
+			p.handlePromptRequest(request)
 		default:
 			return
 		}

@@ -61,7 +61,7 @@ func (o *DrillOptions) Do(s *cli.Streams, args []string) error {
 	}
 	defer f.Close()
 	defer saveOnPanic(s, f)
-	if err := o.takeCommands(shown, f, typed); err != nil {
+	if err := o.runLearnerCommands(shown, f, typed); err != nil {
 		return err
 	}
 	if in.IsHiddenFromLearner() {
@@ -101,13 +101,13 @@ func (o *DrillOptions) interactiveStreams(s *cli.Streams) *cli.Streams {
 
 // openDrill runs a drill up to its prompt. typed is the script that will run there, or nil.
 func (o *DrillOptions) openDrill(in cli.ScenarioInput, typed *drill.SavedSession) (*session.Session, error) {
-	in.Moment.DrillSubcommand = "drill"
+	in.ParsedArg.DrillSubcommand = "drill"
 	return o.open(in, typed)
 }
 
-// takeCommands prints a drill's task, and runs and saves the learner's commands. They come from typed, or from the
+// runLearnerCommands prints a drill's task, and runs and saves the learner's commands. They come from typed, or from the
 // terminal if that is nil. Only at a terminal is an unfinished session resumed: a script always starts afresh.
-func (o *DrillOptions) takeCommands(s *cli.Streams, f *session.Session, typed *drill.SavedSession) error {
+func (o *DrillOptions) runLearnerCommands(s *cli.Streams, f *session.Session, typed *drill.SavedSession) error {
 	if typed != nil {
 		printTask(s, f)
 		runScript(s, f, typed)
@@ -117,7 +117,7 @@ func (o *DrillOptions) takeCommands(s *cli.Streams, f *session.Session, typed *d
 		}
 		return nil
 	}
-	found, err := findUnfinished(s, f.DrillFile(), o.Fresh)
+	found, err := findUnfinishedSession(s, f.DrillFile(), o.Fresh)
 	if err != nil {
 		return err
 	}
@@ -153,6 +153,6 @@ func runAtTerminal(s *cli.Streams, f *session.Session, drillChanged bool) error 
 		s.PrintNote("%s", drillChangedWarning)
 	}
 	printTypedSoFar(s, f)
-	s.PrintNote("Time passes only while a command runs. Also: %s.\n", f.Drill.Attempt.OwnCommands())
+	s.PrintNote("Time passes only while a command runs. Also: %s.\n", f.Drill.Attempt.BuiltinCommandList())
 	return (&prompt.Prompt{Streams: s, Session: f}).RunInteractive()
 }

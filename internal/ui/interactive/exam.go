@@ -17,14 +17,14 @@ import (
 // examAttempt is one student's attempt at an exam.
 type examAttempt struct {
 	*cli.Exam
-	options        *DrillOptions
-	streams, shown *cli.Streams
-	script         *drill.SavedSession // the commands to run; nil if they come from the terminal
+	options                     *DrillOptions
+	streams, interactiveStreams *cli.Streams
+	script                      *drill.SavedSession // the commands to run; nil if they come from the terminal
 
-	began    time.Time
-	file     *session.DrillFile
-	sessions []drill.SavedSession // what was typed in each drill that has any input
-	results  []*drill.Result      // one result per drill; nil if the drill was not started or the exam is sealed
+	startedAt time.Time
+	file      *session.DrillFile
+	sessions  []drill.SavedSession // what was typed in each drill that has any input
+	results   []*drill.Result      // one result per drill; nil if the drill was not started or the exam is sealed
 
 	isMock   bool
 	debriefs []*debrief.Debrief // like results, but only a mock exam has debriefs
@@ -38,8 +38,8 @@ func (o *DrillOptions) runExam(s *cli.Streams, file *cli.ExamFile) error {
 	}
 	o.Student = exam.Student
 	o.Exam = exam.Name
-	at := &examAttempt{Exam: exam, options: o, streams: s, shown: o.interactiveStreams(s), script: script,
-		began: time.Now(), file: session.NewDrillFile(exam.Name, exam.Student, exam.Seed), results: make([]*drill.Result, len(exam.Drills)),
+	at := &examAttempt{Exam: exam, options: o, streams: s, interactiveStreams: o.interactiveStreams(s), script: script,
+		startedAt: time.Now(), file: session.NewDrillFile(exam.Name, exam.Student, exam.Seed), results: make([]*drill.Result, len(exam.Drills)),
 		isMock: file.IsMock, debriefs: make([]*debrief.Debrief, len(exam.Drills))}
 	defer at.file.Close()
 	// Save a mock exam even before its first command: each has different incidents, and only the file records its seed and start time.
@@ -53,7 +53,7 @@ func (o *DrillOptions) runExam(s *cli.Streams, file *cli.ExamFile) error {
 		return err
 	}
 	if exam.IsLearnerCopy() {
-		fmt.Fprintln(at.shown.Out, at.file.SubmissionInstructions())
+		fmt.Fprintln(at.interactiveStreams.Out, at.file.SubmissionInstructions())
 		o.noteMissingGrade(s)
 		return nil
 	}
@@ -135,11 +135,11 @@ func (at *examAttempt) runDrillFromScript(i int, typed *drill.SavedSession) erro
 	}
 	defer f.Close()
 	defer saveOnPanic(at.streams, f)
-	printTask(at.shown, f)
-	runScript(at.shown, f, typed)
+	printTask(at.interactiveStreams, f)
+	runScript(at.interactiveStreams, f, typed)
 	at.record(f)
 	at.grade(i, f)
-	fmt.Fprintln(at.shown.Out)
+	fmt.Fprintln(at.interactiveStreams.Out)
 	return nil
 }
 
@@ -161,16 +161,16 @@ func (at *examAttempt) runAtTerminal() error {
 
 // resume restores the commands and the elapsed time of the student's unfinished attempt, if there is one.
 func (at *examAttempt) resume() error {
-	found, err := findUnfinished(at.streams, at.file, at.options.Fresh)
+	found, err := findUnfinishedSession(at.streams, at.file, at.options.Fresh)
 	if err != nil || found.Session == nil {
 		return err
 	}
 	saved := found.Session
 	at.sessions = slices.Clone(saved.Drills)
 	// The elapsed time recorded in the file still counts if the computer's clock has been set back.
-	at.began = at.began.Add(-time.Duration(saved.ExamDurationMinutes) * time.Minute)
-	if began := time.Unix(saved.Unfinished.Began, 0); saved.Unfinished.Began > 0 && began.Before(at.began) {
-		at.began = began
+	at.startedAt = at.startedAt.Add(-time.Duration(saved.ExamDurationMinutes) * time.Minute)
+	if began := time.Unix(saved.Unfinished.Began, 0); saved.Unfinished.Began > 0 && began.Before(at.startedAt) {
+		at.startedAt = began
 	}
 	howToStartAfresh := freshHint
 	if at.isMock { // The mock exam may have been started by ksim learn, which has no --fresh flag.
@@ -199,24 +199,24 @@ func (at *examAttempt) runDrillAtTerminal(i int) error {
 	}
 	isLast := i == len(at.Drills)-1
 	if f.PromptClosed() {
-		fmt.Fprintf(at.shown.Out, "Drill %d of %d is done.\n", i+1, len(at.Drills))
+		fmt.Fprintf(at.interactiveStreams.Out, "Drill %d of %d is done.\n", i+1, len(at.Drills))
 		if isLast { // The drill has changed, so that the replayed commands now end it. Save the exam as finished.
 			at.record(f)
 			at.saveAndReport(true)
 		}
 	} else {
 		at.printHeading(i)
-		printTask(at.shown, f)
+		printTask(at.interactiveStreams, f)
 		f.KeepJournal(func() {
 			at.record(f)
 			f.AddMessage(at.save(isLast && f.PromptClosed()))
 		})
-		if err := runAtTerminal(at.shown, f, drillChanged); err != nil {
+		if err := runAtTerminal(at.interactiveStreams, f, drillChanged); err != nil {
 			return err
 		}
 	}
 	at.grade(i, f)
-	fmt.Fprintln(at.shown.Out)
+	fmt.Fprintln(at.interactiveStreams.Out)
 	return nil
 }
 
@@ -244,7 +244,7 @@ func (at *examAttempt) save(isFinished bool) (message string) {
 	whole := &drill.SavedSession{Drill: at.Name, Seed: &at.Seed, Student: at.options.Student, SavedBy: version.Stamp(),
 		ExamDurationMinutes: at.usedMinutes(), Drills: slices.Clone(at.sessions)}
 	if !isFinished {
-		whole.Unfinished = &drill.Progress{Began: at.began.Unix()}
+		whole.Unfinished = &drill.Progress{Began: at.startedAt.Unix()}
 	}
 	return at.file.Write(whole)
 }
@@ -267,10 +267,10 @@ func (at *examAttempt) grade(i int, f *session.Session) {
 }
 
 // usedMinutes returns the wall-clock time since the exam began, including any time in which ksim did not run.
-func (at *examAttempt) usedMinutes() int { return int(time.Since(at.began).Minutes()) }
+func (at *examAttempt) usedMinutes() int { return int(time.Since(at.startedAt).Minutes()) }
 
 func (at *examAttempt) printHeading(i int) {
-	fmt.Fprintf(at.shown.Out, "Drill %d of %d, worth %d points.%s\n\n", i+1, len(at.Drills), at.Drills[i].Points, at.timeLeftText())
+	fmt.Fprintf(at.interactiveStreams.Out, "Drill %d of %d, worth %d points.%s\n\n", i+1, len(at.Drills), at.Drills[i].Points, at.timeLeftText())
 }
 
 // timeLeftText describes the remaining time, or returns "" if the exam has no time limit.
@@ -291,7 +291,7 @@ func (at *examAttempt) timeLeftText() string {
 
 // printResult prints the points for each drill and the checks that failed.
 func (at *examAttempt) printResult(result *drill.Result) {
-	s := at.shown
+	s := at.interactiveStreams
 	rows := [][]string{{"DRILL", "POINTS", "WHAT DID NOT HOLD"}}
 	for _, e := range result.Grade {
 		rows = append(rows, []string{e.Name, fmt.Sprintf("%d/%d", e.Got, e.Points), printable.EscapeLine(e.Saw)})

@@ -18,9 +18,9 @@ const freshHint = "To start afresh, add --fresh."
 // drillChangedWarning is shown if a resumed drill is no longer the one in which the commands were typed.
 const drillChangedWarning = "warning: the drill or ksim has changed since then, so your commands may have had other effects"
 
-// findUnfinished claims and returns the unfinished session for file, if there is one, and prints any notes about other session files. If
-// fresh is set, it returns an empty result.
-func findUnfinished(s *cli.Streams, file *session.DrillFile, fresh bool) (session.Resumption, error) {
+// findUnfinishedSession claims and returns the unfinished session for file, if there is one, and prints any notes about other session
+// files. If fresh is set, it returns an empty result.
+func findUnfinishedSession(s *cli.Streams, file *session.DrillFile, fresh bool) (session.Resumption, error) {
 	if fresh {
 		return session.Resumption{}, nil
 	}
@@ -69,7 +69,7 @@ func printMessages(s *cli.Streams, f *session.Session) {
 // unfinished session of the drill, if there is one, and says so together with howToStartAfresh.
 func KeepDrillJournal(s *cli.Streams, f *session.Session, fresh bool, howToStartAfresh string) error {
 	hasOwnCommands := len(f.Actions) > 0 // true if the session was opened from a link that contains commands
-	found, err := findUnfinished(s, f.DrillFile(), fresh || hasOwnCommands)
+	found, err := findUnfinishedSession(s, f.DrillFile(), fresh || hasOwnCommands)
 	if err != nil {
 		return err
 	}
@@ -103,22 +103,22 @@ type scenarioJournal struct {
 	file       *session.ScenarioJournal
 	savePath   string // the value of --save
 	saveFailed bool   // the last write to savePath failed, and the user has been told
-	// followsCutOffSession is set if the user has been pointed to the previous session's journal.
-	followsCutOffSession bool
-	// isCutOff is set if the session ends abnormally, for example because its terminal was closed. The next session then tells the user how
-	// to resume it.
-	isCutOff bool
+	// followsAbnormalEnd is set if the user has been pointed to the previous session's journal.
+	followsAbnormalEnd bool
+	// endedAbnormally is set if the session ends abnormally, for example because its terminal was closed. The next session then tells the
+	// user how to resume it.
+	endedAbnormally bool
 }
 
 // keepScenarioJournal starts a journal for a session of the given subcommand. If the previous session ended abnormally, it tells the user
 // how to resume that one.
 func keepScenarioJournal(s *cli.Streams, f *session.Session, subcommand, savePath string) *scenarioJournal {
 	j := &scenarioJournal{streams: s, session: f, file: session.NewScenarioJournal(f, subcommand), savePath: savePath}
-	if command := j.file.CutOffSession(); command != "" {
-		j.followsCutOffSession = true
+	if command := j.file.UnfinishedSessionCommand(); command != "" {
+		j.followsAbnormalEnd = true
 		s.PrintNote("Your last session was cut off. This is a new one. To continue the other:  %s", command)
 	}
-	if session.HoldsCommands(savePath) {
+	if session.IsSavedSessionWithInput(savePath) {
 		s.PrintNote("warning: --save: %[1]s holds an earlier session, which your first command or request replaces. "+
 			"To continue it instead:  ksim %[2]s %[1]s@TIME --save NEW-FILE", printable.ShellQuote(savePath), subcommand)
 	}
@@ -128,7 +128,7 @@ func keepScenarioJournal(s *cli.Streams, f *session.Session, subcommand, savePat
 
 func (j *scenarioJournal) write() {
 	j.file.Write()
-	if !session.CanRewrite(j.savePath) || wouldReplaceCommandsWithNone(j.session, j.savePath) {
+	if !session.IsRewritableFile(j.savePath) || wouldReplaceCommandsWithNone(j.session, j.savePath) {
 		return
 	}
 	err := j.session.SaveOverwriting(j.savePath)
@@ -140,10 +140,10 @@ func (j *scenarioJournal) write() {
 
 // close closes the journal, and prints how to replay it unless the session was saved with --save.
 func (j *scenarioJournal) close() {
-	file := j.file.Close(j.isCutOff)
+	file := j.file.Close(j.endedAbnormally)
 	printMessages(j.streams, j.session)
 	if file != "" && (j.savePath == "" || j.saveFailed) {
-		j.streams.PrintNote("This session is kept for %d days. To replay it:  %s", session.JournalDays, j.session.ReplayCommand(file))
+		j.streams.PrintNote("This session is kept for %d days. To replay it:  %s", session.JournalRetentionDays, j.session.ReplayCommand(file))
 	}
 }
 
@@ -169,5 +169,5 @@ var exitCommandPattern = regexp.MustCompile(`^\s*((exit|logout)(\s+\d+)?\s*;?\s*
 // wouldReplaceCommandsWithNone reports whether the file at path holds a session with commands, while f has none other than exit.
 func wouldReplaceCommandsWithNone(f *session.Session, path string) bool {
 	doesSomething := func(a session.Action) bool { return a.ClientMessage != nil || !exitCommandPattern.MatchString(a.Run) }
-	return !slices.ContainsFunc(f.Actions, doesSomething) && session.HoldsCommands(path)
+	return !slices.ContainsFunc(f.Actions, doesSomething) && session.IsSavedSessionWithInput(path)
 }

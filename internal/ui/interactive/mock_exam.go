@@ -23,7 +23,7 @@ func (o *DrillOptions) mockExamSeed(s *cli.Streams) uint64 {
 
 // printDebriefs prints the debrief of each drill of a mock exam that was started, and the time that it took.
 func (at *examAttempt) printDebriefs() {
-	out, style := at.shown.Out, at.shown.Style(cmp.Or(at.options.Color, "auto"))
+	out, style := at.interactiveStreams.Out, at.interactiveStreams.Style(cmp.Or(at.options.Color, "auto"))
 	for i, d := range at.debriefs {
 		if d == nil {
 			continue

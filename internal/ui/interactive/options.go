@@ -65,7 +65,7 @@ func (o *sessionOptions) readSession(s *cli.Streams, from string, in cli.Scenari
 	if other := typed.MismatchedKsimVersion(version.Stamp()); other != "" {
 		s.PrintNote("warning: %s was %s", name, load.VersionMismatchWarning(other))
 	}
-	if o.Seed == nil && in.Moment.ExplicitSeed == nil && o.Student == "" {
+	if o.Seed == nil && in.ParsedArg.ExplicitSeed == nil && o.Student == "" {
 		o.Seed = typed.RecordedSeed(in.Scenario)
 		o.Student = typed.Student
 	}

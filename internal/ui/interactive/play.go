@@ -76,11 +76,11 @@ func (o *PlayOptions) Do(s *cli.Streams, args []string) error {
 func showWithJournal(s *cli.Streams, f *session.Session, options *cockpit.Options) error {
 	journal := keepScenarioJournal(s, f, "play", "")
 	defer journal.close()
-	if journal.followsCutOffSession { // The terminal UI hides the note that keepScenarioJournal printed, so show a reminder.
+	if journal.followsAbnormalEnd { // The terminal UI hides the note that keepScenarioJournal printed, so show a reminder.
 		f.AddMessage("Your last session was cut off. Quit (q) to see how to continue it.")
 	}
 	err := ShowOnTerminal(s, f, options)
-	journal.isCutOff = err != nil
+	journal.endedAbnormally = err != nil
 	return err
 }
 

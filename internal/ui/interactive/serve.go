@@ -46,9 +46,9 @@ func (o *realClientOptions) listen(s *cli.Streams, word, folder string,
 	}
 	s.WarnAboutOmittedObjects(in.Scenario)
 	s.WarnAboutSettings(in.Scenario)
-	in.Moment.NonInteractive = true
-	in.Moment.DiscardHistory = true
-	in.Moment.CheckExpectations = checkExpectations
+	in.ParsedArg.NonInteractive = true
+	in.ParsedArg.DiscardHistory = true
+	in.ParsedArg.CheckExpectations = checkExpectations
 	f, err := o.Open(in)
 	if err != nil {
 		return nil, nil, err
@@ -140,7 +140,7 @@ func (o *ServeOptions) Do(s *cli.Streams, args []string) error {
 	if !exited {
 		warnAboutQueuedCommands(s, typed)
 	}
-	journal.isCutOff = len(ended) > 0 && <-ended == syscall.SIGHUP
+	journal.endedAbnormally = len(ended) > 0 && <-ended == syscall.SIGHUP
 	if err := o.saveSession(s, f); err != nil {
 		return err
 	}

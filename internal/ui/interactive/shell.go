@@ -34,7 +34,7 @@ func (o *ShellOptions) Do(s *cli.Streams, args []string) error {
 	if err != nil {
 		return err
 	}
-	in.Moment.NonInteractive = typed != nil
+	in.ParsedArg.NonInteractive = typed != nil
 	in.ReplaceTime(s, "--at", o.StartTime)
 	f, err := o.open(in, typed)
 	if err != nil {
@@ -58,7 +58,7 @@ func (o *ShellOptions) Do(s *cli.Streams, args []string) error {
 		s.PrintNote("%s", story.DescribeCluster(in.Spec))
 		s.PrintNote("The cluster is ready. Type help for what to try first; Ctrl-D exits.")
 		if err := p.RunInteractive(); err != nil {
-			journal.isCutOff = true
+			journal.endedAbnormally = true
 			return err
 		}
 	} else {

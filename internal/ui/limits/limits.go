@@ -20,8 +20,10 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// ForHandIn returns the limits of a command that replays a session, which somebody else may have written.
-func ForHandIn() rlimit.Limits { return rlimit.Limits{Memory: 2 << 30, CPUTime: 10 * time.Minute} }
+// ForUntrustedSession returns the limits of a command that replays a session, which somebody else may have written.
+func ForUntrustedSession() rlimit.Limits {
+	return rlimit.Limits{Memory: 2 << 30, CPUTime: 10 * time.Minute}
+}
 
 // minChildMemory is the lowest memory limit of a child process, in bytes. The kernel also counts memory that Go has only
 // reserved, so a child could not start with much less. A lower limit is enforced only by package memory, not by the kernel.
@@ -50,7 +52,7 @@ func RunInLimitedProcess(s *cli.Streams, c *cobra.Command, args []string) error 
 	inputs := commandInputFiles(s, c, args)
 	limits := rlimit.Limits{Memory: max(usable, minChildMemory)}
 	if c.Name() == "drill" && c.Flags().Changed("session") {
-		limits = ForHandIn()
+		limits = ForUntrustedSession()
 	} else if usable == 0 {
 		return nil
 	}
@@ -65,7 +67,7 @@ func RunInLimitedProcess(s *cli.Streams, c *cobra.Command, args []string) error 
 		return nil
 	}
 	if !hasPrompt(c) { // Do not forward Ctrl-C to a child with a prompt: it would interrupt only the script's current command.
-		defer s.Interrupts.OnFirst(func() bool {
+		defer s.Interrupts.OnFirstInterrupt(func() bool {
 			// Forward the signal: Ctrl-C at a terminal also reaches the child, but kill(1) does not. On Windows this call fails, which is
 			// harmless because interrupts there come only from the terminal.
 			_ = child.Process.Signal(os.Interrupt)
@@ -107,7 +109,7 @@ func commandInputFiles(s *cli.Streams, c *cobra.Command, args []string) (inputs 
 	}
 	for _, word := range words {
 		file := cli.ScenarioNameInArg(word)
-		if _, err := os.Stat(file); err == nil && cli.IsFile(file) {
+		if _, err := os.Stat(file); err == nil && cli.IsFileArg(file) {
 			inputs = append(inputs, file)
 		} else if file == "-" {
 			inputs = append(inputs, cli.StdinDisplayName)

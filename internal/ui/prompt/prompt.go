@@ -335,7 +335,7 @@ func (p *Prompt) runSaveCommand(args []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return "saved" + p.Session.DescribeUnsavedRest() + "; to replay it: " + replay + "\n", nil
+	return "saved" + p.Session.DescribePartialSave() + "; to replay it: " + replay + "\n", nil
 }
 
 // runWhyCommand explains what has happened to an object up to now.

@@ -19,10 +19,10 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// embedded holds the page templates, the assets that are copied to every site as they are, and the scripts of workers.
+// embeddedFiles holds the page templates, the assets that are copied to every site as they are, and the scripts of workers.
 //
 //go:embed templates assets workers
-var embedded embed.FS // read-only
+var embeddedFiles embed.FS // read-only
 
 // siteWriter renders the files of a site.
 type siteWriter struct {
@@ -33,10 +33,10 @@ type siteWriter struct {
 	cards     []previewCard     // the preview images that pages refer to
 
 	allScenariosBuiltin bool
-	library, drills     []*scenarioGroup // nil if there is nothing to list
-	course              []*chapter       // nil if the site has no course
-	practice            *practice        // nil if the site has no generated incidents
-	manual              []*document      // nil unless the site has all built-in scenarios
+	library, drills     []*scenarioGroup  // nil if there is nothing to list
+	course              []*chapter        // nil if the site has no course
+	practice            *practicePageData // nil if the site has no generated incidents
+	manual              []*document       // nil unless the site has all built-in scenarios
 }
 
 // build returns all files of the site, keyed by path.
@@ -73,20 +73,20 @@ func (o *SiteOptions) newSiteWriter(work *cli.Executor, names []string) (*siteWr
 		return nil, err
 	}
 	groups := []*scenarioGroup{{Scenarios: entries}}
-	w.course = ownCourse(entries)
+	w.course = courseFromUserScenarios(entries)
 	if w.allScenariosBuiltin {
 		groups, err = groupByTheme(entries)
 		if err != nil {
 			return nil, err
 		}
-		w.course, err = guideCourse(entries)
+		w.course, err = courseFromGuide(entries)
 		if err != nil {
 			return nil, err
 		}
 	}
 	afterCourse := &link{Href: "scenarios/index.html", Title: "After the course: the library"}
 	if w.allScenariosBuiltin && o.builtEngine != nil && o.examFile == nil {
-		w.practice, err = newPractice()
+		w.practice, err = newPracticePageData()
 		if err != nil {
 			return nil, err
 		}
@@ -103,13 +103,13 @@ func (o *SiteOptions) newSiteWriter(work *cli.Executor, names []string) (*siteWr
 
 // loadTemplates returns the text of all page templates.
 func loadTemplates() (string, error) {
-	names, err := fs.Glob(embedded, "templates/*.html")
+	names, err := fs.Glob(embeddedFiles, "templates/*.html")
 	if err != nil {
 		return "", err
 	}
 	var all strings.Builder
 	for _, name := range names {
-		text, err := embedded.ReadFile(name)
+		text, err := embeddedFiles.ReadFile(name)
 		if err != nil {
 			return "", err
 		}
@@ -121,8 +121,8 @@ func loadTemplates() (string, error) {
 // writeAssets adds the style sheets, the scripts, the font and the engine.
 func (w *siteWriter) writeAssets() error {
 	maps.Copy(w.files, map[string][]byte{
-		"assets/theme.css":     []byte(theme.FontFace("inter.woff2") + theme.Variables + theme.Base),
-		"assets/inter.woff2":   []byte(theme.Font),
+		"assets/theme.css":     []byte(theme.FontFace("inter.woff2") + theme.VariablesCSS + theme.BaseCSS),
+		"assets/inter.woff2":   []byte(theme.FontWOFF2),
 		"assets/inter.LICENSE": []byte(theme.FontLicense),
 		"assets/stage.css":     []byte(stage.StyleSheet),
 		"assets/stage.js":      []byte(stage.Script),
@@ -135,11 +135,11 @@ func (w *siteWriter) writeAssets() error {
 	if w.builtEngine != nil {
 		maps.Copy(w.files, w.builtEngine.files)
 	}
-	return fs.WalkDir(embedded, "assets", func(name string, entry fs.DirEntry, err error) error {
+	return fs.WalkDir(embeddedFiles, "assets", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
-		w.files[name], err = embedded.ReadFile(name)
+		w.files[name], err = embeddedFiles.ReadFile(name)
 		return err
 	})
 }
@@ -184,7 +184,7 @@ func (w *siteWriter) writeServiceWorker() error {
 	if err != nil {
 		return err
 	}
-	worker, err := embedded.ReadFile("workers/" + serviceWorkerFile)
+	worker, err := embeddedFiles.ReadFile("workers/" + serviceWorkerFile)
 	if err != nil {
 		return err
 	}

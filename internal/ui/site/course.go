@@ -27,8 +27,8 @@ type chapterSection struct {
 	Lesson *scenarioEntry // nil after the last lesson
 }
 
-// ownCourse returns a course of one chapter with the lessons among the user's own scenarios, or nil if there are none.
-func ownCourse(entries []*scenarioEntry) []*chapter {
+// courseFromUserScenarios returns a course of one chapter with the lessons among the user's own scenarios, or nil if there are none.
+func courseFromUserScenarios(entries []*scenarioEntry) []*chapter {
 	only := &chapter{Number: 1}
 	for _, e := range entries {
 		if e.Guided != nil {
@@ -41,9 +41,9 @@ func ownCourse(entries []*scenarioEntry) []*chapter {
 	return []*chapter{only}
 }
 
-// guideCourse returns those chapters of docs/guide that have at least one of their lessons among the entries. A chapter's
+// courseFromGuide returns those chapters of docs/guide that have at least one of their lessons among the entries. A chapter's
 // text is included only if all its lessons are among the entries, because the text discusses them.
-func guideCourse(entries []*scenarioEntry) ([]*chapter, error) {
+func courseFromGuide(entries []*scenarioEntry) ([]*chapter, error) {
 	texts, err := loadGuide()
 	if err != nil {
 		return nil, err
@@ -71,19 +71,19 @@ func guideCourse(entries []*scenarioEntry) ([]*chapter, error) {
 	return course, nil
 }
 
-// pathItem is a lesson or drill on the learner's way through the course.
-type pathItem struct {
+// courseItem is a lesson or drill on the learner's way through the course.
+type courseItem struct {
 	Key     string `json:"key"`  // the name under which the browser stores its result
 	Href    string `json:"href"` // relative to the site's root
 	Title   string `json:"title"`
 	IsDrill bool   `json:"isDrill,omitempty"`
 }
 
-// path returns the chapter's lessons and drills in order. The first item leads to the beginning of the chapter's text.
-func (c *chapter) path() []pathItem {
-	var items []pathItem
+// courseItems returns the chapter's lessons and drills in order. The first item leads to the beginning of the chapter's text.
+func (c *chapter) courseItems() []courseItem {
+	var items []courseItem
 	for i, e := range c.Lessons {
-		item := pathItem{Key: e.Name, Href: "course/" + e.Name + "/index.html", Title: e.Title}
+		item := courseItem{Key: e.Name, Href: "course/" + e.Name + "/index.html", Title: e.Title}
 		if c.Document != nil {
 			item.Href = c.Document.Path + "/index.html"
 			if i > 0 {
@@ -93,21 +93,21 @@ func (c *chapter) path() []pathItem {
 		items = append(items, item)
 	}
 	for _, e := range c.Drills {
-		items = append(items, pathItem{Key: "drill " + e.Name, Href: "drills/" + e.Name + "/index.html", Title: e.Title, IsDrill: true})
+		items = append(items, courseItem{Key: "drill " + e.Name, Href: "drills/" + e.Name + "/index.html", Title: e.Title, IsDrill: true})
 	}
 	return items
 }
 
-// coursePath returns the items of all chapters that a learner can complete on the site, and the mock exam. Drills need the engine.
-func coursePath(p pageData) []pathItem {
-	var items []pathItem
+// allCourseItems returns the items of all chapters that a learner can complete on the site, and the mock exam. Drills need the engine.
+func allCourseItems(p pageData) []courseItem {
+	var items []courseItem
 	for _, c := range p.Course {
-		items = append(items, c.path()...)
+		items = append(items, c.courseItems()...)
 	}
 	if p.Practice != nil {
 		items = append(items, mockExamItem())
 	}
-	return slices.DeleteFunc(items, func(item pathItem) bool { return item.IsDrill && p.Engine == nil })
+	return slices.DeleteFunc(items, func(item courseItem) bool { return item.IsDrill && p.Engine == nil })
 }
 
 // linkCourse sets the "next" link of each chapter, lesson and drill in a course. The last chapter links to afterCourse.
@@ -116,9 +116,9 @@ func linkCourse(course []*chapter, afterCourse *link) {
 		c.Next = afterCourse
 		if i+1 < len(course) {
 			next := course[i+1]
-			c.Next = &link{Href: next.path()[0].Href, Title: "Next chapter: " + next.Title}
+			c.Next = &link{Href: next.courseItems()[0].Href, Title: "Next chapter: " + next.Title}
 		}
-		items := c.path()
+		items := c.courseItems()
 		after := func(position int) *link {
 			if position+1 == len(items) {
 				return c.Next

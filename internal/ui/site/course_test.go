@@ -26,7 +26,7 @@ func entriesOfGuide() []*scenarioEntry {
 }
 
 func TestTheCourseLeadsFromLessonsToDrillsToTheNextChapter(t *testing.T) {
-	course, err := guideCourse(entriesOfGuide())
+	course, err := courseFromGuide(entriesOfGuide())
 	require.NoError(t, err)
 	linkCourse(course, &link{Href: "scenarios/index.html"})
 	first, last := course[0], course[len(course)-1]
@@ -37,7 +37,7 @@ func TestTheCourseLeadsFromLessonsToDrillsToTheNextChapter(t *testing.T) {
 }
 
 func TestEachChapterHasItsLessonsInsideItsText(t *testing.T) {
-	course, err := guideCourse(entriesOfGuide())
+	course, err := courseFromGuide(entriesOfGuide())
 	require.NoError(t, err)
 	require.Len(t, course, len(scenario.GuideChapters()))
 	w := &siteWriter{SiteOptions: &SiteOptions{}, files: map[string][]byte{}, course: course}
@@ -55,9 +55,9 @@ func TestEachChapterHasItsLessonsInsideItsText(t *testing.T) {
 }
 
 func TestAChapterWithoutAllItsLessonsHasNoText(t *testing.T) {
-	course, err := guideCourse(entriesOfGuide()[:1])
+	course, err := courseFromGuide(entriesOfGuide()[:1])
 	require.NoError(t, err)
 	require.Len(t, course, 1)
 	assert.Nil(t, course[0].Document)
-	assert.Equal(t, "course/"+course[0].Lessons[0].Name+"/index.html", course[0].path()[0].Href)
+	assert.Equal(t, "course/"+course[0].Lessons[0].Name+"/index.html", course[0].courseItems()[0].Href)
 }

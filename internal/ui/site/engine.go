@@ -39,7 +39,7 @@ func loadOrBuildEngine(s *cli.Streams, level int) (*wasmEngine, error) {
 			return nil, err
 		}
 	}
-	worker, err := embedded.ReadFile("workers/worker.js")
+	worker, err := embeddedFiles.ReadFile("workers/worker.js")
 	if err != nil {
 		return nil, err
 	}

@@ -37,7 +37,7 @@ type examSheetDrill struct {
 	Name, Title string
 	Points      int
 	Path        string         // the folder of the drill's page
-	sealed      *scenarioEntry // nil if the drill is one of the site's public drills
+	sealedDrill *scenarioEntry // nil if the drill is one of the site's public drills
 }
 
 // prepareExam prepares the data for the exam's pages. If the exam is an instructor's file with no secret and no randomly drawn drills, its
@@ -50,7 +50,7 @@ func (o *SiteOptions) prepareExam(work *cli.Executor) (publicDrills []string, er
 	case file == nil:
 		return nil, nil
 	case !file.IsLearnerCopy() && file.NeedsInstructor():
-		file.WarnAboutCopies(work.Streams, false)
+		file.WarnAboutCheatingRisks(work.Streams, false)
 		sealed, err := file.Seal("")
 		if err != nil {
 			return nil, err
@@ -78,7 +78,7 @@ func (o *SiteOptions) prepareClassExam(work *cli.Executor) error {
 	if err != nil {
 		return err
 	}
-	file.WarnAboutCopies(work.Streams, true)
+	file.WarnAboutCheatingRisks(work.Streams, true)
 	if file.Secret == "" {
 		work.PrintNote("warning: without a secret in %s, students can work out the addresses of each other's pages", file.Path)
 	}
@@ -105,7 +105,8 @@ func newExamSheet(file *cli.ExamFile, path string) *examSheet {
 		if file.IsLearnerCopy() {
 			fileName := in.Name + ".yaml"
 			d.Path = path + "/" + in.Name
-			d.sealed = &scenarioEntry{Sealed: true, Task: drill.TaskForEveryStudent(in.Scenario), Files: map[string]string{fileName: entry.LearnerCopy},
+			d.sealedDrill = &scenarioEntry{Sealed: true, Task: drill.TaskForEveryStudent(in.Scenario),
+				Files:     map[string]string{fileName: entry.LearnerCopy},
 				RunRecord: &story.RunRecord{Name: in.Name, Title: d.Title, Source: fileName, Cluster: story.DescribeCluster(in.Spec)}}
 		}
 		sheet.Drills = append(sheet.Drills, d)
@@ -134,10 +135,11 @@ func (w *siteWriter) writeExam() error {
 // writeExamSheet writes the page of an exam, and those of its sealed drills.
 func (w *siteWriter) writeExamSheet(sheet *examSheet) error {
 	for _, d := range sheet.Drills {
-		if d.sealed == nil {
+		if d.sealedDrill == nil {
 			continue
 		}
-		page := pageData{Path: d.Path, Kind: "Drill", Title: d.Title, About: "A drill of the exam " + sheet.Name + ".", Data: d.sealed, Exam: sheet}
+		page := pageData{Path: d.Path, Kind: "Drill", Title: d.Title, About: "A drill of the exam " + sheet.Name + ".",
+			Data: d.sealedDrill, Exam: sheet}
 		if err := w.writePage("drill", page); err != nil {
 			return err
 		}

@@ -10,14 +10,14 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// homeMachines returns the machines of the playground's cluster, sorted by name as assets/home.js expects.
-func homeMachines() []string {
+// homePageMachines returns the machines of the playground's cluster, sorted by name as assets/home.js expects.
+func homePageMachines() []string {
 	return []string{"cp-1", "cp-2", "cp-3", "lb-1", "worker-1", "worker-2", "worker-3"}
 }
 
-// homeFailures returns the sets of machines that a visitor can power off on the home page: each machine, and each pair.
-func homeFailures() [][]string {
-	machines := homeMachines()
+// homePageFailureSets returns the sets of machines that a visitor can power off on the home page: each machine, and each pair.
+func homePageFailureSets() [][]string {
+	machines := homePageMachines()
 	var all [][]string
 	for i, one := range machines {
 		all = append(all, []string{one})
@@ -28,15 +28,15 @@ func homeFailures() [][]string {
 	return all
 }
 
-// homeFailureTime is when the machines lose power in the runs of the home page. Until then, the cluster is healthy.
-const homeFailureTime = "0:10"
+// homePageFailureTime is when the machines lose power in the runs of the home page. Until then, the cluster is healthy.
+const homePageFailureTime = "0:10"
 
 // writeHome writes the home page and the data for its animations: one of the healthy cluster, and one for each failure.
 func (w *siteWriter) writeHome() error {
-	failures := homeFailures()
+	failures := homePageFailureSets()
 	scripts := make([][]byte, len(failures))
 	err := w.work.ForEachParallel(len(failures), "runs of the home page", func(i int) error {
-		run, err := w.recordPlayground("@8:00?do=" + homeFailureTime + " fault crash " + strings.Join(failures[i], " "))
+		run, err := w.recordPlayground("@8:00?do=" + homePageFailureTime + " fault crash " + strings.Join(failures[i], " "))
 		if err != nil {
 			return err
 		}
@@ -64,18 +64,18 @@ func (w *siteWriter) writeHome() error {
 // healthyScene returns the animation of a healthy cluster that the home page shows at first. Its only caption asks the
 // visitor to click a machine.
 func (w *siteWriter) healthyScene() (*stage.Scene, error) {
-	run, err := w.recordPlayground("@" + homeFailureTime)
+	run, err := w.recordPlayground("@" + homePageFailureTime)
 	if err != nil {
 		return nil, err
 	}
 	length := run.Recording.Length
 	invitation := film.Step{
-		ID:       "healthy",
-		Lens:     film.LensTraffic,
-		Sentence: "Click a machine to pull its plug.",
-		Reason:   "Users are sending requests to an application with three pods. Which machine can the cluster do without?",
-		Shots:    []film.Shot{{To: length, Seconds: length}},
-		Still:    length / 2,
+		ID:           "healthy",
+		Lens:         film.LensTraffic,
+		Sentence:     "Click a machine to pull its plug.",
+		Reason:       "Users are sending requests to an application with three pods. Which machine can the cluster do without?",
+		Shots:        []film.Shot{{To: length, Seconds: length}},
+		StillFrameAt: length / 2,
 	}
 	return stage.NewScene(run.Recording, []film.Step{invitation}), nil
 }

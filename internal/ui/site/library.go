@@ -238,7 +238,7 @@ func (w *siteWriter) writeLibrary() error {
 			return err
 		}
 	}
-	if err := w.writeSearchIndex("scenarios", w.library, libraryPassages); err != nil {
+	if err := w.writeSearchIndex("scenarios", w.library, librarySearchTexts); err != nil {
 		return err
 	}
 	return w.writePage("list", pageData{Path: "scenarios", Kind: "Search by term, command or setting", Title: "Library", Groups: w.library,
@@ -256,7 +256,7 @@ func (w *siteWriter) writeDrills() error {
 			return err
 		}
 	}
-	if err := w.writeSearchIndex("drills", w.drills, drillPassages); err != nil {
+	if err := w.writeSearchIndex("drills", w.drills, drillSearchTexts); err != nil {
 		return err
 	}
 	return w.writePage("list", pageData{Path: "drills", Kind: "Practice in a terminal", Title: "Drills", Groups: w.drills,

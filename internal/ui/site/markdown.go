@@ -29,7 +29,7 @@ func renderScenarioText(markdown string) (template.HTML, error) {
 	if err := goldmark.New(goldmark.WithParser(restricted)).Convert([]byte(markdown), &out); err != nil {
 		return "", err
 	}
-	return keepNamesTogether(htmlAccessibilityReplacer.Replace(headingReplacer.Replace(out.String()))), nil
+	return preventBreaksInNames(htmlAccessibilityReplacer.Replace(headingReplacer.Replace(out.String()))), nil
 }
 
 // headingReplacer demotes a scenario's headings to <h4>, so that they rank below the headings of the enclosing lesson.
@@ -39,20 +39,20 @@ var headingReplacer = strings.NewReplacer("<h1>", "<h4>", "</h1>", "</h4>", "<h2
 func renderInlineText(sentence string) template.HTML {
 	parts := strings.Split(template.HTMLEscapeString(sentence), "`")
 	if len(parts)%2 == 0 { // unmatched backtick
-		return keepNamesTogether(template.HTMLEscapeString(sentence))
+		return preventBreaksInNames(template.HTMLEscapeString(sentence))
 	}
 	for i := 1; i < len(parts); i += 2 {
 		parts[i] = "<code>" + parts[i] + "</code>"
 	}
-	return keepNamesTogether(strings.Join(parts, ""))
+	return preventBreaksInNames(strings.Join(parts, ""))
 }
 
 // tagOrNamePattern matches an HTML tag, or a name such as worker-1.
 var tagOrNamePattern = regexp.MustCompile(`<[^>]*>|\b[a-z]+-\d\w*`)
 
-// keepNamesTogether wraps names such as worker-1 in a span, so that browsers do not break lines at their hyphens. html
+// preventBreaksInNames wraps names such as worker-1 in a span, so that browsers do not break lines at their hyphens. html
 // must already be safe.
-func keepNamesTogether(html string) template.HTML {
+func preventBreaksInNames(html string) template.HTML {
 	return template.HTML(tagOrNamePattern.ReplaceAllStringFunc(html, func(match string) string {
 		if strings.HasPrefix(match, "<") {
 			return match

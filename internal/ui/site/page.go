@@ -37,16 +37,16 @@ type pageData struct {
 	First      string                     // the scenario argument that the terminal opens, unless the page is about a scenario
 
 	// Fields that writePage fills in for every page.
-	BaseURL  string      // the site's public URL; "" if unknown
-	Card     string      // path of the page's preview image
-	Exam     *examSheet  // the exam that the page belongs to, or the site's; nil if there is none
-	Course   []*chapter  // nil if the site has no course
-	Practice *practice   // nil if the site has no generated incidents
-	Drills   bool        // the site has drills
-	Designs  bool        // the site has topology pages
-	Manual   bool        // the site includes the documentation
-	Engine   *wasmEngine // nil if the site has no engine
-	Offline  bool        // pages are cached for offline use
+	BaseURL  string            // the site's public URL; "" if unknown
+	Card     string            // path of the page's preview image
+	Exam     *examSheet        // the exam that the page belongs to, or the site's; nil if there is none
+	Course   []*chapter        // nil if the site has no course
+	Practice *practicePageData // nil if the site has no generated incidents
+	Drills   bool              // the site has drills
+	Designs  bool              // the site has topology pages
+	Manual   bool              // the site includes the documentation
+	Engine   *wasmEngine       // nil if the site has no engine
+	Offline  bool              // pages are cached for offline use
 
 	IsExamDrill bool // the page is that of a drill of Exam; a site with an exam can have other drills too
 }
@@ -168,12 +168,12 @@ var templateFuncs = template.FuncMap{
 	"publicURL":      pageData.publicURL,
 	"canonicalURL":   pageData.canonicalURL,
 	"navigation":     pageData.navigation,
-	"coursePath":     coursePath,
+	"coursePath":     allCourseItems,
 	"mockExamItem":   mockExamItem,
-	"chapterPath":    (*chapter).path,
+	"chapterPath":    (*chapter).courseItems,
 	"lessonOn":       newLessonOnPage,
 	"ownMachines":    (*story.Topology).OwnMachines,
-	"homeMachines":   homeMachines,
+	"homeMachines":   homePageMachines,
 	"markdown":       renderScenarioText,
 	"inlineMarkdown": renderInlineText,
 	"json":           toJSON,

@@ -8,8 +8,8 @@ import (
 	"ksim/internal/teach/incident"
 )
 
-// practice is the data for the pages with generated incidents: the levels and topics that a visitor can choose, and the mock exam.
-type practice struct {
+// practicePageData is the data for the pages with generated incidents: the levels and topics that a visitor can choose, and the mock exam.
+type practicePageData struct {
 	Levels   []string
 	Topics   []practiceTopic
 	MockExam *exam.Plan
@@ -22,21 +22,21 @@ type practiceTopic struct {
 }
 
 // mockExamItem returns the last item of the course.
-func mockExamItem() pathItem {
-	return pathItem{Key: "drill " + exam.MockName, Href: exam.MockName + "/index.html", Title: "Mock exam", IsDrill: true}
+func mockExamItem() courseItem {
+	return courseItem{Key: "drill " + exam.MockName, Href: exam.MockName + "/index.html", Title: "Mock exam", IsDrill: true}
 }
 
-// newPractice returns the levels and topics for which incidents can be generated from the built-in root causes, and the mock exam.
-func newPractice() (*practice, error) {
+// newPracticePageData returns the levels and topics for which incidents can be generated from the built-in root causes, and the mock exam.
+func newPracticePageData() (*practicePageData, error) {
 	library, err := incident.Builtin()
 	if err != nil {
 		return nil, err
 	}
-	p := &practice{Levels: scenario.DifficultyLevels()}
+	p := &practicePageData{Levels: scenario.DifficultyLevels()}
 	for _, topic := range incident.Topics() {
 		var levels []string
 		for _, level := range p.Levels {
-			if _, err := library.Possible(incident.Request{Level: level, Topic: topic}); err == nil {
+			if _, err := library.PossibleCauses(incident.Request{Level: level, Topic: topic}); err == nil {
 				levels = append(levels, level)
 			}
 		}

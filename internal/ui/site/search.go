@@ -34,13 +34,13 @@ func (w *siteWriter) writeSearchIndex(list string, groups []*scenarioGroup, pass
 // from docs/claims.md, by number.
 type searchableTextsFunc func(e *scenarioEntry, claims map[string]string) []string
 
-// drillPassages returns only a drill's task, because anything else could give the solution away.
-func drillPassages(e *scenarioEntry, _ map[string]string) []string {
+// drillSearchTexts returns only a drill's task, because anything else could give the solution away.
+func drillSearchTexts(e *scenarioEntry, _ map[string]string) []string {
 	return strings.Split(e.Task, "\n\n")
 }
 
-// libraryPassages returns what a scenario teaches, and the commands, settings and kinds of objects that it uses.
-func libraryPassages(e *scenarioEntry, claims map[string]string) []string {
+// librarySearchTexts returns what a scenario teaches, and the commands, settings and kinds of objects that it uses.
+func librarySearchTexts(e *scenarioEntry, claims map[string]string) []string {
 	s := e.Scenario
 	passages := strings.Split(e.Lesson, "\n\n")
 	for _, id := range s.ClaimIDs {
@@ -64,7 +64,7 @@ func libraryPassages(e *scenarioEntry, claims map[string]string) []string {
 			passages = append(passages, component+" --"+flag.Name+"="+flag.Value)
 		}
 	}
-	for _, manifest := range s.Bundle {
+	for _, manifest := range s.LoadedManifests {
 		passages = append(passages, manifestTermPattern.FindAllString(manifest.Text, -1)...)
 	}
 	return append(passages, e.Cluster)

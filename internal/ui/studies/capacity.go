@@ -39,7 +39,7 @@ func (t *whatifText) addCapacities() {
 		}
 		t.Capacity.Rows = append(t.Capacity.Rows, row)
 		for _, o := range k.Obstacles {
-			name := t.Label(o.Workload)
+			name := t.DisplayName(o.Workload)
 			if o.PVCName != "" {
 				name += " with the claim " + o.PVCName
 			}
@@ -50,7 +50,7 @@ func (t *whatifText) addCapacities() {
 	for _, c := range cases {
 		for _, b := range c.Capacity.Budgets {
 			why := "PDB: this PodDisruptionBudget allows no drain until the lost pods are back"
-			if b.Overlaps {
+			if b.OverlapsOtherPDB {
 				why = "PDB: " + b.Why + ", with or without the loss"
 			} else if b.BlockedBeforeLoss {
 				why = "PDB: this PodDisruptionBudget allows no drain, with or without the loss"
@@ -129,7 +129,7 @@ func (t *whatifText) capacityNotes(k *whatif.Capacity) (all []string) {
 	addSentence := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
 	var names, lacks, nodes []string
 	for _, w := range k.NoRoomReasons {
-		names = appendUnique(names, t.Label(w.Workload))
+		names = appendUnique(names, t.DisplayName(w.Workload))
 		lacks = appendUnique(lacks, string(w.Rule))
 	}
 	enough := true

@@ -79,9 +79,9 @@ func (o *CheckOptions) Do(s *cli.Streams, words []string) error {
 			for _, in := range exam.NamedDrills {
 				scenarios = append(scenarios, in.Word)
 			}
-		} else if file, isCause := cli.ReadCause(word); isCause {
+		} else if file, isCause := cli.ReadRootCauseFile(word); isCause {
 			files = append(files, word)
-			for _, complaint := range load.ComplaintsNear(file.Name) {
+			for _, complaint := range load.ComplaintFilesForCause(file.Name) {
 				files = append(files, complaint.Name)
 			}
 			examsAndCauses = append(examsAndCauses, func(b *batch.Batch) (*checkResult, error) { return checkCause(b, file, o.Seeds) })
@@ -140,9 +140,9 @@ func partialCheck(s *cli.Streams, all []*checkResult) cli.PartialResult {
 	}
 	fillEmptyLists(all)
 	return cli.PartialResult{
-		Summary:   fmt.Sprintf("%d of %s finished.", finished, story.FormatCountWithNoun(len(all), "check")),
-		Finished:  all,
-		WriteText: func(layout.Page) error { return writeCheckText(s, all) },
+		Summary:         fmt.Sprintf("%d of %s finished.", finished, story.FormatCountWithNoun(len(all), "check")),
+		FinishedResults: all,
+		WriteText:       func(layout.Page) error { return writeCheckText(s, all) },
 	}
 }
 
@@ -207,7 +207,7 @@ func checkScenarios(b *batch.Batch, loaded []cli.ScenarioInput, count int) ([]*c
 	for n, i := range missing {
 		if results[i] == nil && b.StopReason() != nil {
 			c := &cases[n]
-			c.Runs = batch.Finished(c.Runs)
+			c.Runs = batch.NonNilResults(c.Runs)
 			results[i] = newCheckResult(c, &loaded[i], len(c.Runs), c.FindingsSoFar())
 			results[i].markInterrupted(len(c.Runs))
 		}
@@ -381,7 +381,7 @@ func (o *ShrinkOptions) Do(s *cli.Streams, words []string) error {
 	var tried atomic.Int64
 	stop := s.ShowProgress(func() string { return fmt.Sprintf("%s: %d changes tried", in.Name, tried.Load()) })
 	var small *shrink.Result
-	seed := in.Moment.Seed
+	seed := in.ParsedArg.Seed
 	release := work.StopGracefully()
 	err = cli.CallRecoveringPanic(func() (err error) {
 		small, err = shrink.Minimize(in.Scenario, seed, func(n int) bool {
@@ -404,7 +404,7 @@ func (o *ShrinkOptions) Do(s *cli.Streams, words []string) error {
 	}
 	if errors.Is(err, shrink.ErrScenarioPasses) {
 		return fmt.Errorf("%s passes with seed %d; shrink needs a scenario that fails (%s --runs 50 looks for a seed)",
-			in.Word, seed, runCommand(&in, o.Set))
+			in.Word, seed, runCommandLineFor(&in, o.Set))
 	}
 	if errors.Is(err, shrink.ErrCopiedCluster) {
 		field := "cluster.dump"

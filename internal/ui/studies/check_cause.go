@@ -46,7 +46,7 @@ func checkCause(b *batch.Batch, file scenario.Source, count int) (*checkResult, 
 	if b.IsShard() {
 		return nil, cli.InternalError(batch.SimulateShardRuns(b, "incidents", identities, simulate))
 	}
-	outcomes, err := batch.Results(b, "incidents", identities, simulate)
+	outcomes, err := batch.LoadOrSimulate(b, "incidents", identities, simulate)
 	if err != nil && !errors.Is(err, b.StopReason()) {
 		return nil, cli.InternalError(err)
 	}
@@ -58,17 +58,17 @@ func checkCause(b *batch.Batch, file scenario.Source, count int) (*checkResult, 
 		}
 		problem := source.Problem{File: file.Name, Line: 1, Column: 1, Message: fmt.Sprintf("%s: %v", trials[i].Description, outcome.Failure)}
 		result.Verdict = runner.VerdictFail
-		result.Findings = append(result.Findings, proof.Finding{Problem: problem, See: commandThatOpens(trials[i])})
+		result.Findings = append(result.Findings, proof.Finding{Problem: problem, See: saveTrialAndFormatCommand(trials[i])})
 	}
-	if finished := len(batch.Finished(outcomes)); finished < len(trials) {
+	if finished := len(batch.NonNilResults(outcomes)); finished < len(trials) {
 		result.markInterrupted(finished)
 	}
 	return result, nil
 }
 
-// commandThatOpens writes a trial's drill to a temporary file, and returns the command that opens it. It returns "" if the drill
+// saveTrialAndFormatCommand writes a trial's drill to a temporary file, and returns the command that opens it. It returns "" if the drill
 // is not valid or cannot be written.
-func commandThatOpens(trial incident.Trial) string {
+func saveTrialAndFormatCommand(trial incident.Trial) string {
 	drill, err := trial.Drill()
 	if err != nil {
 		return ""

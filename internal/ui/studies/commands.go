@@ -42,14 +42,14 @@ func digestOfScenario(b *batch.Batch, in *cli.ScenarioInput, seed uint64) string
 	if !b.KeepsResults() {
 		return ""
 	}
-	return batch.Digest(in.Contents(seed)...)
+	return batch.Digest(in.DigestInputs(seed)...)
 }
 
 // filesOf returns a function that lists the files that the scenarios need, each with its own seed.
 func filesOf(inputs []cli.ScenarioInput) func() []string {
 	return func() (files []string) {
 		for i := range inputs {
-			files = append(files, inputs[i].AllFiles(inputs[i].Moment.Seed)...)
+			files = append(files, inputs[i].AllFiles(inputs[i].ParsedArg.Seed)...)
 		}
 		return files
 	}

@@ -86,8 +86,8 @@ func ComputeTopologyDecisions(s *cli.Streams, recording []byte) (all []TopologyD
 // recordedRuns is a batch.Store for results in the format of RecordedComparisonRuns. It identifies a run only by its
 // command line, because these comparisons read no files, and the results must stay usable when ksim is rebuilt.
 type recordedRuns struct {
-	mu          sync.Mutex
-	known, used map[string]json.RawMessage
+	mu                        sync.Mutex
+	resultsByRun, usedResults map[string]json.RawMessage
 }
 
 // recordingHeader is the first line of a recording. Each further line is a recordedRun.
@@ -100,7 +100,7 @@ type recordedRun struct {
 
 // readRecordedRuns decodes a recording, which may be nil.
 func readRecordedRuns(recording []byte) (*recordedRuns, error) {
-	r := &recordedRuns{known: map[string]json.RawMessage{}, used: map[string]json.RawMessage{}}
+	r := &recordedRuns{resultsByRun: map[string]json.RawMessage{}, usedResults: map[string]json.RawMessage{}}
 	if recording == nil {
 		return r, nil
 	}
@@ -114,7 +114,7 @@ func readRecordedRuns(recording []byte) (*recordedRuns, error) {
 			return nil, err
 		}
 		if line.Run != "" { // Skip the header line, which has no Run.
-			r.known[line.Run] = line.Result
+			r.resultsByRun[line.Run] = line.Result
 		}
 	}
 	return r, nil
@@ -124,9 +124,9 @@ func readRecordedRuns(recording []byte) (*recordedRuns, error) {
 func (r *recordedRuns) Load(run batch.RunIdentity) ([]byte, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	result, known := r.known[run.Name]
+	result, known := r.resultsByRun[run.Name]
 	if known {
-		r.used[run.Name] = result
+		r.usedResults[run.Name] = result
 	}
 	return result, nil
 }
@@ -135,16 +135,16 @@ func (r *recordedRuns) Load(run batch.RunIdentity) ([]byte, error) {
 func (r *recordedRuns) Save(run batch.RunIdentity, result []byte) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.known[run.Name] = result
-	r.used[run.Name] = result
+	r.resultsByRun[run.Name] = result
+	r.usedResults[run.Name] = result
 	return nil
 }
 
 // encodeUsed returns a recording of the runs that were loaded or saved.
 func (r *recordedRuns) encodeUsed() ([]byte, error) {
 	lines := []any{json.RawMessage(recordingHeader)}
-	for _, run := range slices.Sorted(maps.Keys(r.used)) {
-		lines = append(lines, recordedRun{Result: r.used[run], Run: run})
+	for _, run := range slices.Sorted(maps.Keys(r.usedResults)) {
+		lines = append(lines, recordedRun{Result: r.usedResults[run], Run: run})
 	}
 	var packed bytes.Buffer
 	writer := gzip.NewWriter(&packed)

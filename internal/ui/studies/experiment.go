@@ -39,8 +39,8 @@ func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded 
 		runs = make([]*experiment.RecordedRun, o.Runs)
 	}
 	record := func(i int) error {
-		run, err := experiment.RecordScenarioRun(in.Scenario, runner.Options{Seed: new(in.Moment.Seed + uint64(i)),
-			StopAt: in.Moment.StartAt, Progress: work.OnProgress})
+		run, err := experiment.RecordScenarioRun(in.Scenario, runner.Options{Seed: new(in.ParsedArg.Seed + uint64(i)),
+			StopAt: in.ParsedArg.StartAt, Progress: work.OnProgress})
 		if err == nil {
 			runs[i] = run
 		}
@@ -97,7 +97,7 @@ func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded 
 // partialExperiment returns the timeline predicted by the runs that finished before the command was stopped. Unfinished runs are nil;
 // runs[0] is always finished.
 func partialExperiment(source string, runs []*experiment.RecordedRun) cli.PartialResult {
-	finished := batch.Finished(runs)
+	finished := batch.NonNilResults(runs)
 	summary := fmt.Sprintf("%d of %d runs finished. Their times are shown without tolerances, which could be too narrow. "+
 		"To accept fewer runs, use --runs.", len(finished), len(runs))
 	return cli.PartialResult{Summary: summary, WriteText: func(page layout.Page) error {

@@ -110,7 +110,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 		s.NoteAssumptions(in.Scenario)
 		for range o.Runs {
 			all = append(all, in)
-			in.Moment.Seed++
+			in.ParsedArg.Seed++
 		}
 	}
 	b, err := o.Batch.Start(work, filesWithBaselinesOf(all, o.Runs))
@@ -135,13 +135,13 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	var groups [][]*story.RunRecord // one group per scenario, with a run for each seed; if no run finished, the group has one placeholder record
 	var commands []string           // for each group, the command that repeats one of its runs
 	for i, in := range loaded {
-		commands = append(commands, runCommand(&in, o.Set))
+		commands = append(commands, runCommandLineFor(&in, o.Set))
 		group := source.runsToReport(runs[i*o.Runs:(i+1)*o.Runs], work.StopReason() != nil)
 		if len(group) == 0 {
 			if work.StopReason() != nil {
 				s.PrintNote("%s: stopped before it had a result", in.Word)
 			}
-			groups = append(groups, []*story.RunRecord{{Name: in.Name, Source: in.Source, File: in.File(), Seed: in.Moment.Seed,
+			groups = append(groups, []*story.RunRecord{{Name: in.Name, Source: in.Source, File: in.File(), Seed: in.ParsedArg.Seed,
 				Interruption: "before there was a result"}})
 			continue
 		}
@@ -151,7 +151,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 		if len(group) == o.Runs && work.StopReason() == nil {
 			failed = errors.Join(failed, compareWithBaseline(source, in, group))
 		}
-		if err := source.completeShownRun(in, group); err != nil {
+		if err := source.rerunShownRunIfNeeded(in, group); err != nil {
 			return cmp.Or(work.StopReason(), cli.InternalError(err))
 		}
 		groups = append(groups, group)
@@ -177,8 +177,8 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	return o.CheckNotices(slices.Concat(story.NoticesOf(slices.Concat(groups...)), skippedFileNotices(loaded)))
 }
 
-// runCommand returns the command that runs a scenario with the same settings and checks. settings holds the values of --set.
-func runCommand(in *cli.ScenarioInput, settings []string) string {
+// runCommandLineFor returns the command that runs a scenario with the same settings and checks. settings holds the values of --set.
+func runCommandLineFor(in *cli.ScenarioInput, settings []string) string {
 	if in.IsFromKubernetesObjects() && len(in.Files) > 1 { // Source names only the first file.
 		return formatRunCommand(in.Files, settings)
 	}
@@ -222,7 +222,7 @@ func compareWithBaseline(source *scenarioRuns, in cli.ScenarioInput, runs []*sto
 	baseline := story.Baseline{RunScenarios: func(all []*scenario.Scenario, seeds []uint64) ([]*story.RunRecord, error) {
 		inputs := slices.Repeat([]cli.ScenarioInput{in}, len(all))
 		for i := range inputs {
-			inputs[i].Scenario, inputs[i].Moment.Seed = all[i], seeds[i]
+			inputs[i].Scenario, inputs[i].ParsedArg.Seed = all[i], seeds[i]
 		}
 		return source.runAll(inputs, runner.Options{OmitEvents: true})
 	}}

@@ -33,14 +33,14 @@ type scenarioRuns struct {
 	firstFailures map[int]int // for each series of seeds, the lowest index of a run that has failed
 }
 
-// identify returns the key under which each run's result is stored. allEvents is true if the runs report all events (--verbose).
-func (r *scenarioRuns) identify(inputs []cli.ScenarioInput, allEvents bool) []batch.RunIdentity {
+// runIdentities returns the key under which each run's result is stored. allEvents is true if the runs report all events (--verbose).
+func (r *scenarioRuns) runIdentities(inputs []cli.ScenarioInput, allEvents bool) []batch.RunIdentity {
 	var runs []batch.RunIdentity
 	for i := range inputs {
 		in := &inputs[i]
-		name := fmt.Sprintf("%s --seed %d", formatCommand([]string{"run", in.Source}), in.Moment.Seed)
-		if in.Moment.StartAt != 0 {
-			name += " --until " + in.Moment.StartAt.String()
+		name := fmt.Sprintf("%s --seed %d", formatCommand([]string{"run", in.Source}), in.ParsedArg.Seed)
+		if in.ParsedArg.StartAt != 0 {
+			name += " --until " + in.ParsedArg.StartAt.String()
 		}
 		if allEvents {
 			name += " --verbose"
@@ -48,7 +48,7 @@ func (r *scenarioRuns) identify(inputs []cli.ScenarioInput, allEvents bool) []ba
 		if len(in.Overrides()) == 0 && in.Source != in.Word {
 			name += ", without the settings"
 		}
-		runs = append(runs, batch.RunIdentity{Name: name, Input: digestOfScenario(r.Batch, in, in.Moment.Seed)})
+		runs = append(runs, batch.RunIdentity{Name: name, Input: digestOfScenario(r.Batch, in, in.ParsedArg.Seed)})
 	}
 	return runs
 }
@@ -103,7 +103,7 @@ func (r *scenarioRuns) runAll(inputs []cli.ScenarioInput, o runner.Options) ([]*
 			result.Events = []runner.TraceEventJSON{}
 		}
 	}
-	results, err := batch.TrimmedResults(r.Batch, inputs[0].Name, r.identify(inputs, o.AllEvents), simulate,
+	results, err := batch.LoadOrSimulateTrimmed(r.Batch, inputs[0].Name, r.runIdentities(inputs, o.AllEvents), simulate,
 		func(stored *storedRun) { dropUnwantedEvents(stored.Result) })
 	for i, stored := range results {
 		switch {
@@ -170,7 +170,7 @@ func (r *scenarioRuns) runsToReport(runs []*story.RunRecord, stopped bool) []*st
 // were changed, the runs of the original scenario with the same seeds are divided among the shards too, for the comparison.
 func (r *scenarioRuns) simulateShardRuns(inputs []cli.ScenarioInput) error {
 	share := func(inputs []cli.ScenarioInput, allEvents bool) error {
-		return batch.SimulateShardRuns(r.Batch, "runs", r.identify(inputs, allEvents), func(i int) (*storedRun, error) {
+		return batch.SimulateShardRuns(r.Batch, "runs", r.runIdentities(inputs, allEvents), func(i int) (*storedRun, error) {
 			_, stored, err := r.simulate(&inputs[i], runner.Options{AllEvents: allEvents})
 			return stored, err
 		})
@@ -178,15 +178,15 @@ func (r *scenarioRuns) simulateShardRuns(inputs []cli.ScenarioInput) error {
 	if err := share(inputs, r.options.Verbose); err != nil {
 		return cli.InternalError(err)
 	}
-	if err := share(unchangedInputs(inputs, r.options.Runs), false); err != nil {
+	if err := share(baselineInputs(inputs, r.options.Runs), false); err != nil {
 		return cli.InternalError(err)
 	}
 	return r.EndShard()
 }
 
-// unchangedInputs returns the original scenario, with the same seed, for each input whose settings were changed. inputs holds
+// baselineInputs returns the original scenario, with the same seed, for each input whose settings were changed. inputs holds
 // runsPerScenario consecutive entries for each scenario.
-func unchangedInputs(inputs []cli.ScenarioInput, runsPerScenario int) []cli.ScenarioInput {
+func baselineInputs(inputs []cli.ScenarioInput, runsPerScenario int) []cli.ScenarioInput {
 	var unchanged []cli.ScenarioInput
 	for first := 0; first < len(inputs); first += runsPerScenario {
 		if !hasBaseline(&inputs[first]) {
@@ -207,7 +207,7 @@ func unchangedInputs(inputs []cli.ScenarioInput, runsPerScenario int) []cli.Scen
 // filesWithBaselinesOf is like filesOf, and also lists the files of the unchanged scenarios with which the inputs are compared.
 func filesWithBaselinesOf(inputs []cli.ScenarioInput, runsPerScenario int) func() []string {
 	return func() []string {
-		return filesOf(slices.Concat(inputs, unchangedInputs(inputs, runsPerScenario)))()
+		return filesOf(slices.Concat(inputs, baselineInputs(inputs, runsPerScenario)))()
 	}
 }
 
@@ -230,9 +230,9 @@ func (r *scenarioRuns) storedStory(run *story.RunRecord) string {
 	return stored.Story
 }
 
-// completeShownRun simulates the run that will be displayed once more, if its record lacks data that the output needs. That
+// rerunShownRunIfNeeded simulates the run that will be displayed once more, if its record lacks data that the output needs. That
 // data can be missing because recording every seed would take too much memory, or because stored results have no traces.
-func (r *scenarioRuns) completeShownRun(in cli.ScenarioInput, group []*story.RunRecord) error {
+func (r *scenarioRuns) rerunShownRunIfNeeded(in cli.ScenarioInput, group []*story.RunRecord) error {
 	o := r.options
 	shown := representativeRuns([][]*story.RunRecord{group})[0]
 	lacksRecording := o.needsRecording() && shown.Recording == nil
@@ -240,7 +240,7 @@ func (r *scenarioRuns) completeShownRun(in cli.ScenarioInput, group []*story.Run
 	if !lacksRecording && !lacksStory {
 		return nil
 	}
-	in.Moment.Seed = shown.Seed
+	in.ParsedArg.Seed = shown.Seed
 	again, err := r.RunAll([]cli.ScenarioInput{in}, runner.Options{AllEvents: o.Verbose, OmitEvents: true, Record: o.needsRecording()})
 	if r.StopReason() != nil { // The rerun was stopped, so report the existing record without an animation.
 		shown.Recording = &film.Recording{}

@@ -144,12 +144,12 @@ func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
 	var identities []batch.RunIdentity
 	for i := range inputs {
 		identities = append(identities, batch.RunIdentity{Name: "ksim sweep: " + runs[i],
-			Input: digestOfScenario(b, &inputs[i], inputs[i].Moment.Seed)})
+			Input: digestOfScenario(b, &inputs[i], inputs[i].ParsedArg.Seed)})
 	}
 	simulate := func(i int) (*sweepResult, error) {
 		onProgress, done := work.TrackRun(cli.ExpectedEnd(inputs[i].Scenario))
 		defer done()
-		column, err := runSweepCombination(inputs[i].Scenario, inputs[i].Moment.Seed, onProgress)
+		column, err := runSweepCombination(inputs[i].Scenario, inputs[i].ParsedArg.Seed, onProgress)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", runs[i], err)
 		}
@@ -162,7 +162,7 @@ func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
 		return b.EndShard()
 	}
 	release := b.StopGracefully()
-	columns, err := batch.Results(b, "runs", identities, simulate)
+	columns, err := batch.LoadOrSimulate(b, "runs", identities, simulate)
 	release()
 	for i, c := range columns {
 		if c != nil {
@@ -191,10 +191,10 @@ func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
 
 // partialSweep returns the result of a sweep that was stopped. The columns that have not finished are nil.
 func partialSweep(scenario string, columns []*sweepResult) cli.PartialResult {
-	finished := batch.Finished(columns)
+	finished := batch.NonNilResults(columns)
 	return cli.PartialResult{
-		Summary:  fmt.Sprintf("%d of %d combinations of values finished.", len(finished), len(columns)),
-		Finished: finished,
+		Summary:         fmt.Sprintf("%d of %d combinations of values finished.", len(finished), len(columns)),
+		FinishedResults: finished,
 		WriteText: func(page layout.Page) error {
 			if len(finished) > 0 {
 				printSweep(page, scenario, finished)
@@ -248,9 +248,9 @@ type sweepResult struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// ProbeGaps has a sentence for each probe whose figures are incomplete, because it could not send for some time.
 	ProbeGaps []string `json:"probeGaps,omitempty"`
-	// Misleading has a sentence for each figure that would be misread next to those of other runs.
-	Misleading []string        `json:"misleading,omitempty"`
-	Unmodeled  []runner.Notice `json:"unmodelled"`
+	// ComparisonCaveats has a sentence for each figure that would be misread next to those of other runs.
+	ComparisonCaveats []string        `json:"misleading,omitempty"`
+	Unmodeled         []runner.Notice `json:"unmodelled"`
 }
 
 type sweepMetric struct {
@@ -290,11 +290,11 @@ func runSweepCombination(s *scenario.Scenario, seed uint64, progress func(time.D
 			c.Failures = append(c.Failures, e.Name+": "+e.Evidence())
 		}
 	}
-	for _, f := range slices.Concat(story.TimesWithErrors(o), story.RunMetrics(o)) {
+	for _, f := range slices.Concat(story.ErrorDurationMetrics(o), story.RunMetrics(o)) {
 		c.Metrics = append(c.Metrics, sweepMetric{f, false})
 	}
 	c.Warnings = o.Caveats()
-	c.Misleading = story.ComparisonCaveats(o)
+	c.ComparisonCaveats = story.ComparisonCaveats(o)
 	for i := range o.Traffic {
 		probe := &o.Traffic[i]
 		if gaps := o.ProbeGaps(probe); len(gaps) > 0 {
@@ -312,7 +312,7 @@ func runSweepCombination(s *scenario.Scenario, seed uint64, progress func(time.D
 func (c *sweepResult) addMeasurement(e *runner.ExpectationResult) {
 	until := story.MetricValue{Value: e.T.Seconds()}
 	if e.Verdict == runner.VerdictFail {
-		until = story.NotReached(e.Evidence())
+		until = story.NotReachedValue(e.Evidence())
 	}
 	if e.IsMeasurement || e.Verdict == runner.VerdictFail {
 		c.Metrics = append(c.Metrics, sweepMetric{story.RunMetric{Name: e.Name, Unit: "time", MetricValue: until}, false})
@@ -363,7 +363,7 @@ func (c *sweepResult) measureFaultFreeOverhead(s *scenario.Scenario, seed uint64
 	add("leader changes in 5 minutes", count(record, newLeader))
 	nodeLost := func(c story.StateChange) bool { return c.Kind == story.NodeChange && c.State != story.NodeReady }
 	if n := count(record, nodeLost); n > 0 {
-		c.Misleading = append(c.Misleading, story.InflectForCount(int(n),
+		c.ComparisonCaveats = append(c.ComparisonCaveats, story.InflectForCount(int(n),
 			"Even without any fault, a node became NotReady {n} {time|times} in 5 minutes, so false alarms were not counted."))
 		return nil
 	}
@@ -451,7 +451,7 @@ func (c *sweepResult) caveats() []string {
 	for _, failure := range c.Failures {
 		all = append(all, "✗ "+printable.EscapeLine(failure))
 	}
-	all = slices.Concat(all, c.Warnings, c.ProbeGaps, c.Misleading)
+	all = slices.Concat(all, c.Warnings, c.ProbeGaps, c.ComparisonCaveats)
 	for _, n := range c.Unmodeled {
 		// Omit the machine, which can differ between columns for the same unmodelled input.
 		n.Machine = ""

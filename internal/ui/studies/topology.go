@@ -227,7 +227,7 @@ func partialComparison(d *review.Document, wantsAvailability bool) cli.PartialRe
 	if slices.ContainsFunc(d.Designs, hasAvailabilityPolicy) {
 		summary += " No policy is checked."
 	}
-	return cli.PartialResult{Summary: summary, Finished: d.Matrix, WriteText: func(page layout.Page) error {
+	return cli.PartialResult{Summary: summary, FinishedResults: d.Matrix, WriteText: func(page layout.Page) error {
 		if d.Matrix != nil {
 			d.Matrix.Text(page)
 		}
@@ -275,10 +275,10 @@ func (o *TopologyCompareOptions) simulateShardRuns(b *batch.Batch, matrixStudies
 	for _, study := range outageStudies {
 		outageRuns = append(outageRuns, study.UnconditionalRuns()...)
 	}
-	if err := batch.SimulateShardRuns(b, "runs", o.identifyMatrixRuns(matrixRuns), simulator(b, matrixRuns)); err != nil {
+	if err := batch.SimulateShardRuns(b, "runs", o.identifyMatrixRuns(matrixRuns), simulateFuncFor(b, matrixRuns)); err != nil {
 		return cli.InternalError(err)
 	}
-	if err := batch.SimulateShardRuns(b, "runs", identifyOutageRuns(outageRuns), simulator(b, outageRuns)); err != nil {
+	if err := batch.SimulateShardRuns(b, "runs", identifyOutageRuns(outageRuns), simulateFuncFor(b, outageRuns)); err != nil {
 		return cli.InternalError(err)
 	}
 	return b.EndShard()
@@ -476,8 +476,8 @@ type comparisonRun[T any] interface {
 	Record(*T)
 }
 
-// simulator returns a function that simulates the run with a given index.
-func simulator[T any, R comparisonRun[T]](b *batch.Batch, runs []R) func(i int) (*T, error) {
+// simulateFuncFor returns a function that simulates the run with a given index.
+func simulateFuncFor[T any, R comparisonRun[T]](b *batch.Batch, runs []R) func(i int) (*T, error) {
 	return func(i int) (*T, error) {
 		result, err := runs[i].Simulate(b.OnProgress)
 		if err != nil {
@@ -489,7 +489,7 @@ func simulator[T any, R comparisonRun[T]](b *batch.Batch, runs []R) func(i int) 
 
 // runAndRecord gets the results of runs, and records them in their studies. After an error, some are missing.
 func runAndRecord[T any, R comparisonRun[T]](b *batch.Batch, runs []R, identities []batch.RunIdentity) error {
-	results, err := batch.Results(b, "runs", identities, simulator(b, runs))
+	results, err := batch.LoadOrSimulate(b, "runs", identities, simulateFuncFor(b, runs))
 	for i, run := range runs {
 		if results[i] != nil {
 			run.Record(results[i])

@@ -43,8 +43,8 @@ const DefaultObservationTime = 10 * time.Minute
 
 // Do simulates the user's cluster, takes down or drains parts of it, each in a separate run, and reports the impact.
 func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
-	nameStandardInput(o.Filename)
-	nameStandardInput(o.Change)
+	replaceDashWithStdinPath(o.Filename)
+	replaceDashWithStdinPath(o.Change)
 	if o.Batch.Shard == "" { // A shard does not write the file, and may run on another machine.
 		if err := o.Save.Check([]cli.ScenarioInput{{Files: slices.Concat(o.Filename, o.Change)}}); err != nil {
 			return err
@@ -82,7 +82,7 @@ func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 		return err
 	}
 	defer runs.PrintSummary()
-	baselines, err := runs.Baselines(change.Examined(c))
+	baselines, err := runs.Baselines(change.ExaminedClusterVersion(c))
 	if err != nil {
 		return baselineError(err)
 	}
@@ -103,7 +103,7 @@ func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 	}
 	release := runs.StopGracefully()
 	defer release()
-	report, err := o.examine(runs, c, b, files, events, measured)
+	report, err := o.simulateForReport(runs, c, b, files, events, measured)
 	if runs.StopReason() != nil && report != nil {
 		return runs.ReportPartial(o.Output, o.partialResult(report, len(events)), err)
 	}
@@ -128,8 +128,8 @@ func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 // stdinPath is the file name that stands for "-".
 const stdinPath = "/dev/stdin"
 
-// nameStandardInput replaces "-" with stdinPath.
-func nameStandardInput(files []string) {
+// replaceDashWithStdinPath replaces "-" with stdinPath.
+func replaceDashWithStdinPath(files []string) {
 	for i, file := range files {
 		if file == "-" {
 			files[i] = stdinPath
@@ -151,10 +151,10 @@ func baselineError(err error) error {
 	return cli.InternalError(err)
 }
 
-// examine simulates the disruptions and, with --maintenance, the upgrade of the nodes one after another. files names the
+// simulateForReport simulates the disruptions and, with --maintenance, the upgrade of the nodes one after another. files names the
 // input files, for the commands in the report that reproduce the runs. measured lists the losses that get a capacity analysis.
 // If runs fail or are stopped, it returns the error together with a report that has the finished cases and no verdict.
-func (o *WhatifOptions) examine(runs *whatifRuns, c *scenario.Copy, b *whatif.Baseline, files []string,
+func (o *WhatifOptions) simulateForReport(runs *whatifRuns, c *scenario.ClusterCopy, b *whatif.Baseline, files []string,
 	events, measured []whatif.Disruption) (*whatif.Report, error) {
 	d := c.Dump
 	enlarged, err := o.withAddedNodes(c)
@@ -162,7 +162,7 @@ func (o *WhatifOptions) examine(runs *whatifRuns, c *scenario.Copy, b *whatif.Ba
 		return nil, err
 	}
 	report := &whatif.Report{Baseline: *b, Automation: c.Automation(), FailedRequirements: []whatif.FailedRequirement{},
-		Objects: d.Objects, Nodes: d.Nodes(), AddedNodes: enlarged.Dump.Nodes() - d.Nodes()}
+		Objects: d.ObjectCount, Nodes: d.Nodes(), AddedNodes: enlarged.Dump.Nodes() - d.Nodes()}
 	report.Cases, err = o.runDisruptions(runs, c, b, files, events, measured)
 	if slices.ContainsFunc(events, func(e whatif.Disruption) bool { return e.Action == "drain" }) {
 		report.Assumed = append(slices.Clip(report.Assumed), "a drain also removes pods that have emptyDir data or no controller, "+
@@ -176,7 +176,7 @@ func (o *WhatifOptions) examine(runs *whatifRuns, c *scenario.Copy, b *whatif.Ba
 		if report.Plan, err = runs.maintenancePlan(c, b, report.Cases); err != nil {
 			return report, cli.InternalError(err)
 		}
-		report.Assumed = whatif.AssumedForMaintenance(c, report.Assumed)
+		report.Assumed = whatif.MaintenanceAssumptions(c, report.Assumed)
 		report.Unmodeled = append(report.Unmodeled, maintenanceNotices(report.Plan)...)
 	}
 	report.Verdict = strings.Join(verdictSentences(report), " ")
@@ -185,7 +185,7 @@ func (o *WhatifOptions) examine(runs *whatifRuns, c *scenario.Copy, b *whatif.Ba
 
 // writeResults prints the report and saves its plan. It returns ExitFailed if a requirement is not met, or could not be examined
 // for some workload.
-func (o *WhatifOptions) writeResults(s *cli.Streams, c *scenario.Copy, report *whatif.Report) error {
+func (o *WhatifOptions) writeResults(s *cli.Streams, c *scenario.ClusterCopy, report *whatif.Report) error {
 	var unsaved error
 	if report.Plan != nil {
 		unsaved = o.Save.Write([]byte(report.Plan.Scenario))
@@ -302,7 +302,7 @@ func (o *WhatifOptions) validate() error {
 const dumpCommandHint = "the output of kubectl get nodes,pods,deployments,... -A -o yaml"
 
 // readCopy loads the state of the real cluster and the manifests to apply to it.
-func (o *WhatifOptions) readCopy() (*scenario.Copy, error) {
+func (o *WhatifOptions) readCopy() (*scenario.ClusterCopy, error) {
 	var files []scenario.Source
 	for _, word := range o.Filename {
 		from, err := cli.ReadFile(word, dumpCommandHint)
@@ -312,12 +312,12 @@ func (o *WhatifOptions) readCopy() (*scenario.Copy, error) {
 		files = append(files, from)
 	}
 	o.filesDigest = digestOfFiles(files)
-	return scenario.NewCopy(files, scenario.CopyOptions{Nodes: o.MadeUpNodes, ParallelFor: cli.ParallelFor})
+	return scenario.NewClusterCopy(files, scenario.CopyOptions{Nodes: o.MadeUpNodes, ParallelFor: cli.ParallelFor})
 }
 
 // disruptionsToSimulate returns the losses and drains to simulate: those that the user names, or else all relevant ones. left is the
 // number of nodes that are skipped. original is the cluster c without --change.
-func (o *WhatifOptions) disruptionsToSimulate(original, c *scenario.Copy) (list []whatif.Disruption, left int, err error) {
+func (o *WhatifOptions) disruptionsToSimulate(original, c *scenario.ClusterCopy) (list []whatif.Disruption, left int, err error) {
 	enlarged, err := o.withAddedNodes(c)
 	if err != nil {
 		return nil, 0, err
@@ -355,7 +355,7 @@ func (o *WhatifOptions) disruptionsToSimulate(original, c *scenario.Copy) (list 
 
 // withAddedNodes returns a copy of the cluster that includes the nodes from --add. The copy is used only to select and count nodes:
 // simulations take the original cluster, and get the added nodes as a parameter.
-func (o *WhatifOptions) withAddedNodes(c *scenario.Copy) (*scenario.Copy, error) {
+func (o *WhatifOptions) withAddedNodes(c *scenario.ClusterCopy) (*scenario.ClusterCopy, error) {
 	d, err := c.Dump.WithAddedNodes(strings.Join(o.Add, ","))
 	if err != nil {
 		return nil, fmt.Errorf("--add: %w", err)
@@ -367,7 +367,7 @@ func (o *WhatifOptions) withAddedNodes(c *scenario.Copy) (*scenario.Copy, error)
 
 // relevantDisruptions calls whatif.Disruptions on the cluster including the nodes from --add, since those can host pods like any other
 // node.
-func (o *WhatifOptions) relevantDisruptions(c *scenario.Copy) (all []whatif.Disruption, left int, err error) {
+func (o *WhatifOptions) relevantDisruptions(c *scenario.ClusterCopy) (all []whatif.Disruption, left int, err error) {
 	enlarged, err := o.withAddedNodes(c)
 	if err != nil {
 		return nil, 0, err
@@ -377,7 +377,7 @@ func (o *WhatifOptions) relevantDisruptions(c *scenario.Copy) (all []whatif.Disr
 
 // lossesToMeasure returns the losses that get a capacity analysis, which takes further runs. These are the rows of the capacity table, if
 // the output or a requirement needs that table, and any other loss for which a requirement depends on the capacity.
-func (o *WhatifOptions) lossesToMeasure(c *scenario.Copy, events []whatif.Disruption,
+func (o *WhatifOptions) lossesToMeasure(c *scenario.ClusterCopy, events []whatif.Disruption,
 	required []*disruptionRequirement) ([]whatif.Disruption, error) {
 	if o.reportsFindings() && !slices.ContainsFunc(required, readsCapacity) {
 		return nil, nil
@@ -401,7 +401,7 @@ func (o *WhatifOptions) lossesToMeasure(c *scenario.Copy, events []whatif.Disrup
 
 // runDisruptions simulates each loss or drain in a separate run, and returns the finished cases, worst first. With --shard, it
 // simulates only the runs assigned to this shard, and returns batch.ErrNoReport.
-func (o *WhatifOptions) runDisruptions(runs *whatifRuns, cluster *scenario.Copy, b *whatif.Baseline, files []string,
+func (o *WhatifOptions) runDisruptions(runs *whatifRuns, cluster *scenario.ClusterCopy, b *whatif.Baseline, files []string,
 	events, measured []whatif.Disruption) ([]*whatif.DisruptionResult, error) {
 	var identities []batch.RunIdentity
 	for _, e := range events {
@@ -409,7 +409,7 @@ func (o *WhatifOptions) runDisruptions(runs *whatifRuns, cluster *scenario.Copy,
 		if slices.Contains(measured, e) {
 			purpose = "with the capacity"
 		}
-		identities = append(identities, runs.identifyCase(change.Examined(cluster), e, purpose))
+		identities = append(identities, runs.caseIdentity(change.ExaminedClusterVersion(cluster), e, purpose))
 	}
 	simulate := func(i int) (*whatif.DisruptionResult, error) {
 		e, simulateCase := events[i], whatif.Simulate
@@ -443,14 +443,14 @@ func (o *WhatifOptions) runDisruptions(runs *whatifRuns, cluster *scenario.Copy,
 		}
 		return nil, runs.EndShard()
 	}
-	cases, err := batch.Results(runs.Batch, "runs", identities, simulate)
-	cases = batch.Finished(cases)
+	cases, err := batch.LoadOrSimulate(runs.Batch, "runs", identities, simulate)
+	cases = batch.NonNilResults(cases)
 	whatif.SortWorstFirst(cases)
 	return cases, cli.InternalError(err)
 }
 
 // whatifCommand returns the command line that simulates an event and then continues for the given duration.
-func whatifCommand(c *scenario.Copy, files []string, e whatif.Disruption, duration time.Duration) string {
+func whatifCommand(c *scenario.ClusterCopy, files []string, e whatif.Disruption, duration time.Duration) string {
 	var set []string
 	if c.Nodes != "" {
 		set = append(set, "nodes="+c.Nodes)

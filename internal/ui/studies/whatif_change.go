@@ -44,7 +44,7 @@ func (o *WhatifOptions) validateChange() error {
 }
 
 // applyChange returns the cluster with the manifests of --change on top, or the cluster itself if there are none.
-func (o *WhatifOptions) applyChange(c *scenario.Copy) (*scenario.Copy, error) {
+func (o *WhatifOptions) applyChange(c *scenario.ClusterCopy) (*scenario.ClusterCopy, error) {
 	if len(o.Change) == 0 {
 		return c, nil
 	}
@@ -62,7 +62,7 @@ func (o *WhatifOptions) applyChange(c *scenario.Copy) (*scenario.Copy, error) {
 
 // disruptionsForFindings returns the losses and drains that are worth simulating in the original or the changed cluster. It leaves
 // out pairs of nodes unless --require needs them. left is the number of nodes of the changed cluster that are not tried.
-func (o *WhatifOptions) disruptionsForFindings(original, changed *scenario.Copy) (all []whatif.Disruption, left int, err error) {
+func (o *WhatifOptions) disruptionsForFindings(original, changed *scenario.ClusterCopy) (all []whatif.Disruption, left int, err error) {
 	relevant, left, err := o.relevantDisruptions(changed)
 	if err != nil {
 		return nil, 0, err
@@ -90,12 +90,12 @@ func (o *WhatifOptions) reportsOutageAfterLossOf(target string) bool {
 
 // withoutHarmlessCases splits the losses and drains into those to simulate and those to skip, because they cannot reveal a
 // problem caused by --change. It skips nothing if the user has given --lose, --drain or --require.
-func (o *WhatifOptions) withoutHarmlessCases(runs *whatifRuns, c *scenario.Copy, b *whatif.Baseline,
+func (o *WhatifOptions) withoutHarmlessCases(runs *whatifRuns, c *scenario.ClusterCopy, b *whatif.Baseline,
 	events []whatif.Disruption) (kept, skipped []whatif.Disruption, err error) {
 	if len(o.Change) == 0 || len(o.Require)+len(o.Lose)+len(o.Drain) > 0 {
 		return events, nil, nil
 	}
-	weak, err := runs.WeakNodes(change.Examined(c), b)
+	weak, err := runs.WeakNodes(change.ExaminedClusterVersion(c), b)
 	if err != nil {
 		return nil, nil, cli.InternalError(err)
 	}
@@ -111,7 +111,7 @@ func (o *WhatifOptions) withoutHarmlessCases(runs *whatifRuns, c *scenario.Copy,
 
 // findings returns what the change has made worse or, without --change, the weaknesses of the cluster. report holds the
 // results for the changed cluster. files names the input files, for the commands that reproduce the runs.
-func (o *WhatifOptions) findings(runs *whatifRuns, original, changed *scenario.Copy, files []string, report *whatif.Report,
+func (o *WhatifOptions) findings(runs *whatifRuns, original, changed *scenario.ClusterCopy, files []string, report *whatif.Report,
 	skipped []whatif.Disruption) (*change.Result, error) {
 	added := strings.Join(o.Add, ",")
 	options := change.Options{
@@ -143,7 +143,7 @@ func (o *WhatifOptions) findings(runs *whatifRuns, original, changed *scenario.C
 }
 
 // writeFindings prints a result. It returns ExitFailed if the check fails.
-func (o *WhatifOptions) writeFindings(s *cli.Streams, changed *scenario.Copy, result *change.Result, report *whatif.Report) error {
+func (o *WhatifOptions) writeFindings(s *cli.Streams, changed *scenario.ClusterCopy, result *change.Result, report *whatif.Report) error {
 	result.IsStrict = o.Strict
 	var err error
 	switch o.Output {

@@ -15,7 +15,7 @@ import (
 )
 
 // writeHTML writes a report as a page. failures says why the requirements fail, if they do.
-func (o *WhatifOptions) writeHTML(w io.Writer, c *scenario.Copy, report *whatif.Report, failures []string) error {
+func (o *WhatifOptions) writeHTML(w io.Writer, c *scenario.ClusterCopy, report *whatif.Report, failures []string) error {
 	d, err := o.newDocument(c, report)
 	if err != nil {
 		return err
@@ -33,7 +33,7 @@ func (o *WhatifOptions) writeHTML(w io.Writer, c *scenario.Copy, report *whatif.
 }
 
 // writeChangeHTML writes an HTML report of the regressions that a change causes. report is about the changed cluster.
-func (o *WhatifOptions) writeChangeHTML(w io.Writer, changed *scenario.Copy, result *change.Result, report *whatif.Report) error {
+func (o *WhatifOptions) writeChangeHTML(w io.Writer, changed *scenario.ClusterCopy, result *change.Result, report *whatif.Report) error {
 	d, err := o.newDocument(changed, report)
 	if err != nil {
 		return err
@@ -42,7 +42,7 @@ func (o *WhatifOptions) writeChangeHTML(w io.Writer, changed *scenario.Copy, res
 }
 
 // newDocument returns the HTML document for a report on the cluster c. The caller adds the tables.
-func (o *WhatifOptions) newDocument(c *scenario.Copy, report *whatif.Report) (*review.WhatifDocument, error) {
+func (o *WhatifOptions) newDocument(c *scenario.ClusterCopy, report *whatif.Report) (*review.WhatifDocument, error) {
 	s, err := c.Scenario(scenario.Param{Name: "add", Value: strings.Join(o.Add, ",")})
 	if err != nil {
 		return nil, err

@@ -38,8 +38,8 @@ func (o *WhatifOptions) partialResult(report *whatif.Report, planned int) cli.Pa
 	}
 	text := whatifText{WhatifOptions: o, Report: report, Interrupted: true}
 	return cli.PartialResult{
-		Summary:  summary,
-		Finished: finishedCases{report.Baseline, report.Automation, report.Unmodeled, report.Cases},
+		Summary:         summary,
+		FinishedResults: finishedCases{report.Baseline, report.Automation, report.Unmodeled, report.Cases},
 		WriteText: func(page layout.Page) error {
 			page.Width = max(page.Width, 60)
 			return text.write(page)

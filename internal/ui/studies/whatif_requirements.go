@@ -40,7 +40,7 @@ func (o *WhatifOptions) checkRequirementsCanFail(required []*disruptionRequireme
 	var wrong []error
 	for _, r := range required {
 		var problems []string
-		for _, test := range r.TextTests {
+		for _, test := range r.StringComparisons {
 			if problem := findUnknownName(test, b, events); problem != "" {
 				problems = append(problems, problem)
 			}
@@ -81,7 +81,7 @@ func (o *WhatifOptions) findMissingCases(r *disruptionRequirement, events []what
 
 // findUnknownName checks a string comparison in a --require condition. It returns a message if the comparison matches none of the
 // values that the field can have, as with a misspelled workload name. It returns "" if a value matches, or if the values are not known.
-func findUnknownName(test condition.TextTest, b *whatif.Baseline, events []whatif.Disruption) string {
+func findUnknownName(test condition.StringComparison, b *whatif.Baseline, events []whatif.Disruption) string {
 	switch test.Field {
 	case "whatif.DegradedWorkload.name", "whatif.DegradedWorkload.needs", "whatif.BlockedEviction.workload",
 		"whatif.UnfinishedEviction.workload", "whatif.SchedulingObstacle.workload", "whatif.NoRoomReason.workload":
@@ -104,13 +104,13 @@ func findUnknownName(test condition.TextTest, b *whatif.Baseline, events []whati
 	case "whatif.SchedulingObstacle.rule":
 		if !matchesAnyObstacleRule(test) {
 			problem := fmt.Sprintf("in capacity.obstacles, rule is never %q; it is one of: %s", test.Literal, joinRules(whatif.ObstacleRules()))
-			if slices.ContainsFunc(noRoomRules(b), test.Passes) {
+			if slices.ContainsFunc(unschedulableRuleNames(b), test.Passes) {
 				problem += ". Pods that lack room are in capacity.waiting"
 			}
 			return problem
 		}
 	case "whatif.NoRoomReason.rule":
-		if rules := noRoomRules(b); !slices.ContainsFunc(rules, test.Passes) {
+		if rules := unschedulableRuleNames(b); !slices.ContainsFunc(rules, test.Passes) {
 			problem := fmt.Sprintf("in capacity.waiting, rule is never %q; it is one of: %s", test.Literal, strings.Join(rules, ", "))
 			if matchesAnyObstacleRule(test) {
 				problem += ". Pods that more nodes would not help are in capacity.obstacles"
@@ -126,12 +126,13 @@ func findUnknownName(test condition.TextTest, b *whatif.Baseline, events []whati
 }
 
 // matchesAnyObstacleRule reports whether a string comparison in the user's requirement is true of any rule that capacity.obstacles can list.
-func matchesAnyObstacleRule(test condition.TextTest) bool {
+func matchesAnyObstacleRule(test condition.StringComparison) bool {
 	return slices.ContainsFunc(whatif.ObstacleRules(), func(rule whatif.Rule) bool { return test.Passes(string(rule)) })
 }
 
-// noRoomRules returns the rule names that capacity.waiting can list for this cluster: its nodes' resources, and whatif.NoRoomRules.
-func noRoomRules(b *whatif.Baseline) []string {
+// unschedulableRuleNames returns the rule names that capacity.waiting can list for this cluster: its nodes' resources, and
+// whatif.NoRoomRules.
+func unschedulableRuleNames(b *whatif.Baseline) []string {
 	rules := slices.Clone(b.NodeResources)
 	for _, rule := range whatif.NoRoomRules() {
 		rules = appendUnique(rules, string(rule))
@@ -157,7 +158,7 @@ type namedObjects struct {
 }
 
 // findUnknownName returns a message if none of the names passes the test, and "" otherwise.
-func (o namedObjects) findUnknownName(test condition.TextTest) string {
+func (o namedObjects) findUnknownName(test condition.StringComparison) string {
 	if slices.ContainsFunc(o.names, test.Passes) {
 		return ""
 	}
@@ -175,7 +176,7 @@ func equalIgnoringNamespace(a, b string) bool { return path.Base(a) == path.Base
 
 // findUnknownTarget returns a message if a --require condition tests the field "lost" or "drained" for a target that
 // is not simulated. Otherwise it returns "".
-func findUnknownTarget(test condition.TextTest, action string, events []whatif.Disruption) string {
+func findUnknownTarget(test condition.StringComparison, action string, events []whatif.Disruption) string {
 	targets := targetsOf(action, events)
 	if test.Passes("") || slices.ContainsFunc(targets, test.Passes) {
 		return ""
@@ -335,7 +336,7 @@ func describeFailedRequirements(report *whatif.Report) []string {
 // --ignore. They make --require fail. It returns "" if there are none.
 func describeUnexaminedWorkloads(b *whatif.Baseline) string {
 	var names []string
-	for _, n := range b.Unwaived() {
+	for _, n := range b.UnexaminedNotIgnored() {
 		names = append(names, n.Name)
 	}
 	if names == nil {

@@ -15,9 +15,9 @@ import (
 // whatifRuns simulates the runs for ksim whatif, or loads their results from the folder of --results. It implements change.Simulator.
 type whatifRuns struct {
 	*batch.Batch
-	input      string // the digest of the files, the made-up nodes and the added nodes
-	addNodes   string // the values of --add, joined with commas
-	observeFor time.Duration
+	inputDigest string // the digest of the files, the made-up nodes and the added nodes
+	addNodes    string // the values of --add, joined with commas
+	observeFor  time.Duration
 }
 
 // startRuns applies --results, --shard and --kubernetes-job, and returns the whatifRuns for this command. It must be
@@ -28,33 +28,33 @@ func (o *WhatifOptions) startRuns(s *cli.Streams, files []string) (*whatifRuns, 
 		return nil, err
 	}
 	r := &whatifRuns{Batch: b, addNodes: strings.Join(o.Add, ","), observeFor: o.For}
-	r.input = batch.Digest(o.filesDigest, o.changeDigest, o.MadeUpNodes, r.addNodes)
+	r.inputDigest = batch.Digest(o.filesDigest, o.changeDigest, o.MadeUpNodes, r.addNodes)
 	return r, nil
 }
 
-// identify returns the key under which the result of a run is stored. c is the cluster before or after a change, and what
+// runIdentity returns the key under which the result of a run is stored. c is the cluster before or after a change, and what
 // describes the run.
-func (r *whatifRuns) identify(c change.ClusterVersion, what string) batch.RunIdentity {
+func (r *whatifRuns) runIdentity(c change.ClusterVersion, what string) batch.RunIdentity {
 	return batch.RunIdentity{Name: fmt.Sprintf("ksim whatif --for %s, %s: %s", scenario.FormatDuration(r.observeFor), c.Version, what),
-		Input: r.input}
+		Input: r.inputDigest}
 }
 
-// identifyCase returns the key under which the result of a simulated loss or drain is stored.
-func (r *whatifRuns) identifyCase(c change.ClusterVersion, e whatif.Disruption, purpose string) batch.RunIdentity {
+// caseIdentity returns the key under which the result of a simulated loss or drain is stored.
+func (r *whatifRuns) caseIdentity(c change.ClusterVersion, e whatif.Disruption, purpose string) batch.RunIdentity {
 	what := e.Action + " " + e.Target
 	if e.EvictAtOnce {
 		what += ", evicting at once"
 	}
-	return r.identify(c, what+", "+purpose)
+	return r.runIdentity(c, what+", "+purpose)
 }
 
 // Baselines runs each cluster without a loss.
 func (r *whatifRuns) Baselines(clusters ...change.ClusterVersion) ([]*whatif.Baseline, error) {
 	var runs []batch.RunIdentity
 	for _, c := range clusters {
-		runs = append(runs, r.identify(c, "no loss"))
+		runs = append(runs, r.runIdentity(c, "no loss"))
 	}
-	stored, err := batch.Results(r.Batch, "running the cluster without a loss", runs, func(i int) (*whatif.StoredBaseline, error) {
+	stored, err := batch.LoadOrSimulate(r.Batch, "running the cluster without a loss", runs, func(i int) (*whatif.StoredBaseline, error) {
 		b, err := whatif.RunBaseline(clusters[i].Copy, r.addNodes, r.observeFor, r.OnProgress)
 		if err != nil {
 			return nil, err
@@ -77,9 +77,9 @@ func (r *whatifRuns) WeakNodes(c change.ClusterVersion, b *whatif.Baseline) (*wh
 		func(n int, place func(i int) (*whatif.WorkloadsAtRisk, error)) ([]*whatif.WorkloadsAtRisk, error) {
 			var runs []batch.RunIdentity
 			for i := range n {
-				runs = append(runs, r.identify(c, fmt.Sprintf("placement %d of %d", i+1, n)))
+				runs = append(runs, r.runIdentity(c, fmt.Sprintf("placement %d of %d", i+1, n)))
 			}
-			return batch.Results(r.Batch, "runs that place the pods", runs, place)
+			return batch.LoadOrSimulate(r.Batch, "runs that place the pods", runs, place)
 		})
 }
 
@@ -87,9 +87,9 @@ func (r *whatifRuns) WeakNodes(c change.ClusterVersion, b *whatif.Baseline) (*wh
 func (r *whatifRuns) Cases(c change.ClusterVersion, b *whatif.Baseline, cases []whatif.Disruption) ([]*whatif.DisruptionResult, error) {
 	var runs []batch.RunIdentity
 	for _, e := range cases {
-		runs = append(runs, r.identifyCase(c, e, "to compare with"))
+		runs = append(runs, r.caseIdentity(c, e, "to compare with"))
 	}
-	return batch.Results(r.Batch, "runs to compare with", runs, func(i int) (*whatif.DisruptionResult, error) {
+	return batch.LoadOrSimulate(r.Batch, "runs to compare with", runs, func(i int) (*whatif.DisruptionResult, error) {
 		e := cases[i]
 		e.AddNodes = r.addNodes
 		onProgress, done := r.TrackRun(scenario.DumpScenarioFaultTime + r.observeFor)
@@ -99,13 +99,14 @@ func (r *whatifRuns) Cases(c change.ClusterVersion, b *whatif.Baseline, cases []
 }
 
 // maintenancePlan plans and simulates the upgrade of the nodes that the cases drain.
-func (r *whatifRuns) maintenancePlan(c *scenario.Copy, b *whatif.Baseline, cases []*whatif.DisruptionResult) (*whatif.MaintenancePlan, error) {
+func (r *whatifRuns) maintenancePlan(c *scenario.ClusterCopy, b *whatif.Baseline,
+	cases []*whatif.DisruptionResult) (*whatif.MaintenancePlan, error) {
 	what := "the maintenance of"
 	for _, drain := range cases {
 		what += " " + drain.DrainedNode
 	}
-	runs := []batch.RunIdentity{r.identify(change.Examined(c), what)}
-	plans, err := batch.Results(r.Batch, "simulating the whole plan", runs, func(int) (*whatif.MaintenancePlan, error) {
+	runs := []batch.RunIdentity{r.runIdentity(change.ExaminedClusterVersion(c), what)}
+	plans, err := batch.LoadOrSimulate(r.Batch, "simulating the whole plan", runs, func(int) (*whatif.MaintenancePlan, error) {
 		return whatif.PlanMaintenance(c, b, cases, r.observeFor, r.OnProgress)
 	})
 	return plans[0], err

@@ -20,12 +20,12 @@ import (
 )
 
 // templateFuncs holds the functions available to all report templates.
-var templateFuncs = template.FuncMap{"count": story.FormatCountWithNoun, "span": formatSeconds, "label": (*whatif.Report).Label,
-	"length": formatLength, "node": shortenNodeName, "exposed": formatWorkloadsAtRisk,
+var templateFuncs = template.FuncMap{"count": story.FormatCountWithNoun, "span": formatSeconds, "label": (*whatif.Report).DisplayName,
+	"length": formatOutageDuration, "node": shortenNodeName, "exposed": formatWorkloadsAtRisk,
 	"some": layout.JoinTruncatedList, "join": strings.Join, "upper": strings.ToUpper, "quoted": printable.ShellQuote, "whole": layout.WithNonBreakingSpaces,
 	"notice": runner.Notice.String, "withoutRepeatedAdvice": withoutRepeatedAdvice,
 	"explainCause": explainCause, "groupByCases": groupByCases, "countAffected": countAffected,
-	"worstRun": (*whatif.DisruptionResult).WorstRun,
+	"worstRun": (*whatif.DisruptionResult).WorstReplayCommand,
 	"hit":      formatDegradedWorkloads, "seconds": time.Duration.Seconds, "called": (*whatif.DisruptionResult).Name, "trim": strings.TrimPrefix,
 	"away": func(all []whatif.DegradedWorkload) int { // counts the workloads that never fully recover
 		return len(slices.DeleteFunc(slices.Clone(all), func(w whatif.DegradedWorkload) bool { return w.Recovers }))
@@ -157,10 +157,10 @@ func (t *whatifText) addCoverage() {
 	}
 	for _, w := range t.Workloads {
 		if w.Missing != "" {
-			addToProblemGroup(&t.Partial, w.Missing, w.Missing, fmt.Sprintf("%s (%d of %d)", t.Label(w.Name), w.Wanted, w.Replicas), "")
+			addToProblemGroup(&t.Partial, w.Missing, w.Missing, fmt.Sprintf("%s (%d of %d)", t.DisplayName(w.Name), w.Wanted, w.Replicas), "")
 		}
 	}
-	for _, w := range t.Idle {
+	for _, w := range t.IdleWorkloads {
 		addToProblemGroup(&t.IdleGroups, w.Why, w.Why, w.Name, "")
 	}
 }
@@ -170,20 +170,20 @@ func (t *whatifText) addCoverage() {
 func (t *whatifText) addIndirectOutages(c *whatif.DisruptionResult) {
 	for _, w := range c.Workloads {
 		if w.SideEffect != "" {
-			addToProblemGroup(&t.SideEffects, w.SideEffect, w.SideEffect, t.Label(w.Name), c.Name())
+			addToProblemGroup(&t.SideEffects, w.SideEffect, w.SideEffect, t.DisplayName(w.Name), c.Name())
 		}
 		var reasons, needs []string
 		if w.State == whatif.StateBelowQuorum {
 			reasons = append(reasons, fmt.Sprintf("below its quorum of %d, with %d of %d pods", w.Quorum, w.Lowest, w.Wanted))
 		}
 		for _, name := range w.Needs {
-			needs = append(needs, t.Label(name))
+			needs = append(needs, t.DisplayName(name))
 		}
 		if needs != nil {
 			reasons = append(reasons, fmt.Sprintf("it needs %s, which %s down", layout.JoinTruncatedList(needs, 4), verbFor(len(needs), "is", "are")))
 		}
 		for _, why := range reasons {
-			addToProblemGroup(&t.DownDespiteReadyPods, w.Name+why, why, t.Label(w.Name), c.Name())
+			addToProblemGroup(&t.DownDespiteReadyPods, w.Name+why, why, t.DisplayName(w.Name), c.Name())
 		}
 	}
 }
@@ -206,7 +206,7 @@ func (t *whatifText) addLossResults() {
 		t.addIndirectOutages(c)
 		switch {
 		case len(c.Workloads) == 0:
-			if t.Examined > 0 && c.API == 0 && (c.Lost != "" || only) {
+			if t.ExaminedWorkloadCount > 0 && c.API == 0 && (c.Lost != "" || only) {
 				t.Harmless = append(t.Harmless, c.Name())
 			}
 		case strings.Contains(c.Lost, ","):
@@ -250,8 +250,8 @@ func formatDegradedWorkloads(workloads []whatif.DegradedWorkload, gone bool) str
 	return layout.WithNonBreakingSpaces(text)
 }
 
-// formatLength is like describeLength, for a cell of a table.
-func formatLength(seconds float64, isOngoing bool) string {
+// formatOutageDuration is like describeOutageDuration, for a cell of a table.
+func formatOutageDuration(seconds float64, isOngoing bool) string {
 	switch {
 	case seconds == 0:
 		return "-"
@@ -270,7 +270,7 @@ func (t *whatifText) addMissingPodReasons(cases []*whatif.DisruptionResult) {
 		for _, w := range c.Workloads {
 			if len(w.NotRescheduled) > 0 {
 				why := runner.WithoutSchedulerAttempts(w.NotRescheduled[0].Why)
-				addToProblemGroup(&t.Missing, digitsPattern.ReplaceAllString(why, ""), why, t.Label(w.Name), c.Name())
+				addToProblemGroup(&t.Missing, digitsPattern.ReplaceAllString(why, ""), why, t.DisplayName(w.Name), c.Name())
 			}
 		}
 	}
@@ -301,7 +301,7 @@ func (t *whatifText) addUpgradePlan() {
 	for _, w := range t.Plan.Workloads {
 		// bare pods are never replaced, so they are listed as missing instead
 		if w.Down > 0 && !strings.HasPrefix(w.Name, "pod/") {
-			t.Gone = append(t.Gone, t.Label(w.Name)+" ("+describeDowntime(w)+")")
+			t.Gone = append(t.Gone, t.DisplayName(w.Name)+" ("+describeDowntime(w)+")")
 		}
 	}
 	t.addMissingPodReasons([]*whatif.DisruptionResult{{Workloads: t.Plan.Workloads}})
@@ -311,7 +311,7 @@ func (t *whatifText) addUpgradePlan() {
 func formatWorkloadsAtRisk(r *whatif.Report, s whatif.MaintenanceStage) string {
 	var all []string
 	for _, e := range s.RedundancyGaps {
-		all = append(all, layout.WithNonBreakingSpaces(r.Label(e.Workload)+" for "+formatSeconds(e.To-e.From)))
+		all = append(all, layout.WithNonBreakingSpaces(r.DisplayName(e.Workload)+" for "+formatSeconds(e.To-e.From)))
 	}
 	return cmp.Or(strings.Join(all, ", "), "-")
 }

@@ -17,11 +17,11 @@ func verdictSentences(r *whatif.Report) []string {
 		sentences = describeMaintenance(r)
 	} else {
 		sentences = slices.Concat(describeLosses(r), describeDrains(r), describeUnfinishedDrains(r))
-		if r.HasUntriedPlacements && r.Examined > 0 {
+		if r.HasUntriedPlacements && r.ExaminedWorkloadCount > 0 {
 			sentences = append(sentences, whatif.UntriedPlacementsCaveat)
 		}
 	}
-	if r.Examined == 0 {
+	if r.ExaminedWorkloadCount == 0 {
 		return slices.Insert(sentences, 0, describeCoverage(&r.Baseline))
 	}
 	return append(sentences, describeCoverage(&r.Baseline))
@@ -29,16 +29,16 @@ func verdictSentences(r *whatif.Report) []string {
 
 // describeCoverage says how many workloads were examined.
 func describeCoverage(b *whatif.Baseline) string {
-	total := b.Examined + len(b.NotExamined)
+	total := b.ExaminedWorkloadCount + len(b.NotExamined)
 	switch {
 	case total == 0 && len(b.SkippedFiles) > 0:
 		return "The files that could be read contain no workload to keep available."
 	case total == 0:
 		return "The input contains no workload to keep available."
-	case b.Examined == 0:
+	case b.ExaminedWorkloadCount == 0:
 		return fmt.Sprintf("No verdict on the workloads: 0 of %d could be examined.", total)
 	}
-	return fmt.Sprintf("Examined %d of %s.", b.Examined, story.FormatCountWithNoun(total, "workload"))
+	return fmt.Sprintf("Examined %d of %s.", b.ExaminedWorkloadCount, story.FormatCountWithNoun(total, "workload"))
 }
 
 // workloadNoun returns the noun for sentences such as "Every workload survives": "examined workload" if some workloads or
@@ -77,13 +77,13 @@ func withoutEffectsOfSingleLosses(combined *whatif.DisruptionResult, cases []*wh
 	for _, c := range cases {
 		if slices.Contains(strings.Split(combined.Lost, ","), c.Lost) {
 			for _, w := range c.Workloads {
-				downAlone[w.Name] = max(downAlone[w.Name], w.DownAtWorst())
+				downAlone[w.Name] = max(downAlone[w.Name], w.WorstCaseDownSeconds())
 			}
 		}
 	}
 	var explained []string
 	for _, w := range combined.Workloads {
-		if downAlone[w.Name] > 0 && w.DownAtWorst() <= downAlone[w.Name]+tolerance {
+		if downAlone[w.Name] > 0 && w.WorstCaseDownSeconds() <= downAlone[w.Name]+tolerance {
 			explained = append(explained, w.Name)
 		}
 	}
@@ -94,7 +94,7 @@ func withoutEffectsOfSingleLosses(combined *whatif.DisruptionResult, cases []*wh
 func describeOutages(b *whatif.Baseline, cases []*whatif.DisruptionResult, noun string) []string {
 	outages := slices.DeleteFunc(slices.Clone(cases), func(c *whatif.DisruptionResult) bool { return describeOutage(b, c) == "" })
 	switch {
-	case len(cases) == 0 || len(outages) == 0 && b.Examined == 0:
+	case len(cases) == 0 || len(outages) == 0 && b.ExaminedWorkloadCount == 0:
 		return nil
 	case len(outages) == 0 && len(cases) == 1:
 		return []string{fmt.Sprintf("Every %s survives the loss of %s.", workloadNoun(b), cases[0].Name())}
@@ -113,9 +113,9 @@ func describeOutage(b *whatif.Baseline, c *whatif.DisruptionResult) string {
 	var clauses []string
 	switch {
 	case c.Quorum > 0:
-		clauses = append(clauses, "etcd loses its quorum and the API is down for "+describeLength(c.API, c.APIStillDown))
+		clauses = append(clauses, "etcd loses its quorum and the API is down for "+describeOutageDuration(c.API, c.APIStillDown))
 	case c.API > 0:
-		clauses = append(clauses, "the API is down for "+describeLength(c.API, c.APIStillDown))
+		clauses = append(clauses, "the API is down for "+describeOutageDuration(c.API, c.APIStillDown))
 	}
 	if down := describeDownWorkloads(b, c.Workloads); down != "" {
 		clauses = append(clauses, down)
@@ -129,10 +129,10 @@ func describeDownWorkloads(b *whatif.Baseline, workloads []whatif.DegradedWorklo
 	var longest whatif.DegradedWorkload
 	for _, w := range workloads {
 		if w.Down > 0 {
-			names = appendUnique(names, b.Label(w.Name))
+			names = appendUnique(names, b.DisplayName(w.Name))
 			lengths = appendUnique(lengths, describeDowntime(w))
 		}
-		if w.Down > 0 && w.DownAtWorst() > longest.DownAtWorst() {
+		if w.Down > 0 && w.WorstCaseDownSeconds() > longest.WorstCaseDownSeconds() {
 			longest = w
 		}
 	}
@@ -149,10 +149,13 @@ func describeDownWorkloads(b *whatif.Baseline, workloads []whatif.DegradedWorklo
 }
 
 // describeDowntime says for how long a workload is down, as in "10 min or longer".
-func describeDowntime(w whatif.DegradedWorkload) string { return describeLength(w.Down, w.StillDown) }
+func describeDowntime(w whatif.DegradedWorkload) string {
+	return describeOutageDuration(w.Down, w.StillDown)
+}
 
-// describeLength formats the length of an outage for a sentence. isOngoing is true if the outage was still going on when the run ended.
-func describeLength(seconds float64, isOngoing bool) string {
+// describeOutageDuration formats the length of an outage for a sentence. isOngoing is true if the outage was still going on when the run
+// ended.
+func describeOutageDuration(seconds float64, isOngoing bool) string {
 	if isOngoing {
 		return formatSeconds(seconds) + " or longer"
 	}
@@ -196,7 +199,7 @@ func describeDrains(r *whatif.Report) []string {
 	}
 	var sentence string
 	switch {
-	case len(drains) == 0 || len(blocked) == 0 && r.Examined == 0:
+	case len(drains) == 0 || len(blocked) == 0 && r.ExaminedWorkloadCount == 0:
 		return nil
 	case len(blocked) == 0 && len(r.PDBs) == 0:
 		sentence = "The input contains no PDB that could block a drain."
@@ -246,20 +249,20 @@ func describeMaintenance(r *whatif.Report) []string {
 		sentences = append(sentences, fmt.Sprintf("%d of the commands for blocked drains %s.", count, verbFor(count, "fails", "fail")))
 	}
 	if r.Plan.API > 0 {
-		sentences = append(sentences, "During the upgrade, the API is down for "+describeLength(r.Plan.API, r.Plan.APIStillDown)+".")
+		sentences = append(sentences, "During the upgrade, the API is down for "+describeOutageDuration(r.Plan.API, r.Plan.APIStillDown)+".")
 	}
 	if down := describeDownWorkloads(&r.Baseline, r.Plan.Workloads); down != "" {
 		sentences = append(sentences, "During the upgrade, "+down+".")
-	} else if failed == nil && r.Examined > 0 {
+	} else if failed == nil && r.ExaminedWorkloadCount > 0 {
 		sentences = append(sentences, fmt.Sprintf("Every %s stays available during the upgrade.", workloadNoun(&r.Baseline)))
 	}
-	if r.Plan.Unrecovered != "" {
-		sentences = append(sentences, "After the last node, "+r.Plan.Unrecovered+".")
+	if r.Plan.WhyNotRecovered != "" {
+		sentences = append(sentences, "After the last node, "+r.Plan.WhyNotRecovered+".")
 	}
 	if len(r.Plan.WithoutOperator) > 0 {
 		var labels []string
 		for _, name := range r.Plan.WithoutOperator {
-			labels = append(labels, r.Label(name))
+			labels = append(labels, r.DisplayName(name))
 		}
 		sentences = append(sentences, "The real upgrade may go better: in the copy, no operator replaces the pods of "+
 			layout.JoinTruncatedList(labels, 3)+".")

@@ -55,10 +55,10 @@ func (o *WhyOptions) Do(s *cli.Streams, args []string) error {
 	s.NoteAssumptions(in.Scenario)
 	in.ReplaceTime(s, "--at", o.At)
 	at := story.NeverTime
-	if o.At != nil || in.Moment.HasTime {
-		at = in.Moment.StartAt
+	if o.At != nil || in.ParsedArg.HasTime {
+		at = in.ParsedArg.StartAt
 	}
-	in.Moment.StartAt = 0 // Run to the end, because later events may help to explain the object's state at the requested time.
+	in.ParsedArg.StartAt = 0 // Run to the end, because later events may help to explain the object's state at the requested time.
 	runs, err := work.RunAll([]cli.ScenarioInput{in}, runner.Options{OmitEvents: true, AllEvents: true, Record: o.Sequence})
 	if err != nil {
 		return cli.InternalError(err)

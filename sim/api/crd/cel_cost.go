@@ -16,11 +16,11 @@ import (
 // the estimated cost of a messageExpression, and the list of the rules that contribute most to a schema's total.
 
 const (
-	maxRequestBytes        = 3 * 1024 * 1024
-	runtimeCostPerRule     = 1_000_000
-	runtimeCostPerObject   = 10_000_000
-	estimatedCostPerRule   = 10_000_000
-	estimatedCostPerSchema = 100_000_000
+	maxRequestBytes           = 3 * 1024 * 1024
+	maxRuntimeCostPerRule     = 1_000_000
+	maxRuntimeCostPerObject   = 10_000_000
+	maxEstimatedCostPerRule   = 10_000_000
+	maxEstimatedCostPerSchema = 100_000_000
 )
 
 // minJSONSize returns the length of the shortest JSON text that s accepts.
@@ -162,14 +162,14 @@ func (e costEstimator) EstimateCallCost(function, _ string, target *cost.AstNode
 	if function == "split" || function == "findAll" { // each substring is at most as long as the input
 		result.Elem = &cost.SizeEstimate{Max: size.Max}
 	}
-	if limit, isLimited := splitLimit(function, args); isLimited {
+	if limit, isLimited := limitArgOfSplitCall(function, args); isLimited {
 		result.Max = limit
 	}
 	return &cost.CallEstimate{CostEstimate: cost.CostEstimate{Max: work}, ResultSize: result}
 }
 
-// splitLimit returns the literal limit in a call such as self.split('/', 2).
-func splitLimit(function string, args []cost.AstNode) (limit uint64, ok bool) {
+// limitArgOfSplitCall returns the literal limit in a call such as self.split('/', 2).
+func limitArgOfSplitCall(function string, args []cost.AstNode) (limit uint64, ok bool) {
 	if function != "split" || len(args) != 2 {
 		return 0, false
 	}

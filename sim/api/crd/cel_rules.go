@@ -64,7 +64,7 @@ type compiledRule struct {
 // compiler compiles the rules of schemas on first use.
 type compiler struct {
 	minor    int // the release whose libraries are available
-	base     *cel.Env
+	baseEnv  *cel.Env
 	compiled map[*Schema][]compiledRule
 }
 
@@ -77,9 +77,9 @@ func (c *compiler) rulesOf(s *Schema) ([]compiledRule, error) {
 	if err != nil {
 		return nil, err
 	}
-	if c.base == nil {
+	if c.baseEnv == nil {
 		c.compiled = map[*Schema][]compiledRule{}
-		if c.base, err = celenv.New(c.minor); err != nil {
+		if c.baseEnv, err = celenv.New(c.minor); err != nil {
 			return nil, err
 		}
 	}
@@ -97,7 +97,7 @@ func (c *compiler) rulesOf(s *Schema) ([]compiledRule, error) {
 
 // environment declares self and oldSelf as values of s.
 func (c *compiler) environment(s *Schema, optionalOldSelf bool) (*cel.Env, error) {
-	provider := &typeProvider{Provider: c.base.CELTypeProvider(), objects: map[string]*Schema{}}
+	provider := &typeProvider{Provider: c.baseEnv.CELTypeProvider(), objects: map[string]*Schema{}}
 	self := provider.typeOf(s, "selfType")
 	if self == nil {
 		return nil, errors.New("unable to convert structural schema to CEL declarations")
@@ -106,7 +106,7 @@ func (c *compiler) environment(s *Schema, optionalOldSelf bool) (*cel.Env, error
 	if optionalOldSelf {
 		oldSelf = cel.OptionalType(self)
 	}
-	return c.base.Extend(cel.CustomTypeProvider(provider), cel.Variable("self", self), cel.Variable("oldSelf", oldSelf))
+	return c.baseEnv.Extend(cel.CustomTypeProvider(provider), cel.Variable("self", self), cel.Variable("oldSelf", oldSelf))
 }
 
 func compileRule(env *cel.Env, rule validationRule) compiledRule {
@@ -135,7 +135,7 @@ func compileExpression(env *cel.Env, source string, result *cel.Type, errorPrefi
 	if !ast.OutputType().IsExactType(result) {
 		return expression{err: errors.New(wrongResult)}
 	}
-	program, err := env.Program(ast, cel.EvalOptions(cel.OptOptimize), cel.CostLimit(runtimeCostPerRule),
+	program, err := env.Program(ast, cel.EvalOptions(cel.OptOptimize), cel.CostLimit(maxRuntimeCostPerRule),
 		cel.CostTrackerOptions(cost.TrackerPresenceTestHasCost(false)))
 	if err != nil {
 		return expression{err: fmt.Errorf("%s instantiation failed: %w", cmp.Or(strings.TrimSpace(errorPrefix), "program"), err)}
@@ -145,14 +145,14 @@ func compileExpression(env *cel.Env, source string, result *cel.Type, errorPrefi
 
 // ruleEvaluation evaluates the rules for one object.
 type ruleEvaluation struct {
-	compiler *compiler
-	spent    uint64
-	stopped  bool // a cost limit was reached
-	errs     field.ErrorList
+	compiler  *compiler
+	costSpent uint64
+	stopped   bool // a cost limit was reached
+	errs      field.ErrorList
 }
 
 // visit evaluates the rules of a node and of all nodes below it.
-func (e *ruleEvaluation) visit(n node) {
+func (e *ruleEvaluation) visit(n valueNode) {
 	if n.schema == nil || n.value == nil || e.stopped {
 		return
 	}
@@ -172,19 +172,19 @@ func (e *ruleEvaluation) visit(n node) {
 }
 
 // fail reports that a rule could not be evaluated.
-func (e *ruleEvaluation) fail(n node, detail string) {
+func (e *ruleEvaluation) fail(n valueNode, detail string) {
 	e.errs = append(e.errs, field.Invalid(n.path, n.schema.Type, detail))
 }
 
 func (e *ruleEvaluation) evaluate(x expression, self, oldSelf ref.Val) (ref.Val, error) {
 	result, details, err := x.program.Eval(map[string]any{"self": self, "oldSelf": oldSelf})
 	if details != nil && details.ActualCost() != nil {
-		e.spent += *details.ActualCost()
+		e.costSpent += *details.ActualCost()
 	}
 	return result, err
 }
 
-func (e *ruleEvaluation) evaluateRule(n node, r *compiledRule, self, oldSelf ref.Val) {
+func (e *ruleEvaluation) evaluateRule(n valueNode, r *compiledRule, self, oldSelf ref.Val) {
 	switch {
 	case r.condition.err != nil:
 		e.fail(n, "rule compile error: "+r.condition.err.Error())
@@ -199,7 +199,7 @@ func (e *ruleEvaluation) evaluateRule(n node, r *compiledRule, self, oldSelf ref
 	result, err := e.evaluate(r.condition, self, oldSelf)
 	name := strings.TrimSpace(cmp.Or(r.Message, r.Rule))
 	switch {
-	case e.spent > runtimeCostPerObject:
+	case e.costSpent > maxRuntimeCostPerObject:
 		e.fail(n, "validation failed due to running out of cost budget, no further validation rules will be run")
 		e.stopped = true
 	case err == nil:
@@ -232,7 +232,7 @@ func (e *ruleEvaluation) messageOf(r *compiledRule, self, oldSelf ref.Val) strin
 }
 
 // violation returns the error for a rule that evaluated to false.
-func (r *compiledRule) violation(n node, message string) *field.Error {
+func (r *compiledRule) violation(n valueNode, message string) *field.Error {
 	at := n.path
 	if below, _, err := n.schema.resolveFieldPath(r.FieldPath); err == nil && below != nil {
 		at = at.Child(below.String())

@@ -73,6 +73,6 @@ func TestNoValueMakesASchemaPanic(t *testing.T) {
 		value := parseYAMLValue(t, text.Draw(t, "value"))
 		s.ApplyDefaults(value)
 		s.Prune(value, true, "")
-		node{schema: s, value: value}.validateKeywords()
+		valueNode{schema: s, value: value}.validateKeywords()
 	})
 }

@@ -19,8 +19,8 @@ import (
 
 // keywordResult is the outcome of checking a value against the keywords of a schema.
 type keywordResult struct {
-	errs    field.ErrorList
-	checked int // how many values were checked; of several failed alternatives, the one that got furthest is reported
+	errs              field.ErrorList
+	checkedValueCount int // how many values were checked; of several failed alternatives, the one that got furthest is reported
 }
 
 func (r *keywordResult) add(errs ...*field.Error) {
@@ -33,30 +33,30 @@ func (r *keywordResult) add(errs ...*field.Error) {
 
 func (r *keywordResult) merge(other keywordResult) {
 	r.add(other.errs...)
-	r.checked += other.checked
+	r.checkedValueCount += other.checkedValueCount
 }
 
 // name returns the node's path as messages quote it.
-func (n node) name() string {
+func (n valueNode) name() string {
 	if n.path == nil {
 		return ""
 	}
 	return n.path.String()
 }
 
-// invalid returns an Invalid error with kube-openapi's wording.
-func (n node) invalid(value any, format string, args ...any) *field.Error {
+// invalidError returns an Invalid error with kube-openapi's wording.
+func (n valueNode) invalidError(value any, format string, args ...any) *field.Error {
 	return field.Invalid(n.path, value, n.name()+" in body "+fmt.Sprintf(format, args...))
 }
 
-func (n node) wrongType(want, got string) *field.Error {
+func (n valueNode) wrongTypeError(want, got string) *field.Error {
 	return field.TypeInvalid(n.path, got, fmt.Sprintf("%s in body must be of type %s: %q", n.name(), want, got))
 }
 
 // validateKeywords checks a value and everything in it.
-func (n node) validateKeywords() keywordResult {
+func (n valueNode) validateKeywords() keywordResult {
 	s := n.schema
-	r := keywordResult{checked: 1}
+	r := keywordResult{checkedValueCount: 1}
 	if s == nil || n.ratcheted || n.value == nil && s.Nullable {
 		return r
 	}
@@ -64,9 +64,9 @@ func (n node) validateKeywords() keywordResult {
 	switch {
 	case s.acceptsType(kind):
 	case s.IntOrString:
-		r.add(n.wrongType("integer,string", kind))
+		r.add(n.wrongTypeError("integer,string", kind))
 	default:
-		r.add(n.wrongType(s.Type, kind))
+		r.add(n.wrongTypeError(s.Type, kind))
 	}
 	if n.value != nil {
 		r.merge(n.validateAlternatives())
@@ -102,12 +102,12 @@ func enumTexts(values []any) []string {
 
 // matchSchemas checks the value against each schema. It returns how many schemas accept it and, of the failed checks, the one that covered
 // the most values.
-func (n node) matchSchemas(schemas ...*Schema) (valid int, best keywordResult) {
+func (n valueNode) matchSchemas(schemas ...*Schema) (valid int, best keywordResult) {
 	for _, s := range schemas {
-		r := node{schema: s, path: n.path, value: n.value, minor: n.minor}.validateKeywords()
+		r := valueNode{schema: s, path: n.path, value: n.value, minor: n.minor}.validateKeywords()
 		if len(r.errs) == 0 {
 			valid++
-		} else if r.checked > best.checked {
+		} else if r.checkedValueCount > best.checkedValueCount {
 			best = r
 		}
 	}
@@ -115,7 +115,7 @@ func (n node) matchSchemas(schemas ...*Schema) (valid int, best keywordResult) {
 }
 
 // validateAlternatives checks anyOf, oneOf, allOf and not. As upstream, it reports their errors without a field path.
-func (n node) validateAlternatives() keywordResult {
+func (n valueNode) validateAlternatives() keywordResult {
 	var r keywordResult
 	s := n.schema
 	fail := func(text string) { r.add(field.Invalid(nil, "", fmt.Sprintf("%q must %s", n.name(), text))) }
@@ -178,26 +178,26 @@ func (s *Schema) acceptsType(kind string) bool {
 	return s.Type == "number" && kind == "integer"
 }
 
-func (n node) validateString(text string) field.ErrorList {
+func (n valueNode) validateString(text string) field.ErrorList {
 	var errs field.ErrorList
 	s, length := n.schema, utf8.RuneCountInString(text)
 	switch {
 	case s.MaxLength != nil && length > *s.MaxLength:
 		errs = append(errs, field.TooLong(n.path, "", *s.MaxLength))
 	case s.MinLength != nil && length < *s.MinLength:
-		errs = append(errs, n.invalid(text, "should be at least %d chars long", *s.MinLength))
+		errs = append(errs, n.invalidError(text, "should be at least %d chars long", *s.MinLength))
 	case s.Pattern != "":
 		if matched, err := regexp.MatchString(s.Pattern, text); err != nil || !matched {
-			errs = append(errs, n.invalid(text, "should match '%s'", s.Pattern))
+			errs = append(errs, n.invalidError(text, "should match '%s'", s.Pattern))
 		}
 	}
 	if (s.Type == "string" || s.Type == "") && !formats.IsValid(s.Format, text) {
-		errs = append(errs, n.wrongType(s.Format, text))
+		errs = append(errs, n.wrongTypeError(s.Format, text))
 	}
 	return errs
 }
 
-func (n node) validateNumber() field.ErrorList {
+func (n valueNode) validateNumber() field.ErrorList {
 	number, ok := parseRational(n.value)
 	if !ok {
 		return nil
@@ -212,7 +212,7 @@ func (n node) validateNumber() field.ErrorList {
 		errs = append(errs, field.Invalid(nil, "", fmt.Sprintf("Checked value must be of type integer %s in %s", format, n.name())))
 	}
 	if factor, ok := parseRational(string(s.MultipleOf)); ok && factor.Sign() > 0 && !new(big.Rat).Quo(number, factor).IsInt() {
-		errs = append(errs, n.invalid(n.value, "should be a multiple of %s", s.MultipleOf))
+		errs = append(errs, n.invalidError(n.value, "should be a multiple of %s", s.MultipleOf))
 	}
 	errs = append(errs, n.validateBound(number, s.Minimum, s.ExclusiveMinimum, -1, "greater than")...)
 	return append(errs, n.validateBound(number, s.Maximum, s.ExclusiveMaximum, 1, "less than")...)
@@ -227,7 +227,7 @@ func fitsInteger(number *big.Rat, format string) bool {
 }
 
 // validateBound checks a minimum (wrongSide -1) or a maximum (wrongSide 1).
-func (n node) validateBound(number *big.Rat, limit *json.Number, exclusive bool, wrongSide int, relation string) field.ErrorList {
+func (n valueNode) validateBound(number *big.Rat, limit *json.Number, exclusive bool, wrongSide int, relation string) field.ErrorList {
 	if limit == nil {
 		return nil
 	}
@@ -239,16 +239,16 @@ func (n node) validateBound(number *big.Rat, limit *json.Number, exclusive bool,
 		relation += " or equal to"
 	}
 	if side := number.Cmp(bound); side == wrongSide || side == 0 && exclusive {
-		return field.ErrorList{n.invalid(n.value, "should be %s %s", relation, *limit)}
+		return field.ErrorList{n.invalidError(n.value, "should be %s %s", relation, *limit)}
 	}
 	return nil
 }
 
-func (n node) validateObject(object map[string]any) keywordResult {
+func (n valueNode) validateObject(object map[string]any) keywordResult {
 	var r keywordResult
 	s := n.schema
 	if s.MinProperties != nil && len(object) < *s.MinProperties {
-		r.add(n.invalid(len(object), "should have at least %d properties", *s.MinProperties))
+		r.add(n.invalidError(len(object), "should have at least %d properties", *s.MinProperties))
 	}
 	if s.MaxProperties != nil && len(object) > *s.MaxProperties {
 		r.add(field.TooMany(n.path, len(object), *s.MaxProperties))
@@ -271,14 +271,14 @@ func (n node) validateObject(object map[string]any) keywordResult {
 	return r
 }
 
-func (n node) validateList(items []any) keywordResult {
+func (n valueNode) validateList(items []any) keywordResult {
 	var r keywordResult
 	s := n.schema
 	for _, child := range n.children(false) {
 		r.merge(child.validateKeywords())
 	}
 	if s.MinItems != nil && len(items) < *s.MinItems {
-		r.add(n.invalid(len(items), "should have at least %d items", *s.MinItems))
+		r.add(n.invalidError(len(items), "should have at least %d items", *s.MinItems))
 	}
 	if s.MaxItems != nil && len(items) > *s.MaxItems {
 		r.add(field.TooMany(n.path, len(items), *s.MaxItems))

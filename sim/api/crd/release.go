@@ -6,7 +6,7 @@ import "math"
 
 // The first releases in which a feature is on by default (apiextensions-apiserver pkg/features/kube_features.go).
 const (
-	firstMinorWithRules      = 25
+	firstMinorWithCELRules   = 25
 	firstMinorWithRatcheting = 30
 	latestMinor              = math.MaxInt
 )

@@ -24,17 +24,17 @@ type schemaChecker struct {
 	totalCost    uint64
 }
 
-// position is the location of a nested schema within the root schema.
-type position struct {
-	at           *field.Path
-	occurrences  uint64      // the maximum number of values that one object can have at this position; math.MaxUint64 if unbounded
-	uncorrelated *field.Path // the outermost enclosing list whose items cannot be correlated with their old values on update, or nil
+// schemaPosition is the location of a nested schema within the root schema.
+type schemaPosition struct {
+	at                     *field.Path
+	occurrences            uint64      // the maximum number of values that one object can have at this position; math.MaxUint64 if unbounded
+	uncorrelatableListPath *field.Path // the outermost enclosing list whose items cannot be correlated with their old values on update, or nil
 }
 
-// inside returns the position of the items or values of a list or map.
-func (p position) inside(container *Schema, keyword string) position {
-	if container.Type == "array" && container.ListType != "map" && p.uncorrelated == nil {
-		p.uncorrelated = p.at
+// elementPosition returns the position of the items or values of a list or map.
+func (p schemaPosition) elementPosition(container *Schema, keyword string) schemaPosition {
+	if container.Type == "array" && container.ListType != "map" && p.uncorrelatableListPath == nil {
+		p.uncorrelatableListPath = p.at
 	}
 	p.at = p.at.Child(keyword)
 	if limit := container.declaredMaxSize(); limit != nil && p.occurrences != math.MaxUint64 {
@@ -58,10 +58,10 @@ func validateSchema(root *Schema, at *field.Path, libraryMinor int) field.ErrorL
 		p := root.Properties[name]
 		c.forbidIf(p != nil && p.Default != nil, at.Child("properties").Key(name).Child("default"), "must not be set in top-level "+name)
 	}
-	c.check(root.asResource(), position{at: at, occurrences: 1})
+	c.check(root.asEmbeddedResource(), schemaPosition{at: at, occurrences: 1})
 	c.add(c.ruleErrors...)
-	c.forbidIf(c.totalCost > estimatedCostPerSchema, at,
-		costMessage("x-kubernetes-validations estimated rule cost total for entire OpenAPIv3 schema", c.totalCost, estimatedCostPerSchema))
+	c.forbidIf(c.totalCost > maxEstimatedCostPerSchema, at,
+		costMessage("x-kubernetes-validations estimated rule cost total for entire OpenAPIv3 schema", c.totalCost, maxEstimatedCostPerSchema))
 	return c.errs
 }
 
@@ -71,7 +71,7 @@ func (c *schemaChecker) checkDefaults(s *Schema, at *field.Path) {
 		return
 	}
 	if s.Default != nil {
-		n := node{schema: s, path: at.Child("default"), value: s.Default}
+		n := valueNode{schema: s, path: at.Child("default"), value: s.Default}
 		pruned := runtime.DeepCopyJSONValue(s.Default)
 		s.Prune(pruned, false, "")
 		if !reflect.DeepEqual(pruned, s.Default) {
@@ -94,7 +94,7 @@ func (c *schemaChecker) checkDefaults(s *Schema, at *field.Path) {
 	}
 }
 
-func (c *schemaChecker) check(s *Schema, p position) {
+func (c *schemaChecker) check(s *Schema, p schemaPosition) {
 	if s == nil {
 		return
 	}
@@ -108,11 +108,11 @@ func (c *schemaChecker) check(s *Schema, p position) {
 		c.forbidIf(!more.Allows || more.Schema != nil, p.at.Child("additionalProperties"),
 			"additionalProperties and properties are mutual exclusive")
 	}
-	c.check(s.valueSchema(), p.inside(s, "additionalProperties"))
+	c.check(s.valueSchema(), p.elementPosition(s, "additionalProperties"))
 	for _, sub := range append(s.properties(p.at), s.alternatives(p.at)...) {
-		c.check(sub.Schema, position{sub.at, p.occurrences, p.uncorrelated})
+		c.check(sub.Schema, schemaPosition{sub.at, p.occurrences, p.uncorrelatableListPath})
 	}
-	c.check(s.Items, p.inside(s, "items"))
+	c.check(s.Items, p.elementPosition(s, "items"))
 	if s.MapType != "" {
 		c.requireValue(p.at.Child("type"), s.Type, "object", "must be object if x-kubernetes-map-type is specified")
 		if known := []string{"atomic", "granular"}; !slices.Contains(known, s.MapType) {
@@ -217,7 +217,7 @@ func (c *schemaChecker) checkRuleFields(s *Schema, rulesAt *field.Path) {
 	}
 }
 
-func (c *schemaChecker) checkRuleExpressions(s *Schema, p position) {
+func (c *schemaChecker) checkRuleExpressions(s *Schema, p schemaPosition) {
 	report := func(err *field.Error) { c.ruleErrors = append(c.ruleErrors, err) }
 	rulesAt := p.at.Child("x-kubernetes-validations")
 	rules, err := c.compiler.rulesOf(s)
@@ -239,9 +239,9 @@ func (c *schemaChecker) checkRuleExpressions(s *Schema, p position) {
 		if r.message.err != nil {
 			report(field.Invalid(at.Child("messageExpression"), r.validationRule, r.message.err.Error()))
 		}
-		if r.usesOldSelf && p.uncorrelated != nil {
+		if r.usesOldSelf && p.uncorrelatableListPath != nil {
 			report(field.Invalid(at.Child("rule"), r.Rule,
-				"oldSelf cannot be used on the uncorrelatable portion of the schema within "+p.uncorrelated.String()))
+				"oldSelf cannot be used on the uncorrelatable portion of the schema within "+p.uncorrelatableListPath.String()))
 		}
 		if !r.usesOldSelf && r.OptionalOldSelf != nil {
 			report(field.Invalid(at.Child("optionalOldSelf"), *r.OptionalOldSelf, "may not be set if oldSelf is not used in rule"))
@@ -257,7 +257,7 @@ func (c *schemaChecker) checkCost(s *Schema, x expression, occurrences uint64, a
 	}
 	total := multiplyCosts(estimate.Max, occurrences)
 	c.totalCost += min(total, math.MaxUint64-c.totalCost)
-	if total > estimatedCostPerRule {
-		c.ruleErrors = append(c.ruleErrors, field.Forbidden(at, costMessage("estimated rule cost", total, estimatedCostPerRule)))
+	if total > maxEstimatedCostPerRule {
+		c.ruleErrors = append(c.ruleErrors, field.Forbidden(at, costMessage("estimated rule cost", total, maxEstimatedCostPerRule)))
 	}
 }

@@ -93,7 +93,7 @@ func (s *Schema) validateStructural(at *field.Path) field.ErrorList {
 			"must not specify anything other than name and generateName, but metadata is implicitly specified")
 	}
 	for _, alternative := range s.alternatives(at) {
-		l.checkComplete(subschema{s, at}, alternative)
+		l.checkAlternativeDeclared(subschema{s, at}, alternative)
 	}
 	sortErrors(l.errs)
 	return l.errs
@@ -203,8 +203,9 @@ func (l *errorList) checkAlternative(s *Schema, at *field.Path) {
 	l.forbidIf(s.Properties["metadata"] != nil, at.Child("properties").Key("metadata"), "must not be specified in a nested context")
 }
 
-// checkComplete checks that each property or item that allOf, anyOf, oneOf or not mentions is also declared in the enclosing schema.
-func (l *errorList) checkComplete(declared, alternative subschema) {
+// checkAlternativeDeclared checks that each property or item that allOf, anyOf, oneOf or not mentions is also declared in the enclosing
+// schema.
+func (l *errorList) checkAlternativeDeclared(declared, alternative subschema) {
 	if alternative.Schema == nil {
 		return
 	}
@@ -213,11 +214,11 @@ func (l *errorList) checkComplete(declared, alternative subschema) {
 		return
 	}
 	for _, nested := range alternative.alternatives(alternative.at) {
-		l.checkComplete(declared, nested)
+		l.checkAlternativeDeclared(declared, nested)
 	}
-	l.checkComplete(subschema{declared.Items, declared.at.Child("items")}, subschema{alternative.Items, alternative.at.Child("items")})
+	l.checkAlternativeDeclared(subschema{declared.Items, declared.at.Child("items")}, subschema{alternative.Items, alternative.at.Child("items")})
 	for _, name := range slices.Sorted(maps.Keys(alternative.Properties)) {
-		l.checkComplete(subschema{declared.Properties[name], declared.at.Child("properties").Key(name)},
+		l.checkAlternativeDeclared(subschema{declared.Properties[name], declared.at.Child("properties").Key(name)},
 			subschema{alternative.Properties[name], alternative.at.Child("properties").Key(name)})
 	}
 }

@@ -37,13 +37,13 @@ func NewValidator(v *Version, minor int) *Validator {
 	minor = cmp.Or(minor, latestMinor)
 	validator := &Validator{version: v, minor: minor, compiler: compiler{minor: minor}}
 	if v.Schema != nil && v.Schema.OpenAPIV3Schema != nil {
-		validator.root = v.Schema.OpenAPIV3Schema.asResource()
+		validator.root = v.Schema.OpenAPIV3Schema.asEmbeddedResource()
 	}
 	return validator
 }
 
-// asResource returns a shallow copy of a root schema in which rules can use apiVersion, kind and metadata.
-func (s *Schema) asResource() *Schema {
+// asEmbeddedResource returns a shallow copy of a root schema in which rules can use apiVersion, kind and metadata.
+func (s *Schema) asEmbeddedResource() *Schema {
 	root := *s
 	root.EmbeddedResource = true
 	return &root
@@ -55,7 +55,7 @@ func (v *Validator) Validate(object, old map[string]any, statusOnly bool) field.
 	if v.root == nil {
 		return nil
 	}
-	root := node{schema: v.root, value: object, minor: v.minor}
+	root := valueNode{schema: v.root, value: object, minor: v.minor}
 	if old != nil {
 		root = root.withOld(old)
 	}
@@ -69,13 +69,13 @@ func (v *Validator) Validate(object, old map[string]any, statusOnly bool) field.
 	for _, child := range root.children(true) {
 		errs = append(errs, child.validateEmbeddedResources()...)
 	}
-	if old == nil || len(node{schema: v.root, value: old}.validateListTypes()) == 0 {
+	if old == nil || len(valueNode{schema: v.root, value: old}.validateListTypes()) == 0 {
 		errs = append(errs, root.validateListTypes()...)
 	}
-	if v.minor < firstMinorWithRules || !v.root.hasRules() {
+	if v.minor < firstMinorWithCELRules || !v.root.hasRules() {
 		return errs
 	}
-	if slices.ContainsFunc(errs, blocksRules) {
+	if slices.ContainsFunc(errs, blocksCELRules) {
 		return append(errs, field.Invalid(nil, nil,
 			"some validation rules were not checked because the object was invalid; correct the existing errors to complete validation"))
 	}
@@ -84,8 +84,8 @@ func (v *Validator) Validate(object, old map[string]any, statusOnly bool) field.
 	return append(errs, evaluation.errs...)
 }
 
-// blocksRules reports whether an error prevents CEL rules from running, because they rely on the types, presence and sizes of values.
-func blocksRules(err *field.Error) bool {
+// blocksCELRules reports whether an error prevents CEL rules from running, because they rely on the types, presence and sizes of values.
+func blocksCELRules(err *field.Error) bool {
 	return slices.Contains([]field.ErrorType{field.ErrorTypeNotSupported, field.ErrorTypeRequired, field.ErrorTypeTooLong,
 		field.ErrorTypeTooMany, field.ErrorTypeTypeInvalid}, err.Type)
 }
@@ -122,8 +122,8 @@ func (v *Validator) validateScaleFields(object map[string]any) field.ErrorList {
 	return errs
 }
 
-// node is a value in an object, with its schema and its counterpart in the stored object.
-type node struct {
+// valueNode is a value in an object, with its schema and its counterpart in the stored object.
+type valueNode struct {
 	schema    *Schema // nil if the value has no schema
 	path      *field.Path
 	value     any
@@ -132,20 +132,20 @@ type node struct {
 	ratcheted bool // the value is unchanged, so validation ratcheting ignores its errors
 }
 
-func (n node) withOld(old any) node {
+func (n valueNode) withOld(old any) valueNode {
 	n.old = old
 	n.ratcheted = n.ratcheted || n.minor >= firstMinorWithRatcheting && old != nil && reflect.DeepEqual(n.value, old)
 	return n
 }
 
-func (n node) child(s *Schema, at *field.Path, value, old any) node {
-	return node{schema: s, path: at, value: value, minor: n.minor, ratcheted: n.ratcheted}.withOld(old)
+func (n valueNode) child(s *Schema, at *field.Path, value, old any) valueNode {
+	return valueNode{schema: s, path: at, value: value, minor: n.minor, ratcheted: n.ratcheted}.withOld(old)
 }
 
 // children returns the fields or items of a value that have a schema. List items are matched with their old values only in a map list.
 // With bracketKeys, the path of a map entry is a[key] instead of a.key; upstream's checks differ in this.
-func (n node) children(bracketKeys bool) []node {
-	var children []node
+func (n valueNode) children(bracketKeys bool) []valueNode {
+	var children []valueNode
 	switch value := n.value.(type) {
 	case map[string]any:
 		old, _ := n.old.(map[string]any)
@@ -202,7 +202,7 @@ func (s *Schema) listKey(item any) any {
 }
 
 // validateListTypes reports the second occurrence of each item in a set, and of each key in a map list.
-func (n node) validateListTypes() field.ErrorList {
+func (n valueNode) validateListTypes() field.ErrorList {
 	var errs field.ErrorList
 	if items, ok := n.value.([]any); ok && (n.schema.ListType == "set" || n.schema.ListType == "map") {
 		occurrences := map[string]int{}
@@ -221,7 +221,7 @@ func (n node) validateListTypes() field.ErrorList {
 	return errs
 }
 
-func (n node) validateEmbeddedResources() field.ErrorList {
+func (n valueNode) validateEmbeddedResources() field.ErrorList {
 	var errs field.ErrorList
 	if object, ok := n.value.(map[string]any); ok && n.schema.EmbeddedResource {
 		errs = append(validateTypeMeta(object, n.path), validateEmbeddedMetadata(object["metadata"], n.path.Child("metadata"))...)

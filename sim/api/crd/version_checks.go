@@ -219,7 +219,7 @@ func ValidateWrite(definition, stored *unstructured.Unstructured, minor int) fie
 		l.checkUpdate(d, old)
 	}
 	// A new rule may use only the libraries of the previous release, so that the server can be rolled back.
-	if minor >= firstMinorWithRules && !reflect.DeepEqual(d.Spec.Versions, old.Spec.Versions) {
+	if minor >= firstMinorWithCELRules && !reflect.DeepEqual(d.Spec.Versions, old.Spec.Versions) {
 		for i := range d.Spec.Versions {
 			if d.Spec.Versions[i].rootSchema().hasRules() {
 				l.checkVersionSchema(&d.Spec, i, minor-1)

@@ -83,7 +83,7 @@ func (c *fieldWalker) checkStruct(v reflect.Value, path string, actedOn bool) {
 		return
 	}
 	if c.dropDisabled {
-		dropDisabledParents(v.Addr().Interface(), c.releaseMinor)
+		dropParentsOfGatedFields(v.Addr().Interface(), c.releaseMinor)
 	}
 	var support map[string]fieldSupport
 	if actedOn {

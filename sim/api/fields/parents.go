@@ -7,9 +7,9 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// dropDisabledParents handles the disabled fields for which an API server also drops the enclosing value, such as a whole image volume
+// dropParentsOfGatedFields handles the disabled fields for which an API server also drops the enclosing value, such as a whole image volume
 // (pkg/api/pod/util.go, pkg/api/persistentvolumeclaim/util.go, v1.34).
-func dropDisabledParents(structPointer any, minor int) {
+func dropParentsOfGatedFields(structPointer any, minor int) {
 	switch s := structPointer.(type) {
 	case *corev1.PodSpec:
 		if isGatedOff[corev1.VolumeSource]("image", minor) {

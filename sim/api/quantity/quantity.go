@@ -12,15 +12,15 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-// ErrExponent is the error for a quantity whose exponent has more than maxExponentDigits digits.
-var ErrExponent = errors.New("ksim refuses quantities with an exponent beyond 999")
+// ErrExponentTooLarge is the error for a quantity whose exponent has more than maxExponentDigits digits.
+var ErrExponentTooLarge = errors.New("ksim refuses quantities with an exponent beyond 999")
 
 const maxExponentDigits = 3
 
 // Parse is resource.ParseQuantity, except that it refuses absurd exponents.
 func Parse(text string) (resource.Quantity, error) {
 	if hasLongExponent(text) {
-		return resource.Quantity{}, ErrExponent
+		return resource.Quantity{}, ErrExponentTooLarge
 	}
 	return resource.ParseQuantity(text)
 }
@@ -46,7 +46,7 @@ func hasLongExponent[T string | []byte](text T) bool {
 	return false
 }
 
-// CheckJSON returns ErrExponent if decoding data into target would parse a quantity with an absurd exponent. Only quantity fields are
+// CheckJSON returns ErrExponentTooLarge if decoding data into target would parse a quantity with an absurd exponent. Only quantity fields are
 // checked, because other strings, such as hashes, can look like exponents. Invalid JSON is left for the decoder to report.
 func CheckJSON(data []byte, target any) error {
 	if !hasLongExponent(data) {
@@ -61,14 +61,14 @@ func CheckJSON(data []byte, target any) error {
 
 // CheckUnstructured is CheckJSON for content that has been decoded into maps and slices.
 func CheckUnstructured(content, target any) error {
-	if target != nil && holdsLongExponent(content, reflect.TypeOf(target)) {
-		return ErrExponent
+	if target != nil && anyQuantityHasLongExponent(content, reflect.TypeOf(target)) {
+		return ErrExponentTooLarge
 	}
 	return nil
 }
 
-// holdsLongExponent reports whether content has an absurd exponent in a place where the type t has a quantity.
-func holdsLongExponent(content any, t reflect.Type) bool {
+// anyQuantityHasLongExponent reports whether content has an absurd exponent in a place where the type t has a quantity.
+func anyQuantityHasLongExponent(content any, t reflect.Type) bool {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
@@ -80,13 +80,13 @@ func holdsLongExponent(content any, t reflect.Type) bool {
 		return isQuantity && hasLongExponent(string(content))
 	case []any:
 		for _, element := range content {
-			if t.Kind() == reflect.Slice && holdsLongExponent(element, t.Elem()) {
+			if t.Kind() == reflect.Slice && anyQuantityHasLongExponent(element, t.Elem()) {
 				return true
 			}
 		}
 	case map[string]any:
 		for key, value := range content { // any order: only whether there is a match counts
-			if member := memberType(t, key); member != nil && holdsLongExponent(value, member) {
+			if member := memberType(t, key); member != nil && anyQuantityHasLongExponent(value, member) {
 				return true
 			}
 		}

@@ -97,17 +97,17 @@ func selectsClass(s corev1.ScopedResourceSelectorRequirement, class string) bool
 	return class != "" && slices.Contains(s.Values, class)
 }
 
-// IsTerminating reports whether a pod is in the scope Terminating: it has a deadline.
-func IsTerminating(pod *corev1.Pod) bool {
+// InTerminatingScope reports whether a pod is in the scope Terminating: it has a deadline.
+func InTerminatingScope(pod *corev1.Pod) bool {
 	return pod.Spec.ActiveDeadlineSeconds != nil && *pod.Spec.ActiveDeadlineSeconds >= 0
 }
 
 func podIsInScope(pod *corev1.Pod, s corev1.ScopedResourceSelectorRequirement) bool {
 	switch s.ScopeName {
 	case corev1.ResourceQuotaScopeTerminating:
-		return IsTerminating(pod)
+		return InTerminatingScope(pod)
 	case corev1.ResourceQuotaScopeNotTerminating:
-		return !IsTerminating(pod)
+		return !InTerminatingScope(pod)
 	case corev1.ResourceQuotaScopeBestEffort:
 		return api.QOSOf(pod) == corev1.PodQOSBestEffort
 	case corev1.ResourceQuotaScopeNotBestEffort:

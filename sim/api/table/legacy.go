@@ -19,16 +19,16 @@ import (
 // table.
 func legacyReleaseTable(res *api.Resource, release *api.Release) (table, bool) {
 	switch {
-	case res == api.Deployments && !release.Printers.WorkloadReady:
+	case res == api.Deployments && !release.Printers.WorkloadReadyColumn:
 		return newTable("Name Desired# Current# Up-to-date# Available# Age"+workloadWideColumns, oldDeploymentCells), true
-	case res == api.StatefulSets && !release.Printers.WorkloadReady:
+	case res == api.StatefulSets && !release.Printers.WorkloadReadyColumn:
 		return newTable("Name Desired# Current# Age|Containers Images", oldStatefulSetCells), true
 	case res == api.Jobs && !release.Printers.JobCompletions:
 		return newTable("Name Desired Successful:int Age"+workloadWideColumns, oldJobCells), true
-	case res == api.Events && !release.Printers.ShortEvents:
+	case res == api.Events && !release.Printers.EventDetailsOnlyWhenWide:
 		return newTable("Last_Seen First_Seen Count# Name Kind Subobject Type Reason Source Message",
 			oldEventCells(7, 8, 9, -1, 4, 1, 2, 5, 6)), true
-	case res == api.Events && !release.Printers.EventObject:
+	case res == api.Events && !release.Printers.EventObjectColumn:
 		return newTable("Last_Seen Type Reason Kind|Source|Message|Subobject First_Seen Count# Name",
 			oldEventCells(1, 2, -1, 5, 6, 4, 7, 8, 9)), true
 	}

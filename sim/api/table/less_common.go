@@ -143,7 +143,7 @@ func rareResourceTable(res *api.Resource, release *api.Release) table {
 			return []string{obj.GetName(), strconv.Itoa(n), age(obj, now)}
 		})
 	case api.Roles, api.ClusterRoles, api.LimitRanges, api.CustomResourceDefinitions, api.CSIStorageCapacities:
-		if release.Printers.CreatedAt {
+		if release.Printers.CreatedAtColumn {
 			return newTable("Name Created_At:date", func(obj api.Object, _ time.Time) []string {
 				return []string{obj.GetName(), obj.GetCreationTimestamp().UTC().Format(time.RFC3339)}
 			})

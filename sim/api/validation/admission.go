@@ -54,7 +54,7 @@ func (f *validator) validateWebhooks(obj runtime.Object) {
 // validateWebhook validates a webhook. names collects the webhook names seen so far, to detect duplicates.
 func (f *validator) validateWebhook(w webhook, names map[string]bool, at *field.Path) {
 	f.add(validation.IsFullyQualifiedName(at.Child("name"), w.name)...)
-	if f.since(webhookNamesUniqueMinor) {
+	if f.isAtLeastMinor(webhookNamesUniqueMinor) {
 		f.validateUnique(at.Child("name"), names, w.name)
 	}
 	f.validateReviewVersions(w.admissionReviewVersions, at.Child("admissionReviewVersions"))

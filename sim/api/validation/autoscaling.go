@@ -31,7 +31,7 @@ func (f *validator) validateHPASpec(s *autoscalingv2.HorizontalPodAutoscalerSpec
 	f.validateScaleTarget(&s.ScaleTargetRef, at.Child("scaleTargetRef"))
 	ref := s.ScaleTargetRef
 	hasGroup := strings.Index(ref.APIVersion, "/") > 0
-	if f.since(hpaTargetGroupMinor) && !hasGroup && ref.Kind != "ReplicationController" {
+	if f.isAtLeastMinor(hpaTargetGroupMinor) && !hasGroup && ref.Kind != "ReplicationController" {
 		f.addInvalid(at.Child("scaleTargetRef", "apiVersion"), ref.APIVersion, "apiVersion must specify API group")
 	}
 	worksWithoutPods := func(m autoscalingv2.MetricSpec) bool {

@@ -19,9 +19,9 @@ import (
 // Models the validation of the statuses that users and their programs write (pkg/apis/*/validation, pkg/registry/batch/job/strategy.go,
 // v1.34). Leaves out: the transitions of container states and of Job conditions, and the statuses of Nodes and Ingresses.
 
-// ClientStatus validates an update of the status subresource, in addition to Update. The simulated components always satisfy these rules,
-// and their status updates are most of a cluster's writes, so the server checks them only for other clients.
-func ClientStatus(obj, old runtime.Object, minor int) field.ErrorList {
+// ValidateClientStatus validates an update of the status subresource, in addition to ValidateUpdate. The simulated components always
+// satisfy these rules, and their status updates are most of a cluster's writes, so the server checks them only for other clients.
+func ValidateClientStatus(obj, old runtime.Object, minor int) field.ErrorList {
 	f := &validator{minor: minor}
 	at := field.NewPath("status")
 	switch o := obj.(type) {
@@ -68,7 +68,7 @@ func (f *validator) validatePodStatus(s, old *corev1.PodStatus, at *field.Path) 
 	if s.NominatedNodeName != "" && s.NominatedNodeName != old.NominatedNodeName {
 		f.validateDNSSubdomain(at.Child("nominatedNodeName"), s.NominatedNodeName)
 	}
-	if f.since(immutableQOSClassMinor) && old.QOSClass != "" {
+	if f.isAtLeastMinor(immutableQOSClassMinor) && old.QOSClass != "" {
 		f.validateImmutable(at.Child("qosClass"), s.QOSClass, old.QOSClass)
 	}
 	var podIPs, hostIPs []string
@@ -118,7 +118,7 @@ func hasOnePerFamily(list []string) bool {
 }
 
 func (f *validator) validateLoadBalancerStatus(s *corev1.Service, at *field.Path) {
-	if f.since(loadBalancerStatusMinor) && s.Spec.Type != corev1.ServiceTypeLoadBalancer && len(s.Status.LoadBalancer.Ingress) > 0 {
+	if f.isAtLeastMinor(loadBalancerStatusMinor) && s.Spec.Type != corev1.ServiceTypeLoadBalancer && len(s.Status.LoadBalancer.Ingress) > 0 {
 		f.addForbidden(at, "may only be used when `spec.type` is 'LoadBalancer'")
 		return
 	}
@@ -165,7 +165,7 @@ func (f *validator) validateJobStatus(j *batchv1.Job, at *field.Path) {
 			f.validateUnique(at.Child("uncountedTerminatedPods", "failed").Index(i), seen, string(uid))
 		}
 	}
-	if !f.since(jobStatusRulesMinor) {
+	if !f.isAtLeastMinor(jobStatusRulesMinor) {
 		return
 	}
 	complete := slices.ContainsFunc(s.Conditions, func(c batchv1.JobCondition) bool {

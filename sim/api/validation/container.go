@@ -28,7 +28,7 @@ func (f *validator) validateContainers(spec *corev1.PodSpec, volumes volumesByNa
 		f.validateContainer(c, volumes, fieldPath)
 		f.validateUnique(fieldPath.Child("name"), names, c.Name)
 		f.validateLifecycleAndProbes(c, spec.TerminationGracePeriodSeconds, fieldPath)
-		if c.RestartPolicy != nil && f.before(containerRestartRulesMinor) {
+		if c.RestartPolicy != nil && f.isBeforeMinor(containerRestartRulesMinor) {
 			f.addForbidden(fieldPath.Child("restartPolicy"), "may not be set for non-init containers")
 		} else {
 			f.validateContainerRestartPolicy(c, fieldPath)
@@ -111,7 +111,7 @@ func (f *validator) validateEphemeralContainerList(spec *corev1.PodSpec, volumes
 // validateEphemeralContainers validates an update of a pod's ephemeral containers (upstream's
 // ValidatePodEphemeralContainersUpdate).
 func (f *validator) validateEphemeralContainers(spec *corev1.PodSpec, old *corev1.Pod) {
-	if _, isMirror := old.Annotations[corev1.MirrorPodAnnotationKey]; isMirror && f.since(noStaticPodDebugMinor) {
+	if _, isMirror := old.Annotations[corev1.MirrorPodAnnotationKey]; isMirror && f.isAtLeastMinor(noStaticPodDebugMinor) {
 		f.addForbidden(field.NewPath(""), "static pods do not support ephemeral containers")
 		return
 	}
@@ -165,7 +165,7 @@ func (f *validator) validateResizePolicy(policies []corev1.ContainerResizePolicy
 }
 
 func (f *validator) validateContainerRestartPolicy(c *corev1.Container, at *field.Path) {
-	if f.before(containerRestartRulesMinor) {
+	if f.isBeforeMinor(containerRestartRulesMinor) {
 		validateOptionalEnum(f, at.Child("restartPolicy"), c.RestartPolicy, corev1.ContainerRestartPolicyAlways)
 		return
 	}
@@ -234,7 +234,7 @@ func (f *validator) validateEnv(vars []corev1.EnvVar, at *field.Path) {
 }
 
 func (f *validator) validateEnvName(at *field.Path, name string) {
-	if f.before(relaxedEnvNamesMinor) {
+	if f.isBeforeMinor(relaxedEnvNamesMinor) {
 		f.addInvalid(at, name, validation.IsEnvVarName(name)...)
 	} else {
 		f.addInvalid(at, name, validation.IsRelaxedEnvVarName(name)...)

@@ -61,7 +61,7 @@ func (f *validator) validateService(s *corev1.Service) {
 }
 
 func (f *validator) trafficDistributions() []string {
-	if f.before(preferSameTrafficMinor) {
+	if f.isBeforeMinor(preferSameTrafficMinor) {
 		return []string{"PreferClose"}
 	}
 	return []string{"PreferClose", "PreferSameZone", "PreferSameNode"}
@@ -112,9 +112,9 @@ func (f *validator) validateCIDR(at *field.Path, cidr string) {
 	}
 }
 
-// ClusterIPs validates the cluster IPs and IP families of a Service, which the server needs before it can allocate addresses. Create
-// and Update include these rules.
-func ClusterIPs(s *corev1.Service) field.ErrorList {
+// ValidateClusterIPs validates the cluster IPs and IP families of a Service, which the server needs before it can allocate addresses.
+// ValidateCreate and ValidateUpdate include these rules.
+func ValidateClusterIPs(s *corev1.Service) field.ErrorList {
 	f := &validator{}
 	f.validateClusterIPs(s)
 	return f.errs
@@ -245,7 +245,7 @@ func (f *validator) validateServiceUpdate(s, old *corev1.Service) {
 
 func (f *validator) validatePDBUpdate(b, old *policyv1.PodDisruptionBudget) {
 	f.validatePDB(b)
-	if f.before(mutablePDBMinor) && !equality.Semantic.DeepEqual(b.Spec, old.Spec) {
+	if f.isBeforeMinor(mutablePDBMinor) && !equality.Semantic.DeepEqual(b.Spec, old.Spec) {
 		f.addForbidden(specPath(), "updates to poddisruptionbudget spec are forbidden.")
 	}
 }
@@ -350,7 +350,8 @@ func (f *validator) validateSecret(s *corev1.Secret) {
 		isDockerConfig := key == corev1.DockerConfigKey || key == corev1.DockerConfigJsonKey
 		if !has || key == corev1.SSHAuthPrivateKey && len(value) == 0 && f.minor != AnyRelease {
 			f.addRequired(at.Key(key), "")
-		} else if isDockerConfig && f.minor != AnyRelease { // AnyRelease is used for manifests, which may come from a cluster dump with redacted Secrets, so their content is not parsed.
+		} else if isDockerConfig && f.minor != AnyRelease {
+			// AnyRelease is used for manifests, which may come from a cluster dump with redacted Secrets, so their content is not parsed.
 			if err := json.Unmarshal(value, &map[string]any{}); err != nil {
 				f.addInvalid(at.Key(key), "<secret contents redacted>", err.Error())
 			}

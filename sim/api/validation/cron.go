@@ -20,8 +20,8 @@ func cronScheduleError(text string) string {
 	return ""
 }
 
-// timeZoneName matches the form of the names in the IANA time zone database, such as Europe/Berlin, Etc/GMT+1 or UTC.
-var timeZoneName = regexp.MustCompile(`^[A-Z][\w+-]{0,13}(/[A-Z][\w+-]{0,13}){0,2}$`)
+// timeZoneNamePattern matches the form of the names in the IANA time zone database, such as Europe/Berlin, Etc/GMT+1 or UTC.
+var timeZoneNamePattern = regexp.MustCompile(`^[A-Z][\w+-]{0,13}(/[A-Z][\w+-]{0,13}){0,2}$`)
 
 // timeZoneErrors returns the validation messages for a CronJob's time zone. Only the form of the name is checked, because the host's
 // time zone database must not influence a simulation.
@@ -31,7 +31,7 @@ func timeZoneErrors(zone string) []string {
 		return []string{"timeZone must be nil or non-empty string"}
 	case strings.EqualFold(zone, "Local"):
 		return []string{"timeZone must be an explicit time zone as defined in https://www.iana.org/time-zones"}
-	case !timeZoneName.MatchString(zone):
+	case !timeZoneNamePattern.MatchString(zone):
 		return []string{"unknown time zone " + zone}
 	}
 	return nil

@@ -6,5 +6,5 @@
 // Validation never modifies an object, errors are returned in upstream's order, and a valid object remains valid after
 // a round trip through storage.
 //
-// Objects must be defaulted first. Start reading at Create and Update, then pod.go.
+// Objects must be defaulted first. Start reading at ValidateCreate and ValidateUpdate, then pod.go.
 package validation

@@ -13,8 +13,8 @@ import (
 // apimachinery checks labels and annotations in the random order of a Go map. The functions in this file put its errors in the order of
 // the keys, so that a run repeats exactly.
 
-// Labels validates a set of labels at the given path, and returns the errors in the order of the keys.
-func Labels(labels map[string]string, at *field.Path) field.ErrorList {
+// ValidateLabels validates a set of labels at the given path, and returns the errors in the order of the keys.
+func ValidateLabels(labels map[string]string, at *field.Path) field.ErrorList {
 	errs := metavalidation.ValidateLabels(labels, at)
 	sortByKey(errs, labels, at, metavalidation.ValidateLabels)
 	return errs

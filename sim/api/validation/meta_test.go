@@ -44,7 +44,7 @@ func TestErrorsAboutLabelsAndAnnotationsAreInTheOrderOfTheirKeys(t *testing.T) {
 	}
 	obj.Annotations["large"] = strings.Repeat("x", 300_000)
 
-	errs := Meta(obj, false)
+	errs := ValidateMeta(obj, false)
 
 	assert.Equal(t, field.ErrorTypeTooLong, errs[len(errs)-1].Type)
 	for _, e := range errs[:len(errs)-1] {

@@ -114,7 +114,7 @@ func (f *validator) validateIngressBackend(b *networkingv1.IngressBackend, at *f
 		switch {
 		case b.Service.Name == "":
 			f.addRequired(at.Child("service").Child("name"), "")
-		case f.before(relaxedServiceNamesMinor):
+		case f.isBeforeMinor(relaxedServiceNamesMinor):
 			f.addInvalid(at.Child("service").Child("name"), b.Service.Name, validation.IsDNS1035Label(b.Service.Name)...)
 		default:
 			f.validateDNSLabel(at.Child("service").Child("name"), b.Service.Name)

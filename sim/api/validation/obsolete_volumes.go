@@ -12,12 +12,12 @@ import (
 
 func (f *validator) validateGCEDisk(s *corev1.GCEPersistentDiskVolumeSource, at *field.Path) {
 	f.validateRequired(at.Child("pdName"), s.PDName)
-	f.validateByte(at.Child("partition"), s.Partition, 1)
+	f.validateLUNOrPartition(at.Child("partition"), s.Partition, 1)
 }
 
 func (f *validator) validateAWSDisk(s *corev1.AWSElasticBlockStoreVolumeSource, at *field.Path) {
 	f.validateRequired(at.Child("volumeID"), s.VolumeID)
-	f.validateByte(at.Child("partition"), s.Partition, 1)
+	f.validateLUNOrPartition(at.Child("partition"), s.Partition, 1)
 }
 
 func (f *validator) validateAzureFile(secret, share string, at *field.Path) {

@@ -218,7 +218,7 @@ func (f *validator) validateDNSConfig(s *corev1.PodSpec, specAt *field.Path) {
 	}
 	for i, search := range config.Searches {
 		name := strings.TrimSuffix(search, ".")
-		if f.before(relaxedDNSSearchMinor) {
+		if f.isBeforeMinor(relaxedDNSSearchMinor) {
 			f.validateDNSSubdomain(at.Child("searches").Index(i), name)
 		} else if search != "." {
 			f.addInvalid(at.Child("searches").Index(i), name, validation.IsDNS1123SubdomainWithUnderscore(name)...)
@@ -248,7 +248,7 @@ func (f *validator) validateResourceClaims(s *corev1.PodSpec, at *field.Path) {
 		switch {
 		case claim.ResourceClaimName != nil && claim.ResourceClaimTemplateName != nil:
 			f.addInvalid(fieldPath, claim, "at most one of `resourceClaimName` or `resourceClaimTemplateName` may be specified")
-		case claim.ResourceClaimName == nil && claim.ResourceClaimTemplateName == nil && f.since(claimSourceInlineMinor):
+		case claim.ResourceClaimName == nil && claim.ResourceClaimTemplateName == nil && f.isAtLeastMinor(claimSourceInlineMinor):
 			f.addInvalid(fieldPath, claim, "must specify one of: `resourceClaimName`, `resourceClaimTemplateName`")
 		}
 	}

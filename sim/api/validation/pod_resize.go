@@ -18,7 +18,7 @@ func (f *validator) validatePodResize(p, old *corev1.Pod) {
 		f.addForbidden(field.NewPath(""), "static pods cannot be resized")
 		return
 	case r != nil && len(r.Requests)+len(r.Limits) > 0:
-		if !f.since(podLevelResizeMinor) { // Later releases can resize a pod with pod-level resources, under rules that ksim does not check.
+		if !f.isAtLeastMinor(podLevelResizeMinor) { // Later releases can resize a pod with pod-level resources, under rules that ksim does not check.
 			f.addForbidden(field.NewPath(""), "pods with pod-level resources cannot be resized")
 		}
 		return
@@ -76,7 +76,7 @@ func (f *validator) validateContainerResize(c, old *corev1.Container, at *field.
 	}
 	restarts := slices.Contains(c.ResizePolicy,
 		corev1.ContainerResizePolicy{ResourceName: corev1.ResourceMemory, RestartPolicy: corev1.RestartContainer})
-	if limit, limited := c.Resources.Limits[corev1.ResourceMemory]; limited && !restarts && f.before(memoryDecreaseMinor) {
+	if limit, limited := c.Resources.Limits[corev1.ResourceMemory]; limited && !restarts && f.isBeforeMinor(memoryDecreaseMinor) {
 		if was, wasLimited := old.Resources.Limits[corev1.ResourceMemory]; !wasLimited {
 			f.addForbidden(at.Child("limits").Key("memory"), "memory limits cannot be added unless resizePolicy is RestartContainer")
 		} else if limit.Cmp(was) < 0 {

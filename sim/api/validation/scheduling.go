@@ -112,7 +112,7 @@ func (f *validator) validateNodeSelector(s *corev1.NodeSelector, at *field.Path)
 	}
 	for i := range s.NodeSelectorTerms {
 		f.validateNodeSelectorTerm(&s.NodeSelectorTerms[i], terms.Index(i))
-		if f.since(nodeSelectorValuesMinor) {
+		if f.isAtLeastMinor(nodeSelectorValuesMinor) {
 			f.validateRequiredLabelValues(s.NodeSelectorTerms[i].MatchExpressions, terms.Index(i).Child("matchExpressions"))
 		}
 	}
@@ -272,7 +272,7 @@ func (f *validator) validateTopologySpread(list []corev1.TopologySpreadConstrain
 		validateOptionalEnum(f, fieldPath.Child("nodeTaintsPolicy"), c.NodeTaintsPolicy,
 			corev1.NodeInclusionPolicyHonor, corev1.NodeInclusionPolicyIgnore)
 		f.validateLabelKeys(c.MatchLabelKeys, c.LabelSelector, fieldPath, "matchLabelKeys")
-		if f.minor == AnyRelease || f.since(SpreadKeysMergedMinor) {
+		if f.minor == AnyRelease || f.isAtLeastMinor(SpreadKeysMergedMinor) {
 			f.validateKeysAreNotSelected(c.MatchLabelKeys, c.LabelSelector, true, fieldPath)
 		} else {
 			f.validateKeysAreNotSelected(c.MatchLabelKeys, c.LabelSelector, false, fieldPath.Child("matchLabelKeys"))

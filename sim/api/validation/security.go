@@ -16,7 +16,7 @@ import (
 
 const maxSysctlLength = 253
 
-var sysctlName = regexp.MustCompile(`^([a-z0-9]([-_a-z0-9]*[a-z0-9])?[\./])*[a-z0-9]([-_a-z0-9]*[a-z0-9])?$`)
+var sysctlNamePattern = regexp.MustCompile(`^([a-z0-9]([-_a-z0-9]*[a-z0-9])?[\./])*[a-z0-9]([-_a-z0-9]*[a-z0-9])?$`)
 
 func isPrivileged(c *corev1.Container) bool {
 	return c.SecurityContext != nil && ptr.Deref(c.SecurityContext.Privileged, false)
@@ -26,7 +26,7 @@ func (f *validator) validatePodSecurityContext(spec *corev1.PodSpec, specAt *fie
 	if spec.HostPID && ptr.Deref(spec.ShareProcessNamespace, false) {
 		f.addInvalid(specAt.Child("securityContext", "shareProcessNamespace"), true, "ShareProcessNamespace and HostPID cannot both be enabled")
 	}
-	if f.since(procMountMinor) && ptr.Deref(spec.HostUsers, true) {
+	if f.isAtLeastMinor(procMountMinor) && ptr.Deref(spec.HostUsers, true) {
 		f.validateMaskedProcMount(spec.Containers, specAt, "containers")
 		f.validateMaskedProcMount(spec.InitContainers, specAt, "initContainers")
 	}
@@ -45,8 +45,8 @@ func (f *validator) validatePodSecurityContext(spec *corev1.PodSpec, specAt *fie
 	for i, sysctl := range s.Sysctls {
 		fieldPath := at.Child("sysctls").Index(i).Child("name")
 		f.validateRequired(fieldPath, sysctl.Name)
-		if sysctl.Name != "" && (len(sysctl.Name) > maxSysctlLength || !sysctlName.MatchString(sysctl.Name)) {
-			f.addInvalid(fieldPath, sysctl.Name, fmt.Sprintf("must have at most %d characters and match regex %s", maxSysctlLength, sysctlName))
+		if sysctl.Name != "" && (len(sysctl.Name) > maxSysctlLength || !sysctlNamePattern.MatchString(sysctl.Name)) {
+			f.addInvalid(fieldPath, sysctl.Name, fmt.Sprintf("must have at most %d characters and match regex %s", maxSysctlLength, sysctlNamePattern))
 		}
 		f.validateUnique(fieldPath, sysctls, sysctl.Name)
 	}

@@ -62,7 +62,7 @@ func (f *validator) validatePVSpec(s *corev1.PersistentVolumeSpec, at *field.Pat
 
 // validatePVSource is like validateVolumeSource for a PersistentVolume, whose volume types upstream checks in a different order.
 func (f *validator) validatePVSource(s *corev1.PersistentVolumeSpec, at *field.Path) {
-	types := volumeTypes{parent: f, path: at}
+	types := volumeTypeValidator{parent: f, path: at}
 	if s.HostPath != nil && types.addType("hostPath") {
 		f.validateHostPath(s.HostPath, at.Child("hostPath"))
 	}
@@ -254,7 +254,7 @@ func (f *validator) validateAllowedTopologies(terms []corev1.TopologySelectorTer
 // supportedAccessModes returns the valid access modes of a volume.
 func (f *validator) supportedAccessModes() []corev1.PersistentVolumeAccessMode {
 	modes := []corev1.PersistentVolumeAccessMode{corev1.ReadOnlyMany, corev1.ReadWriteMany, corev1.ReadWriteOnce}
-	if f.before(readWriteOncePodMinor) {
+	if f.isBeforeMinor(readWriteOncePodMinor) {
 		return modes
 	}
 	return append(modes, corev1.ReadWriteOncePod)

@@ -25,7 +25,7 @@ import (
 // Models the validation of RBAC and other less common kinds (pkg/apis/*/validation/validation.go, v1.36): required and
 // immutable fields. Leaves out: rarely used kinds, for which only the metadata is validated.
 
-// validateOtherKind validates everything but the metadata of a kind that Create and Update do not handle directly.
+// validateOtherKind validates everything but the metadata of a kind that ValidateCreate and ValidateUpdate do not handle directly.
 func (f *validator) validateOtherKind(obj runtime.Object) {
 	switch o := obj.(type) {
 	case *rbacv1.Role:
@@ -294,7 +294,7 @@ func isClusterScoped(obj metav1.Object) bool {
 }
 
 // validateOtherKindMeta validates the metadata of the remaining kinds whose names must be DNS subdomains. For all other
-// kinds, the server applies the generic rules in Meta.
+// kinds, the server applies the generic rules in ValidateMeta.
 func (f *validator) validateOtherKindMeta(obj runtime.Object) {
 	switch o := obj.(type) {
 	case *networkingv1.Ingress, *networkingv1.IngressClass, *networkingv1.NetworkPolicy, *corev1.PersistentVolumeClaim,

@@ -28,21 +28,21 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// Meta validates an object's metadata by the generic rules that apply when its kind has no stricter ones (apiserver
+// ValidateMeta validates an object's metadata by the generic rules that apply when its kind has no stricter ones (apiserver
 // pkg/registry/rest/create.go, v0.36).
-func Meta(obj metav1.Object, namespaced bool) field.ErrorList {
+func ValidateMeta(obj metav1.Object, namespaced bool) field.ErrorList {
 	errs := apivalidation.ValidateObjectMetaAccessor(obj, namespaced, path.ValidatePathSegmentName, field.NewPath("metadata"))
 	return sortMetaErrors(errs, obj)
 }
 
-// MetaUpdate validates the metadata of an object that replaces old, and checks that its immutable metadata is
+// ValidateMetaUpdate validates the metadata of an object that replaces old, and checks that its immutable metadata is
 // unchanged.
-func MetaUpdate(obj, old metav1.Object, namespaced bool) field.ErrorList {
+func ValidateMetaUpdate(obj, old metav1.Object, namespaced bool) field.ErrorList {
 	if sameMeta(obj, old) {
 		return nil // fast path for status and Lease updates: this metadata was validated when old was stored
 	}
 	errs := apivalidation.ValidateObjectMetaAccessorUpdate(obj, old, field.NewPath("metadata"))
-	return append(Meta(obj, namespaced), sortMetaErrors(errs, obj)...)
+	return append(ValidateMeta(obj, namespaced), sortMetaErrors(errs, obj)...)
 }
 
 // sameStringMap is like maps.Equal with a fast path for an identical map, which successive versions of an object
@@ -71,10 +71,10 @@ func sameOwner(a, b metav1.OwnerReference) bool {
 // AnyRelease stands for an unknown release. The rules that only some releases have are then skipped.
 const AnyRelease = 0
 
-// Create validates a new object, which must already be defaulted and named. metaChecked is true if the kind has its own
-// naming rule, in which case the metadata was validated too. Otherwise the caller must call Meta. minor is the release of the API
+// ValidateCreate validates a new object, which must already be defaulted and named. metaChecked is true if the kind has its own
+// naming rule, in which case the metadata was validated too. Otherwise the caller must call ValidateMeta. minor is the release of the API
 // server, or AnyRelease.
-func Create(obj runtime.Object, minor int) (errs field.ErrorList, metaChecked bool) {
+func ValidateCreate(obj runtime.Object, minor int) (errs field.ErrorList, metaChecked bool) {
 	f := &validator{minor: minor}
 	switch o := obj.(type) {
 	case *corev1.Pod:
@@ -101,7 +101,7 @@ func Create(obj runtime.Object, minor int) (errs field.ErrorList, metaChecked bo
 		if len(f.errs) > 0 { // Upstream validates the cluster IPs first, before it allocates addresses, and stops if they are invalid.
 			break
 		}
-		if f.before(relaxedServiceNamesMinor) {
+		if f.isBeforeMinor(relaxedServiceNamesMinor) {
 			f.validateMeta(o, apivalidation.NameIsDNS1035Label)
 		} else {
 			f.validateMeta(o, validateDNSLabelName)
@@ -127,7 +127,7 @@ func Create(obj runtime.Object, minor int) (errs field.ErrorList, metaChecked bo
 	return f.errs, f.metaChecked
 }
 
-// validateOtherKindCreate validates a new object of a kind that Create does not handle itself, mostly kinds with few rules
+// validateOtherKindCreate validates a new object of a kind that ValidateCreate does not handle itself, mostly kinds with few rules
 // beyond their name.
 func (f *validator) validateOtherKindCreate(obj runtime.Object) {
 	switch o := obj.(type) {
@@ -167,10 +167,10 @@ func (f *validator) validateOtherKindCreate(obj runtime.Object) {
 	}
 }
 
-// Update validates an update of old or of one of its subresources. The metadata is validated separately by Meta and
-// MetaUpdate. Errors that old already has are ignored (ratcheting), since it was stored before the rule existed. Upstream has an option
-// for each such rule, such as AllowInvalidLabelValueInRequiredNodeAffinity.
-func Update(obj, old runtime.Object, subresource string, minor int) field.ErrorList {
+// ValidateUpdate validates an update of old or of one of its subresources. The metadata is validated separately by ValidateMeta and
+// ValidateMetaUpdate. Errors that old already has are ignored (ratcheting), since it was stored before the rule existed. Upstream has an
+// option for each such rule, such as AllowInvalidLabelValueInRequiredNodeAffinity.
+func ValidateUpdate(obj, old runtime.Object, subresource string, minor int) field.ErrorList {
 	errs := updateErrors(obj, old, subresource, minor)
 	if len(errs) == 0 {
 		return nil
@@ -254,11 +254,11 @@ type validator struct {
 	minor       int  // the release of the API server, or AnyRelease
 }
 
-// since reports whether the API server is known to have the given minor release or a later one.
-func (f *validator) since(minor int) bool { return f.minor >= minor }
+// isAtLeastMinor reports whether the API server is known to have the given minor release or a later one.
+func (f *validator) isAtLeastMinor(minor int) bool { return f.minor >= minor }
 
-// before reports whether the API server is known to be older than the given minor release.
-func (f *validator) before(minor int) bool { return f.minor != AnyRelease && f.minor < minor }
+// isBeforeMinor reports whether the API server is known to be older than the given minor release.
+func (f *validator) isBeforeMinor(minor int) bool { return f.minor != AnyRelease && f.minor < minor }
 
 // validateFinalizers checks that an object's finalizers are standard ones or have a domain. The kinds that are validated by
 // apimachinery's generic rules alone accept any name.
@@ -391,7 +391,7 @@ func (f *validator) validateQualifiedName(at *field.Path, value string) {
 }
 
 func (f *validator) validateLabels(at *field.Path, labels map[string]string) {
-	f.add(Labels(labels, at)...)
+	f.add(ValidateLabels(labels, at)...)
 }
 
 func (f *validator) validateLabelName(at *field.Path, name string) {

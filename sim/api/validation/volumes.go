@@ -42,8 +42,8 @@ func (f *validator) validateVolumes(volumes []corev1.Volume, at *field.Path) vol
 	return valid
 }
 
-// volumeTypes checks that a volume has only one type.
-type volumeTypes struct {
+// volumeTypeValidator checks that a volume has only one type.
+type volumeTypeValidator struct {
 	parent *validator
 	path   *field.Path
 	found  bool
@@ -51,7 +51,7 @@ type volumeTypes struct {
 
 // addType records that the named volume type is set, and adds an error if another one already is. It reports whether this is the first
 // type, the only one whose fields are validated.
-func (t *volumeTypes) addType(name string) bool {
+func (t *volumeTypeValidator) addType(name string) bool {
 	if t.found {
 		t.parent.addForbidden(t.path.Child(name), "may not specify more than 1 volume type")
 		return false
@@ -63,7 +63,7 @@ func (t *volumeTypes) addType(name string) bool {
 // validateVolumeSource validates a volume's source. It checks the volume types in upstream's order, so that the same one is reported if two
 // are set. The inconsistent field paths also match upstream.
 func (f *validator) validateVolumeSource(s *corev1.VolumeSource, at *field.Path) {
-	types := volumeTypes{parent: f, path: at}
+	types := volumeTypeValidator{parent: f, path: at}
 	if s.EmptyDir != nil && types.addType("emptyDir") && s.EmptyDir.SizeLimit != nil && s.EmptyDir.SizeLimit.Sign() < 0 {
 		f.addForbidden(at.Child("emptyDir", "sizeLimit"), "SizeLimit field must be a valid resource quantity")
 	}
@@ -82,7 +82,7 @@ func (f *validator) validateVolumeSource(s *corev1.VolumeSource, at *field.Path)
 	}
 	if s.Secret != nil && types.addType("secret") {
 		f.validateRequired(at.Child("secret", "secretName"), s.Secret.SecretName)
-		f.validateKeyFiles(s.Secret.DefaultMode, s.Secret.Items, at.Child("secret"))
+		f.validateKeyToPathItems(s.Secret.DefaultMode, s.Secret.Items, at.Child("secret"))
 	}
 	if s.NFS != nil && types.addType("nfs") {
 		f.validateNFS(s.NFS, at.Child("nfs"))
@@ -126,7 +126,7 @@ func (f *validator) validateVolumeSource(s *corev1.VolumeSource, at *field.Path)
 	}
 	if s.ConfigMap != nil && types.addType("configMap") {
 		f.validateRequired(at.Child("configMap", "name"), s.ConfigMap.Name)
-		f.validateKeyFiles(s.ConfigMap.DefaultMode, s.ConfigMap.Items, at.Child("configMap"))
+		f.validateKeyToPathItems(s.ConfigMap.DefaultMode, s.ConfigMap.Items, at.Child("configMap"))
 	}
 	if s.AzureFile != nil && types.addType("azureFile") {
 		f.validateAzureFile(s.AzureFile.SecretName, s.AzureFile.ShareName, at.Child("azureFile"))
@@ -196,7 +196,7 @@ func (f *validator) validateISCSI(s *corev1.ISCSIVolumeSource, at *field.Path) {
 	} else {
 		f.validateISCSIName(at.Child("iqn"), s.IQN)
 	}
-	f.validateByte(at.Child("lun"), s.Lun, 0)
+	f.validateLUNOrPartition(at.Child("lun"), s.Lun, 0)
 	if (s.DiscoveryCHAPAuth || s.SessionCHAPAuth) && s.SecretRef == nil {
 		f.addRequired(at.Child("secretRef"), "")
 	}
@@ -205,14 +205,14 @@ func (f *validator) validateISCSI(s *corev1.ISCSIVolumeSource, at *field.Path) {
 	}
 }
 
-// iscsiName matches the three forms of an iSCSI name (RFC 3720 and RFC 3980).
-var iscsiName = regexp.MustCompile(`^(iqn\.\d{4}-\d{2}\.[[:alnum:].-]+:[^,;*&$|\s]+|eui.[[:alnum:]]{16}|naa.[[:alnum:]]{32})$`)
+// iscsiNamePattern matches the three forms of an iSCSI name (RFC 3720 and RFC 3980).
+var iscsiNamePattern = regexp.MustCompile(`^(iqn\.\d{4}-\d{2}\.[[:alnum:].-]+:[^,;*&$|\s]+|eui.[[:alnum:]]{16}|naa.[[:alnum:]]{32})$`)
 
 func (f *validator) validateISCSIName(at *field.Path, name string) {
 	switch {
 	case !strings.HasPrefix(name, "iqn") && !strings.HasPrefix(name, "eui") && !strings.HasPrefix(name, "naa"):
 		f.addInvalid(at, name, "must be valid format starting with iqn, eui, or naa")
-	case !iscsiName.MatchString(name):
+	case !iscsiNamePattern.MatchString(name):
 		f.addInvalid(at, name, "must be valid format")
 	}
 }
@@ -229,13 +229,13 @@ func (f *validator) validateFibreChannel(s *corev1.FCVolumeSource, at *field.Pat
 	case s.Lun == nil:
 		f.addRequired(at.Child("lun"), "lun is required if targetWWNs is specified")
 	default:
-		f.validateByte(at.Child("lun"), *s.Lun, 0)
+		f.validateLUNOrPartition(at.Child("lun"), *s.Lun, 0)
 	}
 }
 
-// validateByte checks that a LUN or partition is from 0 to 255. first is the lower bound shown in the error: 1 for a partition, where 0
-// means unset.
-func (f *validator) validateByte(at *field.Path, value int32, first int) {
+// validateLUNOrPartition checks that a LUN or partition is from 0 to 255. first is the lower bound shown in the error: 1 for a partition,
+// where 0 means unset.
+func (f *validator) validateLUNOrPartition(at *field.Path, value int32, first int) {
 	if value < 0 || value > 255 {
 		f.addInvalid(at, value, validation.InclusiveRangeError(first, 255))
 	}
@@ -273,8 +273,8 @@ func (f *validator) validateOnlyFields(object any, at *field.Path, detail string
 	}
 }
 
-// validateKeyFiles validates the default mode and the key-to-path items of a Secret or ConfigMap volume.
-func (f *validator) validateKeyFiles(defaultMode *int32, items []corev1.KeyToPath, at *field.Path) {
+// validateKeyToPathItems validates the default mode and the key-to-path items of a Secret or ConfigMap volume.
+func (f *validator) validateKeyToPathItems(defaultMode *int32, items []corev1.KeyToPath, at *field.Path) {
 	f.validateFileMode(defaultMode, at, "defaultMode")
 	for i, item := range items {
 		if item.Key != "" && isPlainFileName(item.Path) && item.Mode == nil {
@@ -354,7 +354,7 @@ func (f *validator) validateProjectedVolume(v *corev1.ProjectedVolumeSource, at 
 		if name == "" {
 			f.addRequired(at.Child("name"), "")
 		}
-		f.validateKeyFiles(nil, items, at)
+		f.validateKeyToPathItems(nil, items, at)
 		for _, item := range items {
 			addPath(item.Path, name)
 		}

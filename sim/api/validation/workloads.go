@@ -239,7 +239,7 @@ func (f *validator) validateStatefulSetSpec(s *appsv1.StatefulSetSpec) {
 // validateStatefulSetIdentity validates the immutable fields from which the pods get their DNS names and claims. Before v1.34, a mistake
 // in them showed only when the controller failed to create a pod or a claim.
 func (f *validator) validateStatefulSetIdentity(s *appsv1.StatefulSetSpec) {
-	if !f.since(statefulSetIdentityMinor) {
+	if !f.isAtLeastMinor(statefulSetIdentityMinor) {
 		return
 	}
 	if s.ServiceName != "" {
@@ -319,7 +319,7 @@ func (f *validator) validateGeneratedSelector(j *batchv1.Job) {
 	for _, l := range [...][2]string{{"controller-uid", string(j.UID)}, {"job-name", j.Name},
 		{batchv1.ControllerUidLabel, string(j.UID)}, {batchv1.JobNameLabel, j.Name}} {
 		value, has := j.Spec.Template.Labels[l[0]]
-		if prefixed := strings.Contains(l[0], "/"); !has && (!prefixed || f.since(prefixedJobLabelsMinor)) {
+		if prefixed := strings.Contains(l[0], "/"); !has && (!prefixed || f.isAtLeastMinor(prefixedJobLabelsMinor)) {
 			f.addRequired(at.Child("labels").Key(l[0]), fmt.Sprintf("must be '%s'", l[1]))
 		} else if has && value != l[1] {
 			f.addInvalid(at.Child("labels").Key(l[0]), j.Spec.Template.Labels, fmt.Sprintf("must be '%s'", l[1]))

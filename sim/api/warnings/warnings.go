@@ -255,7 +255,7 @@ func serviceWarnings(release *api.Release, s *corev1.Service) (all []string) {
 		if len(s.Spec.ExternalIPs) > 0 {
 			warn("spec.externalIPs is ignored for headless services")
 		}
-		if s.Spec.SessionAffinity == corev1.ServiceAffinityClientIP || release.Warnings.HeadlessAnyAffinity {
+		if s.Spec.SessionAffinity == corev1.ServiceAffinityClientIP || release.Warnings.HeadlessWarnsOnAffinityNone {
 			warn("spec.SessionAffinity is ignored for headless services")
 		}
 	}

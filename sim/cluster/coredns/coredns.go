@@ -20,8 +20,8 @@ import (
 
 const (
 	resolvConfPath = "/etc/resolv.conf"
-	// failureDelay is how long CoreDNS runs before it ends with an error. An estimate; not measured.
-	failureDelay = 100 * time.Millisecond
+	// errorExitDelay is how long CoreDNS runs before it ends with an error. An estimate; not measured.
+	errorExitDelay = 100 * time.Millisecond
 	// The reload plugin reads the file every 15 to 45 seconds (plugin/reload/setup.go).
 	minReloadInterval = 15 * time.Second
 	maxReloadInterval = 45 * time.Second
@@ -33,12 +33,12 @@ type Server struct {
 	// IsUnauthorized reports whether the API servers reject the pod's token. WaitForAPIServer and CheckToken need it.
 	IsUnauthorized func() bool
 
-	file, text    string // the Corefile, and its content when it was last read
-	version       *version.Version
-	config        *Config // nil unless a Corefile is in use
-	reloadPending bool
-	unsynced      bool // the kubernetes plugin has never listed the Services
-	retryPending  bool
+	file, text        string // the Corefile, and its content when it was last read
+	version           *version.Version
+	config            *Config // nil unless a Corefile is in use
+	reloadPending     bool
+	servicesNotSynced bool // the kubernetes plugin has never listed the Services
+	retryPending      bool
 }
 
 // Start starts CoreDNS in a container. It returns nil if the container does not run CoreDNS with a Corefile.
@@ -66,7 +66,7 @@ func Start(c *containerd.Container) *Server {
 		s.fail(err.Error())
 		return s
 	}
-	s.use(config)
+	s.applyConfig(config)
 	c.Logf("CoreDNS-%s", s.version)
 	c.WatchVolumeFile(s.file, s.scheduleReload)
 	return s
@@ -77,15 +77,15 @@ func (s *Server) Config() *Config { return s.config }
 
 func (s *Server) fail(message string) {
 	s.Container.SetListeningPorts(nil, nil)
-	s.Container.AfterUnlessExited(failureDelay, func() {
+	s.Container.AfterUnlessExited(errorExitDelay, func() {
 		s.Container.Logf("%s", message)
 		s.Container.KeepVolumesUpdated() // Keep the ConfigMap volume up to date, so that a restarted container sees a corrected Corefile.
 		s.Container.Exit(1)
 	})
 }
 
-// use starts serving a configuration.
-func (s *Server) use(config *Config) {
+// applyConfig starts serving a configuration.
+func (s *Server) applyConfig(config *Config) {
 	c := s.Container
 	if config == nil {
 		c.Machine().ReportUnmodeled("a Corefile with environment variables or imports has no effect", "a real CoreDNS reads it")
@@ -93,7 +93,7 @@ func (s *Server) use(config *Config) {
 	}
 	s.config = config
 	c.SetHTTPHandler(s.serveHTTP)
-	for _, part := range config.ignored {
+	for _, part := range config.unmodeledParts {
 		c.Machine().ReportUnmodeled(fmt.Sprintf("%q in the Corefile has no effect", part),
 			"a real CoreDNS may answer or log differently, or refuse to start")
 	}
@@ -111,7 +111,7 @@ func (s *Server) use(config *Config) {
 
 // listen opens the ports of the configuration. Until the kubernetes plugin has synced, queries and readiness probes fail.
 func (s *Server) listen() {
-	if s.unsynced {
+	if s.servicesNotSynced {
 		s.Container.SetListeningPorts(slices.DeleteFunc(slices.Clone(s.config.httpPorts), func(port int) bool { return port == readyPort }), nil)
 		return
 	}
@@ -183,6 +183,6 @@ func (s *Server) reload() {
 		c.Logf("[ERROR] plugin/reload: Corefile changed but reload failed: starting with listener file descriptors: %v", err)
 		return
 	}
-	s.use(config)
+	s.applyConfig(config)
 	c.Logf("[INFO] Reloading complete")
 }

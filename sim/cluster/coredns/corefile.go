@@ -19,21 +19,21 @@ const dnsPort = 53
 
 // Config holds the Corefile settings that ksim models.
 type Config struct {
-	zones         []*zone
-	httpPorts     []int          // the ports of the plugins health, ready and prometheus
-	httpEndpoints []httpEndpoint // the ports and paths served by the health, ready and prometheus plugins
-	reloads       bool
-	ignored       []string // the parts of the file that have no effect in ksim
+	zones          []*zone
+	httpPorts      []int          // the ports of the plugins health, ready and prometheus
+	httpEndpoints  []httpEndpoint // the ports and paths served by the health, ready and prometheus plugins
+	reloads        bool
+	unmodeledParts []string // the parts of the file that have no effect in ksim
 }
 
 // zone is one key of a server block.
 type zone struct {
-	name           string // the zone's name without the trailing dot; "" for the root zone
-	port           int
-	clusterDomains []string // the zones of the kubernetes plugin
-	upstreams      []string // the forward plugin's targets (addresses or resolv.conf files), used for names outside clusterDomains
-	detectsLoops   bool
-	shuffles       bool // the zone has the loadbalance plugin
+	name              string // the zone's name without the trailing dot; "" for the root zone
+	port              int
+	clusterDomains    []string // the zones of the kubernetes plugin
+	upstreams         []string // the forward plugin's targets (addresses or resolv.conf files), used for names outside clusterDomains
+	detectsLoops      bool
+	shufflesAddresses bool // the zone has the loadbalance plugin
 }
 
 // isInZone reports whether a name, without its final dot, is a zone or lies below it.
@@ -52,10 +52,10 @@ func (c *Config) zoneFor(name string) *zone {
 	return best
 }
 
-// Shuffles reports whether the addresses of a name, without its final dot, are returned in a random order.
-func (c *Config) Shuffles(name string) bool {
+// ShufflesAddresses reports whether the addresses of a name, without its final dot, are returned in a random order.
+func (c *Config) ShufflesAddresses(name string) bool {
 	z := c.zoneFor(name)
-	return z != nil && z.shuffles
+	return z != nil && z.shufflesAddresses
 }
 
 // Route says how a name, without its final dot, is answered: from the cluster's objects if clusterDomain is not "", or
@@ -92,8 +92,8 @@ func directives(v *version.Version) []string {
 	return append(names, "ready")
 }
 
-// importLine matches a line that includes other files.
-var importLine = regexp.MustCompile(`(?m)^[ \t]*import[ \t].*$`)
+// importLinePattern matches a line that includes other files.
+var importLinePattern = regexp.MustCompile(`(?m)^[ \t]*import[ \t].*$`)
 
 // corefileParser turns the server blocks of a Corefile into a Config.
 type corefileParser struct {
@@ -106,8 +106,8 @@ type corefileParser struct {
 // environment variables or imported files from the computer that runs ksim.
 func parseCorefile(file, text string, v *version.Version) (*Config, error) {
 	p := &corefileParser{file: file, version: v}
-	text = importLine.ReplaceAllStringFunc(text, func(line string) string {
-		p.ignored = append(p.ignored, strings.TrimSpace(line))
+	text = importLinePattern.ReplaceAllStringFunc(text, func(line string) string {
+		p.unmodeledParts = append(p.unmodeledParts, strings.TrimSpace(line))
 		return ""
 	})
 	for d := caddyfile.NewDispenser(file, strings.NewReader(text)); d.Next(); {
@@ -134,7 +134,7 @@ func normalizeZone(name string) string { return strings.ToLower(strings.TrimSuff
 func (p *corefileParser) readZone(key string, tokens map[string][]caddyfile.Token) error {
 	name, portText, _ := strings.Cut(strings.TrimPrefix(key, "dns://"), ":")
 	if strings.HasPrefix(portText, "//") { // another transport, such as tls://
-		p.ignored = append(p.ignored, key)
+		p.unmodeledParts = append(p.unmodeledParts, key)
 		return nil
 	}
 	port, err := strconv.ParseUint(cmp.Or(portText, "53"), 10, 16)
@@ -183,7 +183,7 @@ func (p *corefileParser) readDirective(z *zone, plugin string, d *caddyfile.Disp
 	case "cache":
 		modeled = slices.Equal(args, []string{"30"})
 	case "loadbalance":
-		z.shuffles = true
+		z.shufflesAddresses = true
 		modeled = len(args) == 0 || slices.Equal(args, []string{"round_robin"})
 	case "errors":
 		modeled = len(args) == 0
@@ -194,7 +194,7 @@ func (p *corefileParser) readDirective(z *zone, plugin string, d *caddyfile.Disp
 		return err
 	}
 	if !modeled {
-		p.ignored = append(p.ignored, strings.TrimSpace(plugin+" "+strings.Join(args, " ")))
+		p.unmodeledParts = append(p.unmodeledParts, strings.TrimSpace(plugin+" "+strings.Join(args, " ")))
 	}
 	return p.readProperties(plugin, modeled, d)
 }
@@ -213,7 +213,7 @@ func readUpstreams(z *zone, args []string) (modeled bool, err error) {
 		if notIP != nil && notIPAndPort != nil && !strings.HasPrefix(address, "/") {
 			return false, fmt.Errorf("not an IP address or file: %q", upstream)
 		}
-		modeled = modeled && (address == resolvConfPath || address == hardware.Gateway || isOwnAddress(address))
+		modeled = modeled && (address == resolvConfPath || address == hardware.DefaultGatewayIP || isOwnAddress(address))
 		if args[0] == "." {
 			z.upstreams = append(z.upstreams, address)
 		}
@@ -263,7 +263,7 @@ func (p *corefileParser) readProperties(plugin string, modeled bool, d *caddyfil
 		line := strings.TrimSpace(name + " " + strings.Join(d.RemainingArgs(), " "))
 		// The cache plugin's "disable" needs no notice, because ksim has no DNS cache.
 		if modeled && !slices.Contains(usual, line) && name != "disable" {
-			p.ignored = append(p.ignored, plugin+" { "+line+" }")
+			p.unmodeledParts = append(p.unmodeledParts, plugin+" { "+line+" }")
 		}
 	}
 	return nil

@@ -14,7 +14,7 @@ const (
 // WaitForAPIServer keeps a server that has just started from becoming ready for as long as its token is rejected.
 func (s *Server) WaitForAPIServer() {
 	if s.config != nil && s.IsUnauthorized() {
-		s.unsynced = true
+		s.servicesNotSynced = true
 		s.listen()
 		s.CheckToken()
 	}
@@ -27,7 +27,7 @@ func (s *Server) CheckToken() {
 	case s.retryPending:
 	case s.IsUnauthorized():
 		c.Logf("[ERROR] plugin/kubernetes: Failed to watch *v1.Service: failed to list *v1.Service: Unauthorized")
-		if s.unsynced {
+		if s.servicesNotSynced {
 			c.Logf(`[INFO] plugin/ready: Still waiting on: "kubernetes"`)
 		} else {
 			c.Machine().ReportUnmodeled("CoreDNS keeps its records up to date although its token is rejected",
@@ -38,8 +38,8 @@ func (s *Server) CheckToken() {
 			s.retryPending = false
 			s.CheckToken()
 		})
-	case s.unsynced:
-		s.unsynced = false
+	case s.servicesNotSynced:
+		s.servicesNotSynced = false
 		s.listen()
 	}
 }

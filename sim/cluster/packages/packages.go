@@ -93,9 +93,9 @@ func InstalledRelease(m *hardware.Machine, name string) *api.Release {
 	return nil
 }
 
-// KubeletConfig is the /var/lib/kubelet/config.yaml that kubeadm writes. It has the fields that kubeadm sets explicitly
+// KubeletConfigYAML is the /var/lib/kubelet/config.yaml that kubeadm writes. It has the fields that kubeadm sets explicitly
 // (cmd/kubeadm/app/componentconfigs/kubelet.go, v1.36) and omits the zero values found in real files.
-const KubeletConfig = `apiVersion: kubelet.config.k8s.io/v1beta1
+const KubeletConfigYAML = `apiVersion: kubelet.config.k8s.io/v1beta1
 authentication:
   anonymous:
     enabled: false

@@ -53,16 +53,16 @@ var kubeadmCertificates = [...]Certificate{
 	{"front-proxy-client", "certificate for the front proxy client", "front-proxy-client", "front-proxy-ca",
 		"front-proxy-client", hardware.ClientAuth},
 	{"etcd-ca", "self-signed CA to provision identities for etcd", "etcd/ca", "", EtcdCASubjectName, 0},
-	{"etcd-server", "certificate for serving etcd", "etcd/server", "etcd/ca", "", ServerAndClient},
-	{"etcd-peer", "certificate for etcd nodes to communicate with each other", "etcd/peer", "etcd/ca", "", ServerAndClient},
+	{"etcd-server", "certificate for serving etcd", "etcd/server", "etcd/ca", "", ServerAndClientAuth},
+	{"etcd-peer", "certificate for etcd nodes to communicate with each other", "etcd/peer", "etcd/ca", "", ServerAndClientAuth},
 	{"etcd-healthcheck-client", "certificate for liveness probes to healthcheck etcd", "etcd/healthcheck-client",
 		"etcd/ca", "kube-etcd-healthcheck-client", hardware.ClientAuth},
 	{"apiserver-etcd-client", "certificate the apiserver uses to access etcd", "apiserver-etcd-client", "etcd/ca",
 		"kube-apiserver-etcd-client", hardware.ClientAuth},
 }
 
-// ServerAndClient is the usage of the certificates of etcd's members.
-const ServerAndClient = hardware.ServerAuth | hardware.ClientAuth
+// ServerAndClientAuth is the usage of the certificates of etcd's members.
+const ServerAndClientAuth = hardware.ServerAuth | hardware.ClientAuth
 
 // CASubjectName is the subject name of the cluster's CA.
 const CASubjectName = "kubernetes"

@@ -41,10 +41,10 @@ type Machine struct {
 	Managed bool
 	// RunsKubelet makes the machine a Node even if its roles need no kubelet, like an RKE2 etcd node. Such a Node is tainted.
 	RunsKubelet bool
-	// StartsOff marks a machine that is already lost when the simulation begins. It is installed but not powered on.
-	StartsOff bool
-	Disk      *Disk // nil means the disk that ClusterSpec describes
-	Node      NodeSettings
+	// StartsPoweredOff marks a machine that is already lost when the simulation begins. It is installed but not powered on.
+	StartsPoweredOff bool
+	Disk             *Disk // nil means the disk that ClusterSpec describes
+	Node             NodeSettings
 }
 
 // Disk describes how fast a machine's disk is.

@@ -91,8 +91,8 @@ func (q *request) addProtectionFinalizer(obj api.Object, finalizer string) {
 	}
 }
 
-// admitValidUpdate runs the admission plugins that see an update only after it has passed validation.
-func (q *request) admitValidUpdate(obj, old api.Object) error {
+// admitUpdateAfterValidation runs the admission plugins that see an update only after it has passed validation.
+func (q *request) admitUpdateAfterValidation(obj, old api.Object) error {
 	switch o := obj.(type) {
 	case *corev1.Namespace:
 		return q.admitPodSecurityLabels(o, old.(*corev1.Namespace))
@@ -139,14 +139,14 @@ func (q *request) admitResize(claim, old *corev1.PersistentVolumeClaim) error {
 		return nil
 	}
 	if old.Status.Phase != corev1.ClaimBound {
-		return q.forbidden("Only bound persistent volume claims can be expanded")
+		return q.forbiddenError("Only bound persistent volume claims can be expanded")
 	}
 	if v := classes.getByName("", api.StorageClassOfClaim(claim)); v != nil {
 		if allowed := classes.decodeObject(v).(*storagev1.StorageClass).AllowVolumeExpansion; allowed != nil && *allowed {
 			return nil
 		}
 	}
-	return q.forbidden("only dynamically provisioned pvc can be resized and the storageclass that provisions the pvc " +
+	return q.forbiddenError("only dynamically provisioned pvc can be resized and the storageclass that provisions the pvc " +
 		"must support resize")
 }
 
@@ -241,7 +241,7 @@ func (q *request) getServiceAccount(p *sim.Proc, name string) (*corev1.ServiceAc
 	case err != nil:
 		return nil, err
 	case account == nil:
-		return nil, q.forbidden("error looking up service account %s/%s: serviceaccount %[2]q not found", q.Namespace, name)
+		return nil, q.forbiddenError("error looking up service account %s/%s: serviceaccount %[2]q not found", q.Namespace, name)
 	}
 	return account.(*corev1.ServiceAccount), nil
 }
@@ -293,7 +293,7 @@ func (q *request) admitPriority(pod *corev1.Pod) error {
 	name := pod.Spec.PriorityClassName
 	if q.server.release.RestrictsSystemPriority && q.Namespace != metav1.NamespaceSystem &&
 		(name == systemNodeCritical || name == systemClusterCritical) {
-		return q.forbidden("pods with %v priorityClass is not permitted in %v namespace", name, q.Namespace)
+		return q.forbiddenError("pods with %v priorityClass is not permitted in %v namespace", name, q.Namespace)
 	}
 	class, err := q.priorityClass(pod.Spec.PriorityClassName)
 	if err != nil {
@@ -306,7 +306,7 @@ func (q *request) admitPriority(pod *corev1.Pod) error {
 		}
 	}
 	if pod.Spec.Priority != nil && *pod.Spec.Priority != value {
-		return q.forbidden("the integer value of priority (%d) must not be provided in pod spec; priority admission "+
+		return q.forbiddenError("the integer value of priority (%d) must not be provided in pod spec; priority admission "+
 			"controller computed %d from the given PriorityClass name", *pod.Spec.Priority, value)
 	}
 	pod.Spec.Priority = &value
@@ -314,14 +314,14 @@ func (q *request) admitPriority(pod *corev1.Pod) error {
 		return nil
 	}
 	if own := pod.Spec.PreemptionPolicy; own != nil && *own != policy {
-		return q.forbidden("the string value of PreemptionPolicy (%s) must not be provided in pod spec; priority "+
+		return q.forbiddenError("the string value of PreemptionPolicy (%s) must not be provided in pod spec; priority "+
 			"admission controller computed %s from the given PriorityClass name", *own, policy)
 	}
 	pod.Spec.PreemptionPolicy = &policy
 	return nil
 }
 
-func (q *request) forbidden(why string, args ...any) error {
+func (q *request) forbiddenError(why string, args ...any) error {
 	return apierrors.NewForbidden(q.Resource.GroupResource(), q.objectName(), fmt.Errorf(why, args...))
 }
 

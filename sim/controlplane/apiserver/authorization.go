@@ -74,8 +74,8 @@ func (s *Server) componentMayLackPermission(r *api.Request) bool {
 	return r.User == schedulerUser && r.Resource != api.Endpoints && r.Resource != api.ConfigMaps
 }
 
-// grantsTheSame reports whether two versions of a role or binding have the same rules or subjects.
-func grantsTheSame(a, b api.Object) bool {
+// sameRulesOrSubjects reports whether two versions of a role or binding have the same rules or subjects.
+func sameRulesOrSubjects(a, b api.Object) bool {
 	grants := func(obj api.Object) any {
 		switch o := obj.(type) {
 		case *rbacv1.Role:

@@ -138,7 +138,7 @@ func (s *Server) createAllAtomically(p *sim.Proc, r *api.Resource, objects []api
 		key := r.AppendKey(nil, created.GetNamespace(), created.GetName())
 		txn.Compare = append(txn.Compare, raft.Compare{Result: raft.CompareEqual, Target: raft.CompareMod, Key: key})
 		txn.Success = append(txn.Success, raft.RequestOp{Put: &raft.PutRequest{Key: key, Value: value,
-			Unstored: int64(s.sharedState.managedFieldsSizeEstimator.Estimate(created, value, componentName))}})
+			UnstoredValueBytes: int64(s.sharedState.managedFieldsSizeEstimator.Estimate(created, value, componentName))}})
 	}
 	resp, err := s.registryOf(r).client.Txn(p, txn, mutatingRequestTimeout)
 	return err == nil && resp.Succeeded

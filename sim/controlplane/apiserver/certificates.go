@@ -30,7 +30,7 @@ func (q *request) checkCSRSubject(r *certificatesv1.CertificateSigningRequest) e
 	}
 	requested, _ := hardware.ParseCertificateRequest(r.Spec.Request) // validation reports a malformed request
 	if _, groups := requested.NameAndOrganizations(); slices.Contains(groups, mastersGroup) {
-		return q.forbidden("use of %s signer with %s group is not allowed", r.Spec.SignerName, mastersGroup)
+		return q.forbiddenError("use of %s signer with %s group is not allowed", r.Spec.SignerName, mastersGroup)
 	}
 	return nil
 }

@@ -22,31 +22,31 @@ func requireKind(kind string) func(text []byte) error {
 }
 
 var configurationFiles = []controlplane.FileFlag{
-	{Name: "egress-selector-config-file", Check: controlplane.File(
+	{Name: "egress-selector-config-file", Check: controlplane.NewFileCheck(
 		`failed to read egress selector config: unable to read egress selector configuration from "{}" [{error}]`,
 		"failed to read egress selector config: {error}", requireKind("EgressSelectorConfiguration"))},
-	{Name: "tracing-config-file", Check: controlplane.File(
+	{Name: "tracing-config-file", Check: controlplane.NewFileCheck(
 		`failed to read tracing config: unable to read tracing configuration from "{}": {error}`,
 		"failed to read tracing config: {error}", requireKind("TracingConfiguration"))},
-	{Name: "encryption-provider-config", Check: controlplane.File(
+	{Name: "encryption-provider-config", Check: controlplane.NewFileCheck(
 		`error while parsing file: error while loading file: error reading encryption provider configuration file "{}": {error}`,
 		`error while parsing file: error decoding encryption provider configuration file "{}": {error}`,
 		requireKind("EncryptionConfiguration"))},
-	{Name: "encryption-provider-config", Check: controlplane.File("{error}", "error while parsing file: {error}", checkEncryptionKeys)},
-	{Name: "authentication-config", Check: controlplane.File(
+	{Name: "encryption-provider-config", Check: controlplane.NewFileCheck("{error}", "error while parsing file: {error}", checkEncryptionKeys)},
+	{Name: "authentication-config", Check: controlplane.NewFileCheck(
 		`failed to load authentication configuration from file "{}": {error}`,
 		`failed to load authentication configuration from file "{}": {error}`, requireKind("AuthenticationConfiguration"))},
-	{Name: "authentication-token-webhook-config-file", Check: controlplane.KubeconfigFile("{error}")},
-	{Name: "oidc-ca-file", Check: controlplane.File("{error}", "", nil)},
-	{Name: "basic-auth-file", Check: controlplane.File("{error}", "", nil)},
-	{Name: "authorization-config", Check: controlplane.File("{error}",
+	{Name: "authentication-token-webhook-config-file", Check: controlplane.NewKubeconfigCheck("{error}")},
+	{Name: "oidc-ca-file", Check: controlplane.NewFileCheck("{error}", "", nil)},
+	{Name: "basic-auth-file", Check: controlplane.NewFileCheck("{error}", "", nil)},
+	{Name: "authorization-config", Check: controlplane.NewFileCheck("{error}",
 		"failed to load AuthorizationConfiguration from file: {error}", requireKind("AuthorizationConfiguration"))},
-	{Name: "authorization-policy-file", Check: controlplane.File("invalid authorization config: {error}", "", nil)},
-	{Name: "authorization-webhook-config-file", Check: controlplane.KubeconfigFile("invalid authorization config: {error}")},
-	{Name: "audit-policy-file", Check: controlplane.File(`loading audit policy file: failed to read file path "{}": {error}`,
+	{Name: "authorization-policy-file", Check: controlplane.NewFileCheck("invalid authorization config: {error}", "", nil)},
+	{Name: "authorization-webhook-config-file", Check: controlplane.NewKubeconfigCheck("invalid authorization config: {error}")},
+	{Name: "audit-policy-file", Check: controlplane.NewFileCheck(`loading audit policy file: failed to read file path "{}": {error}`,
 		"loading audit policy file: {error}: from file {}", checkAuditPolicy)},
-	{Name: "audit-webhook-config-file", Needs: "audit-policy-file", Check: controlplane.KubeconfigFile("initializing audit webhook: {error}")},
-	{Name: "admission-control-config-file", Check: controlplane.File(
+	{Name: "audit-webhook-config-file", Needs: "audit-policy-file", Check: controlplane.NewKubeconfigCheck("initializing audit webhook: {error}")},
+	{Name: "admission-control-config-file", Check: controlplane.NewFileCheck(
 		`failed to apply admission: failed to read plugin config: unable to read admission control configuration from "{}" [{error}]`, "", nil)},
 }
 

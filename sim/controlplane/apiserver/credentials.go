@@ -59,7 +59,7 @@ type credentials struct {
 // loadCredentials returns false.
 func (s *Server) loadCredentials() bool {
 	o, p := &s.options, s.process
-	o.serving.Reloads = s.release.ReloadsCertificates
+	o.serving.ReloadsChangedFiles = s.release.ReloadsCertificates
 	err := cmp.Or(s.loadSigningKey(), o.serving.Load(p), s.loadTokenKeys())
 	if err == nil && o.tokenAuthFile != "" {
 		_, err = p.ReadFile(o.tokenAuthFile)
@@ -162,7 +162,7 @@ func (s *Server) kubeletTLS(address string) (*hardware.TLSClient, error) {
 // frontProxyTLS returns the configuration for a connection to an aggregated server.
 func (s *Server) frontProxyTLS(address string) *hardware.TLSClient {
 	pair := &s.options.proxyClient
-	if s.options.serving.Reloads && pair.IsSet() {
+	if s.options.serving.ReloadsChangedFiles && pair.IsSet() {
 		_, _ = pair.Load(s.process) // the server keeps its certificate if the files have become invalid
 	}
 	return (&hardware.TLSClient{SkipVerify: true, Chain: pair.Loaded()}).To(s.process.Machine(), address)
@@ -268,16 +268,16 @@ func (s *Server) servingCertChange() sim.EventID {
 // traceServingCertRejection is like traceCertRejection, and remembers the event for traceCertRepair.
 func (s *Server) traceServingCertRejection(e sim.Event, clientName string) {
 	s.traceCertRejection(e)
-	if s.openRejections == nil {
-		s.openRejections = map[string]sim.EventID{}
+	if s.unrepairedCertRejections == nil {
+		s.unrepairedCertRejections = map[string]sim.EventID{}
 	}
-	s.openRejections[clientName] = s.kernel.Cause()
+	s.unrepairedCertRejections[clientName] = s.kernel.Cause()
 }
 
 // traceCertRepair is called when a client machine accepts the serving certificate. If that client rejected it earlier, the trace records
 // what fixed the problem: a new certificate, or a jump of the client's clock.
 func (s *Server) traceCertRepair(clientName string) {
-	rejection := s.openRejections[clientName]
+	rejection := s.unrepairedCertRejections[clientName]
 	if rejection == 0 {
 		return
 	}
@@ -287,7 +287,7 @@ func (s *Server) traceCertRepair(clientName string) {
 	}
 	if repair > rejection {
 		s.kernel.Trace().RecordRecovery(rejection, repair, clientName)
-		delete(s.openRejections, clientName)
+		delete(s.unrepairedCertRejections, clientName)
 	}
 }
 

@@ -32,7 +32,7 @@ func (q *request) watchEtcdDirectly(w *watcher, from int64) {
 	w.cache = &watchCache{server: q.server, resource: q.Resource}
 	w.cache.watchers.init(w.cache)
 	d := &directEtcdWatch{watcher: w, server: q.server, client: q.etcdClient, startRevision: from, prefix: q.keyPrefix(w.scope)}
-	q.server.directWatchCount++
+	q.server.uncachedWatchCount++
 	w.clientCall.OnCancel(d.stop)
 	d.timeoutTimer = q.server.scope.After(q.watchLifetime(), "watch time-out", func() { d.end(nil) })
 	if from > 0 {
@@ -105,7 +105,7 @@ func (d *directEtcdWatch) objectVersionOf(kv *raft.KeyValue) *objectVersion {
 
 func (d *directEtcdWatch) stop() {
 	if !d.isStopped {
-		d.server.directWatchCount--
+		d.server.uncachedWatchCount--
 	}
 	d.closed, d.isStopped = true, true
 	d.timeoutTimer.Stop()

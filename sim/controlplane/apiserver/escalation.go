@@ -28,14 +28,14 @@ func (q *request) preventEscalation(p *sim.Proc, obj, old api.Object) error {
 	}
 	switch o := obj.(type) {
 	case *rbacv1.Role:
-		return q.checkRoleAuthor(p, who, o.Rules, false)
+		return q.checkRoleEscalation(p, who, o.Rules, false)
 	case *rbacv1.ClusterRole:
 		was, _ := old.(*rbacv1.ClusterRole)
-		return q.checkRoleAuthor(p, who, o.Rules, aggregatesRoles(o) || aggregatesRoles(was))
+		return q.checkRoleEscalation(p, who, o.Rules, aggregatesRoles(o) || aggregatesRoles(was))
 	case *rbacv1.RoleBinding:
-		return q.checkBindingAuthor(p, who, o.RoleRef)
+		return q.checkBindingEscalation(p, who, o.RoleRef)
 	case *rbacv1.ClusterRoleBinding:
-		return q.checkBindingAuthor(p, who, o.RoleRef)
+		return q.checkBindingEscalation(p, who, o.RoleRef)
 	}
 	return nil
 }
@@ -54,7 +54,7 @@ func changesOnlyGarbageCollectionFields(obj, old api.Object) bool {
 	return equality.Semantic.DeepEqual(rest, old)
 }
 
-func (q *request) checkRoleAuthor(p *sim.Proc, who rbacSubject, rules []rbacv1.PolicyRule, aggregates bool) error {
+func (q *request) checkRoleEscalation(p *sim.Proc, who rbacSubject, rules []rbacv1.PolicyRule, aggregates bool) error {
 	escalate := rbacActionOf(q.Request)
 	escalate.verb = "escalate"
 	if allowed, _ := q.server.isAllowed(p, who, escalate); allowed {
@@ -65,7 +65,7 @@ func (q *request) checkRoleAuthor(p *sim.Proc, who rbacSubject, rules []rbacv1.P
 	}
 	// An aggregation rule can collect any permission.
 	if aggregates && q.checkRulesHeld(p, who, allPermissions()) != nil {
-		return q.forbidden("must have cluster-admin privileges to use the aggregationRule")
+		return q.forbiddenError("must have cluster-admin privileges to use the aggregationRule")
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func allPermissions() []rbacv1.PolicyRule {
 	return []rbacv1.PolicyRule{{Verbs: all, APIGroups: all, Resources: all}, {Verbs: all, NonResourceURLs: all}}
 }
 
-func (q *request) checkBindingAuthor(p *sim.Proc, who rbacSubject, role rbacv1.RoleRef) error {
+func (q *request) checkBindingEscalation(p *sim.Proc, who rbacSubject, role rbacv1.RoleRef) error {
 	if role.Kind != "ClusterRole" && (role.Kind != "Role" || q.Namespace == "") {
 		return nil // validation rejects this roleRef later
 	}
@@ -125,7 +125,7 @@ func (q *request) checkRulesHeld(p *sim.Proc, who rbacSubject, rules []rbacv1.Po
 	if len(unresolved) > 0 {
 		text += fmt.Sprintf("; resolution errors: %v", unresolved)
 	}
-	return q.forbidden("user %q (groups=%q) is attempting to grant RBAC permissions not currently held:\n%s", who.name, who.groups, text)
+	return q.forbiddenError("user %q (groups=%q) is attempting to grant RBAC permissions not currently held:\n%s", who.name, who.groups, text)
 }
 
 // actionsOfRule splits a rule into actions with one verb and one resource or URL. Wildcards are kept, so that only a

@@ -122,7 +122,7 @@ func (q *request) updateOrCreate(p *sim.Proc) (*api.Response, error) {
 		return resp, err
 	}
 	if uid := fresh.GetUID(); uid != "" {
-		return nil, q.conflictError(uidMismatch(uid, ""))
+		return nil, q.conflictError(uidMismatchMessage(uid, ""))
 	}
 	own := *q.Request
 	own.Verb = api.Create

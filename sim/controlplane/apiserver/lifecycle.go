@@ -220,7 +220,7 @@ func (s *Server) hasWatches() bool {
 			return true
 		}
 	}
-	return s.directWatchCount > 0
+	return s.uncachedWatchCount > 0
 }
 
 func (s *Server) closeAllWatches() {

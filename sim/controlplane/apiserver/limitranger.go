@@ -106,7 +106,7 @@ func (q *request) enforceLimits(obj api.Object) error {
 	if len(errs) == 0 {
 		return nil
 	}
-	return q.forbidden("%w", utilerrors.NewAggregate(errs))
+	return q.forbiddenError("%w", utilerrors.NewAggregate(errs))
 }
 
 // limitViolations returns an error for each way in which requests and limits violate a LimitRangeItem.

@@ -69,7 +69,7 @@ func (s *Server) authorizeNode(p *sim.Proc, node string, a rbacAction) (allowed 
 	if node == "" {
 		return false, fmt.Sprintf("unknown node for user %q", nodeUserPrefix)
 	}
-	n := nodeAccess{server: s, proc: p, node: node, rbacAction: a}
+	n := nodeAccessCheck{server: s, proc: p, node: node, rbacAction: a}
 	n.baseResource, n.subresource, _ = strings.Cut(a.resource, "/")
 	type groupResource struct{ group, resource string }
 	switch (groupResource{a.group, n.baseResource}) {
@@ -101,8 +101,8 @@ func (s *Server) authorizeNode(p *sim.Proc, node string, a rbacAction) (allowed 
 	return slices.ContainsFunc(s.nodeRules, a.allowedBy), ""
 }
 
-// nodeAccess is an action of a node that is being authorized.
-type nodeAccess struct {
+// nodeAccessCheck is an action of a node that is being authorized.
+type nodeAccessCheck struct {
 	rbacAction
 	baseResource, subresource string
 	server                    *Server
@@ -110,13 +110,15 @@ type nodeAccess struct {
 	node                      string
 }
 
-func (n *nodeAccess) isRead() bool { return n.verb == "get" || n.verb == "list" || n.verb == "watch" }
+func (n *nodeAccessCheck) isRead() bool {
+	return n.verb == "get" || n.verb == "list" || n.verb == "watch"
+}
 
-func (n *nodeAccess) isForSingleObject() bool {
+func (n *nodeAccessCheck) isForSingleObject() bool {
 	return n.verb == "update" || n.verb == "get" || n.verb == "create" || n.verb == "patch" || n.verb == "delete"
 }
 
-func (n *nodeAccess) authorizeLease() (bool, string) {
+func (n *nodeAccessCheck) authorizeLease() (bool, string) {
 	switch {
 	case !n.isForSingleObject():
 		return false, "can only get, create, update, patch, or delete a node lease"
@@ -133,7 +135,7 @@ const (
 	otherNodesCSINodeMessage = "can only access CSINode with the same name as the requesting node"
 )
 
-func (n *nodeAccess) authorizeCSINode() (bool, string) {
+func (n *nodeAccessCheck) authorizeCSINode() (bool, string) {
 	switch {
 	case !n.isForSingleObject():
 		return false, "can only get, create, update, patch, or delete a CSINode"
@@ -145,7 +147,7 @@ func (n *nodeAccess) authorizeCSINode() (bool, string) {
 	return true, ""
 }
 
-func (n *nodeAccess) authorizeNodeRead() (bool, string) {
+func (n *nodeAccessCheck) authorizeNodeRead() (bool, string) {
 	switch n.name {
 	case n.node:
 		return true, ""
@@ -155,7 +157,7 @@ func (n *nodeAccess) authorizeNodeRead() (bool, string) {
 	return false, fmt.Sprintf("node '%s' cannot read '%s', only its own Node object", n.node, n.name)
 }
 
-func (n *nodeAccess) authorizePodRead() (bool, string) {
+func (n *nodeAccessCheck) authorizePodRead() (bool, string) {
 	switch {
 	case n.verb != "get" && n.selectedNode == n.node:
 		return true, ""
@@ -165,7 +167,7 @@ func (n *nodeAccess) authorizePodRead() (bool, string) {
 	return n.authorizeIfRelated()
 }
 
-func (n *nodeAccess) authorizeConfigRead() (bool, string) {
+func (n *nodeAccessCheck) authorizeConfigRead() (bool, string) {
 	switch {
 	case !n.isRead():
 		return false, "can only read resources of this type"
@@ -177,7 +179,7 @@ func (n *nodeAccess) authorizeConfigRead() (bool, string) {
 	return n.authorizeIfRelated()
 }
 
-func (n *nodeAccess) authorizeGet() (bool, string) {
+func (n *nodeAccessCheck) authorizeGet() (bool, string) {
 	switch {
 	case n.verb != "get":
 		return false, "can only get individual resources of this type"
@@ -187,14 +189,14 @@ func (n *nodeAccess) authorizeGet() (bool, string) {
 	return n.authorizeIfRelated()
 }
 
-func (n *nodeAccess) authorizeStatusUpdate() (bool, string) {
+func (n *nodeAccessCheck) authorizeStatusUpdate() (bool, string) {
 	if n.verb != "update" && n.verb != "patch" {
 		return false, "can only get/update/patch this type"
 	}
 	return n.authorizeIfRelated()
 }
 
-func (n *nodeAccess) authorizeServiceAccount() (bool, string) {
+func (n *nodeAccessCheck) authorizeServiceAccount() (bool, string) {
 	switch {
 	case n.verb == "get" && n.subresource == "" && n.server.release.NodesReadServiceAccounts:
 	case n.verb != "create" || n.name == "":
@@ -205,18 +207,18 @@ func (n *nodeAccess) authorizeServiceAccount() (bool, string) {
 	return n.authorizeIfRelated()
 }
 
-func (n *nodeAccess) authorizeIfRelated() (bool, string) {
+func (n *nodeAccessCheck) authorizeIfRelated() (bool, string) {
 	switch {
 	case n.name == "":
 		return false, "No Object name found"
-	case !n.isRelated():
+	case !n.isObjectRelatedToNode():
 		return false, fmt.Sprintf("no relationship found between node '%s' and this object", n.node)
 	}
 	return true, ""
 }
 
-// isRelated reports whether the object is bound to the node, or is needed by one of its pods.
-func (n *nodeAccess) isRelated() bool {
+// isObjectRelatedToNode reports whether the object is bound to the node, or is needed by one of its pods.
+func (n *nodeAccessCheck) isObjectRelatedToNode() bool {
 	switch n.baseResource {
 	case "pods":
 		pod, ok := n.get(api.Pods, n.namespace, n.name).(*corev1.Pod)
@@ -244,7 +246,7 @@ func (n *nodeAccess) isRelated() bool {
 
 // isNeededBy reports whether a pod refers to the object, directly or through a volume. Mirror pods do not count, because
 // a node can create them.
-func (n *nodeAccess) isNeededBy(pod *corev1.Pod) bool {
+func (n *nodeAccessCheck) isNeededBy(pod *corev1.Pod) bool {
 	if _, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]; mirror {
 		return false
 	}
@@ -257,7 +259,7 @@ func (n *nodeAccess) isNeededBy(pod *corev1.Pod) bool {
 }
 
 // isNeededByClaim reports whether the object is the volume of a claim, or a Secret for mounting that volume.
-func (n *nodeAccess) isNeededByClaim(namespace, name string) bool {
+func (n *nodeAccessCheck) isNeededByClaim(namespace, name string) bool {
 	if n.baseResource != "persistentvolumes" && n.baseResource != "secrets" {
 		return false
 	}
@@ -279,6 +281,6 @@ func (n *nodeAccess) isNeededByClaim(namespace, name string) bool {
 		})
 }
 
-func (n *nodeAccess) get(r *api.Resource, namespace, name string) api.Object {
+func (n *nodeAccessCheck) get(r *api.Resource, namespace, name string) api.Object {
 	return n.server.getAsInformer(n.proc, r, namespace, name)
 }

@@ -62,7 +62,7 @@ func (q *request) restrictNodeRemoval(p *sim.Proc) error {
 	case !ok:
 		return nil
 	case q.Resource == api.Nodes && q.Name != node:
-		return q.forbidden("node %q is not allowed to modify node %q", node, q.Name)
+		return q.forbiddenError("node %q is not allowed to modify node %q", node, q.Name)
 	case q.Resource != api.Pods:
 		return nil
 	}
@@ -73,9 +73,9 @@ func (q *request) restrictNodeRemoval(p *sim.Proc) error {
 	case pod.Spec.NodeName == node:
 		return nil
 	case q.Subresource == "eviction":
-		return q.forbidden("node %s can only evict pods with spec.nodeName set to itself", node)
+		return q.forbiddenError("node %s can only evict pods with spec.nodeName set to itself", node)
 	}
-	return q.forbidden("node %q can only delete pods with spec.nodeName set to itself", node)
+	return q.forbiddenError("node %q can only delete pods with spec.nodeName set to itself", node)
 }
 
 // restrictNodeToken checks that a token that a node requests is bound to one of its pods.
@@ -85,16 +85,16 @@ func (q *request) restrictNodeToken(p *sim.Proc, ref *authenticationv1.BoundObje
 	case !ok:
 		return nil
 	case ref == nil || ref.APIVersion != "v1" || ref.Kind != "Pod" || ref.Name == "":
-		return q.forbidden("node requested token not bound to a pod")
+		return q.forbiddenError("node requested token not bound to a pod")
 	case ref.UID == "":
-		return q.forbidden("node requested token with a pod binding without a uid")
+		return q.forbiddenError("node requested token with a pod binding without a uid")
 	}
 	pod, ok := q.server.getAsInformer(p, api.Pods, q.Namespace, ref.Name).(*corev1.Pod)
 	switch {
 	case !ok:
 		return apierrors.NewNotFound(api.Pods.GroupResource(), ref.Name)
 	case pod.Spec.NodeName != node:
-		return q.forbidden("node requested token bound to a pod scheduled on a different node")
+		return q.forbiddenError("node requested token bound to a pod scheduled on a different node")
 	}
 	return nil
 }
@@ -103,18 +103,18 @@ func (q *request) restrictNodeToken(p *sim.Proc, ref *authenticationv1.BoundObje
 func (q *request) restrictToOwnName(node string, obj api.Object) error {
 	switch {
 	case q.Resource == api.Leases && q.Namespace != corev1.NamespaceNodeLease:
-		return q.forbidden("can only access leases in the %q system namespace", corev1.NamespaceNodeLease)
+		return q.forbiddenError("can only access leases in the %q system namespace", corev1.NamespaceNodeLease)
 	case q.Resource == api.Leases && obj.GetName() != node:
-		return q.forbidden(otherNodesLeaseMessage)
+		return q.forbiddenError(otherNodesLeaseMessage)
 	case q.Resource == api.CSINodes && obj.GetName() != node:
-		return q.forbidden(otherNodesCSINodeMessage)
+		return q.forbiddenError(otherNodesCSINodeMessage)
 	}
 	return nil
 }
 
 func (q *request) restrictRegistration(node string, obj *corev1.Node) error {
 	if obj.Name != node {
-		return q.forbidden("node %q is not allowed to modify node %q", node, obj.Name)
+		return q.forbiddenError("node %q is not allowed to modify node %q", node, obj.Name)
 	}
 	reserved := changedReservedLabels(obj.Labels, nil)
 	if !q.server.release.RestrictsNewNodeLabels {
@@ -123,7 +123,7 @@ func (q *request) restrictRegistration(node string, obj *corev1.Node) error {
 		})
 	}
 	if len(reserved) > 0 && q.server.release.RestrictsNodeLabels {
-		return q.forbidden("node %q is not allowed to set the following labels: %s", node, strings.Join(reserved, ", "))
+		return q.forbiddenError("node %q is not allowed to set the following labels: %s", node, strings.Join(reserved, ", "))
 	}
 	return nil
 }
@@ -134,15 +134,15 @@ func (q *request) restrictOwnNodeUpdate(node string, obj, old *corev1.Node) erro
 	}
 	switch {
 	case old.Name != node:
-		return q.forbidden("node %q is not allowed to modify node %q", node, old.Name)
+		return q.forbiddenError("node %q is not allowed to modify node %q", node, old.Name)
 	case !slices.EqualFunc(obj.Spec.Taints, old.Spec.Taints, sameTaint):
-		return q.forbidden("node %q is not allowed to modify taints", node)
+		return q.forbiddenError("node %q is not allowed to modify taints", node)
 	case q.server.release.RestrictsNodeOwners && len(obj.OwnerReferences)+len(old.OwnerReferences) > 0 &&
 		!equality.Semantic.DeepEqual(obj.OwnerReferences, old.OwnerReferences):
-		return q.forbidden("node %q is not allowed to modify ownerReferences", node)
+		return q.forbiddenError("node %q is not allowed to modify ownerReferences", node)
 	}
 	if reserved := changedReservedLabels(obj.Labels, old.Labels); len(reserved) > 0 && q.server.release.RestrictsNodeLabels {
-		return q.forbidden("is not allowed to modify labels: %s", strings.Join(reserved, ", "))
+		return q.forbiddenError("is not allowed to modify labels: %s", strings.Join(reserved, ", "))
 	}
 	return nil
 }
@@ -167,13 +167,13 @@ func changedReservedLabels(labels, old map[string]string) []string {
 func (q *request) restrictPodUpdate(node string, pod, old *corev1.Pod) error {
 	switch {
 	case q.Subresource == "":
-		return q.forbidden("unexpected operation %q, node %q can only create and delete mirror pods", "UPDATE", node)
+		return q.forbiddenError("unexpected operation %q, node %q can only create and delete mirror pods", "UPDATE", node)
 	case q.Subresource != "status":
-		return q.forbidden("unexpected pod subresource %q, only 'status' and 'eviction' are allowed", q.Subresource)
+		return q.forbiddenError("unexpected pod subresource %q, only 'status' and 'eviction' are allowed", q.Subresource)
 	case old.Spec.NodeName != node:
-		return q.forbidden("node %q can only update pod status for pods with spec.nodeName set to itself", node)
+		return q.forbiddenError("node %q can only update pod status for pods with spec.nodeName set to itself", node)
 	case !maps.Equal(pod.Labels, old.Labels):
-		return q.forbidden("node %q cannot update labels through pod status", node)
+		return q.forbiddenError("node %q cannot update labels through pod status", node)
 	}
 	return nil
 }
@@ -181,10 +181,10 @@ func (q *request) restrictPodUpdate(node string, pod, old *corev1.Pod) error {
 // restrictMirrorPod checks that a pod that a node creates is a mirror pod on that node, and references no other API objects.
 func (q *request) restrictMirrorPod(p *sim.Proc, node string, pod *corev1.Pod) error {
 	if _, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]; !mirror {
-		return q.forbidden("pod does not have %q annotation, node %q can only create mirror pods", corev1.MirrorPodAnnotationKey, node)
+		return q.forbiddenError("pod does not have %q annotation, node %q can only create mirror pods", corev1.MirrorPodAnnotationKey, node)
 	}
 	if pod.Spec.NodeName != node {
-		return q.forbidden("node %q can only create pods with spec.nodeName set to itself", node)
+		return q.forbiddenError("node %q can only create pods with spec.nodeName set to itself", node)
 	}
 	if q.server.release.RequiresMirrorPodOwner {
 		if err := q.checkMirrorPodOwner(p, node, pod); err != nil {
@@ -192,7 +192,7 @@ func (q *request) restrictMirrorPod(p *sim.Proc, node string, pod *corev1.Pod) e
 		}
 	}
 	if refs := referencesOf(pod); len(refs) > 0 {
-		return q.forbidden("node %q can not create pods that reference %s", node, refs[0].resource.Plural)
+		return q.forbiddenError("node %q can not create pods that reference %s", node, refs[0].resource.Plural)
 	}
 	return nil
 }
@@ -201,20 +201,20 @@ func (q *request) checkMirrorPodOwner(p *sim.Proc, node string, pod *corev1.Pod)
 	owners := pod.OwnerReferences
 	switch {
 	case len(owners) > 1:
-		return q.forbidden("node %q can only create pods with a single owner reference set to itself", node)
+		return q.forbiddenError("node %q can only create pods with a single owner reference set to itself", node)
 	case len(owners) == 0 || owners[0].APIVersion != "v1" || owners[0].Kind != "Node" || owners[0].Name != node:
-		return q.forbidden("node %q can only create pods with an owner reference set to itself", node)
+		return q.forbiddenError("node %q can only create pods with an owner reference set to itself", node)
 	case !ptr.Deref(owners[0].Controller, false):
-		return q.forbidden("node %q can only create pods with a controller owner reference set to itself", node)
+		return q.forbiddenError("node %q can only create pods with a controller owner reference set to itself", node)
 	case ptr.Deref(owners[0].BlockOwnerDeletion, false):
-		return q.forbidden("node %q must not set blockOwnerDeletion on an owner reference", node)
+		return q.forbiddenError("node %q must not set blockOwnerDeletion on an owner reference", node)
 	}
 	stored := q.server.getAsInformer(p, api.Nodes, "", node)
 	switch {
 	case stored == nil:
 		return apierrors.NewNotFound(api.Nodes.GroupResource(), node)
 	case stored.GetUID() != owners[0].UID:
-		return q.forbidden("node %s UID mismatch: expected %s got %s", node, owners[0].UID, stored.GetUID())
+		return q.forbiddenError("node %s UID mismatch: expected %s got %s", node, owners[0].UID, stored.GetUID())
 	}
 	return nil
 }
@@ -228,9 +228,9 @@ func (q *request) checkMirrorPodCredentials(pod *corev1.Pod) error {
 	for _, ref := range referencesOf(pod) {
 		switch ref.resource {
 		case api.ServiceAccounts:
-			return q.forbidden("a mirror pod may not reference service accounts")
+			return q.forbiddenError("a mirror pod may not reference service accounts")
 		case api.Secrets:
-			return q.forbidden("a mirror pod may not reference secrets")
+			return q.forbiddenError("a mirror pod may not reference secrets")
 		}
 	}
 	return nil

@@ -67,7 +67,7 @@ func (q *request) normalizeClientObject(obj api.Object) {
 	switch o := obj.(type) {
 	case *corev1.Pod:
 		if q.Subresource == "status" {
-			mirrorPodIPs(&o.Status)
+			syncPodIPFields(&o.Status)
 		}
 	case *corev1.Node:
 		if !q.server.release.DynamicKubeletConfig {
@@ -101,8 +101,8 @@ func uniqueOwners(owners []metav1.OwnerReference) []metav1.OwnerReference {
 	return unique
 }
 
-// mirrorPodIPs makes podIP the first of podIPs. If they disagree, podIP wins (pkg/apis/core/v1/conversion.go).
-func mirrorPodIPs(s *corev1.PodStatus) {
+// syncPodIPFields makes podIP the first of podIPs. If they disagree, podIP wins (pkg/apis/core/v1/conversion.go).
+func syncPodIPFields(s *corev1.PodStatus) {
 	switch {
 	case s.PodIP != "" && (len(s.PodIPs) == 0 || s.PodIPs[0].IP != s.PodIP):
 		s.PodIPs = []corev1.PodIP{{IP: s.PodIP}}
@@ -129,7 +129,7 @@ func (q *request) validateClientStatus(obj, old api.Object) error {
 	if q.Subresource != "status" || !q.isFromExternalClient() {
 		return nil
 	}
-	if errs := validation.ClientStatus(obj, old, q.server.release.Minor); len(errs) > 0 {
+	if errs := validation.ValidateClientStatus(obj, old, q.server.release.Minor); len(errs) > 0 {
 		return api.NewInvalidError(q.Resource, obj.GetName(), errs)
 	}
 	return nil

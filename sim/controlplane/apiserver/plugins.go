@@ -61,10 +61,10 @@ var lastMinorWithPlugin = map[string]int{"Initializers": 13, "PodPreset": 19, "D
 func (o *options) addPluginChecks(f *controlplane.Flags, minor int) {
 	const enable, disable = "enable-admission-plugins", "disable-admission-plugins"
 	in := func(list, name string) bool { return slices.Contains(strings.Fields(list), name) }
-	f.ModelOnly(enable, func(name string) bool { return !in(unimplementedPlugins, name) || in(defaultOnPlugins, name) })
-	f.ModelOnly(disable, func(name string) bool { return !in(alwaysOnPlugins+" "+defaultOnPlugins, name) })
+	f.RestrictModeledValues(enable, func(name string) bool { return !in(unimplementedPlugins, name) || in(defaultOnPlugins, name) })
+	f.RestrictModeledValues(disable, func(name string) bool { return !in(alwaysOnPlugins+" "+defaultOnPlugins, name) })
 	needsConfiguration := func(name, cause string) controlplane.Rule {
-		return controlplane.Refuse("", fmt.Sprintf("failed to apply admission: couldn't init admission plugin %q: %s", name, cause),
+		return controlplane.RejectIf("", fmt.Sprintf("failed to apply admission: couldn't init admission plugin %q: %s", name, cause),
 			func(s controlplane.Settings) bool {
 				return slices.Contains(s.List(enable), name) && s("admission-control-config-file") == ""
 			})
@@ -117,7 +117,7 @@ func (q *request) runOptionalAdmissionPlugins(p *sim.Proc, pod *corev1.Pod) erro
 	case err != nil:
 		return apierrors.NewInternalError(err)
 	case labels.Conflicts(selector, pod.Spec.NodeSelector):
-		return q.forbidden("pod node label selector conflicts with its namespace node label selector")
+		return q.forbiddenError("pod node label selector conflicts with its namespace node label selector")
 	}
 	pod.Spec.NodeSelector = labels.Merge(selector, pod.Spec.NodeSelector)
 	return nil

@@ -42,28 +42,28 @@ func (s *Server) publishCredentials() {
 	periods := s.sharedState.servingPeriods
 	s.sharedState.servingPeriods = append(periods, own)
 	s.scope.OnKill(func() { own.until = s.kernel.Now() })
-	if f := s.sharedState; f.keyChanged || len(periods) > 0 && !slices.Equal(periods[0].tokenKeys, own.tokenKeys) {
-		f.keyChanged = true
-		if f.OnKeyChange != nil {
-			f.OnKeyChange()
+	if f := s.sharedState; f.tokenKeyChanged || len(periods) > 0 && !slices.Equal(periods[0].tokenKeys, own.tokenKeys) {
+		f.tokenKeyChanged = true
+		if f.OnTokenKeyChange != nil {
+			f.OnTokenKeyChange()
 		}
 	}
 }
 
-// KeyChanged reports whether the keys with which tokens are signed or verified have ever changed.
-func (f *SharedState) KeyChanged() bool {
-	return f.keyChanged || controlplane.TokenHistoryOf(f.kernel).KeyChanged()
+// TokenKeyChanged reports whether the keys with which tokens are signed or verified have ever changed.
+func (f *SharedState) TokenKeyChanged() bool {
+	return f.tokenKeyChanged || controlplane.TokenHistoryOf(f.kernel).KeyChanged()
 }
 
 // RejectsSignature reports whether the newest API server lacks the key that has signed a token.
 func (f *SharedState) RejectsSignature(token string) bool {
-	server := f.serverAt(f.kernel.Now())
+	server := f.servingPeriodAt(f.kernel.Now())
 	return server != nil && controlplane.VerifyToken(server.tokenKeys, token, server.release) != nil
 }
 
-// serverAt returns the newest server that was serving at time t. If none was, it returns the first to start after t, or else the
+// servingPeriodAt returns the newest server that was serving at time t. If none was, it returns the first to start after t, or else the
 // newest of all. It returns nil if none has served.
-func (f *SharedState) serverAt(t sim.Time) *servingPeriod {
+func (f *SharedState) servingPeriodAt(t sim.Time) *servingPeriod {
 	var found *servingPeriod
 	for _, period := range slices.Backward(f.servingPeriods) {
 		switch {
@@ -83,7 +83,7 @@ func (f *SharedState) TokenSource(pod *corev1.Pod, since sim.Time) func() string
 	issued := sim.Time(-1)
 	history := controlplane.TokenHistoryOf(f.kernel)
 	return func() string {
-		if (f.keyChanged || history.KeyChanged()) && f.mountsTokenSecrets(since) {
+		if (f.tokenKeyChanged || history.KeyChanged()) && f.mountsTokenSecrets(since) {
 			if mounted := history.PodToken(pod); mounted != "" {
 				return mounted
 			}
@@ -92,7 +92,7 @@ func (f *SharedState) TokenSource(pod *corev1.Pod, since sim.Time) func() string
 		if token != "" && issued == at {
 			return token
 		}
-		server := f.serverAt(at)
+		server := f.servingPeriodAt(at)
 		account := pod.Spec.ServiceAccountName
 		if server == nil { // No API server has served yet. Return a placeholder token, because a client without one would be anonymous.
 			server = &servingPeriod{}
@@ -116,7 +116,7 @@ func (f *SharedState) TokenSource(pod *corev1.Pod, since sim.Time) func() string
 
 // mountsTokenSecrets reports whether pods that start at time t get their tokens from Secrets.
 func (f *SharedState) mountsTokenSecrets(t sim.Time) bool {
-	server := f.serverAt(t)
+	server := f.servingPeriodAt(t)
 	return server != nil && server.release.MountsTokenSecrets
 }
 

@@ -29,7 +29,7 @@ func (q *request) bindPod(p *sim.Proc) (*api.Response, error) {
 	if binding.Name != q.Name {
 		return nil, apierrors.NewBadRequest("name in URL does not match name in Binding object")
 	}
-	if errs, _ := apivalidation.Create(binding, q.server.release.Minor); len(errs) > 0 {
+	if errs, _ := apivalidation.ValidateCreate(binding, q.server.release.Minor); len(errs) > 0 {
 		return nil, unclassifiedError(errs.ToAggregate())
 	}
 	refuse := func(format string, args ...any) (updateAction, error) {
@@ -40,9 +40,9 @@ func (q *request) bindPod(p *sim.Proc) (*api.Response, error) {
 		old := existing.(*corev1.Pod)
 		switch {
 		case binding.UID != "" && binding.UID != old.UID:
-			return updateAction{}, q.conflictError(uidMismatch(binding.UID, old.UID))
+			return updateAction{}, q.conflictError(uidMismatchMessage(binding.UID, old.UID))
 		case q.server.release.BindingChecksVersion && binding.ResourceVersion != "" && binding.ResourceVersion != old.ResourceVersion:
-			return updateAction{}, q.conflictError(versionMismatch(binding.ResourceVersion, old.ResourceVersion))
+			return updateAction{}, q.conflictError(versionMismatchMessage(binding.ResourceVersion, old.ResourceVersion))
 		case old.DeletionTimestamp != nil:
 			return refuse("pod %s is being deleted, cannot be assigned to a host", old.Name)
 		case old.Spec.NodeName != "":
@@ -173,7 +173,7 @@ func (q *request) updateScale(p *sim.Proc) (*api.Response, error) {
 			return updateAction{}, q.conflictError(optimisticLockMessage)
 		}
 		if uid := wanted.GetUID(); q.Verb == api.Update && uid != "" && uid != existing.GetUID() {
-			return updateAction{}, q.conflictError(uidMismatch(uid, existing.GetUID()))
+			return updateAction{}, q.conflictError(uidMismatchMessage(uid, existing.GetUID()))
 		}
 		next := existing.DeepCopyObject().(api.Object)
 		replicas := wanted.(*autoscalingv1.Scale).Spec.Replicas

@@ -29,7 +29,7 @@ func (q *request) checkRuntimeClassExists(p *sim.Proc, pod *corev1.Pod) error {
 	}
 	class, err := q.findObject(p, api.RuntimeClasses, "", *name)
 	if err == nil && class == nil {
-		return q.forbidden("pod rejected: RuntimeClass %q not found", *name)
+		return q.forbiddenError("pod rejected: RuntimeClass %q not found", *name)
 	}
 	return err
 }

@@ -72,10 +72,10 @@ func (q *request) admitQuota(p *sim.Proc, obj, old api.Object) error {
 
 // withoutReplacedUsage returns the quota minus the usage of Request.Replaces, the existing object that a dry-run create would replace.
 func (q *request) withoutReplacedUsage(resourceQuota *corev1.ResourceQuota) *corev1.ResourceQuota {
-	if q.Replaces == nil || !quota.MatchesScopes(resourceQuota, q.Replaces) {
+	if q.QuotaExcludedObject == nil || !quota.MatchesScopes(resourceQuota, q.QuotaExcludedObject) {
 		return resourceQuota
 	}
-	freed := quota.Usage(q.Resource, q.Replaces, q.server.now().Time)
+	freed := quota.Usage(q.Resource, q.QuotaExcludedObject, q.server.now().Time)
 	reduced := resourceQuota.DeepCopy()
 	for name, used := range reduced.Status.Used { // any order: each resource is updated independently
 		used.Sub(freed[name])
@@ -106,7 +106,7 @@ func (q *request) chargeQuotas(p *sim.Proc, charges []quotaCharge, obj api.Objec
 // mayIncreaseUsage reports whether an update may need more of a quota, or move an object into the scope of another quota.
 func (q *request) mayIncreaseUsage(obj, old api.Object) bool {
 	if pod, isPod := obj.(*corev1.Pod); isPod {
-		return q.Subresource == "" && quota.IsTerminating(pod) != quota.IsTerminating(old.(*corev1.Pod))
+		return q.Subresource == "" && quota.InTerminatingScope(pod) != quota.InTerminatingScope(old.(*corev1.Pod))
 	}
 	return q.Subresource == "" && (q.Resource == api.Services || q.Resource == api.PersistentVolumeClaims)
 }
@@ -211,14 +211,14 @@ func (q *request) checkQuota(r *corev1.ResourceQuota, obj api.Object, names []co
 	usage corev1.ResourceList) error {
 	if pod, ok := obj.(*corev1.Pod); ok {
 		if missing := quota.UnspecifiedRequiredResources(pod, names); len(missing) > 0 {
-			return q.forbidden("failed quota: %s: must specify %s", r.Name, strings.Join(missing, "; "))
+			return q.forbiddenError("failed quota: %s: must specify %s", r.Name, strings.Join(missing, "; "))
 		}
 	}
 	var over []corev1.ResourceName
 	for _, name := range names {
 		used, counted := r.Status.Used[name]
 		if !counted {
-			return q.forbidden("status unknown for quota: %s, resources: %s", r.Name, strings.Trim(fmt.Sprint(names), "[]"))
+			return q.forbiddenError("status unknown for quota: %s, resources: %s", r.Name, strings.Trim(fmt.Sprint(names), "[]"))
 		}
 		more := usage[name]
 		used.Add(more)
@@ -229,6 +229,6 @@ func (q *request) checkQuota(r *corev1.ResourceQuota, obj api.Object, names []co
 	if len(over) == 0 {
 		return nil
 	}
-	return q.forbidden("exceeded quota: %s, requested: %s, used: %s, limited: %s", r.Name, quota.FormatResources(usage, over),
+	return q.forbiddenError("exceeded quota: %s, requested: %s, used: %s, limited: %s", r.Name, quota.FormatResources(usage, over),
 		quota.FormatResources(r.Status.Used, over), quota.FormatResources(r.Status.Hard, over))
 }

@@ -144,7 +144,8 @@ func rbacActionOf(r *api.Request) rbacAction {
 	}
 	if r.Resource.Namespaced {
 		a.namespace = r.Namespace
-	} else if r.Resource == api.Namespaces { // A Namespace counts as its own namespace, because its URL also starts with namespaces/NAME (RequestInfoFactory).
+	} else if r.Resource == api.Namespaces {
+		// A Namespace counts as its own namespace, because its URL also starts with namespaces/NAME (RequestInfoFactory).
 		a.namespace = a.name
 	}
 	// a metadata.name selector narrows the request to one object

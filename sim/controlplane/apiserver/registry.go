@@ -198,7 +198,7 @@ func (q *request) updateObject(p *sim.Proc) (*api.Response, error) {
 	q.afterUpdate(stored, old)
 	q.recordFieldOwnership(o, stored)
 	q.reportUnmodeledParts(stored, old)
-	if isRBACResource(q.Resource) && !grantsTheSame(stored, old) {
+	if isRBACResource(q.Resource) && !sameRulesOrSubjects(stored, old) {
 		q.noteChangeToDefaultRole()
 	}
 	if stored.GetGeneration() != old.GetGeneration() || q.Resource == api.Services {
@@ -265,7 +265,7 @@ func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 	}
 	// for a patch, validation catches a changed UID instead
 	if q.Verb == api.Update && next.GetUID() != "" && next.GetUID() != existing.GetUID() {
-		return q.conflictError(uidMismatch(next.GetUID(), existing.GetUID()))
+		return q.conflictError(uidMismatchMessage(next.GetUID(), existing.GetUID()))
 	}
 	if err := q.normalize(next, existing); err != nil {
 		return err
@@ -305,7 +305,7 @@ func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 		}
 	}
 	if q.Subresource == "" {
-		if err := q.admitValidUpdate(next, existing); err != nil {
+		if err := q.admitUpdateAfterValidation(next, existing); err != nil {
 			return err
 		}
 	}
@@ -332,7 +332,7 @@ func (q *request) conflictError(why string) error {
 	return apierrors.NewConflict(q.Resource.GroupResource(), q.Name, fmt.Errorf("%s", why))
 }
 
-func uidMismatch(wanted, is types.UID) string {
+func uidMismatchMessage(wanted, is types.UID) string {
 	return fmt.Sprintf("Precondition failed: UID in precondition: %v, UID in object meta: %v", wanted, is)
 }
 
@@ -361,15 +361,15 @@ func (q *request) checkPreconditions(obj api.Object) error {
 		return nil
 	}
 	if uid := q.Preconditions.UID; uid != nil && *uid != obj.GetUID() {
-		return q.conflictError(uidMismatch(*uid, obj.GetUID()))
+		return q.conflictError(uidMismatchMessage(*uid, obj.GetUID()))
 	}
 	if version := q.Preconditions.ResourceVersion; version != nil && *version != obj.GetResourceVersion() {
-		return q.conflictError(versionMismatch(*version, obj.GetResourceVersion()))
+		return q.conflictError(versionMismatchMessage(*version, obj.GetResourceVersion()))
 	}
 	return nil
 }
 
-func versionMismatch(wanted, actual string) string {
+func versionMismatchMessage(wanted, actual string) string {
 	return fmt.Sprintf("Precondition failed: ResourceVersion in precondition: %v, ResourceVersion in object meta: %v", wanted, actual)
 }
 

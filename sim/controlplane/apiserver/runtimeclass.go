@@ -29,7 +29,7 @@ func (q *request) applyRuntimeClass(pod *corev1.Pod) error {
 	class := classes[i].(*nodev1.RuntimeClass)
 	if class.Overhead != nil {
 		if len(pod.Spec.Overhead) > 0 && !equality.Semantic.DeepEqual(class.Overhead.PodFixed, pod.Spec.Overhead) {
-			return q.forbidden("pod rejected: Pod's Overhead doesn't match RuntimeClass's defined Overhead")
+			return q.forbiddenError("pod rejected: Pod's Overhead doesn't match RuntimeClass's defined Overhead")
 		}
 		pod.Spec.Overhead = class.Overhead.PodFixed.DeepCopy()
 	}
@@ -39,7 +39,7 @@ func (q *request) applyRuntimeClass(pod *corev1.Pod) error {
 	for _, key := range slices.Sorted(maps.Keys(class.Scheduling.NodeSelector)) {
 		required := class.Scheduling.NodeSelector[key]
 		if own, isSet := pod.Spec.NodeSelector[key]; isSet && own != required {
-			return q.forbidden("conflict: runtimeClass.scheduling.nodeSelector[%s] = %s; pod.spec.nodeSelector[%[1]s] = %[3]s", key, required, own)
+			return q.forbiddenError("conflict: runtimeClass.scheduling.nodeSelector[%s] = %s; pod.spec.nodeSelector[%[1]s] = %[3]s", key, required, own)
 		}
 	}
 	pod.Spec.NodeSelector = labels.Merge(pod.Spec.NodeSelector, class.Scheduling.NodeSelector)

@@ -41,19 +41,19 @@ type Server struct {
 
 	credentials
 	// The trace event of each client machine's last rejection of the serving certificate; removed once the problem is fixed.
-	openRejections      map[string]sim.EventID
-	initialCert         hardware.Certificates         // the serving certificate with which the server started
-	certExpired         bool                          // clients reject the serving certificate because it has expired
-	certRejections      map[certRejection]sim.EventID // the trace events about rejected certificates
-	observableState     *ObservableState
-	encodedOwnEndpoints []byte // the encoded Endpoints object that renewLeaseKey writes
+	unrepairedCertRejections map[string]sim.EventID
+	initialCert              hardware.Certificates         // the serving certificate with which the server started
+	certExpired              bool                          // clients reject the serving certificate because it has expired
+	certRejections           map[certRejection]sim.EventID // the trace events about rejected certificates
+	observableState          *ObservableState
+	encodedOwnEndpoints      []byte // the encoded Endpoints object that renewLeaseKey writes
 
 	http                  *hardware.Server
 	serving               bool
 	callsAwaitingStartup  []*hardware.Call // requests that arrived after the port opened but before serving began
 	inflightRequestCount  int              // number of requests in progress, excluding watches
 	requestsDrainedSignal sim.Signal
-	directWatchCount      int // the open watches that bypass the watch cache
+	uncachedWatchCount    int // the open watches that bypass the watch cache
 
 	etcd                  etcdClient // client for non-resource keys, used for compaction and endpoint leases
 	etcdClusterID         uint64     // ID of the etcd cluster that last responded
@@ -67,7 +67,7 @@ type Server struct {
 	quotaLocks            namespaceLocks
 	cachedTokenProjection *corev1.ProjectedVolumeSource // cached result of serviceAccountTokenProjection
 	endpointReconciler    endpointReconciler
-	webhooks              webhookConnectionPool
+	webhookConnections    webhookConnectionPool
 	kubeletTransport      *hardware.Transport // transport to kubelets, created on first use
 
 	etcdHealth, etcdReadiness    *etcdCheck

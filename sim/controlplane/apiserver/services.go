@@ -186,7 +186,7 @@ func (q *request) allocateClusterIP(p *sim.Proc, svc *corev1.Service) (string, e
 			if p.Now() >= q.deadline {
 				return "", q.timeoutError()
 			}
-		case q.server.release.IPAllocationErrorInvalid:
+		case q.server.release.IPAllocationFailsAsInvalid:
 			return "", q.invalidServiceField(svc, field.NewPath("spec", "clusterIPs"), svc.Spec.ClusterIPs, "failed to allocate IP: "+err.Error())
 		default:
 			return "", apierrors.NewInternalError(fmt.Errorf("failed to allocate a serviceIP: %w", err))
@@ -349,7 +349,7 @@ func (q *request) updateServiceAllocations(p *sim.Proc, next, old *corev1.Servic
 		next.Spec.IPFamilyPolicy = old.Spec.IPFamilyPolicy
 	}
 	api.KeepNodePorts(next, old)
-	if next.Spec.ClusterIP != "" && len(validation.ClusterIPs(next)) > 0 {
+	if next.Spec.ClusterIP != "" && len(validation.ValidateClusterIPs(next)) > 0 {
 		return nil // invalid cluster IPs are reported later, by validation
 	}
 	if old.Spec.Type == corev1.ServiceTypeExternalName {

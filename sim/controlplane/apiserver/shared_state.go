@@ -33,10 +33,10 @@ type SharedState struct {
 	webhookNotices      map[types.UID]string
 	changedDefaultRoles map[string]bool // the names of the default roles whose rules or binding a user has changed
 
-	servingPeriods []*servingPeriod // every server that has served requests, oldest first
-	keyChanged     bool             // the servers' token verification keys have differed at some point
-	// OnKeyChange, if set, is called whenever a server starts serving after the keys that verify service account tokens have changed.
-	OnKeyChange func()
+	servingPeriods  []*servingPeriod // every server that has served requests, oldest first
+	tokenKeyChanged bool             // the servers' token verification keys have differed at some point
+	// OnTokenKeyChange, if set, is called whenever a server starts serving after the keys that verify service account tokens have changed.
+	OnTokenKeyChange func()
 	// OnEtcdUpdate, if set, is called whenever a server receives a list or watch events from etcd, either for the resource's watch cache or,
 	// if it has none, for a client.
 	OnEtcdUpdate func(*api.Resource)

@@ -15,11 +15,11 @@ const maxChangeLogLength = 1024
 
 // sharedWatches is the state that all subscribers of one watch cache share.
 type sharedWatches struct {
-	cache    *watchCache
-	snapshot *api.Snapshot // the contents of the cache
-	log      api.ChangeLog
-	latest   api.Change    // the most recent change
-	notified []*subscriber // the subscribers that are sent each change; those whose events are elided are not listed
+	cache               *watchCache
+	snapshot            *api.Snapshot // the contents of the cache
+	log                 api.ChangeLog
+	latest              api.Change    // the most recent change
+	subscribersToNotify []*subscriber // the subscribers that are sent each change; those whose events are elided are not listed
 }
 
 // subscriber is the server side of a watch with a subscription.
@@ -27,9 +27,10 @@ type subscriber struct {
 	*api.Subscription
 	watcher *watcher
 	shared  *sharedWatches
-	// compared is set once the client's cache has been compared with the server's, and inSync if they matched. They differ if the client has
-	// missed changes, as after a restore of etcd. Such a client gets ordinary events, so that its cache stays stale, as a real one would.
-	compared, inSync bool
+	// cacheCompared is set once the client's cache has been compared with the server's, and cacheInSync if they matched. They differ if the
+	// client has missed changes, as after a restore of etcd. Such a client gets ordinary events, so that its cache stays stale, as a real one
+	// would.
+	cacheCompared, cacheInSync bool
 }
 
 // sharedWatchesFor returns the cache's shared state, which is created for the first subscriber.
@@ -55,7 +56,7 @@ func (f *sharedWatches) subscribe(w *watcher, subscription *api.Subscription) er
 	}
 	s := &subscriber{Subscription: subscription, watcher: w, shared: f}
 	w.subscriber = s
-	f.notified = append(f.notified, s)
+	f.subscribersToNotify = append(f.subscribersToNotify, s)
 	if len(missed) == 0 {
 		return nil
 	}
@@ -117,11 +118,11 @@ func (f *sharedWatches) dispatch(ev *cacheEvent) {
 		f.snapshot = f.snapshot.With(c.decodeReusingPrevious(ev.current, ev.previous))
 	}
 	if len(f.log.Changes) == maxChangeLogLength {
-		f.emptyLog()
+		f.flushChangeLog()
 	}
 	event := f.eventWithSnapshot(ev)
-	stillNotified := f.notified[:0]
-	for _, s := range f.notified {
+	stillNotified := f.subscribersToNotify[:0]
+	for _, s := range f.subscribersToNotify {
 		w := s.watcher
 		switch {
 		case w.closed:
@@ -133,7 +134,7 @@ func (f *sharedWatches) dispatch(ev *cacheEvent) {
 			w.deliver(ev)
 		case w.clientCall.TryElideMessages(s):
 			s.Log = &f.log
-			s.Read = len(f.log.Changes)
+			s.ChangesRead = len(f.log.Changes)
 			continue
 		default:
 			w.send(event)
@@ -144,18 +145,18 @@ func (f *sharedWatches) dispatch(ev *cacheEvent) {
 			stillNotified = append(stillNotified, s)
 		}
 	}
-	clear(f.notified[len(stillNotified):])
-	f.notified = stillNotified
+	clear(f.subscribersToNotify[len(stillNotified):])
+	f.subscribersToNotify = stillNotified
 	f.latest = api.Change{At: c.server.kernel.Now(), Revision: ev.revision, Snapshot: f.snapshot}
 	f.log.Changes = append(f.log.Changes, f.latest)
 }
 
-// emptyLog makes all subscribers catch up with the change log, and then empties it.
-func (f *sharedWatches) emptyLog() {
+// flushChangeLog makes all subscribers catch up with the change log, and then empties it.
+func (f *sharedWatches) flushChangeLog() {
 	for w := f.cache.watchers.all.first; w != nil; w = w.listLinks[allWatchersListIndex].next {
 		if s := w.subscriber; s != nil && s.Log != nil {
 			s.CatchUp()
-			s.Read = 0
+			s.ChangesRead = 0
 		}
 	}
 	clear(f.log.Changes)
@@ -165,11 +166,11 @@ func (f *sharedWatches) emptyLog() {
 // isInSync reports whether the client has the same objects as the server. checksum is that of the server's cache before the change
 // that is about to be sent. Only the first call compares, because afterward both sides apply the same changes.
 func (s *subscriber) isInSync(checksum uint64) bool {
-	if !s.compared {
-		s.compared = true
-		s.inSync = s.Checksum == checksum
+	if !s.cacheCompared {
+		s.cacheCompared = true
+		s.cacheInSync = s.Checksum == checksum
 	}
-	return s.inSync
+	return s.cacheInSync
 }
 
 // LastElidedAt implements hardware.MessageElider.
@@ -178,14 +179,14 @@ func (s *subscriber) LastElidedAt() sim.Time { return s.shared.latest.At }
 // ResumeMessages implements hardware.MessageElider.
 func (s *subscriber) ResumeMessages() {
 	s.detachFromChangeLog()
-	s.shared.notified = append(s.shared.notified, s)
+	s.shared.subscribersToNotify = append(s.shared.subscribersToNotify, s)
 }
 
 // detachFromChangeLog makes the client read the changes whose events were not sent, and then detaches it from the change log.
 func (s *subscriber) detachFromChangeLog() {
 	if s.Log != nil {
 		s.accountForElidedEvents()
-		s.Settle()
+		s.BeforeEventsResume()
 		s.Log = nil
 	}
 }

@@ -77,7 +77,7 @@ type writeTxn struct {
 func (t *writeTxn) buildRequest(w *etcdKeyWrite) *raft.TxnRequest {
 	t.compare[0] = raft.Compare{Result: raft.CompareEqual, Target: raft.CompareMod, Key: w.key, Number: w.expectedModRevision}
 	if w.value != nil {
-		t.put = raft.PutRequest{Key: w.key, Value: w.value, Lease: w.lease, Unstored: w.managedFieldsSize}
+		t.put = raft.PutRequest{Key: w.key, Value: w.value, Lease: w.lease, UnstoredValueBytes: w.managedFieldsSize}
 		t.success[0].Put = &t.put
 	} else {
 		t.success[0].DeleteRange = &raft.DeleteRangeRequest{Key: w.key}

@@ -170,7 +170,7 @@ func (c *watchCache) onReady(fn func()) {
 func (c *watchCache) watch() {
 	prefix := c.resource.EtcdPrefix
 	c.client.Watch(&raft.WatchRequest{Key: []byte(prefix), RangeEnd: prefixEnd(prefix), StartRevision: c.revision + 1,
-		ProgressNotify: true, RareProgress: true, RequireLeader: c.server.release.WatchesRequireEtcdLeader}, c.onResponse)
+		ProgressNotify: true, ThrottleProgress: true, RequireLeader: c.server.release.WatchesRequireEtcdLeader}, c.onResponse)
 }
 
 func (c *watchCache) onResponse(resp *raft.WatchResponse) {

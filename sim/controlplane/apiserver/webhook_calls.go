@@ -98,7 +98,7 @@ func (s *Server) webhookCallError(w *webhook, within time.Duration, err error) e
 
 // postAdmissionReview sends an admission review to a webhook and waits for the response.
 func (s *Server) postAdmissionReview(p *sim.Proc, w *webhook, within time.Duration) (err error) {
-	c, at := &s.webhooks, w.url()
+	c, at := &s.webhookConnections, w.url()
 	if c.idleConnections == nil {
 		c.idleConnections = map[string][]idleConnection{}
 	}

@@ -49,7 +49,7 @@ type attachDetachController struct {
 	// by pod UID: pods that got a Multi-Attach error, and the trace event of the delayed detach
 	multiAttachCauseByPod map[string]sim.EventID
 	// nodes that have sent no heartbeat since a running pod with a claim was force-deleted from them
-	awaitingHeartbeat map[string]bool
+	nodesAwaitingHeartbeat map[string]bool
 	// the volumes whose pods the kubelet of a NotReady node has stopped, by node name and then volume name
 	unmounts map[string]map[string]unmountState
 }
@@ -70,7 +70,7 @@ func newAttachDetachController(m *manager) *attachDetachController {
 		queue:       controlplane.NewWorkQueue[string](m.scope, limits),
 		events:      m.recorder("attachdetach-controller"), detachRequestedAt: map[string]sim.Time{},
 		multiAttachCauseByPod: map[string]sim.EventID{}, delayedDetachEventIDs: map[string]sim.EventID{},
-		awaitingHeartbeat: map[string]bool{}, podsByClaim: podNamesByClaim{}, unmounts: map[string]map[string]unmountState{}}
+		nodesAwaitingHeartbeat: map[string]bool{}, podsByClaim: podNamesByClaim{}, unmounts: map[string]map[string]unmountState{}}
 	m.pods.AddDeltaCallback(c.podsByClaim.update)
 	c.attachmentsByVolume = c.attachments.AddIndex(func(a *storagev1.VolumeAttachment) string {
 		if a.Spec.Source.PersistentVolumeName == nil {
@@ -87,7 +87,7 @@ func newAttachDetachController(m *manager) *attachDetachController {
 			delete(c.multiAttachCauseByPod, string(pod.UID))
 			// The pod was deleted before its kubelet stopped it, so its volumes may still be mounted.
 			if _, exists := c.nodes.GetByName("", pod.Spec.NodeName); exists && c.usesClaim(pod, "") {
-				c.awaitingHeartbeat[pod.Spec.NodeName] = true
+				c.nodesAwaitingHeartbeat[pod.Spec.NodeName] = true
 			}
 			c.podChanged(pod)
 		}})
@@ -123,7 +123,7 @@ func (c *attachDetachController) run() {
 }
 
 func (c *attachDetachController) nodeChanged(old, node *corev1.Node) {
-	if c.awaitingHeartbeat[node.Name] || len(c.unmounts[node.Name]) > 0 {
+	if c.nodesAwaitingHeartbeat[node.Name] || len(c.unmounts[node.Name]) > 0 {
 		before, after := nodeCondition(old, corev1.NodeReady), nodeCondition(node, corev1.NodeReady)
 		if after != nil && (before == nil || !before.LastHeartbeatTime.Equal(&after.LastHeartbeatTime)) {
 			c.heartbeatReceived(node.Name)
@@ -170,8 +170,8 @@ func (c *attachDetachController) heartbeatReceived(node string) {
 // stopAwaitingHeartbeat requeues the volumes of a node whose detaches were waiting for a heartbeat. It is called when the node has sent
 // one or was deleted.
 func (c *attachDetachController) stopAwaitingHeartbeat(node string) {
-	if c.awaitingHeartbeat[node] {
-		delete(c.awaitingHeartbeat, node)
+	if c.nodesAwaitingHeartbeat[node] {
+		delete(c.nodesAwaitingHeartbeat, node)
 		c.enqueueVolumesOf(node)
 	}
 }
@@ -371,7 +371,7 @@ func (c *attachDetachController) mayDetach(volume string, a *storagev1.VolumeAtt
 		return true
 	}
 	if exists && isNodeReady(node) {
-		return !c.awaitingHeartbeat[node.Name]
+		return !c.nodesAwaitingHeartbeat[node.Name]
 	}
 	state, isUnmounted := c.unmounts[a.Spec.NodeName][volume]
 	if state == unmountReported {

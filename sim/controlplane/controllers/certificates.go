@@ -51,7 +51,7 @@ func newCertificateSigner(m *manager) *certificateSigner {
 }
 
 func (c *certificateSigner) run() {
-	if c.options.Signer.Loaded() == nil { // the controller is disabled without a signing certificate (app/certificates.go)
+	if c.options.ClusterSigningCA.Loaded() == nil { // the controller is disabled without a signing certificate (app/certificates.go)
 		return
 	}
 	c.whenSynced("csr-signing", func(*sim.Proc) { c.queue.RunRetrying("csr-signing", 5, 0, c.sync) }, c.requests)
@@ -80,8 +80,8 @@ func (c *certificateSigner) sync(p *sim.Proc, name string) error {
 		if err != nil {
 			return fmt.Errorf("unable to parse csr %q: %w", name, err)
 		}
-		_, _ = c.options.Signer.Load(c.process) // the signer keeps its CA if the files have become invalid
-		authority := c.options.Signer.Loaded()[0]
+		_, _ = c.options.ClusterSigningCA.Load(c.process) // the signer keeps its CA if the files have become invalid
+		authority := c.options.ClusterSigningCA.Loaded()[0]
 		certificate.NotBefore = c.wallClockNow().Add(-5 * time.Minute) // backdated, as in signer.go
 		certificate.NotAfter = c.wallClockNow().Add(c.certDuration(r)).Truncate(time.Second)
 		if slices.Contains(r.Spec.Usages, certificatesv1.UsageServerAuth) {

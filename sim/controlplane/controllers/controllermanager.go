@@ -45,13 +45,13 @@ type manager struct {
 	daemonSets  *controlplane.Informer[*appsv1.DaemonSet]
 	rsByOwner   *controlplane.Index[*appsv1.ReplicaSet]
 
-	taintWrites map[string]sim.EventID // by node, the last observed write that changed its evictingTaints; for tracing only
+	lastTaintWriteByNode map[string]sim.EventID // by node, the last observed write that changed its evictingTaints; for tracing only
 }
 
 // sharedInformers holds the informers of a process, which use a separate client.
 type sharedInformers struct {
 	client          api.Client
-	byType          map[*api.Resource]any
+	byResource      map[*api.Resource]any
 	inCreationOrder []startableInformer
 }
 
@@ -89,7 +89,7 @@ func Main(p *hardware.Process, argv []string, version string, deleteLast func(*c
 		return
 	}
 	options := newOptions(release)
-	options.deleteLast = deleteLast
+	options.shouldDeleteLast = deleteLast
 	flags := options.flags(release)
 	if !flags.ParseOrExit(p, argv) {
 		return
@@ -211,7 +211,7 @@ func runWithLeaderElection(p *sim.Proc, m *manager, view *ObservableState) {
 
 func newManager(p *hardware.Process, client api.Client, release *api.Release, options *Options) *manager {
 	m := &manager{process: p, kernel: p.Kernel(), scope: client.Scope(), client: client, release: release,
-		options: options, sharedInformers: &sharedInformers{client: client, byType: map[*api.Resource]any{}}}
+		options: options, sharedInformers: &sharedInformers{client: client, byResource: map[*api.Resource]any{}}}
 	if !release.WatchListClient {
 		m.sharedInformers.client = controlplane.WithRateLimit(client, options.RateLimit)
 	}
@@ -229,11 +229,11 @@ func newManager(p *hardware.Process, client api.Client, release *api.Release, op
 
 // informerFor returns the shared informer for resource, creating it on first use.
 func informerFor[T api.Object](m *manager, resource *api.Resource) *controlplane.Informer[T] {
-	if inf, ok := m.sharedInformers.byType[resource].(*controlplane.Informer[T]); ok {
+	if inf, ok := m.sharedInformers.byResource[resource].(*controlplane.Informer[T]); ok {
 		return inf
 	}
 	inf := controlplane.NewInformer[T](m.sharedInformers.client, controlplane.InformerConfig{Resource: resource})
-	m.sharedInformers.byType[resource] = inf
+	m.sharedInformers.byResource[resource] = inf
 	m.sharedInformers.inCreationOrder = append(m.sharedInformers.inCreationOrder, inf)
 	return inf
 }
@@ -291,17 +291,17 @@ func (m *manager) setTraceCause(obj api.Object) {
 	m.kernel.SetCause(api.TraceEventOfWrite(m.kernel, obj))
 }
 
-// trackTaintWrites keeps m.taintWrites up to date. It must be called before any controller adds its handlers.
+// trackTaintWrites keeps m.lastTaintWriteByNode up to date. It must be called before any controller adds its handlers.
 func (m *manager) trackTaintWrites() {
-	m.taintWrites = map[string]sim.EventID{}
+	m.lastTaintWriteByNode = map[string]sim.EventID{}
 	m.nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{
 		OnUpdate: func(old, node *corev1.Node) {
 			isSame := func(a, b corev1.Taint) bool { return a.MatchTaint(&b) && a.Value == b.Value }
 			if !slices.EqualFunc(evictingTaints(old), evictingTaints(node), isSame) {
-				m.taintWrites[node.Name] = api.TraceEventOfWrite(m.kernel, node)
+				m.lastTaintWriteByNode[node.Name] = api.TraceEventOfWrite(m.kernel, node)
 			}
 		},
-		OnDelete: func(node *corev1.Node, _ bool) { delete(m.taintWrites, node.Name) },
+		OnDelete: func(node *corev1.Node, _ bool) { delete(m.lastTaintWriteByNode, node.Name) },
 	})
 }
 
@@ -315,7 +315,7 @@ func evictingTaints(node *corev1.Node) []corev1.Taint {
 // lastTaintWrite returns the trace event of the write that last changed a node's evictingTaints. If that is unknown, it returns the
 // node's last write.
 func (m *manager) lastTaintWrite(node *corev1.Node) sim.EventID {
-	return cmp.Or(m.taintWrites[node.Name], api.TraceEventOfWrite(m.kernel, node))
+	return cmp.Or(m.lastTaintWriteByNode[node.Name], api.TraceEventOfWrite(m.kernel, node))
 }
 
 // emitTraceEvent emits a trace event and makes it the current cause.

@@ -32,10 +32,11 @@ func (m *manager) loadCredentials() (err error) {
 			return fmt.Errorf("error parsing root-ca-file at %s: %w", o.RootCAFile, err)
 		}
 	}
-	if o.Signer.CertFile != "" && o.Signer.KeyFile != "" && o.isControllerEnabled("certificatesigningrequest-signing-controller csrsigning") {
-		if err := controlplane.LoadKeyPair(m.process, "csr-controller", &o.Signer); err != nil {
+	if o.ClusterSigningCA.CertFile != "" && o.ClusterSigningCA.KeyFile != "" &&
+		o.isControllerEnabled("certificatesigningrequest-signing-controller csrsigning") {
+		if err := controlplane.LoadKeyPair(m.process, "csr-controller", &o.ClusterSigningCA); err != nil {
 			return fmt.Errorf("failed to start kubernetes.io/kubelet-serving certificate controller: error reading CA cert file %q: %w",
-				o.Signer.CertFile, err)
+				o.ClusterSigningCA.CertFile, err)
 		}
 	}
 	return nil

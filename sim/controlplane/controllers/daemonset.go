@@ -389,7 +389,7 @@ func (dsc *daemonSetController) excessPods(ds *appsv1.DaemonSet, node string, po
 		switch {
 		case pod.DeletionTimestamp != nil:
 		case pod.Status.Phase == corev1.PodFailed:
-			if wait := dsc.failedBackoff(ds, node); wait > 0 {
+			if wait := dsc.nextFailedPodDelay(ds, node); wait > 0 {
 				dsc.queue.AddAfter(api.KeyOf(ds), wait)
 				continue
 			}
@@ -434,9 +434,9 @@ func (dsc *daemonSetController) takeUnreplacedFailure(ds *appsv1.DaemonSet, node
 	return failure
 }
 
-// failedBackoff returns how long to wait before replacing a failed pod on node. If the pod can be replaced now, it
+// nextFailedPodDelay returns how long to wait before replacing a failed pod on node. If the pod can be replaced now, it
 // returns 0 and doubles the backoff.
-func (dsc *daemonSetController) failedBackoff(ds *appsv1.DaemonSet, node string) time.Duration {
+func (dsc *daemonSetController) nextFailedPodDelay(ds *appsv1.DaemonSet, node string) time.Duration {
 	key := failedPodBackoffKey(ds, node)
 	now := dsc.kernel.Now()
 	b := dsc.failedPodBackoffs[key]
@@ -501,7 +501,7 @@ func (dsc *daemonSetController) syncNodes(p *sim.Proc, ds *appsv1.DaemonSet, vic
 // newPodForNode builds the daemon pod for node. The pod is pinned by node affinity and left to the scheduler, except in old
 // releases, where it is bound directly.
 func (dsc *daemonSetController) newPodForNode(ds *appsv1.DaemonSet, node, hash string) *corev1.Pod {
-	pod := dsc.podControl.fromTemplate(&ds.Spec.Template, ds, ownerReference(ds))
+	pod := dsc.podControl.podFromTemplate(&ds.Spec.Template, ds, ownerReference(ds))
 	if pod.Labels == nil {
 		pod.Labels = map[string]string{}
 	}

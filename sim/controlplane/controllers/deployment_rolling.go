@@ -55,7 +55,7 @@ func (r *rollout) reconcileNewReplicaSet(p *sim.Proc) (bool, error) {
 	case size > r.replicas():
 		return r.scaleReplicaSet(p, r.newReplicaSet, r.replicas(), false)
 	}
-	return r.scaleReplicaSet(p, r.newReplicaSet, r.newReplicas(r.oldReplicaSets, size), false)
+	return r.scaleReplicaSet(p, r.newReplicaSet, r.newReplicaSetTargetSize(r.oldReplicaSets, size), false)
 }
 
 // reconcileOldReplicaSets scales down the old ReplicaSets. Unhealthy replicas are removed first, because that does not reduce

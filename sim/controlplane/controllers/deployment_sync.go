@@ -230,7 +230,7 @@ func (r *rollout) createNewReplicaSet(p *sim.Proc, revision int64) error {
 			OwnerReferences: []metav1.OwnerReference{*ownerReference(r.deployment)}, Labels: template.Labels},
 		Spec: appsv1.ReplicaSetSpec{MinReadySeconds: r.deployment.Spec.MinReadySeconds, Selector: selector, Template: template},
 	}
-	count := r.newReplicas(r.oldReplicaSets, 0)
+	count := r.newReplicaSetTargetSize(r.oldReplicaSets, 0)
 	rs.Spec.Replicas = &count
 	r.annotateReplicaSet(rs, revision, false)
 	created, err := api.CreateObject(p, r.client, rs)
@@ -296,8 +296,8 @@ func withTemplateHashLabel(set map[string]string, hash string) map[string]string
 	return with
 }
 
-// newReplicas returns how many replicas the new ReplicaSet may have, given its current size and the old ReplicaSets.
-func (r *rollout) newReplicas(old []*appsv1.ReplicaSet, current int32) int32 {
+// newReplicaSetTargetSize returns how many replicas the new ReplicaSet may have, given its current size and the old ReplicaSets.
+func (r *rollout) newReplicaSetTargetSize(old []*appsv1.ReplicaSet, current int32) int32 {
 	if r.deployment.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {
 		return r.replicas()
 	}

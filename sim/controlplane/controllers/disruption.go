@@ -149,7 +149,7 @@ func (dc *disruptionController) isHealthy(pod *corev1.Pod) bool {
 }
 
 func (dc *disruptionController) trySync(p *sim.Proc, budget *policyv1.PodDisruptionBudget) error {
-	counts := dc.podCounts.of(budget)
+	counts := dc.podCounts.countsFor(budget)
 	if counts.selected == 0 {
 		dc.recordEvent(budget, corev1.EventTypeNormal, "NoPods", "No matching pods found")
 	}

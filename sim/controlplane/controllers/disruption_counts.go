@@ -38,8 +38,8 @@ func newPDBPodCounters(podsOf func(*policyv1.PodDisruptionBudget) []*corev1.Pod,
 	return &pdbPodCounters{podsOf: podsOf, isHealthy: isHealthy, byPDB: map[api.Key]*pdbPodCounts{}}
 }
 
-// of returns the counts of a PDB. It lists the pods only if the PDB or its selector is new.
-func (cs *pdbPodCounters) of(budget *policyv1.PodDisruptionBudget) *pdbPodCounts {
+// countsFor returns the counts of a PDB. It lists the pods only if the PDB or its selector is new.
+func (cs *pdbPodCounters) countsFor(budget *policyv1.PodDisruptionBudget) *pdbPodCounts {
 	key := api.KeyOf(budget)
 	if counts := cs.byPDB[key]; counts != nil && reflect.DeepEqual(counts.selector, budget.Spec.Selector) {
 		return counts

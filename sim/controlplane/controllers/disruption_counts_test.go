@@ -46,7 +46,7 @@ func TestPDBPodCountsMatchAFullRecount(t *testing.T) {
 				counters.update(pods[i], -1)
 			}
 			pods[i] = pod
-			requireCountsOf(t, podsOf(budget), counters.of(budget))
+			requireCountsOf(t, podsOf(budget), counters.countsFor(budget))
 		}
 		counters.forget(api.KeyOf(budget))
 		require.True(t, counters.bySelector.Empty())

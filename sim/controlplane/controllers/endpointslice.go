@@ -49,19 +49,19 @@ type endpointSliceController struct {
 	reconciler endpointslice.Reconciler
 	events     *controlplane.EventRecorder
 
-	nodeChanges int                         // number of Node changes that affect endpoints; see countNodeChanges
-	lastSyncs   map[api.Key]sliceSyncInputs // for each Service, the inputs at the end of its last complete sync
+	nodeChangeCount int                         // number of Node changes that affect endpoints; see countNodeChanges
+	lastSyncs       map[api.Key]sliceSyncInputs // for each Service, the inputs at the end of its last complete sync
 }
 
 // sliceSyncInputs identifies the versions of the Nodes and EndpointSlices that a Service's sync reads. If they are unchanged since the
 // last sync, only the changed pods need to be reconciled; otherwise all pods are.
 type sliceSyncInputs struct {
-	nodeChanges   int
-	sliceVersions map[string]string // resource versions by slice name
+	nodeChangeCount int
+	sliceVersions   map[string]string // resource versions by slice name
 }
 
 func (c *endpointSliceController) currentInputs(existing []*discoveryv1.EndpointSlice) sliceSyncInputs {
-	in := sliceSyncInputs{nodeChanges: c.nodeChanges, sliceVersions: make(map[string]string, len(existing))}
+	in := sliceSyncInputs{nodeChangeCount: c.nodeChangeCount, sliceVersions: make(map[string]string, len(existing))}
 	in.setVersions(existing)
 	return in
 }
@@ -73,7 +73,7 @@ func (in sliceSyncInputs) setVersions(list []*discoveryv1.EndpointSlice) {
 }
 
 func (in sliceSyncInputs) equal(other sliceSyncInputs) bool {
-	return in.nodeChanges == other.nodeChanges && maps.Equal(in.sliceVersions, other.sliceVersions)
+	return in.nodeChangeCount == other.nodeChangeCount && maps.Equal(in.sliceVersions, other.sliceVersions)
 }
 
 func newEndpointSliceController(m *manager, sp *servicePodTracker) *endpointSliceController {
@@ -101,15 +101,15 @@ func (c *endpointSliceController) countNodeChanges() {
 	c.nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{
 		OnAdd: func(node *corev1.Node) {
 			if node.Labels[corev1.LabelTopologyZone] != "" {
-				c.nodeChanges++
+				c.nodeChangeCount++
 			}
 		},
 		OnUpdate: func(old, node *corev1.Node) {
 			if old.Labels[corev1.LabelTopologyZone] != node.Labels[corev1.LabelTopologyZone] {
-				c.nodeChanges++
+				c.nodeChangeCount++
 			}
 		},
-		OnDelete: func(*corev1.Node, bool) { c.nodeChanges++ },
+		OnDelete: func(*corev1.Node, bool) { c.nodeChangeCount++ },
 	})
 }
 

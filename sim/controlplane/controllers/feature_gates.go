@@ -23,7 +23,7 @@ func newFeatureGates(release *api.Release) *featureGates {
 	}{
 		{"TaintBasedEvictions", 11, 17, &release.TaintBasedEvictions},
 		{"NodeDisruptionExclusion", 16, 20, &release.DisruptionExclusionLabel},
-		{"LegacyNodeRoleBehavior", 16, 20, &release.MasterNamesExcluded},
+		{"LegacyNodeRoleBehavior", 16, 20, &release.ZoneHealthIgnoresMasterNames},
 		{"NodeOutOfServiceVolumeDetach", 24, 27, &release.OutOfServiceTaint},
 		{"ControllerManagerReleaseLeaderElectionLockOnExit", 36, api.NewestMinor, &release.ManagerReleasesLock},
 	} {

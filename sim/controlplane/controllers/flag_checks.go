@@ -22,61 +22,61 @@ func (o *Options) addFlagChecks(f *controlplane.Flags, release *api.Release) {
 		Check: func(controlplane.Settings) error { return o.checkControllers(release) }})
 	if release.OnlyExternalCloudProviders {
 		f.AddRules(
-			controlplane.OneOf("cloud-provider", "external", `cloud provider "{}" was specified, but built-in cloud providers are `+
+			controlplane.RequireOneOf("cloud-provider", "external", `cloud provider "{}" was specified, but built-in cloud providers are `+
 				"disabled. Please set --cloud-provider=external and migrate to an external cloud provider"),
-			controlplane.OneOf("cidr-allocator-type", "RangeAllocator", "built-in cloud providers are disabled. The ipam {} is not available"))
+			controlplane.RequireOneOf("cidr-allocator-type", "RangeAllocator", "built-in cloud providers are disabled. The ipam {} is not available"))
 	}
-	f.AddFiles(controlplane.FileFlag{Name: "leader-migration-config", Needs: "enable-leader-migration",
-		Check: controlplane.File(`unable to read leader migration configuration from "{}": {error}`, "", nil)})
-	f.ModelOnly("controllers", func(word string) bool {
+	f.AddFileFlags(controlplane.FileFlag{Name: "leader-migration-config", Needs: "enable-leader-migration",
+		Check: controlplane.NewFileCheck(`unable to read leader migration configuration from "{}": {error}`, "", nil)})
+	f.RestrictModeledValues("controllers", func(word string) bool {
 		name := strings.TrimPrefix(word, "-")
 		return !slices.ContainsFunc(unmodeledControllers, func(k controllerDescriptor) bool { return k.hasName(name) })
 	})
 
 	// ksim assumes the flag values that kubeadm sets.
-	f.Assume("use-service-account-credentials", "true")
-	f.AssumeTogether("allocate-node-cidrs", "cluster-cidr")
-	f.Assume("cluster-cidr", controlplane.PodNetworkCIDR, "")
-	f.Assume("node-cidr-mask-size", "24", "0")
+	f.AssumeValues("use-service-account-credentials", "true")
+	f.AssumeTrueIfOtherGiven("allocate-node-cidrs", "cluster-cidr")
+	f.AssumeValues("cluster-cidr", controlplane.PodNetworkCIDR, "")
+	f.AssumeValues("node-cidr-mask-size", "24", "0")
 
 	// Without a cloud provider, nothing uses the name.
 	f.String("cluster-name", "kubernetes", "")
 	// The controller manager uses the Service IP range only to avoid giving Nodes an overlapping podCIDR.
 	f.String("service-cluster-ip-range", "", "")
-	f.ModelOnly("service-cluster-ip-range", func(cidr string) bool {
+	f.RestrictModeledValues("service-cluster-ip-range", func(cidr string) bool {
 		prefix, err := netip.ParsePrefix(cidr)
 		return err == nil && !prefix.Overlaps(netip.MustParsePrefix(controlplane.PodNetworkCIDR))
 	})
 }
 
-func positive(name string) controlplane.Rule {
-	return controlplane.Between(name, "1", "", name+" must be greater than 0, but got {}")
+func positiveFlagRule(name string) controlplane.Rule {
+	return controlplane.RequireBetween(name, "1", "", name+" must be greater than 0, but got {}")
 }
 
-func betweenOneAnd(name, limit string) []controlplane.Rule {
+func positiveUpToRules(name, limit string) []controlplane.Rule {
 	return []controlplane.Rule{
-		controlplane.Between(name, "1", "", name+" must not be less than 1, but got {}"),
-		controlplane.Between(name, "", limit, name+" must not be more than "+limit+", but got {}"),
+		controlplane.RequireBetween(name, "1", "", name+" must not be less than 1, but got {}"),
+		controlplane.RequireBetween(name, "", limit, name+" must not be more than "+limit+", but got {}"),
 	}
 }
 
 var flagRules = slices.Concat(
 	[]controlplane.Rule{
-		controlplane.Between("attach-detach-reconcile-sync-period", "1s", "",
+		controlplane.RequireBetween("attach-detach-reconcile-sync-period", "1s", "",
 			"duration time must be greater than one second as set via command line option reconcile-sync-loop-period"),
-		positive("concurrent-cron-job-syncs"),
-		positive("concurrent-daemonset-syncs"),
-		positive("concurrent-ephemeralvolume-syncs"),
-		positive("concurrent-horizontal-pod-autoscaler-syncs"),
-		positive("concurrent-job-syncs"),
-		positive("concurrent-statefulset-syncs"),
-		controlplane.Refuse("service-cluster-ip-range", "--service-cluster-ip-range can not contain more than two entries",
+		positiveFlagRule("concurrent-cron-job-syncs"),
+		positiveFlagRule("concurrent-daemonset-syncs"),
+		positiveFlagRule("concurrent-ephemeralvolume-syncs"),
+		positiveFlagRule("concurrent-horizontal-pod-autoscaler-syncs"),
+		positiveFlagRule("concurrent-job-syncs"),
+		positiveFlagRule("concurrent-statefulset-syncs"),
+		controlplane.RejectIf("service-cluster-ip-range", "--service-cluster-ip-range can not contain more than two entries",
 			func(s controlplane.Settings) bool { return len(s.List("service-cluster-ip-range")) > 2 }),
 	},
-	betweenOneAnd("concurrent-service-endpoint-syncs", "50"),
-	betweenOneAnd("max-endpoints-per-slice", "1000"),
-	betweenOneAnd("mirroring-concurrent-service-endpoint-syncs", "50"),
-	betweenOneAnd("mirroring-max-endpoints-per-subset", "1000"))
+	positiveUpToRules("concurrent-service-endpoint-syncs", "50"),
+	positiveUpToRules("max-endpoints-per-slice", "1000"),
+	positiveUpToRules("mirroring-concurrent-service-endpoint-syncs", "50"),
+	positiveUpToRules("mirroring-max-endpoints-per-subset", "1000"))
 
 // checkNodeIPAM returns the node IPAM controller's startup error, or nil. The process exits with it once it becomes the leader.
 func (o *Options) checkNodeIPAM(s controlplane.Settings) error {

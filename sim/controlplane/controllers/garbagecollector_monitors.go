@@ -50,7 +50,7 @@ func (m *gcMonitors) watchBuiltins(gc *garbageCollector) {
 		if resource == api.Events { // Events are ignored (DefaultIgnoredResources in graph_builder.go)
 			continue
 		}
-		shared, ok := gc.sharedInformers.byType[resource].(untypedInformer)
+		shared, ok := gc.sharedInformers.byResource[resource].(untypedInformer)
 		if !ok {
 			shared = informerFor[api.Object](gc.manager, resource)
 		}

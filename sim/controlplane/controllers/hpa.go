@@ -33,18 +33,18 @@ const (
 
 // HPAOptions holds the values of the --horizontal-pod-autoscaler-* flags.
 type HPAOptions struct {
-	SyncPeriod, DownscaleStabilization       time.Duration
-	CPUInitialization, InitialReadinessDelay time.Duration
-	Tolerance                                fixedPointDecimal
-	Workers                                  int
+	SyncPeriod, DownscaleStabilization             time.Duration
+	CPUInitializationPeriod, InitialReadinessDelay time.Duration
+	Tolerance                                      fixedPointDecimal
+	Workers                                        int
 }
 
-// bind declares the flags with their defaults (pkg/controller/podautoscaler/config/v1alpha1/defaults.go).
-func (o *HPAOptions) bind(f *controlplane.Flags) {
+// addFlags declares the flags with their defaults (pkg/controller/podautoscaler/config/v1alpha1/defaults.go).
+func (o *HPAOptions) addFlags(f *controlplane.Flags) {
 	const prefix = "horizontal-pod-autoscaler-"
 	f.DurationVar(&o.SyncPeriod, prefix+"sync-period", 15*time.Second, "")
 	f.DurationVar(&o.DownscaleStabilization, prefix+"downscale-stabilization", 5*time.Minute, "")
-	f.DurationVar(&o.CPUInitialization, prefix+"cpu-initialization-period", 5*time.Minute, "")
+	f.DurationVar(&o.CPUInitializationPeriod, prefix+"cpu-initialization-period", 5*time.Minute, "")
 	f.DurationVar(&o.InitialReadinessDelay, prefix+"initial-readiness-delay", 30*time.Second, "")
 	f.IntVar(&o.Workers, "concurrent-"+prefix+"syncs", 5, "")
 	o.Tolerance = 100_000
@@ -56,19 +56,19 @@ type hpa = autoscalingv2.HorizontalPodAutoscaler
 // hpaController scales workloads according to their HorizontalPodAutoscalers.
 type hpaController struct {
 	*manager
-	autoscalers    readableInformer
-	podsByLabel    *controlplane.LabelIndex[*corev1.Pod]
-	queue          *controlplane.WorkQueue[api.Key]
-	events         *controlplane.EventRecorder
-	scaleHistories map[api.Key]*scaleHistory
-	byPodSelector  labelindex.Selectors[api.Key] // the HPAs whose scaleHistory has a podSelector
-	specWrites     map[api.Key]sim.EventID       // the write that last changed each HPA's spec; for tracing only
+	autoscalers        readableInformer
+	podsByLabel        *controlplane.LabelIndex[*corev1.Pod]
+	queue              *controlplane.WorkQueue[api.Key]
+	events             *controlplane.EventRecorder
+	scaleHistories     map[api.Key]*scaleHistory
+	byPodSelector      labelindex.Selectors[api.Key] // the HPAs whose scaleHistory has a podSelector
+	lastSpecWriteByHPA map[api.Key]sim.EventID       // the write that last changed each HPA's spec; for tracing only
 }
 
 func newHPAController(m *manager, podsByLabel *controlplane.LabelIndex[*corev1.Pod]) *hpaController {
 	c := &hpaController{manager: m, autoscalers: m.untypedInformerFor(api.HorizontalPodAutoscalers), podsByLabel: podsByLabel,
 		queue:  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
-		events: m.recorder("horizontal-pod-autoscaler"), scaleHistories: map[api.Key]*scaleHistory{}, specWrites: map[api.Key]sim.EventID{}}
+		events: m.recorder("horizontal-pod-autoscaler"), scaleHistories: map[api.Key]*scaleHistory{}, lastSpecWriteByHPA: map[api.Key]sim.EventID{}}
 	c.autoscalers.HandleAny(controlplane.InformerHandler[api.Object]{
 		OnAdd: c.onNewSpec,
 		OnUpdate: func(old, h api.Object) {
@@ -79,7 +79,7 @@ func newHPAController(m *manager, podsByLabel *controlplane.LabelIndex[*corev1.P
 		OnDelete: func(h api.Object, _ bool) {
 			c.setPodSelector(api.KeyOf(h), nil)
 			delete(c.scaleHistories, api.KeyOf(h))
-			delete(c.specWrites, api.KeyOf(h))
+			delete(c.lastSpecWriteByHPA, api.KeyOf(h))
 		}})
 	return c
 }
@@ -87,8 +87,8 @@ func newHPAController(m *manager, podsByLabel *controlplane.LabelIndex[*corev1.P
 // onNewSpec queues an HPA that is new or whose spec has changed (enqueueHPA).
 func (c *hpaController) onNewSpec(h api.Object) {
 	key := api.KeyOf(h)
-	c.specWrites[key] = api.TraceEventOfWrite(c.kernel, h)
-	if c.release.HPASyncsAtOnce {
+	c.lastSpecWriteByHPA[key] = api.TraceEventOfWrite(c.kernel, h)
+	if c.release.HPASyncsOnChange {
 		c.queue.Add(key)
 	} else {
 		c.enqueueAfterPeriod(key)
@@ -119,7 +119,7 @@ func (c *hpaController) sync(p *sim.Proc, key api.Key) {
 		return
 	}
 	defer c.enqueueAfterPeriod(key)
-	c.kernel.SetCause(c.specWrites[key])
+	c.kernel.SetCause(c.lastSpecWriteByHPA[key])
 	s := &hpaSync{hpaController: c, process: p, hpa: obj.(*hpa).DeepCopy()}
 	s.reconcile()
 	if equality.Semantic.DeepEqual(obj.(*hpa).Status, s.hpa.Status) {
@@ -141,7 +141,7 @@ func (s *hpaSync) reconcile() {
 	}
 	s.setCondition(autoscalingv2.AbleToScale, true, "SucceededGetScale",
 		"the HPA controller was able to get the target's current scale")
-	if s.release.HPASyncsAtOnce {
+	if s.release.HPASyncsOnChange {
 		s.hpa.Status.ObservedGeneration = ptr.To(s.hpa.Generation)
 	}
 	status, current := &s.hpa.Status, scale.Spec.Replicas
@@ -288,11 +288,11 @@ func (c *hpaController) setPodSelector(key api.Key, selector labels.Selector) {
 		return
 	}
 	if history.podSelector != nil {
-		c.byPodSelector.Remove(key, key.Namespace, labelindex.Required(history.podSelector))
+		c.byPodSelector.Remove(key, key.Namespace, labelindex.RequiredLabels(history.podSelector))
 	}
 	history.podSelector = selector
 	if selector != nil {
-		c.byPodSelector.Add(key, key.Namespace, labelindex.Required(selector))
+		c.byPodSelector.Add(key, key.Namespace, labelindex.RequiredLabels(selector))
 	}
 }
 
@@ -318,7 +318,7 @@ func (s *hpaSync) podsOf(scale *autoscalingv1.Scale) ([]*corev1.Pod, error) {
 		return nil, err
 	}
 	s.setPodSelector(api.KeyOf(s.hpa), selector)
-	pods := slices.DeleteFunc(s.podsByLabel.Get(s.hpa.Namespace, labelindex.Required(selector)), func(pod *corev1.Pod) bool {
+	pods := slices.DeleteFunc(s.podsByLabel.Get(s.hpa.Namespace, labelindex.RequiredLabels(selector)), func(pod *corev1.Pod) bool {
 		return !selector.Matches(labels.Set(pod.Labels))
 	})
 	rivals := s.autoscalersOf(pods)

@@ -253,7 +253,7 @@ func (g *replicaCalculator) sumRequests(pod *corev1.Pod) (sum int64, err error) 
 
 // missingResourceRequestError returns the release's error for a container without a resource request.
 func (g *replicaCalculator) missingResourceRequestError(pod *corev1.Pod, container string) error {
-	switch g.release.HPAMissingRequest {
+	switch g.release.HPAMissingRequestFormat {
 	case api.MissingRequestOnContainer:
 		return fmt.Errorf("missing request for %s on container %s in pod %s/%s", g.resource, container, pod.Namespace,
 			pod.Name)
@@ -273,7 +273,7 @@ func (g *replicaCalculator) isWarmingUp(pod *corev1.Pod, m *metrics.Metrics) boo
 		return true
 	}
 	ready, started := &pod.Status.Conditions[at], pod.Status.StartTime
-	if started.Add(g.options.HPA.CPUInitialization).After(g.wallClockNow()) {
+	if started.Add(g.options.HPA.CPUInitializationPeriod).After(g.wallClockNow()) {
 		return ready.Status == corev1.ConditionFalse ||
 			m.Timestamp.Time.Before(ready.LastTransitionTime.Add(m.Window.Duration))
 	}

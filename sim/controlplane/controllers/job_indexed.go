@@ -169,7 +169,7 @@ func (s *jobSync) nextIndexes(n int) (indexes []int, wait time.Duration) {
 			return pod.DeletionTimestamp != nil && !isPodTerminal(pod)
 		})...)
 	}
-	indexes = append(taken, s.failedIndexes...).withIndexes().missing(n, int(*s.job.Spec.Completions))
+	indexes = append(taken, s.failedIndexes...).withIndexes().firstMissingIndexes(n, int(*s.job.Spec.Completions))
 	if !s.hasBackoffLimitPerIndex() {
 		return indexes, 0
 	}

@@ -82,8 +82,8 @@ func (s completionIndexSet) intersectionSize(other completionIndexSet) int {
 	return n
 }
 
-// missing returns the first n indexes below completions that are not in the set.
-func (s completionIndexSet) missing(n, completions int) []int {
+// firstMissingIndexes returns the first n indexes below completions that are not in the set.
+func (s completionIndexSet) firstMissingIndexes(n, completions int) []int {
 	found, next := make([]int, 0, n), 0
 	take := func(until int) {
 		for ; next < until && len(found) < n; next++ {

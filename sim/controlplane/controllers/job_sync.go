@@ -292,7 +292,7 @@ func (s *jobSync) createPods(p *sim.Proc, count int, indexes []int) error {
 	s.expectations.ExpectCreations(s.key, count)
 	created, err := controlplane.SlowStartBatch(p, count, func(p *sim.Proc, i int) error {
 		p.SetCause(cause)
-		pod := s.podControl.fromTemplate(&s.job.Spec.Template, s.job, ownerReference(s.job))
+		pod := s.podControl.podFromTemplate(&s.job.Spec.Template, s.job, ownerReference(s.job))
 		if indexes != nil {
 			s.assignIndex(pod, indexes[i])
 		}

@@ -62,7 +62,7 @@ type nodeHealth struct {
 	zone                   *zone        // nil if the node is not registered
 	observedBefore         bool         // the node has been inspected at least once
 	probeTime              sim.Time     // when a new heartbeat was last observed
-	readyTransition        sim.Time
+	readyTransitionTime    sim.Time
 	ready                  readyCondition // saved Ready condition of the last observed status
 	hasReadyCondition      bool
 	lease                  *coordinationv1.Lease // the Lease as last inspected
@@ -82,9 +82,9 @@ type nodeHealth struct {
 
 // readyCondition holds the fields of a node's Ready condition that the controller compares.
 type readyCondition struct {
-	status     corev1.ConditionStatus
-	heartbeat  time.Time
-	transition time.Time
+	status             corev1.ConditionStatus
+	lastHeartbeatTime  time.Time
+	lastTransitionTime time.Time
 }
 
 func newNodeLifecycleController(m *manager) *nodeLifecycleController {
@@ -369,7 +369,7 @@ func (nc *nodeLifecycleController) tryUpdateNodeHealth(p *sim.Proc, h *nodeHealt
 	h.node = node
 	h.ready = toReadyCondition(current)
 	h.hasReadyCondition = true
-	h.readyTransition, h.renewTime = nc.kernel.Now(), time.Time{}
+	h.readyTransitionTime, h.renewTime = nc.kernel.Now(), time.Time{}
 	if h.lease != nil && h.lease.Spec.RenewTime != nil {
 		h.renewTime = h.lease.Spec.RenewTime.Time
 	}
@@ -407,12 +407,12 @@ func (nc *nodeLifecycleController) observeStatus(h *nodeHealth, node *corev1.Nod
 	switch {
 	case current == nil && first:
 		h.probeTime = nc.wallClockToSimTime(node.CreationTimestamp.Time)
-		h.readyTransition, h.lastHeartbeatEventID = h.probeTime, api.TraceEventOfWrite(nc.kernel, node)
+		h.readyTransitionTime, h.lastHeartbeatEventID = h.probeTime, api.TraceEventOfWrite(nc.kernel, node)
 		return false
-	case current == nil || hadReadyCondition && current.LastHeartbeatTime.Time.Equal(h.ready.heartbeat):
+	case current == nil || hadReadyCondition && current.LastHeartbeatTime.Time.Equal(h.ready.lastHeartbeatTime):
 		return false
-	case !hadReadyCondition || !current.LastTransitionTime.Time.Equal(h.ready.transition):
-		h.readyTransition = now
+	case !hadReadyCondition || !current.LastTransitionTime.Time.Equal(h.ready.lastTransitionTime):
+		h.readyTransitionTime = now
 	}
 	h.probeTime = now
 	h.lastHeartbeatEventID = cmp.Or(h.statusHeartbeatEventID, api.TraceEventOfWrite(nc.kernel, node))

@@ -59,7 +59,7 @@ func (nc *nodeLifecycleController) podEvictionTimeoutElapsed(h *nodeHealth, read
 // unhealthySince returns the time from which --pod-eviction-timeout counts for a node with the given Ready status.
 func (h *nodeHealth) unhealthySince(ready corev1.ConditionStatus) sim.Time {
 	if ready == corev1.ConditionFalse {
-		return h.readyTransition
+		return h.readyTransitionTime
 	}
 	return h.probeTime // for Unknown, count from the last heartbeat
 }

@@ -202,7 +202,7 @@ func (t *noExecuteTaintLoop) schedule() {
 	now := t.controller.kernel.Now()
 	at := sim.Time(-1)
 	for _, z := range t.controller.zones {
-		t.controller.logDelay(z)
+		t.controller.recordEvictionDelay(z)
 		if len(z.queue.pendingNodes) == 0 || z.limiter.rate <= 0 {
 			continue
 		}
@@ -269,7 +269,7 @@ func (nc *nodeLifecycleController) evictFromQueue(p *sim.Proc, z *zone, name str
 		return false
 	}
 	e := sim.Event{Level: sim.LevelSignificant, Object: nodeTraceName(name)}
-	setting := z.settingThatDelayed(h.evictionQueuedAt)
+	setting := z.delayingRateFlag(h.evictionQueuedAt)
 	if waited := p.Now().Sub(h.evictionQueuedAt); waited > time.Second && setting != "" {
 		e.Since = h.evictionCause
 		e.Wait = waited

@@ -58,7 +58,7 @@ func (z *zone) countNode(excluded, ready bool) {
 // isExcludedFromDisruption reports whether a node is left out of its zone's counts, because of its label or, in old
 // releases, its name.
 func (nc *nodeLifecycleController) isExcludedFromDisruption(node *corev1.Node) bool {
-	if nc.release.MasterNamesExcluded && isMasterName(node.Name) {
+	if nc.release.ZoneHealthIgnoresMasterNames && isMasterName(node.Name) {
 		return true
 	}
 	_, labelled := node.Labels["node.kubernetes.io/exclude-disruption"]
@@ -201,7 +201,7 @@ func (nc *nodeLifecycleController) leaveMasterDisruption() {
 	now := nc.kernel.Now()
 	for _, node := range nc.nodes.List() {
 		if h := nc.health[node.Name]; h != nil {
-			h.probeTime, h.readyTransition = now, now
+			h.probeTime, h.readyTransitionTime = now, now
 		}
 	}
 	for _, z := range nc.zones {
@@ -231,8 +231,8 @@ func (nc *nodeLifecycleController) setLimiter(z *zone, state zoneState) {
 	z.limiter.setRate(nc.kernel.Now(), rate)
 }
 
-// logDelay records whether the nodes in a zone's queue now wait for its limiter, and until when.
-func (nc *nodeLifecycleController) logDelay(z *zone) {
+// recordEvictionDelay records whether the nodes in a zone's queue now wait for its limiter, and until when.
+func (nc *nodeLifecycleController) recordEvictionDelay(z *zone) {
 	now := nc.kernel.Now()
 	z.delays.EndAt(now)
 	z.lastTokenWaitEnd = min(z.lastTokenWaitEnd, now)
@@ -250,7 +250,7 @@ func (nc *nodeLifecycleController) logDelay(z *zone) {
 	}
 	until := z.limiter.nextTokenAt
 	if z.limiter.rate <= 0 {
-		until = controlplane.UntilFurtherNotice
+		until = controlplane.IndefiniteDelayEnd
 	}
 	if until > now {
 		z.delays.Add(now, until)
@@ -260,7 +260,7 @@ func (nc *nodeLifecycleController) logDelay(z *zone) {
 
 func (nc *nodeLifecycleController) flagsOfLimit(kind controlplane.LimitKind) []controlplane.LimitFlag {
 	decimal := func(name string, value fixedPointDecimal) controlplane.LimitFlag {
-		return controlplane.LimitFlag{Name: name, Value: controlplane.TrimDecimal(value.String())}
+		return controlplane.LimitFlag{Name: name, Value: controlplane.TrimTrailingZeros(value.String())}
 	}
 	unhealthy := decimal("unhealthy-zone-threshold", nc.options.UnhealthyZoneThreshold)
 	large := controlplane.LimitFlag{Name: "large-cluster-size-threshold", Value: strconv.Itoa(int(nc.options.LargeClusterSizeThreshold))}
@@ -279,9 +279,9 @@ func (nc *nodeLifecycleController) flagsOfLimit(kind controlplane.LimitKind) []c
 	return nil
 }
 
-// settingThatDelayed returns the name of the eviction rate flag that last held back the zone's queue. It returns "" if the rate limiter has
+// delayingRateFlag returns the name of the eviction rate flag that last held back the zone's queue. It returns "" if the rate limiter has
 // caused no wait since the given time, as when nodes waited only for slow API requests.
-func (z *zone) settingThatDelayed(since sim.Time) string {
+func (z *zone) delayingRateFlag(since sim.Time) string {
 	switch {
 	case z.lastTokenWaitEnd <= since:
 		return ""
@@ -315,11 +315,11 @@ func (nc *nodeLifecycleController) describeEvictionsIn(z *zone, state zoneState)
 		return "evictions should resume but do not, because Kubernetes ignores a change of the eviction rate from 0 to exactly 1"
 	case kind == controlplane.LimitSecondaryNodeEviction:
 		return fmt.Sprintf("further nodes are %s at %s/s (secondary-node-eviction-rate)", treated,
-			controlplane.TrimDecimal(nc.options.SecondaryNodeEvictionRate.String()))
+			controlplane.TrimTrailingZeros(nc.options.SecondaryNodeEvictionRate.String()))
 	case state == zoneStatePartialDisruption:
 		return fmt.Sprintf("too many for a zone of up to %d, so no further node is %s", nc.options.LargeClusterSizeThreshold, treated)
 	case nc.options.NodeEvictionRate <= 0:
-		return "no pod is evicted, because node-eviction-rate is " + controlplane.TrimDecimal(nc.options.NodeEvictionRate.String())
+		return "no pod is evicted, because node-eviction-rate is " + controlplane.TrimTrailingZeros(nc.options.NodeEvictionRate.String())
 	case state == zoneStateFullDisruption:
 		return "evictions go on, since other zones have Ready nodes"
 	}

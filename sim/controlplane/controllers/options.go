@@ -55,7 +55,7 @@ type Options struct {
 	EndpointUpdatesBatchPeriod      time.Duration
 	ConcurrentResourceQuotaSyncs    int32
 	ResourceQuotaSyncPeriod         time.Duration
-	Signer                          hardware.KeyPairFiles // the CA that signs CSRs; without files, signing is disabled
+	ClusterSigningCA                hardware.KeyPairFiles // the CA that signs CSRs; without files, signing is disabled
 	RootCAFile                      string                // the CA bundle that pods get; "" means that of the kubeconfig
 	TokenKeyFile                    string                // the key that signs the tokens in Secrets; "" disables the tokens controller
 	SigningDuration                 time.Duration
@@ -63,7 +63,7 @@ type Options struct {
 	MirroringUpdatesBatchPeriod     time.Duration
 	MirroringMaxEndpointsPerSubset  int32
 
-	deleteLast func(*corev1.Pod) bool // selects pods that a scale-down should delete last; set by Main, not by a flag
+	shouldDeleteLast func(*corev1.Pod) bool // selects pods that a scale-down should delete last; set by Main, not by a flag
 }
 
 // fixedPointDecimal is a fixed-point number with six decimal places. For example, --node-eviction-rate=0.1 is stored as
@@ -119,8 +119,8 @@ func (o *Options) flags(release *api.Release) *controlplane.Flags {
 	f.StringVar(&o.Master, "master", "", "")
 	f.StringVar(&o.AuthenticationKubeconfig, "authentication-kubeconfig", "", "")
 	o.Serving.AddFlags(f.FlagSet)
-	f.StringVar(&o.Signer.CertFile, "cluster-signing-cert-file", "", "")
-	f.StringVar(&o.Signer.KeyFile, "cluster-signing-key-file", "", "")
+	f.StringVar(&o.ClusterSigningCA.CertFile, "cluster-signing-cert-file", "", "")
+	f.StringVar(&o.ClusterSigningCA.KeyFile, "cluster-signing-key-file", "", "")
 	f.StringVar(&o.RootCAFile, "root-ca-file", "", "")
 	f.StringVar(&o.TokenKeyFile, "service-account-private-key-file", "", "")
 	f.DurationVar(&o.SigningDuration, "cluster-signing-duration", o.SigningDuration, "")
@@ -167,10 +167,10 @@ func (o *Options) flags(release *api.Release) *controlplane.Flags {
 	f.DurationVar(&o.ResourceQuotaSyncPeriod, "resource-quota-sync-period", o.ResourceQuotaSyncPeriod, "")
 	f.DurationVar(&o.EndpointUpdatesBatchPeriod, "endpoint-updates-batch-period", 0, "")
 	f.DurationVar(&o.MirroringUpdatesBatchPeriod, "mirroring-endpointslice-updates-batch-period", 0, "")
-	o.HPA.bind(f)
+	o.HPA.addFlags(f)
 	gates := newFeatureGates(release)
 	f.Var(gates, "feature-gates", "")
-	f.ModelOnly("feature-gates", func(name string) bool { return gates.values[name] != nil })
+	f.RestrictModeledValues("feature-gates", func(name string) bool { return gates.values[name] != nil })
 	o.addFlagChecks(f, release)
 	return f
 }

@@ -14,7 +14,7 @@ type podDeletionOrder struct {
 	relatedPodsPerNode map[string]int         // number of related pods on each node
 	useLogarithmicAge  bool                   // compare ages on a base-2 logarithmic scale
 	useDeletionCost    bool                   // honor the pod-deletion-cost annotation
-	deleteLast         func(*corev1.Pod) bool // selects pods to delete last, overriding age and restarts; may be nil
+	shouldDeleteLast   func(*corev1.Pod) bool // selects pods to delete last, overriding age and restarts; may be nil
 }
 
 // compare returns a negative number if a should be deleted before b.
@@ -37,8 +37,8 @@ func (o *podDeletionOrder) compare(a, b *corev1.Pod) int {
 	if x, y := o.relatedPodsPerNode[a.Spec.NodeName], o.relatedPodsPerNode[b.Spec.NodeName]; x != y {
 		return y - x
 	}
-	if o.deleteLast != nil && o.deleteLast(a) != o.deleteLast(b) {
-		return lessToCmp(o.deleteLast(b))
+	if o.shouldDeleteLast != nil && o.shouldDeleteLast(a) != o.shouldDeleteLast(b) {
+		return lessToCmp(o.shouldDeleteLast(b))
 	}
 	if readyA && readyB {
 		x, y := podCondition(a, corev1.PodReady).LastTransitionTime, podCondition(b, corev1.PodReady).LastTransitionTime

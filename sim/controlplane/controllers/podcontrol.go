@@ -34,8 +34,8 @@ func (c *podControl) recordEvent(owner api.Object, kind, reason, message string,
 		Message: message, TraceEvent: trace})
 }
 
-// fromTemplate builds a pod from a template, with a name generated from the owner's.
-func (c *podControl) fromTemplate(template *corev1.PodTemplateSpec, owner api.Object,
+// podFromTemplate builds a pod from a template, with a name generated from the owner's.
+func (c *podControl) podFromTemplate(template *corev1.PodTemplateSpec, owner api.Object,
 	ref *metav1.OwnerReference) *corev1.Pod {
 	pod := c.podFreeList.Get()
 	pod.ObjectMeta = metav1.ObjectMeta{Namespace: owner.GetNamespace(), GenerateName: owner.GetName() + "-",

@@ -26,17 +26,17 @@ const (
 // podGC is the controller that force-deletes terminated, orphaned and stuck pods.
 type podGC struct {
 	*manager
-	missingNodeDeadlines   map[string]sim.Time    // end of the quarantine for each missing node that still has pods
-	unscheduledTerminating int                    // number of terminating pods that were never scheduled
-	lastEventByNode        map[string]sim.EventID // the last trace event of each node, up to lastScannedEvent
-	lastScannedEvent       sim.EventID
+	missingNodeDeadlines        map[string]sim.Time    // end of the quarantine for each missing node that still has pods
+	unscheduledTerminatingCount int                    // number of terminating pods that were never scheduled
+	lastEventByNode             map[string]sim.EventID // the last trace event of each node, up to lastScannedEvent
+	lastScannedEvent            sim.EventID
 }
 
 func newPodGC(m *manager) *podGC {
 	gcc := &podGC{manager: m, missingNodeDeadlines: map[string]sim.Time{}, lastEventByNode: map[string]sim.EventID{}}
 	m.pods.AddDeltaCallback(func(pod *corev1.Pod, sign int) {
 		if isUnscheduledTerminating(pod) {
-			gcc.unscheduledTerminating += sign
+			gcc.unscheduledTerminatingCount += sign
 		}
 	})
 	return gcc
@@ -186,7 +186,7 @@ func (gcc *podGC) nodeDeletionEvent(node string, pod *corev1.Pod) sim.EventID {
 // gcUnscheduledTerminating deletes terminating pods that were never scheduled, because no kubelet will finish their
 // deletion.
 func (gcc *podGC) gcUnscheduledTerminating(p *sim.Proc) {
-	if gcc.unscheduledTerminating == 0 {
+	if gcc.unscheduledTerminatingCount == 0 {
 		return
 	}
 	var found []*corev1.Pod

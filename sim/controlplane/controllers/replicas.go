@@ -124,7 +124,7 @@ func (r *replicaManager) createReplicas(p *sim.Proc, missing int, owner api.Obje
 	r.expectations.ExpectCreations(key, count)
 	created, err := controlplane.SlowStartBatch(p, count, func(p *sim.Proc, _ int) error {
 		p.SetCause(cause)
-		err := r.podControl.create(p, r.podControl.fromTemplate(template, owner, ref), owner)
+		err := r.podControl.create(p, r.podControl.podFromTemplate(template, owner, ref), owner)
 		if apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
 			return nil
 		}
@@ -172,11 +172,11 @@ func (r *replicaManager) podsToDelete(active, related []*corev1.Pod, excess int)
 		}
 	}
 	leavesOnePod := len(active)-count == 1 && len(related) <= len(active)
-	if leavesOnePod && r.options.deleteLast != nil && slices.ContainsFunc(active, r.options.deleteLast) {
+	if leavesOnePod && r.options.shouldDeleteLast != nil && slices.ContainsFunc(active, r.options.shouldDeleteLast) {
 		clear(onNode) // Ignore how many pods each node has, so that a pod selected by deleteLast survives, as it could under another random placement.
 	}
 	order := podDeletionOrder{now: r.wallClockNow(), relatedPodsPerNode: onNode, useLogarithmicAge: r.release.LogarithmicScaleDown,
-		useDeletionCost: r.release.PodDeletionCost, deleteLast: r.options.deleteLast}
+		useDeletionCost: r.release.PodDeletionCost, shouldDeleteLast: r.options.shouldDeleteLast}
 	slices.SortStableFunc(active, order.compare)
 	return active[:count]
 }

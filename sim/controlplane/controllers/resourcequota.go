@@ -82,7 +82,7 @@ func (rq *resourceQuotaController) informerOf(r *api.Resource) readableInformer 
 	if inf, known := rq.informers[r]; known {
 		return inf
 	}
-	inf, shared := rq.sharedInformers.byType[r].(readableInformer)
+	inf, shared := rq.sharedInformers.byResource[r].(readableInformer)
 	if !shared {
 		inf = informerFor[api.Object](rq.manager, r)
 		inf.Start()
@@ -106,7 +106,7 @@ func mayReduceQuotaUsage(old, obj api.Object, now time.Time) bool {
 	switch o := obj.(type) {
 	case *corev1.Pod:
 		was := old.(*corev1.Pod)
-		return quota.IsTerminating(was) != quota.IsTerminating(o) || quota.CountsTowardQuota(was, now) && !quota.CountsTowardQuota(o, now)
+		return quota.InTerminatingScope(was) != quota.InTerminatingScope(o) || quota.CountsTowardQuota(was, now) && !quota.CountsTowardQuota(o, now)
 	case *corev1.Service:
 		return old.(*corev1.Service).Spec.Type != o.Spec.Type
 	case *corev1.PersistentVolumeClaim:

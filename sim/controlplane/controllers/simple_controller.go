@@ -35,7 +35,7 @@ func (c *singleWorkerController) run() {
 
 // untypedInformerFor returns the shared informer for resource r, regardless of its object type.
 func (m *manager) untypedInformerFor(r *api.Resource) readableInformer {
-	if inf, ok := m.sharedInformers.byType[r].(readableInformer); ok {
+	if inf, ok := m.sharedInformers.byResource[r].(readableInformer); ok {
 		return inf
 	}
 	return informerFor[api.Object](m, r)

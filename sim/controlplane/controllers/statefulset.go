@@ -137,7 +137,7 @@ type statefulSetSync struct {
 
 // run takes the next steps toward the StatefulSet's desired state and writes its status.
 func (s *statefulSetSync) run(p *sim.Proc) error {
-	s.sortPods()
+	s.splitReplicasAndCondemned()
 	if s.set.DeletionTimestamp != nil {
 		return s.updateStatus(p, s.pods)
 	}
@@ -149,8 +149,8 @@ func (s *statefulSetSync) run(p *sim.Proc) error {
 	return statusErr
 }
 
-// sortPods splits the pods into replicas, whose ordinals are in the desired range, and condemned pods.
-func (s *statefulSetSync) sortPods() {
+// splitReplicasAndCondemned splits the pods into replicas, whose ordinals are in the desired range, and condemned pods.
+func (s *statefulSetSync) splitReplicasAndCondemned() {
 	// Cap the count, because an object restored from an etcd snapshot has not been validated.
 	s.replicas = make([]*corev1.Pod, min(replicasOf(s.set.Spec.Replicas), validation.MaxPodsPerWorkload))
 	for _, pod := range s.pods {

@@ -98,8 +98,8 @@ func (s *statefulSetSync) checkClaimsAreCurrent(pod string) error {
 	return nil
 }
 
-// policyOwner returns the owner that the retention policy gives to the claims of a pod, or nil if it gives none.
-func (s *statefulSetSync) policyOwner(pod *corev1.Pod) *metav1.OwnerReference {
+// retentionPolicyOwner returns the owner that the retention policy gives to the claims of a pod, or nil if it gives none.
+func (s *statefulSetSync) retentionPolicyOwner(pod *corev1.Pod) *metav1.OwnerReference {
 	_, n := splitOrdinal(pod.Name)
 	surplus := n < s.startOrdinal() || n >= s.startOrdinal()+int(replicasOf(s.set.Spec.Replicas))
 	switch deleteWhenScaled, deleteWhenDeleted := s.retentionPolicy(); {
@@ -127,7 +127,7 @@ func (s *statefulSetSync) claimOwners(claim *corev1.PersistentVolumeClaim, pod *
 			hasOtherController = hasOtherController || ptr.Deref(owner.Controller, false)
 		}
 	}
-	if owner := s.policyOwner(pod); owner != nil && !hasOtherController {
+	if owner := s.retentionPolicyOwner(pod); owner != nil && !hasOtherController {
 		owners = append(owners, *owner)
 	}
 	return owners

@@ -196,7 +196,7 @@ func (s *statefulSetSync) createPod(p *sim.Proc, n int) (*corev1.Pod, error) {
 			return nil, err
 		}
 	}
-	pod := s.podControl.fromTemplate(template, s.set, ownerReference(s.set))
+	pod := s.podControl.podFromTemplate(template, s.set, ownerReference(s.set))
 	pod.Name = fmt.Sprintf("%s-%d", s.set.Name, n)
 	s.setIdentityLabels(pod)
 	pod.Labels[appsv1.StatefulSetRevisionLabel] = revision.Name

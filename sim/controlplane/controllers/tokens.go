@@ -28,12 +28,12 @@ func newTokensController(m *manager) controller {
 	var history *controlplane.TokenHistory
 	if m.release.TokenSecrets && m.tokenKey != "" {
 		history = controlplane.TokenHistoryOf(m.kernel)
-		history.UseKey(m.tokenKey)
+		history.RecordSigningKey(m.tokenKey)
 	}
 	var accounts readableInformer
 	accounts = c.watch(api.ServiceAccounts, func(account api.Object) {
 		if _, exists := accounts.GetAny(api.KeyOf(account)); exists && history != nil {
-			history.Observe(account.(*corev1.ServiceAccount), m.tokenKey, m.wallClockNow())
+			history.ObserveAccount(account.(*corev1.ServiceAccount), m.tokenKey, m.wallClockNow())
 		}
 		if _, exists := accounts.GetAny(api.KeyOf(account)); !exists {
 			secrets.EachAny(func(s api.Object) {

@@ -52,7 +52,7 @@ func (c *legacyTokensController) syncAccount(p *sim.Proc, key api.Key) error {
 	if err != nil {
 		return err
 	}
-	firstKey := c.history.Observe(account, c.tokenKey, c.wallClockNow())
+	firstKey := c.history.ObserveAccount(account, c.tokenKey, c.wallClockNow())
 	i := slices.IndexFunc(account.Secrets, func(ref corev1.ObjectReference) bool {
 		return strings.HasPrefix(ref.Name, tokenSecretPrefix(account))
 	})

@@ -22,16 +22,16 @@ import (
 // nodeAffinityFor returns the node affinity of a new volume for a claim, or nil if every node can use it.
 func (c *volumeController) nodeAffinityFor(claim *corev1.PersistentVolumeClaim, class *storagev1.StorageClass) *corev1.VolumeNodeAffinity {
 	reach := provisioner.ReachOf(class, claim.Spec.AccessModes)
-	if reach == provisioner.Anywhere {
+	if reach == provisioner.ReachAnywhere {
 		return nil
 	}
 	selected, hasSelected := c.nodes.GetByName("", claim.Annotations[api.SelectedNodeAnnotation])
 	// The scheduler's selected node alone determines the affinity.
-	if hasSelected && (reach == provisioner.OneNode || reach == provisioner.OneZone) {
+	if hasSelected && (reach == provisioner.ReachOneNode || reach == provisioner.ReachOneZone) {
 		return provisioner.NodeAffinity(reach, []*corev1.Node{selected})
 	}
 	nodes := rotateForClaim(c.nodesByTopology(class, reach), claim.Name)
-	if reach == provisioner.Unknown && len(nodes) > 1 {
+	if reach == provisioner.ReachUnknown && len(nodes) > 1 {
 		c.process.ReportUnmodeled("every node can use the volumes of the unknown provisioner "+class.Provisioner,
 			"real ones may stay in their zone or on their node: if so, annotate the StorageClass with "+
 				provisioner.ReachAnnotation+"=zone or node")
@@ -44,11 +44,11 @@ func (c *volumeController) nodeAffinityFor(claim *corev1.PersistentVolumeClaim, 
 
 // nodesByTopology returns one node for each topology domain in which a StorageClass may create a volume, sorted by domain. A domain is a
 // zone or, for local disks, a node. Nodes with a node-role taint, such as control plane nodes, do not count.
-func (c *volumeController) nodesByTopology(class *storagev1.StorageClass, reach provisioner.Reach) []*corev1.Node {
+func (c *volumeController) nodesByTopology(class *storagev1.StorageClass, reach provisioner.VolumeReach) []*corev1.Node {
 	byPlace := map[string]*corev1.Node{}
 	for _, node := range c.nodes.List() {
 		_, place := provisioner.ZoneLabel(node)
-		if reach == provisioner.OneNode {
+		if reach == provisioner.ReachOneNode {
 			place = node.Name
 		}
 		reserved := slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool {

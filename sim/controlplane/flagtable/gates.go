@@ -14,7 +14,7 @@ var gatesText string
 // gateStates maps each feature gate to its states, one per release. The special key "minor" lists those releases.
 var gateStates = func() map[string][]string {
 	states := map[string][]string{}
-	for _, row := range rows(gatesText) {
+	for _, row := range splitRows(gatesText) {
 		states[row[0]] = row[1:]
 	}
 	return states

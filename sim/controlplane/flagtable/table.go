@@ -43,8 +43,8 @@ type flagKey struct{ program, name string }
 
 var flags = parseFlags()
 
-// rows returns the words of each line that is neither empty nor a comment.
-func rows(text string) [][]string {
+// splitRows returns the words of each line that is neither empty nor a comment.
+func splitRows(text string) [][]string {
 	var all [][]string
 	for line := range strings.Lines(text) {
 		if words := strings.Fields(line); len(words) > 0 && words[0] != "#" {
@@ -56,11 +56,11 @@ func rows(text string) [][]string {
 
 func parseFlags() map[flagKey]Flag {
 	all := map[flagKey]Flag{}
-	for _, row := range rows(flagsText) {
+	for _, row := range splitRows(flagsText) {
 		all[flagKey{row[0], row[1]}] = newFlag(row[1], row[2], strings.Join(row[3:], " "))
 	}
 	var programs []string
-	for _, row := range rows(releaseDifferencesText) {
+	for _, row := range splitRows(releaseDifferencesText) {
 		if row[0] == "programs" {
 			programs = row[1:]
 			continue

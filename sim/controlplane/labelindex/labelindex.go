@@ -93,8 +93,8 @@ func (s *Selectors[V]) Candidates(namespace string, objectLabels map[string]stri
 	}
 }
 
-// Required returns the labels that every object must have to match the selector.
-func Required(selector labels.Selector) map[string]string {
+// RequiredLabels returns the labels that every object must have to match the selector.
+func RequiredLabels(selector labels.Selector) map[string]string {
 	requirements, _ := selector.Requirements() // a selector that matches nothing has no requirements
 	required := map[string]string{}
 	for _, r := range requirements {

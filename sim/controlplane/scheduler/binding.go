@@ -61,7 +61,7 @@ func (s *Scheduler) handleBindingCycleError(info *queue.QueuedPodInfo, node stri
 func (s *Scheduler) bindingFailure(err error) schedulingFailure {
 	f := schedulingFailure{reason: corev1.PodReasonSchedulerError, message: fmt.Sprintf("running Bind plugin %q: %s", "DefaultBinder", err)}
 	switch s.features.BindingError {
-	case api.BindingRejectedReason:
+	case api.BindingRejectedWithReason:
 		f.reason, f.message = "BindingRejected", "Binding rejected: "+err.Error()
 	case api.BindingRejected:
 		f.message = "Binding rejected: " + err.Error()

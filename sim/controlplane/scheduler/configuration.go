@@ -58,7 +58,7 @@ var configurationVersions = map[string][2]int{
 
 var configurationSchema = &controlplane.ConfigSchema{
 	Program: "kube-scheduler",
-	Modeled: []string{"clientConnection.kubeconfig", "clientConnection.qps", "clientConnection.burst", "leaderElection.leaderElect",
+	ModeledFields: []string{"clientConnection.kubeconfig", "clientConnection.qps", "clientConnection.burst", "leaderElection.leaderElect",
 		"leaderElection.leaseDuration", "leaderElection.renewDeadline", "leaderElection.retryPeriod", "leaderElection.resourceLock",
 		"leaderElection.resourceName", "leaderElection.resourceNamespace", "percentageOfNodesToScore", "podInitialBackoffSeconds",
 		"podMaxBackoffSeconds"},
@@ -66,12 +66,12 @@ var configurationSchema = &controlplane.ConfigSchema{
 		"clientConnection.contentType": "application/vnd.kubernetes.protobuf", "podInitialBackoffSeconds": "1", "podMaxBackoffSeconds": "10"},
 	Assumed: map[string][]string{"profiles": {"", "{}", `{"schedulerName":"default-scheduler"}`}},
 	Rules: []controlplane.Rule{
-		controlplane.Between("clientConnection.burst", "0", "", "clientConnection.burst: Invalid value: {}: must be non-negative"),
-		controlplane.Between("parallelism", "1", "", "parallelism: Invalid value: {}: should be an integer value greater than zero"),
-		controlplane.Between("percentageOfNodesToScore", "0", "100",
+		controlplane.RequireBetween("clientConnection.burst", "0", "", "clientConnection.burst: Invalid value: {}: must be non-negative"),
+		controlplane.RequireBetween("parallelism", "1", "", "parallelism: Invalid value: {}: should be an integer value greater than zero"),
+		controlplane.RequireBetween("percentageOfNodesToScore", "0", "100",
 			"percentageOfNodesToScore: Invalid value: {}: not in valid range [0-100]"),
-		controlplane.Between("podInitialBackoffSeconds", "1", "", "podInitialBackoffSeconds: Invalid value: {}: must be greater than 0"),
-		controlplane.Refuse("podMaxBackoffSeconds podInitialBackoffSeconds",
+		controlplane.RequireBetween("podInitialBackoffSeconds", "1", "", "podInitialBackoffSeconds: Invalid value: {}: must be greater than 0"),
+		controlplane.RejectIf("podMaxBackoffSeconds podInitialBackoffSeconds",
 			"podMaxBackoffSeconds: Invalid value: {}: must be greater than or equal to PodInitialBackoffSeconds",
 			func(s controlplane.Settings) bool { return s.Less("podMaxBackoffSeconds", "podInitialBackoffSeconds") }),
 	},
@@ -106,7 +106,7 @@ func (f *flags) readConfiguration(p *hardware.Process, set *controlplane.Flags, 
 	controlplane.ReportUnmodeled(p, config.Unmodeled(nil))
 	f.applyConfiguration(&c, set, newFlags(release))
 	controlplane.ReportUnmodeled(p,
-		controlplane.RaisePeriod("kube-scheduler configuration field leaderElection.retryPeriod", &f.leaderElection.RetryPeriod))
+		controlplane.ClampToMinPeriod("kube-scheduler configuration field leaderElection.retryPeriod", &f.leaderElection.RetryPeriod))
 	return nil
 }
 
@@ -129,16 +129,16 @@ func (f *flags) applyConfiguration(c *configuration, set *controlplane.Flags, de
 	if from.LeaderElect != nil && !set.Changed("leader-elect") {
 		to.Enabled = *from.LeaderElect
 	}
-	applyUnlessFlagged(set, "leader-elect-lease-duration", &to.LeaseDuration, from.LeaseDuration.Duration)
-	applyUnlessFlagged(set, "leader-elect-renew-deadline", &to.RenewDeadline, from.RenewDeadline.Duration)
-	applyUnlessFlagged(set, "leader-elect-retry-period", &to.RetryPeriod, from.RetryPeriod.Duration)
-	applyUnlessFlagged(set, "leader-elect-resource-lock", &to.ResourceLock, from.ResourceLock)
-	applyUnlessFlagged(set, "leader-elect-resource-name", &to.Name, from.ResourceName)
-	applyUnlessFlagged(set, "leader-elect-resource-namespace", &to.Namespace, from.ResourceNamespace)
+	applyUnlessFlagGiven(set, "leader-elect-lease-duration", &to.LeaseDuration, from.LeaseDuration.Duration)
+	applyUnlessFlagGiven(set, "leader-elect-renew-deadline", &to.RenewDeadline, from.RenewDeadline.Duration)
+	applyUnlessFlagGiven(set, "leader-elect-retry-period", &to.RetryPeriod, from.RetryPeriod.Duration)
+	applyUnlessFlagGiven(set, "leader-elect-resource-lock", &to.ResourceLock, from.ResourceLock)
+	applyUnlessFlagGiven(set, "leader-elect-resource-name", &to.Name, from.ResourceName)
+	applyUnlessFlagGiven(set, "leader-elect-resource-namespace", &to.Namespace, from.ResourceNamespace)
 }
 
-// applyUnlessFlagged stores a field's value, unless that is zero or a flag overrides it.
-func applyUnlessFlagged[T comparable](set *controlplane.Flags, flag string, to *T, value T) {
+// applyUnlessFlagGiven stores a field's value, unless that is zero or a flag overrides it.
+func applyUnlessFlagGiven[T comparable](set *controlplane.Flags, flag string, to *T, value T) {
 	if !set.Changed(flag) {
 		*to = cmp.Or(value, *to)
 	}

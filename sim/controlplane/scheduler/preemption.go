@@ -118,7 +118,7 @@ func (s *Scheduler) preemptedMessage(pod *corev1.Pod, node string) string {
 		return fmt.Sprintf("Preempted by pod %s on node %s", pod.UID, node)
 	case api.PreemptedByAPod:
 		return fmt.Sprintf("Preempted by a pod on node %s", node)
-	case api.ByPodName:
+	case api.BareByPodName:
 		return fmt.Sprintf("by %s/%s on node %s", pod.Namespace, pod.Name, node)
 	}
 	return fmt.Sprintf("Preempted by %s/%s on node %s", pod.Namespace, pod.Name, node)

@@ -45,7 +45,7 @@ type eventRecorder struct {
 	random            *sim.RandomStream
 	reportingInstance string
 	now               func() time.Time
-	started           time.Time
+	startedAt         time.Time
 	legacyRecorder    *controlplane.EventRecorder // the core/v1 recorder, used before v1.19
 
 	cache          map[eventCacheKey]*corev1.Event
@@ -63,7 +63,7 @@ type eventCacheKey struct {
 func newEventRecorder(s *Scheduler, client api.Client) *eventRecorder {
 	r := &eventRecorder{client: client, kernel: s.kernel, random: s.scope.Rand(s.scope.Path() + "/events"),
 		reportingInstance: defaultSchedulerName + "-" + s.options.Host, now: s.now,
-		started: s.now(), cache: map[eventCacheKey]*corev1.Event{}}
+		startedAt: s.now(), cache: map[eventCacheKey]*corev1.Event{}}
 	if s.features.LegacyEvents {
 		r.legacyRecorder = controlplane.NewEventRecorder(client, defaultSchedulerName).WithHost("", s.now)
 	}
@@ -152,7 +152,7 @@ func (r *eventRecorder) isSeriesFinished(event *corev1.Event, now time.Time) boo
 	if event.Series != nil {
 		last = event.Series.LastObservedTime.Time
 	}
-	lastCheck := r.started.Add(now.Sub(r.started).Truncate(eventSeriesTimeout))
+	lastCheck := r.startedAt.Add(now.Sub(r.startedAt).Truncate(eventSeriesTimeout))
 	return lastCheck.Sub(last) > eventSeriesTimeout
 }
 

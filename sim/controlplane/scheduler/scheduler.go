@@ -112,7 +112,7 @@ func New(client api.Client, release *api.Release, options Options, now func() ti
 		preemptionsByPod: map[types.UID]*pendingPreemption{}, lastFailureMessage: map[types.UID]string{}}
 	s.recorder = newEventRecorder(s, controlplane.WithRateLimit(client, options.RateLimit))
 	s.cache = cache.New(s.features)
-	s.newInformers(client)
+	s.initInformers(client)
 	s.claimCache = newAssumeCache(s.informers.claims)
 	s.volumeIndex = controlplane.AddVolumeIndex(s.informers.volumes.Store)
 	s.volumeCache = newAssumeCache(s.informers.volumes)
@@ -127,7 +127,7 @@ func New(client api.Client, release *api.Release, options Options, now func() ti
 	return s
 }
 
-func (s *Scheduler) newInformers(client api.Client) {
+func (s *Scheduler) initInformers(client api.Client) {
 	if !s.release.WatchListClient {
 		client = s.client
 	}

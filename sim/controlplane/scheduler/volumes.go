@@ -165,7 +165,7 @@ func (s *Scheduler) checkBindings(pod *corev1.Pod, claims []unboundClaim, nodeNa
 		if !exists {
 			return false, fmt.Errorf("failed to check binding: could not find v1.PersistentVolumeClaim %q", api.KeyOf(earlier.claim))
 		}
-		if err := s.checkChoiceNotUndone(earlier, claim, nodeName); err != nil {
+		if err := s.checkBindingNotReset(earlier, claim, nodeName); err != nil {
 			return false, err
 		}
 		volume, exists := s.informers.volumes.GetByName("", claim.Spec.VolumeName)
@@ -179,10 +179,10 @@ func (s *Scheduler) checkBindings(pod *corev1.Pod, claims []unboundClaim, nodeNa
 	return true, nil
 }
 
-// checkChoiceNotUndone returns an error if the scheduler's choice of a volume or node for a claim has been undone, which is how a
+// checkBindingNotReset returns an error if the scheduler's choice of a volume or node for a claim has been undone, which is how a
 // provisioner asks for another node. earlier holds the objects from before the scheduler's write. An informer that still has those versions
 // is merely lagging; any newer version must contain the choice.
-func (s *Scheduler) checkChoiceNotUndone(earlier unboundClaim, claim *corev1.PersistentVolumeClaim, node string) error {
+func (s *Scheduler) checkBindingNotReset(earlier unboundClaim, claim *corev1.PersistentVolumeClaim, node string) error {
 	if earlier.volume != nil {
 		volume, exists := s.informers.volumes.Get(api.KeyOf(earlier.volume))
 		switch {

@@ -29,21 +29,21 @@ type WorstPlacement struct {
 	// IsForDrain is set if the failing nodes will be drained instead of lost.
 	IsForDrain bool
 
-	failingNodes map[string]bool
-	only         []string // the controllers and pods passed to NewWorstPlacement, with any PlaceFirst or PlaceBeside prefix removed
-	earlier      []string // the controllers listed with PlaceFirst or PlaceBeside, which are scheduled first
-	later        []string // the controllers and pods listed without PlaceFirst or PlaceBeside
-	beside       []string // the controllers listed with PlaceBeside
-	ended        bool
-	newPods      []*newPod // in the order in which they were first scheduled
-	newPodByUID  map[types.UID]*newPod
-	crowdedOut   map[types.UID]bool
-	arrivedAt    map[string]sim.Time // when the first pod of each controller got a node
-	waitingSince map[string]sim.Time // when a pod of each controller was first postponed
+	failingNodes         map[string]bool
+	targetWorkloads      []string // the controllers and pods passed to NewWorstPlacement, with any PlaceFirstPrefix or PlaceBesidePrefix prefix removed
+	workloadsPlacedFirst []string // the controllers listed with PlaceFirstPrefix or PlaceBesidePrefix, which are scheduled first
+	workloadsPlacedLater []string // the controllers and pods listed without PlaceFirstPrefix or PlaceBesidePrefix
+	workloadsNearFailure []string // the controllers listed with PlaceBesidePrefix
+	ended                bool
+	trackedPods          []*trackedPod // in the order in which they were first scheduled
+	trackedPodByUID      map[types.UID]*trackedPod
+	crowdedOutPods       map[types.UID]bool
+	firstPodPlacedAt     map[string]sim.Time // when the first pod of each controller got a node
+	waitingSince         map[string]sim.Time // when a pod of each controller was first postponed
 }
 
-// newPod is a pod that was scheduled under a WorstPlacement.
-type newPod struct {
+// trackedPod is a pod that was scheduled under a WorstPlacement.
+type trackedPod struct {
 	info            *fwk.PodInfo
 	controller      string
 	node            string             // the node last chosen for the pod, or ""
@@ -53,25 +53,25 @@ type newPod struct {
 
 // NewWorstPlacement returns the worst placement for a failure of the named nodes. A non-empty "only" list restricts it to the listed
 // controllers (named as by ControllerName) and pods (pod/NAMESPACE/NAME); all other pods then avoid the failing nodes. A controller's name
-// can have the prefix PlaceFirst or PlaceBeside.
+// can have the prefix PlaceFirstPrefix or PlaceBesidePrefix.
 func NewWorstPlacement(failingNodes, only []string) *WorstPlacement {
 	w := &WorstPlacement{
-		failingNodes: map[string]bool{},
-		newPodByUID:  map[types.UID]*newPod{},
-		crowdedOut:   map[types.UID]bool{},
-		arrivedAt:    map[string]sim.Time{},
-		waitingSince: map[string]sim.Time{},
+		failingNodes:     map[string]bool{},
+		trackedPodByUID:  map[types.UID]*trackedPod{},
+		crowdedOutPods:   map[types.UID]bool{},
+		firstPodPlacedAt: map[string]sim.Time{},
+		waitingSince:     map[string]sim.Time{},
 	}
 	for _, entry := range only {
 		prefix, name := CutPlacementPrefix(entry)
-		w.only = append(w.only, name)
+		w.targetWorkloads = append(w.targetWorkloads, name)
 		if prefix != "" {
-			w.earlier = append(w.earlier, name)
+			w.workloadsPlacedFirst = append(w.workloadsPlacedFirst, name)
 		} else {
-			w.later = append(w.later, name)
+			w.workloadsPlacedLater = append(w.workloadsPlacedLater, name)
 		}
-		if prefix == PlaceBeside {
-			w.beside = append(w.beside, name)
+		if prefix == PlaceBesidePrefix {
+			w.workloadsNearFailure = append(w.workloadsNearFailure, name)
 		}
 	}
 	for _, name := range failingNodes {
@@ -85,48 +85,48 @@ func (w *WorstPlacement) End() { w.ended = true }
 
 // UnmatchedControllers returns the names passed to NewWorstPlacement that match no pod scheduled under the worst placement.
 func (w *WorstPlacement) UnmatchedControllers() []string {
-	return slices.DeleteFunc(slices.Clone(w.only), func(entry string) bool {
-		return slices.ContainsFunc(w.newPods, func(pod *newPod) bool { return pod.controller == entry || podName(pod.info.Pod) == entry })
+	return slices.DeleteFunc(slices.Clone(w.targetWorkloads), func(entry string) bool {
+		return slices.ContainsFunc(w.trackedPods, func(pod *trackedPod) bool { return pod.controller == entry || qualifiedPodName(pod.info.Pod) == entry })
 	})
 }
 
-// Keeps reports whether a scale-down should delete other pods before this one. The relative ages of new pods are random as well, so
-// the worst case keeps those on failing nodes. w may be nil.
-func (w *WorstPlacement) Keeps(pod *corev1.Pod) bool {
-	return w != nil && !w.ended && w.IsNew(pod) && w.failingNodes[pod.Spec.NodeName]
+// KeepsOnScaleDown reports whether a scale-down should delete other pods before this one. The relative ages of new pods are random as well,
+// so the worst case keeps those on failing nodes. w may be nil.
+func (w *WorstPlacement) KeepsOnScaleDown(pod *corev1.Pod) bool {
+	return w != nil && !w.ended && w.TracksPod(pod) && w.failingNodes[pod.Spec.NodeName]
 }
 
 // IsCrowdedOut reports whether other pods scheduled under the worst placement kept this pod off the failing nodes, or made it
 // unschedulable.
-func (w *WorstPlacement) IsCrowdedOut(pod *corev1.Pod) bool { return w.crowdedOut[pod.UID] }
+func (w *WorstPlacement) IsCrowdedOut(pod *corev1.Pod) bool { return w.crowdedOutPods[pod.UID] }
 
 // IsOnFailingNode reports whether a pod is on a node that will fail, regardless of how it was scheduled.
 func (w *WorstPlacement) IsOnFailingNode(pod *corev1.Pod) bool {
 	return w.failingNodes[pod.Spec.NodeName]
 }
 
-// IsSpared reports whether a pod was scheduled under the worst placement but is not on a failing node.
-func (w *WorstPlacement) IsSpared(pod *corev1.Pod) bool {
-	return w.IsNew(pod) && !w.failingNodes[pod.Spec.NodeName]
+// IsPlacedOffFailingNodes reports whether a pod was scheduled under the worst placement but is not on a failing node.
+func (w *WorstPlacement) IsPlacedOffFailingNodes(pod *corev1.Pod) bool {
+	return w.TracksPod(pod) && !w.failingNodes[pod.Spec.NodeName]
 }
 
-// IsSparedBySibling reports whether a pod avoided the failing nodes (see IsSpared) while another pod of its controller was placed on one or
-// was crowded out. A real scheduler might have swapped the two. all holds the pods of the cluster.
-func (w *WorstPlacement) IsSparedBySibling(pod *corev1.Pod, all []*corev1.Pod) bool {
-	if !w.IsSpared(pod) {
+// CouldSwapWithFailingSibling reports whether a pod avoided the failing nodes (see IsPlacedOffFailingNodes) while another pod of its
+// controller was placed on one or was crowded out. A real scheduler might have swapped the two. all holds the pods of the cluster.
+func (w *WorstPlacement) CouldSwapWithFailingSibling(pod *corev1.Pod, all []*corev1.Pod) bool {
+	if !w.IsPlacedOffFailingNodes(pod) {
 		return false
 	}
 	return slices.ContainsFunc(all, func(other *corev1.Pod) bool {
-		couldFail := w.IsNew(other) && w.failingNodes[other.Spec.NodeName] || w.IsCrowdedOut(other)
+		couldFail := w.TracksPod(other) && w.failingNodes[other.Spec.NodeName] || w.IsCrowdedOut(other)
 		return couldFail && ControllerName(other) == ControllerName(pod)
 	})
 }
 
-// IsNew reports whether a pod was scheduled under the worst placement.
-func (w *WorstPlacement) IsNew(pod *corev1.Pod) bool { return w.newPodByUID[pod.UID] != nil }
+// TracksPod reports whether a pod was scheduled under the worst placement.
+func (w *WorstPlacement) TracksPod(pod *corev1.Pod) bool { return w.trackedPodByUID[pod.UID] != nil }
 
 // HasCrowdedOutPods reports whether IsCrowdedOut is true for any pod, including pods that have been deleted since.
-func (w *WorstPlacement) HasCrowdedOutPods() bool { return len(w.crowdedOut) > 0 }
+func (w *WorstPlacement) HasCrowdedOutPods() bool { return len(w.crowdedOutPods) > 0 }
 
 // ControllerName returns a pod's controller as KIND/NAMESPACE/NAME, such as replicaset/shop/web-5d9c7b. For a pod without a controller, it
 // returns pod/NAMESPACE/NAME.
@@ -134,20 +134,21 @@ func ControllerName(pod *corev1.Pod) string {
 	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil {
 		return strings.ToLower(owner.Kind) + "/" + pod.Namespace + "/" + owner.Name
 	}
-	return podName(pod)
+	return qualifiedPodName(pod)
 }
 
-func podName(pod *corev1.Pod) string { return "pod/" + pod.Namespace + "/" + pod.Name }
+func qualifiedPodName(pod *corev1.Pod) string { return "pod/" + pod.Namespace + "/" + pod.Name }
 
 // appliesTo reports whether a pod should be placed on a failing node if possible.
 func (w *WorstPlacement) appliesTo(pod *corev1.Pod) bool {
-	return len(w.only) == 0 || slices.Contains(w.only, ControllerName(pod)) || slices.Contains(w.only, podName(pod))
+	return len(w.targetWorkloads) == 0 || slices.Contains(w.targetWorkloads, ControllerName(pod)) ||
+		slices.Contains(w.targetWorkloads, qualifiedPodName(pod))
 }
 
-// namesPodOf reports whether the controller is a StatefulSet, and one of its pods is listed by name in w.only.
-func (w *WorstPlacement) namesPodOf(controller string) bool {
+// targetsPodOfStatefulSet reports whether the controller is a StatefulSet, and one of its pods is listed by name in w.targetWorkloads.
+func (w *WorstPlacement) targetsPodOfStatefulSet(controller string) bool {
 	set, isStatefulSet := strings.CutPrefix(controller, "statefulset/")
-	return isStatefulSet && slices.ContainsFunc(w.only, func(entry string) bool {
+	return isStatefulSet && slices.ContainsFunc(w.targetWorkloads, func(entry string) bool {
 		ordinal, found := strings.CutPrefix(entry, "pod/"+set+"-")
 		return found && strings.Trim(ordinal, "0123456789") == ""
 	})
@@ -160,14 +161,14 @@ func (s *Scheduler) worstNode(pod *fwk.PodInfo) *fwk.NodeInfo {
 	if w == nil || w.ended {
 		return nil
 	}
-	p := w.newPodByUID[pod.Pod.UID]
+	p := w.trackedPodByUID[pod.Pod.UID]
 	if p == nil {
-		p = &newPod{info: pod, controller: ControllerName(pod.Pod), affinity: allTerms(pod.RequiredAffinity, pod.PreferredAffinity)}
+		p = &trackedPod{info: pod, controller: ControllerName(pod.Pod), affinity: allTerms(pod.RequiredAffinity, pod.PreferredAffinity)}
 		if namespace, ok := s.informers.namespaces.GetByName("", pod.Pod.Namespace); ok {
 			p.namespaceLabels = namespace.Labels
 		}
-		w.newPodByUID[pod.Pod.UID] = p
-		w.newPods = append(w.newPods, p)
+		w.trackedPodByUID[pod.Pod.UID] = p
+		w.trackedPods = append(w.trackedPods, p)
 	}
 	if isDaemonSet(p.controller) { // a DaemonSet pod is already pinned to its node
 		return nil
@@ -178,8 +179,8 @@ func (s *Scheduler) worstNode(pod *fwk.PodInfo) *fwk.NodeInfo {
 		return nil
 	}
 	p.node = node.Name()
-	if _, hasArrived := w.arrivedAt[p.controller]; !hasArrived {
-		w.arrivedAt[p.controller] = s.kernel.Now()
+	if _, hasArrived := w.firstPodPlacedAt[p.controller]; !hasArrived {
+		w.firstPodPlacedAt[p.controller] = s.kernel.Now()
 	}
 	return node
 }
@@ -187,28 +188,28 @@ func (s *Scheduler) worstNode(pod *fwk.PodInfo) *fwk.NodeInfo {
 func isDaemonSet(controller string) bool { return strings.HasPrefix(controller, "daemonset/") }
 
 // chooseWorstNode returns the node for a new pod, or nil if it fits nowhere, and records whether the pod was crowded out.
-func (s *Scheduler) chooseWorstNode(w *WorstPlacement, p *newPod) *fwk.NodeInfo {
+func (s *Scheduler) chooseWorstNode(w *WorstPlacement, p *trackedPod) *fwk.NodeInfo {
 	pod, controller := p.info, p.controller
 	actual := s.rankNodes(pod)
-	if w.IsForDrain && avoidsDrainedNodes(pod.Pod) || !w.appliesTo(pod.Pod) && !w.namesPodOf(controller) {
-		return cmp.Or(actual.first(w.survives), actual.first(w.fails))
+	if w.IsForDrain && avoidsDrainedNodes(pod.Pod) || !w.appliesTo(pod.Pod) && !w.targetsPodOfStatefulSet(controller) {
+		return cmp.Or(actual.first(w.isSurvivingNode), actual.first(w.isFailingNode))
 	}
-	possible := s.bestNodesWithOnly(pod, controller)
+	possible := s.bestNodesIgnoringOthers(pod, controller)
 	// Also consider scheduling the pod after the pods that attract it through affinity, which may give a worse placement.
 	if attracting := w.attractingControllers(p); len(attracting) > 0 {
-		possible = append(possible, s.bestNodesWithOnly(pod, append(attracting, controller)...)...)
+		possible = append(possible, s.bestNodesIgnoringOthers(pod, append(attracting, controller)...)...)
 	}
 	switch {
 	case !w.appliesTo(pod.Pod):
 		return w.chooseSafest(p, possible, actual)
-	case slices.Contains(w.beside, controller):
-		return w.chooseBeside(fittingNodes(possible, actual), s.cache.Nodes())
+	case slices.Contains(w.workloadsNearFailure, controller):
+		return w.chooseNodeNearFailure(fittingNodes(possible, actual), s.cache.Nodes())
 	}
-	node := w.choose(possible, actual)
-	couldFail := possible.first(w.fails) != nil || s.isKeptAwayByClaimsOfOthers(w, p)
-	delete(w.crowdedOut, pod.Pod.UID) // clear the result of any earlier scheduling attempt
-	if len(possible) > 0 && (node == nil || couldFail && w.survives(node)) {
-		w.crowdedOut[pod.Pod.UID] = true
+	node := w.chooseWorstFittingNode(possible, actual)
+	couldFail := possible.first(w.isFailingNode) != nil || s.isCrowdedOutByVolumes(w, p)
+	delete(w.crowdedOutPods, pod.Pod.UID) // clear the result of any earlier scheduling attempt
+	if len(possible) > 0 && (node == nil || couldFail && w.isSurvivingNode(node)) {
+		w.crowdedOutPods[pod.Pod.UID] = true
 	}
 	return node
 }
@@ -221,47 +222,49 @@ func avoidsDrainedNodes(pod *corev1.Pod) bool {
 	return strings.HasPrefix(ControllerName(pod), "job/") && !hasClaim
 }
 
-// choose picks a node for a pod, preferring a failing one. possible holds the nodes that could score best if pods arrived in another order,
-// and actual ranks the nodes on which the pod fits now. The result is a node in both lists, or else one with the best score in actual, or
-// nil if the pod fits nowhere.
-func (w *WorstPlacement) choose(possible, actual rankedNodes) *fwk.NodeInfo {
+// chooseWorstFittingNode picks a node for a pod, preferring a failing one. possible holds the nodes that could score best if pods arrived
+// in another order, and actual ranks the nodes on which the pod fits now. The result is a node in both lists, or else one with the best
+// score in actual, or nil if the pod fits nowhere.
+func (w *WorstPlacement) chooseWorstFittingNode(possible, actual rankedNodes) *fwk.NodeInfo {
 	// Always try the same failing node first, to concentrate the pods on it: the nodes of a zone are not all evicted at once.
-	failing := possible.first(func(node *fwk.NodeInfo) bool { return w.fails(node) && actual.contains(node) })
-	return cmp.Or(failing, actual.first(possible.contains), actual.best().first(w.fails), actual.first(w.survives))
+	failing := possible.first(func(node *fwk.NodeInfo) bool { return w.isFailingNode(node) && actual.contains(node) })
+	return cmp.Or(failing, actual.first(possible.contains), actual.best().first(w.isFailingNode), actual.first(w.isSurvivingNode))
 }
 
 // chooseSafest returns one of the possible nodes for a pod that should leave the failing nodes to another pod of its StatefulSet, or nil
 // if it fits nowhere. It also avoids the zones of the failing nodes, because spreading would keep the other pod out of them. If the pods
 // have affinity to each other, it prefers these zones instead.
-func (w *WorstPlacement) chooseSafest(pod *newPod, possible, actual rankedNodes) *fwk.NodeInfo {
+func (w *WorstPlacement) chooseSafest(pod *trackedPod, possible, actual rankedNodes) *fwk.NodeInfo {
 	zoneOf := func(node *fwk.NodeInfo) string { return node.Node().Labels[corev1.LabelTopologyZone] }
 	failingZones := map[string]bool{}
 	for _, n := range actual {
-		if w.fails(n.node) {
+		if w.isFailingNode(n.node) {
 			failingZones[zoneOf(n.node)] = true
 		}
 	}
 	candidates := fittingNodes(possible, actual)
 	staysTogether := pod.hasAffinityTo(pod)
-	preferred := candidates.first(func(node *fwk.NodeInfo) bool { return w.survives(node) && failingZones[zoneOf(node)] == staysTogether })
-	return cmp.Or(preferred, candidates.first(w.survives), candidates.first(w.fails))
+	preferred := candidates.first(func(node *fwk.NodeInfo) bool {
+		return w.isSurvivingNode(node) && failingZones[zoneOf(node)] == staysTogether
+	})
+	return cmp.Or(preferred, candidates.first(w.isSurvivingNode), candidates.first(w.isFailingNode))
 }
 
-func (w *WorstPlacement) fails(node *fwk.NodeInfo) bool { return w.failingNodes[node.Name()] }
+func (w *WorstPlacement) isFailingNode(node *fwk.NodeInfo) bool { return w.failingNodes[node.Name()] }
 
-func (w *WorstPlacement) survives(node *fwk.NodeInfo) bool { return !w.fails(node) }
+func (w *WorstPlacement) isSurvivingNode(node *fwk.NodeInfo) bool { return !w.isFailingNode(node) }
 
-// bestNodesWithOnly returns the highest-scoring nodes for a pod, ignoring the pods scheduled under the worst placement that do not belong
-// to the given controllers.
-func (s *Scheduler) bestNodesWithOnly(pod *fwk.PodInfo, controllers ...string) rankedNodes {
+// bestNodesIgnoringOthers returns the highest-scoring nodes for a pod, ignoring the pods scheduled under the worst placement that do not
+// belong to the given controllers.
+func (s *Scheduler) bestNodesIgnoringOthers(pod *fwk.PodInfo, controllers ...string) rankedNodes {
 	var others []types.UID
-	for _, other := range s.options.WorstPlacement.newPods {
+	for _, other := range s.options.WorstPlacement.trackedPods {
 		if !slices.Contains(controllers, other.controller) {
 			others = append(others, other.info.Pod.UID)
 		}
 	}
 	var ranked rankedNodes
-	s.cache.WithoutPods(others, func() { ranked = s.rankNodes(pod) })
+	s.cache.RunWithPodsHidden(others, func() { ranked = s.rankNodes(pod) })
 	return ranked.best()
 }
 

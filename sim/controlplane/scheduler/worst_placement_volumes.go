@@ -9,11 +9,11 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// isKeptAwayByClaimsOfOthers reports whether a pod is kept off the failing nodes only by its volumes, possibly because of another
+// isCrowdedOutByVolumes reports whether a pod is kept off the failing nodes only by its volumes, possibly because of another
 // controller's pod. That pod may have taken the last static volume on those nodes, or been crowded out and tied a shared claim to a
-// surviving node. Hiding it with Cache.WithoutPods undoes neither.
-func (s *Scheduler) isKeptAwayByClaimsOfOthers(w *WorstPlacement, p *newPod) bool {
-	isRival := func(claim *corev1.PersistentVolumeClaim, other *newPod) bool {
+// surviving node. Hiding it with Cache.RunWithPodsHidden undoes neither.
+func (s *Scheduler) isCrowdedOutByVolumes(w *WorstPlacement, p *trackedPod) bool {
+	isRival := func(claim *corev1.PersistentVolumeClaim, other *trackedPod) bool {
 		if other.controller == p.controller {
 			return false
 		}
@@ -25,10 +25,10 @@ func (s *Scheduler) isKeptAwayByClaimsOfOthers(w *WorstPlacement, p *newPod) boo
 		})
 	}
 	for _, claim := range s.claimsUsedBy(p.info.Pod) {
-		if slices.ContainsFunc(w.newPods, func(other *newPod) bool { return isRival(claim, other) }) {
+		if slices.ContainsFunc(w.trackedPods, func(other *trackedPod) bool { return isRival(claim, other) }) {
 			withoutVolumes := *p.info.Pod
 			withoutVolumes.Spec.Volumes = nil
-			return s.bestNodesWithOnly(fwk.NewPodInfo(&withoutVolumes, s.features, nil), p.controller).first(w.fails) != nil
+			return s.bestNodesIgnoringOthers(fwk.NewPodInfo(&withoutVolumes, s.features, nil), p.controller).first(w.isFailingNode) != nil
 		}
 	}
 	return false

@@ -199,9 +199,9 @@ func TestOneStreamCarriesSeveralWatches(t *testing.T) {
 	assert.Empty(t, r.send(s, encodeProtoFields(3, "")), "no progress while a watch is behind")
 
 	member := r.members[0].ObservableState().(*raft.Server)
-	assert.Equal(t, 2, member.Watchers())
+	assert.Equal(t, 2, member.WatcherCount())
 	r.deliverClientMessage(&gateway.ClientMessage{Action: gateway.ActionCancel, Call: s.call})
-	assert.Zero(t, member.Watchers())
+	assert.Zero(t, member.WatcherCount())
 }
 
 func TestLargeWatchResponseIsFragmented(t *testing.T) {

@@ -24,7 +24,7 @@ func (r *grpcCall) checkMethod(method string) error {
 	case "KV/RangeStream":
 		minor = 7
 	}
-	if r.member.HasMinorVersion(minor) {
+	if r.member.MinorVersionAtLeast(minor) {
 		return nil
 	}
 	service, name, _ := strings.Cut(method, "/")

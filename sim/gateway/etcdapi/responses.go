@@ -67,7 +67,7 @@ func (r *grpcCall) responseToProto(response any) proto.Message {
 		return &pb.HashResponse{Header: responseHeader(m.Header), Hash: m.Hash}
 	case *raft.HashKVResponse:
 		hash := &pb.HashKVResponse{Header: responseHeader(m.Header), Hash: m.Hash, CompactRevision: m.CompactRevision}
-		if r.member.HasMinorVersion(6) {
+		if r.member.MinorVersionAtLeast(6) {
 			hash.HashRevision = m.HashRevision
 		}
 		return hash
@@ -154,12 +154,12 @@ func (r *grpcCall) memberToProto(m raft.Member) *pb.Member {
 func (r *grpcCall) statusResponse(m *raft.StatusResponse) *pb.StatusResponse {
 	status := &pb.StatusResponse{Header: responseHeader(m.Header), Version: m.Version, DbSize: m.DBSize,
 		Leader: m.Leader, RaftIndex: m.RaftIndex, RaftTerm: m.RaftTerm, IsLearner: m.IsLearner}
-	if r.member.HasMinorVersion(4) {
+	if r.member.MinorVersionAtLeast(4) {
 		status.RaftAppliedIndex = m.RaftAppliedIndex
 		status.Errors = m.Errors
 		status.DbSizeInUse = m.DBSizeInUse
 	}
-	if r.member.HasMinorVersion(6) {
+	if r.member.MinorVersionAtLeast(6) {
 		status.StorageVersion = m.StorageVersion
 		status.DbSizeQuota = m.DBSizeQuota
 		status.DowngradeInfo = &pb.DowngradeInfo{}

@@ -23,7 +23,7 @@ const snapshotChunkSize = 32 << 10
 // sendSnapshot streams the database file in chunks, followed by its SHA-256.
 func (r *grpcCall) sendSnapshot(m *raft.SnapshotResponse) {
 	version := ""
-	if r.member.HasMinorVersion(6) {
+	if r.member.MinorVersionAtLeast(6) {
 		version = m.Content.Version()
 	}
 	file := dbfile.Write(m.Content, converterToReadableVersion(r.release))

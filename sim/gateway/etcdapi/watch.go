@@ -199,7 +199,7 @@ func (s *watchStream) sendProgress(p *sim.Proc) error {
 	}
 	done := sim.NewFuture[bool]()
 	defer s.member.Cancel(s.member.Start(raft.Metadata{}, request, func(response any, err error, _ bool) {
-		if state, ok := response.(*raft.WatchStateResponse); ok && state.Progress {
+		if state, ok := response.(*raft.WatchStateResponse); ok && state.AllSynced {
 			s.send(watchResponseToProto(invalidWatchID, &raft.WatchResponse{Header: state.Header}))
 		}
 		done.Resolve(true, err)

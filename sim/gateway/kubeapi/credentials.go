@@ -14,9 +14,9 @@ import (
 // rootCAConfigMap is the name of the ConfigMap that holds the cluster's CA certificate in every namespace.
 const rootCAConfigMap = "kube-root-ca.crt"
 
-// adaptCredentials replaces the simulated CA certificate and ServiceAccount token in obj with ones that work on the host's TCP ports. It
-// does nothing if keys is nil. obj must be a shallow copy: its fields are replaced, but what they point to is not modified.
-func adaptCredentials(obj api.Object, keys *gateway.PortKeys) {
+// replaceSimulatedCredentials replaces the simulated CA certificate and ServiceAccount token in obj with ones that work on the host's TCP
+// ports. It does nothing if keys is nil. obj must be a shallow copy: its fields are replaced, but what they point to is not modified.
+func replaceSimulatedCredentials(obj api.Object, keys *gateway.PortKeys) {
 	const caKey, tokenKey = corev1.ServiceAccountRootCAKey, corev1.ServiceAccountTokenKey
 	if keys == nil {
 		return
@@ -36,9 +36,9 @@ func adaptCredentials(obj api.Object, keys *gateway.PortKeys) {
 			o.Data[caKey] = keys.RootCA
 		}
 		if len(o.Data[tokenKey]) > 0 {
-			o.Data[tokenKey] = []byte(controlplane.SealToken(string(o.Data[tokenKey]), keys.TokenSeal))
+			o.Data[tokenKey] = []byte(controlplane.SealToken(string(o.Data[tokenKey]), keys.TokenSealKey))
 		}
 	case *authenticationv1.TokenRequest:
-		o.Status.Token = controlplane.SealToken(o.Status.Token, keys.TokenSeal)
+		o.Status.Token = controlplane.SealToken(o.Status.Token, keys.TokenSealKey)
 	}
 }

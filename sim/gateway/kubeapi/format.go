@@ -182,9 +182,9 @@ func (x *httpExchange) encodeJSONOrYAML(value any) ([]byte, error) {
 	return indented.Bytes(), err
 }
 
-// templateMetadata matches the start of a template's metadata in compact JSON, including the opening brace. It cannot match within a
+// templateMetadataPattern matches the start of a template's metadata in compact JSON, including the opening brace. It cannot match within a
 // string, where quotes are escaped.
-var templateMetadata = regexp.MustCompile(`(?:emplate":\{|"kind":"PersistentVolumeClaim","apiVersion":"v1",)"metadata":\{`)
+var templateMetadataPattern = regexp.MustCompile(`(?:emplate":\{|"kind":"PersistentVolumeClaim","apiVersion":"v1",)"metadata":\{`)
 
 // withNullCreationTimestamps adds "creationTimestamp":null to the metadata of the pod, Job and claim templates in compact JSON.
 func withNullCreationTimestamps(text []byte) []byte {
@@ -193,7 +193,7 @@ func withNullCreationTimestamps(text []byte) []byte {
 	}
 	var result []byte
 	copied := 0
-	for _, match := range templateMetadata.FindAllIndex(text, -1) {
+	for _, match := range templateMetadataPattern.FindAllIndex(text, -1) {
 		inside := match[1]
 		var metadata map[string]json.RawMessage
 		if json.NewDecoder(bytes.NewReader(text[inside-1:])).Decode(&metadata) != nil || metadata["creationTimestamp"] != nil {

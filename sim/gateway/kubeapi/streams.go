@@ -25,7 +25,7 @@ func (x *httpExchange) serveStream() error {
 	var pingTimer sim.Timer
 	defer func() { pingTimer.Stop() }()
 	stream := &streams.Stream{Proc: x.proc, Call: x.call, Pod: r.Name, Query: x.route.Query, WriteHeader: x.writeHeader,
-		RejectsLogStream: x.release.RejectsLogStream,
+		RejectsLogStreamOption: x.release.RejectsLogStream,
 		OpenAPIServerStream: func(path string, on func(any), ended func(error)) *hardware.ClientRequest {
 			r.Verb = api.Get
 			r.Path = path

@@ -85,7 +85,7 @@ func (x *httpExchange) toRequestVersion(obj api.Object) (api.Object, error) {
 		own := reflect.New(reflect.TypeOf(obj).Elem())
 		own.Elem().Set(reflect.ValueOf(obj).Elem())
 		obj = own.Interface().(api.Object)
-		adaptCredentials(obj, x.PortKeys())
+		replaceSimulatedCredentials(obj, x.PortKeys())
 	}
 	obj.GetObjectKind().SetGroupVersionKind(x.kind())
 	return obj, nil

@@ -30,7 +30,7 @@ type CloudBalancer struct {
 func (c *CloudBalancer) Start(p *hardware.Process) (check func()) {
 	dc := p.Machine().Datacenter()
 	random := p.Kernel().Rand("cloud balancer")
-	b := newBalancer(p, &c.Config, balancerBehavior{fixedRateChecks: true, singleCheckTimeout: true, failsOpen: c.FailsOpen})
+	b := newBalancer(p, &c.Config, balancerBehavior{fixedRateChecks: true, checkTimeoutIncludesDial: true, failsOpen: c.FailsOpen})
 	if c.ResetsUnhealthyConns {
 		b.onServerDown = func(s *server) { dc.ResetLoadBalancedConns(c.IP, c.Port, s.machine()) }
 	}
@@ -53,7 +53,7 @@ func (c *CloudBalancer) pickTarget(b *balancer, from *hardware.Machine, random *
 	if c.HairpinRoutesToSelf && slices.ContainsFunc(b.servers, func(s *server) bool { return s.machine() == from }) {
 		return from, 0
 	}
-	usable := slices.DeleteFunc(slices.Clone(b.servers), func(s *server) bool { return !s.usable() })
+	usable := slices.DeleteFunc(slices.Clone(b.servers), func(s *server) bool { return !s.mayGetNewConnection() })
 	if len(usable) == 0 {
 		return nil, b.lastTransitionEvent()
 	}

@@ -32,18 +32,19 @@ func runHAProxy(p *hardware.Process, argv []string, trustsFirstCheck bool) {
 	}
 }
 
-// ErrNotACheck is returned by CheckHAProxy and CheckNginx for a command line that does anything other than check the configuration.
-var ErrNotACheck = errors.New("the command line is not a check")
+// ErrNotConfigCheck is returned by CheckHAProxyConfig and CheckNginxConfig for a command line that does anything other than check the
+// configuration.
+var ErrNotConfigCheck = errors.New("the command line is not a check")
 
-// CheckHAProxy does the work of haproxy -c -f FILE, and returns HAProxy's error if the configuration is invalid. resolve turns the
+// CheckHAProxyConfig does the work of haproxy -c -f FILE, and returns HAProxy's error if the configuration is invalid. resolve turns the
 // file names on the command line into absolute paths.
-func CheckHAProxy(m *hardware.Machine, argv []string, resolve func(string) string) error {
+func CheckHAProxyConfig(m *hardware.Machine, argv []string, resolve func(string) string) error {
 	paths, checkOnly, err := parseHAProxyArguments(m, argv, resolve)
 	if err != nil {
 		return err
 	}
 	if !checkOnly {
-		return ErrNotACheck
+		return ErrNotConfigCheck
 	}
 	_, err = readHAProxyConfig(m, paths, func(string, string) {}) // unmodeled settings matter only once HAProxy runs
 	return err
@@ -51,7 +52,7 @@ func CheckHAProxy(m *hardware.Machine, argv []string, resolve func(string) strin
 
 // readHAProxyConfig returns the frontends that the files describe.
 func readHAProxyConfig(m *hardware.Machine, paths []string, reportUnmodeled func(what, realEffect string)) ([]*Config, error) {
-	parser := newHAProxyParser(reportUnmodeled, func(host string) bool { return resolves(m, host) })
+	parser := newHAProxyParser(reportUnmodeled, func(host string) bool { return canResolveHost(m, host) })
 	for _, file := range paths {
 		text, err := m.Disk().ReadFile(file)
 		if err != nil {
@@ -109,7 +110,7 @@ func serveFrontends(p *hardware.Process, paths []string, configs []*Config, trus
 		}
 		p.WakePeriodicCheckers()
 		for _, b := range running {
-			b.replaced = true
+			b.replacedByReload = true
 			for _, listener := range b.listeners {
 				listener.Close()
 			}
@@ -167,7 +168,7 @@ func parseHAProxyArguments(m *hardware.Machine, argv []string, resolve func(stri
 				m.ReportUnmodeled("haproxy "+flag+" has no effect", "a real HAProxy stops the given processes")
 			}
 		case isOneOf(flag, "-W -Ws -db -d -V -q -p -S -L -de -dp -dS -dG"):
-		case (flag == "-n" || flag == "-N") && isAmpleLimit(value):
+		case (flag == "-n" || flag == "-N") && isAmpleConnectionLimit(value):
 		case isOneOf(flag, "-x -n -N -m -C -cc -D -v -vv") || strings.HasPrefix(flag, "-d"):
 			m.ReportUnmodeled("haproxy "+flag+" has no effect", "a real HAProxy obeys it")
 		default:
@@ -193,8 +194,8 @@ func configFilesAt(disk *hardware.Disk, name string) (files []string) {
 	return files
 }
 
-// resolves reports whether host is an address or a name that the machine can resolve.
-func resolves(m *hardware.Machine, host string) bool {
+// canResolveHost reports whether host is an address or a name that the machine can resolve.
+func canResolveHost(m *hardware.Machine, host string) bool {
 	host = m.LookupHostsFile(host)
 	dc := m.Datacenter()
 	_, err := netip.ParseAddr(host)

@@ -31,36 +31,36 @@ type proxySection struct {
 type serverLine struct {
 	ServerConfig
 	healthCheck
-	position          string
-	checked           bool
-	verifies          bool // "verify required" (the default) is in effect
-	hasCAFile         bool
-	mayStayUnresolved bool
+	position            string
+	healthCheckEnabled  bool
+	verifiesCertificate bool // "verify required" (the default) is in effect
+	hasCAFile           bool
+	mayStayUnresolved   bool
 }
 
 // haproxyParser reads haproxy.cfg. Its errors are worded like those of HAProxy 2.6.
 type haproxyParser struct {
-	notice   func(what, realEffect string)
-	resolves func(host string) bool
-	position string // the current file and line
-	section  string // the kind of the current section
-	defaults proxySection
-	current  *proxySection
-	proxies  []*proxySection
+	reportUnmodeled func(what, realEffect string)
+	canResolveHost  func(host string) bool
+	position        string // the current file and line
+	section         string // the kind of the current section
+	defaults        proxySection
+	current         *proxySection
+	proxies         []*proxySection
 }
 
 func newHAProxyParser(notice func(what, realEffect string), resolves func(host string) bool) *haproxyParser {
-	return &haproxyParser{notice: notice, resolves: resolves}
+	return &haproxyParser{reportUnmodeled: notice, canResolveHost: resolves}
 }
 
 // builtInDefaults returns HAProxy's defaults: retries 3, inter 2s, fall 3, rise 2.
 func builtInDefaults() proxySection {
 	return proxySection{Config: Config{Retries: 3},
-		defaultServer: serverLine{healthCheck: healthCheck{interval: 2 * time.Second, fall: 3, rise: 2}, verifies: true}}
+		defaultServer: serverLine{healthCheck: healthCheck{interval: 2 * time.Second, fall: 3, rise: 2}, verifiesCertificate: true}}
 }
 
-func (h *haproxyParser) ignore(words ...string) {
-	h.notice(fmt.Sprintf("%q in HAProxy's configuration has no effect", strings.Join(words, " ")), "a real HAProxy obeys it, or refuses it")
+func (h *haproxyParser) reportIgnored(words ...string) {
+	h.reportUnmodeled(fmt.Sprintf("%q in HAProxy's configuration has no effect", strings.Join(words, " ")), "a real HAProxy obeys it, or refuses it")
 }
 
 // haproxyWord matches a word, which may contain spaces that are quoted or escaped.
@@ -84,7 +84,7 @@ func (h *haproxyParser) parseFile(file, text string) error {
 		}
 		h.position = fmt.Sprintf("%s:%d", file, i+1)
 		if strings.Contains(line, `"$`) {
-			h.notice("environment variables in HAProxy's configuration are not expanded", "a real HAProxy expands them")
+			h.reportUnmodeled("environment variables in HAProxy's configuration are not expanded", "a real HAProxy expands them")
 		}
 		if err := h.parseLine(words); err != nil {
 			return fmt.Errorf("parsing [%s] : %w", h.position, err)
@@ -107,16 +107,16 @@ func (h *haproxyParser) parseLine(words []string) error {
 		return h.beginProxy(keyword, argument(words, 1))
 	case keyword == "global":
 		h.section = keyword
-	case isOneOf(keyword, haproxyOtherSections):
+	case isOneOf(keyword, haproxyUnmodeledSections):
 		h.section = keyword
-		h.ignore(words...)
+		h.reportIgnored(words...)
 	case isOneOf(keyword, ".if .elif .else .endif .diag .notice .warning .alert"):
-		h.ignore(words...)
+		h.reportIgnored(words...)
 	case h.section == "":
 		return fmt.Errorf("unknown keyword '%s' out of section.", keyword)
 	case h.section == "global":
 		return cmp.Or(h.parseGlobal(words), h.checkArguments(words))
-	case !isOneOf(h.section, haproxyOtherSections):
+	case !isOneOf(h.section, haproxyUnmodeledSections):
 		return cmp.Or(h.parseProxyLine(words), h.checkArguments(words))
 	}
 	return nil
@@ -126,7 +126,7 @@ func (h *haproxyParser) beginProxy(kind, name string) error {
 	h.section = kind
 	if kind == "defaults" {
 		if name != "" {
-			h.notice("the names of HAProxy's defaults sections have no effect", "a real HAProxy lets a proxy choose one with \"from\"")
+			h.reportUnmodeled("the names of HAProxy's defaults sections have no effect", "a real HAProxy lets a proxy choose one with \"from\"")
 		}
 		h.defaults = builtInDefaults()
 		h.current = &h.defaults
@@ -156,9 +156,9 @@ func (h *haproxyParser) unknownKeyword(keyword string) error {
 func (h *haproxyParser) parseGlobal(words []string) error {
 	switch keyword := words[0]; {
 	case isOneOf(keyword, haproxyHarmlessGlobals):
-	case keyword == "maxconn" && isAmpleLimit(argument(words, 1)):
-	case isOneOf(keyword, haproxyOtherGlobals) || strings.HasPrefix(keyword, "tune.") || strings.HasPrefix(keyword, "ssl-"):
-		h.ignore(words...)
+	case keyword == "maxconn" && isAmpleConnectionLimit(argument(words, 1)):
+	case isOneOf(keyword, haproxyUnmodeledGlobals) || strings.HasPrefix(keyword, "tune.") || strings.HasPrefix(keyword, "ssl-"):
+		h.reportIgnored(words...)
 	default:
 		return h.unknownKeyword(keyword)
 	}
@@ -199,13 +199,13 @@ func (h *haproxyParser) parseProxyLine(words []string) error {
 	case keyword == "retries":
 		var err error
 		if s.Retries, err = strconv.Atoi(value); err != nil {
-			h.ignore(words...)
+			h.reportIgnored(words...)
 		}
 	case keyword == "disabled" || keyword == "enabled":
 		s.disabled = keyword == "disabled"
-	case isOneOf(keyword, haproxyHarmlessKeywords) || keyword == "maxconn" && isAmpleLimit(value):
-	case isOneOf(keyword, haproxyOtherKeywords):
-		h.ignore(words...)
+	case isOneOf(keyword, haproxyHarmlessKeywords) || keyword == "maxconn" && isAmpleConnectionLimit(value):
+	case isOneOf(keyword, haproxyUnmodeledKeywords):
+		h.reportIgnored(words...)
 	default:
 		return h.unknownKeyword(keyword)
 	}
@@ -218,7 +218,7 @@ func (h *haproxyParser) parseBalance(words []string) error {
 	switch {
 	case algorithm == "" || isOneOf(algorithm, "roundrobin static-rr leastconn"):
 	case isOneOf(algorithm, "first source uri url_param hdr hash random rdp-cookie"):
-		h.ignore(words...)
+		h.reportIgnored(words...)
 	default:
 		return errors.New("balance only supports 'roundrobin', 'static-rr', 'leastconn', 'source', 'uri', 'url_param', 'hdr(name)' and " +
 			"'rdp-cookie(name)' options.")
@@ -240,10 +240,10 @@ func (h *haproxyParser) parseBind(words []string) error {
 		switch {
 		case strings.ContainsAny(address, "/@") || strings.Contains(address[strings.LastIndex(address, ":")+1:], "-") ||
 			strings.Contains(host, ":") && host != "::": // UNIX sockets, port ranges and IPv6 are not modeled
-			h.ignore("bind", address)
+			h.reportIgnored("bind", address)
 		case err != nil:
 			return fmt.Errorf("'bind' : %w", err)
-		case host != "" && host != "*" && !h.resolves(host):
+		case host != "" && host != "*" && !h.canResolveHost(host):
 			return fmt.Errorf("'bind' : invalid address: '%s' in '%s'", host, address)
 		default:
 			h.current.binds = addBind(h.current.binds, bindAddress{host, port, h.position})
@@ -252,7 +252,7 @@ func (h *haproxyParser) parseBind(words []string) error {
 	switch option := argument(words, 2); {
 	case option == "" || option == "v4v6" && len(words) == 3:
 	case isOneOf(option, haproxyBindOptions):
-		h.ignore(words...)
+		h.reportIgnored(words...)
 	default:
 		return fmt.Errorf("'bind %s' in section '%s': unknown keyword '%s'.", words[1], h.section, option)
 	}
@@ -336,9 +336,9 @@ func (h *haproxyParser) parseOption(words []string, on bool) error {
 		if len(words) > 1 && !isOneOf(name, "forwardfor httplog httpslog") {
 			return fmt.Errorf("'option %s' cannot handle unexpected argument '%s'.", name, words[1])
 		}
-	case isOneOf(name, haproxyOtherOptions):
+	case isOneOf(name, haproxyUnmodeledOptions):
 		if on {
-			h.ignore("option", name)
+			h.reportIgnored("option", name)
 		}
 	default:
 		return fmt.Errorf("unknown option '%s'.", name)
@@ -365,12 +365,12 @@ func (h *haproxyParser) parseHTTPCheck(words []string) {
 				}
 			case "ver":
 			default:
-				h.ignore(append(words[:2:2], words[i:]...)...)
+				h.reportIgnored(append(words[:2:2], words[i:]...)...)
 				return
 			}
 		}
 	default:
-		h.ignore(words...)
+		h.reportIgnored(words...)
 	}
 }
 
@@ -397,7 +397,7 @@ func (h *haproxyParser) parseServer(words []string) error {
 	if err := h.parseServerOptions(&line, words[3:]); err != nil {
 		return fmt.Errorf("'server %s/%s' : %w", s.name, line.Name, err)
 	}
-	if !line.mayStayUnresolved && !h.resolves(host) {
+	if !line.mayStayUnresolved && !h.canResolveHost(host) {
 		return fmt.Errorf("'server %s/%s' : could not resolve address '%s'.", s.name, line.Name, host)
 	}
 	s.serverLines = append(s.serverLines, line)
@@ -433,7 +433,7 @@ func (h *haproxyParser) parseServerOption(line *serverLine, words []string) (err
 	}
 	switch name {
 	case "check", "no-check":
-		line.checked = name == "check"
+		line.healthCheckEnabled = name == "check"
 	case "check-ssl", "no-check-ssl":
 		line.usesTLS = name == "check-ssl"
 	case "backup", "no-backup":
@@ -454,13 +454,13 @@ func (h *haproxyParser) parseServerOption(line *serverLine, words []string) (err
 		if value != "none" && value != "required" {
 			return fmt.Errorf("'verify' : unknown verify method '%s', only 'none' and 'required' are supported", value)
 		}
-		line.verifies = value == "required"
+		line.verifiesCertificate = value == "required"
 	case "id":
 	default:
 		line.hasCAFile = line.hasCAFile || name == "ca-file"
 		line.mayStayUnresolved = line.mayStayUnresolved || name == "init-addr" || name == "resolvers"
-		if !(name == "maxconn" && isAmpleLimit(value) || name == "weight" && value == "1") {
-			h.ignore(words...)
+		if !(name == "maxconn" && isAmpleConnectionLimit(value) || name == "weight" && value == "1") {
+			h.reportIgnored(words...)
 		}
 	}
 	return err
@@ -525,16 +525,16 @@ func (h *haproxyParser) finishServers(s *proxySection) error {
 		check := line.healthCheck
 		check.usesTLS = check.usesTLS || s.checkConnectsWithTLS
 		switch {
-		case !line.checked:
+		case !line.healthCheckEnabled:
 			check.interval = 0
 		case !strings.Contains(line.Address, ":") && check.port == 0:
 			return fmt.Errorf("backend '%s': server '%s' has neither service port nor check port.", s.name, line.Name)
-		case check.usesTLS && line.verifies && !line.hasCAFile:
+		case check.usesTLS && line.verifiesCertificate && !line.hasCAFile:
 			return fmt.Errorf("[%s] : 'server %s/%s' : verify is enabled by default but no CA file specified. If you're running on a "+
 				"LAN where you're certain to trust the server's certificate, please set an explicit 'verify none' statement on the "+
 				"'server' line", line.position, s.name, line.Name)
 		case s.CheckPath != "" && s.checkMethod != "GET":
-			h.notice("HAProxy's health checks use GET instead of "+s.checkMethod, "a real API server may refuse other methods")
+			h.reportUnmodeled("HAProxy's health checks use GET instead of "+s.checkMethod, "a real API server may refuse other methods")
 		}
 		server := line.ServerConfig
 		server.check = &check

@@ -13,9 +13,9 @@ import (
 
 // haproxySyntax gives the number of arguments that some keywords take.
 type haproxySyntax struct {
-	names    string
-	min, max int
-	expects  string // describes the expected argument, for the error when it is missing
+	keywords         string
+	minArgs, maxArgs int
+	missingArgHint   string // describes the expected argument, for the error when it is missing
 }
 
 var haproxySyntaxes = []haproxySyntax{ // read-only
@@ -26,24 +26,24 @@ var haproxySyntaxes = []haproxySyntax{ // read-only
 	{"pidfile", 1, 1, "a file name as an argument"},
 	{"error-log-format group log-format log-format-sd node ssl-default-bind-ciphers ssl-default-bind-ciphersuites " +
 		"ssl-default-bind-curves user", 1, 1, "an argument"},
-	{"description errorfiles log log-tag ssl-default-bind-options stats", 1, unlimited, "an argument"},
-	{"cpu-map", 2, unlimited, "a process number, followed by a list of CPU ranges"},
+	{"description errorfiles log log-tag ssl-default-bind-options stats", 1, unlimitedArgs, "an argument"},
+	{"cpu-map", 2, unlimitedArgs, "a process number, followed by a list of CPU ranges"},
 	{"errorfile", 2, 2, "<status_code> and <file> as arguments"},
 }
 
 // checkArguments checks a line of the global section or a proxy section.
 func (h *haproxyParser) checkArguments(words []string) error {
 	keyword, value := words[0], argument(words, 1)
-	i := slices.IndexFunc(haproxySyntaxes, func(s haproxySyntax) bool { return isOneOf(keyword, s.names) })
+	i := slices.IndexFunc(haproxySyntaxes, func(s haproxySyntax) bool { return isOneOf(keyword, s.keywords) })
 	if i < 0 || strings.Contains(strings.Join(words, " "), "$") { // environment variables are not expanded
 		return nil
 	}
 	number, err := strconv.Atoi(value)
 	switch syntax := haproxySyntaxes[i]; {
-	case len(words)-1 < syntax.min:
-		return fmt.Errorf("'%s' expects %s.", keyword, syntax.expects)
-	case len(words)-1 > syntax.max:
-		return fmt.Errorf("'%s' cannot handle unexpected argument '%s'.", keyword, words[syntax.max+1])
+	case len(words)-1 < syntax.minArgs:
+		return fmt.Errorf("'%s' expects %s.", keyword, syntax.missingArgHint)
+	case len(words)-1 > syntax.maxArgs:
+		return fmt.Errorf("'%s' cannot handle unexpected argument '%s'.", keyword, words[syntax.maxArgs+1])
 	case keyword == "nbthread" && err != nil:
 		return fmt.Errorf("'nbthread' passed a missing or unparsable integer value in '%s'", value)
 	case keyword == "nbthread" && (number < 1 || number > 64):

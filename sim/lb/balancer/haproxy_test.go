@@ -114,7 +114,7 @@ func TestNginxConfigRoundTrips(t *testing.T) {
 		binds:   []bindAddress{{host: loopbackIP, port: 6443}}}
 	directives, err := splitDirectives(NginxConfigPath, want.NginxText())
 	require.NoError(t, err)
-	parser := &nginxParser{notice: func(what, _ string) { t.Error(what) }, resolves: anyHostResolves}
+	parser := &nginxParser{reportUnmodeled: func(what, _ string) { t.Error(what) }, canResolveHost: anyHostResolves}
 	got, err := parser.parse(directives)
 	require.NoError(t, err)
 	require.Equal(t, []*Config{want}, got)
@@ -141,7 +141,7 @@ func TestEachNginxDirectiveIsAcceptedRefusedOrReported(t *testing.T) {
 		directives, err := splitDirectives("nginx.conf", text+" events {}")
 		require.NoError(t, err)
 		got := ""
-		parser := &nginxParser{notice: func(what, _ string) { got = what }, fileExists: func(file string) bool { return file == "/present.so" }}
+		parser := &nginxParser{reportUnmodeled: func(what, _ string) { got = what }, fileExists: func(file string) bool { return file == "/present.so" }}
 		if _, err := parser.parse(directives); err != nil {
 			got = err.Error()
 		}

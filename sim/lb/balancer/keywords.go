@@ -13,15 +13,15 @@ import (
 // isOneOf reports whether word is in a list of words separated by white space.
 func isOneOf(word, list string) bool { return slices.Contains(strings.Fields(list), word) }
 
-// isAmpleLimit reports whether a connection limit, such as maxconn, is too high to be reached. A heuristic: a node has about four
+// isAmpleConnectionLimit reports whether a connection limit, such as maxconn, is too high to be reached. A heuristic: a node has about four
 // connections to the API, and few simulated clusters have more than a hundred nodes.
-func isAmpleLimit(text string) bool {
+func isAmpleConnectionLimit(text string) bool {
 	n, err := strconv.Atoi(text)
 	return err == nil && n >= 500
 }
 
-// haproxyOtherSections are the sections that are not modeled.
-const haproxyOtherSections = `
+// haproxyUnmodeledSections are the sections that are not modeled.
+const haproxyUnmodeledSections = `
 cache fcgi-app http-errors log-forward mailers peers program resolvers ring userlist`
 
 // haproxyHarmlessGlobals are the harmless keywords of the global section.
@@ -30,8 +30,8 @@ ca-base chroot cpu-map crt-base daemon description gid group log log-send-hostna
 pidfile quiet ssl-default-bind-ciphers ssl-default-bind-ciphersuites ssl-default-bind-curves ssl-default-bind-options
 stats tune.ssl.default-dh-param uid user`
 
-// haproxyOtherGlobals are the other keywords of the global section, except tune.* and ssl-*.
-const haproxyOtherGlobals = `
+// haproxyUnmodeledGlobals are the other keywords of the global section, except tune.* and ssl-*.
+const haproxyUnmodeledGlobals = `
 busy-polling close-spread-time cluster-secret default-path expose-experimental-directives external-check fd-hard-limit
 grace h1-accept-payload-with-any-method h1-case-adjust h1-case-adjust-file hard-stop-after httpclient.resolvers.id
 httpclient.resolvers.prefer httpclient.ssl.ca-file httpclient.ssl.verify insecure-fork-wanted insecure-setuid-wanted
@@ -45,8 +45,8 @@ thread-group thread-groups ulimit-n unix-bind unsetenv zero-warning h2-workaroun
 const haproxyHarmlessKeywords = `
 description error-log-format errorfile errorfiles id log log-format log-format-sd log-tag stats`
 
-// haproxyOtherKeywords are the other keywords of proxy sections.
-const haproxyOtherKeywords = `
+// haproxyUnmodeledKeywords are the other keywords of proxy sections.
+const haproxyUnmodeledKeywords = `
 acl backlog bind-process capture clitcpka-cnt clitcpka-idle clitcpka-intvl compression cookie declare default dispatch
 dynamic-cookie-key email-alert errorloc errorloc302 errorloc303 external-check filter force-persist fullconn
 hash-balance-factor hash-type http-after-response http-error http-request http-response http-reuse http-send-name-header
@@ -60,8 +60,8 @@ const haproxyHarmlessOptions = `
 contstats dontlog-normal dontlognull forwardfor http-keep-alive http-server-close httpclose httplog httpslog
 log-health-checks log-separate-errors logasap socket-stats splice-auto splice-request splice-response tcplog`
 
-// haproxyOtherOptions are the other values of "option".
-const haproxyOtherOptions = `
+// haproxyUnmodeledOptions are the other values of "option".
+const haproxyUnmodeledOptions = `
 abortonclose accept-invalid-http-request accept-invalid-http-response allbackups checkcache clitcpka disable-h2-upgrade
 external-check h1-case-adjust-bogus-client h1-case-adjust-bogus-server http-buffer-request http-ignore-probes
 http-no-delay http-pretend-keepalive http-restrict-req-hdr-names http-use-proxy-header idle-close-on-response
@@ -107,8 +107,8 @@ const nginxHarmlessDirectives = `
 accept_mutex access_log daemon error_log log_format multi_accept pid tcp_nodelay use user
 worker_cpu_affinity worker_priority worker_processes zone`
 
-// nginxOtherDirectives are the other directives of those modules, except ssl_* and proxy_ssl*.
-const nginxOtherDirectives = `
+// nginxUnmodeledDirectives are the other directives of those modules, except ssl_* and proxy_ssl*.
+const nginxUnmodeledDirectives = `
 accept_mutex_delay allow debug_connection debug_points deny env geo hash http include limit_conn limit_conn_dry_run
 limit_conn_log_level limit_conn_zone lock_file mail map map_hash_bucket_size map_hash_max_size master_process
 open_log_file_cache pass pcre_jit preread_buffer_size preread_timeout proxy_bind proxy_buffer_size proxy_download_rate

@@ -61,7 +61,7 @@ func (b *balancer) listen() (bindAddress, error) {
 func (b *balancer) proxyTargets() []hardware.ProxyTarget {
 	targets := make([]hardware.ProxyTarget, len(b.servers))
 	for i, s := range b.servers {
-		targets[i] = hardware.ProxyTarget{Address: s.address, InUse: s.usable() && !b.config.httpMode}
+		targets[i] = hardware.ProxyTarget{Address: s.address, InUse: s.mayGetNewConnection() && !b.config.httpMode}
 	}
 	return targets
 }

@@ -51,16 +51,17 @@ func RunNginx(p *hardware.Process, argv []string) {
 	}
 }
 
-// CheckNginx does the work of nginx -t. It returns nginx's output, as an error if the configuration is invalid. For any other use of nginx,
-// or an option that ksim does not model, it returns ErrNotACheck. resolve turns the file name on the command line into an absolute path.
-func CheckNginx(m *hardware.Machine, argv []string, resolve func(string) string) (string, error) {
+// CheckNginxConfig does the work of nginx -t. It returns nginx's output, as an error if the configuration is invalid. For any other use of
+// nginx, or an option that ksim does not model, it returns ErrNotConfigCheck. resolve turns the file name on the command line into an
+// absolute path.
+func CheckNginxConfig(m *hardware.Machine, argv []string, resolve func(string) string) (string, error) {
 	isModeled := true
 	options, err := parseNginxArguments(argv, func(string, string) { isModeled = false })
 	if err != nil {
 		return "", fmt.Errorf("nginx: %w", err)
 	}
 	if !options.checkOnly || !isModeled {
-		return "", ErrNotACheck
+		return "", ErrNotConfigCheck
 	}
 	options.file = resolve(options.file)
 	if _, err := readNginxConfig(m, options, m.ReportUnmodeled); err != nil {
@@ -136,7 +137,8 @@ func readNginxConfig(m *hardware.Machine, options nginxOptions, notice func(what
 	if err != nil {
 		return nil, err
 	}
-	parser := &nginxParser{notice: notice, resolves: func(host string) bool { return resolves(m, host) }, fileExists: m.Disk().Exists}
+	parser := &nginxParser{reportUnmodeled: notice,
+		canResolveHost: func(host string) bool { return canResolveHost(m, host) }, fileExists: m.Disk().Exists}
 	return parser.parse(append(fromArguments, fromFile...))
 }
 

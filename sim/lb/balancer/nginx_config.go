@@ -63,14 +63,14 @@ func splitDirectives(file, text string) ([]directive, error) {
 
 // nginxParser reads nginx.conf. Its errors are worded like those of nginx 1.22.
 type nginxParser struct {
-	notice     func(what, realEffect string)
-	resolves   func(host string) bool
-	fileExists func(file string) bool
-	upstreams  map[string]*Config
+	reportUnmodeled func(what, realEffect string)
+	canResolveHost  func(host string) bool
+	fileExists      func(file string) bool
+	upstreams       map[string]*Config
 }
 
-func (n *nginxParser) ignore(words ...string) {
-	n.notice(fmt.Sprintf("%q in nginx's configuration has no effect", strings.Join(words, " ")), "a real nginx obeys it, or refuses it")
+func (n *nginxParser) reportIgnored(words ...string) {
+	n.reportUnmodeled(fmt.Sprintf("%q in nginx's configuration has no effect", strings.Join(words, " ")), "a real nginx obeys it, or refuses it")
 }
 
 // parse returns a configuration for each server block of the stream module.
@@ -85,7 +85,7 @@ func (n *nginxParser) parse(directives []directive) (configs []*Config, err erro
 			hasEvents = true
 			err = checkBlock(d, 0)
 			for _, inner := range d.body {
-				err = cmp.Or(err, n.parseOther(inner))
+				err = cmp.Or(err, n.parseUnmodeledDirective(inner))
 			}
 		case "stream":
 			if n.upstreams != nil {
@@ -93,7 +93,7 @@ func (n *nginxParser) parse(directives []directive) (configs []*Config, err erro
 			}
 			configs, err = n.parseStream(d)
 		default:
-			err = n.parseOther(d)
+			err = n.parseUnmodeledDirective(d)
 		}
 		if err != nil {
 			return nil, err
@@ -105,17 +105,17 @@ func (n *nginxParser) parse(directives []directive) (configs []*Config, err erro
 	return configs, nil
 }
 
-// parseOther handles a directive that is not modeled in its context. The directive has already passed checkSyntax.
-func (n *nginxParser) parseOther(d directive) error {
+// parseUnmodeledDirective handles a directive that is not modeled in its context. The directive has already passed checkSyntax.
+func (n *nginxParser) parseUnmodeledDirective(d directive) error {
 	switch name := d.words[0]; {
 	case isOneOf(name, nginxHarmlessDirectives):
 	case name == "load_module":
 		return n.loadModule(d)
-	case isOneOf(name, "worker_connections worker_rlimit_nofile") && isAmpleLimit(d.words[1]):
+	case isOneOf(name, "worker_connections worker_rlimit_nofile") && isAmpleConnectionLimit(d.words[1]):
 	case isOneOf(name, "events stream upstream server listen least_conn proxy_pass proxy_timeout proxy_connect_timeout"):
 		return d.errorf("%q directive is not allowed here", name)
-	case isOneOf(name, nginxOtherDirectives) || strings.HasPrefix(name, "ssl_") || strings.HasPrefix(name, "proxy_ssl"):
-		n.ignore(d.words...)
+	case isOneOf(name, nginxUnmodeledDirectives) || strings.HasPrefix(name, "ssl_") || strings.HasPrefix(name, "proxy_ssl"):
+		n.reportIgnored(d.words...)
 	default:
 		return d.errorf("unknown directive %q", name)
 	}
@@ -166,7 +166,7 @@ func (n *nginxParser) parseStream(stream directive) (configs []*Config, err erro
 func (n *nginxParser) parseProxySetting(c *Config, d directive) error {
 	to := map[string]*time.Duration{"proxy_timeout": &c.IdleTimeout, "proxy_connect_timeout": &c.ConnectTimeout}[d.words[0]]
 	if to == nil {
-		return n.parseOther(d)
+		return n.parseUnmodeledDirective(d)
 	}
 	if len(d.words) != 2 {
 		return d.errorf("invalid number of arguments in %q directive", d.words[0])
@@ -176,7 +176,7 @@ func (n *nginxParser) parseProxySetting(c *Config, d directive) error {
 		return d.errorf("%q directive invalid value", d.words[0])
 	}
 	if *to == 0 {
-		n.notice(d.words[0]+" 0 in nginx's configuration means no timeout", "a real nginx times out at once")
+		n.reportUnmodeled(d.words[0]+" 0 in nginx's configuration means no timeout", "a real nginx times out at once")
 	}
 	return nil
 }
@@ -233,14 +233,14 @@ func (n *nginxParser) parseListen(c *Config, d directive) error {
 		switch name, _, _ := strings.Cut(parameter, "="); {
 		case isOneOf(name, "bind reuseport backlog rcvbuf sndbuf"):
 		case isOneOf(name, "ssl udp proxy_protocol fastopen ipv6only so_keepalive default_server"):
-			n.ignore(d.words...)
+			n.reportIgnored(d.words...)
 		default:
 			return d.errorf("the invalid %q parameter", parameter)
 		}
 	}
 	address := d.words[1]
 	if strings.HasPrefix(address, "unix:") || strings.HasPrefix(address, "[") {
-		n.ignore(d.words...)
+		n.reportIgnored(d.words...)
 		return nil
 	}
 	if !strings.Contains(address, ":") {
@@ -250,7 +250,7 @@ func (n *nginxParser) parseListen(c *Config, d directive) error {
 	switch {
 	case err != nil:
 		return d.errorf(`invalid port in %q of the "listen" directive`, d.words[1])
-	case host != "" && host != "*" && !n.resolves(host):
+	case host != "" && host != "*" && !n.canResolveHost(host):
 		return d.errorf(`host not found in %q of the "listen" directive`, d.words[1])
 	}
 	c.binds = addBind(c.binds, bindAddress{host: host, port: port})
@@ -275,7 +275,7 @@ func (n *nginxParser) parseUpstream(upstream directive) (err error) {
 		case name == "least_conn" || name == "server":
 			err = d.errorf("invalid number of arguments in %q directive", name)
 		default:
-			err = n.parseOther(d)
+			err = n.parseUnmodeledDirective(d)
 		}
 		if err != nil {
 			return err
@@ -297,12 +297,12 @@ func (n *nginxParser) parseUpstreamServer(c *Config, d directive) error {
 	host, _, err := splitHostPort(s.Address)
 	switch {
 	case strings.HasPrefix(s.Address, "unix:") || strings.Contains(s.Address, "$"):
-		n.ignore(d.words...)
+		n.reportIgnored(d.words...)
 	case !strings.Contains(s.Address, ":"):
 		return d.errorf("no port in upstream %q", s.Address)
 	case err != nil:
 		return d.errorf("invalid port in upstream %q", s.Address)
-	case !n.resolves(host):
+	case !n.canResolveHost(host):
 		return d.errorf("host not found in upstream %q", s.Address)
 	}
 	for _, parameter := range d.words[2:] {
@@ -318,7 +318,7 @@ func (n *nginxParser) parseUpstreamServer(c *Config, d directive) error {
 			s.FailTimeout = timeout
 		case parameter == "weight=1" || parameter == "max_fails=1" || parameter == "max_conns=0":
 		case name == "fail_timeout" && isTime || isOneOf(name, "weight max_fails max_conns") && notNumber == nil:
-			n.ignore(parameter)
+			n.reportIgnored(parameter)
 		default:
 			return d.errorf("invalid parameter %q", parameter)
 		}

@@ -10,54 +10,54 @@ import (
 
 // This file checks the directives of nginx that are not modeled. The rules and messages were compared with nginx 1.22.
 
-// nginxValue is the type of a directive's first argument.
-type nginxValue int
+// nginxArgType is the type of a directive's first argument.
+type nginxArgType int
 
 const (
-	nginxText nginxValue = iota
-	nginxFlag
-	nginxNumber
-	nginxSize
-	nginxTime
+	nginxArgText nginxArgType = iota
+	nginxArgFlag
+	nginxArgNumber
+	nginxArgSize
+	nginxArgTime
 )
 
-// unlimited is the maximum for a keyword that takes any number of arguments.
-const unlimited = math.MaxInt
+// unlimitedArgs is the maximum for a keyword that takes any number of arguments.
+const unlimitedArgs = math.MaxInt
 
 // nginxSyntax describes where a group of directives may appear, and which arguments they take.
 type nginxSyntax struct {
-	names    string
-	contexts string // "main", or the names of the enclosing blocks
-	min, max int    // the number of arguments
-	value    nginxValue
+	directiveNames   string
+	contexts         string // "main", or the names of the enclosing blocks
+	minArgs, maxArgs int    // the number of arguments
+	firstArgType     nginxArgType
 }
 
 var nginxSyntaxes = []nginxSyntax{ // read-only
-	{"daemon master_process pcre_jit", "main", 1, 1, nginxFlag},
-	{"worker_rlimit_nofile", "main", 1, 1, nginxNumber},
-	{"timer_resolution worker_shutdown_timeout", "main", 1, 1, nginxTime},
+	{"daemon master_process pcre_jit", "main", 1, 1, nginxArgFlag},
+	{"worker_rlimit_nofile", "main", 1, 1, nginxArgNumber},
+	{"timer_resolution worker_shutdown_timeout", "main", 1, 1, nginxArgTime},
 	{"debug_points env load_module lock_file pid worker_priority worker_processes worker_rlimit_core working_directory",
-		"main", 1, 1, nginxText},
-	{"user", "main", 1, 2, nginxText},
-	{"worker_cpu_affinity", "main", 1, unlimited, nginxText},
-	{"error_log", "main stream server", 1, unlimited, nginxText},
+		"main", 1, 1, nginxArgText},
+	{"user", "main", 1, 2, nginxArgText},
+	{"worker_cpu_affinity", "main", 1, unlimitedArgs, nginxArgText},
+	{"error_log", "main stream server", 1, unlimitedArgs, nginxArgText},
 
-	{"accept_mutex multi_accept", "events", 1, 1, nginxFlag},
-	{"worker_aio_requests", "events", 1, 1, nginxNumber},
-	{"accept_mutex_delay", "events", 1, 1, nginxTime},
-	{"debug_connection use worker_connections", "events", 1, 1, nginxText},
+	{"accept_mutex multi_accept", "events", 1, 1, nginxArgFlag},
+	{"worker_aio_requests", "events", 1, 1, nginxArgNumber},
+	{"accept_mutex_delay", "events", 1, 1, nginxArgTime},
+	{"debug_connection use worker_connections", "events", 1, 1, nginxArgText},
 
-	{"map_hash_bucket_size map_hash_max_size variables_hash_bucket_size variables_hash_max_size", "stream", 1, 1, nginxNumber},
-	{"log_format", "stream", 2, unlimited, nginxText},
+	{"map_hash_bucket_size map_hash_max_size variables_hash_bucket_size variables_hash_max_size", "stream", 1, 1, nginxArgNumber},
+	{"log_format", "stream", 2, unlimitedArgs, nginxArgText},
 	{"limit_conn_dry_run proxy_half_close proxy_next_upstream proxy_protocol proxy_socket_keepalive tcp_nodelay",
-		"stream server", 1, 1, nginxFlag},
-	{"proxy_next_upstream_tries proxy_requests proxy_responses", "stream server", 1, 1, nginxNumber},
-	{"preread_buffer_size proxy_buffer_size", "stream server", 1, 1, nginxSize},
-	{"preread_timeout proxy_next_upstream_timeout proxy_protocol_timeout resolver_timeout", "stream server", 1, 1, nginxTime},
-	{"allow deny limit_conn_log_level proxy_download_rate proxy_upload_rate set_real_ip_from", "stream server", 1, 1, nginxText},
-	{"access_log resolver", "stream server", 1, unlimited, nginxText},
-	{"return", "server", 1, 1, nginxText},
-	{"hash zone", "upstream", 1, 2, nginxText},
+		"stream server", 1, 1, nginxArgFlag},
+	{"proxy_next_upstream_tries proxy_requests proxy_responses", "stream server", 1, 1, nginxArgNumber},
+	{"preread_buffer_size proxy_buffer_size", "stream server", 1, 1, nginxArgSize},
+	{"preread_timeout proxy_next_upstream_timeout proxy_protocol_timeout resolver_timeout", "stream server", 1, 1, nginxArgTime},
+	{"allow deny limit_conn_log_level proxy_download_rate proxy_upload_rate set_real_ip_from", "stream server", 1, 1, nginxArgText},
+	{"access_log resolver", "stream server", 1, unlimitedArgs, nginxArgText},
+	{"return", "server", 1, 1, nginxArgText},
+	{"hash zone", "upstream", 1, 2, nginxArgText},
 }
 
 // nginxRepeatableDirectives are the directives in nginxSyntaxes that may occur more than once in a block.
@@ -82,7 +82,7 @@ func checkSyntax(context string, body []directive) error {
 				return err
 			}
 		}
-		i := slices.IndexFunc(nginxSyntaxes, func(s nginxSyntax) bool { return isOneOf(name, s.names) })
+		i := slices.IndexFunc(nginxSyntaxes, func(s nginxSyntax) bool { return isOneOf(name, s.directiveNames) })
 		if i >= 0 {
 			if err := nginxSyntaxes[i].check(context, d); err != nil {
 				return err
@@ -104,15 +104,16 @@ func (s nginxSyntax) check(context string, d directive) error {
 		return d.errorf("%q directive is not allowed here", name)
 	case d.isBlock:
 		return d.errorf(`directive %q is not terminated by ";"`, name)
-	case count < s.min || count > s.max:
+	case count < s.minArgs || count > s.maxArgs:
 		return d.errorf("invalid number of arguments in %q directive", name)
 	}
 	switch value := d.words[1]; {
-	case s.value == nginxFlag && !isOneOf(strings.ToLower(value), "on off"):
+	case s.firstArgType == nginxArgFlag && !isOneOf(strings.ToLower(value), "on off"):
 		return d.errorf(`invalid value %q in %q directive, it must be "on" or "off"`, value, name)
-	case s.value == nginxNumber && !isDigits(value), name == "worker_priority" && !isDigits(strings.TrimPrefix(value, "-")):
+	case s.firstArgType == nginxArgNumber && !isDigits(value), name == "worker_priority" && !isDigits(strings.TrimPrefix(value, "-")):
 		return d.errorf("%q directive invalid number", name)
-	case s.value == nginxSize && !nginxSizePattern.MatchString(value), s.value == nginxTime && !nginxTimePattern.MatchString(value),
+	case s.firstArgType == nginxArgSize && !nginxSizePattern.MatchString(value), s.firstArgType == nginxArgTime &&
+		!nginxTimePattern.MatchString(value),
 		name == "worker_processes" && value != "auto" && !isDigits(value):
 		return d.errorf("%q directive invalid value", name)
 	case name == "worker_connections" && !isDigits(value):
@@ -146,7 +147,7 @@ func (n *nginxParser) loadModule(d directive) error {
 	case path.Base(file) == "ngx_stream_module.so" &&
 		isOneOf(path.Dir(file), nginxModuleDirs):
 	case n.fileExists(file):
-		n.ignore(d.words...)
+		n.reportIgnored(d.words...)
 	default:
 		return d.errorf("dlopen() %[1]q failed (%[1]s: cannot open shared object file: No such file or directory)", file)
 	}

@@ -16,29 +16,29 @@ import (
 
 // balancerBehavior describes how a load balancer's behavior differs from HAProxy's.
 type balancerBehavior struct {
-	stickToOneServer       bool          // new connections go to the same server until it fails
-	failTimeout            time.Duration // how long a server is skipped after a failed connection; 0 disables skipping
-	fixedRateChecks        bool          // the check interval is measured from the start of the previous check, not its end
-	singleCheckTimeout     bool          // the check timeout includes connecting and the TLS handshake
-	usesAllBackups         bool          // connections are spread over the backup servers; if false, the first gets them all
-	failsOpen              bool          // if no server is up, all servers receive connections
-	onServerDown           func(*server) // called when a server goes down, to close its connections; if nil, they stay open
-	trustsFirstCheck       bool          // a server whose first check fails is down at once
-	pausesBeforeRetry      bool          // see proxySession.retryDelay
-	logsTransitions        bool          // servers that go down or up are logged in HAProxy's words
-	failureDetectionMethod string        // how a failure is detected, for trace events; "" means health checks
+	stickToOneServer         bool          // new connections go to the same server until it fails
+	failTimeout              time.Duration // how long a server is skipped after a failed connection; 0 disables skipping
+	fixedRateChecks          bool          // the check interval is measured from the start of the previous check, not its end
+	checkTimeoutIncludesDial bool          // the check timeout includes connecting and the TLS handshake
+	usesAllBackups           bool          // connections are spread over the backup servers; if false, the first gets them all
+	failsOpen                bool          // if no server is up, all servers receive connections
+	onServerDown             func(*server) // called when a server goes down, to close its connections; if nil, they stay open
+	trustsFirstCheck         bool          // a server whose first check fails is down at once
+	pausesBeforeRetry        bool          // see proxySession.retryDelay
+	logsTransitions          bool          // servers that go down or up are logged in HAProxy's words
+	failureDetectionMethod   string        // how a failure is detected, for trace events; "" means health checks
 }
 
 // balancer is a running load balancer.
 type balancer struct {
 	balancerBehavior
-	process         *hardware.Process
-	config          *Config
-	servers         []*server
-	nextServerIndex int // index at which the search for a server starts
-	listeners       []*hardware.Listener
-	replaced        bool         // a reload has replaced the configuration; only the open sessions go on
-	reload          func() error // see ReloadHAProxy; nil for other programs
+	process          *hardware.Process
+	config           *Config
+	servers          []*server
+	nextServerIndex  int // index at which the search for a server starts
+	listeners        []*hardware.Listener
+	replacedByReload bool         // a reload has replaced the configuration; only the open sessions go on
+	reload           func() error // see ReloadHAProxy; nil for other programs
 }
 
 // server is one backend server and the state of its health check.
@@ -50,7 +50,7 @@ type server struct {
 	sessions         int
 	backup, disabled bool
 	check            healthCheck
-	checked          bool // at least one health check has finished
+	firstCheckDone   bool // at least one health check has finished
 	lastCheckStatus  int  // the HTTP status of the most recent check
 	// how long the server is skipped after a failed connection, if the policy skips servers
 	failTimeout            time.Duration
@@ -106,7 +106,7 @@ var errHandshakeTimeout = errors.New("TLS handshake timeout")
 // startCheck starts one health check on a new connection. With "timeout check", connecting and the TLS handshake together may take the
 // smaller of "timeout connect" and "inter". Without it, "inter" limits the whole check (configuration manual, "timeout check").
 func (s *server) startCheck() {
-	if s.balancer.replaced {
+	if s.balancer.replacedByReload {
 		return
 	}
 	s.lastCheckStartedAt = s.process().Scope().Now()
@@ -115,32 +115,32 @@ func (s *server) startCheck() {
 	if config.CheckTimeout > 0 && config.ConnectTimeout > 0 {
 		connect = min(connect, config.ConnectTimeout)
 	}
-	s.process().Dial(s.checkAddress(), connect, func(conn *hardware.Conn, err error) {
+	s.process().Dial(s.healthCheckAddress(), connect, func(conn *hardware.Conn, err error) {
 		switch {
 		case err != nil:
 			s.finishCheck(err)
-		case conn.AcceptedByServer() || s.balancer.singleCheckTimeout:
+		case conn.AcceptedByServer() || s.balancer.checkTimeoutIncludesDial:
 			s.continueCheck(conn)
 		case s.check.usesTLS:
-			s.awaitHandshake(conn, s.checkTimeLeft(connect))
+			s.awaitHandshake(conn, s.healthCheckTimeLeft(connect))
 		case config.checksTLSHello && config.CheckPath == "":
-			s.awaitHandshake(conn, s.checkResponseTimeout())
+			s.awaitHandshake(conn, s.healthResponseTimeout())
 		default:
 			s.continueCheck(conn)
 		}
 	})
 }
 
-// checkTimeLeft returns what is left of a timeout that began with the current check. It is never 0, which would mean no timeout.
-func (s *server) checkTimeLeft(timeout time.Duration) time.Duration {
+// healthCheckTimeLeft returns what is left of a timeout that began with the current check. It is never 0, which would mean no timeout.
+func (s *server) healthCheckTimeLeft(timeout time.Duration) time.Duration {
 	return max(timeout-s.process().Scope().Now().Sub(s.lastCheckStartedAt), time.Nanosecond)
 }
 
-// checkResponseTimeout returns how long a check that has just connected waits for the response.
-func (s *server) checkResponseTimeout() time.Duration {
+// healthResponseTimeout returns how long a check that has just connected waits for the response.
+func (s *server) healthResponseTimeout() time.Duration {
 	timeout := s.balancer.config.CheckTimeout
-	if timeout == 0 || s.balancer.singleCheckTimeout {
-		return s.checkTimeLeft(cmp.Or(timeout, s.check.interval))
+	if timeout == 0 || s.balancer.checkTimeoutIncludesDial {
+		return s.healthCheckTimeLeft(cmp.Or(timeout, s.check.interval))
 	}
 	return timeout
 }
@@ -165,7 +165,7 @@ func (s *server) awaitHandshake(conn *hardware.Conn, timeout time.Duration) {
 
 // continueCheck runs the rest of a health check on its established connection.
 func (s *server) continueCheck(conn *hardware.Conn) {
-	address := s.checkAddress()
+	address := s.healthCheckAddress()
 	if s.balancer.config.CheckPath == "" {
 		conn.Close()
 		s.finishCheck(nil)
@@ -178,7 +178,7 @@ func (s *server) continueCheck(conn *hardware.Conn) {
 	}
 	s.healthCheckTransport = hardware.NewTransport(s.process(), hardware.TransportConfig{})
 	s.healthCheckTransport.AdoptConn(address, conn)
-	s.healthCheckTransport.Start(address, s.checkRequest(), s.checkResponseTimeout(), func(resp any, err error) {
+	s.healthCheckTransport.Start(address, s.healthCheckRequest(), s.healthResponseTimeout(), func(resp any, err error) {
 		var refusal apierrors.APIStatus
 		if answer, ok := resp.(hardware.HTTPResponse); err == nil && ok {
 			status, _ := answer.HTTPStatus()
@@ -190,8 +190,8 @@ func (s *server) continueCheck(conn *hardware.Conn) {
 	})
 }
 
-// checkAddress returns the address to which health checks are sent.
-func (s *server) checkAddress() string {
+// healthCheckAddress returns the address to which health checks are sent.
+func (s *server) healthCheckAddress() string {
 	if s.check.port == 0 {
 		return s.address
 	}
@@ -199,7 +199,7 @@ func (s *server) checkAddress() string {
 	return fmt.Sprintf("%s:%d", host, s.check.port)
 }
 
-func (s *server) checkRequest() *api.Request {
+func (s *server) healthCheckRequest() *api.Request {
 	return &api.Request{Verb: api.Get, Path: s.balancer.config.CheckPath, UserAgent: "haproxy"}
 }
 
@@ -237,8 +237,8 @@ func (s *server) finishCheck(err error) {
 	if p := b.process; p.Observed() {
 		p.ReportTimer(CheckIntervalSetting, s.traceName(), s.lastCheckEndedAt, s.lastCheckEndedAt.Add(s.nextCheckDelay()))
 	}
-	first := !s.checked
-	s.checked = true
+	first := !s.firstCheckDone
+	s.firstCheckDone = true
 	agrees := (err == nil) == s.up || b.process.Kernel().Broken("balancer check")
 	if agrees {
 		s.checksTowardTransition = 0
@@ -285,7 +285,7 @@ func (s *server) Schedule() hardware.Schedule {
 	took := s.lastCheckEndedAt.Sub(s.lastCheckStartedAt)
 	pause := s.nextCheckDelay()
 	return hardware.Schedule{Process: s.process(), Last: s.lastCheckStartedAt, Next: s.lastCheckEndedAt.Add(pause), Period: took + pause,
-		Exchanges: []hardware.Exchange{{Request: s.checkRequest(), Address: s.checkAddress()}},
+		Exchanges: []hardware.Exchange{{Request: s.healthCheckRequest(), Address: s.healthCheckAddress()}},
 		Timers:    []hardware.TimerReset{{Setting: CheckIntervalSetting, Subject: s.traceName(), After: took, Length: pause}}}
 }
 
@@ -363,12 +363,12 @@ func (b *balancer) pickServer(avoid *server) *server {
 	var best *server
 	for i := range b.servers {
 		s := b.servers[(b.nextServerIndex+i)%len(b.servers)]
-		if s != avoid && s.usable() && (best == nil || b.config.LeastConn && s.sessions < best.sessions) {
+		if s != avoid && s.mayGetNewConnection() && (best == nil || b.config.LeastConn && s.sessions < best.sessions) {
 			best = s
 		}
 	}
 	if best == nil {
-		if avoid != nil && avoid.usable() {
+		if avoid != nil && avoid.mayGetNewConnection() {
 			return avoid
 		}
 		return nil
@@ -381,8 +381,8 @@ func (b *balancer) pickServer(avoid *server) *server {
 	return best
 }
 
-// usable reports whether the server may get a new connection.
-func (s *server) usable() bool {
+// mayGetNewConnection reports whether the server may get a new connection.
+func (s *server) mayGetNewConnection() bool {
 	b := s.balancer
 	if s.backup { // backups are used only while no other server is available
 		first := slices.IndexFunc(b.servers, func(other *server) bool { return other.backup && other.available() })
@@ -392,7 +392,7 @@ func (s *server) usable() bool {
 	return s.available()
 }
 
-// available is like usable, but does not distinguish backup servers.
+// available is like mayGetNewConnection, but does not distinguish backup servers.
 func (s *server) available() bool {
 	b := s.balancer
 	return s.up || !s.disabled && (b.failsOpen && b.countUpServers() == 0 || b.failTimeout > 0 && b.process.Scope().Now() >= s.retryAt)

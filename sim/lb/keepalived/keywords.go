@@ -6,8 +6,8 @@ debug log_unknown_vrids max_auto_priority notification_email notification_email_
 process_names router_id script_user smtp_alert smtp_connect_timeout smtp_helo_name smtp_server vrrp_no_swap
 vrrp_priority`
 
-// otherKeywords are the other keywords of keepalived.conf(5), v2.2.7. They give a notice where they are not modeled.
-const otherKeywords = `
+// unmodeledKeywords are the other keywords of keepalived.conf(5), v2.2.7. They give a notice where they are not modeled.
+const unmodeledKeywords = `
 accept advert_int alpha auth_pass auth_type authentication bfd_cpu_affinity bfd_instance bfd_no_swap bfd_priority
 bfd_process_name bfd_rlimit_rttime bfd_rt_priority bind_if bind_port bindto ca certificate check_unicast_src checker
 checker_cpu_affinity checker_log_all_failures checker_no_swap checker_priority checker_process_name

@@ -19,8 +19,8 @@ type statement struct {
 
 func (s statement) value() string { return strings.Join(s.words[1:], " ") }
 
-// token matches a line break, a comment, a quoted string, a brace or a word.
-var token = regexp.MustCompile(`\n|[#!].*|"(?:[^"\\\n]|\\.)*"|[{}]|(?:\$\{\w+\}|[^\s{}#!])+`)
+// tokenPattern matches a line break, a comment, a quoted string, a brace or a word.
+var tokenPattern = regexp.MustCompile(`\n|[#!].*|"(?:[^"\\\n]|\\.)*"|[{}]|(?:\$\{\w+\}|[^\s{}#!])+`)
 
 // parser reads keepalived.conf. Like keepalived, it skips what is invalid with a warning.
 type parser struct {
@@ -28,32 +28,32 @@ type parser struct {
 	scripts           []Script // the vrrp_script blocks parsed so far; an instance can track only scripts defined before it
 	defaultScriptUser string
 	warnings          []string
-	notice            func(what, realEffect string)
+	reportUnmodeled   func(what, realEffect string)
 }
 
 func (p *parser) warn(format string, args ...any) {
 	p.warnings = append(p.warnings, fmt.Sprintf(format, args...))
 }
 
-func (p *parser) ignore(s statement) {
-	p.notice(fmt.Sprintf("%q in keepalived's configuration has no effect", strings.Join(s.words, " ")), "a real keepalived obeys it")
+func (p *parser) reportIgnored(s statement) {
+	p.reportUnmodeled(fmt.Sprintf("%q in keepalived's configuration has no effect", strings.Join(s.words, " ")), "a real keepalived obeys it")
 }
 
-// parseOther handles a statement that is not modeled in its context.
-func (p *parser) parseOther(s statement) {
+// parseUnmodeledStatement handles a statement that is not modeled in its context.
+func (p *parser) parseUnmodeledStatement(s statement) {
 	switch keyword := s.words[0]; {
 	case isOneOf(keyword, harmlessKeywords):
-		p.checkHarmless(s)
+		p.validateHarmlessKeyword(s)
 	// $, @ and ~ start keepalived's parameters, conditions and loops.
-	case isOneOf(keyword, otherKeywords) || strings.ContainsAny(keyword[:1], "$@~"):
-		p.ignore(s)
+	case isOneOf(keyword, unmodeledKeywords) || strings.ContainsAny(keyword[:1], "$@~"):
+		p.reportIgnored(s)
 	default:
 		p.warn("Unknown keyword '%s'", keyword)
 	}
 }
 
-// checkHarmless warns about a missing or invalid value of a harmless keyword. keepalived words most of these warnings differently.
-func (p *parser) checkHarmless(s statement) {
+// validateHarmlessKeyword warns about a missing or invalid value of a harmless keyword. keepalived words most of these warnings differently.
+func (p *parser) validateHarmlessKeyword(s statement) {
 	keyword, value := s.words[0], s.value()
 	limits, isNumber := map[string][2]int{"max_auto_priority": {-1, 99}, "smtp_connect_timeout": {0, 4294},
 		"vrrp_priority": {-20, 19}}[keyword]
@@ -82,7 +82,7 @@ func (p *parser) splitStatements(text string) []statement {
 		open = open[:last]
 	}
 	startsLine := true
-	for _, word := range token.FindAllString(text, -1) {
+	for _, word := range tokenPattern.FindAllString(text, -1) {
 		block := &open[len(open)-1]
 		last := len(block.body) - 1
 		switch {
@@ -118,7 +118,7 @@ var errNoInstance = errors.New("Warning - keepalived has no configuration to run
 // is no usable instance.
 func Parse(text string, notice func(what, realEffect string)) (c *Config, warnings []string, err error) {
 	c = &Config{Priority: 100, AdvertInterval: time.Second}
-	p := &parser{config: c, notice: notice}
+	p := &parser{config: c, reportUnmodeled: notice}
 	var instance statement
 	for _, s := range p.splitStatements(text) {
 		switch keyword := s.words[0]; {
@@ -131,7 +131,7 @@ func Parse(text string, notice func(what, realEffect string)) (c *Config, warnin
 		case keyword == "vrrp_instance" && len(s.words) > 1 && c.Name == "":
 			instance, c.Name = s, s.words[1]
 		default:
-			p.parseOther(s)
+			p.parseUnmodeledStatement(s)
 		}
 	}
 	for _, s := range instance.body {
@@ -157,7 +157,7 @@ func Parse(text string, notice func(what, realEffect string)) (c *Config, warnin
 		p.warn("(%s) Warning - nopreempt will not work with initial state MASTER - clearing", c.Name)
 	}
 	c.Scripts = slices.DeleteFunc(c.Scripts, func(s Script) bool {
-		ignored := c.Priority == ownerPriority && s.Weight != 0
+		ignored := c.Priority == addressOwnerPriority && s.Weight != 0
 		if ignored {
 			p.warn("(%s) ignoring tracked script %s with weights due to address_owner", c.Name, s.Name)
 		}
@@ -176,7 +176,7 @@ func (p *parser) parseGlobals(settings []statement) {
 		case keyword == "script_user" && len(s.words) > 1:
 			p.defaultScriptUser = s.words[1]
 		default:
-			p.parseOther(s)
+			p.parseUnmodeledStatement(s)
 		}
 	}
 }
@@ -206,7 +206,7 @@ func (p *parser) parseInstanceSetting(s statement) {
 		number(func(n int) { c.Priority = n })
 	case "advert_int":
 		if strings.Contains(value, ".") {
-			p.ignore(s)
+			p.reportIgnored(s)
 			return
 		}
 		number(func(n int) { c.AdvertInterval = time.Duration(n) * time.Second })
@@ -219,7 +219,7 @@ func (p *parser) parseInstanceSetting(s statement) {
 	case "virtual_ipaddress":
 		for _, address := range s.body {
 			if c.VirtualIP != "" || len(address.words) > 1 && address.value() != "dev eth0" {
-				p.ignore(address)
+				p.reportIgnored(address)
 			}
 			if c.VirtualIP == "" {
 				c.VirtualIP = address.words[0]
@@ -230,12 +230,12 @@ func (p *parser) parseInstanceSetting(s statement) {
 			p.parseTrackScript(track.words)
 		}
 	default:
-		p.parseOther(s)
+		p.parseUnmodeledStatement(s)
 	}
 }
 
-// ownerPriority is the priority of the machine that owns the VIP, which nothing may lower (RFC 3768, 5.3.4).
-const ownerPriority = 255
+// addressOwnerPriority is the priority of the machine that owns the VIP, which nothing may lower (RFC 3768, 5.3.4).
+const addressOwnerPriority = 255
 
 // maxPasswordLength is the size of the authentication data in an advertisement (RFC 2338, 5.3.10).
 const maxPasswordLength = 8
@@ -249,7 +249,7 @@ func (p *parser) parseAuthentication(settings []statement) {
 		case s.words[0] == "auth_pass":
 			password = strings.Trim(s.value(), `"`)
 		default:
-			p.parseOther(s)
+			p.parseUnmodeledStatement(s)
 		}
 	}
 	if len(password) > maxPasswordLength {
@@ -287,7 +287,7 @@ func (p *parser) parseScript(block statement) Script {
 		p.parseScriptSetting(&script, s)
 	}
 	if user != "root" {
-		p.notice(fmt.Sprintf("keepalived runs the script %s as root instead of %s", script.Name, user),
+		p.reportUnmodeled(fmt.Sprintf("keepalived runs the script %s as root instead of %s", script.Name, user),
 			"a real keepalived discards the script unless that user exists")
 	}
 	return script
@@ -368,6 +368,6 @@ func (p *parser) parseScriptSetting(script *Script, s statement) {
 	case isOneOf(key, "weight interval timeout fall rise") && len(s.words) == 2 && !strings.Contains(s.value(), "."):
 		p.warn("(%s): vrrp script %s value '%s' invalid - ignoring", script.Name, key, s.value())
 	default:
-		p.parseOther(s)
+		p.parseUnmodeledStatement(s)
 	}
 }

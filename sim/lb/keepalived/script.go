@@ -82,7 +82,7 @@ type trackedScript struct {
 	runsTowardTransition int // number of consecutive runs whose result disagrees with passing
 	lastExitStatus       int // exit status of the most recent run
 	quiesced             bool
-	replaced             bool // a configuration reload has replaced or removed this script
+	replacedByReload     bool // a configuration reload has replaced or removed this script
 	lastTransitionEvent  sim.EventID
 }
 
@@ -95,7 +95,7 @@ func (i *vrrpInstance) trackScripts() {
 	previous := map[string]trackedScript{}
 	for _, t := range i.scripts {
 		previous[t.Name] = *t
-		t.replaced = true
+		t.replacedByReload = true
 	}
 	i.scripts = nil
 	for _, s := range i.config.Scripts {
@@ -114,7 +114,7 @@ func (i *vrrpInstance) trackScripts() {
 
 // run runs the script and schedules the next run. It skips the script if nothing has changed since the last run.
 func (t *trackedScript) run() {
-	if t.replaced {
+	if t.replacedByReload {
 		return
 	}
 	i := t.instance
@@ -123,7 +123,7 @@ func (t *trackedScript) run() {
 		running := scope.Child(t.Name)
 		finish := func(status int) {
 			running.Kill("the script has ended")
-			if !t.replaced {
+			if !t.replacedByReload {
 				t.recordResult(status)
 			}
 		}

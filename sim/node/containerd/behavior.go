@@ -32,15 +32,15 @@ type ContainerBehavior struct {
 	HasRunDuration  bool
 	HasStopDuration bool
 	ResourceUsage   ResourceUsage
-	Needs           []Need // the Services without which the container is not ready
-	DataFile        string // the file that holds the application's data; "" if it has none
+	Needs           []ServiceDependency // the Services without which the container is not ready
+	DataFile        string              // the file that holds the application's data; "" if it has none
 	// what the container serves in addition to its image's defaults; nil if not annotated
 	ExtraImageFeatures *images.Features
 	// AssumedToWork means that the container's command, probes and hooks are not run but succeed; see Options.AssumeContainersWork.
 	AssumedToWork bool
-	// replacesProgram is set if a drill's learner has changed the container's command. A script in that command then does not act
+	// commandChangedByUser is set if a drill's learner has changed the container's command. A script in that command then does not act
 	// as the server that this behavior describes.
-	replacesProgram bool
+	commandChangedByUser bool
 }
 
 // ParseBehavior parses an annotation such as "pulls=3s starts=200ms ready=5s runs=30s exits=1 stops=8s". An error names
@@ -88,7 +88,7 @@ func (b *ContainerBehavior) parseSetting(key, value string) (err error) {
 	case "cpu", "memory", "request":
 		return b.ResourceUsage.parseSetting(key, value)
 	case "needs":
-		b.Needs, err = parseNeeds(value)
+		b.Needs, err = parseDependencies(value)
 	case "data":
 		b.DataFile, err = parseDataFile(value)
 	case "starts":

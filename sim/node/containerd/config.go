@@ -44,7 +44,7 @@ type daemonConfig struct {
 	isCRIDisabled    bool
 	systemdCgroup    bool
 	overridesImports bool     // a file has replaced defaultImports
-	loaded           []string // the files that have been read
+	loadedFiles      []string // the files that have been read
 }
 
 // loadConfig reads the configuration that the daemon's arguments name.
@@ -87,10 +87,10 @@ func loadConfig(m *hardware.Machine, argv []string) (*daemonConfig, error) {
 
 // load reads a file and those that it imports.
 func (c *daemonConfig) load(file string) error {
-	if slices.Contains(c.loaded, file) {
+	if slices.Contains(c.loadedFiles, file) {
 		return nil
 	}
-	c.loaded = append(c.loaded, file)
+	c.loadedFiles = append(c.loadedFiles, file)
 	text, err := c.machine.Disk().ReadFile(file)
 	if err != nil {
 		return fmt.Errorf("open %s: %w", file, err)

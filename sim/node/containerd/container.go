@@ -110,32 +110,32 @@ type Container struct {
 	// the process that runs the container's command in the simulated userland; nil if there is none
 	shellProcess          *hardware.Process
 	serving               bool   // the container's command has started a long-running server
-	hasDaemon             bool   // a server runs in the background while the script continues
+	hasBackgroundServer   bool   // a server runs in the background while the script continues
 	failedDependency      string // see FailedDependency
 	failedDependencyCause sim.EventID
 	hasData               bool // the container's data file holds the application's data
 	imageUnpacked         bool // the image's files have been written to disk
 	// exec probe commands that have already succeeded without depending on any external state
-	passedExecProbes []string
-	stdin            *program.Pipe // the stdin of the shell process
-	scope            *sim.Scope
-	lostPower        bool                    // the container was running when the machine lost power
-	exitWaiters      []*sim.Future[struct{}] // resolved when the container exits
-	logWaiters       []*sim.Future[struct{}] // resolved when the log grows
-	pod              *podRecord
-	server           *hardware.Server // nil until the first client connects
-	sockets          *hardware.SocketSet
-	cpuMeter         cpuUsageMeter
-	memory           int64     // the bytes claimed from the machine
-	stressMemory     int64     // the bytes of memory needed by the stress commands now running in the container
-	oomTimer         sim.Timer // kills the container at its memory limit
+	passedExecProbes   []string
+	stdin              *program.Pipe // the stdin of the shell process
+	scope              *sim.Scope
+	lostPower          bool                    // the container was running when the machine lost power
+	exitWaiters        []*sim.Future[struct{}] // resolved when the container exits
+	logWaiters         []*sim.Future[struct{}] // resolved when the log grows
+	pod                *podRecord
+	server             *hardware.Server // nil until the first client connects
+	sockets            *hardware.SocketSet
+	cpuMeter           cpuUsageMeter
+	claimedMemoryBytes int64     // the bytes claimed from the machine
+	stressMemory       int64     // the bytes of memory needed by the stress commands now running in the container
+	oomTimer           sim.Timer // kills the container at its memory limit
 	// an optional request handler that overrides the default responses; see RunHelperProcess
-	customHandler   func(*hardware.Call) bool
-	image           images.Image
-	servedEndpoints *serverSpec // what the container serves; nil until first needed
-	cachedResponse  responseCache
+	customHandler    func(*hardware.Call) bool
+	image            images.Image
+	cachedServerSpec *serverSpec // what the container serves; nil until first needed
+	cachedResponse   responseCache
 	// a package manager has run, so the container is assumed to have every program
-	installedPackages      bool
+	packageManagerRan      bool
 	bindFailed             bool                       // the container's server could not bind its port and is about to exit
 	quiescedHealthCheckers []hardware.PeriodicChecker // health checks to resume when the container changes; see ResumeOnChange
 }
@@ -302,7 +302,7 @@ func (r *Runtime) start(c *Container) {
 	}
 	c.claimMemory()
 	if c.State == ContainerRunning {
-		c.openData()
+		c.openDataset()
 		c.startDependencyChecks()
 		r.notifySubscribers(c.PodUID)
 	}

@@ -198,7 +198,7 @@ func (c *Container) isScript(name string) bool {
 func (c *Container) hasProgram(name string) bool {
 	utility := userland.FindProgram(c.runtime.kernel, path.Base(name)) != nil || isShell(name) && c.image.Profile == nil
 	switch described := c.Behavior.ExtraImageFeatures; {
-	case !c.ImageContentsKnown(), c.installedPackages, described != nil && images.ContainsProgram(described.Programs, name):
+	case !c.ImageContentsKnown(), c.packageManagerRan, described != nil && images.ContainsProgram(described.Programs, name):
 		return true
 	case !images.InBinDir(name) && (c.isPathOnVolume(path.Join("/", c.WorkingDir, name)) || c.isPathOnVolume(name) ||
 		c.runtime.machine.Disk().Exists(c.hostPath(name))):
@@ -265,7 +265,7 @@ func (c *Container) findProgram(name string, replacement func(*program.Call) int
 		if !c.isBusyBoxDaemon(call.Args) {
 			return replacement(call)
 		}
-		c.hasDaemon = true
+		c.hasBackgroundServer = true
 		c.startServing(call.Args)
 		return 0
 	}}
@@ -281,7 +281,7 @@ func (c *Container) isBusyBoxDaemon(argv []string) bool {
 
 // startServing makes the container listen as the server that argv starts.
 func (c *Container) startServing(argv []string) {
-	c.servedEndpoints = c.serverSpecFor(argv)
+	c.cachedServerSpec = c.serverSpecFor(argv)
 	c.cachedResponse = responseCache{}
 	c.runtime.notifySubscribers(c.PodUID)
 }
@@ -290,7 +290,7 @@ func (c *Container) startServing(argv []string) {
 // has no program with that name. A program that ksim only pretends to run gives a notice.
 func (c *Container) FindProgram(name string) *program.Program {
 	return c.findProgram(name, func(call *program.Call) int {
-		if clientOutput(call.Args) == "" && !isPackageManager(call.Args[0]) {
+		if cannedCommandOutput(call.Args) == "" && !isPackageManager(call.Args[0]) {
 			c.runtime.machine.ReportUnmodeled(path.Base(call.Args[0])+" in a container has no effect",
 				"the real program may change its server's state, or fail")
 		}
@@ -331,7 +331,7 @@ func (c *Container) runAsServerClient(call *program.Call) int {
 	if c.State == ContainerRunning && !c.IsLiveAt(call.Proc.Now()) {
 		return 1
 	}
-	if text := clientOutput(call.Args); text != "" {
+	if text := cannedCommandOutput(call.Args); text != "" {
 		call.Printf("%s", c.expandPagePlaceholders(text, ""))
 		return 0
 	}
@@ -341,8 +341,8 @@ func (c *Container) runAsServerClient(call *program.Call) int {
 	return call.Failf(0, "(ksim does not run %s: it prints nothing and succeeds)", name)
 }
 
-// clientOutput returns what a well-known command such as "redis-cli ping" prints, or "" for any other command.
-func clientOutput(argv []string) string {
+// cannedCommandOutput returns what a well-known command such as "redis-cli ping" prints, or "" for any other command.
+func cannedCommandOutput(argv []string) string {
 	name, last := path.Base(argv[0]), strings.ToLower(argv[len(argv)-1])
 	return images.EmbeddedText("$ "+name+" "+last) + images.EmbeddedText("$ "+name)
 }
@@ -355,7 +355,7 @@ func isPackageManager(command string) bool {
 // program from then on.
 func (c *Container) recordPackageInstall(argv []string) bool {
 	installs := isPackageManager(argv[0]) && (slices.Contains(argv, "install") || slices.Contains(argv, "add"))
-	c.installedPackages = c.installedPackages || installs
+	c.packageManagerRan = c.packageManagerRan || installs
 	return installs
 }
 

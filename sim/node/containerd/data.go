@@ -26,8 +26,8 @@ func parseDataFile(text string) (string, error) {
 	return text, nil
 }
 
-// dataName returns the name of the container's data, or "" if it has none of its own.
-func (c *Container) dataName() string {
+// datasetName returns the name of the container's data, or "" if it has none of its own.
+func (c *Container) datasetName() string {
 	if c.Behavior.DataFile == "" {
 		return ""
 	}
@@ -37,19 +37,19 @@ func (c *Container) dataName() string {
 // lacksData reports whether the container should have data, but does not.
 func (c *Container) lacksData() bool { return c.Behavior.DataFile != "" && !c.hasData }
 
-// openData finds, creates or copies the data of a container that has just started, and watches its file from then on.
-func (c *Container) openData() {
+// openDataset finds, creates or copies the data of a container that has just started, and watches its file from then on.
+func (c *Container) openDataset() {
 	if c.Behavior.DataFile == "" {
 		return
 	}
 	registry := c.runtime.options.Registry
-	data, exists := registry.datasets[c.dataName()]
+	data, exists := registry.datasets[c.datasetName()]
 	if !exists {
 		data = &dataset{image: c.ImageName(), content: c.runtime.newID("") + "\n"}
 		if registry.datasets == nil {
 			registry.datasets = map[string]*dataset{}
 		}
-		registry.datasets[c.dataName()] = data
+		registry.datasets[c.datasetName()] = data
 	}
 	data.readers = slices.DeleteFunc(data.readers, func(other *Container) bool { return other.State != ContainerRunning })
 	disk := c.runtime.machine.Disk()
@@ -58,9 +58,9 @@ func (c *Container) openData() {
 		_ = disk.WriteFileSync(file, []byte(data.content)) // on a full disk, the container has no data
 	}
 	data.readers = append(data.readers, c)
-	c.hasData = true // readData logs only changes, so it stays silent if the data is present
-	c.readData(data)
-	c.WatchVolumeFile(c.Behavior.DataFile, func() { c.readData(data) })
+	c.hasData = true // verifyDataFile logs only changes, so it stays silent if the data is present
+	c.verifyDataFile(data)
+	c.WatchVolumeFile(c.Behavior.DataFile, func() { c.verifyDataFile(data) })
 }
 
 // canCopyDataFrom reports whether another container has the data and belongs to a replica of the same workload. The names of
@@ -71,8 +71,8 @@ func (c *Container) canCopyDataFrom(other *Container) bool {
 	return other.hasData && other.Namespace == c.Namespace && workload != "" && isReplica && !strings.Contains(suffix, "-")
 }
 
-// readData checks whether the container's data file holds the dataset, and logs if the result has changed.
-func (c *Container) readData(data *dataset) {
+// verifyDataFile checks whether the container's data file holds the dataset, and logs if the result has changed.
+func (c *Container) verifyDataFile(data *dataset) {
 	content, err := c.ReadVolumeFile(c.Behavior.DataFile)
 	hasData := err == nil && string(content) == data.content && c.ImageName() == data.image
 	if hasData == c.hasData {
@@ -93,12 +93,12 @@ func (c *Container) missingDataMessage() string {
 	return "the data in " + c.Behavior.DataFile + " is missing or unreadable"
 }
 
-// servedData returns the comma-separated names of the datasets that the container serves: its own, and those of the Services that
+// servedDatasetNames returns the comma-separated names of the datasets that the container serves: its own, and those of the Services that
 // it depends on.
-func (c *Container) servedData() string {
+func (c *Container) servedDatasetNames() string {
 	var names []string
 	if c.hasData {
-		names = append(names, c.dataName())
+		names = append(names, c.datasetName())
 	}
 	for _, need := range c.Behavior.Needs {
 		if need.Data != "" {

@@ -25,15 +25,15 @@ const (
 	dependencyAttempts    = 3
 )
 
-// Need is a Service that a container depends on.
-type Need struct {
+// ServiceDependency is a Service that a container depends on.
+type ServiceDependency struct {
 	Address string // HOST:PORT
 	Data    string // the name of the data that the Service must have; "" if a connection is enough
 }
 
-// parseNeeds parses a list such as db:5432/orders,cache.shop:6379.
-func parseNeeds(text string) ([]Need, error) {
-	var needs []Need
+// parseDependencies parses a list such as db:5432/orders,cache.shop:6379.
+func parseDependencies(text string) ([]ServiceDependency, error) {
+	var needs []ServiceDependency
 	for item := range strings.SplitSeq(text, ",") {
 		address, data, hasData := strings.Cut(item, "/")
 		host, port, err := hardware.SplitAddress(address)
@@ -41,7 +41,7 @@ func parseNeeds(text string) ([]Need, error) {
 		if badAddress || hasData && (data == "" || strings.Contains(data, "/")) {
 			return nil, fmt.Errorf("want Services with their ports, such as db:5432,cache.NAMESPACE:6379 or db:5432/DATA, found %q", item)
 		}
-		needs = append(needs, Need{Address: address, Data: data})
+		needs = append(needs, ServiceDependency{Address: address, Data: data})
 	}
 	return needs, nil
 }
@@ -72,8 +72,8 @@ func (c *Container) startDependencyChecks() {
 	c.scope.OnKill(func() { process.Signal(hardware.SIGKILL) })
 }
 
-// checkNeed connects to a Service once. If need names a dataset, it also checks that the server has it.
-func (c *Container) checkNeed(call *program.Call, need Need) error {
+// checkDependency connects to a Service once. If need names a dataset, it also checks that the server has it.
+func (c *Container) checkDependency(call *program.Call, need ServiceDependency) error {
 	tools := c.runtime.extraPrograms()
 	if need.Data == "" {
 		return tools.Connect(call, need.Address, dependencyDialTimeout)
@@ -93,9 +93,9 @@ func (c *Container) checkDependencies(call *program.Call) {
 	var addresses []string
 	for _, need := range c.Behavior.Needs {
 		addresses = append(addresses, need.Address)
-		err := c.checkNeed(call, need)
+		err := c.checkDependency(call, need)
 		for attempt := 1; err != nil && attempt < dependencyAttempts; attempt++ {
-			err = c.checkNeed(call, need)
+			err = c.checkDependency(call, need)
 		}
 		if err != nil {
 			unmet = fmt.Sprintf("cannot reach %s: %v", need.Address, err)

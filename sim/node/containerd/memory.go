@@ -38,8 +38,8 @@ type StressLoad struct {
 	Timeout time.Duration // 0 means forever
 }
 
-// IsStress reports whether a program or image is a variant of stress.
-func IsStress(name string) bool { return strings.HasPrefix(path.Base(name), "stress") }
+// IsStressProgram reports whether a program or image is a variant of stress.
+func IsStressProgram(name string) bool { return strings.HasPrefix(path.Base(name), "stress") }
 
 // ParseStress reads the arguments of stress, stress-ng or vish/stress on a machine with the given bytes of memory.
 func ParseStress(words []string, machineMemory int64) (load StressLoad) {
@@ -125,10 +125,10 @@ func (c *Container) claimMemory() {
 		return
 	}
 	m, needed := c.runtime.machine, c.resourceUsage().Memory
-	c.memory = needed
+	c.claimedMemoryBytes = needed
 	c.oomTimer.Stop()
 	if limit := c.Limits.Memory().Value(); limit > 0 && needed > limit {
-		c.memory = limit
+		c.claimedMemoryBytes = limit
 		// The default usage of most images is a guess, so exceeding the limit by that alone does not cause an OOM kill.
 		if c.process != nil || c.configuredUsage().Memory > limit || limit < minMemory {
 			c.oomTimer = c.scope.After(timeToOOM, "ContainerDied", func() { m.KillAtMemoryLimit(c, limit) })
@@ -138,7 +138,7 @@ func (c *Container) claimMemory() {
 	if c.stressMemory > 0 || c.runsStress() {
 		growth = timeToOOM
 	}
-	m.ClaimPodMemory(c, c.memory, growth)
+	m.ClaimPodMemory(c, c.claimedMemoryBytes, growth)
 }
 
 // MemoryUsage returns the container's working set in bytes.
@@ -146,7 +146,7 @@ func (c *Container) MemoryUsage() int64 {
 	if c.State != ContainerRunning {
 		return 0
 	}
-	return min(c.memory, c.runtime.machine.ResidentLimit())
+	return min(c.claimedMemoryBytes, c.runtime.machine.ResidentLimit())
 }
 
 // DiskUsage returns the size of the container's writable layer in bytes.

@@ -16,7 +16,7 @@ import (
 type ImageRegistry struct {
 	// behaviorsByImage maps an image name to the behavior annotations that the image has run with.
 	behaviorsByImage   map[string][]annotationUse
-	commands           map[string]bool // the pairs of image name and command that containers have run, each joined into one string
+	seenCommands       map[string]bool // the pairs of image name and command that containers have run, each joined into one string
 	behaviorsFrozen    bool
 	warnedRepositories map[string]bool     // the image repositories that the user has already been warned about
 	datasets           map[string]*dataset // the data of applications, by name
@@ -48,7 +48,7 @@ func (r *ImageRegistry) MarkImageWarned(image string) bool {
 // ContainerBehavior returns the behavior of one of a pod's containers, or an error if its annotation is invalid.
 func (r *Runtime) ContainerBehavior(pod *corev1.Pod, c *corev1.Container) (ContainerBehavior, error) {
 	behavior, err := r.annotatedBehavior(pod, c)
-	behavior.replacesProgram = r.options.Registry.isNewCommand(c)
+	behavior.commandChangedByUser = r.options.Registry.isNewCommand(c)
 	if r.AssumesPodWorks(pod) {
 		assumeWorking(&behavior, pod, c)
 	}
@@ -64,12 +64,12 @@ func (r *ImageRegistry) isNewCommand(c *corev1.Container) bool {
 	name := imageName(c.Image)
 	command := name + " " + strings.Join(slices.Concat(c.Command, c.Args), " ")
 	if r.behaviorsFrozen {
-		return len(r.behaviorsByImage[name]) > 0 && !r.commands[command]
+		return len(r.behaviorsByImage[name]) > 0 && !r.seenCommands[command]
 	}
-	if r.commands == nil {
-		r.commands = map[string]bool{}
+	if r.seenCommands == nil {
+		r.seenCommands = map[string]bool{}
 	}
-	r.commands[command] = true
+	r.seenCommands[command] = true
 	return false
 }
 

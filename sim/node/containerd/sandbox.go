@@ -30,8 +30,8 @@ type Sandbox struct {
 	ClusterDNS []string
 }
 
-// ErrNoSandbox returns the error for port forwarding to a sandbox that no longer exists.
-func ErrNoSandbox(id string) error {
+// SandboxNotFoundError returns the error for port forwarding to a sandbox that no longer exists.
+func SandboxNotFoundError(id string) error {
 	return fmt.Errorf("failed to find sandbox %q in store: not found", id)
 }
 

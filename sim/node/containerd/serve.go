@@ -18,8 +18,8 @@ import (
 // IsServer reports whether the container runs a server. A container that runs a simulated command does not listen,
 // unless it has started a server, or its behavior says what it serves or when it becomes ready or unhealthy.
 func (c *Container) IsServer() bool {
-	describesServer := !c.Behavior.replacesProgram && (c.Behavior.ReadyAfter > 0 || c.Behavior.UnhealthyAfter > 0)
-	return c.shellProcess == nil || c.serving || c.hasDaemon || describesServer
+	describesServer := !c.Behavior.commandChangedByUser && (c.Behavior.ReadyAfter > 0 || c.Behavior.UnhealthyAfter > 0)
+	return c.shellProcess == nil || c.serving || c.hasBackgroundServer || describesServer
 }
 
 // RunsScript reports whether ksim's shell interprets the container's program.
@@ -31,9 +31,9 @@ const scriptListenDelay = 10 * time.Millisecond
 
 // listenOnAnnotatedPorts makes a container that runs a script serve what its annotation describes.
 func (c *Container) listenOnAnnotatedPorts() {
-	if f := c.Behavior.ExtraImageFeatures; f != nil && !c.Behavior.replacesProgram && len(f.TCPPorts)+len(f.UDPPorts)+len(f.URLPaths) > 0 {
+	if f := c.Behavior.ExtraImageFeatures; f != nil && !c.Behavior.commandChangedByUser && len(f.TCPPorts)+len(f.UDPPorts)+len(f.URLPaths) > 0 {
 		c.scope.After(scriptListenDelay, "listen", func() {
-			c.hasDaemon = true
+			c.hasBackgroundServer = true
 			c.runtime.notifySubscribers(c.PodUID)
 		})
 	}
@@ -42,7 +42,7 @@ func (c *Container) listenOnAnnotatedPorts() {
 // requiredPorts returns the TCP ports that the container's server must bind to start. They are known only for a few images, and
 // only if the pod keeps the default command and configuration.
 func (c *Container) requiredPorts() []int {
-	if c.image.Profile == nil || !c.image.NeedsPorts || len(c.Argv) > 0 || c.Behavior.AssumedToWork ||
+	if c.image.Profile == nil || !c.image.ExitsIfPortTaken || len(c.Argv) > 0 || c.Behavior.AssumedToWork ||
 		c.Behavior.ExtraImageFeatures != nil || c.hasCustomConfig(c.image.Profile) {
 		return nil
 	}

@@ -58,7 +58,7 @@ func TestHostNetworkServerListensOnlyOnDeclaredPorts(t *testing.T) {
 	s, known := b.runtime.socket("", 6443)
 	assert.True(t, known)
 	assert.Nil(t, s.Accept)
-	status.Containers[0].Ports, status.Containers[0].servedEndpoints = []int{6443}, nil
+	status.Containers[0].Ports, status.Containers[0].cachedServerSpec = []int{6443}, nil
 	s, _ = b.runtime.socket("", 6443)
 	assert.NotNil(t, s.Accept)
 }

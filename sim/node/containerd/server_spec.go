@@ -27,10 +27,10 @@ type serverSpec struct {
 
 // serverSpec returns what the container serves, computing it on first use.
 func (c *Container) serverSpec() *serverSpec {
-	if c.servedEndpoints == nil {
-		c.servedEndpoints = c.serverSpecFor(c.Argv)
+	if c.cachedServerSpec == nil {
+		c.cachedServerSpec = c.serverSpecFor(c.Argv)
 	}
-	return c.servedEndpoints
+	return c.cachedServerSpec
 }
 
 // serverSpecFor determines what the given command would serve in the container.
@@ -183,7 +183,7 @@ func (c *Container) ServeGET(requestPath string) *HTTPPage {
 	page.RespondingImage = c.ImageName()
 	page.ServerHeader = c.expandPagePlaceholders(c.serverSpec().imageProfile.ServerHeader, "")
 	if c.isServing() {
-		page.Data = c.servedData()
+		page.Data = c.servedDatasetNames()
 	}
 	c.cachedResponse.page = page
 	return page

@@ -116,7 +116,7 @@ func (c *Container) runsStress() bool {
 	} else if len(c.Argv) > 0 {
 		first = c.Argv[0]
 	}
-	return IsStress(c.image.Repository) || IsStress(first)
+	return IsStressProgram(c.image.Repository) || IsStressProgram(first)
 }
 
 func (c *Container) stressLoad() StressLoad {

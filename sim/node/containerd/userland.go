@@ -105,12 +105,12 @@ func (c *Container) newShell(p *hardware.Process, argv []string, find func(strin
 
 // ScriptEnvironment is like Environment, for a shell that runs argv. For an interactive shell, argv is nil.
 func (c *Container) ScriptEnvironment(argv []string) *program.Environment {
-	origin := program.PlantedInContainer
+	origin := program.OriginLearnerInContainer
 	if slices.ContainsFunc(c.Mounts, isSystemMount) {
-		origin = program.PlantedOnMachine
+		origin = program.OriginLearnerOnMachine
 	}
 	env := c.Environment()
-	env.MarkIfPlanted(c.Namespace+"/"+c.Name+" "+program.JoinArgs(argv), origin)
+	env.MarkIfLearnerScript(c.Namespace+"/"+c.Name+" "+program.JoinArgs(argv), origin)
 	return env
 }
 
@@ -163,7 +163,7 @@ func (c *Container) Environment() *program.Environment {
 	c.unpackImageFiles()
 	env := program.NewEnvironment(c.runtime.extraPrograms().ClusterAccess, c.runtime.machine)
 	env.ContainerToHostPath = func(file string) string {
-		c.reportProcessFiles(file)
+		c.reportUnmodeledProcPath(file)
 		return c.hostPath(file)
 	}
 	env.CheckContainerWrite = c.checkWrite
@@ -344,8 +344,8 @@ func (c *Container) chroot(call *program.Call) int {
 	env.CheckContainerWrite = func(file string) error { return c.checkWrite(path.Join(root, file)) }
 	env.NestingDepth = call.Env.NestingDepth
 	env.Budget = call.Env.Budget
-	if call.Env.Origin != program.NotPlanted {
-		env.Origin = program.PlantedOnMachine
+	if call.Env.Origin != program.OriginDefault {
+		env.Origin = program.OriginLearnerOnMachine
 	}
 	if len(argv) == 0 {
 		argv = []string{"sh"}
@@ -399,8 +399,9 @@ func (c *Container) seesProcessesOf(other *Container) bool {
 	return c.SharesProcessNamespace || cmp.Or(c.TargetContainer, c.Name) == cmp.Or(other.TargetContainer, other.Name)
 }
 
-// reportProcessFiles warns the user that /proc/PID is not modeled, if a path such as /proc/1/root may refer to another container's process.
-func (c *Container) reportProcessFiles(file string) {
+// reportUnmodeledProcPath warns the user that /proc/PID is not modeled, if a path such as /proc/1/root may refer to another container's
+// process.
+func (c *Container) reportUnmodeledProcPath(file string) {
 	if !c.SharesProcessNamespace && c.TargetContainer == "" {
 		return
 	}

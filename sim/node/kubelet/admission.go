@@ -39,9 +39,9 @@ func (kl *Kubelet) admit(pod *corev1.Pod) (rejected *admissionRejection, shortag
 	if pod.Spec.OS != nil && pod.Spec.OS.Name != kl.operatingSystem() {
 		return &admissionRejection{"PodOSNotSupported", "Failed to admit pod as the OS field doesn't match node OS"}, nil
 	}
-	node := kl.node.nodeFromCache()
+	node := kl.nodeStatus.nodeFromCache()
 	if node == nil {
-		node = kl.node.initialNode()
+		node = kl.nodeStatus.initialNode()
 	}
 	others := activePods{kubelet: kl, excludedPod: pod}
 	shortages = kl.findResourceShortages(pod, &others, node)
@@ -125,7 +125,7 @@ func (a *activePods) list() []*corev1.Pod {
 func (kl *Kubelet) findResourceShortages(pod *corev1.Pod, others *activePods, node *corev1.Node) (list []resourceShortage) {
 	capacity := node.Status.Allocatable
 	if capacity == nil {
-		capacity = kl.node.capacity
+		capacity = kl.nodeStatus.capacity
 	}
 	limit := capacity.Pods().Value()
 	// the pod being admitted may already be among the known pods

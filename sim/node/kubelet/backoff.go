@@ -13,8 +13,8 @@ type backoff struct {
 }
 
 type backoffEntry struct {
-	delay   time.Duration
-	updated sim.Time
+	delay     time.Duration
+	updatedAt sim.Time
 }
 
 func newBackoff(initial, longest, expires time.Duration) backoff {
@@ -23,7 +23,7 @@ func newBackoff(initial, longest, expires time.Duration) backoff {
 
 func (b *backoff) unexpiredEntry(key string, event sim.Time) *backoffEntry {
 	e := b.entries[key]
-	if e == nil || event.Sub(e.updated) > b.expiry {
+	if e == nil || event.Sub(e.updatedAt) > b.expiry {
 		return nil
 	}
 	return e
@@ -54,5 +54,5 @@ func (b *backoff) increaseDelay(key string, event, now sim.Time) {
 		b.entries[key] = &backoffEntry{b.initial, now}
 		return
 	}
-	e.delay, e.updated = min(2*e.delay, b.max), now
+	e.delay, e.updatedAt = min(2*e.delay, b.max), now
 }

@@ -86,15 +86,15 @@ type config struct {
 	// The policies are only compared with those in the managers' checkpoints.
 	cpuManagerPolicy, memoryManagerPolicy string
 
-	apiRateLimit       clientRateLimit
-	eventRateLimit     clientRateLimit
-	registerTaintsFlag []string
-	nodeLabelsFlag     []string
-	file               *v1beta1.KubeletConfiguration // nil without --config
-	unmodeled          []controlplane.Unmodeled
-	onlyPrints         bool  // the kubelet only prints its help or version and exits
-	strictDecodeErr    error // the strict decoding error for unknown fields in the configuration file
-	resources          resourceConfig
+	apiRateLimit        clientRateLimit
+	eventRateLimit      clientRateLimit
+	registerTaintsFlag  []string
+	nodeLabelsFlag      []string
+	file                *v1beta1.KubeletConfiguration // nil without --config
+	unmodeled           []controlplane.UnmodeledSetting
+	printsHelpOrVersion bool  // the kubelet only prints its help or version and exits
+	strictDecodeErr     error // the strict decoding error for unknown fields in the configuration file
+	resources           resourceConfig
 }
 
 // defaultConfig returns the defaults from pkg/kubelet/apis/config/v1beta1/defaults.go, v1.36.
@@ -227,7 +227,7 @@ func (c *config) load(p *hardware.Process, argv []string, minor int) error {
 	if flags.NArg() > 0 {
 		return fmt.Errorf("unknown command %s", flags.Arg(0))
 	}
-	c.onlyPrints = flags.OnlyPrints()
+	c.printsHelpOrVersion = flags.WantsHelpOrVersion()
 	if c.configFile != "" {
 		if err := c.readFile(p); err != nil {
 			return err
@@ -249,9 +249,9 @@ func (c *config) load(p *hardware.Process, argv []string, minor int) error {
 		return fmt.Errorf("failed to run Kubelet: %w", err)
 	}
 	const field = "kubelet configuration field "
-	c.unmodeled = slices.Concat(c.unmodeled, controlplane.RaisePeriod(field+"nodeStatusUpdateFrequency", &c.statusUpdateFrequency),
-		controlplane.RaisePeriod(field+"syncFrequency", &c.syncFrequency),
-		controlplane.RaisePeriod(field+"fileCheckFrequency", &c.fileCheckFrequency))
+	c.unmodeled = slices.Concat(c.unmodeled, controlplane.ClampToMinPeriod(field+"nodeStatusUpdateFrequency", &c.statusUpdateFrequency),
+		controlplane.ClampToMinPeriod(field+"syncFrequency", &c.syncFrequency),
+		controlplane.ClampToMinPeriod(field+"fileCheckFrequency", &c.fileCheckFrequency))
 	if flags.Changed("cpu-manager-policy") {
 		c.cpuManagerPolicy = flags.Value("cpu-manager-policy")
 	}
@@ -370,7 +370,7 @@ func (c *config) checkPeriods(defaults config) error {
 		return fmt.Errorf("failed to run Kubelet: failed to create kubelet: invalid sync frequency %d", c.syncFrequency)
 	}
 	replace := func(field string, period *time.Duration, byDefault time.Duration, realEffect string) {
-		c.unmodeled = append(c.unmodeled, controlplane.Unmodeled{RealEffect: realEffect,
+		c.unmodeled = append(c.unmodeled, controlplane.UnmodeledSetting{RealEffect: realEffect,
 			What: fmt.Sprintf("the kubelet uses %v instead of %v as its %s", byDefault, *period, field)})
 		*period = byDefault
 	}

@@ -26,14 +26,14 @@ type settings = controlplane.Settings
 var configSchema = &controlplane.ConfigSchema{
 	Program: "kubelet",
 	// The fields that config.readFile reads. Every other field gives a notice if it is changed.
-	Modeled: strings.Fields(`
+	ModeledFields: strings.Fields(`
 		staticPodPath authentication.x509.clientCAFile registerWithTaints registerNode containerRuntimeEndpoint imageServiceEndpoint
 		maxPods kubeAPIQPS kubeAPIBurst eventRecordQPS eventBurst nodeLeaseDurationSeconds crashLoopBackOff.maxContainerRestartPeriod
 		nodeStatusUpdateFrequency nodeStatusReportFrequency syncFrequency fileCheckFrequency
 		shutdownGracePeriod shutdownGracePeriodCriticalPods failSwapOn kubeReserved systemReserved
 		evictionHard evictionSoft evictionSoftGracePeriod evictionMinimumReclaim evictionPressureTransitionPeriod
 		evictionMaxPodGracePeriod mergeDefaultEvictionSettings tlsCertFile tlsPrivateKeyFile serverTLSBootstrap clusterDNS`),
-	Defaults: pairs(`
+	Defaults: parseKeyValueWords(`
 		address=0.0.0.0 port=10250 enableServer=true healthzBindAddress=127.0.0.1 healthzPort=10248 enableDebuggingHandlers=true
 		authentication.webhook.enabled=true authentication.webhook.cacheTTL=2m0s authorization.mode=Webhook
 		authorization.webhook.cacheAuthorizedTTL=5m0s authorization.webhook.cacheUnauthorizedTTL=30s
@@ -59,7 +59,7 @@ var configSchema = &controlplane.ConfigSchema{
 		"rotateCertificates":     {"true"},
 		"resolvConf":             {"/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"},
 	},
-	Flags: pairs(`
+	FieldByFlag: parseKeyValueWords(`
 		address=address port=port read-only-port=readOnlyPort enable-server=enableServer healthz-port=healthzPort
 		healthz-bind-address=healthzBindAddress enable-debugging-handlers=enableDebuggingHandlers
 		anonymous-auth=authentication.anonymous.enabled authentication-token-webhook=authentication.webhook.enabled
@@ -82,8 +82,8 @@ var configSchema = &controlplane.ConfigSchema{
 	Rules: configRules,
 }
 
-// pairs parses words of the form KEY=VALUE.
-func pairs(text string) map[string]string {
+// parseKeyValueWords parses words of the form KEY=VALUE.
+func parseKeyValueWords(text string) map[string]string {
 	all := map[string]string{}
 	for _, word := range strings.Fields(text) {
 		key, value, _ := strings.Cut(word, "=")
@@ -92,24 +92,25 @@ func pairs(text string) map[string]string {
 	return all
 }
 
-const invalidConfig = "invalid configuration: "
+const invalidConfigPrefix = "invalid configuration: "
 
-func notNegative(field, flag string) controlplane.Rule {
-	return controlplane.Between(field, "0", "", invalidConfig+field+" (--"+flag+") {} must not be a negative number")
+func nonNegativeRule(field, flag string) controlplane.Rule {
+	return controlplane.RequireBetween(field, "0", "", invalidConfigPrefix+field+" (--"+flag+") {} must not be a negative number")
 }
 
-func between(field, flag, low, high string) controlplane.Rule {
-	return controlplane.Between(field, low, high, invalidConfig+field+" (--"+flag+") {} must be between "+low+" and "+high+", inclusive")
+func rangeRule(field, flag, low, high string) controlplane.Rule {
+	return controlplane.RequireBetween(field, low, high,
+		invalidConfigPrefix+field+" (--"+flag+") {} must be between "+low+" and "+high+", inclusive")
 }
 
-func zeroOrSeconds(field string) controlplane.Rule {
-	return controlplane.Refuse(field, invalidConfig+field+" {} must be either zero or otherwise >= 1 sec", func(s settings) bool {
-		return s.Number(field).Sign() != 0 && controlplane.Between(field, "1s", "", "").Check(s) != nil
+func zeroOrAtLeastSecondRule(field string) controlplane.Rule {
+	return controlplane.RejectIf(field, invalidConfigPrefix+field+" {} must be either zero or otherwise >= 1 sec", func(s settings) bool {
+		return s.Number(field).Sign() != 0 && controlplane.RequireBetween(field, "1s", "", "").Check(s) != nil
 	})
 }
 
-func needsCgroup(enforcement, field string) controlplane.Rule {
-	return controlplane.Refuse("enforceNodeAllocatable", fmt.Sprintf(invalidConfig+"%s (--%s-cgroup) must be specified when %[2]q or "+
+func cgroupRequiredRule(enforcement, field string) controlplane.Rule {
+	return controlplane.RejectIf("enforceNodeAllocatable", fmt.Sprintf(invalidConfigPrefix+"%s (--%s-cgroup) must be specified when %[2]q or "+
 		`"%[2]s-compressible" included in enforceNodeAllocatable (--enforce-node-allocatable)`, field, enforcement),
 		func(s settings) bool {
 			return strings.Contains(s("enforceNodeAllocatable"), enforcement) && s(field) == ""
@@ -117,79 +118,79 @@ func needsCgroup(enforcement, field string) controlplane.Rule {
 }
 
 var configRules = []controlplane.Rule{
-	controlplane.Between("nodeLeaseDurationSeconds", "1", "", invalidConfig+"nodeLeaseDurationSeconds must be greater than 0"),
-	controlplane.Refuse("systemCgroups", invalidConfig+"systemCgroups (--system-cgroups) was specified and cgroupRoot (--cgroup-root) "+
+	controlplane.RequireBetween("nodeLeaseDurationSeconds", "1", "", invalidConfigPrefix+"nodeLeaseDurationSeconds must be greater than 0"),
+	controlplane.RejectIf("systemCgroups", invalidConfigPrefix+"systemCgroups (--system-cgroups) was specified and cgroupRoot (--cgroup-root) "+
 		"was not specified", func(s settings) bool { return s("systemCgroups") != "" && s("cgroupRoot") == "" }),
-	notNegative("eventBurst", "event-burst"),
-	notNegative("eventRecordQPS", "event-qps"),
-	between("healthzPort", "healthz-port", "0", "65535"),
-	between("imageGCHighThresholdPercent", "image-gc-high-threshold", "0", "100"),
-	between("imageGCLowThresholdPercent", "image-gc-low-threshold", "0", "100"),
+	nonNegativeRule("eventBurst", "event-burst"),
+	nonNegativeRule("eventRecordQPS", "event-qps"),
+	rangeRule("healthzPort", "healthz-port", "0", "65535"),
+	rangeRule("imageGCHighThresholdPercent", "image-gc-high-threshold", "0", "100"),
+	rangeRule("imageGCLowThresholdPercent", "image-gc-low-threshold", "0", "100"),
 	{Names: []string{"imageGCLowThresholdPercent", "imageGCHighThresholdPercent"}, Check: func(s settings) error {
 		const low, high = "imageGCLowThresholdPercent", "imageGCHighThresholdPercent"
 		if s.Less(low, high) {
 			return nil
 		}
-		return fmt.Errorf(invalidConfig+"%s (--image-gc-low-threshold) %s must be less than %s (--image-gc-high-threshold) %s",
+		return fmt.Errorf(invalidConfigPrefix+"%s (--image-gc-low-threshold) %s must be less than %s (--image-gc-high-threshold) %s",
 			low, s(low), high, s(high))
 	}},
-	controlplane.Between("imageMinimumGCAge", "0", "", invalidConfig+"imageMinimumGCAge {} must not be negative"),
-	controlplane.Between("imageMaximumGCAge", "0", "", invalidConfig+"imageMaximumGCAge {} must not be negative"),
-	between("iptablesDropBit", "iptables-drop-bit", "0", "31"),
-	between("iptablesMasqueradeBit", "iptables-masquerade-bit", "0", "31"),
-	notNegative("kubeAPIBurst", "kube-api-burst"),
-	notNegative("kubeAPIQPS", "kube-api-qps"),
-	controlplane.Between("nodeStatusMaxImages", "-1", "",
-		invalidConfig+"nodeStatusMaxImages (--node-status-max-images) {} must be -1 or greater"),
-	notNegative("maxOpenFiles", "max-open-files"),
-	notNegative("maxPods", "max-pods"),
-	between("oomScoreAdj", "oom-score-adj", "-1000", "1000"),
-	notNegative("podsPerCore", "pods-per-core"),
-	between("port", "port", "1", "65535"),
-	between("readOnlyPort", "read-only-port", "0", "65535"),
-	notNegative("registryBurst", "registry-burst"),
-	notNegative("registryPullQPS", "registry-qps"),
-	controlplane.Between("maxParallelImagePulls", "1", "", invalidConfig+"maxParallelImagePulls {} must be a positive number"),
-	controlplane.OneOf("topologyManagerPolicy", "none best-effort restricted single-numa-node", invalidConfig+"topologyManagerPolicy "+
+	controlplane.RequireBetween("imageMinimumGCAge", "0", "", invalidConfigPrefix+"imageMinimumGCAge {} must not be negative"),
+	controlplane.RequireBetween("imageMaximumGCAge", "0", "", invalidConfigPrefix+"imageMaximumGCAge {} must not be negative"),
+	rangeRule("iptablesDropBit", "iptables-drop-bit", "0", "31"),
+	rangeRule("iptablesMasqueradeBit", "iptables-masquerade-bit", "0", "31"),
+	nonNegativeRule("kubeAPIBurst", "kube-api-burst"),
+	nonNegativeRule("kubeAPIQPS", "kube-api-qps"),
+	controlplane.RequireBetween("nodeStatusMaxImages", "-1", "",
+		invalidConfigPrefix+"nodeStatusMaxImages (--node-status-max-images) {} must be -1 or greater"),
+	nonNegativeRule("maxOpenFiles", "max-open-files"),
+	nonNegativeRule("maxPods", "max-pods"),
+	rangeRule("oomScoreAdj", "oom-score-adj", "-1000", "1000"),
+	nonNegativeRule("podsPerCore", "pods-per-core"),
+	rangeRule("port", "port", "1", "65535"),
+	rangeRule("readOnlyPort", "read-only-port", "0", "65535"),
+	nonNegativeRule("registryBurst", "registry-burst"),
+	nonNegativeRule("registryPullQPS", "registry-qps"),
+	controlplane.RequireBetween("maxParallelImagePulls", "1", "", invalidConfigPrefix+"maxParallelImagePulls {} must be a positive number"),
+	controlplane.RequireOneOf("topologyManagerPolicy", "none best-effort restricted single-numa-node", invalidConfigPrefix+"topologyManagerPolicy "+
 		`(--topology-manager-policy) "{}" must be one of: ["none" "best-effort" "restricted" "single-numa-node"]`),
-	controlplane.OneOf("topologyManagerScope", "container pod",
-		invalidConfig+`topologyManagerScope (--topology-manager-scope) "{}" must be one of: "container", or "pod"`),
-	controlplane.Refuse("shutdownGracePeriodCriticalPods", invalidConfig+"shutdownGracePeriodCriticalPods {} must be <= shutdownGracePeriod",
+	controlplane.RequireOneOf("topologyManagerScope", "container pod",
+		invalidConfigPrefix+`topologyManagerScope (--topology-manager-scope) "{}" must be one of: "container", or "pod"`),
+	controlplane.RejectIf("shutdownGracePeriodCriticalPods", invalidConfigPrefix+"shutdownGracePeriodCriticalPods {} must be <= shutdownGracePeriod",
 		func(s settings) bool { return s.Less("shutdownGracePeriod", "shutdownGracePeriodCriticalPods") }),
-	zeroOrSeconds("shutdownGracePeriod"),
-	zeroOrSeconds("shutdownGracePeriodCriticalPods"),
-	controlplane.Refuse("shutdownGracePeriodByPodPriority", invalidConfig+"Cannot specify both shutdownGracePeriodByPodPriority and "+
+	zeroOrAtLeastSecondRule("shutdownGracePeriod"),
+	zeroOrAtLeastSecondRule("shutdownGracePeriodCriticalPods"),
+	controlplane.RejectIf("shutdownGracePeriodByPodPriority", invalidConfigPrefix+"Cannot specify both shutdownGracePeriodByPodPriority and "+
 		"shutdownGracePeriod at the same time", func(s settings) bool { return s("shutdownGracePeriod") != "" }),
-	controlplane.OneOf("memorySwap.swapBehavior", "LimitedSwap NoSwap",
-		invalidConfig+`memorySwap.swapBehavior "{}" must be one of: "", "LimitedSwap" or "NoSwap"`),
-	controlplane.Between("crashLoopBackOff.maxContainerRestartPeriod", "1s", "300s",
-		invalidConfig+"CrashLoopBackOff.MaxContainerRestartPeriod (got: {}) must be set between 1s and 300s"),
-	controlplane.OneOf("enforceNodeAllocatable", "pods system-reserved system-reserved-compressible kube-reserved "+
-		"kube-reserved-compressible none", invalidConfig+`option "{}" specified for enforceNodeAllocatable (--enforce-node-allocatable). `+
+	controlplane.RequireOneOf("memorySwap.swapBehavior", "LimitedSwap NoSwap",
+		invalidConfigPrefix+`memorySwap.swapBehavior "{}" must be one of: "", "LimitedSwap" or "NoSwap"`),
+	controlplane.RequireBetween("crashLoopBackOff.maxContainerRestartPeriod", "1s", "300s",
+		invalidConfigPrefix+"CrashLoopBackOff.MaxContainerRestartPeriod (got: {}) must be set between 1s and 300s"),
+	controlplane.RequireOneOf("enforceNodeAllocatable", "pods system-reserved system-reserved-compressible kube-reserved "+
+		"kube-reserved-compressible none", invalidConfigPrefix+`option "{}" specified for enforceNodeAllocatable (--enforce-node-allocatable). `+
 		`Valid options are "pods", "system-reserved", "system-reserved-compressible", "kube-reserved", "kube-reserved-compressible" or "none"`),
-	needsCgroup("system-reserved", "systemReservedCgroup"),
-	needsCgroup("kube-reserved", "kubeReservedCgroup"),
-	controlplane.OneOf("hairpinMode", "none hairpin-veth promiscuous-bridge", invalidConfig+`option "{}" specified for hairpinMode `+
+	cgroupRequiredRule("system-reserved", "systemReservedCgroup"),
+	cgroupRequiredRule("kube-reserved", "kubeReservedCgroup"),
+	controlplane.RequireOneOf("hairpinMode", "none hairpin-veth promiscuous-bridge", invalidConfigPrefix+`option "{}" specified for hairpinMode `+
 		`(--hairpin-mode). Valid options are "none", "hairpin-veth" or "promiscuous-bridge"`),
-	controlplane.Each("reservedSystemCPUs", invalidConfig+"unable to parse reservedSystemCPUs (--reserved-cpus) {}", isCPURange),
-	controlplane.Refuse("containerRuntimeEndpoint", invalidConfig+"the containerRuntimeEndpoint was not specified or empty",
+	controlplane.RequireEach("reservedSystemCPUs", invalidConfigPrefix+"unable to parse reservedSystemCPUs (--reserved-cpus) {}", isCPURange),
+	controlplane.RejectIf("containerRuntimeEndpoint", invalidConfigPrefix+"the containerRuntimeEndpoint was not specified or empty",
 		func(s settings) bool { return s("containerRuntimeEndpoint") == "" }),
-	controlplane.Between("containerLogMaxWorkers", "1", "", invalidConfig+"containerLogMaxWorkers must be greater than or equal to 1"),
-	controlplane.Between("containerLogMonitorInterval", "3s", "",
-		invalidConfig+"containerLogMonitorInterval must be a positive time duration greater than or equal to 3s"),
-	controlplane.Between("containerLogMaxFiles", "2", "", invalidConfig+"containerLogMaxFiles must be greater than 1"),
-	controlplane.Each("podLogsDir", invalidConfig+`pod logs path "{}" must be absolute path`, path.IsAbs),
-	controlplane.OneOf("logging.format", "text json", `logging.format: Invalid value: "{}": Unsupported log format`),
+	controlplane.RequireBetween("containerLogMaxWorkers", "1", "", invalidConfigPrefix+"containerLogMaxWorkers must be greater than or equal to 1"),
+	controlplane.RequireBetween("containerLogMonitorInterval", "3s", "",
+		invalidConfigPrefix+"containerLogMonitorInterval must be a positive time duration greater than or equal to 3s"),
+	controlplane.RequireBetween("containerLogMaxFiles", "2", "", invalidConfigPrefix+"containerLogMaxFiles must be greater than 1"),
+	controlplane.RequireEach("podLogsDir", invalidConfigPrefix+`pod logs path "{}" must be absolute path`, path.IsAbs),
+	controlplane.RequireOneOf("logging.format", "text json", `logging.format: Invalid value: "{}": Unsupported log format`),
 }
 
 // startupRules are checked later than configRules, by the parts of the kubelet that use the settings.
 var startupRules = []controlplane.Rule{
-	controlplane.OneOf("authorization.mode", "AlwaysAllow Webhook", "unknown authorization mode {}"),
-	controlplane.OneOf("cpuManagerPolicy", "none static", `unknown policy: "{}"`),
-	controlplane.OneOf("memoryManagerPolicy", "None Static", `unknown policy: "{}"`),
-	controlplane.OneOf("configMapAndSecretChangeDetectionStrategy", "Get Cache Watch",
+	controlplane.RequireOneOf("authorization.mode", "AlwaysAllow Webhook", "unknown authorization mode {}"),
+	controlplane.RequireOneOf("cpuManagerPolicy", "none static", `unknown policy: "{}"`),
+	controlplane.RequireOneOf("memoryManagerPolicy", "None Static", `unknown policy: "{}"`),
+	controlplane.RequireOneOf("configMapAndSecretChangeDetectionStrategy", "Get Cache Watch",
 		"failed to create kubelet: unknown configmap and secret manager mode: {}"),
-	controlplane.Each("containerLogMaxSize",
+	controlplane.RequireEach("containerLogMaxSize",
 		`failed to create kubelet: failed to initialize container log manager: failed to parse container log max size "{}"`,
 		func(size string) bool {
 			_, err := quantity.Parse(size)
@@ -204,9 +205,9 @@ var isCPURange = regexp.MustCompile(`^\s*\d+(-\d+)?\s*$`).MatchString
 func addFlagChecks(f *controlplane.Flags) {
 	f.UseSchema(configSchema)
 	// The values that kubeadm writes.
-	f.Assume("network-plugin", "", "cni")
+	f.AssumeValues("network-plugin", "", "cni")
 	// With containerd, this flag only protects the image from garbage collection.
-	f.ModelOnly("pod-infra-container-image", func(image string) bool { return strings.Contains(image, "/pause:") })
+	f.RestrictModeledValues("pod-infra-container-image", func(image string) bool { return strings.Contains(image, "/pause:") })
 }
 
 // validate rejects the same settings as the real kubelet, and finds those that have no effect.
@@ -227,10 +228,10 @@ func (c *config) validate(flags *controlplane.Flags, minor int) error {
 	}
 	const enforced = "enforceNodeAllocatable"
 	isEmptyList := !merged.IsSet(enforced) && c.file != nil && c.file.EnforceNodeAllocatable != nil
-	c.resources.enforcesPods = !isEmptyList && strings.Contains(merged.Value(enforced), "pods")
+	c.resources.enforcesAllocatableOnPods = !isEmptyList && strings.Contains(merged.Value(enforced), "pods")
 	c.unmodeled = merged.Unmodeled(flags)
 	if c.kubeconfig == "" { // a standalone kubelet has neither certificates to rotate nor a cluster DNS
-		c.unmodeled = slices.DeleteFunc(c.unmodeled, func(u controlplane.Unmodeled) bool { return u.IsAbsent })
+		c.unmodeled = slices.DeleteFunc(c.unmodeled, func(u controlplane.UnmodeledSetting) bool { return u.OmittedByUser })
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ func otherValues(typ reflect.Type, path []string, try func(path []string, values
 func TestEveryConfigFieldIsReadRefusedOrReported(t *testing.T) {
 	load := func(path []string, value any) (config, error) {
 		var file map[string]any
-		require.NoError(t, yaml.Unmarshal([]byte(packages.KubeletConfig), &file))
+		require.NoError(t, yaml.Unmarshal([]byte(packages.KubeletConfigYAML), &file))
 		file["evictionHard"] = map[string]any{"memory.available": "1Mi"} // mergeDefaultEvictionSettings acts on it
 		object := file
 		for i, name := range path {
@@ -83,7 +83,7 @@ func TestEveryConfigFieldIsReadRefusedOrReported(t *testing.T) {
 }
 
 func TestFlagsOfTheSchemaExist(t *testing.T) {
-	for name := range configSchema.Flags { // any order: each flag is checked independently
+	for name := range configSchema.FieldByFlag { // any order: each flag is checked independently
 		_, ok := flagtable.Lookup("kubelet", name)
 		assert.True(t, ok, name)
 	}

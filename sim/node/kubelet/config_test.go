@@ -19,8 +19,8 @@ import (
 func TestKubeletExitsOnInvalidConfigFile(t *testing.T) {
 	const head = "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"
 	for text, want := range map[string]string{ // any order: each test case is independent
-		packages.KubeletConfig: "",
-		head + "maxPods: 7\n":  "",
+		packages.KubeletConfigYAML: "",
+		head + "maxPods: 7\n":      "",
 		"apiVersion: kubelet.config.k8s.io/v1beta1\nknd: KubeletConfiguration\n": "failed to decode: Object 'Kind' is " +
 			"missing in 'apiVersion: kubelet.config.k8s.io/v1beta1\nknd: KubeletConfiguration\n'",
 		"apiVersion: kubelet.config.k8s.io/v1\nkind: KubeletConfiguration\n": `failed to decode: no kind ` +
@@ -48,7 +48,7 @@ func TestKubeletExitsOnInvalidConfigFile(t *testing.T) {
 }
 
 func TestEveryStartChecksTheConfigDir(t *testing.T) {
-	p := newProcessWithConfig(t, packages.KubeletConfig)
+	p := newProcessWithConfig(t, packages.KubeletConfigYAML)
 	argv := []string{"--config=/config", "--config-dir=/etc/drop-ins"}
 	p.Machine().Disk().MakeDir("/etc/drop-ins")
 	_, err := loadConfig(p, argv, api.ReleaseOf(36))
@@ -59,12 +59,12 @@ func TestEveryStartChecksTheConfigDir(t *testing.T) {
 }
 
 func TestKubeletToleratesUnknownConfigFields(t *testing.T) {
-	c, err := loadConfig(newProcessWithConfig(t, packages.KubeletConfig+"maxPod: 7\nmaxPods: 8\n"), []string{"--config=/config"},
+	c, err := loadConfig(newProcessWithConfig(t, packages.KubeletConfigYAML+"maxPod: 7\nmaxPods: 8\n"), []string{"--config=/config"},
 		api.ReleaseOf(36))
 	require.NoError(t, err)
 	assert.EqualError(t, c.strictDecodeErr, `strict decoding error: unknown field "maxPod"`)
 	assert.Equal(t, int64(8), c.maxPods)
-	c, err = loadConfig(newProcessWithConfig(t, packages.KubeletConfig+"memorySwap: {swap: no}\n"), []string{"--config=/config"},
+	c, err = loadConfig(newProcessWithConfig(t, packages.KubeletConfigYAML+"memorySwap: {swap: no}\n"), []string{"--config=/config"},
 		api.ReleaseOf(36))
 	require.NoError(t, err)
 	assert.EqualError(t, c.strictDecodeErr, `strict decoding error: unknown field "memorySwap.swap"`)
@@ -81,7 +81,7 @@ func TestKubeletExitsOnInvalidEvictionThresholds(t *testing.T) {
 		"evictionSoft: {memory.available: 5Mi}": "failed to create kubelet: grace period must be specified for the soft " +
 			"eviction threshold memory.available",
 	} {
-		_, err := loadConfig(newProcessWithConfig(t, packages.KubeletConfig+text+"\n"), []string{"--config=/config"}, api.ReleaseOf(36))
+		_, err := loadConfig(newProcessWithConfig(t, packages.KubeletConfigYAML+text+"\n"), []string{"--config=/config"}, api.ReleaseOf(36))
 		if want == "" {
 			assert.NoError(t, err, text)
 			continue
@@ -105,7 +105,7 @@ func TestKubeletExitsOnWrongRuntimeEndpoint(t *testing.T) {
 			"/containerd/containerd.sock"),
 		"http:///run/containerd/containerd.sock": `protocol "http" not supported`,
 	} {
-		p := newProcessWithConfig(t, packages.KubeletConfig+"containerRuntimeEndpoint: "+strconv.Quote(endpoint)+"\n")
+		p := newProcessWithConfig(t, packages.KubeletConfigYAML+"containerRuntimeEndpoint: "+strconv.Quote(endpoint)+"\n")
 		c, err := loadConfig(p, []string{"--config=/config"}, api.ReleaseOf(36))
 		require.NoError(t, err)
 		err = c.checkEndpoints()

@@ -403,7 +403,7 @@ func (kl *Kubelet) ensureImage(p *sim.Proc, pod *corev1.Pod, spec *corev1.Contai
 	}
 	key := spec.Image + "/" + string(pod.UID)
 	entry := kl.pullBackoff.entries[key]
-	if entry != nil && kl.kernel.Now().Sub(entry.updated) < entry.delay {
+	if entry != nil && kl.kernel.Now().Sub(entry.updatedAt) < entry.delay {
 		message := fmt.Sprintf("Back-off pulling image %q", spec.Image)
 		kl.recordContainerEvent(in, corev1.EventTypeNormal, "BackOff", message, sim.Event{Level: sim.LevelDetail})
 		kl.recordContainerEvent(in, corev1.EventTypeWarning, "Failed", "Error: ImagePullBackOff", sim.Event{Level: sim.LevelDetail})

@@ -22,13 +22,13 @@ import (
 // with status 1.
 func (c *config) loadServingCredentials(p *hardware.Process) (*controlplane.SecureServing, error) {
 	serving := &controlplane.SecureServing{KeyPair: hardware.KeyPairFiles{CertFile: c.tlsCertFile, KeyFile: c.tlsKeyFile},
-		ClientCA: hardware.CAFile{Path: c.clientCAFile}, Reloads: true}
-	serving.Bind(p)
+		ClientCA: hardware.CAFile{Path: c.clientCAFile}, ReloadsChangedFiles: true}
+	serving.SetProcess(p)
 	pair := &serving.KeyPair
 	if c.requestsServingCertificate() {
 		pair.CertFile = path.Join(c.certDir, "kubelet-server-current.pem")
 		pair.KeyFile = pair.CertFile
-		serving.NoCertificate = errors.New("no serving certificate available for the kubelet")
+		serving.NoCertificateErr = errors.New("no serving certificate available for the kubelet")
 	} else if !pair.IsSet() {
 		pair.CertFile, pair.KeyFile = path.Join(c.certDir, "kubelet.crt"), path.Join(c.certDir, "kubelet.key")
 		if err := c.ensureSelfSigned(p.Machine(), pair); err != nil {
@@ -44,8 +44,8 @@ func (c *config) loadServingCredentials(p *hardware.Process) (*controlplane.Secu
 			return nil, fmt.Errorf("failed to construct kubelet dependencies: unable to load client CA file %s: %w", c.clientCAFile, err)
 		}
 	}
-	if _, err := pair.Load(p); err != nil && (serving.NoCertificate == nil || p.Machine().Disk().Exists(pair.CertFile)) {
-		if serving.NoCertificate != nil {
+	if _, err := pair.Load(p); err != nil && (serving.NoCertificateErr == nil || p.Machine().Disk().Exists(pair.CertFile)) {
+		if serving.NoCertificateErr != nil {
 			return nil, fmt.Errorf("failed to run Kubelet: failed to create kubelet: failed to initialize certificate manager: %w", err)
 		}
 		return nil, fmt.Errorf("Failed to listen and serve: %w", err)

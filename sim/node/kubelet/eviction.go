@@ -45,22 +45,22 @@ type nodePressure struct{ memory, disk bool }
 
 // evictionManager evicts pods while the machine is short of memory or disk space.
 type evictionManager struct {
-	kubelet      *Kubelet
-	thresholds   []evictionThreshold
-	changeEvent  sim.EventID // the trace event that last made a signal cross its threshold, in either direction
-	monitoring   bool
-	nextImageGC  sim.Time
-	storageByPod map[types.UID]podStorage // for tracing only; empty while the disk has no large files
+	kubelet              *Kubelet
+	thresholds           []evictionThreshold
+	thresholdChangeEvent sim.EventID // the trace event that last made a signal cross its threshold, in either direction
+	monitoring           bool
+	nextImageGC          sim.Time
+	storageByPod         map[types.UID]podStorage // for tracing only; empty while the disk has no large files
 }
 
 // podStorage is a pod's usage of ephemeral storage, and the trace event that last increased it.
 type podStorage struct {
-	bytes      int64
-	lastGrowth sim.EventID
+	bytes           int64
+	lastGrowthEvent sim.EventID
 }
 
-// maxInstalledBytes is an upper bound on the disk space that a machine's programs, logs and databases use.
-const maxInstalledBytes = 4 << 30
+// maxSystemDiskUsage is an upper bound on the disk space that a machine's programs, logs and databases use.
+const maxSystemDiskUsage = 4 << 30
 
 func (m *evictionManager) start() {
 	kl := m.kubelet
@@ -68,7 +68,7 @@ func (m *evictionManager) start() {
 	// Disk usage excludes the installed software until MeasureSpace is called, which is slow. Call it only if that software could
 	// push the available space below a threshold.
 	if slices.ContainsFunc(m.thresholds, func(t evictionThreshold) bool {
-		return t.resource != corev1.ResourceMemory && m.available(&t)-t.bytes < maxInstalledBytes
+		return t.resource != corev1.ResourceMemory && m.available(&t)-t.bytes < maxSystemDiskUsage
 	}) {
 		kl.machine.Disk().MeasureSpace()
 	}
@@ -79,7 +79,7 @@ func (m *evictionManager) start() {
 
 func (m *evictionManager) onResourceChange(killed *hardware.OOMVictim) {
 	kl := m.kubelet
-	if killed != nil && (killed.LimitedBy == "" || !kl.options.Release.ParsesCgroupOOM) {
+	if killed != nil && (killed.LimitingCgroup == "" || !kl.options.Release.ParsesCgroupOOM) {
 		message := fmt.Sprintf("System OOM encountered, victim process: %s, pid: %d", killed.Command, killed.PID)
 		kl.scope.After(0, "oom watcher", func() {
 			kl.recordNodeEvent(corev1.EventTypeWarning, "SystemOOM", message, sim.Event{Level: sim.LevelDetail})
@@ -110,7 +110,7 @@ func (m *evictionManager) traceStorageGrowth() {
 		uid := candidate.worker.pod.UID
 		storage := m.storageByPod[uid]
 		if candidate.usage > storage.bytes {
-			storage.lastGrowth = disk.LastSpaceChange()
+			storage.lastGrowthEvent = disk.LastSpaceChange()
 		}
 		storage.bytes = candidate.usage
 		current[uid] = storage
@@ -167,7 +167,7 @@ func (m *evictionManager) monitor(p *sim.Proc) {
 	p.Sleep(tickAtOrAfter(m.kubelet.syncLoopStartTime, p.Now(), evictionPeriod).Sub(p.Now()))
 	for {
 		met, due := m.observe()
-		p.SetCause(m.changeEvent)
+		p.SetCause(m.thresholdChangeEvent)
 		switch {
 		case m.evictForStorageLimit(p), due != nil && m.reclaim(p, due):
 		case met:
@@ -192,11 +192,11 @@ func (m *evictionManager) observe() (anyMet bool, due *evictionThreshold) {
 			t.met, t.firstMetAt = met, now
 			switch {
 			case t.resource != corev1.ResourceMemory:
-				m.changeEvent = machine.Disk().LastSpaceChange()
+				m.thresholdChangeEvent = machine.Disk().LastSpaceChange()
 			case met:
-				m.changeEvent = machine.MemoryUsageCause()
+				m.thresholdChangeEvent = machine.MemoryUsageCause()
 			default:
-				m.changeEvent = machine.MemoryReleaseCause()
+				m.thresholdChangeEvent = machine.MemoryReleaseCause()
 			}
 		}
 		if !t.met {
@@ -259,7 +259,7 @@ func (m *evictionManager) evictForStorageLimit(p *sim.Proc) bool {
 	}
 	for _, candidate := range m.rankForEviction(corev1.ResourceEphemeralStorage) {
 		if message := m.exceededStorageLimit(candidate.worker.pod); message != "" && !isCritical(candidate.worker.pod) {
-			p.SetCause(cmp.Or(m.storageByPod[candidate.worker.pod.UID].lastGrowth, m.kubelet.machine.Disk().LastSpaceChange()))
+			p.SetCause(cmp.Or(m.storageByPod[candidate.worker.pod.UID].lastGrowthEvent, m.kubelet.machine.Disk().LastSpaceChange()))
 			m.evict(p, candidate.worker, 1, message)
 			return true
 		}

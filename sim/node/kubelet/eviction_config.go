@@ -37,7 +37,7 @@ type resourceConfig struct {
 	pressureTransitionPeriod                    time.Duration
 	maxPodGracePeriod                           int32 // in seconds, for soft evictions
 	failSwapOn                                  bool
-	enforcesPods                                bool // enforceNodeAllocatable includes pods
+	enforcesAllocatableOnPods                   bool // enforceNodeAllocatable includes pods
 }
 
 // defaultResourceConfig returns the defaults from pkg/kubelet/apis/config/v1beta1/defaults{,_linux}.go.
@@ -45,9 +45,9 @@ func defaultResourceConfig() resourceConfig {
 	return resourceConfig{
 		hard: map[string]string{signalMemory: "100Mi", signalNodeFS: "10%", "nodefs.inodesFree": "5%", signalImageFS: "15%",
 			"imagefs.inodesFree": "5%"},
-		pressureTransitionPeriod: 5 * time.Minute,
-		failSwapOn:               true,
-		enforcesPods:             true,
+		pressureTransitionPeriod:  5 * time.Minute,
+		failSwapOn:                true,
+		enforcesAllocatableOnPods: true,
 	}
 }
 
@@ -65,15 +65,15 @@ func (c *resourceConfig) addFlags(f *controlplane.Flags) {
 
 // pairsFlag is a flag such as memory.available<1Gi,nodefs.available<5%. Its first use replaces the default map.
 type pairsFlag struct {
-	pairs     *map[string]string
-	separator string
-	used      bool
+	pairs           *map[string]string
+	separator       string
+	defaultsCleared bool
 }
 
 // Set implements pflag.Value.
 func (f *pairsFlag) Set(text string) error {
-	if !f.used {
-		*f.pairs, f.used = map[string]string{}, true
+	if !f.defaultsCleared {
+		*f.pairs, f.defaultsCleared = map[string]string{}, true
 	}
 	for pair := range strings.SplitSeq(text, ",") {
 		key, value, ok := strings.Cut(pair, f.separator)
@@ -242,7 +242,7 @@ func (c *resourceConfig) allocatable(capacity corev1.ResourceList) corev1.Resour
 // memory, the limit is not reduced by the eviction threshold.
 func (c *resourceConfig) podMemoryLimit(m *hardware.Machine) int64 {
 	reserved := c.reservedForDaemons(corev1.ResourceMemory)
-	if !c.enforcesPods || reserved.IsZero() {
+	if !c.enforcesAllocatableOnPods || reserved.IsZero() {
 		return 0
 	}
 	return max(m.MemoryCapacity()-reserved.Value(), 1)
@@ -259,7 +259,7 @@ func (c *resourceConfig) thresholds(m *hardware.Machine) (list []evictionThresho
 		if signal == signalAllocatableMemory { // the pods' cgroup gets a copy of the hard threshold (addAllocatableThresholds)
 			reserved := c.reservedForDaemons(corev1.ResourceMemory)
 			t.capacity -= reserved.Value()
-			if c.hard[signal] == "" && c.enforcesPods {
+			if c.hard[signal] == "" && c.enforcesAllocatableOnPods {
 				setting = signalMemory
 			}
 		}

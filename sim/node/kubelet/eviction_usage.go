@@ -137,7 +137,7 @@ func podQOSClass(pod *corev1.Pod) corev1.PodQOSClass {
 	if pod.Status.QOSClass != "" {
 		return pod.Status.QOSClass
 	}
-	return qosOf(pod)
+	return computeQOSClass(pod)
 }
 
 // oomScoreAdj returns a container's oom_score_adj (GetContainerOOMScoreAdjust).

@@ -81,14 +81,14 @@ func (kl *Kubelet) killContainers(p *sim.Proc, pod *corev1.Pod, kills []containe
 			main++
 		}
 	}
-	turn := &terminationOrdering{remaining: len(kills), mainContainersLeft: main, sidecars: sidecars}
+	turn := &terminationOrdering{containersLeft: len(kills), mainContainersLeft: main, sidecars: sidecars}
 	for i := range kills {
 		kl.scope.Go("kill container", func(p *sim.Proc) {
 			err := kl.killContainer(p, pod, &kills[i], override, turn)
 			turn.containerTerminated(&kills[i], err)
 		})
 	}
-	for turn.remaining > 0 {
+	for turn.containersLeft > 0 {
 		turn.wait(p, sim.NoTimeout)
 	}
 	return turn.firstErr
@@ -111,7 +111,7 @@ func sidecarsInKillOrder(pod *corev1.Pod, kills []containerKill) (list []*contai
 
 // terminationOrdering coordinates the order in which a pod's containers stop, like the upstream type of the same name.
 type terminationOrdering struct {
-	remaining          int
+	containersLeft     int
 	mainContainersLeft int              // the number of main containers that have not exited yet
 	sidecars           []*containerKill // the sidecars that have not exited yet, in termination order
 	waiters            []*sim.Future[struct{}]
@@ -122,7 +122,7 @@ func (t *terminationOrdering) containerTerminated(kill *containerKill, err error
 	if err != nil && t.firstErr == nil {
 		t.firstErr = err
 	}
-	t.remaining--
+	t.containersLeft--
 	if i := slices.Index(t.sidecars, kill); i >= 0 {
 		t.sidecars = slices.Delete(slices.Clone(t.sidecars), i, i+1)
 	} else {

@@ -60,7 +60,7 @@ type Kubelet struct {
 	// The last image name that passed validation, cached to avoid parsing it again.
 	lastValidatedImageName string
 	probes                 proberManager
-	node                   nodeStatusUpdater
+	nodeStatus             nodeStatusUpdater
 	runtimeHealth          runtimeHealth
 	evictionManager        evictionManager
 	lease                  leaseController
@@ -86,7 +86,7 @@ func Main(p *hardware.Process, argv []string, options Options) {
 		return
 	}
 	config, err := loadConfig(p, argv, options.Release)
-	if config.onlyPrints {
+	if config.printsHelpOrVersion {
 		p.Exit(0, "printed its help or version")
 		return
 	}
@@ -128,7 +128,7 @@ func Main(p *hardware.Process, argv []string, options Options) {
 	kl.workers.init(kl)
 	kl.statusManager.init(kl)
 	kl.probes.init(kl)
-	kl.node.init(kl)
+	kl.nodeStatus.init(kl)
 	kl.lease.init(kl)
 	kl.staticPods.init(kl)
 	kl.podResyncQueue.kubelet = kl
@@ -216,10 +216,10 @@ func (kl *Kubelet) run() {
 	selector := fields.OneTermEqualSelector("metadata.name", kl.config.nodeName)
 	kl.nodes = controlplane.NewInformer[*corev1.Node](kl.client, controlplane.InformerConfig{Resource: api.Nodes,
 		Fields: selector})
-	kl.node.watch(kl.nodes)
+	kl.nodeStatus.watch(kl.nodes)
 	kl.nodes.Start()
 	services := controlplane.SnapshotInformerConfig{Resource: api.Services, Index: kl.options.SharedServiceIndex,
-		Share: kl.options.SharedServiceIndex != nil}
+		UseServerSnapshots: kl.options.SharedServiceIndex != nil}
 	if kl.options.Release.ServiceFieldSelectors { // skip headless Services, which add no environment variables to pods
 		services.Fields = fields.OneTermNotEqualSelector("spec.clusterIP", corev1.ClusterIPNone)
 	}
@@ -237,7 +237,7 @@ func (kl *Kubelet) run() {
 	if kl.options.Release.NodeLeases {
 		kl.lease.start()
 	}
-	kl.node.start()
+	kl.nodeStatus.start()
 	kl.statusManager.start()
 	kl.shutdown.init(kl)
 	if kl.config.requestsServingCertificate() {
@@ -329,7 +329,7 @@ func (kl *Kubelet) recordContainerEvent(c containerRef, kind, reason, message st
 }
 
 func (kl *Kubelet) recordNodeEvent(kind, reason, message string, trace sim.Event) sim.EventID {
-	node := kl.node.nodeFromCache()
+	node := kl.nodeStatus.nodeFromCache()
 	if node == nil {
 		node = &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: kl.config.nodeName, UID: types.UID(kl.config.nodeName)}}
 	}

@@ -32,11 +32,11 @@ func IsMountTimeout(event *corev1.Event) bool {
 
 // mountOperation is the state of the attempts to mount a pod's volumes.
 type mountOperation struct {
-	next         sim.Time      // when the next attempt is due
-	delay        time.Duration // the backoff after the next failure
-	volume       string        // the volume at which the last attempt failed
-	setUpFailed  bool          // the mount itself failed, as opposed to a claim that is not ready to be mounted
-	inBackground bool          // a sync has timed out, and retryMount makes the attempts
+	nextAttemptAt sim.Time      // when the next attempt is due
+	delay         time.Duration // the backoff after the next failure
+	volume        string        // the volume at which the last attempt failed
+	setUpFailed   bool          // the mount itself failed, as opposed to a claim that is not ready to be mounted
+	inBackground  bool          // a sync has timed out, and retryMount makes the attempts
 }
 
 // volumePathError reports that the path of a PersistentVolume on the machine is unusable.
@@ -50,7 +50,7 @@ func (kl *Kubelet) waitForMount(p *sim.Proc, w *podWorker, pod *corev1.Pod) erro
 	}
 	began := p.Now()
 	if w.mount == nil || !w.mount.inBackground {
-		w.mount = &mountOperation{next: began, delay: api.VolumeRetryInitialDelay}
+		w.mount = &mountOperation{nextAttemptAt: began, delay: api.VolumeRetryInitialDelay}
 	}
 	m := w.mount
 	for {
@@ -58,7 +58,7 @@ func (kl *Kubelet) waitForMount(p *sim.Proc, w *podWorker, pod *corev1.Pod) erro
 		if w.terminating {
 			return nil
 		}
-		isDue := !m.inBackground && p.Now() >= m.next
+		isDue := !m.inBackground && p.Now() >= m.nextAttemptAt
 		if isDue {
 			kl.tryMount(p, w, pod, m)
 		}
@@ -81,14 +81,14 @@ func (kl *Kubelet) waitForMount(p *sim.Proc, w *podWorker, pod *corev1.Pod) erro
 // retryMount retries a failed mount, whether or not a sync is waiting for it.
 func (kl *Kubelet) retryMount(p *sim.Proc, w *podWorker, m *mountOperation) {
 	for m.setUpFailed && !w.volumesMounted {
-		p.Sleep(m.next.Sub(p.Now()))
+		p.Sleep(m.nextAttemptAt.Sub(p.Now()))
 		if w.terminating {
 			return
 		}
 		kl.tryMount(p, w, w.pod, m)
 	}
 	// Reset the state, so that pod syncs take over the retries if a claim is not ready yet.
-	*m = mountOperation{next: p.Now(), delay: api.VolumeRetryInitialDelay}
+	*m = mountOperation{nextAttemptAt: p.Now(), delay: api.VolumeRetryInitialDelay}
 }
 
 // tryMount makes one attempt to mount a pod's volumes.
@@ -115,5 +115,5 @@ func (kl *Kubelet) tryMount(p *sim.Proc, w *podWorker, pod *corev1.Pod, m *mount
 	})
 	m.volume = volume
 	m.setUpFailed = !isClaim || errors.As(err, new(volumePathError))
-	m.next, m.delay = p.Now().Add(m.delay), min(2*m.delay, api.VolumeRetryMaxDelay)
+	m.nextAttemptAt, m.delay = p.Now().Add(m.delay), min(2*m.delay, api.VolumeRetryMaxDelay)
 }

@@ -20,13 +20,13 @@ import (
 // observable.
 
 const (
-	leaseRenewFraction  = 4                      // renewInterval = 0.25 x duration (pkg/kubelet/kubelet.go)
-	leaseRenewJitter    = 40                     // in thousandths: upstream's jitterFactor is 0.04
-	maxUpdateRetries    = 5                      // from upstream's lease/controller.go
-	leaseBackoffInitial = 100 * time.Millisecond // the initial backoff, which is doubled before the first wait
-	leaseBackoffMax     = 7 * time.Second        // upstream's maxBackoff
-	nodeLeaseNamespace  = corev1.NamespaceNodeLease
-	leaseControllerName = "lease"
+	leaseRenewFraction       = 4                      // renewInterval = 0.25 x duration (pkg/kubelet/kubelet.go)
+	leaseRenewJitterPerMille = 40                     // in thousandths: upstream's jitterFactor is 0.04
+	maxUpdateRetries         = 5                      // from upstream's lease/controller.go
+	leaseBackoffInitial      = 100 * time.Millisecond // the initial backoff, which is doubled before the first wait
+	leaseBackoffMax          = 7 * time.Second        // upstream's maxBackoff
+	nodeLeaseNamespace       = corev1.NamespaceNodeLease
+	leaseControllerName      = "lease"
 )
 
 // LeaseRenewalSetting is the name under which the Lease renewal timer is reported to observers of the simulation. The renewal
@@ -79,7 +79,7 @@ func (c *leaseController) Run() {
 
 func (c *leaseController) scheduleNext() {
 	interval := c.kubelet.config.leaseDuration / leaseRenewFraction
-	wait := c.random.Jitter(interval, leaseRenewJitter)
+	wait := c.random.Jitter(interval, leaseRenewJitterPerMille)
 	now := c.kubelet.kernel.Now()
 	c.kubelet.scope.ScheduleRunnerAfter(wait, leaseControllerName, c)
 	c.kubelet.process.ReportTimer(LeaseRenewalSetting, "", now, now.Add(wait))
@@ -139,7 +139,7 @@ func (kl *Kubelet) heartbeatFailed(try int) {
 
 // Heartbeat returns when the API server last confirmed a Lease renewal or Node status update, or 0 if it has not since
 // the kubelet started.
-func (kl *Kubelet) Heartbeat() sim.Time { return max(kl.lease.lastRenewed, kl.node.lastReport) }
+func (kl *Kubelet) Heartbeat() sim.Time { return max(kl.lease.lastRenewed, kl.nodeStatus.lastReport) }
 
 // NodeName returns the name of the Node that the kubelet reports for.
 func (kl *Kubelet) NodeName() string { return kl.config.nodeName }

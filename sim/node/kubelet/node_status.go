@@ -24,15 +24,15 @@ import (
 // it changed or 5 minutes have passed. Leaves out: volumes in use and cloud providers.
 
 const (
-	nodeStatusJitter      = 40 // in thousandths: wait.JitterUntil(syncNodeStatus, ..., 0.04)
-	nodeStatusUpdateRetry = 5  // pkg/kubelet/kubelet.go
+	nodeStatusJitterPerMille = 40 // in thousandths: wait.JitterUntil(syncNodeStatus, ..., 0.04)
+	nodeStatusUpdateRetry    = 5  // pkg/kubelet/kubelet.go
 	// nodeStatusComputeTime is the time needed to compute a status. An estimate that matters only when there is no pause
 	// between updates (--node-status-update-frequency=0s).
-	nodeStatusComputeTime  = 10 * time.Millisecond
-	registerBackoffInit    = 100 // in milliseconds (registerWithAPIServer)
-	registerBackoffMax     = 7 * time.Second
-	fastStatusPollInterval = 100 * time.Millisecond // the poll interval of upstream's fastStatusUpdateOnce
-	nodeReadyGracePeriod   = 120 * time.Second      // pkg/kubelet/kubelet.go
+	nodeStatusComputeTime        = 10 * time.Millisecond
+	registerBackoffInitialMillis = 100 // in milliseconds (registerWithAPIServer)
+	registerBackoffMax           = 7 * time.Second
+	fastStatusPollInterval       = 100 * time.Millisecond // the poll interval of upstream's fastStatusUpdateOnce
+	nodeReadyGracePeriod         = 120 * time.Second      // pkg/kubelet/kubelet.go
 )
 
 var errTooManyRetries = errors.New("update node status exceeds retry count")
@@ -115,7 +115,7 @@ func osImage(m *hardware.Machine) string {
 
 func (n *nodeStatusUpdater) start() {
 	if n.kubelet.config.registerNode {
-		n.backoff = registerBackoffInit * time.Millisecond
+		n.backoff = registerBackoffInitialMillis * time.Millisecond
 		n.kubelet.scope.After(n.backoff, "register node", n.register) // upstream also sleeps before the first attempt
 		return
 	}
@@ -258,7 +258,7 @@ func (n *nodeStatusUpdater) finishUpdate() {
 	if n.isPeriodicUpdate {
 		n.isPeriodicUpdate = false
 		pause := max(n.kubelet.config.statusUpdateFrequency, nodeStatusComputeTime)
-		n.kubelet.scope.ScheduleRunnerAfter(n.random.Jitter(pause, nodeStatusJitter), "node status", n)
+		n.kubelet.scope.ScheduleRunnerAfter(n.random.Jitter(pause, nodeStatusJitterPerMille), "node status", n)
 	}
 	if n.periodicUpdateDue {
 		n.periodicUpdateDue = false
@@ -327,7 +327,7 @@ func (n *nodeStatusUpdater) retry(try int) {
 func (n *nodeStatusUpdater) tryUpdate(current *corev1.Node, try int) {
 	if pressure := n.kubelet.evictionManager.pressure(); pressure != n.pressure {
 		n.pressure, n.lastUpToDateNode = pressure, nil
-		n.kubelet.kernel.SetCause(n.kubelet.evictionManager.changeEvent)
+		n.kubelet.kernel.SetCause(n.kubelet.evictionManager.thresholdChangeEvent)
 	}
 	due := !n.hasReportedStatus || n.kubelet.kernel.Now().Sub(n.lastReport) >= n.kubelet.config.statusReportFrequency+n.reportJitter
 	problem := n.notReadyMessage()

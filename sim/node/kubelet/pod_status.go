@@ -31,7 +31,7 @@ func (kl *Kubelet) generateStatus(w *podWorker, pod *corev1.Pod, status containe
 	s := &corev1.PodStatus{}
 	s.QOSClass, s.StartTime = pod.Status.QOSClass, old.StartTime
 	if s.QOSClass == "" {
-		s.QOSClass = qosOf(pod)
+		s.QOSClass = computeQOSClass(pod)
 	}
 	if !isStaticPod(pod) && kl.options.Release.PodObservedGeneration {
 		s.ObservedGeneration = pod.Generation
@@ -384,14 +384,14 @@ func (c *podStatusBuilder) conditions(s *corev1.PodStatus) []corev1.PodCondition
 		ready := len(c.runtimeStatus.Sandboxes) > 0 && c.runtimeStatus.Sandboxes[0].Ready
 		list = append(list, newPodCondition(corev1.PodReadyToStartContainers, generation, ready, "", ""))
 	}
-	initialized, code, message := c.initialized(s)
+	initialized, code, message := c.initializedCondition(s)
 	list = append(list, newPodCondition(corev1.PodInitialized, generation, initialized, code, message))
 	ready, code, message := c.containersReady(s)
 	podReady := ready
 	podCode := code
 	podMessage := message
 	if ready {
-		podReady, podCode, podMessage = c.readinessGates()
+		podReady, podCode, podMessage = c.checkReadinessGates()
 	}
 	return append(list, newPodCondition(corev1.PodReady, generation, podReady, podCode, podMessage),
 		newPodCondition(corev1.ContainersReady, generation, ready, code, message),
@@ -426,7 +426,7 @@ func newPodCondition(kind corev1.PodConditionType, generation int64, is bool, co
 	return c
 }
 
-func (c *podStatusBuilder) initialized(s *corev1.PodStatus) (is bool, code, message string) {
+func (c *podStatusBuilder) initializedCondition(s *corev1.PodStatus) (is bool, code, message string) {
 	var missing []string
 	for i := range s.InitContainerStatuses {
 		status := &s.InitContainerStatuses[i]
@@ -498,7 +498,7 @@ func (c *podStatusBuilder) containersReady(s *corev1.PodStatus) (ready bool, cod
 	return true, "", ""
 }
 
-func (c *podStatusBuilder) readinessGates() (ready bool, code, message string) {
+func (c *podStatusBuilder) checkReadinessGates() (ready bool, code, message string) {
 	var missing []string
 	for _, gate := range c.pod.Spec.ReadinessGates {
 		switch have := findCondition(c.pod.Status.Conditions, gate.ConditionType); {

@@ -66,21 +66,21 @@ type podWorker struct {
 	static          bool
 	createdAt       sim.Time
 
-	pendingUpdate      *updatePodOptions
-	activeUpdate       updatePodOptions // the most recent update that the worker has processed
-	hasActiveUpdate    bool             // activeUpdate has been set
-	working            bool
-	syncStep           syncStep
-	loopProc           *sim.Proc // the process that is running the worker loop; nil when idle
-	started            bool
-	terminating        bool
-	terminated         bool
-	finished           bool
-	observedInRuntime  bool // the pod was observed in the runtime
-	restartRequested   bool // the pod was added again while terminating, and must restart afterward
-	gracePeriodSeconds int64
-	delayEvent         sim.EventID // the TerminationDelayed trace event, or 0
-	statusFns          []func(*corev1.PodStatus)
+	pendingUpdate         *updatePodOptions
+	activeUpdate          updatePodOptions // the most recent update that the worker has processed
+	hasActiveUpdate       bool             // activeUpdate has been set
+	working               bool
+	syncStep              syncStep
+	loopProc              *sim.Proc // the process that is running the worker loop; nil when idle
+	started               bool
+	terminating           bool
+	terminated            bool
+	finished              bool
+	observedInRuntime     bool // the pod was observed in the runtime
+	restartRequested      bool // the pod was added again while terminating, and must restart afterward
+	gracePeriodSeconds    int64
+	terminationDelayEvent sim.EventID // the TerminationDelayed trace event, or 0
+	statusFns             []func(*corev1.PodStatus)
 
 	synced             bool     // the pod has been synced at least once
 	lastSync           sim.Time // when the last sync finished
@@ -193,7 +193,7 @@ func (w *podWorker) traceDelayedTermination() {
 	if w.syncStep != stepContainers || isForceDeleted {
 		return
 	}
-	w.delayEvent = w.kubelet.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "TerminationDelayed",
+	w.terminationDelayEvent = w.kubelet.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "TerminationDelayed",
 		Object:  api.TraceObjectName(w.pod),
 		Message: "the kubelet cannot stop the pod until earlier work on it has ended, such as an image pull or a lifecycle hook"})
 }
@@ -316,7 +316,7 @@ func (w *podWorker) processPending(p *sim.Proc) bool {
 	o := w.pendingUpdate
 	w.pendingUpdate = nil
 	// If a sync delayed the termination, attribute what follows to that delay, not to an update that the sync triggered.
-	p.SetCause(max(o.cause, w.delayEvent))
+	p.SetCause(max(o.cause, w.terminationDelayEvent))
 	if !w.started && o.orphanRuntimeStatus == nil {
 		can, canEverStart := ws.allowStart(w, o)
 		if !canEverStart {
@@ -411,7 +411,8 @@ func (w *podWorker) completeWork(phaseTransition bool, err error) {
 			again := w.activeUpdate
 			again.graceOverride, again.cause = &w.gracePeriodSeconds, kl.kernel.Cause()
 			w.pendingUpdate = &again
-		} else if w.pendingUpdate.kind == syncPodUpdate { // The pending update, such as a second deletion, did not bring about this transition, so replace its trace cause.
+		} else if w.pendingUpdate.kind == syncPodUpdate {
+			// The pending update, such as a second deletion, did not bring about this transition, so replace its trace cause.
 			w.pendingUpdate.cause = kl.kernel.Cause()
 		}
 	case err == nil:

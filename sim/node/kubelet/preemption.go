@@ -62,7 +62,7 @@ func (kl *Kubelet) selectVictims(pod *corev1.Pod, shortages []resourceShortage) 
 			continue
 		}
 		all = append(all, w)
-		classes[qosOf(known.pod)] = append(classes[qosOf(known.pod)], w)
+		classes[computeQOSClass(known.pod)] = append(classes[computeQOSClass(known.pod)], w)
 	}
 	if left := requirementsAfterPreempting(needs, all); len(left) > 0 {
 		missing = "["

@@ -56,8 +56,9 @@ func (w *probeWorker) probe(pod *corev1.Pod, s *corev1.ContainerStatus) {
 	}
 	// a probe of an unknown named port is an error, and its result is discarded
 	if name := portName(w.spec); name != "" && w.port(pod) == 0 {
-		kl.recordContainerEvent(containerRef{pod, w.name}, corev1.EventTypeWarning, "Unhealthy", fmt.Sprintf("%s probe errored and resulted in "+
-			"unknown state: strconv.Atoi: parsing %q: invalid syntax", w.kind, name), sim.Event{Level: sim.LevelDetail})
+		kl.recordContainerEvent(containerRef{pod, w.containerName}, corev1.EventTypeWarning, "Unhealthy",
+			fmt.Sprintf("%s probe errored and resulted in "+
+				"unknown state: strconv.Atoi: parsing %q: invalid syntax", w.kind, name), sim.Event{Level: sim.LevelDetail})
 		w.schedule(kl.kernel.Now())
 		return
 	}
@@ -73,7 +74,7 @@ func (w *probeWorker) probe(pod *corev1.Pod, s *corev1.ContainerStatus) {
 		w.sendHTTPProbe(pod, run)
 		return
 	}
-	if w.spec.Exec != nil && !w.isAssumed(run) && run.CanSimulateCommand(w.command(pod)) {
+	if w.spec.Exec != nil && !w.isAssumedToSucceed(run) && run.CanSimulateCommand(w.command(pod)) {
 		w.runExecProbe(pod, run)
 		return
 	}
@@ -82,9 +83,9 @@ func (w *probeWorker) probe(pod *corev1.Pod, s *corev1.ContainerStatus) {
 	w.scheduleNextProbe(run, result)
 }
 
-// isAssumed reports whether the probe is not run, but assumed to succeed while the container is ready or live. This applies in a copy of a
-// real cluster: always to exec probes, and to other probes unless an annotation says which ports and paths the container serves.
-func (w *probeWorker) isAssumed(run *containerd.Container) bool {
+// isAssumedToSucceed reports whether the probe is not run, but assumed to succeed while the container is ready or live. This applies in a
+// copy of a real cluster: always to exec probes, and to other probes unless an annotation says which ports and paths the container serves.
+func (w *probeWorker) isAssumedToSucceed(run *containerd.Container) bool {
 	return run.Behavior.AssumedToWork && (w.spec.Exec != nil || run.Behavior.ExtraImageFeatures == nil)
 }
 
@@ -142,7 +143,7 @@ func (w *probeWorker) willKeepSucceeding(run *containerd.Container) bool {
 	switch {
 	case run.Process() != nil:
 		return false
-	case w.isAssumed(run):
+	case w.isAssumedToSucceed(run):
 		return true
 	}
 	pod := w.pod()
@@ -183,7 +184,7 @@ func (w *probeWorker) Resume() {
 func (w *probeWorker) command(pod *corev1.Pod) []string {
 	return expandCommandAndArgs(&corev1.Container{Command: w.spec.Exec.Command}, func() map[string]string {
 		values := map[string]string{}
-		for _, variable := range containerSpec(pod, w.name).Env {
+		for _, variable := range containerSpec(pod, w.containerName).Env {
 			values[variable.Name] = variable.Value
 		}
 		return values
@@ -251,7 +252,7 @@ func (w *probeWorker) traceResultChange(pod *corev1.Pod, now execProbeRun, cause
 
 // computeResult returns the probe's result for an unsimulated server, based on its configured behavior.
 func (w *probeWorker) computeResult(pod *corev1.Pod, run *containerd.Container) (probeResult, string) {
-	if w.isAssumed(run) && w.serverPassesProbe(run) {
+	if w.isAssumedToSucceed(run) && w.serverPassesProbe(run) {
 		return probeSuccess, ""
 	}
 	if w.spec.Exec != nil {
@@ -293,7 +294,7 @@ func (w *probeWorker) serverPassesProbe(server *containerd.Container) bool {
 // httpResult returns the result of an HTTP probe that reaches a server.
 func (w *probeWorker) httpResult(server *containerd.Container, port int, address string) (probeResult, string) {
 	if server.Behavior.ResourceUsage.CPUPerRequest >= w.timeout() {
-		w.kubelet.process.ReportUnmodeled("request= does not delay the HTTP probes of the container "+w.name,
+		w.kubelet.process.ReportUnmodeled("request= does not delay the HTTP probes of the container "+w.containerName,
 			"a probe that takes as long as these requests would exceed its timeoutSeconds and fail")
 	}
 	switch status := server.ServeGETOnPort(port, w.spec.HTTPGet.Path).Status; {
@@ -325,7 +326,9 @@ func (w *probeWorker) url(address string) string {
 }
 
 // port returns the probe's port number, resolving a name against the container's ports.
-func (w *probeWorker) port(pod *corev1.Pod) int { return probePort(w.spec, containerSpec(pod, w.name)) }
+func (w *probeWorker) port(pod *corev1.Pod) int {
+	return probePort(w.spec, containerSpec(pod, w.containerName))
+}
 
 // portName returns the name of a probe's port, or "" if the port is a number.
 func portName(probe *corev1.Probe) string {
@@ -400,7 +403,7 @@ func (w *probeWorker) reportIgnoredHost(pod *corev1.Pod) {
 	if host == "" || host == w.podIP() || pod.Spec.HostNetwork && (host == "127.0.0.1" || host == "localhost") {
 		return
 	}
-	w.kubelet.process.ReportUnmodeled("the host "+host+" in a probe of the container "+w.name+" has no effect",
+	w.kubelet.process.ReportUnmodeled("the host "+host+" in a probe of the container "+w.containerName+" has no effect",
 		"a real kubelet probes that host instead of the pod")
 }
 

@@ -50,7 +50,7 @@ type probeWorker struct {
 	kubelet            *Kubelet
 	uid                types.UID
 	kind               probeType
-	name               string // the container's name
+	containerName      string // the container's name
 	isInitContainer    bool   // the container is an init container
 	spec               *corev1.Probe
 	tickerStartTime    sim.Time // the time of one tick, from which all other ticks are derived
@@ -96,7 +96,7 @@ func (m *proberManager) addContainer(w *podWorker, c *corev1.Container, isInit b
 		if spec == nil || kind == probeStartup && !m.kubelet.options.Release.StartupProbes || m.worker(w.uid, c.Name, kind) != nil {
 			continue
 		}
-		worker := &probeWorker{kubelet: m.kubelet, uid: w.uid, kind: kind, name: c.Name, isInitContainer: isInit, spec: spec}
+		worker := &probeWorker{kubelet: m.kubelet, uid: w.uid, kind: kind, containerName: c.Name, isInitContainer: isInit, spec: spec}
 		m.byPod[w.uid] = append(m.byPod[w.uid], worker)
 		worker.tickerStartTime = m.kubelet.kernel.Now()
 		if period := worker.period(); period > m.kubelet.kernel.Now().Sub(m.kubelet.startedAt) {
@@ -108,7 +108,7 @@ func (m *proberManager) addContainer(w *podWorker, c *corev1.Container, isInit b
 
 func (m *proberManager) worker(uid types.UID, name string, kind probeType) *probeWorker {
 	for _, w := range m.byPod[uid] {
-		if w.name == name && w.kind == kind {
+		if w.containerName == name && w.kind == kind {
 			return w
 		}
 	}
@@ -322,9 +322,9 @@ func (w *probeWorker) Run() {
 		w.stop()
 		return
 	}
-	s := findContainerStatus(status.ContainerStatuses, w.name)
+	s := findContainerStatus(status.ContainerStatuses, w.containerName)
 	if s == nil {
-		s = findContainerStatus(status.InitContainerStatuses, w.name)
+		s = findContainerStatus(status.InitContainerStatuses, w.containerName)
 	}
 	if s == nil || s.ContainerID == "" {
 		return
@@ -398,11 +398,11 @@ func (w *probeWorker) handleResult(pod *corev1.Pod, result probeResult, message 
 		return
 	}
 	if result == probeFailure {
-		trace := sim.Event{Level: sim.LevelDetail, Details: sim.Details{How: w.kind.String(), Name: w.name}}
+		trace := sim.Event{Level: sim.LevelDetail, Details: sim.Details{How: w.kind.String(), Name: w.containerName}}
 		if result != w.lastResult {
 			trace.Level = traceLevelFor(pod)
 		}
-		w.kubelet.kernel.SetCause(w.kubelet.recordContainerEvent(containerRef{pod, w.name}, corev1.EventTypeWarning, "Unhealthy",
+		w.kubelet.kernel.SetCause(w.kubelet.recordContainerEvent(containerRef{pod, w.containerName}, corev1.EventTypeWarning, "Unhealthy",
 			w.kind.String()+" probe failed: "+message, trace))
 	}
 	if w.lastResult == result {

@@ -44,8 +44,8 @@ func (h *runtimeHealth) refresh() {
 	before := h.lastSynced
 	gap := h.wasDown || since > h.lastSynced
 	h.wasDown = !up
-	h.lastSynced = h.lastResponse(h.lastSynced, runtimeCheckPeriod, up, since)
-	h.lastRelisted = h.lastResponse(h.lastRelisted, relistPeriod, up, since)
+	h.lastSynced = h.lastResponseTime(h.lastSynced, runtimeCheckPeriod, up, since)
+	h.lastRelisted = h.lastResponseTime(h.lastRelisted, relistPeriod, up, since)
 	if up && gap && h.lastSynced.Sub(before) >= maxWaitForContainerRuntime {
 		h.syncLoopResumesAt = h.syncLoopResumeTime(before.Add(maxWaitForContainerRuntime))
 	}
@@ -60,8 +60,8 @@ func (h *runtimeHealth) syncLoopResumeTime(pausedAt sim.Time) sim.Time {
 	return pausedAt
 }
 
-// lastResponse returns when the runtime last responded to a check with the given period.
-func (h *runtimeHealth) lastResponse(known sim.Time, period time.Duration, up bool, since sim.Time) sim.Time {
+// lastResponseTime returns when the runtime last responded to a check with the given period.
+func (h *runtimeHealth) lastResponseTime(known sim.Time, period time.Duration, up bool, since sim.Time) sim.Time {
 	if !up {
 		return max(known, tickAtOrBefore(h.kubelet.syncLoopStartTime, since, period))
 	}

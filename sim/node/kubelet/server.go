@@ -53,7 +53,7 @@ func (kl *Kubelet) serve() {
 		case err != nil:
 			call.Reply(&api.Response{Status: statusBadRequest, Body: err.Error()})
 		case r.Path == metrics.KubeletPath:
-			call.Reply(kl.runtime.ScrapeResourceUsage(kl.node.capacity))
+			call.Reply(kl.runtime.ScrapeResourceUsage(kl.nodeStatus.capacity))
 		case parts[0] == "healthz":
 			call.Reply(&api.Response{Status: statusOK, Body: "ok"})
 		case len(parts) == 4 && isServedByRuntime(parts[0]) && !options.Has("run") && kl.runtime.DaemonScope() == nil:
@@ -305,7 +305,7 @@ func (kl *Kubelet) findSandbox(target []string, id string) (*containerd.Sandbox,
 			return s, nil
 		}
 	}
-	return nil, containerd.ErrNoSandbox(id)
+	return nil, containerd.SandboxNotFoundError(id)
 }
 
 // httpGetSandboxPort sends a GET request to a port of a sandbox.

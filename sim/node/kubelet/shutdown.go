@@ -31,7 +31,7 @@ func (kl *Kubelet) Shutdown(done func()) {
 		return
 	}
 	s.active = true
-	kl.node.update()
+	kl.nodeStatus.update()
 	kl.scope.Go("node shutdown", func(p *sim.Proc) {
 		s.killPods(p, false, kl.config.shutdownGrace-kl.config.shutdownGraceCritical)
 		s.killPods(p, true, kl.config.shutdownGraceCritical)

@@ -33,14 +33,14 @@ type fileSource struct {
 	kubelet         *Kubelet
 	dir             string
 	pods            map[string]*corev1.Pod // static pods by full name
-	files           map[string]string      // the full name of the pod in each manifest file
+	podNameByFile   map[string]string      // the full name of the pod in each manifest file
 	podNamesInOrder []string               // full names in order of arrival
 	timer           sim.Timer
 }
 
 func (f *fileSource) init(kl *Kubelet) {
 	f.kubelet, f.dir = kl, kl.config.staticPodPath
-	f.pods, f.files = map[string]*corev1.Pod{}, map[string]string{}
+	f.pods, f.podNameByFile = map[string]*corev1.Pod{}, map[string]string{}
 }
 
 func (f *fileSource) start() {
@@ -82,7 +82,7 @@ func (f *fileSource) readAll() {
 		pods[name], files[file] = pod, name
 	}
 	f.replacePods(pods, order)
-	f.files = files
+	f.podNameByFile = files
 }
 
 // onFileEvent handles an inotify event for a file that was written, created, moved or removed.
@@ -96,9 +96,9 @@ func (f *fileSource) onFileEvent(file string) {
 		pods[name] = pod
 	}
 	if !f.kubelet.machine.Disk().Exists(file) {
-		name := f.files[file]
+		name := f.podNameByFile[file]
 		delete(pods, name)
-		delete(f.files, file)
+		delete(f.podNameByFile, file)
 		if f.countFilesOf(name) > 0 {
 			f.scheduleReadAll()
 		}
@@ -119,8 +119,8 @@ func (f *fileSource) onFileEvent(file string) {
 	if pods[name] == nil {
 		order = append(order, name)
 	}
-	previous, known := f.files[file]
-	pods[name], f.files[file] = pod, name
+	previous, known := f.podNameByFile[file]
+	pods[name], f.podNameByFile[file] = pod, name
 	if known && previous != name || f.countFilesOf(name) > 1 {
 		f.scheduleReadAll()
 	}
@@ -129,7 +129,7 @@ func (f *fileSource) onFileEvent(file string) {
 
 // countFilesOf returns how many manifest files describe the pod with the given full name.
 func (f *fileSource) countFilesOf(name string) (count int) {
-	for _, described := range f.files { // any order: the entries are only counted
+	for _, described := range f.podNameByFile { // any order: the entries are only counted
 		if described == name {
 			count++
 		}
@@ -190,7 +190,7 @@ func (f *fileSource) parse(file string) (*corev1.Pod, error) {
 	if rendered {
 		return pod, nil
 	}
-	if wrong, _ := validation.Create(pod, f.kubelet.options.Release.Minor); len(wrong) > 0 {
+	if wrong, _ := validation.ValidateCreate(pod, f.kubelet.options.Release.Minor); len(wrong) > 0 {
 		return nil, fmt.Errorf("invalid pod: %v", wrong)
 	}
 	if needs := referencedAPIObjects(pod); needs != "" && f.kubelet.options.Release.StaticPodsRefuseReferences {
@@ -327,7 +327,7 @@ func (kl *Kubelet) reconcileMirrorPod(p *sim.Proc, pod, mirror *corev1.Pod) {
 	if mirror != nil && !deleted {
 		return
 	}
-	node := kl.node.nodeFromCache()
+	node := kl.nodeStatus.nodeFromCache()
 	if node == nil || node.DeletionTimestamp != nil {
 		return
 	}
@@ -372,9 +372,9 @@ func deleteMirrorRequest(mirror *corev1.Pod) *api.Request {
 		GracePeriodSeconds: &zero, Preconditions: &metav1.Preconditions{UID: &mirror.UID}}
 }
 
-// qosOf computes a pod's QoS class (GetPodQOS in pkg/apis/core/v1/helper/qos). Static pods need it because they get
+// computeQOSClass computes a pod's QoS class (GetPodQOS in pkg/apis/core/v1/helper/qos). Static pods need it because they get
 // none from the API server.
-func qosOf(pod *corev1.Pod) corev1.PodQOSClass {
+func computeQOSClass(pod *corev1.Pod) corev1.PodQOSClass {
 	hasResources, guaranteed := false, true
 	for i := range pod.Spec.Containers {
 		r := &pod.Spec.Containers[i].Resources

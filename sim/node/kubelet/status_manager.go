@@ -203,7 +203,7 @@ func (m *statusManager) updateContainerStatus(pod *corev1.Pod, id string, set fu
 			podCode := code
 			podMessage := message
 			if ready {
-				podReady, podCode, podMessage = maker.readinessGates()
+				podReady, podCode, podMessage = maker.checkReadinessGates()
 			}
 			setCondition(c, podReady, podCode, podMessage)
 		}

@@ -98,12 +98,12 @@ func (kl *Kubelet) openStream(call *hardware.Call, action string, target []strin
 		}
 	}
 	if isServedByRuntime(action) && s.scope != nil && s.scope.Alive() {
-		s.endWith(kl.runtime.DaemonScope())
+		s.endOnRuntimeExit(kl.runtime.DaemonScope())
 	}
 }
 
-// endWith ends the open stream, without an exit status, when the runtime's daemon exits.
-func (s *containerStream) endWith(daemon *sim.Scope) {
+// endOnRuntimeExit ends the open stream, without an exit status, when the runtime's daemon exits.
+func (s *containerStream) endOnRuntimeExit(daemon *sim.Scope) {
 	s.scope.OnKill(daemon.OnKill(func() {
 		if s.scope.Alive() {
 			s.call.Reply(&api.Response{Status: statusOK})

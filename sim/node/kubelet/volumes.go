@@ -403,14 +403,14 @@ func (kl *Kubelet) refreshSkippedVolumes() {
 		}
 	}
 	for _, w := range kl.workers.inCreationOrder {
-		if w.hasSkippedVolumes() && needsRefresh[w.pod.UID] {
+		if w.skipsVolumeRefresh() && needsRefresh[w.pod.UID] {
 			kl.refreshVolumeFiles(w.pod)
 		}
 	}
 }
 
-// hasSkippedVolumes reports whether a pod has mounted volumes that its syncs do not refresh.
-func (w *podWorker) hasSkippedVolumes() bool {
+// skipsVolumeRefresh reports whether a pod has mounted volumes that its syncs do not refresh.
+func (w *podWorker) skipsVolumeRefresh() bool {
 	return w.volumesMounted && !w.refreshesVolumes && !w.terminating
 }
 

@@ -92,27 +92,27 @@ type tablesConfig struct {
 	MinSyncPeriod      metav1.Duration `json:"minSyncPeriod"`
 }
 
-const invalid = "KubeProxyConfiguration."
+const errorFieldPathPrefix = "KubeProxyConfiguration."
 
-func notNegative(field, path string) controlplane.Rule {
-	return controlplane.Between(field, "0", "", invalid+path+": Invalid value: {}: must be greater than or equal to 0")
+func nonNegativeRule(field, path string) controlplane.Rule {
+	return controlplane.RequireBetween(field, "0", "", errorFieldPathPrefix+path+": Invalid value: {}: must be greater than or equal to 0")
 }
 
-func isAddress(text string) bool {
+func isIPAddress(text string) bool {
 	_, err := netip.ParseAddr(text)
 	return err == nil
 }
 
-func hostPort(field, path string) controlplane.Rule {
-	return controlplane.Each(field, invalid+path+`: Invalid value: "{}": must be IP:port`, func(text string) bool {
+func hostPortRule(field, path string) controlplane.Rule {
+	return controlplane.RequireEach(field, errorFieldPathPrefix+path+`: Invalid value: "{}": must be IP:port`, func(text string) bool {
 		_, err := netip.ParseAddrPort(text)
-		return err == nil || isAddress(text)
+		return err == nil || isIPAddress(text)
 	})
 }
 
 var configSchema = &controlplane.ConfigSchema{
-	Program: "kube-proxy",
-	Modeled: []string{"clientConnection.kubeconfig", "iptables.minSyncPeriod", "hostnameOverride"},
+	Program:       "kube-proxy",
+	ModeledFields: []string{"clientConnection.kubeconfig", "iptables.minSyncPeriod", "hostnameOverride"},
 	Defaults: map[string]string{
 		"bindAddress": "0.0.0.0", "healthzBindAddress": "0.0.0.0:10256", "metricsBindAddress": "127.0.0.1:10249", "oomScoreAdj": "-999",
 		"clientConnection.contentType": "application/vnd.kubernetes.protobuf", "clientConnection.qps": "5", "clientConnection.burst": "10",
@@ -123,7 +123,7 @@ var configSchema = &controlplane.ConfigSchema{
 		"logging.flushFrequency": "5s", "mode": "iptables", "detectLocalMode": "ClusterCIDR",
 	},
 	Assumed: map[string][]string{"clusterCIDR": {"", controlplane.PodNetworkCIDR}},
-	Flags: map[string]string{
+	FieldByFlag: map[string]string{
 		"bind-address": "bindAddress", "cluster-cidr": "clusterCIDR", "config-sync-period": "configSyncPeriod",
 		"conntrack-max-per-core": "conntrack.maxPerCore", "conntrack-min": "conntrack.min", "detect-local-mode": "detectLocalMode",
 		"healthz-bind-address": "healthzBindAddress", "metrics-bind-address": "metricsBindAddress", "logging-format": "logging.format",
@@ -132,32 +132,35 @@ var configSchema = &controlplane.ConfigSchema{
 		"nodeport-addresses": "nodePortAddresses", "oom-score-adj": "oomScoreAdj", "proxy-mode": "mode",
 	},
 	Rules: []controlplane.Rule{
-		controlplane.OneOf("mode", "iptables ipvs nftables", invalid+`Mode.ProxyMode: Invalid value: "{}": must be iptables, ipvs, `+
-			"nftables or blank (blank means the best-available proxy [currently iptables])"),
-		controlplane.OneOf("detectLocalMode", "ClusterCIDR NodeCIDR BridgeInterface InterfaceNamePrefix", invalid+"DetectLocalMode: "+
-			`Unsupported value: "{}": supported values: "ClusterCIDR", "NodeCIDR", "BridgeInterface", "InterfaceNamePrefix", ""`),
-		controlplane.OneOf("logging.format", "text json", invalid+`logging.format: Invalid value: "{}": Unsupported log format`),
-		controlplane.Each("bindAddress", invalid+`BindAddress: Invalid value: "{}": not a valid textual representation of an IP address`,
-			isAddress),
-		hostPort("healthzBindAddress", "HealthzBindAddress"),
-		hostPort("metricsBindAddress", "MetricsBindAddress"),
-		controlplane.Each("clusterCIDR", invalid+`DetectLocalConfiguration.ClusterCIDRs[0]: Invalid value: "{}": must be a valid `+
+		controlplane.RequireOneOf("mode", "iptables ipvs nftables",
+			errorFieldPathPrefix+`Mode.ProxyMode: Invalid value: "{}": must be iptables, ipvs, `+
+				"nftables or blank (blank means the best-available proxy [currently iptables])"),
+		controlplane.RequireOneOf("detectLocalMode", "ClusterCIDR NodeCIDR BridgeInterface InterfaceNamePrefix",
+			errorFieldPathPrefix+"DetectLocalMode: "+
+				`Unsupported value: "{}": supported values: "ClusterCIDR", "NodeCIDR", "BridgeInterface", "InterfaceNamePrefix", ""`),
+		controlplane.RequireOneOf("logging.format", "text json", errorFieldPathPrefix+`logging.format: Invalid value: "{}": Unsupported log format`),
+		controlplane.RequireEach("bindAddress", errorFieldPathPrefix+`BindAddress: Invalid value: "{}": not a valid textual representation of an IP address`,
+			isIPAddress),
+		hostPortRule("healthzBindAddress", "HealthzBindAddress"),
+		hostPortRule("metricsBindAddress", "MetricsBindAddress"),
+		controlplane.RequireEach("clusterCIDR", errorFieldPathPrefix+`DetectLocalConfiguration.ClusterCIDRs[0]: Invalid value: "{}": must be a valid `+
 			"CIDR block (e.g. 10.100.0.0/16 or fde4:8dba:82e1::/48)", isCIDR),
-		controlplane.Each("nodePortAddresses", invalid+`NodePortAddresses: Invalid value: "{}": must be a valid CIDR`,
+		controlplane.RequireEach("nodePortAddresses", errorFieldPathPrefix+`NodePortAddresses: Invalid value: "{}": must be a valid CIDR`,
 			func(text string) bool { return text == "primary" || isCIDR(text) }),
-		controlplane.Between("configSyncPeriod", "1ns", "", invalid+`ConfigSyncPeriod: Invalid value: "{}": must be greater than 0`),
-		controlplane.Between("iptables.syncPeriod", "1ns", "", invalid+`SyncPeriod: Invalid value: "{}": must be greater than 0`),
-		controlplane.Refuse("iptables.minSyncPeriod iptables.syncPeriod", invalid+`SyncPeriod: Invalid value: "{}": must be greater `+
-			"than or equal to "+invalid+"MinSyncPeriod",
+		controlplane.RequireBetween("configSyncPeriod", "1ns", "",
+			errorFieldPathPrefix+`ConfigSyncPeriod: Invalid value: "{}": must be greater than 0`),
+		controlplane.RequireBetween("iptables.syncPeriod", "1ns", "", errorFieldPathPrefix+`SyncPeriod: Invalid value: "{}": must be greater than 0`),
+		controlplane.RejectIf("iptables.minSyncPeriod iptables.syncPeriod", errorFieldPathPrefix+`SyncPeriod: Invalid value: "{}": must be greater `+
+			"than or equal to "+errorFieldPathPrefix+"MinSyncPeriod",
 			func(s controlplane.Settings) bool { return s.Less("iptables.syncPeriod", "iptables.minSyncPeriod") }),
-		controlplane.Between("iptables.masqueradeBit", "0", "31",
-			invalid+"KubeProxyIPTablesConfiguration.MasqueradeBit: Invalid value: {}: must be within the range [0, 31]"),
-		controlplane.Between("oomScoreAdj", "-1000", "1000",
-			invalid+"Linux.OOMScoreAdj: Invalid value: {}: must be within the range [-1000, 1000]"),
-		notNegative("iptables.minSyncPeriod", "MinSyncPeriod"),
-		notNegative("conntrack.maxPerCore", "Linux.Conntrack.MaxPerCore"),
-		notNegative("conntrack.min", "Linux.Conntrack.Min"),
-		notNegative("clientConnection.burst", "ClientConnection.Burst"),
+		controlplane.RequireBetween("iptables.masqueradeBit", "0", "31",
+			errorFieldPathPrefix+"KubeProxyIPTablesConfiguration.MasqueradeBit: Invalid value: {}: must be within the range [0, 31]"),
+		controlplane.RequireBetween("oomScoreAdj", "-1000", "1000",
+			errorFieldPathPrefix+"Linux.OOMScoreAdj: Invalid value: {}: must be within the range [-1000, 1000]"),
+		nonNegativeRule("iptables.minSyncPeriod", "MinSyncPeriod"),
+		nonNegativeRule("conntrack.maxPerCore", "Linux.Conntrack.MaxPerCore"),
+		nonNegativeRule("conntrack.min", "Linux.Conntrack.Min"),
+		nonNegativeRule("clientConnection.burst", "ClientConnection.Burst"),
 	},
 }
 

@@ -121,7 +121,7 @@ func (m logMessage) String() string { return strconv.Quote(string(m)) }
 // newInformer returns an informer that requests a sync on every change.
 func newInformer[T api.Object](x *proxy, client api.Client, resource *api.Resource) *controlplane.SnapshotInformer {
 	return controlplane.NewSnapshotInformer[T](client, controlplane.SnapshotInformerConfig{Resource: resource, Index: IndexValues,
-		Share: x.options.ShareWatches, OnChange: x.onChange, CatchUp: x.catchUp, Settle: x.settle})
+		UseServerSnapshots: x.options.ShareWatches, OnChange: x.onChange, CatchUp: x.catchUp, BeforeEventsResume: x.catchUpAndScheduleSync})
 }
 
 // onExit applies the syncs that were due before the process exited, and detaches the proxy from the rule table.

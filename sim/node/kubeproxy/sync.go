@@ -69,12 +69,12 @@ func (x *proxy) startSyncTimer() {
 func (x *proxy) catchUp() {
 	for !x.exited {
 		if x.syncPending {
-			x.readElidedUntil(x.requestsIgnoredUntil())
+			x.readElidedChangesUntil(x.requestsIgnoredUntil())
 		}
-		at, changed := x.nextElided()
+		at, changed := x.nextElidedChangeTime()
 		switch {
 		case changed && (!x.syncPending || x.timerRunsSync || at <= x.syncDueAt):
-			x.readElidedUntil(at)
+			x.readElidedChangesUntil(at)
 			x.requestSync(at)
 		case x.syncPending && !x.timerRunsSync && x.syncDueAt < x.scope.Now():
 			x.syncProxyRules(x.syncDueAt)
@@ -84,9 +84,9 @@ func (x *proxy) catchUp() {
 	}
 }
 
-// settle catches up and hands any pending sync to a timer. The informers call it when they stop eliding changes, because the
+// catchUpAndScheduleSync catches up and hands any pending sync to a timer. The informers call it when they stop eliding changes, because the
 // process may be about to be paused or disconnected.
-func (x *proxy) settle() {
+func (x *proxy) catchUpAndScheduleSync() {
 	x.catchUp()
 	x.startSyncTimer()
 }
@@ -100,15 +100,15 @@ func (x *proxy) requestsIgnoredUntil() sim.Time {
 	return min(x.syncDueAt, tokenAvailableAt-1)
 }
 
-func (x *proxy) nextElided() (at sim.Time, ok bool) {
-	at, ok = x.services.NextElided()
-	if other, changed := x.endpoints.NextElided(); changed && (!ok || other < at) {
+func (x *proxy) nextElidedChangeTime() (at sim.Time, ok bool) {
+	at, ok = x.services.NextElidedChangeTime()
+	if other, changed := x.endpoints.NextElidedChangeTime(); changed && (!ok || other < at) {
 		return other, true
 	}
 	return at, ok
 }
 
-func (x *proxy) readElidedUntil(t sim.Time) {
+func (x *proxy) readElidedChangesUntil(t sim.Time) {
 	x.services.ReadElidedUntil(t)
 	x.endpoints.ReadElidedUntil(t)
 }

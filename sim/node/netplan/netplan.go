@@ -32,10 +32,10 @@ func Config(m *hardware.Machine) string {
         - ` + m.InitialAddress().String() + `
       routes:
         - to: default
-          via: ` + hardware.Gateway + `
+          via: ` + hardware.DefaultGatewayIP + `
       nameservers:
         addresses:
-          - ` + hardware.Gateway + "\n"
+          - ` + hardware.DefaultGatewayIP + "\n"
 }
 
 // BootAddresses returns the addresses that a machine has after booting. An invalid configuration leaves it without any.
@@ -101,22 +101,23 @@ func (p *parser) eachEntry(n *yaml.Node, read func(key, value *yaml.Node) error)
 	return nil
 }
 
-// skip records a notice for a valid key that ksim does not model, and returns an error for an invalid key. known lists the valid keys.
-func (p *parser) skip(key *yaml.Node, known string) error {
+// skipKeyIfKnown records a notice for a valid key that ksim does not model, and returns an error for an invalid key. known lists the valid
+// keys.
+func (p *parser) skipKeyIfKnown(key *yaml.Node, known string) error {
 	if !slices.Contains(strings.Fields(known), key.Value) {
 		return p.errorAt(key, "unknown key '%s'", key.Value)
 	}
-	p.ignore(key)
+	p.reportUnmodeledKey(key)
 	return nil
 }
 
-func (p *parser) ignore(key *yaml.Node) {
+func (p *parser) reportUnmodeledKey(key *yaml.Node) {
 	p.machine.ReportUnmodeled(key.Value+" in "+p.file+" has no effect", "a real machine may lose its connection")
 }
 
 func (p *parser) readRoot(key, value *yaml.Node) error {
 	if key.Value != "network" {
-		return p.skip(key, "")
+		return p.skipKeyIfKnown(key, "")
 	}
 	return p.eachEntry(value, p.readNetwork)
 }
@@ -130,12 +131,12 @@ func (p *parser) readNetwork(key, value *yaml.Node) error {
 	case key.Value == "ethernets":
 		return p.eachEntry(value, p.readEthernet)
 	}
-	return p.skip(key, `renderer bonds bridges dummy-devices modems nm-devices openvswitch tunnels virtual-ethernets vlans vrfs wifis`)
+	return p.skipKeyIfKnown(key, `renderer bonds bridges dummy-devices modems nm-devices openvswitch tunnels virtual-ethernets vlans vrfs wifis`)
 }
 
 func (p *parser) readEthernet(name, settings *yaml.Node) error {
 	if name.Value != "eth0" {
-		p.ignore(name)
+		p.reportUnmodeledKey(name)
 		return nil
 	}
 	p.hasEth0 = true
@@ -155,11 +156,11 @@ func (p *parser) readSetting(key, value *yaml.Node) error {
 		return nil // the network has no DHCPv6 server, and booting does not wait for the interface
 	case "routes", "gateway4", "nameservers":
 		if !usesOnlyDefaultGateway(value) {
-			p.ignore(key)
+			p.reportUnmodeledKey(key)
 		}
 		return nil
 	}
-	return p.skip(key, `accept-ra activation-mode auth critical delay-virtual-functions-rebind dhcp-identifier dhcp4-overrides
+	return p.skipKeyIfKnown(key, `accept-ra activation-mode auth critical delay-virtual-functions-rebind dhcp-identifier dhcp4-overrides
 		dhcp6-overrides embedded-switch-mode emit-lldp gateway6 generic-receive-offload generic-segmentation-offload ignore-carrier
 		infiniband-mode ipv6-address-generation ipv6-address-token ipv6-mtu ipv6-privacy large-receive-offload link link-local macaddress
 		match mtu neigh-suppress networkmanager openvswitch optional-addresses ra-overrides receive-checksum-offload renderer
@@ -171,7 +172,7 @@ func (p *parser) readSetting(key, value *yaml.Node) error {
 // configuration does.
 func usesOnlyDefaultGateway(n *yaml.Node) bool {
 	if n.Kind == yaml.ScalarNode {
-		return slices.Contains([]string{hardware.Gateway, "to", "via", "default", "0.0.0.0/0", "addresses"}, n.Value)
+		return slices.Contains([]string{hardware.DefaultGatewayIP, "to", "via", "default", "0.0.0.0/0", "addresses"}, n.Value)
 	}
 	return !slices.ContainsFunc(n.Content, func(child *yaml.Node) bool { return !usesOnlyDefaultGateway(child) })
 }
@@ -191,7 +192,7 @@ func (p *parser) readAddresses(list *yaml.Node) error {
 		case err != nil:
 			return p.errorAt(item, "malformed address '%s', must be X.X.X.X/NN or X:X:X:X:X:X:X:X/NN", item.Value)
 		case !address.Addr().Is4():
-			p.ignore(item)
+			p.reportUnmodeledKey(item)
 		case !slices.Contains(p.addresses, address):
 			p.addresses = append(p.addresses, address)
 		}

@@ -197,7 +197,7 @@ func (s *Manager) Mask(name string) (created bool, err error) {
 		// ksim installs packaged units in UnitDir too. Move such a unit to packageUnitDir, where a real package puts it, to make
 		// room for the link.
 		f, err := s.readUnitFile(name)
-		if err != nil || !slices.Contains(s.initiallyEnabled, name) || f.refused || len(f.execStart) == 0 ||
+		if err != nil || !slices.Contains(s.initiallyEnabled, name) || f.hasBadSetting || len(f.execStart) == 0 ||
 			!strings.HasPrefix(f.execStart[0].argv[0], "/usr/") || strings.HasPrefix(f.execStart[0].argv[0], "/usr/local/") {
 			return false, fmt.Errorf("File %s already exists.", file)
 		}

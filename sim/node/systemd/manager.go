@@ -69,10 +69,10 @@ type service struct {
 	stopCallbacks    []func()
 	loadErr          error // why the service cannot be started, or nil; the file field keeps the last unit file that could be read
 	environment      map[string]string
-	steps            []command           // the commands of the current start
-	step             int                 // the index in steps of the current command
+	startSteps       []command           // the commands of the current start
+	currentStepIndex int                 // the index in steps of the current command
 	firstMainStep    int                 // the index in steps of the first ExecStart
-	spawned          []*hardware.Process // the processes of the service's commands; some may have exited
+	spawnedProcesses []*hardware.Process // the processes of the service's commands; some may have exited
 	startFailure     string              // why the most recent start failed, or ""
 	startCallbacks   []func(failure string)
 }
@@ -107,7 +107,7 @@ func (s *Manager) StoppedServices() []string {
 func (s *Manager) boot() {
 	s.shuttingDown = false
 	s.loadedServices, s.loadOrder = map[string]*service{}, nil
-	s.emptyTmp()
+	s.clearTmpDir()
 	s.activateSwap()
 	var enabled []string
 	for _, unit := range s.enabledUnits() {
@@ -147,7 +147,7 @@ func (s *Manager) load(u *service) {
 		return
 	}
 	u.file = f
-	if f.refused {
+	if f.hasBadSetting {
 		u.loadErr = unitError(u.name, ErrBadSetting)
 	}
 	for _, warning := range f.warnings {
@@ -163,7 +163,7 @@ func (s *Manager) DaemonReload() {
 	s.loadOrder = slices.DeleteFunc(s.loadOrder, func(name string) bool {
 		u := s.loadedServices[name]
 		s.load(u)
-		gone := errors.Is(u.loadErr, ErrNotFound) && u.state == StateInactive && !slices.ContainsFunc(u.spawned, (*hardware.Process).Alive)
+		gone := errors.Is(u.loadErr, ErrNotFound) && u.state == StateInactive && !slices.ContainsFunc(u.spawnedProcesses, (*hardware.Process).Alive)
 		if gone {
 			delete(s.loadedServices, name)
 		}

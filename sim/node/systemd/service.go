@@ -44,11 +44,11 @@ func (s *Manager) run(u *service) {
 		s.applyRestartPolicy(u, 1)
 		return
 	}
-	u.steps = slices.Concat(u.file.execStartPre, u.file.execStart)
+	u.startSteps = slices.Concat(u.file.execStartPre, u.file.execStart)
 	if u.file.oneshot {
-		u.steps = append(u.steps, u.file.execStartPost...)
+		u.startSteps = append(u.startSteps, u.file.execStartPost...)
 	}
-	u.step, u.firstMainStep = 0, len(u.file.execStartPre)
+	u.currentStepIndex, u.firstMainStep = 0, len(u.file.execStartPre)
 	if u.file.oneshot || u.firstMainStep > 0 {
 		s.logText(u.name, "Starting "+describeUnit(u.name, u.file.description)+"...")
 	}
@@ -78,13 +78,13 @@ func (s *Manager) hitsStartLimit(u *service) bool {
 
 // runStep starts the service's current command. A oneshot service that has none left has finished.
 func (s *Manager) runStep(u *service) {
-	if u.step == len(u.steps) {
+	if u.currentStepIndex == len(u.startSteps) {
 		s.finishOneshot(u)
 		return
 	}
-	u.argv = s.expandCommand(u, u.steps[u.step])
+	u.argv = s.expandCommand(u, u.startSteps[u.currentStepIndex])
 	u.executable = s.readExecutable(u.argv[0])
-	isDaemon := !u.file.oneshot && u.step == len(u.steps)-1
+	isDaemon := !u.file.oneshot && u.currentStepIndex == len(u.startSteps)-1
 	if isDaemon {
 		s.setState(u, StateActive)
 	} else {
@@ -138,7 +138,7 @@ func (s *Manager) spawn(u *service, argv []string) *hardware.Process {
 	}
 	environment := u.environment
 	p.SetEnvironment(func() map[string]string { return environment })
-	u.spawned = append(slices.DeleteFunc(u.spawned, func(old *hardware.Process) bool { return !old.Alive() }), p)
+	u.spawnedProcesses = append(slices.DeleteFunc(u.spawnedProcesses, func(old *hardware.Process) bool { return !old.Alive() }), p)
 	return p
 }
 
@@ -214,9 +214,9 @@ func (s *Manager) handleExit(u *service, status hardware.ExitStatus) {
 		return
 	}
 	starting := u.state == StateActivating
-	clean := status.Code == 0 || status.Code == 143 && !starting || u.steps[u.step].ignoresFailure
+	clean := status.Code == 0 || status.Code == 143 && !starting || u.startSteps[u.currentStepIndex].ignoresFailure
 	if clean && starting {
-		u.step++
+		u.currentStepIndex++
 		s.runStep(u)
 		return
 	}
@@ -225,7 +225,7 @@ func (s *Manager) handleExit(u *service, status hardware.ExitStatus) {
 		s.applyRestartPolicy(u, 0)
 		return
 	}
-	if u.step < u.firstMainStep {
+	if u.currentStepIndex < u.firstMainStep {
 		s.logText(u.name, u.name+".service: Control process exited, "+ExitText(status.Code))
 	} else {
 		s.logEvent(eventExited, u, status.Code)
@@ -292,7 +292,7 @@ func (s *Manager) WorkingDirectory(p *hardware.Process) string {
 
 // serviceOf returns the service that has started a living process.
 func (s *Manager) serviceOf(p *hardware.Process) *service {
-	i := slices.IndexFunc(s.loadOrder, func(name string) bool { return slices.Contains(s.loadedServices[name].spawned, p) })
+	i := slices.IndexFunc(s.loadOrder, func(name string) bool { return slices.Contains(s.loadedServices[name].spawnedProcesses, p) })
 	sim.Assert(i >= 0, "no service has started process %d", p.PID)
 	return s.loadedServices[s.loadOrder[i]]
 }

@@ -10,8 +10,8 @@ import (
 // Models how systemd-tmpfiles empties /tmp at boot (tmpfiles.d(5), v255, with the line "D /tmp" of Debian 12 and Ubuntu 24.04).
 // Leaves out: the removal of old files from a running machine, and other lines in tmpfiles.d, which give a notice.
 
-// emptyTmp removes everything in /tmp, except at the first boot: files that a scenario puts there count as written after that boot.
-func (s *Manager) emptyTmp() {
+// clearTmpDir removes everything in /tmp, except at the first boot: files that a scenario puts there count as written after that boot.
+func (s *Manager) clearTmpDir() {
 	disk := s.machine.Disk()
 	names := disk.DirEntries("/tmp")
 	if s.machine.BootCount() == 1 || len(names) == 0 {

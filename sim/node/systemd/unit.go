@@ -41,9 +41,9 @@ type unitFile struct {
 	wants            []string // the services that are started with this one
 	linkDirs         []string // the directories in which systemctl enable creates a symlink, such as multi-user.target.wants
 
-	warnings  []string // what systemd logs when it loads the unit
-	unmodeled []string // the valid settings that have no effect in ksim
-	refused   bool     // a setting is so bad that the service cannot be started
+	warnings      []string // what systemd logs when it loads the unit
+	unmodeled     []string // the valid settings that have no effect in ksim
+	hasBadSetting bool     // a setting is so bad that the service cannot be started
 }
 
 // command is the value of a setting such as ExecStart.
@@ -73,7 +73,7 @@ func parseUnit(name string, sources []unitSource) *unitFile {
 	}
 	problem := ""
 	switch {
-	case f.refused:
+	case f.hasBadSetting:
 		problem = "Unit configuration has fatal error, unit will not be started."
 	case len(f.execStart) == 0 && len(f.execStop) == 0:
 		problem = "Service has no ExecStart=, ExecStop=, or SuccessAction=. Refusing."
@@ -85,7 +85,7 @@ func parseUnit(name string, sources []unitSource) *unitFile {
 		problem = "Service has Restart= set to either always or on-success, which isn't allowed for Type=oneshot services. Refusing."
 	}
 	if problem != "" {
-		f.warnings, f.refused = append(f.warnings, name+".service: "+problem), true
+		f.warnings, f.hasBadSetting = append(f.warnings, name+".service: "+problem), true
 	}
 	return f
 }
@@ -107,7 +107,7 @@ func (f *unitFile) parseSource(source unitSource) {
 		switch {
 		case line == "":
 		case line[0] == '[' && !strings.HasSuffix(line, "]"):
-			warning, f.refused = fmt.Sprintf("Invalid section header '%s'", line), true
+			warning, f.hasBadSetting = fmt.Sprintf("Invalid section header '%s'", line), true
 		case line[0] == '[':
 			section = line[1 : len(line)-1]
 			if settingNames(section) == "" && !strings.HasPrefix(section, "X-") {
@@ -232,13 +232,13 @@ func (f *unitFile) set(key, value string) (modeled bool, err error) {
 		}
 		return allHaveSuffix(value, ".target"), nil
 	default:
-		return isHarmless(key, value), nil
+		return isIgnorableSetting(key, value), nil
 	}
 	return true, err
 }
 
-// isHarmless reports whether a setting makes no difference to anything that ksim shows.
-func isHarmless(key, value string) bool {
+// isIgnorableSetting reports whether a setting makes no difference to anything that ksim shows.
+func isIgnorableSetting(key, value string) bool {
 	switch key {
 	case "Documentation", "CPUAccounting", "MemoryAccounting", "Delegate", "KillMode":
 		return true
@@ -304,13 +304,13 @@ func (f *unitFile) addCommand(list *[]command, line string) (modeled bool, err e
 	}
 	argv, balanced := splitWords(line)
 	if !balanced || len(argv) == 0 {
-		f.refused = true
+		f.hasBadSetting = true
 		return true, fmt.Errorf("Unbalanced quoting, ignoring: %q", line)
 	}
 	executable := strings.TrimLeft(argv[0], "-+!@:")
 	prefix := strings.TrimSuffix(argv[0], executable)
 	if executable == "" || !path.IsAbs(executable) && strings.Contains(executable, "/") {
-		f.refused = true
+		f.hasBadSetting = true
 		return true, fmt.Errorf("Neither a valid executable name nor an absolute path: %s", executable)
 	}
 	argv[0] = executable

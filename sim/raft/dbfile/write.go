@@ -48,13 +48,13 @@ func Write(db *raft.Database, convert func(value []byte) []byte) []byte {
 		buckets[bucket] = append(buckets[bucket], btreeEntry{key: key, value: value})
 	}
 	for _, a := range c.Alarms {
-		put("alarm", integerMessage(int64(a.MemberID), int64(a.Alarm)), nil)
+		put("alarm", encodeProtobufInts(int64(a.MemberID), int64(a.Alarm)), nil)
 	}
 	if c.ClusterVersion != "" {
 		put("cluster", []byte("clusterVersion"), []byte(c.ClusterVersion))
 	}
 	for _, l := range c.Store.Leases() {
-		put("lease", bigEndian(uint64(l.ID)), integerMessage(l.ID, l.TTL))
+		put("lease", bigEndian(uint64(l.ID)), encodeProtobufInts(l.ID, l.TTL))
 	}
 	for _, m := range c.Members {
 		put("members", strconv.AppendUint(nil, m.ID, 16),
@@ -141,9 +141,9 @@ func asJSON(value any) []byte {
 	return text
 }
 
-// integerMessage encodes a protobuf message whose fields 1, 2 and so on are the given integers. It stands in for
+// encodeProtobufInts encodes a protobuf message whose fields 1, 2 and so on are the given integers. It stands in for
 // etcdserverpb.AlarmMember and leasepb.Lease, whose packages would make the simulator depend on gRPC and on etcd's server.
-func integerMessage(fields ...int64) []byte {
+func encodeProtobufInts(fields ...int64) []byte {
 	var message []byte
 	for i, value := range fields {
 		if value != 0 {

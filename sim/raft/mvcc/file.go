@@ -155,8 +155,8 @@ func (f *dbFileModel) releasePendingPages() {
 	f.pendingFreePages = f.pendingFreePages[:0]
 }
 
-// inUse returns the number of pages that are not free.
-func (f *dbFileModel) inUse() int64 {
+// pagesInUse returns the number of pages that are not free.
+func (f *dbFileModel) pagesInUse() int64 {
 	n := f.totalPages
 	for _, r := range f.freePages {
 		n -= r.pages
@@ -181,7 +181,7 @@ func (f *dbFileModel) compact(left, held int64, gone int) {
 		copied = kept * compactionBatch / int64(gone)
 	}
 	f.allocate(copied)
-	unused := f.totalPages - f.inUse() + copied + f.fullLeafPages - kept
+	unused := f.totalPages - f.pagesInUse() + copied + f.fullLeafPages - kept
 	f.fullLeafPages = kept
 	f.rootPages = pageRun{2, 1}
 	f.branchPages = pageRun{3, min(kept, 1)}
@@ -235,7 +235,7 @@ func leafBytesPerVersion(size int64) int64 {
 func (s *Store) Size() int64 { return s.size.file.totalPages * filePageSize }
 
 // SizeInUse returns the number of bytes of the database file that are in use.
-func (s *Store) SizeInUse() int64 { return s.size.file.inUse() * filePageSize }
+func (s *Store) SizeInUse() int64 { return s.size.file.pagesInUse() * filePageSize }
 
 // MarkDirty records a change to something other than keys, such as an alarm, so that the next commit has something to
 // write.

@@ -40,9 +40,9 @@ type history struct {
 	latestVersions *keyIndexTree
 	changes        []keyChange // in revision order; append-only, so that snapshots can share the slice
 	shared         *SharedHistory
-	// compacted is the revision of the last compaction. The changes of that revision remain, but the versions that they
+	// compactRevision is the revision of the last compaction. The changes of that revision remain, but the versions that they
 	// replaced are no longer in the file.
-	compacted int64
+	compactRevision int64
 }
 
 func newHistory(shared *SharedHistory) *history {
@@ -51,7 +51,7 @@ func newHistory(shared *SharedHistory) *history {
 
 // clone returns an independent copy of the history. It takes constant time, because the tree and the list of changes are copied on write.
 func (h *history) clone() *history {
-	return &history{latestVersions: h.latestVersions.Copy(), changes: slices.Clip(h.changes), shared: h.shared, compacted: h.compacted}
+	return &history{latestVersions: h.latestVersions.Copy(), changes: slices.Clip(h.changes), shared: h.shared, compactRevision: h.compactRevision}
 }
 
 // add appends the change from prev to kv, and returns the stored version, which is equal to kv.
@@ -87,7 +87,9 @@ func (h *history) each(revision int64, fn func(*keyChange)) {
 }
 
 // storesPrev reports whether the file still holds a version that c replaced.
-func (h *history) storesPrev(c *keyChange) bool { return c.prev != nil && c.revision() > h.compacted }
+func (h *history) storesPrev(c *keyChange) bool {
+	return c.prev != nil && c.revision() > h.compactRevision
+}
 
 // compact drops the changes before a revision. It returns the bytes that this frees in the database, and the number of
 // changes that it affects.
@@ -104,7 +106,7 @@ func (h *history) compact(revision int64) (freed int64, affected int) {
 			affected++
 		}
 	}
-	h.changes, h.compacted = slices.Clone(h.changesFrom(revision)), revision
+	h.changes, h.compactRevision = slices.Clone(h.changesFrom(revision)), revision
 	return freed, affected
 }
 

@@ -4,7 +4,7 @@ package mvcc
 // compacted. A deletion has Version 0. It is for observers.
 func (s *Store) EachChangeSince(revision int64, fn func(*KeyValue)) (complete bool) {
 	s.history.each(revision+1, func(c *keyChange) { fn(c.kv) })
-	return revision >= s.compacted
+	return revision >= s.compactRevision
 }
 
 // SharesHistory reports whether the store has the same history as other up to the given revision, judging by the change
@@ -24,7 +24,7 @@ func (s *Store) SharesHistory(other *Store, revision int64) bool {
 // wasBumpedTo reports whether the store's history begins at a revision without a change, as after a restore with
 // --bump-revision and --mark-compacted.
 func (s *Store) wasBumpedTo(revision int64) bool {
-	return s.compacted == revision && s.firstVersionWrittenAt(revision) == nil
+	return s.compactRevision == revision && s.firstVersionWrittenAt(revision) == nil
 }
 
 // revisionBump is a jump of the revision without any write, made by etcdutl snapshot restore --bump-revision.
@@ -55,7 +55,7 @@ func (s *Store) CountMissingWrites(other *Store) int64 {
 // an old snapshot or with --mark-compacted. A heuristic: if the stores share a version of any key, s is assumed to be an earlier state of
 // other, and the result is the highest ModRevision in s up to the compaction. Otherwise the result is 1.
 func (s *Store) estimateCompactedCommonRevision(other *Store) int64 {
-	end := min(max(s.compacted, other.compacted), other.revision)
+	end := min(max(s.compactRevision, other.compactRevision), other.revision)
 	newest := int64(1)
 	versions := map[string]*KeyValue{}
 	s.Each("", func(kv *KeyValue) bool {
@@ -80,8 +80,8 @@ func (s *Store) estimateCompactedCommonRevision(other *Store) int64 {
 // too slow, because a restore with --bump-revision may have skipped billions.
 func (s *Store) knownRevisionBefore(revision int64) int64 {
 	known := int64(1)
-	if s.compacted < revision {
-		known = max(known, s.compacted)
+	if s.compactRevision < revision {
+		known = max(known, s.compactRevision)
 	}
 	if earlier := len(s.history.changes) - len(s.history.changesFrom(revision)); earlier > 0 {
 		known = max(known, s.history.changes[earlier-1].revision())

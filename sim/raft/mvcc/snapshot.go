@@ -7,18 +7,18 @@ import (
 
 // Snapshot is an immutable copy of a store at one point in time. It is very cheap to take.
 type Snapshot struct {
-	history   *history
-	revision  int64
-	compacted int64
-	bumps     []revisionBump
-	size      sizeTracker
-	leases    []Lease // the leases without their keys, which are recovered from the key versions
+	history         *history
+	revision        int64
+	compactRevision int64
+	bumps           []revisionBump
+	size            sizeTracker
+	leases          []Lease // the leases without their keys, which are recovered from the key versions
 }
 
 // Snapshot commits the store and returns its current state.
 func (s *Store) Snapshot() *Snapshot {
 	s.Commit()
-	snap := &Snapshot{history: s.history.clone(), revision: s.revision, compacted: s.compacted, bumps: s.bumps, size: s.size.clone()}
+	snap := &Snapshot{history: s.history.clone(), revision: s.revision, compactRevision: s.compactRevision, bumps: s.bumps, size: s.size.clone()}
 	for _, l := range s.Leases() {
 		snap.leases = append(snap.leases, Lease{ID: l.ID, TTL: l.TTL})
 	}
@@ -49,7 +49,7 @@ func (p *Snapshot) KeyVersionCount() int {
 }
 
 // CompactRevision returns the revision of the most recent compaction, or 0 if there was none.
-func (p *Snapshot) CompactRevision() int64 { return p.compacted }
+func (p *Snapshot) CompactRevision() int64 { return p.compactRevision }
 
 // Leases returns the snapshot's leases, sorted by ID. The caller must not modify the slice.
 func (p *Snapshot) Leases() []Lease { return p.leases }
@@ -57,16 +57,16 @@ func (p *Snapshot) Leases() []Lease { return p.leases }
 // Each calls fn for each key version that has not been compacted, in revision order. A deletion has Version 0.
 func (p *Snapshot) Each(fn func(*KeyValue)) {
 	s := p.NewStore()
-	if p.compacted > 0 {
+	if p.compactRevision > 0 {
 		// cannot fail: the compaction revision is always readable
-		old, _, _ := s.Range([]byte{0}, []byte{0}, RangeOptions{Revision: p.compacted})
-		old = slices.DeleteFunc(old, func(kv *KeyValue) bool { return kv.ModRevision == p.compacted })
+		old, _, _ := s.Range([]byte{0}, []byte{0}, RangeOptions{Revision: p.compactRevision})
+		old = slices.DeleteFunc(old, func(kv *KeyValue) bool { return kv.ModRevision == p.compactRevision })
 		slices.SortStableFunc(old, func(a, b *KeyValue) int { return cmp.Compare(a.ModRevision, b.ModRevision) })
 		for _, kv := range old {
 			fn(kv)
 		}
 	}
-	s.history.each(p.compacted, func(c *keyChange) { fn(c.kv) })
+	s.history.each(p.compactRevision, func(c *keyChange) { fn(c.kv) })
 }
 
 // NewStore returns a new store with the content of the snapshot.
@@ -86,7 +86,7 @@ func (s *Store) Restore(p *Snapshot) {
 func (s *Store) load(p *Snapshot) {
 	s.history = p.history.clone()
 	s.revision = p.revision
-	s.compacted = p.compacted
+	s.compactRevision = p.compactRevision
 	s.bumps = p.bumps
 	s.size = p.size.clone()
 	s.lastGetResult = nil
@@ -112,14 +112,14 @@ func (p *Snapshot) WithBumpedRevision(by int64, markCompacted bool) *Snapshot {
 	bumped.revision += by
 	bumped.bumps = append(slices.Clone(p.bumps), revisionBump{from: p.revision, to: bumped.revision})
 	if markCompacted {
-		bumped.compacted = bumped.revision
+		bumped.compactRevision = bumped.revision
 		bumped.history.changes = nil
 	}
 	return &bumped
 }
 
 // SizeInUse returns the number of bytes of the snapshot's file that are in use.
-func (p *Snapshot) SizeInUse() int64 { return p.size.file.inUse() * filePageSize }
+func (p *Snapshot) SizeInUse() int64 { return p.size.file.pagesInUse() * filePageSize }
 
 // Defragmented returns a copy of the snapshot whose file has no unused space.
 func (p *Snapshot) Defragmented() *Snapshot {

@@ -22,15 +22,15 @@ type Store struct {
 	history    *history    // the changes at or after the compaction revision
 	txnChanges []keyChange // the changes of the transaction in progress
 	// result of the last Get, cleared on any change; a transaction usually compares a key and then puts it
-	lastGetResult *KeyValue
-	revision      int64
-	compacted     int64          // revision of the most recent compaction; 0 if there was none
-	bumps         []revisionBump // the revision jumps made by restores, kept only to count lost writes; real etcd does not record them
-	size          sizeTracker
-	leases        leases
-	watchHub      watchHub
-	txnInProgress bool
-	txn           Txn // the transaction in progress
+	lastGetResult   *KeyValue
+	revision        int64
+	compactRevision int64          // revision of the most recent compaction; 0 if there was none
+	bumps           []revisionBump // the revision jumps made by restores, kept only to count lost writes; real etcd does not record them
+	size            sizeTracker
+	leases          leases
+	watchHub        watchHub
+	txnInProgress   bool
+	txn             Txn // the transaction in progress
 }
 
 // New returns an empty store. As in etcd, its revision is 1.
@@ -49,7 +49,7 @@ func NewShared(versions *SharedHistory) *Store {
 func (s *Store) Revision() int64 { return s.revision }
 
 // CompactRevision returns the revision of the most recent compaction, or 0 if there was none.
-func (s *Store) CompactRevision() int64 { return s.compacted }
+func (s *Store) CompactRevision() int64 { return s.compactRevision }
 
 // Len returns the number of keys.
 func (s *Store) Len() int {
@@ -89,7 +89,7 @@ func (s *Store) Range(key, end []byte, o RangeOptions) (kvs []*KeyValue, count i
 		return nil, 0, ErrFutureRev
 	case o.Revision <= 0 || o.Revision == current:
 		o.Revision = 0
-	case o.Revision < s.compacted:
+	case o.Revision < s.compactRevision:
 		return nil, 0, ErrCompacted
 	}
 	if o.Revision == 0 && len(end) == 0 {
@@ -126,13 +126,13 @@ func (s *Store) Range(key, end []byte, o RangeOptions) (kvs []*KeyValue, count i
 // Compact discards the versions that were overwritten or deleted before revision. It returns ErrCompacted or
 // ErrFutureRev if the revision is out of range.
 func (s *Store) Compact(revision int64) error {
-	if revision <= s.compacted {
+	if revision <= s.compactRevision {
 		return ErrCompacted
 	}
 	if revision > s.revision {
 		return ErrFutureRev
 	}
-	s.compacted = revision
+	s.compactRevision = revision
 	s.Commit()
 	freed, gone := s.history.compact(revision)
 	s.size.file.compact(s.size.versionBytes-freed, s.size.versionBytes, gone)
@@ -150,11 +150,11 @@ func (s *Store) HashKV(revision int64) (hash uint32, at int64, err error) {
 	if hash, err = s.HashKeys(revision); err != nil {
 		return 0, 0, err
 	}
-	s.history.each(s.compacted+1, func(c *keyChange) {
+	s.history.each(s.compactRevision+1, func(c *keyChange) {
 		if c.revision() > revision {
 			return
 		}
-		if c.prev != nil && c.prev.ModRevision > s.compacted {
+		if c.prev != nil && c.prev.ModRevision > s.compactRevision {
 			hash = hashVersion(hash, c.prev)
 		}
 		if c.isDelete() {

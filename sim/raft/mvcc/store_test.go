@@ -151,7 +151,7 @@ func TestStoreMatchesReferenceModel(t *testing.T) {
 			restored := snapshot.NewStore()
 			old := *m
 			old.states = m.states[:snapshot.Revision()+1]
-			old.compacted = snapshot.compacted
+			old.compacted = snapshot.compactRevision
 			requireMatchesModel(t, restored, &old)
 		}
 	})
@@ -213,7 +213,7 @@ func TestWatchFromPastRevisionGetsHistoryThenNewEvents(t *testing.T) {
 	watch(5)
 	s.SyncWatchers()
 	assert.EqualValues(t, 6, compacted)
-	assert.Equal(t, 1, s.Watchers())
+	assert.Equal(t, 1, s.WatcherCount())
 }
 
 func TestIntervalsFindExactlyTheSpansThatContainAKey(t *testing.T) {

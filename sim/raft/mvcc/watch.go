@@ -61,8 +61,8 @@ func (s *Store) Watch(o WatchOptions) *Watcher {
 // UnsyncedWatcherCount returns the number of watchers that are waiting for SyncWatchers.
 func (s *Store) UnsyncedWatcherCount() int { return len(s.watchHub.unsynced) }
 
-// Watchers returns the number of watchers.
-func (s *Store) Watchers() int {
+// WatcherCount returns the number of watchers.
+func (s *Store) WatcherCount() int {
 	n := len(s.watchHub.unsynced)
 	for _, g := range s.watchHub.singleKeyGroups { // any order: the loop only computes a sum
 		n += len(g.watchers)
@@ -109,9 +109,9 @@ func (s *Store) SyncWatchers() {
 		if w.closed {
 			continue
 		}
-		if w.nextRevision < s.compacted {
+		if w.nextRevision < s.compactRevision {
 			w.closed = true
-			w.options.OnCompacted(s.compacted)
+			w.options.OnCompacted(s.compactRevision)
 			continue
 		}
 		events := s.missedEvents(w)
@@ -146,7 +146,7 @@ func (s *Store) missedEvents(w *Watcher) (events []Event) {
 // eventIncludesPrevKV reports whether a watcher's event for c includes the previous version, which is unavailable at or before
 // the compaction revision.
 func (s *Store) eventIncludesPrevKV(c *keyChange, w *Watcher) bool {
-	return w.options.PrevKV && c.revision() > s.compacted
+	return w.options.PrevKV && c.revision() > s.compactRevision
 }
 
 func (w *Watcher) wantsChange(c *keyChange) bool {

@@ -17,7 +17,7 @@ import (
 // EtcdCall is an invocation of etcdctl, etcdutl or etcd. Its methods suggest a command line that corrects all known
 // mistakes at once, so that a single suggestion is enough.
 type EtcdCall struct {
-	Cluster          Machines
+	Cluster          MachineLookup
 	Env              *program.Environment
 	Args             []string // Args[0] is the program
 	EtcdMinorVersion int      // the minor version of etcd, such as 6 for v3.6

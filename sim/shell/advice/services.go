@@ -13,8 +13,8 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Machines gives access to the machines of a cluster, so that advice can say on which one a command would work.
-type Machines interface {
+// MachineLookup gives access to the machines of a cluster, so that advice can say on which one a command would work.
+type MachineLookup interface {
 	Spec() *spec.ClusterSpec
 	// Machine returns the named machine, or nil if it does not exist.
 	Machine(name string) *hardware.Machine
@@ -50,7 +50,7 @@ func unitOrManifestFile(m *hardware.Machine, component string) string {
 
 // findComponentHost returns a machine on which the component is installed: the local machine if possible, otherwise the first
 // running one. It returns nil if there is none.
-func findComponentHost(cluster Machines, current *hardware.Machine, component string) *hardware.Machine {
+func findComponentHost(cluster MachineLookup, current *hardware.Machine, component string) *hardware.Machine {
 	if unitOrManifestFile(current, component) != "" {
 		return current
 	}
@@ -73,7 +73,7 @@ func commandOnHost(host, current *hardware.Machine, command string) string {
 
 // ForMissingSystemdUnit returns advice for "systemctl VERB UNIT" when the machine has no such unit. The name may be mistyped, or
 // may refer to a static pod or to a component on another machine.
-func ForMissingSystemdUnit(cluster Machines, current *hardware.Machine, verb, unit string) program.Advice {
+func ForMissingSystemdUnit(cluster MachineLookup, current *hardware.Machine, verb, unit string) program.Advice {
 	name := guessIntendedUnit(current, unit)
 	if name == "" {
 		return program.Advice{}
@@ -141,7 +141,7 @@ func staticPodCommand(verb, name, manifest string) string {
 }
 
 // CommandNotFound returns advice for a unit name that was typed as a command, as in "etcd.service --data-dir".
-func CommandNotFound(cluster Machines, current *hardware.Machine, args []string) program.Advice {
+func CommandNotFound(cluster MachineLookup, current *hardware.Machine, args []string) program.Advice {
 	unit, isUnit := strings.CutSuffix(args[0], ".service")
 	if !isUnit {
 		return program.Advice{}

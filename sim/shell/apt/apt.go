@@ -93,7 +93,7 @@ type transaction struct {
 	*programCall
 	isUpgradeCommand, assumeYes, allowHeld, allowDowngrades, reinstall, onlyUpgrade bool
 
-	requested                            []string // the Kubernetes packages named on the command line
+	requestedPackages                    []string // the Kubernetes packages named on the command line
 	installedPackages                    []packages.Package
 	packagesToInstall                    []packages.Package
 	upgraded, newlyInstalled, downgraded []string
@@ -104,7 +104,7 @@ func (g *transaction) run(requests []string) int {
 	g.installedPackages = packages.Installed(g.Env.Machine)
 	for _, request := range requests {
 		if name, _, _ := strings.Cut(request, "="); slices.Contains(packages.KubernetesPackageNames(), name) {
-			g.requested = append(g.requested, name)
+			g.requestedPackages = append(g.requestedPackages, name)
 		}
 	}
 	// Real apt does not find a version without its package revision. Course notes and scenario files often omit the revision and mean to
@@ -174,7 +174,7 @@ func (g *transaction) implicitUpgrades() []packages.Package {
 	}
 	var others []packages.Package
 	for _, p := range g.installedPackages {
-		if !p.Held && !slices.Contains(g.requested, p.Name) && candidateVersion(g.Env.Machine, p.Name) != p.Version {
+		if !p.Held && !slices.Contains(g.requestedPackages, p.Name) && candidateVersion(g.Env.Machine, p.Name) != p.Version {
 			others = append(others, p)
 		}
 	}
@@ -183,10 +183,11 @@ func (g *transaction) implicitUpgrades() []packages.Package {
 
 // exceedsRequestedMinor reports whether the other packages ended up at a later minor release than the first requested package.
 func (g *transaction) exceedsRequestedMinor(others []packages.Package) bool {
-	if len(others) == 0 || len(g.requested) == 0 || g.findInstalled(g.requested[0]) == nil {
+	if len(others) == 0 || len(g.requestedPackages) == 0 || g.findInstalled(g.requestedPackages[0]) == nil {
 		return false
 	}
-	return releaseOfPackageVersion(g.findInstalled(others[0].Name).Version).Minor > releaseOfPackageVersion(g.findInstalled(g.requested[0]).Version).Minor
+	return releaseOfPackageVersion(g.findInstalled(others[0].Name).Version).Minor >
+		releaseOfPackageVersion(g.findInstalled(g.requestedPackages[0]).Version).Minor
 }
 
 // confirm asks the user whether to continue.
@@ -236,7 +237,7 @@ func (g *transaction) addPackageRequest(request string) int {
 			"This may mean that the package is missing, has been obsoleted, or\n"+
 			"is only available from another source\n\n", name)
 		g.Failf(0, "E: Version '%s' for '%s' was not found", version, name)
-		g.PrintAdvice(advice.ForMissingPackageVersion(g.Env.Machine, version, g.requested))
+		g.PrintAdvice(advice.ForMissingPackageVersion(g.Env.Machine, version, g.requestedPackages))
 		return exitFailed
 	}
 	now := g.findInstalled(name)

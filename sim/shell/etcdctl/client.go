@@ -21,14 +21,14 @@ import (
 
 // globalFlags holds the flags shared by all etcdctl commands.
 type globalFlags struct {
-	endpoints                        []string
-	output                           string
-	hex, debug                       bool
-	dialTimeout, commandTimeout      time.Duration
-	keepAliveTime, keepAliveTimeout  time.Duration
-	insecure, skipVerify             bool
-	cert, key, caCertFile            string
-	user, password, token, discovery string
+	endpoints                           []string
+	output                              string
+	hex, debug                          bool
+	dialTimeout, commandTimeout         time.Duration
+	keepAliveTime, keepAliveTimeout     time.Duration
+	insecure, skipVerify                bool
+	cert, key, caCertFile               string
+	user, password, token, discoverySRV string
 }
 
 func (g *globalFlags) define(f *pflag.FlagSet, minor int) {
@@ -62,7 +62,7 @@ func (g *globalFlags) define(f *pflag.FlagSet, minor int) {
 	if minor >= 7 {
 		f.StringVar(&g.token, "auth-jwt-token", "", "JWT token used for authentication")
 	}
-	f.StringVarP(&g.discovery, "discovery-srv", "d", "",
+	f.StringVarP(&g.discoverySRV, "discovery-srv", "d", "",
 		"domain name to query for SRV records describing cluster endpoints")
 	f.String("discovery-srv-name", "", "service name to query when using DNS discovery")
 }
@@ -117,7 +117,7 @@ func (c *invocation) applyEnvVars(cmd *command) error {
 type clientSpec struct {
 	endpoints   []string
 	credentials raft.Credentials
-	logger      string
+	loggerName  string
 }
 
 // buildClientSpec builds the client configuration from flags and environment variables, like etcdctl's clientConfigFromCmd
@@ -143,7 +143,7 @@ func (c *invocation) buildClientSpec(cmd *command) (*clientSpec, error) {
 		}
 	}
 	switch {
-	case g.discovery != "":
+	case g.discoverySRV != "":
 		return nil, sim.Refusalf("--discovery-srv is not modelled by ksim")
 	case g.user != "":
 		return nil, sim.Refusalf("--user is not modelled by ksim: use only --cacert, --cert and --key")
@@ -154,7 +154,7 @@ func (c *invocation) buildClientSpec(cmd *command) (*clientSpec, error) {
 	case !slices.Contains([]string{"simple", "fields", "json", "protobuf", "table"}, g.output):
 		return nil, exitErrorf(exitBadFeature, "unsupported output format")
 	}
-	s := &clientSpec{logger: "etcd-client"}
+	s := &clientSpec{loggerName: "etcd-client"}
 	for _, e := range g.endpoints {
 		s.endpoints = append(s.endpoints, strings.TrimSpace(e))
 	}
@@ -197,7 +197,7 @@ func (c *invocation) readCertificates(s *clientSpec) error {
 			return err
 		}
 	}
-	to.AnyIssuer = c.Env.Policy().SurvivesCAReplacement &&
+	to.AcceptAnyIssuer = c.Env.Policy().SurvivesCAReplacement &&
 		to.RootCAs.First().Subject == pki.EtcdCASubjectName && to.Chain.First().Issuer == pki.EtcdCASubjectName
 	return nil
 }
@@ -229,7 +229,7 @@ func (c *invocation) dial(s *clientSpec, endpoints ...string) *raft.Client {
 // rejectsBracketedIPv4 reports whether this release was built with Go 1.24.8 or later, whose URL parser refuses brackets
 // around an IPv4 address (.go-version of etcd v3.5.24 and v3.6.6).
 func (c *invocation) rejectsBracketedIPv4() bool {
-	return c.since("3.5.24", "3.6.6")
+	return c.versionAtLeast("3.5.24", "3.6.6")
 }
 
 // connect creates a client from the command's flags.

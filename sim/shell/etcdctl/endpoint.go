@@ -125,7 +125,7 @@ func (c *invocation) endpointHealth(cmd *command, cluster bool) error {
 	if err != nil {
 		return err
 	}
-	s.logger = "client"
+	s.loggerName = "client"
 	answers := sim.NewQueue[endpointHealthResult](c.proc.Kernel())
 	for _, endpoint := range endpoints {
 		c.process.Go("health", func(p *sim.Proc) { answers.Put(c.healthOf(p, s, endpoint)) })
@@ -217,7 +217,7 @@ func (list endpointHealthList) table() (header []string, rows [][]string) {
 func (list endpointHealthList) printSimple(c *invocation) {
 	for _, h := range list {
 		switch {
-		case h.Error == "" && c.since("3.3.14") && c.etcdMinorVersion < 5: // these releases report success on standard error
+		case h.Error == "" && c.versionAtLeast("3.3.14") && c.etcdMinorVersion < 5: // these releases report success on standard error
 			c.Failf(0, "%s is healthy: successfully committed proposal: took = %s", h.Endpoint, h.Took)
 		case h.Error == "":
 			c.Printf("%s is healthy: successfully committed proposal: took = %s\n", h.Endpoint, h.Took)

@@ -149,9 +149,9 @@ func (c *invocation) restoreCommand() *command {
 	f.StringVar(&r.Name, "name", "default", "Human-readable name for this member")
 	f.BoolVar(&r.SkipHashCheck, "skip-hash-check", false,
 		"Ignore snapshot integrity hash value (required if copied from data directory)")
-	c.flagsSince(f, "3.5.14").Uint64("initial-memory-map-size", defaultMmapSize,
+	c.flagSetIfVersionAtLeast(f, "3.5.14").Uint64("initial-memory-map-size", defaultMmapSize,
 		"Initial memory map size of the database in bytes. It uses the default value if not defined or defined to 0")
-	if c.since("3.4.27", "3.5.10") {
+	if c.versionAtLeast("3.4.27", "3.5.10") {
 		f.Int64Var(&r.BumpRevision, "bump-revision", 0, "How much to increase the latest revision after restore")
 		f.Lookup("bump-revision").Value = &unsignedValue{f.Lookup("bump-revision").Value}
 		f.BoolVar(&r.MarkCompacted, "mark-compacted", false, "Mark the latest revision after restore as the point of "+

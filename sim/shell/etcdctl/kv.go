@@ -78,9 +78,9 @@ func (c *invocation) getOperation() (kvOperation, *getFlags) {
 		"Get keys that are greater than or equal to the given key using byte compare")
 	f.Int64Var(&r.Revision, "rev", 0, "Specify the kv revision")
 	f.BoolVar(&r.KeysOnly, "keys-only", false, "Get only the keys")
-	c.flagsSince(f, "3.4.24").BoolVar(&g.countOnly, "count-only", false, "Get only the count")
+	c.flagSetIfVersionAtLeast(f, "3.4.24").BoolVar(&g.countOnly, "count-only", false, "Get only the count")
 	f.BoolVar(&g.valueOnly, "print-value-only", false, `Only write values when using the "simple" output format`)
-	f = c.flagsSince(f, "3.6.0")
+	f = c.flagSetIfVersionAtLeast(f, "3.6.0")
 	f.Int64Var(&r.MinCreateRevision, "min-create-rev", 0, "Minimum create revision")
 	f.Int64Var(&r.MaxCreateRevision, "max-create-rev", 0, "Maximum create revision")
 	f.Int64Var(&r.MinModRevision, "min-mod-rev", 0, "Minimum modification revision")
@@ -137,7 +137,7 @@ func isSerializable(consistency string) (bool, error) {
 
 func (c *invocation) getCommand() *command {
 	get, flags := c.getOperation()
-	stream := c.flagsSince(get.command.Flags(), "3.7.0").Bool("stream", false, "Use the RangeStream RPC")
+	stream := c.flagSetIfVersionAtLeast(get.command.Flags(), "3.7.0").Bool("stream", false, "Use the RangeStream RPC")
 	get.command.Run = c.wrapCobraRun(func(cmd *command, args []string) error {
 		if *stream {
 			return sim.Refusalf("etcdctl get --stream is not modelled by ksim")
@@ -242,7 +242,7 @@ func (c *invocation) delOperation() kvOperation {
 	prefix := f.Bool("prefix", false, "delete keys with matching prefix")
 	f.BoolVar(&r.PrevKv, "prev-kv", false, "return deleted key-value pairs")
 	fromKey := f.Bool("from-key", false, "delete keys that are greater than or equal to the given key using byte compare")
-	whole := c.flagsSince(f, "3.5.6").Bool("range", false, "delete range of keys")
+	whole := c.flagSetIfVersionAtLeast(f, "3.5.6").Bool("range", false, "delete range of keys")
 	return kvOperation{cmd, func(args []string) (op raft.RequestOp, err error) {
 		if len(args) == 0 || len(args) > 2 {
 			return op, exitErrorf(exitBadArgs, "del command needs one argument as key and an optional argument as range_end")
@@ -256,7 +256,7 @@ func (c *invocation) delOperation() kvOperation {
 			c.Failf(0, "Warning: Keys between %q and %q will be deleted. Please interrupt the command within next 2 seconds "+
 				"to cancel. You can provide `--range` flag to avoid the delay.", args[0], args[1])
 			c.proc.Sleep(2 * time.Second)
-		case c.since("3.5.6"):
+		case c.versionAtLeast("3.5.6"):
 			c.Failf(0, "In etcd v3.6, the operation will be suspended for a few seconds to provide the user time to verify range.")
 		}
 		return raft.RequestOp{DeleteRange: r}, nil

@@ -160,7 +160,7 @@ type (
 
 // printLeaseID prints a lease ID in the fields format.
 func (c *invocation) printLeaseID(id int64) {
-	if c.hexFields() {
+	if c.printsHexIDsInFields() {
 		c.Printf("\"ID\" : %016x\n", id)
 		return
 	}

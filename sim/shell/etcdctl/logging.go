@@ -72,7 +72,7 @@ func (c *invocation) logAttempt(s *clientSpec, first string, a raft.FailedAttemp
 		fields = append(fields, "peer", c.formatPeer(s, a.Member), "method", grpcMethod(a.Request))
 	}
 	fields = append(fields, "attempt", a.Number, "error", raft.FormatStatus(a.Err))
-	c.log("warn", s.logger, fmt.Sprintf("%s/retry_interceptor.go:%d", module, line),
+	c.log("warn", s.loggerName, fmt.Sprintf("%s/retry_interceptor.go:%d", module, line),
 		"retrying of unary invoker failed", fields...)
 }
 

@@ -18,7 +18,7 @@ func (c *invocation) memberCommand() *command {
 	member := &command{Use: "member <subcommand>", Short: "Membership related commands"}
 	add := &command{Use: "add <memberName> [options]", Short: "Adds a member into the cluster"}
 	newURLs := add.Flags().String("peer-urls", "", fmt.Sprintf(peerURLs, "new"))
-	learner := c.flagsSince(add.Flags(), "3.4.0").Bool("learner", false, "indicates if the new member is raft learner")
+	learner := c.flagSetIfVersionAtLeast(add.Flags(), "3.4.0").Bool("learner", false, "indicates if the new member is raft learner")
 	add.Run = c.wrapCobraRun(func(cmd *command, args []string) error { return c.memberAdd(cmd, args, *newURLs, *learner) })
 	update := &command{Use: "update <memberID> [options]", Short: "Updates a member in the cluster"}
 	urls := update.Flags().String("peer-urls", "", fmt.Sprintf(peerURLs, "updated"))

@@ -102,12 +102,12 @@ func memberResponseHeader(h raft.ResponseHeader) responseHeaderJSON {
 	return toHeaderJSON(h)
 }
 
-// hexFields reports whether the fields format prints IDs in hexadecimal. Before v3.6, it ignores --hex.
-func (c *invocation) hexFields() bool { return c.globalFlags.hex && c.etcdMinorVersion >= 6 }
+// printsHexIDsInFields reports whether the fields format prints IDs in hexadecimal. Before v3.6, it ignores --hex.
+func (c *invocation) printsHexIDsInFields() bool { return c.globalFlags.hex && c.etcdMinorVersion >= 6 }
 
 // printID prints an ID in the fields format.
 func (c *invocation) printID(name string, id uint64) {
-	if c.hexFields() {
+	if c.printsHexIDsInFields() {
 		c.Printf("%q : %x\n", name, id)
 		return
 	}
@@ -169,7 +169,7 @@ func hexEscape(b []byte) string {
 
 func (c *invocation) printKVFields(prefix string, kv *raft.KeyValue) {
 	lease := fmt.Sprint(kv.Lease)
-	if c.hexFields() {
+	if c.printsHexIDsInFields() {
 		lease = fmt.Sprintf("%016x", kv.Lease)
 	}
 	c.Printf("\"%[1]sKey\" : %[2]q\n\"%[1]sCreateRevision\" : %[3]d\n\"%[1]sModRevision\" : %[4]d\n"+

@@ -99,7 +99,7 @@ func (c *invocation) saveSnapshot(s *clientSpec, name string, within time.Durati
 	if len(s.endpoints) != 1 {
 		return "", fmt.Errorf("snapshot must be requested to one selected node, not multiple %v", s.endpoints)
 	}
-	s.logger = "client"
+	s.loggerName = "client"
 	client, err := c.connectAll(s)
 	if err != nil {
 		return "", err
@@ -169,7 +169,7 @@ func (c *invocation) openDatabase(name, verb string) (*raft.Database, error) {
 		return nil, fmt.Errorf("%s %s: %w", verb, name, err)
 	}
 	if db, ok := content.(*raft.Database); ok {
-		return db, db.Unreadable()
+		return db, db.ReadError()
 	}
 	const pages = 8192 // the minimum size: two pages of 4096 bytes (Open in bbolt/db.go)
 	if content.Size() < pages {

@@ -181,7 +181,7 @@ func (r *testCluster) writeCorruptFiles() {
 	content, err := disk.Read(workDir + "/snap.db")
 	require.NoError(r.t, err)
 	saved := content.(*raft.Database)
-	require.NoError(r.t, disk.Write(workDir+"/bad.db", saved.Corrupt()))
+	require.NoError(r.t, disk.Write(workDir+"/bad.db", saved.DamagedCopy()))
 	require.NoError(r.t, disk.Write(workDir+"/short.db", saved.WithoutHash()))
 	require.NoError(r.t, disk.Write(workDir+"/copied.db", saved.WithoutHash()))
 	r.writeFile("garbage.db", strings.Repeat("x", 3000))

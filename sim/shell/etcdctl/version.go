@@ -15,9 +15,9 @@ func splitVersion(version string) (minor, patch int) {
 	return minor, patch
 }
 
-// since reports whether the program's version includes a change. versions lists, oldest first, the patch release that introduced the change
-// in each minor release. All minor releases after the last one listed include it.
-func (c *invocation) since(versions ...string) bool {
+// versionAtLeast reports whether the program's version includes a change. versions lists, oldest first, the patch release that introduced
+// the change in each minor release. All minor releases after the last one listed include it.
+func (c *invocation) versionAtLeast(versions ...string) bool {
 	_, ownPatch := splitVersion(c.version)
 	var minor, patch int
 	for _, version := range versions {
@@ -29,10 +29,10 @@ func (c *invocation) since(versions ...string) bool {
 	return c.etcdMinorVersion > minor
 }
 
-// flagsSince returns the set in which to define flags that first appeared in the given versions. For an older program it
+// flagSetIfVersionAtLeast returns the set in which to define flags that first appeared in the given versions. For an older program it
 // returns a set that is never parsed, so that the flags are unknown and keep their defaults.
-func (c *invocation) flagsSince(f *pflag.FlagSet, versions ...string) *pflag.FlagSet {
-	if c.since(versions...) {
+func (c *invocation) flagSetIfVersionAtLeast(f *pflag.FlagSet, versions ...string) *pflag.FlagSet {
+	if c.versionAtLeast(versions...) {
 		return f
 	}
 	return pflag.NewFlagSet("", pflag.ContinueOnError)

@@ -24,9 +24,9 @@ type archiveMember struct {
 	executable bool
 }
 
-// hasNoBytes reports whether ksim stores the member's content as a Go value instead of bytes, as it does for an etcd snapshot. Such a
+// hasOpaqueContent reports whether ksim stores the member's content as a Go value instead of bytes, as it does for an etcd snapshot. Such a
 // member cannot be written in the real tar format.
-func (m archiveMember) hasNoBytes() bool {
+func (m archiveMember) hasOpaqueContent() bool {
 	_, ok := hardware.FileBytesOf(m.content)
 	return !ok
 }
@@ -90,7 +90,7 @@ func tar(c *programCall) int {
 		return c.Failf(exitFatal, "tar (child): %s: Cannot open: No such file or directory\ntar (child): Error is not "+
 			"recoverable: exiting now\ntar: Child returned status 2\ntar: Error is not recoverable: exiting now", *file)
 	}
-	if z, ok := content.(*compressed); ok {
+	if z, ok := content.(*compressedContent); ok {
 		content = z.original
 	}
 	a, ok := content.(*archive)
@@ -195,7 +195,7 @@ func (a *archive) writeToFile(c *programCall, file string, verbose, zipped bool)
 		return nil
 	case c.IsTerminal():
 		return errors.New("Refusing to write archive contents to terminal (missing -f option?)")
-	case slices.ContainsFunc(a.members, archiveMember.hasNoBytes):
+	case slices.ContainsFunc(a.members, archiveMember.hasOpaqueContent):
 		c.WriteContent(a)
 		return nil
 	}

@@ -44,14 +44,14 @@ type httpRequest struct {
 	timeout        time.Duration         // timeout for the whole request; 0 means none
 	insecure       bool                  // skip verification of the server's certificate
 	rootCAs        hardware.Certificates // the CAs given to verify the server
-	key            string                // path of the client's key; "" if it is in the certificate's file
+	keyFile        string                // path of the client's key; "" if it is in the certificate's file
 	cert           string                // path of the client certificate, or "" for none
 	token          string                // the bearer token from the Authorization header
 	userAgent      string                // the User-Agent, such as curl/8.5.0
 	body           requestBody
-	// rejection is the error that an API server would return for an invalid path or body. If it is set, a GET of /version is sent
+	// invalidRequestErr is the error that an API server would return for an invalid path or body. If it is set, a GET of /version is sent
 	// instead of the request, and rejection is reported only if an API server responds.
-	rejection error
+	invalidRequestErr error
 }
 
 // httpResponse is a response from a server in the simulated cluster.
@@ -132,8 +132,8 @@ func (a *httpRequest) do() (r httpResponse, err error) {
 		return 0
 	})
 	ReportUnmodeledPort(a.Env.Machine, strconv.Itoa(a.port()), err)
-	if _, isAPIServer := answer.(*api.Response); err == nil && isAPIServer && a.rejection != nil {
-		err = a.rejection
+	if _, isAPIServer := answer.(*api.Response); err == nil && isAPIServer && a.invalidRequestErr != nil {
+		err = a.invalidRequestErr
 	}
 	var refused *apierrors.StatusError
 	var rejected *hardware.HandshakeError
@@ -145,8 +145,8 @@ func (a *httpRequest) do() (r httpResponse, err error) {
 	switch {
 	case errors.Is(err, hardware.ErrNotTLS):
 		return r, errNotTLS
-	case errors.As(err, &rejected) && !rejected.ByClient:
-		return r, a.alertFor(rejected.Server)
+	case errors.As(err, &rejected) && !rejected.RejectedByClient:
+		return r, a.alertFor(rejected.ServerErr)
 	case rejected != nil:
 		return r, a.certificateError(err)
 	case err != nil && !errors.As(err, &refused):
@@ -304,7 +304,7 @@ func (a *httpRequest) loadClientCertificate() (hardware.Certificates, error) {
 		return nil, fmt.Errorf("could not load PEM client certificate from %s, OpenSSL error %s, (no key found, wrong pass phrase, or "+
 			"wrong file format?)", a.cert, why)
 	}
-	keyFile := cmp.Or(a.key, a.cert)
+	keyFile := cmp.Or(a.keyFile, a.cert)
 	// ignore the error: curl prints the same message for a missing key as for an invalid one.
 	key, _ := a.Env.Machine.Disk().ReadFile(a.Env.PathOnMachine(keyFile))
 	chain, err := hardware.ParseKeyPair(cert, key)
@@ -395,7 +395,7 @@ func (a *httpRequest) newAPIRequest(path string) (*api.Request, func(*api.Respon
 	}
 	r, write, err := kubectl.NewWriteRequest(a.programCall, a.body.method, path, a.body.contentType, a.body.data)
 	if _, rejected := errors.AsType[*apierrors.StatusError](err); rejected {
-		a.rejection = err
+		a.invalidRequestErr = err
 		return kubectl.NewGetRequest(a.programCall, "/version")
 	}
 	return r, write, err

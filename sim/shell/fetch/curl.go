@@ -28,7 +28,7 @@ type curlRun struct {
 	writeOut, caCert, cert, method                                          *string
 	connectTimeout, maxTime                                                 time.Duration // 0 means no timeout
 	headers                                                                 *[]string
-	outputs                                                                 []string // for each URL, the file given with -o, or remoteName for -O
+	outputs                                                                 []string // for each URL, the file given with -o, or remoteNameSentinel for -O
 	lastWriteOut                                                            string   // the text of -w for the last request
 	retries                                                                 *int
 	failedTransiently                                                       bool // the last request timed out, or got a status for which --retry tries again
@@ -37,8 +37,8 @@ type curlRun struct {
 	exitStatus                                                              int
 }
 
-// remoteName is the placeholder for -O in curlRun.outputs. It is not a valid file name.
-const remoteName = "\x00"
+// remoteNameSentinel is the placeholder for -O in curlRun.outputs. It is not a valid file name.
+const remoteNameSentinel = "\x00"
 
 func curl(c *programCall) int {
 	f := pflag.NewFlagSet("curl", pflag.ContinueOnError)
@@ -55,7 +55,7 @@ func curl(c *programCall) int {
 		return nil
 	}
 	f.FuncP("output", "o", "", addOutput)
-	f.BoolFuncP("remote-name", "O", "", func(string) error { return addOutput(remoteName) })
+	f.BoolFuncP("remote-name", "O", "", func(string) error { return addOutput(remoteNameSentinel) })
 	x.writeOut, x.method = f.StringP("write-out", "w", "", ""), f.StringP("request", "X", "", "")
 	x.addDataFlags(f)
 	x.caCert, x.cert = f.String("cacert", "", ""), f.StringP("cert", "E", "", "")
@@ -99,7 +99,7 @@ func curl(c *programCall) int {
 		if i < len(x.outputs) {
 			to = x.outputs[i]
 		}
-		if to == remoteName {
+		if to == remoteNameSentinel {
 			to = path.Base(u.Path)
 		}
 		if at, inside := resolveClusterAddresses(c, u); inside {
@@ -164,7 +164,7 @@ func (x *curlRun) getFromClusterWithRetries(u *url.URL, addresses []string, to s
 func (x *curlRun) getFromCluster(u *url.URL, addresses []string, to string) {
 	x.failedTransiently = false
 	a := httpRequest{programCall: x.programCall, url: u, addresses: addresses, insecure: *x.insecure, cert: *x.cert, userAgent: "curl/8.5.0"}
-	a.body, a.key = x.body, *x.key
+	a.body, a.keyFile = x.body, *x.key
 	if addresses[0] == "localhost" { // curl does not look up this name, not even in /etc/hosts
 		a.addresses = []string{"127.0.0.1"}
 	}

@@ -45,13 +45,13 @@ func isClusterDNS(server string) bool {
 // resolver is a DNS stub resolver configured from /etc/resolv.conf, with the defaults of resolv.conf(5).
 type resolver struct {
 	*programCall
-	servers, search []string
-	ndots, attempts int
-	timeout         time.Duration // timeout of a single attempt
-	tcp             bool
-	usesMuslLibc    bool
-	responder       string // the address of the pod that answered the last query, if any
-	cnamesFollowed  int    // number of CNAMEs followed so far
+	servers, search      []string
+	ndots, attempts      int
+	timeout              time.Duration // timeout of a single attempt
+	tcp                  bool
+	usesMuslLibc         bool
+	lastResponderAddress string // the address of the pod that answered the last query, if any
+	cnamesFollowed       int    // number of CNAMEs followed so far
 }
 
 func newResolver(c *programCall) *resolver {
@@ -199,7 +199,7 @@ func (r *resolver) query() (server string, err error) {
 // send makes a single query attempt.
 func (r *resolver) send(proc *sim.Proc, socket *hardware.UDPSocket, server string) error {
 	p := socket.Process
-	r.responder = ""
+	r.lastResponderAddress = ""
 	switch {
 	case !r.usesSimulatedNetwork(server): // an unsimulated server always responds, unless a NetworkPolicy blocks the query
 		if !r.tcp {
@@ -212,14 +212,14 @@ func (r *resolver) send(proc *sim.Proc, socket *hardware.UDPSocket, server strin
 		return nil
 	case !r.tcp:
 		err := socket.RoundTrip(proc, r.timeout)
-		r.responder = socket.Responder
+		r.lastResponderAddress = socket.LastResponderIP
 		return err
 	}
 	connected := sim.NewFuture[*hardware.Conn]()
 	p.Dial(socket.Address, r.timeout, connected.Resolve)
 	conn, err := connected.Await(proc, sim.NoTimeout)
 	if err == nil {
-		r.responder = conn.ServerIP()
+		r.lastResponderAddress = conn.ServerIP()
 		conn.Close()
 	}
 	return err
@@ -245,9 +245,9 @@ func (r *resolver) lookUp(server, full string) dnsAnswer {
 	cluster := admin.ClusterOf(r.Env)
 	domain, forwarded := "cluster.local", true
 	shuffles := true
-	if config := cluster.DNSConfig(r.responder); r.responder != "" && config != nil {
+	if config := cluster.DNSConfig(r.lastResponderAddress); r.lastResponderAddress != "" && config != nil {
 		domain, forwarded = config.Route(full)
-		shuffles = config.Shuffles(full)
+		shuffles = config.ShufflesAddresses(full)
 	}
 	if m := cluster.Machine(full); forwarded && m != nil && m.Name == full {
 		found.addresses = []string{m.IP()}

@@ -18,18 +18,18 @@ import (
 // Models gzip, gunzip and zcat (gzip 1.12). Ordinary files get the real format. Leaves out: names and times in the header,
 // listing, and recursion.
 
-// compressed is the result of compressing content that ksim does not store as bytes, such as an etcd snapshot.
-type compressed struct{ original hardware.FileContent }
+// compressedContent is the result of compressing content that ksim does not store as bytes, such as an etcd snapshot.
+type compressedContent struct{ original hardware.FileContent }
 
 // Size returns the size in bytes. A heuristic: etcd's files and logs shrink to about a fifth.
-func (z *compressed) Size() int64 { return z.original.Size() / 5 }
+func (z *compressedContent) Size() int64 { return z.original.Size() / 5 }
 
 var errNotGzip = errors.New("not in gzip format")
 
 func compress(content hardware.FileContent, level int) hardware.FileContent {
 	data, ok := hardware.FileBytesOf(content)
 	if !ok {
-		return &compressed{content}
+		return &compressedContent{content}
 	}
 	var out bytes.Buffer
 	w, _ := gzip.NewWriterLevel(&out, level) // cannot fail: the level is valid, and the output is in memory
@@ -40,7 +40,7 @@ func compress(content hardware.FileContent, level int) hardware.FileContent {
 
 func decompress(content hardware.FileContent) (hardware.FileContent, error) {
 	switch z := content.(type) {
-	case *compressed:
+	case *compressedContent:
 		return z.original, nil
 	case *archive:
 		if !z.uncompressed {

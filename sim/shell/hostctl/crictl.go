@@ -52,7 +52,7 @@ func crictl(c *programCall) int {
 	}
 	verb := args[0]
 	command, isModelled := crictlVerbs[verb]
-	if !isModelled && !strings.HasPrefix(verb, "-") && !slices.Contains(strings.Fields(otherCrictlVerbs), verb) {
+	if !isModelled && !strings.HasPrefix(verb, "-") && !slices.Contains(strings.Fields(unmodeledCrictlVerbs), verb) {
 		return c.Failf(3, "No help topic for '%s'", verb)
 	}
 	if up, _ := k.runtime.Up(); !up {
@@ -84,8 +84,8 @@ func crictl(c *programCall) int {
 	return command.run(k)
 }
 
-// otherCrictlVerbs are the verbs of the real crictl that ksim lacks, including aliases.
-const otherCrictlVerbs = `attach checkpoint completion config create event events h help image imagefsinfo img inspecti inspectp
+// unmodeledCrictlVerbs are the verbs of the real crictl that ksim lacks, including aliases.
+const unmodeledCrictlVerbs = `attach checkpoint completion config create event events h help image imagefsinfo img inspecti inspectp
 	metricdescs metricsp port-forward pull rmi run runp runtime-config start stats statsp update update-runtime-config`
 
 // crictlFlags returns the flags of all verbs. The letters f and t stand for different flags in different verbs.

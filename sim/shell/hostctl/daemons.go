@@ -27,8 +27,8 @@ func runHAProxyCommand(c *programCall) int {
 	if !c.Env.Machine.Disk().IsExecutable("/usr/sbin/haproxy") {
 		return c.Failf(program.ExitNotFound, "bash: haproxy: command not found")
 	}
-	err := balancer.CheckHAProxy(c.Env.Machine, c.Args[1:], c.Env.PathOnMachine)
-	if errors.Is(err, balancer.ErrNotACheck) {
+	err := balancer.CheckHAProxyConfig(c.Env.Machine, c.Args[1:], c.Env.PathOnMachine)
+	if errors.Is(err, balancer.ErrNotConfigCheck) {
 		return c.Refusef(1, "ksim runs HAProxy only as a service; use haproxy -c -f FILE or systemctl start haproxy")
 	}
 	if err != nil {
@@ -45,9 +45,9 @@ func runNginxCommand(c *programCall) int {
 	if !c.Env.Machine.Disk().IsExecutable("/usr/sbin/nginx") {
 		return c.Failf(program.ExitNotFound, "bash: nginx: command not found")
 	}
-	result, err := balancer.CheckNginx(c.Env.Machine, c.Args[1:], c.Env.PathOnMachine)
+	result, err := balancer.CheckNginxConfig(c.Env.Machine, c.Args[1:], c.Env.PathOnMachine)
 	switch {
-	case errors.Is(err, balancer.ErrNotACheck):
+	case errors.Is(err, balancer.ErrNotConfigCheck):
 		return c.Refusef(1, "ksim runs nginx only as a service; use nginx -t or systemctl restart nginx")
 	case err != nil:
 		return c.Failf(1, "%v", err)

@@ -94,8 +94,8 @@ func (r *systemdCommand) isEnabled() int {
 	return 1
 }
 
-// handleOtherUnitType applies a verb to a unit that is not a service. Only masking swap has an effect.
-func (r *systemdCommand) handleOtherUnitType(verb string) int {
+// handleNonServiceUnit applies a verb to a unit that is not a service. Only masking swap has an effect.
+func (r *systemdCommand) handleNonServiceUnit(verb string) int {
 	disk := r.Env.Machine.Disk()
 	link := systemd.UnitDir + "/" + r.unit
 	isSwap := r.unit == "swap.target" || strings.HasSuffix(r.unit, ".swap")

@@ -74,8 +74,8 @@ var ipObjects = []struct{ name, verbs string }{
 	{"link", "add afstats change delete help list lst property replace set show xstats"},
 }
 
-// otherIPObjects are the objects of the real ip that ksim lacks.
-const otherIPObjects = `addrlabel fou help ila ioam l2tp macsec maddress monitor mptcp mroute mrule neighbor neighbour netconf netns
+// unmodeledIPObjects are the objects of the real ip that ksim lacks.
+const unmodeledIPObjects = `addrlabel fou help ila ioam l2tp macsec maddress monitor mptcp mroute mrule neighbor neighbour netconf netns
 	nexthop ntable ntbl rule sr stats tap tcp_metrics tcpmetrics token tunl tunnel tuntap vrf xfrm`
 
 // checkSpelling prints an error and returns a nonzero exit status if even the real ip would not recognize the object or verb.
@@ -89,7 +89,7 @@ func (ip *ipCommand) checkSpelling(object, verb string) int {
 		}
 		return 0
 	}
-	if !abbreviates(object, strings.Fields(otherIPObjects)...) {
+	if !abbreviates(object, strings.Fields(unmodeledIPObjects)...) {
 		return ip.Failf(1, `Object %q is unknown, try "ip help".`, object)
 	}
 	return 0
@@ -118,8 +118,8 @@ func withoutKeyword(args []string, keyword string) []string {
 	return slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return arg == keyword })
 }
 
-// checkChange is like checkDevice, but also requires the capability NET_ADMIN.
-func (ip *ipCommand) checkChange(device string) int {
+// checkCanChangeDevice is like checkDevice, but also requires the capability NET_ADMIN.
+func (ip *ipCommand) checkCanChangeDevice(device string) int {
 	if status := ip.checkDevice(device); status != 0 || ip.Env.HasCapability("NET_ADMIN") {
 		return status
 	}
@@ -131,7 +131,7 @@ func (ip *ipCommand) address(verb string, args []string) int {
 	case abbreviates(verb, "show", "list"):
 		return ip.show(args, ip.showAddresses)
 	case abbreviates(verb, "flush") && len(withoutKeyword(args, "dev")) == 1:
-		if status := ip.checkChange(withoutKeyword(args, "dev")[0]); status != 0 {
+		if status := ip.checkCanChangeDevice(withoutKeyword(args, "dev")[0]); status != 0 {
 			return status
 		}
 		_, shared := ip.machine.FloatingIPs()
@@ -158,14 +158,14 @@ func (ip *ipCommand) address(verb string, args []string) int {
 	}
 	address, err := parsePrefix(text)
 	switch {
-	case err != nil && otherNetworkNotation.MatchString(text):
+	case err != nil && unmodeledNetworkPattern.MatchString(text):
 		return ip.refuse()
 	case err != nil:
 		return ip.Failf(1, "Error: any valid prefix is expected rather than %q.", text)
 	case !address.Addr().Is4() || address.Addr().IsLoopback() || address.Addr().IsUnspecified():
 		return ip.refuse()
 	}
-	if status := ip.checkChange(device); status != 0 {
+	if status := ip.checkCanChangeDevice(device); status != 0 {
 		return status
 	}
 	if abbreviates(verb, "delete") {
@@ -174,8 +174,8 @@ func (ip *ipCommand) address(verb string, args []string) int {
 	return ip.addAddress(address, abbreviates(verb, "replace"))
 }
 
-// otherNetworkNotation matches the networks that ip and iptables accept but parsePrefix does not: 10.9/16 and 10.9.0.0/255.255.0.0.
-var otherNetworkNotation = regexp.MustCompile(`^(\d+(\.\d+){0,2}/\d+|[\d.]+/\d+(\.\d+){3})$`)
+// unmodeledNetworkPattern matches the networks that ip and iptables accept but parsePrefix does not: 10.9/16 and 10.9.0.0/255.255.0.0.
+var unmodeledNetworkPattern = regexp.MustCompile(`^(\d+(\.\d+){0,2}/\d+|[\d.]+/\d+(\.\d+){3})$`)
 
 // parsePrefix parses an address with an optional prefix length.
 func parsePrefix(text string) (netip.Prefix, error) {
@@ -220,7 +220,7 @@ func (ip *ipCommand) setLink(args []string) int {
 	if len(args) != 2 || state < 0 {
 		return ip.refuse()
 	}
-	if status := ip.checkChange(args[1-state]); status != 0 {
+	if status := ip.checkCanChangeDevice(args[1-state]); status != 0 {
 		return status
 	}
 	ip.machine.SetLinkUp(args[state] == "up")
@@ -325,12 +325,12 @@ func (ip *ipCommand) route(verb string, args []string) int {
 	m, words := ip.machine, program.JoinArgs(args)
 	online := m.LinkUp() && len(m.Addresses()) > 0
 	switch {
-	case abbreviates(verb, "add", "replace") && strings.TrimSuffix(words, " dev eth0") == "default via "+hardware.Gateway:
+	case abbreviates(verb, "add", "replace") && strings.TrimSuffix(words, " dev eth0") == "default via "+hardware.DefaultGatewayIP:
 		return 0 // nothing to do: the default route exists whenever eth0 is up and has an address
 	case abbreviates(verb, "get") && len(args) == 1 && !online:
 		return ip.Failf(2, "RTNETLINK answers: Network is unreachable")
 	case abbreviates(verb, "get") && len(args) == 1:
-		via := " via " + hardware.Gateway
+		via := " via " + hardware.DefaultGatewayIP
 		if address, err := netip.ParseAddr(words); err == nil && m.Addresses()[0].Contains(address) {
 			via = ""
 		}
@@ -338,7 +338,7 @@ func (ip *ipCommand) route(verb string, args []string) int {
 	case !abbreviates(verb, "show", "list") || words != "" && words != "default":
 		return ip.refuse()
 	case online:
-		ip.Printf("default via %s dev eth0 proto static \n", hardware.Gateway)
+		ip.Printf("default via %s dev eth0 proto static \n", hardware.DefaultGatewayIP)
 		if words == "" {
 			ip.Printf("%s dev eth0 proto kernel scope link src %s \n", m.Addresses()[0].Masked(), m.IP())
 		}

@@ -219,7 +219,7 @@ func (c *iptablesCommand) run() error {
 		}
 		c.Printf("%s", strings.Join(lists, "\n"))
 	case "S":
-		c.printSpecifications(chains)
+		c.printRuleSpecs(chains)
 	case "Z":
 	default:
 		return c.change(chains)
@@ -227,7 +227,7 @@ func (c *iptablesCommand) run() error {
 	return nil
 }
 
-func (c *iptablesCommand) printSpecifications(chains []*firewallChain) {
+func (c *iptablesCommand) printRuleSpecs(chains []*firewallChain) {
 	for _, chain := range chains {
 		if chain.policy != "" {
 			c.Printf("-P %s %s\n", chain.name, chain.policy)
@@ -295,7 +295,7 @@ func (c *iptablesCommand) deleteChains(chains []*firewallChain) error {
 		case c.operands == nil && (chain.policy != "" || strings.HasPrefix(chain.name, "KUBE-")):
 		case chain.policy != "":
 			return errInvalidRule
-		case len(chain.rules) > 0 || c.table.references(chain.name) > 0:
+		case len(chain.rules) > 0 || c.table.countJumpsTo(chain.name) > 0:
 			return errChainInUse
 		default:
 			c.table.chains = slices.DeleteFunc(c.table.chains, func(other *firewallChain) bool { return other == chain })
@@ -395,7 +395,7 @@ func (c *iptablesCommand) checkNewRule(chain *firewallChain, r *firewallRule) er
 		return fmt.Errorf("Chain '%s' does not exist", r.target)
 	case next != nil && next.policy != "", r.rejectWith == "tcp-reset" && r.protocol.value != "tcp":
 		return errInvalidRule
-	case next != nil && c.table.leadsTo(next.name, chain.name):
+	case next != nil && c.table.chainReaches(next.name, chain.name):
 		return errChainLoop
 	case c.tableName != "filter" || chain.name == "FORWARD" || strings.HasPrefix(chain.name, "KUBE-") || r.unmodeled != nil ||
 		isUnmodeledTarget(r.target):

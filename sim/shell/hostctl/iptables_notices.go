@@ -12,10 +12,10 @@ import (
 // about rules that would block them on a real node.
 
 const (
-	nameServerAddress = "10.0.0.1"    // as in the machines' resolv.conf
-	registryAddress   = "203.0.113.1" // stands for any address on the Internet
-	clientPort        = 40000         // stands for any ephemeral port
-	unusedPort        = 9
+	nameServerAddress   = "10.0.0.1"    // as in the machines' resolv.conf
+	registryAddress     = "203.0.113.1" // stands for any address on the Internet
+	sampleEphemeralPort = 40000         // stands for any ephemeral port
+	unusedPort          = 9
 )
 
 // reportBlockedUnsimulatedTraffic reports each kind of unsimulated traffic that the filter table would block. It reports nothing if the
@@ -52,7 +52,7 @@ func (c *iptablesCommand) reportBlockedUnsimulatedTraffic(t *firewallTable) {
 
 // blocksConnection reports whether the table stops the first packet of an outgoing connection, or the reply to it.
 func (t *firewallTable) blocksConnection(p hardware.Packet) bool {
-	p.SourcePort, p.New = clientPort, true
+	p.SourcePort, p.StartsConnection = sampleEphemeralPort, true
 	reply := hardware.Packet{Protocol: p.Protocol, Interface: p.Interface, Source: p.Destination, Destination: p.Source,
 		SourcePort: p.DestinationPort, DestinationPort: p.SourcePort}
 	return t.Output(p) != hardware.FirewallAccept || t.Input(reply) != hardware.FirewallAccept

@@ -37,8 +37,8 @@ type match[T any] struct {
 
 func (m match[T]) holds(test func(T) bool) bool { return !m.isSet || test(m.value) != m.inverted }
 
-// bang returns "!" followed by separator if the match is inverted.
-func (m match[T]) bang(separator string) string {
+// negationPrefix returns "!" followed by separator if the match is inverted.
+func (m match[T]) negationPrefix(separator string) string {
 	if m.inverted {
 		return "!" + separator
 	}
@@ -66,14 +66,14 @@ func (r *firewallRule) matches(p hardware.Packet, isInput bool) bool {
 		}
 	}
 	state := "ESTABLISHED"
-	if p.New {
+	if p.StartsConnection {
 		state = "NEW"
 	}
 	return r.unmodeled == nil && r.protocol.holds(func(name string) bool { return name == p.Protocol }) &&
 		r.sourcePorts.holds(includes(p.SourcePort)) && r.destinationPorts.holds(includes(p.DestinationPort)) &&
 		r.source.holds(contains(p.Source)) && r.destination.holds(contains(p.Destination)) &&
 		r.inInterface.holds(isInterface(isInput)) && r.outInterface.holds(isInterface(!isInput)) &&
-		r.states.holds(func(list []string) bool { return slices.Contains(list, state) }) && r.syn.holds(func(bool) bool { return p.New })
+		r.states.holds(func(list []string) bool { return slices.Contains(list, state) }) && r.syn.holds(func(bool) bool { return p.StartsConnection })
 }
 
 // rejectVerdict returns the verdict for a value of --reject-with.
@@ -123,7 +123,7 @@ func parseRules(m *hardware.Machine, words []string) ([]*firewallRule, error) {
 			return nil, fmt.Errorf("Bad argument `%s'", option)
 		case p.rule.unmodeled != nil || !p.hasModeledTarget() ||
 			slices.Contains([]string{"--tcp-flags", "--icmp-type", "--ports", "-f", "-g", "--goto"}, option):
-			p.rule.unmodeled = append(p.rule.unmodeled, strings.TrimSpace(match[bool]{inverted: inverted}.bang(" ")+option+" "+value))
+			p.rule.unmodeled = append(p.rule.unmodeled, strings.TrimSpace(match[bool]{inverted: inverted}.negationPrefix(" ")+option+" "+value))
 			if option == "--tcp-flags" && len(words) > 0 { // --tcp-flags takes two arguments
 				p.rule.unmodeled, words = append(p.rule.unmodeled, words[0]), words[1:]
 			}
@@ -243,8 +243,8 @@ func protocolNumbers() map[string]int {
 		"vrrp": 112, "sctp": 132}
 }
 
-// otherProtocols are the other names in /etc/protocols (netbase 6.4).
-const otherProtocols = `ax.25 dccp ddp egp eigrp encap etherip ethernet fc ggp hip hmp hopopt idpr-cmtp idrp igp ip ipcomp ipv6 ipv6-frag
+// unmodeledProtocols are the other names in /etc/protocols (netbase 6.4).
+const unmodeledProtocols = `ax.25 dccp ddp egp eigrp encap etherip ethernet fc ggp hip hmp hopopt idpr-cmtp idrp igp ip ipcomp ipv6 ipv6-frag
 	ipv6-icmp ipv6-nonxt ipv6-opts ipv6-route isis iso-tp4 l2tp manet mobility-header mpls-in-ip mptcp ospf pim pup rdp rohc rspf rsvp
 	shim6 skip st udplite vmtp wesp xns-idp xtp`
 
@@ -254,7 +254,7 @@ func parseProtocol(text string) (string, error) {
 			return name, nil
 		}
 	}
-	if slices.Contains(strings.Fields(otherProtocols), strings.ToLower(text)) {
+	if slices.Contains(strings.Fields(unmodeledProtocols), strings.ToLower(text)) {
 		return "", notModeled("the protocol name " + text)
 	}
 	if _, err := strconv.ParseUint(text, 10, 8); err != nil {
@@ -275,7 +275,7 @@ func (p *ruleParser) parseNetworks(text string, inverted bool) (list []match[net
 			host = "0.0.0.0/0"
 		}
 		network, err := parsePrefix(host)
-		if err != nil && otherNetworkNotation.MatchString(host) {
+		if err != nil && unmodeledNetworkPattern.MatchString(host) {
 			return nil, notModeled("the notation " + host)
 		}
 		if err != nil || !network.Addr().Is4() {
@@ -357,22 +357,22 @@ func (r *firewallRule) String() string {
 			words = append(words, text)
 		}
 	}
-	add(r.source.isSet, r.source.bang(" ")+"-s "+r.source.value.String())
-	add(r.destination.isSet, r.destination.bang(" ")+"-d "+r.destination.value.String())
-	add(r.inInterface.isSet, r.inInterface.bang(" ")+"-i "+r.inInterface.value)
-	add(r.outInterface.isSet, r.outInterface.bang(" ")+"-o "+r.outInterface.value)
-	add(r.protocol.isSet, r.protocol.bang(" ")+"-p "+r.protocol.value)
+	add(r.source.isSet, r.source.negationPrefix(" ")+"-s "+r.source.value.String())
+	add(r.destination.isSet, r.destination.negationPrefix(" ")+"-d "+r.destination.value.String())
+	add(r.inInterface.isSet, r.inInterface.negationPrefix(" ")+"-i "+r.inInterface.value)
+	add(r.outInterface.isSet, r.outInterface.negationPrefix(" ")+"-o "+r.outInterface.value)
+	add(r.protocol.isSet, r.protocol.negationPrefix(" ")+"-p "+r.protocol.value)
 	module, plural := r.protocol.value, ""
 	if r.multiport {
 		module, plural = "multiport", "s"
 	}
 	add(r.sourcePorts.isSet || r.destinationPorts.isSet || r.syn.isSet, "-m "+module)
-	add(r.sourcePorts.isSet, r.sourcePorts.bang(" ")+"--sport"+plural+" "+formatPorts(r.sourcePorts.value))
-	add(r.destinationPorts.isSet, r.destinationPorts.bang(" ")+"--dport"+plural+" "+formatPorts(r.destinationPorts.value))
-	add(r.syn.isSet, r.syn.bang(" ")+"--tcp-flags FIN,SYN,RST,ACK SYN")
+	add(r.sourcePorts.isSet, r.sourcePorts.negationPrefix(" ")+"--sport"+plural+" "+formatPorts(r.sourcePorts.value))
+	add(r.destinationPorts.isSet, r.destinationPorts.negationPrefix(" ")+"--dport"+plural+" "+formatPorts(r.destinationPorts.value))
+	add(r.syn.isSet, r.syn.negationPrefix(" ")+"--tcp-flags FIN,SYN,RST,ACK SYN")
 	add(r.stateOption == "state", "-m state")
 	add(r.stateOption == "ctstate", "-m conntrack")
-	add(r.states.isSet, r.states.bang(" ")+"--"+r.stateOption+" "+strings.Join(r.states.value, ","))
+	add(r.states.isSet, r.states.negationPrefix(" ")+"--"+r.stateOption+" "+strings.Join(r.states.value, ","))
 	comment := r.comment
 	if strings.ContainsAny(comment, " \t\"'") {
 		comment = strconv.Quote(comment)
@@ -394,7 +394,7 @@ func (r *firewallRule) details() string {
 		}
 	}
 	addPorts := func(letter string, ports match[[]portRange]) {
-		text := ports.bang("") + formatPorts(ports.value)
+		text := ports.negationPrefix("") + formatPorts(ports.value)
 		isRange := strings.Contains(text, ":")
 		add(ports.isSet && r.multiport, "multiport "+letter+"ports "+text)
 		add(ports.isSet && !r.multiport && isRange, letter+"pts:"+text)
@@ -403,8 +403,8 @@ func (r *firewallRule) details() string {
 	add(!r.multiport && (r.sourcePorts.isSet || r.destinationPorts.isSet || r.syn.isSet), r.protocol.value)
 	addPorts("s", r.sourcePorts)
 	addPorts("d", r.destinationPorts)
-	add(r.syn.isSet, "flags:"+r.syn.bang("")+"0x17/0x02")
-	add(r.states.isSet, r.states.bang(" ")+r.stateOption+" "+strings.Join(r.states.value, ","))
+	add(r.syn.isSet, "flags:"+r.syn.negationPrefix("")+"0x17/0x02")
+	add(r.states.isSet, r.states.negationPrefix(" ")+r.stateOption+" "+strings.Join(r.states.value, ","))
 	add(r.comment != "", "/* "+r.comment+" */")
 	add(r.unmodeled != nil, strings.Join(r.unmodeled, " "))
 	add(r.rejectWith != "", "reject-with "+r.rejectWith)

@@ -99,8 +99,8 @@ func (t *firewallTable) isEmpty() bool {
 	return !slices.ContainsFunc(t.chains, func(c *firewallChain) bool { return c.policy != "ACCEPT" || len(c.rules) > 0 })
 }
 
-// references returns how many rules jump to a chain.
-func (t *firewallTable) references(name string) (n int) {
+// countJumpsTo returns how many rules jump to a chain.
+func (t *firewallTable) countJumpsTo(name string) (n int) {
 	for _, c := range t.chains {
 		for _, rule := range c.rules {
 			if rule.target == name {
@@ -111,10 +111,10 @@ func (t *firewallTable) references(name string) (n int) {
 	return n
 }
 
-// leadsTo reports whether a packet that enters one chain can get to another.
-func (t *firewallTable) leadsTo(from, to string) bool {
+// chainReaches reports whether a packet that enters one chain can get to another.
+func (t *firewallTable) chainReaches(from, to string) bool {
 	c := t.chain(from)
-	return from == to || c != nil && slices.ContainsFunc(c.rules, func(r *firewallRule) bool { return t.leadsTo(r.target, to) })
+	return from == to || c != nil && slices.ContainsFunc(c.rules, func(r *firewallRule) bool { return t.chainReaches(r.target, to) })
 }
 
 // Input implements hardware.Firewall.
@@ -186,7 +186,7 @@ func (t *firewallTable) formatList(c *firewallChain, f listFormat) string {
 	var b strings.Builder
 	switch {
 	case c.policy == "":
-		fmt.Fprintf(&b, "Chain %s (%d references)\n", c.name, t.references(c.name))
+		fmt.Fprintf(&b, "Chain %s (%d references)\n", c.name, t.countJumpsTo(c.name))
 	case f.verbose:
 		fmt.Fprintf(&b, "Chain %s (policy %s 0 packets, 0 bytes)\n", c.name, c.policy)
 	default:
@@ -218,14 +218,14 @@ func (t *firewallTable) formatList(c *firewallChain, f listFormat) string {
 			protocol = strconv.Itoa(number)
 		}
 		if r.source.isSet {
-			source = r.source.bang("") + strings.TrimSuffix(r.source.value.String(), "/32")
+			source = r.source.negationPrefix("") + strings.TrimSuffix(r.source.value.String(), "/32")
 		}
 		if r.destination.isSet {
-			destination = r.destination.bang("") + strings.TrimSuffix(r.destination.value.String(), "/32")
+			destination = r.destination.negationPrefix("") + strings.TrimSuffix(r.destination.value.String(), "/32")
 		}
-		row(strconv.Itoa(i+1), "0", "0", r.target, r.protocol.bang("")+protocol, "--",
-			r.inInterface.bang("")+cmp.Or(r.inInterface.value, anyInterface),
-			r.outInterface.bang("")+cmp.Or(r.outInterface.value, anyInterface), source, destination, r.details())
+		row(strconv.Itoa(i+1), "0", "0", r.target, r.protocol.negationPrefix("")+protocol, "--",
+			r.inInterface.negationPrefix("")+cmp.Or(r.inInterface.value, anyInterface),
+			r.outInterface.negationPrefix("")+cmp.Or(r.outInterface.value, anyInterface), source, destination, r.details())
 	}
 	return b.String()
 }

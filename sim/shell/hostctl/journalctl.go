@@ -21,11 +21,11 @@ func itoa(n int) string { return strconv.Itoa(n) }
 
 // journalEntry is one line of the systemd journal.
 type journalEntry struct {
-	at      time.Time // the timestamp on the machine's clock
-	written sim.Time  // the simulation time of the write, which orders the journal even if the machine's clock has jumped
-	sortKey int       // sort key among entries written at the same time
-	source  string    // the logging process, such as systemd[1]
-	text    string
+	at        time.Time // the timestamp on the machine's clock
+	writtenAt sim.Time  // the simulation time of the write, which orders the journal even if the machine's clock has jumped
+	sortKey   int       // sort key among entries written at the same time
+	source    string    // the logging process, such as systemd[1]
+	text      string
 }
 
 // formatShort formats the entry in journalctl's default output format.
@@ -78,7 +78,7 @@ func (r *systemdCommand) journalEntries(units []string) []journalEntry {
 		}
 	}
 	slices.SortStableFunc(lines, func(a, b journalEntry) int {
-		return cmp.Or(cmp.Compare(a.written, b.written), cmp.Compare(a.sortKey, b.sortKey))
+		return cmp.Or(cmp.Compare(a.writtenAt, b.writtenAt), cmp.Compare(a.sortKey, b.sortKey))
 	})
 	return lines
 }
@@ -102,9 +102,9 @@ func unitPIDAtTime(notes []systemd.JournalLine, unit string, at sim.Time) int {
 	return pid
 }
 
-// otherBootOption matches a -b that selects more than the current boot or a different one. pflag would mistake an offset such as -1 for an
-// option.
-var otherBootOption = regexp.MustCompile(` (-[efkrx]*b ?|--boot[= ])([-+]?[1-9]|all)`)
+// nonzeroBootOffsetPattern matches a -b that selects more than the current boot or a different one. pflag would mistake an offset such as
+// -1 for an option.
+var nonzeroBootOffsetPattern = regexp.MustCompile(` (-[efkrx]*b ?|--boot[= ])([-+]?[1-9]|all)`)
 
 func journalctl(c *programCall) int {
 	flags := pflag.NewFlagSet("journalctl", pflag.ContinueOnError)
@@ -118,7 +118,7 @@ func journalctl(c *programCall) int {
 	for _, plain := range [][2]string{{"no-pager", ""}, {"pager-end", "e"}, {"catalog", "x"}} {
 		flags.BoolP(plain[0], plain[1], false, "") // ignored: these flags affect only the pager, or add explanations
 	}
-	if otherBootOption.MatchString(strings.Join(c.Args, " ")) {
+	if nonzeroBootOffsetPattern.MatchString(strings.Join(c.Args, " ")) {
 		return c.Refusef(1, "journalctl: selecting a boot other than the current one is not modelled by ksim; "+
 			"without -b and -k, the journal shows all boots")
 	}
@@ -141,7 +141,7 @@ func journalctl(c *programCall) int {
 	switch {
 	case slices.Contains(*units, ""):
 		return c.Failf(1, "Failed to add filter for units: Invalid argument")
-	case !ok && otherTimestamp.MatchString(*since), !okTo && otherTimestamp.MatchString(*until):
+	case !ok && unmodeledTimestampPattern.MatchString(*since), !okTo && unmodeledTimestampPattern.MatchString(*until):
 		return c.Refusef(1, `journalctl: this form of a time is not modelled by ksim; there are "2026-01-01 00:05:00" and "5 min ago"`)
 	case strings.HasPrefix(*count, "+"):
 		return c.Refusef(1, "journalctl: -n %s is not modelled by ksim; use head", *count)
@@ -161,7 +161,7 @@ func journalctl(c *programCall) int {
 		return c.Refusef(1, "journalctl: the service %s is not modelled by ksim", (*units)[i])
 	}
 	lines := slices.DeleteFunc(r.journalEntries(*units), func(l journalEntry) bool {
-		isFromEarlierBoot := l.written < c.Env.Machine.BootTime()
+		isFromEarlierBoot := l.writtenAt < c.Env.Machine.BootTime()
 		return (*currentBoot || *kernelOnly) && isFromEarlierBoot || l.at.Before(from) || !to.IsZero() && l.at.After(to)
 	})
 	n, err := strconv.Atoi(*count)
@@ -202,21 +202,21 @@ func (r *systemdCommand) followJournal(units []string, output string) {
 	seen := r.Proc.Now()
 	for !r.ReaderClosed() {
 		r.Proc.Sleep(time.Second)
-		r.printEntries(slices.DeleteFunc(r.journalEntries(units), func(l journalEntry) bool { return l.written <= seen }), output)
+		r.printEntries(slices.DeleteFunc(r.journalEntries(units), func(l journalEntry) bool { return l.writtenAt <= seen }), output)
 		seen = r.Proc.Now()
 	}
 }
 
-// otherTimestamp matches the formats of systemd.time(7) that parseTimestamp may not support: spans with other units or in the future,
-// seconds since the epoch, and times with a weekday, a two-digit year, fractional seconds or a time zone.
-var otherTimestamp = regexp.MustCompile(`^(tomorrow|@[\d.]+|[-+]` + timeSpan + `|` + timeSpan + ` (ago|left)|` +
+// unmodeledTimestampPattern matches the formats of systemd.time(7) that parseTimestamp may not support: spans with other units or in the
+// future, seconds since the epoch, and times with a weekday, a two-digit year, fractional seconds or a time zone.
+var unmodeledTimestampPattern = regexp.MustCompile(`^(tomorrow|@[\d.]+|[-+]` + timeSpanPattern + `|` + timeSpanPattern + ` (ago|left)|` +
 	`(?i:mon|tue|wed|thu|fri|sat|sun)\w* \d.*|\d\d-\d\d-\d\d.*|` +
 	`.*\d(T\d.*|:\d\d[-+.]\d.*|Z)|.* ([A-Z]{3,4}|\w+/\w+|[-+]\d\d[:\d]*))$`)
 
-const timeSpan = `( *[\d.]+ *([um]s(ec)?|s(ec(onds?)?)?|m(in(utes?)?)?|h(r|ours?)?|d(ays?)?|w(eeks?)?|M|months?|y(ears?)?)?)+`
+const timeSpanPattern = `( *[\d.]+ *([um]s(ec)?|s(ec(onds?)?)?|m(in(utes?)?)?|h(r|ours?)?|d(ays?)?|w(eeks?)?|M|months?|y(ears?)?)?)+`
 
-// daysOrWeeks matches a span that is a whole number of days or weeks.
-var daysOrWeeks = regexp.MustCompile(`^(\d{1,4}) *(d|days?|w|weeks?)$`)
+// daysOrWeeksPattern matches a span that is a whole number of days or weeks.
+var daysOrWeeksPattern = regexp.MustCompile(`^(\d{1,4}) *(d|days?|w|weeks?)$`)
 
 // parseTimestamp parses a time in the formats of --since (systemd.time(7)), such as "2026-01-01 00:05:00", "00:05", "5
 // min ago", "-5min" or "today".
@@ -248,7 +248,7 @@ func parseTimestamp(text string, now time.Time) (at time.Time, ok bool) {
 			return time.Time{}, false
 		}
 	}
-	if found := daysOrWeeks.FindStringSubmatch(span); found != nil {
+	if found := daysOrWeeksPattern.FindStringSubmatch(span); found != nil {
 		days, _ := strconv.Atoi(found[1]) // cannot fail: the pattern matches only digits
 		if found[2][0] == 'w' {
 			days *= 7

@@ -45,14 +45,14 @@ func mkswap(c *programCall) int {
 		return c.Failf(1, "mkswap: %s: unable to write signature page: No space left on device", name)
 	}
 	usable := content.Size()/hardware.BlockSize*hardware.BlockSize - hardware.BlockSize
-	size := shortSize(usable)
+	size := formatShortSize(usable)
 	c.Printf("Setting up swapspace version 1, size = %s %siB (%d bytes)\nno label, UUID=%s\n", size[:len(size)-1], size[len(size)-1:],
 		usable, m.BootID())
 	return 0
 }
 
-// shortSize formats a positive size as util-linux does, for example 8M or 1.5G.
-func shortSize(bytes int64) string { return strings.Replace(humanSize(bytes>>10), ".0", "", 1) }
+// formatShortSize formats a positive size as util-linux does, for example 8M or 1.5G.
+func formatShortSize(bytes int64) string { return strings.Replace(humanSize(bytes>>10), ".0", "", 1) }
 
 func swapon(c *programCall) int {
 	f := pflag.NewFlagSet("swapon", pflag.ContinueOnError)
@@ -76,7 +76,7 @@ func swapon(c *programCall) int {
 			rows = nil
 		}
 		for i, area := range m.Swaps() {
-			rows = append(rows, []string{area.Path, "file", shortSize(area.Bytes), "0B", itoa(-2 - i)})
+			rows = append(rows, []string{area.Path, "file", formatShortSize(area.Bytes), "0B", itoa(-2 - i)})
 		}
 		printColumns(c, rows)
 	}

@@ -127,8 +127,8 @@ func Connect(c *programCall, address string, timeout time.Duration) error {
 	return tryEachAddress(c, address, timeout, func(resolved string, share time.Duration) error { return probeTCP(c, resolved, share) })
 }
 
-// Request is like Connect, but also sends a request and returns the response.
-func Request(c *programCall, address string, request any, timeout time.Duration) (response any, err error) {
+// SendRequest is like Connect, but also sends a request and returns the response.
+func SendRequest(c *programCall, address string, request any, timeout time.Duration) (response any, err error) {
 	err = tryEachAddress(c, address, timeout, func(resolved string, share time.Duration) (err error) {
 		c.RunAsProcess("nc", func(p *hardware.Process, proc *sim.Proc) int {
 			transport := hardware.NewTransport(p, hardware.TransportConfig{DialTimeout: share})

@@ -48,10 +48,10 @@ func opensslCommands() []opensslCommand {
 // opensslCall is a parsed openssl command line.
 type opensslCall struct {
 	*programCall
-	given    map[string]string // the value of each option; "yes" if it takes none
-	options  []string          // the options in the order given
-	addext   []string          // the values of -addext, which may be repeated
-	operands []string
+	optionValues   map[string]string // the value of each option; "yes" if it takes none
+	optionsInOrder []string          // the options in the order given
+	addext         []string          // the values of -addext, which may be repeated
+	operands       []string
 }
 
 func openssl(c *programCall) int {
@@ -61,7 +61,7 @@ func openssl(c *programCall) int {
 		if len(c.Args) < 2 || c.Args[1] != command.name {
 			continue
 		}
-		call := &opensslCall{programCall: c, given: map[string]string{}}
+		call := &opensslCall{programCall: c, optionValues: map[string]string{}}
 		for args := c.Args[2:]; len(args) > 0; args = args[1:] {
 			option := strings.Replace(args[0], "--", "-", 1)
 			switch {
@@ -70,30 +70,30 @@ func openssl(c *programCall) int {
 				continue
 			case slices.Contains(strings.Fields(command.valueOptions), option) && len(args) > 1:
 				args = args[1:]
-				call.given[option] = args[0]
+				call.optionValues[option] = args[0]
 			case slices.Contains(strings.Fields(command.valueOptions), option):
 				return c.Failf(1, "%s: Option %s needs a value\n%[1]s: Use -help for summary.", command.name, option)
 			case slices.Contains(strings.Fields(command.boolOptions), option):
-				call.given[option] = "yes"
+				call.optionValues[option] = "yes"
 			default:
 				return c.Refusef(1, "openssl %s: %s is not modelled by ksim; there are %s", command.name, option,
 					strings.TrimSpace(command.valueOptions+" "+command.boolOptions))
 			}
-			call.options = append(call.options, option)
+			call.optionsInOrder = append(call.optionsInOrder, option)
 			if option == "-addext" {
 				call.addext = append(call.addext, args[0])
 			}
 		}
 		return call.runWithOutput(command.run)
 	}
-	if len(c.Args) > 1 && !isOtherOpenSSLCommand(c.Args[1]) {
+	if len(c.Args) > 1 && !isUnmodeledOpenSSLCommand(c.Args[1]) {
 		return c.Failf(1, `Invalid command '%s'; type "help" for a list.`, c.Args[1])
 	}
 	return c.Refusef(1, "openssl: ksim has openssl %s", strings.Join(names, ", "))
 }
 
-// otherOpenSSLCommands are the commands of the real openssl that ksim lacks.
-const otherOpenSSLCommands = `-h --h -help --help asn1parse base64 ca ciphers cmp cms crl crl2pkcs7 dhparam dsa dsaparam ec ecparam enc
+// unmodeledOpenSSLCommands are the commands of the real openssl that ksim lacks.
+const unmodeledOpenSSLCommands = `-h --h -help --help asn1parse base64 ca ciphers cmp cms crl crl2pkcs7 dhparam dsa dsaparam ec ecparam enc
 	engine errstr fipsinstall gendsa help info kdf list mac nseq ocsp passwd pkcs12 pkcs7 pkcs8 pkeyparam pkeyutl prime rand rehash rsautl
 	s_server s_time sess_id smime speed spkac srp storeutl ts version`
 
@@ -101,16 +101,16 @@ const otherOpenSSLCommands = `-h --h -help --help asn1parse base64 ca ciphers cm
 var opensslAlgorithm = regexp.MustCompile(`(?i)^(rsa-|ssl3-)?(md[45]|md5-sha1|sha[23]?-?(1|224|256|384|512)([-/]2..)?|sm3)$|` +
 	`^(aes|aria|bf|blake2|blowfish|camellia|cast|chacha20|des|id-|rc[24]|ripemd|rmd160|seed|shake|sm4|whirlpool)`)
 
-// isOtherOpenSSLCommand reports whether name is a command of the real openssl that ksim lacks. This includes no-NAME, which tests whether
+// isUnmodeledOpenSSLCommand reports whether name is a command of the real openssl that ksim lacks. This includes no-NAME, which tests whether
 // the command NAME exists.
-func isOtherOpenSSLCommand(name string) bool {
-	return slices.Contains(strings.Fields(otherOpenSSLCommands), name) || opensslAlgorithm.MatchString(name) ||
+func isUnmodeledOpenSSLCommand(name string) bool {
+	return slices.Contains(strings.Fields(unmodeledOpenSSLCommands), name) || opensslAlgorithm.MatchString(name) ||
 		strings.HasPrefix(name, "no-")
 }
 
 // runWithOutput runs a command. With -out, all that the command prints goes to that file.
 func (c *opensslCall) runWithOutput(run func(*opensslCall) int) int {
-	switch c.given["-out"] {
+	switch c.optionValues["-out"] {
 	case "", "-", "/dev/stdout":
 		return run(c)
 	case "/dev/stderr":
@@ -125,18 +125,18 @@ func (c *opensslCall) runWithOutput(run func(*opensslCall) int) int {
 	if output.Len() == 0 && (status != 0 || c.Args[1] == "req") { // req opens the file only when it has something to write
 		return status
 	}
-	return max(status, c.finish(c.write(c.given["-out"], output.Bytes())))
+	return max(status, c.finish(c.write(c.optionValues["-out"], output.Bytes())))
 }
 
-// print prints the parts of a certificate or request that the options ask for, and then its encoding unless -noout is given.
-func (c *opensslCall) print(found hardware.Certificate, encoded []byte) {
-	c.show(found)
+// printFieldsAndEncoding prints the parts of a certificate or request that the options ask for, and then its encoding unless -noout is given.
+func (c *opensslCall) printFieldsAndEncoding(found hardware.Certificate, encoded []byte) {
+	c.printRequestedFields(found)
 	if !c.has("-noout") {
 		c.Printf("%s", encoded)
 	}
 }
 
-func (c *opensslCall) has(option string) bool { return c.given[option] != "" }
+func (c *opensslCall) has(option string) bool { return c.optionValues[option] != "" }
 
 // finish prints err, if any, and returns the exit status.
 func (c *opensslCall) finish(err error) int {
@@ -203,7 +203,7 @@ func (c *opensslCall) x509() int {
 	if c.has("-req") {
 		return c.finish(c.signRequest())
 	}
-	list, err := c.readCertificates(c.given["-in"], "certificate")
+	list, err := c.readCertificates(c.optionValues["-in"], "certificate")
 	if err != nil {
 		return c.finish(err)
 	}
@@ -211,11 +211,11 @@ func (c *opensslCall) x509() int {
 	if c.has("-signkey") || c.has("-key") || c.has("-CA") { // sign an existing certificate again
 		return c.finish(c.signAndWrite(found))
 	}
-	c.show(found)
+	c.printRequestedFields(found)
 	if c.has("-checkend") {
-		seconds, err := strconv.Atoi(c.given["-checkend"])
+		seconds, err := strconv.Atoi(c.optionValues["-checkend"])
 		if err != nil {
-			return c.Failf(1, "x509: Can't parse \"%s\" as a number", c.given["-checkend"])
+			return c.Failf(1, "x509: Can't parse \"%s\" as a number", c.optionValues["-checkend"])
 		}
 		remaining := found.NotAfter.Unix() - c.Env.Machine.Clock().Now().Unix() // in seconds, because a time.Duration ends at 292 years
 		if !found.NotAfter.IsZero() && remaining <= int64(seconds) {
@@ -253,14 +253,14 @@ func modulus(key hardware.KeyID) string {
 	return digits.String()
 }
 
-// show prints the parts of a certificate or request that the options ask for.
-func (c *opensslCall) show(found hardware.Certificate) {
+// printRequestedFields prints the parts of a certificate or request that the options ask for.
+func (c *opensslCall) printRequestedFields(found hardware.Certificate) {
 	const date = "Jan _2 15:04:05 2006 GMT"
 	begin, end := found.NotBefore.UTC().Format(date), found.NotAfter.UTC().Format(date)
 	if found.NotAfter.IsZero() {
 		end = "Dec 31 23:59:59 9999 GMT" // RFC 5280: no well-defined expiration date
 	}
-	for _, option := range c.options {
+	for _, option := range c.optionsInOrder {
 		switch option {
 		case "-dates":
 			c.Printf("notBefore=%s\nnotAfter=%s\n", begin, end)
@@ -282,25 +282,25 @@ func (c *opensslCall) show(found hardware.Certificate) {
 		case "-fingerprint":
 			sum := fmt.Sprintf("%x", sha256.Sum256(found.PEM()))
 			if c.has("-sha256") {
-				c.Printf("sha256 Fingerprint=%s\n", hardware.KeyID(sum).Colons())
+				c.Printf("sha256 Fingerprint=%s\n", hardware.KeyID(sum).ColonSeparatedHex())
 			} else {
-				c.Printf("SHA1 Fingerprint=%s\n", hardware.KeyID(sum[:40]).Colons())
+				c.Printf("SHA1 Fingerprint=%s\n", hardware.KeyID(sum[:40]).ColonSeparatedHex())
 			}
 		case "-checkhost", "-checkip":
 			kind, negation := "Hostname", ""
 			if option == "-checkip" {
 				kind = "IP"
 			}
-			name := c.given[option]
+			name := c.optionValues[option]
 			if option == "-checkhost" {
 				name = asDNSName(name)
 			}
 			if found.VerifyHostname(name) != nil {
 				negation = " NOT"
 			}
-			c.Printf("%s %s does%s match certificate\n", kind, c.given[option], negation)
+			c.Printf("%s %s does%s match certificate\n", kind, c.optionValues[option], negation)
 		case "-ext":
-			if text := formatExtensions(found, "", c.given[option]); text != "" {
+			if text := formatExtensions(found, "", c.optionValues[option]); text != "" {
 				c.Printf("%s", text)
 			} else {
 				c.Failf(0, "No extensions in certificate")
@@ -350,10 +350,10 @@ func formatExtensions(found hardware.Certificate, indent, only string) string {
 	add("extendedKeyUsage", "Extended Key Usage: ", usage...)
 	add("basicConstraints", "Basic Constraints: critical", "CA:"+strings.ToUpper(strconv.FormatBool(found.IsCA)))
 	if found.IsCA {
-		add("subjectKeyIdentifier", "Subject Key Identifier: ", found.Key.Colons())
+		add("subjectKeyIdentifier", "Subject Key Identifier: ", found.Key.ColonSeparatedHex())
 	}
 	if found.IssuerKey != found.Key {
-		add("authorityKeyIdentifier", "Authority Key Identifier: ", found.IssuerKey.Colons())
+		add("authorityKeyIdentifier", "Authority Key Identifier: ", found.IssuerKey.ColonSeparatedHex())
 	}
 	names, ips := found.DNSNamesAndIPs()
 	for i := range names {
@@ -371,10 +371,10 @@ func formatExtensions(found hardware.Certificate, indent, only string) string {
 
 func (c *opensslCall) verify() int {
 	options := hardware.VerifyOptions{Now: c.Env.Machine.Clock().Now(),
-		Host: cmp.Or(asDNSName(c.given["-verify_hostname"]), c.given["-verify_ip"])}
+		Host: cmp.Or(asDNSName(c.optionValues["-verify_hostname"]), c.optionValues["-verify_ip"])}
 	var intermediates hardware.Certificates
 	var err error
-	if file := c.given["-CAfile"]; file != "" {
+	if file := c.optionValues["-CAfile"]; file != "" {
 		if options.Roots, err = c.readCertificates(file, "certificate"); err != nil {
 			if isOpenSSLSystemFile(file) {
 				return c.finish(err)
@@ -382,7 +382,7 @@ func (c *opensslCall) verify() int {
 			return c.Failf(1, "Error loading file %s", file)
 		}
 	}
-	if file := c.given["-untrusted"]; file != "" {
+	if file := c.optionValues["-untrusted"]; file != "" {
 		if intermediates, err = c.readCertificates(file, "untrusted certificates"); err != nil {
 			return c.finish(err)
 		}
@@ -429,20 +429,20 @@ func (c *opensslCall) rsa() int {
 	var err error
 	if c.has("-pubin") {
 		var text []byte
-		if text, err = c.read(c.given["-in"], "public key"); err == nil {
+		if text, err = c.read(c.optionValues["-in"], "public key"); err == nil {
 			keys, _ := hardware.ParsePublicKeys(text)
 			if len(keys) == 0 || !bytes.Contains(text, []byte("PUBLIC KEY")) {
-				return c.Failf(1, "Could not read public key from %s", cmp.Or(c.given["-in"], "<stdin>"))
+				return c.Failf(1, "Could not read public key from %s", cmp.Or(c.optionValues["-in"], "<stdin>"))
 			}
 			key = keys[0]
 		}
 	} else {
-		key, err = c.readPrivateKey(c.given["-in"], "private key")
+		key, err = c.readPrivateKey(c.optionValues["-in"], "private key")
 	}
 	if err != nil {
 		return c.finish(err)
 	}
-	c.show(hardware.Certificate{Key: key})
+	c.printRequestedFields(hardware.Certificate{Key: key})
 	isRSA := c.Args[1] == "rsa"
 	if c.has("-check") && isRSA {
 		c.Printf("RSA key ok\n")
@@ -456,7 +456,7 @@ func (c *opensslCall) rsa() int {
 		c.Failf(0, "writing RSA key")
 	}
 	text := hardware.PrivateKeyPEM(key)
-	if strings.EqualFold(c.given["-outform"], "der") {
+	if strings.EqualFold(c.optionValues["-outform"], "der") {
 		text = []byte(key) // kubeadm's --discovery-token-ca-cert-hash is the SHA-256 of these bytes
 	} else if c.has("-pubin") || c.has("-pubout") {
 		text = hardware.PublicKeyPEM(key)

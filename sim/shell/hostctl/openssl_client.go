@@ -16,12 +16,12 @@ import (
 const connectTimeout = 30 * time.Second
 
 func (c *opensslCall) connect() int {
-	address := cmp.Or(c.given["-connect"], "localhost:4433")
+	address := cmp.Or(c.optionValues["-connect"], "localhost:4433")
 	if len(c.operands) > 0 {
 		address = c.operands[0]
 	}
 	options := hardware.VerifyOptions{Now: c.Env.Machine.Clock().Now()}
-	if file := c.given["-CAfile"]; file != "" {
+	if file := c.optionValues["-CAfile"]; file != "" {
 		var err error
 		if options.Roots, err = c.readCertificates(file, "certificate"); err != nil {
 			return c.finish(err)

@@ -26,18 +26,18 @@ func (c *opensslCall) genrsa() int {
 
 func (c *opensslCall) req() int {
 	if c.has("-new") || c.has("-newkey") || c.has("-x509") {
-		return c.finish(c.newRequest())
+		return c.finish(c.writeCSROrSelfSignedCert())
 	}
 	request, err := c.readRequest()
 	if err != nil {
 		return c.finish(err)
 	}
-	c.print(request, request.RequestPEM())
+	c.printFieldsAndEncoding(request, request.RequestPEM())
 	return 0
 }
 
 func (c *opensslCall) readRequest() (hardware.Certificate, error) {
-	text, err := c.read(c.given["-in"], "certificate request")
+	text, err := c.read(c.optionValues["-in"], "certificate request")
 	if err != nil {
 		return hardware.Certificate{}, err
 	}
@@ -48,9 +48,9 @@ func (c *opensslCall) readRequest() (hardware.Certificate, error) {
 	return request, nil
 }
 
-// newRequest writes a signing request, or with -x509 a self-signed certificate.
-func (c *opensslCall) newRequest() error {
-	config, err := c.readConfig(c.given["-config"])
+// writeCSROrSelfSignedCert writes a signing request, or with -x509 a self-signed certificate.
+func (c *opensslCall) writeCSROrSelfSignedCert() error {
+	config, err := c.readConfig(c.optionValues["-config"])
 	if err != nil {
 		return err
 	}
@@ -64,14 +64,14 @@ func (c *opensslCall) newRequest() error {
 		cert.IsCA = !c.has("-config") // without -config, openssl applies its default v3_ca section, which makes the certificate a CA
 	}
 	added := parseOpenSSLConfig(strings.Join(c.addext, "\n"))[""]
-	if err := config.addExtensions(&cert, slices.Concat(config[cmp.Or(c.given["-extensions"], section)], added)); err != nil {
+	if err := config.addExtensions(&cert, slices.Concat(config[cmp.Or(c.optionValues["-extensions"], section)], added)); err != nil {
 		return err
 	}
 	if c.has("-key") {
-		cert.Key, err = c.readPrivateKey(c.given["-key"], "private key")
+		cert.Key, err = c.readPrivateKey(c.optionValues["-key"], "private key")
 	} else {
 		cert.Key = c.Env.Machine.NewKey()
-		if file := cmp.Or(c.given["-keyout"], "privkey.pem"); file == c.given["-out"] {
+		if file := cmp.Or(c.optionValues["-keyout"], "privkey.pem"); file == c.optionValues["-out"] {
 			c.Printf("%s", hardware.PrivateKeyPEM(cert.Key))
 		} else {
 			err = c.write(file, hardware.PrivateKeyPEM(cert.Key))
@@ -83,14 +83,14 @@ func (c *opensslCall) newRequest() error {
 	case c.has("-x509"):
 		return c.writeSigned(cert, cert)
 	}
-	c.print(cert, cert.RequestPEM())
+	c.printFieldsAndEncoding(cert, cert.RequestPEM())
 	return nil
 }
 
 // subject returns the subject in -subj, such as /CN=alice/O=dev, or else the one in the configuration.
 func (c *opensslCall) subject(config opensslConfig) (string, error) {
 	fields := config[config.value("req", "distinguished_name")]
-	if text := c.given["-subj"]; text != "" {
+	if text := c.optionValues["-subj"]; text != "" {
 		if text[0] != '/' {
 			return "", errors.New("req: subject name is expected to be in the format /type0=value0/type1=value1/type2=... where " +
 				"characters may be escaped by \\. This name is not in that format: '" + text + "'")
@@ -120,7 +120,7 @@ func (c *opensslCall) signRequest() error {
 		return err
 	}
 	c.Failf(0, "Certificate request self-signature ok\nsubject=%s", distinguishedName(request.Subject))
-	if !strings.HasPrefix(c.given["-copy_extensions"], "copy") {
+	if !strings.HasPrefix(c.optionValues["-copy_extensions"], "copy") {
 		request.AltNames = nil
 	}
 	return c.signAndWrite(request)
@@ -128,11 +128,11 @@ func (c *opensslCall) signRequest() error {
 
 // signAndWrite adds the extensions in -extfile to a certificate, and signs it with -CA or with its own key.
 func (c *opensslCall) signAndWrite(cert hardware.Certificate) error {
-	config, err := c.readConfig(c.given["-extfile"])
+	config, err := c.readConfig(c.optionValues["-extfile"])
 	if err != nil {
 		return err
 	}
-	section := cmp.Or(c.given["-extensions"], config.value("", "extensions"))
+	section := cmp.Or(c.optionValues["-extensions"], config.value("", "extensions"))
 	if section == "default" {
 		section = ""
 	}
@@ -142,7 +142,7 @@ func (c *opensslCall) signAndWrite(cert hardware.Certificate) error {
 	if err := config.addExtensions(&cert, config[section]); err != nil {
 		return err
 	}
-	if file := cmp.Or(c.given["-signkey"], c.given["-key"]); file != "" {
+	if file := cmp.Or(c.optionValues["-signkey"], c.optionValues["-key"]); file != "" {
 		if cert.Key, err = c.readPrivateKey(file, "private key"); err != nil {
 			return err
 		}
@@ -151,11 +151,11 @@ func (c *opensslCall) signAndWrite(cert hardware.Certificate) error {
 	if !c.has("-CA") {
 		return errors.New("We need a private key to sign with, use -key or -CAkey or -CA with private key")
 	}
-	cas, err := c.readCertificates(c.given["-CA"], "CA certificate")
+	cas, err := c.readCertificates(c.optionValues["-CA"], "CA certificate")
 	if err != nil {
 		return err
 	}
-	key, err := c.readPrivateKey(cmp.Or(c.given["-CAkey"], c.given["-CA"]), "CA private key")
+	key, err := c.readPrivateKey(cmp.Or(c.optionValues["-CAkey"], c.optionValues["-CA"]), "CA private key")
 	if err != nil {
 		return err
 	}
@@ -166,14 +166,14 @@ func (c *opensslCall) signAndWrite(cert hardware.Certificate) error {
 }
 
 func (c *opensslCall) writeSigned(ca, cert hardware.Certificate) error {
-	days, err := strconv.Atoi(cmp.Or(c.given["-days"], "30"))
+	days, err := strconv.Atoi(cmp.Or(c.optionValues["-days"], "30"))
 	if err != nil {
-		return fmt.Errorf("%s: Can't parse \"%s\" as a number", c.Args[1], c.given["-days"])
+		return fmt.Errorf("%s: Can't parse \"%s\" as a number", c.Args[1], c.optionValues["-days"])
 	}
 	cert.NotBefore = c.Env.Machine.Clock().Now()
 	cert.NotAfter = cert.NotBefore.AddDate(0, 0, days).Truncate(time.Second)
 	cert = ca.Sign(cert)
-	if text := c.given["-set_serial"]; text != "" {
+	if text := c.optionValues["-set_serial"]; text != "" {
 		digits, base := text, 10
 		if hex, isHex := strings.CutPrefix(strings.ToLower(text), "0x"); isHex {
 			digits, base = hex, 16
@@ -187,7 +187,7 @@ func (c *opensslCall) writeSigned(ca, cert hardware.Certificate) error {
 			c.Env.Machine.ReportUnmodeled("openssl -set_serial has no effect with 0 or more than 64 bits", "the real one uses the number")
 		}
 	}
-	c.print(cert, cert.PEM())
+	c.printFieldsAndEncoding(cert, cert.PEM())
 	return nil
 }
 

@@ -58,13 +58,13 @@ func listProcesses(c *programCall) []listedProcess {
 
 // processQuery holds the options that pgrep and pkill share.
 type processQuery struct {
-	flags                                                   *pflag.FlagSet
-	full, exact, ignoreCase, newest, oldest, count, inverse bool
+	flags                                                                   *pflag.FlagSet
+	matchFullCommandLine, exact, ignoreCase, newest, oldest, count, inverse bool
 }
 
 func newProcessQuery() *processQuery {
 	q := &processQuery{flags: pflag.NewFlagSet("pgrep", pflag.ContinueOnError)}
-	q.flags.BoolVarP(&q.full, "full", "f", false, "")
+	q.flags.BoolVarP(&q.matchFullCommandLine, "full", "f", false, "")
 	q.flags.BoolVarP(&q.exact, "exact", "x", false, "")
 	q.flags.BoolVarP(&q.ignoreCase, "ignore-case", "i", false, "")
 	q.flags.BoolVarP(&q.newest, "newest", "n", false, "")
@@ -100,7 +100,7 @@ func (q *processQuery) run(c *programCall, args []string) ([]listedProcess, int)
 		return nil, c.Failf(program.ExitUsage, "%s: regex error: %v", c.Args[0], err)
 	}
 	found := slices.DeleteFunc(listProcesses(c), func(p listedProcess) bool {
-		if q.full {
+		if q.matchFullCommandLine {
 			return pattern.MatchString(program.JoinArgs(p.argv)) == q.inverse
 		}
 		return pattern.MatchString(p.comm()) == q.inverse
@@ -110,7 +110,7 @@ func (q *processQuery) run(c *programCall, args []string) ([]listedProcess, int)
 		found = found[len(found)-1:]
 	case len(found) > 0 && q.oldest:
 		found = found[:1]
-	case len(found) == 0 && !q.full && len(q.flags.Arg(0)) > maxCommLength && !strings.ContainsAny(q.flags.Arg(0), "|["):
+	case len(found) == 0 && !q.matchFullCommandLine && len(q.flags.Arg(0)) > maxCommLength && !strings.ContainsAny(q.flags.Arg(0), "|["):
 		c.Failf(1, "%s: pattern that searches for process name longer than 15 characters will result in zero matches\n"+
 			"Try `%[1]s -f' option to match against the complete command line.", c.Args[0])
 	}

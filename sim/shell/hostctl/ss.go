@@ -24,7 +24,7 @@ type socketFilter func(hardware.SocketInfo) bool
 // socketStates says which of the two modelled states ss shows.
 type socketStates struct {
 	listening, established bool
-	isSingle               bool // exactly one state was requested, so ss omits the State column
+	isSingleState          bool // exactly one state was requested, so ss omits the State column
 }
 
 func runSSCommand(c *programCall) int {
@@ -63,12 +63,12 @@ func runSSCommand(c *programCall) int {
 			rows = append(rows, socketRow(s, *processes, 2+descriptors[s.Process]))
 		}
 	}
-	printSockets(c, rows, *tcp == *udp, !states.isSingle)
+	printSockets(c, rows, *tcp == *udp, !states.isSingleState)
 	return 0
 }
 
 func socketRow(s hardware.SocketInfo, withProcess bool, descriptor int) []string {
-	row := []string{"tcp", "ESTAB", "0", strconv.Itoa(s.Unacknowledged), s.LocalIP, strconv.Itoa(s.LocalPort), s.PeerIP,
+	row := []string{"tcp", "ESTAB", "0", strconv.Itoa(s.UnackedMessageCount), s.LocalIP, strconv.Itoa(s.LocalPort), s.PeerIP,
 		strconv.Itoa(s.PeerPort), ""}
 	if s.Listening {
 		row = []string{"tcp", "LISTEN", "0", "4096", cmp.Or(s.LocalIP, "*"), strconv.Itoa(s.LocalPort), "0.0.0.0", "*", ""}
@@ -135,7 +135,7 @@ func (p *socketFilterParser) parseStates(states socketStates) (socketStates, err
 			states = socketStates{listening: !include, established: !include}
 		}
 		name := strings.ToLower(p.take())
-		states.isSingle = first && include && !slices.Contains([]string{"all", "big", "connected", "synchronized", "bucket"}, name)
+		states.isSingleState = first && include && !slices.Contains([]string{"all", "big", "connected", "synchronized", "bucket"}, name)
 		switch name {
 		case "all", "big":
 			states.listening, states.established = include, include
@@ -204,7 +204,7 @@ func (p *socketFilterParser) parseCondition() (socketFilter, error) {
 	return nil, errSocketFilter
 }
 
-func socketEnd(s hardware.SocketInfo, local bool) (ip string, port int) {
+func socketEndpoint(s hardware.SocketInfo, local bool) (ip string, port int) {
 	if local {
 		return s.LocalIP, s.LocalPort
 	}
@@ -231,7 +231,7 @@ func (p *socketFilterParser) parsePortCondition(local bool) (socketFilter, error
 		return nil, errSocketFilter
 	}
 	return func(s hardware.SocketInfo) bool {
-		_, port := socketEnd(s, local)
+		_, port := socketEndpoint(s, local)
 		return slices.Contains(accepted, cmp.Compare(port, wanted))
 	}, nil
 }
@@ -253,7 +253,7 @@ func (p *socketFilterParser) parseAddressCondition(local bool) (socketFilter, er
 		return nil, fmt.Errorf("an inet prefix is expected rather than %q", word)
 	}
 	return func(s hardware.SocketInfo) bool {
-		ip, port := socketEnd(s, local)
+		ip, port := socketEndpoint(s, local)
 		address, _ := netip.ParseAddr(ip) // ignore the error: an invalid address matches no network
 		return (anyHost || network.Contains(address)) && (!isPort || port == wanted)
 	}, nil

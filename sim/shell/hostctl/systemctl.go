@@ -70,10 +70,10 @@ type systemdCommand struct {
 	kernelOnly     bool     // journalctl -k
 	hasAllFlag     bool     // --all was given
 	isQuiet        bool     // --quiet was given
-	states         []string // the values of --state; --failed stands for --state=failed
-	// jobs has a function for each queued job, which waits for it and returns the exit status. Like the real systemctl, the command
+	stateFilter    []string // the values of --state; --failed stands for --state=failed
+	// jobWaiters has a function for each queued job, which waits for it and returns the exit status. Like the real systemctl, the command
 	// queues the jobs of all its units before it waits for any.
-	jobs []func() int
+	jobWaiters []func() int
 }
 
 func systemctl(c *programCall) int {
@@ -86,9 +86,9 @@ func systemctl(c *programCall) int {
 		case arg == "--no-block":
 			r.hasNoBlockFlag = true
 		case arg == "--failed":
-			r.states = append(r.states, "failed")
+			r.stateFilter = append(r.stateFilter, "failed")
 		case strings.HasPrefix(arg, "--state="):
-			r.states = append(r.states, strings.Split(strings.TrimPrefix(arg, "--state="), ",")...)
+			r.stateFilter = append(r.stateFilter, strings.Split(strings.TrimPrefix(arg, "--state="), ",")...)
 		case arg == "--all":
 			r.hasAllFlag = true
 		case arg == "-q" || arg == "--quiet":
@@ -128,7 +128,7 @@ func systemctl(c *programCall) int {
 	}
 	do := unitVerbs[verb]
 	switch {
-	case do == nil && slices.Contains(strings.Fields(otherSystemctlVerbs), verb):
+	case do == nil && slices.Contains(strings.Fields(unmodeledSystemctlVerbs), verb):
 		return c.Refusef(1, "systemctl %s is not modelled by ksim", verb)
 	case do == nil:
 		return c.Failf(1, "Unknown command verb '%s'.", verb)
@@ -146,7 +146,7 @@ func systemctl(c *programCall) int {
 	var first program.Advice
 	for _, r.unit = range r.expandUnitPatterns(units) {
 		if systemd.IsUnitName(r.unit) {
-			statuses = append(statuses, r.handleOtherUnitType(verb))
+			statuses = append(statuses, r.handleNonServiceUnit(verb))
 			continue
 		}
 		if verb == "status" && strings.Trim(r.unit, "0123456789") == "" {
@@ -162,7 +162,7 @@ func systemctl(c *programCall) int {
 			first = r.unknownUnitAdvice(verb)
 		}
 	}
-	for _, wait := range r.jobs {
+	for _, wait := range r.jobWaiters {
 		statuses = append(statuses, wait())
 	}
 	c.PrintAdvice(first)
@@ -172,19 +172,19 @@ func systemctl(c *programCall) int {
 	return slices.Max(statuses)
 }
 
-// otherSystemctlVerbs are the verbs of the real systemctl that ksim lacks, including the old names that it still accepts.
-const otherSystemctlVerbs = `add-requires add-wants bind cancel check clean condreload condrestart condstop default edit emergency exit
+// unmodeledSystemctlVerbs are the verbs of the real systemctl that ksim lacks, including the old names that it still accepts.
+const unmodeledSystemctlVerbs = `add-requires add-wants bind cancel check clean condreload condrestart condstop default edit emergency exit
 	force-reload freeze get-default help hibernate hybrid-sleep import-environment is-system-running isolate kexec kill link
 	list-automounts list-dependencies list-jobs list-machines list-paths list-sockets list-timers log-level log-target mount-image preset
 	preset-all reload-or-try-restart rescue revert service-log-level service-log-target service-watchdogs set-default set-environment
 	set-property show-environment soft-reboot suspend suspend-then-hibernate switch-root thaw try-reload-or-restart unset-environment whoami`
 
-// baseServices are services that every server has, but that ksim does not run. Optional ones, such as ufw, count as not installed.
-const baseServices = "dbus ssh sshd systemd-journald systemd-logind systemd-modules-load systemd-sysctl systemd-udevd"
+// unmodeledBaseServices are services that every server has, but that ksim does not run. Optional ones, such as ufw, count as not installed.
+const unmodeledBaseServices = "dbus ssh sshd systemd-journald systemd-logind systemd-modules-load systemd-sysctl systemd-udevd"
 
 // isUnmodeledService reports whether a real machine has the service, but this one does not.
 func (r *systemdCommand) isUnmodeledService(unit string) bool {
-	if !slices.Contains(strings.Fields(baseServices), unit) {
+	if !slices.Contains(strings.Fields(unmodeledBaseServices), unit) {
 		return false
 	}
 	_, err := r.systemd.Status(unit)
@@ -265,7 +265,7 @@ func (r *systemdCommand) start() int {
 // been queued.
 func (r *systemdCommand) addJob(wait func() int) {
 	if !r.hasNoBlockFlag {
-		r.jobs = append(r.jobs, wait)
+		r.jobWaiters = append(r.jobWaiters, wait)
 	}
 }
 
@@ -449,9 +449,9 @@ func systemdStateNames(status systemd.Status) (active, sub string) {
 	return "inactive", "dead"
 }
 
-// selectsState reports whether --state is absent or names one of the given states.
-func (r *systemdCommand) selectsState(states ...string) bool {
-	return len(r.states) == 0 || slices.ContainsFunc(states, func(state string) bool { return slices.Contains(r.states, state) })
+// matchesStateFilter reports whether --state is absent or names one of the given states.
+func (r *systemdCommand) matchesStateFilter(states ...string) bool {
+	return len(r.stateFilter) == 0 || slices.ContainsFunc(states, func(state string) bool { return slices.Contains(r.stateFilter, state) })
 }
 
 // printState prints the answer of is-active, is-enabled or is-failed, unless --quiet was given.
@@ -479,7 +479,7 @@ func (r *systemdCommand) listUnits(patterns []string) int {
 			continue
 		}
 		active, sub := systemdStateNames(status)
-		if r.selectsState(loadState(status), active, sub) && (active != "inactive" || r.hasAllFlag || len(r.states) > 0) {
+		if r.matchesStateFilter(loadState(status), active, sub) && (active != "inactive" || r.hasAllFlag || len(r.stateFilter) > 0) {
 			rows = append(rows, []string{name + ".service", loadState(status), active, sub, status.Description})
 		}
 	}
@@ -492,7 +492,7 @@ func (r *systemdCommand) listUnitFiles(patterns []string) int {
 	rows := [][]string{{"UNIT FILE", "STATE", "PRESET"}}
 	for _, file := range r.systemd.UnitFiles() {
 		name, isService := strings.CutSuffix(file, ".service")
-		if isService && matchesUnitPatterns(patterns, name) && r.selectsState(r.systemd.UnitFileState(name)) {
+		if isService && matchesUnitPatterns(patterns, name) && r.matchesStateFilter(r.systemd.UnitFileState(name)) {
 			rows = append(rows, []string{file, r.systemd.UnitFileState(name), "enabled"})
 		}
 	}

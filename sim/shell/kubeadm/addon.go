@@ -77,7 +77,7 @@ func (u *upgrade) upgradeAddons(names ...string) error {
 	install.ServiceSubnet = cmp.Or(cluster.Networking.ServiceSubnet, install.ServiceSubnet)
 	install.DNSDomain = cmp.Or(cluster.Networking.DNSDomain, install.DNSDomain)
 	if admin.ClusterOf(u.Env).Spec().LoadBalancerKind() != spec.BalancerPerNode {
-		install.Endpoint = u.installedNode(cluster, u.targetRelease).ControlPlaneURL()
+		install.Endpoint = u.nodeWithAdvertisedAddress(cluster, u.targetRelease).ControlPlaneURL()
 	}
 	for i, name := range names {
 		_, err := u.getObject(api.ConfigMaps, metav1.NamespaceSystem, name)

@@ -16,14 +16,14 @@ import (
 // certFile is a certificate's path in the certificate directory, without the extension, and its name in kubeadm's messages.
 type certFile struct{ file, label string }
 
-// authority is a CA, with the certificates that must be valid if it is an external CA, whose key is not on the machine.
-type authority struct {
-	label  string
-	signed []certFile
+// certAuthority is a CA, with the certificates that must be valid if it is an external CA, whose key is not on the machine.
+type certAuthority struct {
+	label       string
+	signedCerts []certFile
 }
 
 // authorityByFile maps the file of each CA to its description.
-var authorityByFile = map[string]authority{
+var authorityByFile = map[string]certAuthority{
 	"ca":             {"CA", []certFile{{"apiserver", "API server"}, {"apiserver-kubelet-client", "API server kubelet client"}}},
 	"front-proxy-ca": {"front-proxy CA", []certFile{{"front-proxy-client", "front-proxy client"}}},
 	"etcd/ca": {"etcd CA", []certFile{{"apiserver-etcd-client", "apiserver etcd client"}, {"etcd/server", "etcd server"},
@@ -56,7 +56,7 @@ func (r *invocation) checkCA(caFile string) error {
 	case !r.hasExternalCA(caFile):
 		return nil
 	}
-	for _, c := range ca.signed {
+	for _, c := range ca.signedCerts {
 		if _, err := pki.LoadKey(r.Env.Machine, r.certDir+c.file); err != nil {
 			return fmt.Errorf("failure loading key for %s: %w", c.file, err)
 		}

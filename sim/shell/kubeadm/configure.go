@@ -33,7 +33,7 @@ func (r *invocation) isAllowedWithConfig(flag string) bool {
 		case "token", "certificate-key", "control-plane", "force":
 			return false
 		case "cri-socket", "patches":
-			return r.version.Kubeadm.MixesSocketWithConfig
+			return r.version.Kubeadm.AllowsCRISocketWithConfig
 		}
 	}
 	return slices.Contains(flagsAllowedWithConfig, flag)

@@ -269,7 +269,7 @@ func (r *invocation) leaveEtcd() error {
 	if err != nil || len(members) == 1 && r.version.Kubeadm.ResetKeepsLastEtcdMember {
 		return err
 	}
-	own := phases.PeerURL(r.installedNode(nil, r.version).AdvertiseAddress())
+	own := phases.PeerURL(r.nodeWithAdvertisedAddress(nil, r.version).AdvertiseAddress())
 	for _, m := range members {
 		if raft.SameURLs(r.Env.Machine, m.PeerURLs, []string{own}) {
 			return client.RemoveMember(m.ID)
@@ -304,16 +304,16 @@ func (r *invocation) checkAPIServerPod(nodeName string) error {
 		behavior.MirrorPodTimeoutError)
 }
 
-// endpointAnnotation matches the API server's advertise address and port in its manifest.
-var endpointAnnotation = regexp.MustCompile(regexp.QuoteMeta(phases.APIServerEndpointAnnotation) + `: *["']?([0-9.]+):(\d+)`)
+// endpointAnnotationPattern matches the API server's advertise address and port in its manifest.
+var endpointAnnotationPattern = regexp.MustCompile(regexp.QuoteMeta(phases.APIServerEndpointAnnotation) + `: *["']?([0-9.]+):(\d+)`)
 
-// installedNode returns this machine as a phases.Node with the address that its API server advertises. kubeadm reads that
+// nodeWithAdvertisedAddress returns this machine as a phases.Node with the address that its API server advertises. kubeadm reads that
 // from an annotation of the mirror pod (getAPIEndpoint in util/config/cluster.go, v1.34); ksim reads it from the manifest.
-func (r *invocation) installedNode(cluster *config.ClusterConfiguration, release *api.Release) *phases.Node {
+func (r *invocation) nodeWithAdvertisedAddress(cluster *config.ClusterConfiguration, release *api.Release) *phases.Node {
 	n := r.nodeForPhases(cluster, release)
 	// ignore the error: a worker has no API server manifest.
 	text, _ := r.Env.Machine.Disk().ReadFile(manifestDir + apiServerComponentName + ".yaml")
-	if found := endpointAnnotation.FindSubmatch(text); found != nil {
+	if found := endpointAnnotationPattern.FindSubmatch(text); found != nil {
 		port, _ := strconv.ParseUint(string(found[2]), 10, 16) // ignore the error: an out-of-range port becomes 65535
 		n.Address, n.BindPort = string(found[1]), int32(port)
 	}

@@ -52,7 +52,7 @@ func (u *upgrade) dryRunStaticPods() error {
 		return err
 	}
 	u.Printf("[dryrun] Would upgrade your static Pod-hosted control plane to version %q\n", u.targetRelease.Version())
-	u.printDryRunFiles(u.installedNode(cluster, u.targetRelease).StaticPods())
+	u.printDryRunFiles(u.nodeWithAdvertisedAddress(cluster, u.targetRelease).StaticPods())
 	return nil
 }
 

@@ -25,7 +25,7 @@ func (u *upgrade) checkHealth() error {
 	var checks []checkResult
 	if u.version.Kubeadm.HealthCheckJob {
 		err := u.runHealthCheckJob(nodes)
-		if u.version.Kubeadm.HealthCheckJobCounts {
+		if u.version.Kubeadm.HealthCheckJobMustSucceed {
 			checks = append(checks, checkResult{name: "CreateJob", err: err})
 		}
 	}

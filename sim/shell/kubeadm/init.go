@@ -62,7 +62,7 @@ func (i *initRun) workflow() *workflow {
 		list = append(list, i.apiPhase("addon/"+name, func() error { return i.installAddon(name) }))
 	}
 	list = append(list, phase{"show-join-command", i.showJoinCommandPhase})
-	return &workflow{command: "init", phases: list, namesPhases: i.version.Kubeadm.InitPhases}
+	return &workflow{command: "init", phases: list, namesPhaseInErrors: i.version.Kubeadm.InitPhases}
 }
 
 // apiPhase returns a phase that needs a client, and creates one first if no earlier phase has.
@@ -102,8 +102,8 @@ func (r *invocation) runInit() error {
 	return r.runWorkflow(w)
 }
 
-// initPhase implements kubeadm init phase.
-func (r *invocation) initPhase() error {
+// runInitPhaseCommand implements kubeadm init phase.
+func (r *invocation) runInitPhaseCommand() error {
 	if !r.version.Kubeadm.InitPhases {
 		return fmt.Errorf("kubeadm %s has no init phases yet: it is  kubeadm alpha phase", r.version.MinorVersion())
 	}
@@ -190,7 +190,7 @@ func checkCertificateKey(key string) error {
 // resolveVersionLabel converts a label such as stable-1.35 to a version: kubeadm's own if the minor version matches, and otherwise the .0
 // release. It returns "" for a label without a minor version, such as stable or latest-1. Other text is returned unchanged.
 func (r *invocation) resolveVersionLabel(text string) string {
-	switch parts := versionLabel.FindStringSubmatch(text); {
+	switch parts := versionLabelPattern.FindStringSubmatch(text); {
 	case parts == nil:
 		return text
 	case parts[1] == "":
@@ -202,8 +202,8 @@ func (r *invocation) resolveVersionLabel(text string) string {
 	}
 }
 
-// versionLabel matches the labels that kubeadm looks up at dl.k8s.io. The capture group is the minor version.
-var versionLabel = regexp.MustCompile(`^(?:stable|latest)(?:-1(?:\.(\d+))?)?$`)
+// versionLabelPattern matches the labels that kubeadm looks up at dl.k8s.io. The capture group is the minor version.
+var versionLabelPattern = regexp.MustCompile(`^(?:stable|latest)(?:-1(?:\.(\d+))?)?$`)
 
 // chooseRelease selects the release given by --kubernetes-version, or else the newest that this kubeadm can install.
 func (i *initRun) chooseRelease() error {

@@ -73,7 +73,7 @@ func (r *invocation) getObjectWithRetries(res *api.Resource, namespace, name str
 // logStoringConfig prints the message that the configuration is being stored.
 func (r *invocation) logStoringConfig() {
 	tag, storing := "upload-config", "Storing"
-	if !r.version.Kubeadm.HyphenatedTags {
+	if !r.version.Kubeadm.HyphenatedLogTags {
 		tag = "uploadconfig"
 	}
 	if !r.version.Kubeadm.CapitalizedMessages {
@@ -241,7 +241,7 @@ func (r *invocation) downloadCerts(cluster *config.ClusterConfiguration, key str
 // bootstrapTokenPhase implements the bootstrap-token phase.
 func (i *initRun) bootstrapTokenPhase() error {
 	tag, first := "bootstrap-token", "Configured"
-	if !i.version.Kubeadm.HyphenatedTags {
+	if !i.version.Kubeadm.HyphenatedLogTags {
 		tag = "bootstraptoken"
 	}
 	if !i.version.Kubeadm.CapitalizedRBACMessages {

@@ -28,8 +28,8 @@ func (i *initRun) firstNode() *phases.Node {
 	return n
 }
 
-// headingPhase returns a parent phase, such as certs, that only prints the directory to which its subphases write.
-func (i *initRun) headingPhase(name, what, dir string) phase {
+// printOutputDirPhase returns a parent phase, such as certs, that only prints the directory to which its subphases write.
+func (i *initRun) printOutputDirPhase(name, what, dir string) phase {
 	return phase{name, func() error {
 		if i.version.Kubeadm.InitPhases {
 			i.Printf("[%s] Using %s folder %q\n", name, what, i.outputDir(dir))
@@ -40,7 +40,7 @@ func (i *initRun) headingPhase(name, what, dir string) phase {
 
 // certsPhases returns the certs phase and its subphases.
 func (i *initRun) certsPhases() []phase {
-	list := []phase{i.headingPhase("certs", "certificateDir", strings.TrimSuffix(pki.Dir, "/"))}
+	list := []phase{i.printOutputDirPhase("certs", "certificateDir", strings.TrimSuffix(pki.Dir, "/"))}
 	for _, c := range pki.Certificates(true) {
 		list = append(list, phase{"certs/" + c.Name, func() error { return i.firstNode().WriteCertificate(&c) }})
 	}
@@ -49,7 +49,7 @@ func (i *initRun) certsPhases() []phase {
 
 // kubeconfigPhases returns the kubeconfig phase and its subphases.
 func (i *initRun) kubeconfigPhases() []phase {
-	list := []phase{i.headingPhase("kubeconfig", "kubeconfig", "/etc/kubernetes")}
+	list := []phase{i.printOutputDirPhase("kubeconfig", "kubeconfig", "/etc/kubernetes")}
 	for _, name := range i.firstNode().KubeconfigNames() {
 		list = append(list, phase{"kubeconfig/" + name, func() error { return i.firstNode().WriteKubeconfigs(name) }})
 	}
@@ -58,7 +58,7 @@ func (i *initRun) kubeconfigPhases() []phase {
 
 // controlPlanePhases returns the control-plane phase and its subphases.
 func (i *initRun) controlPlanePhases() []phase {
-	list := []phase{i.headingPhase("control-plane", "manifest", phases.ManifestDir)}
+	list := []phase{i.printOutputDirPhase("control-plane", "manifest", phases.ManifestDir)}
 	for n, component := range controlPlaneComponents {
 		list = append(list, phase{"control-plane/" + strings.TrimPrefix(component, "kube-"), func() error {
 			i.printMessageForRelease("[controlplane] wrote Static Pod manifest for component %s to \"/etc/kubernetes/manifests/%[1]s.yaml\"",

@@ -34,8 +34,8 @@ Run 'kubectl get nodes' on the control-plane to see this node join the cluster.
 // joinRun is the state of one run of kubeadm join, or of one of its phases.
 type joinRun struct {
 	*invocation
-	node      *phases.Node // nil until the cluster has been discovered
-	authority hardware.Certificate
+	node   *phases.Node // nil until the cluster has been discovered
+	caCert hardware.Certificate
 }
 
 // discoveryToken returns the token with which kubeadm join verifies cluster-info.
@@ -94,7 +94,7 @@ func (r *invocation) discoverCluster() (server string, authority hardware.Certif
 	client.TLS = &hardware.TLSClient{RootCAs: hardware.Certificates{authority}}
 	r.client = admin.ClusterOf(r.Env).Client(r.process, client)
 	if !r.pollUntil(discoveryTimeout, discoveryRetryInterval, func() bool {
-		_, err = r.getObject(api.ConfigMaps, metav1.NamespacePublic, phases.ClusterInfo)
+		_, err = r.getObject(api.ConfigMaps, metav1.NamespacePublic, phases.ClusterInfoConfigMap)
 		return err == nil || api.IsNotFound(err)
 	}) {
 		return "", authority, fmt.Errorf("couldn't validate the identity of the API Server: "+
@@ -105,7 +105,7 @@ func (r *invocation) discoverCluster() (server string, authority hardware.Certif
 	}
 	// From here on, kubeadm uses the address in cluster-info. If each node has a local API proxy, ksim keeps the proxy's address, because
 	// real installers switch back to it afterward.
-	if found := serverLine.FindSubmatch(info); found != nil && string(found[1]) != server && !r.usesLocalProxies() {
+	if found := kubeconfigServerPattern.FindSubmatch(info); found != nil && string(found[1]) != server && !r.usesLocalProxies() {
 		server = string(found[1])
 		client.Server = server
 		r.client = admin.ClusterOf(r.Env).Client(r.process, client)
@@ -113,8 +113,8 @@ func (r *invocation) discoverCluster() (server string, authority hardware.Certif
 	return server, authority, nil
 }
 
-// serverLine matches the server's URL in a kubeconfig file.
-var serverLine = regexp.MustCompile(`(?m)^\s*server: *"?([^\s"]+)`)
+// kubeconfigServerPattern matches the server's URL in a kubeconfig file.
+var kubeconfigServerPattern = regexp.MustCompile(`(?m)^\s*server: *"?([^\s"]+)`)
 
 // usesLocalProxies reports whether nodes reach the API through a proxy of their own.
 func (r *invocation) usesLocalProxies() bool {
@@ -222,11 +222,11 @@ func (j *joinRun) workflow() *workflow {
 		return j.joinEtcd()
 	}))
 	if j.version.Kubeadm.JoinUpdateStatusPhase {
-		list = append(list, phase{"control-plane-join/update-status", skipPhase})
+		list = append(list, phase{"control-plane-join/update-status", noopPhase})
 	}
 	list = append(list, controlPlane("control-plane-join/mark-control-plane", j.markControlPlanePhase),
 		controlPlane("wait-control-plane", j.waitControlPlanePhase))
-	return &workflow{command: "join", phases: list, namesPhases: j.version.Kubeadm.JoinPhases}
+	return &workflow{command: "join", phases: list, namesPhaseInErrors: j.version.Kubeadm.JoinPhases}
 }
 
 // discover finds the cluster and reads its configuration, unless an earlier phase has done so.
@@ -236,11 +236,11 @@ func (j *joinRun) discover() (err error) {
 	}
 	n := j.localNode()
 	if j.readsAdminConf() {
-		if j.authority, err = n.CACertificate(); err == nil {
+		if j.caCert, err = n.CACertificate(); err == nil {
 			err = j.connect(adminConf)
 		}
 	} else {
-		n.APIServerURL, j.authority, err = j.discoverCluster()
+		n.APIServerURL, j.caCert, err = j.discoverCluster()
 	}
 	if err != nil {
 		return err
@@ -314,11 +314,11 @@ func (j *joinRun) startKubelet() error {
 	if err := j.waitForCertificateSigner(); err != nil {
 		return err
 	}
-	if err := cmp.Or(j.node.WriteKubeletFiles(), j.node.WriteKubeletCredentials(j.authority)); err != nil {
+	if err := cmp.Or(j.node.WriteKubeletFiles(), j.node.WriteKubeletCredentials(j.caCert)); err != nil {
 		return err
 	}
 	j.recordKubeletConfigured()
-	if err := j.restartKubeProxy(j.node.APIServerURL, j.authority); err != nil {
+	if err := j.restartKubeProxy(j.node.APIServerURL, j.caCert); err != nil {
 		return err
 	}
 	j.Printf("[kubelet-start] Writing kubelet configuration to file %q\n[kubelet-start] Starting the "+

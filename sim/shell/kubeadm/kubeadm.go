@@ -102,7 +102,7 @@ func (r *invocation) main() int {
 	verbs := map[string]func() error{"version": r.printVersion, "token create": r.createToken, "token list": r.listTokens,
 		"upgrade plan": r.upgradePlan, "upgrade apply": r.upgradeApply, "upgrade node": r.upgradeNode,
 		"init": r.runInit, "join": r.join, "reset": r.reset, "token delete": r.deleteTokens, "token generate": r.generateToken,
-		"init phase": r.initPhase, "alpha phase": r.alphaPhase, "config images": r.runConfigImages,
+		"init phase": r.runInitPhaseCommand, "alpha phase": r.alphaPhase, "config images": r.runConfigImages,
 		"kubeconfig user": r.printUserKubeconfig, "alpha kubeconfig": r.printAlphaUserKubeconfig,
 		"certs": r.runCertsCommand, "alpha certs": r.runAlphaCertsCommand,
 		"config print": r.printDefaultConfig, "config validate": r.validateConfig, "config migrate": r.migrateConfig}
@@ -198,7 +198,7 @@ func (r *invocation) reportError(err error) int {
 	if errors.As(err, &known) {
 		status = known.status
 	}
-	if r.version.Kubeadm.UniformErrors {
+	if r.version.Kubeadm.UniformErrorFormat {
 		status, prefix = exitCodeError, "error: "
 	}
 	if r.version.Kubeadm.StackTraceHint {

@@ -20,7 +20,7 @@ import (
 
 const (
 	kubeletKubeconfigFile = phases.KubeletConf
-	kubeletConfigFile     = phases.KubeletConfig
+	kubeletConfigFile     = phases.KubeletConfigPath
 )
 
 // upgradeNode implements kubeadm upgrade node, for workers and additional control plane nodes. Up to v1.14 there were
@@ -123,7 +123,7 @@ func (u *upgrade) nodeWorkflow(control bool) *workflow {
 		}
 		list = append(list, phase{"post-upgrade", u.postUpgrade})
 	}
-	return &workflow{command: "upgrade node", phases: list, namesPhases: u.version.Kubeadm.UpgradeNodeCommand}
+	return &workflow{command: "upgrade node", phases: list, namesPhaseInErrors: u.version.Kubeadm.UpgradeNodeCommand}
 }
 
 // upgradeControlPlane upgrades the static pods of an additional control plane node (cmd/upgrade/node.go, up to v1.15).
@@ -292,10 +292,10 @@ func (u *upgrade) postUpgrade() error {
 // removeKubeletFlags rewrites kubeadm-flags.env if it has unwanted flags of the form --NAME=VALUE.
 func (u *upgrade) removeKubeletFlags(isUnwanted func(name, value string) bool) error {
 	const prefix = "KUBELET_KUBEADM_ARGS="
-	text, err := u.Env.Machine.Disk().ReadFile(phases.KubeletFlags)
+	text, err := u.Env.Machine.Disk().ReadFile(phases.KubeletFlagsPath)
 	quoted, found := strings.CutPrefix(strings.TrimSpace(string(text)), prefix)
 	if err != nil || !found {
-		u.process.ReportUnmodeled("kubeadm upgrade continues even though it cannot read "+phases.KubeletFlags, "the real one may stop")
+		u.process.ReportUnmodeled("kubeadm upgrade continues even though it cannot read "+phases.KubeletFlagsPath, "the real one may stop")
 		return nil
 	}
 	all := strings.Fields(strings.Trim(quoted, `"`))
@@ -306,8 +306,8 @@ func (u *upgrade) removeKubeletFlags(isUnwanted func(name, value string) bool) e
 	if len(kept) == len(all) {
 		return nil
 	}
-	u.Printf("[kubelet-start] Writing kubelet environment file with flags to file %q\n", phases.KubeletFlags)
-	return u.writeFile(phases.KubeletFlags, prefix+`"`+strings.Join(kept, " ")+"\"\n")
+	u.Printf("[kubelet-start] Writing kubelet environment file with flags to file %q\n", phases.KubeletFlagsPath)
+	return u.writeFile(phases.KubeletFlagsPath, prefix+`"`+strings.Join(kept, " ")+"\"\n")
 }
 
 // Models how kubeadm upgrade apply of v1.20 to v1.25 changes control plane Nodes (cmd/upgrade/apply.go,
@@ -325,14 +325,14 @@ func (u *upgrade) migrateRoleLabels() error {
 	switch u.version.Kubeadm.RoleMigration {
 	case api.NoRoleMigration:
 		return nil
-	case api.AddControlPlaneLabel:
+	case api.MigrationAddsLabel:
 		u.Printf("[upgrade/postupgrade] Applying label %s='' to Nodes with label %s='' (deprecated)\n", plane, master)
 		change = func(n *corev1.Node) { n.Labels[plane] = "" }
 		if u.version.Kubeadm.AddsLoadBalancerLabel {
 			u.Printf("[upgrade/postupgrade] Applying label %s='' to control plane Nodes\n", corev1.LabelNodeExcludeBalancers)
 			change = func(n *corev1.Node) { n.Labels[plane], n.Labels[corev1.LabelNodeExcludeBalancers] = "", "" }
 		}
-	case api.AddControlPlaneTaint:
+	case api.MigrationAddsTaint:
 		u.Printf("[upgrade/postupgrade] Removing the deprecated label %s='' from all control plane Nodes. After this step "+
 			"only the label %s='' will be present on control plane Nodes.\n", master, plane)
 		if err := u.patchNodes(master, func(n *corev1.Node) { delete(n.Labels, master) }); err != nil {

@@ -35,7 +35,7 @@ func (r *invocation) upgradePlan() error {
 	if err := r.connect(adminConf); err != nil {
 		return err
 	}
-	if err := r.checkClusterSupported(r.version.Kubeadm.UpgradeConfigTag); err != nil {
+	if err := r.checkClusterSupported(r.version.Kubeadm.UpgradeConfigLogTag); err != nil {
 		return err
 	}
 	if r.version.Kubeadm.UpgradePhases {

@@ -167,7 +167,7 @@ func (r *invocation) reportChecks(checks []checkResult) error {
 	}
 	message := fmt.Sprintf("[preflight] Some fatal errors occurred:\n%s[preflight] If you know what you are doing, you can "+
 		"make a check non-fatal with `--ignore-preflight-errors=...`", fatal.String())
-	if r.version.Kubeadm.UniformErrors {
+	if r.version.Kubeadm.UniformErrorFormat {
 		r.Failf(0, "%s", message)
 		return &statusError{exitCodeError, errPreflight}
 	}

@@ -26,13 +26,13 @@ For information on how to perform this cleanup manually, please see:
 // Like the real one, it ignores extra arguments.
 func (r *invocation) reset() error {
 	var cluster *config.ClusterConfiguration
-	w := &workflow{command: "reset", namesPhases: r.version.Kubeadm.ResetPhases, phases: []phase{
+	w := &workflow{command: "reset", namesPhaseInErrors: r.version.Kubeadm.ResetPhases, phases: []phase{
 		{"preflight", r.confirmReset},
 		{"remove-etcd-member", func() error { r.resetEtcd(cluster); return nil }},
 		{"cleanup-node", r.cleanUpNode},
 	}}
 	if r.version.Kubeadm.ResetUpdateStatusPhase {
-		w.phases = append(w.phases, phase{"update-cluster-status", skipPhase})
+		w.phases = append(w.phases, phase{"update-cluster-status", noopPhase})
 	}
 	single, err := r.takePhaseOperands(w)
 	if err != nil {
@@ -89,7 +89,7 @@ func (r *invocation) cleanUpNode() error {
 		r.Failf(0, "[reset] Failed to remove containers: %v", err)
 	}
 	r.Printf("[reset] Deleting contents of directories: %v\n", dirs)
-	r.Env.Machine.KeepingVolumes(func() {
+	r.Env.Machine.EraseExceptVolumes(func() {
 		for _, dir := range dirs {
 			disk.Remove(dir)
 			disk.MakeDir(dir)

@@ -52,7 +52,7 @@ func (u *upgrade) upgradeStaticPods() error {
 	if s.oldManifestHashes, err = s.waitForMirrorPodHashes(controlPlaneComponents...); err != nil {
 		return err
 	}
-	pods := u.installedNode(cluster, u.targetRelease).StaticPods()
+	pods := u.nodeWithAdvertisedAddress(cluster, u.targetRelease).StaticPods()
 	s.hasStackedEtcd = len(pods) > 0 && pods[0].Component == etcdComponentName
 	var members *etcd.Client
 	if s.hasStackedEtcd {
@@ -103,9 +103,9 @@ func (u *upgrade) upgradeStaticPods() error {
 type manifestUpgrader struct {
 	*upgrade
 	// directories for the new manifests, the old manifests and the etcd data backup
-	newManifestDir, backupDir, etcdBackup string
-	etcdDataDir                           string
-	oldManifestHashes                     map[string]string // the hash of each component's manifest before the upgrade
+	newManifestDir, backupDir, etcdBackupDir string
+	etcdDataDir                              string
+	oldManifestHashes                        map[string]string // the hash of each component's manifest before the upgrade
 	// the components whose old manifest has been moved to the backup directory
 	backedUpComponents       []string
 	apiServerManifestChanges bool // the upgrade changes the API server's manifest
@@ -118,8 +118,8 @@ func (u *upgrade) newManifestUpgrader() *manifestUpgrader {
 	const dir = "/etc/kubernetes/tmp/kubeadm-"
 	stamp := u.Env.Machine.Clock().Now().UTC().Format("2006-01-02-15-04-05")
 	s := &manifestUpgrader{upgrade: u, newManifestDir: dir + "upgraded-manifests" + strings.ReplaceAll(stamp, "-", "")[4:],
-		backupDir: dir + "backup-manifests-" + stamp, etcdBackup: dir + "backup-etcd-" + stamp}
-	for _, folder := range []string{s.newManifestDir, s.backupDir, s.etcdBackup} {
+		backupDir: dir + "backup-manifests-" + stamp, etcdBackupDir: dir + "backup-etcd-" + stamp}
+	for _, folder := range []string{s.newManifestDir, s.backupDir, s.etcdBackupDir} {
 		u.Env.Machine.Disk().MakeDir(folder)
 	}
 	return s
@@ -284,7 +284,7 @@ func (s *manifestUpgrader) backUpEtcdData() error {
 			"cp: cannot stat '"+s.etcdDataDir+"': No such file or directory\n")
 	}
 	// kubeadm runs cp -r into an existing directory, hence the subdirectory
-	if err := disk.CopyDir(disk, s.etcdDataDir, s.etcdBackup+"/etcd"); err != nil {
+	if err := disk.CopyDir(disk, s.etcdDataDir, s.etcdBackupDir+"/etcd"); err != nil {
 		return fmt.Errorf("failed to back up etcd data: %w", err)
 	}
 	return nil
@@ -318,15 +318,15 @@ func (s *manifestUpgrader) waitForPreviousEtcd(members *etcd.Client) error {
 // the copy ends up in a subdirectory and has no effect on etcd.
 func (s *manifestUpgrader) restoreEtcdData() {
 	s.Printf("[upgrade/etcd] Rolling back etcd data\n")
-	_, name := path.Split(s.etcdBackup)
-	if disk := s.Env.Machine.Disk(); disk.CopyDir(disk, s.etcdBackup, s.etcdDataDir+"/"+name) == nil {
+	_, name := path.Split(s.etcdBackupDir)
+	if disk := s.Env.Machine.Disk(); disk.CopyDir(disk, s.etcdBackupDir, s.etcdDataDir+"/"+name) == nil {
 		s.Printf("[upgrade/etcd] Etcd data rollback successful\n")
 	}
 }
 
 func (s *manifestUpgrader) etcdRollbackError(err error) error {
 	return fmt.Errorf("fatal error rolling back local etcd cluster manifest, the backup of etcd database is stored "+
-		"here:(%s): %w", s.etcdBackup, err)
+		"here:(%s): %w", s.etcdBackupDir, err)
 }
 
 // renewCertificates renews the certificates of a component as part of its upgrade.
@@ -418,7 +418,7 @@ var errWaitTimeout = errors.New("timed out waiting for the condition")
 
 // timeoutError returns the error of a wait for a static pod that has timed out.
 func (s *manifestUpgrader) timeoutError() error {
-	if s.version.Kubeadm.WaitsWithContext {
+	if s.version.Kubeadm.TimeoutSaysContextDeadline {
 		return errors.New("context deadline exceeded")
 	}
 	return errWaitTimeout

@@ -181,7 +181,7 @@ func (r *invocation) deleteTokens() error {
 	for _, token := range r.operands {
 		id, _, _ := strings.Cut(token, ".")
 		if _, err := r.client.Do(r.proc, &api.Request{Verb: api.Delete, Resource: api.Secrets, Namespace: metav1.NamespaceSystem,
-			Name: phases.TokenPrefix + id, Timeout: requestTimeout}); err != nil {
+			Name: phases.TokenSecretNamePrefix + id, Timeout: requestTimeout}); err != nil {
 			return fmt.Errorf("failed to delete bootstrap token %q: %w", id, err)
 		}
 		r.Printf("bootstrap token %q deleted\n", id)
@@ -247,7 +247,7 @@ func (r *invocation) fetchSignedClusterInfo() (kubeconfig []byte, err error) {
 	var info map[string]string
 	r.pollUntil(discoveryTimeout, discoveryRetryInterval, func() bool {
 		var object api.Object
-		if object, err = r.getObject(api.ConfigMaps, metav1.NamespacePublic, phases.ClusterInfo); err != nil {
+		if object, err = r.getObject(api.ConfigMaps, metav1.NamespacePublic, phases.ClusterInfoConfigMap); err != nil {
 			return false
 		}
 		if info = object.(*corev1.ConfigMap).Data; info[signatureKey] == "" {
@@ -269,7 +269,7 @@ func (r *invocation) fetchSignedClusterInfo() (kubeconfig []byte, err error) {
 func (r *invocation) authenticateWithToken() error {
 	id, _, _ := strings.Cut(r.discoveryToken(), ".")
 	errUnauthorized := errors.New("Unauthorized")
-	object, err := r.getObjectWithRetries(api.Secrets, metav1.NamespaceSystem, phases.TokenPrefix+id)
+	object, err := r.getObjectWithRetries(api.Secrets, metav1.NamespaceSystem, phases.TokenSecretNamePrefix+id)
 	if api.IsNotFound(err) {
 		return errUnauthorized
 	}

@@ -100,14 +100,14 @@ func (u *upgrade) applyWorkflow() *workflow {
 		}
 	}
 	return &workflow{command: "upgrade apply", phases: append(list, phase{"post-upgrade", u.postUpgrade}),
-		namesPhases: u.version.Kubeadm.UpgradePhases}
+		namesPhaseInErrors: u.version.Kubeadm.UpgradePhases}
 }
 
 // chooseTarget determines the target release and reads the cluster's configuration. When a single phase is run, the version argument is
 // optional and defaults to the cluster's version.
 func (u *upgrade) chooseTarget() (err error) {
 	switch {
-	case len(u.operands) == 1 && versionLabel.MatchString(u.operands[0]):
+	case len(u.operands) == 1 && versionLabelPattern.MatchString(u.operands[0]):
 		return sim.Refusalf("an upgrade to the label %s is not modelled by ksim; name a version, as %s", u.operands[0], u.version.Version())
 	case len(u.operands) == 1:
 		if u.targetRelease, err = parseFullVersion(u.operands[0]); err != nil {
@@ -143,12 +143,12 @@ func (u *upgrade) applyControlPlane() error {
 	return u.migrateRoleLabels()
 }
 
-// unreleasedVersion matches the pre-releases of Kubernetes, and the names of builds at dl.k8s.io.
-var unreleasedVersion = regexp.MustCompile(`^(v?1\.\d+\.\d+-(alpha|beta|rc)\..+|(ci|release)/.+)$`)
+// unreleasedVersionPattern matches the pre-releases of Kubernetes, and the names of builds at dl.k8s.io.
+var unreleasedVersionPattern = regexp.MustCompile(`^(v?1\.\d+\.\d+-(alpha|beta|rc)\..+|(ci|release)/.+)$`)
 
 // parseFullVersion parses a version such as v1.36.0 or 1.36.0. It rejects releases that ksim does not know.
 func parseFullVersion(text string) (*api.Release, error) {
-	if _, err := api.ParseRelease(text); err != nil && unreleasedVersion.MatchString(text) {
+	if _, err := api.ParseRelease(text); err != nil && unreleasedVersionPattern.MatchString(text) {
 		return nil, sim.Refusalf("the version %s is not modelled by ksim: %w", text, err)
 	}
 	if strings.Count(text, ".") != 2 {
@@ -162,7 +162,7 @@ func (u *upgrade) readClusterConfig() error {
 	old := !u.version.Kubeadm.UpgradePhases
 	tag := "upgrade"
 	if old {
-		tag = u.version.Kubeadm.UpgradeConfigTag
+		tag = u.version.Kubeadm.UpgradeConfigLogTag
 		u.Printf("[preflight] Running pre-flight checks.\n")
 		u.Printf("[upgrade] Making sure the cluster is healthy:\n")
 	}
@@ -331,7 +331,7 @@ func (r *invocation) runConfigImages() error {
 	return nil
 }
 
-var gitVersion = regexp.MustCompile(`"gitVersion": *"([^"]+)"`)
+var gitVersionPattern = regexp.MustCompile(`"gitVersion": *"([^"]+)"`)
 
 // clusterVersion returns the version of the API server that responds to the request.
 func (r *invocation) clusterVersion() (*api.Release, error) {
@@ -344,7 +344,7 @@ func (r *invocation) clusterVersion() (*api.Release, error) {
 	if err != nil {
 		return nil, err
 	}
-	found := gitVersion.FindStringSubmatch(resp.Body)
+	found := gitVersionPattern.FindStringSubmatch(resp.Body)
 	if found == nil {
 		return nil, errors.New("the server does not tell its version")
 	}
@@ -454,7 +454,7 @@ func (u *upgrade) upgradedNode() (*phases.Node, error) {
 		return nil, err
 	}
 	cluster.KubernetesVersion = u.targetRelease.Version()
-	return u.installedNode(cluster, u.targetRelease), nil
+	return u.nodeWithAdvertisedAddress(cluster, u.targetRelease), nil
 }
 
 // uploadKubeadmConfig implements the upload-config/kubeadm phase of an upgrade.

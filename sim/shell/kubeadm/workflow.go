@@ -21,9 +21,9 @@ type phase struct {
 
 // workflow is the list of a command's phases, in order.
 type workflow struct {
-	command     string // such as "upgrade node"
-	phases      []phase
-	namesPhases bool // whether errors include the name of the phase that failed
+	command            string // such as "upgrade node"
+	phases             []phase
+	namesPhaseInErrors bool // whether errors include the name of the phase that failed
 }
 
 // isSelectedBy reports whether name is the name of the phase or of its parent.
@@ -90,7 +90,7 @@ func (r *invocation) runWorkflow(w *workflow) error {
 	for _, p := range selected {
 		switch err := p.run(); {
 		case err == nil:
-		case !w.namesPhases:
+		case !w.namesPhaseInErrors:
 			return err
 		default:
 			return wrapPhaseError(p.name, err)
@@ -108,5 +108,5 @@ func wrapPhaseError(name string, err error) error {
 	return fmt.Errorf("error execution phase %s: %w", name, err)
 }
 
-// skipPhase stands for a phase that has nothing to do in a simulated cluster.
-func skipPhase() error { return nil }
+// noopPhase stands for a phase that has nothing to do in a simulated cluster.
+func noopPhase() error { return nil }

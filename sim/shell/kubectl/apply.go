@@ -28,9 +28,9 @@ const lastAppliedAnnotation = corev1.LastAppliedConfigAnnotation
 // applier is the state of one kubectl apply.
 type applier struct {
 	*kubectl
-	dryRunMode dryRun
-	applied    []api.Object
-	deleter    *deleter // deletes objects for --force and --prune; nil in kubectl diff
+	dryRunMode     dryRun
+	appliedObjects []api.Object
+	deleter        *deleter // deletes objects for --force and --prune; nil in kubectl diff
 }
 
 func runApply(k *kubectl, args []string) error {
@@ -65,7 +65,7 @@ func runApply(k *kubectl, args []string) error {
 		if err != nil {
 			return err
 		}
-		if err := printer.PrintObj(k.singleObjectOrList(a.applied, len(a.applied) == 1), k.Stdout); err != nil {
+		if err := printer.PrintObj(k.singleObjectOrList(a.appliedObjects, len(a.appliedObjects) == 1), k.Stdout); err != nil {
 			return err
 		}
 	}
@@ -107,7 +107,7 @@ func (a *applier) printsObjects() bool {
 }
 
 func (a *applier) recordApplied(obj api.Object, what string) error {
-	a.applied = append(a.applied, obj)
+	a.appliedObjects = append(a.appliedObjects, obj)
 	if a.printsObjects() {
 		return nil
 	}

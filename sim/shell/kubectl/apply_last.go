@@ -75,7 +75,7 @@ func runSetLastApplied(k *kubectl, _ []string) error {
 	var changes []change
 	for i := range list {
 		d := &list[i]
-		k.defaultNamespace(d)
+		k.setDefaultNamespace(d)
 		config, err := marshalUnescaped(d.raw)
 		if err != nil {
 			return err
@@ -154,7 +154,7 @@ func (k *kubectl) saveLastApplied(text string) error {
 	}
 	for i := range documents {
 		d := &documents[i]
-		k.defaultNamespace(d)
+		k.setDefaultNamespace(d)
 		config, err := marshalUnescaped(d.raw)
 		if err != nil {
 			return err

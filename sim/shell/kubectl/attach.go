@@ -42,11 +42,11 @@ func (k *kubectl) attach(pod *corev1.Pod, container, afterExit string) error {
 	if err != nil {
 		return err
 	}
-	return k.attachToStarted(pod, container, afterExit)
+	return k.attachToStartedContainer(pod, container, afterExit)
 }
 
-// attachToStarted is like attach for a container that has started.
-func (k *kubectl) attachToStarted(pod *corev1.Pod, container, afterExit string) error {
+// attachToStartedContainer is like attach for a container that has started.
+func (k *kubectl) attachToStartedContainer(pod *corev1.Pod, container, afterExit string) error {
 	if k.opensInteractiveSession() && runsInteractiveShell(pod, container) && k.enterContainer(pod, container, afterExit) {
 		if !k.boolFlag("quiet") {
 			k.Failf(0, "If you don't see a command prompt, try pressing enter.")

@@ -19,7 +19,7 @@ import (
 // configCommands returns the subcommands of config, which operate on the kubeconfig without contacting a server.
 func configCommands() map[string]func(*kubectl, *kubeconfig, []string) error {
 	return map[string]func(*kubectl, *kubeconfig, []string) error{
-		"view": viewConfig, "get-contexts": listContexts, "current-context": currentContext,
+		"view": viewConfig, "get-contexts": listContexts, "current-context": printCurrentContext,
 		"get-clusters": func(k *kubectl, c *kubeconfig, _ []string) error {
 			k.Printf("NAME\n")
 			for _, cluster := range c.Clusters {
@@ -41,7 +41,7 @@ func configCommands() map[string]func(*kubectl, *kubeconfig, []string) error {
 	}
 }
 
-func currentContext(k *kubectl, c *kubeconfig, _ []string) error {
+func printCurrentContext(k *kubectl, c *kubeconfig, _ []string) error {
 	if c.CurrentContext == "" {
 		return errors.New("current-context is not set")
 	}
@@ -178,8 +178,8 @@ func listContexts(k *kubectl, c *kubeconfig, names []string) error {
 	return nil
 }
 
-// unexpectedArgs prints the help of a config subcommand and returns the error for invalid arguments.
-func (k *kubectl) unexpectedArgs(args []string) error {
+// rejectUnexpectedArgs prints the help of a config subcommand and returns the error for invalid arguments.
+func (k *kubectl) rejectUnexpectedArgs(args []string) error {
 	k.printHelp()
 	return fmt.Errorf("Unexpected args: [%s]", strings.Join(args, " "))
 }

@@ -15,7 +15,7 @@ import (
 func useContext(k *kubectl, c *kubeconfig, args []string) error {
 	switch {
 	case len(args) != 1:
-		return k.unexpectedArgs(args)
+		return k.rejectUnexpectedArgs(args)
 	case args[0] == "":
 		return errors.New("empty context names are not allowed")
 	case c.context(args[0]) == nil:
@@ -28,7 +28,7 @@ func useContext(k *kubectl, c *kubeconfig, args []string) error {
 
 func renameContext(k *kubectl, c *kubeconfig, args []string) error {
 	if len(args) != 2 {
-		return k.unexpectedArgs(args)
+		return k.rejectUnexpectedArgs(args)
 	}
 	context := c.context(args[0])
 	switch {
@@ -51,7 +51,7 @@ func setContext(k *kubectl, c *kubeconfig, args []string) error {
 	name := c.CurrentContext
 	switch {
 	case len(args) > 1:
-		return k.unexpectedArgs(args)
+		return k.rejectUnexpectedArgs(args)
 	case !k.boolFlag("current") && (len(args) == 0 || args[0] == ""):
 		return errors.New("you must specify a non-empty context name or --current")
 	case k.boolFlag("current") && len(args) > 0:
@@ -110,7 +110,7 @@ func (c *kubeconfig) ensureUser(name string) map[string]any {
 func setCluster(k *kubectl, c *kubeconfig, args []string) error {
 	switch {
 	case len(args) != 1:
-		return k.unexpectedArgs(args)
+		return k.rejectUnexpectedArgs(args)
 	case k.boolFlag("insecure-skip-tls-verify") && k.hasFlag("certificate-authority"):
 		return errors.New("you cannot specify a certificate authority and insecure mode at the same time")
 	case k.boolFlag("embed-certs") && !k.hasFlag("certificate-authority"):
@@ -236,7 +236,7 @@ func deleteConfigEntryCommand(what string) func(*kubectl, *kubeconfig, []string)
 func setConfigProperty(k *kubectl, c *kubeconfig, args []string) error {
 	switch {
 	case len(args) != 2:
-		return k.unexpectedArgs(args)
+		return k.rejectUnexpectedArgs(args)
 	case args[1] == "":
 		return errors.New("you cannot use set to unset a property")
 	case args[0] == "":
@@ -251,7 +251,7 @@ func setConfigProperty(k *kubectl, c *kubeconfig, args []string) error {
 
 func unsetConfigProperty(k *kubectl, c *kubeconfig, args []string) error {
 	if len(args) != 1 {
-		return k.unexpectedArgs(args)
+		return k.rejectUnexpectedArgs(args)
 	}
 	if err := c.setByPath(args[0], "", true); err != nil {
 		return err

@@ -139,7 +139,7 @@ func (k *kubectl) createGenerated(obj api.Object, dry dryRun) (api.Object, error
 		obj.SetNamespace(k.namespace)
 	}
 	if k.boolFlag("save-config") {
-		saveConfig(obj)
+		saveAsLastApplied(obj)
 	}
 	return k.createObject(res, obj, dry)
 }

@@ -139,7 +139,7 @@ func (d *debugger) debug(name string) error {
 	if run := d.runningContainer(pod, container); run != nil {
 		d.reportUnmodeledProgram(run, d.opensInteractiveSession() && runsInteractiveShell(pod, container))
 	}
-	return d.attachToStarted(pod, container, "true")
+	return d.attachToStartedContainer(pod, container, "true")
 }
 
 // reportUnmodeledProgram emits a notice if kubectl is about to wait for a program that ksim does not simulate.

@@ -56,7 +56,7 @@ func runDescribe(k *kubectl, args []string) error {
 	for _, t := range asked {
 		objects, err := k.fetch(t)
 		if api.IsNotFound(err) && len(args) == 2 && len(asked) == 1 {
-			return k.describeMatching(t, err)
+			return k.describeByNamePrefix(t, err)
 		}
 		if err != nil {
 			problems = append(problems, err)
@@ -81,9 +81,9 @@ func (k *kubectl) showsEvents(single bool) bool {
 	return k.boolFlag("show-events") && (single || k.flags.Changed("show-events") || k.clientRelease().Kubectl.DescribesEventsOfMany)
 }
 
-// describeMatching describes all objects whose names start with the target's name. It is the fallback when no object has that exact name.
+// describeByNamePrefix describes all objects whose names start with the target's name. It is the fallback when no object has that exact name.
 // If nothing matches, it returns missing, the original error.
-func (k *kubectl) describeMatching(t resourceTarget, missing error) error {
+func (k *kubectl) describeByNamePrefix(t resourceTarget, missing error) error {
 	all, err := k.list(t.resource, nil, nil)
 	if err != nil {
 		return err

@@ -46,7 +46,7 @@ func showDiff(k *kubectl, args []string) error {
 	live, merged := map[string]string{}, map[string]string{}
 	for i := range list {
 		d := &list[i]
-		k.defaultNamespace(d)
+		k.setDefaultNamespace(d)
 		if d.err != nil {
 			return d.err
 		}

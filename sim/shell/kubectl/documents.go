@@ -266,7 +266,7 @@ func (k *kubectl) applyValidationMode(d *manifestDocument) {
 	if k.validationMode() == "warn" {
 		for _, warning := range d.unknownFieldMessages {
 			k.Failf(0, "Warning: %s", warning)
-			k.serverWarnings++
+			k.serverWarningCount++
 		}
 	}
 }
@@ -348,8 +348,8 @@ func (d *manifestDocument) badRequest(why string) error {
 		fmt.Sprintf("%s in version %q cannot be handled as a %s: %s", kind, version, kind, why)))
 }
 
-// defaultNamespace sets the command's namespace on a namespaced object that has none.
-func (k *kubectl) defaultNamespace(d *manifestDocument) {
+// setDefaultNamespace sets the command's namespace on a namespaced object that has none.
+func (k *kubectl) setDefaultNamespace(d *manifestDocument) {
 	if d.mapping.Resource.Namespaced && d.object.GetNamespace() == "" {
 		d.object.SetNamespace(k.namespace)
 		meta, _ := d.raw["metadata"].(map[string]any)
@@ -375,7 +375,7 @@ func addSourceToError(verb, file string, err error) error {
 func (k *kubectl) forEachDocument(list []manifestDocument, problems []error, do func(d *manifestDocument) error) error {
 	for i := range list {
 		d := &list[i]
-		k.defaultNamespace(d)
+		k.setDefaultNamespace(d)
 		k.recordChangeCauseInDocument(d)
 		err := d.err
 		k.warnIfDeprecatedAPI(d)

@@ -99,7 +99,7 @@ func (d *drainer) drain(nodes []*corev1.Node) error {
 		err := d.drainNode(node.Name)
 		if err == nil {
 			done := "drained"
-			if d.Drain.RepeatsPodVerb && *d.lastPrintedRemovalVerb != "" {
+			if d.Drain.NodeMessageReusesPodVerb && *d.lastPrintedRemovalVerb != "" {
 				done = *d.lastPrintedRemovalVerb
 			}
 			d.Printf("node/%s %s%s\n", node.Name, done, d.dryRunMode.messageSuffix())

@@ -160,7 +160,7 @@ func (d *drainer) unreplicatedFilter(pod *corev1.Pod, j *podDrainVerdict) {
 		j.warn(text)
 		return
 	}
-	d.refuseForMissingFlag("--force", j, d.useLegacyCapitalization(d.Drain.UnmanagedPods), "override")
+	d.refuseForMissingFlag("--force", j, d.useLegacyCapitalization(d.Drain.UnmanagedPodsMessage), "override")
 }
 
 // refuseForMissingFlag refuses to remove a pod because a flag is missing, and records the flag for missingFlagAdvice.

@@ -151,7 +151,7 @@ func (k *kubectl) watchEvents(r *api.Request, wanted func(*corev1.Event) bool, p
 	began := k.proc.Now()
 	events := sim.NewQueue[*api.WatchEvent](k.proc.Kernel())
 	r.Verb = api.Watch
-	cancel := k.client.Watch(r, func(e api.WatchEvent) { events.Put(&e) }, func(err error) { events.Put(k.endOfWatch(err)) })
+	cancel := k.client.Watch(r, func(e api.WatchEvent) { events.Put(&e) }, func(err error) { events.Put(k.watchOpenErrorEvent(err)) })
 	defer cancel()
 	out := &closeDetectingWriter{out: k.Stdout}
 	w := output.NewTabWriter(out)

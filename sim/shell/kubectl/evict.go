@@ -166,7 +166,7 @@ func (d *drainer) deletePods(pods []*corev1.Pod) error {
 			return err
 		}
 	}
-	if d.dryRunMode == dryRunServer && d.Drain.DryRunDeletionReturns {
+	if d.dryRunMode == dryRunServer && d.Drain.DryRunSkipsDeletionWait {
 		return nil
 	}
 	return d.waitForPodsGone(pods, d.deadline(), "deleted", "deletion failed")

@@ -49,7 +49,7 @@ func runExplain(k *kubectl, args []string) error {
 		return usageErrorf("unrecognized format: %s", format)
 	}
 	if v := res.Version; v != nil && v.Schema != nil && v.Schema.OpenAPIV3Schema != nil {
-		e := explain.Explanation{Out: k.Stdout, GVK: res.GVK, Recursive: k.boolFlag("recursive")}
+		e := explain.Explainer{Out: k.Stdout, GVK: res.GVK, Recursive: k.boolFlag("recursive")}
 		return e.ExplainCustomResource(v.Schema.OpenAPIV3Schema, path)
 	}
 	object := res.New()
@@ -66,7 +66,7 @@ func runExplain(k *kubectl, args []string) error {
 	if gvk == autoscalingv1.SchemeGroupVersion.WithKind("HorizontalPodAutoscaler") {
 		object = &autoscalingv1.HorizontalPodAutoscaler{}
 	}
-	e := explain.Explanation{Out: k.Stdout, GVK: gvk, Recursive: k.boolFlag("recursive"), ServerRelease: k.serverRelease()}
+	e := explain.Explainer{Out: k.Stdout, GVK: gvk, Recursive: k.boolFlag("recursive"), ServerRelease: k.serverRelease()}
 	return e.ExplainField(object, path)
 }
 

@@ -34,15 +34,15 @@ type versionedFlag struct {
 	valueType               string // the flag's type, if the flag no longer exists in v0.36
 	shorthand, defaultValue string // the flag's one-letter name and default, if any; set only together with valueType
 	firstMinor, untilMinor  int    // the range of minor releases that have the flag; untilMinor is 0 if it was never removed
-	deprecated              int    // the first minor release that prints the deprecation notice
+	deprecatedSinceMinor    int    // the first minor release that prints the deprecation notice
 	deprecationNotice       string
 }
 
 const noEffectDeprecationNotice = "has no effect and will be removed in the future."
 
 var versionedFlags = [...]versionedFlag{
-	{name: "record", deprecated: 22, deprecationNotice: "--record will be removed in the future"},
-	{verb: "autoscale", name: "cpu-percent", deprecated: 35, deprecationNotice: "Use --cpu with percentage or " +
+	{name: "record", deprecatedSinceMinor: 22, deprecationNotice: "--record will be removed in the future"},
+	{verb: "autoscale", name: "cpu-percent", deprecatedSinceMinor: 35, deprecationNotice: "Use --cpu with percentage or " +
 		"resource quantity format (e.g., '70%' for utilization or '500m' for milliCPU)."},
 	{verb: "autoscale", name: "cpu", firstMinor: 35},
 	{verb: "autoscale", name: "memory", firstMinor: 35},
@@ -54,16 +54,16 @@ var versionedFlags = [...]versionedFlag{
 	{verb: "debug", name: "keep-startup", firstMinor: 31},
 	{verb: "drain", name: "chunk-size", firstMinor: 22},
 	{verb: "drain", name: "delete-emptydir-data", firstMinor: 20},
-	{verb: "drain", name: "delete-local-data", valueType: "bool", untilMinor: 30, deprecated: 20,
+	{verb: "drain", name: "delete-local-data", valueType: "bool", untilMinor: 30, deprecatedSinceMinor: 20,
 		deprecationNotice: "This option is deprecated and will be deleted. Use --delete-emptydir-data."},
 	{verb: "drain", name: "disable-eviction", firstMinor: 18},
 	{verb: "drain", name: "ignore-errors", valueType: "bool", firstMinor: 21, untilMinor: 22},
 	{verb: "drain", name: "skip-wait-for-delete-timeout", firstMinor: 18},
-	{verb: "version", name: "short", valueType: "bool", untilMinor: 27, deprecated: 24,
+	{verb: "version", name: "short", valueType: "bool", untilMinor: 27, deprecatedSinceMinor: 24,
 		deprecationNotice: "and will be removed in the future. The --short output will become the default."},
-	{verb: "run", name: "replicas", valueType: "int32", shorthand: "r", defaultValue: "1", untilMinor: 20, deprecated: 18,
+	{verb: "run", name: "replicas", valueType: "int32", shorthand: "r", defaultValue: "1", untilMinor: 20, deprecatedSinceMinor: 18,
 		deprecationNotice: noEffectDeprecationNotice},
-	{verb: "run", name: "generator", valueType: "string", untilMinor: 20, deprecated: 18, deprecationNotice: noEffectDeprecationNotice},
+	{verb: "run", name: "generator", valueType: "string", untilMinor: 20, deprecatedSinceMinor: 18, deprecationNotice: noEffectDeprecationNotice},
 	// The following flags have no valueType, so ksim refuses them as not modeled. Source: kubernetes/kubernetes#99732 and #108820.
 	{verb: "run", name: "schedule", untilMinor: 20},
 	{verb: "run", name: "hostport", untilMinor: 23},
@@ -106,7 +106,7 @@ func (k *kubectl) addFlags(root *usage.Command) {
 			addFlag(k.flags, flag)
 		case of.existsIn(k.clientMinor()):
 			added := addFlag(k.flags, flag)
-			if k.clientMinor() >= of.deprecated {
+			if k.clientMinor() >= of.deprecatedSinceMinor {
 				added.Deprecated = of.deprecationNotice
 			}
 		}

@@ -45,7 +45,7 @@ func (k *kubectl) printsManagedFields() bool {
 type getter struct {
 	*kubectl
 	format                *output.Format
-	options               output.Table
+	options               output.TablePrinter
 	sortBy                string
 	singleObjectRequested bool // a single object was requested by name
 }
@@ -54,7 +54,7 @@ func runGet(k *kubectl, args []string) error {
 	g := &getter{kubectl: k, format: k.outputFormat(), sortBy: k.stringFlag("sort-by")}
 	g.format.IsGetCommand, g.format.NoHeaders = true, k.boolFlag("no-headers")
 	labels, _ := k.flags.GetStringSlice("label-columns") // cannot fail: the command defines this flag
-	g.options = output.Table{NoHeaders: k.boolFlag("no-headers"), Wide: g.format.Name == "wide",
+	g.options = output.TablePrinter{NoHeaders: k.boolFlag("no-headers"), Wide: g.format.Name == "wide",
 		ShowLabels: k.boolFlag("show-labels"), LabelColumns: labels}
 	if err := g.validate(args); err != nil {
 		return err
@@ -126,7 +126,7 @@ func (k *kubectl) requestedTargets(args []string) ([]resourceTarget, error) {
 		documents, problems := k.readManifestDocuments()
 		var list []resourceTarget
 		for i := range documents {
-			k.defaultNamespace(&documents[i])
+			k.setDefaultNamespace(&documents[i])
 			list = append(list, resourceTarget{documents[i].mapping.Resource, documents[i].object.GetName(),
 				documents[i].object.GetNamespace()})
 		}
@@ -167,7 +167,7 @@ func (g *getter) printTables(found []fetchResult, problems []error) error {
 		if f.resource != last {
 			w.Flush()
 			w.SetRememberedWidths(nil)
-			out.needsBlankLine = last != nil && !g.options.NoHeaders && out.written > 0
+			out.needsBlankLine = last != nil && !g.options.NoHeaders && out.bytesWritten > 0
 			printer, last = g.tablePrinter(f.resource), f.resource
 		}
 		t, err := g.sortedTable(f)
@@ -179,7 +179,7 @@ func (g *getter) printTables(found []fetchResult, problems []error) error {
 		}
 	}
 	w.Flush()
-	if out.written == 0 && !g.boolFlag("ignore-not-found") && len(problems) == 0 {
+	if out.bytesWritten == 0 && !g.boolFlag("ignore-not-found") && len(problems) == 0 {
 		if namespaced {
 			g.Failf(0, "No resources found in %s namespace.", g.namespace)
 		} else {
@@ -273,7 +273,7 @@ func (k *kubectl) singleObjectOrList(objects []api.Object, single bool) runtime.
 // separatorWriter counts the bytes written and, when needsBlankLine is set, inserts a blank line before the next write.
 type separatorWriter struct {
 	out            io.Writer
-	written        int
+	bytesWritten   int
 	needsBlankLine bool
 }
 
@@ -282,6 +282,6 @@ func (c *separatorWriter) Write(p []byte) (int, error) {
 		fmt.Fprintln(c.out)
 		c.needsBlankLine = false
 	}
-	c.written += len(p)
+	c.bytesWritten += len(p)
 	return c.out.Write(p)
 }

@@ -42,7 +42,7 @@ type kubectl struct {
 	usesDiscovery          bool // the command has looked up a resource type, which requires discovery
 	discoveryDone          bool // the outcome of discovery has been recorded
 	printedWarnings        map[string]bool
-	serverWarnings         int // how many of the printed warnings came from the API server
+	serverWarningCount     int // how many of the printed warnings came from the API server
 }
 
 // Program returns the kubectl command.

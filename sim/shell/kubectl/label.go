@@ -191,7 +191,7 @@ func (t *labelOrAnnotationEditor) refuseOverwriting(now map[string]string) error
 	var texts []string
 	for _, key := range slices.Sorted(maps.Keys(t.pairsToSet)) {
 		value, found := now[key]
-		if !found || value == t.pairsToSet[key] || t.metadataKind == "annotation" && key == changeCause {
+		if !found || value == t.pairsToSet[key] || t.metadataKind == "annotation" && key == changeCauseAnnotation {
 			continue
 		}
 		problems = append(problems, fmt.Errorf("'%s' already has a value (%s), and --overwrite is false", key, value))
@@ -215,8 +215,8 @@ func (t *labelOrAnnotationEditor) printPairs(at *resourceInfo, now map[string]st
 	}
 }
 
-// changeCause is the annotation that rollout history shows as CHANGE-CAUSE.
-const changeCause = "kubernetes.io/change-cause"
+// changeCauseAnnotation is the annotation that rollout history shows as CHANGE-CAUSE.
+const changeCauseAnnotation = "kubernetes.io/change-cause"
 
 // recordChangeCause stores the command line in the object's change-cause annotation if --record is set (cli-runtime
 // pkg/genericclioptions/record_flags.go, v0.36).
@@ -228,7 +228,7 @@ func (k *kubectl) recordChangeCause(obj api.Object) {
 	if annotations == nil {
 		annotations = map[string]string{}
 	}
-	annotations[changeCause] = k.changeCauseCommandLine
+	annotations[changeCauseAnnotation] = k.changeCauseCommandLine
 	obj.SetAnnotations(annotations)
 }
 
@@ -236,14 +236,14 @@ func (k *kubectl) recordChangeCause(obj api.Object) {
 func (k *kubectl) recordChangeCauseInDocument(d *manifestDocument) {
 	if k.changeCauseCommandLine != "" {
 		k.recordChangeCause(d.object)
-		ensureAnnotations(d.raw)[changeCause] = k.changeCauseCommandLine
+		ensureAnnotations(d.raw)[changeCauseAnnotation] = k.changeCauseCommandLine
 	}
 }
 
 // patchChangeCause is like recordChangeCause, but patches an object that has already been changed. Errors are ignored.
 func (k *kubectl) patchChangeCause(at *resourceInfo, dry dryRun) {
 	if k.changeCauseCommandLine != "" && dry == dryRunNone {
-		patch := mustMarshal(map[string]any{"metadata": map[string]any{"annotations": map[string]any{changeCause: k.changeCauseCommandLine}}})
+		patch := mustMarshal(map[string]any{"metadata": map[string]any{"annotations": map[string]any{changeCauseAnnotation: k.changeCauseCommandLine}}})
 		_, _ = k.patch(at, types.MergePatchType, patch, dry)
 	}
 }

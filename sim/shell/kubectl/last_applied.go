@@ -79,8 +79,8 @@ func setLastApplied(obj api.Object, config string) {
 	obj.SetAnnotations(annotations)
 }
 
-// saveConfig implements --save-config for an object that was generated rather than read from a file.
-func saveConfig(obj api.Object) {
+// saveAsLastApplied implements --save-config for an object that was generated rather than read from a file.
+func saveAsLastApplied(obj api.Object) {
 	written := obj.DeepCopyObject().(api.Object)
 	written.GetObjectKind().SetGroupVersionKind(api.ResourceOf(obj).GVK)
 	setLastApplied(obj, string(mustMarshal(written))+"\n")

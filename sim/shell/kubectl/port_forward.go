@@ -204,7 +204,7 @@ func (f *portForwarder) forward(p *sim.Proc, conn *hardware.Conn, call *hardware
 	}
 	conn.Close()
 	if api.IsNotFound(err) {
-		err = containerd.ErrNoSandbox(f.sandbox)
+		err = containerd.SandboxNotFoundError(f.sandbox)
 	}
 	text := fmt.Sprintf("an error occurred forwarding %d -> %d: error forwarding port %[2]d to pod %s, uid : %v", ports[0],
 		ports[1], f.sandbox, err)

@@ -43,7 +43,7 @@ func (a *applier) prune() error {
 		namespaces = append(namespaces, a.namespace)
 	}
 	kept := map[string]bool{}
-	for _, obj := range a.applied {
+	for _, obj := range a.appliedObjects {
 		kept[string(obj.GetUID())] = true
 		if at := obj.GetNamespace(); at != "" && !slices.Contains(namespaces, at) {
 			namespaces = append(namespaces, at)

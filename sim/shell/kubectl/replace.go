@@ -37,7 +37,7 @@ func runReplace(k *kubectl, _ []string) error {
 		if dry == dryRunClient {
 			return k.printResult(d.object, "replaced", dry)
 		}
-		k.useCurrentVersionIfUnset(d)
+		k.fillMissingResourceVersion(d)
 		resp, err := k.sendRequest(&api.Request{Verb: api.Update, Resource: d.mapping.Resource, Subresource: k.stringFlag("subresource"),
 			Namespace: d.object.GetNamespace(), Name: d.object.GetName(), Object: d.object, DryRun: dry == dryRunServer,
 			FieldManager: k.fieldManager()})
@@ -48,9 +48,9 @@ func runReplace(k *kubectl, _ []string) error {
 	})
 }
 
-// useCurrentVersionIfUnset copies the stored object's resourceVersion into a manifest that has none, because some kinds cannot be
+// fillMissingResourceVersion copies the stored object's resourceVersion into a manifest that has none, because some kinds cannot be
 // updated without one (cli-runtime pkg/resource/helper.go Replace, v0.36).
-func (k *kubectl) useCurrentVersionIfUnset(d *manifestDocument) {
+func (k *kubectl) fillMissingResourceVersion(d *manifestDocument) {
 	if d.object.GetResourceVersion() != "" {
 		return
 	}
@@ -78,7 +78,7 @@ func (k *kubectl) replaceByForce(list []manifestDocument, problems []error, grac
 	var old []*resourceInfo
 	for i := range list {
 		d := &list[i]
-		k.defaultNamespace(d)
+		k.setDefaultNamespace(d)
 		at := &resourceInfo{resource: d.mapping.Resource, namespace: d.object.GetNamespace(), name: d.object.GetName()}
 		if err := x.delete(at); err != nil && !api.IsNotFound(err) {
 			return err

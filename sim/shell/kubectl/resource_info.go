@@ -99,7 +99,7 @@ func (k *kubectl) resourceInfosFromFiles() ([]*resourceInfo, error) {
 		d := &list[i]
 		local := k.hasFlag("local")
 		if !local {
-			k.defaultNamespace(d)
+			k.setDefaultNamespace(d)
 		}
 		at := &resourceInfo{resource: d.mapping.Resource, namespace: d.object.GetNamespace(), name: d.object.GetName(), file: d.file}
 		switch {

@@ -58,7 +58,7 @@ func (k *kubectl) revisions(at *resourceInfo) ([]revision, error) {
 		if !metav1.IsControlledBy(item, at.object) {
 			continue
 		}
-		r := revision{changeCause: item.GetAnnotations()[changeCause], object: item}
+		r := revision{changeCause: item.GetAnnotations()[changeCauseAnnotation], object: item}
 		switch item := item.(type) {
 		case *appsv1.ReplicaSet:
 			if r.number, err = revisionOf(item); err != nil {
@@ -155,7 +155,7 @@ func (r *revision) templateForHistory() *corev1.PodTemplateSpec {
 		return r.template
 	}
 	t := r.template.DeepCopy()
-	metav1.SetMetaDataAnnotation(&t.ObjectMeta, changeCause, r.changeCause)
+	metav1.SetMetaDataAnnotation(&t.ObjectMeta, changeCauseAnnotation, r.changeCause)
 	return t
 }
 

@@ -75,7 +75,7 @@ func (w *waiter) visitAll(args []string) (int, error) {
 }
 
 func (w *waiter) parseConditions() error {
-	if n := len(w.conditionArgs); n > 1 && !w.clientRelease().Kubectl.WaitForMultiple {
+	if n := len(w.conditionArgs); n > 1 && !w.clientRelease().Kubectl.WaitTakesMultipleConditions {
 		w.conditionArgs = w.conditionArgs[n-1:] // In this release --for takes a single value, so the last one wins.
 	}
 	for _, text := range w.conditionArgs {
@@ -98,7 +98,7 @@ func (w *waiter) parseConditions() error {
 		}
 		w.checks = append(w.checks, check)
 	}
-	if len(w.checks) == 0 && !w.clientRelease().Kubectl.WaitForMultiple {
+	if len(w.checks) == 0 && !w.clientRelease().Kubectl.WaitTakesMultipleConditions {
 		return errors.New("unrecognized condition: \"\"")
 	}
 	if len(w.checks) == 0 {

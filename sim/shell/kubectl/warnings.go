@@ -8,7 +8,7 @@ import (
 func (k *kubectl) warnFromServer(list ...string) {
 	before := len(k.printedWarnings)
 	k.warn(list...)
-	k.serverWarnings += len(k.printedWarnings) - before
+	k.serverWarningCount += len(k.printedWarnings) - before
 }
 
 // warn prints warnings, each only once (Deduplicate in client-go rest/warnings.go).
@@ -26,13 +26,13 @@ func (k *kubectl) warn(list ...string) {
 
 // warningsAsError returns the error for --warnings-as-errors, or nil if there were no warnings.
 func (k *kubectl) warningsAsError() error {
-	switch k.serverWarnings {
+	switch k.serverWarningCount {
 	case 0:
 		return nil
 	case 1:
 		return usageErrorf("1 warning received")
 	}
-	return usageErrorf("%d warnings received", k.serverWarnings)
+	return usageErrorf("%d warnings received", k.serverWarningCount)
 }
 
 // warnIfDeprecatedAPI prints a warning if a manifest uses a deprecated API version. Real API servers send this warning; in

@@ -81,13 +81,13 @@ func (g *getter) watch(asked []resourceTarget) error {
 	}
 	cancel := g.client.Watch(&api.Request{Verb: api.Watch, Resource: t.resource, Namespace: g.namespaceToList(t.resource),
 		LabelSelector: byLabel, FieldSelector: byField, ResourceVersion: from, AsTable: g.format.IsTable()},
-		func(e api.WatchEvent) { w.events.Put(&e) }, func(err error) { w.events.Put(g.endOfWatch(err)) })
+		func(e api.WatchEvent) { w.events.Put(&e) }, func(err error) { w.events.Put(g.watchOpenErrorEvent(err)) })
 	defer cancel()
 	return w.follow(began)
 }
 
-// endOfWatch returns an error event if a watch could not be opened, and nil if it ended in any other way.
-func (k *kubectl) endOfWatch(err error) *api.WatchEvent {
+// watchOpenErrorEvent returns an error event if a watch could not be opened, and nil if it ended in any other way.
+func (k *kubectl) watchOpenErrorEvent(err error) *api.WatchEvent {
 	if status, ok := errors.AsType[*apierrors.StatusError](err); ok {
 		return &api.WatchEvent{Type: api.Error, Err: status}
 	}

@@ -36,8 +36,8 @@ func newBackupper(s *server, b *backup) *backupper {
 
 func (b *backupper) run() error {
 	f := &b.backup.filter
-	b.logf("info", "Including namespaces: %s", joinOr(f.namespaces.includes, "*"))
-	b.logf("info", "Excluding namespaces: %s", joinOr(f.namespaces.excludes, none))
+	b.logf("info", "Including namespaces: %s", joinOrDefault(f.namespaces.includes, "*"))
+	b.logf("info", "Excluding namespaces: %s", joinOrDefault(f.namespaces.excludes, none))
 	if err := b.discover(); err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (b *backupper) wantsNamespace(namespace api.Object) bool {
 		return f.namespaces.matches(name)
 	}
 	return f.selector.matches(namespace.GetLabels()) ||
-		slices.ContainsFunc(b.backup.items, func(i *item) bool { return i.object.GetNamespace() == name })
+		slices.ContainsFunc(b.backup.items, func(i *backupItem) bool { return i.object.GetNamespace() == name })
 }
 
 func (b *backupper) backUpResource(resource *api.Resource) {
@@ -114,7 +114,7 @@ func (b *backupper) recordError(resource *api.Resource, message string, err erro
 
 // backUpItem adds an object and the objects that it needs, unless they are excluded.
 func (b *backupper) backUpItem(resource *api.Resource, obj api.Object) {
-	it := &item{resource: resource, apiVersion: resource.GVK.GroupVersion().String(), object: obj}
+	it := &backupItem{resource: resource, apiVersion: resource.GVK.GroupVersion().String(), object: obj}
 	if resource.Definition == nil {
 		it.apiVersion = b.release.DisplayAPIVersion(resource)
 	}
@@ -139,12 +139,12 @@ func (b *backupper) backUpItem(resource *api.Resource, obj api.Object) {
 	b.backup.items = append(b.backup.items, it)
 	b.backup.totalItems++
 	b.backup.doneItems++
-	b.backup.resourceList[it.kind()] = append(b.backup.resourceList[it.kind()], qualifiedName(key.namespace, key.name))
+	b.backup.resourceList[it.apiVersionAndKind()] = append(b.backup.resourceList[it.apiVersionAndKind()], qualifiedName(key.namespace, key.name))
 	b.backUpAdditionalItems(it)
 }
 
 // backUpAdditionalItems adds what Velero's built-in backup item actions add for an item (pkg/backup/actions).
-func (b *backupper) backUpAdditionalItems(it *item) {
+func (b *backupper) backUpAdditionalItems(it *backupItem) {
 	if it.resource.Definition != nil {
 		b.backUpByName(api.CustomResourceDefinitions, "", it.resource.String())
 	}
@@ -221,5 +221,7 @@ func (b *backupper) backUpClusterRolesOf(account *corev1.ServiceAccount) {
 	}
 }
 
-// joinOr joins names with commas, or returns ifEmpty if there are none.
-func joinOr(names []string, ifEmpty string) string { return cmp.Or(strings.Join(names, ", "), ifEmpty) }
+// joinOrDefault joins names with commas, or returns ifEmpty if there are none.
+func joinOrDefault(names []string, ifEmpty string) string {
+	return cmp.Or(strings.Join(names, ", "), ifEmpty)
+}

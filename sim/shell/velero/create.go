@@ -92,7 +92,7 @@ func (v *invocation) createRestore() error {
 	if err := v.connect(); err != nil {
 		return err
 	}
-	b, err := find("Backup", r.backupName, v.store.backups)
+	b, err := findByName("Backup", r.backupName, v.store.backups)
 	if err != nil {
 		return err
 	}
@@ -125,12 +125,12 @@ func groupResource(kind string) schema.GroupResource {
 }
 
 // checkNewName returns the API server's error if a Backup or Restore cannot be created with this name.
-func checkNewName[T record](kind, name string, existing []T) error {
+func checkNewName[T backupOrRestore](kind, name string, existing []T) error {
 	if problems := validation.IsDNS1123Subdomain(name); len(problems) > 0 {
 		return apierrors.NewInvalid(schema.GroupKind{Group: "velero.io", Kind: kind}, name,
 			field.ErrorList{field.Invalid(field.NewPath("metadata", "name"), name, problems[0])})
 	}
-	if _, err := find(kind, name, existing); err == nil {
+	if _, err := findByName(kind, name, existing); err == nil {
 		return apierrors.NewAlreadyExists(groupResource(kind), name)
 	}
 	return nil

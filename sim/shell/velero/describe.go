@@ -18,7 +18,7 @@ type describer struct{ *tabwriter.Writer }
 func (d describer) printf(format string, args ...any) { fmt.Fprintf(d, format, args...) }
 
 // describeEach prints a description of each record, with empty lines between them.
-func describeEach[T record](v *invocation, records []T, describe func(describer, T)) {
+func describeEach[T backupOrRestore](v *invocation, records []T, describe func(describer, T)) {
 	for i, r := range records {
 		if i > 0 {
 			v.Printf("\n\n")
@@ -130,7 +130,7 @@ func (d describer) warningsAndErrors(o *operation) {
 	d.results("Errors", &o.errors)
 }
 
-func (d describer) results(title string, r *results) {
+func (d describer) results(title string, r *messagesByScope) {
 	if r.count() == 0 {
 		return
 	}
@@ -148,13 +148,13 @@ func (d describer) results(title string, r *results) {
 }
 
 func (d describer) filter(f *filter, allNamespaces string) {
-	included := joinOr(f.namespaces.includes, "*")
+	included := joinOrDefault(f.namespaces.includes, "*")
 	if included == "*" {
 		included = allNamespaces
 	}
-	d.printf("\nNamespaces:\n\tIncluded:\t%s\n\tExcluded:\t%s\n", included, joinOr(f.namespaces.excludes, none))
-	d.printf("\nResources:\n\tIncluded:\t%s\n\tExcluded:\t%s\n\tCluster-scoped:\t%s\n", joinOr(f.resources.includes, "*"),
-		joinOr(f.resources.excludes, none), f.clusterResources.describe("excluded", "included", "auto"))
+	d.printf("\nNamespaces:\n\tIncluded:\t%s\n\tExcluded:\t%s\n", included, joinOrDefault(f.namespaces.excludes, none))
+	d.printf("\nResources:\n\tIncluded:\t%s\n\tExcluded:\t%s\n\tCluster-scoped:\t%s\n", joinOrDefault(f.resources.includes, "*"),
+		joinOrDefault(f.resources.excludes, none), f.clusterResources.describe("excluded", "included", "auto"))
 }
 
 func (d describer) selectors(f *filter) {

@@ -13,11 +13,11 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 )
 
-// record is a backup or a restore.
-type record interface{ common() *operation }
+// backupOrRestore is a backup or a restore.
+type backupOrRestore interface{ common() *operation }
 
-// find returns the named record, or the API server's error.
-func find[T record](kind, name string, all []T) (found T, err error) {
+// findByName returns the named record, or the API server's error.
+func findByName[T backupOrRestore](kind, name string, all []T) (found T, err error) {
 	i := slices.IndexFunc(all, func(r T) bool { return r.common().name == name })
 	if i < 0 {
 		return found, apierrors.NewNotFound(groupResource(kind), name)
@@ -26,10 +26,10 @@ func find[T record](kind, name string, all []T) (found T, err error) {
 }
 
 // selectRecords returns the records with the given names or, without names, all that match the selector.
-func selectRecords[T record](kind string, names []string, selector *selectorFlag, all []T) ([]T, error) {
+func selectRecords[T backupOrRestore](kind string, names []string, selector *selectorFlag, all []T) ([]T, error) {
 	var selected []T
 	for _, name := range names {
-		r, err := find(kind, name, all)
+		r, err := findByName(kind, name, all)
 		if err != nil {
 			return nil, err
 		}
@@ -151,7 +151,7 @@ func (v *invocation) restoreLogs() error {
 }
 
 // printLog prints the log of the named record. all returns the records, and is called only after connecting, which sets clusterID.
-func printLog[T record](v *invocation, noun string, all func() []T) error {
+func printLog[T backupOrRestore](v *invocation, noun string, all func() []T) error {
 	if err := v.parseFlags(); err != nil {
 		return err
 	}
@@ -161,7 +161,7 @@ func printLog[T record](v *invocation, noun string, all func() []T) error {
 	if err := v.connect(); err != nil {
 		return err
 	}
-	r, err := find(noun, v.args[0], all())
+	r, err := findByName(noun, v.args[0], all())
 	if err != nil {
 		return fmt.Errorf("%s %q does not exist", noun, v.args[0])
 	}
@@ -193,7 +193,7 @@ func (v *invocation) deleteRestores() error {
 }
 
 // deleteRecords runs a delete command: it asks for confirmation, and calls remove for each selected record.
-func deleteRecords[T record](v *invocation, noun string, selected func() ([]T, error), remove func(T)) error {
+func deleteRecords[T backupOrRestore](v *invocation, noun string, selected func() ([]T, error), remove func(T)) error {
 	all := v.flags.Bool("all", false, "delete all "+noun+"s")
 	confirmed := v.flags.Bool("confirm", false, "do not ask for confirmation")
 	records, err := selected()

@@ -75,7 +75,7 @@ type restorer struct {
 	restore        *restore
 	backup         *backup
 	resourceFilter includesExcludes
-	items          map[itemKey]*item
+	items          map[itemKey]*backupItem
 	seen           map[itemKey]bool
 	// namespaceErrors caches the result of creating each target namespace. A nil error means that the namespace is usable.
 	namespaceErrors map[string]error
@@ -84,7 +84,7 @@ type restorer struct {
 }
 
 func newRestorer(s *server, r *restore, from *backup) *restorer {
-	return &restorer{server: s, restore: r, backup: from, items: map[itemKey]*item{}, seen: map[itemKey]bool{},
+	return &restorer{server: s, restore: r, backup: from, items: map[itemKey]*backupItem{}, seen: map[itemKey]bool{},
 		namespaceErrors: map[string]error{}, volumesToProvision: map[string]bool{}}
 }
 
@@ -101,7 +101,7 @@ func (r *restorer) run() error {
 		}
 	}
 	r.resourceFilter = r.restore.filter.resources.resolved(known)
-	selected := slices.DeleteFunc(slices.Clone(r.backup.items), func(it *item) bool { return !r.selects(it) })
+	selected := slices.DeleteFunc(slices.Clone(r.backup.items), func(it *backupItem) bool { return !r.selects(it) })
 	slices.SortStableFunc(selected, compareRestoreOrder)
 	r.restore.totalItems = len(selected)
 	for _, it := range selected {
@@ -113,7 +113,7 @@ func (r *restorer) run() error {
 }
 
 // selects reports whether the restore's filter selects an item. Other items are restored only if a selected one needs them.
-func (r *restorer) selects(it *item) bool {
+func (r *restorer) selects(it *backupItem) bool {
 	f, key := &r.restore.filter, it.key()
 	switch {
 	case !r.resourceFilter.matches(key.resource), !f.selector.matches(it.object.GetLabels()):
@@ -126,7 +126,7 @@ func (r *restorer) selects(it *item) bool {
 	return f.listsClusterResources()
 }
 
-func compareRestoreOrder(a, b *item) int {
+func compareRestoreOrder(a, b *backupItem) int {
 	priority := func(key itemKey) int {
 		if i := slices.Index(restorePriorities[:], key.resource); i >= 0 {
 			return i
@@ -151,7 +151,7 @@ func (r *restorer) recordOutcome(kind, namespace, name, outcome string) {
 	r.restore.resourceList[kind] = append(r.restore.resourceList[kind], qualifiedName(namespace, name)+"("+outcome+")")
 }
 
-func (r *restorer) restoreItem(it *item) {
+func (r *restorer) restoreItem(it *backupItem) {
 	key := it.key()
 	if r.seen[key] || !r.resourceFilter.matches(key.resource) {
 		return
@@ -167,7 +167,7 @@ func (r *restorer) restoreItem(it *item) {
 	case isCompleted(it.object):
 		r.logItem("info", key, "%s is complete - skipping", qualifiedName(key.namespace, key.name))
 	default:
-		r.recordOutcome(it.kind(), namespace, key.name, r.createOrUpdate(it, namespace))
+		r.recordOutcome(it.apiVersionAndKind(), namespace, key.name, r.createOrUpdate(it, namespace))
 	}
 }
 
@@ -222,7 +222,7 @@ func (r *restorer) createNamespace(original, name string) error {
 }
 
 // createOrUpdate restores one item into a namespace, and returns the outcome.
-func (r *restorer) createOrUpdate(it *item, namespace string) string {
+func (r *restorer) createOrUpdate(it *backupItem, namespace string) string {
 	key := it.key()
 	obj := it.object.DeepCopyObject().(api.Object)
 	if reason := r.prepare(obj); reason != "" {
@@ -250,13 +250,13 @@ func (r *restorer) createOrUpdate(it *item, namespace string) string {
 		return outcomeFailed
 	}
 	if resource == api.CustomResourceDefinitions {
-		r.waitForDefinition(key.name)
+		r.waitForCRD(key.name)
 	}
 	return outcomeCreated
 }
 
 // servedResource returns the cluster's resource for an item, or an error if the item's API version is not served.
-func (r *restorer) servedResource(it *item) (*api.Resource, error) {
+func (r *restorer) servedResource(it *backupItem) (*api.Resource, error) {
 	if it.resource.Definition == nil {
 		if r.release.KindMappingFor(schema.FromAPIVersionAndKind(it.apiVersion, it.resource.GVK.Kind)) == nil {
 			return nil, route.NotFound()
@@ -273,8 +273,8 @@ func (r *restorer) servedResource(it *item) (*api.Resource, error) {
 	return nil, route.NotFound()
 }
 
-// waitForDefinition waits until the API server serves the resource of a new CustomResourceDefinition.
-func (r *restorer) waitForDefinition(name string) {
+// waitForCRD waits until the API server serves the resource of a new CustomResourceDefinition.
+func (r *restorer) waitForCRD(name string) {
 	for deadline := r.proc.Now().Add(resourceTimeout); r.proc.Now() < deadline; r.proc.Sleep(time.Second) {
 		if r.discover() == nil && slices.ContainsFunc(r.resources, func(res *api.Resource) bool { return res.String() == name }) {
 			return
@@ -355,13 +355,13 @@ func (r *restorer) withRestoreLabels(obj api.Object) api.Object {
 	if labels == nil {
 		labels = map[string]string{}
 	}
-	labels[backupNameLabel], labels[restoreNameLabel] = labelValue(r.backup.name), labelValue(r.restore.name)
+	labels[backupNameLabel], labels[restoreNameLabel] = truncateToLabelValue(r.backup.name), truncateToLabelValue(r.restore.name)
 	labeled.SetLabels(labels)
 	return labeled
 }
 
-// labelValue truncates a name to the maximum length of a label value.
-func labelValue(name string) string {
+// truncateToLabelValue truncates a name to the maximum length of a label value.
+func truncateToLabelValue(name string) string {
 	const maxLength = 63
 	return strings.TrimRight(name[:min(len(name), maxLength)], ".-")
 }

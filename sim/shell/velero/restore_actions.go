@@ -48,7 +48,7 @@ func isCompleted(obj api.Object) bool {
 	return false
 }
 
-const discardedByPlugin = "Skipping restore because a registered plugin discarded it"
+const discardedByPluginMessage = "Skipping restore because a registered plugin discarded it"
 
 // prepare changes a backed-up object as Velero's built-in restore item actions do (pkg/restore/actions, v1.17), and
 // restores the items that it needs. If the object is not to be restored, it returns the reason.
@@ -82,7 +82,7 @@ func (r *restorer) prepare(obj api.Object) (skipReason string) {
 		r.mapSubjects(obj.Subjects)
 	default:
 		if obj.GetLabels()["kube-aggregator.kubernetes.io/automanaged"] != "" { // an APIService that the API server maintains
-			return discardedByPlugin
+			return discardedByPluginMessage
 		}
 	}
 	return ""
@@ -120,7 +120,7 @@ func prepareSecret(secret *corev1.Secret) (skipReason string) {
 		return ""
 	}
 	if isAccountToken(secret.Annotations[corev1.ServiceAccountNameKey], secret.Name) {
-		return discardedByPlugin
+		return discardedByPluginMessage
 	}
 	delete(secret.Annotations, corev1.ServiceAccountUIDKey)
 	delete(secret.Data, corev1.ServiceAccountTokenKey)

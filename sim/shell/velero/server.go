@@ -50,7 +50,7 @@ func (v *invocation) submit(kind string, o *operation, work func(*server) error)
 	o.resourceList = map[string][]string{}
 	process.Scope().OnKill(func() {
 		if o.phase == phaseInProgress { // the real server marks operations in progress as Failed when it restarts
-			o.phase, o.completed = phaseFailed, clockOf(process)
+			o.phase, o.completed = phaseFailed, machineTimeOf(process)
 		}
 	})
 	process.Go("velero-server", func(p *sim.Proc) {
@@ -66,7 +66,7 @@ func (v *invocation) submit(kind string, o *operation, work func(*server) error)
 // finish sets the final phase of the operation. err is an error that ended it early.
 func (s *server) finish(err error) {
 	o := s.operation
-	o.completed = clockOf(s.process)
+	o.completed = machineTimeOf(s.process)
 	switch {
 	case err != nil:
 		s.logf("error", "%v", err)
@@ -91,7 +91,7 @@ func (s *server) logItem(level string, key itemKey, format string, args ...any) 
 
 func (s *server) logWithFields(level, message, fields string) {
 	s.operation.log = append(s.operation.log, fmt.Sprintf("time=%q level=%s msg=%q %s%s",
-		clockOf(s.process).Format(time.RFC3339), level, message, s.logField, fields))
+		machineTimeOf(s.process).Format(time.RFC3339), level, message, s.logField, fields))
 }
 
 // do sends a request after waiting for requestInterval, which simulates Velero's client-side rate limit.

@@ -38,7 +38,7 @@ type operation struct {
 	phase                       string
 	created, started, completed time.Time
 	validationErrors            []string
-	warnings, errors            results
+	warnings, errors            messagesByScope
 	totalItems, doneItems       int
 	// resourceList holds the names of the processed items by group, version and kind.
 	resourceList map[string][]string
@@ -52,7 +52,7 @@ type backup struct {
 	ttl             time.Duration
 	snapshotVolumes optionalBool
 	release         *api.Release // nil until the API server has answered
-	items           []*item
+	items           []*backupItem
 }
 
 func (b *backup) expiration() time.Time { return b.created.Add(b.ttl) }
@@ -67,8 +67,8 @@ type restore struct {
 	preserveNodePorts      optionalBool
 }
 
-// item is one object in a backup.
-type item struct {
+// backupItem is one object in a backup.
+type backupItem struct {
 	resource   *api.Resource
 	apiVersion string     // the version in which the API server served the object
 	object     api.Object // shared; must not be modified
@@ -77,12 +77,12 @@ type item struct {
 // itemKey identifies an item. resource is a name such as pods or deployments.apps.
 type itemKey struct{ resource, namespace, name string }
 
-func (i *item) key() itemKey {
+func (i *backupItem) key() itemKey {
 	return itemKey{i.resource.String(), i.object.GetNamespace(), i.object.GetName()}
 }
 
-// kind returns the heading of the item in a resource list, such as apps/v1/Deployment.
-func (i *item) kind() string { return i.apiVersion + "/" + i.resource.GVK.Kind }
+// apiVersionAndKind returns the heading of the item in a resource list, such as apps/v1/Deployment.
+func (i *backupItem) apiVersionAndKind() string { return i.apiVersion + "/" + i.resource.GVK.Kind }
 
 func qualifiedName(namespace, name string) string {
 	if namespace == "" {
@@ -91,14 +91,14 @@ func qualifiedName(namespace, name string) string {
 	return namespace + "/" + name
 }
 
-// results holds the warnings or the errors of an operation, grouped by scope: Velero itself, the cluster, or a namespace.
-type results struct {
+// messagesByScope holds the warnings or the errors of an operation, grouped by scope: Velero itself, the cluster, or a namespace.
+type messagesByScope struct {
 	velero, cluster []string
 	namespaces      map[string][]string
 }
 
 // add records a message about an item in a namespace, or about a cluster-scoped one if namespace is "".
-func (r *results) add(namespace, message string) {
+func (r *messagesByScope) add(namespace, message string) {
 	if namespace == "" {
 		r.cluster = append(r.cluster, message)
 		return
@@ -109,7 +109,7 @@ func (r *results) add(namespace, message string) {
 	r.namespaces[namespace] = append(r.namespaces[namespace], message)
 }
 
-func (r *results) count() int {
+func (r *messagesByScope) count() int {
 	n := len(r.velero) + len(r.cluster)
 	for _, messages := range r.namespaces { // any order: the loop only computes a sum
 		n += len(messages)

@@ -240,10 +240,10 @@ func (v *invocation) connect() error {
 	return nil
 }
 
-func (v *invocation) now() time.Time { return clockOf(v.process) }
+func (v *invocation) now() time.Time { return machineTimeOf(v.process) }
 
-// clockOf returns the time on a process's machine, at the precision of the API's timestamps.
-func clockOf(p *hardware.Process) time.Time {
+// machineTimeOf returns the time on a process's machine, at the precision of the API's timestamps.
+func machineTimeOf(p *hardware.Process) time.Time {
 	return p.Machine().Clock().Now().UTC().Truncate(time.Second)
 }
 

@@ -196,9 +196,9 @@ func (r *runner) unset(args []string, io program.Streams) int {
 		case isElement:
 			r.refuse(io, 1, "unset: elements of indexed arrays are not modelled by ksim")
 			return 1
-		case args[1] != "-f" && (r.Vars[name].Declared() || r.integers[name]):
+		case args[1] != "-f" && (r.Vars[name].Declared() || r.integerVariables[name]):
 			delete(r.Vars, name)
-			delete(r.integers, name)
+			delete(r.integerVariables, name)
 		default:
 			delete(r.functions, name)
 		}
@@ -228,7 +228,7 @@ func (r *runner) source(args []string, io program.Streams) int {
 	if script, kept := r.Environment.PinnedScript(r.PathOnMachine(args[1])); kept {
 		data, err = script.Text, nil
 	} else if err == nil {
-		r.DistrustInput() // The shell stays distrusted after the sourced file ends, because the file can define functions, aliases and traps.
+		r.RevokeGrantIfUntrusted() // The shell stays distrusted after the sourced file ends, because the file can define functions, aliases and traps.
 	}
 	if err != nil {
 		r.fail(io, 1, "%s: No such file or directory", args[1])
@@ -257,7 +257,7 @@ func (s *Shell) RunScript(p *sim.Proc, text string, io program.Streams) int {
 		s.scriptFile = s.name
 	}
 	r := &runner{Shell: s, proc: p, causeEventID: p.Kernel().Cause()}
-	r.eval(text, io.WithoutTermination())
+	r.eval(text, io.WithoutTerminationHooks())
 	s.RunExitTrap(p, io)
 	return s.LastExitStatus
 }
@@ -382,9 +382,9 @@ func (r *runner) trap(args []string, io program.Streams) int {
 		name = signalName(name)
 		switch name {
 		case "EXIT", "0":
-			r.onExit = text
+			r.exitTrapCommand = text
 		case "ERR":
-			r.onError = text
+			r.errTrapCommand = text
 		default:
 			if !r.setSignalTrap(name, args[1]) {
 				r.refuse(io, 1, "trap: %s: invalid signal specification, or one that is not modelled by ksim", name)

@@ -36,7 +36,7 @@ func (r *runner) tryRunFile(args []string, io program.Streams) bool {
 		shell := New(r.CloneExported(), r.FindProgram).WithParams(name, args[1:])
 		shell.SetStopsAtFailure(false) // a script file does not inherit set -e or pipefail
 		if !kept {
-			shell.DistrustInput()
+			shell.RevokeGrantIfUntrusted()
 		}
 		if firstLine, _, _ := strings.Cut(string(file), "\n"); strings.HasPrefix(firstLine, "#!") {
 			shell.SetInterpreter(firstLine)

@@ -46,7 +46,7 @@ func (r *runner) runArithmeticFor(loop *syntax.CStyleLoop, body []*syntax.Stmt, 
 		}
 		if err != nil {
 			r.reportExpansionError(io, err)
-			r.statusIsSettled = true // bash does not apply set -e to this error
+			r.exitStatusHandled = true // bash does not apply set -e to this error
 			return
 		}
 		if condition == 0 {

@@ -54,11 +54,11 @@ const setBuiltinUsage = "set [-aefuxE] [-o allexport|errexit|errtrace|noglob|nou
 
 // Invocation is the command line of a shell (bash(1), OPTIONS).
 type Invocation struct {
-	HasCommandFlag bool     // -c: the first operand is the script
-	Stdin          bool     // -s: the script is read from standard input, and all operands are its arguments
-	Login          bool     // -l or --login
-	Options        []string // options to pass to the set builtin, such as -e and -o pipefail
-	Operands       []string
+	HasCommandFlag       bool     // -c: the first operand is the script
+	ReadsScriptFromStdin bool     // -s: the script is read from standard input, and all operands are its arguments
+	Login                bool     // -l or --login
+	Options              []string // options to pass to the set builtin, such as -e and -o pipefail
+	Operands             []string
 }
 
 // ignoredOptions are accepted but have no effect, because ksim's shell reads no startup files and has no line editing.
@@ -97,7 +97,7 @@ func (in *Invocation) addShortOptions(group string, args []string) []string {
 		case letter == 'c':
 			in.HasCommandFlag = true
 		case letter == 's':
-			in.Stdin = true
+			in.ReadsScriptFromStdin = true
 		case letter == 'l':
 			in.Login = true
 		case letter == 'i': // ignored: standard input determines whether a shell is interactive

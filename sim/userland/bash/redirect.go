@@ -14,7 +14,8 @@ import (
 )
 
 // outputFile is the target of an output redirection. Writes are buffered until the end of the current virtual instant
-// or of the command. Unlike in bash, > leaves the old content in place until then, unless the command names the file; see truncateIfNamed.
+// or of the command. Unlike in bash, > leaves the old content in place until then, unless the command names the file; see
+// truncateIfAlsoInput.
 type outputFile struct {
 	machine    *hardware.Machine
 	path       string
@@ -140,7 +141,7 @@ func (r *runner) redirect(list []*syntax.Redirect, streams program.Streams) (pro
 			return streams, files, false
 		}
 	}
-	if inputName != "" && r.truncateIfNamed(streams.Stdout, inputName) {
+	if inputName != "" && r.truncateIfAlsoInput(streams.Stdout, inputName) {
 		streams.Stdin = program.NewPipeFromText("")
 	}
 	return streams, files, true

@@ -36,8 +36,8 @@ type runner struct {
 	substitutionFiles       []string                   // temporary files created for <(...)
 	statusSetBySubstitution bool                       // a $(...) has set the exit status during the current command
 
-	// statusIsSettled is true if set -e and the ERR trap have already acted on LastExitStatus, or must ignore it, as after "false && true".
-	statusIsSettled bool
+	// exitStatusHandled is true if set -e and the ERR trap have already acted on LastExitStatus, or must ignore it, as after "false && true".
+	exitStatusHandled bool
 }
 
 // isSkippingStatements reports whether an exit, return, break, continue or arithmetic error is skipping the remaining statements.
@@ -121,7 +121,7 @@ func (r *runner) runStatement(stmt *syntax.Stmt, io program.Streams) {
 	r.NestingDepth++
 	defer func() { r.NestingDepth-- }()
 	r.BlockIfSuspended(r.proc, "")
-	r.statusIsSettled = false
+	r.exitStatusHandled = false
 	if !r.chargeWorkBudget(program.WorkSteps, budgetStepsPerCommand, io) {
 		return
 	}
@@ -132,7 +132,7 @@ func (r *runner) runStatement(stmt *syntax.Stmt, io program.Streams) {
 	}
 	if err := CheckSupported(stmt); err != nil {
 		r.fail(io, program.ExitUsage, "%v", err)
-		r.actOnFailure(stmt, io)
+		r.applyErrTrapAndErrexit(stmt, io)
 		return
 	}
 	if stmt.Background {
@@ -148,7 +148,7 @@ func (r *runner) runStatement(stmt *syntax.Stmt, io program.Streams) {
 		r.abandoningLine = false
 		r.exiting = false
 	}
-	isSettled := isAndOrList(stmt.Cmd) || isCompound(stmt.Cmd) && r.statusIsSettled
+	isSettled := isAndOrList(stmt.Cmd) || isCompound(stmt.Cmd) && r.exitStatusHandled
 	for _, f := range files {
 		err := f.close()
 		isSettled = isSettled && err == nil
@@ -170,9 +170,9 @@ func (r *runner) runStatement(stmt *syntax.Stmt, io program.Streams) {
 			r.LastExitStatus = 0
 		}
 	} else if !isSettled {
-		r.actOnFailure(stmt, io)
+		r.applyErrTrapAndErrexit(stmt, io)
 	}
-	r.statusIsSettled = true
+	r.exitStatusHandled = true
 }
 
 // runsInChildProcess reports whether real bash is certain to fork for a command: it is a subshell, or calls neither a function nor a builtin.
@@ -190,15 +190,15 @@ func (r *runner) runsInChildProcess(cmd syntax.Command) bool {
 	return false
 }
 
-// actOnFailure runs the ERR trap and applies set -e, if a statement has failed outside of a condition.
-func (r *runner) actOnFailure(stmt *syntax.Stmt, io program.Streams) {
+// applyErrTrapAndErrexit runs the ERR trap and applies set -e, if a statement has failed outside of a condition.
+func (r *runner) applyErrTrapAndErrexit(stmt *syntax.Stmt, io program.Streams) {
 	if r.LastExitStatus == 0 || r.conditionDepth > 0 || r.isSkippingStatements() {
 		return
 	}
-	if r.onError != "" {
+	if r.errTrapCommand != "" {
 		status := r.LastExitStatus
 		r.conditionDepth++
-		r.eval(r.onError, io)
+		r.eval(r.errTrapCommand, io)
 		r.conditionDepth--
 		r.LastExitStatus = status
 	}
@@ -421,7 +421,7 @@ func (r *runner) runCallExpr(cmd *syntax.CallExpr, io program.Streams) {
 	if r.options.xtrace {
 		r.printXtrace(args, io)
 	}
-	r.truncateIfNamed(io.Stdout, args[1:]...)
+	r.truncateIfAlsoInput(io.Stdout, args[1:]...)
 	r.runExpandedCommand(args, io)
 	r.lastArgument = args[len(args)-1]
 }
@@ -470,15 +470,15 @@ func (r *runner) callFunction(f *function, args []string, io program.Streams) {
 	}
 	r.params, r.loopDepth = args[1:], 0
 	r.locals = append(r.locals, map[string]savedVariable{})
-	onError := r.onError
+	onError := r.errTrapCommand
 	if !r.options.errtrace { // a function inherits the ERR trap only with set -E
-		r.onError = ""
+		r.errTrapCommand = ""
 	}
 	r.frames = append(r.frames, callFrame{name: args[0], file: f.file})
 	r.runStatement(f.body, io)
 	r.frames = r.frames[:len(r.frames)-1]
-	if !r.options.errtrace && r.onError == "" {
-		r.onError = onError
+	if !r.options.errtrace && r.errTrapCommand == "" {
+		r.errTrapCommand = onError
 	}
 	last := len(r.locals) - 1
 	r.restoreVariables(r.locals[last])

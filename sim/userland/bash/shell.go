@@ -36,31 +36,31 @@ type Shell struct {
 	// History holds the commands that the user has typed, for the history builtin.
 	History []string
 
-	name       string   // the value of $0
-	params     []string // the positional parameters $1, $2, ...
-	functions  map[string]*function
-	aliases    map[string]string
-	options    options
-	onExit     string // the command set with trap ... EXIT
-	onError    string // the command set with trap ... ERR
-	traps      *traps
-	process    *hardware.Process // the process whose main program this shell is, if any
-	jobs       []*job
-	parentJobs []*job // the parent shell's jobs, which a subshell can list but not wait for
-	lastJobPID int    // $!, the PID of the last job
-	pipeStatus []int
-	startTime  sim.Time // when the first command started, for $SECONDS; merely showing a prompt does not set it
+	name            string   // the value of $0
+	params          []string // the positional parameters $1, $2, ...
+	functions       map[string]*function
+	aliases         map[string]string
+	options         options
+	exitTrapCommand string // the command set with trap ... EXIT
+	errTrapCommand  string // the command set with trap ... ERR
+	traps           *traps
+	process         *hardware.Process // the process whose main program this shell is, if any
+	jobs            []*job
+	parentJobs      []*job // the parent shell's jobs, which a subshell can list but not wait for
+	lastJobPID      int    // $!, the PID of the last job
+	pipeStatus      []int
+	startTime       sim.Time // when the first command started, for $SECONDS; merely showing a prompt does not set it
 
-	startedAsSh    bool            // the shell stands for sh, which is dash on Debian and Ubuntu
-	secondsAtStart int             // the value of $SECONDS at startTime; assigning to SECONDS sets both
-	lastArgument   string          // $_, the last argument of the previous command
-	scriptFile     string          // the script that the shell runs, or "" if its commands do not come from a file
-	integers       map[string]bool // the variables that were declared with -i
+	startedAsSh      bool            // the shell stands for sh, which is dash on Debian and Ubuntu
+	secondsAtStart   int             // the value of $SECONDS at startTime; assigning to SECONDS sets both
+	lastArgument     string          // $_, the last argument of the previous command
+	scriptFile       string          // the script that the shell runs, or "" if its commands do not come from a file
+	integerVariables map[string]bool // the variables that were declared with -i
 }
 
 // New returns a shell that runs in env and looks up programs with find.
 func New(env *program.Environment, find func(name string) *program.Program) *Shell {
-	return &Shell{Environment: env, FindProgram: find, name: "bash", traps: &traps{}, integers: map[string]bool{},
+	return &Shell{Environment: env, FindProgram: find, name: "bash", traps: &traps{}, integerVariables: map[string]bool{},
 		options: options{errexit: env.StopsAtFailure, pipefail: env.StopsAtFailure}}
 }
 
@@ -75,8 +75,8 @@ func (s *Shell) SetStopsAtFailure(on bool) {
 	s.options.pipefail = on
 }
 
-// MustSucceed reports whether SetStopsAtFailure is in effect, and the script has not turned it off with set +e.
-func (s *Shell) MustSucceed() bool { return s.StopsAtFailure && s.options.errexit }
+// IsStopAtFailureActive reports whether SetStopsAtFailure is in effect, and the script has not turned it off with set +e.
+func (s *Shell) IsStopAtFailureActive() bool { return s.StopsAtFailure && s.options.errexit }
 
 // SetInterpreter records which shell is being simulated, such as /bin/sh or bash. Only bash defines the bash-specific variables and turns
 // set -e off inside $(...).
@@ -96,7 +96,7 @@ func (s *Shell) Fork() *Shell {
 	twin := *s
 	twin.Environment = s.Clone()
 	twin.functions, twin.aliases = maps.Clone(s.functions), maps.Clone(s.aliases)
-	twin.integers = maps.Clone(s.integers)
+	twin.integerVariables = maps.Clone(s.integerVariables)
 	twin.jobs, twin.parentJobs = slices.Clone(s.jobs), slices.Clone(s.parentJobs)
 	return &twin
 }
@@ -107,20 +107,20 @@ func (s *Shell) Run(p *sim.Proc, list []*syntax.Stmt, io program.Streams) {
 		s.startTime = p.Now()
 	}
 	r := &runner{Shell: s, proc: p, causeEventID: p.Kernel().Cause()}
-	s.AbandonedLine = r.runLines(list, io.WithoutTermination()) != nil
+	s.AbandonedLine = r.runLines(list, io.WithoutTerminationHooks()) != nil
 	s.Exited = s.Exited || r.exiting && !r.abortCommandOnly
 }
 
 // HasExitTrap reports whether the shell has an EXIT trap that has not run yet.
-func (s *Shell) HasExitTrap() bool { return s.onExit != "" }
+func (s *Shell) HasExitTrap() bool { return s.exitTrapCommand != "" }
 
 // RunExitTrap runs the shell's EXIT trap, if one is set.
 func (s *Shell) RunExitTrap(p *sim.Proc, io program.Streams) {
-	if text := s.onExit; text != "" {
+	if text := s.exitTrapCommand; text != "" {
 		status := s.LastExitStatus
-		s.onExit = ""
+		s.exitTrapCommand = ""
 		r := &runner{Shell: s, proc: p, causeEventID: p.Kernel().Cause()}
-		r.eval(text, io.WithoutTermination())
+		r.eval(text, io.WithoutTerminationHooks())
 		if !r.exiting {
 			s.LastExitStatus = status
 		}
@@ -130,7 +130,7 @@ func (s *Shell) RunExitTrap(p *sim.Proc, io program.Streams) {
 // Execute runs a command in env on behalf of another program and returns its exit status. Shell functions and
 // shell-only builtins are not available.
 func (s *Shell) Execute(p *sim.Proc, env *program.Environment, args []string, io program.Streams) int {
-	io = io.WithoutTermination()
+	io = io.WithoutTerminationHooks()
 	inner := New(env, s.FindProgram)
 	r := &runner{Shell: inner, proc: p, causeEventID: p.Kernel().Cause()}
 	if IsBuiltinAndProgram(args[0]) {
@@ -158,12 +158,12 @@ func (r *runner) subshell(p *sim.Proc) *runner {
 	inner := *r.Shell
 	inner.Environment = r.Clone()
 	inner.functions, inner.aliases = maps.Clone(r.functions), maps.Clone(r.aliases)
-	inner.integers = maps.Clone(r.integers)
+	inner.integerVariables = maps.Clone(r.integerVariables)
 	inner.parentJobs = append(r.parentJobs[:len(r.parentJobs):len(r.parentJobs)], r.jobs...)
 	inner.jobs = nil
-	inner.onExit = ""
+	inner.exitTrapCommand = ""
 	if !r.options.errtrace {
-		inner.onError = ""
+		inner.errTrapCommand = ""
 	}
 	inner.Interactive = false
 	inner.traps = &traps{}

@@ -8,9 +8,9 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// truncateIfNamed immediately truncates the file that output is redirected to, if that file is one of names, and reports whether it did. As
-// in bash, "sed s/a/z/ f > f" then reads an empty file.
-func (r *runner) truncateIfNamed(output io.Writer, names ...string) bool {
+// truncateIfAlsoInput immediately truncates the file that output is redirected to, if that file is one of names, and reports whether it
+// did. As in bash, "sed s/a/z/ f > f" then reads an empty file.
+func (r *runner) truncateIfAlsoInput(output io.Writer, names ...string) bool {
 	disk := r.Machine.Disk()
 	f, isFile := output.(*outputFile)
 	if !isFile || f.opened || !disk.Exists(f.path) {
@@ -30,37 +30,37 @@ func (r *runner) truncatePipelineOutput(stages []*syntax.Stmt, output io.Writer)
 		if redir.Op != syntax.RdrOut && redir.Op != syntax.RdrClob && redir.Op != syntax.RdrAll {
 			continue
 		}
-		name := r.previewWord(redir.Word)
+		name := r.expandIfSideEffectFree(redir.Word)
 		if name != "" && r.CheckWrite(name) == nil { // if the file is not writable, the last stage reports the error when it runs
-			r.truncateIfNamed(r.newOutputFile(r.Machine.Disk().Resolve(r.PathOnMachine(name)), false), r.previewInputs(stages[:last])...)
+			r.truncateIfAlsoInput(r.newOutputFile(r.Machine.Disk().Resolve(r.PathOnMachine(name)), false), r.possibleInputFiles(stages[:last])...)
 		}
 	}
 	if _, isFile := output.(*outputFile); isFile { // the pipeline is part of a group or function whose output is redirected
-		r.truncateIfNamed(output, r.previewInputs(stages[:last])...)
+		r.truncateIfAlsoInput(output, r.possibleInputFiles(stages[:last])...)
 	}
 }
 
-// previewInputs returns the arguments and input files of the statements, expanded with previewWord.
-func (r *runner) previewInputs(list []*syntax.Stmt) []string {
+// possibleInputFiles returns the arguments and input files of the statements, expanded with expandIfSideEffectFree.
+func (r *runner) possibleInputFiles(list []*syntax.Stmt) []string {
 	var names []string
 	for _, stmt := range list {
 		if call, ok := stmt.Cmd.(*syntax.CallExpr); ok {
 			for _, word := range call.Args {
-				names = append(names, r.previewWord(word))
+				names = append(names, r.expandIfSideEffectFree(word))
 			}
 		}
 		for _, redir := range stmt.Redirs {
 			if redir.Op == syntax.RdrIn {
-				names = append(names, r.previewWord(redir.Word))
+				names = append(names, r.expandIfSideEffectFree(redir.Word))
 			}
 		}
 	}
 	return names
 }
 
-// previewWord expands a word that consists only of text and plain variables. It returns "" for any other word, whose expansion could
-// have side effects.
-func (r *runner) previewWord(word *syntax.Word) string {
+// expandIfSideEffectFree expands a word that consists only of text and plain variables. It returns "" for any other word, whose expansion
+// could have side effects.
+func (r *runner) expandIfSideEffectFree(word *syntax.Word) string {
 	for node := range syntax.Preorder(word) {
 		switch node := node.(type) {
 		case *syntax.Word, *syntax.Lit, *syntax.SglQuoted, *syntax.DblQuoted:

@@ -28,13 +28,13 @@ type savedVariable struct {
 func (r *runner) saveVariable(in map[string]savedVariable, name string) {
 	if _, done := in[name]; !done {
 		value, exists := r.Vars[name]
-		in[name] = savedVariable{value, exists, r.integers[name]}
+		in[name] = savedVariable{value, exists, r.integerVariables[name]}
 	}
 }
 
 func (r *runner) restoreVariables(from map[string]savedVariable) {
 	for name, was := range from { // any order: each variable is restored independently
-		r.integers[name] = was.integer
+		r.integerVariables[name] = was.integer
 		if was.existed {
 			r.Vars[name] = was.value
 		} else {
@@ -135,7 +135,7 @@ func (a *variableAttributes) parseOptions(builtin, word string) bool {
 func (r *runner) listVariables(attr variableAttributes, io program.Streams) {
 	for _, name := range slices.Sorted(maps.Keys(r.Vars)) {
 		v := r.Vars[name]
-		if !v.Set || attr.exported && !v.Exported || attr.readonly && !v.ReadOnly || attr.integer && !r.integers[name] {
+		if !v.Set || attr.exported && !v.Exported || attr.readonly && !v.ReadOnly || attr.integer && !r.integerVariables[name] {
 			continue
 		}
 		fmt.Fprintln(io.Stdout, r.formatDeclaration(name))
@@ -146,7 +146,7 @@ func (r *runner) listVariables(attr variableAttributes, io program.Streams) {
 func (r *runner) formatDeclaration(name string) string {
 	v := r.Vars[name]
 	flags := v.Flags()
-	if r.integers[name] {
+	if r.integerVariables[name] {
 		flags = "i" + flags
 	}
 	declaration := "declare -" + cmp.Or(flags, "-") + " " + name
@@ -193,7 +193,7 @@ func (r *runner) assign(a *syntax.Assign, io program.Streams, attr variableAttri
 		v = expand.Variable{Exported: v.Exported}
 		v.Str, _ = r.Getenv(name) // until the local variable is set, programs get the outer value
 	}
-	attr.integer = attr.integer || !attr.local && r.integers[name] || name == "SECONDS"
+	attr.integer = attr.integer || !attr.local && r.integerVariables[name] || name == "SECONDS"
 	if attr.integer && (a.Array != nil || a.Index != nil) {
 		r.Machine.ReportUnmodeled("declare -i has no effect on arrays", "a real bash evaluates their elements as arithmetic")
 	}
@@ -230,7 +230,7 @@ func (r *runner) assign(a *syntax.Assign, io program.Streams, attr variableAttri
 	v.Exported = (v.Exported || attr.exported || r.ExportsAssignments && !a.Naked) && !attr.unexport
 	v.ReadOnly = v.ReadOnly || attr.readonly
 	r.Vars[name] = v
-	r.integers[name] = attr.integer
+	r.integerVariables[name] = attr.integer
 	if name == "SECONDS" && !a.Naked {
 		r.startTime = r.proc.Now()
 		r.secondsAtStart, _ = strconv.Atoi(v.Str) // cannot fail: the variable is an integer

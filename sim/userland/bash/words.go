@@ -22,13 +22,13 @@ import (
 type wordExpander struct {
 	environ
 	streams program.Streams
-	// arithmetic maps each placeholder command substitution to the $((...)) that it replaced. The expand package invokes a callback for
-	// command substitutions, which lets expandAndEvaluate evaluate each expression in order with the rest of the word.
-	arithmetic map[*syntax.CmdSubst]syntax.ArithmExpr
+	// arithmeticByPlaceholder maps each placeholder command substitution to the $((...)) that it replaced. The expand package invokes a
+	// callback for command substitutions, which lets expandAndEvaluate evaluate each expression in order with the rest of the word.
+	arithmeticByPlaceholder map[*syntax.CmdSubst]syntax.ArithmExpr
 	// hidden variables that hold the results of parameter expansions that the expand package does not support.
-	results  map[string]expand.Variable
-	patterns map[string]*syntax.ParamExp // the hidden variables that hold a pattern, which is expanded when the variable is first read
-	err      error                       // the first error that occurred while rewriting the word
+	hiddenResultVars  map[string]expand.Variable
+	hiddenPatternVars map[string]*syntax.ParamExp // the hidden variables that hold a pattern, which is expanded when the variable is first read
+	err               error                       // the first error that occurred while rewriting the word
 }
 
 // expandWord expands a word with a function of the expand package, such as expand.Fields.
@@ -53,13 +53,13 @@ func (r *runner) literalText(word *syntax.Word, io program.Streams) (string, err
 
 // Get implements expand.Environ.
 func (e *wordExpander) Get(name string) expand.Variable {
-	if exp, ok := e.patterns[name]; ok && !e.isEmpty(exp.Param.Value) {
-		delete(e.patterns, name)
+	if exp, ok := e.hiddenPatternVars[name]; ok && !e.isEmpty(exp.Param.Value) {
+		delete(e.hiddenPatternVars, name)
 		glob, err := expandWord(e.runner, exp.Exp.Word, e.streams, expand.Pattern) // expand.Pattern escapes quoted text, so that it matches literally
 		e.recordError(err)
-		e.results[name] = stringVariable(glob)
+		e.hiddenResultVars[name] = stringVariable(glob)
 	}
-	if v, ok := e.results[name]; ok {
+	if v, ok := e.hiddenResultVars[name]; ok {
 		return v
 	}
 	return e.environ.Get(name)
@@ -72,7 +72,7 @@ func (e *wordExpander) isEmpty(name string) bool {
 }
 
 func (e *wordExpander) substitute(w io.Writer, sub *syntax.CmdSubst) error {
-	expr, isArithmetic := e.arithmetic[sub]
+	expr, isArithmetic := e.arithmeticByPlaceholder[sub]
 	if !isArithmetic {
 		_, err := io.WriteString(w, e.runCommandSubstitution(sub, e.streams))
 		return err
@@ -107,10 +107,10 @@ func (e *wordExpander) rewriteParts(parts []syntax.WordPart) []syntax.WordPart {
 			list = append(list, splitQuotes(e.rewriteParts(part.Parts))...)
 		case *syntax.ArithmExp:
 			placeholder := &syntax.CmdSubst{}
-			if e.arithmetic == nil {
-				e.arithmetic = map[*syntax.CmdSubst]syntax.ArithmExpr{}
+			if e.arithmeticByPlaceholder == nil {
+				e.arithmeticByPlaceholder = map[*syntax.CmdSubst]syntax.ArithmExpr{}
 			}
-			e.arithmetic[placeholder] = part.X
+			e.arithmeticByPlaceholder[placeholder] = part.X
 			list = append(list, placeholder)
 		case *syntax.ParamExp:
 			list = append(list, e.rewriteParameter(*part))
@@ -184,10 +184,10 @@ func (e *wordExpander) rewriteOperand(exp *syntax.ParamExp) *syntax.Word {
 // earlier assignments in the same word, as in ${y:=a}${x#$y}. It is not expanded at all if x is empty.
 func (e *wordExpander) deferPattern(exp syntax.ParamExp) *syntax.Word {
 	hidden := e.storeResult(stringVariable(""), nil)
-	if e.patterns == nil {
-		e.patterns = map[string]*syntax.ParamExp{}
+	if e.hiddenPatternVars == nil {
+		e.hiddenPatternVars = map[string]*syntax.ParamExp{}
 	}
-	e.patterns[hidden.Param.Value] = &exp
+	e.hiddenPatternVars[hidden.Param.Value] = &exp
 	return &syntax.Word{Parts: []syntax.WordPart{hidden}}
 }
 
@@ -254,11 +254,11 @@ func compileAnchoredPattern(glob string) *regexp.Regexp {
 
 // storeResult stores a value in a hidden variable and returns an expansion of that variable with the given subscript, which may be nil.
 func (e *wordExpander) storeResult(v expand.Variable, index syntax.ArithmExpr) *syntax.ParamExp {
-	if e.results == nil {
-		e.results = map[string]expand.Variable{}
+	if e.hiddenResultVars == nil {
+		e.hiddenResultVars = map[string]expand.Variable{}
 	}
-	name := "result " + strconv.Itoa(len(e.results))
-	e.results[name] = v
+	name := "result " + strconv.Itoa(len(e.hiddenResultVars))
+	e.hiddenResultVars[name] = v
 	return &syntax.ParamExp{Param: &syntax.Lit{Value: name}, Index: index}
 }
 

@@ -19,14 +19,14 @@ const maxFileSize = 1 << 44
 func contentFromExtents(c *programCall, extents []hardware.Extent) hardware.FileContent {
 	file := hardware.NewLargeFile(extents...)
 	isSparse := slices.ContainsFunc(file.Extents, func(e hardware.Extent) bool { return e.Hole })
-	if file.Size() > hardware.MaxFillerText || isSparse || slices.ContainsFunc(file.Extents, c.Env.Machine.Disk().KeepsAsFiller) {
+	if file.Size() > hardware.MaxExpandedExtentBytes || isSparse || slices.ContainsFunc(file.Extents, c.Env.Machine.Disk().ShouldKeepAsExtent) {
 		return file
 	}
 	return hardware.FileBytes(file.Text(c.Proc.Kernel(), 0, file.Size()))
 }
 
-// resized returns the extents of a file that is cut to size, or extended to it by a hole.
-func resized(file *hardware.LargeFile, size int64) []hardware.Extent {
+// resizedExtents returns the extents of a file that is cut to size, or extended to it by a hole.
+func resizedExtents(file *hardware.LargeFile, size int64) []hardware.Extent {
 	hole := hardware.Zeros(max(size-file.Size(), 0))
 	hole.Hole = true
 	return append(file.Slice(0, size), hole)
@@ -90,7 +90,7 @@ func truncate(c *programCall) int {
 		case '>':
 			size = max(file.Size(), amount)
 		}
-		content := contentFromExtents(c, resized(file, size))
+		content := contentFromExtents(c, resizedExtents(file, size))
 		if opaque, ok := disk.ReadOpaque(full); ok {
 			content = opaque.Truncated(size)
 		}
@@ -131,11 +131,11 @@ func fallocate(c *programCall) int {
 	}
 	disk := c.Env.Machine.Disk()
 	full := c.Env.PathOnMachine(names[0])
-	extents := resized(file, size)
+	extents := resizedExtents(file, size)
 	for i := range extents {
 		extents[i].Hole = false
 	}
-	if disk.Write(full, contentFromExtents(c, append(extents, file.Slice(size, program.Endless)...))) == nil {
+	if disk.Write(full, contentFromExtents(c, append(extents, file.Slice(size, program.EndlessLength)...))) == nil {
 		return 0
 	}
 	_, _ = disk.Extend(full, hardware.Zeros(max(size-file.Size(), 0))) // Extend fails like the Write above, but it fills the remaining disk space.

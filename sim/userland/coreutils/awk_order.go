@@ -25,24 +25,26 @@ const awkBeginFunction = "\nfunction ksim_begin(array, key) { for (key in array)
 
 // awkCursors holds the keys that the loops of one awk process have yet to visit.
 type awkCursors struct {
-	added     []string   // the keys for the loop that is about to begin
-	remaining [][]string // the keys that each loop has yet to visit, indexed by the loop's cursor
+	nextLoopKeys          []string   // the keys for the loop that is about to begin
+	remainingKeysByCursor [][]string // the keys that each loop has yet to visit, indexed by the loop's cursor
 }
 
 // functions returns the Go functions that a rewritten program calls.
 func (c *awkCursors) functions() map[string]any {
 	return map[string]any{
-		"ksim_add": func(key string) { c.added = append(c.added, key) },
+		"ksim_add": func(key string) { c.nextLoopKeys = append(c.nextLoopKeys, key) },
 		"ksim_sort": func() (cursor int) {
-			slices.SortFunc(c.added, compareAwkKeys)
-			c.remaining = append(c.remaining, c.added)
-			c.added = nil
-			return len(c.remaining) - 1
+			slices.SortFunc(c.nextLoopKeys, compareAwkKeys)
+			c.remainingKeysByCursor = append(c.remainingKeysByCursor, c.nextLoopKeys)
+			c.nextLoopKeys = nil
+			return len(c.remainingKeysByCursor) - 1
 		},
-		"ksim_more": func(cursor int) bool { return cursor >= 0 && cursor < len(c.remaining) && len(c.remaining[cursor]) > 0 },
+		"ksim_more": func(cursor int) bool {
+			return cursor >= 0 && cursor < len(c.remainingKeysByCursor) && len(c.remainingKeysByCursor[cursor]) > 0
+		},
 		"ksim_next": func(cursor int) string {
-			key := c.remaining[cursor][0]
-			c.remaining[cursor] = c.remaining[cursor][1:]
+			key := c.remainingKeysByCursor[cursor][0]
+			c.remainingKeysByCursor[cursor] = c.remainingKeysByCursor[cursor][1:]
 			return key
 		},
 	}
@@ -138,8 +140,8 @@ type awkToken struct {
 	offset int // in bytes from the start of the program
 }
 
-// awkOperandEnds lists the tokens after which a slash is a division. After any other, it begins a regular expression.
-var awkOperandEnds = []lexer.Token{lexer.NAME, lexer.NUMBER, lexer.STRING, lexer.REGEX, lexer.RPAREN, lexer.RBRACKET, lexer.INCR,
+// awkOperandEndTokens lists the tokens after which a slash is a division. After any other, it begins a regular expression.
+var awkOperandEndTokens = []lexer.Token{lexer.NAME, lexer.NUMBER, lexer.STRING, lexer.REGEX, lexer.RPAREN, lexer.RBRACKET, lexer.INCR,
 	lexer.DECR, lexer.F_LENGTH}
 
 // awkUnfinishedExponentPattern matches the end of a line that looks like the start of an exponent, as in "x = 1e".
@@ -163,7 +165,7 @@ func scanAwk(text string) []awkToken {
 	previous := lexer.NEWLINE
 	for {
 		position, kind, value := scanner.Scan()
-		if (kind == lexer.DIV || kind == lexer.DIV_ASSIGN) && !slices.Contains(awkOperandEnds, previous) {
+		if (kind == lexer.DIV || kind == lexer.DIV_ASSIGN) && !slices.Contains(awkOperandEndTokens, previous) {
 			position, kind, value = scanner.ScanRegex()
 		}
 		if kind == lexer.EOF || kind == lexer.ILLEGAL {

@@ -86,7 +86,7 @@ func (c *copier) copyDir(from, to string) int {
 		return c.Failf(1, "cp: -r not specified; omitting directory '%s'", from)
 	case source == target:
 		return c.Failf(1, "cp: '%s' and '%s' are the same file", from, to)
-	case isBelow(target, source), isBelow(c.Env.Abs(to), c.Env.Abs(from)):
+	case isInsideDir(target, source), isInsideDir(c.Env.Abs(to), c.Env.Abs(from)):
 		return c.Failf(1, "cp: cannot copy a directory, '%s', into itself, '%s'", from, to)
 	case c.Env.IsDir(target): // merge into the existing directory
 	case c.disk.Exists(target):
@@ -105,8 +105,10 @@ func (c *copier) copyDir(from, to string) int {
 	return status
 }
 
-// isBelow reports whether file is somewhere in the directory dir. Both are clean, absolute paths.
-func isBelow(file, dir string) bool { return strings.HasPrefix(file, strings.TrimSuffix(dir, "/")+"/") }
+// isInsideDir reports whether file is somewhere in the directory dir. Both are clean, absolute paths.
+func isInsideDir(file, dir string) bool {
+	return strings.HasPrefix(file, strings.TrimSuffix(dir, "/")+"/")
+}
 
 func (c *copier) writeLink(name, linkTarget string) int {
 	if err := c.Env.CheckUnlink(name); err != nil {

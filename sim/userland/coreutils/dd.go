@@ -63,10 +63,10 @@ func parseDDOperands(c *programCall) (o ddOptions, ok bool) {
 	return o, true
 }
 
-// bytes converts a block count to bytes. It returns program.Endless if blocks is negative or the size exceeds any disk.
-func (o *ddOptions) bytes(blocks int64) int64 {
-	if blocks < 0 || blocks > program.Endless/o.blockSize {
-		return program.Endless
+// blocksToBytes converts a block count to bytes. It returns program.EndlessLength if blocks is negative or the size exceeds any disk.
+func (o *ddOptions) blocksToBytes(blocks int64) int64 {
+	if blocks < 0 || blocks > program.EndlessLength/o.blockSize {
+		return program.EndlessLength
 	}
 	return blocks * o.blockSize
 }
@@ -86,21 +86,21 @@ func dd(c *programCall) int {
 		input, _ = c.Open(o.from)
 	}
 	began := c.Proc.Now()
-	_, _ = c.Copy(io.Discard, input, o.bytes(o.skip)) // writing to io.Discard cannot fail
+	_, _ = c.Copy(io.Discard, input, o.blocksToBytes(o.skip)) // writing to io.Discard cannot fail
 	var written int64
 	var err error
 	switch o.to {
 	case "", "/dev/stdout":
-		written, err = c.Copy(c.Stdout, input, o.bytes(o.count))
+		written, err = c.Copy(c.Stdout, input, o.blocksToBytes(o.count))
 	case "/dev/null":
-		written, err = c.Copy(io.Discard, input, o.bytes(o.count))
+		written, err = c.Copy(io.Discard, input, o.blocksToBytes(o.count))
 	default:
 		old, problem := openForWriting(c, o.to)
 		if problem != "" {
 			return c.Failf(1, "dd: failed to open '%s': %s", o.to, problem)
 		}
-		if o.bytes(o.seek) > maxFileSize {
-			return c.Failf(1, "dd: failed to truncate to %d bytes in output file '%s': File too large", o.bytes(o.seek), o.to)
+		if o.blocksToBytes(o.seek) > maxFileSize {
+			return c.Failf(1, "dd: failed to truncate to %d bytes in output file '%s': File too large", o.blocksToBytes(o.seek), o.to)
 		}
 		written, err = o.copyToFile(c, input, old)
 	}
@@ -125,24 +125,24 @@ func dd(c *programCall) int {
 func (o *ddOptions) copyToFile(c *programCall, input *program.Pipe, old *hardware.LargeFile) (written int64, err error) {
 	disk := c.Env.Machine.Disk()
 	full := c.Env.PathOnMachine(o.to)
-	start := o.bytes(o.seek)
+	start := o.blocksToBytes(o.seek)
 	if o.appends && o.noTruncate {
 		start = old.Size()
 	}
 	if source, ok := disk.ReadOpaque(c.Env.PathOnMachine(o.from)); ok && o.skip == 0 && start == 0 {
-		written = min(source.Size(), o.bytes(o.count))
+		written = min(source.Size(), o.blocksToBytes(o.count))
 		return written, disk.Write(full, source.Truncated(written))
 	}
 	if opaque, ok := disk.ReadOpaque(full); ok && (o.noTruncate || start > 0) {
 		return o.overwriteOpaque(c, input, opaque, start)
 	}
-	if err := disk.Write(full, contentFromExtents(c, resized(old, start))); err != nil {
+	if err := disk.Write(full, contentFromExtents(c, resizedExtents(old, start))); err != nil {
 		return 0, err
 	}
 	file := &program.FileAppender{Disk: disk, Path: full}
-	written, err = c.Copy(file, input, o.bytes(o.count))
+	written, err = c.Copy(file, input, o.blocksToBytes(o.count))
 	if err == nil && o.noTruncate {
-		_, err = c.Copy(file, c.Env.NewPipeFromExtents(old.Slice(start+written, program.Endless)...), program.Endless)
+		_, err = c.Copy(file, c.Env.NewPipeFromExtents(old.Slice(start+written, program.EndlessLength)...), program.EndlessLength)
 	}
 	if err == nil && o.syncs {
 		_ = syncFile(c, o.to) // fails only if the file was removed meanwhile
@@ -153,7 +153,7 @@ func (o *ddOptions) copyToFile(c *programCall, input *program.Pipe, old *hardwar
 // overwriteOpaque is like copyToFile, but overwrites only part of a file whose bytes are not modeled, such as an etcd database.
 func (o *ddOptions) overwriteOpaque(c *programCall, input *program.Pipe, file hardware.OpaqueContent, start int64) (int64, error) {
 	disk := c.Env.Machine.Disk()
-	written, _ := c.Copy(io.Discard, input, min(o.bytes(o.count), file.Size()+disk.AvailableBytes())) // writing to io.Discard cannot fail
+	written, _ := c.Copy(io.Discard, input, min(o.blocksToBytes(o.count), file.Size()+disk.AvailableBytes())) // writing to io.Discard cannot fail
 	var content hardware.FileContent = file
 	if written > 0 {
 		content = file.Overwritten(start, written)

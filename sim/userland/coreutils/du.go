@@ -25,17 +25,17 @@ func withSubdirs(c *programCall, dirs []string) (all []string) {
 // duRun holds the options of one du invocation.
 type duRun struct {
 	*programCall
-	all, apparent, humanReadable bool
-	maxDepth                     int
-	unit                         int64 // in bytes
+	all, apparentSize, humanReadable bool
+	maxDepth                         int
+	unitBytes                        int64 // in bytes
 }
 
 func du(c *programCall) int {
 	o := newCommandFlags(c)
-	u := &duRun{programCall: c, unit: 1 << 10}
+	u := &duRun{programCall: c, unitBytes: 1 << 10}
 	o.BoolVarP(&u.all, "all", "a", false, "")
 	o.BoolVarP(&u.humanReadable, "human-readable", "h", false, "")
-	o.BoolVar(&u.apparent, "apparent-size", false, "")
+	o.BoolVar(&u.apparentSize, "apparent-size", false, "")
 	o.IntVarP(&u.maxDepth, "max-depth", "d", 1<<30, "")
 	summarize, grandTotal := o.defineBool("s", "summarize"), o.defineBool("c", "total")
 	inBytes, inMebibytes := o.defineBool("b", "bytes"), o.defineBool("m", "mebibytes")
@@ -52,9 +52,9 @@ func du(c *programCall) int {
 		u.maxDepth = 0
 	}
 	if *inBytes {
-		u.apparent, u.unit = true, 1
+		u.apparentSize, u.unitBytes = true, 1
 	} else if *inMebibytes {
-		u.unit = 1 << 20
+		u.unitBytes = 1 << 20
 	}
 	status, total := 0, int64(0)
 	for _, name := range names {
@@ -81,7 +81,7 @@ func (u *duRun) measureDiskUsage(name string, depth int) (bytes int64) {
 		for _, entry := range disk.DirEntries(full) {
 			bytes += u.measureDiskUsage(path.Join(name, entry), depth+1)
 		}
-	case u.apparent:
+	case u.apparentSize:
 		bytes = disk.Size(full)
 	default:
 		bytes = disk.AllocatedBytes(full)
@@ -93,7 +93,7 @@ func (u *duRun) measureDiskUsage(name string, depth int) (bytes int64) {
 }
 
 func (u *duRun) printUsage(bytes int64, name string) {
-	text := strconv.FormatInt((bytes+u.unit-1)/u.unit, 10)
+	text := strconv.FormatInt((bytes+u.unitBytes-1)/u.unitBytes, 10)
 	if u.humanReadable {
 		text = humanBytes(bytes)
 	}

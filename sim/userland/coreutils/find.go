@@ -17,10 +17,10 @@ import (
 
 // foundFile is a file that find is visiting.
 type foundFile struct {
-	name   string // the path as find prints it
-	full   string // the path on the machine's disk
-	isDir  bool
-	pruned bool // set by -prune
+	name     string // the path as find prints it
+	diskPath string // the path on the machine's disk
+	isDir    bool
+	pruned   bool // set by -prune
 }
 
 // findExpression is a test, an action or a combination of them. It returns whether it holds for the file.
@@ -49,7 +49,7 @@ func find(c *programCall) int {
 	if len(roots) == 0 {
 		roots = []string{"."}
 	}
-	expression, err := findExpression(always), error(nil)
+	expression, err := findExpression(matchAnyFile), error(nil)
 	if len(f.unparsed) > 0 {
 		expression, err = f.parseOr()
 	}
@@ -60,7 +60,7 @@ func find(c *programCall) int {
 		return c.Failf(1, "find: %v", err)
 	}
 	if !f.hasAction {
-		expression = both(expression, f.printer("\n"))
+		expression = andExpression(expression, f.printer("\n"))
 	}
 	for _, root := range roots {
 		if full := c.Env.PathOnMachine(root); !c.Env.Machine.Disk().Exists(full) && !c.Env.IsDir(full) {
@@ -79,13 +79,13 @@ func find(c *programCall) int {
 
 func (f *findRun) walk(expression findExpression, name string, depth int) {
 	f.ChargeBudget(program.WorkSteps, 1)
-	file := &foundFile{name: name, full: f.Env.PathOnMachine(name)}
-	file.isDir = f.Env.IsDir(file.full)
+	file := &foundFile{name: name, diskPath: f.Env.PathOnMachine(name)}
+	file.isDir = f.Env.IsDir(file.diskPath)
 	if !f.depthFirst && depth >= f.minDepth {
 		expression(file)
 	}
 	if file.isDir && !file.pruned && depth < f.maxDepth {
-		for _, entry := range f.Env.Machine.Disk().DirEntries(file.full) {
+		for _, entry := range f.Env.Machine.Disk().DirEntries(file.diskPath) {
 			f.walk(expression, strings.TrimSuffix(name, "/")+"/"+entry, depth+1)
 		}
 	}
@@ -94,9 +94,9 @@ func (f *findRun) walk(expression findExpression, name string, depth int) {
 	}
 }
 
-func always(*foundFile) bool { return true }
+func matchAnyFile(*foundFile) bool { return true }
 
-func both(a, b findExpression) findExpression {
+func andExpression(a, b findExpression) findExpression {
 	return func(file *foundFile) bool { return a(file) && b(file) }
 }
 
@@ -125,7 +125,7 @@ func (f *findRun) parseAnd() (findExpression, error) {
 	}
 	f.accept("-a", "-and")
 	right, err := f.parseAnd()
-	return both(left, right), err
+	return andExpression(left, right), err
 }
 
 func (f *findRun) parseOperand() (findExpression, error) {
@@ -149,7 +149,7 @@ func (f *findRun) parseOperand() (findExpression, error) {
 		return f.parseAction(word)
 	case "-depth":
 		f.depthFirst = true
-		return always, nil
+		return matchAnyFile, nil
 	case "-prune":
 		return func(file *foundFile) bool {
 			file.pruned = true
@@ -188,14 +188,16 @@ func (f *findRun) parseTest(test, value string) (expression findExpression, ok b
 		} else {
 			f.maxDepth = n
 		}
-		return always, err == nil && n >= 0
+		return matchAnyFile, err == nil && n >= 0
 	case "-mtime", "-mmin":
 		unit := time.Minute
 		if test == "-mtime" {
 			unit = 24 * time.Hour
 		}
 		matches, ok := parseFindNumber(value)
-		return func(file *foundFile) bool { return matches(int64(f.Proc.Now().Sub(disk.ModTime(file.full)) / unit)) }, ok
+		return func(file *foundFile) bool {
+			return matches(int64(f.Proc.Now().Sub(disk.ModTime(file.diskPath)) / unit))
+		}, ok
 	case "-size":
 		unit := int64(512)
 		if i := strings.IndexAny(value, "cwbkMG"); i >= 0 {
@@ -204,7 +206,7 @@ func (f *findRun) parseTest(test, value string) (expression findExpression, ok b
 		}
 		matches, ok := parseFindNumber(value)
 		return func(file *foundFile) bool {
-			bytes := disk.Size(file.full)
+			bytes := disk.Size(file.diskPath)
 			if file.isDir {
 				bytes = 4096
 			}
@@ -242,13 +244,13 @@ func parseFindNumber(text string) (matches func(int64) bool, ok bool) {
 // typeOf returns the letter by which -type selects a file.
 func (f *findRun) typeOf(file *foundFile) string {
 	disk := f.Env.Machine.Disk()
-	if _, isLink := disk.Readlink(file.full); isLink {
+	if _, isLink := disk.Readlink(file.diskPath); isLink {
 		return "l"
 	}
 	if file.isDir {
 		return "d"
 	}
-	content, _ := disk.Read(file.full) // an unreadable path counts as a regular file
+	content, _ := disk.Read(file.diskPath) // an unreadable path counts as a regular file
 	switch kind, _ := content.(hardware.SpecialFile); kind {
 	case hardware.BlockDevice:
 		return "b"
@@ -262,9 +264,9 @@ func (f *findRun) typeOf(file *foundFile) string {
 
 func (f *findRun) isEmpty(file *foundFile) bool {
 	if file.isDir {
-		return len(f.Env.Machine.Disk().DirEntries(file.full)) == 0
+		return len(f.Env.Machine.Disk().DirEntries(file.diskPath)) == 0
 	}
-	return f.Env.Machine.Disk().Size(file.full) == 0
+	return f.Env.Machine.Disk().Size(file.diskPath) == 0
 }
 
 func (f *findRun) parseAction(action string) (findExpression, error) {
@@ -287,7 +289,7 @@ func (f *findRun) parseAction(action string) (findExpression, error) {
 			f.status = f.Failf(1, "find: cannot delete '%s': %v", file.name, program.ErrReadOnly)
 			return false
 		default:
-			f.Env.Machine.Disk().Remove(file.full)
+			f.Env.Machine.Disk().Remove(file.diskPath)
 		}
 		return true
 	}, nil

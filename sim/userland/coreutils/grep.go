@@ -15,7 +15,7 @@ type grepRun struct {
 	invert, count, quiet, onlyMatching, lineNumbers bool
 	filesWithMatches, filesWithoutMatch, silent     bool
 	afterContext, beforeContext, maxCount           int
-	found                                           bool
+	foundMatch                                      bool
 	separatesGroups                                 bool // a context option was given, so "--" is printed between groups of lines that are not adjacent
 	hasPrintedGroup                                 bool
 }
@@ -135,11 +135,11 @@ func (g *grepRun) run(files []string, named bool) int {
 			name = ""
 		}
 		g.searchFile(name, named, from)
-		if g.found && g.quiet {
+		if g.foundMatch && g.quiet {
 			return 0
 		}
 	}
-	if status == 0 && !g.found {
+	if status == 0 && !g.foundMatch {
 		status = 1
 	}
 	return status
@@ -169,7 +169,7 @@ func (g *grepRun) searchFile(name string, named bool, from *program.Pipe) {
 		}
 		n++
 		line = strings.TrimSuffix(line, "\n")
-		if g.pattern.first.MatchString(line) == g.invert || g.maxCount > 0 && matches == g.maxCount {
+		if g.pattern.firstMatchRegexp.MatchString(line) == g.invert || g.maxCount > 0 && matches == g.maxCount {
 			if after > 0 {
 				after--
 				show(n, line, "-")
@@ -182,7 +182,7 @@ func (g *grepRun) searchFile(name string, named bool, from *program.Pipe) {
 		matches++
 		switch {
 		case g.quiet || g.filesWithMatches || g.filesWithoutMatch:
-			g.found = g.found || !g.filesWithoutMatch
+			g.foundMatch = g.foundMatch || !g.filesWithoutMatch
 			if g.filesWithMatches {
 				g.Printf("%s\n", name)
 			}
@@ -208,7 +208,7 @@ func (g *grepRun) searchFile(name string, named bool, from *program.Pipe) {
 		shown = n
 		after = g.afterContext
 	}
-	g.found = g.found || matches > 0 || g.filesWithoutMatch
+	g.foundMatch = g.foundMatch || matches > 0 || g.filesWithoutMatch
 	if g.filesWithoutMatch {
 		g.Printf("%s\n", name)
 	} else if g.count {

@@ -14,12 +14,12 @@ type grepPattern struct {
 	leftContext, body, rightContext string
 	looksBehind                     bool // leftContext may match text that belongs to the previous match
 
-	first *regexp.Regexp // finds the first match in a line
-	next  *regexp.Regexp // finds subsequent matches; it first consumes one character, so that ^ and \b see what precedes the match
+	firstMatchRegexp *regexp.Regexp // finds the first match in a line
+	laterMatchRegexp *regexp.Regexp // finds subsequent matches; it first consumes one character, so that ^ and \b see what precedes the match
 }
 
-// perlParts splits a Perl expression into a leading lookbehind or the part before \K, the body, and a trailing lookahead.
-var perlParts = regexp.MustCompile(`^(?:\(\?<=((?:\\.|[^\\()])+)\)|(.*)\\K)?(.*?)(?:\(\?=(.+)\))?$`)
+// perlLookaroundPattern splits a Perl expression into a leading lookbehind or the part before \K, the body, and a trailing lookahead.
+var perlLookaroundPattern = regexp.MustCompile(`^(?:\(\?<=((?:\\.|[^\\()])+)\)|(.*)\\K)?(.*?)(?:\(\?=(.+)\))?$`)
 
 // parsePerlPattern parses the pattern of grep -P. It refuses what cannot be expressed as a grepPattern.
 func parsePerlPattern(text string) (grepPattern, error) {
@@ -27,7 +27,7 @@ func parsePerlPattern(text string) (grepPattern, error) {
 		return grepPattern{body: text}, nil
 	}
 	refusal := sim.Refusalf("this Perl expression is invalid or not modelled by ksim")
-	parts := perlParts.FindStringSubmatch(text)
+	parts := perlLookaroundPattern.FindStringSubmatch(text)
 	if parts == nil || hasOuterAlternatives(text) {
 		return grepPattern{}, refusal
 	}
@@ -40,13 +40,13 @@ func parsePerlPattern(text string) (grepPattern, error) {
 		looksBehind: parts[1] != ""}, nil
 }
 
-// perlTokens matches the escapes, bracket expressions, parentheses and bars in a Perl expression.
-var perlTokens = regexp.MustCompile(`\\.|\[\^?\]?(?:\\.|\[:[a-z]+:\]|[^\]])*\]|[()|]`)
+// perlTokenPattern matches the escapes, bracket expressions, parentheses and bars in a Perl expression.
+var perlTokenPattern = regexp.MustCompile(`\\.|\[\^?\]?(?:\\.|\[:[a-z]+:\]|[^\]])*\]|[()|]`)
 
 // hasOuterAlternatives reports whether a Perl expression has a | outside of all parentheses.
 func hasOuterAlternatives(text string) bool {
 	depth := 0
-	for _, token := range perlTokens.FindAllString(text, -1) {
+	for _, token := range perlTokenPattern.FindAllString(text, -1) {
 		switch {
 		case token == "(":
 			depth++
@@ -90,15 +90,15 @@ func (s grepSyntax) compile(patterns []string) (p grepPattern, err error) {
 	if s.ignoreCase {
 		whole = "(?i)" + whole
 	}
-	if p.first, err = regexp.Compile(whole); err != nil {
+	if p.firstMatchRegexp, err = regexp.Compile(whole); err != nil {
 		return p, err
 	}
-	if p.next, err = regexp.Compile("." + whole); err != nil {
+	if p.laterMatchRegexp, err = regexp.Compile("." + whole); err != nil {
 		return p, err
 	}
 	if !s.perl { // POSIX prefers the longest alternative, and Perl the first
-		p.first.Longest()
-		p.next.Longest()
+		p.firstMatchRegexp.Longest()
+		p.laterMatchRegexp.Longest()
 	}
 	return p, nil
 }
@@ -150,9 +150,9 @@ func (p grepPattern) findAll(line string) []string {
 
 // find returns the first match that starts at or after the byte offset from: where it starts, and where its body starts and ends.
 func (p grepPattern) find(line string, from int) (matchStart, bodyStart, bodyEnd int, ok bool) {
-	re, offset := p.first, 0
+	re, offset := p.firstMatchRegexp, 0
 	if from > 0 {
-		re, offset = p.next, from-1
+		re, offset = p.laterMatchRegexp, from-1
 	}
 	m := re.FindStringSubmatchIndex(line[offset:])
 	if m == nil {

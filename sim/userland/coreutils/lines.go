@@ -96,8 +96,8 @@ func yes(c *programCall) int {
 		}
 		return c.Failf(1, "yes: without a pipe it would never end")
 	}
-	lines := c.Env.NewPipeFromExtents(hardware.Extent{Pattern: text + "\n", Length: program.Endless})
-	_, _ = c.Copy(c.Stdout, lines, program.Endless) // ends only on a full disk, which the shell reports
+	lines := c.Env.NewPipeFromExtents(hardware.Extent{Pattern: text + "\n", Length: program.EndlessLength})
+	_, _ = c.Copy(c.Stdout, lines, program.EndlessLength) // ends only on a full disk, which the shell reports
 	return 1
 }
 
@@ -239,7 +239,7 @@ func checksum(c *programCall) int {
 			h = md5.New()
 		}
 		for _, e := range data.Extents {
-			if e.Pattern != "" && e.Length <= max(hardware.MaxFillerText, int64(len(e.Pattern))) {
+			if e.Pattern != "" && e.Length <= max(hardware.MaxExpandedExtentBytes, int64(len(e.Pattern))) {
 				h.Write([]byte(e.Text(c.Proc.Kernel())))
 			} else { // hashing gigabytes would take too long, so hash the extent's length and pattern instead
 				fmt.Fprintf(h, "%d bytes of %q", e.Length, e.Pattern)
@@ -386,7 +386,7 @@ func paste(c *programCall) int {
 	delimiters := parsePasteDelimiters(*delimiter)
 	if *serial {
 		for _, input := range inputs {
-			c.Printf("%s\n", joinCycling(program.SplitLines(input.ReadAll(c.Proc)), delimiters))
+			c.Printf("%s\n", joinWithCyclingDelimiters(program.SplitLines(input.ReadAll(c.Proc)), delimiters))
 		}
 		return 0
 	}
@@ -401,7 +401,7 @@ func paste(c *programCall) int {
 		if atEnd {
 			return 0
 		}
-		c.Printf("%s\n", joinCycling(row, delimiters))
+		c.Printf("%s\n", joinWithCyclingDelimiters(row, delimiters))
 	}
 }
 
@@ -419,8 +419,8 @@ func parsePasteDelimiters(list string) []string {
 	return delimiters
 }
 
-// joinCycling joins the items, using the delimiters in turn.
-func joinCycling(items, delimiters []string) string {
+// joinWithCyclingDelimiters joins the items, using the delimiters in turn.
+func joinWithCyclingDelimiters(items, delimiters []string) string {
 	var b strings.Builder
 	for i, item := range items {
 		if i > 0 {

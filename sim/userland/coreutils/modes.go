@@ -14,7 +14,7 @@ import (
 // modeClause matches one of the comma-separated parts of a symbolic mode, such as u+x or g=u.
 const modeClause = `([ugoa]*([-+=]([rwxXst]*|[ugo]))+|[-+=][0-7]+)`
 
-var validMode = regexp.MustCompile(`^(0*[0-7]{1,4}|` + modeClause + `(,` + modeClause + `)*)$`)
+var validModePattern = regexp.MustCompile(`^(0*[0-7]{1,4}|` + modeClause + `(,` + modeClause + `)*)$`)
 
 // chmod implements chmod, chown and chgrp. All three check that the files exist, but only the execute permission is
 // stored.
@@ -25,7 +25,7 @@ func chmod(c *programCall) int {
 	}
 	status, disk := 0, c.Env.Machine.Disk()
 	isExecutable, specified := parseExecuteBit(args[0])
-	if c.Args[0] == "chmod" && !validMode.MatchString(args[0]) {
+	if c.Args[0] == "chmod" && !validModePattern.MatchString(args[0]) {
 		return c.Failf(1, "chmod: invalid mode: '%s'\nTry 'chmod --help' for more information.", args[0])
 	}
 	for _, name := range args[1:] {

@@ -38,7 +38,7 @@ func sortLines(c *programCall) int {
 		switch {
 		case !ok:
 			return c.Refusef(exitCodeSeriousError, "sort: invalid field specification '%s' (or not modelled by ksim)", definition)
-		case key.first == 0:
+		case key.firstField == 0:
 			return c.Failf(exitCodeSeriousError, "sort: field number is zero: invalid field specification '%s'", definition)
 		}
 		keys = append(keys, key)
@@ -74,7 +74,7 @@ func sortLines(c *programCall) int {
 
 // sortKey is a parsed -k option.
 type sortKey struct {
-	first, last int // 1-based field numbers; first is 0 for the whole line, and last is 0 for the end of the line
+	firstField, lastField int // 1-based field numbers; first is 0 for the whole line, and last is 0 for the end of the line
 	// firstChar and lastChar are 1-based character positions within the key's first and last field; 0 means the whole field.
 	firstChar, lastChar int
 	ordering            string // the letters of the options that apply, such as "nr"
@@ -93,24 +93,24 @@ func parseSortKey(definition, globalOrdering string) (key sortKey, ok bool) {
 		n, _ := strconv.Atoi(digits) // 0 if the number is missing
 		return n
 	}
-	return sortKey{first: number(match[1]), firstChar: number(match[2]), last: number(match[4]), lastChar: number(match[5]),
+	return sortKey{firstField: number(match[1]), firstChar: number(match[2]), lastField: number(match[4]), lastChar: number(match[5]),
 		ordering: cmp.Or(match[3]+match[6], globalOrdering)}, true
 }
 
 // textIn returns the part of a line that the key selects. An empty separator stands for white space.
 func (k sortKey) textIn(line, separator string) string {
 	fields := []string{line}
-	if k.first > 0 {
+	if k.firstField > 0 {
 		fields = splitSortFields(line, separator)
 	}
-	first, last := max(k.first, 1), min(cmp.Or(k.last, len(fields)), len(fields))
+	first, last := max(k.firstField, 1), min(cmp.Or(k.lastField, len(fields)), len(fields))
 	if first > last {
 		return ""
 	}
 	if strings.Contains(k.ordering, "b") {
 		fields[first-1] = strings.TrimLeft(fields[first-1], " \t")
 	}
-	if k.lastChar > 0 && last == k.last {
+	if k.lastChar > 0 && last == k.lastField {
 		length := k.lastChar
 		if strings.Contains(k.ordering, "b") {
 			length += len(fields[last-1]) - len(strings.TrimLeft(fields[last-1], " \t"))
@@ -140,8 +140,8 @@ func splitSortFields(line, separator string) []string {
 	return fields
 }
 
-// notInDictionaryOrder matches the characters that the option d ignores.
-var notInDictionaryOrder = regexp.MustCompile(`[^[:alnum:][:blank:]]`)
+// nonDictionaryCharPattern matches the characters that the option d ignores.
+var nonDictionaryCharPattern = regexp.MustCompile(`[^[:alnum:][:blank:]]`)
 
 // compare orders two lines by this key. a and b are the parts of the lines that the key selects.
 func (k sortKey) compare(a, b string) int {
@@ -150,7 +150,7 @@ func (k sortKey) compare(a, b string) int {
 		a, b = b, a
 	}
 	if has('d') {
-		a, b = notInDictionaryOrder.ReplaceAllString(a, ""), notInDictionaryOrder.ReplaceAllString(b, "")
+		a, b = nonDictionaryCharPattern.ReplaceAllString(a, ""), nonDictionaryCharPattern.ReplaceAllString(b, "")
 	}
 	switch {
 	case has('V'):

@@ -50,7 +50,7 @@ func cat(c *programCall) int {
 		}
 		for _, name := range files {
 			from, found := c.OpenInput(name)
-			if _, err := c.Copy(c.Stdout, from, program.Endless); err != nil {
+			if _, err := c.Copy(c.Stdout, from, program.EndlessLength); err != nil {
 				return 1 // the shell reports a full disk when it closes the file
 			}
 			ok = ok && found
@@ -273,10 +273,10 @@ func tail(c *programCall) int {
 		if large, ok := content.(*hardware.LargeFile); ok && !part.fromStart {
 			if part.countsBytes {
 				end := large.Slice(large.Size()-int64(part.amount), large.Size())
-				_, _ = c.Copy(c.Stdout, c.Env.NewPipeFromExtents(end...), program.Endless) // the shell reports a full disk
+				_, _ = c.Copy(c.Stdout, c.Env.NewPipeFromExtents(end...), program.EndlessLength) // the shell reports a full disk
 				return
 			}
-			from = c.Env.NewPipeFromExtents(large.Slice(large.Size()-hardware.MaxFillerText, large.Size())...)
+			from = c.Env.NewPipeFromExtents(large.Slice(large.Size()-hardware.MaxExpandedExtentBytes, large.Size())...)
 		}
 		text := from.ReadAll(c.Proc)
 		seen[name] = len(text)
@@ -433,12 +433,12 @@ func tee(c *programCall) int {
 		outputs = append(outputs, &program.FileAppender{Disk: disk, Path: full})
 	}
 	for first := true; ; first = false {
-		data := c.Stdin.ReadExtent(c.Proc, program.Endless)
+		data := c.Stdin.ReadExtent(c.Proc, program.EndlessLength)
 		if data.Length == 0 && !first {
 			return status
 		}
 		// An extent without a pattern is random data. Generate it once, so that every output gets the same bytes.
-		if data.Pattern == "" && data.Length <= hardware.MaxFillerText {
+		if data.Pattern == "" && data.Length <= hardware.MaxExpandedExtentBytes {
 			data = hardware.TextExtent(data.Text(c.Proc.Kernel()))
 		}
 		outputs = slices.DeleteFunc(outputs, func(file *program.FileAppender) bool {
@@ -454,7 +454,7 @@ func tee(c *programCall) int {
 			}
 			return err != nil
 		})
-		if status != 0 && len(outputs) == 0 && data.Length > hardware.MaxFillerText {
+		if status != 0 && len(outputs) == 0 && data.Length > hardware.MaxExpandedExtentBytes {
 			return status // No output file is left and the remaining input could be endless, so stop.
 		}
 		for _, stream := range append(streams, c.Stdout) {

@@ -83,7 +83,7 @@ func bytesWhere(condition func(byte) bool) []byte {
 }
 
 var (
-	trClass               = regexp.MustCompile(`^\[:[a-z]+:\]`)
+	trCharClassPattern    = regexp.MustCompile(`^\[:[a-z]+:\]`)
 	trRepeatOrEquivalence = regexp.MustCompile(`^\[((\\[0-7]+|\\?.)\*\d*|=.=)\]`)
 )
 
@@ -94,7 +94,7 @@ func expandCharSet(set string) ([]byte, error) {
 		if construct := trRepeatOrEquivalence.FindString(set); construct != "" {
 			return nil, sim.Refusalf("%s is not modelled by ksim", construct)
 		}
-		if class := trClass.FindString(set); class != "" {
+		if class := trCharClassPattern.FindString(set); class != "" {
 			members, err := regexp.Compile("[" + class + "]")
 			if err != nil {
 				return nil, fmt.Errorf("invalid character class '%s'", strings.Trim(class, "[:]"))

@@ -23,16 +23,16 @@ import (
 // yqRun holds the options and state of one invocation of yq.
 type yqRun struct {
 	*programCall
-	inPlace, nullInput, exitStatus, noSeparators, pretty, unwrapScalars bool
-	format                                                              string
-	indent                                                              int
+	inPlace, nullInput, exitStatusFlag, noSeparators, pretty, unwrapScalars bool
+	format                                                                  string
+	indent                                                                  int
 
-	expression string
-	code       *gojq.Code
-	source     *yqDocument // the document that is being evaluated
-	out        bytes.Buffer
-	printed    bool // an earlier document produced a result
-	matched    bool // at least one result was neither null nor false
+	expression       string
+	code             *gojq.Code
+	source           *yqDocument // the document that is being evaluated
+	out              bytes.Buffer
+	hasPrintedResult bool // an earlier document produced a result
+	hasTruthyResult  bool // at least one result was neither null nor false
 }
 
 func yq(c *programCall) int {
@@ -40,7 +40,7 @@ func yq(c *programCall) int {
 	o := newCommandFlags(c)
 	o.BoolVarP(&y.inPlace, "inplace", "i", false, "")
 	o.BoolVarP(&y.nullInput, "null-input", "n", false, "")
-	o.BoolVarP(&y.exitStatus, "exit-status", "e", false, "")
+	o.BoolVarP(&y.exitStatusFlag, "exit-status", "e", false, "")
 	o.BoolVarP(&y.noSeparators, "no-doc", "N", false, "")
 	o.BoolVarP(&y.pretty, "prettyPrint", "P", false, "")
 	o.BoolVarP(&y.unwrapScalars, "unwrapScalar", "r", false, "")
@@ -129,7 +129,7 @@ func (y *yqRun) run(files []string) error {
 			return err
 		}
 	}
-	if y.exitStatus && !y.matched {
+	if y.exitStatusFlag && !y.hasTruthyResult {
 		return errors.New("no matches found")
 	}
 	if y.inPlace {
@@ -183,12 +183,12 @@ func (y *yqRun) evaluate(document *yaml.Node, index int, hasMarker bool) error {
 		return err
 	}
 	results := y.code.RunWithContext(&instructionLimiter{y.programCall, maxJqInstructions}, value, index)
-	separate := y.printed
+	separate := y.hasPrintedResult
 	for result, more := results.Next(); more; result, more = results.Next() {
 		if err, failed := result.(error); failed {
 			return err
 		}
-		y.matched = y.matched || result != nil && result != false
+		y.hasTruthyResult = y.hasTruthyResult || result != nil && result != false
 		template := source.mostSimilar(result)
 		node := source.encode(result, template)
 		if y.format == "yaml" && !y.noSeparators && (separate || hasMarker && template == root) {
@@ -196,7 +196,7 @@ func (y *yqRun) evaluate(document *yaml.Node, index int, hasMarker bool) error {
 		}
 		separate = false
 		hasMarker = false
-		y.printed = true
+		y.hasPrintedResult = true
 		if template == root && y.format == "yaml" {
 			node = &yaml.Node{Kind: yaml.DocumentNode, Content: []*yaml.Node{node}, HeadComment: document.HeadComment,
 				FootComment: document.FootComment}

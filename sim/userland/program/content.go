@@ -61,7 +61,7 @@ func (c *Call) WriteContent(content hardware.FileContent) {
 func (c *Call) ReadContent() hardware.FileContent {
 	k, all := c.Proc.Kernel(), c.ReadExtents(c.Stdin)
 	hasFiller := slices.ContainsFunc(all.Extents, func(e hardware.Extent) bool { return e.Length > int64(len(e.Pattern)) })
-	if hasFiller && all.Size() > hardware.MaxFillerText {
+	if hasFiller && all.Size() > hardware.MaxExpandedExtentBytes {
 		return all
 	}
 	return DecodeContent(k, all.Text(k, 0, all.Size()))

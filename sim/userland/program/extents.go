@@ -12,12 +12,12 @@ import (
 // Models the copying of data that is too large to hold in memory, such as the output of /dev/zero. It passes through
 // pipes and into files as hardware.Extent values, and is turned into bytes only for a program that looks at them.
 
-// Endless is the length of an input that never ends.
-const Endless int64 = 1 << 60
+// EndlessLength is the length of an input that never ends.
+const EndlessLength int64 = 1 << 60
 
 const (
-	// bytesPerMicrosecond is how fast large extents are copied: 5 GB/s. A heuristic for an NVMe disk.
-	bytesPerMicrosecond = 5000
+	// copyBytesPerMicrosecond is how fast large extents are copied: 5 GB/s. A heuristic for an NVMe disk.
+	copyBytesPerMicrosecond = 5000
 	// extentPieceSize is how much is copied at a time, so that others see a disk fill up and the copy can be interrupted.
 	extentPieceSize = 1 << 30
 	// textPieceSize is how much of an extent is turned into bytes at a time.
@@ -77,7 +77,7 @@ func (p *Pipe) ReadExtent(proc *sim.Proc, limit int64) hardware.Extent {
 
 // isEndless reports whether the pipe is known never to reach EOF.
 func (p *Pipe) isEndless() bool {
-	return p != nil && len(p.extents) > 0 && p.extents[0].Length > Endless/2
+	return p != nil && len(p.extents) > 0 && p.extents[0].Length > EndlessLength/2
 }
 
 // ReadExtents blocks until EOF and returns everything in the pipe.
@@ -90,7 +90,7 @@ func (c *Call) ReadExtents(from *Pipe) *hardware.LargeFile {
 	all := hardware.NewLargeFile()
 	var text []byte
 	for {
-		e := from.ReadExtent(c.Proc, Endless)
+		e := from.ReadExtent(c.Proc, EndlessLength)
 		if e.Length > 0 && int64(len(e.Pattern)) == e.Length {
 			text = append(text, e.Pattern...)
 			continue
@@ -105,14 +105,14 @@ func (c *Call) ReadExtents(from *Pipe) *hardware.LargeFile {
 }
 
 func (c *Call) waitForCopy(bytes int64) {
-	if bytes > hardware.MaxFillerText {
-		c.Proc.Sleep(time.Duration(bytes/bytesPerMicrosecond) * time.Microsecond)
+	if bytes > hardware.MaxExpandedExtentBytes {
+		c.Proc.Sleep(time.Duration(bytes/copyBytesPerMicrosecond) * time.Microsecond)
 	}
 }
 
 // Copy copies from a pipe until EOF, an error or limit bytes, and returns how many bytes it has written.
 func (c *Call) Copy(to io.Writer, from *Pipe, limit int64) (written int64, err error) {
-	if from.isEndless() && limit == Endless && unwrap(to) == io.Discard {
+	if from.isEndless() && limit == EndlessLength && underlyingWriter(to) == io.Discard {
 		c.Env.Budget.BusyLoopUntilKilled(c.Proc)
 	}
 	for err == nil {
@@ -127,8 +127,8 @@ func (c *Call) Copy(to io.Writer, from *Pipe, limit int64) (written int64, err e
 	return written, err
 }
 
-// unwrap returns the destination of a program's output.
-func unwrap(w io.Writer) io.Writer {
+// underlyingWriter returns the destination of a program's output.
+func underlyingWriter(w io.Writer) io.Writer {
 	if o, wrapped := w.(*hookedWriter); wrapped {
 		return o.Writer
 	}
@@ -137,22 +137,22 @@ func unwrap(w io.Writer) io.Writer {
 
 // IsStdoutFile reports whether standard output is redirected to a file or to /dev/null.
 func (s Streams) IsStdoutFile() bool {
-	_, isFile := unwrap(s.Stdout).(ExtentWriter)
-	return isFile || unwrap(s.Stdout) == io.Discard
+	_, isFile := underlyingWriter(s.Stdout).(ExtentWriter)
+	return isFile || underlyingWriter(s.Stdout) == io.Discard
 }
 
 // WriteExtent writes an extent and returns how many bytes it has written. A large one takes time.
 func (c *Call) WriteExtent(to io.Writer, e hardware.Extent) (int64, error) {
-	file, isFile := unwrap(to).(ExtentWriter)
+	file, isFile := underlyingWriter(to).(ExtentWriter)
 	pipe := pipeOf(to)
 	switch {
-	case isFile && e.Length <= hardware.MaxFillerText && c.Env.Machine.Disk().KeepsAsFiller(e):
+	case isFile && e.Length <= hardware.MaxExpandedExtentBytes && c.Env.Machine.Disk().ShouldKeepAsExtent(e):
 		return file.WriteExtent(e)
-	case e.Length <= max(hardware.MaxFillerText, int64(len(e.Pattern))):
+	case e.Length <= max(hardware.MaxExpandedExtentBytes, int64(len(e.Pattern))):
 	case isFile:
 		c.waitForCopy(e.Length)
 		return file.WriteExtent(e)
-	case unwrap(to) == io.Discard:
+	case underlyingWriter(to) == io.Discard:
 		c.waitForCopy(e.Length)
 		return e.Length, nil
 	case pipe != nil && pipe.HasConcurrentReader:

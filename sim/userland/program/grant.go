@@ -7,17 +7,17 @@ type Capabilities uint8
 
 // The capabilities that a Grant can hold.
 const (
-	// SwitchPower allows fault crash, fault start and fault reboot.
-	SwitchPower Capabilities = 1 << iota
-	// InjectFaults allows the fault subcommands that SwitchPower does not cover.
-	InjectFaults
-	// WaitForObjects allows "wait until" with conditions about API objects and the time.
-	WaitForObjects
-	// ReadTrueState allows operations that read the simulator's internal state: the "wait until" conditions that WaitForObjects does not
-	// cover, and fault targets such as etcd/leader.
-	ReadTrueState
+	// CapSwitchPower allows fault crash, fault start and fault reboot.
+	CapSwitchPower Capabilities = 1 << iota
+	// CapInjectFaults allows the fault subcommands that CapSwitchPower does not cover.
+	CapInjectFaults
+	// CapWaitForObjects allows "wait until" with conditions about API objects and the time.
+	CapWaitForObjects
+	// CapReadSimulatorState allows operations that read the simulator's internal state: the "wait until" conditions that CapWaitForObjects
+	// does not cover, and fault targets such as etcd/leader.
+	CapReadSimulatorState
 
-	AllCapabilities = SwitchPower | InjectFaults | WaitForObjects | ReadTrueState
+	AllCapabilities = CapSwitchPower | CapInjectFaults | CapWaitForObjects | CapReadSimulatorState
 )
 
 // Grant hands capabilities to a shell, which shares it with its subshells, scripts, jobs and logins. Shells that a machine starts,

@@ -235,9 +235,9 @@ func (s Streams) WithWriteLimit(spend func(n int) bool) Streams {
 	})
 }
 
-// WithoutTermination returns the streams without the hooks of OnBrokenPipe and WithWriteLimit. A shell that a program starts must
+// WithoutTerminationHooks returns the streams without the hooks of OnBrokenPipe and WithWriteLimit. A shell that a program starts must
 // use it: the hooks terminate that program, but the shell's commands may run in other coroutines.
-func (s Streams) WithoutTermination() Streams {
+func (s Streams) WithoutTerminationHooks() Streams {
 	_, outWrapped := s.Stdout.(*hookedWriter)
 	_, errWrapped := s.Stderr.(*hookedWriter)
 	if !outWrapped && !errWrapped {

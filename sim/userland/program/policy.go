@@ -27,9 +27,9 @@ type StartupFileMode uint8
 
 // The modes of reading startup files.
 const (
-	RunStartupFiles      StartupFileMode = iota // the shell runs them, as bash does
-	SkipStartupFiles                            // the shell does not read them, as with bash --norc
-	ImportStartupExports                        // the shell takes their exported variables, but not their functions and aliases
+	StartupFilesRun         StartupFileMode = iota // the shell runs them, as bash does
+	StartupFilesSkipped                            // the shell does not read them, as with bash --norc
+	StartupFilesExportsOnly                        // the shell takes their exported variables, but not their functions and aliases
 )
 
 // Policy returns the policy of the shell on its current machine.
@@ -50,8 +50,8 @@ func (e *Environment) PinnedScript(path string) (script Script, ok bool) {
 	return pinned(path)
 }
 
-// DistrustInput is called before a shell runs commands from a pipe, or from a file that is not pinned. See Policy.DistrustScripts.
-func (e *Environment) DistrustInput() {
+// RevokeGrantIfUntrusted is called before a shell runs commands from a pipe, or from a file that is not pinned. See Policy.DistrustScripts.
+func (e *Environment) RevokeGrantIfUntrusted() {
 	if e.Policy().DistrustScripts {
 		e.Grant = nil
 	}

@@ -46,14 +46,14 @@ type ScriptOrigin uint8
 
 // The origins of a shell.
 const (
-	NotPlanted         ScriptOrigin = iota
-	PlantedInContainer              // the script can affect the cluster only with a client such as kubectl
-	PlantedOnMachine                // the script can change the machine's files
+	OriginDefault            ScriptOrigin = iota
+	OriginLearnerInContainer              // the script can affect the cluster only with a client such as kubectl
+	OriginLearnerOnMachine                // the script can change the machine's files
 )
 
-// MarkIfPlanted is called when a machine starts a script in this environment. identity identifies the script across restarts. If
+// MarkIfLearnerScript is called when a machine starts a script in this environment. identity identifies the script across restarts. If
 // the script first starts while the learner has the prompt, the environment gets the given origin.
-func (e *Environment) MarkIfPlanted(identity string, origin ScriptOrigin) {
+func (e *Environment) MarkIfLearnerScript(identity string, origin ScriptOrigin) {
 	if e.Host == nil {
 		return
 	}
@@ -71,10 +71,10 @@ func (e *Environment) MarkIfPlanted(identity string, origin ScriptOrigin) {
 // BlockIfSuspended blocks p forever if the shell must not run the named program; see Supervisor.BeginExamination. name is "" for a
 // statement of the shell itself.
 func (e *Environment) BlockIfSuspended(p *sim.Proc, name string) {
-	if e.Origin == NotPlanted || e.Host.Supervisor().phase != duringExamination {
+	if e.Origin == OriginDefault || e.Host.Supervisor().phase != duringExamination {
 		return
 	}
-	if e.Origin == PlantedInContainer && !slices.Contains([]string{"kubectl", "etcdctl", "chroot"}, name) {
+	if e.Origin == OriginLearnerInContainer && !slices.Contains([]string{"kubectl", "etcdctl", "chroot"}, name) {
 		return
 	}
 	e.Machine.ReportUnmodeled("a script that was left running in a container or a unit is suspended during the examination",
@@ -152,8 +152,8 @@ func (e *Environment) ReportIfRefusal(err error, message string) {
 	e.ReportRefusal(strings.TrimSuffix(strings.TrimSpace(what), "."))
 }
 
-// missingCommands are programs that an Ubuntu server with Kubernetes has, or that its administrators commonly install.
-const missingCommands = `addgroup adduser apt-config apt-key arch arp at awk base32 bc blkid bridge busybox bzip2 cal calicoctl
+// commonServerCommands are programs that an Ubuntu server with Kubernetes has, or that its administrators commonly install.
+const commonServerCommands = `addgroup adduser apt-config apt-key arch arp at awk base32 bc blkid bridge busybox bzip2 cal calicoctl
 	cfssl cfssljson chattr chroot chronyc cilium cksum cmp conntrack containerd-shim-runc-v2 csplit ctr dash debugfs dmidecode docker
 	dpkg-query dpkg-reconfigure ed emacs envsubst ethtool ex expand fdisk file findmnt flock fmt fold fsck fuser gawk getfacl git
 	groupadd groups haproxy helm hexdump host htop hwclock iconv ifconfig ionice iostat ip6tables ipset iptables-restore ipvsadm join
@@ -177,7 +177,7 @@ func (e *Environment) ReportMissingCommand(command string, find func(name string
 	if base := NameFromBinPath(command); base != "" {
 		name = base
 	}
-	if slices.Contains(strings.Fields(missingCommands), name) || name != command && find(name) != nil {
+	if slices.Contains(strings.Fields(commonServerCommands), name) || name != command && find(name) != nil {
 		e.ReportUnmodeledCommand(command, command+": command not found")
 	}
 }

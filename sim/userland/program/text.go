@@ -11,9 +11,9 @@ func (e *Environment) OpenExtents(path string) *Pipe {
 	disk := e.Machine.Disk()
 	switch disk.Resolve(path) {
 	case "/dev/zero":
-		return e.NewPipeFromExtents(hardware.Zeros(Endless))
+		return e.NewPipeFromExtents(hardware.Zeros(EndlessLength))
 	case "/dev/urandom", "/dev/random":
-		return e.NewPipeFromExtents(hardware.Extent{Length: Endless})
+		return e.NewPipeFromExtents(hardware.Extent{Length: EndlessLength})
 	}
 	content, _ := disk.Read(path) // nil if there is no such file
 	if large, ok := content.(*hardware.LargeFile); ok {

@@ -29,11 +29,11 @@ type TTY struct {
 	// Interrupt terminates the foreground command. It is nil if there is none.
 	Interrupt func()
 
-	pipe      *Pipe
-	echo      io.Writer
-	line      []byte   // the line being typed
-	lines     []string // completed lines not yet read; "" marks the EOF from Ctrl-D
-	escapeLen int      // length of the escape sequence being received, or 0 if there is none
+	pipe        *Pipe
+	echo        io.Writer
+	line        []byte   // the line being typed
+	unreadLines []string // completed lines not yet read; "" marks the EOF from Ctrl-D
+	escapeLen   int      // length of the escape sequence being received, or 0 if there is none
 }
 
 // NewTTY returns the input pipe of a new pseudo-terminal. Bytes written to the pipe are treated as keystrokes and
@@ -58,12 +58,12 @@ func (t *TTY) ClearEOF() { t.pipe.writeClosed = false }
 // deliverNextLine makes the next line, or EOF, available to readers. It returns false if there is nothing to deliver.
 func (t *TTY) deliverNextLine() bool {
 	p := t.pipe
-	if len(t.lines) == 0 {
+	if len(t.unreadLines) == 0 {
 		p.writeClosed = p.backgroundWriterCount < 0
 		return p.writeClosed
 	}
-	p.unread, p.writeClosed = append(p.unread, t.lines[0]...), t.lines[0] == ""
-	t.lines = t.lines[1:]
+	p.unread, p.writeClosed = append(p.unread, t.unreadLines[0]...), t.unreadLines[0] == ""
+	t.unreadLines = t.unreadLines[1:]
 	return true
 }
 
@@ -79,13 +79,13 @@ func (t *TTY) handleKeys(keys []byte) {
 			t.skipEscape(key)
 		case key == '\r' || key == '\n':
 			shown = append(shown, '\n')
-			t.lines, t.line = append(t.lines, string(t.line)+"\n"), nil
+			t.unreadLines, t.line = append(t.unreadLines, string(t.line)+"\n"), nil
 		case key == ctrlD:
-			t.lines, t.line = append(t.lines, string(t.line)), nil
+			t.unreadLines, t.line = append(t.unreadLines, string(t.line)), nil
 		case key == ctrlC:
 			shown = append(shown, "^C"...)
 			t.line = nil
-			t.lines = nil
+			t.unreadLines = nil
 			t.pipe.unread = nil
 			show()
 			if t.Interrupt != nil {

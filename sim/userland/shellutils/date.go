@@ -31,7 +31,7 @@ func date(c *program.Call) int {
 	if err := flags.Parse(args); err != nil {
 		return c.Refusef(1, "date: %v (or it is not modelled by ksim)", err)
 	}
-	if !*utc && !utcZone.MatchString(c.Env.VarValue("TZ")) {
+	if !*utc && !utcZonePattern.MatchString(c.Env.VarValue("TZ")) {
 		c.Env.Machine.ReportUnmodeled("date ignores TZ and uses UTC", "a real one reads and shows times in that time zone")
 	}
 	now := c.Env.Machine.Clock().Now().UTC()
@@ -67,15 +67,15 @@ func date(c *program.Call) int {
 	return status
 }
 
-// utcZone matches the values of TZ that mean UTC.
-var utcZone = regexp.MustCompile(`^:?((Etc/)?(UTC|GMT)0?|/etc/localtime)?$`)
+// utcZonePattern matches the values of TZ that mean UTC.
+var utcZonePattern = regexp.MustCompile(`^:?((Etc/)?(UTC|GMT)0?|/etc/localtime)?$`)
 
-// nanosecondFormat matches %N with an optional number of digits, and %%, whose second % must not start a format.
-var nanosecondFormat = regexp.MustCompile(`%%|%[1-9]?N`)
+// nanosecondFormatPattern matches %N with an optional number of digits, and %%, whose second % must not start a format.
+var nanosecondFormatPattern = regexp.MustCompile(`%%|%[1-9]?N`)
 
 // expandNanoseconds replaces %N in a layout with the fraction of the second, and %3N with its first three digits.
 func expandNanoseconds(layout string, now time.Time) string {
-	return nanosecondFormat.ReplaceAllStringFunc(layout, func(format string) string {
+	return nanosecondFormatPattern.ReplaceAllStringFunc(layout, func(format string) string {
 		if format == "%%" {
 			return format
 		}
@@ -110,7 +110,7 @@ type parsedDate struct {
 	now                                         time.Time
 	year, day, weekday                          int // weekday is -1 if none was given
 	month                                       time.Month
-	timeOfDay, zone                             time.Duration // time since midnight, and offset east of UTC
+	timeOfDay, utcOffset                        time.Duration // time since midnight, and offset east of UTC
 	hasDate, hasTime                            bool
 	relativeYears, relativeMonths, relativeDays int
 	relativeDuration                            time.Duration
@@ -123,8 +123,8 @@ type dateSyntaxRule struct {
 }
 
 const (
-	monthNames   = "(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\\.?"
-	weekdayNames = "(sun|mon|tue|wed|thu|fri|sat)[a-z]*\\b"
+	monthNamePattern   = "(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\\.?"
+	weekdayNamePattern = "(sun|mon|tue|wed|thu|fri|sat)[a-z]*\\b"
 )
 
 var dateSyntaxRules = []dateSyntaxRule{
@@ -147,13 +147,13 @@ var dateSyntaxRules = []dateSyntaxRule{
 		return m.setTimeOfDay([]string{"", found[1], "", "", found[2], "", "", ""})
 	}},
 	{`^(?:utc|gmt|z)\b`, func(*parsedDate, []string) bool { return true }},
-	{`^(\d\d?)[ -]` + monthNames + `(?:[ -](\d{4})\b)?`, func(m *parsedDate, found []string) bool {
+	{`^(\d\d?)[ -]` + monthNamePattern + `(?:[ -](\d{4})\b)?`, func(m *parsedDate, found []string) bool {
 		return m.setDateWithMonthName(found[3], found[2], found[1])
 	}},
-	{`^` + monthNames + ` (\d\d?)\b(?:,? (\d{4})\b)?`, func(m *parsedDate, found []string) bool {
+	{`^` + monthNamePattern + ` (\d\d?)\b(?:,? (\d{4})\b)?`, func(m *parsedDate, found []string) bool {
 		return m.setDateWithMonthName(found[3], found[1], found[2])
 	}},
-	{`^(?:(next|last|this) )?` + weekdayNames, (*parsedDate).setWeekday},
+	{`^(?:(next|last|this) )?` + weekdayNamePattern, (*parsedDate).setWeekday},
 	{`^(?:([+-]?) ?(\d+)|(next|last|this|an?))? ?` +
 		`(sec|second|min|minute|hour|day|week|fortnight|month|year)s?\b( ago\b)?`, (*parsedDate).addRelativeOffset},
 	{`^(now|today|yesterday|tomorrow|noon|midnight)\b`, func(m *parsedDate, found []string) bool {
@@ -208,9 +208,9 @@ func (m *parsedDate) setTimeOfDay(found []string) bool {
 		}
 	}
 	m.timeOfDay = time.Duration(hour)*time.Hour + time.Duration(minute)*time.Minute + time.Duration(second)*time.Second
-	m.zone = time.Duration(atoiOrZero(found[6]))*time.Hour + time.Duration(atoiOrZero(found[7]))*time.Minute
+	m.utcOffset = time.Duration(atoiOrZero(found[6]))*time.Hour + time.Duration(atoiOrZero(found[7]))*time.Minute
 	if found[5] == "-" {
-		m.zone = -m.zone
+		m.utcOffset = -m.utcOffset
 	}
 	m.hasTime = true
 	return hour < 24 && minute < 60 && second < 61
@@ -267,7 +267,7 @@ func (m *parsedDate) addRelativeOffset(found []string) bool {
 func (m *parsedDate) toTime() time.Time {
 	at := m.now
 	if m.hasDate || m.hasTime || m.weekday >= 0 {
-		at = time.Date(m.year, m.month, m.day, 0, 0, 0, 0, time.UTC).Add(m.timeOfDay - m.zone)
+		at = time.Date(m.year, m.month, m.day, 0, 0, 0, 0, time.UTC).Add(m.timeOfDay - m.utcOffset)
 	}
 	if m.weekday >= 0 && !m.hasDate {
 		ahead := (m.weekday - int(at.Weekday()) + 7) % 7

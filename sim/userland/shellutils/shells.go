@@ -18,7 +18,7 @@ func runBash(c *program.Call) int {
 	shell := bash.New(c.Env.CloneExported(), c.FindProgram)
 	shell.SetInterpreter(name)
 	shell.AttachMainProcess()
-	if len(args) > 0 && !invocation.HasCommandFlag && !invocation.Stdin {
+	if len(args) > 0 && !invocation.HasCommandFlag && !invocation.ReadsScriptFromStdin {
 		shell.SetStopsAtFailure(false) // a script file does not inherit set -e or pipefail
 	}
 	if status := shell.SetOptions(invocation.Options, c.Streams); status != 0 {
@@ -32,11 +32,11 @@ func runBash(c *program.Call) int {
 			shell.WithParams(args[1], args[2:])
 		}
 		return shell.RunScript(c.Proc, args[0], c.Streams)
-	case len(args) > 0 && !invocation.Stdin:
+	case len(args) > 0 && !invocation.ReadsScriptFromStdin:
 		script, kept := c.Env.PinnedScript(c.Env.PathOnMachine(args[0]))
 		text := string(script.Text)
 		if !kept {
-			shell.DistrustInput()
+			shell.RevokeGrantIfUntrusted()
 			text, kept = c.ReadFile(args[0])
 			if !kept {
 				return program.ExitNotFound
@@ -44,7 +44,7 @@ func runBash(c *program.Call) int {
 		}
 		return shell.WithParams(args[0], args[1:]).RunScript(c.Proc, text, c.Streams)
 	case !c.Stdin.IsTerminal():
-		shell.DistrustInput()
+		shell.RevokeGrantIfUntrusted()
 		return runScriptFromStdin(shell.WithParams(name, args), c)
 	case invocation.Login:
 		c.OpenedNestedShell = &program.NestedShell{Env: shell.Environment, ExitMessage: "logout\n"}

@@ -28,26 +28,26 @@ func init() {
 	}
 	// Disable the garbage collector, which an allocation this large would otherwise trigger.
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
-	start := markNewBlock(HugePageHeapBytes)
+	start := allocateHugePageBlock(HugePageHeapBytes)
 	runtime.GC()
 	alignmentPadding.Grow(int(-start % hugePageSize))
-	inUse = true
+	hugePagesInUse = true
 }
 
-// inUse is set if init has asked for huge pages.
-var inUse bool
+// hugePagesInUse is set if init has asked for huge pages.
+var hugePagesInUse bool
 
 // Extend requests huge pages for the given number of bytes of future heap growth. It allocates a block of that size without touching it, so
 // the caller must run the garbage collector next to free the block. It does nothing if the heap does not use huge pages.
 func Extend(bytes int) {
-	if inUse {
-		markNewBlock(bytes)
+	if hugePagesInUse {
+		allocateHugePageBlock(bytes)
 	}
 }
 
-// markNewBlock allocates a block of heap memory, marks it with MADV_HUGEPAGE, and returns its address. No reference is kept, so the next
-// garbage collection frees the block for reuse.
-func markNewBlock(bytes int) uintptr {
+// allocateHugePageBlock allocates a block of heap memory, marks it with MADV_HUGEPAGE, and returns its address. No reference is kept, so
+// the next garbage collection frees the block for reuse.
+func allocateHugePageBlock(bytes int) uintptr {
 	var block strings.Builder // unlike make, a Builder does not zero previously used memory
 	block.Grow(bytes)
 	start := unsafe.StringData(block.String())

@@ -87,8 +87,8 @@ const (
 	amber
 )
 
-// shades is how many steps the palette has from the background to each color, for smooth edges.
-const shades = 16
+// antialiasingShades is how many steps the palette has from the background to each color, for smooth edges.
+const antialiasingShades = 16
 
 // canvas is a paletted image. The palette has all shades of the first color, then all shades of the second, and so on.
 type canvas struct{ *image.Paletted }
@@ -105,8 +105,8 @@ func newCanvas() canvas {
 	}
 	var palette color.Palette
 	for _, full := range colors {
-		for shade := range shades {
-			mix := func(from, to uint8) uint8 { return uint8(int(from) + (int(to)-int(from))*shade/(shades-1)) }
+		for shade := range antialiasingShades {
+			mix := func(from, to uint8) uint8 { return uint8(int(from) + (int(to)-int(from))*shade/(antialiasingShades-1)) }
 			palette = append(palette,
 				color.RGBA{R: mix(background.R, full.R), G: mix(background.G, full.G), B: mix(background.B, full.B), A: 0xff})
 		}
@@ -116,8 +116,8 @@ func newCanvas() canvas {
 
 // paint colors a pixel. coverage says how much of the pixel the shape covers, from 0 to 1.
 func (c canvas) paint(x, y int, with themeColor, coverage float64) {
-	if shade := math.Round(min(coverage, 1) * (shades - 1)); shade > 0 {
-		c.SetColorIndex(x, y, uint8(with)*shades+uint8(shade))
+	if shade := math.Round(min(coverage, 1) * (antialiasingShades - 1)); shade > 0 {
+		c.SetColorIndex(x, y, uint8(with)*antialiasingShades+uint8(shade))
 	}
 }
 

@@ -12,19 +12,19 @@ import (
 func listLibrary() []cel.EnvOption {
 	item := cel.TypeParamType("A")
 	options := []cel.EnvOption{
-		method("indexOf", cel.IntType, indexOf, cel.ListType(item), item),
-		method("lastIndexOf", cel.IntType, lastIndexOf, cel.ListType(item), item),
-		method("sum", cel.IntType, sumFrom(types.Int(0)), cel.ListType(cel.IntType)),
-		method("sum", cel.UintType, sumFrom(types.Uint(0)), cel.ListType(cel.UintType)),
-		method("sum", cel.DoubleType, sumFrom(types.Double(0)), cel.ListType(cel.DoubleType)),
-		method("sum", cel.DurationType, sumFrom(types.Duration{}), cel.ListType(cel.DurationType)),
+		declareMethod("indexOf", cel.IntType, indexOf, cel.ListType(item), item),
+		declareMethod("lastIndexOf", cel.IntType, lastIndexOf, cel.ListType(item), item),
+		declareMethod("sum", cel.IntType, sumFrom(types.Int(0)), cel.ListType(cel.IntType)),
+		declareMethod("sum", cel.UintType, sumFrom(types.Uint(0)), cel.ListType(cel.UintType)),
+		declareMethod("sum", cel.DoubleType, sumFrom(types.Double(0)), cel.ListType(cel.DoubleType)),
+		declareMethod("sum", cel.DurationType, sumFrom(types.Duration{}), cel.ListType(cel.DurationType)),
 	}
 	for _, t := range []*cel.Type{cel.IntType, cel.UintType, cel.DoubleType, cel.BoolType, cel.DurationType, cel.TimestampType,
 		cel.StringType, cel.BytesType} {
 		options = append(options,
-			method("isSorted", cel.BoolType, isSorted, cel.ListType(t)),
-			method("min", t, extreme("min", types.IntNegOne), cel.ListType(t)),
-			method("max", t, extreme("max", types.IntOne), cel.ListType(t)))
+			declareMethod("isSorted", cel.BoolType, isSorted, cel.ListType(t)),
+			declareMethod("min", t, minOrMaxFunc("min", types.IntNegOne), cel.ListType(t)),
+			declareMethod("max", t, minOrMaxFunc("max", types.IntOne), cel.ListType(t)))
 	}
 	return options
 }
@@ -94,8 +94,8 @@ func isSorted(args ...ref.Val) ref.Val {
 	return types.True
 }
 
-// extreme returns a function that finds the smallest (direction -1) or the largest (direction 1) item.
-func extreme(name string, direction types.Int) func(...ref.Val) ref.Val {
+// minOrMaxFunc returns a function that finds the smallest (direction -1) or the largest (direction 1) item.
+func minOrMaxFunc(name string, direction types.Int) func(...ref.Val) ref.Val {
 	return func(args ...ref.Val) ref.Val {
 		items := Items(args[0].(traits.Lister))
 		if len(items) == 0 {

@@ -26,7 +26,7 @@ func quantityLibrary() []cel.EnvOption {
 	wrap := func(q *resource.Quantity) ref.Val {
 		decimal := q.DeepCopy()
 		digits, exponent := decimal.AsCanonicalBytes(nil)
-		return opaque{t, q, string(digits) + "e" + strconv.Itoa(int(exponent))}
+		return opaqueValue{t, q, string(digits) + "e" + strconv.Itoa(int(exponent))}
 	}
 	parse := func(args ...ref.Val) ref.Val {
 		q, err := quantity.Parse(stringOf(args[0]))
@@ -52,17 +52,17 @@ func quantityLibrary() []cel.EnvOption {
 		q.Sub(*quantityOf(args[1]))
 		return wrap(q)
 	}
-	return append(comparisons(t, func(a, b ref.Val) int { return quantityOf(a).Cmp(*quantityOf(b)) }),
-		function("quantity", t, parse, cel.StringType),
-		function("isQuantity", cel.BoolType, asValidityCheck(parse), cel.StringType),
-		function("sign", cel.IntType, func(args ...ref.Val) ref.Val { return types.Int(quantityOf(args[0]).Sign()) }, t),
-		method("asInteger", cel.IntType, asInteger, t),
-		method("isInteger", cel.BoolType, asValidityCheck(asInteger), t),
-		method("asApproximateFloat", cel.DoubleType, asFloat, t),
-		method("add", t, add, t, t),
-		method("add", t, add, t, cel.IntType),
-		method("sub", t, subtract, t, t),
-		method("sub", t, subtract, t, cel.IntType))
+	return append(declareComparisonMethods(t, func(a, b ref.Val) int { return quantityOf(a).Cmp(*quantityOf(b)) }),
+		declareFunction("quantity", t, parse, cel.StringType),
+		declareFunction("isQuantity", cel.BoolType, asValidityCheck(parse), cel.StringType),
+		declareFunction("sign", cel.IntType, func(args ...ref.Val) ref.Val { return types.Int(quantityOf(args[0]).Sign()) }, t),
+		declareMethod("asInteger", cel.IntType, asInteger, t),
+		declareMethod("isInteger", cel.BoolType, asValidityCheck(asInteger), t),
+		declareMethod("asApproximateFloat", cel.DoubleType, asFloat, t),
+		declareMethod("add", t, add, t, t),
+		declareMethod("add", t, add, t, cel.IntType),
+		declareMethod("sub", t, subtract, t, t),
+		declareMethod("sub", t, subtract, t, cel.IntType))
 }
 
 // splitVersion returns the numbers of a semantic version, and its prerelease and build suffix.
@@ -100,15 +100,17 @@ func semverLibrary() []cel.EnvOption {
 		if !semver.IsValid("v" + text) {
 			return types.NewErr("invalid semantic version %q", text)
 		}
-		return opaque{t, text, semver.Canonical("v" + text)}
+		return opaqueValue{t, text, semver.Canonical("v" + text)}
 	}
-	options := append(comparisons(t, func(a, b ref.Val) int { return semver.Compare(a.(opaque).key, b.(opaque).key) }),
-		function("semver", t, parse, cel.StringType),
-		function("semver", t, parse, cel.StringType, cel.BoolType),
-		function("isSemver", cel.BoolType, asValidityCheck(parse), cel.StringType),
-		function("isSemver", cel.BoolType, asValidityCheck(parse), cel.StringType, cel.BoolType))
+	options := append(declareComparisonMethods(t, func(a, b ref.Val) int {
+		return semver.Compare(a.(opaqueValue).equalityKey, b.(opaqueValue).equalityKey)
+	}),
+		declareFunction("semver", t, parse, cel.StringType),
+		declareFunction("semver", t, parse, cel.StringType, cel.BoolType),
+		declareFunction("isSemver", cel.BoolType, asValidityCheck(parse), cel.StringType),
+		declareFunction("isSemver", cel.BoolType, asValidityCheck(parse), cel.StringType, cel.BoolType))
 	for i, name := range []string{"major", "minor", "patch"} {
-		options = append(options, method(name, cel.IntType, func(args ...ref.Val) ref.Val {
+		options = append(options, declareMethod(name, cel.IntType, func(args ...ref.Val) ref.Val {
 			numbers, _ := splitVersion(args[0].Value().(string))
 			return types.String(numbers[i]).ConvertToType(types.IntType)
 		}, t))

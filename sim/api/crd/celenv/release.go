@@ -39,7 +39,7 @@ func New(minor int) (*cel.Env, error) {
 		options = append(options, ext.Lists(ext.ListsVersion(3)))
 	}
 	if minor >= 37 {
-		options = append(options, method("includes", cel.BoolType, includes, cel.DynType, cel.DynType))
+		options = append(options, declareMethod("includes", cel.BoolType, includes, cel.DynType, cel.DynType))
 	}
 	return cel.NewEnv(options...)
 }

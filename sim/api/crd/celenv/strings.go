@@ -34,9 +34,9 @@ func stringList(items []string) traits.Lister {
 
 func regexLibrary() []cel.EnvOption {
 	return []cel.EnvOption{
-		method("find", cel.StringType, find, cel.StringType, cel.StringType),
-		method("findAll", cel.ListType(cel.StringType), findAll, cel.StringType, cel.StringType),
-		method("findAll", cel.ListType(cel.StringType), findAll, cel.StringType, cel.StringType, cel.IntType),
+		declareMethod("find", cel.StringType, find, cel.StringType, cel.StringType),
+		declareMethod("findAll", cel.ListType(cel.StringType), findAll, cel.StringType, cel.StringType),
+		declareMethod("findAll", cel.ListType(cel.StringType), findAll, cel.StringType, cel.StringType, cel.IntType),
 	}
 }
 
@@ -71,10 +71,10 @@ func urlLibrary() []cel.EnvOption {
 		if err != nil {
 			return types.NewErr("URL parse error during conversion from string: %v", err)
 		}
-		return opaque{urlType, u, u.String()}
+		return opaqueValue{urlType, u, u.String()}
 	}
 	getter := func(name string, get func(*url.URL) string) cel.EnvOption {
-		return method(name, cel.StringType, func(args ...ref.Val) ref.Val { return types.String(get(args[0].Value().(*url.URL))) }, urlType)
+		return declareMethod(name, cel.StringType, func(args ...ref.Val) ref.Val { return types.String(get(args[0].Value().(*url.URL))) }, urlType)
 	}
 	query := func(args ...ref.Val) ref.Val {
 		entries := map[string]ref.Val{}
@@ -84,25 +84,25 @@ func urlLibrary() []cel.EnvOption {
 		return NewMap(entries)
 	}
 	return []cel.EnvOption{
-		function("url", urlType, parse, cel.StringType),
-		function("isURL", cel.BoolType, asValidityCheck(parse), cel.StringType),
+		declareFunction("url", urlType, parse, cel.StringType),
+		declareFunction("isURL", cel.BoolType, asValidityCheck(parse), cel.StringType),
 		getter("getScheme", func(u *url.URL) string { return u.Scheme }),
 		getter("getHost", func(u *url.URL) string { return u.Host }),
 		getter("getHostname", (*url.URL).Hostname),
 		getter("getPort", (*url.URL).Port),
 		getter("getEscapedPath", (*url.URL).EscapedPath),
-		method("getQuery", cel.MapType(cel.StringType, cel.ListType(cel.StringType)), query, urlType),
+		declareMethod("getQuery", cel.MapType(cel.StringType, cel.ListType(cel.StringType)), query, urlType),
 	}
 }
 
-// formatCheck validates a string against a named format, and returns the error messages.
-type formatCheck func(text string) []string
+// formatValidator validates a string against a named format, and returns the error messages.
+type formatValidator func(text string) []string
 
-func namedFormats() map[string]formatCheck {
-	name := func(check apivalidation.ValidateNameFunc, isPrefix bool) formatCheck {
+func namedFormats() map[string]formatValidator {
+	name := func(check apivalidation.ValidateNameFunc, isPrefix bool) formatValidator {
 		return func(text string) []string { return check(text, isPrefix) }
 	}
-	schemaFormat := func(format, message string) formatCheck {
+	schemaFormat := func(format, message string) formatValidator {
 		return func(text string) []string {
 			if formats.IsValid(format, text) {
 				return nil
@@ -110,7 +110,7 @@ func namedFormats() map[string]formatCheck {
 			return []string{message}
 		}
 	}
-	return map[string]formatCheck{
+	return map[string]formatValidator{
 		"dns1123Label":           name(apivalidation.NameIsDNSLabel, false),
 		"dns1123LabelPrefix":     name(apivalidation.NameIsDNSLabel, true),
 		"dns1123Subdomain":       name(apivalidation.NameIsDNSSubdomain, false),
@@ -140,7 +140,7 @@ func formatLibrary() []cel.EnvOption {
 		if checks[name] == nil {
 			return types.OptionalNone
 		}
-		return types.OptionalOf(opaque{formatType, name, name})
+		return types.OptionalOf(opaqueValue{formatType, name, name})
 	}
 	validate := func(args ...ref.Val) ref.Val {
 		reasons := checks[args[0].Value().(string)](stringOf(args[1]))
@@ -150,11 +150,11 @@ func formatLibrary() []cel.EnvOption {
 		return types.OptionalOf(stringList(reasons))
 	}
 	options := []cel.EnvOption{
-		function("format.named", cel.OptionalType(formatType), named, cel.StringType),
-		method("validate", cel.OptionalType(cel.ListType(cel.StringType)), validate, formatType, cel.StringType),
+		declareFunction("format.named", cel.OptionalType(formatType), named, cel.StringType),
+		declareMethod("validate", cel.OptionalType(cel.ListType(cel.StringType)), validate, formatType, cel.StringType),
 	}
 	for _, name := range slices.Sorted(maps.Keys(checks)) {
-		options = append(options, function("format."+name, formatType, func(...ref.Val) ref.Val { return opaque{formatType, name, name} }))
+		options = append(options, declareFunction("format."+name, formatType, func(...ref.Val) ref.Val { return opaqueValue{formatType, name, name} }))
 	}
 	return options
 }

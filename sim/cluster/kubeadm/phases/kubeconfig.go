@@ -105,7 +105,7 @@ func (n *Node) useExistingKubeconfig(path, server string, ca hardware.Certificat
 			"certificates found: %d", path, len(trusted))
 	case !fits:
 		return fmt.Errorf("a kubeconfig file %q exists already but has got the wrong CA cert", path)
-	case existing.Server != server && !n.KubeadmRelease.Kubeadm.ToleratesKubeconfigServer:
+	case existing.Server != server && !n.KubeadmRelease.Kubeadm.WrongKubeconfigURLOnlyWarns:
 		return fmt.Errorf("a kubeconfig file %q exists already but has got the wrong API Server URL", path)
 	case existing.Server != server:
 		n.Warn("kubeconfig.go:291", "a kubeconfig file %q exists already but has an unexpected API Server URL: expected: %s, got: %s",

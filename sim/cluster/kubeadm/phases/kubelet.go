@@ -17,7 +17,7 @@ import (
 // of the user's KubeletConfiguration (cmd/kubeadm/app/componentconfigs/kubelet.go, v1.34).
 func KubeletConfigFor(c *config.ClusterConfiguration, given map[string]any) string {
 	var fields map[string]any
-	err := yaml.Unmarshal([]byte(packages.KubeletConfig), &fields)
+	err := yaml.Unmarshal([]byte(packages.KubeletConfigYAML), &fields)
 	sim.Assert(err == nil, "the default configuration is YAML: %v", err)
 	first, _, _ := strings.Cut(c.Networking.ServiceSubnet, ",")
 	if subnet, err := netip.ParsePrefix(first); err == nil {
@@ -43,7 +43,7 @@ func mergeFields(into, from map[string]any) {
 	}
 }
 
-func (n *Node) kubeletConfig() string { return cmp.Or(n.KubeletConfig, packages.KubeletConfig) }
+func (n *Node) kubeletConfig() string { return cmp.Or(n.KubeletConfig, packages.KubeletConfigYAML) }
 
 // kubeletFlags returns the flags that kubeadm gives the kubelet of a node with containerd (phases/kubelet/flags.go, v1.13 and
 // v1.29 to v1.37). Leaves out: --container-runtime=remote of old releases, and the cluster's imageRepository on a worker.
@@ -66,6 +66,6 @@ func (n *Node) kubeletFlags() []string {
 // phase.
 func (n *Node) WriteKubeletFiles() error {
 	args := strings.Join(CommandLine("kubelet", n.KubeletArgs, n.kubeletFlags()...)[1:], " ")
-	return cmp.Or(n.writeFile(KubeletFlags, hardware.FileBytes("KUBELET_KUBEADM_ARGS=\""+args+"\"\n")),
-		n.writeFile(KubeletConfig, hardware.FileBytes(n.kubeletConfig())))
+	return cmp.Or(n.writeFile(KubeletFlagsPath, hardware.FileBytes("KUBELET_KUBEADM_ARGS=\""+args+"\"\n")),
+		n.writeFile(KubeletConfigPath, hardware.FileBytes(n.kubeletConfig())))
 }

@@ -23,14 +23,14 @@ import (
 
 // Paths of the files that kubeadm manages.
 const (
-	KubernetesDir = "/etc/kubernetes/"
-	ManifestDir   = KubernetesDir + "manifests"
-	AdminConf     = KubernetesDir + "admin.conf"
-	KubeletConf   = KubernetesDir + "kubelet.conf"
-	KubeletConfig = "/var/lib/kubelet/config.yaml"
+	KubernetesDir     = "/etc/kubernetes/"
+	ManifestDir       = KubernetesDir + "manifests"
+	AdminConf         = KubernetesDir + "admin.conf"
+	KubeletConf       = KubernetesDir + "kubelet.conf"
+	KubeletConfigPath = "/var/lib/kubelet/config.yaml"
 	// KubeletClientCertificate holds the certificate and the key that KubeletConf refers to.
 	KubeletClientCertificate = "/var/lib/kubelet/pki/kubelet-client-current.pem"
-	KubeletFlags             = "/var/lib/kubelet/kubeadm-flags.env"
+	KubeletFlagsPath         = "/var/lib/kubelet/kubeadm-flags.env"
 	ProxyConf                = "/var/lib/kube-proxy/kubeconfig.conf"
 	EtcdDataDir              = "/var/lib/etcd"
 )

@@ -93,7 +93,7 @@ func TestAffinityIndexesFindTheSameMatchesAsAScan(t *testing.T) {
 			"hide pods": func(r *rapid.T) {
 				pod := drawPodWithAffinity(r, "new")
 				pod.Labels["app"] = "web"
-				c.WithoutPods([]types.UID{types.UID(podName(r)), types.UID(podName(r))}, func() {
+				c.RunWithPodsHidden([]types.UID{types.UID(podName(r)), types.UID(podName(r))}, func() {
 					requireSameMatchesAsScan(r, c, c.PodInfo(pod))
 				})
 			},

@@ -28,7 +28,7 @@ type Cache struct {
 	nodeSlotCount             int
 	freeNodeSlots             []int32
 	topologyDomains           map[string]*fwk.TopologyDomains // cached topology domains, by topology key
-	hiddenPods                []*podState                     // pods that WithoutPods is hiding from plugins
+	hiddenPods                []*podState                     // pods that RunWithPodsHidden is hiding from plugins
 
 	nodeList      []*fwk.NodeInfo // all nodes, in nodeTree order
 	nodeListStale bool            // nodes were added, removed or moved to another zone since nodeList was built
@@ -39,7 +39,7 @@ type podState struct {
 	podInfoStorage fwk.PodInfo
 	node           string
 	assumed        bool
-	hidden         bool // WithoutPods is hiding the pod from plugins
+	hidden         bool // RunWithPodsHidden is hiding the pod from plugins
 }
 
 // setInfo stores pod and its requirements in the podState's own PodInfo.
@@ -209,9 +209,9 @@ func (c *Cache) RemovePod(uid types.UID) {
 	}
 }
 
-// WithoutPods calls f while the given pods are hidden from plugins. It skips those that the cache does not have. f must not
+// RunWithPodsHidden calls f while the given pods are hidden from plugins. It skips those that the cache does not have. f must not
 // change the cache. The pods are taken off their nodes, but stay in the label indexes, where lookups skip them.
-func (c *Cache) WithoutPods(uids []types.UID, f func()) {
+func (c *Cache) RunWithPodsHidden(uids []types.UID, f func()) {
 	for _, uid := range uids {
 		if state := c.pods[uid]; state != nil && !state.hidden {
 			state.hidden = true

@@ -95,7 +95,7 @@ func TestCountersMatchFullRecount(t *testing.T) {
 		selector := func(app string) fwk.Selector {
 			s := fwk.Selector{Text: "app=" + app, Match: func(l map[string]string) bool { return l["app"] == app }}
 			if app != "db" { // one selector does without the index
-				s.Required = map[string]string{"app": app}
+				s.RequiredLabels = map[string]string{"app": app}
 			}
 			return s
 		}
@@ -141,7 +141,7 @@ func TestCountersMatchFullRecount(t *testing.T) {
 			},
 			"hide": func(r *rapid.T) {
 				name := fmt.Sprintf("p%d", rapid.IntRange(1, 6).Draw(r, "pod"))
-				c.WithoutPods([]types.UID{types.UID(name)}, func() { check(r, drawOneOf(r, "app", "web", "db", "cache"), name) })
+				c.RunWithPodsHidden([]types.UID{types.UID(name)}, func() { check(r, drawOneOf(r, "app", "web", "db", "cache"), name) })
 			},
 			"": func(r *rapid.T) {
 				check(r, "web", "")

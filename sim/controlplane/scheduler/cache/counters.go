@@ -52,7 +52,7 @@ func (cs *matchingPodCounters) countsPerNode(c *Cache, namespace string, selecto
 	counter := cs.byKey[key]
 	if counter == nil {
 		counter = &matchingPodCounter{key: key, selector: selector, countsByNodeSlot: make([]int32, cs.nodeSlotCount)}
-		for state := range cs.candidatePods(c, namespace, selector.Required) {
+		for state := range cs.candidatePods(c, namespace, selector.RequiredLabels) {
 			if counter.countsPod(state.info.Pod) {
 				counter.countsByNodeSlot[c.nodes[state.node].CacheSlotIndex]++
 			}
@@ -126,12 +126,12 @@ func (cs *matchingPodCounters) add(counter *matchingPodCounter) {
 	}
 	cs.inCreationOrder = append(cs.inCreationOrder, counter)
 	cs.byKey[counter.key] = counter
-	cs.bySelector.Add(counter, counter.key.namespace, counter.selector.Required)
+	cs.bySelector.Add(counter, counter.key.namespace, counter.selector.RequiredLabels)
 }
 
 func (cs *matchingPodCounters) drop(counter *matchingPodCounter) {
 	delete(cs.byKey, counter.key)
-	cs.bySelector.Remove(counter, counter.key.namespace, counter.selector.Required)
+	cs.bySelector.Remove(counter, counter.key.namespace, counter.selector.RequiredLabels)
 }
 
 // countsPod reports whether pod matches the counter's namespace and selector and is not being deleted.

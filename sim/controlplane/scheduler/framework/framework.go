@@ -104,7 +104,7 @@ func (f *Framework) RunPreFilterPlugins(state *CycleState, pod *PodInfo) (names,
 		only, s := pl.PreFilter(state, pod)
 		switch CodeOf(s) {
 		case Skip:
-			state.skipFilter |= f.filterSkipMaskBit(pl.Name())
+			state.skipFilterMask |= f.filterSkipMaskBit(pl.Name())
 			continue
 		case Unschedulable: // keep going, because preemption needs the state of all PreFilter plugins
 			status = s
@@ -138,7 +138,7 @@ func (f *Framework) filterSkipMaskBit(name string) uint32 {
 
 // RunFilterPlugins returns the status of the first plugin that rejects the pod on node, or nil if the pod fits.
 func (f *Framework) RunFilterPlugins(state *CycleState, pod *PodInfo, node *NodeInfo) *Status {
-	for left := f.allFilterPluginsMask &^ state.skipFilter; left != 0; left &= left - 1 {
+	for left := f.allFilterPluginsMask &^ state.skipFilterMask; left != 0; left &= left - 1 {
 		if s := f.filterPlugins[bits.TrailingZeros32(left)].Filter(state, pod, node); s != nil {
 			return s
 		}
@@ -171,7 +171,7 @@ func (f *Framework) RunFilterPluginsWithNominatedPods(state *CycleState, pod *Po
 // RunPreFilterExtensionAddPod notifies plugins that a pod was hypothetically added to a node.
 func (f *Framework) RunPreFilterExtensionAddPod(state *CycleState, pod, added *PodInfo, node *NodeInfo) {
 	for _, ext := range f.preFilterExtensions {
-		if state.skipFilter&ext.skipMaskBit == 0 {
+		if state.skipFilterMask&ext.skipMaskBit == 0 {
 			ext.AddPod(state, pod, added, node)
 		}
 	}
@@ -180,7 +180,7 @@ func (f *Framework) RunPreFilterExtensionAddPod(state *CycleState, pod, added *P
 // RunPreFilterExtensionRemovePod notifies plugins that a pod was hypothetically removed from a node.
 func (f *Framework) RunPreFilterExtensionRemovePod(state *CycleState, pod, removed *PodInfo, node *NodeInfo) {
 	for _, ext := range f.preFilterExtensions {
-		if state.skipFilter&ext.skipMaskBit == 0 {
+		if state.skipFilterMask&ext.skipMaskBit == 0 {
 			ext.RemovePod(state, pod, removed, node)
 		}
 	}
@@ -211,13 +211,13 @@ func (f *Framework) RunPostFilterPlugins(state *CycleState, pod *PodInfo, m *Nod
 func (f *Framework) RunScorePlugins(state *CycleState, pod *PodInfo, nodes []*NodeInfo) []int64 {
 	for _, pl := range f.preScorePlugins {
 		if CodeOf(pl.PreScore(state, pod, nodes)) == Skip {
-			state.skipScore |= f.scoreSkipMaskBit(pl.Name())
+			state.skipScoreMask |= f.scoreSkipMaskBit(pl.Name())
 		}
 	}
 	f.totalScores = append(f.totalScores[:0], make([]int64, len(nodes))...)
 	for i := range f.scorePlugins {
 		pl := &f.scorePlugins[i]
-		if state.skipScore&pl.skipMaskBit == 0 {
+		if state.skipScoreMask&pl.skipMaskBit == 0 {
 			for j, s := range f.runScorePlugin(pl.ScorePlugin, state, pod, nodes) {
 				f.totalScores[j] += s * pl.weight
 			}

@@ -152,9 +152,9 @@ type StateData interface{ Clone() StateData }
 
 // CycleState holds the plugins' data for one scheduling cycle.
 type CycleState struct {
-	data       [numStateKeys]StateData
-	skipFilter uint32 // bit mask of the filter plugins to skip
-	skipScore  uint32
+	data           [numStateKeys]StateData
+	skipFilterMask uint32 // bit mask of the filter plugins to skip
+	skipScoreMask  uint32
 }
 
 // Read returns the data stored under key, or nil.
@@ -263,8 +263,8 @@ type Selector struct {
 	Match func(labels map[string]string) bool
 	Text  string
 	Empty bool
-	// Required holds labels that a pod must have to match. It is only an optimization for indexing, and may be incomplete.
-	Required map[string]string
+	// RequiredLabels holds labels that a pod must have to match. It is only an optimization for indexing, and may be incomplete.
+	RequiredLabels map[string]string
 }
 
 // Listers gives plugins access to the informer caches and other scheduler state. Lookups return nil if the object does

@@ -49,9 +49,9 @@ type WeightedAffinityTerm struct {
 // AffinityRule is an inter-pod affinity or anti-affinity term of a pod, whether required or preferred.
 type AffinityRule struct {
 	*AffinityTerm
-	Anti     bool // the term is an anti-affinity
-	Required bool
-	Weight   int64 // the weight of a preferred term
+	IsAntiAffinity bool // the term is an anti-affinity
+	Required       bool
+	Weight         int64 // the weight of a preferred term
 }
 
 // AffinityRules returns all of the pod's inter-pod affinity and anti-affinity terms. Repeated calls return equal values.
@@ -61,7 +61,7 @@ func (d *PodRequirements) AffinityRules() []AffinityRule {
 		rules = append(rules, AffinityRule{AffinityTerm: &d.RequiredAffinity[i], Required: true})
 	}
 	for i := range d.RequiredAntiAffinity {
-		rules = append(rules, AffinityRule{AffinityTerm: &d.RequiredAntiAffinity[i], Required: true, Anti: true})
+		rules = append(rules, AffinityRule{AffinityTerm: &d.RequiredAntiAffinity[i], Required: true, IsAntiAffinity: true})
 	}
 	for i := range d.PreferredAffinity {
 		term := &d.PreferredAffinity[i]
@@ -69,7 +69,7 @@ func (d *PodRequirements) AffinityRules() []AffinityRule {
 	}
 	for i := range d.PreferredAntiAffinity {
 		term := &d.PreferredAntiAffinity[i]
-		rules = append(rules, AffinityRule{AffinityTerm: &term.AffinityTerm, Weight: term.Weight, Anti: true})
+		rules = append(rules, AffinityRule{AffinityTerm: &term.AffinityTerm, Weight: term.Weight, IsAntiAffinity: true})
 	}
 	return rules
 }
@@ -219,7 +219,7 @@ func parseWeightedAffinityTerms(pod *corev1.Pod, terms []corev1.WeightedPodAffin
 func parseAffinityTerm(pod *corev1.Pod, term *corev1.PodAffinityTerm) AffinityTerm {
 	t := AffinityTerm{Namespaces: slices.Compact(slices.Sorted(slices.Values(term.Namespaces))), NamespaceSelector: labels.Nothing(),
 		Selector: SelectorOf(term.LabelSelector), TopologyKey: term.TopologyKey}
-	t.RequiredLabels = labelindex.Required(t.Selector)
+	t.RequiredLabels = labelindex.RequiredLabels(t.Selector)
 	switch {
 	case term.NamespaceSelector != nil:
 		t.NamespaceSelector = SelectorOf(term.NamespaceSelector)

@@ -189,7 +189,7 @@ func (pl *DefaultPreemption) selectVictimsOnNode(state *fwk.CycleState, pod *fwk
 	if s := pl.RunFilterPluginsWithNominatedPods(state, pod, node); s != nil {
 		return nil, 0, s
 	}
-	slices.SortStableFunc(potential, pl.moreImportant)
+	slices.SortStableFunc(potential, pl.compareImportance)
 	violating, harmless := pl.splitByPDBViolation(potential)
 	reprieve := func(p *fwk.PodInfo) bool {
 		node.AddPod(p)
@@ -212,7 +212,7 @@ func (pl *DefaultPreemption) selectVictimsOnNode(state *fwk.CycleState, pod *fwk
 		}
 	}
 	if pl.features.SortVictimsByImportance {
-		slices.SortStableFunc(chosen, pl.moreImportant)
+		slices.SortStableFunc(chosen, pl.compareImportance)
 	}
 	for _, p := range chosen {
 		victims = append(victims, p.Pod)
@@ -220,8 +220,8 @@ func (pl *DefaultPreemption) selectVictimsOnNode(state *fwk.CycleState, pod *fwk
 	return victims, violations, nil
 }
 
-// moreImportant orders pods by descending priority, then oldest first (pkg/scheduler/util MoreImportantPod).
-func (pl *DefaultPreemption) moreImportant(a, b *fwk.PodInfo) int {
+// compareImportance orders pods by descending priority, then oldest first (pkg/scheduler/util MoreImportantPod).
+func (pl *DefaultPreemption) compareImportance(a, b *fwk.PodInfo) int {
 	if x, y := fwk.PodPriority(a.Pod), fwk.PodPriority(b.Pod); x != y || !pl.features.BreakVictimTiesByAge {
 		return int(int64(y) - int64(x))
 	}

@@ -138,7 +138,7 @@ func (pl *InterPodAffinity) PreFilter(state *fwk.CycleState, pod *fwk.PodInfo) (
 		namespaceLabels: pl.namespaceLabels(pod.Pod.Namespace), existingAntiAffinityCounts: affinityCountsByDomain{}, affinityCounts: affinityCountsByDomain{},
 		antiAffinityCounts: affinityCountsByDomain{}}
 	for rule, node := range pl.AffinityRulesMatching(pod.Pod, s.namespaceLabels) {
-		if rule.Required && rule.Anti {
+		if rule.Required && rule.IsAntiAffinity {
 			s.addExistingAntiAffinity(node, rule.TopologyKey, 1)
 		}
 	}
@@ -268,11 +268,11 @@ func (s *affinityScoreState) addWeight(rule fwk.AffinityRule, node *fwk.NodeInfo
 	}
 	weight := rule.Weight
 	switch {
-	case rule.Required && rule.Anti: // required anti-affinity filters nodes, and does not affect their scores
+	case rule.Required && rule.IsAntiAffinity: // required anti-affinity filters nodes, and does not affect their scores
 		return
 	case rule.Required:
 		weight = hardPodAffinityWeight
-	case rule.Anti:
+	case rule.IsAntiAffinity:
 		weight = -weight
 	}
 	if !slices.Contains(s.topologyKeys, rule.TopologyKey) {

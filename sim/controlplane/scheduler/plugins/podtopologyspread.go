@@ -119,7 +119,7 @@ func toFrameworkSelector(s labels.Selector) fwk.Selector {
 	if _, selectable := s.Requirements(); !selectable {
 		text = "<nothing>" // labels.Nothing and labels.Everything have the same string form
 	}
-	return fwk.Selector{Text: text, Empty: s.Empty(), Required: labelindex.Required(s),
+	return fwk.Selector{Text: text, Empty: s.Empty(), RequiredLabels: labelindex.RequiredLabels(s),
 		Match: func(set map[string]string) bool { return s.Matches(labels.Set(set)) }}
 }
 

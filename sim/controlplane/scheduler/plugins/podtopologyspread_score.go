@@ -103,11 +103,11 @@ func (pl *PodTopologySpread) countPodsForConstraint(s *spreadScoreState, i int, 
 	c := &s.constraints[i]
 	s.domains[i] = pl.TopologyDomains(c.topologyKey)
 	if c.topologyKey == corev1.LabelHostname {
-		s.constraintWeights[i] = naturalLogarithm(uint64(len(nodes) - len(s.ignoredNodes) + 2))
+		s.constraintWeights[i] = fixedPointNaturalLog(uint64(len(nodes) - len(s.ignoredNodes) + 2))
 		return
 	}
 	if c.podCountTableIndex != i {
-		s.constraintWeights[i], s.podCountsPerDomain[i] = naturalLogarithm(2), s.podCountsPerDomain[c.podCountTableIndex]
+		s.constraintWeights[i], s.podCountsPerDomain[i] = fixedPointNaturalLog(2), s.podCountsPerDomain[c.podCountTableIndex]
 		pl.sumPodsOnIncludedNodes(s, i, pod)
 		return
 	}
@@ -123,7 +123,7 @@ func (pl *PodTopologySpread) countPodsForConstraint(s *spreadScoreState, i int, 
 			different++
 		}
 	}
-	s.constraintWeights[i] = naturalLogarithm(uint64(different + 2))
+	s.constraintWeights[i] = fixedPointNaturalLog(uint64(different + 2))
 	s.podCountsPerDomain[i] = counts
 	if s.requireAllTopologies || pod.RequiredNodeAffinity != nil {
 		pl.sumPodsOnIncludedNodes(s, i, pod)
@@ -241,9 +241,9 @@ func normalizeScoresByPodShare(s *spreadScoreState, nodes []*fwk.NodeInfo, score
 	}
 }
 
-// naturalLogarithm returns ln(n) as a fixed-point number with 32 fractional bits. To be deterministic across platforms,
+// fixedPointNaturalLog returns ln(n) as a fixed-point number with 32 fractional bits. To be deterministic across platforms,
 // it computes log2(n) bit by bit and multiplies by ln(2).
-func naturalLogarithm(n uint64) uint64 {
+func fixedPointNaturalLog(n uint64) uint64 {
 	const ln2 = 2977044472 // ln(2) with 32 fractional bits
 	exponent := uint64(bits.Len64(n) - 1)
 	mantissa := n << (31 - exponent) // a value in [1, 2) with 31 fractional bits; n is far below 2^31

@@ -170,7 +170,7 @@ func TestSystemDefaultSpreading(t *testing.T) {
 
 func TestNaturalLogarithm(t *testing.T) {
 	for _, n := range []uint64{1, 2, 3, 4, 5, 7, 10, 100, 1000, 5002, 150_002} {
-		assert.InDelta(t, math.Log(float64(n)), float64(naturalLogarithm(n))/(1<<32), 1e-8, "ln %d", n)
+		assert.InDelta(t, math.Log(float64(n)), float64(fixedPointNaturalLog(n))/(1<<32), 1e-8, "ln %d", n)
 	}
 }
 

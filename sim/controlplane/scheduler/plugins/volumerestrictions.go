@@ -27,9 +27,9 @@ var statusSkipVolumeRestrictions = fwk.NewStatus(fwk.Skip, volumeRestrictionsPlu
 
 // exclusiveClaimsState holds a pod's ReadWriteOncePod claims, and the number of other pods that use any of them.
 type exclusiveClaimsState struct {
-	namespace string
-	claims    []string
-	users     int
+	namespace           string
+	claims              []string
+	conflictingPodCount int
 }
 
 // Clone implements fwk.StateData.
@@ -38,10 +38,10 @@ func (s *exclusiveClaimsState) Clone() fwk.StateData {
 	return &clone
 }
 
-// countUser adds delta to the number of users if the pod uses one of the claims.
-func (s *exclusiveClaimsState) countUser(pod *corev1.Pod, delta int) {
+// countConflictingPod adds delta to the number of users if the pod uses one of the claims.
+func (s *exclusiveClaimsState) countConflictingPod(pod *corev1.Pod, delta int) {
 	if pod.Namespace == s.namespace && slices.ContainsFunc(s.claims, func(claim string) bool { return api.UsesClaim(pod, claim) }) {
-		s.users += delta
+		s.conflictingPodCount += delta
 	}
 }
 
@@ -71,10 +71,10 @@ func (pl VolumeRestrictions) PreFilter(state *fwk.CycleState, pod *fwk.PodInfo) 
 	s := &exclusiveClaimsState{namespace: pod.Pod.Namespace, claims: exclusive}
 	for _, node := range pl.framework.Nodes() {
 		for _, other := range node.Pods {
-			s.countUser(other.Pod, 1)
+			s.countConflictingPod(other.Pod, 1)
 		}
 	}
-	if s.users == 0 {
+	if s.conflictingPodCount == 0 {
 		return nil, statusSkipVolumeRestrictions
 	}
 	state.Write(fwk.VolumeRestrictionsStateKey, s)
@@ -83,17 +83,17 @@ func (pl VolumeRestrictions) PreFilter(state *fwk.CycleState, pod *fwk.PodInfo) 
 
 // AddPod implements fwk.PreFilterExtensions.
 func (VolumeRestrictions) AddPod(state *fwk.CycleState, _, added *fwk.PodInfo, _ *fwk.NodeInfo) {
-	exclusiveClaimsOf(state).countUser(added.Pod, 1)
+	exclusiveClaimsOf(state).countConflictingPod(added.Pod, 1)
 }
 
 // RemovePod implements fwk.PreFilterExtensions. It lets a pod preempt the user of its claim.
 func (VolumeRestrictions) RemovePod(state *fwk.CycleState, _, removed *fwk.PodInfo, _ *fwk.NodeInfo) {
-	exclusiveClaimsOf(state).countUser(removed.Pod, -1)
+	exclusiveClaimsOf(state).countConflictingPod(removed.Pod, -1)
 }
 
 // Filter implements fwk.FilterPlugin.
 func (pl VolumeRestrictions) Filter(state *fwk.CycleState, _ *fwk.PodInfo, _ *fwk.NodeInfo) *fwk.Status {
-	if exclusiveClaimsOf(state).users > 0 {
+	if exclusiveClaimsOf(state).conflictingPodCount > 0 {
 		return pl.claimInUseStatus
 	}
 	return nil

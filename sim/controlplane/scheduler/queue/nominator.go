@@ -13,19 +13,19 @@ import (
 //
 // Models kube-scheduler's nominator (pkg/scheduler/backend/queue/nominator.go, v1.36).
 type Nominator struct {
-	byNode map[string][]*fwk.PodInfo
-	nodeOf map[types.UID]string
+	byNode    map[string][]*fwk.PodInfo
+	nodeByPod map[types.UID]string
 }
 
 func newNominator() *Nominator {
-	return &Nominator{byNode: map[string][]*fwk.PodInfo{}, nodeOf: map[types.UID]string{}}
+	return &Nominator{byNode: map[string][]*fwk.PodInfo{}, nodeByPod: map[types.UID]string{}}
 }
 
 // AddNominatedPod nominates a pod to node, or clears its nomination if node is "".
 func (n *Nominator) AddNominatedPod(pod *fwk.PodInfo, node string) {
 	n.DeleteNominatedPodIfExists(pod.Pod.UID)
 	if node != "" {
-		n.nodeOf[pod.Pod.UID] = node
+		n.nodeByPod[pod.Pod.UID] = node
 		n.byNode[node] = append(n.byNode[node], pod)
 	}
 }
@@ -35,18 +35,18 @@ func (n *Nominator) AddNominatedPod(pod *fwk.PodInfo, node string) {
 func (n *Nominator) updateNominatedPod(old *corev1.Pod, pod *fwk.PodInfo) {
 	node := pod.Pod.Status.NominatedNodeName
 	if old.Status.NominatedNodeName == "" && pod.Pod.Status.NominatedNodeName == "" {
-		node = n.nodeOf[pod.Pod.UID]
+		node = n.nodeByPod[pod.Pod.UID]
 	}
 	n.AddNominatedPod(pod, node)
 }
 
 // DeleteNominatedPodIfExists removes a pod's nomination, if it has one.
 func (n *Nominator) DeleteNominatedPodIfExists(uid types.UID) {
-	node, known := n.nodeOf[uid]
+	node, known := n.nodeByPod[uid]
 	if !known {
 		return
 	}
-	delete(n.nodeOf, uid)
+	delete(n.nodeByPod, uid)
 	n.byNode[node] = slices.DeleteFunc(slices.Clone(n.byNode[node]), func(p *fwk.PodInfo) bool {
 		return p.Pod.UID == uid
 	})
@@ -56,7 +56,7 @@ func (n *Nominator) DeleteNominatedPodIfExists(uid types.UID) {
 }
 
 // HasNominatedPods reports whether any pod is nominated to a node.
-func (n *Nominator) HasNominatedPods() bool { return len(n.nodeOf) > 0 }
+func (n *Nominator) HasNominatedPods() bool { return len(n.nodeByPod) > 0 }
 
 // NominatedPodsForNode returns the pods nominated to a node. The slice must not be modified.
 func (n *Nominator) NominatedPodsForNode(node string) []*fwk.PodInfo { return n.byNode[node] }

@@ -35,27 +35,27 @@ type endpoint struct {
 	subresource  string
 	kind         schema.GroupVersionKind
 	lacksGoType  bool   // ksim has no Go type for the endpoint's kind
-	schema       string // schema name of the endpoint's kind; "" for streaming and proxy endpoints
+	schemaName   string // schema name of the endpoint's kind; "" for streaming and proxy endpoints
 }
 
 // operation describes one HTTP method on a path.
 type operation struct {
-	method, action    string
-	id                string // operationId format, in which %s is the group and version
-	description       string
-	queryOptionsType  reflect.Type // the options struct that defines the query parameters
-	body, response    string       // schema names of the request and response bodies
-	extraSuccessCodes []string     // success status codes other than 200
+	method, action                     string
+	idFormat                           string // operationId format, in which %s is the group and version
+	description                        string
+	queryOptionsType                   reflect.Type // the options struct that defines the query parameters
+	bodySchemaName, responseSchemaName string       // schema names of the request and response bodies
+	extraSuccessCodes                  []string     // success status codes other than 200
 }
 
 func (w *documentBuilder) addAPIVersion(v *discovery.Version) {
 	w.paths[discovery.GroupVersionPath(v.GroupVersion)+"/"] = jsonObject{"get": w.operation(&endpoint{groupVersion: v.GroupVersion}, &operation{
-		id: "get%sAPIResources", description: "get available resources",
-		response: w.defineStructSchema(reflect.TypeFor[metav1.APIResourceList]())})}
+		idFormat: "get%sAPIResources", description: "get available resources",
+		responseSchemaName: w.defineStructSchema(reflect.TypeFor[metav1.APIResourceList]())})}
 	for i := range v.Resources {
 		r := &v.Resources[i]
 		e := &endpoint{groupVersion: v.GroupVersion, resource: r, kind: v.WithKind(r.Kind)}
-		e.schema = w.defineKindSchema(e)
+		e.schemaName = w.defineKindSchema(e)
 		w.addVerbs(e, r.Verbs)
 		for _, s := range r.Subresources {
 			sub := &endpoint{groupVersion: e.groupVersion, resource: r, subresource: s.Name, kind: v.WithKind(s.Kind)}
@@ -63,7 +63,7 @@ func (w *documentBuilder) addAPIVersion(v *discovery.Version) {
 				sub.kind.Group, sub.kind.Version = s.Group, s.Version
 			}
 			if !strings.HasSuffix(s.Kind, "Options") && s.Name != "log" {
-				sub.schema = w.defineKindSchema(sub)
+				sub.schemaName = w.defineKindSchema(sub)
 			}
 			w.addVerbs(sub, s.Verbs)
 		}
@@ -127,7 +127,7 @@ func (w *documentBuilder) addVerbs(e *endpoint, verbs []string) {
 		}
 		w.pathItem(path, e)[o.method] = w.operation(e, o)
 		if o.action == "list" && e.resource.Namespaced {
-			o.id = "list%s" + e.resource.Kind + "ForAllNamespaces"
+			o.idFormat = "list%s" + e.resource.Kind + "ForAllNamespaces"
 			w.pathItem(discovery.GroupVersionPath(e.groupVersion)+"/"+e.resource.Name, e)[o.method] = w.operation(e, o)
 		}
 	}
@@ -145,34 +145,34 @@ func (w *documentBuilder) operationFor(e *endpoint, verb api.Verb, scope string)
 	if e.subresource != "" {
 		specified, one = e.subresource+" of "+specified, e.subresource+" of "+one
 	}
-	if e.schema == "" {
+	if e.schemaName == "" {
 		return streamOperation(e, verb, what, specified)
 	}
 	switch verb {
 	case api.Get:
-		return &operation{"get", "get", "read%s" + what, "read " + specified, nil, "", e.schema, nil}
+		return &operation{"get", "get", "read%s" + what, "read " + specified, nil, "", e.schemaName, nil}
 	case api.List:
 		listKind := kind + "List"
 		if r := e.resource.Definition; r != nil && r.Definition != nil {
 			listKind = r.Definition.Spec.Names.ListKind
 		}
 		return &operation{"get", "list", "list%s" + what, "list or watch objects of kind " + kind,
-			reflect.TypeFor[metav1.ListOptions](), "", w.defineListSchema(e.schema, e.kind, listKind), nil}
+			reflect.TypeFor[metav1.ListOptions](), "", w.defineListSchema(e.schemaName, e.kind, listKind), nil}
 	case api.Create:
 		return &operation{"post", "post", "create%s" + what, "create " + one, reflect.TypeFor[metav1.CreateOptions](),
-			e.schema, e.schema, []string{"201", "202"}}
+			e.schemaName, e.schemaName, []string{"201", "202"}}
 	case api.Update:
 		return &operation{"put", "put", "replace%s" + what, "replace " + specified,
-			reflect.TypeFor[metav1.UpdateOptions](), e.schema, e.schema, []string{"201"}}
+			reflect.TypeFor[metav1.UpdateOptions](), e.schemaName, e.schemaName, []string{"201"}}
 	case api.Patch:
 		return &operation{"patch", "patch", "patch%s" + what, "partially update " + specified,
-			reflect.TypeFor[metav1.PatchOptions](), w.defineStructSchema(reflect.TypeFor[metav1.Patch]()), e.schema, []string{"201"}}
+			reflect.TypeFor[metav1.PatchOptions](), w.defineStructSchema(reflect.TypeFor[metav1.Patch]()), e.schemaName, []string{"201"}}
 	case api.Delete, api.DeleteCollection:
 		options := reflect.TypeFor[metav1.DeleteOptions]()
 		o := &operation{"delete", string(verb), "delete%s" + what, "delete " + one, options, w.defineStructSchema(options),
 			w.defineStructSchema(reflect.TypeFor[metav1.Status]()), []string{"202"}}
 		if verb == api.DeleteCollection {
-			o.id = "delete%sCollection" + what
+			o.idFormat = "delete%sCollection" + what
 			o.description = "delete collection of " + kind
 			o.extraSuccessCodes = nil
 		}
@@ -187,7 +187,7 @@ func streamOperation(e *endpoint, verb api.Verb, what, specified string) *operat
 		"exec": reflect.TypeFor[corev1.PodExecOptions](), "attach": reflect.TypeFor[corev1.PodAttachOptions](),
 		"portforward": reflect.TypeFor[corev1.PodPortForwardOptions]()}[e.subresource]
 	if e.subresource == "log" {
-		return &operation{method: "get", action: "get", id: "read%s" + what, description: "read " + specified,
+		return &operation{method: "get", action: "get", idFormat: "read%s" + what, description: "read " + specified,
 			queryOptionsType: options}
 	}
 	method := string(verb)
@@ -197,7 +197,7 @@ func streamOperation(e *endpoint, verb api.Verb, what, specified string) *operat
 	case api.Update:
 		method = "put"
 	}
-	return &operation{method: method, action: "connect", id: "connect%s" + camelCase(method) + what, queryOptionsType: options,
+	return &operation{method: method, action: "connect", idFormat: "connect%s" + camelCase(method) + what, queryOptionsType: options,
 		description: fmt.Sprintf("connect %s requests to %s of %s", strings.ToUpper(method), e.subresource, e.resource.Kind)}
 }
 
@@ -276,7 +276,7 @@ func (w *documentBuilder) queryParameters(o *operation) []any {
 func (w *documentBuilder) mediaTypes(e *endpoint, o *operation) (consumes, produces []string) {
 	consumes, produces = []string{"*/*"}, []string{"application/json", "application/yaml"}
 	switch {
-	case o.response == "":
+	case o.responseSchemaName == "":
 		produces = consumes
 	case e.resource != nil && !e.lacksGoType && !strings.Contains(e.groupVersion.Version, "beta"):
 		produces = append(produces, "application/vnd.kubernetes.protobuf")
@@ -313,19 +313,19 @@ func (w *documentBuilder) operation(e *endpoint, o *operation) jsonObject {
 	consumes, produces := w.mediaTypes(e, o)
 	responses := jsonObject{"401": jsonObject{"description": "Unauthorized"}}
 	for _, status := range append([]string{"200"}, o.extraSuccessCodes...) {
-		answer := w.bodyDescription(o.response, produces)
+		answer := w.bodyDescription(o.responseSchemaName, produces)
 		answer["description"] = map[string]string{"200": "OK", "201": "Created", "202": "Accepted"}[status]
 		responses[status] = answer
 	}
 	group := camelCase(cmp.Or(strings.TrimSuffix(e.groupVersion.Group, ".k8s.io"), "core"))
-	op := jsonObject{"operationId": fmt.Sprintf(o.id, group+camelCase(e.groupVersion.Version)), "description": o.description,
+	op := jsonObject{"operationId": fmt.Sprintf(o.idFormat, group+camelCase(e.groupVersion.Version)), "description": o.description,
 		"tags": []string{strings.ToLower(group[:1]) + group[1:] + "_" + e.groupVersion.Version}, "responses": responses}
 	if o.action != "" {
 		op["x-kubernetes-action"], op[gvkExtension] = o.action, metav1.GroupVersionKind(e.kind)
 	}
 	parameters := w.queryParameters(o)
-	if o.body != "" {
-		body := w.bodyDescription(o.body, consumes)
+	if o.bodySchemaName != "" {
+		body := w.bodyDescription(o.bodySchemaName, consumes)
 		if o.method != "delete" {
 			body["required"] = true
 		}

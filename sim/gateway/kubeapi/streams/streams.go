@@ -35,8 +35,8 @@ type Stream struct {
 	Call  *gateway.Call
 	Pod   string
 	Query url.Values
-	// RejectsLogStream makes the "stream" option of a log request an error. It depends on the API server's release.
-	RejectsLogStream bool
+	// RejectsLogStreamOption makes the "stream" option of a log request an error. It depends on the API server's release.
+	RejectsLogStreamOption bool
 	// WriteHeader sends the response header.
 	WriteHeader func(status int, header gateway.Header)
 	// OpenAPIServerStream sends the request to the API server. path has the format of api.Request.Path.
@@ -169,7 +169,7 @@ func (s *Stream) logOptions() (url.Values, error) {
 				"at most one of `sinceTime` or `sinceSeconds` may be specified"))
 		}
 	}
-	if s.RejectsLogStream && s.Query.Has("stream") {
+	if s.RejectsLogStreamOption && s.Query.Has("stream") {
 		errs = append(errs, field.Forbidden(field.NewPath("stream"), "may not be specified"))
 	}
 	if len(errs) > 0 {

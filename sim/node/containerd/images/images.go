@@ -110,15 +110,15 @@ func ContainsProgram(programs []string, program string) bool {
 // Profile is one image in the table. Its fields are documented in images.txt.
 type Profile struct {
 	Features
-	Name                                                    string
-	Base                                                    *Profile
-	HasShell, HasUserland, PortsDependOnArgs, NeedsPorts    bool
-	MissingPrograms, ServerPrograms, Protocols              []string
-	PortFlagsAndVars, DocumentRootFlagsAndVars, ConfigPaths []string
-	WrittenDirs                                             []string
-	DocumentRoot                                            string
-	IndexPage, NotFoundPage, ServerHeader, Version          string
-	UnhealthyAfter                                          time.Duration
+	Name                                                       string
+	Base                                                       *Profile
+	HasShell, HasUserland, PortsDependOnArgs, ExitsIfPortTaken bool
+	MissingPrograms, ServerPrograms, Protocols                 []string
+	PortFlagsAndVars, DocumentRootFlagsAndVars, ConfigPaths    []string
+	WrittenDirs                                                []string
+	DocumentRoot                                               string
+	IndexPage, NotFoundPage, ServerHeader, Version             string
+	UnhealthyAfter                                             time.Duration
 }
 
 // Image is a parsed image reference together with its table entry.
@@ -229,7 +229,7 @@ func (e *Profile) applySetting(all map[string]*Profile, key, value string) bool 
 	case "unknown-ports":
 		e.PortsDependOnArgs = true
 	case "needs-ports":
-		e.NeedsPorts = true
+		e.ExitsIfPortTaken = true
 	case "userland":
 		e.HasUserland = true
 	case "lacks":

@@ -15,7 +15,7 @@ import (
 
 // ExplainCustomResource explains a custom resource, or its field at path, using the CRD's schema. The fields apiVersion, kind and
 // metadata are explained as for built-in types. It returns an error if the field does not exist.
-func (e *Explanation) ExplainCustomResource(root *crd.Schema, path []string) error {
+func (e *Explainer) ExplainCustomResource(root *crd.Schema, path []string) error {
 	w := e.Out
 	common := &metav1.PartialObjectMetadata{}
 	if len(path) > 0 && slices.Contains([]string{"apiVersion", "kind", "metadata"}, path[0]) {

@@ -3,7 +3,7 @@
 // It models kubectl's plain-text layout (pkg/explain/v2, v0.36). The content comes from the documentation in the
 // k8s.io/api types and from the API server's OpenAPI definitions.
 //
-// Start reading at Explanation.ExplainField.
+// Start reading at Explainer.ExplainField.
 package explain
 
 import (
@@ -22,8 +22,8 @@ import (
 // swaggerDocProvider is implemented by API types that carry documentation for their fields.
 type swaggerDocProvider interface{ SwaggerDoc() map[string]string }
 
-// Explanation holds the options of one kubectl explain invocation.
-type Explanation struct {
+// Explainer holds the options of one kubectl explain invocation.
+type Explainer struct {
 	Out           io.Writer
 	GVK           schema.GroupVersionKind
 	Recursive     bool // list nested fields recursively, without descriptions
@@ -31,7 +31,7 @@ type Explanation struct {
 }
 
 // ExplainField explains the type of object, or its field at path. It returns an error if the field does not exist.
-func (e *Explanation) ExplainField(object any, path []string) error {
+func (e *Explainer) ExplainField(object any, path []string) error {
 	w, all := e.Out, ReadDefinitions()
 	writeHeader(w, e.GVK)
 	t := reflect.TypeOf(object).Elem()
@@ -197,7 +197,7 @@ func fieldDocsOf(t reflect.Type) map[string]string {
 	return docs
 }
 
-func (e *Explanation) writeFields(all Definitions, t reflect.Type, level int, above []reflect.Type) {
+func (e *Explainer) writeFields(all Definitions, t reflect.Type, level int, above []reflect.Type) {
 	if slices.Contains(above, t) {
 		return
 	}

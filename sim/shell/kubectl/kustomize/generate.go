@@ -61,8 +61,8 @@ func (b *builder) generate(dir string, k *kustomization, all []*resource) ([]*re
 				delete(base.content, "binaryData")
 			}
 			for _, field := range []string{"data", "binaryData", "metadata/labels", "metadata/annotations"} {
-				for _, pairs := range find(generated.content, field) {
-					maps.Copy(ensure(base.content, field), pairs)
+				for _, pairs := range objectsAtPath(generated.content, field) {
+					maps.Copy(ensureObjectAtPath(base.content, field), pairs)
 				}
 			}
 		}
@@ -84,11 +84,11 @@ func (b *builder) runGenerator(dir, kind string, g *generator, shared generatorO
 	}
 	if kind == "Secret" {
 		r.content["type"] = cmp.Or(g.Type, "Opaque")
-		ensure(r.content, "data")
+		ensureObjectAtPath(r.content, "data")
 	}
 	for _, options := range []generatorOptions{shared, g.Options} {
-		setAll(r.content, "metadata/labels", options.Labels)
-		setAll(r.content, "metadata/annotations", options.Annotations)
+		setPairsAtPath(r.content, "metadata/labels", options.Labels)
+		setPairsAtPath(r.content, "metadata/annotations", options.Annotations)
 		r.needsHash = r.needsHash && !options.DisableNameSuffixHash
 		if options.Immutable {
 			r.content["immutable"] = true
@@ -104,10 +104,10 @@ func (b *builder) runGenerator(dir, kind string, g *generator, shared generatorO
 		if kind == "Secret" || field == "binaryData" {
 			value = base64.StdEncoding.EncodeToString([]byte(value))
 		}
-		if ensure(r.content, field)[key] != nil {
+		if ensureObjectAtPath(r.content, field)[key] != nil {
 			return nil, fmt.Errorf("%s %s illegally repeats the key `%s`", strings.ToLower(kind), g.Name, key)
 		}
-		ensure(r.content, field)[key] = value
+		ensureObjectAtPath(r.content, field)[key] = value
 	}
 	return r, nil
 }

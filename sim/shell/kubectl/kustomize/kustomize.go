@@ -95,8 +95,8 @@ func Build(files Files, dir string) (manifests []byte, warnings []string, err er
 
 type builder struct {
 	Files
-	warnings []string
-	built    int // the number of kustomizations read
+	warnings           []string
+	kustomizationCount int // the number of kustomizations read
 }
 
 // maxKustomizations limits how many kustomizations one build may read. A heuristic: real builds read a few dozen at most.
@@ -104,11 +104,11 @@ const maxKustomizations = 1000
 
 // build returns the resources of the kustomization in dir. parents are the directories that include it.
 func (b *builder) build(dir string, parents []string) ([]*resource, error) {
-	b.built++
+	b.kustomizationCount++
 	switch {
 	case slices.Contains(parents, dir):
 		return nil, fmt.Errorf("cycle detected: candidate root '%s' contains visited root '%s'", dir, parents[len(parents)-1])
-	case b.built > maxKustomizations:
+	case b.kustomizationCount > maxKustomizations:
 		return nil, sim.Refusalf("more than %d kustomizations are not modelled by ksim", maxKustomizations)
 	}
 	k, err := b.readKustomization(dir)
@@ -178,7 +178,7 @@ func (b *builder) warnIf(used bool, field, successor string) {
 	}
 }
 
-func resolve(dir, name string) string {
+func resolvePath(dir, name string) string {
 	if path.IsAbs(name) {
 		return path.Clean(name)
 	}
@@ -190,8 +190,8 @@ func (b *builder) load(dir, name string, parents []string) ([]*resource, error) 
 	switch {
 	case strings.Contains(name, "://"), strings.HasPrefix(name, "github.com/"), strings.HasPrefix(name, "git@"):
 		return nil, sim.Refusalf("remote resources are not modelled by ksim")
-	case b.IsDir(resolve(dir, name)):
-		return b.build(resolve(dir, name), append(slices.Clone(parents), dir))
+	case b.IsDir(resolvePath(dir, name)):
+		return b.build(resolvePath(dir, name), append(slices.Clone(parents), dir))
 	}
 	text, err := b.readFileInsideDir(dir, name)
 	if err != nil {
@@ -202,7 +202,7 @@ func (b *builder) load(dir, name string, parents []string) ([]*resource, error) 
 
 // readFileInsideDir reads a file, which must be in or below the kustomization's directory.
 func (b *builder) readFileInsideDir(dir, name string) ([]byte, error) {
-	file := resolve(dir, name)
+	file := resolvePath(dir, name)
 	text, err := b.Read(file)
 	switch {
 	case err != nil:
@@ -229,8 +229,8 @@ func parseResources(text []byte) ([]*resource, error) {
 			return nil, err
 		}
 		objects := []object{content}
-		if strings.HasSuffix(textOf(content, "kind"), "List") && content["items"] != nil {
-			objects = find(content, "items")
+		if strings.HasSuffix(stringField(content, "kind"), "List") && content["items"] != nil {
+			objects = objectsAtPath(content, "items")
 		}
 		for _, o := range objects {
 			switch r := (&resource{content: o}); {
@@ -238,7 +238,7 @@ func parseResources(text []byte) ([]*resource, error) {
 			case r.kind() == "":
 				return nil, fmt.Errorf("missing kind in object %v", slices.Sorted(maps.Keys(o)))
 			case r.name() == "":
-				return nil, fmt.Errorf("missing metadata.name in object {{%s %s} {{ } map[] map[]}}", textOf(o, "apiVersion"), r.kind())
+				return nil, fmt.Errorf("missing metadata.name in object {{%s %s} {{ } map[] map[]}}", stringField(o, "apiVersion"), r.kind())
 			default:
 				all = append(all, r)
 			}
@@ -246,21 +246,21 @@ func parseResources(text []byte) ([]*resource, error) {
 	}
 }
 
-// kindsFirst and kindsLast define kustomize's legacy sort order, which puts objects after their dependencies.
+// kindsOrderedFirst and kindsOrderedLast define kustomize's legacy sort order, which puts objects after their dependencies.
 var (
-	kindsFirst = [...]string{"Namespace", "ResourceQuota", "StorageClass", "CustomResourceDefinition", "ServiceAccount",
+	kindsOrderedFirst = [...]string{"Namespace", "ResourceQuota", "StorageClass", "CustomResourceDefinition", "ServiceAccount",
 		"PodSecurityPolicy", "Role", "ClusterRole", "RoleBinding", "ClusterRoleBinding", "ConfigMap", "Secret", "Endpoints", "Service",
 		"LimitRange", "PriorityClass", "PersistentVolume", "PersistentVolumeClaim", "Deployment", "StatefulSet", "CronJob",
 		"PodDisruptionBudget"}
-	kindsLast = [...]string{"MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"}
+	kindsOrderedLast = [...]string{"MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"}
 )
 
 func compareOutputOrder(a, b *resource) int {
 	rank := func(r *resource) int {
-		if i := slices.Index(kindsFirst[:], r.kind()); i >= 0 {
-			return i - len(kindsFirst)
+		if i := slices.Index(kindsOrderedFirst[:], r.kind()); i >= 0 {
+			return i - len(kindsOrderedFirst)
 		}
-		return slices.Index(kindsLast[:], r.kind()) + 1
+		return slices.Index(kindsOrderedLast[:], r.kind()) + 1
 	}
 	key := func(r *resource) string {
 		gvk := r.gvk()

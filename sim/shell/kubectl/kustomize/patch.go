@@ -21,13 +21,13 @@ import (
 
 // patch is an entry in a kustomization's patches field: a strategic merge patch or a JSON patch, inline or in a file.
 type patch struct {
-	Path   string  `json:"path"`
-	Patch  string  `json:"patch"`
-	Target *target `json:"target"`
+	Path   string       `json:"path"`
+	Patch  string       `json:"patch"`
+	Target *patchTarget `json:"target"`
 }
 
-// target selects resources. All fields but the label selector are regular expressions.
-type target struct {
+// patchTarget selects resources. All fields but the label selector are regular expressions.
+type patchTarget struct {
 	Group         string `json:"group"`
 	Version       string `json:"version"`
 	Kind          string `json:"kind"`
@@ -37,7 +37,7 @@ type target struct {
 }
 
 // selectFrom returns the resources that the target selects.
-func (t *target) selectFrom(all []*resource) ([]*resource, error) {
+func (t *patchTarget) selectFrom(all []*resource) ([]*resource, error) {
 	selector, err := labels.Parse(t.LabelSelector)
 	if err != nil {
 		return nil, err
@@ -85,7 +85,7 @@ func (b *builder) applyPatches(dir string, patches []patch, all []*resource) ([]
 	return all, nil
 }
 
-func applyJSONPatch(text []byte, t *target, all []*resource) error {
+func applyJSONPatch(text []byte, t *patchTarget, all []*resource) error {
 	if t == nil {
 		return fmt.Errorf("must specify a target for JSON patch %s", text)
 	}
@@ -95,13 +95,13 @@ func applyJSONPatch(text []byte, t *target, all []*resource) error {
 	}
 	selected, err := t.selectFrom(all)
 	for _, r := range selected {
-		err = cmp.Or(err, r.change(operations.Apply))
+		err = cmp.Or(err, r.transformJSON(operations.Apply))
 	}
 	return err
 }
 
 // applyMergePatches applies each document to the target or, without one, to the resource that the document names.
-func applyMergePatches(text []byte, t *target, all []*resource) error {
+func applyMergePatches(text []byte, t *patchTarget, all []*resource) error {
 	documents, err := parseResources(text)
 	if err != nil {
 		return fmt.Errorf("unable to parse SM or JSON patch: %w", err)
@@ -146,7 +146,7 @@ func (r *resource) merge(patch object) error {
 	if err != nil {
 		return err
 	}
-	return r.change(func(original []byte) ([]byte, error) {
+	return r.transformJSON(func(original []byte) ([]byte, error) {
 		if known := api.ResourceByGVK(r.gvk()); known != nil {
 			if _, untyped := known.New().(*unstructured.Unstructured); !untyped {
 				return strategicpatch.StrategicMergePatch(original, encoded, known.New())
@@ -156,8 +156,8 @@ func (r *resource) merge(patch object) error {
 	})
 }
 
-// change passes the resource's JSON to apply, and replaces the content with the result.
-func (r *resource) change(apply func([]byte) ([]byte, error)) error {
+// transformJSON passes the resource's JSON to apply, and replaces the content with the result.
+func (r *resource) transformJSON(apply func([]byte) ([]byte, error)) error {
 	text, err := json.Marshal(r.content)
 	if err == nil {
 		text, err = apply(text)

@@ -20,13 +20,13 @@ type resource struct {
 	needsHash     bool // the name gets a hash of the content at the end of the build
 }
 
-func (r *resource) metadata() object  { return ensure(r.content, "metadata") }
-func (r *resource) kind() string      { return textOf(r.content, "kind") }
-func (r *resource) name() string      { return textOf(r.metadata(), "name") }
-func (r *resource) namespace() string { return textOf(r.metadata(), "namespace") }
+func (r *resource) metadata() object  { return ensureObjectAtPath(r.content, "metadata") }
+func (r *resource) kind() string      { return stringField(r.content, "kind") }
+func (r *resource) name() string      { return stringField(r.metadata(), "name") }
+func (r *resource) namespace() string { return stringField(r.metadata(), "namespace") }
 
 func (r *resource) gvk() schema.GroupVersionKind {
-	return schema.FromAPIVersionAndKind(textOf(r.content, "apiVersion"), r.kind())
+	return schema.FromAPIVersionAndKind(stringField(r.content, "apiVersion"), r.kind())
 }
 
 // id identifies the resource as kustomize's messages do.
@@ -65,24 +65,24 @@ func (r *resource) templatePath() string {
 // podSpecs returns the pod specification of the resource, if it has one.
 func (r *resource) podSpecs() []object {
 	if r.kind() == "Pod" {
-		return find(r.content, "spec")
+		return objectsAtPath(r.content, "spec")
 	}
-	return find(r.content, r.templatePath()+"/spec")
+	return objectsAtPath(r.content, r.templatePath()+"/spec")
 }
 
-// textOf returns a field's value, or "" if it is not a string.
-func textOf(o object, field string) string {
+// stringField returns a field's value, or "" if it is not a string.
+func stringField(o object, field string) string {
 	text, _ := o[field].(string)
 	return text
 }
 
-// find returns the objects at a path such as spec/volumes/secret, descending into all elements of lists.
-func find(value any, path string) []object {
+// objectsAtPath returns the objects at a path such as spec/volumes/secret, descending into all elements of lists.
+func objectsAtPath(value any, path string) []object {
 	switch value := value.(type) {
 	case []any:
 		var all []object
 		for _, element := range value {
-			all = append(all, find(element, path)...)
+			all = append(all, objectsAtPath(element, path)...)
 		}
 		return all
 	case object:
@@ -90,13 +90,13 @@ func find(value any, path string) []object {
 			return []object{value}
 		}
 		field, rest, _ := strings.Cut(path, "/")
-		return find(value[field], rest)
+		return objectsAtPath(value[field], rest)
 	}
 	return nil
 }
 
-// ensure returns the object at a path, creating it if necessary.
-func ensure(o object, path string) object {
+// ensureObjectAtPath returns the object at a path, creating it if necessary.
+func ensureObjectAtPath(o object, path string) object {
 	for field := range strings.SplitSeq(path, "/") {
 		inner, ok := o[field].(object)
 		if !ok {
@@ -108,29 +108,29 @@ func ensure(o object, path string) object {
 	return o
 }
 
-// setAll copies pairs into the object at a path. It creates that object only if pairs is not empty.
-func setAll(o object, path string, pairs map[string]string) {
+// setPairsAtPath copies pairs into the object at a path. It creates that object only if pairs is not empty.
+func setPairsAtPath(o object, path string, pairs map[string]string) {
 	for key, value := range pairs { // any order: each iteration sets a different key
-		ensure(o, path)[key] = value
+		ensureObjectAtPath(o, path)[key] = value
 	}
 }
 
-// reference is a field that holds the name of an object of some kind. If kind is "", a sibling field gives the kind.
-type reference struct{ path, field, kind string }
+// nameReference is a field that holds the name of an object of some kind. If kind is "", a sibling field gives the kind.
+type nameReference struct{ path, field, kind string }
 
 // The references that are updated when the object they name is renamed (api/internal/konfig/builtinpluginconsts/namereference.go).
 var (
-	containerReferences = [...]reference{
+	containerReferences = [...]nameReference{
 		{"env/valueFrom/configMapKeyRef", "name", "ConfigMap"}, {"envFrom/configMapRef", "name", "ConfigMap"},
 		{"env/valueFrom/secretKeyRef", "name", "Secret"}, {"envFrom/secretRef", "name", "Secret"},
 	}
-	podReferences = [...]reference{
+	podReferences = [...]nameReference{
 		{"volumes/configMap", "name", "ConfigMap"}, {"volumes/projected/sources/configMap", "name", "ConfigMap"},
 		{"volumes/secret", "secretName", "Secret"}, {"volumes/projected/sources/secret", "name", "Secret"},
 		{"imagePullSecrets", "name", "Secret"}, {"volumes/persistentVolumeClaim", "claimName", "PersistentVolumeClaim"},
 		{"", "serviceAccountName", "ServiceAccount"}, {"", "priorityClassName", "PriorityClass"},
 	}
-	referencesByKind = map[string][]reference{
+	referencesByKind = map[string][]nameReference{
 		"StatefulSet": {{"spec", "serviceName", "Service"}, {"spec/volumeClaimTemplates/spec", "storageClassName", "StorageClass"}},
 		"Ingress": {{"spec/rules/http/paths/backend/service", "name", "Service"}, {"spec/defaultBackend/service", "name", "Service"},
 			{"spec/tls", "secretName", "Secret"}},
@@ -160,15 +160,15 @@ func updateReferences(all []*resource) {
 }
 
 func containersOf(podSpec object) []object {
-	return append(find(podSpec, "containers"), find(podSpec, "initContainers")...)
+	return append(objectsAtPath(podSpec, "containers"), objectsAtPath(podSpec, "initContainers")...)
 }
 
 // renameReferences makes the given references below root use the new names of the objects in all. root is r or a map within r.
-func (r *resource) renameReferences(all []*resource, root object, references []reference) {
+func (r *resource) renameReferences(all []*resource, root object, references []nameReference) {
 	for _, ref := range references {
-		for _, holder := range find(root, ref.path) {
-			kind := cmp.Or(ref.kind, textOf(holder, "kind"))
-			name := textOf(holder, ref.field)
+		for _, holder := range objectsAtPath(root, ref.path) {
+			kind := cmp.Or(ref.kind, stringField(holder, "kind"))
+			name := stringField(holder, ref.field)
 			namesNamespace := kind == "ServiceAccount" && ref.path == "subjects" || strings.HasSuffix(ref.path, "/service") && !r.isNamespaced()
 			i := slices.IndexFunc(all, func(target *resource) bool {
 				return target.kind() == kind && target.wasNamed(name) &&

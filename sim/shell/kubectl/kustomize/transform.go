@@ -52,7 +52,7 @@ func (b *builder) transform(dir string, k *kustomization, all []*resource) ([]*r
 		for _, set := range slices.Concat(k.Labels, []labelSet{{Pairs: k.CommonLabels, IncludeSelectors: true}}) {
 			r.addLabels(set)
 		}
-		setAll(r.content, "metadata/annotations", k.CommonAnnotations)
+		setPairsAtPath(r.content, "metadata/annotations", k.CommonAnnotations)
 		r.setInTemplates("annotations", k.CommonAnnotations)
 	}
 	if all, err = b.applyPatches(dir, k.PatchesJSON6902, all); err != nil {
@@ -83,8 +83,8 @@ func (r *resource) setNamespace(namespace string) {
 	case r.isNamespaced():
 		r.metadata()["namespace"] = namespace
 	}
-	for _, subject := range find(r.content, "subjects") {
-		if textOf(subject, "kind") == "ServiceAccount" && textOf(subject, "name") == "default" {
+	for _, subject := range objectsAtPath(r.content, "subjects") {
+		if stringField(subject, "kind") == "ServiceAccount" && stringField(subject, "name") == "default" {
 			subject["namespace"] = namespace
 		}
 	}
@@ -93,19 +93,19 @@ func (r *resource) setNamespace(namespace string) {
 // setInTemplates sets labels or annotations in the templates of pods and Jobs.
 func (r *resource) setInTemplates(field string, pairs map[string]string) {
 	if r.templatePath() != "" {
-		setAll(r.content, r.templatePath()+"/metadata/"+field, pairs)
+		setPairsAtPath(r.content, r.templatePath()+"/metadata/"+field, pairs)
 	}
 	if r.kind() == "CronJob" {
-		setAll(r.content, "spec/jobTemplate/metadata/"+field, pairs)
+		setPairsAtPath(r.content, "spec/jobTemplate/metadata/"+field, pairs)
 	}
 }
 
 func (r *resource) addLabels(set labelSet) {
-	setAll(r.content, "metadata/labels", set.Pairs)
+	setPairsAtPath(r.content, "metadata/labels", set.Pairs)
 	if set.IncludeTemplates || set.IncludeSelectors {
 		r.setInTemplates("labels", set.Pairs)
-		for _, claim := range find(r.content, "spec/volumeClaimTemplates") {
-			setAll(claim, "metadata/labels", set.Pairs)
+		for _, claim := range objectsAtPath(r.content, "spec/volumeClaimTemplates") {
+			setPairsAtPath(claim, "metadata/labels", set.Pairs)
 		}
 	}
 	if !set.IncludeSelectors {
@@ -114,11 +114,11 @@ func (r *resource) addLabels(set labelSet) {
 	var optional []string // paths of the selectors that get the labels only if the selector already exists
 	switch r.kind() {
 	case "Service", "ReplicationController":
-		setAll(r.content, "spec/selector", set.Pairs)
+		setPairsAtPath(r.content, "spec/selector", set.Pairs)
 	case "ReplicaSet", "DaemonSet":
-		setAll(r.content, "spec/selector/matchLabels", set.Pairs)
+		setPairsAtPath(r.content, "spec/selector/matchLabels", set.Pairs)
 	case "Deployment", "StatefulSet":
-		setAll(r.content, "spec/selector/matchLabels", set.Pairs)
+		setPairsAtPath(r.content, "spec/selector/matchLabels", set.Pairs)
 		optional = []string{"spec/template/spec/topologySpreadConstraints/labelSelector"}
 		for _, affinity := range []string{"spec/template/spec/affinity/podAffinity", "spec/template/spec/affinity/podAntiAffinity"} {
 			optional = append(optional, affinity+"/requiredDuringSchedulingIgnoredDuringExecution/labelSelector",
@@ -130,9 +130,9 @@ func (r *resource) addLabels(set labelSet) {
 		optional = []string{"spec/podSelector", "spec/ingress/from/podSelector", "spec/egress/to/podSelector"}
 	}
 	for _, path := range optional {
-		for _, selector := range find(r.content, path) {
+		for _, selector := range objectsAtPath(r.content, path) {
 			if selector["matchLabels"] != nil {
-				setAll(selector, "matchLabels", set.Pairs)
+				setPairsAtPath(selector, "matchLabels", set.Pairs)
 			}
 		}
 	}
@@ -143,7 +143,7 @@ func (c replicaCount) apply(all []*resource) error {
 	found := false
 	for _, r := range all {
 		if r.wasNamed(c.Name) && slices.Contains(kinds, r.kind()) {
-			ensure(r.content, "spec")["replicas"] = c.Count
+			ensureObjectAtPath(r.content, "spec")["replicas"] = c.Count
 			found = true
 		}
 	}
@@ -154,7 +154,7 @@ func (c replicaCount) apply(all []*resource) error {
 }
 
 func (c imageChange) apply(container object) {
-	name, digest, _ := strings.Cut(textOf(container, "image"), "@")
+	name, digest, _ := strings.Cut(stringField(container, "image"), "@")
 	tag := ""
 	if colon := strings.LastIndex(name, ":"); colon > strings.LastIndex(name, "/") {
 		name, tag = name[:colon], name[colon+1:]

@@ -62,7 +62,7 @@ func (f *Format) Printer() (Printer, error) {
 	case "json":
 		printer.encode = writeJSON
 	case "yaml":
-		printer.encode = writeYAML()
+		printer.encode = newYAMLWriter()
 	case "kyaml":
 		printer.encode = writeKYAML
 	case "name", "":

@@ -73,8 +73,8 @@ func writeJSON(obj runtime.Object, w io.Writer) error {
 	return encoder.Encode(obj)
 }
 
-// writeYAML returns a function that writes each object as a separate YAML document.
-func writeYAML() func(obj runtime.Object, w io.Writer) error {
+// newYAMLWriter returns a function that writes each object as a separate YAML document.
+func newYAMLWriter() func(obj runtime.Object, w io.Writer) error {
 	separator := ""
 	return func(obj runtime.Object, w io.Writer) error {
 		text, err := yaml.Marshal(obj)

@@ -15,9 +15,9 @@ import (
 
 // Models how kubectl prints the tables that API servers send (cli-runtime pkg/printers/tableprinter.go, v0.36).
 
-// Table prints server-side tables of one kind, with the headers only once. Its exported fields correspond to flags of
+// TablePrinter prints server-side tables of one kind, with the headers only once. Its exported fields correspond to flags of
 // kubectl get.
-type Table struct {
+type TablePrinter struct {
 	Kind           schema.GroupKind // prefixed to each name if WithKind is set
 	WithKind       bool
 	WithNamespace  bool
@@ -29,7 +29,7 @@ type Table struct {
 }
 
 // PrintObj implements Printer. obj is a *metav1.Table, or a watch event that contains one.
-func (t *Table) PrintObj(obj runtime.Object, w io.Writer) error {
+func (t *TablePrinter) PrintObj(obj runtime.Object, w io.Writer) error {
 	event := ""
 	if e, isEvent := obj.(*metav1.WatchEvent); isEvent {
 		event, obj = fmt.Sprintf("%-8s", e.Type), e.Object.Object
@@ -47,12 +47,16 @@ func (t *Table) PrintObj(obj runtime.Object, w io.Writer) error {
 	return nil
 }
 
-func (t *Table) printCells(w io.Writer, cells []string) { fmt.Fprintln(w, strings.Join(cells, "\t")) }
+func (t *TablePrinter) printCells(w io.Writer, cells []string) {
+	fmt.Fprintln(w, strings.Join(cells, "\t"))
+}
 
 // showsColumn reports whether a column is printed. Low-priority columns appear only with -o wide.
-func (t *Table) showsColumn(c *metav1.TableColumnDefinition) bool { return t.Wide || c.Priority == 0 }
+func (t *TablePrinter) showsColumn(c *metav1.TableColumnDefinition) bool {
+	return t.Wide || c.Priority == 0
+}
 
-func (t *Table) headers(columns []metav1.TableColumnDefinition, events bool) (cells []string) {
+func (t *TablePrinter) headers(columns []metav1.TableColumnDefinition, events bool) (cells []string) {
 	if events {
 		cells = append(cells, "EVENT")
 	}
@@ -73,7 +77,7 @@ func (t *Table) headers(columns []metav1.TableColumnDefinition, events bool) (ce
 	return cells
 }
 
-func (t *Table) printRow(w io.Writer, columns []metav1.TableColumnDefinition, row *metav1.TableRow, event string) error {
+func (t *TablePrinter) printRow(w io.Writer, columns []metav1.TableColumnDefinition, row *metav1.TableRow, event string) error {
 	about, err := meta.Accessor(row.Object.Object)
 	if err != nil {
 		return err

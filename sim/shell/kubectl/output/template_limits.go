@@ -120,14 +120,14 @@ func prependIterationCounter(list *parse.ListNode) {
 
 // limitedWriter is an io.Writer that fails after maxOutputBytes.
 type limitedWriter struct {
-	out     io.Writer
-	written int
+	out          io.Writer
+	bytesWritten int
 }
 
 // Write implements io.Writer.
 func (l *limitedWriter) Write(b []byte) (int, error) {
-	l.written += len(b)
-	if l.written > maxOutputBytes {
+	l.bytesWritten += len(b)
+	if l.bytesWritten > maxOutputBytes {
 		return 0, errTemplateLimit
 	}
 	return l.out.Write(b)

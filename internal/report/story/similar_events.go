@@ -49,19 +49,19 @@ func outcomeOf(e *sim.Event) string {
 
 // timelinePeriod identifies the time between two scenario steps. Events on different sides of a step are never summarized together.
 type timelinePeriod struct {
-	steps  int  // the number of scenario steps before the period
-	hidden bool // the period precedes RunRecord.From
+	precedingSteps        int  // the number of scenario steps before the period
+	isBeforeTimelineStart bool // the period precedes RunRecord.From
 }
 
-// crowd is a group of events that have the same eventKind and timelinePeriod. A large one is summarized.
-type crowd struct {
+// similarEventGroup is a group of events that have the same eventKind and timelinePeriod. A large one is summarized.
+type similarEventGroup struct {
 	category *eventCategory
 	events   []*sim.Event
 }
 
-// summarizeCrowds finds large groups of similar events, removes those events from their entries, and adds one summary entry for each
-// burst of them. The entries must be sorted, and the result is sorted.
-func summarizeCrowds(m *runIndex, entries []*TimelineEntry) []*TimelineEntry {
+// summarizeLargeEventGroups finds large groups of similar events, removes those events from their entries, and adds one summary entry for
+// each burst of them. The entries must be sorted, and the result is sorted.
+func summarizeLargeEventGroups(m *runIndex, entries []*TimelineEntry) []*TimelineEntry {
 	type key struct {
 		timelinePeriod
 		eventKind
@@ -72,8 +72,8 @@ func summarizeCrowds(m *runIndex, entries []*TimelineEntry) []*TimelineEntry {
 			stepTimes = append(stepTimes, s.T.Round(time.Microsecond))
 		}
 	}
-	var crowds []*crowd
-	byKey := map[key]*crowd{}
+	var crowds []*similarEventGroup
+	byKey := map[key]*similarEventGroup{}
 	for _, s := range entries {
 		if s.Act || s.category == &etcdCategory || s.category.subjectNoun == "" && s.category != &defaultEventCategory {
 			continue
@@ -83,7 +83,7 @@ func summarizeCrowds(m *runIndex, entries []*TimelineEntry) []*TimelineEntry {
 			steps, _ := slices.BinarySearch(stepTimes, at.Round(time.Microsecond)+1)
 			k := key{timelinePeriod{steps, at < m.run.From}, kindOfEvent(e)}
 			if byKey[k] == nil {
-				byKey[k] = &crowd{category: s.category}
+				byKey[k] = &similarEventGroup{category: s.category}
 				crowds = append(crowds, byKey[k])
 			}
 			byKey[k].events = append(byKey[k].events, e)
@@ -120,7 +120,7 @@ func summarizeCrowds(m *runIndex, entries []*TimelineEntry) []*TimelineEntry {
 }
 
 // isLarge reports whether the events are about many nodes or workloads, or about very many pods of a few.
-func (c *crowd) isLarge(m *runIndex) bool {
+func (c *similarEventGroup) isLarge(m *runIndex) bool {
 	const manyObjects = 100 // A heuristic: more than the pods of a small cluster.
 	subjects, objects := map[string]bool{}, map[string]bool{}
 	for _, e := range c.events {
@@ -131,7 +131,7 @@ func (c *crowd) isLarge(m *runIndex) bool {
 }
 
 // splitAtLongPauses sorts the events and splits them into groups. If that gives more than three, all events count as one group.
-func (c *crowd) splitAtLongPauses() [][]*sim.Event {
+func (c *similarEventGroup) splitAtLongPauses() [][]*sim.Event {
 	// Heuristics. The pause must exceed 100s, the interval between node evictions at the default --secondary-node-eviction-rate.
 	const pause, most = 2 * time.Minute, 3
 	slices.SortStableFunc(c.events, func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) })
