@@ -313,8 +313,8 @@ func FromManifests(files []Source, set ...Param) (*Scenario, error) {
 func readyCondition(plural, namespace, name string) string {
 	which := fmt.Sprintf("o, o.metadata.name == %q && o.metadata.namespace == %q", name, namespace)
 	switch plural {
-	case "deployments", "statefulsets", "replicasets", "replicationcontrollers":
-		return fmt.Sprintf("%s.exists(%s && (has(o.status.readyReplicas) ? o.status.readyReplicas : 0) == o.spec.replicas)",
+	case "deployments", "statefulsets", "replicasets", "replicationcontrollers": // A paused rollout may keep surge pods.
+		return fmt.Sprintf("%s.exists(%s && (has(o.status.readyReplicas) ? o.status.readyReplicas : 0) >= o.spec.replicas)",
 			plural, which)
 	case "daemonsets":
 		return fmt.Sprintf("daemonsets.exists(%s && o.status.numberReady == o.status.desiredNumberScheduled)", which)

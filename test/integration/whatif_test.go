@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -50,6 +51,27 @@ func runBaseline(t *testing.T, d *dump.Dump) clusterCopy {
 	b, err := whatif.RunBaseline(c, "", time.Minute, nil)
 	require.NoError(t, err)
 	return clusterCopy{c, b}
+}
+
+func TestReplicaSetsOfAMissingDeploymentAreOneWorkloadAndRefusedPodsAreNotExamined(t *testing.T) {
+	const pod = `{apiVersion: v1, kind: Pod, metadata: {name: web-HASH-x, labels: {app: web, pod-template-hash: HASH},
+    ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: web-HASH, uid: HASH, controller: true}]},
+  spec: {nodeName: a, containers: [{name: c, image: nginx}]}}`
+	text := strings.Join([]string{
+		`{apiVersion: v1, kind: Node, metadata: {name: a}, status: {conditions: [{type: Ready, status: "True"}]}}`,
+		strings.ReplaceAll(pod, "HASH", "old"),
+		strings.ReplaceAll(pod, "HASH", "new"),
+		`{apiVersion: apps/v1, kind: Deployment, metadata: {name: api},
+  spec: {selector: {matchLabels: {app: api}}, template: {metadata: {labels: {app: api}}, spec: {containers: [{name: c, image: nginx}]}}},
+  status: {conditions: [{type: ReplicaFailure, status: "True", reason: FailedCreate, message: a webhook denied the request}]}}`,
+	}, "\n---\n")
+	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(text)}}, dump.Options{})
+	require.NoError(t, err)
+	b := runBaseline(t, d).Baseline
+	require.Len(t, b.Workloads, 1)
+	assert.Equal(t, 2, b.Workloads[0].Replicas)
+	require.Len(t, b.NotExamined, 1)
+	assert.Contains(t, b.NotExamined[0].Why, "a webhook denied the request")
 }
 
 // expectedOutcome is a workload's expected result, derived by hand from the dump.

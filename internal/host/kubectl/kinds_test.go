@@ -23,7 +23,7 @@ var kindsNotFetched = map[string]string{
 	"apiservices":         "affect only the deletion of namespaces",
 	"networkpolicies":     "may refer to addresses that the copy does not have",
 	"resourceclaims":      "not modelled", "podsecuritypolicies": "not modelled",
-	"validatingadmissionpolicies": "not modelled", "mutatingadmissionpolicies": "not modelled",
+	"validatingadmissionpolicies": "fetched by getAdmissionPolicies", "mutatingadmissionpolicies": "fetched by getAdmissionPolicies",
 }
 
 func readSource(t *testing.T, path string) string {

@@ -52,6 +52,7 @@ func Dump(context string, messages io.Writer) ([]byte, error) {
 			return nil, err
 		}
 	}
+	r.getAdmissionPolicies()
 	r.getOldRevisions()
 	configMaps := slices.Concat([]string{"configmaps"}, systemConfigMaps, []string{"--namespace", "kube-system", "--ignore-not-found"})
 	if err := r.get(configMaps...); err != nil {
@@ -97,6 +98,16 @@ func (r *dumpCollector) getEachKind() error {
 		r.header += dump.UnreadKindComment(kind)
 	}
 	return nil
+}
+
+// getAdmissionPolicies fetches the admission policies, so that the report can say that they are not applied. Each kind gets a call of its
+// own, because older releases lack it.
+func (r *dumpCollector) getAdmissionPolicies() {
+	for _, kind := range []string{"validatingadmissionpolicies", "mutatingadmissionpolicies"} {
+		if err := r.get(kind); err != nil && !unknownResourcePattern.MatchString(err.Error()) {
+			r.header += dump.UnreadKindComment(kind)
+		}
+	}
 }
 
 // getOldRevisions fetches the ControllerRevision with the old pod template of each StatefulSet whose rollout stops at a partition. The

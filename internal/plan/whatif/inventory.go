@@ -146,7 +146,8 @@ func (c *workloadCandidate) pods() []*corev1.Pod {
 }
 
 // groupIntoWorkloads groups controllers and standalone pods into workloads. They form one workload if they have the same custom resource as
-// their top owner and the same serviceFingerprint. Any other one is a workload of its own. d may be nil. The result is sorted by name.
+// their top owner and the same serviceFingerprint, or if they are ReplicaSets of a Deployment that the dump lacks. Any other one is a
+// workload of its own. d may be nil. The result is sorted by name.
 func groupIntoWorkloads(parts []*controllerWithPods, d *dump.Dump) []*workloadCandidate {
 	var all []*workloadCandidate
 	byService := map[string]*workloadCandidate{}
@@ -155,6 +156,10 @@ func groupIntoWorkloads(parts []*controllerWithPods, d *dump.Dump) []*workloadCa
 		service := part.name
 		if operator != "" && !hasKind(part.name, "daemonset") {
 			service = operator + " " + serviceFingerprint(part)
+		} else if d != nil && hasKind(part.name, "replicaset") && len(part.pods) > 0 {
+			if kind, name := d.TopOwner(part.pods[0]); kind == "Deployment" {
+				service = "replicasets of " + workloadName(kind, part.object.GetNamespace(), name)
+			}
 		}
 		c := byService[service]
 		if c == nil {

@@ -31,6 +31,8 @@ func (v *inventory) classify(c *workloadCandidate) {
 	case c.whyNotExamined != "":
 	case c.Replicas == 0:
 		c.whyNotExamined, c.idle = v.whyNoReplicas(c)
+	case v.unexplainedPodRefusal(c) != "":
+		c.whyNotExamined = "the real cluster refuses its new pods, and the copy would not: " + v.unexplainedPodRefusal(c)
 	case c.Wanted == 0:
 		c.whyNotExamined = "no pod is ready, even without a loss: " + v.whyPodsAreMissing(c)
 	default:
@@ -42,6 +44,20 @@ func (v *inventory) classify(c *workloadCandidate) {
 			c.Missing = v.whyPodsAreMissing(c)
 		}
 	}
+}
+
+// unexplainedPodRefusal returns the error with which only the real cluster refuses a workload's pods, or "" if there is none. It skips
+// controllers that the manifests change, because the change may be the fix.
+func (v *inventory) unexplainedPodRefusal(c *workloadCandidate) string {
+	if v.dump == nil {
+		return ""
+	}
+	for _, part := range c.Parts {
+		if message := v.dump.UnexplainedPodRefusal(part); message != "" && !v.isInManifests(part) {
+			return message
+		}
+	}
+	return ""
 }
 
 // losesPodsToRollout reports whether a workload has all its pods ready at the time when a disruption would start, but a rollout replaces

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	admissionv1 "k8s.io/api/admissionregistration/v1"
 	kjson "sigs.k8s.io/json"
 
 	"ksim/sim/api"
@@ -146,9 +147,29 @@ func (n *caveatSet) addUnmodeledKind(resource *api.Resource, obj api.Object) {
 	case api.ResourceClaims:
 		why = "devices are not allocated: a replacement may find none in the real cluster"
 	case api.ValidatingAdmissionPolicies, api.MutatingAdmissionPolicies, api.PodSecurityPolicies:
+		if !mayApplyToWorkloads(obj) {
+			return
+		}
 		why = "it is not applied, so a new pod that the real cluster would refuse is admitted"
 	default:
 		return
 	}
 	n.add(resource.GVK.Kind+" (%s): "+why, api.KeyOf(obj).String())
+}
+
+// mayApplyToWorkloads reports whether an admission policy may match pods, their controllers or PDBs. It is false only for a
+// ValidatingAdmissionPolicy whose rules are all for other API groups.
+func mayApplyToWorkloads(obj api.Object) bool {
+	policy, isValidating := obj.(*admissionv1.ValidatingAdmissionPolicy)
+	if !isValidating || policy.Spec.MatchConstraints == nil {
+		return true
+	}
+	for _, rule := range policy.Spec.MatchConstraints.ResourceRules {
+		for _, group := range rule.APIGroups {
+			if slices.Contains([]string{"*", "", "apps", "batch", "policy"}, group) {
+				return true
+			}
+		}
+	}
+	return false
 }

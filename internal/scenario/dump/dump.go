@@ -78,6 +78,9 @@ type Dump struct {
 	readyPods       map[string]bool                          // pods that were Ready in the real cluster, keyed by NAMESPACE/NAME
 	readySince      map[types.UID]time.Time                  // see spec.RestoredState.PodsReadySince
 	restoredState   *spec.RestoredState
+
+	absentClaims        map[api.Key]bool  // the PersistentVolumeClaims that pods wait for, but that the real cluster lacks
+	unexplainedRefusals map[string]string // the results of UnexplainedPodRefusal, by workload
 }
 
 // OmittedWorkload is a workload that is in the files but was left out of the simulated cluster.

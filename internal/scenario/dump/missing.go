@@ -19,17 +19,18 @@ import (
 )
 
 // synthesizeMissing creates the objects that others depend on but that the files lack, since most users dump only some
-// kinds.
+// kinds. absent_objects.go has the exceptions.
 func (d *Dump) synthesizeMissing(notes *caveatSet) {
+	d.absentClaims = d.findAbsentClaims()
+	d.unexplainedRefusals = d.findUnexplainedRefusals(notes)
 	d.ensureOwners(notes)
+	d.noteUnderestimatedReplicas(notes)
 	for _, pod := range slices.Concat(objectsOfType[*corev1.Pod](d.objectStore), d.podsFromTemplates()) {
 		d.ensurePriorityClass(pod, notes)
 		d.ensureRuntimeClass(pod, notes)
-		d.ensureVolumeSources(pod)
-		d.ensureEnvSources(pod)
-		if name := pod.Spec.ServiceAccountName; name != "" && d.objectStore.find(api.ServiceAccounts, pod.Namespace, name) == nil {
-			d.addSynthesized(&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: name}})
-		}
+		d.ensureVolumeSources(pod, notes)
+		d.ensureEnvSources(pod, notes)
+		d.ensureServiceAccount(pod, notes)
 	}
 	for _, set := range objectsOfType[*appsv1.StatefulSet](d.objectStore) {
 		for i := range set.Spec.VolumeClaimTemplates {
@@ -132,10 +133,24 @@ func ensureGeneration(obj api.Object) {
 	}
 }
 
+// ensureServiceAccount creates a pod's ServiceAccount if it is missing. Without it, replacement pods would be rejected.
+func (d *Dump) ensureServiceAccount(pod *corev1.Pod, notes *caveatSet) {
+	key := api.Key{Namespace: pod.Namespace, Name: pod.Spec.ServiceAccountName}
+	if key.Name == "" || d.objectStore.find(api.ServiceAccounts, key.Namespace, key.Name) != nil {
+		return
+	}
+	if !d.staysAbsent(pod, api.ServiceAccounts, key, notes) {
+		d.addSynthesized(&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: key.Namespace, Name: key.Name}})
+	}
+}
+
 // ensurePriorityClass creates a pod's PriorityClass if it is missing. Without it, replacement pods would be rejected.
 func (d *Dump) ensurePriorityClass(pod *corev1.Pod, notes *caveatSet) {
 	name := pod.Spec.PriorityClassName
 	if name == "" || strings.HasPrefix(name, "system-") || d.objectStore.find(api.PriorityClasses, "", name) != nil {
+		return
+	}
+	if d.staysAbsent(pod, api.PriorityClasses, api.Key{Name: name}, notes) {
 		return
 	}
 	class := &schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: name},
@@ -164,22 +179,22 @@ func (d *Dump) ensureRuntimeClass(pod *corev1.Pod, notes *caveatSet) {
 }
 
 // ensureVolumeSources creates any missing ConfigMaps, Secrets and PersistentVolumeClaims that a pod mounts.
-func (d *Dump) ensureVolumeSources(pod *corev1.Pod) {
+func (d *Dump) ensureVolumeSources(pod *corev1.Pod, notes *caveatSet) {
 	for i := range pod.Spec.Volumes {
 		v := &pod.Spec.Volumes[i]
 		if v.ConfigMap != nil {
-			d.ensureConfigMap(pod, v.ConfigMap.Name, projectedKeyNames(v.ConfigMap.Items))
+			d.ensureConfigMap(pod, v.ConfigMap.Name, projectedKeyNames(v.ConfigMap.Items), v.ConfigMap.Optional, notes)
 		}
 		if v.Secret != nil {
-			d.ensureSecret(pod, v.Secret.SecretName, projectedKeyNames(v.Secret.Items))
+			d.ensureSecret(pod, v.Secret.SecretName, projectedKeyNames(v.Secret.Items), v.Secret.Optional, notes)
 		}
 		if v.Projected != nil {
 			for _, source := range v.Projected.Sources {
 				if source.ConfigMap != nil {
-					d.ensureConfigMap(pod, source.ConfigMap.Name, projectedKeyNames(source.ConfigMap.Items))
+					d.ensureConfigMap(pod, source.ConfigMap.Name, projectedKeyNames(source.ConfigMap.Items), source.ConfigMap.Optional, notes)
 				}
 				if source.Secret != nil {
-					d.ensureSecret(pod, source.Secret.Name, projectedKeyNames(source.Secret.Items))
+					d.ensureSecret(pod, source.Secret.Name, projectedKeyNames(source.Secret.Items), source.Secret.Optional, notes)
 				}
 			}
 		}
@@ -201,22 +216,22 @@ func projectedKeyNames(items []corev1.KeyToPath) []string {
 }
 
 // ensureEnvSources creates any missing ConfigMaps and Secrets that a pod's environment variables refer to.
-func (d *Dump) ensureEnvSources(pod *corev1.Pod) {
+func (d *Dump) ensureEnvSources(pod *corev1.Pod, notes *caveatSet) {
 	for _, list := range [][]corev1.Container{pod.Spec.InitContainers, pod.Spec.Containers} {
 		for i := range list {
 			for _, from := range list[i].EnvFrom {
 				if from.ConfigMapRef != nil {
-					d.ensureConfigMap(pod, from.ConfigMapRef.Name, nil)
+					d.ensureConfigMap(pod, from.ConfigMapRef.Name, nil, from.ConfigMapRef.Optional, notes)
 				}
 				if from.SecretRef != nil {
-					d.ensureSecret(pod, from.SecretRef.Name, nil)
+					d.ensureSecret(pod, from.SecretRef.Name, nil, from.SecretRef.Optional, notes)
 				}
 			}
 			for _, variable := range list[i].Env {
 				if from := variable.ValueFrom; from != nil && from.ConfigMapKeyRef != nil {
-					d.ensureConfigMap(pod, from.ConfigMapKeyRef.Name, []string{from.ConfigMapKeyRef.Key})
+					d.ensureConfigMap(pod, from.ConfigMapKeyRef.Name, []string{from.ConfigMapKeyRef.Key}, from.ConfigMapKeyRef.Optional, notes)
 				} else if from != nil && from.SecretKeyRef != nil {
-					d.ensureSecret(pod, from.SecretKeyRef.Name, []string{from.SecretKeyRef.Key})
+					d.ensureSecret(pod, from.SecretKeyRef.Name, []string{from.SecretKeyRef.Key}, from.SecretKeyRef.Optional, notes)
 				}
 			}
 		}
@@ -227,7 +242,8 @@ func (d *Dump) ensureEnvSources(pod *corev1.Pod) {
 const synthesizedAnnotation = "dump.ksim.dev/not-in-the-files"
 
 // ensureConfigMap creates a ConfigMap with the given keys and empty values, unless the files contain it.
-func (d *Dump) ensureConfigMap(pod *corev1.Pod, name string, keys []string) {
+func (d *Dump) ensureConfigMap(pod *corev1.Pod, name string, keys []string, optional *bool, notes *caveatSet) {
+	d.noteAbsentSource(pod, api.ConfigMaps, name, optional, notes)
 	is, _ := d.objectStore.find(api.ConfigMaps, pod.Namespace, name).(*corev1.ConfigMap)
 	if is == nil {
 		is = &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: name,
@@ -242,7 +258,8 @@ func (d *Dump) ensureConfigMap(pod *corev1.Pod, name string, keys []string) {
 }
 
 // ensureSecret creates a Secret with the given keys and empty values, unless the files contain it.
-func (d *Dump) ensureSecret(pod *corev1.Pod, name string, keys []string) {
+func (d *Dump) ensureSecret(pod *corev1.Pod, name string, keys []string, optional *bool, notes *caveatSet) {
+	d.noteAbsentSource(pod, api.Secrets, name, optional, notes)
 	is, _ := d.objectStore.find(api.Secrets, pod.Namespace, name).(*corev1.Secret)
 	if is == nil {
 		is = &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: name,
@@ -293,6 +310,9 @@ func (d *Dump) claimTemplateOf(pod *corev1.Pod, claim string) *corev1.Persistent
 func (d *Dump) ensurePVC(pod *corev1.Pod, name string, template *corev1.PersistentVolumeClaimSpec) {
 	claim, _ := d.objectStore.find(api.PersistentVolumeClaims, pod.Namespace, name).(*corev1.PersistentVolumeClaim)
 	if claim == nil {
+		if d.absentClaims[api.Key{Namespace: pod.Namespace, Name: name}] {
+			return
+		}
 		spec := corev1.PersistentVolumeClaimSpec{VolumeName: "pv-of-" + pod.Namespace + "-" + name}
 		if template != nil {
 			spec.StorageClassName = template.StorageClassName

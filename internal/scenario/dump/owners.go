@@ -42,6 +42,9 @@ func (d *Dump) ensureOwners(notes *caveatSet) {
 				}
 				d.addSynthesized(owner)
 				d.rewriteRevisionHashes(owner)
+				if len(owner.GetOwnerReferences()) == 0 {
+					notes.assume("controllers that are not in the files (%s) are reconstructed from their pods", api.KeyOf(owner).String())
+				}
 				if slices.ContainsFunc(d.podsByOwner[ref.UID], func(other *corev1.Pod) bool { return revisionHashOf(other) != revisionHashOf(pod) }) {
 					notes.add("workloads that are in a rollout (%s) are missing from the files, so the copy may roll out the wrong template",
 						api.KeyOf(owner).String())
@@ -139,14 +142,23 @@ func (d *Dump) alignReplicaSetWithDeployment(pod *corev1.Pod, set *appsv1.Replic
 	return set
 }
 
-// inferStatefulSetSpec gives a synthesized StatefulSet enough replicas for its highest pod ordinal, and claim templates
+// inferStatefulSetSpec gives a synthesized StatefulSet the range of ordinals that its pods have, and claim templates
 // for its pods' volumes.
 func (d *Dump) inferStatefulSetSpec(pod *corev1.Pod, set *appsv1.StatefulSet) *appsv1.StatefulSet {
+	var ordinals []int32
 	for _, other := range d.podsByOwner[set.UID] {
-		ordinal, err := strconv.Atoi(strings.TrimPrefix(other.Name, set.Name+"-"))
-		if err == nil {
-			*set.Spec.Replicas = max(*set.Spec.Replicas, int32(ordinal)+1)
+		if ordinal, err := strconv.Atoi(strings.TrimPrefix(other.Name, set.Name+"-")); err == nil {
+			ordinals = append(ordinals, int32(ordinal))
 		}
+	}
+	if len(ordinals) > 0 {
+		var start int32
+		// A controller recreates a deleted pod at once, so a set without pod 0 most likely starts at a later ordinal.
+		if d.release.StatefulSetStartOrdinal && d.objectStore.find(api.Pods, set.Namespace, set.Name+"-0") == nil {
+			start = slices.Min(ordinals)
+			set.Spec.Ordinals = &appsv1.StatefulSetOrdinals{Start: start}
+		}
+		*set.Spec.Replicas = max(*set.Spec.Replicas, slices.Max(ordinals)-start+1)
 	}
 	spec := &set.Spec.Template.Spec
 	set.Spec.ServiceName = spec.Subdomain
@@ -156,9 +168,10 @@ func (d *Dump) inferStatefulSetSpec(pod *corev1.Pod, set *appsv1.StatefulSet) *a
 		if v.PersistentVolumeClaim == nil || v.PersistentVolumeClaim.ClaimName != v.Name+"-"+pod.Name {
 			return false
 		}
-		set.Spec.VolumeClaimTemplates = append(set.Spec.VolumeClaimTemplates, corev1.PersistentVolumeClaim{
-			ObjectMeta: metav1.ObjectMeta{Name: v.Name}, Spec: corev1.PersistentVolumeClaimSpec{
-				AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}}})
+		claim := corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Name: v.Name}}
+		claim.Spec.AccessModes = []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}
+		ensureStorageRequest(&claim.Spec)
+		set.Spec.VolumeClaimTemplates = append(set.Spec.VolumeClaimTemplates, claim)
 		return true
 	})
 	return set

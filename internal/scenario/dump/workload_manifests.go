@@ -30,7 +30,7 @@ func (d *Dump) WorkloadManifests(isDefinedElsewhere func(api.Object) bool) ([]by
 	var documents [][]byte
 	operators := d.customOwners()
 	storage := newPortableStorage(d)
-	objects := d.namespacesForAffinities()
+	objects := d.portableNamespaces()
 	for _, obj := range d.objectStore.all {
 		if obj.GetNamespace() == metav1.NamespaceSystem || obj.GetDeletionTimestamp() != nil || !isPortable(obj) {
 			continue
@@ -49,9 +49,9 @@ func (d *Dump) WorkloadManifests(isDefinedElsewhere func(api.Object) bool) ([]by
 	return bytes.Join(documents, []byte("\n---\n")), nil
 }
 
-// namespacesForAffinities returns the Namespaces whose labels are used by a pod affinity's namespaceSelector. All other labels are removed,
-// because they may enable admission controls.
-func (d *Dump) namespacesForAffinities() []api.Object {
+// portableNamespaces returns the Namespaces in the files. They keep only the labels that a pod affinity's namespaceSelector uses, because
+// other labels may enable admission controls.
+func (d *Dump) portableNamespaces() []api.Object {
 	isSelected := map[string]bool{}
 	for _, pod := range slices.Concat(objectsOfType[*corev1.Pod](d.objectStore), d.podsFromTemplates()) {
 		for _, key := range selectedNamespaceLabels(pod) {
@@ -62,7 +62,9 @@ func (d *Dump) namespacesForAffinities() []api.Object {
 	for _, namespace := range objectsOfType[*corev1.Namespace](d.objectStore) {
 		labels := maps.Clone(namespace.Labels)
 		maps.DeleteFunc(labels, func(key, _ string) bool { return !isSelected[key] })
-		if len(labels) > 0 {
+		isBuiltIn := slices.Contains([]string{metav1.NamespaceDefault, metav1.NamespaceSystem, metav1.NamespacePublic, corev1.NamespaceNodeLease},
+			namespace.Name)
+		if len(labels) > 0 || !isBuiltIn && d.filesContain(api.Namespaces, "", namespace.Name) {
 			namespaces = append(namespaces, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace.Name, Labels: labels}})
 		}
 	}
@@ -124,6 +126,17 @@ func (d *Dump) WorkloadNotes() []string {
 				claim.Namespace+"/"+claim.Name)
 		}
 	}
+	for _, deployment := range objectsOfType[*appsv1.Deployment](d.objectStore) {
+		if deployment.Spec.Paused && deployment.Status.UpdatedReplicas < deployment.Status.Replicas {
+			notes.add("paused Deployments (%s) run their newest template here, which not all of their pods in the dump have",
+				api.KeyOf(deployment).String())
+		}
+	}
+	for _, obj := range d.objectStore.all {
+		if isPortable(obj) && failedCreateMessage(obj) != "" {
+			notes.add("workloads whose new pods the real cluster refuses (%s) get all their pods here", api.KeyOf(obj).String())
+		}
+	}
 	d.inferPodEdits(notes) // called again only for its notes
 	d.noteStorageCaveats(notes)
 	all := caveatList{all: slices.Concat(notes.unmodeled.all, d.unknownFields.unmodeled.all)}
@@ -158,6 +171,15 @@ func (d *Dump) AdmissionControlKinds() []string {
 	isOfWorkloads := func(quota *corev1.ResourceQuota) bool { return quota.Namespace != metav1.NamespaceSystem }
 	if slices.ContainsFunc(objectsOfType[*corev1.ResourceQuota](d.objectStore), isOfWorkloads) {
 		kinds = append(kinds, "ResourceQuotas")
+	}
+	isRestricted := func(pod *corev1.Pod) bool {
+		return pod.Namespace != metav1.NamespaceSystem && d.enforcesPodSecurity(pod.Namespace)
+	}
+	if slices.ContainsFunc(d.podsFromTemplates(), isRestricted) {
+		kinds = append(kinds, "Pod Security labels")
+	}
+	if slices.ContainsFunc(d.List(api.ValidatingAdmissionPolicies), mayApplyToWorkloads) {
+		kinds = append(kinds, "admission policies")
 	}
 	return kinds
 }

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 
+	"ksim/sim/api"
 	"ksim/sim/node/containerd"
 )
 
@@ -137,7 +138,7 @@ func podQOSClass(pod *corev1.Pod) corev1.PodQOSClass {
 	if pod.Status.QOSClass != "" {
 		return pod.Status.QOSClass
 	}
-	return computeQOSClass(pod)
+	return api.QOSOf(pod)
 }
 
 // oomScoreAdj returns a container's oom_score_adj (GetContainerOOMScoreAdjust).

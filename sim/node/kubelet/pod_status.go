@@ -31,7 +31,7 @@ func (kl *Kubelet) generateStatus(w *podWorker, pod *corev1.Pod, status containe
 	s := &corev1.PodStatus{}
 	s.QOSClass, s.StartTime = pod.Status.QOSClass, old.StartTime
 	if s.QOSClass == "" {
-		s.QOSClass = computeQOSClass(pod)
+		s.QOSClass = api.QOSOf(pod)
 	}
 	if !isStaticPod(pod) && kl.options.Release.PodObservedGeneration {
 		s.ObservedGeneration = pod.Generation

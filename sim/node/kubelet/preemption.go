@@ -62,7 +62,8 @@ func (kl *Kubelet) selectVictims(pod *corev1.Pod, shortages []resourceShortage) 
 			continue
 		}
 		all = append(all, w)
-		classes[computeQOSClass(known.pod)] = append(classes[computeQOSClass(known.pod)], w)
+		class := podQOSClass(known.pod)
+		classes[class] = append(classes[class], w)
 	}
 	if left := requirementsAfterPreempting(needs, all); len(left) > 0 {
 		missing = "["

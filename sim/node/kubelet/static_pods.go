@@ -371,25 +371,3 @@ func deleteMirrorRequest(mirror *corev1.Pod) *api.Request {
 	return &api.Request{Verb: api.Delete, Resource: api.Pods, Namespace: mirror.Namespace, Name: mirror.Name,
 		GracePeriodSeconds: &zero, Preconditions: &metav1.Preconditions{UID: &mirror.UID}}
 }
-
-// computeQOSClass computes a pod's QoS class (GetPodQOS in pkg/apis/core/v1/helper/qos). Static pods need it because they get
-// none from the API server.
-func computeQOSClass(pod *corev1.Pod) corev1.PodQOSClass {
-	hasResources, guaranteed := false, true
-	for i := range pod.Spec.Containers {
-		r := &pod.Spec.Containers[i].Resources
-		hasResources = hasResources || len(r.Requests) > 0 || len(r.Limits) > 0
-		for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
-			limit, ok := r.Limits[name]
-			request, asked := r.Requests[name]
-			guaranteed = guaranteed && ok && (!asked || request.Cmp(limit) == 0)
-		}
-	}
-	switch {
-	case !hasResources:
-		return corev1.PodQOSBestEffort
-	case guaranteed:
-		return corev1.PodQOSGuaranteed
-	}
-	return corev1.PodQOSBurstable
-}

@@ -1,0 +1,205 @@
+package dump
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/utils/ptr"
+
+	"ksim/sim/api"
+)
+
+// An object that the files lack is usually just of a kind that was not dumped, and missing.go synthesizes it. This file finds the signs
+// that doing so would make the simulated cluster healthier than the real one.
+
+// filesContain reports whether an object is in the files, even if it is not copied.
+func (d *Dump) filesContain(resource *api.Resource, namespace, name string) bool {
+	_, found := d.owners[ownedObject{Owner{resource.GVK.Group, resource.GVK.Kind, name}, cmp.Or(namespace, corev1.NamespaceDefault)}]
+	return found
+}
+
+// isAbsentFromCluster reports whether the files lack an object although they seem to have all objects of its kind. A heuristic: a kind was
+// listed in full if the files have the object of that kind that Kubernetes always creates.
+func (d *Dump) isAbsentFromCluster(resource *api.Resource, namespace, name string) bool {
+	wasListed := false
+	switch resource {
+	case api.PriorityClasses:
+		wasListed = d.filesContain(resource, "", "system-node-critical")
+	case api.ServiceAccounts:
+		wasListed = d.filesContain(resource, namespace, "default")
+	case api.ConfigMaps:
+		wasListed = d.filesContain(resource, namespace, "kube-root-ca.crt")
+	case api.Secrets: // Kubernetes creates none, but a snapshot has all of them unless some were unreadable.
+		wasListed = d.fromSnapshot && len(d.OmittedObjectNotes) == 0
+	}
+	return wasListed && !d.filesContain(resource, namespace, name)
+}
+
+// isLivePod reports whether a pod is from the files, rather than from podsFromTemplates, and has neither ended nor been deleted.
+func isLivePod(pod *corev1.Pod) bool {
+	return pod.UID != "" && !isTerminated(pod) && pod.DeletionTimestamp == nil
+}
+
+// staysAbsent reports whether a pod's ServiceAccount or PriorityClass must not be synthesized, because the real cluster lacks it too.
+func (d *Dump) staysAbsent(pod *corev1.Pod, resource *api.Resource, key api.Key, notes *caveatSet) bool {
+	if !d.isAbsentFromCluster(resource, key.Namespace, key.Name) {
+		return false
+	}
+	if isLivePod(pod) {
+		notes.assume("the files have every "+resource.GVK.Kind+", so new pods that name a missing one (%s) are refused", key.String())
+	}
+	return true
+}
+
+// noteAbsentSource adds a caveat if a pod requires a ConfigMap or Secret that the real cluster lacks. The object is synthesized anyway,
+// because the pod has to start again in the simulation.
+func (d *Dump) noteAbsentSource(pod *corev1.Pod, resource *api.Resource, name string, optional *bool, notes *caveatSet) {
+	if isLivePod(pod) && !ptr.Deref(optional, false) && d.isAbsentFromCluster(resource, pod.Namespace, name) {
+		notes.add(resource.GVK.Kind+"s that pods require (%s) seem to be missing from the real cluster, where new pods that use them "+
+			"would not start; in the copy, they do", pod.Namespace+"/"+name)
+	}
+}
+
+// claimNotFoundPattern matches the scheduler's message for a missing claim (plugins/volumebinding, v1.34).
+var claimNotFoundPattern = regexp.MustCompile(`persistentvolumeclaim "([^"]+)" not found`)
+
+// findAbsentClaims returns the PersistentVolumeClaims that the real scheduler could not find for a Pending pod.
+func (d *Dump) findAbsentClaims() map[api.Key]bool {
+	absent := map[api.Key]bool{}
+	pods := objectsOfType[*corev1.Pod](d.objectStore)
+	for _, pod := range pods {
+		scheduled := podCondition(pod, corev1.PodScheduled)
+		if scheduled == nil || pod.Spec.NodeName != "" || !isLivePod(pod) {
+			continue
+		}
+		match := claimNotFoundPattern.FindStringSubmatch(scheduled.Message)
+		if match == nil {
+			continue
+		}
+		// The message is out of date if another pod has been scheduled with the claim.
+		if !slices.ContainsFunc(pods, func(other *corev1.Pod) bool {
+			return other.Namespace == pod.Namespace && other.Spec.NodeName != "" && !isTerminated(other) && api.UsesClaim(other, match[1])
+		}) {
+			absent[api.Key{Namespace: pod.Namespace, Name: match[1]}] = true
+		}
+	}
+	return absent
+}
+
+// UnexplainedPodRefusal returns the error with which the real cluster refuses a workload's new pods, if its cause is not in the files, and
+// "" otherwise. The simulated cluster admits such pods. The workload is named as in deployment/NAMESPACE/NAME.
+func (d *Dump) UnexplainedPodRefusal(workload string) string { return d.unexplainedRefusals[workload] }
+
+// findUnexplainedRefusals computes the results of UnexplainedPodRefusal, and adds a caveat for each.
+func (d *Dump) findUnexplainedRefusals(notes *caveatSet) map[string]string {
+	refusals := map[string]string{}
+	for _, obj := range d.objectStore.all {
+		message := failedCreateMessage(obj)
+		if message == "" || d.filesExplainRefusal(obj, message) {
+			continue
+		}
+		if owner := managerOf(obj); owner.Kind == "Deployment" {
+			obj = cmp.Or(d.objectStore.find(api.Deployments, obj.GetNamespace(), owner.Name), obj)
+		}
+		refusals[api.TraceObjectName(obj)] = message
+		notes.add("the real cluster refuses the new pods of some workloads (%s; see their ReplicaFailure condition), but the copy admits them. "+
+			"If a quota or LimitRange is the cause, add it to the files", api.KeyOf(obj).String())
+	}
+	return refusals
+}
+
+// failedCreateMessage returns the message of a ReplicaFailure condition which says that pods cannot be created, or "" if obj has none.
+func failedCreateMessage(obj api.Object) string {
+	const reason = "FailedCreate"
+	switch o := obj.(type) {
+	case *appsv1.Deployment:
+		for _, c := range o.Status.Conditions {
+			if c.Reason == reason && c.Status == corev1.ConditionTrue {
+				return c.Message
+			}
+		}
+	case *appsv1.ReplicaSet:
+		for _, c := range o.Status.Conditions {
+			if c.Reason == reason && c.Status == corev1.ConditionTrue {
+				return c.Message
+			}
+		}
+	case *corev1.ReplicationController:
+		for _, c := range o.Status.Conditions {
+			if c.Reason == reason && c.Status == corev1.ConditionTrue {
+				return c.Message
+			}
+		}
+	}
+	return ""
+}
+
+// These patterns match the errors of the admission plugins ResourceQuota and LimitRanger (v1.34).
+var (
+	quotaErrorPattern      = regexp.MustCompile(`(?:exceeded|failed) quota: ([^,: ]+)`)
+	limitRangeErrorPattern = regexp.MustCompile(`per (Container|Pod) is`)
+)
+
+// filesExplainRefusal reports whether the simulated API servers have what they need to refuse a controller's pods with the given message.
+func (d *Dump) filesExplainRefusal(controller api.Object, message string) bool {
+	namespace := controller.GetNamespace()
+	pod := ptr.Deref(api.PodTemplateOf(controller), corev1.PodTemplateSpec{}).Spec
+	switch quota := quotaErrorPattern.FindStringSubmatch(message); {
+	case quota != nil:
+		return d.filesContain(api.ResourceQuotas, namespace, quota[1])
+	case limitRangeErrorPattern.MatchString(message):
+		return slices.ContainsFunc(d.List(api.LimitRanges), func(limits api.Object) bool { return limits.GetNamespace() == namespace })
+	case strings.Contains(message, "violates PodSecurity"):
+		return d.enforcesPodSecurity(namespace)
+	case strings.Contains(message, "error looking up service account"):
+		return d.isAbsentFromCluster(api.ServiceAccounts, namespace, pod.ServiceAccountName)
+	case strings.Contains(message, "no PriorityClass with name"):
+		return d.isAbsentFromCluster(api.PriorityClasses, "", pod.PriorityClassName)
+	}
+	return false
+}
+
+// enforcesPodSecurity reports whether a namespace has a Pod Security label that can refuse pods.
+func (d *Dump) enforcesPodSecurity(name string) bool {
+	namespace := d.objectStore.find(api.Namespaces, "", name)
+	if namespace == nil {
+		return false
+	}
+	level := namespace.GetLabels()["pod-security.kubernetes.io/enforce"]
+	return level != "" && level != "privileged"
+}
+
+// noteUnderestimatedReplicas adds a caveat for each PDB whose status shows that a synthesized controller wants more pods than it has.
+func (d *Dump) noteUnderestimatedReplicas(notes *caveatSet) {
+	podsByNamespace := map[string][]*corev1.Pod{}
+	hasSynthesizedOwner := func(pod *corev1.Pod) bool {
+		owner := managerOf(pod)
+		_, isInFiles := d.owners[ownedObject{owner, pod.Namespace}]
+		return owner != (Owner{}) && !isInFiles
+	}
+	for _, pod := range objectsOfType[*corev1.Pod](d.objectStore) {
+		if !isTerminated(pod) {
+			podsByNamespace[pod.Namespace] = append(podsByNamespace[pod.Namespace], pod)
+		}
+	}
+	for _, budget := range objectsOfType[*policyv1.PodDisruptionBudget](d.objectStore) {
+		selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector)
+		if err != nil || budget.Status.CurrentHealthy >= budget.Status.ExpectedPods || !NeedsReplicaCount(budget) {
+			continue // noteInvalidValues reports an invalid selector
+		}
+		selected := slices.DeleteFunc(slices.Clone(podsByNamespace[budget.Namespace]), func(pod *corev1.Pod) bool {
+			return !selector.Matches(labels.Set(pod.Labels))
+		})
+		if len(selected) < int(budget.Status.ExpectedPods) && slices.ContainsFunc(selected, hasSynthesizedOwner) {
+			notes.add("some PDBs (%s) expect more pods than exist, and the controllers are not in the files, so the copy may allow evictions "+
+				"that the real cluster refuses", api.KeyOf(budget).String())
+		}
+	}
+}
