@@ -97,7 +97,7 @@ func Start(t testing.TB, o Options) *Cluster {
 				running = nil
 			}
 		})
-		if err := c.server.CheckMaxDuration(); err != nil {
+		if err := c.server.TimeLimitError(); err != nil {
 			t.Error(err)
 			c.server.Close() // otherwise clients would wait forever for their responses
 		}

@@ -40,7 +40,7 @@ type ClusterCopy struct {
 // CopyOptions configures NewClusterCopy.
 type CopyOptions struct {
 	Nodes string // the nodes to generate, as ZONESxNODES, such as 3x2
-	// WithoutNodes treats all files as manifests. The Copy then has no machines, and must be passed as Source.Copy to a scenario
+	// WithoutNodes treats all files as manifests. The ClusterCopy then has no machines, and must be passed as Source.Copy to a scenario
 	// that defines them.
 	WithoutNodes bool
 	// Release is the Kubernetes release. It defaults to the nodes' release or, if there are no nodes, to one that supports the manifests.

@@ -7,13 +7,13 @@ import (
 	"ksim/internal/scenario/manifest"
 )
 
-// CopyCache lets scenarios that are parsed from the same dump share one Copy, which takes about ten times the memory of its files.
+// CopyCache lets scenarios that are parsed from the same dump share one ClusterCopy, which takes about ten times the memory of its files.
 // A study parses its scenario again for each setting and, with "vary", for each seed.
 //
-// It returns the Copy that it has stored under key, or else calls create and stores the result. Runs may call it in parallel.
+// It returns the ClusterCopy that it has stored under key, or else calls create and stores the result. Runs may call it in parallel.
 type CopyCache func(key string, create func() (*ClusterCopy, error)) (*ClusterCopy, error)
 
-// getOrCreate is like newClusterCopy, but returns the same Copy for the same files and options, unless cache is nil. inputs must have been
+// getOrCreate is like newClusterCopy, but returns the same ClusterCopy for the same files and options, unless cache is nil. inputs must have been
 // read from files.
 func (cache CopyCache) getOrCreate(files []Source, inputs []*manifest.Input, o CopyOptions) (*ClusterCopy, error) {
 	if cache == nil {

@@ -391,7 +391,7 @@ type Question struct {
 	At               *time.Duration    `yaml:"at" doc:"the moment asked about, counted from the beginning of the step"`
 	ChoiceConditions []ChoiceCondition `yaml:"holds" doc:"for each choice, a condition that holds then if it is right; ~ if there is none"`
 	// ChoiceTimes is used by questions that ask when something happens. The correct choice must be the one closest to the time
-	// at which the DemonstratingExpectation expectation is met.
+	// at which DemonstratingExpectation is met.
 	ChoiceTimes []*time.Duration `yaml:"times" doc:"for each choice, the time that it names; ~: none, as for never"`
 	// ChoiceOutputPatterns is used by questions that ask what a command prints.
 	ChoiceOutputPatterns []Scalar `yaml:"prints" doc:"for each choice, what its step prints if it is right: a regular expression"`

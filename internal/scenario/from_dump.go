@@ -23,7 +23,7 @@ import (
 )
 
 // FromKubernetesObjects builds a scenario from files of Kubernetes objects. If they describe the state of a cluster (its
-// Nodes or scheduled Pods), or if the parameter nodes is set, the scenario runs their Copy and expects every workload to
+// Nodes or scheduled Pods), or if the parameter nodes is set, the scenario runs their ClusterCopy and expects every workload to
 // be ready at the end. Otherwise all files are applied to a new cluster. each is passed on as CopyOptions.ParallelFor.
 func FromKubernetesObjects(files []Source, each func(int, func(int)), set ...Param) (*Scenario, error) {
 	var in ClusterSection
@@ -170,7 +170,7 @@ func (c *validator) readCopy(in *ClusterSection, place *source.Node, key string)
 	return nil
 }
 
-// buildCopy builds the Copy for a cluster section. If the files contain no Nodes and the section defines its own machines, the files
+// buildCopy builds the ClusterCopy for a cluster section. If the files contain no Nodes and the section defines its own machines, the files
 // are treated as manifests to apply to those machines.
 func (c *validator) buildCopy(in *ClusterSection, files []Source) (*ClusterCopy, error) {
 	inputs, err := readInputs(files, manifest.Read)

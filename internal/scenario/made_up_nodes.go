@@ -20,7 +20,7 @@ const (
 	maxMadeUpNodes = 500
 )
 
-// The size of a made-up node. A heuristic: the defaults of ordinary charts fit several times, and a request that is off
+// The size of a generated node. A heuristic: the default resource requests of common Helm charts fit several times, and a request that is off
 // by a factor of a thousand does not.
 const (
 	madeUpNodeCPUs   = "32"

@@ -219,7 +219,7 @@ type NodeLifecycleBehavior struct {
 	HandlesLateBoundPods         bool
 	NodeNotReadyPodEvents        bool // NodeNotReady Events are also emitted for the pods of an unreachable node
 	DisruptionExclusionLabel     bool // the node.kubernetes.io/exclude-disruption label is honored
-	ZoneHealthIgnoresMasterNames bool // nodes whose names end in "master" or "master-" and three characters are excluded from their zone's health calculation
+	ZoneHealthIgnoresMasterNames bool // zone health ignores nodes whose names end in "master" or in a suffix like "master-a1b"
 	DeletesTaintedPodsOnce       bool // taint eviction keeps tracking a pod it deleted until the pod is gone
 	ReaddsRemovedTaint           bool // a NoExecute taint that was removed from an unreachable node is added again
 }

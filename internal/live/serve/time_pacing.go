@@ -34,7 +34,7 @@ func (s *Server) Run(ctx context.Context, speed float64, after func()) {
 		c.lag = 0
 	}
 	defer func() { c.stoppedAtVirtualTime = s.session.Now() }()
-	for ctx.Err() == nil && s.CheckMaxDuration() == nil {
+	for ctx.Err() == nil && s.TimeLimitError() == nil {
 		s.DeliverClientMessages()
 		var rest time.Duration
 		if speed > 0 {
@@ -57,8 +57,8 @@ func (s *Server) Run(ctx context.Context, speed float64, after func()) {
 	}
 }
 
-// CheckMaxDuration returns an error if the run has reached its maximum length, after which Run no longer advances time.
-func (s *Server) CheckMaxDuration() error {
+// TimeLimitError returns an error if the run has reached its maximum length, after which Run no longer advances time.
+func (s *Server) TimeLimitError() error {
 	if s.session.Now() < scenario.MaxDuration {
 		return nil
 	}

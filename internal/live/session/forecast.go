@@ -184,8 +184,8 @@ func (s *Session) computeRepairAdvice() {
 	}
 }
 
-// earliestRepairSuccessTime returns the earliest time at which a trial may declare success: shortly after requests start to fail
-// without a repair.
+// earliestRepairSuccessTime returns the earliest time at which a suggested repair may count as working. That is shortly after requests
+// would start to fail without it; before then, they succeed either way.
 func (s *Session) earliestRepairSuccessTime() (last time.Duration) {
 	const maxFailureDelay = 20 * time.Second // A heuristic: a command may merely delay a failure by this much.
 	for _, t := range s.forecastRun.cachedReport.Traffic {

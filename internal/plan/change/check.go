@@ -73,7 +73,7 @@ type checker struct {
 
 	changed, original *variant
 	// variantsBeforeChange holds the versions of the cluster without the change. A weakness that any of them has is not blamed on the change.
-	// The last one is the original cluster. If the change replaces pods, it is preceded by the original cluster after a rollout restart of
+	// The last one is the original cluster. If the change replaces pods, there is also the original cluster after a rollout restart of
 	// the same workloads, because a mere restart could have placed the pods just as badly.
 	variantsBeforeChange []*variant
 }

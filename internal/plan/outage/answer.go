@@ -49,12 +49,12 @@ func (r *Review) buildSummary() ReviewSummary {
 	return ReviewSummary{r.verdict(all), all}
 }
 
-// insignificantDrawbackText describes a topology whose mean write downtime is much higher than another's, although the
+// inconclusiveDrawbackText describes a topology whose mean write downtime is much higher than another's, although the
 // difference is not statistically significant.
-const insignificantDrawbackText = "perhaps more minutes without API writes"
+const inconclusiveDrawbackText = "perhaps more minutes without API writes"
 
 // firstDrawbackOf returns the first drawback that the findings list for topology t. If they list none, it returns
-// insignificantDrawbackText if that applies to t, and otherwise "".
+// inconclusiveDrawbackText if that applies to t, and otherwise "".
 func (r *Review) firstDrawbackOf(findings []Finding, t *Result) string {
 	for _, f := range findings {
 		if f.drawbackByTopology[t.Name] != "" {
@@ -64,7 +64,7 @@ func (r *Review) firstDrawbackOf(findings []Finding, t *Result) string {
 	for _, c := range r.Comparisons {
 		middle := math.Sqrt(c.DowntimeRatioInterval[0] * c.DowntimeRatioInterval[1])
 		if c.SLO == SLOWrite && c.verdict() == Inconclusive && r.Topologies[c.topologyIndexes[1]] == t && middle < 1/equivalentDowntimeRatio {
-			return insignificantDrawbackText
+			return inconclusiveDrawbackText
 		}
 	}
 	return ""
@@ -105,7 +105,7 @@ func (r *Review) verdict(findings []Finding) string {
 		return "There is no clear answer: it depends on how often one cause stops several machines at once."
 	case others == nil:
 		return "The runs show no clear advantage for any of them."
-	case len(drawbacks) == 1 && strings.HasPrefix(drawbacks[0], insignificantDrawbackText):
+	case len(drawbacks) == 1 && strings.HasPrefix(drawbacks[0], inconclusiveDrawbackText):
 		return "There are too few runs to decide. A larger --budget adds more."
 	}
 	text := "The runs favour " + joinWords(topologyNames(favoured), "and")

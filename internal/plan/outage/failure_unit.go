@@ -68,7 +68,7 @@ func (p *FailureUnit) Rate(r *availability.Rates) *availability.FailureRate {
 	return nil
 }
 
-// combinesWithOtherFailures reports whether the unit is also simulated in combination with other failures.
+// combinesWithOtherFailures reports whether the failure of p is also simulated together with other failures.
 func (p *FailureUnit) combinesWithOtherFailures() bool {
 	return p.Kind == KindMachine || p.Kind == KindZone
 }

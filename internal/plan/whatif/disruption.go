@@ -131,7 +131,7 @@ func (c *DisruptionResult) IsDrainComplete() bool {
 	return c.DrainedNode != "" && len(c.BlockedDrains) == 0 && len(c.StillTerminating) == 0
 }
 
-// Disruption describes what to simulate, as parameters of scenario.Copy.Scenario.
+// Disruption describes what to simulate, as parameters of scenario.ClusterCopy.Scenario.
 type Disruption struct {
 	Action    string // the parameter to set: "lose" or "drain"
 	Target    string // what is lost or drained, such as zone/a

@@ -21,7 +21,7 @@ type connection struct {
 	dialedAt, openedAt sim.Time
 	closedAt           sim.Time    // when the client's end closed
 	brokenAt           sim.Time    // when the server or a proxy first closed its end
-	forwardsFor        *connection // for a proxy's connection to a server: the client connection that it forwards
+	proxiedClient      *connection // for a proxy's connection to a server: the client connection that it forwards
 }
 
 // connectionEnd is what the observer remembers about one end of a connection.
@@ -97,13 +97,13 @@ func (o *Observer) ConnJoined(from, to *hardware.Conn) {
 	whole := incoming.connection.clientConnection()
 	rest := outgoing.connection
 	whole.setPath(slices.Concat(whole.path, rest.path[1:]))
-	rest.forwardsFor = whole
+	rest.proxiedClient = whole
 }
 
 // clientConnection returns the original client's connection. That is c itself, unless c is a load balancer's connection to a backend.
 func (c *connection) clientConnection() *connection {
-	for c.forwardsFor != nil {
-		c = c.forwardsFor
+	for c.proxiedClient != nil {
+		c = c.proxiedClient
 	}
 	return c
 }
@@ -150,13 +150,13 @@ func (o *Observer) endpointOf(p *hardware.Process) film.Endpoint {
 
 // forgetClosedConnections drops the connections that ended before the recording starts.
 func (o *Observer) forgetClosedConnections() {
-	o.connections = slices.DeleteFunc(o.connections, func(c *connection) bool { return c.forwardsFor != nil || c.client == nil })
+	o.connections = slices.DeleteFunc(o.connections, func(c *connection) bool { return c.proxiedClient != nil || c.client == nil })
 	o.tracks[backgroundLens].size = len(o.connections)
 }
 
 // belongsInRecording reports whether a connection belongs in a recording that covers the given windows.
 func (c *connection) belongsInRecording(kept windows) bool {
-	return c.forwardsFor == nil && (c.client != nil || kept.overlap(c.openedAt, c.closedAt))
+	return c.proxiedClient == nil && (c.client != nil || kept.overlap(c.openedAt, c.closedAt))
 }
 
 func (o *Observer) recordedConnections(kept windows) []film.Connection {

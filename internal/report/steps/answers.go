@@ -12,7 +12,7 @@ import (
 	"ksim/internal/teach/learn"
 )
 
-// An answer links one of the scenario's quiz questions to the steps of the run: where it is asked, and where its answer is shown.
+// A quizAnswer links one of the scenario's quiz questions to the steps of the run: where it is asked, and where its answer is shown.
 type quizAnswer struct {
 	question    scenario.Question
 	askedBefore *stepDraft // the action before which the question is asked

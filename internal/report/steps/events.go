@@ -87,9 +87,10 @@ func describeUnusedVolumeNotAttached(_ *sim.Event, pods string, count int) (sent
 
 // explainSimpleEvents adds the steps of simpleEvents. An event that keeps recurring, as a retry does, gets one step.
 func (n *narrator) explainSimpleEvents() {
-	const recurring = 330.0 // seconds; a little more than the longest backoff of a kubelet
+	// Events within this window count as retries and share one step. It is a little more than a kubelet's longest backoff.
+	const retryWindowSeconds = 330.0
 	for _, simple := range simpleEvents {
-		for _, all := range groupByTimeWindow(n.events(simple.reason), recurring, n.timeAndWorkload) {
+		for _, all := range groupByTimeWindow(n.events(simple.reason), retryWindowSeconds, n.timeAndWorkload) {
 			first := all[0]
 			events := filter(all, func(e *sim.Event) bool { return n.timeOf(e)-n.timeOf(first) < podGroupingSeconds })
 			d := &stepDraft{id: simple.kind, lens: simple.lens, importance: simple.importance, at: n.timeOf(last(events))}

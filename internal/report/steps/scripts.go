@@ -9,7 +9,7 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// A call is a simple command of a script, without prefixes such as ssh and sudo.
+// A shellCall is a simple command of a script, without prefixes such as ssh and sudo.
 type shellCall struct {
 	words   []string // the program and its arguments, as written in the script
 	machine string   // the machine on which ssh runs the command, or ""

@@ -81,7 +81,7 @@ const (
 	importanceMajor                         // the run cannot be understood without it
 )
 
-// A draft is a step of the explanation that is still being prepared: it has its text and its time, but no shots (see film.Shot) yet.
+// A stepDraft is a step of the explanation that is still being prepared: it has its text and its time, but no shots (see film.Shot) yet.
 type stepDraft struct {
 	id       string // made unique by nameDrafts
 	lens     film.Lens
@@ -106,14 +106,14 @@ type stepDraft struct {
 
 	// at is the moment at which the sentence is true. Drafts are sorted by it.
 	at float64
-	// leadInSeconds is the length in seconds of the wait, such as a timeout, that ends at draft.at. The step shows that wait first.
+	// leadInSeconds is the length in seconds of the wait, such as a timeout, that ends at stepDraft.at. The step shows that wait first.
 	leadInSeconds float64
 	// hops lists the groups of messages to animate, in causal order. Groups that an earlier step shows are skipped.
 	hops []hop
-	// holdSeconds is how many seconds the step continues after draft.at or after its last hop, unless the next step begins sooner. 0 means
+	// holdSeconds is how many seconds the step continues after stepDraft.at or after its last hop, unless the next step begins sooner. 0 means
 	// defaultHoldSimSeconds.
 	holdSeconds float64
-	// stillFrameDelay is the least number of seconds between draft.at and the still picture (see film.Step.Still), for a sentence whose effect
+	// stillFrameDelay is the least number of seconds between stepDraft.at and the still picture (see film.Step.Still), for a sentence whose effect
 	// takes time to become visible. It is not used if inFlight is set.
 	stillFrameDelay float64
 	// effectAt is the time at which a component starts or stops as a delayed result of the action, or 0. If the step lasts until then,

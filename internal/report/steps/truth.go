@@ -11,7 +11,7 @@ import (
 	"ksim/sim"
 )
 
-// A disagreement is an interval in which the API is wrong about whether a pod runs, although the pod's machine is on.
+// A podStatusMismatch is an interval in which the API is wrong about whether a pod runs, although the pod's machine is on.
 type podStatusMismatch struct {
 	interval
 	pod            *film.Pod

@@ -8,9 +8,9 @@ import (
 	"ksim/sim/hardware"
 )
 
-// addBlockedEndpoint reports that clients cannot connect to any API server, although one is ready. The problem gets causes only if
+// reportUnreachableAPI reports that clients cannot connect to any API server, although one is ready. The problem gets causes only if
 // faults explain all of the obstacles.
-func (d *diagnosis) addBlockedEndpoint() {
+func (d *diagnosis) reportUnreachableAPI() {
 	blockage, until := d.futureStates.run.History.APIBlockage(d.now)
 	address := strings.TrimSuffix(strings.TrimPrefix(blockage.Server, "https://"), "/")
 	t := Problem{What: "the API is unreachable at " + address, ShortDescription: "the API is unreachable"}

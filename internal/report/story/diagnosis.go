@@ -198,7 +198,7 @@ func (d *diagnosis) checkControlPlane() {
 		if d.endpoint.isDead(d.StateIndex, d.now) {
 			d.addDeadEndpoint(servers)
 		} else {
-			d.addBlockedEndpoint()
+			d.reportUnreachableAPI()
 		}
 	case up < all:
 		spare, noun := "cannot lose another", "member"

@@ -122,9 +122,9 @@ func (p *PodLifecycle) awaitsGarbageCollection() bool {
 	return p.Exists() && p.finishedAt == 0 && (!p.IsTerminating() || objectKind(p.Owner) == "statefulset")
 }
 
-// changedWithin reports whether the counts changed in the given time before the end of the run.
-func (l *LargeFailure) changedWithin(recent, end time.Duration) bool {
-	return len(l.Rows) > 0 && end-time.Duration(l.Rows[len(l.Rows)-1].T) < recent
+// changedWithin reports whether any count of nodes or pods changed during the window that precedes end.
+func (l *LargeFailure) changedWithin(window, end time.Duration) bool {
+	return len(l.Rows) > 0 && end-time.Duration(l.Rows[len(l.Rows)-1].T) < window
 }
 
 // haltsEvictions reports whether the limit lets no eviction begin for as long as the nodes are lost.

@@ -286,7 +286,7 @@ func (m *runIndex) apiServerStopEvent(c StateChange) *sim.Event {
 		case stop == nil && e.T > c.Time:
 			return nil
 		case e.Object != pod:
-		// A kill after a failed probe is a significant event, which the timeline already shows.
+		// Exclude kills after a failed probe: they are significant events, which the timeline already shows.
 		case e.Reason == "Killing" && e.Level < sim.LevelSignificant:
 			stop = &sim.Event{T: e.T, Reason: "APIServerStopped", Object: pod, Cause: e.Seq}
 		case e.Reason == "ContainerStarted":

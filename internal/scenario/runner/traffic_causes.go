@@ -215,7 +215,7 @@ func (p *trafficProbe) laterControlPlaneRepair(s *Outage, repair sim.EventID) si
 }
 
 // repairOfFault returns the trace event that repaired the fault behind an outage. If requests recovered before the repair, it returns the
-// cause of the first success instead. The repair does not count if another fault or command prolonged the outage.
+// cause of the first success instead. If another fault or command prolonged the outage, the first fault's repair does not count.
 func (p *trafficProbe) repairOfFault(s *Outage) sim.EventID {
 	trace := p.run.Kernel.Trace()
 	lastOrigin := s.lastFailureCause

@@ -19,7 +19,8 @@ import (
 	"ksim/internal/teach/drill"
 )
 
-// Finding is a claim of a scenario that its runs do not support. Its JSON form is the output format of ksim check.
+// Finding is a problem that running a scenario has revealed, such as an expectation that does not hold.
+// Its JSON form is the output format of ksim check.
 type Finding struct {
 	source.Problem
 	Fix string `json:"fix,omitempty"`

@@ -319,7 +319,8 @@ type LoadOptions struct {
 	Seed *uint64  // nil means each scenario's own seed
 	// CheckExpectations checks the expectations of a built-in scenario even if its settings are changed.
 	CheckExpectations bool
-	// KeepAllSections keeps all sections of a built-in scenario even if its settings are changed, as drills and checks require.
+	// KeepAllSections keeps a built-in scenario's lesson and expectations, which are normally dropped when its settings are changed.
+	// Drills and checks need them.
 	KeepAllSections   bool `text:"-"`
 	AllowSealedDrills bool `text:"-"` // allow sealed drills, because the command reveals nothing about them
 	// MoreFiles holds the arguments after the first one, for commands that open one scenario: files with Kubernetes objects.

@@ -77,7 +77,7 @@ func (o *ClientTestOptions) Do(s *cli.Streams, args []string) error {
 	}()
 	server.Run(ctx, float64(o.SimulationSpeed), nil)
 	server.DeliverClientMessages()
-	if expired := server.CheckMaxDuration(); expired != nil {
+	if expired := server.TimeLimitError(); expired != nil {
 		s.PrintNote("warning: %v", expired)
 		server.Close() // otherwise the command would wait forever for its responses
 	}

@@ -144,7 +144,7 @@ func (o *ServeOptions) Do(s *cli.Streams, args []string) error {
 	if err := o.saveSession(s, f); err != nil {
 		return err
 	}
-	if err := server.CheckMaxDuration(); err != nil {
+	if err := server.TimeLimitError(); err != nil {
 		return cli.StatusErrorf(cli.ExitFailed, "%v", err)
 	}
 	return nil

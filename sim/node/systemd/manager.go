@@ -70,8 +70,8 @@ type service struct {
 	loadErr          error // why the service cannot be started, or nil; the file field keeps the last unit file that could be read
 	environment      map[string]string
 	startSteps       []command           // the commands of the current start
-	currentStepIndex int                 // the index in steps of the current command
-	firstMainStep    int                 // the index in steps of the first ExecStart
+	currentStepIndex int                 // the index in startSteps of the current command
+	firstMainStep    int                 // the index in startSteps of the first ExecStart
 	spawnedProcesses []*hardware.Process // the processes of the service's commands; some may have exited
 	startFailure     string              // why the most recent start failed, or ""
 	startCallbacks   []func(failure string)

@@ -188,7 +188,7 @@ func checkCertificateKey(key string) error {
 }
 
 // resolveVersionLabel converts a label such as stable-1.35 to a version: kubeadm's own if the minor version matches, and otherwise the .0
-// release. It returns "" for a label without a minor version, such as stable or latest-1. Other text is returned unchanged.
+// release. It returns "" for a label that means a recent release, such as stable or latest-1. Other text is returned unchanged.
 func (r *invocation) resolveVersionLabel(text string) string {
 	switch parts := versionLabelPattern.FindStringSubmatch(text); {
 	case parts == nil:
