@@ -46,14 +46,13 @@ func (v *inventory) classify(c *workloadCandidate) {
 	}
 }
 
-// unexplainedPodRefusal returns the error with which only the real cluster refuses a workload's pods, or "" if there is none. It skips
-// controllers that the manifests change, because the change may be the fix.
+// unexplainedPodRefusal returns the error with which only the real cluster refuses a workload's pods, or "" if there is none.
 func (v *inventory) unexplainedPodRefusal(c *workloadCandidate) string {
 	if v.dump == nil {
 		return ""
 	}
 	for _, part := range c.Parts {
-		if message := v.dump.UnexplainedPodRefusal(part); message != "" && !v.isInManifests(part) {
+		if message := v.dump.UnexplainedPodRefusal(part); message != "" {
 			return message
 		}
 	}

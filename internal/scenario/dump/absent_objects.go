@@ -53,7 +53,8 @@ func (d *Dump) staysAbsent(pod *corev1.Pod, resource *api.Resource, key api.Key,
 		return false
 	}
 	if isLivePod(pod) {
-		notes.assume("the files have every "+resource.GVK.Kind+", so new pods that name a missing one (%s) are refused", key.String())
+		notes.assume("the dump has every "+resource.GVK.Kind+", so new pods that name a missing one (%s) are refused until it is created",
+			key.String())
 	}
 	return true
 }
@@ -62,8 +63,8 @@ func (d *Dump) staysAbsent(pod *corev1.Pod, resource *api.Resource, key api.Key,
 // because the pod has to start again in the simulation.
 func (d *Dump) noteAbsentSource(pod *corev1.Pod, resource *api.Resource, name string, optional *bool, notes *caveatSet) {
 	if isLivePod(pod) && !ptr.Deref(optional, false) && d.isAbsentFromCluster(resource, pod.Namespace, name) {
-		notes.add(resource.GVK.Kind+"s that pods require (%s) seem to be missing from the real cluster, where new pods that use them "+
-			"would not start; in the copy, they do", pod.Namespace+"/"+name)
+		notes.add(resource.GVK.Kind+"s that pods require (%s) seem to be missing from the real cluster. Until they are created, "+
+			"new pods that use them start only in the copy", pod.Namespace+"/"+name)
 	}
 }
 
@@ -110,7 +111,7 @@ func (d *Dump) findUnexplainedRefusals(notes *caveatSet) map[string]string {
 		}
 		refusals[api.TraceObjectName(obj)] = message
 		notes.add("the real cluster refuses the new pods of some workloads (%s; see their ReplicaFailure condition), but the copy admits them. "+
-			"If a quota or LimitRange is the cause, add it to the files", api.KeyOf(obj).String())
+			"If a quota or LimitRange is the cause, add the output of kubectl get resourcequotas,limitranges -A -o yaml", api.KeyOf(obj).String())
 	}
 	return refusals
 }

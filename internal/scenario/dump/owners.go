@@ -42,9 +42,7 @@ func (d *Dump) ensureOwners(notes *caveatSet) {
 				}
 				d.addSynthesized(owner)
 				d.rewriteRevisionHashes(owner)
-				if len(owner.GetOwnerReferences()) == 0 {
-					notes.assume("controllers that are not in the files (%s) are reconstructed from their pods", api.KeyOf(owner).String())
-				}
+				noteSynthesizedOwner(owner, notes)
 				if slices.ContainsFunc(d.podsByOwner[ref.UID], func(other *corev1.Pod) bool { return revisionHashOf(other) != revisionHashOf(pod) }) {
 					notes.add("workloads that are in a rollout (%s) are missing from the files, so the copy may roll out the wrong template",
 						api.KeyOf(owner).String())
@@ -56,6 +54,17 @@ func (d *Dump) ensureOwners(notes *caveatSet) {
 			}
 		}
 		obj.SetOwnerReferences(kept)
+	}
+}
+
+// noteSynthesizedOwner records the assumptions behind a reconstructed controller. A ReplicaSet that is derived from its Deployment has none.
+func noteSynthesizedOwner(owner api.Object, notes *caveatSet) {
+	name := api.KeyOf(owner).String()
+	if len(owner.GetOwnerReferences()) == 0 {
+		notes.assume("controllers that are not in the files (%s) are reconstructed from their pods", name)
+	}
+	if set, isStatefulSet := owner.(*appsv1.StatefulSet); isStatefulSet && set.Spec.Ordinals != nil {
+		notes.assume("StatefulSets without the pods 0 and 1 (%s) start at a later ordinal, and lack no earlier pods", name)
 	}
 }
 
@@ -153,8 +162,8 @@ func (d *Dump) inferStatefulSetSpec(pod *corev1.Pod, set *appsv1.StatefulSet) *a
 	}
 	if len(ordinals) > 0 {
 		var start int32
-		// A controller recreates a deleted pod at once, so a set without pod 0 most likely starts at a later ordinal.
-		if d.release.StatefulSetStartOrdinal && d.objectStore.find(api.Pods, set.Namespace, set.Name+"-0") == nil {
+		// A heuristic: pod 0 may be missing by chance, but a set that also lacks pod 1 most likely starts at a later ordinal.
+		if d.release.StatefulSetStartOrdinal && slices.Min(ordinals) > 1 {
 			start = slices.Min(ordinals)
 			set.Spec.Ordinals = &appsv1.StatefulSetOrdinals{Start: start}
 		}

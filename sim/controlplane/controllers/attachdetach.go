@@ -137,7 +137,12 @@ func (c *attachDetachController) nodeChanged(old, node *corev1.Node) {
 // recordUnmounts notes the volumes of a pod that the kubelet of a NotReady node has just stopped.
 func (c *attachDetachController) recordUnmounts(old, pod *corev1.Pod) {
 	// The pod garbage collector also marks pods as Failed, but it leaves their containers shown as running.
-	if !c.usesClaim(old, "") || c.usesClaim(pod, "") || c.hasRunningContainers(pod) {
+	if !api.UsesClaim(pod, "") || c.usesClaim(pod, "") || c.hasRunningContainers(pod) {
+		return
+	}
+	// Deleting a pod that is still starting also ends its use of a claim, but says nothing about the kubelet.
+	hasJustEnded := isPodTerminal(pod) && !isPodTerminal(old)
+	if !hasJustEnded && !c.hasRunningContainers(old) {
 		return
 	}
 	node, exists := c.nodes.GetByName("", pod.Spec.NodeName)
