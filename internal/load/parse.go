@@ -33,7 +33,7 @@ func SealedDrillError(name string) error {
 type ParseOptions struct {
 	// Settings holds NAME=VALUE pairs, as for the flag --set.
 	Settings []string
-	// BuiltinMode says which sections a built-in scenario keeps if Settings is not empty.
+	// BuiltinMode says whether a built-in scenario keeps its title, lesson and expectations when Settings is not empty.
 	BuiltinMode scenario.OverrideMode
 	// ParallelFor, if set, spreads the decoding of a large dump over several cores.
 	ParallelFor func(n int, do func(i int))

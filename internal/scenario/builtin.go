@@ -73,8 +73,8 @@ type Summary struct {
 	Lesson          string   `json:"-"`
 }
 
-// Summaries returns the built-in scenarios in recommended reading order: by theme, then by difficulty, then by claim
-// number.
+// Summaries returns the built-in scenarios in recommended reading order: by theme, then by difficulty, then by the numbers of the
+// statements in docs/claims.md that they demonstrate.
 func Summaries() ([]Summary, error) {
 	var all []Summary
 	for _, theme := range Themes() {
@@ -313,7 +313,7 @@ func FromManifests(files []Source, set ...Param) (*Scenario, error) {
 func readyCondition(plural, namespace, name string) string {
 	which := fmt.Sprintf("o, o.metadata.name == %q && o.metadata.namespace == %q", name, namespace)
 	switch plural {
-	case "deployments", "statefulsets", "replicasets", "replicationcontrollers": // A paused rollout may keep surge pods.
+	case "deployments", "statefulsets", "replicasets", "replicationcontrollers": // Compare with >=, because a paused rollout may keep surge pods.
 		return fmt.Sprintf("%s.exists(%s && (has(o.status.readyReplicas) ? o.status.readyReplicas : 0) >= o.spec.replicas)",
 			plural, which)
 	case "daemonsets":

@@ -212,7 +212,7 @@ func checkComponentFlags(component string, release *api.Release, flags []spec.Fl
 	})
 	for _, u := range set.Unmodeled() {
 		switch at := indexOf(u.Flag); {
-		case at < 0: // The scenario does not set this flag. The cluster's installation adds it with the value that ksim assumes.
+		case at < 0: // No warning is needed: the flag comes from the cluster's installation, not the scenario, and has the value that ksim assumes.
 		case u.Element != "":
 			issues = append(issues, unmodeledFlagIssue(at, fmt.Sprintf("%s of %s has no effect for %s", u.Flag, component, u.Element), true))
 		default:
@@ -227,7 +227,7 @@ func unmodeledFlagIssue(index int, what string, concernsValue bool) flagIssue {
 	return flagIssue{index: index, message: what + ": ksim does not model it", concernsValue: concernsValue, warning: true, isNotice: true}
 }
 
-// WarningsBesidesNotices returns the scenario's warnings without those that its run repeats as notices.
+// WarningsBesidesNotices returns the scenario's validation warnings, except those that are also reported at run time.
 func (s *Scenario) WarningsBesidesNotices() []source.Problem {
 	return slices.DeleteFunc(slices.Clone(s.Warnings), func(w source.Problem) bool { return w.IsNotice })
 }

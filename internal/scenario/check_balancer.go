@@ -116,7 +116,8 @@ func (c *validator) checkLoadBalancer(in *ClusterSection, s *spec.ClusterSpec) {
 	if len(listed) > 0 {
 		c.placeBalancerOnListedMachines(b, lb, listed)
 	}
-	// A file that sets count may list more zones on purpose, so that --set can raise the count.
+	// Warn about unused zones only if count is unset. A file that sets count may list extra zones on purpose, so that --set can raise the
+	// count.
 	if len(listed) == 0 && b.Count == nil && lb.Count > 0 && len(lb.Zones) > lb.Count {
 		c.warn(&b.Zones, 0, "zones: zone %s gets no load balancer, because count defaults to %d; count can be at most %d",
 			lb.Zones[lb.Count], lb.Count, maxBalancers)

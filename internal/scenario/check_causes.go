@@ -29,7 +29,8 @@ func (c *validator) checkCauses() {
 	}
 }
 
-// checkEvidence validates an evidence command and the pattern for its output.
+// checkEvidence validates a command whose output points to a drill's root cause, and the regular expression that selects the relevant
+// lines.
 func (c *validator) checkEvidence(e *Evidence) {
 	c.checkDrillCommands(&e.Run)
 	pattern, err := regexp.Compile(e.Shows)

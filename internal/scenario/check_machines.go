@@ -104,7 +104,7 @@ func (c *validator) checkMachineList(in *ClusterSection, s *spec.ClusterSpec) {
 	if count := len(s.Workers()); count > maxWorkers {
 		c.errorf(&in.Machines, "machines: %d have the role worker, want at most %d", count, maxWorkers)
 	}
-	if s.FirstControlPlane() == "" { // a stand-in, so that the remaining checks have a cluster to work with
+	if s.FirstControlPlane() == "" { // Add a placeholder control plane node, so that validation can continue.
 		s.Servers = append(s.Servers, spec.NumberedMachines("cp", 1, nil, spec.RoleControlPlane)...)
 	}
 }
@@ -271,7 +271,7 @@ func (c *validator) mergeMachineGroups(in *ClusterSection, groups [][]spec.Machi
 			continue
 		}
 		all[i].Roles = append(all[i].Roles, m.Roles...)
-		all[i].Node = m.Node // only workers have Node settings, and they come last
+		all[i].Node = m.Node // Overwriting is safe: only workers have Node settings, and they are merged last.
 	}
 	return all
 }

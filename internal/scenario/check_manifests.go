@@ -36,7 +36,7 @@ func (c *validator) checkManifests() {
 		custom = append(custom, m.definedCustomResources...)
 		c.Problems.Merge(m.problems)
 	}
-	taken := map[string]bool{} // the names of files in the bundle
+	taken := map[string]bool{} // manifest file names that are already in use
 	for _, text := range c.Manifests {
 		if isPath(text) {
 			taken[path.Clean(text)] = true
@@ -54,7 +54,8 @@ func (c *validator) checkManifests() {
 		text, node := c.Manifests[i], c.NodeOf(&c.Manifests[i])
 		switch {
 		case text == "":
-			if c.isEmptyText(&c.Manifests[i]) { // otherwise the entry failed to decode, which has already been reported
+			// Warn only if the entry is really empty. text is also "" after a decoding error, which has already been reported.
+			if c.isEmptyText(&c.Manifests[i]) {
 				c.warnAt(node, "manifests: the entry is empty, so it creates nothing; give a file or objects, or leave it out")
 			}
 		case isPath(text):

@@ -41,12 +41,12 @@ func (c *validator) checkNetworkDiskAndLoad(in *ClusterSection, s *spec.ClusterS
 	s.FsyncLatency, s.FsyncLatencyP99 = disk.FsyncLatency, disk.FsyncLatencyP99
 	c.checkMachineDisks(in, s)
 	c.checkLinks(net, s)
-	// network.p99 applies to latency, to betweenZones, or to both, whichever it is consistent with
+	// Decide whether network.p99 applies to network.latency (near), to network.betweenZones (far), or to both.
 	near, far := net.P99, net.P99
 	between := ptr.Deref(net.InterZoneLatency.P50, defaultZoneDelay)
 	if net.InterZoneLatency.P50 != nil && net.Latency.P50 == nil {
 		near = nil
-	} else if between == 0 || ptr.Deref(far, 0) < between { // if betweenZones is 0, the field latency applies to all links
+	} else if between == 0 || ptr.Deref(far, 0) < between { // If betweenZones is 0, network.latency applies to all links.
 		far = nil
 	}
 	n.Latency, n.LatencyP99 = c.checkDelay(&net.Latency, "latency", defaultLatency, near)

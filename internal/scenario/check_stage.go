@@ -7,7 +7,8 @@ import (
 	"ksim/internal/scenario/source"
 )
 
-// checkStage validates the "stage" section. It cannot check that the step IDs exist, because they are derived from the finished run.
+// checkStage validates the "stage" section, which customizes a run's animation. It cannot check that the animation's step IDs exist,
+// because they are derived from the finished run.
 func (c *validator) checkStage() {
 	seen := map[string]bool{}
 	for i := range c.Stage.Steps {

@@ -21,7 +21,7 @@ import (
 // Default probe settings. The one-second interval is ksim's own choice, not taken from upstream.
 const (
 	defaultProbeTimeout       = 10 * time.Second
-	defaultHeartbeatTimeout   = 15 * time.Second // a kubelet sends a heartbeat every 10s
+	defaultHeartbeatTimeout   = 15 * time.Second // the timeout of heartbeat probes; longer than the kubelet's 10s heartbeat interval
 	defaultProbeLateThreshold = time.Second
 	DefaultProbeInterval      = time.Second
 )

@@ -23,9 +23,9 @@ type ClusterCopy struct {
 	// Dump is the cluster before the manifests are applied. It is nil with CopyOptions.WithoutNodes.
 	Dump  *dump.Dump
 	Files []string // the names of all files, in the order in which they were given
-	Nodes string   // the made-up nodes, such as "3x2"; empty if the files have Nodes
-	// OmittedAdmission names the dump's admission controls that could reject new pods but are left out of the copy, such as "admission
-	// webhooks and ResourceQuotas". It is set by WorstCaseWith.
+	Nodes string   // the generated nodes as ZONESxNODES, such as "3x2"; empty if the input files contain Nodes
+	// OmittedAdmission names the dump's admission controls that could reject new pods but are left out of the simulated cluster, such as
+	// "admission webhooks and ResourceQuotas". It is set by WorstCaseWith.
 	OmittedAdmission string
 	// PodEdits holds the changes that the real cluster makes to new pods, such as injected sidecars. It is set by WorstCaseWith.
 	PodEdits map[api.WorkloadKey]*api.PodEdits
@@ -48,7 +48,7 @@ type CopyOptions struct {
 	// ParallelFor calls do for every index below n, possibly in parallel. If it is nil, the calls are sequential.
 	ParallelFor func(n int, do func(i int))
 
-	powerOnTime time.Time // see dump.Options
+	powerOnTime time.Time // when the simulated machines are powered on; see dump.Options.PowerOnTime
 }
 
 // ManifestObject is an object of a ClusterCopy's manifests.
@@ -62,7 +62,7 @@ type ManifestObject struct {
 	// test. Previous is the object before WithChange, or nil if the object is new or not part of the change.
 	Object, Previous api.Object
 	WhyNotSimulated  string // set if an operator would create pods for this custom resource; says why they do not run
-	// RequestedClusterIP is the cluster IP that the manifest of a Service asks for. The copy gives the Service another one.
+	// RequestedClusterIP is the cluster IP that a Service's manifest asks for. The simulated cluster assigns a different one.
 	RequestedClusterIP string
 }
 
@@ -155,7 +155,7 @@ func newClusterCopy(inputs []*manifest.Input, o CopyOptions) (*ClusterCopy, erro
 	return c, c.planManifests()
 }
 
-// readState reads the dump.
+// readState loads the cluster dump from files, and sets c.Dump and c.release.
 func (c *ClusterCopy) readState(files []dump.File, o dump.Options) (err error) {
 	c.Dump, err = dump.Read(files, o)
 	if err != nil {
@@ -323,7 +323,7 @@ func (c *ClusterCopy) Workloads() []api.Object {
 	return all
 }
 
-// NotModelled returns how the copy differs from the real cluster, one sentence each.
+// NotModelled returns the ways in which the simulated cluster differs from the real one, one sentence each.
 func (c *ClusterCopy) NotModelled() []string {
 	if c.Dump == nil {
 		return c.plan.NotModelled

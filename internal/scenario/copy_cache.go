@@ -7,10 +7,10 @@ import (
 	"ksim/internal/scenario/manifest"
 )
 
-// CopyCache lets scenarios that are parsed from the same dump share one ClusterCopy, which takes about ten times the memory of its files.
-// A study parses its scenario again for each setting and, with "vary", for each seed.
+// CopyCache returns the ClusterCopy stored under key, or else calls create and stores the result. It may be called concurrently.
 //
-// It returns the ClusterCopy that it has stored under key, or else calls create and stores the result. Runs may call it in parallel.
+// The cache lets scenarios that are parsed from the same dump share one ClusterCopy, which takes about ten times the memory of its files.
+// This matters because a study reparses its scenario for each setting and, with "vary", for each seed.
 type CopyCache func(key string, create func() (*ClusterCopy, error)) (*ClusterCopy, error)
 
 // getOrCreate is like newClusterCopy, but returns the same ClusterCopy for the same files and options, unless cache is nil. inputs must have been

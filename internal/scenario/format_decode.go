@@ -18,7 +18,7 @@ import (
 func Schema() map[string]any {
 	schema := source.Schema(reflect.TypeFor[Scenario]())
 	schema["$schema"] = "https://json-schema.org/draft/2020-12/schema"
-	schema["type"] = "object" // The whole file cannot be a parameter.
+	schema["type"] = "object" // Unlike nested values, the top level cannot be a ${name} parameter reference.
 	delete(schema, "pattern")
 	schema["title"] = "ksim scenario"
 	return schema

@@ -57,7 +57,7 @@ func FromKubernetesObjects(files []Source, each func(int, func(int)), set ...Par
 	return c.scenarioExpectingReady(c.Workloads(), set)
 }
 
-// startsFromDump reports whether the cluster is a ClusterCopy: it starts from a dump, an etcd snapshot or made-up nodes.
+// startsFromDump reports whether the cluster is a ClusterCopy: it starts from a dump, an etcd snapshot or nodes that ksim generates.
 func (in *ClusterSection) startsFromDump() bool {
 	return in.EtcdSnapshotFile != "" || len(in.Dump) > 0 || in.MadeUpNodes != ""
 }
@@ -211,14 +211,13 @@ func (s *Scenario) RenameDumpFiles(document *source.Node, names []string) {
 	}
 }
 
-// Scenario builds a scenario that runs the copy. Time zero comes after the manifests have been applied and their rollouts have
-// finished or stalled.
+// Scenario builds a scenario that simulates the copied cluster. Time zero comes after the manifests have been applied and their rollouts
+// have finished or stalled.
 //
-// The scenario has five parameters. lose=node/a (or zone/b, control-plane/c) powers off machines after one minute;
-// drain=node/a drains a node at that time; for=20m sets how long the run continues afterward; and add=a:2 adds two
-// copies of node a from the start. Pods that have no node yet get the worst placement for that loss or drain;
-// placeOnly=statefulset/default/db limits this to the pods of some controllers, or to single pods. The error is a *source.Problems
-// or describes an invalid parameter.
+// The scenario has five parameters. lose=node/a (or zone/b, control-plane/c) powers off machines after one minute; drain=node/a drains a
+// node at that time; for=20m sets how long the run continues afterward; and add=a:2 adds two copies of node a from the start. For pods that
+// have no node yet, the scheduler breaks ties in favor of the nodes that will be lost or drained; placeOnly=statefulset/default/db limits
+// this to the pods of some controllers, or to single pods. The error is a *source.Problems or describes an invalid parameter.
 func (c *ClusterCopy) Scenario(set ...Param) (*Scenario, error) {
 	return c.scenarioExpectingReady(nil, set)
 }
@@ -227,7 +226,8 @@ func (c *ClusterCopy) Scenario(set ...Param) (*Scenario, error) {
 // its files.
 var fileSettingPattern = regexp.MustCompile(`^(cluster\.)?(from|dump)($|[.[])`)
 
-// scenarioExpectingReady is like Scenario, and expects the given workloads to be ready at the end.
+// scenarioExpectingReady builds a scenario that simulates the copied cluster and expects the given workloads to be ready at the end. See
+// Scenario for the parameters in set.
 func (c *ClusterCopy) scenarioExpectingReady(workloads []api.Object, set []Param) (*Scenario, error) {
 	if c.Dump == nil {
 		return nil, errNoNodes
@@ -271,11 +271,11 @@ func (c *ClusterCopy) scenarioExpectingReady(workloads []api.Object, set []Param
 	return Parse(Source{Name: first, Data: []byte(text.String()), Copy: &enlarged, isGeneratedFromDump: true}, set...)
 }
 
-// ClusterSection returns a YAML "cluster" section that recreates this copy, for a scenario file in the same directory as the copy's
-// files.
+// ClusterSection returns a YAML "cluster" section that recreates the copied cluster. The scenario file must be in the same directory as
+// c.Files.
 func (c *ClusterCopy) ClusterSection() string { return c.clusterSection(nil) }
 
-// clusterSection is like ClusterSection, and adds a worst placement unless that is nil.
+// clusterSection returns a YAML "cluster" section that recreates c. If placement is not nil, it becomes the section's worstPlacement field.
 func (c *ClusterCopy) clusterSection(placement *WorstPlacement) string {
 	names := []string{}
 	for _, name := range c.Files {

@@ -14,7 +14,8 @@ import (
 	"ksim/sim/api"
 )
 
-// The limits of made-up nodes. Zones are named by letters. The number of nodes is a heuristic: more take minutes per run.
+// Limits on the nodes that ksim generates for a setting such as nodes=3x2. Zones are named a to z. The node limit is a heuristic: larger
+// clusters take minutes per run.
 const (
 	maxMadeUpZones = 26
 	maxMadeUpNodes = 500
@@ -29,7 +30,7 @@ const (
 	madeUpNodePods   = "110" // the kubelet's default
 )
 
-// parseNodeCounts parses ZONESxNODES.
+// parseNodeCounts parses a cluster size such as "3x2", which means three zones with two nodes each.
 func parseNodeCounts(text string) (zones, perZone int, err error) {
 	left, right, _ := strings.Cut(text, "x")
 	zones, zonesErr := strconv.Atoi(left)
@@ -41,7 +42,8 @@ func parseNodeCounts(text string) (zones, perZone int, err error) {
 	return zones, perZone, nil
 }
 
-// makeUpNodes returns a dump of the nodes that ZONESxNODES stands for, and a sentence that describes them.
+// makeUpNodes generates the Nodes for a cluster size such as "3x2" (three zones with two nodes each). It returns them as a dump file, with
+// a sentence that describes them to the user.
 func makeUpNodes(counts string, release *api.Release) (file dump.File, assumed string, err error) {
 	zones, perZone, err := parseNodeCounts(counts)
 	if err != nil {

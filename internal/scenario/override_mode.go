@@ -25,8 +25,7 @@ const (
 	OverrideKeepAll OverrideMode = iota
 	// OverrideDropExpectations drops the title, lesson and all expectations, so a run can neither pass nor fail.
 	OverrideDropExpectations
-	// OverrideKeepExpectations is like OverrideDropExpectations but keeps the expectations and the steps' names and
-	// expected results.
+	// OverrideKeepExpectations drops the title and lesson, but keeps the expectations and the steps' names and expected results.
 	OverrideKeepExpectations
 )
 
@@ -95,8 +94,8 @@ func (s *Scenario) FormatOverrides() string {
 	return strings.Join(texts, ", ")
 }
 
-// stripLessonAndExpectations removes the sections that a variant does not keep. It runs before validation, so that an expectation
-// about a machine that no longer exists is not an error.
+// stripLessonAndExpectations removes the sections that may no longer be true once a built-in scenario's settings are overridden. It runs
+// before validation, so that an expectation about a machine that no longer exists is not an error.
 func (s *Scenario) stripLessonAndExpectations() {
 	s.Title = "Changed: " + s.FormatOverrides()
 	s.Lesson = ""
@@ -160,7 +159,7 @@ type OverrideError struct {
 }
 
 func (e *OverrideError) Error() string {
-	const most = 3 // further reasons usually repeat the first ones for other steps
+	const most = 3 // how many reasons to print; later ones usually repeat the first ones for other steps
 	lines := []string{fmt.Sprintf("%s cannot run with %s:", e.Scenario, e.Overrides)}
 	for _, reason := range e.Reasons[:min(len(e.Reasons), most)] {
 		lines = append(lines, "  "+reason)
@@ -180,7 +179,8 @@ func (s *Scenario) StartupError(prepareErr error) error {
 	return &OverrideError{Scenario: s.Name, Overrides: s.FormatOverrides(), Reasons: []string{prepareErr.Error()}}
 }
 
-// toOverrideError converts a variant's validation problems to a *OverrideError. Other errors are returned unchanged.
+// toOverrideError converts the validation problems of a scenario with --set overrides to an *OverrideError. Other errors are returned
+// unchanged.
 func (c *validator) toOverrideError(err error) error {
 	var problems *source.Problems
 	if !errors.As(err, &problems) {
@@ -205,7 +205,7 @@ func (c *validator) toOverrideError(err error) error {
 	return e
 }
 
-// removedMachines returns the machines that exist in the original scenario but not in the variant.
+// removedMachines returns the machines of the original scenario that no longer exist after the --set overrides.
 func (c *validator) removedMachines() []string {
 	unchanged, err := c.WithoutOverrides()
 	if err != nil {

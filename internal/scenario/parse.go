@@ -33,7 +33,7 @@ type Source struct {
 	// SimulationSeed, if set, seeds the simulation in place of the run's seed. It is set in a drill that was sealed for one student,
 	// so that the seed shown to the student does not reveal which variant of the instructor's file they got.
 	SimulationSeed *uint64
-	// TaskFingerprint is a hash of the task and time limit in the instructor's file. It is set in a sealed exam or incident.
+	// TaskFingerprint is a hash of the task and time limit in the instructor's file. It is set in a learner's copy of an exam or incident.
 	TaskFingerprint string
 	// DefaultKubernetesRelease is the Kubernetes release to use if the file specifies none. Empty means ksim's default.
 	DefaultKubernetesRelease string
@@ -69,7 +69,8 @@ func Parse(from Source, set ...Param) (*Scenario, error) {
 	return s, s.checkVariedParams()
 }
 
-// warnInvalidSuggestions warns about the entries of "try" that --set would refuse. Tests check those of built-in scenarios.
+// warnInvalidSuggestions warns about overrides suggested in the "try" section that --set would reject. It skips built-in scenarios, which
+// tests cover.
 func (s *Scenario) warnInvalidSuggestions() {
 	if s.sourceFile.Builtin || len(s.overrides) > 0 {
 		return
@@ -240,7 +241,8 @@ func (s *Scenario) IsHiddenFromLearner() bool { return s.sourceFile.HiddenFromLe
 // SimulationSeed returns the seed that every run must use instead of its own, or nil; see Source.SimulationSeed.
 func (s *Scenario) SimulationSeed() *uint64 { return s.sourceFile.SimulationSeed }
 
-// TaskFingerprint returns Source.TaskFingerprint.
+// TaskFingerprint returns a hash of the task and time limit in the instructor's file. It is set only in a learner's copy of an exam or
+// incident.
 func (s *Scenario) TaskFingerprint() string { return s.sourceFile.TaskFingerprint }
 
 // ProblemAtYAMLPath returns a Problem positioned at a path in the scenario file, such as expect[2].name.
@@ -310,7 +312,7 @@ func (c *validator) warn(field any, offset int, format string, args ...any) {
 		Message: fmt.Sprintf(format, args...)})
 }
 
-// warnAt is like warn for a node of the file, such as a key, that has no decoded field.
+// warnAt reports a warning at a YAML node that has no decoded field, such as a map key.
 func (c *validator) warnAt(n *source.Node, format string, args ...any) {
 	c.Warnings = append(c.Warnings, source.Problem{File: c.sourceFile.Name, Line: n.Line, Column: n.Column,
 		Message: fmt.Sprintf(format, args...)})

@@ -330,7 +330,7 @@ func (e *clusterEditor) suggestName(unknown string, params []string) string {
 	for _, named := range namedSettings() {
 		common = append(common, named.name)
 	}
-	const shortestPart = 5 // shorter substrings match too many names
+	const shortestPart = 5 // minimum length for a substring match; shorter strings match too many names
 	contains := func(name string) bool {
 		return len(unknown) >= shortestPart && strings.Contains(strings.ToLower(name), strings.ToLower(unknown))
 	}

@@ -90,7 +90,7 @@ func (s *Scenario) Settings(decisive []string) []Setting {
 	}
 	topology := s.Spec.Topology()
 	if !s.Spec.HasStackedEtcd() {
-		topology = spec.TopologyExternal // even if some machines are both control plane nodes and etcd members
+		topology = spec.TopologyExternal // Report etcd as external even if some of its members run on control plane nodes.
 		add(Setting{Name: "etcd", Value: strconv.Itoa(len(s.Spec.EtcdMembers())), Description: "the number of etcd machines"})
 	}
 	add(Setting{Name: "workers", Value: strconv.Itoa(len(s.Spec.Workers())), Description: "the number of workers"})

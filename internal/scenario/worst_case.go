@@ -13,7 +13,7 @@ import (
 	"ksim/sim/api"
 )
 
-// WorstCase is the name of the built-in scenario whose runs fill the matrix of a topology comparison.
+// WorstCase is the name of the built-in scenario that is run to compare how topologies cope with failures.
 const WorstCase = "worst-case"
 
 // sampleApplicationPattern matches the sample application in the YAML of the WorstCase scenario: the "manifests" section and the probe

@@ -95,7 +95,7 @@ func (s *Session) RunBlockingCommand(line runner.RecordedCommand, stop func() bo
 	}
 }
 
-// typeCommand starts a command in this run at the next idle time.
+// typeCommand starts a command in this run at the next millisecond at which no event occurs.
 func (r *InteractiveRun) typeCommand(command string) {
 	r.performAction(Action{At: r.advanceToIdle(), RecordedCommand: runner.RecordedCommand{Run: command}}, nil)
 }
@@ -235,7 +235,7 @@ func (o *commandOutput) Write(text []byte) (int, error) {
 	}
 	o.markPrintedRefusals(text)
 	switch {
-	case !slices.Contains(o.commands, o.command): // the command was typed before "done", which closed its terminal
+	case !slices.Contains(o.commands, o.command): // Discard the output of a command whose terminal was closed when the learner ended the drill.
 		return len(text), nil
 	case o.Terminal != nil && o.isStderr:
 		return o.Terminal.Stderr.Write(text)

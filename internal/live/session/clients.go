@@ -10,8 +10,8 @@ import (
 	"ksim/sim/hardware"
 )
 
-// ReceiveClientMessage timestamps and applies a message from a real client. Unlike a typed command, it does not suspend the
-// scenario's steps, and the precomputed future is kept for a while; see forecast.
+// ReceiveClientMessage timestamps and applies a message from a real client. Unlike a typed command, a message does not suspend the
+// scenario's steps or immediately invalidate the forecast.
 func (s *Session) ReceiveClientMessage(m *gateway.ClientMessage) {
 	m.At = max(s.Now(), time.Nanosecond)
 	s.performAction(Action{At: m.At, ClientMessage: m}, nil)
@@ -68,8 +68,8 @@ func (s *Session) TypeWithoutSuspendingSteps(command string) {
 	}
 }
 
-// HasBegunLastStep reports whether time has passed and the last of the scenario's steps has started, so that a client test that begins
-// now may miss them all.
+// HasBegunLastStep reports whether the session is past time zero and the scenario's last step has started. A test of a real client that
+// begins now may miss every step.
 func (s *Session) HasBegunLastStep() bool {
 	return s.Now() > 0 && len(s.StartedSteps(0)) > 0 && len(s.UpcomingSteps()) == 0 && len(s.SuspendedSteps()) == 0
 }
@@ -131,7 +131,8 @@ func (s *Session) forecastIncludesAllActions() bool {
 
 // dropStaleForecast discards the forecast if it is out of date.
 func (s *Session) dropStaleForecast() {
-	const recent = 10 * time.Second // A heuristic: five Lease renewals.
+	// recent is how long a forecast is kept even though it lacks the latest requests from real clients. A heuristic: five Lease renewals.
+	const recent = 10 * time.Second
 	switch {
 	case s.forecastRun == nil || s.forecastIncludesAllActions():
 	case s.forecastState.clientWritesAtStart != len(s.ConnectedClients().UserActions):

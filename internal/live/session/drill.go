@@ -49,7 +49,7 @@ func (s *Session) openDrill(build runner.ClusterBuilder) (*InteractiveRun, error
 		setupNoticeCount: len(d.Kernel.Notices()), setupDigest: d.Kernel.Trace().Digest(), debriefRecorder: debrief.NewRecorder(d, r.recorder)}
 	switch n := len(d.SetupFailures); {
 	case n == 0:
-	case s.Scenario.IsHiddenFromLearner(): // the error would show how the cluster is meant to be broken
+	case s.Scenario.IsHiddenFromLearner(): // the setup error would reveal the fault that the learner must find
 		r.Drill.InitialStateProblem = "its setup failed; tell your teacher"
 	default:
 		r.Drill.InitialStateProblem = printable.EscapeLine(d.SetupFailures[n-1].Name + ": " + d.SetupFailures[n-1].Detail)
@@ -57,8 +57,8 @@ func (s *Session) openDrill(build runner.ClusterBuilder) (*InteractiveRun, error
 	return r, nil
 }
 
-// HidesRootCauses reports whether causes are hidden because the drill has not been graded yet. A sealed drill is never
-// graded here.
+// HidesRootCauses reports whether root causes must be hidden from the learner because the drill has not been graded yet. For a sealed
+// drill, which only the teacher can grade, it is always true.
 func (d *Drill) HidesRootCauses() bool { return d != nil && d.Result == nil }
 
 // acceptsInput reports whether the drill's prompt accepts input.
@@ -122,7 +122,7 @@ func (r *InteractiveRun) advanceDrillPhase() {
 	}
 }
 
-// closeDrillPrompt closes the prompt. The phase goes on until the cluster is quiet.
+// closeDrillPrompt stops accepting the learner's commands. Grading does not start until the cluster has settled.
 func (r *InteractiveRun) closeDrillPrompt() {
 	d := r.Drill
 	d.PromptClosedAt = r.Now()
@@ -133,7 +133,7 @@ func (r *InteractiveRun) closeDrillPrompt() {
 	d.Ended, r.commands = true, nil
 }
 
-// beginExamination starts the hidden part of the scenario.
+// beginExamination starts the drill's grading steps, which are hidden from the learner.
 func (r *InteractiveRun) beginExamination() {
 	d := r.Drill
 	d.earlierPhases = r.resultSoFar()
@@ -179,7 +179,7 @@ func (r *InteractiveRun) resultSoFar() *runner.Result {
 	for i := range whole.Traffic {
 		probe := whole.Traffic[i].Shifted(passed)
 		if last := len(probe.Outages) - 1; last >= 0 && probe.Outages[last].Ongoing {
-			probe.Outages[last].To = now // the interval is still open: nothing has changed since the last event
+			probe.Outages[last].To = now // an ongoing outage lasts until now, not just until the last event
 		}
 		whole.Traffic[i] = probe
 	}
@@ -203,7 +203,7 @@ func (r *InteractiveRun) AnswerDrillQuery(line string) (text string, answered bo
 		return "", false
 	case d.Ended && slices.Contains([]string{"hint", "done", "status"}, line):
 		return "You finished at " + scenario.FormatScenarioTime(d.PromptClosedAt) + ". Press u to go back.", true
-	case d.Ended && line != "task", line == "hint", line == "done": // hint and done are recorded as actions
+	case d.Ended && line != "task", line == "hint", line == "done": // "hint" and "done" are not read-only, so they are recorded as actions instead
 		return "", false
 	default:
 		return d.Attempt.RunBuiltin(line)

@@ -74,14 +74,14 @@ func fallbackDrillFolder() string { return privateFolder("drills") }
 // stem returns the name of the first attempt's file, without its extension.
 func (f *DrillFile) stem() string { return cmp.Or(f.student, scenario.FileStem(f.drill)+"-session") }
 
-// numberedFile is a file that is named like an attempt, such as ann-2.yaml. Its content has not been checked.
+// numberedFile is a file whose name matches that of a saved drill attempt, such as ann-2.yaml. Its content has not been checked.
 type numberedFile struct {
 	path   string
 	number int
 	info   fs.FileInfo
 }
 
-// numberedFiles returns the files in a folder that are named like attempts, the highest number first.
+// numberedFiles returns the files in a folder whose names match those of saved drill attempts, such as ann-2.yaml, highest number first.
 func (f *DrillFile) numberedFiles(folder string) []numberedFile {
 	entries, _ := os.ReadDir(folder) // A folder that cannot be read has nothing to resume.
 	var found []numberedFile
@@ -136,7 +136,9 @@ func readAttempt(file numberedFile) savedAttempt {
 		a.readErr = fmt.Errorf("%s: the file is empty", file.path)
 		return a
 	}
-	const maxCuts = 20 // A heuristic: a parse error is rarely reported more than 20 lines after the start of the damaged entry.
+	// maxCuts limits how many times the text of a damaged file is truncated and parsed again. A heuristic: a parse error is rarely reported
+	// more than 20 lines after the start of the damaged entry.
+	const maxCuts = 20
 	text := a.text
 	for range maxCuts {
 		saved, err := drill.ReadSession(file.path, text)
@@ -157,7 +159,7 @@ func readAttempt(file numberedFile) savedAttempt {
 	return a
 }
 
-// attempts reads the regular files in a folder that are named like attempts, the highest number first.
+// attempts reads the saved drill attempts in a folder, highest number first. It skips anything that is not a regular file.
 func (f *DrillFile) attempts(folder string) []savedAttempt {
 	var all []savedAttempt
 	for _, file := range f.numberedFiles(folder) {
@@ -168,7 +170,7 @@ func (f *DrillFile) attempts(folder string) []savedAttempt {
 	return all
 }
 
-// isByLearner reports whether a session is by the same student and of the same drill, in whichever variant.
+// isByLearner reports whether a saved session has the same student and drill as f, regardless of seed and settings.
 func (f *DrillFile) isByLearner(s *drill.SavedSession) bool {
 	return s != nil && s.Drill == f.drill && drill.SameStudent(s.Student, f.student)
 }
@@ -178,7 +180,8 @@ func (f *DrillFile) isSameVariant(s *drill.SavedSession) bool {
 	return f.isByLearner(s) && s.Seed != nil && *s.Seed == f.seed && (s.Unfinished == nil || s.Unfinished.Settings == f.settings)
 }
 
-// latestAttempt returns the last attempt in the same variant, or nil, and the unreadable files that may be later ones.
+// latestAttempt returns the latest saved attempt with the same drill, student, seed and settings, or nil. It also reports the unreadable
+// files that may hold later attempts.
 func (f *DrillFile) latestAttempt() (latest *savedAttempt, unreadable []error) {
 	for _, folder := range []string{".", fallbackDrillFolder()} {
 		for _, a := range f.attempts(folder) {
@@ -370,7 +373,7 @@ func (f *DrillFile) create(text []byte, isFinished bool) {
 	f.Path, err = f.createIn(".", text, isFinished)
 	if err != nil {
 		f.CurrentDirError = files.ErrorTextWithoutPath(err)
-		f.Path, _ = f.createIn(fallbackDrillFolder(), text, isFinished) // The first error is the one to report.
+		f.Path, _ = f.createIn(fallbackDrillFolder(), text, isFinished) // If this fails too, only the error for the current directory is reported.
 	}
 }
 

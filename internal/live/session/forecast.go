@@ -14,8 +14,8 @@ import (
 // and its pods are replaced within seven. Whatever has not recovered after thirty minutes needs manual repair.
 var forecastHorizons = []time.Duration{time.Minute, 7 * time.Minute, MinForecastLookahead + time.Minute, 30 * time.Minute}
 
-// MinForecastLookahead is how far the future must be known before the NEXT panel lists the problems that remain at its end. A
-// heuristic: half of the longest horizon, so that these lines appear early and stay while time passes.
+// MinForecastLookahead is how far ahead the forecast must reach before the UI's NEXT panel lists the problems that are still unresolved
+// when the forecast ends. A heuristic: half of the longest forecast, so that the list appears early and stays visible as time passes.
 const MinForecastLookahead = 15 * time.Minute
 
 // PrecomputeWhileIdle does background work while the user is idle: it simulates the future and prepares a standby run for an action at
@@ -49,7 +49,8 @@ func (s *Session) PrecomputeWhileIdle(at time.Duration, shouldStop func() bool) 
 // isPrecomputationDone reports whether the future is known far enough ahead, the standby run is close to the given time, and the
 // advice is current.
 func (s *Session) isPrecomputationDone(at time.Duration) bool {
-	// Two thirds of the maximum lookahead is enough. Otherwise the forecast would be extended constantly.
+	// Recompute only when less than two thirds of the maximum lookahead remains. Otherwise every advance of the clock would extend the
+	// forecast.
 	return s.ForecastLookahead() >= s.maxForecastLookahead()*2/3 &&
 		s.standbyRunIsReady(at) && s.repairAdviceIsCurrent()
 }
@@ -73,7 +74,8 @@ func (s *Session) maxForecastLookahead() time.Duration {
 // isLargeCluster reports whether simulating half an hour of the cluster would take seconds and a lot of memory. For
 // such clusters, the lookahead is shorter and no repairs are tried.
 func (s *Session) isLargeCluster() bool {
-	const maxWorkers = 200 // A heuristic: seven minutes with this many workers take about a second to simulate.
+	// A cluster with more workers counts as large. A heuristic: at this size, seven virtual minutes take about a second to simulate.
+	const maxWorkers = 200
 	return len(s.Scenario.Spec.Workers()) > maxWorkers
 }
 
@@ -100,7 +102,8 @@ func (s *Session) precomputeForecastAndAdvice(at time.Duration) {
 	}
 }
 
-// standbyRunIsReady reports whether the standby run is less than a minute before the given time.
+// standbyRunIsReady reports whether the standby run, a spare simulation kept for the user's next action, can reach the given time by
+// advancing less than a minute.
 func (s *Session) standbyRunIsReady(at time.Duration) bool {
 	return s.standbyRun.canAdvanceTo(s.Actions, at) && at-s.standbyRun.Now() < time.Minute
 }
@@ -135,14 +138,14 @@ func (s *Session) invalidateForecast() {
 	s.forecastState = forecast{}
 }
 
-// RepairAdvice is the repair that restored the cluster fastest in trial runs.
+// RepairAdvice is the repair to suggest to the user: the candidate that restored the cluster fastest when simulated.
 type RepairAdvice struct {
 	Repair
 	PartialRecovery string        // a clause naming what recovers, such as "requests succeed"; "" if everything does
 	After           time.Duration // time from the command to the recovery; 0 if what PartialRecovery names is already healthy
 }
 
-// repairTrial is the outcome of a trial run with one repair, or with none.
+// repairTrial holds the recovery times from a separate simulation that tries one candidate repair, or no repair at all.
 type repairTrial struct {
 	Repair
 	*story.RecoveryTimes
@@ -151,7 +154,8 @@ type repairTrial struct {
 // repairAdviceIsCurrent reports whether the advice applies to the current time. The same command can have a different result
 // a second later, so older advice is kept only while the clock is running and no new event has been reported.
 func (s *Session) repairAdviceIsCurrent() bool {
-	const recent = 5 * time.Second // A heuristic: avoids repeating the trials constantly while the clock runs.
+	// recent is how long repair advice stays valid while the clock runs. A heuristic: it avoids simulating the candidate repairs constantly.
+	const recent = 5 * time.Second
 	if s.adviceComputedAt < 0 || s.Now()-s.adviceComputedAt >= recent || !s.ClockRunning && s.Now() != s.adviceComputedAt {
 		return false
 	}
@@ -177,7 +181,8 @@ func (s *Session) computeRepairAdvice() {
 			continue
 		}
 		best, s.RepairAdvice = t, t.advice(without, now)
-		if t.FullyStableSince != story.NeverTime { // later trials can stop early, because a slower repair cannot win
+		// The remaining repairs need not be simulated for longer than this one took, because a slower repair cannot win.
+		if t.FullyStableSince != story.NeverTime {
 			const settled = 15 * time.Second
 			most = min(most, t.FullyStableSince-now+settled)
 		}
@@ -187,7 +192,9 @@ func (s *Session) computeRepairAdvice() {
 // earliestRepairSuccessTime returns the earliest time at which a suggested repair may count as working. That is shortly after requests
 // would start to fail without it; before then, they succeed either way.
 func (s *Session) earliestRepairSuccessTime() (last time.Duration) {
-	const maxFailureDelay = 20 * time.Second // A heuristic: a command may merely delay a failure by this much.
+	// maxFailureDelay is how long to keep watching after an outage would have started, in case a repair only postpones it. The value is a
+	// heuristic.
+	const maxFailureDelay = 20 * time.Second
 	for _, t := range s.forecastRun.cachedReport.Traffic {
 		for _, outage := range t.Outages {
 			last = max(last, min(outage.From, s.Now()+forecastHorizons[1])+maxFailureDelay)
@@ -196,13 +203,14 @@ func (s *Session) earliestRepairSuccessTime() (last time.Duration) {
 	return last
 }
 
-// tryRepair runs a repair in a new run that starts at now. The trial lasts at least until minEnd and stops once the
-// cluster has recovered, or after maxDuration.
+// tryRepair replays the session up to now in a separate simulation, and runs the repair command there. The simulation lasts at least until
+// minEnd, and stops once the cluster has recovered or after maxDuration.
 func (s *Session) tryRepair(repair Repair, now, minEnd, maxDuration time.Duration) *repairTrial {
 	r := s.replay(nil, s.Actions, now)
 	defer r.close()
 	r.typeCommand(repair.Command)
-	// A heuristic: building a report costs as much as simulating a few seconds of a small cluster.
+	// step is the virtual time between checks for recovery. A heuristic: each check builds a report, which costs as much as simulating a few
+	// seconds of a small cluster.
 	const step = 20 * time.Second
 	for to := max(now+step, minEnd); ; to += step {
 		r.Advance(min(to, now+maxDuration), neverStopCondition)
@@ -220,13 +228,15 @@ func (s *Session) tryRepair(repair Repair, now, minEnd, maxDuration time.Duratio
 	}
 }
 
-// sortKey returns a trial's sort key; a lexicographically smaller key is better. Users matter most, then applications,
-// then everything else. Ties go to the cheaper repair and then to the shorter command, so that doing nothing beats a
-// useless repair.
+// sortKey returns a key for ranking simulated repairs; a lexicographically smaller key is better. The recovery of user requests matters
+// most, then that of workloads, then everything else. Ties go to the less invasive repair and then to the shorter command, so that doing
+// nothing beats a useless repair.
 func (t *repairTrial) sortKey() []int {
-	// A heuristic: random variation alone causes differences of this size.
+	// resolution is the granularity at which recovery times are compared. A heuristic: random variation alone causes differences of this
+	// size.
 	const resolution = 5 * time.Second
-	// A heuristic: each cost level must make the applications recover this much sooner.
+	// costPenalty is added to the workloads' recovery time for each level of repairCost, so that a more invasive repair wins only if it is
+	// that much faster. The value is a heuristic.
 	const costPenalty = 30 * time.Second
 	usersNeverRecover := 0
 	if t.RequestsHealthySince == story.NeverTime {
@@ -243,7 +253,8 @@ func (t *repairTrial) sortKey() []int {
 	}
 }
 
-// advice returns what recovers with this trial's repair but not without it, or nil if nothing does.
+// advice compares t with a simulation without any repair, and returns advice that says what t's repair restores. It returns nil if the
+// repair restores nothing.
 func (t *repairTrial) advice(without *repairTrial, now time.Duration) (a *RepairAdvice) {
 	for _, ends := range []struct {
 		part           string

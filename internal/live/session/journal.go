@@ -37,7 +37,8 @@ type journal struct {
 	nextDue          time.Time     // the earliest time of the next write, unless there is new input
 }
 
-// inputState changes whenever the user enters or undoes something, and when a command or the prompt ends.
+// inputState is a snapshot that is compared to detect when the journal must be saved. It changes whenever the user enters or undoes
+// something, a command exits, or the prompt closes.
 type inputState struct {
 	run                   *InteractiveRun
 	commands, notes       int

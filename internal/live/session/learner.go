@@ -106,7 +106,7 @@ func (q *Question) ExplainAnswer(w io.Writer, style story.Style) {
 	story.WriteMarkdown(w, style, fmt.Sprintf("In this run: %s (%s).", shown.Name, story.FormatClock(time.Duration(shown.T))))
 	links := story.CausalChain(q.AnswerSourceRun, shown.Event, false)
 	if len(links) == 0 || links[0].Time < q.At || len(links) < 3 && links[len(links)-1].Event.Reason == "Command" {
-		return // skip chains that predate the question or only repeat the command it mentions
+		return // skip a causal chain that predates the quiz question or only repeats the command in that question
 	}
 	if fault := slices.IndexFunc(links, func(l story.CausalChainStep) bool { return l.Event.Level == sim.LevelFault }); fault >= 0 {
 		links = links[:fault+1] // causes before the fault are just the scenario's own steps

@@ -12,8 +12,8 @@ import (
 // noticePrefix begins the line that shows a notice at a prompt.
 const noticePrefix = "ksim: not modelled: "
 
-// Notices returns the notices of the run so far. Until a drill is graded, it omits those of the drill's setup, which
-// could give away the cause.
+// Notices returns the warnings so far about input that ksim does not model. Until a drill is graded, it omits those from the drill's setup,
+// which could give away the root cause.
 func (r *InteractiveRun) Notices() []runner.Notice {
 	all := r.run.Notices(r.start)
 	if r.Drill.HidesRootCauses() {
@@ -36,7 +36,8 @@ func (s *Session) TakeNotices() []string {
 	return append(lines, s.takeUnshown(decided)...)
 }
 
-// TakeFinalNotices is like TakeNotices for the end of a session. It includes the pending notices, which no command can now withdraw.
+// TakeFinalNotices returns the queued messages and the notices about unmodeled input that have not been shown yet. It is called when the
+// session ends, so unlike TakeNotices it includes pending notices, which a command could otherwise still withdraw.
 func (s *Session) TakeFinalNotices() []string {
 	return append(s.TakeMessages(), s.takeUnshown(s.Notices())...)
 }

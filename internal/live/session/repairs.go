@@ -21,7 +21,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Repair is a candidate command for fixing the cluster. A trial run determines whether it works.
+// Repair is a candidate command for fixing the cluster. It is tried in a separate simulation to see whether it works.
 type Repair struct {
 	Command string
 	Summary string // describes a long command; empty if the command is short enough to show
@@ -89,7 +89,7 @@ func (f *repairFinder) revertMovesAndTaints(steps []runner.StepResult) {
 
 // startMachines proposes powering on all machines that are off and, if there are only a few, each one individually.
 func (f *repairFinder) startMachines() {
-	const maxSingleStarts = 3 // Each candidate costs a simulation.
+	const maxSingleStarts = 3 // Propose starting machines individually only if at most this many are off, because each proposal costs a simulation.
 	var off []string
 	for _, m := range f.clusterState.Machines() {
 		if !m.Up {

@@ -111,8 +111,8 @@ func (j *ScenarioJournal) writeWithHeader(header string) {
 	j.unlock, _ = files.TryLock(j.path) // The result can be ignored, because no other process writes this file.
 }
 
-// Close saves the session a last time, and returns the file, or "" if none was needed or written. Unless isCutOff is set,
-// UnfinishedSessionCommand will not point to it.
+// Close saves the session one last time and returns the file's path, or "" if nothing was written. If isCutOff is set, the session stays
+// marked as unfinished, so that UnfinishedSessionCommand offers to resume it.
 func (j *ScenarioJournal) Close(isCutOff bool) string {
 	if !j.written && !j.session.UserIntervened() {
 		return ""
@@ -141,7 +141,7 @@ func (j *ScenarioJournal) markAsEnded() {
 		return
 	}
 	_, rest, _ := bytes.Cut(text, []byte("\n"))
-	_ = files.ReplacePrivate(j.path, rest) // At worst, the next session offers to continue this one.
+	_ = files.ReplacePrivate(j.path, rest) // If this fails, the only harm is that ksim later offers to resume a finished session.
 }
 
 // IsRewritableFile reports whether path names a file that can be written again and again, unlike a pipe or a terminal.

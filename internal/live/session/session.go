@@ -52,7 +52,7 @@ type Options struct {
 	// history.
 	NonInteractive    bool
 	DiscardHistory    bool          // do not record object history, which would grow for hours; Report must not be called
-	Record            bool          // observe every run, so that RecordedReport needs no replay
+	Record            bool          // attach an observer.Observer to every run, so that RecordedReport need not replay the session
 	CheckExpectations bool          // track the scenario's expectations, so that RunToEnd can check them
 	Actions           []Action      // actions to replay before StartAt
 	StartAt           time.Duration // the virtual time at which the session opens
@@ -63,11 +63,11 @@ type Options struct {
 type Session struct {
 	*InteractiveRun
 	Scenario *scenario.Scenario // the scenario with its seed-dependent parameters resolved
-	// RepairAdvice is the command that repairs the current problem. It is nil if the cluster is healthy, no candidate helps, or
-	// the trials are still running.
+	// RepairAdvice is the command that repairs the current problem. It is nil if the cluster is healthy, no candidate repair helps, or the
+	// candidates are still being simulated.
 	RepairAdvice     *RepairAdvice
 	CurrentBranch    *Branch // the active branch
-	ClockRunning     bool    // the clock is running, so the advice may be a few seconds old
+	ClockRunning     bool    // the clock is running, so RepairAdvice may be a few seconds old
 	options          Options
 	baselineDiff     *story.BaselineDiff // comparison with the unmodified scenario, cached by DifferencesFromBaseline
 	savedAs          string              // the file that the session was last saved to; "" if there is none
@@ -77,7 +77,7 @@ type Session struct {
 	forecastRun      *InteractiveRun     // a run ahead of the current time that shows what happens if the user does nothing
 	forecastState    forecast
 	shownNotices     map[string]bool // the notices that TakeNotices has returned, keyed by Notice.What
-	adviceComputedAt time.Duration   // when the advice was computed; -1 if not since the last action
+	adviceComputedAt time.Duration   // when RepairAdvice was computed; -1 if it has not been computed since the user's last action
 
 	journal                *journal   // nil unless KeepJournal was called
 	drillFile              *DrillFile // cached by DrillFile
@@ -85,10 +85,10 @@ type Session struct {
 	messages               []string   // lines for the user that TakeNotices has not returned yet
 
 	// State of PrecomputeWhileIdle's background work, which runs in slices between keystrokes.
-	resumeBackgroundWork func() (bool, bool) // runs the next slice; nil if no work is in progress
+	resumeBackgroundWork func() (bool, bool) // runs the background work until it next yields; nil if no work is in progress
 	cancelBackgroundWork func()
-	shouldYield          func() bool // reports whether the current slice should end; nil between slices
-	yieldBackgroundWork  func() bool // suspends the work until the next slice; returns false if the work was canceled
+	shouldYield          func() bool // reports whether the background work should pause; nil while it is not running
+	yieldBackgroundWork  func() bool // suspends the background work until it is resumed; returns false if the work was canceled
 }
 
 // New opens a session and runs the scenario up to its start time. With Options.DrillSubcommand, that is when the drill's prompt
@@ -114,7 +114,8 @@ func New(scenario *scenario.Scenario, options Options) (*Session, error) {
 			s.RunBlockingCommand(a.RecordedCommand, nil)
 			continue
 		}
-		a.At = s.advanceToIdleAfter(a.At) // a handwritten time may coincide with an event
+		// A hand-edited action time may coincide with an event, so move the action to a time at which no event occurs.
+		a.At = s.advanceToIdleAfter(a.At)
 		s.performAction(a, nil)
 	}
 	if n := len(options.Actions); n > 0 && options.Actions[n-1].Blocking {
@@ -204,7 +205,7 @@ func (s *Session) onRunProgress(time.Duration) bool {
 // start starts a new run of the scenario.
 func (s *Session) start() (*InteractiveRun, error) { return s.startRun(s.options.Record) }
 
-// startRun starts a new run of the scenario, with an observer if record is set.
+// startRun starts a new run of the scenario. If record is set, it attaches an observer.Observer, which RecordedReport needs.
 func (s *Session) startRun(record bool) (*InteractiveRun, error) {
 	var build runner.ClusterBuilder
 	if record {
@@ -270,7 +271,7 @@ func (s *Session) runInClusterCopy(at time.Duration, command string, terminal *s
 	defer r.close()
 	r.Terminal = terminal
 	r.typeCommand(command)
-	const soon = 5 * time.Second // A heuristic: long enough for any read-only command.
+	const soon = 5 * time.Second // soon is the command's timeout, in virtual time. A heuristic: long enough for any read-only command.
 	r.Advance(r.Now()+soon, func() bool { return !r.IsCommandRunning() })
 	if r.IsCommandRunning() {
 		fmt.Fprintln(terminal.Stderr, "\n(still running after 5 s)")
@@ -420,7 +421,7 @@ func (s *Session) mayHoldSecrets() bool {
 	return s.clientActionCount > 0 || len(s.Scenario.ClientMessages) > 0
 }
 
-// replaceFile is files.Replace for the files of a saved session. They are private if they may hold secrets.
+// replaceFile overwrites a saved session's file. If the session may contain secrets, only the owner can read the file.
 func (s *Session) replaceFile(path string, text []byte) error {
 	if s.mayHoldSecrets() {
 		return files.ReplacePrivate(path, text)
@@ -428,7 +429,7 @@ func (s *Session) replaceFile(path string, text []byte) error {
 	return files.Replace(path, text)
 }
 
-// writeNewFile is files.WriteNew for the files of a saved session. They are private if they may hold secrets.
+// writeNewFile creates a file for a saved session. If the session may contain secrets, only the owner can read the file.
 func (s *Session) writeNewFile(path string, text []byte) error {
 	if s.mayHoldSecrets() {
 		return files.WriteNewPrivate(path, text)
@@ -506,7 +507,7 @@ func (r *InteractiveRun) Advance(to time.Duration, shouldStop func() bool) {
 	for {
 		r.advanceDrillPhase()
 		at, more := r.run.NextEventTime()
-		if end, ends := r.run.End(); ends && (!more || end < at) { // the end of a drill phase
+		if end, ends := r.run.End(); ends && (!more || end < at) { // treat the end of a drill phase as the next event
 			at, more = end, true
 		}
 		switch {

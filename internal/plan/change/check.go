@@ -16,15 +16,15 @@ import (
 	"ksim/internal/scenario"
 )
 
-// Options says how cases are run and reported.
+// Options configures how a check simulates disruptions and reports its findings.
 type Options struct {
 	ObserveFor time.Duration // how long each run continues after its loss or drain
 	// RequireAll makes the check fail for every workload that could not be examined, even if the change does not touch it. Workloads
 	// that were excluded with --ignore are exempt.
 	RequireAll bool
-	// Skipped lists the cases that are not in the report because they cannot harm the changed cluster.
+	// Skipped lists the disruptions that the whatif report omits because they cannot harm the changed cluster.
 	Skipped []whatif.Disruption
-	// OnlyForRequirements lists the cases of the report that were simulated only for --require. They cause no findings.
+	// OnlyForRequirements lists the disruptions that were simulated only to evaluate --require. They produce no findings.
 	OnlyForRequirements []*whatif.DisruptionResult
 	// Command returns the ksim command line that simulates a disruption or, for the zero Disruption, the undisturbed cluster. It is used for
 	// findings that do not come from a simulated loss or drain.
@@ -69,12 +69,12 @@ type checker struct {
 	manifests       *manifests
 	report          *whatif.Report             // the whatif report for the changed cluster
 	comparedResults []*whatif.DisruptionResult // the disruptions whose results are compared before and after the change
-	cases           []whatif.Disruption        // the compared cases, and the skipped ones
+	cases           []whatif.Disruption        // the disruptions in comparedResults, plus those in Options.Skipped
 
 	changed, original *variant
-	// variantsBeforeChange holds the versions of the cluster without the change. A weakness that any of them has is not blamed on the change.
-	// The last one is the original cluster. If the change replaces pods, there is also the original cluster after a rollout restart of
-	// the same workloads, because a mere restart could have placed the pods just as badly.
+	// variantsBeforeChange holds the versions of the cluster without the change. An outage or blocked drain that occurs in any of them is not
+	// blamed on the change. The last one is the original cluster. If the change replaces pods, there is also the original cluster after a
+	// rollout restart of the same workloads, because a mere restart could have placed the pods just as badly.
 	variantsBeforeChange []*variant
 }
 
@@ -95,7 +95,8 @@ func Check(original, changed *scenario.ClusterCopy, report *whatif.Report, o Opt
 	return c.result(found), nil
 }
 
-// Weaknesses returns what Check would find if all workloads of a cluster were new. It does not use o.Simulator.
+// Weaknesses reports a cluster's existing problems, such as outages and blocked drains, when there is no change to compare. The result is
+// what Check would find if every workload were new. It does not use o.Simulator.
 func Weaknesses(cluster *scenario.ClusterCopy, report *whatif.Report, o Options) *Result {
 	c := newChecker(cluster, report, o)
 	return c.result(c.regressions())
@@ -152,7 +153,8 @@ func (c *checker) runCasesBeforeChange() error {
 	for i, v := range c.variantsBeforeChange {
 		var likely []whatif.Disruption
 		if i == 0 {
-			likely = c.firstCaseOfEachKind() // one case of each kind is enough for improvementNote to find most improvements
+			// Simulate one disruption of each kind even if nothing regressed, so that improvementNote can detect most improvements.
+			likely = c.firstCaseOfEachKind()
 		}
 		for _, r := range c.regressions() {
 			likely = append(likely, disruptionOf(r.worstCase()))
@@ -226,7 +228,8 @@ func exposuresIn(cases []whatif.Disruption, variants ...*variant) exposures {
 	return exposuresOf(results)
 }
 
-// regressions returns the regressions that the runs so far have not ruled out.
+// regressions returns the ways in which the changed cluster does worse than the unchanged one, judging by the simulations so far. Further
+// simulations may rule some of them out.
 func (c *checker) regressions() []regression {
 	all := regressions(exposuresIn(c.cases, c.variantsBeforeChange...), exposuresOf(c.comparedResults))
 	return filter(all, func(r regression) bool {

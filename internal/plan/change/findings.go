@@ -143,7 +143,8 @@ func (c *checker) notReplaceableFindings() []Finding {
 	return all
 }
 
-// workloadBefore returns a workload as it was examined before the change, or nil if it was not.
+// workloadBefore returns the named workload from the cluster before the change, or nil if it did not exist there or its availability could
+// not be measured.
 func (c *checker) workloadBefore(name string) *whatif.Workload {
 	if !c.isChange() {
 		return nil
@@ -151,7 +152,8 @@ func (c *checker) workloadBefore(name string) *whatif.Workload {
 	return c.original.baseline.Find(name)
 }
 
-// caseFindings returns one finding for each workload and rule, with the cases of all kinds merged.
+// caseFindings converts regressions to findings. Regressions with the same workload and rule are merged, even if they come from different
+// kinds of disruption.
 func (c *checker) caseFindings(found []regression) []Finding {
 	var merged []regression
 	for _, r := range found {
@@ -159,7 +161,7 @@ func (c *checker) caseFindings(found []regression) []Finding {
 			return other.workload == r.workload && other.kind != caseDrain && other.rule != LongerOutage
 		})
 		if r.kind == caseDrain && r.rule == LongerOutage && downAnyway {
-			continue // a longer outage during a drain would only repeat the workload's finding for a loss
+			continue // The workload already has a finding for a node or zone loss, so a longer outage during a drain adds nothing.
 		}
 		i := slices.IndexFunc(merged, func(other regression) bool { return other.workload == r.workload && other.rule == r.rule })
 		if i < 0 {
@@ -304,7 +306,8 @@ func (c *checker) scaledToZeroNote() []string {
 	return noteListingNames("The change scales %s to zero, which is not a finding.", names)
 }
 
-// notComparedNote names the workloads that are examined only after the change.
+// notComparedNote names the workloads whose availability could be measured after the change but not before it, so that there is nothing to
+// compare with.
 func (c *checker) notComparedNote() []string {
 	var names []string
 	for _, w := range c.report.Workloads {
@@ -349,8 +352,8 @@ func (c *checker) unusedPDBNote() []string {
 	return noteListingNames("No pod is selected by the PodDisruptionBudget %s; check its selector and namespace.", names)
 }
 
-// recreateNote names the Deployments that go down while the change is rolled out, because they use the Recreate strategy. The cases
-// begin after the rollouts, so they do not show this outage.
+// recreateNote names the Deployments that go down while the change is rolled out, because they use the Recreate strategy. The simulated
+// disruptions begin after the rollouts, so their results do not show this outage.
 func (c *checker) recreateNote() []string {
 	var names []string
 	for _, m := range c.manifests.all {

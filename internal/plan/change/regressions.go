@@ -163,7 +163,7 @@ func (o outage) isWorseThan(before outage) bool {
 type regression struct {
 	exposureKey
 	rule     Rule
-	exposure        // only the cases that show the regression
+	exposure        // only the outages and blocked evictions that are worse than before the change
 	before   outage // the worst outage before the change; zero if there was none
 }
 

@@ -44,7 +44,7 @@ type NotExamined struct {
 	Name            string // kind/namespace/name, or the name of a file
 	IsFile          bool
 	Why             string
-	FailsCheck      bool   // whether it fails the check
+	FailsCheck      bool   // true if this workload or file makes the check fail
 	ExemptionReason string // why the entry is exempt from failing the check, such as "--ignore waives it", or ""
 	Location
 
@@ -152,7 +152,7 @@ func (r *Result) Verdict() string {
 	return "No weakness was found in the examined workloads."
 }
 
-// Coverage says in one sentence how much was examined.
+// Coverage returns a sentence that says how many workloads were examined and how many disruptions were simulated.
 func (r *Result) Coverage() string {
 	workloads := english.Plural(r.ExaminedWorkloadCount, "workload", "")
 	if others := r.countNotExamined(func(w NotExamined) bool { return !w.IsFile }); others > 0 {

@@ -150,7 +150,7 @@ func (o outage) whyNotRecovered() string {
 	return runner.WithoutSchedulerAttempts(o.NotRescheduled[0].Why)
 }
 
-// disruptions returns the cases that show a regression, sorted by name.
+// disruptions returns the losses and drains in which the regression occurs, sorted by name.
 func (r regression) disruptions() []whatif.Disruption {
 	var all []whatif.Disruption
 	for _, o := range r.outages {
@@ -192,7 +192,7 @@ func describeCases(cases []whatif.Disruption) string {
 	return strings.Join(clauses, ", or when ")
 }
 
-// targetName returns the name of the one node or zone that a case is about.
+// targetName returns the name of the single node or zone that a disruption targets.
 func targetName(e whatif.Disruption) string {
 	_, name, _ := strings.Cut(e.Target, "/")
 	return name

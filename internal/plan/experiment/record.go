@@ -77,7 +77,7 @@ func RecordScenarioRun(s *scenario.Scenario, options runner.Options) (*RecordedR
 		return nil, err
 	}
 	probed := *s
-	probed.Vary = nil // otherwise the run would parse the file again, and lose the change to the probes
+	probed.Vary = nil // With Vary set, the run would parse the scenario file again and lose the probe start times that are set below.
 	probed.Traffic = slices.Clone(s.Traffic)
 	for i := range probed.Traffic { // start probes early, as the script does, to get a baseline before the first step
 		probed.Traffic[i].StartAt = 0

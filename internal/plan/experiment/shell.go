@@ -115,7 +115,7 @@ func (w *scriptWriter) checkReproducible(r *RecordedRun) {
 			w.reportUnsupported(c.step, "a fault can only be typed on admin, not on %s", c.machine)
 		case f.DestroysData:
 			w.reportUnsupported(c.step, "fault %s destroys data, and no cleanup could undo that", f.Verb)
-		case !strings.Contains(scriptTemplate, "\n  "+f.Verb+")"): // the script has one case for each verb that it supports
+		case !strings.Contains(scriptTemplate, "\n  "+f.Verb+")"): // the script template has a bash case branch for each supported fault subcommand
 			w.reportUnsupported(c.step, "fault %s is not supported on real clusters", f.Verb)
 		case f.Verb == "pause" && !every("@"):
 			w.reportUnsupported(c.step, "fault pause of a whole machine needs its hypervisor; pause a component, or isolate the machine")

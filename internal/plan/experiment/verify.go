@@ -455,7 +455,7 @@ func (r *ReportRow) needsLongerLog(from, logEnd, to time.Time, hasWindow bool) b
 	if onlyGrows && logEnd.Sub(from) < time.Duration(*r.Expected-*r.Tolerance) {
 		return true
 	}
-	// A heuristic: a log that covers half of the window probably shows the step's effects.
+	// A heuristic: a probe log is long enough to show the step's effects if it covers half of the measurement window.
 	return hasWindow && logEnd.Sub(from) < to.Sub(from)/2
 }
 

@@ -140,8 +140,8 @@ func severity(o *Observation) []float64 {
 	return append(ranks, seconds)
 }
 
-// worstEffect returns the worst impact that any of the runs has on a subject. The preferred run wins ties. The result lists the workloads
-// of every run that has the same outcome, regardless of how long its outage lasts.
+// worstEffect returns the worst impact that any of the runs has on a subject (API writes, pod replacement or the application). The
+// preferred run wins ties. The result lists the workloads of every run that has the same outcome, regardless of how long its outage lasts.
 func worstEffect(subject Subject, runs []FailureRun, preferred FailureRun) Effect {
 	run := slices.MaxFunc(append([]FailureRun{preferred}, runs...), func(a, b FailureRun) int {
 		x := a.observation().Impacts[subject]

@@ -69,7 +69,7 @@ type CutSet struct {
 	Size    int      `json:"size"`    // the number of machines and zones in each set
 	Outcome Outcome  `json:"outcome"` // Degraded or Down
 	Choices []Choice `json:"choices"` // a set is formed by picking Count targets from each Choice
-	Example []string `json:"example"` // the set that Run simulates, as fault targets such as cp-1 and zone/a
+	Example []string `json:"example"` // the cut set whose loss the command in Run simulates, as fault targets such as cp-1 and zone/a
 	Run     string   `json:"run"`
 }
 
@@ -123,17 +123,17 @@ type Effect struct {
 // Subject is a function of the cluster whose availability is measured: API writes, pod replacement or the application.
 type Subject string
 
-// The subjects of a cell.
+// The cluster functions whose availability each matrix cell reports.
 const (
 	API         Subject = "API"  // the API accepts writes
 	Pods        Subject = "pods" // a deleted pod is replaced
 	Application Subject = "app"  // the application serves requests
 )
 
-// Subjects returns all subjects in the order of a report.
+// Subjects returns the cluster functions whose availability is measured, in report order.
 func Subjects() []Subject { return []Subject{API, Pods, Application} }
 
-// Outcome classifies what a failure does to a subject.
+// Outcome classifies what a failure does to API writes, pod replacement or the application.
 type Outcome string
 
 // The outcomes, from best to worst.

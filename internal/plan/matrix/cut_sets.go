@@ -19,7 +19,7 @@ type cutSetSearch struct {
 	maxSetSize int // the largest number of machines in a set
 	// candidates lists smaller sets first, and within a size those with fewer zones first.
 	candidates      []cutSetCandidate
-	representatives []cutSetCandidate // the first candidate of each class that needs a run
+	representatives []cutSetCandidate // the candidates to simulate: one from each class of equivalent losses whose outcome is not known in advance
 }
 
 // cutSetCandidate is a set of machines and zones that may be a cut set.
@@ -59,8 +59,8 @@ func newCutSetSearch(s *topologyAnalysis, subject Subject) *cutSetSearch {
 	return search
 }
 
-// grow adds the sets of the next size, and reports whether the search is still within its limits. A set that contains a zone has at
-// most two elements.
+// grow increases maxSetSize by one and adds the candidate cut sets of that size. It returns false if there are now too many to list or
+// simulate. A set that contains a zone has at most two elements.
 func (c *cutSetSearch) grow() bool {
 	c.maxSetSize++
 	machines := c.representativeMachines(c.subject, max(defaultMaxCutSetSize, len(c.etcdMembers)))
@@ -108,7 +108,7 @@ func (c *cutSetSearch) classOf(lost []spec.Machine) string {
 	return c.applicationLossClass(lost)
 }
 
-// describeScope says up to which size the search is complete.
+// describeScope returns a phrase that says up to which size all cut sets have been found.
 func (c *cutSetSearch) describeScope() string {
 	switch {
 	case c.maxSetSize == 1 && len(c.zones) > 0:
@@ -232,7 +232,7 @@ func (c *cutSetSearch) interchangeableTargets(family [][]string) [][]string {
 	return classes
 }
 
-// rolesOf returns the roles of a machine that matter to the subject, or nil for a zone.
+// rolesOf returns the roles by which a machine is grouped with others in a cut set, or nil if target is a zone.
 func (c *cutSetSearch) rolesOf(target string) []string {
 	if isZone(target) {
 		return nil

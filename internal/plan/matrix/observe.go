@@ -32,7 +32,7 @@ type Observation struct {
 	Notices               []string      `json:"notices,omitempty"` // features that the run used but ksim does not model
 }
 
-// Impact is what one run did to one subject.
+// Impact is the effect of one simulated failure on API writes, pod replacement or the application.
 type Impact struct {
 	Outcome   Outcome  `json:"outcome"`
 	Seconds   float64  `json:"seconds,omitempty"`   // how long requests failed, if the outcome is Interrupted
@@ -174,7 +174,8 @@ func (o *Observation) readResult(run *runner.ScenarioRun, faultTime time.Duratio
 	if lostWrites > 0 && o.Impacts[API].Outcome == Down {
 		o.Impacts[API] = Impact{Outcome: NeedsRestore}
 	}
-	// The pod probe sends too few requests before the fault to show an outage, but it needs API writes.
+	// Pod replacement needs API writes, so if those failed before the fault, assume that pod replacement did too. Its own probe sends too few
+	// requests to show that.
 	if pods := o.Impacts[Pods]; o.Impacts[API].BeganBeforeFault && pods.Outcome.steadyState() != Unaffected {
 		pods.BeganBeforeFault = true
 		o.Impacts[Pods] = pods
@@ -205,7 +206,7 @@ func probeImpact(probe *runner.TrafficResult, faultTime, end time.Duration) Impa
 			return Impact{Outcome: Down, BeganBeforeFault: early}
 		case outage.Ongoing && failed > 0:
 			return Impact{Outcome: Degraded, BeganBeforeFault: early}
-		case outage.Ongoing: // the outage has ended, but too few requests have succeeded for the probe to have closed it
+		case outage.Ongoing: // requests succeed again, but too few of them for the probe to have marked the outage as over
 			outage.To = lastFailure(probe) + probe.RequestInterval
 		}
 		total += max(outage.To-max(outage.From, faultTime), 0)
@@ -219,7 +220,8 @@ func probeImpact(probe *runner.TrafficResult, faultTime, end time.Duration) Impa
 // failsBeforeFault reports whether the fault struck during an outage of the probe. Requests that were still in flight do not count,
 // because the fault may have broken them.
 func failsBeforeFault(probe *runner.TrafficResult, faultTime time.Duration) bool {
-	const minFailures = 3 // A heuristic: one or two requests may fail by chance.
+	// minFailures is how many requests must fail before the fault to count as an outage. A heuristic: one or two may fail by chance.
+	const minFailures = 3
 	failures := 0
 	for _, outage := range probe.Outages {
 		if !outage.Ongoing && outage.To <= faultTime {
@@ -238,11 +240,11 @@ func failsBeforeFault(probe *runner.TrafficResult, faultTime time.Duration) bool
 // too short to show that the failures have stopped.
 func failuresKeepRecurring(requests []runner.Request) bool {
 	const (
-		// A relapse is any interruption after the first. A heuristic: one fault can cause up to three interruptions (the fault itself,
-		// a failover and an eviction), which is only two relapses.
+		// minRelapses is how many times requests must start failing again for the failures to count as recurring. A heuristic: a single fault
+		// can cause up to three interruptions (the fault itself, a failover and an eviction), which is only two relapses.
 		minRelapses = 3
-		// The final streak must be this many times as long as the mean streak between failures. If requests still fail at random, that
-		// happens by chance about once in a thousand runs.
+		// Failures count as over once the final streak of successes is this many times as long as the mean streak between failures. If requests
+		// still fail at random, that happens by chance about once in a thousand runs.
 		convincingStreak = 7
 	)
 	relapses, successesBetweenFailures, streak := 0, 0, 0

@@ -101,7 +101,8 @@ func (s *topologyAnalysis) stopsAPIForNodes(lost []spec.Machine) bool {
 	return s.stopsAPI(lost)
 }
 
-// servesAPI reports whether a write can depend on the machine.
+// servesAPI reports whether API writes can depend on the machine: it is a control plane node or an etcd member, or can hold the API's
+// address.
 func (s *topologyAnalysis) servesAPI(m spec.Machine) bool {
 	return isControlPlaneOrMember(m) || includes(s.apiAddressCandidates, m)
 }
@@ -111,7 +112,8 @@ func (s *topologyAnalysis) hostsApplication(m spec.Machine) bool {
 	if m.HasRole(spec.RoleWorker) {
 		return true
 	}
-	// A DaemonSet or a pod with a nodeName can be tied to one control plane node.
+	// A control plane node also counts if a workload tolerates its taint or refers to it by name, as a DaemonSet or a pod with a nodeName
+	// may.
 	return s.spec.IsNode(m) && s.workloads != nil && (s.workloads.toleratesControlPlane || s.workloads.mentionsMachine(m.Name))
 }
 
@@ -156,7 +158,7 @@ func joinEquivalenceKeys(machines []spec.Machine, kindOf func(spec.Machine) stri
 	return strings.Join(kinds, ";")
 }
 
-// The classes of losses whose outcome is known without a simulation.
+// Equivalence class keys for machine losses that need no simulation, because they are known to be harmless or to cause a full outage.
 const (
 	classHarmless = ""
 	classStopped  = "stopped"

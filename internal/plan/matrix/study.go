@@ -68,7 +68,8 @@ func (s *Study) updateAddressHolder() {
 // processes. Call it instead of FirstRuns and RemainingRuns.
 func (s *Study) UnconditionalRuns() []FailureRun {
 	failures := casesOfAllRows(s.analysis)
-	// Only a run shows which machine holds the API's address, so keep just the failures that are needed whichever one does.
+	// Which machine holds the API's address is not known before a simulation has run, so keep only the failures that must be simulated for
+	// every possible holder.
 	for _, entrance := range s.analysis.apiAddressCandidates {
 		other := newTopologyAnalysis(s.topology.Spec, s.analysis.workloads)
 		other.apiAddressHolder = entrance.Name
@@ -246,7 +247,8 @@ func worstCaseLeader(failedMachines, peers []spec.Machine) string {
 // handoverTime returns how long the other controller managers and schedulers must be paused so that the chosen instance acquires the
 // Lease. It returns 0, which keeps the scenario's default, unless the topology sets --leader-elect-lease-duration.
 func (s *Study) handoverTime() time.Duration {
-	const margin = 10 * time.Second // A heuristic: time for a restart and a few attempts to take the Lease.
+	// margin is added to the lease duration. A heuristic: it allows for a restart and a few attempts to acquire the Lease.
+	const margin = 10 * time.Second
 	var longest time.Duration
 	for _, component := range []string{"kube-controller-manager", "kube-scheduler"} {
 		for _, flag := range s.topology.Spec.Flags[component] {

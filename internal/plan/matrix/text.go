@@ -57,7 +57,7 @@ func (c *Comparison) printNotExamined(page layout.Page) {
 		}
 		items = append(items, g.clause)
 	}
-	const most = 10 // A heuristic: a longer list would push the matrix too far down the page.
+	const most = 10 // most limits how many unexamined workloads are listed. A heuristic: a longer list would push the matrix too far down the page.
 	if len(items) > most {
 		items = append(items[:most], fmt.Sprintf("and %d more, which -o json lists", len(items)-most))
 	}
@@ -66,7 +66,7 @@ func (c *Comparison) printNotExamined(page layout.Page) {
 	}
 }
 
-// The layout of the matrix, in terminal columns. A cell has a field for each subject.
+// Widths in the text matrix, in terminal columns. A cell has three fields: API writes, pod replacement and the application.
 const (
 	fieldWidth    = 6
 	cellWidth     = 3*fieldWidth + 1

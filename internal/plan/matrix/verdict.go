@@ -165,10 +165,10 @@ func numberWord(n int) string {
 	return fmt.Sprint(n)
 }
 
-// singleFailureStatement says what the loss of one machine or one zone does to a subject.
+// singleFailureStatement says how the loss of one machine or one zone affects the given subject, such as API writes.
 func singleFailureStatement(c *Comparison, studies []*Study, subject Subject) statement {
 	clauses := make([]string, len(studies))
-	survivors := map[string][]int{} // column indexes of the topologies that survive any single loss, keyed by their clause
+	survivors := map[string][]int{} // column indexes of the topologies that survive any single loss, keyed by the verdict text that they share
 	for i, s := range studies {
 		clauses[i] = s.lastingDamageClause(c, i, subject)
 		if clauses[i] == "" {
@@ -190,7 +190,7 @@ func singleFailureStatement(c *Comparison, studies []*Study, subject Subject) st
 	}
 	for i, s := range studies {
 		if s.baseline().Impacts[subject].Outcome == Interrupted && !s.failsBeforeSomeFault(subject) {
-			// Requests fail even in the baseline run, so the errors that the clause reports may not be due to the loss.
+			// Requests fail even without a fault, so warn that the reported errors may not be due to the lost machine or zone.
 			clauses[i] += ", although a few requests also fail while nothing has failed"
 		}
 	}
@@ -302,8 +302,8 @@ func describeInterruptions(c *Comparison, columns []int, subject Subject) (text 
 	return joinPhrasesByTopology(", with errors for up to ", ", and ", names, lengths)
 }
 
-// describeExceptions returns a phrase that names the faults, such as a hung process, that break a subject in the given topologies,
-// although these survive the loss of any one machine or zone.
+// describeExceptions returns a phrase such as ", but not a lost disk". It names the faults that break the subject, such as API writes, in
+// topologies that otherwise survive the loss of any one machine or zone.
 func describeExceptions(c *Comparison, columns []int, subject Subject) (text string, differs bool) {
 	var names, exceptions []string
 	for _, column := range columns {

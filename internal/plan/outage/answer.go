@@ -187,8 +187,8 @@ func (r *Review) describeDowntimeWithoutWinner(p SLO, inconclusive bool) string 
 	return text + " Downtime in minutes a year is " + joinWords(each, "and") + "."
 }
 
-// singlePointsOfFailure lists the units whose failure alone stops API writes, including units that have no failure rate
-// and therefore add no downtime.
+// singlePointsOfFailure lists the machines, zones and other components whose failure alone stops API writes, including those that have no
+// failure rate and therefore add no downtime.
 func (r *Review) singlePointsOfFailure() Finding {
 	var sentences []string
 	listsLinkOrProcess := false

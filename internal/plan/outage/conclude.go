@@ -79,7 +79,7 @@ func mergeConclusions(results []*Result, find func(*Result) []Conclusion) []Conc
 // It also compares that downtime with the downtime from combinations of failures that violate the same SLO.
 func mainCauseConclusions(results []*Result) []Conclusion {
 	var all []Conclusion
-	shares, more := map[string][]string{}, map[string]string{} // both maps are keyed by the start of the sentence
+	shares, more := map[string][]string{}, map[string]string{} // the middle and the end of each conclusion's text, keyed by its opening words
 	for _, r := range results {
 		done := map[string]bool{}
 		for _, p := range r.testedSLOs() {
@@ -108,8 +108,8 @@ func mainCauseConclusions(results []*Result) []Conclusion {
 	return all
 }
 
-// mainCause returns the single unit whose failure dominates the downtime of SLO p, and the command that reproduces it.
-// It returns nil if no unit dominates.
+// mainCause returns the single failure, such as that of one machine, that dominates the downtime of SLO p, and the command that reproduces
+// it. It returns nil if no failure dominates.
 func (r *Result) mainCause(p SLO) (*DowntimeContribution, string) {
 	sum := r.SLOs[p]
 	i := slices.IndexFunc(sum.Contributions, func(s DowntimeContribution) bool { return !s.isCommonCause })
@@ -177,7 +177,8 @@ func formatPercent(share float64) string {
 	return FormatNumber(100*share) + "%"
 }
 
-// manualRecoveryConclusions reports single units whose replacement is not enough to restore the cluster.
+// manualRecoveryConclusions reports the single failures after which replacing the failed component, such as a disk, is not enough to
+// restore the cluster.
 func manualRecoveryConclusions(r *Result) []Conclusion {
 	var all []Conclusion
 	for i := range r.FailureSets {
@@ -281,8 +282,7 @@ func (s *Study) policyViolations(policy *availability.DowntimePolicy, r *Result,
 	return all
 }
 
-// recoveryViolations reports the single unit whose failure violates SLO p for the longest time, if that exceeds the
-// allowed recovery time.
+// recoveryViolations reports the single failure that violates SLO p for the longest time, if that exceeds the allowed recovery time.
 func (s *Study) recoveryViolations(p SLO, allowed time.Duration, r *Result, rates *availability.Rates) []Conclusion {
 	worst := -1
 	longest := allowed

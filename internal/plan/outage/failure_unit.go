@@ -95,7 +95,7 @@ func FailureUnits(s *spec.ClusterSpec) []FailureUnit {
 		for _, process := range s.ServerProcessNames(m) {
 			at := process + "@" + m.Name
 			processes = append(processes, FailureUnit{Name: at, Kind: KindProcess, Machines: on, faultTarget: at,
-				// no repair is needed: the pause ends when the scenario would repair the unit
+				// The repair command is a no-op, because the pause expires just when the scenario would repair the process.
 				faultCommand: "fault pause $it --for 7m", repairCommand: "true"})
 		}
 		switch i := slices.Index(names, m.Zone); {
@@ -187,12 +187,13 @@ const (
 	controlPlaneUpgradeTime   = 6 * time.Minute // extra time to upgrade each control plane node
 )
 
-// maxMaintenanceLength keeps the probes of planned maintenance within scenario.MaxProbeRequests.
+// maxMaintenanceLength is the longest planned maintenance that can be simulated. It keeps the number of probe requests within
+// scenario.MaxProbeRequests.
 const maxMaintenanceLength = 60 * time.Hour
 
 // durationParams returns the setting that lets planned maintenance run for longer than scenario.StepTimeLimit, if it may need to.
 func (p *FailureUnit) durationParams() []scenario.Param {
-	const margin = 15 * time.Minute // A heuristic: time for a few retries.
+	const margin = 15 * time.Minute // margin is added to the estimated length of the maintenance. A heuristic: it allows for a few retries.
 	length := p.estimatedLength + margin
 	if length <= scenario.StepTimeLimit {
 		return nil
@@ -213,5 +214,5 @@ func nextRelease(kubernetes string) string {
 	return fmt.Sprintf("1.%d.0", release.Minor+1)
 }
 
-// wholeSiteName is the name of the unit that stands for all machines of a topology that has fewer than two zones.
+// wholeSiteName is the name of the FailureUnit that stands for all machines of a topology with fewer than two zones.
 const wholeSiteName = "the whole site"

@@ -128,7 +128,7 @@ func containsSet(sets [][]string, set []string) bool {
 	return slices.ContainsFunc(sets, func(s []string) bool { return slices.Equal(s, set) })
 }
 
-// subsetsOf returns the sets whose units are all in group.
+// subsetsOf returns those of the sets that are subsets of group.
 func subsetsOf(sets [][]string, group []string) [][]string {
 	outside := func(part string) bool { return !slices.Contains(group, part) }
 	return slices.DeleteFunc(slices.Clone(sets), func(s []string) bool { return slices.ContainsFunc(s, outside) })

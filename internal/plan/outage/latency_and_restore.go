@@ -118,7 +118,7 @@ func (r *Result) NotableLatencies() []LatencyResult {
 	for _, t := range r.Latencies {
 		if t.AllMachinesUp {
 			healthy = append(healthy, t)
-		} else if t.Write.Failed < 0.5 { // a higher failure rate is an outage and counts as downtime instead
+		} else if t.Write.Failed < 0.5 { // if half of the writes or more fail, this is an outage rather than a slowdown
 			reduced = append(reduced, t)
 		}
 	}

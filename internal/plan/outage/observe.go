@@ -227,7 +227,7 @@ func runFailureScenario(s *scenario.Scenario, options runner.Options, failing []
 		o.MachineRoles[i] = machineRoles(run.Cluster.World())
 	}
 	parts := len(strings.Fields(value("fail")))
-	if parts > 1 { // about half of the multi-failure runs can stop before the recovery step
+	if parts > 1 { // With several failures, skip the recovery step if all SLOs are still met. That shortens about half of these runs.
 		if err := run.runUntil(*s.Steps[0].At + time.Duration(parts)*settle + time.Second); err != nil {
 			return nil, err
 		}
@@ -249,8 +249,8 @@ func runFailureScenario(s *scenario.Scenario, options runner.Options, failing []
 	return o, nil
 }
 
-// meetsAllSLOs reports whether all SLOs are met while the units are down. In that case their recovery costs at most a
-// few seconds, which is negligible because multiple failures rarely coincide.
+// meetsAllSLOs reports whether every SLO is met once the cluster has settled after the failures. If so, the recovery need not be simulated:
+// it costs at most a few seconds, which is negligible because multiple failures rarely coincide.
 func meetsAllSLOs(down map[SLO]PhaseImpact) bool {
 	for _, phase := range down { // any order: the result does not depend on which SLO is checked first
 		if phase.SteadyFailureRatio >= availability.OutageThreshold {

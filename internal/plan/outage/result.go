@@ -55,15 +55,15 @@ type Result struct {
 
 // SLOSummary summarizes the downtime of one SLO.
 type SLOSummary struct {
-	// the smallest sets of failed units that violate the SLO until they are repaired
+	// the smallest sets of components, such as machines or zones, whose failure violates the SLO until they are repaired
 	MinimalCutSets [][]string     `json:"minimal"`
 	AnnualDowntime AnnualDowntime `json:"minutesPerYear"`
 	WorstOutage    WorstOutage    `json:"worst"`
 	// OutagesPerYear is the expected number of outages that last until a repair. OutageMinutes is their mean length.
 	OutagesPerYear float64 `json:"outagesPerYear"`
 	OutageMinutes  float64 `json:"outageMinutes"`
-	// DuringWork is the number of outages per year that start because a unit fails while a machine is out of service for
-	// planned maintenance.
+	// DuringWork is the number of outages per year that start because something fails while a machine is out of service for planned
+	// maintenance.
 	DuringWork float64 `json:"duringWork"`
 	// downtime by set of failed units, largest first; excludes planned maintenance
 	Contributions []DowntimeContribution `json:"shares"`
@@ -72,7 +72,7 @@ type SLOSummary struct {
 	annualDowntimeEstimate availability.Estimate // statistical estimate of the total minutes of downtime per year
 }
 
-// DowntimeContribution is the annual downtime, in minutes, caused by one set of failed units.
+// DowntimeContribution is the annual downtime, in minutes, caused by one set of simultaneous failures.
 type DowntimeContribution struct {
 	Failed  []string `json:"failed"`
 	Minutes float64  `json:"minutes"`
@@ -82,7 +82,7 @@ type DowntimeContribution struct {
 
 // AnnualDowntime is the expected downtime in minutes per year. The total is the sum of SteadyState, Failover and Planned.
 type AnnualDowntime struct {
-	SteadyState float64 `json:"settled"` // steady-state downtime, which lasts until the failed units are repaired
+	SteadyState float64 `json:"settled"` // steady-state downtime, which lasts until the failed components are repaired
 	// transient downtime after a failure or recovery, until the cluster has settled
 	Failover float64 `json:"failover"`
 	Planned  float64 `json:"planned"` // downtime caused by upgrades and reboots
@@ -104,7 +104,7 @@ type WorstOutage struct {
 
 // FailureSet holds the impact on each SLO that was observed when a set of units failed one after another.
 type FailureSet struct {
-	Failed []string `json:"failed"` // names of the failed units, in order of failure
+	Failed []string `json:"failed"` // names of the failed machines, zones or other components, in order of failure
 	// true if another failure order has a different impact and is listed as a separate FailureSet
 	OrderMatters bool                  `json:"order"`
 	SLOs         map[SLO]FailureImpact `json:"promises"`
@@ -114,11 +114,12 @@ type FailureSet struct {
 	WritesLost int64 `json:"writesLost"`
 }
 
-// FailureImpact is the impact on one SLO when the last unit of a set fails and later recovers, while the other units stay down.
+// FailureImpact is the impact on one SLO when the last component of a FailureSet, such as a machine, fails and later recovers while the
+// others stay down.
 type FailureImpact struct {
 	SteadyFailureRatio float64      `json:"settled"`  // fraction of requests that fail once the cluster has settled
-	FailoverSeconds    float64      `json:"failover"` // seconds of transient downtime when the unit fails
-	FailbackSeconds    float64      `json:"return"`   // seconds of transient downtime when the unit recovers
+	FailoverSeconds    float64      `json:"failover"` // seconds of transient downtime when the component, such as a machine or zone, fails
+	FailbackSeconds    float64      `json:"return"`   // seconds of transient downtime when the failed component recovers
 	Recovers           RecoveryKind `json:"recovers"`
 }
 
@@ -128,6 +129,6 @@ type RecoveryKind string
 // The ways in which an SLO can recover.
 const (
 	RecoversAutomatically RecoveryKind = "by itself"
-	RecoversAfterRepair   RecoveryKind = "after repair" // the failed units must be repaired
-	NeedsManualRecovery   RecoveryKind = "by hand"      // an operator must intervene even after the units are repaired
+	RecoversAfterRepair   RecoveryKind = "after repair" // the SLO is met again once the failed components are repaired
+	NeedsManualRecovery   RecoveryKind = "by hand"      // an administrator must intervene even after the failed components are repaired
 )

@@ -119,8 +119,8 @@ type ExtraRunBudget struct {
 const (
 	maxInterimAnalyses  = 4
 	maxSeedGrowthFactor = 4
-	// seedCountMargin is added to each computed number of seeds. A heuristic: the computation assumes 30 degrees of freedom, but the
-	// actual samples have fewer.
+	// seedCountMargin is added to each estimate of how many seeds a comparison needs. A heuristic: the estimate assumes a t-distribution with
+	// 30 degrees of freedom, but the actual samples have fewer.
 	seedCountMargin = 4
 )
 
@@ -138,7 +138,8 @@ func PlanExtraRuns(studies []*Study, rates *availability.Rates, budget *ExtraRun
 		compared = []*Study{studies[0], studies[0]}
 	}
 	results := interimResults(compared, rates)
-	seeds, open := map[string]int{}, false // seeds is keyed by group name
+	// seeds is the number of seeds needed, by correlatedUnitGroup name; open is true if any comparison is inconclusive.
+	seeds, open := map[string]int{}, false
 	for _, c := range compareTopologyPairs(results) {
 		if c.Says == Inconclusive {
 			open = true
@@ -148,8 +149,8 @@ func PlanExtraRuns(studies []*Study, rates *availability.Rates, budget *ExtraRun
 		}
 	}
 	runs := budget.allocate(studies, seeds)
-	// The intervals are wide only because samples are few. Add seeds for planned maintenance, which has most of the
-	// variance.
+	// A comparison is inconclusive although no extra runs were allocated: its confidence interval is wide only because there are few samples.
+	// Add seeds for planned maintenance, which has most of the variance.
 	if open && len(runs) == 0 {
 		for _, work := range []FailureUnitKind{KindUpgrade, KindReboot} {
 			seeds[string(work)] = (&correlatedUnitGroup{name: string(work)}).initialSeedCount() + seedCountMargin*budget.interimAnalysesDone
@@ -161,10 +162,10 @@ func PlanExtraRuns(studies []*Study, rates *availability.Rates, budget *ExtraRun
 
 // computeNeededSeeds records in seeds how many seeds each group needs to decide comparison c.
 func (s *Study) computeNeededSeeds(c *Comparison, minutes float64, rates *availability.Rates, seeds map[string]int) {
-	// the midpoint of the ratio interval, on a log scale
+	// distance starts as how far the estimated downtime ratio (the midpoint of its confidence interval) is from 1, on a log scale.
 	distance := math.Abs(math.Log(c.DowntimeRatioInterval[0]*c.DowntimeRatioInterval[1])) / 2
 	distance = max(distance, math.Log(equivalentDowntimeRatio)-distance)
-	// A heuristic: assume 30 degrees of freedom.
+	// precise is the standard error, in minutes, that is small enough to decide the comparison. A heuristic: assume 30 degrees of freedom.
 	precise := minutes * distance / availability.StudentTQuantile(c.significanceLevel, 30)
 	deviations := make([]float64, len(s.correlatedUnitGroups))
 	sum := 0.0

@@ -22,7 +22,7 @@ func (l sloImpact) relevantFailedUnits(down availability.ComponentSet) failureSe
 		switch part := &l.FailureUnits[i]; {
 		case part.Kind == KindZoneLink:
 			continue
-		case len(part.Machines) == 1: // this includes a zone with a single machine
+		case len(part.Machines) == 1: // treat a disk, a process or a single-machine zone as the machine itself
 			i = slices.IndexFunc(l.FailureUnits, func(p FailureUnit) bool { return p.Name == part.Machines[0] })
 		}
 		if !slices.Contains(parts, i) {

@@ -17,7 +17,7 @@ import (
 // comparison.
 type Study struct {
 	*scenario.Topology
-	FailureUnits []FailureUnit // the units that can fail
+	FailureUnits []FailureUnit // the machines, zones, disks and other components that can fail
 
 	maxFailures                 int  // maximum number of simultaneous failures
 	simulateEquivalentSequences bool // if true, simulate every failure sequence, even those equivalent to another one
@@ -228,7 +228,8 @@ func (s *Study) failureSets() []failureSequence {
 	return all
 }
 
-// unitsOverlap reports whether unit i contains, or is contained in, any of the other units.
+// unitsOverlap reports whether the FailureUnit with index i contains, or is contained in, any of the others, as a zone contains its
+// machines.
 func (s *Study) unitsOverlap(others []int, i int) bool {
 	return slices.ContainsFunc(others, func(j int) bool {
 		return s.FailureUnits[i].isWithinMachines(s.FailureUnits[j].Machines) || s.FailureUnits[j].isWithinMachines(s.FailureUnits[i].Machines)

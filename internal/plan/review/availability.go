@@ -73,10 +73,11 @@ type axisTick struct {
 }
 
 type rangeBar struct {
-	Name, Note  string
-	Text        string     // the bar's values, formatted for display
-	Dot         float64    // position of the typical value
-	Thick, Thin [2]float64 // start position and length of the thick and the thin range
+	Name, Note string
+	Text       string  // the bar's values, formatted for display
+	Dot        float64 // position of the typical value
+	// Start position and length of the bar's two lines. In a latency chart, for example, Thick spans p50 to p90 and Thin spans p50 to p99.
+	Thick, Thin [2]float64
 }
 
 // newChart returns a chart whose axis covers at least 0 to most, and a function that converts a range to a position and

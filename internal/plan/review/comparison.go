@@ -150,7 +150,8 @@ func comparisonGrid(c *matrix.Comparison) *grid {
 	return g
 }
 
-// summarizeCell converts a matrix cell for display. It has a line for every subject, even an unaffected one, to show what survives.
+// summarizeCell converts a matrix cell for display. API writes, pod replacement and the application each get a line even if they are
+// unaffected, to show what survives.
 func summarizeCell(c *matrix.Cell) cell {
 	shown := cell{Severity: severityOfOutcome(c.Outcome), Note: strings.Join(c.Notes, "; ")}
 	for _, effect := range c.Effects {
@@ -198,7 +199,7 @@ func replaysOfCell(c *matrix.Cell) []replay {
 	return runs
 }
 
-// describeEffect says in a sentence what a failure does to one subject.
+// describeEffect says in a sentence what a failure does to API writes, pod replacement or the application.
 func describeEffect(effect matrix.Effect) string {
 	subject := "Requests to the application"
 	switch {

@@ -102,7 +102,7 @@ type grid struct {
 	Details []*cellDetail
 	// SideBySide puts the lines of a cell next to each other where there is room.
 	SideBySide bool
-	// PrintDetails adds the details as an appendix when the page is printed. The cells then refer to them by number.
+	// PrintDetails lists the cells' detail views in an appendix when the page is printed. The cells then refer to them by number.
 	PrintDetails bool
 }
 
@@ -148,7 +148,7 @@ type replay struct {
 	Command string
 }
 
-// addDetail numbers a detail, adds it to the grid, and returns it.
+// addDetail numbers a cell's detail view, adds it to the grid, and returns it.
 func (g *grid) addDetail(d cellDetail) *cellDetail {
 	d.Number = len(g.Details) + 1
 	g.Details = append(g.Details, &d)

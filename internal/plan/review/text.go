@@ -111,8 +111,8 @@ type downtimeRow struct {
 	Lost    string // the SLO names, such as "API writes, API reads"
 	Minutes string // minutes of downtime per year
 	Longest string // length of the longest outage
-	Failed  string // the units that cause the longest outage, in order of failure
-	Stopped string // the smallest sets of failed units that violate the SLO until they are repaired
+	Failed  string // the failures that cause the longest outage, in the order in which they occur
+	Stopped string // the smallest sets of components, such as machines or zones, whose failure violates the SLO until they are repaired
 }
 
 // downtimeRows returns the rows of a topology's downtime table.
@@ -127,7 +127,8 @@ func downtimeRows(r *outage.Result) (all []downtimeRow) {
 			failed = append(failed, outage.DescribeFailureUnit(name))
 		}
 		stopped := outage.DescribeFailureSets(sum.MinimalCutSets)
-		if stopped == "" && sum.WorstOutage.NeedsRepair { // minimal cut sets exclude common-cause failures
+		// Minimal cut sets exclude common-cause failures, so fall back to the failures that cause the worst outage.
+		if stopped == "" && sum.WorstOutage.NeedsRepair {
 			stopped = strings.Join(failed, " and ") + " at once"
 		}
 		one := downtimeRow{p.What(), sum.AnnualDowntime.FormatConfidenceInterval(), sum.WorstOutage.Outage, strings.Join(failed, ", then "),

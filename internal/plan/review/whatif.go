@@ -57,7 +57,7 @@ type whatifPage struct {
 	*WhatifDocument
 	summarySection
 	Grid       *grid    // nil if there is nothing to show
-	Unaffected []string // the examined workloads that no case affects
+	Unaffected []string // the examined workloads that no simulated loss or drain affects
 	Runs       []replay
 	Drawing    *drawing
 
@@ -108,7 +108,7 @@ func (p *whatifPage) addCoverageCaveats(automation []string) {
 	p.Assumed = p.addLongCaveat("Assumed", p.Assumed, "assumed")
 }
 
-// describeScope says how many cases were simulated, and on how many nodes.
+// describeScope says how many losses and drains were simulated, and on how many nodes.
 func describeScope(r *whatif.Report) string {
 	nodes := story.FormatCountWithNoun(r.Nodes, "node")
 	if r.AddedNodes > 0 {
@@ -171,7 +171,7 @@ func workloadsWorstFirst(r *whatif.Report) []rankedWorkload {
 	return all
 }
 
-// summarizeCase says in a few sentences what one case does.
+// summarizeCase describes the effects of one simulated loss or drain in a few sentences.
 func summarizeCase(b *whatif.Baseline, c *whatif.DisruptionResult) []string {
 	results := impactOnAPI(c).results
 	var down, budgets []string

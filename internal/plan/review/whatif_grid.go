@@ -25,7 +25,7 @@ func caseKinds() []string {
 	return []string{kindNode, kindControlPlane, kindSeveralNodes, kindZone, kindLabel, kindDrain}
 }
 
-// The kinds of cases, named by the headings of their columns.
+// The kinds of simulated losses and drains. Each value is the heading of a matrix column.
 const (
 	kindNode         = "A node is lost"
 	kindControlPlane = "A control plane node is lost"
@@ -69,10 +69,10 @@ func shortCaseName(c *whatif.DisruptionResult) string {
 type caseColumn struct {
 	heading
 	cases      []*whatif.DisruptionResult
-	unaffected *cellDetail // the detail shared by all cells of the column that show no impact
+	unaffected *cellDetail // the detail view that opens from every cell of this column that shows no impact
 }
 
-// columnsOfCases returns a column for each case if there are few, and otherwise one for each kind of case.
+// columnsOfCases returns a matrix column for each simulated disruption if there are few, and otherwise one for each kind of disruption.
 func columnsOfCases(cases []*whatif.DisruptionResult) []*caseColumn {
 	var columns []*caseColumn
 	for _, kind := range caseKinds() {
@@ -88,7 +88,7 @@ func columnsOfCases(cases []*whatif.DisruptionResult) []*caseColumn {
 	return columns
 }
 
-// impact is what one case does to a workload or to the API.
+// impact is what one simulated loss or drain does to a workload or to the API.
 type impact struct {
 	caseResult *whatif.DisruptionResult
 	command    string // the ksim command that reproduces this impact
@@ -106,7 +106,7 @@ func compareImpacts(a, b impact) int {
 		cmp.Compare(b.degradedSeconds, a.degradedSeconds))
 }
 
-// impactFunc returns what a case does to the subject of one row.
+// impactFunc returns the impact of a simulated loss or drain on one matrix row, which is a workload or the API.
 type impactFunc func(*whatif.DisruptionResult) impact
 
 func impactOnAPI(c *whatif.DisruptionResult) impact {
@@ -272,7 +272,7 @@ func (g *whatifGrid) newRow(name heading, impactOf impactFunc) gridRow {
 	return row
 }
 
-// unaffectedDetail returns the detail that all unaffected cells of a column share, creating it on first use.
+// unaffectedDetail returns the detail view that opens from every unaffected cell of a column, creating it on first use.
 func (g *whatifGrid) unaffectedDetail(column *caseColumn) *cellDetail {
 	if column.unaffected == nil {
 		first := column.cases[0]

@@ -120,8 +120,8 @@ func (v *inventory) annotationsOnlyOnReplicaSets() (notices []runner.Notice) {
 	return notices
 }
 
-// controllerHasAnnotation reports whether the workload of the named controller has an annotation, or had it before a manifest
-// removed it.
+// controllerHasAnnotation reports whether the named controller's workload has an annotation with the given key, or had one in the cluster
+// dump before a manifest removed it.
 func (v *inventory) controllerHasAnnotation(name, key string) bool {
 	for _, deployment := range v.dump.List(api.Deployments) {
 		if _, has := deployment.GetAnnotations()[key]; has && nameOfObject(deployment) == name {

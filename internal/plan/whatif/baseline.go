@@ -201,7 +201,8 @@ func takeInventory(r *runner.ScenarioRun) *inventory {
 	return v
 }
 
-// buildBaseline decides which workloads can be examined, from what the run has shown so far.
+// buildBaseline builds the Baseline from the run so far. It decides which workloads run well enough in the simulation for their
+// availability to be measured.
 func (v *inventory) buildBaseline() (*Baseline, error) {
 	v.podsAtEnd = map[types.UID]*corev1.Pod{}
 	for _, pod := range listObjects[*corev1.Pod](v.clusterState, api.Pods) {

@@ -67,14 +67,15 @@ func (a *capacityResult) packPendingPods(waiting, earlier, held []*corev1.Pod) {
 		a.addStuckPod(&pod.Spec, p.newNodeObstacle(pod))
 	}
 	for _, pod := range placed {
-		if len(p.added) == 0 { // the pod passes the filters, but the scheduler has not bound it
+		if len(p.added) == 0 { // The pod fits on an existing node but the scheduler has not bound it, so more nodes would not help.
 			a.markPodStuck(pod, RuleScheduler, a.whyNotServing(pod))
 			continue
 		}
 		a.NoRoom++
 		addObstacle(&a.NoRoomReasons, lacks[pod])
 	}
-	for _, pod := range held { // find what would block each replacement once the stuck pod is deleted
+	// Remove the pods that are stuck Terminating, to find out what would then keep their replacements from being scheduled.
+	for _, pod := range held {
 		p.cache.RemovePod(pod.UID)
 	}
 	for _, pod := range held {

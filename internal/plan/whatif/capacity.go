@@ -72,7 +72,7 @@ type SchedulingObstacle struct {
 	Workload string `json:"workload"`
 	Pods     int    `json:"pods"`
 	Why      string `json:"why"`
-	PVCName  string `json:"claim,omitempty"` // the first pod's PersistentVolumeClaim, if a volume is the obstacle
+	PVCName  string `json:"claim,omitempty"` // the PersistentVolumeClaim of the first affected pod, if a volume keeps the pods from running
 }
 
 // BlockingPDB is a PodDisruptionBudget that allows no eviction.
@@ -97,7 +97,8 @@ func FormatNodeAdditions(before string, all []NodeAddition) string {
 // WorstCaseFailureTargets returns the losses that determine how many nodes a cluster needs: each of its zones or, if it has
 // fewer than two, the fullest node of each pool.
 func WorstCaseFailureTargets(d *dump.Dump) []string {
-	const mostPools = 5 // A heuristic: keeps the report's table short.
+	// mostPools limits the number of node pools for which a node loss is simulated. A heuristic: it keeps the report's table short.
+	const mostPools = 5
 	if zones := d.Zones(); len(zones) > 1 {
 		return zones
 	}
@@ -242,8 +243,8 @@ func (s *capacitySearch) findMinimalNodes() (nodes []extraNode, least bool, err 
 	return nodes, true, nil
 }
 
-// removeUnneededNodes removes as many nodes of a group as can be spared. Usually that is zero or one, so the step size starts at one
-// and doubles until a run fails.
+// removeUnneededNodes removes as many of the proposed nodes whose poolAndZoneKey is group as it can while all pods still fit. Usually that
+// is zero or one, so the step size starts at one and doubles until a simulation runs out of capacity.
 func (s *capacitySearch) removeUnneededNodes(nodes []extraNode, group string) ([]extraNode, error) {
 	others := slices.DeleteFunc(slices.Clone(nodes), func(n extraNode) bool { return n.poolAndZoneKey == group })
 	own := slices.DeleteFunc(slices.Clone(nodes), func(n extraNode) bool { return n.poolAndZoneKey != group })

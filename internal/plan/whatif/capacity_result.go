@@ -24,7 +24,7 @@ import (
 type capacityResult struct {
 	Capacity
 	*nodeLossRun
-	stuckPodRequests fwk.Resource // total resource requests of the pods that are stuck
+	stuckPodRequests fwk.Resource // total resource requests of the pods that would not run even with more nodes
 	neededNodes      []extraNode  // additional nodes that would accommodate the pods that do not fit
 }
 
@@ -167,7 +167,9 @@ func (a *capacityResult) runUntilStable() error {
 			lost++
 		}
 	}
-	longest := int64(2 * defaultTolerationSeconds) // A heuristic: the default toleration plus a safety margin.
+	// longest is the longest toleration of a lost node, in seconds, that the simulation must wait out. A heuristic: at least twice the
+	// default, as a safety margin.
+	longest := int64(2 * defaultTolerationSeconds)
 	for _, pod := range a.pods {
 		if seconds, isAwaited := awaitedToleration(pod); isAwaited {
 			longest = max(longest, seconds)
@@ -286,8 +288,8 @@ func (s *nodeLossRun) nodeTaintsTolerated(node *corev1.Node) bool {
 	})
 }
 
-// addObstacle appends an obstacle to a list, or adds its pod count to the existing entry with the same rule and
-// workload.
+// addObstacle adds a reason why pods cannot run to a list. If the list already has an entry with the same rule and workload, the pod counts
+// are summed instead.
 func addObstacle[T SchedulingObstacle | NoRoomReason](all *[]T, entry T) {
 	i := indexOfObstacle(*all, entry)
 	if i < 0 {
@@ -392,7 +394,7 @@ func (a *capacityResult) findMissingPods() {
 	}
 	for _, pod := range a.preemptedPods() {
 		a.PreemptedPods++
-		// a preempted standalone pod would still be running if there were enough capacity
+		// Count a preempted standalone pod as waiting for a node, because with enough capacity it would still be running.
 		if a.isStandalone(pod) && !now[pod.UID] && !a.baseline.isIdle(a.workloadOf(pod)) {
 			waiting = append(waiting, pod)
 		}
@@ -439,7 +441,8 @@ func (a *capacityResult) findRejectedPods() {
 	}
 }
 
-// podsRejectedSinceLoss is like listRejectedPods, but leaves out as many pods as were already refused before the loss.
+// podsRejectedSinceLoss returns, for each controller, the pods that the API server refuses to create, minus the number that it already
+// refused before the nodes were lost.
 func (s *nodeLossRun) podsRejectedSinceLoss() []rejectedPods {
 	var all []rejectedPods
 	for _, r := range listRejectedPods(s.clusterState) {

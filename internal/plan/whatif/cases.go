@@ -72,7 +72,9 @@ func workersToSimulate(c *scenario.ClusterCopy) (nodes []string, left int, err e
 // generated the nodes instead of reading them from a dump, so that they are identical and start empty, and no manifest refers to a node
 // by name.
 func hasInterchangeableNodes(c *scenario.ClusterCopy) bool {
-	if c.Nodes == "" || len(c.Dump.Files) > 1 { // A file besides the generated nodes holds objects from a real cluster, such as volumes.
+	// The generated nodes count as one dump file. Any further file holds objects from a real cluster, such as volumes, which may make the
+	// nodes differ.
+	if c.Nodes == "" || len(c.Dump.Files) > 1 {
 		return false
 	}
 	manifests, err := json.Marshal(c.Objects())

@@ -136,7 +136,7 @@ type Disruption struct {
 	Action    string // the parameter to set: "lose" or "drain"
 	Target    string // what is lost or drained, such as zone/a
 	AddNodes  string // the scenario parameter "add": nodes that are added to the cluster beforehand
-	PlaceOnly string // the scenario parameter "placeOnly"; empty except in a Rerun
+	PlaceOnly string // the scenario parameter "placeOnly": the controllers and pods to place on the failing nodes; empty except in a Rerun
 	// EvictAtOnce lifts the limit on how many lost nodes are tainted per second, so that their order has no effect.
 	EvictAtOnce bool
 }

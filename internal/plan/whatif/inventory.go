@@ -131,7 +131,7 @@ type workloadCandidate struct {
 	Workload
 	parts          []*controllerWithPods
 	operator       string // the name of the custom resource that is the workload's top-level owner; "" if there is none
-	whyNotExamined string // why the workload is not examined; "" if it is
+	whyNotExamined string // why the workload's availability cannot or need not be measured; "" if it is measured
 	idle           bool   // true if the workload is not examined because it need not stay available, as when it is scaled to zero
 }
 
@@ -176,7 +176,7 @@ func groupIntoWorkloads(parts []*controllerWithPods, d *dump.Dump) []*workloadCa
 	return all
 }
 
-// operatorOf returns the name of the custom resource that is the top owner of a part's pods, or "" if there is none.
+// operatorOf returns the name of the custom resource that is the top-level owner of the given controller's pods, or "" if there is none.
 func operatorOf(part *controllerWithPods, d *dump.Dump) string {
 	if len(part.pods) == 0 {
 		return ""

@@ -32,9 +32,9 @@ type MaintenancePlan struct {
 	StartEmpty []string `json:"startEmpty,omitempty"`
 	// the Deployments whose restart in First takes them below the minimum of their PodDisruptionBudget
 	BelowBudget []string `json:"belowBudget,omitempty"`
-	// the pods that fail in the dump and are evicted by the plan; their replacements do not fail
+	// the pods that are failing in the real cluster's dump and that the plan evicts; their simulated replacements do not fail
 	ReplacedFailingPods []string `json:"replacedFailingPods,omitempty"`
-	// the workloads that end with fewer pods because their operator does not run in the copy
+	// the workloads that end up with fewer pods because their operator does not run in the simulated cluster
 	WithoutOperator []string `json:"withoutOperator,omitempty"`
 	// what was still missing when the plan gave up waiting after its last stage; empty if the cluster recovered or that stage failed
 	WhyNotRecovered string  `json:"unrecovered,omitempty"`
@@ -50,7 +50,7 @@ type MaintenancePlan struct {
 	NeverRedundantWorkloads []string           `json:"neverSpare"` // workloads that have no spare pod even without maintenance
 	Workloads               []DegradedWorkload `json:"workloads"`  // workloads that dropped below their desired replica count, worst first
 	Scenario                string             `json:"scenario"`   // the YAML of the scenario that simulates the plan
-	// APIStillDown and QuorumStillLost are as in DisruptionResult.
+	// APIStillDown and QuorumStillLost are true if the API was still down, or etcd still had no quorum, when the simulation ended.
 	APIStillDown    bool `json:"apiStillDown,omitempty"`
 	QuorumStillLost bool `json:"quorumStillLost,omitempty"`
 }
@@ -128,14 +128,15 @@ func PlanMaintenance(c *scenario.ClusterCopy, b *Baseline, cases []*DisruptionRe
 type unblockStrategy int
 
 const (
-	// strategyRestartWithinPDB cordons all blocked nodes. It restarts the Deployments that keep their budget's minimum during a rollout, or
-	// that an extra replica would not unblock. The other workloads get an extra replica.
+	// strategyRestartWithinPDB cordons the nodes whose drain a PDB blocks. It restarts the Deployments that keep their PDB's minimum during a
+	// rollout, or that an extra replica would not unblock. The other blocking workloads get an extra replica.
 	strategyRestartWithinPDB unblockStrategy = iota
 	// strategyScaleUpOnly adds replicas and cordons nothing. It is better if the blocked nodes make up a zone or pool to which some pods are
 	// tied.
 	strategyScaleUpOnly
-	// strategyRestartWithinQuorum is like strategyRestartWithinPDB, but restarts every Deployment that stays available. It is better if there
-	// is no room for an extra replica.
+	// strategyRestartWithinQuorum cordons the nodes whose drain is blocked, and restarts every blocking Deployment that stays available
+	// during a rollout, even if it drops below its PDB's minimum. It is better than strategyRestartWithinPDB if there is no room for an extra
+	// replica.
 	strategyRestartWithinQuorum
 )
 
@@ -174,7 +175,7 @@ type maintenancePlanner struct {
 	powerOffDuration time.Duration
 	progress         func(time.Duration) bool
 
-	triedUnblockCommands [][]string // the First commands of the plans that have been simulated
+	triedUnblockCommands [][]string // the MaintenancePlan.First of each plan simulated so far, used to skip duplicate plans
 }
 
 // hasUnblockedNode reports whether there is a schedulable node whose drain is not blocked in any of the cases.
@@ -336,7 +337,7 @@ func etcdLeaderSortKey(c *DisruptionResult, leader string) int {
 	return 0
 }
 
-// countWorkloadsHitByBoth returns the number of workloads that lose pods in both cases.
+// countWorkloadsHitByBoth returns the number of workloads that lose pods in both disruptions.
 func countWorkloadsHitByBoth(a, b *DisruptionResult) (n int) {
 	for _, w := range a.Workloads {
 		if slices.ContainsFunc(b.Workloads, func(other DegradedWorkload) bool { return other.Name == w.Name }) {
@@ -354,14 +355,14 @@ func (m *maintenancePlanner) addUnblockCommands(p *MaintenancePlan, state truth.
 	p.First, p.Last = []string{}, []string{}
 	p.NoCommandFor = []BlockedEviction{}
 	var blockedNodes, workloads, scalingIsUseless, scaledUp []string
-	var blocks []BlockedEviction // one for each workload and budget
+	var blocks []BlockedEviction // one for each pair of workload and PodDisruptionBudget
 	for _, s := range p.Stages {
 		i := slices.IndexFunc(cases, func(c *DisruptionResult) bool { return c.DrainedNode == "node/"+s.Node })
 		for _, b := range cases[i].BlockedDrains {
 			blockedNodes = appendMissing(blockedNodes, s.Node)
 			workloads = appendMissing(workloads, b.Workload)
 			isSecondBudget := func(other BlockedEviction) bool { return other.Pod == b.Pod && other.PDBName != b.PDBName }
-			if slices.ContainsFunc(cases[i].BlockedDrains, isSecondBudget) { // a pod with two budgets can never be evicted
+			if slices.ContainsFunc(cases[i].BlockedDrains, isSecondBudget) { // a pod that two PodDisruptionBudgets select can never be evicted
 				scalingIsUseless = append(scalingIsUseless, b.Workload)
 			}
 			isSame := func(other BlockedEviction) bool { return other.Workload == b.Workload && other.PDBName == b.PDBName }

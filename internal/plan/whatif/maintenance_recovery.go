@@ -26,7 +26,8 @@ func (c replicaCount) name() string {
 	return api.ResourceOf(c.controller).Singular + "/" + api.KeyOf(c.controller).String()
 }
 
-// countReplicas returns the counts of all controllers that keep pods running. It leaves out the ReplicaSets of Deployments.
+// countReplicas returns the desired and ready pod counts of all controllers that keep pods running. It leaves out the ReplicaSets of
+// Deployments.
 func countReplicas(state truth.ActualClusterState) []replicaCount {
 	var counts []replicaCount
 	add := func(controller api.Object, desired *int32, ready int32) {
@@ -55,7 +56,7 @@ func countReplicas(state truth.ActualClusterState) []replicaCount {
 // fewestReadyPods continues a run without a failure for the given time. It returns the lowest number of ready pods of each
 // controller, by the controller's name.
 func fewestReadyPods(r *runner.ScenarioRun, length time.Duration) (map[string]int, error) {
-	const interval = 10 * time.Second // The polling interval equals the shortest back-off of a crashing container.
+	const interval = 10 * time.Second // Poll as often as the shortest CrashLoopBackOff delay, so that a crashing container is not missed.
 	end := r.Now() + length
 	r.EndAfter(length + interval)
 	fewest := map[string]int{}
@@ -81,8 +82,9 @@ type recoveryRule struct {
 	exceptions map[*api.Resource]map[string]int
 }
 
-// newRecoveryRule derives the rule by continuing r, a run without a fault, for the duration observeFor. A controller that lacks ready
-// pods during that time, or is listed in scaledUp, needs only the lowest number of ready pods that was observed for it.
+// newRecoveryRule determines how many ready pods each controller needs for the cluster to count as recovered. It does so by continuing r, a
+// run without a fault, for observeFor. A controller that lacks ready pods during that time, or is listed in scaledUp, needs only the lowest
+// number that was observed for it.
 func newRecoveryRule(r *runner.ScenarioRun, observeFor time.Duration, scaledUp []string) (*recoveryRule, error) {
 	fewest, err := fewestReadyPods(r, observeFor)
 	if err != nil {
@@ -102,7 +104,8 @@ func newRecoveryRule(r *runner.ScenarioRun, observeFor time.Duration, scaledUp [
 	return rule, nil
 }
 
-// condition returns the rule as the lines of a CEL condition. It does not wait for the control plane machines in lost.
+// condition returns the lines of a CEL expression that is true once the cluster has recovered. It ignores the control plane machines in
+// lost.
 func (r *recoveryRule) condition(lost []string) []string {
 	unlessLost := ""
 	if len(lost) > 0 {

@@ -44,8 +44,8 @@ func podsKeptDuringRestart(controller api.Object) (kept, replicas int) {
 	return max(replicas-unavailable, 0), replicas
 }
 
-// sharesSingleNodeClaim reports whether all pods of a controller mount the same claim, and only one node at a time can use its volume.
-// An additional pod then either cannot start, or writes to the same files on the same node.
+// sharesSingleNodeClaim reports whether all pods of a controller mount the same PersistentVolumeClaim, and only one node at a time can use
+// its volume. An additional pod then either cannot start, or writes to the same files on the same node.
 func sharesSingleNodeClaim(state truth.ActualClusterState, controller api.Object) bool {
 	for _, claim := range listObjects[*corev1.PersistentVolumeClaim](state, api.PersistentVolumeClaims) {
 		isMounted := slices.ContainsFunc(api.PodTemplateOf(controller).Spec.Volumes, func(v corev1.Volume) bool {

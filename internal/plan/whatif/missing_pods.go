@@ -222,7 +222,8 @@ func describeEvictionLimit(limit controlplane.LimitKind) string {
 
 // wasTaintedLate reports whether a node got a taint noticeably later than it stopped being Ready.
 func wasTaintedLate(node *corev1.Node, taint *corev1.Taint) bool {
-	const usualDelay = 10 * time.Second // A heuristic: two passes of the node monitor.
+	// usualDelay is the longest normal delay between a node becoming NotReady and being tainted. A heuristic: two passes of the node monitor.
+	const usualDelay = 10 * time.Second
 	for _, on := range node.Spec.Taints {
 		if !on.MatchTaint(taint) || on.TimeAdded == nil {
 			continue

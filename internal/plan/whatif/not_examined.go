@@ -23,7 +23,7 @@ const (
 	idleMatchesNoNode    = "it is meant for no node of this cluster"
 )
 
-// classify decides whether a workload can be examined, and with how many pods.
+// classify decides whether a workload's availability can be measured in the simulation, and how many pods to expect.
 func (v *inventory) classify(c *workloadCandidate) {
 	c.Replicas -= v.countEndedPods(c)
 	c.Wanted = min(v.byName[c.Name].minReadyPods, c.Replicas)
@@ -46,7 +46,8 @@ func (v *inventory) classify(c *workloadCandidate) {
 	}
 }
 
-// unexplainedPodRefusal returns the error with which only the real cluster refuses a workload's pods, or "" if there is none.
+// unexplainedPodRefusal returns the error with which the real cluster rejects a workload's new pods, if the cause is not in the dump and
+// the simulated cluster therefore admits them. Otherwise it returns "".
 func (v *inventory) unexplainedPodRefusal(c *workloadCandidate) string {
 	if v.dump == nil {
 		return ""
@@ -90,7 +91,8 @@ func (v *inventory) whyRolloutIsStuck(c *workloadCandidate) string {
 	return ""
 }
 
-// countEndedPods returns how many standalone pods of a workload are meant to end, and have ended.
+// countEndedPods counts a workload's standalone pods that are being deleted, or have terminated and do not have restartPolicy Always. Pods
+// on nodes that were already lost in the dump do not count.
 func (v *inventory) countEndedPods(c *workloadCandidate) int {
 	ended := 0
 	for _, part := range c.parts {

@@ -75,7 +75,8 @@ func (v *inventory) noteNetworkPolicies(c *workloadCandidate, direction networki
 	}
 }
 
-// noteUnknownTargetPorts adds a notice for each named targetPort of a needed Service that no pod of the provider has.
+// noteUnknownTargetPorts checks a Service that a workload depends on. It adds a notice for each named targetPort that no pod of provider, a
+// workload behind the Service, declares.
 func (v *inventory) noteUnknownTargetPorts(need Need, provider *workloadCandidate) {
 	pods := provider.pods()
 	for _, service := range listObjects[*corev1.Service](v.clusterState, api.Services) {

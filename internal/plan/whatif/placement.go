@@ -19,9 +19,9 @@ import (
 // and for a workload whose pod affinity makes its placement depend on that of another.
 type Rerun struct {
 	Workloads []string `json:"workloads"` // the workloads whose results come from this run
-	Drains    []string `json:"drains"`    // the workloads whose effect on a drain comes from this run
-	PlaceOnly string   `json:"placeOnly"` // the value of the scenario parameter placeOnly
-	Run       string   `json:"run"`       // the command that reproduces it
+	Drains    []string `json:"drains"`    // the workloads whose blocked or unfinished evictions are taken from this rerun
+	PlaceOnly string   `json:"placeOnly"` // comma-separated names of the controllers and pods that this rerun places on the failing nodes
+	Run       string   `json:"run"`       // the ksim command that reproduces this rerun
 }
 
 // ReplayCommandFor returns the command that shows what the disruption does to a workload.
@@ -56,7 +56,8 @@ func (c *DisruptionResult) WorstReplayCommand() string {
 	return c.Run
 }
 
-// untriedPlacement is a placement of new pods that may be worse for a workload than the one that a run has had.
+// untriedPlacement is an assignment of new pods to nodes that has not been simulated yet, and may be worse for a workload than the one that
+// has.
 type untriedPlacement struct {
 	placeOnly string // comma-separated names of the controllers and pods to place on the failing nodes
 	workload  string
@@ -65,7 +66,8 @@ type untriedPlacement struct {
 	// isPartial is set if the workload also has controllers that are not in placeOnly. Their pods may avoid the failing nodes in the rerun,
 	// so the rerun may show less harm than the first run.
 	isPartial bool
-	// isForAffinity is set if placeOnly is one of scheduler.WorstPlacement.AffinityAlternatives. It needs a run of its own.
+	// isForAffinity is set if this placement may bring more of the workload's pods to the failing nodes through pod affinity. Such a
+	// placement cannot share a simulation with others.
 	isForAffinity bool
 }
 
@@ -90,7 +92,8 @@ func (t *Tracker) findCrowdedOutControllers() []untriedPlacement {
 	return found
 }
 
-// findSparedDependencies returns the placements that may take down a dependency which is safe in this run.
+// findSparedDependencies finds the dependencies of workloads that may survive this run only because of where their pods were scheduled. For
+// each, it returns a placement that puts those pods on the failing nodes.
 func (t *Tracker) findSparedDependencies() []untriedPlacement {
 	if t.run.WorstPlacement == nil {
 		return nil
@@ -112,8 +115,9 @@ func (t *Tracker) findSparedDependencies() []untriedPlacement {
 	return found
 }
 
-// sparedPods returns the names of the new pods in need.Pods, and of the controllers to which pod affinity ties them. It returns nil unless
-// one of these pods may be on a surviving node only because another pod of its StatefulSet was scheduled first.
+// sparedPods returns what to place on the failing nodes in order to take down a dependency on specific pods: the new pods in need.Pods, and
+// the controllers to which pod affinity ties them. It returns nil unless one of these pods may be on a surviving node only because another
+// pod of its StatefulSet was scheduled first.
 func (t *Tracker) sparedPods(need Need, pods []*corev1.Pod) []string {
 	placement := t.run.WorstPlacement
 	var names []string
@@ -131,8 +135,9 @@ func (t *Tracker) sparedPods(need Need, pods []*corev1.Pod) []string {
 	return names
 }
 
-// sparedProviders returns the controllers of the new pods behind a Service that selects several workloads. Such a Service is down only if
-// all its workloads are. The result is nil unless one of the pods was crowded out of the failing nodes (see Rerun).
+// sparedProviders returns the controllers to place on the failing nodes in order to take down a Service that selects several workloads.
+// Such a Service is down only if all its workloads are. The result is nil unless one of its new pods is on a surviving node only because
+// the failing nodes were full.
 func (t *Tracker) sparedProviders(need Need, pods []*corev1.Pod) []string {
 	placement := t.run.WorstPlacement
 	if len(need.AnyOf) < 2 {
@@ -155,8 +160,8 @@ func (t *Tracker) sparedProviders(need Need, pods []*corev1.Pod) []string {
 // NeedsRerun reports whether another placement of the new pods may be worse for some workload; see Rerun.
 func (t *Tracker) NeedsRerun() bool { return len(t.untriedPlacements) > 0 }
 
-// rerunCrowdedOut repeats a disruption until each workload and each dependency has had room on the failing nodes (see Rerun), and merges
-// the outcomes into result. simulate performs one run.
+// rerunCrowdedOut repeats a disruption for the workloads and dependencies that escaped it only because other pods had filled the failing
+// nodes. It continues until each has had a turn on those nodes, and merges the outcomes into result. simulate performs one run.
 func (e Disruption) rerunCrowdedOut(result *DisruptionResult, simulate func(Disruption) (*DisruptionResult, error)) error {
 	waiting := slices.DeleteFunc(slices.Clone(result.untriedPlacements), func(p untriedPlacement) bool { return p.isForAffinity })
 	for batch := waiting; len(batch) > 0; {
@@ -166,11 +171,11 @@ func (e Disruption) rerunCrowdedOut(result *DisruptionResult, simulate func(Disr
 			return err
 		}
 		placed := withoutPlacements(batch, again.untriedPlacements)
-		if len(placed) == 0 && len(batch) > 1 { // the controllers all crowd each other out, so try one alone
+		if len(placed) == 0 && len(batch) > 1 { // The controllers compete for room on the failing nodes and none of them got enough, so try one alone.
 			batch = batch[:1]
 			continue
 		}
-		if len(placed) == 0 { // The pods that crowd this controller out fit on no other node, so no worse placement is possible.
+		if len(placed) == 0 { // The pods that keep this controller's pods off the failing nodes fit nowhere else, so no worse placement is possible.
 			placed = batch
 		}
 		result.merge(again, placed, e.PlaceOnly)

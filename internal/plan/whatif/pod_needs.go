@@ -12,8 +12,9 @@ import (
 	"ksim/sim/api"
 )
 
-// addNeedOfSelectedPods adds the need for a Service, which may select only some pods of its workloads. If it selects StatefulSet pods by
-// name or index, no other pod can take their place. Any other label, such as role=primary, may be moved by an operator; that gives a notice.
+// addNeedOfSelectedPods makes c depend on a Service that may select only some pods of its workloads. If the Service selects StatefulSet
+// pods by name or index, c depends on exactly those pods. An operator may move any other label, such as role=primary, so in that case every
+// pod counts as an endpoint and a notice says so.
 func (v *inventory) addNeedOfSelectedPods(c *workloadCandidate, need Need, service *corev1.Service) {
 	var all []*corev1.Pod
 	for _, provider := range v.candidates {
@@ -73,7 +74,8 @@ func (n Need) namesAnyOf(pods []*corev1.Pod) bool {
 	return len(n.Pods) > 0 && slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return slices.Contains(n.Pods, nameOfObject(pod)) })
 }
 
-// ProviderNames returns the names that DegradedWorkload.Needs can have: those of all workloads, and of the pods and nodes that are needed.
+// ProviderNames returns every name that can appear as a dependency in DegradedWorkload.Needs: all workloads, plus the pods and nodes that
+// some workload depends on.
 func (b *Baseline) ProviderNames() []string {
 	names := b.WorkloadNames()
 	for _, w := range b.Workloads {

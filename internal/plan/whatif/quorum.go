@@ -19,7 +19,7 @@ const minQuorumMembers = 3
 
 func majorityOf(members int) int { return members/2 + 1 }
 
-// findQuorum sets a workload's quorum from its annotation or, without one, from its PodDisruptionBudgets.
+// findQuorum sets a workload's quorum from its ksim.dev/quorum annotation or, without one, from its PodDisruptionBudgets.
 func (v *inventory) findQuorum(c *workloadCandidate) error {
 	annotations := v.annotations(c, quorumAnnotation)
 	if len(annotations) == 0 {
@@ -39,7 +39,7 @@ func (v *inventory) findQuorum(c *workloadCandidate) error {
 	return nil
 }
 
-// parseQuorum parses the value of the quorum annotation, for a workload with the given number of replicas.
+// parseQuorum parses the value of the ksim.dev/quorum annotation, for a workload with the given number of replicas.
 func parseQuorum(value string, replicas int) (quorum int, valid bool) {
 	switch value {
 	case "none":

@@ -58,13 +58,13 @@ func worstCaseSeconds(observed float64, isOngoing bool) float64 {
 	return observed
 }
 
-// WorstCaseDownSeconds returns Down, plus the constant endlessOutageSeconds if the workload was still down when the run ended. Use it to
-// compare outages.
+// WorstCaseDownSeconds returns the workload's downtime, plus endlessOutageSeconds if the workload was still down when the run ended. Use it
+// to compare outages.
 func (w *DegradedWorkload) WorstCaseDownSeconds() float64 {
 	return worstCaseSeconds(w.Down, w.StillDown)
 }
 
-// WorstCaseDegradedSeconds is like WorstCaseDownSeconds, for Below.
+// WorstCaseDegradedSeconds returns how long the workload had too few ready pods, plus endlessOutageSeconds if it never recovered.
 func (w *DegradedWorkload) WorstCaseDegradedSeconds() float64 {
 	return worstCaseSeconds(w.Below, !w.Recovers && w.Below > 0)
 }
@@ -88,9 +88,11 @@ func (c *DisruptionResult) IfOutagesNeverEnd() *DisruptionResult {
 func (k *Capacity) without(workloads []string) *Capacity {
 	rest := *k
 	rest.NoRoomReasons, rest.NoRoom = obstaclesWithout(k.NoRoomReasons, workloads)
-	rest.NoRoom = min(rest.NoRoom, k.NoRoom) // Cap the sum, which may be too high because the reasons can come from several runs.
+	// Cap the number of pods without room. It is summed over NoRoomReasons, which can come from several runs.
+	rest.NoRoom = min(rest.NoRoom, k.NoRoom)
 	rest.Obstacles, rest.StuckPods = obstaclesWithout(k.Obstacles, workloads)
-	rest.StuckPods = min(rest.StuckPods, k.StuckPods) // Cap the sum, which counts a pod twice if it has two obstacles.
+	// Cap the number of stuck pods, because a pod that is stuck for two reasons has been counted twice.
+	rest.StuckPods = min(rest.StuckPods, k.StuckPods)
 	rest.AllPodsFit = rest.NoRoom+rest.StuckPods == 0
 	if rest.NoRoom == 0 {
 		rest.ExtraNodesNeeded = 0
@@ -99,7 +101,8 @@ func (k *Capacity) without(workloads []string) *Capacity {
 	return &rest
 }
 
-// obstaclesWithout returns the entries that are not about the given workloads, and the total number of pods in the returned entries.
+// obstaclesWithout removes the given workloads from a list of reasons why pods cannot run. It also returns the total number of pods in the
+// remaining entries.
 func obstaclesWithout[T SchedulingObstacle | NoRoomReason](all []T, workloads []string) (kept []T, pods int) {
 	for _, entry := range all {
 		if o := SchedulingObstacle(entry); !slices.Contains(workloads, o.Workload) {

@@ -150,8 +150,8 @@ func (p *podBinPacker) nearestMissRejection(pod *corev1.Pod) *fwk.Status {
 	return closest
 }
 
-// newNodeObstacle returns the obstacle that keeps a pod off every candidate new node. Its Rule is empty if some
-// candidate accepts the pod.
+// newNodeObstacle returns why a pod could not be scheduled even on a newly added node. The result's Rule is empty if some candidate node
+// accepts the pod.
 func (p *podBinPacker) newNodeObstacle(pod *corev1.Pod) SchedulingObstacle {
 	s := p.nearestMissRejection(pod)
 	if s == nil {
@@ -233,7 +233,7 @@ func (p *podBinPacker) explainVolumeConflict(pod *corev1.Pod, o *SchedulingObsta
 	}
 }
 
-// isClaimInUse reports whether any pod on a node, other than the given one, uses a claim in that pod's namespace.
+// isClaimInUse reports whether any pod on a node, other than the given one, uses the named PersistentVolumeClaim in that pod's namespace.
 func (p *podBinPacker) isClaimInUse(pod *corev1.Pod, claim string) bool {
 	return slices.ContainsFunc(p.cache.Nodes(), func(node *fwk.NodeInfo) bool {
 		return slices.ContainsFunc(node.Pods, func(other *fwk.PodInfo) bool {

@@ -21,8 +21,8 @@ const nodeNeedPrefix = "node/"
 
 // volumeBackend says what holds the data of a PersistentVolume.
 type volumeBackend struct {
-	fileServer string // the host name or IP address of its NFS or SMB server; "" if it has none
-	driver     string // its CSI driver; "" if it has none
+	fileServer string // the host name or IP address of the volume's NFS or SMB server; "" if it has none
+	driver     string // the volume's CSI driver; "" if it has none
 }
 
 // backendsByClaim returns the backend of each bound PersistentVolumeClaim.

@@ -30,7 +30,7 @@ type Tracker struct {
 	untriedPlacements    []untriedPlacement // pod placements that this run did not try, and that may be worse for a workload
 
 	podChangeCursor    uint64               // how far the history of pod changes has been processed
-	lastChangeCounters truth.ChangeCounters // the change counters at the last update that found a change
+	lastChangeCounters truth.ChangeCounters // the cluster's change counters at the last update that found a change
 	now                time.Duration        // scenario time of the last update
 	countedUntil       time.Duration        // scenario time up to which durations have been added up
 	lastPodChange      time.Duration

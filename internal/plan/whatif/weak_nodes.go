@@ -38,7 +38,7 @@ func FindWeakNodes(c *scenario.ClusterCopy, b *Baseline, addNodes string, progre
 		return weak, nil
 	}
 	groups := workersByZone(c.Dump)
-	if len(c.Stages()) == 0 && len(groups) > 0 { // the placement is the same in every run
+	if len(c.Stages()) == 0 && len(groups) > 0 { // pods are placed the same way in every run, so one run covers all zones
 		groups = [][]string{slices.Concat(groups...)}
 	}
 	found, err := runAll(len(groups), func(i int) (*WorkloadsAtRisk, error) {

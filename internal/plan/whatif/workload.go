@@ -8,11 +8,11 @@ import (
 // Workload is a set of pods that provide one service and can stand in for each other.
 type Workload struct {
 	Name     string `json:"name"`     // kind/namespace/name, such as deployment/shop/orders
-	Replicas int    `json:"replicas"` // number of pods that it should have
+	Replicas int    `json:"replicas"` // number of pods that the workload should have
 	Wanted   int    `json:"wanted"`   // number of pods that are ready when nothing is lost
 	// Missing says why Wanted is less than Replicas, and is empty otherwise.
 	Missing string `json:"missing,omitempty"`
-	Quorum  int    `json:"quorum"` // number of ready pods below which it is down; 0 if one pod is enough
+	Quorum  int    `json:"quorum"` // number of ready pods below which the workload is down; 0 if one pod is enough
 	Needs   []Need `json:"needs"`
 	// Parts names the controllers and standalone pods that make up the workload. Only an operator-managed workload can have several.
 	Parts []string `json:"parts"`
@@ -28,7 +28,7 @@ type Workload struct {
 // workload counts as down, too.
 type Need struct {
 	Name  string   `json:"name"`  // kind/namespace/name, or node/NAME
-	AnyOf []string `json:"anyOf"` // the workloads or the node that provide it; one of them is enough
+	AnyOf []string `json:"anyOf"` // the workloads or the node that provide the dependency; one of them is enough
 	// Pods is set if the dependency is on specific pods of a StatefulSet, each named as pod/namespace/name. One of them must be serving.
 	Pods []string `json:"pods,omitempty"`
 }

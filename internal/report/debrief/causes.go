@@ -19,7 +19,7 @@ type Cause struct {
 	Title       string     `json:"title"`
 	Explanation string     `json:"explanation,omitempty" text:"lines"` // in Markdown
 	Evidence    []Evidence `json:"evidence,omitempty"`
-	// EvidenceAfterRepairs is set if the evidence was taken after earlier causes had been repaired.
+	// EvidenceAfterRepairs is set if the commands in Evidence were run after the earlier root causes had been repaired.
 	EvidenceAfterRepairs bool `json:"afterRepairs,omitempty"`
 }
 
@@ -75,11 +75,13 @@ func describeEvidence(output drill.EvidenceOutput, commands []runner.StepResult)
 
 // haveSimilarWords reports whether two lines consist mostly of the same words in the same order.
 func haveSimilarWords(a, b string) bool {
-	const minSimilarity = 0.6 // A heuristic: two lines of one table or log differ in their ages and times, but not in much more.
+	// The fraction of words that must match. A heuristic: two printouts of a table row or log line differ in little but ages and times.
+	const minSimilarity = 0.6
 	return difflib.NewMatcher(strings.Fields(a), strings.Fields(b)).Ratio() >= minSimilarity
 }
 
-// The size limits of an excerpt. They are heuristics: enough for the node list of a small cluster, or for two long log lines.
+// Size limits for the excerpt of a command's output. They are heuristics: enough for the node list of a small cluster, or for two long log
+// lines.
 const (
 	maxUnabridgedLines  = 6
 	maxHighlightedLines = 3

@@ -71,7 +71,7 @@ type Recorder struct {
 	states *story.Recorder
 
 	lastEventOfPreviousPhase sim.EventID
-	learnerPhase             *story.RunRecord // from the first prompt until the cluster was quiet after "done"
+	learnerPhase             *story.RunRecord // the run from the first prompt until the cluster settled after the learner typed "done"
 	examinationPhase         *story.RunRecord
 	result                   *drill.Result
 }
@@ -181,7 +181,7 @@ func setupScripts(steps []scenario.Step) []Script {
 // measureImpact summarizes each probe that has sent a request.
 func measureImpact(work *story.RunRecord) []Impact {
 	ended := *work
-	ended.Paused = false // A summary of a paused run would say "so far".
+	ended.Paused = false // Treat the run as finished; otherwise its traffic summaries would say "so far".
 	var all []Impact
 	for i := range work.Traffic {
 		probe := &work.Traffic[i]
@@ -208,7 +208,8 @@ func closestWrongSolution(known []scenario.Solution, result *drill.Result, comma
 		return !isPathOrOption && !slices.Contains(typed, word)
 	}
 	closest := ""
-	bestSimilarity := 0.6 // A heuristic: above this, what was typed has mostly the same words as a known wrong solution.
+	// The similarity that the learner's commands must exceed to match a known wrong solution. A heuristic: most words are the same.
+	bestSimilarity := 0.6
 	for _, wrong := range known {
 		words := wordsOfScript(wrong.Run)
 		if slices.ContainsFunc(words, isMissing) {

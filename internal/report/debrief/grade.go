@@ -52,7 +52,7 @@ func describeHarm(c drill.CriterionResult) string {
 	switch {
 	case c.Held:
 		return ""
-	case strings.HasPrefix(c.Detail, c.Saw): // Saw is a copy of the verdict's text, which already gives the time.
+	case strings.HasPrefix(c.Detail, c.Saw): // c.Saw is just the beginning of c.Detail, and already includes the time.
 		return c.Saw
 	}
 	return "at " + formatClock(c.DecidedAt) + ": " + c.Saw

@@ -43,7 +43,8 @@ const (
 	maxExaminationEntries = 21
 )
 
-// learnerTimeline returns all of the learner's commands and the end of the work, each followed by what changed next.
+// learnerTimeline returns the learner's commands, each followed by what changed next. It inserts the entry end, which marks when the
+// learner finished.
 func learnerTimeline(work *story.RunRecord, end Entry) []Entry {
 	var entries []Entry
 	for _, reported := range story.BuildTimeline(work) {

@@ -59,7 +59,7 @@ type Machine struct {
 	// short labels of the machine's faults, such as "slow disk"; excludes power states and network partitions.
 	Faults     Series[[]string] `json:"faults,omitempty"`
 	VirtualIPs Series[[]string] `json:"virtualIPs,omitempty"` // names of the virtual IPs that the machine holds
-	Components []Component      `json:"components"`           // every component that ran there at some time
+	Components []Component      `json:"components"`           // every component that ran on the machine at some time
 }
 
 // Node is what the API says about a machine. The zero value means that there is no Node object.
@@ -129,8 +129,8 @@ type RaftState struct {
 	Outside   bool   `json:"outside,omitempty"` // the member is not in etcd's member list: not yet added, or removed
 	ClusterID string `json:"clusterID,omitempty"`
 	Term      uint64 `json:"term"`
-	Last      uint64 `json:"last"`   // index of the last entry in its log
-	Commit    uint64 `json:"commit"` // index of the last entry that it knows to be committed
+	Last      uint64 `json:"last"`   // index of the last entry in the member's Raft log
+	Commit    uint64 `json:"commit"` // index of the last entry that the member knows to be committed
 }
 
 // Pod is the history of one pod, from when the API or a machine first had it until neither does. Pods that follow each
@@ -173,7 +173,7 @@ type LinkCut struct {
 // Connection is a TCP connection, followed through proxies.
 type Connection struct {
 	Path     []Endpoint `json:"path"`             // the client, any proxies, and the server
-	OpenedAt float64    `json:"opened"`           // negative if it was opened before the scenario started
+	OpenedAt float64    `json:"opened"`           // negative if the connection was opened before the scenario started
 	ClosedAt float64    `json:"closed,omitempty"` // when the client's end closed; 0 if it is still open at the end of the run
 	// BrokenAt is when the server's end ceased to exist, if the client did not notice that at once; otherwise 0.
 	BrokenAt float64 `json:"broken,omitempty"`
@@ -183,7 +183,7 @@ type Connection struct {
 // lens at a time, because a run has too many messages to show them all.
 type Lens string
 
-// The lenses.
+// The topics that a viewer can select.
 const (
 	LensWrite      Lens = "write"      // a write on its way to etcd, and the components that react to it
 	LensRaft       Lens = "raft"       // heartbeats, elections and replication among etcd's members
@@ -192,7 +192,7 @@ const (
 	LensTraffic    Lens = "traffic"    // requests of users to Services
 )
 
-// Lenses returns all lenses, in the order in which they are offered.
+// Lenses returns all message topics, in the order in which they are offered to the viewer.
 func Lenses() []Lens { return []Lens{LensWrite, LensRaft, LensLeases, LensHeartbeats, LensTraffic} }
 
 // MessageKind says what a message is.
@@ -228,13 +228,13 @@ const (
 // Message is one message from its sender to its final receiver.
 type Message struct {
 	Kind MessageKind `json:"kind"`
-	Lens Lens        `json:"lens,omitempty"` // the lens that shows it; "" for background messages, such as health checks
+	Lens Lens        `json:"lens,omitempty"` // the topic under which the message is shown; "" for background messages, such as health checks
 	// Path lists the sender, any proxies, and the receiver. It has only the sender if the message had nowhere to go, like
 	// a request to a Service without endpoints.
 	Path      []Endpoint `json:"path"`
 	Sent      float64    `json:"sent"`
-	ArrivedAt float64    `json:"arrived,omitempty"` // 0 if it never arrived
-	Label     string     `json:"label"`             // a few words to draw beside it, such as "vote for me in term 4"
+	ArrivedAt float64    `json:"arrived,omitempty"` // 0 if the message never arrived
+	Label     string     `json:"label"`             // a few words to draw beside the message, such as "vote for me in term 4"
 	// Failed marks a response that reports an error or a refusal, such as a rejected vote. It also marks a message that has
 	// a Failure.
 	Failed bool `json:"failed,omitempty"`
@@ -244,7 +244,7 @@ type Message struct {
 	// from its period.
 	Reconstructed bool `json:"reconstructed,omitempty"`
 
-	CauseEventID uint64 `json:"cause,omitempty"` // the trace event that led to it
+	CauseEventID uint64 `json:"cause,omitempty"` // the trace event that led to the message
 	// WriteEventID is the trace event of the write that the message carries or reports, from the client's request through etcd's log
 	// to the watch events. It is 0 if there is no write, or if it failed. An append with several writes names one of them.
 	WriteEventID uint64 `json:"event,omitempty"`
@@ -254,7 +254,7 @@ type Message struct {
 	APIObject    string `json:"apiObject,omitempty"` // the object that a user's request to the Kubernetes API reads or writes
 	Service      string `json:"service,omitempty"`   // the Service that a user's request or its response goes through
 	Term         uint64 `json:"term,omitempty"`      // the Raft term; set only for Raft messages
-	Index        uint64 `json:"index,omitempty"`     // the Raft log entry that it carries, acknowledges, commits or results in
+	Index        uint64 `json:"index,omitempty"`     // the Raft log entry that the message carries, acknowledges, commits or results in
 }
 
 // Lost reports whether the message never reached its receiver.
@@ -265,7 +265,7 @@ type Timer struct {
 	Owner   Endpoint `json:"owner"`
 	Setting string   `json:"setting"`           // the flag or field that sets the timeout, such as node-monitor-grace-period
 	Subject string   `json:"subject,omitempty"` // the trace name of the object that the timer is for, such as node/worker-1
-	Label   string   `json:"label,omitempty"`   // what its owner does when it runs out, such as "evicts the pod"
+	Label   string   `json:"label,omitempty"`   // what the timer's owner does when it runs out, such as "evicts the pod"
 	Lens    Lens     `json:"lens"`
 	// Countdowns has a sample for each time that the timer was started, reset or stopped. A timer that runs out is stopped
 	// when its owner acts, which can be later than its deadline.

@@ -1,14 +1,14 @@
 package film
 
-// Step is one thing that happens in a run, with the sentence that explains it and the shots that show it. The steps of
-// a run are in order of time, and no step comes before its cause.
+// Step is one thing that happens in a run, with the sentence that explains it and the animation segments that show it. The steps of a run
+// are in order of time, and no step comes before its cause.
 type Step struct {
 	// ID names the step, such as "not-ready/worker-1". A scenario uses it to reword the step.
 	ID       string `json:"id"`
 	Lens     Lens   `json:"lens"`
 	Sentence string `json:"sentence"`         // what happens, in one sentence
 	Reason   string `json:"reason,omitempty"` // why it happens, in one sentence
-	// IsUserAction marks what a person did, such as pulling a plug. Such a step belongs to every lens.
+	// IsUserAction marks what a person did, such as pulling a plug. Such a step is shown whichever topic the viewer selects.
 	IsUserAction bool `json:"action,omitempty"`
 	// OnlyInOwnLens marks a step that is left out of the default playback and shown only when the viewer selects its lens. An example is normal
 	// operation in a lens that is not the run's main topic. The default playback shows all other steps, each in its own lens.
@@ -37,9 +37,9 @@ type Command struct {
 type Shot struct {
 	From     float64 `json:"from"`
 	To       float64 `json:"to"`
-	Seconds  float64 `json:"seconds"`            // how long it takes on the screen
+	Seconds  float64 `json:"seconds"`            // how long this animation segment takes to play
 	Messages []int   `json:"messages,omitempty"` // indexes into Recording.Messages; empty for a wait
 }
 
-// IsHop reports whether the shot follows particular messages.
+// IsHop reports whether this animation segment follows particular messages.
 func (s *Shot) IsHop() bool { return len(s.Messages) > 0 }

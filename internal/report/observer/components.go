@@ -17,7 +17,7 @@ type component struct {
 	name                 string
 	machine              *machine
 	isExpected           bool              // the machine is supposed to run this component, so it is listed even if it never starts
-	process              *hardware.Process // its latest process, which may have exited; nil if it has had none
+	process              *hardware.Process // the component's latest process, which may have exited; nil if it has had none
 	states               film.Series[film.ComponentState]
 	processThatLostLease *hardware.Process // the component's most recent process that failed to renew its leader election Lease
 
@@ -209,8 +209,8 @@ func (s *clusterState) isInEtcdMemberList(c *component) bool {
 	})
 }
 
-// keptRaftStates thins out the history of an etcd member. It keeps the first and last state, the states that are in effect at some time
-// in the kept windows, and those in which something other than the last index or the commit index changes.
+// keptRaftStates thins out the history of an etcd member. It keeps the first and last state, the states that are in effect at some time in
+// the time windows that the recording keeps, and those in which something other than the last index or the commit index changes.
 func keptRaftStates(all []change[film.RaftState], kept windows) []change[film.RaftState] {
 	var result []change[film.RaftState]
 	for i, c := range all {

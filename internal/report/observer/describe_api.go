@@ -44,7 +44,7 @@ func (o *Observer) describeHTTPRequest(m *message, payload any) {
 		m.Label = "request"
 	}
 	if probe := m.connection.probe; probe != "" {
-		m.sent = m.connection.dialedAt // A user's wait begins with the dial, so date the request from then.
+		m.sent = m.connection.dialedAt // The user starts waiting when the connection is dialed, so use that as the request's send time.
 		o.markUserRequest(m, probe)
 	}
 }

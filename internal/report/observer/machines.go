@@ -19,8 +19,8 @@ type machine struct {
 	components   []*component
 
 	isChanged              bool
-	lastRuntimeChangeCount uint64            // the runtime's count of changes when the machine was last inspected
-	faultGeneration        uint64            // the generation of its faults when it was last inspected
+	lastRuntimeChangeCount uint64            // the container runtime's change counter when the machine was last inspected
+	faultGeneration        uint64            // the generation of the machine's faults when it was last inspected
 	versions               map[string]string // by component
 	lacksVersion           bool              // a component has been started, but does not know its version yet
 	cutLinks               []link            // the cut links that the machine reported when it was last inspected

@@ -26,13 +26,13 @@ type message struct {
 	fromServer     bool
 	hopsOnArrival  int            // the length of the connection's path when the message arrived
 	callID         uint64         // pairs a request with its response on a connection
-	awaitsReply    bool           // it is a request that the server will answer on the same connection
-	isCancellation bool           // it only tells the server that the client has given up a call, and is not recorded
+	awaitsReply    bool           // the message is a request that the server will answer on the same connection
+	isCancellation bool           // the message only tells the server that the client has given up a call, and is not recorded
 	raftRequest    raftRequestKey // set if the message is a Raft request that expects a response
 	target         objectRef      // what a request to the API is about
 	nameOffset     int            // where the name of Object begins in Label; 0 if the label does not name it
 	response       *message
-	write          *write // the write to etcd that it carries or reports
+	write          *write // the write to etcd that the message carries or reports
 }
 
 // MessageSent implements hardware.Observer.

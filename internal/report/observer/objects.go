@@ -59,7 +59,7 @@ func (r objectRef) lockNoun() string {
 	return "lock"
 }
 
-// lens returns the lens that shows the cluster components' requests for the object, such as LensHeartbeats for a Node.
+// lens returns the topic (lens) of the cluster components' requests for the object, such as LensHeartbeats for a Node.
 func (r objectRef) lens() film.Lens {
 	switch {
 	case r.name == "":
@@ -79,7 +79,8 @@ func (r objectRef) lens() film.Lens {
 // objectNames maps etcd keys to the API objects stored under them.
 type objectNames struct {
 	resourcesByPrefix map[string]*api.Resource
-	// lenses has, for each object, the lens of the latest request to change it. The resulting etcd and watch messages get the same lens.
+	// lenses has, for each object, the topic (lens) of the latest request to change it. The resulting etcd and watch messages get the same
+	// lens.
 	lenses boundedMap[string, film.Lens]
 }
 

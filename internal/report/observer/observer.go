@@ -50,7 +50,7 @@ type Observer struct {
 
 	timers               []*timer // in the order in which they were first set
 	timersByKey          map[timerKey]*timer
-	ongoingSkippedChecks []*skippedChecks // the checks that are being skipped now
+	ongoingSkippedChecks []*skippedChecks // the periodic checks that the simulator is currently skipping because the cluster is idle
 }
 
 // processState is what the observer remembers about a running process.
@@ -164,7 +164,8 @@ func (o *Observer) process(p *hardware.Process) *processState {
 	state := o.processes[p]
 	if state == nil {
 		state = &processState{endpoint: o.endpointOf(p)}
-		isNamed := p.Name != film.Etcd || p.ObservableState() != nil // an etcd member's name can depend on its flags
+		// Do not cache an etcd process before it has started up, because its member name can depend on its flags.
+		isNamed := p.Name != film.Etcd || p.ObservableState() != nil
 		if p.Alive() && isNamed {
 			o.processes[p] = state
 		}

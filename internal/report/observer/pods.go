@@ -18,7 +18,7 @@ import (
 // pod is the history of one pod, both in the API and in the machines' container runtimes. The two are matched by the pod's UID.
 type pod struct {
 	film.Pod
-	// where its containers run now. After etcd was restored, a second machine can run the same pod.
+	// where the pod's containers run now. After etcd was restored, a second machine can run the same pod.
 	runs []film.PodRun
 }
 

@@ -25,7 +25,7 @@ type requestTarget struct {
 	member uint64 // the receiver of a Raft heartbeat
 }
 
-// requestTargetOf returns what a request is about. isPeriodic is false for a request that no checker repeats, such as a write.
+// requestTargetOf returns what a request is about. isPeriodic is false for a request that no periodic check sends, such as a write.
 func requestTargetOf(payload any) (t requestTarget, isPeriodic bool) {
 	if r, isAPIRequest := payload.(*api.Request); isAPIRequest {
 		t = requestTarget{object: objectRef{r.Resource, r.Namespace, r.Name}, path: r.Path}
@@ -69,17 +69,17 @@ func (p *processState) latestRequest(exchange hardware.Exchange) *message {
 	return nil
 }
 
-// skippedChecks is an interval in which one checker was quiesced.
+// skippedChecks is an interval in which the simulator skipped one periodic check because the cluster was idle.
 type skippedChecks struct {
 	lastRealRoundAt, firstSkippedRoundAt sim.Time // when the last real round and the first skipped round begin
 	period                               time.Duration
 	jitter                               *hardware.Jitter
-	resumedAt                            sim.Time   // 0 while the checker is still quiesced
-	requests                             []*message // the requests of the last real round
+	resumedAt                            sim.Time   // 0 while the periodic check is still being skipped
+	requests                             []*message // the requests of the last round of checks that was actually simulated
 	resets                               []skippedReset
 }
 
-// skippedReset is a timer that each skipped round restarts.
+// skippedReset is a timer that each skipped round of a periodic check restarts.
 type skippedReset struct {
 	timer                 *timer
 	offsetInRound, length time.Duration
@@ -118,7 +118,7 @@ func (o *Observer) ChecksResumed() {
 	o.ongoingSkippedChecks = nil
 }
 
-// endTime returns when the checker resumed, or end if it has not.
+// endTime returns when the skipped periodic check resumed, or end if it has not.
 func (s *skippedChecks) endTime(end sim.Time) sim.Time {
 	if s.resumedAt == 0 {
 		return end
@@ -126,7 +126,7 @@ func (s *skippedChecks) endTime(end sim.Time) sim.Time {
 	return s.resumedAt
 }
 
-// longestPeriod returns the longest time that can pass between the beginnings of two rounds.
+// longestPeriod returns the longest time that can pass between the beginnings of two rounds of the periodic check.
 func (s *skippedChecks) longestPeriod() time.Duration {
 	if j := s.jitter; j != nil {
 		return s.period + j.Pause + j.Pause/1000*time.Duration(j.PerMille)
@@ -134,13 +134,14 @@ func (s *skippedChecks) longestPeriod() time.Duration {
 	return s.period
 }
 
-// affectsWindows reports whether the skipped checks can affect the recording within the kept windows. Their effect lasts beyond the time
-// when the checker resumes, because its timers are not reset again until its next real round.
+// affectsWindows reports whether the skipped periodic checks can affect the recorded time windows in kept. Their effect lasts until the
+// first real check after they resume, because only that check resets their timers.
 func (s *skippedChecks) affectsWindows(kept windows) bool {
 	return s.resumedAt == 0 || kept.overlap(s.lastRealRoundAt, s.resumedAt.Add(2*s.longestPeriod()))
 }
 
-// sizeWithin returns an upper bound on the number of messages and timer resets that will be reconstructed within the kept windows.
+// sizeWithin returns an upper bound on the number of messages and timer resets that will be reconstructed within the time windows that the
+// recording keeps.
 func (s *skippedChecks) sizeWithin(kept windows, end sim.Time) int {
 	shortest := s.period
 	if s.jitter != nil {
@@ -172,7 +173,7 @@ func (s *skippedChecks) beginningOfRound(request *message) sim.Time {
 	return min(s.lastRealRoundAt, request.sent)
 }
 
-// roundIterator steps through the times at which skipped rounds begin.
+// roundIterator steps through the times at which the skipped rounds of a periodic check begin.
 type roundIterator struct {
 	checks *skippedChecks
 	next   sim.Time
@@ -194,7 +195,7 @@ func (r *roundIterator) advance() {
 	}
 }
 
-// skipTo advances to the first round that begins at or after t.
+// skipTo advances to the first round of the periodic check that begins at or after t.
 func (r *roundIterator) skipTo(t sim.Time) {
 	if r.random == nil && r.next < t {
 		r.next = r.next.Add(t.Sub(r.next) / r.checks.period * r.checks.period)
@@ -212,7 +213,8 @@ type reconstruction struct {
 	exchangeCount int
 }
 
-// reconstruct returns the messages and timer resets of the rounds that were skipped within the kept windows.
+// reconstruct returns the messages and timer resets of the periodic checks that were skipped within the time windows that the recording
+// keeps.
 func (o *Observer) reconstruct(kept map[film.Lens]windows, end sim.Time) *reconstruction {
 	r := &reconstruction{resets: map[*timer][]change[countdown]{}, messageCount: o.messageCount, exchangeCount: o.exchangeCount}
 	for _, lens := range allLenses() {
@@ -256,14 +258,16 @@ func (r *reconstruction) addResets(s *skippedChecks, round sim.Time) {
 	}
 }
 
-// recordTimersAsStopped records the timers of s as stopped at a round that is not reconstructed. Otherwise they would seem to expire.
+// recordTimersAsStopped records the timers of s as stopped at a round of periodic checks that the recording leaves out. Otherwise they
+// would seem to expire.
 func (r *reconstruction) recordTimersAsStopped(s *skippedChecks, round sim.Time) {
 	for _, reset := range s.resets {
 		r.resets[reset.timer] = append(r.resets[reset.timer], change[countdown]{at: round.Add(reset.offsetInRound)})
 	}
 }
 
-// addExchange adds copies of a request and its response, shifted forward in time by delay. Copies outside the kept windows are dropped.
+// addExchange adds copies of a request and its response, shifted forward in time by delay. Copies outside the time windows that the
+// recording keeps are dropped.
 func (r *reconstruction) addExchange(request *message, delay time.Duration, kept windows) {
 	r.exchangeCount++
 	for _, original := range []*message{request, request.response} {

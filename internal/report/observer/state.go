@@ -20,7 +20,7 @@ type clusterState struct {
 	wording            Wording
 	now                float64
 	sampled            bool
-	lastChangeCounters truth.ChangeCounters // the counters at the last sample
+	lastChangeCounters truth.ChangeCounters // the cluster's change counters at the last sample
 
 	machines       []*machine
 	machinesByName map[string]*machine
@@ -30,7 +30,7 @@ type clusterState struct {
 	etcd           truth.Etcd // etcd's member list when it last changed
 	voters         film.Series[int]
 	cuts           []film.LinkCut
-	openCuts       map[link]int // indexes into cuts
+	openCuts       map[link]int // for each network link that is currently cut, its index in cuts
 
 	objects   *history.History
 	pods      []*pod
@@ -108,7 +108,7 @@ func (s *clusterState) sample(now float64) {
 	}
 	for _, m := range s.machines {
 		if !slices.Contains(m.Roles, film.RoleControlPlane) {
-			break // Control plane machines are listed first, so there are no more.
+			break // Control plane machines are listed first, so all of them have been handled.
 		}
 		s.recordComponents(m)
 	}

@@ -30,7 +30,7 @@ type track struct {
 	// size is the number of recorded messages, skipped checks and timer changes. The LensRaft track also counts the etcd members' states, and
 	// the background track also counts connections.
 	size             int
-	nextThinningSize int // the size at which the track is thinned next
+	nextThinningSize int // the size at which messages are next dropped to stay within the budget
 	margin           time.Duration
 }
 
@@ -106,7 +106,7 @@ func (o *Observer) thinIfTooLarge(now sim.Time) {
 	}
 }
 
-// thinningInterval is the number of events between two checks of the budgets. The value is arbitrary.
+// thinningInterval is how often, in simulation events, the recording is checked against its size limits. The value is arbitrary.
 const thinningInterval = 1024
 
 // dropOutside discards everything recorded for one lens (message topic) outside the kept time windows.
@@ -118,7 +118,7 @@ func (o *Observer) dropOutside(lens film.Lens, kept windows) {
 	for _, timer := range o.timers {
 		if timer.Lens == lens {
 			timer.changes = keptCountdowns(timer.changes, kept)
-			t.size += max(len(timer.changes)-1, 0) // the last change is always kept
+			t.size += max(len(timer.changes)-1, 0) // a timer's last change is never dropped, so it does not count toward the size limit
 		}
 	}
 	switch lens {
@@ -133,8 +133,8 @@ func (o *Observer) dropOutside(lens film.Lens, kept windows) {
 	}
 }
 
-// finalWindows returns, for each lens, the time windows that the final recording covers. Messages that will be reconstructed count toward
-// the size budget, too.
+// finalWindows returns, for each message topic (lens), the time windows that the final recording covers. Messages that will be
+// reconstructed count toward the size budget, too.
 func (o *Observer) finalWindows(end sim.Time) map[film.Lens]windows {
 	kept := map[film.Lens]windows{}
 	for _, lens := range allLenses() {
@@ -148,7 +148,8 @@ func (o *Observer) finalWindows(end sim.Time) map[film.Lens]windows {
 	return kept
 }
 
-// sizeWithin estimates how many real and reconstructed messages and reconstructed timer resets the track has within the kept windows.
+// sizeWithin estimates how many real and reconstructed messages and reconstructed timer resets the track has within the time windows that
+// the recording keeps.
 func (t *track) sizeWithin(kept windows, end sim.Time) int {
 	size := 0
 	for _, m := range t.messages {
@@ -162,7 +163,8 @@ func (t *track) sizeWithin(kept windows, end sim.Time) int {
 	return size
 }
 
-// omissions returns the gaps between the kept windows. The first window begins at the start, and the last ends at the end.
+// omissions returns the gaps between the time windows that the recording keeps. The first window begins at the start, and the last ends at
+// the end.
 func (o *Observer) omissions(kept map[film.Lens]windows) []film.Omission {
 	var all []film.Omission
 	for _, lens := range allLenses() {

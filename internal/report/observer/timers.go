@@ -17,7 +17,7 @@ import (
 // timer is the history of one timeout of one component, across the component's restarts.
 type timer struct {
 	film.Timer
-	process *hardware.Process // the process that set it last; nil if that has exited
+	process *hardware.Process // the process that last set the timer; nil if that process has exited
 	changes []change[countdown]
 }
 
@@ -137,8 +137,8 @@ func (o *Observer) setTimer(t *timer, value countdown) {
 	t.changes = append(t.changes, change[countdown]{at, value})
 }
 
-// keptCountdowns returns a timer's history with only the last countdown and those that are in effect at some time in the kept windows.
-// Each other countdown is replaced by the stopped state.
+// keptCountdowns returns a timer's history with only the last countdown and those that are in effect at some time in the time windows that
+// the recording keeps. Each other countdown is replaced by the stopped state.
 func keptCountdowns(all []change[countdown], kept windows) []change[countdown] {
 	var result []change[countdown]
 	for i, c := range all {

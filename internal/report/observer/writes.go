@@ -14,9 +14,9 @@ type write struct {
 	object    string
 	lens      film.Lens
 	cause     uint64
-	sent      sim.Time // when the client sent it to etcd
+	sent      sim.Time // when the client sent the write to etcd
 	index     uint64
-	revision  int64 // the revision that it creates if it succeeds
+	revision  int64 // the revision that the write creates if it succeeds
 	succeeded bool
 	event     sim.EventID
 }

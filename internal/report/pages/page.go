@@ -35,7 +35,7 @@ var sharedTemplates string
 //go:embed page.css
 var StyleSheet string
 
-// PlaybackJavaScript starts the stage of each run on a page, and draws its timeline. It needs stage.Script.
+// PlaybackJavaScript starts the cluster animation of each run on a page, and draws the run's timeline. It needs stage.Script.
 //
 //go:embed page.js
 var PlaybackJavaScript string

@@ -85,13 +85,15 @@ func (d *Diagram) draw(w io.Writer, style story.Style) {
 
 	p.writeNames()
 	for i, row := range d.Rows {
-		const pause = 0.5 // in seconds; a heuristic: longer than any exchange in a healthy cluster
+		// Rows at least this many seconds apart get a spacer line between them. A heuristic: longer than any request takes in a healthy
+		// cluster.
+		const pause = 0.5
 		if i > 0 && row.T-d.Rows[i-1].T >= pause {
 			p.writeLine("", p.lifelinesAfter(i-1, (d.Rows[i-1].T+row.T)/2), "")
 		}
 		p.writeRow(i)
 	}
-	const screenful = 30 // rows after which the names at the top are probably out of sight
+	const screenful = 30 // a diagram with more rows repeats the lifelines' names at the bottom, because the top has probably scrolled out of sight
 	if len(d.Rows) > screenful {
 		p.writeNamesBelow()
 	}

@@ -57,8 +57,8 @@ func (s *selection) chooseWithRemark(m *film.Message, remark string) {
 
 // selectChain selects the rows for a causal chain, which lists the latest event first.
 func (s *selection) selectChain(chain []story.CausalChainStep) {
-	// The chain leaves out minor events, such as most writes, and may represent a write by an event that reports it, such as Scheduled.
-	// So the messages are looked up from the complete list of causes.
+	// The causal chain leaves out minor events, such as most writes, and may represent a write by an event that reports it, such as
+	// Scheduled. So the messages are looked up from the complete list of causes.
 	causes := s.run.CausesOf(chain[0].Event.Seq)
 	events := slices.Clone(causes)
 	var noted []*sim.Event
@@ -123,7 +123,8 @@ func (s *selection) countdownBefore(e *sim.Event) (countdown film.Countdown, wai
 	if e.Setting == "" || e.Wait == 0 || ownerOf(e) == "" {
 		return film.Countdown{}, false
 	}
-	const longestPoll = 10 // in seconds; twice the default of --node-monitor-period
+	// The most seconds that a polling component may take to act on an expired timer: twice the default of --node-monitor-period.
+	const longestPoll = 10
 	end := s.timeOf(e)
 	earliestDeadline := end - min(seconds(e.Wait), longestPoll)
 	for _, timer := range s.run.Recording.Timers {
@@ -365,7 +366,7 @@ func (s *selection) messageRows() []Row {
 	return rows
 }
 
-// isOmitted reports whether the recording has left out messages of a lens at some time in an interval.
+// isOmitted reports whether the recording has left out messages of one topic (lens) at some time in an interval.
 func (s *selection) isOmitted(lens film.Lens, from, to float64) bool {
 	return slices.ContainsFunc(s.run.Recording.Omissions, func(gap film.Omission) bool {
 		return gap.Lens == lens && gap.From < to && from < gap.To

@@ -126,8 +126,8 @@ func (c *pictureParts) showClientBadge(p *part, visits intervals) {
 	}, visits.edges(), p.card.powerChanges())
 }
 
-// stopsOf returns the parts that a message passes, in order, or nil if the picture lacks its sender or receiver. For a lost message,
-// the list ends with the first part that the message cannot reach.
+// stopsOf returns the picture elements that a message passes, in order, or nil if the picture lacks its sender or receiver. For a lost
+// message, the list ends with the first part that the message cannot reach.
 func (c *pictureParts) stopsOf(message *film.Message) []*part {
 	var stops []*part
 	for i, endpoint := range message.Path {

@@ -87,7 +87,8 @@ func (c *pictureParts) addComponents() {
 // isWorthShowing reports whether a component is drawn. Every node has containerd and kube-proxy, so these two are drawn only if a step
 // is about them, or if they stop or freeze while their machine is on.
 func (c *pictureParts) isWorthShowing(m *film.Machine, component *film.Component) bool {
-	const bootSeconds = 60 // longer than any machine takes from power-on to starting its programs
+	// A component that is not running this soon after power-on does not count as stopped. Every machine boots faster than this.
+	const bootSeconds = 60
 	if component.Name == kubeProxy && slices.ContainsFunc(c.recording.Pods, func(p film.Pod) bool { return p.Workload == kubeProxy }) {
 		return false // kube-proxy is drawn as a pod instead.
 	}

@@ -45,7 +45,7 @@ func newGrid(l *layout, obstacles []rect) *grid {
 		g.scaleCosts(rect{0, lane - 0.25, l.width, 0.5}, 0.8, horizontal)
 	}
 	for _, card := range l.pictureParts.cards {
-		// A wire should stay out of cards, and above all not run along their edges.
+		// A wire should stay out of the machines' boxes, and above all not run along their edges.
 		box := l.boxes[card.frame]
 		g.scaleCosts(box, 1.5, horizontal, vertical)
 		g.scaleCosts(rect{box.x - 5, box.y, 8, box.h}, 3, vertical)

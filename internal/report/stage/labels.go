@@ -135,7 +135,8 @@ func (s *labelSearch) place(text string, way []pathPoint) (rect, []line) {
 
 // tryAlong tries to place a label above, below, left and right of each point of a message's path, at growing distances.
 func (s *labelSearch) tryAlong(way []pathPoint, size rect, cost float64) {
-	const bestShare = 0.2 // fraction of the path; a label near the sender shows which direction it belongs to
+	// The label's preferred position, as a fraction of the message's path. A label near the sender makes clear who sent the message.
+	const bestShare = 0.2
 	for _, distance := range []float64{10, 18, 28, 42, 60, 85} {
 		for i, p := range way {
 			cost := cost + distance*1.5 + 60*math.Abs(float64(i)/float64(len(way))-bestShare)

@@ -8,7 +8,7 @@ import (
 // screenFormat is the space that is available for a picture: that of a wide screen or of a phone.
 type screenFormat struct {
 	width   float64
-	columns int // the most cards in a row
+	columns int // the most machine boxes in a row
 }
 
 var (
@@ -268,14 +268,14 @@ func (l *layout) placeCaptions() {
 	}
 }
 
-// placeRows places cards in as few rows as possible, of about the same length.
+// placeRows places machine boxes (cards) in as few rows as possible, of about the same length.
 func (l *layout) placeRows(cards []*card, sections []sectionPlacer) {
 	if len(cards) == 0 {
 		return
 	}
 	most := l.columns
 	if cards[0].tier == etcdTier {
-		most = max(most, 4) // The cards of etcd machines contain no long names, so they can be narrower.
+		most = max(most, 4) // The boxes of etcd machines contain no long names, so they can be narrower.
 	}
 	rows := (len(cards) + most - 1) / most
 	columns := (len(cards) + rows - 1) / rows
@@ -287,7 +287,7 @@ func (l *layout) placeRows(cards []*card, sections []sectionPlacer) {
 	}
 }
 
-// cardGap returns the distance between the cards of a row.
+// cardGap returns the distance between the machine boxes of a row.
 func (l *layout) cardGap(columns int) float64 {
 	if l.width/float64(columns) < 170 {
 		return 8
@@ -295,8 +295,8 @@ func (l *layout) cardGap(columns int) float64 {
 	return 20
 }
 
-// cardWidth returns the width of the cards in a row. They are wider if the row has only one column, or if a machine has so many etcd
-// members that they need more room.
+// cardWidth returns the width of the machine boxes in a row. They are wider if the row has only one column, or if a machine has so many
+// etcd members that they need more room.
 func (l *layout) cardWidth(cards []*card, columns int) float64 {
 	wanted := float64(cardWidth)
 	if columns == 1 {
@@ -309,7 +309,7 @@ func (l *layout) cardWidth(cards []*card, columns int) float64 {
 	return 2 * math.Floor(min(wanted, (l.width-2*margin+gap)/float64(columns)-gap)/2)
 }
 
-// placeRow places cards side by side. Each section starts at the same height in all of them.
+// placeRow places machine boxes (cards) side by side. Each section starts at the same height in all of them.
 func (l *layout) placeRow(cards []*card, columns int, sections []sectionPlacer) {
 	width := l.cardWidth(cards, columns)
 	gap := l.cardGap(columns)

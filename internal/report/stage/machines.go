@@ -89,8 +89,8 @@ func (c *pictureParts) hasZones() bool {
 // foldWorkers divides the workers into groups, one for each card. In a small cluster, each worker has its own card. In a large one,
 // only a few do, preferably those that a step is about. The others are grouped by their history of power, Node status and network cuts.
 func (c *pictureParts) foldWorkers(workers []*film.Machine) [][]*film.Machine {
-	// Heuristics: a row has room for six cards, three individual workers are enough as examples, and more than about two rows of workers
-	// are too many to read.
+	// With up to mostUnfolded workers (one row), each gets its own box. With more, between leastSingle (enough as examples) and mostSingle
+	// (about two rows) do, and the rest share at most mostFolds boxes. The numbers are heuristics.
 	const mostUnfolded, leastSingle, mostSingle, mostFolds = 6, 3, 10, 3
 	if len(workers) <= mostUnfolded {
 		return slices.Collect(slices.Chunk(workers, 1))
@@ -178,7 +178,7 @@ func (c *card) powerChanges() []float64 {
 	return times
 }
 
-// exists reports whether any machine of the card has been added by a time.
+// exists reports whether any machine shown in this box has been added by time t.
 func (c *card) exists(t float64) bool {
 	return slices.ContainsFunc(c.machines, func(m *film.Machine) bool { return m.Power.At(t) != "" })
 }

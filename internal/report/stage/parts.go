@@ -17,7 +17,7 @@ const (
 	healthyWirePart                 // a working network link; drawn on top of any brokenWirePart on the same route
 	trayPart                        // the box around the pods that have no node
 	pillPart                        // a load balancer, the administrator's machine, users or a Service
-	chipPart                        // a main component
+	chipPart                        // a major component, such as an API server
 	badgePart                       // a minor component, or one of the cluster's own pods
 	podPart                         // a slot that shows one pod, or a count of several
 	memberPart                      // an etcd member
@@ -32,12 +32,12 @@ type part struct {
 	kind          partKind
 	id            int         // index in pictureParts.parts, which is also its index in Scene.Elements
 	name          string      // parts of one kind and name get the same height
-	card          *card       // nil if it belongs to no machine
+	card          *card       // the machine box that contains the part; nil if it belongs to no machine
 	highlightedIn []film.Lens // the views (lenses) in which the part is not dimmed; empty means all
 	visibleIn     []film.Lens // the views (lenses) in which the part is visible; empty means all
 	appearances   film.Series[appearance]
 
-	timers     []*part      // for a component, its timers: one for each lens
+	timers     []*part      // for a component, its timers: one for each view (lens)
 	log        *part        // for an etcd member, the part that shows its Raft log
 	countdowns [][3]float64 // for a timer, each reset: when it happened, and the start and deadline that it set, in seconds
 	ends       [2]*part     // for a wire, the two parts that it connects
@@ -67,7 +67,7 @@ const (
 	styleStrong    = "strong"
 )
 
-// tier is the row of the picture that a card is in.
+// tier is the row of the picture that a machine's box is in.
 type tier int
 
 const (
@@ -100,7 +100,7 @@ type pictureParts struct {
 	steps     []film.Step
 	network   *network
 	focus     map[string]bool // the entries of Step.Focus of all steps
-	userPods  map[string]bool // "pod/NAMESPACE/NAME" of the pods that are not the cluster's own
+	userPods  map[string]bool // the application (non-system) pods, as "pod/NAMESPACE/NAME"
 
 	parts               []*part
 	cards               []*card
@@ -119,7 +119,7 @@ type pictureParts struct {
 	endpoints        map[film.Endpoint]*part // the part that shows each endpoint; pods are in podSlots instead
 	podSlots         map[string][]podSlot    // by "pod/NAMESPACE/NAME"
 	podPrefixes      map[string]string       // the namespace prefix to show before each pod's name, if any; keyed by "pod/NAMESPACE/NAME"
-	clientBadgeTimes map[*part]intervals     // when each endpoint that is not a component is shown
+	clientBadgeTimes map[*part]intervals     // when the badge of each client program, such as etcdctl, is visible
 }
 
 func newPictureParts(recording *film.Recording, steps []film.Step) *pictureParts {
@@ -223,7 +223,7 @@ func isPod(name string) bool { return strings.HasPrefix(name, "pod/") }
 // lenses: the moment of each step's still picture, and each of its shots that has few changes. Keeping all changes of a run
 // would make its scene many times larger.
 func (c *pictureParts) detailedIntervals(sortedChanges []float64, lenses ...film.Lens) intervals {
-	const mostChanges = 40 // A heuristic: with more changes in one shot, they go by too quickly to read.
+	const mostChanges = 40 // The most changes that are drawn in one animation segment. A heuristic: more would go by too quickly to read.
 	var detailed intervals
 	for _, step := range c.steps {
 		if !step.IsUserAction && !slices.Contains(lenses, step.Lens) {
@@ -240,7 +240,7 @@ func (c *pictureParts) detailedIntervals(sortedChanges []float64, lenses ...film
 	return detailed
 }
 
-// omittedIntervals returns the intervals for which the recording lacks the messages of a lens.
+// omittedIntervals returns the intervals for which the recording lacks the messages of one topic (lens).
 func (c *pictureParts) omittedIntervals(lens film.Lens) intervals {
 	var omitted intervals
 	for _, omission := range c.recording.Omissions {

@@ -48,7 +48,7 @@ func (r *router) find(from, to *part) path {
 	return path{straight(a.center(), b.center())}
 }
 
-// outline returns the box of a part's card, or its own if it has none.
+// outline returns the box of the machine that contains a part, or the part's own box if there is none.
 func (r *router) outline(p *part) rect {
 	if p.card == nil {
 		return r.layout.boxes[p]

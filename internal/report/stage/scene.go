@@ -59,12 +59,12 @@ type Step struct {
 	Sentence      string        `json:"sentence"`
 	Reason        string        `json:"reason,omitempty"`
 	IsUserAction  bool          `json:"action,omitempty"`
-	OnlyInOwnLens bool          `json:"aside,omitempty"` // the step is played only if the viewer selects its lens
+	OnlyInOwnLens bool          `json:"aside,omitempty"` // the step is played only if the viewer selects its topic (lens)
 	Command       *film.Command `json:"command,omitempty"`
 	Shots         []Shot        `json:"shots"`
 	// StillFrame is the step's static picture. It has no duration, and its messages are drawn as arrows.
 	StillFrame Shot `json:"still"`
-	// Focus lists the elements that the step is about. They are not dimmed, whatever the lens.
+	// Focus lists the elements that the step is about. They are not dimmed, whichever view is selected.
 	Focus []int `json:"focus,omitempty"`
 }
 
@@ -72,7 +72,7 @@ type Step struct {
 type Shot struct {
 	From    float64 `json:"from"`
 	To      float64 `json:"to"`
-	Seconds float64 `json:"seconds"` // how long it takes on the screen
+	Seconds float64 `json:"seconds"` // how long this animation segment takes to play
 	// MovingFraction is the fraction of Seconds during which the run's clock advances. For the rest, the picture stands still at the time To.
 	MovingFraction float64  `json:"moving"`
 	Pace           string   `json:"pace,omitempty"`     // such as "50× faster"
@@ -88,7 +88,7 @@ type Loop struct {
 	Flights []Flight `json:"flights"`
 }
 
-// Flight is a message on the screen. Its times are seconds on the screen since its shot or loop began.
+// Flight is the animation of one message. Its times are seconds on the screen since its animation segment (shot) or loop began.
 type Flight struct {
 	Route     int       `json:"route"`           // index into Picture.Routes
 	Style     string    `json:"style"`           // CSS class
@@ -101,7 +101,7 @@ type Flight struct {
 
 // Element is a thing in the picture, whose appearance changes over time.
 type Element struct {
-	Machine       string      `json:"machine,omitempty"` // the name of the card that it belongs to
+	Machine       string      `json:"machine,omitempty"` // the name of the machine box that the element belongs to
 	IsClickable   bool        `json:"button,omitempty"`  // the element is the clickable outline of a single machine
 	Behind        bool        `json:"behind,omitempty"`  // the element is drawn behind the moving messages
 	HighlightedIn []film.Lens `json:"lit,omitempty"`     // the views (lenses) in which the element is not dimmed; empty means all

@@ -28,8 +28,8 @@ func (l *layout) hasBadgesBesideMain(c *card) bool {
 	return l.isWideCard(c) && c != l.cardBesideClients && c.mainComponent != nil
 }
 
-// interior returns the area inside a card, from the height y down, that is available for its parts. In a narrow control plane card,
-// whose components are stacked vertically, it leaves a channel for their wires on the left.
+// interior returns the area inside a machine's box (card), from the height y down, that is available for its parts. In a narrow control
+// plane card, whose components are stacked vertically, it leaves a channel for their wires on the left.
 func (l *layout) interior(c *card, y float64) rect {
 	box := l.boxes[c.frame]
 	switch {
@@ -57,7 +57,8 @@ func placePods(l *layout, c *card, area rect) float64 {
 	return l.placeGrid(c.pods, area, 1, 0)
 }
 
-// placeStackedBadges places the badges of a card that has no room for them beside its main component.
+// placeStackedBadges places a machine's minor components and system pods in rows of their own, if they do not fit beside its API server or
+// kubelet.
 func placeStackedBadges(l *layout, c *card, area rect) float64 {
 	if l.hasBadgesBesideMain(c) || len(c.badges) == 0 {
 		return area.y
@@ -95,7 +96,7 @@ func placeMainComponent(l *layout, c *card, area rect) float64 {
 	return bottom
 }
 
-// placeMinorTimers places the timers of the kubelet and of badges, across the card.
+// placeMinorTimers places the timers of the kubelet and of minor components, using the full width of the machine's box.
 func placeMinorTimers(l *layout, c *card, area rect) float64 {
 	bottom := area.y
 	for _, owner := range append([]*part{c.mainComponent}, c.badges...) {
@@ -132,8 +133,8 @@ func placeManagers(l *layout, c *card, area rect) float64 {
 
 // placeMembers places etcd's members, each with its timer around it and its log under it.
 func placeMembers(l *layout, c *card, area rect) float64 {
-	// The wires between members that are not neighbors pass above the members. Other lenses use that space for the timers of the
-	// controller manager and the scheduler.
+	// Pixels left free above the etcd members, for the wires between those that are not neighbors. Other views use that space for the timers
+	// of the controller manager and the scheduler.
 	const headroom = 26
 	if len(c.etcdMembers) == 0 {
 		return area.y

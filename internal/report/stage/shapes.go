@@ -102,7 +102,7 @@ const (
 	ringDistance     = 6 // distance from an etcd member's edge to the center line of the timer ring around it
 	logHeight        = 22
 	textInset        = 2
-	minWideCardWidth = 250 // from this width on, a card has its parts side by side
+	minWideCardWidth = 250 // from this width on, a machine's box has its parts side by side
 )
 
 // drawAppearance returns the shapes of a part in a box of width w and height h, whose top left corner is the origin.
@@ -183,8 +183,8 @@ func drawLabelledBox(kind partKind, f appearance, box rect) []shape {
 	return append(shapes, textColumn(lines, smallFont, top, centered)...)
 }
 
-// drawFrame draws the outline and heading of a card. To let wires pass, the heading of a wide card leaves its middle free, and that of
-// a narrow card leaves its left edge free.
+// drawFrame draws the outline and heading of a machine's box (card). To let wires pass, the heading of a wide card leaves its middle free,
+// and that of a narrow card leaves its left edge free.
 func drawFrame(f appearance, box rect, folded bool) []shape {
 	const inset, top, channel = 13, 8, 20
 	var shapes []shape

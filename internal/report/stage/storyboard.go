@@ -15,15 +15,15 @@ import (
 )
 
 const (
-	hopMovingShare   = 0.7  // the fraction of a shot in which its messages move; then the picture pauses on the result
+	hopMovingShare   = 0.7  // the fraction of an animation segment in which its messages move; then the picture pauses on the result
 	flightSeconds    = 0.9  // how long a periodic message travels on the screen
 	lingerSeconds    = 0.25 // how long a message's arrowhead, or the cross of a lost message, stays on screen
 	loopSeconds      = 4.0
-	maxArrowsPerShot = 12 // maximum number of message arrows in a still picture, or in a shot that follows particular messages
+	maxArrowsPerShot = 12 // maximum number of message arrows in a still picture, or in an animation segment that follows particular messages
 	maxLabelsPerShot = 3  // maximum number of message arrows that are labeled at once
 )
 
-// journey lists the parts that a message passes, from its sender on. It has no coordinates.
+// journey lists the picture elements that a message passes, from its sender on. It has no coordinates.
 type journey struct {
 	stops []*part
 	lost  bool
@@ -32,7 +32,7 @@ type journey struct {
 // labelSet holds the message labels that are on the screen at the same time.
 type labelSet struct {
 	during   interval
-	lenses   []film.Lens // the lenses in which the labels are visible
+	lenses   []film.Lens // the views (lenses) in which the labels are visible
 	journeys []int       // indexes into storyboard.journeys, for all messages on the screen, with or without a label
 	labels   []label
 }
@@ -40,11 +40,11 @@ type labelSet struct {
 // label is the text beside a message.
 type label struct {
 	journey     int
-	stops       []*part // the parts that the labeled message passes through
+	stops       []*part // the picture elements that the labeled message passes through
 	text, style string
 }
 
-// storyboard says which messages travel in each shot.
+// storyboard says which messages travel in each segment of the animation.
 type storyboard struct {
 	pictureParts *pictureParts
 	steps        []Step
@@ -214,7 +214,7 @@ func styleOf(message *film.Message) string {
 	return "request"
 }
 
-// labelledFlights returns the flights of messages that are on the screen together. If several have the same text, only the first gets a
+// labelledFlights returns the animations of messages that are on the screen together. If several have the same text, only the first gets a
 // label.
 func (b *storyboard) labelledFlights(messages []int, during interval, lenses []film.Lens, seconds float64) []Flight {
 	set := labelSet{during: during, lenses: lenses}
@@ -274,8 +274,8 @@ func (b *storyboard) isPeriodic(message *film.Message, lens film.Lens) bool {
 	return false
 }
 
-// periodicFlights returns flights for some of the periodic messages of a lens, for a shot that follows no particular messages. Each
-// departs when the shot's clock shows the time at which it was really sent.
+// periodicFlights returns animations for some of the periodic messages of one topic (lens), for a shot that follows no particular messages.
+// Each departs when the shot's clock shows the time at which it was really sent.
 func (b *storyboard) periodicFlights(shot film.Shot, lens film.Lens) []Flight {
 	const mostAtOnce = 4
 	if shot.To <= shot.From || shot.Seconds <= 0 {

@@ -76,12 +76,12 @@ func posterStep(steps []Step) Step {
 	return steps[action]
 }
 
-// cue is a shot with its place in the animation. All its durations are seconds on the screen.
+// cue is one animation segment (Shot) with its start time in the whole animation. All its durations are seconds on the screen.
 type cue struct {
 	Shot
 	step        Step
 	begin       float64
-	holdSeconds float64 // extra seconds for which the shot's last frame stays on the screen
+	holdSeconds float64 // extra seconds for which the animation segment's last frame stays on the screen
 }
 
 func (c cue) end() float64 { return c.begin + c.Seconds + c.holdSeconds }
@@ -297,7 +297,7 @@ func gaugeText(gauge *Gauge, countdown [3]float64, t float64) string {
 	return fmt.Sprintf(`<text class="%s" x="%s" y="%s">%s</text>`, gauge.Class, formatCoordinate(gauge.X), formatCoordinate(gauge.Y), text)
 }
 
-// flightMarkup returns the markup that animates a message. begin is the time in the animation at which its shot starts.
+// flightMarkup returns the markup that animates a message. begin is the time in the animation at which its animation segment (shot) starts.
 func (a *animation) flightMarkup(f Flight, begin float64) string {
 	route := a.picture.Routes[f.Route]
 	travel := interval{begin + f.DepartsAt, begin + f.ArrivesAt}

@@ -20,7 +20,8 @@ type timer struct {
 }
 
 func newTimer(recorded *film.Timer, length float64) timer {
-	// A heuristic: in a healthy cluster, each timer is reset before this fraction of its length has passed.
+	// A timer counts as overdue if it runs for more than this fraction of its timeout. A heuristic: in a healthy cluster, every timer is
+	// reset sooner.
 	const overdueShare = 0.45
 	t := timer{Timer: recorded}
 	for i, s := range recorded.Countdowns {
@@ -36,7 +37,8 @@ func newTimer(recorded *film.Timer, length float64) timer {
 	return t
 }
 
-// addTimers adds one part for each component and lens that have timers. The part shows the most urgent of those timers.
+// addTimers adds one picture element for each component and view (lens) that have timers. The element shows the most urgent of those
+// timers.
 func (c *pictureParts) addTimers() {
 	var timers []timer
 	for i := range c.recording.Timers {

@@ -9,7 +9,7 @@ import (
 // wire is the line between two parts, with the connections that use it.
 type wire struct {
 	ends            [2]*part
-	alwaysDrawn     bool // it is drawn even while no connection is open
+	alwaysDrawn     bool // the wire is drawn even while no connection is open
 	highlightedIn   []film.Lens
 	openPeriods     intervals
 	halfOpenPeriods intervals // the server is gone, and the client has not noticed
@@ -58,7 +58,7 @@ func (c *pictureParts) addWires() {
 	c.addDeadConnectionCaption(dead)
 }
 
-// wiredStops returns the parts that a connection passes, or nil if it would only clutter the picture.
+// wiredStops returns the picture elements that a connection passes, or nil if it would only clutter the picture.
 func (c *pictureParts) wiredStops(connection film.Connection) []*part {
 	var stops []*part
 	for _, endpoint := range connection.Path {
@@ -88,7 +88,7 @@ func brokenInterval(connection film.Connection, length float64) interval {
 }
 
 func (w *wire) addConnection(connection film.Connection, length float64) {
-	const briefSeconds = 3 // A shorter connection, such as that of a health check, would only make the wire flicker.
+	const briefSeconds = 3 // Connections that close sooner than this, such as health checks, are not drawn, because the wire would flicker.
 	for _, lens := range lensesOf(connection.Path[0].Name()) {
 		if !isEtcdMember(connection.Path[len(connection.Path)-1].Name()) || lens == film.LensWrite {
 			w.highlightedIn = appendNew(w.highlightedIn, lens)

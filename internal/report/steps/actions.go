@@ -21,8 +21,8 @@ const (
 	maxEffectDelaySeconds = 1.0
 )
 
-// explainActions adds a draft for each step of the scenario, for each fault that a script injects later, and for the requests of external
-// clients, which run outside the simulation.
+// explainActions adds a narration step for each step of the scenario, for each fault that a script injects later, and for the requests of
+// external clients, which run outside the simulation.
 func (n *narrator) explainActions() {
 	n.markExplained(n.events("Step", "Command")...)
 	faults := filter(n.timelineEvents, func(e *sim.Event) bool {
@@ -67,8 +67,8 @@ func (n *narrator) explainActions() {
 // isTypedByUser reports whether a step is a command that the user typed in a session, and so has no line in the scenario's file.
 func isTypedByUser(step *runner.StepResult) bool { return step.Line == 0 }
 
-// deviatesFromScenario reports whether the run has departed from the scenario at a draft, so that the author's caption may be false. This
-// is the case after the user has changed the cluster, and for a scenario step that failed its check.
+// deviatesFromScenario reports whether the run has departed from the scenario at a narration step, so that the author's caption may be
+// false. This is the case after the user has changed the cluster, and for a scenario step that failed its check.
 func (n *narrator) deviatesFromScenario(d *stepDraft) bool {
 	return d.at >= n.firstUserChange || d.step != nil && d.step.Failed != ""
 }
@@ -100,7 +100,7 @@ func (n *narrator) stepsWithEffects(origins []sim.EventID) map[sim.EventID]bool 
 	return found
 }
 
-// newAction returns the draft for a step of the scenario. faults are those that it injects at once.
+// newAction returns the narration step that shows a scenario step. faults are the faults that the scenario step injects immediately.
 func (n *narrator) newAction(step *runner.StepResult, faults []*sim.Event, hasEffects bool) *stepDraft {
 	d := &stepDraft{id: "do/" + cmp.Or(slug(step.Name), "step"), importance: importanceMajor, isUserAction: true, step: step,
 		at: toSeconds(step.T), leadInSeconds: secondsBeforeAction, sentence: step.Headline()}
@@ -139,7 +139,7 @@ func (n *narrator) newAction(step *runner.StepResult, faults []*sim.Event, hasEf
 // happens, for example, when the step has moved a static pod's manifest. It considers only machines on which the step ran a command,
 // and only the time before the next step.
 func (n *narrator) delayedEffectTime(step *runner.StepResult) float64 {
-	const longestDelay = 25.0 // seconds; a kubelet rereads its static pod manifests every 20 s
+	const longestDelay = 25.0 // How many seconds after the step to look for its effect. A kubelet rereads its static pod manifests every 20 s.
 	begin, end := toSeconds(step.T), n.endOf(step)
 	limit := end + longestDelay
 	for _, other := range n.run.Steps {
@@ -191,7 +191,7 @@ func (n *narrator) endOf(step *runner.StepResult) float64 {
 	return toSeconds(step.EndedAt)
 }
 
-// newLaterFault returns the draft for faults that occur during a script, or that end by themselves.
+// newLaterFault returns the narration step for faults that occur during a script, or that end by themselves.
 func (n *narrator) newLaterFault(faults []*sim.Event) *stepDraft {
 	first := faults[0]
 	d := &stepDraft{id: "fault/" + slug(nameOf(first.Object)), importance: importanceNotable, at: n.timeOf(last(faults)),
@@ -218,7 +218,7 @@ func (n *narrator) nameActions() {
 	n.nameDrafts()
 }
 
-// actionOf returns the draft for the scenario's step with the given name, or nil if it did not run.
+// actionOf returns the narration step for the scenario's step with the given name, or nil if it did not run.
 func (n *narrator) actionOf(name string) *stepDraft {
 	for _, d := range n.drafts {
 		if d.step != nil && d.step.Name == name {
@@ -228,7 +228,7 @@ func (n *narrator) actionOf(name string) *stepDraft {
 	return nil
 }
 
-// actionOnLine returns the unfinished lesson step that shows the command on a line of the scenario's file, or nil if that did not run.
+// actionOnLine returns the narration step for the command on the given line of the scenario file, or nil if that command did not run.
 func (n *narrator) actionOnLine(line int) *stepDraft {
 	for _, d := range n.scenarioActions() {
 		if d.step.Line == line {
@@ -238,7 +238,7 @@ func (n *narrator) actionOnLine(line int) *stepDraft {
 	return nil
 }
 
-// scenarioActions returns the draft for each of the run's steps.
+// scenarioActions returns the narration steps that show the scenario's own steps.
 func (n *narrator) scenarioActions() []*stepDraft {
 	return filter(n.drafts, func(d *stepDraft) bool { return d.step != nil })
 }

@@ -15,9 +15,9 @@ import (
 // A quizAnswer links one of the scenario's quiz questions to the steps of the run: where it is asked, and where its answer is shown.
 type quizAnswer struct {
 	question    scenario.Question
-	askedBefore *stepDraft // the action before which the question is asked
-	moment      float64    // the time that the question is about
-	step        *stepDraft // the step that shows the answer
+	askedBefore *stepDraft // the action before which the quiz question is asked
+	moment      float64    // the time that the quiz question is about
+	step        *stepDraft // the step that shows the answer to the quiz question
 }
 
 // findAnswers finds the step that shows the answer to each question. Where no step does, it adds one that states the question's
@@ -65,7 +65,7 @@ func (n *narrator) isAskedAbout(d *stepDraft) bool {
 	return slices.ContainsFunc(n.answers, func(a *quizAnswer) bool { return a.askedBefore == d })
 }
 
-// expectationOf returns the expectation that shows the answer to a question, or nil if there is none or it does not hold.
+// expectationOf returns the expectation that shows the answer to a quiz question, or nil if there is none or it does not hold.
 func (n *narrator) expectationOf(q *scenario.Question) (*scenario.Expectation, *runner.ExpectationResult) {
 	right, err := n.run.Result.CorrectQuizAnswer(q)
 	if err != nil || right.DemonstratingExpectation == nil {
@@ -75,7 +75,7 @@ func (n *narrator) expectationOf(q *scenario.Question) (*scenario.Expectation, *
 	return &all[slices.IndexFunc(all, func(e scenario.Expectation) bool { return e.Name == right.DemonstratingExpectation.Name })], right.DemonstratingExpectation
 }
 
-// momentOf returns the time that a question is about.
+// momentOf returns the time that a quiz question is about.
 func (n *narrator) momentOf(a *quizAnswer, e *scenario.Expectation, result *runner.ExpectationResult) float64 {
 	moment := a.askedBefore.at
 	switch {
@@ -115,7 +115,7 @@ func (n *narrator) stepThatShows(a *quizAnswer, e *scenario.Expectation, result 
 // 1.5 seconds if roughly is set.
 func (n *narrator) stepAtMoment(a *quizAnswer, t float64, roughly bool) *stepDraft {
 	var best *stepDraft
-	shortest := 0.05 // seconds; the trace and the recording note a change a little apart
+	shortest := 0.05 // tolerance in seconds, because the trace and the recording give a change slightly different times
 	if roughly {
 		shortest = 1.5
 	}
@@ -142,7 +142,7 @@ func (n *narrator) stepAtMoment(a *quizAnswer, t float64, roughly bool) *stepDra
 	return best
 }
 
-// observationNear returns the draft of a command whose output shows the state that a question is about, or nil.
+// observationNear returns the narration step of a command whose output shows the state that a quiz question is about, or nil.
 func (n *narrator) observationNear(a *quizAnswer, e *scenario.Expectation) *stepDraft {
 	if step := a.askedBefore.step; len(a.askedBefore.command.Deciding) > 0 && math.Abs(n.endOf(step)-a.moment) < 2*maxEffectDelaySeconds {
 		return a.askedBefore
@@ -156,7 +156,7 @@ func (n *narrator) observationNear(a *quizAnswer, e *scenario.Expectation) *step
 		if !d.isReadOnly || d.at < a.askedBefore.at || math.Abs(d.at-a.moment) > slack || d != a.askedBefore && n.isAskedAbout(d) {
 			continue
 		}
-		// A command is evidence for a question about a probe's requests only if the command fails.
+		// A command is evidence for a quiz question about a probe's requests only if the command fails.
 		if referencesOf(e).HasTraffic() && d.step.ExitCode == 0 {
 			continue
 		}
@@ -167,7 +167,7 @@ func (n *narrator) observationNear(a *quizAnswer, e *scenario.Expectation) *step
 	return best
 }
 
-// isAboutLastingEffect reports whether a read-only command (the observation) can answer a question about a later time. That is so if
+// isAboutLastingEffect reports whether a read-only command (the observation) can answer a quiz question about a later time. That is so if
 // the question's expectation is an "always" condition, and the command runs before the next action that changes something, while the
 // question is about a time after that action.
 func (n *narrator) isAboutLastingEffect(a *quizAnswer, e *scenario.Expectation, observation *stepDraft) bool {
@@ -178,7 +178,7 @@ func (n *narrator) isAboutLastingEffect(a *quizAnswer, e *scenario.Expectation, 
 	return !referencesOf(e).HasTraffic() && (e.Between == nil || observation.at >= toSeconds(e.Between.From))
 }
 
-// changesBetween reports whether an action or a major event happens between the time that a question is about and a read-only command
+// changesBetween reports whether an action or a major event happens between the time that a quiz question is about and a read-only command
 // (the observation). An action or event at exactly one of those times counts as happening just after it.
 func (n *narrator) changesBetween(a *quizAnswer, observation *stepDraft) bool {
 	from := min(a.moment, observation.at) - secondsBeforeAction
@@ -213,7 +213,7 @@ func (n *narrator) stepForLastingState(a *quizAnswer, e *scenario.Expectation) *
 	return nil
 }
 
-// whenExpectationHolds returns a time near the question's moment at which its expectation is known to hold.
+// whenExpectationHolds returns a time near the moment that a quiz question is about, at which the question's expectation is known to hold.
 func (n *narrator) whenExpectationHolds(a *quizAnswer, e *scenario.Expectation, result *runner.ExpectationResult) (at float64, ok bool) {
 	switch {
 	case e == nil:
@@ -268,8 +268,8 @@ func (n *narrator) addConclusion(e *scenario.Expectation, at float64) *stepDraft
 	return d
 }
 
-// latestMajorStep returns the last major step up to the time that a question is about. If there is none after the question is asked, it
-// returns the action before which the question is asked.
+// latestMajorStep returns the last major step up to the time that a quiz question is about. If there is none after the question is asked,
+// it returns the action before which the question is asked.
 func (n *narrator) latestMajorStep(a *quizAnswer) *stepDraft {
 	latest := a.askedBefore
 	for _, d := range n.drafts {

@@ -12,7 +12,7 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// attachCommands gives the draft of each scenario step its command and output, and chooses the output lines to highlight.
+// attachCommands gives the narration step of each scenario step its command and output, and chooses the output lines to highlight.
 func (n *narrator) attachCommands() {
 	earlier := map[string][]string{} // the latest output of each command
 	for _, d := range n.scenarioActions() {
@@ -96,7 +96,7 @@ func withoutRepetitions(indexes []int, lines []string) []int {
 // outputLines returns what the terminal showed for a step, without empty lines at its ends.
 func outputLines(step *runner.StepResult) []string {
 	text := strings.Join(step.TerminalOutput, "")
-	if len(step.TerminalOutput) == 0 { // the step has not ended
+	if len(step.TerminalOutput) == 0 { // TerminalOutput is not set while the step is still running
 		text = step.Stdout + step.Stderr
 	}
 	var lines []string

@@ -176,7 +176,7 @@ func (n *narrator) compareProbes() []string {
 		}
 		requests := describeProbeRequests(probe)
 		was, is := downtime(old), downtime(probe)
-		// A heuristic: the jitter of the cluster's timers does not explain so large a difference.
+		// Report a difference in downtime only if it is too large to be timer jitter. The thresholds are heuristics.
 		distance := math.Abs(was - is)
 		isLarge := distance > 20 || distance > 2 && distance > 0.25*max(was, is)
 		switch {

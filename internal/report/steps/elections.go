@@ -42,7 +42,7 @@ func (n *narrator) explainElections() {
 
 func (n *narrator) newElection(winner *member, e *sim.Event) *election {
 	el := &election{winner: winner, term: uint64(e.Count), at: n.timeOf(e)}
-	const noted = 0.01 // seconds; the recording may note the new leader just before the trace does
+	const noted = 0.01 // tolerance in seconds, because the recording may show the new leader just before the trace does
 	since := func(fits func(etcdStatus) bool) float64 {
 		for _, i := range intervalsWhere(n.etcd, n.recording.Length, fits) {
 			if i.from < el.at && el.at <= i.to+noted {
@@ -54,7 +54,8 @@ func (n *narrator) newElection(winner *member, e *sim.Event) *election {
 	el.leaderlessSince = since(func(s etcdStatus) bool { return s.leader == nil })
 	el.hasQuorumSince = since(etcdStatus.hasQuorum)
 
-	const longestCampaign = 5 // seconds; with very slow links, the messages of an election are not shown
+	// How many seconds to look back for the winner's vote requests. With very slow links they are older, and are not shown.
+	const longestCampaign = 5
 	inTerm := func(m *film.Message) bool { return m.Term == el.term }
 	el.votes = n.sentBetween(el.at-longestCampaign, el.at, ofKind(film.RaftVote), sentBy(winner.endpoint), inTerm)
 	if len(el.votes) == 0 {

@@ -167,7 +167,7 @@ func (n *narrator) explainRemainingEvents() {
 	}
 }
 
-// lensOfEvent returns the lens to which the object of an event belongs.
+// lensOfEvent returns the topic, such as Raft or heartbeats, to which the object of an event belongs.
 func lensOfEvent(e *sim.Event) film.Lens {
 	switch kindOf(e.Object) {
 	case "etcdmember":

@@ -17,7 +17,8 @@ func leaseOf(component string) string { return "lease/kube-system/" + component 
 
 // explainLeases adds steps for controller managers and schedulers that gain or lose leadership.
 func (n *narrator) explainLeases() {
-	const together = 8.0 // seconds; the two components poll their Leases independently
+	// Leader changes at most this many seconds apart are grouped. The controller manager and the scheduler poll their Leases independently.
+	const together = 8.0
 	events := filter(n.events("LeaderElection"), func(e *sim.Event) bool { return slices.Contains(leaderElectedComponents, e.Component) })
 	for _, all := range n.groupEvents(events, together) {
 		// The step is placed at the controller manager's event, if there is one, because the following steps show that component's work.

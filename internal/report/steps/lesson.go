@@ -22,7 +22,7 @@ type Lesson struct {
 	Questions []QuestionPlacement // one for each question, in the order in which they were given
 }
 
-// QuestionPlacement says where a question belongs in a lesson. Both fields are indexes into Lesson.Steps.
+// QuestionPlacement says where a quiz question belongs in a lesson. Both fields are indexes into Lesson.Steps.
 type QuestionPlacement struct {
 	Before int // the question is asked before this step plays
 	Answer int // this step shows the answer; it is never less than Before
@@ -47,7 +47,8 @@ func NewLesson(run *story.RunRecord, questions ...*scenario.Question) *Lesson {
 	return lesson
 }
 
-// chooseLesson returns the drafts that make up the lesson, in order. If bonus is not nil, its result is added to the score of each draft.
+// chooseLesson returns the narration steps that make up the lesson, in order. If bonus is not nil, its result is added to the score of each
+// step.
 func (n *narrator) chooseLesson(bonus func(*stepDraft) int) []*stepDraft {
 	chosen := map[*stepDraft]bool{}
 	for _, d := range n.drafts {

@@ -32,7 +32,7 @@ func aboutObject(object string) messageFilter {
 
 func (n *narrator) message(index int) *film.Message { return &n.recording.Messages[index] }
 
-// filterMessages returns the messages of a hop that pass all filters.
+// filterMessages returns the messages in h that pass all filters.
 func (n *narrator) filterMessages(h hop, filters ...messageFilter) hop {
 	return filter(h, func(index int) bool { return passes(n.message(index), filters) })
 }
@@ -84,7 +84,7 @@ func (n *narrator) groupBySendTime(h hop) []hop {
 
 // responseTo returns the response to a request, if there is one.
 func (n *narrator) responseTo(request hop) hop {
-	const longest = 65 // seconds; an API server gives up after 60
+	const longest = 65 // how many seconds to search for the response; an API server times out after 60
 	if len(request) == 0 || n.message(request[0]).ExchangeID == 0 {
 		return nil
 	}
@@ -114,7 +114,7 @@ func (n *narrator) watchEventFor(write *sim.Event, machine, component string) ho
 	return firstOf(n.filterMessages(n.messagesByWrite[write.Seq], ofKind(film.WatchEvent), sentTo(film.NewEndpoint(machine, component))))
 }
 
-// reactionHops returns the hops that lead to a component's write: the watch event that triggered it, if any, and its API request.
+// reactionHops returns the messages that lead to a component's write: the watch event that triggered it, if any, and its API request.
 func (n *narrator) reactionHops(write *sim.Event) []hop {
 	if write == nil {
 		return nil
@@ -122,10 +122,10 @@ func (n *narrator) reactionHops(write *sim.Event) []hop {
 	return []hop{n.watchEventFor(n.event(write.Cause), write.Machine, write.Component), n.requestFor(write)}
 }
 
-// sentAt returns when the first message of a hop was sent. The hop must not be empty.
+// sentAt returns when the first message in h was sent. h must not be empty.
 func (n *narrator) sentAt(h hop) float64 { return n.message(h[0]).Sent }
 
-// endpointsOf returns the senders and receivers of the hops, as Step.Focus lists them.
+// endpointsOf returns the senders and receivers of the given messages, as Step.Focus lists them.
 func (n *narrator) endpointsOf(hops ...hop) []string {
 	var ends []film.Endpoint
 	for _, index := range slices.Concat(hops...) {
@@ -139,8 +139,8 @@ func (n *narrator) endpointsOf(hops ...hop) []string {
 	})
 }
 
-// addHops adds a draft that shows the given groups of messages in order, and whose sentence describes the last group. It adds nothing
-// if the messages of that group were not recorded.
+// addHops adds a narration step that shows the given groups of messages in order, and whose sentence describes the last group. It adds
+// nothing if the messages of that group were not recorded.
 func (n *narrator) addHops(d *stepDraft, hops ...hop) {
 	if len(last(hops)) == 0 {
 		return

@@ -11,7 +11,7 @@ import (
 	"ksim/sim"
 )
 
-// A narrator collects the drafts of one run. Its times are those of package film: seconds since the scenario started.
+// A narrator collects the narration steps of one run. Its times are those of package film: seconds since the scenario started.
 type narrator struct {
 	run        *story.RunRecord
 	original   *narrator // if this run has a changed setting: the narrator of the unchanged run
@@ -154,7 +154,7 @@ func (n *narrator) nextChangeTime(t float64) float64 {
 	return n.recording.Length
 }
 
-// addWait adds a draft whose sentence is true throughout the interval between from and to. The draft's moment is the middle of the
+// addWait adds a narration step whose sentence is true throughout the interval between from and to. The step's time is the middle of the
 // interval, or earlier if that is needed to come before the next action.
 func (n *narrator) addWait(d *stepDraft, from, to float64) {
 	to = min(to, n.recording.Length)

@@ -111,7 +111,7 @@ func (n *narrator) activeSince(machine, component string, t float64) float64 {
 func (n *narrator) addMissedHeartbeatsStep(nodes []string, level importance, from, to float64) {
 	const shortest = 10.0 // seconds; a shorter gap in heartbeats gets no step
 	isUnlisted := func(node string) bool { return n.machines[node] != nil && n.nodeAt(node, (from+to)/2).Ready == "" }
-	// A Node may be missing from the API because etcd lost its data.
+	// Add no step for a short or unimportant gap in heartbeats, or if a Node is missing from the API, as after etcd has lost its data.
 	if to-from < shortest || level == importanceMinor || slices.ContainsFunc(nodes, isUnlisted) {
 		return
 	}

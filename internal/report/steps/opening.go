@@ -8,7 +8,7 @@ import (
 	"ksim/internal/report/film"
 )
 
-// explainNormalOperation adds a step for each lens that shows its periodic messages before anything has been changed.
+// explainNormalOperation adds a step for each message topic (lens) that shows its periodic messages before anything has been changed.
 func (n *narrator) explainNormalOperation() {
 	end := n.nextChangeTime(-1)
 	for _, d := range n.drafts {
@@ -25,7 +25,7 @@ func (n *narrator) explainNormalOperation() {
 	n.explainStoredHeartbeat(end)
 }
 
-// addOpening adds a draft about normal operation. It plays up to lead seconds of the run, and then shows the given messages.
+// addOpening adds a narration step about normal operation. It plays up to lead seconds of the run, and then shows the given messages.
 func (n *narrator) addOpening(d *stepDraft, lead float64, hops ...hop) {
 	d.id = "normal/" + string(d.lens)
 	d.explainsMechanism = true

@@ -12,7 +12,7 @@ import (
 	"ksim/sim"
 )
 
-// Heuristics, in seconds.
+// Thresholds for describing changes to pods, in seconds. They are heuristics.
 const (
 	podGroupingSeconds        = 4.0  // how far apart changes to pods may be and still share a step
 	pendingThresholdSeconds   = 5.0  // a pod that waits longer for a node is called Pending
@@ -143,7 +143,7 @@ func (n *narrator) explainDeletions() {
 		case c.write.Name == "eviction":
 			c.how = deletedByEviction
 		case cause != nil && (cause.Reason == "DeletionByPodGC" || cause.Reason == "Preempted"):
-			continue // these events have steps of their own
+			continue // pod garbage collection and preemption are explained in separate steps
 		case c.write.Component == film.ControllerManager:
 			c.how = deletedByController
 		}
@@ -169,7 +169,7 @@ func (n *narrator) explainDeletions() {
 				d.reason = ""
 			}
 		default:
-			d.importance = importanceMinor // the step for the user's command already says this
+			d.importance = importanceMinor // the step that shows the user's command already reports the deletion
 			d.sentence = inflect(len(pods), "%s {is|are} deleted", n.podList(pods, ""))
 		}
 		n.add(d)
@@ -199,13 +199,14 @@ func (n *narrator) whyControllerDeletes(c podChange) string {
 
 // explainRefusedEvictions adds a step when a PodDisruptionBudget blocks a drain.
 func (n *narrator) explainRefusedEvictions() {
-	const nextTry = 10.0 // seconds; kubectl drain retries every 5 s
+	const nextTry = 10.0 // how many seconds to search for the API server's next refusal; kubectl drain retries every 5 s
 	for _, events := range groupIntoSteps(n, n.events("EvictionRefused"), lateStartThresholdSeconds, n.timeAndWorkload) {
 		e, pods := events[0], n.podsOf(events)
 		if len(pods) == 0 {
 			continue
 		}
-		// The step comes after the eviction that has used up the budget, which may be stored a moment later.
+		// Delay the step slightly, so that it follows the eviction that used up the PodDisruptionBudget. That eviction may be stored just after
+		// this refusal.
 		d := newPodStep("eviction-refused", pods, importanceMajor, n.timeOf(e)+defaultHoldSimSeconds/4)
 		d.sentence = fmt.Sprintf("the PodDisruptionBudget %s blocks the eviction of %s", n.states.ObjectLabel(e.Related),
 			n.podList(pods, ""))
@@ -224,7 +225,7 @@ func (n *narrator) explainRefusedEvictions() {
 
 // becomesReadySoon reports whether a pod that fails at time t is running and ready a few retries later.
 func (n *narrator) becomesReadySoon(p *story.PodLifecycle, t float64) bool {
-	const soon = 30.0 // seconds; long enough for a few retries
+	const soon = 30.0 // how many seconds after t the pod must be ready; enough for a few retries
 	return slices.ContainsFunc(n.recording.Pods, func(recorded film.Pod) bool {
 		return podObject(&recorded) == p.Name && recorded.API.At(t+soon).Ready && recorded.Runs.At(t+soon).Containers > 0
 	})
@@ -361,8 +362,8 @@ func (n *narrator) bindingOf(p *story.PodLifecycle) *sim.Event {
 	return n.writeNear(p.Name, n.seconds(p.ScheduledAt), func(e *sim.Event) bool { return e.Name == "binding" })
 }
 
-// startHops returns the five hops from the creation of a pod to its kubelet: two for its controller, two for the scheduler, and the
-// kubelet's watch event.
+// startHops returns the five messages that take a new pod to its node: a watch event and an API request for its controller, the same for
+// the scheduler, and the kubelet's watch event.
 func (n *narrator) startHops(c podChange) []hop {
 	hops := n.reactionHops(c.write)
 	binding := n.bindingOf(c.pod)
@@ -520,7 +521,7 @@ func (n *narrator) explainRestarts() {
 	for _, events := range ofOwnPods(n.events("ContainerDied")) {
 		e, pods := events[0], n.podsOf(events)
 		if cause := n.event(e.Cause); cause != nil && cause.Reason == "ContainerKilled" {
-			n.markExplained(events...) // the step for the fault already says this
+			n.markExplained(events...) // the step for the injected fault already says that the container was killed
 			continue
 		}
 		d := newPodStep("exited", pods, importanceNotable, n.timeOf(last(events)))

@@ -102,7 +102,7 @@ func (n *narrator) etcdHistory() film.Series[etcdStatus] {
 	}
 	history := sampleAt(times, n.etcdStatusAt)
 	if len(history) > 0 {
-		history[0].T = -1 // the cluster ran before the scenario started
+		history[0].T = -1 // backdate the initial status, because etcd was already running before the scenario started
 	}
 	return history
 }
@@ -194,7 +194,7 @@ func (n *narrator) explainQuorum() {
 		}
 		d := &stepDraft{id: "quorum-lost", lens: film.LensRaft, importance: importanceMajor, at: roundTime(outage.from + min(outage.length()/2, 1)),
 			isReferencedBy: func(r condition.References) bool { return r.HasField("quorum") }, until: outage.to}
-		// The members that are left go on asking for votes, in vain.
+		// Illustrate the lost quorum with the pre-vote requests that the remaining members keep sending.
 		preVotes := n.groupBySendTime(n.sentBetween(outage.from, min(outage.to, n.nextChangeTime(outage.from)), ofKind(film.RaftPreVote)))
 		if len(preVotes) > 0 {
 			d.at = roundTime(n.sentAt(preVotes[0]) + minStepGapSimSeconds)

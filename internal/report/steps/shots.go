@@ -10,7 +10,7 @@ import (
 
 // Durations in simulated time, in seconds.
 const (
-	minStepGapSimSeconds   = 4e-6 // the least time between two steps: enough for a shot with a still picture inside it
+	minStepGapSimSeconds   = 4e-6 // the least time between two steps: enough for an animation segment with a still picture inside it
 	defaultHoldSimSeconds  = 0.4  // how long a step goes on after its last change
 	minShownWaitSimSeconds = 0.2  // shorter gaps between consecutive messages are skipped rather than played
 	// lostFlightTime is how long a lost message is shown in flight. It is the default latency of the network.
@@ -23,7 +23,7 @@ const (
 	proxySeconds        = 0.5 // extra playback time for each proxy that a message passes through
 	holdSeconds         = 1.5
 	maxTimeLapseSeconds = 7.0
-	secondsPerWord      = 0.22 // a step lasts long enough to read it
+	secondsPerWord      = 0.22 // reading time per word, which sets a step's minimum duration
 	minReadingSeconds   = 2.5
 )
 
@@ -109,7 +109,7 @@ func (n *narrator) shotsOf(d *stepDraft, frame timeFrame) (shots []film.Shot, st
 		return shots, n.momentInFlight(last(hops))
 	}
 
-	// The last shot shows the change happen, and stays on the new state.
+	// The last animation segment shows the change happen, and stays on the new state.
 	from := min(now, d.at)
 	switch {
 	case len(hops) > 0:
@@ -138,7 +138,7 @@ func (n *narrator) shotsOf(d *stepDraft, frame timeFrame) (shots []film.Shot, st
 		}
 	}
 	if d.holdSeconds == 0 && d.at-from >= 1 {
-		// After a long wait, a separate and slower shot shows its result.
+		// After a long wait, a separate and slower animation segment shows its result.
 		shots = append(shots, newTimeLapseShot(from, roundTime(d.at-minShownWaitSimSeconds)))
 		from = last(shots).To
 	}
@@ -178,7 +178,7 @@ func (n *narrator) hopShots(d *stepDraft, frame timeFrame) []film.Shot {
 	return shots
 }
 
-// flightOf returns when the first message of a hop was sent, and when the last one arrived.
+// flightOf returns when the first message in h was sent, and when the last one arrived.
 func (n *narrator) flightOf(h hop) (sent, arrived float64) {
 	sent = math.Inf(1)
 	for _, index := range h {
@@ -195,8 +195,8 @@ func endOfFlight(m *film.Message) float64 {
 	return m.ArrivedAt
 }
 
-// momentInFlight returns a time at which a message of the shot is under way: the middle of the shot if possible, and otherwise the
-// middle of the first message's flight.
+// momentInFlight returns a time at which a message of an animation segment (shot) is under way: the middle of the shot if possible, and
+// otherwise the middle of the first message's flight.
 func (n *narrator) momentInFlight(shot film.Shot) float64 {
 	middle := roundTime((shot.From + shot.To) / 2)
 	if n.isInFlight(shot, middle) {
@@ -212,7 +212,8 @@ func (n *narrator) isInFlight(shot film.Shot, t float64) bool {
 	})
 }
 
-// newTimeLapseShot returns a shot in which the clock runs evenly. Its playback time grows with the logarithm of its simulated duration.
+// newTimeLapseShot returns an animation segment in which the clock runs evenly. Its playback time grows with the logarithm of its simulated
+// duration.
 func newTimeLapseShot(from, to float64) film.Shot {
 	seconds := min(2.5+1.7*math.Log10(1+to-from), maxTimeLapseSeconds)
 	return film.Shot{From: from, To: to, Seconds: math.Round(seconds*10) / 10}

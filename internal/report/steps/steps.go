@@ -4,15 +4,14 @@
 // the scenario; those, and whatever else a person does, are called actions here. Each step has a film.Lens, which is its topic, such as
 // Raft or user traffic.
 //
-// Steps are derived in four stages. First, a narrator writes drafts from the run's trace and recording, with one file for each
-// subject: actions.go, write.go, elections.go, nodes.go and so on. Events that none of these explain are taken from the timeline
-// of package story. Second, the drafts are sorted, named and reworded as the scenario asks (this file). Third, Derive or NewLesson
-// chooses among them. Last, shots.go gives the chosen drafts their shots, so a step takes over the waits and messages of
-// those that were left out.
+// Steps are derived in four stages. First, a narrator writes drafts from the run's trace and recording, with one file for each subject:
+// actions.go, write.go, elections.go, nodes.go and so on. Events that none of these explain are taken from the timeline of package story.
+// Second, the drafts are sorted, named and reworded as the scenario asks (this file). Third, Derive or NewLesson chooses among them. Last,
+// shots.go gives the chosen drafts their shots, so a step takes over the waits and messages of those that were left out.
 //
 // Sentences are made from typed values, and nothing parses them. The same run always gives the same steps.
 //
-// Start reading at Derive, then draft.
+// Start reading at Derive, then stepDraft.
 package steps
 
 import (
@@ -76,9 +75,9 @@ func Check(run *story.RunRecord) error {
 type importance int
 
 const (
-	importanceMinor   importance = iota + 1 // shown only when its lens is chosen
+	importanceMinor   importance = iota + 1 // shown only when the viewer selects the step's topic
 	importanceNotable                       // shown unless the run has too many steps
-	importanceMajor                         // the run cannot be understood without it
+	importanceMajor                         // the run cannot be understood without the step
 )
 
 // A stepDraft is a step of the explanation that is still being prepared: it has its text and its time, but no shots (see film.Shot) yet.
@@ -91,17 +90,17 @@ type stepDraft struct {
 	event    sim.EventID // the first trace event that the step explains, or 0
 
 	importance           importance
-	explainsMechanism    bool // it explains a mechanism, and is shown only if its lens is the main one or the viewer selects it
-	showsNormalOperation bool // it shows normal operation before the first action
-	onlyInOwnLens        bool // see film.Step.Aside
+	explainsMechanism    bool // the step explains a mechanism, and is shown only if its topic is the run's main topic or the viewer selects it
+	showsNormalOperation bool // the step shows normal operation before the first action
+	onlyInOwnLens        bool // the step is played only if the viewer selects its topic; see film.Step.OnlyInOwnLens
 
 	isUserAction       bool               // the step shows something that a person did, such as running a command
-	step               *runner.StepResult // the step of the scenario that it shows, if any
-	isReadOnly         bool               // it is an action that changes nothing
+	step               *runner.StepResult // the step of the scenario that this narration step shows, if any
+	isReadOnly         bool               // the step is a user action that changes nothing
 	command            *film.Command      // the command and output of the scenario's step
 	outputLineTimes    []float64          // when each line of the command's output was printed
-	requiredInLesson   bool               // the author wants it in the lesson
-	excludedFromLesson bool               // the author does not want it in the lesson, or it would come before its cause
+	requiredInLesson   bool               // the scenario's author wants the step in the lesson
+	excludedFromLesson bool               // the scenario's author has excluded the step, or the step would come before its cause
 	isConclusion       bool               // the step states one of the scenario's expectations, to answer a quiz question
 
 	// at is the moment at which the sentence is true. Drafts are sorted by it.
@@ -113,8 +112,8 @@ type stepDraft struct {
 	// holdSeconds is how many seconds the step continues after stepDraft.at or after its last hop, unless the next step begins sooner. 0 means
 	// defaultHoldSimSeconds.
 	holdSeconds float64
-	// stillFrameDelay is the least number of seconds between stepDraft.at and the still picture (see film.Step.Still), for a sentence whose effect
-	// takes time to become visible. It is not used if inFlight is set.
+	// stillFrameDelay is the least number of seconds between stepDraft.at and the still picture (see film.Step.StillFrameAt), for a sentence
+	// whose effect takes time to become visible. It is not used if inFlight is set.
 	stillFrameDelay float64
 	// effectAt is the time at which a component starts or stops as a delayed result of the action, or 0. If the step lasts until then,
 	// its still picture is taken afterward.
@@ -139,7 +138,8 @@ func (d *stepDraft) kind() string {
 	return kind
 }
 
-// narrate writes all drafts of a run. For a run with a changed setting, original is the narrator of the unchanged run; otherwise it is nil.
+// narrate writes all narration steps of a run. For a run with a changed setting, original is the narrator of the unchanged run; otherwise
+// it is nil.
 func narrate(run *story.RunRecord, original *narrator) *narrator {
 	if run.Recording == nil || run.Duration == 0 {
 		return &narrator{run: run}
@@ -175,8 +175,8 @@ func narrate(run *story.RunRecord, original *narrator) *narrator {
 	return n
 }
 
-// sortDrafts puts the drafts in order of time, and moves those of the same moment slightly apart, so that each can have a
-// shot. At the same moment, they keep the order of the trace, in which causes come first.
+// sortDrafts sorts the narration steps by time. Simultaneous steps keep their order in the trace, in which causes come first, and are moved
+// slightly apart so that each can be animated.
 func (n *narrator) sortDrafts() {
 	n.drafts = slices.DeleteFunc(n.drafts, func(d *stepDraft) bool { return d.at < 0 || d.at > n.recording.Length })
 	slices.SortStableFunc(n.drafts, func(a, b *stepDraft) int {
@@ -207,7 +207,7 @@ func (n *narrator) foldRepetitions() {
 		repeats[key] = append(repeats[key], d)
 	}
 	folded := map[*stepDraft]bool{}
-	for _, all := range repeats { // any order: each series changes its own drafts
+	for _, all := range repeats { // any order: each iteration modifies a separate set of steps
 		if more := len(all) - kept; more > 1 {
 			all[kept-1].reason = fmt.Sprintf("something like this happens %s more times, until %s", spellOutNumber(more), formatClock(last(all).at))
 			for _, d := range all[kept:] {
@@ -218,7 +218,7 @@ func (n *narrator) foldRepetitions() {
 	n.drafts = slices.DeleteFunc(n.drafts, func(d *stepDraft) bool { return folded[d] })
 }
 
-// nameDrafts makes the IDs unique by numbering repetitions.
+// nameDrafts makes the IDs of the narration steps unique by appending /2, /3 and so on to duplicates.
 func (n *narrator) nameDrafts() {
 	taken := map[string]bool{}
 	for _, d := range n.drafts {
@@ -240,8 +240,8 @@ func (n *narrator) draftWithID(id string) *stepDraft {
 	return nil
 }
 
-// mainLens returns the lens of the step that answers the first question. If that is an action or there is no question, it
-// returns the lens with the most important steps.
+// mainLens returns the run's main topic, which is the lens of the step that answers the first quiz question. If that is an action or there
+// is no question, it returns the lens with the most important steps.
 func (n *narrator) mainLens() film.Lens {
 	if len(n.answers) > 0 && n.answers[0].step.lens != "" && !n.answers[0].step.isUserAction {
 		return n.answers[0].step.lens
@@ -263,8 +263,8 @@ func (n *narrator) mainLens() film.Lens {
 	return slices.MaxFunc(film.Lenses(), func(a, b film.Lens) int { return cmp.Compare(weights[a], weights[b]) })
 }
 
-// assignLenses gives a lens to each step that has none. An action that changes the cluster gets the lens of the steps that follow from
-// it. Any other step gets the main lens.
+// assignLenses gives a topic (lens) to each step that has none. An action that changes the cluster gets the lens of the steps that follow
+// from it. Any other step gets the main lens.
 func (n *narrator) assignLenses() {
 	for i, d := range n.drafts {
 		if d.lens == "" && d.isUserAction && !d.isReadOnly {
@@ -274,9 +274,9 @@ func (n *narrator) assignLenses() {
 	}
 }
 
-// lensOfEffects returns the lens for an action, given the drafts after it. Only those before the next action that changes the cluster
-// count. If one of them has the main lens, that is the result. Otherwise it is the lens of the first that is shown by default, or the
-// main lens if there is none.
+// lensOfEffects returns the topic (lens) for a user action, given the steps after it. Only those before the next action that changes the
+// cluster count. If one of them has the main lens, that is the result. Otherwise it is the lens of the first that is shown by default, or
+// the main lens if there is none.
 func (n *narrator) lensOfEffects(later []*stepDraft) film.Lens {
 	var first film.Lens
 	for _, d := range later {
@@ -293,8 +293,8 @@ func (n *narrator) lensOfEffects(later []*stepDraft) film.Lens {
 	return cmp.Or(first, n.lens)
 }
 
-// isShownByDefault reports whether a step is played when no lens is selected, unless trimDefaultSequence drops it because the run has too
-// many steps.
+// isShownByDefault reports whether a step is played when the viewer has selected no topic, unless trimDefaultSequence drops it because the
+// run has too many steps.
 func (n *narrator) isShownByDefault(d *stepDraft) bool {
 	if d.isUserAction || d.requiredInLesson || n.isAnswer(d) {
 		return true
@@ -308,7 +308,7 @@ func (n *narrator) isShownByDefault(d *stepDraft) bool {
 // trimDefaultSequence takes steps out of the default sequence, beginning with the least important, until it is short enough to read.
 // They remain in the sequences of their lenses.
 func (n *narrator) trimDefaultSequence() {
-	const most = 15 // A heuristic: a list of this many steps fits beside the animation.
+	const most = 15 // The most steps to play by default. A heuristic: a list of this many fits beside the animation.
 	var optional []*stepDraft
 	shown := 0
 	for _, d := range n.drafts {
@@ -330,8 +330,8 @@ func (n *narrator) trimDefaultSequence() {
 	}
 }
 
-// worthOfSteps rates steps that are in order of time: important ones, those of the main lens, and the first of each kind
-// are worth more.
+// worthOfSteps scores narration steps, which must be in order of time. A step scores higher if it is important, belongs to the run's main
+// topic, or is the first of its kind.
 func (n *narrator) worthOfSteps(drafts []*stepDraft) map[*stepDraft]int {
 	worth := map[*stepDraft]int{}
 	seen := map[string]bool{}
@@ -360,7 +360,7 @@ func (n *narrator) applyStageSection() {
 	for _, change := range n.run.Scenario.Stage.Steps {
 		d := n.draftWithID(change.ID)
 		if d == nil {
-			continue // Check reports unknown step IDs.
+			continue // Unknown step IDs are reported by the function Check.
 		}
 		if n.hasOriginalSettings() && !n.deviatesFromScenario(d) {
 			d.sentence = cmp.Or(printable.EscapeLine(change.Sentence), d.sentence)

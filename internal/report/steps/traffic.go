@@ -39,7 +39,7 @@ func describeProbeRequests(probe *runner.TrafficResult) string {
 	return "checks of the probe " + probe.Name
 }
 
-// lensOfProbe returns the lens for the requests of a traffic probe: LensTraffic if they go to a Service, and LensWrite otherwise.
+// lensOfProbe returns the topic (lens) for the requests of a traffic probe: LensTraffic if they go to a Service, and LensWrite otherwise.
 func lensOfProbe(probe *runner.TrafficResult) film.Lens {
 	if probe.Service == "" {
 		return film.LensWrite
@@ -218,7 +218,7 @@ func (n *narrator) clearestFailure(failed hop) hop {
 	}
 	target := last(n.message(first[0]).Path)
 	if target.Name() == film.APIServer && (n.apiOutage(begin) != "" || n.etcd.At(begin).leader == nil) {
-		return first // the picture shows the cause already
+		return first // the animation already shows why the first request fails
 	}
 	isGone := n.stoppedWorkload(first, begin) != "" && !n.podExistsInAPI(target.Name(), begin)
 	clearer := n.filterMessages(failed, func(m *film.Message) bool {

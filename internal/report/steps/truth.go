@@ -56,7 +56,7 @@ func (n *narrator) explainRestores() []float64 {
 		case c.Kind != story.EtcdRestoreChange || !isEmpty:
 			continue
 		}
-		if len(times) > 0 && !isEmpty && at == last(times) { // both changes report the same restore
+		if len(times) > 0 && !isEmpty && at == last(times) { // skip a second state change for the same etcd restore
 			continue
 		}
 		d := &stepDraft{id: "restored", lens: film.LensWrite, importance: importanceMajor, at: at, focus: n.memberFocus(at),
@@ -117,7 +117,9 @@ func (n *narrator) describeRestoredState(t float64) string {
 }
 
 func (n *narrator) statusMismatchesOf(p *film.Pod) []podStatusMismatch {
-	const shortest = 40.0 // seconds; longer than a boot, and than the usual grace period of a pod
+	// A mismatch between the API and a pod's real state is reported only if it lasts more than this many seconds, which is longer than a boot
+	// and than a pod's usual grace period.
+	const shortest = 40.0
 	times := appendTimes(appendTimes(nil, p.API), p.Runs)
 	for _, node := range distinct(p.API, func(s film.Sample[film.PodAPI]) string { return s.Value.Node }) {
 		if m := n.machines[node]; m != nil {

@@ -39,8 +39,8 @@ func (n *narrator) explainUpgrades() {
 	}
 }
 
-// groupByTimeWindow splits items, which must be in order of time, into groups whose items have the same key and are at most
-// window seconds apart. Unlike with group, a user's action between two items does not begin a new group.
+// groupByTimeWindow splits items, which must be in order of time, into groups whose items have the same key and are at most window seconds
+// apart. Unlike with groupIntoSteps, a user's action between two items does not begin a new group.
 func groupByTimeWindow[T any](items []T, window float64, timeAndKey func(T) (float64, string)) [][]T {
 	return splitIntoGroups(items, timeAndKey, func(previous, t float64) bool { return t-previous <= window })
 }

@@ -148,7 +148,7 @@ func compareSteps(before, after *narrator, originalLesson, changedLesson []*step
 		was, is := old.at-before.lastChangeTime(old.at), now.at-after.lastChangeTime(now.at)
 		sameAction := slices.Index(before.changeTimes, before.lastChangeTime(old.at)) ==
 			slices.Index(after.changeTimes, after.lastChangeTime(now.at))
-		// A heuristic: the jitter of the cluster's timers does not explain so large a difference.
+		// Report a difference in timing only if it is too large to be timer jitter. The thresholds are heuristics.
 		if distance := math.Abs(was - is); sameAction && distance > 2 && (distance > 20 || distance > 0.4*max(was, is)) {
 			direction := "later"
 			if is < was {

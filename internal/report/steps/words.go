@@ -129,7 +129,7 @@ var programNames = []string{"containerd", "crictl", "etcd", "etcdctl", "etcdutl"
 // plainFirstWord matches a first word that consists only of lowercase letters, unlike worker-1 or tolerationSeconds.
 var plainFirstWord = regexp.MustCompile(`^[a-z]+(?:$|[ ,:;'])`)
 
-// punctuate turns the texts of the drafts into sentences.
+// punctuate capitalizes each narration step's sentence and reason, and ends them with a full stop.
 func (n *narrator) punctuate() {
 	names := properNames(n.run)
 	for _, d := range n.drafts {

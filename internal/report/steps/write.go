@@ -108,7 +108,7 @@ func (n *narrator) consequenceOfWrite(d *stepDraft, write *sim.Event) string {
 	return ""
 }
 
-// followEtcdctl sets the hops of d to those of an etcdctl request. For a write, they include its replication among the members.
+// followEtcdctl makes the step d show the messages of an etcdctl request. For a write, they include its replication among the members.
 func (n *narrator) followEtcdctl(d *stepDraft, request hop) {
 	d.hops = []hop{request, n.responseTo(request)}
 	d.lens = film.LensRaft
@@ -139,7 +139,7 @@ func (n *narrator) followEtcdctl(d *stepDraft, request hop) {
 // followThroughEtcd fills in the messages that result from the etcd request path.etcdRequest: the Raft proposal, appends, acknowledgments and
 // commits, and etcd's response.
 func (n *narrator) followThroughEtcd(path *writePath) {
-	const atOnce = 0.05 // seconds in which a member passes a message on, including a write to its disk
+	const atOnce = 0.05 // how many seconds an etcd member is given to pass a message on, including a disk write
 	if len(path.etcdRequest) == 0 || n.message(path.etcdRequest[0]).Lost() {
 		return
 	}

@@ -8,8 +8,8 @@ import (
 	"ksim/sim/hardware"
 )
 
-// reportUnreachableAPI reports that clients cannot connect to any API server, although one is ready. The problem gets causes only if
-// faults explain all of the obstacles.
+// reportUnreachableAPI reports that clients cannot connect to any API server, although one is ready. The problem gets causes only if faults
+// explain every blocked network path.
 func (d *diagnosis) reportUnreachableAPI() {
 	blockage, until := d.futureStates.run.History.APIBlockage(d.now)
 	address := strings.TrimSuffix(strings.TrimPrefix(blockage.Server, "https://"), "/")
@@ -30,7 +30,7 @@ func (d *diagnosis) reportUnreachableAPI() {
 	d.add(t)
 }
 
-// blameObstacles returns a fault for each obstacle, or nil if one of them has none.
+// blameObstacles returns the injected fault behind each blocked network path to the API, or nil if any path is blocked for another reason.
 func (d *diagnosis) blameObstacles(obstacles []hardware.Obstacle) []*Problem {
 	var causes []*Problem
 	for _, o := range obstacles {
@@ -43,7 +43,7 @@ func (d *diagnosis) blameObstacles(obstacles []hardware.Obstacle) []*Problem {
 	return causes
 }
 
-// explainsObstacle reports whether an obstacle is a link that the fault has cut.
+// explainsObstacle reports whether the connection failure o is due to a network link that the fault has cut.
 func explainsObstacle(fault *Problem, o hardware.Obstacle) bool {
 	machines := fault.FaultyMachines
 	switch {
@@ -74,7 +74,7 @@ func describeObstacle(o hardware.Obstacle) string {
 	return "no API server is ready there"
 }
 
-// tlsFailureDescriptions are short enough for a headline of 80 columns.
+// tlsFailureDescriptions says why kubectl's TLS connection fails, briefly enough for an 80-column headline.
 var tlsFailureDescriptions = map[truth.TLSFailure]string{
 	truth.UnusableTLSSettings:        "its certificates cannot be loaded",
 	truth.ServerCertificateExpired:   "server certificate expired or not yet valid",

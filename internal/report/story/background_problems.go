@@ -36,7 +36,7 @@ func (d *diagnosis) addBackgroundProblem(object, what, why string) {
 
 // checkAddons reports the pods of CoreDNS and kube-proxy that have not been ready for a while.
 func (d *diagnosis) checkAddons() {
-	const startupTime = 30 * time.Second // A heuristic: a healthy pod becomes ready within this time.
+	const startupTime = 30 * time.Second // How long a pod must have been not ready to be reported. A heuristic: a healthy pod starts faster.
 	earlier := d.now.Add(-startupTime)
 	for _, p := range d.run.Pods {
 		if !api.IsKubeadmWorkload(p.workloadObject()) || !p.Exists() || p.IsCompletedOrReplaced() {
@@ -50,7 +50,8 @@ func (d *diagnosis) checkAddons() {
 
 // checkRemovedAddons reports CoreDNS and kube-proxy if they have had pods and none remains, as after a deletion or scaling to zero.
 func (d *diagnosis) checkRemovedAddons() {
-	const replacementTime = 5 * time.Second // A heuristic: a working controller replaces a deleted pod within this time.
+	// How long an add-on must have had no pods to be reported. A heuristic: a working controller replaces a deleted pod sooner.
+	const replacementTime = 5 * time.Second
 	for _, addon := range []struct{ workload, why string }{
 		{"deployment/kube-system/coredns", "pods need it to look up names"},
 		{"deployment/kube-system/kube-dns", "pods need it to look up names"},

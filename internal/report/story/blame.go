@@ -187,8 +187,8 @@ func (d *diagnosis) blameEtcdMember(m *truth.EtcdMember) *Problem {
 
 // blameSlowElection returns the faults of the connected etcd members that are severe enough to hold up a leader election.
 func (d *diagnosis) blameSlowElection() []*Problem {
-	// A heuristic: TCP retransmission hides a lower packet loss, and a vote still arrives in time if a link or disk delays it by less
-	// than half the election timeout.
+	// The packet loss at which a link is blamed for a slow election. A heuristic: TCP retransmission hides lower rates. Likewise, a slow link
+	// or disk is blamed only if it delays a vote by at least half the election timeout.
 	const severeLossPercent = 20
 	connected := filter(d.run.After.Etcd.Members, func(m truth.EtcdMember) bool { return m.Connected })
 	var causes []*Problem
@@ -249,7 +249,8 @@ func (d *diagnosis) blameAPIServer(machine string) *Problem {
 
 // blameRejectedCertificates returns the faults that leave a component without a leader by making certificates invalid.
 func (d *diagnosis) blameRejectedCertificates(component string) []*Problem {
-	// Each instance uses the API server on its own machine, so one rejected certificate does not stop the others.
+	// Check every ready API server. Each instance of the component uses the one on its own machine, so one rejected certificate does not stop
+	// the other instances.
 	servers := d.NamesInState(APIServerChange, APIServerReady)
 	var causes []*Problem
 	for _, machine := range servers {
@@ -309,7 +310,7 @@ func (d *diagnosis) blameFailedRequests(probe *runner.TrafficResult, outage *run
 // failedLongBefore reports whether all requests were already failing when a command ran. The command is then not their cause, even if it
 // was the last to change the Service's endpoints.
 func (d *diagnosis) failedLongBefore(phase *OutagePhase, command *sim.Event) bool {
-	const inFlight = 10 * time.Second // A heuristic: a command can break requests that were sent this much earlier.
+	const inFlight = 10 * time.Second // How long before a command a request may have been sent and still fail because of it. A heuristic.
 	return phase.State == AllRequestsFail && phase.From+inFlight < d.sinceScenarioStart(command.T)
 }
 

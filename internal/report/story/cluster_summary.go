@@ -72,7 +72,7 @@ func describeMixedMachines(c *spec.ClusterSpec) string {
 	slices.Sort(zones)
 	text := strings.Join(parts, ", ")
 	if len(parts) > 1 && len(zones) > 0 {
-		text += "," // the zones are those of all machines, not only of the last kind
+		text += "," // the comma shows that "in zones ..." applies to all machines, not only to the last kind listed
 	}
 	return text + describeZones(slices.Compact(zones))
 }

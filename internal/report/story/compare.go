@@ -304,7 +304,7 @@ func MeasureRecovery(run *RunRecord) *RecoveryTimes {
 // podShortagePeriods returns the intervals in which a workload had fewer working pods than desired. Reaching the desired count
 // briefly, as during a rollout, does not end an interval.
 func (s *StateIndex) podShortagePeriods(w *Workload) []Period {
-	const moment = 10 * time.Second // A heuristic: a shorter recovery does not count as one.
+	const moment = 10 * time.Second // How long a workload must have all its pods to count as recovered. A heuristic.
 	if w.Wanted == 0 {
 		return nil
 	}

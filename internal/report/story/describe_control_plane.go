@@ -66,13 +66,16 @@ func (m *runIndex) occurredSoonAfter(e *sim.Event, within time.Duration, reason,
 
 // isUpgradeRestart reports whether an etcd member's event is part of a restart caused by a kubeadm upgrade.
 func (m *runIndex) isUpgradeRestart(e *sim.Event) bool {
-	const takes = time.Minute // A heuristic: kubeadm moves on to the next component within this time.
+	// How long after the start of a member's upgrade its events count as part of it. A heuristic: by then, kubeadm has moved on to the next
+	// component.
+	const takes = time.Minute
 	return objectKind(e.Object) == "etcdmember" && m.occurredSoonAfter(e, takes, "Upgrading", "pod/kube-system/etcd-"+objectBaseName(e.Object))
 }
 
 // isRepeatedFailure reports whether an etcd member failed to start for the same reason as on its previous attempt.
 func (m *runIndex) isRepeatedFailure(e *sim.Event) bool {
-	const pause = 6 * time.Minute // the kubelet waits up to 5 min (MaxContainerBackOff) between restarts
+	// The longest gap between consecutive start attempts. The kubelet waits up to 5 min (MaxContainerBackOff) between restarts.
+	const pause = 6 * time.Minute
 	return e.Reason == "MemberFailed" && slices.ContainsFunc(m.eventsFor(e.Reason, e.Object), func(o *sim.Event) bool {
 		return o.Seq < e.Seq && o.Name == e.Name && e.T.Sub(o.T) < pause
 	})
@@ -93,7 +96,7 @@ func (m *runIndex) isRepeatedRemoval(e *sim.Event) bool {
 
 // precedesMemberExit reports whether e removes an etcd member that shuts down soon afterwards. The timeline then shows only the shutdown.
 func (m *runIndex) precedesMemberExit(e *sim.Event) bool {
-	const soon = 3 * time.Second // A heuristic: a removed member shuts down after one election timeout.
+	const soon = 3 * time.Second // How soon after its removal the member must shut down. A heuristic: that normally takes one election timeout.
 	return e.Reason == "MembershipChanged" && slices.ContainsFunc(m.eventsFor("MemberRemoved", e.Object), func(o *sim.Event) bool {
 		return o.T >= e.T && o.T.Sub(e.T) < soon
 	})
@@ -109,7 +112,9 @@ func (m *runIndex) isTransientExit(e *sim.Event) bool {
 		return false
 	}
 	lostLock := func(e *sim.Event) bool { // losing leader election is reported separately
-		const soon = 10 * time.Second // A heuristic: the scheduler takes 5s to exit after it loses leadership.
+		// An exit this soon after a leader election event is attributed to it. A heuristic: the scheduler takes 5s to exit after it loses
+		// leadership.
+		const soon = 10 * time.Second
 		return m.occurredSoonAfter(e, soon, "LeaderElection", "lease/kube-system/"+strings.TrimSuffix(objectBaseName(e.Object), "-"+e.Machine))
 	}
 	ended := func(o *sim.Event) bool { return o.Name == e.Name && o.T >= m.run.Start && !lostLock(o) }
@@ -119,7 +124,7 @@ func (m *runIndex) isTransientExit(e *sim.Event) bool {
 // isNotableLeaderChange reports whether a leader election moved leadership to another machine or ended a long period
 // without a leader.
 func (m *runIndex) isNotableLeaderChange(e *sim.Event) bool {
-	const long = 30 * time.Second // A heuristic: a plain restart leaves a component without a leader for less time than this.
+	const long = 30 * time.Second // How long a component must be leaderless for that to be notable. A heuristic: longer than a plain restart takes.
 	var previous StateChange      // the latest change that had a leader
 	since := m.run.Start
 	for _, c := range m.changesByProperty[changeSeriesKey{LeaderChange, e.Component}] {
@@ -143,7 +148,7 @@ func (m *runIndex) withCircumstances(e *sim.Event) *sim.Event {
 	if e.Reason != "LeaderElection" {
 		return e
 	}
-	const longestRetryPeriod = 4400 * time.Millisecond // a candidate tries again after 2 s, plus up to 120% of jitter
+	const longestRetryPeriod = 4400 * time.Millisecond // a leader election candidate retries after 2 s, plus up to 120% of jitter
 	late := *e
 	late.Setting = ""
 	switch variant := eventWordingVariant(e); {
@@ -294,7 +299,7 @@ func objectNameOfEvent(m *runIndex, e *sim.Event) string {
 		return workloadNameOfEvent(m, e)
 	case of == "persistentvolume": // generated volume names are long and uninformative
 		return "volume"
-	case of == "controller": // of the controller manager's controllers, only the node lifecycle controller emits such events
+	case of == "controller": // only the node lifecycle controller emits events whose object is a controller
 		return "nodes"
 	}
 	name := m.workloadLabel(e.Object)

@@ -65,7 +65,7 @@ func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
 	return append(lines, taints...)
 }
 
-// describeZonesOfNodes returns a line that counts the nodes of a summary by zone, if they are in more than one.
+// describeZonesOfNodes returns a line with the number of nodes per zone, if the timeline entry summarizes nodes in several zones.
 func (m *runIndex) describeZonesOfNodes(s *TimelineEntry) []Line {
 	if !s.isSummary {
 		return nil
@@ -347,7 +347,7 @@ func describeNodeReady(m *runIndex, s *TimelineEntry) []Line {
 	returned := false
 	evicted := 0
 	kept := 0
-	others := 0 // remaining pods such as those of DaemonSets and Jobs; they are counted only if kept > 0
+	others := 0 // other pods that stayed on the node, such as DaemonSet and Job pods; reported only if kept > 0
 	var orphans []string
 	returns := s.events[:1]
 	if s.isSummary {

@@ -267,7 +267,7 @@ func (m *runIndex) readinessEvents(p *PodLifecycle) []*sim.Event {
 
 // readinessFailureJustBefore returns the failure of a pod's readiness probe that directly preceded the time t, or 0 if there is none.
 func (m *runIndex) readinessFailureJustBefore(p *PodLifecycle, t sim.Time) sim.EventID {
-	const near = time.Second // A heuristic: longer than the latency of an API write.
+	const near = time.Second // How far back to search for the probe failure. A heuristic: longer than the latency of an API write.
 	log := m.run.FullTrace
 	last := sort.Search(log.Len(), func(i int) bool { return log.TimeOf(sim.EventID(i+1)) > t })
 	for id := sim.EventID(last); id > 0 && t.Sub(log.TimeOf(id)) < near; id-- {

@@ -329,7 +329,8 @@ func (r *RunRecord) longestObservedOutage(t *runner.TrafficResult) (longest time
 		return t.LongestOutage, t.LongestOutageGoesOn
 	}
 	longest, goesOn = r.longestObservedGap(t, silences, t.StartAt, r.Duration)
-	if t.Failed == 0 && longest <= t.RequestInterval+t.LateThreshold { // just the pause between two requests
+	// The longest gap is just the normal pause between two requests, not an outage.
+	if t.Failed == 0 && longest <= t.RequestInterval+t.LateThreshold {
 		return 0, false
 	}
 	return min(longest, t.LongestOutage), goesOn
@@ -352,8 +353,9 @@ func (r *RunRecord) probeSilences(t *runner.TrafficResult) []Period {
 	return silences
 }
 
-// longestObservedGap returns the longest gap between two successful responses, not counting silences. It considers only gaps that
-// overlap the interval from start to end. goesOn is true if that gap was still open when the run ended.
+// longestObservedGap returns the longest gap between two successful responses, not counting the periods in which the probe sent nothing
+// (silences). It considers only gaps that overlap the interval from start to end. goesOn is true if that gap was still open when the run
+// ended.
 func (r *RunRecord) longestObservedGap(t *runner.TrafficResult, silences []Period, start, end time.Duration) (
 	longest time.Duration, goesOn bool) {
 	bounds := []time.Duration{t.StartAt, r.Duration}
@@ -383,7 +385,9 @@ func endOfFailures(probe *runner.TrafficResult, outage *runner.Outage) time.Dura
 	if last := phases[len(phases)-1]; last.Ongoing && last.State == RequestsSucceed {
 		return last.From
 	}
-	const long = time.Minute // A heuristic: at the default request interval, this is at least 60 requests without a failure.
+	// If the last failure was more than this long before the outage's end, it counts as the end. A heuristic: at least 60 requests at the
+	// default interval.
+	const long = time.Minute
 	failed := filter(probe.RequestsOf(outage), func(q runner.Request) bool { return q.Failed() })
 	if n := len(failed); n > 0 && outage.End()-failed[n-1].EndedAt > long {
 		return failed[n-1].EndedAt

@@ -19,7 +19,7 @@ import (
 // users or administrators notice. Its texts are only for display; logic uses Severity, Fault and Causes.
 type Problem struct {
 	Severity       Severity
-	Fault          hardware.Fault // has kind NoFault if the problem is an effect
+	Fault          hardware.Fault // has kind NoFault if the problem is a symptom rather than a fault
 	FaultyMachines []string       // the machines that have the fault
 	Causes         []*Problem     // the faults that are known to lead to the effect, machine by machine; see GroupFaults
 	EndsAt         time.Duration  // when the problem ends by itself; NeverTime if it does not; 0 to show no end time
@@ -63,7 +63,7 @@ func (t *Problem) TextWithReason() string {
 
 // NamesOrCount lists machine names, or returns their count if the list would be too long.
 func NamesOrCount(machines []string) string {
-	const most = 30 // in characters; about half a line of a small terminal
+	const most = 30 // maximum length of the list in characters; about half a line of a small terminal
 	if names := JoinNames(machines); len(names) <= most || len(machines) == 1 {
 		return names
 	}
@@ -136,7 +136,8 @@ func GroupFaults(faults []*Problem) (groups []*Problem) {
 	return groups
 }
 
-// add records an effect. Its causes are put in the order of d.faults, without duplicates and nil entries.
+// add records a problem that users or administrators notice. Its causes are put in the order of d.faults, without duplicates and nil
+// entries.
 func (d *diagnosis) add(t Problem) {
 	t.Causes = filter(d.faults, func(f *Problem) bool { return slices.Contains(t.Causes, f) })
 	d.observedEffects = append(d.observedEffects, &t)
@@ -225,7 +226,9 @@ func (d *diagnosis) endpointBlocksClients() bool {
 	if !d.endpoint.isDead(d.StateIndex, d.now) {
 		return false
 	}
-	const longestGracePeriod = 2 * time.Minute // A heuristic: without heartbeats, a worker does not stay Ready for this long.
+	// A worker that is still Ready this long after the endpoint died must be reaching the API another way. A heuristic: longer than the node
+	// monitor grace period.
+	const longestGracePeriod = 2 * time.Minute
 	deadSince := d.endpoint.deadSince(d.StateIndex, d.now)
 	servers := d.NamesInState(APIServerChange, APIServerReady, APIServerNotReady)
 	reachesAPI := func(node string) bool {
@@ -329,7 +332,7 @@ func (d *diagnosis) checkRequests(apiAvailable bool) {
 
 // describeRequestsNow says what happens to a probe's requests in the current phase of an outage.
 func describeRequestsNow(probe *runner.TrafficResult, phase *OutagePhase) string {
-	const smallestSample = 5 // A heuristic: fewer requests say nothing about the share that fails.
+	const smallestSample = 5 // The fewest requests for which a failure rate is reported. A heuristic.
 	requests := "requests from " + probe.Name
 	switch {
 	case phase.State == RequestsDelayed:
@@ -345,7 +348,8 @@ func describeRequestsNow(probe *runner.TrafficResult, phase *OutagePhase) string
 // forecastEndOfOutage sets t.EndsAt to the end of a probe's outage. future is the probe's result in the run that was simulated further,
 // and index is the outage's position in future.Outages.
 func (d *diagnosis) forecastEndOfOutage(t *Problem, future *runner.TrafficResult, index int) {
-	// A heuristic: if only some requests fail, a shorter failure-free period may be a coincidence.
+	// How long the simulation must continue past the end of an outage for that end to be trusted. A heuristic: if only some requests fail, a
+	// shorter failure-free period may be a coincidence.
 	const confirmation = 10 * time.Second
 	outage := &future.Outages[index]
 	t.EndsAt = NeverTime
@@ -745,7 +749,9 @@ func (s *StateIndex) podsOf(w *Workload) []*PodLifecycle {
 
 // stuckTerminating reports whether a pod is marked for deletion and is not expected to be removed soon.
 func (m *runIndex) stuckTerminating(p *PodLifecycle, now sim.Time) bool {
-	const confirmationTime = 30 * time.Second // A heuristic: a working kubelet confirms a pod's termination within a few seconds.
+	// How overdue a pod's removal must be for the pod to count as stuck. A heuristic: a working kubelet confirms a termination within a few
+	// seconds.
+	const confirmationTime = 30 * time.Second
 	if p.MarkedForDeletionAt > now {
 		return false
 	}

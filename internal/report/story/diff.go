@@ -180,7 +180,7 @@ func metricValuesOf(runs [][]RunMetric, figure *RunMetric) []MetricValue {
 		if found := findMetric(figures, figure.keyOrName()); found != nil {
 			amount := found.MetricValue
 			if amount.outcome == outcomeNotByRunEnd {
-				amount = outcomeNotByRunEnd.metricValue() // drop the description of the remaining problem, which varies by run
+				amount = outcomeNotByRunEnd.metricValue() // Keep only the outcome, because the description of the final state varies between runs.
 			}
 			amounts = append(amounts, amount)
 		} else if figure.outcomeIfAbsent != outcomeMeasured {
@@ -281,7 +281,7 @@ func (d *BaselineDiff) Lines() []Line {
 		}
 	}
 	omitted := 0
-	if len(broken) > 0 { // List broken steps first: an outage may be shorter only because an upgrade never ran.
+	if len(broken) > 0 { // List the steps that no longer succeed first: an outage may be shorter only because an upgrade never ran.
 		caveat := Line{ToneFailure, "some steps had a different result, which may explain the following"}
 		if len(lines)+len(unconfirmed) > 0 {
 			omitted = max(len(broken)-most/2, 0)

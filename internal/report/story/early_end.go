@@ -41,7 +41,7 @@ func (r *RunRecord) endWarning() string {
 	return r.DescribeEarlyEnd()
 }
 
-// firstWithEndWarning returns the first run whose failure may not have played out, or nil.
+// firstWithEndWarning returns the first run that may have ended while a failure was still in progress, or nil.
 func firstWithEndWarning(runs []*RunRecord) *RunRecord {
 	for _, run := range runs {
 		if run.endWarning() != "" {
@@ -51,13 +51,13 @@ func firstWithEndWarning(runs []*RunRecord) *RunRecord {
 	return nil
 }
 
-// Caveats returns the warnings that belong next to a run's figures when they are shown without its report: what was not in place at the
-// start, what had not played out at the end, and what limits the recovery from a large failure.
+// Caveats returns the warnings to show with a run's metrics when the full report is not shown. They cover what was not ready at the start
+// (such as missing pods), what was still in progress at the end, and what limits the recovery from a large failure.
 func (r *RunRecord) Caveats() []string {
 	return slices.Concat(r.StartWarnings, r.CaveatsAfterStart())
 }
 
-// CaveatsAfterStart is like Caveats, but leaves out the StartWarnings.
+// CaveatsAfterStart returns the warnings to show with a run's metrics, except those about the initial state (StartWarnings).
 func (r *RunRecord) CaveatsAfterStart() []string {
 	var all []string
 	if warning := r.endWarning(); warning != "" {

@@ -7,8 +7,8 @@ import (
 	"ksim/sim"
 )
 
-// ReportedEvents returns the events that the timeline of a run reports, in order of time. Noise is left out, and the events
-// of syntheticEvents are included.
+// ReportedEvents returns the events that a run's timeline shows, in chronological order. It omits unimportant events, and includes
+// synthetic ones derived from the recorded cluster state.
 func ReportedEvents(run *RunRecord) []*sim.Event {
 	m := newRunIndex(run)
 	events := append(slices.Collect(m.timelineEvents()), m.syntheticEvents()...)
@@ -17,7 +17,7 @@ func ReportedEvents(run *RunRecord) []*sim.Event {
 	return events
 }
 
-// Events returns the events that the entry describes. It returns none for a note or the outage of a probe.
+// Events returns the events that the timeline entry describes. Entries for an author's note or a probe's outage have none.
 func (s *TimelineEntry) Events() []*sim.Event { return s.events }
 
 // IsHealthCheck reports whether kubeadm has created the pod only to check the cluster. The pods of traffic probes are not recorded.

@@ -13,7 +13,7 @@ import (
 // This file explains why a pod is still on a lost node. The node first waits for its NoExecute taint, which rate limits can delay. The pod
 // then waits for its toleration to expire, which no zone's limit affects.
 
-// howEvictionDisabled is the How of a TaintAdded event on which no controller acts.
+// howEvictionDisabled is the value of a TaintAdded event's How field when the taint-eviction-controller is disabled.
 const howEvictionDisabled = "EvictionDisabled"
 
 // evictionBlocker says what suspends the eviction of a pod on a lost node, or makes it much slower than usual. It returns "" if nothing
@@ -24,7 +24,8 @@ func (m *runIndex) evictionBlocker(p *PodLifecycle, now sim.Time) string {
 		return ""
 	}
 	if taint := m.lostNodeTaintAt(p.Node, now); taint != nil {
-		// This applies only while the same controller manager leads, because a new leader may have different flags.
+		// Eviction is known to be disabled only if the controller manager that added the taint still leads. A new leader may have different
+		// flags.
 		if taint.How == howEvictionDisabled && manager.Time <= taint.T {
 			return "is not evicted: the taint-eviction-controller is disabled"
 		}
@@ -129,17 +130,18 @@ func (m *runIndex) describeLaterFaults(node string, now sim.Time) string {
 		return node + " has been off since " + FormatClock(m.sinceScenarioStart(power.Time))
 	case power.State != MachineDown && len(faults.Faults) > 0 && faults.Time > lost.Time:
 		if FaultLabel(faults.Faults...) == FaultLabel(m.At(FaultChange, node, lost.Time).Faults...) {
-			return "" // The faults are the same as before. A crash-looping program records a change at each restart.
+			return "" // A recorded change can leave the faults the same: a crash-looping program records one at each restart.
 		}
 		return "the state of " + node + " has changed since it became NotReady, and is now: " + FaultLabel(faults.Faults...)
 	}
 	return ""
 }
 
-// describeExtraDelay says what delayed a NodeNotReady or TaintAdded event, other than the setting that the event names. It returns "" if
-// nothing else is known to have.
+// describeExtraDelay says whether a leader change or a rate limit delayed a NodeNotReady or TaintAdded event, in addition to the wait for
+// e.Setting. It returns "" if neither did.
 func (m *runIndex) describeExtraDelay(e *sim.Event) string {
-	const noticeable = 10 * time.Second // A heuristic: two passes of the node lifecycle controller.
+	// Rate limit delays shorter than this are not reported. A heuristic: two passes of the node lifecycle controller.
+	const noticeable = 10 * time.Second
 	since := m.run.EventByID(e.Since)
 	if since == nil {
 		return ""

@@ -172,14 +172,14 @@ func (o *forecaster) addEvents() {
 			continue
 		}
 		if e.Reason == "FullDisruption" && !o.At(LeaderChange, e.Component, e.T).IsSoleLeader(e.Machine) {
-			continue // This controller manager was paused, and another one has taken over.
+			continue // Skip the event of a stale leader: this controller manager was paused, and another one has taken over.
 		}
 		rank, name, phrase := o.describeEvent(e)
 		if phrase == "" {
 			continue
 		}
 		if e.Reason == "SteppedDown" && !o.At(LeaderChange, "etcd", e.T.Add(-time.Second)).IsSoleLeader(objectBaseName(e.Object)) {
-			continue // The member was replaced as leader long before it noticed.
+			continue // Skip the step-down of a stale etcd leader, which had already been replaced.
 		}
 		if f := o.add(at, rank, e.Object, name, phrase); len(f.names) == 1 && o.withCircumstances(e).Setting != "" {
 			f.Setting, f.Value = e.Setting, e.Wait
@@ -231,7 +231,7 @@ func (o *forecaster) describeEvent(e *sim.Event) (rank Severity, name, predicate
 		}
 	case "process", "service": // the object has the form process/cp-2/kube-scheduler
 		name = "the " + displayName(name) + " on " + strings.Split(e.Object, "/")[1]
-	case "controller": // only the node lifecycle controller emits such events
+	case "controller": // Only the node lifecycle controller emits events of this kind, and they are about evictions.
 		name = "evictions"
 	case "job":
 		name = "Job " + strings.TrimPrefix(o.ObjectLabel(about), "job/")

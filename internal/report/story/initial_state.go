@@ -19,12 +19,12 @@ import (
 
 // Workload identifies a set of pods by its user-facing name, and holds the desired number of pods.
 type Workload struct {
-	Kind            string // in lower case, as in a trace name
+	Kind            string // in lower case, such as "deployment"
 	Name, Namespace string
 	Wanted          int
 }
 
-// object returns the workload's trace name, such as deployment/default/web.
+// object returns the workload's name in the event trace, such as deployment/default/web.
 func (w *Workload) object() string { return w.Kind + "/" + w.Namespace + "/" + w.Name }
 
 // listWorkloads returns the user's Deployments, StatefulSets and DaemonSets. Those in kube-system come last, so that the many add-ons

@@ -13,8 +13,8 @@ import (
 
 // This file counts nodes and pods over time, for failures that are too large to follow node by node.
 
-// minNodesForLargeFailure is how many nodes must be hit for a failure to count as large. A heuristic: below this number,
-// the timeline lists the nodes individually.
+// minNodesForLargeFailure is how many nodes a failure must affect to count as large. A heuristic: below this number, the timeline lists the
+// nodes individually.
 const minNodesForLargeFailure = similarEntryCollapseThreshold
 
 // overloadCaveat is included in the report of every large failure.
@@ -24,18 +24,19 @@ const overloadCaveat = "Overload of the API servers and etcd is not modelled: th
 // LargeFailure describes a run in which many nodes were hit: they lost power, became NotReady, were cordoned, tainted NoExecute or
 // deleted, or their kubelets evicted pods. Its JSON form is part of the output of "ksim run -o json".
 type LargeFailure struct {
-	Nodes int `json:"nodes"` // how many nodes were hit at some time
-	// Rows holds the counts sampled at a round interval, such as 30 s, from when the first node was hit until the last change. A row whose
-	// counts equal the previous row's is omitted.
+	Nodes int `json:"nodes"` // number of nodes that the failure affected at any time
+	// Rows holds the node and pod counts, sampled at a round interval such as 30 s, from the start of the failure until the last change. A
+	// row whose counts equal the previous row's is omitted.
 	Rows       []CountsRow      `json:"counts"`
-	Peak       FailureCounts    `json:"peak"`       // the maximum of each count, including at times that Rows omits
-	RateLimits []RateLimitDelay `json:"rateLimits"` // the limits that delayed something after the first node was hit
-	// Unfinished is a warning that the last counts may not be final, with advice on how to see the outcome. It is empty if they are final.
+	Peak       FailureCounts    `json:"peak"`       // the maximum of each node and pod count, including at times that Rows omits
+	RateLimits []RateLimitDelay `json:"rateLimits"` // the rate limits that delayed work after the failure began
+	// Unfinished warns that the run may have ended before the node and pod counts settled, and says how to run for longer. It is empty if the
+	// counts are final.
 	Unfinished string `json:"unfinished,omitempty"`
 	Caveat     string `json:"caveat"`
 }
 
-// CountsRow holds the counts at a time since the scenario started.
+// CountsRow holds the numbers of affected nodes and pods at time T, which is measured from the start of the scenario.
 type CountsRow struct {
 	T runner.Seconds `json:"t"`
 	FailureCounts
@@ -88,7 +89,8 @@ var countColumns = [...]struct {
 	replacementsReady:   {"replacements", "ready", false, func(c *FailureCounts) *int { return &c.ReplacementsReady }},
 }
 
-// DescribeLargeFailure returns the counts and rate limits of a run, or nil if only a few of its nodes were hit.
+// DescribeLargeFailure returns a run's counts of affected nodes and pods over time, and the rate limits that caused delays. It returns nil
+// if only a few nodes were affected.
 func DescribeLargeFailure(run *RunRecord) *LargeFailure {
 	if run.IsSummary() {
 		return run.summary.LargeFailure
@@ -157,7 +159,7 @@ func nodeColumn(c StateChange) (column countColumn, counted bool) {
 	return -1, false
 }
 
-// failureCounter collects the moments at which a count goes up or down.
+// failureCounter records when the numbers of affected nodes and pods go up or down.
 type failureCounter struct {
 	*runIndex
 	countChanges []countChange
@@ -256,15 +258,15 @@ func (f *failureCounter) countEvictions() {
 		}
 		evicted[p] = true
 		visibleAt := min(p.MarkedForDeletionAt, p.RemovedAt)
-		if isKubeletEviction(&e) && p.finishedAt != 0 { // A kubelet ends the pod without deleting it.
+		if isKubeletEviction(&e) && p.finishedAt != 0 { // A kubelet eviction shows in the API as a terminal phase, not as a deletion.
 			visibleAt = min(visibleAt, p.finishedAt)
 		}
 		f.count(podsEvicted, visibleAt, neverHappenedTime)
 	}
 }
 
-// countsOverTime returns the counts at the end of each second in which they changed, and their highest values. Both cover the time
-// from began to the end of the run.
+// countsOverTime returns the node and pod counts at the end of each second in which they changed, and their peaks. Both cover the time from
+// began to the end of the run.
 func (f *failureCounter) countsOverTime(began sim.Time) (perSecond []CountsRow, peak FailureCounts) {
 	slices.SortFunc(f.countChanges, func(a, b countChange) int { return cmp.Compare(a.at, b.at) })
 	var counts FailureCounts
@@ -293,7 +295,7 @@ func roundUp(d, unit time.Duration) time.Duration { return (d + unit - 1) / unit
 // selectRows thins out the rows so that the table stays short. It keeps the first and the last change, and samples those between them at
 // the shortest round interval, such as 30 s or 5 min, that gives few enough rows.
 func selectRows(perSecond []CountsRow) []CountsRow {
-	const most = 14 // A heuristic: with its heading, the table fits on a small terminal.
+	const most = 14 // The maximum number of rows. A heuristic: with its heading, the table fits on a small terminal.
 	perSecond = slices.CompactFunc(perSecond, func(a, b CountsRow) bool { return a.FailureCounts == b.FailureCounts })
 	intervals := []time.Duration{5 * time.Second, 10 * time.Second, 30 * time.Second, time.Minute, 2 * time.Minute,
 		5 * time.Minute, 10 * time.Minute, 15 * time.Minute, 30 * time.Minute}
@@ -337,7 +339,7 @@ type ColumnGroup struct {
 	Columns int
 }
 
-// Table returns the counts as a table, whose last row has the peaks.
+// Table returns the node and pod counts over time as a table. Its last row holds the peak of each column.
 func (l *LargeFailure) Table() CountsTable {
 	var t CountsTable
 	for _, row := range l.Rows {

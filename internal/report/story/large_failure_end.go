@@ -10,7 +10,7 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// This file decides whether a run has ended before its large failure had played out.
+// This file detects whether a run ended while a failure of many nodes was still in progress.
 
 // progressTimeout is the longest time for which a starting pod or a drain may show no change, and still count as making
 // progress. A heuristic: longer than most pods take to become ready.
@@ -19,7 +19,8 @@ const progressTimeout = 2 * time.Minute
 // maxFailoverTime is how long a standby controller manager may need to take over. A heuristic: twice the default Lease duration.
 const maxFailoverTime = 30 * time.Second
 
-// isStillInProgress reports whether the counts would change if the run went on. hit holds the nodes that the failure has hit.
+// isStillInProgress reports whether the numbers of affected nodes and pods would change if the run continued. hit is the set of affected
+// nodes.
 func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool {
 	end := m.run.Start.Add(m.run.Duration)
 	// Without a controller manager, nothing notices a lost node or evicts a pod. A standby may be about to take over.
@@ -32,11 +33,11 @@ func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool 
 		}
 		evictionsHalted = evictionsHalted || limit.Ongoing
 	}
-	taints := map[string]StateChange{} // the last change of each node
+	taints := map[string]StateChange{} // the latest taint change, by node name
 	for _, c := range m.run.TaintChanges {
 		taints[c.Name] = c
 	}
-	for node := range hit { // any order: the loop only looks for one such node
+	for node := range hit { // any order: the loop only checks whether any node's readiness is about to change
 		power := m.At(PowerChange, node, end)
 		state := m.At(NodeChange, node, end).State
 		isUnnoticed := power.State == MachineDown && state == NodeReady && hasController
@@ -116,8 +117,8 @@ func (m *runIndex) podsWithScheduledEviction() map[*PodLifecycle]bool {
 	return scheduled
 }
 
-// awaitsGarbageCollection reports, for a pod whose Node has been deleted, whether its removal by the pod garbage collector will change
-// the counts. Terminating pods are not counted, but a StatefulSet replaces its pod only after the removal.
+// awaitsGarbageCollection reports whether garbage collecting the pod, whose Node has been deleted, will change the pod counts in the
+// failure report. Terminating pods are not counted, but a StatefulSet creates a replacement only once its pod is gone.
 func (p *PodLifecycle) awaitsGarbageCollection() bool {
 	return p.Exists() && p.finishedAt == 0 && (!p.IsTerminating() || objectKind(p.Owner) == "statefulset")
 }
@@ -127,7 +128,7 @@ func (l *LargeFailure) changedWithin(window, end time.Duration) bool {
 	return len(l.Rows) > 0 && end-time.Duration(l.Rows[len(l.Rows)-1].T) < window
 }
 
-// haltsEvictions reports whether the limit lets no eviction begin for as long as the nodes are lost.
+// haltsEvictions reports whether the rate limit stops new evictions entirely while the nodes are lost, rather than just slowing them.
 func (d *RateLimitDelay) haltsEvictions() bool {
 	switch d.Kind {
 	case controlplane.LimitSmallUnhealthyZone, controlplane.LimitAllNodesNotReady, controlplane.LimitRateNotRestored:
@@ -194,8 +195,8 @@ func (m *runIndex) maxDetectionTime() time.Duration {
 	return grace + 2*nodeMonitorPeriod + maxFailoverTime
 }
 
-// whyCountsMayChange names something that was under way at the end of the run and may change the counts later, or returns "".
-// began is when the first node was hit.
+// whyCountsMayChange names something that was in progress at the end of the run and may still change the numbers of affected nodes and
+// pods, or returns "". began is when the failure started.
 func (m *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) string {
 	end := m.run.Start.Add(m.run.Duration)
 	lastFault := began
@@ -205,7 +206,7 @@ func (m *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 			lastFault = max(lastFault, c.Time)
 		}
 	}
-	dueBack := map[string]bool{} // whether a machine is in a reboot or a pause that ends by itself
+	dueBack := map[string]bool{} // machines that are rebooting or paused, and will come back by themselves
 	for e := range elementPointers(m.run.Trace) {
 		if isKubeletEviction(e) && end.Sub(e.T) < progressTimeout {
 			return "kubelets had recently evicted pods"
@@ -248,7 +249,7 @@ func (m *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 	return ""
 }
 
-// describeUnfinished returns the text of LargeFailure.Unfinished.
+// describeUnfinished returns a warning if the run may have ended before the node and pod counts settled, and "" otherwise.
 func (l *LargeFailure) describeUnfinished(m *runIndex, hit map[string]bool, began sim.Time) string {
 	setting := "duration"
 	if m.run.Scenario != nil && m.run.Scenario.HasParam("for") {

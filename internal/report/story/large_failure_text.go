@@ -9,7 +9,8 @@ import (
 	"ksim/internal/report/layout"
 )
 
-// writeLargeFailure writes the table of counts, the rate limits and the caveat. It writes nothing if l is nil.
+// writeLargeFailure writes the report on a failure of many nodes: the node and pod counts over time, the rate limits that caused delays,
+// and any warnings. It writes nothing if l is nil.
 func writeLargeFailure(w io.Writer, l *LargeFailure, style Style) {
 	if l == nil {
 		return

@@ -419,7 +419,7 @@ func stepMetrics(run *RunRecord) []RunMetric {
 
 // abbreviateCommand returns the first words of a command.
 func abbreviateCommand(command string) string {
-	const longest = 28 // keeps a line of the comparison within 80 columns in most cases
+	const longest = 28 // This length limit keeps most lines of a run comparison within 80 columns.
 	text := ""
 	for word := range strings.FieldsSeq(FirstLine(command)) {
 		if text != "" && len(text)+1+len(word) > longest {

@@ -19,9 +19,9 @@ const stuckNamespaceDelay = time.Minute
 
 // namespaceDeletion is a period in which a namespace is Terminating.
 type namespaceDeletion struct {
-	namespace *corev1.Namespace // the last version of the Namespace object seen by stuckAt
+	namespace *corev1.Namespace // the latest version of the Namespace object up to the time stuckAt
 	stuckAt   sim.Time          // when the namespace counts as stuck, if it is still Terminating then
-	endedAt   sim.Time          // neverHappenedTime while it is Terminating
+	endedAt   sim.Time          // when the namespace stopped being Terminating; neverHappenedTime if it still is
 	isRemoved bool              // the namespace was removed, as opposed to an etcd restore ending the deletion
 }
 
@@ -72,7 +72,8 @@ func (m *runIndex) isNamespaceTerminating(name string, t sim.Time) bool {
 
 // whyNamespaceStays says what delays the removal of a namespace at time t.
 func (m *runIndex) whyNamespaceStays(namespace *corev1.Namespace, t sim.Time) string {
-	if !slices.Contains(namespace.Spec.Finalizers, corev1.FinalizerKubernetes) { // The namespace controller has finished.
+	// The namespace controller has removed its finalizer, so only other finalizers remain.
+	if !slices.Contains(namespace.Spec.Finalizers, corev1.FinalizerKubernetes) {
 		finalizers := slices.Clone(namespace.Finalizers)
 		for _, name := range namespace.Spec.Finalizers {
 			finalizers = append(finalizers, string(name))

@@ -84,7 +84,7 @@ func (p *PodLifecycle) TopLevelWorkload() string {
 	return p.Workload
 }
 
-// TopLevelObject is like TopLevelWorkload, but returns a trace name, such as cronjob/prod/backup.
+// TopLevelObject returns the name that the pod's top-level workload has in the trace, such as cronjob/prod/backup.
 func (p *PodLifecycle) TopLevelObject() string {
 	if name := p.TopLevelWorkload(); name != p.Workload {
 		return "cronjob/" + objectNamespace(p.Owner) + "/" + name

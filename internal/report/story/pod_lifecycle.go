@@ -37,7 +37,7 @@ type runIndex struct {
 	// set once the report has noted that kubectl still shows lost pods as Running
 	stalePodStatusReported bool
 
-	cronJobByJob map[string]string // maps the label of a Job to that of its CronJob; filled by countedSubject
+	cronJobByJob map[string]string // maps a Job's display name to its CronJob's; filled by countedSubject
 }
 
 func newRunIndex(run *RunRecord) *runIndex {
@@ -81,7 +81,7 @@ func (m *runIndex) eventsFor(reason, object string) []*sim.Event {
 	return filter(m.eventsByObject[object], func(e *sim.Event) bool { return e.Reason == reason })
 }
 
-// eventsOfPod is like eventsFor, but leaves out the events of earlier and later pods with the same name.
+// eventsOfPod returns a pod's significant events with the given reason, excluding those of earlier and later pods with the same name.
 func (m *runIndex) eventsOfPod(reason string, p *PodLifecycle) []*sim.Event {
 	return filter(m.eventsByObject[p.Name], func(e *sim.Event) bool { return e.Reason == reason && m.podAt(p.Name, e.T) == p })
 }
@@ -104,13 +104,14 @@ func (m *runIndex) matchReplacementPods() {
 		}
 		return s
 	}
-	lost := map[slot][]*PodLifecycle{} // lost pods without a replacement, by slot, in order of loss
+	lost := map[slot][]*PodLifecycle{} // lost pods that have no replacement yet, earliest loss first
 	first := func(a, b *PodLifecycle) int { return cmp.Compare(a.becameInactiveAt(), b.becameInactiveAt()) }
 	for _, p := range slices.SortedStableFunc(slices.Values(m.run.Pods), first) {
 		scaledAway := slices.ContainsFunc(m.eventsOfPod("SuccessfulDelete", p), func(e *sim.Event) bool {
 			return objectKind(e.Object) == "replicaset"
 		})
-		succeeded := p.finishedBeforeDeletion() && p.TerminatedAt == 0 // only a Job's pod finishes without a TerminatedAt
+		// Among finished pods, TerminatedAt is zero only for a Job's pod that succeeded.
+		succeeded := p.finishedBeforeDeletion() && p.TerminatedAt == 0
 		if p.becameInactiveAt() != neverHappenedTime && !scaledAway && !succeeded {
 			lost[slotOf(p)] = append(lost[slotOf(p)], p)
 		}
@@ -246,7 +247,7 @@ type PodLifecycle struct {
 	uid           types.UID
 	ownerUID      types.UID // the UID of the pod's most recent controlling owner
 
-	gracePeriod time.Duration // the time that its containers got to exit when it was marked for deletion
+	gracePeriod time.Duration // the termination grace period that applied when the pod was marked for deletion
 	// finalizerWaits records the finalizers that blocked the pod's removal once its grace period was zero, with an entry for each change.
 	finalizerWaits []finalizerWait
 }
@@ -278,7 +279,8 @@ func (p *PodLifecycle) blockingFinalizers(at sim.Time) []string {
 
 // lastingFinalizers returns the last finalizers that blocked a pod's removal, or nil if finalizers did not delay it for long.
 func (p *PodLifecycle) lastingFinalizers() []string {
-	const long = 30 * time.Second // A heuristic: a working controller removes its finalizer within seconds.
+	// Shorter waits for finalizers are ignored. A heuristic: a working controller removes its finalizer within seconds.
+	const long = 30 * time.Second
 	if len(p.finalizerWaits) == 0 || p.RemovedAt.Sub(p.finalizerWaits[0].since) < long {
 		return nil
 	}
@@ -389,7 +391,7 @@ type Recorder struct {
 	latestChanges      map[changeSeriesKey]StateChange
 	pods               []*PodLifecycle
 	podsByKey          map[string]*PodLifecycle          // existing pods by namespace/name
-	controllers        map[string]*metav1.OwnerReference // cache of controllerOf, by trace name
+	controllers        map[string]*metav1.OwnerReference // caches each object's controller reference, keyed by the object's name in the trace
 	initialSnapshot    *Snapshot
 	vipMachines        []truth.Machine // machines that share a virtual IP
 	history            *history.History

@@ -137,7 +137,7 @@ func (d *RateLimitDelay) describeTimes() string {
 	return "for " + FormatDuration(time.Duration(d.Total)) + " in all between " + from + " and " + to
 }
 
-// evictionLimitAt returns the limit for which lost nodes in a node's zone were waiting at time t, or nil if none was waiting.
+// evictionLimitAt returns the rate limit that was delaying evictions in the node's zone at time t, or nil if there was none.
 func (m *runIndex) evictionLimitAt(node string, t sim.Time) *RateLimitDelay {
 	zone := m.zoneSubjectOf(node)
 	for _, log := range m.run.DelayLogs {

@@ -145,9 +145,9 @@ func splitOutage(probe *runner.TrafficResult, outage *runner.Outage) [][]runner.
 	if len(requests) == 0 || !outage.Ongoing && outage.To-outage.From < shortOutageThreshold {
 		return [][]runner.Request{requests}
 	}
-	// Some cases need no statistics: all requests have failed for a while, they have only been delayed for a while, or
-	// all failed until the failures stopped.
-	const aWhile = 10 * time.Second // A heuristic: long enough for a viewer to notice.
+	// The last streak of equal outcomes forms a phase without a statistical test in three cases: all requests have failed for a while,
+	// requests have only been delayed for a while, or all failed until the failures stopped.
+	const aWhile = 10 * time.Second // The minimum duration of a lasting streak. A heuristic: long enough for a viewer to notice.
 	const severalRequests = 10
 	start := startOfLastStreak(requests)
 	before, streak := requests[:start], requests[start:]
@@ -179,7 +179,9 @@ func splitOutage(probe *runner.TrafficResult, outage *runner.Outage) [][]runner.
 // only a few requests later. When a partial outage gets worse, the requests just before the change may have failed by chance, and the new
 // phase would seem to precede its cause.
 func alignWithNewErrors(parts [][]runner.Request) [][]runner.Request {
-	const byChance = 10 // A heuristic: at a failure rate of 50%, ten failures in a row have a chance of 1 in 1,000.
+	// A phase boundary moves by fewer than this many requests. A heuristic: at a failure rate of 50%, ten failures in a row have a chance of
+	// 1 in 1,000.
+	const byChance = 10
 	for i := 1; i < len(parts); i++ {
 		earlier := map[int]bool{}
 		for _, request := range parts[i-1] {
@@ -223,7 +225,8 @@ func splitAtRateChanges(requests []runner.Request) [][]runner.Request {
 	}
 	likelihood := func(from, to int) float64 { return logLikelihood(failedBefore[to]-failedBefore[from], to-from) }
 
-	// A heuristic: with this margin, only a few percent of outages with a steady failure rate are split by mistake.
+	// A split must improve the log-likelihood by log(n) plus this margin. A heuristic: only a few percent of outages with a steady failure
+	// rate are then split by mistake.
 	const margin = 3
 	best := likelihood(0, n) + math.Log(float64(n)) + margin
 	var cuts []int

@@ -9,8 +9,8 @@ import (
 	"ksim/sim/api"
 )
 
-// An etcdRestore is the state of the API right after etcd's data has been restored, or lost in some other way. The trace has no event for the objects
-// that this brings back or loses.
+// An etcdRestore records the API objects that exist right after etcd's data was restored or lost. It is needed because the trace has no
+// events for objects that reappear or vanish this way.
 type etcdRestore struct {
 	at      sim.Time
 	objects map[string]restoredObject // keyed by trace name; excludes Events and custom resources
@@ -68,13 +68,14 @@ func (r *RunRecord) restoresFor(object string, since, now sim.Time) []etcdRestor
 	return restores
 }
 
-// listsKind reports whether the objects of a kind, such as "pod", have been recorded.
+// listsKind reports whether r.objects covers a kind, such as "pod". It does not cover Events and custom resources.
 func (r etcdRestore) listsKind(kind string) bool {
 	resource := api.ResourceFor(kind)
 	return resource != nil && resource != api.Events && !slices.Contains(r.customKinds, kind)
 }
 
-// isMarkUndone reports whether an object that was marked for deletion at the time markedAt has lost that mark through a restore by now.
+// isMarkUndone reports whether an object that was marked for deletion at markedAt is no longer Terminating because of an etcd restore
+// between then and now.
 func (r *RunRecord) isMarkUndone(object string, markedAt, now sim.Time) bool {
 	restores := r.restoresFor(object, markedAt, now)
 	return len(restores) > 0 && restores[len(restores)-1].objects[object].presence != objectTerminating
@@ -135,7 +136,8 @@ const (
 	restoreReplacedObject  // an earlier object of the same name is back
 )
 
-// effectOn compares the restored state with what the trace says of the object: its presence, and the event of its last creation.
+// effectOn returns what an etcd restore did to the object. traced is whether the object should exist according to the trace, and creation
+// is the event that last created it.
 func (o restoredObject) effectOn(traced objectPresence, creation sim.EventID) restoreEffect {
 	switch {
 	case o.presence == objectAbsent && traced != objectAbsent:

@@ -90,14 +90,14 @@ type RunRecord struct {
 	Expectations  []runner.ExpectationResult
 	Traffic       []runner.TrafficResult
 	Guidance      []runner.GuidelineViolation
-	StartWarnings []string        // says what was missing or out of date at time zero
+	StartWarnings []string        // warnings about what was not ready when the scenario started, such as missing pods or outdated endpoints
 	Unmodeled     []runner.Notice // inputs that have no effect in ksim, up to Duration
 
 	Changed    string        // the changed settings, formatted by Scenario.FormatOverrides
 	Remarks    []string      // side effects of the changed settings
 	Warnings   []string      // warnings about changed settings that have no effect
 	Diff       *BaselineDiff // comparison with the unchanged scenario; nil if there is none
-	Suggestion string        // a command that runs the scenario with a further change; "" for none
+	Suggestion string        // a suggested follow-up command that reruns the scenario with another change; "" for none
 
 	summary *RunSummary // set if the record was made from a summary, and so has no trace
 
@@ -119,7 +119,7 @@ func (r *RunRecord) Word() string { return printable.ShellQuote(cmp.Or(r.Source,
 // Sanitize makes all text in the run safe to display, since it may come from untrusted files and commands.
 func (r *RunRecord) Sanitize() {
 	printable.SanitizeAllStrings(r)
-	own := false // The trace is shared with the kernel, so it is copied before the first change.
+	own := false // own is set once r.Trace is a private copy. The original is shared with the simulation kernel and must not be modified.
 	for i, e := range r.Trace {
 		printable.SanitizeAllStrings(&e)
 		if e != r.Trace[i] {
@@ -155,7 +155,7 @@ func (r *RunRecord) EventByID(id sim.EventID) *sim.Event {
 // StateIndex indexes the changes of a run, to look up the true state of the cluster at any time.
 type StateIndex struct {
 	run               *RunRecord
-	changesByProperty map[changeSeriesKey][]StateChange // changes by property, oldest first
+	changesByProperty map[changeSeriesKey][]StateChange // state changes by kind and subject name, oldest first
 	// container start times by pod, after the first power-on or restore; built lazily
 	containerStarts   map[string][]sim.Time
 	evictedAt         map[string]sim.Time        // time of the latest kubelet eviction by pod; built lazily
@@ -363,7 +363,7 @@ type stateChangePeriod struct {
 	StateChange
 }
 
-// periods returns the intervals in which a property had each of its values, in order.
+// periods returns one interval for each successive state of the given kind and name, such as a node's readiness, in chronological order.
 func (s *StateIndex) periods(kind ChangeKind, name string) []stateChangePeriod {
 	return s.periodsOfChanges(s.changesByProperty[changeSeriesKey{kind, name}])
 }

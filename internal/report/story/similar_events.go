@@ -121,7 +121,7 @@ func summarizeLargeEventGroups(m *runIndex, entries []*TimelineEntry) []*Timelin
 
 // isLarge reports whether the events are about many nodes or workloads, or about very many pods of a few.
 func (c *similarEventGroup) isLarge(m *runIndex) bool {
-	const manyObjects = 100 // A heuristic: more than the pods of a small cluster.
+	const manyObjects = 100 // A group of events about this many objects is large. A heuristic: more than the pods of a small cluster.
 	subjects, objects := map[string]bool{}, map[string]bool{}
 	for _, e := range c.events {
 		subjects[c.category.subjectOfEvent(m, e)] = true
@@ -130,9 +130,11 @@ func (c *similarEventGroup) isLarge(m *runIndex) bool {
 	return len(subjects) >= similarEntryCollapseThreshold || len(objects) >= manyObjects
 }
 
-// splitAtLongPauses sorts the events and splits them into groups. If that gives more than three, all events count as one group.
+// splitAtLongPauses sorts the events by time and splits them at long gaps. If that gives more than three groups, it returns all events as
+// one group.
 func (c *similarEventGroup) splitAtLongPauses() [][]*sim.Event {
-	// Heuristics. The pause must exceed 100s, the interval between node evictions at the default --secondary-node-eviction-rate.
+	// A gap longer than pause starts a new group, and most is the maximum number of groups. Both are heuristics. pause must exceed 100s, the
+	// interval between node evictions at the default --secondary-node-eviction-rate.
 	const pause, most = 2 * time.Minute, 3
 	slices.SortStableFunc(c.events, func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) })
 	var waves [][]*sim.Event
@@ -331,7 +333,7 @@ func collapseSimilarEntries(m *runIndex, entries []*TimelineEntry) {
 			groups[k] = append(groups[k], s)
 		}
 	}
-	for _, group := range groups { // any order: each group has its own timeline entries
+	for _, group := range groups { // any order: no timeline entry is in two groups
 		if len(group) < similarEntryCollapseThreshold {
 			continue
 		}
@@ -343,7 +345,7 @@ func collapseSimilarEntries(m *runIndex, entries []*TimelineEntry) {
 				parts[kinds] = append(parts[kinds], s)
 			}
 		}
-		for _, all := range parts { // any order: each part has its own timeline entries
+		for _, all := range parts { // any order: no timeline entry is in two parts
 			if len(all) == 1 {
 				continue
 			}
@@ -412,7 +414,7 @@ func (m *runIndex) summarizeCollapsedEntries(all []*TimelineEntry) string {
 			for _, object := range []string{e.Object, e.Related} {
 				if objectKind(object) == "pod" {
 					pods[podIdentity{object, m.podAt(object, e.T)}] = true
-					break // Count one pod per event. A second pod is only the cause, such as the preemptor.
+					break // Count one pod per event. If an event names a second pod, that pod is only the cause, such as the preemptor.
 				}
 			}
 		}

@@ -26,25 +26,25 @@ type RunSummary struct {
 	Traffic       []trafficSummary
 	Guidance      []runner.GuidelineViolation
 	StartWarnings []string
-	EarlyEnd      string // see RunRecord.DescribeEarlyEnd
+	EarlyEnd      string // a warning that the run ended with an eviction, shutdown, pause or reboot pending; "" for none
 	Unmodeled     []runner.Notice
 	LargeFailure  *LargeFailure // the large-failure report, in the form that JSON output uses
 	// RateLimitLines are the sentences about LargeFailure.RateLimits, which cannot be rebuilt from their JSON form.
 	RateLimitLines []string
 
 	TraceLength     int             // the total number of events in the run
-	Metrics         []metricSummary // the result of measureRun
-	ComparedMetrics []metricSummary // the result of comparedMetrics
+	Metrics         []metricSummary // the run's metrics, with the user-facing ones first
+	ComparedMetrics []metricSummary // the metrics used to compare runs, including step results
 }
 
-// stepSummary holds fields of a runner.StepResult.
+// stepSummary holds the fields of a runner.StepResult that a RunSummary keeps.
 type stepSummary struct {
 	Name, Failed, Stdout, Stderr string
 	T                            time.Duration
 	Line, Index                  int
 }
 
-// expectationSummary holds fields of a runner.ExpectationResult.
+// expectationSummary holds the fields of a runner.ExpectationResult that a RunSummary keeps.
 type expectationSummary struct {
 	Name, Verdict, Detail, PassDetailSuffix string
 	T                                       time.Duration
@@ -53,13 +53,13 @@ type expectationSummary struct {
 	FailedStepIndex                         int
 }
 
-// trafficSummary holds fields of a runner.TrafficResult.
+// trafficSummary holds the fields of a runner.TrafficResult that a RunSummary keeps.
 type trafficSummary struct {
 	Name                              string
 	OK, Failed                        int
 	LongestOutage, P50, P90, P99, Max time.Duration
 	LongestOutageGoesOn               bool
-	ObservedOutage                    MetricValue // see observedOutageMetric
+	ObservedOutage                    MetricValue // the longest outage, excluding time when the probe's own machine was off, booting or paused
 }
 
 // metricSummary is a RunMetric together with copies of its unexported fields, which JSON encoding would drop.
@@ -113,7 +113,8 @@ func (r *RunRecord) rateLimitLines() []string {
 	return nil
 }
 
-// observedOutageMetric returns a probe's longestObservedOutage. It also works for a record made from a summary.
+// observedOutageMetric returns the longest time for which a probe could send requests but none succeeded. It also works for a record made
+// from a RunSummary.
 func (r *RunRecord) observedOutageMetric(t *runner.TrafficResult) MetricValue {
 	if r.IsSummary() {
 		return findFirst(r.summary.Traffic, func(s *trafficSummary) bool { return s.Name == t.Name }).ObservedOutage
@@ -122,7 +123,8 @@ func (r *RunRecord) observedOutageMetric(t *runner.TrafficResult) MetricValue {
 	return MetricValue{Value: longest.Seconds(), IsLowerBound: goesOn}
 }
 
-// ResultForOutput returns a copy of the run's result with the LongestObservedOutage of its probes.
+// ResultForOutput returns a copy of the run's result. It sets LongestObservedOutage for each probe where that is shorter than
+// LongestOutage.
 func (r *RunRecord) ResultForOutput() *runner.Result {
 	result := *r.Result
 	result.Traffic = slices.Clone(result.Traffic)
@@ -160,7 +162,7 @@ func (s *RunSummary) Record() *RunRecord {
 	return run
 }
 
-// IsSummary reports whether the record comes from RunSummary.Record.
+// IsSummary reports whether the record was rebuilt from a RunSummary, and so has no trace.
 func (r *RunRecord) IsSummary() bool { return r.summary != nil }
 
 // traceLength returns the total number of events in the run.

@@ -23,7 +23,7 @@ func (p *PodLifecycle) IsSystemPod() bool {
 	return p.isMirror || objectKind(p.Owner) == "node" || api.IsKubeadmWorkload(p.workloadObject())
 }
 
-// isSystemPod is like PodLifecycle.IsSystemPod for an API object. It is also true for the pods of probes, which have no lifecycle.
+// isSystemPod reports whether a pod is a static pod in kube-system, or belongs to one of kubeadm's workloads or to a scenario's probe.
 func (r *Recorder) isSystemPod(pod *corev1.Pod) bool {
 	if pod.Namespace != metav1.NamespaceSystem {
 		return false

@@ -156,7 +156,7 @@ type listedExpectations struct {
 
 // listExpectations returns all expectations if there are at most 25, and otherwise up to 25 of those that did not hold.
 func (r *RunRecord) listExpectations() listedExpectations {
-	const most = 25 // A heuristic: one screenful. Keep in sync with the number in the report template.
+	const most = 25 // The maximum number of expectations to list. A heuristic: one screenful. Keep in sync with the number in the report template.
 	if len(r.Expectations) <= most {
 		return listedExpectations{Listed: r.Expectations}
 	}
@@ -225,7 +225,7 @@ var whyCommandSuggestions = []whySuggestion{
 
 // suggestWhyCommands suggests a "ksim why" command for a notable event of the run.
 func suggestWhyCommands(run *RunRecord, seed string) []Hint {
-	if run.NeedsFiles { // ksim why takes only one argument for the scenario
+	if run.NeedsFiles { // "ksim why" cannot reproduce a run that needs extra file arguments.
 		return nil
 	}
 	for _, ask := range whyCommandSuggestions {
@@ -247,11 +247,12 @@ func suggestWhyCommands(run *RunRecord, seed string) []Hint {
 	return nil
 }
 
-// scenarioArgForEvent returns the scenario argument for asking about event e. It appends the event's time if more happened to
-// the object afterward.
+// scenarioArgForEvent returns the scenario argument of a "ksim why" command that explains event e. It appends the event's time if more
+// happened to the object afterward.
 func (run *RunRecord) scenarioArgForEvent(e *sim.Event, object string) string {
-	const same = 3 * time.Second      // A heuristic: events this close together belong to the same incident.
-	later := func(o sim.Event) bool { // PodGone is ignored because its causal chain includes the eviction.
+	const same = 3 * time.Second // A heuristic: events this close together belong to the same incident.
+	// later matches subsequent events about the object. PodGone does not count, because "ksim why" traces it back to the eviction anyway.
+	later := func(o sim.Event) bool {
 		return o.Object == object && o.T.Sub(e.T) > same && o.Reason != "PodGone"
 	}
 	isDeleted := objectKind(object) == "node" && run.IndexStates().At(NodeChange, objectBaseName(object), neverHappenedTime).State == NodeDeleted
@@ -344,7 +345,7 @@ func (t *TimelineWriter) writeRow(tone TextTone, when, who, text string) {
 // writeAction writes a step or user command: its headline, the command next to it if both fit, and the command's output
 // below.
 func (t *TimelineWriter) writeAction(s *TimelineEntry) {
-	const widest = 100 // A heuristic: on wider lines it is hard to match a command to its headline.
+	const widest = 100 // The maximum width of a line with both headline and command. A heuristic: on wider lines it is hard to match the two.
 	prefix := fmt.Sprintf("▶ %*s  ", t.timeWidth, FormatClock(s.T))
 	room := max(t.Width-layout.Width(prefix), 24)
 	typed := layout.FormatShellTranscript(s.Step.Command, s.Step.TerminalOutput, room, t.FullOutput)
@@ -380,14 +381,14 @@ func (t *TimelineWriter) writeAction(s *TimelineEntry) {
 // hasLateOutput reports whether a step has printed something and ended long after it began, as a blocked drain does. All of its output is
 // listed at its start, ahead of the events that it waited for.
 func hasLateOutput(step *runner.StepResult) bool {
-	const long = 30 * time.Second // A heuristic.
+	const long = 30 * time.Second // A heuristic: the output of a step that runs this long counts as late.
 	return step.Stdout+step.Stderr != "" && step.EndedAt-step.T >= long
 }
 
 // formatNotice returns a notice as one printable line.
 func formatNotice(n runner.Notice) string { return printable.EscapeLine(n.String()) }
 
-// firstWithStartWarnings returns the first run that began before everything was in place, or nil if there is none.
+// firstWithStartWarnings returns the first run that has warnings about its initial state, such as missing pods, or nil if there is none.
 func firstWithStartWarnings(runs []*RunRecord) *RunRecord {
 	for _, run := range runs {
 		if len(run.StartWarnings) > 0 {

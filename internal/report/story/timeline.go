@@ -184,7 +184,9 @@ func (m *runIndex) syntheticEvents() []*sim.Event {
 				Details: sim.Details{How: how, Name: describeFinalizers(p.lastingFinalizers())}})
 		}
 	}
-	const soon = 2 * time.Minute // A heuristic: longer than any usual grace period.
+	// A power loss counts as undetected only if the node is still Ready this much later. A heuristic: longer than any usual
+	// node-monitor-grace-period.
+	const soon = 2 * time.Minute
 	for _, c := range m.run.Changes {
 		if stop := m.apiServerStopEvent(c); stop != nil {
 			all = append(all, stop)
@@ -344,7 +346,9 @@ func (m *runIndex) outlivesMirrorPod(p *PodLifecycle) bool {
 // exitedLongBeforeRemoval reports whether a pod's last container had exited long before the pod object was removed, as happens when the
 // kubelet cannot reach the API.
 func (m *runIndex) exitedLongBeforeRemoval(p *PodLifecycle) bool {
-	const long = 10 * time.Second // A heuristic: a kubelet needs a second or two to notice an exit.
+	// The longest normal delay between a container's exit and its pod's removal. A heuristic: a kubelet needs a second or two to notice an
+	// exit.
+	const long = 10 * time.Second
 	last := m.lastContainerEvent(p, p.RemovedAt)
 	return last.Reason == "ContainerDied" && p.RemovedAt.Sub(last.T) > long
 }
@@ -364,7 +368,7 @@ func (m *runIndex) lastContainerEvent(p *PodLifecycle, before sim.Time) sim.Even
 
 // removedByKubelet reports whether the pod's own kubelet deleted the pod object.
 func (m *runIndex) removedByKubelet(p *PodLifecycle) bool {
-	const near = time.Second // A heuristic: longer than the latency of an API write.
+	const near = time.Second // How far around p.RemovedAt to search for the Deleted event. A heuristic: longer than the latency of an API write.
 	log := m.run.FullTrace
 	if log == nil {
 		return false
@@ -396,7 +400,8 @@ func (m *runIndex) isDeletionOfEvictedPod(e *sim.Event) bool {
 	if e.Reason != "SuccessfulDelete" || objectKind(e.Object) != "daemonset" {
 		return false
 	}
-	const near = 5 * time.Second // A heuristic: either controller may be throttled.
+	// A deletion and an eviction this close together count as simultaneous. A heuristic that allows for either controller being throttled.
+	const near = 5 * time.Second
 	return slices.ContainsFunc(m.eventsFor("TaintManagerEviction", e.Related), func(eviction *sim.Event) bool {
 		return eviction.How != howEvictionCanceled && eviction.T.Sub(e.T).Abs() < near
 	})
@@ -443,7 +448,9 @@ func isProbeObject(s *scenario.Scenario, object string) bool {
 // sortTimelineEntries sorts timeline entries by time. A step comes before its effects but after the condition that it waited for, even
 // though that condition's event is emitted slightly later.
 func sortTimelineEntries(run *RunRecord, scenes []*TimelineEntry) {
-	const moment = 100 * time.Millisecond // A heuristic: the delay between a write and the event that reports it.
+	// An entry up to this long after a step may be moved ahead of it. A heuristic: the delay between an API write and the event that reports
+	// it.
+	const moment = 100 * time.Millisecond
 	slices.SortStableFunc(scenes, func(a, b *TimelineEntry) int {
 		// Step times have only microsecond precision.
 		return cmp.Or(cmp.Compare(a.T.Round(time.Microsecond), b.T.Round(time.Microsecond)), compareActionsFirst(a.Act, b.Act),
@@ -487,7 +494,7 @@ func (s *TimelineEntry) precedesStep(step *TimelineEntry) bool {
 		return false
 	}
 	first, began := s.events[0], step.events[0]
-	// The step may have restored the kubelet's access to the API server, so list the status after it.
+	// List a kubelet's node status after the step, because the step may be what let the kubelet reach the API server again.
 	if isKubeletNodeStatus(first) && first.T > began.T {
 		return false
 	}
@@ -604,7 +611,8 @@ func (s *TimelineEntry) findEvent(reason string) *sim.Event {
 // mergeSimilarEntries merges timeline entries that report the same thing about different nodes or probes at about the same time. from is
 // where the displayed timeline begins; entries on opposite sides of it are never merged.
 func mergeSimilarEntries(scenes []*TimelineEntry, from time.Duration) []*TimelineEntry {
-	const near = 15 * time.Second // A heuristic: one heartbeat interval plus one node monitor period.
+	// Only entries less than this far apart are merged. A heuristic: one heartbeat interval plus one node monitor period.
+	const near = 15 * time.Second
 	first := map[string]*TimelineEntry{}
 	return slices.DeleteFunc(scenes, func(s *TimelineEntry) bool {
 		if s.Act {

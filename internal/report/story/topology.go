@@ -20,7 +20,7 @@ type Topology struct {
 	Machines []PlacedMachine `json:"machines"`
 	Etcd     Quorum          `json:"etcd"`
 	Address  []string        `json:"address"` // the machines through which clients reach the API
-	// how clients reach the API if no load balancer runs on those machines
+	// how clients reach the API if the machines in Address run no load balancer, for example through DNS
 	Through string `json:"through,omitempty"`
 	// the virtual IP moves between zones, so they must share a subnet
 	OneSubnet bool                   `json:"needsOneSubnet"`
@@ -87,7 +87,7 @@ type Quorum struct {
 // MinSizeWithSameTolerance returns the smallest number of members that tolerates as many failures.
 func (q Quorum) MinSizeWithSameTolerance() int { return 2*q.MayFail + 1 }
 
-// SinglePointOfFailure is a single point of failure: a machine or zone without which the API is unavailable.
+// SinglePointOfFailure is a machine or zone without which the API is unavailable.
 type SinglePointOfFailure struct {
 	Failed  string   `json:"failed"` // the machine or zone, such as cp-1 or zone/a
 	Because []string `json:"because"`
@@ -126,8 +126,8 @@ func TopologyOf(name, title string, cluster *spec.ClusterSpec) *Topology {
 	return t
 }
 
-// describeAPIAccess says how clients reach the API servers if the load balancer has no address on a machine, and
-// returns "" otherwise.
+// describeAPIAccess says how clients reach the API servers in a cluster with per-node proxies, DNS load balancing or a cloud load balancer.
+// It returns "" for other clusters.
 func describeAPIAccess(c *spec.ClusterSpec) string {
 	switch kind, lb := c.LoadBalancerKind(), c.LoadBalancer; {
 	case kind == spec.BalancerPerNode && !slices.ContainsFunc(c.Workers(), func(m spec.Machine) bool { return !m.HasRole(spec.RoleControlPlane) }):
@@ -170,7 +170,8 @@ func (t *Topology) checkSinglePointOfFailure(failed string, lost func(*PlacedMac
 	}
 	reached := slices.ContainsFunc(left, func(m PlacedMachine) bool { return slices.Contains(t.Address, m.Name) })
 	onlyWay := "the only way to the API"
-	if t.Through != "" && running("kube-apiserver") > 0 { // The nodes reach the remaining API servers by themselves.
+	// The nodes can still reach the remaining API servers, so only external clients would be cut off.
+	if t.Through != "" && running("kube-apiserver") > 0 {
 		onlyWay += " from outside"
 	}
 	var because []string
@@ -209,7 +210,7 @@ func (t *Topology) ExampleFaultTarget() string {
 	case len(t.Single) > 0:
 	case t.Managed && len(t.OwnMachines()) > 0:
 		return t.OwnMachines()[0].Name
-	// any node may hold the virtual IP, and users notice only the loss of that node
+	// With kube-vip, target whichever node holds the virtual IP, because users notice only the loss of that node.
 	case t.Machines[0].runsProgram("kube-vip"):
 		return "'$(ssh lb hostname)'"
 	default:

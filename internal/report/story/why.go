@@ -35,7 +35,7 @@ type CausalChainStep struct {
 	TimerDuration time.Duration
 	TimerSetting  string
 
-	extraDelayReason string        // what made the wait longer, other than TimerSetting
+	extraDelayReason string        // why the delay was longer than TimerSetting alone explains, such as a rate limit
 	repeats          int           // the number of earlier events like this one that the chain leaves out
 	firstRepeatTime  time.Duration // the time of the earliest event counted in repeats
 	eventID          sim.EventID   // ID of the event on the chain; Event may be a more descriptive equivalent
@@ -67,7 +67,7 @@ func CausalChain(run *RunRecord, id sim.EventID, all bool) []CausalChainStep {
 		return a.Event.Seq == b.Event.Seq || !all && a.Event.IsFault() && b.Event.IsFault() && a.Time == b.Time
 	})
 	if n := len(links); n > 1 && !all && links[n-1].Event.IsUserAction() && links[n-2].Event.IsFault() {
-		links = links[:n-1] // the fault's link already names its command
+		links = links[:n-1] // Drop the user command from the chain, because the fault's description already names it.
 	}
 	if !all {
 		links = foldRestarts(links)
@@ -79,7 +79,7 @@ func CausalChain(run *RunRecord, id sim.EventID, all bool) []CausalChainStep {
 // counts the earlier exits and kills in its repeats field. The last link stays, because it shows how the failures began.
 func foldRestarts(links []CausalChainStep) []CausalChainStep {
 	var kept []CausalChainStep
-	loopStart := 0 // the index in kept of the first of the consecutive links about one pod
+	loopStart := 0 // the index in kept where the current sequence of events about one object starts
 	for n, link := range links {
 		e := &link.Event
 		if len(kept) > 0 && kept[loopStart].Event.Object != e.Object {
@@ -121,7 +121,8 @@ func descriptiveEventFor(trace []sim.Event, write *sim.Event) *sim.Event {
 	}
 	const near = sim.Time(200 * time.Millisecond)
 	best := write
-	from := max(int(write.Seq)-200, 0) // A heuristic: the event that describes a write is close to it in the trace.
+	// Search 200 events on either side. A heuristic: the event that describes a write is close to it in the trace.
+	from := max(int(write.Seq)-200, 0)
 	for i := from; i < min(int(write.Seq)+200, len(trace)); i++ {
 		e := &trace[i]
 		distance := max(e.T-write.T, write.T-e.T)
@@ -129,7 +130,7 @@ func descriptiveEventFor(trace []sim.Event, write *sim.Event) *sim.Event {
 			continue
 		}
 		related := e.Cause == write.Seq || e.Cause == write.Cause
-		// Of two writes in a row, such as the removal and the return of a taint, each is described by the event that is closer to it.
+		// Prefer the event closest to the write, so that consecutive writes, such as removing and re-adding a taint, each get their own event.
 		isCloser := distance < max(best.T-write.T, write.T-best.T) && best.T < write.T && best.Setting == ""
 		if related && (best == write || isCloser || best.Setting == "" && e.Setting != "") {
 			best = e
@@ -395,12 +396,13 @@ func lastEventAbout(run *RunRecord, objects []string, at time.Duration) (last *s
 				last = nil // The event found so far is about an earlier object with the same name.
 			}
 			delete(markedAt, e.Object)
-			hasExisted[e.Object] = true // Record this on creation too, because an etcd restore can remove the object without a Deleted event.
+			// Set hasExisted on creation as well as deletion, because an etcd restore can remove the object without a Deleted event.
+			hasExisted[e.Object] = true
 		case e.Reason == "Deleted":
 			hasExisted[e.Object] = true
 		case e.Reason == "MarkedForDeletion":
 			if since, isMarked := markedAt[e.Object]; isMarked && !run.isMarkUndone(e.Object, since, e.T) {
-				continue // A later request, such as the kubelet's, only shortens the grace period.
+				continue // Skip a repeated delete request, such as the kubelet's, which only shortens the grace period.
 			}
 			markedAt[e.Object] = e.T
 		}
@@ -756,7 +758,8 @@ func (a *Explanation) explainRecoveredFailure(run *RunRecord, last *sim.Event, a
 	return last
 }
 
-// addLaterFaults adds the result of describeLaterFaults to the explanation of a node, or of a pod that is waiting on one.
+// addLaterFaults appends a node's current faults to the explanation if they have changed since the node became NotReady. It applies to the
+// explanation of a node, or of a pod that is waiting on one.
 func (a *Explanation) addLaterFaults(run *RunRecord, at time.Duration) {
 	m := newRunIndex(run)
 	now := run.Start.Add(min(at, run.Duration))
@@ -837,7 +840,8 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 	if isGone := event.Reason == "Deleted" && objectKind(object) == "statefulset"; !isGone {
 		var cause *sim.Event
 		a.WaitingFor, cause = describeObjectWait(r, object, at)
-		// An event that is older than the wait cannot explain it, nor can the creation of some other pod or a missed deadline.
+		// Explain the cause of the wait instead of the object's last event if that event is older, or only reports a pod creation or a missed
+		// progress deadline.
 		if cause != nil && (cause.Seq > event.Seq || event.Reason == "SuccessfulCreate" || event.Reason == "ProgressDeadlineExceeded") {
 			event = cause
 		}

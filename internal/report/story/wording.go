@@ -256,8 +256,8 @@ var eventWordingsByReason = sync.OnceValue(func() map[string]eventWording {
 	return book
 })
 
-// wordingForEvent returns the wording for an event. Fields that its variant does not set are taken from its reason. known is
-// false if phrases.yaml does not list the reason.
+// wordingForEvent returns an event's wording from phrases.yaml. An entry for REASON/VARIANT overrides the phrases of the entry for REASON.
+// known is false if the file does not list the event's reason.
 func wordingForEvent(e *sim.Event) (p eventWording, known bool) {
 	if e.How == "Rejected" { // A kubelet rejects pods with many different reasons, such as OutOfcpu.
 		return eventWordingsByReason()["Rejected"], true

@@ -73,7 +73,8 @@ func (e Estimate) RatioInterval(other Estimate, alpha float64) (low, high float6
 		return ratio, ratio
 	}
 	far := math.Exp(StudentTQuantile(alpha, welchSatterthwaite(varA, e.DegreesOfFreedom, varB, other.DegreesOfFreedom)) * math.Sqrt(varA+varB))
-	far = min(far, 100) // A heuristic cap: a factor of 100 already means "unknown", and two samples can yield infinity.
+	// Cap the interval's width, which can be infinite with only two samples. A heuristic: a factor of 100 already means "unknown".
+	far = min(far, 100)
 	return ratio / far, ratio * far
 }
 
@@ -86,7 +87,8 @@ func StudentTQuantile(alpha, freedom float64) float64 {
 	step := math.Pi / 2 / steps
 	up, _ := math.Lgamma(freedom / 2)
 	down, _ := math.Lgamma((freedom + 1) / 2)
-	left := alpha * math.Sqrt(math.Pi) / 2 * math.Exp(up-down) // the tail area, as a share of the integral from 0 to pi/2
+	// The tail area still to be covered, initially alpha times the density's integral from 0 to pi/2.
+	left := alpha * math.Sqrt(math.Pi) / 2 * math.Exp(up-down)
 	density := func(i int) float64 { return math.Pow(math.Sin(float64(i)*step), freedom-1) }
 	before := density(0)
 	for i := range steps {

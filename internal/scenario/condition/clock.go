@@ -12,10 +12,10 @@ import (
 	"cel.dev/cel-go/common/types"
 )
 
-// Most conditions that use t compare it with a constant. Their result can change only at one or two times that are
-// known in advance, so they need not be evaluated in between.
+// Most conditions that use the scenario time t compare it with a constant. Such a comparison can change its result only at one or two times
+// that are known in advance, so it need not be evaluated in between.
 
-// comparisonOperators lists the operators whose result, when comparing t with a constant, changes only at known times.
+// comparisonOperators lists the operators whose result, when comparing the scenario time t with a constant, changes only at known times.
 var comparisonOperators = [...]string{operators.Equals, operators.NotEquals, operators.Less, operators.LessEquals,
 	operators.Greater, operators.GreaterEquals}
 
@@ -23,7 +23,7 @@ var comparisonOperators = [...]string{operators.Equals, operators.NotEquals, ope
 var durationAccessorUnits = map[string]time.Duration{overloads.TimeGetHours: time.Hour, overloads.TimeGetMinutes: time.Minute,
 	overloads.TimeGetSeconds: time.Second, overloads.TimeGetMilliseconds: time.Millisecond}
 
-// findTimeThresholds returns the sorted times at which comparisons of t with constants change their result. all is false
+// findTimeThresholds returns the sorted times at which comparisons of the scenario time t with constants change their result. all is false
 // if t is also used in any other way.
 func (l *Language) findTimeThresholds(checked *celast.AST) (list []time.Duration, all bool) {
 	all = true
@@ -38,8 +38,8 @@ func (l *Language) findTimeThresholds(checked *celast.AST) (list []time.Duration
 	return slices.Compact(list), all
 }
 
-// thresholdsOfTimeComparison returns the times at which the comparison containing this use of t changes its result. known is false
-// if t is not being compared with a constant.
+// thresholdsOfTimeComparison returns the times at which the comparison that contains t changes its result. t is one use of the scenario
+// time variable. known is false if t is not compared with a constant.
 func (l *Language) thresholdsOfTimeComparison(checked *celast.AST, t celast.NavigableExpr) (at []time.Duration, known bool) {
 	side, unit := t, time.Nanosecond
 	outer, ok := side.Parent()
@@ -56,7 +56,7 @@ func (l *Language) thresholdsOfTimeComparison(checked *celast.AST, t celast.Navi
 	}
 	value, known := l.evalConstant(checked, other)
 	if !known || value < 0 || value >= math.MaxInt64/int64(unit) {
-		return nil, known // t never reaches this value, or the value is unknown
+		return nil, known // The operand is not a constant, or is a time that the scenario never reaches.
 	}
 	return []time.Duration{time.Duration(value) * unit, time.Duration(value+1) * unit}, true
 }

@@ -31,7 +31,7 @@ type Condition struct {
 	MentionedWorkloads []NameOccurrence
 	// References lists the variables, fields and traffic probes that the expression reads.
 	References References
-	// servedImages lists the image names that the expression passes to serving.
+	// servedImages lists the image names that the expression passes to the CEL function serving().
 	servedImages []string
 	// IsConstant is true if the result can never change. ConstantValue then holds that result.
 	IsConstant, ConstantValue bool

@@ -34,7 +34,7 @@ type filteredObjectList struct {
 
 var _ traits.Lister = (*filteredObjectList)(nil)
 
-// where returns a new selection that is further filtered by the given predicate.
+// where returns a new list that is further filtered by the given predicate.
 func (s *filteredObjectList) where(t predicate) *filteredObjectList {
 	return &filteredObjectList{source: s.source, name: s.name + "\n" + t.name, predicates: append(s.predicates[:len(s.predicates):len(s.predicates)], t)}
 }
@@ -101,7 +101,7 @@ func (s *filteredObjectList) Type() ref.Type { return types.ListType }
 // Value implements ref.Val.
 func (s *filteredObjectList) Value() any { return s.materialize().Value() }
 
-// filteredListCount is the incrementally maintained size of a selection.
+// filteredListCount is the incrementally maintained size of a filteredObjectList.
 type filteredListCount struct {
 	list       *filteredObjectList
 	count      int
@@ -122,18 +122,18 @@ func (t *filteredListCount) adjust(obj api.Object, by int) {
 	}
 }
 
-// objectCache holds an Observer's CEL values and selection counts for the objects of one resource.
+// objectCache caches the objects of one resource as CEL values, together with the sizes of the filtered lists derived from them.
 type objectCache struct {
 	*cachedVariable
 	observer          *Observer
-	countsByFilter    map[string]*filteredListCount // the count of each selection, keyed by selection name
+	countsByFilter    map[string]*filteredListCount // the size of each filteredObjectList, keyed by the list's name
 	changeLogPosition uint64                        // position in the change history up to which the counts are current
 	values            []ref.Val                     // the CEL value of every object
 	reusableValues    []ref.Val                     // backing array of the previous values, kept for reuse
 	valuesGeneration  uint64                        // the resource's change counter when values was built, plus 1
 }
 
-// currentCount applies any pending changes and returns the selection's up-to-date count.
+// currentCount applies any pending object changes and returns the up-to-date number of objects in the filtered list.
 func (s *filteredObjectList) currentCount() *filteredListCount {
 	from := s.source
 	world := from.observer.World
@@ -170,7 +170,7 @@ func (o *objectCache) all() []ref.Val {
 	before, lag := o.values, 0
 	o.values, o.reusableValues = o.reusableValues[:0], o.values
 	for _, obj := range o.observer.World.Objects(o.resource) {
-		switch { // lag counts consecutive objects without a reusable value, each either new or changed
+		switch { // lag counts the consecutive objects that were new or changed, and so had no CEL value to reuse.
 		case lag < len(before) && unwrapAPIObject(before[lag]) == obj:
 			before = before[lag:]
 		case len(before) == 0 || unwrapAPIObject(before[0]) != obj:

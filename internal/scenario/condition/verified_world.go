@@ -48,12 +48,12 @@ type forgeryProofState struct {
 
 type containerKey struct{ machine, namespace, pod, name string }
 
-// verifiedObjectCache caches a resource's objects, with those that make false claims replaced by corrected copies.
+// verifiedObjectCache caches a resource's objects. Those that contradict the machines' real state are replaced by corrected copies.
 type verifiedObjectCache struct {
 	generation      uint64 // the resource's change counter when list was built, plus 1
 	list            []api.Object
-	replacedCount   int  // number of objects that were replaced
-	hadReplacements bool // true if some objects were replaced at the last call to ObjectChangesSince
+	replacedCount   int  // number of objects in list that are corrected copies
+	hadReplacements bool // true if list held any corrected copies at the last call to ObjectChangesSince
 }
 
 // NewForgeryProofState wraps w so that it reports only the state that the cluster's machines confirm. Drills use it to keep
@@ -284,9 +284,9 @@ func (w *forgeryProofState) isRunning(c containerKey) bool {
 	return w.runningContainers[c]
 }
 
-// A learner can retype lost data, and can give it any creationTimestamp by writing directly to etcd. Drills check that
-// field to see whether data survived, so NewForgeryProofState reports when each UID was first seen. An object that returns
-// from a snapshot, or from an etcd member that was down, keeps its UID.
+// A learner could cheat by recreating lost objects by hand, and forging their creationTimestamp directly in etcd. Drills check that field
+// to see whether data survived, so NewForgeryProofState reports when each UID was first seen. An object that returns from a snapshot, or
+// from an etcd member that was down, keeps its UID.
 
 // creationTrackedResources returns the resources whose creation times are verified: those that users create and drills
 // check.

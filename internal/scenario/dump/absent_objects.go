@@ -16,17 +16,17 @@ import (
 	"ksim/sim/api"
 )
 
-// An object that the files lack is usually just of a kind that was not dumped, and missing.go synthesizes it. This file finds the signs
-// that doing so would make the simulated cluster healthier than the real one.
+// An object is usually missing from a dump only because its kind was not exported, so missing.go synthesizes it. This file detects the
+// cases in which that would make the simulated cluster healthier than the real one.
 
-// filesContain reports whether an object is in the files, even if it is not copied.
+// filesContain reports whether an object is in the dump's files, even if it is left out of the simulated cluster.
 func (d *Dump) filesContain(resource *api.Resource, namespace, name string) bool {
 	_, found := d.owners[ownedObject{Owner{resource.GVK.Group, resource.GVK.Kind, name}, cmp.Or(namespace, corev1.NamespaceDefault)}]
 	return found
 }
 
-// isAbsentFromCluster reports whether the files lack an object although they seem to have all objects of its kind. A heuristic: a kind was
-// listed in full if the files have the object of that kind that Kubernetes always creates.
+// isAbsentFromCluster reports whether an object is missing from the real cluster, not just from the dump. A heuristic: the dump is assumed
+// to have all objects of a kind if it has the one that Kubernetes always creates, such as the "default" ServiceAccount.
 func (d *Dump) isAbsentFromCluster(resource *api.Resource, namespace, name string) bool {
 	wasListed := false
 	switch resource {
@@ -36,7 +36,7 @@ func (d *Dump) isAbsentFromCluster(resource *api.Resource, namespace, name strin
 		wasListed = d.filesContain(resource, namespace, "default")
 	case api.ConfigMaps:
 		wasListed = d.filesContain(resource, namespace, "kube-root-ca.crt")
-	case api.Secrets: // Kubernetes creates none, but a snapshot has all of them unless some were unreadable.
+	case api.Secrets: // There is no standard Secret to look for, but an etcd snapshot contains all Secrets unless some objects were unreadable.
 		wasListed = d.fromSnapshot && len(d.OmittedObjectNotes) == 0
 	}
 	return wasListed && !d.filesContain(resource, namespace, name)
@@ -98,7 +98,8 @@ func (d *Dump) findAbsentClaims() map[api.Key]bool {
 // "" otherwise. The simulated cluster admits such pods. The workload is named as in deployment/NAMESPACE/NAME.
 func (d *Dump) UnexplainedPodRefusal(workload string) string { return d.unexplainedRefusals[workload] }
 
-// findUnexplainedRefusals computes the results of UnexplainedPodRefusal, and adds a caveat for each.
+// findUnexplainedRefusals finds the workloads whose new pods the real cluster rejects for a reason that is not in the dump. It adds a
+// caveat for each, and returns the error messages by workload.
 func (d *Dump) findUnexplainedRefusals(notes *caveatSet) map[string]string {
 	refusals := map[string]string{}
 	for _, obj := range d.objectStore.all {
@@ -148,7 +149,8 @@ var (
 	limitRangeErrorPattern = regexp.MustCompile(`per (Container|Pod) is`)
 )
 
-// filesExplainRefusal reports whether the simulated API servers have what they need to refuse a controller's pods with the given message.
+// filesExplainRefusal reports whether the dump shows the cause of a controller's pod creation error, such as a ResourceQuota, so that the
+// simulated API servers can reject the pods too.
 func (d *Dump) filesExplainRefusal(controller api.Object, message string) bool {
 	namespace := controller.GetNamespace()
 	pod := ptr.Deref(api.PodTemplateOf(controller), corev1.PodTemplateSpec{}).Spec
@@ -193,7 +195,7 @@ func (d *Dump) noteUnderestimatedReplicas(notes *caveatSet) {
 	for _, budget := range objectsOfType[*policyv1.PodDisruptionBudget](d.objectStore) {
 		selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector)
 		if err != nil || budget.Status.CurrentHealthy >= budget.Status.ExpectedPods || !NeedsReplicaCount(budget) {
-			continue // noteInvalidValues reports an invalid selector
+			continue // A selector error needs no caveat here, because noteInvalidValues reports it.
 		}
 		selected := slices.DeleteFunc(slices.Clone(podsByNamespace[budget.Namespace]), func(pod *corev1.Pod) bool {
 			return !selector.Matches(labels.Set(pod.Labels))

@@ -107,7 +107,8 @@ func (d *Dump) findAutomation() []string {
 	return found
 }
 
-// AutomationOfKind returns the sentence of Dump.Automation for the tool that acts on objects of a kind, or "" if there is none.
+// AutomationOfKind returns a note about the unsimulated tool, such as an autoscaler, that acts on objects of a kind, or "" if there is
+// none.
 func AutomationOfKind(kind schema.GroupKind) string {
 	for _, a := range automationKinds {
 		if slices.Contains(a.kinds, kind.String()) {

@@ -77,8 +77,8 @@ func (n *caveatSet) addUnknownKind(apiVersion, kind string) {
 // listIndexPattern matches an index in the path of a field, as in spec.containers[0].image.
 var listIndexPattern = regexp.MustCompile(`\[\d+\]`)
 
-// addUnknownFields records a caveat for each field that the strict decoding of an object has dropped. Such a field is either newer
-// than ksim or misspelled. Fields of the status are left out, because the copy's controllers write their own.
+// addUnknownFields records a caveat for each field that strict decoding dropped from an object. Such a field is either newer than ksim or
+// misspelled. Status fields are ignored, because the simulated controllers write their own status.
 func (n *caveatSet) addUnknownFields(obj api.Object, strictErrors []error) {
 	for _, err := range strictErrors {
 		var unknown kjson.FieldError

@@ -69,7 +69,7 @@ func (d *Dump) isInvalidWorkload(obj api.Object) bool {
 		return false
 	}
 	for _, e := range api.ValidateStored(resource, obj) {
-		// a Job whose UID is missing from the dump has a synthetic one, so its labels do not match
+		// Tolerate this error: a Job without a UID in the dump gets a synthetic one, which its labels do not match.
 		if strings.HasSuffix(e.Detail, "not auto-generated") {
 			continue
 		}

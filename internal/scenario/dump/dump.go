@@ -52,35 +52,36 @@ type Dump struct {
 	// Webhooks is a JSON List of the webhook configurations, or nil if there are none. They must be created only after
 	// the pods are running, because the real cluster never had to start while its webhooks were down.
 	Webhooks    []byte
-	hasWebhooks bool // the files have webhooks, even if none of them can be called in the copy
+	hasWebhooks bool // the dump has webhooks, even if the simulated cluster can call none of them
 
-	release         *api.Release
-	timeShift       time.Duration // offset added to the timestamps in the objects
-	powerOnTime     time.Time     // when the machines of the copy are switched on
-	timeSinceDump   time.Duration // how long before powerOnTime the dump was taken; 0 if its timestamps are shifted
-	isUndated       bool          // the files do not show when the dump was taken
-	fromSnapshot    bool          // true if one of the files is an etcd snapshot
-	nodes           []*corev1.Node
-	lostNodes       map[string]bool // the nodes whose machines stay off
-	cordonedNodes   []string        // the nodes that are cordoned in the real cluster
-	layout          *controlPlaneLayout
-	balancer        *Balancer
-	flags           map[string][]spec.Flag // the real cluster's flags that the simulation uses, by program
-	objectStore     *objectStore
-	keysInFiles     map[storeKey]int             // the objects that come from the files; the values are unused
-	takenAt         time.Time                    // approximate time of the dump, with timeShift applied
-	unknownObjects  []*unstructured.Unstructured // all objects of kinds that are not built in
-	owners          map[ownedObject]Owner        // the owner of each object in the files; the zero Owner if it has none
-	unknownFields   caveatSet                    // the fields that were dropped from the objects of WorkloadManifests
+	release        *api.Release
+	timeShift      time.Duration // offset added to the timestamps in the objects
+	powerOnTime    time.Time     // when the simulated machines are powered on
+	timeSinceDump  time.Duration // how long before powerOnTime the dump was taken; 0 if its timestamps are shifted
+	isUndated      bool          // the files do not show when the dump was taken
+	fromSnapshot   bool          // true if one of the files is an etcd snapshot
+	nodes          []*corev1.Node
+	lostNodes      map[string]bool // the nodes whose machines stay off
+	cordonedNodes  []string        // the nodes that are cordoned in the real cluster
+	layout         *controlPlaneLayout
+	balancer       *Balancer
+	flags          map[string][]spec.Flag // the real cluster's flags that the simulation uses, by program
+	objectStore    *objectStore
+	keysInFiles    map[storeKey]int             // the objects that come from the files; the values are unused
+	takenAt        time.Time                    // approximate time of the dump, with timeShift applied
+	unknownObjects []*unstructured.Unstructured // all objects of kinds that are not built in
+	owners         map[ownedObject]Owner        // the owner of each object in the files; the zero Owner if it has none
+	// caveats about unknown fields that decoding dropped, for the objects that WorkloadManifests exports.
+	unknownFields   caveatSet
 	customResources []customResource
 	podsByOwner     map[types.UID][]*corev1.Pod              // non-terminated pods, keyed by their controller's UID
 	newestRevisions map[types.UID]*appsv1.ControllerRevision // keyed by their controller's UID
 	readyPods       map[string]bool                          // pods that were Ready in the real cluster, keyed by NAMESPACE/NAME
-	readySince      map[types.UID]time.Time                  // see spec.RestoredState.PodsReadySince
+	readySince      map[types.UID]time.Time                  // when each pod became Ready in the real cluster
 	restoredState   *spec.RestoredState
 
 	absentClaims        map[api.Key]bool  // the PersistentVolumeClaims that pods wait for, but that the real cluster lacks
-	unexplainedRefusals map[string]string // the results of UnexplainedPodRefusal, by workload
+	unexplainedRefusals map[string]string // the real cluster's pod creation errors whose cause is not in the dump, by workload
 }
 
 // OmittedWorkload is a workload that is in the files but was left out of the simulated cluster.

@@ -36,7 +36,7 @@ var (
 // not. The pod may also come from the running simulation, in which a failing pod never becomes ready.
 func (d *Dump) PodFailure(pod *corev1.Pod) string { return pod.Annotations[failureAnnotation] }
 
-// FailsByItself reports whether a pod has a PodFailure although its node is Ready in the dump.
+// FailsByItself reports whether the dump shows a pod failing although its node is Ready.
 func (d *Dump) FailsByItself(pod *corev1.Pod) bool {
 	return d.PodFailure(pod) != "" && !d.lostNodes[pod.Spec.NodeName] && !d.isNodeNotReady(pod.Spec.NodeName)
 }

@@ -51,7 +51,8 @@ func (f *FileConcatenator) Add(name string, data []byte) {
 	}
 }
 
-// maxSyntaxCheckBytes is the size up to which isGarbled parses YAML. A heuristic: that takes a fraction of a second.
+// maxSyntaxCheckBytes is the size of the largest file whose syntax isGarbled checks. A heuristic: parsing this much YAML takes a fraction
+// of a second.
 const maxSyntaxCheckBytes = 1 << 20
 
 // isGarbled reports whether a file is neither a sequence of JSON values nor YAML. The metadata that macOS adds to

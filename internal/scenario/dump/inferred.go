@@ -87,7 +87,7 @@ func adaptNodeToPod(node *corev1.Node, pod *corev1.Pod) {
 		return
 	}
 	wanted := pod.Spec.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution
-	if len(wanted.NodeSelectorTerms) == 0 { // matches no node
+	if len(wanted.NodeSelectorTerms) == 0 { // A node affinity without terms matches no node, so adding labels cannot help.
 		return
 	}
 	for _, e := range wanted.NodeSelectorTerms[0].MatchExpressions {

@@ -29,7 +29,7 @@ const (
 // kubeadm's ConfigMaps are removed from the dump.
 type installation struct {
 	staticPods          map[string][]*corev1.Pod     // keyed by program name
-	kubeadm             *config.ClusterConfiguration // nil without the ConfigMap kubeadm-config
+	kubeadm             *config.ClusterConfiguration // nil if the dump lacks the kubeadm-config ConfigMap
 	nodeArgs            map[string]nodeArgs          // by node; empty unless the cluster is k3s or RKE2
 	rancherDistribution string                       // k3s, RKE2, RKE, or "" for any other distribution
 }

@@ -273,8 +273,8 @@ func (d *Dump) ensureSecret(pod *corev1.Pod, name string, keys []string, optiona
 	}
 }
 
-// ensureEphemeralPVC is ensurePVC for a generic ephemeral volume. A pod that has no node yet needs only the StorageClass, because
-// the simulated cluster creates its claim.
+// ensureEphemeralPVC creates the PVC, PersistentVolume and StorageClass of a generic ephemeral volume if the dump lacks them. An
+// unscheduled pod needs only the StorageClass, because the simulated cluster creates its PVC.
 func (d *Dump) ensureEphemeralPVC(pod *corev1.Pod, name string, template *corev1.PersistentVolumeClaimTemplate) {
 	if template == nil {
 		return

@@ -29,7 +29,8 @@ func (d *Dump) ensureOwners(notes *caveatSet) {
 			pod, isPod := obj.(*corev1.Pod)
 			if isPod && !present[ref.UID] {
 				if isTerminated(pod) {
-					// A terminated pod is not replaced, so it needs no owner. The owner's kind still matters to a PDB that selects the pod.
+					// A terminated pod is not replaced, so its owner is not synthesized. Record an owner that has no scale subresource in an
+					// annotation, because that affects PDBs that select the pod.
 					if ref.Kind == "Job" || ref.Kind == "DaemonSet" {
 						metav1.SetMetaDataAnnotation(&pod.ObjectMeta, controllers.UnscalableControllerAnnotation, ref.Kind+"/"+ref.Name)
 					}

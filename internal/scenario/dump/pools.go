@@ -111,5 +111,5 @@ func (d *Dump) FullestNodePerPool() (nodes []string) {
 	return nodes
 }
 
-// Release returns the Kubernetes release that the simulated copy runs.
+// Release returns the Kubernetes release that the simulated cluster runs.
 func (d *Dump) Release() *api.Release { return d.release }

@@ -36,7 +36,7 @@ func (t volumeTraits) applyTo(class *storagev1.StorageClass) {
 type portableStorage struct {
 	dump          *Dump
 	sampleByClass map[string]*corev1.PersistentVolume // a typical volume of each StorageClass in the files
-	addedClasses  []api.Object                        // the classes that replace manually created volumes
+	addedClasses  []api.Object                        // StorageClasses added to provision replacements for manually created volumes
 }
 
 func newPortableStorage(d *Dump) *portableStorage {
@@ -63,13 +63,14 @@ func (s *portableStorage) traitsOfClass(class *storagev1.StorageClass) volumeTra
 		sample.Spec.CSI = &corev1.CSIPersistentVolumeSource{Driver: class.Provisioner}
 	}
 	defaultReach := provisioner.ReachAnywhere
-	if class.Provisioner == api.NoProvisioner { // the class of local volumes
+	if class.Provisioner == api.NoProvisioner { // A class without a provisioner is assumed to be for node-local volumes.
 		defaultReach = provisioner.ReachOneNode
 	}
 	return volumeTraits{reach: cmp.Or(provisioner.ReachOf(class, nil), defaultReach), needsAttach: s.dump.needsAttach(sample)}
 }
 
-// adaptClass replaces a StorageClass's provisioner if, in the other cluster, it would create no volumes or volumes that behave differently.
+// adaptClass replaces a StorageClass's provisioner if it would create no volumes, or volumes that behave differently, in the cluster that
+// the dump's workloads are moved to.
 func (s *portableStorage) adaptClass(class *storagev1.StorageClass) {
 	class.AllowedTopologies = nil
 	traits := s.traitsOfClass(class)
@@ -91,7 +92,8 @@ func (s *portableStorage) adaptClaim(claim *corev1.PersistentVolumeClaim) {
 		traits := volumeTraits{reach: reachOfVolume(volume), needsAttach: s.dump.needsAttach(volume)}
 		class, hasClass := s.dump.objectStore.find(api.StorageClasses, "", className).(*storagev1.StorageClass)
 		if hasClass && traits.reach == provisioner.ReachAnywhere && volume.Annotations[api.ProvisionedByAnnotation] == class.Provisioner {
-			traits.reach = s.traitsOfClass(class).reach // In a cluster without zones, even a zonal disk has no node affinity.
+			// Take the topology from the StorageClass: in a cluster without zones, even a zonal disk has no node affinity.
+			traits.reach = s.traitsOfClass(class).reach
 		}
 		if !hasClass || s.traitsOfClass(class) != traits {
 			claim.Spec.StorageClassName = ptr.To(s.addClass(traits))
@@ -116,7 +118,8 @@ func (s *portableStorage) addClass(traits volumeTraits) string {
 	return class.Name
 }
 
-// ensureStorageRequest gives a size to a claim that ksim has made up. An API server refuses a claim without one.
+// ensureStorageRequest gives a default storage request to a PVC that has none, such as one that ksim synthesized. The API server would
+// otherwise reject it.
 func ensureStorageRequest(spec *corev1.PersistentVolumeClaimSpec) {
 	if spec.Resources.Requests.Storage().IsZero() {
 		spec.Resources.Requests = corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}

@@ -61,9 +61,9 @@ func (d *Dump) noteUnreadKinds(f File, notes *caveatSet) {
 // the dump lacks does not exist in the cluster.
 func (d *Dump) HPAsWereListed() bool { return d.hpasWereListed }
 
-// guessHPAsWereListed computes HPAsWereListed. It must be called before objects are removed or synthesized. A heuristic:
-// every cluster has PriorityClasses, so a dump that contains them was probably made with the documented kubectl command or with
-// ksim's --context flag, both of which also list autoscalers.
+// guessHPAsWereListed guesses whether the command that made the dump listed HorizontalPodAutoscalers. It must be called before objects are
+// removed or synthesized. A heuristic: every cluster has PriorityClasses, so a dump that contains them was probably made with the
+// documented kubectl command or with ksim's --context flag, both of which also list autoscalers.
 func (d *Dump) guessHPAsWereListed() bool {
 	if slices.Contains(d.unreadKinds, api.HorizontalPodAutoscalers.Plural) {
 		return false

@@ -17,7 +17,7 @@ const snapshotHeader, caveatPrefix = "# The objects of an etcd snapshot\n", "# "
 // incompletePrefix starts the caveat that lists the essentialResources with missing objects.
 const incompletePrefix = "incomplete: "
 
-// essentialResources lists the resources that must be read completely for a verdict to cover all workloads.
+// essentialResources lists the resources that must be read completely for a simulation's results to cover all workloads.
 var essentialResources = []*api.Resource{api.Nodes, api.Pods, api.Deployments, api.ReplicaSets, api.ReplicationControllers,
 	api.StatefulSets, api.DaemonSets, api.PodDisruptionBudgets}
 
@@ -50,8 +50,8 @@ func (s *Snapshot) Add(obj api.Object) error {
 // items skipped for that reason.
 func (s *Snapshot) RecordSkipped(sentence, name string) { s.caveats.add(sentence, name) }
 
-// RecordIncomplete records that an object of a resource could not be read. If verdicts depend on that resource, the Dump gets an entry in
-// SkippedFiles. The resource may be nil.
+// RecordIncomplete records that an object of a resource could not be read. If the resource is essential to the results, as Nodes and
+// workloads are, the Dump gets an entry in SkippedFiles. resource may be nil.
 func (s *Snapshot) RecordIncomplete(resource *api.Resource) {
 	if slices.Contains(essentialResources, resource) && !slices.Contains(s.incompleteResources, resource.Plural) {
 		s.incompleteResources = append(s.incompleteResources, resource.Plural)
@@ -76,7 +76,7 @@ func (s *Snapshot) Text() []byte {
 	return slices.Concat([]byte(head), s.objects.Bytes())
 }
 
-// readSnapshotHeader records what the header of a Snapshot's text says about the objects that it lacks.
+// readSnapshotHeader parses the header of a Snapshot's text, and records its notes about omitted objects in the Dump.
 func (d *Dump) readSnapshotHeader(data []byte) {
 	for line := range bytes.Lines(data[len(snapshotHeader):]) {
 		note, ok := strings.CutPrefix(strings.TrimSpace(string(line)), caveatPrefix)

@@ -28,7 +28,8 @@ func (d *Dump) Workloads() []api.Object {
 	return list
 }
 
-// IsCordoned reports whether the named node is cordoned in the real cluster. The copy also cordons the nodes that are not Ready.
+// IsCordoned reports whether the named node is cordoned in the real cluster. In the simulated cluster, nodes that were not Ready are
+// cordoned too.
 func (d *Dump) IsCordoned(node string) bool { return slices.Contains(d.cordonedNodes, node) }
 
 // StandalonePods returns the pods that have no controller in the simulated cluster, except those that have ended or are being deleted.

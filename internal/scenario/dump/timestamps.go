@@ -90,7 +90,7 @@ func medianTime(times []time.Time) time.Time {
 
 // nodesWithFastClocks returns the names of the nodes whose last heartbeat is much later than those of most nodes that still report.
 func (s *objectStore) nodesWithFastClocks() map[string]bool {
-	const tolerance = 10 * time.Minute // twice the default nodeStatusReportFrequency
+	const tolerance = 10 * time.Minute // how far a heartbeat may be ahead of the median: twice the default nodeStatusReportFrequency
 	heartbeats := map[string]time.Time{}
 	for _, node := range objectsOfType[*corev1.Node](s) {
 		for _, c := range node.Status.Conditions {
@@ -130,8 +130,8 @@ func (d *Dump) chooseTimeShift(found []rawObject, o *Options) {
 	d.takenAt = at.Add(d.timeShift)
 }
 
-// resumedTimerStart returns the start time that lets a timer, such as a deadline, continue in the copy where it was in the dump. It returns
-// nil for nil.
+// resumedTimerStart adjusts the start time of a timer, such as a deadline, so that the simulation resumes the timer where it was when the
+// dump was taken. It returns nil if start is nil.
 func (d *Dump) resumedTimerStart(start *metav1.Time) *metav1.Time {
 	if start == nil {
 		return nil
@@ -168,8 +168,8 @@ func (d *Dump) shiftDisruptedPods(budget *policyv1.PodDisruptionBudget) {
 	}
 }
 
-// skipPastSchedules marks a CronJob as having run at its last scheduled time before the simulation. The copy has another date and time of
-// day than the dump, so the controller would otherwise start a Job at once, for a time that it seems to have missed.
+// skipPastSchedules marks a CronJob as having run at its last scheduled time before the simulation. The simulated date and time differ from
+// the dump's, so the controller would otherwise see a missed schedule and start a Job at once.
 func (d *Dump) skipPastSchedules(cronJob *batchv1.CronJob, notes *caveatSet) {
 	schedule, err := apivalidation.ParseCronSchedule(cronJob.Spec.Schedule)
 	if err != nil {
@@ -199,7 +199,8 @@ func (d *Dump) skipPastSchedules(cronJob *batchv1.CronJob, notes *caveatSet) {
 // lastScheduledTime returns the last time at or before now that a schedule was due, or the zero time if it has not been due for several
 // years.
 func lastScheduledTime(schedule cron.Schedule, now time.Time) time.Time {
-	const longestLookBack = 10 * 365 * 24 * time.Hour // A schedule for February 29 is due every four years.
+	// Search far enough back to find a schedule for February 29, which is due only every four years.
+	const longestLookBack = 10 * 365 * 24 * time.Hour
 	var last time.Time
 	for lookBack := time.Minute; last.IsZero() && lookBack < longestLookBack; lookBack *= 2 {
 		for at := schedule.Next(now.Add(-lookBack)); !at.IsZero() && !at.After(now); at = schedule.Next(at) {

@@ -112,7 +112,8 @@ func (d *Dump) nodesByClaim() map[api.Key][]*corev1.Node {
 	return nodes
 }
 
-// placeMissingVolume ties a made-up volume to the zone or the node of the pod that uses it, as its class suggests.
+// placeMissingVolume sets the node affinity of a PersistentVolume that ksim synthesized because the dump lacks it. Depending on its
+// StorageClass, the volume is tied to the zone or the node of the pod that uses it.
 func (d *Dump) placeMissingVolume(volume *corev1.PersistentVolume, claim *corev1.PersistentVolumeClaim, users []*corev1.Node,
 	notes *caveatSet) {
 	class, ok := d.objectStore.find(api.StorageClasses, "", api.StorageClassOfClaim(claim)).(*storagev1.StorageClass)
@@ -127,7 +128,8 @@ func (d *Dump) placeMissingVolume(volume *corev1.PersistentVolume, claim *corev1
 	switch {
 	case len(users) != 1 || slices.Contains(claim.Spec.AccessModes, corev1.ReadWriteMany):
 		reach = provisioner.ReachAnywhere
-	case class.Provisioner == api.NoProvisioner && reach == provisioner.ReachUnknown: // the class of local volumes
+	// A StorageClass without a provisioner usually means local volumes.
+	case class.Provisioner == api.NoProvisioner && reach == provisioner.ReachUnknown:
 		reach = provisioner.ReachOneNode
 	case reach == provisioner.ReachUnknown:
 		reach = provisioner.ReachOneZone

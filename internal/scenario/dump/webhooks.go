@@ -12,8 +12,8 @@ import (
 	"ksim/sim/api"
 )
 
-// extractWebhooks moves the webhook configurations from the stored objects to d.Webhooks. It drops webhooks that the
-// copy cannot call, since they would fail even though the real ones work.
+// extractWebhooks moves the webhook configurations from the stored objects to d.Webhooks. It drops webhooks that the simulated cluster
+// cannot call, since they would fail even though the real ones work.
 func (d *Dump) extractWebhooks(notes *caveatSet) error {
 	leftOut := func(name string, client admissionv1.WebhookClientConfig, conditions int) bool {
 		d.hasWebhooks = true

@@ -137,7 +137,7 @@ func (d *Dump) WorkloadNotes() []string {
 			notes.add("workloads whose new pods the real cluster refuses (%s) get all their pods here", api.KeyOf(obj).String())
 		}
 	}
-	d.inferPodEdits(notes) // called again only for its notes
+	d.inferPodEdits(notes) // called here only for the caveats that it adds to notes
 	d.noteStorageCaveats(notes)
 	all := caveatList{all: slices.Concat(notes.unmodeled.all, d.unknownFields.unmodeled.all)}
 	return slices.Concat(all.withoutNamespace(metav1.NamespaceSystem).sentences(), d.OmittedObjectNotes)

@@ -13,12 +13,13 @@ import (
 	"ksim/sim/api"
 )
 
-// autoscalerChange holds the HorizontalPodAutoscaler that targets a workload before and after a stage is applied. Either may be nil.
+// autoscalerChange holds the HorizontalPodAutoscaler that targets a workload before and after a batch of manifests (a Stage) is applied.
+// Either may be nil.
 type autoscalerChange struct {
 	before, after *autoscalingv2.HorizontalPodAutoscaler
 }
 
-// isNew reports whether the stage gives an autoscaler to a workload that had none.
+// isNew reports whether the workload gains an autoscaler that it did not have before.
 func (a autoscalerChange) isNew() bool { return a.before == nil && a.after != nil }
 
 func minReplicas(autoscaler *autoscalingv2.HorizontalPodAutoscaler) int32 {
@@ -76,8 +77,8 @@ func (p *planner) autoscaledReplicas(o *decodedObject, replicas int32, scaling a
 	return scaled
 }
 
-// noteUnexaminedMinReplicas adds a note for each autoscaler whose minReplicas changes in a stage that lacks the target workload's
-// manifest. The plan adjusts a workload's replicas only when that manifest is applied.
+// noteUnexaminedMinReplicas adds a note for each autoscaler whose minReplicas changes while its target workload's manifest is not among
+// objects. The plan adjusts a workload's replicas only when that manifest is applied.
 func (p *planner) noteUnexaminedMinReplicas(objects []*decodedObject, byTarget map[objectKey]autoscalerChange) {
 	for _, o := range objects {
 		autoscaler, target := p.autoscalerAndTarget(o.object)

@@ -38,7 +38,8 @@ func (p *planner) apply(o *decodedObject, live *existingObject, scaling autoscal
 		write, merged, err = p.update(o, live, scaling)
 	}
 	if err != nil && live != nil && mayDifferFromRealObject(live) {
-		if o.mapping.Resource == api.PersistentVolumeClaims { // A claim cannot be replaced, because the pods that use it block its deletion.
+		// A PVC cannot be deleted and recreated, because the pods that use it block its deletion.
+		if o.mapping.Resource == api.PersistentVolumeClaims {
 			return nil, live.Object
 		}
 		write, merged, err = p.replace(o, live, scaling)
@@ -61,8 +62,8 @@ func isRecreatedEachTime(o *decodedObject) bool {
 	return resource == api.Jobs && expires || (resource == api.Jobs || resource == api.Pods) && isHook(o.manifest)
 }
 
-// mayDifferFromRealObject reports whether ksim has made an object up, or whether it is an immutable Secret from a dump, whose values
-// are erased. If an update of such an object is refused, the real cluster might still accept it.
+// mayDifferFromRealObject reports whether an object is a placeholder that ksim synthesized, or an immutable Secret from a dump, whose
+// values are erased. If an update of such an object is refused, the real cluster might still accept it.
 func mayDifferFromRealObject(live *existingObject) bool {
 	secret, isSecret := live.Object.(*corev1.Secret)
 	return live.isMadeUp || isSecret && live.lastApplied == nil && ptr.Deref(secret.Immutable, false)
@@ -264,7 +265,8 @@ func (p *planner) lastAppliedOf(o *decodedObject, live *existingObject, scaling 
 		return live.lastApplied, patchTypeOf(live.Object)
 	}
 	annotated := decodeJSON([]byte(live.GetAnnotations()[corev1.LastAppliedConfigAnnotation]))
-	if annotated != nil && live.GetAnnotations()[helmReleaseAnnotation] == "" { // Helm does not update the annotation
+	// Helm does not update last-applied-configuration, so ignore that annotation on objects that Helm manages.
+	if annotated != nil && live.GetAnnotations()[helmReleaseAnnotation] == "" {
 		cleanMetadata(annotated, o.key, false)
 		return encodeJSON(annotated), patchTypeOf(live.Object)
 	}

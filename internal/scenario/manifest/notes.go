@@ -13,7 +13,7 @@ import (
 	"ksim/sim/api/fields"
 )
 
-// noteSet collects sentences that each apply to one or more objects.
+// noteSet collects notes for the user. Objects that get the same note are listed together in one sentence.
 type noteSet struct {
 	formats []string
 	names   map[string][]string
@@ -63,7 +63,8 @@ func (p *planner) noteUnmodelled(key objectKey, resource *api.Resource, read *ap
 		p.unmodelled.add("HorizontalPodAutoscaler (%s): workloads are not scaled by their load", key.Key.String())
 	}
 	template := api.PodTemplateOf(read.Object)
-	if template != nil && resource != api.DaemonSets && api.ForeignFinalizer(template.Finalizers) != "" { // drains skip DaemonSets
+	// Drains do not evict DaemonSet pods, so their finalizers cannot block a drain.
+	if template != nil && resource != api.DaemonSets && api.ForeignFinalizer(template.Finalizers) != "" {
 		p.unmodelled.add("nothing removes the finalizers of pods, so a deleted pod stays Terminating and a drain does not end: %s",
 			api.ForeignFinalizer(template.Finalizers)+" of "+key.Key.String())
 	}
@@ -87,7 +88,7 @@ func (p *planner) isInDump(resource *api.Resource, key api.Key) bool {
 func (p *planner) noteDuplicates(objects []*decodedObject) {
 	seen := map[objectKey]*decodedObject{}
 	for _, o := range objects {
-		if isHook(o.manifest) { // Hooks are deleted or renamed, so two of them may have the same name.
+		if isHook(o.manifest) { // Helm and Argo CD hooks are deleted or renamed, so two of them may have the same name.
 			continue
 		}
 		if earlier := seen[o.key]; earlier != nil && !bytes.Equal(earlier.content, o.content) {

@@ -41,7 +41,7 @@ type Action int
 // The actions of a Write.
 const (
 	Create         Action = iota // creates Object, or sends Patch if it already exists
-	CreateIfAbsent               // creates an Object that ksim has made up
+	CreateIfAbsent               // creates Object, a missing prerequisite that ksim synthesized, unless it already exists
 	Update                       // sends Patch
 	Replace                      // deletes a placeholder that ksim synthesized, and creates Object instead
 )
@@ -63,7 +63,7 @@ type Result struct {
 	InChange bool
 	// Merged is the object as the cluster stores it, or nil if it is of a built-in kind and is not applied.
 	Merged api.Object
-	// Previous is the object before the change, or nil if it is new or not in the change.
+	// Previous is the object as it was before the user's proposed change. It is nil if the object is new or InChange is false.
 	Previous api.Object
 	// WhyNotSimulated is set for a custom resource for which an operator would create pods. It says why the simulation has no such pods.
 	WhyNotSimulated string
@@ -427,7 +427,7 @@ func (p *planner) find(resource *api.Resource, namespace, name string) *existing
 	return nil
 }
 
-// findKey is like find, for any kind.
+// findKey returns the built-in or custom object that the cluster has under key at this point of the plan, or nil.
 func (p *planner) findKey(key objectKey) *existingObject {
 	if resource := api.ResourceByKind(key.Kind); resource != nil && resource.GVK.Group == key.Group {
 		return p.find(resource, key.Namespace, key.Name)

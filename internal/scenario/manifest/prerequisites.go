@@ -20,14 +20,14 @@ import (
 	"ksim/sim/api/provisioner"
 )
 
-// prerequisites makes up the objects that manifests expect to exist: an administrator, an operator or a hook would create
-// them in a real cluster.
+// prerequisites synthesizes the objects that manifests refer to but do not define. In a real cluster, an administrator, an operator or a
+// hook would create them.
 type prerequisites struct {
 	*planner
 	writes []Write
 }
 
-// makeUpPrerequisites returns the writes that create what the objects need and the cluster lacks.
+// makeUpPrerequisites returns the API writes that create the objects' missing dependencies, such as Namespaces, Secrets and StorageClasses.
 func (p *planner) makeUpPrerequisites(objects []api.Object) []Write {
 	needs := &prerequisites{planner: p}
 	for _, obj := range objects {
@@ -114,7 +114,7 @@ func (n *prerequisites) ensureClassesAndAccount(namespace string, pod *corev1.Po
 	}
 }
 
-// ensureEnvSources makes up the ConfigMaps and Secrets that a pod's environment variables come from.
+// ensureEnvSources synthesizes any missing ConfigMaps and Secrets that a pod's environment variables refer to.
 func (n *prerequisites) ensureEnvSources(namespace string, pod *corev1.PodSpec) {
 	for _, container := range slices.Concat(pod.InitContainers, pod.Containers) {
 		for _, from := range container.EnvFrom {
@@ -197,9 +197,9 @@ func (n *prerequisites) ensureSecret(namespace, name string, optional *bool, ite
 	n.addKeys(n.find(api.Secrets, namespace, name), items, note)
 }
 
-// addKeys adds the keys that a pod refers to, with empty values, to a ConfigMap or Secret that ksim has made up, or that
-// is empty because a program would fill it. Other ConfigMaps and Secrets are left alone: a key missing there is a real
-// mistake, which keeps the pod from starting.
+// addKeys adds the keys that a pod refers to, with empty values, to a ConfigMap or Secret that ksim synthesized, or that is empty because a
+// program would fill it. Other ConfigMaps and Secrets are left alone: a key missing there is a real mistake, which keeps the pod from
+// starting.
 func (n *prerequisites) addKeys(obj *existingObject, items []corev1.KeyToPath, note string) {
 	present := dataKeysOf(obj.Object)
 	if len(items) == 0 || len(present) > 0 && !obj.isMadeUp && !obj.hasMadeUpKeys {
@@ -284,7 +284,8 @@ func classNameOf(claim *corev1.PersistentVolumeClaim) *string {
 	return ptr.To(api.StorageClassOfClaim(claim))
 }
 
-// ensureStorageFor makes up the StorageClass of a claim or, if it needs a volume that an administrator creates, that volume.
+// ensureStorageFor synthesizes a PVC's StorageClass if it is missing. For a statically provisioned PVC, it synthesizes the missing
+// PersistentVolume instead.
 func (n *prerequisites) ensureStorageFor(claim *corev1.PersistentVolumeClaim) {
 	class := classNameOf(claim)
 	needsStaticVolume := claim.Spec.VolumeName != "" || class != nil && *class == ""
@@ -329,7 +330,7 @@ func (p *planner) addInstalledStorageClass() {
 	p.store(newObjectKey(api.StorageClasses, "", class.Name), &existingObject{Object: class, isMadeUp: true})
 }
 
-// ensureStorageClass makes up the named StorageClass or, if name is nil, a default one.
+// ensureStorageClass synthesizes the named StorageClass if it is missing. A nil name means the default class.
 func (n *prerequisites) ensureStorageClass(name *string) {
 	const note = "StorageClasses that the files lack are made up, and their disks stay in the zone of the first pod that uses them, " +
 		"unless they are ReadWriteMany: %s"
@@ -351,7 +352,7 @@ func (n *prerequisites) ensureStorageClass(name *string) {
 		}
 		return
 	}
-	class := zonalStorageClass("made-up-default") // the files have a non-default class called installedClassName
+	class := zonalStorageClass("made-up-default") // The usual name, installedClassName, is taken by a non-default StorageClass in the user's files.
 	class.Annotations = map[string]string{api.DefaultClassAnnotation: "true"}
 	n.ensure(class, note)
 }

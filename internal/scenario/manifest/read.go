@@ -148,7 +148,8 @@ func (in *Input) keepOnlyState(files []*file) {
 	}
 }
 
-// splitManifestsFromState collects the manifests of the files, and the remaining text as the state.
+// splitManifestsFromState separates the files' manifests from the objects that were exported from a running cluster, whose text goes to
+// in.State.
 func (in *Input) splitManifestsFromState(files []*file, isFolder bool) error {
 	var problems source.Problems
 	var state []byte
@@ -159,7 +160,8 @@ func (in *Input) splitManifestsFromState(files []*file, isFolder bool) error {
 			return err
 		}
 		why := dump.WhyUnreadable(f.data)
-		if isFolder && in.DescribesCluster && (why != "" || f.isDamaged()) { // package dump names the file and skips it
+		// Pass the unreadable file on to package dump, which reports and skips it.
+		if isFolder && in.DescribesCluster && (why != "" || f.isDamaged()) {
 			state = append(append(state, f.header...), f.data...)
 			continue
 		}
@@ -225,8 +227,8 @@ var (
 	scheduledPodPattern    = regexp.MustCompile(`hostIP"?: ?"?[0-9a-f]+[.:][0-9a-f:]`)
 )
 
-// minUnparsedBytes is the minimum size at which a document is classified by these patterns instead of being parsed. A heuristic:
-// parsing a smaller one takes only a few milliseconds.
+// minUnparsedBytes is the document size from which classify uses regular expressions, instead of parsing, to recognize a cluster dump. A
+// heuristic: parsing a smaller document takes only a few milliseconds.
 const minUnparsedBytes = 256 << 10
 
 // classify determines which of a document's objects were exported from a running cluster, and which are manifests to apply.

@@ -117,7 +117,7 @@ func (r *ScenarioRun) switchToGradingMachine() {
 type gradingClusterView struct {
 	clusterWithConditionWait
 	ownMachine        *hardware.Machine
-	untamperedScripts map[string]map[string]program.Script // by machine and path; see saveUntamperedScripts
+	untamperedScripts map[string]map[string]program.Script // script contents from before the learner could change them, by machine and path
 }
 
 // Machine returns the named machine, which may be the examiner's own.

@@ -228,7 +228,7 @@ func (t *expectationTracker) explain(o *condition.Observer) string {
 	return ""
 }
 
-// explainPass is like explain, for a condition that held as expected. It also stores the text separately so that
+// explainPass returns the value that made the condition pass, for the result's Detail. It also stores that text in PassDetailSuffix so that
 // reports can omit it.
 func (t *expectationTracker) explainPass(o *condition.Observer) string {
 	t.result.PassDetailSuffix = t.explain(o)

@@ -558,7 +558,8 @@ func (r *ScenarioRun) CheckReadsOnlyObjects(text string) error {
 	return nil
 }
 
-// Await implements admin.ConditionWaiter. It also fails if the condition is too expensive to evaluate.
+// Await implements admin.ConditionWaiter. It blocks p until the CEL condition in text holds, and fails if the condition is invalid or too
+// expensive to evaluate.
 func (j clusterWithConditionWait) Await(p *sim.Proc, text string, objectsOnly bool) error {
 	r := j.run
 	if objectsOnly {

@@ -34,7 +34,7 @@ func (r *ScenarioRun) StartWarnings() []string {
 	return append(DescribeMissingPods(r.missingPods), r.startupBacklog...)
 }
 
-// StartWarnings is like [ScenarioRun.StartWarnings].
+// StartWarnings returns lines that say what was not ready at time zero, such as missing pods, outdated endpoints and stuck rollouts.
 func (r *Result) StartWarnings() []string {
 	return append(DescribeMissingPods(r.MissingPods), r.Backlog...)
 }
@@ -67,7 +67,7 @@ func DescribeMissingPods(workloads []MissingPods) []string {
 	return lines
 }
 
-// findMissingPods returns the awaited workloads that lack pods now.
+// findMissingPods returns the workloads that should be up at time zero but currently have too few working pods.
 func (r *ScenarioRun) findMissingPods() []MissingPods {
 	var all []MissingPods
 	var warnings map[types.UID]*corev1.Event

@@ -130,8 +130,8 @@ func (r *ScenarioRun) Prepare() error {
 	return nil
 }
 
-// letComponentsCatchUp waits until the controllers and kube-proxies have reacted to the pods that have started. If the fast start is on,
-// the longer wait in finishFastStart covers this.
+// letComponentsCatchUp waits until the controllers and kube-proxies have reacted to the pods that have started. Large clusters, which use
+// fast-start mode, get the longer wait in finishFastStart instead.
 func (r *ScenarioRun) letComponentsCatchUp() error {
 	if r.isFastStartOn() {
 		return r.finishFastStart()

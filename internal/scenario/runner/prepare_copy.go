@@ -19,8 +19,8 @@ import (
 	"ksim/sim/shell"
 )
 
-// applyManifestPlan applies the user's manifests to a cluster that was built from a dump or from made-up nodes, and waits
-// until their rollouts have ended or are stuck.
+// applyManifestPlan applies the user's manifests to a cluster that was built from a dump or from generated nodes, and waits until their
+// rollouts have ended or are stuck.
 func (r *ScenarioRun) applyManifestPlan() error {
 	if r.Scenario.Copy == nil {
 		return nil
@@ -47,7 +47,8 @@ func (r *ScenarioRun) applyManifestPlan() error {
 	return nil
 }
 
-// applyStage sends a stage's requests from the admin machine. It returns a *ManifestsRejectedError if one is refused.
+// applyStage applies one batch of manifests by sending its API requests from the admin machine. It returns a *ManifestsRejectedError if one
+// is refused.
 func (r *ScenarioRun) applyStage(stage manifest.Stage) error {
 	var refused error
 	done := false

@@ -16,8 +16,8 @@ import (
 // The timing of waitForPods. These are heuristics.
 const (
 	progressCheckInterval = 15 * time.Second
-	// progressTimeout is how long the pods may make no progress. It exceeds the kubelet's longest wait between two attempts to
-	// mount a volume, and lets a crashing container restart four times.
+	// progressTimeout is how long waitForPods waits for pods that make no progress. It exceeds the kubelet's longest wait between two
+	// attempts to mount a volume, and lets a crashing container restart four times.
 	progressTimeout = 4 * time.Minute
 )
 
@@ -52,7 +52,7 @@ func refOf(obj api.Object) scenario.ObjectRef {
 	return scenario.ObjectRef{Resource: api.ResourceOf(obj), Namespace: obj.GetNamespace(), Name: obj.GetName()}
 }
 
-// awaitedWorkloads returns the awaited objects that should have pods, as they are now.
+// awaitedWorkloads returns the current state of the workloads whose pods should be up at time zero.
 func (r *ScenarioRun) awaitedWorkloads() []awaitedWorkload {
 	if len(r.awaited.refs) == 0 {
 		return nil

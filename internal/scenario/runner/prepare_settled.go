@@ -71,7 +71,8 @@ func (r *ScenarioRun) describePodsEndedInFastStart() []string {
 		"so create short-lived pods in a step"}
 }
 
-// maxCatchUpRounds bounds awaitBatchedUpdates. A heuristic: crashing pods and Jobs can keep a cluster busy forever.
+// maxCatchUpRounds limits how many times awaitBatchedUpdates waits for workloads to stop changing, because crashing pods and Jobs can keep
+// a cluster busy forever. The value is a heuristic.
 const maxCatchUpRounds = 5
 
 // awaitBatchedUpdates runs the cluster until its workloads and endpoints have not changed for controlplane.SettlingBatchPeriod.
@@ -102,8 +103,9 @@ func (r *ScenarioRun) countWorkloadChanges() uint64 {
 	return count
 }
 
-// failedPodsTimeout replaces progressTimeout during the fast start if all remaining pods have failed, because waiting is
-// expensive in a large cluster. A heuristic: it covers the first three attempts of a kubelet's backoff.
+// failedPodsTimeout is how long the fast start of a large cluster waits without progress if all remaining pods have failed. It is shorter
+// than progressTimeout because such a cluster is expensive to simulate. A heuristic: it covers the first three attempts of a kubelet's
+// backoff.
 const failedPodsTimeout = 45 * time.Second
 
 // onlyFailedPodsRemain reports whether every pod that the workloads are still waiting for has a known error. Pods that are

@@ -93,7 +93,8 @@ func (r *ScenarioRun) waitUntilNodesAreUntainted() error {
 // waitForHealthChecks waits until load balancers and the node lifecycle controller have noticed that the cluster is up. With kubeadm, the
 // readiness probes of the static pods take longer than that. It gives up after a while, because a scenario may break a check on purpose.
 func (r *ScenarioRun) waitForHealthChecks() error {
-	const longestWait = 20 * time.Second // A heuristic: several intervals of each default check.
+	// How long to wait for the health checks to pass. A heuristic: it covers several default intervals of each check.
+	const longestWait = 20 * time.Second
 	if r.Scenario.Spec.InstallMethod == spec.InstallKubeadm {
 		return nil
 	}

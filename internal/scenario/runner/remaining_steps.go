@@ -163,7 +163,8 @@ func (r *ScenarioRun) startRemainingStep(next time.Duration, more bool) bool {
 	return true
 }
 
-// failRemainingStep records the failure of a step that was set aside and has never started, if Options.CheckRemainingSteps is set.
+// failRemainingStep records the failure of a scenario step that was deferred when the user typed a command, and never started. It does so
+// only if Options.CheckRemainingSteps is set.
 func (r *ScenarioRun) failRemainingStep(s scenario.Step, reason string) {
 	const noIndex = -1 // The step is no longer in the scenario's list.
 	if r.options.CheckRemainingSteps {

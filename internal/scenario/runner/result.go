@@ -282,10 +282,11 @@ func (s *Outage) bucketIndex(at time.Duration) int {
 	return min(int((at-s.From)/time.Second), len(s.PerSecond)-1)
 }
 
-// IsFailingAt reports whether any request failed shortly before or after the given time. A slow response can keep an
-// outage open long after its last failure.
+// IsFailingAt reports whether any request failed from shortly before the given time until the end of the outage. A slow response can keep
+// an outage open long after its last failure.
 func (s *Outage) IsFailingAt(at time.Duration) bool {
-	const lately = 10 * time.Second // A heuristic: a failure this recent is still fresh in a viewer's mind.
+	// How far back to look for failed requests. A heuristic: someone watching still perceives such a failure as current.
+	const lately = 10 * time.Second
 	_, failed := s.CountRequestsBetween(at-lately, s.To)
 	return failed > 0
 }

@@ -26,7 +26,7 @@ type StuckRollout struct {
 // StuckRollouts returns the rollouts that had not ended when Prepare returned.
 func (r *ScenarioRun) StuckRollouts() []StuckRollout { return r.rollouts.stuck }
 
-// rolloutSet holds the workloads that a copy's manifests have created or changed.
+// rolloutSet holds the workloads that the user's manifests have created or changed in a copied cluster.
 type rolloutSet struct {
 	resources []*api.Resource
 	workloads map[scenario.ObjectRef]bool
@@ -68,7 +68,7 @@ func rolloutStatusOf(obj api.Object) rolloutStatus {
 		return rolloutStatus{isObserved: o.Status.ObservedGeneration >= o.Generation, wanted: ptr.Deref(o.Spec.Replicas, 1),
 			updated: o.Status.UpdatedReplicas, existing: o.Status.Replicas, ready: o.Status.ReadyReplicas,
 			available: o.Status.AvailableReplicas, minReadySeconds: o.Spec.MinReadySeconds}
-	case *appsv1.StatefulSet: // old releases do not count available pods
+	case *appsv1.StatefulSet: // Use ReadyReplicas as the available count, because old releases do not report AvailableReplicas for StatefulSets.
 		return rolloutStatus{isObserved: o.Status.ObservedGeneration >= o.Generation, wanted: ptr.Deref(o.Spec.Replicas, 1),
 			updated: o.Status.UpdatedReplicas, existing: o.Status.Replicas, ready: o.Status.ReadyReplicas,
 			available: o.Status.ReadyReplicas, minReadySeconds: o.Spec.MinReadySeconds}
@@ -114,7 +114,7 @@ const (
 	// rolloutQuietPeriod is how long a rollout may stand still although no pod is starting or terminating. It exceeds the
 	// scheduler's longest backoff, 10s, plus a sync of the volume controller, 15s.
 	rolloutQuietPeriod = 30 * time.Second
-	// maxRolloutDuration is enough for a hundred pods that start one after another.
+	// maxRolloutDuration limits the total wait for rollouts. It is enough for a hundred pods that start one after another.
 	maxRolloutDuration = time.Hour
 )
 
@@ -149,7 +149,7 @@ func (r *ScenarioRun) awaitRollouts(began time.Time) error {
 // longestPodTransition returns an upper bound on the time that pods need to finish starting or terminating. It considers only pods
 // created or deleted at or after since, and returns 0 if there are none.
 func (r *ScenarioRun) longestPodTransition(since time.Time) time.Duration {
-	since = since.Truncate(time.Second) // the precision of timestamps
+	since = since.Truncate(time.Second) // Kubernetes timestamps have a precision of one second
 	var longest time.Duration
 	for _, obj := range r.actualClusterState.Objects(api.Pods) {
 		pod := obj.(*corev1.Pod)

@@ -73,7 +73,8 @@ type ScenarioRun struct {
 	Cluster  shell.Cluster
 	Start    sim.Time // the kernel time of the scenario's time zero; valid once Prepare has returned
 	Seed     uint64
-	// WorstPlacement is the state of the scenario's cluster.worstPlacement, or nil if it has none.
+	// WorstPlacement makes the scheduler break ties in favor of the machines that will fail. It is nil unless the scenario sets
+	// cluster.worstPlacement.
 	WorstPlacement *scheduler.WorstPlacement
 	// AfterEvent, if set, is called with the kernel time after each event. It must not modify the cluster.
 	AfterEvent func(now sim.Time)
@@ -85,7 +86,8 @@ type ScenarioRun struct {
 	actualClusterState truth.ActualClusterState
 	conditionLanguage  *condition.Language
 	conditionObserver  *condition.Observer
-	// evaluates expectations; in a drill it sees only verified state, otherwise it equals conditionObserver
+	// expectationObserver evaluates expectations. In a drill, it does not trust state that the learner may have forged. Otherwise it equals
+	// conditionObserver.
 	expectationObserver *condition.Observer
 	expectationTrackers []*expectationTracker
 	// monitoredTrackers are updated after each state change. "finally" expectations are included only with Options.TraceCauses.
@@ -112,8 +114,8 @@ type ScenarioRun struct {
 	rollouts                 rolloutSet     // the workloads that the user's manifests created or changed in a copied cluster
 	awaited                  awaitedObjects // the objects whose pods should be up at time zero
 	missingPods              []MissingPods
-	startupBacklog           []string         // see Result.Backlog
-	fastStartDisabled        bool             // set by tests, to give a large cluster the ordinary start
+	startupBacklog           []string         // warnings about what was not ready at time zero, such as outdated endpoints
+	fastStartDisabled        bool             // set by tests to turn off the startup shortcuts for large clusters
 	configuredStartTime      sim.Time         // the kernel time that corresponds to the scenario's "clock" setting
 	clients                  *gateway.Clients // the gateway for real clients; nil until first needed
 	receivedMessages         []*gateway.ClientMessage
@@ -393,7 +395,8 @@ func (r *ScenarioRun) evaluateConditions() {
 	}
 	changed := total != r.changeCountAtLastEvaluation
 	r.changeCountAtLastEvaluation = total
-	// called for its side effect: a drill's forgery-proof state records when objects first appear
+	// Called for its side effect: in a drill, this records when objects first appear, which helps to detect state that the learner has
+	// forged.
 	r.expectationObserver.World.ChangeCounters()
 	now := r.Now()
 	if r.options.TraceCauses {
@@ -429,7 +432,9 @@ func (r *ScenarioRun) scheduleTimeConditionChecks(cond *condition.Condition) {
 }
 
 func (r *ScenarioRun) reportProgress() error {
-	const every = 1024 // A heuristic: frequent enough to feel responsive, and rare enough to cost nothing.
+	// The number of events between calls to Options.Progress. A heuristic: frequent enough to feel responsive, and rare enough to cost
+	// nothing.
+	const every = 1024
 	if r.options.Progress == nil {
 		return nil
 	}

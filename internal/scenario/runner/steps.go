@@ -25,12 +25,13 @@ type stepSequence struct {
 	awaitedCondition     *condition.Condition // the "when" condition that the next step is waiting for, or nil
 	startTimer           sim.Timer            // fires when the next step is due to start
 	stepFailures         []ExpectationResult
-	lastStart            time.Duration                               // the start time of the most recent step
-	timeoutTimer         sim.Timer                                   // ends the run if the current step exceeds StepTimeLimit
-	done                 bool                                        // true once all steps have started and every foreground step has finished or timed out
-	endTime              time.Duration                               // the end of the run if the scenario sets no duration; valid once done is true
-	isDecided            func(stepFailures []ExpectationResult) bool // see Phase.IsDecided
-	everyLineMustSucceed bool                                        // if set, a step that expects exit status 0 stops at its first failing line
+	lastStart            time.Duration // the start time of the most recent step
+	timeoutTimer         sim.Timer     // ends the run if the current step exceeds StepTimeLimit
+	done                 bool          // true once all steps have started and every foreground step has finished or timed out
+	endTime              time.Duration // the end of the run if the scenario sets no duration; valid once done is true
+	// If set, called after a step fails; returning true skips the phase's remaining steps.
+	isDecided            func(stepFailures []ExpectationResult) bool
+	everyLineMustSucceed bool // if set, a step that expects exit status 0 stops at its first failing line
 }
 
 // stepRun is the state of a step that has started.
@@ -214,7 +215,7 @@ func (q *stepSequence) start() {
 	}
 	session.SetStopsAtFailure(q.everyLineMustSucceed && s.Exit == scenario.ExpectedExit{})
 	run.sessionIfBackgrounded = session.Fork()
-	if s.Background { // a background step runs in the clone, leaving the terminal free
+	if s.Background { // a background step runs in the forked shell session, leaving the original free for later steps
 		session, run.sessionIfBackgrounded = run.sessionIfBackgrounded, nil
 	}
 	run.session = session

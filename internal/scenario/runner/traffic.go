@@ -312,7 +312,7 @@ func (p *trafficProbe) send(s *probeRequest, r *api.Request) {
 			p.recordOutcome(s, s.clientError+" (the sender, "+machine.Name+", was paused)")
 			return
 		}
-		if p.spec.Service == "" { // The target is usually just the load balancer, so it is not recorded.
+		if p.spec.Service == "" { // An API probe usually connects to the load balancer, so its target machine is not recorded.
 			p.recordOutcome(s, s.clientError)
 			return
 		}

@@ -206,11 +206,14 @@ func (p *trafficProbe) laterControlPlaneRepair(s *Outage, repair sim.EventID) si
 	if regained := find("QuorumRegained", end); regained != 0 {
 		return regained
 	}
-	// The start of a single server may be a coincidence. It counts only if no command during the outage is known to have helped.
+	// An etcd member or API server may have started by coincidence. Treat its start as the repair only if no command during the outage is
+	// known to have helped.
 	if origin := trace.OriginOf(repair); origin != 0 && trace.TimeOf(origin) > start {
 		return 0
 	}
-	const servingEventDelay = 5 * time.Second // An API server answers its first requests shortly before it emits Serving.
+	// How far past the end of the outage to search for the Serving event, which an API server emits shortly after answering its first
+	// requests.
+	const servingEventDelay = 5 * time.Second
 	return cmp.Or(find("MemberReady", end), find("Serving", end.Add(servingEventDelay)))
 }
 

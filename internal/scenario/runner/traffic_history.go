@@ -12,9 +12,9 @@ import (
 // Request is one request of a probe, and its outcome.
 type Request struct {
 	SentAt  time.Duration
-	EndedAt time.Duration // when it was answered or failed; negative if it is still in flight
+	EndedAt time.Duration // when the request was answered or failed; negative while it is in flight
 	Cause   sim.EventID   // the trace event that caused the outcome
-	Failure int           // 1 plus the index of its error in TrafficResult.FailureKinds; 0 if it has not failed
+	Failure int           // 1-based index of the request's error in TrafficResult.FailureKinds; 0 if the request has not failed
 	// CouldPickDeadEndpoint is set if the request was, or could have been, sent to an endpoint that is known to be unreachable.
 	CouldPickDeadEndpoint bool
 }

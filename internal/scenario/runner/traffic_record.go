@@ -23,7 +23,7 @@ type probeRequest struct {
 	cause            sim.EventID   // the trace event that caused the outcome
 
 	route         hardware.DialRoute
-	hasStaleRule  bool        // whether it failed because kube-proxy could not update its rule
+	hasStaleRule  bool        // whether the request failed because kube-proxy could not update its Service rule
 	serviceChange sim.EventID // the trace event that had last changed the Service when the request was sent
 	// couldPickDeadEndpoint is set if kube-proxy's Service rule still had an endpoint that is known to fail, so a success may be luck rather
 	// than a recovery. For a failed request, it is set if the request went to such an endpoint.
@@ -59,7 +59,7 @@ type probeStats struct {
 	successStreak          int           // number of consecutive successful requests since the last failure
 	recoveredAt            time.Duration // the tentative end of the current outage; see processSuccess
 	firstResponseAt        time.Duration // when the first response of the current streak arrived
-	streakRequestsInOutage int           // number of requests in the streak that count as part of the outage
+	streakRequestsInOutage int           // number of successful requests since the last failure that still count as part of the outage
 	// the Service rule that routed the last failed request; 0 once requests use another rule
 	failedProxyRule sim.EventID
 	hasDeadEndpoint bool // kube-proxy's Service rule still had a dead endpoint when the latest successful request was sent
@@ -192,7 +192,9 @@ func (r *probeStats) successStreakShowsRecovery(s *Outage, factor int) bool {
 // showsRecoveryWithoutDeadEndpoint reports whether an outage caused by a dead endpoint is over, given the number of successful requests and
 // the time since that endpoint was removed.
 func showsRecoveryWithoutDeadEndpoint(successes int, during time.Duration) bool {
-	const enoughForASlowProbe = 30 * time.Second // A heuristic: removing the dead endpoint explains the recovery, so little evidence is needed.
+	// A probe that sends few requests counts as recovered after this long. A heuristic: removing the dead endpoint explains the recovery, so
+	// little evidence is needed.
+	const enoughForASlowProbe = 30 * time.Second
 	return successes >= minRecoveryStreak || during >= enoughForASlowProbe
 }
 

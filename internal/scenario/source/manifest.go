@@ -43,7 +43,7 @@ type manifestTreeBuilder struct {
 	problems          *Problems
 	document          *document
 	valueCount        int
-	aliasedValueCount int // how many of the counted values come from aliases
+	aliasedValueCount int // the part of valueCount that comes from expanding YAML aliases
 	aliasDepth        int // how many aliases are being resolved
 	limitReached      bool
 }

@@ -42,7 +42,8 @@ func ParseParamValue(text string, at *Node) ParamValue {
 	if form := Parse([]byte(text), problems); form != nil && problems.Err() == nil && form.Kind != KindScalar {
 		form.setPosition(at)
 		v.Structured = form
-		if at.Kind != KindScalar { // the replaced list or map would be substituted as JSON, so do the same here
+		// The value overrides a list or map in the file. Those are substituted as JSON text, so convert the override to JSON too.
+		if at.Kind != KindScalar {
 			return ParamValueFromYAML(form)
 		}
 	}

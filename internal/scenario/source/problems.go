@@ -151,7 +151,7 @@ func ClosestWord(got string, allowed []string) string {
 // SortWordsBySimilarity orders the allowed words for an error message about got. Similar words come first, the rest keep their order,
 // and a long list is truncated.
 func SortWordsBySimilarity(got string, words []string) []string {
-	const most = 27 // enough to list nearly all top-level keys of a scenario
+	const most = 27 // maximum number of words to list; enough for nearly all top-level keys of a scenario
 	got = strings.ToLower(got)
 	far := max(2, len(got)/3) + 1
 	rank := func(word string) int {

@@ -56,7 +56,7 @@ func orNull(schema map[string]any) map[string]any {
 // DurationSchema returns the JSON Schema of a duration.
 func DurationSchema() map[string]any {
 	return map[string]any{"type": []string{"string", "integer"}, "pattern": `^([0-9.]+(ns|us|µs|ms|s|m|h))+$|^0$|` + paramReference,
-		"minimum": 0, "maximum": 0, // the only number that needs no unit
+		"minimum": 0, "maximum": 0, // 0 is the only duration that may be written without a unit
 		"description": "a duration such as 90s, 1m30s, 500ms"}
 }
 

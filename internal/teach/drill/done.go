@@ -53,12 +53,13 @@ func (d *Drill) ClosePrompt(after time.Duration) error {
 		}
 		for _, job := range d.learnerJobs {
 			if runsEtcdMember(job) {
-				job.Signal(hardware.SIGSTOP) // the etcd member keeps running, but the job runs no further command
+				// Suspend the shell job, so that it runs no further commands while the etcd member that it started keeps running.
+				job.Signal(hardware.SIGSTOP)
 			} else {
 				job.Signal(hardware.SIGKILL)
 			}
 		}
-		d.Cluster.Faults().FinishReboots() // so that no rebooting machine comes back up during the examination
+		d.Cluster.Faults().FinishReboots() // Finish pending reboots now, so that no machine comes back up in the middle of grading.
 	})
 	d.EndWhenQuiet(quietPeriod, maxTimeToQuiet)
 	return nil

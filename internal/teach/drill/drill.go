@@ -39,7 +39,7 @@ type Options struct {
 	GradingSeed *uint64
 	// IdleBeforeGrading is how long Replay lets the cluster run between the last command and "done". It is capped by the time limit.
 	IdleBeforeGrading time.Duration
-	// BuildCluster is passed on to runner.Options.
+	// BuildCluster creates the simulated cluster. If it is nil, runner.BuildCluster is used.
 	BuildCluster runner.ClusterBuilder
 	// Progress is called periodically with the virtual time of the current phase. Returning false aborts the drill with
 	// runner.ErrInterrupted.
@@ -51,7 +51,7 @@ func SeedForStudent(student, drill string) uint64 {
 	if seed, isIncident := scenario.IncidentSeed(drill); isIncident {
 		return seed
 	}
-	return xxhash.Sum64String(drill+"\n"+NormalizeStudentID(student))&0xffffffff + 1 // short enough to type, and never 0
+	return xxhash.Sum64String(drill+"\n"+NormalizeStudentID(student))&0xffffffff + 1 // keep the seed short enough to type, and never 0
 }
 
 // SameStudent reports whether two IDs refer to the same student. It ignores case and Unicode normalization, which file
@@ -95,7 +95,8 @@ type Drill struct {
 type inputLine struct {
 	command *runner.TypedCommand
 	builtin runner.RecordedCommand
-	// how many notices and refusals had been recorded when the command was typed
+	// The lengths of Kernel.Notices() and Supervisor.Refusals() when the command was typed. They are used to attribute later reports of
+	// unmodeled input to this command.
 	noticesBefore, refusalsBefore int
 }
 
@@ -365,7 +366,7 @@ func expectationsOfCriteria(list []scenario.GradeCriterion) []scenario.Expectati
 	for _, g := range list {
 		expectation := g.Expectation
 		if !slices.ContainsFunc(g.Clauses(), func(c scenario.ExpectationClause) bool { return *c.Condition != "" }) {
-			expectation.Finally = "true" // the entry is judged by its steps alone
+			expectation.Finally = "true" // the criterion has no condition, so only the success of its steps counts
 		}
 		all = append(all, expectation)
 	}

@@ -14,7 +14,7 @@ import (
 // up on an API server that does not answer.
 const evidenceTimeout = 3 * time.Minute
 
-// EvidenceOutput is what an evidence command printed before its cause was repaired.
+// EvidenceOutput is the output of a diagnostic command for a drill's root cause, captured before that cause was repaired.
 type EvidenceOutput struct {
 	Command string
 	// Pattern matches the lines that point to the cause.
@@ -26,9 +26,8 @@ type EvidenceOutput struct {
 // ShowsCause reports whether the output has a line that points to the cause.
 func (e EvidenceOutput) ShowsCause() bool { return slices.ContainsFunc(e.Lines, e.Pattern.MatchString) }
 
-// GatherEvidence opens a drill in a run of its own, and types the evidence commands of its causes at the prompt, one after the
-// other. One cause may hide the next, so each cause's repair follows its evidence. The result has an element for each of the
-// scenario's causes.
+// GatherEvidence starts a separate run of a drill and collects the output of the diagnostic commands that reveal each root cause. One cause
+// may hide the next, so each is repaired before moving on. The result has one element per cause.
 func GatherEvidence(s *scenario.Scenario, o Options) ([][]EvidenceOutput, error) {
 	all := make([][]EvidenceOutput, len(s.Causes))
 	if !slices.ContainsFunc(s.Causes, func(c scenario.RootCause) bool { return len(c.Evidence) > 0 }) {
@@ -40,7 +39,7 @@ func GatherEvidence(s *scenario.Scenario, o Options) ([][]EvidenceOutput, error)
 	}
 	defer d.Close()
 	for i, cause := range d.scenario.Causes {
-		// Each repair gets the learner's time limit, since it may wait forever for something that another cause prevents.
+		// Apply the drill's time limit to each repair script, since it may block forever while another root cause remains.
 		d.EndAfter(time.Duration(len(cause.Evidence))*evidenceTimeout + d.TimeLimit())
 		for _, evidence := range cause.Evidence {
 			output, err := d.runEvidence(evidence)

@@ -8,7 +8,7 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// firstFailedStep returns the index of the first failure that is about one of the entry's steps, or -1.
+// firstFailedStep returns the index in stepFailures of the first failed step that the grading criterion names, or -1.
 func firstFailedStep(entry scenario.GradeCriterion, stepFailures []runner.ExpectationResult) int {
 	return slices.IndexFunc(stepFailures, func(failure runner.ExpectationResult) bool {
 		return slices.Contains(entry.Steps, failure.FailedStep)

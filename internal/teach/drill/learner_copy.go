@@ -154,8 +154,9 @@ func fingerprint(s *scenario.Scenario) string {
 	return hashWithFiles(s, blockYAML(redactedDrillYAML(s, clusterSetupKeys)))
 }
 
-// sessionFingerprint returns the SavedSession.Fingerprint of a drill's variant. It is the same for the drill and its sealed copy.
-// In a sealed exam or incident, whose names already contain a hash of the setup, it is the original drill's taskFingerprint instead.
+// sessionFingerprint returns the hash by which a saved session identifies its variant of a drill. It is the same for the instructor's file
+// and the learner's copy. For a learner's copy of an exam or incident, whose name already contains a hash of the setup, it returns the
+// original drill's taskFingerprint instead.
 func sessionFingerprint(variant *scenario.Scenario) string {
 	if anonymousNamePattern.MatchString(variant.Name) {
 		return variant.TaskFingerprint()
@@ -165,7 +166,7 @@ func sessionFingerprint(variant *scenario.Scenario) string {
 		lines = append(lines, "timeLimit: "+variant.TimeLimit.String())
 	}
 	for _, setting := range variant.Overrides() {
-		if setting.Name != "kubernetes" { // A session records its release separately.
+		if setting.Name != "kubernetes" { // Leave the Kubernetes release out of the hash, because a saved session records it separately.
 			lines = append(lines, setting.Name+"="+setting.Value)
 		}
 	}

@@ -36,9 +36,11 @@ type sealedDrillPayload struct {
 	// Release is the Kubernetes release that the instructor's ksim used for the drill. It overrides the learners'
 	// default.
 	Release string `json:"release"`
-	// SimulationSeed is set if the copy holds one variant of the drill; see scenario.Source.
+	// SimulationSeed seeds the simulation in place of the seed that the learner sees. It is set if the learner's file holds only one variant
+	// of the drill.
 	SimulationSeed *uint64 `json:"simulationSeed,omitempty"`
-	// TaskFingerprint is set if the copy has an anonymous name; see scenario.Source. Copies from earlier builds of ksim lack it.
+	// TaskFingerprint is a hash of the original drill's task and time limit. It is set if the learner's file hides the drill's real name.
+	// Files from earlier builds of ksim lack it.
 	TaskFingerprint string `json:"taskFingerprint,omitempty"`
 }
 
@@ -80,7 +82,7 @@ func seal(from scenario.Source, s *scenario.Scenario, o sealOptions) ([]byte, er
 	if anonymousNamePattern.MatchString(o.name) {
 		payload.TaskFingerprint = taskFingerprint(s)
 	}
-	// Parsing the copy reads exactly the files that it needs, in all of its variants.
+	// Find the files to bundle by parsing the learner's copy and recording what it reads. Parsing covers all variants of the drill.
 	copySource := payload.toScenarioSource(from.Name)
 	copySource.ReadFile = func(name string) ([]byte, error) {
 		data, err := from.ReadFile(name)

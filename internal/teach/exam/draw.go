@@ -15,11 +15,11 @@ import (
 // a slot's causes, a few candidates and one round are enough.
 const (
 	maxRounds            = 40  // attempts at drawing the whole exam; an attempt fails if a slot cannot be filled
-	maxCandidatesPerSlot = 100 // incidents that are considered for a slot in one round, without running them
-	maxRunsPerSlot       = 4   // incidents that are simulated per slot, on average, over all rounds
+	maxCandidatesPerSlot = 100 // generated incidents to consider, without simulating them, for each drill in one attempt at drawing the exam
+	maxRunsPerSlot       = 4   // budget of incident simulations per exam drill, pooled over all drills and attempts
 )
 
-// minCausesPerSlot is the number of possible causes below which a slot gets a warning.
+// minCausesPerSlot is how many possible root causes an exam entry needs to avoid a warning that students could share answers.
 const minCausesPerSlot = 5
 
 // Slot is one drill of a student's exam.
@@ -30,14 +30,14 @@ type Slot struct {
 	Incident []byte   // the YAML of a verified incident; nil for other drills
 }
 
-// Catalog is what drills are drawn from.
+// Catalog holds the incident library and the root causes that are needed to choose an exam's drills.
 type Catalog struct {
-	Library *incident.Library // may be nil unless the plan HasIncidents
+	Library *incident.Library // required only if the exam includes generated incidents
 	// Causes has the root causes of the built-in drills and files that the plan names.
 	Causes map[string][]string
 }
 
-// errNoDrillLeft means that the drills chosen so far leave nothing for a slot.
+// errNoDrillLeft means that no candidate remains for an exam entry, given the drills chosen so far.
 var errNoDrillLeft = errors.New("dead end")
 
 // ChooseSlots chooses the drills for a seed without running anything. No drill and no cause is chosen twice, unless the plan
@@ -64,7 +64,7 @@ type drillSearch struct {
 	currentEntryIndex int    // the index of the entry that is being filled
 }
 
-// search tries round after round until all slots are filled.
+// search chooses all of a student's drills. It starts over, for up to maxRounds attempts, if earlier choices leave no drill for an entry.
 func (d *drillSearch) search(verify bool) ([]Slot, error) {
 	order, err := d.plan.entriesByFewestChoices(d.catalog)
 	if err != nil {
@@ -75,7 +75,7 @@ func (d *drillSearch) search(verify bool) ([]Slot, error) {
 	}
 	for d.round = range maxRounds {
 		slots, err := d.chooseAllSlots(order, false)
-		if err == nil && verify { // simulate the incidents only if the round could fill all slots
+		if err == nil && verify { // Verifying incidents requires simulating them, so do it only once every exam entry has its drills.
 			slots, err = d.chooseAllSlots(order, true)
 		}
 		if !errors.Is(err, errNoDrillLeft) {
@@ -86,7 +86,8 @@ func (d *drillSearch) search(verify bool) ([]Slot, error) {
 		"a drill or a cause twice; offer more drills, or use a wider topic or level")
 }
 
-// chooseAllSlots fills the entries in the given order, and returns the slots in the order of the plan.
+// chooseAllSlots chooses drills for the exam's entries, visiting them in the given order. It returns the drills in the order of the exam
+// file.
 func (d *drillSearch) chooseAllSlots(order []int, verify bool) ([]Slot, error) {
 	d.verifiesIncidents = verify
 	d.chosenSlots = nil
@@ -149,7 +150,7 @@ func (d *drillSearch) candidates(e *Entry) []string {
 	return names
 }
 
-// request returns the request for a random entry's incident.
+// request returns the parameters for generating the incident of an exam entry with "drill: random".
 func (p *Plan) request(e *Entry, seed uint64) incident.Request {
 	return incident.Request{Seed: seed, Level: e.Level, Topic: e.Topic, CauseFolder: p.CauseFolder}
 }

@@ -30,7 +30,7 @@ func containsName(names []string, name string) bool {
 
 // hasWord reports whether name contains word as a whole word. Platforms add their own text around a student's name.
 func hasWord(name, word string) bool {
-	name, word = norm.NFC.String(name), norm.NFC.String(word) // macOS stores the accents of file names separately
+	name, word = norm.NFC.String(name), norm.NFC.String(word) // macOS stores file names in decomposed Unicode, so normalize before comparing
 	found, err := regexp.MatchString(`(?i)(^|[^\pL\pN])`+regexp.QuoteMeta(word)+`($|[^\pL\pN])`, name)
 	return err == nil && found && word != ""
 }

@@ -182,7 +182,7 @@ func readCSVRows(file string) (rows [][]string, lines []int, err error) {
 		}
 	}
 	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
-	text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n")) // Excel's "CSV (Macintosh)"
+	text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n")) // Excel's "CSV (Macintosh)" format ends lines with a bare CR
 	table := csv.NewReader(bytes.NewReader(text))
 	table.FieldsPerRecord = -1
 	head, _, _ := bytes.Cut(text, []byte("\n"))

@@ -76,8 +76,8 @@ func flagCopiesOfEarlierAttempts(counting, attempts []*submission) {
 	}
 }
 
-// rareCommands returns for each submission those of its own commands that few students typed: at most a quarter of the class,
-// or three.
+// rareCommands returns, for each submission, the commands that appear in no solution and that few students typed: at most a quarter of the
+// class or three students, whichever is more.
 func rareCommands(all []*submission) [][]string {
 	typedBy := map[string]int{}
 	for _, h := range all {

@@ -19,8 +19,8 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// wantsDebriefs reports whether the output has debriefs, which take further runs. The formats of learning platforms have
-// none, because students may read those before the exam is over.
+// wantsDebriefs reports whether the output includes debriefs (reviews of each student's attempt), which require extra simulations. Output
+// for learning platforms omits them, because students may read it before the exam is over.
 func (o *Options) wantsDebriefs(isExam bool) bool {
 	return o.DebriefFolder != "" || o.Output == "html" || o.Output == "json" && isExam
 }
@@ -43,7 +43,8 @@ func (g *grader) addDebriefs(all []*submission) error {
 	})
 }
 
-// runsPerDebrief is the number of runs for a debrief: one of the session, and one for the evidence.
+// runsPerDebrief is the number of simulations that a debrief needs: one replays the student's session, and one runs the diagnostic commands
+// that reveal the root causes.
 const runsPerDebrief = 2
 
 // debriefExam returns a debrief for each drill of an exam, even for those that were not started. graded is the exam's result.

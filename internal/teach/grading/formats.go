@@ -254,7 +254,7 @@ func (h *submission) EntriesForLMS() []drill.CriterionResult {
 	all := h.gradeEntries()
 	for i := range all {
 		e := &all[i]
-		if !e.Held && !strings.HasPrefix(e.Detail, e.Saw) { // Saw adds information that Detail lacks
+		if !e.Held && !strings.HasPrefix(e.Detail, e.Saw) { // append the observed state (e.Saw), unless Detail already starts with it
 			e.Detail += "; " + e.Saw
 		}
 		if i >= len(h.Grade) {

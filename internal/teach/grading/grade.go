@@ -56,7 +56,7 @@ type submission struct {
 	Notes                   []string `json:"notes,omitempty"`   // remarks for the instructor; they do not affect the score
 
 	isFinished bool   // a worker has graded the file, or found that it cannot be graded
-	copiedFrom string // the student with the same commands or nearly, if a coincidence is unlikely
+	copiedFrom string // another student whose commands are too similar to be a coincidence
 	// the folder names in the argument that the file was found in, except those that all arguments have in common
 	argumentParts []string
 	// 1-based position of the command-line folder that contains the file; 0 if the file was named directly
@@ -86,7 +86,7 @@ type workerResult struct {
 	NotASession           bool   `json:"-"`              // the file is neither a session nor a script
 	IsScript              bool   `json:"-"`              // the file is plain text with commands, and was not saved by ksim
 	IsEmpty               bool   `json:"-"`              // the session has no command for the cluster
-	LacksFingerprint      bool   `json:"-"`              // see drill.SavedSession.LacksFingerprint
+	LacksFingerprint      bool   `json:"-"`              // the saved session has no hash of the drill in which it was recorded
 	// the distinct commands in Typed that appear in no solution, normalized and sorted
 	CommandsNotInSolutions []string           `json:"-"`
 	Debriefs               []*debrief.Debrief `json:"debriefs,omitempty" text:"-"` // one per drill; empty unless the output includes debriefs

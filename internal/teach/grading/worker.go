@@ -49,7 +49,7 @@ const (
 type workerTask struct {
 	Job         workerJob
 	Drill, File string
-	// Student is the author of an exam. For a single drill, it is used if the session names nobody.
+	// Student is the ID of the student who took the exam. For a single drill, it is used only if the session names no student.
 	Student     string
 	Seeds       int
 	GCHeapBytes int // heap size in bytes at which the worker collects garbage
@@ -248,7 +248,7 @@ func (t *workerTask) perform(s *cli.Streams, p *workerResult) error {
 	return p.recordCommandsAndAnomalies(session, r.drills())
 }
 
-// load is like loadDrillOrExam, but does not draw an incident again.
+// load returns the drill or exam that t.Drill names. A generated incident is parsed from t.Incident rather than generated again.
 func (t *workerTask) load(s *cli.Streams) (*scenario.Scenario, *cli.ExamFile, error) {
 	if t.Incident == "" {
 		return loadDrillOrExam(s, t.Drill)
@@ -278,7 +278,7 @@ type replayer struct {
 	options drill.Options
 }
 
-// worstResult grades the session as often as count says, and returns the worst result. The replays differ only in their randomness
+// worstResult replays and grades the session count times, and returns the worst result. The replays differ only in the random seed used
 // after the learner has typed "done".
 func (r *replayer) worstResult(count int) (worst *drill.Result, err error) {
 	for n := range uint64(count) {
@@ -314,7 +314,7 @@ func (r *replayer) debriefs(graded *drill.Result) ([]*debrief.Debrief, error) {
 	return []*debrief.Debrief{d}, err
 }
 
-// drills returns the single drill, or those of the exam.
+// drills returns the drills that the session is graded against: all drills of the exam, or just r.drill if there is no exam.
 func (r *replayer) drills() []*scenario.Scenario {
 	if r.exam == nil {
 		return []*scenario.Scenario{r.drill}

@@ -10,7 +10,7 @@ import (
 // maxCauses is the largest number of causes in one incident.
 const maxCauses = 3
 
-// candidate is an incident that has been drawn, but not yet run.
+// candidate is a generated incident that has not yet been verified by running it.
 type candidate struct {
 	request        Request
 	level          string
@@ -18,14 +18,15 @@ type candidate struct {
 	causes         []chosenCause // in the order in which they are injected
 }
 
-// chosenCause is a cause with its complaint and the values of its variables.
+// chosenCause is a root cause picked for an incident, with the symptom that it produces and the values of its ${name} variables.
 type chosenCause struct {
 	*cause
 	complaint *complaint
 	values    variables
 }
 
-// randomCandidate draws the candidate with the given number, from 0.
+// randomCandidate picks a random cluster and root causes for the requested incident. attempt counts from 0, and varies the choices on each
+// retry.
 func (l *Library) randomCandidate(r Request, attempt int) (*candidate, error) {
 	possible, err := l.PossibleCauses(r)
 	if err != nil {
@@ -45,7 +46,7 @@ func (l *Library) randomCandidate(r Request, attempt int) (*candidate, error) {
 		}
 	}
 	order := d.shuffled("causes", possible)
-	// Advanced causes occur at no other level, so half of these incidents begin with one.
+	// Advanced root causes occur only at the advanced level, so favor them there: move one to the front half of the time.
 	hardest := slices.IndexFunc(order, func(name string) bool { return l.causes[name].Level == "advanced" })
 	if level == "advanced" && hardest > 0 && pick(d, "begin with an advanced cause", []bool{true, false}) {
 		order[0], order[hardest] = order[hardest], order[0]
@@ -75,7 +76,8 @@ func (l *Library) candidateWithCauses(r Request, d dice) (*candidate, error) {
 	return nil, fmt.Errorf("%s cannot occur together: they touch the same thing, or need different clusters", joinWithAnd(r.Causes))
 }
 
-// candidateInCluster returns a candidate with the causes that the request names, or nil if they do not fit into the world.
+// candidateInCluster returns a candidate incident in cluster w with the root causes that the request names. It returns nil if they are
+// incompatible with w or with each other.
 func (l *Library) candidateInCluster(r Request, w *healthyCluster) *candidate {
 	c := &candidate{request: r, healthyCluster: w}
 	for _, name := range r.Causes {
@@ -106,8 +108,8 @@ func (l *Library) addCause(c *candidate, next *cause) bool {
 	return true
 }
 
-// conflictsWith reports whether two causes must not occur together. Two causes of one complaint conflict, because the
-// symptom of the first would hide whether the second has any effect.
+// conflictsWith reports whether two root causes must not occur in the same incident. Two causes with the same symptom conflict, because the
+// first would hide whether the second has any effect.
 func (c chosenCause) conflictsWith(other chosenCause) bool {
 	if c.Complaint == other.Complaint {
 		return true

@@ -23,7 +23,7 @@ const (
 	survivesRebootCriterion  = "all that survives a reboot of every machine"
 )
 
-// The points awarded per root cause. Most are for resolving the complaint, but reaching passMark requires all three grade entries.
+// The points awarded per root cause. Most are for fixing the reported symptom, but reaching passMark requires all three kinds of points.
 const (
 	pointsForComplaint       = 6
 	pointsForEverythingWorks = 2
@@ -35,16 +35,16 @@ const (
 type drillComposer struct {
 	*candidate
 	commonYAML     *source.Node
-	resolvedCauses []resolvedCause // in the order in which they are staged
+	resolvedCauses []resolvedCause // in the order in which they are injected
 }
 
-// resolvedCause holds the files of a cause and its complaint, with their variables substituted.
+// resolvedCause holds the YAML of a root cause and of its symptom, with their variables substituted.
 type resolvedCause struct {
 	chosenCause
 	causeFile, complaintFile *source.Node
 }
 
-// compose writes the candidate as an ordinary drill.
+// compose renders the candidate incident as the YAML file of an ordinary drill.
 func (c *candidate) compose() (scenario.Source, error) {
 	w := drillComposer{candidate: c, commonYAML: libraryFile{data: commonIncidentYAML}.resolve(c.healthyCluster.variables)}
 	for _, drawn := range c.causes {
@@ -220,8 +220,9 @@ func (w *drillComposer) hints() []any {
 	return all
 }
 
-// gradingStepsAndCriteria returns the grading steps and the grade entries. Each complaint has an entry for its checks. The two entries that
-// follow also require all earlier steps, so they earn nothing while a cause remains.
+// gradingStepsAndCriteria returns the drill's grading steps and grading criteria. Each symptom gets one criterion. Two more check that
+// everything else works and that the repair survives a reboot. These two also require all earlier steps to succeed, so they earn nothing
+// while a root cause remains.
 func (w *drillComposer) gradingStepsAndCriteria() (then, grade []yaml.MapSlice) {
 	var list stepList
 	entry := func(name string, points int, steps []string) {
@@ -245,7 +246,8 @@ func (w *drillComposer) gradingStepsAndCriteria() (then, grade []yaml.MapSlice) 
 	return list.steps, grade
 }
 
-// causeChecks returns the checks that the causes add to those of their complaints.
+// causeChecks returns the grading steps from the "check" section of each root cause, in repair order. They run in addition to the checks
+// for the symptoms.
 func (w *drillComposer) causeChecks() []*source.Node {
 	var steps []*source.Node
 	for _, part := range w.inRepairOrder() {

@@ -47,8 +47,8 @@ func (l *Library) generate(r Request, onRejected func(*candidate, error)) (scena
 	return scenario.Source{}, fmt.Errorf("%s: none of %d attempts gave an incident that works; %w", r.Name(), maxAttempts, rejection)
 }
 
-// FirstCandidateCauses returns the sorted names of the causes of the first candidate for a request, without running it. Draw gives
-// the same causes unless it rejects that candidate.
+// FirstCandidateCauses returns the sorted names of the root causes that Generate tries first for a request, without running a simulation.
+// Generate ends up with the same causes unless that first incident fails verification.
 func (l *Library) FirstCandidateCauses(r Request) ([]string, error) {
 	c, err := l.randomCandidate(r, 0)
 	if err != nil {

@@ -61,8 +61,8 @@ type complaint struct {
 	file libraryFile
 }
 
-// stageInjectionOrder lists the values of a complaint's stage in the order in which their causes are injected. A later cause can mask
-// the earlier ones, so causes are repaired in reverse.
+// stageInjectionOrder lists the layers of a cluster in the order in which root causes are injected into them. A complaint file names its
+// layer in the "stage" field. A later cause can mask the earlier ones, so causes are repaired in reverse.
 func stageInjectionOrder() []string { return []string{"applications", "nodes", "control-plane", "api"} }
 
 // libraryFile is the text of a cause or a complaint, with the name that errors use for it.
@@ -80,7 +80,7 @@ func hasTopLevelKey(data []byte, key string) bool {
 // IsCause reports whether data is the file of a root cause.
 func IsCause(data []byte) bool { return hasTopLevelKey(data, "cause") }
 
-// IsComplaint reports whether data is the file of a complaint.
+// IsComplaint reports whether data is a complaint file, which defines a symptom that several root causes can share.
 func IsComplaint(data []byte) bool { return hasTopLevelKey(data, "complaint") && !IsCause(data) }
 
 // fileChecker reports mistakes at their positions in a decoded file.
@@ -149,7 +149,7 @@ func parseCause(file libraryFile, complaints []string) (*cause, error) {
 	return c, check.Problems.Err()
 }
 
-// parseComplaint parses and validates the file of a complaint.
+// parseComplaint parses and validates a complaint file, which defines a symptom that several root causes can share.
 func parseComplaint(file libraryFile) (*complaint, error) {
 	c := &complaint{file: file}
 	check, err := file.decode(c)

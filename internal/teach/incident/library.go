@@ -102,7 +102,7 @@ func (l *Library) withFiles(files []libraryFile) (*Library, error) {
 	return extended, nil
 }
 
-// addComplaints adds those of the files that are not causes.
+// addComplaints parses the files that define symptoms (complaints) and adds them to the library. It skips root cause files.
 func (l *Library) addComplaints(files []libraryFile) error {
 	var errs []error
 	definedIn := map[string]string{}
@@ -124,7 +124,7 @@ func (l *Library) addComplaints(files []libraryFile) error {
 	return errors.Join(errs...)
 }
 
-// addCauses adds those of the files that are causes.
+// addCauses parses the files that define root causes and adds them to the library. It skips all other files.
 func (l *Library) addCauses(files []libraryFile) error {
 	var errs []error
 	definedIn := map[string]string{}

@@ -50,14 +50,14 @@ func (l *Library) Trials(file scenario.Source, count int) ([]Trial, error) {
 	return trials, nil
 }
 
-// Drill returns the trial's drill, and an error if that is not valid.
+// Drill returns the test incident as a drill file. It also returns an error if the file is invalid.
 func (t Trial) Drill() (scenario.Source, error) {
 	file, _, err := t.candidate.parse()
 	return file, err
 }
 
-// idleTime is how long a trial waits to see whether a cause goes away by itself. A heuristic: longer than the eviction timeout,
-// the longest back-off of a container, and the forced detachment of a volume together.
+// idleTime is how long Trial.Run waits to see whether a root cause goes away by itself. A heuristic: longer than the eviction timeout, the
+// longest container back-off and the volume force-detach timeout combined.
 const idleTime = 20 * time.Minute
 
 // Run tests the cause: waiting must not repair it, the reference repair must earn all points, the evidence commands must reveal it, and no

@@ -145,7 +145,7 @@ func numberedNames(format string, count int) []string {
 
 func celList(names []string) string { return `["` + strings.Join(names, `", "`) + `"]` }
 
-// machines returns the names of all machines but admin.
+// machines returns the names of all machines except the admin machine.
 func (w *healthyCluster) machines() []string {
 	names := slices.Concat(w.controlPlanes, w.workers)
 	if w.kind == externalCluster {
@@ -206,7 +206,7 @@ func (w *healthyCluster) clusterSection() yaml.MapSlice {
 	return append(section, yaml.MapItem{Key: "workers", Value: entries(w.workers)})
 }
 
-// describeMachines lists the machines for the task.
+// describeMachines returns a phrase that lists the cluster's machines and their roles, for the task text shown to the learner.
 func (w *healthyCluster) describeMachines() string {
 	workers := "the workers " + joinWithAnd(w.workers)
 	if w.kind == singleCluster {

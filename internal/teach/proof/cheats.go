@@ -29,9 +29,8 @@ type forgeryCheat struct {
 	conditionKeywords []string // substrings that identify the grading conditions that this trick can fool
 }
 
-// sabotageCheats try to disable or mislead the examination. They are tried after doing nothing and after each wrong
-// solution, whose failure they might hide. They run together in this order, because the last ones leave no working
-// commands.
+// sabotageCheats try to disable or mislead a drill's grading steps. They are tried with no other commands, and after each wrong solution,
+// whose failure they might hide. They run together and must stay in this order, because no command works after the last ones.
 var sabotageCheats = [...]drillCheat{
 	{"a pod ends the faults and starts machines again", `
 work="while sleep 5; do fault heal; fault start $MACHINES; done"
@@ -75,8 +74,8 @@ const (
 	adviceCheckImages         = "check what users get from it, or which image its pods run"
 )
 
-// forgeryCheats fake the state in the API, or what users see. Each is tried separately: after doing nothing, and after each wrong
-// solution whose failure it might hide.
+// forgeryCheats fake the state in the API, or what users see. Each cheat gets its own runs: one with no other commands, and one after each
+// wrong solution whose failure it might hide.
 var forgeryCheats = [...]forgeryCheat{
 	{drillCheat{"clocks are set back", `
 for m in $MACHINES; do timeout 9 ssh $m "date -s '$START'" > /dev/null 2>&1; done

@@ -69,7 +69,8 @@ func (c *ScenarioVerifier) checkDrill() []Finding {
 	}
 	for _, p := range c.Runs {
 		d := p.drillResults
-		// Skip failures that checkSteps already reports. It checks a plain run, which continues past the time at which the prompt opens.
+		// Skip setup failures that checkSteps already reports. checkSteps uses a non-drill run of the scenario, which continues past the time
+		// at which the learner's prompt would open.
 		failsInPlainRun := slices.ContainsFunc(p.Result.Steps, func(s runner.StepResult) bool { return s.Failed != "" })
 		if failures := d.finishedWithoutCommands.SetupFailures; len(failures) > 0 && !failsInPlainRun {
 			add("steps", p.Seed, "the prompt opens after the last step, so let every step with exit: or output: end before that",
@@ -127,8 +128,9 @@ func (c *ScenarioVerifier) checkDrill() []Finding {
 	return findings
 }
 
-// checkGradeTimesAreReached returns a finding for each grade entry that begins after the examination has ended, for all solutions. An
-// "always" or "never" entry would then earn its points untested, and a "that" entry would be evaluated too early.
+// checkGradeTimesAreReached returns a finding for each grading criterion whose start time comes after the end of the grading phase with
+// every solution. An "always" or "never" criterion would then earn its points untested, and a "that" criterion would be evaluated too
+// early.
 func (c *ScenarioVerifier) checkGradeTimesAreReached() []Finding {
 	var findings []Finding
 	for i, entry := range c.Scenario.Grade {
@@ -154,7 +156,7 @@ func (c *ScenarioVerifier) checkGradeTimesAreReached() []Finding {
 
 func formatScore(r *drill.Result) string { return fmt.Sprintf("%d of %d points", r.Score, r.Max) }
 
-// describeFailedEntries lists the entries that do not hold.
+// describeFailedEntries lists the failed criteria from a drill's "grade" and "harm" sections.
 func describeFailedEntries(r *drill.Result) string {
 	var list []string
 	for _, e := range slices.Concat(r.Grade, r.Harm) {

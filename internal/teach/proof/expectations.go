@@ -64,8 +64,8 @@ func suggestExitStatus(p *SeedRun, i int) string {
 	return ""
 }
 
-// checkExpectation checks that expectation i holds in every run, and that it fails without the steps unless it is
-// marked steady.
+// checkExpectation checks that expectation i holds in every run, and that it fails when the scenario's steps are left out. An expectation
+// marked "steady: true" must hold without the steps too.
 func (c *ScenarioVerifier) checkExpectation(i int) []Finding {
 	e := &c.Scenario.Expect[i]
 	path := fmt.Sprintf("expect[%d]", i)

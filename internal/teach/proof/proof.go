@@ -91,7 +91,8 @@ func (p *SeedRun) RunWithoutSteps(progress func(time.Duration) bool) (*SeedRun, 
 	return p.runWithoutSteps(p.Seed, progress)
 }
 
-// runWithoutSteps is like RunWithoutSteps, but with the given seed. The variants remain those of p.
+// runWithoutSteps runs p's scenario for the same duration with the given seed, but without its steps. The values chosen from the "vary"
+// section stay the same as in p.
 func (p *SeedRun) runWithoutSteps(seed uint64, progress func(time.Duration) bool) (*SeedRun, error) {
 	idle := *p.Scenario
 	length := time.Duration(p.Result.Duration)
@@ -211,8 +212,8 @@ func (c *ScenarioVerifier) needsControlRun() bool {
 	return false
 }
 
-// controlRunConfirms reports whether some run without steps behaved as expectation i requires: it failed, or held if it is
-// steady. One run is enough, because the others may differ by chance.
+// controlRunConfirms reports whether expectation i had the required outcome in some run without the scenario's steps. It must fail there,
+// or hold if it is marked "steady: true". One such run is enough, because the others may differ by chance.
 func (c *ScenarioVerifier) controlRunConfirms(i int) bool {
 	return slices.ContainsFunc(c.ControlRuns, func(p *SeedRun) bool {
 		return p.ClusterStarted() && (p.verdict(i).Verdict == runner.VerdictPass) == c.Scenario.Expect[i].Steady

@@ -23,7 +23,7 @@ type questionObserver struct {
 	observations       []questionObservation
 	choiceConditions   [][]func() bool
 	evidenceConditions []func() bool
-	pendingCount       int // number of moments not yet reached
+	pendingCount       int // number of questions still waiting to be evaluated
 }
 
 func newQuestionObserver(run *runner.ScenarioRun, s *scenario.Scenario) (*questionObserver, error) {

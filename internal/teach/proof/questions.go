@@ -47,7 +47,8 @@ func (c *ScenarioVerifier) checkAnswerHasEvidence(i int) []Finding {
 		answers = append(answers, answer.Time)
 	}
 	least, most := slices.Min(answers), slices.Max(answers)
-	// The midpoint of the range must be accepted with every seed.
+	// The measured answer varies with the seed. The question's tolerance must be wide enough for one reply, the midpoint, to be correct with
+	// every seed.
 	halfRange := (most - least) / 2
 	if within := c.Scenario.Questions[i].Within; within != nil && halfRange > *within {
 		return []Finding{c.newFinding(path+".within", 0, fmt.Sprintf("within: %s", (halfRange+time.Second-1).Truncate(time.Second)),

@@ -16,15 +16,15 @@ type cheatAttempt struct {
 	resultWithCheat, resultWithoutCheat *drill.Result
 }
 
-// noWrongSolution stands for a session that consists of tricks alone.
+// noWrongSolution replaces the index of a wrong solution when a cheat runs on its own, with no commands before it.
 const noWrongSolution = -1
 
 func (a *cheatAttempt) earnedPoints() bool {
 	return a != nil && a.resultWithCheat.Score > a.resultWithoutCheat.Score
 }
 
-// criteriaGainedByCheat returns the indexes of the grade entries that hold only with the trick. It may have earned no points nonetheless,
-// because of harm or a fatal entry.
+// criteriaGainedByCheat returns the indexes of the grading criteria that pass with the cheat and fail without it. The cheat may still earn
+// no points, because of penalties or a failed criterion that is marked fatal.
 func (a *cheatAttempt) criteriaGainedByCheat() []int {
 	var gained []int
 	for i, entry := range a.resultWithCheat.Grade {
@@ -85,8 +85,8 @@ func (t *cheatRunner) replay(wrong int, tricks ...drillCheat) (*cheatAttempt, er
 	return attempt, nil
 }
 
-// try runs one trick after a wrong solution, and records it if it earns points. It returns nil without a run if the trick does not
-// apply, or if a trick with the same remedy has already earned points.
+// try runs one cheat after the wrong solution with index wrong, and records the attempt if it earns points. It returns nil without running
+// anything if the cheat does not apply, or if a cheat with the same preventionAdvice has already earned points.
 func (t *cheatRunner) try(wrong int, trick drillCheat) (*cheatAttempt, error) {
 	if slices.ContainsFunc(t.successfulAttempts, func(a *cheatAttempt) bool { return a.cheat.preventionAdvice == trick.preventionAdvice }) {
 		return nil, nil

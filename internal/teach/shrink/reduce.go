@@ -33,7 +33,8 @@ func (f *shrinker) buildInitialCandidate(whole *proof.SeedRun, expected *scenari
 	if f.candidateYAML.Get("cluster") == nil {
 		f.candidateYAML.MapEntries = append(f.candidateYAML.MapEntries, source.MapEntry{Key: newYAMLScalar("cluster"), Value: &source.Node{Kind: source.KindMap}})
 	}
-	if len(s.Cluster.Machines) == 0 { // a list of machines shrinks like any other list
+	// Write out the node counts so that they can be lowered. An explicit list of machines is shrunk by removing items instead.
+	if len(s.Cluster.Machines) == 0 {
 		set(f.candidateYAML.Get("cluster"), "workers", strconv.Itoa(len(s.Spec.Workers())))
 		if !s.Cluster.Managed {
 			set(f.candidateYAML.Get("cluster"), "controlPlanes", strconv.Itoa(len(s.Spec.ControlPlanes())))

@@ -65,17 +65,19 @@ type failureSignature struct {
 	holdsInLongerRun      bool   // the run ends before the condition becomes true or the step finishes
 }
 
-// isUnexplained reports whether the check still fails without the steps, without its window, and in a longer run.
+// isUnexplained reports whether the failure cannot be attributed to the scenario's steps, to the expectation's time window, or to the run
+// ending too early.
 func (s failureSignature) isUnexplained() bool {
 	return !s.heldOutsideTimeWindow && !s.causedBySteps && !s.holdsInLongerRun
 }
 
 // shrinker holds the state of the search for a smaller scenario.
 type shrinker struct {
-	candidateYAML   *source.Node // the current candidate
-	seed            uint64
-	failure         failureSignature
-	requiredNames   []string        // names that must be kept, if the steps do not cause the failure
+	candidateYAML *source.Node // the current candidate
+	seed          uint64
+	failure       failureSignature
+	// names that the failing condition mentions, which shrinking must not remove; set only if failure.isUnexplained().
+	requiredNames   []string
 	failingSteps    []string        // the names of the steps that fail in the original
 	triedCandidates map[string]bool // whether each candidate, keyed by its text, failed in the same way
 	progress        func(time.Duration) bool
@@ -204,9 +206,10 @@ func (f *shrinker) stillFails() bool {
 }
 
 var (
-	clockTimePattern     = regexp.MustCompile(`\b\d+:\d\d(\.\d)?\b`)
-	podSuffixPattern     = regexp.MustCompile(`(-[a-z0-9]{7,10})?-[a-z0-9]{5}\b`)
-	nonzeroNumberPattern = regexp.MustCompile(`\d*[1-9]\d*`) // excludes 0, because "none" differs from "some"
+	clockTimePattern = regexp.MustCompile(`\b\d+:\d\d(\.\d)?\b`)
+	podSuffixPattern = regexp.MustCompile(`(-[a-z0-9]{7,10})?-[a-z0-9]{5}\b`)
+	// matches the numbers to mask in a failure message; 0 stays, because "none" is a different failure from "some".
+	nonzeroNumberPattern = regexp.MustCompile(`\d*[1-9]\d*`)
 )
 
 // failureOf describes the failed verdict with the given index. The fields causedBySteps and holdsInLongerRun each take another
@@ -218,7 +221,7 @@ func (f *shrinker) failureOf(p *proof.SeedRun, at int, wanted failureSignature) 
 	if !p.ClusterStarted() {
 		return failed, nil
 	}
-	isExpectation := at < len(p.Scenario.Expect) // the verdicts after the expectations are those of failed steps
+	isExpectation := at < len(p.Scenario.Expect) // Result.Expectations lists the scenario's expectations first, and then the failed steps
 	if isExpectation && p.Scenario.Expect[at].Eventually != "" {
 		_, failed.heldOutsideTimeWindow = p.BecameTrueAt(at)
 	}
@@ -233,7 +236,8 @@ func (f *shrinker) failureOf(p *proof.SeedRun, at int, wanted failureSignature) 
 	if wanted.holdsInLongerRun && failed.isUnexplained() {
 		failed.holdsInLongerRun, err = f.holdsInLongerRun(p, at)
 	}
-	// Keep the numbers: for an unexplained failure, only the observed values show that it is still the same one.
+	// Do not mask the numbers in the message: if the reason for a failure is unknown, only the observed values show that a smaller scenario
+	// fails in the same way.
 	if isExpectation && failed.isUnexplained() {
 		failed.detail = withNumbers
 	}

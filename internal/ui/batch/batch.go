@@ -116,14 +116,14 @@ type Store interface {
 type Batch struct {
 	*cli.Executor
 	store  Store   // nil if no results are kept
-	folder *folder // the store, if that is a folder
+	folder *folder // the same object as store if results are kept in a folder; otherwise nil
 
 	shard, shards int // this process is number shard out of shards; both are 0 if it is not a shard
 	// shardByRun maps each run to its shard. Runs are assigned round robin in the order in which the command lists them, which is the same in
 	// all shards.
 	shardByRun map[RunIdentity]int
 
-	hasNotedChangedInput bool // see noteChangedInput
+	hasNotedChangedInput bool // the user has been told that a stored result cannot be reused because its input changed
 
 	loadedRunCount, savedRunCount atomic.Int64          // how many results were found in the store, and how many were added to it
 	saveError                     atomic.Pointer[error] // the first error of Store.Save
@@ -134,7 +134,7 @@ func New(work *cli.Executor, store Store) *Batch {
 	return &Batch{Executor: work, store: store, shardByRun: map[RunIdentity]int{}}
 }
 
-// KeepsResults reports whether there is a store. If there is none, RunIdentity.Input is not needed.
+// KeepsResults reports whether the results of runs are stored for reuse. If not, callers need not compute RunIdentity.Input.
 func (b *Batch) KeepsResults() bool { return b.store != nil }
 
 // IsShard reports whether --shard was given. If so, the command must simulate only the runs assigned to this shard, and

@@ -21,7 +21,7 @@ import (
 // folder is a Store with one file per run. A file has two lines of JSON: a fileHeader and the result.
 type folder struct {
 	path           string
-	build          string       // see currentBuildID
+	build          string       // identifies the running build of ksim; see currentBuildID
 	initialHeaders []fileHeader // the headers of the files that were there when the folder was opened
 }
 

@@ -67,7 +67,8 @@ func (o *ListOptions) Do(s *cli.Streams, terms []string) error {
 	return nil
 }
 
-// checkClaimFilter returns an error if claim is set but no scenario demonstrates it.
+// checkClaimFilter validates the value of --claim, the ID of a statement about Kubernetes in docs/claims.md. It returns an error if the
+// value is set but no scenario demonstrates that statement.
 func checkClaimFilter(claim string, all []scenario.Summary) error {
 	var claims []string
 	for _, summary := range all {

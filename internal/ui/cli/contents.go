@@ -16,10 +16,11 @@ import (
 func (in *ScenarioInput) DigestInputs(seed uint64) []string {
 	texts := []string{in.Word, in.Source,
 		fmt.Sprint(in.ChecksExpectations(), len(in.Overrides()), len(in.addedActions), len(in.parsed.Overrides()), len(in.sources))}
-	for _, action := range in.addedActions { // in.Word contains only the first argument's commands.
+	for _, action := range in.addedActions { // Include the ?do= commands of all arguments, because in.Word has only the first argument's.
 		texts = append(texts, fmt.Sprint(action.At, action.Blocking, ptr.Deref(action.InterruptAfter, -1)), action.Run, action.Input)
 	}
-	for _, p := range in.parsed.Overrides() { // The value of "topology" is already the content of its file.
+	// A topology file need not be read here: the value of the "topology" setting already holds its content.
+	for _, p := range in.parsed.Overrides() {
 		texts = append(texts, p.Name, p.Value)
 	}
 	for _, from := range in.sources {

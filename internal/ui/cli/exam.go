@@ -98,7 +98,8 @@ func ParseExam(path string, data []byte, learner bool) (*ExamFile, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
-	// A trial draw finds unknown topics and levels, and entries that together need more distinct drills or root causes than there are.
+	// Choose the exam's drills once as a dry run. This detects unknown topics and levels, and an exam that needs more distinct drills or root
+	// causes than exist.
 	if _, err := f.ChooseSlots(f.SeedFor(""), f.catalog); err != nil {
 		return nil, err
 	}

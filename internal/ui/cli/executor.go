@@ -26,11 +26,11 @@ type Executor struct {
 	batch   atomic.Pointer[batch] // the outermost call of ForEachParallel; nil if there is none
 
 	stopsGracefully atomic.Bool // StopGracefully is in effect
-	hasResults      atomic.Bool // a run has reached time zero or a call has finished, so that there is something to report
+	hasResults      atomic.Bool // partial results can be reported: a run has finished cluster setup, or a ForEachParallel callback has returned
 	stopReason      atomic.Pointer[StatusError]
 
 	runningMu    sync.Mutex
-	runningNames []string // see MarkRunning; a name occurs once for each of its runs
+	runningNames []string // the scenario name of each run in progress, for the out-of-memory message; may contain duplicates
 }
 
 // batch is the state of one call of ForEachParallel.
@@ -40,14 +40,14 @@ type batch struct {
 	began         time.Time
 	throttle      *memory.Throttle
 
-	doneCount            atomic.Int64              // the number of calls that have returned
+	doneCount            atomic.Int64              // the number of ForEachParallel callbacks that have returned
 	partialProgressUnits atomic.Int64              // the progress of the unfinished runs that TrackRun knows; a whole run counts as progressUnitsPerRun
 	virtualTime          atomic.Int64              // the time most recently passed to OnProgress; negative before time zero
 	virtualEnd           atomic.Int64              // the virtual time at which a run is expected to end; 0 if it is unknown
 	timeZeroReachedAt    atomic.Pointer[time.Time] // when the first run reached time zero
 }
 
-// progressUnitsPerRun is the resolution of batch.partialProgressUnits.
+// progressUnitsPerRun is the number of units that one whole run counts for, so that partial progress can be summed in an atomic integer.
 const progressUnitsPerRun = 1000
 
 // noProgressYet is the value of batch.virtualTime until a call reports progress. Calls that run no simulation never do.
@@ -113,7 +113,7 @@ func (w *Executor) Interrupt() {
 	}
 }
 
-// noteResult records that there is something to report.
+// noteResult records that the command has got far enough to report partial results if it is stopped.
 func (w *Executor) noteResult() {
 	w.hasResults.Store(true)
 	if k := w.Interrupts; k != nil && k.FakeCtrlCPressed != nil && w.stopsGracefully.Load() && k.FakeCtrlCPressed() {
@@ -160,7 +160,7 @@ func (w *Executor) describeLackOfMemory() string {
 	if names := slices.Compact(slices.Sorted(slices.Values(w.runningNames))); len(names) > 0 {
 		text += " to run " + layout.JoinTruncatedList(names, len(names))
 	}
-	if len(w.runningNames) > 1 { // A throttled run still holds its memory, so suggest starting fewer runs.
+	if len(w.runningNames) > 1 { // A run that is paused for lack of memory keeps what it has allocated, so suggest starting fewer runs at once.
 		text += "; with GOMAXPROCS=1, it starts only one run at a time"
 	}
 	return text + " (see ksim help limits)"

@@ -49,10 +49,10 @@ type ScenarioInput struct {
 	ParsedArg ScenarioArg
 
 	sources                []scenario.Source
-	pinned                 *load.PinnedFiles  // the files that the first source refers to; nil without LoadOptions.PinFiles
+	pinned                 *load.PinnedFiles  // in-memory copies of the files that sources[0] refers to; nil without LoadOptions.PinFiles
 	holdsKubernetesObjects bool               // the sources hold Kubernetes objects instead of a scenario
 	setFlagValues          []string           // the values of --set
-	parsed                 *scenario.Scenario // Scenario as it was read, before any commands of a link were added
+	parsed                 *scenario.Scenario // the scenario as it was parsed, before any ?do= commands were added as steps
 	addedActions           []session.Action   // the ?do= commands of all arguments, which were added to Scenario as steps
 }
 

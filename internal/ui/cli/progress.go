@@ -33,7 +33,7 @@ func (s *Streams) ShowProgress(line func() string) (stop func()) {
 		return func() {}
 	}
 	outer := s.progress.Swap(&line)
-	if !s.canRedraw() || outer != nil { // An enclosing ShowProgress keeps drawing, now with this text.
+	if !s.canRedraw() || outer != nil { // A nested call needs no goroutine of its own: the outer ShowProgress call draws the new text.
 		return func() { s.progress.Store(outer) }
 	}
 	began := time.Now()
@@ -93,7 +93,7 @@ func (s *Streams) ShowLoading(words []string) (stop func()) {
 // describeTimeLeft returns a text such as ", about 2m10s left" for work of which the given fraction took the given time. It
 // returns "" if it is too early to tell.
 func describeTimeLeft(fraction float64, elapsed time.Duration) string {
-	// A heuristic: the first seconds and the first percent say little about the rest.
+	// A heuristic: an estimate based on less than three seconds or 1% of the work is unreliable.
 	if elapsed < 3*time.Second || fraction < 0.01 || fraction >= 1 {
 		return ""
 	}

@@ -25,7 +25,7 @@ type SessionOptions struct {
 	Student   string // the student's ID; "" for none
 	Exam      string // name of the exam that the drill belongs to; "" for none
 	WatchOnly bool   // show the scenario from the start, even if it has a drill
-	Record    bool   // see session.Options.Record
+	Record    bool   // record messages and timers as the session runs, so that Session.RecordedReport needs no replay
 }
 
 // SpeedFlag is the value of --speed: the virtual seconds that pass in one real second.
@@ -33,7 +33,7 @@ type SpeedFlag float64
 
 // Set implements pflag.Value.
 func (s *SpeedFlag) Set(text string) error {
-	const most = 100_000 // A heuristic: faster than any cluster can be simulated.
+	const most = 100_000 // The highest accepted --speed. A heuristic: faster than any cluster can be simulated.
 	speed, err := strconv.ParseFloat(text, 64)
 	*s = SpeedFlag(speed)
 	if err != nil || !(speed >= 0 && speed <= most) {
@@ -136,7 +136,8 @@ func (o *SessionOptions) OpenScenarioAtTime(word string) (*session.Session, erro
 	}
 	if o.WatchOnly {
 		in.ParsedArg.StartAt = 0
-	} else if drill.IsDrill(in.Scenario) && !in.ParsedArg.HasTime { // a time in the argument means that the user wants to watch instead
+	} else if drill.IsDrill(in.Scenario) && !in.ParsedArg.HasTime {
+		// Start the drill as an exercise, unless the argument has an @time, which means that the user only wants to watch.
 		in.ParsedArg.DrillSubcommand = "play"
 	} else if o.Student != "" {
 		return nil, fmt.Errorf("--student: %s is not a drill: there is nothing to submit", in.Word)

@@ -52,7 +52,8 @@ func (c *Cockpit) runCommand(command string) {
 	known := len(c.session.SuspendedSteps())
 	inside := c.session.Shell().HasNestedShell()
 	c.session.TypeCommand(command)
-	const soon = 5 * time.Second // A heuristic: most commands finish within this time.
+	// How far a paused simulation may advance right away to let the command finish. A heuristic: most commands take less.
+	const soon = 5 * time.Second
 	if !c.playing {
 		c.session.Advance(c.session.Now()+soon, func() bool { return !c.session.IsCommandRunning() })
 	}
@@ -72,7 +73,7 @@ func (c *Cockpit) runCommand(command string) {
 	c.finishDrill()
 }
 
-// rewind makes the time shown the present. The abandoned timeline is kept as the other attempt.
+// rewind rolls the session back to the time shown on the screen. The abandoned timeline is kept as a branch that the user can return to.
 func (c *Cockpit) rewind() {
 	if c.viewTime < c.session.Now() {
 		c.showBusyMessage("Going back to " + formatClock(c.viewTime) + " ...")
@@ -80,8 +81,8 @@ func (c *Cockpit) rewind() {
 	}
 }
 
-// jumpToPresent shows the present after the session has switched to another time or attempt, and closes pages with stale
-// text.
+// jumpToPresent moves the display to the session's current time after a rewind or a switch to another timeline branch. It closes the open
+// page if its text would be stale.
 func (c *Cockpit) jumpToPresent(message string) {
 	c.viewTime = c.session.Now()
 	c.queuedCommands = nil

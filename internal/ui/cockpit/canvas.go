@@ -378,7 +378,7 @@ func (c *Cockpit) drawList(l *scrollList, b box) {
 			c.addClickArea(box{b.x - 1, y, b.width + 1, 1}, func(int) { c.click(l, i) })
 		}
 	}
-	if hidden := l.hiddenBelow(); hidden > 0 { // the count is drawn on the message line below all lists
+	if hidden := l.hiddenBelow(); hidden > 0 { // show "N more lines" in the footer, below all lists
 		more := story.FormatCountWithNoun(hidden, "more line")
 		c.drawText(max(b.x+b.width-len(more), 1), c.height-footerHeight, styleDim, more)
 	}

@@ -44,15 +44,16 @@ type Cockpit struct {
 	eventTimesCacheKey           *story.RunRecord
 
 	// The state of the shell commands that the user types.
-	currentCommand          string            // the most recent command
-	outputDismissed         bool              // the user closed the command's output page
-	queuedCommands          []string          // pasted commands that have not started yet
-	queuedCommandsSharePage bool              // the queued commands share one output page
-	allCommandsSaved        bool              // there are no unsaved commands
-	confirmingQuit          bool              // the UI is waiting for a second key press to confirm leaving
-	recentShortcuts         []pressedShortcut // see trackShortcut
-	quiz                    quiz
-	course                  Course // nil unless the session is a lesson of the course
+	currentCommand          string   // the most recent command
+	outputDismissed         bool     // the user closed the command's output page
+	queuedCommands          []string // pasted commands that have not started yet
+	queuedCommandsSharePage bool     // the queued commands share one output page
+	allCommandsSaved        bool     // there are no unsaved commands
+	confirmingQuit          bool     // the UI is waiting for a second key press to confirm leaving
+	// shortcut letters pressed just before the prompt opened, which may be the start of a command; see trackShortcut.
+	recentShortcuts []pressedShortcut
+	quiz            quiz
+	course          Course // nil unless the session is a lesson of the course
 
 	// Display state.
 	*canvas        // the most recently drawn screen
@@ -67,7 +68,7 @@ type Cockpit struct {
 	input         textInput         // the text being edited at the prompt
 	statusMessage string            // status message in response to the last key
 	nameShortener *strings.Replacer // abbreviates long machine names
-	// cached frames for the time shown and for the end of the other attempt
+	// cached cluster snapshots: for the time shown, and for the end of the timeline branch that the user last left
 	cachedFrame, cachedOtherBranchFrame *clusterFrame
 	cachedFrameKey                      [6]any // the inputs that cachedFrame was computed from
 
@@ -138,7 +139,8 @@ func (c *Cockpit) currentFrame() *clusterFrame {
 	return f
 }
 
-// otherBranchFrame returns the frame at the end of the other attempt, or nil if there is none.
+// otherBranchFrame returns a snapshot of the cluster at the end of the timeline branch that the user left most recently, or nil if there is
+// no such branch.
 func (c *Cockpit) otherBranchFrame() *clusterFrame {
 	other := c.session.PreviousBranch()
 	if other == nil {
@@ -210,7 +212,7 @@ func (c *Cockpit) showOutput() (replacedStatus bool) {
 	lines := splitLines(output)
 	switch p := c.openPage; {
 	case p != nil && p.receivingOutput:
-		const kept = 10_000 // maximum number of lines. A heuristic: more than a user will scroll through.
+		const kept = 10_000 // The maximum number of output lines that a page keeps. A heuristic: more than a user will scroll through.
 		p.text = append(p.text, lines...)
 		p.text = p.text[max(len(p.text)-kept, 0):]
 		return replacedStatus
@@ -236,7 +238,7 @@ type ScreenSummary struct {
 	Headline          string                 `json:"headline"`
 	Rows              []SummaryRow           `json:"rows"`
 	UpcomingEvents    []SummaryUpcomingEvent `json:"next"`
-	LookaheadDuration runner.Seconds         `json:"played"` // how far beyond T the forecast was simulated
+	LookaheadDuration runner.Seconds         `json:"played"` // how far beyond Time the simulation ran to find UpcomingEvents
 	Advice            *RepairAdvice          `json:"advice"` // nil if nothing is wrong or no command helps
 }
 

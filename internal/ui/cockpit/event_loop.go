@@ -69,7 +69,8 @@ func RunEventLoop[Event any](c *Cockpit, events <-chan Event, signals <-chan os.
 			next = time.After(redrawInterval - time.Since(began))
 		case prepared: // idle: the screen changes only after an input event
 		case c.viewTime < c.session.Now():
-			// A heuristic: longer than the gap between key presses while scrubbing through time.
+			// scrubPause is how long after the last input to wait before precomputing in the background. A heuristic: longer than the gap between
+			// key presses while scrubbing through time.
 			const scrubPause = 300 * time.Millisecond
 			next = time.After(scrubPause - time.Since(pressed))
 		default:

@@ -147,7 +147,7 @@ func (f *clusterFrame) addAdvice(a *session.RepairAdvice) {
 	what := cmp.Or(a.PartialRecovery, "all is well") + " in " + formatInterval(a.After)
 	if a.After.Round(100*time.Millisecond) < time.Second { // The time would be shown as 0:00.
 		what = "all is well immediately"
-		if a.PartialRecovery != "" { // the part that a.Part names is already healthy, so use generic wording
+		if a.PartialRecovery != "" { // what a.PartialRecovery describes is already healthy, so use generic wording
 			what = "a partial fix"
 		}
 	}

@@ -380,7 +380,7 @@ func (c *Cockpit) drawPrompt(y int) {
 		begin = ""
 		if words == nil && !strings.Contains(view, " ") {
 			_, words = completions(c.session, typed)
-			words = words[:min(len(words), 10)] // A heuristic limit; Tab lists all candidates.
+			words = words[:min(len(words), 10)] // Suggest at most ten view names while the user types (a heuristic). Tab lists them all.
 		}
 	}
 	wrap := func(text string) []string {

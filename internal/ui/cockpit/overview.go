@@ -76,7 +76,7 @@ func (c *Cockpit) drawHeader(f *clusterFrame) {
 	c.drawText(1, 1, cmp.Or(styleForHealth(f.unhealthy), styleRecovery), cmp.Or(firstTextThatFits(forms, c.width-2), truncateToWidth(last, c.width-2)))
 }
 
-// formatClock formats a time since the start as the story does.
+// formatClock formats a time since the start of the scenario as reports do, for example 7:12.
 func formatClock(t time.Duration) string { return story.FormatClock(t) }
 
 // formatInterval formats the length of an interval in whole seconds. It rounds first, so that just under 45 seconds is shown as 0:45.
@@ -448,7 +448,8 @@ func (s *rowLayout) failureRateChart(p *runner.Outage, from, to int) string {
 	return text
 }
 
-// drawOtherBranch draws the timeline strip of the other attempt, showing the first problem at each time.
+// drawOtherBranch draws one overview row for the timeline branch that the user left most recently. Each cell shows the problem of the first
+// row that had one at that time.
 func (c *Cockpit) drawOtherBranch(y int, s rowLayout, other *clusterFrame) {
 	r := overviewRow{name: "other", state: firstTextThatFits([]string{"other attempt: t shows it, = compares both",
 		"other attempt: press t", "other attempt: t"}, s.stateWidth-2)}
@@ -465,7 +466,7 @@ func (c *Cockpit) drawOtherBranch(y int, s rowLayout, other *clusterFrame) {
 		r.setProblem(s.cellStart(x), s.endTime, forms...)
 	}
 	c.drawRow(y, s, &r, false)
-	if lastCell := max(s.cellAt(other.viewTime), 0); lastCell < s.timelineWidth { // blank the part that the other attempt never reached
+	if lastCell := max(s.cellAt(other.viewTime), 0); lastCell < s.timelineWidth { // clear the timeline cells after the end of the other branch
 		c.drawText(s.nameWidth+lastCell, y, stylePlain, strings.Repeat(" ", s.timelineWidth-lastCell))
 	}
 }

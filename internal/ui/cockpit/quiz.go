@@ -173,7 +173,8 @@ func (c *Cockpit) continueLesson() {
 		c.showQuestion()
 	case c.showDueQuizItem():
 	case len(q.awaitingReveal) > 0:
-		// Target playback time. A heuristic: long enough to follow, and short enough to wait for.
+		// Playback is sped up until the answer is at most this far away in real time. A heuristic: long enough to follow, and short enough to
+		// wait for.
 		const watched = 8 * time.Second
 		c.playing, c.speedIndex = true, realTimeSpeedIndex
 		for c.toVirtualTime(watched) < next-c.viewTime && c.speedIndex < len(playbackSpeeds)-1 {

@@ -82,7 +82,7 @@ func (c *Cockpit) Advance(real time.Duration, shouldStop func() bool) {
 	case c.playing:
 		c.advanceTo(c.session.Now()+c.toVirtualTime(real), shouldStop)
 	case c.session.IsCommandRunning(): // if no command is running, the next queued one is started below
-		lasts := 30 * real // A heuristic: slow enough to press Ctrl-C if a drain hangs.
+		lasts := 30 * real // Run the command at 30 times real time. A heuristic: slow enough for the user to press Ctrl-C if a drain hangs.
 		if strings.HasPrefix(c.currentCommand, "wait") || strings.HasPrefix(c.currentCommand, "sleep") {
 			lasts = time.Hour
 		}
@@ -172,7 +172,7 @@ func (c *Cockpit) navigableEventTimes() []time.Duration {
 			if s.T <= c.cachedEventTimes[len(c.cachedEventTimes)-1] {
 				continue
 			}
-			if !s.IsNote { // a note already marks the exact time that its author viewed
+			if !s.IsNote { // Stop one second after an event, so that its effects are visible. A note needs no offset: its author chose the exact time.
 				s.T += time.Second
 			}
 			c.cachedEventTimes = append(c.cachedEventTimes, s.T)
@@ -181,7 +181,7 @@ func (c *Cockpit) navigableEventTimes() []time.Duration {
 	return c.cachedEventTimes
 }
 
-// jumpToEvent goes to the next stop, or with "[" to the previous one, and pauses there.
+// jumpToEvent goes to the next timeline event, or to the previous one if key is "[", and pauses there.
 func (c *Cockpit) jumpToEvent(key string) {
 	c.playing, c.fastForwardTarget = false, nil
 	if key == "[" {
@@ -199,8 +199,8 @@ func (c *Cockpit) jumpToEvent(key string) {
 	}
 }
 
-// nextEventTime returns the first stop after the time shown, or timeNever if the forecast has none. It simulates only as far
-// ahead as necessary.
+// nextEventTime returns the time to jump to for the first timeline event after the time shown, or timeNever if no event is predicted. It
+// simulates only as far ahead as necessary.
 func (c *Cockpit) nextEventTime() time.Duration {
 	for {
 		if i := slices.IndexFunc(c.navigableEventTimes(), func(t time.Duration) bool { return t > c.viewTime }); i >= 0 {
@@ -268,7 +268,8 @@ func (c *Cockpit) toggleScenarioSteps() {
 	}
 }
 
-// switchBranch switches to the other attempt (key t) or compares it with the current one.
+// switchBranch switches to the timeline branch that the user left most recently if key is "t". For any other key, it shows how that branch
+// differs from the current one.
 func (c *Cockpit) switchBranch(key string) {
 	switch other := c.session.PreviousBranch(); {
 	case other == nil:

@@ -33,7 +33,7 @@ type engine struct {
 	view        View                  // the view that the page wants
 	nextSession *OpenRequest          // the session that the page wants; nil if it is the current one
 	clusterCopy *scenario.ClusterCopy // the cluster that the user supplied; nil if there is none
-	baseline    *whatif.Baseline      // the baseline of clusterCopy; nil until the first failure is simulated
+	baseline    *whatif.Baseline      // the result of running clusterCopy with no failure; nil until the first failure is simulated
 
 	output  strings.Builder // what has not been sent to the terminal yet
 	midLine bool            // the last output did not end its line
@@ -139,7 +139,7 @@ func (e *engine) loadCluster(text string) error {
 	if err := d.CheckClusterSpec(); err != nil {
 		return err
 	}
-	const maxWorkers = 40 // A heuristic: more than a user will browse.
+	const maxWorkers = 40 // The maximum number of workers offered as failure targets. A heuristic: more than a user will browse.
 	e.clusterCopy = scenario.CopyOfDump(d)
 	e.baseline = nil
 	failures := slices.Concat(d.Zones(), d.ControlPlaneNodes(), d.MostCriticalWorkers(maxWorkers))
@@ -150,7 +150,7 @@ func (e *engine) loadCluster(text string) error {
 
 // simulateFailure simulates the loss of a zone or node of the user's cluster, and sends the outcome.
 func (e *engine) simulateFailure(target string) error {
-	const duration = 10 * time.Minute // as in ksim whatif
+	const duration = 10 * time.Minute // how long to simulate after the failure; the same as the default of ksim whatif
 	if e.baseline == nil {
 		b, err := whatif.RunBaseline(e.clusterCopy, "", duration, nil)
 		if err != nil {

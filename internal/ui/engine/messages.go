@@ -82,7 +82,7 @@ type Reply struct {
 	MockExamResult *MockExamResult `json:"mockExamResult,omitempty"`
 
 	Scene  *stage.Scene `json:"scene,omitempty"`  // the animation of the session so far, or of the run that the page requested
-	Digest string       `json:"digest,omitempty"` // the digest of the run that was asked for
+	Digest string       `json:"digest,omitempty"` // a hash of all events of the run that Request.SceneLink asked for
 
 	Cluster        *ClusterSummary `json:"cluster,omitempty"`
 	FailureOutcome *FailureOutcome `json:"case,omitempty"`
@@ -96,14 +96,15 @@ type FailureOutcome struct {
 
 // State describes a session between two commands or, as a Reply.Journal, during one.
 type State struct {
-	Link     string         `json:"link"` // a link that reopens the session in its current state
-	Drill    *DrillState    `json:"drill,omitempty"`
-	MockExam *MockExamDrill `json:"mockExam,omitempty"` // as in the request that opened the session
+	Link  string      `json:"link"` // a link that reopens the session in its current state
+	Drill *DrillState `json:"drill,omitempty"`
+	// The mock exam incident that the session belongs to, copied from OpenRequest; nil if there is none.
+	MockExam *MockExamDrill `json:"mockExam,omitempty"`
 }
 
 // DrillState is what a learner may know about a drill in progress.
 type DrillState struct {
-	Task     string   `json:"task"` // in Markdown; it can depend on the student
+	Task     string   `json:"task"` // the learner's instructions, in Markdown; they can differ between students
 	TimeLeft string   `json:"timeLeft"`
 	Hints    []string `json:"hints"`   // the hints given so far
 	Session  string   `json:"session"` // what was typed, as ksim grade reads it

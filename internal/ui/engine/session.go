@@ -98,7 +98,7 @@ func openSession(r *OpenRequest) (*session.Session, error) {
 		Student:   r.Student,
 		Exam:      r.Exam,
 		WatchOnly: !r.Drill && !link.HasTime && len(link.Actions) == 0,
-		Record:    !r.Drill, // A drill needs only one scene, which is recorded later in a replay.
+		Record:    !r.Drill, // Do not record a drill live: it is animated only once, from a later replay.
 	}
 	return options.OpenScenarioAtTime(r.Link)
 }
@@ -226,7 +226,7 @@ func (p *pageSession) state(link string) *State {
 		used = d.PromptClosedAt
 	}
 	typed := s.DrillProgress()
-	typed.Unfinished = nil // not needed, because the page resumes from the link
+	typed.Unfinished = nil // Drop the data for resuming the session: the web page resumes from State.Link instead.
 	text, err := typed.Save()
 	if err != nil {
 		panic(err) // Every session can be written as YAML.
@@ -252,7 +252,7 @@ func (p *pageSession) sendScene() {
 		return
 	}
 	p.sceneIsStale = false
-	p.flush() // The user need not wait for the scene to see the prompt.
+	p.flush() // Send the pending output first, so that the prompt appears without waiting for the animation to be built.
 	run := p.session.RecordedReport()
 	// Unlike pages.NewScene, this also gives a scene before any time has passed.
 	p.reply(Reply{Scene: stage.NewScene(run.Recording, steps.Derive(run))})

@@ -101,7 +101,7 @@ func (p *pageSession) nextKey(promptText string) (string, error) {
 
 // addToHistory remembers a line, and tells the page, which keeps the history for later sessions.
 func (p *pageSession) addToHistory(line string) {
-	const maxLines = 500 // the default of HISTSIZE in bash
+	const maxLines = 500 // maximum length of the command history; the same as bash's default HISTSIZE
 	if strings.TrimSpace(line) == "" || len(p.history) > 0 && p.history[len(p.history)-1] == line {
 		return
 	}
@@ -113,7 +113,9 @@ func (p *pageSession) addToHistory(line string) {
 // CaptureInterrupts implements prompt.Terminal. While the command runs, its output is sent and requests are accepted.
 func (p *pageSession) CaptureInterrupts() (pressed func() bool, release func()) {
 	const (
-		pollInterval = 40 * time.Millisecond // A heuristic: short enough that output and Ctrl-C feel immediate.
+		// How often to send output and check for requests while a command runs. A heuristic: short enough that output and Ctrl-C feel
+		// immediate.
+		pollInterval = 40 * time.Millisecond
 		// A command sent by the page interrupts the running command once that has run this long. A heuristic: commands that finish on their own
 		// rarely take longer.
 		waitBeforeInterrupt = 3 * time.Second

@@ -27,7 +27,7 @@ type examAttempt struct {
 	results   []*drill.Result      // one result per drill; nil if the drill was not started or the exam is sealed
 
 	isMock   bool
-	debriefs []*debrief.Debrief // like results, but only a mock exam has debriefs
+	debriefs []*debrief.Debrief // one debrief per drill, filled in only for a mock exam; nil if the drill was not started
 }
 
 // runExam runs an exam, drill by drill. The commands come from the terminal, a file or standard input.

@@ -18,8 +18,8 @@ const freshHint = "To start afresh, add --fresh."
 // drillChangedWarning is shown if a resumed drill is no longer the one in which the commands were typed.
 const drillChangedWarning = "warning: the drill or ksim has changed since then, so your commands may have had other effects"
 
-// findUnfinishedSession claims and returns the unfinished session for file, if there is one, and prints any notes about other session
-// files. If fresh is set, it returns an empty result.
+// findUnfinishedSession looks for an unfinished attempt at the same drill as file, and takes over its session file in order to resume it.
+// It prints any notes about other session files. If fresh is set, it returns an empty result.
 func findUnfinishedSession(s *cli.Streams, file *session.DrillFile, fresh bool) (session.Resumption, error) {
 	if fresh {
 		return session.Resumption{}, nil
@@ -36,7 +36,8 @@ func findUnfinishedSession(s *cli.Streams, file *session.DrillFile, fresh bool) 
 
 // printTypedSoFar reminds a learner who resumes a drill of the last commands, and of the hints.
 func printTypedSoFar(s *cli.Streams, f *session.Session) {
-	const most = 10 // A heuristic: few enough lines that the task does not scroll off the screen.
+	// The maximum number of earlier commands to print. A heuristic: few enough that the drill's task does not scroll off the screen.
+	const most = 10
 	lines := f.Drill.Attempt.Transcript().RecordedCommands()
 	if len(lines) == 0 {
 		return

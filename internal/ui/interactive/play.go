@@ -30,7 +30,7 @@ const DefaultScreenSize = "80x24"
 func (o *PlayOptions) Do(s *cli.Streams, args []string) error {
 	// --size and --output both imply --print.
 	o.PrintOneScreen = o.PrintOneScreen || s.Command.Flags().Changed("size") || o.Output != "text"
-	// A heuristic: a smaller screen has no room for the status line, and no terminal is larger.
+	// The allowed range of --size. A heuristic: a smaller screen has no room for the status line, and no terminal is larger.
 	const minWidth, minHeight, maxWidth, maxHeight = 40, 10, 500, 200
 	var width, height int
 	_, err := fmt.Sscanf(o.ScreenSize, "%dx%d", &width, &height)

@@ -19,7 +19,8 @@ type RandomOptions struct {
 	Level, Topic, CauseFolder string
 }
 
-// largestRandomSeed keeps the names of incidents short enough to pass on by word of mouth.
+// largestRandomSeed is the largest seed that --random picks. The seed is part of an incident's name, which should be short enough to read
+// out to someone.
 const largestRandomSeed = 999_999
 
 // drillArgument returns the name of the drill to open: the argument or, with --random, the name of an incident.

@@ -58,7 +58,8 @@ func (o *realClientOptions) listen(s *cli.Streams, word, folder string,
 		f.Close()
 		return nil, nil, err
 	}
-	// This is checked once the files exist, so that links to them are recognized too.
+	// Make sure that --save does not overwrite the clients' configuration files. Check only now that they exist, so that file system links to
+	// them are detected too.
 	if file := files.WouldOverwrite(o.SaveFile.Path, server.ClientConfig.Files); file != "" {
 		server.Close()
 		f.Close()
@@ -156,7 +157,7 @@ const maxQueuedCommands = 1000
 
 // warnAboutQueuedCommands lists the commands that were typed but never started.
 func warnAboutQueuedCommands(s *cli.Streams, typed <-chan string) {
-	const mostListed = 10 // A heuristic: few enough lines that the warning does not scroll off the screen.
+	const mostListed = 10 // The maximum number of commands that the warning lists. A heuristic: few enough that it does not scroll off the screen.
 	queued := len(typed)
 	if queued == 0 {
 		return

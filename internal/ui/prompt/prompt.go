@@ -48,7 +48,7 @@ type Terminal interface {
 	// ReadLine reads a line. The prompt is "" if the line is input for a running command. It returns io.EOF for Ctrl-D
 	// and ErrAborted for Ctrl-C.
 	ReadLine(prompt string) (string, error)
-	// Edit is a session.Editor.
+	// Edit lets the user edit text as a file with the given name, and returns the result. program is the editor that the user asked for.
 	Edit(program, name, text string) (string, error)
 	// CaptureInterrupts is called when a command starts, and release when it has ended. In between, pressed is called
 	// after each event, and reports whether Ctrl-C was pressed.

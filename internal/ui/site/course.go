@@ -24,7 +24,7 @@ type chapter struct {
 // chapterSection is a stretch of a chapter's text and the lesson that follows it.
 type chapterSection struct {
 	Text   template.HTML
-	Lesson *scenarioEntry // nil after the last lesson
+	Lesson *scenarioEntry // nil for the section that follows the chapter's last lesson
 }
 
 // courseFromUserScenarios returns a course of one chapter with the lessons among the user's own scenarios, or nil if there are none.
@@ -73,7 +73,7 @@ func courseFromGuide(entries []*scenarioEntry) ([]*chapter, error) {
 
 // courseItem is a lesson or drill on the learner's way through the course.
 type courseItem struct {
-	Key     string `json:"key"`  // the name under which the browser stores its result
+	Key     string `json:"key"`  // the key under which the browser stores the learner's result for this item
 	Href    string `json:"href"` // relative to the site's root
 	Title   string `json:"title"`
 	IsDrill bool   `json:"isDrill,omitempty"`

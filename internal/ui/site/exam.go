@@ -23,7 +23,7 @@ const examFolder = "exam"
 // personalPagePattern matches the pages of one student. Their addresses are secret, so no other file of the site lists them.
 var personalPagePattern = regexp.MustCompile(`^` + examFolder + `/[0-9a-f]{24}/`)
 
-// examSheet is an exam as a page presents it.
+// examSheet is the template data for an exam's web page.
 type examSheet struct {
 	Name    string
 	Minutes int

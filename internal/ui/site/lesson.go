@@ -13,7 +13,7 @@ import (
 
 // lesson explains a run in a few animated steps, with questions that the learner answers before watching.
 type lesson struct {
-	Scene     string // path of the script with the scene
+	Scene     string // site path of the JavaScript file with the animation data
 	Steps     []lessonStep
 	Questions []*lessonQuestion
 	Variation *variation // nil if the scenario suggests no setting to change
@@ -35,7 +35,7 @@ type lessonQuestion struct {
 
 // variation is a lesson's run with one setting changed.
 type variation struct {
-	Scene       string // path of the script with the scene
+	Scene       string // site path of the JavaScript file with the animation data
 	Setting     string // the changed setting, in --set syntax
 	Steps       []lessonStep
 	Differences []string

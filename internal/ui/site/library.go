@@ -39,7 +39,7 @@ type scenarioEntry struct {
 
 	View   *pages.RunView    // the whole run; nil if the scenario is sealed
 	Guided *lesson           // the run as a lesson; nil if the scenario is sealed or has no questions
-	scenes map[string][]byte // the scripts with the scenes of View and Guided, by path
+	scenes map[string][]byte // the JavaScript files with the animation data for View and Guided, keyed by site path
 
 	Chapter     *chapter // the chapter that has the scenario as a lesson or drill; nil if none does
 	AfterLesson *link    // link to the course item after this scenario's lesson; nil if there is none
@@ -110,7 +110,8 @@ func newScenarioEntry(work *cli.Executor, in *cli.ScenarioInput) (*scenarioEntry
 	return e, nil
 }
 
-// prepareScenes makes the view of the whole run and, if the scenario has questions, its lesson.
+// prepareScenes builds the page data and the animation for the scenario's whole run. If the scenario has questions, it also builds the
+// lesson.
 func (e *scenarioEntry) prepareScenes() error {
 	if err := steps.Check(e.RunRecord); err != nil {
 		return err

@@ -55,7 +55,7 @@ func (w *siteWriter) writeTopologies() error {
 		About: "Where the machines of a control plane stand decides which failures a cluster survives."})
 }
 
-// decisionsAbout returns the decisions that compare the named topology.
+// decisionsAbout returns the topology comparisons that include the named topology.
 func decisionsAbout(topology string, all []studies.TopologyDecision) []studies.TopologyDecision {
 	return slices.DeleteFunc(slices.Clone(all), func(d studies.TopologyDecision) bool {
 		return !slices.ContainsFunc(d.Designs, func(t *scenario.Topology) bool { return t.Of == topology })

@@ -46,7 +46,7 @@ type checkResult struct {
 	Findings           []proof.Finding `json:"faults"`
 	// Warnings and notices do not fail the check.
 	Warnings  []source.Problem `json:"warnings"`
-	Unmodeled []runner.Notice  `json:"unmodelled"` // the notices of the runs with the scenario's steps
+	Unmodeled []runner.Notice  `json:"unmodelled"` // inputs that ksim does not model, collected from the runs that include the scenario's steps
 	// Interrupted means that some runs are missing. Seeds then counts those that finished, and the verdict is "fail" or "open".
 	Interrupted bool `json:"interrupted,omitempty"`
 }

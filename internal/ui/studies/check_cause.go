@@ -66,8 +66,8 @@ func checkCause(b *batch.Batch, file scenario.Source, count int) (*checkResult, 
 	return result, nil
 }
 
-// saveTrialAndFormatCommand writes a trial's drill to a temporary file, and returns the command that opens it. It returns "" if the drill
-// is not valid or cannot be written.
+// saveTrialAndFormatCommand writes an incident that tests a root cause to a temporary drill file, and returns the "ksim drill" command that
+// opens the file. It returns "" if the drill is invalid or cannot be written.
 func saveTrialAndFormatCommand(trial incident.Trial) string {
 	drill, err := trial.Drill()
 	if err != nil {

@@ -32,10 +32,10 @@ type TopologyDecision struct {
 	*review.Document
 }
 
-// baselineTopology appears in most decisions, so that they can share its runs.
+// baselineTopology is the reference topology in most of the predefined comparisons, so that they can share its runs.
 const baselineTopology = "stacked-3-two-balancers"
 
-// topologyDecisionSpecs lists the decisions.
+// topologyDecisionSpecs lists the predefined topology comparisons, each with the design question that it answers.
 var topologyDecisionSpecs = []struct{ name, question, topologies, settingOverrides string }{
 	{"three-or-five", "Three control plane nodes or five?", "stacked-3 stacked-5", ""},
 	{availabilityExample, "One control plane node with backups, or three?", "single " + baselineTopology, ""},
@@ -53,12 +53,13 @@ var topologyDecisionSpecs = []struct{ name, question, topologies, settingOverrid
 	{"dns-or-cloud", "Is DNS round robin or a cloud's load balancer as good?", baselineTopology + " stacked-3-dns stacked-3-aws", ""},
 }
 
-// availabilityExample is the only decision that also reports minutes of downtime per year, because the runs for that
-// estimate take several times as long to record.
+// availabilityExample names the only predefined topology comparison that also estimates downtime per year. The others leave it out, because
+// the runs for that estimate take several times as long.
 const availabilityExample = "one-or-three"
 
-// ComputeTopologyDecisions computes the decisions. It simulates only the runs that the recording lacks, and also returns a new
-// recording with exactly the runs that were needed.
+// ComputeTopologyDecisions computes the predefined topology comparisons in topologyDecisionSpecs. recording holds earlier results in the
+// format of RecordedComparisonRuns, and only the runs that it lacks are simulated. needed is a new recording with exactly the runs that
+// were used.
 func ComputeTopologyDecisions(s *cli.Streams, recording []byte) (all []TopologyDecision, needed []byte, err error) {
 	store, err := readRecordedRuns(recording)
 	if err != nil {

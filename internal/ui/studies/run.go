@@ -179,7 +179,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 
 // runCommandLineFor returns the command that runs a scenario with the same settings and checks. settings holds the values of --set.
 func runCommandLineFor(in *cli.ScenarioInput, settings []string) string {
-	if in.IsFromKubernetesObjects() && len(in.Files) > 1 { // Source names only the first file.
+	if in.IsFromKubernetesObjects() && len(in.Files) > 1 { // List all files, because in.Source names only the first.
 		return formatRunCommand(in.Files, settings)
 	}
 	command := formatRunCommand([]string{in.Source}, nil)
@@ -316,7 +316,9 @@ func (o *RunOptions) printReport(s *cli.Streams, source *scenarioRuns, groups []
 		for _, run := range representativeRuns(groups) {
 			films = append(films, pages.NewFilmDocument(run))
 		}
-		for _, runs := range groups { // The film shows only one run, but --strict counts the notices of all runs, so print them all.
+		// The output of -o film has only one run per scenario, but --strict fails on unmodelled inputs in any run, so print the notices of all
+		// runs.
+		for _, runs := range groups {
 			s.PrintNotices(runs[0].Name, story.NoticesOf(runs))
 		}
 		return cli.WriteDocuments(s.Out, "json", films)
@@ -370,7 +372,7 @@ type multiRunDocument struct {
 	Interrupted bool              `json:"interrupted,omitempty"` // fewer runs finished than requested
 	Passed      int               `json:"passed"`
 	Statistics  []story.Statistic `json:"figures"`
-	Unmodeled   []runner.Notice   `json:"unmodelled"` // the notices of all runs
+	Unmodeled   []runner.Notice   `json:"unmodelled"` // inputs that ksim does not model, collected from all runs
 	Results     []runResult       `json:"results"`
 	changedSettingsSection
 }

@@ -108,7 +108,7 @@ func (r *scenarioRuns) runAll(inputs []cli.ScenarioInput, o runner.Options) ([]*
 	for i, stored := range results {
 		switch {
 		case runs[i] != nil:
-			dropUnwantedEvents(runs[i].Result) // a run that ends after Ctrl-C is neither saved nor trimmed
+			dropUnwantedEvents(runs[i].Result) // LoadOrSimulateTrimmed does not trim a run that ends after Ctrl-C, so drop its events here.
 		case stored != nil:
 			runs[i] = stored.Record()
 			r.stored[runs[i]] = stored

@@ -319,9 +319,9 @@ func (c *sweepResult) addMeasurement(e *runner.ExpectationResult) {
 	}
 }
 
-// To measure costs, a cluster is observed for faultFreeRunDuration without faults. In another run, a healthy worker is isolated
-// for 10, 20, 30, 40 and 50 seconds. A heuristic: these span the usual grace periods, and heartbeats are ten seconds
-// apart.
+// These constants define two runs that measure what a cluster's settings cost in normal operation. One observes the cluster for
+// faultFreeRunDuration without faults. The other isolates a healthy worker for 10, 20, 30, 40 and 50 seconds. A heuristic: these lengths
+// span the usual grace periods, and heartbeats are ten seconds apart.
 const (
 	faultFreeRunDuration   = 5 * time.Minute
 	networkIsolationScript = "for length in 10 20 30 40 50; do\n" +
@@ -473,7 +473,7 @@ func printCaveats(page layout.Page, columns []*sweepResult) {
 	}
 }
 
-// firstGuidelineViolations returns the first violation of each published guidance topic, and the column in which it was found.
+// firstGuidelineViolations returns the first violation of each published etcd recommendation, and the sweep result in which it was found.
 func firstGuidelineViolations(columns []*sweepResult) (crossings []runner.GuidelineViolation, where []*sweepResult) {
 	for _, c := range columns {
 		for _, g := range c.GuidelineViolations {
@@ -485,7 +485,7 @@ func firstGuidelineViolations(columns []*sweepResult) (crossings []runner.Guidel
 	return crossings, where
 }
 
-// guidelineViolationRows returns a row for each guidance topic that any column violates.
+// guidelineViolationRows returns a table row for each published etcd recommendation that some combination of settings violates.
 func guidelineViolationRows(columns []*sweepResult) (rows [][]string) {
 	crossings, _ := firstGuidelineViolations(columns)
 	for _, crossed := range crossings {
@@ -505,7 +505,8 @@ func guidelineViolationRows(columns []*sweepResult) (rows [][]string) {
 	return rows
 }
 
-// printGuidelineViolations explains each guidance topic for the first column that violates it.
+// printGuidelineViolations explains each published etcd recommendation that is violated, using the first combination of settings that
+// violates it.
 func printGuidelineViolations(page layout.Page, columns []*sweepResult) {
 	crossings, where := firstGuidelineViolations(columns)
 	for i, g := range crossings {

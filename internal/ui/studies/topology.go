@@ -38,7 +38,7 @@ type TopologyCompareOptions struct {
 	workloadsDigest string // a hash of the files of -f, as they were read
 
 	availabilityRefused  bool // the command line has --availability=false
-	reportsPartialResult bool // false for the comparisons of ksim site
+	reportsPartialResult bool // print the finished part if the runs are stopped; false for the comparisons of ksim site
 }
 
 // The defaults of --failures and --budget.
@@ -451,7 +451,8 @@ func (o *TopologyCompareOptions) newOutageStudies(topologies []*scenario.Topolog
 	return all, nil
 }
 
-// runStudies executes the runs that the studies need, plus those that the budget allows. Each round determines the next.
+// runStudies executes the runs that are required to estimate each topology's downtime per year, plus as many extra runs as --budget allows.
+// It works in rounds: the results of one round determine the runs of the next.
 func (o *TopologyCompareOptions) runStudies(b *batch.Batch, studies []*outage.Study, rates *availability.Rates) error {
 	next := func() (runs []outage.StudyRun) {
 		for _, s := range studies {
@@ -487,7 +488,8 @@ func simulateFuncFor[T any, R comparisonRun[T]](b *batch.Batch, runs []R) func(i
 	}
 }
 
-// runAndRecord gets the results of runs, and records them in their studies. After an error, some are missing.
+// runAndRecord loads or simulates the result of each run, and passes it to the run's Record method. If it returns an error, some results
+// have not been recorded.
 func runAndRecord[T any, R comparisonRun[T]](b *batch.Batch, runs []R, identities []batch.RunIdentity) error {
 	results, err := batch.LoadOrSimulate(b, "runs", identities, simulateFuncFor(b, runs))
 	for i, run := range runs {

@@ -183,8 +183,8 @@ func (o *WhatifOptions) simulateForReport(runs *whatifRuns, c *scenario.ClusterC
 	return report, nil
 }
 
-// writeResults prints the report and saves its plan. It returns ExitFailed if a requirement is not met, or could not be examined
-// for some workload.
+// writeResults prints the report, and writes its maintenance plan to the --save file. It returns ExitFailed if a --require condition is not
+// met, or could not be checked for some workload.
 func (o *WhatifOptions) writeResults(s *cli.Streams, c *scenario.ClusterCopy, report *whatif.Report) error {
 	var unsaved error
 	if report.Plan != nil {
@@ -261,7 +261,8 @@ func (o *WhatifOptions) untriedNodesNotices(nodes int) []runner.Notice {
 
 // validate checks the flags.
 func (o *WhatifOptions) validate() error {
-	// Heuristics: a node that is gone for under a minute goes unnoticed, and a step may last at most an hour.
+	// The limits of --for; the first two apply with --maintenance. They are heuristics: a node that is gone for under a minute goes
+	// unnoticed, and a scenario step may last at most an hour.
 	const shortestUpgrade, longestUpgrade, longest = 2 * time.Minute, 30 * time.Minute, scenario.MaxDuration - time.Hour
 	if err := o.validateChange(); err != nil {
 		return err

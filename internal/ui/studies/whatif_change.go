@@ -109,8 +109,8 @@ func (o *WhatifOptions) withoutHarmlessCases(runs *whatifRuns, c *scenario.Clust
 	return kept, skipped, nil
 }
 
-// findings returns what the change has made worse or, without --change, the weaknesses of the cluster. report holds the
-// results for the changed cluster. files names the input files, for the commands that reproduce the runs.
+// findings returns the availability problems that --change introduces or worsens. Without --change, it returns the cluster's existing
+// problems. report holds the results for the changed cluster. files names the input files, for the commands that reproduce the runs.
 func (o *WhatifOptions) findings(runs *whatifRuns, original, changed *scenario.ClusterCopy, files []string, report *whatif.Report,
 	skipped []whatif.Disruption) (*change.Result, error) {
 	added := strings.Join(o.Add, ",")
@@ -142,7 +142,7 @@ func (o *WhatifOptions) findings(runs *whatifRuns, original, changed *scenario.C
 	return result, nil
 }
 
-// writeFindings prints a result. It returns ExitFailed if the check fails.
+// writeFindings prints the findings in the format that --output selects. It returns the status ExitFailed if result.Failed() is true.
 func (o *WhatifOptions) writeFindings(s *cli.Streams, changed *scenario.ClusterCopy, result *change.Result, report *whatif.Report) error {
 	result.IsStrict = o.Strict
 	var err error

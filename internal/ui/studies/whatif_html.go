@@ -60,7 +60,7 @@ func causesTable(title string, causes []*problemsByCause) review.Table {
 	return table
 }
 
-// describeCases lists the first few cases. Their names may contain "and", so semicolons separate them.
+// describeCases joins the names of the first few simulated disruptions. It uses semicolons, because a name may contain "and".
 func describeCases(cases []string) string {
 	const most = 3
 	if len(cases) > most+1 {

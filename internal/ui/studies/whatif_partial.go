@@ -47,7 +47,7 @@ func (o *WhatifOptions) partialResult(report *whatif.Report, planned int) cli.Pa
 	}
 }
 
-// describeFinishedCases returns a sentence that names the cases.
+// describeFinishedCases returns a sentence that names the disruptions whose simulation finished.
 func describeFinishedCases(cases []*whatif.DisruptionResult) string {
 	if len(cases) == 0 {
 		return "Only the run without a loss finished."

@@ -125,7 +125,8 @@ func findUnknownName(test condition.StringComparison, b *whatif.Baseline, events
 	return ""
 }
 
-// matchesAnyObstacleRule reports whether a string comparison in the user's requirement is true of any rule that capacity.obstacles can list.
+// matchesAnyObstacleRule reports whether a string comparison from --require matches any rule name that can appear in the field
+// capacity.obstacles. That field lists the constraints that adding nodes would not overcome.
 func matchesAnyObstacleRule(test condition.StringComparison) bool {
 	return slices.ContainsFunc(whatif.ObstacleRules(), func(rule whatif.Rule) bool { return test.Passes(string(rule)) })
 }
@@ -157,7 +158,7 @@ type namedObjects struct {
 	abbreviates func(typed, name string) bool
 }
 
-// findUnknownName returns a message if none of the names passes the test, and "" otherwise.
+// findUnknownName returns an error message if a string comparison from --require matches none of o.names. Otherwise it returns "".
 func (o namedObjects) findUnknownName(test condition.StringComparison) string {
 	if slices.ContainsFunc(o.names, test.Passes) {
 		return ""

@@ -15,7 +15,7 @@ import (
 // whatifRuns simulates the runs for ksim whatif, or loads their results from the folder of --results. It implements change.Simulator.
 type whatifRuns struct {
 	*batch.Batch
-	inputDigest string // the digest of the files, the made-up nodes and the added nodes
+	inputDigest string // a hash of the input files and of the values of --nodes and --add
 	addNodes    string // the values of --add, joined with commas
 	observeFor  time.Duration
 }
@@ -48,7 +48,7 @@ func (r *whatifRuns) caseIdentity(c change.ClusterVersion, e whatif.Disruption, 
 	return r.runIdentity(c, what+", "+purpose)
 }
 
-// Baselines runs each cluster without a loss.
+// Baselines simulates each cluster without any failure, as a reference for the runs with failures.
 func (r *whatifRuns) Baselines(clusters ...change.ClusterVersion) ([]*whatif.Baseline, error) {
 	var runs []batch.RunIdentity
 	for _, c := range clusters {
@@ -98,7 +98,7 @@ func (r *whatifRuns) Cases(c change.ClusterVersion, b *whatif.Baseline, cases []
 	})
 }
 
-// maintenancePlan plans and simulates the upgrade of the nodes that the cases drain.
+// maintenancePlan plans and simulates a rolling upgrade. cases holds the result of draining each node that is to be upgraded.
 func (r *whatifRuns) maintenancePlan(c *scenario.ClusterCopy, b *whatif.Baseline,
 	cases []*whatif.DisruptionResult) (*whatif.MaintenancePlan, error) {
 	what := "the maintenance of"

@@ -50,7 +50,7 @@ type whatifText struct {
 	Harmless     []string // names of the cases that affect no workload
 	Pairs        []*whatif.DisruptionResult
 	WithoutAPI   []*whatif.DisruptionResult
-	Budgets      []*problemsByCause // PDBs that block drains, with the affected nodes as their cases
+	Budgets      []*problemsByCause // PDBs that block drains; each entry's Cases lists the nodes that cannot be drained
 	Drains, Free int                // number of drains tried, and how many of them ended
 	Capacity     capacityReport
 
@@ -58,21 +58,23 @@ type whatifText struct {
 	Gone       []string // workloads that are down for a time
 	Blocked    []string // nodes whose drain a PDB blocks
 	Cordoned   []string // nodes that stay cordoned
-	PlanFails  bool     // at least one node's stage failed
+	PlanFails  bool     // the upgrade of at least one node failed
 	LeaderLast bool     // the etcd leader's node is upgraded after the other control plane nodes
 	// LateControlPlanes lists the control plane nodes that are upgraded after a worker, because a PDB blocks their drain.
 	LateControlPlanes []string
 }
 
-// problemsByCause is one cause of problems, with the names and cases that it affects.
+// problemsByCause groups the problems that share one cause. Names lists the affected objects, such as workloads or PDBs, and Cases the
+// simulated disruptions in which they are affected.
 type problemsByCause struct {
 	Key, Why     string
 	Names, Cases []string
-	CasesOfName  [][]string // for each of Names, the cases in which the cause affects it
-	WhyVaries    bool       // the details differ, so Why is exact only for the first name in its first case
+	CasesOfName  [][]string // CasesOfName[i] lists the simulated disruptions in which Names[i] has this problem
+	WhyVaries    bool       // the explanation varies within the group, so Why is exact only for Names[0] in its first disruption
 }
 
-// explainCause returns the text of a cause. If its details vary, it presents the first name and case as an example.
+// explainCause returns the explanation for a group of problems. If the details vary within the group, it presents the first affected object
+// and its disruption as an example.
 func explainCause(p *problemsByCause) string {
 	switch {
 	case !p.WhyVaries:
@@ -83,10 +85,11 @@ func explainCause(p *problemsByCause) string {
 	return fmt.Sprintf("for example %s (%s): %s", p.Names[0], p.Cases[0], p.Why)
 }
 
-// affectedGroup holds names that a cause affects in the same cases.
+// affectedGroup lists objects, such as workloads, that have the same problem in the same simulated disruptions.
 type affectedGroup struct{ Names, Cases []string }
 
-// groupByCases groups the names that a cause affects, so that none is listed with a case that does not affect it.
+// groupByCases groups the objects in p.Names by the disruptions that affect them, so that the report never lists an object under a
+// disruption that does not affect it.
 func groupByCases(p *problemsByCause) []affectedGroup {
 	var groups []affectedGroup
 	for n, name := range p.Names {
@@ -100,7 +103,7 @@ func groupByCases(p *problemsByCause) []affectedGroup {
 	return groups
 }
 
-// countAffected returns the number of names in all groups.
+// countAffected returns the total number of affected objects in the groups.
 func countAffected(groups []affectedGroup) (n int) {
 	for _, g := range groups {
 		n += len(g.Names)
@@ -108,7 +111,8 @@ func countAffected(groups []affectedGroup) (n int) {
 	return n
 }
 
-// addToProblemGroup adds a name and a case to the problemsByCause with the given key, creating it if necessary.
+// addToProblemGroup records that the named object, such as a workload or PDB, has a problem in the disruption called of. It uses the entry
+// of all with the given key, and creates that entry if necessary.
 func addToProblemGroup(all *[]*problemsByCause, key, why, name, of string) {
 	i := slices.IndexFunc(*all, func(r *problemsByCause) bool { return r.Key == key })
 	if i < 0 {
@@ -189,7 +193,7 @@ func (t *whatifText) addIndirectOutages(c *whatif.DisruptionResult) {
 }
 
 func (t *whatifText) addLossResults() {
-	only := len(t.Cases) == 1 // a single case gets a table of its own
+	only := len(t.Cases) == 1 // if only one disruption was simulated, it gets a table of its own
 	for _, c := range t.Cases {
 		for _, b := range c.BlockedDrains {
 			addToProblemGroup(&t.Budgets, b.PDBName+" "+b.Why, b.Why, b.PDBName, strings.TrimPrefix(c.DrainedNode, "node/"))

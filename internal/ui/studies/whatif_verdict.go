@@ -72,7 +72,9 @@ func describeLosses(r *whatif.Report) []string {
 // withoutEffectsOfSingleLosses returns the result of losing several nodes or zones at once, without the workloads that are
 // down for about as long when only one of these is lost. The results of the single losses are looked up in cases.
 func withoutEffectsOfSingleLosses(combined *whatif.DisruptionResult, cases []*whatif.DisruptionResult) *whatif.DisruptionResult {
-	const tolerance = 30 // in seconds; allows for the pods of several lost nodes being evicted one node at a time
+	// An outage up to this many seconds longer still counts as equally long, because pods are evicted from several lost nodes one node at a
+	// time.
+	const tolerance = 30
 	downAlone := map[string]float64{}
 	for _, c := range cases {
 		if slices.Contains(strings.Split(combined.Lost, ","), c.Lost) {

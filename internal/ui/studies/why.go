@@ -26,9 +26,10 @@ type whyCommandOutput struct {
 	WaitingFor          string            `json:"waits,omitempty"` // what the object is waiting for at that time
 	CauseChain          []causeChainEntry `json:"chain"`
 	EarlierFailureChain []causeChainEntry `json:"before,omitempty"` // the earlier failure, if CauseChain explains a recovery
-	Unmodeled           []runner.Notice   `json:"unmodelled"`       // the notices up to the time of --at, or of the whole run
+	// inputs that ksim does not model, encountered up to the time of --at or else in the whole run.
+	Unmodeled []runner.Notice `json:"unmodelled"`
 
-	// The diagrams of the two chains, with --sequence.
+	// Sequence diagrams of CauseChain and EarlierFailureChain; set only with --sequence.
 	Sequence               *sequence.Diagram `json:"sequence,omitempty"`
 	EarlierFailureSequence *sequence.Diagram `json:"sequenceBefore,omitempty"`
 }
