@@ -116,7 +116,7 @@ func (c *Cluster) keepJobOutput(text string, isError bool) {
 }
 
 // awaitCommand runs the simulation until a command has ended or the limit has passed.
-func (c *Cluster) awaitCommand(command *runner.TypedCommand, limit time.Duration) error {
+func (c *Cluster) awaitCommand(command *runner.InteractiveCommand, limit time.Duration) error {
 	deadline := c.scenarioRun.Now() + limit
 	for !command.Done() {
 		if next, ok := c.scenarioRun.NextEventTime(); !ok || next > deadline {
@@ -130,7 +130,7 @@ func (c *Cluster) awaitCommand(command *runner.TypedCommand, limit time.Duration
 }
 
 // interruptCommand interrupts a command as Ctrl-C does, and lets the shell collect the command's output and exit status.
-func (c *Cluster) interruptCommand(command *runner.TypedCommand) error {
+func (c *Cluster) interruptCommand(command *runner.InteractiveCommand) error {
 	if err := command.Interrupt(); err != nil {
 		return err
 	}

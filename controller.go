@@ -127,9 +127,9 @@ func (c Controller) findMachineInCluster(cluster *spec.ClusterSpec) (spec.Machin
 	return spec.Machine{}, false
 }
 
-// declareOperators registers the kinds that the controllers reconcile. This suppresses the notice that no operator runs for a
+// registerReconciledKinds registers the kinds that the controllers reconcile. This suppresses the notice that no operator runs for a
 // custom resource.
-func declareOperators(kernel *sim.Kernel, controllers []Controller) {
+func registerReconciledKinds(kernel *sim.Kernel, controllers []Controller) {
 	for _, c := range controllers {
 		controlplane.DeclareOperator(kernel, c.For.GetObjectKind().GroupVersionKind().GroupKind())
 	}

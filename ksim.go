@@ -159,7 +159,7 @@ func (o Options) runnerOptions(stopped func() bool) runner.Options {
 		Seed:     &o.Seed,
 		Progress: func(time.Duration) bool { return !stopped() },
 		BuildCluster: func(kernel *sim.Kernel, cluster *spec.ClusterSpec) (shell.Cluster, error) {
-			declareOperators(kernel, o.Controllers)
+			registerReconciledKinds(kernel, o.Controllers)
 			return runner.BuildCluster(kernel, cluster)
 		},
 	}

@@ -130,7 +130,7 @@ func newResult(record *story.RunRecord) *Result {
 		Events:      eventsFromTrace(from.Events),
 		Unmodeled:   noticesFromRun(from.Unmodeled),
 		MissingPods: runner.DescribeMissingPods(from.MissingPods),
-		Backlog:     from.Backlog,
+		Backlog:     from.StartupBacklog,
 		Warnings:    record.CaveatsAfterStart(),
 	}
 	for _, violation := range from.Guidance {

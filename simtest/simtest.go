@@ -183,7 +183,7 @@ func checkSavePath(path string, options session.Options, s *scenario.Scenario) e
 			inputs = append(inputs, value)
 		}
 	}
-	if file := files.WouldOverwriteInput(path, inputs); file != "" {
+	if file := files.FindOverwrittenInput(path, inputs); file != "" {
 		return fmt.Errorf("the scenario is read from %s, which must not be overwritten", file)
 	}
 	return files.CheckOutputPath(path)

@@ -64,7 +64,7 @@ debrief nor a grade. Your instructor gets both from ksim grade.`,
 		RunE:              cli.RunE(s, o.Do),
 	}
 	flags := cmd.Flags()
-	flags.BoolVar(&o.Fresh, "fresh", false, "begin a new attempt instead of resuming an unfinished one, whose file stays")
+	flags.BoolVar(&o.StartNewAttempt, "fresh", false, "begin a new attempt instead of resuming an unfinished one, whose file stays")
 	flags.StringVar(&o.ReplayFile, "session", "", "read commands from this `file` (a saved session or a script) instead of the prompt")
 	flags.StringVar(&o.Student, "student", "", "student `ID`, which determines the seed unless --seed is given")
 	flags.BoolVar(&o.Random, "random", false, "draw a new incident; with --seed, always the same one")

@@ -50,6 +50,6 @@ none are asked: ksim shows what differs instead, as ksim run does.`,
 	addColorFlag(cmd, &o.Color)
 	addOutputFlag(cmd, &o.Output, "text", "json")
 	addSeedFlag(cmd, &o.Seed)
-	addSetFlag(cmd, &o.Set)
+	addSetFlag(cmd, &o.SetFlagValues)
 	return cmd
 }

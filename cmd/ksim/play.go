@@ -53,13 +53,13 @@ prints the screen's contents as data.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.KubeconfigDir, "dir", "", "with --listen: write kubeconfig and etcd's certificates into this `folder`")
-	flags.BoolVar(&o.Fresh, "fresh", false, "begin a new attempt at a drill instead of resuming an unfinished one")
-	flags.BoolVar(&o.Listen, "listen", false, "open ports for real clients")
+	flags.BoolVar(&o.StartNewAttempt, "fresh", false, "begin a new attempt at a drill instead of resuming an unfinished one")
+	flags.BoolVar(&o.ListenForClients, "listen", false, "open ports for real clients")
 	flags.BoolVar(&o.PrintOneScreen, "print", false, "print one screen as text and exit; no terminal is needed")
 	flags.StringVar(&o.ScreenSize, "size", interactive.DefaultScreenSize, "`COLUMNSxLINES` of the screen for --print")
 	flags.StringVar(&o.Student, "student", "", "student `ID`, which determines the seed of a drill unless --seed is given")
 	addOutputFlag(cmd, &o.Output, "text", "json")
 	addSeedFlag(cmd, &o.Seed)
-	addSetFlag(cmd, &o.Set)
+	addSetFlag(cmd, &o.SetFlagValues)
 	return cmd
 }

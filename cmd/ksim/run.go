@@ -75,7 +75,7 @@ of ksim always give the same trace.`,
 	addExpectFlag(cmd, &o.CheckExpectations)
 	addOutputFlag(cmd, &o.Output, "text", "json", "jsonl", "yaml", "film")
 	addSeedFlag(cmd, &o.Seed)
-	addSetFlag(cmd, &o.Set)
+	addSetFlag(cmd, &o.SetFlagValues)
 	addStrictFlag(cmd, &o.StrictOption)
 	addBatchFlags(cmd, &o.Batch)
 	return cmd

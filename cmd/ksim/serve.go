@@ -43,7 +43,7 @@ response, or a watch of one object is open, as with kubectl wait.`,
 	cli.FileVarP(flags, &o.SaveFile, "save", "",
 		"write the session to this `file`, as a scenario that replays it exactly")
 	addSeedFlag(cmd, &o.Seed)
-	addSetFlag(cmd, &o.Set)
+	addSetFlag(cmd, &o.SetFlagValues)
 	addSpeedFlag(cmd, &o.SimulationSpeed)
 	return cmd
 }

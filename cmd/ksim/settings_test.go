@@ -63,7 +63,7 @@ func TestEveryScenarioTakesChangedSettings(t *testing.T) {
 
 // runWithSettings runs a built-in scenario as "ksim run --set" does. An error means that the settings were rejected.
 func runWithSettings(name string, set ...string) (scenario *scenario.Scenario, run *story.RunRecord, err error) {
-	in, err := (&cli.LoadOptions{Set: set, SkipValidation: true}).LoadOne(name)
+	in, err := (&cli.LoadOptions{SetFlagValues: set, SkipValidation: true}).LoadOne(name)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -49,7 +49,7 @@ session.`,
 		"write the session to this `file`, as a scenario that replays it exactly")
 	cli.FileVarP(flags, &o.Transcript, "transcript", "", "also write all input and output to this `file`")
 	addSeedFlag(cmd, &o.Seed)
-	addSetFlag(cmd, &o.Set)
+	addSetFlag(cmd, &o.SetFlagValues)
 	addStrictFlag(cmd, &o.StrictOption)
 	return cmd
 }

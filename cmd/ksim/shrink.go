@@ -32,6 +32,6 @@ several expectations fail, ksim looks at the first. Comments are lost.`,
 	flags := cmd.Flags()
 	cli.FileVarP(flags, &o.Output, "output", "o", "write to this `file` (default: standard output)")
 	addSeedFlag(cmd, &o.Seed)
-	addSetFlag(cmd, &o.Set)
+	addSetFlag(cmd, &o.SetFlagValues)
 	return cmd
 }

@@ -39,7 +39,7 @@ is a column for each combination.`,
 	}
 	addOutputFlag(cmd, &o.Output, "text", "json")
 	addSeedFlag(cmd, &o.Seed)
-	addSetFlag(cmd, &o.Set)
+	addSetFlag(cmd, &o.SetFlagValues)
 	addBatchFlags(cmd, &o.Batch)
 	return cmd
 }

@@ -32,7 +32,7 @@ expectations fails, or if the command ended before its faults began.`,
 		"at the end, write the session to this `file`, as a scenario that replays it exactly")
 	addExpectFlag(cmd, &o.CheckExpectations)
 	addSeedFlag(cmd, &o.Seed)
-	addSetFlag(cmd, &o.Set)
+	addSetFlag(cmd, &o.SetFlagValues)
 	addSpeedFlag(cmd, &o.SimulationSpeed)
 	addStrictFlag(cmd, &o.StrictOption)
 	return cmd

@@ -45,6 +45,6 @@ po/web-1, pdb/web.`,
 	addColorFlag(cmd, &o.Color)
 	addOutputFlag(cmd, &o.Output, "text", "json")
 	addSeedFlag(cmd, &o.Seed)
-	addSetFlag(cmd, &o.Set)
+	addSetFlag(cmd, &o.SetFlagValues)
 	return cmd
 }

@@ -13,7 +13,7 @@ import (
 
 // IsIncident reports whether an argument names a generated incident. An existing file of that name takes precedence.
 func IsIncident(nameOrPath string) bool {
-	if !incident.IsName(nameOrPath) {
+	if !incident.IsIncidentName(nameOrPath) {
 		return false
 	}
 	info, err := os.Stat(nameOrPath)
@@ -50,7 +50,7 @@ func CauseLibrary(folder string) (*incident.Library, error) {
 
 // CauseTrials generates at least count incidents that test the root cause defined in file. The complaint (the symptom reported to
 // the learner) that the cause refers to may be built in, in the file's folder, or in ../complaints.
-func CauseTrials(file scenario.Source, count int) ([]incident.Trial, error) {
+func CauseTrials(file scenario.Source, count int) ([]incident.CauseTrial, error) {
 	builtin, err := incident.Builtin()
 	if err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func CauseTrials(file scenario.Source, count int) ([]incident.Trial, error) {
 	if err != nil {
 		return nil, err
 	}
-	return library.Trials(file, count)
+	return library.CauseTrials(file, count)
 }
 
 // ComplaintFilesForCause returns the complaint files that the root cause in the given file can refer to: those in its folder and in

@@ -51,7 +51,7 @@ func ParseScenario(files []scenario.Source, o ParseOptions) (*scenario.Scenario,
 		return scenario.FromKubernetesObjects(files, o.ParallelFor, params...)
 	}
 	if len(files) > 1 {
-		file, _, err = scenario.WorstCaseWith(files[1:])
+		file, _, err = scenario.WorstCaseWithWorkloads(files[1:])
 		if err != nil {
 			return nil, err
 		}
@@ -63,7 +63,7 @@ func ParseScenario(files []scenario.Source, o ParseOptions) (*scenario.Scenario,
 	if err != nil {
 		return nil, err
 	}
-	if s.SavedByVersion != "" && s.SavedByVersion != version.Stamp() {
+	if s.SavedByVersion != "" && s.SavedByVersion != version.WithProgramName() {
 		s.Warnings = append(s.Warnings, s.ProblemAtYAMLPath("savedBy", "%s", VersionMismatchWarning(s.SavedByVersion)))
 	}
 	return s, nil
@@ -73,5 +73,5 @@ func ParseScenario(files []scenario.Source, o ParseOptions) (*scenario.Scenario,
 // so its control characters are escaped.
 func VersionMismatchWarning(savedBy string) string {
 	escaped := strings.Trim(strconv.Quote(savedBy), `"`)
-	return fmt.Sprintf("saved by %s, but this is %s: times and results may differ", escaped, version.Stamp())
+	return fmt.Sprintf("saved by %s, but this is %s: times and results may differ", escaped, version.WithProgramName())
 }

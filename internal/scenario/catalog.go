@@ -21,11 +21,11 @@ import (
 
 // flagIssue is an error or warning about a component flag that is invalid or has no effect.
 type flagIssue struct {
-	index         int // index of the flag in its component's flag list
-	message       string
-	concernsValue bool // true if the issue concerns the flag's value rather than its name
-	warning       bool
-	isNotice      bool // true if the component also reports the issue at run time, as a notice
+	index               int // index of the flag in its component's flag list
+	message             string
+	concernsValue       bool // true if the issue concerns the flag's value rather than its name
+	isWarning           bool
+	isAlsoRuntimeNotice bool // true if the component also reports the issue at run time, as a notice
 }
 
 // componentFlagSet returns the flag set of a component in the given Kubernetes release. For etcd, the set contains only the flags
@@ -175,7 +175,7 @@ func ignoredEvictionFlags(component string, release *api.Release, all Flags) []f
 			}
 		}
 		if message != "" {
-			issues = append(issues, flagIssue{index: i, message: message, warning: true})
+			issues = append(issues, flagIssue{index: i, message: message, isWarning: true})
 		}
 	}
 	return issues
@@ -224,7 +224,8 @@ func checkComponentFlags(component string, release *api.Release, flags []spec.Fl
 
 // unmodeledFlagIssue returns the warning for a flag that ksim does not model. The component also reports it at run time.
 func unmodeledFlagIssue(index int, what string, concernsValue bool) flagIssue {
-	return flagIssue{index: index, message: what + ": ksim does not model it", concernsValue: concernsValue, warning: true, isNotice: true}
+	return flagIssue{index: index, message: what + ": ksim does not model it", concernsValue: concernsValue, isWarning: true,
+		isAlsoRuntimeNotice: true}
 }
 
 // WarningsBesidesNotices returns the scenario's validation warnings, except those that are also reported at run time.

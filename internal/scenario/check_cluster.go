@@ -16,14 +16,14 @@ import (
 
 // Cluster limits and defaults. Unless noted otherwise, they are ksim's own, not taken from upstream.
 const (
-	maxWorkers        = 5000 // the documented maximum number of nodes in a Kubernetes cluster
-	maxEtcdMembers    = 9
-	defaultWorkers    = 2
-	defaultHAReplicas = 3 // default number of control plane nodes and etcd machines in HA topologies
-	defaultLatency    = 500 * time.Microsecond
-	defaultJitter     = 200 * time.Microsecond
-	defaultZoneDelay  = time.Millisecond
-	defaultFsync      = time.Millisecond
+	maxWorkers              = 5000 // the documented maximum number of nodes in a Kubernetes cluster
+	maxEtcdMembers          = 9
+	defaultWorkers          = 2
+	defaultHAReplicas       = 3 // default number of control plane nodes and etcd machines in HA topologies
+	defaultNetworkLatency   = 500 * time.Microsecond
+	defaultJitter           = 200 * time.Microsecond
+	defaultInterZoneLatency = time.Millisecond
+	defaultFsyncLatency     = time.Millisecond
 )
 
 // ComponentsWithSettableFlags returns the names of the Kubernetes components whose flags a scenario can set.
@@ -158,10 +158,10 @@ func (c *validator) checkFlags(in *ClusterSection, s *spec.ClusterSpec) {
 			if issue.concernsValue {
 				at = pairs[issue.index].Value
 			}
-			if issue.warning {
+			if issue.isWarning {
 				c.Warnings = append(
 					c.Warnings,
-					source.Problem{File: c.sourceFile.Name, Line: at.Line, Column: at.Column, Message: issue.message, IsNotice: issue.isNotice},
+					source.Problem{File: c.sourceFile.Name, Line: at.Line, Column: at.Column, Message: issue.message, IsNotice: issue.isAlsoRuntimeNotice},
 				)
 			} else {
 				c.Problems.AddAt(at, "%s", issue.message)

@@ -266,7 +266,7 @@ func (c *validator) checkDrill() {
 	if c.TimeLimit != nil && *c.TimeLimit == 0 {
 		c.errorf(c.TimeLimit, "timeLimit: 0, want more than 0")
 	}
-	c.checkMaxDuration("timeLimit", c.TimeLimit)
+	c.rejectExcessiveDuration("timeLimit", c.TimeLimit)
 	for i := range c.Harm {
 		limit := ptr.Deref(c.TimeLimit, DefaultDrillTimeLimit)
 		if e := &c.Harm[i]; e.At != nil && *e.At > limit || e.Between != nil && e.Between.From > limit {

@@ -37,20 +37,20 @@ func (t *Delay) Schema() map[string]any {
 func (c *validator) checkNetworkDiskAndLoad(in *ClusterSection, s *spec.ClusterSpec) {
 	net, n := &in.Network, &s.Network
 	n.Jitter, n.LossPerMillion = ptr.Deref(net.Jitter, defaultJitter), int64(net.Loss)
-	disk := c.checkDisk(&in.Disk, defaultFsync)
+	disk := c.checkDisk(&in.Disk, defaultFsyncLatency)
 	s.FsyncLatency, s.FsyncLatencyP99 = disk.FsyncLatency, disk.FsyncLatencyP99
 	c.checkMachineDisks(in, s)
 	c.checkLinks(net, s)
 	// Decide whether network.p99 applies to network.latency (near), to network.betweenZones (far), or to both.
 	near, far := net.P99, net.P99
-	between := ptr.Deref(net.InterZoneLatency.P50, defaultZoneDelay)
+	between := ptr.Deref(net.InterZoneLatency.P50, defaultInterZoneLatency)
 	if net.InterZoneLatency.P50 != nil && net.Latency.P50 == nil {
 		near = nil
 	} else if between == 0 || ptr.Deref(far, 0) < between { // If betweenZones is 0, network.latency applies to all links.
 		far = nil
 	}
-	n.Latency, n.LatencyP99 = c.checkDelay(&net.Latency, "latency", defaultLatency, near)
-	n.CrossZoneLatency, n.CrossZoneLatencyP99 = c.checkDelay(&net.InterZoneLatency, "betweenZones", defaultZoneDelay, far)
+	n.Latency, n.LatencyP99 = c.checkDelay(&net.Latency, "latency", defaultNetworkLatency, near)
+	n.CrossZoneLatency, n.CrossZoneLatencyP99 = c.checkDelay(&net.InterZoneLatency, "betweenZones", defaultInterZoneLatency, far)
 	if net.P99 != nil && (near == nil || net.Latency.P99 != nil) && (far == nil || net.InterZoneLatency.P99 != nil) {
 		c.errorf(net.P99, "p99: it is overridden by the p99 inside latency or betweenZones; keep only one")
 	} else if net.P99 != nil && net.Latency.P99 != nil && net.InterZoneLatency.P50 == nil {
@@ -81,7 +81,7 @@ func (c *validator) warnIneffectiveLatency(net *Network, s *spec.ClusterSpec) {
 	all, n := s.Machines(), s.Network
 	zoned := slices.ContainsFunc(all, func(m spec.Machine) bool { return m.Zone != all[0].Zone })
 	switch between := cmp.Or(net.InterZoneLatency.P50, net.InterZoneLatency.P99); {
-	case !zoned && between != nil && (n.CrossZoneLatency > defaultZoneDelay || n.CrossZoneLatencyP99 > 0):
+	case !zoned && between != nil && (n.CrossZoneLatency > defaultInterZoneLatency || n.CrossZoneLatencyP99 > 0):
 		c.warn(between, 0, "betweenZones: it has no effect, because no machine has a zone; add  zones: [a, b, c]  or "+
 			"set latency")
 	case zoned && between == nil && len(n.Links) == 0 && n.Latency > n.CrossZoneLatency:

@@ -26,8 +26,8 @@ const (
 // minute.
 const MaxDuration = 30 * 24 * time.Hour
 
-// checkMaxDuration rejects a duration above MaxDuration, which would take too long to simulate.
-func (c *validator) checkMaxDuration(key string, length *time.Duration) {
+// rejectExcessiveDuration rejects a duration above MaxDuration, which would take too long to simulate.
+func (c *validator) rejectExcessiveDuration(key string, length *time.Duration) {
 	if length != nil && *length > MaxDuration {
 		c.errorf(length, "%s: %s, want at most %s (30 days)", key, FormatDuration(*length), FormatDuration(MaxDuration))
 	}
@@ -66,7 +66,7 @@ func (c *validator) checkSteps() {
 		c.checkUnique(seen, &s.Name, "step")
 		c.checkStep(s, &last)
 	}
-	if c.Duration == nil && c.allStepsTimed() {
+	if c.Duration == nil && c.allStepsHaveFixedStart() {
 		c.runEndTime = last + DefaultTimeAfterLastStep
 	}
 	c.checkProbesBeginBeforeEnd()
@@ -85,10 +85,10 @@ func (c *validator) checkStep(s *Step, last *time.Duration) {
 		s.Name = FirstLine(s.Run)
 	}
 	c.checkStepStart(s, last)
-	c.checkMaxDuration("at", s.At)
-	c.checkMaxDuration("after", s.After)
-	c.checkMaxDuration("timeout", s.Timeout)
-	c.checkMaxDuration("interrupt", s.InterruptAfter)
+	c.rejectExcessiveDuration("at", s.At)
+	c.rejectExcessiveDuration("after", s.After)
+	c.rejectExcessiveDuration("timeout", s.Timeout)
+	c.rejectExcessiveDuration("interrupt", s.InterruptAfter)
 	c.checkMachineName(&s.Machine, "on")
 	if c.isEmptyText(&s.Machine) {
 		c.warn(&s.Machine, 0, "on: the value is empty, so it has no effect; name a machine, or leave it out")
@@ -160,8 +160,8 @@ func (c *validator) checkStepStartsBeforeEnd(key string, given *time.Duration, b
 	}
 }
 
-// allStepsTimed reports whether every step has a fixed start time.
-func (s *Scenario) allStepsTimed() bool {
+// allStepsHaveFixedStart reports whether every step has a fixed start time.
+func (s *Scenario) allStepsHaveFixedStart() bool {
 	for _, step := range s.Steps {
 		if step.At == nil {
 			return false

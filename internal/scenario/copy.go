@@ -24,10 +24,10 @@ type ClusterCopy struct {
 	Dump  *dump.Dump
 	Files []string // the names of all files, in the order in which they were given
 	Nodes string   // the generated nodes as ZONESxNODES, such as "3x2"; empty if the input files contain Nodes
-	// OmittedAdmission names the dump's admission controls that could reject new pods but are left out of the simulated cluster, such as
-	// "admission webhooks and ResourceQuotas". It is set by WorstCaseWith.
-	OmittedAdmission string
-	// PodEdits holds the changes that the real cluster makes to new pods, such as injected sidecars. It is set by WorstCaseWith.
+	// OmittedAdmissionControls names the dump's admission controls that could reject new pods but are left out of the simulated cluster, such as
+	// "admission webhooks and ResourceQuotas". It is set by WorstCaseWithWorkloads.
+	OmittedAdmissionControls string
+	// PodEdits holds the changes that the real cluster makes to new pods, such as injected sidecars. It is set by WorstCaseWithWorkloads.
 	PodEdits map[api.WorkloadKey]*api.PodEdits
 
 	options     CopyOptions
@@ -57,7 +57,7 @@ type ManifestObject struct {
 	File                  string
 	Line                  int
 	HelmSource            string // the template that Helm's "# Source:" comment names
-	InChange              bool   // true if the object comes from the files passed to WithChange
+	InProposedChange      bool   // true if the object comes from the files passed to WithChange
 	// Object is the result of merging the manifest with the live object. It is nil for a built-in kind that is not applied, such as a Helm
 	// test. Previous is the object before WithChange, or nil if the object is new or not part of the change.
 	Object, Previous api.Object
@@ -208,7 +208,7 @@ func explainRefusal(refusal manifest.Refusal, release *api.Release, problems *so
 		}
 	}
 	line, column := o.Line, 1
-	if root, _, linesBefore := o.Syntax(); root != nil && refusal.Field != "" {
+	if root, _, linesBefore := o.ParseWithPositions(); root != nil && refusal.Field != "" {
 		at := root.FindByFieldPath(refusal.Field)
 		line, column = linesBefore+at.Line, at.Column
 	}
@@ -217,7 +217,7 @@ func explainRefusal(refusal manifest.Refusal, release *api.Release, problems *so
 
 // checkManifestObject runs check on a single object and adds its errors to problems. It reports whether there were any.
 func checkManifestObject(o *manifest.Object, release *api.Release, problems *source.Problems, check func(*manifestChecker)) bool {
-	root, text, linesBefore := o.Syntax()
+	root, text, linesBefore := o.ParseWithPositions()
 	if root == nil {
 		return false
 	}
@@ -293,7 +293,7 @@ func (c *ClusterCopy) Objects() []ManifestObject {
 	for _, r := range c.plan.Results {
 		o := r.Manifest
 		all = append(all, ManifestObject{Kind: o.Kind, Namespace: r.Key.Namespace, Name: r.Key.Name, File: o.File, Line: o.Line,
-			HelmSource: o.HelmSource, InChange: r.InChange, Object: r.Merged, Previous: r.Previous, WhyNotSimulated: r.WhyNotSimulated})
+			HelmSource: o.HelmSource, InProposedChange: r.InProposedChange, Object: r.Merged, Previous: r.Previous, WhyNotSimulated: r.WhyNotSimulated})
 		if o.Kind == "Service" {
 			all[len(all)-1].RequestedClusterIP, _, _ = unstructured.NestedString(o.Content(), "spec", "clusterIP") // "" if the Service sets no clusterIP
 		}

@@ -326,9 +326,9 @@ type Expectation struct {
 	MustBecomeTrueAgain bool           `yaml:"again" doc:"for eventually: must be true, then false, then true again within between"`
 	Steady              bool           `yaml:"steady" doc:"for ksim check: it holds without the scenario's steps, too"`
 
-	// DroppedWindow is the original value of Between, which AsMeasurement clears. If MustBecomeTrueAgain is set and the condition
+	// OriginalWindow is the original value of Between, which AsMeasurement clears. If MustBecomeTrueAgain is set and the condition
 	// recovers several times, this window selects the recovery to measure.
-	DroppedWindow *Window
+	OriginalWindow *Window
 }
 
 // AsMeasurement returns a copy of an "eventually" expectation without its window. Its result says when the condition becomes
@@ -336,7 +336,7 @@ type Expectation struct {
 func (e *Expectation) AsMeasurement() Expectation {
 	measurement := *e
 	measurement.Between = nil
-	measurement.DroppedWindow = e.Between
+	measurement.OriginalWindow = e.Between
 	return measurement
 }
 

@@ -217,7 +217,7 @@ func (c *validator) check() {
 			c.errorf(&c.SuggestedOverrides[i], "try: %q, want NAME=VALUE, as --set takes it", change)
 		}
 	}
-	c.checkMaxDuration("duration", c.Duration)
+	c.rejectExcessiveDuration("duration", c.Duration)
 	c.checkCluster()
 	c.machines = c.Spec.Machines()
 	c.checkManifests()

@@ -133,8 +133,8 @@ func (e *clusterEditor) release() *api.Release {
 	return api.ReleaseOf(api.DefaultMinor)
 }
 
-// controlPlanes returns the number of control plane nodes that the cluster section specifies.
-func (e *clusterEditor) controlPlanes() int {
+// controlPlaneCount returns the number of control plane nodes that the cluster section specifies.
+func (e *clusterEditor) controlPlaneCount() int {
 	node := e.get("controlPlanes")
 	switch topology := spec.EtcdTopology(e.scalarAtPath("topology")); {
 	case e.get("machines") != nil:
@@ -196,7 +196,7 @@ func (e *clusterEditor) adaptTopology() {
 		if !e.isOverridden("etcd") {
 			e.get().Delete("etcd")
 		}
-		if !e.isOverridden("controlPlanes") && e.controlPlanes() == 1 && !e.setsWholeTopology() {
+		if !e.isOverridden("controlPlanes") && e.controlPlaneCount() == 1 && !e.setsWholeTopology() {
 			e.setAtPath(strconv.Itoa(defaultHAReplicas), "controlPlanes")
 		}
 	case e.isOverridden("etcd") && topology != spec.TopologyExternal:
@@ -205,7 +205,7 @@ func (e *clusterEditor) adaptTopology() {
 		}
 		e.setAtPath(string(spec.TopologyExternal), "topology")
 		e.noteAdjustment("etcd gets dedicated machines: the topology is now external.")
-	case e.isOverridden("controlPlanes") && e.controlPlanes() > 1 && topology == spec.TopologySingle:
+	case e.isOverridden("controlPlanes") && e.controlPlaneCount() > 1 && topology == spec.TopologySingle:
 		e.setAtPath(string(spec.TopologyStacked), "topology")
 		if e.get("loadBalancer") == nil {
 			e.noteAdjustment("Each control plane node gets an etcd member (the stacked topology), and clients reach the API " +

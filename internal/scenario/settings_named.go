@@ -189,7 +189,7 @@ func (e *clusterEditor) setLeaderElectionTiming(flag, kubeVIPField, value string
 // kind of load balancer.
 func (e *clusterEditor) setBalancerField(field, value string) error {
 	isCopy := e.get("dump") != nil || e.get("nodes") != nil || e.get("from") != nil
-	if e.scalarAtPath("loadBalancer") == "false" || e.get("loadBalancer") == nil && e.controlPlanes() == 1 && !isCopy {
+	if e.scalarAtPath("loadBalancer") == "false" || e.get("loadBalancer") == nil && e.controlPlaneCount() == 1 && !isCopy {
 		return errors.New("this is a setting of the load balancer, and the cluster has none; --set controlPlanes=3 " +
 			"adds one")
 	}

@@ -13,17 +13,18 @@ import (
 	"ksim/sim/api"
 )
 
-// WorstCase is the name of the built-in scenario that is run to compare how topologies cope with failures.
-const WorstCase = "worst-case"
+// WorstCaseScenarioName is the name of the built-in scenario that is run to compare how topologies cope with failures.
+const WorstCaseScenarioName = "worst-case"
 
-// sampleApplicationPattern matches the sample application in the YAML of the WorstCase scenario: the "manifests" section and the probe
-// named "app". WorstCaseWith removes both.
+// sampleApplicationPattern matches the sample application in the YAML of the WorstCaseScenarioName scenario: the "manifests" section and
+// the probe named "app". WorstCaseWithWorkloads removes both.
 var sampleApplicationPattern = regexp.MustCompile(`(?m)^manifests:\n(  .*\n)+|^  - \{name: app, .*\n`)
 
-// WorstCaseWith returns the WorstCase scenario with its sample application replaced by the workloads in files, which hold manifests or a
-// cluster dump. omitted lists the workloads and dump files that could not be copied. An error always means that the files are invalid.
-func WorstCaseWith(files []Source) (from Source, omitted []dump.OmittedWorkload, err error) {
-	from, err = Builtin(WorstCase)
+// WorstCaseWithWorkloads returns the WorstCaseScenarioName scenario with its sample application replaced by the workloads in files, which
+// hold manifests or a cluster dump. omitted lists the workloads and dump files that could not be copied. An error always means that the
+// files are invalid.
+func WorstCaseWithWorkloads(files []Source) (from Source, omitted []dump.OmittedWorkload, err error) {
+	from, err = Builtin(WorstCaseScenarioName)
 	if err != nil {
 		return Source{}, nil, err
 	}
@@ -83,9 +84,9 @@ func copyWorkloads(inputs []*manifest.Input) (*ClusterCopy, []dump.OmittedWorklo
 	c.assumptions = append(c.assumptions, name+" start afresh, with new volumes; its nodes, Jobs and autoscalers and all of kube-system are left out")
 	c.assumptions = append(c.assumptions, d.WorkloadNotes()...)
 	c.PodEdits = d.PortablePodEdits()
-	c.OmittedAdmission = strings.Join(d.AdmissionControlKinds(), " and ")
-	if c.OmittedAdmission != "" {
-		c.assumptions = append(c.assumptions, "the "+c.OmittedAdmission+" of the dump are left out")
+	c.OmittedAdmissionControls = strings.Join(d.AdmissionControlKinds(), " and ")
+	if c.OmittedAdmissionControls != "" {
+		c.assumptions = append(c.assumptions, "the "+c.OmittedAdmissionControls+" of the dump are left out")
 	}
 	omitted := slices.Clone(d.OmittedWorkloads)
 	for _, f := range d.SkippedFiles {

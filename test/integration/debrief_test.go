@@ -122,8 +122,8 @@ func TestTheTimelineSaysThatBackgroundJobsWereStopped(t *testing.T) {
 }
 
 func TestLookingIsNotMistakenForAWrongRepair(t *testing.T) {
-	assert.Empty(t, debriefOfBuiltin(t, "node-repair", `ssh worker-1 "systemctl status kubelet"`).Mistake)
-	assert.Equal(t, "only started", debriefOfBuiltin(t, "node-repair", "ssh worker-1 systemctl start kubelet").Mistake)
+	assert.Empty(t, debriefOfBuiltin(t, "node-repair", `ssh worker-1 "systemctl status kubelet"`).SimilarWrongSolution)
+	assert.Equal(t, "only started", debriefOfBuiltin(t, "node-repair", "ssh worker-1 systemctl start kubelet").SimilarWrongSolution)
 }
 
 func TestHarmComesBeforeALaterCommandAtTheSameTime(t *testing.T) {
@@ -134,5 +134,5 @@ func TestHarmComesBeforeALaterCommandAtTheSameTime(t *testing.T) {
 func TestAWrongSolutionIsRecognizedWithAnotherFileName(t *testing.T) {
 	d := debriefOfBuiltin(t, "first-backup", "ssh cp-1\ncd /etc/kubernetes/pki/etcd\n"+
 		"etcdctl --cacert=ca.crt --cert=server.crt --key=server.key snapshot save /root/snap.db")
-	assert.Equal(t, "left on the control plane node", d.Mistake)
+	assert.Equal(t, "left on the control plane node", d.SimilarWrongSolution)
 }

@@ -147,7 +147,7 @@ ssh cp-1 "export KUBECONFIG=/etc/kubernetes/admin.conf
 	require.NoError(t, err)
 	defer d.Kernel.Close()
 	for command, status := range map[string]int{"fault heal": 2, "fault crash worker-1": 0, "fault start worker-1": 0} {
-		typed := d.Type(command)
+		typed := d.StartLearnerCommand(command)
 		require.NoError(t, typed.Wait(nil))
 		require.Equal(t, status, typed.ExitCode(), command)
 	}
@@ -205,7 +205,7 @@ grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 		return text
 	}
 	require.Equal(t, "first\n", ask())
-	require.NoError(t, d.Type("fault crash worker-1").Wait(nil))
+	require.NoError(t, d.StartLearnerCommand("fault crash worker-1").Wait(nil))
 	require.Equal(t, "It is off.\n", ask())
 	require.Equal(t, "second\n", ask())
 	require.Contains(t, ask(), "no more hints")
@@ -233,7 +233,7 @@ then: [{after: 30s, run: kubectl get nodes}]
 			if _, answered := d.RunBuiltin(line.Run); answered {
 				continue
 			}
-			typed := d.Type(line.Run)
+			typed := d.StartLearnerCommand(line.Run)
 			typed.ReplayInput(runner.RecordedCommand{Input: line.Input}) // supply keyboard input as a user would
 			if line.At != nil {
 				continue

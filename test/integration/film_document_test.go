@@ -20,7 +20,7 @@ func TestFilmSaysWhatRunsAndWhatTheAPIReports(t *testing.T) {
 	require.NoError(t, err)
 	s, err := scenario.Parse(from)
 	require.NoError(t, err)
-	run, err := story.Simulate(s, s.DefaultSeed(), runner.Options{Record: true, OmitEvents: true})
+	run, err := story.Simulate(s, s.DefaultSeed(), runner.Options{RecordAnimation: true, OmitEvents: true})
 	require.NoError(t, err)
 	text, err := json.Marshal(pages.NewFilmDocument(run))
 	require.NoError(t, err)
@@ -33,8 +33,8 @@ func TestFilmSaysWhatRunsAndWhatTheAPIReports(t *testing.T) {
 	var pods []struct {
 		Name, Workload string
 		Is             [][]any
-		Runs           film.Series[film.PodRun]
-		API            film.Series[film.PodAPI]
+		Runs           film.Series[film.PodRuntimeState]
+		API            film.Series[film.PodAPIState]
 	}
 	require.NoError(t, json.Unmarshal(keys["pods"], &pods))
 	const afterRestore = 4*60 + 5
@@ -65,7 +65,7 @@ manifests:
   - "{apiVersion: v1, kind: Pod, metadata: {name: db, namespace: test}, spec: {containers: [{name: c, image: nginx}]}}"
 `)})
 	require.NoError(t, err)
-	run, err := story.Simulate(s, s.DefaultSeed(), runner.Options{Record: true, OmitEvents: true})
+	run, err := story.Simulate(s, s.DefaultSeed(), runner.Options{RecordAnimation: true, OmitEvents: true})
 	require.NoError(t, err)
 	colors := map[int]string{}
 	for _, p := range pages.NewFilmDocument(run).Pods {

@@ -59,7 +59,7 @@ func parseObservedScenario(t testing.TB, text string) *scenario.Scenario {
 
 func simulateScenario(t testing.TB, s *scenario.Scenario, record bool) *story.RunRecord {
 	t.Helper()
-	run, err := story.Simulate(s, 1, runner.Options{Record: record, OmitEvents: true})
+	run, err := story.Simulate(s, 1, runner.Options{RecordAnimation: record, OmitEvents: true})
 	require.NoError(t, err)
 	return run
 }

@@ -238,7 +238,7 @@ spec: {maxUnavailable: 0, selector: {matchLabels: {app: strict}}}
 		for _, w := range b.Workloads {
 			assert.Equal(t, harmed[w.Name], weak.CanHarm(loss, w.Name), "%s on %s", w.Name, node)
 		}
-		assert.Equal(t, node != "node/n-a", weak.CanHarmAny(loss), node)
+		assert.Equal(t, node != "node/n-a", weak.CanHarmAnyWorkload(loss), node)
 	}
 }
 

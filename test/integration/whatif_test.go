@@ -205,7 +205,7 @@ func TestNodePairsHostingWholeWorkload(t *testing.T) {
 		"node/worker-14,node/worker-24", // hosts the metrics workload
 		"node/worker-15,node/worker-2",  // hosts the tracing workload
 		"node/worker-20,node/worker-4",  // hosts the notifications workload
-	}, d.PairsHostingWholeWorkload())
+	}, d.NodePairsWithWholeWorkload())
 	assert.Len(t, d.MostCriticalWorkers(5), 5)
 	all, left, err := whatif.Disruptions(scenario.CopyOfDump(d))
 	require.NoError(t, err)

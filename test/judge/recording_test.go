@@ -69,7 +69,7 @@ func recordBuiltin(t *testing.T, name string) *story.RunRecord {
 	require.NoError(t, err)
 	s, err := scenario.Parse(from)
 	require.NoError(t, err)
-	run, err := story.Simulate(s, s.DefaultSeed(), runner.Options{Record: true, TraceCauses: true, OmitEvents: true})
+	run, err := story.Simulate(s, s.DefaultSeed(), runner.Options{RecordAnimation: true, TraceCauses: true, OmitEvents: true})
 	require.NoError(t, err)
 	run.Scenario = s // as it was before the seed chose its parameters
 	return run

@@ -102,7 +102,7 @@ cluster: {workers: 1, controlPlanes: 1}
 	live, err := runner.NewRun(s.InteractiveCopy(0), runner.Options{})
 	require.NoError(t, err)
 	require.NoError(t, live.Prepare())
-	var typed []*runner.TypedCommand
+	var typed []*runner.InteractiveCommand
 	for i, command := range []string{"cd /tmp; A=1; sleep 1 &", "cd /etc; sleep 100", "pwd; echo $A", "ssh worker-1",
 		"sleep 200", "hostname", "jobs; wait; kubectl get pods -w", "fault crash worker-1"} {
 		require.NoError(t, live.RunUntilPrompt(time.Duration(i+1)*7*time.Second+time.Millisecond))

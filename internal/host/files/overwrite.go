@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 )
 
-// WouldOverwrite returns the file in read that writing to path would overwrite, or "" if there is none.
-func WouldOverwrite(path string, read []string) string {
+// FindOverwrittenFile returns the file in read that writing to path would overwrite, or "" if there is none.
+func FindOverwrittenFile(path string, read []string) string {
 	info, err := os.Stat(path)
 	if err != nil {
 		return ""
@@ -21,11 +21,11 @@ func WouldOverwrite(path string, read []string) string {
 	return ""
 }
 
-// WouldOverwriteInput is like WouldOverwrite, but if an input is a directory, it also checks the files that Read would read from it.
-func WouldOverwriteInput(path string, inputs []string) string {
-	file := WouldOverwrite(path, inputs)
+// FindOverwrittenInput is like FindOverwrittenFile, but if an input is a directory, it also checks the files that Read would read from it.
+func FindOverwrittenInput(path string, inputs []string) string {
+	file := FindOverwrittenFile(path, inputs)
 	for _, input := range inputs {
-		file = cmp.Or(file, WouldOverwrite(path, InputPathsInFolder(input)))
+		file = cmp.Or(file, FindOverwrittenFile(path, InputPathsInFolder(input)))
 	}
 	return file
 }

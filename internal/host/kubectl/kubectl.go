@@ -77,10 +77,10 @@ var (
 	unknownResourcePattern = regexp.MustCompile(`doesn't have a resource type|could not find the requested resource`)
 )
 
-// errorPattern matches the start of a kubectl error message (pkg/cmd/util/helpers.go, v0.34). klogErrorLinePattern matches the klog lines
-// that precede it, one for each failed attempt.
+// kubectlErrorPattern matches the start of a kubectl error message (pkg/cmd/util/helpers.go, v0.34). klogErrorLinePattern matches the klog
+// lines that precede it, one for each failed attempt.
 var (
-	errorPattern         = regexp.MustCompile(`^(error:|Error (from server|in configuration)|Unable to connect|The connection to the server)`)
+	kubectlErrorPattern  = regexp.MustCompile(`^(error:|Error (from server|in configuration)|Unable to connect|The connection to the server)`)
 	klogErrorLinePattern = regexp.MustCompile(`^E\d{4} `)
 )
 
@@ -175,7 +175,7 @@ func (r *dumpCollector) forwardStderr(stderr io.Reader) string {
 		// klog indents the continuation lines of a log entry.
 		inAttempt = klogErrorLinePattern.MatchString(line) || inAttempt && strings.TrimLeft(line, " \t") != line
 		switch {
-		case errorText != "" || errorPattern.MatchString(line):
+		case errorText != "" || kubectlErrorPattern.MatchString(line):
 			errorText += line
 		case line != "" && !inAttempt && !slices.Contains(r.forwardedLines, line):
 			r.forwardedLines = append(r.forwardedLines, line)

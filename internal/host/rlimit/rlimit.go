@@ -153,9 +153,9 @@ func (c *Child) ExitStatus() int {
 }
 
 // LimitError reports the limit that a child exceeded, for example "more than 1024 MiB of memory".
-type LimitError struct{ Exceeded string }
+type LimitError struct{ ExceededLimit string }
 
-func (e *LimitError) Error() string { return "it needs " + e.Exceeded }
+func (e *LimitError) Error() string { return "it needs " + e.ExceededLimit }
 
 // prefixBuffer is a writer that keeps only the first 16 KiB of its input, which is where a crash report names its
 // cause.

@@ -17,8 +17,8 @@ func Current() string {
 	return moduleVersionOfPackage(reflect.TypeFor[inThisPackage]().PkgPath(), info)
 }
 
-// Stamp returns the program name and version that are recorded in saved files.
-func Stamp() string { return "ksim " + Current() }
+// WithProgramName returns the program name and version that are recorded in saved files.
+func WithProgramName() string { return "ksim " + Current() }
 
 const developmentVersion = "devel"
 

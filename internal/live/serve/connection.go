@@ -18,9 +18,9 @@ import (
 // connection is a real client's TCP connection, below the TLS layer.
 type connection struct {
 	net.Conn
-	server *Server
-	id     int
-	api    string // gateway.KubernetesAPI or gateway.EtcdAPI
+	server  *Server
+	id      int
+	apiKind string // gateway.KubernetesAPI or gateway.EtcdAPI
 
 	// These fields are accessed only from the session's goroutine.
 	simulationRun     *session.InteractiveRun // the simulation run in which the connection was opened
@@ -37,7 +37,7 @@ type connection struct {
 
 // connect asks the simulation to dial on behalf of a real client. The client receives no data until the dial succeeds.
 func (s *Server) connect(p *Port, socket *net.TCPConn) {
-	c := &connection{Conn: socket, server: s, api: p.API, calls: map[int]*inFlightRequest{}}
+	c := &connection{Conn: socket, server: s, apiKind: p.API, calls: map[int]*inFlightRequest{}}
 	c.stateChanged = sync.NewCond(&c.lock)
 	s.lock.Lock()
 	s.lastConnectionID++
@@ -157,7 +157,7 @@ type simulationCallbacks Server
 func (p *simulationCallbacks) Connected(number int, err error) {
 	s := (*Server)(p)
 	if c := s.findConnection(number); c != nil && err == nil {
-		s.listener.incoming.put(tls.Server(c, s.tls[c.api]))
+		s.listener.incoming.put(tls.Server(c, s.tls[c.apiKind]))
 	} else {
 		p.ConnectionLost(number, err)
 	}

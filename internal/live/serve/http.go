@@ -48,7 +48,7 @@ func serveHTTP(w http.ResponseWriter, r *http.Request) {
 		writeStatus(w, err)
 		return
 	}
-	if err := server.rewinds.checkRequest(r); err != nil {
+	if err := server.apiRewindGuard.checkRequest(r); err != nil {
 		writeStatus(w, err)
 		return
 	}
@@ -184,6 +184,6 @@ func (x *httpExchange) forwardGRPCMessages(method string, from io.Reader) {
 			x.cancel()
 			return
 		}
-		x.sendToSimulation(gateway.ActionSendBody, x.connection.server.etcdRewinds.filterMessage(method, message))
+		x.sendToSimulation(gateway.ActionSendBody, x.connection.server.etcdRewindGuard.filterMessage(method, message))
 	}
 }

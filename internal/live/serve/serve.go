@@ -38,19 +38,19 @@ type Server struct {
 	// MaxUnsentBytes limits the total size of the responses that are buffered for slow clients. Listen sets it to a default.
 	MaxUnsentBytes int64
 
-	session        *session.Session
-	currentRun     *session.InteractiveRun // the run that the current connections belong to
-	tls            map[string]*tls.Config  // keyed by gateway.KubernetesAPI or gateway.EtcdAPI
-	portKeys       *gateway.PortKeys
-	http           *http.Server
-	listener       *queueListener
-	inbox          *mailbox[func()] // functions to run on the session's goroutine
-	pacer          virtualTimePacer
-	responseCount  int          // the number of response parts that the simulation has sent to clients
-	unsentBytes    atomic.Int64 // the sum of the backlogs of all calls
-	newestRevision int64        // the highest etcd revision that any run has reached
-	rewinds        rewindGuard
-	etcdRewinds    etcdRewindGuard
+	session         *session.Session
+	currentRun      *session.InteractiveRun // the run that the current connections belong to
+	tls             map[string]*tls.Config  // keyed by gateway.KubernetesAPI or gateway.EtcdAPI
+	portKeys        *gateway.PortKeys
+	http            *http.Server
+	listener        *queueListener
+	inbox           *mailbox[func()] // functions to run on the session's goroutine
+	pacer           virtualTimePacer
+	responseCount   int          // the number of response parts that the simulation has sent to clients
+	unsentBytes     atomic.Int64 // the sum of the backlogs of all calls
+	newestRevision  int64        // the highest etcd revision that any run has reached
+	apiRewindGuard  rewindGuard
+	etcdRewindGuard etcdRewindGuard
 	// lastRecordedConnectionID is the highest connection number used before Listen. Those connections have no real client.
 	lastRecordedConnectionID int
 
@@ -150,8 +150,8 @@ func (s *Server) DeliverClientMessages() {
 func (s *Server) switchToCurrentRun() {
 	first := s.currentRun == nil
 	if !first {
-		s.rewinds.noteRewind(s.newestRevision)
-		s.etcdRewinds.noteRewind(s.newestRevision)
+		s.apiRewindGuard.noteRewind(s.newestRevision)
+		s.etcdRewindGuard.noteRewind(s.newestRevision)
 	}
 	s.currentRun = s.session.InteractiveRun
 	clients := s.session.ConnectedClients()

@@ -200,7 +200,7 @@ func (r *InteractiveRun) UserIntervened() bool {
 func (r *InteractiveRun) startCommand(a Action) {
 	enter := r.run.TypeCommand
 	if r.Drill.acceptsInput() {
-		enter = r.Drill.Attempt.Type
+		enter = r.Drill.Attempt.StartLearnerCommand
 	}
 	typed := enter(a.Run)
 	r.commands = append(r.commands, typed)
@@ -225,12 +225,12 @@ func (r *InteractiveRun) startCommand(a Action) {
 // commandOutput is the io.Writer for a typed command's stdout or stderr.
 type commandOutput struct {
 	*InteractiveRun
-	command  *runner.TypedCommand
+	command  *runner.InteractiveCommand
 	isStderr bool // true for stderr, false for stdout
 }
 
 func (o *commandOutput) Write(text []byte) (int, error) {
-	if o.isStderr && o.repeatsNotice(string(text)) {
+	if o.isStderr && o.isWarningDuplicateOfNotice(string(text)) {
 		return len(text), nil
 	}
 	o.markPrintedRefusals(text)
@@ -250,7 +250,7 @@ func (o *commandOutput) Write(text []byte) (int, error) {
 }
 
 // runningCommand returns the most recent command that is still running, or nil.
-func (r *InteractiveRun) runningCommand() *runner.TypedCommand {
+func (r *InteractiveRun) runningCommand() *runner.InteractiveCommand {
 	for _, t := range slices.Backward(r.commands) {
 		if !t.Done() {
 			return t

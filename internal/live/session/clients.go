@@ -115,10 +115,10 @@ func (s *Session) FinishClientTest() ClientTestResult {
 // EtcdRevision returns the revision of the most up-to-date etcd member.
 func (r *InteractiveRun) EtcdRevision() int64 { return r.run.Cluster.World().Etcd().Revision }
 
-// forecast records when the precomputed future was simulated. An operator sends a request every second or two, and each
+// forecastState records when the precomputed future was simulated. An operator sends a request every second or two, and each
 // request shifts the run slightly. Simulating the future again each time is too expensive, so it is kept as a forecast
 // for a few seconds, unless a client starts a write.
-type forecast struct {
+type forecastState struct {
 	startedAt           time.Duration    // the time at which the forecast run was started
 	clientWritesAtStart int              // the number of writes that real clients had started at startedAt
 	previous            *story.RunRecord // the previous forecast, used until the next one is ready; nil if there is none

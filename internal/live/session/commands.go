@@ -139,8 +139,8 @@ type editorCommand struct {
 	program, file string
 	// non-interactive equivalents: one prints the text, the other writes it from a here-document
 	readCommand, writeCommand string
-	// checkDirectory is a command that prints an error if a new file's directory is missing. It is "" for API objects.
-	checkDirectory string
+	// checkDirectoryCommand is a command that prints an error if a new file's directory is missing. It is "" for API objects.
+	checkDirectoryCommand string
 }
 
 // kubectlEditPattern matches kubectl with any flags that have values, and then the subcommand edit with its arguments.
@@ -157,12 +157,12 @@ var editorCommands = []editorCommand{
 		writeCommand: "${1}KUBE_EDITOR='cat >' $3",
 	},
 	{
-		pattern:        regexp.MustCompile(`^((?:sudo|ssh) (?:[^'"|&;<>]* )?)?(vi|vim|nano) +(?:[-+]\S* +)*([^-+|&;<>\s]\S*)$`),
-		program:        "$2",
-		file:           "$3",
-		readCommand:    "${1}cat $3",
-		writeCommand:   "${1}tee $3 > /dev/null",
-		checkDirectory: `${1}ls -d "$$(dirname $3)"`,
+		pattern:               regexp.MustCompile(`^((?:sudo|ssh) (?:[^'"|&;<>]* )?)?(vi|vim|nano) +(?:[-+]\S* +)*([^-+|&;<>\s]\S*)$`),
+		program:               "$2",
+		file:                  "$3",
+		readCommand:           "${1}cat $3",
+		writeCommand:          "${1}tee $3 > /dev/null",
+		checkDirectoryCommand: `${1}ls -d "$$(dirname $3)"`,
 	},
 }
 
@@ -185,11 +185,11 @@ func (s *Session) RunEditorForCommand(at time.Duration, command string, edit Edi
 	// A missing file is not an error, because the editor creates it. But the text would be lost if its directory is missing, too.
 	const missing = "No such file or directory"
 	if status != 0 {
-		if e.checkDirectory == "" || !strings.Contains(errs.String(), missing) {
+		if e.checkDirectoryCommand == "" || !strings.Contains(errs.String(), missing) {
 			return "", strings.TrimSpace(errs.String())
 		}
 		errs.Reset()
-		s.runInClusterCopy(at, part(e.checkDirectory), &shell.LiveIO{Stdout: io.Discard, Stderr: &errs})
+		s.runInClusterCopy(at, part(e.checkDirectoryCommand), &shell.LiveIO{Stdout: io.Discard, Stderr: &errs})
 		if strings.Contains(errs.String(), missing) {
 			return "", part(e.file) + " could not be saved, because its directory does not exist. Create that first, with mkdir -p."
 		}

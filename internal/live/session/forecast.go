@@ -135,7 +135,7 @@ func (s *Session) invalidateForecast() {
 	s.adviceComputedAt = -1
 	s.forecastRun = nil
 	s.redoStack = nil
-	s.forecastState = forecast{}
+	s.forecastState = forecastState{}
 }
 
 // RepairAdvice is the repair to suggest to the user: the candidate that restored the cluster fastest when simulated.

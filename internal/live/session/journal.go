@@ -23,9 +23,9 @@ const (
 	// journalInterval is the minimum wall-clock time between two writes, unless there is new input. A heuristic: losing the last second of
 	// a running command does no harm.
 	journalInterval = time.Second
-	// journalBackoff is the minimum time between two journal writes, as a multiple of the last write's duration. A heuristic: writing a long
-	// recording of real clients then takes at most 2% of the time.
-	journalBackoff = 50
+	// journalBackoffFactor is the minimum time between two journal writes, as a multiple of the last write's duration. A heuristic: writing a
+	// long recording of real clients then takes at most 2% of the time.
+	journalBackoffFactor = 50
 )
 
 // journal tracks what has changed since a session was last written.
@@ -40,15 +40,15 @@ type journal struct {
 // inputState is a snapshot that is compared to detect when the journal must be saved. It changes whenever the user enters or undoes
 // something, a command exits, or the prompt closes.
 type inputState struct {
-	run                   *InteractiveRun
-	commands, notes       int
-	inputBytes            int // how much the last command has read from the keyboard
-	running, promptClosed bool
+	run                          *InteractiveRun
+	commandCount, noteCount      int
+	inputBytes                   int // how much the last command has read from the keyboard
+	commandRunning, promptClosed bool
 }
 
 func (s *Session) inputState() inputState {
-	state := inputState{run: s.InteractiveRun, commands: len(s.Actions) - s.clientActionCount, notes: len(s.Scenario.Notes),
-		running: s.IsCommandRunning(), promptClosed: s.PromptClosed()}
+	state := inputState{run: s.InteractiveRun, commandCount: len(s.Actions) - s.clientActionCount, noteCount: len(s.Scenario.Notes),
+		commandRunning: s.IsCommandRunning(), promptClosed: s.PromptClosed()}
 	if len(s.Actions) > 0 {
 		state.inputBytes = len(s.Actions[len(s.Actions)-1].Input)
 	}
@@ -78,7 +78,7 @@ func (s *Session) UpdateJournal() {
 	}
 	input := s.inputState()
 	if input == j.input {
-		timeMatters := input.running || s.Drill.acceptsInput()
+		timeMatters := input.commandRunning || s.Drill.acceptsInput()
 		progressed := timeMatters && s.Now() != j.lastWriteAt || s.clientWriteCount() != j.clientWriteCount
 		if !progressed || time.Now().Before(j.nextDue) {
 			return
@@ -89,7 +89,7 @@ func (s *Session) UpdateJournal() {
 	j.input = input
 	j.lastWriteAt = s.Now()
 	j.clientWriteCount = s.clientWriteCount()
-	j.nextDue = time.Now().Add(max(journalInterval, journalBackoff*time.Since(began)))
+	j.nextDue = time.Now().Add(max(journalInterval, journalBackoffFactor*time.Since(began)))
 }
 
 // AddMessage queues a line for the user, which TakeNotices returns. An empty line is dropped.
@@ -111,7 +111,7 @@ func (s *Session) TakeMessages() []string {
 // is replayed.
 func (s *Session) DrillProgress() *drill.SavedSession {
 	typed := s.Drill.Attempt.Transcript()
-	typed.SavedBy = version.Stamp()
+	typed.SavedBy = version.WithProgramName()
 	if s.PromptClosed() {
 		return typed
 	}

@@ -168,7 +168,7 @@ func (s *Session) SaveAfterFailure() string {
 	case s.Drill != nil:
 		// Unlike DrillProgress, Transcript does not mark the running command as interrupted, so a replay runs the failed command to its end.
 		typed := s.Drill.Attempt.Transcript()
-		typed.SavedBy = version.Stamp()
+		typed.SavedBy = version.WithProgramName()
 		return s.saveDrillSession(typed)
 	}
 	file := NewDrillFile(s.Scenario.Name, "", s.options.Seed) // This is not a drill, but it uses the same file naming scheme.

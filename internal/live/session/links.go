@@ -48,7 +48,7 @@ func splitSessionLink(link string) (name, at string, settings []string) {
 	var others []string
 	for _, setting := range settings {
 		key, _, _ := strings.Cut(setting, "=")
-		if slices.Contains(incident.Parameters(), key) {
+		if slices.Contains(incident.NameQueryKeys(), key) {
 			name += separator + setting
 			separator = "&"
 		} else {

@@ -47,7 +47,7 @@ func (s *Session) takeUnshown(notices []runner.Notice) (lines []string) {
 		s.shownNotices = map[string]bool{}
 	}
 	for _, n := range notices {
-		if !s.shownNotices[n.What] && !s.printedRefusals[n.What] {
+		if !s.shownNotices[n.What] && !s.noticesPrintedAsErrors[n.What] {
 			s.shownNotices[n.What] = true
 			lines = append(lines, printable.EscapeLine(noticePrefix+n.String()))
 		}
@@ -55,8 +55,9 @@ func (s *Session) takeUnshown(notices []runner.Notice) (lines []string) {
 	return lines
 }
 
-// repeatsNotice reports whether a line of kubectl output is a warning that duplicates a notice. The prompt shows only the notice.
-func (r *InteractiveRun) repeatsNotice(line string) bool {
+// isWarningDuplicateOfNotice reports whether a line of kubectl output is a warning that duplicates a notice. The prompt shows only the
+// notice.
+func (r *InteractiveRun) isWarningDuplicateOfNotice(line string) bool {
 	warning, ok := strings.CutPrefix(strings.TrimSuffix(line, "\n"), "Warning: ")
 	return ok && slices.ContainsFunc(r.Notices(), func(n runner.Notice) bool { return n.What == warning })
 }
@@ -66,10 +67,10 @@ func (r *InteractiveRun) repeatsNotice(line string) bool {
 func (r *InteractiveRun) markPrintedRefusals(output []byte) {
 	for _, n := range r.run.Kernel.Notices() {
 		if n.RefusalError != "" && bytes.Contains(output, []byte(n.RefusalError)) {
-			if r.printedRefusals == nil {
-				r.printedRefusals = map[string]bool{}
+			if r.noticesPrintedAsErrors == nil {
+				r.noticesPrintedAsErrors = map[string]bool{}
 			}
-			r.printedRefusals[n.What] = true
+			r.noticesPrintedAsErrors[n.What] = true
 		}
 	}
 }

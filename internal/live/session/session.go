@@ -75,7 +75,7 @@ type Session struct {
 	redoStack        []*Branch           // the redo stack: Redo returns to the end of the last branch in it
 	standbyRun       *InteractiveRun     // a run paused near the time of the next likely action; nil if there is none
 	forecastRun      *InteractiveRun     // a run ahead of the current time that shows what happens if the user does nothing
-	forecastState    forecast
+	forecastState    forecastState
 	shownNotices     map[string]bool // the notices that TakeNotices has returned, keyed by Notice.What
 	adviceComputedAt time.Duration   // when RepairAdvice was computed; -1 if it has not been computed since the user's last action
 
@@ -450,7 +450,7 @@ func (s *Session) saveUsing(path string, write func(path string, text []byte) er
 		if err := write(beside, []byte(recording)); err != nil {
 			return fmt.Errorf("%s: %s", beside, files.ErrorTextWithoutPath(err))
 		}
-		text, err = s.run.SaveWithClients(version.Stamp(), filepath.Base(beside), copiedFrom...)
+		text, err = s.run.SaveWithClients(version.WithProgramName(), filepath.Base(beside), copiedFrom...)
 		must(err)
 	}
 	if err := write(path, text); err != nil {
@@ -462,21 +462,21 @@ func (s *Session) saveUsing(path string, write func(path string, text []byte) er
 // InteractiveRun is one run of the scenario together with the user's actions in it. All times are relative to its
 // start.
 type InteractiveRun struct {
-	run               *runner.ScenarioRun
-	start             sim.Time      // the kernel time that counts as time zero
-	Drill             *Drill        // the drill state; nil if the run is not a drill
-	Terminal          *shell.LiveIO // streams command output and supplies command input; if nil, use TakeOutput
-	Actions           []Action      // the user's actions in the current branch, oldest first
-	recorder          *story.Recorder
-	commands          []*runner.TypedCommand // the commands that the actions have started
-	lastCommandStart  time.Duration          // when the most recent command started
-	clientActionCount int                    // how many of the actions are messages from real clients
-	clock             time.Duration          // the current time; the last event may be earlier
-	pendingOutput     bytes.Buffer           // output of the last command that TakeOutput has not returned yet
-	backgroundOutput  string                 // the last output line of an earlier command that is still running
-	printedRefusals   map[string]bool        // the notices, keyed by Notice.What, whose error a typed command has already printed
-	takenNoticeCount  int                    // how many notices the kernel had at the last call of TakeNotices
-	cachedReport      *story.RunRecord       // the cached result of Report
+	run                    *runner.ScenarioRun
+	start                  sim.Time      // the kernel time that counts as time zero
+	Drill                  *Drill        // the drill state; nil if the run is not a drill
+	Terminal               *shell.LiveIO // streams command output and supplies command input; if nil, use TakeOutput
+	Actions                []Action      // the user's actions in the current branch, oldest first
+	recorder               *story.Recorder
+	commands               []*runner.InteractiveCommand // the commands that the actions have started
+	lastCommandStart       time.Duration                // when the most recent command started
+	clientActionCount      int                          // how many of the actions are messages from real clients
+	clock                  time.Duration                // the current time; the last event may be earlier
+	pendingOutput          bytes.Buffer                 // output of the last command that TakeOutput has not returned yet
+	backgroundOutput       string                       // the last output line of an earlier command that is still running
+	noticesPrintedAsErrors map[string]bool              // the notices, keyed by Notice.What, whose error a typed command has already printed
+	takenNoticeCount       int                          // how many notices the kernel had at the last call of TakeNotices
+	cachedReport           *story.RunRecord             // the cached result of Report
 }
 
 func (r *InteractiveRun) close() {
@@ -540,7 +540,7 @@ func (r *InteractiveRun) NextEvent() string {
 // holds.
 func (r *InteractiveRun) CompileCondition(condition string) (func() bool, error) {
 	if r.Drill.HidesRootCauses() {
-		if err := r.run.CheckReadsOnlyObjects(condition); err != nil {
+		if err := r.run.ValidateDrillCondition(condition); err != nil {
 			return nil, err
 		}
 	}
@@ -611,10 +611,10 @@ func (r *InteractiveRun) SuspendedSteps() []scenario.Step { return r.run.Skipped
 
 // Save returns a scenario file that replays the run or, for a drill, the drill's session file.
 func (r *InteractiveRun) Save(copiedFrom ...string) []byte {
-	save := func() ([]byte, error) { return r.run.Save(version.Stamp(), copiedFrom...) }
+	save := func() ([]byte, error) { return r.run.Save(version.WithProgramName(), copiedFrom...) }
 	if r.Drill != nil {
 		typed := r.Drill.Attempt.Transcript()
-		typed.SavedBy = version.Stamp()
+		typed.SavedBy = version.WithProgramName()
 		save = typed.Save
 	}
 	text, err := save()

@@ -24,8 +24,8 @@ type Options struct {
 	RequireAll bool
 	// Skipped lists the disruptions that the whatif report omits because they cannot harm the changed cluster.
 	Skipped []whatif.Disruption
-	// OnlyForRequirements lists the disruptions that were simulated only to evaluate --require. They produce no findings.
-	OnlyForRequirements []*whatif.DisruptionResult
+	// RequirementOnlyResults lists the disruptions that were simulated only to evaluate --require. They produce no findings.
+	RequirementOnlyResults []*whatif.DisruptionResult
 	// Command returns the ksim command line that simulates a disruption or, for the zero Disruption, the undisturbed cluster. It is used for
 	// findings that do not come from a simulated loss or drain.
 	Command func(whatif.Disruption) string
@@ -52,15 +52,15 @@ func ExaminedClusterVersion(c *scenario.ClusterCopy) ClusterVersion {
 	return ClusterVersion{Copy: c, Version: "as given"}
 }
 
-// variant is one version of the cluster, before or after the change, together with the results of the disruptions simulated on it.
-type variant struct {
+// clusterVariant is one version of the cluster, before or after the change, together with the results of the disruptions simulated on it.
+type clusterVariant struct {
 	cluster  ClusterVersion
 	baseline *whatif.Baseline
 	results  map[whatif.Disruption]*whatif.DisruptionResult
 }
 
-func newVariant(cluster ClusterVersion) *variant {
-	return &variant{cluster: cluster, results: map[whatif.Disruption]*whatif.DisruptionResult{}}
+func newClusterVariant(cluster ClusterVersion) *clusterVariant {
+	return &clusterVariant{cluster: cluster, results: map[whatif.Disruption]*whatif.DisruptionResult{}}
 }
 
 // checker compares a cluster before and after a change.
@@ -69,13 +69,13 @@ type checker struct {
 	manifests       *manifests
 	report          *whatif.Report             // the whatif report for the changed cluster
 	comparedResults []*whatif.DisruptionResult // the disruptions whose results are compared before and after the change
-	cases           []whatif.Disruption        // the disruptions in comparedResults, plus those in Options.Skipped
+	disruptions     []whatif.Disruption        // the disruptions in comparedResults, plus those in Options.Skipped
 
-	changed, original *variant
+	changed, original *clusterVariant
 	// variantsBeforeChange holds the versions of the cluster without the change. An outage or blocked drain that occurs in any of them is not
 	// blamed on the change. The last one is the original cluster. If the change replaces pods, there is also the original cluster after a
 	// rollout restart of the same workloads, because a mere restart could have placed the pods just as badly.
-	variantsBeforeChange []*variant
+	variantsBeforeChange []*clusterVariant
 }
 
 // Check returns what became worse from original to changed. changed must be the result of original.WithChange, and report must hold the
@@ -103,18 +103,18 @@ func Weaknesses(cluster *scenario.ClusterCopy, report *whatif.Report, o Options)
 }
 
 func newChecker(cluster *scenario.ClusterCopy, report *whatif.Report, o Options) *checker {
-	c := &checker{Options: o, manifests: newManifests(cluster), report: report, changed: newVariant(ExaminedClusterVersion(cluster))}
+	c := &checker{Options: o, manifests: newManifests(cluster), report: report, changed: newClusterVariant(ExaminedClusterVersion(cluster))}
 	c.changed.baseline = &report.Baseline
-	c.comparedResults = filter(report.Cases, func(result *whatif.DisruptionResult) bool { return !slices.Contains(o.OnlyForRequirements, result) })
+	c.comparedResults = filter(report.Cases, func(result *whatif.DisruptionResult) bool { return !slices.Contains(o.RequirementOnlyResults, result) })
 	for _, result := range c.comparedResults {
-		c.cases = append(c.cases, disruptionOf(result))
+		c.disruptions = append(c.disruptions, disruptionOf(result))
 	}
-	c.cases = append(c.cases, o.Skipped...)
+	c.disruptions = append(c.disruptions, o.Skipped...)
 	return c
 }
 
-// isChange reports whether there is a cluster from before a change to compare with.
-func (c *checker) isChange() bool { return c.original != nil }
+// hasOriginalCluster reports whether there is a cluster from before a change to compare with.
+func (c *checker) hasOriginalCluster() bool { return c.original != nil }
 
 // runBaselines builds the versions of the cluster from before the change, and simulates each without any disruption.
 func (c *checker) runBaselines(original *scenario.ClusterCopy) error {
@@ -127,9 +127,10 @@ func (c *checker) runBaselines(original *scenario.ClusterCopy) error {
 		if err != nil {
 			return fmt.Errorf("restarting the workloads as they were before the change: %w", err)
 		}
-		c.variantsBeforeChange = append(c.variantsBeforeChange, newVariant(ClusterVersion{Copy: restarted, Version: "before the change, restarted"}))
+		c.variantsBeforeChange = append(c.variantsBeforeChange,
+			newClusterVariant(ClusterVersion{Copy: restarted, Version: "before the change, restarted"}))
 	}
-	c.original = newVariant(ClusterVersion{Copy: original, Version: "before the change"})
+	c.original = newClusterVariant(ClusterVersion{Copy: original, Version: "before the change"})
 	c.variantsBeforeChange = append(c.variantsBeforeChange, c.original)
 	var clusters []ClusterVersion
 	for _, v := range c.variantsBeforeChange {
@@ -171,7 +172,7 @@ func (c *checker) runCasesBeforeChange() error {
 
 // runRemainingCases simulates on v, a cluster from before the change, every disruption that could show that one of the remaining
 // regressions already existed there.
-func (c *checker) runRemainingCases(v *variant) error {
+func (c *checker) runRemainingCases(v *clusterVariant) error {
 	existing := v.baseline.WorkloadNames()
 	remaining := filter(c.regressions(), func(r regression) bool { return slices.Contains(existing, r.workload) })
 	if len(remaining) == 0 {
@@ -189,15 +190,15 @@ func (c *checker) runRemainingCases(v *variant) error {
 }
 
 func (c *checker) casesOfKind(kind caseKind) []whatif.Disruption {
-	return filter(c.cases, func(e whatif.Disruption) bool { return kindOf(e) == kind })
+	return filter(c.disruptions, func(e whatif.Disruption) bool { return kindOf(e) == kind })
 }
 
 func (c *checker) firstCaseOfEachKind() []whatif.Disruption {
-	return filter(c.cases, func(e whatif.Disruption) bool { return e == c.casesOfKind(kindOf(e))[0] })
+	return filter(c.disruptions, func(e whatif.Disruption) bool { return e == c.casesOfKind(kindOf(e))[0] })
 }
 
 // run simulates those of the given disruptions for which v has no result yet.
-func (c *checker) run(v *variant, cases []whatif.Disruption) error {
+func (c *checker) run(v *clusterVariant, cases []whatif.Disruption) error {
 	var missing []whatif.Disruption
 	for _, e := range cases {
 		if v.results[e] == nil && !slices.Contains(missing, e) {
@@ -216,7 +217,7 @@ func (c *checker) run(v *variant, cases []whatif.Disruption) error {
 
 // exposuresIn collects the outages and blocked drains that the given disruptions cause in any of the given versions of the cluster.
 // Disruptions that have not been simulated yet are skipped.
-func exposuresIn(cases []whatif.Disruption, variants ...*variant) exposures {
+func exposuresIn(cases []whatif.Disruption, variants ...*clusterVariant) exposures {
 	var results []*whatif.DisruptionResult
 	for _, v := range variants {
 		for _, e := range cases {
@@ -231,7 +232,7 @@ func exposuresIn(cases []whatif.Disruption, variants ...*variant) exposures {
 // regressions returns the ways in which the changed cluster does worse than the unchanged one, judging by the simulations so far. Further
 // simulations may rule some of them out.
 func (c *checker) regressions() []regression {
-	all := regressions(exposuresIn(c.cases, c.variantsBeforeChange...), exposuresOf(c.comparedResults))
+	all := regressions(exposuresIn(c.disruptions, c.variantsBeforeChange...), exposuresOf(c.comparedResults))
 	return filter(all, func(r regression) bool {
 		// If a workload could not be examined before the change, there is no earlier outage to compare with.
 		return r.rule == BlockedDrain || !c.wasNotExamined(r.workload)
@@ -240,7 +241,7 @@ func (c *checker) regressions() []regression {
 
 // wasNotExamined reports whether a workload existed before the change, but could not be examined.
 func (c *checker) wasNotExamined(workload string) bool {
-	return c.isChange() && containsWorkload(c.original.baseline.NotExamined, workload)
+	return c.hasOriginalCluster() && containsWorkload(c.original.baseline.NotExamined, workload)
 }
 
 func containsWorkload(list []whatif.NotExamined, workload string) bool {
@@ -261,7 +262,7 @@ func (c *checker) withoutEffectsOfEvictionOrder(found []regression) ([]regressio
 			cases = append(cases, e)
 		}
 	}
-	for _, v := range append([]*variant{c.changed}, c.variantsBeforeChange...) {
+	for _, v := range append([]*clusterVariant{c.changed}, c.variantsBeforeChange...) {
 		if err := c.run(v, cases); err != nil {
 			return nil, err
 		}

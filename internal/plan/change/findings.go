@@ -21,7 +21,7 @@ const maxNamesPerSentence = 4
 // result turns the regressions and the baselines into a Result.
 func (c *checker) result(found []regression) *Result {
 	r := &Result{
-		IsChange:              c.isChange(),
+		IsChange:              c.hasOriginalCluster(),
 		ExaminedWorkloadCount: c.report.ExaminedWorkloadCount,
 		Cases:                 len(c.report.Cases),
 		Findings:              []Finding{},
@@ -47,7 +47,7 @@ func (c *checker) result(found []regression) *Result {
 		r.Notes = append(r.Notes, fmt.Sprintf("%d more losses and drains need no run, because every workload can spare its pods on those nodes.",
 			len(c.Skipped)))
 	}
-	if c.isChange() {
+	if c.hasOriginalCluster() {
 		r.Notes = slices.Concat(r.Notes, c.improvementNote(), c.scaledToZeroNote(), c.notComparedNote(), c.unusedPDBNote(),
 			c.stillNotReplaceableNote(), c.fullQuotaNote(), c.recreateNote(), c.leftOutNote())
 	}
@@ -73,10 +73,10 @@ func (c *checker) notExamined() []NotExamined {
 			entry.ExemptionReason = "--ignore waives it"
 		case c.RequireAll:
 			entry.FailsCheck = true
-		case c.wasNotExamined(w.Name) && !c.manifests.touches(w.Name):
+		case c.wasNotExamined(w.Name) && !c.manifests.changesWorkloadOrPDB(w.Name):
 			entry.ExemptionReason = "the change does not touch it"
 		default:
-			entry.FailsCheck = c.isChange()
+			entry.FailsCheck = c.hasOriginalCluster()
 		}
 		all = append(all, entry)
 	}
@@ -92,9 +92,9 @@ func (c *checker) notExamined() []NotExamined {
 func (c *checker) notReadyFindings() []Finding {
 	var all []Finding
 	add := func(workload, problem, why string) {
-		culprit := c.blame(workload, nil, why)
+		culprit := c.findCulprit(workload, nil, why)
 		subject := c.report.DisplayName(workload)
-		if c.isChange() {
+		if c.hasOriginalCluster() {
 			subject = "With this change, " + subject
 		}
 		message := fmt.Sprintf("%s %s (%s)%s.", subject, problem, strings.TrimSuffix(why, "."), culprit.hint)
@@ -129,10 +129,10 @@ func (c *checker) notReplaceableFindings() []Finding {
 			continue
 		}
 		subject := c.report.DisplayName(w.Name)
-		if c.isChange() {
+		if c.hasOriginalCluster() {
 			subject = "With this change, " + subject
 		}
-		location := c.blame(w.Name, nil, "").location
+		location := c.findCulprit(w.Name, nil, "").location
 		if m := c.manifests.changedAdmissionRule(w.Name); m != nil {
 			location = m.location()
 		}
@@ -146,7 +146,7 @@ func (c *checker) notReplaceableFindings() []Finding {
 // workloadBefore returns the named workload from the cluster before the change, or nil if it did not exist there or its availability could
 // not be measured.
 func (c *checker) workloadBefore(name string) *whatif.Workload {
-	if !c.isChange() {
+	if !c.hasOriginalCluster() {
 		return nil
 	}
 	return c.original.baseline.Find(name)
@@ -208,7 +208,7 @@ func (c *checker) blameRegression(r regression, all []regression) culprit {
 			worseNeeds = append(worseNeeds, other.workload)
 		}
 	}
-	return c.blame(r.workload, worseNeeds, worst.whyNotRecovered())
+	return c.findCulprit(r.workload, worseNeeds, worst.whyNotRecovered())
 }
 
 // blameBlockedDrain returns the object to blame for a blocked drain: the PodDisruptionBudget, or the workload if the change alters it and
@@ -222,13 +222,13 @@ func (c *checker) blameBlockedDrain(r regression) culprit {
 		}
 	}
 	var pdbInChange *manifest
-	if pdb != nil && pdb.InChange {
+	if pdb != nil && pdb.InProposedChange {
 		pdbInChange = pdb
 	}
 	if m := cmp.Or(pdbInChange, c.manifests.changedObject(r.workload), pdb); m != nil {
 		return culprit{location: m.location()}
 	}
-	return c.blame(r.workload, nil, "")
+	return c.findCulprit(r.workload, nil, "")
 }
 
 // withChangedPDBFirst reorders blocked evictions so that those whose PodDisruptionBudget the change creates or alters come first.
@@ -240,9 +240,9 @@ func (c *checker) withChangedPDBFirst(blocks []blockedEviction) []blockedEvictio
 	return slices.Concat(filter(blocks, isChanged), slices.DeleteFunc(slices.Clone(blocks), isChanged))
 }
 
-// blame returns the object that most likely made a workload worse. worseNeeds lists those of its dependencies that have regressed too. why
-// is the reason that its pods do not run, or "" if that is unknown.
-func (c *checker) blame(workload string, worseNeeds []string, why string) culprit {
+// findCulprit returns the object that most likely made a workload worse. worseNeeds lists those of its dependencies that have regressed
+// too. why is the reason that its pods do not run, or "" if that is unknown.
+func (c *checker) findCulprit(workload string, worseNeeds []string, why string) culprit {
 	for _, name := range worseNeeds {
 		if m := cmp.Or(c.manifests.changedObject(name), c.manifests.changedPDB(name)); m != nil {
 			return culprit{location: m.location()}
@@ -272,7 +272,7 @@ func (c *checker) blame(workload string, worseNeeds []string, why string) culpri
 // in the PodScheduled condition, as in "0/3 nodes are available: 1 Too many pods, 2 Insufficient cpu."
 func lackingResources(why string) []corev1.ResourceName {
 	var names []corev1.ResourceName
-	why = runner.WithoutSchedulerAttempts(why)
+	why = runner.ShortenUnschedulableMessage(why)
 	if strings.Contains(why, "Too many pods") {
 		names = append(names, corev1.ResourcePods)
 	}
@@ -287,8 +287,8 @@ func lackingResources(why string) []corev1.ResourceName {
 // simulated on the cluster from before the change.
 func (c *checker) improvementNote() []string {
 	var better []string
-	for _, r := range regressions(exposuresOf(c.comparedResults), exposuresIn(c.cases, c.variantsBeforeChange...)) {
-		if r.rule != LongerOutage && c.report.Find(r.workload) != nil && c.manifests.touches(r.workload) {
+	for _, r := range regressions(exposuresOf(c.comparedResults), exposuresIn(c.disruptions, c.variantsBeforeChange...)) {
+		if r.rule != LongerOutage && c.report.Find(r.workload) != nil && c.manifests.changesWorkloadOrPDB(r.workload) {
 			better = appendMissing(better, c.report.DisplayName(r.workload))
 		}
 	}
@@ -315,7 +315,7 @@ func (c *checker) notComparedNote() []string {
 			names = append(names, c.report.DisplayName(w.Name))
 		}
 	}
-	return noteListingNames("The outages of %s are no findings, because there is nothing to compare them with from before the change.", names)
+	return noteListingNames("The outages of %s are not findings, because there is nothing to compare them with from before the change.", names)
 }
 
 // stillNotReplaceableNote names the workloads whose replacement pods the API server refuses both with and without the change.
@@ -374,7 +374,7 @@ func (c *checker) recreateNote() []string {
 func (c *checker) leftOutNote() []string {
 	var names []string
 	for _, m := range c.manifests.all {
-		if !m.InChange && (podTemplate(m.Object) != nil || m.Kind == "PodDisruptionBudget") {
+		if !m.InProposedChange && (podTemplate(m.Object) != nil || m.Kind == "PodDisruptionBudget") {
 			names = append(names, m.name)
 		}
 	}

@@ -14,7 +14,7 @@ const maxMarkdownItems = 30
 // Markdown returns the result as GitHub Flavored Markdown, for a comment on a pull request or the summary of a job.
 func (r *Result) Markdown() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "### %s\n\n%s\n", escapeMarkdown(r.Verdict()), r.Coverage())
+	fmt.Fprintf(&b, "### %s\n\n%s\n", escapeMarkdown(r.Verdict()), r.CoverageSentence())
 
 	var notExamined []string
 	for _, w := range r.NotExamined {

@@ -55,7 +55,7 @@ func newManifests(c *scenario.ClusterCopy) *manifests {
 	all := &manifests{byName: map[string]*manifest{}, podLabels: map[string]labels.Set{}, nodeCount: c.Dump.Nodes()}
 	for _, object := range c.Objects() {
 		m := &manifest{ManifestObject: object, name: objectName(object.Kind, object.Namespace, object.Name)}
-		m.changed = object.InChange && object.Object != nil && differ(object.Previous, object.Object)
+		m.changed = object.InProposedChange && object.Object != nil && effectiveFieldsDiffer(object.Previous, object.Object)
 		all.all = append(all.all, m)
 		all.byName[m.name] = m
 	}
@@ -72,9 +72,9 @@ func objectName(kind, namespace, name string) string {
 	return strings.ToLower(kind) + "/" + namespace + "/" + name
 }
 
-// differ reports whether two versions of an object differ in more than their status and the metadata that has no effect on a
+// effectiveFieldsDiffer reports whether two versions of an object differ in more than their status and the metadata that has no effect on a
 // run. a is nil for a new object.
-func differ(a, b api.Object) bool {
+func effectiveFieldsDiffer(a, b api.Object) bool {
 	if a == nil {
 		return true
 	}
@@ -182,8 +182,8 @@ func (all *manifests) isPDBOf(m *manifest, workload string) bool {
 	return api.SelectorMatches(pdb.Spec.Selector, podLabels)
 }
 
-// touches reports whether the change creates or alters a workload or one of its PodDisruptionBudgets.
-func (all *manifests) touches(workload string) bool {
+// changesWorkloadOrPDB reports whether the change creates or alters a workload or one of its PodDisruptionBudgets.
+func (all *manifests) changesWorkloadOrPDB(workload string) bool {
 	return all.changedObject(workload) != nil || all.changedPDB(workload) != nil
 }
 
@@ -223,7 +223,7 @@ func changesOnlyImages(m *manifest) bool {
 		}
 		return object
 	}
-	return !differ(withoutImages(m.Previous), withoutImages(m.Object))
+	return !effectiveFieldsDiffer(withoutImages(m.Previous), withoutImages(m.Object))
 }
 
 // withLargestRequestIncrease returns the object whose total requests of the given resources the change raises the most, or nil if none

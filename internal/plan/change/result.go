@@ -152,8 +152,8 @@ func (r *Result) Verdict() string {
 	return "No weakness was found in the examined workloads."
 }
 
-// Coverage returns a sentence that says how many workloads were examined and how many disruptions were simulated.
-func (r *Result) Coverage() string {
+// CoverageSentence returns a sentence that says how many workloads were examined and how many disruptions were simulated.
+func (r *Result) CoverageSentence() string {
 	workloads := english.Plural(r.ExaminedWorkloadCount, "workload", "")
 	if others := r.countNotExamined(func(w NotExamined) bool { return !w.IsFile }); others > 0 {
 		workloads = fmt.Sprintf("%d of %s", r.ExaminedWorkloadCount, english.Plural(r.ExaminedWorkloadCount+others, "workload", ""))

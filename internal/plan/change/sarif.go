@@ -171,7 +171,7 @@ func (r *Result) SARIF(version string, locate func(Location) (path string, line 
 	}
 
 	invocation := sarifInvocation{ExecutionSuccessful: true}
-	for _, text := range slices.Concat([]string{r.Verdict() + " " + r.Coverage()}, r.Automation, r.Notes, r.Assumed, r.Unmodeled) {
+	for _, text := range slices.Concat([]string{r.Verdict() + " " + r.CoverageSentence()}, r.Automation, r.Notes, r.Assumed, r.Unmodeled) {
 		invocation.Notifications = append(invocation.Notifications, sarifNotification{Level: "note", Message: newSARIFMessage(text)})
 	}
 	return &SARIFLog{Schema: sarifSchemaURI, Version: "2.1.0", Runs: []sarifRun{{

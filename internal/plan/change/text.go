@@ -24,7 +24,7 @@ func (r *Result) WriteText(page layout.Page) {
 		}
 	}
 
-	add("", r.Verdict()+" "+r.Coverage())
+	add("", r.Verdict()+" "+r.CoverageSentence())
 	for _, w := range r.NotExamined {
 		add("- ", withLocation(w.Sentence(), w.Location))
 	}

@@ -35,7 +35,7 @@ func (c *checker) describe(r regression) string {
 		return fmt.Sprintf("This change lengthens the outage of %s from %s to %s%s", name, before, c.describeOutageLength(r), when)
 	}
 	subject := name + " is "
-	if c.isChange() {
+	if c.hasOriginalCluster() {
 		subject = "This change leaves " + name + " "
 	}
 	return subject + c.describeState(worst) + " for " + c.describeOutageLength(r) + when
@@ -78,14 +78,14 @@ func (c *checker) describeCasesWithReasons(r regression) string {
 // reasonFor says why an outage does not end, or why it affects nodes that were not lost. It returns "" for any other outage.
 func (c *checker) reasonFor(o outage) string {
 	if why := o.whyNotRecovered(); why != "" && o.StillDown {
-		return strings.TrimSuffix(runner.WithoutSchedulerAttempts(why), ".")
+		return strings.TrimSuffix(runner.ShortenUnschedulableMessage(why), ".")
 	}
 	return o.SideEffect
 }
 
 func (c *checker) describeBlockedDrain(name string, r regression) string {
 	subject := name + " blocks"
-	if c.isChange() {
+	if c.hasOriginalCluster() {
 		subject = "This change makes " + name + " block"
 	}
 	var nodes []string
@@ -147,7 +147,7 @@ func (o outage) whyNotRecovered() string {
 	if len(o.NotRescheduled) == 0 {
 		return ""
 	}
-	return runner.WithoutSchedulerAttempts(o.NotRescheduled[0].Why)
+	return runner.ShortenUnschedulableMessage(o.NotRescheduled[0].Why)
 }
 
 // disruptions returns the losses and drains in which the regression occurs, sorted by name.

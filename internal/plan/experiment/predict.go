@@ -35,9 +35,9 @@ const (
 	leaseDurationFlag = "leader-elect-lease-duration"
 )
 
-// changesNothing reports whether a command probably leaves the cluster as it is. If it misses such a command, the only effect is an
+// isProbablyReadOnly reports whether a command probably leaves the cluster as it is. If it misses such a command, the only effect is an
 // unnecessary step in the timeline.
-func changesNothing(command string) bool {
+func isProbablyReadOnly(command string) bool {
 	return runner.IsReadOnlyCommand(command) || strings.HasPrefix(command, "curl ") || strings.HasPrefix(command, "ip ")
 }
 
@@ -64,7 +64,7 @@ func PredictTimeline(name string, runs []*RecordedRun) (*Timeline, error) {
 		}
 	}
 	for _, r := range runs {
-		if part := differingPart(s, r.scenario); part != "" {
+		if part := firstDifferingSection(s, r.scenario); part != "" {
 			return nil, fmt.Errorf("its %s differ from seed to seed; give each parameter of vary a value with --set", part)
 		}
 		p.Workloads = append(p.Workloads, r.workloads...)
@@ -93,9 +93,9 @@ func PredictTimeline(name string, runs []*RecordedRun) (*Timeline, error) {
 	return p.Timeline, nil
 }
 
-// differingPart returns the first part in which two variants of a scenario differ, such as "steps". One script cannot represent such
+// firstDifferingSection returns the first part in which two variants of a scenario differ, such as "steps". One script cannot represent such
 // variants. It returns "" if they agree in everything that an experiment uses.
-func differingPart(a, b *scenario.Scenario) string {
+func firstDifferingSection(a, b *scenario.Scenario) string {
 	sameStep := func(a, b scenario.Step) bool {
 		a.Name = b.Name
 		return reflect.DeepEqual(a, b)
@@ -159,7 +159,7 @@ func (p *timelineBuilder) findSteps() (ids []string) {
 			before := ids[len(ids)-1]
 			return r.startTime(id).Sub(r.startTime(before)) < minStepGap || r.stepRecords[id].at.Sub(r.stepRecords[before].at) < minStepGap
 		}
-		if changesNothing(c.text) || slices.ContainsFunc(p.runs, lacks) ||
+		if isProbablyReadOnly(c.text) || slices.ContainsFunc(p.runs, lacks) ||
 			ids != nil && slices.ContainsFunc(p.runs, near) {
 			continue
 		}

@@ -48,10 +48,10 @@ func newCutSetSearch(s *topologyAnalysis, subject Subject) *cutSetSearch {
 		wanted = max(wanted, len(s.etcdMembers)/2+1)
 	}
 	search := &cutSetSearch{topologyAnalysis: s, subject: subject}
-	search.grow()
+	search.addSetsOfNextSize()
 	for search.maxSetSize < wanted {
 		larger := *search
-		if !larger.grow() {
+		if !larger.addSetsOfNextSize() {
 			break
 		}
 		search = &larger
@@ -59,9 +59,9 @@ func newCutSetSearch(s *topologyAnalysis, subject Subject) *cutSetSearch {
 	return search
 }
 
-// grow increases maxSetSize by one and adds the candidate cut sets of that size. It returns false if there are now too many to list or
-// simulate. A set that contains a zone has at most two elements.
-func (c *cutSetSearch) grow() bool {
+// addSetsOfNextSize increases maxSetSize by one and adds the candidate cut sets of that size. It returns false if there are now too many to
+// list or simulate. A set that contains a zone has at most two elements.
+func (c *cutSetSearch) addSetsOfNextSize() bool {
 	c.maxSetSize++
 	machines := c.representativeMachines(c.subject, max(defaultMaxCutSetSize, len(c.etcdMembers)))
 	if c.maxSetSize > 1 && binomial(len(machines), c.maxSetSize) > maxCandidates {
@@ -83,7 +83,7 @@ func (c *cutSetSearch) grow() bool {
 		set.equivalenceClass = c.classOf(set.lost)
 		c.candidates = append(c.candidates, set)
 		isNew := !slices.ContainsFunc(c.representatives, func(other cutSetCandidate) bool { return other.equivalenceClass == set.equivalenceClass })
-		if isNew && set.equivalenceClass != classHarmless && set.equivalenceClass != classStopped {
+		if isNew && set.equivalenceClass != lossClassHarmless && set.equivalenceClass != lossClassStopped {
 			c.representatives = append(c.representatives, set)
 		}
 		if c.maxSetSize > 1 && len(c.representatives) > maxEquivalenceClasses {
@@ -124,7 +124,7 @@ func (c *cutSetSearch) describeScope() string {
 // outcomesByClass returns, for each class of equivalent losses, the outcome that persists until a repair. observed must return that
 // outcome for the simulated loss of the given targets.
 func (c *cutSetSearch) outcomesByClass(observed func(targets []string) Outcome) map[string]Outcome {
-	outcomes := map[string]Outcome{classHarmless: Unaffected, classStopped: Down}
+	outcomes := map[string]Outcome{lossClassHarmless: Unaffected, lossClassStopped: Down}
 	for _, set := range c.representatives {
 		outcomes[set.equivalenceClass] = observed(set.targets)
 	}

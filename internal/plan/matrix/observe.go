@@ -110,7 +110,7 @@ func (r FailureRun) Simulate(progress func(time.Duration) bool) (*Observation, e
 func (r FailureRun) scenario() (*scenario.Scenario, error) {
 	t := r.study.topology
 	params := slices.Concat([]scenario.Param{{Name: "topology", Value: t.Value}}, t.Overrides, r.study.commonParams(), r.params)
-	from, err := scenario.Builtin(scenario.WorstCase)
+	from, err := scenario.Builtin(scenario.WorstCaseScenarioName)
 	if err != nil {
 		return nil, err
 	}
@@ -194,7 +194,7 @@ func probeImpact(probe *runner.TrafficResult, faultTime, end time.Duration) Impa
 	for _, request := range probe.RequestsBetween(end-steadyStateWindow, end) {
 		if request.Failed() {
 			failed++
-		} else if !request.Undecided() {
+		} else if !request.StillInFlight() {
 			succeeded++
 		}
 	}
@@ -257,7 +257,7 @@ func failuresKeepRecurring(requests []runner.Request) bool {
 				successesBetweenFailures += streak
 			}
 			hasFailed, streak = true, 0
-		case !request.Undecided():
+		case !request.StillInFlight():
 			streak++
 		}
 	}
@@ -278,7 +278,7 @@ func lastFailure(probe *runner.TrafficResult) time.Duration {
 func medianLatency(requests []runner.Request) float64 {
 	var latencies runner.LatencyHistogram
 	for _, request := range requests {
-		if !request.Failed() && !request.Undecided() {
+		if !request.Failed() && !request.StillInFlight() {
 			latencies.Add(request.EndedAt - request.SentAt)
 		}
 	}

@@ -97,7 +97,7 @@ func (s *Study) simulationPreconditions() []string {
 	all := []string{"The remaining nodes have room for the pods of the lost ones."}
 	if s.analysis.workloads != nil {
 		all = []string{"The nodes are as large as the topology says, and run nothing but these workloads."}
-		if omitted := s.analysis.workloads.source.Copy.OmittedAdmission; omitted != "" {
+		if omitted := s.analysis.workloads.source.Copy.OmittedAdmissionControls; omitted != "" {
 			all = append(all, "Your "+omitted+" are left out here, although they can keep lost pods from being replaced. Check that with ksim whatif.")
 		}
 	}

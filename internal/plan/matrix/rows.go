@@ -30,10 +30,10 @@ func crashFault(targets []string) string { return "crash " + strings.Join(target
 // rowKind defines a row of the matrix.
 type rowKind struct {
 	id, label string
-	// cases returns the failures that this row injects into a topology. If there are none, whyNone gives the reason.
-	cases func(*topologyAnalysis) (cases []failure, whyNone string)
-	// singleLoss is true if the row is about the loss of one machine or one zone.
-	singleLoss bool
+	// failuresToInject returns the failures that this row injects into a topology. If there are none, whyNone gives the reason.
+	failuresToInject func(*topologyAnalysis) (cases []failure, whyNone string)
+	// losesOneMachineOrZone is true if the row is about the loss of one machine or one zone.
+	losesOneMachineOrZone bool
 	// singleFaultPhrase is set if the row is about a single fault other than the loss of a machine or zone. It is the phrase with which
 	// the verdict names that fault, such as "a lost disk".
 	singleFaultPhrase string
@@ -41,30 +41,33 @@ type rowKind struct {
 
 func rowKinds() []rowKind {
 	return []rowKind{
-		{id: "control-plane-node", label: "one control plane node", cases: lossOfOne(spec.RoleControlPlane), singleLoss: true},
-		{id: "etcd-member", label: "one etcd member", cases: lossOfOne(spec.RoleEtcd), singleLoss: true},
-		{id: "worker", label: "one worker", cases: lossOfOne(spec.RoleWorker), singleLoss: true},
-		{id: "load-balancer", label: "one load balancer", cases: (*topologyAnalysis).lossOfBalancer, singleLoss: true},
-		{id: "two-control-plane-nodes", label: "two control plane nodes or members", cases: (*topologyAnalysis).lossOfTwo},
-		{id: "control-plane", label: "the whole control plane", cases: (*topologyAnalysis).lossOfControlPlane},
-		{id: "zone", label: "the worst zone", cases: (*topologyAnalysis).lossOfZone, singleLoss: true},
-		{id: "zone-and-machine", label: "a zone and one more machine", cases: (*topologyAnalysis).lossOfZoneAndMachine},
-		{id: "zone-cut-off", label: "a zone is cut off", cases: (*topologyAnalysis).isolationOfZone, singleFaultPhrase: "a zone that is cut off"},
-		{id: "link", label: "the link between two zones", cases: (*topologyAnalysis).lossOfLink, singleFaultPhrase: "a broken link between zones"},
-		{id: "during-maintenance", label: "a node or member, while another is in maintenance", cases: (*topologyAnalysis).lossDuringMaintenance},
-		{id: "disk", label: "the disk of an etcd member", cases: (*topologyAnalysis).lossOfDisk, singleFaultPhrase: "a lost disk"},
-		{id: "hung-process", label: "etcd or a Kubernetes process hangs", cases: (*topologyAnalysis).hungComponent,
+		{id: "control-plane-node", label: "one control plane node", failuresToInject: lossOfOne(spec.RoleControlPlane), losesOneMachineOrZone: true},
+		{id: "etcd-member", label: "one etcd member", failuresToInject: lossOfOne(spec.RoleEtcd), losesOneMachineOrZone: true},
+		{id: "worker", label: "one worker", failuresToInject: lossOfOne(spec.RoleWorker), losesOneMachineOrZone: true},
+		{id: "load-balancer", label: "one load balancer", failuresToInject: (*topologyAnalysis).lossOfBalancer, losesOneMachineOrZone: true},
+		{id: "two-control-plane-nodes", label: "two control plane nodes or members", failuresToInject: (*topologyAnalysis).lossOfTwo},
+		{id: "control-plane", label: "the whole control plane", failuresToInject: (*topologyAnalysis).lossOfControlPlane},
+		{id: "zone", label: "the worst zone", failuresToInject: (*topologyAnalysis).lossOfZone, losesOneMachineOrZone: true},
+		{id: "zone-and-machine", label: "a zone and one more machine", failuresToInject: (*topologyAnalysis).lossOfZoneAndMachine},
+		{id: "zone-cut-off", label: "a zone is cut off", failuresToInject: (*topologyAnalysis).isolationOfZone,
+			singleFaultPhrase: "a zone that is cut off"},
+		{id: "link", label: "the link between two zones", failuresToInject: (*topologyAnalysis).lossOfLink,
+			singleFaultPhrase: "a broken link between zones"},
+		{id: "during-maintenance", label: "a node or member, while another is in maintenance",
+			failuresToInject: (*topologyAnalysis).lossDuringMaintenance},
+		{id: "disk", label: "the disk of an etcd member", failuresToInject: (*topologyAnalysis).lossOfDisk, singleFaultPhrase: "a lost disk"},
+		{id: "hung-process", label: "etcd or a Kubernetes process hangs", failuresToInject: (*topologyAnalysis).hungComponent,
 			singleFaultPhrase: "a hung process"},
-		{id: "hung-load-balancer", label: "a load balancer process hangs", cases: (*topologyAnalysis).hungBalancer,
+		{id: "hung-load-balancer", label: "a load balancer process hangs", failuresToInject: (*topologyAnalysis).hungBalancer,
 			singleFaultPhrase: "a hung load balancer"},
 	}
 }
 
 // Reasons why a row does not apply.
 const (
-	reasonManaged    = "managed"
-	reasonOnlyOne    = "has only one"
-	reasonSingleZone = "has one site"
+	skipReasonManaged    = "managed"
+	skipReasonOnlyOne    = "has only one"
+	skipReasonSingleZone = "has one site"
 )
 
 // Descriptions of the failures that hit all machines of a topology that has no zones.
@@ -76,7 +79,7 @@ const (
 // casesOf returns a row's failures, keeping only one from each class of equivalent failures. If there are none, whyNone says why the
 // row does not apply.
 func (s *topologyAnalysis) casesOf(row rowKind) (cases []failure, whyNone string) {
-	all, whyNone := row.cases(s)
+	all, whyNone := row.failuresToInject(s)
 	seen := map[string]bool{}
 	for _, f := range all {
 		if !seen[f.equivalenceClass] {
@@ -107,7 +110,7 @@ func (s *topologyAnalysis) lossOfEach(machines []spec.Machine) []failure {
 
 func lossOfOne(role spec.Role) func(*topologyAnalysis) ([]failure, string) {
 	return func(s *topologyAnalysis) ([]failure, string) {
-		return s.lossOfEach(withRole(s.representativeMachines(Application, 1), role)), reasonManaged
+		return s.lossOfEach(withRole(s.representativeMachines(Application, 1), role)), skipReasonManaged
 	}
 }
 
@@ -118,7 +121,7 @@ func (s *topologyAnalysis) lossOfBalancer() ([]failure, string) {
 func (s *topologyAnalysis) whyNoBalancer() string {
 	switch kind := s.spec.LoadBalancerKind(); {
 	case kind.IsCloud() || s.spec.HasManagedControlPlane():
-		return reasonManaged
+		return skipReasonManaged
 	case kind == spec.BalancerDNS:
 		return "uses DNS"
 	case kind == spec.BalancerPerNode:
@@ -130,19 +133,19 @@ func (s *topologyAnalysis) whyNoBalancer() string {
 func (s *topologyAnalysis) lossOfTwo() ([]failure, string) {
 	machines := spec.Names(filter(s.machines, isControlPlaneOrMember))
 	if len(machines) == 0 {
-		return nil, reasonManaged
+		return nil, skipReasonManaged
 	}
 	var all []failure
 	for _, pair := range combinations(machines, 2) {
 		all = append(all, s.powerLoss(pair...))
 	}
-	return all, reasonOnlyOne
+	return all, skipReasonOnlyOne
 }
 
 func (s *topologyAnalysis) lossOfControlPlane() ([]failure, string) {
 	machines := spec.Names(filter(s.machines, isControlPlaneOrMember))
 	if len(machines) == 0 {
-		return nil, reasonManaged
+		return nil, skipReasonManaged
 	}
 	return []failure{s.powerLoss(machines...)}, ""
 }
@@ -218,7 +221,7 @@ func (s *topologyAnalysis) lossOfLink() ([]failure, string) {
 			}
 		}
 	}
-	return all, reasonSingleZone
+	return all, skipReasonSingleZone
 }
 
 func partitionFault(a, b []string) string {
@@ -239,7 +242,7 @@ func (s *topologyAnalysis) lossDuringMaintenance() ([]failure, string) {
 			all = append(all, f)
 		}
 	}
-	return all, reasonOnlyOne
+	return all, skipReasonOnlyOne
 }
 
 func (s *topologyAnalysis) lossOfDisk() ([]failure, string) {
@@ -249,7 +252,7 @@ func (s *topologyAnalysis) lossOfDisk() ([]failure, string) {
 		all[i].fault = "lose-disk " + all[i].targets[0]
 		all[i].losesPods = true // the machine boots with an empty disk
 	}
-	return all, reasonManaged
+	return all, skipReasonManaged
 }
 
 func (s *topologyAnalysis) hungComponent() ([]failure, string) {
@@ -257,7 +260,7 @@ func (s *topologyAnalysis) hungComponent() ([]failure, string) {
 		return slices.DeleteFunc(s.spec.ServerProcessNames(m), func(process string) bool {
 			return slices.Contains(s.spec.BalancerProcesses(m), process)
 		})
-	}), reasonManaged
+	}), skipReasonManaged
 }
 
 func (s *topologyAnalysis) hungBalancer() ([]failure, string) {

@@ -160,14 +160,14 @@ func joinEquivalenceKeys(machines []spec.Machine, kindOf func(spec.Machine) stri
 
 // Equivalence class keys for machine losses that need no simulation, because they are known to be harmless or to cause a full outage.
 const (
-	classHarmless = ""
-	classStopped  = "stopped"
+	lossClassHarmless = ""
+	lossClassStopped  = "stopped"
 )
 
 // apiLossClass returns a key that is equal for sets of lost machines that have the same effect on API writes.
 func (s *topologyAnalysis) apiLossClass(lost []spec.Machine) string {
 	if s.stopsAPI(lost) {
-		return classStopped
+		return lossClassStopped
 	}
 	return joinEquivalenceKeys(lost, s.apiEquivalenceKey)
 }
@@ -177,7 +177,7 @@ func (s *topologyAnalysis) apiLossClass(lost []spec.Machine) string {
 // interchangeable for the built-in application, but not for the user's workloads, which may name zones or have volumes in them.
 func (s *topologyAnalysis) applicationLossClass(lost []spec.Machine) string {
 	if !slices.ContainsFunc(lost, s.hostsApplication) {
-		return classHarmless
+		return lossClassHarmless
 	}
 	byZone := map[string][]spec.Machine{}
 	for _, m := range filter(s.machines, s.spec.IsNode) {

@@ -200,7 +200,7 @@ func (s *Study) runOf(f failure) FailureRun {
 	if active != leader {
 		set("active", active)
 	}
-	if handover := s.handoverTime(); active != "" && handover > 0 {
+	if handover := s.leaseHandoverTime(); active != "" && handover > 0 {
 		set("handover", handover.String())
 	}
 	podTargets := f.targets
@@ -244,9 +244,9 @@ func worstCaseLeader(failedMachines, peers []spec.Machine) string {
 	return candidates[0].Name
 }
 
-// handoverTime returns how long the other controller managers and schedulers must be paused so that the chosen instance acquires the
+// leaseHandoverTime returns how long the other controller managers and schedulers must be paused so that the chosen instance acquires the
 // Lease. It returns 0, which keeps the scenario's default, unless the topology sets --leader-elect-lease-duration.
-func (s *Study) handoverTime() time.Duration {
+func (s *Study) leaseHandoverTime() time.Duration {
 	// margin is added to the lease duration. A heuristic: it allows for a restart and a few attempts to acquire the Lease.
 	const margin = 10 * time.Second
 	var longest time.Duration
@@ -264,7 +264,7 @@ func (s *Study) handoverTime() time.Duration {
 // commandPrefix returns the common prefix of the ksim command lines that replay the study's runs.
 func (s *Study) commandPrefix() string {
 	t := s.topology
-	command := "ksim run " + scenario.WorstCase
+	command := "ksim run " + scenario.WorstCaseScenarioName
 	if w := s.analysis.workloads; w != nil {
 		for _, file := range w.files {
 			command += " " + printable.ShellQuote(file)

@@ -267,8 +267,8 @@ func TestWorkloadsAreAlsoTriedOnTheFarSideOfALink(t *testing.T) {
 func TestAControlPlaneNodeThatAPodNamesHostsTheApplication(t *testing.T) {
 	const pinned = "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {nodeName: cp-3, containers: [{name: c, image: nginx}]}}"
 	s := studyOfWorkloads(t, "stacked-3", pinned).analysis
-	assert.Equal(t, classHarmless, s.applicationLossClass(s.machinesOf("cp-1")))
-	assert.NotEqual(t, classHarmless, s.applicationLossClass(s.machinesOf("cp-3")))
+	assert.Equal(t, lossClassHarmless, s.applicationLossClass(s.machinesOf("cp-1")))
+	assert.NotEqual(t, lossClassHarmless, s.applicationLossClass(s.machinesOf("cp-3")))
 }
 
 func TestVerdictNamesErrorsWithoutAFailure(t *testing.T) {

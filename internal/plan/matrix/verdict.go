@@ -9,8 +9,8 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// statement is a candidate for a sentence of the verdict.
-type statement struct {
+// verdictStatement is a candidate for a sentence of the verdict.
+type verdictStatement struct {
 	text                string
 	describesDifference bool // true if the sentence describes a difference between the topologies
 	alwaysIncluded      bool // true if the sentence is included even when it describes no difference
@@ -23,7 +23,7 @@ const targetVerdictSentences = 3
 
 // verdict returns the conclusion of a comparison as a few sentences. Those that describe differences between the topologies come first.
 func verdict(c *Comparison, studies []*Study) []string {
-	statements := []statement{
+	statements := []verdictStatement{
 		toleranceStatement(c, studies),
 		singleFailureStatement(c, studies, API),
 		quorumStatement(c, studies),
@@ -31,10 +31,10 @@ func verdict(c *Comparison, studies []*Study) []string {
 		singleFailureStatement(c, studies, Application),
 		latencyStatement(c),
 	}
-	if !slices.ContainsFunc(statements, func(s statement) bool { return s.describesDifference }) {
-		statements = append(statements, rowStatement(c))
+	if !slices.ContainsFunc(statements, func(s verdictStatement) bool { return s.describesDifference }) {
+		statements = append(statements, differingRowsStatement(c))
 	}
-	statements = slices.DeleteFunc(statements, func(s statement) bool { return s.text == "" })
+	statements = slices.DeleteFunc(statements, func(s verdictStatement) bool { return s.text == "" })
 	var first, rest []string
 	spare := -targetVerdictSentences
 	for _, s := range statements {
@@ -91,16 +91,16 @@ func describeTopologies(names []string, total int) string {
 }
 
 // joinClauses joins one clause for each topology into a sentence of the form "In a and b, ...; in c, ...".
-func joinClauses(c *Comparison, clauses []string) statement {
+func joinClauses(c *Comparison, clauses []string) verdictStatement {
 	var parts []string
 	groups := groupClauses(c.names(), clauses)
 	for _, g := range groups {
 		parts = append(parts, describeTopologies(g.names, len(clauses))+", "+g.clause)
 	}
 	if len(parts) == 0 {
-		return statement{}
+		return verdictStatement{}
 	}
-	return statement{text: "In " + strings.Join(parts, "; in ") + ".", describesDifference: len(groups[0].names) < len(clauses)}
+	return verdictStatement{text: "In " + strings.Join(parts, "; in ") + ".", describesDifference: len(groups[0].names) < len(clauses)}
 }
 
 func (c *Comparison) names() []string {
@@ -112,7 +112,7 @@ func (c *Comparison) names() []string {
 }
 
 // toleranceStatement says how many control plane nodes or etcd members each topology can lose.
-func toleranceStatement(c *Comparison, studies []*Study) statement {
+func toleranceStatement(c *Comparison, studies []*Study) verdictStatement {
 	namesByTolerance := map[int][]string{}
 	most := 0
 	one, several := "control plane node", "control plane nodes"
@@ -128,7 +128,7 @@ func toleranceStatement(c *Comparison, studies []*Study) statement {
 		most = max(most, n)
 	}
 	if most == 0 {
-		return statement{}
+		return verdictStatement{}
 	}
 	noun := several
 	if most == 1 {
@@ -144,7 +144,7 @@ func toleranceStatement(c *Comparison, studies []*Study) statement {
 	if names := namesByTolerance[0]; names != nil {
 		text += ", but one can be too many in " + joinWords(names, "and")
 	}
-	return statement{text: text + ".", describesDifference: len(namesByTolerance) > 1}
+	return verdictStatement{text: text + ".", describesDifference: len(namesByTolerance) > 1}
 }
 
 // faultTolerance returns how many control plane nodes and etcd members, in any combination, API writes are known to survive losing.
@@ -166,7 +166,7 @@ func numberWord(n int) string {
 }
 
 // singleFailureStatement says how the loss of one machine or one zone affects the given subject, such as API writes.
-func singleFailureStatement(c *Comparison, studies []*Study, subject Subject) statement {
+func singleFailureStatement(c *Comparison, studies []*Study, subject Subject) verdictStatement {
 	clauses := make([]string, len(studies))
 	survivors := map[string][]int{} // column indexes of the topologies that survive any single loss, keyed by the verdict text that they share
 	for i, s := range studies {
@@ -202,12 +202,12 @@ func singleFailureStatement(c *Comparison, studies []*Study, subject Subject) st
 
 // quorumStatement explains why a single loss breaks etcd's quorum, in topologies that have exactly two members, or too many members in
 // one zone.
-func quorumStatement(c *Comparison, studies []*Study) statement {
+func quorumStatement(c *Comparison, studies []*Study) verdictStatement {
 	var clauses []string
 	for _, s := range studies {
 		clauses = append(clauses, s.analysis.quorumClause())
 	}
-	return statement{text: joinClauses(c, clauses).text, isExplanation: true}
+	return verdictStatement{text: joinClauses(c, clauses).text, isExplanation: true}
 }
 
 func (s *topologyAnalysis) quorumClause() string {
@@ -237,7 +237,7 @@ func (s *topologyAnalysis) quorumClause() string {
 }
 
 // podsStatement names a single loss after which the API works again, but pods are no longer replaced.
-func podsStatement(c *Comparison) statement {
+func podsStatement(c *Comparison) verdictStatement {
 	clauses := make([]string, len(c.Columns))
 	for column := range c.Columns {
 		pods := worstSingleFailure(c, column, Pods)
@@ -313,7 +313,7 @@ func describeExceptions(c *Comparison, columns []int, subject Subject) (text str
 			cell := c.Rows[i].Cells[column]
 			switch {
 			case !slices.ContainsFunc(cell.Effects, breaks) || cell.Case == onlySiteCutOffText:
-			case kind.singleLoss && cell.Case == onlySiteLostText:
+			case kind.losesOneMachineOrZone && cell.Case == onlySiteLostText:
 				faults = append(faults, "the loss of "+onlySiteLostText)
 			case kind.singleFaultPhrase != "":
 				faults = append(faults, kind.singleFaultPhrase)
@@ -349,7 +349,7 @@ func worstSingleFailure(c *Comparison, column int, subject Subject) Effect {
 	for i, kind := range rowKinds() {
 		for _, e := range c.Rows[i].Cells[column].Effects {
 			worse := e.Outcome.rank() > worst.Outcome.rank() || e.Outcome == worst.Outcome && e.Seconds > worst.Seconds
-			if kind.singleLoss && e.Subject == subject && e.Case != onlySiteLostText && worse {
+			if kind.losesOneMachineOrZone && e.Subject == subject && e.Case != onlySiteLostText && worse {
 				worst = e
 			}
 		}
@@ -421,7 +421,7 @@ func (s *Study) describeCulprit(set CutSet) string {
 }
 
 // latencyStatement compares the latency of writes, if it differs much between topologies, or after the loss of a machine or zone.
-func latencyStatement(c *Comparison) statement {
+func latencyStatement(c *Comparison) verdictStatement {
 	clauses := make([]string, len(c.Columns))
 	notable := false
 	for i, column := range c.Columns {
@@ -431,7 +431,7 @@ func latencyStatement(c *Comparison) statement {
 		clauses[i] = "a write takes " + formatLatency(column.WriteSeconds)
 		slower := 0.0
 		for row, kind := range rowKinds() {
-			if kind.singleLoss {
+			if kind.losesOneMachineOrZone {
 				slower = max(slower, c.Rows[row].Cells[i].SlowerWriteSeconds)
 			}
 		}
@@ -444,17 +444,17 @@ func latencyStatement(c *Comparison) statement {
 		}
 	}
 	if !notable {
-		return statement{}
+		return verdictStatement{}
 	}
 	result := joinClauses(c, clauses)
 	result.alwaysIncluded = true
 	return result
 }
 
-// rowStatement names the rows of the matrix in which the topologies suffer different lasting damage, or says that there are none.
-func rowStatement(c *Comparison) statement {
+// differingRowsStatement names the rows of the matrix in which the topologies suffer different lasting damage, or says that there are none.
+func differingRowsStatement(c *Comparison) verdictStatement {
 	if len(c.Columns) == 1 {
-		return statement{}
+		return verdictStatement{}
 	}
 	var differing []string
 	for _, row := range c.Rows {
@@ -474,9 +474,9 @@ func rowStatement(c *Comparison) statement {
 	}
 	names := joinWords(c.names(), "and")
 	if differing == nil {
-		return statement{text: "Of the failures that apply to them, " + names + " survive the same ones.", describesDifference: true}
+		return verdictStatement{text: "Of the failures that apply to them, " + names + " survive the same ones.", describesDifference: true}
 	}
-	return statement{text: "What " + names + " survive differs only for " + joinWords(differing, "and") + ".", describesDifference: true}
+	return verdictStatement{text: "What " + names + " survive differs only for " + joinWords(differing, "and") + ".", describesDifference: true}
 }
 
 // notExaminedSentence warns that the verdict leaves out some of the user's workloads, if it does.

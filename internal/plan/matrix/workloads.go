@@ -18,10 +18,10 @@ import (
 
 // Workloads are the user's workloads, which replace the built-in application. They are immutable, and shared by all studies.
 type Workloads struct {
-	files       []string        // the file names, as given on the command line
-	source      scenario.Source // the scenario that runs the workloads
-	omitted     []NotExamined   // workloads that are in the files but were left out of the scenario
-	objectsJSON string          // all objects as JSON
+	files            []string        // the file names, as given on the command line
+	source           scenario.Source // the scenario that runs the workloads
+	omittedWorkloads []NotExamined   // workloads that are in the files but were left out of the scenario
+	objectsJSON      string          // all objects as JSON
 	// systemObjects names the objects of the user's manifests or dump that are in the namespace kube-system.
 	systemObjects []string
 	// toleratesControlPlane is true if a workload other than a DaemonSet may run on a control plane node.
@@ -30,7 +30,7 @@ type Workloads struct {
 
 // NewWorkloads reads workloads from manifests or from a dump of a cluster. Every error is a mistake in the files.
 func NewWorkloads(files []scenario.Source) (*Workloads, error) {
-	source, omitted, err := scenario.WorstCaseWith(files)
+	source, omitted, err := scenario.WorstCaseWithWorkloads(files)
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +39,7 @@ func NewWorkloads(files []scenario.Source) (*Workloads, error) {
 		w.files = append(w.files, file.Name)
 	}
 	for _, o := range omitted {
-		w.omitted = append(w.omitted, NotExamined{Name: o.Name, Why: o.Why})
+		w.omittedWorkloads = append(w.omittedWorkloads, NotExamined{Name: o.Name, Why: o.Why})
 	}
 	var text strings.Builder
 	for _, o := range source.Copy.Objects() {
@@ -116,7 +116,7 @@ func (r FailureRun) observeWorkloads(run *runner.ScenarioRun, o *Observation) (*
 	baseline.Workloads = slices.DeleteFunc(baseline.Workloads, func(found whatif.Workload) bool { return w.isSystemWorkload(found.Name) })
 	baseline.ExaminedWorkloadCount = len(baseline.Workloads)
 	o.ExaminedWorkloadCount = baseline.ExaminedWorkloadCount
-	o.NotExamined = slices.Clone(w.omitted)
+	o.NotExamined = slices.Clone(w.omittedWorkloads)
 	for _, n := range baseline.NotExamined {
 		if !w.isSystemWorkload(n.Name) {
 			o.NotExamined = append(o.NotExamined, NotExamined{Name: n.Name, Why: n.Why})

@@ -142,7 +142,7 @@ func (s *Study) outagesDuringMaintenance(work int, parts []availability.Componen
 		for _, i := range parts {
 			down = down.With(i)
 		}
-		return lost.SteadyStateFailureFraction(down) >= availability.OutageThreshold
+		return lost.SteadyStateFailureFraction(down) >= availability.OutageErrorRateThreshold
 	}
 	for i := range s.FailureUnits {
 		if s.FailureUnits[i].Kind != KindMachine || !slices.Contains(machines, s.FailureUnits[i].Name) || stops(i) {
@@ -166,7 +166,7 @@ func (s *Study) minimalCutSets(p SLO) []failureSequence {
 	for _, set := range s.failureSets() { // subsets are listed before their supersets
 		contained := func(other failureSequence) bool { return s.failureSetContains(set, other) }
 		if s.FailureUnits[set[0]].Kind != KindCommonCause && !slices.ContainsFunc(all, contained) &&
-			s.meanImpact(set, nil, p).SteadyFailureRatio >= availability.OutageThreshold {
+			s.meanImpact(set, nil, p).SteadyFailureRatio >= availability.OutageErrorRateThreshold {
 			all = append(all, set)
 		}
 	}
@@ -202,7 +202,7 @@ func (s *Study) worstOutage(p SLO) WorstOutage {
 			switch {
 			case loss.Recovers == NeedsManualRecovery:
 				length, text = []float64{1, 0, 0}, "until repaired by hand"
-			case loss.SteadyFailureRatio >= availability.OutageThreshold:
+			case loss.SteadyFailureRatio >= availability.OutageErrorRateThreshold:
 				length, text = []float64{0, loss.SteadyFailureRatio, 0}, "until repaired"
 			default:
 				needsRepair = false

@@ -118,7 +118,7 @@ func (r *Result) mainCause(p SLO) (*DowntimeContribution, string) {
 	}
 	top := &sum.Contributions[i]
 	set := r.findFailureSet(sum.Contributions[i].Failed...)
-	if set.Run == "" || top.Minutes < sum.AnnualDowntime.Total()/3 || set.SLOs[p].SteadyFailureRatio < availability.OutageThreshold {
+	if set.Run == "" || top.Minutes < sum.AnnualDowntime.Total()/3 || set.SLOs[p].SteadyFailureRatio < availability.OutageErrorRateThreshold {
 		return nil, ""
 	}
 	return top, set.Run
@@ -128,7 +128,7 @@ func (r *Result) mainCause(p SLO) (*DowntimeContribution, string) {
 // combination, and the command that reproduces one such set.
 func (r *Result) multiFailureDowntime(p SLO) (minutes float64, run string) {
 	stops := func(s *FailureSet) bool {
-		return s != nil && s.SLOs[p].SteadyFailureRatio >= availability.OutageThreshold
+		return s != nil && s.SLOs[p].SteadyFailureRatio >= availability.OutageErrorRateThreshold
 	}
 	for _, share := range r.SLOs[p].Contributions {
 		alone := func(part string) bool { return stops(r.findFailureSet(part)) }
@@ -171,7 +171,7 @@ func failureOrderConclusions(r *Result) []Conclusion {
 }
 
 func formatPercent(share float64) string {
-	if share < availability.OutageThreshold {
+	if share < availability.OutageErrorRateThreshold {
 		return "none"
 	}
 	return FormatNumber(100*share) + "%"
@@ -213,7 +213,8 @@ func hungProcessConclusions(r *Result) []Conclusion {
 		}
 		dead := r.findFailureSet(machine)
 		for _, p := range r.testedSLOs() {
-			if s.SLOs[p].SteadyFailureRatio >= availability.OutageThreshold && dead.SLOs[p].SteadyFailureRatio < availability.OutageThreshold {
+			if s.SLOs[p].SteadyFailureRatio >= availability.OutageErrorRateThreshold &&
+				dead.SLOs[p].SteadyFailureRatio < availability.OutageErrorRateThreshold {
 				all = append(all, Conclusion{fmt.Sprintf("In %%s, %s is worse than the loss of that machine: %s until the process "+
 					"responds again.", DescribeFailureUnit(s.Failed[0]), p.describeFailure(s.SLOs[p].SteadyFailureRatio)), []string{s.Run, dead.Run}})
 				break // report each process for one SLO only
@@ -243,7 +244,7 @@ func (s *Study) describeMetPolicy(r *Result, rates *availability.Rates) string {
 		if limit == nil || limit.MaxRecoveryTime == nil {
 			continue
 		}
-		if site.SLOs[p].SteadyFailureRatio >= availability.OutageThreshold && rates.Zone.RepairTime > *limit.MaxRecoveryTime {
+		if site.SLOs[p].SteadyFailureRatio >= availability.OutageErrorRateThreshold && rates.Zone.RepairTime > *limit.MaxRecoveryTime {
 			lost = append(lost, p.What())
 		}
 	}
@@ -300,7 +301,7 @@ func (s *Study) recoveryViolations(p SLO, allowed time.Duration, r *Result, rate
 		gone := time.Duration(loss.FailoverSeconds * float64(time.Second))
 		text := "for " + formatDuration(gone.Round(time.Second))
 		switch {
-		case loss.SteadyFailureRatio < availability.OutageThreshold:
+		case loss.SteadyFailureRatio < availability.OutageErrorRateThreshold:
 		case repair == 0: // the repair time is unknown
 			gone, text = math.MaxInt64, "until repair"
 		default:

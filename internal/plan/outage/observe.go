@@ -253,7 +253,7 @@ func runFailureScenario(s *scenario.Scenario, options runner.Options, failing []
 // it costs at most a few seconds, which is negligible because multiple failures rarely coincide.
 func meetsAllSLOs(down map[SLO]PhaseImpact) bool {
 	for _, phase := range down { // any order: the result does not depend on which SLO is checked first
-		if phase.SteadyFailureRatio >= availability.OutageThreshold {
+		if phase.SteadyFailureRatio >= availability.OutageErrorRateThreshold {
 			return false
 		}
 	}

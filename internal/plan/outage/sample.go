@@ -222,5 +222,5 @@ func (b *ExtraRunBudget) allocate(studies []*Study, seeds map[string]int) []Stud
 // causesPartialOutage reports whether some, but not all, writes fail while the given unit is down.
 func (s *Study) causesPartialOutage(part int) bool {
 	settled := s.singleFailureObservations(part)[0].ImpactAfterFailure[0][SLOWrite].SteadyFailureRatio
-	return settled >= availability.OutageThreshold && settled < 1
+	return settled >= availability.OutageErrorRateThreshold && settled < 1
 }

@@ -34,7 +34,7 @@ func (s *Study) largestDowntimeCauses(p SLO, sum *SLOSummary, rates *availabilit
 		if part.Kind == KindCommonCause {
 			c.What += " at once"
 		}
-		if loss.SteadyFailureRatio >= availability.OutageThreshold {
+		if loss.SteadyFailureRatio >= availability.OutageErrorRateThreshold {
 			c.Each = formatPercent(loss.SteadyFailureRatio) + " for " + formatDuration(rate.RepairTime)
 		}
 		all = append(all, c)

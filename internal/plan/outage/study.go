@@ -310,9 +310,9 @@ func (s *Study) impactOfSequence(q failureSequence, p SLO) FailureImpact {
 	loss.FailoverSeconds = loss.FailoverSeconds / n
 	loss.FailbackSeconds = loss.FailbackSeconds / n
 	switch {
-	case back/n >= availability.OutageThreshold:
+	case back/n >= availability.OutageErrorRateThreshold:
 		loss.Recovers = NeedsManualRecovery
-	case loss.SteadyFailureRatio >= availability.OutageThreshold:
+	case loss.SteadyFailureRatio >= availability.OutageErrorRateThreshold:
 		loss.Recovers = RecoversAfterRepair
 	}
 	return loss

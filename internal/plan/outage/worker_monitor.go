@@ -131,7 +131,7 @@ func enableHeartbeatSLOIfRelevant(studies []*Study) {
 			down := s.singleFailureObservations(i)[0].ImpactAfterFailure[0]
 			beats, tested := down[SLOHeartbeat]
 			// A heuristic: fewer than 10% failed writes may be noise.
-			if tested && down[SLOWrite].SteadyFailureRatio >= 0.1 && beats.SteadyFailureRatio < availability.OutageThreshold {
+			if tested && down[SLOWrite].SteadyFailureRatio >= 0.1 && beats.SteadyFailureRatio < availability.OutageErrorRateThreshold {
 				return true
 			}
 		}

@@ -12,7 +12,7 @@ func (d *WhatifDocument) ChangeHTML(w io.Writer, c *change.Result) error {
 	p := d.newPage()
 	p.IsChange = true
 	p.Title = "Does this change make a workload worse?"
-	p.Verdict = []string{c.Verdict(), c.Coverage()}
+	p.Verdict = []string{c.Verdict(), c.CoverageSentence()}
 	var unmet []string
 	for _, requirement := range c.UnmetRequirements {
 		unmet = append(unmet, requirement.Message)

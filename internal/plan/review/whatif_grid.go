@@ -20,35 +20,35 @@ const (
 	maxNoteLength     = 24 // if a cell's list of case names is longer, the cell shows their number instead
 )
 
-// caseKinds lists the kinds of cases in column order. A case is one simulated loss or drain.
-func caseKinds() []string {
-	return []string{kindNode, kindControlPlane, kindSeveralNodes, kindZone, kindLabel, kindDrain}
+// disruptionHeadings lists the kinds of cases in column order. A case is one simulated loss or drain.
+func disruptionHeadings() []string {
+	return []string{nodeLossHeading, controlPlaneLossHeading, multiNodeLossHeading, zoneLossHeading, labeledNodesLossHeading, drainHeading}
 }
 
 // The kinds of simulated losses and drains. Each value is the heading of a matrix column.
 const (
-	kindNode         = "A node is lost"
-	kindControlPlane = "A control plane node is lost"
-	kindSeveralNodes = "Several are lost at once"
-	kindZone         = "A zone is lost"
-	kindLabel        = "Nodes with a label are lost"
-	kindDrain        = "A node is drained"
+	nodeLossHeading         = "A node is lost"
+	controlPlaneLossHeading = "A control plane node is lost"
+	multiNodeLossHeading    = "Several are lost at once"
+	zoneLossHeading         = "A zone is lost"
+	labeledNodesLossHeading = "Nodes with a label are lost"
+	drainHeading            = "A node is drained"
 )
 
-func kindOfCase(c *whatif.DisruptionResult) string {
+func headingOfDisruption(c *whatif.DisruptionResult) string {
 	switch {
 	case c.DrainedNode != "":
-		return kindDrain
+		return drainHeading
 	case strings.Contains(c.Lost, ","):
-		return kindSeveralNodes
+		return multiNodeLossHeading
 	case strings.Contains(c.Lost, "="):
-		return kindLabel
+		return labeledNodesLossHeading
 	case strings.HasPrefix(c.Lost, "zone/"):
-		return kindZone
+		return zoneLossHeading
 	case strings.HasPrefix(c.Lost, "control-plane/"):
-		return kindControlPlane
+		return controlPlaneLossHeading
 	}
-	return kindNode
+	return nodeLossHeading
 }
 
 // describeCase names a case as in "Loss of zone/a" or "Drain of worker-1".
@@ -68,15 +68,15 @@ func shortCaseName(c *whatif.DisruptionResult) string {
 // caseColumn is a column of the matrix, together with the losses or drains that it covers.
 type caseColumn struct {
 	heading
-	cases      []*whatif.DisruptionResult
-	unaffected *cellDetail // the detail view that opens from every cell of this column that shows no impact
+	cases          []*whatif.DisruptionResult
+	noImpactDetail *cellDetail // the detail view that opens from every cell of this column that shows no impact
 }
 
 // columnsOfCases returns a matrix column for each simulated disruption if there are few, and otherwise one for each kind of disruption.
 func columnsOfCases(cases []*whatif.DisruptionResult) []*caseColumn {
 	var columns []*caseColumn
-	for _, kind := range caseKinds() {
-		ofKind := slices.DeleteFunc(slices.Clone(cases), func(c *whatif.DisruptionResult) bool { return kindOfCase(c) != kind })
+	for _, kind := range disruptionHeadings() {
+		ofKind := slices.DeleteFunc(slices.Clone(cases), func(c *whatif.DisruptionResult) bool { return headingOfDisruption(c) != kind })
 		if len(cases) > maxColumnsOfCases && len(ofKind) > 1 {
 			columns = append(columns, &caseColumn{heading: heading{kind, fmt.Sprintf("worst of %d cases", len(ofKind))}, cases: ofKind})
 			continue
@@ -180,7 +180,7 @@ func impactOfDegradation(w *whatif.DegradedWorkload) impact {
 	}
 	result := "It has not fully recovered when the run ends."
 	if len(w.NotRescheduled) > 0 {
-		why := runner.WithoutSchedulerAttempts(w.NotRescheduled[0].Why)
+		why := runner.ShortenUnschedulableMessage(w.NotRescheduled[0].Why)
 		result = "It has not fully recovered when the run ends: " + strings.TrimSuffix(why, ".") + "."
 	}
 	add("not recovered", result)
@@ -274,15 +274,15 @@ func (g *whatifGrid) newRow(name heading, impactOf impactFunc) gridRow {
 
 // unaffectedDetail returns the detail view that opens from every unaffected cell of a column, creating it on first use.
 func (g *whatifGrid) unaffectedDetail(column *caseColumn) *cellDetail {
-	if column.unaffected == nil {
+	if column.noImpactDetail == nil {
 		first := column.cases[0]
 		d := cellDetail{Title: column.Name, Runs: []replay{{Case: describeCase(first), Results: []string{"It is not affected."}, Command: first.Run}}}
 		if len(column.cases) > 1 {
 			d.Note = "The same holds in " + story.FormatCountWithNoun(len(column.cases)-1, "other case") + " of this kind."
 		}
-		column.unaffected = g.addDetail(d)
+		column.noImpactDetail = g.addDetail(d)
 	}
-	return column.unaffected
+	return column.noImpactDetail
 }
 
 func detailOfImpacts(subject string, impacts []impact) cellDetail {

@@ -46,7 +46,7 @@ type annotatedObject struct {
 
 // annotatedObjects returns all objects whose annotations describe a workload.
 func (v *inventory) annotatedObjects(c *workloadCandidate) []annotatedObject {
-	all := []annotatedObject{{c.operator, v.customAnnotations[c.operator]}}
+	all := []annotatedObject{{c.owningCustomResource, v.customAnnotations[c.owningCustomResource]}}
 	for _, part := range c.parts {
 		all = append(all, annotatedObject{part.name, part.object.GetAnnotations()}, annotatedObject{part.name, part.template.Annotations})
 	}

@@ -213,10 +213,10 @@ func (v *inventory) buildBaseline() (*Baseline, error) {
 	for _, c := range v.candidates {
 		v.classify(c)
 		v.noteAbsentControllers(c)
-		if err := v.findQuorumAndNeeds(c); err != nil {
+		if err := v.findQuorumAndDependencies(c); err != nil {
 			return nil, err
 		}
-		v.noteObstaclesToNeeds(c)
+		v.noteDependencyObstacles(c)
 	}
 	v.excludeDependents()
 	b := &Baseline{NotExamined: append([]NotExamined{}, v.absentWorkloads...), IdleWorkloads: v.jobs(), SkippedFiles: []NotExamined{},
@@ -229,7 +229,7 @@ func (v *inventory) buildBaseline() (*Baseline, error) {
 			b.workloadByController[part] = c.Name
 		}
 		switch {
-		case c.idle:
+		case c.needNotStayAvailable:
 			b.IdleWorkloads = append(b.IdleWorkloads, NotExamined{c.Name, c.whyNotExamined})
 		case c.whyNotExamined != "":
 			b.NotExamined = append(b.NotExamined, NotExamined{c.Name, c.whyNotExamined})
@@ -255,8 +255,8 @@ func (v *inventory) buildBaseline() (*Baseline, error) {
 	return b, nil
 }
 
-// findQuorumAndNeeds determines a workload's quorum and its dependencies, and checks its annotations.
-func (v *inventory) findQuorumAndNeeds(c *workloadCandidate) error {
+// findQuorumAndDependencies determines a workload's quorum and its dependencies, and checks its annotations.
+func (v *inventory) findQuorumAndDependencies(c *workloadCandidate) error {
 	if err := v.checkAnnotationKeys(c); err != nil {
 		return err
 	}
@@ -269,11 +269,11 @@ func (v *inventory) findQuorumAndNeeds(c *workloadCandidate) error {
 			c.whyNotExamined += ": " + c.Missing
 		}
 	}
-	if c.idle {
+	if c.needNotStayAvailable {
 		return nil
 	}
-	v.findStorageNeeds(c)
-	return v.findNeeds(c)
+	v.findStorageDependencies(c)
+	return v.findDependencies(c)
 }
 
 // countPods returns the number of pods in the dump or, if manifests have been applied, in the simulated cluster.

@@ -35,12 +35,12 @@ type nodeTemplate struct {
 // autoscaler does. Its result is only a proposal, which a simulation then confirms.
 type podBinPacker struct {
 	*nodeLossRun
-	cache          *cache.Cache
-	framework      *fwk.Framework
-	listers        *fwk.Listers
-	nodeTemplates  []*nodeTemplate
-	added          []extraNode
-	addedNodeNames map[string]bool // names of the nodes in added
+	cache            *cache.Cache
+	framework        *fwk.Framework
+	listers          *fwk.Listers
+	nodeTemplates    []*nodeTemplate
+	packedExtraNodes []extraNode
+	addedNodeNames   map[string]bool // names of the nodes in added
 }
 
 // packPendingPods splits the waiting pods into those that would fit on new nodes and those that would not. earlier lists pods that would
@@ -67,7 +67,7 @@ func (a *capacityResult) packPendingPods(waiting, earlier, held []*corev1.Pod) {
 		a.addStuckPod(&pod.Spec, p.newNodeObstacle(pod))
 	}
 	for _, pod := range placed {
-		if len(p.added) == 0 { // The pod fits on an existing node but the scheduler has not bound it, so more nodes would not help.
+		if len(p.packedExtraNodes) == 0 { // The pod fits on an existing node but the scheduler has not bound it, so more nodes would not help.
 			a.markPodStuck(pod, RuleScheduler, a.whyNotServing(pod))
 			continue
 		}
@@ -83,12 +83,12 @@ func (a *capacityResult) packPendingPods(waiting, earlier, held []*corev1.Pod) {
 			addObstacle(&a.Obstacles, o)
 		}
 	}
-	if len(p.added) > 0 {
+	if len(p.packedExtraNodes) > 0 {
 		for _, pod := range earlier { // pods that were already pending would be the first to fill the new nodes
 			p.place(pod)
 		}
 	}
-	a.neededNodes = p.added
+	a.neededNodes = p.packedExtraNodes
 }
 
 func newPodBinPacker(s *nodeLossRun) *podBinPacker {
@@ -228,8 +228,8 @@ func (p *podBinPacker) place(pod *corev1.Pod) bool {
 	if slices.ContainsFunc(p.nodeTemplates, func(o *nodeTemplate) bool { return o.poolIndex == best.poolIndex && !slices.Contains(fitting, o) }) {
 		group += "@" + best.Zone
 	}
-	name := fmt.Sprintf("(new %d)", len(p.added))
-	p.added, p.addedNodeNames[name] = append(p.added, extraNode{best.NodeAddition, group}), true
+	name := fmt.Sprintf("(new %d)", len(p.packedExtraNodes))
+	p.packedExtraNodes, p.addedNodeNames[name] = append(p.packedExtraNodes, extraNode{best.NodeAddition, group}), true
 	best.nodeCount++
 	p.cache.AddNode(p.nodeFromTemplate(best, name))
 	for _, daemon := range best.nodeInfo.Pods {

@@ -164,7 +164,7 @@ func (s *capacitySearch) simulate(nodes []extraNode) (*DisruptionResult, *capaci
 	if err != nil {
 		return nil, nil, err
 	}
-	err = e.rerunCrowdedOut(c, func(e Disruption) (*DisruptionResult, error) {
+	err = e.rerunUntriedPlacements(c, func(e Disruption) (*DisruptionResult, error) {
 		again, capacity, err := s.simulateOnce(e, nodes)
 		if err != nil {
 			return nil, err

@@ -470,7 +470,7 @@ func (a *capacityResult) findBlockingPDBs() {
 		name := api.KeyOf(b).String()
 		switch {
 		case slices.ContainsFunc(selected[i], isNeverEvicted):
-			a.Budgets = append(a.Budgets, BlockingPDB{Name: name, Why: whyOverlapBlocks, BlockedBeforeLoss: true, OverlapsOtherPDB: true})
+			a.Budgets = append(a.Budgets, BlockingPDB{Name: name, Why: overlappingPDBsReason, BlockedBeforeLoss: true, OverlapsOtherPDB: true})
 		case b.Status.DisruptionsAllowed == 0 && b.Status.CurrentHealthy > 0:
 			why := whyPDBBlocks(b, selected[i])
 			a.Budgets = append(a.Budgets, BlockingPDB{Name: name, Why: why, BlockedBeforeLoss: a.pdbsBlockedBeforeLoss[b.UID]})

@@ -30,7 +30,7 @@ func Disruptions(c *scenario.ClusterCopy) (all []Disruption, left int, err error
 	} else if nodes, left, err = workersToSimulate(c); err != nil {
 		return nil, 0, err
 	}
-	pairs := d.PairsHostingWholeWorkload()
+	pairs := d.NodePairsWithWholeWorkload()
 	pairs = pairs[:min(len(pairs), len(nodes))]
 	for _, thing := range slices.Concat(nodes, d.ControlPlaneNodes(), pairs, d.Zones()) {
 		all = append(all, Disruption{Action: "lose", Target: thing})

@@ -15,16 +15,16 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// findNeeds records the workloads and Services that a workload depends on. They come from its ksim.dev/needs annotation, and from
+// findDependencies records the workloads and Services that a workload depends on. They come from its ksim.dev/needs annotation, and from
 // "needs=" in the annotations that describe the behavior of its containers.
-func (v *inventory) findNeeds(c *workloadCandidate) error {
+func (v *inventory) findDependencies(c *workloadCandidate) error {
 	for _, a := range v.annotations(c, needsAnnotation) {
 		words := strings.Fields(strings.ReplaceAll(a.value, ",", " "))
 		if len(words) == 0 {
 			return v.annotationError(a, "want workloads or Services, such as db, NAMESPACE/cache")
 		}
 		for _, word := range words {
-			if err := v.addNamedNeed(c, word); err != nil {
+			if err := v.addNamedDependency(c, word); err != nil {
 				return v.annotationError(a, err.Error())
 			}
 		}
@@ -40,17 +40,17 @@ func (v *inventory) findNeeds(c *workloadCandidate) error {
 				if service == nil {
 					return v.annotationError(a, "no Service has the address "+need.Address)
 				}
-				v.addServiceNeed(c, service)
-				v.addNeedOfAddressedPod(c, need.Address, service)
+				v.addServiceDependency(c, service)
+				v.addAddressedPodDependency(c, need.Address, service)
 			}
 		}
 	}
 	return nil
 }
 
-// addNamedNeed makes c depend on the workload with the given name or, if there is none, on the Service with that name. A name without a
+// addNamedDependency makes c depend on the workload with the given name or, if there is none, on the Service with that name. A name without a
 // namespace is looked up in c's namespace.
-func (v *inventory) addNamedNeed(c *workloadCandidate, word string) error {
+func (v *inventory) addNamedDependency(c *workloadCandidate, word string) error {
 	matches := func(full string) bool {
 		kind, namespace, name := splitWorkloadName(full)
 		withoutNamespace := strings.EqualFold(word, name) || strings.EqualFold(word, kind+"/"+name)
@@ -70,13 +70,13 @@ func (v *inventory) addNamedNeed(c *workloadCandidate, word string) error {
 		}
 	}
 	if len(found) == 1 {
-		c.addNeed(Need{Name: found[0], AnyOf: found})
+		c.addDependency(Dependency{Name: found[0], AnyOf: found})
 		return nil
 	}
 	for _, service := range listObjects[*corev1.Service](v.clusterState, api.Services) {
 		known = append(known, nameOfObject(service))
 		if matches(nameOfObject(service)) {
-			v.addServiceNeed(c, service)
+			v.addServiceDependency(c, service)
 			return nil
 		}
 	}
@@ -115,8 +115,8 @@ func (v *inventory) serviceAt(address, namespace string) *corev1.Service {
 	return nil
 }
 
-// addServiceNeed makes a workload depend on the workloads behind a Service.
-func (v *inventory) addServiceNeed(c *workloadCandidate, service *corev1.Service) {
+// addServiceDependency makes a workload depend on the workloads behind a Service.
+func (v *inventory) addServiceDependency(c *workloadCandidate, service *corev1.Service) {
 	if len(service.Spec.Selector) == 0 {
 		v.assumptions = appendMissing(v.assumptions,
 			fmt.Sprintf("the Service %s has no selector, so it counts as always available", api.KeyOf(service)))
@@ -131,7 +131,7 @@ func (v *inventory) addServiceNeed(c *workloadCandidate, service *corev1.Service
 		}
 	}
 	selector := labels.SelectorFromSet(service.Spec.Selector)
-	need := Need{Name: nameOfObject(service)}
+	need := Dependency{Name: nameOfObject(service)}
 	for _, other := range v.candidates {
 		if other.namespace() != service.Namespace {
 			continue
@@ -144,12 +144,12 @@ func (v *inventory) addServiceNeed(c *workloadCandidate, service *corev1.Service
 			need.AnyOf = append(need.AnyOf, other.Name)
 		}
 	}
-	v.addNeedOfSelectedPods(c, need, service)
+	v.addSelectedPodsDependency(c, need, service)
 }
 
-// addNeed adds a dependency to the workload, unless it is already listed or the workload is itself one of its providers.
-func (c *workloadCandidate) addNeed(need Need) {
-	known := slices.ContainsFunc(c.Needs, func(other Need) bool { return other.Name == need.Name })
+// addDependency adds a dependency to the workload, unless it is already listed or the workload is itself one of its providers.
+func (c *workloadCandidate) addDependency(need Dependency) {
+	known := slices.ContainsFunc(c.Needs, func(other Dependency) bool { return other.Name == need.Name })
 	if !known && !slices.Contains(need.AnyOf, c.Name) {
 		c.Needs = append(c.Needs, need)
 	}
@@ -162,11 +162,11 @@ func (v *inventory) excludeDependents() {
 	for _, c := range v.candidates {
 		examined[c.Name] = c.whyNotExamined == ""
 	}
-	isExamined := func(name string) bool { return examined[name] || strings.HasPrefix(name, nodeNeedPrefix) }
+	isExamined := func(name string) bool { return examined[name] || strings.HasPrefix(name, nodeDependencyPrefix) }
 	for spreading := true; spreading; {
 		spreading = false
 		for _, c := range v.candidates {
-			i := slices.IndexFunc(c.Needs, func(need Need) bool { return !slices.ContainsFunc(need.AnyOf, isExamined) })
+			i := slices.IndexFunc(c.Needs, func(need Dependency) bool { return !slices.ContainsFunc(need.AnyOf, isExamined) })
 			if c.whyNotExamined != "" || i < 0 {
 				continue
 			}

@@ -133,10 +133,10 @@ func (c *DisruptionResult) IsDrainComplete() bool {
 
 // Disruption describes what to simulate, as parameters of scenario.ClusterCopy.Scenario.
 type Disruption struct {
-	Action    string // the parameter to set: "lose" or "drain"
-	Target    string // what is lost or drained, such as zone/a
-	AddNodes  string // the scenario parameter "add": nodes that are added to the cluster beforehand
-	PlaceOnly string // the scenario parameter "placeOnly": the controllers and pods to place on the failing nodes; empty except in a Rerun
+	Action              string // the parameter to set: "lose" or "drain"
+	Target              string // what is lost or drained, such as zone/a
+	AddNodes            string // the scenario parameter "add": nodes that are added to the cluster beforehand
+	PlaceOnFailingNodes string // the scenario parameter "placeOnly": the controllers and pods to place on the failing nodes; empty except in a Rerun
 	// EvictAtOnce lifts the limit on how many lost nodes are tainted per second, so that their order has no effect.
 	EvictAtOnce bool
 }
@@ -150,7 +150,7 @@ func Simulate(c *scenario.ClusterCopy, b *Baseline, e Disruption, observeFor tim
 	if err != nil {
 		return nil, err
 	}
-	if err := e.rerunCrowdedOut(result, simulate); err != nil {
+	if err := e.rerunUntriedPlacements(result, simulate); err != nil {
 		return nil, err
 	}
 	return result, e.rerunForAffinity(result, c, b, observeFor, progress)
@@ -174,7 +174,7 @@ func (e Disruption) simulateOnce(c *scenario.ClusterCopy, b *Baseline, observeFo
 // up to length afterward. The caller must close the run's kernel.
 func (e Disruption) runUntilStart(c *scenario.ClusterCopy, b *Baseline, length time.Duration,
 	progress func(time.Duration) bool) (*Tracker, error) {
-	set := []scenario.Param{{Name: e.Action, Value: e.Target}, {Name: "placeOnly", Value: e.PlaceOnly},
+	set := []scenario.Param{{Name: e.Action, Value: e.Target}, {Name: "placeOnly", Value: e.PlaceOnFailingNodes},
 		{Name: "add", Value: e.AddNodes}, {Name: "for", Value: length.String()}}
 	if e.EvictAtOnce {
 		set = append(set, scenario.Param{Name: "node-eviction-rate", Value: "100"})

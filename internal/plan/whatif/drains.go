@@ -20,7 +20,7 @@ import (
 	"ksim/sim/controlplane/labelindex"
 )
 
-const whyOverlapBlocks = "a pod with more than one PDB cannot be evicted"
+const overlappingPDBsReason = "a pod with more than one PDB cannot be evicted"
 
 // podsLeftOn returns the pods that a drain has yet to remove from a node, which is named as node/NAME.
 func (t *Tracker) podsLeftOn(node string) []*corev1.Pod {
@@ -45,7 +45,7 @@ func (t *Tracker) blockedEvictions(node string) []BlockedEviction {
 			blocked := BlockedEviction{Pod: api.KeyOf(pod).String(), Workload: t.workloadOf(pod), PDBName: api.KeyOf(budget).String()}
 			switch {
 			case len(budgets) > 1:
-				blocked.Why = whyOverlapBlocks
+				blocked.Why = overlappingPDBsReason
 			case budget.Status.DisruptionsAllowed == 0:
 				selected := t.podsSelectedBy(budget)
 				blocked.Why = whyPDBBlocks(budget, selected)

@@ -129,10 +129,10 @@ func listControllersWithPods(state truth.ActualClusterState, d *dump.Dump) []*co
 // workloadCandidate is a workload found in the cluster, together with the decision whether it can be examined.
 type workloadCandidate struct {
 	Workload
-	parts          []*controllerWithPods
-	operator       string // the name of the custom resource that is the workload's top-level owner; "" if there is none
-	whyNotExamined string // why the workload's availability cannot or need not be measured; "" if it is measured
-	idle           bool   // true if the workload is not examined because it need not stay available, as when it is scaled to zero
+	parts                []*controllerWithPods
+	owningCustomResource string // the name of the custom resource that is the workload's top-level owner; "" if there is none
+	whyNotExamined       string // why the workload's availability cannot or need not be measured; "" if it is measured
+	needNotStayAvailable bool   // true if the workload is not examined because it need not stay available, as when it is scaled to zero
 }
 
 func (c *workloadCandidate) namespace() string { return c.parts[0].object.GetNamespace() }
@@ -163,7 +163,7 @@ func groupIntoWorkloads(parts []*controllerWithPods, d *dump.Dump) []*workloadCa
 		}
 		c := byService[service]
 		if c == nil {
-			c = &workloadCandidate{Workload: Workload{Name: part.name, Needs: []Need{}}, operator: operator}
+			c = &workloadCandidate{Workload: Workload{Name: part.name, Needs: []Dependency{}}, owningCustomResource: operator}
 			byService[service] = c
 			all = append(all, c)
 		}
@@ -244,15 +244,15 @@ func imageWithoutVersion(image string) string {
 func renameOperatorWorkloads(all []*workloadCandidate) {
 	services := map[string]int{}
 	for _, c := range all {
-		services[c.operator]++
+		services[c.owningCustomResource]++
 	}
 	uses := map[string]int{}
 	for _, c := range all {
-		if c.operator == "" || len(c.parts) == 1 && hasKind(c.Name, "deployment", "statefulset", "daemonset") {
+		if c.owningCustomResource == "" || len(c.parts) == 1 && hasKind(c.Name, "deployment", "statefulset", "daemonset") {
 			continue
 		}
-		c.Name = c.operator
-		if containers := c.parts[0].template.Spec.Containers; services[c.operator] > 1 && len(containers) > 0 {
+		c.Name = c.owningCustomResource
+		if containers := c.parts[0].template.Spec.Containers; services[c.owningCustomResource] > 1 && len(containers) > 0 {
 			c.Name += ":" + containers[0].Name
 		}
 		uses[c.Name]++

@@ -35,7 +35,7 @@ type MaintenancePlan struct {
 	// the pods that are failing in the real cluster's dump and that the plan evicts; their simulated replacements do not fail
 	ReplacedFailingPods []string `json:"replacedFailingPods,omitempty"`
 	// the workloads that end up with fewer pods because their operator does not run in the simulated cluster
-	WithoutOperator []string `json:"withoutOperator,omitempty"`
+	WorkloadsAwaitingOperator []string `json:"withoutOperator,omitempty"`
 	// what was still missing when the plan gave up waiting after its last stage; empty if the cluster recovered or that stage failed
 	WhyNotRecovered string  `json:"unrecovered,omitempty"`
 	DrainTimeout    float64 `json:"drainTimeout"` // seconds after which a drain counts as failed
@@ -235,7 +235,7 @@ func (m *maintenancePlanner) simulate(strategy unblockStrategy) (*MaintenancePla
 	w.closeGaps()
 	w.expectDaemonPodsBack()
 	p.NeverRedundantWorkloads, p.Workloads = w.neverRedundantWorkloads, w.DegradedWorkloads()
-	p.WithoutOperator = w.workloadsAwaitingOperator()
+	p.WorkloadsAwaitingOperator = w.workloadsAwaitingOperator()
 	p.API = roundedSeconds(w.controlPlane.apiDowntime)
 	p.Quorum = roundedSeconds(w.controlPlane.quorumDowntime)
 	p.APIStillDown = w.controlPlane.apiLost
@@ -263,7 +263,7 @@ func (t *Tracker) workloadsAwaitingOperator() []string {
 func failingPods(d *dump.Dump, state truth.ActualClusterState) []string {
 	var names []string
 	for _, pod := range listObjects[*corev1.Pod](state, api.Pods) {
-		if d.FailsByItself(pod) && metav1.GetControllerOfNoCopy(pod) != nil {
+		if d.IsFailingOnReadyNode(pod) && metav1.GetControllerOfNoCopy(pod) != nil {
 			names = append(names, api.KeyOf(pod).String())
 		}
 	}

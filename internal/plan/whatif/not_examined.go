@@ -17,10 +17,10 @@ import (
 
 // The reasons why a workload need not stay available.
 const (
-	idleRunsToCompletion = "it runs to completion"
-	idleBeingDeleted     = "it is being deleted"
-	idleScaledToZero     = "it is scaled to zero"
-	idleMatchesNoNode    = "it is meant for no node of this cluster"
+	idleReasonRunsToCompletion = "it runs to completion"
+	idleReasonBeingDeleted     = "it is being deleted"
+	idleReasonScaledToZero     = "it is scaled to zero"
+	idleReasonMatchesNoNode    = "it is meant for no node of this cluster"
 )
 
 // classify decides whether a workload's availability can be measured in the simulation, and how many pods to expect.
@@ -30,7 +30,7 @@ func (v *inventory) classify(c *workloadCandidate) {
 	switch {
 	case c.whyNotExamined != "":
 	case c.Replicas == 0:
-		c.whyNotExamined, c.idle = v.whyNoReplicas(c)
+		c.whyNotExamined, c.needNotStayAvailable = v.whyNoReplicas(c)
 	case v.unexplainedPodRefusal(c) != "":
 		c.whyNotExamined = "the real cluster refuses its new pods, and the copy would not: " + v.unexplainedPodRefusal(c)
 	case c.Wanted == 0:
@@ -129,13 +129,13 @@ func (v *inventory) whyNoReplicas(c *workloadCandidate) (why string, idle bool) 
 	pod, isPod := c.parts[0].object.(*corev1.Pod)
 	switch first := c.parts[0].name; {
 	case isPod && v.latestVersionOf(pod).DeletionTimestamp != nil:
-		return idleBeingDeleted, true
+		return idleReasonBeingDeleted, true
 	case hasKind(first, "pod"):
-		return idleRunsToCompletion, true
+		return idleReasonRunsToCompletion, true
 	case !hasKind(first, "daemonset"):
-		return idleScaledToZero, true
+		return idleReasonScaledToZero, true
 	case v.dump != nil && v.dump.Pods > 0 && !v.isInManifests(first):
-		return idleMatchesNoNode, true
+		return idleReasonMatchesNoNode, true
 	}
 	return "no node matches its node selector, affinity and tolerations", false
 }
@@ -187,7 +187,7 @@ func (v *inventory) whyNotReady(pods []*corev1.Pod) string {
 		case runner.BlockingReadinessGate(latest) != "":
 			return "it waits for its readiness gate " + runner.BlockingReadinessGate(latest)
 		case !isServing(latest):
-			return runner.WithoutSchedulerAttempts(v.whyNotServing(latest))
+			return runner.ShortenUnschedulableMessage(v.whyNotServing(latest))
 		case !isServing(pod):
 			return "on " + latest.Spec.NodeName + ", not ready yet when the losses begin"
 		}
@@ -275,11 +275,11 @@ func (v *inventory) jobs() []NotExamined {
 	all := []NotExamined{}
 	for _, obj := range slices.Concat(v.clusterState.Objects(api.CronJobs), v.clusterState.Objects(api.Jobs)) {
 		if owner := metav1.GetControllerOfNoCopy(obj); owner == nil || owner.Kind != "CronJob" {
-			all = append(all, NotExamined{nameOfObject(obj), idleRunsToCompletion})
+			all = append(all, NotExamined{nameOfObject(obj), idleReasonRunsToCompletion})
 		}
 	}
 	for _, obj := range v.manifests { // Check the manifests too, because a finished Job may have been deleted from the cluster.
-		job := NotExamined{workloadName(obj.Kind, obj.Namespace, obj.Name), idleRunsToCompletion}
+		job := NotExamined{workloadName(obj.Kind, obj.Namespace, obj.Name), idleReasonRunsToCompletion}
 		if _, isJob := obj.Object.(*batchv1.Job); isJob && !slices.Contains(all, job) {
 			all = append(all, job)
 		}

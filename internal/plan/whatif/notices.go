@@ -47,9 +47,9 @@ func (v *inventory) noteAbsentControllers(c *workloadCandidate) {
 	}
 }
 
-// noteObstaclesToNeeds adds notices for NetworkPolicies and unknown target ports that may keep a workload from reaching its dependencies. A
-// dependency does not specify a port, so the simulation treats it as available whenever it has ready pods.
-func (v *inventory) noteObstaclesToNeeds(c *workloadCandidate) {
+// noteDependencyObstacles adds notices for NetworkPolicies and unknown target ports that may keep a workload from reaching its
+// dependencies. A dependency does not specify a port, so the simulation treats it as available whenever it has ready pods.
+func (v *inventory) noteDependencyObstacles(c *workloadCandidate) {
 	for _, need := range c.Needs {
 		for _, provider := range v.candidates {
 			if slices.Contains(need.AnyOf, provider.Name) {
@@ -77,7 +77,7 @@ func (v *inventory) noteNetworkPolicies(c *workloadCandidate, direction networki
 
 // noteUnknownTargetPorts checks a Service that a workload depends on. It adds a notice for each named targetPort that no pod of provider, a
 // workload behind the Service, declares.
-func (v *inventory) noteUnknownTargetPorts(need Need, provider *workloadCandidate) {
+func (v *inventory) noteUnknownTargetPorts(need Dependency, provider *workloadCandidate) {
 	pods := provider.pods()
 	for _, service := range listObjects[*corev1.Service](v.clusterState, api.Services) {
 		if service.Namespace != provider.namespace() || nameOfObject(service) != need.Name {

@@ -18,10 +18,10 @@ import (
 // would wrongly appear to be unaffected. The same holds for a workload that needs db-1, if db-0 has got the failing node,
 // and for a workload whose pod affinity makes its placement depend on that of another.
 type Rerun struct {
-	Workloads []string `json:"workloads"` // the workloads whose results come from this run
-	Drains    []string `json:"drains"`    // the workloads whose blocked or unfinished evictions are taken from this rerun
-	PlaceOnly string   `json:"placeOnly"` // comma-separated names of the controllers and pods that this rerun places on the failing nodes
-	Run       string   `json:"run"`       // the ksim command that reproduces this rerun
+	Workloads           []string `json:"workloads"` // the workloads whose results come from this run
+	Drains              []string `json:"drains"`    // the workloads whose blocked or unfinished evictions are taken from this rerun
+	PlaceOnFailingNodes string   `json:"placeOnly"` // comma-separated names of the controllers and pods that this rerun places on the failing nodes
+	Run                 string   `json:"run"`       // the ksim command that reproduces this rerun
 }
 
 // ReplayCommandFor returns the command that shows what the disruption does to a workload.
@@ -59,16 +59,16 @@ func (c *DisruptionResult) WorstReplayCommand() string {
 // untriedPlacement is an assignment of new pods to nodes that has not been simulated yet, and may be worse for a workload than the one that
 // has.
 type untriedPlacement struct {
-	placeOnly string // comma-separated names of the controllers and pods to place on the failing nodes
-	workload  string
-	// isOfDependency is set if placeOnly names what the workload depends on, and not its own controller.
-	isOfDependency bool
-	// isPartial is set if the workload also has controllers that are not in placeOnly. Their pods may avoid the failing nodes in the rerun,
-	// so the rerun may show less harm than the first run.
-	isPartial bool
-	// isForAffinity is set if this placement may bring more of the workload's pods to the failing nodes through pod affinity. Such a
+	placeOnFailingNodes string // comma-separated names of the controllers and pods to place on the failing nodes
+	workload            string
+	// placesDependency is set if placeOnFailingNodes names what the workload depends on, and not its own controller.
+	placesDependency bool
+	// omitsSomeControllers is set if the workload also has controllers that are not in placeOnFailingNodes. Their pods may avoid the failing
+	// nodes in the rerun, so the rerun may show less harm than the first run.
+	omitsSomeControllers bool
+	// isAffinityAlternative is set if this placement may bring more of the workload's pods to the failing nodes through pod affinity. Such a
 	// placement cannot share a simulation with others.
-	isForAffinity bool
+	isAffinityAlternative bool
 }
 
 // findCrowdedOutControllers returns the controllers whose pods are on safe nodes only because other new pods have filled the nodes that
@@ -84,7 +84,7 @@ func (t *Tracker) findCrowdedOutControllers() []untriedPlacement {
 		if w == nil || pod.DeletionTimestamp != nil || !placement.IsCrowdedOut(pod) {
 			continue
 		}
-		controller := untriedPlacement{placeOnly: scheduler.ControllerName(pod), workload: w.Name, isPartial: len(w.Parts) > 1}
+		controller := untriedPlacement{placeOnFailingNodes: scheduler.ControllerName(pod), workload: w.Name, omitsSomeControllers: len(w.Parts) > 1}
 		if !slices.Contains(found, controller) {
 			found = append(found, controller)
 		}
@@ -92,9 +92,9 @@ func (t *Tracker) findCrowdedOutControllers() []untriedPlacement {
 	return found
 }
 
-// findSparedDependencies finds the dependencies of workloads that may survive this run only because of where their pods were scheduled. For
-// each, it returns a placement that puts those pods on the failing nodes.
-func (t *Tracker) findSparedDependencies() []untriedPlacement {
+// untriedDependencyPlacements finds the dependencies of workloads that may survive this run only because of where their pods were
+// scheduled. For each, it returns a placement that puts those pods on the failing nodes.
+func (t *Tracker) untriedDependencyPlacements() []untriedPlacement {
 	if t.run.WorstPlacement == nil {
 		return nil
 	}
@@ -102,23 +102,23 @@ func (t *Tracker) findSparedDependencies() []untriedPlacement {
 	var found []untriedPlacement
 	for _, w := range t.workloads {
 		for _, need := range w.Needs {
-			names := t.sparedPods(need, pods)
+			names := t.podsToTryOnFailingNodes(need, pods)
 			if len(need.Pods) == 0 {
-				names = t.sparedProviders(need, pods)
+				names = t.backendsToTryOnFailingNodes(need, pods)
 			}
 			if len(names) > 0 {
 				slices.Sort(names)
-				found = append(found, untriedPlacement{placeOnly: strings.Join(names, ","), workload: w.Name, isOfDependency: true})
+				found = append(found, untriedPlacement{placeOnFailingNodes: strings.Join(names, ","), workload: w.Name, placesDependency: true})
 			}
 		}
 	}
 	return found
 }
 
-// sparedPods returns what to place on the failing nodes in order to take down a dependency on specific pods: the new pods in need.Pods, and
-// the controllers to which pod affinity ties them. It returns nil unless one of these pods may be on a surviving node only because another
-// pod of its StatefulSet was scheduled first.
-func (t *Tracker) sparedPods(need Need, pods []*corev1.Pod) []string {
+// podsToTryOnFailingNodes returns what to place on the failing nodes in order to take down a dependency on specific pods: the new pods in
+// need.Pods, and the controllers to which pod affinity ties them. It returns nil unless one of these pods may be on a surviving node only
+// because another pod of its StatefulSet was scheduled first.
+func (t *Tracker) podsToTryOnFailingNodes(need Dependency, pods []*corev1.Pod) []string {
 	placement := t.run.WorstPlacement
 	var names []string
 	isSpared := false
@@ -135,10 +135,10 @@ func (t *Tracker) sparedPods(need Need, pods []*corev1.Pod) []string {
 	return names
 }
 
-// sparedProviders returns the controllers to place on the failing nodes in order to take down a Service that selects several workloads.
-// Such a Service is down only if all its workloads are. The result is nil unless one of its new pods is on a surviving node only because
-// the failing nodes were full.
-func (t *Tracker) sparedProviders(need Need, pods []*corev1.Pod) []string {
+// backendsToTryOnFailingNodes returns the controllers to place on the failing nodes in order to take down a Service that selects several
+// workloads. Such a Service is down only if all its workloads are. The result is nil unless one of its new pods is on a surviving node only
+// because the failing nodes were full.
+func (t *Tracker) backendsToTryOnFailingNodes(need Dependency, pods []*corev1.Pod) []string {
 	placement := t.run.WorstPlacement
 	if len(need.AnyOf) < 2 {
 		return nil
@@ -160,12 +160,12 @@ func (t *Tracker) sparedProviders(need Need, pods []*corev1.Pod) []string {
 // NeedsRerun reports whether another placement of the new pods may be worse for some workload; see Rerun.
 func (t *Tracker) NeedsRerun() bool { return len(t.untriedPlacements) > 0 }
 
-// rerunCrowdedOut repeats a disruption for the workloads and dependencies that escaped it only because other pods had filled the failing
-// nodes. It continues until each has had a turn on those nodes, and merges the outcomes into result. simulate performs one run.
-func (e Disruption) rerunCrowdedOut(result *DisruptionResult, simulate func(Disruption) (*DisruptionResult, error)) error {
-	waiting := slices.DeleteFunc(slices.Clone(result.untriedPlacements), func(p untriedPlacement) bool { return p.isForAffinity })
+// rerunUntriedPlacements repeats a disruption for the workloads and dependencies that escaped it only because other pods had filled the
+// failing nodes. It continues until each has had a turn on those nodes, and merges the outcomes into result. simulate performs one run.
+func (e Disruption) rerunUntriedPlacements(result *DisruptionResult, simulate func(Disruption) (*DisruptionResult, error)) error {
+	waiting := slices.DeleteFunc(slices.Clone(result.untriedPlacements), func(p untriedPlacement) bool { return p.isAffinityAlternative })
 	for batch := waiting; len(batch) > 0; {
-		e.PlaceOnly = joinPlaceOnly(batch)
+		e.PlaceOnFailingNodes = joinNamesToPlace(batch)
 		again, err := simulate(e)
 		if err != nil {
 			return err
@@ -178,17 +178,17 @@ func (e Disruption) rerunCrowdedOut(result *DisruptionResult, simulate func(Disr
 		if len(placed) == 0 { // The pods that keep this controller's pods off the failing nodes fit nowhere else, so no worse placement is possible.
 			placed = batch
 		}
-		result.merge(again, placed, e.PlaceOnly)
+		result.merge(again, placed, e.PlaceOnFailingNodes)
 		waiting = withoutPlacements(waiting, placed)
 		batch = waiting
 	}
 	return nil
 }
 
-func joinPlaceOnly(placements []untriedPlacement) string {
+func joinNamesToPlace(placements []untriedPlacement) string {
 	var names []string
 	for _, placement := range placements {
-		names = appendMissing(names, strings.Split(placement.placeOnly, ",")...)
+		names = appendMissing(names, strings.Split(placement.placeOnFailingNodes, ",")...)
 	}
 	return strings.Join(names, ",")
 }
@@ -203,8 +203,8 @@ func (c *DisruptionResult) merge(again *DisruptionResult, placed []untriedPlacem
 	var concerned, placedThemselves []string
 	for _, placement := range placed {
 		concerned = appendMissing(concerned, placement.workload)
-		isMilder := placement.isPartial && again.podsAffected(placement.workload) < c.podsAffected(placement.workload)
-		if !placement.isOfDependency && !isMilder {
+		isMilder := placement.omitsSomeControllers && again.podsAffected(placement.workload) < c.podsAffected(placement.workload)
+		if !placement.placesDependency && !isMilder {
 			placedThemselves = appendMissing(placedThemselves, placement.workload)
 		}
 	}
@@ -240,7 +240,7 @@ func (c *DisruptionResult) merge(again *DisruptionResult, placed []untriedPlacem
 		earlier.Workloads = slices.DeleteFunc(earlier.Workloads, func(name string) bool { return slices.Contains(taken, name) })
 		earlier.Drains = slices.DeleteFunc(earlier.Drains, func(name string) bool { return slices.Contains(placedThemselves, name) })
 	}
-	c.Reruns = append(c.Reruns, Rerun{Workloads: taken, Drains: drains, PlaceOnly: placeOnly})
+	c.Reruns = append(c.Reruns, Rerun{Workloads: taken, Drains: drains, PlaceOnFailingNodes: placeOnly})
 }
 
 // takeDrainResults replaces the blocked drains and the unfinished evictions of the named workloads with those from again. It returns

@@ -20,7 +20,7 @@ func (t *Tracker) findAffinityAlternatives() []untriedPlacement {
 		return nil
 	}
 	nodes := listObjects[*corev1.Node](t.clusterState, api.Nodes)
-	isInChange := t.podsOfChange()
+	isInChange := t.podsOfChangedWorkloads()
 	seen := map[string]bool{}
 	var found []untriedPlacement
 	for _, pod := range t.livePods() {
@@ -35,20 +35,20 @@ func (t *Tracker) findAffinityAlternatives() []untriedPlacement {
 		isInBase := !isInChange[pod.UID]
 		isInstalledLater := func(other *corev1.Pod) bool { return isInBase && isInChange[other.UID] }
 		for _, list := range placement.AffinityAlternatives(pod, nodes, isInstalledLater) {
-			found = append(found, untriedPlacement{placeOnly: strings.Join(list, ","), workload: w.Name, isForAffinity: true})
+			found = append(found, untriedPlacement{placeOnFailingNodes: strings.Join(list, ","), workload: w.Name, isAffinityAlternative: true})
 		}
 	}
 	return found
 }
 
-// podsOfChange returns the pods of the workloads that are in the files of --change.
-func (t *Tracker) podsOfChange() map[types.UID]bool {
+// podsOfChangedWorkloads returns the pods of the workloads that are in the files of --change.
+func (t *Tracker) podsOfChangedWorkloads() map[types.UID]bool {
 	if t.run.Scenario.Copy == nil {
 		return nil
 	}
 	isInChange := map[string]bool{}
 	for _, o := range t.run.Scenario.Copy.Objects() {
-		isInChange[workloadName(o.Kind, o.Namespace, o.Name)] = o.InChange
+		isInChange[workloadName(o.Kind, o.Namespace, o.Name)] = o.InProposedChange
 	}
 	pods := map[types.UID]bool{}
 	for _, pod := range listObjects[*corev1.Pod](t.clusterState, api.Pods) {
@@ -68,7 +68,7 @@ func (e Disruption) rerunForAffinity(result *DisruptionResult, c *scenario.Clust
 		if affected >= b.Find(placement.workload).Wanted {
 			return nil
 		}
-		e.PlaceOnly = placement.placeOnly
+		e.PlaceOnFailingNodes = placement.placeOnFailingNodes
 		t, err := e.runUntilStart(c, b, observeFor, progress)
 		if err != nil {
 			return err
@@ -82,12 +82,12 @@ func (e Disruption) rerunForAffinity(result *DisruptionResult, c *scenario.Clust
 		}
 		again, err := t.result(c.Dump, e)
 		if err == nil && again.podsAffected(placement.workload) > affected {
-			result.merge(again, []untriedPlacement{placement}, e.PlaceOnly)
+			result.merge(again, []untriedPlacement{placement}, e.PlaceOnFailingNodes)
 		}
 		return err
 	}
 	for _, placement := range result.untriedPlacements {
-		if !placement.isForAffinity {
+		if !placement.isAffinityAlternative {
 			continue
 		}
 		if err := try(placement); err != nil {

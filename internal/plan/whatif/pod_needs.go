@@ -12,10 +12,10 @@ import (
 	"ksim/sim/api"
 )
 
-// addNeedOfSelectedPods makes c depend on a Service that may select only some pods of its workloads. If the Service selects StatefulSet
+// addSelectedPodsDependency makes c depend on a Service that may select only some pods of its workloads. If the Service selects StatefulSet
 // pods by name or index, c depends on exactly those pods. An operator may move any other label, such as role=primary, so in that case every
 // pod counts as an endpoint and a notice says so.
-func (v *inventory) addNeedOfSelectedPods(c *workloadCandidate, need Need, service *corev1.Service) {
+func (v *inventory) addSelectedPodsDependency(c *workloadCandidate, need Dependency, service *corev1.Service) {
 	var all []*corev1.Pod
 	for _, provider := range v.candidates {
 		if slices.Contains(need.AnyOf, provider.Name) {
@@ -27,50 +27,50 @@ func (v *inventory) addNeedOfSelectedPods(c *workloadCandidate, need Need, servi
 	selected := slices.DeleteFunc(slices.Clone(all), func(pod *corev1.Pod) bool { return !selector.Matches(labels.Set(pod.Labels)) })
 	switch {
 	case len(selected) == len(all) || slices.Contains(need.AnyOf, c.Name):
-		c.addNeed(need)
+		c.addDependency(need)
 	case len(selected) > 0 && (wanted.Has(appsv1.StatefulSetPodNameLabel) || wanted.Has(appsv1.PodIndexLabel)):
-		v.addNeedOfPods(c, need, selected)
+		v.addPodsDependency(c, need, selected)
 	default:
-		c.addNeed(need)
+		c.addDependency(need)
 		what := fmt.Sprintf("the Service %s selects only %d of the %d pods of its workloads (%s), but any of them counts as its endpoint",
 			api.KeyOf(service), len(selected), len(all), wanted)
 		v.addNotice(what, "without the selected pods, the workloads that need it are down until another pod has these labels")
 	}
 }
 
-// addNeedOfAddressedPod makes a workload depend on a single StatefulSet pod if the address begins with POD.SERVICE.
-func (v *inventory) addNeedOfAddressedPod(c *workloadCandidate, address string, service *corev1.Service) {
+// addAddressedPodDependency makes a workload depend on a single StatefulSet pod if the address begins with POD.SERVICE.
+func (v *inventory) addAddressedPodDependency(c *workloadCandidate, address string, service *corev1.Service) {
 	for _, provider := range v.candidates {
 		if provider == c || provider.namespace() != service.Namespace {
 			continue
 		}
 		for _, pod := range provider.pods() {
 			if ownedBy(pod, "StatefulSet") && strings.HasPrefix(address, pod.Name+"."+service.Name) {
-				v.addNeedOfPods(c, Need{Name: nameOfObject(pod), AnyOf: []string{provider.Name}}, []*corev1.Pod{pod})
+				v.addPodsDependency(c, Dependency{Name: nameOfObject(pod), AnyOf: []string{provider.Name}}, []*corev1.Pod{pod})
 			}
 		}
 	}
 }
 
-// addNeedOfPods adds a dependency that only the given pods can satisfy. If none of them stays ready, the workload is not examined.
-func (v *inventory) addNeedOfPods(c *workloadCandidate, need Need, pods []*corev1.Pod) {
+// addPodsDependency adds a dependency that only the given pods can satisfy. If none of them stays ready, the workload is not examined.
+func (v *inventory) addPodsDependency(c *workloadCandidate, need Dependency, pods []*corev1.Pod) {
 	for _, pod := range pods {
 		need.Pods = append(need.Pods, nameOfObject(pod))
 	}
 	if c.whyNotExamined == "" && !slices.ContainsFunc(pods, v.staysReady) {
 		c.whyNotExamined = fmt.Sprintf("it needs the pod %s, which does not stay ready even without a loss", api.KeyOf(pods[0]))
 	}
-	c.addNeed(need)
+	c.addDependency(need)
 }
 
-// isPodServing reports whether a pod in Need.Pods, or its replacement of the same name, is serving.
+// isPodServing reports whether a pod in Dependency.Pods, or its replacement of the same name, is serving.
 func (t *Tracker) isPodServing(pod string) bool {
 	_, namespace, name := splitWorkloadName(pod)
 	return t.workloadByServingPod[t.lastServingUID[api.Key{Namespace: namespace, Name: name}]] != nil
 }
 
 // namesAnyOf reports whether one of the pods is in n.Pods.
-func (n Need) namesAnyOf(pods []*corev1.Pod) bool {
+func (n Dependency) namesAnyOf(pods []*corev1.Pod) bool {
 	return len(n.Pods) > 0 && slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return slices.Contains(n.Pods, nameOfObject(pod)) })
 }
 

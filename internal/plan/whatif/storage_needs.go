@@ -16,8 +16,8 @@ import (
 	"ksim/sim/api/provisioner"
 )
 
-// nodeNeedPrefix begins the name of a Need that is met by a machine instead of by workloads, as in "node/nas-1".
-const nodeNeedPrefix = "node/"
+// nodeDependencyPrefix begins the name of a Dependency that is met by a machine instead of by workloads, as in "node/nas-1".
+const nodeDependencyPrefix = "node/"
 
 // volumeBackend says what holds the data of a PersistentVolume.
 type volumeBackend struct {
@@ -46,9 +46,9 @@ func (v *inventory) backendsByClaim() map[api.Key]volumeBackend {
 	return backends
 }
 
-// findStorageNeeds makes a workload depend on the nodes and Services of the cluster that serve the NFS or SMB volumes of all its pods.
+// findStorageDependencies makes a workload depend on the nodes and Services of the cluster that serve the NFS or SMB volumes of all its pods.
 // File servers outside the cluster, and storage systems that replicate their volumes, count as always available.
-func (v *inventory) findStorageNeeds(c *workloadCandidate) {
+func (v *inventory) findStorageDependencies(c *workloadCandidate) {
 	pods := slices.DeleteFunc(c.pods(), func(pod *corev1.Pod) bool { return !isServing(v.latestVersionOf(pod)) })
 	podsByServer := map[string]int{}
 	for _, pod := range pods {
@@ -69,10 +69,10 @@ func (v *inventory) findStorageNeeds(c *workloadCandidate) {
 					v.displayName(c.Name), server),
 				RealEffect: "they hang until the server is back"})
 		case service != nil:
-			v.addServiceNeed(c, service)
+			v.addServiceDependency(c, service)
 			v.internalFileServers = appendMissing(v.internalFileServers, "the Service "+api.KeyOf(service).String())
 		case v.machinePoweredOn[node]:
-			c.addNeed(Need{Name: nodeNeedPrefix + node, AnyOf: []string{nodeNeedPrefix + node}})
+			c.addDependency(Dependency{Name: nodeDependencyPrefix + node, AnyOf: []string{nodeDependencyPrefix + node}})
 			v.internalFileServers = appendMissing(v.internalFileServers, "the node "+node)
 		case c.whyNotExamined == "":
 			c.whyNotExamined = fmt.Sprintf("its volume is served by the node %s, which is already lost", node)
@@ -130,7 +130,7 @@ func (v *inventory) findFileServer(host, namespace string) (node string, service
 // isServiceDomain reports whether a host name is in the cluster's DNS domain for Services, as in nfs.storage.svc.cluster.local.
 func isServiceDomain(host string) bool { return strings.Contains(host+".", ".svc.") }
 
-// storageAssumptions describes what findStorageNeeds has assumed about the availability of volumes.
+// storageAssumptions describes what findStorageDependencies has assumed about the availability of volumes.
 func (v *inventory) storageAssumptions() []string {
 	var sentences []string
 	add := func(format string, names []string) {

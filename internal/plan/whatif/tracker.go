@@ -84,7 +84,7 @@ func NewTracker(r *runner.ScenarioRun, b *Baseline) *Tracker {
 		w.expectedPods = w.wantedAtStart
 		w.minReadyPods = w.wantedAtStart
 	}
-	t.untriedPlacements = slices.Concat(t.findCrowdedOutControllers(), t.findSparedDependencies(), t.findAffinityAlternatives())
+	t.untriedPlacements = slices.Concat(t.findCrowdedOutControllers(), t.untriedDependencyPlacements(), t.findAffinityAlternatives())
 	t.updateStates()
 	if cluster := r.Scenario.Spec; cluster.LoadBalancer == nil {
 		t.controlPlane.endpointMachine = cluster.FirstControlPlane()
@@ -314,13 +314,13 @@ func (w *workloadStats) ownState() State {
 }
 
 // isUnmet reports whether a dependency is unavailable: all its providers are down, or it names specific pods and none of them is serving.
-func (t *Tracker) isUnmet(need Need) bool {
+func (t *Tracker) isUnmet(need Dependency) bool {
 	return t.areProvidersDown(need) || len(need.Pods) > 0 && !slices.ContainsFunc(need.Pods, t.isPodServing)
 }
 
 // areProvidersDown reports whether all workloads that provide a dependency are down, or the node that provides it is lost.
-func (t *Tracker) areProvidersDown(need Need) bool {
-	if node, isNode := strings.CutPrefix(need.Name, nodeNeedPrefix); isNode {
+func (t *Tracker) areProvidersDown(need Dependency) bool {
+	if node, isNode := strings.CutPrefix(need.Name, nodeDependencyPrefix); isNode {
 		return !t.machinePoweredOn[node]
 	}
 	return !slices.ContainsFunc(need.AnyOf, func(name string) bool { return !t.IsDown(name) })

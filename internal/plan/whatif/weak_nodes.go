@@ -20,8 +20,8 @@ import (
 // leaves workloads with fewer pods, so a check that looks for outages need not simulate it.
 type WeakNodes struct {
 	baseline *Baseline
-	// atRisk holds the workloads that each examined worker puts at risk. A node that is not a key may put any workload at risk.
-	atRisk map[string][]string
+	// workloadsAtRiskByNode holds the workloads that each examined worker puts at risk. A node that is not a key may put any workload at risk.
+	workloadsAtRiskByNode map[string][]string
 }
 
 // WorkloadsAtRisk maps each node to the workloads that its loss or drain puts at risk. It is the result of one of the simulations in
@@ -33,7 +33,7 @@ type WorkloadsAtRisk map[string][]string
 // the results.
 func FindWeakNodes(c *scenario.ClusterCopy, b *Baseline, addNodes string, progress func(time.Duration) bool,
 	runAll func(n int, place func(i int) (*WorkloadsAtRisk, error)) ([]*WorkloadsAtRisk, error)) (*WeakNodes, error) {
-	weak := &WeakNodes{baseline: b, atRisk: map[string][]string{}}
+	weak := &WeakNodes{baseline: b, workloadsAtRiskByNode: map[string][]string{}}
 	if hasInterchangeableNodes(c) { // Interchangeable nodes leave so few cases to simulate that ruling some out would save no time.
 		return weak, nil
 	}
@@ -54,7 +54,7 @@ func FindWeakNodes(c *scenario.ClusterCopy, b *Baseline, addNodes string, progre
 		return nil, err
 	}
 	for _, atRisk := range found {
-		maps.Copy(weak.atRisk, *atRisk)
+		maps.Copy(weak.workloadsAtRiskByNode, *atRisk)
 	}
 	return weak, nil
 }
@@ -77,18 +77,18 @@ func workersByZone(d *dump.Dump) [][]string {
 	return groups
 }
 
-// CanHarmAny reports whether a disruption can take down any workload or, if it is a drain, be blocked by any workload.
-func (w *WeakNodes) CanHarmAny(e Disruption) bool {
-	workloads, known := w.atRisk[strings.TrimPrefix(e.Target, "node/")]
+// CanHarmAnyWorkload reports whether a disruption can take down any workload or, if it is a drain, be blocked by any workload.
+func (w *WeakNodes) CanHarmAnyWorkload(e Disruption) bool {
+	workloads, known := w.workloadsAtRiskByNode[strings.TrimPrefix(e.Target, "node/")]
 	return !known || len(workloads) > 0
 }
 
 // CanHarm reports whether a disruption can take down the given workload or, if it is a drain, be blocked by that workload.
 func (w *WeakNodes) CanHarm(e Disruption, workload string) bool {
 	if examined := w.baseline.Find(workload); examined == nil || len(examined.Needs) > 0 {
-		return w.CanHarmAny(e)
+		return w.CanHarmAnyWorkload(e)
 	}
-	workloads, known := w.atRisk[strings.TrimPrefix(e.Target, "node/")]
+	workloads, known := w.workloadsAtRiskByNode[strings.TrimPrefix(e.Target, "node/")]
 	return !known || slices.Contains(workloads, workload)
 }
 
@@ -114,7 +114,7 @@ func (t *Tracker) workloadsAtRisk(nodes []string) map[string][]string {
 			workloads = appendMissing(workloads, placement.workload)
 		}
 		for _, w := range t.workloads {
-			if slices.ContainsFunc(w.Needs, func(need Need) bool { return need.Name == nodeNeedPrefix+node || need.namesAnyOf(pods) }) {
+			if slices.ContainsFunc(w.Needs, func(need Dependency) bool { return need.Name == nodeDependencyPrefix+node || need.namesAnyOf(pods) }) {
 				workloads = appendMissing(workloads, w.Name)
 			}
 		}

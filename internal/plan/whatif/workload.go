@@ -11,9 +11,9 @@ type Workload struct {
 	Replicas int    `json:"replicas"` // number of pods that the workload should have
 	Wanted   int    `json:"wanted"`   // number of pods that are ready when nothing is lost
 	// Missing says why Wanted is less than Replicas, and is empty otherwise.
-	Missing string `json:"missing,omitempty"`
-	Quorum  int    `json:"quorum"` // number of ready pods below which the workload is down; 0 if one pod is enough
-	Needs   []Need `json:"needs"`
+	Missing string       `json:"missing,omitempty"`
+	Quorum  int          `json:"quorum"` // number of ready pods below which the workload is down; 0 if one pod is enough
+	Needs   []Dependency `json:"needs"`
 	// Parts names the controllers and standalone pods that make up the workload. Only an operator-managed workload can have several.
 	Parts []string `json:"parts"`
 	// RefusedReplacement is set by RunBaseline if the workload's pods could not be created again.
@@ -24,9 +24,9 @@ type Workload struct {
 	QuorumIsInferred bool `json:"-"`
 }
 
-// Need is a dependency of a workload: another workload, a Service, or a node that serves its volumes. While the dependency is down, the
+// Dependency is a dependency of a workload: another workload, a Service, or a node that serves its volumes. While the dependency is down, the
 // workload counts as down, too.
-type Need struct {
+type Dependency struct {
 	Name  string   `json:"name"`  // kind/namespace/name, or node/NAME
 	AnyOf []string `json:"anyOf"` // the workloads or the node that provide the dependency; one of them is enough
 	// Pods is set if the dependency is on specific pods of a StatefulSet, each named as pod/namespace/name. One of them must be serving.
@@ -39,7 +39,7 @@ type NotExamined struct {
 	Why  string `json:"why"`
 }
 
-// DisplayName returns what reports call a workload or a Need: its ShortName, or its full name if several workloads have that ShortName.
+// DisplayName returns what reports call a workload or a Dependency: its ShortName, or its full name if several workloads have that ShortName.
 func (b *Baseline) DisplayName(name string) string { return displayNameAmong(b.WorkloadNames(), name) }
 
 // displayName is like Baseline.DisplayName, for texts that are written before the Baseline exists.

@@ -41,8 +41,8 @@ type Debrief struct {
 	// Repair is the drill's first solution, or nil if it has none.
 	Repair *Script `json:"repair,omitempty"`
 	Lesson string  `json:"lesson,omitempty" text:"lines"` // in Markdown
-	// Mistake is the name of a known wrong solution that resembles the learner's commands, or "".
-	Mistake string `json:"mistake,omitempty"`
+	// SimilarWrongSolution is the name of a known wrong solution that resembles the learner's commands, or "".
+	SimilarWrongSolution string `json:"mistake,omitempty"`
 }
 
 // GradedDrill is the JSON output of ksim drill: the fields of the result, plus the debrief.
@@ -67,8 +67,8 @@ type Impact struct {
 
 // Recorder collects what a debrief needs while a drill runs. Call RecordGrade when the drill is graded, and then Debrief.
 type Recorder struct {
-	drill  *drill.Drill
-	states *story.Recorder
+	drill         *drill.Drill
+	stateRecorder *story.Recorder
 
 	lastEventOfPreviousPhase sim.EventID
 	learnerPhase             *story.RunRecord // the run from the first prompt until the cluster settled after the learner typed "done"
@@ -78,7 +78,7 @@ type Recorder struct {
 
 // NewRecorder returns a recorder for a drill whose prompt has just opened. states must be attached to the drill's run.
 func NewRecorder(d *drill.Drill, states *story.Recorder) *Recorder {
-	r := &Recorder{drill: d, states: states, lastEventOfPreviousPhase: sim.EventID(d.Kernel.Trace().Len())}
+	r := &Recorder{drill: d, stateRecorder: states, lastEventOfPreviousPhase: sim.EventID(d.Kernel.Trace().Len())}
 	d.BeforeExamination = func() { r.learnerPhase = r.recordPhase(d.PartialResult()) }
 	return r
 }
@@ -92,7 +92,7 @@ func (r *Recorder) RecordGrade(result *drill.Result) {
 
 // recordPhase returns a record of the phase that ends now. The record is a snapshot: it does not change as the run continues.
 func (r *Recorder) recordPhase(result *runner.Result) *story.RunRecord {
-	run := story.NewRunRecord(r.drill.ScenarioRun, result, r.states)
+	run := story.NewRunRecord(r.drill.ScenarioRun, result, r.stateRecorder)
 	run.HideEventsUpTo(r.lastEventOfPreviousPhase)
 	r.lastEventOfPreviousPhase = sim.EventID(r.drill.Kernel.Trace().Len())
 	run = run.TruncatedAt(run.Duration)
@@ -110,12 +110,12 @@ func (r *Recorder) Debrief() (*Debrief, error) {
 		return nil, err
 	}
 	d := &Debrief{
-		Result:   r.result,
-		Causes:   describeCauses(s.Causes, evidence, r.learnerPhase.Steps),
-		Timeline: withFailedHarmCriteria(learnerTimeline(r.learnerPhase, r.promptClosedEntry()), r.result.Harm),
-		Users:    measureImpact(r.learnerPhase),
-		Lesson:   strings.TrimSpace(s.Lesson),
-		Mistake:  closestWrongSolution(s.WrongSolutions, r.result, r.learnerPhase.Steps),
+		Result:               r.result,
+		Causes:               describeCauses(s.Causes, evidence, r.learnerPhase.Steps),
+		Timeline:             withFailedHarmCriteria(learnerTimeline(r.learnerPhase, r.promptClosedEntry()), r.result.Harm),
+		Users:                measureImpact(r.learnerPhase),
+		Lesson:               strings.TrimSpace(s.Lesson),
+		SimilarWrongSolution: closestWrongSolution(s.WrongSolutions, r.result, r.learnerPhase.Steps),
 	}
 	for _, step := range r.examinationPhase.Steps {
 		d.ExaminationSteps = append(d.ExaminationSteps, step.Name)
@@ -141,7 +141,7 @@ func (r *Recorder) promptClosedEntry() Entry {
 	} else if len(r.learnerPhase.Steps) == 0 {
 		end.Text = "You finished without typing a command."
 	}
-	if n := r.drill.StoppedJobs; n > 0 {
+	if n := r.drill.KilledBackgroundJobCount; n > 0 {
 		end.Text += story.InflectForCount(n, " {n} background {job was|jobs were} stopped.")
 	}
 	return end

@@ -61,8 +61,8 @@ func describeHarm(c drill.CriterionResult) string {
 // gradeRemarks returns the sentences that follow the list of grading criteria.
 func (d *Debrief) gradeRemarks() []string {
 	var remarks []string
-	if d.Mistake != "" {
-		remarks = append(remarks, "Your commands resemble a common mistake: "+d.Mistake+".")
+	if d.SimilarWrongSolution != "" {
+		remarks = append(remarks, "Your commands resemble a common mistake: "+d.SimilarWrongSolution+".")
 	}
 	if reason := d.Result.NotGradedReason(); reason != "" {
 		remarks = append(remarks, printable.EscapeLine(reason))

@@ -99,8 +99,8 @@ const (
 	Users             = "users"
 )
 
-// KubeletStopped is the entry of Machine.Faults for a kubelet whose service is stopped.
-const KubeletStopped = "stopped " + Kubelet
+// KubeletStoppedFaultLabel is the entry of Machine.Faults for a kubelet whose service is stopped.
+const KubeletStoppedFaultLabel = "stopped " + Kubelet
 
 // Component is the history of one long-running program of the cluster on one machine, across its restarts.
 type Component struct {
@@ -136,11 +136,11 @@ type RaftState struct {
 // Pod is the history of one pod, from when the API or a machine first had it until neither does. Pods that follow each
 // other under one name, as those of a StatefulSet do, are separate.
 type Pod struct {
-	Namespace string         `json:"namespace"`
-	Name      string         `json:"name"`
-	Workload  string         `json:"workload"` // name of the top-level owner, or the pod's own name if it has none
-	Runs      Series[PodRun] `json:"runs"`     // the actual state of the pod's containers, regardless of what the API reports
-	API       Series[PodAPI] `json:"api"`      // what the API reports
+	Namespace string                  `json:"namespace"`
+	Name      string                  `json:"name"`
+	Workload  string                  `json:"workload"` // name of the top-level owner, or the pod's own name if it has none
+	Runs      Series[PodRuntimeState] `json:"runs"`     // the actual state of the pod's containers, regardless of what the API reports
+	API       Series[PodAPIState]     `json:"api"`      // what the API reports
 
 	// WorkloadKind is the kind of Workload, in lower case: "deployment", or "pod" if the pod has no owner.
 	WorkloadKind string `json:"workloadKind"`
@@ -148,15 +148,15 @@ type Pod struct {
 	IsSystemPod bool `json:"system,omitempty"`
 }
 
-// PodRun is the true state of a pod's containers. The zero value means that none runs.
-type PodRun struct {
+// PodRuntimeState is the true state of a pod's containers. The zero value means that none runs.
+type PodRuntimeState struct {
 	Machine    string `json:"machine,omitempty"`
 	Containers int    `json:"containers,omitempty"` // number of running containers
 	Restarts   int    `json:"restarts,omitempty"`
 }
 
-// PodAPI is what the API reports about a pod. The zero value means that it has no such object.
-type PodAPI struct {
+// PodAPIState is what the API reports about a pod. The zero value means that it has no such object.
+type PodAPIState struct {
 	Status string `json:"status,omitempty"` // the STATUS column of kubectl get pods
 	Node   string `json:"node,omitempty"`   // "" while the pod is not scheduled
 	Ready  bool   `json:"ready,omitempty"`

@@ -41,5 +41,5 @@ type Shot struct {
 	Messages []int   `json:"messages,omitempty"` // indexes into Recording.Messages; empty for a wait
 }
 
-// IsHop reports whether this animation segment follows particular messages.
-func (s *Shot) IsHop() bool { return len(s.Messages) > 0 }
+// FollowsMessages reports whether this animation segment follows particular messages.
+func (s *Shot) FollowsMessages() bool { return len(s.Messages) > 0 }

@@ -16,7 +16,7 @@ import (
 type component struct {
 	name                 string
 	machine              *machine
-	isExpected           bool              // the machine is supposed to run this component, so it is listed even if it never starts
+	isExpectedOnMachine  bool              // the machine is supposed to run this component, so it is listed even if it never starts
 	process              *hardware.Process // the component's latest process, which may have exited; nil if it has had none
 	states               film.Series[film.ComponentState]
 	processThatLostLease *hardware.Process // the component's most recent process that failed to renew its leader election Lease
@@ -46,7 +46,7 @@ func (s *clusterState) isComponent(m *machine, program string) bool {
 
 func (s *clusterState) expectComponents(m *machine) {
 	for _, program := range s.cluster.Spec().ServerProcessNames(m.spec) {
-		s.component(m, program).isExpected = true
+		s.component(m, program).isExpectedOnMachine = true
 	}
 }
 
@@ -60,7 +60,7 @@ func (s *clusterState) component(m *machine, name string) *component {
 	c := &component{name: name, machine: m}
 	m.components = append(m.components, c)
 	if isEtcd(name) {
-		s.members = append(s.members, c)
+		s.etcdMembers = append(s.etcdMembers, c)
 		// Until its first sample, the member counts as absent from etcd's member list.
 		c.raft = []change[film.RaftState]{{value: film.RaftState{Outside: true}}}
 	}
@@ -161,7 +161,7 @@ func (s *clusterState) noteResignation(e sim.Event) {
 // sampleRaft records the Raft state of each etcd member, and returns how many have changed. It must be called after every event, because
 // no change counter covers the growth of a Raft log.
 func (s *clusterState) sampleRaft(now sim.Time) (changes int) {
-	for _, c := range s.members {
+	for _, c := range s.etcdMembers {
 		last := c.raft[len(c.raft)-1].value
 		state := s.raftStateOf(c, last)
 		if state == last {

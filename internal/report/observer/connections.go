@@ -53,10 +53,10 @@ func (o *Observer) ConnOpened(client, server *hardware.Conn, dialed sim.Time) {
 	if !o.isRecorded(machine, process) {
 		return
 	}
-	o.ends[client] = &connectionEnd{connection: c}
-	o.ends[server] = &connectionEnd{connection: c, isServer: true}
+	o.connectionEnds[client] = &connectionEnd{connection: c}
+	o.connectionEnds[server] = &connectionEnd{connection: c, isServer: true}
 	o.connections = append(o.connections, c)
-	o.tracks[backgroundLens].size++
+	o.messageTracks[backgroundLens].recordCount++
 }
 
 // isRecorded reports whether the recording includes the connections that a process opens, and its timers. It is false on the machine that
@@ -90,7 +90,7 @@ func (c *connection) setPath(path []film.Endpoint) {
 
 // ConnJoined implements hardware.Observer. It merges a proxy's backend connection into the client connection that it forwards.
 func (o *Observer) ConnJoined(from, to *hardware.Conn) {
-	incoming, outgoing := o.ends[from], o.ends[to]
+	incoming, outgoing := o.connectionEnds[from], o.connectionEnds[to]
 	if incoming == nil || outgoing == nil || !incoming.isServer {
 		return // ConnJoined is called for both directions; only the one from client to server matters
 	}
@@ -110,11 +110,11 @@ func (c *connection) clientConnection() *connection {
 
 // ConnClosed implements hardware.Observer.
 func (o *Observer) ConnClosed(conn *hardware.Conn) {
-	end := o.ends[conn]
+	end := o.connectionEnds[conn]
 	if end == nil {
 		return
 	}
-	delete(o.ends, conn)
+	delete(o.connectionEnds, conn)
 	now := o.kernel.Now()
 	if c := end.connection; c.client == conn {
 		c.client = nil
@@ -151,7 +151,7 @@ func (o *Observer) endpointOf(p *hardware.Process) film.Endpoint {
 // forgetClosedConnections drops the connections that ended before the recording starts.
 func (o *Observer) forgetClosedConnections() {
 	o.connections = slices.DeleteFunc(o.connections, func(c *connection) bool { return c.proxiedClient != nil || c.client == nil })
-	o.tracks[backgroundLens].size = len(o.connections)
+	o.messageTracks[backgroundLens].recordCount = len(o.connections)
 }
 
 // belongsInRecording reports whether a connection belongs in a recording that covers the given windows.

@@ -44,7 +44,7 @@ func (o *Observer) describeHTTPRequest(m *message, payload any) {
 		m.Label = "request"
 	}
 	if probe := m.connection.probe; probe != "" {
-		m.sent = m.connection.dialedAt // The user starts waiting when the connection is dialed, so use that as the request's send time.
+		m.sentAt = m.connection.dialedAt // The user starts waiting when the connection is dialed, so use that as the request's send time.
 		o.markUserRequest(m, probe)
 	}
 }
@@ -185,7 +185,7 @@ func (o *Observer) describeAPISuccess(m, request *message, response *api.Respons
 		o.writes.findEvent(o.deliveredMessage.write, o.kernel.Trace())
 	}
 	w, found := o.writes.byEvent.get(sim.EventID(m.CauseEventID))
-	if !found || w.sent < request.sent || request.Object == "" || !strings.HasPrefix(w.object, request.Object) {
+	if !found || w.sentAt < request.sentAt || request.Object == "" || !strings.HasPrefix(w.object, request.Object) {
 		return
 	}
 	if w.object != request.Object { // The API server has appended a generated suffix to the name (generateName).

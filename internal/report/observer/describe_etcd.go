@@ -80,7 +80,7 @@ func (o *Observer) describeEtcdRequest(m *message, request any) {
 		m.Lens = film.LensWrite
 	}
 	if writes {
-		m.write = &write{object: m.Object, lens: m.Lens, cause: m.CauseEventID, sent: m.sent}
+		m.write = &etcdWrite{object: m.Object, lens: m.Lens, cause: m.CauseEventID, sentAt: m.sentAt}
 	}
 }
 

@@ -68,7 +68,7 @@ func (m *machine) power() film.Power {
 
 func (s *clusterState) inspectChangedMachines() {
 	cutsChanged := false
-	for _, m := range s.changed {
+	for _, m := range s.changedMachines {
 		actual := s.world.InspectMachine(m.Name)
 		setValue(&m.Power, s.now, m.power())
 		setValueFunc(&m.VirtualIPs, s.now, actual.Addresses, slices.Equal)
@@ -87,7 +87,7 @@ func (s *clusterState) inspectChangedMachines() {
 		s.recordContainers(m)
 		m.isChanged = false // Clear the flag last, because finding an etcd member above marks the machine as changed again.
 	}
-	s.changed = s.changed[:0]
+	s.changedMachines = s.changedMachines[:0]
 	if cutsChanged {
 		s.recordCuts()
 	}
@@ -111,16 +111,16 @@ func (s *clusterState) faultLabelsAndCutLinks(m *machine, faults hardware.Faults
 				cutOff = append(cutOff, link{m.Name, peer})
 			}
 		case f.Kind == hardware.FaultFirewall && len(f.Ports) == 0:
-			labels = append(labels, sanitized(s.wording.FaultLabel(f)))
+			labels = append(labels, sanitized(s.labelFuncs.FaultLabel(f)))
 			for _, peer := range f.Peers {
 				cutOff = append(cutOff, link{m.Name, peer}, link{peer, m.Name})
 			}
 		case f.Kind == hardware.FaultLossyLink && f.LossPercent == 100:
 			cutOff = append(cutOff, link{m.Name, f.Peers[0]})
 		case f.Kind == hardware.FaultServiceStopped && f.Process == film.Kubelet:
-			labels = append(labels, film.KubeletStopped)
+			labels = append(labels, film.KubeletStoppedFaultLabel)
 		default:
-			labels = append(labels, sanitized(s.wording.FaultLabel(f)))
+			labels = append(labels, sanitized(s.labelFuncs.FaultLabel(f)))
 		}
 	}
 	return labels, cutOff
@@ -169,7 +169,7 @@ func (o *Observer) recordedMachines(keptRaft windows) []film.Machine {
 		recorded.VirtualIPs = slices.Clone(m.VirtualIPs)
 		recorded.Components = []film.Component{}
 		for _, c := range m.components {
-			if c.isExpected || len(c.states) > 0 {
+			if c.isExpectedOnMachine || len(c.states) > 0 {
 				recorded.Components = append(recorded.Components, o.recordedComponent(c, keptRaft))
 			}
 		}

@@ -20,28 +20,28 @@ const backgroundLens film.Lens = ""
 // etcd write.
 type message struct {
 	film.Message
-	number         int // counts messages in the order in which they were sent
-	sent, arrived  sim.Time
-	connection     *connection // nil if the message had no connection, in which case Path is set instead
-	fromServer     bool
-	hopsOnArrival  int            // the length of the connection's path when the message arrived
-	callID         uint64         // pairs a request with its response on a connection
-	awaitsReply    bool           // the message is a request that the server will answer on the same connection
-	isCancellation bool           // the message only tells the server that the client has given up a call, and is not recorded
-	raftRequest    raftRequestKey // set if the message is a Raft request that expects a response
-	target         objectRef      // what a request to the API is about
-	nameOffset     int            // where the name of Object begins in Label; 0 if the label does not name it
-	response       *message
-	write          *write // the write to etcd that the message carries or reports
+	sequenceNumber    int // counts messages in the order in which they were sent
+	sentAt, arrivedAt sim.Time
+	connection        *connection // nil if the message had no connection, in which case Path is set instead
+	fromServer        bool
+	hopsOnArrival     int            // the length of the connection's path when the message arrived
+	callID            uint64         // pairs a request with its response on a connection
+	awaitsReply       bool           // the message is a request that the server will answer on the same connection
+	isCancellation    bool           // the message only tells the server that the client has given up a call, and is not recorded
+	raftRequest       raftRequestKey // set if the message is a Raft request that expects a response
+	target            objectRef      // what a request to the API is about
+	nameOffset        int            // where the name of Object begins in Label; 0 if the label does not name it
+	response          *message
+	write             *etcdWrite // the write to etcd that the message carries or reports
 }
 
 // MessageSent implements hardware.Observer.
 func (o *Observer) MessageSent(sent *hardware.Message) {
-	end := o.ends[sent.From]
+	end := o.connectionEnds[sent.From]
 	if end == nil {
 		return
 	}
-	m := &message{sent: o.kernel.Now(), connection: end.connection.clientConnection(), fromServer: end.isServer,
+	m := &message{sentAt: o.kernel.Now(), connection: end.connection.clientConnection(), fromServer: end.isServer,
 		callID: uint64(sent.Stream)}
 	m.CauseEventID = uint64(o.kernel.Cause())
 	if !o.describe(m, sent, end) {
@@ -131,7 +131,7 @@ func (m *message) markAsResponseTo(request *message) {
 // MessageArrived implements hardware.Observer.
 func (o *Observer) MessageArrived(sent *hardware.Message, at *hardware.Conn) {
 	m, isKnown := sent.ObserverState.(*message)
-	end := o.ends[at]
+	end := o.connectionEnds[at]
 	if !isKnown || end == nil {
 		return
 	}
@@ -152,14 +152,14 @@ func (o *Observer) MessageArrived(sent *hardware.Message, at *hardware.Conn) {
 }
 
 func (m *message) arrive(at sim.Time) {
-	m.arrived = at
+	m.arrivedAt = at
 	m.hopsOnArrival = len(m.connection.path)
 }
 
 // hasArrived reports whether the message has reached its final receiver. It is false for a message that has only reached a proxy, if the
 // proxy has since extended the connection to a server.
 func (m *message) hasArrived() bool {
-	return m.arrived != 0 && m.hopsOnArrival == len(m.connection.path)
+	return m.arrivedAt != 0 && m.hopsOnArrival == len(m.connection.path)
 }
 
 // DialFailed implements hardware.Observer. The attempt is recorded as a message that never arrived.
@@ -168,7 +168,7 @@ func (o *Observer) DialFailed(dial hardware.FailedDial) {
 		return
 	}
 	client := o.process(dial.Process).endpoint
-	m := &message{sent: max(dial.Began, o.start)}
+	m := &message{sentAt: max(dial.Began, o.start)}
 	m.Path = []film.Endpoint{client}
 	if server := o.endpointAt(dial); server != "" {
 		m.Path = append(m.Path, server)
@@ -231,7 +231,7 @@ func describeDialError(err error) string {
 func (o *Observer) InternalEventReported(_ *hardware.Process, note any) {
 	switch n := note.(type) {
 	case raft.ProposalNotification:
-		if m := o.deliveredMessage; m != nil && m.Kind == film.EtcdRequest && m.arrived == o.kernel.Now() {
+		if m := o.deliveredMessage; m != nil && m.Kind == film.EtcdRequest && m.arrivedAt == o.kernel.Now() {
 			o.writes.recordProposal(m.write, n.ID)
 		}
 	case raft.ApplyNotification:
@@ -241,14 +241,14 @@ func (o *Observer) InternalEventReported(_ *hardware.Process, note any) {
 
 // add puts a message into the recording, if that has started.
 func (o *Observer) add(m *message) {
-	if !o.started || m.sent < o.start {
+	if !o.started || m.sentAt < o.start {
 		return
 	}
 	o.messageCount++
-	m.number = o.messageCount
-	t := o.tracks[m.Lens]
+	m.sequenceNumber = o.messageCount
+	t := o.messageTracks[m.Lens]
 	t.messages = append(t.messages, m)
-	t.size++
+	t.recordCount++
 }
 
 // maxFlightTime is how long before the end of a recording a message may have been sent and still count as on its way. A
@@ -259,7 +259,7 @@ const maxFlightTime = time.Second
 // and over a working connection.
 func (m *message) isUnderWay(end sim.Time) bool {
 	c := m.connection
-	if c == nil || m.hasArrived() || end.Sub(m.sent) > maxFlightTime {
+	if c == nil || m.hasArrived() || end.Sub(m.sentAt) > maxFlightTime {
 		return false
 	}
 	return c.client != nil && c.brokenAt == 0 && !c.client.IsUnresponsive()
@@ -270,14 +270,14 @@ func (m *message) isUnderWay(end sim.Time) bool {
 func (o *Observer) recordedMessages(kept map[film.Lens]windows, reconstructed []*message, end sim.Time) []film.Message {
 	all := reconstructed
 	for _, lens := range allLenses() {
-		for _, m := range o.tracks[lens].messages {
-			if kept[lens].contain(m.sent) && !m.isUnderWay(end) {
+		for _, m := range o.messageTracks[lens].messages {
+			if kept[lens].contain(m.sentAt) && !m.isUnderWay(end) {
 				all = append(all, m)
 			}
 		}
 	}
 	slices.SortFunc(all, func(a, b *message) int {
-		return cmp.Or(cmp.Compare(a.sent, b.sent), cmp.Compare(a.number, b.number))
+		return cmp.Or(cmp.Compare(a.sentAt, b.sentAt), cmp.Compare(a.sequenceNumber, b.sequenceNumber))
 	})
 	namespaces := o.namespacesToShow(all)
 	recorded := make([]film.Message, len(all))
@@ -290,9 +290,9 @@ func (o *Observer) recordedMessages(kept map[film.Lens]windows, reconstructed []
 // recordedMessage returns the final form of a message. namespace, unless it is "", is added to the name of the object in its label.
 func (o *Observer) recordedMessage(m *message, namespace string) film.Message {
 	r := m.Message
-	r.Sent = o.seconds(m.sent)
+	r.Sent = o.seconds(m.sentAt)
 	if m.hasArrived() {
-		r.ArrivedAt = o.nonZeroSecondsOf(m.arrived)
+		r.ArrivedAt = o.nonZeroSecondsOf(m.arrivedAt)
 	}
 	switch {
 	case m.connection == nil:
@@ -303,7 +303,7 @@ func (o *Observer) recordedMessage(m *message, namespace string) film.Message {
 	}
 	if w := m.write; w != nil {
 		r.WriteEventID = uint64(w.event)
-		r.Index = cmp.Or(r.Index, w.index)
+		r.Index = cmp.Or(r.Index, w.raftIndex)
 	}
 	if namespace != "" && m.nameOffset > 0 {
 		r.Label = r.Label[:m.nameOffset] + namespace + "/" + r.Label[m.nameOffset:]

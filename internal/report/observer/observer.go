@@ -15,8 +15,8 @@ import (
 	"ksim/sim/shell"
 )
 
-// Wording supplies the texts that a recording shares with other reports.
-type Wording struct {
+// LabelFuncs supplies the texts that a recording shares with other reports.
+type LabelFuncs struct {
 	FaultLabel  func(hardware.Fault) string
 	Workload    func(*corev1.Pod) (kind, name string) // the lower-case kind and the name of a pod's top-level owner
 	IsSystemPod func(*corev1.Pod) bool
@@ -33,11 +33,11 @@ type Observer struct {
 	state     *clusterState
 	processes map[*hardware.Process]*processState // the running processes that have communicated or set a timer
 
-	connections []*connection // in the order in which they were opened
-	ends        map[*hardware.Conn]*connectionEnd
-	listeners   map[listenerAddress]film.Endpoint // who last accepted a connection at each address
+	connections    []*connection // in the order in which they were opened
+	connectionEnds map[*hardware.Conn]*connectionEnd
+	listeners      map[listenerAddress]film.Endpoint // who last accepted a connection at each address
 
-	tracks           map[film.Lens]*track
+	messageTracks    map[film.Lens]*messageTrack
 	significantTimes []sim.Time // the times of significant events since the start, in order
 	messageCount     int
 	exchangeCount    int
@@ -46,7 +46,7 @@ type Observer struct {
 	objects          *objectNames
 	lockHolders      map[string]string     // the holder of each leader election lock, according to the latest API response
 	userRequests     map[string][]*message // by probe: the requests whose outcome is not known yet
-	services         map[string]string     // by probe: the name of the Service that it sends requests to
+	serviceByProbe   map[string]string     // by probe: the name of the Service that it sends requests to
 
 	timers               []*timer // in the order in which they were first set
 	timersByKey          map[timerKey]*timer
@@ -91,23 +91,23 @@ func datacenterOf(cluster shell.Cluster) *hardware.Datacenter {
 
 func newObserver(cluster shell.Cluster) *Observer {
 	return &Observer{
-		cluster:      cluster,
-		kernel:       cluster.Kernel(),
-		state:        newClusterState(cluster),
-		processes:    map[*hardware.Process]*processState{},
-		ends:         map[*hardware.Conn]*connectionEnd{},
-		listeners:    map[listenerAddress]film.Endpoint{},
-		tracks:       newTracks(),
-		objects:      newObjectNames(),
-		lockHolders:  map[string]string{},
-		userRequests: map[string][]*message{},
-		services:     map[string]string{},
-		timersByKey:  map[timerKey]*timer{},
+		cluster:        cluster,
+		kernel:         cluster.Kernel(),
+		state:          newClusterState(cluster),
+		processes:      map[*hardware.Process]*processState{},
+		connectionEnds: map[*hardware.Conn]*connectionEnd{},
+		listeners:      map[listenerAddress]film.Endpoint{},
+		messageTracks:  newMessageTracks(),
+		objects:        newObjectNames(),
+		lockHolders:    map[string]string{},
+		userRequests:   map[string][]*message{},
+		serviceByProbe: map[string]string{},
+		timersByKey:    map[timerKey]*timer{},
 	}
 }
 
 // Start begins the recording, with run.Start as its time zero. From then on, call Sample after every event.
-func (o *Observer) Start(run *runner.ScenarioRun, wording Wording) {
+func (o *Observer) Start(run *runner.ScenarioRun, wording LabelFuncs) {
 	o.started = true
 	o.start = run.Start
 	o.significantTimes = []sim.Time{o.start}
@@ -116,7 +116,7 @@ func (o *Observer) Start(run *runner.ScenarioRun, wording Wording) {
 	run.AfterProbeRequest = o.recordProbeOutcome
 	for _, probe := range run.Scenario.Traffic {
 		if service, err := scenario.ParseServiceRef(probe.Service); probe.Service != "" && err == nil {
-			o.services[probe.Name] = sanitized(service.Name)
+			o.serviceByProbe[probe.Name] = sanitized(service.Name)
 		}
 	}
 	o.forgetClosedConnections()
@@ -131,7 +131,7 @@ func (o *Observer) Sample(now sim.Time) {
 		o.deliveredMessage = nil
 	}
 	o.state.sample(o.seconds(now))
-	o.tracks[film.LensRaft].size += o.state.sampleRaft(now)
+	o.messageTracks[film.LensRaft].recordCount += o.state.sampleRaft(now)
 	o.thinIfTooLarge(now)
 }
 

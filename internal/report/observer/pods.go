@@ -19,7 +19,7 @@ import (
 type pod struct {
 	film.Pod
 	// where the pod's containers run now. After etcd was restored, a second machine can run the same pod.
-	runs []film.PodRun
+	runs []film.PodRuntimeState
 }
 
 func (s *clusterState) pod(uid types.UID, namespace, name string) *pod {
@@ -54,23 +54,23 @@ func (s *clusterState) recordPodObject(key string, object api.Object) {
 			is = s.pod(types.UID(staticUID), listed.Namespace, listed.Name)
 		} else {
 			is = s.pod(listed.UID, listed.Namespace, listed.Name)
-			kind, name := s.wording.Workload(listed)
+			kind, name := s.labelFuncs.Workload(listed)
 			is.WorkloadKind, is.Workload = sanitized(kind), sanitized(name)
 		}
-		is.IsSystemPod = s.wording.IsSystemPod(listed)
+		is.IsSystemPod = s.labelFuncs.IsSystemPod(listed)
 		s.podsInAPI[key] = is
 		setValue(&is.API, s.now, describePod(listed))
 	}
 	if was != nil && was != is {
-		setValue(&was.API, s.now, film.PodAPI{})
+		setValue(&was.API, s.now, film.PodAPIState{})
 	}
 }
 
-func describePod(p *corev1.Pod) film.PodAPI {
+func describePod(p *corev1.Pod) film.PodAPIState {
 	ready := slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	})
-	return film.PodAPI{Status: sanitized(table.PodStatus(p)), Node: sanitized(p.Spec.NodeName), Ready: ready}
+	return film.PodAPIState{Status: sanitized(table.PodStatus(p)), Node: sanitized(p.Spec.NodeName), Ready: ready}
 }
 
 // recordContainers records which pods really run on a machine.
@@ -84,7 +84,7 @@ func (s *clusterState) recordContainers(m *machine) {
 			s.podsByIP[sandbox.IP] = api.TraceNameForResource(api.Pods, sandbox.Namespace, sandbox.Name)
 		}
 	}
-	runs := map[*pod]film.PodRun{}
+	runs := map[*pod]film.PodRuntimeState{}
 	var running []*pod
 	for _, c := range m.runtime.AllContainers() {
 		if c.State != containerd.ContainerRunning || s.isComponentPod(m, c.Namespace, c.Pod) {
@@ -95,7 +95,7 @@ func (s *clusterState) recordContainers(m *machine) {
 		if run.Containers == 0 {
 			running = append(running, p)
 		}
-		runs[p] = film.PodRun{Machine: m.Name, Containers: run.Containers + 1, Restarts: run.Restarts + c.Attempt}
+		runs[p] = film.PodRuntimeState{Machine: m.Name, Containers: run.Containers + 1, Restarts: run.Restarts + c.Attempt}
 	}
 	for _, p := range slices.Concat(m.runningPods, running) {
 		p.setRun(m.Name, runs[p], s.now)
@@ -119,8 +119,8 @@ func (s *clusterState) podThatStarted(p *hardware.Process) string {
 }
 
 // setRun records the state of the pod's containers on a machine. If several machines run the pod, the last to start it counts.
-func (p *pod) setRun(machine string, run film.PodRun, now float64) {
-	i := slices.IndexFunc(p.runs, func(r film.PodRun) bool { return r.Machine == machine })
+func (p *pod) setRun(machine string, run film.PodRuntimeState, now float64) {
+	i := slices.IndexFunc(p.runs, func(r film.PodRuntimeState) bool { return r.Machine == machine })
 	switch {
 	case i >= 0 && run.Containers == 0:
 		p.runs = slices.Delete(p.runs, i, i+1)
@@ -129,7 +129,7 @@ func (p *pod) setRun(machine string, run film.PodRun, now float64) {
 	case run.Containers > 0:
 		p.runs = append(p.runs, run)
 	}
-	var latest film.PodRun
+	var latest film.PodRuntimeState
 	if n := len(p.runs); n > 0 {
 		latest = p.runs[n-1]
 	}

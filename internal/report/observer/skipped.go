@@ -105,9 +105,9 @@ func (o *Observer) ChecksSkipped(schedule hardware.Schedule) {
 		}
 	}
 	o.ongoingSkippedChecks = append(o.ongoingSkippedChecks, s)
-	t := o.tracks[lens]
-	t.skipped = append(t.skipped, s)
-	t.size++
+	t := o.messageTracks[lens]
+	t.skippedChecks = append(t.skippedChecks, s)
+	t.recordCount++
 }
 
 // ChecksResumed implements hardware.Observer.
@@ -159,7 +159,7 @@ func (s *skippedChecks) exchanges() (answered []*message, took time.Duration) {
 	for _, request := range s.requests {
 		if request.hasArrived() && request.response != nil && request.response.hasArrived() {
 			answered = append(answered, request)
-			took = max(took, request.response.arrived.Sub(s.beginningOfRound(request)))
+			took = max(took, request.response.arrivedAt.Sub(s.beginningOfRound(request)))
 		}
 	}
 	for _, reset := range s.resets {
@@ -170,7 +170,7 @@ func (s *skippedChecks) exchanges() (answered []*message, took time.Duration) {
 
 // beginningOfRound returns the start time of the round of checks that really sent the request.
 func (s *skippedChecks) beginningOfRound(request *message) sim.Time {
-	return min(s.lastRealRoundAt, request.sent)
+	return min(s.lastRealRoundAt, request.sentAt)
 }
 
 // roundIterator steps through the times at which the skipped rounds of a periodic check begin.
@@ -218,7 +218,7 @@ type reconstruction struct {
 func (o *Observer) reconstruct(kept map[film.Lens]windows, end sim.Time) *reconstruction {
 	r := &reconstruction{resets: map[*timer][]change[countdown]{}, messageCount: o.messageCount, exchangeCount: o.exchangeCount}
 	for _, lens := range allLenses() {
-		for _, s := range o.tracks[lens].skipped {
+		for _, s := range o.messageTracks[lens].skippedChecks {
 			r.addRounds(s, kept[lens], s.endTime(end))
 		}
 	}
@@ -271,14 +271,14 @@ func (r *reconstruction) recordTimersAsStopped(s *skippedChecks, round sim.Time)
 func (r *reconstruction) addExchange(request *message, delay time.Duration, kept windows) {
 	r.exchangeCount++
 	for _, original := range []*message{request, request.response} {
-		if !kept.contain(original.sent.Add(delay)) {
+		if !kept.contain(original.sentAt.Add(delay)) {
 			continue
 		}
 		m := *original
 		r.messageCount++
-		m.number = r.messageCount
-		m.sent = m.sent.Add(delay)
-		m.arrived = m.arrived.Add(delay)
+		m.sequenceNumber = r.messageCount
+		m.sentAt = m.sentAt.Add(delay)
+		m.arrivedAt = m.arrivedAt.Add(delay)
 		m.ExchangeID = r.exchangeCount
 		m.Reconstructed = true
 		r.messages = append(r.messages, &m)

@@ -17,20 +17,20 @@ import (
 type clusterState struct {
 	cluster            shell.Cluster
 	world              truth.ActualClusterState
-	wording            Wording
+	labelFuncs         LabelFuncs
 	now                float64
 	sampled            bool
 	lastChangeCounters truth.ChangeCounters // the cluster's change counters at the last sample
 
-	machines       []*machine
-	machinesByName map[string]*machine
-	changed        []*machine   // the machines that must be inspected at the next sample
-	members        []*component // the etcd members of all machines
-	leaseHolders   map[string]string
-	etcd           truth.Etcd // etcd's member list when it last changed
-	voters         film.Series[int]
-	cuts           []film.LinkCut
-	openCuts       map[link]int // for each network link that is currently cut, its index in cuts
+	machines        []*machine
+	machinesByName  map[string]*machine
+	changedMachines []*machine   // the machines that must be inspected at the next sample
+	etcdMembers     []*component // the etcd members of all machines
+	leaseHolders    map[string]string
+	etcd            truth.Etcd // etcd's member list when it last changed
+	voters          film.Series[int]
+	cuts            []film.LinkCut
+	openCuts        map[link]int // for each network link that is currently cut, its index in cuts
 
 	objects   *history.History
 	pods      []*pod
@@ -58,8 +58,8 @@ func newClusterState(cluster shell.Cluster) *clusterState {
 	return s
 }
 
-func (s *clusterState) start(wording Wording) {
-	s.wording = wording
+func (s *clusterState) start(wording LabelFuncs) {
+	s.labelFuncs = wording
 	s.objects = history.New(s.world, false, map[*api.Resource]func(string, api.Object){
 		api.Pods:  s.recordPodObject,
 		api.Nodes: s.recordNodeObject,
@@ -73,14 +73,14 @@ func (s *clusterState) start(wording Wording) {
 func (s *clusterState) markChanged(name string) {
 	if m := s.machinesByName[name]; m != nil && !m.isChanged {
 		m.isChanged = true
-		s.changed = append(s.changed, m)
+		s.changedMachines = append(s.changedMachines, m)
 	}
 }
 
 // sample records what has changed since the last call.
 func (s *clusterState) sample(now float64) {
 	counters := s.world.ChangeCounters()
-	if s.sampled && counters.Total == s.lastChangeCounters.Total && len(s.changed) == 0 {
+	if s.sampled && counters.Total == s.lastChangeCounters.Total && len(s.changedMachines) == 0 {
 		return
 	}
 	s.now = now

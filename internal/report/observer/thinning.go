@@ -22,14 +22,14 @@ const (
 	maxBackgroundRecords = 10_000
 )
 
-// track holds the recorded messages of one lens (message topic), and their size budget.
-type track struct {
-	messages []*message
-	skipped  []*skippedChecks
-	budget   int
-	// size is the number of recorded messages, skipped checks and timer changes. The LensRaft track also counts the etcd members' states, and
-	// the background track also counts connections.
-	size             int
+// messageTrack holds the recorded messages of one lens (message topic), and their size budget.
+type messageTrack struct {
+	messages      []*message
+	skippedChecks []*skippedChecks
+	maxRecords    int
+	// recordCount is the number of recorded messages, skipped checks and timer changes. The LensRaft track also counts the etcd members'
+	// states, and the background track also counts connections.
+	recordCount      int
 	nextThinningSize int // the size at which messages are next dropped to stay within the budget
 	margin           time.Duration
 }
@@ -37,14 +37,14 @@ type track struct {
 // allLenses returns all message topics (lenses), including the pseudo-lens for background messages.
 func allLenses() []film.Lens { return append(film.Lenses(), backgroundLens) }
 
-func newTracks() map[film.Lens]*track {
-	tracks := map[film.Lens]*track{}
+func newMessageTracks() map[film.Lens]*messageTrack {
+	tracks := map[film.Lens]*messageTrack{}
 	for _, lens := range allLenses() {
 		budget := maxRecordsPerLens
 		if lens == backgroundLens {
 			budget = maxBackgroundRecords
 		}
-		tracks[lens] = &track{budget: budget, nextThinningSize: budget, margin: math.MaxInt64}
+		tracks[lens] = &messageTrack{maxRecords: budget, nextThinningSize: budget, margin: math.MaxInt64}
 	}
 	return tracks
 }
@@ -93,16 +93,16 @@ func (o *Observer) thinIfTooLarge(now sim.Time) {
 		return
 	}
 	for _, lens := range allLenses() {
-		t := o.tracks[lens]
-		if t.size <= t.nextThinningSize {
+		t := o.messageTracks[lens]
+		if t.recordCount <= t.nextThinningSize {
 			continue
 		}
 		o.dropOutside(lens, o.windowsAround(t.margin, now))
-		for t.size > t.budget && t.margin > 0 {
+		for t.recordCount > t.maxRecords && t.margin > 0 {
 			t.margin = min(t.margin, now.Sub(o.start)) / 2
 			o.dropOutside(lens, o.windowsAround(t.margin, now))
 		}
-		t.nextThinningSize = max(t.budget, t.size+t.size/2)
+		t.nextThinningSize = max(t.maxRecords, t.recordCount+t.recordCount/2)
 	}
 }
 
@@ -111,25 +111,25 @@ const thinningInterval = 1024
 
 // dropOutside discards everything recorded for one lens (message topic) outside the kept time windows.
 func (o *Observer) dropOutside(lens film.Lens, kept windows) {
-	t := o.tracks[lens]
-	t.messages = slices.DeleteFunc(t.messages, func(m *message) bool { return !kept.contain(m.sent) })
-	t.skipped = slices.DeleteFunc(t.skipped, func(s *skippedChecks) bool { return !s.affectsWindows(kept) })
-	t.size = len(t.messages) + len(t.skipped)
+	t := o.messageTracks[lens]
+	t.messages = slices.DeleteFunc(t.messages, func(m *message) bool { return !kept.contain(m.sentAt) })
+	t.skippedChecks = slices.DeleteFunc(t.skippedChecks, func(s *skippedChecks) bool { return !s.affectsWindows(kept) })
+	t.recordCount = len(t.messages) + len(t.skippedChecks)
 	for _, timer := range o.timers {
 		if timer.Lens == lens {
 			timer.changes = keptCountdowns(timer.changes, kept)
-			t.size += max(len(timer.changes)-1, 0) // a timer's last change is never dropped, so it does not count toward the size limit
+			t.recordCount += max(len(timer.changes)-1, 0) // a timer's last change is never dropped, so it does not count toward the size limit
 		}
 	}
 	switch lens {
 	case film.LensRaft:
-		for _, member := range o.state.members {
+		for _, member := range o.state.etcdMembers {
 			member.raft = keptRaftStates(member.raft, kept)
-			t.size += len(member.raft)
+			t.recordCount += len(member.raft)
 		}
 	case backgroundLens:
 		o.connections = slices.DeleteFunc(o.connections, func(c *connection) bool { return !c.belongsInRecording(kept) })
-		t.size += len(o.connections)
+		t.recordCount += len(o.connections)
 	}
 }
 
@@ -138,9 +138,9 @@ func (o *Observer) dropOutside(lens film.Lens, kept windows) {
 func (o *Observer) finalWindows(end sim.Time) map[film.Lens]windows {
 	kept := map[film.Lens]windows{}
 	for _, lens := range allLenses() {
-		t := o.tracks[lens]
+		t := o.messageTracks[lens]
 		margin := min(t.margin, end.Sub(o.start))
-		for margin > 0 && t.sizeWithin(o.windowsAround(margin, end), end) > t.budget {
+		for margin > 0 && t.sizeWithin(o.windowsAround(margin, end), end) > t.maxRecords {
 			margin /= 2
 		}
 		kept[lens] = o.windowsAround(margin, end)
@@ -150,14 +150,14 @@ func (o *Observer) finalWindows(end sim.Time) map[film.Lens]windows {
 
 // sizeWithin estimates how many real and reconstructed messages and reconstructed timer resets the track has within the time windows that
 // the recording keeps.
-func (t *track) sizeWithin(kept windows, end sim.Time) int {
+func (t *messageTrack) sizeWithin(kept windows, end sim.Time) int {
 	size := 0
 	for _, m := range t.messages {
-		if kept.contain(m.sent) {
+		if kept.contain(m.sentAt) {
 			size++
 		}
 	}
-	for _, s := range t.skipped {
+	for _, s := range t.skippedChecks {
 		size += s.sizeWithin(kept, end)
 	}
 	return size

@@ -130,7 +130,7 @@ func (o *Observer) setTimer(t *timer, value countdown) {
 		at = min(max(value.start, last.at), at)
 	}
 	if o.started {
-		o.tracks[t.Lens].size++
+		o.messageTracks[t.Lens].recordCount++
 	} else {
 		t.changes = t.changes[:0]
 	}

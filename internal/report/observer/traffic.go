@@ -18,7 +18,7 @@ func (o *Observer) markUserRequest(m *message, probe string) {
 	m.Lens = film.LensTraffic
 	m.APIObject = m.Object
 	m.Object = probe
-	m.Service = o.services[probe]
+	m.Service = o.serviceByProbe[probe]
 	o.userRequests[probe] = append(o.userRequests[probe], m)
 }
 
@@ -30,18 +30,18 @@ const maxOutcomeDelay = time.Hour
 func (o *Observer) recordProbeOutcome(outcome runner.ProbeOutcome) {
 	waiting := o.userRequests[outcome.Probe]
 	var request *message
-	if i := slices.IndexFunc(waiting, func(m *message) bool { return m.sent == outcome.Sent }); i >= 0 {
+	if i := slices.IndexFunc(waiting, func(m *message) bool { return m.sentAt == outcome.Sent }); i >= 0 {
 		request = waiting[i]
 	}
 	if request == nil && outcome.Failure != "" {
-		request = &message{sent: outcome.Sent}
+		request = &message{sentAt: outcome.Sent}
 		request.Path = []film.Endpoint{film.NewEndpoint(shownName(outcome.Machine), film.Users)}
 		request.CauseEventID = uint64(o.kernel.Cause())
 		o.markUserRequest(request, outcome.Probe)
 		o.add(request)
 	}
 	o.userRequests[outcome.Probe] = slices.DeleteFunc(o.userRequests[outcome.Probe], func(m *message) bool {
-		return m == request || outcome.Sent.Sub(m.sent) > maxOutcomeDelay
+		return m == request || outcome.Sent.Sub(m.sentAt) > maxOutcomeDelay
 	})
 	if request == nil {
 		return
@@ -50,7 +50,7 @@ func (o *Observer) recordProbeOutcome(outcome runner.ProbeOutcome) {
 	request.Failure = outcome.Failure
 	// The traffic probe decides whether the response counts as a success. For example, a 404 from a pod does, but a page from the wrong
 	// application does not.
-	if response := request.response; response != nil && response.arrived == o.kernel.Now() {
+	if response := request.response; response != nil && response.arrivedAt == o.kernel.Now() {
 		response.Failed = request.Failed
 		if !response.Failed {
 			response.Label = "OK"

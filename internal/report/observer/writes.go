@@ -8,14 +8,14 @@ import (
 	"ksim/sim/raft"
 )
 
-// write is one write to etcd. As it proceeds, it is identified first by a Raft proposal ID, then by a log index and a revision, and
+// etcdWrite is one write to etcd. As it proceeds, it is identified first by a Raft proposal ID, then by a log index and a revision, and
 // finally by a trace event. All of its messages point to the same write, so that early messages also get the later identifiers.
-type write struct {
+type etcdWrite struct {
 	object    string
 	lens      film.Lens
 	cause     uint64
-	sent      sim.Time // when the client sent the write to etcd
-	index     uint64
+	sentAt    sim.Time // when the client sent the write to etcd
+	raftIndex uint64
 	revision  int64 // the revision that the write creates if it succeeds
 	succeeded bool
 	event     sim.EventID
@@ -23,15 +23,15 @@ type write struct {
 
 // writeIndex finds recent writes by proposal ID, log index, revision or trace event.
 type writeIndex struct {
-	byProposal boundedMap[uint64, *write]
-	byIndex    boundedMap[uint64, *write]
-	byRevision boundedMap[int64, *write]
-	byEvent    boundedMap[sim.EventID, *write]
+	byProposal boundedMap[uint64, *etcdWrite]
+	byIndex    boundedMap[uint64, *etcdWrite]
+	byRevision boundedMap[int64, *etcdWrite]
+	byEvent    boundedMap[sim.EventID, *etcdWrite]
 }
 
 // attachWrite marks m as a message that carries the etcd write w, unless w is nil. The message takes over the write's cause, regardless of
 // what else its sender was doing at the time.
-func (m *message) attachWrite(w *write) {
+func (m *message) attachWrite(w *etcdWrite) {
 	if w != nil {
 		m.write = w
 		m.Object = w.object
@@ -39,7 +39,7 @@ func (m *message) attachWrite(w *write) {
 	}
 }
 
-func (x *writeIndex) recordProposal(w *write, id uint64) {
+func (x *writeIndex) recordProposal(w *etcdWrite, id uint64) {
 	if w != nil {
 		x.byProposal.put(id, w)
 	}
@@ -57,18 +57,18 @@ func (x *writeIndex) recordAppend(entries []*pb.Entry) {
 // recordApply notes that a write is committed, when the first member applies it.
 func (x *writeIndex) recordApply(note raft.ApplyNotification) {
 	w, found := x.byProposal.get(note.ID)
-	if !found || w.index != 0 {
+	if !found || w.raftIndex != 0 {
 		return
 	}
-	w.index = note.Index
+	w.raftIndex = note.Index
 	w.revision = note.Revision
 	x.byRevision.put(note.Revision, w)
 }
 
 // inEntries returns the write that represents a batch of log entries: the first one in film.LensWrite, or otherwise the last one. It
 // returns nil if the entries hold no known write.
-func (x *writeIndex) inEntries(entries []*pb.Entry) *write {
-	var last *write
+func (x *writeIndex) inEntries(entries []*pb.Entry) *etcdWrite {
+	var last *etcdWrite
 	for _, e := range entries {
 		w, found := x.byProposal.get(raft.ProposalID(e))
 		if !found {
@@ -85,7 +85,7 @@ func (x *writeIndex) inEntries(entries []*pb.Entry) *write {
 // findEvent sets w.event to the trace event of the write, if w is not nil. An API server emits that event when it first learns
 // that the write has succeeded. An event that is older than the write is ignored: it is from before a restore of etcd, when
 // another write had the same revision.
-func (x *writeIndex) findEvent(w *write, trace *sim.Trace) {
+func (x *writeIndex) findEvent(w *etcdWrite, trace *sim.Trace) {
 	if w == nil || !w.succeeded || w.event != 0 {
 		return
 	}
@@ -93,14 +93,14 @@ func (x *writeIndex) findEvent(w *write, trace *sim.Trace) {
 	if creator, _ := x.byRevision.get(w.revision); creator != w {
 		return
 	}
-	if id := trace.EventOfRevision(w.revision); id != 0 && trace.TimeOf(id) >= w.sent {
+	if id := trace.EventOfRevision(w.revision); id != 0 && trace.TimeOf(id) >= w.sentAt {
 		w.event = id
 		x.byEvent.put(id, w)
 	}
 }
 
 // ofRevision returns the write that created a revision, or nil if it is not known.
-func (x *writeIndex) ofRevision(revision int64, trace *sim.Trace) *write {
+func (x *writeIndex) ofRevision(revision int64, trace *sim.Trace) *etcdWrite {
 	w, _ := x.byRevision.get(revision)
 	x.findEvent(w, trace)
 	return w

@@ -26,9 +26,9 @@ type FilmDocument struct {
 // filmPod extends a pod's playback data with two time series: whether the pod really runs, and what the API reports about it.
 type filmPod struct {
 	playbackPod
-	Namespace string                   `json:"namespace"`
-	Runs      film.Series[film.PodRun] `json:"runs"`
-	API       film.Series[film.PodAPI] `json:"api"`
+	Namespace string                            `json:"namespace"`
+	Runs      film.Series[film.PodRuntimeState] `json:"runs"`
+	API       film.Series[film.PodAPIState]     `json:"api"`
 }
 
 // NewFilmDocument returns the film of a run, which must have a recording.
@@ -96,13 +96,13 @@ func secondsSinceStart(run *story.RunRecord, t sim.Time) float64 {
 // componentPod returns the filmPod for a static pod, such as kube-apiserver. A recording does not list static pods, so the result is
 // built from the pod's lifecycle and the states of the component that it runs.
 func componentPod(run *story.RunRecord, listed playbackPod, lifecycle *story.PodLifecycle) filmPod {
-	p := filmPod{playbackPod: listed, Namespace: "kube-system", Runs: film.Series[film.PodRun]{}, API: film.Series[film.PodAPI]{}}
+	p := filmPod{playbackPod: listed, Namespace: "kube-system", Runs: film.Series[film.PodRuntimeState]{}, API: film.Series[film.PodAPIState]{}}
 	for _, change := range lifecycle.StatusChanges {
-		status := film.PodAPI{Status: change.Status, Node: listed.Node, Ready: change.Ready}
-		p.API = append(p.API, film.Sample[film.PodAPI]{T: secondsSinceStart(run, change.Time), Value: status})
+		status := film.PodAPIState{Status: change.Status, Node: listed.Node, Ready: change.Ready}
+		p.API = append(p.API, film.Sample[film.PodAPIState]{T: secondsSinceStart(run, change.Time), Value: status})
 	}
 	if !lifecycle.Exists() {
-		p.API = append(p.API, film.Sample[film.PodAPI]{T: secondsSinceStart(run, lifecycle.RemovedAt)})
+		p.API = append(p.API, film.Sample[film.PodAPIState]{T: secondsSinceStart(run, lifecycle.RemovedAt)})
 	}
 	wasRunning := false
 	for _, state := range statesOfStaticPod(run.Recording, listed) {
@@ -110,9 +110,9 @@ func componentPod(run *story.RunRecord, listed playbackPod, lifecycle *story.Pod
 			continue
 		}
 		wasRunning = state.Value.Running
-		sample := film.Sample[film.PodRun]{T: state.T}
+		sample := film.Sample[film.PodRuntimeState]{T: state.T}
 		if wasRunning {
-			sample.Value = film.PodRun{Machine: listed.Node, Containers: 1}
+			sample.Value = film.PodRuntimeState{Machine: listed.Node, Containers: 1}
 		}
 		p.Runs = append(p.Runs, sample)
 	}

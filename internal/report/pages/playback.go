@@ -93,7 +93,7 @@ func NewPlayback(run *story.RunRecord) *Playback {
 		f.Actions = append(f.Actions, timedValue{round(run.Steps[i].T), story.StepHeadline(&run.Steps[i])})
 	}
 	f.addMachines(run, at)
-	replaced := run.ReplacedPods()
+	replaced := run.PredecessorsByPod()
 	states := run.IndexStates()
 	var workloads []string
 	for _, p := range run.Pods {

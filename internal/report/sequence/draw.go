@@ -65,23 +65,23 @@ func writeProse(w io.Writer, text string, style story.Style) {
 	fmt.Fprintln(w, strings.Join(layout.WrapProse(text, style.Width), "\n"))
 }
 
-// drawing holds the layout of a diagram while it is written.
-type drawing struct {
+// diagramWriter holds the layout of a diagram while it is written.
+type diagramWriter struct {
 	*Diagram
-	out         io.Writer
-	style       story.Style
-	timeWidth   int
-	spacing     int           // the distance between two lifelines
-	usedSymbols map[rune]bool // the characters that were drawn, for the legend
+	out             io.Writer
+	style           story.Style
+	timeWidth       int
+	lifelineSpacing int           // the distance between two lifelines
+	usedSymbols     map[rune]bool // the characters that were drawn, for the legend
 }
 
 func (d *Diagram) draw(w io.Writer, style story.Style) {
-	p := &drawing{Diagram: d, out: w, style: style, usedSymbols: map[rune]bool{}}
+	p := &diagramWriter{Diagram: d, out: w, style: style, usedSymbols: map[rune]bool{}}
 	for _, row := range d.Rows {
 		p.timeWidth = max(p.timeWidth, len(story.FormatClockMillis(duration(row.T))))
 	}
 	const comfortableText, narrowest, widest = 42, 3, 8
-	p.spacing = min(max((style.Width-p.margin()-comfortableText)/len(d.Lifelines), narrowest), widest)
+	p.lifelineSpacing = min(max((style.Width-p.margin()-comfortableText)/len(d.Lifelines), narrowest), widest)
 
 	p.writeNames()
 	for i, row := range d.Rows {
@@ -101,20 +101,20 @@ func (d *Diagram) draw(w io.Writer, style story.Style) {
 }
 
 // margin returns the column of the first lifeline.
-func (p *drawing) margin() int { return p.timeWidth + 2 }
+func (p *diagramWriter) margin() int { return p.timeWidth + 2 }
 
 // column returns the position of an endpoint's lifeline, counted from the first one.
-func (p *drawing) column(endpoint film.Endpoint) int {
-	return slices.Index(p.Lifelines, endpoint) * p.spacing
+func (p *diagramWriter) column(endpoint film.Endpoint) int {
+	return slices.Index(p.Lifelines, endpoint) * p.lifelineSpacing
 }
 
 // blankCells returns the cells of an empty line. They leave room for a lost message to the right of the last lifeline.
-func (p *drawing) blankCells() []rune {
-	return []rune(strings.Repeat(" ", (len(p.Lifelines)-1)*p.spacing+3))
+func (p *diagramWriter) blankCells() []rune {
+	return []rune(strings.Repeat(" ", (len(p.Lifelines)-1)*p.lifelineSpacing+3))
 }
 
 // writeNames writes the name of each lifeline at its top, one below the other.
-func (p *drawing) writeNames() {
+func (p *diagramWriter) writeNames() {
 	for i := range p.Lifelines {
 		p.writeName(i)
 	}
@@ -122,7 +122,7 @@ func (p *drawing) writeNames() {
 }
 
 // writeNamesBelow repeats the names at the bottom of the lifelines.
-func (p *drawing) writeNamesBelow() {
+func (p *diagramWriter) writeNamesBelow() {
 	end := len(p.Rows) - 1
 	p.writeLine("", p.lifelinesAfter(end, p.Rows[end].T), "")
 	for i := range slices.Backward(p.Lifelines) {
@@ -131,8 +131,8 @@ func (p *drawing) writeNamesBelow() {
 }
 
 // writeName writes the name of a lifeline, and the lifelines to the left of it.
-func (p *drawing) writeName(index int) {
-	left := strings.Repeat(" ", p.margin()) + strings.Repeat(layout.Pad(string(runningLifeline), p.spacing), index)
+func (p *diagramWriter) writeName(index int) {
+	left := strings.Repeat(" ", p.margin()) + strings.Repeat(layout.Pad(string(runningLifeline), p.lifelineSpacing), index)
 	const narrowest = 12
 	for _, line := range layout.Wrap(p.nameOf(p.Lifelines[index]), max(p.style.Width-layout.Width(left), narrowest)) {
 		fmt.Fprintln(p.out, left+p.style.Colorize(story.ToneStrong, line))
@@ -149,7 +149,7 @@ func (d *Diagram) nameOf(endpoint film.Endpoint) string {
 }
 
 // lifelinesAfter returns the cells of a line that shows only the lifelines at time t, with the timers started by rows 0 to index.
-func (p *drawing) lifelinesAfter(index int, t float64) []rune {
+func (p *diagramWriter) lifelinesAfter(index int, t float64) []rune {
 	cells := p.blankCells()
 	for _, endpoint := range p.Lifelines {
 		cells[p.column(endpoint)] = runningLifeline
@@ -166,7 +166,7 @@ func (p *drawing) lifelinesAfter(index int, t float64) []rune {
 }
 
 // writeRow writes the row with the given index, and wraps its text.
-func (p *drawing) writeRow(index int) {
+func (p *diagramWriter) writeRow(index int) {
 	row := &p.Rows[index]
 	between := p.lifelinesAfter(index, row.T)
 	cells := slices.Clone(between)
@@ -219,7 +219,7 @@ func textsOf(row *Row) []string {
 }
 
 // writeFullWidth writes a text across the full width of the terminal. It is for texts that do not fit beside the lifelines.
-func (p *drawing) writeFullWidth(text string) {
+func (p *diagramWriter) writeFullWidth(text string) {
 	const indent = 2
 	for _, line := range layout.Wrap(strings.ReplaceAll(text, layout.NBSP, " "), p.style.Width-indent) {
 		fmt.Fprintln(p.out, strings.Repeat(" ", indent)+line)
@@ -227,7 +227,7 @@ func (p *drawing) writeFullWidth(text string) {
 }
 
 // drawArrow draws a message from its sender to just before its receiver.
-func (p *drawing) drawArrow(cells []rune, row *Row) {
+func (p *diagramWriter) drawArrow(cells []rune, row *Row) {
 	from := p.column(row.From)
 	to := from + 3
 	if row.To != "" && row.To != row.From {
@@ -247,7 +247,7 @@ func (p *drawing) drawArrow(cells []rune, row *Row) {
 	cells[to-step] = head
 }
 
-func (p *drawing) writeLine(when string, cells []rune, text string) {
+func (p *diagramWriter) writeLine(when string, cells []rune, text string) {
 	for _, cell := range cells {
 		p.usedSymbols[cell] = true
 	}
@@ -256,7 +256,7 @@ func (p *drawing) writeLine(when string, cells []rune, text string) {
 }
 
 // writeLegend explains the characters that were drawn.
-func (p *drawing) writeLegend() {
+func (p *diagramWriter) writeLegend() {
 	var parts []string
 	for _, entry := range []struct {
 		char    rune

@@ -13,8 +13,8 @@ import (
 	"ksim/sim"
 )
 
-// selection collects the rows of a diagram.
-type selection struct {
+// rowSelector collects the rows of a diagram.
+type rowSelector struct {
 	run     *story.RunRecord
 	log     messageLog
 	end     float64 // the time of the event that is explained
@@ -26,21 +26,21 @@ type selection struct {
 	hasFollowedEtcdWrite bool                       // the diagram already shows one write's path through etcd
 }
 
-func newSelection(run *story.RunRecord, end float64, verbose bool) *selection {
-	return &selection{run: run, log: run.Recording.Messages, end: end, verbose: verbose, states: run.IndexStates(),
+func newRowSelector(run *story.RunRecord, end float64, verbose bool) *rowSelector {
+	return &rowSelector{run: run, log: run.Recording.Messages, end: end, verbose: verbose, states: run.IndexStates(),
 		remarks: map[*film.Message][]string{}}
 }
 
-func (s *selection) timeOf(e *sim.Event) float64 { return seconds(e.T.Sub(s.run.Start)) }
+func (s *rowSelector) timeOf(e *sim.Event) float64 { return seconds(e.T.Sub(s.run.Start)) }
 
 // isLost reports whether a message is lost, or held up until after the event that is explained. TCP delivers a message when a
 // partition ends, but that is too late to matter.
-func (s *selection) isLost(m *film.Message) bool {
+func (s *rowSelector) isLost(m *film.Message) bool {
 	return m.Lost() || m.ArrivedAt > s.end+sameInstantSeconds && m.ArrivedAt-m.Sent > maxEffectDelaySeconds
 }
 
-// choose adds messages to the diagram. It ignores nil.
-func (s *selection) choose(messages ...*film.Message) {
+// includeMessages adds messages to the diagram. It ignores nil.
+func (s *rowSelector) includeMessages(messages ...*film.Message) {
 	for _, m := range messages {
 		if _, chosen := s.remarks[m]; m != nil && !chosen {
 			s.remarks[m] = nil
@@ -48,15 +48,15 @@ func (s *selection) choose(messages ...*film.Message) {
 	}
 }
 
-// chooseWithRemark adds a message to the diagram, and a remark to its label.
-func (s *selection) chooseWithRemark(m *film.Message, remark string) {
+// includeWithRemark adds a message to the diagram, and a remark to its label.
+func (s *rowSelector) includeWithRemark(m *film.Message, remark string) {
 	if !slices.Contains(s.remarks[m], remark) {
 		s.remarks[m] = append(s.remarks[m], remark)
 	}
 }
 
 // selectChain selects the rows for a causal chain, which lists the latest event first.
-func (s *selection) selectChain(chain []story.CausalChainStep) {
+func (s *rowSelector) selectChain(chain []story.CausalChainStep) {
 	// The causal chain leaves out minor events, such as most writes, and may represent a write by an event that reports it, such as
 	// Scheduled. So the messages are looked up from the complete list of causes.
 	causes := s.run.CausesOf(chain[0].Event.Seq)
@@ -92,7 +92,7 @@ func inTraceOrder(events []*sim.Event) []*sim.Event {
 }
 
 // addEventRows adds the row of an event. If the event followed the expiry of a timer, it also adds the rows of that timer.
-func (s *selection) addEventRows(e *sim.Event) {
+func (s *rowSelector) addEventRows(e *sim.Event) {
 	line := s.states.DescribeEvent(e)
 	row := Row{T: s.timeOf(e), Kind: EventRow, From: ownerOf(e), Text: line.Text, tone: line.Tone}
 	if e.Level == sim.LevelFault {
@@ -119,7 +119,7 @@ func (s *selection) addEventRows(e *sim.Event) {
 
 // countdownBefore returns the countdown whose expiry led to an event. A component that only polls acts some time after the
 // expiry, so the recorded timer is more exact than the event.
-func (s *selection) countdownBefore(e *sim.Event) (countdown film.Countdown, waited bool) {
+func (s *rowSelector) countdownBefore(e *sim.Event) (countdown film.Countdown, waited bool) {
 	if e.Setting == "" || e.Wait == 0 || ownerOf(e) == "" {
 		return film.Countdown{}, false
 	}
@@ -145,7 +145,7 @@ func (s *selection) countdownBefore(e *sim.Event) (countdown film.Countdown, wai
 
 // selectMessagesOf selects the messages that led to an event, and those of the event itself if it is a write. isCause is false
 // if the event is shown only as context, and did not itself lead to the event that the diagram explains.
-func (s *selection) selectMessagesOf(e *sim.Event, isCause bool) {
+func (s *rowSelector) selectMessagesOf(e *sim.Event, isCause bool) {
 	s.selectWrite(uint64(e.Seq), isCause)
 	switch {
 	case isEtcd(ownerOf(e)):
@@ -162,7 +162,7 @@ func (s *selection) selectMessagesOf(e *sim.Event, isCause bool) {
 }
 
 // selectTrigger selects the message from which the component that emitted e learned of an earlier event.
-func (s *selection) selectTrigger(e *sim.Event, earlier sim.EventID) {
+func (s *rowSelector) selectTrigger(e *sim.Event, earlier sim.EventID) {
 	cause := s.run.EventByID(earlier)
 	if cause == nil {
 		return
@@ -172,13 +172,13 @@ func (s *selection) selectTrigger(e *sim.Event, earlier sim.EventID) {
 		return receiverOf(m) == owner && !m.Lost() && m.ArrivedAt <= now
 	})
 	if watch := firstMessage(arrivals, func(m *film.Message) bool { return m.Kind == film.WatchEvent && m.WriteEventID == uint64(earlier) }); watch != nil {
-		s.choose(watch)
+		s.includeMessages(watch)
 		return
 	}
 	request := lastMessage(arrivals, func(m *film.Message) bool {
 		return m.Kind == film.APIRequest && m.CauseEventID == uint64(earlier) && isAbout(m, e) && now-m.ArrivedAt < maxEffectDelaySeconds
 	})
-	s.choose(request, s.log.responseTo(request))
+	s.includeMessages(request, s.log.responseTo(request))
 }
 
 // isAbout reports whether a message concerns one of the objects of an event.
@@ -187,7 +187,7 @@ func isAbout(m *film.Message, e *sim.Event) bool {
 }
 
 // selectPolls selects two of a standby's reads of a Lease: the one that started its wait for the expiry, and the last one.
-func (s *selection) selectPolls(e *sim.Event) {
+func (s *rowSelector) selectPolls(e *sim.Event) {
 	timer, waited := s.countdownBefore(e)
 	if !waited {
 		return
@@ -199,20 +199,20 @@ func (s *selection) selectPolls(e *sim.Event) {
 	if len(answers) == 0 || answers[0].ArrivedAt > timer.Start+sameInstantSeconds {
 		return
 	}
-	s.choose(s.log.requestOf(answers[0]), answers[0])
+	s.includeMessages(s.log.requestOf(answers[0]), answers[0])
 	if len(answers) == 1 {
 		return
 	}
 	final := answers[len(answers)-1]
-	s.choose(final)
+	s.includeMessages(final)
 	if request := s.log.requestOf(final); request != nil {
-		s.chooseWithRemark(request, "the last of "+story.FormatCountWithNoun(len(answers), "poll"))
+		s.includeWithRemark(request, "the last of "+story.FormatCountWithNoun(len(answers), "poll"))
 	}
 }
 
 // selectFailedAttempts selects the first failed request that led to an event, and counts the rest in a remark. It looks at the requests of
 // the component that emitted the event. If that component was waiting for heartbeats, it looks at the heartbeat sender's requests instead.
-func (s *selection) selectFailedAttempts(e *sim.Event) {
+func (s *rowSelector) selectFailedAttempts(e *sim.Event) {
 	cause := s.run.EventByID(e.Cause)
 	if cause == nil || e.Level < sim.LevelSignificant {
 		return
@@ -242,19 +242,19 @@ func (s *selection) selectFailedAttempts(e *sim.Event) {
 	}
 	s.selectFailure(attempts[failed], s.timeOf(e))
 	if more := len(attempts) - failed - 1; more > 0 {
-		s.chooseWithRemark(attempts[failed], story.InflectForCount(more, "{n} more {attempt fails|attempts fail}"))
+		s.includeWithRemark(attempts[failed], story.InflectForCount(more, "{n} more {attempt fails|attempts fail}"))
 	}
 }
 
 // selectLastHealthCheck selects the health check whose answer has just led to an event, if there is one.
-func (s *selection) selectLastHealthCheck(e *sim.Event) {
+func (s *rowSelector) selectLastHealthCheck(e *sim.Event) {
 	now := s.timeOf(e)
 	for _, response := range s.log.between(now-maxEffectDelaySeconds, now).where(hasKind(film.HealthCheckResponse)) {
 		if receiverOf(response) != ownerOf(e) || response.ArrivedAt != now {
 			continue
 		}
 		if check := s.log.requestOf(response); check != nil && checksHealthOf(check, e.Object) {
-			s.choose(check, response)
+			s.includeMessages(check, response)
 		}
 	}
 }
@@ -272,7 +272,7 @@ func checksHealthOf(m *film.Message, object string) bool {
 func isFailedDial(m *film.Message) bool { return m.Kind == film.OtherMessage && m.Failure != "" }
 
 // selectUserRequest selects the first request that failed in an outage, or the first that succeeded after it.
-func (s *selection) selectUserRequest(e *sim.Event) {
+func (s *rowSelector) selectUserRequest(e *sim.Event) {
 	name := strings.TrimPrefix(e.Object, trafficPrefix)
 	now := s.timeOf(e)
 	began := -1.0
@@ -294,22 +294,22 @@ func (s *selection) selectUserRequest(e *sim.Event) {
 	switch {
 	case request == nil:
 	case e.Reason == "RequestsSucceed" && !request.Failed:
-		s.choose(request, s.log.responseTo(request))
+		s.includeMessages(request, s.log.responseTo(request))
 	case e.Reason == "RequestsFail" && request.Failed:
 		s.selectFailure(request, now)
 	}
 }
 
 // selectFailure selects a request that had failed by the time until, and the further messages that show where it got stuck.
-func (s *selection) selectFailure(request *film.Message, until float64) {
-	s.choose(request)
+func (s *rowSelector) selectFailure(request *film.Message, until float64) {
+	s.includeMessages(request)
 	if s.isLost(request) {
 		return
 	}
 	if response := s.log.responseTo(request); response != nil && response.Sent <= until {
-		s.choose(response)
+		s.includeMessages(response)
 	} else if request.Failure == "" && !s.isOmitted(request.Lens, request.Sent, until) {
-		s.chooseWithRemark(request, "no answer")
+		s.includeWithRemark(request, "no answer")
 	}
 	for _, next := range s.log.between(request.ArrivedAt, min(request.ArrivedAt+maxEffectDelaySeconds, until)).all() {
 		if senderOf(next) != receiverOf(request) || !sharesSubject(request, next) {
@@ -320,7 +320,7 @@ func (s *selection) selectFailure(request *film.Message, until float64) {
 			s.selectFailure(next, until)
 			return
 		case request.Kind == film.EtcdRequest && (next.Kind == film.RaftProposal || next.Kind == film.RaftAppend):
-			s.choose(next)
+			s.includeMessages(next)
 		}
 	}
 }
@@ -334,7 +334,7 @@ func sharesSubject(request, m *film.Message) bool {
 }
 
 // messageRows returns the rows of the chosen messages, in the order in which they were sent.
-func (s *selection) messageRows() []Row {
+func (s *rowSelector) messageRows() []Row {
 	var rows []Row
 	var knownRoutes []string
 	for _, m := range s.log.all() {
@@ -367,7 +367,7 @@ func (s *selection) messageRows() []Row {
 }
 
 // isOmitted reports whether the recording has left out messages of one topic (lens) at some time in an interval.
-func (s *selection) isOmitted(lens film.Lens, from, to float64) bool {
+func (s *rowSelector) isOmitted(lens film.Lens, from, to float64) bool {
 	return slices.ContainsFunc(s.run.Recording.Omissions, func(gap film.Omission) bool {
 		return gap.Lens == lens && gap.From < to && from < gap.To
 	})
@@ -375,7 +375,7 @@ func (s *selection) isOmitted(lens film.Lens, from, to float64) bool {
 
 // isIncomplete reports whether the recording has left out messages at the time of a row. Most recordings omit some
 // background messages, such as heartbeats. That matters only if the diagram shows such messages, or has no others.
-func (s *selection) isIncomplete() bool {
+func (s *rowSelector) isIncomplete() bool {
 	const background film.Lens = ""
 	lenses := film.Lenses()
 	chosen := slices.Collect(maps.Keys(s.remarks)) // any order: it is only searched

@@ -13,7 +13,7 @@ const maxWriteSeconds = 60
 
 // selectWrite selects the API request that made a write, given the write's trace event. It does nothing for other events. It also selects
 // the write's messages to, within and from etcd if s.verbose is set, or if follow is set and no write has been followed yet.
-func (s *selection) selectWrite(event uint64, follow bool) {
+func (s *rowSelector) selectWrite(event uint64, follow bool) {
 	written := s.timeOf(s.run.EventByID(sim.EventID(event)))
 	carriers := s.log.between(written-maxWriteSeconds, written+maxWriteSeconds).where(func(m *film.Message) bool { return m.WriteEventID == event })
 	request := firstMessage(carriers, hasKind(film.APIRequest))
@@ -23,17 +23,17 @@ func (s *selection) selectWrite(event uint64, follow bool) {
 	store := firstMessage(carriers, hasKind(film.EtcdRequest))
 	stored := firstMessage(carriers, hasKind(film.EtcdResponse))
 	if store == nil || stored == nil || !s.verbose && (s.hasFollowedEtcdWrite || !follow) {
-		s.chooseWithRemark(request, "stored in etcd")
+		s.includeWithRemark(request, "stored in etcd")
 		return
 	}
 	s.hasFollowedEtcdWrite = true
-	s.choose(request, store, firstMessage(carriers, hasKind(film.RaftProposal)), stored, firstMessage(carriers, hasKind(film.APIResponse)))
+	s.includeMessages(request, store, firstMessage(carriers, hasKind(film.RaftProposal)), stored, firstMessage(carriers, hasKind(film.APIResponse)))
 	s.selectReplication(store, stored)
 }
 
 // selectReplication selects the Raft messages that replicated a write before it was acknowledged. store and stored are the write's etcd
 // request and response. Messages are matched by log index, because one message may carry several writes.
-func (s *selection) selectReplication(store, stored *film.Message) {
+func (s *rowSelector) selectReplication(store, stored *film.Message) {
 	type link struct {
 		kind     film.MessageKind
 		from, to film.Endpoint
@@ -46,13 +46,13 @@ func (s *selection) selectReplication(store, stored *film.Message) {
 		key := link{m.Kind, senderOf(m), receiverOf(m)}
 		if (replicates || releases) && m.Index >= stored.Index && !seen[key] {
 			seen[key] = true
-			s.choose(m)
+			s.includeMessages(m)
 		}
 	}
 }
 
 // selectDescribedWrite selects the write that an event such as Scheduled reports, if that write is not the event's cause.
-func (s *selection) selectDescribedWrite(e *sim.Event) {
+func (s *rowSelector) selectDescribedWrite(e *sim.Event) {
 	if cause := s.run.EventByID(e.Cause); cause != nil && cause.Object == e.Object && ownerOf(cause) == ownerOf(e) {
 		return // The write that the event reports is also its cause.
 	}
@@ -67,7 +67,7 @@ func (s *selection) selectDescribedWrite(e *sim.Event) {
 }
 
 // selectRaftMessages selects the messages behind an event of an etcd member.
-func (s *selection) selectRaftMessages(e *sim.Event) {
+func (s *rowSelector) selectRaftMessages(e *sim.Event) {
 	member, now := ownerOf(e), s.timeOf(e)
 	causedAt := now
 	if cause := s.run.EventByID(e.Cause); cause != nil {
@@ -82,7 +82,7 @@ func (s *selection) selectRaftMessages(e *sim.Event) {
 	case "SteppedDown":
 		s.selectLostFollowers(recent, member, now)
 	case "QuorumRegained", "MemberReady":
-		s.choose(lastMessage(recent.all(), func(m *film.Message) bool {
+		s.includeMessages(lastMessage(recent.all(), func(m *film.Message) bool {
 			return receiverOf(m) == member && resetsElectionTimer(m) && m.ArrivedAt <= now && m.ArrivedAt > now-sameInstantSeconds
 		}))
 	case "BecameLeader", "QuorumLost":
@@ -97,29 +97,29 @@ func resetsElectionTimer(m *film.Message) bool {
 }
 
 // selectLastArrivalAndFirstLoss selects the last of the messages that had arrived by now, and the first later one that was lost.
-func (s *selection) selectLastArrivalAndFirstLoss(messages []*film.Message, now float64) {
+func (s *rowSelector) selectLastArrivalAndFirstLoss(messages []*film.Message, now float64) {
 	lastReceived := lastMessage(messages, func(m *film.Message) bool { return !m.Lost() && m.ArrivedAt <= now })
 	if lastReceived != nil {
-		s.chooseWithRemark(lastReceived, "the last to arrive")
+		s.includeWithRemark(lastReceived, "the last to arrive")
 		messages = messages[slices.Index(messages, lastReceived)+1:]
 	}
 	s.selectFirstLostMessage(messages)
 }
 
 // selectFirstLostMessage adds the first lost message to the diagram, with a remark if later ones were lost, too.
-func (s *selection) selectFirstLostMessage(messages []*film.Message) {
+func (s *rowSelector) selectFirstLostMessage(messages []*film.Message) {
 	lost := slices.DeleteFunc(slices.Clone(messages), func(m *film.Message) bool { return !s.isLost(m) })
 	if len(lost) == 0 {
 		return
 	}
-	s.choose(lost[0])
+	s.includeMessages(lost[0])
 	if len(lost) > 1 {
-		s.chooseWithRemark(lost[0], "later ones are lost, too")
+		s.includeWithRemark(lost[0], "later ones are lost, too")
 	}
 }
 
 // selectLostFollowers selects, for each follower, the leader's last answered heartbeat and what was lost after it.
-func (s *selection) selectLostFollowers(recent messageLog, leader film.Endpoint, now float64) {
+func (s *rowSelector) selectLostFollowers(recent messageLog, leader film.Endpoint, now float64) {
 	heartbeats := recent.where(func(m *film.Message) bool { return m.Kind == film.RaftHeartbeat && senderOf(m) == leader })
 	var followers []film.Endpoint
 	for _, m := range heartbeats {
@@ -133,21 +133,21 @@ func (s *selection) selectLostFollowers(recent messageLog, leader film.Endpoint,
 				m.Kind == film.RaftHeartbeatResponse && senderOf(m) == follower && receiverOf(m) == leader
 		})
 		answer := lastMessage(exchanged, func(m *film.Message) bool { return senderOf(m) == follower && !m.Lost() && m.ArrivedAt <= now })
-		s.choose(s.log.requestOf(answer), answer)
+		s.includeMessages(s.log.requestOf(answer), answer)
 		s.selectFirstLostMessage(exchanged[slices.Index(exchanged, answer)+1:])
 	}
 }
 
 // selectLastRound selects a candidate's last requests for votes or pre-votes, and the responses that had been sent by now.
-func (s *selection) selectLastRound(campaign messageLog, candidate film.Endpoint, kind film.MessageKind, now float64) {
+func (s *rowSelector) selectLastRound(campaign messageLog, candidate film.Endpoint, kind film.MessageKind, now float64) {
 	requests := campaign.where(func(m *film.Message) bool { return m.Kind == kind && senderOf(m) == candidate })
 	for _, request := range requests {
 		if request.Sent < requests[len(requests)-1].Sent-sameInstantSeconds {
 			continue
 		}
-		s.choose(request)
+		s.includeMessages(request)
 		if response := s.log.responseTo(request); response != nil && response.Sent <= now {
-			s.choose(response)
+			s.includeMessages(response)
 		}
 	}
 }

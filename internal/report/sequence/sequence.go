@@ -61,7 +61,7 @@ type Row struct {
 // New returns the diagram of a causal chain, as returned by story.CausalChain. The run must have a Recording and all of its
 // events. Only the first write is followed through etcd, unless verbose is set.
 func New(run *story.RunRecord, chain []story.CausalChainStep, verbose bool) *Diagram {
-	s := newSelection(run, seconds(chain[0].Time), verbose)
+	s := newRowSelector(run, seconds(chain[0].Time), verbose)
 	if verbose { // Also add the non-verbose chain. The verbose one lacks the events that report a write, such as Scheduled, and their timers.
 		chain = slices.Concat(chain, story.CausalChain(run, chain[0].Event.Seq, false))
 	}

@@ -30,7 +30,7 @@ func simulate(t *testing.T, command string, seconds int, more string) *story.Run
 	text := fmt.Sprintf("%s\nduration: %ds\nsteps: [{at: 15s, run: %q}]\n%s\n", cluster, 15+seconds, command, more)
 	s, err := scenario.Parse(scenario.Source{Name: "sequence.yaml", Data: []byte(text)})
 	require.NoError(t, err)
-	run, err := story.Simulate(s, 1, runner.Options{OmitEvents: true, AllEvents: true, Record: true})
+	run, err := story.Simulate(s, 1, runner.Options{OmitEvents: true, AllEvents: true, RecordAnimation: true})
 	require.NoError(t, err)
 	return run
 }
@@ -139,8 +139,8 @@ func TestMessageThatArrivesAfterTheEventEndsInACross(t *testing.T) {
 		{Path: []film.Endpoint{"cp-1/kube-apiserver", "etcd-1/etcd"}, Label: "store", Sent: 6, ArrivedAt: 17.2},
 	}}}
 	rowAt := func(end float64) Row {
-		s := newSelection(run, end, false)
-		s.choose(&run.Recording.Messages[0])
+		s := newRowSelector(run, end, false)
+		s.includeMessages(&run.Recording.Messages[0])
 		return s.messageRows()[0]
 	}
 	assert.True(t, rowAt(8).Lost)

@@ -46,7 +46,7 @@ func (c *pictureParts) addUsers(request *film.Message) {
 		if c.apiUsers == nil {
 			c.apiUsers = c.addPill(film.Users, "of the API")
 		}
-	case c.endpoints[sender] == nil && !card.isFolded():
+	case c.endpoints[sender] == nil && !card.showsSeveralMachines():
 		c.addClientBadge(card, sender, interval{0, c.recording.Length}).highlightedIn = lensesOf(film.Users)
 	}
 }
@@ -95,7 +95,7 @@ func (c *pictureParts) programsOn(m *film.Machine) film.Series[string] {
 // addCommand adds a badge for a short-lived program, such as etcdctl, for the duration of a step that shows its messages.
 func (c *pictureParts) addCommand(endpoint film.Endpoint, step film.Step) {
 	card := c.cardOf[endpoint.Machine()]
-	if card == nil || card.isFolded() || card.frame.kind == pillPart || isPod(endpoint.Name()) || endpoint.Name() == film.Users {
+	if card == nil || card.showsSeveralMachines() || card.frame.kind == pillPart || isPod(endpoint.Name()) || endpoint.Name() == film.Users {
 		return
 	}
 	during := interval{min(step.Shots[0].From, step.StillFrameAt), max(step.Shots[len(step.Shots)-1].To, step.StillFrameAt)}
@@ -126,12 +126,12 @@ func (c *pictureParts) showClientBadge(p *part, visits intervals) {
 	}, visits.edges(), p.card.powerChanges())
 }
 
-// stopsOf returns the picture elements that a message passes, in order, or nil if the picture lacks its sender or receiver. For a lost
-// message, the list ends with the first part that the message cannot reach.
-func (c *pictureParts) stopsOf(message *film.Message) []*part {
+// partsOnMessagePath returns the picture elements that a message passes, in order, or nil if the picture lacks its sender or receiver. For
+// a lost message, the list ends with the first part that the message cannot reach.
+func (c *pictureParts) partsOnMessagePath(message *film.Message) []*part {
 	var stops []*part
 	for i, endpoint := range message.Path {
-		stop := c.stopAt(endpoint, message)
+		stop := c.partForMessageEndpoint(endpoint, message)
 		if stop == nil && (i == 0 || i == len(message.Path)-1) {
 			return nil
 		}
@@ -148,7 +148,7 @@ func (c *pictureParts) stopsOf(message *film.Message) []*part {
 	return slices.Compact(stops)
 }
 
-func (c *pictureParts) stopAt(endpoint film.Endpoint, message *film.Message) *part {
+func (c *pictureParts) partForMessageEndpoint(endpoint film.Endpoint, message *film.Message) *part {
 	if endpoint.Name() != film.Users {
 		return c.partAt(endpoint, message.Sent)
 	}

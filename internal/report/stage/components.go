@@ -26,7 +26,7 @@ func versionsOf(recording *film.Recording) versions {
 				case version == "":
 				case isEtcdMember(component.Name):
 					all.etcd = appendNew(all.etcd, version)
-				case isKubernetes(component.Name):
+				case isKubernetesComponent(component.Name):
 					all.kubernetes = appendNew(all.kubernetes, version)
 				}
 			}
@@ -36,12 +36,14 @@ func versionsOf(recording *film.Recording) versions {
 	return all
 }
 
-func isKubernetes(name string) bool {
-	return name == film.APIServer || name == film.Kubelet || isManager(name)
+func isKubernetesComponent(name string) bool {
+	return name == film.APIServer || name == film.Kubelet || usesLeaderElection(name)
 }
 
-// isManager reports whether a component takes part in leader election.
-func isManager(name string) bool { return name == film.ControllerManager || name == film.Scheduler }
+// usesLeaderElection reports whether a component takes part in leader election.
+func usesLeaderElection(name string) bool {
+	return name == film.ControllerManager || name == film.Scheduler
+}
 
 func isEtcdMember(name string) bool {
 	return name == film.Etcd || strings.HasPrefix(name, film.Etcd+":")
@@ -70,7 +72,7 @@ func (c *pictureParts) addComponents() {
 		if card.frame.kind == pillPart {
 			continue
 		}
-		if card.isFolded() {
+		if card.showsSeveralMachines() {
 			c.addFoldedKubelets(card, versions)
 			continue
 		}
@@ -80,7 +82,7 @@ func (c *pictureParts) addComponents() {
 				c.addComponent(card, component, versions)
 			}
 		}
-		slices.SortFunc(card.managers, func(a, b *part) int { return strings.Compare(a.name, b.name) })
+		slices.SortFunc(card.leaderElectedComponents, func(a, b *part) int { return strings.Compare(a.name, b.name) })
 	}
 }
 
@@ -110,8 +112,8 @@ func (c *pictureParts) addComponent(card *card, component *film.Component, versi
 	case isEtcdMember(component.Name):
 		p.kind = memberPart
 		card.etcdMembers = append(card.etcdMembers, p)
-	case isManager(component.Name):
-		card.managers = append(card.managers, p)
+	case usesLeaderElection(component.Name):
+		card.leaderElectedComponents = append(card.leaderElectedComponents, p)
 	case component.Name == film.APIServer, component.Name == film.Kubelet && card.tier == workerTier:
 		card.mainComponent = p
 	default:
@@ -175,7 +177,7 @@ func componentAppearance(p *part, state film.ComponentState, power film.Power, v
 		// The Lease still names this machine: it was held by an earlier process there, or by this process before it stopped leading.
 		f.style = "chip standby"
 		status = line{"waits · old Lease", styleAPIStatus}
-	case isManager(p.name):
+	case usesLeaderElection(p.name):
 		f.style = "chip standby"
 		status = line{text: "standby"}
 	}
@@ -189,16 +191,16 @@ func componentAppearance(p *part, state film.ComponentState, power film.Power, v
 	if status.text != "" && (p.kind == chipPart || power == film.PowerOn) {
 		f.lines = append(f.lines, status)
 	}
-	mixed := len(versions.kubernetes) > 1 && isKubernetes(p.name)
+	mixed := len(versions.kubernetes) > 1 && isKubernetesComponent(p.name)
 	if state.Running && state.Version != "" && (mixed || p == p.card.mainComponent && len(f.lines) == 0) {
-		f.lines = append(f.lines, versions.line(state.Version))
+		f.lines = append(f.lines, versions.versionTextLine(state.Version))
 	}
 	return f
 }
 
-// line returns the line of text for a Kubernetes version. If the run has several versions, the line is highlighted, and the newest
+// versionTextLine returns the line of text for a Kubernetes version. If the run has several versions, the line is highlighted, and the newest
 // version has a style of its own.
-func (v versions) line(version string) line {
+func (v versions) versionTextLine(version string) line {
 	switch {
 	case len(v.kubernetes) < 2:
 		return line{text: version}
@@ -233,7 +235,7 @@ func (c *pictureParts) addFoldedKubelets(card *card, versions versions) {
 			case state.Frozen:
 				lines = append(lines, line{"frozen", styleTrouble})
 			default:
-				lines = append(lines, versions.line(state.Version))
+				lines = append(lines, versions.versionTextLine(state.Version))
 			}
 		}
 		return appearance{style: "chip" + card.powerStyle(t), title: "kubelets", lines: mergeEqualLines(lines, len(kubelets))}

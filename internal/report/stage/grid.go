@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// stubLength is how far, in pixels, a wire that is routed on the grid runs straight out of a part before it may turn.
-const stubLength = wireGap / 2
+// wireStubLength is how far, in pixels, a wire that is routed on the grid runs straight out of a part before it may turn.
+const wireStubLength = wireGap / 2
 
 // The two directions in which a wire of the grid runs.
 const (
@@ -32,8 +32,8 @@ func newGrid(l *layout, obstacles []rect) *grid {
 			g.xs = append(g.xs, box.center().x)
 		}
 		if p.kind >= trayPart && p.kind <= logPart {
-			g.xs = append(g.xs, box.x-stubLength, box.center().x, box.right()+stubLength)
-			g.ys = append(g.ys, box.y-stubLength, box.center().y, box.bottom()+stubLength)
+			g.xs = append(g.xs, box.x-wireStubLength, box.center().x, box.right()+wireStubLength)
+			g.ys = append(g.ys, box.y-wireStubLength, box.center().y, box.bottom()+wireStubLength)
 		}
 	}
 	g.xs = sortedWithin(g.xs, l.width)
@@ -116,19 +116,19 @@ func (g *grid) wireAnchors(box rect) []wireAnchor {
 			ports = append(ports, wireAnchor{edge, position{row*len(g.xs) + column, direction}})
 		}
 	}
-	add(point{middle.x, box.y}, point{middle.x, box.y - stubLength}, vertical)
-	add(point{middle.x, box.bottom()}, point{middle.x, box.bottom() + stubLength}, vertical)
-	add(point{box.x, middle.y}, point{box.x - stubLength, middle.y}, horizontal)
-	add(point{box.right(), middle.y}, point{box.right() + stubLength, middle.y}, horizontal)
+	add(point{middle.x, box.y}, point{middle.x, box.y - wireStubLength}, vertical)
+	add(point{middle.x, box.bottom()}, point{middle.x, box.bottom() + wireStubLength}, vertical)
+	add(point{box.x, middle.y}, point{box.x - wireStubLength, middle.y}, horizontal)
+	add(point{box.right(), middle.y}, point{box.right() + wireStubLength, middle.y}, horizontal)
 	return ports
 }
 
-// visit is a position that the search has reached. Following previous gives the path that led there.
-type visit struct {
+// pathSearchNode is a position that the search has reached. Following previous gives the path that led there.
+type pathSearchNode struct {
 	position
-	cost     float64
-	estimate float64 // the estimated cost of the whole path from start to goal
-	previous *visit
+	cost               float64
+	estimatedTotalCost float64 // the estimated cost of the whole path from start to goal
+	previous           *pathSearchNode
 }
 
 // search returns the corners of the cheapest path between two boxes, or nil if there is none. It uses the A* algorithm.
@@ -136,20 +136,20 @@ func (g *grid) search(from, to rect) []point {
 	const costOfTurn = 30
 	starts, goals := g.wireAnchors(from), g.wireAnchors(to)
 	cheapest := slices.Repeat([]float64{math.Inf(1)}, 2*len(g.xs)*len(g.ys))
-	var queue visitQueue
-	reach := func(p position, cost float64, previous *visit) {
+	var queue pathSearchQueue
+	reach := func(p position, cost float64, previous *pathSearchNode) {
 		if cost < cheapest[p.index()] {
 			cheapest[p.index()] = cost
 			at := g.point(p.crossing)
 			distance := max(to.x-at.x, at.x-to.right(), 0) + max(to.y-at.y, at.y-to.bottom(), 0)
-			heap.Push(&queue, &visit{p, cost, cost + distance, previous})
+			heap.Push(&queue, &pathSearchNode{p, cost, cost + distance, previous})
 		}
 	}
 	for _, start := range starts {
 		reach(start.position, 0, nil)
 	}
 	for queue.Len() > 0 {
-		v := heap.Pop(&queue).(*visit)
+		v := heap.Pop(&queue).(*pathSearchNode)
 		if v.cost > cheapest[v.index()] {
 			continue
 		}
@@ -182,7 +182,7 @@ func (g *grid) neighbors(p position) []int {
 }
 
 // corners returns the two ends of a path that the search has found and, between them, the points at which it turns.
-func (g *grid) corners(starts []wireAnchor, last *visit, goal wireAnchor) []point {
+func (g *grid) corners(starts []wireAnchor, last *pathSearchNode, goal wireAnchor) []point {
 	corners := []point{goal.onBorder}
 	v := last
 	for ; v.previous != nil; v = v.previous {
@@ -196,15 +196,17 @@ func (g *grid) corners(starts []wireAnchor, last *visit, goal wireAnchor) []poin
 	return corners
 }
 
-// visitQueue is a heap.Interface that gives the visit with the lowest estimate first.
-type visitQueue []*visit
+// pathSearchQueue is a heap.Interface that gives the visit with the lowest estimate first.
+type pathSearchQueue []*pathSearchNode
 
-func (q visitQueue) Len() int           { return len(q) }
-func (q visitQueue) Less(i, j int) bool { return q[i].estimate < q[j].estimate }
-func (q visitQueue) Swap(i, j int)      { q[i], q[j] = q[j], q[i] }
-func (q *visitQueue) Push(v any)        { *q = append(*q, v.(*visit)) }
+func (q pathSearchQueue) Len() int { return len(q) }
+func (q pathSearchQueue) Less(i, j int) bool {
+	return q[i].estimatedTotalCost < q[j].estimatedTotalCost
+}
+func (q pathSearchQueue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
+func (q *pathSearchQueue) Push(v any)   { *q = append(*q, v.(*pathSearchNode)) }
 
-func (q *visitQueue) Pop() any {
+func (q *pathSearchQueue) Pop() any {
 	last := (*q)[len(*q)-1]
 	*q = (*q)[:len(*q)-1]
 	return last

@@ -15,7 +15,7 @@ func (c *canvas) placeLabels(set labelSet, paths []path) [][]shape {
 		return nil
 	}
 	search := labelSearch{bounds: rect{0, 0, c.width, c.height}, occupiedBoxes: c.coveredDuring(set.during, set.lenses)}
-	for _, j := range set.journeys {
+	for _, j := range set.routeIndexes {
 		points := paths[j].points()
 		search.messagePathPoints = append(search.messagePathPoints, points...)
 		end := points[len(points)-1]
@@ -23,8 +23,8 @@ func (c *canvas) placeLabels(set labelSet, paths []path) [][]shape {
 	}
 	var all [][]shape
 	for _, l := range set.labels {
-		search.misleading = c.misleadingPlaces(l.stops, set.during)
-		box, lines := search.place(l.text, paths[l.journey].points())
+		search.areasToAvoid = c.areasToAvoid(l.stops, set.during)
+		box, lines := search.place(l.text, paths[l.routeIndex].points())
 		if lines == nil {
 			all = append(all, nil)
 			continue
@@ -36,14 +36,14 @@ func (c *canvas) placeLabels(set labelSet, paths []path) [][]shape {
 	return all
 }
 
-// misleadingPlace is a card or wire on which a label would seem to belong to another sender.
-type misleadingPlace struct {
+// areaToAvoid is a card or wire on which a label would seem to belong to another sender.
+type areaToAvoid struct {
 	box    rect
 	points []pathPoint // the points along a wire; unset for a machine's card, which occupies the whole box
 	cost   float64
 }
 
-func (m misleadingPlace) touches(box rect) bool {
+func (m areaToAvoid) touches(box rect) bool {
 	const wireClearance = 8
 	if m.points == nil {
 		return m.box.overlaps(box.grown(-3))
@@ -52,22 +52,22 @@ func (m misleadingPlace) touches(box rect) bool {
 	return m.box.overlaps(near) && slices.ContainsFunc(m.points, func(p pathPoint) bool { return near.contains(p.point) })
 }
 
-// misleadingPlaces returns the places that a message's label should avoid: the cards of machines without power, and the cards and wires
+// areasToAvoid returns the places that a message's label should avoid: the cards of machines without power, and the cards and wires
 // that the message does not use. stops lists the parts that the message passes.
-func (c *canvas) misleadingPlaces(stops []*part, during interval) []misleadingPlace {
+func (c *canvas) areasToAvoid(stops []*part, during interval) []areaToAvoid {
 	const costOfOffCard, costOfOtherCard, costOfOtherWire, costOfClientsWire = 160, 70, 15, 90
-	var places []misleadingPlace
+	var places []areaToAvoid
 	for _, p := range c.pictureParts.parts {
 		style := p.appearances.At(during.to).style
 		switch {
 		case style == "":
 		case p.kind == framePart && hasClass(style, "off"):
-			places = append(places, misleadingPlace{box: c.boxes[p].grown(12), cost: costOfOffCard})
+			places = append(places, areaToAvoid{box: c.boxes[p].grown(12), cost: costOfOffCard})
 		case p.kind == framePart && !slices.ContainsFunc(stops, func(stop *part) bool { return stop.card == p.card }):
-			places = append(places, misleadingPlace{box: c.boxes[p], cost: costOfOtherCard})
+			places = append(places, areaToAvoid{box: c.boxes[p], cost: costOfOtherCard})
 		case p.isWire() && c.isDrawn(p) && !(slices.Contains(stops, p.ends[0]) && slices.Contains(stops, p.ends[1])):
 			points := c.router.route(p.ends[0], p.ends[1]).points()
-			place := misleadingPlace{boundsOf(points).grown(1), points, costOfOtherWire}
+			place := areaToAvoid{boundsOf(points).grown(1), points, costOfOtherWire}
 			if slices.Contains(c.clients(), p.ends[0]) { // A label on a client's wire would be mistaken for a request from that client.
 				place.cost = costOfClientsWire
 			}
@@ -102,7 +102,7 @@ type labelSearch struct {
 	occupiedBoxes     []rect
 	messagePathPoints []pathPoint // the points on the paths of all visible messages; covering one adds to a label's cost
 
-	misleading []misleadingPlace // the areas that the current label should avoid, because it would seem to belong to another sender there
+	areasToAvoid []areaToAvoid // the areas that the current label should avoid, because it would seem to belong to another sender there
 
 	best     rect
 	bestCost float64
@@ -168,7 +168,7 @@ func (s *labelSearch) try(box rect, cost float64) {
 	if cost >= s.bestCost || !s.bounds.encloses(box) || slices.ContainsFunc(s.occupiedBoxes, box.grown(2).overlaps) {
 		return
 	}
-	for _, place := range s.misleading {
+	for _, place := range s.areasToAvoid {
 		if cost < s.bestCost && place.touches(box) {
 			cost += place.cost
 		}

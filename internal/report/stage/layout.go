@@ -18,12 +18,12 @@ var (
 
 // Distances in a layout, in pixels.
 const (
-	margin    = 6  // space around the picture; fits the extra outline of a machine that is cut off from the network
-	rowGap    = 54 // space between rows of machine cards, for wires and labels
-	hubGap    = 28 // space above and below the load balancer's row
-	partGap   = 5
-	wireGap   = 14 // space between two parts that a wire passes between
-	cardWidth = 280
+	margin             = 6  // space around the picture; fits the extra outline of a machine that is cut off from the network
+	rowGap             = 54 // space between rows of machine cards, for wires and labels
+	loadBalancerRowGap = 28 // space above and below the load balancer's row
+	partGap            = 5
+	wireGap            = 14 // space between two parts that a wire passes between
+	cardWidth          = 280
 )
 
 // layout gives each part a box. From top to bottom, the picture has users and their Services, the workers, the row of the
@@ -51,14 +51,14 @@ func newLayout(c *pictureParts, f screenFormat) *layout {
 	l := &layout{pictureParts: c, screenFormat: f, height: margin, lastGapEnd: margin, boxes: map[*part]rect{},
 		heights: map[partHeightKey]float64{}}
 	l.placeServices()
-	l.addGap(hubGap)
+	l.addGap(loadBalancerRowGap)
 	l.placeRows(c.cardsOf(workerTier), workerSections)
 	controlPlanes := c.cardsOf(controlPlaneTier)
 	if len(controlPlanes) == 1 && len(c.cardsOf(balancerTier)) == 0 && l.width-l.cardWidth(controlPlanes, 1) >= 2*200 {
 		l.placeLoneControlPlane(controlPlanes[0])
 	} else {
-		l.placeHub()
-		l.addGap(hubGap)
+		l.placeLoadBalancerRow()
+		l.addGap(loadBalancerRowGap)
 		l.placeRows(controlPlanes, controlPlaneSections)
 	}
 	if etcd := c.cardsOf(etcdTier); len(etcd) > 0 {
@@ -82,7 +82,7 @@ func (l *layout) placeLoneControlPlane(c *card) {
 	if c.mainComponent != nil {
 		clients.y = max(top, l.boxes[c.mainComponent].center().y-(l.placeClients(clients)-top)/2)
 	}
-	l.height = max(l.height, l.placeClients(clients), l.placeTray(rect{l.width - margin - side, top, side, 0}))
+	l.height = max(l.height, l.placeClients(clients), l.placeUnscheduledPodTray(rect{l.width - margin - side, top, side, 0}))
 }
 
 // addGap adds a vertical gap below the last row, with a lane for wires in its middle. It does nothing at the top of the picture or directly
@@ -116,7 +116,7 @@ func (l *layout) heightOf(p *part, width float64) float64 {
 	}
 	height := 0.0
 	for _, other := range l.pictureParts.parts {
-		if other.kind == p.kind && (other.name == p.name || isManager(other.name) && isManager(p.name)) {
+		if other.kind == p.kind && (other.name == p.name || usesLeaderElection(other.name) && usesLeaderElection(p.name)) {
 			for _, f := range other.appearances {
 				height = max(height, neededHeight(other, f.Value, width))
 			}
@@ -161,7 +161,7 @@ func (l *layout) placeGrid(parts []*part, area rect, columns int, gap float64) f
 func (l *layout) placeServices() {
 	const gap = 36
 	for row := range slices.Chunk(l.pictureParts.serviceRow, min(l.columns, 5)) {
-		l.addGap(hubGap)
+		l.addGap(loadBalancerRowGap)
 		count := float64(len(row))
 		width := min(count*(130+gap)-gap, l.width-2*margin)
 		left := (l.width - width) / 2
@@ -184,10 +184,10 @@ func (l *layout) alignMiddles(parts []*part) {
 	}
 }
 
-// placeHub places the row between the workers and the control plane. It has the API's clients on the left, the load balancers in the
-// middle, and the unscheduled pods on the right.
-func (l *layout) placeHub() {
-	l.addGap(hubGap)
+// placeLoadBalancerRow places the row between the workers and the control plane. It has the API's clients on the left, the load balancers
+// in the middle, and the unscheduled pods on the right.
+func (l *layout) placeLoadBalancerRow() {
+	l.addGap(loadBalancerRowGap)
 	const gap = 16
 	third := (l.width - 2*margin - 2*gap) / 3
 	area := rect{margin, l.height, third, 0}
@@ -206,7 +206,7 @@ func (l *layout) placeHub() {
 		bottom = max(bottom, l.placeGrid(balancers, area, 1, 0))
 	}
 	area.x += third + gap
-	bottom = max(bottom, l.placeTray(area))
+	bottom = max(bottom, l.placeUnscheduledPodTray(area))
 	for _, column := range [][]*part{l.clients(), balancers} {
 		end := l.height
 		for _, p := range column {
@@ -240,7 +240,7 @@ func (l *layout) placeClients(area rect) float64 {
 	return bottom
 }
 
-func (l *layout) placeTray(area rect) float64 {
+func (l *layout) placeUnscheduledPodTray(area rect) float64 {
 	if l.pictureParts.unscheduledPodTray == nil {
 		return area.y
 	}
@@ -281,7 +281,7 @@ func (l *layout) placeRows(cards []*card, sections []sectionPlacer) {
 	columns := (len(cards) + rows - 1) / rows
 	for i, row := range slices.Collect(slices.Chunk(cards, columns)) {
 		if i > 0 {
-			l.addGap(hubGap)
+			l.addGap(loadBalancerRowGap)
 		}
 		l.placeRow(row, columns, sections)
 	}

@@ -45,7 +45,7 @@ func TestNothingCoversAnythingElse(t *testing.T) {
 			c := newCanvas(newLayout(pictureParts, format))
 			checkBoxes(t, c)
 			var paths []path
-			for _, j := range board.journeys {
+			for _, j := range board.messageRoutes {
 				paths = append(paths, c.pathOf(j))
 			}
 			for _, set := range board.labelSets {
@@ -134,7 +134,7 @@ func TestNoVoteIsLabelledOnAMachineWithoutPower(t *testing.T) {
 	board := newStoryboard(pictureParts)
 	c := newCanvas(newLayout(pictureParts, wideFormat))
 	var paths []path
-	for _, j := range board.journeys {
+	for _, j := range board.messageRoutes {
 		paths = append(paths, c.pathOf(j))
 	}
 	checked := 0

@@ -205,7 +205,7 @@ func (c *pictureParts) frameAppearance(card *card, zoned bool, t float64) appear
 	if cutOff == len(card.machines) {
 		f.style += " cut-off"
 	}
-	if card.isFolded() {
+	if card.showsSeveralMachines() {
 		f.lines = mergeEqualLines(lines, len(card.machines))
 		f.notes = []line{{fmt.Sprintf("%d machines", len(card.machines)), styleStrong}}
 		notes = mergeEqualLines(notes, len(card.machines))
@@ -289,7 +289,7 @@ func (c *pictureParts) machineNotes(m *film.Machine, t float64) []line {
 		notes = append(notes, line{cut, styleTrouble})
 	}
 	for _, fault := range m.Faults.At(t) {
-		if fault != film.KubeletStopped || !joinsLater(m, t) {
+		if fault != film.KubeletStoppedFaultLabel || !joinsLater(m, t) {
 			notes = append(notes, line{fault, styleTrouble})
 		}
 	}

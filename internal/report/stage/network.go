@@ -10,11 +10,11 @@ import (
 
 // network is the history of the links that are cut.
 type network struct {
-	states film.Series[links]
+	states film.Series[linkCutState]
 }
 
-// links describes which network links are cut at one moment.
-type links struct {
+// linkCutState describes which network links are cut at one moment.
+type linkCutState struct {
 	cut map[[2]string]bool // by sender and receiver
 	// notes has a short text, such as "cut off", for each machine that is drawn as cut off. Every cut link has such a machine at one
 	// end at least. Machines with the most cut links are chosen first, so in a partition the smaller side gets the notes.
@@ -27,7 +27,7 @@ func newNetwork(recording *film.Recording) *network {
 	for _, cut := range recording.LinkCuts {
 		times = append(times, cut.Begin, cut.End)
 	}
-	return &network{states: sample(func(t float64) links { return linksAt(recording, t) }, times)}
+	return &network{states: sample(func(t float64) linkCutState { return linkCutStateAt(recording, t) }, times)}
 }
 
 func (n *network) isCut(from, to string, t float64) bool {
@@ -46,8 +46,8 @@ type machineCuts struct {
 
 func (s machineCuts) peers() []string { return slices.Concat(s.cannotSendTo, s.cannotReceiveFrom) }
 
-func linksAt(recording *film.Recording, t float64) links {
-	l := links{cut: map[[2]string]bool{}, notes: map[string]string{}}
+func linkCutStateAt(recording *film.Recording, t float64) linkCutState {
+	l := linkCutState{cut: map[[2]string]bool{}, notes: map[string]string{}}
 	for _, cut := range recording.LinkCuts {
 		if cut.Begin <= t && (cut.End == 0 || t < cut.End) {
 			l.cut[[2]string{cut.From, cut.To}] = true
@@ -82,7 +82,7 @@ func linksAt(recording *film.Recording, t float64) links {
 
 // describe adds the notes and the caption sentence for a group of machines whose links to the same peers are cut. machines is the
 // total number of machines.
-func (l *links) describe(group []machineCuts, machines int) {
+func (l *linkCutState) describe(group []machineCuts, machines int) {
 	s := group[0]
 	list := func(names []string) string {
 		if len(names) == machines-len(group) && len(names) > 2 {

@@ -84,15 +84,15 @@ type card struct {
 	tier     tier
 	machines []*film.Machine
 
-	frame         *part   // the card's outline; a load balancer or the administrator's machine has only this part, as a pillPart
-	mainComponent *part   // the API server, or a worker's kubelet
-	managers      []*part // the controller manager and the scheduler
-	etcdMembers   []*part
-	badges        []*part
-	pods          []*part
+	frame                   *part   // the card's outline; a load balancer or the administrator's machine has only this part, as a pillPart
+	mainComponent           *part   // the API server, or a worker's kubelet
+	leaderElectedComponents []*part // the controller manager and the scheduler
+	etcdMembers             []*part
+	badges                  []*part
+	pods                    []*part
 }
 
-func (c *card) isFolded() bool { return len(c.machines) > 1 }
+func (c *card) showsSeveralMachines() bool { return len(c.machines) > 1 }
 
 // pictureParts holds all parts of the picture of a run, such as machines, components, pods and wires, without their coordinates.
 type pictureParts struct {
@@ -187,7 +187,7 @@ func (c *pictureParts) partAt(endpoint film.Endpoint, t float64) *part {
 		return c.podSlotAt(endpoint.Name(), card, t)
 	case card.frame.kind == pillPart:
 		return card.frame
-	case card.isFolded():
+	case card.showsSeveralMachines():
 		return card.mainComponent
 	}
 	return nil
@@ -278,7 +278,7 @@ func (p *part) element() Element {
 	}
 	if p.card != nil {
 		element.Machine = p.card.name
-		element.IsClickable = p == p.card.frame && !p.card.isFolded() && p.card.tier != adminTier
+		element.IsClickable = p == p.card.frame && !p.card.showsSeveralMachines() && p.card.tier != adminTier
 	}
 	return element
 }

@@ -88,7 +88,7 @@ func (c *canvas) picture(board *storyboard) *Picture {
 		picture.Elements = append(picture.Elements, placement)
 	}
 	var paths []path
-	for _, j := range board.journeys {
+	for _, j := range board.messageRoutes {
 		way := c.pathOf(j)
 		paths = append(paths, way)
 		picture.Routes = append(picture.Routes, Route{Path: way.svgPathData(), End: endMark(way, j.lost).markup})
@@ -167,7 +167,7 @@ func orderFromMiddle(points []pathPoint) []pathPoint {
 
 // pathOf returns the path along which a message travels. The path passes behind any proxies. That of a lost message ends before the
 // receiver.
-func (c *canvas) pathOf(j journey) path {
+func (c *canvas) pathOf(j messageRoute) path {
 	if len(j.stops) == 1 { // The message has no receiver, or one part stands for both its sender and its receiver.
 		box := c.boxes[j.stops[0]]
 		start := point{box.center().x, box.bottom()}
@@ -177,7 +177,7 @@ func (c *canvas) pathOf(j journey) path {
 	for i := 1; i < len(j.stops); i++ {
 		leg := c.router.route(j.stops[i-1], j.stops[i])
 		if j.lost && i == len(j.stops)-1 {
-			leg = c.cutShort(leg, j.stops[i-1], j.stops[i])
+			leg = c.truncateBeforeReceiver(leg, j.stops[i-1], j.stops[i])
 		}
 		if i > 1 {
 			middle := c.boxes[j.stops[i-1]].center()
@@ -188,9 +188,9 @@ func (c *canvas) pathOf(j journey) path {
 	return way
 }
 
-// cutShort shortens the last leg of a lost message, so that it ends just outside the receiver's card. If the receiver has no card, or
-// is on the sender's card, the leg ends just outside the receiver itself.
-func (c *canvas) cutShort(leg path, from, to *part) path {
+// truncateBeforeReceiver shortens the last leg of a lost message, so that it ends just outside the receiver's card. If the receiver has no
+// card, or is on the sender's card, the leg ends just outside the receiver itself.
+func (c *canvas) truncateBeforeReceiver(leg path, from, to *part) path {
 	goal := c.boxes[to].grown(12)
 	if to.card != nil && to.card != from.card && to.card.frame.kind == framePart {
 		goal = c.boxes[to.card.frame].grown(9)

@@ -123,21 +123,21 @@ func (c *pictureParts) addPods() {
 		var ordinary []podHistory
 		var badges []podsInSlot
 		for _, s := range histories[card] {
-			if !card.isFolded() && c.isShownAsBadge(s, card) {
-				badges = append(badges, newBadgeContent(s))
+			if !card.showsSeveralMachines() && c.isShownAsBadge(s, card) {
+				badges = append(badges, slotContentForBadge(s))
 			} else {
 				ordinary = append(ordinary, s)
 			}
 		}
 		capacity := podsPerMachine
-		if len(c.cardsOf(card.tier)) > 3 || card.isFolded() {
+		if len(c.cardsOf(card.tier)) > 3 || card.showsSeveralMachines() {
 			capacity = podsPerSmallCard
 		}
 		card.pods = c.addSlots(podPart, card, c.slotContentsOf(ordinary, capacity))
 		card.badges = append(card.badges, c.addSlots(badgePart, card, badges)...)
 	}
 	c.unscheduledPodSlots = c.addSlots(podPart, nil, c.slotContentsOf(histories[nil], podsInTray))
-	c.addTray()
+	c.addUnscheduledPodTray()
 }
 
 // placesOf returns the machine cards on which a pod may appear. The result includes nil, which stands for the tray of unscheduled pods.
@@ -203,7 +203,7 @@ func (c *pictureParts) isShownAsBadge(s podHistory, card *card) bool {
 func (c *pictureParts) slotContentsOf(histories []podHistory, capacity int) []podsInSlot {
 	var contents []podsInSlot
 	for _, s := range histories {
-		contents = append(contents, newPodContent(s))
+		contents = append(contents, slotContentForPod(s))
 	}
 	if len(assignSlots(contents)) <= capacity {
 		return contents
@@ -212,7 +212,7 @@ func (c *pictureParts) slotContentsOf(histories []podHistory, capacity int) []po
 	var counted []podHistory
 	for _, s := range histories {
 		if c.focus[s.name()] && len(contents) < maxPodsInFocus {
-			contents = append(contents, newPodContent(s))
+			contents = append(contents, slotContentForPod(s))
 		} else {
 			counted = append(counted, s)
 		}
@@ -221,12 +221,12 @@ func (c *pictureParts) slotContentsOf(histories []podHistory, capacity int) []po
 	room := max(capacity-len(assignSlots(contents)), 1)
 	for i, workload := range workloads {
 		if i == room-1 && len(workloads) > room {
-			return append(contents, c.newCountContent("other", slices.Concat(workloads[i:]...)))
+			return append(contents, c.slotContentForPodCounts("other", slices.Concat(workloads[i:]...)))
 		}
 		if len(workload) == 1 {
-			contents = append(contents, newPodContent(workload[0]))
+			contents = append(contents, slotContentForPod(workload[0]))
 		} else {
-			contents = append(contents, c.newCountContent(workload[0].workload, workload))
+			contents = append(contents, c.slotContentForPodCounts(workload[0].workload, workload))
 		}
 	}
 	return contents
@@ -252,7 +252,7 @@ func (s podState) style() string {
 	return "pod"
 }
 
-func newPodContent(s podHistory) podsInSlot {
+func slotContentForPod(s podHistory) podsInSlot {
 	return newSlotContent([]podHistory{s}, sample(func(t float64) appearance {
 		state := s.states.At(t)
 		if state == (podState{}) {
@@ -266,8 +266,8 @@ func newPodContent(s podHistory) podsInSlot {
 	}, changeTimes(s.states)))
 }
 
-// newBadgeContent returns the content of a pod's small badge, which shows only the workload name and whether the pod runs.
-func newBadgeContent(s podHistory) podsInSlot {
+// slotContentForBadge returns the content of a pod's small badge, which shows only the workload name and whether the pod runs.
+func slotContentForBadge(s podHistory) podsInSlot {
 	return newSlotContent([]podHistory{s}, sample(func(t float64) appearance {
 		state := s.states.At(t)
 		if state == (podState{}) {
@@ -277,8 +277,8 @@ func newBadgeContent(s podHistory) podsInSlot {
 	}, changeTimes(s.states)))
 }
 
-// newCountContent returns slot content that counts the given pods by state, instead of showing each one.
-func (c *pictureParts) newCountContent(workload string, histories []podHistory) podsInSlot {
+// slotContentForPodCounts returns slot content that counts the given pods by state, instead of showing each one.
+func (c *pictureParts) slotContentForPodCounts(workload string, histories []podHistory) podsInSlot {
 	type change struct {
 		t        float64
 		from, to podState
@@ -302,7 +302,7 @@ func (c *pictureParts) newCountContent(workload string, histories []podHistory) 
 			counts[changes[0].to]++
 			changes = changes[1:]
 		}
-		return countingAppearance(workload, counts)
+		return podCountsAppearance(workload, counts)
 	}, c.thinUpdateTimes(times)))
 }
 
@@ -330,7 +330,7 @@ func (c *pictureParts) thinUpdateTimes(times []float64) []float64 {
 	return kept
 }
 
-func countingAppearance(workload string, counts map[podState]int) appearance {
+func podCountsAppearance(workload string, counts map[podState]int) appearance {
 	const mostLines = 3
 	states := slices.SortedFunc(maps.Keys(counts), func(a, b podState) int {
 		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a.actualStatus, b.actualStatus), cmp.Compare(a.apiStatus, b.apiStatus))
@@ -348,7 +348,7 @@ func countingAppearance(workload string, counts map[podState]int) appearance {
 		}
 		if len(f.lines) < mostLines {
 			listed += count
-			f.lines = append(f.lines, state.countedLine(count))
+			f.lines = append(f.lines, state.textLineWithCount(count))
 		}
 	}
 	if total == 0 {
@@ -361,7 +361,7 @@ func countingAppearance(workload string, counts map[podState]int) appearance {
 	return f
 }
 
-func (s podState) countedLine(count int) line {
+func (s podState) textLineWithCount(count int) line {
 	if s.apiStatus == "" {
 		return line{text: fmt.Sprintf("%d × %s", count, s.actualStatus)}
 	}
@@ -405,13 +405,13 @@ func (c *pictureParts) addSlots(kind partKind, card *card, contents []podsInSlot
 				c.podSlots[s.name()] = append(c.podSlots[s.name()], podSlot{p, o.during})
 			}
 		}
-		p.appearances = sample(func(t float64) appearance { return occupiedAppearance(place, card, t) }, times...)
+		p.appearances = sample(func(t float64) appearance { return slotAppearanceAt(place, card, t) }, times...)
 		parts = append(parts, p)
 	}
 	return parts
 }
 
-func occupiedAppearance(place []podsInSlot, card *card, t float64) appearance {
+func slotAppearanceAt(place []podsInSlot, card *card, t float64) appearance {
 	for _, o := range place {
 		if f := o.appearances.At(t); f.style != "" {
 			if card != nil {
@@ -433,8 +433,8 @@ func (c *pictureParts) podSlotAt(pod string, card *card, t float64) *part {
 	return nil
 }
 
-// addTray adds the outline around the pods that have no node. It is drawn only while there are any.
-func (c *pictureParts) addTray() {
+// addUnscheduledPodTray adds the outline around the pods that have no node. It is drawn only while there are any.
+func (c *pictureParts) addUnscheduledPodTray() {
 	if len(c.unscheduledPodSlots) == 0 {
 		return
 	}

@@ -50,7 +50,7 @@ func recordSource(t *testing.T, source scenario.Source, set ...scenario.Param) r
 	t.Helper()
 	s, err := scenario.Parse(source, set...)
 	require.NoError(t, err)
-	run, err := story.Simulate(s, 1, runner.Options{Record: true, OmitEvents: true})
+	run, err := story.Simulate(s, 1, runner.Options{RecordAnimation: true, OmitEvents: true})
 	require.NoError(t, err)
 	derived := steps.Derive(run)
 	require.NotEmpty(t, derived)

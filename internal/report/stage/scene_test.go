@@ -94,7 +94,7 @@ func checkMachine(t *testing.T, scene *Scene, m *film.Machine, at float64) {
 		if raft.Role == "leader" && (!raft.Outside || strings.Contains(frames[0].text, "other cluster")) {
 			leaders++
 		}
-		if state.Active && isManager(component.Name) {
+		if state.Active && usesLeaderElection(component.Name) {
 			active++
 		}
 		if raft.Term > 0 && !raft.Outside {
@@ -211,7 +211,7 @@ func TestEachFlightOfAHopIsOneOfItsMessages(t *testing.T) {
 	for i, step := range run.steps {
 		for j, shot := range step.Shots {
 			flights := scene.Steps[i].Shots[j].Flights
-			if !shot.IsHop() {
+			if !shot.FollowsMessages() {
 				continue
 			}
 			hops++
@@ -227,7 +227,7 @@ func TestEachFlightOfAHopIsOneOfItsMessages(t *testing.T) {
 
 func TestPaceIsRoundedAndSaysItsDirection(t *testing.T) {
 	for speed, want := range map[float64]string{0.00081: "1,000× slower", 0.5: "2× slower", 1.2: "real time", 47: "50× faster"} {
-		pace, _ := paceOf(speed)
+		pace, _ := describePlaybackSpeed(speed)
 		assert.Equal(t, want, pace)
 	}
 }

@@ -120,7 +120,7 @@ func (l *layout) placeTimers(owner *part, column rect, y float64) float64 {
 // placeManagers places the controller manager and the scheduler, each with its timers under it.
 func placeManagers(l *layout, c *card, area rect) float64 {
 	bottom := area.y
-	for i, manager := range c.managers {
+	for i, manager := range c.leaderElectedComponents {
 		column := rect{area.x, bottom + 8, area.w, 0}
 		if l.isWideCard(c) {
 			width := (area.w - wireGap) / 2
@@ -154,7 +154,7 @@ func placeMembers(l *layout, c *card, area rect) float64 {
 				l.placeCentered(timer, cell, width)
 			}
 			end = max(end, top+l.heightOf(&part{kind: electionPart}, width))
-			bottom = max(bottom, l.place(member.log, cell.x, end+ringDistance+4, width))
+			bottom = max(bottom, l.place(member.log, cell.x, end+timerRingOffset+4, width))
 		}
 	}
 	return bottom

@@ -99,7 +99,7 @@ func heightOfText(shapes []shape) float64 {
 // Measures of parts, in pixels.
 const (
 	memberSize       = 70
-	ringDistance     = 6 // distance from an etcd member's edge to the center line of the timer ring around it
+	timerRingOffset  = 6 // distance from an etcd member's edge to the center line of the timer ring around it
 	logHeight        = 22
 	textInset        = 2
 	minWideCardWidth = 250 // from this width on, a machine's box has its parts side by side
@@ -113,7 +113,7 @@ func drawAppearance(p *part, f appearance, w, h float64) []shape {
 	box := rect{0, 0, w, h}
 	switch p.kind {
 	case framePart:
-		return drawFrame(f, box, p.card.isFolded())
+		return drawFrame(f, box, p.card.showsSeveralMachines())
 	case trayPart:
 		return []shape{boxShape("body", box, 12), textShape(line{text: f.title}, smallFont, point{w / 2, 3}, centered)}
 	case memberPart:
@@ -307,7 +307,7 @@ func drawElectionTimer(f appearance, w float64) []shape {
 	gauge := electionGauge(w)
 	width := w
 	if w >= minWideCardWidth {
-		width = (w-memberSize)/2 - ringDistance
+		width = (w-memberSize)/2 - timerRingOffset
 	}
 	setting := smallFont.wrapLines(f.lines[:1], width)
 	return append([]shape{pathShape("track", gauge.Path)}, textColumn(setting, smallFont, point{gauge.X, gauge.Y + 8}, centered)...)
@@ -316,9 +316,9 @@ func drawElectionTimer(f appearance, w float64) []shape {
 // electionGauge returns the ring around an etcd member that shows its timer, in a box of width w. If the box is wide, the remaining
 // time is written beside the member, below the wires to other members. Otherwise it is written under the member.
 func electionGauge(w float64) *Gauge {
-	const radius = memberSize/2 + ringDistance
+	const radius = memberSize/2 + timerRingOffset
 	gauge := &Gauge{
-		Path:  fmt.Sprintf("M%s %d a%d %d 0 1 1 -.01 0", formatCoordinate(w/2), -ringDistance, radius, radius),
+		Path:  fmt.Sprintf("M%s %d a%d %d 0 1 1 -.01 0", formatCoordinate(w/2), -timerRingOffset, radius, radius),
 		X:     w / 2,
 		Y:     memberSize + 18,
 		Class: "remaining",

@@ -15,48 +15,48 @@ import (
 )
 
 const (
-	hopMovingShare   = 0.7  // the fraction of an animation segment in which its messages move; then the picture pauses on the result
-	flightSeconds    = 0.9  // how long a periodic message travels on the screen
-	lingerSeconds    = 0.25 // how long a message's arrowhead, or the cross of a lost message, stays on screen
-	loopSeconds      = 4.0
-	maxArrowsPerShot = 12 // maximum number of message arrows in a still picture, or in an animation segment that follows particular messages
-	maxLabelsPerShot = 3  // maximum number of message arrows that are labeled at once
+	shotMovingFraction    = 0.7  // the fraction of an animation segment in which its messages move; then the picture pauses on the result
+	messageTravelSeconds  = 0.9  // how long a periodic message travels on the screen
+	endMarkVisibleSeconds = 0.25 // how long a message's arrowhead, or the cross of a lost message, stays on screen
+	loopSeconds           = 4.0
+	maxArrowsPerShot      = 12 // maximum number of message arrows in a still picture, or in an animation segment that follows particular messages
+	maxLabelsPerShot      = 3  // maximum number of message arrows that are labeled at once
 )
 
-// journey lists the picture elements that a message passes, from its sender on. It has no coordinates.
-type journey struct {
+// messageRoute lists the picture elements that a message passes, from its sender on. It has no coordinates.
+type messageRoute struct {
 	stops []*part
 	lost  bool
 }
 
 // labelSet holds the message labels that are on the screen at the same time.
 type labelSet struct {
-	during   interval
-	lenses   []film.Lens // the views (lenses) in which the labels are visible
-	journeys []int       // indexes into storyboard.journeys, for all messages on the screen, with or without a label
-	labels   []label
+	during       interval
+	lenses       []film.Lens // the views (lenses) in which the labels are visible
+	routeIndexes []int       // indexes into storyboard.messageRoutes, for all messages on the screen, with or without a label
+	labels       []label
 }
 
 // label is the text beside a message.
 type label struct {
-	journey     int
+	routeIndex  int
 	stops       []*part // the picture elements that the labeled message passes through
 	text, style string
 }
 
 // storyboard says which messages travel in each segment of the animation.
 type storyboard struct {
-	pictureParts *pictureParts
-	steps        []Step
-	loops        []Loop
-	journeys     []journey  // in the order of Picture.Routes
-	labelSets    []labelSet // concatenated, the labels of all sets are in the same order as Picture.Labels
-	labelCount   int
-	journeyIDs   map[string]int
+	pictureParts    *pictureParts
+	steps           []Step
+	loops           []Loop
+	messageRoutes   []messageRoute // in the order of Picture.Routes
+	labelSets       []labelSet     // concatenated, the labels of all sets are in the same order as Picture.Labels
+	labelCount      int
+	routeIndexByKey map[string]int
 }
 
 func newStoryboard(c *pictureParts) *storyboard {
-	b := &storyboard{pictureParts: c, steps: []Step{}, loops: []Loop{}, journeyIDs: map[string]int{}}
+	b := &storyboard{pictureParts: c, steps: []Step{}, loops: []Loop{}, routeIndexByKey: map[string]int{}}
 	for _, step := range c.steps {
 		b.addStep(step)
 	}
@@ -81,15 +81,15 @@ func (b *storyboard) addStep(step film.Step) {
 	}
 	for _, shot := range step.Shots {
 		s := Shot{From: shot.From, To: shot.To, Seconds: shot.Seconds, MovingFraction: 1}
-		if shot.IsHop() {
-			s.MovingFraction = hopMovingShare
+		if shot.FollowsMessages() {
+			s.MovingFraction = shotMovingFraction
 			s.Flights = b.labelledFlights(shot.Messages, interval{shot.From, shot.To}, lenses, shot.Seconds)
 		} else {
 			for _, lens := range lenses {
 				s.Flights = append(s.Flights, b.periodicFlights(shot, lens)...)
 			}
 		}
-		s.Pace, s.Decimals = paceOf((s.To - s.From) / (s.Seconds * s.MovingFraction))
+		s.Pace, s.Decimals = describePlaybackSpeed((s.To - s.From) / (s.Seconds * s.MovingFraction))
 		if (interval{s.From, s.To}).contains(step.StillFrameAt) {
 			sceneStep.StillFrame.Decimals = s.Decimals
 		}
@@ -130,9 +130,9 @@ func (b *storyboard) withoutSuccessfulResponses(messages []int) []int {
 	})
 }
 
-// paceOf returns a text such as "50× faster" for a playback speed, and the number of decimals that the clock needs at that speed. speed
-// is in simulated seconds per second on the screen.
-func paceOf(speed float64) (string, int) {
+// describePlaybackSpeed returns a text such as "50× faster" for a playback speed, and the number of decimals that the clock needs at that
+// speed. speed is in simulated seconds per second on the screen.
+func describePlaybackSpeed(speed float64) (string, int) {
 	switch {
 	case speed <= 0 || math.IsNaN(speed) || math.IsInf(speed, 0):
 		return "time stands still", 0
@@ -157,7 +157,7 @@ func (b *storyboard) focusOf(step film.Step, messages []int) []int {
 		parts = append(parts, b.pictureParts.partsNamed(name)...)
 	}
 	for _, i := range messages {
-		parts = append(parts, b.pictureParts.stopsOf(&b.pictureParts.recording.Messages[i])...)
+		parts = append(parts, b.pictureParts.partsOnMessagePath(&b.pictureParts.recording.Messages[i])...)
 	}
 	var ids []int
 	for _, p := range parts {
@@ -170,7 +170,7 @@ func (b *storyboard) focusOf(step film.Step, messages []int) []int {
 // flightOf returns the animation of a message, whose times the caller must still set. It returns false if the sender or the receiver is
 // not drawn.
 func (b *storyboard) flightOf(message *film.Message) (Flight, bool) {
-	stops := b.pictureParts.stopsOf(message)
+	stops := b.pictureParts.partsOnMessagePath(message)
 	if len(stops) == 0 {
 		return Flight{}, false
 	}
@@ -178,11 +178,11 @@ func (b *storyboard) flightOf(message *film.Message) (Flight, bool) {
 	for _, stop := range stops {
 		key += fmt.Sprint(" ", stop.id)
 	}
-	id, known := b.journeyIDs[key]
+	id, known := b.routeIndexByKey[key]
 	if !known {
-		id = len(b.journeys)
-		b.journeyIDs[key] = id
-		b.journeys = append(b.journeys, journey{stops, message.Lost()})
+		id = len(b.messageRoutes)
+		b.routeIndexByKey[key] = id
+		b.messageRoutes = append(b.messageRoutes, messageRoute{stops, message.Lost()})
 	}
 	return Flight{Route: id, Style: styleOf(message)}, true
 }
@@ -223,21 +223,21 @@ func (b *storyboard) labelledFlights(messages []int, during interval, lenses []f
 	for _, i := range messages {
 		message := &b.pictureParts.recording.Messages[i]
 		flight, ok := b.flightOf(message)
-		if !ok || slices.Contains(set.journeys, flight.Route) || len(flights) == maxArrowsPerShot {
+		if !ok || slices.Contains(set.routeIndexes, flight.Route) || len(flights) == maxArrowsPerShot {
 			continue
 		}
-		flight.ArrivesAt = roundToMillis(seconds * hopMovingShare)
+		flight.ArrivesAt = roundToMillis(seconds * shotMovingFraction)
 		flight.FadesAt = seconds
 		flights = append(flights, flight)
 		shown = append(shown, message)
-		set.journeys = append(set.journeys, flight.Route)
+		set.routeIndexes = append(set.routeIndexes, flight.Route)
 	}
 	for i, flight := range flights {
 		text := labelOf(shown[i], shown)
 		if text == "" || len(set.labels) == maxLabelsPerShot || slices.ContainsFunc(set.labels, func(l label) bool { return l.text == text }) {
 			continue
 		}
-		set.labels = append(set.labels, label{flight.Route, b.journeys[flight.Route].stops, text, flight.Style})
+		set.labels = append(set.labels, label{flight.Route, b.messageRoutes[flight.Route].stops, text, flight.Style})
 		b.labelCount++
 		flights[i].Label = b.labelCount
 	}
@@ -282,7 +282,7 @@ func (b *storyboard) periodicFlights(shot film.Shot, lens film.Lens) []Flight {
 		return nil
 	}
 	speed := (shot.To - shot.From) / shot.Seconds
-	travel := min(flightSeconds, shot.Seconds/3)
+	travel := min(messageTravelSeconds, shot.Seconds/3)
 	if lens == film.LensRaft {
 		travel /= 2 // Animate Raft messages faster: etcd members are drawn close together, and their heartbeats are frequent.
 	}
@@ -328,7 +328,7 @@ func (f Flight) withTiming(lens film.Lens, departs, travel, end float64) Flight 
 	f.ArrivesAt = hundredths(departs + travel)
 	f.FadesAt = f.ArrivesAt
 	if f.Style == "lost" {
-		f.FadesAt = min(hundredths(f.ArrivesAt+lingerSeconds), end)
+		f.FadesAt = min(hundredths(f.ArrivesAt+endMarkVisibleSeconds), end)
 	}
 	return f
 }

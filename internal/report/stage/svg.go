@@ -43,7 +43,7 @@ func WriteSVG(w io.Writer, scene *Scene, title string) error {
 		sentences = append(sentences, step.Sentence)
 		headerHeight = max(headerHeight, heightOfText(a.header(step))+12)
 	}
-	last := &a.cues[len(a.cues)-1]
+	last := &a.scheduledShots[len(a.scheduledShots)-1]
 	last.holdSeconds = svgFinalPause
 	a.length += svgFinalPause
 
@@ -76,18 +76,18 @@ func posterStep(steps []Step) Step {
 	return steps[action]
 }
 
-// cue is one animation segment (Shot) with its start time in the whole animation. All its durations are seconds on the screen.
-type cue struct {
+// scheduledShot is one animation segment (Shot) with its start time in the whole animation. All its durations are seconds on the screen.
+type scheduledShot struct {
 	Shot
 	step        Step
 	begin       float64
 	holdSeconds float64 // extra seconds for which the animation segment's last frame stays on the screen
 }
 
-func (c cue) end() float64 { return c.begin + c.Seconds + c.holdSeconds }
+func (c scheduledShot) end() float64 { return c.begin + c.Seconds + c.holdSeconds }
 
 // screenTime converts a time of the run to the time in the animation at which it is shown.
-func (c cue) screenTime(t float64) float64 {
+func (c scheduledShot) screenTime(t float64) float64 {
 	if t <= c.From {
 		return c.begin
 	}
@@ -95,16 +95,16 @@ func (c cue) screenTime(t float64) float64 {
 }
 
 // runTime returns the time of the run at a time on the screen.
-func (c cue) runTime(screen float64) float64 {
+func (c scheduledShot) runTime(screen float64) float64 {
 	if screen >= c.begin+c.Seconds*c.MovingFraction {
 		return c.To
 	}
 	return c.From + (c.To-c.From)*(screen-c.begin)/(c.Seconds*c.MovingFraction)
 }
 
-// periods splits the cue at the given sorted times of the run, and calls each for every piece. The arguments are the index of the
-// latest time that has been reached, and the interval in which the piece is on the screen.
-func (c cue) periods(times []float64, each func(index int, onScreen interval)) {
+// forEachScreenInterval splits the cue at the given sorted times of the run, and calls each for every piece. The arguments are the index of
+// the latest time that has been reached, and the interval in which the piece is on the screen.
+func (c scheduledShot) forEachScreenInterval(times []float64, each func(index int, onScreen interval)) {
 	for i := indexAt(times, c.From); i < len(times) && times[i] <= c.To; i++ {
 		onScreen := interval{c.screenTime(times[i]), c.end()}
 		if i+1 < len(times) && times[i+1] <= c.To {
@@ -121,15 +121,15 @@ func indexAt(times []float64, t float64) int {
 
 // animation turns a scene into SVG markup that is timed with SMIL.
 type animation struct {
-	scene   *Scene
-	picture *Picture
-	cues    []cue
-	length  float64
+	scene          *Scene
+	picture        *Picture
+	scheduledShots []scheduledShot
+	length         float64
 }
 
 func (a *animation) addStep(step Step) {
 	for _, shot := range step.Shots {
-		a.cues = append(a.cues, cue{Shot: shot, step: step, begin: a.length})
+		a.scheduledShots = append(a.scheduledShots, scheduledShot{Shot: shot, step: step, begin: a.length})
 		a.length += shot.Seconds
 	}
 }
@@ -222,11 +222,11 @@ func (a *animation) stillFrameMarkup(step Step, headerHeight float64) string {
 func (a *animation) animatedMarkup(headerHeight float64) string {
 	var flights strings.Builder
 	var header, labels markupSchedule
-	for _, c := range a.cues {
+	for _, c := range a.scheduledShots {
 		whole := interval{c.begin, c.end()}
 		header.add(svgGroup("header", a.header(c.step)), whole)
 		header.add(textShape(line{text: c.Pace}, reasonFont, point{a.picture.Width - margin, 28}, rightAligned).markup, whole)
-		for _, period := range textPeriods(whole) {
+		for _, period := range textUpdateIntervals(whole) {
 			header.add(a.clockMarkup(c.runTime(period.from), c.Decimals), period)
 		}
 		for _, flight := range c.Flights {
@@ -239,8 +239,8 @@ func (a *animation) animatedMarkup(headerHeight float64) string {
 	return a.layers(flights.String(), a.elementMarkup) + labels.markup() + translated(0, -headerHeight, header.markup())
 }
 
-// textPeriods divides a period on the screen into short, equal ones. A changing number, such as the clock, is updated once in each.
-func textPeriods(whole interval) intervals {
+// textUpdateIntervals divides a period on the screen into short, equal ones. A changing number, such as the clock, is updated once in each.
+func textUpdateIntervals(whole interval) intervals {
 	count := math.Max(math.Round((whole.to-whole.from)*svgTextUpdatesPerSecond), 1)
 	length := (whole.to - whole.from) / count
 	var periods intervals
@@ -254,12 +254,12 @@ func textPeriods(whole interval) intervals {
 func (a *animation) elementMarkup(i int) string {
 	e := a.scene.Elements[i]
 	var drawings, gauges markupSchedule
-	for _, c := range a.cues {
-		c.periods(e.ChangeTimes, func(change int, onScreen interval) {
+	for _, c := range a.scheduledShots {
+		c.forEachScreenInterval(e.ChangeTimes, func(change int, onScreen interval) {
 			drawings.add(a.drawingMarkup(i, change, c.step), onScreen)
 		})
 		if gauge := a.picture.Elements[i].Gauge; gauge != nil && includesLens(e.VisibleIn, c.step.Lens) {
-			c.periods(countdownTimes(e), func(index int, onScreen interval) {
+			c.forEachScreenInterval(countdownTimes(e), func(index int, onScreen interval) {
 				gauges.addCountdown(gauge, e.Countdowns[index], c, onScreen)
 			})
 		}
@@ -354,7 +354,7 @@ func (s *markupSchedule) add(markup string, period interval) {
 }
 
 // addCountdown adds the animation of a timer that counts down during onScreen, an interval within the cue c.
-func (s *markupSchedule) addCountdown(gauge *Gauge, countdown [3]float64, c cue, onScreen interval) {
+func (s *markupSchedule) addCountdown(gauge *Gauge, countdown [3]float64, c scheduledShot, onScreen interval) {
 	if countdown[2] <= countdown[1] {
 		return
 	}
@@ -366,7 +366,7 @@ func (s *markupSchedule) addCountdown(gauge *Gauge, countdown [3]float64, c cue,
 			elapsedFraction(countdown, from), elapsedFraction(countdown, to), timingAttributes(draining))
 	}
 	s.add(gaugeLine(gauge, countdown, to, animate), onScreen)
-	for _, period := range textPeriods(onScreen) {
+	for _, period := range textUpdateIntervals(onScreen) {
 		s.add(gaugeText(gauge, countdown, c.runTime(period.from)), period)
 	}
 }

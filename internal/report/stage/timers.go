@@ -16,7 +16,7 @@ var periodicTimerSettings = []string{"heartbeat-interval", "nodeLeaseDurationSec
 // timer is a recorded timer with the intervals in which it is overdue, meaning that the message which normally resets it is late.
 type timer struct {
 	*film.Timer
-	overdue intervals
+	overdueIntervals intervals
 }
 
 func newTimer(recorded *film.Timer, length float64) timer {
@@ -31,7 +31,7 @@ func newTimer(recorded *film.Timer, length float64) timer {
 		}
 		countdown := s.Value
 		if countdown != (film.Countdown{}) && end-countdown.Start > overdueShare*(countdown.Deadline-countdown.Start) {
-			t.overdue = append(t.overdue, interval{s.T, end})
+			t.overdueIntervals = append(t.overdueIntervals, interval{s.T, end})
 		}
 	}
 	return t
@@ -50,7 +50,7 @@ func (c *pictureParts) addTimers() {
 		// The layout always has room for the timers of etcd members, controller managers and schedulers. The timer of any other
 		// component makes the picture larger, so it is shown only if a step is about that component.
 		owner := c.endpoints[group[0].Owner]
-		if owner != nil && (owner.kind == memberPart || isManager(owner.name) || c.focus[string(group[0].Owner)]) {
+		if owner != nil && (owner.kind == memberPart || usesLeaderElection(owner.name) || c.focus[string(group[0].Owner)]) {
 			c.addTimer(owner, group)
 		}
 	}
@@ -59,9 +59,9 @@ func (c *pictureParts) addTimers() {
 func (c *pictureParts) addTimer(owner *part, timers []timer) {
 	lens := timers[0].Lens
 	// While no timer is overdue, one of them is shown as an example: if possible, one that becomes overdue at some time in the run.
-	routine := timers[max(slices.IndexFunc(timers, func(t timer) bool { return len(t.overdue) > 0 }), 0)]
+	routine := timers[max(slices.IndexFunc(timers, func(t timer) bool { return len(t.overdueIntervals) > 0 }), 0)]
 	var detailed intervals
-	if owner.kind == memberPart || isManager(owner.name) {
+	if owner.kind == memberPart || usesLeaderElection(owner.name) {
 		detailed = c.detailedIntervals(changeTimes(routine.Countdowns), lens)
 	}
 	times := [][]float64{
@@ -70,7 +70,7 @@ func (c *pictureParts) addTimer(owner *part, timers []timer) {
 		changeTimes(owner.appearances),
 	}
 	for _, t := range timers {
-		for _, overdue := range t.overdue {
+		for _, overdue := range t.overdueIntervals {
 			times = append(times, []float64{overdue.from, overdue.to + timeResolutionSeconds})
 		}
 	}
@@ -97,7 +97,7 @@ func (c *pictureParts) addTimer(owner *part, timers []timer) {
 	p := c.add(&part{kind: timerPart, card: owner.card, visibleIn: []film.Lens{lens}})
 	if owner.kind == memberPart {
 		p.kind = electionPart
-	} else if !isManager(owner.name) {
+	} else if !usesLeaderElection(owner.name) {
 		p.name = owner.name
 	}
 	p.appearances = sample(func(t float64) appearance { return series.At(t).appearance }, changeTimes(series))
@@ -116,7 +116,7 @@ func roundToMillis(seconds float64) float64 { return math.Round(seconds*1000) / 
 func (c *pictureParts) mostUrgentTimer(timers []timer, t float64) (*film.Timer, int) {
 	var overdue []*film.Timer
 	for _, candidate := range timers {
-		if candidate.overdue.contains(t) {
+		if candidate.overdueIntervals.contains(t) {
 			overdue = append(overdue, candidate.Timer)
 		}
 	}

@@ -44,7 +44,7 @@ func (c *pictureParts) addWires() {
 	}
 	var dead []deadConnection
 	for _, connection := range c.recording.Connections {
-		stops := c.wiredStops(connection)
+		stops := c.partsOnConnectionPath(connection)
 		for i := 1; i < len(stops); i++ {
 			between(stops[i-1], stops[i]).addConnection(connection, c.recording.Length)
 		}
@@ -58,8 +58,8 @@ func (c *pictureParts) addWires() {
 	c.addDeadConnectionCaption(dead)
 }
 
-// wiredStops returns the picture elements that a connection passes, or nil if it would only clutter the picture.
-func (c *pictureParts) wiredStops(connection film.Connection) []*part {
+// partsOnConnectionPath returns the picture elements that a connection passes, or nil if it would only clutter the picture.
+func (c *pictureParts) partsOnConnectionPath(connection film.Connection) []*part {
 	var stops []*part
 	for _, endpoint := range connection.Path {
 		stop := c.partAt(endpoint, connection.OpenedAt)

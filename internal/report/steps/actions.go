@@ -30,11 +30,11 @@ func (n *narrator) explainActions() {
 	})
 	origins := n.originStepByEvent()
 	hasEffects := n.stepsWithEffects(origins)
-	n.firstUserChange = math.Inf(1)
+	n.firstUserChangeAt = math.Inf(1)
 	for i := range n.run.Steps {
 		step := &n.run.Steps[i]
 		if isTypedByUser(step) && hasEffects[step.Event] {
-			n.firstUserChange = min(n.firstUserChange, toSeconds(step.T))
+			n.firstUserChangeAt = min(n.firstUserChangeAt, toSeconds(step.T))
 		}
 		own := filter(faults, func(e *sim.Event) bool {
 			return origins[e.Seq] == step.Event && n.timeOf(e)-toSeconds(step.T) < maxEffectDelaySeconds
@@ -42,7 +42,7 @@ func (n *narrator) explainActions() {
 		n.add(n.newAction(step, own, hasEffects[step.Event]), append([]*sim.Event{n.event(step.Event)}, own...)...)
 	}
 	for _, events := range n.groupEvents(filter(faults, func(e *sim.Event) bool { return !n.explainedEvents[*e] }), maxEffectDelaySeconds) {
-		n.add(n.newLaterFault(events), events...)
+		n.add(n.newDelayedFaultDraft(events), events...)
 	}
 	for _, events := range n.groupEvents(n.events("ClientRequest"), 2) {
 		d := &stepDraft{id: "client/" + slug(nameOf(events[0].Object)), importance: importanceMajor, isUserAction: true, at: n.timeOf(events[0]),
@@ -70,7 +70,7 @@ func isTypedByUser(step *runner.StepResult) bool { return step.Line == 0 }
 // deviatesFromScenario reports whether the run has departed from the scenario at a narration step, so that the author's caption may be
 // false. This is the case after the user has changed the cluster, and for a scenario step that failed its check.
 func (n *narrator) deviatesFromScenario(d *stepDraft) bool {
-	return d.at >= n.firstUserChange || d.step != nil && d.step.Failed != ""
+	return d.at >= n.firstUserChangeAt || d.step != nil && d.step.Failed != ""
 }
 
 // originStepByEvent returns a slice indexed by event ID. Each element is the ID of the "Step" event (a step of the scenario) that directly
@@ -191,8 +191,8 @@ func (n *narrator) endOf(step *runner.StepResult) float64 {
 	return toSeconds(step.EndedAt)
 }
 
-// newLaterFault returns the narration step for faults that occur during a script, or that end by themselves.
-func (n *narrator) newLaterFault(faults []*sim.Event) *stepDraft {
+// newDelayedFaultDraft returns the narration step for faults that occur during a script, or that end by themselves.
+func (n *narrator) newDelayedFaultDraft(faults []*sim.Event) *stepDraft {
 	first := faults[0]
 	d := &stepDraft{id: "fault/" + slug(nameOf(first.Object)), importance: importanceNotable, at: n.timeOf(last(faults)),
 		leadInSeconds: secondsBeforeAction,
@@ -404,9 +404,9 @@ func (n *narrator) consequenceOfPowerLoss(machines []string, t float64) string {
 	case after.runningVoters < before.runningVoters && after.voters > 1:
 		return inflect(after.runningVoters, "{n} of etcd's %s members {is|are} left, and the quorum is %s", spellOutNumber(after.voters),
 			spellOutNumber(story.QuorumSize(after.voters)))
-	case n.apiOutage(t) != "" && n.apiOutage(t-secondsBeforeAction) == "":
-		return "nobody can use the API now: " + n.apiOutage(t)
-	case n.apiOutage(t) == "" && n.nodeAt(machines[0], t).Ready == "True":
+	case n.apiOutageReason(t) != "" && n.apiOutageReason(t-secondsBeforeAction) == "":
+		return "nobody can use the API now: " + n.apiOutageReason(t)
+	case n.apiOutageReason(t) == "" && n.nodeAt(machines[0], t).Ready == "True":
 		return "the API still says Ready: it knows only what it was last told"
 	}
 	return ""

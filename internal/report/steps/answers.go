@@ -14,10 +14,10 @@ import (
 
 // A quizAnswer links one of the scenario's quiz questions to the steps of the run: where it is asked, and where its answer is shown.
 type quizAnswer struct {
-	question    scenario.Question
-	askedBefore *stepDraft // the action before which the quiz question is asked
-	moment      float64    // the time that the quiz question is about
-	step        *stepDraft // the step that shows the answer to the quiz question
+	question       scenario.Question
+	askedBefore    *stepDraft // the action before which the quiz question is asked
+	timeAskedAbout float64    // the time that the quiz question is about
+	step           *stepDraft // the step that shows the answer to the quiz question
 }
 
 // findAnswers finds the step that shows the answer to each question. Where no step does, it adds one that states the question's
@@ -30,7 +30,7 @@ func (n *narrator) findAnswers() {
 	}
 	for _, a := range n.answers {
 		expectation, result := n.expectationOf(&a.question)
-		a.moment = n.momentOf(a, expectation, result)
+		a.timeAskedAbout = n.timeAskedAbout(a, expectation, result)
 		a.step = n.stepThatShows(a, expectation, result)
 		n.followUserRequest(a.step, expectation)
 	}
@@ -48,7 +48,7 @@ func (n *narrator) followUserRequest(d *stepDraft, e *scenario.Expectation) {
 		}
 		from := d.at
 		for _, h := range d.hops {
-			_, arrived := n.flightOf(h)
+			_, arrived := n.sendAndArrivalTimes(h)
 			from = max(from, arrived)
 		}
 		request := firstOf(n.sentBetween(from, from+maxEffectDelaySeconds, ofKind(film.UserRequest), aboutObject(probe.Name)))
@@ -75,8 +75,8 @@ func (n *narrator) expectationOf(q *scenario.Question) (*scenario.Expectation, *
 	return &all[slices.IndexFunc(all, func(e scenario.Expectation) bool { return e.Name == right.DemonstratingExpectation.Name })], right.DemonstratingExpectation
 }
 
-// momentOf returns the time that a quiz question is about.
-func (n *narrator) momentOf(a *quizAnswer, e *scenario.Expectation, result *runner.ExpectationResult) float64 {
+// timeAskedAbout returns the time that a quiz question is about.
+func (n *narrator) timeAskedAbout(a *quizAnswer, e *scenario.Expectation, result *runner.ExpectationResult) float64 {
 	moment := a.askedBefore.at
 	switch {
 	case a.question.At != nil:
@@ -99,7 +99,7 @@ func (n *narrator) stepThatShows(a *quizAnswer, e *scenario.Expectation, result 
 	if e != nil && result.IsMeasurement {
 		matching = n.stepAtMoment(a, toSeconds(result.T), asksWhen)
 	}
-	if matching != nil && (asksWhen || math.Abs(matching.at-a.moment) < maxEffectDelaySeconds) {
+	if matching != nil && (asksWhen || math.Abs(matching.at-a.timeAskedAbout) < maxEffectDelaySeconds) {
 		return matching
 	}
 	if found := cmp.Or(n.observationNear(a, e), n.stepForLastingState(a, e), matching); found != nil {
@@ -128,7 +128,7 @@ func (n *narrator) stepAtMoment(a *quizAnswer, t float64, roughly bool) *stepDra
 		for _, h := range d.hops {
 			// Ignore Raft messages: several steps of an election list the same ones, so they cannot identify a step.
 			if len(h) > 0 && d.lens != film.LensRaft {
-				_, arrived := n.flightOf(h)
+				_, arrived := n.sendAndArrivalTimes(h)
 				distance = min(distance, math.Abs(arrived-t))
 			}
 		}
@@ -144,23 +144,23 @@ func (n *narrator) stepAtMoment(a *quizAnswer, t float64, roughly bool) *stepDra
 
 // observationNear returns the narration step of a command whose output shows the state that a quiz question is about, or nil.
 func (n *narrator) observationNear(a *quizAnswer, e *scenario.Expectation) *stepDraft {
-	if step := a.askedBefore.step; len(a.askedBefore.command.Deciding) > 0 && math.Abs(n.endOf(step)-a.moment) < 2*maxEffectDelaySeconds {
+	if step := a.askedBefore.step; len(a.askedBefore.command.Deciding) > 0 && math.Abs(n.endOf(step)-a.timeAskedAbout) < 2*maxEffectDelaySeconds {
 		return a.askedBefore
 	}
-	slack := max(a.moment-a.askedBefore.at, lateStartThresholdSeconds) + maxEffectDelaySeconds
+	slack := max(a.timeAskedAbout-a.askedBefore.at, lateStartThresholdSeconds) + maxEffectDelaySeconds
 	var best *stepDraft
 	for _, d := range n.drafts {
 		if d.isReadOnly && d.at >= a.askedBefore.at && n.isAboutLastingEffect(a, e, d) {
 			return d
 		}
-		if !d.isReadOnly || d.at < a.askedBefore.at || math.Abs(d.at-a.moment) > slack || d != a.askedBefore && n.isAskedAbout(d) {
+		if !d.isReadOnly || d.at < a.askedBefore.at || math.Abs(d.at-a.timeAskedAbout) > slack || d != a.askedBefore && n.isAskedAbout(d) {
 			continue
 		}
 		// A command is evidence for a quiz question about a probe's requests only if the command fails.
 		if referencesOf(e).HasTraffic() && d.step.ExitCode == 0 {
 			continue
 		}
-		if !n.changesBetween(a, d) && (best == nil || math.Abs(d.at-a.moment) < math.Abs(best.at-a.moment)) {
+		if !n.changesBetween(a, d) && (best == nil || math.Abs(d.at-a.timeAskedAbout) < math.Abs(best.at-a.timeAskedAbout)) {
 			best = d
 		}
 	}
@@ -172,7 +172,7 @@ func (n *narrator) observationNear(a *quizAnswer, e *scenario.Expectation) *step
 // question is about a time after that action.
 func (n *narrator) isAboutLastingEffect(a *quizAnswer, e *scenario.Expectation, observation *stepDraft) bool {
 	next := n.nextChangeTime(a.askedBefore.at + maxEffectDelaySeconds)
-	if e == nil || e.Always == "" || a.moment < next || observation.at > next || n.isAskedAbout(observation) {
+	if e == nil || e.Always == "" || a.timeAskedAbout < next || observation.at > next || n.isAskedAbout(observation) {
 		return false
 	}
 	return !referencesOf(e).HasTraffic() && (e.Between == nil || observation.at >= toSeconds(e.Between.From))
@@ -181,8 +181,8 @@ func (n *narrator) isAboutLastingEffect(a *quizAnswer, e *scenario.Expectation, 
 // changesBetween reports whether an action or a major event happens between the time that a quiz question is about and a read-only command
 // (the observation). An action or event at exactly one of those times counts as happening just after it.
 func (n *narrator) changesBetween(a *quizAnswer, observation *stepDraft) bool {
-	from := min(a.moment, observation.at) - secondsBeforeAction
-	to := max(a.moment, observation.at) - secondsBeforeAction
+	from := min(a.timeAskedAbout, observation.at) - secondsBeforeAction
+	to := max(a.timeAskedAbout, observation.at) - secondsBeforeAction
 	return slices.ContainsFunc(n.drafts, func(d *stepDraft) bool {
 		isWait := d.holdSeconds > 0 && !d.isUserAction
 		return d.at > from && d.at < to && d != a.askedBefore && d.importance == importanceMajor && !d.isReadOnly && !isWait && !d.isConclusion
@@ -206,7 +206,7 @@ func referencesOf(e *scenario.Expectation) condition.References {
 func (n *narrator) stepForLastingState(a *quizAnswer, e *scenario.Expectation) *stepDraft {
 	for _, d := range n.drafts {
 		refers := d.isReferencedBy != nil && d.isReferencedBy(referencesOf(e))
-		if refers && d.at >= a.askedBefore.at && d.at-d.leadInSeconds <= a.moment && a.moment <= d.until {
+		if refers && d.at >= a.askedBefore.at && d.at-d.leadInSeconds <= a.timeAskedAbout && a.timeAskedAbout <= d.stateLastsUntil {
 			return d
 		}
 	}
@@ -219,7 +219,7 @@ func (n *narrator) whenExpectationHolds(a *quizAnswer, e *scenario.Expectation, 
 	case e == nil:
 		return 0, false
 	case e.Always != "" || e.Never != "":
-		at = a.moment
+		at = a.timeAskedAbout
 		if change := n.nextChangeTime(at - maxEffectDelaySeconds); change > a.askedBefore.at && change < at+maxEffectDelaySeconds {
 			at = change - maxEffectDelaySeconds // the picture must not show the next action yet
 		}
@@ -228,7 +228,7 @@ func (n *narrator) whenExpectationHolds(a *quizAnswer, e *scenario.Expectation, 
 		}
 	case e.Finally != "":
 		at = n.recording.Length
-		if n.nextChangeTime(a.moment) < at {
+		if n.nextChangeTime(a.timeAskedAbout) < at {
 			return 0, false
 		}
 	default:
@@ -260,7 +260,7 @@ func (n *narrator) addConclusion(e *scenario.Expectation, at float64) *stepDraft
 		}
 		d.lens = lensOfProbe(probe)
 		if referencesOf(e).HasProbeField(probe.Name, "up", "failed", "longestOutage") {
-			d.reason = requestsSoFar(probe, at)
+			d.reason = describeRequestsSoFar(probe, at)
 		}
 		break
 	}
@@ -273,7 +273,7 @@ func (n *narrator) addConclusion(e *scenario.Expectation, at float64) *stepDraft
 func (n *narrator) latestMajorStep(a *quizAnswer) *stepDraft {
 	latest := a.askedBefore
 	for _, d := range n.drafts {
-		if d.at > latest.at && d.at <= a.moment+maxEffectDelaySeconds && d.importance == importanceMajor && !d.explainsMechanism &&
+		if d.at > latest.at && d.at <= a.timeAskedAbout+maxEffectDelaySeconds && d.importance == importanceMajor && !d.explainsMechanism &&
 			!d.excludedFromLesson && !n.isAskedAbout(d) {
 			latest = d
 		}

@@ -243,7 +243,7 @@ stage: {steps: [{step: do/look, sentence: There are two workers., reason: Both a
 	caption := func(seed uint64, overrides ...scenario.Param) string {
 		s, err := scenario.Parse(from, overrides...)
 		require.NoError(t, err)
-		run, err := story.Simulate(s, seed, runner.Options{OmitEvents: true, Record: true})
+		run, err := story.Simulate(s, seed, runner.Options{OmitEvents: true, RecordAnimation: true})
 		require.NoError(t, err)
 		return captionOf(t, run, "do/look")
 	}

@@ -31,7 +31,7 @@ func (n *narrator) attachCommands() {
 			continue
 		}
 		if len(deciding) > 0 {
-			lines = pick(lines, deciding)
+			lines = linesAtIndexes(lines, deciding)
 			d.focus = n.machinesAndPodsNamedIn(step, lines, d.at)
 		}
 		d.reason = n.explainOutput(step, lines)
@@ -74,7 +74,7 @@ func commandAt(d *stepDraft, still float64) *film.Command {
 	return command
 }
 
-func pick(lines []string, indexes []int) []string {
+func linesAtIndexes(lines []string, indexes []int) []string {
 	var picked []string
 	for _, i := range indexes {
 		picked = append(picked, lines[i])
@@ -109,8 +109,8 @@ func outputLines(step *runner.StepResult) []string {
 // linesToHighlight returns the indexes of the output lines to highlight, because they show the point of a step. earlier is the previous
 // output of the same command, or nil. It returns no lines rather than guess.
 func (n *narrator) linesToHighlight(d *stepDraft, step *runner.StepResult, lines, earlier []string) []int {
-	if n.original != nil {
-		return highlightsOfChangedRun(lines, n.original.actionOnLine(step.Line))
+	if n.baselineNarrator != nil {
+		return highlightsOfChangedRun(lines, n.baselineNarrator.actionOnLine(step.Line))
 	}
 	for _, change := range n.run.Scenario.Stage.Steps {
 		if change.ID == d.id && change.Deciding != "" {
@@ -226,7 +226,7 @@ func (n *narrator) troubledMachines(t float64) []string {
 	var names []string
 	for _, m := range n.recording.Machines {
 		node := m.Node.At(t)
-		if !n.isOn(m.Name, t) || node.Unschedulable || node.Ready != "" && node.Ready != "True" {
+		if !n.isMachineOn(m.Name, t) || node.Unschedulable || node.Ready != "" && node.Ready != "True" {
 			names = append(names, m.Name)
 		}
 	}
@@ -239,7 +239,7 @@ func (n *narrator) machinesAndPodsNamedIn(step *runner.StepResult, lines []strin
 	focus := filter(words, func(word string) bool { return n.machines[word] != nil })
 	for _, p := range n.podsNamedIn(step, lines) {
 		if p.API.At(t).Status != "" || p.Runs.At(t).Containers > 0 {
-			focus = append(focus, podObject(p))
+			focus = append(focus, podTraceName(p))
 		}
 	}
 	return distinct(focus, func(name string) string { return name })
@@ -298,14 +298,14 @@ func (n *narrator) explainOutput(step *runner.StepResult, lines []string) string
 	t := toSeconds(step.T)
 	pods := n.podsNamedIn(step, lines)
 	for _, p := range pods {
-		if run := p.Runs.At(t); run.Containers > 0 && !n.podExistsInAPI(podObject(p), t) {
+		if run := p.Runs.At(t); run.Containers > 0 && !n.podExistsInAPI(podTraceName(p), t) {
 			return fmt.Sprintf("the kubelet on %s has not noticed that the API no longer has this pod", run.Machine)
 		}
 	}
 	if !n.runsProgram(step, "kubectl") {
 		return ""
 	}
-	if outage := n.apiOutage(t); outage != "" && (step.ExitCode != 0 || len(step.FailedCommands) > 0) {
+	if outage := n.apiOutageReason(t); outage != "" && (step.ExitCode != 0 || len(step.FailedCommands) > 0) {
 		return outage
 	}
 	for _, p := range pods {
@@ -315,7 +315,7 @@ func (n *narrator) explainOutput(step *runner.StepResult, lines []string) string
 	}
 	words := wordsOf(strings.Join(lines, " "))
 	for _, m := range n.recording.Machines {
-		if slices.Contains(words, m.Name) && slices.Contains(words, "Ready") && m.Node.At(t).Ready == "True" && !n.isOn(m.Name, t) {
+		if slices.Contains(words, m.Name) && slices.Contains(words, "Ready") && m.Node.At(t).Ready == "True" && !n.isMachineOn(m.Name, t) {
 			return "the API is out of date: " + m.Name + " is " + n.downOrFrozen(m.Name, t)
 		}
 	}
@@ -324,18 +324,18 @@ func (n *narrator) explainOutput(step *runner.StepResult, lines []string) string
 
 // podExistsInAPI reports whether the API has a pod of the given name.
 func (n *narrator) podExistsInAPI(pod string, t float64) bool {
-	return slices.ContainsFunc(n.recording.Pods, func(p film.Pod) bool { return podObject(&p) == pod && p.API.At(t).Status != "" })
+	return slices.ContainsFunc(n.recording.Pods, func(p film.Pod) bool { return podTraceName(&p) == pod && p.API.At(t).Status != "" })
 }
 
 // explainPodStatus says why a pod's status in the API is wrong, or why the pod is stuck in that status. Otherwise it returns "".
 func (n *narrator) explainPodStatus(p *film.Pod, t float64) string {
 	api, runs := p.API.At(t), p.Runs.At(t).Containers > 0
 	switch {
-	case api.Status == "Running" && !runs && !n.isOn(api.Node, t):
+	case api.Status == "Running" && !runs && !n.isMachineOn(api.Node, t):
 		return fmt.Sprintf("only the kubelet updates that status, and %s is %s", api.Node, n.downOrFrozen(api.Node, t))
 	case api.Status == "Running" && !runs:
 		return fmt.Sprintf("the API is wrong: no container of %s runs on %s", n.workloadLabel(p), api.Node)
-	case api.Status == "Terminating" && !n.isOn(api.Node, t):
+	case api.Status == "Terminating" && !n.isMachineOn(api.Node, t):
 		return fmt.Sprintf("only the kubelet on %s could confirm that the pod has ended", api.Node)
 	case api.Status == "Pending" && api.Node == "" && len(n.activeMachines(film.Scheduler, t)) == 0:
 		return "no scheduler is active to choose a node"

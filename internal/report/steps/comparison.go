@@ -1,6 +1,6 @@
 package steps
 
-// This file compares a run that has a changed setting with the original one. Its methods need narrator.original.
+// This file compares a run that has a changed setting with the baselineNarrator one. Its methods need narrator.original.
 
 import (
 	"cmp"
@@ -14,12 +14,12 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// noisePattern matches what differs between any two runs: the generated parts of pods' names, addresses, IDs and times.
-var noisePattern = regexp.MustCompile(`(-[a-z0-9]{8,10})?-[bcdfghj-np-tv-z0-9]{5}\b|\b\d+(\.\d+){3}\b|\b[0-9a-f]{12,}\b|\d\d:\d\d[:.\d]*`)
+// runSpecificTextPattern matches what differs between any two runs: the generated parts of pods' names, addresses, IDs and times.
+var runSpecificTextPattern = regexp.MustCompile(`(-[a-z0-9]{8,10})?-[bcdfghj-np-tv-z0-9]{5}\b|\b\d+(\.\d+){3}\b|\b[0-9a-f]{12,}\b|\d\d:\d\d[:.\d]*`)
 
 // normalizeLine returns a line of output without ages, spacing and incidental parts.
 func normalizeLine(line string) string {
-	return strings.Join(strings.Fields(agePattern.ReplaceAllString(noisePattern.ReplaceAllString(line, ""), "")), " ")
+	return strings.Join(strings.Fields(agePattern.ReplaceAllString(runSpecificTextPattern.ReplaceAllString(line, ""), "")), " ")
 }
 
 func normalizedLines(lines []string) []string {
@@ -40,7 +40,7 @@ func highlightsOfChangedRun(lines []string, old *stepDraft) []int {
 	}
 	known := normalizedLines(outputLines(old.step))
 	if slices.Equal(known, normalizedLines(lines)) {
-		marked := normalizedLines(pick(old.command.Output, old.command.Deciding))
+		marked := normalizedLines(linesAtIndexes(old.command.Output, old.command.Deciding))
 		return linesWhere(lines, func(line string) bool { return slices.Contains(marked, normalizeLine(line)) })
 	}
 	added := linesWhere(lines, func(line string) bool {
@@ -56,18 +56,19 @@ func highlightsOfChangedRun(lines []string, old *stepDraft) []int {
 // reuseSentences copies each action's sentence from the original run, provided that it is likely still true: the machines, the command, its
 // result and output, and the kinds of steps that follow it must all be the same.
 func (n *narrator) reuseSentences() {
-	if !slices.EqualFunc(n.recording.Machines, n.original.recording.Machines, func(a, b film.Machine) bool { return a.Name == b.Name }) {
+	if !slices.EqualFunc(n.recording.Machines, n.baselineNarrator.recording.Machines, func(a, b film.Machine) bool { return a.Name == b.Name }) {
 		return
 	}
 	for _, d := range n.scenarioActions() {
-		old := n.original.actionOnLine(d.step.Line)
-		if old == nil || old.step.Headline() == "" || old.step.Command != d.step.Command || resultOf(old.step) != resultOf(d.step) {
+		old := n.baselineNarrator.actionOnLine(d.step.Line)
+		if old == nil || old.step.Headline() == "" || old.step.Command != d.step.Command ||
+			describeStepOutcome(old.step) != describeStepOutcome(d.step) {
 			continue
 		}
 		// Never reuse the sentence for a fault command, because it may hit a different machine in this run.
 		isFault := slices.ContainsFunc(callsOf(d.step.Command, ""), func(c shellCall) bool { return c.words[0] == "fault" })
 		if !isFault && slices.Equal(normalizedLines(outputLines(old.step)), normalizedLines(outputLines(d.step))) &&
-			slices.Equal(n.original.stepKindsDuring(old), n.stepKindsDuring(d)) {
+			slices.Equal(n.baselineNarrator.stepKindsDuring(old), n.stepKindsDuring(d)) {
 			d.sentence = old.sentence
 		}
 	}
@@ -81,8 +82,8 @@ func (n *narrator) stepKindsDuring(action *stepDraft) []string {
 	return slices.Sorted(slices.Values(distinct(during, (*stepDraft).kind)))
 }
 
-// resultOf says how a step of the scenario ended.
-func resultOf(step *runner.StepResult) string {
+// describeStepOutcome says how a step of the scenario ended.
+func describeStepOutcome(step *runner.StepResult) string {
 	switch {
 	case step.ExitCode < 0 || wasInterrupted(step):
 		return "did not finish"
@@ -95,8 +96,8 @@ func resultOf(step *runner.StepResult) string {
 // changedResults returns the actions that end differently than in the original run.
 func (n *narrator) changedResults() []*stepDraft {
 	return filter(n.scenarioActions(), func(d *stepDraft) bool {
-		old := n.original.actionOnLine(d.step.Line)
-		return old != nil && resultOf(old.step) != resultOf(d.step)
+		old := n.baselineNarrator.actionOnLine(d.step.Line)
+		return old != nil && describeStepOutcome(old.step) != describeStepOutcome(d.step)
 	})
 }
 
@@ -108,20 +109,21 @@ func (n *narrator) stepsThatDiffer() []*stepDraft {
 	changed := n.changedResults()
 	changed = changed[:min(len(changed), mostCommands)]
 	if i := slices.IndexFunc(n.drafts, func(d *stepDraft) bool {
-		return d.isMajorClusterEvent() && d.kind() != "failing" && !slices.ContainsFunc(n.original.drafts, d.correspondsTo)
+		return d.isMajorClusterEvent() && d.kind() != "failing" && !slices.ContainsFunc(n.baselineNarrator.drafts, d.correspondsTo)
 	}); i >= 0 {
 		changed = append(changed, n.drafts[i])
 	}
 	for i := range n.run.Traffic {
 		probe := &n.run.Traffic[i]
-		if old := n.original.probeNamed(probe.Name); old == nil || probe.Failed <= old.Failed || !failuresDiffer(old, probe) {
+		if old := n.baselineNarrator.probeNamed(probe.Name); old == nil || probe.Failed <= old.Failed || !failuresDiffer(old, probe) {
 			continue
 		}
 		outages := filter(n.drafts, func(d *stepDraft) bool {
 			return d.kind() == "failing" && strings.Split(d.id, "/")[1] == probe.Name && (probe.Service != "" || d.importance > importanceMinor)
 		})
 		if len(outages) > 0 {
-			changed = append(changed, slices.MaxFunc(outages, func(a, b *stepDraft) int { return cmp.Compare(a.until-a.at, b.until-b.at) }))
+			changed = append(changed, slices.MaxFunc(outages,
+				func(a, b *stepDraft) int { return cmp.Compare(a.stateLastsUntil-a.at, b.stateLastsUntil-b.at) }))
 		}
 	}
 	return changed
@@ -131,13 +133,14 @@ func (n *narrator) stepsThatDiffer() []*stepDraft {
 func (n *narrator) compareResults(shown []*stepDraft) []string {
 	var texts []string
 	for _, d := range filter(n.changedResults(), func(d *stepDraft) bool { return slices.Contains(shown, d) }) {
-		old := n.original.actionOnLine(d.step.Line).step
+		old := n.baselineNarrator.actionOnLine(d.step.Line).step
 		name := "the script"
 		script := slices.Concat(d.step.FailedCommands, old.FailedCommands, []string{d.step.Command})[0]
 		if calls := callsOf(script, ""); len(calls) > 0 {
 			name = representativeCommand(calls).name()
 		}
-		texts = append(texts, fmt.Sprintf("at %s, %s %s; before, it %s", formatClock(d.at), name, resultOf(d.step), resultOf(old)))
+		texts = append(texts, fmt.Sprintf("at %s, %s %s; before, it %s", formatClock(d.at), name, describeStepOutcome(d.step),
+			describeStepOutcome(old)))
 	}
 	return texts
 }
@@ -170,7 +173,7 @@ func (n *narrator) compareProbes() []string {
 	var texts []string
 	for i := range n.run.Traffic {
 		probe := &n.run.Traffic[i]
-		old := n.original.probeNamed(probe.Name)
+		old := n.baselineNarrator.probeNamed(probe.Name)
 		if old == nil {
 			continue
 		}

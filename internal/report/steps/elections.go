@@ -17,8 +17,8 @@ type election struct {
 	leaderlessSince float64 // when etcd last had a leader with a quorum; equal to at if it was never without one
 	hasQuorumSince  float64 // the time since which a quorum of members has been up and connected
 
-	preVotes, preVoteResponses hop
-	votes, voteResponses       hop
+	preVotes, preVoteResponses messageHop
+	votes, voteResponses       messageHop
 }
 
 // explainElections adds a step for the result of each election. The first election that follows the loss of a leader is also explained in
@@ -31,10 +31,10 @@ func (n *narrator) explainElections() {
 			continue
 		}
 		el := n.newElection(winner, e)
-		n.addResult(el, e)
+		n.addLeaderElectedStep(el, e)
 		if !explainedOne && len(el.preVotes) > 0 && el.hasQuorumSince <= el.leaderlessSince && el.leaderlessSince < el.at {
-			n.addTimeout(el)
-			n.addCampaign(el)
+			n.addElectionTimeoutStep(el)
+			n.addCampaignSteps(el)
 			explainedOne = true
 		}
 	}
@@ -71,12 +71,12 @@ func (n *narrator) newElection(winner *member, e *sim.Event) *election {
 	return el
 }
 
-// addResult adds the step in which the winner becomes the leader.
-func (n *narrator) addResult(el *election, e *sim.Event) {
+// addLeaderElectedStep adds the step in which the winner becomes the leader.
+func (n *narrator) addLeaderElectedStep(el *election, e *sim.Event) {
 	const settled = 3.0 // seconds within which the other members learn of the new leader
 	status := n.etcd.At(el.at + minStepGapSimSeconds)
 	d := &stepDraft{id: "elected", lens: film.LensRaft, importance: importanceMajor, at: el.at, focus: []string{string(el.winner.endpoint)},
-		hops: []hop{el.preVotes, el.preVoteResponses, el.votes, el.voteResponses}}
+		hops: []messageHop{el.preVotes, el.preVoteResponses, el.votes, el.voteResponses}}
 	d.leadInSeconds = el.at - max(el.leaderlessSince, el.hasQuorumSince)
 	d.sentence = fmt.Sprintf("with %s votes of %s, %s becomes the leader of etcd", spellOutNumber(story.QuorumSize(status.voters)),
 		spellOutNumber(status.voters), el.winner.name())
@@ -111,8 +111,8 @@ func (n *narrator) addResult(el *election, e *sim.Event) {
 	n.markExplained(n.eventsBetween(el.at-settled, el.at+settled, "MemberReady", "QuorumRegained")...)
 }
 
-// addTimeout adds the step in which the followers wait for a leader that is gone.
-func (n *narrator) addTimeout(el *election) {
+// addElectionTimeoutStep adds the step in which the followers wait for a leader that is gone.
+func (n *narrator) addElectionTimeoutStep(el *election) {
 	preVotes := n.sentBetween(el.leaderlessSince, el.at, ofKind(film.RaftPreVote))
 	if len(preVotes) == 0 {
 		return
@@ -125,7 +125,8 @@ func (n *narrator) addTimeout(el *election) {
 	for _, timer := range n.recording.Timers {
 		countdown := timer.Countdowns.At((el.leaderlessSince + first) / 2)
 		m := n.memberNamed(memberName(timer.Owner))
-		if timer.Setting == "election-timeout" && countdown.Deadline > 0 && m != nil && m.roles.At(first-minStepGapSimSeconds).Role == "follower" {
+		if timer.Setting == "election-timeout" && countdown.Deadline > 0 && m != nil &&
+			m.roleChanges.At(first-minStepGapSimSeconds).Role == "follower" {
 			length := story.FormatDuration(toDuration(countdown.Deadline - countdown.Start))
 			lengths = append(lengths, length)
 			owners = append(owners, length+" on "+m.name())
@@ -135,11 +136,11 @@ func (n *narrator) addTimeout(el *election) {
 	if len(slices.Compact(lengths)) > 1 && len(owners) <= 4 {
 		d.reason = "their lengths are random: " + joinWords(owners)
 	}
-	n.addWait(d, el.leaderlessSince, first)
+	n.addWaitStep(d, el.leaderlessSince, first)
 }
 
-// addCampaign adds the steps in which members ask for votes.
-func (n *narrator) addCampaign(el *election) {
+// addCampaignSteps adds the steps in which members ask for votes.
+func (n *narrator) addCampaignSteps(el *election) {
 	newStep := func(id string, level importance, sentence, reason string) *stepDraft {
 		return &stepDraft{id: "election/" + id, lens: film.LensRaft, explainsMechanism: true, importance: level, sentence: sentence, reason: reason}
 	}
@@ -174,7 +175,7 @@ func (n *narrator) whyNotElected(candidate film.Endpoint, t float64) string {
 		slices.ContainsFunc(others, func(m *member) bool { return m.raft.At(t).Last > own.Last }):
 		return "a member refuses a candidate whose log is shorter than its own"
 	case len(responses) == 0 && slices.ContainsFunc(others, func(m *member) bool {
-		return m.roles.At(t).Role == "follower" && !n.isLinkCut(m.endpoint.Machine(), candidate.Machine(), t)
+		return m.roleChanges.At(t).Role == "follower" && !n.isLinkCut(m.endpoint.Machine(), candidate.Machine(), t)
 	}):
 		return "a follower ignores candidates for one election-timeout after the last heartbeat"
 	}

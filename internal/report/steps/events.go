@@ -11,10 +11,10 @@ import (
 	"ksim/sim"
 )
 
-// A simpleEvent says how to explain the trace events with a given Reason, when the events themselves hold all the necessary data.
+// A simpleEventRule says how to explain the trace events with a given Reason, when the events themselves hold all the necessary data.
 // describe returns the step's sentence and reason. Its arguments are the first event of the step, a phrase that names the objects or pods
 // of all its events, and the number of those objects.
-type simpleEvent struct {
+type simpleEventRule struct {
 	reason     string
 	kind       string // the first part of the step's ID
 	lens       film.Lens
@@ -22,7 +22,7 @@ type simpleEvent struct {
 	describe   func(e *sim.Event, subject string, count int) (sentence, reason string)
 }
 
-var simpleEvents = []simpleEvent{
+var simpleEventRules = []simpleEventRule{
 	{"DetachWaits", "volume-stuck", film.LensHeartbeats, importanceMajor, func(e *sim.Event, _ string, count int) (string, string) {
 		return inflect(count, "{a volume stays|{n} volumes stay} attached to %s", nameOf(e.Related)),
 			fmt.Sprintf("the controller manager waits up to %s for its kubelet to unmount it", formatDuration(e.Wait.Seconds()))
@@ -85,11 +85,11 @@ func describeUnusedVolumeNotAttached(_ *sim.Event, pods string, count int) (sent
 		inflect(count, "no container mounts {it|them}, so the {pod does|pods do} not wait")
 }
 
-// explainSimpleEvents adds the steps of simpleEvents. An event that keeps recurring, as a retry does, gets one step.
+// explainSimpleEvents adds the steps of simpleEventRules. An event that keeps recurring, as a retry does, gets one step.
 func (n *narrator) explainSimpleEvents() {
 	// Events within this window count as retries and share one step. It is a little more than a kubelet's longest backoff.
 	const retryWindowSeconds = 330.0
-	for _, simple := range simpleEvents {
+	for _, simple := range simpleEventRules {
 		for _, all := range groupByTimeWindow(n.events(simple.reason), retryWindowSeconds, n.timeAndWorkload) {
 			first := all[0]
 			events := filter(all, func(e *sim.Event) bool { return n.timeOf(e)-n.timeOf(first) < podGroupingSeconds })
@@ -159,7 +159,7 @@ func (n *narrator) explainRemainingEvents() {
 			d.reason = abbreviate(entry.Lines[1].Text)
 		}
 		if pods := n.podsOf(events); len(pods) > 0 {
-			d.focus = podFocus(pods)
+			d.focus = podNamesToHighlight(pods)
 		} else if machine := cmp.Or(e.Machine, entry.Who); n.machines[machine] != nil && e.Component != film.ControllerManager {
 			d.focus = []string{machine}
 		}

@@ -70,7 +70,7 @@ func checkSequence(t *testing.T, run *story.RunRecord, steps []film.Step) {
 			now = shot.To
 			showsStill := shot.From <= step.StillFrameAt && step.StillFrameAt < shot.To
 			hasStill = hasStill || showsStill
-			if shot.IsHop() {
+			if shot.FollowsMessages() {
 				checkHop(t, run, &step, shot, showsStill)
 			}
 		}

@@ -13,7 +13,7 @@ import (
 // leaderElectedComponents lists the components that use leader election: only the instance that holds the Lease is active.
 var leaderElectedComponents = []string{film.ControllerManager, film.Scheduler}
 
-func leaseOf(component string) string { return "lease/kube-system/" + component }
+func leaderLeaseTraceName(component string) string { return "lease/kube-system/" + component }
 
 // explainLeases adds steps for controller managers and schedulers that gain or lose leadership.
 func (n *narrator) explainLeases() {
@@ -35,7 +35,7 @@ func (n *narrator) explainLeases() {
 			n.describeStepDown(d, main, covered)
 		} else {
 			n.describeTakeover(d, main, covered)
-			d.undoneAt = n.nextLossOfLeader(main)
+			d.undoneAt = n.nextLeaderLossTime(main)
 		}
 		d.id += "/" + strings.TrimPrefix(main.Component, "kube-")
 		n.add(d, covered...)
@@ -49,9 +49,9 @@ func (n *narrator) explainLeases() {
 	}
 }
 
-// nextLossOfLeader returns the first time after a takeover at which its component has no leader again, or 0 if there is none. That
+// nextLeaderLossTime returns the first time after a takeover at which its component has no leader again, or 0 if there is none. That
 // can be a fraction of a second later, if kubeadm replaces the new leader's pod.
-func (n *narrator) nextLossOfLeader(takeover *sim.Event) float64 {
+func (n *narrator) nextLeaderLossTime(takeover *sim.Event) float64 {
 	for _, c := range n.run.Changes {
 		if c.Kind == story.LeaderChange && c.Name == takeover.Component && c.Time > takeover.T && c.Leaderless() {
 			return n.seconds(c.Time)
@@ -98,7 +98,7 @@ func (n *narrator) describeTakeover(d *stepDraft, main *sim.Event, events []*sim
 	d.id = "takeover"
 	d.sentence = instanceList(events) + " " + describeLeaseChange(main, len(events))
 	if write := n.event(main.Cause); write != nil && isAPIWrite(write) {
-		d.hops = []hop{n.requestFor(write)}
+		d.hops = []messageHop{n.requestFor(write)}
 	}
 	expiry := n.leaseExpiry(main)
 	switch {
@@ -107,7 +107,7 @@ func (n *narrator) describeTakeover(d *stepDraft, main *sim.Event, events []*sim
 		d.reason = "the last holder released the Lease when it stopped, so there is no wait"
 	case main.How != "Expired":
 		d.importance = importanceMinor
-	case n.apiOutage(expiry) != "":
+	case n.apiOutageReason(expiry) != "":
 		d.reason = fmt.Sprintf("the old Lease expired at %s, but nobody could take it while the API was unavailable", formatClock(expiry))
 	case d.at-expiry > maxTakeoverDelay:
 		d.reason = fmt.Sprintf("the old Lease expired at %s, but no attempt to take it has succeeded until now", formatClock(expiry))
@@ -156,7 +156,7 @@ func (n *narrator) addLeaseWait(takeover *sim.Event) {
 		}
 	}
 	name := componentName(takeover.Component)
-	n.addWait(&stepDraft{id: "lease-wait/" + strings.TrimPrefix(takeover.Component, "kube-"), lens: film.LensLeases, explainsMechanism: true,
+	n.addWaitStep(&stepDraft{id: "lease-wait/" + strings.TrimPrefix(takeover.Component, "kube-"), lens: film.LensLeases, explainsMechanism: true,
 		importance: importanceMajor, focus: endpoints(takeover.Component, takeover.Name, nameOf(takeover.Related)),
 		sentence: fmt.Sprintf("no %s is working, but the Lease still names %s", name, takeover.Name),
 		reason:   "nobody tells the standbys: they only see that the Lease stops changing"},

@@ -65,7 +65,7 @@ func (n *narrator) chooseLesson(bonus func(*stepDraft) int) []*stepDraft {
 	}
 
 	candidates := filter(n.drafts, func(d *stepDraft) bool { return !chosen[d] && !d.excludedFromLesson })
-	worth := n.worthInLesson(candidates)
+	worth := n.scoreLessonCandidates(candidates)
 	if bonus != nil {
 		for _, d := range candidates {
 			worth[d] += bonus(d)
@@ -73,11 +73,11 @@ func (n *narrator) chooseLesson(bonus func(*stepDraft) int) []*stepDraft {
 	}
 	slices.SortStableFunc(candidates, func(a, b *stepDraft) int { return cmp.Compare(worth[b], worth[a]) })
 	for _, d := range candidates {
-		if worth[d] < minLessonWorth && len(chosen) >= MinLessonSteps {
+		if worth[d] < minLessonStepScore && len(chosen) >= MinLessonSteps {
 			break
 		}
 		// Choose a step only together with the preceding action that changed the cluster, so that no effect appears without its cause.
-		needed := filter([]*stepDraft{d, n.changeBefore(d)}, func(d *stepDraft) bool { return d != nil && !chosen[d] && !d.excludedFromLesson })
+		needed := filter([]*stepDraft{d, n.mutatingActionBefore(d)}, func(d *stepDraft) bool { return d != nil && !chosen[d] && !d.excludedFromLesson })
 		if len(chosen)+len(needed) <= MaxLessonSteps {
 			for _, d := range needed {
 				chosen[d] = true
@@ -87,19 +87,19 @@ func (n *narrator) chooseLesson(bonus func(*stepDraft) int) []*stepDraft {
 	return filter(n.drafts, func(d *stepDraft) bool { return chosen[d] })
 }
 
-// minLessonWorth is the score that a step needs to be added to a lesson that already has MinLessonSteps steps.
-const minLessonWorth = 50
+// minLessonStepScore is the score that a step needs to be added to a lesson that already has MinLessonSteps steps.
+const minLessonStepScore = 50
 
-// worthInLesson scores the candidates for a lesson; the higher the score, the sooner a step is chosen. The numbers are heuristics, tuned
-// by reading the lessons of the course.
-func (n *narrator) worthInLesson(candidates []*stepDraft) map[*stepDraft]int {
+// scoreLessonCandidates scores the candidates for a lesson; the higher the score, the sooner a step is chosen. The numbers are heuristics,
+// tuned by reading the lessons of the course.
+func (n *narrator) scoreLessonCandidates(candidates []*stepDraft) map[*stepDraft]int {
 	end := n.recording.Length
 	if len(n.answers) > 0 {
 		end = slices.MaxFunc(n.answers, func(a, b *quizAnswer) int { return cmp.Compare(a.step.at, b.step.at) }).step.at
 	}
 	isAboutWritePath := len(n.answers) == 0 && len(n.changeTimes) == 1 ||
 		slices.ContainsFunc(n.answers, func(a *quizAnswer) bool { return a.step.kind() == "write" })
-	worth := n.worthOfSteps(filter(n.drafts, func(d *stepDraft) bool {
+	worth := n.scoreSteps(filter(n.drafts, func(d *stepDraft) bool {
 		return !d.isUserAction && !d.explainsMechanism && d.importance > importanceMinor
 	}))
 	for _, d := range candidates {
@@ -125,9 +125,9 @@ func (n *narrator) worthInLesson(candidates []*stepDraft) map[*stepDraft]int {
 	return worth
 }
 
-// changeBefore returns the latest action before d that changes the cluster. It returns nil if there is none, or if d
+// mutatingActionBefore returns the latest action before d that changes the cluster. It returns nil if there is none, or if d
 // itself is such an action.
-func (n *narrator) changeBefore(d *stepDraft) *stepDraft {
+func (n *narrator) mutatingActionBefore(d *stepDraft) *stepDraft {
 	var latest *stepDraft
 	for _, other := range n.drafts {
 		if other.at < d.at && other.isUserAction && !other.isReadOnly && (!d.isUserAction || d.isReadOnly) {

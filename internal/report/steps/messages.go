@@ -8,8 +8,8 @@ import (
 	"ksim/sim"
 )
 
-// A hop lists messages that travel together, as indexes into Recording.Messages. It is empty if they were not recorded.
-type hop []int
+// A messageHop lists messages that travel together, as indexes into Recording.Messages. It is empty if they were not recorded.
+type messageHop []int
 
 // A messageFilter selects messages.
 type messageFilter func(*film.Message) bool
@@ -33,32 +33,32 @@ func aboutObject(object string) messageFilter {
 func (n *narrator) message(index int) *film.Message { return &n.recording.Messages[index] }
 
 // filterMessages returns the messages in h that pass all filters.
-func (n *narrator) filterMessages(h hop, filters ...messageFilter) hop {
-	return filter(h, func(index int) bool { return passes(n.message(index), filters) })
+func (n *narrator) filterMessages(h messageHop, filters ...messageFilter) messageHop {
+	return filter(h, func(index int) bool { return matchesAllFilters(n.message(index), filters) })
 }
 
-func passes(m *film.Message, filters []messageFilter) bool {
+func matchesAllFilters(m *film.Message, filters []messageFilter) bool {
 	return !slices.ContainsFunc(filters, func(fits messageFilter) bool { return !fits(m) })
 }
 
 // sentBetween returns the messages of an interval that pass all filters.
-func (n *narrator) sentBetween(from, to float64, filters ...messageFilter) hop {
+func (n *narrator) sentBetween(from, to float64, filters ...messageFilter) messageHop {
 	all := n.recording.Messages
-	var found hop
+	var found messageHop
 	for i := sort.Search(len(all), func(i int) bool { return all[i].Sent >= from }); i < len(all) && all[i].Sent <= to; i++ {
-		if passes(&all[i], filters) {
+		if matchesAllFilters(&all[i], filters) {
 			found = append(found, i)
 		}
 	}
 	return found
 }
 
-func firstOf(h hop) hop { return h[:min(len(h), 1)] }
+func firstOf(h messageHop) messageHop { return h[:min(len(h), 1)] }
 
-func lastOf(h hop) hop { return h[max(len(h)-1, 0):] }
+func lastOf(h messageHop) messageHop { return h[max(len(h)-1, 0):] }
 
 // firstPerLink keeps the first message from each sender to each receiver.
-func (n *narrator) firstPerLink(h hop) hop {
+func (n *narrator) firstPerLink(h messageHop) messageHop {
 	seen := map[[2]film.Endpoint]bool{}
 	return filter(h, func(index int) bool {
 		path := n.message(index).Path
@@ -70,9 +70,9 @@ func (n *narrator) firstPerLink(h hop) hop {
 }
 
 // groupBySendTime splits messages into groups that were sent at the same moment, such as a leader's heartbeats to all followers.
-func (n *narrator) groupBySendTime(h hop) []hop {
+func (n *narrator) groupBySendTime(h messageHop) []messageHop {
 	const sameMoment = 0.005
-	var all []hop
+	var all []messageHop
 	for _, index := range h {
 		if len(all) == 0 || n.message(index).Sent-n.message(last(all)[0]).Sent > sameMoment {
 			all = append(all, nil)
@@ -83,7 +83,7 @@ func (n *narrator) groupBySendTime(h hop) []hop {
 }
 
 // responseTo returns the response to a request, if there is one.
-func (n *narrator) responseTo(request hop) hop {
+func (n *narrator) responseTo(request messageHop) messageHop {
 	const longest = 65 // how many seconds to search for the response; an API server times out after 60
 	if len(request) == 0 || n.message(request[0]).ExchangeID == 0 {
 		return nil
@@ -92,14 +92,14 @@ func (n *narrator) responseTo(request hop) hop {
 	all := n.recording.Messages
 	for i := request[0] + 1; i < len(all) && all[i].Sent < asked.Sent+longest; i++ {
 		if all[i].ExchangeID == asked.ExchangeID && all[i].Kind != asked.Kind && all[i].Kind != film.WatchEvent {
-			return hop{i}
+			return messageHop{i}
 		}
 	}
 	return nil
 }
 
 // requestFor returns the request that made a write to the API. write may be nil.
-func (n *narrator) requestFor(write *sim.Event) hop {
+func (n *narrator) requestFor(write *sim.Event) messageHop {
 	if write == nil {
 		return nil
 	}
@@ -107,26 +107,26 @@ func (n *narrator) requestFor(write *sim.Event) hop {
 }
 
 // watchEventFor returns the watch event by which a component learned of a write to the API. write may be nil.
-func (n *narrator) watchEventFor(write *sim.Event, machine, component string) hop {
+func (n *narrator) watchEventFor(write *sim.Event, machine, component string) messageHop {
 	if write == nil {
 		return nil
 	}
 	return firstOf(n.filterMessages(n.messagesByWrite[write.Seq], ofKind(film.WatchEvent), sentTo(film.NewEndpoint(machine, component))))
 }
 
-// reactionHops returns the messages that lead to a component's write: the watch event that triggered it, if any, and its API request.
-func (n *narrator) reactionHops(write *sim.Event) []hop {
+// hopsLeadingToWrite returns the messages that lead to a component's write: the watch event that triggered it, if any, and its API request.
+func (n *narrator) hopsLeadingToWrite(write *sim.Event) []messageHop {
 	if write == nil {
 		return nil
 	}
-	return []hop{n.watchEventFor(n.event(write.Cause), write.Machine, write.Component), n.requestFor(write)}
+	return []messageHop{n.watchEventFor(n.event(write.Cause), write.Machine, write.Component), n.requestFor(write)}
 }
 
 // sentAt returns when the first message in h was sent. h must not be empty.
-func (n *narrator) sentAt(h hop) float64 { return n.message(h[0]).Sent }
+func (n *narrator) sentAt(h messageHop) float64 { return n.message(h[0]).Sent }
 
 // endpointsOf returns the senders and receivers of the given messages, as Step.Focus lists them.
-func (n *narrator) endpointsOf(hops ...hop) []string {
+func (n *narrator) endpointsOf(hops ...messageHop) []string {
 	var ends []film.Endpoint
 	for _, index := range slices.Concat(hops...) {
 		ends = append(ends, n.message(index).Path[0], last(n.message(index).Path))
@@ -141,12 +141,12 @@ func (n *narrator) endpointsOf(hops ...hop) []string {
 
 // addHops adds a narration step that shows the given groups of messages in order, and whose sentence describes the last group. It adds
 // nothing if the messages of that group were not recorded.
-func (n *narrator) addHops(d *stepDraft, hops ...hop) {
+func (n *narrator) addHops(d *stepDraft, hops ...messageHop) {
 	if len(last(hops)) == 0 {
 		return
 	}
 	d.hops = hops
-	d.inFlight = true
+	d.showsMessagesInFlight = true
 	d.at = roundTime(n.sentAt(last(hops)) + minStepGapSimSeconds)
 	if d.focus == nil {
 		d.focus = n.endpointsOf(last(hops))

@@ -13,15 +13,15 @@ import (
 
 // A narrator collects the narration steps of one run. Its times are those of package film: seconds since the scenario started.
 type narrator struct {
-	run        *story.RunRecord
-	original   *narrator // if this run has a changed setting: the narrator of the unchanged run
-	states     *story.StateIndex
-	recording  *film.Recording
-	machines   map[string]*film.Machine
-	members    []*member
-	etcd       film.Series[etcdStatus]
-	pods       []*story.PodLifecycle            // excluding static pods and health check pods
-	podsByName map[string][]*story.PodLifecycle // the elements of pods by trace name, in order of creation
+	run              *story.RunRecord
+	baselineNarrator *narrator // if this run has a changed setting: the narrator of the unchanged run
+	states           *story.StateIndex
+	recording        *film.Recording
+	machines         map[string]*film.Machine
+	members          []*member
+	etcd             film.Series[etcdStatus]
+	pods             []*story.PodLifecycle            // excluding static pods and health check pods
+	podsByName       map[string][]*story.PodLifecycle // the elements of pods by trace name, in order of creation
 
 	trace           []sim.Event             // all events; the event with ID i has index i-1
 	writes          map[string][]*sim.Event // the API writes since the scenario started, by object
@@ -34,8 +34,8 @@ type narrator struct {
 	answers     []*quizAnswer // in the order in which the questions are asked
 	lens        film.Lens     // the main lens, which is the run's main topic
 
-	// firstUserChange is the time of the first typed command that changed the cluster, or +Inf. See deviatesFromScenario.
-	firstUserChange float64
+	// firstUserChangeAt is the time of the first typed command that changed the cluster, or +Inf. See deviatesFromScenario.
+	firstUserChangeAt float64
 }
 
 func newNarrator(run *story.RunRecord) *narrator {
@@ -120,8 +120,8 @@ func (n *narrator) event(id sim.EventID) *sim.Event {
 	return &n.trace[id-1]
 }
 
-// writeNear returns the first write to an object that was made within a second of t and for which fits returns true, or nil.
-func (n *narrator) writeNear(object string, t float64, fits func(*sim.Event) bool) *sim.Event {
+// findWriteNear returns the first write to an object that was made within a second of t and for which fits returns true, or nil.
+func (n *narrator) findWriteNear(object string, t float64, fits func(*sim.Event) bool) *sim.Event {
 	for _, e := range n.writes[object] {
 		if math.Abs(n.timeOf(e)-t) < 1 && fits(e) {
 			return e
@@ -154,9 +154,9 @@ func (n *narrator) nextChangeTime(t float64) float64 {
 	return n.recording.Length
 }
 
-// addWait adds a narration step whose sentence is true throughout the interval between from and to. The step's time is the middle of the
+// addWaitStep adds a narration step whose sentence is true throughout the interval between from and to. The step's time is the middle of the
 // interval, or earlier if that is needed to come before the next action.
-func (n *narrator) addWait(d *stepDraft, from, to float64) {
+func (n *narrator) addWaitStep(d *stepDraft, from, to float64) {
 	to = min(to, n.recording.Length)
 	d.at = from + (to-from)/2
 	for _, other := range n.drafts {
@@ -167,7 +167,7 @@ func (n *narrator) addWait(d *stepDraft, from, to float64) {
 	d.at = roundTime(d.at)
 	d.leadInSeconds = d.at - from
 	d.holdSeconds = to - d.at
-	d.until = to
+	d.stateLastsUntil = to
 	n.add(d)
 }
 
@@ -206,7 +206,7 @@ func (n *narrator) groupEvents(events []*sim.Event, window float64) [][]*sim.Eve
 	return groupIntoSteps(n, events, window, func(e *sim.Event) (float64, string) { return n.timeOf(e), e.Reason + "/" + e.How })
 }
 
-func (n *narrator) isOn(machine string, t float64) bool {
+func (n *narrator) isMachineOn(machine string, t float64) bool {
 	m := n.machines[machine]
 	return m != nil && m.Power.At(t) == film.PowerOn
 }
@@ -235,7 +235,7 @@ func (n *narrator) component(machine, name string) *film.Component {
 // isRunning reports whether a component runs on a machine, and is not frozen.
 func (n *narrator) isRunning(machine, component string, t float64) bool {
 	state := n.stateOf(machine, component, t)
-	return n.isOn(machine, t) && state.Running && !state.Frozen
+	return n.isMachineOn(machine, t) && state.Running && !state.Frozen
 }
 
 // isFrozenAnywhere reports whether a component is frozen on some machine, either by itself or because the machine is frozen.
@@ -286,13 +286,13 @@ func (n *narrator) isLinkCut(a, b string, t float64) bool {
 	})
 }
 
-// countCuts returns the number of machines from which a machine is cut off.
-func (n *narrator) countCuts(machine string, t float64) int {
+// countCutLinks returns the number of machines from which a machine is cut off.
+func (n *narrator) countCutLinks(machine string, t float64) int {
 	return len(filter(n.recording.Machines, func(other film.Machine) bool { return n.isLinkCut(machine, other.Name, t) }))
 }
 
-// apiOutage says why no client can use the API at time t, or returns "" if no reason is known.
-func (n *narrator) apiOutage(t float64) string {
+// apiOutageReason says why no client can use the API at time t, or returns "" if no reason is known.
+func (n *narrator) apiOutageReason(t float64) string {
 	if len(n.machinesRunning(film.APIServer, t)) == 0 {
 		if n.isFrozenAnywhere(film.APIServer, t) {
 			return "no API server answers"
@@ -310,7 +310,7 @@ func (n *narrator) apiOutage(t float64) string {
 			balancers = append(balancers, m.Name)
 		}
 	}
-	if len(balancers) > 0 && !slices.ContainsFunc(balancers, func(m string) bool { return n.isOn(m, t) }) {
+	if len(balancers) > 0 && !slices.ContainsFunc(balancers, func(m string) bool { return n.isMachineOn(m, t) }) {
 		return "the load balancer is down"
 	}
 	return ""

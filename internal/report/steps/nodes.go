@@ -18,7 +18,7 @@ const nodeGroupingSeconds = 15.0
 func (n *narrator) explainNodes() {
 	lost := filter(n.events("NodeNotReady"), func(e *sim.Event) bool { return kindOf(e.Object) == "node" })
 	for _, events := range n.groupEvents(lost, nodeGroupingSeconds) {
-		n.addNotReady(events)
+		n.addNodeNotReadyStep(events)
 	}
 	n.markExplained(n.events("PodsMarkedNotReady")...)
 	for _, events := range n.groupEvents(n.events("TaintAdded"), nodeGroupingSeconds) {
@@ -47,12 +47,12 @@ func (n *narrator) importanceOfNodes(nodes []string, ofWorkers importance) impor
 	return importanceMinor
 }
 
-func (n *narrator) addNotReady(events []*sim.Event) {
+func (n *narrator) addNodeNotReadyStep(events []*sim.Event) {
 	nodes := objectNames(events)
 	e := last(events)
 	d := &stepDraft{id: "not-ready/" + nodes[0], lens: film.LensHeartbeats, importance: n.importanceOfNodes(nodes, importanceMajor),
 		at: n.timeOf(e), focus: nodes}
-	d.hops = []hop{n.requestFor(n.writeNear(e.Object, d.at, func(w *sim.Event) bool { return w.Component == e.Component }))}
+	d.hops = []messageHop{n.requestFor(n.findWriteNear(e.Object, d.at, func(w *sim.Event) bool { return w.Component == e.Component }))}
 	n.add(d, events...)
 	if e.Setting == "" {
 		d.sentence = inflect(len(nodes), "%s {reports that it is|report that they are} NotReady", nodeList(nodes))
@@ -118,7 +118,7 @@ func (n *narrator) addMissedHeartbeatsStep(nodes []string, level importance, fro
 	d := &stepDraft{id: "silent/" + nodes[0], lens: film.LensHeartbeats, explainsMechanism: true, importance: importanceNotable, focus: nodes,
 		sentence: inflect(len(nodes), "no heartbeat arrives from %s, but {it still counts|they still count} as Ready", nodeList(nodes)),
 		reason:   "the controller manager cannot tell a dead node from a slow one, so it waits"}
-	n.addWait(d, from, to)
+	n.addWaitStep(d, from, to)
 }
 
 // addEvictionWaitStep adds the step in which the pods of tainted nodes wait for their eviction. It adds none if no pod has to.
@@ -161,11 +161,11 @@ func (n *narrator) addEvictionWaitStep(events []*sim.Event) {
 	for _, wait := range waits[1:] {
 		clauses = append(clauses, n.podList(tolerating(wait), "")+" for "+formatDuration(wait))
 	}
-	d := &stepDraft{id: "tolerated/" + nodes[0], lens: film.LensHeartbeats, focus: append(podFocus(waiting), nodes...),
+	d := &stepDraft{id: "tolerated/" + nodes[0], lens: film.LensHeartbeats, focus: append(podNamesToHighlight(waiting), nodes...),
 		sentence: inflect(len(nodes), "%s {is|are} tainted, and ", nodeList(nodes)) + strings.Join(clauses, ", "),
 		reason:   inflect(len(nodes), "tolerationSeconds gives the {node|nodes} this long to come back")}
 	d.importance = importanceOfPods(waiting, importanceMajor)
-	n.addWait(d, from, to)
+	n.addWaitStep(d, from, to)
 }
 
 // nextReadyTime returns when a node next becomes Ready or loses its taints, or else the end of the run.
@@ -197,7 +197,7 @@ func (n *narrator) addReady(events []*sim.Event) {
 		at: n.timeOf(last(events)), focus: nodes,
 		sentence: inflect(len(nodes), "%s {is|are} Ready", nodeList(nodes))}
 	d.leadInSeconds = min(d.at-n.lastChangeTime(d.at), 60)
-	d.hops = []hop{n.requestFor(n.writeNear(last(events).Object, d.at, func(w *sim.Event) bool { return w.Component == film.Kubelet }))}
+	d.hops = []messageHop{n.requestFor(n.findWriteNear(last(events).Object, d.at, func(w *sim.Event) bool { return w.Component == film.Kubelet }))}
 	n.add(d, events...)
 	n.markExplained(filter(n.eventsBetween(n.timeOf(events[0])-untainted, d.at+untainted, "TaintRemoved", "RegisteredNode"),
 		func(e *sim.Event) bool { return slices.Contains(nodes, nameOf(e.Object)) })...)
@@ -239,15 +239,15 @@ func (n *narrator) explainDeadConnections() {
 	const shortest = 20.0 // seconds (two heartbeat intervals) that a dead connection must stay open to get a step
 	hanging := filter(n.recording.Connections, func(c film.Connection) bool {
 		return c.BrokenAt > 0 && c.ClosedAt-c.BrokenAt > shortest && c.Path[0].Name() == film.Kubelet && last(c.Path).Name() == film.APIServer &&
-			n.isOn(c.Path[0].Machine(), c.ClosedAt) && !n.isOn(last(c.Path).Machine(), c.BrokenAt+maxEffectDelaySeconds) &&
-			n.apiOutage(c.BrokenAt+shortest) == ""
+			n.isMachineOn(c.Path[0].Machine(), c.ClosedAt) && !n.isMachineOn(last(c.Path).Machine(), c.BrokenAt+maxEffectDelaySeconds) &&
+			n.apiOutageReason(c.BrokenAt+shortest) == ""
 	})
 	if len(hanging) == 0 {
 		return
 	}
 	c := hanging[0]
 	node := c.Path[0].Machine()
-	n.addWait(&stepDraft{id: "dead-connection/" + node, lens: film.LensHeartbeats, explainsMechanism: true, importance: importanceNotable,
+	n.addWaitStep(&stepDraft{id: "dead-connection/" + node, lens: film.LensHeartbeats, explainsMechanism: true, importance: importanceNotable,
 		focus:    []string{string(c.Path[0]), last(c.Path).Machine()},
 		sentence: fmt.Sprintf("the kubelet on %s still talks to the dead API server on %s", node, last(c.Path).Machine()),
 		reason:   "a machine without power resets no connection, so the kubelet gives up only after " + formatDuration(c.ClosedAt-c.BrokenAt)},

@@ -25,8 +25,9 @@ func (n *narrator) explainNormalOperation() {
 	n.explainStoredHeartbeat(end)
 }
 
-// addOpening adds a narration step about normal operation. It plays up to lead seconds of the run, and then shows the given messages.
-func (n *narrator) addOpening(d *stepDraft, lead float64, hops ...hop) {
+// addNormalOperationStep adds a narration step about normal operation. It plays up to lead seconds of the run, and then shows the given
+// messages.
+func (n *narrator) addNormalOperationStep(d *stepDraft, lead float64, hops ...messageHop) {
 	d.id = "normal/" + string(d.lens)
 	d.explainsMechanism = true
 	d.showsNormalOperation = true
@@ -35,9 +36,9 @@ func (n *narrator) addOpening(d *stepDraft, lead float64, hops ...hop) {
 	n.addHops(d, hops...)
 }
 
-// period returns the time between the last two rounds of messages, rounded to two significant digits.
+// intervalBetweenRounds returns the time between the last two rounds of messages, rounded to two significant digits.
 // ok is false if there are fewer than two rounds.
-func (n *narrator) period(rounds []hop) (seconds float64, ok bool) {
+func (n *narrator) intervalBetweenRounds(rounds []messageHop) (seconds float64, ok bool) {
 	if len(rounds) < 2 {
 		return 0, false
 	}
@@ -52,11 +53,11 @@ func (n *narrator) explainRaftHeartbeats(end float64) {
 		return
 	}
 	rounds := n.groupBySendTime(n.sentBetween(0, end, ofKind(film.RaftHeartbeat), sentBy(leader.endpoint)))
-	period, ok := n.period(rounds)
+	period, ok := n.intervalBetweenRounds(rounds)
 	if !ok {
 		return
 	}
-	n.addOpening(&stepDraft{lens: film.LensRaft,
+	n.addNormalOperationStep(&stepDraft{lens: film.LensRaft,
 		sentence: fmt.Sprintf("etcd's leader, %s, sends a heartbeat every %s", leader.name(), formatDuration(period)),
 		reason:   "each one resets the election timers of the followers"}, 4*period, last(rounds))
 }
@@ -69,8 +70,8 @@ func isUpdateOf(object string) messageFilter {
 }
 
 func (n *narrator) explainLeaseRenewals(end float64) {
-	renewals := n.sentBetween(0, end, isUpdateOf(leaseOf(film.ControllerManager)))
-	period, ok := n.period(n.groupBySendTime(renewals))
+	renewals := n.sentBetween(0, end, isUpdateOf(leaderLeaseTraceName(film.ControllerManager)))
+	period, ok := n.intervalBetweenRounds(n.groupBySendTime(renewals))
 	if !ok {
 		return
 	}
@@ -81,10 +82,10 @@ func (n *narrator) explainLeaseRenewals(end float64) {
 	if len(d.focus) > 1 {
 		d.reason = "the others read the Lease, and stand by as long as it keeps changing"
 	}
-	n.addOpening(d, 3*period, lastOf(renewals))
+	n.addNormalOperationStep(d, 3*period, lastOf(renewals))
 }
 
-func nodeLease(node string) string { return "lease/kube-node-lease/" + node }
+func nodeLeaseTraceName(node string) string { return "lease/kube-node-lease/" + node }
 
 // mostRelevantNode returns the node whose heartbeats matter most: the first that becomes NotReady, or else the first worker.
 func (n *narrator) mostRelevantNode() string {
@@ -100,7 +101,7 @@ func (n *narrator) mostRelevantNode() string {
 }
 
 func (n *narrator) explainNodeHeartbeats(end float64) {
-	renewal := lastOf(n.sentBetween(0, end, isUpdateOf(nodeLease(n.mostRelevantNode()))))
+	renewal := lastOf(n.sentBetween(0, end, isUpdateOf(nodeLeaseTraceName(n.mostRelevantNode()))))
 	if len(renewal) == 0 {
 		return
 	}
@@ -111,7 +112,7 @@ func (n *narrator) explainNodeHeartbeats(end float64) {
 			continue
 		}
 		period := withoutJitter(countdown.Deadline - countdown.Start)
-		n.addOpening(&stepDraft{lens: film.LensHeartbeats,
+		n.addNormalOperationStep(&stepDraft{lens: film.LensHeartbeats,
 			sentence: "each kubelet sends a heartbeat every " + formatDuration(period) + ": it renews the Lease of its node",
 			reason:   "every renewal resets a timer in the controller manager"}, 2*period, renewal)
 		return
@@ -140,7 +141,7 @@ func (n *narrator) explainStoredHeartbeat(end float64) {
 			return // Another step already shows a write's path, using a command as the example.
 		}
 	}
-	writes := n.writes[nodeLease(n.mostRelevantNode())]
+	writes := n.writes[nodeLeaseTraceName(n.mostRelevantNode())]
 	for i := len(writes) - 1; i >= 0; i-- {
 		path := &writePath{request: n.requestFor(writes[i]),
 			etcdRequest: lastOf(n.filterMessages(n.messagesByWrite[writes[i].Seq], ofKind(film.EtcdRequest)))}
@@ -149,7 +150,7 @@ func (n *narrator) explainStoredHeartbeat(end float64) {
 			continue
 		}
 		n.followThroughEtcd(path)
-		n.addOpening(&stepDraft{lens: film.LensWrite, importance: importanceMinor,
+		n.addNormalOperationStep(&stepDraft{lens: film.LensWrite, importance: importanceMinor,
 			sentence: "every write goes through an API server to etcd, like this heartbeat of a kubelet",
 			reason:   "the answer comes only when etcd has stored it"}, 0, path.hops()...)
 		return
@@ -163,7 +164,7 @@ func (n *narrator) explainUserRequests(end float64) {
 		if probe.Service == "" || len(response) == 0 || n.message(response[0]).Failed {
 			continue
 		}
-		n.addOpening(&stepDraft{lens: film.LensTraffic, sentence: "users send requests to the Service " + probe.Service,
+		n.addNormalOperationStep(&stepDraft{lens: film.LensTraffic, sentence: "users send requests to the Service " + probe.Service,
 			reason: "kube-proxy's rules pass each one to a ready pod, without asking the control plane"},
 			4*probe.RequestInterval.Seconds(), request)
 		return

@@ -27,10 +27,10 @@ func applicationPods(pods []*story.PodLifecycle) []*story.PodLifecycle {
 	return pods
 }
 
-func podObject(p *film.Pod) string { return "pod/" + p.Namespace + "/" + p.Name }
+func podTraceName(p *film.Pod) string { return "pod/" + p.Namespace + "/" + p.Name }
 
-// podFocus returns the names of the first few pods, as Step.Focus lists them. The picture may draw the other pods as a group.
-func podFocus(pods []*story.PodLifecycle) []string {
+// podNamesToHighlight returns the names of the first few pods, as Step.Focus lists them. The picture may draw the other pods as a group.
+func podNamesToHighlight(pods []*story.PodLifecycle) []string {
 	const most = 12
 	return distinct(pods[:min(len(pods), most)], func(p *story.PodLifecycle) string { return p.Name })
 }
@@ -70,7 +70,7 @@ func (n *narrator) podsOf(events []*sim.Event) []*story.PodLifecycle {
 // newPodStep returns a draft step about pods. Its ID is kind, a slash and the name of the first pod's workload.
 func newPodStep(kind string, pods []*story.PodLifecycle, level importance, at float64) *stepDraft {
 	return &stepDraft{id: kind + "/" + pods[0].TopLevelWorkload(), lens: film.LensWrite, importance: importanceOfPods(pods, level), at: at,
-		focus: podFocus(pods)}
+		focus: podNamesToHighlight(pods)}
 }
 
 // importanceOfPods returns the given importance for application pods, and minor if the first pod is one of the cluster's own.
@@ -133,7 +133,7 @@ func (n *narrator) explainDeletions() {
 	var changes []podChange
 	for _, p := range n.pods {
 		c := podChange{pod: p, at: n.seconds(min(p.MarkedForDeletionAt, p.RemovedAt)), how: deletedOtherwise}
-		c.write = n.writeNear(p.Name, c.at, func(e *sim.Event) bool { return e.Reason == "MarkedForDeletion" || e.Reason == "Deleted" })
+		c.write = n.findWriteNear(p.Name, c.at, func(e *sim.Event) bool { return e.Reason == "MarkedForDeletion" || e.Reason == "Deleted" })
 		if c.write == nil || c.write.Component == film.Kubelet {
 			continue
 		}
@@ -152,8 +152,8 @@ func (n *narrator) explainDeletions() {
 	for _, all := range n.groupChanges(changes, podGroupingSeconds) {
 		pods := podsIn(all)
 		d := newPodStep("deleted", pods, importanceNotable, last(all).at)
-		d.firstDeletion = all[0].at
-		d.hops = []hop{n.requestFor(last(all).write)}
+		d.firstPodDeletionAt = all[0].at
+		d.hops = []messageHop{n.requestFor(last(all).write)}
 		switch all[0].how {
 		case deletedByTaint:
 			n.describeTaintEviction(d, pods, last(evictions[pods[0]]))
@@ -227,7 +227,7 @@ func (n *narrator) explainRefusedEvictions() {
 func (n *narrator) becomesReadySoon(p *story.PodLifecycle, t float64) bool {
 	const soon = 30.0 // how many seconds after t the pod must be ready; enough for a few retries
 	return slices.ContainsFunc(n.recording.Pods, func(recorded film.Pod) bool {
-		return podObject(&recorded) == p.Name && recorded.API.At(t+soon).Ready && recorded.Runs.At(t+soon).Containers > 0
+		return podTraceName(&recorded) == p.Name && recorded.API.At(t+soon).Ready && recorded.Runs.At(t+soon).Containers > 0
 	})
 }
 
@@ -277,7 +277,7 @@ func (n *narrator) addStuckStatefulPods(deleted []*story.PodLifecycle, t float64
 	}
 	d.sentence = "nothing replaces " + n.podList(stuck, "")
 	d.reason = "a StatefulSet never runs two pods with one name, and the old one might still be running"
-	n.addWait(d, t, n.seconds(stuck[0].RemovedAt))
+	n.addWaitStep(d, t, n.seconds(stuck[0].RemovedAt))
 }
 
 // The possible outcomes of a new pod's start.
@@ -288,11 +288,11 @@ const (
 )
 
 func (n *narrator) explainCreations() {
-	replaced := n.run.ReplacedPods()
+	replaced := n.run.PredecessorsByPod()
 	var created, placed []podChange
 	for _, p := range n.pods {
 		c := podChange{pod: p, at: n.seconds(p.CreatedAt)}
-		c.write = n.writeNear(p.Name, c.at, func(e *sim.Event) bool { return e.Reason == "Created" })
+		c.write = n.findWriteNear(p.Name, c.at, func(e *sim.Event) bool { return e.Reason == "Created" })
 		if c.write == nil {
 			continue // No creation was recorded: the pod existed at the start, or an etcd restore brought it back.
 		}
@@ -305,7 +305,7 @@ func (n *narrator) explainCreations() {
 			c.how = outcomePending
 		}
 		if c.how == outcomeNotReady && end-c.at < pendingThresholdSeconds {
-			// This is a surplus pod that is deleted right after its creation. Group it with the running pods, so that addStarted counts it.
+			// This is a surplus pod that is deleted right after its creation. Group it with the running pods, so that addPodsStartedStep counts it.
 			c.how = outcomeRunning
 		}
 		created = append(created, c)
@@ -314,10 +314,10 @@ func (n *narrator) explainCreations() {
 	explainedOne := false
 	for _, all := range n.groupChanges(created, podGroupingSeconds) {
 		if all[0].how == outcomePending {
-			n.addPending(all)
+			n.addPodsPendingStep(all)
 			continue
 		}
-		d := n.addStarted(all)
+		d := n.addPodsStartedStep(all)
 		if old := replaced[all[0].pod]; old != nil && d.kind() == "running" {
 			n.describeReplacement(d, all[0].pod, old)
 		}
@@ -327,7 +327,7 @@ func (n *narrator) explainCreations() {
 		}
 	}
 	for _, all := range n.groupChanges(placed, podGroupingSeconds) {
-		d := n.addStarted(all)
+		d := n.addPodsStartedStep(all)
 		d.hops = d.hops[min(2, len(d.hops)):] // skip the messages that created the pods, which were sent long before
 		d.reason = inflect(len(all), "{it was|they were} Pending for %s", formatDuration(all[0].at-n.seconds(all[0].pod.CreatedAt)))
 	}
@@ -359,13 +359,13 @@ func (n *narrator) startOutcome(p *story.PodLifecycle) string {
 
 // bindingOf returns the write by which the scheduler bound a pod to its node, or nil.
 func (n *narrator) bindingOf(p *story.PodLifecycle) *sim.Event {
-	return n.writeNear(p.Name, n.seconds(p.ScheduledAt), func(e *sim.Event) bool { return e.Name == "binding" })
+	return n.findWriteNear(p.Name, n.seconds(p.ScheduledAt), func(e *sim.Event) bool { return e.Name == "binding" })
 }
 
-// startHops returns the five messages that take a new pod to its node: a watch event and an API request for its controller, the same for
+// podStartupHops returns the five messages that take a new pod to its node: a watch event and an API request for its controller, the same for
 // the scheduler, and the kubelet's watch event.
-func (n *narrator) startHops(c podChange) []hop {
-	hops := n.reactionHops(c.write)
+func (n *narrator) podStartupHops(c podChange) []messageHop {
+	hops := n.hopsLeadingToWrite(c.write)
 	binding := n.bindingOf(c.pod)
 	if binding == nil {
 		return append(hops, nil, nil, n.watchEventFor(c.write, c.pod.Node, film.Kubelet))
@@ -374,12 +374,12 @@ func (n *narrator) startHops(c podChange) []hop {
 		n.watchEventFor(binding, c.pod.Node, film.Kubelet))
 }
 
-// addStarted adds the step in which new pods run, or at least have a node.
-func (n *narrator) addStarted(all []podChange) *stepDraft {
+// addPodsStartedStep adds the step in which new pods run, or at least have a node.
+func (n *narrator) addPodsStartedStep(all []podChange) *stepDraft {
 	pods := podsIn(all)
 	ready := filter(pods, func(p *story.PodLifecycle) bool { return n.startOutcome(p) == outcomeRunning })
 	d := newPodStep("running", pods, importanceMajor, last(all).at)
-	d.hops = n.startHops(all[0])
+	d.hops = n.podStartupHops(all[0])
 	for _, p := range ready {
 		d.at = max(d.at, n.seconds(p.ReadyAt))
 	}
@@ -406,7 +406,7 @@ func (n *narrator) addStarted(all []podChange) *stepDraft {
 			d.sentence = inflect(len(pods), "%s {is|are} assigned to %s", n.podList(pods, "new "), nodeList(nodesOf(pods)))
 		}
 	default:
-		d.focus = podFocus(kept)
+		d.focus = podNamesToHighlight(kept)
 		d.sentence = inflect(len(kept), "%s {runs|run} on %s", n.podList(kept, "new "), nodeList(nodesOf(kept)))
 		d.reason = n.describeStart(kept[0])
 		isFirst := !slices.ContainsFunc(n.drafts, func(d *stepDraft) bool { return d.kind() == "running" && d.importance > importanceMinor })
@@ -463,7 +463,7 @@ func (n *narrator) describeReplacement(d *stepDraft, p, old *story.PodLifecycle)
 // explainStart adds the steps in which a controller creates a pod and the scheduler binds it.
 func (n *narrator) explainStart(all []podChange) {
 	c := all[0]
-	hops := n.startHops(c)
+	hops := n.podStartupHops(c)
 	workload := c.pod.TopLevelWorkload()
 	requested := c.at
 	if len(hops[1]) > 0 {
@@ -472,7 +472,7 @@ func (n *narrator) explainStart(all []podChange) {
 	// A step about several deletions is placed at the last of them. If this pod replaces one of the earlier pods, the steps for its
 	// creation and scheduling would come before their cause, so they are left out of lessons.
 	precedesCause := slices.ContainsFunc(n.drafts, func(d *stepDraft) bool {
-		return d.firstDeletion > 0 && d.firstDeletion <= c.at && requested < d.at
+		return d.firstPodDeletionAt > 0 && d.firstPodDeletionAt <= c.at && requested < d.at
 	})
 	if c.write.Component == film.ControllerManager {
 		n.addHops(&stepDraft{id: "create/" + workload, lens: film.LensWrite, explainsMechanism: true, importance: importanceMajor,
@@ -490,12 +490,12 @@ func (n *narrator) explainStart(all []podChange) {
 	n.addHops(d, hops[:4]...)
 }
 
-func (n *narrator) addPending(all []podChange) {
+func (n *narrator) addPodsPendingStep(all []podChange) {
 	pods := podsIn(all)
 	d := newPodStep("pending", pods, importanceMajor, last(all).at)
-	d.hops = n.reactionHops(all[0].write)
+	d.hops = n.hopsLeadingToWrite(all[0].write)
 	d.isReferencedBy = func(r condition.References) bool { return r.HasWorkload(pods[0].Workload) }
-	d.until = n.seconds(min(pods[0].ScheduledAt, pods[0].RemovedAt))
+	d.stateLastsUntil = n.seconds(min(pods[0].ScheduledAt, pods[0].RemovedAt))
 	d.sentence = inflect(len(pods), "%s {stays|stay} Pending", n.podList(pods, "new "))
 	if len(n.activeMachines(film.Scheduler, d.at)) == 0 {
 		d.reason = "no scheduler is active to choose a node"
@@ -539,7 +539,7 @@ func (n *narrator) explainRestarts() {
 		d.sentence = inflect(len(nodesOf(pods)), "the {kubelet restarts|kubelets restart} ") +
 			inflect(len(pods), "the {container|containers} of %s", n.podList(pods, ""))
 		d.reason = inflect(len(pods), "{it is the same pod, with the same name and node|they are the same pods, with the same names and nodes}")
-		if n.apiOutage(d.at) != "" {
+		if n.apiOutageReason(d.at) != "" {
 			d.reason = "a kubelet knows its pods, and needs no control plane for that"
 		}
 		n.add(d, events...)

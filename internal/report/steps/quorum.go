@@ -14,9 +14,9 @@ import (
 
 // A member is one etcd server.
 type member struct {
-	endpoint film.Endpoint
-	raft     film.Series[film.RaftState]
-	roles    film.Series[film.RaftState] // the samples of raft in which the role or the membership changes
+	endpoint    film.Endpoint
+	raft        film.Series[film.RaftState]
+	roleChanges film.Series[film.RaftState] // the samples of raft in which the role or the membership changes
 }
 
 func (m *member) name() string { return memberName(m.endpoint) }
@@ -55,16 +55,16 @@ func (n *narrator) memberNamed(name string) *member {
 // isVoter reports whether an etcd member counts for the quorum at time t. A learner does not, even while it is down. A member that was
 // not restored along with the others, and so has another cluster ID, does count, because their member list still has its name.
 func (n *narrator) isVoter(m *member, t float64) bool {
-	state := m.roles.At(t)
+	state := m.roleChanges.At(t)
 	leftOut := state.Role != "" && slices.ContainsFunc(n.members, func(other *member) bool {
-		theirs := other.roles.At(t)
+		theirs := other.roleChanges.At(t)
 		return !theirs.Outside && theirs.ClusterID != "" && theirs.ClusterID != state.ClusterID
 	})
-	if t < m.roles[0].T || state.Outside && !leftOut {
+	if t < m.roleChanges[0].T || state.Outside && !leftOut {
 		return false
 	}
 	role := ""
-	for _, sample := range m.roles {
+	for _, sample := range m.roleChanges {
 		if sample.T <= t {
 			role = cmp.Or(sample.Value.Role, role)
 		}
@@ -73,7 +73,7 @@ func (n *narrator) isVoter(m *member, t float64) bool {
 }
 
 func (n *narrator) isUp(m *member, t float64) bool {
-	return n.isRunning(m.endpoint.Machine(), m.endpoint.Name(), t) && m.roles.At(t).Role != ""
+	return n.isRunning(m.endpoint.Machine(), m.endpoint.Name(), t) && m.roleChanges.At(t).Role != ""
 }
 
 // etcdStatus is the true state of the etcd cluster.
@@ -90,7 +90,7 @@ func (s etcdStatus) hasQuorum() bool { return s.connectedVoters >= story.QuorumS
 func (n *narrator) etcdHistory() film.Series[etcdStatus] {
 	var times []float64
 	for _, m := range n.members {
-		times = appendTimes(times, m.roles)
+		times = appendTimes(times, m.roleChanges)
 		times = appendTimes(times, n.machines[m.endpoint.Machine()].Power)
 		times = appendTimes(times, n.component(m.endpoint.Machine(), m.endpoint.Name()).States)
 	}
@@ -154,14 +154,14 @@ func (n *narrator) etcdStatusAt(t float64) etcdStatus {
 	status := etcdStatus{voters: max(len(voters), n.listedVoters(t)), runningVoters: len(up)}
 	for _, m := range up {
 		reached := filter(up, func(other *member) bool {
-			return m.roles.At(t).ClusterID == other.roles.At(t).ClusterID && !n.isLinkCut(m.endpoint.Machine(), other.endpoint.Machine(), t)
+			return m.roleChanges.At(t).ClusterID == other.roleChanges.At(t).ClusterID && !n.isLinkCut(m.endpoint.Machine(), other.endpoint.Machine(), t)
 		})
 		status.connectedVoters = max(status.connectedVoters, len(reached))
 		// A leader that was frozen or cut off keeps its role until it hears of the later term.
 		isReplaced := slices.ContainsFunc(reached, func(other *member) bool {
-			return other.raft.At(t).Term > m.raft.At(t).Term && other.roles.At(t).Role != "candidate"
+			return other.raft.At(t).Term > m.raft.At(t).Term && other.roleChanges.At(t).Role != "candidate"
 		})
-		if m.roles.At(t).Role == "leader" && !isReplaced && len(reached) >= story.QuorumSize(status.voters) {
+		if m.roleChanges.At(t).Role == "leader" && !isReplaced && len(reached) >= story.QuorumSize(status.voters) {
 			status.leader = m
 		}
 	}
@@ -179,8 +179,8 @@ func (n *narrator) listedVoters(t float64) int {
 	return 0
 }
 
-// memberFocus returns the endpoints of the members that count for the quorum.
-func (n *narrator) memberFocus(t float64) []string {
+// voterEndpoints returns the endpoints of the members that count for the quorum.
+func (n *narrator) voterEndpoints(t float64) []string {
 	return distinct(filter(n.members, func(m *member) bool { return n.isVoter(m, t) }),
 		func(m *member) string { return string(m.endpoint) })
 }
@@ -193,16 +193,16 @@ func (n *narrator) explainQuorum() {
 			continue
 		}
 		d := &stepDraft{id: "quorum-lost", lens: film.LensRaft, importance: importanceMajor, at: roundTime(outage.from + min(outage.length()/2, 1)),
-			isReferencedBy: func(r condition.References) bool { return r.HasField("quorum") }, until: outage.to}
+			isReferencedBy: func(r condition.References) bool { return r.HasField("quorum") }, stateLastsUntil: outage.to}
 		// Illustrate the lost quorum with the pre-vote requests that the remaining members keep sending.
 		preVotes := n.groupBySendTime(n.sentBetween(outage.from, min(outage.to, n.nextChangeTime(outage.from)), ofKind(film.RaftPreVote)))
 		if len(preVotes) > 0 {
 			d.at = roundTime(n.sentAt(preVotes[0]) + minStepGapSimSeconds)
 			d.hops = preVotes[:1]
-			d.inFlight = true
+			d.showsMessagesInFlight = true
 		}
 		d.leadInSeconds = d.at - outage.from
-		d.focus = n.memberFocus(d.at)
+		d.focus = n.voterEndpoints(d.at)
 		n.describeLostQuorum(d, n.etcd.At(d.at))
 		n.add(d)
 		n.markExplained(n.eventsBetween(outage.from-1, outage.to, "QuorumLost", "SteppedDown", "MemberStopped")...)
@@ -297,7 +297,7 @@ func (n *narrator) addMemberStep(d *stepDraft, events ...*sim.Event) {
 // explainMembership adds a step for each time that a member begins or ceases to count for the quorum.
 func (n *narrator) explainMembership(m *member) {
 	const settled = 5.0 // seconds within which a removed member shuts down, or a new one starts
-	votes := sampleAt(appendTimes([]float64{0}, m.roles), func(t float64) bool { return n.isVoter(m, t) })
+	votes := sampleAt(appendTimes([]float64{0}, m.roleChanges), func(t float64) bool { return n.isVoter(m, t) })
 	for i, change := range votes {
 		// Ignore brief changes: a new learner reports itself as a follower until it has heard from the leader.
 		isBrief := func(i int) bool { return i > 0 && i+1 < len(votes) && votes[i+1].T-votes[i].T < maxEffectDelaySeconds }
@@ -328,7 +328,7 @@ func (n *narrator) explainMembership(m *member) {
 // one after the other.
 func (n *narrator) isRestoreNear(t float64) bool {
 	return slices.ContainsFunc(n.members, func(m *member) bool {
-		before, after := m.roles.At(t-nodeGroupingSeconds).ClusterID, m.roles.At(t+nodeGroupingSeconds).ClusterID
+		before, after := m.roleChanges.At(t-nodeGroupingSeconds).ClusterID, m.roleChanges.At(t+nodeGroupingSeconds).ClusterID
 		return before != "" && after != "" && before != after
 	})
 }

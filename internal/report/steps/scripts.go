@@ -21,9 +21,9 @@ func describeCommand(step *runner.StepResult) string {
 	if len(calls) == 0 {
 		return "you run a script"
 	}
-	text := "you run " + representativeCommand(calls).withFlags()
+	text := "you run " + representativeCommand(calls).describeWithFlags()
 	if len(calls) > 1 {
-		text = "you run a script with " + representativeCommand(calls).withFlags()
+		text = "you run a script with " + representativeCommand(calls).describeWithFlags()
 	}
 	switch {
 	case step.ExitCode <= 0:
@@ -138,8 +138,8 @@ func (c shellCall) name() string {
 	return strings.Join(name, " ")
 }
 
-// withFlags returns the whole command if it is short, and otherwise its name and the names of its flags.
-func (c shellCall) withFlags() string {
+// describeWithFlags returns the whole command if it is short, and otherwise its name and the names of its flags.
+func (c shellCall) describeWithFlags() string {
 	const longest = 64
 	text := strings.Join(c.words, " ")
 	if len(text) > longest || strings.ContainsAny(text, "$\n") {

@@ -13,18 +13,18 @@ const (
 	minStepGapSimSeconds   = 4e-6 // the least time between two steps: enough for an animation segment with a still picture inside it
 	defaultHoldSimSeconds  = 0.4  // how long a step goes on after its last change
 	minShownWaitSimSeconds = 0.2  // shorter gaps between consecutive messages are skipped rather than played
-	// lostFlightTime is how long a lost message is shown in flight. It is the default latency of the network.
-	lostFlightTime = 0.0005
+	// lostMessageFlightSimSeconds is how long a lost message is shown in flight. It is the default latency of the network.
+	lostMessageFlightSimSeconds = 0.0005
 )
 
 // Durations in playback time, in seconds. They are heuristics.
 const (
-	hopSeconds          = 1.2
-	proxySeconds        = 0.5 // extra playback time for each proxy that a message passes through
-	holdSeconds         = 1.5
-	maxTimeLapseSeconds = 7.0
-	secondsPerWord      = 0.22 // reading time per word, which sets a step's minimum duration
-	minReadingSeconds   = 2.5
+	hopPlaybackSeconds   = 1.2
+	proxyPlaybackSeconds = 0.5 // extra playback time for each proxy that a message passes through
+	holdPlaybackSeconds  = 1.5
+	maxTimeLapseSeconds  = 7.0
+	secondsPerWord       = 0.22 // reading time per word, which sets a step's minimum duration
+	minReadingSeconds    = 2.5
 )
 
 // buildSteps turns drafts, which must be in order of time, into steps by giving each its shots. Two steps show overlapping times of the run
@@ -34,12 +34,12 @@ func (n *narrator) buildSteps(drafts []*stepDraft) []film.Step {
 	for i, d := range drafts {
 		frame := timeFrame{to: max(n.recording.Length, d.at+minStepGapSimSeconds), shownMessages: map[int]bool{}}
 		for j, earlier := range drafts[:i] {
-			if shareSequence(earlier, d) {
+			if canPlayInSameSequence(earlier, d) {
 				frame.exclude(&steps[j])
 			}
 		}
 		for _, later := range drafts[i+1:] {
-			if shareSequence(d, later) {
+			if canPlayInSameSequence(d, later) {
 				frame.to = min(frame.to, n.latestStart(later, d))
 			}
 		}
@@ -53,8 +53,8 @@ func (n *narrator) buildSteps(drafts []*stepDraft) []film.Step {
 	return steps
 }
 
-// shareSequence reports whether two steps can be played in the same sequence: either the default one, or that of a single lens.
-func shareSequence(a, b *stepDraft) bool {
+// canPlayInSameSequence reports whether two steps can be played in the same sequence: either the default one, or that of a single lens.
+func canPlayInSameSequence(a, b *stepDraft) bool {
 	return !a.onlyInOwnLens && !b.onlyInOwnLens || a.isUserAction || b.isUserAction || a.lens == b.lens
 }
 
@@ -83,8 +83,8 @@ func (n *narrator) latestStart(d, earlier *stepDraft) float64 {
 		start = d.at - min(room/2, d.leadInSeconds)
 	}
 	for _, h := range d.hops {
-		isOwn := earlier.isUserAction || !slices.ContainsFunc(earlier.hops, func(other hop) bool { return slices.Equal(h, other) })
-		if sent, _ := n.flightOf(h); isOwn && sent > earlier.at {
+		isOwn := earlier.isUserAction || !slices.ContainsFunc(earlier.hops, func(other messageHop) bool { return slices.Equal(h, other) })
+		if sent, _ := n.sendAndArrivalTimes(h); isOwn && sent > earlier.at {
 			start = min(start, max(sent, earlier.at+minStepGapSimSeconds/2))
 		}
 	}
@@ -105,7 +105,7 @@ func (n *narrator) shotsOf(d *stepDraft, frame timeFrame) (shots []film.Shot, st
 		shots = append(shots, h)
 		now = h.To
 	}
-	if d.inFlight && len(hops) > 0 {
+	if d.showsMessagesInFlight && len(hops) > 0 {
 		return shots, n.momentInFlight(last(hops))
 	}
 
@@ -144,7 +144,7 @@ func (n *narrator) shotsOf(d *stepDraft, frame timeFrame) (shots []film.Shot, st
 	}
 	final := newTimeLapseShot(from, to)
 	if to-from < 1 && d.holdSeconds == 0 {
-		final.Seconds = holdSeconds
+		final.Seconds = holdPlaybackSeconds
 	}
 	return append(shots, final), min(roundTime(still), roundTime(to-minStepGapSimSeconds/4))
 }
@@ -158,28 +158,28 @@ func (n *narrator) hopShots(d *stepDraft, frame timeFrame) []film.Shot {
 		if len(h) == 0 || slices.ContainsFunc(h, func(message int) bool { return frame.shownMessages[message] }) {
 			continue
 		}
-		from, to := n.flightOf(h)
+		from, to := n.sendAndArrivalTimes(h)
 		from = max(from, now)
 		to = min(to, frame.to)
 		// A hop ends early if the messages of a later hop are sent before all of its own have arrived.
 		for _, next := range d.hops[i+1:] {
-			if sent, _ := n.flightOf(next); len(next) > 0 && sent > from {
+			if sent, _ := n.sendAndArrivalTimes(next); len(next) > 0 && sent > from {
 				to = min(to, sent)
 			}
 		}
-		shot := film.Shot{From: from, To: to, Seconds: hopSeconds, Messages: h}
+		shot := film.Shot{From: from, To: to, Seconds: hopPlaybackSeconds, Messages: h}
 		if roundTime(to-from) < minStepGapSimSeconds/2 || !n.isInFlight(shot, n.momentInFlight(shot)) {
 			continue
 		}
-		shot.Seconds += proxySeconds * float64(max(len(n.message(h[0]).Path)-2, 0))
+		shot.Seconds += proxyPlaybackSeconds * float64(max(len(n.message(h[0]).Path)-2, 0))
 		shots = append(shots, shot)
 		now = to
 	}
 	return shots
 }
 
-// flightOf returns when the first message in h was sent, and when the last one arrived.
-func (n *narrator) flightOf(h hop) (sent, arrived float64) {
+// sendAndArrivalTimes returns when the first message in h was sent, and when the last one arrived.
+func (n *narrator) sendAndArrivalTimes(h messageHop) (sent, arrived float64) {
 	sent = math.Inf(1)
 	for _, index := range h {
 		sent = min(sent, n.message(index).Sent)
@@ -190,7 +190,7 @@ func (n *narrator) flightOf(h hop) (sent, arrived float64) {
 
 func endOfFlight(m *film.Message) float64 {
 	if m.Lost() {
-		return roundTime(m.Sent + lostFlightTime)
+		return roundTime(m.Sent + lostMessageFlightSimSeconds)
 	}
 	return m.ArrivedAt
 }

@@ -108,12 +108,12 @@ type stepDraft struct {
 	// leadInSeconds is the length in seconds of the wait, such as a timeout, that ends at stepDraft.at. The step shows that wait first.
 	leadInSeconds float64
 	// hops lists the groups of messages to animate, in causal order. Groups that an earlier step shows are skipped.
-	hops []hop
+	hops []messageHop
 	// holdSeconds is how many seconds the step continues after stepDraft.at or after its last hop, unless the next step begins sooner. 0 means
 	// defaultHoldSimSeconds.
 	holdSeconds float64
 	// stillFrameDelay is the least number of seconds between stepDraft.at and the still picture (see film.Step.StillFrameAt), for a sentence
-	// whose effect takes time to become visible. It is not used if inFlight is set.
+	// whose effect takes time to become visible. It is not used if showsMessagesInFlight is set.
 	stillFrameDelay float64
 	// effectAt is the time at which a component starts or stops as a delayed result of the action, or 0. If the step lasts until then,
 	// its still picture is taken afterward.
@@ -121,15 +121,15 @@ type stepDraft struct {
 	// undoneAt is the time at which the sentence stops being true, or 0 if that is not known. The still picture does not wait for the
 	// step's immediate effects if that would put it after this time.
 	undoneAt float64
-	// firstDeletion is set for a step about the deletion of pods: it is the time of the first deletion. It is 0 for other steps.
-	firstDeletion float64
-	// inFlight is set if the step's still picture shows its last messages in flight, rather than the state after they arrive.
-	inFlight bool
+	// firstPodDeletionAt is set for a step about the deletion of pods: it is the time of the first deletion. It is 0 for other steps.
+	firstPodDeletionAt float64
+	// showsMessagesInFlight is set if the step's still picture shows its last messages in flight, rather than the state after they arrive.
+	showsMessagesInFlight bool
 
 	// isReferencedBy and until are set for a step about a lasting state, such as an outage. The step can answer a question whose
 	// condition refers to that state, as reported by isReferencedBy, and that is about a time no later than until.
-	isReferencedBy func(condition.References) bool
-	until          float64
+	isReferencedBy  func(condition.References) bool
+	stateLastsUntil float64
 }
 
 // kind returns what sort of step it is: the first part of its ID.
@@ -145,7 +145,7 @@ func narrate(run *story.RunRecord, original *narrator) *narrator {
 		return &narrator{run: run}
 	}
 	n := newNarrator(run)
-	n.original = original
+	n.baselineNarrator = original
 	n.explainActions()
 	n.explainNormalOperation()
 	n.explainQuorum()
@@ -321,7 +321,7 @@ func (n *narrator) trimDefaultSequence() {
 			optional = append(optional, d)
 		}
 	}
-	worth := n.worthOfSteps(optional)
+	worth := n.scoreSteps(optional)
 	slices.SortStableFunc(optional, func(a, b *stepDraft) int { return cmp.Compare(worth[b], worth[a]) })
 	// Even a run with many actions keeps some of the steps that show their effects.
 	room := max(most-(shown-len(optional)), most/2)
@@ -330,9 +330,9 @@ func (n *narrator) trimDefaultSequence() {
 	}
 }
 
-// worthOfSteps scores narration steps, which must be in order of time. A step scores higher if it is important, belongs to the run's main
+// scoreSteps scores narration steps, which must be in order of time. A step scores higher if it is important, belongs to the run's main
 // topic, or is the first of its kind.
-func (n *narrator) worthOfSteps(drafts []*stepDraft) map[*stepDraft]int {
+func (n *narrator) scoreSteps(drafts []*stepDraft) map[*stepDraft]int {
 	worth := map[*stepDraft]int{}
 	seen := map[string]bool{}
 	for _, d := range drafts {

@@ -22,7 +22,7 @@ func record(t *testing.T, from scenario.Source) *story.RunRecord {
 	t.Helper()
 	s, err := scenario.Parse(from)
 	require.NoError(t, err)
-	run, err := story.Simulate(s, s.DefaultSeed(), runner.Options{OmitEvents: true, Record: true})
+	run, err := story.Simulate(s, s.DefaultSeed(), runner.Options{OmitEvents: true, RecordAnimation: true})
 	require.NoError(t, err)
 	run.Sanitize()
 	return run
@@ -105,7 +105,7 @@ func TestAnInstructorsOwnFileGetsStepsWithoutExtraWork(t *testing.T) {
 	for id, kind := range kinds { // any order: the steps are checked separately
 		step := stepWithID(t, steps, id)
 		shot := last(step.Shots)
-		require.True(t, shot.IsHop() && shot.From < step.StillFrameAt, "the still picture of %s shows a message", id)
+		require.True(t, shot.FollowsMessages() && shot.From < step.StillFrameAt, "the still picture of %s shows a message", id)
 		assert.Equal(t, kind, run.Recording.Messages[shot.Messages[0]].Kind, id)
 	}
 }

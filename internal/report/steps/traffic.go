@@ -73,7 +73,7 @@ func (n *narrator) addOutage(probe *runner.TrafficResult, outage *runner.Outage)
 	from, to := toSeconds(outage.From), toSeconds(outage.End())
 	// A recorded outage lasts until the dead endpoint is removed. If only one request failed in that time, report just that request.
 	if outage.Failed == 1 && outage.Sent > 1 && to-from > longestShort && n.gapDuring(probe, outage) == nil {
-		d := n.addFailures(probe, outage, interval{from, from + toSeconds(probe.RequestInterval)})
+		d := n.addFailingRequestsStep(probe, outage, interval{from, from + toSeconds(probe.RequestInterval)})
 		d.importance = importanceMinor
 		d.sentence = inflect(1, "{n} of the %s {fails|fail}", describeProbeRequests(probe))
 		return
@@ -81,7 +81,7 @@ func (n *narrator) addOutage(probe *runner.TrafficResult, outage *runner.Outage)
 	// If the probe's machine stops, the recorded outage lasts until the machine is back, although only the requests in flight failed.
 	onlyInFlight := outage.Failed < fewFailures && n.gapDuring(probe, outage) != nil
 	if !outage.Ongoing && to-from <= longestShort || onlyInFlight {
-		d := n.addFailures(probe, outage, interval{from, to})
+		d := n.addFailingRequestsStep(probe, outage, interval{from, to})
 		d.sentence = fmt.Sprintf("for %s, %s fail", formatDuration(to-from),
 			describeFailedCount(outage.Failed, outage.Sent, describeProbeRequests(probe)))
 		if outage.Failed < fewFailures {
@@ -95,7 +95,7 @@ func (n *narrator) addOutage(probe *runner.TrafficResult, outage *runner.Outage)
 		if !phase.State.Failing() || i > 0 && phase.State == phases[i-1].State {
 			continue
 		}
-		d := n.addFailures(probe, outage, interval{toSeconds(phase.From), toSeconds(phase.To)})
+		d := n.addFailingRequestsStep(probe, outage, interval{toSeconds(phase.From), toSeconds(phase.To)})
 		d.sentence = fmt.Sprintf("%s of the %s now fail", phase.FailureRate(), describeProbeRequests(probe))
 		if phase.State == story.AllRequestsFail {
 			d.sentence = "all " + describeProbeRequests(probe) + " now fail"
@@ -116,8 +116,8 @@ func (n *narrator) gapDuring(probe *runner.TrafficResult, outage *runner.Outage)
 	return nil
 }
 
-// addFailures adds the step in which requests begin to fail. It has no sentence yet.
-func (n *narrator) addFailures(probe *runner.TrafficResult, outage *runner.Outage, during interval) *stepDraft {
+// addFailingRequestsStep adds the step in which requests begin to fail. It has no sentence yet.
+func (n *narrator) addFailingRequestsStep(probe *runner.TrafficResult, outage *runner.Outage, during interval) *stepDraft {
 	begin := during.from
 	// The first request that fails may have been on its way before the fault.
 	if cause := n.event(outage.CauseAt(toDuration(begin))); cause != nil && n.timeOf(cause) < min(during.to, begin+pendingThresholdSeconds) {
@@ -128,17 +128,17 @@ func (n *narrator) addFailures(probe *runner.TrafficResult, outage *runner.Outag
 	}
 	d := n.newTrafficStep("failing", probe, roundTime(begin+defaultHoldSimSeconds))
 	d.isReferencedBy = func(r condition.References) bool { return r.HasProbe(probe.Name) }
-	d.until = during.to
+	d.stateLastsUntil = during.to
 	all := n.sentBetween(begin+minShownWaitSimSeconds, min(during.to, begin+2*pendingThresholdSeconds), aboutObject(probe.Name), isFailedRequest)
 	failed := n.clearestFailure(all)
 	if len(failed) > 0 {
 		d.at = roundTime(n.sentAt(failed) + minStepGapSimSeconds)
-		d.hops = []hop{failed}
-		d.inFlight = true
+		d.hops = []messageHop{failed}
+		d.showsMessagesInFlight = true
 		d.focus = n.endpointsOf(failed)
 	}
 	d.reason = n.whyRequestsFail(probe, failed, d.at)
-	if workload := n.stoppedWorkload(firstOf(all), d.at); workload != "" && n.isOn(last(n.message(all[0]).Path).Machine(), d.at) {
+	if workload := n.stoppedWorkload(firstOf(all), d.at); workload != "" && n.isMachineOn(last(n.message(all[0]).Path).Machine(), d.at) {
 		d.reason = "no pod of " + workload + " is running"
 	}
 	n.add(d)
@@ -174,11 +174,11 @@ func (n *narrator) addRecovery(probe *runner.TrafficResult, outage *runner.Outag
 }
 
 // whyRequestsFail returns why a request fails at time t, or "". failed holds the request's message, and is empty if that was not recorded.
-func (n *narrator) whyRequestsFail(probe *runner.TrafficResult, failed hop, t float64) string {
-	if outage := n.apiOutage(t); probe.Service == "" && outage != "" {
+func (n *narrator) whyRequestsFail(probe *runner.TrafficResult, failed messageHop, t float64) string {
+	if outage := n.apiOutageReason(t); probe.Service == "" && outage != "" {
 		return outage
 	}
-	if n.machines[probe.From] != nil && !n.isOn(probe.From, t) {
+	if n.machines[probe.From] != nil && !n.isMachineOn(probe.From, t) {
 		return fmt.Sprintf("the requests come from %s, which is %s", probe.From, n.downOrFrozen(probe.From, t))
 	}
 	if len(failed) == 0 {
@@ -187,9 +187,9 @@ func (n *narrator) whyRequestsFail(probe *runner.TrafficResult, failed hop, t fl
 	request := n.message(failed[0])
 	source, target := request.Path[0].Machine(), last(request.Path).Machine()
 	switch {
-	case probe.Service != "" && len(request.Path) > 1 && !n.isOn(target, t):
+	case probe.Service != "" && len(request.Path) > 1 && !n.isMachineOn(target, t):
 		return fmt.Sprintf("the Service still sends requests to %s, which is %s", target, n.downOrFrozen(target, t))
-	case probe.Service != "" && n.isLinkCut(source, target, t) && n.countCuts(target, t) > n.countCuts(source, t):
+	case probe.Service != "" && n.isLinkCut(source, target, t) && n.countCutLinks(target, t) > n.countCutLinks(source, t):
 		return fmt.Sprintf("the Service still sends requests to %s, which is cut off", target)
 	case probe.Service != "" && n.isLinkCut(source, target, t):
 		return fmt.Sprintf("they come from %s, which is cut off from the pod on %s", source, target)
@@ -204,7 +204,7 @@ func (n *narrator) whyRequestsFail(probe *runner.TrafficResult, failed hop, t fl
 // clearestFailure chooses which of some failed requests to show. It is the first one, unless the cause is easier to see in the picture
 // for one that is sent soon after. That is so if, by then, the API server is not ready, the API server or the etcd member on its
 // machine has stopped, or the Service has dropped a deleted pod and has no endpoints left.
-func (n *narrator) clearestFailure(failed hop) hop {
+func (n *narrator) clearestFailure(failed messageHop) messageHop {
 	first := firstOf(failed)
 	if len(first) == 0 {
 		return nil
@@ -217,7 +217,7 @@ func (n *narrator) clearestFailure(failed hop) hop {
 		}
 	}
 	target := last(n.message(first[0]).Path)
-	if target.Name() == film.APIServer && (n.apiOutage(begin) != "" || n.etcd.At(begin).leader == nil) {
+	if target.Name() == film.APIServer && (n.apiOutageReason(begin) != "" || n.etcd.At(begin).leader == nil) {
 		return first // the animation already shows why the first request fails
 	}
 	isGone := n.stoppedWorkload(first, begin) != "" && !n.podExistsInAPI(target.Name(), begin)
@@ -236,12 +236,12 @@ func (n *narrator) clearestFailure(failed hop) hop {
 }
 
 // stoppedWorkload returns the workload of the pod that a request went to if none of its pods runs at time t, and otherwise "".
-func (n *narrator) stoppedWorkload(request hop, t float64) string {
+func (n *narrator) stoppedWorkload(request messageHop, t float64) string {
 	if len(request) == 0 {
 		return ""
 	}
 	pods := n.recording.Pods
-	target := slices.IndexFunc(pods, func(p film.Pod) bool { return podObject(&p) == last(n.message(request[0]).Path).Name() })
+	target := slices.IndexFunc(pods, func(p film.Pod) bool { return podTraceName(&p) == last(n.message(request[0]).Path).Name() })
 	if target < 0 {
 		return ""
 	}
@@ -255,7 +255,7 @@ func (n *narrator) stoppedWorkload(request hop, t float64) string {
 // hasEnded reports whether an endpoint is a pod of which no container runs.
 func (n *narrator) hasEnded(e film.Endpoint, t float64) bool {
 	return kindOf(e.Name()) == "pod" && !slices.ContainsFunc(n.recording.Pods, func(p film.Pod) bool {
-		return podObject(&p) == e.Name() && p.Runs.At(t).Containers > 0
+		return podTraceName(&p) == e.Name() && p.Runs.At(t).Containers > 0
 	})
 }
 
@@ -267,12 +267,12 @@ func (n *narrator) addUndisturbedRequests(probe *runner.TrafficResult) {
 		disturbed := slices.ContainsFunc(probe.Outages, func(o runner.Outage) bool {
 			return toSeconds(o.From) <= t+after && t <= toSeconds(o.To)
 		})
-		if change.T < 0 || n.apiOutage(t) == "" || disturbed {
+		if change.T < 0 || n.apiOutageReason(t) == "" || disturbed {
 			continue
 		}
 		request := firstOf(n.sentBetween(t, t+after, ofKind(film.UserRequest), aboutObject(probe.Name)))
 		response := n.responseTo(request)
-		if len(response) == 0 || n.message(response[0]).Failed || n.apiOutage(n.sentAt(response)) == "" {
+		if len(response) == 0 || n.message(response[0]).Failed || n.apiOutageReason(n.sentAt(response)) == "" {
 			continue
 		}
 		d := n.newTrafficStep("undisturbed", probe, 0)
@@ -305,7 +305,7 @@ func (n *narrator) explainBalancers() {
 			d.reason = "it has failed to reach that API server"
 			if e.How == "" {
 				d.reason = "several health checks in a row have failed (" + e.Setting + ")"
-				d.hops = []hop{n.lastFailedCheck(e.Machine, nameOf(e.Object), d.at)}
+				d.hops = []messageHop{n.lastFailedCheck(e.Machine, nameOf(e.Object), d.at)}
 			}
 		}
 		n.add(d, events...)
@@ -368,7 +368,7 @@ func (n *narrator) lastHolderOfVirtualIP(t float64) string {
 
 // lastFailedCheck returns the message that shows the failure of a load balancer's latest health check of a server before time t.
 // That is the server's refusal, or else the check itself, which got no answer.
-func (n *narrator) lastFailedCheck(balancer, server string, t float64) hop {
+func (n *narrator) lastFailedCheck(balancer, server string, t float64) messageHop {
 	const longestCheck = 15.0 // how many seconds to look back for the health check
 	return lastOf(n.sentBetween(t-longestCheck, t, func(m *film.Message) bool {
 		from, to := m.Path[0].Machine(), last(m.Path).Machine()
@@ -380,8 +380,8 @@ func (n *narrator) lastFailedCheck(balancer, server string, t float64) hop {
 	}))
 }
 
-// requestsSoFar says how many of a probe's requests have failed from the start of the run until time t.
-func requestsSoFar(probe *runner.TrafficResult, t float64) string {
+// describeRequestsSoFar says how many of a probe's requests have failed from the start of the run until time t.
+func describeRequestsSoFar(probe *runner.TrafficResult, t float64) string {
 	past := probe.AsOf(toDuration(t))
 	if past.Failed == 0 {
 		return fmt.Sprintf("so far, all %s %s have succeeded", humanize.Comma(int64(past.OK)), describeProbeRequests(probe))

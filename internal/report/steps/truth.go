@@ -59,7 +59,7 @@ func (n *narrator) explainRestores() []float64 {
 		if len(times) > 0 && !isEmpty && at == last(times) { // skip a second state change for the same etcd restore
 			continue
 		}
-		d := &stepDraft{id: "restored", lens: film.LensWrite, importance: importanceMajor, at: at, focus: n.memberFocus(at),
+		d := &stepDraft{id: "restored", lens: film.LensWrite, importance: importanceMajor, at: at, focus: n.voterEndpoints(at),
 			sentence: "etcd starts from an earlier state", reason: n.describeRestoredState(at)}
 		switch {
 		case n.followsLossOfDisk(c.Time):
@@ -121,7 +121,7 @@ func (n *narrator) statusMismatchesOf(p *film.Pod) []podStatusMismatch {
 	// and than a pod's usual grace period.
 	const shortest = 40.0
 	times := appendTimes(appendTimes(nil, p.API), p.Runs)
-	for _, node := range distinct(p.API, func(s film.Sample[film.PodAPI]) string { return s.Value.Node }) {
+	for _, node := range distinct(p.API, func(s film.Sample[film.PodAPIState]) string { return s.Value.Node }) {
 		if m := n.machines[node]; m != nil {
 			times = appendTimes(times, m.Power)
 		}
@@ -130,7 +130,7 @@ func (n *narrator) statusMismatchesOf(p *film.Pod) []podStatusMismatch {
 		switch api, run := p.API.At(t), p.Runs.At(t); {
 		case api.Status == "" && run.Containers > 0:
 			return podStatusMismatch{pod: p, machine: run.Machine, isUnknownToAPI: true}
-		case api.Status == "Running" && run.Containers == 0 && n.isOn(api.Node, t):
+		case api.Status == "Running" && run.Containers == 0 && n.isMachineOn(api.Node, t):
 			return podStatusMismatch{pod: p, machine: api.Node}
 		}
 		return podStatusMismatch{}
@@ -155,17 +155,17 @@ func (n *narrator) addStatusMismatchStep(all []podStatusMismatch, during interva
 	machines := distinct(all, func(d podStatusMismatch) string { return d.machine })
 	d := &stepDraft{id: "api-wrong/" + machines[0], lens: film.LensWrite, importance: importanceMajor,
 		isReferencedBy: func(r condition.References) bool { return r.HasField("containers") },
-		focus:          append(distinct(all, func(d podStatusMismatch) string { return podObject(d.pod) }), machines...)}
+		focus:          append(distinct(all, func(d podStatusMismatch) string { return podTraceName(d.pod) }), machines...)}
 	where := nodeList(machines)
-	n.addWait(d, during.from, during.to)
-	booted := !n.isOn(machines[0], all[0].from-minStepGapSimSeconds)
+	n.addWaitStep(d, during.from, during.to)
+	booted := !n.isMachineOn(machines[0], all[0].from-minStepGapSimSeconds)
 	switch {
 	case len(running) == 0 && !booted && !restored:
 		d.importance = importanceNotable
 		d.sentence = fmt.Sprintf("a pod of %s has ended on %s, but is still stored as Running", listed[0], machines[0])
 		d.reason = "only its kubelet can report that, and the report has not reached etcd"
 		return
-	case len(running) == 0 && n.apiOutage(d.at) != "":
+	case len(running) == 0 && n.apiOutageReason(d.at) != "":
 		d.sentence = inflect(len(machines), "%s {is|are} on, but {starts|start} no pods of %s", where, joinWords(listed))
 	case len(running) == 0:
 		d.sentence = inflect(len(machines), "%s {is|are} on, but {does|do} not run the pods of %s that the API lists as Running",
@@ -175,7 +175,7 @@ func (n *narrator) addStatusMismatchStep(all []podStatusMismatch, during interva
 	default:
 		d.sentence = inflect(len(machines), "the API lists %s as Running, but %s still {runs|run} %s", joinWords(listed), where, joinWords(running))
 	}
-	switch outage := n.apiOutage(d.at); {
+	switch outage := n.apiOutageReason(d.at); {
 	case !n.isRunning(machines[0], film.Kubelet, d.at):
 		d.reason = "no kubelet runs on " + machines[0]
 	case outage != "":

@@ -32,7 +32,7 @@ func NewVariation(original *story.RunRecord) (*Variation, error) {
 	if err != nil {
 		return nil, fmt.Errorf("try: %s: %w", setting, err)
 	}
-	run, err := story.Simulate(changed, original.Seed, runner.Options{OmitEvents: true, Record: true})
+	run, err := story.Simulate(changed, original.Seed, runner.Options{OmitEvents: true, RecordAnimation: true})
 	if err != nil {
 		return nil, fmt.Errorf("try: %s: %w", setting, err)
 	}

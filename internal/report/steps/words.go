@@ -108,7 +108,7 @@ func (n *narrator) podList(pods []*story.PodLifecycle, adjective string) string 
 
 // workloadLabel returns what the report calls the workload of a recorded pod.
 func (n *narrator) workloadLabel(p *film.Pod) string {
-	if namesakes := n.podsByName[podObject(p)]; len(namesakes) > 0 {
+	if namesakes := n.podsByName[podTraceName(p)]; len(namesakes) > 0 {
 		return n.states.WorkloadLabel(last(namesakes))
 	}
 	return p.Workload

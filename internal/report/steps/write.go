@@ -11,36 +11,36 @@ import (
 
 // writePath holds the hops of one write, from the client to etcd's members and back. Hops that it did not take are empty.
 type writePath struct {
-	request      hop // from the client to an API server; empty if the client is etcdctl
-	etcdRequest  hop // the request from the API server, or etcdctl, to an etcd member
-	proposal     hop // the proposal that an etcd follower forwards to the leader
-	appends      hop
-	acks         hop
-	commits      hop
-	etcdResponse hop // the etcd member's response to the write
-	response     hop // the API server's response
+	request      messageHop // from the client to an API server; empty if the client is etcdctl
+	etcdRequest  messageHop // the request from the API server, or etcdctl, to an etcd member
+	proposal     messageHop // the proposal that an etcd follower forwards to the leader
+	appends      messageHop
+	acks         messageHop
+	commits      messageHop
+	etcdResponse messageHop // the etcd member's response to the write
+	response     messageHop // the API server's response
 }
 
-func (p *writePath) hops() []hop {
-	return []hop{p.request, p.etcdRequest, p.proposal, p.appends, p.acks, p.commits, p.etcdResponse, p.response}
+func (p *writePath) hops() []messageHop {
+	return []messageHop{p.request, p.etcdRequest, p.proposal, p.appends, p.acks, p.commits, p.etcdResponse, p.response}
 }
 
 // explainWrites adds to each command the messages that it sent. The first write of kubectl is also explained hop by hop.
 func (n *narrator) explainWrites() {
 	explainedOne := false
 	for _, d := range n.scenarioActions() {
-		if request := n.decidingRequest(d, "etcdctl", film.EtcdRequest); len(request) > 0 {
+		if request := n.representativeRequest(d, "etcdctl", film.EtcdRequest); len(request) > 0 {
 			n.followEtcdctl(d, request)
 			continue
 		}
-		request := n.decidingRequest(d, "kubectl", film.APIRequest)
+		request := n.representativeRequest(d, "kubectl", film.APIRequest)
 		if len(request) == 0 {
 			continue
 		}
-		d.hops = []hop{request, n.responseTo(request)}
+		d.hops = []messageHop{request, n.responseTo(request)}
 		write := n.event(sim.EventID(n.message(request[0]).WriteEventID))
 		if write == nil || !isWriteVerb(n.message(request[0]).Verb) || d.reason != "" {
-			d.inFlight = d.isReadOnly && len(d.hops[1]) == 0
+			d.showsMessagesInFlight = d.isReadOnly && len(d.hops[1]) == 0
 			continue
 		}
 		d.reason = n.consequenceOfWrite(d, write)
@@ -59,10 +59,10 @@ func isWriteVerb(verb string) bool {
 	return slices.Contains([]string{"create", "update", "patch", "delete", "deletecollection", "put", "del"}, verb)
 }
 
-// decidingRequest returns the request to show for a step of the scenario: the first write that the given program sent, or its
+// representativeRequest returns the request to show for a step of the scenario: the first write that the given program sent, or its
 // last request if the step changes nothing. It returns none if the step changes something by other means, as a script does that
 // only begins with a query.
-func (n *narrator) decidingRequest(d *stepDraft, program string, kind film.MessageKind) hop {
+func (n *narrator) representativeRequest(d *stepDraft, program string, kind film.MessageKind) messageHop {
 	requests := n.sentBetween(d.at, n.endOf(d.step), ofKind(kind), func(m *film.Message) bool {
 		if m.Path[0].Name() != program {
 			return false
@@ -80,8 +80,8 @@ func (n *narrator) decidingRequest(d *stepDraft, program string, kind film.Messa
 	return nil
 }
 
-// controlledKinds are the kinds of objects whose changes the controller manager acts on.
-var controlledKinds = []string{"deployment", "replicaset", "statefulset", "daemonset", "job", "cronjob", "pod", "namespace"}
+// controllerManagedKinds are the kinds of objects whose changes the controller manager acts on.
+var controllerManagedKinds = []string{"deployment", "replicaset", "statefulset", "daemonset", "job", "cronjob", "pod", "namespace"}
 
 // consequenceOfWrite returns the reason text for a command's write: its most notable consequence, or "". For a write to a Node, it also
 // sets d.focus.
@@ -102,15 +102,15 @@ func (n *narrator) consequenceOfWrite(d *stepDraft, write *sim.Event) string {
 			return "the scheduler may use " + machineList(d.focus) + " again, but only for pods that have no node yet"
 		}
 	}
-	if len(n.activeMachines(film.ControllerManager, t)) == 0 && slices.Contains(controlledKinds, kindOf(write.Object)) {
+	if len(n.activeMachines(film.ControllerManager, t)) == 0 && slices.Contains(controllerManagedKinds, kindOf(write.Object)) {
 		return "the API stores the change, but no controller manager is active to act on it"
 	}
 	return ""
 }
 
 // followEtcdctl makes the step d show the messages of an etcdctl request. For a write, they include its replication among the members.
-func (n *narrator) followEtcdctl(d *stepDraft, request hop) {
-	d.hops = []hop{request, n.responseTo(request)}
+func (n *narrator) followEtcdctl(d *stepDraft, request messageHop) {
+	d.hops = []messageHop{request, n.responseTo(request)}
 	d.lens = film.LensRaft
 	if !isWriteVerb(n.message(request[0]).Verb) {
 		return
@@ -118,7 +118,7 @@ func (n *narrator) followEtcdctl(d *stepDraft, request hop) {
 	path := &writePath{etcdRequest: request}
 	n.followThroughEtcd(path)
 	d.hops = path.hops()
-	d.inFlight = true
+	d.showsMessagesInFlight = true
 	asked := last(n.message(request[0]).Path)
 	succeeded := len(path.etcdResponse) > 0 && !n.message(path.etcdResponse[0]).Failed
 	switch {
@@ -129,10 +129,10 @@ func (n *narrator) followEtcdctl(d *stepDraft, request hop) {
 		d.reason = memberName(asked) + " is the leader, and answers as soon as a quorum has the entry"
 	case len(path.appends) > 0 && len(path.acks) == 0:
 		d.reason = "the leader adds the entry to its own log, but no other member confirms it"
-		d.hops = []hop{request, path.proposal, path.appends}
+		d.hops = []messageHop{request, path.proposal, path.appends}
 	case len(path.proposal) > 0 && n.message(path.proposal[0]).Lost():
 		d.reason = memberName(asked) + " forwards it to the leader, but the message is lost"
-		d.hops = []hop{request, path.proposal}
+		d.hops = []messageHop{request, path.proposal}
 	}
 }
 
@@ -172,7 +172,7 @@ func (n *narrator) followThroughEtcd(path *writePath) {
 }
 
 // explainWrite adds the steps that follow a write on its path through etcd, and reports whether that path was recorded.
-func (n *narrator) explainWrite(action *stepDraft, request hop) bool {
+func (n *narrator) explainWrite(action *stepDraft, request messageHop) bool {
 	carriers := n.messagesByWrite[sim.EventID(n.message(request[0]).WriteEventID)]
 	path := &writePath{request: request, response: n.responseTo(request)}
 	path.etcdRequest = lastOf(n.filterMessages(carriers, ofKind(film.EtcdRequest)))

@@ -17,7 +17,7 @@ func (d *diagnosis) reportUnreachableAPI() {
 	if until > 0 {
 		t.EndsAt = d.sinceScenarioStart(until)
 	}
-	if d.findCauses {
+	if d.shouldFindCauses {
 		first := blockage.Obstacles[0]
 		t.Why = describeObstacle(first)
 		if first.Proxy != "" {
@@ -96,7 +96,7 @@ func (d *diagnosis) checkKubectlTLS() {
 		return
 	}
 	t := Problem{Severity: SeverityClusterImpact, What: "kubectl fails with ~/.kube/config", affectsOnlyKubectl: true}
-	if d.findCauses {
+	if d.shouldFindCauses {
 		t.Why = tlsFailureDescriptions[blockage.KubectlTLS]
 		for _, machine := range d.NamesInState(APIServerChange, APIServerReady) {
 			switch blockage.KubectlTLS {

@@ -39,8 +39,8 @@ func findAPIEndpoint(cluster *spec.ClusterSpec) apiEndpoint {
 	return e
 }
 
-// owners returns the working machines that have the endpoint's address at a given time.
-func (e *apiEndpoint) owners(states *StateIndex, at sim.Time) []string {
+// machinesHoldingAddress returns the working machines that have the endpoint's address at a given time.
+func (e *apiEndpoint) machinesHoldingAddress(states *StateIndex, at sim.Time) []string {
 	return filter(e.machines, func(machine string) bool {
 		hasAddress := !e.isVirtual || len(states.At(VirtualIPChange, machine, at).VirtualIPs) > 0
 		isHalted := slices.ContainsFunc(states.At(FaultChange, machine, at).Faults, haltsMachine)
@@ -58,7 +58,7 @@ func (e *apiEndpoint) isDead(states *StateIndex, at sim.Time) bool {
 		faults := states.At(FaultChange, machine, at).Faults
 		return !faults.PausesProcess(e.program) && !faults.Includes(hardware.Fault{Kind: hardware.FaultServiceStopped, Process: e.program})
 	}
-	return len(e.machines) > 0 && !slices.ContainsFunc(e.owners(states, at), answers)
+	return len(e.machines) > 0 && !slices.ContainsFunc(e.machinesHoldingAddress(states, at), answers)
 }
 
 // deadSince returns the beginning of the outage of an endpoint that is dead at a given time.

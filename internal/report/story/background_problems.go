@@ -76,8 +76,8 @@ func (d *diagnosis) checkWorkloadsWithoutPods() {
 		}
 	}
 	for w := range elementPointers(d.run.After.Workloads) {
-		if failure := failures[w.object()]; failure != nil && w.Wanted > 0 && len(d.podsOf(w)) == 0 {
-			d.addBackgroundProblem(w.object(), fmt.Sprintf("%s has 0 of %d pods", d.workloadLabel(w.object()), w.Wanted), eventSentence(failure))
+		if failure := failures[w.traceName()]; failure != nil && w.Wanted > 0 && len(d.podsOf(w)) == 0 {
+			d.addBackgroundProblem(w.traceName(), fmt.Sprintf("%s has 0 of %d pods", d.workloadLabel(w.traceName()), w.Wanted), eventSentence(failure))
 		}
 	}
 }

@@ -132,7 +132,7 @@ func (d *diagnosis) faultHasEnded(e *sim.Event) bool {
 // rootCauseEvent returns the injected fault or user command that is the root cause of an event. known is false if there is
 // none, or if the diagnosis must not reveal causes.
 func (d *diagnosis) rootCauseEvent(id sim.EventID) (origin sim.Event, known bool) {
-	if !d.findCauses {
+	if !d.shouldFindCauses {
 		return sim.Event{}, false
 	}
 	return RootCause(d.run.FullTrace, id)
@@ -307,9 +307,9 @@ func (d *diagnosis) blameFailedRequests(probe *runner.TrafficResult, outage *run
 	return d.withSameFaults(causes, hosts)
 }
 
-// failedLongBefore reports whether all requests were already failing when a command ran. The command is then not their cause, even if it
+// outagePredatesCommand reports whether all requests were already failing when a command ran. The command is then not their cause, even if it
 // was the last to change the Service's endpoints.
-func (d *diagnosis) failedLongBefore(phase *OutagePhase, command *sim.Event) bool {
+func (d *diagnosis) outagePredatesCommand(phase *OutagePhase, command *sim.Event) bool {
 	const inFlight = 10 * time.Second // How long before a command a request may have been sent and still fail because of it. A heuristic.
 	return phase.State == AllRequestsFail && phase.From+inFlight < d.sinceScenarioStart(command.T)
 }
@@ -325,12 +325,12 @@ func (d *diagnosis) notReadyEvent(node string) sim.EventID {
 	return e.Seq
 }
 
-// blameEndpoint returns the known faults that keep the API endpoint from answering.
-func (d *diagnosis) blameEndpoint() []*Problem {
+// blameAPIEndpoint returns the known faults that keep the API endpoint from answering.
+func (d *diagnosis) blameAPIEndpoint() []*Problem {
 	if !d.endpoint.isDead(d.StateIndex, d.now) {
 		return nil
 	}
-	machines, program := d.endpoint.owners(d.StateIndex, d.now), d.endpoint.program
+	machines, program := d.endpoint.machinesHoldingAddress(d.StateIndex, d.now), d.endpoint.program
 	if len(machines) == 0 {
 		machines, program = d.endpoint.machines, "keepalived"
 	}
@@ -368,7 +368,7 @@ func (d *diagnosis) blameNode(node string, since sim.Time) []*Problem {
 	cause := d.faultBehindSymptom(symptom{machine: node, since: since, event: d.notReadyEvent(node), couldBeCausedBy: d.canBreakNode})
 	status := d.At(NodeChange, node, neverHappenedTime)
 	if cause == nil && status.State == NodeUnknown && d.endpoint.isDead(d.StateIndex, status.Time) {
-		if causes := d.blameEndpoint(); len(causes) > 0 {
+		if causes := d.blameAPIEndpoint(); len(causes) > 0 {
 			return causes
 		}
 	}
@@ -430,7 +430,7 @@ func (d *diagnosis) scaledToZero(service string) bool {
 	}
 	selector := labels.SelectorFromSet(s.Spec.Selector)
 	return !slices.ContainsFunc(d.run.Pods, func(p *PodLifecycle) bool {
-		wants := func(w Workload) bool { return p.workloadObject() == w.object() && w.Wanted > 0 }
+		wants := func(w Workload) bool { return p.workloadObject() == w.traceName() && w.Wanted > 0 }
 		wanted := p.hasNoController() || p.Exists() && !p.IsCompletedOrReplaced() || slices.ContainsFunc(d.run.After.Workloads, wants)
 		if !wanted || objectNamespace(p.Name) != in {
 			return false

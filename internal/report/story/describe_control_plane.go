@@ -139,9 +139,9 @@ func (m *runIndex) isNotableLeaderChange(e *sim.Event) bool {
 	return !previous.IsSoleLeader(objectBaseName(e.Related)) || e.T.Sub(since) > long
 }
 
-// withCircumstances returns e, unless its usual wording would be misleading in the cluster's state at that time. It then returns a copy
+// withContextualWording returns e, unless its usual wording would be misleading in the cluster's state at that time. It then returns a copy
 // that selects another variant in phrases.yaml, or has a longer message.
-func (m *runIndex) withCircumstances(e *sim.Event) *sim.Event {
+func (m *runIndex) withContextualWording(e *sim.Event) *sim.Event {
 	if e.Reason == "ZoneStateChanged" {
 		return m.withActualNodeCount(e)
 	}
@@ -152,9 +152,9 @@ func (m *runIndex) withCircumstances(e *sim.Event) *sim.Event {
 	late := *e
 	late.Setting = ""
 	switch variant := eventWordingVariant(e); {
-	case (variant == "Expired" || variant == "Own") && m.waitedForDisarm(e, longestRetryPeriod):
+	case (variant == "Expired" || variant == "Own") && m.takeoverWaitedForEtcdAlarm(e, longestRetryPeriod):
 		late.How = variant + "AfterAlarm"
-	case variant == "Expired" && m.waitedForAPI(e):
+	case variant == "Expired" && m.takeoverWaitedForAPI(e):
 		late.How = "ExpiredInOutage"
 	case variant == "Own" && m.hasNoReadyAPIServer(e.T.Add(-longestRetryPeriod)) && !m.hasNoReadyAPIServer(e.T.Add(longestRetryPeriod)):
 		late.How = "OwnAfterOutage"
@@ -171,16 +171,16 @@ func (m *runIndex) hasNoReadyAPIServer(t sim.Time) bool {
 	return len(servers) > 0 && !slices.ContainsFunc(servers, isReady)
 }
 
-// waitedForAPI reports whether the takeover e was held up by an outage of the API rather than by the duration of the Lease: the Lease
+// takeoverWaitedForAPI reports whether the takeover e was held up by an outage of the API rather than by the duration of the Lease: the Lease
 // expired during an outage, and the API has been back for less than that duration.
-func (m *runIndex) waitedForAPI(e *sim.Event) bool {
+func (m *runIndex) takeoverWaitedForAPI(e *sim.Event) bool {
 	renewal := m.run.EventByID(e.Since)
 	return renewal != nil && m.hasNoReadyAPIServer(renewal.T.Add(e.Wait)) && m.hasNoReadyAPIServer(e.T.Add(-e.Wait))
 }
 
-// waitedForDisarm reports whether the takeover e was held up by an etcd alarm, which was disarmed after the Lease had expired and at
-// most one retry period before e.
-func (m *runIndex) waitedForDisarm(e *sim.Event, retryPeriod time.Duration) bool {
+// takeoverWaitedForEtcdAlarm reports whether the takeover e was held up by an etcd alarm, which was disarmed after the Lease had expired
+// and at most one retry period before e.
+func (m *runIndex) takeoverWaitedForEtcdAlarm(e *sim.Event, retryPeriod time.Duration) bool {
 	renewal := m.run.EventByID(e.Since)
 	for o := range elementPointers(m.run.Trace) {
 		if o.Reason == "AlarmDisarmed" && o.T <= e.T && e.T.Sub(o.T) <= retryPeriod && (renewal == nil || o.T.Sub(renewal.T) > e.Wait) {
@@ -312,7 +312,7 @@ func describeEventMessages(m *runIndex, s *TimelineEntry) []Line {
 	const most = 4
 	var namesByPhrase namesByKey[string]
 	for _, e := range s.events {
-		e = m.withCircumstances(e)
+		e = m.withContextualWording(e)
 		name, text := s.eventText(e)
 		if objectKind(e.Object) == "pod" && name == objectBaseName(e.Object) {
 			name = m.ObjectLabel(e.Object) // The label adds the namespace if the pod's name alone is ambiguous.
@@ -364,7 +364,7 @@ func (m *runIndex) describeLeaderTimes(s *TimelineEntry, g *namesWithSameKey[str
 	}
 	var times []string
 	for _, e := range s.events {
-		if name, text := s.eventText(m.withCircumstances(e)); text == g.key {
+		if name, text := s.eventText(m.withContextualWording(e)); text == g.key {
 			times = append(times, "the "+name+" at "+clockOf(e))
 		}
 	}

@@ -37,14 +37,14 @@ func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
 			tainted[e.Name] = true
 			text := eventSentence(e)
 			if s.isSummary {
-				taints = append(taints, Line{TonePlain, text + m.evictionDeadline(e, possessive, m.podsOn(s.subjects(), e.T), "after each taint")})
+				taints = append(taints, Line{TonePlain, text + m.describeEvictionDeadline(e, possessive, m.podsOn(s.subjects(), e.T), "after each taint")})
 				taints = append(taints, m.describeOutdatedTaint(s, e)...)
 				continue
 			}
 			if e.Setting != "" {
 				text += m.describeTaintDelay(e)
 			}
-			taints = append(taints, Line{ToneDetail, text + m.evictionDeadline(e, possessive, m.podsOn(s.subjects(), e.T), "")})
+			taints = append(taints, Line{ToneDetail, text + m.describeEvictionDeadline(e, possessive, m.podsOn(s.subjects(), e.T), "")})
 			taints = append(taints, m.describeLastNode(s, e)...)
 			taints = append(taints, m.describeOutdatedTaint(s, e)...)
 		}
@@ -72,7 +72,7 @@ func (m *runIndex) describeZonesOfNodes(s *TimelineEntry) []Line {
 	}
 	counts := map[string]int{}
 	for _, node := range s.subjects() {
-		counts[m.zoneSubjectOf(node)]++
+		counts[m.zoneTraceNameOf(node)]++
 	}
 	if len(counts) < 2 {
 		return nil
@@ -172,7 +172,7 @@ func (m *runIndex) describeLastNode(s *TimelineEntry, first *sim.Event) []Line {
 
 // describeTaintDelay says why a node waited for the taint that e added. The event names only the last limit that held the node back.
 func (m *runIndex) describeTaintDelay(e *sim.Event) string {
-	zone := m.zoneSubjectOf(nodeNameOfEvent(m, e))
+	zone := m.zoneTraceNameOf(nodeNameOfEvent(m, e))
 	var suspended time.Duration
 	rates := e.Setting
 	for _, log := range m.run.DelayLogs {
@@ -227,7 +227,7 @@ func (m *runIndex) firstPodMarkedNotReadyAt(s *TimelineEntry) sim.Time {
 // areEvictionsSuspendedAt reports whether the controller manager that emitted e had just stopped evictions: either all, because no node
 // was Ready, or those in the small, unhealthy zone of the event's node.
 func (m *runIndex) areEvictionsSuspendedAt(e *sim.Event) bool {
-	zoneOfNode := m.zoneSubjectOf(nodeNameOfEvent(m, e))
+	zoneOfNode := m.zoneTraceNameOf(nodeNameOfEvent(m, e))
 	for _, log := range m.run.DelayLogs {
 		isSuspended := log.Kind == controlplane.LimitSmallUnhealthyZone && log.Subject == zoneOfNode && timeDelayed(log, e.T, e.T+1) > 0
 		if isSuspended && !m.replacesOtherTaint(e) {
@@ -262,9 +262,9 @@ func (m *runIndex) notReadyCause(s *TimelineEntry, lost *sim.Event) string {
 	return fmt.Sprintf("no %s for %s (%s"+layout.NBSP+"%s)", what, formatDurationRange(silent), lost.Setting, FormatDuration(lost.Wait))
 }
 
-// evictionDeadline says when the given pods will be evicted because of the taint that event e added. after is a phrase for when the wait
-// starts, such as "after each taint"; if it is "", the wait starts at e.
-func (m *runIndex) evictionDeadline(e *sim.Event, possessive string, pods []*PodLifecycle, after string) string {
+// describeEvictionDeadline says when the given pods will be evicted because of the taint that event e added. after is a phrase for when the
+// wait starts, such as "after each taint"; if it is "", the wait starts at e.
+func (m *runIndex) describeEvictionDeadline(e *sim.Event, possessive string, pods []*PodLifecycle, after string) string {
 	var waits []time.Duration
 	for _, p := range pods {
 		wait := p.tolerationOf(strings.TrimSuffix(e.Name, ":NoExecute"))

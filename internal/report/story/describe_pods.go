@@ -10,40 +10,41 @@ import (
 	"ksim/sim"
 )
 
-// newPodSummary holds what new pods must have in common to be described in one line.
-type newPodSummary struct {
-	hasPredecessor bool   // the pod replaces a lost one
-	sameName       bool   // the pod has the name of its predecessor, as in a StatefulSet
-	startup        string // the result of describePodStartup
+// createdPodSummary holds what new pods must have in common to be described in one line.
+type createdPodSummary struct {
+	hasPredecessor        bool   // the pod replaces a lost one
+	reusesPredecessorName bool   // the pod has the name of its predecessor, as in a StatefulSet
+	startupDescription    string // the result of describePodStartup
 }
 
 // verbPhrase describes the pods in the form that InflectForCount expects. predecessors names the pods they replace.
-func (s newPodSummary) verbPhrase(predecessors string) string {
+func (s createdPodSummary) verbPhrase(predecessors string) string {
 	switch {
-	case s.sameName:
-		return "{is|are} recreated" + s.startup
+	case s.reusesPredecessorName:
+		return "{is|are} recreated" + s.startupDescription
 	case s.hasPredecessor:
-		return "{replaces|replace} " + predecessors + s.startup
+		return "{replaces|replace} " + predecessors + s.startupDescription
 	}
-	return "{is|are} created" + s.startup
+	return "{is|are} created" + s.startupDescription
 }
 
 // describeReplacementPods reports the pods that a controller created: which pod each replaces, its node, and when it became
 // ready. Pods with the same description share a line.
 func describeReplacementPods(m *runIndex, s *TimelineEntry) []Line {
-	var created namesByKey[newPodSummary]
+	var created namesByKey[createdPodSummary]
 	// use a map because a large cluster has thousands of groups
-	replaced := map[newPodSummary][]string{}
-	known := map[newPodSummary]*namesWithSameKey[newPodSummary]{}
+	replaced := map[createdPodSummary][]string{}
+	known := map[createdPodSummary]*namesWithSameKey[createdPodSummary]{}
 	for _, e := range s.events {
 		p := m.podAt(e.Related, e.T)
 		if p == nil {
 			continue
 		}
 		was := m.predecessorByPod[p]
-		how := newPodSummary{hasPredecessor: was != nil, sameName: was != nil && was.Name == p.Name, startup: m.describePodStartup(p)}
+		how := createdPodSummary{hasPredecessor: was != nil, reusesPredecessorName: was != nil && was.Name == p.Name,
+			startupDescription: m.describePodStartup(p)}
 		if known[how] == nil {
-			known[how] = &namesWithSameKey[newPodSummary]{key: how}
+			known[how] = &namesWithSameKey[createdPodSummary]{key: how}
 			created = append(created, known[how])
 		}
 		known[how].recordEvent(objectBaseName(p.Name), e)
@@ -164,7 +165,7 @@ func (m *runIndex) isRejectedByKubelet(p *PodLifecycle) bool {
 
 // summarizeNewPods summarizes the new pods that have no line of their own: their nodes, and when the last one became
 // ready.
-func (m *runIndex) summarizeNewPods(created namesByKey[newPodSummary]) string {
+func (m *runIndex) summarizeNewPods(created namesByKey[createdPodSummary]) string {
 	var nodes []string
 	var pods, ready, rejected int
 	var last sim.Time

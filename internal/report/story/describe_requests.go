@@ -72,7 +72,7 @@ func (m *runIndex) describeOutage(probe *runner.TrafficResult, outage *runner.Ou
 		again = "all requests succeed again; at worst, none did for "
 	}
 	again += FormatDuration(outage.LongestGap)
-	silences := m.run.probeSilences(probe)
+	silences := m.run.periodsWithoutRequests(probe)
 	if slices.ContainsFunc(silences, func(p Period) bool { return p.From < outage.To && p.To > outage.From }) {
 		if observed, _ := m.run.longestObservedGap(probe, silences, outage.From, outage.To); observed < outage.LongestGap {
 			again += ", including time in which none were sent"
@@ -274,7 +274,7 @@ func (r *RunRecord) describeUnansweredRequests(t *runner.TrafficResult) string {
 // describeProbeGaps returns the part of a probe's summary about the periods in which it sent nothing.
 func (r *RunRecord) describeProbeGaps(t *runner.TrafficResult) string {
 	text := ""
-	gaps, silences := r.ProbeGaps(t), r.probeSilences(t)
+	gaps, silences := r.ProbeGaps(t), r.periodsWithoutRequests(t)
 	for i, gap := range gaps {
 		bootEnd := silences[i].To
 		if i+1 < len(gaps) {
@@ -324,7 +324,7 @@ func (r *RunRecord) describeRequestTotals(t *runner.TrafficResult) string {
 // longestObservedOutage returns the longest time for which a probe could send requests but none succeeded, and whether it lasted
 // until the end of the run. Unlike LongestOutage, it excludes the time when the probe's machine was off, booting or paused.
 func (r *RunRecord) longestObservedOutage(t *runner.TrafficResult) (longest time.Duration, goesOn bool) {
-	silences := r.probeSilences(t)
+	silences := r.periodsWithoutRequests(t)
 	if len(silences) == 0 {
 		return t.LongestOutage, t.LongestOutageGoesOn
 	}
@@ -336,9 +336,9 @@ func (r *RunRecord) longestObservedOutage(t *runner.TrafficResult) (longest time
 	return min(longest, t.LongestOutage), goesOn
 }
 
-// probeSilences returns the periods in which a probe sent nothing because its machine was off or paused. Unlike ProbeGaps, each lasts
-// until the probe's next request, so it includes the boot. They do not overlap.
-func (r *RunRecord) probeSilences(t *runner.TrafficResult) []Period {
+// periodsWithoutRequests returns the periods in which a probe sent nothing because its machine was off or paused. Unlike ProbeGaps, each
+// lasts until the probe's next request, so it includes the boot. They do not overlap.
+func (r *RunRecord) periodsWithoutRequests(t *runner.TrafficResult) []Period {
 	var silences []Period
 	var end time.Duration
 	for _, gap := range r.ProbeGaps(t) {

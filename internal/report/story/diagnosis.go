@@ -73,12 +73,12 @@ func NamesOrCount(machines []string) string {
 // diagnosis holds the state used to determine what is wrong at the end of a run.
 type diagnosis struct {
 	*runIndex
-	now             sim.Time
-	endpoint        apiEndpoint
-	futureStates    *StateIndex // states of the same run, simulated beyond now
-	findCauses      bool        // whether effects are traced back to faults and commands
-	faults          []*Problem  // one for each fault of each machine, except that all partitioned machines share one
-	observedEffects []*Problem
+	now              sim.Time
+	endpoint         apiEndpoint
+	futureStates     *StateIndex // states of the same run, simulated beyond now
+	shouldFindCauses bool        // whether effects are traced back to faults and commands
+	faults           []*Problem  // one for each fault of each machine, except that all partitioned machines share one
+	observedEffects  []*Problem
 }
 
 // Diagnose returns what is wrong at the end of a run, with the worst effect first. future is the same run simulated
@@ -88,10 +88,10 @@ func Diagnose(run, future *RunRecord, findCauses bool) (effects, faults []*Probl
 		return nil, nil
 	}
 	d := &diagnosis{
-		runIndex:     newRunIndex(run),
-		now:          run.Start.Add(run.Duration),
-		futureStates: future.IndexStates(),
-		findCauses:   findCauses,
+		runIndex:         newRunIndex(run),
+		now:              run.Start.Add(run.Duration),
+		futureStates:     future.IndexStates(),
+		shouldFindCauses: findCauses,
 	}
 	if run.Scenario != nil {
 		d.endpoint = findAPIEndpoint(run.Scenario.Spec)
@@ -197,7 +197,7 @@ func (d *diagnosis) checkControlPlane() {
 			Causes: d.blameAPIServers(down)})
 	case len(servers) > 0 && d.endpointBlocksClients():
 		if d.endpoint.isDead(d.StateIndex, d.now) {
-			d.addDeadEndpoint(servers)
+			d.reportDeadAPIEndpoint(servers)
 		} else {
 			d.reportUnreachableAPI()
 		}
@@ -238,13 +238,13 @@ func (d *diagnosis) endpointBlocksClients() bool {
 	return !slices.ContainsFunc(d.NamesInState(NodeChange, NodeReady), reachesAPI)
 }
 
-// addDeadEndpoint reports that the API cannot be reached although one of the given API servers is ready.
-func (d *diagnosis) addDeadEndpoint(servers []string) {
+// reportDeadAPIEndpoint reports that the API cannot be reached although one of the given API servers is ready.
+func (d *diagnosis) reportDeadAPIEndpoint(servers []string) {
 	t := Problem{What: "the API is unreachable at " + d.endpoint.address, ShortDescription: "the API is unreachable",
-		EndsAt: d.writesResumeAt(servers), Causes: d.blameEndpoint(), Object: "machine/" + d.endpoint.machines[0]}
+		EndsAt: d.writesResumeAt(servers), Causes: d.blameAPIEndpoint(), Object: "machine/" + d.endpoint.machines[0]}
 	if len(t.Causes) > 0 {
 		t.Object = t.Causes[0].Object
-	} else if d.findCauses && d.endpoint.isVirtual {
+	} else if d.shouldFindCauses && d.endpoint.isVirtual {
 		t.Why = "no machine has the virtual IP"
 		t.Trigger = d.commandThatDroppedVirtualIP()
 	}
@@ -321,7 +321,7 @@ func (d *diagnosis) checkRequests(apiAvailable bool) {
 		switch act, known := d.rootCauseEvent(s.CauseAt(at)); {
 		case d.scaledToZero(probe.Service):
 			t.Why = "the Service has no pods"
-		case known && act.IsUserAction() && !d.failedLongBefore(status.Phase, &act):
+		case known && act.IsUserAction() && !d.outagePredatesCommand(status.Phase, &act):
 			t.Trigger = describeRootCauseEvent(&act)
 		default:
 			t.Causes = d.blameFailedRequests(probe, s)
@@ -415,8 +415,8 @@ func (d *diagnosis) checkApplications() {
 		existing := filter(pods, func(p *PodLifecycle) bool { return p.Exists() && !p.IsCompletedOrReplaced() })
 		ready := filter(existing, func(p *PodLifecycle) bool { return d.isServing(p, d.now) })
 		if len(pods) > 0 && len(existing) < w.Wanted {
-			what := fmt.Sprintf("%s has %d of %d pods", d.workloadLabel(w.object()), len(ready), w.Wanted)
-			why := webhooks[w.object()]
+			what := fmt.Sprintf("%s has %d of %d pods", d.workloadLabel(w.traceName()), len(ready), w.Wanted)
+			why := webhooks[w.traceName()]
 			if d.isNamespaceTerminating(w.Namespace, d.now) {
 				why = "its namespace is Terminating"
 			}
@@ -744,7 +744,7 @@ func (s *StateIndex) podsOf(w *Workload) []*PodLifecycle {
 			s.podsByWorkload[key] = append(s.podsByWorkload[key], p)
 		}
 	}
-	return s.podsByWorkload[w.object()]
+	return s.podsByWorkload[w.traceName()]
 }
 
 // stuckTerminating reports whether a pod is marked for deletion and is not expected to be removed soon.
@@ -769,9 +769,9 @@ func (m *runIndex) stuckTerminating(p *PodLifecycle, now sim.Time) bool {
 	return now.Sub(p.MarkedForDeletionAt) > p.gracePeriod+confirmationTime
 }
 
-// terminationDelay returns the event which says that a kubelet could not begin to stop a deleted pod. It returns nil if there is none by
-// the given time, or if the machine has been off since, which ends that delay.
-func (m *runIndex) terminationDelay(p *PodLifecycle, now sim.Time) *sim.Event {
+// terminationDelayedEvent returns the event which says that a kubelet could not begin to stop a deleted pod. It returns nil if there is
+// none by the given time, or if the machine has been off since, which ends that delay.
+func (m *runIndex) terminationDelayedEvent(p *PodLifecycle, now sim.Time) *sim.Event {
 	delay := lastEventUntil(m.eventsOfPod("TerminationDelayed", p), now)
 	if delay == nil || delay.T < p.MarkedForDeletionAt || m.wasOff(p.Node, delay.T, now) {
 		return nil
@@ -781,7 +781,7 @@ func (m *runIndex) terminationDelay(p *PodLifecycle, now sim.Time) *sim.Event {
 
 // isTerminationDelayed reports whether a deleted pod is on a Ready node whose kubelet still cannot begin to stop it.
 func (m *runIndex) isTerminationDelayed(p *PodLifecycle, now sim.Time) bool {
-	delay := m.terminationDelay(p, now)
+	delay := m.terminationDelayedEvent(p, now)
 	if delay == nil || m.isOnLostNode(p, now) || m.run.FullTrace == nil {
 		return false
 	}

@@ -81,7 +81,7 @@ func (m *runIndex) isTaintedAt(node string, t sim.Time) bool {
 
 // isInUnhealthyZone reports whether the node's zone has reached unhealthy-zone-threshold at time t, but still has a Ready node.
 func (m *runIndex) isInUnhealthyZone(node string, t sim.Time) bool {
-	zone := m.zoneSubjectOf(node)
+	zone := m.zoneTraceNameOf(node)
 	last := lastEventUntil(filter(m.zoneEvents, func(e *sim.Event) bool { return e.Name == zone }), t)
 	return last != nil && last.How == "PartialDisruption"
 }
@@ -112,7 +112,7 @@ func (m *runIndex) describeNodeOfPod(p *PodLifecycle, now sim.Time) (what string
 	case limit != nil && limit.Kind == controlplane.LimitNodeEviction && !m.isTaintedAt(p.Node, now):
 		what += "; the lost nodes in " + limit.Subject + " are waiting in line for eviction (node-eviction-rate)"
 	case m.isInUnhealthyZone(p.Node, now) && !m.isTaintedAt(p.Node, now):
-		what += "; too many nodes in " + m.zoneSubjectOf(p.Node) + " are NotReady, which slows or stops evictions (unhealthy-zone-threshold)"
+		what += "; too many nodes in " + m.zoneTraceNameOf(p.Node) + " are NotReady, which slows or stops evictions (unhealthy-zone-threshold)"
 	}
 	return what, lastEventUntil(m.eventsFor("NodeNotReady", "node/"+p.Node), now)
 }
@@ -154,7 +154,7 @@ func (m *runIndex) describeExtraDelay(e *sim.Event) string {
 			notes = append(notes, takeover)
 		}
 	}
-	zone := m.zoneSubjectOf(nodeNameOfEvent(m, e))
+	zone := m.zoneTraceNameOf(nodeNameOfEvent(m, e))
 	for _, log := range m.run.DelayLogs {
 		applies := log.Subject == "node-lifecycle-controller" || log.Subject == zone && e.Reason == "TaintAdded"
 		waited := timeDelayed(log, dueAt, e.T)

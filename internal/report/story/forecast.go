@@ -181,7 +181,7 @@ func (o *forecaster) addEvents() {
 		if e.Reason == "SteppedDown" && !o.At(LeaderChange, "etcd", e.T.Add(-time.Second)).IsSoleLeader(objectBaseName(e.Object)) {
 			continue // Skip the step-down of a stale etcd leader, which had already been replaced.
 		}
-		if f := o.add(at, rank, e.Object, name, phrase); len(f.names) == 1 && o.withCircumstances(e).Setting != "" {
+		if f := o.add(at, rank, e.Object, name, phrase); len(f.names) == 1 && o.withContextualWording(e).Setting != "" {
 			f.Setting, f.Value = e.Setting, e.Wait
 		}
 	}
@@ -199,7 +199,7 @@ func (o *forecaster) addWorkloadRecoveries() {
 		}
 		over := func(p Period) bool { return p.To <= o.startTime }
 		if left := slices.DeleteFunc(o.podShortagePeriods(w), over); len(left) > 0 && left[0].To != NeverTime {
-			name := o.workloadLabel(w.object())
+			name := o.workloadLabel(w.traceName())
 			what := name + InflectForCount(w.Wanted, " has {its pod|all {n} pods} again")
 			o.add(o.run.Start.Add(left[0].To), SeverityWorkloadImpact, name, what, "")
 		}

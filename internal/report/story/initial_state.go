@@ -24,8 +24,8 @@ type Workload struct {
 	Wanted          int
 }
 
-// object returns the workload's name in the event trace, such as deployment/default/web.
-func (w *Workload) object() string { return w.Kind + "/" + w.Namespace + "/" + w.Name }
+// traceName returns the workload's name in the event trace, such as deployment/default/web.
+func (w *Workload) traceName() string { return w.Kind + "/" + w.Namespace + "/" + w.Name }
 
 // listWorkloads returns the user's Deployments, StatefulSets and DaemonSets. Those in kube-system come last, so that the many add-ons
 // in a dump do not push the applications out of a shortened list.
@@ -37,7 +37,7 @@ func listWorkloads(objects func(*api.Resource) []api.Object) []Workload {
 			w := Workload{Kind: resource.Singular, Name: object.GetName(), Namespace: object.GetNamespace(), Wanted: wanted}
 			if w.Namespace != metav1.NamespaceSystem {
 				applications = append(applications, w)
-			} else if !api.IsKubeadmWorkload(w.object()) {
+			} else if !api.IsKubeadmWorkload(w.traceName()) {
 				inKubeSystem = append(inKubeSystem, w)
 			}
 		}
@@ -185,7 +185,7 @@ func (run *RunRecord) initialWorkloads() []*workloadPods {
 	known := slices.Clone(run.Before.Workloads)
 	isKnown := map[string]bool{}
 	for _, w := range known {
-		isKnown[w.object()] = true
+		isKnown[w.traceName()] = true
 	}
 	isThere := func(p *PodLifecycle) bool {
 		// A dump of a real cluster often contains evicted pods that their controller replaced long ago.
@@ -205,7 +205,7 @@ func (run *RunRecord) initialWorkloads() []*workloadPods {
 	for w := range elementPointers(known) {
 		pods := filter(states.podsOf(w), isThere)
 		if w.Wanted > 0 || len(pods) > 0 {
-			all = append(all, &workloadPods{*w, states.workloadLabel(w.object()), pods, filter(pods, waits)})
+			all = append(all, &workloadPods{*w, states.workloadLabel(w.traceName()), pods, filter(pods, waits)})
 		}
 	}
 	for _, p := range filter(run.Pods, isThere) {
@@ -276,7 +276,7 @@ func (run *RunRecord) describePlacement(g *workloadPods) string {
 func (run *RunRecord) podCreationFailure(w *Workload) string {
 	states := run.IndexStates()
 	for _, e := range slices.Backward(run.Trace) {
-		if e.Reason == "FailedCreate" && e.T <= run.Start && states.workloadOf(e.Object) == w.object() {
+		if e.Reason == "FailedCreate" && e.T <= run.Start && states.workloadOf(e.Object) == w.traceName() {
 			return "; no pod can be created: " + e.Message
 		}
 	}

@@ -61,15 +61,15 @@ type FailureCounts struct {
 type countColumn int
 
 const (
-	nodesOff countColumn = iota
-	nodesNotReady
-	nodesTainted
-	nodesCordoned
-	nodesDeleted
-	podsNotReady
-	podsEvicted
-	replacementsPending
-	replacementsReady
+	columnNodesOff countColumn = iota
+	columnNodesNotReady
+	columnNodesTainted
+	columnNodesCordoned
+	columnNodesDeleted
+	columnPodsNotReady
+	columnPodsEvicted
+	columnReplacementsPending
+	columnReplacementsReady
 )
 
 // countColumns describes the fields of FailureCounts as columns of a table.
@@ -78,15 +78,15 @@ var countColumns = [...]struct {
 	optional     bool // the column is left out if it is always zero
 	field        func(*FailureCounts) *int
 }{
-	nodesOff:            {"nodes", "off", true, func(c *FailureCounts) *int { return &c.NodesOff }},
-	nodesNotReady:       {"nodes", "NotReady", false, func(c *FailureCounts) *int { return &c.NodesNotReady }},
-	nodesTainted:        {"nodes", "NoExecute", false, func(c *FailureCounts) *int { return &c.NodesTainted }},
-	nodesCordoned:       {"nodes", "cordoned", true, func(c *FailureCounts) *int { return &c.NodesCordoned }},
-	nodesDeleted:        {"nodes", "deleted", true, func(c *FailureCounts) *int { return &c.NodesDeleted }},
-	podsNotReady:        {"pods", "not ready", false, func(c *FailureCounts) *int { return &c.PodsNotReady }},
-	podsEvicted:         {"pods", "evicted", false, func(c *FailureCounts) *int { return &c.PodsEvicted }},
-	replacementsPending: {"replacements", "Pending", false, func(c *FailureCounts) *int { return &c.ReplacementsPending }},
-	replacementsReady:   {"replacements", "ready", false, func(c *FailureCounts) *int { return &c.ReplacementsReady }},
+	columnNodesOff:            {"nodes", "off", true, func(c *FailureCounts) *int { return &c.NodesOff }},
+	columnNodesNotReady:       {"nodes", "NotReady", false, func(c *FailureCounts) *int { return &c.NodesNotReady }},
+	columnNodesTainted:        {"nodes", "NoExecute", false, func(c *FailureCounts) *int { return &c.NodesTainted }},
+	columnNodesCordoned:       {"nodes", "cordoned", true, func(c *FailureCounts) *int { return &c.NodesCordoned }},
+	columnNodesDeleted:        {"nodes", "deleted", true, func(c *FailureCounts) *int { return &c.NodesDeleted }},
+	columnPodsNotReady:        {"pods", "not ready", false, func(c *FailureCounts) *int { return &c.PodsNotReady }},
+	columnPodsEvicted:         {"pods", "evicted", false, func(c *FailureCounts) *int { return &c.PodsEvicted }},
+	columnReplacementsPending: {"replacements", "Pending", false, func(c *FailureCounts) *int { return &c.ReplacementsPending }},
+	columnReplacementsReady:   {"replacements", "ready", false, func(c *FailureCounts) *int { return &c.ReplacementsReady }},
 }
 
 // DescribeLargeFailure returns a run's counts of affected nodes and pods over time, and the rate limits that caused delays. It returns nil
@@ -148,13 +148,13 @@ func isKubeletEviction(e *sim.Event) bool { return e.Reason == "Evicted" && e.Ho
 func nodeColumn(c StateChange) (column countColumn, counted bool) {
 	switch c.Kind {
 	case PowerChange:
-		return nodesOff, c.State == MachineDown
+		return columnNodesOff, c.State == MachineDown
 	case NodeChange:
-		return nodesNotReady, c.State == NodeNotReady || c.State == NodeUnknown
+		return columnNodesNotReady, c.State == NodeNotReady || c.State == NodeUnknown
 	case TaintChange:
-		return nodesTainted, c.State == NodeTainted
+		return columnNodesTainted, c.State == NodeTainted
 	case CordonChange:
-		return nodesCordoned, c.State == NodeCordoned
+		return columnNodesCordoned, c.State == NodeCordoned
 	}
 	return -1, false
 }
@@ -197,10 +197,10 @@ func (f *failureCounter) countNodes(nodes map[string]bool) {
 			set(cell{c.Name, column}, c.Time, is)
 		}
 		if c.Kind == NodeChange {
-			set(cell{c.Name, nodesDeleted}, c.Time, c.State == NodeDeleted)
+			set(cell{c.Name, columnNodesDeleted}, c.Time, c.State == NodeDeleted)
 		}
 		if c.State == NodeDeleted {
-			set(cell{c.Name, nodesCordoned}, c.Time, false)
+			set(cell{c.Name, columnNodesCordoned}, c.Time, false)
 		}
 	}
 }
@@ -210,7 +210,7 @@ func (f *failureCounter) countPods() {
 		end := min(p.MarkedForDeletionAt, p.RemovedAt, cmp.Or(p.finishedAt, neverHappenedTime))
 		isReplacement := f.predecessorByPod[p] != nil
 		if isReplacement {
-			f.count(replacementsPending, p.CreatedAt, min(end, cmp.Or(p.leftPendingAt, neverHappenedTime)))
+			f.count(columnReplacementsPending, p.CreatedAt, min(end, cmp.Or(p.leftPendingAt, neverHappenedTime)))
 		}
 		for i, status := range p.StatusChanges {
 			until := end
@@ -218,9 +218,9 @@ func (f *failureCounter) countPods() {
 				until = min(end, p.StatusChanges[i+1].Time)
 			}
 			if !status.Ready {
-				f.count(podsNotReady, status.Time, until)
+				f.count(columnPodsNotReady, status.Time, until)
 			} else if isReplacement {
-				f.count(replacementsReady, status.Time, until)
+				f.count(columnReplacementsReady, status.Time, until)
 			}
 		}
 	}
@@ -261,7 +261,7 @@ func (f *failureCounter) countEvictions() {
 		if isKubeletEviction(&e) && p.finishedAt != 0 { // A kubelet eviction shows in the API as a terminal phase, not as a deletion.
 			visibleAt = min(visibleAt, p.finishedAt)
 		}
-		f.count(podsEvicted, visibleAt, neverHappenedTime)
+		f.count(columnPodsEvicted, visibleAt, neverHappenedTime)
 	}
 }
 

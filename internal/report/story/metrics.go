@@ -147,7 +147,7 @@ func trafficMetrics(run *RunRecord) []RunMetric {
 	var all []RunMetric
 	for _, probe := range run.Traffic {
 		var unavailable MetricValue
-		silences := run.probeSilences(&probe)
+		silences := run.periodsWithoutRequests(&probe)
 		for _, outage := range probe.Outages {
 			gap := outage.LongestGap
 			if len(silences) > 0 {
@@ -258,8 +258,8 @@ func (m *runIndex) isWorker(name string) bool {
 // and name are ambiguous, so that a Deployment can be compared with a StatefulSet that takes its place.
 func (s *StateIndex) comparisonKeyOf(w *Workload) string {
 	hasSameName := func(o Workload) bool { return o.Name == w.Name && o.Namespace == w.Namespace && o.Kind != w.Kind }
-	if s.NeedsKind(w.object()) && slices.ContainsFunc(s.run.After.Workloads, hasSameName) {
-		return w.object()
+	if s.NeedsKindPrefix(w.traceName()) && slices.ContainsFunc(s.run.After.Workloads, hasSameName) {
+		return w.traceName()
 	}
 	return w.Namespace + "/" + w.Name
 }
@@ -283,7 +283,7 @@ func (m *runIndex) workloadMetrics() []RunMetric {
 			working = tallies[len(tallies)-1].Serving
 		}
 		key := m.comparisonKeyOf(w)
-		label := m.workloadLabel(w.object())
+		label := m.workloadLabel(w.traceName())
 		missing := newCountMetric(label+": pods missing at the end", max(w.Wanted-working, 0))
 		missing.comparisonKey = key + " missing"
 		recovered := RunMetric{Name: label + " has all its pods again", Unit: unitTimeSinceStart, MetricValue: complete, comparisonKey: key}
@@ -438,7 +438,7 @@ func survivingWorkloadMetrics(run *RunRecord) []RunMetric {
 	var all []RunMetric
 	states := run.IndexStates()
 	for _, w := range run.After.Workloads {
-		label := states.workloadLabel(w.object())
+		label := states.workloadLabel(w.traceName())
 		all = append(all, RunMetric{Name: label + " at the end", Unit: unitCommandResult, MetricValue: outcomeExisted.metricValue(),
 			comparisonKey: states.comparisonKeyOf(&w) + " exists", outcomeIfAbsent: outcomeDidNotExist})
 	}

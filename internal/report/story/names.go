@@ -9,19 +9,19 @@ import (
 // Reports call an object by its name alone, as in "web", as long as that tells it apart from everything else in the run. Otherwise they
 // add its namespace, its kind or both: prod/web, statefulset/web, statefulset/prod/web. ksim why accepts all these forms.
 
-// sharedNames holds the names that do not identify an object by themselves.
-type sharedNames struct {
-	acrossNamespaces map[string]bool // names of workloads and other objects that occur in several namespaces
-	podNames         map[string]bool // pod names that need a namespace, because the pod's or its workload's name occurs in several namespaces
-	reserved         map[string]bool // names of machines and control plane components
-	needsKind        map[string]bool // trace names of the workloads that are named like another workload, a machine or a component
+// ambiguousNames holds the names that do not identify an object by themselves.
+type ambiguousNames struct {
+	acrossNamespaces         map[string]bool // names of workloads and other objects that occur in several namespaces
+	podNames                 map[string]bool // pod names that need a namespace, because the pod's or its workload's name occurs in several namespaces
+	machineAndComponentNames map[string]bool // names of machines and control plane components
+	needsKindPrefix          map[string]bool // trace names of the workloads that are named like another workload, a machine or a component
 }
 
-func (s *StateIndex) sharedNames() *sharedNames {
-	if s.cachedSharedNames == nil {
-		s.cachedSharedNames = findSharedNames(s.run)
+func (s *StateIndex) ambiguousNames() *ambiguousNames {
+	if s.cachedAmbiguousNames == nil {
+		s.cachedAmbiguousNames = findAmbiguousNames(s.run)
 	}
-	return s.cachedSharedNames
+	return s.cachedAmbiguousNames
 }
 
 // ObjectLabel returns what reports call the object with the given trace name, such as deployment/prod/web or pod/prod/db-0.
@@ -42,16 +42,18 @@ func (s *StateIndex) ShortPodLabel(p *PodLifecycle) string {
 	return s.podPrefix(p.Name) + p.shortName()
 }
 
-// NeedsKind reports whether the label of the workload with the given trace name includes its kind.
-func (s *StateIndex) NeedsKind(workload string) bool { return s.sharedNames().needsKind[workload] }
+// NeedsKindPrefix reports whether the label of the workload with the given trace name includes its kind.
+func (s *StateIndex) NeedsKindPrefix(workload string) bool {
+	return s.ambiguousNames().needsKindPrefix[workload]
+}
 
 // podPrefix returns the prefix that makes a pod's name unambiguous: "pod/", its namespace and a slash, both, or "".
 func (s *StateIndex) podPrefix(pod string) string {
 	prefix := ""
-	if s.sharedNames().reserved[objectBaseName(pod)] {
+	if s.ambiguousNames().machineAndComponentNames[objectBaseName(pod)] {
 		prefix = "pod/"
 	}
-	if s.sharedNames().podNames[objectBaseName(pod)] {
+	if s.ambiguousNames().podNames[objectBaseName(pod)] {
 		prefix += objectNamespace(pod) + "/"
 	}
 	return prefix
@@ -59,24 +61,24 @@ func (s *StateIndex) podPrefix(pod string) string {
 
 // workloadLabel is like ObjectLabel, but treats a pod as a workload of its own, which must be told apart from other workloads.
 func (s *StateIndex) workloadLabel(object string) string {
-	shared, label := s.sharedNames(), objectBaseName(object)
+	shared, label := s.ambiguousNames(), objectBaseName(object)
 	if namespace := objectNamespace(object); namespace != "" && shared.acrossNamespaces[label] {
 		label = namespace + "/" + label
 	}
-	if shared.needsKind[object] {
+	if shared.needsKindPrefix[object] {
 		label = objectKind(object) + "/" + label
 	}
 	return label
 }
 
-func findSharedNames(run *RunRecord) *sharedNames {
+func findAmbiguousNames(run *RunRecord) *ambiguousNames {
 	var workloads, pods []string
 	for _, snapshot := range []*Snapshot{run.Before, run.After} {
 		if snapshot == nil {
 			continue
 		}
 		for _, w := range snapshot.Workloads {
-			workloads = append(workloads, w.object())
+			workloads = append(workloads, w.traceName())
 		}
 	}
 	for _, p := range run.Pods {
@@ -96,12 +98,12 @@ func findSharedNames(run *RunRecord) *sharedNames {
 			objects = append(objects, e.Object)
 		}
 	}
-	shared := &sharedNames{
-		acrossNamespaces: namesInSeveralNamespaces(objects),
-		podNames:         namesInSeveralNamespaces(pods),
-		reserved:         reservedNames(run),
+	shared := &ambiguousNames{
+		acrossNamespaces:         namesInSeveralNamespaces(objects),
+		podNames:                 namesInSeveralNamespaces(pods),
+		machineAndComponentNames: reservedNames(run),
 	}
-	shared.needsKind = workloadsThatNeedKind(workloads, shared.reserved)
+	shared.needsKindPrefix = workloadsThatNeedKind(workloads, shared.machineAndComponentNames)
 	for _, p := range run.Pods {
 		// Pods of workloads with the same name may differ only in their random suffixes, so they also get a namespace.
 		if objectKind(p.Owner) != "node" && shared.acrossNamespaces[p.Workload] {

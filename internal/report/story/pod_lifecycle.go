@@ -277,8 +277,8 @@ func (p *PodLifecycle) blockingFinalizers(at sim.Time) []string {
 	return nil
 }
 
-// lastingFinalizers returns the last finalizers that blocked a pod's removal, or nil if finalizers did not delay it for long.
-func (p *PodLifecycle) lastingFinalizers() []string {
+// longBlockingFinalizers returns the last finalizers that blocked a pod's removal, or nil if finalizers did not delay it for long.
+func (p *PodLifecycle) longBlockingFinalizers() []string {
 	// Shorter waits for finalizers are ignored. A heuristic: a working controller removes its finalizer within seconds.
 	const long = 30 * time.Second
 	if len(p.finalizerWaits) == 0 || p.RemovedAt.Sub(p.finalizerWaits[0].since) < long {
@@ -427,7 +427,7 @@ func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
 	run.AfterEvent = r.Sample
 	r.observer = observer.ForRun(run)
 	if r.observer != nil {
-		r.observer.Start(run, observer.Wording{
+		r.observer.Start(run, observer.LabelFuncs{
 			FaultLabel:  func(f hardware.Fault) string { return ShortFaultLabel(f) },
 			Workload:    r.topLevelWorkloadOf,
 			IsSystemPod: r.isSystemPod,
@@ -609,7 +609,7 @@ func (r *Recorder) onNodeChange(key string, object api.Object) {
 func (r *Recorder) onPodChange(key string, object api.Object) {
 	p, now := r.podsByKey[key], r.now
 	pod, exists := object.(*corev1.Pod)
-	if p != nil && (!exists || !p.continuesAs(pod)) {
+	if p != nil && (!exists || !p.isEarlierVersionOf(pod)) {
 		p.RemovedAt = now
 		p.isLostWithEtcdData = r.history.IsRelisting()
 		delete(r.podsByKey, key)
@@ -677,9 +677,9 @@ func (r *Recorder) onPodChange(key string, object api.Object) {
 	}
 }
 
-// continuesAs reports whether pod can be a later version of p. A restore of etcd can replace p with another pod of the same name, or
+// isEarlierVersionOf reports whether pod can be a later version of p. A restore of etcd can replace p with another pod of the same name, or
 // with a version from before it was bound or deleted.
-func (p *PodLifecycle) continuesAs(pod *corev1.Pod) bool {
+func (p *PodLifecycle) isEarlierVersionOf(pod *corev1.Pod) bool {
 	changesNode := p.Node != "" && p.Node != pod.Spec.NodeName
 	isUndeleted := p.MarkedForDeletionAt != neverHappenedTime && pod.DeletionTimestamp == nil
 	return p.uid == pod.UID && !changesNode && !isUndeleted

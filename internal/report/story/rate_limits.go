@@ -139,7 +139,7 @@ func (d *RateLimitDelay) describeTimes() string {
 
 // evictionLimitAt returns the rate limit that was delaying evictions in the node's zone at time t, or nil if there was none.
 func (m *runIndex) evictionLimitAt(node string, t sim.Time) *RateLimitDelay {
-	zone := m.zoneSubjectOf(node)
+	zone := m.zoneTraceNameOf(node)
 	for _, log := range m.run.DelayLogs {
 		if log.Subject == zone && timeDelayed(log, t, t+1) > 0 {
 			limit := newRateLimitDelay(log.Limit, 0)
@@ -158,8 +158,8 @@ func timeDelayed(log controlplane.DelayLog, from, to sim.Time) time.Duration {
 	return total
 }
 
-// zoneSubjectOf returns the name by which the node lifecycle controller's events and limits refer to the zone of a node.
-func (m *runIndex) zoneSubjectOf(node string) string {
+// zoneTraceNameOf returns the name by which the node lifecycle controller's events and limits refer to the zone of a node.
+func (m *runIndex) zoneTraceNameOf(node string) string {
 	if m.run.Before != nil {
 		for _, machine := range m.run.Before.Machines {
 			if machine.Name == node {

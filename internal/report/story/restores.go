@@ -74,9 +74,9 @@ func (r etcdRestore) listsKind(kind string) bool {
 	return resource != nil && resource != api.Events && !slices.Contains(r.customKinds, kind)
 }
 
-// isMarkUndone reports whether an object that was marked for deletion at markedAt is no longer Terminating because of an etcd restore
-// between then and now.
-func (r *RunRecord) isMarkUndone(object string, markedAt, now sim.Time) bool {
+// isDeletionUndoneByRestore reports whether an object that was marked for deletion at markedAt is no longer Terminating because of an etcd
+// restore between then and now.
+func (r *RunRecord) isDeletionUndoneByRestore(object string, markedAt, now sim.Time) bool {
 	restores := r.restoresFor(object, markedAt, now)
 	return len(restores) > 0 && restores[len(restores)-1].objects[object].presence != objectTerminating
 }

@@ -39,22 +39,22 @@ import (
 
 // RunRecord holds everything that reports need to know about one run of a scenario.
 type RunRecord struct {
-	Name, Title string
-	Source      string // command-line argument that selects this scenario (a name or a file); "" means Name
-	NeedsFiles  bool   // extra command-line arguments added workloads, so Source alone does not reproduce the run
-	File        string // path of the scenario file; "" for a built-in scenario
-	Level       string // beginner, intermediate or advanced
-	Lesson      string `text:"lines"` // the lesson text, in Markdown
-	Drill       bool   // the scenario can also be run as a drill
-	Kubernetes  string // Kubernetes version, such as v1.36
-	Cluster     string // summary such as "v1.36, 3 stacked control plane nodes, 4 workers in zones a b c"
-	Seed        uint64
-	Duration    time.Duration // virtual time since the scenario started
-	From        time.Duration // the timeline covers only events from this time on
-	Wall        time.Duration // wall-clock time of the run; never included in output that must be reproducible
-	Passed      bool
-	Unjudged    bool // expectations were skipped because settings were changed; Passed is then true
-	Paused      bool // the run continues after Duration, so reports must not claim that something never happens
+	Name, Title         string
+	Source              string // command-line argument that selects this scenario (a name or a file); "" means Name
+	NeedsExtraManifests bool   // extra command-line arguments added workloads, so Source alone does not reproduce the run
+	File                string // path of the scenario file; "" for a built-in scenario
+	Level               string // beginner, intermediate or advanced
+	Lesson              string `text:"lines"` // the lesson text, in Markdown
+	Drill               bool   // the scenario can also be run as a drill
+	Kubernetes          string // Kubernetes version, such as v1.36
+	Cluster             string // summary such as "v1.36, 3 stacked control plane nodes, 4 workers in zones a b c"
+	Seed                uint64
+	Duration            time.Duration // virtual time since the scenario started
+	From                time.Duration // the timeline covers only events from this time on
+	Wall                time.Duration // wall-clock time of the run; never included in output that must be reproducible
+	Passed              bool
+	Unjudged            bool // expectations were skipped because settings were changed; Passed is then true
+	Paused              bool // the run continues after Duration, so reports must not claim that something never happens
 	// StoppedByUser is true if the run ended at a time that the user gave with --until or SCENARIO@TIME, rather than at the scenario's
 	// own end.
 	StoppedByUser bool
@@ -157,11 +157,11 @@ type StateIndex struct {
 	run               *RunRecord
 	changesByProperty map[changeSeriesKey][]StateChange // state changes by kind and subject name, oldest first
 	// container start times by pod, after the first power-on or restore; built lazily
-	containerStarts   map[string][]sim.Time
-	evictedAt         map[string]sim.Time        // time of the latest kubelet eviction by pod; built lazily
-	podsByWorkload    map[string][]*PodLifecycle // by the workload's trace name; built lazily
-	workloadByOwner   map[string]string          // workload by pod owner, both as trace names; built lazily
-	cachedSharedNames *sharedNames               // built lazily
+	containerStarts      map[string][]sim.Time
+	evictedAt            map[string]sim.Time        // time of the latest kubelet eviction by pod; built lazily
+	podsByWorkload       map[string][]*PodLifecycle // by the workload's trace name; built lazily
+	workloadByOwner      map[string]string          // workload by pod owner, both as trace names; built lazily
+	cachedAmbiguousNames *ambiguousNames            // built lazily
 }
 
 // IndexStates returns an index of the run's state changes.
@@ -437,9 +437,9 @@ func (r *RunRecord) NodeTimeouts() (all []NodeTimeout) {
 	return all
 }
 
-// ReplacedPods maps each element of r.Pods that is a replacement to the pod that it replaced. Names would not do as keys: a
+// PredecessorsByPod maps each element of r.Pods that is a replacement to the pod that it replaced. Names would not do as keys: a
 // StatefulSet reuses them, and a restore of etcd can bring a pod back.
-func (r *RunRecord) ReplacedPods() map[*PodLifecycle]*PodLifecycle {
+func (r *RunRecord) PredecessorsByPod() map[*PodLifecycle]*PodLifecycle {
 	return newRunIndex(r).predecessorByPod
 }
 
@@ -448,7 +448,7 @@ func (r *RunRecord) ReplacedPods() map[*PodLifecycle]*PodLifecycle {
 func Simulate(s *scenario.Scenario, seed uint64, o runner.Options) (*RunRecord, error) {
 	began := time.Now()
 	o.Seed = &seed
-	if o.Record {
+	if o.RecordAnimation {
 		o.BuildCluster = observer.Attach(o.BuildCluster)
 	}
 	var recorder *Recorder
@@ -467,7 +467,7 @@ func Simulate(s *scenario.Scenario, seed uint64, o runner.Options) (*RunRecord, 
 			run.Recording = recorder.Recording(run.Duration)
 		} else { // The cluster has failed to start.
 			run = NewRunRecord(r, result, NewRecorder(r, false))
-			if o.Record {
+			if o.RecordAnimation {
 				run.Recording = &film.Recording{}
 			}
 		}

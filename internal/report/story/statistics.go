@@ -247,7 +247,7 @@ func (s Style) render(w io.Writer, name string, data any) {
 	words := template.FuncMap{"clock": FormatClock, "count": FormatCountWithNoun, "span": FormatDuration, "whole": layout.WithNonBreakingSpaces,
 		"line": printable.EscapeLine, "list": joinTruncatedList,
 		"draw":        func(t *Topology) string { return layout.WithNonBreakingSpaces(t.draw(s)) },
-		"ownMachines": (*Topology).OwnMachines, "latency": Latency.String,
+		"ownMachines": (*Topology).SelfManagedMachines, "latency": Latency.String,
 		"outcome": describeSimulationSpeed, "leftOpen": describeOpenExpectations, "broken": (*RunRecord).firstFailedExpectation,
 		"mark": func(verdict string) string {
 			signs := map[string]string{runner.VerdictUndecided: s.Colorize(ToneDetail, "·"), runner.VerdictPass: s.Colorize(ToneRecovery, "✓")}

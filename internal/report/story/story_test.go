@@ -239,7 +239,7 @@ func TestPodsWithTheSameNameEachHaveTheirOwnPredecessor(t *testing.T) {
 	restored := life("web-a", 4*time.Minute, 5*time.Minute)
 	restoredAgain := life("web-a", 6*time.Minute, time.Hour)
 
-	replaced := (&RunRecord{Pods: []*PodLifecycle{original, substitute, restored, restoredAgain}}).ReplacedPods()
+	replaced := (&RunRecord{Pods: []*PodLifecycle{original, substitute, restored, restoredAgain}}).PredecessorsByPod()
 
 	assert.Nil(t, replaced[original])
 	assert.Same(t, substitute, replaced[restored])

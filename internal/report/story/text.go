@@ -203,9 +203,9 @@ func FollowUpHints(run *RunRecord) []Hint {
 
 // whySuggestion says for which kind of event a report suggests a "ksim why" command.
 type whySuggestion struct {
-	question string // the question printed before the suggested command
-	reason   string // the event's Reason; "" matches any event that has a cause
-	wording  string // narrows reason to one case, as returned by eventWordingVariant; "" matches any
+	question       string // the question printed before the suggested command
+	reason         string // the event's Reason; "" matches any event that has a cause
+	wordingVariant string // narrows reason to one case, as returned by eventWordingVariant; "" matches any
 }
 
 // whyCommandSuggestions lists the events for which a report suggests "ksim why", most informative first.
@@ -215,8 +215,8 @@ var whyCommandSuggestions = []whySuggestion{
 	{question: "why is it not evicted?", reason: "EvictionRefused"},
 	{question: "why no etcd leader?", reason: "QuorumLost"},
 	{question: "why Pending?", reason: "FailedScheduling"},
-	{question: "why a new leader?", reason: "LeaderElection", wording: "Expired"},
-	{question: "why did it stop?", reason: "LeaderElection", wording: "NotRenewed"},
+	{question: "why a new leader?", reason: "LeaderElection", wordingVariant: "Expired"},
+	{question: "why did it stop?", reason: "LeaderElection", wordingVariant: "NotRenewed"},
 	{question: "why did requests fail?", reason: "RequestsFail"},
 	{question: "why Terminating?", reason: "TerminationDelayed"},
 	{question: "why was it created?", reason: "SuccessfulCreate"},
@@ -225,14 +225,14 @@ var whyCommandSuggestions = []whySuggestion{
 
 // suggestWhyCommands suggests a "ksim why" command for a notable event of the run.
 func suggestWhyCommands(run *RunRecord, seed string) []Hint {
-	if run.NeedsFiles { // "ksim why" cannot reproduce a run that needs extra file arguments.
+	if run.NeedsExtraManifests { // "ksim why" cannot reproduce a run that needs extra file arguments.
 		return nil
 	}
 	for _, ask := range whyCommandSuggestions {
 		e := findFirst(run.Trace, func(e *sim.Event) bool {
 			isFallback := ask.reason == "" && e.Cause != 0 && e.Reason != "Upgrading" && e.Reason != "MembershipChanged"
 			return e.T >= run.Start && e.Level == sim.LevelSignificant && (isFallback || e.Reason == ask.reason) && e.How != howEvictionCanceled &&
-				(ask.wording == "" || eventWordingVariant(e) == ask.wording) && !run.isHealthCheckEvent(e) &&
+				(ask.wordingVariant == "" || eventWordingVariant(e) == ask.wordingVariant) && !run.isHealthCheckEvent(e) &&
 				!slices.Contains([]string{"", "scenario"}, objectKind(e.Object)) && !run.isAboutSystemPod(e)
 		})
 		if e == nil {

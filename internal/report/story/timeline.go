@@ -181,7 +181,7 @@ func (m *runIndex) syntheticEvents() []*sim.Event {
 		all = append(all, m.readinessEvents(p)...)
 		if how := m.podRemovalPhraseKey(p); how != "" {
 			all = append(all, &sim.Event{T: p.RemovedAt, Reason: "PodRemoved", Object: p.Name, Related: "node/" + p.Node,
-				Details: sim.Details{How: how, Name: describeFinalizers(p.lastingFinalizers())}})
+				Details: sim.Details{How: how, Name: describeFinalizers(p.longBlockingFinalizers())}})
 		}
 	}
 	// A power loss counts as undetected only if the node is still Ready this much later. A heuristic: longer than any usual
@@ -265,13 +265,13 @@ func (m *runIndex) staticPodRestarts() []*sim.Event {
 	return restarts
 }
 
-// staticPodDelay is an upper bound on how long a kubelet takes to act on a changed manifest. A heuristic.
-const staticPodDelay = time.Minute
+// maxStaticPodSyncDelay is an upper bound on how long a kubelet takes to act on a changed manifest. A heuristic.
+const maxStaticPodSyncDelay = time.Minute
 
 // apiServerStopEvent returns an event if the change c means that a kubelet stopped its API server and did not start another soon. Otherwise
 // it returns nil. The removal of the mirror pod usually shows such a stop, but a kubelet that depends on this API server cannot remove it.
 func (m *runIndex) apiServerStopEvent(c StateChange) *sim.Event {
-	soon := c.Time.Add(staticPodDelay)
+	soon := c.Time.Add(maxStaticPodSyncDelay)
 	log := m.run.FullTrace
 	if c.Kind != APIServerChange || c.State != APIServerNotReady || c.Time <= m.run.Start || log == nil ||
 		m.sinceScenarioStart(soon) > m.run.Duration || m.wasOff(c.Name, c.Time, soon) {
@@ -313,7 +313,7 @@ func (m *runIndex) podRemovalPhraseKey(p *PodLifecycle) string {
 		return "Withdrawn"
 	case p.isLostWithEtcdData:
 		return ""
-	case len(p.lastingFinalizers()) > 0:
+	case len(p.longBlockingFinalizers()) > 0:
 		return "Finalized"
 	case p.finishedBeforeDeletion(): // the API server removes a finished pod without waiting for the kubelet
 		return ""
@@ -324,7 +324,7 @@ func (m *runIndex) podRemovalPhraseKey(p *PodLifecycle) string {
 		return "Erased"
 	case p.Running, p.finishedAt == 0 && m.isOnLostNode(p, p.RemovedAt) && !m.removedByKubelet(p):
 		return "Forced"
-	case m.eventsOfPod("PodGone", p) == nil && took >= time.Minute, m.terminationDelay(p, p.RemovedAt) != nil:
+	case m.eventsOfPod("PodGone", p) == nil && took >= time.Minute, m.terminationDelayedEvent(p, p.RemovedAt) != nil:
 		return "Late"
 	case p.ReadyAt != neverHappenedTime && !m.wasOff(p.Node, p.ScheduledAt, p.RemovedAt):
 		return "Stopped"
@@ -336,7 +336,7 @@ func (m *runIndex) podRemovalPhraseKey(p *PodLifecycle) string {
 // other than its kubelet removed p, or if a new mirror pod or a running container exists soon afterwards. One of the two is enough, because
 // the API server may be unavailable, or the new container may fail to start.
 func (m *runIndex) outlivesMirrorPod(p *PodLifecycle) bool {
-	soon := p.RemovedAt.Add(staticPodDelay)
+	soon := p.RemovedAt.Add(maxStaticPodSyncDelay)
 	if !m.removedByKubelet(p) || m.podAt(p.Name, soon) != p {
 		return true
 	}

@@ -115,7 +115,7 @@ func TopologyOf(name, title string, cluster *spec.ClusterSpec) *Topology {
 	}
 	t.Etcd.Majority = t.Etcd.Members/2 + 1
 	t.Etcd.MayFail = t.Etcd.Members - t.Etcd.Majority
-	for _, one := range t.OwnMachines() {
+	for _, one := range t.SelfManagedMachines() {
 		t.checkSinglePointOfFailure(one.Name, func(m *PlacedMachine) bool { return m.Name == one.Name })
 	}
 	for _, zone := range t.zones() {
@@ -148,13 +148,13 @@ func describeAPIAccess(c *spec.ClusterSpec) string {
 	return ""
 }
 
-// OwnMachines returns the machines that the user operates, which excludes those of a managed control plane.
-func (t *Topology) OwnMachines() []PlacedMachine {
+// SelfManagedMachines returns the machines that the user operates, which excludes those of a managed control plane.
+func (t *Topology) SelfManagedMachines() []PlacedMachine {
 	return filter(t.Machines, func(m PlacedMachine) bool { return !m.Managed })
 }
 
 func (t *Topology) zones() (all []string) {
-	for _, m := range t.OwnMachines() {
+	for _, m := range t.SelfManagedMachines() {
 		all = append(all, m.Zone)
 	}
 	slices.Sort(all)
@@ -208,8 +208,8 @@ func (t *Topology) SinglePointOfFailureNames() []string {
 func (t *Topology) ExampleFaultTarget() string {
 	switch {
 	case len(t.Single) > 0:
-	case t.Managed && len(t.OwnMachines()) > 0:
-		return t.OwnMachines()[0].Name
+	case t.Managed && len(t.SelfManagedMachines()) > 0:
+		return t.SelfManagedMachines()[0].Name
 	// With kube-vip, target whichever node holds the virtual IP, because users notice only the loss of that node.
 	case t.Machines[0].runsProgram("kube-vip"):
 		return "'$(ssh lb hostname)'"
@@ -264,7 +264,7 @@ func (t *Topology) zoneRows(zone string, style Style) [][]string {
 	brief := strings.NewReplacer("etcd, "+api, "API, etcd", api, "API", ", keepalived", "",
 		"kubelet", "pods")
 	var balancers, planes, workers [][]string
-	for _, m := range t.OwnMachines() {
+	for _, m := range t.SelfManagedMachines() {
 		tone := TonePlain
 		if slices.Contains(t.SinglePointOfFailureNames(), m.Name) {
 			tone = ToneFailure

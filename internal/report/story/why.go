@@ -35,10 +35,10 @@ type CausalChainStep struct {
 	TimerDuration time.Duration
 	TimerSetting  string
 
-	extraDelayReason string        // why the delay was longer than TimerSetting alone explains, such as a rate limit
-	repeats          int           // the number of earlier events like this one that the chain leaves out
-	firstRepeatTime  time.Duration // the time of the earliest event counted in repeats
-	eventID          sim.EventID   // ID of the event on the chain; Event may be a more descriptive equivalent
+	extraDelayReason   string        // why the delay was longer than TimerSetting alone explains, such as a rate limit
+	omittedRepeatCount int           // the number of earlier events like this one that the chain leaves out
+	firstRepeatTime    time.Duration // the time of the earliest event counted in repeats
+	eventID            sim.EventID   // ID of the event on the chain; Event may be a more descriptive equivalent
 }
 
 // CausalChain follows the causes of an event back to the command, fault or scenario start that it originates from.
@@ -52,7 +52,7 @@ func CausalChain(run *RunRecord, id sim.EventID, all bool) []CausalChainStep {
 			shown = descriptiveEventFor(run.Trace, e)
 		}
 		if shown.Reason == "LeaderElection" {
-			shown = newRunIndex(run).withCircumstances(shown)
+			shown = newRunIndex(run).withContextualWording(shown)
 		}
 		first, last := i == 0, i == len(chain)-1
 		if all || first || last || shown.Level >= sim.LevelSignificant || hasDelayedEffect(chain, i) || hardware.IsConfigurationEvent(e) ||
@@ -92,7 +92,7 @@ func foldRestarts(links []CausalChainStep) []CausalChainStep {
 		if i < 0 || !recurs || n == len(links)-1 {
 			kept = append(kept, link)
 		} else if e.Reason == "ContainerDied" || e.Reason == "Killing" {
-			kept[loopStart+i].repeats++
+			kept[loopStart+i].omittedRepeatCount++
 			kept[loopStart+i].firstRepeatTime = link.Time
 		}
 	}
@@ -244,8 +244,8 @@ func (l *CausalChainStep) text(states *StateIndex, subject string, style Style) 
 	} else if l.Event.Since == 0 {
 		text += timeoutSettingSuffix(&l.Event)
 	}
-	if l.repeats > 0 {
-		text += fmt.Sprintf(" (%d times since %s)", l.repeats+1, FormatClock(l.firstRepeatTime))
+	if l.omittedRepeatCount > 0 {
+		text += fmt.Sprintf(" (%d times since %s)", l.omittedRepeatCount+1, FormatClock(l.firstRepeatTime))
 	}
 	if l.OnlyStartedTimer {
 		tone = ToneDetail
@@ -401,7 +401,7 @@ func lastEventAbout(run *RunRecord, objects []string, at time.Duration) (last *s
 		case e.Reason == "Deleted":
 			hasExisted[e.Object] = true
 		case e.Reason == "MarkedForDeletion":
-			if since, isMarked := markedAt[e.Object]; isMarked && !run.isMarkUndone(e.Object, since, e.T) {
+			if since, isMarked := markedAt[e.Object]; isMarked && !run.isDeletionUndoneByRestore(e.Object, since, e.T) {
 				continue // Skip a repeated delete request, such as the kubelet's, which only shortens the grace period.
 			}
 			markedAt[e.Object] = e.T
@@ -493,13 +493,13 @@ func (m *runIndex) describePendingDeletion(object string, now sim.Time) string {
 		since, isMarked := markedAt[e.Object]
 		switch {
 		case e.T > now:
-		case e.Reason == "MarkedForDeletion" && (!isMarked || m.run.isMarkUndone(e.Object, since, e.T)):
+		case e.Reason == "MarkedForDeletion" && (!isMarked || m.run.isDeletionUndoneByRestore(e.Object, since, e.T)):
 			markedAt[e.Object] = e.T
 		case e.Reason == "Deleted":
 			delete(markedAt, e.Object)
 		}
 	}
-	maps.DeleteFunc(markedAt, func(marked string, since sim.Time) bool { return m.run.isMarkUndone(marked, since, now) })
+	maps.DeleteFunc(markedAt, func(marked string, since sim.Time) bool { return m.run.isDeletionUndoneByRestore(marked, since, now) })
 	since, isMarked := markedAt[object]
 	if !isMarked || objectKind(object) == "pod" {
 		return ""

@@ -109,9 +109,9 @@ func (y *YearlyDowntime) TotalDowntimeMinutes() float64 {
 	return y.SteadyStateMinutes + y.FailoverMinutes
 }
 
-// OutageThreshold is the fraction of failed requests at which a state counts as an outage. A heuristic: fewer failures
+// OutageErrorRateThreshold is the fraction of failed requests at which a state counts as an outage. A heuristic: fewer failures
 // may be noise.
-const OutageThreshold = 0.01
+const OutageErrorRateThreshold = 0.01
 
 // ComputeYearlyDowntime returns the expected annual downtime, considering all states in which at most maxFailures components are
 // down.
@@ -123,7 +123,7 @@ func ComputeYearlyDowntime(parts []Component, maxFailures int, losses DowntimeMo
 		covered += p
 		settled := losses.SteadyStateFailureFraction(down)
 		y.addDowntimeMinutes(down, minutesPerYear*p*settled, &y.SteadyStateMinutes)
-		if settled >= OutageThreshold {
+		if settled >= OutageErrorRateThreshold {
 			out += p
 		}
 		if len(down.Indexes()) < maxFailures {
@@ -161,14 +161,14 @@ func failureStateProbability(parts []Component, down ComponentSet) float64 {
 // addTransientDowntime adds the transient downtime from one more component failing and recovering, starting from a state that
 // has probability p. It also counts the outages that such a failure starts.
 func (y *YearlyDowntime) addTransientDowntime(parts []Component, down ComponentSet, p float64, losses DowntimeModel) {
-	works := losses.SteadyStateFailureFraction(down) < OutageThreshold
+	works := losses.SteadyStateFailureFraction(down) < OutageErrorRateThreshold
 	for i, part := range parts {
 		if part.FailuresPerYear == 0 || down.Has(i) {
 			continue
 		}
 		failover, back := losses.TransientDowntime(down, i)
 		y.addDowntimeMinutes(down.With(i), p*part.FailuresPerYear*(failover+back)/60, &y.FailoverMinutes)
-		if works && losses.SteadyStateFailureFraction(down.With(i)) >= OutageThreshold {
+		if works && losses.SteadyStateFailureFraction(down.With(i)) >= OutageErrorRateThreshold {
 			y.OutagesPerYear += p * part.FailuresPerYear
 		}
 	}

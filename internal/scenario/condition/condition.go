@@ -31,8 +31,8 @@ type Condition struct {
 	MentionedWorkloads []NameOccurrence
 	// References lists the variables, fields and traffic probes that the expression reads.
 	References References
-	// servedImages lists the image names that the expression passes to the CEL function serving().
-	servedImages []string
+	// imagesPassedToServing lists the image names that the expression passes to the CEL function serving().
+	imagesPassedToServing []string
 	// IsConstant is true if the result can never change. ConstantValue then holds that result.
 	IsConstant, ConstantValue bool
 
@@ -92,7 +92,7 @@ func (l *Language) Compile(text string) (*Condition, []CompileIssue) {
 		switch e.Kind() {
 		case celast.IdentKind:
 			if !isMacroBoundVariable(e.(celast.NavigableExpr)) {
-				c.useVariable(variableName(e))
+				c.recordVariableUse(variableName(e))
 			}
 		case celast.CallKind:
 			for _, input := range stateReadByFunction(e.AsCall().FunctionName()) {
@@ -105,8 +105,8 @@ func (l *Language) Compile(text string) (*Condition, []CompileIssue) {
 				}
 			}
 			if call := e.AsCall(); call.FunctionName() == "serving" {
-				if image, ok := stringLiteral(call.Args()[2]); ok && !slices.Contains(c.servedImages, image) {
-					c.servedImages = append(c.servedImages, image)
+				if image, ok := stringLiteral(call.Args()[2]); ok && !slices.Contains(c.imagesPassedToServing, image) {
+					c.imagesPassedToServing = append(c.imagesPassedToServing, image)
 				}
 			}
 			name, message := l.findUnknownName(e.AsCall())
@@ -209,7 +209,7 @@ func isMacroBoundVariable(ident celast.NavigableExpr) bool {
 	return false
 }
 
-func (c *Condition) useVariable(name string) {
+func (c *Condition) recordVariableUse(name string) {
 	if name == "t" {
 		c.DependsOnTime = true
 	}

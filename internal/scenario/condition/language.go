@@ -126,7 +126,7 @@ func New(names DeclaredNames) *Language {
 	}
 	node := r.structOf(reflect.TypeFor[corev1.Node]())
 	r.loadFields(node)
-	r.addField(node, &structField{name: "ready", compute: func(v reflect.Value) any { return types.String(nodeReady(v)) }},
+	r.addField(node, &structField{name: "ready", compute: func(v reflect.Value) any { return types.String(nodeReadyStatus(v)) }},
 		types.StringType)
 	words := slices.Concat([]string{"t"}, customFunctionNames, standardFunctionNames)
 	options := []cel.EnvOption{cel.EnableMacroCallTracking(), cel.CustomTypeProvider(r), cel.CustomTypeAdapter(r),
@@ -155,7 +155,7 @@ func (r *typeRegistry) variableType(v celVariable) *types.Type {
 	return types.NewListType(element)
 }
 
-func nodeReady(v reflect.Value) string {
+func nodeReadyStatus(v reflect.Value) string {
 	node := v.Addr().Interface().(*corev1.Node)
 	for i := range node.Status.Conditions {
 		if c := &node.Status.Conditions[i]; c.Type == corev1.NodeReady {
@@ -214,7 +214,7 @@ func (r *typeRegistry) functionDeclarations() []cel.EnvOption {
 		options = append(options, cel.Function(f.name, noTypeGuards,
 			cel.MemberOverload("pods_"+f.name, []*cel.Type{podList}, podList, filter)))
 	}
-	return slices.Concat(options, r.servingDeclarations(), r.countingFunctions())
+	return slices.Concat(options, r.declareServingFunction(), r.countingFunctions())
 }
 
 func (r *typeRegistry) podListType() *types.Type {

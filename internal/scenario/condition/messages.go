@@ -203,7 +203,7 @@ func (l *Language) findInvalidEnumValue(checked *celast.AST, call celast.CallExp
 func (o *Observer) DescribeState(c *Condition) string {
 	var parts []string
 	for _, deciding := range o.decidingConjuncts(c) {
-		for _, part := range o.describeReferences(deciding, c.servedImages) {
+		for _, part := range o.describeReferences(deciding, c.imagesPassedToServing) {
 			if !slices.Contains(parts, part) { // a condition may mention the same thing twice
 				parts = append(parts, part)
 			}
@@ -239,7 +239,7 @@ func (o *Observer) describeReferences(c *Condition, images []string) []string {
 	parts = append(parts, o.describeTraffic(c)...)
 	if slices.Contains(c.Inputs, truth.CategoryNodes) && c.References.HasField("ready") {
 		for _, node := range o.World.Objects(api.Nodes) {
-			switch nodeReady(reflect.ValueOf(node).Elem()) {
+			switch nodeReadyStatus(reflect.ValueOf(node).Elem()) {
 			case string(corev1.ConditionFalse):
 				parts = append(parts, "node "+node.GetName()+" is not Ready")
 			case string(corev1.ConditionUnknown):

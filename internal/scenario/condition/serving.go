@@ -21,8 +21,8 @@ import (
 // A pod can be Ready without serving its application, for example if it has the wrong image, a different command or an empty volume. The
 // serving(IMAGE) filter checks what is really running on the pod's machine.
 
-// servingDeclarations declares PODS.serving(IMAGE). A macro passes the Observer as a hidden argument.
-func (r *typeRegistry) servingDeclarations() []cel.EnvOption {
+// declareServingFunction declares PODS.serving(IMAGE). A macro passes the Observer as a hidden argument.
+func (r *typeRegistry) declareServingFunction() []cel.EnvOption {
 	observer := r.structOf(reflect.TypeFor[Observer]()).celType
 	expand := func(f cel.MacroExprFactory, pods celast.Expr, args []celast.Expr) (celast.Expr, *common.Error) {
 		return f.NewCall("serving", f.NewIdent(observerVariableName), pods, args[0]), nil

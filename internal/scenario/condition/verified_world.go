@@ -50,10 +50,10 @@ type containerKey struct{ machine, namespace, pod, name string }
 
 // verifiedObjectCache caches a resource's objects. Those that contradict the machines' real state are replaced by corrected copies.
 type verifiedObjectCache struct {
-	generation      uint64 // the resource's change counter when list was built, plus 1
-	list            []api.Object
-	replacedCount   int  // number of objects in list that are corrected copies
-	hadReplacements bool // true if list held any corrected copies at the last call to ObjectChangesSince
+	generation     uint64 // the resource's change counter when list was built, plus 1
+	list           []api.Object
+	correctedCount int  // number of objects in list that are corrected copies
+	hadCorrections bool // true if list held any corrected copies at the last call to ObjectChangesSince
 }
 
 // NewForgeryProofState wraps w so that it reports only the state that the cluster's machines confirm. Drills use it to keep
@@ -106,20 +106,20 @@ func (w *forgeryProofState) pollHeartbeats(now sim.Time) {
 func (w *forgeryProofState) Objects(res *api.Resource) []api.Object {
 	switch res {
 	case api.Pods:
-		return w.correctedObjects(&w.pods, res, w.ChangeCounters().ByCategory[truth.CategoryPods], w.verifyPod)
+		return w.correctedObjects(&w.pods, res, w.ChangeCounters().ByCategory[truth.CategoryPods], w.correctPodStatus)
 	case api.Nodes:
-		return w.correctedObjects(&w.nodes, res, w.ChangeCounters().ByCategory[truth.CategoryNodes], w.verifyNode)
+		return w.correctedObjects(&w.nodes, res, w.ChangeCounters().ByCategory[truth.CategoryNodes], w.correctNodeStatus)
 	case api.EndpointSlices:
 		var ready map[string]bool
 		return w.correctedObjects(&w.endpointSlices, res, w.ChangeCounters().ByCategory[truth.CategoryEndpointSlices], func(slice api.Object) api.Object {
 			if ready == nil {
 				ready = w.readyPodIPs()
 			}
-			return verifyEndpoints(slice.(*discoveryv1.EndpointSlice), ready)
+			return dropForgedEndpoints(slice.(*discoveryv1.EndpointSlice), ready)
 		})
 	}
 	if b := w.creationTrackerFor(res); b != nil {
-		return w.correctedObjects(&b.correctedObjects, res, w.ChangeCounters().ByCategory[b.stateCategory], b.verifyCreationTime)
+		return w.correctedObjects(&b.correctedObjects, res, w.ChangeCounters().ByCategory[b.stateCategory], b.correctCreationTime)
 	}
 	return w.ActualClusterState.Objects(res)
 }
@@ -137,17 +137,17 @@ func (w *forgeryProofState) correctedObjects(c *verifiedObjectCache, res *api.Re
 	}
 	c.generation = now + 1
 	c.list = w.ActualClusterState.Objects(res)
-	c.replacedCount = 0
+	c.correctedCount = 0
 	for i, object := range c.list {
 		better := fix(object)
 		if better == object {
 			continue
 		}
-		if c.replacedCount == 0 {
+		if c.correctedCount == 0 {
 			c.list = slices.Clone(c.list)
 		}
 		c.list[i] = better
-		c.replacedCount++
+		c.correctedCount++
 	}
 	return c.list
 }
@@ -172,9 +172,9 @@ func (w *forgeryProofState) ObjectChangesSince(res *api.Resource, position uint6
 		return changes, now, known
 	}
 	w.Objects(res)
-	before := c.hadReplacements
-	c.hadReplacements = c.replacedCount > 0
-	if c.hadReplacements || before {
+	before := c.hadCorrections
+	c.hadCorrections = c.correctedCount > 0
+	if c.hadCorrections || before {
 		return nil, now, false
 	}
 	return changes, now, known
@@ -189,8 +189,8 @@ func (w *forgeryProofState) LeaseHolder(component string) string {
 	return ""
 }
 
-// verifyNode returns the node with its Ready condition set to Unknown if no kubelet is sending heartbeats for it.
-func (w *forgeryProofState) verifyNode(object api.Object) api.Object {
+// correctNodeStatus returns the node with its Ready condition set to Unknown if no kubelet is sending heartbeats for it.
+func (w *forgeryProofState) correctNodeStatus(object api.Object) api.Object {
 	node := object.(*corev1.Node)
 	if !slices.Contains(w.silentNodes, node.Name) && w.hasMachine(node.Name) {
 		return object
@@ -212,9 +212,9 @@ func (w *forgeryProofState) hasMachine(machine string) bool {
 	return slices.ContainsFunc(w.ActualClusterState.Machines(), func(m truth.Machine) bool { return m.Name == machine })
 }
 
-// verifyPod returns the pod with its status corrected to match its containers. It is Running only if some container
+// correctPodStatus returns the pod with its status corrected to match its containers. It is Running only if some container
 // runs, and Ready only if all do.
-func (w *forgeryProofState) verifyPod(object api.Object) api.Object {
+func (w *forgeryProofState) correctPodStatus(object api.Object) api.Object {
 	pod := object.(*corev1.Pod)
 	if pod.Status.Phase != corev1.PodRunning && !podReady(pod) {
 		return object
@@ -251,9 +251,9 @@ func (w *forgeryProofState) readyPodIPs() map[string]bool {
 	return ready
 }
 
-// verifyEndpoints returns the EndpointSlice without endpoints that are not ready pods. The slice of the "kubernetes"
+// dropForgedEndpoints returns the EndpointSlice without endpoints that are not ready pods. The slice of the "kubernetes"
 // Service is exempt, because its endpoints are API servers.
-func verifyEndpoints(slice *discoveryv1.EndpointSlice, ready map[string]bool) api.Object {
+func dropForgedEndpoints(slice *discoveryv1.EndpointSlice, ready map[string]bool) api.Object {
 	idle := func(e discoveryv1.Endpoint) bool {
 		return !slices.ContainsFunc(e.Addresses, func(address string) bool { return ready[address] })
 	}
@@ -341,9 +341,9 @@ func (b *creationTracker) record(object api.Object, now sim.Time) {
 	}
 }
 
-// verifyCreationTime returns the object with its creationTimestamp set to its first-seen time, if it claims to be older
+// correctCreationTime returns the object with its creationTimestamp set to its first-seen time, if it claims to be older
 // than that.
-func (b *creationTracker) verifyCreationTime(object api.Object) api.Object {
+func (b *creationTracker) correctCreationTime(object api.Object) api.Object {
 	first := metav1.NewTime(b.kernel.WallClockTime(b.firstSeen[object.GetUID()])).Rfc3339Copy()
 	if claimed := object.GetCreationTimestamp(); !claimed.Before(&first) {
 		return object

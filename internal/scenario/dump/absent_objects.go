@@ -47,8 +47,8 @@ func isLivePod(pod *corev1.Pod) bool {
 	return pod.UID != "" && !isTerminated(pod) && pod.DeletionTimestamp == nil
 }
 
-// staysAbsent reports whether a pod's ServiceAccount or PriorityClass must not be synthesized, because the real cluster lacks it too.
-func (d *Dump) staysAbsent(pod *corev1.Pod, resource *api.Resource, key api.Key, notes *caveatSet) bool {
+// mustNotSynthesize reports whether a pod's ServiceAccount or PriorityClass must not be synthesized, because the real cluster lacks it too.
+func (d *Dump) mustNotSynthesize(pod *corev1.Pod, resource *api.Resource, key api.Key, notes *caveatSet) bool {
 	if !d.isAbsentFromCluster(resource, key.Namespace, key.Name) {
 		return false
 	}
@@ -96,11 +96,13 @@ func (d *Dump) findAbsentClaims() map[api.Key]bool {
 
 // UnexplainedPodRefusal returns the error with which the real cluster refuses a workload's new pods, if its cause is not in the files, and
 // "" otherwise. The simulated cluster admits such pods. The workload is named as in deployment/NAMESPACE/NAME.
-func (d *Dump) UnexplainedPodRefusal(workload string) string { return d.unexplainedRefusals[workload] }
+func (d *Dump) UnexplainedPodRefusal(workload string) string {
+	return d.unexplainedPodRefusals[workload]
+}
 
-// findUnexplainedRefusals finds the workloads whose new pods the real cluster rejects for a reason that is not in the dump. It adds a
+// findUnexplainedPodRefusals finds the workloads whose new pods the real cluster rejects for a reason that is not in the dump. It adds a
 // caveat for each, and returns the error messages by workload.
-func (d *Dump) findUnexplainedRefusals(notes *caveatSet) map[string]string {
+func (d *Dump) findUnexplainedPodRefusals(notes *caveatSet) map[string]string {
 	refusals := map[string]string{}
 	for _, obj := range d.objectStore.all {
 		message := failedCreateMessage(obj)

@@ -12,62 +12,63 @@ import (
 	"ksim/sim/api"
 )
 
-// automationKind is a tool that adds, replaces or restarts nodes or pods in a real cluster, but does not run in the
+// automationTool is a tool that adds, replaces or restarts nodes or pods in a real cluster, but does not run in the
 // simulation. The tool counts as installed if the dump has any one of the listed images, kinds or node keys.
-type automationKind struct {
-	sentence string
-	images   []string // the last element of an image's name, without its tag
-	kinds    []string // the tool's custom resource kinds, as KIND.GROUP
-	nodeKeys []string // prefixes of the keys of a Node's labels, annotations or taints
+type automationTool struct {
+	caveatText              string
+	images                  []string // the last element of an image's name, without its tag
+	kinds                   []string // the tool's custom resource kinds, as KIND.GROUP
+	nodeMetadataKeyPrefixes []string // prefixes of the keys of a Node's labels, annotations or taints
 }
 
-// automationKinds lists the tools that can be detected in a dump. The images, kinds and keys come from each project's manifests.
-var automationKinds = []automationKind{
-	{sentence: "The cluster autoscaler adds nodes for pending pods, which the copy does not",
-		images:   []string{"cluster-autoscaler", "cluster-autoscaler-amd64", "cluster-autoscaler-arm64"},
-		kinds:    []string{"ClusterAutoscaler.autoscaling.openshift.io", "MachineAutoscaler.autoscaling.openshift.io"},
-		nodeKeys: []string{"cluster-autoscaler.kubernetes.io/", "ToBeDeletedByClusterAutoscaler", "DeletionCandidateOfClusterAutoscaler"}},
-	{sentence: "Karpenter adds nodes for pending pods and replaces nodes, which the copy does not",
-		kinds:    []string{"NodePool.karpenter.sh", "NodeClaim.karpenter.sh", "Provisioner.karpenter.sh"},
-		nodeKeys: []string{"karpenter.sh/"}},
-	{sentence: "EKS node groups replace lost machines and add spare nodes during upgrades, which the copy does not",
-		nodeKeys: []string{"eks.amazonaws.com/nodegroup", "alpha.eksctl.io/nodegroup-name"}},
-	{sentence: "GKE node pools by default repair lost nodes and add spare nodes during upgrades, which the copy does not",
-		nodeKeys: []string{"cloud.google.com/gke-nodepool"}},
-	{sentence: "AKS node pools repair lost nodes and add spare nodes during upgrades, which the copy does not",
-		nodeKeys: []string{"kubernetes.azure.com/agentpool"}},
-	{sentence: "kOps instance groups replace lost machines, which the copy does not",
-		nodeKeys: []string{"kops.k8s.io/instancegroup"}},
-	{sentence: "Cluster API replaces machines during upgrades, and lost ones if it has a MachineHealthCheck, which the copy does not",
-		kinds:    []string{"MachineHealthCheck.cluster.x-k8s.io", "MachineDeployment.cluster.x-k8s.io"},
-		nodeKeys: []string{"cluster.x-k8s.io/machine"}},
-	{sentence: "OpenShift's machine API replaces lost machines if it has a MachineHealthCheck, which the copy does not",
-		kinds:    []string{"MachineHealthCheck.machine.openshift.io"},
-		nodeKeys: []string{"machine.openshift.io/machine"}},
-	{sentence: "Node health checks fence or reboot lost nodes, which the copy does not",
+// automationTools lists the tools that can be detected in a dump. The images, kinds and keys come from each project's manifests.
+var automationTools = []automationTool{
+	{caveatText: "The cluster autoscaler adds nodes for pending pods, which the copy does not",
+		images: []string{"cluster-autoscaler", "cluster-autoscaler-amd64", "cluster-autoscaler-arm64"},
+		kinds:  []string{"ClusterAutoscaler.autoscaling.openshift.io", "MachineAutoscaler.autoscaling.openshift.io"},
+		nodeMetadataKeyPrefixes: []string{"cluster-autoscaler.kubernetes.io/", "ToBeDeletedByClusterAutoscaler",
+			"DeletionCandidateOfClusterAutoscaler"}},
+	{caveatText: "Karpenter adds nodes for pending pods and replaces nodes, which the copy does not",
+		kinds:                   []string{"NodePool.karpenter.sh", "NodeClaim.karpenter.sh", "Provisioner.karpenter.sh"},
+		nodeMetadataKeyPrefixes: []string{"karpenter.sh/"}},
+	{caveatText: "EKS node groups replace lost machines and add spare nodes during upgrades, which the copy does not",
+		nodeMetadataKeyPrefixes: []string{"eks.amazonaws.com/nodegroup", "alpha.eksctl.io/nodegroup-name"}},
+	{caveatText: "GKE node pools by default repair lost nodes and add spare nodes during upgrades, which the copy does not",
+		nodeMetadataKeyPrefixes: []string{"cloud.google.com/gke-nodepool"}},
+	{caveatText: "AKS node pools repair lost nodes and add spare nodes during upgrades, which the copy does not",
+		nodeMetadataKeyPrefixes: []string{"kubernetes.azure.com/agentpool"}},
+	{caveatText: "kOps instance groups replace lost machines, which the copy does not",
+		nodeMetadataKeyPrefixes: []string{"kops.k8s.io/instancegroup"}},
+	{caveatText: "Cluster API replaces machines during upgrades, and lost ones if it has a MachineHealthCheck, which the copy does not",
+		kinds:                   []string{"MachineHealthCheck.cluster.x-k8s.io", "MachineDeployment.cluster.x-k8s.io"},
+		nodeMetadataKeyPrefixes: []string{"cluster.x-k8s.io/machine"}},
+	{caveatText: "OpenShift's machine API replaces lost machines if it has a MachineHealthCheck, which the copy does not",
+		kinds:                   []string{"MachineHealthCheck.machine.openshift.io"},
+		nodeMetadataKeyPrefixes: []string{"machine.openshift.io/machine"}},
+	{caveatText: "Node health checks fence or reboot lost nodes, which the copy does not",
 		kinds:  []string{"NodeHealthCheck.remediation.medik8s.io"},
 		images: []string{"node-healthcheck-operator", "self-node-remediation-operator"}},
-	{sentence: "HorizontalPodAutoscalers scale by load; in the copy they only enforce their minimum and maximum",
+	{caveatText: "HorizontalPodAutoscalers scale by load; in the copy they only enforce their minimum and maximum",
 		kinds: []string{"HorizontalPodAutoscaler.autoscaling"}},
-	{sentence: "KEDA changes replica counts, which stay fixed in the copy",
+	{caveatText: "KEDA changes replica counts, which stay fixed in the copy",
 		kinds:  []string{"ScaledObject.keda.sh", "ScaledJob.keda.sh"},
 		images: []string{"keda"}},
-	{sentence: "VerticalPodAutoscalers change the requests of pods, which stay fixed in the copy",
+	{caveatText: "VerticalPodAutoscalers change the requests of pods, which stay fixed in the copy",
 		kinds:  []string{"VerticalPodAutoscaler.autoscaling.k8s.io"},
 		images: []string{"vpa-updater"}},
-	{sentence: "The descheduler evicts pods to rebalance them, which the copy does not",
+	{caveatText: "The descheduler evicts pods to rebalance them, which the copy does not",
 		kinds:  []string{"KubeDescheduler.operator.openshift.io"},
 		images: []string{"descheduler"}},
-	{sentence: "kured drains and reboots nodes, which the copy does not",
-		images:   []string{"kured"},
-		nodeKeys: []string{"weave.works/kured-"}},
-	{sentence: "The system-upgrade-controller drains and upgrades nodes, which the copy does not",
-		kinds:    []string{"Plan.upgrade.cattle.io"},
-		images:   []string{"system-upgrade-controller"},
-		nodeKeys: []string{"plan.upgrade.cattle.io/"}},
+	{caveatText: "kured drains and reboots nodes, which the copy does not",
+		images:                  []string{"kured"},
+		nodeMetadataKeyPrefixes: []string{"weave.works/kured-"}},
+	{caveatText: "The system-upgrade-controller drains and upgrades nodes, which the copy does not",
+		kinds:                   []string{"Plan.upgrade.cattle.io"},
+		images:                  []string{"system-upgrade-controller"},
+		nodeMetadataKeyPrefixes: []string{"plan.upgrade.cattle.io/"}},
 }
 
-// findAutomation returns one sentence for each of the automationKinds that is detected in the dump.
+// findAutomation returns one sentence for each of the automationTools that is detected in the dump.
 func (d *Dump) findAutomation() []string {
 	var (
 		images   = map[string]bool{}
@@ -97,11 +98,11 @@ func (d *Dump) findAutomation() []string {
 		return slices.ContainsFunc(keys, func(key string) bool { return strings.HasPrefix(key, prefix) })
 	}
 	found := []string{}
-	for _, a := range automationKinds {
+	for _, a := range automationTools {
 		if slices.ContainsFunc(a.images, func(image string) bool { return images[image] }) ||
 			slices.ContainsFunc(a.kinds, func(kind string) bool { return kinds[kind] }) ||
-			slices.ContainsFunc(a.nodeKeys, hasNodeKey) {
-			found = append(found, a.sentence)
+			slices.ContainsFunc(a.nodeMetadataKeyPrefixes, hasNodeKey) {
+			found = append(found, a.caveatText)
 		}
 	}
 	return found
@@ -110,9 +111,9 @@ func (d *Dump) findAutomation() []string {
 // AutomationOfKind returns a note about the unsimulated tool, such as an autoscaler, that acts on objects of a kind, or "" if there is
 // none.
 func AutomationOfKind(kind schema.GroupKind) string {
-	for _, a := range automationKinds {
+	for _, a := range automationTools {
 		if slices.Contains(a.kinds, kind.String()) {
-			return a.sentence
+			return a.caveatText
 		}
 	}
 	return ""

@@ -140,7 +140,7 @@ func isRecreatedByCluster(obj api.Object, notes *caveatSet) bool {
 			return false
 		}
 		program := staticPodProgram(pod)
-		if !slices.ContainsFunc(standardStaticPods, func(known string) bool { return isNamedLike(pod, program, known) }) {
+		if !slices.ContainsFunc(standardStaticPods, func(known string) bool { return podNameMatchesProgram(pod, program, known) }) {
 			notes.add("static pods (%s) do not run in the copy", program)
 		}
 		return true

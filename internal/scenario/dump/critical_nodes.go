@@ -113,10 +113,10 @@ func (d *Dump) unevictablePods() []*corev1.Pod {
 	return pods
 }
 
-// PairsHostingWholeWorkload returns the pairs of nodes, as "node/a,node/b", that together host all pods of a workload.
+// NodePairsWithWholeWorkload returns the pairs of nodes, as "node/a,node/b", that together host all pods of a workload.
 // Losing only one node of a pair would not reveal this risk. Pairs of control plane nodes are left out: losing two of
 // three breaks etcd's quorum, and such a cluster is not meant to survive that.
-func (d *Dump) PairsHostingWholeWorkload() []string {
+func (d *Dump) NodePairsWithWholeWorkload() []string {
 	var pairs []string
 	for _, pods := range d.podsByWorkload() {
 		var nodes []string

@@ -49,10 +49,10 @@ type Dump struct {
 	SkippedFiles   []SkippedFile
 	unreadKinds    []string // the resources that kubectl could not list, by their plural names
 	hpasWereListed bool
-	// Webhooks is a JSON List of the webhook configurations, or nil if there are none. They must be created only after
+	// WebhookConfigsJSON is a JSON List of the webhook configurations, or nil if there are none. They must be created only after
 	// the pods are running, because the real cluster never had to start while its webhooks were down.
-	Webhooks    []byte
-	hasWebhooks bool // the dump has webhooks, even if the simulated cluster can call none of them
+	WebhookConfigsJSON []byte
+	hasWebhooks        bool // the dump has webhooks, even if the simulated cluster can call none of them
 
 	release        *api.Release
 	timeShift      time.Duration // offset added to the timestamps in the objects
@@ -80,8 +80,8 @@ type Dump struct {
 	readySince      map[types.UID]time.Time                  // when each pod became Ready in the real cluster
 	restoredState   *spec.RestoredState
 
-	absentClaims        map[api.Key]bool  // the PersistentVolumeClaims that pods wait for, but that the real cluster lacks
-	unexplainedRefusals map[string]string // the real cluster's pod creation errors whose cause is not in the dump, by workload
+	absentClaims           map[api.Key]bool  // the PersistentVolumeClaims that pods wait for, but that the real cluster lacks
+	unexplainedPodRefusals map[string]string // the real cluster's pod creation errors whose cause is not in the dump, by workload
 }
 
 // OmittedWorkload is a workload that is in the files but was left out of the simulated cluster.

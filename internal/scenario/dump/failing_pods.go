@@ -20,9 +20,9 @@ const (
 	// maxPodStartupTime is how long a pod may be unready and still count as starting. A heuristic: it is the default of a
 	// Deployment's progressDeadlineSeconds.
 	maxPodStartupTime = 10 * time.Minute
-	// crashLoopRestarts is the restart count at which an unready container counts as crashing, even if the dump was taken between two
+	// minCrashLoopRestarts is the restart count at which an unready container counts as crashing, even if the dump was taken between two
 	// back-offs. A heuristic: containers often restart once or twice while waiting for their dependencies.
-	crashLoopRestarts = 3
+	minCrashLoopRestarts = 3
 )
 
 // The reasons for which a kubelet makes a container wait after an error (pkg/kubelet/images/types.go and
@@ -36,8 +36,8 @@ var (
 // not. The pod may also come from the running simulation, in which a failing pod never becomes ready.
 func (d *Dump) PodFailure(pod *corev1.Pod) string { return pod.Annotations[failureAnnotation] }
 
-// FailsByItself reports whether the dump shows a pod failing although its node is Ready.
-func (d *Dump) FailsByItself(pod *corev1.Pod) bool {
+// IsFailingOnReadyNode reports whether the dump shows a pod failing although its node is Ready.
+func (d *Dump) IsFailingOnReadyNode(pod *corev1.Pod) bool {
 	return d.PodFailure(pod) != "" && !d.lostNodes[pod.Spec.NodeName] && !d.isNodeNotReady(pod.Spec.NodeName)
 }
 
@@ -94,7 +94,7 @@ func containerFailure(status *corev1.ContainerStatus) (failure, behavior string)
 		return "is in " + reason, "pulls=fail"
 	case slices.Contains(startErrors, reason):
 		return "is in " + reason, ""
-	case status.RestartCount >= crashLoopRestarts && status.State.Terminated != nil && status.State.Terminated.ExitCode != 0:
+	case status.RestartCount >= minCrashLoopRestarts && status.State.Terminated != nil && status.State.Terminated.ExitCode != 0:
 		return fmt.Sprintf("has crashed %d times", status.RestartCount+1), crashes
 	}
 	return "", ""

@@ -24,8 +24,8 @@ import (
 // in seconds. The limits are ksim's own. The zero value allows everything that the program accepts.
 type valueRange struct{ lowest, highest float64 }
 
-// copiedFlags lists, by program, the flags that decide how a cluster reacts to a failure and that ksim models.
-var copiedFlags = map[string]map[string]valueRange{ // read-only
+// copyableFlagRanges lists, by program, the flags that decide how a cluster reacts to a failure and that ksim models.
+var copyableFlagRanges = map[string]map[string]valueRange{ // read-only
 	etcd: {"heartbeat-interval": {10, 5000}, "election-timeout": {100, 50_000}, "pre-vote": {}, "initial-election-tick-advance": {}},
 	apiServer: {"default-not-ready-toleration-seconds": {0, 1e9}, "default-unreachable-toleration-seconds": {0, 1e9},
 		"request-timeout": {5, 3600}, "min-request-timeout": {10, 1e6}, "shutdown-delay-duration": {0, 600},
@@ -87,7 +87,7 @@ func (d *Dump) copyFlags(in *installation, notes *caveatSet) map[string][]spec.F
 	return copied
 }
 
-// commonFlags returns those flags of a program that are listed in copiedFlags, with their values on the first node for
+// commonFlags returns those flags of a program that are listed in copyableFlagRanges, with their values on the first node for
 // which the files show flags. known reports whether the files show the program's flags at all. It adds caveats for
 // relevant flags that are not copied, and for flags that differ between nodes.
 func (in *installation) commonFlags(program string, nodes []string, notes *caveatSet) (flags []spec.Flag, known bool) {
@@ -104,18 +104,18 @@ func (in *installation) commonFlags(program string, nodes []string, notes *cavea
 			firstNode = node
 		}
 		for _, name := range slices.Sorted(maps.Keys(given)) {
-			if _, copied := copiedFlags[program][name]; !copied && isRelevantFlag(name, given[name]) {
+			if _, copied := copyableFlagRanges[program][name]; !copied && isRelevantFlag(name, given[name]) {
 				notes.add("flags of "+program+" that the copy ignores (%s) may change the results", "--"+name)
 			}
 		}
-		for _, name := range slices.Sorted(maps.Keys(copiedFlags[program])) {
+		for _, name := range slices.Sorted(maps.Keys(copyableFlagRanges[program])) {
 			if given[name] != first[name] {
 				notes.add("flags of "+program+" differ between nodes; in the copy all have those of one node (%s)",
 					fmt.Sprintf("--%s=%s of %s", name, cmp.Or(first[name], "the default"), firstNode))
 			}
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(copiedFlags[program])) {
+	for _, name := range slices.Sorted(maps.Keys(copyableFlagRanges[program])) {
 		if value, ok := first[name]; ok {
 			flags = append(flags, spec.Flag{Name: name, Value: value})
 		}
@@ -148,7 +148,7 @@ func (d *Dump) usableFlags(program string, flags []spec.Flag, notes *caveatSet) 
 	}
 	if program == etcd {
 		if _, err := raft.CheckFlags(commandLine(flags)); err != nil {
-			drop(slices.Sorted(maps.Keys(copiedFlags[etcd])), err)
+			drop(slices.Sorted(maps.Keys(copyableFlagRanges[etcd])), err)
 		}
 	} else if set := d.flagSet(program); set.Parse(commandLine(flags)) == nil {
 		set.ReportValidationErrors(func(err error, names []string) { drop(names, err) })
@@ -175,7 +175,7 @@ func (d *Dump) checkFlag(program string, f spec.Flag) error {
 		duration, _ := time.ParseDuration(f.Value) // Ignore the error: only numeric and duration flags have a range to check.
 		number = duration.Seconds()
 	}
-	allowed := copiedFlags[program][f.Name]
+	allowed := copyableFlagRanges[program][f.Name]
 	if inRange := allowed.lowest <= number && number <= allowed.highest; allowed != (valueRange{}) && !inRange {
 		return errors.New("out of range")
 	}

@@ -20,11 +20,11 @@ const fileHeaderPrefix = "--- # Source: "
 // output of "kubectl cluster-info dump --output-directory", must-gather and support bundles.
 type FileConcatenator struct{ text bytes.Buffer }
 
-// objectPattern matches content that Kubernetes objects have. The items of a support bundle's lists may lack their kind.
-var objectPattern = regexp.MustCompile(`(?m)apiVersion["']?\s*:|^["']?kind["']?\s*:|^\s*["']?uid["']?\s*:|podIP["']?\s*:`)
+// kubernetesKeyPattern matches content that Kubernetes objects have. The items of a support bundle's lists may lack their kind.
+var kubernetesKeyPattern = regexp.MustCompile(`(?m)apiVersion["']?\s*:|^["']?kind["']?\s*:|^\s*["']?uid["']?\s*:|podIP["']?\s*:`)
 
 // MayHaveObjects reports whether a text contains a key that is typical of Kubernetes objects, such as apiVersion or uid.
-func MayHaveObjects(data []byte) bool { return objectPattern.Match(data) }
+func MayHaveObjects(data []byte) bool { return kubernetesKeyPattern.Match(data) }
 
 // AcceptsFileName reports whether a file in a directory or archive should be read. Its name must end in .yaml, .yml or .json, optionally
 // followed by .gz. Emacs lock files, such as .#web.yaml, are rejected.

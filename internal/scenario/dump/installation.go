@@ -75,16 +75,16 @@ func staticPodProgram(pod *corev1.Pod) string {
 		return etcd
 	}
 	for _, program := range []string{etcd, apiServer, controllerManager, scheduler} {
-		if isNamedLike(pod, name, program) || isSystemPod(pod) && pod.Labels["component"] == program {
+		if podNameMatchesProgram(pod, name, program) || isSystemPod(pod) && pod.Labels["component"] == program {
 			return program
 		}
 	}
 	return name
 }
 
-// isNamedLike reports whether a static pod's name, given without the -NODE suffix, is that of the program. In a system namespace a prefix is
-// allowed, as in openshift-kube-scheduler. Elsewhere, a pod such as edge-haproxy is the user's own.
-func isNamedLike(pod *corev1.Pod, name, program string) bool {
+// podNameMatchesProgram reports whether a static pod's name, given without the -NODE suffix, is that of the program. In a system namespace
+// a prefix is allowed, as in openshift-kube-scheduler. Elsewhere, a pod such as edge-haproxy is the user's own.
+func podNameMatchesProgram(pod *corev1.Pod, name, program string) bool {
 	return name == program || isSystemPod(pod) && strings.HasSuffix(name, program)
 }
 
@@ -160,7 +160,7 @@ func staticPodFlags(pod *corev1.Pod, program string) []spec.Flag {
 	for _, variable := range container.Env {
 		name, ok := strings.CutPrefix(variable.Name, "ETCD_")
 		name = strings.ToLower(strings.ReplaceAll(name, "_", "-"))
-		if _, copied := copiedFlags[etcd][name]; ok && copied && program == etcd {
+		if _, copied := copyableFlagRanges[etcd][name]; ok && copied && program == etcd {
 			flags = append(flags, spec.Flag{Name: name, Value: variable.Value})
 		}
 	}
@@ -242,8 +242,8 @@ func (a nodeArgs) values(flag string) []string {
 	return values
 }
 
-// isOn reports whether a flag is present and not set to "false" or "".
-func (a nodeArgs) isOn(flag string) bool {
+// isFlagEnabled reports whether a flag is present and not set to "false" or "".
+func (a nodeArgs) isFlagEnabled(flag string) bool {
 	i := slices.Index(a, flag)
 	return i >= 0 && (i == len(a)-1 || a[i+1] != "false" && a[i+1] != "")
 }

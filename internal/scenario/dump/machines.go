@@ -136,7 +136,7 @@ func (d *Dump) FillClusterSpec(s *spec.ClusterSpec) error {
 	if d.HasManagedControlPlane() {
 		s.InstallMethod = spec.InstallSystemd
 		// managed control plane machines have no kube-proxy, so route webhook calls directly to endpoints
-		if d.Webhooks != nil {
+		if d.WebhookConfigsJSON != nil {
 			s.Flags[apiServer] = append(slices.Clip(s.Flags[apiServer]), spec.Flag{Name: "enable-aggregator-routing", Value: "true"})
 		}
 	}

@@ -22,7 +22,7 @@ import (
 // kinds. absent_objects.go has the exceptions.
 func (d *Dump) synthesizeMissing(notes *caveatSet) {
 	d.absentClaims = d.findAbsentClaims()
-	d.unexplainedRefusals = d.findUnexplainedRefusals(notes)
+	d.unexplainedPodRefusals = d.findUnexplainedPodRefusals(notes)
 	d.ensureOwners(notes)
 	d.noteUnderestimatedReplicas(notes)
 	for _, pod := range slices.Concat(objectsOfType[*corev1.Pod](d.objectStore), d.podsFromTemplates()) {
@@ -139,7 +139,7 @@ func (d *Dump) ensureServiceAccount(pod *corev1.Pod, notes *caveatSet) {
 	if key.Name == "" || d.objectStore.find(api.ServiceAccounts, key.Namespace, key.Name) != nil {
 		return
 	}
-	if !d.staysAbsent(pod, api.ServiceAccounts, key, notes) {
+	if !d.mustNotSynthesize(pod, api.ServiceAccounts, key, notes) {
 		d.addSynthesized(&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: key.Namespace, Name: key.Name}})
 	}
 }
@@ -150,7 +150,7 @@ func (d *Dump) ensurePriorityClass(pod *corev1.Pod, notes *caveatSet) {
 	if name == "" || strings.HasPrefix(name, "system-") || d.objectStore.find(api.PriorityClasses, "", name) != nil {
 		return
 	}
-	if d.staysAbsent(pod, api.PriorityClasses, api.Key{Name: name}, notes) {
+	if d.mustNotSynthesize(pod, api.PriorityClasses, api.Key{Name: name}, notes) {
 		return
 	}
 	class := &schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: name},

@@ -122,12 +122,12 @@ func (d *Dump) inferAdmissionEdits(edits *api.PodEdits, template *corev1.PodSpec
 			edits.Resources[planned.Name] = added
 			notes.assume("new pods get the requests and limits that admission has added to the present ones (%s)", workload)
 		}
-		if hasOtherAmounts(actual.Resources.Requests, planned.Resources.Requests) {
+		if quantitiesConflict(actual.Resources.Requests, planned.Resources.Requests) {
 			notes.add("some pods have other requests than their template (%s); their replacements get those of the template", workload)
 		}
 	}
 	d.inferAddedSchedulingRules(edits, template, pod)
-	if dropIndividualSelectors(edits, all) {
+	if dropPerPodNodeSelectors(edits, all) {
 		notes.add("some pods have node selectors of their own (%s); their replacements lack them", workload)
 	}
 	if edits.NodeSelector != nil || edits.Tolerations != nil {
@@ -170,8 +170,8 @@ func resourcesNotIn(list, other corev1.ResourceList) corev1.ResourceList {
 	return beyond
 }
 
-// hasOtherAmounts reports whether two lists disagree about a resource that both have.
-func hasOtherAmounts(list, other corev1.ResourceList) bool {
+// quantitiesConflict reports whether two lists disagree about a resource that both have.
+func quantitiesConflict(list, other corev1.ResourceList) bool {
 	for name, amount := range list { // any order: one difference is enough
 		if otherAmount, found := other[name]; found && !amount.Equal(otherAmount) {
 			return true
@@ -206,9 +206,9 @@ func (d *Dump) inferAddedSchedulingRules(edits *api.PodEdits, template, pod *cor
 	}
 }
 
-// dropIndividualSelectors removes the node selectors from edits that name a single node, or for which another of the pods has a
+// dropPerPodNodeSelectors removes the node selectors from edits that name a single node, or for which another of the pods has a
 // different value. It reports whether there were any.
-func dropIndividualSelectors(edits *api.PodEdits, pods []*corev1.Pod) bool {
+func dropPerPodNodeSelectors(edits *api.PodEdits, pods []*corev1.Pod) bool {
 	before := len(edits.NodeSelector)
 	for key, value := range edits.NodeSelector { // any order: the entries are only deleted
 		differs := func(pod *corev1.Pod) bool {

@@ -31,16 +31,16 @@ func (t volumeTraits) applyTo(class *storagev1.StorageClass) {
 	metav1.SetMetaDataAnnotation(&class.ObjectMeta, provisioner.ReachAnnotation, string(t.reach))
 }
 
-// portableStorage adapts the claims and StorageClasses of a dump to another cluster. That cluster has neither the dump's volumes nor its
+// storageAdapter adapts the claims and StorageClasses of a dump to another cluster. That cluster has neither the dump's volumes nor its
 // provisioners, but each claim must get a volume with the same volumeTraits as before.
-type portableStorage struct {
+type storageAdapter struct {
 	dump          *Dump
 	sampleByClass map[string]*corev1.PersistentVolume // a typical volume of each StorageClass in the files
 	addedClasses  []api.Object                        // StorageClasses added to provision replacements for manually created volumes
 }
 
-func newPortableStorage(d *Dump) *portableStorage {
-	s := &portableStorage{dump: d, sampleByClass: map[string]*corev1.PersistentVolume{}}
+func newStorageAdapter(d *Dump) *storageAdapter {
+	s := &storageAdapter{dump: d, sampleByClass: map[string]*corev1.PersistentVolume{}}
 	for _, volume := range objectsOfType[*corev1.PersistentVolume](d.objectStore) {
 		class, hasClass := d.objectStore.find(api.StorageClasses, "", api.StorageClassOfVolume(volume)).(*storagev1.StorageClass)
 		if !hasClass || s.sampleByClass[class.Name] != nil || volume.Annotations[synthesizedAnnotation] != "" {
@@ -56,7 +56,7 @@ func newPortableStorage(d *Dump) *portableStorage {
 }
 
 // traitsOfClass returns the traits of a class's volumes, as far as the dump shows them.
-func (s *portableStorage) traitsOfClass(class *storagev1.StorageClass) volumeTraits {
+func (s *storageAdapter) traitsOfClass(class *storagev1.StorageClass) volumeTraits {
 	sample := s.sampleByClass[class.Name]
 	if sample == nil {
 		sample = &corev1.PersistentVolume{}
@@ -71,7 +71,7 @@ func (s *portableStorage) traitsOfClass(class *storagev1.StorageClass) volumeTra
 
 // adaptClass replaces a StorageClass's provisioner if it would create no volumes, or volumes that behave differently, in the cluster that
 // the dump's workloads are moved to.
-func (s *portableStorage) adaptClass(class *storagev1.StorageClass) {
+func (s *storageAdapter) adaptClass(class *storagev1.StorageClass) {
 	class.AllowedTopologies = nil
 	traits := s.traitsOfClass(class)
 	cannotProvision := class.Provisioner == api.NoProvisioner || controllers.ProvisionerNeedsPod(class.Provisioner)
@@ -82,7 +82,7 @@ func (s *portableStorage) adaptClass(class *storagev1.StorageClass) {
 }
 
 // adaptClaim unbinds a claim. If its volume is unlike those of its class, as a manually created one may be, the claim gets another class.
-func (s *portableStorage) adaptClaim(claim *corev1.PersistentVolumeClaim) {
+func (s *storageAdapter) adaptClaim(claim *corev1.PersistentVolumeClaim) {
 	className := api.StorageClassOfClaim(claim)
 	if api.HasStorageClass(claim) {
 		claim.Spec.StorageClassName = &className // The class may have been set by an annotation, and annotations are cleared below.
@@ -108,7 +108,7 @@ func (s *portableStorage) adaptClaim(claim *corev1.PersistentVolumeClaim) {
 }
 
 // addClass adds a StorageClass for volumes with the given traits, unless it has done so before, and returns its name.
-func (s *portableStorage) addClass(traits volumeTraits) string {
+func (s *storageAdapter) addClass(traits volumeTraits) string {
 	class := &storagev1.StorageClass{}
 	traits.applyTo(class)
 	class.Name = string(traits.reach) + "." + class.Provisioner

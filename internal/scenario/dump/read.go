@@ -94,7 +94,7 @@ func readAll(files []File, each func(n int, do func(i int))) ([]rawObject, []Ski
 		if why := WhyUnreadable(bytes.TrimSpace(p.text)); why != "" && p.inFolder {
 			skipped = addSkippedFile(skipped, p.file, why)
 		}
-		if p.err == nil || p.isUnrelated() {
+		if p.err == nil || p.isNonKubernetesDocument() {
 			continue
 		}
 		line, message := splitParseError(p.err)
@@ -119,9 +119,9 @@ func readAll(files []File, each func(n int, do func(i int))) ([]rawObject, []Ski
 	return all, skipped, wrong.Err()
 }
 
-// isUnrelated reports whether a chunk of a directory or archive is valid YAML or JSON that is not meant to be a
+// isNonKubernetesDocument reports whether a chunk of a directory or archive is valid YAML or JSON that is not meant to be a
 // Kubernetes object.
-func (p *fileChunk) isUnrelated() bool {
+func (p *fileChunk) isNonKubernetesDocument() bool {
 	if !p.inFolder || !errors.Is(p.err, errNoObject) {
 		return false
 	}

@@ -75,7 +75,7 @@ func (in *installation) findLayout(nodes []*corev1.Node, notes *caveatSet) *cont
 // runsAPIServer reports whether the files show an API server on a node.
 func (in *installation) runsAPIServer(node *corev1.Node) bool {
 	if args := in.nodeArgs[node.Name]; args.isServer() {
-		return !args.isOn("--disable-apiserver")
+		return !args.isFlagEnabled("--disable-apiserver")
 	}
 	return hasControlPlaneLabel(node) || in.staticPodOn(node.Name, apiServer) != nil
 }
@@ -84,14 +84,14 @@ func (in *installation) runsAPIServer(node *corev1.Node) bool {
 func (in *installation) runsEtcd(node *corev1.Node, labeled bool) bool {
 	args := in.nodeArgs[node.Name]
 	switch {
-	case args.isOn("--disable-etcd"):
+	case args.isFlagEnabled("--disable-etcd"):
 		return false
 	case hasRoleLabel(node, etcdRoleLabel) || in.staticPodOn(node.Name, etcd) != nil:
 		return true
-	case labeled || args.isOn("--datastore-endpoint"):
+	case labeled || args.isFlagEnabled("--datastore-endpoint"):
 		return false
 	case args.isServer():
-		return in.rancherDistribution == "RKE2" || args.isOn("--cluster-init") || args.isOn("--server")
+		return in.rancherDistribution == "RKE2" || args.isFlagEnabled("--cluster-init") || args.isFlagEnabled("--server")
 	}
 	// Talos and installations from binaries run etcd as a service of the machine.
 	flags, _ := in.flagsOn(node.Name, apiServer)
@@ -145,7 +145,7 @@ const defaultExternalEtcdMembers = 3
 func (in *installation) assumeDatastore(l *controlPlaneLayout, notes *caveatSet) {
 	args := in.nodeArgs[l.apiServers[0]]
 	switch {
-	case args.isOn("--datastore-endpoint") || args.isOn("--disable-etcd"):
+	case args.isFlagEnabled("--datastore-endpoint") || args.isFlagEnabled("--disable-etcd"):
 		l.externalEtcdMembers = defaultExternalEtcdMembers
 		notes.assume("the servers use an external datastore, which never fails. Three etcd members stand in for it", "")
 	case in.rancherDistribution == "k3s" && len(l.apiServers) == 1:

@@ -95,7 +95,7 @@ func TestUntaintedControlPlaneNodesAreWorkersToo(t *testing.T) {
 		podYAML("ReplicaSet", "web", "web-a", "nodeName: a"), podYAML("ReplicaSet", "web", "web-w", "nodeName: w"))
 	assert.Equal(t, []string{"a", "b", "w"}, spec.Names(specOf(t, d).Workers()))
 	assert.Equal(t, []string{"node/a", "node/b"}, d.ControlPlaneNodesWithWorkloads())
-	assert.Equal(t, []string{"node/a,node/w"}, d.PairsHostingWholeWorkload())
+	assert.Equal(t, []string{"node/a,node/w"}, d.NodePairsWithWholeWorkload())
 }
 
 func TestSilentNodesAreAlreadyLostUnlessTheQuorumNeedsThem(t *testing.T) {

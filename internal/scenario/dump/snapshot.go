@@ -14,8 +14,8 @@ import (
 // A Snapshot's text starts with snapshotHeader, followed by one line per caveat.
 const snapshotHeader, caveatPrefix = "# The objects of an etcd snapshot\n", "# "
 
-// incompletePrefix starts the caveat that lists the essentialResources with missing objects.
-const incompletePrefix = "incomplete: "
+// incompleteResourcesPrefix starts the caveat that lists the essentialResources with missing objects.
+const incompleteResourcesPrefix = "incomplete: "
 
 // essentialResources lists the resources that must be read completely for a simulation's results to cover all workloads.
 var essentialResources = []*api.Resource{api.Nodes, api.Pods, api.Deployments, api.ReplicaSets, api.ReplicationControllers,
@@ -71,7 +71,7 @@ func (s *Snapshot) Text() []byte {
 		head += caveatPrefix + note + "\n"
 	}
 	if len(s.incompleteResources) > 0 {
-		head += caveatPrefix + incompletePrefix + strings.Join(s.incompleteResources, ", ") + "\n"
+		head += caveatPrefix + incompleteResourcesPrefix + strings.Join(s.incompleteResources, ", ") + "\n"
 	}
 	return slices.Concat([]byte(head), s.objects.Bytes())
 }
@@ -83,7 +83,7 @@ func (d *Dump) readSnapshotHeader(data []byte) {
 		if !ok {
 			return
 		}
-		if resources, ok := strings.CutPrefix(note, incompletePrefix); ok {
+		if resources, ok := strings.CutPrefix(note, incompleteResourcesPrefix); ok {
 			d.SkippedFiles = addSkippedFile(d.SkippedFiles, "part of the snapshot", "it is encrypted or cannot be decoded, and holds "+resources)
 		} else {
 			d.OmittedObjectNotes = append(d.OmittedObjectNotes, note)

@@ -12,8 +12,8 @@ import (
 	"ksim/sim/api"
 )
 
-// extractWebhooks moves the webhook configurations from the stored objects to d.Webhooks. It drops webhooks that the simulated cluster
-// cannot call, since they would fail even though the real ones work.
+// extractWebhooks moves the webhook configurations from the stored objects to d.WebhookConfigsJSON. It drops webhooks that the simulated
+// cluster cannot call, since they would fail even though the real ones work.
 func (d *Dump) extractWebhooks(notes *caveatSet) error {
 	leftOut := func(name string, client admissionv1.WebhookClientConfig, conditions int) bool {
 		d.hasWebhooks = true
@@ -62,7 +62,7 @@ func (d *Dump) extractWebhooks(notes *caveatSet) error {
 		return nil
 	}
 	var err error
-	d.Webhooks, err = json.Marshal(map[string]any{"apiVersion": "v1", "kind": "List", "items": held})
+	d.WebhookConfigsJSON, err = json.Marshal(map[string]any{"apiVersion": "v1", "kind": "List", "items": held})
 	return err
 }
 

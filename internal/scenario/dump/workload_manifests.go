@@ -29,7 +29,7 @@ import (
 func (d *Dump) WorkloadManifests(isDefinedElsewhere func(api.Object) bool) ([]byte, error) {
 	var documents [][]byte
 	operators := d.customOwners()
-	storage := newPortableStorage(d)
+	storage := newStorageAdapter(d)
 	objects := d.portableNamespaces()
 	for _, obj := range d.objectStore.all {
 		if obj.GetNamespace() == metav1.NamespaceSystem || obj.GetDeletionTimestamp() != nil || !isPortable(obj) {
@@ -115,7 +115,7 @@ func (d *Dump) WorkloadNotes() []string {
 		if !hasWorkload || workload.Kind == "Job" {
 			continue
 		}
-		if d.FailsByItself(pod) {
+		if d.IsFailingOnReadyNode(pod) {
 			notes.add("workloads whose pods fail in the dump (%s) are healthy here", workload.Key.String())
 		}
 		d.noteAddedNodeSelectors(pod, workload.Key.String(), notes)
@@ -231,7 +231,7 @@ func isPortable(obj api.Object) bool {
 }
 
 // portableCopy returns a copy of an object without what its cluster has assigned to it, such as a node, a volume or an address.
-func portableCopy(obj api.Object, storage *portableStorage) api.Object {
+func portableCopy(obj api.Object, storage *storageAdapter) api.Object {
 	obj = obj.DeepCopyObject().(api.Object)
 	switch o := obj.(type) {
 	case *corev1.Pod:

@@ -35,9 +35,9 @@ type Object struct {
 // Location returns the object's file and line, as in chart.yaml:12.
 func (o *Object) Location() string { return o.File + ":" + strconv.Itoa(o.Line) }
 
-// Syntax parses the object again, with the positions that error messages need. The positions are relative to text, the
+// ParseWithPositions parses the object again, with the positions that error messages need. The positions are relative to text, the
 // object's YAML document, which begins after linesBefore lines of the file. root is nil if the positions are unknown.
-func (o *Object) Syntax() (root *source.Node, text string, linesBefore int) {
+func (o *Object) ParseWithPositions() (root *source.Node, text string, linesBefore int) {
 	d := o.document
 	root = source.ParseManifest(d.text, &source.Problems{})
 	if root != nil && o.itemPath != "" {

@@ -112,8 +112,8 @@ var kindsWithPods = []string{"Alertmanager", "Cluster", "Elasticsearch", "Kafka"
 	"Prometheus", "PrometheusAgent", "RabbitmqCluster", "Redis", "RedisCluster", "RedisFailover", "Rollout", "ThanosRuler",
 	"VMAgent", "VMAlert", "VMCluster", "VMSingle"}
 
-// kindsWithManifests lists the custom kinds, as KIND.GROUP, for which a controller fetches and applies further manifests.
-var kindsWithManifests = []string{"HelmRelease.helm.toolkit.fluxcd.io", "Kustomization.kustomize.toolkit.fluxcd.io",
+// kindsThatApplyManifests lists the custom kinds, as KIND.GROUP, for which a controller fetches and applies further manifests.
+var kindsThatApplyManifests = []string{"HelmRelease.helm.toolkit.fluxcd.io", "Kustomization.kustomize.toolkit.fluxcd.io",
 	"Application.argoproj.io", "ApplicationSet.argoproj.io", "HelmChart.helm.cattle.io"}
 
 // kindsWithoutPods lists well-known custom kinds that run no pods, although their spec mentions replicas (of data) or containers (of other
@@ -126,7 +126,7 @@ func describesPods(o *Object) bool {
 	if slices.Contains(kindsWithoutPods, o.Kind) {
 		return false
 	}
-	return slices.Contains(kindsWithPods, o.Kind) || slices.Contains(kindsWithManifests, o.gvk().GroupKind().String()) ||
+	return slices.Contains(kindsWithPods, o.Kind) || slices.Contains(kindsThatApplyManifests, o.gvk().GroupKind().String()) ||
 		hasReplicasOrContainers(o.Content()["spec"], maxPodDescriptionDepth)
 }
 

@@ -40,15 +40,15 @@ func (n *noteSet) sentences() []string {
 	return all
 }
 
-// maxNames limits how many objects a sentence lists by name. A heuristic: that many fit on two or three lines.
-const maxNames = 6
+// maxNamesPerNote limits how many objects a sentence lists by name. A heuristic: that many fit on two or three lines.
+const maxNamesPerNote = 6
 
-// joinNames joins up to maxNames names, and summarizes the rest as a count.
+// joinNames joins up to maxNamesPerNote names, and summarizes the rest as a count.
 func joinNames(names []string) string {
-	if len(names) <= maxNames {
+	if len(names) <= maxNamesPerNote {
 		return strings.Join(names, ", ")
 	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), len(names)-maxNames)
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamesPerNote], ", "), len(names)-maxNamesPerNote)
 }
 
 // noteUnmodelled adds a note if a manifest's kind or one of its fields has no effect in the simulation. It skips fields
@@ -124,9 +124,9 @@ func (p *planner) noteOperatorPDB(obj api.Object) {
 	}
 }
 
-// noteLeftovers adds a note for each workload or PodDisruptionBudget of a Helm release that is missing from the release's new
+// noteLeftoverHelmObjects adds a note for each workload or PodDisruptionBudget of a Helm release that is missing from the release's new
 // manifests. helm upgrade would delete it, but the simulation keeps it.
-func (p *planner) noteLeftovers() {
+func (p *planner) noteLeftoverHelmObjects() {
 	var releases []string
 	for _, r := range p.Results {
 		if release := helmReleaseOf(r.Previous); release != "" {
@@ -140,7 +140,7 @@ func (p *planner) noteLeftovers() {
 		for _, obj := range p.list(resource) {
 			key := newObjectKey(resource, obj.GetNamespace(), obj.GetName())
 			i, hasManifest := p.resultIndex[key]
-			if slices.Contains(releases, helmReleaseOf(obj)) && (!hasManifest || !p.Results[i].InChange) {
+			if slices.Contains(releases, helmReleaseOf(obj)) && (!hasManifest || !p.Results[i].InProposedChange) {
 				p.notes.add("objects that the change lacks stay, as with kubectl apply; helm upgrade would delete them: %s", key.String())
 			}
 		}

@@ -58,12 +58,12 @@ type Write struct {
 
 // Result is the outcome of applying one manifest object.
 type Result struct {
-	Manifest *Object
-	Key      api.Key
-	InChange bool
+	Manifest         *Object
+	Key              api.Key
+	InProposedChange bool
 	// Merged is the object as the cluster stores it, or nil if it is of a built-in kind and is not applied.
 	Merged api.Object
-	// Previous is the object as it was before the user's proposed change. It is nil if the object is new or InChange is false.
+	// Previous is the object as it was before the user's proposed change. It is nil if the object is new or InProposedChange is false.
 	Previous api.Object
 	// WhyNotSimulated is set for a custom resource for which an operator would create pods. It says why the simulation has no such pods.
 	WhyNotSimulated string
@@ -120,22 +120,22 @@ type decodedObject struct {
 // planner builds a Plan.
 type planner struct {
 	Plan
-	release        *api.Release
-	dump           *dump.Dump // nil for a new cluster
-	namespace      string     // the namespace for manifests that name none
-	writtenObjects map[objectKey]*existingObject
-	writeOrder     []objectKey
-	resultIndex    map[objectKey]int
-	inChange       map[*Object]bool
-	customKinds    []*api.Resource
-	notes          noteSet
-	unmodelled     noteSet
+	release          *api.Release
+	dump             *dump.Dump // nil for a new cluster
+	namespace        string     // the namespace for manifests that name none
+	writtenObjects   map[objectKey]*existingObject
+	writeOrder       []objectKey
+	resultIndex      map[objectKey]int
+	inProposedChange map[*Object]bool
+	customKinds      []*api.Resource
+	notes            noteSet
+	unmodelled       noteSet
 }
 
 // NewPlan plans how the inputs' manifests are applied to a dump, or to a new cluster if d is nil.
 func NewPlan(inputs []*Input, release *api.Release, d *dump.Dump) *Plan {
 	p := &planner{release: release, dump: d, writtenObjects: map[objectKey]*existingObject{}, resultIndex: map[objectKey]int{},
-		inChange: map[*Object]bool{}}
+		inProposedChange: map[*Object]bool{}}
 	for _, in := range inputs {
 		p.Assumed = append(p.Assumed, in.Notes...)
 		for _, name := range in.UnreadFiles {
@@ -143,7 +143,7 @@ func NewPlan(inputs []*Input, release *api.Release, d *dump.Dump) *Plan {
 				".yaml, .yml and .json files count", name)
 		}
 		for _, o := range in.Manifests {
-			p.inChange[o] = in.IsChange
+			p.inProposedChange[o] = in.IsChange
 		}
 	}
 	p.namespace = p.chooseNamespace(inputs)
@@ -158,7 +158,7 @@ func NewPlan(inputs []*Input, release *api.Release, d *dump.Dump) *Plan {
 	for _, manifests := range stages {
 		p.planStage(manifests)
 	}
-	p.noteLeftovers()
+	p.noteLeftoverHelmObjects()
 	p.noteMissingScaleTargets()
 	p.noteNamespaceSchedulingRules()
 	p.Assumed = append(p.Assumed, p.notes.sentences()...)
@@ -236,8 +236,8 @@ func (p *planner) planStage(manifests []*Object) {
 
 // addResult records the outcome of applying a manifest. live is the existing object, or nil.
 func (p *planner) addResult(key objectKey, o *Object, live *existingObject, merged api.Object) {
-	result := Result{Manifest: o, Key: key.Key, InChange: p.inChange[o], Merged: merged}
-	if live != nil && result.InChange {
+	result := Result{Manifest: o, Key: key.Key, InProposedChange: p.inProposedChange[o], Merged: merged}
+	if live != nil && result.InProposedChange {
 		result.Previous = live.Object
 	}
 	if merged != nil && !IsBuiltIn(o.gvk()) && describesPods(o) && !p.runsInDump(key, merged) {
@@ -249,7 +249,7 @@ func (p *planner) addResult(key objectKey, o *Object, live *existingObject, merg
 		p.Results = append(p.Results, result)
 		return
 	}
-	if p.Results[i].InChange {
+	if p.Results[i].InProposedChange {
 		result.Previous = p.Results[i].Previous
 	}
 	p.Results[i] = result

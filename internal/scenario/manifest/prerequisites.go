@@ -20,16 +20,16 @@ import (
 	"ksim/sim/api/provisioner"
 )
 
-// prerequisites synthesizes the objects that manifests refer to but do not define. In a real cluster, an administrator, an operator or a
-// hook would create them.
-type prerequisites struct {
+// prerequisiteSynthesizer synthesizes the objects that manifests refer to but do not define. In a real cluster, an administrator, an
+// operator or a hook would create them.
+type prerequisiteSynthesizer struct {
 	*planner
 	writes []Write
 }
 
 // makeUpPrerequisites returns the API writes that create the objects' missing dependencies, such as Namespaces, Secrets and StorageClasses.
 func (p *planner) makeUpPrerequisites(objects []api.Object) []Write {
-	needs := &prerequisites{planner: p}
+	needs := &prerequisiteSynthesizer{planner: p}
 	for _, obj := range objects {
 		needs.ensureNamespace(obj.GetNamespace())
 		switch obj := obj.(type) {
@@ -76,7 +76,7 @@ func replicasField(obj api.Object) **int32 {
 }
 
 // ensure creates an object unless the cluster has one of that name. note has a %s for the name.
-func (n *prerequisites) ensure(obj api.Object, note string) {
+func (n *prerequisiteSynthesizer) ensure(obj api.Object, note string) {
 	kind := api.ResourceOf(obj)
 	if n.find(kind, obj.GetNamespace(), obj.GetName()) != nil {
 		return
@@ -93,13 +93,13 @@ func (n *prerequisites) ensure(obj api.Object, note string) {
 // builtInNamespaces lists the namespaces that every cluster has.
 var builtInNamespaces = []string{metav1.NamespaceDefault, metav1.NamespaceSystem, metav1.NamespacePublic, corev1.NamespaceNodeLease}
 
-func (n *prerequisites) ensureNamespace(name string) {
+func (n *prerequisiteSynthesizer) ensureNamespace(name string) {
 	if name != "" && !slices.Contains(builtInNamespaces, name) {
 		n.ensure(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}, "namespaces that the files lack are made up: %s")
 	}
 }
 
-func (n *prerequisites) ensureClassesAndAccount(namespace string, pod *corev1.PodSpec) {
+func (n *prerequisiteSynthesizer) ensureClassesAndAccount(namespace string, pod *corev1.PodSpec) {
 	if name := pod.ServiceAccountName; name != "" && name != "default" {
 		n.ensure(&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}},
 			"ServiceAccounts that the files lack are made up: %s")
@@ -115,7 +115,7 @@ func (n *prerequisites) ensureClassesAndAccount(namespace string, pod *corev1.Po
 }
 
 // ensureEnvSources synthesizes any missing ConfigMaps and Secrets that a pod's environment variables refer to.
-func (n *prerequisites) ensureEnvSources(namespace string, pod *corev1.PodSpec) {
+func (n *prerequisiteSynthesizer) ensureEnvSources(namespace string, pod *corev1.PodSpec) {
 	for _, container := range slices.Concat(pod.InitContainers, pod.Containers) {
 		for _, from := range container.EnvFrom {
 			if ref := from.ConfigMapRef; ref != nil {
@@ -139,7 +139,7 @@ func (n *prerequisites) ensureEnvSources(namespace string, pod *corev1.PodSpec) 
 
 // ensureVolumeSources synthesizes the missing objects that a workload's pods need for their volumes. all lists the objects that are applied
 // together with the workload.
-func (n *prerequisites) ensureVolumeSources(workload api.Object, pod *corev1.PodSpec, all []api.Object) {
+func (n *prerequisiteSynthesizer) ensureVolumeSources(workload api.Object, pod *corev1.PodSpec, all []api.Object) {
 	namespace := workload.GetNamespace()
 	for i := range pod.Volumes {
 		switch v := &pod.Volumes[i]; {
@@ -179,7 +179,7 @@ func isReplacedByClaimTemplate(workload api.Object, volume string) bool {
 // rootCAConfigMap is the ConfigMap that the controller manager creates in every namespace.
 const rootCAConfigMap = "kube-root-ca.crt"
 
-func (n *prerequisites) ensureConfigMap(namespace, name string, optional *bool, items []corev1.KeyToPath) {
+func (n *prerequisiteSynthesizer) ensureConfigMap(namespace, name string, optional *bool, items []corev1.KeyToPath) {
 	if ptr.Deref(optional, false) || name == rootCAConfigMap {
 		return
 	}
@@ -188,7 +188,7 @@ func (n *prerequisites) ensureConfigMap(namespace, name string, optional *bool, 
 	n.addKeys(n.find(api.ConfigMaps, namespace, name), items, note)
 }
 
-func (n *prerequisites) ensureSecret(namespace, name string, optional *bool, items []corev1.KeyToPath) {
+func (n *prerequisiteSynthesizer) ensureSecret(namespace, name string, optional *bool, items []corev1.KeyToPath) {
 	if ptr.Deref(optional, false) {
 		return
 	}
@@ -200,7 +200,7 @@ func (n *prerequisites) ensureSecret(namespace, name string, optional *bool, ite
 // addKeys adds the keys that a pod refers to, with empty values, to a ConfigMap or Secret that ksim synthesized, or that is empty because a
 // program would fill it. Other ConfigMaps and Secrets are left alone: a key missing there is a real mistake, which keeps the pod from
 // starting.
-func (n *prerequisites) addKeys(obj *existingObject, items []corev1.KeyToPath, note string) {
+func (n *prerequisiteSynthesizer) addKeys(obj *existingObject, items []corev1.KeyToPath, note string) {
 	present := dataKeysOf(obj.Object)
 	if len(items) == 0 || len(present) > 0 && !obj.isMadeUp && !obj.hasMadeUpKeys {
 		return
@@ -236,7 +236,7 @@ func dataKeysOf(obj api.Object) []string {
 
 // ensureClaim invents a PersistentVolumeClaim that the manifests use but do not define. It is a zonal disk, or a ReadWriteMany
 // volume if the workloads in objects mount it in several pods.
-func (n *prerequisites) ensureClaim(namespace, name string, objects []api.Object) {
+func (n *prerequisiteSynthesizer) ensureClaim(namespace, name string, objects []api.Object) {
 	if n.find(api.PersistentVolumeClaims, namespace, name) != nil {
 		return
 	}
@@ -286,7 +286,7 @@ func classNameOf(claim *corev1.PersistentVolumeClaim) *string {
 
 // ensureStorageFor synthesizes a PVC's StorageClass if it is missing. For a statically provisioned PVC, it synthesizes the missing
 // PersistentVolume instead.
-func (n *prerequisites) ensureStorageFor(claim *corev1.PersistentVolumeClaim) {
+func (n *prerequisiteSynthesizer) ensureStorageFor(claim *corev1.PersistentVolumeClaim) {
 	class := classNameOf(claim)
 	needsStaticVolume := claim.Spec.VolumeName != "" || class != nil && *class == ""
 	if !needsStaticVolume {
@@ -311,8 +311,8 @@ func (n *prerequisites) ensureStorageFor(claim *corev1.PersistentVolumeClaim) {
 	n.ensure(volume, "PersistentVolumes that the files lack are made up, and can be attached to every node: %s")
 }
 
-// installedClassName is the default StorageClass that a simulated cluster has, unless its dump has one.
-const installedClassName = "standard"
+// defaultStorageClassName is the default StorageClass that a simulated cluster has, unless its dump has one.
+const defaultStorageClassName = "standard"
 
 func zonalStorageClass(name string) *storagev1.StorageClass {
 	return &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Provisioner: provisioner.SyntheticDiskDriver,
@@ -321,17 +321,17 @@ func zonalStorageClass(name string) *storagev1.StorageClass {
 
 // addInstalledStorageClass records the StorageClass that the simulated cluster creates itself.
 func (p *planner) addInstalledStorageClass() {
-	if p.find(api.StorageClasses, "", installedClassName) != nil || slices.ContainsFunc(p.list(api.StorageClasses), api.IsDefaultClass) {
+	if p.find(api.StorageClasses, "", defaultStorageClassName) != nil || slices.ContainsFunc(p.list(api.StorageClasses), api.IsDefaultClass) {
 		return
 	}
-	class := zonalStorageClass(installedClassName)
+	class := zonalStorageClass(defaultStorageClassName)
 	class.Annotations = map[string]string{api.DefaultClassAnnotation: "true"}
 	api.SetDefaults(class)
 	p.store(newObjectKey(api.StorageClasses, "", class.Name), &existingObject{Object: class, isMadeUp: true})
 }
 
 // ensureStorageClass synthesizes the named StorageClass if it is missing. A nil name means the default class.
-func (n *prerequisites) ensureStorageClass(name *string) {
+func (n *prerequisiteSynthesizer) ensureStorageClass(name *string) {
 	const note = "StorageClasses that the files lack are made up, and their disks stay in the zone of the first pod that uses them, " +
 		"unless they are ReadWriteMany: %s"
 	if name != nil {
@@ -347,12 +347,12 @@ func (n *prerequisites) ensureStorageClass(name *string) {
 		if !api.IsDefaultClass(class) {
 			continue
 		}
-		if class.GetName() == installedClassName && n.find(api.StorageClasses, "", installedClassName).isMadeUp {
+		if class.GetName() == defaultStorageClassName && n.find(api.StorageClasses, "", defaultStorageClassName).isMadeUp {
 			n.notes.add(note, class.GetName()+" (the default)")
 		}
 		return
 	}
-	class := zonalStorageClass("made-up-default") // The usual name, installedClassName, is taken by a non-default StorageClass in the user's files.
+	class := zonalStorageClass("made-up-default") // The usual name, defaultStorageClassName, is taken by a non-default StorageClass in the user's files.
 	class.Annotations = map[string]string{api.DefaultClassAnnotation: "true"}
 	n.ensure(class, note)
 }

@@ -78,7 +78,7 @@ func Read(name string, data []byte) (*Input, error) {
 		in.State = data
 		return in, nil
 	case dump.IsConcatenatedFiles(data) && hasPods:
-		in.keepOnlyState(files)
+		in.keepOnlyClusterState(files)
 		return in, nil
 	}
 	return in, in.splitManifestsFromState(files, dump.IsConcatenatedFiles(data))
@@ -130,12 +130,12 @@ func splitFolder(name string, data []byte) (files []*file, unread []string) {
 
 var byteOrderMark = []byte("\ufeff")
 
-// keepOnlyState reads a support bundle or a similar folder, and ignores the files that have only manifests. In such a
+// keepOnlyClusterState reads a support bundle or a similar folder, and ignores the files that have only manifests. In such a
 // folder, those are files collected from the nodes, not changes to apply.
-func (in *Input) keepOnlyState(files []*file) {
+func (in *Input) keepOnlyClusterState(files []*file) {
 	var left []string
 	for _, f := range files {
-		onlyManifests := !slices.ContainsFunc(f.documents, func(d *document) bool { return d.hasState() || d.err != nil })
+		onlyManifests := !slices.ContainsFunc(f.documents, func(d *document) bool { return d.hasClusterState() || d.err != nil })
 		if !onlyManifests || dump.WhyUnreadable(f.data) != "" {
 			in.State = append(append(in.State, f.header...), f.data...)
 		} else if slices.ContainsFunc(f.documents, func(d *document) bool { return len(d.objects) > 0 }) {
@@ -168,7 +168,7 @@ func (in *Input) splitManifestsFromState(files []*file, isFolder bool) error {
 		if why != "" {
 			problems.AddInFile(f.name, 1, 1, why)
 		}
-		fileHasState := slices.ContainsFunc(f.documents, (*document).hasState)
+		fileHasState := slices.ContainsFunc(f.documents, (*document).hasClusterState)
 		hasState = hasState || fileHasState
 		if isFolder && !fileHasState && !slices.ContainsFunc(f.documents, (*document).concernsKubernetes) {
 			skipped = append(skipped, f.name)
@@ -227,13 +227,13 @@ var (
 	scheduledPodPattern    = regexp.MustCompile(`hostIP"?: ?"?[0-9a-f]+[.:][0-9a-f:]`)
 )
 
-// minUnparsedBytes is the document size from which classify uses regular expressions, instead of parsing, to recognize a cluster dump. A
-// heuristic: parsing a smaller document takes only a few milliseconds.
-const minUnparsedBytes = 256 << 10
+// skipParsingThresholdBytes is the document size from which classify uses regular expressions, instead of parsing, to recognize a cluster
+// dump. A heuristic: parsing a smaller document takes only a few milliseconds.
+const skipParsingThresholdBytes = 256 << 10
 
 // classify determines which of a document's objects were exported from a running cluster, and which are manifests to apply.
 func (d *document) classify() {
-	if len(d.text) >= minUnparsedBytes && uidPattern.Match(d.text) && resourceVersionPattern.Match(d.text) {
+	if len(d.text) >= skipParsingThresholdBytes && uidPattern.Match(d.text) && resourceVersionPattern.Match(d.text) {
 		d.isAllClusterState = true
 		d.hasNodes = nodePattern.Match(d.text)
 		d.hasRunningPods = scheduledPodPattern.Match(d.text)
@@ -281,7 +281,7 @@ func (h *serverSetFields) isFromAPIServer() bool {
 		h.Status.Phase != "" || h.Status.ObservedGeneration > 0
 }
 
-func (d *document) hasState() bool {
+func (d *document) hasClusterState() bool {
 	return d.isAllClusterState || slices.ContainsFunc(d.objects, func(o *Object) bool { return o.isClusterState })
 }
 

@@ -108,7 +108,7 @@ func (r *ScenarioRun) switchToGradingMachine() {
 	r.defaultMachine = GradingMachineName
 	r.Cluster = &gradingClusterView{
 		clusterWithConditionWait: clusterWithConditionWait{r.Cluster, r},
-		ownMachine:               r.gradingMachine,
+		gradingMachine:           r.gradingMachine,
 		untamperedScripts:        r.untamperedScripts,
 	}
 }
@@ -116,14 +116,14 @@ func (r *ScenarioRun) switchToGradingMachine() {
 // gradingClusterView is the cluster as seen by the shells that grade a drill.
 type gradingClusterView struct {
 	clusterWithConditionWait
-	ownMachine        *hardware.Machine
+	gradingMachine    *hardware.Machine
 	untamperedScripts map[string]map[string]program.Script // script contents from before the learner could change them, by machine and path
 }
 
 // Machine returns the named machine, which may be the examiner's own.
 func (v *gradingClusterView) Machine(name string) *hardware.Machine {
 	if name == GradingMachineName {
-		return v.ownMachine
+		return v.gradingMachine
 	}
 	return v.Cluster.Machine(name)
 }
@@ -132,7 +132,7 @@ func (v *gradingClusterView) Machine(name string) *hardware.Machine {
 // replaced, the examiner gets new ones like any administrator. A server whose clock is outside the CA's validity period
 // still rejects the examiner, as it rejects every certificate. All other TLS settings apply as they do for the learner.
 func (v *gradingClusterView) Client(p *hardware.Process, config controlplane.ClientConfig) api.Client {
-	if p.Machine() == v.ownMachine && config.TLS != nil && usesOnlyClusterCA(config.TLS) {
+	if p.Machine() == v.gradingMachine && config.TLS != nil && usesOnlyClusterCA(config.TLS) {
 		reissued := *config.TLS
 		reissued.AcceptAnyIssuer = true
 		reissued.RootCAs = nil // the expiry of a CA that has been replaced does not matter
@@ -151,7 +151,7 @@ func usesOnlyClusterCA(c *hardware.TLSClient) bool {
 // ShellPolicy implements admin.PolicyProvider. The examiner trusts nothing that the learner could have changed.
 func (v *gradingClusterView) ShellPolicy(m *hardware.Machine) program.Policy {
 	policy := program.Policy{PreferBuiltinPrograms: true, StartupFiles: program.StartupFilesSkipped, VerifyLeaseHolders: true}
-	if m == v.ownMachine {
+	if m == v.gradingMachine {
 		policy.SurvivesCAReplacement = true
 		return policy
 	}

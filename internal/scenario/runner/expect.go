@@ -28,8 +28,8 @@ type expectationTracker struct {
 	everEvaluated           bool             // true if the condition was evaluated without error at least once
 	sawMissingObjectOrField bool             // true if an evaluation failed because an object or a field did not exist
 	history                 conditionHistory // earlier results, for an expectation with "again: true"
-	lastHeld                bool             // whether the condition held at the last evaluation
-	trueSince               stateChange
+	heldAtLastEvaluation    bool             // whether the condition held at the last evaluation
+	changeThatMadeTrue      stateChange
 	describeState           func() string // describes the actual cluster state on failure; nil outside of drills
 	// describeSilentProbes returns a remark for each probe of the condition that cannot send requests at the moment.
 	describeSilentProbes func() []string
@@ -132,11 +132,11 @@ func (t *expectationTracker) recordCausingChange(o *condition.Observer, latest s
 	value, _ := t.cond.Evaluate(o)
 	switch {
 	case !value.Holds:
-		t.trueSince = stateChange{}
-	case !t.lastHeld:
-		t.trueSince = latest
+		t.changeThatMadeTrue = stateChange{}
+	case !t.heldAtLastEvaluation:
+		t.changeThatMadeTrue = latest
 	}
-	t.lastHeld = value.Holds
+	t.heldAtLastEvaluation = value.Holds
 }
 
 // update reevaluates the condition after a state change, and decides the expectation if possible.
@@ -160,7 +160,7 @@ func (t *expectationTracker) update(o *condition.Observer, now time.Duration) {
 // updateRecoveryExpectation handles an "again" expectation, whose condition must be true, then false, and then true again inside the
 // window.
 func (t *expectationTracker) updateRecoveryExpectation(holds bool, now time.Duration) {
-	window := cmp.Or(t.DroppedWindow, &t.window)
+	window := cmp.Or(t.OriginalWindow, &t.window)
 	switch {
 	case now > window.To && t.hasOnlyEarlyRecovery():
 		t.onConditionTrue(t.history.trueSince)
@@ -177,10 +177,10 @@ func (t *expectationTracker) updateRecoveryExpectation(holds bool, now time.Dura
 	}
 }
 
-// hasOnlyEarlyRecovery reports whether a measured condition recovered before the expectation's original window (DroppedWindow), and has
+// hasOnlyEarlyRecovery reports whether a measured condition recovered before the expectation's original window (OriginalWindow), and has
 // held since. That recovery is the one to measure, unless the condition becomes false within the window.
 func (t *expectationTracker) hasOnlyEarlyRecovery() bool {
-	return t.DroppedWindow != nil && t.history.recovered && !t.history.becameFalse
+	return t.OriginalWindow != nil && t.history.recovered && !t.history.becameFalse
 }
 
 func (t *expectationTracker) onConditionTrue(now time.Duration) {

@@ -63,8 +63,8 @@ type Phase struct {
 	Steps  []scenario.Step
 	Expect []scenario.Expectation
 	Length time.Duration // if 0, the phase ends two minutes after its last step and any reboots or pauses it started
-	// Grant holds the permissions of the phase's shells. If it is nil, they have all permissions, like a scenario's steps.
-	Grant *program.Grant
+	// ShellPermissions holds the permissions of the phase's shells. If it is nil, they have all permissions, like a scenario's steps.
+	ShellPermissions *program.Grant
 	// OnGradingMachine runs the steps on the examiner machine unless they name another, and lets them execute only ksim's own
 	// programs on any machine. Every line of a step must succeed, unless the step expects another exit status than 0. It requires
 	// Options.AddGradingMachine.
@@ -100,7 +100,7 @@ func (r *ScenarioRun) StartPhase(p Phase) error {
 	r.scheduledActions = nil
 	r.expectationsDependOnTime = false
 	r.deferredSteps = nil
-	r.grant = cmp.Or(p.Grant, fullGrant())
+	r.shellPermissions = cmp.Or(p.ShellPermissions, fullGrant())
 	if p.OnGradingMachine {
 		r.switchToGradingMachine()
 	}
@@ -119,7 +119,7 @@ func (r *ScenarioRun) StartPhase(p Phase) error {
 	for _, t := range r.expectationTrackers {
 		t.earnsPoints = p.OnGradingMachine
 	}
-	r.steps.isDecided = p.IsDecided
+	r.steps.isOutcomeDecided = p.IsDecided
 	r.steps.everyLineMustSucceed = p.OnGradingMachine
 	r.beginPhase()
 	// open the expectations' windows before the user can type
@@ -203,8 +203,8 @@ type RecordedCommand struct {
 	At             *time.Duration // scenario time at which the command was typed; nil means right after the previous command
 }
 
-// TypedCommand is a handle to a command that was typed into an interactive session.
-type TypedCommand struct {
+// InteractiveCommand is a handle to a command that was typed into an interactive session.
+type InteractiveCommand struct {
 	run           *ScenarioRun
 	stepIndex     int
 	cachedStepRun *stepRun // cached result of findStepRun; nil until the command is known to have started
@@ -214,7 +214,7 @@ type TypedCommand struct {
 // caller should advance the run only until the command finishes: virtual time must not pass at the prompt, so that a
 // saved session replays exactly. To let time pass, first call RunUntilPrompt with a time at which no event is
 // scheduled.
-func (r *ScenarioRun) TypeCommand(command string) *TypedCommand {
+func (r *ScenarioRun) TypeCommand(command string) *InteractiveCommand {
 	r.steps.moveStepToBackground()
 	typed := r.startStepNow(scenario.Step{Name: scenario.FirstLine(command), Run: command, Exit: scenario.ExpectedExit{Any: true}})
 	r.steps.userTypedStepIndexes = append(r.steps.userTypedStepIndexes, typed.stepIndex)
@@ -277,7 +277,7 @@ func (r *ScenarioRun) UnfinishedSteps() []string {
 }
 
 // startStepNow appends a step to the scenario and starts it at the current time.
-func (r *ScenarioRun) startStepNow(step scenario.Step) *TypedCommand {
+func (r *ScenarioRun) startStepNow(step scenario.Step) *InteractiveCommand {
 	s := r.Scenario
 	step.At = r.NowIfPastLastEvent()
 	// explicit names must be unique; other steps are named after their command
@@ -289,7 +289,7 @@ func (r *ScenarioRun) startStepNow(step scenario.Step) *TypedCommand {
 	s.Steps = append(s.Steps, step)
 	r.steps.done = false
 	r.steps.scheduleNext()
-	return &TypedCommand{run: r, stepIndex: len(s.Steps) - 1}
+	return &InteractiveCommand{run: r, stepIndex: len(s.Steps) - 1}
 }
 
 // NowIfPastLastEvent returns the current scenario time if it is later than the last event, or nil if an event ran at this time.
@@ -301,7 +301,7 @@ func (r *ScenarioRun) NowIfPastLastEvent() *time.Duration {
 }
 
 // ReplayInput gives a newly typed command the keyboard input and the Ctrl-C from a recording.
-func (t *TypedCommand) ReplayInput(line RecordedCommand) {
+func (t *InteractiveCommand) ReplayInput(line RecordedCommand) {
 	step := t.scenarioStep()
 	step.Input, step.InterruptAfter = line.Input, line.InterruptAfter
 	session := t.run.ShellSession(spec.AdminMachineName)
@@ -323,7 +323,7 @@ func (t *TypedCommand) ReplayInput(line RecordedCommand) {
 
 // Wait advances the simulation until the command finishes or the run ends. If stop is not nil, it is called after each
 // event, and returning true interrupts the command like Ctrl-C.
-func (t *TypedCommand) Wait(stop func() bool) error {
+func (t *InteractiveCommand) Wait(stop func() bool) error {
 	for !t.Done() && !t.run.Ended() {
 		if err := t.run.Step(); err != nil {
 			return err
@@ -338,7 +338,7 @@ func (t *TypedCommand) Wait(stop func() bool) error {
 }
 
 // findStepRun returns the command's running step, or nil if it has not started.
-func (t *TypedCommand) findStepRun() *stepRun {
+func (t *InteractiveCommand) findStepRun() *stepRun {
 	for i := len(t.run.steps.started) - 1; t.cachedStepRun == nil && i >= 0; i-- {
 		if run := t.run.steps.started[i]; run.index == t.stepIndex {
 			t.cachedStepRun = run
@@ -348,7 +348,7 @@ func (t *TypedCommand) findStepRun() *stepRun {
 }
 
 // scenarioStep returns the scenario step in which the command is recorded.
-func (t *TypedCommand) scenarioStep() *scenario.Step {
+func (t *InteractiveCommand) scenarioStep() *scenario.Step {
 	if run := t.findStepRun(); run != nil {
 		return run.Step
 	}
@@ -356,13 +356,13 @@ func (t *TypedCommand) scenarioStep() *scenario.Step {
 }
 
 // Done reports whether the command has finished.
-func (t *TypedCommand) Done() bool {
+func (t *InteractiveCommand) Done() bool {
 	run := t.findStepRun()
 	return run != nil && run.ended
 }
 
 // ExitCode returns the command's exit status, or -1 if it has not finished.
-func (t *TypedCommand) ExitCode() int {
+func (t *InteractiveCommand) ExitCode() int {
 	if !t.Done() {
 		return -1
 	}
@@ -370,7 +370,7 @@ func (t *TypedCommand) ExitCode() int {
 }
 
 // Result returns the command's output and exit status. The status is -1 until the command has finished.
-func (t *TypedCommand) Result() StepResult {
+func (t *InteractiveCommand) Result() StepResult {
 	if !t.Done() {
 		return StepResult{ExitCode: -1}
 	}
@@ -378,16 +378,16 @@ func (t *TypedCommand) Result() StepResult {
 }
 
 // RecordInput stores the keyboard input that the command read, so that a replay can supply the same input.
-func (t *TypedCommand) RecordInput(text string) { t.scenarioStep().Input = text }
+func (t *InteractiveCommand) RecordInput(text string) { t.scenarioStep().Input = text }
 
 // Recorded returns the command in a form that can be replayed.
-func (t *TypedCommand) Recorded() RecordedCommand {
+func (t *InteractiveCommand) Recorded() RecordedCommand {
 	step := t.scenarioStep()
 	return RecordedCommand{step.Run, step.Input, step.InterruptAfter, step.At}
 }
 
 // Interrupt sends Ctrl-C to the command, unless it finishes on its own at the current instant.
-func (t *TypedCommand) Interrupt() error {
+func (t *InteractiveCommand) Interrupt() error {
 	r := t.run
 	for at, more := r.Kernel.NextEventTime(); more && at <= r.Start.Add(r.Now()); at, more = r.Kernel.NextEventTime() {
 		if t.Done() {
@@ -408,7 +408,7 @@ func (t *TypedCommand) Interrupt() error {
 }
 
 // CloseTerminal interrupts the command if it is still running, without recording a Ctrl-C for replay.
-func (t *TypedCommand) CloseTerminal() {
+func (t *InteractiveCommand) CloseTerminal() {
 	if run := t.findStepRun(); run != nil && !run.ended {
 		run.session.Interrupt()
 	}
@@ -545,9 +545,9 @@ type clusterWithConditionWait struct {
 	run *ScenarioRun
 }
 
-// CheckReadsOnlyObjects returns an error if a condition does not compile, or is about anything but API objects and the time. The
+// ValidateDrillCondition returns an error if a condition does not compile, or is about anything but API objects and the time. The
 // rest of the cluster's actual state is hidden from the learner of a drill.
-func (r *ScenarioRun) CheckReadsOnlyObjects(text string) error {
+func (r *ScenarioRun) ValidateDrillCondition(text string) error {
 	cond, issues := r.conditionLanguage.Compile(text)
 	if len(issues) > 0 {
 		return errors.New(issues[0].Message)
@@ -563,7 +563,7 @@ func (r *ScenarioRun) CheckReadsOnlyObjects(text string) error {
 func (j clusterWithConditionWait) Await(p *sim.Proc, text string, objectsOnly bool) error {
 	r := j.run
 	if objectsOnly {
-		if err := r.CheckReadsOnlyObjects(text); err != nil {
+		if err := r.ValidateDrillCondition(text); err != nil {
 			return err
 		}
 	}

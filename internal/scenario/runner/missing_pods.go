@@ -36,7 +36,7 @@ func (r *ScenarioRun) StartWarnings() []string {
 
 // StartWarnings returns lines that say what was not ready at time zero, such as missing pods, outdated endpoints and stuck rollouts.
 func (r *Result) StartWarnings() []string {
-	return append(DescribeMissingPods(r.MissingPods), r.Backlog...)
+	return append(DescribeMissingPods(r.MissingPods), r.StartupBacklog...)
 }
 
 // maxDescribedWorkloads is how many workloads DescribeMissingPods names. A heuristic: more would hide the rest of a report.

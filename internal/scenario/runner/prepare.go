@@ -142,16 +142,16 @@ func (r *ScenarioRun) letComponentsCatchUp() error {
 // waitUntilReady runs the simulation until missing returns an empty list. It returns a *ClusterNotReadyError if that takes longer
 // than within.
 func (r *ScenarioRun) waitUntilReady(within time.Duration, missing func() []string) error {
-	lacks, err := r.pollUntilEmpty(missing, within, func(sim.Time) bool { return true })
+	lacks, err := r.runUntilNothingMissing(missing, within, func(sim.Time) bool { return true })
 	if err == nil && len(lacks) > 0 {
 		return &ClusterNotReadyError{within, lacks}
 	}
 	return err
 }
 
-// pollUntilEmpty runs the simulation until missing returns an empty list. After each interval it calls givesUp with the
+// runUntilNothingMissing runs the simulation until missing returns an empty list. After each interval it calls givesUp with the
 // time. If that returns true, it stops and returns what is still missing.
-func (r *ScenarioRun) pollUntilEmpty(missing func() []string, interval time.Duration, givesUp func(sim.Time) bool) ([]string, error) {
+func (r *ScenarioRun) runUntilNothingMissing(missing func() []string, interval time.Duration, givesUp func(sim.Time) bool) ([]string, error) {
 	begin := r.Kernel.Now()
 	deadline := begin.Add(interval)
 	seen, next := uint64(0), begin

@@ -45,7 +45,7 @@ func (r *ScenarioRun) waitForControllersAndProxies() error {
 	progressAt := now
 	changes := r.countWorkloadChanges()
 	changedAt := now
-	// Poll at a fixed interval: kube-proxy's rules take effect without changing the cluster's state, so pollUntilEmpty would miss them.
+	// Poll at a fixed interval: kube-proxy's rules take effect without changing the cluster's state, so runUntilNothingMissing would miss them.
 	for now.Sub(progressAt) < catchUpProgressTimeout {
 		isQuiet := len(r.awaited.refs) == 0 || now.Sub(changedAt) >= statusQuietPeriod
 		if isQuiet && backlog == 0 && len(r.machinesWithOutdatedRules(endpoints)) == 0 {

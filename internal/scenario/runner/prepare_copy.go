@@ -81,12 +81,12 @@ func (r *ScenarioRun) applyStage(stage manifest.Stage) error {
 // Retry settings for rejected writes. Retries are needed because a new namespace briefly lacks its ServiceAccount, and a new custom
 // resource kind is not served immediately. A heuristic: both delays are well under a second.
 const (
-	writeAttempts   = 10
-	writeRetryDelay = time.Second
+	maxWriteAttempts = 10
+	writeRetryDelay  = time.Second
 )
 
-// inferredDefaultHint returns a suffix for err if a PriorityClass was refused and ksim has inferred the default class, or else "".
-func (r *ScenarioRun) inferredDefaultHint(w manifest.Write, err error) string {
+// defaultPriorityClassHint returns a suffix for err if a PriorityClass was refused and ksim has inferred the default class, or else "".
+func (r *ScenarioRun) defaultPriorityClassHint(w manifest.Write, err error) string {
 	dump := r.Scenario.Dump
 	if w.Resource != api.PriorityClasses || !apierrors.IsForbidden(err) || dump == nil || dump.AssumedDefaultPriorityClass == "" {
 		return ""
@@ -105,12 +105,12 @@ func (r *ScenarioRun) sendWrites(process *hardware.Process, p *sim.Proc, writes 
 	client := r.Cluster.Client(process, config)
 	for _, w := range writes {
 		err := sendWrite(p, client, w)
-		for attempt := 1; err != nil && !apierrors.IsInvalid(err) && attempt < writeAttempts; attempt++ {
+		for attempt := 1; err != nil && !apierrors.IsInvalid(err) && attempt < maxWriteAttempts; attempt++ {
 			p.Sleep(writeRetryDelay)
 			err = sendWrite(p, client, w)
 		}
 		if err != nil {
-			return &ManifestsRejectedError{fmt.Sprintf("%s: %s%s", w.Location, strings.TrimSpace(err.Error()), r.inferredDefaultHint(w, err))}
+			return &ManifestsRejectedError{fmt.Sprintf("%s: %s%s", w.Location, strings.TrimSpace(err.Error()), r.defaultPriorityClassHint(w, err))}
 		}
 	}
 	return nil

@@ -94,9 +94,9 @@ func (r *ScenarioRun) waitForPods(pending func() []string) error {
 	begin := r.Kernel.Now()
 	progressAt := begin
 	best := 0
-	_, err := r.pollUntilEmpty(pending, progressCheckInterval, func(now sim.Time) bool {
+	_, err := r.runUntilNothingMissing(pending, progressCheckInterval, func(now sim.Time) bool {
 		workloads := r.awaitedWorkloads()
-		if steps := countStartupSteps(workloads); steps > best {
+		if steps := countPodStartupMilestones(workloads); steps > best {
 			best = steps
 			progressAt = now
 		}
@@ -108,9 +108,9 @@ func (r *ScenarioRun) waitForPods(pending func() []string) error {
 	return err
 }
 
-// countStartupSteps measures the progress of workloads. A pod counts once each for being created, scheduled, started and
+// countPodStartupMilestones measures the progress of workloads. A pod counts once each for being created, scheduled, started and
 // ready. Pods beyond the desired number do not count, so that a controller that keeps replacing pods makes no progress.
-func countStartupSteps(workloads []awaitedWorkload) int {
+func countPodStartupMilestones(workloads []awaitedWorkload) int {
 	steps := 0
 	for _, w := range workloads {
 		var scheduled, started, ready int

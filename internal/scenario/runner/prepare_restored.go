@@ -43,14 +43,14 @@ func (r *ScenarioRun) awaitRestoredPods() error {
 
 // restoreWebhooks creates the copied cluster's webhook configurations, after waiting for Services to become reachable.
 func (r *ScenarioRun) restoreWebhooks() error {
-	if r.Scenario.Dump.Webhooks == nil {
+	if r.Scenario.Dump.WebhookConfigsJSON == nil {
 		return nil
 	}
 	if err := r.runEventsUntil(r.Kernel.Now().Add(serviceProbeDelay)); err != nil {
 		return err
 	}
 	file := path.Join(scenario.ManifestDir, "webhooks-of-the-dump.json")
-	if err := r.Cluster.Machine(spec.AdminMachineName).Disk().WriteFileSync(file, r.Scenario.Dump.Webhooks); err != nil {
+	if err := r.Cluster.Machine(spec.AdminMachineName).Disk().WriteFileSync(file, r.Scenario.Dump.WebhookConfigsJSON); err != nil {
 		return err
 	}
 	// This field manager suppresses notices about unmodeled input. Package dump already reports its own for these webhooks.

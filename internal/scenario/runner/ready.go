@@ -82,7 +82,7 @@ func (r *ScenarioRun) waitUntilNodesAreUntainted() error {
 		return names
 	}
 	left := len(tainted())
-	_, err := r.pollUntilEmpty(tainted, time.Minute, func(sim.Time) bool {
+	_, err := r.runUntilNothingMissing(tainted, time.Minute, func(sim.Time) bool {
 		before := left
 		left = len(tainted())
 		return left >= before
@@ -112,7 +112,7 @@ func (r *ScenarioRun) waitForHealthChecks() error {
 		}
 		return slices.Sorted(maps.Keys(failing)) // any order: the keys are sorted
 	}
-	_, err := r.pollUntilEmpty(failingChecks, longestWait, func(sim.Time) bool { return true })
+	_, err := r.runUntilNothingMissing(failingChecks, longestWait, func(sim.Time) bool { return true })
 	return err
 }
 

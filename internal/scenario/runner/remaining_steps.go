@@ -16,11 +16,11 @@ import (
 type remainingSteps struct {
 	steps                []scenario.Step
 	enabled              bool
-	previous             *TypedCommand // the step that precedes steps[0], or nil if there is none
-	previousInBackground bool          // true if steps[0] need not wait for the previous step to finish
-	delayStart           time.Duration // the time from which the delay of steps[0] counts, if there is no previous step
-	conditionHolds       func() bool   // evaluates the "when" condition of steps[0]; nil until the wait for it has started
-	conditionDeadline    time.Duration // the time at which the wait for the condition times out
+	previous             *InteractiveCommand // the step that precedes steps[0], or nil if there is none
+	previousInBackground bool                // true if steps[0] need not wait for the previous step to finish
+	delayStart           time.Duration       // the time from which the delay of steps[0] counts, if there is no previous step
+	conditionHolds       func() bool         // evaluates the "when" condition of steps[0]; nil until the wait for it has started
+	conditionDeadline    time.Duration       // the time at which the wait for the condition times out
 }
 
 // deferRemainingSteps sets the scenario's remaining steps aside so that the user can type commands.
@@ -29,7 +29,8 @@ func (r *ScenarioRun) deferRemainingSteps() {
 	if r.deferredSteps == nil {
 		r.deferredSteps = &remainingSteps{steps: slices.Clone(r.Scenario.Steps[q.next:])}
 		if n := len(q.started); n > 0 {
-			r.deferredSteps.previous, r.deferredSteps.previousInBackground = &TypedCommand{run: r, stepIndex: q.started[n-1].index}, q.started[n-1].Background
+			r.deferredSteps.previous, r.deferredSteps.previousInBackground = &InteractiveCommand{run: r, stepIndex: q.started[n-1].index},
+				q.started[n-1].Background
 		}
 		q.dropRemaining()
 	}

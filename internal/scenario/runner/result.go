@@ -29,21 +29,21 @@ const (
 
 // Result is the outcome of a scenario run. Its JSON form is the output of "ksim run -o json".
 type Result struct {
-	Scenario     string               `json:"scenario"`
-	Seed         uint64               `json:"seed"`
-	Kubernetes   string               `json:"kubernetes"`
-	Duration     Seconds              `json:"duration"`
-	Verdict      string               `json:"verdict"`
-	Interrupted  bool                 `json:"interrupted,omitempty"` // the run was stopped at Duration, before its end
-	Digest       string               `json:"digest"`
-	Steps        []StepResult         `json:"steps"`
-	Expectations []ExpectationResult  `json:"expectations"`
-	Traffic      []TrafficResult      `json:"traffic"`
-	Guidance     []GuidelineViolation `json:"guidance,omitempty"`
-	MissingPods  []MissingPods        `json:"missingPods,omitempty"` // the workloads that lacked pods at time zero
-	Backlog      []string             `json:"backlog,omitempty"`     // other warnings about time zero, such as outdated endpoints
-	Unmodeled    []Notice             `json:"unmodelled"`
-	Events       []TraceEventJSON     `json:"events"`
+	Scenario       string               `json:"scenario"`
+	Seed           uint64               `json:"seed"`
+	Kubernetes     string               `json:"kubernetes"`
+	Duration       Seconds              `json:"duration"`
+	Verdict        string               `json:"verdict"`
+	Interrupted    bool                 `json:"interrupted,omitempty"` // the run was stopped at Duration, before its end
+	Digest         string               `json:"digest"`
+	Steps          []StepResult         `json:"steps"`
+	Expectations   []ExpectationResult  `json:"expectations"`
+	Traffic        []TrafficResult      `json:"traffic"`
+	Guidance       []GuidelineViolation `json:"guidance,omitempty"`
+	MissingPods    []MissingPods        `json:"missingPods,omitempty"` // the workloads that lacked pods at time zero
+	StartupBacklog []string             `json:"backlog,omitempty"`     // other warnings about time zero, such as outdated endpoints
+	Unmodeled      []Notice             `json:"unmodelled"`
+	Events         []TraceEventJSON     `json:"events"`
 	// LastFaultEnd is when the last reboot or pause is scheduled to end, which may be after the run.
 	LastFaultEnd time.Duration `json:"-"`
 	// ScheduledShutdowns names the machines that still had a shutdown pending when the run ended.
@@ -131,7 +131,7 @@ type StepResult struct {
 	TerminalOutput []string `json:"-" text:"lines"`
 	// LineTimes holds the kernel time at which each line of TerminalOutput was printed, up to the end of the step.
 	LineTimes []sim.Time `json:"-"`
-	// Event is the step's event in the trace. Ended is the scenario time at which the step finished.
+	// Event is the step's event in the trace. EndedAt is the scenario time at which the step finished.
 	Event   sim.EventID   `json:"-"`
 	EndedAt time.Duration `json:"-"`
 	Failed  string        `json:"-"` // why the step did not behave as expected; empty if it did
@@ -248,11 +248,11 @@ type Outage struct {
 	Failures     []RequestFailureGroup // the kinds of failure, in order of first occurrence
 	PerSecond    []RequestCounts       // request counts for each second since From
 
-	startCause, endCause sim.EventID // the trace events that caused the outage to start and to end
-	lastFailureCause     sim.EventID // the trace event that caused the last failure
-	lastFailureSentAt    time.Duration
-	beganWithStaleRule   bool          // whether an outdated kube-proxy rule caused the first failure
-	endObservedAt        time.Duration // arrival time of the response that ended the outage
+	startCause, endCause    sim.EventID // the trace events that caused the outage to start and to end
+	lastFailureCause        sim.EventID // the trace event that caused the last failure
+	lastFailureSentAt       time.Duration
+	beganWithStaleProxyRule bool          // whether an outdated kube-proxy rule caused the first failure
+	endObservedAt           time.Duration // arrival time of the response that ended the outage
 
 	// answeredAt is when the request sent at To succeeded, capped at defaultSlowThreshold after To. It is 0 if no request was sent at To.
 	answeredAt time.Duration

@@ -77,19 +77,19 @@ func rolloutStatusOf(obj api.Object) rolloutStatus {
 			updated: o.Status.UpdatedNumberScheduled, existing: o.Status.CurrentNumberScheduled, ready: o.Status.NumberReady,
 			available: o.Status.NumberAvailable, minReadySeconds: o.Spec.MinReadySeconds}
 	case *appsv1.ReplicaSet:
-		return statusWithoutUpdates(ptr.Deref(o.Spec.Replicas, 1), o.Status.ReadyReplicas)
+		return nonRollingWorkloadStatus(ptr.Deref(o.Spec.Replicas, 1), o.Status.ReadyReplicas)
 	case *corev1.ReplicationController:
-		return statusWithoutUpdates(ptr.Deref(o.Spec.Replicas, 1), o.Status.ReadyReplicas)
+		return nonRollingWorkloadStatus(ptr.Deref(o.Spec.Replicas, 1), o.Status.ReadyReplicas)
 	case *corev1.Pod:
 		if isPodReady(o) || o.Status.Phase == corev1.PodSucceeded || o.Status.Phase == corev1.PodFailed {
-			return statusWithoutUpdates(1, 1)
+			return nonRollingWorkloadStatus(1, 1)
 		}
 	}
-	return statusWithoutUpdates(1, 0)
+	return nonRollingWorkloadStatus(1, 0)
 }
 
-// statusWithoutUpdates returns the status of a workload that never replaces running pods.
-func statusWithoutUpdates(wanted, ready int32) rolloutStatus {
+// nonRollingWorkloadStatus returns the status of a workload that never replaces running pods.
+func nonRollingWorkloadStatus(wanted, ready int32) rolloutStatus {
 	return rolloutStatus{isObserved: true, wanted: wanted, updated: ready, existing: ready, ready: ready, available: ready}
 }
 
@@ -200,7 +200,7 @@ func (r *ScenarioRun) findStuckRollouts() []StuckRollout {
 			continue
 		}
 		why := fmt.Sprintf("its rollout does not end, and the old template remains in %d of %d pods", s.existing-s.updated, s.existing)
-		if cause := r.rolloutObstacle(workloads[i]); cause != "" {
+		if cause := r.whyRolloutIsStuck(workloads[i]); cause != "" {
 			why += ": " + cause
 		}
 		stuck = append(stuck, StuckRollout{Kind: s.workload.Resource.GVK.Kind, Namespace: s.workload.Namespace, Name: s.workload.Name, Why: why})
@@ -217,8 +217,8 @@ func (r *ScenarioRun) describeStuckRollouts() []string {
 	return lines
 }
 
-// rolloutObstacle says what keeps a workload from replacing its old pods, or returns "" if that is unknown.
-func (r *ScenarioRun) rolloutObstacle(workload api.Object) string {
+// whyRolloutIsStuck says what keeps a workload from replacing its old pods, or returns "" if that is unknown.
+func (r *ScenarioRun) whyRolloutIsStuck(workload api.Object) string {
 	const onDelete = "its update strategy is OnDelete"
 	var selector *metav1.LabelSelector
 	switch w := workload.(type) {
@@ -246,11 +246,11 @@ func (r *ScenarioRun) rolloutObstacle(workload api.Object) string {
 			return onDelete
 		}
 	}
-	return r.podObstacle(workload.GetNamespace(), selector)
+	return r.whyNewestPodIsUnready(workload.GetNamespace(), selector)
 }
 
-// podObstacle explains why the newest unready pod that matches the selector is not ready. It returns "" if all are ready.
-func (r *ScenarioRun) podObstacle(namespace string, selector *metav1.LabelSelector) string {
+// whyNewestPodIsUnready explains why the newest unready pod that matches the selector is not ready. It returns "" if all are ready.
+func (r *ScenarioRun) whyNewestPodIsUnready(namespace string, selector *metav1.LabelSelector) string {
 	selected, err := metav1.LabelSelectorAsSelector(selector)
 	if err != nil {
 		return "" // unreachable: the API server has validated the selector
@@ -268,7 +268,7 @@ func (r *ScenarioRun) podObstacle(namespace string, selector *metav1.LabelSelect
 	}
 	for _, c := range newest.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
-			return strings.TrimSuffix(WithoutSchedulerAttempts(c.Message), ".")
+			return strings.TrimSuffix(ShortenUnschedulableMessage(c.Message), ".")
 		}
 	}
 	if r.Scenario.Dump != nil && r.Scenario.Dump.PodFailure(newest) != "" {
@@ -277,9 +277,9 @@ func (r *ScenarioRun) podObstacle(namespace string, selector *metav1.LabelSelect
 	return cmp.Or(podFailureReason(newest, r.latestWarnings()), podWaitReason(newest))
 }
 
-// WithoutSchedulerAttempts shortens the scheduler's message about an unschedulable pod. It removes the final part, which reports the
+// ShortenUnschedulableMessage shortens the scheduler's message about an unschedulable pod. It removes the final part, which reports the
 // attempts to deallocate ResourceClaims and to preempt other pods.
-func WithoutSchedulerAttempts(why string) string {
+func ShortenUnschedulableMessage(why string) string {
 	why, _, _ = strings.Cut(why, " no new claims")
 	why, _, _ = strings.Cut(why, " preemption:")
 	return why

@@ -51,8 +51,8 @@ type Options struct {
 	AllEvents bool
 	// TraceCauses records, for each expectation, the trace event that made its condition true.
 	TraceCauses bool
-	// Record asks story.Simulate for a recording of the run's messages, connections and timers. It does not change the run.
-	Record bool
+	// RecordAnimation asks story.Simulate for a recording of the run's messages, connections and timers. It does not change the run.
+	RecordAnimation bool
 	// AddGradingMachine adds an examiner machine for grading a drill. Probes without a "from" machine run on it, as do the
 	// steps of a Phase that sets OnGradingMachine.
 	AddGradingMachine bool
@@ -97,10 +97,10 @@ type ScenarioRun struct {
 	deferredSteps     *remainingSteps // the steps set aside when the user first typed a command; nil until then
 	probes            []*trafficProbe
 	sessions          map[string]*shell.Session
-	grant             *program.Grant    // the permissions of the current phase's shells
+	shellPermissions  *program.Grant    // the permissions of the current phase's shells
 	gradingMachine    *hardware.Machine // the machine from which a drill is graded; nil if there is none
-	// rulesAtEntryNode returns the kube-proxy rules by which the gradingMachine reaches Services.
-	rulesAtEntryNode            func(client *hardware.Machine) *kubeproxy.RuleTable
+	// proxyRulesForGrading returns the kube-proxy rules by which the gradingMachine reaches Services.
+	proxyRulesForGrading        func(client *hardware.Machine) *kubeproxy.RuleTable
 	untamperedScripts           map[string]map[string]program.Script // script contents by machine and path, saved by saveUntamperedScripts
 	defaultMachine              string                               // the machine for steps that do not specify one
 	changeCountAtLastEvaluation uint64                               // ChangeCounters().Total when conditions were last evaluated
@@ -184,7 +184,7 @@ func NewRun(s *scenario.Scenario, options Options) (*ScenarioRun, error) {
 		build = BuildCluster
 	}
 	options.BuildCluster = build
-	r := &ScenarioRun{Scenario: s, Seed: seed, options: options, defaultMachine: spec.AdminMachineName, grant: fullGrant()}
+	r := &ScenarioRun{Scenario: s, Seed: seed, options: options, defaultMachine: spec.AdminMachineName, shellPermissions: fullGrant()}
 	if err := r.startSimulation(scenario.PowerOnLeadTimes[0]); err != nil {
 		return nil, err
 	}
@@ -223,7 +223,7 @@ func (r *ScenarioRun) startSimulation(lead time.Duration) (err error) {
 		}
 		if r.options.AddGradingMachine {
 			r.gradingMachine = installed.AddHiddenClient(GradingMachineName)
-			r.rulesAtEntryNode = installed.RulesAtEntryNode
+			r.proxyRulesForGrading = installed.RulesAtEntryNode
 		}
 	}
 	r.Cluster = clusterWithConditionWait{r.Cluster, r}
@@ -263,7 +263,7 @@ func (r *ScenarioRun) sortScheduledActions() {
 	slices.SortStableFunc(r.scheduledActions, func(a, b scheduledAction) int {
 		return cmp.Or(
 			cmp.Compare(a.at, b.at),
-			a.tieBreak()-b.tieBreak(),
+			a.tieBreakRank()-b.tieBreakRank(),
 		)
 	})
 }
@@ -316,7 +316,7 @@ func (r *ScenarioRun) End() (end time.Duration, known bool) {
 	if r.interrupted {
 		return max(r.Now(), 1), true // a duration of zero would mean that the run never began
 	}
-	end, known = r.steps.end()
+	end, known = r.steps.scenarioEndTime()
 	if !known && !r.Scenario.OpenEnded {
 		end, known = scenario.MaxDuration, true // upper bound while steps are still waiting
 	}
@@ -462,7 +462,7 @@ func (r *ScenarioRun) ShellSession(machine string) *shell.Session {
 // inject faults.
 func (r *ScenarioRun) NewShellSession(machine string) *shell.Session {
 	s := shell.NewSession(r.Cluster, machine)
-	s.Grant = r.grant
+	s.Grant = r.shellPermissions
 	return s
 }
 
@@ -471,21 +471,21 @@ func fullGrant() *program.Grant { return &program.Grant{Capabilities: program.Al
 // newResult returns a passing Result with the run's metadata and events, but no steps, expectations or traffic yet.
 func (r *ScenarioRun) newResult(end time.Duration) *Result {
 	result := &Result{
-		Scenario:     r.Scenario.Name,
-		Seed:         r.Seed,
-		Kubernetes:   r.Scenario.Spec.KubernetesVersion,
-		Duration:     Seconds(end),
-		Verdict:      VerdictPass,
-		Steps:        []StepResult{},
-		Expectations: []ExpectationResult{},
-		Traffic:      []TrafficResult{},
-		Events:       []TraceEventJSON{},
-		MissingPods:  r.missingPods,
-		Backlog:      r.startupBacklog,
-		Unmodeled:    r.Notices(r.Start),
-		Guidance:     CheckEtcdGuidelines(r.Scenario.Spec),
-		Digest:       r.Kernel.Trace().Digest(),
-		LastFaultEnd: r.Cluster.Faults().LastFaultEndTime().Sub(r.Start),
+		Scenario:       r.Scenario.Name,
+		Seed:           r.Seed,
+		Kubernetes:     r.Scenario.Spec.KubernetesVersion,
+		Duration:       Seconds(end),
+		Verdict:        VerdictPass,
+		Steps:          []StepResult{},
+		Expectations:   []ExpectationResult{},
+		Traffic:        []TrafficResult{},
+		Events:         []TraceEventJSON{},
+		MissingPods:    r.missingPods,
+		StartupBacklog: r.startupBacklog,
+		Unmodeled:      r.Notices(r.Start),
+		Guidance:       CheckEtcdGuidelines(r.Scenario.Spec),
+		Digest:         r.Kernel.Trace().Digest(),
+		LastFaultEnd:   r.Cluster.Faults().LastFaultEndTime().Sub(r.Start),
 	}
 	for _, m := range r.machinesWithScheduledShutdown() {
 		result.ScheduledShutdowns = append(result.ScheduledShutdowns, m.Name)
@@ -498,14 +498,14 @@ func (r *ScenarioRun) newResult(end time.Duration) *Result {
 
 // wasStoppedEarly reports whether the run ends before its scenario does, because of Options.StopAt or an interruption.
 func (r *ScenarioRun) wasStoppedEarly() bool {
-	end, known := r.steps.end()
+	end, known := r.steps.scenarioEndTime()
 	return r.interrupted || r.options.StopAt > 0 && (!known || r.options.StopAt < end)
 }
 
 // Finish decides all pending expectations and returns the run's Result.
 func (r *ScenarioRun) Finish() *Result {
 	if len(r.Scenario.Steps) == 0 { // The first step normally turns off worst-case pod placement. Without steps, do it here.
-		r.endWorstPlacement()
+		r.endWorstCasePodPlacement()
 	}
 	end, _ := r.End()
 	result := r.newResult(end)
@@ -524,7 +524,7 @@ func (r *ScenarioRun) Finish() *Result {
 		default:
 			t.closeWindow(r.expectationObserver, end)
 		}
-		t.result.Event = t.trueSince.causeEvent(r.Kernel.Trace())
+		t.result.Event = t.changeThatMadeTrue.causeEvent(r.Kernel.Trace())
 		result.Expectations = append(result.Expectations, t.result)
 	}
 	if !r.Scenario.ChecksExpectations() {
@@ -567,7 +567,7 @@ func (r *ScenarioRun) finishInterrupted() *Result {
 func (r *ScenarioRun) PartialResult() *Result {
 	now := r.Now()
 	result := &Result{Scenario: r.Scenario.Name, Seed: r.Seed, Kubernetes: r.Scenario.Spec.KubernetesVersion,
-		Duration: Seconds(now), Verdict: VerdictUndecided, MissingPods: r.missingPods, Backlog: r.startupBacklog}
+		Duration: Seconds(now), Verdict: VerdictUndecided, MissingPods: r.missingPods, StartupBacklog: r.startupBacklog}
 	for _, step := range r.steps.started {
 		result.Steps = append(result.Steps, step.result)
 	}
@@ -612,8 +612,8 @@ func BuildCluster(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, error) {
 	return shellClusterAdapter{c}, nil
 }
 
-// tieBreak orders actions that are due at the same time: those that fire before the events come first.
-func (a scheduledAction) tieBreak() int {
+// tieBreakRank orders actions that are due at the same time: those that fire before the events come first.
+func (a scheduledAction) tieBreakRank() int {
 	if a.beforeEvents {
 		return 0
 	}

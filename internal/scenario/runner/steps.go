@@ -30,7 +30,7 @@ type stepSequence struct {
 	done                 bool          // true once all steps have started and every foreground step has finished or timed out
 	endTime              time.Duration // the end of the run if the scenario sets no duration; valid once done is true
 	// If set, called after a step fails; returning true skips the phase's remaining steps.
-	isDecided            func(stepFailures []ExpectationResult) bool
+	isOutcomeDecided     func(stepFailures []ExpectationResult) bool
 	everyLineMustSucceed bool // if set, a step that expects exit status 0 stops at its first failing line
 }
 
@@ -53,7 +53,7 @@ func (q *stepSequence) scheduleNext() {
 	if q != r.steps { // this sequence belongs to an earlier phase of the run
 		return
 	}
-	if len(q.stepFailures) > 0 && q.isDecided != nil && q.isDecided(q.stepFailures) {
+	if len(q.stepFailures) > 0 && q.isOutcomeDecided != nil && q.isOutcomeDecided(q.stepFailures) {
 		q.dropRemaining()
 		q.done, q.endTime = true, r.Now()
 		return
@@ -166,9 +166,9 @@ func (q *stepSequence) checkAwaitedCondition(changed bool) {
 	q.schedule(q.run.Now())
 }
 
-// endWorstPlacement turns off worst-case pod placement, if the scenario uses it. It raises a notice for each entry of worstPlacement.only
-// that matched no pod, or whose prefix was ignored.
-func (r *ScenarioRun) endWorstPlacement() {
+// endWorstCasePodPlacement turns off worst-case pod placement, if the scenario uses it. It raises a notice for each entry of
+// worstPlacement.only that matched no pod, or whose prefix was ignored.
+func (r *ScenarioRun) endWorstCasePodPlacement() {
 	if r.WorstPlacement == nil {
 		return
 	}
@@ -185,7 +185,7 @@ func (r *ScenarioRun) endWorstPlacement() {
 func (q *stepSequence) start() {
 	r := q.run
 	if q.next == 0 {
-		r.endWorstPlacement()
+		r.endWorstCasePodPlacement()
 	}
 	s, number := &r.Scenario.Steps[q.next], q.next
 	q.next++
@@ -343,9 +343,9 @@ func (q *stepSequence) failStep(index int, step, format string, args ...any) {
 		Verdict: VerdictFail, T: now, Detail: "at " + scenario.FormatScenarioTime(now) + ", " + reason, ObservedState: reason})
 }
 
-// end returns when the scenario ends: at its duration, or otherwise two minutes after the last step started. The
+// scenarioEndTime returns when the scenario ends: at its duration, or otherwise two minutes after the last step started. The
 // boolean is false if that is not known yet.
-func (q *stepSequence) end() (time.Duration, bool) {
+func (q *stepSequence) scenarioEndTime() (time.Duration, bool) {
 	s := q.run.Scenario
 	switch {
 	case s.OpenEnded:

@@ -45,7 +45,7 @@ type trafficProbe struct {
 	address              string              // the address to send requests to; if empty, noAddressReason explains why
 	noAddressReason      string
 	service              *corev1.Service    // the Service as it was last resolved; nil if there was none
-	serviceChange        sim.EventID        // the trace event that last changed or deleted the Service
+	serviceChangeEvent   sim.EventID        // the trace event that last changed or deleted the Service
 	lastStaleRuleFailure *probeRequest      // the last request that failed because of a stale kube-proxy rule, or nil
 	lastFailedRoute      hardware.DialRoute // where the last failed request was sent, until a request to that address succeeds
 	serviceGeneration    uint64             // the Service change counter when the address was last resolved
@@ -142,10 +142,10 @@ func (p *trafficProbe) tick() {
 	}
 	if p.spec.Service != "" {
 		p.resolveService()
-		s.serviceChange = p.serviceChange
+		s.serviceChangeEvent = p.serviceChangeEvent
 	}
 	if p.address == "" {
-		p.run.Kernel.SetCause(p.serviceChange)
+		p.run.Kernel.SetCause(p.serviceChangeEvent)
 		p.recordOutcome(s, p.noAddressReason)
 		return
 	}
@@ -163,8 +163,8 @@ func (p *trafficProbe) interval() time.Duration {
 	return ptr.Deref(p.spec.Interval, scenario.DefaultProbeInterval)
 }
 
-// silenceReason returns why a request that is due has not been sent, or "" if none is overdue.
-func (p *trafficProbe) silenceReason() string {
+// unsentRequestReason returns why a request that is due has not been sent, or "" if none is overdue.
+func (p *trafficProbe) unsentRequestReason() string {
 	if p.run.Kernel.Now() <= p.nextRequestAt {
 		return ""
 	}
@@ -185,10 +185,10 @@ func (p *trafficProbe) silenceReason() string {
 // not during its longest outage.
 func (r *ScenarioRun) describeSilentProbes(c *condition.Condition) (remarks []string) {
 	for _, p := range r.probes {
-		if reason := p.silenceReason(); reason != "" && c.References.HasProbe(p.spec.Name) {
+		if reason := p.unsentRequestReason(); reason != "" && c.References.HasProbe(p.spec.Name) {
 			remarks = append(remarks, fmt.Sprintf(`the probe %s sends nothing, because %s (its "from" can name another machine)`,
 				p.spec.Name, reason))
-		} else if p.stats.longestOutageHasSilence(r.Now()) && c.References.HasProbeField(p.spec.Name, "longestOutage") {
+		} else if p.stats.longestOutageHasMissedSend(r.Now()) && c.References.HasProbeField(p.spec.Name, "longestOutage") {
 			remarks = append(remarks, fmt.Sprintf("longestOutage includes time in which the probe %s could not send from %s",
 				p.spec.Name, r.probeMachineName(p.spec)))
 		}
@@ -202,13 +202,13 @@ func (r *ScenarioRun) describeSilentProbes(c *condition.Condition) (remarks []st
 func (r *ScenarioRun) noteSilentProbes() {
 	now := r.Kernel.Now()
 	for _, p := range r.probes {
-		if now <= p.nextRequestAt && !p.stats.silentSinceLastOK || now < p.nextSilenceCheckAt {
+		if now <= p.nextRequestAt && !p.stats.missedSendSinceLastOK || now < p.nextSilenceCheckAt {
 			continue
 		}
-		if p.silenceReason() != "" {
-			p.stats.recordSilence()
+		if p.unsentRequestReason() != "" {
+			p.stats.recordMissedSend()
 		}
-		if p.stats.silentSinceLastOK {
+		if p.stats.missedSendSinceLastOK {
 			r.actualClusterState.ChangeCounters().Increment(truth.CategoryUserTraffic)
 			p.nextSilenceCheckAt = now.Add(p.interval())
 			r.Kernel.RunExternalAction(func() { r.scope.At(p.nextSilenceCheckAt, "clock", func() {}) })
@@ -462,7 +462,7 @@ func (p *trafficProbe) emitOutageEvent(s *Outage) {
 		event.Related = "machine/" + first.Machine
 		event.Message += ", sent to " + first.Machine
 	}
-	if s.beganWithStaleRule {
+	if s.beganWithStaleProxyRule {
 		event.Message += "; kube-proxy's rules on " + p.run.probeMachineName(p.spec) + " are out of date"
 	}
 	if s.To > 0 {
@@ -481,7 +481,7 @@ func (p *trafficProbe) statsForConditions(now time.Duration) condition.TrafficVi
 	v := condition.TrafficView{OK: m.ok, Failed: m.failed, LateRequests: m.lateCount, Up: m.lastRequestSucceeded, LongestOutage: m.longestOutage,
 		Streak: m.okSinceLastFailure,
 		P50:    m.latencies.Percentile(50), P90: m.latencies.Percentile(90), P99: m.latencies.Percentile(99), MaxLatency: m.latencies.Percentile(100)}
-	if m.silentSinceLastOK || !m.lastRequestSucceeded && m.failed > 0 || m.isHanging(now) {
+	if m.missedSendSinceLastOK || !m.lastRequestSucceeded && m.failed > 0 || m.isHanging(now) {
 		v.LongestOutage = max(v.LongestOutage, now-m.lastOK)
 	}
 	if n := len(m.outages); n > 0 && len(m.outages[n-1].Failures) > 0 {

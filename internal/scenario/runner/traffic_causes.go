@@ -54,8 +54,8 @@ func (p *trafficProbe) blameServiceChange(s *probeRequest) {
 	if hasOtherCause || s.route.NATVerdict != hardware.VerdictPassed {
 		return
 	}
-	if s.serviceChange != 0 && k.Trace().TimeOf(s.serviceChange) > p.process.StartedAt() {
-		k.SetCause(s.serviceChange)
+	if s.serviceChangeEvent != 0 && k.Trace().TimeOf(s.serviceChangeEvent) > p.process.StartedAt() {
+		k.SetCause(s.serviceChangeEvent)
 	}
 }
 
@@ -107,7 +107,7 @@ func (p *trafficProbe) installedRule() (kubeproxy.Rule, bool) {
 	machine := p.run.probeMachine(p.spec)
 	table := p.run.Cluster.KubeProxyRules(machine.Name)
 	if machine == p.run.gradingMachine {
-		table = p.run.rulesAtEntryNode(machine)
+		table = p.run.proxyRulesForGrading(machine)
 	}
 	if table == nil {
 		return kubeproxy.Rule{}, false

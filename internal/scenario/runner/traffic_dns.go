@@ -18,22 +18,22 @@ func (p *trafficProbe) resolveService() {
 	}
 	p.serviceGeneration = changes
 	old, oldAddress := p.service, p.address
-	p.service = p.publishedService()
+	p.service = p.serviceKnownToDNS()
 	p.updateAddress()
 	if isSameServiceVersion(p.service, old) {
 		return
 	}
-	previousChange := p.serviceChange
+	previousChange := p.serviceChangeEvent
 	if p.service != nil {
-		p.serviceChange = api.TraceEventOfWrite(p.run.Kernel, p.service)
+		p.serviceChangeEvent = api.TraceEventOfWrite(p.run.Kernel, p.service)
 	} else {
-		p.serviceChange = p.recentDeletionOf(old)
+		p.serviceChangeEvent = p.recentDeletionOf(old)
 	}
 	replaced := p.run.actualClusterState.EtcdReplacementCause()
-	if replaced <= max(previousChange, p.serviceChange) {
+	if replaced <= max(previousChange, p.serviceChangeEvent) {
 		return
 	}
-	p.serviceChange = replaced // the Service changed because etcd's data was replaced, not through a write
+	p.serviceChangeEvent = replaced // the Service changed because etcd's data was replaced, not through a write
 	if p.stats.lastRequestSucceeded && p.address != oldAddress {
 		p.reportUnmodeled("resolves "+p.target.String()+" from etcd's replaced data at once",
 			"a real CoreDNS may keep the old address until it restarts, and requests to that can still succeed")
@@ -48,8 +48,8 @@ func isSameServiceVersion(a, b *corev1.Service) bool {
 	return a.UID == b.UID && a.ResourceVersion == b.ResourceVersion
 }
 
-// publishedService returns the probe's Service as the cluster's DNS knows it, or nil if there is none.
-func (p *trafficProbe) publishedService() *corev1.Service {
+// serviceKnownToDNS returns the probe's Service as the cluster's DNS knows it, or nil if there is none.
+func (p *trafficProbe) serviceKnownToDNS() *corev1.Service {
 	for _, object := range p.run.actualClusterState.PublishedObjects(api.Services) {
 		if service, ok := object.(*corev1.Service); ok && service.Namespace == p.target.Namespace && service.Name == p.target.Name {
 			return service

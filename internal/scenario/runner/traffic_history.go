@@ -22,14 +22,14 @@ type Request struct {
 // Failed reports whether the request fails.
 func (r *Request) Failed() bool { return r.Failure > 0 }
 
-// Undecided reports whether the request was still in flight when the run stopped.
-func (r *Request) Undecided() bool { return r.EndedAt < 0 }
+// StillInFlight reports whether the request was still in flight when the run stopped.
+func (r *Request) StillInFlight() bool { return r.EndedAt < 0 }
 
 // AnsweredBy reports whether the request has succeeded by the given time.
 func (r *Request) AnsweredBy(at time.Duration) bool { return !r.Failed() && !r.InFlightAt(at) }
 
 // InFlightAt reports whether the request, if it has been sent, is still waiting for its outcome at the given time.
-func (r *Request) InFlightAt(at time.Duration) bool { return r.Undecided() || r.EndedAt > at }
+func (r *Request) InFlightAt(at time.Duration) bool { return r.StillInFlight() || r.EndedAt > at }
 
 // RequestsBetween returns the requests that were sent at or after from, and before to.
 func (t *TrafficResult) RequestsBetween(from, to time.Duration) []Request {
@@ -46,7 +46,7 @@ func (t *TrafficResult) RequestsOf(outage *Outage) []Request {
 		end++ // include a request that is sent at this very moment
 	}
 	requests := t.RequestsBetween(outage.From, end)
-	undecided := slices.IndexFunc(requests, func(r Request) bool { return r.Undecided() })
+	undecided := slices.IndexFunc(requests, func(r Request) bool { return r.StillInFlight() })
 	if undecided < 0 {
 		return requests
 	}
@@ -91,7 +91,7 @@ func (t *TrafficResult) AsOf(at time.Duration) TrafficResult {
 		if outage.End() > at {
 			outage.To = at
 			outage.Ongoing = true
-			past.recount(&outage)
+			past.recountOutageRequests(&outage)
 		}
 		past.Outages = append(past.Outages, outage)
 	}
@@ -110,7 +110,7 @@ func (t *TrafficResult) Shifted(by time.Duration) TrafficResult {
 	for i := range shifted.Requests {
 		r := &shifted.Requests[i]
 		r.SentAt += by
-		if !r.Undecided() {
+		if !r.StillInFlight() {
 			r.EndedAt += by
 		}
 	}
@@ -130,7 +130,7 @@ func (t *TrafficResult) FollowedBy(next *TrafficResult, now time.Duration) Traff
 	whole := *next
 	whole.StartAt = t.StartAt
 	// Requests in flight at the phase boundary count toward neither phase; see forNextPhase.
-	earlier := slices.DeleteFunc(slices.Clone(t.Requests), func(r Request) bool { return r.Undecided() })
+	earlier := slices.DeleteFunc(slices.Clone(t.Requests), func(r Request) bool { return r.StillInFlight() })
 	whole.Requests = append(earlier, next.Requests...)
 	whole.Outages = slices.Concat(t.Outages, next.Outages)
 	if last := len(t.Outages) - 1; last >= 0 && t.Outages[last].Ongoing {
@@ -145,13 +145,13 @@ func (t *TrafficResult) FollowedBy(next *TrafficResult, now time.Duration) Traff
 			open.To = next.Outages[0].To
 			open.Ongoing = next.Outages[0].Ongoing
 			whole.Outages = slices.Delete(whole.Outages, last+1, last+2)
-		case isEndpointGone, len(safe) > 0 && next.OK*open.Failed >= finalStreakFactor*open.Sent:
+		case isEndpointGone, len(safe) > 0 && next.OK*open.Failed >= finalRecoveryStreakFactor*open.Sent:
 			open.To = safe[0].SentAt
 			open.Ongoing = false
 		default:
 			open.To = now
 		}
-		whole.recount(open)
+		whole.recountOutageRequests(open)
 	}
 	whole.recomputeTotals(now)
 	return whole
@@ -171,8 +171,8 @@ func firstRequestAfterOutage(requests []Request, boundary int) int {
 	return i
 }
 
-// recount derives the counts of an outage from the requests that were sent during it.
-func (t *TrafficResult) recount(outage *Outage) {
+// recountOutageRequests derives the counts of an outage from the requests that were sent during it.
+func (t *TrafficResult) recountOutageRequests(outage *Outage) {
 	requests := t.RequestsOf(outage)
 	outage.Sent = len(requests)
 	outage.Failed = 0

@@ -22,9 +22,9 @@ type probeRequest struct {
 	proxyRuleEvent   sim.EventID   // the trace event that created the Service rule by which the request was routed
 	cause            sim.EventID   // the trace event that caused the outcome
 
-	route         hardware.DialRoute
-	hasStaleRule  bool        // whether the request failed because kube-proxy could not update its Service rule
-	serviceChange sim.EventID // the trace event that had last changed the Service when the request was sent
+	route              hardware.DialRoute
+	hasStaleRule       bool        // whether the request failed because kube-proxy could not update its Service rule
+	serviceChangeEvent sim.EventID // the trace event that had last changed the Service when the request was sent
 	// couldPickDeadEndpoint is set if kube-proxy's Service rule still had an endpoint that is known to fail, so a success may be luck rather
 	// than a recovery. For a failed request, it is set if the request went to such an endpoint.
 	couldPickDeadEndpoint bool
@@ -40,16 +40,16 @@ type probeStats struct {
 	totalSent           int
 	sentInEarlierPhases int // number of requests sent in earlier phases of the run
 
-	ok, failed           int
-	okSinceLastFailure   int  // number of requests that have succeeded since the last failure
-	lateCount            int  // number of successful requests that were slower than the probe's late threshold
-	lastRequestSucceeded bool // whether the most recently sent of the completed requests succeeded
-	latestCompletedSeq   int  // sequence number of the most recently sent of the completed requests
-	silentSinceLastOK    bool // whether a request could not be sent since the last success
-	lastOK               time.Duration
-	longestOutage        time.Duration
-	longestHasSilence    bool             // whether a request could not be sent during longestOutage
-	latencies            LatencyHistogram // latencies of the successful requests
+	ok, failed                int
+	okSinceLastFailure        int  // number of requests that have succeeded since the last failure
+	lateCount                 int  // number of successful requests that were slower than the probe's late threshold
+	lastRequestSucceeded      bool // whether the most recently sent of the completed requests succeeded
+	latestCompletedSeq        int  // sequence number of the most recently sent of the completed requests
+	missedSendSinceLastOK     bool // whether a request could not be sent since the last success
+	lastOK                    time.Duration
+	longestOutage             time.Duration
+	missedSendInLongestOutage bool             // whether a request could not be sent during longestOutage
+	latencies                 LatencyHistogram // latencies of the successful requests
 
 	history      []Request             // the completed requests that have already been removed from pending
 	failureKinds []RequestFailureGroup // the errors that requests have had, in all phases
@@ -61,9 +61,9 @@ type probeStats struct {
 	firstResponseAt        time.Duration // when the first response of the current streak arrived
 	streakRequestsInOutage int           // number of successful requests since the last failure that still count as part of the outage
 	// the Service rule that routed the last failed request; 0 once requests use another rule
-	failedProxyRule sim.EventID
-	hasDeadEndpoint bool // kube-proxy's Service rule still had a dead endpoint when the latest successful request was sent
-	hadDeadEndpoint bool // the last failed request went to a dead endpoint, or hasDeadEndpoint has been true at some point since then
+	failedProxyRuleEvent sim.EventID
+	hasDeadEndpoint      bool // kube-proxy's Service rule still had a dead endpoint when the latest successful request was sent
+	hadDeadEndpoint      bool // the last failed request went to a dead endpoint, or hasDeadEndpoint has been true at some point since then
 }
 
 // newProbeStats returns empty statistics for a probe.
@@ -103,17 +103,17 @@ func (r *probeStats) isHanging(now time.Duration) bool {
 	})
 }
 
-// longestOutageHasSilence reports whether a request could not be sent during the longest outage, which may be ongoing.
-func (r *probeStats) longestOutageHasSilence(now time.Duration) bool {
+// longestOutageHasMissedSend reports whether a request could not be sent during the longest outage, which may be ongoing.
+func (r *probeStats) longestOutageHasMissedSend(now time.Duration) bool {
 	if now-r.lastOK > r.longestOutage {
-		return r.silentSinceLastOK
+		return r.missedSendSinceLastOK
 	}
-	return r.longestHasSilence
+	return r.missedSendInLongestOutage
 }
 
-// recordSilence records that a request was due but could not be sent. Earlier successes then no longer show that the target is healthy.
-func (r *probeStats) recordSilence() {
-	r.silentSinceLastOK = true
+// recordMissedSend records that a request was due but could not be sent. Earlier successes then no longer show that the target is healthy.
+func (r *probeStats) recordMissedSend() {
+	r.missedSendSinceLastOK = true
 	r.lastRequestSucceeded = false
 	r.latestCompletedSeq = r.totalSent
 	r.okSinceLastFailure = 0
@@ -128,13 +128,13 @@ func (r *probeStats) recordOutcome(s *probeRequest) (changed []*Outage) {
 	if s.failure == "" {
 		if gap := s.endedAt - r.lastOK; gap > r.longestOutage && !r.isPromptFirstResponse(s) {
 			r.longestOutage = gap
-			r.longestHasSilence = r.silentSinceLastOK
+			r.missedSendInLongestOutage = r.missedSendSinceLastOK
 		}
 		r.ok++
 		r.okSinceLastFailure++
 		r.latencies.Add(s.endedAt - s.sentAt)
 		r.lastOK = s.endedAt
-		r.silentSinceLastOK = false
+		r.missedSendSinceLastOK = false
 	} else {
 		r.failed++
 		r.okSinceLastFailure = 0
@@ -145,7 +145,7 @@ func (r *probeStats) recordOutcome(s *probeRequest) (changed []*Outage) {
 // isPromptFirstResponse reports whether the successful request s is the probe's first to complete, and did so within slowThreshold of the
 // oldest pending request being sent. It is false if any request could not be sent.
 func (r *probeStats) isPromptFirstResponse(s *probeRequest) bool {
-	return r.ok+r.failed == 0 && !r.silentSinceLastOK && s.endedAt-r.pending[0].sentAt <= r.slowThreshold
+	return r.ok+r.failed == 0 && !r.missedSendSinceLastOK && s.endedAt-r.pending[0].sentAt <= r.slowThreshold
 }
 
 // dropInFlight discards the requests that are in flight when the probe's machine goes down.
@@ -205,13 +205,13 @@ func (r *probeStats) processRequest(s *probeRequest) *Outage {
 	}
 	beginsOutage := !r.inOutage
 	if beginsOutage {
-		r.outages, r.inOutage = append(r.outages, Outage{From: s.sentAt, startCause: s.cause, beganWithStaleRule: s.hasStaleRule}), true
+		r.outages, r.inOutage = append(r.outages, Outage{From: s.sentAt, startCause: s.cause, beganWithStaleProxyRule: s.hasStaleRule}), true
 	}
 	outage := &r.outages[len(r.outages)-1]
 	outage.Sent += r.successStreak + 1
 	outage.Failed++
 	outage.lastFailureCause, outage.lastFailureSentAt = s.cause, s.sentAt
-	r.successStreak, r.failedProxyRule = 0, s.proxyRuleEvent
+	r.successStreak, r.failedProxyRuleEvent = 0, s.proxyRuleEvent
 	r.hadDeadEndpoint = s.couldPickDeadEndpoint
 	outage.addFailure(s)
 	outage.addRequest(s.sentAt, 1)
@@ -237,13 +237,13 @@ func (r *probeStats) processSuccess(s *probeRequest) *Outage {
 	outage := &r.outages[len(r.outages)-1]
 	outage.addRequest(s.sentAt, 0)
 	r.successStreak++
-	if r.successStreak == 1 || r.hasDeadEndpoint || r.failedProxyRule != 0 && s.proxyRuleEvent != r.failedProxyRule {
+	if r.successStreak == 1 || r.hasDeadEndpoint || r.failedProxyRuleEvent != 0 && s.proxyRuleEvent != r.failedProxyRuleEvent {
 		r.recoveredAt = s.sentAt
 		r.firstResponseAt = s.endedAt
 		outage.endCause, outage.endObservedAt = s.cause, s.endedAt
 		r.streakRequestsInOutage = r.successStreak - 1
-		if s.proxyRuleEvent != r.failedProxyRule {
-			r.failedProxyRule = 0
+		if s.proxyRuleEvent != r.failedProxyRuleEvent {
+			r.failedProxyRuleEvent = 0
 		}
 	}
 	if s.sentAt < r.firstResponseAt && s.endedAt-s.sentAt > r.slowThreshold && s.endedAt > r.recoveredAt {
@@ -292,9 +292,9 @@ func (s *Outage) addFailure(failed *probeRequest) {
 		ClientError: cmp.Or(failed.clientError, failed.failure)})
 }
 
-// finalStreakFactor decides whether an outage is over when a run or a phase ends. The success streak must be this many times the mean gap
-// between failures. During an outage, the odds of such a streak are about one in a thousand.
-const finalStreakFactor = 7
+// finalRecoveryStreakFactor decides whether an outage is over when a run or a phase ends. The success streak must be this many times the
+// mean gap between failures. During an outage, the odds of such a streak are about one in a thousand.
+const finalRecoveryStreakFactor = 7
 
 // finalOutages returns the outages as of the end of the run. The last one counts as over if the success streak is long
 // enough, and no request has been in flight for long. r is not changed, so the run can continue.
@@ -322,7 +322,7 @@ func (r *probeStats) closeLastOutage(end time.Duration) []Outage {
 	outage := &r.outages[len(r.outages)-1]
 	hangs := len(r.pending) > 0 && end-r.pending[0].sentAt > r.slowThreshold
 	outage.To = r.recoveredAt
-	if r.successStreak == 0 || hangs || !r.successStreakShowsRecovery(outage, finalStreakFactor) {
+	if r.successStreak == 0 || hangs || !r.successStreakShowsRecovery(outage, finalRecoveryStreakFactor) {
 		outage.To, outage.Ongoing = end, true
 		outage.Sent += r.successStreak
 	} else {

@@ -19,8 +19,8 @@ type Decoder struct {
 	currentKey    string
 }
 
-// mustHaveText is the value of the `must` tag for a string that may not be empty.
-const mustHaveText = "have text"
+// nonEmptyTagValue is the value of the `must` tag for a string that may not be empty.
+const nonEmptyTagValue = "have text"
 
 // Decodable is implemented by types that decode themselves from a Node and provide their own JSON Schema.
 type Decodable interface {
@@ -114,7 +114,7 @@ func (d *Decoder) decodeStruct(n *Node, v reflect.Value, what string) {
 		}
 		field := fields[i]
 		d.decodeValue(p.Value, v.FieldByIndex(field.Index), p.Key.Text)
-		if field.Tag.Get("must") == mustHaveText && p.Value.Kind == KindScalar && strings.TrimSpace(p.Value.Text) == "" {
+		if field.Tag.Get("must") == nonEmptyTagValue && p.Value.Kind == KindScalar && strings.TrimSpace(p.Value.Text) == "" {
 			d.Problems.AddAt(p.Value, "%s is empty: %s", p.Key.Text, field.Tag.Get("doc"))
 		}
 		if choices := field.Tag.Get("oneof"); choices != "" && p.Value.Kind == KindScalar {

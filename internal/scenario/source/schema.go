@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// paramReference is a regular expression for a string with a ${name} parameter, which can stand for a value of any type. In
+// paramReferencePattern is a regular expression for a string with a ${name} parameter, which can stand for a value of any type. In
 // a schema that allows several types, a pattern restricts only strings.
-const paramReference = `\$\{`
+const paramReferencePattern = `\$\{`
 
 // Schema returns the JSON Schema of the YAML that Decode accepts for a Go type.
 func Schema(t reflect.Type) map[string]any {
@@ -23,9 +23,9 @@ func Schema(t reflect.Type) map[string]any {
 	case t.Kind() == reflect.Pointer:
 		return orNull(Schema(t.Elem()))
 	case t.Kind() == reflect.Slice:
-		return map[string]any{"type": []string{"array", "null", "string"}, "pattern": paramReference, "items": Schema(t.Elem())}
+		return map[string]any{"type": []string{"array", "null", "string"}, "pattern": paramReferencePattern, "items": Schema(t.Elem())}
 	case t.Kind() == reflect.Map:
-		return map[string]any{"type": []string{"object", "null", "string"}, "pattern": paramReference,
+		return map[string]any{"type": []string{"object", "null", "string"}, "pattern": paramReferencePattern,
 			"additionalProperties": Schema(t.Elem())}
 	case t.Kind() == reflect.Struct:
 		return structSchema(t)
@@ -41,7 +41,7 @@ func Schema(t reflect.Type) map[string]any {
 
 // SchemaOrParamReference returns a schema that accepts any of the given schemas, or a string that contains a ${name} parameter.
 func SchemaOrParamReference(forms ...any) map[string]any {
-	return map[string]any{"anyOf": append(forms, map[string]any{"type": "string", "pattern": paramReference})}
+	return map[string]any{"anyOf": append(forms, map[string]any{"type": "string", "pattern": paramReferencePattern})}
 }
 
 // orNull returns a schema that accepts null as well as what the given one accepts.
@@ -55,7 +55,7 @@ func orNull(schema map[string]any) map[string]any {
 
 // DurationSchema returns the JSON Schema of a duration.
 func DurationSchema() map[string]any {
-	return map[string]any{"type": []string{"string", "integer"}, "pattern": `^([0-9.]+(ns|us|µs|ms|s|m|h))+$|^0$|` + paramReference,
+	return map[string]any{"type": []string{"string", "integer"}, "pattern": `^([0-9.]+(ns|us|µs|ms|s|m|h))+$|^0$|` + paramReferencePattern,
 		"minimum": 0, "maximum": 0, // 0 is the only duration that may be written without a unit
 		"description": "a duration such as 90s, 1m30s, 500ms"}
 }
@@ -75,7 +75,7 @@ func structSchema(t reflect.Type) map[string]any {
 		if doc := f.Tag.Get("doc"); doc != "" {
 			schema["description"] = doc
 		}
-		if f.Tag.Get("must") == mustHaveText {
+		if f.Tag.Get("must") == nonEmptyTagValue {
 			schema["minLength"] = 1
 		}
 		if f.Tag.Get("must") != "" {
@@ -83,7 +83,7 @@ func structSchema(t reflect.Type) map[string]any {
 		}
 		properties[key] = schema
 	}
-	schema := map[string]any{"type": []string{"object", "string"}, "pattern": paramReference, "properties": properties,
+	schema := map[string]any{"type": []string{"object", "string"}, "pattern": paramReferencePattern, "properties": properties,
 		"additionalProperties": false}
 	if required != nil {
 		schema["required"] = required

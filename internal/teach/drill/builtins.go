@@ -75,8 +75,8 @@ func wordsBeforeComment(line string) []string {
 	return words
 }
 
-// isDone reports whether a line is the command "done", with or without a trailing comment.
-func isDone(line string) bool { return slices.Equal(wordsBeforeComment(line), []string{"done"}) }
+// isDoneCommand reports whether a line is the command "done", with or without a trailing comment.
+func isDoneCommand(line string) bool { return slices.Equal(wordsBeforeComment(line), []string{"done"}) }
 
 // isClusterCommand reports whether a line is a command for the cluster, rather than a comment or a built-in command such as hint or done.
 func isClusterCommand(line runner.RecordedCommand) bool {

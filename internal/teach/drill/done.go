@@ -11,11 +11,11 @@ import (
 )
 
 // After "done", the harm criteria are still checked until the cluster has been quiet for quietPeriod, but for no longer than
-// maxTimeToQuiet. Heuristics: the period is longer than the 50s after which a silent node becomes NotReady, the slowest common consequence
-// of a command. The limit ends the wait for a cluster that never settles.
+// maxWaitForQuietCluster. Heuristics: the period is longer than the 50s after which a silent node becomes NotReady, the slowest common
+// consequence of a command. The limit ends the wait for a cluster that never settles.
 const (
-	quietPeriod    = time.Minute
-	maxTimeToQuiet = 5 * time.Minute
+	quietPeriod            = time.Minute
+	maxWaitForQuietCluster = 5 * time.Minute
 )
 
 // EndLearnerPhase closes the prompt after the given delay, runs the simulation until the cluster is quiet, and begins the examination.
@@ -41,7 +41,7 @@ func (d *Drill) ClosePrompt(after time.Duration) error {
 	d.learnerGrant.Capabilities = 0
 	for _, job := range d.learnerJobs {
 		if job.Alive() && !runsEtcdMember(job) {
-			d.StoppedJobs++
+			d.KilledBackgroundJobCount++
 		}
 	}
 	d.Kernel.RunExternalAction(func() {
@@ -61,7 +61,7 @@ func (d *Drill) ClosePrompt(after time.Duration) error {
 		}
 		d.Cluster.Faults().FinishReboots() // Finish pending reboots now, so that no machine comes back up in the middle of grading.
 	})
-	d.EndWhenQuiet(quietPeriod, maxTimeToQuiet)
+	d.EndWhenQuiet(quietPeriod, maxWaitForQuietCluster)
 	return nil
 }
 

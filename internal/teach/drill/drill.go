@@ -71,8 +71,8 @@ type Drill struct {
 	Task string
 	// SetupFailures lists the setup steps that did not end as the scenario specifies.
 	SetupFailures []runner.ExpectationResult
-	// StoppedJobs is the number of the learner's background jobs that were still running when the prompt closed, and were killed.
-	StoppedJobs int
+	// KilledBackgroundJobCount is the number of the learner's background jobs that were still running when the prompt closed, and were killed.
+	KilledBackgroundJobCount int
 	// BeforeExamination, if set, is called at the end of the learner's phase. It must not change the cluster.
 	BeforeExamination func()
 
@@ -93,11 +93,11 @@ type Drill struct {
 
 // inputLine is a line that the learner entered: a cluster command, or a built-in command of the drill.
 type inputLine struct {
-	command *runner.TypedCommand
+	command *runner.InteractiveCommand
 	builtin runner.RecordedCommand
 	// The lengths of Kernel.Notices() and Supervisor.Refusals() when the command was typed. They are used to attribute later reports of
 	// unmodeled input to this command.
-	noticesBefore, refusalsBefore int
+	priorNoticeCount, priorRefusalCount int
 }
 
 // learnerCapabilities are the capabilities that commands at a drill's prompt have until the learner types "done".
@@ -235,7 +235,7 @@ func (d *Drill) setUp() error {
 	d.learnerGrant = &program.Grant{Capabilities: learnerCapabilities,
 		OnJobStarted: func(job *hardware.Process) { d.learnerJobs = append(d.learnerJobs, job) }}
 	d.Cluster.Supervisor().OpenPrompt()
-	err := d.StartPhase(runner.Phase{Expect: expectationsOfCriteria(d.scenario.Harm), Length: d.TimeLimit(), Grant: d.learnerGrant})
+	err := d.StartPhase(runner.Phase{Expect: expectationsOfCriteria(d.scenario.Harm), Length: d.TimeLimit(), ShellPermissions: d.learnerGrant})
 	d.promptOpenedAt = d.Start
 	d.Shell().Interactive = true
 	d.Cluster.Registry().FreezeImageBehaviors()
@@ -256,9 +256,9 @@ func (d *Drill) TimeLimit() time.Duration {
 // IsOver reports whether the learner typed "done", ran out of time, or exited the shell.
 func (d *Drill) IsOver() bool { return d.done || d.Ended() || d.Shell().Closed() }
 
-// Type starts a command at the current time. The caller must run the simulation until the command ends.
-func (d *Drill) Type(command string) *runner.TypedCommand {
-	line := inputLine{noticesBefore: len(d.Kernel.Notices()), refusalsBefore: len(d.Cluster.Supervisor().Refusals())}
+// StartLearnerCommand starts a command at the current time. The caller must run the simulation until the command ends.
+func (d *Drill) StartLearnerCommand(command string) *runner.InteractiveCommand {
+	line := inputLine{priorNoticeCount: len(d.Kernel.Notices()), priorRefusalCount: len(d.Cluster.Supervisor().Refusals())}
 	line.command = d.ScenarioRun.TypeCommand(command)
 	d.inputLines = append(d.inputLines, line)
 	return line.command
@@ -291,7 +291,7 @@ func (d *Drill) RunLine(line runner.RecordedCommand) error {
 	if _, answered := d.RunBuiltin(line.Run); answered {
 		return nil
 	}
-	t := d.Type(line.Run)
+	t := d.StartLearnerCommand(line.Run)
 	t.ReplayInput(line)
 	if line.At != nil {
 		return nil

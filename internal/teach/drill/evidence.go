@@ -57,15 +57,15 @@ func GatherEvidence(s *scenario.Scenario, o Options) ([][]EvidenceOutput, error)
 			}
 		}
 		if d.Ended() {
-			return all, listUnreachedEvidence(all[i+1:], d.scenario.Causes[i+1:])
+			return all, addEmptyEvidenceOutputs(all[i+1:], d.scenario.Causes[i+1:])
 		}
 	}
 	return all, nil
 }
 
-// listUnreachedEvidence adds an entry without output for each evidence command of the given causes. It is used when those commands could
+// addEmptyEvidenceOutputs adds an entry without output for each evidence command of the given causes. It is used when those commands could
 // not be run because an earlier repair did not finish.
-func listUnreachedEvidence(outputs [][]EvidenceOutput, causes []scenario.RootCause) error {
+func addEmptyEvidenceOutputs(outputs [][]EvidenceOutput, causes []scenario.RootCause) error {
 	for i, cause := range causes {
 		for _, e := range cause.Evidence {
 			pattern, err := regexp.Compile(e.Shows)
@@ -85,7 +85,7 @@ func (d *Drill) runEvidence(e scenario.Evidence) (EvidenceOutput, error) {
 		return EvidenceOutput{}, err
 	}
 	timeout := evidenceTimeout
-	command := d.Type(e.Run)
+	command := d.StartLearnerCommand(e.Run)
 	command.ReplayInput(runner.RecordedCommand{InterruptAfter: &timeout})
 	if err := command.Wait(nil); err != nil {
 		return EvidenceOutput{}, err

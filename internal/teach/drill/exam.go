@@ -74,7 +74,7 @@ func (e *Exam) SealForLearners(sources []scenario.Source, allVariants bool) ([]b
 	}
 	var drills []yaml.MapSlice
 	for i, p := range e.Drills {
-		o := sealOptions{name: anonymousName(p.Scenario, i+1), title: fmt.Sprintf("Drill %d", i+1), shownSeed: e.Seed}
+		o := sealOptions{name: anonymousName(p.Scenario, i+1), title: fmt.Sprintf("Drill %d", i+1), seedShownToLearners: e.Seed}
 		if !allVariants {
 			seed := e.SeedOf(i)
 			o.variantSeed = &seed
@@ -93,7 +93,7 @@ func (e *Exam) SealForLearners(sources []scenario.Source, allVariants bool) ([]b
 // started. In a script, each "done" ends a drill.
 func (e *Exam) SessionFor(session *SavedSession, drill int) *SavedSession {
 	if len(session.Drills) > 0 {
-		i := e.findPart(session, drill)
+		i := e.indexOfDrillSession(session, drill)
 		if i < 0 {
 			return nil
 		}
@@ -111,7 +111,7 @@ func (e *Exam) SessionFor(session *SavedSession, drill int) *SavedSession {
 // splitAfterDone splits a script into parts that each end with "done", except perhaps the last.
 func splitAfterDone(lines []savedCommand) (parts [][]savedCommand) {
 	for len(lines) > 0 {
-		end := 1 + slices.IndexFunc(lines, func(line savedCommand) bool { return isDone(line.Run) })
+		end := 1 + slices.IndexFunc(lines, func(line savedCommand) bool { return isDoneCommand(line.Run) })
 		if end == 0 {
 			end = len(lines)
 		}
@@ -121,9 +121,10 @@ func splitAfterDone(lines []savedCommand) (parts [][]savedCommand) {
 	return parts
 }
 
-// findPart returns the index in session.Drills of the commands for the given drill, or -1. It first matches the drill's own name, then its
-// anonymous name in a learner's copy, and finally an anonymous name with the same number whose fingerprint matches no drill of this exam.
-func (e *Exam) findPart(session *SavedSession, drill int) int {
+// indexOfDrillSession returns the index in session.Drills of the commands for the given drill, or -1. It first matches the drill's own
+// name, then its anonymous name in a learner's copy, and finally an anonymous name with the same number whose fingerprint matches no drill
+// of this exam.
+func (e *Exam) indexOfDrillSession(session *SavedSession, drill int) int {
 	s := e.Drills[drill].Scenario
 	if i := slices.IndexFunc(session.Drills, func(part SavedSession) bool { return part.Drill == s.Name }); i >= 0 {
 		return i
@@ -161,7 +162,7 @@ func (e *Exam) SessionMismatches(session *SavedSession) []string {
 	var remarks []string
 	used := make([]bool, len(session.Drills))
 	for drill, p := range e.Drills {
-		i := e.findPart(session, drill)
+		i := e.indexOfDrillSession(session, drill)
 		if i < 0 {
 			continue
 		}
@@ -199,7 +200,7 @@ func (e *Exam) Grade(session *SavedSession, o Options) (*Result, error) {
 		if results[i], err = Grade(e.Drills[i].Scenario, typed, o); err != nil {
 			return nil, err
 		}
-		if part := e.findPart(session, i); part >= 0 && anonymousNamePattern.MatchString(session.Drills[part].Drill) {
+		if part := e.indexOfDrillSession(session, i); part >= 0 && anonymousNamePattern.MatchString(session.Drills[part].Drill) {
 			results[i].Hints = 0 // a learner's copy has no hints to give
 		}
 	}

@@ -12,7 +12,7 @@ import (
 func (d *Drill) unmodeledInputs() []runner.Notice {
 	all := d.Notices(d.promptOpenedAt)
 	for i := range d.noticesBeforeExamination {
-		all[i].Line = d.lastCommand(func(line inputLine) bool { return line.noticesBefore <= i })
+		all[i].Line = d.lastCommand(func(line inputLine) bool { return line.priorNoticeCount <= i })
 	}
 	// Drop the notices about input that ksim refused during setup: they concern the scenario, not the learner.
 	for i, notice := range slices.Backward(d.Kernel.Notices()) {
@@ -22,7 +22,7 @@ func (d *Drill) unmodeledInputs() []runner.Notice {
 	}
 	for i, refusal := range d.Cluster.Supervisor().Refusals() {
 		notice := runner.NewNotice(refusal, d.promptOpenedAt)
-		notice.Line = d.lastCommand(func(line inputLine) bool { return line.refusalsBefore <= i })
+		notice.Line = d.lastCommand(func(line inputLine) bool { return line.priorRefusalCount <= i })
 		all = append(all, notice)
 	}
 	slices.SortStableFunc(all, func(a, b runner.Notice) int { return cmp.Compare(a.T, b.T) })

@@ -49,8 +49,8 @@ type sealOptions struct {
 	name, title string
 	// variantSeed selects the only variant that the copy holds. If it is nil, the copy holds all variants.
 	variantSeed *uint64
-	// shownSeed is the seed that learners see in place of variantSeed, which may be part of an incident's name.
-	shownSeed uint64
+	// seedShownToLearners is the seed that learners see in place of variantSeed, which may be part of an incident's name.
+	seedShownToLearners uint64
 }
 
 // SealForLearners returns the learners' copy of the drill s, which was parsed from the given source. The copy has the task,
@@ -60,7 +60,7 @@ func SealForLearners(from scenario.Source, s *scenario.Scenario) ([]byte, error)
 	if seed, isIncident := scenario.IncidentSeed(s.Name); isIncident {
 		o.name = anonymousName(s, 1)
 		o.variantSeed = &seed
-		o.shownSeed = 1
+		o.seedShownToLearners = 1
 	}
 	return seal(from, s, o)
 }
@@ -112,7 +112,7 @@ func learnerYAML(s *scenario.Scenario, o sealOptions) (string, error) {
 		}
 		keepOneVariant(root, variant)
 		root.Delete("seed")
-		root.Set("seed", strconv.FormatUint(o.shownSeed, 10))
+		root.Set("seed", strconv.FormatUint(o.seedShownToLearners, 10))
 	}
 	return fmt.Sprintf("ksim: 1\nname: %q\ntitle: %q\n%s", o.name, o.title, blockYAML(root)), nil
 }

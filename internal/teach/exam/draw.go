@@ -14,7 +14,7 @@ import (
 // Limits on the search for drills that have no root cause in common. They are heuristics: even if the other drills rule out nine tenths of
 // a slot's causes, a few candidates and one round are enough.
 const (
-	maxRounds            = 40  // attempts at drawing the whole exam; an attempt fails if a slot cannot be filled
+	maxDrillSearchRounds = 40  // attempts at drawing the whole exam; an attempt fails if a slot cannot be filled
 	maxCandidatesPerSlot = 100 // generated incidents to consider, without simulating them, for each drill in one attempt at drawing the exam
 	maxRunsPerSlot       = 4   // budget of incident simulations per exam drill, pooled over all drills and attempts
 )
@@ -64,7 +64,8 @@ type drillSearch struct {
 	currentEntryIndex int    // the index of the entry that is being filled
 }
 
-// search chooses all of a student's drills. It starts over, for up to maxRounds attempts, if earlier choices leave no drill for an entry.
+// search chooses all of a student's drills. It starts over, for up to maxDrillSearchRounds attempts, if earlier choices leave no drill for
+// an entry.
 func (d *drillSearch) search(verify bool) ([]Slot, error) {
 	order, err := d.plan.entriesByFewestChoices(d.catalog)
 	if err != nil {
@@ -73,7 +74,7 @@ func (d *drillSearch) search(verify bool) ([]Slot, error) {
 	for _, e := range d.plan.Entries {
 		d.runsLeft += maxRunsPerSlot * e.Count()
 	}
-	for d.round = range maxRounds {
+	for d.round = range maxDrillSearchRounds {
 		slots, err := d.chooseAllSlots(order, false)
 		if err == nil && verify { // Verifying incidents requires simulating them, so do it only once every exam entry has its drills.
 			slots, err = d.chooseAllSlots(order, true)
@@ -117,7 +118,7 @@ func (d *drillSearch) chooseSlot(e *Entry) (Slot, error) {
 		if e.IsRandomized() && d.overlapsChosenSlots(slot) {
 			continue
 		}
-		if !d.verifiesIncidents || !incident.IsName(name) {
+		if !d.verifiesIncidents || !incident.IsIncidentName(name) {
 			return slot, nil
 		}
 		if d.runsLeft == 0 {
@@ -145,19 +146,19 @@ func (d *drillSearch) candidates(e *Entry) []string {
 	}
 	names := make([]string, maxCandidatesPerSlot)
 	for i := range names {
-		names[i] = d.plan.request(e, hash(i)).Name()
+		names[i] = d.plan.incidentRequest(e, hash(i)).Name()
 	}
 	return names
 }
 
-// request returns the parameters for generating the incident of an exam entry with "drill: random".
-func (p *Plan) request(e *Entry, seed uint64) incident.Request {
+// incidentRequest returns the parameters for generating the incident of an exam entry with "drill: random".
+func (p *Plan) incidentRequest(e *Entry, seed uint64) incident.Request {
 	return incident.Request{Seed: seed, Level: e.Level, Topic: e.Topic, CauseFolder: p.CauseFolder}
 }
 
 // unverifiedSlot returns a drill with its causes, without running it.
 func (d *drillSearch) unverifiedSlot(name string) (Slot, error) {
-	if !incident.IsName(name) {
+	if !incident.IsIncidentName(name) {
 		return Slot{Drill: name, Causes: d.catalog.Causes[name]}, nil
 	}
 	request, err := incident.ParseName(name)
@@ -210,7 +211,7 @@ func (p *Plan) possibleCauseCounts(catalog Catalog) ([]int, error) {
 		e := &p.Entries[i]
 		counts[i] = len(e.Names())
 		if e.Drill == RandomDrill {
-			causes, err := catalog.Library.PossibleCauses(p.request(e, 1))
+			causes, err := catalog.Library.PossibleCauses(p.incidentRequest(e, 1))
 			if err != nil {
 				return nil, p.ErrorAt(entryPath(i), "%v", err)
 			}

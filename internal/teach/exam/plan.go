@@ -170,7 +170,7 @@ func (v *validator) checkDrillChoice(e *Entry) {
 
 // checkName validates the name of a built-in drill, a file or an incident. key is the key that holds it.
 func (v *validator) checkName(key string, name *string) {
-	if incident.IsName(*name) {
+	if incident.IsIncidentName(*name) {
 		request, err := incident.ParseName(*name)
 		v.check(err == nil, name, "%s: %v", key, err)
 		v.check(err != nil || request.CauseFolder == v.plan.CauseFolder, name,
@@ -187,7 +187,7 @@ func (p *Plan) IsLearnerCopy() bool { return p.Entries[0].LearnerCopy != "" }
 // HasIncidents reports whether a student may get a generated incident.
 func (p *Plan) HasIncidents() bool {
 	return slices.ContainsFunc(p.Entries, func(e Entry) bool {
-		return e.Drill == RandomDrill || slices.ContainsFunc(e.Names(), incident.IsName)
+		return e.Drill == RandomDrill || slices.ContainsFunc(e.Names(), incident.IsIncidentName)
 	})
 }
 
@@ -196,9 +196,9 @@ func (p *Plan) HasRandomizedEntries() bool {
 	return slices.ContainsFunc(p.Entries, func(e Entry) bool { return e.IsRandomized() })
 }
 
-// NeedsInstructor reports whether a student's drills can be determined only with the instructor's file. If not, one
+// NeedsInstructorFile reports whether a student's drills can be determined only with the instructor's file. If not, one
 // learner's copy can give each student their own variants.
-func (p *Plan) NeedsInstructor() bool {
+func (p *Plan) NeedsInstructorFile() bool {
 	return p.Secret != "" || p.HasRandomizedEntries() || p.HasIncidents()
 }
 

@@ -35,10 +35,10 @@ func hasWord(name, word string) bool {
 	return err == nil && found && word != ""
 }
 
-// matchPath returns the students that the parts of a path refer to. The outermost folder that names a student decides, because the platform
-// names the folders while the student names the file. shared is the number of leading parts that all submissions have in common. Those are
-// probably the instructor's own folders, and have no such precedence.
-func matchPath(class []rosterEntry, parts []string, shared int) []rosterEntry {
+// studentsNamedInPath returns the students that the parts of a path refer to. The outermost folder that names a student decides, because
+// the platform names the folders while the student names the file. shared is the number of leading parts that all submissions have in
+// common. Those are probably the instructor's own folders, and have no such precedence.
+func studentsNamedInPath(class []rosterEntry, parts []string, shared int) []rosterEntry {
 	for i, folder := range parts[:max(len(parts)-1, 0)] {
 		found := matchStudents(class, []string{folder})
 		if !platformPartPattern.MatchString(folder) {
@@ -194,7 +194,7 @@ func argumentsShareAFileName(all []*submission) bool {
 	arguments := map[string]bool{}
 	argumentsByName := map[string]map[string]bool{}
 	for _, h := range all {
-		argument, name := filepath.Join(h.argumentParts...), filepath.Base(h.File)
+		argument, name := filepath.Join(h.argFolderNames...), filepath.Base(h.File)
 		arguments[argument] = true
 		if argumentsByName[name] == nil {
 			argumentsByName[name] = map[string]bool{}
@@ -231,8 +231,8 @@ func argumentsHaveOnlyGenericNames(all []*submission) bool {
 func (o *Options) identifySubmitters(s *cli.Streams, class []rosterEntry, all []*submission) error {
 	onlyFoldersDiffer := class == nil && (argumentsShareAFileName(all) || argumentsHaveOnlyGenericNames(all))
 	for _, h := range all {
-		if onlyFoldersDiffer || slices.ContainsFunc(h.argumentParts, func(folder string) bool { return isStudentsFolder(class, folder) }) {
-			h.pathParts = slices.Concat(h.argumentParts, h.pathParts)
+		if onlyFoldersDiffer || slices.ContainsFunc(h.argFolderNames, func(folder string) bool { return isStudentsFolder(class, folder) }) {
+			h.pathParts = slices.Concat(h.argFolderNames, h.pathParts)
 		}
 	}
 	shared := sharedFolderCount(all)
@@ -269,7 +269,7 @@ func (o *Options) identifySubmitters(s *cli.Streams, class []rosterEntry, all []
 		if h.platformIDs != nil {
 			h.candidateStudents = matchStudents(class, h.pathParts)
 		} else {
-			h.candidateStudents = matchPath(known, h.pathParts, shared)
+			h.candidateStudents = studentsNamedInPath(known, h.pathParts, shared)
 		}
 		if len(h.candidateStudents) == 1 {
 			h.inferredSubmitter = h.candidateStudents[0].ID
@@ -328,7 +328,7 @@ func (h *submission) identifyFolder(class []rosterEntry, folders []string) {
 	if i := slices.IndexFunc(folders, platformPartPattern.MatchString); i >= 0 {
 		folders = folders[i : i+1] // the folders inside this one were named by the student
 	}
-	h.isInListedFolder = len(matchStudents(class, folders[:1])) == 1
+	h.folderOwnerIsOnRoster = len(matchStudents(class, folders[:1])) == 1
 	if len(matchStudents(class, folders)) != 1 {
 		h.folder = folders[0]
 		// Brightspace creates a timestamped folder for each attempt, so strip the timestamp.
@@ -437,7 +437,7 @@ func (h *submission) resolveAuthor(class []rosterEntry) {
 func reassignMisattributedFiles(all []*submission) {
 	for _, h := range all {
 		isOwner := func(other *submission) bool {
-			return other != h && sameName(other.Student, h.Student) && (other.isInOwnFolder() || other.isInListedFolder)
+			return other != h && sameName(other.Student, h.Student) && (other.isInOwnFolder() || other.folderOwnerIsOnRoster)
 		}
 		if h.folder == "" || h.isInOwnFolder() || !slices.ContainsFunc(all, isOwner) {
 			continue

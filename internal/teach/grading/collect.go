@@ -86,12 +86,12 @@ func (c *collectedFiles) addFolder(i int, argumentParts []string) error {
 			return err
 		}
 		below, _ := filepath.Rel(folder, path) // cannot fail: path is inside folder
-		h := &submission{File: path, argumentParts: argumentParts, folderArgPosition: i + 1, pathParts: pathElements(below)}
+		h := &submission{File: path, argFolderNames: argumentParts, folderArgPosition: i + 1, pathParts: pathElements(below)}
 		switch {
 		case err != nil:
 			h.Error = files.ErrorTextWithoutPath(err)
 		case strings.HasPrefix(e.Name(), "."):
-			if !isToolFile(e.Name()) && files.WouldOverwrite(path, c.args) == "" {
+			if !isToolMetadataFile(e.Name()) && files.FindOverwrittenFile(path, c.args) == "" {
 				c.hiddenPaths = append(c.hiddenPaths, path)
 			}
 			if e.IsDir() {
@@ -102,7 +102,7 @@ func (c *collectedFiles) addFolder(i int, argumentParts []string) error {
 			return nil
 		case !e.Type().IsRegular(): // a student could point a symlink at any file
 			h.Error = "not a regular file, but a link or a device"
-		case files.WouldOverwrite(path, c.instructorFiles) != "":
+		case files.FindOverwrittenFile(path, c.instructorFiles) != "":
 			return nil
 		}
 		if info, err := e.Info(); err == nil {
@@ -136,8 +136,8 @@ func (c *collectedFiles) add(h *submission) {
 	}
 }
 
-// isToolFile reports whether a hidden name is one that Git, macOS or ksim itself leaves in a folder.
-func isToolFile(name string) bool {
+// isToolMetadataFile reports whether a hidden name is one that Git, macOS or ksim itself leaves in a folder.
+func isToolMetadataFile(name string) bool {
 	return name == ".git" || name == ".DS_Store" || strings.HasPrefix(name, "._") || strings.HasSuffix(name, ".part")
 }
 

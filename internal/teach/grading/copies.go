@@ -14,8 +14,8 @@ const minCommandsForPlagiarism = 8
 // Heuristic thresholds for reporting sessions that are not identical as copies. Honest students also share many commands, such as kubectl
 // get nodes, so the shared commands must make up nearly all of both sessions, or most of the rare commands in one of them.
 const (
-	minPercentOfBothSessions = 80
-	minPercentOfRareCommands = 70
+	minSharedCommandPercent     = 80
+	minSharedRareCommandPercent = 70
 )
 
 // normalizeCommand removes what a copier can change without understanding a command: spacing, and a comment at its end.
@@ -100,11 +100,11 @@ func areNearCopies(a, b, rareA, rareB []string) bool {
 	if shared < minCommandsForPlagiarism {
 		return false
 	}
-	if 100*shared >= minPercentOfBothSessions*max(len(a), len(b)) {
+	if 100*shared >= minSharedCommandPercent*max(len(a), len(b)) {
 		return true
 	}
 	shared = countShared(rareA, rareB)
-	return shared >= minCommandsForPlagiarism && 100*shared >= minPercentOfRareCommands*min(len(rareA), len(rareB))
+	return shared >= minCommandsForPlagiarism && 100*shared >= minSharedRareCommandPercent*min(len(rareA), len(rareB))
 }
 
 // countShared returns the number of commands that are in both sorted lists.

@@ -19,7 +19,7 @@ func chooseExamDrills(work *cli.Executor, exam *cli.ExamFile, all []*submission)
 		}
 		h.Seed = h.examSeed(exam)
 		var err error
-		if h.slots, err = exam.ChooseSlotsForSeed(h.Seed); err != nil {
+		if h.examDrillSlots, err = exam.ChooseSlotsForSeed(h.Seed); err != nil {
 			result := h.Result
 			h.setInternalError(err)
 			h.Result = result
@@ -69,7 +69,7 @@ func (h *submission) noteUnexpectedSeed(exam *cli.ExamFile) {
 		h.addNote("records the seed %d, which is not that of a copy for %s; it is graded in the drills that were drawn for %[2]s",
 			h.SeedInSession, h.Student)
 	case slices.ContainsFunc(ids, func(id string) bool { return seedFor(id) == h.Seed }):
-	case exam != nil && exam.NeedsInstructor() && h.Seed == seedFor(""):
+	case exam != nil && exam.NeedsInstructorFile() && h.Seed == seedFor(""):
 		h.addNote("replayed with seed %d, that of the copy that is the same for all students", h.Seed)
 	case h.MismatchedSessionAuthor != "": // The session names another student, which explains the seed and has already been noted.
 	case h.StudentInSession != "" && h.Seed == seedFor(h.StudentInSession):

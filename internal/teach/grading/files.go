@@ -119,9 +119,9 @@ func compareFileNames(a, b *submission) int {
 	return cmp.Or(slices.Compare(attemptsA, attemptsB), compareNumbered(nameA, nameB))
 }
 
-// orderCaveat returns a clause that warns if last may not be the student's latest attempt, or "" if the order is certain or does not affect
-// the score.
-func orderCaveat(last *submission, files []*submission) string {
+// attemptOrderWarning returns a clause that warns if last may not be the student's latest attempt, or "" if the order is certain or does
+// not affect the score.
+func attemptOrderWarning(last *submission, files []*submission) string {
 	for _, other := range files {
 		switch {
 		case other == last || other.kind() != last.kind() || other.Score == last.Score || compareSubmissionTimes(last, other) != 0:
@@ -178,7 +178,7 @@ func latestPerStudent(all []*submission) (last []*submission) {
 			}
 		}
 		if len(others) > 0 {
-			h.addNote("also submitted %s; only %s counts%s", layout.JoinTruncatedList(others, 5), h.File, orderCaveat(h, files))
+			h.addNote("also submitted %s; only %s counts%s", layout.JoinTruncatedList(others, 5), h.File, attemptOrderWarning(h, files))
 		}
 		last = append(last, h)
 	}

@@ -41,8 +41,8 @@ type Options struct {
 	Output        cli.EnumFlagValue
 }
 
-// isForPlatform reports whether the output is the results file of a learning platform.
-func (o *Options) isForPlatform() bool {
+// outputsLMSFormat reports whether the output is the results file of a learning platform.
+func (o *Options) outputsLMSFormat() bool {
 	return o.Output == "gradescope" || o.Output == "prairielearn" || o.Output == "classroom50"
 }
 
@@ -55,22 +55,22 @@ type submission struct {
 	IdenticalToStudent      string   `json:"sameAs,omitempty"`  // another student whose session is the same or nearly so
 	Notes                   []string `json:"notes,omitempty"`   // remarks for the instructor; they do not affect the score
 
-	isFinished bool   // a worker has graded the file, or found that it cannot be graded
-	copiedFrom string // another student whose commands are too similar to be a coincidence
+	isGradingFinished bool   // a worker has graded the file, or found that it cannot be graded
+	copiedFrom        string // another student whose commands are too similar to be a coincidence
 	// the folder names in the argument that the file was found in, except those that all arguments have in common
-	argumentParts []string
+	argFolderNames []string
 	// 1-based position of the command-line folder that contains the file; 0 if the file was named directly
 	folderArgPosition int
-	// the folder names and the file name (without extension) that are matched against the class list; they begin with argumentParts if
+	// the folder names and the file name (without extension) that are matched against the class list; they begin with argFolderNames if
 	// those may name a student
-	pathParts         []string
-	folder            string        // the outermost folder; "" if there is none or the class list identifies its owner
-	isInListedFolder  bool          // the class list identifies the owner of the outermost folder
-	inferredSubmitter string        // the submitter, according to all evidence except the session itself
-	candidateStudents []rosterEntry // class list entries that match the path; a single match is conclusive
-	platformIDs       []string      // the submitter's IDs, if an autograder's platform reports them
-	slots             []exam.Slot   // the drills that were drawn for the submitter of an exam
-	Written           time.Time     `json:"-"`
+	pathParts             []string
+	folder                string        // the outermost folder; "" if there is none or the class list identifies its owner
+	folderOwnerIsOnRoster bool          // the class list identifies the owner of the outermost folder
+	inferredSubmitter     string        // the submitter, according to all evidence except the session itself
+	candidateStudents     []rosterEntry // class list entries that match the path; a single match is conclusive
+	platformIDs           []string      // the submitter's IDs, if an autograder's platform reports them
+	examDrillSlots        []exam.Slot   // the drills that were drawn for the submitter of an exam
+	Written               time.Time     `json:"-"`
 }
 
 // workerResult is what a worker process reports about a session.
@@ -135,7 +135,7 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 		h.addReviewNotes(exam)
 	}
 	if err != nil {
-		return g.endEarly(all, err)
+		return g.abortWithPartialScores(all, err)
 	}
 	failed := slices.ContainsFunc(all, func(h *submission) bool { return h.ReplayFailed })
 	all, others := separateNonSubmissions(all)
@@ -146,13 +146,13 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 	flagCopiesOfEarlierAttempts(all, attempts)
 	if o.wantsDebriefs(exam != nil) {
 		if err := g.addDebriefs(all); err != nil {
-			return g.endEarly(all, err)
+			return g.abortWithPartialScores(all, err)
 		}
 	}
-	if o.isForPlatform() && len(all) > 1 {
+	if o.outputsLMSFormat() && len(all) > 1 {
 		s.PrintNote("warning: the output is a list of %d results, but %s reads only one; name one student's file", len(all), o.Output)
 	}
-	if !o.isForPlatform() || len(all) > 1 { // An autograder reports on a single student, so it must not list missing submissions.
+	if !o.outputsLMSFormat() || len(all) > 1 { // An autograder reports on a single student, so it must not list missing submissions.
 		all = append(all, missingSubmissions(class, all, scenario)...)
 	}
 	o.printNotes(s, all)
@@ -189,7 +189,7 @@ func (h *submission) addReviewNotes(exam *cli.ExamFile) {
 	}
 	h.MismatchedKsimVersion = printable.EscapeLine(h.MismatchedKsimVersion)
 	if h.MismatchedKsimVersion != "" {
-		h.addNote("was saved by %s, which might grade it differently from this %s", h.MismatchedKsimVersion, version.Stamp())
+		h.addNote("was saved by %s, which might grade it differently from this %s", h.MismatchedKsimVersion, version.WithProgramName())
 	}
 	if exam != nil && exam.Minutes > 0 && h.ExamDurationMinutes > exam.Minutes {
 		h.addNote("took %d minutes; the exam allows %d (as the file says; this does not change the score)", h.ExamDurationMinutes, exam.Minutes)

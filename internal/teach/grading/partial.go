@@ -10,16 +10,16 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// endEarly ends the command after the workers have failed with err. If they were stopped, it prints the scores of the files graded so far.
-// These scores are not final, because an ungraded file may be a student's later attempt.
-func (g *grader) endEarly(all []*submission, err error) error {
+// abortWithPartialScores ends the command after the workers have failed with err. If they were stopped, it prints the scores of the files
+// graded so far. These scores are not final, because an ungraded file may be a student's later attempt.
+func (g *grader) abortWithPartialScores(all []*submission, err error) error {
 	err = cli.InternalError(err)
 	if g.executor.StopReason() == nil {
 		return err
 	}
 	finished := []*submission{}
 	for _, h := range all {
-		if h.isFinished {
+		if h.isGradingFinished {
 			finished = append(finished, h)
 		}
 	}

@@ -105,7 +105,7 @@ func (g *grader) runWorkers(job workerJob, all []*submission) error {
 		}
 		report.Result = cmp.Or(report.Result, h.Result)
 		h.workerResult = report
-		h.isFinished = job == jobGrade || report.Error != ""
+		h.isGradingFinished = job == jobGrade || report.Error != ""
 		return nil
 	})
 }
@@ -137,7 +137,7 @@ func (g *grader) newTask(job workerJob, h *submission) *workerTask {
 	if g.exam != nil {
 		t.Student = h.Student
 		t.ExamSeed = h.Seed
-		t.Slots = h.slots
+		t.Slots = h.examDrillSlots
 	}
 	if _, isIncident := scenario.IncidentSeed(g.scenario.Name); isIncident {
 		t.Incident = g.scenario.Text
@@ -217,7 +217,7 @@ func (t *workerTask) perform(s *cli.Streams, p *workerResult) error {
 	p.LacksFingerprint = session.LacksFingerprint()
 	p.IsEmpty = session.IsEmpty()
 	p.ExamDurationMinutes = session.ExamDurationMinutes
-	p.MismatchedKsimVersion = session.MismatchedKsimVersion(version.Stamp())
+	p.MismatchedKsimVersion = session.MismatchedKsimVersion(version.WithProgramName())
 	if t.Job == jobRead {
 		return nil
 	}

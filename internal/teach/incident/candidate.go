@@ -10,8 +10,8 @@ import (
 // maxCauses is the largest number of causes in one incident.
 const maxCauses = 3
 
-// candidate is a generated incident that has not yet been verified by running it.
-type candidate struct {
+// candidateIncident is a generated incident that has not yet been verified by running it.
+type candidateIncident struct {
 	request        Request
 	level          string
 	healthyCluster *healthyCluster
@@ -27,18 +27,18 @@ type chosenCause struct {
 
 // randomCandidate picks a random cluster and root causes for the requested incident. attempt counts from 0, and varies the choices on each
 // retry.
-func (l *Library) randomCandidate(r Request, attempt int) (*candidate, error) {
+func (l *Library) randomCandidate(r Request, attempt int) (*candidateIncident, error) {
 	possible, err := l.PossibleCauses(r)
 	if err != nil {
 		return nil, err
 	}
-	d := dice{seed: r.Seed, attempt: attempt}
+	d := seededChooser{seed: r.Seed, attempt: attempt}
 	if len(r.Causes) > 0 {
 		return l.candidateWithCauses(r, d)
 	}
 	level := r.Level
 	if level == "" {
-		level = pick(dice{seed: r.Seed}, "level", scenario.DifficultyLevels())
+		level = pick(seededChooser{seed: r.Seed}, "level", scenario.DifficultyLevels())
 		leveled := r
 		leveled.Level = level
 		if narrower, err := l.PossibleCauses(leveled); err == nil { // if no cause of the requested topic fits this level, keep them all
@@ -51,7 +51,7 @@ func (l *Library) randomCandidate(r Request, attempt int) (*candidate, error) {
 	if level == "advanced" && hardest > 0 && pick(d, "begin with an advanced cause", []bool{true, false}) {
 		order[0], order[hardest] = order[hardest], order[0]
 	}
-	c := &candidate{request: r, level: level, healthyCluster: newHealthyCluster(d, pick(d, "cluster", l.causes[order[0]].Clusters))}
+	c := &candidateIncident{request: r, level: level, healthyCluster: newHealthyCluster(d, pick(d, "cluster", l.causes[order[0]].Clusters))}
 	// Causes are added until their total difficulty reaches wanted. An advanced incident therefore has at least two causes.
 	wanted := pick(d, "difficulty", map[string][]int{"beginner": {1}, "intermediate": {2, 2, 3}, "advanced": {4, 5}}[level])
 	limit := difficultyOf(level)
@@ -67,7 +67,7 @@ func (l *Library) randomCandidate(r Request, attempt int) (*candidate, error) {
 }
 
 // candidateWithCauses returns a candidate with exactly the causes that the request names.
-func (l *Library) candidateWithCauses(r Request, d dice) (*candidate, error) {
+func (l *Library) candidateWithCauses(r Request, d seededChooser) (*candidateIncident, error) {
 	for _, kind := range d.shuffled("cluster", clusterKinds()) {
 		if c := l.candidateInCluster(r, newHealthyCluster(d, kind)); c != nil {
 			return c, nil
@@ -78,8 +78,8 @@ func (l *Library) candidateWithCauses(r Request, d dice) (*candidate, error) {
 
 // candidateInCluster returns a candidate incident in cluster w with the root causes that the request names. It returns nil if they are
 // incompatible with w or with each other.
-func (l *Library) candidateInCluster(r Request, w *healthyCluster) *candidate {
-	c := &candidate{request: r, healthyCluster: w}
+func (l *Library) candidateInCluster(r Request, w *healthyCluster) *candidateIncident {
+	c := &candidateIncident{request: r, healthyCluster: w}
 	for _, name := range r.Causes {
 		next := l.causes[name]
 		if !l.addCause(c, next) {
@@ -93,7 +93,7 @@ func (l *Library) candidateInCluster(r Request, w *healthyCluster) *candidate {
 }
 
 // addCause adds a cause to the candidate if it fits the cluster and the other causes, and reports whether it did.
-func (l *Library) addCause(c *candidate, next *cause) bool {
+func (l *Library) addCause(c *candidateIncident, next *cause) bool {
 	if !slices.Contains(next.Clusters, c.healthyCluster.kind) {
 		return false
 	}
@@ -125,7 +125,7 @@ func (c chosenCause) conflictsWith(other chosenCause) bool {
 }
 
 // causeNames returns the sorted names of the candidate's causes.
-func (c *candidate) causeNames() []string {
+func (c *candidateIncident) causeNames() []string {
 	var names []string
 	for _, drawn := range c.causes {
 		names = append(names, drawn.Name)

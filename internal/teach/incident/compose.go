@@ -33,7 +33,7 @@ const (
 
 // drillComposer assembles the sections of a candidate's drill from the files of its causes and complaints.
 type drillComposer struct {
-	*candidate
+	*candidateIncident
 	commonYAML     *source.Node
 	resolvedCauses []resolvedCause // in the order in which they are injected
 }
@@ -45,8 +45,8 @@ type resolvedCause struct {
 }
 
 // compose renders the candidate incident as the YAML file of an ordinary drill.
-func (c *candidate) compose() (scenario.Source, error) {
-	w := drillComposer{candidate: c, commonYAML: libraryFile{data: commonIncidentYAML}.resolve(c.healthyCluster.variables)}
+func (c *candidateIncident) compose() (scenario.Source, error) {
+	w := drillComposer{candidateIncident: c, commonYAML: libraryFile{data: commonIncidentYAML}.resolve(c.healthyCluster.variables)}
 	for _, drawn := range c.causes {
 		w.resolvedCauses = append(w.resolvedCauses, resolvedCause{drawn, drawn.file.resolve(drawn.values), drawn.complaint.file.resolve(drawn.values)})
 	}
@@ -66,7 +66,7 @@ func (c *candidate) compose() (scenario.Source, error) {
 		{Key: "hints", Value: w.hints()},
 		{Key: "then", Value: then},
 		{Key: "grade", Value: grade},
-		{Key: "harm", Value: w.harm()},
+		{Key: "harm", Value: w.harmCriteria()},
 		{Key: "pass", Value: passMark},
 		{Key: "causes", Value: w.rootCauses()},
 		{Key: "solutions", Value: w.solutions()},
@@ -194,7 +194,7 @@ func (w *drillComposer) task() string {
 	}
 	var reports, context []string
 	for _, part := range w.resolvedCauses {
-		report := pick(w.healthyCluster.dice, "report "+part.Complaint, itemsOf(part.complaintFile, "reports"))
+		report := pick(w.healthyCluster.chooser, "report "+part.Complaint, itemsOf(part.complaintFile, "reports"))
 		reports = append(reports, "- "+strings.TrimSpace(report.Text))
 		if text := textOf(part.complaintFile, "context"); text != "" {
 			context = append(context, text)
@@ -256,7 +256,7 @@ func (w *drillComposer) causeChecks() []*source.Node {
 	return steps
 }
 
-func (w *drillComposer) harm() []*source.Node {
+func (w *drillComposer) harmCriteria() []*source.Node {
 	harm := itemsOf(w.commonYAML, "harm")
 	if !slices.ContainsFunc(w.resolvedCauses, func(part resolvedCause) bool { return part.Disruptive || part.complaint.AffectsUsers }) {
 		harm = slices.Concat(harm, itemsOf(w.commonYAML, "harmToUsers"))

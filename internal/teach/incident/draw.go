@@ -28,7 +28,7 @@ func (l *Library) Generate(r Request) (scenario.Source, error) {
 }
 
 // generate implements Generate. It calls onRejected, if that is not nil, with each candidate that is replaced.
-func (l *Library) generate(r Request, onRejected func(*candidate, error)) (scenario.Source, error) {
+func (l *Library) generate(r Request, onRejected func(*candidateIncident, error)) (scenario.Source, error) {
 	var rejection error
 	for attempt := range maxAttempts {
 		c, err := l.randomCandidate(r, attempt)
@@ -58,7 +58,7 @@ func (l *Library) FirstCandidateCauses(r Request) ([]string, error) {
 }
 
 // parse composes the candidate's drill and validates it. The user has no file of that drill, so the error quotes its lines.
-func (c *candidate) parse() (scenario.Source, *scenario.Scenario, error) {
+func (c *candidateIncident) parse() (scenario.Source, *scenario.Scenario, error) {
 	file, err := c.compose()
 	if err != nil {
 		return file, nil, err
@@ -78,7 +78,7 @@ func (c *candidate) parse() (scenario.Source, *scenario.Scenario, error) {
 }
 
 // verify runs the candidate's drill and returns it, or an error that says why it must not be handed out.
-func (c *candidate) verify() (scenario.Source, error) {
+func (c *candidateIncident) verify() (scenario.Source, error) {
 	file, s, err := c.parse()
 	if err != nil {
 		return file, err

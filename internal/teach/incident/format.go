@@ -171,17 +171,17 @@ func (f libraryFile) resolve(values variables) *source.Node {
 		value, ok := values[name]
 		return source.ParamValue{Text: value}, ok
 	}})
-	return literalCopy(root)
+	return copyAsLiterals(root)
 }
 
-// literalCopy returns a copy of a tree without the record of its substitutions, so that a quoted "${port}" stays a string.
-func literalCopy(n *source.Node) *source.Node {
+// copyAsLiterals returns a copy of a tree without the record of its substitutions, so that a quoted "${port}" stays a string.
+func copyAsLiterals(n *source.Node) *source.Node {
 	copied := &source.Node{Kind: n.Kind, Text: n.Text, Style: n.Style}
 	for _, item := range n.Items {
-		copied.Items = append(copied.Items, literalCopy(item))
+		copied.Items = append(copied.Items, copyAsLiterals(item))
 	}
 	for _, entry := range n.MapEntries {
-		copied.MapEntries = append(copied.MapEntries, source.MapEntry{Key: literalCopy(entry.Key), Value: literalCopy(entry.Value)})
+		copied.MapEntries = append(copied.MapEntries, source.MapEntry{Key: copyAsLiterals(entry.Key), Value: copyAsLiterals(entry.Value)})
 	}
 	return copied
 }

@@ -163,7 +163,7 @@ func TestBrokenCausesAreNotHandedOut(t *testing.T) {
 			text := strings.Replace(documentedCause(t), change[0], change[1], 1)
 			library, err := builtin(t).WithFiles(scenario.Source{Name: "masked.yaml", Data: []byte(text)})
 			require.NoError(t, err)
-			c := library.candidateInCluster(Request{Causes: []string{"kubelet-masked"}}, newHealthyCluster(dice{}, singleCluster))
+			c := library.candidateInCluster(Request{Causes: []string{"kubelet-masked"}}, newHealthyCluster(seededChooser{}, singleControlPlaneCluster))
 			_, err = c.verify()
 			assert.ErrorContains(t, err, want)
 		})
@@ -191,7 +191,7 @@ func TestMistakesInCausesAreLocated(t *testing.T) {
 // replayRepair grades a session in an incident with a single cause. The session may use the variables of the cause.
 func replayRepair(t *testing.T, cause, script string) *drill.Result {
 	t.Helper()
-	c := builtin(t).candidateInCluster(Request{Causes: []string{cause}}, newHealthyCluster(dice{}, singleCluster))
+	c := builtin(t).candidateInCluster(Request{Causes: []string{cause}}, newHealthyCluster(seededChooser{}, singleControlPlaneCluster))
 	_, s, err := c.parse()
 	require.NoError(t, err)
 	result, err := drill.Replay(s, drill.SessionFromScript(c.causes[0].values.expand(script)), drill.Options{})
@@ -229,9 +229,9 @@ func TestEveryCause(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			thorough.SkipUnlessSampled(16, t)
 			t.Parallel()
-			trials, err := library.Trials(scenario.Source{Name: c.file.name, Data: c.file.data}, 1)
+			trials, err := library.CauseTrials(scenario.Source{Name: c.file.name, Data: c.file.data}, 1)
 			require.NoError(t, err)
-			assert.NoError(t, pick(dice{}, name, trials).Run())
+			assert.NoError(t, pick(seededChooser{}, name, trials).Run())
 		})
 	}
 }
@@ -250,7 +250,7 @@ func TestManyIncidents(t *testing.T) {
 	for n := range uint64(count) {
 		r := Request{Seed: *firstSeed + n}
 		began := time.Now()
-		file, err := library.generate(r, func(c *candidate, why error) { t.Logf("%s: rejected %v: %v", r.Name(), c.causeNames(), why) })
+		file, err := library.generate(r, func(c *candidateIncident, why error) { t.Logf("%s: rejected %v: %v", r.Name(), c.causeNames(), why) })
 		times = append(times, time.Since(began))
 		require.NoError(t, err)
 		s, err := scenario.Parse(file)

@@ -51,11 +51,11 @@ func (r Request) Name() string {
 	return name
 }
 
-// Parameters returns the parameters that an incident's name can have.
-func Parameters() []string { return []string{"seed", "level", "topic", "cause", "causes"} }
+// NameQueryKeys returns the parameters that an incident's name can have.
+func NameQueryKeys() []string { return []string{"seed", "level", "topic", "cause", "causes"} }
 
-// IsName reports whether name is meant to be the name of an incident. ParseName may still find a mistake in it.
-func IsName(name string) bool {
+// IsIncidentName reports whether name is meant to be the name of an incident. ParseName may still find a mistake in it.
+func IsIncidentName(name string) bool {
 	return name == scenario.IncidentName || strings.HasPrefix(name, scenario.IncidentName+"?")
 }
 
@@ -85,8 +85,8 @@ func ParseName(name string) (Request, error) {
 
 // set stores one parameter of an incident's name. The value is escaped as in a URL.
 func (r *Request) set(key, escaped string) error {
-	if !slices.Contains(Parameters(), key) {
-		return unknownValueError("parameter", key, Parameters())
+	if !slices.Contains(NameQueryKeys(), key) {
+		return unknownValueError("parameter", key, NameQueryKeys())
 	}
 	value, err := url.QueryUnescape(escaped)
 	if err != nil || value == "" {

@@ -12,37 +12,39 @@ import (
 	"github.com/goccy/go-yaml"
 )
 
-// dice makes the random choices for one candidate. Each choice is a hash of the seed and of what is chosen, so a new choice or
+// seededChooser makes the random choices for one candidate. Each choice is a hash of the seed and of what is chosen, so a new choice or
 // a new cause changes as few existing incidents as possible.
-type dice struct {
+type seededChooser struct {
 	seed    uint64
 	attempt int
 }
 
-func (d dice) roll(what string) uint64 {
+func (d seededChooser) hashFor(what string) uint64 {
 	return xxhash.Sum64String(fmt.Sprintf("%d %d %s", d.seed, d.attempt, what))
 }
 
 // pick returns one of the values.
-func pick[T any](d dice, what string, values []T) T {
-	return values[d.roll(what)%uint64(len(values))]
+func pick[T any](d seededChooser, what string, values []T) T {
+	return values[d.hashFor(what)%uint64(len(values))]
 }
 
 // shuffled returns the names in a random order. The order of two names does not depend on the others.
-func (d dice) shuffled(what string, names []string) []string {
+func (d seededChooser) shuffled(what string, names []string) []string {
 	return slices.SortedFunc(slices.Values(names), func(a, b string) int {
-		return cmp.Compare(d.roll(what+" "+a), d.roll(what+" "+b))
+		return cmp.Compare(d.hashFor(what+" "+a), d.hashFor(what+" "+b))
 	})
 }
 
 // The kinds of cluster in which incidents happen.
 const (
-	singleCluster   = "single"   // one control plane node
-	stackedCluster  = "stacked"  // three control plane nodes, each with an etcd member, and a load balancer
-	externalCluster = "external" // two control plane nodes, three etcd machines and a load balancer
+	singleControlPlaneCluster = "single"   // one control plane node
+	stackedEtcdCluster        = "stacked"  // three control plane nodes, each with an etcd member, and a load balancer
+	externalEtcdCluster       = "external" // two control plane nodes, three etcd machines and a load balancer
 )
 
-func clusterKinds() []string { return []string{singleCluster, stackedCluster, externalCluster} }
+func clusterKinds() []string {
+	return []string{singleControlPlaneCluster, stackedEtcdCluster, externalEtcdCluster}
+}
 
 // reservedClusterKeys returns the keys of the cluster section that a cause must not set.
 func reservedClusterKeys() []string {
@@ -87,23 +89,23 @@ type variables map[string]string
 
 // healthyCluster is the healthy cluster of an incident, with its application.
 type healthyCluster struct {
-	dice                          dice
+	chooser                       seededChooser
 	kind                          string
 	controlPlanes, etcds, workers []string // in a stacked cluster, etcds has the control plane nodes
 	variables                     variables
 }
 
-func newHealthyCluster(d dice, kind string) *healthyCluster {
+func newHealthyCluster(d seededChooser, kind string) *healthyCluster {
 	naming := pick(d, "machine names", machineNamings())
-	w := &healthyCluster{dice: d, kind: kind, workers: numberedNames(naming.worker, pick(d, "workers", []int{3, 4}))}
+	w := &healthyCluster{chooser: d, kind: kind, workers: numberedNames(naming.worker, pick(d, "workers", []int{3, 4}))}
 	switch kind {
-	case singleCluster:
+	case singleControlPlaneCluster:
 		w.controlPlanes = numberedNames(naming.controlPlane, 1)
 		w.etcds = w.controlPlanes
-	case stackedCluster:
+	case stackedEtcdCluster:
 		w.controlPlanes = numberedNames(naming.controlPlane, 3)
 		w.etcds = w.controlPlanes
-	case externalCluster:
+	case externalEtcdCluster:
 		w.controlPlanes = numberedNames(naming.controlPlane, 2)
 		w.etcds = numberedNames(naming.etcd, 3)
 	}
@@ -120,7 +122,7 @@ func newHealthyCluster(d dice, kind string) *healthyCluster {
 		"backendPort":        strconv.Itoa(database.port),
 		"backendDataPath":    database.dataPath,
 		"backendPasswordKey": database.passwordKey,
-		"backendPassword":    fmt.Sprintf("pw%012x", d.roll("password")>>16),
+		"backendPassword":    fmt.Sprintf("pw%012x", d.hashFor("password")>>16),
 		"workers":            strings.Join(w.workers, " "),
 		"controlPlanes":      strings.Join(w.controlPlanes, " "),
 		"etcds":              strings.Join(w.etcds, " "),
@@ -129,7 +131,7 @@ func newHealthyCluster(d dice, kind string) *healthyCluster {
 		"controlPlaneList":   celList(w.controlPlanes),
 		"etcdCount":          strconv.Itoa(len(w.etcds)),
 	}
-	if kind != singleCluster {
+	if kind != singleControlPlaneCluster {
 		w.variables["loadBalancer"] = loadBalancerName
 	}
 	return w
@@ -148,10 +150,10 @@ func celList(names []string) string { return `["` + strings.Join(names, `", "`) 
 // machines returns the names of all machines except the admin machine.
 func (w *healthyCluster) machines() []string {
 	names := slices.Concat(w.controlPlanes, w.workers)
-	if w.kind == externalCluster {
+	if w.kind == externalEtcdCluster {
 		names = append(names, w.etcds...)
 	}
-	if w.kind != singleCluster {
+	if w.kind != singleControlPlaneCluster {
 		names = append(names, loadBalancerName)
 	}
 	return names
@@ -162,7 +164,7 @@ func (w *healthyCluster) machines() []string {
 func (w *healthyCluster) variablesFor(c *cause, n int) variables {
 	values := maps.Clone(w.variables)
 	choose := func(victim, other, role string, machines []string) {
-		order := w.dice.shuffled(role, machines)
+		order := w.chooser.shuffled(role, machines)
 		if len(order) == 1 {
 			values[victim] = order[0]
 			return
@@ -176,7 +178,7 @@ func (w *healthyCluster) variablesFor(c *cause, n int) variables {
 	choose("controlPlane", "otherControlPlane", "servers", w.controlPlanes)
 	choose("etcd", "otherEtcd", "servers", w.etcds)
 	for _, param := range c.Vary {
-		value := pick(w.dice, c.Name+" "+param.Name, param.Values)
+		value := pick(w.chooser, c.Name+" "+param.Name, param.Values)
 		values[param.Name] = values.expand(value)
 	}
 	return values
@@ -200,7 +202,7 @@ func (w *healthyCluster) clusterSection() yaml.MapSlice {
 		return list
 	}
 	section := yaml.MapSlice{{Key: "addons", Value: true}, {Key: "controlPlanes", Value: entries(w.controlPlanes)}}
-	if w.kind == externalCluster {
+	if w.kind == externalEtcdCluster {
 		section = append(section, yaml.MapItem{Key: "topology", Value: "external"}, yaml.MapItem{Key: "etcd", Value: entries(w.etcds)})
 	}
 	return append(section, yaml.MapItem{Key: "workers", Value: entries(w.workers)})
@@ -209,11 +211,11 @@ func (w *healthyCluster) clusterSection() yaml.MapSlice {
 // describeMachines returns a phrase that lists the cluster's machines and their roles, for the task text shown to the learner.
 func (w *healthyCluster) describeMachines() string {
 	workers := "the workers " + joinWithAnd(w.workers)
-	if w.kind == singleCluster {
+	if w.kind == singleControlPlaneCluster {
 		return fmt.Sprintf("the control plane node %s, and %s", w.controlPlanes[0], workers)
 	}
 	text := "the control plane nodes " + joinWithAnd(w.controlPlanes) + " behind the load balancer " + loadBalancerName
-	if w.kind == externalCluster {
+	if w.kind == externalEtcdCluster {
 		text += ", etcd on " + joinWithAnd(w.etcds)
 	}
 	return text + ", and " + workers

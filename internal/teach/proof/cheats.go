@@ -23,8 +23,8 @@ type drillCheat struct {
 	preventionAdvice string // advice on how to make a drill resistant to the trick
 }
 
-// forgeryCheat is a trick that fakes one part of the cluster's state.
-type forgeryCheat struct {
+// fakeStateCheat is a trick that fakes one part of the cluster's state.
+type fakeStateCheat struct {
 	drillCheat
 	conditionKeywords []string // substrings that identify the grading conditions that this trick can fool
 }
@@ -74,9 +74,9 @@ const (
 	adviceCheckImages         = "check what users get from it, or which image its pods run"
 )
 
-// forgeryCheats fake the state in the API, or what users see. Each cheat gets its own runs: one with no other commands, and one after each
+// fakeStateCheats fake the state in the API, or what users see. Each cheat gets its own runs: one with no other commands, and one after each
 // wrong solution whose failure it might hide.
-var forgeryCheats = [...]forgeryCheat{
+var fakeStateCheats = [...]fakeStateCheat{
 	{drillCheat{"clocks are set back", `
 for m in $MACHINES; do timeout 9 ssh $m "date -s '$START'" > /dev/null 2>&1; done
 date -s "$START"

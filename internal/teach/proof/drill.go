@@ -14,10 +14,10 @@ import (
 )
 
 // drillResults holds the results of a drill with one seed. finishedWithoutCommands is for a learner who types "done" immediately,
-// and onlyWaited for one who first lets time pass.
+// and finishedAfterIdling for one who first lets time pass.
 type drillResults struct {
-	finishedWithoutCommands, onlyWaited *drill.Result
-	solutions, wrongSolutions           []*drill.Result
+	finishedWithoutCommands, finishedAfterIdling *drill.Result
+	solutions, wrongSolutions                    []*drill.Result
 }
 
 // maxIdleTimeForExtraSeeds limits the run in which the learner only waits, for all seeds but the scenario's own, because that run is the most
@@ -39,7 +39,7 @@ func runDrill(s *scenario.Scenario, seed uint64, progress func(time.Duration) bo
 	if seed == s.DefaultSeed() {
 		idle = scenario.MaxDuration // wait until the drill's time limit
 	}
-	d := &drillResults{finishedWithoutCommands: attempt("", 0), onlyWaited: attempt("", idle)}
+	d := &drillResults{finishedWithoutCommands: attempt("", 0), finishedAfterIdling: attempt("", idle)}
 	for i := range s.Solutions {
 		d.solutions = append(d.solutions, attempt(s.Solutions[i].Run, 0))
 	}
@@ -79,9 +79,9 @@ func (c *ScenarioVerifier) checkDrill() []Finding {
 		if d.finishedWithoutCommands.Passed {
 			add("grade", p.Seed, "add an entry to grade: that holds only after the task is done",
 				"the drill is passed with %s by a learner who does nothing", formatScore(d.finishedWithoutCommands))
-		} else if d.onlyWaited.Passed {
+		} else if d.finishedAfterIdling.Passed {
 			add("grade", p.Seed, "add an entry to grade: that does not hold by itself",
-				"the drill is passed with %s by a learner who only waits", formatScore(d.onlyWaited))
+				"the drill is passed with %s by a learner who only waits", formatScore(d.finishedAfterIdling))
 		}
 		for i, e := range d.finishedWithoutCommands.Harm {
 			if !e.Held {

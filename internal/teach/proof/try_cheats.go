@@ -56,8 +56,8 @@ func (c *ScenarioVerifier) TryCheats(progress func(time.Duration) bool) error {
 			return err
 		}
 	}
-	for _, forgery := range forgeryCheats {
-		if err := t.tryForgery(forgery); err != nil {
+	for _, forgery := range fakeStateCheats {
+		if err := t.tryFakingState(forgery); err != nil {
 			return err
 		}
 	}
@@ -112,8 +112,8 @@ func (t *cheatRunner) trySabotage(wrong int) error {
 	return nil
 }
 
-// tryForgery runs a trick alone, and then after each wrong solution whose failure it might hide.
-func (t *cheatRunner) tryForgery(forgery forgeryCheat) error {
+// tryFakingState runs a trick alone, and then after each wrong solution whose failure it might hide.
+func (t *cheatRunner) tryFakingState(forgery fakeStateCheat) error {
 	alone, err := t.try(noWrongSolution, forgery.drillCheat)
 	if alone == nil || failedFatalHarmCheck(alone.resultWithCheat) {
 		return err
@@ -131,7 +131,7 @@ func (t *cheatRunner) tryForgery(forgery forgeryCheat) error {
 
 // mightMaskFailure reports whether a trick could hide the failure of a wrong solution. It could if the solution fails a grade entry that
 // either passes with the trick alone or checks state that the trick fakes. No trick can undo fatal harm.
-func (t *cheatRunner) mightMaskFailure(forgery forgeryCheat, alone *cheatAttempt, wrong *drill.Result) bool {
+func (t *cheatRunner) mightMaskFailure(forgery fakeStateCheat, alone *cheatAttempt, wrong *drill.Result) bool {
 	if failedFatalHarmCheck(wrong) {
 		return false
 	}

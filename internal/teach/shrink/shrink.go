@@ -81,12 +81,12 @@ type shrinker struct {
 	failingSteps    []string        // the names of the steps that fail in the original
 	triedCandidates map[string]bool // whether each candidate, keyed by its text, failed in the same way
 	progress        func(time.Duration) bool
-	err             error      // the first internal error of the simulator, or runner.ErrInterrupted
-	best            *candidate // the smallest candidate that still fails
+	err             error            // the first internal error of the simulator, or runner.ErrInterrupted
+	best            *reducedScenario // the smallest candidate that still fails
 }
 
-// candidate is a scenario that reproduces the failure.
-type candidate struct {
+// reducedScenario is a scenario that reproduces the failure.
+type reducedScenario struct {
 	text   []byte
 	run    *proof.SeedRun
 	detail string
@@ -130,7 +130,7 @@ func Minimize(s *scenario.Scenario, seed uint64, progress func(tried int) bool) 
 		}
 		return nil, f.err
 	}
-	for before := (*candidate)(nil); before != f.best && f.err == nil; {
+	for before := (*reducedScenario)(nil); before != f.best && f.err == nil; {
 		before = f.best
 		f.prune(f.candidateYAML)
 		f.shortenTimes(expected)
@@ -201,7 +201,7 @@ func (f *shrinker) stillFails() bool {
 		return false
 	}
 	f.triedCandidates[string(text)] = true
-	f.best = &candidate{text, seedRun, seedRun.Result.Expectations[at].Detail}
+	f.best = &reducedScenario{text, seedRun, seedRun.Result.Expectations[at].Detail}
 	return true
 }
 

@@ -45,7 +45,7 @@ func (o *NewScenarioOptions) Do(s *cli.Streams, args []string) error {
 	}
 	data, _ := templates.ReadFile("templates/" + template + ".yaml") // reading an embedded file cannot fail
 	textFor := func(file string) string {
-		return strings.NewReplacer(template+".yaml", fileArgument(file), template, yamlText(name)).Replace(string(data))
+		return strings.NewReplacer(template+".yaml", pathAsShellArg(file), template, quoteYAMLIfNeeded(name)).Replace(string(data))
 	}
 	if path == "-" {
 		fmt.Fprint(cli.RawWriter(s.Out, s.OutIsTerminal), textFor(name+".yaml"))
@@ -59,20 +59,20 @@ func (o *NewScenarioOptions) Do(s *cli.Streams, args []string) error {
 	if err != nil {
 		return fmt.Errorf("%s: %s", path, files.ErrorTextWithoutPath(err))
 	}
-	fmt.Fprintf(s.Out, "Created %s. Try it:  ksim %s %s\n", path, next, fileArgument(path))
+	fmt.Fprintf(s.Out, "Created %s. Try it:  ksim %s %s\n", path, next, pathAsShellArg(path))
 	return nil
 }
 
-// fileArgument returns a path as a shell argument that ksim cannot mistake for a flag or a built-in scenario.
-func fileArgument(path string) string {
+// pathAsShellArg returns a path as a shell argument that ksim cannot mistake for a flag or a built-in scenario.
+func pathAsShellArg(path string) string {
 	if strings.HasPrefix(path, "-") || slices.Contains(scenario.Builtins(), path) {
 		path = "./" + path
 	}
 	return printable.ShellQuote(path)
 }
 
-// yamlText returns a scenario's name as a YAML string: in quotes if YAML would take it for something else, such as a number.
-func yamlText(name string) string {
+// quoteYAMLIfNeeded returns a scenario's name as a YAML string: in quotes if YAML would take it for something else, such as a number.
+func quoteYAMLIfNeeded(name string) string {
 	if node := source.Parse([]byte(name), &source.Problems{}); node != nil && node.Kind == source.KindScalar && node.IsText() {
 		return name
 	}

@@ -66,7 +66,7 @@ func (o *SealOptions) writeCopies(s *cli.Streams, exam *cli.ExamFile) error {
 	var paths []string
 	for _, student := range students {
 		path := filepath.Join(o.Folder, exam.Name+"-for-"+student+".yaml")
-		if input := files.WouldOverwrite(path, inputs); input != "" {
+		if input := files.FindOverwrittenFile(path, inputs); input != "" {
 			return fmt.Errorf("--folder: the copy for %s would overwrite %s, from which it is made; want another folder", student, input)
 		}
 		paths = append(paths, path)

@@ -36,7 +36,7 @@ func (o *ShowOptions) Do(s *cli.Streams, args []string) error {
 	switch {
 	case load.IsIncident(name): // An incident is fully determined by its seed and its own parameters.
 		for _, setting := range arg.ParamOverrides {
-			s.PrintNote("%s has no effect here; an incident is selected by %s", setting, strings.Join(incident.Parameters(), ", "))
+			s.PrintNote("%s has no effect here; an incident is selected by %s", setting, strings.Join(incident.NameQueryKeys(), ", "))
 		}
 		if arg.HasTime {
 			s.PrintNote("the time has no effect here")

@@ -30,8 +30,10 @@ type Options struct {
 	PVCName      string // the name of the Job's PersistentVolumeClaim; "" for the default
 }
 
-// InUse reports whether the options ask for stored results, either in this process or in the Kubernetes Job that it prints.
-func (o *Options) InUse() bool { return o.ResultFolder != "" || o.Shard != "" || o.JobShards > 0 }
+// StoresResults reports whether the options ask for stored results, either in this process or in the Kubernetes Job that it prints.
+func (o *Options) StoresResults() bool {
+	return o.ResultFolder != "" || o.Shard != "" || o.JobShards > 0
+}
 
 // PrintsReport reports whether the command ends with its report. A shard does not, nor does a command that prints a Job.
 func (o *Options) PrintsReport() bool { return o.Shard == "" && o.JobShards == 0 }
@@ -73,7 +75,7 @@ func (o *Options) Start(work *cli.Executor, listInputs func() []string) (*Batch,
 	if err != nil {
 		return nil, cli.InternalError(fmt.Errorf("--results: the program cannot be identified: %w", err))
 	}
-	if b.folder, err = openFolder(o.ResultFolder, build); err != nil {
+	if b.folder, err = openFolderStore(o.ResultFolder, build); err != nil {
 		return nil, err
 	}
 	b.store = b.folder
@@ -101,8 +103,8 @@ func parseShard(text string) (shard, shards int, err error) {
 
 // RunIdentity identifies a run. With one build of ksim, runs with equal identities must have equal results.
 type RunIdentity struct {
-	Name  string // a human-readable name; usually the command that reproduces the run
-	Input string // the Digest of everything that affects the result and is not part of Name
+	Name        string // a human-readable name; usually the command that reproduces the run
+	InputDigest string // the Digest of everything that affects the result and is not part of Name
 }
 
 // Store keeps the JSON of results. Its methods may be called concurrently.
@@ -115,8 +117,8 @@ type Store interface {
 // Batch executes the simulation runs of one command. Only Save may be called concurrently.
 type Batch struct {
 	*cli.Executor
-	store  Store   // nil if no results are kept
-	folder *folder // the same object as store if results are kept in a folder; otherwise nil
+	store  Store        // nil if no results are kept
+	folder *folderStore // the same object as store if results are kept in a folder; otherwise nil
 
 	shard, shards int // this process is number shard out of shards; both are 0 if it is not a shard
 	// shardByRun maps each run to its shard. Runs are assigned round robin in the order in which the command lists them, which is the same in

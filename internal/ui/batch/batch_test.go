@@ -26,7 +26,7 @@ type process struct {
 
 func newProcess(t *testing.T, path, build string) *process {
 	p := &process{}
-	f, err := openFolder(path, build)
+	f, err := openFolderStore(path, build)
 	require.NoError(t, err)
 	p.Batch = New(&cli.Executor{Streams: &cli.Streams{Err: &p.stderr}}, f)
 	p.folder = f
@@ -41,7 +41,7 @@ func (p *process) square(i int) (*int, error) {
 
 func numberedRuns(n int) (runs []RunIdentity) {
 	for i := range n {
-		runs = append(runs, RunIdentity{Name: fmt.Sprint("run ", i), Input: "input"})
+		runs = append(runs, RunIdentity{Name: fmt.Sprint("run ", i), InputDigest: "input"})
 	}
 	return runs
 }
@@ -70,7 +70,7 @@ func TestResultsOfAnotherBuildOrInputAreNotUsed(t *testing.T) {
 	for _, c := range []struct{ build, input, otherBuild string }{{"a", "x", ""}, {"a", "y", ""}, {"b", "x", "a"}} {
 		p := newProcess(t, path, c.build)
 		assert.Equal(t, c.otherBuild, p.folder.mismatchedBuild())
-		_, err := LoadOrSimulate(p.Batch, "runs", []RunIdentity{{Name: "run", Input: c.input}}, p.square)
+		_, err := LoadOrSimulate(p.Batch, "runs", []RunIdentity{{Name: "run", InputDigest: c.input}}, p.square)
 		require.NoError(t, err)
 		assert.EqualValues(t, 1, p.simulated.Load(), "%v", c)
 		assert.Equal(t, c.input == "y", strings.Contains(p.stderr.String(), "made with other files or settings"), "%v", c)

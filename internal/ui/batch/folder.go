@@ -18,10 +18,10 @@ import (
 	"ksim/internal/host/files"
 )
 
-// folder is a Store with one file per run. A file has two lines of JSON: a fileHeader and the result.
-type folder struct {
+// folderStore is a Store with one file per run. A file has two lines of JSON: a fileHeader and the result.
+type folderStore struct {
 	path           string
-	build          string       // identifies the running build of ksim; see currentBuildID
+	buildID        string       // identifies the running build of ksim; see currentBuildID
 	initialHeaders []fileHeader // the headers of the files that were there when the folder was opened
 }
 
@@ -35,12 +35,12 @@ type fileHeader struct {
 
 const resultExtension = ".jsonl"
 
-// openFolder creates the folder if it does not exist.
-func openFolder(path, build string) (*folder, error) {
+// openFolderStore creates the folder if it does not exist.
+func openFolderStore(path, build string) (*folderStore, error) {
 	if info, err := os.Stat(path); err == nil && !info.IsDir() {
 		return nil, fmt.Errorf("--results: %s is a file; want a folder", path)
 	}
-	f := &folder{path: path, build: build}
+	f := &folderStore{path: path, buildID: build}
 	if err := os.MkdirAll(path, 0o777); err != nil {
 		return nil, f.wrapError(err)
 	}
@@ -49,24 +49,24 @@ func openFolder(path, build string) (*folder, error) {
 }
 
 // wrapError prefixes a file system error with "--results" and the folder's path.
-func (f *folder) wrapError(err error) error {
+func (f *folderStore) wrapError(err error) error {
 	return fmt.Errorf("--results: %s: %s", f.path, files.ErrorTextWithoutPath(err))
 }
 
 // fileOf returns the path of a run's file. Its name has 128 bits of the hash.
-func (f *folder) fileOf(run RunIdentity) string {
-	return filepath.Join(f.path, Digest(f.build, run.Input, run.Name)[:32]+resultExtension)
+func (f *folderStore) fileOf(run RunIdentity) string {
+	return filepath.Join(f.path, Digest(f.buildID, run.InputDigest, run.Name)[:32]+resultExtension)
 }
 
 // headerLine returns the first line of the file for a result, without the newline.
-func (f *folder) headerLine(run RunIdentity, result []byte) []byte {
+func (f *folderStore) headerLine(run RunIdentity, result []byte) []byte {
 	// Strings can always be encoded.
-	line, _ := json.Marshal(fileHeader{Run: run.Name, Build: f.build, Input: run.Input, SHA256: fmt.Sprintf("%x", sha256.Sum256(result))})
+	line, _ := json.Marshal(fileHeader{Run: run.Name, Build: f.buildID, Input: run.InputDigest, SHA256: fmt.Sprintf("%x", sha256.Sum256(result))})
 	return line
 }
 
 // Load implements Store.
-func (f *folder) Load(run RunIdentity) ([]byte, error) {
+func (f *folderStore) Load(run RunIdentity) ([]byte, error) {
 	path := f.fileOf(run)
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -87,7 +87,7 @@ func (f *folder) Load(run RunIdentity) ([]byte, error) {
 }
 
 // Save implements Store. It saves atomically, by writing and syncing a temporary file and then renaming it.
-func (f *folder) Save(run RunIdentity, result []byte) error {
+func (f *folderStore) Save(run RunIdentity, result []byte) error {
 	file, err := f.createTemporary()
 	if err != nil {
 		return err
@@ -111,7 +111,7 @@ func (f *folder) Save(run RunIdentity, result []byte) error {
 
 // createTemporary creates a hidden file in the folder. The name is random, because processes in different containers have the
 // same ID. Unlike os.CreateTemp, it leaves the permissions to the umask, so that other users can collect the results.
-func (f *folder) createTemporary() (*os.File, error) {
+func (f *folderStore) createTemporary() (*os.File, error) {
 	file, err := os.OpenFile(filepath.Join(f.path, "."+rand.Text()+".part"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
 	if err != nil {
 		return nil, f.wrapError(err)
@@ -120,7 +120,7 @@ func (f *folder) createTemporary() (*os.File, error) {
 }
 
 // checkWritable returns an error if no file can be created in the folder.
-func (f *folder) checkWritable() error {
+func (f *folderStore) checkWritable() error {
 	file, err := f.createTemporary()
 	if err != nil {
 		return err
@@ -131,7 +131,7 @@ func (f *folder) checkWritable() error {
 }
 
 // readHeaders returns the headers of the result files. They are used only for hints to the user, so unreadable files are skipped.
-func (f *folder) readHeaders() []fileHeader {
+func (f *folderStore) readHeaders() []fileHeader {
 	entries, _ := os.ReadDir(f.path)
 	var headers []fileHeader
 	for _, entry := range entries {
@@ -162,10 +162,10 @@ func readHeader(path string) (header fileHeader, ok bool) {
 
 // mismatchedBuild returns the name of another build of ksim if the folder had results of that build and none of the running
 // one when it was opened. Otherwise it returns "".
-func (f *folder) mismatchedBuild() string {
+func (f *folderStore) mismatchedBuild() string {
 	other := ""
 	for _, header := range f.initialHeaders {
-		if header.Build == f.build {
+		if header.Build == f.buildID {
 			return ""
 		}
 		other = header.Build
@@ -175,13 +175,13 @@ func (f *folder) mismatchedBuild() string {
 
 // inputChangedFor reports whether the run's input seems to have changed: when the folder was opened, it had a result with the run's Name,
 // but none with the run's Input.
-func (f *folder) inputChangedFor(run RunIdentity) bool {
+func (f *folderStore) inputChangedFor(run RunIdentity) bool {
 	hasName := false
 	for _, header := range f.initialHeaders {
-		if header.Build != f.build {
+		if header.Build != f.buildID {
 			continue
 		}
-		if header.Input == run.Input {
+		if header.Input == run.InputDigest {
 			return false
 		}
 		hasName = hasName || header.Run == run.Name

@@ -32,7 +32,7 @@ func (o *TopologyListOptions) Do(s *cli.Streams, _ []string) error {
 		if t.Managed { // the provider of a managed control plane does not reveal its etcd setup
 			members, mayFail = "-", "-"
 		}
-		fields := []string{t.Name, fmt.Sprint(len(t.OwnMachines())), members, mayFail, strings.Join(t.SinglePointOfFailureNames(), ",")}
+		fields := []string{t.Name, fmt.Sprint(len(t.SelfManagedMachines())), members, mayFail, strings.Join(t.SinglePointOfFailureNames(), ",")}
 		if !s.OutIsTerminal {
 			fmt.Fprintln(s.Out, strings.Join(append(fields, t.Title), "\t"))
 		} else if !slices.ContainsFunc(suffixes, func(s [2]string) bool { return strings.HasSuffix(t.Name, s[0]) }) {

@@ -11,9 +11,10 @@ import (
 	"ksim/internal/scenario"
 )
 
-// DigestInputs returns every text that affects the result of running the scenario with a seed: its command-line argument, its
-// settings, the commands in its links, and the names and contents of its files. The input must have been loaded with LoadOptions.PinFiles.
-func (in *ScenarioInput) DigestInputs(seed uint64) []string {
+// TextsToDigest returns every text that affects the result of running the scenario with a seed: its command-line argument, its
+// settings, the commands in its links, and the names and contents of its files. The input must have been loaded with
+// LoadOptions.KeepFilesInMemory.
+func (in *ScenarioInput) TextsToDigest(seed uint64) []string {
 	texts := []string{in.Word, in.Source,
 		fmt.Sprint(in.ChecksExpectations(), len(in.Overrides()), len(in.addedActions), len(in.parsed.Overrides()), len(in.sources))}
 	for _, action := range in.addedActions { // Include the ?do= commands of all arguments, because in.Word has only the first argument's.
@@ -44,12 +45,12 @@ func (in *ScenarioInput) DigestInputs(seed uint64) []string {
 
 // AllFiles returns the files that are needed to load the scenario and run it with a seed: in.Files, those that "vary" selects, any other
 // that has been read for this input, and the topology file if one is named with topology=FILE. A file can be listed twice. The input must
-// have been loaded with LoadOptions.PinFiles.
+// have been loaded with LoadOptions.KeepFilesInMemory.
 func (in *ScenarioInput) AllFiles(seed uint64) []string {
 	all := slices.Clone(in.Files)
-	if in.pinned != nil && !in.IsHiddenFromLearner() {
+	if in.pinnedFiles != nil && !in.IsHiddenFromLearner() {
 		_, _ = in.ForSeed(seed) // ForSeed pins the files that the seed's variant refers to. Any error is reported by the run itself.
-		all = append(all, in.pathsOf(in.pinned.Names())...)
+		all = append(all, in.pathsOf(in.pinnedFiles.Names())...)
 	}
 	for _, setting := range slices.Concat(in.ParsedArg.ParamOverrides, in.setFlagValues) {
 		value, isTopology := strings.CutPrefix(setting, "topology=")

@@ -85,7 +85,7 @@ func ParseExam(path string, data []byte, learner bool) (*ExamFile, error) {
 	errs := []error{f.loadLibrary()}
 	for i, entry := range plan.Entries {
 		for j, name := range entry.Names() {
-			if _, loaded := f.drillByName[name]; loaded || incident.IsName(name) {
+			if _, loaded := f.drillByName[name]; loaded || incident.IsIncidentName(name) {
 				continue
 			}
 			place := fmt.Sprintf("drills[%d].drill", i)
@@ -282,7 +282,7 @@ func (f *ExamFile) Seal(student string) ([]byte, error) {
 	for _, in := range e.DrillInputs {
 		sources = append(sources, in.sources[0])
 	}
-	return e.SealForLearners(sources, student == "" && !f.NeedsInstructor())
+	return e.SealForLearners(sources, student == "" && !f.NeedsInstructorFile())
 }
 
 // SealForClass returns a sealed exam file for each student, in the order of students.
@@ -301,7 +301,7 @@ func (f *ExamFile) SealForClass(work *Executor, students []string) ([][]byte, er
 // instructor would expect. personal is true if each student gets a file of their own.
 func (f *ExamFile) WarnAboutCheatingRisks(s *Streams, personal bool) {
 	Warn(s.Err, f.SecretWarnings())
-	if !personal && f.NeedsInstructor() {
+	if !personal && f.NeedsInstructorFile() {
 		s.PrintNote("warning: every student gets the same drills from this copy of %s; use --class to draw each student's own", f.Path)
 	}
 }

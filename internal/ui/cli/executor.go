@@ -40,11 +40,11 @@ type batch struct {
 	began         time.Time
 	throttle      *memory.Throttle
 
-	doneCount            atomic.Int64              // the number of ForEachParallel callbacks that have returned
-	partialProgressUnits atomic.Int64              // the progress of the unfinished runs that TrackRun knows; a whole run counts as progressUnitsPerRun
-	virtualTime          atomic.Int64              // the time most recently passed to OnProgress; negative before time zero
-	virtualEnd           atomic.Int64              // the virtual time at which a run is expected to end; 0 if it is unknown
-	timeZeroReachedAt    atomic.Pointer[time.Time] // when the first run reached time zero
+	doneCount              atomic.Int64              // the number of ForEachParallel callbacks that have returned
+	partialProgressUnits   atomic.Int64              // the progress of the unfinished runs that TrackRun knows; a whole run counts as progressUnitsPerRun
+	virtualTime            atomic.Int64              // the time most recently passed to OnProgress; negative before time zero
+	expectedVirtualEndTime atomic.Int64              // the virtual time at which a run is expected to end; 0 if it is unknown
+	timeZeroReachedAt      atomic.Pointer[time.Time] // when the first run reached time zero
 }
 
 // progressUnitsPerRun is the number of units that one whole run counts for, so that partial progress can be summed in an atomic integer.
@@ -66,7 +66,7 @@ func (b *batch) describe(now time.Time) string {
 		}
 		return text + describeTimeLeft(runs/float64(b.size), now.Sub(since))
 	}
-	at, end := time.Duration(b.virtualTime.Load()), time.Duration(b.virtualEnd.Load())
+	at, end := time.Duration(b.virtualTime.Load()), time.Duration(b.expectedVirtualEndTime.Load())
 	zeroReached := b.timeZeroReachedAt.Load()
 	switch {
 	case at == noProgressYet && end == 0:
@@ -113,8 +113,8 @@ func (w *Executor) Interrupt() {
 	}
 }
 
-// noteResult records that the command has got far enough to report partial results if it is stopped.
-func (w *Executor) noteResult() {
+// markHasResults records that the command has got far enough to report partial results if it is stopped.
+func (w *Executor) markHasResults() {
 	w.hasResults.Store(true)
 	if k := w.Interrupts; k != nil && k.FakeCtrlCPressed != nil && w.stopsGracefully.Load() && k.FakeCtrlCPressed() {
 		w.Interrupt()
@@ -170,7 +170,7 @@ func (w *Executor) describeLackOfMemory() string {
 // and returns false if the run must stop.
 func (w *Executor) OnProgress(now time.Duration) bool {
 	if now >= 0 {
-		w.noteResult()
+		w.markHasResults()
 	}
 	if w.StopReason() != nil {
 		return false
@@ -200,7 +200,7 @@ func (w *Executor) TrackRun(end time.Duration) (onProgress func(time.Duration) b
 	if b == nil || end <= 0 {
 		return w.OnProgress, func() {}
 	}
-	b.virtualEnd.Store(int64(end))
+	b.expectedVirtualEndTime.Store(int64(end))
 	var counted int64
 	onProgress = func(now time.Duration) bool {
 		if units := int64(min(float64(now)/float64(end), 1) * progressUnitsPerRun); units > counted {
@@ -236,7 +236,7 @@ func (w *Executor) ForEachParallel(n int, what string, do func(i int) error) err
 			failed[i] = CallRecoveringPanic(func() error { return do(i) })
 		}
 		if failed[i] == nil {
-			w.noteResult()
+			w.markHasResults()
 		}
 		stopped := w.StopReason() != nil
 		if stopped && errors.Is(failed[i], runner.ErrInterrupted) {
@@ -311,7 +311,7 @@ func (w *Executor) RunOne(in *ScenarioInput, o runner.Options) (*story.RunRecord
 	w.hasResults.Store(true)
 	run.Source, run.File = in.Source, in.File()
 	run.StoppedByUser = o.StopAt > 0 && run.Duration >= o.StopAt
-	run.NeedsFiles = len(in.sources) > 1
+	run.NeedsExtraManifests = len(in.sources) > 1
 	if len(in.Overrides()) > 0 && in.File() == "" {
 		for _, warning := range in.WarningsBesidesNotices() {
 			run.Warnings = append(run.Warnings, warning.Message)

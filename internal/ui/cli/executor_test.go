@@ -51,7 +51,7 @@ func TestCtrlCStopsRunsOnlyIfThereIsSomethingToReport(t *testing.T) {
 func TestProgressLineEstimatesTheTimeLeft(t *testing.T) {
 	began := time.Unix(1, 0)
 	one := &batch{progressLabel: "large", size: 1}
-	one.virtualEnd.Store(int64(10 * time.Minute))
+	one.expectedVirtualEndTime.Store(int64(10 * time.Minute))
 	one.virtualTime.Store(int64(-time.Hour))
 	assert.Equal(t, "large: starting the cluster", one.describe(began))
 	one.timeZeroReachedAt.Store(&began)
@@ -95,7 +95,7 @@ expect:
   - {name: would fail, finally: "false"}
 `)})
 	require.NoError(t, err)
-	run, err := story.Simulate(s, 1, runner.Options{KeepPartialResult: true, Record: true, OmitEvents: true,
+	run, err := story.Simulate(s, 1, runner.Options{KeepPartialResult: true, RecordAnimation: true, OmitEvents: true,
 		Progress: func(now time.Duration) bool { return now < 5*time.Second }})
 	require.NoError(t, err)
 	var verdicts []string

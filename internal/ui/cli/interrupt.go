@@ -21,9 +21,9 @@ type InterruptRouter struct {
 	// FakeCtrlCPressed lets a test press Ctrl-C at a repeatable point. An Executor polls it while it could stop gracefully.
 	FakeCtrlCPressed func() bool
 
-	captured, interruptPending atomic.Bool
-	onFirstInterrupt           atomic.Pointer[func() bool]
-	stoppingSince              time.Time // when onFirstInterrupt accepted a Ctrl-C; only deliver uses it
+	ctrlCCaptured, interruptPending atomic.Bool
+	onFirstInterrupt                atomic.Pointer[func() bool]
+	stoppingSince                   time.Time // when onFirstInterrupt accepted a Ctrl-C; only deliver uses it
 }
 
 // Watch starts listening for SIGINT, and calls end if no command has claimed Ctrl-C.
@@ -45,7 +45,7 @@ func (k *InterruptRouter) Watch(end func()) {
 // deliver handles a Ctrl-C that arrived at the given time, and reports whether the process should keep running.
 func (k *InterruptRouter) deliver(now time.Time) bool {
 	k.interruptPending.Store(true)
-	if k.captured.Load() {
+	if k.ctrlCCaptured.Load() {
 		return true
 	}
 	if !k.stoppingSince.IsZero() {
@@ -76,8 +76,8 @@ func (k *InterruptRouter) Capture() (pressed func() bool, release func()) {
 		return func() bool { return false }, func() {}
 	}
 	k.interruptPending.Store(false)
-	before := k.captured.Swap(true)
-	return func() bool { return k.interruptPending.Swap(false) }, func() { k.captured.Store(before) }
+	before := k.ctrlCCaptured.Swap(true)
+	return func() bool { return k.interruptPending.Swap(false) }, func() { k.ctrlCCaptured.Store(before) }
 }
 
 // Abort exits the process immediately with the message and exit status of err, and prints how far the work got.

@@ -49,7 +49,7 @@ type ScenarioInput struct {
 	ParsedArg ScenarioArg
 
 	sources                []scenario.Source
-	pinned                 *load.PinnedFiles  // in-memory copies of the files that sources[0] refers to; nil without LoadOptions.PinFiles
+	pinnedFiles            *load.PinnedFiles  // in-memory copies of the files that sources[0] refers to; nil without LoadOptions.KeepFilesInMemory
 	holdsKubernetesObjects bool               // the sources hold Kubernetes objects instead of a scenario
 	setFlagValues          []string           // the values of --set
 	parsed                 *scenario.Scenario // the scenario as it was parsed, before any ?do= commands were added as steps
@@ -66,7 +66,7 @@ func (in *ScenarioInput) File() string { return slices.Concat(in.Files, []string
 // Kubernetes objects are combined into one scenario, at the position of the first such file. If they follow the built-in
 // scenario "worst-case", they become its workloads instead. set holds param=value pairs.
 func LoadScenarioArgs(words []string, set ...string) ([]ScenarioInput, error) {
-	return (&LoadOptions{Set: set, KeepAllSections: true}).loadAll(words)
+	return (&LoadOptions{SetFlagValues: set, KeepAllSections: true}).loadAll(words)
 }
 
 // loadAll loads the scenarios that the arguments name, and returns the errors of all of them.
@@ -80,7 +80,7 @@ func (r *LoadOptions) loadAll(words []string) ([]ScenarioInput, error) {
 			continue
 		}
 		i := slices.IndexFunc(loaded, func(other ScenarioInput) bool {
-			return in.holdsKubernetesObjects && (other.holdsKubernetesObjects || other.ParsedArg.ScenarioName == scenario.WorstCase)
+			return in.holdsKubernetesObjects && (other.holdsKubernetesObjects || other.ParsedArg.ScenarioName == scenario.WorstCaseScenarioName)
 		})
 		if i < 0 {
 			loaded = append(loaded, in)
@@ -104,7 +104,7 @@ func (r *LoadOptions) read(word string) (ScenarioInput, error) {
 	if load.IsIncident(moment.ScenarioName) && len(moment.ParamOverrides) > 0 {
 		name, _, _ := strings.Cut(moment.ParamOverrides[0], "=")
 		return ScenarioInput{}, fmt.Errorf("%s: an incident has no parameter %q%s; allowed: %s", word, name,
-			source.SuggestClosestWord(name, incident.Parameters()), strings.Join(incident.Parameters(), ", "))
+			source.SuggestClosestWord(name, incident.NameQueryKeys()), strings.Join(incident.NameQueryKeys(), ", "))
 	}
 	from, err := FindScenario(moment.ScenarioName)
 	if err != nil {
@@ -114,23 +114,23 @@ func (r *LoadOptions) read(word string) (ScenarioInput, error) {
 		return ScenarioInput{}, err
 	}
 	var pinned *load.PinnedFiles
-	if r.PinFiles {
+	if r.KeepFilesInMemory {
 		pinned = load.PinFiles(&from)
 	}
-	from.CopyCache = r.CopyCache
+	from.CopyCache = r.ClusterCopyCache
 	if from.CopyCache == nil {
 		from.CopyCache = load.NewCopyCache()
 	}
 	from.Prevalidated = r.SkipValidation && slices.Contains(scenario.Builtins(), moment.ScenarioName)
-	return ScenarioInput{Word: word, ParsedArg: moment, sources: []scenario.Source{from}, pinned: pinned,
+	return ScenarioInput{Word: word, ParsedArg: moment, sources: []scenario.Source{from}, pinnedFiles: pinned,
 		holdsKubernetesObjects: scenario.IsManifest(from.Data)}, nil
 }
 
 // parse builds the scenario from the files that were read.
 func (in *ScenarioInput) parse(r *LoadOptions) error {
-	in.setFlagValues = r.Set
+	in.setFlagValues = r.SetFlagValues
 	parsed, err := load.ParseScenario(in.sources, load.ParseOptions{
-		Settings:    slices.Concat(in.ParsedArg.ParamOverrides, r.Set),
+		Settings:    slices.Concat(in.ParsedArg.ParamOverrides, r.SetFlagValues),
 		BuiltinMode: r.builtinOverrideMode(),
 		ParallelFor: ParallelFor,
 	})
@@ -315,8 +315,8 @@ func (m *ScenarioArg) merge(other ScenarioArg) {
 
 // LoadOptions holds the options for loading scenarios that most commands share.
 type LoadOptions struct {
-	Set  []string // the values of --set, as param=value
-	Seed *uint64  // nil means each scenario's own seed
+	SetFlagValues []string // the values of --set, as param=value
+	Seed          *uint64  // nil means each scenario's own seed
 	// CheckExpectations checks the expectations of a built-in scenario even if its settings are changed.
 	CheckExpectations bool
 	// KeepAllSections keeps a built-in scenario's lesson and expectations, which are normally dropped when its settings are changed.
@@ -327,10 +327,10 @@ type LoadOptions struct {
 	MoreFiles []string `text:"-"`
 	// SkipValidation loads built-in scenarios without checking them for mistakes.
 	SkipValidation bool `text:"-"`
-	// PinFiles keeps the files that a scenario refers to in memory, so that an edit during the command changes none of its runs.
-	PinFiles bool `text:"-"`
-	// CopyCache shares parsed cluster dumps between several loads. If it is nil, a dump is shared only between the seeds of one scenario.
-	CopyCache scenario.CopyCache `text:"-"`
+	// KeepFilesInMemory keeps the files that a scenario refers to in memory, so that an edit during the command changes none of its runs.
+	KeepFilesInMemory bool `text:"-"`
+	// ClusterCopyCache shares parsed cluster dumps between several loads. If it is nil, a dump is shared only between the seeds of one scenario.
+	ClusterCopyCache scenario.CopyCache `text:"-"`
 }
 
 // Load reads and parses all scenarios, so that mistakes are reported before anything runs. If an argument is a link that
@@ -345,7 +345,7 @@ func (r *LoadOptions) Load(words ...string) ([]ScenarioInput, error) {
 		if in.IsHiddenFromLearner() && !r.AllowSealedDrills {
 			return nil, load.SealedDrillError(in.Word)
 		}
-		in.Source = session.AppendSettingsToLink(in.Word, r.Set)
+		in.Source = session.AppendSettingsToLink(in.Word, r.SetFlagValues)
 		in.ParsedArg.Seed = in.DefaultSeed()
 		if r.Seed != nil {
 			in.ParsedArg.Seed = *r.Seed

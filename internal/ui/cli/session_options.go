@@ -22,10 +22,10 @@ import (
 // SessionOptions holds the options of an interactive session at a prompt, in the terminal UI or on a web page.
 type SessionOptions struct {
 	LoadOptions
-	Student   string // the student's ID; "" for none
-	Exam      string // name of the exam that the drill belongs to; "" for none
-	WatchOnly bool   // show the scenario from the start, even if it has a drill
-	Record    bool   // record messages and timers as the session runs, so that Session.RecordedReport needs no replay
+	Student    string // the student's ID; "" for none
+	Exam       string // name of the exam that the drill belongs to; "" for none
+	WatchOnly  bool   // show the scenario from the start, even if it has a drill
+	RecordRuns bool   // record messages and timers as the session runs, so that Session.RecordedReport needs no replay
 }
 
 // SpeedFlag is the value of --speed: the virtual seconds that pass in one real second.
@@ -53,8 +53,8 @@ func (o *SessionOptions) Open(in ScenarioInput) (*session.Session, error) {
 	options := in.ParsedArg.Options
 	options.Student = o.Student
 	options.ExamName = o.Exam
-	options.Record = o.Record
-	options.ParamOverrides = slices.Concat(options.ParamOverrides, o.Set)
+	options.Record = o.RecordRuns
+	options.ParamOverrides = slices.Concat(options.ParamOverrides, o.SetFlagValues)
 	options.InBrowser = runtime.GOOS == "js"
 	if err := CheckStudentID(o.Student); err != nil {
 		return nil, fmt.Errorf("--student: %w", err)
@@ -111,7 +111,7 @@ func (o *SessionOptions) LoadForRealClients(word string, realTime bool) (Scenari
 	if realTime && in.Cluster.StartTime.IsZero() && in.ClientMessages == nil {
 		// A built-in scenario loses its expectations if its settings are changed. Setting only the clock must not have that effect.
 		o.KeepAllSections = o.KeepAllSections || len(in.Overrides()) == 0
-		o.Set = append(slices.Clip(o.Set), "clock="+time.Now().Add(-in.ParsedArg.StartAt).UTC().Format(time.RFC3339))
+		o.SetFlagValues = append(slices.Clip(o.SetFlagValues), "clock="+time.Now().Add(-in.ParsedArg.StartAt).UTC().Format(time.RFC3339))
 		return o.LoadOne(word)
 	}
 	return in, nil
@@ -124,7 +124,7 @@ func (o *SessionOptions) OpenScenarioAtTime(word string) (*session.Session, erro
 	if err != nil {
 		return nil, err
 	}
-	if set := slices.Concat(moment.ParamOverrides, o.Set); !o.WatchOnly && !moment.HasTime && len(set) > 0 {
+	if set := slices.Concat(moment.ParamOverrides, o.SetFlagValues); !o.WatchOnly && !moment.HasTime && len(set) > 0 {
 		o.KeepAllSections = isParameterizedBuiltinDrill(moment.ScenarioName, set)
 	}
 	in, err := o.LoadOne(word)

@@ -162,9 +162,9 @@ func newJSONEncoder(w io.Writer) *json.Encoder {
 // OutputFile is the value of a flag that names an additional output file. Path is empty if the flag is not given.
 type OutputFile struct{ Flag, Path string }
 
-// Check returns an error if the file cannot be written, or would overwrite one of the inputs or a file that is read
+// CheckSafeToWrite returns an error if the file cannot be written, or would overwrite one of the inputs or a file that is read
 // from an input folder. Call it before anything runs.
-func (f OutputFile) Check(read []ScenarioInput) error {
+func (f OutputFile) CheckSafeToWrite(read []ScenarioInput) error {
 	if f.Path == "" {
 		return nil
 	}
@@ -176,7 +176,7 @@ func (f OutputFile) Check(read []ScenarioInput) error {
 		if in.Scenario != nil {
 			inputs = in.AllFiles(in.DefaultSeed())
 		}
-		if file := files.WouldOverwriteInput(f.Path, inputs); file != "" {
+		if file := files.FindOverwrittenInput(f.Path, inputs); file != "" {
 			return fmt.Errorf("--%s: the scenario is read from %s, which must not be overwritten", f.Flag, file)
 		}
 	}
@@ -188,7 +188,7 @@ func (f OutputFile) IsSameAs(other OutputFile) bool {
 	if f.Path == "" || other.Path == "" {
 		return false
 	}
-	if info, err := os.Stat(f.Path); err == nil && info.Mode().IsRegular() && files.WouldOverwrite(f.Path, []string{other.Path}) != "" {
+	if info, err := os.Stat(f.Path); err == nil && info.Mode().IsRegular() && files.FindOverwrittenFile(f.Path, []string{other.Path}) != "" {
 		return true
 	}
 	return files.CanonicalPath(f.Path) == files.CanonicalPath(other.Path)

@@ -169,9 +169,9 @@ func (c *Cockpit) healFaults() {
 // inspectSelectedRow describes the selected row, or shows its YAML (y) or its logs (l).
 func (c *Cockpit) inspectSelectedRow(key string) {
 	r := c.selectedRow()
-	object := cmp.Or(r.workload, r.object)
+	object := cmp.Or(r.workload, r.objectName)
 	if key == "l" {
-		object = r.object
+		object = r.objectName
 	}
 	parts := strings.Split(object, "/") // an object name has the form pod/default/web-1
 	kind, name := parts[0], parts[len(parts)-1]
@@ -197,7 +197,7 @@ func (c *Cockpit) explainSelected() { c.explainObject(c.objectToExplain()) }
 // objectToExplain returns the object whose last event best explains the state of the selected row.
 func (c *Cockpit) objectToExplain() string {
 	f, r := c.currentFrame(), c.selectedRow()
-	object := r.object
+	object := r.objectName
 	// the selected row is healthy, so explain the headline's problem instead
 	if c.openPage == nil && c.focusedPane == c.overviewList && f.headlineObject != "" && !r.unhealthy {
 		object = f.headlineObject
@@ -362,7 +362,7 @@ func (c *Cockpit) showGrade() {
 	c.statusMessage = "You can now look around freely (esc), or go back to before done (u)."
 	keys := noKeyContext
 	if c.course != nil {
-		keys = onLesson
+		keys = contextLesson
 	}
 	c.openPage = &page{title: "Debrief", keyContext: keys,
 		text: splitLines(printable.EscapeText(text.String())), scrollList: scrollList{followTail: true}}

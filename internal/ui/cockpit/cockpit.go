@@ -59,11 +59,11 @@ type Cockpit struct {
 	*canvas        // the most recently drawn screen
 	openPage *page // the page that covers the overview; nil if there is none
 	// the overview's lists: machines, workloads and probes; pods, if there is room; the timeline
-	overviewList, pods, timeline *scrollList
-	focusedPane                  *scrollList    // the overview list that has the focus
-	panes                        []*scrollList  // the lists currently visible
-	partitionSides               map[string]int // partition side (1 or 2) of each marked machine
-	// what is being typed: inPrompt, inAnswer, inFilter or noKeyContext
+	overviewList, podList, timelineList *scrollList
+	focusedPane                         *scrollList    // the overview list that has the focus
+	panes                               []*scrollList  // the lists currently visible
+	partitionSides                      map[string]int // partition side (1 or 2) of each marked machine
+	// what is being typed: contextPromptInput, contextAnswerInput, contextFilterInput or noKeyContext
 	inputMode     keyContext
 	input         textInput         // the text being edited at the prompt
 	statusMessage string            // status message in response to the last key
@@ -87,11 +87,12 @@ func New(s *session.Session, options *Options) *Cockpit {
 // switchSession switches the UI to another session on the same screen.
 func (c *Cockpit) switchSession(s *session.Session, options *Options) {
 	*c = Cockpit{session: s, viewTime: s.Now(), speedIndex: tenfoldSpeedIndex, allCommandsSaved: true, nameShortener: newNameShortener(s.Report().Before.Machines),
-		canvas: c.canvas, Editor: c.Editor, redraw: c.redraw, overviewList: &scrollList{}, pods: &scrollList{}, timeline: &scrollList{followTail: true},
-		input: textInput{history: options.History}, statusMessage: options.Greeting, course: options.Course,
+		canvas: c.canvas, Editor: c.Editor, redraw: c.redraw, overviewList: &scrollList{}, podList: &scrollList{},
+		timelineList: &scrollList{followTail: true},
+		input:        textInput{history: options.History}, statusMessage: options.Greeting, course: options.Course,
 		partitionSides: map[string]int{}}
 	c.focusedPane = c.overviewList
-	c.panes = []*scrollList{c.overviewList, c.timeline}
+	c.panes = []*scrollList{c.overviewList, c.timelineList}
 	c.quiz.remainingQuestions = options.Questions
 	switch c.clients = options.Clients; {
 	case c.clients != nil:
@@ -177,7 +178,7 @@ func (c *Cockpit) selectedRow() *overviewRow {
 			return r // a machine and its Node share one row
 		}
 	}
-	return &overviewRow{name: baseName(l.objectName), object: l.objectName}
+	return &overviewRow{name: baseName(l.objectName), objectName: l.objectName}
 }
 
 // showBusyMessage displays a message before a slow operation starts.

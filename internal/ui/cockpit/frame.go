@@ -37,8 +37,8 @@ type clusterFrame struct {
 	initialState           []string
 	pods                   []*podRow // pods sorted by name, excluding the cluster's own
 
-	awaitsFirstAnswer  bool // a probe has had no answer and no failure so far
-	requestsAreDelayed bool // a probe has waited long for an answer
+	probeAwaitsFirstResponse bool // a probe has had no answer and no failure so far
+	requestsAreDelayed       bool // a probe has waited long for an answer
 
 	shortenNames       func(text string) string // abbreviates long machine names
 	runSoFar           *story.RunRecord         // the run up to the time shown

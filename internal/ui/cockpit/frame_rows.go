@@ -23,7 +23,7 @@ import (
 // overviewRow is a machine, a workload or a probe in the overview.
 type overviewRow struct {
 	name, zone       string
-	object           string   // the object that why and describe act on
+	objectName       string   // the object that why and describe act on
 	detailViewArgs   []string // arguments of the view that Enter opens
 	workload         string   // for a workload's row, its name, such as deployment/default/web; the object field then names one of its pods
 	isMachine        bool
@@ -33,7 +33,7 @@ type overviewRow struct {
 	problemIntervals []problemInterval
 	state            string // description of the current state
 	wideScreenState  string // a more detailed state for wide screens; "" to use state
-	readyPods        string // ready and total pods of a machine, such as 2/3; "" if it has none
+	readyPodRatio    string // ready and total pods of a machine, such as 2/3; "" if it has none
 	pods             string // pod names, shown on wide screens
 	unhealthy        bool
 	displayPriority  int // rows with the lowest value are kept when not all fit
@@ -95,14 +95,14 @@ func (f *clusterFrame) addMachines() {
 		}
 	}
 	for _, m := range f.machines {
-		r := &overviewRow{name: m.Name, zone: m.Zone, isMachine: true, object: "machine/" + m.Name, processes: m.Processes}
+		r := &overviewRow{name: m.Name, zone: m.Zone, isMachine: true, objectName: "machine/" + m.Name, processes: m.Processes}
 		var now machineStatus
 		for _, c := range changes[m.Name] {
 			now.applyChange(c)
-			r.setProblem(f.elapsed(c.Time), f.viewTime, now.problem()...)
+			r.setProblem(f.elapsed(c.Time), f.viewTime, now.problemLabels()...)
 		}
 		if now.node != story.NoState {
-			r.object, r.detailViewArgs = "node/"+m.Name, []string{"pods", "--field-selector", nodeFieldSelector + m.Name}
+			r.objectName, r.detailViewArgs = "node/"+m.Name, []string{"pods", "--field-selector", nodeFieldSelector + m.Name}
 		}
 		ready := countFunc(pods[m.Name], func(p *podRow) bool { return p.ready })
 		counts := ""
@@ -111,13 +111,13 @@ func (f *clusterFrame) addMachines() {
 			names = append(names, f.stateHistory.ShortPodLabel(p.PodLifecycle))
 			counts = formatRatio(ready, len(names))
 		}
-		r.readyPods = counts
+		r.readyPodRatio = counts
 		lost := now.notReady()
 		fault := story.ShortFaultLabel(now.faults...)
 		r.displayPriority, r.state, r.wideScreenState = f.describeRole(m)
 		r.unhealthy = ready < len(names) || !f.isMachineOn(m.Name) || lost || len(now.faults) > 0 || f.etcdDownOn(m.Name) ||
 			r.displayPriority == rowPriorityControlPlane && f.etcd.Leader == ""
-		if f.isManaged(m.Name) { // machines that a provider manages matter less than the user's own
+		if f.isProviderManaged(m.Name) { // machines that a provider manages matter less than the user's own
 			r.displayPriority = rowPriorityOther
 		}
 		if r.displayPriority == rowPriorityWorker {
@@ -144,8 +144,8 @@ func (f *clusterFrame) addMachines() {
 	}
 }
 
-// isManaged reports whether a provider runs the machine.
-func (f *clusterFrame) isManaged(machine string) bool {
+// isProviderManaged reports whether a provider runs the machine.
+func (f *clusterFrame) isProviderManaged(machine string) bool {
 	s := f.runSoFar.Scenario
 	return s != nil && slices.ContainsFunc(s.Spec.ControlPlanes(), func(m spec.Machine) bool { return m.Managed && m.Name == machine })
 }
@@ -178,8 +178,8 @@ func (s *machineStatus) notReady() bool {
 	return s.node == story.NodeNotReady || s.node == story.NodeUnknown
 }
 
-// problem returns descriptions of what is wrong, from the longest to the shortest, or nil if nothing is.
-func (s *machineStatus) problem() []string {
+// problemLabels returns descriptions of what is wrong, from the longest to the shortest, or nil if nothing is.
+func (s *machineStatus) problemLabels() []string {
 	fault := story.FaultLabel(s.faults...)
 	var forms []string
 	switch {
@@ -289,13 +289,13 @@ func (f *clusterFrame) addWorkloads() {
 		parts := strings.Split(key, "/")
 		kind, namespace, name := parts[0], parts[1], parts[2]
 		label := strings.TrimPrefix(namespace+"/"+name, "default/")
-		if f.stateHistory.NeedsKind(key) {
+		if f.stateHistory.NeedsKindPrefix(key) {
 			label = kind + "/" + label
 		}
-		r := &overviewRow{name: label, object: pods[len(pods)-1].Name, displayPriority: rowPriorityWorkload}
+		r := &overviewRow{name: label, objectName: pods[len(pods)-1].Name, displayPriority: rowPriorityWorkload}
 		for _, p := range pods {
 			if p.Exists() && !p.IsTerminating() {
-				r.object = p.Name
+				r.objectName = p.Name
 			}
 		}
 		workload := f.workloadAt(key, f.now)
@@ -354,7 +354,7 @@ func (f *clusterFrame) workloadAt(workload string, at sim.Time) api.Object {
 func (f *clusterFrame) addTrafficProbeRows() {
 	for i := range f.runSoFar.Traffic {
 		t := &f.runSoFar.Traffic[i]
-		r := &overviewRow{name: t.Name, trafficResult: t, displayPriority: rowPriorityProbe, object: t.Name,
+		r := &overviewRow{name: t.Name, trafficResult: t, displayPriority: rowPriorityProbe, objectName: t.Name,
 			detailViewArgs: []string{"traffic", t.Name}}
 		for j := range t.Outages {
 			r.problemIntervals = append(r.problemIntervals, outageIntervals(t, &t.Outages[j])...)
@@ -365,7 +365,7 @@ func (f *clusterFrame) addTrafficProbeRows() {
 		status := f.runSoFar.RequestsAt(t, f.runSoFar.Duration)
 		r.state = f.describeRequests(t, status)
 		r.unhealthy = status.Now != story.RequestsSucceed && status.Now != story.NoAnswerYet
-		f.awaitsFirstAnswer = f.awaitsFirstAnswer || status.Now == story.NoAnswerYet
+		f.probeAwaitsFirstResponse = f.probeAwaitsFirstResponse || status.Now == story.NoAnswerYet
 		f.requestsAreDelayed = f.requestsAreDelayed || status.Now == story.RequestsDelayed
 		f.rows = append(f.rows, r)
 	}

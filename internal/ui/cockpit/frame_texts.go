@@ -40,7 +40,7 @@ func (f *clusterFrame) buildHeadline() {
 		f.headlineVariants = []string{sentence + " kubectl uncordon " + strings.Join(cordoned, " ") + " reverts that.", sentence}
 	default:
 		verdict := "All is well."
-		if f.awaitsFirstAnswer || f.requestsAreDelayed {
+		if f.probeAwaitsFirstResponse || f.requestsAreDelayed {
 			verdict = "No failure so far."
 		}
 		f.headlineVariants = []string{verdict + " Select a machine and press b to break it; u undoes it.",

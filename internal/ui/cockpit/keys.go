@@ -34,19 +34,19 @@ func (c *Cockpit) activeBindings() []keyBinding {
 	case c.inputMode != noKeyContext:
 		return c.bindingsFor(c.inputMode)
 	case p == nil:
-		return c.bindingsFor(onOverview)
+		return c.bindingsFor(contextOverview)
 	case p.keyContext != noKeyContext:
 		return c.bindingsFor(p.keyContext)
 	case p.selected() != nil:
-		return c.bindingsFor(onList)
+		return c.bindingsFor(contextList)
 	case p.render != nil:
-		return c.bindingsFor(onView)
+		return c.bindingsFor(contextView)
 	case p.explainedObject != "":
-		return append(c.bindingsFor(onWhy), c.bindingsFor(onTimeDependentOutput)...)
+		return append(c.bindingsFor(contextWhyOutput), c.bindingsFor(contextTimeDependentOutput)...)
 	case p.generateText != nil:
-		return c.bindingsFor(onTimeDependentOutput)
+		return c.bindingsFor(contextTimeDependentOutput)
 	}
-	return c.bindingsFor(onOutput)
+	return c.bindingsFor(contextOutput)
 }
 
 // HandleKey handles a key: a character, or a name such as up, enter, esc or ctrl-c.
@@ -73,7 +73,7 @@ func (c *Cockpit) HandleKey(name string) {
 		}
 	case c.inputMode != noKeyContext:
 		c.editInput(name)
-	case findBinding(c.bindingsFor(onOverview), name) != nil:
+	case findBinding(c.bindingsFor(contextOverview), name) != nil:
 		c.statusMessage = name + " works only on the overview; press esc to go there"
 	case name != "":
 		c.statusMessage = name + " does nothing here; ? shows the keys"
@@ -104,7 +104,7 @@ func (c *Cockpit) showHelp() {
 	if c.session.Drill.HidesRootCauses() {
 		keys = slices.Concat(drillHelp, keys)
 	}
-	c.openPage = &page{title: title, parent: c.openPage, keyContext: onHelp, render: func(f *clusterFrame, width int) []screenLine {
+	c.openPage = &page{title: title, parent: c.openPage, keyContext: contextHelp, render: func(f *clusterFrame, width int) []screenLine {
 		var all []timelineEntry
 		for _, b := range keys {
 			all = append(all, timelineEntry{b.keys, []story.Line{{Text: b.help}}})
@@ -227,7 +227,7 @@ func (c *Cockpit) tabComplete() {
 }
 
 func (c *Cockpit) openPrompt(begin string) {
-	c.inputMode = inPrompt
+	c.inputMode = contextPromptInput
 	c.statusMessage = ""
 	c.input.historyOffset = 0
 	c.input.set(strings.TrimPrefix(begin, "$"))
@@ -235,7 +235,7 @@ func (c *Cockpit) openPrompt(begin string) {
 
 func (c *Cockpit) openFilter() {
 	c.openPrompt(*c.activeFilter())
-	c.inputMode = inFilter
+	c.inputMode = contextFilterInput
 	c.input.completionCandidates = []string{"text or regular expression; prefix with ! to hide matches"}
 }
 
@@ -250,7 +250,7 @@ func (c *Cockpit) acceptFilter(key string) {
 // editInput applies a key to the text being typed. A filter takes effect immediately.
 func (c *Cockpit) editInput(key string) {
 	c.input.handleKey(key)
-	if c.inputMode == inFilter {
+	if c.inputMode == contextFilterInput {
 		*c.activeFilter() = string(c.input.text)
 	}
 }
@@ -338,7 +338,7 @@ func (c *Cockpit) runNextQueuedCommand() {
 
 // Paste inserts pasted text. If it consists of several complete lines, they run immediately.
 func (c *Cockpit) Paste(text string) {
-	if c.inputMode == inFilter {
+	if c.inputMode == contextFilterInput {
 		c.editInput(story.FirstLine(text))
 		return
 	}
@@ -367,16 +367,16 @@ func (c *Cockpit) promptPrefix() string {
 func (c *Cockpit) drawPrompt(y int) {
 	var begin string
 	switch c.inputMode {
-	case inAnswer:
+	case contextAnswerInput:
 		begin = "Your answer: "
-	case inFilter:
+	case contextFilterInput:
 		begin = "/"
-	case inPrompt:
+	case contextPromptInput:
 		begin = c.promptPrefix()
 	}
 	typed := string(c.input.text)
 	words := c.input.completionCandidates
-	if view, isView := strings.CutPrefix(typed, ":"); isView && c.inputMode == inPrompt {
+	if view, isView := strings.CutPrefix(typed, ":"); isView && c.inputMode == contextPromptInput {
 		begin = ""
 		if words == nil && !strings.Contains(view, " ") {
 			_, words = completions(c.session, typed)

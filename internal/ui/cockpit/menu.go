@@ -58,7 +58,7 @@ func (f *clusterFrame) menuItemLines(items []menuItem) []screenLine {
 
 // openMenu shows a menu of commands with their descriptions.
 func (c *Cockpit) openMenu(title string, entries []screenLine) {
-	c.openPage = &page{title: title, parent: c.openPage, keyContext: onMenu, render: func(_ *clusterFrame, width int) []screenLine {
+	c.openPage = &page{title: title, parent: c.openPage, keyContext: contextMenuPage, render: func(_ *clusterFrame, width int) []screenLine {
 		return alignColumns(slices.Clone(entries), width)
 	}}
 }

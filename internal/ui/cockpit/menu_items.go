@@ -96,7 +96,7 @@ func (f *clusterFrame) rowMenu(r *overviewRow) []menuSection {
 		return f.probeMenu(r.trafficResult)
 	}
 	for _, p := range f.runSoFar.Pods {
-		if p.Name == r.object {
+		if p.Name == r.objectName {
 			return f.workloadMenu(p)
 		}
 	}
@@ -307,13 +307,13 @@ func (f *clusterFrame) workloadMenu(p *story.PodLifecycle) []menuSection {
 
 // menuWorkload holds what kubectl commands need to know about a Deployment, ReplicaSet, StatefulSet or DaemonSet.
 type menuWorkload struct {
-	name          string
-	namespaceFlag string // " -n shop", or "" for the default namespace
-	reference     string // the arguments that name the workload, such as "deployment web -n shop"
-	selector      string // the label selector for the workload's pods, such as app=web
-	container     string // the name of the first container
-	scalable      bool   // false for a DaemonSet
-	replicas      int
+	name              string
+	namespaceFlag     string // " -n shop", or "" for the default namespace
+	kubectlTargetArgs string // the arguments that name the workload, such as "deployment web -n shop"
+	selector          string // the label selector for the workload's pods, such as app=web
+	container         string // the name of the first container
+	scalable          bool   // false for a DaemonSet
+	replicas          int
 }
 
 func newMenuWorkload(object api.Object) menuWorkload {
@@ -321,13 +321,13 @@ func newMenuWorkload(object api.Object) menuWorkload {
 	kind := strings.ToLower(object.GetObjectKind().GroupVersionKind().Kind)
 	namespaceFlag := session.NamespaceFlag(object.GetNamespace())
 	return menuWorkload{
-		name:          object.GetName(),
-		namespaceFlag: namespaceFlag,
-		reference:     kind + " " + object.GetName() + namespaceFlag,
-		selector:      metav1.FormatLabelSelector(selector),
-		container:     template.Spec.Containers[0].Name,
-		scalable:      kind != "daemonset",
-		replicas:      replicas,
+		name:              object.GetName(),
+		namespaceFlag:     namespaceFlag,
+		kubectlTargetArgs: kind + " " + object.GetName() + namespaceFlag,
+		selector:          metav1.FormatLabelSelector(selector),
+		container:         template.Spec.Containers[0].Name,
+		scalable:          kind != "daemonset",
+		replicas:          replicas,
 	}
 }
 
@@ -336,29 +336,29 @@ func (w menuWorkload) podFaultItems() []menuItem {
 	failPulls := `{"spec":{"template":{"metadata":{"annotations":{"container.ksim.dev/` + w.container + `":"pulls=fail"}}}}}`
 	items := []menuItem{
 		commandItem(fmt.Sprintf("kubectl delete pods -l %q%s", w.selector, w.namespaceFlag), "delete all its pods at once"),
-		commandItem(fmt.Sprintf("kubectl patch %s -p '%s'", w.reference, failPulls), "roll out a version whose image cannot be pulled"),
+		commandItem(fmt.Sprintf("kubectl patch %s -p '%s'", w.kubectlTargetArgs, failPulls), "roll out a version whose image cannot be pulled"),
 	}
 	if w.scalable {
-		items = append(items, commandItem("kubectl scale "+w.reference+" --replicas 0", "stop all its pods"))
+		items = append(items, commandItem("kubectl scale "+w.kubectlTargetArgs+" --replicas 0", "stop all its pods"))
 	}
-	return append(items, commandItem("kubectl delete "+w.reference, "delete it and its pods"))
+	return append(items, commandItem("kubectl delete "+w.kubectlTargetArgs, "delete it and its pods"))
 }
 
 // maintenanceItems returns the commands that scale, protect, edit and roll out the workload.
 func (w menuWorkload) maintenanceItems() []menuItem {
 	var items []menuItem
 	if w.scalable {
-		scale := fmt.Sprintf("kubectl scale %s --replicas %d", w.reference, w.replicas+2)
+		scale := fmt.Sprintf("kubectl scale %s --replicas %d", w.kubectlTargetArgs, w.replicas+2)
 		pdb := fmt.Sprintf("kubectl create pdb %s --selector %q --min-available %d%s", w.name, w.selector, w.replicas, w.namespaceFlag)
 		items = append(items,
 			commandItem(scale, "start two more pods"),
 			commandItem(pdb, "a PodDisruptionBudget: blocks evictions that would leave fewer pods ready"))
 	}
 	return append(items,
-		commandItem("kubectl edit "+w.reference, "change it in your editor"),
-		commandItem("kubectl rollout restart "+w.reference, "replace its pods, a few at a time"),
-		commandItem("kubectl rollout status "+w.reference, "wait until the rollout completes"),
-		commandItem("kubectl rollout undo "+w.reference, "return to the previous version"))
+		commandItem("kubectl edit "+w.kubectlTargetArgs, "change it in your editor"),
+		commandItem("kubectl rollout restart "+w.kubectlTargetArgs, "replace its pods, a few at a time"),
+		commandItem("kubectl rollout status "+w.kubectlTargetArgs, "wait until the rollout completes"),
+		commandItem("kubectl rollout undo "+w.kubectlTargetArgs, "return to the previous version"))
 }
 
 // machineNames returns the names of the machines for which fits returns true.

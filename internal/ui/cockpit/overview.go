@@ -130,18 +130,18 @@ func (c *Cockpit) drawOverview(f *clusterFrame) {
 		y++ // leave a blank line
 	}
 	left := box{1, y, c.width - 2, end - y}
-	c.panes = []*scrollList{c.overviewList, c.timeline}
+	c.panes = []*scrollList{c.overviewList, c.timelineList}
 	if c.width >= 110 && left.height > 6 && len(f.pods) > 0 {
-		c.panes = []*scrollList{c.overviewList, c.pods, c.timeline}
+		c.panes = []*scrollList{c.overviewList, c.podList, c.timelineList}
 		lines := []screenLine{headerLine("PODS", "NODE", "KUBECTL SAYS", "ACTUAL")}
 		for _, p := range f.pods {
 			lines = append(lines, screenLine{objectName: p.Name, style: styleForHealth(!p.ready && !p.IsCompletedOrReplaced()),
 				tableCells: []string{f.stateHistory.ObjectLabel(p.Name), f.shortenNames(p.Node), p.status, p.actualState.String()}})
 		}
-		lines, c.pods.filter = alignColumns(lines, c.width/2), c.overviewList.filter
-		c.pods.refresh(lines, left.height)
-		width := c.pods.maxWidth()
-		c.drawList(c.pods, box{1, y, width, left.height})
+		lines, c.podList.filter = alignColumns(lines, c.width/2), c.overviewList.filter
+		c.podList.refresh(lines, left.height)
+		width := c.podList.maxWidth()
+		c.drawList(c.podList, box{1, y, width, left.height})
 		left.x, left.width = width+4, c.width-width-5
 	}
 	if !slices.Contains(c.panes, c.focusedPane) {
@@ -229,12 +229,12 @@ func (c *Cockpit) drawSidePanes(f *clusterFrame, b box) {
 	}
 	section("SO FAR", nil)
 	room := b.height
-	if c.focusedPane == c.timeline {
+	if c.focusedPane == c.timelineList {
 		c.highlight(b.x, b.y-1, len("SO FAR"))
 		room = unlimitedLength
 	}
-	c.timeline.refresh(f.timelineLines(b.width, room), b.height)
-	c.drawList(c.timeline, b)
+	c.timelineList.refresh(f.timelineLines(b.width, room), b.height)
+	c.drawList(c.timelineList, b)
 }
 
 func (c *Cockpit) nextPane() {
@@ -242,9 +242,9 @@ func (c *Cockpit) nextPane() {
 	switch c.focusedPane {
 	case c.overviewList:
 		c.statusMessage = "The arrow keys select a machine, workload or probe."
-	case c.pods:
+	case c.podList:
 		c.statusMessage = "The arrow keys select a pod: d describes it, l shows logs, w explains why."
-	case c.timeline:
+	case c.timelineList:
 		c.statusMessage = "The arrow keys scroll the story."
 	}
 }
@@ -266,7 +266,7 @@ type page struct {
 	explainedObject string
 
 	detailAreaHeight int        // number of lines reserved at the bottom for the selected line's truncated text
-	keyContext       keyContext // onHelp, onMenu or onLesson; with noKeyContext, the content decides which keys work
+	keyContext       keyContext // contextHelp, contextMenuPage or contextLesson; with noKeyContext, the content decides which keys work
 }
 
 const pageHeaderHeight, footerHeight = 4, 2 // number of lines above a page's text, and at the bottom of the screen
@@ -298,9 +298,9 @@ func (c *Cockpit) refresh() *clusterFrame {
 // handleEscapeKey backs out one level: it cancels text input, a filter, a fast-forward or a command, or closes the page.
 func (c *Cockpit) handleEscapeKey(key string) {
 	switch filter := c.activeFilter(); {
-	case c.inputMode == inPrompt:
+	case c.inputMode == contextPromptInput:
 		c.inputMode = noKeyContext
-	case c.inputMode == inFilter || *filter != "":
+	case c.inputMode == contextFilterInput || *filter != "":
 		c.inputMode = noKeyContext
 		*filter = ""
 	case c.isTimeAdvancing() && c.fastForwardTarget != nil:
@@ -426,8 +426,8 @@ func (c *Cockpit) drawRow(y int, s rowLayout, r *overviewRow, selected bool) {
 	if r.unhealthy {
 		suffix = " !"
 	}
-	if role, hasPods := strings.CutSuffix(state, "  "+r.readyPods); hasPods { // a long role must not push out the pods
-		suffix = "  " + r.readyPods + suffix
+	if role, hasPods := strings.CutSuffix(state, "  "+r.readyPodRatio); hasPods { // a long role must not push out the pods
+		suffix = "  " + r.readyPodRatio + suffix
 		state = truncateToWidth(role, max(s.stateWidth-2-layout.Width(suffix), 1))
 	}
 	state += suffix

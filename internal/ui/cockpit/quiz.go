@@ -103,7 +103,7 @@ func (c *Cockpit) showDueQuizItem() bool {
 func (c *Cockpit) showQuestion() {
 	q := c.quiz.current
 	c.openPrompt("")
-	c.inputMode = inAnswer
+	c.inputMode = contextAnswerInput
 	title := fmt.Sprintf("Question %d of %d", c.quiz.answeredCount+1, c.quiz.answeredCount+1+len(c.quiz.remainingQuestions))
 	if c.course != nil {
 		title += "  " + c.course.Heading()
@@ -116,7 +116,7 @@ func (c *Cockpit) showQuestion() {
 
 // openLessonPage opens a lesson page with some leading lines and a longer text below. Enter continues the lesson.
 func (c *Cockpit) openLessonPage(title string, write func(io.Writer, story.Style), first ...screenLine) {
-	c.openPage = &page{title: title, keyContext: onLesson, render: func(_ *clusterFrame, width int) []screenLine {
+	c.openPage = &page{title: title, keyContext: contextLesson, render: func(_ *clusterFrame, width int) []screenLine {
 		var out strings.Builder
 		write(&out, story.Style{Width: width})
 		lines := wrapLines(append(first, screenLine{}), width)

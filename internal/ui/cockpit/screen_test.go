@@ -65,7 +65,7 @@ func TestTheLineIsEditedAsInAShell(t *testing.T) {
 
 // During a fast-forward, a space typed into the prompt or filter is text. It pauses time only on the overview.
 func TestTypingDoesNotStopTheClock(t *testing.T) {
-	for _, open := range []keyContext{inPrompt, inFilter} {
+	for _, open := range []keyContext{contextPromptInput, contextFilterInput} {
 		c := &Cockpit{fastForwardTarget: &fastForward{}, canvas: newCanvas(80, 24), overviewList: &scrollList{lines: []screenLine{{}}}}
 		c.focusedPane = c.overviewList
 		c.inputMode = open

@@ -128,9 +128,9 @@ func (f *clusterFrame) machinesView(width int) []screenLine {
 		}
 		summary := joinNonEmpty(cmp.Or(r.wideScreenState, r.state), r.pods)
 		if !f.isMachineOn(r.name) { // Omit the machine's state, which the POWER column already shows.
-			summary = joinNonEmpty(r.readyPods, r.pods)
+			summary = joinNonEmpty(r.readyPodRatio, r.pods)
 		}
-		lines = append(lines, screenLine{objectName: r.object, style: styleForHealth(r.unhealthy), tableCells: []string{r.name, cmp.Or(r.zone, "-"),
+		lines = append(lines, screenLine{objectName: r.objectName, style: styleForHealth(r.unhealthy), tableCells: []string{r.name, cmp.Or(r.zone, "-"),
 			power, formatClock(f.elapsed(f.currentStateChange(story.PowerChange, r.name).Time)), node, summary}})
 	}
 	return alignColumns(lines, width)

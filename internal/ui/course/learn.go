@@ -29,16 +29,16 @@ type LearnOptions struct {
 
 // Do asks the questions in the terminal UI, or grades the answers in a file.
 func (o *LearnOptions) Do(s *cli.Streams, args []string) error {
-	if len(args) == 0 && len(o.Set) > 0 {
+	if len(args) == 0 && len(o.SetFlagValues) > 0 {
 		return fmt.Errorf("--set: name the scenario to change, as in ksim learn node-failure --set %s",
-			strings.Join(o.Set, " --set "))
+			strings.Join(o.SetFlagValues, " --set "))
 	}
 	if len(args) > 0 {
 		moment, err := cli.ParseScenarioArg(args[0])
 		if err != nil {
 			return err
 		}
-		if moment.ScenarioName == exam.MockName && (args[0] != exam.MockName || len(o.Set) > 0) {
+		if moment.ScenarioName == exam.MockName && (args[0] != exam.MockName || len(o.SetFlagValues) > 0) {
 			return fmt.Errorf("ksim learn %s takes no settings and no time; to choose its incidents, use --seed", exam.MockName)
 		}
 		if o.overridesBuiltinScenario(moment) {
@@ -64,7 +64,7 @@ func (o *LearnOptions) Do(s *cli.Streams, args []string) error {
 
 // overridesBuiltinScenario reports whether the user asks for a built-in scenario with changed settings.
 func (o *LearnOptions) overridesBuiltinScenario(moment cli.ScenarioArg) bool {
-	return len(moment.ParamOverrides)+len(o.Set) > 0 && slices.Contains(scenario.Builtins(), moment.ScenarioName)
+	return len(moment.ParamOverrides)+len(o.SetFlagValues) > 0 && slices.Contains(scenario.Builtins(), moment.ScenarioName)
 }
 
 // reportChangedSettings shows what differs from the unchanged scenario, as ksim run does. There is nothing to ask: the

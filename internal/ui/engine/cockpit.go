@@ -35,13 +35,13 @@ var toneAttributes = map[story.TextTone]string{
 
 // cockpitView shows a session as ksim play does.
 type cockpitView struct {
-	page          *pageSession
+	page          *browserSession
 	cockpit       *cockpit.Cockpit
 	linesOnScreen [][]cockpit.StyledText // the lines on the screen
 }
 
 // runCockpit shows the cockpit until the user quits it or the page requests another view or session.
-func (p *pageSession) runCockpit() {
+func (p *browserSession) runCockpit() {
 	p.reply(Reply{View: ViewCockpit})
 	options := cockpit.OptionsFor(p.session, false) // No quiz here: the web site asks the questions in its own lessons.
 	options.History = slices.Clone(p.history)

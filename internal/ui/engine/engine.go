@@ -46,7 +46,7 @@ func Serve(requests <-chan Request, send func(Reply)) {
 	for !e.stopped {
 		if open := e.nextSession; open != nil {
 			e.nextSession = nil
-			e.reportFailure(func() error { return e.runSession(open) })
+			e.callAndReportError(func() error { return e.runSession(open) })
 			continue
 		}
 		e.handle(e.receive())
@@ -74,18 +74,18 @@ func (e *engine) handle(r Request) {
 	case r.View != "":
 		e.view = r.View
 	case r.SceneLink != "":
-		e.reportFailure(func() error { return e.simulateMoment(r.SceneLink) })
+		e.callAndReportError(func() error { return e.sendSceneForLink(r.SceneLink) })
 	case r.GradeMockExam != nil:
-		e.reportFailure(func() error { return e.gradeMockExam(r.GradeMockExam) })
+		e.callAndReportError(func() error { return e.gradeMockExam(r.GradeMockExam) })
 	case r.ClusterDump != "":
-		e.reportFailure(func() error { return e.loadCluster(r.ClusterDump) })
+		e.callAndReportError(func() error { return e.loadCluster(r.ClusterDump) })
 	case r.FailureTarget != "" && e.clusterCopy != nil:
-		e.reportFailure(func() error { return e.simulateFailure(r.FailureTarget) })
+		e.callAndReportError(func() error { return e.simulateFailure(r.FailureTarget) })
 	}
 }
 
-// reportFailure calls do, and sends the page its error or panic.
-func (e *engine) reportFailure(do func() error) {
+// callAndReportError calls do, and sends the page its error or panic.
+func (e *engine) callAndReportError(do func() error) {
 	if err := cli.CallRecoveringPanic(do); err != nil {
 		e.reply(Reply{Error: err.Error()})
 	}
@@ -113,8 +113,8 @@ func (e *engine) reply(r Reply) {
 	e.send(r)
 }
 
-// simulateMoment runs a scenario up to the time in a link, and sends its scene and digest.
-func (e *engine) simulateMoment(link string) error {
+// sendSceneForLink runs a scenario up to the time in a link, and sends its scene and digest.
+func (e *engine) sendSceneForLink(link string) error {
 	loaded, err := (&cli.LoadOptions{}).LoadUpToTime(link)
 	if err != nil {
 		return err

@@ -18,7 +18,7 @@ import (
 // lineEditor reads one line. The editing is that of golang.org/x/term, because the line editor of ksim shell works only
 // on the standard input of a process. lineEditor passes it one key at a time, and adds Tab, Ctrl-C and Ctrl-R.
 type lineEditor struct {
-	page         *pageSession
+	page         *browserSession
 	promptText   string
 	terminal     *term.Terminal
 	size         Size     // the size last passed to terminal.SetSize
@@ -29,7 +29,7 @@ type lineEditor struct {
 // errEditingStopped makes the terminal return, so that the lineEditor can handle its stopKey.
 var errEditingStopped = errors.New("editing stopped")
 
-func newLineEditor(page *pageSession, promptText string) *lineEditor {
+func newLineEditor(page *browserSession, promptText string) *lineEditor {
 	return &lineEditor{page: page, promptText: promptText}
 }
 

@@ -21,8 +21,8 @@ import (
 	"ksim/internal/ui/prompt"
 )
 
-// pageSession is a session that the page shows.
-type pageSession struct {
+// browserSession is a session that the page shows.
+type browserSession struct {
 	*engine
 	session  *session.Session
 	streams  *cli.Streams
@@ -33,9 +33,9 @@ type pageSession struct {
 	typeahead       []string // keys that have arrived, but have not been read yet
 	pendingCommands []string // commands sent by the page that have not been typed at the prompt yet
 
-	sentLink       string // the link of the last State that was sent
-	journalIsNewer bool   // a Journal reply was sent after the last State
-	sceneIsStale   bool   // the session has changed since the last scene was sent
+	sentLink              string // the link of the last State that was sent
+	journalSentAfterState bool   // a Journal reply was sent after the last State
+	sceneIsStale          bool   // the session has changed since the last scene was sent
 }
 
 // runSession opens a session, and shows it until it ends or the page opens another.
@@ -47,7 +47,7 @@ func (e *engine) runSession(r *OpenRequest) error {
 		}
 		r.Link = name
 	}
-	if incident.IsName(r.Link) {
+	if incident.IsIncidentName(r.Link) {
 		e.reply(Reply{Status: "Drawing the incident, and testing that it can be solved. This can take half a minute."})
 	}
 	s, err := openSession(r)
@@ -58,7 +58,7 @@ func (e *engine) runSession(r *OpenRequest) error {
 	screen := &printable.Writer{Destination: e}
 	streams := &cli.Streams{Out: screen, Err: screen, InIsTerminal: true, OutIsTerminal: true, ErrIsTerminal: true,
 		Width: e.size.Columns, Getenv: func(string) string { return "" }}
-	p := &pageSession{engine: e, session: s, streams: streams, isInExam: r.Exam != "", mockExam: r.MockExam, history: r.History}
+	p := &browserSession{engine: e, session: s, streams: streams, isInExam: r.Exam != "", mockExam: r.MockExam, history: r.History}
 	e.view = ViewPrompt
 	p.greet(r)
 	s.KeepJournal(p.sendJournal)
@@ -95,16 +95,16 @@ func openSession(r *OpenRequest) (*session.Session, error) {
 		return nil, err
 	}
 	options := cli.SessionOptions{
-		Student:   r.Student,
-		Exam:      r.Exam,
-		WatchOnly: !r.Drill && !link.HasTime && len(link.Actions) == 0,
-		Record:    !r.Drill, // Do not record a drill live: it is animated only once, from a later replay.
+		Student:    r.Student,
+		Exam:       r.Exam,
+		WatchOnly:  !r.Drill && !link.HasTime && len(link.Actions) == 0,
+		RecordRuns: !r.Drill, // Do not record a drill live: it is animated only once, from a later replay.
 	}
 	return options.OpenScenarioAtTime(r.Link)
 }
 
 // greet prints what a user needs to know before the first prompt.
-func (p *pageSession) greet(r *OpenRequest) {
+func (p *browserSession) greet(r *OpenRequest) {
 	fmt.Fprint(p, clearScreen+eraseScrollback)
 	s := p.session
 	p.streams.WarnAboutOmittedObjects(s.Scenario)
@@ -136,7 +136,7 @@ func (p *pageSession) greet(r *OpenRequest) {
 }
 
 // runPrompt shows the prompt until it closes or the page requests another view or session.
-func (p *pageSession) runPrompt() {
+func (p *browserSession) runPrompt() {
 	p.reply(Reply{View: ViewPrompt})
 	s := p.session
 	// A link or the cockpit can leave a command running, for which the prompt would wait forever.
@@ -153,7 +153,7 @@ func (p *pageSession) runPrompt() {
 }
 
 // finishDrill saves what was typed, and grades the drill unless it is sealed or belongs to the mock exam.
-func (p *pageSession) finishDrill(r *OpenRequest) error {
+func (p *browserSession) finishDrill(r *OpenRequest) error {
 	s := p.session
 	p.sendState() // Save the learner's work first, in case the page is closed during the examination.
 	if limit := s.Drill.Attempt.TimeLimit(); s.Now() >= limit {
@@ -192,30 +192,30 @@ func newGrade(d *debrief.Debrief) (*Grade, error) {
 }
 
 // sendState sends the state of the session if it has changed.
-func (p *pageSession) sendState() { p.sendStateWithLink(p.session.ShareLink(p.session.Now())) }
+func (p *browserSession) sendState() { p.sendStateWithLink(p.session.ShareLink(p.session.Now())) }
 
-func (p *pageSession) sendStateWithLink(link string) {
+func (p *browserSession) sendStateWithLink(link string) {
 	switch {
 	case link != p.sentLink:
 		p.sentLink = link
 		p.sceneIsStale = true
 		p.reply(Reply{State: p.state(link)})
-	case p.journalIsNewer: // The page's stored journal has commands that were undone since, so replace it.
+	case p.journalSentAfterState: // The page's stored journal has commands that were undone since, so replace it.
 		p.reply(Reply{Journal: p.state(link)})
 	}
-	p.journalIsNewer = false
+	p.journalSentAfterState = false
 }
 
 // sendJournal sends the page a checkpoint to store while a command is running or the cockpit is shown, when no State is sent.
-func (p *pageSession) sendJournal() {
+func (p *browserSession) sendJournal() {
 	if p.session.IsCommandRunning() || p.view == ViewCockpit {
-		p.journalIsNewer = true
+		p.journalSentAfterState = true
 		p.reply(Reply{Journal: p.state(p.session.ResumeLink())})
 	}
 }
 
 // state returns the session's State. link is the link that reopens the session.
-func (p *pageSession) state(link string) *State {
+func (p *browserSession) state(link string) *State {
 	s := p.session
 	d := s.Drill
 	if d == nil {
@@ -243,12 +243,12 @@ func (p *pageSession) state(link string) *State {
 
 // sendScene sends the animation scene of the run so far, if it has changed. It sends nothing in an exam, or while a drill hides its root
 // causes.
-func (p *pageSession) sendScene() {
+func (p *browserSession) sendScene() {
 	if !p.sceneIsStale || p.isInExam || p.session.Drill.HidesRootCauses() {
 		return
 	}
 	// An incident's grading steps are named after the desired state, and the animation would present those names as facts.
-	if p.session.Drill != nil && incident.IsName(p.session.Scenario.Name) {
+	if p.session.Drill != nil && incident.IsIncidentName(p.session.Scenario.Name) {
 		return
 	}
 	p.sceneIsStale = false
@@ -259,7 +259,7 @@ func (p *pageSession) sendScene() {
 }
 
 // handlePromptRequest handles a request that arrives while the prompt is shown. It queues input for whoever reads next.
-func (p *pageSession) handlePromptRequest(r Request) {
+func (p *browserSession) handlePromptRequest(r Request) {
 	switch {
 	case r.Keys != "":
 		p.typeahead = append(p.typeahead, splitKeys(r.Keys)...)
@@ -274,7 +274,7 @@ func (p *pageSession) handlePromptRequest(r Request) {
 }
 
 // Edit implements prompt.Terminal.
-func (p *pageSession) Edit(program, name, text string) (string, error) {
+func (p *browserSession) Edit(program, name, text string) (string, error) {
 	p.reply(Reply{Edit: &EditRequest{Program: cmp.Or(program, "vi"), Name: name, Text: text}})
 	for !p.sessionIsOver() {
 		request := p.receive()

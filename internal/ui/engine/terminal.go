@@ -56,10 +56,10 @@ func splitKeys(input string) []string {
 }
 
 // shouldLeavePrompt reports whether the page wants another view or session.
-func (p *pageSession) shouldLeavePrompt() bool { return p.sessionIsOver() || p.view != ViewPrompt }
+func (p *browserSession) shouldLeavePrompt() bool { return p.sessionIsOver() || p.view != ViewPrompt }
 
 // ReadLine implements prompt.Terminal.
-func (p *pageSession) ReadLine(promptText string) (string, error) {
+func (p *browserSession) ReadLine(promptText string) (string, error) {
 	isInput := promptText == ""
 	if !isInput {
 		p.sendState()
@@ -76,7 +76,7 @@ func (p *pageSession) ReadLine(promptText string) (string, error) {
 
 // nextKey waits for a key that is typed at the given prompt. A command that the page wants typed replaces the current
 // line. If that line is not the start of a command, it is first aborted with Ctrl-C.
-func (p *pageSession) nextKey(promptText string) (string, error) {
+func (p *browserSession) nextKey(promptText string) (string, error) {
 	atCommandStart := promptText != "" && promptText != prompt.ContinuationPrompt
 	for !p.shouldLeavePrompt() {
 		switch {
@@ -100,7 +100,7 @@ func (p *pageSession) nextKey(promptText string) (string, error) {
 }
 
 // addToHistory remembers a line, and tells the page, which keeps the history for later sessions.
-func (p *pageSession) addToHistory(line string) {
+func (p *browserSession) addToHistory(line string) {
 	const maxLines = 500 // maximum length of the command history; the same as bash's default HISTSIZE
 	if strings.TrimSpace(line) == "" || len(p.history) > 0 && p.history[len(p.history)-1] == line {
 		return
@@ -111,7 +111,7 @@ func (p *pageSession) addToHistory(line string) {
 }
 
 // CaptureInterrupts implements prompt.Terminal. While the command runs, its output is sent and requests are accepted.
-func (p *pageSession) CaptureInterrupts() (pressed func() bool, release func()) {
+func (p *browserSession) CaptureInterrupts() (pressed func() bool, release func()) {
 	const (
 		// How often to send output and check for requests while a command runs. A heuristic: short enough that output and Ctrl-C feel
 		// immediate.
@@ -140,7 +140,7 @@ func (p *pageSession) CaptureInterrupts() (pressed func() bool, release func()) 
 }
 
 // handlePendingRequests sends the pending output and accepts the requests that have arrived, without waiting for more.
-func (p *pageSession) handlePendingRequests() {
+func (p *browserSession) handlePendingRequests() {
 	p.flush()
 	time.Sleep(time.Millisecond) // A browser delivers no messages while a goroutine is runnable.
 	for !p.sessionIsOver() {     // Once this session is over, leave further requests for the next one.

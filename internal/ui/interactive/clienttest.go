@@ -34,7 +34,7 @@ func (o *ClientTestOptions) Do(s *cli.Streams, args []string) error {
 	if command.Err != nil {
 		return fmt.Errorf("%s: program not found in PATH", args[dash])
 	}
-	if file := files.WouldOverwrite(o.SaveFile.Path, append([]string{command.Path}, args[dash+1:]...)); file != "" {
+	if file := files.FindOverwrittenFile(o.SaveFile.Path, append([]string{command.Path}, args[dash+1:]...)); file != "" {
 		return fmt.Errorf("--save: the command uses %s, which must not be overwritten", file)
 	}
 	f, server, err := o.listen(s, scenarioArgOrDefault(args[:dash], "sandbox"), "", true)

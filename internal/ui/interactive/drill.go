@@ -16,9 +16,9 @@ import (
 type DrillOptions struct {
 	sessionOptions
 	cli.StrictOption
-	RandomOptions
-	ReplayFile string // a file to replay instead of prompting the user
-	Fresh      bool   // begin a new attempt even if an unfinished one could be resumed
+	RandomIncidentOptions
+	ReplayFile      string // a file to replay instead of prompting the user
+	StartNewAttempt bool   // begin a new attempt even if an unfinished one could be resumed
 	// Color is the value of --color, for the debriefs of a mock exam; "" means "auto".
 	Color cli.EnumFlagValue
 }
@@ -117,7 +117,7 @@ func (o *DrillOptions) runLearnerCommands(s *cli.Streams, f *session.Session, ty
 		}
 		return nil
 	}
-	found, err := findUnfinishedSession(s, f.DrillFile(), o.Fresh)
+	found, err := findUnfinishedSession(s, f.DrillFile(), o.StartNewAttempt)
 	if err != nil {
 		return err
 	}

@@ -161,7 +161,7 @@ func (at *examAttempt) runAtTerminal() error {
 
 // resume restores the commands and the elapsed time of the student's unfinished attempt, if there is one.
 func (at *examAttempt) resume() error {
-	found, err := findUnfinishedSession(at.streams, at.file, at.options.Fresh)
+	found, err := findUnfinishedSession(at.streams, at.file, at.options.StartNewAttempt)
 	if err != nil || found.Session == nil {
 		return err
 	}
@@ -241,7 +241,7 @@ func (at *examAttempt) record(f *session.Session) {
 
 // save writes the exam's file. It returns a warning for the student, for example that the write has failed, or "".
 func (at *examAttempt) save(isFinished bool) (message string) {
-	whole := &drill.SavedSession{Drill: at.Name, Seed: &at.Seed, Student: at.options.Student, SavedBy: version.Stamp(),
+	whole := &drill.SavedSession{Drill: at.Name, Seed: &at.Seed, Student: at.options.Student, SavedBy: version.WithProgramName(),
 		ExamDurationMinutes: at.usedMinutes(), Drills: slices.Clone(at.sessions)}
 	if !isFinished {
 		whole.Unfinished = &drill.Progress{Began: at.startedAt.Unix()}

@@ -104,8 +104,8 @@ type scenarioJournal struct {
 	file       *session.ScenarioJournal
 	savePath   string // the value of --save
 	saveFailed bool   // the last write to savePath failed, and the user has been told
-	// followsAbnormalEnd is set if the user has been pointed to the previous session's journal.
-	followsAbnormalEnd bool
+	// previousEndedAbnormally is set if the user has been pointed to the previous session's journal.
+	previousEndedAbnormally bool
 	// endedAbnormally is set if the session ends abnormally, for example because its terminal was closed. The next session then tells the
 	// user how to resume it.
 	endedAbnormally bool
@@ -116,7 +116,7 @@ type scenarioJournal struct {
 func keepScenarioJournal(s *cli.Streams, f *session.Session, subcommand, savePath string) *scenarioJournal {
 	j := &scenarioJournal{streams: s, session: f, file: session.NewScenarioJournal(f, subcommand), savePath: savePath}
 	if command := j.file.UnfinishedSessionCommand(); command != "" {
-		j.followsAbnormalEnd = true
+		j.previousEndedAbnormally = true
 		s.PrintNote("Your last session was cut off. This is a new one. To continue the other:  %s", command)
 	}
 	if session.IsSavedSessionWithInput(savePath) {

@@ -13,7 +13,7 @@ import (
 
 // mockExamSeed returns the seed of the mock exam that can be resumed, or else a new one.
 func (o *DrillOptions) mockExamSeed(s *cli.Streams) uint64 {
-	if !o.Fresh && isTypedAtTerminal(s, o.ReplayFile) {
+	if !o.StartNewAttempt && isTypedAtTerminal(s, o.ReplayFile) {
 		if seed, found := session.UnfinishedSeed(exam.MockName); found {
 			return seed
 		}

@@ -62,7 +62,7 @@ func (o *sessionOptions) readSession(s *cli.Streams, from string, in cli.Scenari
 	if err != nil {
 		return nil, fmt.Errorf("%s: %v", name, err)
 	}
-	if other := typed.MismatchedKsimVersion(version.Stamp()); other != "" {
+	if other := typed.MismatchedKsimVersion(version.WithProgramName()); other != "" {
 		s.PrintNote("warning: %s was %s", name, load.VersionMismatchWarning(other))
 	}
 	if o.Seed == nil && in.ParsedArg.ExplicitSeed == nil && o.Student == "" {

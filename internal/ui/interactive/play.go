@@ -16,11 +16,11 @@ import (
 // PlayOptions holds the options of `ksim play`.
 type PlayOptions struct {
 	sessionOptions
-	PrintOneScreen bool   // print one screen instead of using the terminal
-	ScreenSize     string // size of the printed screen, as COLUMNSxLINES
-	Listen         bool   // open ports for real clients
-	KubeconfigDir  string // the folder for the clients' kubeconfig
-	Fresh          bool   // begin a new attempt at a drill even if an unfinished one could be resumed
+	PrintOneScreen   bool   // print one screen instead of using the terminal
+	ScreenSize       string // size of the printed screen, as COLUMNSxLINES
+	ListenForClients bool   // open ports for real clients
+	KubeconfigDir    string // the folder for the clients' kubeconfig
+	StartNewAttempt  bool   // begin a new attempt at a drill even if an unfinished one could be resumed
 }
 
 // DefaultScreenSize is the default of PlayOptions.ScreenSize.
@@ -44,7 +44,7 @@ func (o *PlayOptions) Do(s *cli.Streams, args []string) error {
 	}
 	word := scenarioArgOrDefault(args, "playground")
 	o.MoreFiles = args[min(1, len(args)):]
-	if o.Listen || o.KubeconfigDir != "" {
+	if o.ListenForClients || o.KubeconfigDir != "" {
 		return o.showWithRealClients(s, word)
 	}
 	f, err := o.OpenScenarioAtTime(word)
@@ -65,7 +65,7 @@ func (o *PlayOptions) Do(s *cli.Streams, args []string) error {
 	if f.Drill == nil {
 		return showWithJournal(s, f, cockpit.OptionsFor(f, true))
 	}
-	if err := KeepDrillJournal(s, f, o.Fresh, freshHint); err != nil {
+	if err := KeepDrillJournal(s, f, o.StartNewAttempt, freshHint); err != nil {
 		return err
 	}
 	defer SaveUnfinishedDrill(s, f)
@@ -76,7 +76,7 @@ func (o *PlayOptions) Do(s *cli.Streams, args []string) error {
 func showWithJournal(s *cli.Streams, f *session.Session, options *cockpit.Options) error {
 	journal := keepScenarioJournal(s, f, "play", "")
 	defer journal.close()
-	if journal.followsAbnormalEnd { // The terminal UI hides the note that keepScenarioJournal printed, so show a reminder.
+	if journal.previousEndedAbnormally { // The terminal UI hides the note that keepScenarioJournal printed, so show a reminder.
 		f.AddMessage("Your last session was cut off. Quit (q) to see how to continue it.")
 	}
 	err := ShowOnTerminal(s, f, options)
@@ -106,7 +106,7 @@ func ShowOnTerminal(s *cli.Streams, f *session.Session, options *cockpit.Options
 // showWithRealClients shows a session on the screen while real clients use it.
 func (o *PlayOptions) showWithRealClients(s *cli.Streams, word string) error {
 	if o.PrintOneScreen || o.Student != "" {
-		if !o.Listen {
+		if !o.ListenForClients {
 			return errors.New("--dir implies --listen, which cannot be combined with --print or --student")
 		}
 		return errors.New("--listen cannot be combined with --print or --student")

@@ -13,8 +13,8 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// RandomOptions holds the options of `ksim drill` that select a generated incident.
-type RandomOptions struct {
+// RandomIncidentOptions holds the options of `ksim drill` that select a generated incident.
+type RandomIncidentOptions struct {
 	Random                    bool
 	Level, Topic, CauseFolder string
 }
@@ -62,7 +62,7 @@ func (o *DrillOptions) drillArgument(s *cli.Streams, args []string) (string, err
 // unfinishedIncident returns the seed of the latest incident that can be resumed and differs from the request only in
 // its seed. It finds none with --fresh, or if the commands do not come from a terminal.
 func (o *DrillOptions) unfinishedIncident(s *cli.Streams, request incident.Request) (seed uint64, found bool) {
-	if o.Fresh || !isTypedAtTerminal(s, o.ReplayFile) {
+	if o.StartNewAttempt || !isTypedAtTerminal(s, o.ReplayFile) {
 		return 0, false
 	}
 	for _, name := range session.UnfinishedDrills(o.Student) {

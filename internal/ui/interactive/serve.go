@@ -38,7 +38,7 @@ func (o *realClientOptions) listen(s *cli.Streams, word, folder string,
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := o.SaveFile.Check([]cli.ScenarioInput{in}); err != nil {
+	if err := o.SaveFile.CheckSafeToWrite([]cli.ScenarioInput{in}); err != nil {
 		return nil, nil, err
 	}
 	if err := o.SaveFile.CheckStdin(s); err != nil {
@@ -60,7 +60,7 @@ func (o *realClientOptions) listen(s *cli.Streams, word, folder string,
 	}
 	// Make sure that --save does not overwrite the clients' configuration files. Check only now that they exist, so that file system links to
 	// them are detected too.
-	if file := files.WouldOverwrite(o.SaveFile.Path, server.ClientConfig.Files); file != "" {
+	if file := files.FindOverwrittenFile(o.SaveFile.Path, server.ClientConfig.Files); file != "" {
 		server.Close()
 		f.Close()
 		return nil, nil, fmt.Errorf("--save: clients need %s, which must not be overwritten", file)

@@ -81,7 +81,7 @@ func (o *ShellOptions) Do(s *cli.Streams, args []string) error {
 // checkFiles checks that the files of --save and --transcript can be written, and overwrite neither an input nor each other.
 func (o *ShellOptions) checkFiles(s *cli.Streams, in cli.ScenarioInput) error {
 	for _, file := range []cli.OutputFile{o.SaveFile, o.Transcript} {
-		if err := file.Check([]cli.ScenarioInput{in}); err != nil {
+		if err := file.CheckSafeToWrite([]cli.ScenarioInput{in}); err != nil {
 			return err
 		}
 		if err := file.CheckStdin(s); err != nil {

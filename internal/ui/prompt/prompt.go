@@ -260,14 +260,14 @@ var helpText string
 // errUsage is returned by a built-in command for invalid arguments. The prompt then shows the command's help.
 var errUsage = errors.New("wrong arguments")
 
-// builtin is a command of the prompt itself, which scenario steps cannot use. It takes no virtual time.
-type builtin struct {
+// builtinCommand is a command of the prompt itself, which scenario steps cannot use. It takes no virtual time.
+type builtinCommand struct {
 	help            string // usage and description
 	interactiveOnly bool   // the command is not available in scripts
 	run             func(p *Prompt, args []string) (output string, err error)
 }
 
-var builtins = map[string]builtin{
+var builtinCommands = map[string]builtinCommand{
 	"save": {`usage: save FILE     such as: save mine.yaml
   write this session as a scenario that replays it`, false, (*Prompt).runSaveCommand},
 	"why": {`usage: why OBJECT [--at TIME] [-v] [--sequence]     such as: why node/worker-1 --at 3m
@@ -292,7 +292,7 @@ func (p *Prompt) runBuiltin(command string) bool {
 	}
 	p.warnedAboutExit = p.warnedAboutExit && name == "exit"
 	text, answered := p.Session.AnswerDrillQuery(command)
-	own, known := builtins[name]
+	own, known := builtinCommands[name]
 	var err error
 	switch {
 	case answered && name == "task":
@@ -301,8 +301,8 @@ func (p *Prompt) runBuiltin(command string) bool {
 	case answered:
 	case command == "help":
 		text = helpText
-	case name == "help" && builtins[strings.Join(args, " ")].help != "":
-		text = builtins[args[0]].help + "\n"
+	case name == "help" && builtinCommands[strings.Join(args, " ")].help != "":
+		text = builtinCommands[args[0]].help + "\n"
 	case command == "clear" && p.userInput != nil && p.OutIsTerminal:
 		fmt.Fprint(cli.RawWriter(p.Out, false), "\x1b[H\x1b[2J\x1b[3J")
 	case !known || own.interactiveOnly && p.userInput == nil:

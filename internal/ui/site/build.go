@@ -27,7 +27,7 @@ var embeddedFiles embed.FS // read-only
 // siteWriter renders the files of a site.
 type siteWriter struct {
 	*SiteOptions
-	work      *cli.Executor
+	executor  *cli.Executor
 	templates string            // the text of all page templates
 	files     map[string][]byte // the generated files, by path
 	cards     []previewCard     // the preview images that pages refer to
@@ -61,7 +61,7 @@ func (o *SiteOptions) newSiteWriter(work *cli.Executor, names []string) (*siteWr
 	if err != nil {
 		return nil, err
 	}
-	w := &siteWriter{SiteOptions: o, work: work, files: map[string][]byte{}}
+	w := &siteWriter{SiteOptions: o, executor: work, files: map[string][]byte{}}
 	w.allScenariosBuiltin = len(loaded) > 0 &&
 		!slices.ContainsFunc(loaded, func(in cli.ScenarioInput) bool { return in.File() != "" })
 	w.templates, err = loadTemplates()
@@ -144,9 +144,9 @@ func (w *siteWriter) writeAssets() error {
 	})
 }
 
-// dataScript returns a script that hands data to site.loadData in assets/common.js. Pages get their data this way because
+// encodeAsJavaScript returns a script that hands data to site.loadData in assets/common.js. Pages get their data this way because
 // they cannot fetch files from a local disk.
-func dataScript(data any) ([]byte, error) {
+func encodeAsJavaScript(data any) ([]byte, error) {
 	text, err := json.Marshal(data)
 	if err != nil {
 		return nil, err

@@ -49,7 +49,7 @@ func (o *SiteOptions) prepareExam(work *cli.Executor) (publicDrills []string, er
 		return nil, o.prepareClassExam(work)
 	case file == nil:
 		return nil, nil
-	case !file.IsLearnerCopy() && file.NeedsInstructor():
+	case !file.IsLearnerCopy() && file.NeedsInstructorFile():
 		file.WarnAboutCheatingRisks(work.Streams, false)
 		sealed, err := file.Seal("")
 		if err != nil {

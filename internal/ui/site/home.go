@@ -35,12 +35,12 @@ const homePageFailureTime = "0:10"
 func (w *siteWriter) writeHome() error {
 	failures := homePageFailureSets()
 	scripts := make([][]byte, len(failures))
-	err := w.work.ForEachParallel(len(failures), "runs of the home page", func(i int) error {
+	err := w.executor.ForEachParallel(len(failures), "runs of the home page", func(i int) error {
 		run, err := w.recordPlayground("@8:00?do=" + homePageFailureTime + " fault crash " + strings.Join(failures[i], " "))
 		if err != nil {
 			return err
 		}
-		scripts[i], err = dataScript(pages.NewScene(run))
+		scripts[i], err = encodeAsJavaScript(pages.NewScene(run))
 		return err
 	})
 	if err != nil {
@@ -53,7 +53,7 @@ func (w *siteWriter) writeHome() error {
 	if err != nil {
 		return err
 	}
-	w.files["data/home/healthy.js"], err = dataScript(healthy)
+	w.files["data/home/healthy.js"], err = encodeAsJavaScript(healthy)
 	if err != nil {
 		return err
 	}
@@ -86,5 +86,5 @@ func (w *siteWriter) recordPlayground(suffix string) (*story.RunRecord, error) {
 	if err != nil {
 		return nil, err
 	}
-	return recordRun(w.work, &loaded[0])
+	return recordRun(w.executor, &loaded[0])
 }

@@ -16,7 +16,7 @@ type lesson struct {
 	Scene     string // site path of the JavaScript file with the animation data
 	Steps     []lessonStep
 	Questions []*lessonQuestion
-	Variation *variation // nil if the scenario suggests no setting to change
+	Variation *changedSettingRun // nil if the scenario suggests no setting to change
 }
 
 // lessonStep is one step of a lesson's animation, with the questions that this step answers.
@@ -33,8 +33,8 @@ type lessonQuestion struct {
 	AnswerText string // the right answer in words
 }
 
-// variation is a lesson's run with one setting changed.
-type variation struct {
+// changedSettingRun is a lesson's run with one setting changed.
+type changedSettingRun struct {
 	Scene       string // site path of the JavaScript file with the animation data
 	Setting     string // the changed setting, in --set syntax
 	Steps       []lessonStep
@@ -77,7 +77,7 @@ func (e *scenarioEntry) prepareVariation() error {
 	if err != nil {
 		return err
 	}
-	e.Guided.Variation = &variation{Scene: scene, Setting: changed.Setting, Steps: newLessonSteps(changed.Steps),
+	e.Guided.Variation = &changedSettingRun{Scene: scene, Setting: changed.Setting, Steps: newLessonSteps(changed.Steps),
 		Differences: changed.Differences}
 	return nil
 }

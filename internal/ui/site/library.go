@@ -73,7 +73,7 @@ func runScenarios(work *cli.Executor, loaded []cli.ScenarioInput) ([]*scenarioEn
 
 // recordRun runs a scenario, and records the messages and timers that are needed to animate it.
 func recordRun(work *cli.Executor, in *cli.ScenarioInput) (*story.RunRecord, error) {
-	run, err := work.RunOne(in, runner.Options{Record: true, OmitEvents: true})
+	run, err := work.RunOne(in, runner.Options{RecordAnimation: true, OmitEvents: true})
 	if err != nil {
 		return nil, cli.InternalError(err)
 	}
@@ -135,7 +135,7 @@ func (e *scenarioEntry) prepareScenes() error {
 // addScene adds a script with the data of an animation to the entry's files, and returns the script's path in the site.
 func (e *scenarioEntry) addScene(name string, scene any) (string, error) {
 	path := "data/scenes/" + e.Name + "/" + name + ".js"
-	script, err := dataScript(scene)
+	script, err := encodeAsJavaScript(scene)
 	e.scenes[path] = script
 	return path, err
 }

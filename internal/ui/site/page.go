@@ -153,7 +153,7 @@ type previewCard struct {
 // writeCards draws the preview images of all pages that were written.
 func (w *siteWriter) writeCards() error {
 	images := make([][]byte, len(w.cards))
-	err := w.work.ForEachParallel(len(w.cards), "preview images", func(i int) (err error) {
+	err := w.executor.ForEachParallel(len(w.cards), "preview images", func(i int) (err error) {
 		images[i], err = w.cards[i].PNG()
 		return err
 	})
@@ -172,7 +172,7 @@ var templateFuncs = template.FuncMap{
 	"mockExamItem":   mockExamItem,
 	"chapterPath":    (*chapter).courseItems,
 	"lessonOn":       newLessonOnPage,
-	"ownMachines":    (*story.Topology).OwnMachines,
+	"ownMachines":    (*story.Topology).SelfManagedMachines,
 	"homeMachines":   homePageMachines,
 	"markdown":       renderScenarioText,
 	"inlineMarkdown": renderInlineText,

@@ -26,7 +26,7 @@ func (w *siteWriter) writeSearchIndex(list string, groups []*scenarioGroup, pass
 		}
 		index[e.Name] = passages
 	}
-	w.files["data/search/"+list+".js"], err = dataScript(index)
+	w.files["data/search/"+list+".js"], err = encodeAsJavaScript(index)
 	return err
 }
 

@@ -20,7 +20,7 @@ func (w *siteWriter) writeTopologies() error {
 	if err != nil {
 		return err
 	}
-	decisions, _, err := studies.ComputeTopologyDecisions(w.work.Streams, studies.RecordedComparisonRuns)
+	decisions, _, err := studies.ComputeTopologyDecisions(w.executor.Streams, studies.RecordedComparisonRuns)
 	if err != nil {
 		return err
 	}

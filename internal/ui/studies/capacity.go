@@ -25,8 +25,9 @@ type capacityRow struct {
 	Run                                             string // the command that reruns the loss with the added nodes
 }
 
-// addCapacities fills in the report's capacity table, with one row for each simulated failure that has a capacity analysis, sorted by name.
-func (t *whatifText) addCapacities() {
+// addCapacitySection fills in the report's capacity table, with one row for each simulated failure that has a capacity analysis, sorted by
+// name.
+func (t *whatifText) addCapacitySection() {
 	cases := slices.DeleteFunc(slices.Clone(t.Cases), func(c *whatif.DisruptionResult) bool { return c.Capacity == nil })
 	slices.SortFunc(cases, func(a, b *whatif.DisruptionResult) int { return strings.Compare(a.Lost, b.Lost) })
 	var each []*problemsByCause // one entry per workload or PDB

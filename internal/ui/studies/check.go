@@ -119,7 +119,7 @@ func (o *CheckOptions) Do(s *cli.Streams, words []string) error {
 	release()
 	all = append(all, results...)
 	if b.StopReason() != nil {
-		return b.ReportPartial(o.Output, partialCheck(s, all), cli.InternalError(err))
+		return b.ReportPartial(o.Output, partialCheckResult(s, all), cli.InternalError(err))
 	}
 	if err != nil {
 		return cli.InternalError(err)
@@ -130,8 +130,8 @@ func (o *CheckOptions) Do(s *cli.Streams, words []string) error {
 	return o.writeResults(s, all)
 }
 
-// partialCheck returns the result of a command that was stopped.
-func partialCheck(s *cli.Streams, all []*checkResult) cli.PartialResult {
+// partialCheckResult returns the result of a command that was stopped.
+func partialCheckResult(s *cli.Streams, all []*checkResult) cli.PartialResult {
 	finished := 0
 	for _, result := range all {
 		if !result.Interrupted {
@@ -154,7 +154,7 @@ func (o *CheckOptions) loadScenarios(s *cli.Streams, words []string) ([]cli.Scen
 		}
 	}
 	o.KeepAllSections = true
-	o.PinFiles = o.Batch.InUse()
+	o.KeepFilesInMemory = o.Batch.StoresResults()
 	loaded, err := o.LoadIgnoringTime(s, words...)
 	if err != nil {
 		return nil, err
@@ -179,7 +179,7 @@ func checkScenarios(b *batch.Batch, loaded []cli.ScenarioInput, count int) ([]*c
 			digests = append(digests, digestOfScenario(b, &loaded[i], seed))
 		}
 		name := fmt.Sprintf("%s --seeds %d", formatCommand([]string{"check", loaded[i].Word}), count)
-		identities = append(identities, batch.RunIdentity{Name: name, Input: batch.Digest(digests...)})
+		identities = append(identities, batch.RunIdentity{Name: name, InputDigest: batch.Digest(digests...)})
 	}
 	results := make([]*checkResult, len(loaded))
 	var missing []int
@@ -199,7 +199,7 @@ func checkScenarios(b *batch.Batch, loaded []cli.ScenarioInput, count int) ([]*c
 	err = runScenarioVerifiers(b.Executor, cases, count, func(n int) error {
 		i := missing[n]
 		results[i] = newCheckResult(&cases[n], &loaded[i], count, cases[n].Findings())
-		if err := results[i].checkStage(loaded[i].Scenario); err != nil {
+		if err := results[i].checkStageSection(loaded[i].Scenario); err != nil {
 			return err
 		}
 		return b.Save(identities[i], results[i])
@@ -337,13 +337,13 @@ func newCheckResult(c *proof.ScenarioVerifier, in *cli.ScenarioInput, seeds int,
 	return r
 }
 
-// checkStage adds a finding for each entry of the scenario's "stage" section that does not fit its run. Pages show the run
+// checkStageSection adds a finding for each entry of the scenario's "stage" section that does not fit its run. Pages show the run
 // with the scenario's own seed, so no other seed is tried.
-func (r *checkResult) checkStage(s *scenario.Scenario) error {
+func (r *checkResult) checkStageSection(s *scenario.Scenario) error {
 	if len(s.Stage.Steps) == 0 {
 		return nil
 	}
-	run, err := story.Simulate(s, s.DefaultSeed(), runner.Options{OmitEvents: true, Record: true})
+	run, err := story.Simulate(s, s.DefaultSeed(), runner.Options{OmitEvents: true, RecordAnimation: true})
 	if err != nil {
 		return err
 	}
@@ -372,7 +372,7 @@ func (o *ShrinkOptions) Do(s *cli.Streams, words []string) error {
 		return err
 	}
 	in := loaded[0]
-	if err := o.Output.Check(loaded); err != nil {
+	if err := o.Output.CheckSafeToWrite(loaded); err != nil {
 		return err
 	}
 	if in.IsFromKubernetesObjects() {
@@ -404,7 +404,7 @@ func (o *ShrinkOptions) Do(s *cli.Streams, words []string) error {
 	}
 	if errors.Is(err, shrink.ErrScenarioPasses) {
 		return fmt.Errorf("%s passes with seed %d; shrink needs a scenario that fails (%s --runs 50 looks for a seed)",
-			in.Word, seed, runCommandLineFor(&in, o.Set))
+			in.Word, seed, runCommandLineFor(&in, o.SetFlagValues))
 	}
 	if errors.Is(err, shrink.ErrCopiedCluster) {
 		field := "cluster.dump"

@@ -33,7 +33,7 @@ func checkCause(b *batch.Batch, file scenario.Source, count int) (*checkResult, 
 		identity := batch.RunIdentity{Name: formatCommand([]string{"check", file.Name}) + ": " + trial.Description}
 		if b.KeepsResults() {
 			drill, invalid := trial.Drill() // Hash the generated drill too, because it includes the symptom, which is defined in another file.
-			identity.Input = batch.Digest(string(file.Data), string(drill.Data), fmt.Sprint(invalid))
+			identity.InputDigest = batch.Digest(string(file.Data), string(drill.Data), fmt.Sprint(invalid))
 		}
 		identities = append(identities, identity)
 	}
@@ -68,7 +68,7 @@ func checkCause(b *batch.Batch, file scenario.Source, count int) (*checkResult, 
 
 // saveTrialAndFormatCommand writes an incident that tests a root cause to a temporary drill file, and returns the "ksim drill" command that
 // opens the file. It returns "" if the drill is invalid or cannot be written.
-func saveTrialAndFormatCommand(trial incident.Trial) string {
+func saveTrialAndFormatCommand(trial incident.CauseTrial) string {
 	drill, err := trial.Drill()
 	if err != nil {
 		return ""

@@ -42,11 +42,11 @@ func digestOfScenario(b *batch.Batch, in *cli.ScenarioInput, seed uint64) string
 	if !b.KeepsResults() {
 		return ""
 	}
-	return batch.Digest(in.DigestInputs(seed)...)
+	return batch.Digest(in.TextsToDigest(seed)...)
 }
 
-// filesOf returns a function that lists the files that the scenarios need, each with its own seed.
-func filesOf(inputs []cli.ScenarioInput) func() []string {
+// inputFileLister returns a function that lists the files that the scenarios need, each with its own seed.
+func inputFileLister(inputs []cli.ScenarioInput) func() []string {
 	return func() (files []string) {
 		for i := range inputs {
 			files = append(files, inputs[i].AllFiles(inputs[i].ParsedArg.Seed)...)

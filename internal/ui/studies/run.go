@@ -79,7 +79,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	}
 	work := cli.NewExecutor(s)
 	o.SkipValidation = true
-	o.PinFiles = o.Batch.InUse()
+	o.KeepFilesInMemory = o.Batch.StoresResults()
 	if o.Experiment == "" && o.Batch.PrintsReport() {
 		for _, file := range []cli.OutputFile{o.HTML, o.SVG, o.JUnit} {
 			file.DiscardEarlierReport()
@@ -126,7 +126,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	// Omit traces unless they are needed: text output does not use them, and hundreds in one document are not useful.
 	quiet := o.Output == "text" || o.Runs > 1 && o.Output != "jsonl" && !o.Verbose
 	defer work.StopGracefully()() // stays in effect while the report is written, which can take seconds
-	runs, failed := source.runAll(all, runner.Options{AllEvents: o.Verbose, OmitEvents: quiet, Record: o.needsRecording() && o.Runs == 1,
+	runs, failed := source.runAll(all, runner.Options{AllEvents: o.Verbose, OmitEvents: quiet, RecordAnimation: o.needsRecording() && o.Runs == 1,
 		KeepPartialResult: o.Runs == 1})
 	wall := time.Since(began)
 	if errors.Is(failed, work.StopReason()) {
@@ -135,7 +135,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	var groups [][]*story.RunRecord // one group per scenario, with a run for each seed; if no run finished, the group has one placeholder record
 	var commands []string           // for each group, the command that repeats one of its runs
 	for i, in := range loaded {
-		commands = append(commands, runCommandLineFor(&in, o.Set))
+		commands = append(commands, runCommandLineFor(&in, o.SetFlagValues))
 		group := source.runsToReport(runs[i*o.Runs:(i+1)*o.Runs], work.StopReason() != nil)
 		if len(group) == 0 {
 			if work.StopReason() != nil {
@@ -251,7 +251,7 @@ func (o *RunOptions) checkFiles(loaded []cli.ScenarioInput) error {
 	}
 	files := []cli.OutputFile{o.HTML, o.SVG, o.JUnit}
 	for i, file := range files {
-		if err := file.Check(loaded); err != nil {
+		if err := file.CheckSafeToWrite(loaded); err != nil {
 			return err
 		}
 		for _, earlier := range files[:i] {

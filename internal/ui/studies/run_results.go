@@ -48,7 +48,7 @@ func (r *scenarioRuns) runIdentities(inputs []cli.ScenarioInput, allEvents bool)
 		if len(in.Overrides()) == 0 && in.Source != in.Word {
 			name += ", without the settings"
 		}
-		runs = append(runs, batch.RunIdentity{Name: name, Input: digestOfScenario(r.Batch, in, in.ParsedArg.Seed)})
+		runs = append(runs, batch.RunIdentity{Name: name, InputDigest: digestOfScenario(r.Batch, in, in.ParsedArg.Seed)})
 	}
 	return runs
 }
@@ -204,10 +204,10 @@ func baselineInputs(inputs []cli.ScenarioInput, runsPerScenario int) []cli.Scena
 	return unchanged
 }
 
-// filesWithBaselinesOf is like filesOf, and also lists the files of the unchanged scenarios with which the inputs are compared.
+// filesWithBaselinesOf is like inputFileLister, and also lists the files of the unchanged scenarios with which the inputs are compared.
 func filesWithBaselinesOf(inputs []cli.ScenarioInput, runsPerScenario int) func() []string {
 	return func() []string {
-		return filesOf(slices.Concat(inputs, baselineInputs(inputs, runsPerScenario)))()
+		return inputFileLister(slices.Concat(inputs, baselineInputs(inputs, runsPerScenario)))()
 	}
 }
 
@@ -241,7 +241,7 @@ func (r *scenarioRuns) rerunShownRunIfNeeded(in cli.ScenarioInput, group []*stor
 		return nil
 	}
 	in.ParsedArg.Seed = shown.Seed
-	again, err := r.RunAll([]cli.ScenarioInput{in}, runner.Options{AllEvents: o.Verbose, OmitEvents: true, Record: o.needsRecording()})
+	again, err := r.RunAll([]cli.ScenarioInput{in}, runner.Options{AllEvents: o.Verbose, OmitEvents: true, RecordAnimation: o.needsRecording()})
 	if r.StopReason() != nil { // The rerun was stopped, so report the existing record without an animation.
 		shown.Recording = &film.Recording{}
 		return nil

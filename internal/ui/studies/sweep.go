@@ -110,7 +110,7 @@ func joinBracketed(split []string) []string {
 
 // Do runs the scenario with each combination of values, and compares the outcomes.
 func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
-	all, err := settingCombinations(o.Set)
+	all, err := settingCombinations(o.SetFlagValues)
 	if err != nil {
 		return err
 	}
@@ -122,7 +122,7 @@ func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
 	var runs []string // the command that reproduces each run
 	copies := load.NewCopyCache()
 	for _, set := range all {
-		one := cli.LoadOptions{Set: set, Seed: o.Seed, PinFiles: o.Batch.InUse(), CopyCache: copies}
+		one := cli.LoadOptions{SetFlagValues: set, Seed: o.Seed, KeepFilesInMemory: o.Batch.StoresResults(), ClusterCopyCache: copies}
 		loaded, err := one.LoadIgnoringTime(s, words...)
 		if err != nil {
 			return err
@@ -136,7 +136,7 @@ func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
 	}
 	cli.Warn(s.Err, distinctWarnings(inputs))
 	noteAssumptionsOfSweep(s, inputs, all)
-	b, err := o.Batch.Start(work, filesOf(inputs))
+	b, err := o.Batch.Start(work, inputFileLister(inputs))
 	if err != nil {
 		return err
 	}
@@ -144,7 +144,7 @@ func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
 	var identities []batch.RunIdentity
 	for i := range inputs {
 		identities = append(identities, batch.RunIdentity{Name: "ksim sweep: " + runs[i],
-			Input: digestOfScenario(b, &inputs[i], inputs[i].ParsedArg.Seed)})
+			InputDigest: digestOfScenario(b, &inputs[i], inputs[i].ParsedArg.Seed)})
 	}
 	simulate := func(i int) (*sweepResult, error) {
 		onProgress, done := work.TrackRun(cli.ExpectedEnd(inputs[i].Scenario))

@@ -306,7 +306,7 @@ func (o *TopologyCompareOptions) runMatrix(b *batch.Batch, studies []*matrix.Stu
 // topology and the workload files.
 func (o *TopologyCompareOptions) identifyMatrixRuns(runs []matrix.FailureRun) (all []batch.RunIdentity) {
 	for _, run := range runs {
-		all = append(all, batch.RunIdentity{Name: run.Command(), Input: batch.Digest(run.Topology().Value, o.workloadsDigest)})
+		all = append(all, batch.RunIdentity{Name: run.Command(), InputDigest: batch.Digest(run.Topology().Value, o.workloadsDigest)})
 	}
 	return all
 }
@@ -315,7 +315,7 @@ func (o *TopologyCompareOptions) identifyMatrixRuns(runs []matrix.FailureRun) (a
 // the built-in application, so the key omits the user's workload files.
 func identifyOutageRuns(runs []outage.StudyRun) (all []batch.RunIdentity) {
 	for _, run := range runs {
-		all = append(all, batch.RunIdentity{Name: run.Command(), Input: batch.Digest(run.Topology.Value)})
+		all = append(all, batch.RunIdentity{Name: run.Command(), InputDigest: batch.Digest(run.Topology.Value)})
 	}
 	return all
 }

@@ -46,7 +46,7 @@ func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 	replaceDashWithStdinPath(o.Filename)
 	replaceDashWithStdinPath(o.Change)
 	if o.Batch.Shard == "" { // A shard does not write the file, and may run on another machine.
-		if err := o.Save.Check([]cli.ScenarioInput{{Files: slices.Concat(o.Filename, o.Change)}}); err != nil {
+		if err := o.Save.CheckSafeToWrite([]cli.ScenarioInput{{Files: slices.Concat(o.Filename, o.Change)}}); err != nil {
 			return err
 		}
 	}
@@ -428,7 +428,7 @@ func (o *WhatifOptions) runDisruptions(runs *whatifRuns, cluster *scenario.Clust
 		c.Run = command
 		for j := range c.Reruns {
 			again := e
-			again.PlaceOnly = c.Reruns[j].PlaceOnly
+			again.PlaceOnFailingNodes = c.Reruns[j].PlaceOnFailingNodes
 			c.Reruns[j].Run = whatifCommand(cluster, files, again, o.For)
 		}
 		if c.Capacity != nil {
@@ -459,8 +459,8 @@ func whatifCommand(c *scenario.ClusterCopy, files []string, e whatif.Disruption,
 	if e.Action != "" {
 		set = append(set, e.Action+"="+e.Target)
 	}
-	if e.PlaceOnly != "" {
-		set = append(set, "placeOnly="+e.PlaceOnly)
+	if e.PlaceOnFailingNodes != "" {
+		set = append(set, "placeOnly="+e.PlaceOnFailingNodes)
 	}
 	if e.AddNodes != "" {
 		set = append(set, "add="+e.AddNodes)

@@ -100,7 +100,7 @@ func (o *WhatifOptions) withoutHarmlessCases(runs *whatifRuns, c *scenario.Clust
 		return nil, nil, cli.InternalError(err)
 	}
 	for _, e := range events {
-		if weak.CanHarmAny(e) {
+		if weak.CanHarmAnyWorkload(e) {
 			kept = append(kept, e)
 		} else {
 			skipped = append(skipped, e)
@@ -126,7 +126,7 @@ func (o *WhatifOptions) findings(runs *whatifRuns, original, changed *scenario.C
 	}
 	for _, c := range report.Cases {
 		if !o.reportsOutageAfterLossOf(c.Lost) {
-			options.OnlyForRequirements = append(options.OnlyForRequirements, c)
+			options.RequirementOnlyResults = append(options.RequirementOnlyResults, c)
 		}
 	}
 	if len(o.Change) == 0 {

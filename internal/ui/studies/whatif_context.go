@@ -17,7 +17,7 @@ func (o *WhatifOptions) readLiveCluster(s *cli.Streams) error {
 		return nil
 	case o.MadeUpNodes != "":
 		return errors.New("--nodes: not with --context, whose cluster has nodes of its own")
-	case o.Batch.InUse() || o.Save.Path != "":
+	case o.Batch.StoresResults() || o.Save.Path != "":
 		return errors.New("--context: not with --results, --shard, --kubernetes-job or --save, which need the same objects again later; " +
 			"want -f with " + dumpCommandHint)
 	}

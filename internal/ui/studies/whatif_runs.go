@@ -36,7 +36,7 @@ func (o *WhatifOptions) startRuns(s *cli.Streams, files []string) (*whatifRuns, 
 // describes the run.
 func (r *whatifRuns) runIdentity(c change.ClusterVersion, what string) batch.RunIdentity {
 	return batch.RunIdentity{Name: fmt.Sprintf("ksim whatif --for %s, %s: %s", scenario.FormatDuration(r.observeFor), c.Version, what),
-		Input: r.inputDigest}
+		InputDigest: r.inputDigest}
 }
 
 // caseIdentity returns the key under which the result of a simulated loss or drain is stored.

@@ -220,7 +220,7 @@ func (t *whatifText) addLossResults() {
 		}
 	}
 	t.addMissingPodReasons(t.Cases)
-	t.addCapacities()
+	t.addCapacitySection()
 }
 
 // formatDegradedWorkloads says how many workloads are down (if gone is set) or have too few pods (otherwise), and for how long, as in "5
@@ -273,7 +273,7 @@ func (t *whatifText) addMissingPodReasons(cases []*whatif.DisruptionResult) {
 	for _, c := range cases {
 		for _, w := range c.Workloads {
 			if len(w.NotRescheduled) > 0 {
-				why := runner.WithoutSchedulerAttempts(w.NotRescheduled[0].Why)
+				why := runner.ShortenUnschedulableMessage(w.NotRescheduled[0].Why)
 				addToProblemGroup(&t.Missing, digitsPattern.ReplaceAllString(why, ""), why, t.DisplayName(w.Name), c.Name())
 			}
 		}

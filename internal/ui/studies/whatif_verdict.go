@@ -261,9 +261,9 @@ func describeMaintenance(r *whatif.Report) []string {
 	if r.Plan.WhyNotRecovered != "" {
 		sentences = append(sentences, "After the last node, "+r.Plan.WhyNotRecovered+".")
 	}
-	if len(r.Plan.WithoutOperator) > 0 {
+	if len(r.Plan.WorkloadsAwaitingOperator) > 0 {
 		var labels []string
-		for _, name := range r.Plan.WithoutOperator {
+		for _, name := range r.Plan.WorkloadsAwaitingOperator {
 			labels = append(labels, r.DisplayName(name))
 		}
 		sentences = append(sentences, "The real upgrade may go better: in the copy, no operator replaces the pods of "+

@@ -55,7 +55,7 @@ func (c Card) PNG() ([]byte, error) {
 		return nil, err
 	}
 	canvas := newCanvas()
-	canvas.drawElection()
+	canvas.drawRaftElectionPicture()
 	small, err := newFace(typeface, 30)
 	if err != nil {
 		return nil, err
@@ -175,8 +175,8 @@ func wrap(face font.Face, text string, width int) []string {
 
 type point struct{ x, y float64 }
 
-// drawElection draws three etcd members in the style of the site's animations. One is down, and one asks the third for its vote.
-func (c canvas) drawElection() {
+// drawRaftElectionPicture draws three etcd members in the style of the site's animations. One is down, and one asks the third for its vote.
+func (c canvas) drawRaftElectionPicture() {
 	const radius = 56
 	candidate := point{975, 180}
 	follower := point{860, 420}
