@@ -72,4 +72,8 @@ func TestAStatefulSetIsReconstructedFromItsOrdinalsAndCheckedAgainstItsPDB(t *te
 	assert.Equal(t, &appsv1.StatefulSetOrdinals{Start: 5}, set.Spec.Ordinals)
 	assert.EqualValues(t, 2, *set.Spec.Replicas)
 	assert.Contains(t, strings.Join(d.NotModelled, "\n"), "PDBs (shop/db) expect more pods")
+
+	failed := strings.Replace(fmt.Sprintf(pod, 0), "spec:", "status: {phase: Failed}, spec:", 1)
+	d = mustRead(t, nodeReportingAt("a", "14:00"), failed, fmt.Sprintf(pod, 2))
+	assert.EqualValues(t, 3, *d.objectStore.find(api.StatefulSets, "shop", "db").(*appsv1.StatefulSet).Spec.Replicas)
 }

@@ -164,7 +164,8 @@ func (d *Dump) inferStatefulSetSpec(pod *corev1.Pod, set *appsv1.StatefulSet) *a
 	if len(ordinals) > 0 {
 		var start int32
 		// A heuristic: pod 0 may be missing by chance, but a set that also lacks pod 1 most likely starts at a later ordinal.
-		if d.release.StatefulSetStartOrdinal && slices.Min(ordinals) > 1 {
+		hasPod := func(suffix string) bool { return d.objectStore.find(api.Pods, set.Namespace, set.Name+suffix) != nil }
+		if d.release.StatefulSetStartOrdinal && !hasPod("-0") && !hasPod("-1") {
 			start = slices.Min(ordinals)
 			set.Spec.Ordinals = &appsv1.StatefulSetOrdinals{Start: start}
 		}
