@@ -171,7 +171,7 @@ func (p *builtinTopology) load() *source.Node {
 }
 
 // resolveTopology returns the cluster section that a "topology" field refers to, either by name or inline. It returns
-// nil if the value is only a TopologyKind or is unknown.
+// nil if the value is unknown, or only says where etcd runs, as "stacked" does.
 func resolveTopology(value *source.Node) *source.Node {
 	if value.Kind == source.KindMap {
 		return value
@@ -283,7 +283,7 @@ func expandTopology(root *source.Node) {
 		*cluster = (*cluster).WithDefaults([]string{"topology"}, from, value)
 		inheritZoneLinks(*cluster, from, value)
 		if value.Kind != source.KindMap && zones != nil && balancerZones != nil {
-			*balancerZones = *zones // use the cluster's zones, since the topology's own zones do not exist in it
+			*balancerZones = *zones // the scenario has replaced the named topology's zones, so its load balancers move too
 		}
 		if slices.Contains(topologyKinds(), value.Text) {
 			return // "single" is both a topology name and a kind, so stop to avoid expanding it forever

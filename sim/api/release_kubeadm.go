@@ -103,7 +103,7 @@ type KubeadmBehavior struct {
 	EtcdRetries              EtcdRetryPolicy // how requests to etcd are retried
 	LinearizableMemberList   bool            // etcd's members are listed linearizably, as the etcd v3.5 client does
 	AwaitsLearnerStart       bool            // kubeadm waits for a learner to start before promoting it
-	// how long reset and upgrade wait for the mirror pod of the node's API server; 0 if they can do without it
+	// how long "kubeadm reset" and "kubeadm upgrade" wait for the mirror pod of the node's API server; 0 if they do not need that pod
 	MirrorPodTimeout      time.Duration
 	MirrorPodTimeoutError string // the error message when MirrorPodTimeout expires
 	// on a machine without an API server manifest, kubeadm reads the Node but not the API server's mirror pod; if false, "kubeadm upgrade

@@ -35,7 +35,7 @@ func (c *Conn) QuiescePings(pinger PeriodicChecker) {
 	c.quiescedPinger, n.quiescedConns = quiescedChecker{pinger, n.datacenter.kernel.Cause()}, append(n.quiescedConns, c)
 }
 
-// pingRTT returns the round-trip time of a ping; ok is true only if a Server is certain to answer it in time.
+// pingRTT returns the round-trip time of an HTTP/2 PING. ok is true only if the peer is sure to answer before the ping times out.
 func (c *Conn) pingRTT() (trip time.Duration, ok bool) {
 	trip, end, ok := c.healthyPathRTT()
 	// with a long latency tail, a ping could time out even on a healthy path

@@ -69,7 +69,7 @@ type CutSet struct {
 	Size    int      `json:"size"`    // the number of machines and zones in each set
 	Outcome Outcome  `json:"outcome"` // Degraded or Down
 	Choices []Choice `json:"choices"` // a set is formed by picking Count targets from each Choice
-	Example []string `json:"example"` // the cut set whose loss the command in Run simulates, as fault targets such as cp-1 and zone/a
+	Example []string `json:"example"` // one of these sets, such as [cp-1 zone/a]; the command in the field Run simulates its loss
 	Run     string   `json:"run"`
 }
 

@@ -156,7 +156,7 @@ func (c *workloadCandidate) addDependency(need Dependency) {
 }
 
 // excludeDependents marks a workload as not examined if it has a dependency that no examined workload provides. It then removes the
-// unexamined workloads from the providers (Need.AnyOf) of every dependency.
+// unexamined workloads from the providers (Dependency.AnyOf) of every dependency.
 func (v *inventory) excludeDependents() {
 	examined := map[string]bool{}
 	for _, c := range v.candidates {

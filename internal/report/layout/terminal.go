@@ -142,7 +142,7 @@ func FormatCommandOutput(text string, width int, full bool) (out []string) {
 	return out
 }
 
-// dropRedundantSummaryLines removes lines that contain a complete later line. For example, kubectl drain summarizes its errors
+// dropRedundantSummaryLines removes lines that have a later line as a substring. For example, kubectl drain summarizes its errors
 // and then lists them.
 func dropRedundantSummaryLines(lines []string) (kept []string) {
 	// Heuristics: minimum length of a repeated line (longer than a short table row), and maximum number of lines to scan.

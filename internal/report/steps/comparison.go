@@ -1,6 +1,6 @@
 package steps
 
-// This file compares a run that has a changed setting with the baselineNarrator one. Its methods need narrator.original.
+// This file compares a run that has a changed setting with the original one. Its methods need narrator.baselineNarrator.
 
 import (
 	"cmp"

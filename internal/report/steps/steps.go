@@ -31,7 +31,7 @@ import (
 )
 
 // Derive returns the steps that explain a run, in order of time. The run must have been simulated with
-// runner.Options.Record; otherwise there are no steps.
+// runner.Options.RecordAnimation; otherwise there are no steps.
 func Derive(run *story.RunRecord) []film.Step {
 	n := narrate(run, nil)
 	n.trimDefaultSequence()

@@ -24,8 +24,8 @@ func (m *runIndex) timeWithoutWorkingLeader(component string) MetricValue {
 	return without
 }
 
-// workingLeaderChanges returns the LeaderChanges of a leader-elected component, without the leaders that cannot work. A leader cannot
-// work while it is paused, or during the failed Lease renewals that end in its resignation.
+// workingLeaderChanges returns the LeaderChanges of a leader-elected component, counting a leader as absent while it is
+// paused, and during the failed Lease renewals that cost it its leadership.
 func (m *runIndex) workingLeaderChanges(component string) []StateChange {
 	believed := m.changesByProperty[changeSeriesKey{LeaderChange, component}]
 	if len(believed) == 0 {

@@ -81,7 +81,7 @@ type RunRecord struct {
 	WorkingEtcdLeaderChanges []StateChange // changes of the etcd leader that can reach a quorum, in trace time; not shortened by TruncatedAt
 
 	Scenario *scenario.Scenario `text:"-"` // the scenario that was run, unsanitized
-	// Recording is nil unless runner.Options.Record was set. Its text is already sanitized, and TruncatedAt does not shorten it.
+	// Recording is nil unless runner.Options.RecordAnimation was set. Its text is already sanitized, and TruncatedAt does not shorten it.
 	Recording *film.Recording `text:"-"`
 
 	Result        *runner.Result `text:"-"` // the unsanitized result, for machine-readable output

@@ -340,7 +340,7 @@ func nameForms(object string) []string {
 	return forms
 }
 
-// withSingularKind spells the kind in a user-supplied name as trace names do: po/web-1 becomes pod/web-1.
+// withSingularKind replaces a short or plural kind in a user-supplied name with the full singular: po/web-1 becomes pod/web-1.
 func withSingularKind(name string) string {
 	if typed, rest, ok := strings.Cut(name, "/"); ok {
 		if r := api.ResourceFor(typed); r != nil {

@@ -109,7 +109,7 @@ func (r *ScenarioRun) countWorkloadChanges() uint64 {
 const failedPodsTimeout = 45 * time.Second
 
 // onlyFailedPodsRemain reports whether every pod that the workloads are still waiting for has a known error. Pods that are
-// meant to fail do not count.
+// meant to fail are ignored.
 func (r *ScenarioRun) onlyFailedPodsRemain(workloads []awaitedWorkload) bool {
 	warnings := r.latestWarnings()
 	for _, w := range workloads {

@@ -54,7 +54,7 @@ type workerTask struct {
 	Seeds       int
 	GCHeapBytes int // heap size in bytes at which the worker collects garbage
 
-	Incident string        // the YAML of Drill, if that is a generated incident
+	Incident string        // for a randomly generated drill, its YAML
 	ExamSeed uint64        // for an exam, the seed from which Slots were drawn
 	Slots    []exam.Slot   // for an exam, the student's drills
 	Graded   *drill.Result // for jobDebrief, the official result from jobGrade

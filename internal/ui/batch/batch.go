@@ -136,7 +136,7 @@ func New(work *cli.Executor, store Store) *Batch {
 	return &Batch{Executor: work, store: store, shardByRun: map[RunIdentity]int{}}
 }
 
-// KeepsResults reports whether the results of runs are stored for reuse. If not, callers need not compute RunIdentity.Input.
+// KeepsResults reports whether the results of runs are stored for reuse. If not, callers need not compute RunIdentity.InputDigest.
 func (b *Batch) KeepsResults() bool { return b.store != nil }
 
 // IsShard reports whether --shard was given. If so, the command must simulate only the runs assigned to this shard, and

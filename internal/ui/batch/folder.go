@@ -174,7 +174,7 @@ func (f *folderStore) mismatchedBuild() string {
 }
 
 // inputChangedFor reports whether the run's input seems to have changed: when the folder was opened, it had a result with the run's Name,
-// but none with the run's Input.
+// but none with the run's InputDigest.
 func (f *folderStore) inputChangedFor(run RunIdentity) bool {
 	hasName := false
 	for _, header := range f.initialHeaders {

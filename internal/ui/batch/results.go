@@ -9,7 +9,7 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// Digest returns a hash of a list of texts, for RunIdentity.Input.
+// Digest returns a hash of a list of texts, for RunIdentity.InputDigest.
 func Digest(parts ...string) string {
 	hash := sha256.New()
 	for _, part := range parts {

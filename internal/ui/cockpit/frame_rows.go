@@ -486,7 +486,7 @@ func (f *clusterFrame) workerGroupRow(members []*overviewRow) *overviewRow {
 // newNameShortener returns a replacer that abbreviates long machine names to their first word and a suffix just long
 // enough to be unique, as in gke-..9e7a-p9qz.
 func newNameShortener(machines []truth.Machine) *strings.Replacer {
-	// Names of more than 16 characters are abbreviated; about that many fit in a row at 80 columns. The search for a unique suffix gives up
+	// Hyphenated names over 16 characters are abbreviated; about that many fit in a row at 80 columns. The search for a unique suffix gives up
 	// at 63, the RFC 1123 limit for a host name.
 	const long, longest = 16, 63
 	const longestPrefix = 10 // a long first word is cut, to leave room for the suffix

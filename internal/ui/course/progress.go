@@ -176,7 +176,7 @@ func (p *progress) markDone(l *lesson) {
 	}
 }
 
-// ownsQuestion reports whether a missed question belongs to the lesson's scenario.
+// ownsQuestion reports whether a wrongly answered question belongs to the lesson's scenario.
 func (l *lesson) ownsQuestion(m missedQuestion) bool { return m.Scenario == l.scenario }
 
 // nextLesson returns the lesson that follows after, which may be nil. Questions due for review come first, then

@@ -298,7 +298,7 @@ func (t *whatifText) addUpgradePlan() {
 		if s.StaysCordoned {
 			t.Cordoned = append(t.Cordoned, s.Node)
 		}
-		if s.ControlPlane { // Each control plane node overwrites LeaderLast, so the last one decides.
+		if s.ControlPlane { // After the loop, this says whether the final control plane node is etcd's leader.
 			t.LeaderLast = i > 0 && s.Node == t.Plan.EtcdLeader && len(s.Budgets) == 0
 		}
 	}

@@ -162,7 +162,7 @@ func (c *endpointSliceController) sync(p *sim.Proc, key api.Key) error {
 				key, err), TraceEvent: sim.Event{Level: sim.LevelDetail}})
 		return err
 	}
-	if len(written) < needed { // the Service or its namespace is being deleted
+	if len(written) < needed { // writes were skipped, because the Service or its namespace is being deleted
 		return nil
 	}
 	for _, slice := range change.Delete {
