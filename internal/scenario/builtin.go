@@ -1,10 +1,7 @@
 package scenario
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
-	"fmt"
 	"io/fs"
 	"math"
 	"path"
@@ -15,8 +12,6 @@ import (
 
 	"k8s.io/utils/ptr"
 
-	"ksim/internal/scenario/dump"
-	"ksim/internal/scenario/manifest"
 	"ksim/scenarios"
 )
 
@@ -238,101 +233,4 @@ func summarize(from Source) (*Summary, error) {
 // DifficultyLevels returns the difficulty levels of scenarios, easiest first.
 func DifficultyLevels() []string { return []string{"beginner", "intermediate", "advanced"} }
 
-// IsManifest reports whether data looks like Kubernetes objects: it has an apiVersion or kind key and is not a
-// scenario.
-func IsManifest(data []byte) bool {
-	if dump.IsConcatenatedFiles(data) {
-		return manifest.FolderHasObjects(data)
-	}
-	// try the cheap substring test first, since files can be 60 MiB
-	isScenario := bytes.Contains(data, []byte("ksim")) && scenarioKeyPattern.Match(data)
-	return !isScenario && objectKeyPattern.Match(data)
-}
-
-var (
-	topLevelKeyPattern = regexp.MustCompile(`(?m)^([A-Za-z]+):`)
-	scenarioKeyPattern = regexp.MustCompile(`(?m)^["']?ksim["']?\s*:`)
-	invalidNameChars   = regexp.MustCompile(`[^a-z0-9]+`)
-	objectKeyPattern   = regexp.MustCompile(`(?m)^\s*[{[]?\s*["']?(apiVersion|kind)["']?\s*:`)
-)
-
-// FromManifests builds a scenario that applies the given Kubernetes manifests to the default cluster and expects their
-// workloads to become ready. The scenario is generated as YAML text, so it is validated and saved like any other. The
-// error is a *source.Problems.
-func FromManifests(files []Source, set ...Param) (*Scenario, error) {
-	first := files[0].Name
-	name := strings.Trim(invalidNameChars.ReplaceAllString(strings.ToLower(strings.TrimSuffix(path.Base(first),
-		path.Ext(first))), "-"), "-")
-	text := fmt.Sprintf("ksim: 1\nname: %q\nduration: 3m\n", cmp.Or(name, "manifests"))
-	from := Source{Name: first, Data: []byte(text), Manifests: files}
-	s, err := parse(from, set, nil)
-	if err != nil {
-		return nil, err
-	}
-	type entry struct {
-		Name    string `json:"name"`
-		At      string `json:"at,omitempty"`
-		Run     string `json:"run,omitempty"`
-		Finally string `json:"finally,omitempty"`
-	}
-	listObjects := entry{Name: "the objects of the manifests", At: "1m", Run: "kubectl get"}
-	for _, m := range s.LoadedManifests {
-		listObjects.Run += " -f " + path.Join(ManifestDir, m.Name)
-	}
-	steps := []entry{listObjects}
-	expected := []entry{}
-	seen := map[string]bool{}
-	for _, o := range s.ManifestObjects() {
-		condition := readyCondition(o.Resource.Plural, o.Namespace, o.Name)
-		object := fmt.Sprintf("%s %s/%s", strings.ToLower(o.Resource.GVK.Kind), o.Namespace, o.Name)
-		if condition == "" || seen[object] {
-			continue
-		}
-		expected = append(expected, entry{Name: object + " " + describeReadyCondition(o.Resource.Plural), Finally: condition})
-		if !seen[o.Namespace] {
-			steps = append(steps, entry{Name: "the pods in " + o.Namespace, Run: "kubectl get pods -o wide -n " + o.Namespace})
-		}
-		seen[object], seen[o.Namespace] = true, true
-	}
-	for _, section := range []struct {
-		key  string
-		list []entry
-	}{{"steps", steps}, {"expect", expected}} {
-		list, err := json.Marshal(section.list)
-		if err != nil {
-			return nil, err // cannot fail: only strings are marshaled
-		}
-		text += section.key + ": " + string(list) + "\n"
-	}
-	from.Data = []byte(text)
-	return Parse(from, set...)
-}
-
-// readyCondition returns a CEL condition that holds when the named workload is ready, or "" if the resource is not a
-// workload.
-func readyCondition(plural, namespace, name string) string {
-	which := fmt.Sprintf("o, o.metadata.name == %q && o.metadata.namespace == %q", name, namespace)
-	switch plural {
-	case "deployments", "statefulsets", "replicasets", "replicationcontrollers": // Compare with >=, because a paused rollout may keep surge pods.
-		return fmt.Sprintf("%s.exists(%s && (has(o.status.readyReplicas) ? o.status.readyReplicas : 0) >= o.spec.replicas)",
-			plural, which)
-	case "daemonsets":
-		return fmt.Sprintf("daemonsets.exists(%s && o.status.numberReady == o.status.desiredNumberScheduled)", which)
-	case "jobs":
-		return fmt.Sprintf("jobs.exists(%s && !(has(o.status.failed) && o.status.failed > 0))", which)
-	case "pods":
-		return fmt.Sprintf(`pods.exists(%s && (o.status.phase == "Succeeded" || [o].ready().size() == 1))`, which)
-	}
-	return ""
-}
-
-// describeReadyCondition says what readyCondition checks, in words that follow the object's name.
-func describeReadyCondition(plural string) string {
-	switch plural {
-	case "jobs":
-		return "has no failed pod"
-	case "pods":
-		return "is ready or has succeeded"
-	}
-	return "is fully ready"
-}
+var topLevelKeyPattern = regexp.MustCompile(`(?m)^([A-Za-z]+):`)

@@ -240,8 +240,7 @@ func helmSourceSuffix(o *manifest.Object) string {
 func (c *ClusterCopy) workloadKindsNamed(namespace, name string) []string {
 	var kinds []string
 	objects := c.Objects()
-	for _, resource := range []*api.Resource{api.Deployments, api.StatefulSets, api.DaemonSets, api.ReplicaSets,
-		api.ReplicationControllers, api.Jobs} {
+	for _, resource := range podControllers() {
 		exists := slices.ContainsFunc(objects, func(o ManifestObject) bool {
 			return o.Kind == resource.GVK.Kind && o.Namespace == namespace && o.Name == name
 		})

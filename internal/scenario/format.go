@@ -329,6 +329,9 @@ type Expectation struct {
 	// OriginalWindow is the original value of Between, which AsMeasurement clears. If MustBecomeTrueAgain is set and the condition
 	// recovers several times, this window selects the recovery to measure.
 	OriginalWindow *Window
+	// Workload is set, instead of a condition, in an expectation that ksim generates for manifests or a dump. It names an object that
+	// must work at the end of the run.
+	Workload *ObjectRef
 }
 
 // AsMeasurement returns a copy of an "eventually" expectation without its window. Its result says when the condition becomes

@@ -54,7 +54,26 @@ func FromKubernetesObjects(files []Source, each func(int, func(int)), set ...Par
 	if err != nil {
 		return nil, err
 	}
-	return c.scenarioExpectingReady(c.Workloads(), set)
+	return c.scenarioExpectingReady(c.expectedWorkloads(set), set)
+}
+
+// expectedWorkloads returns the workloads that must work at the end of a run with the given parameters. The DaemonSets, Jobs, CronJobs and
+// bare pods of the manifests count only in a run without a loss or drain, because they need not replace the pods that it takes away.
+func (c *ClusterCopy) expectedWorkloads(set []Param) []ObjectRef {
+	objects := c.Workloads()
+	if !slices.ContainsFunc(set, func(p Param) bool { return p.Name == "lose" || p.Name == "drain" }) {
+		others := []*api.Resource{api.DaemonSets, api.Jobs, api.CronJobs, api.Pods}
+		for _, o := range c.Objects() {
+			if o.Object != nil && slices.Contains(others, api.ResourceOf(o.Object)) {
+				objects = append(objects, o.Object)
+			}
+		}
+	}
+	var refs []ObjectRef
+	for _, o := range objects {
+		refs = append(refs, ObjectRef{Resource: api.ResourceOf(o), Namespace: o.GetNamespace(), Name: o.GetName()})
+	}
+	return refs
 }
 
 // startsFromDump reports whether the cluster is a ClusterCopy: it starts from a dump, an etcd snapshot or nodes that ksim generates.
@@ -228,7 +247,7 @@ var fileSettingPattern = regexp.MustCompile(`^(cluster\.)?(from|dump)($|[.[])`)
 
 // scenarioExpectingReady builds a scenario that simulates the copied cluster and expects the given workloads to be ready at the end. See
 // Scenario for the parameters in set.
-func (c *ClusterCopy) scenarioExpectingReady(workloads []api.Object, set []Param) (*Scenario, error) {
+func (c *ClusterCopy) scenarioExpectingReady(workloads []ObjectRef, set []Param) (*Scenario, error) {
 	if c.Dump == nil {
 		return nil, errNoNodes
 	}
@@ -261,14 +280,8 @@ func (c *ClusterCopy) scenarioExpectingReady(workloads []api.Object, set []Param
 	if placement != nil && len(c.Stages()) > 0 {
 		text.WriteString("notes: [{at: 0s, text: The new pods have the worst placement that the scheduler can produce by chance.}]\n")
 	}
-	text.WriteString("expect:\n")
-	for _, w := range workloads {
-		resource := api.ResourceOf(w)
-		fmt.Fprintf(&text, "  - %s\n", asJSON(map[string]string{
-			"name":    fmt.Sprintf("%s %s %s", strings.ToLower(resource.GVK.Kind), api.KeyOf(w), describeReadyCondition(resource.Plural)),
-			"finally": readyCondition(resource.Plural, w.GetNamespace(), w.GetName())}))
-	}
-	return Parse(Source{Name: first, Data: []byte(text.String()), Copy: &enlarged, isGeneratedFromDump: true}, set...)
+	return Parse(Source{Name: first, Data: []byte(text.String()), Copy: &enlarged, isGeneratedFromDump: true,
+		generatedExpectations: expectWorkloads(workloads)}, set...)
 }
 
 // ClusterSection returns a YAML "cluster" section that recreates the copied cluster. The scenario file must be in the same directory as

@@ -45,7 +45,8 @@ type Source struct {
 	// OverrideMode determines what happens to the title, the lesson and the expectations when settings are overridden.
 	OverrideMode OverrideMode
 
-	isGeneratedFromDump bool // true if ksim generated Data from a cluster dump, so the file size limits do not apply
+	isGeneratedFromDump   bool          // true if ksim generated Data from a cluster dump, so the file size limits do not apply
+	generatedExpectations []Expectation // for the workloads of manifests or a dump; they have no YAML form
 }
 
 // parseYAML parses the file. It returns nil after recording a problem.
@@ -103,6 +104,7 @@ func parse(from Source, set []Param, seed *uint64) (*Scenario, error) {
 			return nil, err
 		}
 		c.warnIfDrillOverridden()
+		c.Expect = append(c.Expect, from.generatedExpectations...)
 		return c.Scenario, nil
 	}
 	c.stripLessonAndExpectations()
@@ -330,7 +332,7 @@ func (c *validator) lookupWorkload(name string) (hint string, known bool) {
 		c.manifestObjects = c.ManifestObjects()
 	}
 	for _, o := range c.manifestObjects {
-		if o.Resource.Plural == "pods" || readyCondition(o.Resource.Plural, "", "") == "" {
+		if !slices.Contains(podControllers(), o.Resource) {
 			continue
 		}
 		if o.Name == plain && o.Namespace == namespace {
@@ -376,7 +378,7 @@ func (c *validator) workloadKindsNamed(name string) []string {
 		kinds = c.Copy.workloadKindsNamed(namespace, plain)
 	}
 	for _, o := range c.manifestObjects {
-		isWorkload := o.Resource.Plural != "pods" && readyCondition(o.Resource.Plural, "", "") != ""
+		isWorkload := slices.Contains(podControllers(), o.Resource)
 		hasName := o.Namespace+"/"+o.Name == name || o.Namespace == "default" && o.Name == name
 		if kind := o.Resource.GVK.Kind; isWorkload && hasName && !slices.Contains(kinds, kind) {
 			kinds = append(kinds, kind)

@@ -181,19 +181,24 @@ func (r *ScenarioRun) latestWarnings() map[types.UID]*corev1.Event {
 // returns the error that keeps pods from being created.
 func (w awaitedWorkload) failureReason(pod *corev1.Pod, warnings map[types.UID]*corev1.Event) string {
 	if pod == nil {
-		if d, ok := w.object.(*appsv1.Deployment); ok {
-			for _, c := range d.Status.Conditions {
-				if c.Type == appsv1.DeploymentReplicaFailure {
-					return c.Message
-				}
-			}
-		}
-		if event := warnings[w.object.GetUID()]; event != nil && event.Reason == "FailedCreate" {
-			return event.Message
-		}
-		return ""
+		return creationError(w.object, warnings)
 	}
 	return podFailureReason(pod, warnings)
+}
+
+// creationError returns the error with which the API server refuses a workload's pods or a CronJob's Jobs, or "" if none is known.
+func creationError(workload api.Object, warnings map[types.UID]*corev1.Event) string {
+	if d, ok := workload.(*appsv1.Deployment); ok {
+		for _, c := range d.Status.Conditions {
+			if c.Type == appsv1.DeploymentReplicaFailure {
+				return c.Message
+			}
+		}
+	}
+	if event := warnings[workload.GetUID()]; event != nil && event.Reason == "FailedCreate" {
+		return event.Message
+	}
+	return ""
 }
 
 // podFailureReason returns the error that keeps a pod from starting, or "" if none is known.

@@ -145,7 +145,9 @@ func (r *ScenarioRun) waitUntilPodsRun(refs []scenario.ObjectRef) error {
 		for _, obj := range r.currentObjects(refs) {
 			pods := owned[obj.GetUID()]
 			if count := countUncreatedPods(obj, pods); count > 0 {
-				minPodCount = max(minPodCount, podCount+count)
+				if count > 1 { // a count of 1 may stand for a new DaemonSet, which can turn out to need no pod
+					minPodCount = max(minPodCount, podCount+count)
+				}
 				pending = []string{fmt.Sprintf("%s lacks %d pods", obj.GetName(), count)}
 			} else if pending == nil && slices.ContainsFunc(pods, isPending) {
 				pending = []string{obj.GetName() + " has a pod that is not running"}

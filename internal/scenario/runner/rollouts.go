@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario"
@@ -219,21 +220,30 @@ func (r *ScenarioRun) describeStuckRollouts() []string {
 
 // whyRolloutIsStuck says what keeps a workload from replacing its old pods, or returns "" if that is unknown.
 func (r *ScenarioRun) whyRolloutIsStuck(workload api.Object) string {
-	const onDelete = "its update strategy is OnDelete"
+	if why := cmp.Or(whyRolloutIsHeld(workload), creationError(workload, nil)); why != "" {
+		return why
+	}
 	var selector *metav1.LabelSelector
 	switch w := workload.(type) {
 	case *appsv1.Deployment:
 		selector = w.Spec.Selector
+	case *appsv1.StatefulSet:
+		selector = w.Spec.Selector
+	case *appsv1.DaemonSet:
+		selector = w.Spec.Selector
+	}
+	return r.whyNewestPodIsUnready(workload.GetNamespace(), selector)
+}
+
+// whyRolloutIsHeld names the setting that tells a workload to keep its old pods, or returns "" if there is none.
+func whyRolloutIsHeld(workload api.Object) string {
+	const onDelete = "its update strategy is OnDelete"
+	switch w := workload.(type) {
+	case *appsv1.Deployment:
 		if w.Spec.Paused {
 			return "it is paused"
 		}
-		for _, c := range w.Status.Conditions {
-			if c.Type == appsv1.DeploymentReplicaFailure {
-				return c.Message
-			}
-		}
 	case *appsv1.StatefulSet:
-		selector = w.Spec.Selector
 		if w.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType {
 			return onDelete
 		}
@@ -241,12 +251,11 @@ func (r *ScenarioRun) whyRolloutIsStuck(workload api.Object) string {
 			return fmt.Sprintf("its update strategy has the partition %d", *rolling.Partition)
 		}
 	case *appsv1.DaemonSet:
-		selector = w.Spec.Selector
 		if w.Spec.UpdateStrategy.Type == appsv1.OnDeleteDaemonSetStrategyType {
 			return onDelete
 		}
 	}
-	return r.whyNewestPodIsUnready(workload.GetNamespace(), selector)
+	return ""
 }
 
 // whyNewestPodIsUnready explains why the newest unready pod that matches the selector is not ready. It returns "" if all are ready.
@@ -266,15 +275,23 @@ func (r *ScenarioRun) whyNewestPodIsUnready(namespace string, selector *metav1.L
 	if newest == nil {
 		return ""
 	}
-	for _, c := range newest.Status.Conditions {
+	return r.whyPodIsUnready(newest, r.latestWarnings())
+}
+
+// whyPodIsUnready explains why a pod is not ready. warnings is the result of latestWarnings.
+func (r *ScenarioRun) whyPodIsUnready(pod *corev1.Pod, warnings map[types.UID]*corev1.Event) string {
+	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
 			return strings.TrimSuffix(ShortenUnschedulableMessage(c.Message), ".")
 		}
 	}
-	if r.Scenario.Dump != nil && r.Scenario.Dump.PodFailure(newest) != "" {
-		return "the dump shows a pod failing: " + r.Scenario.Dump.PodFailure(newest)
+	if machine := r.Cluster.Machine(pod.Spec.NodeName); machine != nil && !machine.Up() && !hasEnded(pod) {
+		return "pod " + pod.Name + " is still on " + pod.Spec.NodeName + ", which is down"
 	}
-	return cmp.Or(podFailureReason(newest, r.latestWarnings()), podWaitReason(newest))
+	if r.Scenario.Dump != nil && r.Scenario.Dump.PodFailure(pod) != "" {
+		return "the dump shows a pod failing: " + r.Scenario.Dump.PodFailure(pod)
+	}
+	return cmp.Or(podFailureReason(pod, warnings), podWaitReason(pod))
 }
 
 // ShortenUnschedulableMessage shortens the scheduler's message about an unschedulable pod. It removes the final part, which reports the

@@ -273,6 +273,9 @@ func (r *ScenarioRun) beginPhase() {
 	r.steps.scheduleNext()
 	r.evaluateConditions()
 	for _, t := range r.expectationTrackers {
+		if t.Workload != nil {
+			continue
+		}
 		r.scheduleTimeConditionChecks(t.cond)
 		if t.active && !t.decided {
 			t.update(r.expectationObserver, 0)
@@ -285,12 +288,15 @@ func (r *ScenarioRun) trackExpectation(e *scenario.Expectation) error {
 	if err != nil {
 		return err
 	}
+	r.expectationTrackers = append(r.expectationTrackers, t)
+	if e.Workload != nil { // it has no condition to monitor, and is decided in Finish
+		return nil
+	}
 	r.expectationsDependOnTime = r.expectationsDependOnTime || t.cond.DependsOnTime
 	t.describeSilentProbes = func() []string { return r.describeSilentProbes(t.cond) }
 	if r.options.AddGradingMachine {
 		t.describeState = func() string { return r.expectationObserver.DescribeState(t.cond) }
 	}
-	r.expectationTrackers = append(r.expectationTrackers, t)
 	if t.temporalOperator != "finally" || r.options.TraceCauses {
 		r.monitoredTrackers = append(r.monitoredTrackers, t)
 	}
@@ -511,6 +517,7 @@ func (r *ScenarioRun) Finish() *Result {
 	result := r.newResult(end)
 	result.Steps = r.steps.results()
 	r.failUnfinishedRemainingSteps()
+	var workloads *workloadChecker
 	for _, t := range r.expectationTrackers {
 		switch {
 		case t.decided:
@@ -521,6 +528,11 @@ func (r *ScenarioRun) Finish() *Result {
 			// ends with its phase instead.
 			t.decide(VerdictFail, end, "the run ended at %s, before %s; set duration: to make it longer", scenario.FormatScenarioTime(end),
 				scenario.FormatScenarioTime(t.window.To))
+		case t.Workload != nil:
+			if workloads == nil {
+				workloads = r.newWorkloadChecker()
+			}
+			workloads.decide(t, end)
 		default:
 			t.closeWindow(r.expectationObserver, end)
 		}

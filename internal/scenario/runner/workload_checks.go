@@ -1,0 +1,251 @@
+package runner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
+
+	"ksim/internal/scenario"
+	"ksim/sim/api"
+)
+
+// workloadChecker decides the expectations that ksim generates for manifests and dumps (scenario.Expectation.Workload). It indexes the
+// cluster's state at the end of the run.
+type workloadChecker struct {
+	run      *ScenarioRun
+	now      time.Time
+	objects  map[scenario.ObjectRef]api.Object
+	pods     map[types.UID][]*corev1.Pod // by the UID of their workload
+	warnings map[types.UID]*corev1.Event // the latest Warning Event of each object
+}
+
+// workloadFinding is the result of checking a workload. The zero value means that the workload works.
+type workloadFinding struct {
+	problem string // why the workload does not work
+	remark  string // if there is no problem: what limits that result, such as that the workload has no pods
+}
+
+func (r *ScenarioRun) newWorkloadChecker() *workloadChecker {
+	c := &workloadChecker{run: r, now: r.Kernel.WallClockTime(r.Kernel.Now()), objects: map[scenario.ObjectRef]api.Object{},
+		pods: r.podsByOwner(), warnings: r.latestWarnings()}
+	var refs []scenario.ObjectRef
+	for _, t := range r.expectationTrackers {
+		if t.Workload != nil {
+			refs = append(refs, *t.Workload)
+		}
+	}
+	for _, obj := range r.currentObjects(refs) {
+		c.objects[refOf(obj)] = obj
+	}
+	return c
+}
+
+// decide gives a generated expectation its verdict. end is the scenario time at which the run has ended.
+func (c *workloadChecker) decide(t *expectationTracker, end time.Duration) {
+	at := scenario.FormatScenarioTime(end)
+	switch found := c.check(*t.Workload); {
+	case found.problem != "":
+		t.decide(VerdictFail, end, "false at %s (%s)", at, found.problem)
+	case found.remark != "":
+		t.decide(VerdictPass, end, "at %s (%s)", at, found.remark)
+	default:
+		t.decide(VerdictPass, end, "at %s", at)
+	}
+}
+
+func (c *workloadChecker) check(ref scenario.ObjectRef) workloadFinding {
+	switch obj := c.objects[ref].(type) {
+	case nil:
+		if ref.Resource == api.Jobs {
+			return c.checkDeletedJob(ref)
+		}
+		return workloadFinding{problem: "it does not exist"}
+	case *corev1.Pod:
+		if obj.Status.Phase == corev1.PodSucceeded {
+			return workloadFinding{}
+		}
+		if !isPodReady(obj) {
+			return workloadFinding{problem: c.run.whyPodIsUnready(obj, c.warnings)}
+		}
+		return c.checkRestarts([]*corev1.Pod{obj})
+	case *batchv1.Job:
+		return c.checkJob(obj)
+	case *batchv1.CronJob:
+		return c.checkCronJob(obj)
+	default:
+		return c.checkReplicas(obj)
+	}
+}
+
+// checkReplicas checks a workload that keeps a number of pods running, such as a Deployment.
+func (c *workloadChecker) checkReplicas(workload api.Object) workloadFinding {
+	status := rolloutStatusOf(workload)
+	daemonSet, isDaemonSet := workload.(*appsv1.DaemonSet)
+	if isDaemonSet && daemonSet.Status.ObservedGeneration == 0 {
+		status.wanted = int32(c.run.countEligibleNodes(daemonSet)) // up to v1.24, a DaemonSet gets no status while its pods are refused
+	}
+	switch {
+	case status.wanted == 0 && isDaemonSet:
+		return workloadFinding{remark: "it matches no node, so it has no pods"}
+	case status.wanted == 0:
+		return workloadFinding{remark: "it is scaled to zero"}
+	case status.ready < status.wanted:
+		return workloadFinding{problem: fmt.Sprintf("%d of %d ready: %s", status.ready, status.wanted, c.whyPodsAreMissing(workload))}
+	}
+	found := c.checkRestarts(c.pods[workload.GetUID()])
+	if old := status.existing - status.updated; old > 0 {
+		remains := fmt.Sprintf("the old template remains in %d of %d pods: ", old, status.existing)
+		held := whyRolloutIsHeld(workload)
+		if held == "" {
+			return workloadFinding{problem: remains + c.whyPodsAreMissing(workload)}
+		}
+		found.remark = remains + held
+	}
+	if d := c.run.Scenario.Dump; d != nil {
+		switch refusal := d.UnexplainedPodRefusal(api.TraceObjectName(workload)); {
+		case refusal == "":
+		case c.run.rollouts.workloads[refOf(workload)]:
+			found.remark = "the real cluster refused its pods before this change, and may still do so"
+		default:
+			found.problem = "the real cluster refuses its new pods: " + refusal
+		}
+	}
+	return found
+}
+
+// whyPodsAreMissing explains why a workload lacks ready pods, or pods of its current template.
+func (c *workloadChecker) whyPodsAreMissing(workload api.Object) string {
+	var newest *corev1.Pod
+	var terminating string
+	for _, pod := range c.pods[workload.GetUID()] {
+		switch {
+		case pod.DeletionTimestamp != nil:
+			terminating = "pod " + pod.Name + " is still Terminating on " + pod.Spec.NodeName
+		case isPodReady(pod):
+		case newest == nil || newest.CreationTimestamp.Before(&pod.CreationTimestamp):
+			newest = pod
+		}
+	}
+	if newest != nil {
+		return c.run.whyPodIsUnready(newest, c.warnings)
+	}
+	return cmp.Or(creationError(workload, c.warnings), terminating, whyRolloutIsHeld(workload), "its controller has not finished")
+}
+
+// checkRestarts looks for a crash loop among containers that happen to be running at the end. A heuristic: a container is still in the
+// loop if it has restarted twice, and has not yet run twice as long as the last time. So one that crashed only until its database was up
+// passes.
+func (c *workloadChecker) checkRestarts(pods []*corev1.Pod) workloadFinding {
+	const timestampPrecision = time.Second
+	timeZero := c.run.Kernel.WallClockTime(c.run.Start)
+	var found workloadFinding
+	for _, pod := range pods {
+		for _, container := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+			current, last := container.State.Running, container.LastTerminationState.Terminated
+			if current == nil || last == nil || current.StartedAt.Time.Before(timeZero) {
+				continue
+			}
+			which := "container " + container.Name + " of pod " + pod.Name
+			lastRun := last.FinishedAt.Sub(last.StartedAt.Time)
+			if container.RestartCount >= 2 && c.now.Sub(current.StartedAt.Time) < 2*(lastRun+timestampPrecision) {
+				return workloadFinding{problem: fmt.Sprintf("%s has restarted %d times, last after running for %s", which,
+					container.RestartCount, humanDuration(lastRun))}
+			}
+			found.remark = which + " has restarted"
+		}
+	}
+	return found
+}
+
+// jobPodStartTimeout is how long a Job's pod may be Pending without an error. A heuristic: pods start within seconds.
+const jobPodStartTimeout = time.Minute
+
+// checkJob checks that a Job has succeeded, or is running without failures.
+func (c *workloadChecker) checkJob(job *batchv1.Job) workloadFinding {
+	for _, condition := range job.Status.Conditions {
+		switch {
+		case condition.Status != corev1.ConditionTrue:
+		case condition.Type == batchv1.JobComplete || condition.Type == batchv1.JobSuccessCriteriaMet:
+			return workloadFinding{}
+		case condition.Type == batchv1.JobFailed || condition.Type == batchv1.JobFailureTarget:
+			return workloadFinding{problem: condition.Message}
+		}
+	}
+	if desiredPods(job) == 0 {
+		return workloadFinding{remark: "it is suspended"}
+	}
+	if job.Status.Failed > 0 {
+		return workloadFinding{problem: fmt.Sprintf("%d of its pods failed", job.Status.Failed)}
+	}
+	active := slices.DeleteFunc(slices.Clone(c.pods[job.UID]), hasEnded)
+	if len(active) == 0 {
+		return workloadFinding{problem: creationError(job, c.warnings), remark: "it has not finished"}
+	}
+	// While one pod runs, the others may be waiting for its resources.
+	isAnyRunning := slices.ContainsFunc(active, func(pod *corev1.Pod) bool { return pod.Status.Phase == corev1.PodRunning })
+	for _, pod := range active {
+		isStuck := !isAnyRunning && job.Status.Succeeded == 0 &&
+			(isUnschedulable(pod) || c.now.Sub(pod.CreationTimestamp.Time) > jobPodStartTimeout)
+		if isStuck || podFailureReason(pod, c.warnings) != "" {
+			return workloadFinding{problem: c.run.whyPodIsUnready(pod, c.warnings)}
+		}
+	}
+	return workloadFinding{problem: c.checkRestarts(active).problem, remark: "it has not finished"}
+}
+
+// checkDeletedJob checks a Job that has finished and been deleted because of its ttlSecondsAfterFinished.
+func (c *workloadChecker) checkDeletedJob(job scenario.ObjectRef) workloadFinding {
+	for _, event := range c.jobFailures(job.Namespace) {
+		if event.InvolvedObject.Name == job.Name {
+			return workloadFinding{problem: event.Message}
+		}
+	}
+	return workloadFinding{}
+}
+
+// checkCronJob checks the Jobs that a CronJob has started.
+func (c *workloadChecker) checkCronJob(cronJob *batchv1.CronJob) workloadFinding {
+	for _, job := range c.run.actualClusterState.Objects(api.Jobs) {
+		if !metav1.IsControlledBy(job, cronJob) {
+			continue
+		}
+		if problem := c.checkJob(job.(*batchv1.Job)).problem; problem != "" {
+			return workloadFinding{problem: "Job " + job.GetName() + ": " + problem}
+		}
+	}
+	for _, event := range c.jobFailures(cronJob.Namespace) { // a failed Job may have been deleted already
+		if name := event.InvolvedObject.Name; strings.TrimRight(name, "0123456789") == cronJob.Name+"-" {
+			return workloadFinding{problem: "Job " + name + ": " + event.Message}
+		}
+	}
+	switch {
+	case ptr.Deref(cronJob.Spec.Suspend, false):
+		return workloadFinding{remark: "it is suspended"}
+	case cronJob.Status.LastScheduleTime == nil:
+		return workloadFinding{problem: creationError(cronJob, c.warnings), remark: "it has started no Job yet"}
+	}
+	return workloadFinding{}
+}
+
+// jobFailures returns the Events that report failed Jobs in a namespace. They outlive the Jobs.
+func (c *workloadChecker) jobFailures(namespace string) []*corev1.Event {
+	reasons := []string{batchv1.JobReasonBackoffLimitExceeded, batchv1.JobReasonDeadlineExceeded, batchv1.JobReasonPodFailurePolicy,
+		batchv1.JobReasonFailedIndexes, batchv1.JobReasonMaxFailedIndexesExceeded}
+	var failures []*corev1.Event
+	for _, obj := range c.run.actualClusterState.Objects(api.Events) {
+		event := obj.(*corev1.Event)
+		if event.Namespace == namespace && event.InvolvedObject.Kind == "Job" && slices.Contains(reasons, event.Reason) {
+			failures = append(failures, event)
+		}
+	}
+	return failures
+}
