@@ -306,7 +306,7 @@ func TestAStuckRolloutAndItsCommandNameTheCause(t *testing.T) {
 		decodeKsimOutput(t, &report, cli.ExitFailed, strings.Fields("whatif -f base.yaml --change change.yaml --lose node/a1 --for 1m -o json")...)
 		require.Len(t, report.Findings, 1)
 		assert.Contains(t, report.Findings[0].Message, test.want)
-		assert.Contains(t, runKsim(t, cli.ExitOK, splitShellWords(report.Findings[0].Command + " -o json")[1:]...), test.want)
+		assert.Contains(t, runKsim(t, cli.ExitFailed, splitShellWords(report.Findings[0].Command + " -o json")[1:]...), test.want)
 	}
 }
 

@@ -285,13 +285,18 @@ func (r *ScenarioRun) whyPodIsUnready(pod *corev1.Pod, warnings map[types.UID]*c
 			return strings.TrimSuffix(ShortenUnschedulableMessage(c.Message), ".")
 		}
 	}
-	if machine := r.Cluster.Machine(pod.Spec.NodeName); machine != nil && !machine.Up() && !hasEnded(pod) {
+	if r.isOnStoppedMachine(pod) && !hasEnded(pod) {
 		return "pod " + pod.Name + " is still on " + pod.Spec.NodeName + ", which is down"
 	}
 	if r.Scenario.Dump != nil && r.Scenario.Dump.PodFailure(pod) != "" {
 		return "the dump shows a pod failing: " + r.Scenario.Dump.PodFailure(pod)
 	}
 	return cmp.Or(podFailureReason(pod, warnings), podWaitReason(pod))
+}
+
+func (r *ScenarioRun) isOnStoppedMachine(pod *corev1.Pod) bool {
+	machine := r.Cluster.Machine(pod.Spec.NodeName)
+	return machine != nil && !machine.Up()
 }
 
 // ShortenUnschedulableMessage shortens the scheduler's message about an unschedulable pod. It removes the final part, which reports the

@@ -3,6 +3,7 @@ package runner
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
@@ -74,7 +76,7 @@ func (c *workloadChecker) check(ref scenario.ObjectRef) workloadFinding {
 			return workloadFinding{}
 		}
 		if !isPodReady(obj) {
-			return workloadFinding{problem: c.run.whyPodIsUnready(obj, c.warnings)}
+			return workloadFinding{problem: c.whyPodIsUnready(obj)}
 		}
 		return c.checkRestarts([]*corev1.Pod{obj})
 	case *batchv1.Job:
@@ -113,13 +115,52 @@ func (c *workloadChecker) checkReplicas(workload api.Object) workloadFinding {
 	if d := c.run.Scenario.Dump; d != nil {
 		switch refusal := d.UnexplainedPodRefusal(api.TraceObjectName(workload)); {
 		case refusal == "":
-		case c.run.rollouts.workloads[refOf(workload)]:
-			found.remark = "the real cluster refused its pods before this change, and may still do so"
+		case c.manifestsMayEndRefusal(workload):
+			found.remark = "the real cluster refuses its pods without these manifests, and may still do so"
 		default:
 			found.problem = "the real cluster refuses its new pods: " + refusal
 		}
 	}
 	return found
+}
+
+// manifestsMayEndRefusal reports whether the user's manifests change something that decides if the real cluster admits a workload's pods.
+func (c *workloadChecker) manifestsMayEndRefusal(workload api.Object) bool {
+	ref := refOf(workload)
+	before, _ := c.run.Scenario.Dump.Find(ref.Resource, ref.Namespace, ref.Name)
+	for _, o := range c.run.Scenario.Copy.Objects() {
+		switch o.Kind {
+		case "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding", "ValidatingWebhookConfiguration",
+			"MutatingWebhookConfiguration", "PriorityClass":
+			return true
+		case "ResourceQuota", "LimitRange", "ServiceAccount":
+			if o.Namespace == ref.Namespace {
+				return true
+			}
+		case "Namespace":
+			if o.Name == ref.Namespace {
+				return true
+			}
+		}
+	}
+	return c.run.rollouts.workloads[ref] && before != nil && (desiredPods(workload) < desiredPods(before) ||
+		!equality.Semantic.DeepEqual(api.PodTemplateOf(workload), api.PodTemplateOf(before)))
+}
+
+// whyPodIsUnready is like ScenarioRun.whyPodIsUnready, but names the failed container of a pod that has ended, or a failing probe.
+func (c *workloadChecker) whyPodIsUnready(pod *corev1.Pod) string {
+	if pod.Status.Phase == corev1.PodFailed && pod.Status.Message == "" {
+		for _, container := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+			if ended := container.State.Terminated; ended != nil && ended.ExitCode != 0 {
+				return fmt.Sprintf("container %s of pod %s exited with status %d", container.Name, pod.Name, ended.ExitCode)
+			}
+		}
+	}
+	why := c.run.whyPodIsUnready(pod, c.warnings)
+	if event := c.warnings[pod.UID]; event != nil && event.Reason == "Unhealthy" && !c.run.isOnStoppedMachine(pod) {
+		why += "; " + strings.TrimRight(scenario.FirstLine(event.Message), ": ")
+	}
+	return why
 }
 
 // whyPodsAreMissing explains why a workload lacks ready pods, or pods of its current template.
@@ -130,15 +171,19 @@ func (c *workloadChecker) whyPodsAreMissing(workload api.Object) string {
 		switch {
 		case pod.DeletionTimestamp != nil:
 			terminating = "pod " + pod.Name + " is still Terminating on " + pod.Spec.NodeName
+			if c.run.isOnStoppedMachine(pod) {
+				terminating += ", which is down"
+			}
 		case isPodReady(pod):
 		case newest == nil || newest.CreationTimestamp.Before(&pod.CreationTimestamp):
 			newest = pod
 		}
 	}
 	if newest != nil {
-		return c.run.whyPodIsUnready(newest, c.warnings)
+		return c.whyPodIsUnready(newest)
 	}
-	return cmp.Or(creationError(workload, c.warnings), terminating, whyRolloutIsHeld(workload), "its controller has not finished")
+	return cmp.Or(creationError(workload, c.warnings), terminating, whyRolloutIsHeld(workload),
+		"its controller has not finished; try a longer run")
 }
 
 // checkRestarts looks for a crash loop among containers that happen to be running at the end. A heuristic: a container is still in the
@@ -171,35 +216,57 @@ const jobPodStartTimeout = time.Minute
 
 // checkJob checks that a Job has succeeded, or is running without failures.
 func (c *workloadChecker) checkJob(job *batchv1.Job) workloadFinding {
+	pods := c.pods[job.UID]
+	podFailure := ""
+	if i := slices.IndexFunc(pods, func(pod *corev1.Pod) bool { return pod.Status.Phase == corev1.PodFailed }); i >= 0 {
+		podFailure = c.whyPodIsUnready(pods[i])
+	}
 	for _, condition := range job.Status.Conditions {
 		switch {
 		case condition.Status != corev1.ConditionTrue:
 		case condition.Type == batchv1.JobComplete || condition.Type == batchv1.JobSuccessCriteriaMet:
 			return workloadFinding{}
 		case condition.Type == batchv1.JobFailed || condition.Type == batchv1.JobFailureTarget:
-			return workloadFinding{problem: condition.Message}
+			return workloadFinding{problem: strings.TrimSuffix(condition.Message+": "+podFailure, ": ")}
 		}
 	}
-	if desiredPods(job) == 0 {
+	switch {
+	case ptr.Deref(job.Spec.Suspend, false):
 		return workloadFinding{remark: "it is suspended"}
+	case desiredPods(job) == 0:
+		return workloadFinding{remark: "its parallelism is 0"}
+	case podFailure != "" || job.Status.Failed > 0:
+		return workloadFinding{problem: cmp.Or(podFailure, "a pod has failed and been deleted")}
 	}
-	if job.Status.Failed > 0 {
-		return workloadFinding{problem: fmt.Sprintf("%d of its pods failed", job.Status.Failed)}
+	return c.checkActiveJobPods(job, slices.DeleteFunc(slices.Clone(pods), hasEnded))
+}
+
+// checkActiveJobPods checks that an unfinished Job is making progress. pods are those that have not ended.
+func (c *workloadChecker) checkActiveJobPods(job *batchv1.Job, pods []*corev1.Pod) workloadFinding {
+	const unfinished = "it has not finished"
+	if len(pods) == 0 {
+		return workloadFinding{problem: creationError(job, c.warnings), remark: unfinished + ", and has no active pod"}
 	}
-	active := slices.DeleteFunc(slices.Clone(c.pods[job.UID]), hasEnded)
-	if len(active) == 0 {
-		return workloadFinding{problem: creationError(job, c.warnings), remark: "it has not finished"}
-	}
-	// While one pod runs, the others may be waiting for its resources.
-	isAnyRunning := slices.ContainsFunc(active, func(pod *corev1.Pod) bool { return pod.Status.Phase == corev1.PodRunning })
-	for _, pod := range active {
-		isStuck := !isAnyRunning && job.Status.Succeeded == 0 &&
-			(isUnschedulable(pod) || c.now.Sub(pod.CreationTimestamp.Time) > jobPodStartTimeout)
+	// Once a pod has started, the others may be waiting for its resources.
+	hasStarted := job.Status.Succeeded > 0 || slices.ContainsFunc(pods, hasStartedContainer)
+	for _, pod := range pods {
+		isStuck := !hasStarted && (isUnschedulable(pod) || c.now.Sub(pod.CreationTimestamp.Time) > jobPodStartTimeout)
 		if isStuck || podFailureReason(pod, c.warnings) != "" {
-			return workloadFinding{problem: c.run.whyPodIsUnready(pod, c.warnings)}
+			return workloadFinding{problem: c.whyPodIsUnready(pod)}
 		}
 	}
-	return workloadFinding{problem: c.checkRestarts(active).problem, remark: "it has not finished"}
+	found := c.checkRestarts(pods)
+	if found.remark == "" && pods[0].Status.Phase == corev1.PodPending {
+		found.remark = podWaitReason(pods[0])
+	}
+	found.remark = strings.TrimSuffix(unfinished+"; "+found.remark, "; ")
+	return found
+}
+
+// hasStartedContainer reports whether a pod is Running, or is Pending with an init container that runs or has succeeded.
+func hasStartedContainer(pod *corev1.Pod) bool {
+	return pod.Status.Phase == corev1.PodRunning ||
+		slices.ContainsFunc(pod.Status.InitContainerStatuses, func(c corev1.ContainerStatus) bool { return c.State.Running != nil || c.Ready })
 }
 
 // checkDeletedJob checks a Job that has finished and been deleted because of its ttlSecondsAfterFinished.
@@ -218,12 +285,17 @@ func (c *workloadChecker) checkCronJob(cronJob *batchv1.CronJob) workloadFinding
 		if !metav1.IsControlledBy(job, cronJob) {
 			continue
 		}
+		if cronJob.Status.LastSuccessfulTime != nil && c.now.Sub(job.GetCreationTimestamp().Time) < jobPodStartTimeout {
+			continue // it may be waiting for quota or room, as the earlier Jobs did before they succeeded
+		}
 		if problem := c.checkJob(job.(*batchv1.Job)).problem; problem != "" {
 			return workloadFinding{problem: "Job " + job.GetName() + ": " + problem}
 		}
 	}
+	// The name of a CronJob's Job ends in its scheduled time, in minutes or seconds since 1970.
+	jobName := regexp.MustCompile("^" + regexp.QuoteMeta(cronJob.Name) + `-\d{8,}$`)
 	for _, event := range c.jobFailures(cronJob.Namespace) { // a failed Job may have been deleted already
-		if name := event.InvolvedObject.Name; strings.TrimRight(name, "0123456789") == cronJob.Name+"-" {
+		if name := event.InvolvedObject.Name; jobName.MatchString(name) {
 			return workloadFinding{problem: "Job " + name + ": " + event.Message}
 		}
 	}

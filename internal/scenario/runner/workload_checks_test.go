@@ -57,6 +57,9 @@ func TestAJobPassesOnlyIfItRunsOrHasSucceeded(t *testing.T) {
 		jobYAML("suspended", "suspend: true,", "", "false"),
 		jobYAML("unschedulable", "", "nodeSelector: {gpu: big},", "true"),
 		jobYAML("refused", "", "serviceAccountName: gone,", "true"),
+		jobYAML("slow-init", "", "initContainers: [{name: dump, image: busybox, command: [sleep, '3600']}],", "true"),
+		jobYAML("report-1", "podFailurePolicy: {rules: [{action: Ignore, onExitCodes: {operator: In, values: [42]}}]},", "", "exit 42"),
+		jobYAML("report-3", "backoffLimit: 0,", "", "exit 3"),
 		cronJobYAML("report", "* * * * *", "true"),
 		cronJobYAML("report-2", "* * * * *", "false"),
 		cronJobYAML("yearly", "0 0 1 7 *", "false"),
@@ -67,6 +70,9 @@ func TestAJobPassesOnlyIfItRunsOrHasSucceeded(t *testing.T) {
 		"suspended":          "^pass.*suspended",
 		"unschedulable":      "^fail.*0/3 nodes",
 		"refused":            `^fail.*serviceaccount "gone" not found`,
+		"slow-init":          "^pass.*waits for its init container dump",
+		"report-1":           "^fail.*exited with status 42",
+		"report-3":           "^fail.*backoff limit: .*exited with status 3",
 		"report":             "^pass: at 3:00$",
 		"report-2":           "^fail.*Job report-2-",
 		"yearly":             "^pass.*no Job yet",
@@ -108,6 +114,10 @@ func TestAWorkloadFailsIfTheRealClusterRefusesItsPods(t *testing.T) {
   spec: {selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}}, spec: {containers: [{name: c, image: nginx}]}}},
   status: {conditions: [{type: ReplicaFailure, status: "True", reason: FailedCreate, message: denied by a policy}]}}`
 	assertWorkloadResults(t, []string{cluster}, nil, map[string]string{"web": "^fail.*refuses its new pods: denied by a policy"})
+	same := controllerYAML("Deployment", "web", "containers: [{name: c, image: nginx}]")
+	assertWorkloadResults(t, []string{cluster, same}, nil, map[string]string{"web": "^fail"})
+	const quota = `{apiVersion: v1, kind: ResourceQuota, metadata: {name: q}, spec: {hard: {pods: "10"}}}`
+	assertWorkloadResults(t, []string{cluster, quota}, nil, map[string]string{"web": "^pass.*may still do so"})
 	change := controllerYAML("Deployment", "web", "containers: [{name: c, image: httpd}]")
 	assertWorkloadResults(t, []string{cluster, change}, nil, map[string]string{"web": "^pass.*may still do so"})
 }
