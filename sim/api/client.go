@@ -99,8 +99,13 @@ func ListCustomResourceTypes(p *sim.Proc, c Client) ([]*Resource, error) {
 	if err != nil {
 		return nil, err
 	}
+	return CustomResourceTypes(resp.Items), nil
+}
+
+// CustomResourceTypes is like ListCustomResourceTypes for CustomResourceDefinitions that have already been read.
+func CustomResourceTypes(definitions []Object) []*Resource {
 	var resources []*Resource
-	for _, obj := range resp.Items {
+	for _, obj := range definitions {
 		d, _, err := crd.Parse(obj.(*unstructured.Unstructured))
 		if err != nil || !d.IsConditionTrue(crd.Established) {
 			continue
@@ -109,7 +114,7 @@ func ListCustomResourceTypes(p *sim.Proc, c Client) ([]*Resource, error) {
 			resources = append(resources, CustomResource(d, v))
 		}
 	}
-	return resources, nil
+	return resources
 }
 
 func newWriteRequest(verb Verb, obj Object, subresource string) *Request {

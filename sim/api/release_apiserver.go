@@ -34,6 +34,7 @@ type APIServerBehavior struct {
 	IdentityLease              bool // each API server holds a Lease that identifies it
 	ShutdownWaitsForWatches    bool // after SIGTERM, the server keeps running while watches are open
 	PeerDiscovery              bool // API servers discover each other through etcd leases
+	MasterLeasesConnectFirst   bool // the first etcd client is that of the endpoint reconciler, whose failure is a klog.Fatal
 
 	// Discovery and OpenAPI.
 
@@ -135,6 +136,8 @@ func apiServerBehaviorOf(minor int) APIServerBehavior {
 		IdentityLease: minor >= 26,
 		// Feature gate UnknownVersionInteroperabilityProxy (pkg/features); its hook is enabled in v1.36.
 		PeerDiscovery: minor >= 36,
+		// cmd/kube-apiserver/app/server.go completes all configurations first since v1.28; since v1.36, the peer leases come earlier.
+		MasterLeasesConnectFirst: minor >= 28 && minor < 36,
 		// Run waits until the HTTP server has shut down since apiserver v0.19 (pkg/server/genericapiserver.go).
 		ShutdownWaitsForWatches: minor >= 19,
 

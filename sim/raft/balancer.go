@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -186,6 +187,9 @@ func (sc *subConn) onConnectionLost(conn *hardware.Conn, err error) {
 	calls := sc.calls
 	sc.calls = nil
 	failure := &Error{CodeUnavailable, "error reading from server: " + err.Error(), false}
+	if errors.Is(err, errKeepalive) { // the client has closed the connection itself
+		failure = errKeepalive
+	}
 	sc.client.scope().After(0, "reconnect", sc.connect)
 	for _, x := range calls {
 		x.onFailure(failure)

@@ -96,6 +96,9 @@ var (
 var (
 	// ErrDeadline is returned for a request whose deadline expired before it was answered.
 	ErrDeadline = &Error{CodeDeadlineExceeded, "context deadline exceeded", false}
+	// errDeadlineWithoutCode is how a member before v3.5.10 reports that its own deadline has expired. Its gRPC library (v1.41 or
+	// older) gives every plain error the code Unknown, so clients do not retry it.
+	errDeadlineWithoutCode = &Error{CodeUnknown, "context deadline exceeded", false}
 	// ErrCanceled is returned for a watch or request that was canceled.
 	ErrCanceled = &Error{CodeCanceled, "context canceled", false}
 )

@@ -204,6 +204,9 @@ func (p *proposalTracker) Run() {
 // timeoutError returns the error for a proposal that was not applied in time (parseProposeCtxErr, v3.6).
 func (s *Server) timeoutError(x *proposal) error {
 	if x.data != nil || x.confChange != nil { // the proposal never got past node.Propose
+		if !versionAtLeast(s.config.Version, 5, 10) {
+			return errDeadlineWithoutCode
+		}
 		return ErrDeadline
 	}
 	if s.electedAt > 0 {

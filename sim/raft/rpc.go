@@ -384,9 +384,10 @@ func (c *serverCall) readNow() {
 	c.respond(response, err)
 }
 
-// proposeWithinQuota proposes a request that grows the database, unless that would exceed the quota (quotaKVServer).
+// proposeWithinQuota proposes a request that may grow the database, unless that would exceed the quota (quotaKVServer).
 func (s *Server) proposeWithinQuota(call *serverCall, request any, cost int64) {
-	if cost > 0 && s.overQuota(cost) {
+	// Before v3.4.20 and v3.5.7, a full database also refuses transactions that only delete, which is how kube-apiserver deletes objects.
+	if (cost > 0 || !versionHasBackport(s.config.Version, 20, 7)) && s.overQuota(cost) {
 		s.kernel.SetCause(s.alarmCause)
 		s.raiseNoSpaceAlarm()
 		call.respond(nil, ErrNoSpace)

@@ -24,11 +24,13 @@ import (
 
 // Models the objects that kube-apiserver creates itself (pkg/controlplane/controller/systemnamespaces,
 // clusterauthenticationtrust, pkg/registry/scheduling/rest, pkg/registry/rbac/rest/storage_rbac.go,
-// pkg/controlplane/controller/apiserverleasegc, v1.36). Leaves out: FlowSchemas, the objects of API aggregation, and
-// restoring the rules of modified default roles.
+// pkg/controlplane/controller/apiserverleasegc, v1.36). Leaves out: FlowSchemas, the objects of API aggregation,
+// restoring the rules of modified default roles, and the exit of a server that cannot create the system PriorityClasses.
 
 const (
 	bootstrapRetryDelay = time.Second
+	rolesTimeout        = 30 * time.Second // as in EnsureRBACPolicy
+	rolesFailedMessage  = `PostStartHook "rbac/bootstrap-roles" failed: unable to initialize roles: timed out waiting for the condition`
 	// systemNamespaceCheckPeriod is how often the server checks that the system namespaces exist
 	// (systemnamespaces/system_namespaces_controller.go).
 	systemNamespaceCheckPeriod = time.Minute
@@ -71,8 +73,9 @@ func systemPriorityClasses() []*schedulingv1.PriorityClass {
 	}
 }
 
-// bootstrap creates the system namespaces, PriorityClasses and RBAC objects, retrying until each one exists.
-func (s *Server) bootstrap(p *sim.Proc) {
+// bootstrap creates the system namespaces, PriorityClasses and RBAC objects, retrying until each one exists. If the RBAC objects
+// cannot be created in time, it ends the process and reports false.
+func (s *Server) bootstrap(p *sim.Proc) bool {
 	for _, ns := range s.systemNamespaces() {
 		s.ensureObjectExists(p, api.Namespaces, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: ns}})
 	}
@@ -86,11 +89,13 @@ func (s *Server) bootstrap(p *sim.Proc) {
 	for _, class := range systemPriorityClasses() {
 		s.ensureObjectExists(p, api.PriorityClasses, class)
 	}
-	if s.rbacEnabled {
-		s.ensureRoles(p)
+	if s.rbacEnabled && !s.ensureRoles(p) {
+		s.process.Exit(exitFatal, rolesFailedMessage)
+		return false
 	}
 	s.rbacBootstrapped = true
 	s.finishedPostStartHooks[priorityClassesHookName] = true
+	return true
 }
 
 func (s *Server) systemNamespaces() []string {
@@ -102,8 +107,9 @@ func (s *Server) systemNamespaces() []string {
 
 // ensureRoles creates the missing default roles and bindings. In a new cluster it writes all objects of a kind in one
 // transaction, unlike the real hook. The hook's duration is already part of the measured startup time, and a hundred
-// transactions would cost more to simulate than the rest of startup.
-func (s *Server) ensureRoles(p *sim.Proc) {
+// transactions would cost more to simulate than the rest of startup. It reports false if a write fails after rolesTimeout has passed.
+func (s *Server) ensureRoles(p *sim.Proc) bool {
+	deadline := p.Now().Add(rolesTimeout)
 	set := s.defaultRoles()
 	for _, r := range roles.RBACResources {
 		c := s.registryOf(r).cache
@@ -112,11 +118,18 @@ func (s *Server) ensureRoles(p *sim.Proc) {
 		}
 		for _, o := range set[r] {
 			// checking the cache directly avoids decoding the object
-			if c == nil || c.getByName(o.GetNamespace(), o.GetName()) == nil {
-				s.ensureObjectExists(p, r, o)
+			if c != nil && c.getByName(o.GetNamespace(), o.GetName()) != nil {
+				continue
+			}
+			for s.createIfMissing(p, r, o) != nil {
+				if p.Now() >= deadline {
+					return false
+				}
+				p.Sleep(bootstrapRetryDelay)
 			}
 		}
 	}
+	return true
 }
 
 // createAllAtomically creates objects in a single etcd transaction. It reports false if any of them already exists or the
@@ -146,20 +159,23 @@ func (s *Server) createAllAtomically(p *sim.Proc, r *api.Resource, objects []api
 
 // ensureObjectExists creates an object if it does not exist, retrying until it succeeds.
 func (s *Server) ensureObjectExists(p *sim.Proc, r *api.Resource, obj api.Object) {
-	for {
-		is, err := s.getFromCacheOrEtcd(p, r, obj.GetNamespace(), obj.GetName())
-		if err == nil && is != nil {
-			return
-		}
-		if err == nil {
-			body := obj.DeepCopyObject().(api.Object)
-			_, err = s.doLoopbackRequest(p, &api.Request{Verb: api.Create, Resource: r, Namespace: obj.GetNamespace(), Object: body})
-		}
-		if err == nil || apierrors.IsAlreadyExists(err) {
-			return
-		}
+	for s.createIfMissing(p, r, obj) != nil {
 		p.Sleep(bootstrapRetryDelay)
 	}
+}
+
+// createIfMissing makes one attempt to create an object. It returns nil if the object exists afterward.
+func (s *Server) createIfMissing(p *sim.Proc, r *api.Resource, obj api.Object) error {
+	existing, err := s.getFromCacheOrEtcd(p, r, obj.GetNamespace(), obj.GetName())
+	if err != nil || existing != nil {
+		return err
+	}
+	body := obj.DeepCopyObject().(api.Object)
+	_, err = s.doLoopbackRequest(p, &api.Request{Verb: api.Create, Resource: r, Namespace: obj.GetNamespace(), Object: body})
+	if apierrors.IsAlreadyExists(err) {
+		return nil
+	}
+	return err
 }
 
 // runNamespaceController periodically recreates any deleted system namespace.

@@ -69,7 +69,7 @@ func (s *Server) loadCredentials() bool {
 		return false
 	}
 	if err := o.etcdTLS.Load(p); err != nil {
-		p.Exit(255, "Error creating leases: error creating storage factory: "+err.Error()) // the exit status of klog.Fatalf
+		s.exitWithoutStorage(err.Error())
 		return false
 	}
 	s.etcdCredentials = o.etcdTLS.Credentials()

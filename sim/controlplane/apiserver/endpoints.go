@@ -34,7 +34,8 @@ const (
 type endpointReconciler struct {
 	server              *Server
 	stopped             bool
-	hasReconciled       bool // a reconciliation has succeeded since the server started
+	hasRenewedLease     bool // the server has written its key since it started
+	foundStaleLease     bool // its key existed already, as after a crash; reset when the ports have been corrected
 	reconciling         bool // a reconciliation is in progress; shutdown waits for it
 	reconcileDoneSignal sim.Signal
 }
@@ -63,25 +64,33 @@ func (e *endpointReconciler) syncOnce(p *sim.Proc) {
 		return
 	}
 	e.reconciling = true
-	if e.ensureService(p) == nil && e.managesEndpoints() &&
-		e.server.renewLeaseKey(p, masterLeasePrefix+e.server.options.advertiseAddress) == nil {
+	if e.ensureService(p) == nil && e.managesEndpoints() && e.renewLease(p) == nil {
 		_ = e.reconcile(p) // a failure is retried in the next interval
 	}
 	e.reconciling = false
 	e.reconcileDoneSignal.Broadcast()
 }
 
+func (e *endpointReconciler) renewLease(p *sim.Proc) error {
+	existed, err := e.server.renewLeaseKey(p, masterLeasePrefix+e.server.options.advertiseAddress)
+	if err == nil && !e.hasRenewedLease {
+		e.hasRenewedLease, e.foundStaleLease = true, existed
+	}
+	return err
+}
+
 // runPeerLease periodically renews the etcd key through which other API servers find this one
 // (reconcilers/peer_endpoint_lease.go).
 func (s *Server) runPeerLease(p *sim.Proc) {
 	for s.release.PeerDiscovery && !s.terminating {
-		_ = s.renewLeaseKey(p, peerLeasePrefix+s.machineName) // a failure is retried in the next interval
+		_, _ = s.renewLeaseKey(p, peerLeasePrefix+s.machineName) // a failure is retried in the next interval
 		p.Sleep(endpointReconcileInterval)
 	}
 }
 
-// renewLeaseKey writes key with a new etcd lease. The value is an Endpoints object with the server's address.
-func (s *Server) renewLeaseKey(p *sim.Proc, key string) error {
+// renewLeaseKey writes key with a new etcd lease, and reports whether the key existed. The value is an Endpoints object with the server's
+// address.
+func (s *Server) renewLeaseKey(p *sim.Proc, key string) (existed bool, err error) {
 	if s.encodedOwnEndpoints == nil {
 		value, err := api.Encode(&corev1.Endpoints{Subsets: []corev1.EndpointSubset{{
 			Addresses: []corev1.EndpointAddress{{IP: s.options.advertiseAddress}}}}})
@@ -91,11 +100,14 @@ func (s *Server) renewLeaseKey(p *sim.Proc, key string) error {
 	within := s.options.requestTimeout
 	lease, err := s.etcd.LeaseGrant(p, &raft.LeaseGrantRequest{TTL: int64(endpointTTL / time.Second)}, within)
 	if err != nil {
-		return err
+		return false, err
 	}
-	_, err = s.etcd.Txn(p, &raft.TxnRequest{Success: []raft.RequestOp{{Put: &raft.PutRequest{
-		Key: []byte(key), Value: s.encodedOwnEndpoints, Lease: lease.ID}}}}, within)
-	return err
+	resp, err := s.etcd.Txn(p, &raft.TxnRequest{Success: []raft.RequestOp{{Put: &raft.PutRequest{
+		Key: []byte(key), Value: s.encodedOwnEndpoints, Lease: lease.ID, PrevKv: true}}}}, within)
+	if err != nil {
+		return false, err
+	}
+	return resp.Responses[0].Put.PrevKv != nil, nil
 }
 
 // addresses returns the sorted IPs of the API servers that have a master lease.
@@ -129,7 +141,7 @@ func (e *endpointReconciler) reconcile(p *sim.Proc) error {
 	if err != nil {
 		return err
 	}
-	e.hasReconciled = true
+	e.foundStaleLease = false
 	if endpoints == nil || !e.server.release.EndpointSlices {
 		return nil
 	}
@@ -137,8 +149,8 @@ func (e *endpointReconciler) reconcile(p *sim.Proc) error {
 }
 
 // writeEndpoints sets the addresses of the kubernetes Endpoints object to ips and returns the object. It returns nil if the object is
-// missing and the server is shutting down. As upstream, it corrects the ports only when the server starts or stops, so that servers with
-// different ports do not keep overwriting each other.
+// missing and the server is shutting down. As upstream, it corrects the ports only when the server stops, or finds its stale key
+// after a crash (RemoveEndpoints). So the old port remains after a rolling change of --secure-port.
 func (e *endpointReconciler) writeEndpoints(p *sim.Proc, ips []string) (*corev1.Endpoints, error) {
 	s := e.server
 	is, err := s.getFromCacheOrEtcd(p, api.Endpoints, metav1.NamespaceDefault, kubernetesServiceName)
@@ -151,7 +163,7 @@ func (e *endpointReconciler) writeEndpoints(p *sim.Proc, ips []string) (*corev1.
 	}
 	ports := []corev1.EndpointPort{{Name: "https", Port: int32(s.options.securePort), Protocol: corev1.ProtocolTCP}}
 	hasAddresses := hasExactAddresses(old, ips)
-	correctsPorts := (e.stopped || !e.hasReconciled) && len(old.Subsets) == 1 && !slices.Equal(old.Subsets[0].Ports, ports)
+	correctsPorts := (e.stopped || e.foundStaleLease) && len(old.Subsets) == 1 && !slices.Equal(old.Subsets[0].Ports, ports)
 	if hasAddresses && !correctsPorts && old.Labels[discoveryv1.LabelSkipMirror] == "true" {
 		return old, nil
 	}

@@ -123,13 +123,33 @@ func (s *Server) serveNonResourceURL(call *hardware.Call, r *api.Request) {
 	case path == "/metrics" && r.FromRealClient:
 		call.Reply(s.metrics())
 	case name == "healthz" || s.release.LivezReadyz && (name == "livez" || name == "readyz"):
-		s.scope.GoInline("health", func(p *sim.Proc) { call.Reply(s.runHealthChecks(p, parseHealthQuery(name, single, query))) })
+		s.serveHealth(call, parseHealthQuery(name, single, query))
 	case r.FromRealClient && isUnmodeledPath(path):
 		s.process.ReportUnmodeled("the API server does not serve "+path, "a real one serves it to authorized clients")
 		call.Reply(&api.Response{Status: 501, Body: sim.Refusalf("ksim does not model %s", path).Error()})
 	default:
 		call.Reply(&api.Response{Status: 404, Body: "404 page not found"})
 	}
+}
+
+// serveHealth answers a request to a health endpoint. Like any request, it gets a 504 after --request-timeout.
+func (s *Server) serveHealth(call *hardware.Call, q healthQuery) {
+	var timeout sim.Timer
+	timedOut := false
+	// By default the checks end much earlier, and need no timer.
+	if s.options.etcdHealthTimeout+s.options.etcdReadyTimeout >= s.options.requestTimeout {
+		timeout = s.scope.After(s.options.requestTimeout, "health request timeout", func() {
+			timedOut = true
+			call.Reply(&api.Response{Status: 504})
+		})
+	}
+	s.scope.GoInline("health", func(p *sim.Proc) {
+		response := s.runHealthChecks(p, q)
+		timeout.Stop()
+		if !timedOut {
+			call.Reply(response)
+		}
+	})
 }
 
 // isUnmodeledPath reports whether path is one that a real API server serves but ksim does not model.

@@ -25,13 +25,12 @@ const (
 	rbacReadyMinPermille, rbacReadyMaxPermille       = 640, 920
 	// shutdownHookTimeout limits each pre-shutdown hook to twice the endpoint interval (kubernetesservice/controller.go
 	// Stop).
-	shutdownHookTimeout         = 20 * time.Second
-	serviceIPRepairTimeout      = time.Minute // as in ipallocator/controller/repair.go and RunUntil in server.go
-	ipRepairRetryDelay          = time.Second
-	readyPollInterval           = 100 * time.Millisecond // as in Run in kubernetesservice/controller.go
-	exitFatal                   = 255                    // the exit status of klog.Fatal
-	storageFactoryFailedMessage = "command failed: error creating storage factory: context deadline exceeded"
-	ipRepairFailedMessage       = `PostStartHook "start-service-ip-repair-controllers" failed: ` +
+	shutdownHookTimeout    = 20 * time.Second
+	serviceIPRepairTimeout = time.Minute // as in ipallocator/controller/repair.go and RunUntil in server.go
+	ipRepairRetryDelay     = time.Second
+	readyPollInterval      = 100 * time.Millisecond // as in Run in kubernetesservice/controller.go
+	exitFatal              = 255                    // the exit status of klog.Fatal
+	ipRepairFailedMessage  = `PostStartHook "start-service-ip-repair-controllers" failed: ` +
 		"unable to perform initial IP and Port allocation check"
 )
 
@@ -63,7 +62,9 @@ func (s *Server) run(p *sim.Proc) {
 	s.scope.Go("compactor", s.runCompactor)
 	p.Sleep(untilMilestone(roles))
 	s.awaitRBACSync(p)
-	s.bootstrap(p)
+	if !s.bootstrap(p) {
+		return
+	}
 	p.Sleep(untilMilestone(1000))
 	s.awaitCaches(p)
 	s.allHooksFinished = true
@@ -102,11 +103,26 @@ func (s *Server) connectEtcd(p *sim.Proc) bool {
 		lastErr: errEtcdNotChecked}
 	s.etcdReadiness = &etcdCheck{name: "etcd-readiness", server: s, client: s.newEtcdClient(),
 		timeout: s.options.etcdReadyTimeout, lastErr: errEtcdNotChecked}
+	s.connectingToEtcd = true
 	if s.etcdHealth.client.WaitConnected(p, etcdDialTimeout) != nil {
-		s.process.Exit(1, storageFactoryFailedMessage)
+		s.exitWithoutStorage("context deadline exceeded")
 		return false
 	}
+	s.connectingToEtcd = false
+	if s.sigtermPending {
+		s.terminate()
+	}
 	return true
+}
+
+// exitWithoutStorage ends a server that cannot create its first etcd client.
+func (s *Server) exitWithoutStorage(why string) {
+	message := "error creating storage factory: " + why
+	if s.release.MasterLeasesConnectFirst {
+		s.process.Exit(exitFatal, "Error creating leases: "+message)
+	} else {
+		s.process.Exit(1, message)
+	}
 }
 
 // repairServiceIPs is the post-start hook that makes the process exit if it cannot read the Services within a minute.
@@ -160,6 +176,10 @@ func (s *Server) awaitCache(p *sim.Proc, c *watchCache) {
 // clients, and after 63 s while a scheduler was watching (Run in apiserver pkg/server/genericapiserver.go). When the whole
 // machine shuts down, ksim's server does not wait for watches; how long a real one delays a reboot was not measured.
 func (s *Server) terminate() {
+	if s.connectingToEtcd { // SIGTERM does not interrupt that wait (measured with v1.34)
+		s.sigtermPending = true
+		return
+	}
 	if s.terminating {
 		return
 	}

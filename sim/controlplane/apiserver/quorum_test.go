@@ -249,7 +249,7 @@ func TestServerWithoutAnyMemberExitsAfterTwentySeconds(t *testing.T) {
 	pl.advanceBy(30 * time.Second)
 	require.ErrorContains(t, waiting.err, "net/http: TLS handshake timeout", "the port is open, nobody shakes hands")
 	assert.InDelta(t, 10, waiting.took.Seconds(), 0.1)
-	assert.Equal(t, hardware.ExitStatus{Code: 1, Reason: storageFactoryFailedMessage}, pl.exitStatuses["cp-1"])
+	assert.Equal(t, hardware.ExitStatus{Code: 1, Reason: "error creating storage factory: context deadline exceeded"}, pl.exitStatuses["cp-1"])
 	assert.InDelta(t, 20.5, pl.exitTimes["cp-1"].Sub(began).Seconds(), 0.7)
 }
 

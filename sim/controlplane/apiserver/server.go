@@ -80,6 +80,8 @@ type Server struct {
 	nodeRules                    []rbacv1.PolicyRule                  // the static rules of the Node authorizer
 	rbacSynced, rbacBootstrapped bool
 	terminating                  bool
+	connectingToEtcd             bool // the server is waiting for its first connection to etcd
+	sigtermPending               bool // SIGTERM arrived during that wait
 }
 
 // registry is the storage of one resource: its etcd client and watch cache.

@@ -15,7 +15,8 @@ import (
 
 // Models the API server's storage layer (apiserver pkg/storage/etcd3/store.go, v0.36): each object is stored under its
 // own key, with optimistic concurrency based on the key's modification revision. Leaves out: encryption at rest,
-// transformers and size estimates.
+// transformers and size estimates; and the race that can end a read at its deadline with a reset stream instead of a 504, so that a
+// real kubectl often prints "Unable to connect to the server: stream error" although the server is up.
 
 // etcdClient is the subset of raft.Client that an API server uses.
 type etcdClient interface {

@@ -180,7 +180,7 @@ func (k *kubectl) postRaw(path string) error {
 		return errResourceNotServed
 	}
 	asked, _ := route.Parse("POST", path) // cannot fail: requestForPath has parsed it
-	mapping := asked.KindMapping(k.serverRelease(), nil)
+	mapping := k.mappingForRoute(asked)
 	if err := setRequestBody(r, asked, mapping, "application/yaml", []byte(text)); err != nil {
 		return err
 	}

@@ -1,7 +1,9 @@
 package kubectl
 
 import (
+	"net/url"
 	"strings"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -9,6 +11,7 @@ import (
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/api/route"
+	"ksim/sim/shell/admin"
 	"ksim/sim/userland/program"
 )
 
@@ -24,6 +27,9 @@ func (k *kubectl) getRaw(path string) error {
 	r, err := k.requestForPath("GET", path)
 	if err != nil {
 		return err
+	}
+	if parsed, err := url.Parse(path); err == nil && k.timeout == 0 {
+		k.timeout, _ = time.ParseDuration(parsed.Query().Get("timeout")) // 0 if the URL has none
 	}
 	resp, err := k.sendRequest(r)
 	switch {
@@ -62,8 +68,10 @@ func (k *kubectl) responseBody(r *api.Request, resp *api.Response) []byte {
 		items := []map[string]any{}
 		for _, obj := range resp.Items {
 			content := k.contentInRequestedVersion(r, obj)
-			delete(content, "apiVersion")
-			delete(content, "kind")
+			if r.Resource.Definition == nil { // the items of a custom resource's list keep these fields
+				delete(content, "apiVersion")
+				delete(content, "kind")
+			}
 			items = append(items, content)
 		}
 		metadata := map[string]any{"resourceVersion": resp.ResourceVersion}
@@ -88,17 +96,20 @@ func (k *kubectl) contentInRequestedVersion(r *api.Request, obj api.Object) map[
 	if r.VersionView != nil && r.Subresource != "scale" {
 		convertToVersion(content, r.VersionView.GVK)
 	}
+	if r.Resource.Definition != nil && r.Subresource != "scale" {
+		content["apiVersion"] = r.Resource.GVK.GroupVersion().String()
+	}
 	return content
 }
 
 // requestForPath converts a path such as /api/v1/namespaces/default/pods/web-1 or /apis/apps/v1/deployments to a
-// request. Any path that is not a built-in resource becomes a plain GET.
+// request. Any path that is not that of a resource becomes a plain GET.
 func (k *kubectl) requestForPath(method, path string) (*api.Request, error) {
 	asked, err := route.Parse(method, "/"+strings.TrimPrefix(path, "/"))
 	if err != nil {
 		return nil, err
 	}
-	m := asked.KindMapping(k.serverRelease(), nil)
+	m := k.mappingForRoute(asked)
 	switch {
 	case m == nil:
 		return &api.Request{Verb: api.Get, Path: path}, nil
@@ -110,4 +121,14 @@ func (k *kubectl) requestForPath(method, path string) (*api.Request, error) {
 		return nil, err
 	}
 	return r, route.SetRequestVersion(r, m)
+}
+
+// mappingForRoute returns the kind that a URL refers to, or nil. A real client leaves this to the server and does no discovery, so the
+// definitions of custom resources are read from the cluster's state, without a request.
+func (k *kubectl) mappingForRoute(asked *route.Route) *api.KindMapping {
+	if m := asked.KindMapping(k.serverRelease(), nil); m != nil || asked.Resource == "" {
+		return m
+	}
+	definitions := admin.ClusterOf(k.Env).World().Objects(api.CustomResourceDefinitions)
+	return asked.KindMapping(k.serverRelease(), api.CustomResourceTypes(definitions))
 }

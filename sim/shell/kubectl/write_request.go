@@ -19,8 +19,8 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// ErrWriteNotModeled is returned by NewWriteRequest for a path that is not that of a built-in resource.
-var ErrWriteNotModeled = sim.Refusalf("ksim sends methods other than GET and HEAD only to the built-in resources of the Kubernetes API")
+// ErrWriteNotModeled is returned by NewWriteRequest for a path that is not that of a resource.
+var ErrWriteNotModeled = sim.Refusalf("ksim sends methods other than GET and HEAD only to the resources of the Kubernetes API")
 
 // NewWriteRequest is like NewGetRequest for POST, PUT, PATCH and DELETE. If the API server would refuse the path or the
 // body, the error is the server's *errors.StatusError.
@@ -36,7 +36,7 @@ func NewWriteRequest(c *program.Call, method, path, contentType, body string) (*
 	}
 	asked, _ := route.Parse(method, path) // cannot fail: requestForPath has already parsed the path
 	mediaType, _, _ := strings.Cut(contentType, ";")
-	if err := setRequestBody(r, asked, asked.KindMapping(k.serverRelease(), nil), strings.TrimSpace(mediaType), []byte(body)); err != nil {
+	if err := setRequestBody(r, asked, k.mappingForRoute(asked), strings.TrimSpace(mediaType), []byte(body)); err != nil {
 		return nil, nil, err
 	}
 	return r, func(resp *api.Response) string {
