@@ -45,7 +45,7 @@ func FindScenario(nameOrPath string) (scenario.Source, error) {
 	if err != nil {
 		return scenario.Source{}, fmt.Errorf("%w (or name a file)", scenario.UnknownScenarioError(nameOrPath))
 	}
-	return scenario.Source{Name: nameOrPath, Data: data}, nil
+	return scenario.Source{Name: nameOrPath, Data: data, Embedded: true}, nil
 }
 
 // readStdinOnce returns the scenario on standard input. A scenario may be loaded again with other settings, but a pipe can be read only once.

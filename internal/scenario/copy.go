@@ -190,10 +190,18 @@ func (c *ClusterCopy) planManifests() error {
 	for _, refusal := range c.plan.Refusals {
 		explainRefusal(refusal, c.release, &problems)
 	}
+	var applied []api.Object
 	for _, result := range c.plan.Results {
-		if result.Merged != nil && strings.Contains(string(result.Manifest.JSON), containerd.AnnotationPrefix) {
+		if result.Merged == nil {
+			continue
+		}
+		applied = append(applied, result.Merged)
+		if strings.Contains(string(result.Manifest.JSON), containerd.AnnotationPrefix) {
 			checkManifestObject(result.Manifest, c.release, &problems, (*manifestChecker).checkBehaviorAnnotations)
 		}
+	}
+	if c.Dump != nil {
+		c.Dump = c.Dump.WithoutCaveatsAbout(applied)
 	}
 	return problems.Err()
 }

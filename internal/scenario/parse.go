@@ -42,6 +42,8 @@ type Source struct {
 	Prevalidated bool
 	// Builtin is true for a scenario from the built-in library.
 	Builtin bool
+	// Embedded is true for another scenario that is part of ksim, such as sandbox. Errors do not refer to its lines.
+	Embedded bool
 	// OverrideMode determines what happens to the title, the lesson and the expectations when settings are overridden.
 	OverrideMode OverrideMode
 
@@ -98,7 +100,7 @@ func parse(from Source, set []Param, seed *uint64) (*Scenario, error) {
 	if c.overrideMode() == OverrideKeepAll {
 		c.check()
 		if err := c.Problems.Err(); err != nil {
-			if c.IsChangedBuiltin() {
+			if c.IsChangedBuiltin() || from.Embedded && len(set) > 0 {
 				return nil, c.toOverrideError(err)
 			}
 			return nil, err

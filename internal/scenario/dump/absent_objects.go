@@ -59,13 +59,47 @@ func (d *Dump) mustNotSynthesize(pod *corev1.Pod, resource *api.Resource, key ap
 	return true
 }
 
-// noteAbsentSource adds a caveat if a pod requires a ConfigMap or Secret that the real cluster lacks. The object is synthesized anyway,
-// because the pod has to start again in the simulation.
-func (d *Dump) noteAbsentSource(pod *corev1.Pod, resource *api.Resource, name string, optional *bool, notes *caveatSet) {
+// absentSource is a ConfigMap or Secret that a pod requires, but that the real cluster lacks. It is synthesized anyway, because the pod
+// has to start again in the simulation.
+type absentSource struct {
+	resource *api.Resource
+	key      api.Key
+}
+
+// noteAbsentSource records a ConfigMap or Secret that a pod refers to, if it is an absentSource.
+func (d *Dump) noteAbsentSource(pod *corev1.Pod, resource *api.Resource, name string, optional *bool) {
 	if isLivePod(pod) && !ptr.Deref(optional, false) && d.isAbsentFromCluster(resource, pod.Namespace, name) {
-		notes.add(resource.GVK.Kind+"s that pods require (%s) seem to be missing from the real cluster. Until they are created, "+
-			"new pods that use them start only in the copy", pod.Namespace+"/"+name)
+		d.absentSources = append(d.absentSources, absentSource{resource, api.Key{Namespace: pod.Namespace, Name: name}})
 	}
+}
+
+// describeAbsentSources returns the entries of NotModelled that are about d.absentSources.
+func (d *Dump) describeAbsentSources() []string {
+	var notes caveatList
+	for _, s := range d.absentSources {
+		notes.add(s.resource.GVK.Kind+"s that pods require (%s) seem to be missing from the real cluster. Until they are created, "+
+			"new pods that use them start only in the copy", s.key.String())
+	}
+	return notes.sentences()
+}
+
+// WithoutCaveatsAbout returns a Dump that no longer reports the given objects as missing from the real cluster, because the user's
+// manifests create them. It does not modify d.
+func (d *Dump) WithoutCaveatsAbout(created []api.Object) *Dump {
+	isCreated := map[absentSource]bool{}
+	for _, obj := range created {
+		isCreated[absentSource{api.ResourceOf(obj), api.KeyOf(obj)}] = true
+	}
+	remaining := slices.DeleteFunc(slices.Clone(d.absentSources), func(s absentSource) bool { return isCreated[s] })
+	if len(remaining) == len(d.absentSources) {
+		return d
+	}
+	outdated := d.describeAbsentSources()
+	next := *d
+	next.absentSources = remaining
+	next.NotModelled = slices.DeleteFunc(slices.Clone(d.NotModelled), func(note string) bool { return slices.Contains(outdated, note) })
+	next.NotModelled = append(next.NotModelled, next.describeAbsentSources()...)
+	return &next
 }
 
 // claimNotFoundPattern matches the scheduler's message for a missing claim (plugins/volumebinding, v1.34).

@@ -30,6 +30,10 @@ func TestAnObjectIsNotSynthesizedIfItsKindWasListed(t *testing.T) {
 	assert.Nil(t, full.objectStore.find(api.ServiceAccounts, "shop", "gone"))
 	assert.Nil(t, full.objectStore.find(api.PriorityClasses, "", "gone"))
 	assert.Contains(t, strings.Join(full.NotModelled, "\n"), "ConfigMaps that pods require (shop/gone) seem to be missing")
+
+	created := []api.Object{full.objectStore.find(api.ConfigMaps, "shop", "gone")}
+	assert.Empty(t, full.WithoutCaveatsAbout(created).NotModelled)
+	assert.NotEmpty(t, full.WithoutCaveatsAbout(nil).NotModelled)
 }
 
 func TestAClaimThatTheSchedulerMissesStaysMissing(t *testing.T) {

@@ -80,6 +80,7 @@ type Dump struct {
 	readySince      map[types.UID]time.Time                  // when each pod became Ready in the real cluster
 	restoredState   *spec.RestoredState
 
+	absentSources          []absentSource    // the ConfigMaps and Secrets that pods require, but that the real cluster lacks
 	absentClaims           map[api.Key]bool  // the PersistentVolumeClaims that pods wait for, but that the real cluster lacks
 	unexplainedPodRefusals map[string]string // the real cluster's pod creation errors whose cause is not in the dump, by workload
 }
@@ -154,7 +155,7 @@ func Read(files []File, o Options) (*Dump, error) {
 	}
 	podEdits := d.inferPodEdits(notes)
 	d.Assumed = notes.assumptions()
-	d.NotModelled = append(notes.list(), d.OmittedObjectNotes...)
+	d.NotModelled = slices.Concat(notes.list(), d.describeAbsentSources(), d.OmittedObjectNotes)
 	if err := d.encodeForEtcd(o.ParallelFor); err != nil {
 		return nil, err
 	}

@@ -29,7 +29,7 @@ func (d *Dump) synthesizeMissing(notes *caveatSet) {
 		d.ensurePriorityClass(pod, notes)
 		d.ensureRuntimeClass(pod, notes)
 		d.ensureVolumeSources(pod, notes)
-		d.ensureEnvSources(pod, notes)
+		d.ensureEnvSources(pod)
 		d.ensureServiceAccount(pod, notes)
 	}
 	for _, set := range objectsOfType[*appsv1.StatefulSet](d.objectStore) {
@@ -183,18 +183,18 @@ func (d *Dump) ensureVolumeSources(pod *corev1.Pod, notes *caveatSet) {
 	for i := range pod.Spec.Volumes {
 		v := &pod.Spec.Volumes[i]
 		if v.ConfigMap != nil {
-			d.ensureConfigMap(pod, v.ConfigMap.Name, projectedKeyNames(v.ConfigMap.Items), v.ConfigMap.Optional, notes)
+			d.ensureConfigMap(pod, v.ConfigMap.Name, projectedKeyNames(v.ConfigMap.Items), v.ConfigMap.Optional)
 		}
 		if v.Secret != nil {
-			d.ensureSecret(pod, v.Secret.SecretName, projectedKeyNames(v.Secret.Items), v.Secret.Optional, notes)
+			d.ensureSecret(pod, v.Secret.SecretName, projectedKeyNames(v.Secret.Items), v.Secret.Optional)
 		}
 		if v.Projected != nil {
 			for _, source := range v.Projected.Sources {
 				if source.ConfigMap != nil {
-					d.ensureConfigMap(pod, source.ConfigMap.Name, projectedKeyNames(source.ConfigMap.Items), source.ConfigMap.Optional, notes)
+					d.ensureConfigMap(pod, source.ConfigMap.Name, projectedKeyNames(source.ConfigMap.Items), source.ConfigMap.Optional)
 				}
 				if source.Secret != nil {
-					d.ensureSecret(pod, source.Secret.Name, projectedKeyNames(source.Secret.Items), source.Secret.Optional, notes)
+					d.ensureSecret(pod, source.Secret.Name, projectedKeyNames(source.Secret.Items), source.Secret.Optional)
 				}
 			}
 		}
@@ -216,22 +216,22 @@ func projectedKeyNames(items []corev1.KeyToPath) []string {
 }
 
 // ensureEnvSources creates any missing ConfigMaps and Secrets that a pod's environment variables refer to.
-func (d *Dump) ensureEnvSources(pod *corev1.Pod, notes *caveatSet) {
+func (d *Dump) ensureEnvSources(pod *corev1.Pod) {
 	for _, list := range [][]corev1.Container{pod.Spec.InitContainers, pod.Spec.Containers} {
 		for i := range list {
 			for _, from := range list[i].EnvFrom {
 				if from.ConfigMapRef != nil {
-					d.ensureConfigMap(pod, from.ConfigMapRef.Name, nil, from.ConfigMapRef.Optional, notes)
+					d.ensureConfigMap(pod, from.ConfigMapRef.Name, nil, from.ConfigMapRef.Optional)
 				}
 				if from.SecretRef != nil {
-					d.ensureSecret(pod, from.SecretRef.Name, nil, from.SecretRef.Optional, notes)
+					d.ensureSecret(pod, from.SecretRef.Name, nil, from.SecretRef.Optional)
 				}
 			}
 			for _, variable := range list[i].Env {
 				if from := variable.ValueFrom; from != nil && from.ConfigMapKeyRef != nil {
-					d.ensureConfigMap(pod, from.ConfigMapKeyRef.Name, []string{from.ConfigMapKeyRef.Key}, from.ConfigMapKeyRef.Optional, notes)
+					d.ensureConfigMap(pod, from.ConfigMapKeyRef.Name, []string{from.ConfigMapKeyRef.Key}, from.ConfigMapKeyRef.Optional)
 				} else if from != nil && from.SecretKeyRef != nil {
-					d.ensureSecret(pod, from.SecretKeyRef.Name, []string{from.SecretKeyRef.Key}, from.SecretKeyRef.Optional, notes)
+					d.ensureSecret(pod, from.SecretKeyRef.Name, []string{from.SecretKeyRef.Key}, from.SecretKeyRef.Optional)
 				}
 			}
 		}
@@ -242,8 +242,8 @@ func (d *Dump) ensureEnvSources(pod *corev1.Pod, notes *caveatSet) {
 const synthesizedAnnotation = "dump.ksim.dev/not-in-the-files"
 
 // ensureConfigMap creates a ConfigMap with the given keys and empty values, unless the files contain it.
-func (d *Dump) ensureConfigMap(pod *corev1.Pod, name string, keys []string, optional *bool, notes *caveatSet) {
-	d.noteAbsentSource(pod, api.ConfigMaps, name, optional, notes)
+func (d *Dump) ensureConfigMap(pod *corev1.Pod, name string, keys []string, optional *bool) {
+	d.noteAbsentSource(pod, api.ConfigMaps, name, optional)
 	is, _ := d.objectStore.find(api.ConfigMaps, pod.Namespace, name).(*corev1.ConfigMap)
 	if is == nil {
 		is = &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: name,
@@ -258,8 +258,8 @@ func (d *Dump) ensureConfigMap(pod *corev1.Pod, name string, keys []string, opti
 }
 
 // ensureSecret creates a Secret with the given keys and empty values, unless the files contain it.
-func (d *Dump) ensureSecret(pod *corev1.Pod, name string, keys []string, optional *bool, notes *caveatSet) {
-	d.noteAbsentSource(pod, api.Secrets, name, optional, notes)
+func (d *Dump) ensureSecret(pod *corev1.Pod, name string, keys []string, optional *bool) {
+	d.noteAbsentSource(pod, api.Secrets, name, optional)
 	is, _ := d.objectStore.find(api.Secrets, pod.Namespace, name).(*corev1.Secret)
 	if is == nil {
 		is = &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: name,

@@ -50,7 +50,7 @@ func (c *Cockpit) undoMistakenShortcuts() {
 	letters := ""
 	for i, shortcut := range slices.Backward(shortcuts) {
 		letters = shortcut.letter + letters
-		if !slices.Contains(shell.CommandNames(), letters+word) {
+		if !isCommandName(letters + word) {
 			continue
 		}
 		for _, mistaken := range slices.Backward(shortcuts[i:]) {
@@ -61,4 +61,13 @@ func (c *Cockpit) undoMistakenShortcuts() {
 		c.input.set(letters + string(c.input.text))
 		return
 	}
+}
+
+// isCommandName reports whether a word names a command of ksim's shell, or a common Linux command that the shell lacks. Trying one of
+// those must not undo the learner's work either.
+func isCommandName(word string) bool {
+	common := strings.Fields(`nerdctl netplan networkctl nft nmap nmcli nsenter ntpdate ntpq nvim renice resize2fs resolvectl route rpm runc
+		udevadm ufw ulimit umask umount unalias unlink unshare unzip update-alternatives update-ca-certificates useradd userdel usermod
+		users uuidgen`)
+	return slices.Contains(shell.CommandNames(), word) || slices.Contains(common, word)
 }
