@@ -33,7 +33,7 @@ var (
 )
 
 // FromManifests builds a scenario that applies the given Kubernetes manifests to the default cluster and expects their
-// workloads to become ready. The scenario is generated as YAML text, so it is validated and saved like any other. The
+// workloads to work. Apart from those expectations, the scenario is generated as YAML text, and validated like any other. The
 // error is a *source.Problems.
 func FromManifests(files []Source, set ...Param) (*Scenario, error) {
 	first := files[0].Name

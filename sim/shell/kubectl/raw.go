@@ -28,8 +28,11 @@ func (k *kubectl) getRaw(path string) error {
 	if err != nil {
 		return err
 	}
-	if parsed, err := url.Parse(path); err == nil && k.timeout == 0 {
-		k.timeout, _ = time.ParseDuration(parsed.Query().Get("timeout")) // 0 if the URL has none
+	if parsed, err := url.Parse(path); err == nil && k.timeout == 0 && parsed.Query().Get("timeout") != "" {
+		k.timeout, err = time.ParseDuration(parsed.Query().Get("timeout"))
+		if err != nil {
+			return apierrors.NewBadRequest("invalid timeout specified in the request URL - " + err.Error())
+		}
 	}
 	resp, err := k.sendRequest(r)
 	switch {
