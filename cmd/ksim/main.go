@@ -8,6 +8,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"slices"
 
 	"github.com/spf13/cobra"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
@@ -54,7 +55,12 @@ func Main(args []string, s *cli.Streams) (status int) {
 	if err != nil && err.Error() != "" {
 		s.PrintNote("%v", err)
 	}
-	return cli.ExitStatusOf(err)
+	return s.Interrupts.ExitStatus(err)
+}
+
+// reportsPartialResults reports whether a command prints the finished part of its work when it is interrupted.
+func reportsPartialResults(cmd *cobra.Command) bool {
+	return slices.Contains([]string{"run", "sweep", "whatif", "compare", "check", "shrink", "grade"}, cmd.Name())
 }
 
 func newRootCommand(s *cli.Streams) *cobra.Command {
@@ -76,6 +82,9 @@ To begin, type "ksim learn".`,
 		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {
 			if err := refuseEmptyFlags(cmd); err != nil {
 				return err
+			}
+			if s.Stdout != nil && reportsPartialResults(cmd) { // Stdout is nil in tests that share their process with other commands.
+				s.Interrupts.WatchSIGTERM()
 			}
 			return limits.RunInLimitedProcess(s, cmd, args)
 		},

@@ -146,7 +146,7 @@ func (g *grader) newTask(job workerJob, h *submission) *workerTask {
 }
 
 // run does the task in a worker process and returns its report. If the worker crashes or exceeds its limits, the report
-// says so. The error is runner.ErrInterrupted if Ctrl-C ended the worker. Any other means that no worker could be started.
+// says so. The error is runner.ErrInterrupted if Ctrl-C or SIGTERM ended the worker. Any other means that no worker could be started.
 func (t *workerTask) run(limits rlimit.Limits) (workerResult, error) {
 	var p workerResult
 	var in, out bytes.Buffer
@@ -158,7 +158,8 @@ func (t *workerTask) run(limits rlimit.Limits) (workerResult, error) {
 		return p, err
 	}
 	ended := worker.Wait()
-	if worker.ExitStatus() == cli.ExitInterrupted { // A terminal sends Ctrl-C to the workers, too.
+	// Terminals and timeout(1) signal the whole process group, including the workers.
+	if status := worker.ExitStatus(); status == cli.ExitInterrupted || status == cli.ExitTerminated {
 		return p, runner.ErrInterrupted
 	}
 	var over *rlimit.LimitError

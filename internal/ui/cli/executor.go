@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"ksim/internal/host/memory"
@@ -96,7 +97,11 @@ func (w *Executor) StopGracefully() (release func()) {
 			return false
 		}
 		w.EraseProgress()
-		w.PrintNote("stopping; press Ctrl-C again to quit without a report")
+		if w.Interrupts.Signal() == syscall.SIGTERM {
+			w.PrintNote("stopping because of SIGTERM")
+		} else {
+			w.PrintNote("stopping; press Ctrl-C again to quit without a report")
+		}
 		return true
 	})
 	return func() {

@@ -4,10 +4,11 @@ import (
 	"os"
 	"os/signal"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
-// ErrInterrupted is the error of a command that Ctrl-C has stopped.
+// ErrInterrupted is the error of a command that Ctrl-C or SIGTERM has stopped.
 var ErrInterrupted = &StatusError{Status: ExitInterrupted, Message: "interrupted"}
 
 // interruptDebounce is how long after a SIGINT another one counts as the same Ctrl-C. A heuristic: timeout(1) signals first its
@@ -23,7 +24,9 @@ type InterruptRouter struct {
 
 	ctrlCCaptured, interruptPending atomic.Bool
 	onFirstInterrupt                atomic.Pointer[func() bool]
-	stoppingSince                   time.Time // when onFirstInterrupt accepted a Ctrl-C; only deliver uses it
+	stoppingSince                   time.Time      // when onFirstInterrupt accepted a Ctrl-C; only deliver uses it
+	signals                         chan os.Signal // nil until Watch is called
+	terminated                      atomic.Bool    // SIGTERM has arrived
 }
 
 // Watch starts listening for SIGINT, and calls end if no command has claimed Ctrl-C.
@@ -31,15 +34,43 @@ type InterruptRouter struct {
 // It never calls signal.Stop or signal.Reset: on a busy machine they were seen to block forever, waiting for the
 // runtime's signal thread.
 func (k *InterruptRouter) Watch(end func()) {
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, os.Interrupt)
+	k.signals = make(chan os.Signal, 1)
+	signal.Notify(k.signals, os.Interrupt)
 	go func() {
-		for range signals {
+		for received := range k.signals {
+			if received == syscall.SIGTERM {
+				k.terminated.Store(true)
+			}
 			if !k.deliver(time.Now()) {
 				end()
 			}
 		}
 	}()
+}
+
+// WatchSIGTERM makes SIGTERM act like Ctrl-C for the rest of the process. Batch systems and timeout(1) send it when time is up. It does
+// nothing before Watch. A command that calls Capture must not use it, because SIGTERM would then no longer end the process.
+func (k *InterruptRouter) WatchSIGTERM() {
+	if k != nil && k.signals != nil {
+		signal.Notify(k.signals, syscall.SIGTERM)
+	}
+}
+
+// Signal returns the signal that has interrupted the command: SIGTERM if one has arrived, and otherwise os.Interrupt.
+func (k *InterruptRouter) Signal() os.Signal {
+	if k != nil && k.terminated.Load() {
+		return syscall.SIGTERM
+	}
+	return os.Interrupt
+}
+
+// ExitStatus is like ExitStatusOf, but returns ExitTerminated if the command was interrupted by SIGTERM.
+func (k *InterruptRouter) ExitStatus(err error) int {
+	status := ExitStatusOf(err)
+	if status == ExitInterrupted && k.Signal() == syscall.SIGTERM {
+		return ExitTerminated
+	}
+	return status
 }
 
 // deliver handles a Ctrl-C that arrived at the given time, and reports whether the process should keep running.
@@ -93,7 +124,7 @@ func (s *Streams) Abort(err *StatusError) {
 			s.PrintNote("%s", (*note)())
 		}
 	}
-	os.Exit(err.Status)
+	os.Exit(s.Interrupts.ExitStatus(err))
 }
 
 // SetAbortNote sets a function whose result Abort prints last, to tell the user which results were saved. It may be called

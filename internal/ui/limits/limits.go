@@ -70,7 +70,7 @@ func RunInLimitedProcess(s *cli.Streams, c *cobra.Command, args []string) error 
 		defer s.Interrupts.OnFirstInterrupt(func() bool {
 			// Forward the signal: Ctrl-C at a terminal also reaches the child, but kill(1) does not. On Windows this call fails, which is
 			// harmless because interrupts there come only from the terminal.
-			_ = child.Process.Signal(os.Interrupt)
+			_ = child.Process.Signal(s.Interrupts.Signal())
 			return true
 		})()
 	}
