@@ -252,10 +252,10 @@ type eventKey struct {
 	event, subject string
 }
 
-// firstEventTimes returns, for each step, event kind and subject, the time of the first such Event after that step.
+// eventTimes returns, for each step, event kind and subject, the times of such Events between that step and the next, in order.
 // Events later than end are ignored.
-func (o *Observation) firstEventTimes(n eventSubjectMapper, phases []stepTime, end time.Time) map[eventKey]time.Time {
-	firsts := map[eventKey]time.Time{}
+func (o *Observation) eventTimes(n eventSubjectMapper, phases []stepTime, end time.Time) map[eventKey][]eventOccurrence {
+	all := map[eventKey][]eventOccurrence{}
 	for _, s := range o.events {
 		of := n.subjectOf(s.object)
 		for _, at := range s.times {
@@ -268,12 +268,38 @@ func (o *Observation) firstEventTimes(n eventSubjectMapper, phases []stepTime, e
 					k.step = i
 				}
 			}
-			if known, is := firsts[k]; of != "" && k.step >= 0 && !at.After(end) && (!is || at.Before(known)) {
-				firsts[k] = at
+			if of != "" && k.step >= 0 && !at.After(end) {
+				all[k] = append(all[k], eventOccurrence{at: at, object: s.object})
 			}
 		}
 	}
-	return firsts
+	for _, occurrences := range all { // any order: each list is sorted by itself
+		slices.SortStableFunc(occurrences, func(a, b eventOccurrence) int { return a.at.Compare(b.at) })
+	}
+	return all
+}
+
+// eventOccurrence is one time at which an Event happened to an object.
+type eventOccurrence struct {
+	at     time.Time
+	object objectRef
+}
+
+// firstRecurrence returns when a node became NotReady, or a Lease got a new holder, for the second time. occurrences are the Events of
+// one kind and subject, in order. It finds nothing for other kinds of Events, which repeat for each pod or retry.
+func firstRecurrence(kind string, occurrences []eventOccurrence) (at time.Time, found bool) {
+	first := map[objectRef]time.Time{} // a fault's target can be several nodes
+	for _, e := range occurrences {
+		if kind != reasonLeaderElection && (kind != reasonNodeNotReady || e.object.Kind != "Node") {
+			continue
+		}
+		if earlier, seen := first[e.object]; !seen {
+			first[e.object] = e.at
+		} else if e.at.Sub(earlier) > timestampResolution { // two files may give one Event with different precision
+			return e.at, true
+		}
+	}
+	return time.Time{}, false
 }
 
 // Metrics computed from a probe's results in the period after a step.

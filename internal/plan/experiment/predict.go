@@ -209,13 +209,17 @@ func (r *RecordedRun) usesCommandSubstitution(c *executedCommand) bool {
 // addEvents adds a timeline entry for each event that occurred in at least one run.
 func (p *timelineBuilder) addEvents() {
 	times := map[eventKey]map[int]time.Time{} // the inner map is keyed by run index
+	repeats := map[eventKey]bool{}
 	for i, r := range p.runs {
-		// any order: the results are stored in a map
-		for k, at := range r.firstEventTimes(p.subjectMapperFor(r), p.stepTimes[i], p.stepTimes[i][0].at.Add(*p.IgnoreEventsAfter)) {
+		// any order: the results are stored in maps
+		for k, occurrences := range r.eventTimes(p.subjectMapperFor(r), p.stepTimes[i], p.stepTimes[i][0].at.Add(*p.IgnoreEventsAfter)) {
 			if times[k] == nil {
 				times[k] = map[int]time.Time{}
 			}
-			times[k][i] = at
+			times[k][i] = occurrences[0].at
+			if _, found := firstRecurrence(k.event, occurrences); found {
+				repeats[k] = true
+			}
 		}
 	}
 	delays := func(k eventKey, from map[int]time.Time) (values []time.Duration) {
@@ -241,6 +245,7 @@ func (p *timelineBuilder) addEvents() {
 	id := func(k eventKey) string { return fmt.Sprintf("e%d", slices.Index(keys, k)+1) }
 	for _, k := range keys {
 		e := TimelineEntry{ID: id(k), Event: k.event, Subject: k.subject, Optional: len(times[k]) < len(p.runs) || k.event == reasonStarting}
+		e.MayRepeat = repeats[k]
 		values := delays(k, nil)
 		// iterate backward so that the more direct cause wins a tie
 		for _, cause := range slices.Backward(possibleCausesOf(k, keys)) {

@@ -54,6 +54,7 @@ type TimelineEntry struct {
 	ExpectedValue *time.Duration `yaml:"is"`
 	Tolerance     *time.Duration `yaml:"tolerance"`
 	Optional      bool           `yaml:"optional"`
+	MayRepeat     bool           `yaml:"repeats"` // the node may become NotReady, or the Lease change its holder, more than once
 }
 
 // ForbiddenEvent is an Event that must not occur unless a timeline entry expects it.
@@ -154,13 +155,20 @@ func (t *Timeline) validate(d *source.Decoder) {
 		if event {
 			checkEvent(&e.Event, &e.Subject)
 		}
+		refuse(probe && e.MayRepeat, &e.MayRepeat, "repeats: only an event can repeat; leave it out of a probe's entry")
 		refuse((e.ExpectedDelay != nil || e.ExpectedValue != nil) != (e.Tolerance != nil), e,
 			"a time and its tolerance must be given together")
 		refuse(e.AfterEntryID != "" && (e.AfterEntryID == e.ID || !slices.Contains(ids, e.AfterEntryID)), &e.AfterEntryID,
 			"after: no other event has the id %q", e.AfterEntryID)
 	}
 	for i := range t.ForbiddenEvents {
-		checkEvent(&t.ForbiddenEvents[i].Event, &t.ForbiddenEvents[i].Subject)
+		never := &t.ForbiddenEvents[i]
+		checkEvent(&never.Event, &never.Subject)
+		// With a mistyped name, the event would never be found, and the entry would always hold.
+		node, isNode := strings.CutPrefix(never.Subject, "node/")
+		isExpected := slices.ContainsFunc(t.entries(), func(e *TimelineEntry) bool { return e.Subject == never.Subject })
+		refuse(isNode && len(t.Machines) > 0 && !slices.Contains(t.Machines, node) && !isExpected, &never.Subject,
+			"of: no machine %q%s; want a name from the list under machines", node, source.SuggestClosestWord(node, t.Machines))
 	}
 	for i, name := range t.Workloads {
 		refuse(!subjectPattern.MatchString("workload/"+name), &t.Workloads[i], "workloads: %q, want NAMESPACE/NAME", name)
@@ -210,7 +218,7 @@ func (t *Timeline) renderAsComments() string {
 		}
 		for _, e := range s.Expect {
 			writeLine("      - %s", formatYAMLFlowMapping("id", e.ID, "event", e.Event, "of", e.Subject, "after", e.AfterEntryID, "in", e.ExpectedDelay, "probe",
-				e.Probe, "figure", e.Metric, "is", e.ExpectedValue, "tolerance", e.Tolerance, "optional", e.Optional))
+				e.Probe, "figure", e.Metric, "is", e.ExpectedValue, "tolerance", e.Tolerance, "optional", e.Optional, "repeats", e.MayRepeat))
 		}
 	}
 	writeLine("never:")

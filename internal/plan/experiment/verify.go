@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/utils/ptr"
+
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 )
@@ -73,7 +75,8 @@ type timelineComparison struct {
 	subjectMapper       eventSubjectMapper
 	stepTimes           []stepTime
 	end                 time.Time
-	unmatchedEventTimes map[eventKey]time.Time       // first occurrences of events that have not been matched to an entry
+	occurrences         map[eventKey][]eventOccurrence
+	unmatchedEventTimes map[eventKey]time.Time       // the first occurrence of each event that no entry accounts for
 	matchedEventTimes   map[*TimelineEntry]time.Time // the time at which each entry's event occurred
 	// entries whose event time is unknown because Kubernetes aggregated the event into a count
 	ambiguousEntries map[*TimelineEntry]bool
@@ -83,6 +86,9 @@ type timelineComparison struct {
 // Verify compares an observation with a timeline. Mismatches are listed in the Report; an error means that the two
 // could not be compared at all.
 func Verify(t *Timeline, o *Observation, hints VerifyOptions) (*Report, error) {
+	if hints.Until != nil && *hints.Until <= 0 {
+		return nil, errors.New("--until: 0, want a time after the first step")
+	}
 	for _, real := range slices.Sorted(maps.Keys(hints.MachineAliases)) {
 		name := hints.MachineAliases[real]
 		about := func(e *TimelineEntry) bool { return e.Subject == nodeSubject(name) }
@@ -181,6 +187,11 @@ func findTimeZero(t *Timeline, o *Observation, hints VerifyOptions) (*timelineCo
 	case required && o.hasEvents:
 		c := compareWithTimeline(t, o, hints, stepTime{at: last.Add(minStepGap)}, nil)
 		c.FirstStepTime = time.Time{}
+		for i := range c.Entries {
+			if row := &c.Entries[i]; row.Step == "" && len(o.events) > 0 { // an entry of "never"
+				row.Verdict, row.Reason = VerdictNotChecked, "time zero is unknown"
+			}
+		}
 		return c.withTimeZeroSource("no log or --start gave it, and none of the expected events happened"), nil
 	}
 	return nil, errors.New("cannot find time zero: no log has the first step, and no expected event can substitute " +
@@ -272,20 +283,11 @@ func compareWithTimeline(t *Timeline, o *Observation, hints VerifyOptions, zero 
 	c := &timelineComparison{Timeline: t, observed: o, timeZeroEntry: origin, matchedEventTimes: map[*TimelineEntry]time.Time{}, ambiguousEntries: map[*TimelineEntry]bool{},
 		Report: Report{Scenario: t.Scenario, Verdict: runner.VerdictPass, FirstStepTime: zero.at, Entries: []ReportRow{},
 			UnexpectedEvents: []ReportRow{}, Notes: []string{}}}
-	c.end = zero.at.Add(min(*cmp.Or(t.IgnoreEventsAfter, new(scenario.MaxDuration)), *cmp.Or(hints.Until, new(scenario.MaxDuration))))
-	for i, s := range t.Steps {
-		p := stepTime{zero.at.Add(s.At), zero.uncertainty + s.Tolerance}
-		if m := o.stepRecords[s.ID]; m != nil && (i > 0 || hints.Start.IsZero()) {
-			p = stepTime{at: m.at}
-		}
-		if i == 0 || hints.Until == nil || p.at.Before(c.end) {
-			c.stepTimes = append(c.stepTimes, p)
-		}
-	}
+	c.setStepTimes(zero, hints)
 	var notes []string
 	c.subjectMapper, notes = mapRealNodeNames(t, o, hints, zero.at.Add(-zero.uncertainty-timestampResolution))
 	c.Notes = append(c.Notes, notes...)
-	c.unmatchedEventTimes = o.firstEventTimes(c.subjectMapper, c.stepTimes, c.end)
+	c.occurrences = o.eventTimes(c.subjectMapper, c.stepTimes, c.end)
 	c.matchEvents()
 	for step := range c.stepTimes {
 		for i := range t.Steps[step].Expect {
@@ -299,9 +301,41 @@ func compareWithTimeline(t *Timeline, o *Observation, hints VerifyOptions, zero 
 	return c
 }
 
+// setStepTimes determines when each step happened, and when the comparison ends. It leaves out the steps after hints.Until.
+func (c *timelineComparison) setStepTimes(zero stepTime, hints VerifyOptions) {
+	cutoff := zero.at.Add(ptr.Deref(hints.Until, scenario.MaxDuration))
+	var delay time.Duration // how much later than planned the most delayed step happened
+	for i, s := range c.Steps {
+		planned := zero.at.Add(s.At)
+		step := stepTime{planned, zero.uncertainty + s.Tolerance}
+		logged := c.observed.stepRecords[s.ID]
+		if logged != nil && (i > 0 || hints.Start.IsZero()) {
+			step = stepTime{at: logged.at}
+		}
+		if i > 0 && hints.Until != nil && !step.at.Before(cutoff) {
+			appendUnique(&c.Notes, "The steps from %q on are not checked, because they come after --until.", s.ID)
+			break
+		}
+		if logged == nil && i > 0 && len(c.observed.stepRecords) > 0 {
+			appendUnique(&c.Notes, "No log has the step %q. It is taken to have happened as planned, %s after time zero.", s.ID,
+				scenario.FormatDuration(s.At))
+		}
+		c.stepTimes = append(c.stepTimes, step)
+		delay = max(delay, step.at.Sub(planned)-s.Tolerance)
+	}
+	c.end = zero.at.Add(ptr.Deref(c.IgnoreEventsAfter, scenario.MaxDuration) + delay)
+	if cutoff.Before(c.end) {
+		c.end = cutoff
+	}
+}
+
 // matchEvents assigns an observed event to each timeline entry. An event that spills into the previous or next step
-// still matches its entry, provided that no entry of that step expects it.
+// still matches its entry, provided that no entry of that step expects it. The other events go to unmatchedEventTimes.
 func (c *timelineComparison) matchEvents() {
+	c.unmatchedEventTimes = map[eventKey]time.Time{}
+	for k, occurrences := range c.occurrences { // any order: the results are stored in a map
+		c.unmatchedEventTimes[k] = occurrences[0].at
+	}
 	for _, shift := range []int{0, 1, -1} {
 		for step := range c.stepTimes {
 			for i := range c.Steps[step].Expect {
@@ -309,8 +343,7 @@ func (c *timelineComparison) matchEvents() {
 				k := eventKey{step + shift, e.Event, e.Subject}
 				_, has := c.matchedEventTimes[e]
 				if at, happened := c.unmatchedEventTimes[k]; happened && !has && (shift == 0 || !e.Optional) {
-					c.matchedEventTimes[e] = at
-					delete(c.unmatchedEventTimes, k)
+					c.match(e, k, at)
 				}
 				began := c.stepTimes[step].at
 				c.ambiguousEntries[e] = slices.ContainsFunc(c.observed.events, func(s *eventSeries) bool {
@@ -319,6 +352,17 @@ func (c *timelineComparison) matchEvents() {
 				})
 			}
 		}
+	}
+}
+
+// match assigns the occurrence of an event at the given time to an entry. If the event happened again and the entry does not allow that,
+// the later occurrence remains unmatched.
+func (c *timelineComparison) match(e *TimelineEntry, k eventKey, at time.Time) {
+	c.matchedEventTimes[e] = at
+	delete(c.unmatchedEventTimes, k)
+	c.occurrences[k] = slices.DeleteFunc(c.occurrences[k], func(o eventOccurrence) bool { return o.at.Before(at) })
+	if again, found := firstRecurrence(k.event, c.occurrences[k]); found && !e.MayRepeat {
+		c.unmatchedEventTimes[k] = again
 	}
 }
 

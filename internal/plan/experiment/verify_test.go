@@ -203,3 +203,47 @@ steps:
 	const log = "100 fault 1\n101 probe calm ok 0.01\n170 probe hit failed 0.01\n110 probe worse failed 0.01\n"
 	assert.Equal(t, "fail: -, -, too high", summarizeVerdicts(mustVerify(t, timeline, VerifyOptions{}, log)))
 }
+
+func TestANodeThatFailsAgainIsNotAsExpected(t *testing.T) {
+	const entry = "{event: NodeNotReady, of: node/worker-1%s}"
+	once := fmt.Sprintf(entry, "")
+	events := eventJSON(50, reasonNodeNotReady, "Node/worker-1") + eventJSON(200, reasonNodeNotReady, "Node/worker-1")
+	verify := func(entries string) *Report {
+		timeline := "{timeline: 1, steps: [{id: fault 1, expect: [" + entries + "]}], never: [{event: NodeNotReady}]}"
+		return mustVerify(t, timeline, VerifyOptions{Start: baseTime}, events, events)
+	}
+	report := verify(once)
+	assert.Equal(t, "fail: ok, happened", summarizeVerdicts(report))
+	require.Len(t, report.UnexpectedEvents, 1)
+	assert.Equal(t, toJSONSeconds(new(200*time.Second)), report.UnexpectedEvents[0].Observed)
+	assert.Equal(t, "pass: ok, ok", summarizeVerdicts(verify(fmt.Sprintf(entry, ", repeats: true"))))
+	assert.Equal(t, "pass: ok, ok, ok", summarizeVerdicts(verify(once+", "+once)))
+}
+
+func TestALateStepMovesTheEndOfTheTimeline(t *testing.T) {
+	const timeline = `timeline: 1
+steps:
+  - {id: fault 1, expect: [{event: NodeNotReady, of: node/worker-1, in: 47s, tolerance: 8s}]}
+  - {id: fault 2, at: 7m, expect: [{event: NodeReady, of: node/worker-1, in: 5s, tolerance: 8s}]}
+ends: 11m`
+	firstStep := timestampAt(0) + " fault 1\n"
+	log := firstStep + timestampAt(720) + " fault 2\n"
+	lost := eventJSON(50, reasonNodeNotReady, "Node/worker-1")
+	back := eventJSON(725, reasonNodeReady, "Node/worker-1")
+	assert.Equal(t, "pass: ok, ok", summarizeVerdicts(mustVerify(t, timeline, VerifyOptions{}, log, lost+back)))
+	assert.Equal(t, "fail: ok, missing", summarizeVerdicts(mustVerify(t, timeline, VerifyOptions{Until: new(20 * time.Minute)}, log, lost)))
+	assert.Contains(t, fmt.Sprint(mustVerify(t, timeline, VerifyOptions{Until: new(time.Minute)}, log, lost).Notes), `"fault 2" on are not checked`)
+	assert.Contains(t, fmt.Sprint(mustVerify(t, timeline, VerifyOptions{}, firstStep, lost).Notes), `No log has the step "fault 2"`)
+}
+
+func TestAForbiddenEventDoesNotPassUnchecked(t *testing.T) {
+	other := eventJSON(50, reasonNodeNotReady, "Node/worker-2")
+	assert.Equal(t, "fail: missing, missing, absent, -, -, -", summarizeVerdicts(mustVerify(t, handwrittenTimeline, VerifyOptions{}, other)))
+
+	mistyped := strings.Replace(handwrittenTimeline, "{event: NodeNotReady}", "{event: NodeNotReady, of: node/wroker-2}", 1)
+	_, err := ReadTimeline("x.yaml", []byte(mistyped))
+	assert.ErrorContains(t, err, `no machine "wroker-2" (did you mean "worker-2"?)`)
+
+	_, err = Verify(&Timeline{}, NewObservation(), VerifyOptions{Until: new(time.Duration(0))})
+	assert.ErrorContains(t, err, "--until: 0")
+}
