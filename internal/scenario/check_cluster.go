@@ -159,10 +159,9 @@ func (c *validator) checkFlags(in *ClusterSection, s *spec.ClusterSpec) {
 				at = pairs[issue.index].Value
 			}
 			if issue.isWarning {
-				c.Warnings = append(
-					c.Warnings,
-					source.Problem{File: c.sourceFile.Name, Line: at.Line, Column: at.Column, Message: issue.message, IsNotice: issue.isAlsoRuntimeNotice},
-				)
+				warning := c.Problems.New(at.Line, at.Column, issue.message)
+				warning.IsNotice = issue.isAlsoRuntimeNotice
+				c.Warnings = append(c.Warnings, warning)
 			} else {
 				c.Problems.AddAt(at, "%s", issue.message)
 			}

@@ -191,10 +191,8 @@ func (c *validator) checkService(t *Traffic) {
 		return
 	}
 	if target.String() != "default/kubernetes" {
-		at := c.NodeOf(&t.Service)
-		c.Warnings = append(c.Warnings, source.Problem{File: c.sourceFile.Name, Line: at.Line, Column: at.Column,
-			Message: fmt.Sprintf("service: no manifest defines %q%s: requests fail until it is created", t.Service,
-				source.SuggestClosestWord(t.Service, names))})
+		c.warnAt(c.NodeOf(&t.Service), "service: no manifest defines %q%s: requests fail until it is created", t.Service,
+			source.SuggestClosestWord(t.Service, names))
 	}
 }
 

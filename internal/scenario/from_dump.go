@@ -280,7 +280,7 @@ func (c *ClusterCopy) scenarioExpectingReady(workloads []ObjectRef, set []Param)
 	if placement != nil && len(c.Stages()) > 0 {
 		text.WriteString("notes: [{at: 0s, text: The new pods have the worst placement that the scheduler can produce by chance.}]\n")
 	}
-	return Parse(Source{Name: first, Data: []byte(text.String()), Copy: &enlarged, isGeneratedFromDump: true,
+	return Parse(Source{Name: first, Data: []byte(text.String()), Copy: &enlarged, isGenerated: true,
 		generatedExpectations: expectWorkloads(workloads)}, set...)
 }
 

@@ -40,7 +40,7 @@ func FromManifests(files []Source, set ...Param) (*Scenario, error) {
 	name := strings.Trim(invalidNameChars.ReplaceAllString(strings.ToLower(strings.TrimSuffix(path.Base(first),
 		path.Ext(first))), "-"), "-")
 	text := fmt.Sprintf("ksim: 1\nname: %q\nduration: 3m\n", cmp.Or(name, "manifests"))
-	from := Source{Name: first, Data: []byte(text), Manifests: files}
+	from := Source{Name: first, Data: []byte(text), Manifests: files, isGenerated: true}
 	s, err := parse(from, set, nil)
 	if err != nil {
 		return nil, err

@@ -47,13 +47,13 @@ type Source struct {
 	// OverrideMode determines what happens to the title, the lesson and the expectations when settings are overridden.
 	OverrideMode OverrideMode
 
-	isGeneratedFromDump   bool          // true if ksim generated Data from a cluster dump, so the file size limits do not apply
+	isGenerated           bool          // ksim generated Data for a dump or manifests, so it has no size limit, and errors name no line
 	generatedExpectations []Expectation // for the workloads of manifests or a dump; they have no YAML form
 }
 
 // parseYAML parses the file. It returns nil after recording a problem.
 func (from *Source) parseYAML(problems *source.Problems) *source.Node {
-	if from.isGeneratedFromDump {
+	if from.isGenerated {
 		return source.ParseGenerated(from.Data, problems)
 	}
 	return source.Parse(from.Data, problems)
@@ -174,7 +174,7 @@ type validator struct {
 }
 
 func newValidator(from Source, set []Param) *validator {
-	return &validator{Decoder: source.NewDecoder(&source.Problems{File: from.Name}),
+	return &validator{Decoder: source.NewDecoder(&source.Problems{File: from.Name, IsGenerated: from.isGenerated}),
 		Scenario: &Scenario{sourceFile: from, overrides: set}}
 }
 
@@ -312,14 +312,12 @@ func joinTruncatedList(words []string) string {
 // warn reports a likely mistake that is nevertheless accepted, at the given offset in a field's text.
 func (c *validator) warn(field any, offset int, format string, args ...any) {
 	line, column := c.NodeOf(field).Position(offset)
-	c.Warnings = append(c.Warnings, source.Problem{File: c.sourceFile.Name, Line: line, Column: column,
-		Message: fmt.Sprintf(format, args...)})
+	c.Warnings = append(c.Warnings, c.Problems.New(line, column, fmt.Sprintf(format, args...)))
 }
 
 // warnAt reports a warning at a YAML node that has no decoded field, such as a map key.
 func (c *validator) warnAt(n *source.Node, format string, args ...any) {
-	c.Warnings = append(c.Warnings, source.Problem{File: c.sourceFile.Name, Line: n.Line, Column: n.Column,
-		Message: fmt.Sprintf(format, args...)})
+	c.Warnings = append(c.Warnings, c.Problems.New(n.Line, n.Column, fmt.Sprintf(format, args...)))
 }
 
 // lookupWorkload reports whether a dump, a manifest, a step or a file on a machine may create the named workload. If not,

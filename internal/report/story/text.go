@@ -223,10 +223,15 @@ var whyCommandSuggestions = []whySuggestion{
 	{question: "why did that happen?"},
 }
 
-// suggestWhyCommands suggests a "ksim why" command for a notable event of the run.
+// suggestWhyCommands suggests a "ksim why" command for the first workload that has failed its check, or else for a notable event.
 func suggestWhyCommands(run *RunRecord, seed string) []Hint {
 	if run.NeedsExtraManifests { // "ksim why" cannot reproduce a run that needs extra file arguments.
 		return nil
+	}
+	for _, e := range run.Expectations {
+		if e.Verdict == runner.VerdictFail && e.Workload != "" {
+			return []Hint{{"what happened to it?", fmt.Sprintf("ksim why %s %s%s", run.Word(), e.Workload, seed)}}
+		}
 	}
 	for _, ask := range whyCommandSuggestions {
 		e := findFirst(run.Trace, func(e *sim.Event) bool {

@@ -537,7 +537,10 @@ func describeRecovery(run *RunRecord, e *sim.Event, at time.Duration) string {
 
 // describeMissingPods says which pods of a workload do not work or are not replaced. cause is the event that explains the first of them.
 func (m *runIndex) describeMissingPods(object string, now sim.Time) (text string, cause *sim.Event) {
-	if !slices.Contains([]string{"deployment", "statefulset", "daemonset", "replicaset"}, objectKind(object)) {
+	if objectKind(object) == "job" {
+		return m.describeJobPods(object, now)
+	}
+	if !slices.Contains([]string{"deployment", "statefulset", "daemonset", "replicaset", "replicationcontroller"}, objectKind(object)) {
 		return "", nil
 	}
 	manager := m.At(LeaderChange, "kube-controller-manager", now)
@@ -559,6 +562,33 @@ func (m *runIndex) describeMissingPods(object string, now sim.Time) (text string
 	what, cause := m.describeBrokenPod(broken[0], now)
 	text = InflectForCount(len(broken), "has {n} {pod that does|pods that do} not work")
 	return text + ": " + objectBaseName(broken[0].Name) + " " + what, cause
+}
+
+// describeJobPods says what is wrong with the newest pod of a Job, or returns "" if that pod works or has succeeded. cause is the event
+// that explains it.
+func (m *runIndex) describeJobPods(job string, now sim.Time) (text string, cause *sim.Event) {
+	var newest *PodLifecycle
+	for _, p := range m.run.Pods {
+		if p.Owner == job && p.CreatedAt <= now && (newest == nil || p.CreatedAt >= newest.CreatedAt) {
+			newest = p
+		}
+	}
+	if newest == nil || min(newest.RemovedAt, newest.MarkedForDeletionAt) <= now || m.isServing(newest, now) {
+		return "", nil
+	}
+	name := objectBaseName(newest.Name)
+	if newest.finishedAt == 0 || newest.finishedAt > now {
+		what, cause := m.describeBrokenPod(newest, now)
+		return "is waiting for its pod " + name + ", which " + what, cause
+	}
+	if newest.TerminatedAt == 0 {
+		return "", nil
+	}
+	text = "has a failed pod, " + name
+	if exit := lastPodEvent(m.run, newest.Name, now, "ContainerDied"); exit != nil {
+		text += ": " + eventSentence(exit)
+	}
+	return text, nil
 }
 
 // describeBrokenPod says why a pod does not work, and returns the event that explains it.

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
+	"ksim/internal/scenario"
 	"ksim/sim/api"
 	"ksim/sim/controlplane/controllers"
 	"ksim/sim/node/containerd"
@@ -144,6 +145,36 @@ func describeCrash(pod *corev1.Pod) string {
 	return ""
 }
 
+// describeCrashLoop says which container of a pod is in CrashLoopBackOff and how it last ended, or returns "".
+func describeCrashLoop(pod *corev1.Pod) string {
+	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		waiting, last := c.State.Waiting, c.LastTerminationState.Terminated
+		if waiting == nil || waiting.Reason != "CrashLoopBackOff" || last == nil {
+			continue
+		}
+		text := fmt.Sprintf("CrashLoopBackOff: container %s of pod %s exited with status %d", c.Name, pod.Name, last.ExitCode)
+		if last.Reason != "Error" && last.Reason != "Completed" { // these two only repeat the status
+			text += " (" + last.Reason + ")"
+		}
+		return text
+	}
+	return ""
+}
+
+// isProbeFailure reports whether an Event is about a failed probe or postStart hook.
+func isProbeFailure(event *corev1.Event) bool {
+	return event.Reason == "Unhealthy" || event.Reason == "FailedPostStartHook"
+}
+
+// withProbeFailure appends the message of a pod's Warning Event to a description, if it reports a failed probe or postStart hook.
+// warning may be nil.
+func withProbeFailure(description string, warning *corev1.Event) string {
+	if warning == nil || !isProbeFailure(warning) {
+		return description
+	}
+	return description + "; " + strings.TrimRight(scenario.FirstLine(warning.Message), ": ")
+}
+
 // isMeantToFail reports whether the dump shows a pod failing, or an annotation tells one of its containers to fail.
 func (r *ScenarioRun) isMeantToFail(pod *corev1.Pod) bool {
 	if r.Scenario.Dump != nil && r.Scenario.Dump.PodFailure(pod) != "" {
@@ -159,8 +190,8 @@ func (r *ScenarioRun) isMeantToFail(pod *corev1.Pod) bool {
 	})
 }
 
-// latestWarnings returns the latest Warning Event of each object, by the object's UID. The kubelet's mount timeout Event names no cause,
-// so it is returned only if the object has no other warning.
+// latestWarnings returns the latest Warning Event of each object, by the object's UID. The kubelet's Events about a mount timeout or a
+// back-off name no cause, so they do not replace the warning that does.
 func (r *ScenarioRun) latestWarnings() map[types.UID]*corev1.Event {
 	latest := map[types.UID]*corev1.Event{}
 	for _, obj := range r.actualClusterState.Objects(api.Events) {
@@ -169,6 +200,9 @@ func (r *ScenarioRun) latestWarnings() map[types.UID]*corev1.Event {
 		switch {
 		case event.Type != corev1.EventTypeWarning:
 		case known == nil || kubelet.IsMountTimeout(known):
+			latest[event.InvolvedObject.UID] = event
+		case event.Reason == "BackOff" && isProbeFailure(known):
+		case known.Reason == "BackOff" && isProbeFailure(event):
 			latest[event.InvolvedObject.UID] = event
 		case !kubelet.IsMountTimeout(event) && !event.LastTimestamp.Before(&known.LastTimestamp):
 			latest[event.InvolvedObject.UID] = event
@@ -203,6 +237,9 @@ func creationError(workload api.Object, warnings map[types.UID]*corev1.Event) st
 
 // podFailureReason returns the error that keeps a pod from starting, or "" if none is known.
 func podFailureReason(pod *corev1.Pod, warnings map[types.UID]*corev1.Event) string {
+	if loop := describeCrashLoop(pod); loop != "" {
+		return withProbeFailure(loop, warnings[pod.UID])
+	}
 	if failure := cmp.Or(containerFailure(pod), describeCrash(pod)); failure != "" {
 		return failure
 	}

@@ -180,6 +180,9 @@ type ExpectationResult struct {
 	// Event is the trace event that made the condition true, if Options.TraceCauses is set. It is 0 if the condition held
 	// from the start or does not hold.
 	Event sim.EventID `json:"-"`
+	// Workload is the object that a generated expectation has checked, such as deployment/NAMESPACE/NAME. It is empty for a scenario's own
+	// expectations, and if the object does not exist.
+	Workload string `json:"-"`
 	// FailedStep is the name of the step whose failure this result reports, or "" if the result is an expectation's. Detail is
 	// also in that step's Failed field.
 	FailedStep string `json:"-"`

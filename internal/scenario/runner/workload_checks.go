@@ -54,6 +54,9 @@ func (r *ScenarioRun) newWorkloadChecker() *workloadChecker {
 // decide gives a generated expectation its verdict. end is the scenario time at which the run has ended.
 func (c *workloadChecker) decide(t *expectationTracker, end time.Duration) {
 	at := scenario.FormatScenarioTime(end)
+	if obj := c.objects[*t.Workload]; obj != nil {
+		t.result.Workload = api.TraceObjectName(obj)
+	}
 	switch found := c.check(*t.Workload); {
 	case found.problem != "":
 		t.decide(VerdictFail, end, "false at %s (%s)", at, found.problem)
@@ -157,10 +160,10 @@ func (c *workloadChecker) whyPodIsUnready(pod *corev1.Pod) string {
 		}
 	}
 	why := c.run.whyPodIsUnready(pod, c.warnings)
-	if event := c.warnings[pod.UID]; event != nil && event.Reason == "Unhealthy" && !c.run.isOnStoppedMachine(pod) {
-		why += "; " + strings.TrimRight(scenario.FirstLine(event.Message), ": ")
+	if c.run.isOnStoppedMachine(pod) || describeCrashLoop(pod) != "" { // the description of a crash loop already names the probe
+		return why
 	}
-	return why
+	return withProbeFailure(why, c.warnings[pod.UID])
 }
 
 // whyPodsAreMissing explains why a workload lacks ready pods, or pods of its current template.
@@ -202,8 +205,8 @@ func (c *workloadChecker) checkRestarts(pods []*corev1.Pod) workloadFinding {
 			which := "container " + container.Name + " of pod " + pod.Name
 			lastRun := last.FinishedAt.Sub(last.StartedAt.Time)
 			if container.RestartCount >= 2 && c.now.Sub(current.StartedAt.Time) < 2*(lastRun+timestampPrecision) {
-				return workloadFinding{problem: fmt.Sprintf("%s has restarted %d times, last after running for %s", which,
-					container.RestartCount, humanDuration(lastRun))}
+				loop := fmt.Sprintf("%s has restarted %d times, last after running for %s", which, container.RestartCount, humanDuration(lastRun))
+				return workloadFinding{problem: withProbeFailure(loop, c.warnings[pod.UID])}
 			}
 			found.remark = which + " has restarted"
 		}
@@ -303,7 +306,7 @@ func (c *workloadChecker) checkCronJob(cronJob *batchv1.CronJob) workloadFinding
 	case ptr.Deref(cronJob.Spec.Suspend, false):
 		return workloadFinding{remark: "it is suspended"}
 	case cronJob.Status.LastScheduleTime == nil:
-		return workloadFinding{problem: creationError(cronJob, c.warnings), remark: "it has started no Job yet"}
+		return workloadFinding{problem: creationError(cronJob, c.warnings), remark: "not tested: it has started no Job yet"}
 	}
 	return workloadFinding{}
 }

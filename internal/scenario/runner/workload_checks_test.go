@@ -82,11 +82,13 @@ func TestAJobPassesOnlyIfItRunsOrHasSucceeded(t *testing.T) {
 func TestACrashLoopFailsEvenIfItsPodIsReadyAtTheEnd(t *testing.T) {
 	assertWorkloadResults(t, []string{
 		controllerYAML("Deployment", "killed", `containers: [{name: c, image: nginx, livenessProbe: {exec: {command: ["false"]}, periodSeconds: 25}}]`),
+		controllerYAML("Deployment", "waiting", `containers: [{name: c, image: nginx, livenessProbe: {exec: {command: ["false"]}, periodSeconds: 5}}]`),
 		controllerYAML("Deployment", "recovered", `volumes: [{name: v, emptyDir: {}}], containers: [{name: c, image: busybox,
   volumeMounts: [{name: v, mountPath: /v}], command: [sh, -c, 'echo >> /v/starts; test $(wc -l < /v/starts) -gt 3 && sleep 3600']}]`),
 		controllerYAML("DaemonSet", "nowhere", "nodeSelector: {gpu: big}, containers: [{name: c, image: nginx}]"),
 	}, nil, map[string]string{
-		"killed":    `^fail.*has restarted \d times`,
+		"killed":    `^fail.*has restarted \d times.*; Liveness probe failed\)$`,
+		"waiting":   `^fail.*CrashLoopBackOff: container c of pod \S+ exited with status 0; Liveness probe failed\)$`,
 		"recovered": "^pass.*has restarted",
 		"nowhere":   "^pass.*matches no node",
 	})

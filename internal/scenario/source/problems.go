@@ -15,10 +15,12 @@ type Problem struct {
 	Message string `json:"message"`
 	// IsNotice marks a warning that a run of the scenario repeats as a notice.
 	IsNotice bool `json:"-"`
+
+	inGeneratedText bool // Line and Column refer to text that ksim has generated for File, so String leaves them out
 }
 
 func (p Problem) String() string {
-	if p.Line == 0 {
+	if p.Line == 0 || p.inGeneratedText {
 		return p.File + ": " + p.Message
 	}
 	return fmt.Sprintf("%s:%d:%d: %s", p.File, p.Line, p.Column, p.Message)
@@ -28,6 +30,7 @@ func (p Problem) String() string {
 type Problems struct {
 	File                string
 	ExpectedContent     string // describes the expected content, for the error about an empty file
+	IsGenerated         bool   // the checked text is not that of File: ksim has generated it, to run the objects in File
 	list                []Problem
 	suppressedPositions map[[2]int]bool // line and column positions at which follow-up errors are suppressed
 }
@@ -57,7 +60,12 @@ func (p *Problems) Add(line, column int, format string, args ...any) {
 	if len(args) > 0 {
 		message = fmt.Sprintf(format, args...)
 	}
-	p.list = append(p.list, Problem{File: p.File, Line: max(line, 1), Column: max(column, 1), Message: message})
+	p.list = append(p.list, p.New(line, column, message))
+}
+
+// New returns a problem at the given line and column of the file without recording it, for use as a warning.
+func (p *Problems) New(line, column int, message string) Problem {
+	return Problem{File: p.File, Line: max(line, 1), Column: max(column, 1), Message: message, inGeneratedText: p.IsGenerated}
 }
 
 // AddAt records a problem at the start of a node, or at the start of the file if the node is nil.
