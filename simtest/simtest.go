@@ -212,6 +212,9 @@ func (c *Cluster) shutdown(o Options) {
 		}
 	}
 	endedAt := scenario.FormatScenarioTime(result.EndedAt)
+	if result.OutlastedScenario {
+		c.t.Logf("the test ran until %s, beyond the scenario's duration, so the expectations were checked until then", endedAt)
+	}
 	for _, step := range result.UnfinishedSteps {
 		c.t.Logf("the test ended at %s, before the step %q had finished, so it may have missed what the step does", endedAt, step)
 	}

@@ -89,6 +89,8 @@ type ClientTestResult struct {
 	// MissedFaults is true if the test ended before the scenario's first step, its first command that may change the cluster, or
 	// its first fault, so the client was not tested against the faults. Commands and faults of the test itself do not count.
 	MissedFaults bool
+	// OutlastedScenario is true if the test ran beyond the scenario's duration, and expectations were checked over that longer time.
+	OutlastedScenario bool
 	// FirstMissedStep is the name of the first step that began after the test had ended, or "".
 	FirstMissedStep string
 	// UnfinishedSteps holds the names of the steps that were still running when the test ended. They do not fail the test, because ksim
@@ -104,7 +106,9 @@ func (s *Session) FinishClientTest() ClientTestResult {
 		result.FirstMissedStep = missed[0].Name
 		result.MissedFaults = !atTestEnd.AnyStepStarted
 	}
+	isOverdue := s.Scenario.Duration != nil && s.Now() > *s.Scenario.Duration
 	result.Result = s.RunToEnd()
+	result.OutlastedScenario = isOverdue && len(result.Expectations) > 0
 	final := s.run.ScenarioProgress()
 	if final.MayHaveChangedCluster && !atTestEnd.MayHaveChangedCluster || final.InjectedFault && !atTestEnd.InjectedFault {
 		result.MissedFaults = true

@@ -76,7 +76,7 @@ func statisticOf(f Statistic, samples []sample) Statistic {
 		}
 		runsByReason[reason]++
 	}
-	if f.IsMeasurement() && len(reasons) > 0 { // Expectations and steps need no note, because their verdicts already explain missing values.
+	if f.IsMeasurement() && len(reasons) > 0 {
 		for i, reason := range reasons {
 			reasons[i] = fmt.Sprintf("%s in %d of %d runs", reason, runsByReason[reason], f.TotalRuns)
 		}
@@ -122,7 +122,11 @@ func expectationStatistics(runs []*RunRecord) []Statistic {
 	}
 	var figures []Statistic
 	for _, name := range names {
-		figures = append(figures, statisticOf(Statistic{Name: name, Unit: "s"}, samples[name]))
+		figure := statisticOf(Statistic{Name: name, Unit: "s"}, samples[name])
+		if figure.Runs > 0 && figure.Held < figure.TotalRuns {
+			figure.Note = "the times leave out " + FormatCountWithNoun(figure.TotalRuns-figure.Held, "run") + " in which it did not hold"
+		}
+		figures = append(figures, figure)
 	}
 	return figures
 }

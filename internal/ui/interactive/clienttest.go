@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"strings"
+	"sync/atomic"
 	"syscall"
 
 	"ksim/internal/host/files"
@@ -70,8 +71,10 @@ func (o *ClientTestOptions) Do(s *cli.Streams, args []string) error {
 		err = command.Wait()
 		stop()
 	}()
+	var forwardedSignal atomic.Int32 // the number of the last one, or 0
 	go func() {
 		for sent := range signals {
+			forwardedSignal.Store(int32(sent.(syscall.Signal)))
 			_ = command.Process.Signal(sent) // the command may have exited already
 		}
 	}()
@@ -83,8 +86,9 @@ func (o *ClientTestOptions) Do(s *cli.Streams, args []string) error {
 	}
 	<-ctx.Done()
 	printNotices(s, f)
-	if err := o.saveSession(s, f); err != nil {
-		return err
+	unsaved := o.saveSession(s, f)
+	if unsaved != nil {
+		s.PrintNote("%v", unsaved)
 	}
 	signal.Stop(signals)
 	release() // from here on, a signal terminates ksim
@@ -95,7 +99,13 @@ func (o *ClientTestOptions) Do(s *cli.Streams, args []string) error {
 	if err != nil {
 		return cli.InternalError(err)
 	}
-	return o.finishScenario(s, f)
+	if number := forwardedSignal.Load(); number != 0 { // Many programs exit with 0 after a signal.
+		return cli.StatusErrorf(128+int(number), "interrupted, so the test has no result")
+	}
+	if err := o.finishScenario(s, f); err != nil || unsaved == nil {
+		return err
+	}
+	return cli.ExitStatus(cli.ExitStatusOf(unsaved))
 }
 
 // finishScenario runs the rest of the scenario after the command has succeeded, and checks the expectations. It fails if the command ended
@@ -109,6 +119,9 @@ func (o *ClientTestOptions) finishScenario(s *cli.Streams, f *session.Session) e
 	printNotices(s, f)
 	for _, e := range result.Expectations {
 		s.PrintNote("%-4s  %s", e.Verdict, strings.TrimSuffix(e.Name+": "+e.Evidence(), ": "))
+	}
+	if result.OutlastedScenario {
+		s.PrintNote("warning: the command ran until %s, beyond the scenario's duration, so the expectations were checked until then", endedAt)
 	}
 	for _, step := range result.UnfinishedSteps {
 		s.PrintNote("warning: the command ended at %s, before the step %q had finished, so it may have missed what the step does",

@@ -76,6 +76,9 @@ func (o *realClientOptions) saveSession(s *cli.Streams, f *session.Session) erro
 	saved, err := saveAtEnd(s, f, o.SaveFile.Path)
 	if saved {
 		s.PrintNote("saved with the digest %s; to replay it: %s", f.Digest(), f.ReplayCommand(o.SaveFile.Path))
+		if len(f.Scenario.Expect) > 0 {
+			s.PrintNote("note: the replay ends at %s, and does not check the scenario's expectations", scenario.FormatScenarioTime(f.Now()))
+		}
 	}
 	return err
 }

@@ -62,6 +62,9 @@ func (r *checkResult) markInterrupted(seeds int) {
 
 // Do runs the scenarios to test whether they teach what they claim, and reports where they do not.
 func (o *CheckOptions) Do(s *cli.Streams, words []string) error {
+	if o.Seeds > maxRuns {
+		return fmt.Errorf("--seeds: %d, want at most %d", o.Seeds, maxRuns)
+	}
 	work := cli.NewExecutor(s)
 	var examsAndCauses []func(*batch.Batch) (*checkResult, error)
 	var files, scenarios []string
@@ -161,7 +164,7 @@ func (o *CheckOptions) loadScenarios(s *cli.Streams, words []string) ([]cli.Scen
 	}
 	for i := range loaded {
 		in := &loaded[i]
-		in.Warnings = slices.Concat([]source.Problem{}, in.Warnings, in.SpoofableGradeWarnings())
+		in.Warnings = slices.Concat(in.Warnings, in.SpoofableGradeWarnings())
 		cli.Warn(s.Err, in.Warnings)
 	}
 	return loaded, nil
@@ -318,7 +321,7 @@ func runScenarioVerifiers(work *cli.Executor, cases []proof.ScenarioVerifier, co
 func newCheckResult(c *proof.ScenarioVerifier, in *cli.ScenarioInput, seeds int, findings []proof.Finding) *checkResult {
 	r := &checkResult{Scenario: in.Name, File: in.File(), Seeds: seeds, Verdict: runner.VerdictPass,
 		Expectations: len(in.Expect), Questions: len(in.Questions), SolutionCount: len(in.Solutions),
-		WrongSolutionCount: len(in.Scenario.WrongSolutions), Findings: []proof.Finding{}, Warnings: in.Warnings}
+		WrongSolutionCount: len(in.Scenario.WrongSolutions), Findings: []proof.Finding{}, Warnings: append([]source.Problem{}, in.Warnings...)}
 	for _, run := range c.Runs {
 		r.Unmodeled = runner.MergeNotices(r.Unmodeled, run.Result.Unmodeled)
 	}
@@ -365,6 +368,9 @@ type ShrinkOptions struct {
 
 // Do looks for the smallest scenario that still fails in the same way, and writes it.
 func (o *ShrinkOptions) Do(s *cli.Streams, words []string) error {
+	if path := o.Output.Path; path == "json" || path == "yaml" { // In other commands, -o chooses a format.
+		return fmt.Errorf("--output: %s is a format, but shrink always writes YAML; want a file, such as small.yaml or ./%[1]s", path)
+	}
 	work := cli.NewExecutor(s)
 	o.KeepAllSections = true
 	loaded, err := o.LoadIgnoringTime(s, words...)

@@ -134,6 +134,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	}
 	var groups [][]*story.RunRecord // one group per scenario, with a run for each seed; if no run finished, the group has one placeholder record
 	var commands []string           // for each group, the command that repeats one of its runs
+	var notStarted error
 	for i, in := range loaded {
 		commands = append(commands, runCommandLineFor(&in, o.SetFlagValues))
 		group := source.runsToReport(runs[i*o.Runs:(i+1)*o.Runs], work.StopReason() != nil)
@@ -141,12 +142,13 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 			if work.StopReason() != nil {
 				s.PrintNote("%s: stopped before it had a result", in.Word)
 			}
-			groups = append(groups, []*story.RunRecord{{Name: in.Name, Source: in.Source, File: in.File(), Seed: in.ParsedArg.Seed,
-				Interruption: "before there was a result"}})
+			groups = append(groups, placeholderRuns(&in, "before there was a result"))
 			continue
 		}
 		if err := in.CheckClusterStarted(group...); err != nil {
-			return err
+			notStarted = errors.Join(notStarted, err)
+			groups = append(groups, placeholderRuns(&in, "because its cluster did not come up"))
+			continue
 		}
 		if len(group) == o.Runs && work.StopReason() == nil {
 			failed = errors.Join(failed, compareWithBaseline(source, in, group))
@@ -157,7 +159,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 		groups = append(groups, group)
 	}
 	if !slices.ContainsFunc(representativeRuns(groups), (*story.RunRecord).HasResult) {
-		return cmp.Or(cli.InternalError(failed), work.StopReason())
+		return cmp.Or(cli.InternalError(failed), notStarted, work.StopReason())
 	}
 	source.isPartial = work.StopReason() != nil ||
 		slices.ContainsFunc(representativeRuns(groups), func(r *story.RunRecord) bool { return r.Interruption != "" })
@@ -168,13 +170,18 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	if err := o.printReport(s, source, groups, commands, wall); err != nil {
 		return err
 	}
-	if err := cmp.Or(unsaved, cli.InternalError(failed), work.StopReason()); err != nil {
+	if err := cmp.Or(unsaved, cli.InternalError(failed), notStarted, work.StopReason()); err != nil {
 		return err
 	}
 	if slices.ContainsFunc(representativeRuns(groups), func(r *story.RunRecord) bool { return !r.Passed }) {
 		return cli.ExitStatus(cli.ExitFailed)
 	}
 	return o.CheckNotices(slices.Concat(story.NoticesOf(slices.Concat(groups...)), skippedFileNotices(loaded)))
+}
+
+// placeholderRuns returns what the report shows for a scenario without a result. why follows the word "interrupted".
+func placeholderRuns(in *cli.ScenarioInput, why string) []*story.RunRecord {
+	return []*story.RunRecord{{Name: in.Name, Source: in.Source, File: in.File(), Seed: in.ParsedArg.Seed, Interruption: why}}
 }
 
 // runCommandLineFor returns the command that runs a scenario with the same settings and checks. settings holds the values of --set.
@@ -276,30 +283,26 @@ func (o *RunOptions) writeAnimation(run *story.RunRecord) error {
 	return o.SVG.Write(image.Bytes())
 }
 
-// writeFiles writes the files of --html, --svg and --junit. isPartial is true if runs or their recordings are missing.
+// writeFiles writes the files of --html, --svg and --junit, each even if another one fails. isPartial is true if runs or their recordings
+// are missing.
 func (o *RunOptions) writeFiles(groups [][]*story.RunRecord, isPartial bool) error {
-	if o.HTML.Path != "" {
-		var page bytes.Buffer
-		if err := pages.HTML(&page, representativeRuns(groups)); err != nil {
-			return cli.InternalError(err)
-		}
-		if err := o.HTML.Write(page.Bytes()); err != nil {
-			return err
-		}
-	}
+	err := writeReportFile(o.HTML, pages.HTML, representativeRuns(groups))
 	if o.SVG.Path != "" && !isPartial {
-		if err := o.writeAnimation(representativeRuns(groups)[0]); err != nil {
-			return err
-		}
+		err = errors.Join(err, o.writeAnimation(representativeRuns(groups)[0]))
 	}
-	if o.JUnit.Path == "" {
+	return errors.Join(err, writeReportFile(o.JUnit, story.JUnit, slices.Concat(groups...)))
+}
+
+// writeReportFile renders runs into a file. It does nothing if the file's flag is not given.
+func writeReportFile(file cli.OutputFile, render func(io.Writer, []*story.RunRecord) error, runs []*story.RunRecord) error {
+	if file.Path == "" {
 		return nil
 	}
 	var report bytes.Buffer
-	if err := story.JUnit(&report, slices.Concat(groups...)); err != nil {
+	if err := render(&report, runs); err != nil {
 		return cli.InternalError(err)
 	}
-	return o.JUnit.Write(report.Bytes())
+	return file.Write(report.Bytes())
 }
 
 // printReport prints the report. Each group has the runs of one scenario.

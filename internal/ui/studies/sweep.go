@@ -50,11 +50,16 @@ func settingCombinations(set []string) ([][]string, error) {
 		listOf[name] = list
 		values := []string{""}
 		if list != "" {
-			read, err := csv.NewReader(strings.NewReader(list)).Read()
+			reader := csv.NewReader(strings.NewReader(list))
+			reader.FieldsPerRecord = -1
+			read, err := reader.ReadAll()
 			if err != nil {
 				return nil, fmt.Errorf("--set: %q: %v", text, err)
 			}
-			values = joinBracketed(read)
+			if len(read) != 1 {
+				return nil, fmt.Errorf("--set: %q has a line break; separate the values with commas", text)
+			}
+			values = joinBracketed(read[0])
 		}
 		var next [][]string
 		for _, before := range all {
@@ -255,7 +260,34 @@ type sweepResult struct {
 
 type sweepMetric struct {
 	story.RunMetric
-	MeasuredWithoutFaults bool `json:"cost,omitempty"` // the metric was measured while nothing fails
+	MeasuredWithoutFaults bool `json:"cost,omitempty"`        // the metric was measured while nothing fails
+	IsExpectation         bool `json:"expectation,omitempty"` // the metric is the time at which an expectation of the scenario held
+}
+
+// sameRow reports whether two metrics belong in one row. An expectation may have the name of one of ksim's own metrics.
+func (m sweepMetric) sameRow(other sweepMetric) bool {
+	return m.Name == other.Name && m.IsExpectation == other.IsExpectation
+}
+
+// sweepRows returns a metric for each row of the table.
+func sweepRows(columns []*sweepResult) []sweepMetric {
+	var rows []sweepMetric
+	for _, c := range columns {
+		for _, m := range c.Metrics {
+			if !slices.ContainsFunc(rows, m.sameRow) {
+				rows = append(rows, m)
+			}
+		}
+	}
+	return rows
+}
+
+// title returns the text that tells the metric's row from all other rows.
+func (m sweepMetric) title(rows []sweepMetric) string {
+	if m.IsExpectation && slices.ContainsFunc(rows, func(other sweepMetric) bool { return other.Name == m.Name && !other.IsExpectation }) {
+		return m.Name + " (expectation)"
+	}
+	return m.Name
 }
 
 // runSweepCombination runs a scenario with one combination of settings. It then runs the cluster without the scenario's
@@ -291,7 +323,7 @@ func runSweepCombination(s *scenario.Scenario, seed uint64, progress func(time.D
 		}
 	}
 	for _, f := range slices.Concat(story.ErrorDurationMetrics(o), story.RunMetrics(o)) {
-		c.Metrics = append(c.Metrics, sweepMetric{f, false})
+		c.Metrics = append(c.Metrics, sweepMetric{RunMetric: f})
 	}
 	c.Warnings = o.Caveats()
 	c.ComparisonCaveats = story.ComparisonCaveats(o)
@@ -315,7 +347,7 @@ func (c *sweepResult) addMeasurement(e *runner.ExpectationResult) {
 		until = story.NotReachedValue(e.Evidence())
 	}
 	if e.IsMeasurement || e.Verdict == runner.VerdictFail {
-		c.Metrics = append(c.Metrics, sweepMetric{story.RunMetric{Name: e.Name, Unit: "time", MetricValue: until}, false})
+		c.Metrics = append(c.Metrics, sweepMetric{RunMetric: story.RunMetric{Name: e.Name, Unit: "time", MetricValue: until}, IsExpectation: true})
 	}
 }
 
@@ -348,7 +380,7 @@ func (c *sweepResult) measureFaultFreeOverhead(s *scenario.Scenario, seed uint64
 	}
 	add := func(name string, value float64) {
 		cost := story.RunMetric{Name: name, Unit: "count", MetricValue: story.MetricValue{Value: value}}
-		c.Metrics = append(c.Metrics, sweepMetric{cost, true})
+		c.Metrics = append(c.Metrics, sweepMetric{RunMetric: cost, MeasuredWithoutFaults: true})
 	}
 	count := func(run *story.RunRecord, counts func(story.StateChange) bool) (n float64) {
 		for _, change := range run.Changes {
@@ -400,16 +432,15 @@ func printSweep(page layout.Page, scenario string, columns []*sweepResult) {
 		rows = append(rows, []string{""})
 		row("failed steps and expectations", (*sweepResult).formatFailureCount)
 	}
+	metrics := sweepRows(columns)
 	for _, costs := range []bool{false, true} {
 		rows = append(rows, []string{""})
 		if costs {
 			rows = append(rows, []string{"WHILE NOTHING FAILS"})
 		}
-		for _, c := range columns {
-			for _, f := range c.Metrics {
-				if f.MeasuredWithoutFaults == costs && !slices.ContainsFunc(rows, func(row []string) bool { return row[0] == f.Name }) {
-					row(f.Name, func(c *sweepResult) string { return c.formatCell(f) })
-				}
+		for _, m := range metrics {
+			if m.MeasuredWithoutFaults == costs {
+				row(m.title(metrics), func(c *sweepResult) string { return c.formatCell(m) })
 			}
 		}
 	}
@@ -516,7 +547,7 @@ func printGuidelineViolations(page layout.Page, columns []*sweepResult) {
 
 // formatCell formats the column's value for the metric of a row.
 func (c *sweepResult) formatCell(row sweepMetric) string {
-	i := slices.IndexFunc(c.Metrics, func(f sweepMetric) bool { return f.Name == row.Name })
+	i := slices.IndexFunc(c.Metrics, row.sameRow)
 	switch {
 	case c.SetupError != "":
 		return "no run"
