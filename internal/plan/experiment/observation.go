@@ -23,6 +23,7 @@ type Observation struct {
 	stepRecords    map[string]*performedStep // keyed by step ID
 	samplesByProbe map[string][]probeSample  // keyed by probe name
 	machineAliases map[string]string         // maps real machine names to the names used in the timeline
+	abortedAt      time.Time                 // when the script ended before its time; zero if it did not
 	hasEvents      bool                      // true if an events file was read, even one with an empty list
 }
 
@@ -221,13 +222,15 @@ func (o *Observation) readLine(file string, words []string) error {
 			return fmt.Errorf("%q is not a number of seconds", words[4])
 		}
 		o.samplesByProbe[words[2]] = append(o.samplesByProbe[words[2]], probeSample{at, took, words[3] == "ok"})
+	case n == 2 && words[1] == "aborted":
+		o.abortedAt = at
 	case n == 4 && words[1] == "machine":
 		o.machineAliases[words[3]] = words[2]
 	case n >= 3 && (words[1] == "fault" || words[1] == "step") && isNumber(words[2]):
 		o.recordStep(words[1]+" "+words[2], performedStep{at, words[3:], file})
 	default:
 		return fmt.Errorf("%q; want a time and then one of: probe NAME ok|failed SECONDS, fault N [HOST...], step N, "+
-			"machine NAME HOST", strings.Join(words, " "))
+			"machine NAME HOST, aborted", strings.Join(words, " "))
 	}
 	return nil
 }

@@ -175,6 +175,9 @@ func (r *RecordedRun) recordCommands(k *sim.Kernel, boots map[string][]time.Time
 			continue
 		}
 		machine, hit := strings.CutPrefix(e.Object, "machine/")
+		if e.Reason == "ProcessPaused" { // A paused component can make its node NotReady. A killed one restarts too soon for that.
+			machine, _, hit = strings.Cut(strings.TrimPrefix(e.Object, "process/"), "/")
+		}
 		switch {
 		case e.Reason == "Command":
 			args, _ := words.Fields(e.Name, func(string) string { return "" }) // cannot fail: the shell quoted the arguments

@@ -71,6 +71,7 @@ remote() { # HOST COMMAND...
 
 on_host() { # HOST TAG COMMAND...
   touch "$STATE/touched/$1"
+  if [[ $2 == fault* ]]; then touch "$STATE/faulty/$1"; fi
   remote "$1" sudo bash -s <<<"$(declare -f {{host functions}}); TAG=$2; ${*:3}"
 }
 
@@ -141,6 +142,12 @@ undo_link() { # HOST HOST TAG-SUFFIX; a second fault of a link replaces the firs
   if [ -e "$STATE/touched/$2" ] && [ ! -e "$STATE/off/$2" ]; then on_host "$2" - undo "fault-$1$3"; fi
 }
 
+undo_before_restart() { # HOST; a restart erases /run/ksim, but would leave the disk full and NTP off
+  if [ ! -e "$STATE/faulty/$1" ]; then return; fi
+  on_host "$1" - undo "'fault*'" || echo "CHECK BY HAND on $1: remove /var/lib/ksim-ballast, and see that the clock is synchronised" >&2
+  rm -f "$STATE/faulty/$1"
+}
+
 boot_id() { remote "$1" cat /proc/sys/kernel/random/boot_id </dev/null 2>/dev/null; }
 
 await_boot() { # N HOST OLD-BOOT-ID
@@ -153,8 +160,8 @@ inject() { # HOST PROGRAM; the other variables are those of fault
   local other
   case $verb in
   crash) if [ ! -e "$STATE/off/$1" ]; then cp "$STATE/boot/$1" "$STATE/off/$1" && power_off "$1"; fi ;;
-  start) power_on "$1" && background await_boot "$n" "$1" "$(cat "$STATE/off/$1")" && rm "$STATE/off/$1" ;;
-  reboot) on_host "$1" - '{ sleep 1; systemctl reboot; } </dev/null >/dev/null 2>&1 &' ;;
+  start) undo_before_restart "$1" && power_on "$1" && background await_boot "$n" "$1" "$(cat "$STATE/off/$1")" && rm "$STATE/off/$1" ;;
+  reboot) undo_before_restart "$1" && on_host "$1" - '{ sleep 1; systemctl reboot; } </dev/null >/dev/null 2>&1 &' ;;
   kill) on_host "$1" - "$2" ;;
   pause) on_host "$1" pause pause_program "$2" "$(seconds "$length")" ;;
   isolate) on_host "$1" fault isolate_host ;;
@@ -185,7 +192,8 @@ working() { comm -23 <(ls "$STATE/touched") <(ls "$STATE/off"); } # the machines
 
 fault() { # as in ksim help faults
   local text="fault $*" verb=$1 words=() length='' jitter=0 ways=both cut=drop_link namespace=default others=''
-  local n word h program victims=() programs=() jobs=() i
+  local n word h program victims=() programs=() jobs=() i - IFS=$' \t\n'
+  set +euf +o pipefail # a step may have set them; "local -" restores them afterward
   while shift && [ $# -gt 0 ]; do
     case $1 in
     --*=*) set -- - "${1%%=*}" "${1#*=}" "${@:2}" ;;
@@ -320,12 +328,14 @@ step() { # N NAME EXPECTED-STATUS
 }
 
 finish() {
-  local h job
+  local h job IFS=$' \t\n'
+  set +eu
   trap '' INT TERM HUP
+  if [ -e "$STATE/unfinished" ]; then log aborted && echo "The experiment was aborted." >&2; fi
   while read -r job; do kill -- "-$job" 2>/dev/null; done <"$STATE/jobs"
   for h in $(working); do on_host "$h" - undo "'*'" || echo "UNDO BY HAND on $h: run the files in /run/ksim" >&2; done
   for h in "$STATE"/off/*; do
-    if [ -e "$h" ]; then power_on "${h##*/}" || echo "SWITCH ON BY HAND: ${h##*/}" >&2; fi
+    if [ -e "$h" ]; then undo_before_restart "${h##*/}" && power_on "${h##*/}" || echo "SWITCH ON BY HAND: ${h##*/}" >&2; fi
   done
   timeout 20 kubectl get events -A -o json >"$STATE/last" && cat "$STATE/last" >>"$OUT/events.json"
   if [ -e "$STATE/probed" ]; then
@@ -355,8 +365,9 @@ main() {
   *) echo "usage: $0 setup|run|observe" >&2 && exit 2 ;;
   esac
   if [ "${1:-run}" = run ]; then confirm; fi
-  MAIN=$$ STATE=$(mktemp -d /tmp/ksim.XXXXXX) && mkdir -p "$OUT" "$STATE"/{touched,off,boot} || exit 2
+  MAIN=$$ STATE=$(mktemp -d /tmp/ksim.XXXXXX) && mkdir -p "$OUT" "$STATE"/{touched,faulty,off,boot} || exit 2
   OUT=$(realpath "$OUT") && cd "$OUT" && touch "$STATE/jobs" || exit 2
+  readonly MACHINES SSH_OPTIONS MAIN STATE OUT # finish relies on them, whatever the steps do
   trap finish EXIT
   trap 'exit 1' INT TERM HUP
   awk -v now="${EPOCHREALTIME/,/.}" 'NF && !/^#/ {print now, "machine", $1, $2}' <<<"$MACHINES" >probes.log
@@ -366,9 +377,11 @@ main() {
     read -r -p 'Collecting. Cause the fault in a minute, and press Enter when it is over. ' _
     return
   fi
+  touch "$STATE/unfinished"
   for h in $(hosts admin "\$1 != k"); do remote "$h" sudo -n true </dev/null || fail "ssh $h sudo does not work"; done
   START=${EPOCHREALTIME/,/.}
   steps
+  rm "$STATE/unfinished"
 }
 
 main "$@"

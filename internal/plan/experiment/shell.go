@@ -32,6 +32,7 @@ func RenderBashScript(runs []*RecordedRun, t *Timeline) (string, error) {
 	w.noteAssumedFlags()
 	for _, r := range runs {
 		w.checkReproducible(r)
+		w.noteFaultsEndedByRestart(r)
 	}
 	document := w.script()
 	if w.unsupportedErrors != nil {
@@ -132,6 +133,31 @@ func (w *scriptWriter) checkReproducible(r *RecordedRun) {
 	}
 }
 
+// noteFaultsEndedByRestart adds a caveat for each step that restarts a machine while a fault may still be in effect.
+func (w *scriptWriter) noteFaultsEndedByRestart(r *RecordedRun) {
+	lasting := "" // the latest fault that lasts until it is healed
+	for _, c := range r.commands {
+		if c.faultID == "" {
+			continue
+		}
+		f, _ := shell.ParseFault(c.args) // checkReproducible reports an invalid one
+		switch f.Verb {
+		case "crash", "kill", "pause":
+		case "heal":
+			if len(f.Targets) == 0 {
+				lasting = ""
+			}
+		case "start", "reboot":
+			if lasting != "" {
+				appendUnique(&w.caveats, "fault %s in %s ends the faults that were injected on that machine, but the timeline assumes that "+
+					"they last. If that concerns fault %s, repeat it after the boot.", f.Verb, stepID(c.step), lasting)
+			}
+		default:
+			lasting = f.Verb
+		}
+	}
+}
+
 // checkSSHDestination rejects an ssh destination that is not the name of a machine, such as the load balancer's address, because
 // the script's ssh wrapper could not resolve it.
 func (w *scriptWriter) checkSSHDestination(step int, name string) {
@@ -223,6 +249,8 @@ func (w *scriptWriter) renderSteps() string {
 		if s.Machine != "" && s.Machine != spec.AdminMachineName {
 			w.checkSSHDestination(i, s.Machine)
 			body = fmt.Sprintf("ssh %s \"$(cat %s)\"\n", s.Machine, hereDocument(body))
+		} else if w.checkShellUse(i, body) {
+			body = "(\n" + body + ")\n"
 		}
 		if s.Exit.Any {
 			wanted = "any"

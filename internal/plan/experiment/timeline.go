@@ -117,6 +117,28 @@ func extractTimeline(document string) (text string, found bool) {
 	return b.String(), true
 }
 
+// whyNeverMatches says why a forbidden event could not be found even if it happened, so that its entry would always hold. It returns "" if
+// the entry's subject is plausible.
+func (t *Timeline) whyNeverMatches(never ForbiddenEvent) string {
+	if !subjectPattern.MatchString(never.Subject) || eventKindIndex(never.Event) < 0 {
+		return "" // the subject is empty, or the entry is invalid for another reason
+	}
+	kind, name, _ := strings.Cut(never.Subject, "/")
+	switch {
+	case concernsOnlyWorkloads(never.Event) && kind != "workload":
+		return never.Event + " happens to pods; want workload/NAMESPACE/NAME"
+	case (never.Event == reasonLeaderElection) != (kind == "lease"):
+		return "a Lease has only the event LeaderElection, and nothing else has that event"
+	case slices.ContainsFunc(t.entries(), func(e *TimelineEntry) bool { return e.Subject == never.Subject }):
+		return ""
+	case kind == "node" && len(t.Machines) > 0 && !slices.Contains(t.Machines, name):
+		return fmt.Sprintf("no machine %q%s; want a name from the list under machines", name, source.SuggestClosestWord(name, t.Machines))
+	case kind == "workload" && len(t.Workloads) > 0 && !slices.Contains(t.Workloads, name):
+		return fmt.Sprintf("no workload %q%s; want a name from the list under workloads", name, source.SuggestClosestWord(name, t.Workloads))
+	}
+	return ""
+}
+
 // validate reports the timeline errors that decoding alone does not catch.
 func (t *Timeline) validate(d *source.Decoder) {
 	refuse := func(invalid bool, at any, format string, args ...any) {
@@ -164,11 +186,8 @@ func (t *Timeline) validate(d *source.Decoder) {
 	for i := range t.ForbiddenEvents {
 		never := &t.ForbiddenEvents[i]
 		checkEvent(&never.Event, &never.Subject)
-		// With a mistyped name, the event would never be found, and the entry would always hold.
-		node, isNode := strings.CutPrefix(never.Subject, "node/")
-		isExpected := slices.ContainsFunc(t.entries(), func(e *TimelineEntry) bool { return e.Subject == never.Subject })
-		refuse(isNode && len(t.Machines) > 0 && !slices.Contains(t.Machines, node) && !isExpected, &never.Subject,
-			"of: no machine %q%s; want a name from the list under machines", node, source.SuggestClosestWord(node, t.Machines))
+		why := t.whyNeverMatches(*never)
+		refuse(why != "", &never.Subject, "of: %s", why)
 	}
 	for i, name := range t.Workloads {
 		refuse(!subjectPattern.MatchString("workload/"+name), &t.Workloads[i], "workloads: %q, want NAMESPACE/NAME", name)

@@ -104,6 +104,9 @@ func Verify(t *Timeline, o *Observation, hints VerifyOptions) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := c.checkNotAborted(); err != nil {
+		return nil, err
+	}
 	empty := len(o.events) == 0 // without any events, the absence of a forbidden or optional event proves nothing
 	checked := func(r ReportRow) bool {
 		return r.Verdict != VerdictNotChecked && (!empty || r.Step != "" && r.Verdict != verdictOptionalAbsent)
@@ -128,6 +131,20 @@ func Verify(t *Timeline, o *Observation, hints VerifyOptions) (*Report, error) {
 			"time zero, and that the events were collected after the experiment.", scenario.FormatDuration(gap.Round(timestampResolution)))
 	}
 	return &c.Report, nil
+}
+
+// checkNotAborted returns an error if the script stopped observing before the end of the comparison.
+func (c *timelineComparison) checkNotAborted() error {
+	aborted := c.observed.abortedAt
+	if aborted.IsZero() || !aborted.Before(c.end) {
+		return nil
+	}
+	observed := aborted.Sub(c.FirstStepTime).Truncate(time.Second)
+	if c.FirstStepTime.IsZero() || observed <= 0 {
+		return errors.New("the log says that the experiment was aborted at its beginning; run it again")
+	}
+	return fmt.Errorf("the log says that the experiment was aborted; run it again, or compare its beginning with --until %s",
+		scenario.FormatDuration(observed))
 }
 
 // checkMachineAliases returns an error if two real nodes are mapped to the same machine of the timeline. Several nodes may be mapped to
@@ -388,7 +405,7 @@ func (c *timelineComparison) checkEntry(step int, e *TimelineEntry, truncated bo
 	case !c.observed.hasEvents:
 		row.Reason = "no file has events"
 	case c.ambiguousEntries[e] || c.ambiguousEntries[cause]:
-		row.Reason = "a list of events has only the first and the last of several identical ones; collect them with --watch"
+		row.Reason = aggregatedEventsReason
 	case !happened && e.Optional:
 		row.Verdict = verdictOptionalAbsent
 	case !happened && truncated && c.latestExpectedTime(step, e, 0).After(c.end):
@@ -521,6 +538,10 @@ func (c *timelineComparison) checkUnmatchedEvents() {
 			row.Reason = eventKinds[eventKindIndex(n.Event)].hintIfUnexpected
 		} else if concernsOnlyWorkloads(n.Event) && len(c.subjectMapper.workloads) == 0 {
 			row.Verdict, row.Reason = VerdictNotChecked, "the timeline names no workload"
+		} else if strings.HasPrefix(n.Subject, faultTargetPrefix) && !slices.Contains(slices.Sorted(maps.Values(c.subjectMapper.nodes)), n.Subject) {
+			row.Verdict, row.Reason = VerdictNotChecked, "neither a log nor --machine says which node that is"
+		} else if c.mayBeHiddenInCount(n) {
+			row.Verdict, row.Reason = VerdictNotChecked, aggregatedEventsReason
 		}
 		c.Entries = append(c.Entries, row)
 	}
@@ -532,6 +553,18 @@ func (c *timelineComparison) checkUnmatchedEvents() {
 		}
 		c.UnexpectedEvents = append(c.UnexpectedEvents, row)
 	}
+}
+
+const aggregatedEventsReason = "a list of events has only the first and the last of several identical ones; collect them with --watch"
+
+// mayBeHiddenInCount reports whether a forbidden event has occurrences of unknown time that may lie within the comparison. That is so
+// if the Event began before the end of the comparison, and was last seen after it.
+func (c *timelineComparison) mayBeHiddenInCount(never ForbiddenEvent) bool {
+	return slices.ContainsFunc(c.observed.events, func(s *eventSeries) bool {
+		subject := c.subjectMapper.subjectOf(s.object)
+		isForbidden := s.kind == never.Event && subject != "" && (never.Subject == "" || never.Subject == subject)
+		return isForbidden && s.count > len(s.times) && s.times[0].Before(c.end) && s.times[len(s.times)-1].After(c.end)
+	})
 }
 
 // explainTimingMismatch returns a hint that names the setting that would explain an early or late event, with the range of values

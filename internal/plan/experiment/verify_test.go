@@ -240,10 +240,38 @@ func TestAForbiddenEventDoesNotPassUnchecked(t *testing.T) {
 	other := eventJSON(50, reasonNodeNotReady, "Node/worker-2")
 	assert.Equal(t, "fail: missing, missing, absent, -, -, -", summarizeVerdicts(mustVerify(t, handwrittenTimeline, VerifyOptions{}, other)))
 
-	mistyped := strings.Replace(handwrittenTimeline, "{event: NodeNotReady}", "{event: NodeNotReady, of: node/wroker-2}", 1)
-	_, err := ReadTimeline("x.yaml", []byte(mistyped))
-	assert.ErrorContains(t, err, `no machine "wroker-2" (did you mean "worker-2"?)`)
+	forbid := func(entry string) string {
+		return strings.Replace(handwrittenTimeline, "{event: NodeNotReady}", entry, 1)
+	}
+	for _, c := range []struct{ entry, want string }{
+		{"{event: NodeNotReady, of: node/wroker-2}", `no machine "wroker-2" (did you mean "worker-2"?)`},
+		{"{event: Killing, of: workload/default/agnet}", `no workload "default/agnet"`},
+		{"{event: Killing, of: node/worker-1}", "Killing happens to pods"},
+		{"{event: LeaderElection, of: node/worker-1}", "nothing else has that event"},
+	} {
+		_, err := ReadTimeline("x.yaml", []byte(forbid(c.entry)))
+		assert.ErrorContains(t, err, c.want)
+	}
 
-	_, err = Verify(&Timeline{}, NewObservation(), VerifyOptions{Until: new(time.Duration(0))})
+	started := VerifyOptions{Start: baseTime}
+	assert.Regexp(t, ", -$", summarizeVerdicts(mustVerify(t, forbid("{event: NodeNotReady, of: target of fault 9}"), started, other)))
+	counted := fmt.Sprintf(`{"reason": "NodeNotReady", "involvedObject": {"kind": "Node", "name": "worker-1"}, "count": 5,
+"firstTimestamp": %q, "lastTimestamp": %q}`, timestampAt(50), timestampAt(2000))
+	assert.Regexp(t, ", -$", summarizeVerdicts(mustVerify(t, handwrittenTimeline+"ends: 11m", started, counted)))
+
+	_, err := Verify(&Timeline{}, NewObservation(), VerifyOptions{Until: new(time.Duration(0))})
 	assert.ErrorContains(t, err, "--until: 0")
+}
+
+func TestAnAbortedExperimentIsComparedOnlyUpToItsEnd(t *testing.T) {
+	log := timestampAt(0) + " fault 1\n" + timestampAt(60) + " aborted\n"
+	expected, err := ReadTimeline("x.yaml", []byte(handwrittenTimeline))
+	require.NoError(t, err)
+	seen := NewObservation()
+	require.NoError(t, seen.Read("log", []byte(log)))
+	require.NoError(t, seen.Read("events", []byte(eventJSON(50, reasonNodeNotReady, "Node/worker-1"))))
+	_, err = Verify(expected, seen, VerifyOptions{})
+	assert.ErrorContains(t, err, "--until 1m")
+	_, err = Verify(expected, seen, VerifyOptions{Until: new(time.Minute)})
+	assert.NoError(t, err)
 }

@@ -175,6 +175,8 @@ func TestUntranslatableStepsAreRejected(t *testing.T) {
 		{`{run: fault slow-disk cp-1 3ms --p99 1s}`, "--p99 has no equivalent"},
 		{`{when: "t > duration('1s')", run: fault crash worker-1}`, "when: needs the true state"},
 		{`{run: fault crash worker-1; wait 1s}`, "wait TIME"},
+		{`{run: fault crash worker-1; STATE=x}`, "needs the variable STATE"},
+		{`{run: "fault crash worker-1; log() { echo; }"}`, "its own function log"},
 	} {
 		_, err := writeScript(t, `{ksim: 1, name: x, duration: 3s, cluster: {workers: 1}, steps: [`+c.step+`]}`)
 		assert.ErrorContains(t, err, c.said)
@@ -187,4 +189,45 @@ func TestProbesOfVariedScenarioBeginAtOnce(t *testing.T) {
 	run := recordRuns(t, mustParse(t, `{ksim: 1, name: x, duration: 10s, vary: {word: [a, b]}, title: "${word}",
   traffic: [{name: reads, api: read, begins: 8s}], steps: [{at: 5s, run: fault crash worker-1}]}`), 1, 1)[0]
 	assert.Greater(t, len(run.samplesByProbe["reads"]), 5)
+}
+
+func TestStepsCannotDisableTheCleanup(t *testing.T) {
+	t.Parallel()
+	script, err := writeScript(t, `{ksim: 1, name: x, duration: 1s, cluster: {workers: 2}, steps: [
+  {at: 0s, run: "set -euo pipefail; fault isolate worker-1; fault full-disk cp-1; exit 0"},
+  {run: "fault full-disk worker-2; fault crash worker-2; fault start worker-2; fault crash cp-1"}]}`)
+	require.NoError(t, err)
+	assert.Contains(t, script, "fault start in step 2 ends the faults")
+	calls, folder, err := runScript(t, script, "run", "lab\n")
+	require.NoError(t, err)
+	assert.Contains(t, calls, "node-a -; undo '*'")
+	for _, host := range []string{"node-b", "cp-1"} {
+		assert.Contains(t, calls, host+" -; undo 'fault*'\n"+host+" power; reset_host", "a reset erases the notes on how to undo a fault")
+	}
+	assert.NotContains(t, readLog(t, folder), "aborted")
+}
+
+func TestAnAbortedScriptCleansUpAndSaysSo(t *testing.T) {
+	t.Parallel()
+	script, err := writeScript(t, `{ksim: 1, name: x, duration: 1s, cluster: {workers: 2}, steps: [
+  {at: 0s, run: "fault isolate worker-1; eval 'set -e; STATE=/nowhere'"}]}`)
+	require.NoError(t, err)
+	calls, folder, err := runScript(t, script, "run", "lab\n")
+	require.Error(t, err)
+	assert.Contains(t, calls, "node-a -; undo '*'")
+	assert.Contains(t, readLog(t, folder), " aborted\n")
+}
+
+func readLog(t *testing.T, folder string) string {
+	text, err := os.ReadFile(filepath.Join(folder, "ksim-observed", "probes.log"))
+	require.NoError(t, err)
+	return string(text)
+}
+
+func TestAPausedComponentMakesItsMachineTheTargetOfTheFault(t *testing.T) {
+	t.Parallel()
+	script, err := writeScript(t, `{ksim: 1, name: x, duration: 70s, cluster: {controlPlanes: 3, workers: 1},
+  steps: [{at: 1s, run: fault pause kubelet@etcd/leader --for 5m}]}`)
+	require.NoError(t, err)
+	assert.Regexp(t, `event: NodeNotReady, of: "?target of fault 1`, script)
 }
