@@ -158,7 +158,9 @@ func (f *shrinker) prune(n *source.Node) {
 			}
 		}
 	case source.KindList:
-		minimizeList(f, n.Items, func(left []*source.Node) { n.Items = left }, f.yamlMentionsRequiredName)
+		minimizeList(f, n.Items, func(left []*source.Node) { n.Items = left }, func(item *source.Node) bool {
+			return slices.Contains(f.necessarySteps, item) || f.yamlMentionsRequiredName(item)
+		})
 		for _, item := range n.Items {
 			f.prune(item)
 		}

@@ -78,6 +78,7 @@ type shrinker struct {
 	failure       failureSignature
 	// names that the failing condition mentions, which shrinking must not remove; set only if failure.isUnexplained().
 	requiredNames   []string
+	necessarySteps  []*source.Node  // the steps without each of which the original passes
 	failingSteps    []string        // the names of the steps that fail in the original
 	triedCandidates map[string]bool // whether each candidate, keyed by its text, failed in the same way
 	progress        func(time.Duration) bool
@@ -130,6 +131,7 @@ func Minimize(s *scenario.Scenario, seed uint64, progress func(tried int) bool) 
 		}
 		return nil, f.err
 	}
+	f.findNecessarySteps()
 	for before := (*reducedScenario)(nil); before != f.best && f.err == nil; {
 		before = f.best
 		f.prune(f.candidateYAML)
@@ -148,6 +150,38 @@ func Minimize(s *scenario.Scenario, seed uint64, progress func(tried int) bool) 
 		result.Explanation = "ksim found no change that makes it pass, so the smaller scenario may fail for another reason than the original"
 	}
 	return result, f.err
+}
+
+// findNecessarySteps finds the steps that the original needs in order to fail. They must stay: otherwise removing a repair could turn a
+// harmless fault into the cause, and the real cause would then seem unnecessary.
+func (f *shrinker) findNecessarySteps() {
+	steps := f.candidateYAML.Get("steps")
+	all := yamlListItems(steps)
+	for i, step := range all {
+		steps.Items = slices.Delete(slices.Clone(all), i, i+1)
+		text, err := marshalFile(f.candidateYAML)
+		steps.Items = all
+		if err != nil {
+			continue
+		}
+		if run := f.runCandidate(text); run != nil && run.Result.Verdict == runner.VerdictPass {
+			f.necessarySteps = append(f.necessarySteps, step)
+		}
+	}
+}
+
+// runCandidate runs a scenario file. It returns nil if the file is invalid, or if f.err is set before or by the run.
+func (f *shrinker) runCandidate(text []byte) *proof.SeedRun {
+	s, err := scenario.Parse(scenario.Source{Name: "smaller.yaml", Data: text})
+	if err != nil || f.err != nil {
+		return nil
+	}
+	run, err := proof.RunSeed(s, f.seed, f.progress)
+	if err != nil {
+		f.err = err
+		return nil
+	}
+	return run
 }
 
 // failingSteps returns the names of the steps that failed in a run.
@@ -179,13 +213,8 @@ func (f *shrinker) stillFails() bool {
 		return failed
 	}
 	f.triedCandidates[string(text)] = false
-	s, err := scenario.Parse(scenario.Source{Name: "smaller.yaml", Data: text})
-	if err != nil {
-		return false
-	}
-	seedRun, err := proof.RunSeed(s, f.seed, f.progress)
-	if err != nil {
-		f.err = err
+	seedRun := f.runCandidate(text)
+	if seedRun == nil {
 		return false
 	}
 	at := slices.IndexFunc(seedRun.Result.Expectations, func(e runner.ExpectationResult) bool {
