@@ -143,7 +143,7 @@ undo_link() { # HOST HOST TAG-SUFFIX; a second fault of a link replaces the firs
 }
 
 undo_before_restart() { # HOST; a restart erases /run/ksim, but would leave the disk full and NTP off
-  if [ ! -e "$STATE/faulty/$1" ]; then return; fi
+  if [ ! -e "$STATE/faulty/$1" ]; then return 0; fi
   on_host "$1" - undo "'fault*'" || echo "CHECK BY HAND on $1: remove /var/lib/ksim-ballast, and see that the clock is synchronised" >&2
   rm -f "$STATE/faulty/$1"
 }
@@ -319,23 +319,30 @@ at() { # waits until so many seconds after the start
   sleep "$(awk "BEGIN {t = $START + $1 - ${EPOCHREALTIME/,/.}; printf(\"%.3f\", (t > 0 ? t : 0))}")"
 }
 
+with_local_options() { # COMMAND; its set -e and the like end with it
+  local -
+  "$1"
+}
+
 step() { # N NAME EXPECTED-STATUS
   echo "$(date +%T) step $1: $2" >&2
   log step "$1" "# $2"
-  "step_$1"
+  with_local_options "step_$1"
   set -- "$1" "$?" "$3"
   if [ "$3" != any ] && [ "$2" != "$3" ]; then echo "step $1 ended with status $2, not $3 as the scenario expects" >&2; fi
 }
 
 finish() {
   local h job IFS=$' \t\n'
-  set +eu
-  trap '' INT TERM HUP
+  set +euf
+  trap '' INT TERM HUP PIPE # Ctrl-C also ends a tee that reads the output
   if [ -e "$STATE/unfinished" ]; then log aborted && echo "The experiment was aborted." >&2; fi
   while read -r job; do kill -- "-$job" 2>/dev/null; done <"$STATE/jobs"
   for h in $(working); do on_host "$h" - undo "'*'" || echo "UNDO BY HAND on $h: run the files in /run/ksim" >&2; done
   for h in "$STATE"/off/*; do
-    if [ -e "$h" ]; then undo_before_restart "${h##*/}" && power_on "${h##*/}" || echo "SWITCH ON BY HAND: ${h##*/}" >&2; fi
+    if [ ! -e "$h" ]; then continue; fi
+    undo_before_restart "${h##*/}"
+    power_on "${h##*/}" || echo "SWITCH ON BY HAND: ${h##*/}" >&2
   done
   timeout 20 kubectl get events -A -o json >"$STATE/last" && cat "$STATE/last" >>"$OUT/events.json"
   if [ -e "$STATE/probed" ]; then
@@ -369,7 +376,7 @@ main() {
   OUT=$(realpath "$OUT") && cd "$OUT" && touch "$STATE/jobs" || exit 2
   readonly MACHINES SSH_OPTIONS MAIN STATE OUT # finish relies on them, whatever the steps do
   trap finish EXIT
-  trap 'exit 1' INT TERM HUP
+  trap 'exit 1' INT TERM HUP PIPE
   awk -v now="${EPOCHREALTIME/,/.}" 'NF && !/^#/ {print now, "machine", $1, $2}' <<<"$MACHINES" >probes.log
   background watch_events
   probes

@@ -133,27 +133,30 @@ func (w *scriptWriter) checkReproducible(r *RecordedRun) {
 	}
 }
 
-// noteFaultsEndedByRestart adds a caveat for each step that restarts a machine while a fault may still be in effect.
+// noteFaultsEndedByRestart adds a caveat for each machine that is restarted while it has a fault that lasts until it is healed.
 func (w *scriptWriter) noteFaultsEndedByRestart(r *RecordedRun) {
-	lasting := "" // the latest fault that lasts until it is healed
+	lasting := map[string][]string{} // the verbs of each machine's faults
 	for _, c := range r.commands {
 		if c.faultID == "" {
 			continue
 		}
 		f, _ := shell.ParseFault(c.args) // checkReproducible reports an invalid one
-		switch f.Verb {
-		case "crash", "kill", "pause":
-		case "heal":
-			if len(f.Targets) == 0 {
-				lasting = ""
+		if f.Verb == "heal" && len(f.Targets) == 0 {
+			clear(lasting)
+		}
+		for _, machine := range r.stepRecords[c.faultID].machines {
+			switch f.Verb {
+			case "crash", "kill", "pause":
+			case "heal":
+				delete(lasting, machine)
+			case "start", "reboot":
+				for _, verb := range lasting[machine] {
+					appendUnique(&w.caveats, "restarting %s in %s ends its %s fault, but the timeline assumes that it lasts. Inject it again "+
+						"after the boot.", machine, stepID(c.step), verb)
+				}
+			default:
+				lasting[machine] = append(lasting[machine], f.Verb)
 			}
-		case "start", "reboot":
-			if lasting != "" {
-				appendUnique(&w.caveats, "fault %s in %s ends the faults that were injected on that machine, but the timeline assumes that "+
-					"they last. If that concerns fault %s, repeat it after the boot.", f.Verb, stepID(c.step), lasting)
-			}
-		default:
-			lasting = f.Verb
 		}
 	}
 }
@@ -221,7 +224,7 @@ func (w *scriptWriter) script() string {
 		"{{machines}}", machines, "{{scenario}}", own, "{{host functions}}", strings.Join(functions, " ")).Replace(scriptTemplate)
 }
 
-// renderSteps renders the scenario's steps as bash functions. The commands are copied verbatim; the script defines "fault" as
+// renderSteps renders the scenario's steps as bash functions. The commands are copied, except for exit; the script defines "fault" as
 // a shell function.
 func (w *scriptWriter) renderSteps() string {
 	var functions, calls, plan strings.Builder
@@ -249,8 +252,8 @@ func (w *scriptWriter) renderSteps() string {
 		if s.Machine != "" && s.Machine != spec.AdminMachineName {
 			w.checkSSHDestination(i, s.Machine)
 			body = fmt.Sprintf("ssh %s \"$(cat %s)\"\n", s.Machine, hereDocument(body))
-		} else if w.checkShellUse(i, body) {
-			body = "(\n" + body + ")\n"
+		} else {
+			body = w.adaptToScript(i, body)
 		}
 		if s.Exit.Any {
 			wanted = "any"

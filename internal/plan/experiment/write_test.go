@@ -177,6 +177,7 @@ func TestUntranslatableStepsAreRejected(t *testing.T) {
 		{`{run: fault crash worker-1; wait 1s}`, "wait TIME"},
 		{`{run: fault crash worker-1; STATE=x}`, "needs the variable STATE"},
 		{`{run: "fault crash worker-1; log() { echo; }"}`, "its own function log"},
+		{`{run: fault crash worker-1; trap true EXIT}`, "trap could keep the script"},
 	} {
 		_, err := writeScript(t, `{ksim: 1, name: x, duration: 3s, cluster: {workers: 1}, steps: [`+c.step+`]}`)
 		assert.ErrorContains(t, err, c.said)
@@ -194,10 +195,11 @@ func TestProbesOfVariedScenarioBeginAtOnce(t *testing.T) {
 func TestStepsCannotDisableTheCleanup(t *testing.T) {
 	t.Parallel()
 	script, err := writeScript(t, `{ksim: 1, name: x, duration: 1s, cluster: {workers: 2}, steps: [
-  {at: 0s, run: "set -euo pipefail; fault isolate worker-1; fault full-disk cp-1; exit 0"},
-  {run: "fault full-disk worker-2; fault crash worker-2; fault start worker-2; fault crash cp-1"}]}`)
+  {at: 0s, run: "set -euo pipefail; fault isolate worker-1; fault full-disk cp-1; NEXT=worker-2; exit 0"},
+  {run: "fault full-disk $NEXT; fault crash worker-2; fault start worker-2; fault crash cp-1"}]}`)
 	require.NoError(t, err)
-	assert.Contains(t, script, "fault start in step 2 ends the faults")
+	assert.Contains(t, script, "restarting worker-2 in step 2 ends its full-disk fault")
+	assert.NotContains(t, script, "its isolate fault")
 	calls, folder, err := runScript(t, script, "run", "lab\n")
 	require.NoError(t, err)
 	assert.Contains(t, calls, "node-a -; undo '*'")
@@ -210,11 +212,12 @@ func TestStepsCannotDisableTheCleanup(t *testing.T) {
 func TestAnAbortedScriptCleansUpAndSaysSo(t *testing.T) {
 	t.Parallel()
 	script, err := writeScript(t, `{ksim: 1, name: x, duration: 1s, cluster: {workers: 2}, steps: [
-  {at: 0s, run: "fault isolate worker-1; eval 'set -e; STATE=/nowhere'"}]}`)
+  {at: 0s, run: "fault isolate worker-1; fault crash worker-2; eval 'set -e; STATE=/nowhere'"}]}`)
 	require.NoError(t, err)
 	calls, folder, err := runScript(t, script, "run", "lab\n")
 	require.Error(t, err)
 	assert.Contains(t, calls, "node-a -; undo '*'")
+	assert.Contains(t, calls, "node-b power; reset_host")
 	assert.Contains(t, readLog(t, folder), " aborted\n")
 }
 
