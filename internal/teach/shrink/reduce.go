@@ -152,7 +152,9 @@ func (f *shrinker) prune(n *source.Node) {
 			case "expect", "when":
 			case "run":
 				lines := strings.Split(strings.TrimRight(p.Value.Text, "\n"), "\n")
-				minimizeList(f, lines, func(left []string) { p.Value.Text = strings.Join(left, "\n") }, f.mentionsRequiredName)
+				minimizeList(f, lines, func(left []string) { p.Value.Text = strings.Join(left, "\n") }, func(line string) bool {
+					return slices.Contains(f.necessaryLines, line) || f.mentionsRequiredName(line)
+				})
 			default:
 				f.prune(p.Value)
 			}

@@ -15,6 +15,7 @@ import (
 	"errors"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"ksim/internal/scenario"
@@ -79,6 +80,7 @@ type shrinker struct {
 	// names that the failing condition mentions, which shrinking must not remove; set only if failure.isUnexplained().
 	requiredNames   []string
 	necessarySteps  []*source.Node  // the steps without each of which the original passes
+	necessaryLines  []string        // the lines of those steps without each of which it passes
 	failingSteps    []string        // the names of the steps that fail in the original
 	triedCandidates map[string]bool // whether each candidate, keyed by its text, failed in the same way
 	progress        func(time.Duration) bool
@@ -152,22 +154,46 @@ func Minimize(s *scenario.Scenario, seed uint64, progress func(tried int) bool) 
 	return result, f.err
 }
 
-// findNecessarySteps finds the steps that the original needs in order to fail. They must stay: otherwise removing a repair could turn a
-// harmless fault into the cause, and the real cause would then seem unnecessary.
+// findNecessarySteps finds the steps, and lines of steps, that the original needs in order to fail. They must stay: otherwise removing a
+// repair could turn a harmless fault into the cause, and the real cause would then seem unnecessary.
 func (f *shrinker) findNecessarySteps() {
 	steps := f.candidateYAML.Get("steps")
 	all := yamlListItems(steps)
 	for i, step := range all {
 		steps.Items = slices.Delete(slices.Clone(all), i, i+1)
-		text, err := marshalFile(f.candidateYAML)
+		isNecessary := f.passes()
 		steps.Items = all
-		if err != nil {
-			continue
-		}
-		if run := f.runCandidate(text); run != nil && run.Result.Verdict == runner.VerdictPass {
+		if isNecessary {
 			f.necessarySteps = append(f.necessarySteps, step)
+			f.findNecessaryLines(step.Get("run"))
 		}
 	}
+}
+
+// findNecessaryLines finds the lines of a step's commands without each of which the scenario passes. run may be nil.
+func (f *shrinker) findNecessaryLines(run *source.Node) {
+	if run == nil {
+		return
+	}
+	whole := run.Text
+	lines := strings.Split(strings.TrimRight(whole, "\n"), "\n")
+	for i, line := range lines {
+		run.Text = strings.Join(slices.Delete(slices.Clone(lines), i, i+1), "\n")
+		if len(lines) > 1 && f.passes() {
+			f.necessaryLines = append(f.necessaryLines, line)
+		}
+	}
+	run.Text = whole
+}
+
+// passes runs the current candidate, and reports whether it is valid and nothing in it fails.
+func (f *shrinker) passes() bool {
+	text, err := marshalFile(f.candidateYAML)
+	if err != nil {
+		return false
+	}
+	run := f.runCandidate(text)
+	return run != nil && run.Result.Verdict == runner.VerdictPass
 }
 
 // runCandidate runs a scenario file. It returns nil if the file is invalid, or if f.err is set before or by the run.
