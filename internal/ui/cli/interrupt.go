@@ -15,6 +15,12 @@ var ErrInterrupted = &StatusError{Status: ExitInterrupted, Message: "interrupted
 // command and then the whole process group, and nobody presses a key twice so quickly.
 const interruptDebounce = 100 * time.Millisecond
 
+// These limits end the process even if it cannot write, as when nobody reads its pipe. Both are heuristics.
+const (
+	terminationTimeout   = 30 * time.Second // after SIGTERM; Kubernetes and Slurm allow as long by default
+	blockedOutputTimeout = 2 * time.Second  // for the last message of Abort
+)
+
 // InterruptRouter delivers Ctrl-C to the command that has claimed it, if any.
 type InterruptRouter struct {
 	// IgnoreRepeats keeps a second Ctrl-C from ending the process. It is set in a child process, whose parent handles the second Ctrl-C.
@@ -40,6 +46,7 @@ func (k *InterruptRouter) Watch(end func()) {
 		for received := range k.signals {
 			if received == syscall.SIGTERM {
 				k.terminated.Store(true)
+				time.AfterFunc(terminationTimeout, func() { os.Exit(ExitTerminated) })
 			}
 			if !k.deliver(time.Now()) {
 				end()
@@ -113,6 +120,8 @@ func (k *InterruptRouter) Capture() (pressed func() bool, release func()) {
 
 // Abort exits the process immediately with the message and exit status of err, and prints how far the work got.
 func (s *Streams) Abort(err *StatusError) {
+	status := s.Interrupts.ExitStatus(err)
+	time.AfterFunc(blockedOutputTimeout, func() { os.Exit(status) })
 	message := err.Message
 	if progress := s.describeProgress(); progress != "" {
 		message += ", without a result (" + progress + ")"
@@ -124,7 +133,7 @@ func (s *Streams) Abort(err *StatusError) {
 			s.PrintNote("%s", (*note)())
 		}
 	}
-	os.Exit(s.Interrupts.ExitStatus(err))
+	os.Exit(status)
 }
 
 // SetAbortNote sets a function whose result Abort prints last, to tell the user which results were saved. It may be called

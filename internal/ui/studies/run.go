@@ -394,6 +394,7 @@ type missingRunsDocument struct {
 	Verdict     string `json:"verdict"`     // always runner.VerdictUndecided
 	Interrupted bool   `json:"interrupted"` // always true
 	MissingRuns int    `json:"missingRuns"`
+	Reason      string `json:"reason,omitempty"` // why the scenario has no result at all
 }
 
 // runResult is what the machine-readable output says about each run.
@@ -424,6 +425,7 @@ func (o *RunOptions) outputDocuments(groups [][]*story.RunRecord) (all []any) {
 		}
 		missing := missingRunsDocument{File: file, Scenario: g[0].Name, Verdict: runner.VerdictUndecided, Interrupted: true, MissingRuns: o.Runs}
 		if !g[0].HasResult() {
+			missing.Reason = "interrupted " + g[0].Interruption
 			all = append(all, missing)
 			continue
 		}
