@@ -30,3 +30,21 @@ func LabelIsInDomain(key, domain string) bool {
 	prefix, _, hasPrefix := strings.Cut(key, "/")
 	return hasPrefix && (prefix == domain || strings.HasSuffix(prefix, "."+domain))
 }
+
+// NodeZone is the failure domain by which the scheduler and the node lifecycle controller group a node. Either field may be empty.
+type NodeZone struct{ Region, Zone string }
+
+// ZoneOfNode returns the region and zone in a node's labels. The deprecated failure-domain.beta.kubernetes.io labels take precedence
+// (component-helpers node/topology GetZoneKey, v0.34).
+func ZoneOfNode(node *corev1.Node) NodeZone {
+	label := func(deprecated, current string) string {
+		if value, found := node.Labels[deprecated]; found {
+			return value
+		}
+		return node.Labels[current]
+	}
+	return NodeZone{
+		Region: label(corev1.LabelFailureDomainBetaRegion, corev1.LabelTopologyRegion),
+		Zone:   label(corev1.LabelFailureDomainBetaZone, corev1.LabelTopologyZone),
+	}
+}

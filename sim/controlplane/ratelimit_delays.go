@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"ksim/sim"
+	"ksim/sim/api"
 )
 
 // This file records when rate limits held work back, so that reports can name the limits that mattered. The records are not
@@ -105,4 +106,12 @@ func (l *DelayLog) EndAt(now sim.Time) {
 // TrimTrailingZeros removes the trailing zeros from a number that has a decimal point: 0.100 becomes 0.1, and 20.000 becomes 20.
 func TrimTrailingZeros(number string) string {
 	return strings.TrimSuffix(strings.TrimRight(number, "0"), ".")
+}
+
+// NodeZoneSubject is like ZoneSubject, but names the region of nodes that have no zone label.
+func NodeZoneSubject(zone api.NodeZone) string {
+	if zone.Zone == "" && zone.Region != "" {
+		return "region " + zone.Region
+	}
+	return ZoneSubject(zone.Zone)
 }

@@ -63,7 +63,9 @@ func TestWhyNamesWhatKeepsAPodOnALostNode(t *testing.T) {
 
 func TestWhyNamesEachLimitThatDelayedATaint(t *testing.T) {
 	run := simulateLargeFailure(t, "", loseZoneInTwoSteps)
-	assert.Contains(t, whyText(t, run, "node/worker-28", run.Duration), "per node-eviction-rate; unhealthy-zone-threshold held it up for")
+	// The order of the nodes is arbitrary, and only the first is tainted before evictions stop.
+	answers := whyText(t, run, "node/worker-25", run.Duration) + whyText(t, run, "node/worker-28", run.Duration)
+	assert.Contains(t, answers, "per node-eviction-rate; unhealthy-zone-threshold held it up for")
 }
 
 func TestTimelinePromisesNoEvictionWithoutItsController(t *testing.T) {

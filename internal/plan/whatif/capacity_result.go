@@ -258,6 +258,7 @@ func (a *capacityResult) sumResources() {
 		case isPerNodePod(pod):
 		case node == "":
 			a.PodsPendingBefore++
+		case a.dump.IsAlreadyLost(node) && pod.DeletionTimestamp != nil && !ownedBy(pod, "StatefulSet"): // only its replacement needs room
 		case counts[node] || !a.machinePoweredOn[node]:
 			requested.Add(&requests, 1)
 			requested.AllowedPodNumber++
@@ -307,8 +308,11 @@ func (s *nodeLossRun) obstacleForPod(pod *corev1.Pod, rule Rule, why string) Sch
 }
 
 // markPodStuck records a pod that would not run even with more nodes. It skips a pod that was not serving before the loss either, or
-// whose workload need not stay available. A Job's pod is always recorded.
+// whose workload need not stay available. A Job's pod is skipped only if it was already on a lost node.
 func (a *capacityResult) markPodStuck(pod *corev1.Pod, rule Rule, why string) {
+	if a.podsAtStart[pod.UID] != nil && a.dump.IsAlreadyLost(pod.Spec.NodeName) {
+		return
+	}
 	if !ownedBy(pod, "Job") {
 		before := a.podsAtStart[pod.UID]
 		if before != nil && !isServing(before) || a.baseline.isIdle(a.workloadOf(pod)) {
@@ -410,6 +414,12 @@ func (a *capacityResult) findMissingPods() {
 	}
 }
 
+// isOnNewlyLostNode reports whether a pod's node was lost in this run, and not before the dump was made.
+func (s *nodeLossRun) isOnNewlyLostNode(pod *corev1.Pod) bool {
+	node := pod.Spec.NodeName
+	return node != "" && !s.machinePoweredOn[node] && !s.dump.IsAlreadyLost(node)
+}
+
 // findFailedJobs records the pods of the Jobs that have failed because they lost a pod. Such a Job also deletes its other pods.
 func (a *capacityResult) findFailedJobs() {
 	for _, job := range listObjects[*batchv1.Job](a.clusterState, api.Jobs) {
@@ -421,7 +431,7 @@ func (a *capacityResult) findFailedJobs() {
 			continue
 		}
 		pods := slices.DeleteFunc(slices.Clone(a.pods), func(pod *corev1.Pod) bool { return !metav1.IsControlledBy(pod, job) })
-		if !slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return pod.Spec.NodeName != "" && !a.machinePoweredOn[pod.Spec.NodeName] }) {
+		if !slices.ContainsFunc(pods, a.isOnNewlyLostNode) {
 			continue
 		}
 		for _, pod := range pods {

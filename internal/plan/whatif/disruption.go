@@ -37,8 +37,9 @@ type DisruptionResult struct {
 	Quorum      float64 `json:"quorum"`            // seconds in which etcd had no quorum
 	// APIStillDown and QuorumStillLost are true if the API was still down, or etcd still had no quorum, when the run ended. API or Quorum is
 	// then a lower bound.
-	APIStillDown    bool `json:"apiStillDown,omitempty"`
-	QuorumStillLost bool `json:"quorumStillLost,omitempty"`
+	APIStillDown    bool          `json:"apiStillDown,omitempty"`
+	QuorumStillLost bool          `json:"quorumStillLost,omitempty"`
+	EvictionOrder   EvictionOrder `json:"evictionOrder,omitzero"`
 	// the examined workloads that lost pods or were down, worst first
 	Workloads     []DegradedWorkload `json:"workloads"`
 	BlockedDrains []BlockedEviction  `json:"blockedDrains"`
@@ -264,6 +265,7 @@ func (t *Tracker) result(d *dump.Dump, e Disruption) (*DisruptionResult, error) 
 	c := &DisruptionResult{Workloads: t.DegradedWorkloads(), BlockedDrains: []BlockedEviction{}, StillTerminating: []UnfinishedEviction{},
 		UnexpectedlyNotReadyPods: t.baseline.NotReadyPods}
 	c.untriedPlacements = t.untriedPlacements
+	c.EvictionOrder = t.evictionOrder(d)
 	c.API = roundedSeconds(t.controlPlane.apiDowntime)
 	c.Quorum = roundedSeconds(t.controlPlane.quorumDowntime)
 	c.APIStillDown = t.controlPlane.apiLost

@@ -157,6 +157,23 @@ func (t *Tracker) isPinnedReplacement(pod *corev1.Pod) bool {
 	return t.podsAtStart[pod.UID] == nil && !slices.ContainsFunc(pod.Status.Conditions, isScheduled)
 }
 
+// wasScheduledOntoLostNode reports whether a pod was created after its node had got the NoSchedule taint of a lost node, and tolerates it.
+func (t *Tracker) wasScheduledOntoLostNode(pod *corev1.Pod, node *corev1.Node) bool {
+	taint := unreachableTaint(node, corev1.TaintEffectNoSchedule)
+	return taint != nil && t.podsAtStart[pod.UID] == nil && !pod.CreationTimestamp.Before(taint.TimeAdded) &&
+		api.FindToleration(pod.Spec.Tolerations, taint) != nil
+}
+
+// unreachableTaint returns a node's taint node.kubernetes.io/unreachable with the given effect, or nil.
+func unreachableTaint(node *corev1.Node, effect corev1.TaintEffect) *corev1.Taint {
+	for i, taint := range node.Spec.Taints {
+		if taint.Key == corev1.TaintNodeUnreachable && taint.Effect == effect {
+			return &node.Spec.Taints[i]
+		}
+	}
+	return nil
+}
+
 // whyNotEvicted explains why a pod is still bound to its lost node.
 func (t *Tracker) whyNotEvicted(pod *corev1.Pod) string {
 	if t.isPinnedReplacement(pod) {
@@ -175,8 +192,11 @@ func (t *Tracker) whyNotEvicted(pod *corev1.Pod) string {
 	if !hasStoppedReporting(nodes[i]) {
 		return "its node has not been marked NotReady yet"
 	}
-	isTainted := slices.ContainsFunc(nodes[i].Spec.Taints, func(on corev1.Taint) bool { return on.MatchTaint(taint) })
-	limit, isWaiting := t.lastEvictionLimit()
+	if t.wasScheduledOntoLostNode(pod, nodes[i]) {
+		return "it tolerates the taint " + taint.Key + ":NoSchedule, so its replacements can be scheduled onto lost nodes, as this one was"
+	}
+	isTainted := unreachableTaint(nodes[i], corev1.TaintEffectNoExecute) != nil
+	limit, isWaiting := t.lastEvictionLimit(nodes[i])
 	switch {
 	case !isTainted && isWaiting:
 		return describeEvictionLimit(limit)
@@ -190,12 +210,13 @@ func (t *Tracker) whyNotEvicted(pod *corev1.Pod) string {
 	return why
 }
 
-// lastEvictionLimit returns the node lifecycle controller's limit that most recently delayed evictions from lost nodes, and whether it
+// lastEvictionLimit returns the node lifecycle controller's limit that most recently delayed evictions in a node's zone, and whether it
 // still does. The limit is "" if no eviction was delayed.
-func (t *Tracker) lastEvictionLimit() (limit controlplane.LimitKind, isWaiting bool) {
+func (t *Tracker) lastEvictionLimit(node *corev1.Node) (limit controlplane.LimitKind, isWaiting bool) {
+	zone := controlplane.NodeZoneSubject(api.ZoneOfNode(node))
 	var until sim.Time
 	for _, log := range controlplane.DelayLogs(t.run.Kernel) {
-		if last := log.Delays[len(log.Delays)-1]; log.Kind != controlplane.LimitAPIRequests && last.To > until {
+		if last := log.Delays[len(log.Delays)-1]; log.Kind != controlplane.LimitAPIRequests && log.Subject == zone && last.To > until {
 			limit = log.Kind
 			until = last.To
 		}

@@ -142,7 +142,7 @@ func TestThePictureSaysWhereTheAPIIsWrong(t *testing.T) {
 func TestANodesTimersAreAtTheActiveControllerManager(t *testing.T) {
 	run := record(t, "troubles")
 	scene := run.scene()
-	for at, want := range map[float64]string{55: "worker-1 node-monitor-grace- period", 85: "tolerationSeconds"} {
+	for at, want := range map[float64]string{55: "node-monitor-grace- period", 85: "tolerationSeconds"} {
 		timers := slices.DeleteFunc(drawnAt(scene, at, "*", "timer"), func(d drawn) bool { return !strings.Contains(d.text, want) })
 		require.Len(t, timers, 1, "%s at %v", want, at)
 		assert.Contains(t, textsOf(drawnAt(scene, at, timers[0].Machine, "active")), "controller-manager")

@@ -99,10 +99,10 @@ func (m *runIndex) describeOutdatedTaint(s *TimelineEntry, e *sim.Event) []Line 
 		taint = "the first taint"
 	}
 	switch {
-	case m.areEvictionsSuspendedAt(e):
-		return []Line{{ToneDetail, taint + " was already on its way when evictions were suspended"}}
 	case m.At(NodeChange, nodeNameOfEvent(m, e), e.T).State == NodeReady:
 		return []Line{{ToneDetail, taint + " was already on its way when the node became Ready again"}}
+	case m.areEvictionsSuspendedAt(e):
+		return []Line{{ToneDetail, taint + " was already on its way when evictions were suspended"}}
 	}
 	return nil
 }

@@ -33,32 +33,44 @@ type Problem struct {
 	index               int  // the fault's index in diagnosis.faults, which sets the order of reporting
 	affectsOnlyKubectl  bool // only the administrator's kubectl is affected, so the cluster counts as recovered
 	recoveryTimesDiffer bool // some of FaultyMachines recover before EndsAt
+
+	pods []*PodLifecycle // the affected pods, if the problem is that pods are down or not ready
+}
+
+// Continues reports whether p is the same problem as one that was diagnosed at an earlier time. A problem of several pods continues as long
+// as one of them has it.
+func (p *Problem) Continues(earlier *Problem) bool {
+	affected := map[string]bool{}
+	for _, pod := range earlier.pods {
+		affected[pod.Name] = true
+	}
+	return p.Object == earlier.Object || slices.ContainsFunc(p.pods, func(pod *PodLifecycle) bool { return affected[pod.Name] })
 }
 
 // AffectsOnlyKubectl reports whether the problem blocks only the administrator's kubectl, while other clients may still reach the API.
-func (t *Problem) AffectsOnlyKubectl() bool { return t.affectsOnlyKubectl }
+func (p *Problem) AffectsOnlyKubectl() bool { return p.affectsOnlyKubectl }
 
 // Text describes the problem and, if known, when it ends.
-func (t *Problem) Text() string {
-	if t.EndsAt <= 0 || t.EndsAt == NeverTime {
-		return t.What
+func (p *Problem) Text() string {
+	if p.EndsAt <= 0 || p.EndsAt == NeverTime {
+		return p.What
 	}
-	until := "until " + FormatClock(t.EndsAt)
-	if t.recoveryTimesDiffer {
+	until := "until " + FormatClock(p.EndsAt)
+	if p.recoveryTimesDiffer {
 		until = "(the last " + until + ")"
 	}
-	return cmp.Or(t.ShortDescription, t.What) + " " + until
+	return cmp.Or(p.ShortDescription, p.What) + " " + until
 }
 
 // TextWithReason returns Text followed by the reason, if one is known.
-func (t *Problem) TextWithReason() string {
+func (p *Problem) TextWithReason() string {
 	switch {
-	case t.Trigger != "":
-		return t.Text() + " after " + strings.TrimSuffix(t.Trigger, ".")
-	case t.Why != "":
-		return t.Text() + ": " + strings.TrimSuffix(t.Why, ".")
+	case p.Trigger != "":
+		return p.Text() + " after " + strings.TrimSuffix(p.Trigger, ".")
+	case p.Why != "":
+		return p.Text() + ": " + strings.TrimSuffix(p.Why, ".")
 	}
-	return t.Text()
+	return p.Text()
 }
 
 // NamesOrCount lists machine names, or returns their count if the list would be too long.
@@ -392,22 +404,22 @@ func (d *diagnosis) checkApplications() {
 	if slices.ContainsFunc(slices.Concat(lost, waiting), (*PodLifecycle).hasNoController) { // bare pods are never replaced
 		until = NeverTime
 	}
-	add := func(what, why, about string, causes ...*Problem) {
-		d.add(Problem{Severity: SeverityWorkloadImpact, What: what, Why: why, EndsAt: until, Causes: causes, Object: about})
+	add := func(what, why, about string, pods []*PodLifecycle, causes ...*Problem) {
+		d.add(Problem{Severity: SeverityWorkloadImpact, What: what, Why: why, EndsAt: until, Causes: causes, Object: about, pods: pods})
 	}
 	if n := len(lost); n > 0 {
 		what := FormatCountWithNoun(n, "pod") + " down"
 		if n == len(filter(lost, runs)) {
 			what = InflectForCount(n, "{n} {pod is|pods are} running but not ready")
 		}
-		add(what, d.describePodWaits(lost), "node/"+lost[0].Node, d.blamePods(lost)...)
+		add(what, d.describePodWaits(lost), "node/"+lost[0].Node, lost, d.blamePods(lost)...)
 	}
 	if n := len(waiting); n > 0 {
 		what := InflectForCount(n, "{n} of %d pods {is|are} not ready", works+n)
 		if len(lost) > 0 {
 			what = InflectForCount(n, "{n} more {pod is|pods are} not ready")
 		}
-		add(what, d.describePodWaits(waiting), waiting[0].Name)
+		add(what, d.describePodWaits(waiting), waiting[0].Name, waiting)
 	}
 	webhooks := d.blockingWebhooks()
 	for w := range elementPointers(d.run.After.Workloads) {
@@ -420,7 +432,7 @@ func (d *diagnosis) checkApplications() {
 			if d.isNamespaceTerminating(w.Namespace, d.now) {
 				why = "its namespace is Terminating"
 			}
-			add(what, why, pods[len(pods)-1].Name)
+			add(what, why, pods[len(pods)-1].Name, nil)
 		}
 	}
 	if len(replaced) > 0 {

@@ -188,8 +188,8 @@ func (run *RunRecord) initialWorkloads() []*workloadPods {
 		isKnown[w.traceName()] = true
 	}
 	isThere := func(p *PodLifecycle) bool {
-		// A dump of a real cluster often contains evicted pods that their controller replaced long ago.
-		isLeftover := objectKind(p.Owner) == "replicaset" && p.TerminatedAt != 0 && p.TerminatedAt <= run.Start
+		// A dump of a real cluster often contains evicted or Terminating pods that their controller has already replaced.
+		isLeftover := objectKind(p.Owner) == "replicaset" && p.becameInactiveAt() <= run.Start
 		return p.CreatedAt <= run.Start && !isLeftover
 	}
 	for _, p := range filter(run.Pods, isThere) {

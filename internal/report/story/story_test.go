@@ -210,10 +210,12 @@ func TestPodReadyBeforeFirstStepOmitsWaitReason(t *testing.T) {
 
 func TestEvictedPodThatWasReplacedBeforeTheStartIsNotCounted(t *testing.T) {
 	const start = sim.Time(time.Minute)
-	running := &PodLifecycle{Name: "pod/default/web-2", Owner: "replicaset/default/web-7c9d", Workload: "web", Node: "worker-1"}
+	running := &PodLifecycle{Name: "pod/default/web-2", Owner: "replicaset/default/web-7c9d", Workload: "web", Node: "worker-1",
+		MarkedForDeletionAt: neverHappenedTime}
+	terminating := &PodLifecycle{Name: "pod/default/web-3", Owner: running.Owner, Workload: "web", Node: "worker-3", MarkedForDeletionAt: start}
 	evicted := &PodLifecycle{Name: "pod/default/web-1", Owner: running.Owner, Workload: "web", Node: "worker-2",
-		ReadyAt: neverHappenedTime, TerminatedAt: start}
-	lines := DescribeInitialState(&RunRecord{Start: start, Duration: time.Hour, Pods: []*PodLifecycle{evicted, running},
+		ReadyAt: neverHappenedTime, TerminatedAt: start, MarkedForDeletionAt: neverHappenedTime}
+	lines := DescribeInitialState(&RunRecord{Start: start, Duration: time.Hour, Pods: []*PodLifecycle{evicted, terminating, running},
 		Before: &Snapshot{Workloads: []Workload{{Kind: "deployment", Name: "web", Namespace: "default", Wanted: 1}}}})
 	assert.Equal(t, "web 1/1 on worker-1", lines[len(lines)-1])
 }

@@ -174,11 +174,13 @@ func (d *Dump) cleanNode(node *corev1.Node, notes *caveatSet) {
 		for _, effect := range []corev1.TaintEffect{corev1.TaintEffectNoSchedule, corev1.TaintEffectNoExecute} {
 			node.Spec.Taints = append(node.Spec.Taints, corev1.Taint{Key: corev1.TaintNodeUnreachable, Effect: effect})
 		}
-		notes.assume("nodes that have stopped reporting (%s) are already lost: their machines are off from the start", node.Name)
+		notes.assume("nodes that have stopped reporting (%s) are already lost: their machines are off from the start, and their pods "+
+			"begin the wait for eviction anew", node.Name)
 	case readyStatus(node) != corev1.ConditionTrue:
 		node.Spec.Unschedulable = true
 		notes.add("nodes that are not Ready in the real cluster (%s) are Ready in the copy, but cordoned: they keep "+
-			"their pods and take no new ones", node.Name)
+			"their pods and take no new ones. They do not count toward unhealthy-zone-threshold, so a real loss in their zone may "+
+			"stop evictions when the copy does not, or the reverse", node.Name)
 		if slices.Contains(d.layout.etcdMembers, node.Name) {
 			notes.assume("the etcd members on nodes that are not Ready (%s) still work. If they do not, the quorum is lost sooner", node.Name)
 		}

@@ -130,9 +130,10 @@ func countPodStartupMilestones(workloads []awaitedWorkload) int {
 	return steps
 }
 
-// waitUntilPodsRun waits, like waitForPods, until each pod of the named objects is running or unschedulable.
+// waitUntilPodsRun waits, like waitForPods, until each pod of the named objects is running, unschedulable or on a lost node.
 func (r *ScenarioRun) waitUntilPodsRun(refs []scenario.ObjectRef) error {
 	var pending []string
+	canStillStart := func(pod *corev1.Pod) bool { return isPending(pod) && !r.isOnStoppedMachine(pod) }
 	minPodCount := 0 // skip the full check until the cluster has at least this many pods
 	return r.waitForPods(func() []string {
 		podCount := len(r.actualClusterState.Objects(api.Pods))
@@ -149,7 +150,7 @@ func (r *ScenarioRun) waitUntilPodsRun(refs []scenario.ObjectRef) error {
 					minPodCount = max(minPodCount, podCount+count)
 				}
 				pending = []string{fmt.Sprintf("%s lacks %d pods", obj.GetName(), count)}
-			} else if pending == nil && slices.ContainsFunc(pods, isPending) {
+			} else if pending == nil && slices.ContainsFunc(pods, canStillStart) {
 				pending = []string{obj.GetName() + " has a pod that is not running"}
 			}
 		}

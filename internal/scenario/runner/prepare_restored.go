@@ -59,11 +59,11 @@ func (r *ScenarioRun) restoreWebhooks() error {
 }
 
 // notReadyPods describes the first scheduled pod that is not ready yet, or returns nil if there is none. Pods that the
-// dump shows failing do not count.
+// dump shows failing, and those on lost nodes, do not count.
 func (r *ScenarioRun) notReadyPods() []string {
 	for _, obj := range r.actualClusterState.Objects(api.Pods) {
 		pod := obj.(*corev1.Pod)
-		if pod.Spec.NodeName != "" && !hasEnded(pod) && !isPodReady(pod) && r.Scenario.Dump.PodFailure(pod) == "" {
+		if pod.Spec.NodeName != "" && !hasEnded(pod) && !isPodReady(pod) && r.Scenario.Dump.PodFailure(pod) == "" && !r.isOnStoppedMachine(pod) {
 			return []string{"pod " + pod.Namespace + "/" + pod.Name + " is not ready"}
 		}
 	}

@@ -179,7 +179,7 @@ func (f *clusterFrame) buildUpcomingEvents() {
 			why = "until you fix it"
 		}
 		// a problem that starts later already has its own forecast entry
-		if slices.ContainsFunc(now, func(n *story.Problem) bool { return n.Object == t.Object }) {
+		if slices.ContainsFunc(now, t.Continues) {
 			f.upcomingEvents = append(f.upcomingEvents, story.ForecastEntry{T: timeStillOngoing, What: t.TextWithReason(), Setting: why, Severity: t.Severity})
 		}
 	}

@@ -168,6 +168,7 @@ func (o *WhatifOptions) simulateForReport(runs *whatifRuns, c *scenario.ClusterC
 		report.Assumed = append(slices.Clip(report.Assumed), "a drain also removes pods that have emptyDir data or no controller, "+
 			"as with kubectl drain"+strings.TrimSuffix(d.DrainFlags(), " --timeout="))
 	}
+	report.Assumed = append(slices.Clip(report.Assumed), evictionOrderAssumptions(report.Cases)...)
 	report.Unmodeled = collectNotices(d, b, report.Cases)
 	if err != nil {
 		return report, err
@@ -181,6 +182,33 @@ func (o *WhatifOptions) simulateForReport(runs *whatifRuns, c *scenario.ClusterC
 	}
 	report.Verdict = strings.Join(verdictSentences(report), " ")
 	return report, nil
+}
+
+// evictionOrderAssumptions says how much the results depend on the order in which lost nodes happened to be tainted.
+func evictionOrderAssumptions(cases []*whatif.DisruptionResult) []string {
+	const negligibleSpread = 15 // seconds; the time until a lost node is noticed varies by as much
+	var widest, incomplete *whatif.DisruptionResult
+	for _, c := range cases {
+		switch order := c.EvictionOrder; {
+		case len(c.Workloads) == 0:
+		case order.Incomplete:
+			incomplete = cmp.Or(incomplete, c)
+		case order.Spread > negligibleSpread && (widest == nil || order.Spread > widest.EvictionOrder.Spread):
+			widest = c
+		}
+	}
+	var effects []string
+	if widest != nil {
+		effects = append(effects, fmt.Sprintf("Without %s, a pod may be replaced up to %s sooner or later than shown", widest.Lost,
+			describeOutageDuration(widest.EvictionOrder.Spread, false)))
+	}
+	if incomplete != nil {
+		effects = append(effects, fmt.Sprintf("Without %s, only some get their turn during the run, and it is luck which", incomplete.Lost))
+	}
+	if effects == nil {
+		return nil
+	}
+	return []string{"lost nodes wait in line for eviction, in one of many possible orders. " + strings.Join(effects, ". ")}
 }
 
 // writeResults prints the report, and writes its maintenance plan to the --save file. It returns ExitFailed if a --require condition is not

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -43,7 +44,7 @@ type nodeLifecycleController struct {
 	health                map[string]*nodeHealth
 	healthByInformerIndex []*nodeHealth // caches the entries of the health map by the node's position in the informer's store
 	zones                 []*zone
-	zonesByKey            map[string]*zone
+	zonesByKey            map[api.NodeZone]*zone
 	nodeQueue             *controlplane.WorkQueue[string]
 	podQueue              *controlplane.WorkQueue[api.Key]
 	registeredNodeCount   int             // number of nodes registered with the controller
@@ -78,6 +79,7 @@ type nodeHealth struct {
 	evictionQueuedAt        sim.Time
 	evicted                 bool // the node's pods were deleted after --pod-eviction-timeout
 	lastSeenPass            int
+	shuffleKey              uint64 // decides the position of the node in a monitoring pass
 }
 
 // readyCondition holds the fields of a node's Ready condition that the controller compares.
@@ -89,7 +91,7 @@ type readyCondition struct {
 
 func newNodeLifecycleController(m *manager) *nodeLifecycleController {
 	nc := &nodeLifecycleController{manager: m, events: m.recorder("node-controller"), health: map[string]*nodeHealth{},
-		zonesByKey: map[string]*zone{}, nodesToRetry: map[string]bool{},
+		zonesByKey: map[api.NodeZone]*zone{}, nodesToRetry: map[string]bool{},
 		nodeQueue: controlplane.NewWorkQueue[string](m.scope, controlplane.DefaultRateLimits()),
 		podQueue:  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits())}
 	nc.evictByTimeout = !m.release.TaintBasedEvictions && !m.kernel.Broken("eviction timeout") ||
@@ -166,10 +168,23 @@ func (nc *nodeLifecycleController) monitorNodeHealth(p *sim.Proc) {
 		h.node, h.excludedFromDisruption = node, nc.isExcludedFromDisruption(node)
 		work = append(work, h)
 	}
+	nc.shuffle(work)
 	nc.forEachNodeConcurrently(p, work, nc.updateNode)
 	nc.kernel.SetCause(tick)
 	nc.handleDisruption(p)
 	nc.kernel.SetCause(tick)
+}
+
+// shuffle puts nodes in an arbitrary order, because upstream lists them from a map. That order decides which lost nodes are tainted first.
+// It depends only on the seed and the names, so that it is the same in two runs that are compared with each other.
+func (nc *nodeLifecycleController) shuffle(nodes []*nodeHealth) {
+	var hash xxhash.Digest
+	for _, h := range nodes {
+		hash.ResetWithSeed(nc.kernel.CurrentSeed())
+		_, _ = hash.WriteString(h.name) // never fails
+		h.shuffleKey = hash.Sum64()
+	}
+	slices.SortFunc(nodes, func(a, b *nodeHealth) int { return cmp.Compare(a.shuffleKey, b.shuffleKey) })
 }
 
 // forEachNodeConcurrently calls fn for each node in work, with up to nodeUpdateWorkerCount calls at a time.
@@ -227,7 +242,7 @@ func (nc *nodeLifecycleController) updateNodeZone(i int) (added bool) {
 	}
 	if h.node != node {
 		previous := h.zone
-		h.zone = nc.zoneNamed(zoneKey(node))
+		h.zone = nc.zoneFor(api.ZoneOfNode(node))
 		if h.zone != previous || h.excludedFromDisruption != nc.isExcludedFromDisruption(node) {
 			relabeling := api.TraceEventOfWrite(nc.kernel, node)
 			previous.lastCountChange, h.zone.lastCountChange = relabeling, relabeling
@@ -246,7 +261,7 @@ func (nc *nodeLifecycleController) registerAddedNodes(p *sim.Proc) {
 		if h == nil || h.zone != nil {
 			continue
 		}
-		h.zone = nc.zoneNamed(zoneKey(node))
+		h.zone = nc.zoneFor(api.ZoneOfNode(node))
 		nc.registeredNodeCount++
 		nc.kernel.SetCause(cause)
 		nc.recordNodeEvent(node.Name, "RegisteredNode", fmt.Sprintf("Node %s event: Registered Node %s in Controller",

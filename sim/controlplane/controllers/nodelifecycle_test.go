@@ -1,6 +1,7 @@
 package controllers
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -353,4 +354,25 @@ func TestTolerationTimes(t *testing.T) {
 		assert.Equal(t, c.all, all, name)
 		assert.Equal(t, c.want, minTolerationTime(used), name)
 	}
+}
+
+// A real controller (v1.34) tainted four lost nodes in the order 4, 1, 3, 2, and three others in the order 3, 1, 2.
+func TestTheOrderOfTaintsDoesNotDependOnTheNamesOfNodes(t *testing.T) {
+	lost := numberedNames("a", 3)
+	firsts := map[string]bool{}
+	for seed := range uint64(12) {
+		b := newFixture(t, seed, "v1.36")
+		for _, name := range lost {
+			b.addNode(name, "a")
+		}
+		b.addNode("b1", "b")
+		b.crashNodes(lost...) // before the controller starts, so that one pass notices them all
+		b.start()
+		isTainted := func(name string) bool {
+			return hasTaint(b.node(name), corev1.TaintNodeUnreachable, corev1.TaintEffectNoExecute)
+		}
+		b.runUntil(3*time.Minute, "a taint", func() bool { return slices.ContainsFunc(lost, isTainted) })
+		firsts[lost[slices.IndexFunc(lost, isTainted)]] = true
+	}
+	assert.Len(t, firsts, len(lost))
 }

@@ -11,12 +11,14 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"ksim/sim"
+	"ksim/sim/api"
 	"ksim/sim/controlplane"
 )
 
 // Models how the node lifecycle controller limits evictions when many nodes are lost at once
 // (pkg/controller/nodelifecycle handleDisruption, ComputeZoneState and setLimiterInZone,
-// nodelifecycle/scheduler/rate_limited_queue.go, v1.36).
+// nodelifecycle/scheduler/rate_limited_queue.go, v1.36). Leaves out: a race in which a taint that is added during the pass that finds all
+// nodes NotReady is not removed, so that this node's pods are evicted after all.
 
 // zoneState classifies a zone by how many of its nodes are not Ready.
 type zoneState string
@@ -30,9 +32,10 @@ const (
 
 // zone is a failure domain: nodes with the same region and zone labels.
 type zone struct {
-	key              string
+	key              api.NodeZone
 	state            zoneState
 	ready, notReady  int // node counts in the current monitoring pass
+	excluded         int // the nodes that are left out of those counts
 	queue            evictionQueue
 	limiter          evictionLimiter
 	limitKind        controlplane.LimitKind // which eviction rate limit is in effect
@@ -42,12 +45,17 @@ type zone struct {
 	lastCountChange sim.EventID // the last trace event that changed how many nodes count as Ready and NotReady; 0 if unknown
 }
 
-func (z *zone) resetNodeCounts() { z.ready, z.notReady = 0, 0 }
+func (z *zone) resetNodeCounts() {
+	z.ready = 0
+	z.notReady = 0
+	z.excluded = 0
+}
 
 // countNode adds a node to the zone's ready or notReady count, unless it is excluded from disruption checks.
 func (z *zone) countNode(excluded, ready bool) {
 	switch {
 	case excluded:
+		z.excluded++
 	case ready:
 		z.ready++
 	default:
@@ -83,28 +91,7 @@ func computeZoneState(ready, notReady int, threshold fixedPointDecimal) zoneStat
 	return zoneStateNormal
 }
 
-// zoneKeySeparator stands between the region and the zone in the key of a zone.
-const zoneKeySeparator = ":\x00:"
-
-// zoneKey returns the key of a node's zone (component-helpers node/topology GetZoneKey).
-func zoneKey(node *corev1.Node) string {
-	first := func(keys ...string) string {
-		for _, key := range keys {
-			if value := node.Labels[key]; value != "" {
-				return value
-			}
-		}
-		return ""
-	}
-	z := first(corev1.LabelTopologyZone, corev1.LabelFailureDomainBetaZone)
-	region := first(corev1.LabelTopologyRegion, corev1.LabelFailureDomainBetaRegion)
-	if z == "" && region == "" {
-		return ""
-	}
-	return region + zoneKeySeparator + z
-}
-
-func (nc *nodeLifecycleController) zoneNamed(key string) *zone {
+func (nc *nodeLifecycleController) zoneFor(key api.NodeZone) *zone {
 	z := nc.zonesByKey[key]
 	if z == nil {
 		z = &zone{key: key, state: zoneStateInitial, limiter: newEvictionLimiter(nc.options.NodeEvictionRate)}
@@ -165,7 +152,11 @@ func (nc *nodeLifecycleController) currentZoneState(z *zone) zoneState {
 // enterMasterDisruption stops all evictions. If no node is Ready, the problem is more likely in the control plane than
 // in the nodes.
 func (nc *nodeLifecycleController) enterMasterDisruption(p *sim.Proc) {
-	message := "all nodes are NotReady: pod eviction is suspended"
+	excluded := 0
+	for _, z := range nc.zones {
+		excluded += z.excluded
+	}
+	message := "all nodes are NotReady" + describeExcluded(excluded) + ": pod eviction is suspended"
 	if !nc.evictByTimeout {
 		message += ", and NoExecute taints are removed"
 	}
@@ -300,7 +291,7 @@ func (nc *nodeLifecycleController) emitZoneState(z *zone, state zoneState) {
 		level = sim.LevelDetail
 	}
 	nc.scope.Emit(sim.Event{Level: level, Reason: "ZoneStateChanged", Object: "controller/node-lifecycle-controller",
-		Setting: "unhealthy-zone-threshold", Message: z.describeNotReady() + ": " + nc.describeEvictionsIn(z, state),
+		Setting: "unhealthy-zone-threshold", Message: z.describeNotReady() + describeExcluded(z.excluded) + ": " + nc.describeEvictionsIn(z, state),
 		Details: sim.Details{How: string(state), Name: z.name(), Count: int64(z.notReady), Total: int64(z.ready + z.notReady)}})
 }
 
@@ -326,10 +317,18 @@ func (nc *nodeLifecycleController) describeEvictionsIn(z *zone, state zoneState)
 	return usual
 }
 
+// describeExcluded returns a remark on the number of nodes that a count leaves out, or "" if there are none.
+func describeExcluded(count int) string {
+	if count == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" (not counting %d excluded from disruption checks)", count)
+}
+
 // describeNotReady describes how many of the zone's nodes are NotReady.
 func (z *zone) describeNotReady() string {
 	where := ""
-	if z.key != "" {
+	if z.key != (api.NodeZone{}) {
 		where = " in " + z.name()
 	}
 	switch all := z.ready + z.notReady; {
@@ -346,13 +345,7 @@ func (z *zone) describeNotReady() string {
 	}
 }
 
-func (z *zone) name() string {
-	region, label, _ := strings.Cut(z.key, zoneKeySeparator)
-	if label == "" && region != "" {
-		return "region " + region
-	}
-	return controlplane.ZoneSubject(label)
-}
+func (z *zone) name() string { return controlplane.NodeZoneSubject(z.key) }
 
 // evictionQueue is the ordered queue of nodes waiting to be tainted. A processed node is remembered until it is
 // removed, so that it is not processed twice (UniqueQueue with RemoveFromQueue and Remove).

@@ -4,37 +4,30 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"ksim/sim/api"
 )
 
 // nodeTree groups node names by zone, so that a scheduler that examines only some nodes still covers all zones.
 //
 // Models kube-scheduler's nodeTree (pkg/scheduler/backend/cache/node_tree.go, v1.36).
 type nodeTree struct {
-	zones []string            // zone keys, in the order they were first seen
-	nodes map[string][]string // node names by zone, in insertion order
+	zones []api.NodeZone            // zone keys, in the order they were first seen
+	nodes map[api.NodeZone][]string // node names by zone, in insertion order
 	count int
 }
 
-func newNodeTree() nodeTree { return nodeTree{nodes: map[string][]string{}} }
-
-// zoneKey returns a key made of the node's region and zone (component-helpers node/topology GetZoneKey).
-func zoneKey(node *corev1.Node) string {
-	region, zone := node.Labels[corev1.LabelTopologyRegion], node.Labels[corev1.LabelTopologyZone]
-	if region == "" && zone == "" {
-		return ""
-	}
-	return region + ":\x00:" + zone
-}
+func newNodeTree() nodeTree { return nodeTree{nodes: map[api.NodeZone][]string{}} }
 
 // update adds a node (if old is nil) or moves it to its new zone. It reports whether the order of nodes changed.
 func (t *nodeTree) update(old, node *corev1.Node) bool {
 	if old != nil {
-		if zoneKey(old) == zoneKey(node) {
+		if api.ZoneOfNode(old) == api.ZoneOfNode(node) {
 			return false
 		}
 		t.remove(old)
 	}
-	zone := zoneKey(node)
+	zone := api.ZoneOfNode(node)
 	if _, known := t.nodes[zone]; !known {
 		t.zones = append(t.zones, zone)
 	}
@@ -44,7 +37,7 @@ func (t *nodeTree) update(old, node *corev1.Node) bool {
 }
 
 func (t *nodeTree) remove(node *corev1.Node) {
-	zone := zoneKey(node)
+	zone := api.ZoneOfNode(node)
 	i := slices.Index(t.nodes[zone], node.Name)
 	if i < 0 {
 		return
@@ -55,7 +48,7 @@ func (t *nodeTree) remove(node *corev1.Node) {
 		return
 	}
 	delete(t.nodes, zone)
-	t.zones = slices.DeleteFunc(t.zones, func(z string) bool { return z == zone })
+	t.zones = slices.DeleteFunc(t.zones, func(z api.NodeZone) bool { return z == zone })
 }
 
 // list returns all node names, taking one from each zone in round-robin order.

@@ -1,0 +1,83 @@
+package integration_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/plan/whatif"
+)
+
+// replaceFirst edits the first match in the YAML that has been added so far.
+func (o *dumpBuilder) replaceFirst(old, replacement string) {
+	text := strings.Replace(o.String(), old, replacement, 1)
+	o.Reset()
+	o.WriteString(text)
+}
+
+func (o *dumpBuilder) lose(t *testing.T, target string, length time.Duration) *whatif.DisruptionResult {
+	t.Helper()
+	cluster := runBaseline(t, o.parse(t))
+	result, err := whatif.Simulate(cluster.ClusterCopy, cluster.Baseline, whatif.Disruption{Action: "lose", Target: target}, length, nil)
+	require.NoError(t, err)
+	return result
+}
+
+func TestTheTimeBetweenTheFirstAndLastTaintIsReported(t *testing.T) {
+	var o dumpBuilder
+	o.addNodes("a1 a2 a3 a4 b1", "", "")
+	o.addPods("ReplicaSet", "web", "a1", "", "")
+	order := o.lose(t, "zone/a", 3*time.Minute).EvictionOrder
+	assert.InDelta(t, 30, order.Spread, 11)
+	assert.False(t, order.Incomplete)
+	assert.True(t, o.lose(t, "zone/a", 70*time.Second).EvictionOrder.Incomplete)
+}
+
+func TestAPodWaitsForTheEvictionLimitOfItsOwnZone(t *testing.T) {
+	var o dumpBuilder
+	o.addNodes("a1 a2 a3 a4 b1 b2 b3 b4", "", "")
+	o.addPods("ReplicaSet", "web", "a1 a2 a3 a4", "", "")
+	result := o.lose(t, "node/a1,node/a2,node/a3,node/a4,node/b1,node/b2,node/b3", 70*time.Second)
+	require.Len(t, result.Workloads, 1)
+	reasons := fmt.Sprint(result.Workloads[0].NotRescheduled)
+	assert.Contains(t, reasons, "node-eviction-rate")
+	assert.NotContains(t, reasons, "unhealthy-zone-threshold")
+}
+
+// As in a real cluster (v1.34), a4 counts as a zone of its own, so zone a is lost entirely and its evictions go on.
+func TestTheDeprecatedZoneLabelDecidesEvictions(t *testing.T) {
+	var o dumpBuilder
+	o.addNodes("a4 a1 a2 a3", "", "")
+	o.replaceFirst("labels: {", "labels: {failure-domain.beta.kubernetes.io/zone: old, ")
+	o.addPods("ReplicaSet", "web", "a1 a2 a3", "", "")
+	result := o.lose(t, "node/a1,node/a2,node/a3", 8*time.Minute)
+	require.Len(t, result.Workloads, 1)
+	assert.True(t, result.Workloads[0].Recovers)
+}
+
+func TestAReplacementOnALostNodeIsExplained(t *testing.T) {
+	var o dumpBuilder
+	o.addNodes("a1 b1", "", "")
+	o.addPods("ReplicaSet", "web", "a1", "", "nodeSelector: {kubernetes.io/hostname: a1}, tolerations: [{operator: Exists, effect: NoSchedule}]")
+	result := o.lose(t, "zone/a", 8*time.Minute)
+	assert.Contains(t, fmt.Sprint(result.Workloads), "its replacements can be scheduled onto lost nodes")
+}
+
+func TestALossIsNotBlamedForANodeThatWasAlreadyLost(t *testing.T) {
+	var o dumpBuilder
+	o.addNodes("c1 a1 b1", "", "")
+	o.replaceFirst(`status: "True"`, "status: Unknown")
+	o.add(`{apiVersion: batch/v1, kind: Job, metadata: {name: job, namespace: job, uid: job}, spec: {backoffLimit: 0, manualSelector: true,
+  selector: {matchLabels: {app: job}}, template: {metadata: {labels: {app: job}}, spec: {restartPolicy: Never,
+  containers: [{name: a, image: a}]}}, podReplacementPolicy: Failed}}`)
+	o.addPods("Job", "job", "c1", "cpu: 1", "restartPolicy: Never")
+	o.replaceFirst("apps/v1, kind: Job", "batch/v1, kind: Job")
+	o.replaceFirst("uid: job-0,", `uid: job-0, deletionTimestamp: "2020-01-01T00:00:00Z", deletionGracePeriodSeconds: 30,`)
+	capacity := o.loseZoneA(t)
+	assert.Empty(t, capacity.Obstacles)
+	assert.Zero(t, capacity.CPU.Requested)
+}
