@@ -9,21 +9,21 @@ type FreeList[T any] struct{ values []*T }
 const maxFreeListLen = 1 << 10
 
 // Get returns a pointer to a zero value, reusing a recycled one if possible.
-func (s *FreeList[T]) Get() *T {
-	n := len(s.values)
+func (l *FreeList[T]) Get() *T {
+	n := len(l.values)
 	if n == 0 {
 		return new(T)
 	}
-	value := s.values[n-1]
-	s.values[n-1], s.values = nil, s.values[:n-1]
+	value := l.values[n-1]
+	l.values[n-1], l.values = nil, l.values[:n-1]
 	return value
 }
 
 // Put zeroes a value and keeps it for reuse.
-func (s *FreeList[T]) Put(value *T) {
-	if len(s.values) < maxFreeListLen {
+func (l *FreeList[T]) Put(value *T) {
+	if len(l.values) < maxFreeListLen {
 		var zero T
 		*value = zero
-		s.values = append(s.values, value)
+		l.values = append(l.values, value)
 	}
 }

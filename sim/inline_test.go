@@ -27,9 +27,9 @@ func TestGoInlineNeedsNoEventIfProcessNeverBlocks(t *testing.T) {
 // countingTask is a ProcTask that yields once and counts its completed runs.
 type countingTask struct{ runs int }
 
-func (w *countingTask) Run(p *Proc) {
+func (c *countingTask) Run(p *Proc) {
 	p.Sleep(0)
-	w.runs++
+	c.runs++
 }
 
 func TestGoTaskInlineDoesNotAllocate(t *testing.T) {

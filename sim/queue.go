@@ -33,7 +33,7 @@ type queueItem struct {
 	eventIndex int32 // index of the event in Kernel.eventChunks
 }
 
-func (a *queueItem) before(b *queueItem) bool { return a.at < b.at || a.at == b.at && a.seq < b.seq }
+func (q *queueItem) before(b *queueItem) bool { return q.at < b.at || q.at == b.at && q.seq < b.seq }
 
 // queuePosition is the location of a scheduled event in the queue.
 type queuePosition struct {

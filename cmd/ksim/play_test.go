@@ -151,7 +151,7 @@ func TestQuittingAndSavingLoseNothing(t *testing.T) {
 // sigtermScreen is a screen that sends SIGTERM to its own process as soon as anything is drawn.
 type sigtermScreen struct{ tcell.SimulationScreen }
 
-func (k sigtermScreen) Show() {
+func (s sigtermScreen) Show() {
 	if self, err := os.FindProcess(os.Getpid()); err == nil {
 		_ = self.Signal(syscall.SIGTERM)
 	}
@@ -170,15 +170,15 @@ type faultInjectingScreen struct {
 	faultInjected, fixSuggested bool
 }
 
-func (h *faultInjectingScreen) Show() {
-	h.SimulationScreen.Show()
-	if !h.faultInjected && h.PrecomputeWhileIdle(h.Now(), func() bool { return true }) {
-		h.faultInjected = true
-		h.InjectKeyBytes([]byte("b"))
-		h.InjectKey(tcell.KeyEnter, 0, tcell.ModNone)
-	} else if !h.fixSuggested && strings.Contains(screenText(h), "Press a: fault start cp-1") {
-		h.fixSuggested = true
-		h.InjectKeyBytes([]byte("qq"))
+func (s *faultInjectingScreen) Show() {
+	s.SimulationScreen.Show()
+	if !s.faultInjected && s.PrecomputeWhileIdle(s.Now(), func() bool { return true }) {
+		s.faultInjected = true
+		s.InjectKeyBytes([]byte("b"))
+		s.InjectKey(tcell.KeyEnter, 0, tcell.ModNone)
+	} else if !s.fixSuggested && strings.Contains(screenText(s), "Press a: fault start cp-1") {
+		s.fixSuggested = true
+		s.InjectKeyBytes([]byte("qq"))
 	}
 }
 

@@ -221,14 +221,14 @@ type groupedWarning struct {
 }
 
 // add records a warning, merging it with an earlier one that has the same key.
-func (n *warningSet) add(key string, p source.Problem) {
-	for i := range n.list {
-		if n.list[i].key == key {
-			n.list[i].otherLocations = append(n.list[i].otherLocations, p)
+func (s *warningSet) add(key string, p source.Problem) {
+	for i := range s.list {
+		if s.list[i].key == key {
+			s.list[i].otherLocations = append(s.list[i].otherLocations, p)
 			return
 		}
 	}
-	n.list = append(n.list, groupedWarning{key: key, Problem: p})
+	s.list = append(s.list, groupedWarning{key: key, Problem: p})
 }
 
 // maxLocationsPerWarning limits how many additional locations a warning lists. A heuristic: enough for the user to find the
@@ -236,9 +236,9 @@ func (n *warningSet) add(key string, p source.Problem) {
 const maxLocationsPerWarning = 8
 
 // warnings returns the merged warnings in the order in which they were found.
-func (n *warningSet) warnings() []source.Problem {
+func (s *warningSet) warnings() []source.Problem {
 	var list []source.Problem
-	for _, one := range n.list {
+	for _, one := range s.list {
 		var places []string
 		for i, p := range one.otherLocations {
 			if i == maxLocationsPerWarning {

@@ -20,16 +20,16 @@ const maxWritesPerSecond = 2000
 type plainDelay Delay
 
 // DecodeNode decodes a Delay from either a duration or a {p50, p99} map.
-func (t *Delay) DecodeNode(d *source.Decoder, n *source.Node) {
+func (delay *Delay) DecodeNode(d *source.Decoder, n *source.Node) {
 	if n.Kind == source.KindMap {
-		d.Decode(n, (*plainDelay)(t))
+		d.Decode(n, (*plainDelay)(delay))
 		return
 	}
-	d.DecodeValue(n, &t.P50)
+	d.DecodeValue(n, &delay.P50)
 }
 
 // Schema returns the JSON Schema of a Delay.
-func (t *Delay) Schema() map[string]any {
+func (delay *Delay) Schema() map[string]any {
 	return source.SchemaOrParamReference(source.DurationSchema(), source.Schema(reflect.TypeFor[plainDelay]()))
 }
 

@@ -29,7 +29,7 @@ const (
 // ServiceRef identifies the Service, and optionally the port, that a probe sends requests to.
 type ServiceRef struct{ Namespace, Name, Port string }
 
-func (t *ServiceRef) String() string { return t.Namespace + "/" + t.Name }
+func (r *ServiceRef) String() string { return r.Namespace + "/" + r.Name }
 
 // ParseServiceRef parses "name" or "namespace/name", optionally followed by ":port". The port is a number or a name.
 func ParseServiceRef(text string) (ServiceRef, error) {
@@ -56,33 +56,33 @@ func ParseServiceRef(text string) (ServiceRef, error) {
 
 // ResolvePort returns the Service port that the reference names, or the first port if it names none. It returns an error if
 // the port does not exist or is not TCP.
-func (t *ServiceRef) ResolvePort(service *corev1.Service) (*corev1.ServicePort, error) {
+func (r *ServiceRef) ResolvePort(service *corev1.Service) (*corev1.ServicePort, error) {
 	var ports []string
 	for i := range service.Spec.Ports {
 		p := &service.Spec.Ports[i]
 		number := strconv.Itoa(int(p.Port))
-		if t.Port != "" && t.Port != number && (t.Port != p.Name || p.Name == "") {
+		if r.Port != "" && r.Port != number && (r.Port != p.Name || p.Name == "") {
 			ports = append(ports, strings.Trim(number+" "+p.Name, " "))
 			continue
 		}
 		if p.Protocol != corev1.ProtocolTCP && p.Protocol != "" {
-			return nil, fmt.Errorf("port %s of %s is %s; probes use only TCP", number, t, p.Protocol)
+			return nil, fmt.Errorf("port %s of %s is %s; probes use only TCP", number, r, p.Protocol)
 		}
 		return p, nil
 	}
-	return nil, fmt.Errorf("%s has no port %q; it has: %s", t, t.Port, joinOrNone(ports))
+	return nil, fmt.Errorf("%s has no port %q; it has: %s", r, r.Port, joinOrNone(ports))
 }
 
 // CheckReachable returns an error if the Service's definition makes it unreachable for probes, regardless of the state
 // of its pods.
-func (t *ServiceRef) CheckReachable(service *corev1.Service) error {
+func (r *ServiceRef) CheckReachable(service *corev1.Service) error {
 	switch {
 	case service.Spec.Type == corev1.ServiceTypeExternalName:
-		return fmt.Errorf("%s is an ExternalName Service: it has no cluster IP for a probe to use", t)
+		return fmt.Errorf("%s is an ExternalName Service: it has no cluster IP for a probe to use", r)
 	case service.Spec.ClusterIP == corev1.ClusterIPNone:
-		return fmt.Errorf("%s is a headless Service: it has no cluster IP for a probe to use", t)
+		return fmt.Errorf("%s is a headless Service: it has no cluster IP for a probe to use", r)
 	}
-	_, err := t.ResolvePort(service)
+	_, err := r.ResolvePort(service)
 	return err
 }
 

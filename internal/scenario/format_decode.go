@@ -115,18 +115,18 @@ func (q *Quantity) Schema() map[string]any {
 }
 
 // DecodeNode decodes an RFC 3339 timestamp.
-func (i *Timestamp) DecodeNode(d *source.Decoder, n *source.Node) {
+func (t *Timestamp) DecodeNode(d *source.Decoder, n *source.Node) {
 	const earliest, latest = 2000, 2200 // A heuristic: these years keep certificate dates and Unix times in range.
 	var err error
-	if i.Time, err = time.Parse(time.RFC3339, n.Text); n.Kind != source.KindScalar || err != nil || i.Year() < earliest ||
-		i.Year() >= latest {
+	if t.Time, err = time.Parse(time.RFC3339, n.Text); n.Kind != source.KindScalar || err != nil || t.Year() < earliest ||
+		t.Year() >= latest {
 		d.Problems.AddAt(n, "%s: %s, want a date and time from %d to %d, such as 2026-03-14T09:02:00Z", d.CurrentKey(), n.Describe(),
 			earliest, latest)
 	}
 }
 
 // Schema returns the JSON Schema of a Timestamp.
-func (i *Timestamp) Schema() map[string]any {
+func (t *Timestamp) Schema() map[string]any {
 	return source.SchemaOrParamReference(map[string]any{"type": "string", "format": "date-time"})
 }
 
@@ -210,17 +210,17 @@ func (b *LoadBalancer) Schema() map[string]any {
 }
 
 // DecodeNode decodes a fraction written as a decimal (0.01) or a percentage (1%).
-func (s *Fraction) DecodeNode(d *source.Decoder, n *source.Node) {
+func (f *Fraction) DecodeNode(d *source.Decoder, n *source.Node) {
 	millionths, err := shell.ParsePartsPerMillion(n.Text)
 	if n.Kind != source.KindScalar || err != nil {
 		d.Problems.AddAt(n, "%s: %s, want a fraction such as 0.01 or 1%%", d.CurrentKey(), n.Describe())
 		return
 	}
-	*s = Fraction(millionths)
+	*f = Fraction(millionths)
 }
 
 // Schema returns the JSON Schema of a Fraction.
-func (s *Fraction) Schema() map[string]any {
+func (f *Fraction) Schema() map[string]any {
 	return map[string]any{"type": []string{"string", "number"}}
 }
 

@@ -136,7 +136,7 @@ func TopologyNames() []string {
 	return namesOf(all[:listed], (*builtinTopology).topologyName)
 }
 
-func (p *builtinTopology) topologyName() string { return p.name }
+func (t *builtinTopology) topologyName() string { return t.name }
 
 // BalancerSuffixes returns the topology name suffixes that select a different load balancer, each paired with a
 // description.
@@ -149,22 +149,22 @@ func BalancerSuffixes() [][2]string {
 }
 
 // load parses the topology's file and returns its YAML tree with parameters substituted.
-func (p *builtinTopology) load() *source.Node {
-	data, err := scenarios.Files.ReadFile("topologies/" + p.file + ".yaml")
+func (t *builtinTopology) load() *source.Node {
+	data, err := scenarios.Files.ReadFile("topologies/" + t.file + ".yaml")
 	if err != nil {
 		panic(err) // cannot fail: the file is embedded in the binary
 	}
-	c := newValidator(Source{Name: p.file + ".yaml"}, p.params)
+	c := newValidator(Source{Name: t.file + ".yaml"}, t.params)
 	root := source.Parse(data, c.Problems)
 	if err := errors.Join(c.substituteParams(root, nil), c.Problems.Err()); err != nil {
 		panic(err) // cannot fail: the embedded file is known to be valid
 	}
-	if p.balancer != nil {
-		*root.Get("cluster").Get("loadBalancer") = *source.Parse([]byte(p.balancer.settings), c.Problems)
-		if *p.balancer == twoBalancersVariant() {
+	if t.balancer != nil {
+		*root.Get("cluster").Get("loadBalancer") = *source.Parse([]byte(t.balancer.settings), c.Problems)
+		if *t.balancer == twoBalancersVariant() {
 			root.Get("title").Text += ", and two load balancers"
 		} else {
-			root.Get("title").Text += "; load balancer: " + p.balancer.title
+			root.Get("title").Text += "; load balancer: " + t.balancer.title
 		}
 	}
 	return root

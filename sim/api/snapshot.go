@@ -28,11 +28,11 @@ type snapshotEntry struct {
 	object     Object
 }
 
-func (a *snapshotEntry) less(b *snapshotEntry) bool {
-	if a.indexValue != b.indexValue {
-		return a.indexValue < b.indexValue
+func (e *snapshotEntry) less(b *snapshotEntry) bool {
+	if e.indexValue != b.indexValue {
+		return e.indexValue < b.indexValue
 	}
-	return cmp.Or(strings.Compare(a.key.Namespace, b.key.Namespace), strings.Compare(a.key.Name, b.key.Name)) < 0
+	return cmp.Or(strings.Compare(e.key.Namespace, b.key.Namespace), strings.Compare(e.key.Name, b.key.Name)) < 0
 }
 
 // NewSnapshot returns a snapshot of the given objects. index may be nil.

@@ -16,17 +16,17 @@ type apiClientView interface {
 }
 
 // APIBlockage returns what keeps clients from reaching the API; see truth.ActualClusterState.
-func (w *groundTruth) APIBlockage() truth.APIBlockage {
+func (t *groundTruth) APIBlockage() truth.APIBlockage {
 	var first truth.APIBlockage
 	// Iterate backward so that the obstacles of the admin machine, which is the last host, are the ones reported.
-	for _, h := range slices.Backward(w.cluster.hosts) {
-		server := w.apiServerUsedBy(h)
+	for _, h := range slices.Backward(t.cluster.hosts) {
+		server := t.apiServerUsedBy(h)
 		if server == "" {
 			continue
 		}
-		obstacles := h.machine.ObstaclesTo(server, w.isReadyAPIServer)
+		obstacles := h.machine.ObstaclesTo(server, t.isReadyAPIServer)
 		if obstacles == nil && h.Name == spec.AdminMachineName {
-			return truth.APIBlockage{KubectlTLS: w.kubectlTLSFailure(h.machine)}
+			return truth.APIBlockage{KubectlTLS: t.kubectlTLSFailure(h.machine)}
 		}
 		if obstacles == nil {
 			return truth.APIBlockage{}
@@ -38,15 +38,15 @@ func (w *groundTruth) APIBlockage() truth.APIBlockage {
 	return first
 }
 
-func (w *groundTruth) isReadyAPIServer(p *hardware.Process) bool {
+func (t *groundTruth) isReadyAPIServer(p *hardware.Process) bool {
 	_, isAPIServer := p.ObservableState().(apiServerView)
-	return isAPIServer && slices.Contains(w.apiServerReadiness, truth.APIServerReadiness{Machine: p.Machine().Name, Ready: true})
+	return isAPIServer && slices.Contains(t.apiServerReadiness, truth.APIServerReadiness{Machine: p.Machine().Name, Ready: true})
 }
 
 // kubectlTLSFailure returns the certificate problem, if any, that keeps kubectl on the admin machine from using every ready API server that
 // it can reach.
-func (w *groundTruth) kubectlTLSFailure(admin *hardware.Machine) truth.TLSFailure {
-	config, err := w.adminKubeconfig.Load(admin.Disk(), rootKubeconfig)
+func (t *groundTruth) kubectlTLSFailure(admin *hardware.Machine) truth.TLSFailure {
+	config, err := t.adminKubeconfig.Load(admin.Disk(), rootKubeconfig)
 	if err != nil {
 		return truth.UnusableTLSSettings
 	}
@@ -56,7 +56,7 @@ func (w *groundTruth) kubectlTLSFailure(admin *hardware.Machine) truth.TLSFailur
 	client := config.TLS.To(admin, config.Server)
 	failure, foundServer := truth.NoTLSFailure, false
 	isUsable := func(p *hardware.Process) bool {
-		if !w.isReadyAPIServer(p) {
+		if !t.isReadyAPIServer(p) {
 			return false
 		}
 		foundServer = true
@@ -68,7 +68,7 @@ func (w *groundTruth) kubectlTLSFailure(admin *hardware.Machine) truth.TLSFailur
 		return failure
 	}
 	// ObstaclesTo finds no server behind a cloud load balancer or IPVS. Those may pick any API server, so check all of them.
-	if foundServer || slices.ContainsFunc(w.cluster.hosts, func(h *host) bool { return slices.ContainsFunc(h.machine.Processes(), isUsable) }) {
+	if foundServer || slices.ContainsFunc(t.cluster.hosts, func(h *host) bool { return slices.ContainsFunc(h.machine.Processes(), isUsable) }) {
 		return truth.NoTLSFailure
 	}
 	return failure
@@ -93,13 +93,13 @@ func tlsFailureAt(server apiServerView, client *hardware.TLSClient, hasToken boo
 
 // apiServerUsedBy returns the API server address of kubectl on the admin machine, or of the kubelet on a worker. It returns "" for
 // other machines, and if the client cannot run.
-func (w *groundTruth) apiServerUsedBy(h *host) string {
+func (t *groundTruth) apiServerUsedBy(h *host) string {
 	switch {
 	case !h.machine.Up() || h.machine.Frozen() || h.HasRole(spec.RoleControlPlane):
 		return ""
 	case h.Name == spec.AdminMachineName:
-		config, _ := w.adminKubeconfig.Load(h.machine.Disk(), rootKubeconfig) // kubectlTLSFailure reports the error
-		return cmp.Or(config.Server, w.cluster.spec.ControlPlaneEndpoint())
+		config, _ := t.adminKubeconfig.Load(h.machine.Disk(), rootKubeconfig) // kubectlTLSFailure reports the error
+		return cmp.Or(config.Server, t.cluster.spec.ControlPlaneEndpoint())
 	}
 	for _, p := range h.machine.Processes() {
 		if kubelet, ok := p.ObservableState().(apiClientView); ok {

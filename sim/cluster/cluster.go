@@ -244,21 +244,21 @@ func (c *Cluster) Client(p *hardware.Process, config controlplane.ClientConfig) 
 }
 
 // Machines returns the actual state of all machines, without their containers and processes.
-func (w *groundTruth) Machines() []truth.Machine {
-	w.machineBuf = w.machineBuf[:0] // the buffer is reused: results are valid only until the next event
-	for _, h := range w.cluster.hosts {
-		w.machineBuf = append(w.machineBuf, truth.Machine{Name: h.Name, Zone: h.Zone, Up: h.machine.Up()})
+func (t *groundTruth) Machines() []truth.Machine {
+	t.machineBuf = t.machineBuf[:0] // the buffer is reused: results are valid only until the next event
+	for _, h := range t.cluster.hosts {
+		t.machineBuf = append(t.machineBuf, truth.Machine{Name: h.Name, Zone: h.Zone, Up: h.machine.Up()})
 	}
-	return w.machineBuf
+	return t.machineBuf
 }
 
 // InspectMachine returns the actual state of one machine, including its processes and containers.
-func (w *groundTruth) InspectMachine(name string) truth.Machine {
-	h := w.cluster.hostsByName[name]
+func (t *groundTruth) InspectMachine(name string) truth.Machine {
+	h := t.cluster.hostsByName[name]
 	if h == nil || h.isHiddenClient {
 		return truth.Machine{}
 	}
-	m := truth.Machine{Name: h.Name, Zone: h.Zone, Up: h.machine.Up(), Faults: w.MachineFaults(name)}
+	m := truth.Machine{Name: h.Name, Zone: h.Zone, Up: h.machine.Up(), Faults: t.MachineFaults(name)}
 	m.Addresses, _ = h.machine.FloatingIPs()
 	m.Releases = h.componentVersions()
 	m.KubeletUpgrades = h.upgradeHistory.upgrades
@@ -296,15 +296,15 @@ type heartbeatView interface {
 }
 
 // LastNodeHeartbeat returns the time of a node's last heartbeat that the API confirmed; see truth.ActualClusterState.
-func (w *groundTruth) LastNodeHeartbeat(node string) sim.Time {
-	h := w.cluster.hostsByName[node]
+func (t *groundTruth) LastNodeHeartbeat(node string) sim.Time {
+	h := t.cluster.hostsByName[node]
 	if h == nil || h.machine.Frozen() {
 		return 0
 	}
 	for _, p := range h.machine.Processes() {
 		if kubelet, ok := p.ObservableState().(heartbeatView); ok && kubelet.NodeName() == node && !p.Stopped() {
-			if !slices.ContainsFunc(w.apiServerReadiness, func(r truth.APIServerReadiness) bool { return r.Ready }) {
-				return w.cluster.kernel.Now()
+			if !slices.ContainsFunc(t.apiServerReadiness, func(r truth.APIServerReadiness) bool { return r.Ready }) {
+				return t.cluster.kernel.Now()
 			}
 			return kubelet.Heartbeat()
 		}

@@ -19,45 +19,45 @@ type etcdMemberEntry struct {
 
 // etcdMemberEntries returns the entries that etcdctl member list would show, in machine order. Before etcd has first run, it
 // returns the initial members. The next call reuses the returned slice.
-func (w *groundTruth) etcdMemberEntries() []etcdMemberEntry {
-	w.memberEntryBuffer = slices.Grow(w.memberEntryBuffer[:0], len(w.etcdMembers))[:len(w.etcdMembers)]
-	clear(w.memberEntryBuffer)
-	list := w.mostCurrentEtcdMember()
+func (t *groundTruth) etcdMemberEntries() []etcdMemberEntry {
+	t.memberEntryBuffer = slices.Grow(t.memberEntryBuffer[:0], len(t.etcdMembers))[:len(t.etcdMembers)]
+	clear(t.memberEntryBuffer)
+	list := t.mostCurrentEtcdMember()
 	if list == nil {
-		for i := range w.etcdMembers {
-			w.memberEntryBuffer[i] = etcdMemberEntry{name: w.etcdMembers[i].Name, machine: w.etcdMembers[i].Machine, inMemberList: true, voter: true}
+		for i := range t.etcdMembers {
+			t.memberEntryBuffer[i] = etcdMemberEntry{name: t.etcdMembers[i].Name, machine: t.etcdMembers[i].Machine, inMemberList: true, voter: true}
 		}
-		return w.memberEntryBuffer
+		return t.memberEntryBuffer
 	}
 	list.EachMember(func(entry *raft.Member) {
 		slot := etcdMemberEntry{name: entry.Name, inMemberList: true, voter: !entry.IsLearner}
 		if slot.name == "" { // a member that has never started has no name
-			slot.name = w.machineOfEtcdMember(entry)
+			slot.name = t.machineOfEtcdMember(entry)
 		}
-		i := w.memberIndex(entry, list)
-		if i < 0 || w.memberEntryBuffer[i].inMemberList { // The entry may already be in use if two unstarted members share a machine.
-			w.memberEntryBuffer = append(w.memberEntryBuffer, slot)
+		i := t.memberIndex(entry, list)
+		if i < 0 || t.memberEntryBuffer[i].inMemberList { // The entry may already be in use if two unstarted members share a machine.
+			t.memberEntryBuffer = append(t.memberEntryBuffer, slot)
 			return
 		}
-		m := &w.etcdMembers[i]
+		m := &t.etcdMembers[i]
 		slot.machine = m.Machine
-		if m.memberID == entry.ID && m.Up && m.clusterID == w.clusterID {
+		if m.memberID == entry.ID && m.Up && m.clusterID == t.clusterID {
 			slot.runningMember = m
 		}
-		w.memberEntryBuffer[i] = slot
+		t.memberEntryBuffer[i] = slot
 	})
-	w.memberEntryBuffer = slices.DeleteFunc(w.memberEntryBuffer, func(s etcdMemberEntry) bool { return !s.inMemberList })
-	return w.memberEntryBuffer
+	t.memberEntryBuffer = slices.DeleteFunc(t.memberEntryBuffer, func(s etcdMemberEntry) bool { return !s.inMemberList })
+	return t.memberEntryBuffer
 }
 
-// memberIndex returns the index in w.etcdMembers for an entry of etcd's member list, or -1. It matches by member ID, and
+// memberIndex returns the index in t.etcdMembers for an entry of etcd's member list, or -1. It matches by member ID, and
 // otherwise picks a member on the peer URL's machine whose ID is not in the list.
-func (w *groundTruth) memberIndex(entry *raft.Member, list etcdMemberView) int {
-	if i := slices.IndexFunc(w.etcdMembers, func(m observedEtcdMember) bool { return m.memberID == entry.ID }); i >= 0 {
+func (t *groundTruth) memberIndex(entry *raft.Member, list etcdMemberView) int {
+	if i := slices.IndexFunc(t.etcdMembers, func(m observedEtcdMember) bool { return m.memberID == entry.ID }); i >= 0 {
 		return i
 	}
-	machine := w.machineOfEtcdMember(entry)
-	return slices.IndexFunc(w.etcdMembers, func(m observedEtcdMember) bool { return m.Machine == machine && !hasEtcdMember(list, m.memberID) })
+	machine := t.machineOfEtcdMember(entry)
+	return slices.IndexFunc(t.etcdMembers, func(m observedEtcdMember) bool { return m.Machine == machine && !hasEtcdMember(list, m.memberID) })
 }
 
 // hasEtcdMember reports whether the member list of view contains the given ID.
@@ -68,10 +68,10 @@ func hasEtcdMember(view etcdMemberView, id uint64) bool {
 }
 
 // machineOfEtcdMember returns the name of the machine that an etcd member's peer URL leads to, or else the URL's host.
-func (w *groundTruth) machineOfEtcdMember(entry *raft.Member) string {
+func (t *groundTruth) machineOfEtcdMember(entry *raft.Member) string {
 	for _, peer := range entry.PeerURLs {
 		if u, err := url.Parse(peer); err == nil {
-			if m := w.cluster.datacenter.Machine(u.Hostname()); m != nil {
+			if m := t.cluster.datacenter.Machine(u.Hostname()); m != nil {
 				return m.Name
 			}
 			return u.Hostname()
@@ -82,17 +82,17 @@ func (w *groundTruth) machineOfEtcdMember(entry *raft.Member) string {
 
 // mostCurrentEtcdMember returns the etcd member whose member list is trusted: the leader, or else the member with the
 // highest applied index, even if it has exited. It returns nil if no member has ever run.
-func (w *groundTruth) mostCurrentEtcdMember() etcdMemberView {
-	if w.etcdLeaderIndex >= 0 {
-		return w.etcdMembers[w.etcdLeaderIndex].publishedState
+func (t *groundTruth) mostCurrentEtcdMember() etcdMemberView {
+	if t.etcdLeaderIndex >= 0 {
+		return t.etcdMembers[t.etcdLeaderIndex].publishedState
 	}
-	best := w.lastExitedMember
-	if best != nil && best.ClusterID() != w.clusterID {
+	best := t.lastExitedMember
+	if best != nil && best.ClusterID() != t.clusterID {
 		best = nil
 	}
-	for i := range w.etcdMembers {
-		m := &w.etcdMembers[i]
-		if m.publishedState != nil && m.clusterID == w.clusterID && (best == nil || m.Applied > best.Applied()) {
+	for i := range t.etcdMembers {
+		m := &t.etcdMembers[i]
+		if m.publishedState != nil && m.clusterID == t.clusterID && (best == nil || m.Applied > best.Applied()) {
 			best = m.publishedState
 		}
 	}
@@ -101,38 +101,38 @@ func (w *groundTruth) mostCurrentEtcdMember() etcdMemberView {
 
 // Etcd returns the actual state of the etcd cluster. The result is cached until the next change, because several
 // observers read it after every commit.
-func (w *groundTruth) Etcd() truth.Etcd {
-	if changes := w.changeCounters.ByCategory[truth.CategoryEtcdState]; w.etcd.Members == nil || w.etcdCacheVersion != changes {
-		w.etcdCacheVersion, w.etcd = changes, w.readEtcd()
+func (t *groundTruth) Etcd() truth.Etcd {
+	if changes := t.changeCounters.ByCategory[truth.CategoryEtcdState]; t.etcd.Members == nil || t.etcdCacheVersion != changes {
+		t.etcdCacheVersion, t.etcd = changes, t.readEtcd()
 	}
-	return w.etcd
+	return t.etcd
 }
 
-func (w *groundTruth) readEtcd() truth.Etcd {
-	slots := w.etcdMemberEntries()
-	quorumMember := w.voterConnectedToQuorum(slots)
-	e := truth.Etcd{Members: w.etcd.Members[:0], Quorum: quorumMember != nil, LostWrites: w.lostWrites}
+func (t *groundTruth) readEtcd() truth.Etcd {
+	slots := t.etcdMemberEntries()
+	quorumMember := t.voterConnectedToQuorum(slots)
+	e := truth.Etcd{Members: t.etcd.Members[:0], Quorum: quorumMember != nil, LostWrites: t.lostWrites}
 	for i := range slots {
 		s := &slots[i]
 		e.Members = append(e.Members, truth.EtcdMember{})
 		m := &e.Members[i]
 		if s.runningMember != nil {
 			*m = s.runningMember.EtcdMember
-			e.Term, e.ClusterID = max(e.Term, m.Term), w.clusterName
+			e.Term, e.ClusterID = max(e.Term, m.Term), t.clusterName
 		}
 		m.Name = s.name
 		m.Machine = s.machine
-		m.Connected = w.areConnected(s.runningMember, quorumMember)
+		m.Connected = t.areConnected(s.runningMember, quorumMember)
 		if s.voter {
 			e.Voters++
 		}
 	}
 	e.Leader = leaderName(&e)
-	if w.newestEtcdStore != nil {
-		e.Revision = w.newestEtcdStore.Revision()
+	if t.newestEtcdStore != nil {
+		e.Revision = t.newestEtcdStore.Revision()
 	}
-	if w.etcdDataLost {
-		e.LostWrites += w.newestEtcdStore.CountWritesAfter(1) // an empty store has revision 1
+	if t.etcdDataLost {
+		e.LostWrites += t.newestEtcdStore.CountWritesAfter(1) // an empty store has revision 1
 	}
 	return e
 }
@@ -156,7 +156,7 @@ func leaderName(e *truth.Etcd) string {
 
 // voterConnectedToQuorum returns a voting member that has two-way connectivity with a quorum, or nil if there is none. If the leader
 // is such a member, it returns the leader.
-func (w *groundTruth) voterConnectedToQuorum(slots []etcdMemberEntry) *observedEtcdMember {
+func (t *groundTruth) voterConnectedToQuorum(slots []etcdMemberEntry) *observedEtcdMember {
 	voters := 0
 	for i := range slots {
 		if slots[i].voter {
@@ -166,14 +166,14 @@ func (w *groundTruth) voterConnectedToQuorum(slots []etcdMemberEntry) *observedE
 	reachesQuorum := func(member *observedEtcdMember) bool {
 		reachable := 0
 		for i := range slots {
-			if slots[i].voter && w.areConnected(member, slots[i].runningMember) {
+			if slots[i].voter && t.areConnected(member, slots[i].runningMember) {
 				reachable++
 			}
 		}
 		return reachable > voters/2
 	}
-	if w.etcdLeaderIndex >= 0 && reachesQuorum(&w.etcdMembers[w.etcdLeaderIndex]) {
-		return &w.etcdMembers[w.etcdLeaderIndex]
+	if t.etcdLeaderIndex >= 0 && reachesQuorum(&t.etcdMembers[t.etcdLeaderIndex]) {
+		return &t.etcdMembers[t.etcdLeaderIndex]
 	}
 	for i := range slots {
 		if slots[i].voter && reachesQuorum(slots[i].runningMember) {
@@ -185,7 +185,7 @@ func (w *groundTruth) voterConnectedToQuorum(slots []etcdMemberEntry) *observedE
 
 // areConnected reports whether two etcd members are running and can reach each other. A member with a full disk does not count as
 // running: its supervisor may have restarted it, but it exits before it has stored a vote or an entry.
-func (w *groundTruth) areConnected(a, b *observedEtcdMember) bool {
+func (t *groundTruth) areConnected(a, b *observedEtcdMember) bool {
 	works := func(m *observedEtcdMember) bool {
 		return m != nil && m.Up && !m.process.Stopped() && m.machine.Up() && !m.machine.Frozen() && !m.diskFull
 	}
@@ -196,7 +196,7 @@ func (w *groundTruth) areConnected(a, b *observedEtcdMember) bool {
 	if a == b || a.publishedState.HasWorkingStream(b.memberID) || b.publishedState.HasWorkingStream(a.memberID) {
 		return true
 	}
-	dc := w.cluster.datacenter
+	dc := t.cluster.datacenter
 	canDial := func(from, to *observedEtcdMember) bool {
 		return !from.publishedState.HandshakeFails(to.memberID) &&
 			dc.FirewallVerdict(from.machine, to.machine, etcdPeerPort) == hardware.FirewallAccept
@@ -208,55 +208,55 @@ func (w *groundTruth) areConnected(a, b *observedEtcdMember) bool {
 const etcdPeerPort = 2380
 
 // markEtcdLeaderChanged signals an etcd change beyond an ordinary write, such as a new leader or membership.
-func (w *groundTruth) markEtcdLeaderChanged() {
-	w.changeCounters.Increment(truth.CategoryEtcdState)
-	w.changeCounters.Increment(truth.CategoryEtcdLeader)
+func (t *groundTruth) markEtcdLeaderChanged() {
+	t.changeCounters.Increment(truth.CategoryEtcdState)
+	t.changeCounters.Increment(truth.CategoryEtcdLeader)
 }
 
 // selectEtcdCluster selects the etcd cluster to observe when the members belong to several. It prefers a cluster with a
 // leader that the API servers use, then any with a leader, then the previous choice, then the first. See
 // keepsCurrentEtcdCluster for the exceptions.
-func (w *groundTruth) selectEtcdCluster() {
+func (t *groundTruth) selectEtcdCluster() {
 	best := 0
-	chosen := w.clusterID
-	used := w.clusterIDsInUse()
-	w.etcdLeaderIndex = -1
-	for i := range w.etcdMembers {
-		m, score := &w.etcdMembers[i], 1
+	chosen := t.clusterID
+	used := t.clusterIDsInUse()
+	t.etcdLeaderIndex = -1
+	for i := range t.etcdMembers {
+		m, score := &t.etcdMembers[i], 1
 		switch {
 		case !m.Up || m.clusterID == 0:
 			continue
-		case m.clusterID != w.clusterID && w.keepsCurrentEtcdCluster(m.clusterID):
+		case m.clusterID != t.clusterID && t.keepsCurrentEtcdCluster(m.clusterID):
 			continue
 		case m.Role == "leader" && len(used) > 0 && m.clusterID == used[0]:
 			score = 4
 		case m.Role == "leader":
 			score = 3
-		case m.clusterID == w.clusterID:
+		case m.clusterID == t.clusterID:
 			score = 2
 		}
 		if score > best {
 			best, chosen = score, m.clusterID
 		}
 	}
-	for i := range w.etcdMembers {
-		m := &w.etcdMembers[i]
-		if m.Role == "leader" && m.clusterID == chosen && (w.etcdLeaderIndex < 0 || m.Term > w.etcdMembers[w.etcdLeaderIndex].Term) {
-			w.etcdLeaderIndex = i
+	for i := range t.etcdMembers {
+		m := &t.etcdMembers[i]
+		if m.Role == "leader" && m.clusterID == chosen && (t.etcdLeaderIndex < 0 || m.Term > t.etcdMembers[t.etcdLeaderIndex].Term) {
+			t.etcdLeaderIndex = i
 		}
 	}
-	if chosen != w.clusterID {
-		w.clusterID = chosen
-		w.clusterName = strconv.FormatUint(chosen, 16)
-		w.seenRevision = 0
-		w.markEtcdLeaderChanged()
+	if chosen != t.clusterID {
+		t.clusterID = chosen
+		t.clusterName = strconv.FormatUint(chosen, 16)
+		t.seenRevision = 0
+		t.markEtcdLeaderChanged()
 	}
 }
 
 // clusterIDsInUse returns the etcd cluster IDs seen by the running API servers that have connected to one, in machine order.
-func (w *groundTruth) clusterIDsInUse() []uint64 {
+func (t *groundTruth) clusterIDsInUse() []uint64 {
 	var ids []uint64
-	for _, h := range w.cluster.controlPlaneOrEtcdHosts {
+	for _, h := range t.cluster.controlPlaneOrEtcdHosts {
 		for _, p := range h.machine.Processes() {
 			if v, ok := p.ObservableState().(apiServerView); ok && v.EtcdClusterID() != 0 {
 				ids = append(ids, v.EtcdClusterID())
@@ -269,32 +269,32 @@ func (w *groundTruth) clusterIDsInUse() []uint64 {
 // keepsCurrentEtcdCluster reports whether to keep observing the current etcd cluster even if the other one has a leader. The current
 // cluster must have a running member and be used by an API server. In addition, either no API server uses the other one, or the first
 // API server uses the current one and it has a quorum, so that it is at most holding an election.
-func (w *groundTruth) keepsCurrentEtcdCluster(other uint64) bool {
-	isRunning := slices.ContainsFunc(w.etcdMembers, func(m observedEtcdMember) bool { return m.Up && m.clusterID == w.clusterID })
-	used := w.clusterIDsInUse()
-	if !isRunning || !slices.Contains(used, w.clusterID) {
+func (t *groundTruth) keepsCurrentEtcdCluster(other uint64) bool {
+	isRunning := slices.ContainsFunc(t.etcdMembers, func(m observedEtcdMember) bool { return m.Up && m.clusterID == t.clusterID })
+	used := t.clusterIDsInUse()
+	if !isRunning || !slices.Contains(used, t.clusterID) {
 		return false
 	}
-	return !slices.Contains(used, other) || used[0] == w.clusterID && w.voterConnectedToQuorum(w.etcdMemberEntries()) != nil
+	return !slices.Contains(used, other) || used[0] == t.clusterID && t.voterConnectedToQuorum(t.etcdMemberEntries()) != nil
 }
 
 // canReadEtcd reports whether an API server is connected to a member that can serve a linearizable read in time. A pending
 // leader election only delays the read, so it does not count as a failure.
-func (w *groundTruth) canReadEtcd(server apiServerView) bool {
-	leader := w.voterConnectedToQuorum(w.etcdMemberEntries())
+func (t *groundTruth) canReadEtcd(server apiServerView) bool {
+	leader := t.voterConnectedToQuorum(t.etcdMemberEntries())
 	// A member does not respond while it waits for fsync.
 	isSlow := func(m *observedEtcdMember) bool {
 		return m.machine.Disk().MedianFsyncLatency() > server.EtcdCheckTimeout()
 	}
 	return slices.ContainsFunc(server.ReachableEtcdServers(), func(p *hardware.Process) bool {
-		i := slices.IndexFunc(w.etcdMembers, func(m observedEtcdMember) bool { return m.process == p })
+		i := slices.IndexFunc(t.etcdMembers, func(m observedEtcdMember) bool { return m.process == p })
 		if i < 0 { // p is not a member, but a proxy in front of etcd
 			return leader != nil && !p.Stopped()
 		}
-		m := &w.etcdMembers[i]
-		if m.clusterID != w.clusterID { // the quorum is tracked only for the observed cluster
+		m := &t.etcdMembers[i]
+		if m.clusterID != t.clusterID { // the quorum is tracked only for the observed cluster
 			return !p.Stopped() && !isSlow(m) && m.Role != "candidate"
 		}
-		return m.Role != "learner" && w.areConnected(m, leader) && !isSlow(m)
+		return m.Role != "learner" && t.areConnected(m, leader) && !isSlow(m)
 	})
 }

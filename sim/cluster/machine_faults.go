@@ -17,25 +17,25 @@ type faultCache struct {
 }
 
 // MachineFaults implements truth.ActualClusterState.
-func (w *groundTruth) MachineFaults(name string) hardware.Faults {
-	return slices.Clone(w.refreshFaults(name).allFaults)
+func (t *groundTruth) MachineFaults(name string) hardware.Faults {
+	return slices.Clone(t.refreshFaults(name).allFaults)
 }
 
 // MachineFaultGeneration implements truth.ActualClusterState.
-func (w *groundTruth) MachineFaultGeneration(name string) uint64 {
-	return w.refreshFaults(name).generation
+func (t *groundTruth) MachineFaultGeneration(name string) uint64 {
+	return t.refreshFaults(name).generation
 }
 
 // refreshFaults brings a machine's faultCache up to date, and returns it. It is empty for an unknown or hidden machine.
-func (w *groundTruth) refreshFaults(name string) *faultCache {
-	h := w.cluster.hostsByName[name]
+func (t *groundTruth) refreshFaults(name string) *faultCache {
+	h := t.cluster.hostsByName[name]
 	if h == nil || h.isHiddenClient {
 		return &faultCache{}
 	}
 	cache := &h.faultCache
 	services := h.serviceFaults()
 	local := append(h.machine.LocalFaults(), services...)
-	linkChangeCount := w.cluster.datacenter.LinkChangeCount()
+	linkChangeCount := t.cluster.datacenter.LinkChangeCount()
 	if linkChangeCount == cache.linkChangeCount && slices.EqualFunc(local, cache.localFaults, hardware.Fault.Equal) {
 		return cache
 	}

@@ -17,38 +17,38 @@ import (
 var publishedResources = []*api.Resource{api.Services, api.Endpoints, api.EndpointSlices, api.NetworkPolicies, api.Pods, api.Namespaces}
 
 // PublishedObjects implements truth.ActualClusterState.
-func (w *groundTruth) PublishedObjects(res *api.Resource) []api.Object {
-	if objects, kept := w.lastPublished[res]; kept {
+func (t *groundTruth) PublishedObjects(res *api.Resource) []api.Object {
+	if objects, kept := t.lastPublished[res]; kept {
 		return objects
 	}
-	return w.Objects(res)
+	return t.Objects(res)
 }
 
 // EtcdReplacementCause implements truth.ActualClusterState.
-func (w *groundTruth) EtcdReplacementCause() sim.EventID { return w.etcdReplacementEvent }
+func (t *groundTruth) EtcdReplacementCause() sim.EventID { return t.etcdReplacementEvent }
 
 // beforeStoreIsReplaced saves the current objects for PublishedObjects. Call it before the observed etcd store is replaced by next,
 // which has a different history.
-func (w *groundTruth) beforeStoreIsReplaced(next *mvcc.Store) {
-	for i := range w.etcdMembers {
-		if m := &w.etcdMembers[i]; m.store == next && m.process != nil {
-			w.etcdReplacementEvent = m.process.StartCause()
+func (t *groundTruth) beforeStoreIsReplaced(next *mvcc.Store) {
+	for i := range t.etcdMembers {
+		if m := &t.etcdMembers[i]; m.store == next && m.process != nil {
+			t.etcdReplacementEvent = m.process.StartCause()
 		}
 	}
-	if w.lastPublished != nil { // Keep the objects saved at the previous replacement: no API server has read the new data since.
+	if t.lastPublished != nil { // Keep the objects saved at the previous replacement: no API server has read the new data since.
 		return
 	}
-	w.lastPublished = map[*api.Resource][]api.Object{}
+	t.lastPublished = map[*api.Resource][]api.Object{}
 	for _, res := range publishedResources {
-		w.lastPublished[res] = slices.Clone(w.Objects(res))
+		t.lastPublished[res] = slices.Clone(t.Objects(res))
 	}
 }
 
 // onEtcdUpdate is called when an API server gets a list or an event of a resource from etcd. If res is one of publishedResources, the
 // saved objects are discarded, because the API server now serves the new data.
-func (w *groundTruth) onEtcdUpdate(res *api.Resource) {
-	if w.lastPublished != nil && slices.Contains(publishedResources, res) {
-		w.lastPublished = nil
-		w.changeCounters.Increment(truth.CategoryServices)
+func (t *groundTruth) onEtcdUpdate(res *api.Resource) {
+	if t.lastPublished != nil && slices.Contains(publishedResources, res) {
+		t.lastPublished = nil
+		t.changeCounters.Increment(truth.CategoryServices)
 	}
 }

@@ -79,17 +79,17 @@ func (r *testRig) longestRequestOutage(kind string, from, to float64) (longest f
 }
 
 // recordLeaderFailovers records when other instances acquire the controller manager and scheduler locks.
-func (f *timelineMeasurements) recordLeaderFailovers(r *testRig, from float64) {
-	f.recordDelay(r, "KCM lock taken over", "lock kube-controller-manager", "cp-", from)
-	f.recordDelay(r, "scheduler lock taken over", "lock kube-scheduler", "cp-", from)
+func (tm *timelineMeasurements) recordLeaderFailovers(r *testRig, from float64) {
+	tm.recordDelay(r, "KCM lock taken over", "lock kube-controller-manager", "cp-", from)
+	tm.recordDelay(r, "scheduler lock taken over", "lock kube-scheduler", "cp-", from)
 }
 
 // recordRecovery records how long a restarted API server takes to become ready and to be marked UP by HAProxy.
-func (f *timelineMeasurements) recordRecovery(r *testRig, machine string, after float64) {
+func (tm *timelineMeasurements) recordRecovery(r *testRig, machine string, after float64) {
 	start, ok := r.firstObservationTime("kube-apiserver "+machine, "start", after)
-	require.True(f.t, ok)
-	f.recordDelay(r, "API server start to ready", "readyz "+machine, "true", start)
-	f.recordDelay(r, "API server start to UP", "haproxy "+machine, "Up", start)
+	require.True(tm.t, ok)
+	tm.recordDelay(r, "API server start to ready", "readyz "+machine, "true", start)
+	tm.recordDelay(r, "API server start to UP", "haproxy "+machine, "Up", start)
 }
 
 // countUnreachableWorkers counts the workers whose Ready condition became Unknown.
@@ -142,16 +142,16 @@ func TestTimelineMachineKilledWithAllRoles(t *testing.T) {
 }
 
 // haproxyMarkedDownAt returns when HAProxy marked a server DOWN.
-func (f *timelineMeasurements) haproxyMarkedDownAt(r *testRig, machine string) float64 {
+func (tm *timelineMeasurements) haproxyMarkedDownAt(r *testRig, machine string) float64 {
 	at, ok := r.firstObservationTime("haproxy "+machine, "Down", 0)
 	if !ok {
-		f.t.Errorf("%s never DOWN", machine)
+		tm.t.Errorf("%s never DOWN", machine)
 	}
 	return at
 }
 
 // recordWatchReconnects records when the watches on the lost server break, and how long they take to reconnect.
-func (f *timelineMeasurements) recordWatchReconnects(r *testRig) {
+func (tm *timelineMeasurements) recordWatchReconnects(r *testRig) {
 	broken := map[string]float64{}
 	ends, back := 0.0, 0.0
 	for _, m := range r.observations {
@@ -164,8 +164,8 @@ func (f *timelineMeasurements) recordWatchReconnects(r *testRig) {
 			back = max(back, m.at-broken[m.subject])
 		}
 	}
-	f.set("watches of it end", ends)
-	f.set("watches back after", back)
+	tm.set("watches of it end", ends)
+	tm.set("watches back after", back)
 }
 
 // The recording dropped the machine's packets for 90s. In the simulation, the machine loses power and reboots.

@@ -43,11 +43,11 @@ func (r *testRig) sendRequest(request *api.Request) *timedRequest {
 }
 
 // requireErrorAndRecord requires that the request finished with an error containing text, and records its duration.
-func (a *timedRequest) requireErrorAndRecord(f *timelineMeasurements, name, text string) {
-	a.testRig.t.Helper()
-	require.True(a.testRig.t, a.done, "%s: no answer", name)
-	require.Contains(a.testRig.t, a.err, text, name)
-	f.set(name, a.durationSeconds)
+func (r *timedRequest) requireErrorAndRecord(f *timelineMeasurements, name, text string) {
+	r.testRig.t.Helper()
+	require.True(r.testRig.t, r.done, "%s: no answer", name)
+	require.Contains(r.testRig.t, r.err, text, name)
+	f.set(name, r.durationSeconds)
 }
 
 func createConfigMapRequest(name string) *api.Request {

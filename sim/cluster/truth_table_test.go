@@ -41,65 +41,65 @@ func runTimelineTest(t *testing.T, name string, s func() *spec.ClusterSpec, body
 }
 
 // set records a measurement. If the name is used more than once, every value must be within bounds.
-func (f *timelineMeasurements) set(name string, value float64) {
-	for f.valuesByName[name] != 0 && f.valuesByName[name] != value {
+func (tm *timelineMeasurements) set(name string, value float64) {
+	for tm.valuesByName[name] != 0 && tm.valuesByName[name] != value {
 		name += "'"
 	}
-	f.valuesByName[name] = value
+	tm.valuesByName[name] = value
 }
 
 // recordDelay records the time between from and a subject's first matching observation, and returns the observation's
 // time.
-func (f *timelineMeasurements) recordDelay(r *testRig, name, who, what string, from float64) float64 {
+func (tm *timelineMeasurements) recordDelay(r *testRig, name, who, what string, from float64) float64 {
 	at, ok := r.firstObservationTime(who, what, from)
 	if !ok {
-		f.t.Errorf("%s: never: %s %s", name, who, what)
+		tm.t.Errorf("%s: never: %s %s", name, who, what)
 		return 0
 	}
-	f.set(name, at-from)
+	tm.set(name, at-from)
 	return at
 }
 
 // checkExpectedBounds reports whether all measurements are within the table's bounds. Every measurement must have a row
 // and every row a measurement.
-func (f *timelineMeasurements) checkExpectedBounds() bool {
+func (tm *timelineMeasurements) checkExpectedBounds() bool {
 	text, err := os.ReadFile("testdata/truth.tsv")
-	require.NoError(f.t, err)
+	require.NoError(tm.t, err)
 	known := map[string]bool{}
 	for _, line := range strings.Split(string(text), "\n") {
 		cells := strings.Split(line, "\t")
-		if cells[0] != f.timelineName {
+		if cells[0] != tm.timelineName {
 			continue
 		}
-		require.GreaterOrEqual(f.t, len(cells), 5, "%q", line)
+		require.GreaterOrEqual(tm.t, len(cells), 5, "%q", line)
 		name := cells[1]
 		known[name] = true
 		low, errLow := strconv.ParseFloat(cells[3], 64)
 		high, errHigh := strconv.ParseFloat(cells[4], 64)
-		require.True(f.t, errLow == nil && errHigh == nil, "%q", line)
-		if _, ok := f.valuesByName[name]; !ok {
-			f.t.Errorf("%s: %s was not seen", f.timelineName, name)
+		require.True(tm.t, errLow == nil && errHigh == nil, "%q", line)
+		if _, ok := tm.valuesByName[name]; !ok {
+			tm.t.Errorf("%s: %s was not seen", tm.timelineName, name)
 		}
 		for also := name; ; also += "'" {
-			got, ok := f.valuesByName[also]
+			got, ok := tm.valuesByName[also]
 			if !ok {
 				break
 			}
 			if got < low || got > high {
-				f.t.Errorf("%s: %s is %.2f, want %v to %v (recorded: %s)", f.timelineName, name, got, low, high, cells[2])
+				tm.t.Errorf("%s: %s is %.2f, want %v to %v (recorded: %s)", tm.timelineName, name, got, low, high, cells[2])
 			}
 		}
 	}
-	names := make([]string, 0, len(f.valuesByName))
-	for name := range f.valuesByName {
+	names := make([]string, 0, len(tm.valuesByName))
+	for name := range tm.valuesByName {
 		names = append(names, name)
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		f.t.Logf("%s: %s: %.2f", f.timelineName, name, f.valuesByName[name])
+		tm.t.Logf("%s: %s: %.2f", tm.timelineName, name, tm.valuesByName[name])
 		if !known[strings.TrimRight(name, "'")] {
-			f.t.Errorf("%s: the table does not know %s", f.timelineName, name)
+			tm.t.Errorf("%s: the table does not know %s", tm.timelineName, name)
 		}
 	}
-	return !f.t.Failed()
+	return !tm.t.Failed()
 }

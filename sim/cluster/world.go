@@ -133,106 +133,106 @@ func newGroundTruth(c *Cluster) *groundTruth {
 }
 
 // ChangeCounters returns the change counters of all state categories.
-func (w *groundTruth) ChangeCounters() *truth.ChangeCounters { return &w.changeCounters }
+func (t *groundTruth) ChangeCounters() *truth.ChangeCounters { return &t.changeCounters }
 
 // refresh updates the view after an event has changed it, and checks the invariant of one raft leader per term.
-func (w *groundTruth) refresh() error {
-	machines := w.cluster.datacenter.ChangeCount()
-	changed := w.cluster.datacenter.TakeChangedProcesses()
+func (t *groundTruth) refresh() error {
+	machines := t.cluster.datacenter.ChangeCount()
+	changed := t.cluster.datacenter.TakeChangedProcesses()
 	for _, p := range changed {
-		if h := w.cluster.hostsByName[p.Machine().Name]; h != nil && p.Alive() {
-			w.refreshProcess(h, p)
+		if h := t.cluster.hostsByName[p.Machine().Name]; h != nil && p.Alive() {
+			t.refreshProcess(h, p)
 		}
 	}
-	if w.seenMachineChanges != machines {
-		w.seenMachineChanges = machines
-		w.changeCounters.Increment(truth.CategoryMachines)
-		if switched := w.cluster.datacenter.PowerAndPauseCount(); w.seenPowerChanges != switched {
-			w.seenPowerChanges = switched
-			w.changeCounters.Increment(truth.CategoryMachinePower)
-			w.changeCounters.Increment(truth.CategoryMachineFaults)
-			w.connectivityChanged = true
+	if t.seenMachineChanges != machines {
+		t.seenMachineChanges = machines
+		t.changeCounters.Increment(truth.CategoryMachines)
+		if switched := t.cluster.datacenter.PowerAndPauseCount(); t.seenPowerChanges != switched {
+			t.seenPowerChanges = switched
+			t.changeCounters.Increment(truth.CategoryMachinePower)
+			t.changeCounters.Increment(truth.CategoryMachineFaults)
+			t.connectivityChanged = true
 		}
-		w.refreshAll()
+		t.refreshAll()
 	}
-	if w.connectivityChanged {
-		w.connectivityChanged = false
-		w.changeCounters.Increment(truth.CategoryEtcdState)
-		w.selectEtcdCluster()
-		w.refreshAPIServers()
+	if t.connectivityChanged {
+		t.connectivityChanged = false
+		t.changeCounters.Increment(truth.CategoryEtcdState)
+		t.selectEtcdCluster()
+		t.refreshAPIServers()
 	}
-	w.trackNewestEtcdStore()
-	return w.checkOneLeaderPerTerm()
+	t.trackNewestEtcdStore()
+	return t.checkOneLeaderPerTerm()
 }
 
 // onFault is called in the event that injects or heals a fault, which can change etcd's quorum and the API servers' readiness.
-func (w *groundTruth) onFault() {
-	w.changeCounters.Increment(truth.CategoryMachines)
-	w.changeCounters.Increment(truth.CategoryMachineFaults)
-	w.changeCounters.Increment(truth.CategoryEtcdState)
-	w.connectivityChanged = true
-	w.requestRefresh()
+func (t *groundTruth) onFault() {
+	t.changeCounters.Increment(truth.CategoryMachines)
+	t.changeCounters.Increment(truth.CategoryMachineFaults)
+	t.changeCounters.Increment(truth.CategoryEtcdState)
+	t.connectivityChanged = true
+	t.requestRefresh()
 }
 
 // refreshAll rereads all observable processes and records those that have exited.
-func (w *groundTruth) refreshAll() {
-	for _, h := range w.cluster.controlPlaneOrEtcdHosts {
+func (t *groundTruth) refreshAll() {
+	for _, h := range t.cluster.controlPlaneOrEtcdHosts {
 		running := map[string]*hardware.Process{}
 		for _, p := range h.machine.Processes() {
 			running[p.Name] = p
-			w.refreshProcess(h, p)
+			t.refreshProcess(h, p)
 		}
-		if h.HasRole(spec.RoleEtcd) && !slices.ContainsFunc(w.etcdMembers, func(m observedEtcdMember) bool { return m.machine == h.machine }) {
-			w.updateMember(-1, &observedEtcdMember{EtcdMember: truth.EtcdMember{Name: h.Name, Machine: h.Name}, machine: h.machine})
+		if h.HasRole(spec.RoleEtcd) && !slices.ContainsFunc(t.etcdMembers, func(m observedEtcdMember) bool { return m.machine == h.machine }) {
+			t.updateMember(-1, &observedEtcdMember{EtcdMember: truth.EtcdMember{Name: h.Name, Machine: h.Name}, machine: h.machine})
 		}
 		if !h.HasRole(spec.RoleControlPlane) {
 			continue
 		}
 		if running["kube-apiserver"] == nil {
-			w.setAPIServerReady(h, false)
-			w.setCertExpired(h, false)
+			t.setAPIServerReady(h, false)
+			t.setCertExpired(h, false)
 		}
 		for i, name := range leaderElectedComponents {
 			if running[name] == nil {
-				w.setLeader(i, h.Name, false)
+				t.setLeader(i, h.Name, false)
 			}
 		}
 	}
-	for i := range w.etcdMembers {
-		if m := &w.etcdMembers[i]; m.process != nil && !m.process.Alive() {
-			w.lastExitedMember = m.publishedState
+	for i := range t.etcdMembers {
+		if m := &t.etcdMembers[i]; m.process != nil && !m.process.Alive() {
+			t.lastExitedMember = m.publishedState
 			ended := truth.EtcdMember{Name: m.Name, Machine: m.Machine}
-			w.updateMember(i, &observedEtcdMember{EtcdMember: ended, machine: m.machine, memberID: m.memberID})
+			t.updateMember(i, &observedEtcdMember{EtcdMember: ended, machine: m.machine, memberID: m.memberID})
 		}
 	}
 }
 
 // refreshProcess reads the state that a running process publishes.
-func (w *groundTruth) refreshProcess(h *host, p *hardware.Process) {
+func (t *groundTruth) refreshProcess(h *host, p *hardware.Process) {
 	switch v := p.ObservableState().(type) {
 	case etcdMemberView:
-		w.updateMember(w.memberIndexOfProcess(h, p, v.MemberID()), &observedEtcdMember{EtcdMember: truth.EtcdMember{Name: h.Name, Machine: h.Name,
+		t.updateMember(t.memberIndexOfProcess(h, p, v.MemberID()), &observedEtcdMember{EtcdMember: truth.EtcdMember{Name: h.Name, Machine: h.Name,
 			Up: true, Role: v.Role(), Term: v.Term(), Commit: v.Commit(), Applied: v.Applied(),
 			ElectionTimeout: v.ElectionTimeout(), ElectionDeadline: v.ElectionDeadline(), Size: v.Store().Size(), Quota: v.Quota(), Alarm: v.Alarm()},
 			machine: h.machine, process: p, store: v.Store(), publishedState: v, clusterID: v.ClusterID(), memberID: v.MemberID(),
 			membershipChanges: v.MembersChanged(), connectionChanges: v.PeerConnectionChanges(), diskFull: h.machine.Disk().Full()})
 	case apiServerView:
-		w.updateAPIServer(h, p, v)
+		t.updateAPIServer(h, p, v)
 	case leaderView:
 		for i, name := range leaderElectedComponents {
 			if name == p.Name {
-				w.setLeader(i, h.Name, v.IsLeader())
+				t.setLeader(i, h.Name, v.IsLeader())
 			}
 		}
 	}
 }
 
-// memberIndexOfProcess returns the index in w.etcdMembers for an etcd process on a machine. It prefers the same process,
+// memberIndexOfProcess returns the index in t.etcdMembers for an etcd process on a machine. It prefers the same process,
 // then the same member ID, then an exited member, and returns -1 for a new member.
-func (w *groundTruth) memberIndexOfProcess(h *host, p *hardware.Process, id uint64) int {
+func (t *groundTruth) memberIndexOfProcess(h *host, p *hardware.Process, id uint64) int {
 	found, best := -1, 0
-	for i := range w.etcdMembers {
-		m, score := &w.etcdMembers[i], 0
+	for i := range t.etcdMembers {
+		m, score := &t.etcdMembers[i], 0
 		switch {
 		case m.machine != h.machine:
 		case m.process == p:
@@ -250,27 +250,27 @@ func (w *groundTruth) memberIndexOfProcess(h *host, p *hardware.Process, id uint
 }
 
 // updateMember records the current state of the etcd member at the given index. Index -1 adds a new member.
-func (w *groundTruth) updateMember(index int, current *observedEtcdMember) {
+func (t *groundTruth) updateMember(index int, current *observedEtcdMember) {
 	if index < 0 {
-		w.etcdMembers = append(w.etcdMembers, *current)
-		w.selectEtcdCluster()
-		w.markEtcdLeaderChanged()
+		t.etcdMembers = append(t.etcdMembers, *current)
+		t.selectEtcdCluster()
+		t.markEtcdLeaderChanged()
 		return
 	}
-	m := &w.etcdMembers[index]
+	m := &t.etcdMembers[index]
 	moved := m.Up != current.Up || m.Role != current.Role || m.Term != current.Term || m.clusterID != current.clusterID
 	if moved || m.membershipChanges != current.membershipChanges {
-		w.markEtcdLeaderChanged()
+		t.markEtcdLeaderChanged()
 	} else if m.EtcdMember != current.EtcdMember {
-		w.changeCounters.Increment(truth.CategoryEtcdState)
+		t.changeCounters.Increment(truth.CategoryEtcdState)
 	}
 	if m.connectionChanges != current.connectionChanges || m.membershipChanges != current.membershipChanges || m.diskFull != current.diskFull {
-		w.connectivityChanged = true
+		t.connectivityChanged = true
 	}
 	*m = *current
 	if moved {
-		w.selectEtcdCluster()
-		w.refreshAPIServers()
+		t.selectEtcdCluster()
+		t.refreshAPIServers()
 	}
 }
 
@@ -280,129 +280,129 @@ const maxEtcdCheckAge = 5 * time.Second
 
 // updateAPIServer records whether an API server would answer /readyz with ok. It uses the server's own latest checks
 // or, if those are stale, what a new check would find.
-func (w *groundTruth) updateAPIServer(h *host, p *hardware.Process, v apiServerView) {
-	if v.EtcdClusterID() != w.clusterID {
-		w.selectEtcdCluster()
+func (t *groundTruth) updateAPIServer(h *host, p *hardware.Process, v apiServerView) {
+	if v.EtcdClusterID() != t.clusterID {
+		t.selectEtcdCluster()
 	}
 	ready := v.Ready()
-	predicted := v.Started() && w.canReadEtcd(v)
-	if age := w.cluster.kernel.Now().Sub(v.LastEtcdCheckTime()); age > maxEtcdCheckAge {
+	predicted := v.Started() && t.canReadEtcd(v)
+	if age := t.cluster.kernel.Now().Sub(v.LastEtcdCheckTime()); age > maxEtcdCheckAge {
 		ready = predicted
 	} else if ready != predicted {
-		w.recheckAPIServersAfter(maxEtcdCheckAge - age + time.Millisecond)
+		t.recheckAPIServersAfter(maxEtcdCheckAge - age + time.Millisecond)
 	}
-	w.setAPIServerReady(h, ready && !p.Stopped() && !h.machine.Frozen())
-	w.setCertExpired(h, v.CertExpired())
+	t.setAPIServerReady(h, ready && !p.Stopped() && !h.machine.Frozen())
+	t.setCertExpired(h, v.CertExpired())
 }
 
 // recheckAPIServersAfter reevaluates the API servers' readiness after d, when the last etcd check becomes stale. No other event
 // marks that moment. It does nothing if a reevaluation is already scheduled, because that one schedules the next.
-func (w *groundTruth) recheckAPIServersAfter(d time.Duration) {
-	if w.recheckTimerSet {
+func (t *groundTruth) recheckAPIServersAfter(d time.Duration) {
+	if t.recheckTimerSet {
 		return
 	}
-	w.recheckTimerSet = true
-	w.cluster.kernel.Root().After(d, "clock", func() {
-		w.recheckTimerSet = false
-		w.refreshAPIServers()
+	t.recheckTimerSet = true
+	t.cluster.kernel.Root().After(d, "clock", func() {
+		t.recheckTimerSet = false
+		t.refreshAPIServers()
 	})
 }
 
 // setCertExpired records whether the serving certificate of a machine's API server has expired.
-func (w *groundTruth) setCertExpired(h *host, expired bool) {
+func (t *groundTruth) setCertExpired(h *host, expired bool) {
 	if h.certExpired != expired {
 		h.certExpired = expired
-		w.changeCounters.Increment(truth.CategoryMachineFaults)
+		t.changeCounters.Increment(truth.CategoryMachineFaults)
 	}
 }
 
 // refreshAPIServers reevaluates the readiness of all API servers after a change to etcd or the network.
-func (w *groundTruth) refreshAPIServers() {
-	for _, h := range w.cluster.controlPlaneOrEtcdHosts {
+func (t *groundTruth) refreshAPIServers() {
+	for _, h := range t.cluster.controlPlaneOrEtcdHosts {
 		for _, p := range h.machine.Processes() {
 			if v, ok := p.ObservableState().(apiServerView); ok {
-				w.updateAPIServer(h, p, v)
+				t.updateAPIServer(h, p, v)
 			}
 		}
 	}
 }
 
-func (w *groundTruth) setAPIServerReady(h *host, ready bool) {
+func (t *groundTruth) setAPIServerReady(h *host, ready bool) {
 	now := truth.APIServerReadiness{Machine: h.Name, Ready: ready}
-	for i := range w.apiServerReadiness {
-		if w.apiServerReadiness[i].Machine == h.Name {
-			if w.apiServerReadiness[i] != now {
-				w.apiServerReadiness = slices.Clone(w.apiServerReadiness)
-				w.apiServerReadiness[i] = now
-				w.changeCounters.Increment(truth.CategoryAPIReadiness)
+	for i := range t.apiServerReadiness {
+		if t.apiServerReadiness[i].Machine == h.Name {
+			if t.apiServerReadiness[i] != now {
+				t.apiServerReadiness = slices.Clone(t.apiServerReadiness)
+				t.apiServerReadiness[i] = now
+				t.changeCounters.Increment(truth.CategoryAPIReadiness)
 			}
 			return
 		}
 	}
-	w.apiServerReadiness = append(w.apiServerReadiness, now)
-	w.changeCounters.Increment(truth.CategoryAPIReadiness)
+	t.apiServerReadiness = append(t.apiServerReadiness, now)
+	t.changeCounters.Increment(truth.CategoryAPIReadiness)
 }
 
 // setLeader updates the sorted list of machines on which a component believes that it is the leader.
-func (w *groundTruth) setLeader(component int, machine string, leads bool) {
-	list := w.leaders[component]
+func (t *groundTruth) setLeader(component int, machine string, leads bool) {
+	list := t.leaders[component]
 	at, found := slices.BinarySearch(list, machine)
 	switch {
 	case leads && !found:
-		w.leaders[component] = slices.Insert(slices.Clone(list), at, machine)
+		t.leaders[component] = slices.Insert(slices.Clone(list), at, machine)
 	case !leads && found:
-		w.leaders[component] = slices.Delete(slices.Clone(list), at, at+1)
+		t.leaders[component] = slices.Delete(slices.Clone(list), at, at+1)
 	default:
 		return
 	}
-	w.changeCounters.Increment(truth.CategoryComponentLeaders)
+	t.changeCounters.Increment(truth.CategoryComponentLeaders)
 }
 
 // trackNewestEtcdStore selects the store of the most up-to-date etcd member and marks the categories whose keys have changed in it.
-func (w *groundTruth) trackNewestEtcdStore() {
-	store := w.newestEtcdStore
-	for i := range w.etcdMembers {
-		m := &w.etcdMembers[i]
-		if m.store == nil || m.store == store || m.clusterID != w.clusterID || w.hasMemberDiverged(m) {
+func (t *groundTruth) trackNewestEtcdStore() {
+	store := t.newestEtcdStore
+	for i := range t.etcdMembers {
+		m := &t.etcdMembers[i]
+		if m.store == nil || m.store == store || m.clusterID != t.clusterID || t.hasMemberDiverged(m) {
 			continue
 		}
-		if store == nil || m.store.Revision() > store.Revision() || !w.isRunningMemberStore(store) {
+		if store == nil || m.store.Revision() > store.Revision() || !t.isRunningMemberStore(store) {
 			store = m.store
 		}
 	}
 	if store == nil {
 		return
 	}
-	if store != w.newestEtcdStore && w.newestEtcdStore != nil {
+	if store != t.newestEtcdStore && t.newestEtcdStore != nil {
 		switch {
-		case w.seenRevision == 0 || w.etcdDataLost: // a different or empty etcd cluster has replaced the observed one
-			w.beforeStoreIsReplaced(store)
-			w.lostWrites += store.CountMissingWrites(cmp.Or(w.superseded.store, w.newestEtcdStore))
-			w.etcdDataLost = false
-			w.superseded = supersededStore{}
-			w.markEtcdLeaderChanged()
-			w.seenRevision = 0
-		case !store.SharesHistory(w.newestEtcdStore, w.seenRevision):
-			w.beforeStoreIsReplaced(store)
-			w.superseded.store = cmp.Or(w.superseded.store, w.newestEtcdStore)
-			w.seenRevision = 0
+		case t.seenRevision == 0 || t.etcdDataLost: // a different or empty etcd cluster has replaced the observed one
+			t.beforeStoreIsReplaced(store)
+			t.lostWrites += store.CountMissingWrites(cmp.Or(t.superseded.store, t.newestEtcdStore))
+			t.etcdDataLost = false
+			t.superseded = supersededStore{}
+			t.markEtcdLeaderChanged()
+			t.seenRevision = 0
+		case !store.SharesHistory(t.newestEtcdStore, t.seenRevision):
+			t.beforeStoreIsReplaced(store)
+			t.superseded.store = cmp.Or(t.superseded.store, t.newestEtcdStore)
+			t.seenRevision = 0
 		}
 	}
-	w.newestEtcdStore = store
-	w.checkSupersededStore()
-	if store.Revision() == w.seenRevision {
+	t.newestEtcdStore = store
+	t.checkSupersededStore()
+	if store.Revision() == t.seenRevision {
 		return
 	}
-	complete := store.EachChangeSince(w.seenRevision, w.onKeyChanged)
-	if !complete || w.seenRevision == 0 {
+	complete := store.EachChangeSince(t.seenRevision, t.onKeyChanged)
+	if !complete || t.seenRevision == 0 {
 		for category := truth.StateCategory(0); category <= truth.CategoryOtherObjects; category++ {
-			w.changeCounters.Increment(category)
+			t.changeCounters.Increment(category)
 		}
-		for _, p := range w.keyspaces {
+		for _, p := range t.keyspaces {
 			p.cache = nil
 		}
 	}
-	w.seenRevision = store.Revision()
+	t.seenRevision = store.Revision()
 }
 
 // supersededStore is the store of a stopped etcd member, with writes that the running members of the same cluster lack. Either the
@@ -416,47 +416,47 @@ type supersededStore struct {
 
 // checkSupersededStore counts the writes of a superseded store as lost once no member can still apply them. This is certain when a leader
 // has committed and applied an entry in its own term, because it has then applied all earlier entries.
-func (w *groundTruth) checkSupersededStore() {
-	old := &w.superseded
+func (t *groundTruth) checkSupersededStore() {
+	old := &t.superseded
 	if old.store == nil {
 		return
 	}
-	if w.newestEtcdStore.SharesHistory(old.store, old.store.Revision()) {
+	if t.newestEtcdStore.SharesHistory(old.store, old.store.Revision()) {
 		*old = supersededStore{}
 		return
 	}
-	if w.etcdLeaderIndex < 0 {
+	if t.etcdLeaderIndex < 0 {
 		return
 	}
-	switch leader := &w.etcdMembers[w.etcdLeaderIndex]; {
+	switch leader := &t.etcdMembers[t.etcdLeaderIndex]; {
 	case leader.Term != old.leaderTerm:
 		old.leaderTerm = leader.Term
 		old.leaderCommit = leader.Commit
 	case leader.Commit > old.leaderCommit && leader.Applied == leader.Commit:
-		w.lostWrites += leader.store.CountMissingWrites(old.store)
-		w.markEtcdLeaderChanged()
+		t.lostWrites += leader.store.CountMissingWrites(old.store)
+		t.markEtcdLeaderChanged()
 		*old = supersededStore{}
 	}
 }
 
 // onDiskLost records the loss of a machine's disk, and whether it held the last copy of etcd's data.
-func (w *groundTruth) onDiskLost(machine string) {
+func (t *groundTruth) onDiskLost(machine string) {
 	left := false
-	for i := range w.etcdMembers {
-		m := &w.etcdMembers[i]
+	for i := range t.etcdMembers {
+		m := &t.etcdMembers[i]
 		m.diskLost = m.diskLost || m.Machine == machine
-		left = left || m.clusterID == w.clusterID && !m.diskLost
+		left = left || m.clusterID == t.clusterID && !m.diskLost
 	}
-	if !left && w.newestEtcdStore != nil {
-		w.etcdDataLost = true
-		w.markEtcdLeaderChanged()
+	if !left && t.newestEtcdStore != nil {
+		t.etcdDataLost = true
+		t.markEtcdLeaderChanged()
 	}
 }
 
 // isRunningMemberStore reports whether a store belongs to a running member of the observed etcd cluster.
-func (w *groundTruth) isRunningMemberStore(store *mvcc.Store) bool {
-	for i := range w.etcdMembers {
-		if m := &w.etcdMembers[i]; m.store == store && m.clusterID == w.clusterID && !w.hasMemberDiverged(m) {
+func (t *groundTruth) isRunningMemberStore(store *mvcc.Store) bool {
+	for i := range t.etcdMembers {
+		if m := &t.etcdMembers[i]; m.store == store && m.clusterID == t.clusterID && !t.hasMemberDiverged(m) {
 			return true
 		}
 	}
@@ -465,50 +465,50 @@ func (w *groundTruth) isRunningMemberStore(store *mvcc.Store) bool {
 
 // hasMemberDiverged reports whether a member has applied entries that its leader has not committed. This happens when a
 // member keeps its old data while the cluster is restored with the same IDs.
-func (w *groundTruth) hasMemberDiverged(m *observedEtcdMember) bool {
-	return w.etcdLeaderIndex >= 0 && m.Applied > w.etcdMembers[w.etcdLeaderIndex].Commit
+func (t *groundTruth) hasMemberDiverged(m *observedEtcdMember) bool {
+	return t.etcdLeaderIndex >= 0 && m.Applied > t.etcdMembers[t.etcdLeaderIndex].Commit
 }
 
 // onKeyChanged queues a changed etcd key in its resource's cache and marks the resource's category as changed.
-func (w *groundTruth) onKeyChanged(kv *mvcc.KeyValue) {
-	for i, p := range w.keyspaces {
+func (t *groundTruth) onKeyChanged(kv *mvcc.KeyValue) {
+	for i, p := range t.keyspaces {
 		if !bytes.HasPrefix(kv.Key, p.prefix) {
 			continue
 		}
 		if i > 0 { // move the entry toward the front: Leases and pods change more than everything else combined
-			w.keyspaces[i-1], w.keyspaces[i] = p, w.keyspaces[i-1]
+			t.keyspaces[i-1], t.keyspaces[i] = p, t.keyspaces[i-1]
 		}
 		if p.cache != nil && !p.cache.enqueue(kv) {
 			p.cache = nil
 		}
-		w.changeCounters.Increment(p.stateCategory)
+		t.changeCounters.Increment(p.stateCategory)
 		if p.resource == api.ConfigMaps && kv.Version != 1 {
-			w.cluster.wakeDNSVolumeUpdates(string(kv.Key[len(p.prefix):]))
+			t.cluster.wakeDNSVolumeUpdates(string(kv.Key[len(p.prefix):]))
 		}
 		return
 	}
 }
 
 // keyspaceOf returns the keyspace of a resource, creating it if necessary.
-func (w *groundTruth) keyspaceOf(res *api.Resource) *resourceKeyspace {
-	for _, p := range w.keyspaces {
+func (t *groundTruth) keyspaceOf(res *api.Resource) *resourceKeyspace {
+	for _, p := range t.keyspaces {
 		if p.resource == res {
 			return p
 		}
 	}
 	// The resource has no keyspace yet, so it is a custom resource.
 	p := &resourceKeyspace{resource: res, prefix: []byte(res.EtcdPrefix), stateCategory: truth.CategoryOtherObjects}
-	w.keyspaces = append(w.keyspaces, p)
+	t.keyspaces = append(t.keyspaces, p)
 	return p
 }
 
 // checkOneLeaderPerTerm checks raft's guarantee that a cluster has at most one leader per term. Separate clusters can
 // share a cluster ID if they were created from the same data by a restore or --force-new-cluster. Their members then
 // either do not list each other or have the same member ID, and are not compared.
-func (w *groundTruth) checkOneLeaderPerTerm() error {
-	for i := range w.etcdMembers {
-		for j := range w.etcdMembers[:i] {
-			a, b := &w.etcdMembers[i], &w.etcdMembers[j]
+func (t *groundTruth) checkOneLeaderPerTerm() error {
+	for i := range t.etcdMembers {
+		for j := range t.etcdMembers[:i] {
+			a, b := &t.etcdMembers[i], &t.etcdMembers[j]
 			if a.Role == "leader" && b.Role == "leader" && a.Term == b.Term && a.clusterID == b.clusterID && a.memberID != b.memberID &&
 				hasEtcdMember(a.publishedState, b.memberID) && hasEtcdMember(b.publishedState, a.memberID) {
 				return fmt.Errorf("%s and %s both lead etcd in term %d", a.Name, b.Name, a.Term)
@@ -519,20 +519,20 @@ func (w *groundTruth) checkOneLeaderPerTerm() error {
 }
 
 // ActingLeaders returns the machines on which a component believes that it is the leader.
-func (w *groundTruth) ActingLeaders(component string) []string {
+func (t *groundTruth) ActingLeaders(component string) []string {
 	for i, name := range leaderElectedComponents {
 		if name == component {
-			return w.leaders[i]
+			return t.leaders[i]
 		}
 	}
 	return nil
 }
 
 // LeaseHolder returns the machine named in a component's leader election lock.
-func (w *groundTruth) LeaseHolder(component string) string {
+func (t *groundTruth) LeaseHolder(component string) string {
 	for i, name := range leaderElectedComponents {
 		if name == component {
-			machine, _, _ := strings.Cut(w.leaderLocks[i].holder(w), "_")
+			machine, _, _ := strings.Cut(t.leaderLocks[i].holder(t), "_")
 			return machine
 		}
 	}
@@ -581,4 +581,4 @@ func (k *leaderLockKey) holder(w *groundTruth) string {
 }
 
 // APIReady returns the readiness of every API server.
-func (w *groundTruth) APIReady() []truth.APIServerReadiness { return w.apiServerReadiness }
+func (t *groundTruth) APIReady() []truth.APIServerReadiness { return t.apiServerReadiness }

@@ -189,43 +189,43 @@ type blockingRequest struct {
 }
 
 // start sends the request as soon as the rate limiter allows.
-func (e *inflightRequest) start() {
-	if wait := e.throttle(); wait > 0 {
-		e.retryTimer = e.client.Scope().After(wait, clientSideThrottlingText, e.sendFirstAttempt)
+func (r *inflightRequest) start() {
+	if wait := r.throttle(); wait > 0 {
+		r.retryTimer = r.client.Scope().After(wait, clientSideThrottlingText, r.sendFirstAttempt)
 	} else {
-		e.sendFirstAttempt()
+		r.sendFirstAttempt()
 	}
 }
 
 // throttle takes a token from the rate limiter and returns how long the request must wait. Watches are never throttled
 // (rest/request.go Watch).
-func (e *inflightRequest) throttle() time.Duration {
-	if e.client.limiter == nil || e.onEvent != nil || e.request.SendInitialEvents {
+func (r *inflightRequest) throttle() time.Duration {
+	if r.client.limiter == nil || r.onEvent != nil || r.request.SendInitialEvents {
 		return 0
 	}
-	return e.client.limiter.takeToken(e.request)
+	return r.client.limiter.takeToken(r.request)
 }
 
 // sendFirstAttempt sends the first attempt. The timeout starts now, so time spent throttled does not count against it
 // (rest/request.go request).
-func (e *inflightRequest) sendFirstAttempt() {
-	if within := e.request.Timeout; within > 0 {
-		e.deadlineTimer = e.client.Scope().ScheduleRunnerAfter(within, "client time-out", e)
+func (r *inflightRequest) sendFirstAttempt() {
+	if within := r.request.Timeout; within > 0 {
+		r.deadlineTimer = r.client.Scope().ScheduleRunnerAfter(within, "client time-out", r)
 	}
-	e.send()
+	r.send()
 }
 
 // resend retries the request as soon as the rate limiter allows (rest/with_retry.go Before).
-func (e *inflightRequest) resend() {
-	if wait := e.throttle(); wait > 0 {
-		e.retryTimer = e.client.Scope().After(wait, clientSideThrottlingText, e.send)
+func (r *inflightRequest) resend() {
+	if wait := r.throttle(); wait > 0 {
+		r.retryTimer = r.client.Scope().After(wait, clientSideThrottlingText, r.send)
 		return
 	}
-	e.send()
+	r.send()
 }
 
-func (e *inflightRequest) send() {
-	e.client.transportFor(e.request).StartWithoutDeadline(&e.currentAttempt, e.client.address, e.request, e)
+func (r *inflightRequest) send() {
+	r.client.transportFor(r.request).StartWithoutDeadline(&r.currentAttempt, r.client.address, r.request, r)
 }
 
 // Since v1.21, a client pings on an upgraded connection every five seconds, so that load balancers do not find it idle
@@ -248,35 +248,35 @@ func (c *restClient) transportFor(r *api.Request) *hardware.Transport {
 }
 
 // OnMessage handles a watch event.
-func (e *inflightRequest) OnMessage(msg any) {
-	if on := e.onEvent; on != nil {
+func (r *inflightRequest) OnMessage(msg any) {
+	if on := r.onEvent; on != nil {
 		event := msg.(*api.WatchEvent)
-		e.kernel.SetCause(event.Cause)
+		r.kernel.SetCause(event.Cause)
 		on(*event)
 	}
 }
 
 // OnEnd handles the response to a request or the end of a watch.
-func (e *inflightRequest) OnEnd(answer any, err error) {
-	if wait, again := e.retryAfter(err); again {
-		e.attempts++
-		e.retryTimer = e.client.Scope().After(wait, "retry", e.resend)
+func (r *inflightRequest) OnEnd(answer any, err error) {
+	if wait, again := r.retryAfter(err); again {
+		r.attempts++
+		r.retryTimer = r.client.Scope().After(wait, "retry", r.resend)
 		return
 	}
 	if err != nil {
-		e.finish(nil, e.wrapError(err))
+		r.finish(nil, r.wrapError(err))
 		return
 	}
 	resp, _ := answer.(*api.Response)
-	e.finish(resp, nil)
+	r.finish(resp, nil)
 }
 
-// finish stops the request and delivers its result. e must not be used afterward.
-func (e *inflightRequest) finish(resp *api.Response, err error) {
-	done := e.receiver
-	e.stop()
-	if e.recyclable {
-		e.client.requestPool.freeAsyncRequests.Put(e)
+// finish stops the request and delivers its result. r must not be used afterward.
+func (r *inflightRequest) finish(resp *api.Response, err error) {
+	done := r.receiver
+	r.stop()
+	if r.recyclable {
+		r.client.requestPool.freeAsyncRequests.Put(r)
 	}
 	if done != nil {
 		done.Resolve(resp, err)
@@ -285,8 +285,8 @@ func (e *inflightRequest) finish(resp *api.Response, err error) {
 
 // retryAfter reports whether to retry the request, and after what delay. Responses with Retry-After (429 and 5xx) are
 // retried for every verb. Broken connections are retried only for reads, because a write may already have been applied.
-func (e *inflightRequest) retryAfter(err error) (wait time.Duration, again bool) {
-	if err == nil || e.attempts >= maxRetries {
+func (r *inflightRequest) retryAfter(err error) (wait time.Duration, again bool) {
+	if err == nil || r.attempts >= maxRetries {
 		return 0, false
 	}
 	var status *apierrors.StatusError
@@ -297,31 +297,31 @@ func (e *inflightRequest) retryAfter(err error) (wait time.Duration, again bool)
 		}
 		return time.Duration(s.Details.RetryAfterSeconds) * time.Second, true
 	}
-	read := (e.request.Verb == api.Get || e.request.Verb == api.List) && !e.request.IsLongRunning()
+	read := (r.request.Verb == api.Get || r.request.Verb == api.List) && !r.request.IsLongRunning()
 	broken := errors.Is(err, hardware.ErrReset) || errors.Is(err, hardware.ErrClosed) ||
 		errors.Is(err, hardware.ErrConnectionLost)
 	return brokenConnectionRetryDelay, read && broken
 }
 
 // Run fails the request with a timeout. It is called when the deadline expires.
-func (e *inflightRequest) Run() {
-	e.client.process.Kernel().SetCause(e.currentAttempt.NoResponseCause())
-	e.finish(nil, e.wrapError(sim.ErrTimeout))
+func (r *inflightRequest) Run() {
+	r.client.process.Kernel().SetCause(r.currentAttempt.NoResponseCause())
+	r.finish(nil, r.wrapError(sim.ErrTimeout))
 }
 
-func (e *inflightRequest) stop() {
-	e.receiver, e.onEvent = nil, nil
-	e.deadlineTimer.Stop()
-	e.retryTimer.Stop()
-	e.currentAttempt.Cancel()
+func (r *inflightRequest) stop() {
+	r.receiver, r.onEvent = nil, nil
+	r.deadlineTimer.Stop()
+	r.retryTimer.Stop()
+	r.currentAttempt.Cancel()
 }
 
 // wrapError adds the request URL to a transport error, as net/http does. API status errors are returned unchanged.
-func (e *inflightRequest) wrapError(err error) error {
+func (r *inflightRequest) wrapError(err error) error {
 	if isStatusError(err) {
 		return err
 	}
-	return &requestError{request: e.request, server: e.client.config.Server, err: err}
+	return &requestError{request: r.request, server: r.client.config.Server, err: err}
 }
 
 // isStatusError reports whether err is a response from the server rather than a transport error.

@@ -50,9 +50,9 @@ func newClientFixture(t *testing.T, answer func(b *clientFixture, call *hardware
 	return b
 }
 
-func (b *clientFixture) advanceBy(d time.Duration) {
-	b.t.Helper()
-	require.NoError(b.t, b.kernel.RunUntil(b.kernel.Now().Add(d)))
+func (f *clientFixture) advanceBy(d time.Duration) {
+	f.t.Helper()
+	require.NoError(f.t, f.kernel.RunUntil(f.kernel.Now().Add(d)))
 }
 
 type requestResult struct {
@@ -61,9 +61,9 @@ type requestResult struct {
 	elapsed time.Duration
 }
 
-func (b *clientFixture) startRequest(r *api.Request) *requestResult {
-	o, began := &requestResult{}, b.kernel.Now()
-	b.client.Start(r, func(_ *api.Response, err error) { *o = requestResult{true, err, b.kernel.Now().Sub(began)} })
+func (f *clientFixture) startRequest(r *api.Request) *requestResult {
+	o, began := &requestResult{}, f.kernel.Now()
+	f.client.Start(r, func(_ *api.Response, err error) { *o = requestResult{true, err, f.kernel.Now().Sub(began)} })
 	return o
 }
 

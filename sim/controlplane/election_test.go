@@ -32,16 +32,16 @@ func newElectionFixture(t *testing.T, seed uint64) *electionFixture {
 		config: DefaultLeaderElection("kube-controller-manager", api.ReleaseOf(api.DefaultMinor))}
 }
 
-func (c *electionFixture) startCandidate(name string) *hardware.Process {
-	m := c.datacenter.Machine(name)
+func (f *electionFixture) startCandidate(name string) *hardware.Process {
+	m := f.datacenter.Machine(name)
 	if m == nil {
-		m = c.datacenter.AddMachine(hardware.MachineSpec{Name: name})
+		m = f.datacenter.AddMachine(hardware.MachineSpec{Name: name})
 		m.PowerOn()
 	}
-	config, release := c.config, c.releaseLockOnSIGTERM
+	config, release := f.config, f.releaseLockOnSIGTERM
 	return m.StartProcess("kube-controller-manager", func(p *hardware.Process) {
-		elector, err := NewLeaderElector(p, c.server.Client(p.Scope()), config)
-		require.NoError(c.t, err)
+		elector, err := NewLeaderElector(p, f.server.Client(p.Scope()), config)
+		require.NoError(f.t, err)
 		p.SetObservableState(elector)
 		run := p.Scope().Child("run")
 		run.Go("election", func(proc *sim.Proc) {
@@ -57,36 +57,36 @@ func (c *electionFixture) startCandidate(name string) *hardware.Process {
 	})
 }
 
-func (c *electionFixture) lease() *coordinationv1.LeaseSpec {
-	if lease, ok := c.server.Get(api.Leases, "kube-system", "kube-controller-manager").(*coordinationv1.Lease); ok {
+func (f *electionFixture) lease() *coordinationv1.LeaseSpec {
+	if lease, ok := f.server.Get(api.Leases, "kube-system", "kube-controller-manager").(*coordinationv1.Lease); ok {
 		return &lease.Spec
 	}
 	return &coordinationv1.LeaseSpec{}
 }
 
-func (c *electionFixture) holder() string {
-	if holder := c.lease().HolderIdentity; holder != nil && *holder != "" {
+func (f *electionFixture) holder() string {
+	if holder := f.lease().HolderIdentity; holder != nil && *holder != "" {
 		return (*holder)[:4]
 	}
 	return ""
 }
 
 // lastRenewTime returns the Lease's renewTime as simulation time. It assumes that no machine's clock is skewed.
-func (c *electionFixture) lastRenewTime() sim.Time {
-	return sim.Time(c.lease().RenewTime.Sub(c.kernel.WallClockTime(0)))
+func (f *electionFixture) lastRenewTime() sim.Time {
+	return sim.Time(f.lease().RenewTime.Sub(f.kernel.WallClockTime(0)))
 }
 
-func (c *electionFixture) advanceTo(d time.Duration) {
-	require.NoError(c.t, c.kernel.RunUntil(sim.Time(d)))
+func (f *electionFixture) advanceTo(d time.Duration) {
+	require.NoError(f.t, f.kernel.RunUntil(sim.Time(d)))
 }
 
 // runUntil advances the simulation in steps of 10ms until cond returns true, and returns the simulation time.
-func (c *electionFixture) runUntil(cond func() bool) time.Duration {
+func (f *electionFixture) runUntil(cond func() bool) time.Duration {
 	for !cond() {
-		c.advanceTo(c.kernel.Now().Duration() + 10*time.Millisecond)
-		require.Less(c.t, c.kernel.Now().Duration(), time.Hour)
+		f.advanceTo(f.kernel.Now().Duration() + 10*time.Millisecond)
+		require.Less(f.t, f.kernel.Now().Duration(), time.Hour)
 	}
-	return c.kernel.Now().Duration()
+	return f.kernel.Now().Duration()
 }
 
 // Measured on a real cluster: a controller manager that starts while the lock names a dead holder waits 15.5s to 17.9s,

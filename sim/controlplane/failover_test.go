@@ -49,29 +49,29 @@ func newFailoverFixture(t *testing.T, seed uint64, candidates int) *failoverFixt
 	return h
 }
 
-func (h *failoverFixture) advanceBy(d time.Duration) { h.advanceTo(h.kernel.Now().Duration() + d) }
+func (f *failoverFixture) advanceBy(d time.Duration) { f.advanceTo(f.kernel.Now().Duration() + d) }
 
 // failOver sends sig to the lock holder and returns the seconds until the takeover, measured from the signal and from
 // the last renewal.
-func (h *failoverFixture) failOver(sig hardware.Signal) (fromEnd, fromRenewal float64) {
-	h.advanceBy(h.random.Between(8*time.Second, 12*time.Second))
-	old, renewed := h.holder(), h.lastRenewTime()
-	require.NotEmpty(h.t, old)
-	h.datacenter.Machine(old).Processes()[0].Signal(sig)
-	ended := h.kernel.Now()
-	for h.holder() == old || h.holder() == "" {
-		_, err := h.kernel.Step()
-		require.NoError(h.t, err)
-		require.Less(h.t, h.kernel.Now().Sub(ended), time.Minute)
+func (f *failoverFixture) failOver(sig hardware.Signal) (fromEnd, fromRenewal float64) {
+	f.advanceBy(f.random.Between(8*time.Second, 12*time.Second))
+	old, renewed := f.holder(), f.lastRenewTime()
+	require.NotEmpty(f.t, old)
+	f.datacenter.Machine(old).Processes()[0].Signal(sig)
+	ended := f.kernel.Now()
+	for f.holder() == old || f.holder() == "" {
+		_, err := f.kernel.Step()
+		require.NoError(f.t, err)
+		require.Less(f.t, f.kernel.Now().Sub(ended), time.Minute)
 	}
-	taken := h.kernel.Now()
-	h.startCandidate(old)
+	taken := f.kernel.Now()
+	f.startCandidate(old)
 	return taken.Sub(ended).Seconds(), taken.Sub(renewed).Seconds()
 }
 
-func (h *failoverFixture) sampleFailovers(n int, sig hardware.Signal) (ends, renewals samples.Sample) {
+func (f *failoverFixture) sampleFailovers(n int, sig hardware.Signal) (ends, renewals samples.Sample) {
 	for range n {
-		end, renewal := h.failOver(sig)
+		end, renewal := f.failOver(sig)
 		ends, renewals = append(ends, end), append(renewals, renewal)
 	}
 	return ends, renewals

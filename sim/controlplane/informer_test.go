@@ -34,8 +34,8 @@ func newInformerFixture(t *testing.T) *informerFixture {
 	return &informerFixture{t, k, server, server.Client(k.Root().Child("component"))}
 }
 
-func (b *informerFixture) advanceTo(d time.Duration) {
-	require.NoError(b.t, b.kernel.RunUntil(sim.Time(d)))
+func (f *informerFixture) advanceTo(d time.Duration) {
+	require.NoError(f.t, f.kernel.RunUntil(sim.Time(d)))
 }
 
 func newPod(name, node string) *corev1.Pod {

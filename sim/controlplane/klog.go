@@ -23,14 +23,14 @@ func LogError(p *hardware.Process, message string, err error, keysAndValues ...s
 }
 
 // String formats the log line.
-func (c *errorLogEntry) String() string {
+func (e *errorLogEntry) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%q", c.message)
-	if c.err != nil {
-		fmt.Fprintf(&b, " err=%q", c.err.Error())
+	fmt.Fprintf(&b, "%q", e.message)
+	if e.err != nil {
+		fmt.Fprintf(&b, " err=%q", e.err.Error())
 	}
-	for i := 0; i < len(c.keysAndValues); i += 2 {
-		fmt.Fprintf(&b, " %s=%q", c.keysAndValues[i], c.keysAndValues[i+1])
+	for i := 0; i < len(e.keysAndValues); i += 2 {
+		fmt.Fprintf(&b, " %s=%q", e.keysAndValues[i], e.keysAndValues[i+1])
 	}
 	return b.String()
 }

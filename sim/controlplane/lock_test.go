@@ -16,28 +16,28 @@ import (
 )
 
 // useKubernetesMinor makes candidates started from now on use the given minor release and its default lock type.
-func (c *electionFixture) useKubernetesMinor(minor int) {
-	name, release := c.config.Name, c.releaseLockOnSIGTERM
-	c.config = DefaultLeaderElection(name, api.ReleaseOf(minor))
-	c.releaseLockOnSIGTERM = release
+func (f *electionFixture) useKubernetesMinor(minor int) {
+	name, release := f.config.Name, f.releaseLockOnSIGTERM
+	f.config = DefaultLeaderElection(name, api.ReleaseOf(minor))
+	f.releaseLockOnSIGTERM = release
 }
 
 // lockHolders returns the lock holder recorded in the Endpoints annotation and in the Lease. "-" means that the object
 // does not exist.
-func (c *electionFixture) lockHolders() (endpoints, lease string) {
+func (f *electionFixture) lockHolders() (endpoints, lease string) {
 	endpoints, lease = "-", "-"
-	if e, ok := c.server.Get(api.Endpoints, "kube-system", "kube-controller-manager").(*corev1.Endpoints); ok {
+	if e, ok := f.server.Get(api.Endpoints, "kube-system", "kube-controller-manager").(*corev1.Endpoints); ok {
 		endpoints = (LockHolder(e) + "    ")[:4]
 	}
-	if l, ok := c.server.Get(api.Leases, "kube-system", "kube-controller-manager").(*coordinationv1.Lease); ok {
+	if l, ok := f.server.Get(api.Leases, "kube-system", "kube-controller-manager").(*coordinationv1.Lease); ok {
 		lease = (LockHolder(l) + "    ")[:4]
 	}
 	return endpoints, lease
 }
 
 // leaders returns the machines whose candidate is acting as leader.
-func (c *electionFixture) leaders() (names []string) {
-	for _, m := range c.datacenter.Machines() {
+func (f *electionFixture) leaders() (names []string) {
+	for _, m := range f.datacenter.Machines() {
 		for _, p := range m.Processes() {
 			if elector, ok := p.ObservableState().(*LeaderElector); ok && elector.IsRunningLeaderWork() {
 				names = append(names, m.Name)

@@ -167,18 +167,18 @@ const clientSideThrottlingText = "client-side throttling"
 // FixedPointDecimal is a fixed-point number with three decimal places. For example, --kube-api-qps=50 is stored as 50,000.
 type FixedPointDecimal int64
 
-func (v *FixedPointDecimal) String() string { return big.NewRat(int64(*v), 1000).FloatString(3) }
+func (d *FixedPointDecimal) String() string { return big.NewRat(int64(*d), 1000).FloatString(3) }
 
 // Type implements pflag.Value.
-func (v *FixedPointDecimal) Type() string { return "float32" }
+func (d *FixedPointDecimal) Type() string { return "float32" }
 
 // Set parses a decimal number.
-func (v *FixedPointDecimal) Set(text string) error {
+func (d *FixedPointDecimal) Set(text string) error {
 	number, ok := new(big.Rat).SetString(text)
 	if !ok {
 		return fmt.Errorf("strconv.ParseFloat: parsing %q: invalid syntax", text)
 	}
 	number.Mul(number, big.NewRat(1000, 1))
-	*v = FixedPointDecimal(new(big.Int).Quo(number.Num(), number.Denom()).Int64())
+	*d = FixedPointDecimal(new(big.Int).Quo(number.Num(), number.Denom()).Int64())
 	return nil
 }

@@ -82,8 +82,8 @@ type seenConnectionsAndCalls map[[2]int]*ClientMessage
 
 // add records m. It returns an error if m reuses a number or refers to a connection or call that no earlier line
 // opened.
-func (b seenConnectionsAndCalls) add(m *ClientMessage) error {
-	connection, call := b[[2]int{m.Connection, 0}], b[[2]int{m.Connection, m.Call}]
+func (c seenConnectionsAndCalls) add(m *ClientMessage) error {
+	connection, call := c[[2]int{m.Connection, 0}], c[[2]int{m.Connection, m.Call}]
 	ofCall, begins := m.Action != ActionConnect && m.Action != ActionClose, m.Action == ActionConnect || m.Action == ActionRequest
 	switch {
 	case m.Connection < 1:
@@ -100,7 +100,7 @@ func (b seenConnectionsAndCalls) add(m *ClientMessage) error {
 	case m.Action == ActionRequest && call != nil:
 		return fmt.Errorf("call: %d was begun at %s already; each call needs its own number", m.Call, call.At)
 	case begins:
-		b[[2]int{m.Connection, m.Call}] = m
+		c[[2]int{m.Connection, m.Call}] = m
 	case call == nil:
 		return fmt.Errorf("call: no line above begins call %d on connection %d", m.Call, m.Connection)
 	case (m.Action == ActionSendBody || m.Action == ActionFinishBody) && !call.HasStreamingBody:

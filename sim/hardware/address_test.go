@@ -10,13 +10,13 @@ import (
 	"ksim/sim"
 )
 
-func (r *podFixture) serveOn(host string, port int) error {
-	_, err := r.podMachine.StartProcess("server", func(*Process) {}).ServeOn(host, port, func(c *Call) { c.Reply("fine") })
+func (f *podFixture) serveOn(host string, port int) error {
+	_, err := f.podMachine.StartProcess("server", func(*Process) {}).ServeOn(host, port, func(c *Call) { c.Reply("fine") })
 	return err
 }
 
-func (r *podFixture) requestError(address string) error {
-	_, _, err := r.request(address, "hello", 5*time.Second)
+func (f *podFixture) requestError(address string) error {
+	_, _, err := f.request(address, "hello", 5*time.Second)
 	return err
 }
 

@@ -334,12 +334,12 @@ func (c *Conn) advancePeerArrivalTime() {
 }
 
 // Run delivers the packet.
-func (d *packetInFlight) Run() {
-	c := d.destination
-	in := d.frame
-	net := d.net
-	d.frame.payload = nil
-	d.next, net.freePackets = net.freePackets, d
+func (f *packetInFlight) Run() {
+	c := f.destination
+	in := f.frame
+	net := f.net
+	f.frame.payload = nil
+	f.next, net.freePackets = net.freePackets, f
 	if c.closed {
 		return
 	}

@@ -49,16 +49,16 @@ func newPodFixture(t *testing.T) *podFixture {
 }
 
 // request sends a request and returns the response, the elapsed time and any error.
-func (r *podFixture) request(addr, request string, within time.Duration) (resp any, took time.Duration, err error) {
-	began, ended := r.kernel.Now(), sim.Time(-1)
-	t := NewTransport(r.client, TransportConfig{DialTimeout: within})
+func (f *podFixture) request(addr, request string, within time.Duration) (resp any, took time.Duration, err error) {
+	began, ended := f.kernel.Now(), sim.Time(-1)
+	t := NewTransport(f.client, TransportConfig{DialTimeout: within})
 	t.Start(addr, request, within, func(a any, e error) {
 		resp = a
 		err = e
-		ended = r.kernel.Now()
+		ended = f.kernel.Now()
 	})
-	require.NoError(r.t, r.kernel.RunUntil(began.Add(within+time.Second)))
-	require.GreaterOrEqual(r.t, ended, began)
+	require.NoError(f.t, f.kernel.RunUntil(began.Add(within+time.Second)))
+	require.GreaterOrEqual(f.t, ended, began)
 	t.Close()
 	return resp, ended.Sub(began), err
 }

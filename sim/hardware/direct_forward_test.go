@@ -71,32 +71,32 @@ func newProxyFixture(t *testing.T, forward func(from, to *Conn)) *proxyFixture {
 
 // record logs an observation and its trace cause. The cause is omitted for lost and closed connections, because finding
 // it requires following proxies, and forwardWithoutFastPath is not recognized as one.
-func (r *proxyFixture) record(what string) {
+func (f *proxyFixture) record(what string) {
 	if !strings.HasSuffix(what, ErrConnectionLost.Error()) && !strings.HasSuffix(what, ErrClosed.Error()) {
-		what += fmt.Sprintf(" because of %d", r.kernel.Cause())
+		what += fmt.Sprintf(" because of %d", f.kernel.Cause())
 	}
-	r.log = append(r.log, proxyTestEvent{what, r.kernel.Now()})
+	f.log = append(f.log, proxyTestEvent{what, f.kernel.Now()})
 }
 
 // start starts any machine or process that is not running.
-func (r *proxyFixture) start(t *testing.T, forward func(from, to *Conn)) {
-	for i, m := range r.datacenter.Machines() {
+func (f *proxyFixture) start(t *testing.T, forward func(from, to *Conn)) {
+	for i, m := range f.datacenter.Machines() {
 		m.PowerOn()
-		if p := r.processes[i]; p != nil && p.Alive() {
+		if p := f.processes[i]; p != nil && p.Alive() {
 			continue
 		}
 		switch m.Name {
 		case "client":
-			r.processes[i] = m.StartProcess("client", func(*Process) {})
-			r.transport = NewTransport(r.processes[i], TransportConfig{})
+			f.processes[i] = m.StartProcess("client", func(*Process) {})
+			f.transport = NewTransport(f.processes[i], TransportConfig{})
 		case "proxy":
-			r.processes[i] = startProxy(t, m, forward, r.record)
+			f.processes[i] = startProxy(t, m, forward, f.record)
 		case "server":
-			r.processes[i] = m.StartProcess("server", func(p *Process) {
+			f.processes[i] = m.StartProcess("server", func(p *Process) {
 				_, err := p.Serve(80, func(c *Call) {
-					r.record(fmt.Sprint("server: ", c.Request))
+					f.record(fmt.Sprint("server: ", c.Request))
 					if c.Request == "stream" {
-						r.stream = c
+						f.stream = c
 						return
 					}
 					c.Reply(c.Request)
@@ -108,32 +108,32 @@ func (r *proxyFixture) start(t *testing.T, forward func(from, to *Conn)) {
 }
 
 // applyAction performs the numbered action: sending a message, injecting a fault or repairing all faults.
-func (r *proxyFixture) applyAction(t *testing.T, what int, forward func(from, to *Conn)) {
-	machines := r.datacenter.Machines()
+func (f *proxyFixture) applyAction(t *testing.T, what int, forward func(from, to *Conn)) {
+	machines := f.datacenter.Machines()
 	m := machines[what%3]
-	p := r.processes[what%3]
+	p := f.processes[what%3]
 	switch what / 3 {
 	default:
-		r.requestCount++
-		id := fmt.Sprint("request ", r.requestCount)
-		r.transport.Start("proxy:80", id, 0, func(resp any, err error) { r.record(fmt.Sprint("client: ", id, resp, err)) })
+		f.requestCount++
+		id := fmt.Sprint("request ", f.requestCount)
+		f.transport.Start("proxy:80", id, 0, func(resp any, err error) { f.record(fmt.Sprint("client: ", id, resp, err)) })
 	case 1:
-		r.transport.Stream("proxy:80", "stream", func(msg any) { r.record(fmt.Sprint("client: ", msg)) },
-			func(err error) { r.record(fmt.Sprint("client: stream ", err)) })
+		f.transport.Stream("proxy:80", "stream", func(msg any) { f.record(fmt.Sprint("client: ", msg)) },
+			func(err error) { f.record(fmt.Sprint("client: stream ", err)) })
 	case 2:
-		if r.stream != nil {
-			r.stream.Send(fmt.Sprint("message at ", r.kernel.Now()))
+		if f.stream != nil {
+			f.stream.Send(fmt.Sprint("message at ", f.kernel.Now()))
 		}
 	case 3:
 		m.Freeze()
 	case 4:
 		p.Signal(SIGSTOP)
 	case 5:
-		r.datacenter.Isolate(m)
+		f.datacenter.Isolate(m)
 	case 6:
-		r.datacenter.CutLink(m, machines[(what+1)%3], false)
+		f.datacenter.CutLink(m, machines[(what+1)%3], false)
 	case 7:
-		r.datacenter.SlowLink(m, machines[(what+2)%3], 300*time.Microsecond, 0)
+		f.datacenter.SlowLink(m, machines[(what+2)%3], 300*time.Microsecond, 0)
 	case 8:
 		p.Signal(SIGKILL)
 	case 9:
@@ -141,10 +141,10 @@ func (r *proxyFixture) applyAction(t *testing.T, what int, forward func(from, to
 	case 10, 11, 12, 13:
 		for i, m := range machines {
 			m.Thaw()
-			r.processes[i].Signal(SIGCONT)
+			f.processes[i].Signal(SIGCONT)
 		}
-		r.datacenter.HealNetwork()
-		r.start(t, forward)
+		f.datacenter.HealNetwork()
+		f.start(t, forward)
 	}
 }
 

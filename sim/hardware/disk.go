@@ -45,13 +45,13 @@ type LazyFileText struct {
 }
 
 // Size returns the length in bytes.
-func (r *LazyFileText) Size() int64 { return int64(len(r.bytes())) }
+func (t *LazyFileText) Size() int64 { return int64(len(t.bytes())) }
 
-func (r *LazyFileText) bytes() FileBytes {
-	if r.cachedText == nil {
-		r.cachedText = r.Generate()
+func (t *LazyFileText) bytes() FileBytes {
+	if t.cachedText == nil {
+		t.cachedText = t.Generate()
 	}
-	return r.cachedText
+	return t.cachedText
 }
 
 // Disk is a machine's disk. Writes are visible immediately, but survive a power loss only after a program has synced

@@ -34,22 +34,22 @@ func newDNSFixture(t *testing.T) *dnsFixture {
 }
 
 // dialOutcomes dials the name many times concurrently and returns the distinct outcomes, such as "10s ok" and "2s failed".
-func (n *dnsFixture) dialOutcomes(t *testing.T, within time.Duration) []string {
+func (f *dnsFixture) dialOutcomes(t *testing.T, within time.Duration) []string {
 	var all []string
-	began, seen := n.kernel.Now(), map[string]bool{}
+	began, seen := f.kernel.Now(), map[string]bool{}
 	for range 60 {
-		n.client.Dial("api:443", within, func(_ *Conn, err error) {
+		f.client.Dial("api:443", within, func(_ *Conn, err error) {
 			result := " failed"
 			if err == nil {
 				result = " ok"
 			}
-			outcome := n.kernel.Now().Sub(began).Round(time.Second).String() + result
+			outcome := f.kernel.Now().Sub(began).Round(time.Second).String() + result
 			if !seen[outcome] {
 				seen[outcome], all = true, append(all, outcome)
 			}
 		})
 	}
-	require.NoError(t, n.kernel.RunUntil(began.Add(within+time.Second)))
+	require.NoError(t, f.kernel.RunUntil(began.Add(within+time.Second)))
 	return all
 }
 

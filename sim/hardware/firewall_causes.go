@@ -104,11 +104,11 @@ func (m *Machine) MulticastFirewallCause(to *Machine) sim.EventID {
 }
 
 // considerFirewallOutages considers the periods in which a firewall blocked a packet from one machine to another.
-func (b *outageCauseFinder) considerFirewallOutages(from, to *Machine, p Packet) {
+func (f *outageCauseFinder) considerFirewallOutages(from, to *Machine, p Packet) {
 	if from == to {
 		return
 	}
 	p.Interface = "eth0"
-	b.considerOutage(from.trackFirewallOutage(firewallPacket{Packet: p, peer: to}))
-	b.considerOutage(to.trackFirewallOutage(firewallPacket{Packet: p, peer: from, isInbound: true}))
+	f.considerOutage(from.trackFirewallOutage(firewallPacket{Packet: p, peer: to}))
+	f.considerOutage(to.trackFirewallOutage(firewallPacket{Packet: p, peer: from, isInbound: true}))
 }

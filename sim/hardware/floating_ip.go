@@ -107,8 +107,8 @@ func (p *Process) InterceptFloatingIPPort(address string, port int, accept func(
 
 // findListeningSocket returns the socket that receives connections to the floating IP on a machine: the
 // listener that intercepts them, if there is one, and otherwise fallback.
-func (a *floatingIP) findListeningSocket(at *Machine, port int, fallback ListeningSocket) ListeningSocket {
-	for _, l := range a.interceptingListeners {
+func (f *floatingIP) findListeningSocket(at *Machine, port int, fallback ListeningSocket) ListeningSocket {
+	for _, l := range f.interceptingListeners {
 		if l.process.alive && l.process.machine == at && l.port == port {
 			return ListeningSocket{&l.process.sockets, l.accept}
 		}
@@ -158,54 +158,54 @@ func (m *Machine) FloatingIPs() (names, ips []string) {
 }
 
 // removeHolder removes m from the machines that hold the IP.
-func (a *floatingIP) removeHolder(m *Machine) {
-	a.holders = slices.DeleteFunc(a.holders, func(h *Machine) bool { return h == m })
-	if len(a.holders) == 0 {
-		a.unassignedPeriod.begin(a.datacenter.kernel)
+func (f *floatingIP) removeHolder(m *Machine) {
+	f.holders = slices.DeleteFunc(f.holders, func(h *Machine) bool { return h == m })
+	if len(f.holders) == 0 {
+		f.unassignedPeriod.begin(f.datacenter.kernel)
 	}
 }
 
 // considerOutages passes to b the reasons why machine at may not respond on the floating IP: no machine holds the IP, or that
 // machine has released it.
-func (a *floatingIP) considerOutages(b *outageCauseFinder, at *Machine) {
-	b.considerOutage(a.unassignedPeriod)
-	if b.cause == 0 && at != nil && at.isResponsive() && !a.heldBy(at) {
-		b.considerOutage(outage{a.releaseCause, outageNotEnded})
+func (f *floatingIP) considerOutages(b *outageCauseFinder, at *Machine) {
+	b.considerOutage(f.unassignedPeriod)
+	if b.cause == 0 && at != nil && at.isResponsive() && !f.heldBy(at) {
+		b.considerOutage(outage{f.releaseCause, outageNotEnded})
 	}
 }
 
-func (a *floatingIP) heldBy(m *Machine) bool { return slices.Contains(a.holders, m) }
+func (f *floatingIP) heldBy(m *Machine) bool { return slices.Contains(f.holders, m) }
 
 // isReachable reports whether holder responds to the packets that client sends to the floating IP.
-func (a *floatingIP) isReachable(holder, client *Machine) bool {
-	net := &a.datacenter.net
-	return a.heldBy(holder) && holder.isResponsive() && !net.isCut(client, holder) && !net.isCut(holder, client)
+func (f *floatingIP) isReachable(holder, client *Machine) bool {
+	net := &f.datacenter.net
+	return f.heldBy(holder) && holder.isResponsive() && !net.isCut(client, holder) && !net.isCut(holder, client)
 }
 
 // nextHop returns the machine that receives a packet sent to the floating IP from the given machine, or nil if no
 // holder is known.
-func (a *floatingIP) nextHop(from *Machine) *Machine {
-	if a.heldBy(from) {
+func (f *floatingIP) nextHop(from *Machine) *Machine {
+	if f.heldBy(from) {
 		return from
 	}
-	entry, now := a.arpEntries[from], a.datacenter.kernel.Now()
+	entry, now := f.arpEntries[from], f.datacenter.kernel.Now()
 	switch {
 	case entry == nil:
 		entry = &arpEntry{}
-		a.arpEntries[from] = entry
+		f.arpEntries[from] = entry
 	case entry.machine == nil:
-	case a.isReachable(entry.machine, from):
+	case f.isReachable(entry.machine, from):
 		entry.confirmedAt, entry.expires = now, 0
 		return entry.machine
 	case entry.expires == 0:
-		trusted := entry.confirmedAt.Add(a.datacenter.kernel.Rand("neighbours").Between(minARPReachableTime, maxARPReachableTime))
+		trusted := entry.confirmedAt.Add(f.datacenter.kernel.Rand("neighbours").Between(minARPReachableTime, maxARPReachableTime))
 		entry.expires = max(now, trusted).Add(arpProbeTime)
 		return entry.machine
 	case now < entry.expires:
 		return entry.machine
 	}
-	for _, m := range a.holders {
-		if a.isReachable(m, from) {
+	for _, m := range f.holders {
+		if f.isReachable(m, from) {
 			*entry = arpEntry{machine: m, confirmedAt: now}
 		}
 	}
@@ -224,32 +224,32 @@ type floatingIPConnState struct {
 }
 
 // trackConn marks both ends of a connection as depending on the floating IP.
-func (a *floatingIP) trackConn(local, remote *Conn) {
-	local.floatingIPState = &floatingIPConnState{address: a, originalPeer: remote, isClient: true}
-	remote.floatingIPState = &floatingIPConnState{address: a, originalPeer: local}
+func (f *floatingIP) trackConn(local, remote *Conn) {
+	local.floatingIPState = &floatingIPConnState{address: f, originalPeer: remote, isClient: true}
+	remote.floatingIPState = &floatingIPConnState{address: f, originalPeer: local}
 }
 
 // rerouteAll disconnects connections whose packets now reach a different machine, and reconnects those whose packets
 // reach the original server again.
-func (a *floatingIP) rerouteAll() {
-	for _, m := range a.datacenter.machines {
+func (f *floatingIP) rerouteAll() {
+	for _, m := range f.datacenter.machines {
 		for _, s := range m.allSockets() {
-			a.rerouteSockets(s)
+			f.rerouteSockets(s)
 		}
 	}
 }
 
-func (a *floatingIP) rerouteSockets(s *SocketSet) {
+func (f *floatingIP) rerouteSockets(s *SocketSet) {
 	for _, c := range slices.Clone(s.conns) {
-		if r := c.floatingIPState; r == nil || r.address != a || !r.isClient || r.originalPeer.closed {
+		if r := c.floatingIPState; r == nil || r.address != f || !r.isClient || r.originalPeer.closed {
 			continue
 		}
 		home := c.floatingIPState.originalPeer
 		at := c.machine
-		if !a.heldBy(at) && a.arpEntries[at] != nil {
-			at = a.arpEntries[at].machine
+		if !f.heldBy(at) && f.arpEntries[at] != nil {
+			at = f.arpEntries[at].machine
 		}
-		switch reachesHolder := at == home.machine && a.heldBy(at); {
+		switch reachesHolder := at == home.machine && f.heldBy(at); {
 		case reachesHolder && c.peer != home:
 			c.peer, home.peer = home, c
 		case !reachesHolder && c.peer == home:

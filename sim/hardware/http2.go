@@ -11,11 +11,11 @@ type streamEntry[T any] struct {
 	value *T
 }
 
-func (o *inFlightStreams[T]) add(id uint32, of *T) { *o = append(*o, streamEntry[T]{id, of}) }
+func (s *inFlightStreams[T]) add(id uint32, of *T) { *s = append(*s, streamEntry[T]{id, of}) }
 
-func (o inFlightStreams[T]) find(id uint32) int {
-	for i := len(o) - 1; i >= 0; i-- {
-		if o[i].id == id {
+func (s inFlightStreams[T]) find(id uint32) int {
+	for i := len(s) - 1; i >= 0; i-- {
+		if s[i].id == id {
 			return i
 		}
 	}
@@ -23,13 +23,13 @@ func (o inFlightStreams[T]) find(id uint32) int {
 }
 
 // take removes and returns the entry with the given ID, or nil if there is none.
-func (o *inFlightStreams[T]) take(id uint32) *T {
-	i := o.find(id)
+func (s *inFlightStreams[T]) take(id uint32) *T {
+	i := s.find(id)
 	if i < 0 {
 		return nil
 	}
-	of := (*o)[i].value
-	*o = slices.Delete(*o, i, i+1)
+	of := (*s)[i].value
+	*s = slices.Delete(*s, i, i+1)
 	return of
 }
 

@@ -38,17 +38,17 @@ func newConnFixture(t *testing.T) *connFixture {
 }
 
 // send sends n messages, one per period, waits for delivery and returns the total number received so far.
-func (l *connFixture) send(n int, period time.Duration) int {
+func (f *connFixture) send(n int, period time.Duration) int {
 	for range n {
-		l.sent++
-		l.senderConn.Send(l.sent)
-		runUntil(l.T, l.kernel, l.kernel.Now().Add(period).Duration())
+		f.sent++
+		f.senderConn.Send(f.sent)
+		runUntil(f.T, f.kernel, f.kernel.Now().Add(period).Duration())
 	}
-	runUntil(l.T, l.kernel, l.kernel.Now().Add(time.Second).Duration())
-	for i, m := range l.receivedMessages {
-		require.Equal(l, i+1, m, "in order, and once")
+	runUntil(f.T, f.kernel, f.kernel.Now().Add(time.Second).Duration())
+	for i, m := range f.receivedMessages {
+		require.Equal(f, i+1, m, "in order, and once")
 	}
-	return len(l.receivedMessages)
+	return len(f.receivedMessages)
 }
 
 func TestConnectionStallsWhenACKsAreLost(t *testing.T) {

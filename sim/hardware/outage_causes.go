@@ -23,18 +23,18 @@ type outage struct {
 // outageNotEnded is the end time of an outage that has not ended.
 const outageNotEnded = sim.Time(1<<63 - 1)
 
-func (l *outage) begin(k *sim.Kernel) {
-	if l.until != outageNotEnded { // if there are several causes, keep the first
-		*l = outage{k.Cause(), outageNotEnded}
+func (o *outage) begin(k *sim.Kernel) {
+	if o.until != outageNotEnded { // if there are several causes, keep the first
+		*o = outage{k.Cause(), outageNotEnded}
 	}
 }
 
 // end ends the outage, unless it has ended already. If the fault may still affect other machines, machines names the ones that have
 // recovered.
-func (l *outage) end(k *sim.Kernel, machines ...string) {
-	if l.until == outageNotEnded {
-		l.until = k.Now()
-		k.Trace().RecordRecovery(l.cause, k.Cause(), machines...)
+func (o *outage) end(k *sim.Kernel, machines ...string) {
+	if o.until == outageNotEnded {
+		o.until = k.Now()
+		k.Trace().RecordRecovery(o.cause, k.Cause(), machines...)
 	}
 }
 
@@ -99,47 +99,47 @@ type outageCauseFinder struct {
 	since sim.Time
 }
 
-func (b *outageCauseFinder) considerOutage(l outage) {
-	if l.cause == 0 || l.until < b.since {
+func (f *outageCauseFinder) considerOutage(l outage) {
+	if l.cause == 0 || l.until < f.since {
 		return
 	}
-	if b.cause == 0 || l.until > b.until || l.until == b.until && l.cause < b.cause {
-		b.outage = l
+	if f.cause == 0 || l.until > f.until || l.until == f.until && l.cause < f.cause {
+		f.outage = l
 	}
 }
 
 // considerProgramOutages considers every outage that may have kept the named program from running on m. It returns the
 // program's process if it is running.
-func (b *outageCauseFinder) considerProgramOutages(m *Machine, program string) (running *Process) {
-	b.considerOutage(m.powerOutage)
-	b.considerOutage(m.freezeOutage)
+func (f *outageCauseFinder) considerProgramOutages(m *Machine, program string) (running *Process) {
+	f.considerOutage(m.powerOutage)
+	f.considerOutage(m.freezeOutage)
 	if ended := m.lastExitByProgram[program]; ended != nil {
-		b.considerOutage(ended.outage)
+		f.considerOutage(ended.outage)
 	}
 	for _, p := range m.processes {
 		if p.Name == program {
 			running = p
-			b.considerOutage(p.pauseOutage)
+			f.considerOutage(p.pauseOutage)
 		}
 	}
-	if running == nil && m.up && b.cause == 0 { // the program was never started in this boot
-		b.outage = outage{cmp.Or(m.powerOutage.cause, m.powerOnCause), outageNotEnded}
+	if running == nil && m.up && f.cause == 0 { // the program was never started in this boot
+		f.outage = outage{cmp.Or(m.powerOutage.cause, m.powerOnCause), outageNotEnded}
 	}
 	return running
 }
 
 // considerLinkOutages considers every outage that may have cut the network between two machines.
-func (b *outageCauseFinder) considerLinkOutages(from, to *Machine) {
+func (f *outageCauseFinder) considerLinkOutages(from, to *Machine) {
 	if from == to {
 		return
 	}
-	b.considerOutage(from.isolationOutage)
-	b.considerOutage(to.isolationOutage)
-	b.considerOutage(from.eth0.offlineOutage)
-	b.considerOutage(to.eth0.offlineOutage)
+	f.considerOutage(from.isolationOutage)
+	f.considerOutage(to.isolationOutage)
+	f.considerOutage(from.eth0.offlineOutage)
+	f.considerOutage(to.eth0.offlineOutage)
 	histories := from.datacenter.net.linkHistories
-	b.considerOutage(histories[linkKey{from.index, to.index}].cutPeriod)
-	b.considerOutage(histories[linkKey{to.index, from.index}].cutPeriod)
+	f.considerOutage(histories[linkKey{from.index, to.index}].cutPeriod)
+	f.considerOutage(histories[linkKey{to.index, from.index}].cutPeriod)
 }
 
 // linkHistory records the outages of one direction between two machines.
@@ -314,12 +314,12 @@ func (c *Conn) NoResponseCause(since sim.Time) sim.EventID {
 }
 
 // NoResponseCause returns the trace event that explains why the request has had no response yet, or 0 if unknown.
-func (x *ClientRequest) NoResponseCause() sim.EventID {
+func (r *ClientRequest) NoResponseCause() sim.EventID {
 	switch {
-	case x.conn != nil:
-		return x.conn.conn.NoResponseCause(x.began)
-	case x.endpoint != nil && x.endpoint.latestDial != nil:
-		return x.endpoint.latestDial.noResponseCause()
+	case r.conn != nil:
+		return r.conn.conn.NoResponseCause(r.began)
+	case r.endpoint != nil && r.endpoint.latestDial != nil:
+		return r.endpoint.latestDial.noResponseCause()
 	}
 	return 0
 }

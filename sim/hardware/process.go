@@ -423,7 +423,7 @@ func (p *Process) appendLogEntry(logs *map[string][]LogEntry, line fmt.Stringer)
 // preformattedLogLine is a log line that is already formatted.
 type preformattedLogLine string
 
-func (w preformattedLogLine) String() string { return string(w) }
+func (l preformattedLogLine) String() string { return string(l) }
 
 // Logs returns the lines logged on the machine by programs with the given name, oldest first. The caller must not
 // modify the slice.

@@ -9,7 +9,7 @@ import (
 
 type fakeChecker struct{ resumeCount int }
 
-func (s *fakeChecker) Resume() { s.resumeCount++ }
+func (c *fakeChecker) Resume() { c.resumeCount++ }
 
 // Anything that could change a check's result wakes the checker and keeps it active for quiesceDelayAfterWake.
 func TestCheckersQuiesceUntilSomethingChanges(t *testing.T) {

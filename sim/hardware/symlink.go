@@ -12,7 +12,7 @@ type Symlink struct {
 }
 
 // Size returns the length of the target's name.
-func (l Symlink) Size() int64 { return int64(len(l.Target)) }
+func (s Symlink) Size() int64 { return int64(len(s.Target)) }
 
 // MaxSymlinkHops is how many links a lookup follows (MAXSYMLINKS in Linux).
 const MaxSymlinkHops = 40

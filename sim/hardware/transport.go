@@ -175,8 +175,8 @@ func (t *Transport) Close() {
 	}
 }
 
-func (h *transportEndpoint) close() {
-	if cc := h.currentConn; cc != nil {
+func (e *transportEndpoint) close() {
+	if cc := e.currentConn; cc != nil {
 		cc.conn.Close()
 		cc.end(ErrClosed)
 	}
@@ -187,47 +187,47 @@ func (t *Transport) Connected(addr string) bool { return t.endpointFor(addr).cur
 
 // dial opens a connection on behalf of call. As in Go's transport, every request that finds no connection dials. The
 // first successful dial serves all waiting requests, and a failed dial fails only the request that started it.
-func (h *transportEndpoint) dial(call *ClientRequest) {
-	t := h.transport
-	h.dialCount++
-	number := h.dialCount
+func (e *transportEndpoint) dial(call *ClientRequest) {
+	t := e.transport
+	e.dialCount++
+	number := e.dialCount
 	call.id = number
-	h.latestDial = t.process.dial(h.addr, t.config.DialTimeout, t.config.OnDialRouted, func(conn *Conn, err error) {
+	e.latestDial = t.process.dial(e.addr, t.config.DialTimeout, t.config.OnDialRouted, func(conn *Conn, err error) {
 		switch {
 		case err != nil:
-			if call.id == number && h.stopWaiting(call) { // skip a ClientRequest that has been reused
+			if call.id == number && e.stopWaiting(call) { // skip a ClientRequest that has been reused
 				call.finish(nil, err)
 			}
-		case h.currentConn != nil:
+		case e.currentConn != nil:
 			conn.Close()
 		default:
-			h.adoptConn(conn)
+			e.adoptConn(conn)
 		}
 	})
 }
 
-func (h *transportEndpoint) stopWaiting(call *ClientRequest) bool {
-	for i, other := range h.waitingRequests {
+func (e *transportEndpoint) stopWaiting(call *ClientRequest) bool {
+	for i, other := range e.waitingRequests {
 		if other == call {
-			h.waitingRequests = append(h.waitingRequests[:i], h.waitingRequests[i+1:]...)
+			e.waitingRequests = append(e.waitingRequests[:i], e.waitingRequests[i+1:]...)
 			return true
 		}
 	}
 	return false
 }
 
-func (h *transportEndpoint) adoptConn(conn *Conn) {
-	config := &h.transport.config
-	cc := &clientConn{endpoint: h, conn: conn, readIdleTimeout: config.ReadIdleTimeout, pingTimeout: config.PingTimeout}
+func (e *transportEndpoint) adoptConn(conn *Conn) {
+	config := &e.transport.config
+	cc := &clientConn{endpoint: e, conn: conn, readIdleTimeout: config.ReadIdleTimeout, pingTimeout: config.PingTimeout}
 	if config.NoPings {
 		cc.readIdleTimeout, cc.keepAlive.enabled = tcpKeepAliveInterval, true
 	}
-	h.currentConn = cc
+	e.currentConn = cc
 	conn.OnClose(func(err error) { cc.end(err) })
 	conn.setReceiver(cc)
 	cc.healthTimer = conn.scope.ScheduleRunnerAfter(cc.readIdleTimeout, "read idle", cc)
-	waiting := h.waitingRequests
-	h.waitingRequests = nil
+	waiting := e.waitingRequests
+	e.waitingRequests = nil
 	for _, call := range waiting {
 		cc.send(call)
 	}
@@ -328,43 +328,43 @@ func (cc *clientConn) end(err error) {
 	}
 }
 
-func (x *ClientRequest) finish(payload any, err error) {
-	x.timer.Stop()
-	if caller := x.handler; caller != nil {
-		x.handler = nil
+func (r *ClientRequest) finish(payload any, err error) {
+	r.timer.Stop()
+	if caller := r.handler; caller != nil {
+		r.handler = nil
 		caller.OnEnd(payload, err)
 	}
 }
 
 // Run handles the expiry of the request's deadline.
-func (x *ClientRequest) Run() {
-	caller := x.handler
-	x.endpoint.transport.process.Kernel().SetCause(x.NoResponseCause())
-	x.Cancel()
+func (r *ClientRequest) Run() {
+	caller := r.handler
+	r.endpoint.transport.process.Kernel().SetCause(r.NoResponseCause())
+	r.Cancel()
 	caller.OnEnd(nil, sim.ErrTimeout)
 }
 
 // Send sends a message to the server on a stream. Wait for the server's first message before calling it, since the
 // server may not be listening until then.
-func (x *ClientRequest) Send(msg any) {
-	if x.handler != nil && x.conn != nil {
-		x.conn.conn.send(frame{kind: frameMessage, id: x.id, payload: msg})
+func (r *ClientRequest) Send(msg any) {
+	if r.handler != nil && r.conn != nil {
+		r.conn.conn.send(frame{kind: frameMessage, id: r.id, payload: msg})
 	}
 }
 
 // Cancel cancels the request and notifies the server. The handler is not called again.
-func (x *ClientRequest) Cancel() {
-	if x.handler == nil {
+func (r *ClientRequest) Cancel() {
+	if r.handler == nil {
 		return
 	}
-	x.handler = nil
-	x.timer.Stop()
-	if x.conn == nil {
-		x.endpoint.stopWaiting(x)
+	r.handler = nil
+	r.timer.Stop()
+	if r.conn == nil {
+		r.endpoint.stopWaiting(r)
 		return
 	}
-	if x.conn.calls.take(x.id) != nil {
-		x.conn.conn.send(frame{kind: frameCancel, id: x.id})
+	if r.conn.calls.take(r.id) != nil {
+		r.conn.conn.send(frame{kind: frameCancel, id: r.id})
 	}
 }
 

@@ -192,29 +192,29 @@ func (d *Disk) startSync(s *sim.Scope) *pendingSync {
 }
 
 // Run completes the sync: it marks the data durable and runs the callback if its scope is still alive.
-func (f *pendingSync) Run() {
-	d := f.disk
-	s := f.scope
-	done := f.done
-	onFileSynced := f.onFileSynced
+func (p *pendingSync) Run() {
+	d := p.disk
+	s := p.scope
+	done := p.done
+	onFileSynced := p.onFileSynced
 	if onFileSynced != nil {
-		d.journal.committedUntil = max(d.journal.committedUntil, f.uptimeAtStart+1)
+		d.journal.committedUntil = max(d.journal.committedUntil, p.uptimeAtStart+1)
 		done = func() { onFileSynced(nil) }
 	}
-	if f.file != nil {
-		if f.file.writeCount == f.fileWriteCount {
-			f.file.markClean()
+	if p.file != nil {
+		if p.file.writeCount == p.fileWriteCount {
+			p.file.markClean()
 		}
-		f.file.durableContent = f.content
+		p.file.durableContent = p.content
 	}
-	if f.log != nil && f.log.generation == f.logGeneration {
-		f.log.syncedRecords, f.log.dirtySince = max(f.log.syncedRecords, f.logLength), f.uptimeAtStart
+	if p.log != nil && p.log.generation == p.logGeneration {
+		p.log.syncedRecords, p.log.dirtySince = max(p.log.syncedRecords, p.logLength), p.uptimeAtStart
 	}
-	if f.wholeDisk {
+	if p.wholeDisk {
 		d.SyncAll()
 	}
-	*f = pendingSync{disk: d, next: d.pendingSyncFreeList}
-	d.pendingSyncFreeList = f
+	*p = pendingSync{disk: d, next: d.pendingSyncFreeList}
+	d.pendingSyncFreeList = p
 	switch {
 	case !s.Alive():
 	case s.Frozen():

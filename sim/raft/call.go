@@ -129,11 +129,11 @@ func (c *Client) Close() {
 }
 
 // noResponseCause returns the trace event that explains why the call has had no response, or 0 if unknown.
-func (x *clientCall) noResponseCause() sim.EventID {
-	if x.conn != nil && x.conn.conn != nil {
-		return x.conn.conn.NoResponseCause(x.startedAt)
+func (cc *clientCall) noResponseCause() sim.EventID {
+	if cc.conn != nil && cc.conn.conn != nil {
+		return cc.conn.conn.NoResponseCause(cc.startedAt)
 	}
-	return x.client.NoResponseCause(x.startedAt)
+	return cc.client.NoResponseCause(cc.startedAt)
 }
 
 // NoResponseCause returns the trace event that may explain why the client's members have not responded since the given
@@ -189,61 +189,61 @@ func (c *Client) newFrame(request any) clientRequest {
 	return clientRequest{c.lastID, request}
 }
 
-func (x *clientCall) begin(timeout time.Duration) {
-	x.startedAt = x.client.now()
+func (cc *clientCall) begin(timeout time.Duration) {
+	cc.startedAt = cc.client.now()
 	if timeout >= 0 {
-		x.deadline = x.client.scope().ScheduleRunnerAfter(timeout, "etcd client deadline", x)
+		cc.deadline = cc.client.scope().ScheduleRunnerAfter(timeout, "etcd client deadline", cc)
 	}
-	x.sendAttempt()
+	cc.sendAttempt()
 }
 
 // Run fails the call when its deadline expires.
-func (x *clientCall) Run() {
-	x.client.process.Kernel().SetCause(x.noResponseCause())
-	if x.conn != nil {
-		x.reportFailure(ErrDeadline)
-	} else if slices.Contains(x.client.waitingCalls, x) {
-		x.reportFailure(&Error{CodeDeadlineExceeded, x.client.notConnectedMessage(), false})
+func (cc *clientCall) Run() {
+	cc.client.process.Kernel().SetCause(cc.noResponseCause())
+	if cc.conn != nil {
+		cc.reportFailure(ErrDeadline)
+	} else if slices.Contains(cc.client.waitingCalls, cc) {
+		cc.reportFailure(&Error{CodeDeadlineExceeded, cc.client.notConnectedMessage(), false})
 	}
-	x.detach()
-	x.finish(nil, sim.ErrTimeout)
+	cc.detach()
+	cc.finish(nil, sim.ErrTimeout)
 }
 
-func (x *clientCall) cancel() {
-	if x.finished {
+func (cc *clientCall) cancel() {
+	if cc.finished {
 		return
 	}
-	x.detach()
-	x.finished = true
-	x.done = nil
-	x.onMessage = nil
-	x.deadline.Stop()
+	cc.detach()
+	cc.finished = true
+	cc.done = nil
+	cc.onMessage = nil
+	cc.deadline.Stop()
 }
 
 // detach stops the call's retry timer and removes it from its connection or from the wait list.
-func (x *clientCall) detach() {
-	x.retry.Stop()
-	if x.conn != nil {
-		on := x.conn
-		x.conn = nil
-		on.cancelCall(x)
+func (cc *clientCall) detach() {
+	cc.retry.Stop()
+	if cc.conn != nil {
+		on := cc.conn
+		cc.conn = nil
+		on.cancelCall(cc)
 	}
-	if i := slices.Index(x.client.waitingCalls, x); i >= 0 {
-		x.client.waitingCalls = slices.Delete(x.client.waitingCalls, i, i+1)
+	if i := slices.Index(cc.client.waitingCalls, cc); i >= 0 {
+		cc.client.waitingCalls = slices.Delete(cc.client.waitingCalls, i, i+1)
 	}
 }
 
-func (x *clientCall) finish(response any, err error) {
-	if x.finished {
+func (cc *clientCall) finish(response any, err error) {
+	if cc.finished {
 		return
 	}
-	done := x.done
-	x.finished = true
-	x.done = nil
-	x.onMessage = nil
-	x.deadline.Stop()
+	done := cc.done
+	cc.finished = true
+	cc.done = nil
+	cc.onMessage = nil
+	cc.deadline.Stop()
 	if done == nil {
-		x.result.ResolveInline(response, err)
+		cc.result.ResolveInline(response, err)
 		return
 	}
 	done(response, err)
@@ -251,18 +251,18 @@ func (x *clientCall) finish(response any, err error) {
 
 // sendAttempt sends the call on the next ready connection, or waits for one. clientv3 uses WaitForReady, so a request whose
 // members are all unreachable fails only at its deadline (client/v3/options.go).
-func (x *clientCall) sendAttempt() {
-	c := x.client
+func (cc *clientCall) sendAttempt() {
+	c := cc.client
 	if c.closed {
-		c.scope().After(0, "closed", func() { x.finish(nil, ErrCanceled) })
+		c.scope().After(0, "closed", func() { cc.finish(nil, ErrCanceled) })
 		return
 	}
-	x.attempts++
+	cc.attempts++
 	if sc := c.pickReadyConn(); sc != nil {
-		sc.send(x)
+		sc.send(cc)
 		return
 	}
-	c.waitingCalls = append(c.waitingCalls, x)
+	c.waitingCalls = append(c.waitingCalls, cc)
 }
 
 func (c *Client) pickReadyConn() *subConn {
@@ -305,48 +305,48 @@ func (c *Client) stateChanged() {
 }
 
 // onResponse handles a response or stream message from the member.
-func (x *clientCall) onResponse(m *serverResponse) {
+func (cc *clientCall) onResponse(m *serverResponse) {
 	switch {
 	case m.moreFollow:
-		if x.onMessage != nil {
-			x.onMessage(m.response)
+		if cc.onMessage != nil {
+			cc.onMessage(m.response)
 		}
 	case m.err != nil:
-		x.onFailure(m.err)
+		cc.onFailure(m.err)
 	default:
-		x.conn = nil
-		x.finish(m.response, nil)
+		cc.conn = nil
+		cc.finish(m.response, nil)
 	}
 }
 
 // onFailure retries or fails the call. Server-side deadline and cancellation errors are always retried. Unavailable
 // errors are retried only for repeatable requests, because a write may already have been applied.
-func (x *clientCall) onFailure(err error) {
-	x.reportFailure(err)
-	x.conn = nil
-	if x.finished {
+func (cc *clientCall) onFailure(err error) {
+	cc.reportFailure(err)
+	cc.conn = nil
+	if cc.finished {
 		return
 	}
 	code := CodeOf(err)
 	again := code == CodeDeadlineExceeded || code == CodeCanceled ||
-		code == CodeUnavailable && isSafeToRetry(x.frame.request) ||
-		err == ErrNotSupportedForLearner && len(x.client.conns) > 1
-	if x.isStream || !again || x.attempts >= maxCallAttempts {
-		x.finish(nil, err)
+		code == CodeUnavailable && isSafeToRetry(cc.frame.request) ||
+		err == ErrNotSupportedForLearner && len(cc.client.conns) > 1
+	if cc.isStream || !again || cc.attempts >= maxCallAttempts {
+		cc.finish(nil, err)
 		return
 	}
-	x.retry = x.client.scope().After(x.retryDelay(), "etcd client retry", x.sendAttempt)
+	cc.retry = cc.client.scope().After(cc.retryDelay(), "etcd client retry", cc.sendAttempt)
 }
 
 // reportFailure passes a failed attempt to the configured callback. Streams are neither retried nor reported.
-func (x *clientCall) reportFailure(err error) {
-	failed := x.client.config.OnAttemptFailed
-	if failed == nil || x.finished || x.isStream {
+func (cc *clientCall) reportFailure(err error) {
+	failed := cc.client.config.OnAttemptFailed
+	if failed == nil || cc.finished || cc.isStream {
 		return
 	}
-	a := FailedAttempt{Request: x.frame.request, Number: x.attempts - 1, Err: err}
-	if x.conn != nil {
-		a.Member = x.conn.endpoint
+	a := FailedAttempt{Request: cc.frame.request, Number: cc.attempts - 1, Err: err}
+	if cc.conn != nil {
+		a.Member = cc.conn.endpoint
 	}
 	failed(a)
 }
@@ -364,12 +364,12 @@ func (c *Client) notConnectedMessage() string {
 
 // retryDelay returns the delay before the next attempt: none until a quorum of endpoints has been tried, and then about
 // 25 ms (roundRobinQuorumBackoff).
-func (x *clientCall) retryDelay() time.Duration {
-	quorum := len(x.client.conns)/2 + 1
-	if x.attempts%quorum != 0 {
+func (cc *clientCall) retryDelay() time.Duration {
+	quorum := len(cc.client.conns)/2 + 1
+	if cc.attempts%quorum != 0 {
 		return 0
 	}
-	return addJitter(callRetryDelay, retryJitterPerMille, x.client.random())
+	return addJitter(callRetryDelay, retryJitterPerMille, cc.client.random())
 }
 
 func addJitter(d time.Duration, perMille int64, r *sim.RandomStream) time.Duration {

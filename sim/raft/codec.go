@@ -359,8 +359,8 @@ func entryCacheOf(k *sim.Kernel) *entryCache {
 
 // decode returns the request in a non-empty entry. The request is shared, so it must not be modified or retained after
 // it has been applied.
-func (m *entryCache) decode(index uint64, data []byte) (id uint64, request any) {
-	e := &m.recent[index%entryCacheSize]
+func (c *entryCache) decode(index uint64, data []byte) (id uint64, request any) {
+	e := &c.recent[index%entryCacheSize]
 	if len(e.data) != len(data) || &e.data[0] != &data[0] {
 		e.txnStorage = singleCompareTxn{}
 		e.id, e.request = decodeProposal(data, &e.txnStorage)

@@ -237,4 +237,4 @@ func (s *Server) openDataFiles(db *Database) error {
 type sizeOnlyFile int64
 
 // Size implements hardware.FileContent.
-func (n sizeOnlyFile) Size() int64 { return int64(n) }
+func (f sizeOnlyFile) Size() int64 { return int64(f) }

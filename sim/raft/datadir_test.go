@@ -67,17 +67,17 @@ func newMemberWithKeys(t *testing.T, history string) (*testCluster, *Database) {
 	return g, backup
 }
 
-func (g *testCluster) stop(i int) {
-	g.members[i].Signal(hardware.SIGTERM)
-	g.stepUntil("the member has stopped", func() bool { return !g.members[i].Alive() })
+func (tc *testCluster) stop(i int) {
+	tc.members[i].Signal(hardware.SIGTERM)
+	tc.stepUntil("the member has stopped", func() bool { return !tc.members[i].Alive() })
 }
 
 // outcome runs the cluster and returns the number of keys that member i serves, or the reason for which it has ended.
-func (g *testCluster) outcome(i int, after time.Duration) string {
+func (tc *testCluster) outcome(i int, after time.Duration) string {
 	why := ""
-	g.members[i].Wait(g.machines[i].Scope(), func(s hardware.ExitStatus) { why = s.Reason })
-	g.run(after)
-	if s := g.server(i); s != nil {
+	tc.members[i].Wait(tc.machines[i].Scope(), func(s hardware.ExitStatus) { why = s.Reason })
+	tc.run(after)
+	if s := tc.server(i); s != nil {
 		return strconv.Itoa(s.store.Len()) + " keys."
 	}
 	return why

@@ -50,58 +50,58 @@ func NewSingleMemberConn(conn *hardware.Conn, ready func(), ended func(error)) *
 }
 
 // MinorVersionAtLeast reports whether the member's etcd version is 3.minor or later.
-func (d *SingleMemberConn) MinorVersionAtLeast(minor int) bool {
-	return versionAtLeast(d.memberSettings.version, minor, 0)
+func (c *SingleMemberConn) MinorVersionAtLeast(minor int) bool {
+	return versionAtLeast(c.memberSettings.version, minor, 0)
 }
 
 // MaxMessageBytes returns the size of the largest gRPC message that the member accepts
 // (config.MaxRequestBytesWithOverhead).
-func (d *SingleMemberConn) MaxMessageBytes() int { return d.memberSettings.maxRequestBytes + 512<<10 }
+func (c *SingleMemberConn) MaxMessageBytes() int { return c.memberSettings.maxRequestBytes + 512<<10 }
 
 // Draining reports whether the member is shutting down and accepts no new calls on this connection.
-func (d *SingleMemberConn) Draining() bool { return d.draining }
+func (c *SingleMemberConn) Draining() bool { return c.draining }
 
 // Start sends a request and returns its ID.
-func (d *SingleMemberConn) Start(metadata Metadata, request any, listener ResponseFunc) uint64 {
-	if metadata != d.sentMetadata {
-		d.sentMetadata = metadata
-		d.conn.Send(metadata)
+func (c *SingleMemberConn) Start(metadata Metadata, request any, listener ResponseFunc) uint64 {
+	if metadata != c.sentMetadata {
+		c.sentMetadata = metadata
+		c.conn.Send(metadata)
 	}
-	d.lastID++
-	d.calls[d.lastID] = listener
-	d.conn.Send(&clientRequest{d.lastID, request})
-	return d.lastID
+	c.lastID++
+	c.calls[c.lastID] = listener
+	c.conn.Send(&clientRequest{c.lastID, request})
+	return c.lastID
 }
 
 // Cancel cancels a request unless it has already completed.
-func (d *SingleMemberConn) Cancel(number uint64) {
-	if d.calls[number] != nil {
-		delete(d.calls, number)
-		d.conn.Send(&clientCancel{number})
+func (c *SingleMemberConn) Cancel(number uint64) {
+	if c.calls[number] != nil {
+		delete(c.calls, number)
+		c.conn.Send(&clientCancel{number})
 	}
 }
 
 // Do sends a request and waits for the response. The request is canceled if the process is unwound.
-func (d *SingleMemberConn) Do(p *sim.Proc, metadata Metadata, request any) (any, error) {
+func (c *SingleMemberConn) Do(p *sim.Proc, metadata Metadata, request any) (any, error) {
 	answer := sim.NewFuture[any]()
-	defer d.Cancel(d.Start(metadata, request, func(response any, err error, _ bool) { answer.Resolve(response, err) }))
+	defer c.Cancel(c.Start(metadata, request, func(response any, err error, _ bool) { answer.Resolve(response, err) }))
 	return answer.Await(p, sim.NoTimeout)
 }
 
-func (d *SingleMemberConn) receive(msg any) {
+func (c *SingleMemberConn) receive(msg any) {
 	switch m := msg.(type) {
 	case *settingsFrame:
-		d.memberSettings = m
-		d.onReady()
+		c.memberSettings = m
+		c.onReady()
 	case *notGRPCResponse:
-		d.conn.Close()
-		d.onClose(hardware.ErrReset)
+		c.conn.Close()
+		c.onClose(hardware.ErrReset)
 	case *goAway:
-		d.draining = true
+		c.draining = true
 	case *serverResponse:
-		if listener := d.calls[m.id]; listener != nil {
+		if listener := c.calls[m.id]; listener != nil {
 			if !m.moreFollow {
-				delete(d.calls, m.id)
+				delete(c.calls, m.id)
 			}
 			listener(m.response, m.err, m.moreFollow)
 		}

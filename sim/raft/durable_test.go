@@ -11,31 +11,31 @@ import (
 )
 
 // stepUntil runs the simulation one event at a time until cond is true.
-func (g *testCluster) stepUntil(what string, cond func() bool) {
-	g.t.Helper()
-	for limit := g.kernel.Now().Add(time.Minute); !cond(); {
-		require.Less(g.t, g.kernel.Now(), limit, what)
-		_, err := g.kernel.Step()
-		require.NoError(g.t, err)
+func (tc *testCluster) stepUntil(what string, cond func() bool) {
+	tc.t.Helper()
+	for limit := tc.kernel.Now().Add(time.Minute); !cond(); {
+		require.Less(tc.t, tc.kernel.Now(), limit, what)
+		_, err := tc.kernel.Step()
+		require.NoError(tc.t, err)
 	}
 }
 
 // powerOnMember powers a member's machine back on and waits for the member to start.
-func (g *testCluster) powerOnMember(i int) {
-	g.t.Helper()
-	g.machines[i].PowerOn()
-	g.run(10 * time.Millisecond)
-	g.restart(i)
-	g.stepUntil("a member that starts", func() bool { return g.server(i) != nil && g.server(i).raftNode != nil })
+func (tc *testCluster) powerOnMember(i int) {
+	tc.t.Helper()
+	tc.machines[i].PowerOn()
+	tc.run(10 * time.Millisecond)
+	tc.restart(i)
+	tc.stepUntil("a member that starts", func() bool { return tc.server(i) != nil && tc.server(i).raftNode != nil })
 }
 
 // requestVote sends the voter a vote request from the candidate. The request is marked as a leadership transfer, so the
 // voter responds even while it has a leader.
-func (g *testCluster) requestVote(voter, candidate int, term uint64) {
-	s := g.server(voter)
+func (tc *testCluster) requestVote(voter, candidate int, term uint64) {
+	s := tc.server(voter)
 	last, err := s.raftLog.Term(s.raftLog.lastIndex())
-	require.NoError(g.t, err)
-	from := memberID([]string{"https://" + g.machines[candidate].Name + ":2380"}, "etcd-cluster")
+	require.NoError(tc.t, err)
+	from := memberID([]string{"https://" + tc.machines[candidate].Name + ":2380"}, "etcd-cluster")
 	s.step(&pb.Message{Type: pb.MsgVote.Enum(), From: &from, To: new(s.id), Term: &term, Index: new(s.raftLog.lastIndex()),
 		LogTerm: &last, Context: []byte("CampaignTransfer")})
 }

@@ -44,22 +44,22 @@ func newTestCluster(t testing.TB, seed uint64, n int, extra ...string) *testClus
 	return g
 }
 
-func (g *testCluster) addMachine(name string) {
-	m := g.datacenter.AddMachine(hardware.MachineSpec{Name: name, FsyncLatency: 2 * time.Millisecond})
+func (tc *testCluster) addMachine(name string) {
+	m := tc.datacenter.AddMachine(hardware.MachineSpec{Name: name, FsyncLatency: 2 * time.Millisecond})
 	m.PowerOn()
-	g.machines = append(g.machines, m)
-	g.members = append(g.members, nil)
+	tc.machines = append(tc.machines, m)
+	tc.members = append(tc.members, nil)
 }
 
-func (g *testCluster) names() (names []string) {
-	for _, m := range g.machines {
+func (tc *testCluster) names() (names []string) {
+	for _, m := range tc.machines {
 		names = append(names, m.Name)
 	}
 	return names
 }
 
-func (g *testCluster) start(i int, state string, names ...string) {
-	name := g.machines[i].Name
+func (tc *testCluster) start(i int, state string, names ...string) {
+	name := tc.machines[i].Name
 	var cluster []string
 	for _, n := range names {
 		cluster = append(cluster, n+"=https://"+n+":2380")
@@ -68,48 +68,48 @@ func (g *testCluster) start(i int, state string, names ...string) {
 		"--auto-tls", "--peer-auto-tls",
 		"--listen-client-urls=https://0.0.0.0:2379", "--listen-metrics-urls=http://127.0.0.1:2381",
 		"--advertise-client-urls=https://" + name + ":2379", "--initial-advertise-peer-urls=https://" + name + ":2380",
-		"--initial-cluster=" + strings.Join(cluster, ","), "--initial-cluster-state=" + state}, g.extraFlags...)
-	g.members[i] = g.machines[i].StartProcess("etcd", func(p *hardware.Process) { Main(p, argv) })
+		"--initial-cluster=" + strings.Join(cluster, ","), "--initial-cluster-state=" + state}, tc.extraFlags...)
+	tc.members[i] = tc.machines[i].StartProcess("etcd", func(p *hardware.Process) { Main(p, argv) })
 }
 
-func (g *testCluster) restart(i int) { g.start(i, "new", g.names()...) }
+func (tc *testCluster) restart(i int) { tc.start(i, "new", tc.names()...) }
 
-func (g *testCluster) run(d time.Duration) {
-	g.t.Helper()
-	require.NoError(g.t, g.kernel.RunUntil(g.kernel.Now().Add(d)))
+func (tc *testCluster) run(d time.Duration) {
+	tc.t.Helper()
+	require.NoError(tc.t, tc.kernel.RunUntil(tc.kernel.Now().Add(d)))
 }
 
-func (g *testCluster) server(i int) *Server {
-	if g.members[i] == nil {
+func (tc *testCluster) server(i int) *Server {
+	if tc.members[i] == nil {
 		return nil
 	}
-	s, _ := g.members[i].ObservableState().(*Server)
+	s, _ := tc.members[i].ObservableState().(*Server)
 	return s
 }
 
-func (g *testCluster) leader() int {
-	for i := range g.members {
-		if s := g.server(i); s != nil && s.Role() == "leader" {
+func (tc *testCluster) leader() int {
+	for i := range tc.members {
+		if s := tc.server(i); s != nil && s.Role() == "leader" {
 			return i
 		}
 	}
 	return -1
 }
 
-func (g *testCluster) client(names ...string) *Client {
+func (tc *testCluster) client(names ...string) *Client {
 	var endpoints []string
 	for _, n := range names {
 		endpoints = append(endpoints, n+":2379")
 	}
-	c := NewClient(g.clientProcess, ClientConfig{Endpoints: endpoints, KeepAliveTime: 30 * time.Second,
+	c := NewClient(tc.clientProcess, ClientConfig{Endpoints: endpoints, KeepAliveTime: 30 * time.Second,
 		KeepAliveTimeout: 10 * time.Second})
-	g.clients = append(g.clients, c)
+	tc.clients = append(tc.clients, c)
 	return c
 }
 
 // doRequest sends one request and runs the simulation until it completes.
-func (g *testCluster) doRequest(c *Client, request any, timeout time.Duration) (any, error) {
-	g.t.Helper()
+func (tc *testCluster) doRequest(c *Client, request any, timeout time.Duration) (any, error) {
+	tc.t.Helper()
 	done := false
 	var response any
 	var err error
@@ -119,19 +119,19 @@ func (g *testCluster) doRequest(c *Client, request any, timeout time.Duration) (
 		done = true
 	})
 	for !done {
-		_, stepErr := g.kernel.Step()
-		require.NoError(g.t, stepErr)
+		_, stepErr := tc.kernel.Step()
+		require.NoError(tc.t, stepErr)
 	}
 	return response, err
 }
 
-func (g *testCluster) put(c *Client, key, value string) error {
-	_, err := g.doRequest(c, &PutRequest{Key: []byte(key), Value: []byte(value)}, 5*time.Second)
+func (tc *testCluster) put(c *Client, key, value string) error {
+	_, err := tc.doRequest(c, &PutRequest{Key: []byte(key), Value: []byte(value)}, 5*time.Second)
 	return err
 }
 
-func (g *testCluster) get(c *Client, key string) (string, error) {
-	r, err := g.doRequest(c, &RangeRequest{Key: []byte(key)}, 5*time.Second)
+func (tc *testCluster) get(c *Client, key string) (string, error) {
+	r, err := tc.doRequest(c, &RangeRequest{Key: []byte(key)}, 5*time.Second)
 	if err != nil {
 		return "", err
 	}

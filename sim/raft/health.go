@@ -238,76 +238,76 @@ type healthEvaluation struct {
 }
 
 // runRemainingChecks runs the remaining checks and sends the response after the last one.
-func (r *healthEvaluation) runRemainingChecks() {
-	for r.currentCheckIndex < len(r.checks) && slices.Contains(r.query["exclude"], r.checks[r.currentCheckIndex].name) {
-		r.currentCheckIndex++
+func (e *healthEvaluation) runRemainingChecks() {
+	for e.currentCheckIndex < len(e.checks) && slices.Contains(e.query["exclude"], e.checks[e.currentCheckIndex].name) {
+		e.currentCheckIndex++
 	}
-	if r.currentCheckIndex == len(r.checks) {
-		r.done(r.response())
+	if e.currentCheckIndex == len(e.checks) {
+		e.done(e.response())
 		return
 	}
-	r.checks[r.currentCheckIndex].run(r)
+	e.checks[e.currentCheckIndex].run(e)
 }
 
-func (r *healthEvaluation) recordResult(err error) {
-	r.results[r.currentCheckIndex] = err
-	r.currentCheckIndex++
-	r.runRemainingChecks()
+func (e *healthEvaluation) recordResult(err error) {
+	e.results[e.currentCheckIndex] = err
+	e.currentCheckIndex++
+	e.runRemainingChecks()
 }
 
 // checkSerializableRead simulates a read from the database, which waits while the database is being committed or defragmented. The wait
 // has no timeout, because etcd is blocked on a lock.
-func (r *healthEvaluation) checkSerializableRead() {
-	if s := r.server; s.backendBlocked {
-		s.watches.blockedReads = append(s.watches.blockedReads, func() { r.recordResult(nil) })
+func (e *healthEvaluation) checkSerializableRead() {
+	if s := e.server; s.backendBlocked {
+		s.watches.blockedReads = append(s.watches.blockedReads, func() { e.recordResult(nil) })
 		return
 	}
-	r.recordResult(nil)
+	e.recordResult(nil)
 }
 
 // checkLinearizableRead waits for a linearizable read.
-func (r *healthEvaluation) checkLinearizableRead() {
-	r.readTimeout = r.server.scope.ScheduleRunnerAfter(r.server.config.requestTimeout(), "health", r)
-	r.server.linearizableReads.enqueue(r)
+func (e *healthEvaluation) checkLinearizableRead() {
+	e.readTimeout = e.server.scope.ScheduleRunnerAfter(e.server.config.requestTimeout(), "health", e)
+	e.server.linearizableReads.enqueue(e)
 }
 
 // Run handles the timeout of the linearizable read.
-func (r *healthEvaluation) Run() {
-	s := r.server
+func (e *healthEvaluation) Run() {
+	s := e.server
 	s.kernel.SetCause(s.stallCause(s.kernel.Now().Add(-s.config.requestTimeout())))
-	r.recordResult(sim.ErrTimeout)
+	e.recordResult(sim.ErrTimeout)
 }
 
 // onReadReady handles the result of the linearizable read, which may arrive after the timeout.
-func (r *healthEvaluation) onReadReady(err error) {
-	if !r.readTimeout.Pending() {
+func (e *healthEvaluation) onReadReady(err error) {
+	if !e.readTimeout.Pending() {
 		return
 	}
-	r.readTimeout.Stop()
+	e.readTimeout.Stop()
 	if err != nil {
-		r.recordResult(err)
+		e.recordResult(err)
 		return
 	}
-	r.checkSerializableRead()
+	e.checkSerializableRead()
 }
 
 // response formats the check results as an HTTP response.
-func (r *healthEvaluation) response() *HealthResponse {
-	failed := slices.ContainsFunc(r.results[:], func(err error) bool { return err != nil })
-	if r.path == "" {
+func (e *healthEvaluation) response() *HealthResponse {
+	failed := slices.ContainsFunc(e.results[:], func(err error) bool { return err != nil })
+	if e.path == "" {
 		if failed {
-			return unhealthyResponse("RANGE ERROR:" + r.results[0].Error())
+			return unhealthyResponse("RANGE ERROR:" + e.results[0].Error())
 		}
 		return &HealthResponse{200, `{"health":"true","reason":""}`}
 	}
-	_, verbose := r.query["verbose"]
+	_, verbose := e.query["verbose"]
 	if !failed && !verbose {
 		return &HealthResponse{200, "ok\n"}
 	}
 	var text strings.Builder
-	for i, check := range r.checks {
-		switch err := r.results[i]; {
-		case slices.Contains(r.query["exclude"], check.name):
+	for i, check := range e.checks {
+		switch err := e.results[i]; {
+		case slices.Contains(e.query["exclude"], check.name):
 		case err != nil:
 			fmt.Fprintf(&text, "[-]%s failed: %s\n", check.name, err)
 		default:

@@ -73,8 +73,8 @@ func newMembership() *membership { return &membership{removed: map[uint64]bool{}
 type memberList []*Member
 
 // find returns the member with the given ID, or nil if there is none.
-func (r memberList) find(id uint64) *Member {
-	for _, m := range r {
+func (l memberList) find(id uint64) *Member {
+	for _, m := range l {
 		if m.ID == id {
 			return m
 		}
@@ -83,17 +83,17 @@ func (r memberList) find(id uint64) *Member {
 }
 
 // put adds a member, replacing any with the same ID.
-func (r *memberList) put(m *Member) {
-	i, found := slices.BinarySearchFunc(*r, m, func(a, b *Member) int { return cmp.Compare(a.ID, b.ID) })
+func (l *memberList) put(m *Member) {
+	i, found := slices.BinarySearchFunc(*l, m, func(a, b *Member) int { return cmp.Compare(a.ID, b.ID) })
 	if !found {
-		*r = slices.Insert(*r, i, m)
+		*l = slices.Insert(*l, i, m)
 	}
-	(*r)[i] = m
+	(*l)[i] = m
 }
 
 // remove removes the member with the given ID, if there is one.
-func (r *memberList) remove(id uint64) {
-	*r = slices.DeleteFunc(*r, func(m *Member) bool { return m.ID == id })
+func (l *memberList) remove(id uint64) {
+	*l = slices.DeleteFunc(*l, func(m *Member) bool { return m.ID == id })
 }
 
 // bootstrapMembership returns the membership that --initial-cluster describes.

@@ -13,21 +13,21 @@ import (
 )
 
 // exitStatus runs the cluster until member i has exited, and returns its exit status.
-func (g *testCluster) exitStatus(i int) (status hardware.ExitStatus) {
-	g.t.Helper()
-	g.members[i].Wait(g.machines[i].Scope(), func(s hardware.ExitStatus) { status = s })
-	g.run(10 * time.Second)
-	require.False(g.t, g.members[i].Alive())
+func (tc *testCluster) exitStatus(i int) (status hardware.ExitStatus) {
+	tc.t.Helper()
+	tc.members[i].Wait(tc.machines[i].Scope(), func(s hardware.ExitStatus) { status = s })
+	tc.run(10 * time.Second)
+	require.False(tc.t, tc.members[i].Alive())
 	return status
 }
 
 // addMember adds a machine and announces it to the cluster as a member, without starting it. It returns the member's ID.
-func (g *testCluster) addMember(name string, learner bool) uint64 {
-	g.t.Helper()
-	g.addMachine(name)
+func (tc *testCluster) addMember(name string, learner bool) uint64 {
+	tc.t.Helper()
+	tc.addMachine(name)
 	request := &MemberAddRequest{PeerURLs: []string{"https://" + name + ":2380"}, IsLearner: learner}
-	r, err := g.doRequest(g.client("m1"), request, time.Second)
-	require.NoError(g.t, err)
+	r, err := tc.doRequest(tc.client("m1"), request, time.Second)
+	require.NoError(tc.t, err)
 	return r.(*MemberAddResponse).Member.ID
 }
 

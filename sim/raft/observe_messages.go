@@ -120,13 +120,13 @@ func (s *Server) reportResumedElectionTimer() {
 
 // Schedule implements hardware.ScheduledChecker. It tells an observer what the member skips while it is quiesced: a leader's
 // heartbeats, or the resets of the election timer that they would cause in a follower.
-func (r *quiescence) Schedule() hardware.Schedule {
-	s := r.server
+func (q *quiescence) Schedule() hardware.Schedule {
+	s := q.server
 	period := s.config.HeartbeatInterval
 	schedule := hardware.Schedule{Process: s.process, Period: period}
 	switch {
 	case s.isLeader():
-		schedule.Last = r.lastTick
+		schedule.Last = q.lastTick
 		schedule.Timers = []hardware.TimerReset{{Setting: HeartbeatIntervalSetting, Length: period}}
 		for _, x := range s.peers.peers {
 			if x.isUnreachable() {

@@ -59,17 +59,17 @@ type appendAck struct{ term, index, committed uint64 }
 // isRedundantAck reports whether m only acknowledges a new commit index from the leader. Such responses are a fifth of
 // all messages, and raft ignores them. A repeated response without a new commit index is not redundant, because a
 // leader that is probing the follower waits for it.
-func (x *peer) isRedundantAck(m *pb.Message, committed uint64) bool {
+func (p *peer) isRedundantAck(m *pb.Message, committed uint64) bool {
 	if m.GetType() != pb.MsgAppResp {
 		return false
 	}
 	if m.GetReject() { // the leader is searching for where the logs diverge and needs the next acknowledgment
-		x.lastAck = appendAck{}
+		p.lastAck = appendAck{}
 		return false
 	}
-	was := x.lastAck
+	was := p.lastAck
 	now := appendAck{m.GetTerm(), m.GetIndex(), committed}
-	x.lastAck = now
+	p.lastAck = now
 	return now.term == was.term && now.index == was.index && now.committed > was.committed
 }
 

@@ -41,8 +41,8 @@ const (
 
 // tryQuiesceAll quiesces the leader and its followers, if they are a quorum and all other members are unreachable. After an
 // idle period, every follower has caught up.
-func (r *quiescence) tryQuiesceAll() {
-	s := r.server
+func (q *quiescence) tryQuiesceAll() {
+	s := q.server
 	if s.config.ElectionTimeout < minQuiesceElectionTimeout || !s.peers.quorumConnectedSince(s.kernel.Now()) {
 		return
 	}
@@ -57,7 +57,7 @@ func (r *quiescence) tryQuiesceAll() {
 			return
 		}
 	}
-	if !r.tryQuiesce(notice) {
+	if !q.tryQuiesce(notice) {
 		return
 	}
 	for _, x := range s.peers.peers {
@@ -69,51 +69,51 @@ func (r *quiescence) tryQuiesceAll() {
 
 // isUnreachable reports whether no stream to or from the peer works, and the last dial has failed. The stream to a
 // peer that has vanished stays open until TCP gives up.
-func (x *peer) isUnreachable() bool {
-	if x.outboundConn != nil && x.outboundConn.Healthy() {
+func (p *peer) isUnreachable() bool {
+	if p.outboundConn != nil && p.outboundConn.Healthy() {
 		return false
 	}
-	return x.inboundConn == nil && x.dialError != nil && !x.handshakeFails
+	return p.inboundConn == nil && p.dialError != nil && !p.handshakeFails
 }
 
 // tryQuiesce stops the tick timer unless something has changed recently. It reports whether it did.
-func (r *quiescence) tryQuiesce(notice *quiesceNotice) bool {
-	if r.quiesced || !r.server.process.Machine().Datacenter().TryQuiesceChecker(r) {
+func (q *quiescence) tryQuiesce(notice *quiesceNotice) bool {
+	if q.quiesced || !q.server.process.Machine().Datacenter().TryQuiesceChecker(q) {
 		return false
 	}
-	r.quiesced, r.quiescedAt = true, r.server.kernel.Now()
-	r.timer.Stop()
+	q.quiesced, q.quiescedAt = true, q.server.kernel.Now()
+	q.timer.Stop()
 	if notice.keepStreamsAlive {
-		r.keepStreamsAlive()
+		q.keepStreamsAlive()
 	}
 	return true
 }
 
 // keepStreamsAlive sends link heartbeats and times out idle streams, as ticks normally do. It repeats until the member resumes.
-func (r *quiescence) keepStreamsAlive() {
-	s := r.server
-	r.timer = s.scope.After(ticksBetweenKeepAlives*s.config.HeartbeatInterval, "peer keepalive", r.keepStreamsAlive)
+func (q *quiescence) keepStreamsAlive() {
+	s := q.server
+	q.timer = s.scope.After(ticksBetweenKeepAlives*s.config.HeartbeatInterval, "peer keepalive", q.keepStreamsAlive)
 	s.peers.keepAlive()
 }
 
 // onStreamChanged wakes a quiesced cluster when a stream to a peer opens or breaks, because that peer may now need heartbeats.
-func (r *quiescence) onStreamChanged() {
-	if r.quiesced {
-		r.server.process.WakePeriodicCheckers()
+func (q *quiescence) onStreamChanged() {
+	if q.quiesced {
+		q.server.process.WakePeriodicCheckers()
 	}
 }
 
 // Resume restarts ticking on the original schedule and accounts for the skipped ticks and heartbeats.
-func (r *quiescence) Resume() {
-	s := r.server
-	now := r.server.kernel.Now()
-	period := r.server.config.HeartbeatInterval
-	r.quiesced, r.resumedAt = false, now
-	skipped := now.Sub(r.lastTick) / period
-	r.lastTick = r.lastTick.Add(skipped * period)
-	s.lastTickAt = r.lastTick
-	r.timer.Stop()
-	r.timer = s.scope.ScheduleRunnerAt(r.lastTick.Add(period), "raft tick", s)
+func (q *quiescence) Resume() {
+	s := q.server
+	now := q.server.kernel.Now()
+	period := q.server.config.HeartbeatInterval
+	q.quiesced, q.resumedAt = false, now
+	skipped := now.Sub(q.lastTick) / period
+	q.lastTick = q.lastTick.Add(skipped * period)
+	s.lastTickAt = q.lastTick
+	q.timer.Stop()
+	q.timer = s.scope.ScheduleRunnerAt(q.lastTick.Add(period), "raft tick", s)
 	if s.isLeader() {
 		s.electionTimer.skipLeaderTicks(int(skipped))
 		if s.process.Observed() {
@@ -121,10 +121,10 @@ func (r *quiescence) Resume() {
 		}
 		return
 	}
-	if lastHeardAt := r.quiescedAt.Add(now.Sub(r.quiescedAt) / period * period); lastHeardAt > s.lastLeaderContact {
+	if lastHeardAt := q.quiescedAt.Add(now.Sub(q.quiescedAt) / period * period); lastHeardAt > s.lastLeaderContact {
 		s.lastLeaderContact = lastHeardAt
 	}
-	s.electionTimer.resetFollowerTicks(r.lastTick > s.lastLeaderContact)
+	s.electionTimer.resetFollowerTicks(q.lastTick > s.lastLeaderContact)
 	if s.process.Observed() {
 		s.reportResumedElectionTimer()
 	}

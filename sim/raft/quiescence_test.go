@@ -102,7 +102,7 @@ func TestQuorumQuiescesWithoutUnreachableMembers(t *testing.T) {
 // resumeCountingChecker is a hardware.PeriodicChecker that counts how often it is resumed.
 type resumeCountingChecker struct{ count int }
 
-func (w *resumeCountingChecker) Resume() { w.count++ }
+func (c *resumeCountingChecker) Resume() { c.count++ }
 
 // Internal state changes of etcd members wake quiesced health checkers.
 func TestMemberStateChangesWakeCheckers(t *testing.T) {

@@ -103,68 +103,68 @@ var (
 	pongFrame   = &clientPong{}
 )
 
-func (v *clientRPCServer) accept(c *hardware.Conn) {
-	cc := &clientConn{rpcServer: v, conn: c}
-	v.conns = append(v.conns, cc)
+func (rs *clientRPCServer) accept(c *hardware.Conn) {
+	cc := &clientConn{rpcServer: rs, conn: c}
+	rs.conns = append(rs.conns, cc)
 	c.OnClose(func(error) { cc.end() })
-	hardware.NewServer(v.server.serveClientPort).ShareConn(c, cc.end, cc.receive)
-	if v.memberPublished {
-		c.Send(v.settings)
+	hardware.NewServer(rs.server.serveClientPort).ShareConn(c, cc.end, cc.receive)
+	if rs.memberPublished {
+		c.Send(rs.settings)
 	}
 }
 
 // open starts serving clients.
-func (v *clientRPCServer) open() {
-	s := v.server
-	v.memberPublished, v.settings = true, &settingsFrame{s, s.config.Version, s.config.MaxRequestBytes}
-	for _, cc := range v.conns {
-		cc.conn.Send(v.settings)
+func (rs *clientRPCServer) open() {
+	s := rs.server
+	rs.memberPublished, rs.settings = true, &settingsFrame{s, s.config.Version, s.config.MaxRequestBytes}
+	for _, cc := range rs.conns {
+		cc.conn.Send(rs.settings)
 	}
-	for _, call := range v.waitingHTTPCalls {
+	for _, call := range rs.waitingHTTPCalls {
 		if !call.Done() {
 			s.serveClientPort(call)
 		}
 	}
-	v.waitingHTTPCalls = nil
+	rs.waitingHTTPCalls = nil
 }
 
 // drain works like gRPC's GracefulStop. It refuses new connections and requests, and calls onDrained once all requests have
 // finished or the request timeout has passed.
-func (v *clientRPCServer) drain(onDrained func()) {
-	s := v.server
-	v.draining = true
-	for _, l := range v.listeners {
+func (rs *clientRPCServer) drain(onDrained func()) {
+	s := rs.server
+	rs.draining = true
+	for _, l := range rs.listeners {
 		l.Close()
 	}
-	for _, cc := range v.conns {
+	for _, cc := range rs.conns {
 		cc.conn.Send(goAwayFrame)
 	}
 	finished := false
-	v.onDrained = func() {
+	rs.onDrained = func() {
 		if finished {
 			return
 		}
 		finished = true
-		for _, cc := range slices.Clone(v.conns) {
+		for _, cc := range slices.Clone(rs.conns) {
 			cc.conn.Close()
 			cc.end()
 		}
 		onDrained()
 	}
-	s.scope.After(s.config.requestTimeout(), "graceful stop", v.onDrained)
-	v.finishDrainIfIdle()
+	s.scope.After(s.config.requestTimeout(), "graceful stop", rs.onDrained)
+	rs.finishDrainIfIdle()
 }
 
-func (v *clientRPCServer) finishDrainIfIdle() {
-	if !v.draining {
+func (rs *clientRPCServer) finishDrainIfIdle() {
+	if !rs.draining {
 		return
 	}
-	for _, cc := range v.conns {
+	for _, cc := range rs.conns {
 		if len(cc.calls) > 0 {
 			return
 		}
 	}
-	v.server.scope.After(0, "drained", v.onDrained)
+	rs.server.scope.After(0, "drained", rs.onDrained)
 }
 
 func (cc *clientConn) end() {

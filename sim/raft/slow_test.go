@@ -99,15 +99,15 @@ func newSerializableRead() any { return &RangeRequest{Key: []byte("k"), Serializ
 
 // startRequestLoop makes a client send requests in sequence, with random delays of up to pause, and records their
 // latencies.
-func (b *latencyTestCluster) startRequestLoop(at int, request func() any, pause time.Duration) *[]time.Duration {
+func (c *latencyTestCluster) startRequestLoop(at int, request func() any, pause time.Duration) *[]time.Duration {
 	took := new([]time.Duration)
 	var next func()
 	next = func() {
-		began := b.kernel.Now()
-		b.localClients[at].Start(request(), time.Minute, func(_ any, err error) {
-			assert.NoError(b.t, err)
-			*took = append(*took, b.kernel.Now().Sub(began))
-			b.kernel.Root().After(b.kernel.Rand("test").Between(0, pause), "pause", next)
+		began := c.kernel.Now()
+		c.localClients[at].Start(request(), time.Minute, func(_ any, err error) {
+			assert.NoError(c.t, err)
+			*took = append(*took, c.kernel.Now().Sub(began))
+			c.kernel.Root().After(c.kernel.Rand("test").Between(0, pause), "pause", next)
 		})
 	}
 	next()
@@ -115,9 +115,9 @@ func (b *latencyTestCluster) startRequestLoop(at int, request func() any, pause 
 }
 
 // collectLatencies runs the simulation until a request loop has recorded n latencies.
-func (b *latencyTestCluster) collectLatencies(took *[]time.Duration, n int) []time.Duration {
+func (c *latencyTestCluster) collectLatencies(took *[]time.Duration, n int) []time.Duration {
 	for len(*took) < n {
-		b.run(100 * millisecond)
+		c.run(100 * millisecond)
 	}
 	return *took
 }

@@ -30,36 +30,36 @@ type randomFaultRun struct {
 }
 
 // startClient starts a client that reads and writes keys sequentially, through either one member or all of them.
-func (w *randomFaultRun) startClient(id int, until sim.Time) {
-	names := w.names()
+func (fr *randomFaultRun) startClient(id int, until sim.Time) {
+	names := fr.names()
 	if id%2 == 0 {
 		names = names[id/2%len(names) : id/2%len(names)+1]
 	}
-	c := w.client(names...)
+	c := fr.client(names...)
 	var next func()
 	next = func() {
-		if w.kernel.Now() >= until {
+		if fr.kernel.Now() >= until {
 			return
 		}
-		op := registerOperation{key: fmt.Sprintf("k%d", w.random.IntN(3)), write: w.random.IntN(2) == 0}
-		start := w.kernel.Now()
+		op := registerOperation{key: fmt.Sprintf("k%d", fr.random.IntN(3)), write: fr.random.IntN(2) == 0}
+		start := fr.kernel.Now()
 		finish := func(output string, err error) {
-			end := int64(w.kernel.Now())
+			end := int64(fr.kernel.Now())
 			if err != nil {
 				end = noReturnTimestamp
 			} else {
-				w.ackedWrites++
+				fr.ackedWrites++
 			}
 			if err == nil || op.write {
-				w.history = append(w.history, porcupine.Operation{ClientId: w.nextHistoryClientID, Input: op, Call: int64(start), Output: output,
+				fr.history = append(fr.history, porcupine.Operation{ClientId: fr.nextHistoryClientID, Input: op, Call: int64(start), Output: output,
 					Return: end})
-				w.nextHistoryClientID++
+				fr.nextHistoryClientID++
 			}
-			w.clientProcess.Scope().After(w.random.Between(time.Millisecond, 300*time.Millisecond), "next", next)
+			fr.clientProcess.Scope().After(fr.random.Between(time.Millisecond, 300*time.Millisecond), "next", next)
 		}
 		if op.write {
-			w.writes++
-			op.value = fmt.Sprint(w.writes)
+			fr.writes++
+			op.value = fmt.Sprint(fr.writes)
 			c.StartPut(&PutRequest{Key: []byte(op.key), Value: []byte(op.value)}, 3*time.Second,
 				func(_ *PutResponse, err error) { finish("", err) })
 			return
@@ -72,30 +72,30 @@ func (w *randomFaultRun) startClient(id int, until sim.Time) {
 			finish(value, err)
 		})
 	}
-	w.clientProcess.Scope().After(0, "drive", next)
+	fr.clientProcess.Scope().After(0, "drive", next)
 }
 
 // injectFault injects a random fault of one of the given kinds into a random member.
-func (w *randomFaultRun) injectFault(kinds []int) {
-	i := w.random.IntN(len(w.machines))
-	m := w.machines[i]
-	switch kinds[w.random.IntN(len(kinds))] {
+func (fr *randomFaultRun) injectFault(kinds []int) {
+	i := fr.random.IntN(len(fr.machines))
+	m := fr.machines[i]
+	switch kinds[fr.random.IntN(len(kinds))] {
 	case 0:
-		if p := w.members[i]; p.Alive() {
+		if p := fr.members[i]; p.Alive() {
 			p.Signal(hardware.SIGKILL)
 		}
 	case 1:
 		m.PowerOff()
 	case 2:
-		w.datacenter.Isolate(m)
+		fr.datacenter.Isolate(m)
 	case 3:
-		w.datacenter.CutLink(m, w.machines[(i+1)%len(w.machines)], false) // cut one direction only
+		fr.datacenter.CutLink(m, fr.machines[(i+1)%len(fr.machines)], false) // cut one direction only
 	case 4:
-		m.Disk().SetSlow(w.random.Between(50*time.Millisecond, time.Second), 0)
+		m.Disk().SetSlow(fr.random.Between(50*time.Millisecond, time.Second), 0)
 	case 5:
-		w.datacenter.SetLinkPacketLoss(m, w.machines[(i+1)%len(w.machines)], 100_000)
+		fr.datacenter.SetLinkPacketLoss(m, fr.machines[(i+1)%len(fr.machines)], 100_000)
 	case 6:
-		if p := w.members[i]; p.Alive() {
+		if p := fr.members[i]; p.Alive() {
 			p.Signal(hardware.SIGTERM)
 		}
 	case 7:
@@ -104,16 +104,16 @@ func (w *randomFaultRun) injectFault(kinds []int) {
 }
 
 // repair removes all faults and restarts anything that is down.
-func (w *randomFaultRun) repair() {
-	w.datacenter.HealNetwork()
-	for i, m := range w.machines {
+func (fr *randomFaultRun) repair() {
+	fr.datacenter.HealNetwork()
+	for i, m := range fr.machines {
 		m.Disk().SetSlow(0, 0)
 		m.Thaw()
 		if !m.Up() {
 			m.PowerOn()
 		}
-		if !w.members[i].Alive() {
-			w.restart(i)
+		if !fr.members[i].Alive() {
+			fr.restart(i)
 		}
 	}
 }
@@ -156,22 +156,22 @@ func runRandomFaults(t *testing.T, seed uint64) {
 	w.check(t)
 }
 
-func (w *randomFaultRun) check(t *testing.T) {
+func (fr *randomFaultRun) check(t *testing.T) {
 	leaders := map[int64]string{} // the leader of each term
-	for _, e := range w.kernel.Trace().Events() {
+	for _, e := range fr.kernel.Trace().Events() {
 		if e.Reason != "BecameLeader" {
 			continue
 		}
 		require.Contains(t, []string{"", e.Object}, leaders[e.Count], "two leaders of one term")
 		leaders[e.Count] = e.Object
 	}
-	require.GreaterOrEqual(t, w.leader(), 0, "no leader after everything was repaired")
-	first := w.server(0)
+	require.GreaterOrEqual(t, fr.leader(), 0, "no leader after everything was repaired")
+	first := fr.server(0)
 	require.NotNil(t, first)
 	hash, _, err := first.Store().HashKV(0)
 	require.NoError(t, err)
-	for i := range w.machines {
-		s := w.server(i)
+	for i := range fr.machines {
+		s := fr.server(i)
 		require.NotNil(t, s, "member %d is not there", i)
 		other, _, err := s.Store().HashKV(0)
 		require.NoError(t, err)
@@ -179,8 +179,8 @@ func (w *randomFaultRun) check(t *testing.T) {
 		assert.Equal(t, hash, other, "stores differ")
 	}
 
-	assert.Positive(t, w.ackedWrites)
-	assert.True(t, w.history.linearizable(), "the history is not linearizable")
+	assert.Positive(t, fr.ackedWrites)
+	assert.True(t, fr.history.linearizable(), "the history is not linearizable")
 }
 
 // Clients read and write while members are killed, lose power, are partitioned or are slowed down. No acknowledged

@@ -11,15 +11,15 @@ import (
 )
 
 // restartAs stops member i and starts it as another version of etcd.
-func (g *testCluster) restartAs(i int, version string) {
-	g.stop(i)
-	g.extraFlags = []string{"--ksim-version=" + version}
-	g.restart(i)
+func (tc *testCluster) restartAs(i int, version string) {
+	tc.stop(i)
+	tc.extraFlags = []string{"--ksim-version=" + version}
+	tc.restart(i)
 }
 
-func (g *testCluster) versionEndpoint(name string) string {
-	r, err := g.doRequest(g.client(name), &HealthRequest{"/version"}, time.Second)
-	require.NoError(g.t, err)
+func (tc *testCluster) versionEndpoint(name string) string {
+	r, err := tc.doRequest(tc.client(name), &HealthRequest{"/version"}, time.Second)
+	require.NoError(tc.t, err)
 	return r.(*HealthResponse).Body
 }
 

@@ -34,11 +34,11 @@ type walSnapshot struct {
 	restored           bool   // the member began with the keys of a restored snapshot
 }
 
-func (r walSnapshot) index() uint64 {
-	if r.state == nil {
+func (s walSnapshot) index() uint64 {
+	if s.state == nil {
 		return 0
 	}
-	return r.state.index
+	return s.state.index
 }
 
 // errMissingEntries is the startup error of a member whose WAL lacks entries that follow its newest snap file.

@@ -86,30 +86,30 @@ func (w *watchServer) progressState(conn *clientConn, r *WatchStateRequest) *Wat
 	return &WatchStateResponse{Header: s.header(), AllSynced: !waits || synced > 0 && synced == len(r.Watches)}
 }
 
-func (x *watchStream) deliver(events []Event) {
-	header := x.server.server.header()
-	x.call.sendWatchResponse(WatchResponse{Header: header, Events: events})
+func (ws *watchStream) deliver(events []Event) {
+	header := ws.server.server.header()
+	ws.call.sendWatchResponse(WatchResponse{Header: header, Events: events})
 }
 
-func (x *watchStream) onCompacted(revision int64) {
-	s := x.server.server
-	x.watcher = nil
+func (ws *watchStream) onCompacted(revision int64) {
+	s := ws.server.server
+	ws.watcher = nil
 	s.scope.After(0, "compacted", func() {
-		x.call.sendWatchResponse(WatchResponse{Header: s.header(), CompactRevision: revision, Canceled: true,
+		ws.call.sendWatchResponse(WatchResponse{Header: s.header(), CompactRevision: revision, Canceled: true,
 			CancelReason: ErrCompacted.Text})
-		x.call.respond(nil, nil)
-		x.close()
+		ws.call.respond(nil, nil)
+		ws.close()
 	})
 }
 
 // close removes the watch from the server and the store.
-func (x *watchStream) close() {
-	w := x.server
-	if x.watcher != nil {
-		w.server.store.Unwatch(x.watcher)
-		x.watcher = nil
+func (ws *watchStream) close() {
+	w := ws.server
+	if ws.watcher != nil {
+		w.server.store.Unwatch(ws.watcher)
+		ws.watcher = nil
 	}
-	if i := slices.Index(w.streams, x); i >= 0 {
+	if i := slices.Index(w.streams, ws); i >= 0 {
 		w.streams = slices.Delete(w.streams, i, i+1)
 	}
 }

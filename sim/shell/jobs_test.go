@@ -58,13 +58,13 @@ func TestJobsRunInTheBackground(t *testing.T) {
 }
 
 // startScript starts a script and advances virtual time by length. The returned function fetches the script's result.
-func (l *fakeCluster) startScript(t *testing.T, s *Session, text string, length time.Duration) func() Result {
+func (f *fakeCluster) startScript(t *testing.T, s *Session, text string, length time.Duration) func() Result {
 	t.Helper()
 	done := s.Run(text)
-	require.NoError(t, l.kernel.RunUntil(l.kernel.Now().Add(length)))
+	require.NoError(t, f.kernel.RunUntil(f.kernel.Now().Add(length)))
 	return func() (got Result) {
-		done.Then(l.kernel.Root(), func(r Result, _ error) { got = r })
-		require.NoError(t, l.kernel.RunUntil(l.kernel.Now()))
+		done.Then(f.kernel.Root(), func(r Result, _ error) { got = r })
+		require.NoError(t, f.kernel.RunUntil(f.kernel.Now()))
 		return got
 	}
 }

@@ -119,13 +119,13 @@ func (r *scriptRun) record(output []byte) {
 // terminalTranscript holds what a terminal shows for a script: one buffer per command, with stdout and stderr interleaved.
 type terminalTranscript []*bytes.Buffer
 
-func (s *terminalTranscript) startCommand() { *s = append(*s, &bytes.Buffer{}) }
+func (t *terminalTranscript) startCommand() { *t = append(*t, &bytes.Buffer{}) }
 
-func (s *terminalTranscript) write(b []byte) {
-	if len(*s) == 0 {
-		s.startCommand()
+func (t *terminalTranscript) write(b []byte) {
+	if len(*t) == 0 {
+		t.startCommand()
 	}
-	(*s)[len(*s)-1].Write(b)
+	(*t)[len(*t)-1].Write(b)
 }
 
 // terminalWriter is the stdout or stderr of a script when it is connected to the terminal.
@@ -138,21 +138,21 @@ type terminalWriter struct {
 }
 
 // Write implements io.Writer.
-func (o *terminalWriter) Write(b []byte) (int, error) {
-	if !o.ended {
-		o.text.Write(b)
-		o.script.record(b)
-	} else if o.onJobOutput != nil {
-		o.onJobOutput(string(b))
+func (w *terminalWriter) Write(b []byte) (int, error) {
+	if !w.ended {
+		w.text.Write(b)
+		w.script.record(b)
+	} else if w.onJobOutput != nil {
+		w.onJobOutput(string(b))
 	}
-	if o.liveOutput != nil {
-		return o.liveOutput.Write(b)
+	if w.liveOutput != nil {
+		return w.liveOutput.Write(b)
 	}
 	return len(b), nil
 }
 
 // Terminal marks the writer as a terminal for programs that check for one.
-func (o *terminalWriter) Terminal() {}
+func (w *terminalWriter) Terminal() {}
 
 func (s *Session) newScript() *scriptRun {
 	run := &scriptRun{done: sim.NewFuture[Result]()}

@@ -34,8 +34,8 @@ type fakeCluster struct {
 }
 
 // newSession opens a shell that may inject faults.
-func (l *fakeCluster) newSession(machine string) *Session {
-	s := NewSession(l, machine)
+func (f *fakeCluster) newSession(machine string) *Session {
+	s := NewSession(f, machine)
 	s.Grant = &program.Grant{Capabilities: program.AllCapabilities}
 	return s
 }
@@ -53,86 +53,86 @@ func newFakeCluster() *fakeCluster {
 	return l
 }
 
-func (l *fakeCluster) Kernel() *sim.Kernel                   { return l.kernel }
-func (l *fakeCluster) Spec() *spec.ClusterSpec               { return l.spec }
-func (l *fakeCluster) World() truth.ActualClusterState       { return l }
-func (l *fakeCluster) Machine(name string) *hardware.Machine { return l.datacenter.Machine(name) }
-func (l *fakeCluster) Faults() Faults                        { return l }
-func (l *fakeCluster) Systemd(string) *systemd.Manager       { return nil }
-func (l *fakeCluster) DNSConfig(string) *coredns.Config      { return nil }
+func (f *fakeCluster) Kernel() *sim.Kernel                   { return f.kernel }
+func (f *fakeCluster) Spec() *spec.ClusterSpec               { return f.spec }
+func (f *fakeCluster) World() truth.ActualClusterState       { return f }
+func (f *fakeCluster) Machine(name string) *hardware.Machine { return f.datacenter.Machine(name) }
+func (f *fakeCluster) Faults() Faults                        { return f }
+func (f *fakeCluster) Systemd(string) *systemd.Manager       { return nil }
+func (f *fakeCluster) DNSConfig(string) *coredns.Config      { return nil }
 
-func (l *fakeCluster) KubeProxyRules(string) *kubeproxy.RuleTable   { return nil }
-func (l *fakeCluster) Capacity(string) corev1.ResourceList          { return nil }
-func (l *fakeCluster) RecordKubeletConfigured(string, *api.Release) {}
-func (l *fakeCluster) Registry() *containerd.ImageRegistry          { return &containerd.ImageRegistry{} }
-func (l *fakeCluster) Containerd(string) *containerd.Runtime        { return nil }
-func (l *fakeCluster) Supervisor() *program.Supervisor              { return &l.supervisor }
-func (l *fakeCluster) Client(*hardware.Process, controlplane.ClientConfig) api.Client {
+func (f *fakeCluster) KubeProxyRules(string) *kubeproxy.RuleTable   { return nil }
+func (f *fakeCluster) Capacity(string) corev1.ResourceList          { return nil }
+func (f *fakeCluster) RecordKubeletConfigured(string, *api.Release) {}
+func (f *fakeCluster) Registry() *containerd.ImageRegistry          { return &containerd.ImageRegistry{} }
+func (f *fakeCluster) Containerd(string) *containerd.Runtime        { return nil }
+func (f *fakeCluster) Supervisor() *program.Supervisor              { return &f.supervisor }
+func (f *fakeCluster) Client(*hardware.Process, controlplane.ClientConfig) api.Client {
 	panic("no API here")
 }
-func (l *fakeCluster) ChangeCounters() *truth.ChangeCounters       { return &truth.ChangeCounters{} }
-func (l *fakeCluster) Objects(*api.Resource) []api.Object          { return nil }
-func (l *fakeCluster) PublishedObjects(*api.Resource) []api.Object { return nil }
-func (l *fakeCluster) Machines() []truth.Machine                   { return nil }
-func (l *fakeCluster) ObjectChangesSince(*api.Resource, uint64) ([]truth.ObjectChange, uint64, bool) {
+func (f *fakeCluster) ChangeCounters() *truth.ChangeCounters       { return &truth.ChangeCounters{} }
+func (f *fakeCluster) Objects(*api.Resource) []api.Object          { return nil }
+func (f *fakeCluster) PublishedObjects(*api.Resource) []api.Object { return nil }
+func (f *fakeCluster) Machines() []truth.Machine                   { return nil }
+func (f *fakeCluster) ObjectChangesSince(*api.Resource, uint64) ([]truth.ObjectChange, uint64, bool) {
 	return nil, 0, false
 }
-func (l *fakeCluster) MachineFaults(string) hardware.Faults { return nil }
-func (l *fakeCluster) MachineFaultGeneration(string) uint64 { return 0 }
+func (f *fakeCluster) MachineFaults(string) hardware.Faults { return nil }
+func (f *fakeCluster) MachineFaultGeneration(string) uint64 { return 0 }
 
-func (l *fakeCluster) InspectMachine(string) truth.Machine  { return truth.Machine{} }
-func (l *fakeCluster) ActingLeaders(string) []string        { return nil }
-func (l *fakeCluster) LastNodeHeartbeat(string) sim.Time    { return 0 }
-func (l *fakeCluster) APIReady() []truth.APIServerReadiness { return nil }
-func (l *fakeCluster) APIBlockage() truth.APIBlockage       { return truth.APIBlockage{} }
-func (l *fakeCluster) EtcdReplacementCause() sim.EventID    { return 0 }
-func (l *fakeCluster) LeaseHolder(component string) string {
+func (f *fakeCluster) InspectMachine(string) truth.Machine  { return truth.Machine{} }
+func (f *fakeCluster) ActingLeaders(string) []string        { return nil }
+func (f *fakeCluster) LastNodeHeartbeat(string) sim.Time    { return 0 }
+func (f *fakeCluster) APIReady() []truth.APIServerReadiness { return nil }
+func (f *fakeCluster) APIBlockage() truth.APIBlockage       { return truth.APIBlockage{} }
+func (f *fakeCluster) EtcdReplacementCause() sim.EventID    { return 0 }
+func (f *fakeCluster) LeaseHolder(component string) string {
 	return map[string]string{"kube-scheduler": "cp-3"}[component]
 }
-func (l *fakeCluster) Etcd() truth.Etcd {
+func (f *fakeCluster) Etcd() truth.Etcd {
 	return truth.Etcd{Leader: "cp-2", Members: []truth.EtcdMember{{Name: "cp-1", Machine: "cp-1", Up: true},
 		{Name: "cp-2", Machine: "cp-2", Up: true}, {Name: "cp-3", Machine: "cp-3"}}}
 }
 
-func (l *fakeCluster) record(format string, args ...any) error {
-	l.actions = append(l.actions, fmt.Sprintf(format, args...))
+func (f *fakeCluster) record(format string, args ...any) error {
+	f.actions = append(f.actions, fmt.Sprintf(format, args...))
 	return nil
 }
 
-func (l *fakeCluster) Crash(m string) error {
+func (f *fakeCluster) Crash(m string) error {
 	if m == "worker-2" {
 		return fmt.Errorf("worker-2 is off")
 	}
-	l.datacenter.Machine(m).PowerOff()
-	return l.record("crash %s", m)
+	f.datacenter.Machine(m).PowerOff()
+	return f.record("crash %s", m)
 }
-func (l *fakeCluster) PowerOn(m string) error { return l.record("start %s", m) }
-func (l *fakeCluster) Reboot(m string, away time.Duration) error {
-	return l.record("reboot %s %s", m, away)
+func (f *fakeCluster) PowerOn(m string) error { return f.record("start %s", m) }
+func (f *fakeCluster) Reboot(m string, away time.Duration) error {
+	return f.record("reboot %s %s", m, away)
 }
-func (l *fakeCluster) FinishReboots()                                             { _ = l.record("return") }
-func (l *fakeCluster) LastFaultEndTime() sim.Time                                 { return 0 }
-func (l *fakeCluster) FaultedMachinesByTarget() map[string][]truth.FaultedMachine { return l.victims }
-func (l *fakeCluster) Kill(c, m string) error                                     { return l.record("kill %s %s", c, m) }
-func (l *fakeCluster) KillPod(ns, name string) error                              { return l.record("kill pod %s/%s", ns, name) }
-func (l *fakeCluster) Pause(c, m string, d time.Duration) error {
-	return l.record("pause %q %s %s", c, m, d)
+func (f *fakeCluster) FinishReboots()                                             { _ = f.record("return") }
+func (f *fakeCluster) LastFaultEndTime() sim.Time                                 { return 0 }
+func (f *fakeCluster) FaultedMachinesByTarget() map[string][]truth.FaultedMachine { return f.victims }
+func (f *fakeCluster) Kill(c, m string) error                                     { return f.record("kill %s %s", c, m) }
+func (f *fakeCluster) KillPod(ns, name string) error                              { return f.record("kill pod %s/%s", ns, name) }
+func (f *fakeCluster) Pause(c, m string, d time.Duration) error {
+	return f.record("pause %q %s %s", c, m, d)
 }
-func (l *fakeCluster) Isolate(m string) error { return l.record("isolate %s", m) }
-func (l *fakeCluster) SlowLink(a, b string, d, j time.Duration) error {
-	return l.record("slow %s %s %s %s", a, b, d, j)
+func (f *fakeCluster) Isolate(m string) error { return f.record("isolate %s", m) }
+func (f *fakeCluster) SlowLink(a, b string, d, j time.Duration) error {
+	return f.record("slow %s %s %s %s", a, b, d, j)
 }
-func (l *fakeCluster) DropLink(a, b string, perMillion int64) error {
-	return l.record("drop %s %s %d", a, b, perMillion)
+func (f *fakeCluster) DropLink(a, b string, perMillion int64) error {
+	return f.record("drop %s %s %d", a, b, perMillion)
 }
-func (l *fakeCluster) Inject(m string, fault hardware.FaultInjection) error {
-	fault.Apply(l.datacenter.Machine(m))
-	return l.record("%s %s%s", fault.Reason, m, l.diskState(m))
+func (f *fakeCluster) Inject(m string, fault hardware.FaultInjection) error {
+	fault.Apply(f.datacenter.Machine(m))
+	return f.record("%s %s%s", fault.Reason, m, f.diskState(m))
 }
 
 // diskState describes the faults of a machine's disk.
-func (l *fakeCluster) diskState(machine string) (state string) {
-	for _, fault := range l.datacenter.Machine(machine).Faults() {
+func (f *fakeCluster) diskState(machine string) (state string) {
+	for _, fault := range f.datacenter.Machine(machine).Faults() {
 		switch fault.Kind {
 		case hardware.FaultSlowDisk:
 			state += " " + fault.Delay.String()
@@ -143,22 +143,22 @@ func (l *fakeCluster) diskState(machine string) (state string) {
 	return state
 }
 
-func (l *fakeCluster) LoseDisk(m string) error                   { return l.record("lose-disk %s", m) }
-func (l *fakeCluster) SkewClock(m string, d time.Duration) error { return l.record("skew %s %s", m, d) }
-func (l *fakeCluster) Heal(machines []string) error              { return l.record("heal %v", machines) }
-func (l *fakeCluster) Partition(a, b []string, oneWay, reject bool) error {
-	return l.record("partition %v %v %t %t", a, b, oneWay, reject)
+func (f *fakeCluster) LoseDisk(m string) error                   { return f.record("lose-disk %s", m) }
+func (f *fakeCluster) SkewClock(m string, d time.Duration) error { return f.record("skew %s %s", m, d) }
+func (f *fakeCluster) Heal(machines []string) error              { return f.record("heal %v", machines) }
+func (f *fakeCluster) Partition(a, b []string, oneWay, reject bool) error {
+	return f.record("partition %v %v %t %t", a, b, oneWay, reject)
 }
 
 // runScript runs a script to completion in session s and returns its result.
-func (l *fakeCluster) runScript(t *testing.T, s *Session, text string) Result {
+func (f *fakeCluster) runScript(t *testing.T, s *Session, text string) Result {
 	t.Helper()
 	done := s.Run(text)
-	require.NoError(t, l.kernel.RunUntil(l.kernel.Now().Add(time.Hour)))
+	require.NoError(t, f.kernel.RunUntil(f.kernel.Now().Add(time.Hour)))
 	require.True(t, done.Done(), "the script has not ended: %s", text)
 	var result Result
-	done.Then(l.kernel.Root(), func(r Result, _ error) { result = r })
-	require.NoError(t, l.kernel.RunUntil(l.kernel.Now()))
+	done.Then(f.kernel.Root(), func(r Result, _ error) { result = r })
+	require.NoError(t, f.kernel.RunUntil(f.kernel.Now()))
 	return result
 }
 

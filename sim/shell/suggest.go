@@ -96,8 +96,8 @@ func suggest(kinds []faultKind, targets ...string) []Suggestion {
 var optionalArgPattern = regexp.MustCompile(` \[[^\]]*\]`)
 
 // exampleArgs returns the required arguments after the targets, taken from the usage line, such as 500ms or --for 60s.
-func (v *faultKind) exampleArgs() []string {
-	return slices.DeleteFunc(strings.Fields(optionalArgPattern.ReplaceAllString(v.usage, "")), func(word string) bool {
+func (k *faultKind) exampleArgs() []string {
+	return slices.DeleteFunc(strings.Fields(optionalArgPattern.ReplaceAllString(k.usage, "")), func(word string) bool {
 		return !strings.HasPrefix(word, "--") && (word[0] < '0' || word[0] > '9')
 	})
 }

@@ -18,9 +18,9 @@ import (
 )
 
 // callEtcd sends one gRPC message to the first member over a new connection, and reads the first response.
-func (l *servedSession) callEtcd(t *testing.T, method string, request, response proto.Message) {
+func (s *servedSession) callEtcd(t *testing.T, method string, request, response proto.Message) {
 	env := map[string]string{}
-	for _, variable := range l.ClientConfig.EtcdctlEnv {
+	for _, variable := range s.ClientConfig.EtcdctlEnv {
 		name, value, _ := strings.Cut(variable, "=")
 		env[name] = value
 	}
@@ -37,7 +37,7 @@ func (l *servedSession) callEtcd(t *testing.T, method string, request, response 
 	require.NoError(t, err)
 	prefix := binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message)))
 	member, _, _ := strings.Cut(env["ETCDCTL_ENDPOINTS"], ",")
-	l.serveDuringClientCall(func() {
+	s.serveDuringClientCall(func() {
 		answer, err := client.Post(member+"/etcdserverpb."+method, "application/grpc", bytes.NewReader(append(prefix, message...)))
 		require.NoError(t, err)
 		defer answer.Body.Close()

@@ -46,23 +46,23 @@ func startInteractive(t *testing.T, c *simtest.Cluster, args ...string) *interac
 }
 
 // sendAndExpect writes keys to the program and reads until the output matches pattern. It returns the submatches.
-func (d *interactiveProcess) sendAndExpect(keys, pattern string) []string {
-	d.t.Helper()
-	_, _ = io.WriteString(d.stdin, keys)
+func (p *interactiveProcess) sendAndExpect(keys, pattern string) []string {
+	p.t.Helper()
+	_, _ = io.WriteString(p.stdin, keys)
 	wanted, text := regexp.MustCompile(pattern), ""
 	for !wanted.MatchString(text) {
-		next, _, err := d.output.ReadRune()
-		require.NoError(d.t, err, "%q is not in %q", pattern, text)
+		next, _, err := p.output.ReadRune()
+		require.NoError(p.t, err, "%q is not in %q", pattern, text)
 		text += string(next)
 	}
 	return wanted.FindStringSubmatch(text)
 }
 
 // exitStatus waits for the program to exit and returns its exit status.
-func (d *interactiveProcess) exitStatus() int {
-	_, _ = io.Copy(io.Discard, d.output)
-	_ = d.command.Wait()
-	return d.command.ProcessState.ExitCode()
+func (p *interactiveProcess) exitStatus() int {
+	_, _ = io.Copy(io.Discard, p.output)
+	_ = p.command.Wait()
+	return p.command.ProcessState.ExitCode()
 }
 
 // newStreamingTestCluster starts a cluster whose time advances only on demand, so a test hangs if a stream fails to report that

@@ -182,17 +182,17 @@ func serveScenario(t *testing.T, word string) *servedSession {
 	return &servedSession{server, f}
 }
 
-func (l *servedSession) serveDuringClientCall(client func()) {
+func (s *servedSession) serveDuringClientCall(client func()) {
 	ctx, stop := context.WithCancel(context.Background())
 	go func() {
 		defer stop()
 		client()
 	}()
-	l.Run(ctx, 0, nil)
+	s.Run(ctx, 0, nil)
 }
 
-func (l *servedSession) advance(d time.Duration) {
-	l.session.Advance(l.session.Now()+d, func() bool { return false })
+func (s *servedSession) advance(d time.Duration) {
+	s.session.Advance(s.session.Now()+d, func() bool { return false })
 }
 
 const webScalePath = "/apis/apps/v1/namespaces/default/deployments/web/scale"

@@ -18,12 +18,12 @@ import (
 // dumpBuilder builds the YAML of a cluster dump. The first letter of a node's name is its zone.
 type dumpBuilder struct{ strings.Builder }
 
-func (o *dumpBuilder) add(format string, args ...any) { fmt.Fprintf(o, "---\n"+format+"\n", args...) }
+func (b *dumpBuilder) add(format string, args ...any) { fmt.Fprintf(b, "---\n"+format+"\n", args...) }
 
 // addNodes adds the named nodes to the dump, each with 4 CPUs.
-func (o *dumpBuilder) addNodes(names, resources, spec string) {
+func (b *dumpBuilder) addNodes(names, resources, spec string) {
 	for _, name := range strings.Fields(names) {
-		o.add(`{apiVersion: v1, kind: Node, metadata: {name: %[1]s, uid: %[1]s, labels: {kubernetes.io/hostname: %[1]s,
+		b.add(`{apiVersion: v1, kind: Node, metadata: {name: %[1]s, uid: %[1]s, labels: {kubernetes.io/hostname: %[1]s,
   topology.kubernetes.io/zone: %.1[1]s}}, spec: {%[3]s},
   status: {allocatable: {cpu: "4", memory: 8Gi, pods: "20", %[2]s},
   nodeInfo: {kubeletVersion: v1.36.0}, conditions: [{type: Ready, status: "True"}]}}`, name, resources, spec)
@@ -31,7 +31,7 @@ func (o *dumpBuilder) addNodes(names, resources, spec string) {
 }
 
 // addPods adds a workload with one pod on each listed node. An empty kind adds pods without a controller.
-func (o *dumpBuilder) addPods(kind, app, nodes, resources, spec string) {
+func (b *dumpBuilder) addPods(kind, app, nodes, resources, spec string) {
 	owner := fmt.Sprintf("{apiVersion: apps/v1, kind: %s, name: %s, uid: %[2]s, controller: true}", kind, app)
 	if kind == "" {
 		owner = ""
@@ -40,7 +40,7 @@ func (o *dumpBuilder) addPods(kind, app, nodes, resources, spec string) {
 		spec = "tolerations: [" + defaultToleration + "], " + spec
 	}
 	for i, node := range strings.Fields(nodes) {
-		o.add(`{apiVersion: v1, kind: Pod, metadata: {name: %[1]s-%[2]d, namespace: %[1]s, uid: %[1]s-%[2]d,
+		b.add(`{apiVersion: v1, kind: Pod, metadata: {name: %[1]s-%[2]d, namespace: %[1]s, uid: %[1]s-%[2]d,
   labels: {app: %[1]s}, ownerReferences: [%[3]s]}, spec: {nodeName: %[4]s, containers: [{name: a, image: a,
   resources: {requests: {%[5]s}, limits: {%[5]s}}}], %[6]s},
   status: {phase: Running, conditions: [{type: Ready, status: "True"}]}}`,
@@ -50,18 +50,18 @@ func (o *dumpBuilder) addPods(kind, app, nodes, resources, spec string) {
 
 const defaultToleration = "{key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 300}"
 
-func (o *dumpBuilder) parse(t *testing.T) *dump.Dump {
+func (b *dumpBuilder) parse(t *testing.T) *dump.Dump {
 	t.Helper()
-	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(o.String())}}, dump.Options{})
+	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(b.String())}}, dump.Options{})
 	require.NoError(t, err)
 	return d
 }
 
 // loseZoneA measures the capacity after losing zone a. It observes for only a minute, but capacity is still measured
 // after the evictions have finished.
-func (o *dumpBuilder) loseZoneA(t *testing.T) *whatif.Capacity {
+func (b *dumpBuilder) loseZoneA(t *testing.T) *whatif.Capacity {
 	t.Helper()
-	cluster := runBaseline(t, o.parse(t))
+	cluster := runBaseline(t, b.parse(t))
 	c, err := whatif.MeasureCapacity(cluster.ClusterCopy, cluster.Baseline, whatif.Disruption{Action: "lose", Target: "zone/a"}, time.Minute, nil)
 	require.NoError(t, err)
 	return c.Capacity

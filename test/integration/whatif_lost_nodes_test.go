@@ -13,15 +13,15 @@ import (
 )
 
 // replaceFirst edits the first match in the YAML that has been added so far.
-func (o *dumpBuilder) replaceFirst(old, replacement string) {
-	text := strings.Replace(o.String(), old, replacement, 1)
-	o.Reset()
-	o.WriteString(text)
+func (b *dumpBuilder) replaceFirst(old, replacement string) {
+	text := strings.Replace(b.String(), old, replacement, 1)
+	b.Reset()
+	b.WriteString(text)
 }
 
-func (o *dumpBuilder) lose(t *testing.T, target string, length time.Duration) *whatif.DisruptionResult {
+func (b *dumpBuilder) lose(t *testing.T, target string, length time.Duration) *whatif.DisruptionResult {
 	t.Helper()
-	cluster := runBaseline(t, o.parse(t))
+	cluster := runBaseline(t, b.parse(t))
 	result, err := whatif.Simulate(cluster.ClusterCopy, cluster.Baseline, whatif.Disruption{Action: "lose", Target: target}, length, nil)
 	require.NoError(t, err)
 	return result

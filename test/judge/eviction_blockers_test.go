@@ -9,11 +9,11 @@ import (
 )
 
 // checkNotEvicted checks that pods stay on lost nodes for the stated reason. subject lists or counts them. node is "" if none is stated.
-func (m *sentenceCheck) checkNotEvicted(subject, node, reason string) string {
-	s := m.currentState()
+func (sc *sentenceCheck) checkNotEvicted(subject, node, reason string) string {
+	s := sc.currentState()
 	stays := func(p *corev1.Pod) bool {
 		isOnLostNode := s.node(p.Spec.NodeName) != nil && s.nodeReadyStatus(p.Spec.NodeName) != "True"
-		return p.DeletionTimestamp == nil && isOnLostNode && (node == "" || node == p.Spec.NodeName) && m.blocksEviction(reason, p)
+		return p.DeletionTimestamp == nil && isOnLostNode && (node == "" || node == p.Spec.NodeName) && sc.blocksEviction(reason, p)
 	}
 	if count, isCount := strings.CutSuffix(subject, " pods"); isCount {
 		staying := slices.DeleteFunc(s.pods(), func(p *corev1.Pod) bool { return !stays(p) })
@@ -28,14 +28,14 @@ func (m *sentenceCheck) checkNotEvicted(subject, node, reason string) string {
 }
 
 // blocksEviction reports whether a stated reason applies to a pod on a lost node. It returns false for a reason that it does not know.
-func (m *sentenceCheck) blocksEviction(reason string, p *corev1.Pod) bool {
-	s := m.currentState()
+func (sc *sentenceCheck) blocksEviction(reason string, p *corev1.Pod) bool {
+	s := sc.currentState()
 	if slices.ContainsFunc(p.Spec.Tolerations, toleratesLostNodeForever) {
 		return reason == "the taint is tolerated forever"
 	}
 	node := s.node(p.Spec.NodeName)
 	if slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.Effect == corev1.TaintEffectNoExecute }) {
-		return reason == "the taint-eviction-controller is disabled" && strings.Contains(m.managerFlag("controllers"), "-taint-eviction-controller")
+		return reason == "the taint-eviction-controller is disabled" && strings.Contains(sc.managerFlag("controllers"), "-taint-eviction-controller")
 	}
 	zone := node.Labels[corev1.LabelTopologyZone]
 	tooMany := "too many nodes in zone " + zone + " are NotReady"
@@ -43,17 +43,17 @@ func (m *sentenceCheck) blocksEviction(reason string, p *corev1.Pod) bool {
 		tooMany = "too many nodes in the only zone are NotReady"
 	}
 	lost, all := s.countLostNodes(func(n *corev1.Node) bool { return n.Labels[corev1.LabelTopologyZone] == zone })
-	isUnhealthy := lost > 2 && lost < all && float64(lost)/float64(all) >= m.managerNumber("unhealthy-zone-threshold", 0.55)
-	isLarge := float64(all) > m.managerNumber("large-cluster-size-threshold", 50)
-	secondaryRate := m.managerNumber("secondary-node-eviction-rate", 0.01)
+	isUnhealthy := lost > 2 && lost < all && float64(lost)/float64(all) >= sc.managerNumber("unhealthy-zone-threshold", 0.55)
+	isLarge := float64(all) > sc.managerNumber("large-cluster-size-threshold", 50)
+	secondaryRate := sc.managerNumber("secondary-node-eviction-rate", 0.01)
 	switch reason {
 	case "all nodes are NotReady, which stops all evictions":
 		lost, all = s.countLostNodes(func(*corev1.Node) bool { return true })
 		return lost == all
 	case "node-eviction-rate is 0":
-		return m.managerNumber("node-eviction-rate", 0.1) == 0
+		return sc.managerNumber("node-eviction-rate", 0.1) == 0
 	case "Kubernetes does not resume suspended evictions at a rate of exactly 1":
-		return m.managerNumber("node-eviction-rate", 0.1) == 1 || secondaryRate == 1
+		return sc.managerNumber("node-eviction-rate", 0.1) == 1 || secondaryRate == 1
 	case tooMany + " (unhealthy-zone-threshold)":
 		return isUnhealthy && !isLarge
 	case tooMany + ", and secondary-node-eviction-rate is 0":
@@ -84,8 +84,8 @@ func (s *clusterState) countLostNodes(selects func(*corev1.Node) bool) (lost, al
 }
 
 // managerFlag returns the value that the scenario gives to a flag of the controller manager, or "".
-func (j *factChecker) managerFlag(name string) string {
-	for _, flag := range j.scenario.Spec.Flags["kube-controller-manager"] {
+func (f *factChecker) managerFlag(name string) string {
+	for _, flag := range f.scenario.Spec.Flags["kube-controller-manager"] {
 		if flag.Name == name {
 			return flag.Value
 		}
@@ -94,8 +94,8 @@ func (j *factChecker) managerFlag(name string) string {
 }
 
 // managerNumber is like managerFlag for a numeric flag.
-func (j *factChecker) managerNumber(name string, defaultValue float64) float64 {
-	value, err := strconv.ParseFloat(j.managerFlag(name), 64)
+func (f *factChecker) managerNumber(name string, defaultValue float64) float64 {
+	value, err := strconv.ParseFloat(f.managerFlag(name), 64)
 	if err != nil {
 		return defaultValue
 	}

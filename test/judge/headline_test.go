@@ -270,33 +270,33 @@ var faultEffectStatementRules = []statementRule{
 
 func isPoweredOff(s *clusterState, name string) bool { return !s.machines[name].Up }
 
-func (m *sentenceCheck) currentState() *clusterState { return m.referenceRun.stateAt(m.shownAt) }
+func (sc *sentenceCheck) currentState() *clusterState { return sc.referenceRun.stateAt(sc.shownAt) }
 
 // checkEndTime checks the time at which the last clause is said to stop being true.
-func (m *sentenceCheck) checkEndTime(words []string) string {
-	if m.endTime == nil {
+func (sc *sentenceCheck) checkEndTime(words []string) string {
+	if sc.endTime == nil {
 		return "nothing was named that could end"
 	}
-	at, ends := m.endTime()
+	at, ends := sc.endTime()
 	return errorIf(!ends || !withinASecond(parseClock(words[0]), at), "it ends "+formatTimeOrNever(at, ends))
 }
 
 // checkMachinesOff checks that the named machines are off, and no others of their kinds, such as cp or etcd. A headline names only the
 // machines that cause its effects.
-func (m *sentenceCheck) checkMachinesOff(names string) string {
+func (sc *sentenceCheck) checkMachinesOff(names string) string {
 	kindOf := func(name string) string { return strings.TrimRight(name, "0123456789") }
 	isNamedKind := map[string]bool{}
 	for _, name := range expandNameList(names) {
 		isNamedKind[kindOf(name)] = true
 	}
-	return m.checkExactMachineSet(names, "off", func(s *clusterState, name string) bool {
+	return sc.checkExactMachineSet(names, "off", func(s *clusterState, name string) bool {
 		return isNamedKind[kindOf(name)] && isPoweredOff(s, name)
 	})
 }
 
 // apiAddressOwners returns the running machines that have the address of the control plane endpoint.
-func (j *factChecker) apiAddressOwners(s *clusterState) (owners []string) {
-	host, _, _ := strings.Cut(j.scenario.Spec.ControlPlaneEndpoint(), ":")
+func (f *factChecker) apiAddressOwners(s *clusterState) (owners []string) {
+	host, _, _ := strings.Cut(f.scenario.Spec.ControlPlaneEndpoint(), ":")
 	for name, machine := range s.machines { // any order: the result is only searched
 		if machine.Up && (name == host || slices.Contains(machine.Addresses, host)) {
 			owners = append(owners, name)
@@ -307,27 +307,27 @@ func (j *factChecker) apiAddressOwners(s *clusterState) (owners []string) {
 
 // forwardsOrServesAPI reports whether a machine runs the program that answers at the control plane endpoint, and can be reached. It does not
 // know of firewalls and partitions.
-func (j *factChecker) forwardsOrServesAPI(s *clusterState, machine string) bool {
+func (f *factChecker) forwardsOrServesAPI(s *clusterState, machine string) bool {
 	if s.hasFault(machine, "paused machine") || s.hasFault(machine, "cut off from every") {
 		return false
 	}
-	if kind := j.scenario.Spec.LoadBalancerKind(); kind == "" || kind == spec.BalancerKubeVIP {
+	if kind := f.scenario.Spec.LoadBalancerKind(); kind == "" || kind == spec.BalancerKubeVIP {
 		return s.apiReady[machine]
 	}
 	return s.isProcessOrPodRunning("haproxy on "+machine) && !s.hasFault(machine, "paused haproxy")
 }
 
 // currentOutageHasError reports whether a request has failed with an error, in the current outage of a probe that the sentence has named.
-func (m *sentenceCheck) currentOutageHasError(text string) bool {
-	for _, t := range m.traffic {
-		if !strings.Contains(strings.Join(m.parsedClauses, ""), " from "+t.Name+" are ") {
+func (sc *sentenceCheck) currentOutageHasError(text string) bool {
+	for _, t := range sc.traffic {
+		if !strings.Contains(strings.Join(sc.parsedClauses, ""), " from "+t.Name+" are ") {
 			continue
 		}
 		hasError := func(r runner.Request) bool {
 			return r.Failed() && strings.ReplaceAll(t.FailureKinds[r.Failure-1].What, "\u00a0", " ") == text
 		}
 		for _, outage := range t.Outages {
-			if outage.End() >= m.shownAt && outage.From <= m.shownAt && slices.ContainsFunc(t.RequestsBetween(outage.From, m.shownAt), hasError) {
+			if outage.End() >= sc.shownAt && outage.From <= sc.shownAt && slices.ContainsFunc(t.RequestsBetween(outage.From, sc.shownAt), hasError) {
 				return true
 			}
 		}
@@ -337,16 +337,16 @@ func (m *sentenceCheck) currentOutageHasError(text string) bool {
 
 // setCondition records the condition that the sentence currently asserts, so that a following "until" time can be
 // checked.
-func (m *sentenceCheck) setCondition(holds func(*clusterState) bool) {
-	m.condition = holds
-	m.endTime = func() (time.Duration, bool) {
-		return m.firstTimeConditionHolds(m.shownAt, func(s *clusterState) bool { return !holds(s) })
+func (sc *sentenceCheck) setCondition(holds func(*clusterState) bool) {
+	sc.condition = holds
+	sc.endTime = func() (time.Duration, bool) {
+		return sc.firstTimeConditionHolds(sc.shownAt, func(s *clusterState) bool { return !holds(s) })
 	}
 }
 
 // setPodShortageCondition records the condition that the workloads which lack pods now still do. Workloads whose pods
 // are ready but unreachable count only if there are no others.
-func (m *sentenceCheck) setPodShortageCondition() {
+func (sc *sentenceCheck) setPodShortageCondition() {
 	short := func(s *clusterState) (names []string) {
 		for _, line := range s.missingPods(func(p *corev1.Pod) bool { return s.isPodRunning(p) && isReady(p) }) {
 			name, _, _ := strings.Cut(line, " ")
@@ -354,25 +354,25 @@ func (m *sentenceCheck) setPodShortageCondition() {
 		}
 		return names
 	}
-	now := short(m.currentState())
-	m.setCondition(func(s *clusterState) bool {
+	now := short(sc.currentState())
+	sc.setCondition(func(s *clusterState) bool {
 		if len(now) == 0 {
 			return len(s.missingPods(s.isPodServing)) > 0
 		}
 		return slices.ContainsFunc(short(s), func(name string) bool { return slices.Contains(now, name) })
 	})
-	m.endTime = m.lastingEndOfCondition
+	sc.endTime = sc.lastingEndOfCondition
 }
 
 // lastingEndOfCondition returns when the recorded condition stops holding for more than a moment.
-func (m *sentenceCheck) lastingEndOfCondition() (at time.Duration, ends bool) {
+func (sc *sentenceCheck) lastingEndOfCondition() (at time.Duration, ends bool) {
 	const moment = 10 * time.Second // a recovery shorter than this goes unnoticed
-	for again := m.shownAt; ; {
-		at, ends = m.firstTimeConditionHolds(again, func(s *clusterState) bool { return !m.condition(s) })
+	for again := sc.shownAt; ; {
+		at, ends = sc.firstTimeConditionHolds(again, func(s *clusterState) bool { return !sc.condition(s) })
 		if !ends {
 			return 0, false
 		}
-		next, back := m.firstTimeConditionHolds(at, m.condition)
+		next, back := sc.firstTimeConditionHolds(at, sc.condition)
 		if !back || next > at+moment {
 			return at, true
 		}
@@ -381,9 +381,9 @@ func (m *sentenceCheck) lastingEndOfCondition() (at time.Duration, ends bool) {
 }
 
 // endOfWriteOutage returns when the control plane works again or, if a probe's writes still fail then, when the first one succeeds.
-func (m *sentenceCheck) endOfWriteOutage() (at time.Duration, ends bool) {
-	at, ends = m.lastingEndOfCondition()
-	for _, t := range m.traffic {
+func (sc *sentenceCheck) endOfWriteOutage() (at time.Duration, ends bool) {
+	at, ends = sc.lastingEndOfCondition()
+	for _, t := range sc.traffic {
 		next := slices.IndexFunc(t.Requests, func(r runner.Request) bool { return r.SentAt > at })
 		if !ends || t.APIRequestKind != "write" || next < 1 || !t.Requests[next-1].Failed() {
 			continue
@@ -399,10 +399,10 @@ func (m *sentenceCheck) endOfWriteOutage() (at time.Duration, ends bool) {
 
 // checkExactMachineSet checks that a predicate holds for the named machines and no others. names is empty if the sentence gave
 // only a count.
-func (m *sentenceCheck) checkExactMachineSet(names, what string, is func(*clusterState, string) bool) string {
+func (sc *sentenceCheck) checkExactMachineSet(names, what string, is func(*clusterState, string) bool) string {
 	var all []string
-	for name := range m.currentState().machines { // any order: the names are sorted below
-		if name != spec.AdminMachineName && is(m.currentState(), name) { // the administrator's machine is not shown in the UI
+	for name := range sc.currentState().machines { // any order: the names are sorted below
+		if name != spec.AdminMachineName && is(sc.currentState(), name) { // the administrator's machine is not shown in the UI
 			all = append(all, name)
 		}
 	}
@@ -416,25 +416,25 @@ func (m *sentenceCheck) checkExactMachineSet(names, what string, is func(*cluste
 }
 
 // checkFault checks that the named machines, and no others, have a fault.
-func (m *sentenceCheck) checkFault(names, fault string) string {
-	m.setCondition(func(s *clusterState) bool {
+func (sc *sentenceCheck) checkFault(names, fault string) string {
+	sc.setCondition(func(s *clusterState) bool {
 		return slices.ContainsFunc(expandNameList(names), func(name string) bool { return s.hasFault(name, fault) })
 	})
-	return m.checkExactMachineSet(names, fault, func(s *clusterState, name string) bool { return !isPoweredOff(s, name) && s.hasFault(name, fault) })
+	return sc.checkExactMachineSet(names, fault, func(s *clusterState, name string) bool { return !isPoweredOff(s, name) && s.hasFault(name, fault) })
 }
 
 // checkConditionStartTime checks that a condition started at the time shown and has held ever since.
-func (m *sentenceCheck) checkConditionStartTime(shown time.Duration, holds func(*clusterState) bool) string {
-	if shown+time.Second < m.shownAt && !m.holdsThroughout(shown+time.Second, m.shownAt, holds) {
+func (sc *sentenceCheck) checkConditionStartTime(shown time.Duration, holds func(*clusterState) bool) string {
+	if shown+time.Second < sc.shownAt && !sc.holdsThroughout(shown+time.Second, sc.shownAt, holds) {
 		return "not all the time"
 	}
-	return errorIf(shown > time.Second && holds(m.referenceRun.stateAt(shown-time.Second)), "it was so earlier")
+	return errorIf(shown > time.Second && holds(sc.referenceRun.stateAt(shown-time.Second)), "it was so earlier")
 }
 
 // checkPodsDown checks the stated number of pods that are not serving, accepting either the API's view or the true
 // state.
-func (m *sentenceCheck) checkPodsDown(stated string, counts func(*clusterState, *corev1.Pod) bool) string {
-	s := m.currentState()
+func (sc *sentenceCheck) checkPodsDown(stated string, counts func(*clusterState, *corev1.Pod) bool) string {
+	s := sc.currentState()
 	known := 0
 	actual := 0
 	for _, p := range s.pods() {
@@ -474,27 +474,27 @@ func isStatefulSetPod(p *corev1.Pod) bool {
 
 // checkFailureRate checks the stated percentage of a probe's requests that currently fail. A short sample is noisy, so
 // the lower the failure rate, the longer the window.
-func (m *sentenceCheck) checkFailureRate(probe, percent string) string {
+func (sc *sentenceCheck) checkFailureRate(probe, percent string) string {
 	statedPercent, _ := strconv.ParseFloat(percent, 64)
 	window := time.Duration(max(10, 500/max(statedPercent, 1))) * time.Second
-	from := m.shownAt - window
-	for _, t := range m.traffic {
+	from := sc.shownAt - window
+	for _, t := range sc.traffic {
 		for _, s := range t.Outages {
-			if t.Name == probe && s.From <= m.shownAt && m.shownAt <= s.To {
-				every := max(time.Second, t.RequestInterval)             // an infrequent probe also needs a longer window
-				from = max(m.shownAt-window*(every/time.Second), s.From) // no requests failed before the outage started
+			if t.Name == probe && s.From <= sc.shownAt && sc.shownAt <= s.To {
+				every := max(time.Second, t.RequestInterval)              // an infrequent probe also needs a longer window
+				from = max(sc.shownAt-window*(every/time.Second), s.From) // no requests failed before the outage started
 			}
 		}
 	}
-	sent, failed := m.countRequests(probe, from, m.shownAt+time.Second)
-	until, _ := m.recoveryTime(probe)
+	sent, failed := sc.countRequests(probe, from, sc.shownAt+time.Second)
+	until, _ := sc.recoveryTime(probe)
 	// the outage may have just started or be about to end
-	for _, to := range []time.Duration{min(m.shownAt+time.Second, until), m.shownAt} {
-		if now, lost := m.countRequests(probe, to-2*time.Second, to); statedPercent == 100 && now > 0 && (to > m.shownAt || lost == now) {
+	for _, to := range []time.Duration{min(sc.shownAt+time.Second, until), sc.shownAt} {
+		if now, lost := sc.countRequests(probe, to-2*time.Second, to); statedPercent == 100 && now > 0 && (to > sc.shownAt || lost == now) {
 			sent, failed = now, lost
 		}
 	}
-	if _, left := m.countRequests(probe, m.shownAt-10*time.Second, until+time.Second); failed == 0 || left == 0 {
+	if _, left := sc.countRequests(probe, sc.shownAt-10*time.Second, until+time.Second); failed == 0 || left == 0 {
 		return "none fail"
 	}
 	is := 100 * float64(failed) / float64(sent)
@@ -508,43 +508,43 @@ func (m *sentenceCheck) checkFailureRate(probe, percent string) string {
 }
 
 // recoveryTime returns when a probe's requests succeed again, and false if they never do.
-func (m *sentenceCheck) recoveryTime(probe string) (time.Duration, bool) {
-	for _, t := range m.traffic {
+func (sc *sentenceCheck) recoveryTime(probe string) (time.Duration, bool) {
+	for _, t := range sc.traffic {
 		for _, s := range t.Outages {
-			if t.Name == probe && s.To >= m.shownAt {
+			if t.Name == probe && s.To >= sc.shownAt {
 				return s.To, !s.Ongoing
 			}
 		}
 	}
-	return m.shownAt, true
+	return sc.shownAt, true
 }
 
 // checkAdvisedCommand runs the advised command and checks when it takes effect. It also tries slightly different times, because
 // results vary randomly and the advice may be a few seconds old.
-func (m *sentenceCheck) checkAdvisedCommand(command, what string, shown time.Duration) string {
-	wrong := m.checkAdvisedCommandAt(m.shownAt, command, what, shown)
+func (sc *sentenceCheck) checkAdvisedCommand(command, what string, shown time.Duration) string {
+	wrong := sc.checkAdvisedCommandAt(sc.shownAt, command, what, shown)
 	for _, off := range []time.Duration{200 * time.Millisecond, -4 * time.Second} {
-		if wrong == "" || m.checkAdvisedCommandAt(max(m.shownAt+off, 0), command, what, shown) == "" {
+		if wrong == "" || sc.checkAdvisedCommandAt(max(sc.shownAt+off, 0), command, what, shown) == "" {
 			return ""
 		}
 	}
 	return wrong
 }
 
-func (m *sentenceCheck) checkAdvisedCommandAt(typed time.Duration, command, what string, shown time.Duration) string {
+func (sc *sentenceCheck) checkAdvisedCommandAt(typed time.Duration, command, what string, shown time.Duration) string {
 	const more = 5 * time.Minute
-	w, err := recordReferenceRun(m.scenario, m.seed, m.shownAt+shown+more, typed, command)
+	w, err := recordReferenceRun(sc.scenario, sc.seed, sc.shownAt+shown+more, typed, command)
 	if err != nil {
 		return err.Error()
 	}
-	with := &factChecker{scenario: m.scenario, seed: m.seed, referenceRun: w}
+	with := &factChecker{scenario: sc.scenario, seed: sc.seed, referenceRun: w}
 	well := func(at time.Duration, works func(*corev1.Pod) bool) string {
 		switch what {
 		case "a partial fix":
 			left := append(with.problemsAt(at), w.stateAt(at).waitingPods()...)
 			repaired := func(trouble string) bool { return !slices.Contains(left, trouble) }
 			// the problems in the run without the command
-			wrong := slices.Concat(m.problemsAt(m.shownAt), m.currentState().waitingPods(), m.problemsAt(at), m.referenceRun.stateAt(at).waitingPods())
+			wrong := slices.Concat(sc.problemsAt(sc.shownAt), sc.currentState().waitingPods(), sc.problemsAt(at), sc.referenceRun.stateAt(at).waitingPods())
 			return errorIf(!slices.ContainsFunc(wrong, repaired), "nothing is mended")
 		case "all is well":
 			return strings.Join(with.problemsAt(at), "; ")
@@ -556,17 +556,17 @@ func (m *sentenceCheck) checkAdvisedCommandAt(typed time.Duration, command, what
 		return errorIf(failed+more > 0, "requests fail")
 	}
 	// Allow some slack for random timing, such as a late kubelet heartbeat or one more container backoff.
-	end := m.shownAt + shown + max(shown/2, 90*time.Second)
+	end := sc.shownAt + shown + max(shown/2, 90*time.Second)
 	if left := well(end, w.stateAt(end).isPodServing); left != "" {
 		return left
 	}
 	there := func(s *clusterState) bool { return len(s.missingPods(isReady))+len(s.missingPods(s.isPodServing)) == 0 }
-	if what == "the pods are back" && w.holdsThroughout(m.shownAt, m.shownAt+shown, there) {
+	if what == "the pods are back" && w.holdsThroughout(sc.shownAt, sc.shownAt+shown, there) {
 		return "they are there all the time"
 	}
-	for at := m.shownAt + shown - max(shown/2, 30*time.Second); at < m.shownAt+shown; at += time.Second {
+	for at := sc.shownAt + shown - max(shown/2, 30*time.Second); at < sc.shownAt+shown; at += time.Second {
 		then := w.stateAt(at) // the cluster may have been healthy for a while before the stated time
-		if at <= m.shownAt || well(at, isReady) != "" || well(at, then.isPodServing) != "" || len(then.waitingPods()) > 0 {
+		if at <= sc.shownAt || well(at, isReady) != "" || well(at, then.isPodServing) != "" || len(then.waitingPods()) > 0 {
 			return ""
 		}
 	}

@@ -137,31 +137,31 @@ func newFactChecker(source string, seed uint64) (*factChecker, error) {
 const predictionHorizon = 30 * time.Minute
 
 // checkScreenAtTimes checks the screen at each of the given times.
-func (j *factChecker) checkScreenAtTimes(moments []time.Duration, found *falseStatementReport) error {
-	s, err := session.New(j.scenario, session.Options{Seed: j.seed})
+func (f *factChecker) checkScreenAtTimes(moments []time.Duration, found *falseStatementReport) error {
+	s, err := session.New(f.scenario, session.Options{Seed: f.seed})
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	if j.referenceRun, err = recordReferenceRun(j.scenario, j.seed, moments[len(moments)-1]+predictionHorizon+time.Minute, 0, ""); err != nil {
+	if f.referenceRun, err = recordReferenceRun(f.scenario, f.seed, moments[len(moments)-1]+predictionHorizon+time.Minute, 0, ""); err != nil {
 		return err
 	}
 	for _, at := range moments {
 		s.Advance(at, neverStop)
 		found.screensChecked++
-		j.check(cockpit.Summarize(s), at, found)
+		f.check(cockpit.Summarize(s), at, found)
 	}
 	return nil
 }
 
 // check checks all sentences on one screen.
-func (j *factChecker) check(s *cockpit.ScreenSummary, at time.Duration, found *falseStatementReport) {
+func (f *factChecker) check(s *cockpit.ScreenSummary, at time.Duration, found *falseStatementReport) {
 	checkSentence := func(sentence string, m *sentenceCheck, claims []statementRule) {
 		found.sentencesChecked++
-		m.factChecker = j
+		m.factChecker = f
 		for _, wrong := range append(m.verify(sentence, claims), m.checkCauses()...) {
-			found.add(falseStatementCategory(wrong), fmt.Sprintf("%s, seed %d at %s: %s\n      %s %s\n      %s", j.scenario.Name, j.seed,
-				scenario.FormatScenarioTime(at), wrong, sentence, scenario.FormatScenarioTime(max(m.predictedTime, m.shownAt)), formatScenarioSteps(j.scenario)))
+			found.add(falseStatementCategory(wrong), fmt.Sprintf("%s, seed %d at %s: %s\n      %s %s\n      %s", f.scenario.Name, f.seed,
+				scenario.FormatScenarioTime(at), wrong, sentence, scenario.FormatScenarioTime(max(m.predictedTime, m.shownAt)), formatScenarioSteps(f.scenario)))
 		}
 	}
 	top := &sentenceCheck{shownAt: at}
@@ -215,7 +215,7 @@ type sentenceCheck struct {
 }
 
 // verify parses a sentence into claims, checks each one, and returns the errors.
-func (m *sentenceCheck) verify(sentence string, claims []statementRule) (wrong []string) {
+func (sc *sentenceCheck) verify(sentence string, claims []statementRule) (wrong []string) {
 	for rest := strings.ReplaceAll(sentence, "\u00a0", " "); rest != ""; {
 		var form *regexp.Regexp
 		i := slices.IndexFunc(claims, func(c statementRule) bool {
@@ -230,10 +230,10 @@ func (m *sentenceCheck) verify(sentence string, claims []statementRule) (wrong [
 		if n := form.SubexpIndex("rest"); n > 0 { // the "rest" group marks where this part ends
 			part, left = strings.TrimSuffix(part, words[n]), words[n]
 		}
-		if text := claims[i].check(m, words[1:]); text != "" {
+		if text := claims[i].check(sc, words[1:]); text != "" {
 			wrong = append(wrong, fmt.Sprintf("%q: %s", strings.TrimSpace(part), text))
 		}
-		m.parsedClauses, rest = append(m.parsedClauses, part), left
+		sc.parsedClauses, rest = append(sc.parsedClauses, part), left
 	}
 	return wrong
 }

@@ -295,53 +295,53 @@ func buildStatementRules(forms []objectStatePredicate, check func(*sentenceCheck
 }
 
 // checkBecomesTrue checks that a condition becomes true at the stated time.
-func (m *sentenceCheck) checkBecomesTrue(holds func(*clusterState) bool) string {
+func (sc *sentenceCheck) checkBecomesTrue(holds func(*clusterState) bool) string {
 	const near = 2100 * time.Millisecond
-	from := max(m.predictedTime-near, 0) // allow for rounding, because the screen shows whole seconds
-	begun, ok := m.firstTimeConditionHolds(from, func(s *clusterState) bool { return !holds(s) })
-	if ok && begun <= m.predictedTime+near {
-		if at, ok := m.firstTimeConditionHolds(begun, holds); ok && at <= m.predictedTime+near {
+	from := max(sc.predictedTime-near, 0) // allow for rounding, because the screen shows whole seconds
+	begun, ok := sc.firstTimeConditionHolds(from, func(s *clusterState) bool { return !holds(s) })
+	if ok && begun <= sc.predictedTime+near {
+		if at, ok := sc.firstTimeConditionHolds(begun, holds); ok && at <= sc.predictedTime+near {
 			return ""
 		}
 	}
-	at, ok := m.firstTimeConditionHolds(m.shownAt, func(s *clusterState) bool { return !holds(s) })
+	at, ok := sc.firstTimeConditionHolds(sc.shownAt, func(s *clusterState) bool { return !holds(s) })
 	if !ok {
 		return "that is so all the time"
 	}
-	at, ok = m.firstTimeConditionHolds(at, holds)
+	at, ok = sc.firstTimeConditionHolds(at, holds)
 	return "that happens " + formatTimeOrNever(at, ok)
 }
 
 // checkStepsDown checks that a leader gives up at the stated time. It may keep working while it tries to release its Lease, for at most
 // another renewDeadline. Then something must have kept it from renewing the Lease.
-func (m *sentenceCheck) checkStepsDown(machine, component string) string {
+func (sc *sentenceCheck) checkStepsDown(machine, component string) string {
 	const near = 2 * time.Second
 	const renewDeadline = 10 * time.Second // the default of --leader-elect-renew-deadline
 	hasStopped := func(s *clusterState) bool { return !slices.Contains(s.leaders[component], machine) }
-	if m.checkBecomesTrue(hasStopped) == "" {
+	if sc.checkBecomesTrue(hasStopped) == "" {
 		return ""
 	}
-	at, stops := m.firstTimeConditionHolds(m.predictedTime, hasStopped)
-	if at == m.predictedTime {
+	at, stops := sc.firstTimeConditionHolds(sc.predictedTime, hasStopped)
+	if at == sc.predictedTime {
 		return "it does not lead then"
 	}
-	if !stops || at > m.predictedTime+renewDeadline+near {
+	if !stops || at > sc.predictedTime+renewDeadline+near {
 		return "it stops " + formatTimeOrNever(at, stops)
 	}
 	canRenew := func(s *clusterState) bool {
 		return !s.isNodeUnhealthy(machine) && s.acceptsWrites() && s.apiReady[machine] && !s.hasSlowEtcd()
 	}
-	if !m.holdsThroughout(m.predictedTime-near, m.predictedTime+near, canRenew) {
+	if !sc.holdsThroughout(sc.predictedTime-near, sc.predictedTime+near, canRenew) {
 		return ""
 	}
-	before := m.objectAt(m.predictedTime-renewDeadline, api.Leases, "kube-system", component)
-	after := m.objectAt(m.predictedTime, api.Leases, "kube-system", component)
+	before := sc.objectAt(sc.predictedTime-renewDeadline, api.Leases, "kube-system", component)
+	after := sc.objectAt(sc.predictedTime, api.Leases, "kube-system", component)
 	return errorIf(before == nil || after == nil || before.GetResourceVersion() != after.GetResourceVersion(), "its renew deadline has not passed")
 }
 
 // dnsAddressesAt lists the addresses in the DNS record of a name.
-func (j *factChecker) dnsAddressesAt(at time.Duration, name string) (addresses string) {
-	j.inspectClusterAt(at, func(c shell.Cluster) {
+func (f *factChecker) dnsAddressesAt(at time.Duration, name string) (addresses string) {
+	f.inspectClusterAt(at, func(c shell.Cluster) {
 		record, _ := c.Machine(spec.AdminMachineName).Datacenter().DNSRecord(name)
 		addresses = strings.Join(record.Addresses, ", ")
 	})
@@ -349,11 +349,11 @@ func (j *factChecker) dnsAddressesAt(at time.Duration, name string) (addresses s
 }
 
 // checkAllRequestsFail checks that each request of a probe fails that is sent in the two seconds from the stated time.
-func (m *sentenceCheck) checkAllRequestsFail(probe string) string {
+func (sc *sentenceCheck) checkAllRequestsFail(probe string) string {
 	sent, failed := 0, 0
-	for _, t := range m.traffic {
+	for _, t := range sc.traffic {
 		for _, r := range t.Requests {
-			if t.Name != probe || r.SentAt < m.predictedTime-time.Millisecond || r.SentAt >= m.predictedTime+2*time.Second {
+			if t.Name != probe || r.SentAt < sc.predictedTime-time.Millisecond || r.SentAt >= sc.predictedTime+2*time.Second {
 				continue
 			}
 			sent++
@@ -367,29 +367,29 @@ func (m *sentenceCheck) checkAllRequestsFail(probe string) string {
 
 // outageEndsAtStatedTime reports whether one of a probe's outages ends at the stated time. Its last failed request may have
 // been sent much earlier.
-func (m *sentenceCheck) outageEndsAtStatedTime(probe string) bool {
-	return slices.ContainsFunc(m.traffic, func(t runner.TrafficResult) bool {
-		return t.Name == probe && slices.ContainsFunc(t.Outages, func(s runner.Outage) bool { return withinASecond(m.predictedTime, s.To) })
+func (sc *sentenceCheck) outageEndsAtStatedTime(probe string) bool {
+	return slices.ContainsFunc(sc.traffic, func(t runner.TrafficResult) bool {
+		return t.Name == probe && slices.ContainsFunc(t.Outages, func(s runner.Outage) bool { return withinASecond(sc.predictedTime, s.To) })
 	})
 }
 
 // checkConditionHolds checks that a condition holds at the time that the statement is about.
-func (m *sentenceCheck) checkConditionHolds(holds func(*clusterState) bool) string {
-	return errorIf(!holds(m.referenceRun.stateAt(max(m.predictedTime, m.shownAt))), "that is not so then")
+func (sc *sentenceCheck) checkConditionHolds(holds func(*clusterState) bool) string {
+	return errorIf(!holds(sc.referenceRun.stateAt(max(sc.predictedTime, sc.shownAt))), "that is not so then")
 }
 
 // checkPodCount checks the stated number of pods for which a condition becomes true at the stated time, or currently
 // holds.
-func (m *sentenceCheck) checkPodCount(stated string, is func(*clusterState, string) bool) string {
+func (sc *sentenceCheck) checkPodCount(stated string, is func(*clusterState, string) bool) string {
 	const near = 1100 * time.Millisecond
-	then, before := max(m.predictedTime, m.shownAt), m.referenceRun.stateAt(max(max(m.predictedTime, m.shownAt)-near, m.shownAt))
+	then, before := max(sc.predictedTime, sc.shownAt), sc.referenceRun.stateAt(max(max(sc.predictedTime, sc.shownAt)-near, sc.shownAt))
 	begun := map[string]bool{}
-	for _, s := range append(m.states, m.referenceRun.stateAt(then)) {
-		if s.startTime > then+near || s.startTime < then-near && s != m.referenceRun.stateAt(then) {
+	for _, s := range append(sc.states, sc.referenceRun.stateAt(then)) {
+		if s.startTime > then+near || s.startTime < then-near && s != sc.referenceRun.stateAt(then) {
 			continue
 		}
 		for _, p := range slices.Concat(before.pods(), s.pods()) {
-			if is(s, p.Name) && (m.predictedTime == 0 || !is(before, p.Name) || len(before.podsNamed(p.Name)) == 0) {
+			if is(s, p.Name) && (sc.predictedTime == 0 || !is(before, p.Name) || len(before.podsNamed(p.Name)) == 0) {
 				begun[p.Name] = true
 			}
 		}
@@ -401,7 +401,7 @@ func (m *sentenceCheck) checkPodCount(stated string, is func(*clusterState, stri
 }
 
 // canFailHealthChecks reports whether a load balancer's unauthenticated health checks of an API server can fail.
-func (m *sentenceCheck) canFailHealthChecks(s *clusterState, name string) bool {
+func (sc *sentenceCheck) canFailHealthChecks(s *clusterState, name string) bool {
 	return !s.apiReady[name] || len(s.machines[name].Faults) > 0 || s.hasSlowEtcd() ||
-		slices.Contains(m.scenario.Spec.Flags["kube-apiserver"], spec.Flag{Name: "anonymous-auth", Value: "false"})
+		slices.Contains(sc.scenario.Spec.Flags["kube-apiserver"], spec.Flag{Name: "anonymous-auth", Value: "false"})
 }

@@ -72,8 +72,8 @@ func recordReferenceRun(s *scenario.Scenario, seed uint64, until, at time.Durati
 }
 
 // inspectClusterAt repeats the run until the given time and calls inspect. It is for state that is too rarely needed to be recorded.
-func (j *factChecker) inspectClusterAt(at time.Duration, inspect func(shell.Cluster)) {
-	r, err := runner.NewRun(j.scenario.InteractiveCopy(scenario.MaxDuration), runner.Options{Seed: &j.seed, OmitEvents: true})
+func (f *factChecker) inspectClusterAt(at time.Duration, inspect func(shell.Cluster)) {
+	r, err := runner.NewRun(f.scenario.InteractiveCopy(scenario.MaxDuration), runner.Options{Seed: &f.seed, OmitEvents: true})
 	if err != nil {
 		panic(err) // unexpected, like the next two: the scenario has already run
 	}
@@ -88,8 +88,8 @@ func (j *factChecker) inspectClusterAt(at time.Duration, inspect func(shell.Clus
 }
 
 // objectAt returns an object of any resource as it is stored at the given time, or nil.
-func (j *factChecker) objectAt(at time.Duration, resource *api.Resource, namespace, name string) (found api.Object) {
-	j.inspectClusterAt(at, func(c shell.Cluster) {
+func (f *factChecker) objectAt(at time.Duration, resource *api.Resource, namespace, name string) (found api.Object) {
+	f.inspectClusterAt(at, func(c shell.Cluster) {
 		for _, o := range c.World().Objects(resource) {
 			if o.GetNamespace() == namespace && o.GetName() == name {
 				found = o
@@ -100,19 +100,19 @@ func (j *factChecker) objectAt(at time.Duration, resource *api.Resource, namespa
 }
 
 // recordState appends a new state if anything has changed.
-func (w *referenceRun) recordState() {
-	world := w.run.Cluster.World()
+func (rr *referenceRun) recordState() {
+	world := rr.run.Cluster.World()
 	changes := world.ChangeCounters()
-	if w.states != nil && changes.Total == w.lastChangeCounters.Total {
+	if rr.states != nil && changes.Total == rr.lastChangeCounters.Total {
 		return
 	}
-	first := w.states == nil
+	first := rr.states == nil
 	now := clusterState{}
 	if !first {
-		now = *w.states[len(w.states)-1]
+		now = *rr.states[len(rr.states)-1]
 	}
 	fresh := func(inputs ...truth.StateCategory) bool {
-		return first || slices.ContainsFunc(inputs, func(i truth.StateCategory) bool { return changes.ByCategory[i] != w.lastChangeCounters.ByCategory[i] })
+		return first || slices.ContainsFunc(inputs, func(i truth.StateCategory) bool { return changes.ByCategory[i] != rr.lastChangeCounters.ByCategory[i] })
 	}
 	changed := false
 	if fresh(truth.CategoryMachines, truth.CategoryMachinePower, truth.CategoryMachineFaults) {
@@ -149,10 +149,10 @@ func (w *referenceRun) recordState() {
 			changed, now.objects = true, objects
 		}
 	}
-	w.lastChangeCounters = *changes
-	now.startTime = w.run.Now()
+	rr.lastChangeCounters = *changes
+	now.startTime = rr.run.Now()
 	if changed {
-		w.states = append(w.states, &now)
+		rr.states = append(rr.states, &now)
 	}
 }
 
@@ -167,37 +167,37 @@ func summarizeEtcdState(e *truth.Etcd) string {
 }
 
 // stateAt returns the cluster state at time t.
-func (w *referenceRun) stateAt(t time.Duration) *clusterState {
-	i := sort.Search(len(w.states), func(i int) bool { return w.states[i].startTime > t })
-	return w.states[max(i-1, 0)]
+func (rr *referenceRun) stateAt(t time.Duration) *clusterState {
+	i := sort.Search(len(rr.states), func(i int) bool { return rr.states[i].startTime > t })
+	return rr.states[max(i-1, 0)]
 }
 
 // firstTimeConditionHolds returns the first time at or after from when a condition holds. It returns false if the condition never
 // holds before the run ends.
-func (w *referenceRun) firstTimeConditionHolds(from time.Duration, holds func(*clusterState) bool) (time.Duration, bool) {
-	i := sort.Search(len(w.states), func(i int) bool { return w.states[i].startTime > from })
-	for i = max(i-1, 0); i < len(w.states); i++ {
-		if holds(w.states[i]) {
-			return max(w.states[i].startTime, from), true
+func (rr *referenceRun) firstTimeConditionHolds(from time.Duration, holds func(*clusterState) bool) (time.Duration, bool) {
+	i := sort.Search(len(rr.states), func(i int) bool { return rr.states[i].startTime > from })
+	for i = max(i-1, 0); i < len(rr.states); i++ {
+		if holds(rr.states[i]) {
+			return max(rr.states[i].startTime, from), true
 		}
 	}
 	return 0, false
 }
 
 // holdsThroughout reports whether a condition holds for the whole interval from from to to.
-func (w *referenceRun) holdsThroughout(from, to time.Duration, holds func(*clusterState) bool) bool {
-	at, fails := w.firstTimeConditionHolds(from, func(s *clusterState) bool { return !holds(s) })
+func (rr *referenceRun) holdsThroughout(from, to time.Duration, holds func(*clusterState) bool) bool {
+	at, fails := rr.firstTimeConditionHolds(from, func(s *clusterState) bool { return !holds(s) })
 	return !fails || at > to
 }
 
 // countRequests returns how many of a probe's requests were sent and how many failed in an interval. Only requests during
 // outages are counted.
-func (w *referenceRun) countRequests(probe string, from, to time.Duration) (sent, failed int) {
-	for i := range w.traffic {
-		for _, s := range w.traffic[i].Outages {
+func (rr *referenceRun) countRequests(probe string, from, to time.Duration) (sent, failed int) {
+	for i := range rr.traffic {
+		for _, s := range rr.traffic[i].Outages {
 			for j, second := range s.PerSecond {
 				at := s.From + time.Duration(j)*time.Second
-				if w.traffic[i].Name == probe && at+time.Second > from && at < to {
+				if rr.traffic[i].Name == probe && at+time.Second > from && at < to {
 					sent, failed = sent+int(second.Sent), failed+int(second.Failed)
 				}
 			}
@@ -207,8 +207,8 @@ func (w *referenceRun) countRequests(probe string, from, to time.Duration) (sent
 }
 
 // isTrafficFailing reports whether a probe's requests are failing, and have failed long enough for users to notice.
-func (w *referenceRun) isTrafficFailing(probe string, at time.Duration) bool {
-	return slices.ContainsFunc(w.traffic, func(t runner.TrafficResult) bool {
+func (rr *referenceRun) isTrafficFailing(probe string, at time.Duration) bool {
+	return slices.ContainsFunc(rr.traffic, func(t runner.TrafficResult) bool {
 		return t.Name == probe && slices.ContainsFunc(t.Outages, func(s runner.Outage) bool {
 			return s.From < at-time.Second && s.To > at && s.IsFailingAt(at)
 		})
@@ -443,8 +443,8 @@ func (s *clusterState) countWorkingEtcdMembers() (n int) {
 }
 
 // problemsAt lists the cluster's problems at a given time.
-func (j *factChecker) problemsAt(at time.Duration) []string {
-	s := j.referenceRun.stateAt(at)
+func (f *factChecker) problemsAt(at time.Duration) []string {
+	s := f.referenceRun.stateAt(at)
 	all := s.missingPods(s.isPodServing)
 	for name, m := range s.machines { // any order: the result is sorted below
 		if !m.Up {
@@ -477,8 +477,8 @@ func (j *factChecker) problemsAt(at time.Duration) []string {
 			all = append(all, "no "+component+" leads")
 		}
 	}
-	for _, t := range j.traffic {
-		if j.isTrafficFailing(t.Name, at) {
+	for _, t := range f.traffic {
+		if f.isTrafficFailing(t.Name, at) {
 			all = append(all, "requests of "+t.Name+" fail")
 		}
 	}

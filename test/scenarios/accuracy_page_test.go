@@ -216,21 +216,21 @@ func markdownAnchor(heading string) string {
 }
 
 // formatMeasured returns the table cell with the figure's values from the real programs.
-func (f *measuredMetric) formatMeasured() string {
-	text := f.formatRange(valueRange{f.Real[0], f.Real[len(f.Real)-1]})
-	if f.N > 1 {
-		text += fmt.Sprintf(" (%d times)", f.N)
+func (m *measuredMetric) formatMeasured() string {
+	text := m.formatRange(valueRange{m.Real[0], m.Real[len(m.Real)-1]})
+	if m.N > 1 {
+		text += fmt.Sprintf(" (%d times)", m.N)
 	}
 	return text
 }
 
 // formatRange formats a range of values, such as "43.1 to 53 s".
-func (f *measuredMetric) formatRange(k valueRange) string {
+func (m *measuredMetric) formatRange(k valueRange) string {
 	text := formatNumber(k.low)
 	if most := formatNumber(k.high); most != text {
 		text += " to " + most
 	}
-	if f.isCount() {
+	if m.isCount() {
 		return text
 	}
 	return text + " s"

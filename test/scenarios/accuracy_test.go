@@ -70,22 +70,22 @@ func readRealMeasurements(t *testing.T) *realClusterMeasurements {
 }
 
 // valueInRun returns the figure's value in a run. The value may be missing if the run's expectations failed.
-func (f *measuredMetric) valueInRun(t *testing.T, r *runner.Result) (value float64, found bool) {
+func (m *measuredMetric) valueInRun(t *testing.T, r *runner.Result) (value float64, found bool) {
 	t.Helper()
 	switch {
-	case f.Took != "":
-		step := f.findStepResult(t, r, f.Took)
+	case m.Took != "":
+		step := m.findStepResult(t, r, m.Took)
 		return (step.EndedAt - step.T).Seconds(), true
-	case f.Outage != "" || f.Failed != "":
+	case m.Outage != "" || m.Failed != "":
 		for _, probe := range r.Traffic {
-			if probe.Name == f.Outage {
+			if probe.Name == m.Outage {
 				return probe.LongestOutage.Seconds(), true
 			}
-			if probe.Name == f.Failed {
+			if probe.Name == m.Failed {
 				return float64(probe.Failed), true
 			}
 		}
-	case f.Evicted:
+	case m.Evicted:
 		n := 0
 		for _, e := range r.Events {
 			if e.Reason == "TaintManagerEviction" && strings.HasPrefix(e.Message, "Marking for deletion") {
@@ -93,21 +93,21 @@ func (f *measuredMetric) valueInRun(t *testing.T, r *runner.Result) (value float
 			}
 		}
 		return float64(n), true
-	case f.Expect != "":
-		if at, found := timeExpectationWasMet(r, f.Expect); found {
-			return at - f.startTime(t, r), true
+	case m.Expect != "":
+		if at, found := timeExpectationWasMet(r, m.Expect); found {
+			return at - m.startTime(t, r), true
 		}
 	}
-	require.NotEmpty(t, failedExpectations(r), "%s has no such figure: %s", r.Scenario, f.What)
+	require.NotEmpty(t, failedExpectations(r), "%s has no such figure: %s", r.Scenario, m.What)
 	return 0, false
 }
 
 // startTime returns the time from which a figure is measured: that of a step or of an expectation.
-func (f *measuredMetric) startTime(t *testing.T, r *runner.Result) float64 {
-	if at, found := timeExpectationWasMet(r, f.Since); f.Since != "" && found {
+func (m *measuredMetric) startTime(t *testing.T, r *runner.Result) float64 {
+	if at, found := timeExpectationWasMet(r, m.Since); m.Since != "" && found {
 		return at
 	}
-	return f.findStepResult(t, r, f.Since).T.Seconds()
+	return m.findStepResult(t, r, m.Since).T.Seconds()
 }
 
 func timeExpectationWasMet(r *runner.Result, name string) (float64, bool) {
@@ -120,7 +120,7 @@ func timeExpectationWasMet(r *runner.Result, name string) (float64, bool) {
 	return r.Expectations[i].T.Seconds(), true
 }
 
-func (f *measuredMetric) findStepResult(t *testing.T, r *runner.Result, name string) *runner.StepResult {
+func (m *measuredMetric) findStepResult(t *testing.T, r *runner.Result, name string) *runner.StepResult {
 	t.Helper()
 	i := slices.IndexFunc(r.Steps, func(s runner.StepResult) bool { return strings.HasPrefix(s.Name, name) })
 	require.GreaterOrEqual(t, i, 0, "%s has no step %q", r.Scenario, name)
@@ -129,33 +129,33 @@ func (f *measuredMetric) findStepResult(t *testing.T, r *runner.Result, name str
 
 // differsFromSimulation reports whether the real programs behaved differently from ksim: a single measurement, or more than half of
 // the measured range, lies outside the simulated range.
-func (f *measuredMetric) differsFromSimulation(k valueRange) bool {
-	least, most := f.Real[0], f.Real[len(f.Real)-1]
-	unsure := f.uncertainty()
+func (m *measuredMetric) differsFromSimulation(k valueRange) bool {
+	least, most := m.Real[0], m.Real[len(m.Real)-1]
+	unsure := m.uncertainty()
 	common := min(most, k.high+unsure) - max(least, k.low-unsure)
 	return common < (most-least)/2
 }
 
 // uncertainty returns the possible error of the figure's measurement.
-func (f *measuredMetric) uncertainty() float64 {
-	if f.isCount() {
+func (m *measuredMetric) uncertainty() float64 {
+	if m.isCount() {
 		return 0
 	}
-	return max(measurementErrorSeconds, measurementErrorFraction*f.Real[0])
+	return max(measurementErrorSeconds, measurementErrorFraction*m.Real[0])
 }
 
 // isCount reports whether the figure is a count rather than a duration.
-func (f *measuredMetric) isCount() bool { return f.Evicted || f.Failed != "" }
+func (m *measuredMetric) isCount() bool { return m.Evicted || m.Failed != "" }
 
 // relativeDeviation returns the gap between the measured and simulated ranges, as a fraction of the measured value.
-func (f *measuredMetric) relativeDeviation(k valueRange) float64 {
-	least, most := f.Real[0], f.Real[len(f.Real)-1]
+func (m *measuredMetric) relativeDeviation(k valueRange) float64 {
+	least, most := m.Real[0], m.Real[len(m.Real)-1]
 	return max(k.low-most, least-k.high, 0) / max(least, 1)
 }
 
 // excessSimulatedSpread returns how much wider the simulated range is than the measured range.
-func (f *measuredMetric) excessSimulatedSpread(k valueRange) float64 {
-	return k.high - k.low - (f.Real[len(f.Real)-1] - f.Real[0])
+func (m *measuredMetric) excessSimulatedSpread(k valueRange) float64 {
+	return k.high - k.low - (m.Real[len(m.Real)-1] - m.Real[0])
 }
 
 // TestAccuracyPageSaysWhatWasRecorded checks that docs/accuracy.md matches the measured and simulated values in

@@ -271,21 +271,21 @@ type commandRunner struct {
 
 // runCommand waits for pause, runs a command and returns its result. A command that is still running after a minute is
 // abandoned, and a new shell is opened.
-func (y *commandRunner) runCommand(command string, pause time.Duration) (shell.Result, error) {
-	kernel := y.run.Kernel
+func (r *commandRunner) runCommand(command string, pause time.Duration) (shell.Result, error) {
+	kernel := r.run.Kernel
 	if err := kernel.RunUntil(kernel.Now().Add(pause)); err != nil {
 		return shell.Result{}, err
 	}
 	var result *shell.Result
 	kernel.RunExternalAction(func() {
-		y.session.Run(command).Then(y.run.Kernel.Root(), func(done shell.Result, _ error) { result = &done })
+		r.session.Run(command).Then(r.run.Kernel.Root(), func(done shell.Result, _ error) { result = &done })
 	})
 	for deadline := kernel.Now().Add(time.Minute); result == nil; {
 		if _, err := kernel.Step(); err != nil {
 			return shell.Result{}, err
 		}
 		if kernel.Now() > deadline {
-			y.session = y.run.NewShellSession(spec.AdminMachineName)
+			r.session = r.run.NewShellSession(spec.AdminMachineName)
 			return shell.Result{ExitStatus: -1, Stderr: "had not ended after a minute\n"}, nil
 		}
 	}

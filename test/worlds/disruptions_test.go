@@ -85,51 +85,51 @@ const undoShellFunctions = `uncordon() { kubectl uncordon $1 2>&1 | grep -e unco
 untaint() { kubectl taint node $1 $2- 2>&1 | grep -e untainted -e 'not found'; }`
 
 // addDisruptions adds up to n random disruptions from the world's pool, some of them in quick succession.
-func (w *randomScenario) addDisruptions(n int, duringUpgrade bool) {
-	from := slices.DeleteFunc(slices.Clone(w.disruptionPool), func(t disruption) bool { return duringUpgrade && t.unsafeDuringUpgrade })
+func (r *randomScenario) addDisruptions(n int, duringUpgrade bool) {
+	from := slices.DeleteFunc(slices.Clone(r.disruptionPool), func(t disruption) bool { return duringUpgrade && t.unsafeDuringUpgrade })
 	for range min(n, len(from)) {
-		t := pickRandom(w, from...)
-		run, undo, _ := strings.Cut(w.expandPlaceholders(t.command+"\n"+t.undo), "\n")
-		after := w.randomDelay()
-		w.steps = append(w.steps, scenarioStep{name: t.name, command: run, delay: after, isDisruption: true})
-		if undo != "" && !slices.Contains(w.undoCommands, "retry "+undo) {
-			w.undoCommands = append(w.undoCommands, "retry "+undo)
+		t := pickRandom(r, from...)
+		run, undo, _ := strings.Cut(r.expandPlaceholders(t.command+"\n"+t.undo), "\n")
+		after := r.randomDelay()
+		r.steps = append(r.steps, scenarioStep{name: t.name, command: run, delay: after, isDisruption: true})
+		if undo != "" && !slices.Contains(r.undoCommands, "retry "+undo) {
+			r.undoCommands = append(r.undoCommands, "retry "+undo)
 		}
-		w.timeUntilIdle -= after
+		r.timeUntilIdle -= after
 		switch {
 		case strings.Contains(run, "--for "+maxProcessPause.String()):
-			w.timeUntilIdle = maxProcessPause
+			r.timeUntilIdle = maxProcessPause
 		case strings.Contains(run, "--for ") || !strings.HasPrefix(run, "fault ") || strings.Contains(run, ";"):
-			w.timeUntilIdle = max(w.timeUntilIdle, commandTimeout)
+			r.timeUntilIdle = max(r.timeUntilIdle, commandTimeout)
 		}
 	}
 }
 
 // randomDelay returns a delay between two steps. A few delays are long enough for the pods' default tolerations to
 // expire.
-func (w *randomScenario) randomDelay() time.Duration {
-	most := pickRandom(w, 50*time.Millisecond, time.Second, 5*time.Second, 20*time.Second, time.Minute, 100*time.Second)
-	if w.chanceOneIn(40) {
+func (r *randomScenario) randomDelay() time.Duration {
+	most := pickRandom(r, 50*time.Millisecond, time.Second, 5*time.Second, 20*time.Second, time.Minute, 100*time.Second)
+	if r.chanceOneIn(40) {
 		most = 10 * time.Minute
 	}
-	return time.Duration(w.Int64N(most.Milliseconds())) * time.Millisecond
+	return time.Duration(r.Int64N(most.Milliseconds())) * time.Millisecond
 }
 
 // addHealStep adds a step that ends all disruptions.
-func (w *randomScenario) addHealStep() {
-	after := w.randomDelay()
+func (r *randomScenario) addHealStep() {
+	after := r.randomDelay()
 	run := []string{"fault heal; fault start MACHINES"}
-	if w.timeUntilIdle > after {
-		run = append(run, fmt.Sprintf("sleep %d", (w.timeUntilIdle-after)/time.Second+1), run[0])
+	if r.timeUntilIdle > after {
+		run = append(run, fmt.Sprintf("sleep %d", (r.timeUntilIdle-after)/time.Second+1), run[0])
 	}
 	run = append(run, "for machine in MACHINES; do retry ssh $machine true; done")
-	if len(w.undoCommands) > 0 {
+	if len(r.undoCommands) > 0 {
 		// sort so that ssh commands come first, because kubectl may need a kubelet to start the control plane
-		slices.Sort(w.undoCommands)
-		run = slices.Concat(run, []string{undoShellFunctions}, w.undoCommands)
+		slices.Sort(r.undoCommands)
+		run = slices.Concat(run, []string{undoShellFunctions}, r.undoCommands)
 	}
-	w.steps = append(w.steps, scenarioStep{name: "all faults end", command: w.expandPlaceholders(strings.Join(run, "\n")), delay: after})
-	w.undoCommands, w.timeUntilIdle = nil, 0
+	r.steps = append(r.steps, scenarioStep{name: "all faults end", command: r.expandPlaceholders(strings.Join(run, "\n")), delay: after})
+	r.undoCommands, r.timeUntilIdle = nil, 0
 }
 
 const (
@@ -167,36 +167,36 @@ const upgradeScript = `(
 ) > upgrade.log 2>&1 &`
 
 // addUpgradeSteps adds an upgrade to the next minor release, with disruptions while it is in progress.
-func (w *randomScenario) addUpgradeSteps() {
-	version := api.ReleaseOf(w.kubernetesMinor + 1).Version()
+func (r *randomScenario) addUpgradeSteps() {
+	version := api.ReleaseOf(r.kubernetesMinor + 1).Version()
 	repository := "true" // a no-op by default, because apt.kubernetes.io has all of its releases in one repository
-	if url := packages.RepositoryOf(api.ReleaseOf(w.kubernetesMinor + 1)).URL(); url != packages.LegacyRepository.URL() {
+	if url := packages.RepositoryOf(api.ReleaseOf(r.kubernetesMinor + 1)).URL(); url != packages.LegacyRepository.URL() {
 		repository = fmt.Sprintf("mkdir -p /etc/apt/keyrings; curl -fsSL %[1]s/Release.key | gpg --dearmor --yes -o %[2]s && "+
 			"echo 'deb [signed-by=%[2]s] %[1]s/ /' > %[3]s", url, packages.AptKeyringFile, packages.AptSourceListFile)
 	}
-	w.addMustSucceedStep("an upgrade begins", fmt.Sprintf("version=%s repository=%q\n", version[1:], repository)+
-		w.expandPlaceholders(upgradeScript))
-	w.addDisruptions(w.IntN(4), true)
-	w.addHealStep()
-	w.addMustSucceedStep(upgradeCompleteStepName, fmt.Sprintf(`wait
+	r.addMustSucceedStep("an upgrade begins", fmt.Sprintf("version=%s repository=%q\n", version[1:], repository)+
+		r.expandPlaceholders(upgradeScript))
+	r.addDisruptions(r.IntN(4), true)
+	r.addHealStep()
+	r.addMustSucceedStep(upgradeCompleteStepName, fmt.Sprintf(`wait
 wait until %s.all(m, ["kubelet", "kube-apiserver", "kube-scheduler", "kube-controller-manager"].all(c, `+
-		`!(c in machines[m].releases) || machines[m].releases[c] == "%s"))`, quotedList(w.nodes()), version))
+		`!(c in machines[m].releases) || machines[m].releases[c] == "%s"))`, quotedList(r.nodes()), version))
 }
 
 func quotedList(names []string) string { return `["` + strings.Join(names, `", "`) + `"]` }
 
 // etcdctlWithCertFlags returns the etcdctl command with its certificate flags, to be run on an etcd member's machine.
-func (w *randomScenario) etcdctlWithCertFlags() string {
+func (r *randomScenario) etcdctlWithCertFlags() string {
 	dir, name := "/etc/kubernetes/pki/etcd", "server"
-	if w.etcdRunsUnderSystemd() {
+	if r.etcdRunsUnderSystemd() {
 		dir, name = "/etc/etcd", "etcd-server"
 	}
 	return fmt.Sprintf("ETCDCTL_API=3 etcdctl --cacert %[1]s/ca.crt --cert %[1]s/%[2]s.crt --key %[1]s/%[2]s.key", dir, name)
 }
 
-func (w *randomScenario) etcdInitialCluster() string {
+func (r *randomScenario) etcdInitialCluster() string {
 	var peers []string
-	for _, m := range w.etcdMembers {
+	for _, m := range r.etcdMembers {
 		peers = append(peers, m+"=https://"+m+":2380")
 	}
 	return strings.Join(peers, ",")
@@ -205,78 +205,78 @@ func (w *randomScenario) etcdInitialCluster() string {
 // addEtcdRestoreSteps adds an etcd snapshot, disruptions and a restore
 // (kubernetes.io/docs/tasks/administer-cluster/configure-upgrade-etcd). The control plane is stopped during the
 // restore, which either bumps the revision or is followed by restarting all clients.
-func (w *randomScenario) addEtcdRestoreSteps() {
-	w.addDisruptions(w.IntN(2), false)
-	w.addHealStep()
-	w.addMustSucceedStep("a snapshot is saved", w.expandPlaceholders(`retry note before-the-snapshot; sleep 1; cp acknowledged in-snapshot
-retry ssh MEMBER "`+w.etcdctlWithCertFlags()+` get health && `+w.etcdctlWithCertFlags()+` snapshot save snapshot.db"
+func (r *randomScenario) addEtcdRestoreSteps() {
+	r.addDisruptions(r.IntN(2), false)
+	r.addHealStep()
+	r.addMustSucceedStep("a snapshot is saved", r.expandPlaceholders(`retry note before-the-snapshot; sleep 1; cp acknowledged in-snapshot
+retry ssh MEMBER "`+r.etcdctlWithCertFlags()+` get health && `+r.etcdctlWithCertFlags()+` snapshot save snapshot.db"
 scp MEMBER:snapshot.db .`))
-	w.addDisruptions(1+w.IntN(4), false)
-	w.addHealStep()
+	r.addDisruptions(1+r.IntN(4), false)
+	r.addHealStep()
 	stop := "systemctl stop kube-apiserver kube-controller-manager kube-scheduler"
 	start := strings.Replace(stop, "stop", "start", 1)
-	if w.usesKubeadm {
+	if r.usesKubeadm {
 		// A kubelet that has not reached the API since it started stops no pod, so its containers must be stopped by hand.
 		stop = `waited=0; mkdir -p off; mv /etc/kubernetes/manifests/*.yaml off; ` +
 			`until crictl ps > running && ! grep -q -e etcd -e apiserver -e manager -e scheduler running; do sleep 1; ` +
 			`if [ $((++waited)) = 120 ]; then systemctl restart kubelet; crictl stop $(crictl ps -q); fi; done`
 		start = "mv off/*.yaml /etc/kubernetes/manifests/"
 	}
-	bump := w.chooseTextByRelease(29, w.textOrEmptyAtRandom(2, " --bump-revision 1000000000 --mark-compacted"), "")
-	tool := w.chooseTextByRelease(22, "etcdutl", "ETCDCTL_API=3 etcdctl")
+	bump := r.chooseTextByRelease(29, r.textOrEmptyAtRandom(2, " --bump-revision 1000000000 --mark-compacted"), "")
+	tool := r.chooseTextByRelease(22, "etcdutl", "ETCDCTL_API=3 etcdctl")
 	lines := []string{"(set -e", "for machine in MASTERS; do ssh $machine '" + stop + "'; done"}
-	if w.etcdRunsUnderSystemd() {
+	if r.etcdRunsUnderSystemd() {
 		lines = append(lines, "for machine in MEMBERS; do ssh $machine systemctl stop etcd; done")
 	}
 	lines = append(lines, `for machine in MEMBERS; do
   scp snapshot.db $machine:
   ssh $machine "rm -rf /var/lib/etcd; `+tool+` snapshot restore snapshot.db --data-dir /var/lib/etcd --name $machine \
     --initial-advertise-peer-urls https://$machine:2380 --initial-cluster-token restored \
-    --initial-cluster `+w.etcdInitialCluster()+bump+`"
+    --initial-cluster `+r.etcdInitialCluster()+bump+`"
 done`)
-	if w.etcdRunsUnderSystemd() {
+	if r.etcdRunsUnderSystemd() {
 		lines = append(lines, "for machine in MEMBERS; do ssh $machine systemctl start etcd & done; wait")
 	}
 	lines = append(lines, "for machine in MASTERS; do ssh $machine '"+start+"'; done", "cp in-snapshot acknowledged")
 	if bump == "" {
 		proxy := "systemctl restart kube-proxy"
-		if w.addons {
+		if r.addons {
 			proxy = "crictl ps -q --name 'kube-proxy|coredns' | xargs -r crictl stop"
 		}
 		lines = append(lines, `for machine in NODES; do ssh $machine "systemctl restart kubelet && `+proxy+`"; done`)
 	}
 	lines = append(lines, "for machine in MACHINES; do ssh $machine sync; done)")
-	w.addMustSucceedStep(etcdRestoredStepName, w.expandPlaceholders(strings.Join(lines, "\n")))
+	r.addMustSucceedStep(etcdRestoredStepName, r.expandPlaceholders(strings.Join(lines, "\n")))
 }
 
 // replaceWorker adds steps in which a worker loses its disk and rejoins the cluster.
-func (w *randomScenario) replaceWorker() {
-	worker := pickRandom(w, w.workers...)
-	w.addMustSucceedStep("a worker loses its disk", "fault crash "+worker+"; fault lose-disk "+worker)
-	w.addDisruptions(w.IntN(3), false)
-	w.addHealStep()
+func (r *randomScenario) replaceWorker() {
+	worker := pickRandom(r, r.workers...)
+	r.addMustSucceedStep("a worker loses its disk", "fault crash "+worker+"; fault lose-disk "+worker)
+	r.addDisruptions(r.IntN(3), false)
+	r.addHealStep()
 	join := "ssh " + worker + " systemctl restart kubelet"
-	if w.usesKubeadm {
+	if r.usesKubeadm {
 		join = fmt.Sprintf(`join=$(retry ssh cp-1 kubeadm token create --print-join-command)
 retry ssh %s "kubeadm reset --force; $join"`, worker)
 	}
-	w.addMustSucceedStep(workerReplacedStepName, fmt.Sprintf("retry kubectl delete node %s --ignore-not-found\n%s\nssh %[1]s sync",
+	r.addMustSucceedStep(workerReplacedStepName, fmt.Sprintf("retry kubectl delete node %s --ignore-not-found\n%s\nssh %[1]s sync",
 		worker, join))
 }
 
 // replaceEtcdMember adds steps in which an etcd member loses its disk and is replaced. The member is not restarted before
 // that, because a member that forgets its acknowledged entries and votes breaks Raft's guarantees.
-func (w *randomScenario) replaceEtcdMember() {
-	i := w.IntN(len(w.etcdMembers))
-	lost, etcdctl := w.etcdMembers[i], "ssh "+w.etcdMembers[(i+1)%len(w.etcdMembers)]+" "+w.etcdctlWithCertFlags()
-	w.addMustSucceedStep("a member of etcd loses its disk", fmt.Sprintf(`id=$(%s member list | grep %s | cut -d, -f1)
+func (r *randomScenario) replaceEtcdMember() {
+	i := r.IntN(len(r.etcdMembers))
+	lost, etcdctl := r.etcdMembers[i], "ssh "+r.etcdMembers[(i+1)%len(r.etcdMembers)]+" "+r.etcdctlWithCertFlags()
+	r.addMustSucceedStep("a member of etcd loses its disk", fmt.Sprintf(`id=$(%s member list | grep %s | cut -d, -f1)
 ssh %[2]s 'systemctl disable etcd; sync'; fault crash %[2]s; fault lose-disk %[2]s`, etcdctl, lost))
-	w.addDisruptions(w.IntN(3), false)
-	w.addHealStep()
-	w.addMustSucceedStep(memberReplacedStepName, fmt.Sprintf(`retry %[1]s put health ok
+	r.addDisruptions(r.IntN(3), false)
+	r.addHealStep()
+	r.addMustSucceedStep(memberReplacedStepName, fmt.Sprintf(`retry %[1]s put health ok
 while %[1]s member list | grep $id; do %[1]s member remove $id || sleep 5; done
 until %[1]s member list | grep %[2]s; do %[1]s member add %[2]s --peer-urls=https://%[2]s:2380 || sleep 5; done
 ssh %[2]s "sed -i s/cluster-state=new/cluster-state=existing/ /etc/systemd/system/etcd.service"
 retry ssh %[2]s "systemctl daemon-reload; systemctl enable --now etcd && sync"
-retry ssh %[2]s %[3]s endpoint health`, etcdctl, lost, w.etcdctlWithCertFlags()))
+retry ssh %[2]s %[3]s endpoint health`, etcdctl, lost, r.etcdctlWithCertFlags()))
 }

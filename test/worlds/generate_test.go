@@ -83,21 +83,21 @@ retry ensure service expose deployment last --port=80
 address=$(retry kubectl get service last -o jsonpath={.spec.clusterIP})
 for node in WORKERS; do retry ssh $node curl -sS -o /dev/null -m 2 $address; done`
 
-func (w *randomScenario) chanceOneIn(n int) bool { return w.IntN(n) == 0 }
+func (r *randomScenario) chanceOneIn(n int) bool { return r.IntN(n) == 0 }
 
 func pickRandom[T any](w *randomScenario, from ...T) T { return from[w.IntN(len(from))] }
 
 // textOrEmptyAtRandom returns text with probability 1/n, and "" otherwise.
-func (w *randomScenario) textOrEmptyAtRandom(n int, text string) string {
-	if w.chanceOneIn(n) {
+func (r *randomScenario) textOrEmptyAtRandom(n int, text string) string {
+	if r.chanceOneIn(n) {
 		return text
 	}
 	return ""
 }
 
 // chooseTextByRelease returns text if the world's minor release is at least minor, and before otherwise.
-func (w *randomScenario) chooseTextByRelease(minor int, text, before string) string {
-	if w.kubernetesMinor >= minor {
+func (r *randomScenario) chooseTextByRelease(minor int, text, before string) string {
+	if r.kubernetesMinor >= minor {
 		return text
 	}
 	return before
@@ -110,102 +110,102 @@ func numberedMachineNames(role string, n int) (names []string) {
 	return names
 }
 
-func (w *randomScenario) chooseCluster() {
-	oldest := pickRandom(w, api.OldestMinor, api.NewestMinor-7) // favor recent releases
-	w.kubernetesMinor = oldest + w.IntN(api.NewestMinor-oldest+1)
-	w.usesKubeadm, w.hasExternalEtcd = !w.chanceOneIn(4), w.chanceOneIn(5)
-	w.addons = w.usesKubeadm && w.chanceOneIn(4)
-	if w.hasMixedRoles() {
-		w.chooseMixedMachines()
-		w.chooseLoadBalancer()
+func (r *randomScenario) chooseCluster() {
+	oldest := pickRandom(r, api.OldestMinor, api.NewestMinor-7) // favor recent releases
+	r.kubernetesMinor = oldest + r.IntN(api.NewestMinor-oldest+1)
+	r.usesKubeadm, r.hasExternalEtcd = !r.chanceOneIn(4), r.chanceOneIn(5)
+	r.addons = r.usesKubeadm && r.chanceOneIn(4)
+	if r.hasMixedRoles() {
+		r.chooseMixedMachines()
+		r.chooseLoadBalancer()
 		return
 	}
-	w.controlPlanes = numberedMachineNames("cp", pickRandom(w, 1, 1, 1, 1, 2, 3, 3, 3))
-	w.workers, w.etcdMembers = numberedMachineNames("worker", pickRandom(w, 1, 2, 2, 3, 3, 4)), w.controlPlanes
-	w.cluster = fmt.Sprintf("kubernetes: v1.%d, controlPlanes: %d, workers: %d, addons: %t", w.kubernetesMinor,
-		len(w.controlPlanes), len(w.workers), w.addons)
-	if !w.usesKubeadm {
-		w.cluster += ", install: systemd"
+	r.controlPlanes = numberedMachineNames("cp", pickRandom(r, 1, 1, 1, 1, 2, 3, 3, 3))
+	r.workers, r.etcdMembers = numberedMachineNames("worker", pickRandom(r, 1, 2, 2, 3, 3, 4)), r.controlPlanes
+	r.cluster = fmt.Sprintf("kubernetes: v1.%d, controlPlanes: %d, workers: %d, addons: %t", r.kubernetesMinor,
+		len(r.controlPlanes), len(r.workers), r.addons)
+	if !r.usesKubeadm {
+		r.cluster += ", install: systemd"
 	}
-	if w.hasExternalEtcd {
-		w.etcdMembers = numberedMachineNames("etcd", pickRandom(w, 1, 3, 3, 3, 3, 5))
-		w.cluster += fmt.Sprintf(", topology: external, etcd: %d", len(w.etcdMembers))
+	if r.hasExternalEtcd {
+		r.etcdMembers = numberedMachineNames("etcd", pickRandom(r, 1, 3, 3, 3, 3, 5))
+		r.cluster += fmt.Sprintf(", topology: external, etcd: %d", len(r.etcdMembers))
 	}
-	w.chooseLoadBalancer()
-	w.cluster += w.textOrEmptyAtRandom(3, ", zones: [a, b]")
+	r.chooseLoadBalancer()
+	r.cluster += r.textOrEmptyAtRandom(3, ", zones: [a, b]")
 }
 
-func (w *randomScenario) chooseLoadBalancer() {
+func (r *randomScenario) chooseLoadBalancer() {
 	// Some load balancer kinds need no machine of their own. Not all of them close idle connections, which old clients
 	// rely on; see below.
 	others := []string{"per-node", "per-node, proxy: haproxy", "per-node, proxy: k3s", "dns", "aws, hairpin: works",
 		"azure, hairpin: works", "gcp"}
 	others = append(others, "keepalived")
-	if w.usesKubeadm {
+	if r.usesKubeadm {
 		others = append(others, "kube-vip", "kube-vip, balance: true")
 	}
-	if len(w.controlPlanes) > 1 && w.kubernetesMinor >= 20 && w.seed%3 == 0 {
-		w.cluster += ", loadBalancer: {kind: " + others[w.seed/3%uint64(len(others))] + "}"
-	} else if len(w.controlPlanes) > 1 {
-		w.loadBalancers = numberedMachineNames("lb", pickRandom(w, 1, 1, 1, 2))
+	if len(r.controlPlanes) > 1 && r.kubernetesMinor >= 20 && r.seed%3 == 0 {
+		r.cluster += ", loadBalancer: {kind: " + others[r.seed/3%uint64(len(others))] + "}"
+	} else if len(r.controlPlanes) > 1 {
+		r.loadBalancers = numberedMachineNames("lb", pickRandom(r, 1, 1, 1, 2))
 		// Before v1.20, clients send no pings, so only the load balancer's timeout ends a watch whose server has lost power
 		// (kubernetes/kubernetes#87615).
-		w.cluster += fmt.Sprintf(", loadBalancer: {count: %d%s}", len(w.loadBalancers), w.chooseTextByRelease(20, "", ", timeout: 2m"))
+		r.cluster += fmt.Sprintf(", loadBalancer: {count: %d%s}", len(r.loadBalancers), r.chooseTextByRelease(20, "", ", timeout: 2m"))
 	}
 }
 
-func (w *randomScenario) etcdRunsUnderSystemd() bool { return w.hasExternalEtcd || !w.usesKubeadm }
+func (r *randomScenario) etcdRunsUnderSystemd() bool { return r.hasExternalEtcd || !r.usesKubeadm }
 
 // nodes returns the machines that run a kubelet.
-func (w *randomScenario) nodes() []string {
-	if w.usesKubeadm {
-		return withoutRepeats(slices.Concat(w.controlPlanes, w.workers))
+func (r *randomScenario) nodes() []string {
+	if r.usesKubeadm {
+		return withoutRepeats(slices.Concat(r.controlPlanes, r.workers))
 	}
-	return w.workers
+	return r.workers
 }
 
-func (w *randomScenario) machines() []string {
-	return withoutRepeats(slices.Concat(w.controlPlanes, w.etcdMembers, w.workers, w.loadBalancers))
+func (r *randomScenario) machines() []string {
+	return withoutRepeats(slices.Concat(r.controlPlanes, r.etcdMembers, r.workers, r.loadBalancers))
 }
 
 // expandPlaceholders replaces the uppercase placeholders in text with random values. Each placeholder gets the same value
 // throughout the text.
-func (w *randomScenario) expandPlaceholders(text string) string {
-	machines := w.machines()
-	w.Shuffle(len(machines), func(i, j int) { machines[i], machines[j] = machines[j], machines[i] })
-	cut := 1 + w.IntN(len(machines)-1)
-	component := pickRandom(w, "etcd@"+pickRandom(w, w.etcdMembers...), "kube-apiserver@"+pickRandom(w, w.controlPlanes...),
+func (r *randomScenario) expandPlaceholders(text string) string {
+	machines := r.machines()
+	r.Shuffle(len(machines), func(i, j int) { machines[i], machines[j] = machines[j], machines[i] })
+	cut := 1 + r.IntN(len(machines)-1)
+	component := pickRandom(r, "etcd@"+pickRandom(r, r.etcdMembers...), "kube-apiserver@"+pickRandom(r, r.controlPlanes...),
 		"kube-controller-manager@holder/kube-controller-manager", "kube-scheduler@holder/kube-scheduler",
-		"kubelet@"+pickRandom(w, w.nodes()...), "containerd@"+pickRandom(w, w.nodes()...), "kube-proxy@"+pickRandom(w, w.workers...))
+		"kubelet@"+pickRandom(r, r.nodes()...), "containerd@"+pickRandom(r, r.nodes()...), "kube-proxy@"+pickRandom(r, r.workers...))
 	return strings.NewReplacer(
-		"WORKERS", strings.Join(w.workers, " "), "WORKER", pickRandom(w, w.workers...),
-		"NODES", strings.Join(w.nodes(), " "), "NODE", pickRandom(w, w.nodes()...),
-		"MEMBERS", strings.Join(w.etcdMembers, " "), "MEMBER", pickRandom(w, w.etcdMembers...),
-		"MASTERS", strings.Join(w.controlPlanes, " "), "MASTER", pickRandom(w, w.controlPlanes...),
-		"MACHINES", strings.Join(w.machines(), " "), "MACHINE", machines[0], "OTHER", machines[1],
+		"WORKERS", strings.Join(r.workers, " "), "WORKER", pickRandom(r, r.workers...),
+		"NODES", strings.Join(r.nodes(), " "), "NODE", pickRandom(r, r.nodes()...),
+		"MEMBERS", strings.Join(r.etcdMembers, " "), "MEMBER", pickRandom(r, r.etcdMembers...),
+		"MASTERS", strings.Join(r.controlPlanes, " "), "MASTER", pickRandom(r, r.controlPlanes...),
+		"MACHINES", strings.Join(r.machines(), " "), "MACHINE", machines[0], "OTHER", machines[1],
 		"SOME", strings.Join(machines[:cut], ","), "THE_REST", strings.Join(machines[cut:], ","),
-		"PROCESS", component, "WORKLOAD", pickRandom(w, w.targetWorkloads...), "NUMBER", strconv.Itoa(w.IntN(5)),
-		"UNIQUE", strconv.Itoa(len(w.steps)), "A_WHILE", pickRandom(w, "3s", "20s", maxProcessPause.String()),
-		"A_POD", `$(kubectl get pods -o name | awk '{p[NR]=$0} END {print p[`+strconv.Itoa(w.IntN(100))+`%NR+1]}')`,
-		"FOREGROUND", w.chooseTextByRelease(20, "--cascade=foreground", ""), "ORPHAN", w.chooseTextByRelease(20, "--cascade=orphan", "--cascade=false"),
+		"PROCESS", component, "WORKLOAD", pickRandom(r, r.targetWorkloads...), "NUMBER", strconv.Itoa(r.IntN(5)),
+		"UNIQUE", strconv.Itoa(len(r.steps)), "A_WHILE", pickRandom(r, "3s", "20s", maxProcessPause.String()),
+		"A_POD", `$(kubectl get pods -o name | awk '{p[NR]=$0} END {print p[`+strconv.Itoa(r.IntN(100))+`%NR+1]}')`,
+		"FOREGROUND", r.chooseTextByRelease(20, "--cascade=foreground", ""), "ORPHAN", r.chooseTextByRelease(20, "--cascade=orphan", "--cascade=false"),
 	).Replace(text)
 }
 
 // addMustSucceedStep adds a step that must succeed.
-func (w *randomScenario) addMustSucceedStep(name, run string) {
-	w.steps = append(w.steps, scenarioStep{name: name, command: run})
+func (r *randomScenario) addMustSucceedStep(name, run string) {
+	r.steps = append(r.steps, scenarioStep{name: name, command: run})
 }
 
 // String renders the world as a scenario file.
-func (w *randomScenario) String() string {
+func (r *randomScenario) String() string {
 	var b strings.Builder
 	indented := func(text, by string) string { return by + strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n"+by) }
-	fmt.Fprintf(&b, "ksim: 1\nname: world-%d\nseed: %d\ncluster: {%s}\nmanifests:\n", w.seed, w.seed, w.cluster)
-	for _, m := range append([]string{"{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}}"}, w.manifests...) {
+	fmt.Fprintf(&b, "ksim: 1\nname: world-%d\nseed: %d\ncluster: {%s}\nmanifests:\n", r.seed, r.seed, r.cluster)
+	for _, m := range append([]string{"{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}}"}, r.manifests...) {
 		fmt.Fprintf(&b, "  - |\n%s\n", indented(m, "    "))
 	}
 	b.WriteString("steps:\n")
-	for i, s := range w.steps {
+	for i, s := range r.steps {
 		fmt.Fprintf(&b, "  - name: %s (%d)\n    after: %s\n", s.name, i+1, s.delay)
 		if s.isDisruption {
 			fmt.Fprintf(&b, "    background: true\n    exit: any\n    interrupt: %s\n", commandTimeout)

@@ -44,53 +44,53 @@ func newInvariantChecker(r *runner.ScenarioRun) *invariantChecker {
 }
 
 // relaxInvariantsForCommand records which guarantees a step's command voids.
-func (v *invariantChecker) relaxInvariantsForCommand(command string) {
+func (ic *invariantChecker) relaxInvariantsForCommand(command string) {
 	has := func(text string) bool { return strings.Contains(command, text) }
-	v.etcdRestored = v.etcdRestored || has("snapshot restore")
-	v.podForceDeleted = v.podForceDeleted || v.etcdRestored || has("--grace-period=0") || has("delete node") || has("out-of-service=")
+	ic.etcdRestored = ic.etcdRestored || has("snapshot restore")
+	ic.podForceDeleted = ic.podForceDeleted || ic.etcdRestored || has("--grace-period=0") || has("delete node") || has("out-of-service=")
 	// An old kubelet reports an evicted pod as Failed before it stops the containers, and the API server then deletes the
 	// pod immediately (fixed by kubernetes/kubernetes#108366).
-	v.podForceDeleted = v.podForceDeleted || has("full-disk") && !releaseOf(v.run).TerminalAfterContainersStop
+	ic.podForceDeleted = ic.podForceDeleted || has("full-disk") && !releaseOf(ic.run).TerminalAfterContainersStop
 }
 
-func (v *invariantChecker) check() error {
-	now := v.groundTruth.ChangeCounters()
-	if now.Total == v.lastChangeCounters.Total {
+func (ic *invariantChecker) check() error {
+	now := ic.groundTruth.ChangeCounters()
+	if now.Total == ic.lastChangeCounters.Total {
 		return nil
 	}
-	before := v.lastChangeCounters
-	v.lastChangeCounters = *now
+	before := ic.lastChangeCounters
+	ic.lastChangeCounters = *now
 	changed := func(input truth.StateCategory) bool { return now.ByCategory[input] != before.ByCategory[input] }
 	for i, res := range checkedResources {
 		if changed(truth.CategoryOfResource(res.Plural)) {
-			if err := v.checkChanges(res, &v.changeLogPositions[i]); err != nil {
+			if err := ic.checkChanges(res, &ic.changeLogPositions[i]); err != nil {
 				return err
 			}
 		}
 	}
-	if changed(truth.CategoryEtcdLeader) && !v.etcdRestored {
-		if n := v.groundTruth.Etcd().LostWrites; n > 0 {
+	if changed(truth.CategoryEtcdLeader) && !ic.etcdRestored {
+		if n := ic.groundTruth.Etcd().LostWrites; n > 0 {
 			return fmt.Errorf("etcd has forgotten confirmed writes: %d", n)
 		}
 	}
 	if changed(truth.CategoryMachineFaults) {
-		if err := v.checkCachedFaults(); err != nil {
+		if err := ic.checkCachedFaults(); err != nil {
 			return err
 		}
 	}
 	if changed(truth.CategoryMachines) {
-		return v.checkContainers()
+		return ic.checkContainers()
 	}
 	return nil
 }
 
 // checkCachedFaults checks that the faults that observers get from a cache are those that the hardware has.
-func (v *invariantChecker) checkCachedFaults() error {
+func (ic *invariantChecker) checkCachedFaults() error {
 	ofSoftware := []hardware.FaultKind{hardware.FaultBooting, hardware.FaultShuttingDown, hardware.FaultServiceStopped,
 		hardware.FaultCertificateExpired}
-	for _, m := range v.groundTruth.Machines() {
-		cached := slices.DeleteFunc(v.groundTruth.MachineFaults(m.Name), func(f hardware.Fault) bool { return slices.Contains(ofSoftware, f.Kind) })
-		if !slices.EqualFunc(cached, v.run.Cluster.Machine(m.Name).Faults(), hardware.Fault.Equal) {
+	for _, m := range ic.groundTruth.Machines() {
+		cached := slices.DeleteFunc(ic.groundTruth.MachineFaults(m.Name), func(f hardware.Fault) bool { return slices.Contains(ofSoftware, f.Kind) })
+		if !slices.EqualFunc(cached, ic.run.Cluster.Machine(m.Name).Faults(), hardware.Fault.Equal) {
 			return fmt.Errorf("observers see outdated faults: %s", m.Name)
 		}
 	}
@@ -98,29 +98,29 @@ func (v *invariantChecker) checkCachedFaults() error {
 }
 
 // checkChanges checks the changes to a resource's objects since the given position.
-func (v *invariantChecker) checkChanges(res *api.Resource, position *uint64) error {
-	changes, now, known := v.groundTruth.ObjectChangesSince(res, *position)
+func (ic *invariantChecker) checkChanges(res *api.Resource, position *uint64) error {
+	changes, now, known := ic.groundTruth.ObjectChangesSince(res, *position)
 	*position = now
 	if !known {
-		for _, o := range v.groundTruth.Objects(res) {
+		for _, o := range ic.groundTruth.Objects(res) {
 			changes = append(changes, truth.ObjectChange{New: o})
 		}
 	}
-	n := len(v.groundTruth.Objects(res))
+	n := len(ic.groundTruth.Objects(res))
 	if n > maxObjectsPerKind && res == api.Pods {
 		// Terminated pods legitimately accumulate while the scheduler does not know that a kubelet rejects them. They are
 		// garbage collected only above --terminated-pod-gc-threshold.
-		n = len(slices.DeleteFunc(listObjects[*corev1.Pod](v.groundTruth, res), isPodTerminal))
+		n = len(slices.DeleteFunc(listObjects[*corev1.Pod](ic.groundTruth, res), isPodTerminal))
 	}
 	if n > maxObjectsPerKind {
 		return fmt.Errorf("objects pile up: %d %s", n, res.Plural)
 	}
 	for _, c := range changes {
 		if pod, ok := c.New.(*corev1.Pod); ok && pod.Spec.NodeName != "" {
-			if was := v.nodeByPodUID[pod.UID]; was != "" && was != pod.Spec.NodeName && !v.etcdRestored {
+			if was := ic.nodeByPodUID[pod.UID]; was != "" && was != pod.Spec.NodeName && !ic.etcdRestored {
 				return fmt.Errorf("a pod has changed its node: %s from %s to %s", pod.Name, was, pod.Spec.NodeName)
 			}
-			v.nodeByPodUID[pod.UID] = pod.Spec.NodeName
+			ic.nodeByPodUID[pod.UID] = pod.Spec.NodeName
 		}
 		if c.Old != nil && c.New != nil && c.Old.GetUID() == c.New.GetUID() {
 			if wrong := describeInvalidObjectChange(c.Old, c.New); wrong != "" {
@@ -130,7 +130,7 @@ func (v *invariantChecker) checkChanges(res *api.Resource, position *uint64) err
 	}
 	if res == api.VolumeAttachments && len(changes) > 0 {
 		at := map[string]string{}
-		for _, a := range listObjects[*storagev1.VolumeAttachment](v.groundTruth, res) {
+		for _, a := range listObjects[*storagev1.VolumeAttachment](ic.groundTruth, res) {
 			volume := *a.Spec.Source.PersistentVolumeName
 			if other := at[volume]; other != "" {
 				return fmt.Errorf("a ReadWriteOnce volume is at two nodes: %s at %s and %s", volume, other, a.Spec.NodeName)
@@ -167,17 +167,17 @@ func describeInvalidObjectChange(was, is api.Object) string {
 }
 
 // checkContainers checks that containers run only where their pods are bound, and that no pod name runs twice.
-func (v *invariantChecker) checkContainers() error {
+func (ic *invariantChecker) checkContainers() error {
 	type identity struct{ namespace, pod string }
 	places := map[identity]string{}
-	for machine, c := range runningContainers(v.run) {
+	for machine, c := range runningContainers(ic.run) {
 		if c.Namespace == "kube-system" {
 			continue
 		}
-		if node := v.nodeByPodUID[c.PodUID]; node != machine && !v.etcdRestored {
+		if node := ic.nodeByPodUID[c.PodUID]; node != machine && !ic.etcdRestored {
 			return fmt.Errorf("a container runs where its pod was not bound: %s on %s, bound to %q", c.Pod, machine, node)
 		}
-		if c.Name != "main" || v.podForceDeleted {
+		if c.Name != "main" || ic.podForceDeleted {
 			continue
 		}
 		if other := places[identity{c.Namespace, c.Pod}]; other != "" {

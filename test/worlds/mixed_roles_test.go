@@ -26,44 +26,44 @@ func TestRandomScenariosWithMixedRolesConverge(t *testing.T) {
 	}
 }
 
-func (w *randomScenario) hasMixedRoles() bool { return w.seed >= firstMixedSeed }
+func (r *randomScenario) hasMixedRoles() bool { return r.seed >= firstMixedSeed }
 
 // chooseMixedMachines chooses two to five machines and spreads the roles over them at random.
-func (w *randomScenario) chooseMixedMachines() {
-	all := numberedMachineNames("m", 2+w.IntN(4))
+func (r *randomScenario) chooseMixedMachines() {
+	all := numberedMachineNames("m", 2+r.IntN(4))
 	choose := func(count int) (chosen []string) {
-		for _, i := range w.Perm(len(all))[:min(count, len(all))] {
+		for _, i := range r.Perm(len(all))[:min(count, len(all))] {
 			chosen = append(chosen, all[i])
 		}
 		slices.Sort(chosen)
 		return chosen
 	}
-	w.controlPlanes = choose(pickRandom(w, 1, 2, 3))
-	w.etcdMembers = choose(pickRandom(w, 1, 3, 3))
-	w.workers = choose(pickRandom(w, 2, 3))
-	w.hasExternalEtcd = !slices.Equal(w.controlPlanes, w.etcdMembers)
+	r.controlPlanes = choose(pickRandom(r, 1, 2, 3))
+	r.etcdMembers = choose(pickRandom(r, 1, 3, 3))
+	r.workers = choose(pickRandom(r, 2, 3))
+	r.hasExternalEtcd = !slices.Equal(r.controlPlanes, r.etcdMembers)
 
 	var entries []string
-	for i, name := range w.machines() {
-		entries = append(entries, fmt.Sprintf("{name: %s, zone: %c, roles: [%s]%s}", name, 'a'+i%3, strings.Join(w.rolesOf(name), ", "),
-			w.textOrEmptyAtRandom(4, ", disk: {fsync: 15ms}")))
+	for i, name := range r.machines() {
+		entries = append(entries, fmt.Sprintf("{name: %s, zone: %c, roles: [%s]%s}", name, 'a'+i%3, strings.Join(r.rolesOf(name), ", "),
+			r.textOrEmptyAtRandom(4, ", disk: {fsync: 15ms}")))
 	}
-	w.cluster = fmt.Sprintf("kubernetes: v1.%d, addons: %t, machines: [%s], network: {links: [{between: [a, b], latency: %s}]}",
-		w.kubernetesMinor, w.addons, strings.Join(entries, ", "), pickRandom(w, "2ms", "10ms", "40ms"))
-	if !w.usesKubeadm {
-		w.cluster += ", install: systemd"
+	r.cluster = fmt.Sprintf("kubernetes: v1.%d, addons: %t, machines: [%s], network: {links: [{between: [a, b], latency: %s}]}",
+		r.kubernetesMinor, r.addons, strings.Join(entries, ", "), pickRandom(r, "2ms", "10ms", "40ms"))
+	if !r.usesKubeadm {
+		r.cluster += ", install: systemd"
 	}
 }
 
 // rolesOf returns the roles of a machine that is not a load balancer.
-func (w *randomScenario) rolesOf(machine string) (roles []string) {
-	if slices.Contains(w.controlPlanes, machine) {
+func (r *randomScenario) rolesOf(machine string) (roles []string) {
+	if slices.Contains(r.controlPlanes, machine) {
 		roles = append(roles, "control-plane")
 	}
-	if slices.Contains(w.etcdMembers, machine) {
+	if slices.Contains(r.etcdMembers, machine) {
 		roles = append(roles, "etcd")
 	}
-	if slices.Contains(w.workers, machine) {
+	if slices.Contains(r.workers, machine) {
 		roles = append(roles, "worker")
 	}
 	return roles

@@ -113,25 +113,25 @@ func reportFailure(t *testing.T, w *randomScenario, o scenarioOutcome) {
 }
 
 // minimizeFailure removes every workload and disruption that is not needed to reproduce the same kind of failure.
-func (w *randomScenario) minimizeFailure(o scenarioOutcome) scenarioOutcome {
+func (r *randomScenario) minimizeFailure(o scenarioOutcome) scenarioOutcome {
 	try := func(smaller randomScenario) {
 		if again := runRandomScenario(smaller.String(), ""); again.err != nil && again.failureKind() == o.failureKind() {
-			*w, o = smaller, again
+			*r, o = smaller, again
 		}
 	}
-	for before := -1; before != len(w.steps)+len(w.manifests); {
-		before = len(w.steps) + len(w.manifests)
-		for i := len(w.steps) - 1; i >= 0; i-- {
-			if w.steps[i].isDisruption {
-				smaller := *w
-				smaller.steps = slices.Delete(slices.Clone(w.steps), i, i+1)
-				smaller.steps[i].delay += w.steps[i].delay
+	for before := -1; before != len(r.steps)+len(r.manifests); {
+		before = len(r.steps) + len(r.manifests)
+		for i := len(r.steps) - 1; i >= 0; i-- {
+			if r.steps[i].isDisruption {
+				smaller := *r
+				smaller.steps = slices.Delete(slices.Clone(r.steps), i, i+1)
+				smaller.steps[i].delay += r.steps[i].delay
 				try(smaller)
 			}
 		}
-		for i := len(w.manifests) - 1; i >= 0; i-- {
-			smaller := *w
-			smaller.manifests = slices.Delete(slices.Clone(w.manifests), i, i+1)
+		for i := len(r.manifests) - 1; i >= 0; i-- {
+			smaller := *r
+			smaller.manifests = slices.Delete(slices.Clone(r.manifests), i, i+1)
 			try(smaller)
 		}
 	}

@@ -29,7 +29,7 @@ func configOf(t *testing.T, c *simtest.Cluster) *rest.Config {
 
 type roundTripper func(*http.Request) (*http.Response, error)
 
-func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+func (rt roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return rt(r) }
 
 // An informer receives its objects as the initial events of a protobuf watch, and stays in sync when all API servers
 // restart. On releases without WatchList, that request is rejected and the informer falls back to a list.

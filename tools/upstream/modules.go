@@ -83,14 +83,14 @@ func runExtractors(sourceDir, work string, r release) (*extractorOutput, error) 
 	return result, err
 }
 
-// runExtractor runs one extractor and merges its JSON output into r.
-func (r *extractorOutput) runExtractor(sourceDir, work string, env []string) error {
+// runExtractor runs one extractor and merges its JSON output into o.
+func (o *extractorOutput) runExtractor(sourceDir, work string, env []string) error {
 	sources, _ := filepath.Glob(filepath.Join(sourceDir, "*.go")) // cannot fail: the glob pattern is valid
 	out, err := goCommand(work, env, append([]string{"run", "-mod=mod", "-ldflags=-s -w"}, sources...)...)
 	if err != nil {
 		return err
 	}
-	return json.Unmarshal(out, r)
+	return json.Unmarshal(out, o)
 }
 
 // requiredModuleVersions returns the highest required version of each dependency of extractorModules. Their go.mod files also list

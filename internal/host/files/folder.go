@@ -28,25 +28,25 @@ type objectCollector struct {
 
 // add reads one file. A damaged file is recorded as such. An error means that a size limit is exceeded, or that the
 // archive ends within the file.
-func (g *objectCollector) add(name string, from io.Reader) error {
+func (c *objectCollector) add(name string, from io.Reader) error {
 	if strings.EqualFold(path.Ext(name), ".gz") {
-		g.addCompressed(name, from)
-		return g.checkLimits()
+		c.addCompressed(name, from)
+		return c.checkLimits()
 	}
 	data, err := readLimited(from, SizeLimit())
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	g.bytesRead += int64(len(data))
-	g.addText(name, data)
-	return g.checkLimits()
+	c.bytesRead += int64(len(data))
+	c.addText(name, data)
+	return c.checkLimits()
 }
 
-func (g *objectCollector) addText(name string, data []byte) {
+func (c *objectCollector) addText(name string, data []byte) {
 	if text, err := fromUTF16(data); err != nil {
-		g.AddUnreadable(name, err.Error())
+		c.AddUnreadable(name, err.Error())
 	} else {
-		g.Add(name, text)
+		c.Add(name, text)
 	}
 }
 
@@ -55,10 +55,10 @@ func (g *objectCollector) addText(name string, data []byte) {
 const maxSniffedArchiveBytes = 64 << 10
 
 // addCompressed reads a gzip-compressed file, unless its beginning shows no sign of objects.
-func (g *objectCollector) addCompressed(name string, from io.Reader) {
+func (c *objectCollector) addCompressed(name string, from io.Reader) {
 	inside, err := decompress(from)
 	if err != nil {
-		g.AddUnreadable(name, err.Error())
+		c.AddUnreadable(name, err.Error())
 		return
 	}
 	counted := &countingReader{Reader: inside}
@@ -71,12 +71,12 @@ func (g *objectCollector) addCompressed(name string, from io.Reader) {
 	default:
 		data, err = readLimited(io.MultiReader(bytes.NewReader(data), counted), SizeLimit())
 	}
-	g.bytesRead += counted.bytesRead
+	c.bytesRead += counted.bytesRead
 	if err != nil {
-		g.AddUnreadable(name, err.Error())
+		c.AddUnreadable(name, err.Error())
 		return
 	}
-	g.addText(name, data)
+	c.addText(name, data)
 }
 
 // isWorthSniffing reports whether to check a skipped file for Kubernetes objects, in order to warn that it was not read. Hidden files,
@@ -117,11 +117,11 @@ func textStartsWithObject(text io.Reader) bool {
 }
 
 // checkLimits returns an error if the files so far are too large.
-func (g *objectCollector) checkLimits() error {
+func (c *objectCollector) checkLimits() error {
 	switch totalLimit := max(MaxTotalSize, SizeLimit()); {
-	case int64(len(g.Text())) > SizeLimit():
+	case int64(len(c.Text())) > SizeLimit():
 		return fmt.Errorf("its objects have more than %d bytes, which is the limit", SizeLimit())
-	case g.bytesRead > totalLimit:
+	case c.bytesRead > totalLimit:
 		return fmt.Errorf("its files have more than %d bytes, which is the limit", totalLimit)
 	}
 	return nil
@@ -171,17 +171,17 @@ func (r *eofTrackingReader) Read(buffer []byte) (int, error) {
 }
 
 // addTarEntry is like add for an entry of a tar archive.
-func (g *objectCollector) addTarEntry(file *tar.Header, content io.Reader) error {
+func (c *objectCollector) addTarEntry(file *tar.Header, content io.Reader) error {
 	isAccepted := dump.AcceptsFileName(file.Name)
 	switch {
 	case file.Typeflag == tar.TypeSymlink && isAccepted && symlinkEscapesArchive(file.Name, file.Linkname):
-		g.AddUnreadable(file.Name, "it is a link to a file that is not in the archive")
+		c.AddUnreadable(file.Name, "it is a link to a file that is not in the archive")
 	case file.Typeflag != tar.TypeReg:
 	case isAccepted:
-		return g.add(file.Name, content)
+		return c.add(file.Name, content)
 	case isWorthSniffing(file.Name) && startsWithObject(content):
-		g.AddUnreadFile(file.Name)
-		return g.checkLimits()
+		c.AddUnreadFile(file.Name)
+		return c.checkLimits()
 	}
 	return nil
 }
@@ -303,23 +303,23 @@ func symlinkEscapesArchive(name, target string) bool {
 }
 
 // addFile is like add for a file of a directory tree.
-func (g *objectCollector) addFile(from fs.FS, name string) error {
+func (c *objectCollector) addFile(from fs.FS, name string) error {
 	info, err := fs.Stat(from, name)
 	switch {
 	case err != nil:
-		g.AddUnreadable(name, ErrorTextWithoutPath(err))
+		c.AddUnreadable(name, ErrorTextWithoutPath(err))
 		return nil
 	case !info.Mode().IsRegular():
-		g.AddUnreadable(name, "it is not an ordinary file")
+		c.AddUnreadable(name, "it is not an ordinary file")
 		return nil
 	case info.Size() > SizeLimit(): // a sparse file can be huge while using almost no disk space
 		return fmt.Errorf("%s: %w", path.Clean(strings.ToValidUTF8(name, "?")), tooLargeError(info.Size(), SizeLimit()))
 	}
 	file, err := from.Open(name)
 	if err != nil {
-		g.AddUnreadable(name, ErrorTextWithoutPath(err))
+		c.AddUnreadable(name, ErrorTextWithoutPath(err))
 		return nil
 	}
 	defer file.Close()
-	return g.add(name, file)
+	return c.add(name, file)
 }

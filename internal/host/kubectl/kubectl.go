@@ -85,9 +85,9 @@ var (
 )
 
 // getEachKind lists the kinds one by one. Optional kinds may be forbidden or absent.
-func (r *dumpCollector) getEachKind() error {
+func (c *dumpCollector) getEachKind() error {
 	for _, kind := range slices.Concat(requiredKinds, optionalKinds) {
-		err := r.get(kind, "--all-namespaces")
+		err := c.get(kind, "--all-namespaces")
 		if err == nil {
 			continue
 		}
@@ -95,25 +95,25 @@ func (r *dumpCollector) getEachKind() error {
 		if !unavailable || slices.Contains(requiredKinds, kind) {
 			return fmt.Errorf("kubectl get %s: %w", kind, err)
 		}
-		r.header += dump.UnreadKindComment(kind)
+		c.header += dump.UnreadKindComment(kind)
 	}
 	return nil
 }
 
 // getAdmissionPolicies fetches the admission policies, so that the report can say that they are not applied. Each kind gets a call of its
 // own, because older releases lack it.
-func (r *dumpCollector) getAdmissionPolicies() {
+func (c *dumpCollector) getAdmissionPolicies() {
 	for _, kind := range []string{"validatingadmissionpolicies", "mutatingadmissionpolicies"} {
-		if err := r.get(kind); err != nil && !unknownResourcePattern.MatchString(err.Error()) {
-			r.header += dump.UnreadKindComment(kind)
+		if err := c.get(kind); err != nil && !unknownResourcePattern.MatchString(err.Error()) {
+			c.header += dump.UnreadKindComment(kind)
 		}
 	}
 }
 
 // getOldRevisions fetches the ControllerRevision with the old pod template of each StatefulSet whose rollout stops at a partition. The
 // simulation does not need the cluster's many other revisions.
-func (r *dumpCollector) getOldRevisions() {
-	for _, output := range r.outputs {
+func (c *dumpCollector) getOldRevisions() {
+	for _, output := range c.outputs {
 		var list struct{ Items []rolloutState }
 		if json.Unmarshal(output, &list) != nil {
 			continue // dump.Read reports the malformed output later
@@ -123,8 +123,8 @@ func (r *dumpCollector) getOldRevisions() {
 			if set.Spec.UpdateStrategy.RollingUpdate.Partition == 0 || old == "" || old == set.Status.UpdateRevision {
 				continue
 			}
-			if err := r.get("controllerrevisions/"+old, "--namespace", set.Metadata.Namespace); err != nil {
-				r.header += dump.UnreadKindComment("the ControllerRevision " + old)
+			if err := c.get("controllerrevisions/"+old, "--namespace", set.Metadata.Namespace); err != nil {
+				c.header += dump.UnreadKindComment("the ControllerRevision " + old)
 			}
 		}
 	}
@@ -142,8 +142,8 @@ type rolloutState struct {
 }
 
 // get runs kubectl get and keeps its output. If kubectl fails, the error is kubectl's own.
-func (r *dumpCollector) get(args ...string) error {
-	command := exec.Command("kubectl", slices.Concat([]string{"get"}, args, []string{"--context", r.context, "-o", "json"})...)
+func (c *dumpCollector) get(args ...string) error {
+	command := exec.Command("kubectl", slices.Concat([]string{"get"}, args, []string{"--context", c.context, "-o", "json"})...)
 	var stdout bytes.Buffer
 	command.Stdout = &stdout
 	stderr, err := command.StderrPipe()
@@ -153,20 +153,20 @@ func (r *dumpCollector) get(args ...string) error {
 	if err := command.Start(); err != nil {
 		return err
 	}
-	errorText := r.forwardStderr(stderr)
+	errorText := c.forwardStderr(stderr)
 	if err := command.Wait(); err != nil {
 		return errors.New(cmp.Or(errorText, err.Error()))
 	}
 	output := stdout.Bytes()
-	if !slices.ContainsFunc(r.outputs, func(earlier []byte) bool { return bytes.Equal(earlier, output) }) {
-		r.outputs = append(r.outputs, output)
+	if !slices.ContainsFunc(c.outputs, func(earlier []byte) bool { return bytes.Equal(earlier, output) }) {
+		c.outputs = append(c.outputs, output)
 	}
 	return nil
 }
 
-// forwardStderr reads kubectl's stderr until EOF, and forwards the lines before kubectl's error message to r.messages. It returns the
+// forwardStderr reads kubectl's stderr until EOF, and forwards the lines before kubectl's error message to c.messages. It returns the
 // error message, which may span several lines, or the last line if there is none.
-func (r *dumpCollector) forwardStderr(stderr io.Reader) string {
+func (c *dumpCollector) forwardStderr(stderr io.Reader) string {
 	var errorText, lastLine string
 	inAttempt := false
 	lines := bufio.NewReader(stderr)
@@ -177,9 +177,9 @@ func (r *dumpCollector) forwardStderr(stderr io.Reader) string {
 		switch {
 		case errorText != "" || kubectlErrorPattern.MatchString(line):
 			errorText += line
-		case line != "" && !inAttempt && !slices.Contains(r.forwardedLines, line):
-			r.forwardedLines = append(r.forwardedLines, line)
-			fmt.Fprintln(r.messages, "kubectl:", strings.TrimRight(line, "\r\n"))
+		case line != "" && !inAttempt && !slices.Contains(c.forwardedLines, line):
+			c.forwardedLines = append(c.forwardedLines, line)
+			fmt.Fprintln(c.messages, "kubectl:", strings.TrimRight(line, "\r\n"))
 		}
 		lastLine = cmp.Or(strings.TrimSpace(line), lastLine)
 		if err != nil {

@@ -100,7 +100,7 @@ func NewGCTuner(budget int) *GCTuner {
 
 // followAutomaticCollections adjusts the limit after each collection that the runtime starts by itself. Nobody calls
 // CollectIfNeeded while a large file is parsed, and a limit below the live heap would make the runtime collect without pause.
-func (k *GCTuner) followAutomaticCollections() {
+func (t *GCTuner) followAutomaticCollections() {
 	// The object is garbage at once, so its cleanup runs after the next collection.
 	runtime.AddCleanup(new(*int), func(k *GCTuner) {
 		if newestTuner.Load() != k {
@@ -114,75 +114,75 @@ func (k *GCTuner) followAutomaticCollections() {
 		if readMetric(automaticCyclesMetric) != k.automaticCycles {
 			k.setLimit(readMetric(liveHeapMetric))
 		}
-	}, k)
+	}, t)
 }
 
 // Exhausted reports whether the live heap after the last collection was too close to the process's memory limit to continue.
-func (k *GCTuner) Exhausted() bool { return k.exhausted.Load() }
+func (t *GCTuner) Exhausted() bool { return t.exhausted.Load() }
 
 // CollectIfNeeded runs the garbage collector if the heap has reached its limit. The check takes about a microsecond.
 // Other callers do not wait while one caller collects.
-func (k *GCTuner) CollectIfNeeded() { k.collect(1) }
+func (t *GCTuner) CollectIfNeeded() { t.collect(1) }
 
 // CollectAfterRun runs the garbage collector if the heap has reached half its limit, so that reports can reuse the
 // memory of finished runs.
-func (k *GCTuner) CollectAfterRun() { k.collect(2) }
+func (t *GCTuner) CollectAfterRun() { t.collect(2) }
 
 // collect runs the garbage collector if the heap has reached limit/divisor.
-func (k *GCTuner) collect(divisor uint64) {
-	if !k.lock.TryLock() {
+func (t *GCTuner) collect(divisor uint64) {
+	if !t.lock.TryLock() {
 		return
 	}
-	defer k.lock.Unlock()
+	defer t.lock.Unlock()
 	// Concurrent collections overestimate the live heap. If one suggests that memory is exhausted, confirm that with a forced collection.
-	unconfirmed := k.gcTriggerBytes > k.maxHeapBytes.Load() && !k.Exhausted()
-	if k.gcTriggerBytes != 0 && (unconfirmed || heapSize() >= k.gcTriggerBytes/divisor) {
-		k.collectLocked()
+	unconfirmed := t.gcTriggerBytes > t.maxHeapBytes.Load() && !t.Exhausted()
+	if t.gcTriggerBytes != 0 && (unconfirmed || heapSize() >= t.gcTriggerBytes/divisor) {
+		t.collectLocked()
 	}
 }
 
 // collectNow runs the garbage collector, and returns the size of the heap in bytes before and after.
-func (k *GCTuner) collectNow() (before, after uint64) {
-	k.lock.Lock()
-	defer k.lock.Unlock()
+func (t *GCTuner) collectNow() (before, after uint64) {
+	t.lock.Lock()
+	defer t.lock.Unlock()
 	before = heapSize()
-	k.collectLocked()
-	return before, k.liveHeapBytes.Load()
+	t.collectLocked()
+	return before, t.liveHeapBytes.Load()
 }
 
-func (k *GCTuner) collectLocked() {
-	hugePages.extendBeforeCollection(heapSize(), k.maxHeapBytes.Load())
+func (t *GCTuner) collectLocked() {
+	hugePages.extendBeforeCollection(heapSize(), t.maxHeapBytes.Load())
 	runtime.GC()
-	k.setLimit(heapSize())
-	k.exhausted.Store(k.gcTriggerBytes > k.maxHeapBytes.Load())
+	t.setLimit(heapSize())
+	t.exhausted.Store(t.gcTriggerBytes > t.maxHeapBytes.Load())
 }
 
 // usage returns the live heap and the largest heap that fits, in bytes. Both are 0 if the GCTuner does nothing.
-func (k *GCTuner) usage() (live, ceiling uint64) {
-	return k.liveHeapBytes.Load(), k.maxHeapBytes.Load()
+func (t *GCTuner) usage() (live, ceiling uint64) {
+	return t.liveHeapBytes.Load(), t.maxHeapBytes.Load()
 }
 
 // setLimit sets the collection threshold for the given live heap size. The runtime's own trigger is set above it,
 // as a fallback in case CollectIfNeeded is not called. That trigger is a percentage of the future live heap, which may
 // be much larger, so a memory limit is set as well.
-func (k *GCTuner) setLimit(live uint64) {
+func (t *GCTuner) setLimit(live uint64) {
 	overhead := readMetric(stacksMetric) + readMetric(metadataMetric) + readMetric(spanMetadataMetric)
 	ceiling := uint64(math.MaxInt64)
 	if limit := uint64(Limit()); limit > 0 {
 		share := limit / 100 * heapSharePercent
 		ceiling = share - min(overhead, share)
 	}
-	k.gcTriggerBytes = heapLimit(k.budget, live, ceiling)
-	k.automaticCycles = readMetric(automaticCyclesMetric)
-	k.liveHeapBytes.Store(live)
-	k.maxHeapBytes.Store(ceiling)
+	t.gcTriggerBytes = heapLimit(t.budget, live, ceiling)
+	t.automaticCycles = readMetric(automaticCyclesMetric)
+	t.liveHeapBytes.Store(live)
+	t.maxHeapBytes.Store(ceiling)
 	// Near the ceiling, the margin must not reach beyond the process's limit.
-	margin := min(automaticGCMarginBytes, max(ceiling, k.gcTriggerBytes)/10)
+	margin := min(automaticGCMarginBytes, max(ceiling, t.gcTriggerBytes)/10)
 	// The runtime's memory limit also counts the free slots in partly used spans. Allow for them, or the garbage collector could run
 	// continuously.
 	inSpans := live + readMetric(unusedMetric) + live*minHeapGrowthPercent/100
-	debug.SetMemoryLimit(int64(max(k.gcTriggerBytes, inSpans) + overhead + margin))
-	debug.SetGCPercent(int(min(k.gcTriggerBytes*3/2*100/max(live, 1), math.MaxInt32)))
+	debug.SetMemoryLimit(int64(max(t.gcTriggerBytes, inSpans) + overhead + margin))
+	debug.SetGCPercent(int(min(t.gcTriggerBytes*3/2*100/max(live, 1), math.MaxInt32)))
 }
 
 // heapLimit returns the heap size at which to collect next. It is above ceiling only if the memory is exhausted. All sizes

@@ -31,7 +31,7 @@ type heapGauge interface {
 }
 
 // NewThrottle returns a Throttle for one set of runs. It never pauses a run if the memory limit is unknown.
-func (k *GCTuner) NewThrottle() *Throttle { return newThrottle(k) }
+func (t *GCTuner) NewThrottle() *Throttle { return newThrottle(t) }
 
 func newThrottle(heap heapGauge) *Throttle {
 	t := &Throttle{heap: heap, maxActiveRuns: math.MaxInt}

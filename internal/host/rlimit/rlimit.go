@@ -161,8 +161,8 @@ func (e *LimitError) Error() string { return "it needs " + e.ExceededLimit }
 // cause.
 type prefixBuffer []byte
 
-func (t *prefixBuffer) Write(b []byte) (int, error) {
+func (p *prefixBuffer) Write(b []byte) (int, error) {
 	const most = 16 << 10
-	*t = append(*t, b[:min(len(b), most-min(len(*t), most))]...)
+	*p = append(*p, b[:min(len(b), most-min(len(*p), most))]...)
 	return len(b), nil
 }

@@ -164,20 +164,20 @@ func writeClientConfigDir(path string, ports []*Port, k *tlsCredentials) (f *Cli
 
 // TestEnv returns all environment variables for a test program, as NAME=value. It also moves kubectl's cache into the
 // directory, because the default cache would grow with every new port.
-func (f *ClientConfigDir) TestEnv() []string {
-	return slices.Concat(f.KubectlEnv, f.EtcdctlEnv,
-		[]string{"USE_EXISTING_CLUSTER=true", "KUBECACHEDIR=" + filepath.Join(f.Path, "cache")})
+func (d *ClientConfigDir) TestEnv() []string {
+	return slices.Concat(d.KubectlEnv, d.EtcdctlEnv,
+		[]string{"USE_EXISTING_CLUSTER=true", "KUBECACHEDIR=" + filepath.Join(d.Path, "cache")})
 }
 
 // ExportLines returns two shell commands that point a shell at the cluster: one for kubectl and one for etcdctl.
-func (f *ClientConfigDir) ExportLines() []string {
-	return []string{exportCommand(f.KubectlEnv), exportCommand(f.EtcdctlEnv)}
+func (d *ClientConfigDir) ExportLines() []string {
+	return []string{exportCommand(d.KubectlEnv), exportCommand(d.EtcdctlEnv)}
 }
 
 // ShortExportLines is like ExportLines, but sources the etcdctl variables from a file so that the lines fit on a
 // screen.
-func (f *ClientConfigDir) ShortExportLines() []string {
-	return []string{exportCommand(f.KubectlEnv), "source " + printable.ShellQuote(filepath.Join(f.Path, "etcd", "env"))}
+func (d *ClientConfigDir) ShortExportLines() []string {
+	return []string{exportCommand(d.KubectlEnv), "source " + printable.ShellQuote(filepath.Join(d.Path, "etcd", "env"))}
 }
 
 func exportCommand(variables []string) string {
@@ -190,13 +190,13 @@ func exportCommand(variables []string) string {
 }
 
 // release lets other servers use the directory, or deletes it if it is temporary.
-func (f *ClientConfigDir) release() {
-	if f == nil {
+func (d *ClientConfigDir) release() {
+	if d == nil {
 		return
 	}
-	f.unlock()
-	if f.temporary {
-		_ = os.RemoveAll(f.Path) // on failure, the system eventually cleans up its temporary directory
+	d.unlock()
+	if d.temporary {
+		_ = os.RemoveAll(d.Path) // on failure, the system eventually cleans up its temporary directory
 	}
 }
 

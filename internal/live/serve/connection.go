@@ -154,12 +154,12 @@ func (c *connection) removeCall(old *inFlightRequest) {
 // simulationCallbacks is the Server's callback interface for the simulation, which uses it to deliver responses and connection events.
 type simulationCallbacks Server
 
-func (p *simulationCallbacks) Connected(number int, err error) {
-	s := (*Server)(p)
+func (sc *simulationCallbacks) Connected(number int, err error) {
+	s := (*Server)(sc)
 	if c := s.findConnection(number); c != nil && err == nil {
 		s.listener.incoming.put(tls.Server(c, s.tls[c.apiKind]))
 	} else {
-		p.ConnectionLost(number, err)
+		sc.ConnectionLost(number, err)
 	}
 }
 
@@ -167,8 +167,8 @@ func (p *simulationCallbacks) Connected(number int, err error) {
 // written. A heuristic: much longer than a loopback write, but too short for a person to notice.
 const connectionCloseDelay = 50 * time.Millisecond
 
-func (p *simulationCallbacks) ConnectionLost(number int, err error) {
-	c := (*Server)(p).findConnection(number)
+func (sc *simulationCallbacks) ConnectionLost(number int, err error) {
+	c := (*Server)(sc).findConnection(number)
 	if c == nil {
 		return
 	}
@@ -180,16 +180,16 @@ func (p *simulationCallbacks) ConnectionLost(number int, err error) {
 	time.AfterFunc(connectionCloseDelay, end)
 }
 
-func (p *simulationCallbacks) WriteHeader(connection, call, status int, header gateway.Header) {
-	p.enqueueResponse(connection, call, responsePart{status: status, header: header})
+func (sc *simulationCallbacks) WriteHeader(connection, call, status int, header gateway.Header) {
+	sc.enqueueResponse(connection, call, responsePart{status: status, header: header})
 }
 
-func (p *simulationCallbacks) Write(connection, call int, data []byte) {
-	p.enqueueResponse(connection, call, responsePart{data: data})
+func (sc *simulationCallbacks) Write(connection, call int, data []byte) {
+	sc.enqueueResponse(connection, call, responsePart{data: data})
 }
 
-func (p *simulationCallbacks) EndResponse(connection, call int, trailer gateway.Header, err error) {
-	p.enqueueResponse(connection, call, responsePart{isLast: true, header: trailer, err: err})
+func (sc *simulationCallbacks) EndResponse(connection, call int, trailer gateway.Header, err error) {
+	sc.enqueueResponse(connection, call, responsePart{isLast: true, header: trailer, err: err})
 }
 
 // maxUnsentBytes is the default limit on the total size of the responses that are buffered for slow clients. Beyond that, the responses
@@ -197,9 +197,9 @@ func (p *simulationCallbacks) EndResponse(connection, call int, trailer gateway.
 // pods.
 const maxUnsentBytes = 256 << 20
 
-func (p *simulationCallbacks) enqueueResponse(number, callNumber int, next responsePart) {
-	p.responseCount++
-	s := (*Server)(p)
+func (sc *simulationCallbacks) enqueueResponse(number, callNumber int, next responsePart) {
+	sc.responseCount++
+	s := (*Server)(sc)
 	s.limitUnsentBytes()
 	c := s.findConnection(number)
 	if c == nil {

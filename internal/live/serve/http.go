@@ -81,82 +81,82 @@ func serveHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (x *httpExchange) sendToSimulation(action gateway.MessageAction, data []byte) {
-	x.connection.server.forwardToSession(x.connection, &gateway.ClientMessage{Action: action, Call: x.id, Body: string(data)})
+func (e *httpExchange) sendToSimulation(action gateway.MessageAction, data []byte) {
+	e.connection.server.forwardToSession(e.connection, &gateway.ClientMessage{Action: action, Call: e.id, Body: string(data)})
 }
 
 // writeResponse writes the response parts as they arrive, and reports whether the response completed successfully.
-func (x *httpExchange) writeResponse(ctx context.Context) bool {
+func (e *httpExchange) writeResponse(ctx context.Context) bool {
 	for {
 		select {
 		case <-ctx.Done():
 			return false
-		case <-x.responseParts.notEmpty:
+		case <-e.responseParts.notEmpty:
 		}
 		// Dequeue one part at a time, so that abort can still drop the remaining parts while a write is blocked.
-		for p, ok := x.responseParts.takeFirst(); ok; p, ok = x.responseParts.takeFirst() {
-			x.connection.addUnsentBytes(x.inFlightRequest, -len(p.data))
+		for p, ok := e.responseParts.takeFirst(); ok; p, ok = e.responseParts.takeFirst() {
+			e.connection.addUnsentBytes(e.inFlightRequest, -len(p.data))
 			if p.isLast {
 				for name, values := range p.header { // any order: the entries are copied into another map
-					x.responseWriter.Header()[http.TrailerPrefix+name] = values
+					e.responseWriter.Header()[http.TrailerPrefix+name] = values
 				}
 				if p.err != nil {
-					x.flush()
+					e.flush()
 				}
 				return p.err == nil
 			}
-			if x.write(p) != nil {
+			if e.write(p) != nil {
 				return false
 			}
 		}
-		x.flush()
+		e.flush()
 	}
 }
 
-func (x *httpExchange) flush() {
-	if x.hijackedConn == nil && x.responseStarted {
-		x.responseWriter.(http.Flusher).Flush()
+func (e *httpExchange) flush() {
+	if e.hijackedConn == nil && e.responseStarted {
+		e.responseWriter.(http.Flusher).Flush()
 	}
 }
 
-func (x *httpExchange) write(p responsePart) (err error) {
-	x.responseStarted = true
+func (e *httpExchange) write(p responsePart) (err error) {
+	e.responseStarted = true
 	switch {
 	case p.status != 0:
-		return x.writeHead(p)
-	case x.hijackedConn != nil:
-		_, err = x.hijackedConn.Write(p.data)
-	case x.isGRPC:
-		_, err = x.responseWriter.Write(append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(p.data))), p.data...))
+		return e.writeHead(p)
+	case e.hijackedConn != nil:
+		_, err = e.hijackedConn.Write(p.data)
+	case e.isGRPC:
+		_, err = e.responseWriter.Write(append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(p.data))), p.data...))
 	default:
-		_, err = x.responseWriter.Write(p.data)
+		_, err = e.responseWriter.Write(p.data)
 	}
 	return err
 }
 
-func (x *httpExchange) writeHead(p responsePart) error {
+func (e *httpExchange) writeHead(p responsePart) error {
 	for name, values := range p.header { // any order: the entries are copied into another map
-		x.responseWriter.Header()[name] = values
+		e.responseWriter.Header()[name] = values
 	}
-	x.responseWriter.WriteHeader(p.status)
+	e.responseWriter.WriteHeader(p.status)
 	if p.status != http.StatusSwitchingProtocols {
 		return nil
 	}
-	socket, buffered, err := http.NewResponseController(x.responseWriter).Hijack()
+	socket, buffered, err := http.NewResponseController(e.responseWriter).Hijack()
 	if err == nil {
-		x.hijackedConn = socket
-		go x.forwardUpgradedStream(buffered)
+		e.hijackedConn = socket
+		go e.forwardUpgradedStream(buffered)
 	}
 	return err
 }
 
 // forwardUpgradedStream forwards the data that a client sends after a protocol upgrade.
-func (x *httpExchange) forwardUpgradedStream(from io.Reader) {
-	defer x.cancel()
+func (e *httpExchange) forwardUpgradedStream(from io.Reader) {
+	defer e.cancel()
 	for buffer := make([]byte, 32<<10); ; {
 		n, err := from.Read(buffer)
 		if n > 0 {
-			x.sendToSimulation(gateway.ActionSendBody, buffer[:n])
+			e.sendToSimulation(gateway.ActionSendBody, buffer[:n])
 		}
 		if err != nil {
 			return
@@ -166,24 +166,24 @@ func (x *httpExchange) forwardUpgradedStream(from io.Reader) {
 
 // forwardGRPCMessages forwards the messages of a gRPC call, stripping the five-byte prefix of each (grpc/grpc,
 // doc/PROTOCOL-HTTP2.md).
-func (x *httpExchange) forwardGRPCMessages(method string, from io.Reader) {
+func (e *httpExchange) forwardGRPCMessages(method string, from io.Reader) {
 	for {
 		var prefix [5]byte
 		_, err := io.ReadFull(from, prefix[:])
 		if err == io.EOF {
-			x.sendToSimulation(gateway.ActionFinishBody, nil)
+			e.sendToSimulation(gateway.ActionFinishBody, nil)
 			return
 		}
 		size := binary.BigEndian.Uint32(prefix[1:])
 		if compressed := prefix[0] != 0; err != nil || compressed || size > maxRequestBytes {
-			x.cancel()
+			e.cancel()
 			return
 		}
 		message := make([]byte, size)
 		if _, err := io.ReadFull(from, message); err != nil {
-			x.cancel()
+			e.cancel()
 			return
 		}
-		x.sendToSimulation(gateway.ActionSendBody, x.connection.server.etcdRewindGuard.filterMessage(method, message))
+		e.sendToSimulation(gateway.ActionSendBody, e.connection.server.etcdRewindGuard.filterMessage(method, message))
 	}
 }

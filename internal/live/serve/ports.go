@@ -98,24 +98,24 @@ func newQueueListener() *queueListener {
 	return &queueListener{incoming: newMailbox[net.Conn](), closed: make(chan struct{})}
 }
 
-func (h *queueListener) Accept() (net.Conn, error) {
-	for len(h.pending) == 0 {
+func (l *queueListener) Accept() (net.Conn, error) {
+	for len(l.pending) == 0 {
 		select {
-		case <-h.closed:
+		case <-l.closed:
 			return nil, net.ErrClosed
-		case <-h.incoming.notEmpty:
-			h.pending = h.incoming.take()
+		case <-l.incoming.notEmpty:
+			l.pending = l.incoming.take()
 		}
 	}
-	c := h.pending[0]
-	h.pending = h.pending[1:]
+	c := l.pending[0]
+	l.pending = l.pending[1:]
 	return c, nil
 }
 
 // Close is called once, by the HTTP server.
-func (h *queueListener) Close() error {
-	close(h.closed)
+func (l *queueListener) Close() error {
+	close(l.closed)
 	return nil
 }
 
-func (h *queueListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
+func (l *queueListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }

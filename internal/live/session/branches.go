@@ -24,17 +24,17 @@ type Branch struct {
 }
 
 // String returns the branch's name or, if it has none, a summary of its actions.
-func (t *Branch) String() string {
-	if t.Name != "" {
-		return t.Name
+func (b *Branch) String() string {
+	if b.Name != "" {
+		return b.Name
 	}
 	same := 0
-	for t.From != nil && same < min(len(t.Actions), len(t.From.Actions))-1 && t.Actions[same] == t.From.Actions[same] {
+	for b.From != nil && same < min(len(b.Actions), len(b.From.Actions))-1 && b.Actions[same] == b.From.Actions[same] {
 		same++
 	}
 	var own []string
 	requests := 0
-	for _, a := range t.Actions[same:] {
+	for _, a := range b.Actions[same:] {
 		if a.ClientMessage == nil {
 			own = append(own, scenario.FormatScenarioTime(a.At.Truncate(time.Second))+" $ "+printable.EscapeLine(story.FirstLine(a.String())))
 		} else if a.ClientMessage.Action == gateway.ActionRequest {
@@ -48,10 +48,10 @@ func (t *Branch) String() string {
 }
 
 // hasPrefix reports whether other is just a prefix of this branch.
-func (t *Branch) hasPrefix(other *Branch) bool {
+func (b *Branch) hasPrefix(other *Branch) bool {
 	n := len(other.Actions)
-	return n <= len(t.Actions) && slices.Equal(other.Actions, t.Actions[:n]) && other.End <= t.End &&
-		(n == len(t.Actions) || other.End <= t.Actions[n].At)
+	return n <= len(b.Actions) && slices.Equal(other.Actions, b.Actions[:n]) && other.End <= b.End &&
+		(n == len(b.Actions) || other.End <= b.Actions[n].At)
 }
 
 // Branches returns all branches in the order in which the user left them. The current branch is last.

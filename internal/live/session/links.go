@@ -98,14 +98,14 @@ func ParseLink(link string) (ParsedLink, error) {
 }
 
 // addSetting records one NAME=VALUE pair of a link's query.
-func (m *ParsedLink) addSetting(setting string) error {
+func (l *ParsedLink) addSetting(setting string) error {
 	name, value, ok := strings.Cut(setting, "=")
 	if !ok || name == "" {
 		return fmt.Errorf("%q: expected param=value after the ?, separated by &", setting)
 	}
 	switch name {
 	case "do":
-		if err := m.addAction(value); err != nil {
+		if err := l.addAction(value); err != nil {
 			return fmt.Errorf("do: %w", err)
 		}
 	case "seed":
@@ -113,28 +113,28 @@ func (m *ParsedLink) addSetting(setting string) error {
 		if err != nil {
 			return fmt.Errorf("seed: %q is not a whole number from 0 to %d", value, uint64(math.MaxUint64))
 		}
-		m.ExplicitSeed = &seed
+		l.ExplicitSeed = &seed
 	default:
-		m.ParamOverrides = append(m.ParamOverrides, setting)
+		l.ParamOverrides = append(l.ParamOverrides, setting)
 	}
 	return nil
 }
 
 // addAction records the value of a do= setting: an action, or the keyboard input or Ctrl-C of the action before it.
-func (m *ParsedLink) addAction(text string) error {
+func (l *ParsedLink) addAction(text string) error {
 	word, value, _ := strings.Cut(text, " ")
 	if word != "input" && word != "interrupt" {
 		action, err := ParseAction(text)
 		if err != nil {
 			return err
 		}
-		m.Actions = append(m.Actions, action)
+		l.Actions = append(l.Actions, action)
 		return nil
 	}
-	if len(m.Actions) == 0 || !m.Actions[len(m.Actions)-1].Blocking {
+	if len(l.Actions) == 0 || !l.Actions[len(l.Actions)-1].Blocking {
 		return fmt.Errorf("%q: %s must follow a command typed at a prompt, such as 1:05 $ cat > note", text, word)
 	}
-	last := &m.Actions[len(m.Actions)-1]
+	last := &l.Actions[len(l.Actions)-1]
 	if word == "input" {
 		last.Input = value
 		return nil

@@ -162,15 +162,15 @@ func (r *Result) CoverageSentence() string {
 }
 
 // Sentence says that the workload was not examined, and why.
-func (w NotExamined) Sentence() string {
+func (e NotExamined) Sentence() string {
 	excuse := ""
-	if w.ExemptionReason != "" {
-		excuse = " (" + w.ExemptionReason + ")"
+	if e.ExemptionReason != "" {
+		excuse = " (" + e.ExemptionReason + ")"
 	}
-	if w.IsFile {
-		return fmt.Sprintf("The file %s was skipped%s: %s.", w.Name, excuse, w.Why)
+	if e.IsFile {
+		return fmt.Sprintf("The file %s was skipped%s: %s.", e.Name, excuse, e.Why)
 	}
-	return fmt.Sprintf("%s was not examined%s: %s.", cmp.Or(w.label, whatif.ShortName(w.Name)), excuse, w.Why)
+	return fmt.Sprintf("%s was not examined%s: %s.", cmp.Or(e.label, whatif.ShortName(e.Name)), excuse, e.Why)
 }
 
 // unmetRequirementMessages returns the message of each unmet requirement.

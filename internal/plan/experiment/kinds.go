@@ -96,10 +96,10 @@ type eventSubjectMapper struct {
 var podNameSuffixPattern = regexp.MustCompile(`^(|-\d+|(-[bcdfghj-np-tv-xz24-9]{5,10})?(-[bcdfghj-np-tv-xz24-9]{5})?)$`)
 
 // subjectOf returns the timeline subject for an object, or "" if the timeline does not cover the object.
-func (n eventSubjectMapper) subjectOf(o objectRef) string {
+func (m eventSubjectMapper) subjectOf(o objectRef) string {
 	switch o.Kind {
 	case "Node":
-		if name, differs := n.nodes[o.Name]; differs {
+		if name, differs := m.nodes[o.Name]; differs {
 			return name
 		}
 		return "node/" + o.Name
@@ -110,7 +110,7 @@ func (n eventSubjectMapper) subjectOf(o objectRef) string {
 	case "Pod", "ReplicaSet", "StatefulSet", "DaemonSet":
 		const longestName, longestPrefix = 63, 58 // the API server truncates generateName
 		full, best := o.Namespace+"/"+o.Name, ""
-		for _, w := range n.workloads {
+		for _, w := range m.workloads {
 			rest, begins := strings.CutPrefix(full, w)
 			kept := min(len(w)+1, len(o.Namespace)+1+longestPrefix)
 			cut := len(o.Name) == longestName && strings.HasPrefix(w+"-", full[:kept])

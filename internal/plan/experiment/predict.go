@@ -130,8 +130,8 @@ func controllerManagerTimeouts(c *spec.ClusterSpec) map[string]time.Duration {
 }
 
 // measureEachRun calls measure for each run and returns the results.
-func (p *timelineBuilder) measureEachRun(measure func(i int, r *RecordedRun) time.Duration) (values []time.Duration) {
-	for i, r := range p.runs {
+func (t *timelineBuilder) measureEachRun(measure func(i int, r *RecordedRun) time.Duration) (values []time.Duration) {
+	for i, r := range t.runs {
 		values = append(values, measure(i, r))
 	}
 	return values
@@ -147,8 +147,8 @@ func (r *RecordedRun) startTime(id string) time.Time {
 
 // findSteps adds to the timeline the faults and other cluster-changing steps that occur in every run, and returns their
 // IDs.
-func (p *timelineBuilder) findSteps() (ids []string) {
-	first := p.runs[0]
+func (t *timelineBuilder) findSteps() (ids []string) {
+	first := t.runs[0]
 	for _, c := range first.commands {
 		id, run := c.faultID, c.text
 		if id == "" {
@@ -159,19 +159,19 @@ func (p *timelineBuilder) findSteps() (ids []string) {
 			before := ids[len(ids)-1]
 			return r.startTime(id).Sub(r.startTime(before)) < minStepGap || r.stepRecords[id].at.Sub(r.stepRecords[before].at) < minStepGap
 		}
-		if isProbablyReadOnly(c.text) || slices.ContainsFunc(p.runs, lacks) ||
-			ids != nil && slices.ContainsFunc(p.runs, near) {
+		if isProbablyReadOnly(c.text) || slices.ContainsFunc(t.runs, lacks) ||
+			ids != nil && slices.ContainsFunc(t.runs, near) {
 			continue
 		}
 		if !first.stepRecords[id].at.Equal(first.startTime(id)) {
 			run += ", once a machine has booted"
 		}
 		ids = append(ids, id)
-		at, tolerance := midpointAndTolerance(p.measureEachRun(func(i int, r *RecordedRun) time.Duration {
-			p.stepTimes[i] = append(p.stepTimes[i], stepTime{at: r.stepRecords[id].at})
-			return r.stepRecords[id].at.Sub(p.stepTimes[i][0].at)
+		at, tolerance := midpointAndTolerance(t.measureEachRun(func(i int, r *RecordedRun) time.Duration {
+			t.stepTimes[i] = append(t.stepTimes[i], stepTime{at: r.stepRecords[id].at})
+			return r.stepRecords[id].at.Sub(t.stepTimes[i][0].at)
 		}), 0)
-		p.Steps = append(p.Steps, Step{ID: id, Command: run, At: *at, Tolerance: *tolerance})
+		t.Steps = append(t.Steps, Step{ID: id, Command: run, At: *at, Tolerance: *tolerance})
 	}
 	return ids
 }
@@ -186,13 +186,13 @@ func midpointAndTolerance(values []time.Duration, resolution time.Duration) (mid
 
 // subjectMapperFor returns the mapper that gives the nodes and pods in a run's events names that can be compared between runs. A node
 // becomes "target of fault N" if that fault selects its machine dynamically rather than by name.
-func (p *timelineBuilder) subjectMapperFor(r *RecordedRun) eventSubjectMapper {
-	n := eventSubjectMapper{nodes: map[string]string{}, workloads: p.Workloads}
+func (t *timelineBuilder) subjectMapperFor(r *RecordedRun) eventSubjectMapper {
+	n := eventSubjectMapper{nodes: map[string]string{}, workloads: t.Workloads}
 	for _, c := range slices.Backward(r.commands) { // iterate backward so that the earliest fault determines the subject name
 		differs := func(other *RecordedRun) bool {
 			return other.stepRecords[c.faultID] != nil && !slices.Equal(other.stepRecords[c.faultID].machines, r.stepRecords[c.faultID].machines)
 		}
-		if c.faultID != "" && (dynamicFaultTargetPattern.MatchString(c.text) || r.usesCommandSubstitution(c) || slices.ContainsFunc(p.runs, differs)) {
+		if c.faultID != "" && (dynamicFaultTargetPattern.MatchString(c.text) || r.usesCommandSubstitution(c) || slices.ContainsFunc(t.runs, differs)) {
 			for _, machine := range r.stepRecords[c.faultID].machines {
 				n.nodes[machine] = faultTargetPrefix + c.faultID
 			}
@@ -207,12 +207,12 @@ func (r *RecordedRun) usesCommandSubstitution(c *executedCommand) bool {
 }
 
 // addEvents adds a timeline entry for each event that occurred in at least one run.
-func (p *timelineBuilder) addEvents() {
+func (t *timelineBuilder) addEvents() {
 	times := map[eventKey]map[int]time.Time{} // the inner map is keyed by run index
 	repeats := map[eventKey]bool{}
-	for i, r := range p.runs {
+	for i, r := range t.runs {
 		// any order: the results are stored in maps
-		for k, occurrences := range r.eventTimes(p.subjectMapperFor(r), p.stepTimes[i], p.stepTimes[i][0].at.Add(*p.IgnoreEventsAfter)) {
+		for k, occurrences := range r.eventTimes(t.subjectMapperFor(r), t.stepTimes[i], t.stepTimes[i][0].at.Add(*t.IgnoreEventsAfter)) {
 			if times[k] == nil {
 				times[k] = map[int]time.Time{}
 			}
@@ -223,9 +223,9 @@ func (p *timelineBuilder) addEvents() {
 		}
 	}
 	delays := func(k eventKey, from map[int]time.Time) (values []time.Duration) {
-		for i := range p.runs {
+		for i := range t.runs {
 			at, occurs := times[k][i]
-			cause, known := p.stepTimes[i][k.step].at, true
+			cause, known := t.stepTimes[i][k.step].at, true
 			if from != nil {
 				cause, known = from[i]
 			}
@@ -244,7 +244,7 @@ func (p *timelineBuilder) addEvents() {
 	})
 	id := func(k eventKey) string { return fmt.Sprintf("e%d", slices.Index(keys, k)+1) }
 	for _, k := range keys {
-		e := TimelineEntry{ID: id(k), Event: k.event, Subject: k.subject, Optional: len(times[k]) < len(p.runs) || k.event == reasonStarting}
+		e := TimelineEntry{ID: id(k), Event: k.event, Subject: k.subject, Optional: len(times[k]) < len(t.runs) || k.event == reasonStarting}
 		e.MayRepeat = repeats[k]
 		values := delays(k, nil)
 		// iterate backward so that the more direct cause wins a tie
@@ -257,7 +257,7 @@ func (p *timelineBuilder) addEvents() {
 		if k.event != reasonStarting {
 			e.ExpectedDelay, e.Tolerance = midpointAndTolerance(values, timestampResolution)
 		}
-		p.Steps[k.step].Expect = append(p.Steps[k.step].Expect, e)
+		t.Steps[k.step].Expect = append(t.Steps[k.step].Expect, e)
 	}
 }
 
@@ -286,25 +286,25 @@ func possibleCausesOf(k eventKey, all []eventKey) (causes []eventKey) {
 func worksOnRealCluster(probe *runner.TrafficResult) bool { return probe.APIRequestKind != "heartbeat" }
 
 // addProbes adds timeline entries for each probe's metrics, measured from the given step until the next step starts.
-func (p *timelineBuilder) addProbes(step int, ids []string) {
-	probed := slices.Min(p.measureEachRun(func(i int, r *RecordedRun) time.Duration {
+func (t *timelineBuilder) addProbes(step int, ids []string) {
+	probed := slices.Min(t.measureEachRun(func(i int, r *RecordedRun) time.Duration {
 		if step+1 < len(ids) {
-			return r.startTime(ids[step+1]).Sub(p.stepTimes[i][step].at)
+			return r.startTime(ids[step+1]).Sub(t.stepTimes[i][step].at)
 		}
-		return r.end.Sub(p.stepTimes[i][step].at)
+		return r.end.Sub(t.stepTimes[i][step].at)
 	})).Truncate(timeRoundingUnit)
 	if probed <= 0 {
 		return
 	}
-	for _, probe := range p.runs[0].result.Traffic {
+	for _, probe := range t.runs[0].result.Traffic {
 		if !worksOnRealCluster(&probe) {
 			continue
 		}
-		p.Steps[step].ProbeWindow = &probed
+		t.Steps[step].ProbeWindow = &probed
 		values := map[string][]time.Duration{}
-		for i, r := range p.runs {
-			from := p.stepTimes[i][step].at
-			figures := r.probeMetrics(probe.Name, p.stepTimes[i][0].at, from, from.Add(probed))
+		for i, r := range t.runs {
+			from := t.stepTimes[i][step].at
+			figures := r.probeMetrics(probe.Name, t.stepTimes[i][0].at, from, from.Add(probed))
 			for figure, value := range figures { // any order: each metric is appended to its own map entry
 				values[figure] = append(values[figure], value)
 			}
@@ -317,13 +317,13 @@ func (p *timelineBuilder) addProbes(step int, ids []string) {
 			}
 			// Skip latency metrics for probes that time pod startup rather than requests, and skip metrics that stay at 0,
 			// since they add no information.
-			if all := values[figure]; len(all) < len(p.runs) || rise && (probe.APIRequestKind == "repair" || probe.APIRequestKind == "schedule") ||
+			if all := values[figure]; len(all) < len(t.runs) || rise && (probe.APIRequestKind == "repair" || probe.APIRequestKind == "schedule") ||
 				(figure == metricLastFailure || figure == metricP50Increase) && slices.Max(all) < timeRoundingUnit {
 				continue
 			}
 			e := TimelineEntry{Probe: probe.Name, Metric: figure}
 			e.ExpectedValue, e.Tolerance = midpointAndTolerance(values[figure], resolution)
-			p.Steps[step].Expect = append(p.Steps[step].Expect, e)
+			t.Steps[step].Expect = append(t.Steps[step].Expect, e)
 		}
 	}
 }

@@ -78,8 +78,8 @@ const (
 
 // casesOf returns a row's failures, keeping only one from each class of equivalent failures. If there are none, whyNone says why the
 // row does not apply.
-func (s *topologyAnalysis) casesOf(row rowKind) (cases []failure, whyNone string) {
-	all, whyNone := row.failuresToInject(s)
+func (a *topologyAnalysis) casesOf(row rowKind) (cases []failure, whyNone string) {
+	all, whyNone := row.failuresToInject(a)
 	seen := map[string]bool{}
 	for _, f := range all {
 		if !seen[f.equivalenceClass] {
@@ -91,19 +91,19 @@ func (s *topologyAnalysis) casesOf(row rowKind) (cases []failure, whyNone string
 }
 
 // powerLoss returns the failure in which the targets lose power at the same moment.
-func (s *topologyAnalysis) powerLoss(targets ...string) failure {
+func (a *topologyAnalysis) powerLoss(targets ...string) failure {
 	return failure{
 		description:      joinWords(describeTargets(targets), "and"),
 		fault:            crashFault(targets),
 		targets:          targets,
-		equivalenceClass: s.lossClass(s.machinesOf(targets...)),
+		equivalenceClass: a.lossClass(a.machinesOf(targets...)),
 	}
 }
 
-func (s *topologyAnalysis) lossOfEach(machines []spec.Machine) []failure {
+func (a *topologyAnalysis) lossOfEach(machines []spec.Machine) []failure {
 	var all []failure
 	for _, m := range machines {
-		all = append(all, s.powerLoss(m.Name))
+		all = append(all, a.powerLoss(m.Name))
 	}
 	return all
 }
@@ -114,13 +114,13 @@ func lossOfOne(role spec.Role) func(*topologyAnalysis) ([]failure, string) {
 	}
 }
 
-func (s *topologyAnalysis) lossOfBalancer() ([]failure, string) {
-	return s.lossOfEach(filter(s.machines, s.spec.CanOwnAPIAddress)), s.whyNoBalancer()
+func (a *topologyAnalysis) lossOfBalancer() ([]failure, string) {
+	return a.lossOfEach(filter(a.machines, a.spec.CanOwnAPIAddress)), a.whyNoBalancer()
 }
 
-func (s *topologyAnalysis) whyNoBalancer() string {
-	switch kind := s.spec.LoadBalancerKind(); {
-	case kind.IsCloud() || s.spec.HasManagedControlPlane():
+func (a *topologyAnalysis) whyNoBalancer() string {
+	switch kind := a.spec.LoadBalancerKind(); {
+	case kind.IsCloud() || a.spec.HasManagedControlPlane():
 		return skipReasonManaged
 	case kind == spec.BalancerDNS:
 		return "uses DNS"
@@ -130,69 +130,69 @@ func (s *topologyAnalysis) whyNoBalancer() string {
 	return "has none"
 }
 
-func (s *topologyAnalysis) lossOfTwo() ([]failure, string) {
-	machines := spec.Names(filter(s.machines, isControlPlaneOrMember))
+func (a *topologyAnalysis) lossOfTwo() ([]failure, string) {
+	machines := spec.Names(filter(a.machines, isControlPlaneOrMember))
 	if len(machines) == 0 {
 		return nil, skipReasonManaged
 	}
 	var all []failure
 	for _, pair := range combinations(machines, 2) {
-		all = append(all, s.powerLoss(pair...))
+		all = append(all, a.powerLoss(pair...))
 	}
 	return all, skipReasonOnlyOne
 }
 
-func (s *topologyAnalysis) lossOfControlPlane() ([]failure, string) {
-	machines := spec.Names(filter(s.machines, isControlPlaneOrMember))
+func (a *topologyAnalysis) lossOfControlPlane() ([]failure, string) {
+	machines := spec.Names(filter(a.machines, isControlPlaneOrMember))
 	if len(machines) == 0 {
 		return nil, skipReasonManaged
 	}
-	return []failure{s.powerLoss(machines...)}, ""
+	return []failure{a.powerLoss(machines...)}, ""
 }
 
 // lossOfZone returns a power loss for each zone. A topology without zones is treated as one site, which loses power as a whole.
-func (s *topologyAnalysis) lossOfZone() ([]failure, string) {
-	if len(s.zones) == 0 {
-		site := s.powerLoss(spec.Names(s.machines)...)
+func (a *topologyAnalysis) lossOfZone() ([]failure, string) {
+	if len(a.zones) == 0 {
+		site := a.powerLoss(spec.Names(a.machines)...)
 		site.description = onlySiteLostText
 		return []failure{site}, ""
 	}
 	var all []failure
-	for _, zone := range s.zones {
-		all = append(all, s.powerLoss(zone))
+	for _, zone := range a.zones {
+		all = append(all, a.powerLoss(zone))
 	}
 	return all, ""
 }
 
-func (s *topologyAnalysis) lossOfZoneAndMachine() ([]failure, string) {
+func (a *topologyAnalysis) lossOfZoneAndMachine() ([]failure, string) {
 	var all []failure
-	for _, zone := range s.zones {
-		for _, m := range without(s.representativeMachines(Application, 1), s.machinesOf(zone)) {
-			all = append(all, s.powerLoss(zone, m.Name))
+	for _, zone := range a.zones {
+		for _, m := range without(a.representativeMachines(Application, 1), a.machinesOf(zone)) {
+			all = append(all, a.powerLoss(zone, m.Name))
 		}
 	}
 	if len(all) == 0 { // there is no machine outside the lost zone
-		return s.lossOfZone()
+		return a.lossOfZone()
 	}
 	return all, ""
 }
 
 // isolationOfZone cuts a zone off from everything else, including the clients. Its machines still reach each other.
-func (s *topologyAnalysis) isolationOfZone() ([]failure, string) {
-	if len(s.zones) == 0 {
-		site := spec.Names(s.machines)
-		outside := spec.Names(without(s.spec.Machines(), s.machines))
+func (a *topologyAnalysis) isolationOfZone() ([]failure, string) {
+	if len(a.zones) == 0 {
+		site := spec.Names(a.machines)
+		outside := spec.Names(without(a.spec.Machines(), a.machines))
 		return []failure{{description: onlySiteCutOffText, fault: partitionFault(site, outside), targets: site, losesPods: true}}, ""
 	}
-	inNoZone := spec.Names(filter(s.spec.Machines(), func(m spec.Machine) bool { return m.Zone == "" }))
+	inNoZone := spec.Names(filter(a.spec.Machines(), func(m spec.Machine) bool { return m.Zone == "" }))
 	var all []failure
-	for i, zone := range s.zones {
+	for i, zone := range a.zones {
 		all = append(all, failure{
 			description:      describeTarget(zone) + " is cut off",
-			fault:            partitionFault([]string{zone}, slices.Concat(s.zones[:i], s.zones[i+1:], inNoZone)),
+			fault:            partitionFault([]string{zone}, slices.Concat(a.zones[:i], a.zones[i+1:], inNoZone)),
 			targets:          []string{zone},
 			losesPods:        true,
-			equivalenceClass: s.nonPowerFaultClass(s.machinesOf(zone)),
+			equivalenceClass: a.nonPowerFaultClass(a.machinesOf(zone)),
 		})
 	}
 	return all, ""
@@ -200,10 +200,10 @@ func (s *topologyAnalysis) isolationOfZone() ([]failure, string) {
 
 // lossOfLink returns two failures for the link between each pair of zones: one with the leaders in each of the two zones. Nodes in the
 // zone without the leaders may lose access to the API, so the user's workloads get a further case with their pods in that zone.
-func (s *topologyAnalysis) lossOfLink() ([]failure, string) {
+func (a *topologyAnalysis) lossOfLink() ([]failure, string) {
 	var all []failure
-	for _, near := range s.zones {
-		for _, far := range s.zones {
+	for _, near := range a.zones {
+		for _, far := range a.zones {
 			if near == far {
 				continue
 			}
@@ -211,10 +211,10 @@ func (s *topologyAnalysis) lossOfLink() ([]failure, string) {
 				description:      fmt.Sprintf("the link between %s and %s", describeTarget(near), describeTarget(far)),
 				fault:            partitionFault([]string{near}, []string{far}),
 				targets:          []string{near},
-				equivalenceClass: s.nonPowerFaultClass(s.machinesOf(near)) + " to " + s.nonPowerFaultClass(s.machinesOf(far)),
+				equivalenceClass: a.nonPowerFaultClass(a.machinesOf(near)) + " to " + a.nonPowerFaultClass(a.machinesOf(far)),
 			}
 			all = append(all, f)
-			if s.workloads != nil && slices.ContainsFunc(s.machinesOf(far), s.hostsApplication) {
+			if a.workloads != nil && slices.ContainsFunc(a.machinesOf(far), a.hostsApplication) {
 				f.podTargets = []string{far}
 				f.equivalenceClass += " with the pods"
 				all = append(all, f)
@@ -230,23 +230,23 @@ func partitionFault(a, b []string) string {
 
 // lossDuringMaintenance returns the failures in which one machine is lost while another is down for maintenance. It leaves out
 // dedicated load balancers, which the row "one load balancer" already covers.
-func (s *topologyAnalysis) lossDuringMaintenance() ([]failure, string) {
-	machines := filter(s.representativeMachines(Application, 2), func(m spec.Machine) bool { return m.MainRole() != spec.RoleLoadBalancer })
+func (a *topologyAnalysis) lossDuringMaintenance() ([]failure, string) {
+	machines := filter(a.representativeMachines(Application, 2), func(m spec.Machine) bool { return m.MainRole() != spec.RoleLoadBalancer })
 	var all []failure
 	for _, lost := range machines {
 		for _, maintained := range without(machines, []spec.Machine{lost}) {
-			f := s.powerLoss(lost.Name)
+			f := a.powerLoss(lost.Name)
 			f.description += ", while " + maintained.Name + " is in maintenance"
 			f.machineInMaintenance = maintained.Name
-			f.equivalenceClass += " after " + s.lossClass([]spec.Machine{lost, maintained})
+			f.equivalenceClass += " after " + a.lossClass([]spec.Machine{lost, maintained})
 			all = append(all, f)
 		}
 	}
 	return all, skipReasonOnlyOne
 }
 
-func (s *topologyAnalysis) lossOfDisk() ([]failure, string) {
-	all := s.lossOfEach(withRole(s.machines, spec.RoleEtcd))
+func (a *topologyAnalysis) lossOfDisk() ([]failure, string) {
+	all := a.lossOfEach(withRole(a.machines, spec.RoleEtcd))
 	for i := range all {
 		all[i].description = "the disk of " + all[i].targets[0]
 		all[i].fault = "lose-disk " + all[i].targets[0]
@@ -255,29 +255,29 @@ func (s *topologyAnalysis) lossOfDisk() ([]failure, string) {
 	return all, skipReasonManaged
 }
 
-func (s *topologyAnalysis) hungComponent() ([]failure, string) {
-	return s.processHangs(func(m spec.Machine) []string {
-		return slices.DeleteFunc(s.spec.ServerProcessNames(m), func(process string) bool {
-			return slices.Contains(s.spec.BalancerProcesses(m), process)
+func (a *topologyAnalysis) hungComponent() ([]failure, string) {
+	return a.processHangs(func(m spec.Machine) []string {
+		return slices.DeleteFunc(a.spec.ServerProcessNames(m), func(process string) bool {
+			return slices.Contains(a.spec.BalancerProcesses(m), process)
 		})
 	}), skipReasonManaged
 }
 
-func (s *topologyAnalysis) hungBalancer() ([]failure, string) {
-	return s.processHangs(s.spec.BalancerProcesses), s.whyNoBalancer()
+func (a *topologyAnalysis) hungBalancer() ([]failure, string) {
+	return a.processHangs(a.spec.BalancerProcesses), a.whyNoBalancer()
 }
 
 // processHangs returns the failures in which one process hangs for the rest of the run. processesOf lists the processes to try on a
 // machine.
-func (s *topologyAnalysis) processHangs(processesOf func(spec.Machine) []string) []failure {
+func (a *topologyAnalysis) processHangs(processesOf func(spec.Machine) []string) []failure {
 	var all []failure
-	for _, m := range s.representativeMachines(Application, 1) {
+	for _, m := range a.representativeMachines(Application, 1) {
 		for _, process := range processesOf(m) {
 			all = append(all, failure{
 				description:      process + " hangs on " + m.Name,
 				fault:            "pause " + process + "@" + m.Name + " --for 1h",
 				targets:          []string{m.Name},
-				equivalenceClass: process + " " + s.nonPowerFaultClass([]spec.Machine{m}),
+				equivalenceClass: process + " " + a.nonPowerFaultClass([]spec.Machine{m}),
 			})
 		}
 	}

@@ -77,58 +77,58 @@ func isControlPlaneOrMember(m spec.Machine) bool {
 }
 
 // machinesOf returns the machines that the fault targets name.
-func (s *topologyAnalysis) machinesOf(targets ...string) []spec.Machine {
-	return filter(s.machines, func(m spec.Machine) bool {
+func (a *topologyAnalysis) machinesOf(targets ...string) []spec.Machine {
+	return filter(a.machines, func(m spec.Machine) bool {
 		return slices.Contains(targets, m.Name) || slices.Contains(targets, zonePrefix+m.Zone)
 	})
 }
 
 // stopsControlPlane reports whether losing the given machines leaves etcd without a quorum, or leaves no API server.
-func (s *topologyAnalysis) stopsControlPlane(lost []spec.Machine) bool {
-	return 2*len(without(s.etcdMembers, lost)) <= len(s.etcdMembers) || len(without(s.controlPlanes, lost)) == 0
+func (a *topologyAnalysis) stopsControlPlane(lost []spec.Machine) bool {
+	return 2*len(without(a.etcdMembers, lost)) <= len(a.etcdMembers) || len(without(a.controlPlanes, lost)) == 0
 }
 
 // stopsAPI reports whether the loss must stop all writes of clients outside the cluster.
-func (s *topologyAnalysis) stopsAPI(lost []spec.Machine) bool {
-	return s.stopsControlPlane(lost) || len(s.apiAddressCandidates) > 0 && len(without(s.apiAddressCandidates, lost)) == 0
+func (a *topologyAnalysis) stopsAPI(lost []spec.Machine) bool {
+	return a.stopsControlPlane(lost) || len(a.apiAddressCandidates) > 0 && len(without(a.apiAddressCandidates, lost)) == 0
 }
 
 // stopsAPIForNodes is like stopsAPI, but for kubelets and kube-proxy, which may reach the API servers through a proxy on their own node.
-func (s *topologyAnalysis) stopsAPIForNodes(lost []spec.Machine) bool {
-	if s.spec.LoadBalancerKind() == spec.BalancerPerNode {
-		return s.stopsControlPlane(lost)
+func (a *topologyAnalysis) stopsAPIForNodes(lost []spec.Machine) bool {
+	if a.spec.LoadBalancerKind() == spec.BalancerPerNode {
+		return a.stopsControlPlane(lost)
 	}
-	return s.stopsAPI(lost)
+	return a.stopsAPI(lost)
 }
 
 // servesAPI reports whether API writes can depend on the machine: it is a control plane node or an etcd member, or can hold the API's
 // address.
-func (s *topologyAnalysis) servesAPI(m spec.Machine) bool {
-	return isControlPlaneOrMember(m) || includes(s.apiAddressCandidates, m)
+func (a *topologyAnalysis) servesAPI(m spec.Machine) bool {
+	return isControlPlaneOrMember(m) || includes(a.apiAddressCandidates, m)
 }
 
 // hostsApplication reports whether pods of the application can run on the machine.
-func (s *topologyAnalysis) hostsApplication(m spec.Machine) bool {
+func (a *topologyAnalysis) hostsApplication(m spec.Machine) bool {
 	if m.HasRole(spec.RoleWorker) {
 		return true
 	}
 	// A control plane node also counts if a workload tolerates its taint or refers to it by name, as a DaemonSet or a pod with a nodeName
 	// may.
-	return s.spec.IsNode(m) && s.workloads != nil && (s.workloads.toleratesControlPlane || s.workloads.mentionsMachine(m.Name))
+	return a.spec.IsNode(m) && a.workloads != nil && (a.workloads.toleratesControlPlane || a.workloads.mentionsMachine(m.Name))
 }
 
 // apiEquivalenceKey returns a key that is equal for machines whose loss has the same effect on the API. It returns "" for a machine on
 // which the API does not depend.
-func (s *topologyAnalysis) apiEquivalenceKey(m spec.Machine) string {
-	if !s.servesAPI(m) {
+func (a *topologyAnalysis) apiEquivalenceKey(m spec.Machine) string {
+	if !a.servesAPI(m) {
 		return ""
 	}
-	kind := fmt.Sprint(m.RoleNames(), m.Name == s.apiAddressHolder)
+	kind := fmt.Sprint(m.RoleNames(), m.Name == a.apiAddressHolder)
 	if m.HasRole(spec.RoleEtcd) { // commit latency depends on the members' disks and on how many members share a zone
-		neighbors := filter(s.etcdMembers, func(other spec.Machine) bool { return other.Zone == m.Zone })
-		kind += fmt.Sprint(s.spec.DiskOf(m), len(neighbors))
+		neighbors := filter(a.etcdMembers, func(other spec.Machine) bool { return other.Zone == m.Zone })
+		kind += fmt.Sprint(a.spec.DiskOf(m), len(neighbors))
 	}
-	if len(s.spec.Network.Links) > 0 {
+	if len(a.spec.Network.Links) > 0 {
 		kind += " in " + m.Zone
 	}
 	return kind
@@ -136,11 +136,11 @@ func (s *topologyAnalysis) apiEquivalenceKey(m spec.Machine) string {
 
 // nodeEquivalenceKey returns a key that is equal for machines of one zone whose loss has the same effect on the application. It returns ""
 // for a machine that cannot run the application's pods.
-func (s *topologyAnalysis) nodeEquivalenceKey(m spec.Machine) string {
+func (a *topologyAnalysis) nodeEquivalenceKey(m spec.Machine) string {
 	switch {
-	case !s.hostsApplication(m):
+	case !a.hostsApplication(m):
 		return ""
-	case s.workloads != nil && s.workloads.mentionsMachine(m.Name):
+	case a.workloads != nil && a.workloads.mentionsMachine(m.Name):
 		return m.Name
 	}
 	return fmt.Sprint(m.HasRole(spec.RoleWorker), m.HasRole(spec.RoleControlPlane), m.Node)
@@ -165,36 +165,36 @@ const (
 )
 
 // apiLossClass returns a key that is equal for sets of lost machines that have the same effect on API writes.
-func (s *topologyAnalysis) apiLossClass(lost []spec.Machine) string {
-	if s.stopsAPI(lost) {
+func (a *topologyAnalysis) apiLossClass(lost []spec.Machine) string {
+	if a.stopsAPI(lost) {
 		return lossClassStopped
 	}
-	return joinEquivalenceKeys(lost, s.apiEquivalenceKey)
+	return joinEquivalenceKeys(lost, a.apiEquivalenceKey)
 }
 
 // applicationLossClass returns a key that is equal for sets of lost machines that have the same lasting effect on the application. That
 // depends on the nodes that are lost, and on whether the remaining nodes can still reach the API. Zones with identical nodes are
 // interchangeable for the built-in application, but not for the user's workloads, which may name zones or have volumes in them.
-func (s *topologyAnalysis) applicationLossClass(lost []spec.Machine) string {
-	if !slices.ContainsFunc(lost, s.hostsApplication) {
+func (a *topologyAnalysis) applicationLossClass(lost []spec.Machine) string {
+	if !slices.ContainsFunc(lost, a.hostsApplication) {
 		return lossClassHarmless
 	}
 	byZone := map[string][]spec.Machine{}
-	for _, m := range filter(s.machines, s.spec.IsNode) {
+	for _, m := range filter(a.machines, a.spec.IsNode) {
 		byZone[m.Zone] = append(byZone[m.Zone], m)
 	}
 	var zones []string
 	for name, nodes := range byZone { // any order: the result is sorted
 		left := without(nodes, lost)
-		zone := fmt.Sprintf("%s of %s %t", joinEquivalenceKeys(left, s.nodeEquivalenceKey),
-			joinEquivalenceKeys(nodes, s.nodeEquivalenceKey), slowsEvictions(len(nodes), len(left)))
-		if s.workloads != nil {
+		zone := fmt.Sprintf("%s of %s %t", joinEquivalenceKeys(left, a.nodeEquivalenceKey),
+			joinEquivalenceKeys(nodes, a.nodeEquivalenceKey), slowsEvictions(len(nodes), len(left)))
+		if a.workloads != nil {
 			zone += name
 		}
 		zones = append(zones, zone)
 	}
 	slices.Sort(zones)
-	return fmt.Sprint(zones, s.stopsAPIForNodes(lost))
+	return fmt.Sprint(zones, a.stopsAPIForNodes(lost))
 }
 
 // slowsEvictions reports whether the node lifecycle controller sees a partial disruption of a zone, which slows or stops its
@@ -205,28 +205,28 @@ func slowsEvictions(nodes, left int) bool {
 }
 
 // lossClass returns a key that is equal for sets of machines whose power loss has the same effect on both the API and the application.
-func (s *topologyAnalysis) lossClass(lost []spec.Machine) string {
-	return s.apiLossClass(lost) + "|" + s.applicationLossClass(lost)
+func (a *topologyAnalysis) lossClass(lost []spec.Machine) string {
+	return a.apiLossClass(lost) + "|" + a.applicationLossClass(lost)
 }
 
 // nonPowerFaultClass is like lossClass, but for faults other than a power loss. lossClass treats all losses that stop the API as equal;
 // nonPowerFaultClass keeps them apart, because a partition or a hung process on the same machines may not stop the API.
-func (s *topologyAnalysis) nonPowerFaultClass(machines []spec.Machine) string {
-	return joinEquivalenceKeys(machines, s.apiEquivalenceKey) + "|" + s.applicationLossClass(machines)
+func (a *topologyAnalysis) nonPowerFaultClass(machines []spec.Machine) string {
+	return joinEquivalenceKeys(machines, a.apiEquivalenceKey) + "|" + a.applicationLossClass(machines)
 }
 
 // equivalentMachinePools groups the machines that are interchangeable for a subject: those in the same zone that have the same roles and
 // whose loss has the same effect. If the subject is the API, it leaves out the machines on which the API does not depend.
-func (s *topologyAnalysis) equivalentMachinePools(subject Subject) [][]string {
+func (a *topologyAnalysis) equivalentMachinePools(subject Subject) [][]string {
 	var pools [][]string
 	indexByKind := map[string]int{}
-	for _, m := range s.machines {
-		if subject == API && !s.servesAPI(m) {
+	for _, m := range a.machines {
+		if subject == API && !a.servesAPI(m) {
 			continue
 		}
-		kind := fmt.Sprintf("%s|%s|%s", m.Zone, m.RoleNames(), s.apiEquivalenceKey(m))
+		kind := fmt.Sprintf("%s|%s|%s", m.Zone, m.RoleNames(), a.apiEquivalenceKey(m))
 		if subject != API {
-			kind += s.nodeEquivalenceKey(m)
+			kind += a.nodeEquivalenceKey(m)
 		}
 		if _, known := indexByKind[kind]; !known {
 			indexByKind[kind] = len(pools)
@@ -239,10 +239,10 @@ func (s *topologyAnalysis) equivalentMachinePools(subject Subject) [][]string {
 
 // representativeMachines returns the first n machines of each pool of interchangeable machines, in the order of the topology. Any loss of
 // up to n machines is equivalent to a loss of machines from this sample.
-func (s *topologyAnalysis) representativeMachines(subject Subject, n int) []spec.Machine {
+func (a *topologyAnalysis) representativeMachines(subject Subject, n int) []spec.Machine {
 	var names []string
-	for _, pool := range s.equivalentMachinePools(subject) {
+	for _, pool := range a.equivalentMachinePools(subject) {
 		names = append(names, pool[:min(n, len(pool))]...)
 	}
-	return s.machinesOf(names...)
+	return a.machinesOf(names...)
 }

@@ -210,8 +210,8 @@ func quorumStatement(c *Comparison, studies []*Study) verdictStatement {
 	return verdictStatement{text: joinClauses(c, clauses).text, isExplanation: true}
 }
 
-func (s *topologyAnalysis) quorumClause() string {
-	total := len(s.etcdMembers)
+func (a *topologyAnalysis) quorumClause() string {
+	total := len(a.etcdMembers)
 	quorum := total/2 + 1
 	if total == 1 {
 		return ""
@@ -220,8 +220,8 @@ func (s *topologyAnalysis) quorumClause() string {
 		return "etcd needs both of its members for a quorum, so it takes three to survive the loss of one"
 	}
 	var culprits []string
-	for _, zone := range s.zones {
-		if len(without(s.etcdMembers, s.machinesOf(zone))) < quorum {
+	for _, zone := range a.zones {
+		if len(without(a.etcdMembers, a.machinesOf(zone))) < quorum {
 			culprits = append(culprits, describeTarget(zone))
 		}
 	}
@@ -230,7 +230,7 @@ func (s *topologyAnalysis) quorumClause() string {
 	}
 	clause := fmt.Sprintf("etcd needs %d of its %d members for a quorum, and has fewer without %s", quorum, total,
 		joinWords(culprits, "or"))
-	if len(s.zones) == 2 {
+	if len(a.zones) == 2 {
 		clause += " (one of two zones always has at least half of the members, so it takes a third zone to survive the loss of any)"
 	}
 	return clause

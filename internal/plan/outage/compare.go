@@ -170,8 +170,8 @@ func formatRange(low, high float64) string {
 }
 
 // FormatConfidenceInterval formats the confidence interval of the annual downtime, in minutes.
-func (m *AnnualDowntime) FormatConfidenceInterval() string {
-	return formatRange(m.ConfidenceLow, m.ConfidenceHigh)
+func (d *AnnualDowntime) FormatConfidenceInterval() string {
+	return formatRange(d.ConfidenceLow, d.ConfidenceHigh)
 }
 
 // rankingConclusions states which topologies have less downtime, and whether that depends on the failure rates.

@@ -18,7 +18,7 @@ type Conclusion struct {
 }
 
 // Total returns the total minutes of downtime per year over all failure states that were evaluated.
-func (m *AnnualDowntime) Total() float64 { return m.SteadyState + m.Failover + m.Planned }
+func (d *AnnualDowntime) Total() float64 { return d.SteadyState + d.Failover + d.Planned }
 
 // findFailureSet returns the result for the given failures in this order, or in another order with the same impact. It returns
 // nil if there is none.

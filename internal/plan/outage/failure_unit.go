@@ -45,8 +45,8 @@ type FailureUnit struct {
 
 // Rate returns how often the unit fails or, for planned maintenance, how often it is performed. It returns nil for latency measurements
 // and the restore.
-func (p *FailureUnit) Rate(r *availability.Rates) *availability.FailureRate {
-	switch p.Kind {
+func (u *FailureUnit) Rate(r *availability.Rates) *availability.FailureRate {
+	switch u.Kind {
 	case KindMachine:
 		return &r.Machine
 	case KindZone:
@@ -68,15 +68,15 @@ func (p *FailureUnit) Rate(r *availability.Rates) *availability.FailureRate {
 	return nil
 }
 
-// combinesWithOtherFailures reports whether the failure of p is also simulated together with other failures.
-func (p *FailureUnit) combinesWithOtherFailures() bool {
-	return p.Kind == KindMachine || p.Kind == KindZone
+// combinesWithOtherFailures reports whether the failure of u is also simulated together with other failures.
+func (u *FailureUnit) combinesWithOtherFailures() bool {
+	return u.Kind == KindMachine || u.Kind == KindZone
 }
 
 // isWithinMachines reports whether the unit has machines and all of them are in the given list.
-func (p *FailureUnit) isWithinMachines(machines []string) bool {
+func (u *FailureUnit) isWithinMachines(machines []string) bool {
 	missing := func(m string) bool { return !slices.Contains(machines, m) }
-	return len(p.Machines) > 0 && !slices.ContainsFunc(p.Machines, missing)
+	return len(u.Machines) > 0 && !slices.ContainsFunc(u.Machines, missing)
 }
 
 // FailureUnits returns the pieces of a cluster that can fail: machines, zones, disks, links between zones, processes,
@@ -192,9 +192,9 @@ const (
 const maxMaintenanceLength = 60 * time.Hour
 
 // durationParams returns the setting that lets planned maintenance run for longer than scenario.StepTimeLimit, if it may need to.
-func (p *FailureUnit) durationParams() []scenario.Param {
+func (u *FailureUnit) durationParams() []scenario.Param {
 	const margin = 15 * time.Minute // margin is added to the estimated length of the maintenance. A heuristic: it allows for a few retries.
-	length := p.estimatedLength + margin
+	length := u.estimatedLength + margin
 	if length <= scenario.StepTimeLimit {
 		return nil
 	}

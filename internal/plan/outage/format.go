@@ -9,16 +9,16 @@ import (
 )
 
 // What returns the name of the SLO as used in reports, such as "API writes".
-func (p SLO) What() string {
+func (s SLO) What() string {
 	return map[SLO]string{SLOWrite: "API writes", SLORead: "API reads", SLOPodReplacement: "pod replacement",
-		SLOSchedule: "scheduling", SLOApp: "the application", SLOHeartbeat: "worker heartbeats"}[p]
+		SLOSchedule: "scheduling", SLOApp: "the application", SLOHeartbeat: "worker heartbeats"}[s]
 }
 
 // describeFailure returns a phrase saying that the given fraction of the SLO's requests fail.
-func (p SLO) describeFailure(share float64) string {
+func (s SLO) describeFailure(share float64) string {
 	return formatPercent(share) + map[SLO]string{SLOWrite: " of API writes fail", SLORead: " of API reads fail",
 		SLOPodReplacement: " of lost pods are not replaced", SLOSchedule: " of new pods get no node",
-		SLOApp: " of requests to the application fail", SLOHeartbeat: " of the workers cannot send heartbeats"}[p]
+		SLOApp: " of requests to the application fail", SLOHeartbeat: " of the workers cannot send heartbeats"}[s]
 }
 
 func sloDisplayNames(slos []SLO) []string {

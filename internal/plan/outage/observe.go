@@ -62,23 +62,23 @@ type MachineRole struct {
 }
 
 // scenarioName returns the name of the built-in scenario that implements the run.
-func (p StudyRun) scenarioName() string {
+func (r StudyRun) scenarioName() string {
 	own := map[FailureUnitKind]string{KindUpgrade: "planned-work", KindReboot: "planned-work", KindLatencyMeasurement: "response-times",
 		KindRestore: "recovery-time"}
-	return cmp.Or(own[p.failureUnitsOf(p.failureSequence)[0].Kind], "lose")
+	return cmp.Or(own[r.failureUnitsOf(r.failureSequence)[0].Kind], "lose")
 }
 
 // params returns the run's scenario parameters, except for the topology.
-func (p StudyRun) params() []scenario.Param {
-	if name := p.scenarioName(); name == "lose" || name == "planned-work" {
-		return slices.Concat(p.ApplicationParams(), p.failureParams())
+func (r StudyRun) params() []scenario.Param {
+	if name := r.scenarioName(); name == "lose" || name == "planned-work" {
+		return slices.Concat(r.ApplicationParams(), r.failureParams())
 	}
-	return p.failureParams()
+	return r.failureParams()
 }
 
 // failureParams returns the scenario parameters that say what fails.
-func (p StudyRun) failureParams() []scenario.Param {
-	parts := p.failureUnitsOf(p.failureSequence)
+func (r StudyRun) failureParams() []scenario.Param {
+	parts := r.failureUnitsOf(r.failureSequence)
 	if parts[0].params != nil {
 		return slices.Concat(parts[0].params, parts[0].durationParams())
 	}
@@ -93,34 +93,34 @@ func (p StudyRun) failureParams() []scenario.Param {
 }
 
 // Command returns the ksim command line that reproduces the run.
-func (p StudyRun) Command() string {
-	command := "ksim run " + p.scenarioName()
-	for _, param := range slices.Concat([]scenario.Param{{Name: "topology", Value: cmp.Or(p.Of, p.Name)}}, p.Overrides,
-		p.params()) {
+func (r StudyRun) Command() string {
+	command := "ksim run " + r.scenarioName()
+	for _, param := range slices.Concat([]scenario.Param{{Name: "topology", Value: cmp.Or(r.Of, r.Name)}}, r.Overrides,
+		r.params()) {
 		value, err := syntax.Quote(param.Value, syntax.LangBash)
 		if err != nil { // the value cannot be quoted for a shell
 			value = param.Value
 		}
 		command += " --set " + param.Name + "=" + value
 	}
-	if p.seed > 1 {
-		command += fmt.Sprint(" --seed ", p.seed)
+	if r.seed > 1 {
+		command += fmt.Sprint(" --seed ", r.seed)
 	}
 	return command
 }
 
 // Simulate executes the run and returns its measurements. progress is passed on as runner.Options.Progress.
-func (p StudyRun) Simulate(progress func(time.Duration) bool) (*Observation, error) {
-	s, err := parseBuiltinScenario(p.scenarioName(), p.Topology, p.params())
+func (r StudyRun) Simulate(progress func(time.Duration) bool) (*Observation, error) {
+	s, err := parseBuiltinScenario(r.scenarioName(), r.Topology, r.params())
 	if err != nil {
 		return nil, err
 	}
-	options := runner.Options{OmitEvents: true, Seed: &p.seed, Progress: progress}
+	options := runner.Options{OmitEvents: true, Seed: &r.seed, Progress: progress}
 	var failing []string
-	for _, part := range p.failureUnitsOf(p.failureSequence) {
+	for _, part := range r.failureUnitsOf(r.failureSequence) {
 		failing = append(failing, part.Machines...)
 	}
-	switch p.failureUnitsOf(p.failureSequence)[0].Kind {
+	switch r.failureUnitsOf(r.failureSequence)[0].Kind {
 	case KindUpgrade, KindReboot:
 		return observeMaintenance(s, options)
 	case KindLatencyMeasurement:

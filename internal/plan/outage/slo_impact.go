@@ -16,37 +16,37 @@ type sloImpact struct {
 // relevantFailedUnits returns the units that determine the impact when all units in down have failed. A disk or process counts as its
 // machine, because neither is simulated in combination with other failures. Links between zones are dropped, and so is any unit whose
 // machines all belong to another failed unit, such as a machine inside a failed zone.
-func (l sloImpact) relevantFailedUnits(down availability.ComponentSet) failureSequence {
+func (s sloImpact) relevantFailedUnits(down availability.ComponentSet) failureSequence {
 	var parts failureSequence
 	for _, i := range down.Indexes() {
-		switch part := &l.FailureUnits[i]; {
+		switch part := &s.FailureUnits[i]; {
 		case part.Kind == KindZoneLink:
 			continue
 		case len(part.Machines) == 1: // treat a disk, a process or a single-machine zone as the machine itself
-			i = slices.IndexFunc(l.FailureUnits, func(p FailureUnit) bool { return p.Name == part.Machines[0] })
+			i = slices.IndexFunc(s.FailureUnits, func(p FailureUnit) bool { return p.Name == part.Machines[0] })
 		}
 		if !slices.Contains(parts, i) {
 			parts = append(parts, i)
 		}
 	}
 	inOther := func(i int) bool {
-		return slices.ContainsFunc(parts, func(j int) bool { return j != i && l.FailureUnits[i].isWithinMachines(l.FailureUnits[j].Machines) })
+		return slices.ContainsFunc(parts, func(j int) bool { return j != i && s.FailureUnits[i].isWithinMachines(s.FailureUnits[j].Machines) })
 	}
 	return slices.DeleteFunc(slices.Clone(parts), inOther)
 }
 
 // SteadyStateFailureFraction returns the steady-state fraction of failed requests while the units in down have failed, averaged over all
 // failure orders.
-func (l sloImpact) SteadyStateFailureFraction(down availability.ComponentSet) float64 {
+func (s sloImpact) SteadyStateFailureFraction(down availability.ComponentSet) float64 {
 	parts := failureSequence(down.Indexes())
 	if len(parts) == 1 {
-		return l.meanImpact(parts, nil, l.slo).SteadyFailureRatio
+		return s.meanImpact(parts, nil, s.slo).SteadyFailureRatio
 	}
-	worst := l.meanImpact(l.relevantFailedUnits(down), nil, l.slo).SteadyFailureRatio
+	worst := s.meanImpact(s.relevantFailedUnits(down), nil, s.slo).SteadyFailureRatio
 	for _, i := range parts {
 		// a broken link or hung process may be worse than losing the machine
-		if kind := l.FailureUnits[i].Kind; kind == KindZoneLink || kind == KindProcess {
-			worst = max(worst, l.meanImpact(failureSequence{i}, nil, l.slo).SteadyFailureRatio)
+		if kind := s.FailureUnits[i].Kind; kind == KindZoneLink || kind == KindProcess {
+			worst = max(worst, s.meanImpact(failureSequence{i}, nil, s.slo).SteadyFailureRatio)
 		}
 	}
 	return worst
@@ -54,25 +54,25 @@ func (l sloImpact) SteadyStateFailureFraction(down availability.ComponentSet) fl
 
 // TransientDowntime returns the seconds of downtime when one more unit fails and when it recovers, averaged over all orders in
 // which the units in down may have failed.
-func (l sloImpact) TransientDowntime(down availability.ComponentSet, part int) (failover, back float64) {
-	before := l.relevantFailedUnits(down)
+func (s sloImpact) TransientDowntime(down availability.ComponentSet, part int) (failover, back float64) {
+	before := s.relevantFailedUnits(down)
 	last := failureSequence{part}
 	switch {
 	case down == "":
-	case l.FailureUnits[part].Kind == KindZoneLink:
+	case s.FailureUnits[part].Kind == KindZoneLink:
 		before = nil
-		if l.SteadyStateFailureFraction(down) == 1 {
+		if s.SteadyStateFailureFraction(down) == 1 {
 			return 0, 0
 		}
 	default:
-		after := l.relevantFailedUnits(down.With(part))
+		after := s.relevantFailedUnits(down.With(part))
 		last = slices.DeleteFunc(slices.Clone(after), func(i int) bool { return slices.Contains(before, i) })
 		if len(last) == 0 {
 			return 0, 0
 		}
 		before = slices.DeleteFunc(after, func(i int) bool { return slices.Contains(last, i) })
 	}
-	loss := l.meanImpact(before, last, l.slo)
+	loss := s.meanImpact(before, last, s.slo)
 	return loss.FailoverSeconds, loss.FailbackSeconds
 }
 

@@ -156,25 +156,25 @@ type recordedSampleStudy struct {
 	sampleOffset int
 }
 
-func (b recordedSamples) randomReplayStudies(t *testing.T, rng *rand.Rand) []recordedSampleStudy {
+func (s recordedSamples) randomReplayStudies(t *testing.T, rng *rand.Rand) []recordedSampleStudy {
 	t.Helper()
 	file, order := "testdata/same/plan-a.yaml", map[string][]int{}
-	all := []recordedSampleStudy{{studyOfFile(t, file), b, order, 0}, {studyOfFile(t, file), b, order, 1}}
+	all := []recordedSampleStudy{{studyOfFile(t, file), s, order, 0}, {studyOfFile(t, file), s, order, 1}}
 	for _, g := range all[0].correlatedUnitGroups {
-		order[g.name] = rng.Perm(len(b[g.name]))
+		order[g.name] = rng.Perm(len(s[g.name]))
 	}
 	return all
 }
 
-func (d recordedSampleStudy) replay(t *testing.T, runs []StudyRun) {
+func (s recordedSampleStudy) replay(t *testing.T, runs []StudyRun) {
 	t.Helper()
 	for _, p := range runs {
-		for _, g := range d.correlatedUnitGroups {
-			if p.Study == d.Study && p.failureSequence[0] == g.unitIndexes[0] {
-				n := 2*int(p.seed-1) + d.sampleOffset
-				order := d.sampleOrder[g.name]
+		for _, g := range s.correlatedUnitGroups {
+			if p.Study == s.Study && p.failureSequence[0] == g.unitIndexes[0] {
+				n := 2*int(p.seed-1) + s.sampleOffset
+				order := s.sampleOrder[g.name]
 				require.Less(t, n, len(order), "more runs of %s are needed than were recorded", g.name)
-				d.recordSeed(g, d.samples[g.name][order[n]])
+				s.recordSeed(g, s.samples[g.name][order[n]])
 			}
 		}
 	}

@@ -38,27 +38,27 @@ type Study struct {
 type failureSequence []int
 
 // key encodes the sequence as a string so that it can be used as a map key.
-func (q failureSequence) key() string {
+func (s failureSequence) key() string {
 	var text []rune
-	for _, i := range q {
+	for _, i := range s {
 		text = append(text, rune(i))
 	}
 	return string(text)
 }
 
 // without returns a copy of the sequence with its nth element removed.
-func (q failureSequence) without(n int) failureSequence {
-	return slices.Delete(slices.Clone(q), n, n+1)
+func (s failureSequence) without(n int) failureSequence {
+	return slices.Delete(slices.Clone(s), n, n+1)
 }
 
 // permutations returns every ordering of the sequence, starting with the sequence itself.
-func (q failureSequence) permutations() []failureSequence {
-	if len(q) < 2 {
-		return []failureSequence{q}
+func (s failureSequence) permutations() []failureSequence {
+	if len(s) < 2 {
+		return []failureSequence{s}
 	}
 	var all []failureSequence
-	for n, first := range q {
-		for _, rest := range q.without(n).permutations() {
+	for n, first := range s {
+		for _, rest := range s.without(n).permutations() {
 			all = append(all, append(failureSequence{first}, rest...))
 		}
 	}
@@ -115,10 +115,10 @@ type StudyRun struct {
 }
 
 // Record stores the run's observation in its study. Runs of the same failure sequence must be recorded in seed order.
-func (p StudyRun) Record(o *Observation) {
-	key := p.failureSequence.key()
-	p.observations[key] = append(p.observations[key], o)
-	clear(p.meanImpactCache)
+func (r StudyRun) Record(o *Observation) {
+	key := r.failureSequence.key()
+	r.observations[key] = append(r.observations[key], o)
+	clear(r.meanImpactCache)
 }
 
 func (s *Study) failureUnitsOf(q failureSequence) []*FailureUnit {

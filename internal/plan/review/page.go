@@ -54,9 +54,9 @@ type caveat struct {
 type link struct{ ID, Text string }
 
 // addCaveat adds a caveat, unless it has no items.
-func (a *summarySection) addCaveat(c caveat) {
+func (s *summarySection) addCaveat(c caveat) {
 	if len(c.Items) > 0 {
-		a.Caveats = append(a.Caveats, c)
+		s.Caveats = append(s.Caveats, c)
 	}
 }
 
@@ -65,13 +65,13 @@ const maxCaveatItems = 4
 
 // addLongCaveat adds a caveat that shows at most maxCaveatItems items. If there are more, the caveat links to the section with the
 // given ID, and the full list is returned for that section to show. Otherwise it returns nil.
-func (a *summarySection) addLongCaveat(topic string, items []string, sectionID string) []string {
+func (s *summarySection) addLongCaveat(topic string, items []string, sectionID string) []string {
 	if len(items) <= maxCaveatItems {
-		a.addCaveat(caveat{Topic: topic, Items: items})
+		s.addCaveat(caveat{Topic: topic, Items: items})
 		return nil
 	}
 	more := link{ID: sectionID, Text: fmt.Sprintf("and %d more", len(items)-maxCaveatItems)}
-	a.addCaveat(caveat{Topic: topic, Items: items[:maxCaveatItems], More: more})
+	s.addCaveat(caveat{Topic: topic, Items: items[:maxCaveatItems], More: more})
 	return items
 }
 

@@ -45,8 +45,8 @@ type podBinPacker struct {
 
 // packPendingPods splits the waiting pods into those that would fit on new nodes and those that would not. earlier lists pods that would
 // be pending even without the loss. held lists pods that stay Terminating on lost nodes and so are not replaced.
-func (a *capacityResult) packPendingPods(waiting, earlier, held []*corev1.Pod) {
-	p := newPodBinPacker(a.nodeLossRun)
+func (cr *capacityResult) packPendingPods(waiting, earlier, held []*corev1.Pod) {
+	p := newPodBinPacker(cr.nodeLossRun)
 	lacks := map[*corev1.Pod]NoRoomReason{}
 	for _, pod := range waiting {
 		lacks[pod] = p.commonestRejectionReason(pod)
@@ -64,15 +64,15 @@ func (a *capacityResult) packPendingPods(waiting, earlier, held []*corev1.Pod) {
 		})
 	}
 	for _, pod := range waiting {
-		a.addStuckPod(&pod.Spec, p.newNodeObstacle(pod))
+		cr.addStuckPod(&pod.Spec, p.newNodeObstacle(pod))
 	}
 	for _, pod := range placed {
 		if len(p.packedExtraNodes) == 0 { // The pod fits on an existing node but the scheduler has not bound it, so more nodes would not help.
-			a.markPodStuck(pod, RuleScheduler, a.whyNotServing(pod))
+			cr.markPodStuck(pod, RuleScheduler, cr.whyNotServing(pod))
 			continue
 		}
-		a.NoRoom++
-		addObstacle(&a.NoRoomReasons, lacks[pod])
+		cr.NoRoom++
+		addObstacle(&cr.NoRoomReasons, lacks[pod])
 	}
 	// Remove the pods that are stuck Terminating, to find out what would then keep their replacements from being scheduled.
 	for _, pod := range held {
@@ -80,7 +80,7 @@ func (a *capacityResult) packPendingPods(waiting, earlier, held []*corev1.Pod) {
 	}
 	for _, pod := range held {
 		if o := p.newNodeObstacle(pod); o.Rule != "" {
-			addObstacle(&a.Obstacles, o)
+			addObstacle(&cr.Obstacles, o)
 		}
 	}
 	if len(p.packedExtraNodes) > 0 {
@@ -88,7 +88,7 @@ func (a *capacityResult) packPendingPods(waiting, earlier, held []*corev1.Pod) {
 			p.place(pod)
 		}
 	}
-	a.neededNodes = p.packedExtraNodes
+	cr.neededNodes = p.packedExtraNodes
 }
 
 func newPodBinPacker(s *nodeLossRun) *podBinPacker {
@@ -242,17 +242,17 @@ func (p *podBinPacker) place(pod *corev1.Pod) bool {
 // preferenceSortKey returns a sort key for choosing a node template for a pod. In order of priority, it prefers templates with no
 // unused extended resources, fewer taints, a zone where the pool already has nodes, a larger pool, and a more even
 // spread over zones.
-func (o *nodeTemplate) preferenceSortKey(requests *fwk.Resource) []int {
+func (t *nodeTemplate) preferenceSortKey(requests *fwk.Resource) []int {
 	unused, moved := 0, 0
-	for _, s := range o.nodeInfo.Allocatable.Scalar {
+	for _, s := range t.nodeInfo.Allocatable.Scalar {
 		if s.Quantity > 0 && requests.Get(s.Name) == 0 {
 			unused++
 		}
 	}
-	if dump.ZoneOf(o.original) != o.Zone {
+	if dump.ZoneOf(t.original) != t.Zone {
 		moved = 1
 	}
-	return []int{unused, len(o.nodeInfo.Node().Spec.Taints), moved, o.poolIndex, o.nodeCount}
+	return []int{unused, len(t.nodeInfo.Node().Spec.Taints), moved, t.poolIndex, t.nodeCount}
 }
 
 func (p *podBinPacker) bind(pod *corev1.Pod, node string) {

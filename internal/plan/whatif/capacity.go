@@ -41,8 +41,8 @@ type Capacity struct {
 
 // ControlPlaneIsLost reports whether lost pods are not replaced because the API is down. The run then does not show whether they
 // would have room.
-func (k *Capacity) ControlPlaneIsLost() bool {
-	return slices.ContainsFunc(k.Obstacles, func(o SchedulingObstacle) bool { return o.Rule == RuleControlPlane })
+func (c *Capacity) ControlPlaneIsLost() bool {
+	return slices.ContainsFunc(c.Obstacles, func(o SchedulingObstacle) bool { return o.Rule == RuleControlPlane })
 }
 
 // ResourceUsage compares the workloads' requests for one resource with what the surviving nodes can offer them. Both

@@ -58,23 +58,23 @@ func newCapacityResult(t *Tracker, d *dump.Dump, e Disruption) *capacityResult {
 
 // merge adds the findings of another run of the same loss, in which the pods were placed differently. Only one of the two placements can
 // occur in reality, so each figure becomes the maximum of the two runs rather than their sum.
-func (a *capacityResult) merge(other *capacityResult) {
-	a.PreemptedPods = max(a.PreemptedPods, other.PreemptedPods)
-	a.NoRoom = max(a.NoRoom, other.NoRoom)
-	a.StuckPods = max(a.StuckPods, other.StuckPods)
-	a.SecondsUntilStable = max(a.SecondsUntilStable, other.SecondsUntilStable)
-	a.CPU.RequestedByStuckPods = max(a.CPU.RequestedByStuckPods, other.CPU.RequestedByStuckPods)
-	a.Memory.RequestedByStuckPods = max(a.Memory.RequestedByStuckPods, other.Memory.RequestedByStuckPods)
-	a.Pods.RequestedByStuckPods = max(a.Pods.RequestedByStuckPods, other.Pods.RequestedByStuckPods)
-	a.NoRoomReasons = mergeObstacles(a.NoRoomReasons, other.NoRoomReasons)
-	a.Obstacles = mergeObstacles(a.Obstacles, other.Obstacles)
+func (cr *capacityResult) merge(other *capacityResult) {
+	cr.PreemptedPods = max(cr.PreemptedPods, other.PreemptedPods)
+	cr.NoRoom = max(cr.NoRoom, other.NoRoom)
+	cr.StuckPods = max(cr.StuckPods, other.StuckPods)
+	cr.SecondsUntilStable = max(cr.SecondsUntilStable, other.SecondsUntilStable)
+	cr.CPU.RequestedByStuckPods = max(cr.CPU.RequestedByStuckPods, other.CPU.RequestedByStuckPods)
+	cr.Memory.RequestedByStuckPods = max(cr.Memory.RequestedByStuckPods, other.Memory.RequestedByStuckPods)
+	cr.Pods.RequestedByStuckPods = max(cr.Pods.RequestedByStuckPods, other.Pods.RequestedByStuckPods)
+	cr.NoRoomReasons = mergeObstacles(cr.NoRoomReasons, other.NoRoomReasons)
+	cr.Obstacles = mergeObstacles(cr.Obstacles, other.Obstacles)
 	for _, budget := range other.Budgets {
-		if !slices.ContainsFunc(a.Budgets, func(known BlockingPDB) bool { return known.Name == budget.Name }) {
-			a.Budgets = append(a.Budgets, budget)
+		if !slices.ContainsFunc(cr.Budgets, func(known BlockingPDB) bool { return known.Name == budget.Name }) {
+			cr.Budgets = append(cr.Budgets, budget)
 		}
 	}
-	if len(other.neededNodes) > len(a.neededNodes) {
-		a.neededNodes = other.neededNodes
+	if len(other.neededNodes) > len(cr.neededNodes) {
+		cr.neededNodes = other.neededNodes
 	}
 }
 
@@ -160,40 +160,40 @@ func longestProbeDelay(pods []*corev1.Pod) time.Duration {
 
 // runUntilStable continues the simulation until all evictions have finished, the replacements have started and nothing has changed for
 // a while, then counts the missing pods.
-func (a *capacityResult) runUntilStable() error {
+func (cr *capacityResult) runUntilStable() error {
 	lost := 0
-	for _, node := range a.nodes {
-		if !a.machinePoweredOn[node.Name] {
+	for _, node := range cr.nodes {
+		if !cr.machinePoweredOn[node.Name] {
 			lost++
 		}
 	}
 	// longest is the longest toleration of a lost node, in seconds, that the simulation must wait out. A heuristic: at least twice the
 	// default, as a safety margin.
 	longest := int64(2 * defaultTolerationSeconds)
-	for _, pod := range a.pods {
+	for _, pod := range cr.pods {
 		if seconds, isAwaited := awaitedToleration(pod); isAwaited {
 			longest = max(longest, seconds)
 		}
 	}
-	end := scenario.DumpScenarioFaultTime + maxSettleTime(lost, longest) + longestProbeDelay(a.pods)
-	for was := (unsettledPods{}); !a.controlPlane.apiLost; {
-		is := a.countUnsettledPods()
-		if is != was || is.awaitingReplacement > 0 || a.SecondsUntilStable == 0 {
-			a.SecondsUntilStable = math.Floor((a.run.Now() - scenario.DumpScenarioFaultTime).Seconds())
+	end := scenario.DumpScenarioFaultTime + maxSettleTime(lost, longest) + longestProbeDelay(cr.pods)
+	for was := (unsettledPods{}); !cr.controlPlane.apiLost; {
+		is := cr.countUnsettledPods()
+		if is != was || is.awaitingReplacement > 0 || cr.SecondsUntilStable == 0 {
+			cr.SecondsUntilStable = math.Floor((cr.run.Now() - scenario.DumpScenarioFaultTime).Seconds())
 		}
-		if is == was && is.awaitingReplacement+is.awaitingReadiness == 0 || a.run.Now() >= end || a.run.Ended() {
+		if is == was && is.awaitingReplacement+is.awaitingReadiness == 0 || cr.run.Now() >= end || cr.run.Ended() {
 			break
 		}
 		was = is
-		if err := a.run.RunUntil(a.run.Now() + quietPeriod); err != nil {
+		if err := cr.run.RunUntil(cr.run.Now() + quietPeriod); err != nil {
 			return err
 		}
-		a.Update(a.run.Now())
+		cr.Update(cr.run.Now())
 	}
-	a.findMissingPods()
-	a.findRejectedPods()
-	a.findBlockingPDBs()
-	a.sumResources()
+	cr.findMissingPods()
+	cr.findRejectedPods()
+	cr.findBlockingPDBs()
+	cr.sumResources()
 	return nil
 }
 
@@ -204,8 +204,8 @@ type unsettledPods struct {
 	awaitingReadiness   int // starting pods that are replacements and are expected to become ready
 }
 
-func (s *nodeLossRun) countUnsettledPods() (n unsettledPods) {
-	for _, pod := range s.livePods() {
+func (lr *nodeLossRun) countUnsettledPods() (n unsettledPods) {
+	for _, pod := range lr.livePods() {
 		node := pod.Spec.NodeName
 		switch {
 		case isPerNodePod(pod) || pod.DeletionTimestamp != nil:
@@ -213,18 +213,18 @@ func (s *nodeLossRun) countUnsettledPods() (n unsettledPods) {
 			n.awaitingReplacement++
 		case node == "":
 			n.pending++
-		case !s.machinePoweredOn[node]:
-			if _, isAwaited := awaitedToleration(pod); isAwaited && !s.isPinnedReplacement(pod) {
+		case !lr.machinePoweredOn[node]:
+			if _, isAwaited := awaitedToleration(pod); isAwaited && !lr.isPinnedReplacement(pod) {
 				n.awaitingReplacement++
 			}
 		case !isServing(pod):
 			n.starting++
-			if s.podsAtStart[pod.UID] == nil && s.isReadyInBaseline(pod) && !s.waitsForVolumeOfLostNode(pod) {
+			if lr.podsAtStart[pod.UID] == nil && lr.isReadyInBaseline(pod) && !lr.waitsForVolumeOfLostNode(pod) {
 				n.awaitingReadiness++
 			}
 		}
 	}
-	for _, r := range s.podsRejectedSinceLoss() {
+	for _, r := range lr.podsRejectedSinceLoss() {
 		// Terminating pods stop counting against a quota after their grace period. Only a count/pods quota counts them
 		// indefinitely.
 		if !strings.Contains(r.why, "requested: count/pods") {
@@ -237,54 +237,54 @@ func (s *nodeLossRun) countUnsettledPods() (n unsettledPods) {
 // sumResources compares the workloads' resource requests before the loss with the allocatable resources of the
 // surviving nodes. A node counts only if it is not cordoned and some workload can run on it. Pods on other surviving
 // nodes stay where they are and are excluded.
-func (a *capacityResult) sumResources() {
+func (cr *capacityResult) sumResources() {
 	var left, requested fwk.Resource
 	counts := map[string]bool{}
-	for _, node := range a.nodes {
-		if a.machinePoweredOn[node.Name] && !node.Spec.Unschedulable && !dump.IsReservedForControlPlane(node) && a.nodeTaintsTolerated(node) {
+	for _, node := range cr.nodes {
+		if cr.machinePoweredOn[node.Name] && !node.Spec.Unschedulable && !dump.IsReservedForControlPlane(node) && cr.nodeTaintsTolerated(node) {
 			has := fwk.NewResource(node.Status.Allocatable)
 			left.Add(&has, 1)
 			left.AllowedPodNumber += has.AllowedPodNumber
 			counts[node.Name] = true
 		}
 	}
-	for _, pod := range a.pods {
+	for _, pod := range cr.pods {
 		node := pod.Spec.NodeName
-		requests := fwk.PodRequests(&pod.Spec, a.schedulerFeatures, false)
+		requests := fwk.PodRequests(&pod.Spec, cr.schedulerFeatures, false)
 		switch {
 		case isPerNodePod(pod) && counts[node]:
 			left.Add(&requests, -1)
 			left.AllowedPodNumber--
 		case isPerNodePod(pod):
 		case node == "":
-			a.PodsPendingBefore++
-		case a.dump.IsAlreadyLost(node) && pod.DeletionTimestamp != nil && !ownedBy(pod, "StatefulSet"): // only its replacement needs room
-		case counts[node] || !a.machinePoweredOn[node]:
+			cr.PodsPendingBefore++
+		case cr.dump.IsAlreadyLost(node) && pod.DeletionTimestamp != nil && !ownedBy(pod, "StatefulSet"): // only its replacement needs room
+		case counts[node] || !cr.machinePoweredOn[node]:
 			requested.Add(&requests, 1)
 			requested.AllowedPodNumber++
 		}
 	}
 	amount := func(name corev1.ResourceName, unit float64) ResourceUsage {
 		in := func(r *fwk.Resource) float64 { return math.Round(float64(r.Get(name))/unit*1000) / 1000 }
-		return ResourceUsage{Requested: in(&requested), RemainingAllocatable: in(&left), RequestedByStuckPods: in(&a.stuckPodRequests)}
+		return ResourceUsage{Requested: in(&requested), RemainingAllocatable: in(&left), RequestedByStuckPods: in(&cr.stuckPodRequests)}
 	}
-	a.CPU, a.Memory = amount(corev1.ResourceCPU, 1000), amount(corev1.ResourceMemory, 1<<30)
-	a.Pods = amount(corev1.ResourcePods, 1)
+	cr.CPU, cr.Memory = amount(corev1.ResourceCPU, 1000), amount(corev1.ResourceMemory, 1<<30)
+	cr.Pods = amount(corev1.ResourcePods, 1)
 	for _, s := range requested.Scalar {
 		if one := amount(s.Name, 1); one.Requested > 0 {
 			one.Name = string(s.Name)
-			a.ExtendedResources = append(a.ExtendedResources, one)
+			cr.ExtendedResources = append(cr.ExtendedResources, one)
 		}
 	}
 }
 
 // nodeTaintsTolerated reports whether a node has no taints, or some workload pod tolerates all its taints.
-func (s *nodeLossRun) nodeTaintsTolerated(node *corev1.Node) bool {
+func (lr *nodeLossRun) nodeTaintsTolerated(node *corev1.Node) bool {
 	tolerates := func(tolerations []corev1.Toleration) bool {
 		_, repels := fwk.FindUntoleratedTaint(node.Spec.Taints, tolerations)
 		return !repels
 	}
-	return tolerates(nil) || slices.ContainsFunc(s.pods, func(p *corev1.Pod) bool {
+	return tolerates(nil) || slices.ContainsFunc(lr.pods, func(p *corev1.Pod) bool {
 		return !isPerNodePod(p) && tolerates(p.Spec.Tolerations)
 	})
 }
@@ -303,59 +303,59 @@ func addObstacle[T SchedulingObstacle | NoRoomReason](all *[]T, entry T) {
 }
 
 // obstacleForPod returns a SchedulingObstacle for a single pod. Its workload need not be an examined one: Jobs also need capacity.
-func (s *nodeLossRun) obstacleForPod(pod *corev1.Pod, rule Rule, why string) SchedulingObstacle {
-	return SchedulingObstacle{Rule: rule, Workload: s.workloadOf(pod), Pods: 1, Why: why}
+func (lr *nodeLossRun) obstacleForPod(pod *corev1.Pod, rule Rule, why string) SchedulingObstacle {
+	return SchedulingObstacle{Rule: rule, Workload: lr.workloadOf(pod), Pods: 1, Why: why}
 }
 
 // markPodStuck records a pod that would not run even with more nodes. It skips a pod that was not serving before the loss either, or
 // whose workload need not stay available. A Job's pod is skipped only if it was already on a lost node.
-func (a *capacityResult) markPodStuck(pod *corev1.Pod, rule Rule, why string) {
-	if a.podsAtStart[pod.UID] != nil && a.dump.IsAlreadyLost(pod.Spec.NodeName) {
+func (cr *capacityResult) markPodStuck(pod *corev1.Pod, rule Rule, why string) {
+	if cr.podsAtStart[pod.UID] != nil && cr.dump.IsAlreadyLost(pod.Spec.NodeName) {
 		return
 	}
 	if !ownedBy(pod, "Job") {
-		before := a.podsAtStart[pod.UID]
-		if before != nil && !isServing(before) || a.baseline.isIdle(a.workloadOf(pod)) {
+		before := cr.podsAtStart[pod.UID]
+		if before != nil && !isServing(before) || cr.baseline.isIdle(cr.workloadOf(pod)) {
 			return
 		}
 	}
-	a.addStuckPod(&pod.Spec, a.obstacleForPod(pod, rule, why))
+	cr.addStuckPod(&pod.Spec, cr.obstacleForPod(pod, rule, why))
 }
 
 // isReadyInBaseline reports whether all pods of a pod's workload stay ready when nothing is lost.
-func (s *nodeLossRun) isReadyInBaseline(pod *corev1.Pod) bool {
-	w := s.byController[s.controllerOf(pod)]
+func (lr *nodeLossRun) isReadyInBaseline(pod *corev1.Pod) bool {
+	w := lr.byController[lr.controllerOf(pod)]
 	return w != nil && w.Wanted == w.Replicas
 }
 
 // preemptedPods returns the pods that ran before the loss and that the scheduler has preempted since.
-func (s *nodeLossRun) preemptedPods() []*corev1.Pod {
+func (lr *nodeLossRun) preemptedPods() []*corev1.Pod {
 	victims := map[string]bool{}
-	for _, e := range s.run.Kernel.Trace().SignificantEvents() {
-		if e.Reason == "Preempted" && e.T.Sub(s.run.Start) >= scenario.DumpScenarioFaultTime {
+	for _, e := range lr.run.Kernel.Trace().SignificantEvents() {
+		if e.Reason == "Preempted" && e.T.Sub(lr.run.Start) >= scenario.DumpScenarioFaultTime {
 			victims[e.Object] = true
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(s.pods), func(pod *corev1.Pod) bool { return !victims[api.TraceObjectName(pod)] || isPerNodePod(pod) })
+	return slices.DeleteFunc(slices.Clone(lr.pods), func(pod *corev1.Pod) bool { return !victims[api.TraceObjectName(pod)] || isPerNodePod(pod) })
 }
 
-func (a *capacityResult) addStuckPod(pod *corev1.PodSpec, o SchedulingObstacle) {
-	requests := fwk.PodRequests(pod, a.schedulerFeatures, false)
-	a.stuckPodRequests.Add(&requests, int64(o.Pods))
-	a.stuckPodRequests.AllowedPodNumber += int64(o.Pods)
-	a.StuckPods += o.Pods
-	addObstacle(&a.Obstacles, o)
+func (cr *capacityResult) addStuckPod(pod *corev1.PodSpec, o SchedulingObstacle) {
+	requests := fwk.PodRequests(pod, cr.schedulerFeatures, false)
+	cr.stuckPodRequests.Add(&requests, int64(o.Pods))
+	cr.stuckPodRequests.AllowedPodNumber += int64(o.Pods)
+	cr.StuckPods += o.Pods
+	addObstacle(&cr.Obstacles, o)
 }
 
 const staysTerminatingReason = "its pod stays Terminating until the node is deleted or has the taint " + corev1.TaintNodeOutOfService
 
 // belongsToJobThatAwaitsFailure reports whether a pod's Job does not replace terminating pods. That is so with podReplacementPolicy:
 // Failed, and with any podFailurePolicy.
-func (s *nodeLossRun) belongsToJobThatAwaitsFailure(pod *corev1.Pod) bool {
+func (lr *nodeLossRun) belongsToJobThatAwaitsFailure(pod *corev1.Pod) bool {
 	if !ownedBy(pod, "Job") {
 		return false
 	}
-	return slices.ContainsFunc(listObjects[*batchv1.Job](s.clusterState, api.Jobs), func(job *batchv1.Job) bool {
+	return slices.ContainsFunc(listObjects[*batchv1.Job](lr.clusterState, api.Jobs), func(job *batchv1.Job) bool {
 		awaitsFailure := job.Spec.PodFailurePolicy != nil || ptr.Deref(job.Spec.PodReplacementPolicy, "") == batchv1.Failed
 		return awaitsFailure && metav1.IsControlledBy(pod, job) && wantedActivePods(job) > 0
 	})
@@ -363,66 +363,66 @@ func (s *nodeLossRun) belongsToJobThatAwaitsFailure(pod *corev1.Pod) bool {
 
 // findMissingPods classifies the pods that ran before the loss and no longer do, as well as their replacements that are not
 // running.
-func (a *capacityResult) findMissingPods() {
+func (cr *capacityResult) findMissingPods() {
 	var waiting, earlier, held []*corev1.Pod
 	now := map[types.UID]bool{}
-	for _, pod := range a.livePods() {
+	for _, pod := range cr.livePods() {
 		now[pod.UID] = true
-		node, old := pod.Spec.NodeName, a.podsAtStart[pod.UID]
-		switch lost := node != "" && !a.machinePoweredOn[node]; {
+		node, old := pod.Spec.NodeName, cr.podsAtStart[pod.UID]
+		switch lost := node != "" && !cr.machinePoweredOn[node]; {
 		case isPerNodePod(pod):
-		case node == "" && (old != nil || a.baseline.createsUnschedulablePods[a.topControllerOf(pod)]):
+		case node == "" && (old != nil || cr.baseline.createsUnschedulablePods[cr.topControllerOf(pod)]):
 			earlier = append(earlier, pod)
 		case node == "" && !usesDefaultScheduler(pod):
-			a.markPodStuck(pod, RuleScheduler, a.whyNotServing(pod))
+			cr.markPodStuck(pod, RuleScheduler, cr.whyNotServing(pod))
 		case node == "":
 			waiting = append(waiting, pod)
-		case lost && a.controlPlane.apiLost:
-			a.markPodStuck(pod, RuleControlPlane, a.controlPlane.whyDown()+", so no pod is replaced")
-		case lost && a.isStandalone(pod):
-			a.markPodStuck(pod, RuleNoController, a.whyNotServing(pod))
+		case lost && cr.controlPlane.apiLost:
+			cr.markPodStuck(pod, RuleControlPlane, cr.controlPlane.whyDown()+", so no pod is replaced")
+		case lost && cr.isStandalone(pod):
+			cr.markPodStuck(pod, RuleNoController, cr.whyNotServing(pod))
 		case lost && pod.DeletionTimestamp == nil:
-			a.markPodStuck(pod, RuleNotEvicted, a.whyNotEvicted(pod))
+			cr.markPodStuck(pod, RuleNotEvicted, cr.whyNotEvicted(pod))
 		case lost && ownedBy(pod, "StatefulSet"):
-			a.markPodStuck(pod, RuleStatefulSet, staysTerminatingReason)
+			cr.markPodStuck(pod, RuleStatefulSet, staysTerminatingReason)
 			held = append(held, pod)
-		case lost && a.belongsToJobThatAwaitsFailure(pod):
-			a.markPodStuck(pod, RuleJob, "it replaces a pod only when that has failed, but "+staysTerminatingReason)
+		case lost && cr.belongsToJobThatAwaitsFailure(pod):
+			cr.markPodStuck(pod, RuleJob, "it replaces a pod only when that has failed, but "+staysTerminatingReason)
 			held = append(held, pod)
 		case lost || old != nil || isServing(pod) || pod.DeletionTimestamp != nil:
 		case api.UsesClaim(pod, "") && pod.Status.Phase == corev1.PodPending:
-			a.markPodStuck(pod, RuleVolume, "its new pod has a node, but does not start while its volume is attached to a lost one")
-		case a.isReadyInBaseline(pod):
-			a.markPodStuck(pod, RuleNotReady, a.whyNotServing(pod))
+			cr.markPodStuck(pod, RuleVolume, "its new pod has a node, but does not start while its volume is attached to a lost one")
+		case cr.isReadyInBaseline(pod):
+			cr.markPodStuck(pod, RuleNotReady, cr.whyNotServing(pod))
 		}
 	}
-	for _, pod := range a.preemptedPods() {
-		a.PreemptedPods++
+	for _, pod := range cr.preemptedPods() {
+		cr.PreemptedPods++
 		// Count a preempted standalone pod as waiting for a node, because with enough capacity it would still be running.
-		if a.isStandalone(pod) && !now[pod.UID] && !a.baseline.isIdle(a.workloadOf(pod)) {
+		if cr.isStandalone(pod) && !now[pod.UID] && !cr.baseline.isIdle(cr.workloadOf(pod)) {
 			waiting = append(waiting, pod)
 		}
 	}
-	for _, pod := range a.pods {
-		if node := pod.Spec.NodeName; node != "" && !a.machinePoweredOn[node] && !now[pod.UID] && a.isStandalone(pod) {
-			a.markPodStuck(pod, RuleNoController, whyNotReplaced(a.workloadOf(pod)))
+	for _, pod := range cr.pods {
+		if node := pod.Spec.NodeName; node != "" && !cr.machinePoweredOn[node] && !now[pod.UID] && cr.isStandalone(pod) {
+			cr.markPodStuck(pod, RuleNoController, whyNotReplaced(cr.workloadOf(pod)))
 		}
 	}
-	a.findFailedJobs()
+	cr.findFailedJobs()
 	if len(waiting)+len(held) > 0 {
-		a.packPendingPods(waiting, earlier, held)
+		cr.packPendingPods(waiting, earlier, held)
 	}
 }
 
 // isOnNewlyLostNode reports whether a pod's node was lost in this run, and not before the dump was made.
-func (s *nodeLossRun) isOnNewlyLostNode(pod *corev1.Pod) bool {
+func (lr *nodeLossRun) isOnNewlyLostNode(pod *corev1.Pod) bool {
 	node := pod.Spec.NodeName
-	return node != "" && !s.machinePoweredOn[node] && !s.dump.IsAlreadyLost(node)
+	return node != "" && !lr.machinePoweredOn[node] && !lr.dump.IsAlreadyLost(node)
 }
 
 // findFailedJobs records the pods of the Jobs that have failed because they lost a pod. Such a Job also deletes its other pods.
-func (a *capacityResult) findFailedJobs() {
-	for _, job := range listObjects[*batchv1.Job](a.clusterState, api.Jobs) {
+func (cr *capacityResult) findFailedJobs() {
+	for _, job := range listObjects[*batchv1.Job](cr.clusterState, api.Jobs) {
 		i := slices.IndexFunc(job.Status.Conditions, func(c batchv1.JobCondition) bool {
 			isFailure := c.Type == batchv1.JobFailureTarget || c.Type == batchv1.JobFailed
 			return isFailure && c.Status == corev1.ConditionTrue && c.Reason != batchv1.JobReasonDeadlineExceeded
@@ -430,33 +430,33 @@ func (a *capacityResult) findFailedJobs() {
 		if i < 0 {
 			continue
 		}
-		pods := slices.DeleteFunc(slices.Clone(a.pods), func(pod *corev1.Pod) bool { return !metav1.IsControlledBy(pod, job) })
-		if !slices.ContainsFunc(pods, a.isOnNewlyLostNode) {
+		pods := slices.DeleteFunc(slices.Clone(cr.pods), func(pod *corev1.Pod) bool { return !metav1.IsControlledBy(pod, job) })
+		if !slices.ContainsFunc(pods, cr.isOnNewlyLostNode) {
 			continue
 		}
 		for _, pod := range pods {
-			a.markPodStuck(pod, RuleJob, "it has failed for good, because a lost pod counts as a failure: "+job.Status.Conditions[i].Message)
+			cr.markPodStuck(pod, RuleJob, "it has failed for good, because a lost pod counts as a failure: "+job.Status.Conditions[i].Message)
 		}
 	}
 }
 
 // findRejectedPods counts the pods that the API server has refused to create since the loss, for example because of a quota.
-func (a *capacityResult) findRejectedPods() {
-	for _, r := range a.podsRejectedSinceLoss() {
+func (cr *capacityResult) findRejectedPods() {
+	for _, r := range cr.podsRejectedSinceLoss() {
 		rule, why := RuleAdmission, r.why
 		if _, quota, is := strings.Cut(why, "exceeded quota"); is {
 			rule, why = RuleQuota, "exceeded quota"+quota
 		}
-		a.addStuckPod(r.spec, SchedulingObstacle{Rule: rule, Pods: r.count, Why: why, Workload: a.baseline.workloadOf(r.controllerName)})
+		cr.addStuckPod(r.spec, SchedulingObstacle{Rule: rule, Pods: r.count, Why: why, Workload: cr.baseline.workloadOf(r.controllerName)})
 	}
 }
 
 // podsRejectedSinceLoss returns, for each controller, the pods that the API server refuses to create, minus the number that it already
 // refused before the nodes were lost.
-func (s *nodeLossRun) podsRejectedSinceLoss() []rejectedPods {
+func (lr *nodeLossRun) podsRejectedSinceLoss() []rejectedPods {
 	var all []rejectedPods
-	for _, r := range listRejectedPods(s.clusterState) {
-		r.count -= s.failedPodCreatesBeforeLoss[r.controller]
+	for _, r := range listRejectedPods(lr.clusterState) {
+		r.count -= lr.failedPodCreatesBeforeLoss[r.controller]
 		if r.count > 0 {
 			all = append(all, r)
 		}
@@ -465,8 +465,8 @@ func (s *nodeLossRun) podsRejectedSinceLoss() []rejectedPods {
 }
 
 // findBlockingPDBs lists the PodDisruptionBudgets that share a pod with another one, or that have healthy pods and allow no eviction.
-func (a *capacityResult) findBlockingPDBs() {
-	budgets, selected := a.podsOfEachPDB()
+func (cr *capacityResult) findBlockingPDBs() {
+	budgets, selected := cr.podsOfEachPDB()
 	budgetsOfPod := map[types.UID]int{}
 	for _, pods := range selected {
 		for _, pod := range pods {
@@ -480,10 +480,10 @@ func (a *capacityResult) findBlockingPDBs() {
 		name := api.KeyOf(b).String()
 		switch {
 		case slices.ContainsFunc(selected[i], isNeverEvicted):
-			a.Budgets = append(a.Budgets, BlockingPDB{Name: name, Why: overlappingPDBsReason, BlockedBeforeLoss: true, OverlapsOtherPDB: true})
+			cr.Budgets = append(cr.Budgets, BlockingPDB{Name: name, Why: overlappingPDBsReason, BlockedBeforeLoss: true, OverlapsOtherPDB: true})
 		case b.Status.DisruptionsAllowed == 0 && b.Status.CurrentHealthy > 0:
 			why := whyPDBBlocks(b, selected[i])
-			a.Budgets = append(a.Budgets, BlockingPDB{Name: name, Why: why, BlockedBeforeLoss: a.pdbsBlockedBeforeLoss[b.UID]})
+			cr.Budgets = append(cr.Budgets, BlockingPDB{Name: name, Why: why, BlockedBeforeLoss: cr.pdbsBlockedBeforeLoss[b.UID]})
 		}
 	}
 }

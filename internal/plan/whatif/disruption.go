@@ -117,19 +117,19 @@ type UnfinishedEviction struct {
 }
 
 // Name returns a short description of the case, such as "the drain of worker-1".
-func (c *DisruptionResult) Name() string {
-	if c.DrainedNode != "" {
-		return "the drain of " + strings.TrimPrefix(c.DrainedNode, "node/")
+func (r *DisruptionResult) Name() string {
+	if r.DrainedNode != "" {
+		return "the drain of " + strings.TrimPrefix(r.DrainedNode, "node/")
 	}
-	if both := strings.TrimPrefix(c.Lost, "node/"); strings.Contains(both, ",node/") {
+	if both := strings.TrimPrefix(r.Lost, "node/"); strings.Contains(both, ",node/") {
 		return strings.ReplaceAll(both, ",node/", " and ")
 	}
-	return c.Lost
+	return r.Lost
 }
 
 // IsDrainComplete reports whether a node was drained, and no pod is left for which the drain must wait.
-func (c *DisruptionResult) IsDrainComplete() bool {
-	return c.DrainedNode != "" && len(c.BlockedDrains) == 0 && len(c.StillTerminating) == 0
+func (r *DisruptionResult) IsDrainComplete() bool {
+	return r.DrainedNode != "" && len(r.BlockedDrains) == 0 && len(r.StillTerminating) == 0
 }
 
 // Disruption describes what to simulate, as parameters of scenario.ClusterCopy.Scenario.
@@ -158,9 +158,9 @@ func Simulate(c *scenario.ClusterCopy, b *Baseline, e Disruption, observeFor tim
 }
 
 // simulateOnce simulates a disruption a single time, without any Rerun.
-func (e Disruption) simulateOnce(c *scenario.ClusterCopy, b *Baseline, observeFor time.Duration,
+func (d Disruption) simulateOnce(c *scenario.ClusterCopy, b *Baseline, observeFor time.Duration,
 	progress func(time.Duration) bool) (*DisruptionResult, error) {
-	t, err := e.runUntilStart(c, b, observeFor, progress)
+	t, err := d.runUntilStart(c, b, observeFor, progress)
 	if err != nil {
 		return nil, err
 	}
@@ -168,16 +168,16 @@ func (e Disruption) simulateOnce(c *scenario.ClusterCopy, b *Baseline, observeFo
 	if err := t.observe(observeFor, t.isOutcomeFinal); err != nil {
 		return nil, err
 	}
-	return t.result(c.Dump, e)
+	return t.result(c.Dump, d)
 }
 
 // runUntilStart runs a copy of the cluster until just before the disruption, and starts tracking it. The run can continue for
 // up to length afterward. The caller must close the run's kernel.
-func (e Disruption) runUntilStart(c *scenario.ClusterCopy, b *Baseline, length time.Duration,
+func (d Disruption) runUntilStart(c *scenario.ClusterCopy, b *Baseline, length time.Duration,
 	progress func(time.Duration) bool) (*Tracker, error) {
-	set := []scenario.Param{{Name: e.Action, Value: e.Target}, {Name: "placeOnly", Value: e.PlaceOnFailingNodes},
-		{Name: "add", Value: e.AddNodes}, {Name: "for", Value: length.String()}}
-	if e.EvictAtOnce {
+	set := []scenario.Param{{Name: d.Action, Value: d.Target}, {Name: "placeOnly", Value: d.PlaceOnFailingNodes},
+		{Name: "add", Value: d.AddNodes}, {Name: "for", Value: length.String()}}
+	if d.EvictAtOnce {
 		set = append(set, scenario.Param{Name: "node-eviction-rate", Value: "100"})
 	}
 	s, err := c.Scenario(set...)
@@ -298,10 +298,10 @@ func SortWorstFirst(cases []*DisruptionResult) {
 }
 
 // severity returns the sort keys of SortWorstFirst, in seconds. The downtime of standalone pods counts least.
-func (c *DisruptionResult) severity() []float64 {
+func (r *DisruptionResult) severity() []float64 {
 	var down, gone, bare float64
-	for i := range c.Workloads {
-		w := &c.Workloads[i]
+	for i := range r.Workloads {
+		w := &r.Workloads[i]
 		if w.standalonePodSortKey() == 1 {
 			bare += w.WorstCaseDownSeconds()
 			continue
@@ -309,7 +309,7 @@ func (c *DisruptionResult) severity() []float64 {
 		down += w.WorstCaseDownSeconds()
 		gone += w.WorstCaseDegradedSeconds() * float64(w.Wanted-w.Lowest) / float64(w.Wanted)
 	}
-	return []float64{worstCaseSeconds(c.API, c.APIStillDown), worstCaseSeconds(c.Quorum, c.QuorumStillLost), down, gone, bare}
+	return []float64{worstCaseSeconds(r.API, r.APIStillDown), worstCaseSeconds(r.Quorum, r.QuorumStillLost), down, gone, bare}
 }
 
 // standalonePodSortKey returns 1 if the workload is a standalone pod and 0 otherwise, for use as a sort key.

@@ -30,18 +30,18 @@ func newControllerIndex(state truth.ActualClusterState) *controllerIndex {
 
 // controllerOf returns the name of a pod's Deployment, ReplicaSet, ReplicationController, StatefulSet, DaemonSet or Job.
 // For a pod without any of these it returns the pod's own name, and for a mirror pod "".
-func (x *controllerIndex) controllerOf(pod *corev1.Pod) string {
+func (c *controllerIndex) controllerOf(pod *corev1.Pod) string {
 	owner := ptr.Deref(metav1.GetControllerOfNoCopy(pod), metav1.OwnerReference{})
 	switch owner.Kind {
 	case "Node":
 		return ""
 	case "ReplicaSet":
-		if x.byReplicaSet[owner.UID] == "" {
-			for _, set := range x.clusterState.Objects(api.ReplicaSets) {
-				x.byReplicaSet[set.GetUID()] = controllerOfReplicaSet(set)
+		if c.byReplicaSet[owner.UID] == "" {
+			for _, set := range c.clusterState.Objects(api.ReplicaSets) {
+				c.byReplicaSet[set.GetUID()] = controllerOfReplicaSet(set)
 			}
 		}
-		return cmp.Or(x.byReplicaSet[owner.UID], workloadName(owner.Kind, pod.Namespace, owner.Name))
+		return cmp.Or(c.byReplicaSet[owner.UID], workloadName(owner.Kind, pod.Namespace, owner.Name))
 	case "ReplicationController", "StatefulSet", "DaemonSet", "Job":
 		return workloadName(owner.Kind, pod.Namespace, owner.Name)
 	}
@@ -49,9 +49,9 @@ func (x *controllerIndex) controllerOf(pod *corev1.Pod) string {
 }
 
 // topControllerOf is like controllerOf, but returns the name of the CronJob for a pod whose Job has one.
-func (x *controllerIndex) topControllerOf(pod *corev1.Pod) string {
-	name := x.controllerOf(pod)
-	for _, job := range x.clusterState.Objects(api.Jobs) {
+func (c *controllerIndex) topControllerOf(pod *corev1.Pod) string {
+	name := c.controllerOf(pod)
+	for _, job := range c.clusterState.Objects(api.Jobs) {
 		if owner := metav1.GetControllerOfNoCopy(job); owner != nil && nameOfObject(job) == name {
 			return workloadName(owner.Kind, pod.Namespace, owner.Name)
 		}

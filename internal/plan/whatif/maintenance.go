@@ -161,10 +161,10 @@ func (p *MaintenancePlan) impact() planImpact {
 	return harm
 }
 
-func (h planImpact) isClearlyLessThan(other planImpact) bool {
+func (p planImpact) isClearlyLessThan(other planImpact) bool {
 	// A heuristic: downtime differences of up to this many seconds are noise, because boot and pod startup times vary between runs.
 	const noise = 30
-	return h.failures < other.failures || h.failures == other.failures && h.downtime < other.downtime-noise
+	return p.failures < other.failures || p.failures == other.failures && p.downtime < other.downtime-noise
 }
 
 // maintenancePlanner holds the arguments of PlanMaintenance.

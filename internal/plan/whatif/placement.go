@@ -25,35 +25,35 @@ type Rerun struct {
 }
 
 // ReplayCommandFor returns the command that shows what the disruption does to a workload.
-func (c *DisruptionResult) ReplayCommandFor(workload string) string {
-	for _, rerun := range slices.Backward(c.Reruns) {
+func (r *DisruptionResult) ReplayCommandFor(workload string) string {
+	for _, rerun := range slices.Backward(r.Reruns) {
 		if slices.Contains(rerun.Workloads, workload) {
 			return rerun.Run
 		}
 	}
-	return c.Run
+	return r.Run
 }
 
 // DrainReplayCommandFor returns the command that shows how a workload blocks or delays the drain.
-func (c *DisruptionResult) DrainReplayCommandFor(workload string) string {
-	for _, rerun := range slices.Backward(c.Reruns) {
+func (r *DisruptionResult) DrainReplayCommandFor(workload string) string {
+	for _, rerun := range slices.Backward(r.Reruns) {
 		if slices.Contains(rerun.Drains, workload) {
 			return rerun.Run
 		}
 	}
-	return c.Run
+	return r.Run
 }
 
 // WorstReplayCommand returns the command that shows the disruption's worst effect: an outage, or else a blocked drain, or else missing pods.
-func (c *DisruptionResult) WorstReplayCommand() string {
-	hasOutage := len(c.Workloads) > 0 && c.Workloads[0].Down > 0
+func (r *DisruptionResult) WorstReplayCommand() string {
+	hasOutage := len(r.Workloads) > 0 && r.Workloads[0].Down > 0
 	switch {
-	case len(c.BlockedDrains) > 0 && !hasOutage:
-		return c.DrainReplayCommandFor(c.BlockedDrains[0].Workload)
-	case len(c.Workloads) > 0:
-		return c.ReplayCommandFor(c.Workloads[0].Name)
+	case len(r.BlockedDrains) > 0 && !hasOutage:
+		return r.DrainReplayCommandFor(r.BlockedDrains[0].Workload)
+	case len(r.Workloads) > 0:
+		return r.ReplayCommandFor(r.Workloads[0].Name)
 	}
-	return c.Run
+	return r.Run
 }
 
 // untriedPlacement is an assignment of new pods to nodes that has not been simulated yet, and may be worse for a workload than the one that
@@ -162,11 +162,11 @@ func (t *Tracker) NeedsRerun() bool { return len(t.untriedPlacements) > 0 }
 
 // rerunUntriedPlacements repeats a disruption for the workloads and dependencies that escaped it only because other pods had filled the
 // failing nodes. It continues until each has had a turn on those nodes, and merges the outcomes into result. simulate performs one run.
-func (e Disruption) rerunUntriedPlacements(result *DisruptionResult, simulate func(Disruption) (*DisruptionResult, error)) error {
+func (d Disruption) rerunUntriedPlacements(result *DisruptionResult, simulate func(Disruption) (*DisruptionResult, error)) error {
 	waiting := slices.DeleteFunc(slices.Clone(result.untriedPlacements), func(p untriedPlacement) bool { return p.isAffinityAlternative })
 	for batch := waiting; len(batch) > 0; {
-		e.PlaceOnFailingNodes = joinNamesToPlace(batch)
-		again, err := simulate(e)
+		d.PlaceOnFailingNodes = joinNamesToPlace(batch)
+		again, err := simulate(d)
 		if err != nil {
 			return err
 		}
@@ -178,7 +178,7 @@ func (e Disruption) rerunUntriedPlacements(result *DisruptionResult, simulate fu
 		if len(placed) == 0 { // The pods that keep this controller's pods off the failing nodes fit nowhere else, so no worse placement is possible.
 			placed = batch
 		}
-		result.merge(again, placed, e.PlaceOnFailingNodes)
+		result.merge(again, placed, d.PlaceOnFailingNodes)
 		waiting = withoutPlacements(waiting, placed)
 		batch = waiting
 	}
@@ -197,20 +197,20 @@ func withoutPlacements(all, others []untriedPlacement) []untriedPlacement {
 	return slices.DeleteFunc(slices.Clone(all), func(c untriedPlacement) bool { return slices.Contains(others, c) })
 }
 
-// merge replaces the results of some workloads in c with those from again, a rerun of the same disruption with the placements in placed. If
+// merge replaces the results of some workloads in r with those from again, a rerun of the same disruption with the placements in placed. If
 // a dependency causes a workload's outage, the workload's own placement does not matter, so the longer of the two runs' outages is kept.
-func (c *DisruptionResult) merge(again *DisruptionResult, placed []untriedPlacement, placeOnly string) {
+func (r *DisruptionResult) merge(again *DisruptionResult, placed []untriedPlacement, placeOnly string) {
 	var concerned, placedThemselves []string
 	for _, placement := range placed {
 		concerned = appendMissing(concerned, placement.workload)
-		isMilder := placement.omitsSomeControllers && again.podsAffected(placement.workload) < c.podsAffected(placement.workload)
+		isMilder := placement.omitsSomeControllers && again.podsAffected(placement.workload) < r.podsAffected(placement.workload)
 		if !placement.placesDependency && !isMilder {
 			placedThemselves = appendMissing(placedThemselves, placement.workload)
 		}
 	}
-	drains := c.takeDrainResults(again, placedThemselves)
+	drains := r.takeDrainResults(again, placedThemselves)
 
-	kept := c.worseThroughDependency(again)
+	kept := r.worseThroughDependency(again)
 	taken := []string{}
 	for _, name := range placedThemselves {
 		if !slices.Contains(kept, name) {
@@ -220,7 +220,7 @@ func (c *DisruptionResult) merge(again *DisruptionResult, placed []untriedPlacem
 	// Consider only the workloads that the rerun was for, and their dependents. All other pods were kept off the failing nodes artificially,
 	// so any outages that they cause are not realistic.
 	concerned = again.withDependents(concerned)
-	for _, name := range again.worseThroughDependency(c) {
+	for _, name := range again.worseThroughDependency(r) {
 		if slices.Contains(concerned, name) {
 			taken = appendMissing(taken, name)
 		}
@@ -228,37 +228,37 @@ func (c *DisruptionResult) merge(again *DisruptionResult, placed []untriedPlacem
 	if len(taken) == 0 && len(drains) == 0 {
 		return
 	}
-	c.Workloads = c.Without(taken).Workloads
+	r.Workloads = r.Without(taken).Workloads
 	for _, w := range again.Workloads {
 		if slices.Contains(taken, w.Name) {
-			c.Workloads = append(c.Workloads, w)
+			r.Workloads = append(r.Workloads, w)
 		}
 	}
-	SortWorkloadsWorstFirst(c.Workloads)
-	for i := range c.Reruns {
-		earlier := &c.Reruns[i]
+	SortWorkloadsWorstFirst(r.Workloads)
+	for i := range r.Reruns {
+		earlier := &r.Reruns[i]
 		earlier.Workloads = slices.DeleteFunc(earlier.Workloads, func(name string) bool { return slices.Contains(taken, name) })
 		earlier.Drains = slices.DeleteFunc(earlier.Drains, func(name string) bool { return slices.Contains(placedThemselves, name) })
 	}
-	c.Reruns = append(c.Reruns, Rerun{Workloads: taken, Drains: drains, PlaceOnFailingNodes: placeOnly})
+	r.Reruns = append(r.Reruns, Rerun{Workloads: taken, Drains: drains, PlaceOnFailingNodes: placeOnly})
 }
 
 // takeDrainResults replaces the blocked drains and the unfinished evictions of the named workloads with those from again. It returns
 // the workloads that have any.
-func (c *DisruptionResult) takeDrainResults(again *DisruptionResult, workloads []string) []string {
+func (r *DisruptionResult) takeDrainResults(again *DisruptionResult, workloads []string) []string {
 	taken := []string{} // not nil, so that JSON and --require see an empty list
-	rest := c.Without(workloads)
-	c.BlockedDrains = rest.BlockedDrains
-	c.StillTerminating = rest.StillTerminating
+	rest := r.Without(workloads)
+	r.BlockedDrains = rest.BlockedDrains
+	r.StillTerminating = rest.StillTerminating
 	for _, blocked := range again.BlockedDrains {
 		if slices.Contains(workloads, blocked.Workload) {
-			c.BlockedDrains = append(c.BlockedDrains, blocked)
+			r.BlockedDrains = append(r.BlockedDrains, blocked)
 			taken = appendMissing(taken, blocked.Workload)
 		}
 	}
 	for _, unfinished := range again.StillTerminating {
 		if slices.Contains(workloads, unfinished.Workload) {
-			c.StillTerminating = append(c.StillTerminating, unfinished)
+			r.StillTerminating = append(r.StillTerminating, unfinished)
 			taken = appendMissing(taken, unfinished.Workload)
 		}
 	}
@@ -266,9 +266,9 @@ func (c *DisruptionResult) takeDrainResults(again *DisruptionResult, workloads [
 }
 
 // withDependents adds to a list of workloads those that went down because of them, directly or indirectly.
-func (c *DisruptionResult) withDependents(names []string) []string {
+func (r *DisruptionResult) withDependents(names []string) []string {
 	for i := 0; i < len(names); i++ {
-		for _, w := range c.Workloads {
+		for _, w := range r.Workloads {
 			if slices.Contains(w.Needs, names[i]) {
 				names = appendMissing(names, w.Name)
 			}
@@ -277,14 +277,14 @@ func (c *DisruptionResult) withDependents(names []string) []string {
 	return names
 }
 
-// worseThroughDependency returns the workloads that lose a dependency in c, and are down for longer than in other.
-func (c *DisruptionResult) worseThroughDependency(other *DisruptionResult) []string {
+// worseThroughDependency returns the workloads that lose a dependency in r, and are down for longer than in other.
+func (r *DisruptionResult) worseThroughDependency(other *DisruptionResult) []string {
 	downInOther := map[string]float64{}
 	for _, w := range other.Workloads {
 		downInOther[w.Name] = w.WorstCaseDownSeconds()
 	}
 	var names []string
-	for _, w := range c.Workloads {
+	for _, w := range r.Workloads {
 		if len(w.Needs) > 0 && w.WorstCaseDownSeconds() > downInOther[w.Name] {
 			names = append(names, w.Name)
 		}

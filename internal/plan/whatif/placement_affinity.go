@@ -61,15 +61,15 @@ func (t *Tracker) podsOfChangedWorkloads() map[types.UID]bool {
 
 // rerunForAffinity repeats a disruption with each placement that findAffinityAlternatives has found. It merges an outcome into result if
 // it is worse for the workload concerned. The other parameters are as for Simulate.
-func (e Disruption) rerunForAffinity(result *DisruptionResult, c *scenario.ClusterCopy, b *Baseline, observeFor time.Duration,
+func (d Disruption) rerunForAffinity(result *DisruptionResult, c *scenario.ClusterCopy, b *Baseline, observeFor time.Duration,
 	progress func(time.Duration) bool) error {
 	try := func(placement untriedPlacement) error {
 		affected := result.podsAffected(placement.workload)
 		if affected >= b.Find(placement.workload).Wanted {
 			return nil
 		}
-		e.PlaceOnFailingNodes = placement.placeOnFailingNodes
-		t, err := e.runUntilStart(c, b, observeFor, progress)
+		d.PlaceOnFailingNodes = placement.placeOnFailingNodes
+		t, err := d.runUntilStart(c, b, observeFor, progress)
 		if err != nil {
 			return err
 		}
@@ -80,9 +80,9 @@ func (e Disruption) rerunForAffinity(result *DisruptionResult, c *scenario.Clust
 		if err := t.observe(observeFor, t.isOutcomeFinal); err != nil {
 			return err
 		}
-		again, err := t.result(c.Dump, e)
+		again, err := t.result(c.Dump, d)
 		if err == nil && again.podsAffected(placement.workload) > affected {
-			result.merge(again, []untriedPlacement{placement}, e.PlaceOnFailingNodes)
+			result.merge(again, []untriedPlacement{placement}, d.PlaceOnFailingNodes)
 		}
 		return err
 	}
@@ -109,12 +109,12 @@ func (t *Tracker) countPodsOnFailingNodes(workload string) int {
 
 // podsAffected returns the largest number of ready pods that a workload was missing at one time, plus the number of its pods that blocked
 // the drain.
-func (c *DisruptionResult) podsAffected(workload string) int {
+func (r *DisruptionResult) podsAffected(workload string) int {
 	count := 0
-	if i := slices.IndexFunc(c.Workloads, func(w DegradedWorkload) bool { return w.Name == workload }); i >= 0 {
-		count = c.Workloads[i].Wanted - c.Workloads[i].Lowest
+	if i := slices.IndexFunc(r.Workloads, func(w DegradedWorkload) bool { return w.Name == workload }); i >= 0 {
+		count = r.Workloads[i].Wanted - r.Workloads[i].Lowest
 	}
-	for _, blocked := range c.BlockedDrains {
+	for _, blocked := range r.BlockedDrains {
 		if blocked.Workload == workload {
 			count++
 		}

@@ -69,9 +69,9 @@ func (t *Tracker) isPodServing(pod string) bool {
 	return t.workloadByServingPod[t.lastServingUID[api.Key{Namespace: namespace, Name: name}]] != nil
 }
 
-// namesAnyOf reports whether one of the pods is in n.Pods.
-func (n Dependency) namesAnyOf(pods []*corev1.Pod) bool {
-	return len(n.Pods) > 0 && slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return slices.Contains(n.Pods, nameOfObject(pod)) })
+// namesAnyOf reports whether one of the pods is in d.Pods.
+func (d Dependency) namesAnyOf(pods []*corev1.Pod) bool {
+	return len(d.Pods) > 0 && slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return slices.Contains(d.Pods, nameOfObject(pod)) })
 }
 
 // ProviderNames returns every name that can appear as a dependency in DegradedWorkload.Needs: all workloads, plus the pods and nodes that

@@ -56,46 +56,46 @@ func newRedundancyGapTracker(t *Tracker) *redundancyGapTracker {
 }
 
 // update refreshes the pod counts and the etcd state, and starts or ends each RedundancyGap accordingly.
-func (w *redundancyGapTracker) update(now time.Duration) {
-	w.Update(now)
-	if w.lastPodChange == w.now { // update runs after every event, and few events change a pod
-		for _, g := range w.workloads {
-			if least, ok := w.minPods[g]; ok {
-				w.setGapOpen(g.Name, g.readyPods <= least, now)
+func (t *redundancyGapTracker) update(now time.Duration) {
+	t.Update(now)
+	if t.lastPodChange == t.now { // update runs after every event, and few events change a pod
+		for _, g := range t.workloads {
+			if least, ok := t.minPods[g]; ok {
+				t.setGapOpen(g.Name, g.readyPods <= least, now)
 			}
 		}
 	}
-	if state := w.clusterState.ChangeCounters().ByCategory[truth.CategoryEtcdState]; state != w.etcdChangeCount {
-		w.etcdChangeCount = state
-		members, up := w.clusterState.Etcd().Members, 0
+	if state := t.clusterState.ChangeCounters().ByCategory[truth.CategoryEtcdState]; state != t.etcdChangeCount {
+		t.etcdChangeCount = state
+		members, up := t.clusterState.Etcd().Members, 0
 		for _, m := range members {
 			if m.Up {
 				up++
 			}
 		}
-		w.setGapOpen(etcdWorkloadName, len(members) > 2 && up <= len(members)/2+1, now)
+		t.setGapOpen(etcdWorkloadName, len(members) > 2 && up <= len(members)/2+1, now)
 	}
 }
 
 // setGapOpen records whether the named workload currently has no spare pod (tight). When that changes, it starts or ends the workload's
 // RedundancyGap.
-func (w *redundancyGapTracker) setGapOpen(name string, tight bool, now time.Duration) {
-	from, was := w.gapStartTimes[name]
+func (t *redundancyGapTracker) setGapOpen(name string, tight bool, now time.Duration) {
+	from, was := t.gapStartTimes[name]
 	switch {
 	case tight && !was:
-		w.gapStartTimes[name] = now
+		t.gapStartTimes[name] = now
 	case !tight && was:
-		delete(w.gapStartTimes, name)
-		w.gaps = append(w.gaps, RedundancyGap{name, roundedSeconds(from - scenario.DumpScenarioFaultTime), roundedSeconds(now - scenario.DumpScenarioFaultTime)})
+		delete(t.gapStartTimes, name)
+		t.gaps = append(t.gaps, RedundancyGap{name, roundedSeconds(from - scenario.DumpScenarioFaultTime), roundedSeconds(now - scenario.DumpScenarioFaultTime)})
 	}
 }
 
 // closeGaps ends every RedundancyGap that is still in progress.
-func (w *redundancyGapTracker) closeGaps() {
-	for _, g := range w.workloads {
-		w.setGapOpen(g.Name, false, w.now)
+func (t *redundancyGapTracker) closeGaps() {
+	for _, g := range t.workloads {
+		t.setGapOpen(g.Name, false, t.now)
 	}
-	w.setGapOpen(etcdWorkloadName, false, w.now)
+	t.setGapOpen(etcdWorkloadName, false, t.now)
 }
 
 // recordResults fills in each stage's start time, duration and failure from the step results, and lists the other commands

@@ -27,22 +27,22 @@ type FailedRequirement struct {
 	Cases     []string `json:"cases"`
 }
 
-// Without returns c without the entries of Workloads, BlockedDrains, StillTerminating and Capacity that concern the given workloads.
-// It does not modify c.
-func (c *DisruptionResult) Without(workloads []string) *DisruptionResult {
+// Without returns r without the entries of Workloads, BlockedDrains, StillTerminating and Capacity that concern the given workloads.
+// It does not modify r.
+func (r *DisruptionResult) Without(workloads []string) *DisruptionResult {
 	if len(workloads) == 0 {
-		return c
+		return r
 	}
-	rest := *c
-	rest.Workloads = slices.DeleteFunc(slices.Clone(c.Workloads), func(w DegradedWorkload) bool { return slices.Contains(workloads, w.Name) })
-	rest.BlockedDrains = slices.DeleteFunc(slices.Clone(c.BlockedDrains), func(b BlockedEviction) bool {
+	rest := *r
+	rest.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), func(w DegradedWorkload) bool { return slices.Contains(workloads, w.Name) })
+	rest.BlockedDrains = slices.DeleteFunc(slices.Clone(r.BlockedDrains), func(b BlockedEviction) bool {
 		return slices.Contains(workloads, b.Workload)
 	})
-	rest.StillTerminating = slices.DeleteFunc(slices.Clone(c.StillTerminating), func(e UnfinishedEviction) bool {
+	rest.StillTerminating = slices.DeleteFunc(slices.Clone(r.StillTerminating), func(e UnfinishedEviction) bool {
 		return slices.Contains(workloads, e.Workload)
 	})
-	if c.Capacity != nil {
-		rest.Capacity = c.Capacity.without(workloads)
+	if r.Capacity != nil {
+		rest.Capacity = r.Capacity.without(workloads)
 	}
 	return &rest
 }
@@ -69,12 +69,12 @@ func (w *DegradedWorkload) WorstCaseDegradedSeconds() float64 {
 	return worstCaseSeconds(w.Below, !w.Recovers && w.Below > 0)
 }
 
-// IfOutagesNeverEnd returns a copy of c in which each outage that was still in progress at the end of the run is extended by decades.
-func (c *DisruptionResult) IfOutagesNeverEnd() *DisruptionResult {
-	worst := *c
-	worst.API = worstCaseSeconds(c.API, c.APIStillDown)
-	worst.Quorum = worstCaseSeconds(c.Quorum, c.QuorumStillLost)
-	worst.Workloads = slices.Clone(c.Workloads)
+// IfOutagesNeverEnd returns a copy of r in which each outage that was still in progress at the end of the run is extended by decades.
+func (r *DisruptionResult) IfOutagesNeverEnd() *DisruptionResult {
+	worst := *r
+	worst.API = worstCaseSeconds(r.API, r.APIStillDown)
+	worst.Quorum = worstCaseSeconds(r.Quorum, r.QuorumStillLost)
+	worst.Workloads = slices.Clone(r.Workloads)
 	for i := range worst.Workloads {
 		w := &worst.Workloads[i]
 		w.Down = w.WorstCaseDownSeconds()
@@ -83,16 +83,16 @@ func (c *DisruptionResult) IfOutagesNeverEnd() *DisruptionResult {
 	return &worst
 }
 
-// without returns a copy of k that omits the missing pods of the given workloads. If pods of other workloads still lack room,
+// without returns a copy of c that omits the missing pods of the given workloads. If pods of other workloads still lack room,
 // ExtraNodesNeeded is left unchanged, because it was measured for all pods together.
-func (k *Capacity) without(workloads []string) *Capacity {
-	rest := *k
-	rest.NoRoomReasons, rest.NoRoom = obstaclesWithout(k.NoRoomReasons, workloads)
+func (c *Capacity) without(workloads []string) *Capacity {
+	rest := *c
+	rest.NoRoomReasons, rest.NoRoom = obstaclesWithout(c.NoRoomReasons, workloads)
 	// Cap the number of pods without room. It is summed over NoRoomReasons, which can come from several runs.
-	rest.NoRoom = min(rest.NoRoom, k.NoRoom)
-	rest.Obstacles, rest.StuckPods = obstaclesWithout(k.Obstacles, workloads)
+	rest.NoRoom = min(rest.NoRoom, c.NoRoom)
+	rest.Obstacles, rest.StuckPods = obstaclesWithout(c.Obstacles, workloads)
 	// Cap the number of stuck pods, because a pod that is stuck for two reasons has been counted twice.
-	rest.StuckPods = min(rest.StuckPods, k.StuckPods)
+	rest.StuckPods = min(rest.StuckPods, c.StuckPods)
 	rest.AllPodsFit = rest.NoRoom+rest.StuckPods == 0
 	if rest.NoRoom == 0 {
 		rest.ExtraNodesNeeded = 0

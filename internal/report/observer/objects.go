@@ -132,18 +132,18 @@ type boundedMap[K comparable, V any] struct {
 // in a large cluster.
 const boundedMapEntries = 1 << 13
 
-func (r *boundedMap[K, V]) put(key K, value V) {
-	if r.newer == nil || len(r.newer) >= boundedMapEntries {
-		r.older = r.newer
-		r.newer = map[K]V{}
+func (m *boundedMap[K, V]) put(key K, value V) {
+	if m.newer == nil || len(m.newer) >= boundedMapEntries {
+		m.older = m.newer
+		m.newer = map[K]V{}
 	}
-	r.newer[key] = value
+	m.newer[key] = value
 }
 
-func (r *boundedMap[K, V]) get(key K) (value V, found bool) {
-	if value, found = r.newer[key]; found {
+func (m *boundedMap[K, V]) get(key K) (value V, found bool) {
+	if value, found = m.newer[key]; found {
 		return value, true
 	}
-	value, found = r.older[key]
+	value, found = m.older[key]
 	return value, found
 }

@@ -39,38 +39,38 @@ func (m *message) attachWrite(w *etcdWrite) {
 	}
 }
 
-func (x *writeIndex) recordProposal(w *etcdWrite, id uint64) {
+func (wi *writeIndex) recordProposal(w *etcdWrite, id uint64) {
 	if w != nil {
-		x.byProposal.put(id, w)
+		wi.byProposal.put(id, w)
 	}
 }
 
 // recordAppend records the log index of each write among entries that the leader replicates. An entry replaces whatever an earlier leader had
 // at that index.
-func (x *writeIndex) recordAppend(entries []*pb.Entry) {
+func (wi *writeIndex) recordAppend(entries []*pb.Entry) {
 	for _, e := range entries {
-		w, _ := x.byProposal.get(raft.ProposalID(e))
-		x.byIndex.put(e.GetIndex(), w)
+		w, _ := wi.byProposal.get(raft.ProposalID(e))
+		wi.byIndex.put(e.GetIndex(), w)
 	}
 }
 
 // recordApply notes that a write is committed, when the first member applies it.
-func (x *writeIndex) recordApply(note raft.ApplyNotification) {
-	w, found := x.byProposal.get(note.ID)
+func (wi *writeIndex) recordApply(note raft.ApplyNotification) {
+	w, found := wi.byProposal.get(note.ID)
 	if !found || w.raftIndex != 0 {
 		return
 	}
 	w.raftIndex = note.Index
 	w.revision = note.Revision
-	x.byRevision.put(note.Revision, w)
+	wi.byRevision.put(note.Revision, w)
 }
 
 // inEntries returns the write that represents a batch of log entries: the first one in film.LensWrite, or otherwise the last one. It
 // returns nil if the entries hold no known write.
-func (x *writeIndex) inEntries(entries []*pb.Entry) *etcdWrite {
+func (wi *writeIndex) inEntries(entries []*pb.Entry) *etcdWrite {
 	var last *etcdWrite
 	for _, e := range entries {
-		w, found := x.byProposal.get(raft.ProposalID(e))
+		w, found := wi.byProposal.get(raft.ProposalID(e))
 		if !found {
 			continue
 		}
@@ -85,23 +85,23 @@ func (x *writeIndex) inEntries(entries []*pb.Entry) *etcdWrite {
 // findEvent sets w.event to the trace event of the write, if w is not nil. An API server emits that event when it first learns
 // that the write has succeeded. An event that is older than the write is ignored: it is from before a restore of etcd, when
 // another write had the same revision.
-func (x *writeIndex) findEvent(w *etcdWrite, trace *sim.Trace) {
+func (wi *writeIndex) findEvent(w *etcdWrite, trace *sim.Trace) {
 	if w == nil || !w.succeeded || w.event != 0 {
 		return
 	}
 	// The write was a no-op, such as deleting a missing key, so the revision belongs to another write.
-	if creator, _ := x.byRevision.get(w.revision); creator != w {
+	if creator, _ := wi.byRevision.get(w.revision); creator != w {
 		return
 	}
 	if id := trace.EventOfRevision(w.revision); id != 0 && trace.TimeOf(id) >= w.sentAt {
 		w.event = id
-		x.byEvent.put(id, w)
+		wi.byEvent.put(id, w)
 	}
 }
 
 // ofRevision returns the write that created a revision, or nil if it is not known.
-func (x *writeIndex) ofRevision(revision int64, trace *sim.Trace) *etcdWrite {
-	w, _ := x.byRevision.get(revision)
-	x.findEvent(w, trace)
+func (wi *writeIndex) ofRevision(revision int64, trace *sim.Trace) *etcdWrite {
+	w, _ := wi.byRevision.get(revision)
+	wi.findEvent(w, trace)
 	return w
 }

@@ -168,12 +168,12 @@ func describePhase(probe *runner.TrafficResult, phase *story.OutagePhase) (categ
 	return "", "", ""
 }
 
-func (f *Playback) addMachines(run *story.RunRecord, at func(sim.Time) float64) {
+func (p *Playback) addMachines(run *story.RunRecord, at func(sim.Time) float64) {
 	index := map[string]int{"admin": -1}
 	add := func(name, zone, roleText string) {
 		if _, known := index[name]; !known {
-			index[name] = len(f.Machines)
-			f.Machines = append(f.Machines, playbackMachine{Name: name, Zone: zone, Role: roleText, PowerChanges: []timedValue{}})
+			index[name] = len(p.Machines)
+			p.Machines = append(p.Machines, playbackMachine{Name: name, Zone: zone, Role: roleText, PowerChanges: []timedValue{}})
 		}
 	}
 	for _, m := range run.Before.Machines {
@@ -189,11 +189,11 @@ func (f *Playback) addMachines(run *story.RunRecord, at func(sim.Time) float64) 
 	for _, c := range run.Changes {
 		switch c.Kind {
 		case story.LeaderChange:
-			f.LeaderChanges[c.Name] = append(f.LeaderChanges[c.Name], timedValue{at(c.Time), strings.Join(c.Leaders, " ")})
+			p.LeaderChanges[c.Name] = append(p.LeaderChanges[c.Name], timedValue{at(c.Time), strings.Join(c.Leaders, " ")})
 		case story.PowerChange, story.CordonChange, story.NodeChange:
 			add(c.Name, "", "")
 			if i := index[c.Name]; i >= 0 {
-				f.Machines[i].addState(c.Kind, timedValue{at(c.Time), stateNames[c.State]})
+				p.Machines[i].addState(c.Kind, timedValue{at(c.Time), stateNames[c.State]})
 			}
 		}
 	}
@@ -221,17 +221,17 @@ var stateNames = map[story.State]string{
 	story.NodeCordoned: "cordoned",
 }
 
-// AddTimelineText adds the run's metadata and timeline text to the playback data, and returns f.
-func (f *Playback) AddTimelineText(run *story.RunRecord) *Playback {
-	f.Name = run.Name
-	f.Title = run.Title
-	f.Cluster = run.Cluster
-	f.Seed = run.Seed
+// AddTimelineText adds the run's metadata and timeline text to the playback data, and returns p.
+func (p *Playback) AddTimelineText(run *story.RunRecord) *Playback {
+	p.Name = run.Name
+	p.Title = run.Title
+	p.Cluster = run.Cluster
+	p.Seed = run.Seed
 	opening := [][2]string{}
 	for _, line := range story.DescribeInitialState(run) {
 		opening = append(opening, [2]string{"plain", line})
 	}
-	f.Story = []playbackTimelineEntry{{0, "ready", opening, ""}}
+	p.Story = []playbackTimelineEntry{{0, "ready", opening, ""}}
 	for _, s := range story.BuildTimeline(run) {
 		one := playbackTimelineEntry{math.Round(100*s.T.Seconds()) / 100, s.Who, nil, ""}
 		lines := [][2]string{}
@@ -242,7 +242,7 @@ func (f *Playback) AddTimelineText(run *story.RunRecord) *Playback {
 			lines = append(lines, [2]string{cssClassForTone(line.Tone), line.Text})
 		}
 		one[2] = lines
-		f.Story = append(f.Story, one)
+		p.Story = append(p.Story, one)
 	}
-	return f
+	return p
 }

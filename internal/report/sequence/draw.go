@@ -101,41 +101,41 @@ func (d *Diagram) draw(w io.Writer, style story.Style) {
 }
 
 // margin returns the column of the first lifeline.
-func (p *diagramWriter) margin() int { return p.timeWidth + 2 }
+func (w *diagramWriter) margin() int { return w.timeWidth + 2 }
 
 // column returns the position of an endpoint's lifeline, counted from the first one.
-func (p *diagramWriter) column(endpoint film.Endpoint) int {
-	return slices.Index(p.Lifelines, endpoint) * p.lifelineSpacing
+func (w *diagramWriter) column(endpoint film.Endpoint) int {
+	return slices.Index(w.Lifelines, endpoint) * w.lifelineSpacing
 }
 
 // blankCells returns the cells of an empty line. They leave room for a lost message to the right of the last lifeline.
-func (p *diagramWriter) blankCells() []rune {
-	return []rune(strings.Repeat(" ", (len(p.Lifelines)-1)*p.lifelineSpacing+3))
+func (w *diagramWriter) blankCells() []rune {
+	return []rune(strings.Repeat(" ", (len(w.Lifelines)-1)*w.lifelineSpacing+3))
 }
 
 // writeNames writes the name of each lifeline at its top, one below the other.
-func (p *diagramWriter) writeNames() {
-	for i := range p.Lifelines {
-		p.writeName(i)
+func (w *diagramWriter) writeNames() {
+	for i := range w.Lifelines {
+		w.writeName(i)
 	}
-	p.writeLine("", p.lifelinesAfter(-1, p.Rows[0].T-time.Microsecond.Seconds()), "")
+	w.writeLine("", w.lifelinesAfter(-1, w.Rows[0].T-time.Microsecond.Seconds()), "")
 }
 
 // writeNamesBelow repeats the names at the bottom of the lifelines.
-func (p *diagramWriter) writeNamesBelow() {
-	end := len(p.Rows) - 1
-	p.writeLine("", p.lifelinesAfter(end, p.Rows[end].T), "")
-	for i := range slices.Backward(p.Lifelines) {
-		p.writeName(i)
+func (w *diagramWriter) writeNamesBelow() {
+	end := len(w.Rows) - 1
+	w.writeLine("", w.lifelinesAfter(end, w.Rows[end].T), "")
+	for i := range slices.Backward(w.Lifelines) {
+		w.writeName(i)
 	}
 }
 
 // writeName writes the name of a lifeline, and the lifelines to the left of it.
-func (p *diagramWriter) writeName(index int) {
-	left := strings.Repeat(" ", p.margin()) + strings.Repeat(layout.Pad(string(runningLifeline), p.lifelineSpacing), index)
+func (w *diagramWriter) writeName(index int) {
+	left := strings.Repeat(" ", w.margin()) + strings.Repeat(layout.Pad(string(runningLifeline), w.lifelineSpacing), index)
 	const narrowest = 12
-	for _, line := range layout.Wrap(p.nameOf(p.Lifelines[index]), max(p.style.Width-layout.Width(left), narrowest)) {
-		fmt.Fprintln(p.out, left+p.style.Colorize(story.ToneStrong, line))
+	for _, line := range layout.Wrap(w.nameOf(w.Lifelines[index]), max(w.style.Width-layout.Width(left), narrowest)) {
+		fmt.Fprintln(w.out, left+w.style.Colorize(story.ToneStrong, line))
 	}
 }
 
@@ -149,34 +149,34 @@ func (d *Diagram) nameOf(endpoint film.Endpoint) string {
 }
 
 // lifelinesAfter returns the cells of a line that shows only the lifelines at time t, with the timers started by rows 0 to index.
-func (p *diagramWriter) lifelinesAfter(index int, t float64) []rune {
-	cells := p.blankCells()
-	for _, endpoint := range p.Lifelines {
-		cells[p.column(endpoint)] = runningLifeline
-		if p.isDown(endpoint, t) {
-			cells[p.column(endpoint)] = downLifeline
+func (w *diagramWriter) lifelinesAfter(index int, t float64) []rune {
+	cells := w.blankCells()
+	for _, endpoint := range w.Lifelines {
+		cells[w.column(endpoint)] = runningLifeline
+		if w.isDown(endpoint, t) {
+			cells[w.column(endpoint)] = downLifeline
 		}
 	}
-	for _, row := range p.Rows[:index+1] {
+	for _, row := range w.Rows[:index+1] {
 		if row.Kind == TimerRow && t < row.Until {
-			cells[p.column(row.From)] = waitingLifeline
+			cells[w.column(row.From)] = waitingLifeline
 		}
 	}
 	return cells
 }
 
 // writeRow writes the row with the given index, and wraps its text.
-func (p *diagramWriter) writeRow(index int) {
-	row := &p.Rows[index]
-	between := p.lifelinesAfter(index, row.T)
+func (w *diagramWriter) writeRow(index int) {
+	row := &w.Rows[index]
+	between := w.lifelinesAfter(index, row.T)
 	cells := slices.Clone(between)
 	switch {
 	case row.Kind == MessageRow:
-		p.drawArrow(cells, row)
+		w.drawArrow(cells, row)
 	case row.Kind == EventRow && row.From != "":
-		cells[p.column(row.From)] = eventMark
+		cells[w.column(row.From)] = eventMark
 	case row.Kind == ExpiryRow:
-		cells[p.column(row.From)] = waitingLifeline
+		cells[w.column(row.From)] = waitingLifeline
 	case row.Kind == ActionRow:
 		for x := range cells[:len(cells)-2] {
 			cells[x] = horizontalRule
@@ -184,19 +184,19 @@ func (p *diagramWriter) writeRow(index int) {
 	}
 	when := story.FormatClockMillis(duration(row.T))
 	const narrowest = 24
-	room := p.style.Width - p.margin() - len(cells) - 1
+	room := w.style.Width - w.margin() - len(cells) - 1
 	for _, text := range textsOf(row) {
-		text = p.style.Colorize(row.tone, text)
+		text = w.style.Colorize(row.tone, text)
 		lines := layout.Wrap(text, room)
 		if room < narrowest || slices.ContainsFunc(lines, func(line string) bool { return layout.Width(line) > room }) {
 			if when != "" {
-				p.writeLine(when, cells, "")
+				w.writeLine(when, cells, "")
 			}
-			p.writeFullWidth(text)
+			w.writeFullWidth(text)
 			lines = nil
 		}
 		for _, line := range lines {
-			p.writeLine(when, cells, line)
+			w.writeLine(when, cells, line)
 			when = ""
 			cells = between
 		}
@@ -219,19 +219,19 @@ func textsOf(row *Row) []string {
 }
 
 // writeFullWidth writes a text across the full width of the terminal. It is for texts that do not fit beside the lifelines.
-func (p *diagramWriter) writeFullWidth(text string) {
+func (w *diagramWriter) writeFullWidth(text string) {
 	const indent = 2
-	for _, line := range layout.Wrap(strings.ReplaceAll(text, layout.NBSP, " "), p.style.Width-indent) {
-		fmt.Fprintln(p.out, strings.Repeat(" ", indent)+line)
+	for _, line := range layout.Wrap(strings.ReplaceAll(text, layout.NBSP, " "), w.style.Width-indent) {
+		fmt.Fprintln(w.out, strings.Repeat(" ", indent)+line)
 	}
 }
 
 // drawArrow draws a message from its sender to just before its receiver.
-func (p *diagramWriter) drawArrow(cells []rune, row *Row) {
-	from := p.column(row.From)
+func (w *diagramWriter) drawArrow(cells []rune, row *Row) {
+	from := w.column(row.From)
 	to := from + 3
 	if row.To != "" && row.To != row.From {
-		to = p.column(row.To)
+		to = w.column(row.To)
 	}
 	step, tail, head := 1, rightArrowTail, rightArrowHead
 	if to < from {
@@ -247,30 +247,30 @@ func (p *diagramWriter) drawArrow(cells []rune, row *Row) {
 	cells[to-step] = head
 }
 
-func (p *diagramWriter) writeLine(when string, cells []rune, text string) {
+func (w *diagramWriter) writeLine(when string, cells []rune, text string) {
 	for _, cell := range cells {
-		p.usedSymbols[cell] = true
+		w.usedSymbols[cell] = true
 	}
-	line := fmt.Sprintf("%*s  %s %s", p.timeWidth, when, string(cells), text)
-	fmt.Fprintln(p.out, strings.TrimRight(line, " "))
+	line := fmt.Sprintf("%*s  %s %s", w.timeWidth, when, string(cells), text)
+	fmt.Fprintln(w.out, strings.TrimRight(line, " "))
 }
 
 // writeLegend explains the characters that were drawn.
-func (p *diagramWriter) writeLegend() {
+func (w *diagramWriter) writeLegend() {
 	var parts []string
 	for _, entry := range []struct {
 		char    rune
 		meaning string
 	}{{eventMark, "event"}, {waitingLifeline, "timer runs"}, {lostMark, "does not arrive"}, {downLifeline, "not running"}} {
-		if p.usedSymbols[entry.char] {
+		if w.usedSymbols[entry.char] {
 			parts = append(parts, layout.WithNonBreakingSpaces(string(entry.char)+" "+entry.meaning+"  "))
 		}
 	}
 	if len(parts) == 0 {
 		return
 	}
-	fmt.Fprintln(p.out)
-	for _, line := range layout.Wrap(strings.Join(parts, " "), p.style.Width) {
-		fmt.Fprintln(p.out, p.style.Colorize(story.ToneDetail, strings.TrimRight(line, " ")))
+	fmt.Fprintln(w.out)
+	for _, line := range layout.Wrap(strings.Join(parts, " "), w.style.Width) {
+		fmt.Fprintln(w.out, w.style.Colorize(story.ToneDetail, strings.TrimRight(line, " ")))
 	}
 }

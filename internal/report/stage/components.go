@@ -66,20 +66,20 @@ func lensesOf(name string) []film.Lens {
 	return []film.Lens{film.LensWrite, film.LensLeases, film.LensHeartbeats, film.LensTraffic}
 }
 
-func (c *pictureParts) addComponents() {
-	versions := versionsOf(c.recording)
-	for _, card := range c.cards {
+func (pp *pictureParts) addComponents() {
+	versions := versionsOf(pp.recording)
+	for _, card := range pp.cards {
 		if card.frame.kind == pillPart {
 			continue
 		}
 		if card.showsSeveralMachines() {
-			c.addFoldedKubelets(card, versions)
+			pp.addFoldedKubelets(card, versions)
 			continue
 		}
 		m := card.machines[0]
 		for i := range m.Components {
-			if component := &m.Components[i]; c.isWorthShowing(m, component) {
-				c.addComponent(card, component, versions)
+			if component := &m.Components[i]; pp.isWorthShowing(m, component) {
+				pp.addComponent(card, component, versions)
 			}
 		}
 		slices.SortFunc(card.leaderElectedComponents, func(a, b *part) int { return strings.Compare(a.name, b.name) })
@@ -88,14 +88,14 @@ func (c *pictureParts) addComponents() {
 
 // isWorthShowing reports whether a component is drawn. Every node has containerd and kube-proxy, so these two are drawn only if a step
 // is about them, or if they stop or freeze while their machine is on.
-func (c *pictureParts) isWorthShowing(m *film.Machine, component *film.Component) bool {
+func (pp *pictureParts) isWorthShowing(m *film.Machine, component *film.Component) bool {
 	// A component that is not running this soon after power-on does not count as stopped. Every machine boots faster than this.
 	const bootSeconds = 60
-	if component.Name == kubeProxy && slices.ContainsFunc(c.recording.Pods, func(p film.Pod) bool { return p.Workload == kubeProxy }) {
+	if component.Name == kubeProxy && slices.ContainsFunc(pp.recording.Pods, func(p film.Pod) bool { return p.Workload == kubeProxy }) {
 		return false // kube-proxy is drawn as a pod instead.
 	}
 	ordinary := component.Name == "containerd" || component.Name == kubeProxy
-	if !ordinary || c.focus[string(film.NewEndpoint(m.Name, component.Name))] {
+	if !ordinary || pp.focus[string(film.NewEndpoint(m.Name, component.Name))] {
 		return true
 	}
 	return slices.ContainsFunc(component.States, func(s film.Sample[film.ComponentState]) bool {
@@ -104,10 +104,10 @@ func (c *pictureParts) isWorthShowing(m *film.Machine, component *film.Component
 	})
 }
 
-func (c *pictureParts) addComponent(card *card, component *film.Component, versions versions) {
+func (pp *pictureParts) addComponent(card *card, component *film.Component, versions versions) {
 	m := card.machines[0]
-	p := c.add(&part{kind: chipPart, name: component.Name, card: card, highlightedIn: lensesOf(component.Name)})
-	c.endpoints[film.NewEndpoint(m.Name, component.Name)] = p
+	p := pp.add(&part{kind: chipPart, name: component.Name, card: card, highlightedIn: lensesOf(component.Name)})
+	pp.endpoints[film.NewEndpoint(m.Name, component.Name)] = p
 	switch {
 	case isEtcdMember(component.Name):
 		p.kind = memberPart
@@ -123,7 +123,7 @@ func (c *pictureParts) addComponent(card *card, component *film.Component, versi
 	installed := firstAppearance(component)
 	times := [][]float64{changeTimes(m.Power), changeTimes(m.Node), changeTimes(component.States), {installed}}
 	if p.kind == memberPart {
-		times = append(times, c.allRoleChanges())
+		times = append(times, pp.allRoleChanges())
 	}
 	p.appearances = sample(func(t float64) appearance {
 		if t < installed || !card.exists(t) {
@@ -132,7 +132,7 @@ func (c *pictureParts) addComponent(card *card, component *film.Component, versi
 		var f appearance
 		switch state := component.States.At(t); {
 		case p.kind == memberPart:
-			f = c.memberAppearance(m, component, versions, t)
+			f = pp.memberAppearance(m, component, versions, t)
 		case p.name == film.Kubelet && !state.Running && joinsLater(m, t):
 			f = appearance{style: "chip standby", title: p.name, lines: []line{{text: "not running"}}}
 		default:
@@ -211,7 +211,7 @@ func (v versions) versionTextLine(version string) line {
 }
 
 // addFoldedKubelets adds a single part for all kubelets of a card that shows several workers.
-func (c *pictureParts) addFoldedKubelets(card *card, versions versions) {
+func (pp *pictureParts) addFoldedKubelets(card *card, versions versions) {
 	var kubelets []film.Series[film.ComponentState]
 	times := card.powerChanges()
 	for _, m := range card.machines {
@@ -222,7 +222,7 @@ func (c *pictureParts) addFoldedKubelets(card *card, versions versions) {
 			}
 		}
 	}
-	card.mainComponent = c.add(&part{kind: chipPart, name: film.Kubelet, card: card, highlightedIn: lensesOf(film.Kubelet)})
+	card.mainComponent = pp.add(&part{kind: chipPart, name: film.Kubelet, card: card, highlightedIn: lensesOf(film.Kubelet)})
 	card.mainComponent.appearances = sample(func(t float64) appearance {
 		if !card.exists(t) {
 			return appearance{}

@@ -43,13 +43,13 @@ type areaToAvoid struct {
 	cost   float64
 }
 
-func (m areaToAvoid) touches(box rect) bool {
+func (a areaToAvoid) touches(box rect) bool {
 	const wireClearance = 8
-	if m.points == nil {
-		return m.box.overlaps(box.grown(-3))
+	if a.points == nil {
+		return a.box.overlaps(box.grown(-3))
 	}
 	near := box.grown(wireClearance)
-	return m.box.overlaps(near) && slices.ContainsFunc(m.points, func(p pathPoint) bool { return near.contains(p.point) })
+	return a.box.overlaps(near) && slices.ContainsFunc(a.points, func(p pathPoint) bool { return near.contains(p.point) })
 }
 
 // areasToAvoid returns the places that a message's label should avoid: the cards of machines without power, and the cards and wires

@@ -9,19 +9,19 @@ import (
 )
 
 // addCards creates the cards that show the machines. Each machine gets its own, except that similar workers may share one.
-func (c *pictureParts) addCards() {
+func (pp *pictureParts) addCards() {
 	var workers []*film.Machine
-	for i := range c.recording.Machines {
-		m := &c.recording.Machines[i]
-		c.machines[m.Name] = m
+	for i := range pp.recording.Machines {
+		m := &pp.recording.Machines[i]
+		pp.machines[m.Name] = m
 		if tierOf(m) == workerTier {
 			workers = append(workers, m)
 		} else {
-			c.addCard(m.Name, []*film.Machine{m})
+			pp.addCard(m.Name, []*film.Machine{m})
 		}
 	}
-	for _, group := range c.foldWorkers(workers) {
-		c.addCard(groupName(group, workers), group)
+	for _, group := range pp.foldWorkers(workers) {
+		pp.addCard(groupName(group, workers), group)
 	}
 }
 
@@ -43,43 +43,43 @@ func hasComponent(m *film.Machine, name string) bool {
 	return slices.ContainsFunc(m.Components, func(c film.Component) bool { return c.Name == name })
 }
 
-func (c *pictureParts) addCard(name string, machines []*film.Machine) {
+func (pp *pictureParts) addCard(name string, machines []*film.Machine) {
 	card := &card{name: name, tier: tierOf(machines[0]), machines: machines}
-	times := [][]float64{changeTimes(c.network.states)}
-	if slices.ContainsFunc(c.members(), func(m member) bool { return m.machine == machines[0] }) {
-		times = append(times, c.allRoleChanges())
+	times := [][]float64{changeTimes(pp.network.states)}
+	if slices.ContainsFunc(pp.members(), func(m member) bool { return m.machine == machines[0] }) {
+		times = append(times, pp.allRoleChanges())
 	}
 	for _, m := range machines {
-		c.cardOf[m.Name] = card
+		pp.cardOf[m.Name] = card
 		times = append(times, changeTimes(m.Power), changeTimes(m.Node), changeTimes(m.Faults), changeTimes(m.VirtualIPs))
 		for _, component := range m.Components {
 			times = append(times, changeTimes(component.States))
 		}
 	}
-	card.frame = c.add(&part{kind: framePart, card: card})
+	card.frame = pp.add(&part{kind: framePart, card: card})
 	switch card.tier {
 	case balancerTier, adminTier:
 		card.frame.kind = pillPart
 		card.frame.name = name
 		card.frame.highlightedIn = []film.Lens{film.LensWrite, film.LensLeases, film.LensHeartbeats, film.LensTraffic}
-		programs := c.programsOn(machines[0])
+		programs := pp.programsOn(machines[0])
 		times = append(times, changeTimes(programs))
-		card.frame.appearances = sample(func(t float64) appearance { return c.pillAppearance(card, programs.At(t), t) }, times...)
+		card.frame.appearances = sample(func(t float64) appearance { return pp.pillAppearance(card, programs.At(t), t) }, times...)
 	default:
-		zoned := c.hasZones()
+		zoned := pp.hasZones()
 		if card.tier == workerTier {
 			card.frame.highlightedIn = []film.Lens{film.LensWrite, film.LensHeartbeats, film.LensTraffic}
 		}
-		card.frame.appearances = sample(func(t float64) appearance { return c.frameAppearance(card, zoned, t) }, times...)
+		card.frame.appearances = sample(func(t float64) appearance { return pp.frameAppearance(card, zoned, t) }, times...)
 	}
-	c.cards = append(c.cards, card)
+	pp.cards = append(pp.cards, card)
 }
 
 // hasZones reports whether the machines are in more than one zone.
-func (c *pictureParts) hasZones() bool {
+func (pp *pictureParts) hasZones() bool {
 	var zones []string
-	for i := range c.recording.Machines {
-		if m := &c.recording.Machines[i]; m.Zone != "" && tierOf(m) != adminTier {
+	for i := range pp.recording.Machines {
+		if m := &pp.recording.Machines[i]; m.Zone != "" && tierOf(m) != adminTier {
 			zones = appendNew(zones, m.Zone)
 		}
 	}
@@ -88,7 +88,7 @@ func (c *pictureParts) hasZones() bool {
 
 // foldWorkers divides the workers into groups, one for each card. In a small cluster, each worker has its own card. In a large one,
 // only a few do, preferably those that a step is about. The others are grouped by their history of power, Node status and network cuts.
-func (c *pictureParts) foldWorkers(workers []*film.Machine) [][]*film.Machine {
+func (pp *pictureParts) foldWorkers(workers []*film.Machine) [][]*film.Machine {
 	// With up to mostUnfolded workers (one row), each gets its own box. With more, between leastSingle (enough as examples) and mostSingle
 	// (about two rows) do, and the rest share at most mostFolds boxes. The numbers are heuristics.
 	const mostUnfolded, leastSingle, mostSingle, mostFolds = 6, 3, 10, 3
@@ -97,7 +97,7 @@ func (c *pictureParts) foldWorkers(workers []*film.Machine) [][]*film.Machine {
 	}
 	single := map[*film.Machine]bool{}
 	for _, m := range workers {
-		if len(single) < mostSingle && c.isInFocus(m) {
+		if len(single) < mostSingle && pp.isInFocus(m) {
 			single[m] = true
 		}
 	}
@@ -113,7 +113,7 @@ func (c *pictureParts) foldWorkers(workers []*film.Machine) [][]*film.Machine {
 			others = append(others, m)
 		}
 	}
-	folds := groupBy(others, c.historyKey)
+	folds := groupBy(others, pp.historyKey)
 	if len(folds) > mostFolds {
 		folds = append(folds[:mostFolds-1], slices.Concat(folds[mostFolds-1:]...))
 	}
@@ -121,14 +121,14 @@ func (c *pictureParts) foldWorkers(workers []*film.Machine) [][]*film.Machine {
 }
 
 // isInFocus reports whether a step is about the machine or one of its components.
-func (c *pictureParts) isInFocus(m *film.Machine) bool {
-	return c.focus[m.Name] || slices.ContainsFunc(m.Components, func(component film.Component) bool {
-		return c.focus[string(film.NewEndpoint(m.Name, component.Name))]
+func (pp *pictureParts) isInFocus(m *film.Machine) bool {
+	return pp.focus[m.Name] || slices.ContainsFunc(m.Components, func(component film.Component) bool {
+		return pp.focus[string(film.NewEndpoint(m.Name, component.Name))]
 	})
 }
 
 // historyKey returns a key that is equal for machines with the same sequence of power states, Node states and network cuts.
-func (c *pictureParts) historyKey(m *film.Machine) string {
+func (pp *pictureParts) historyKey(m *film.Machine) string {
 	var fate strings.Builder
 	for _, power := range m.Power {
 		fmt.Fprint(&fate, power.Value, " ")
@@ -136,7 +136,7 @@ func (c *pictureParts) historyKey(m *film.Machine) string {
 	for _, node := range m.Node {
 		fmt.Fprint(&fate, node.Value.Ready, node.Value.Unschedulable, " ")
 	}
-	for _, links := range c.network.states {
+	for _, links := range pp.network.states {
 		fmt.Fprint(&fate, links.Value.notes[m.Name] != "", " ")
 	}
 	return fate.String()
@@ -183,7 +183,7 @@ func (c *card) exists(t float64) bool {
 	return slices.ContainsFunc(c.machines, func(m *film.Machine) bool { return m.Power.At(t) != "" })
 }
 
-func (c *pictureParts) frameAppearance(card *card, zoned bool, t float64) appearance {
+func (pp *pictureParts) frameAppearance(card *card, zoned bool, t float64) appearance {
 	if !card.exists(t) {
 		return appearance{}
 	}
@@ -192,12 +192,12 @@ func (c *pictureParts) frameAppearance(card *card, zoned bool, t float64) appear
 	cutOff := 0
 	for _, m := range card.machines {
 		lines = append(lines, powerLines(m, t)...)
-		lines = append(lines, c.nodeLines(m, t)...)
-		notes = append(notes, c.machineNotes(m, t)...)
+		lines = append(lines, pp.nodeLines(m, t)...)
+		notes = append(notes, pp.machineNotes(m, t)...)
 		if zoned && m.Zone != "" {
 			zones = appendNew(zones, m.Zone)
 		}
-		if c.network.states.At(t).notes[m.Name] != "" {
+		if pp.network.states.At(t).notes[m.Name] != "" {
 			cutOff++
 		}
 	}
@@ -243,7 +243,7 @@ func powerLines(m *film.Machine, t float64) []line {
 
 // nodeLines returns the line that gives the status of a machine's Node. The line begins with "API:" if the Node is deleted or not
 // Ready, or if it is Ready although the machine or its kubelet is down or cut off.
-func (c *pictureParts) nodeLines(m *film.Machine, t float64) []line {
+func (pp *pictureParts) nodeLines(m *film.Machine, t float64) []line {
 	ready := m.Node.At(t).Ready
 	isNode := anyValueMatches(m.Node, func(n film.Node) bool { return n.Ready != "" })
 	switch {
@@ -257,7 +257,7 @@ func (c *pictureParts) nodeLines(m *film.Machine, t float64) []line {
 		return []line{{apiLabel + " NotReady", styleAPIStatus}}
 	case m.Power.At(t) != film.PowerOn || !isComponentUp(m, film.Kubelet, t):
 		return []line{{apiLabel + " still Ready", styleAPIStatus}}
-	case c.network.states.At(t).notes[m.Name] != "":
+	case pp.network.states.At(t).notes[m.Name] != "":
 		return []line{{text: apiLabel + " Ready"}}
 	}
 	return []line{{text: "Ready"}}
@@ -283,9 +283,9 @@ func isComponentUp(m *film.Machine, name string, t float64) bool {
 	})
 }
 
-func (c *pictureParts) machineNotes(m *film.Machine, t float64) []line {
-	notes := c.clusterNotes(m, t)
-	if cut := c.network.states.At(t).notes[m.Name]; cut != "" {
+func (pp *pictureParts) machineNotes(m *film.Machine, t float64) []line {
+	notes := pp.clusterNotes(m, t)
+	if cut := pp.network.states.At(t).notes[m.Name]; cut != "" {
 		notes = append(notes, line{cut, styleTrouble})
 	}
 	for _, fault := range m.Faults.At(t) {
@@ -311,7 +311,7 @@ func lastSegment(name string) string { return name[strings.LastIndexByte(name, '
 
 // pillAppearance returns the appearance of a load balancer or of the administrator's machine. program is the command that the
 // administrator's machine is shown running.
-func (c *pictureParts) pillAppearance(card *card, program string, t float64) appearance {
+func (pp *pictureParts) pillAppearance(card *card, program string, t float64) appearance {
 	if !card.exists(t) {
 		return appearance{}
 	}
@@ -330,9 +330,9 @@ func (c *pictureParts) pillAppearance(card *card, program string, t float64) app
 			}
 		}
 	}
-	if c.network.states.At(t).notes[m.Name] != "" {
+	if pp.network.states.At(t).notes[m.Name] != "" {
 		f.style += " cut-off"
 	}
-	f.lines = slices.Concat([]line{{text: name}}, powerLines(m, t), stopped, c.machineNotes(m, t))
+	f.lines = slices.Concat([]line{{text: name}}, powerLines(m, t), stopped, pp.machineNotes(m, t))
 	return f
 }

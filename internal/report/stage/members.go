@@ -16,10 +16,10 @@ type member struct {
 	*film.Component
 }
 
-func (c *pictureParts) members() []member {
+func (pp *pictureParts) members() []member {
 	var members []member
-	for i := range c.recording.Machines {
-		m := &c.recording.Machines[i]
+	for i := range pp.recording.Machines {
+		m := &pp.recording.Machines[i]
 		for j := range m.Components {
 			if isEtcdMember(m.Components[j].Name) {
 				members = append(members, member{m, &m.Components[j]})
@@ -39,28 +39,28 @@ func (m member) isFrozen(t float64) bool {
 }
 
 // inOtherCluster reports whether a running member's cluster ID differs from that of the members in etcd's member list.
-func (c *pictureParts) inOtherCluster(component *film.Component, t float64) bool {
+func (pp *pictureParts) inOtherCluster(component *film.Component, t float64) bool {
 	own := component.Raft.At(t)
-	return own.Outside && own.Role != "" && own.ClusterID != "" && slices.ContainsFunc(c.members(), func(m member) bool {
+	return own.Outside && own.Role != "" && own.ClusterID != "" && slices.ContainsFunc(pp.members(), func(m member) bool {
 		listed := m.Raft.At(t)
 		return !listed.Outside && listed.ClusterID != "" && listed.ClusterID != own.ClusterID
 	})
 }
 
 // allRoleChanges returns the times at which the role, term, membership or cluster ID of any etcd member changes.
-func (c *pictureParts) allRoleChanges() []float64 {
+func (pp *pictureParts) allRoleChanges() []float64 {
 	var times []float64
-	for _, m := range c.members() {
+	for _, m := range pp.members() {
 		times = append(times, roleChanges(m.Raft)...)
 	}
 	return times
 }
 
 // clusterNotes returns a note for each member on a machine that belongs to another cluster.
-func (c *pictureParts) clusterNotes(m *film.Machine, t float64) []line {
+func (pp *pictureParts) clusterNotes(m *film.Machine, t float64) []line {
 	var notes []line
 	for i := range m.Components {
-		if component := &m.Components[i]; c.inOtherCluster(component, t) {
+		if component := &m.Components[i]; pp.inOtherCluster(component, t) {
 			notes = append(notes, line{memberTitle(component) + ": other cluster", styleTrouble})
 		}
 	}
@@ -92,10 +92,10 @@ func everBefore(states film.Series[film.RaftState], t float64, condition func(fi
 	return slices.ContainsFunc(states, func(s film.Sample[film.RaftState]) bool { return s.T <= t && condition(s.Value) })
 }
 
-func (c *pictureParts) memberAppearance(m *film.Machine, component *film.Component, versions versions, t float64) appearance {
+func (pp *pictureParts) memberAppearance(m *film.Machine, component *film.Component, versions versions, t float64) appearance {
 	state := component.States.At(t)
 	raft := component.Raft.At(t)
-	foreign := c.inOtherCluster(component, t)
+	foreign := pp.inOtherCluster(component, t)
 	unlisted := raft.Outside && !foreign
 	f := appearance{style: "member", title: memberTitle(component)}
 	if len(versions.etcd) > 1 && state.Version != "" && f.title == film.Etcd {
@@ -141,23 +141,23 @@ type logWindow struct {
 }
 
 // addLogs adds the log of each member. It is hidden while it changes too quickly to be read.
-func (c *pictureParts) addLogs() {
-	members := c.members()
+func (pp *pictureParts) addLogs() {
+	members := pp.members()
 	lenses := []film.Lens{film.LensWrite, film.LensRaft}
 	var changes []float64
 	for _, m := range members {
 		changes = append(changes, changeTimes(m.Raft)...)
 	}
 	slices.Sort(changes)
-	detailed := c.detailedIntervals(changes, lenses...)
-	omitted := c.omittedIntervals(film.LensRaft)
+	detailed := pp.detailedIntervals(changes, lenses...)
+	omitted := pp.omittedIntervals(film.LensRaft)
 	changes = slices.DeleteFunc(changes, func(t float64) bool { return !detailed.contains(t) })
 	for _, m := range members {
-		owner := c.endpoints[film.NewEndpoint(m.machine.Name, m.Name)]
+		owner := pp.endpoints[film.NewEndpoint(m.machine.Name, m.Name)]
 		if owner == nil {
 			continue
 		}
-		owner.log = c.add(&part{kind: logPart, card: owner.card, visibleIn: lenses})
+		owner.log = pp.add(&part{kind: logPart, card: owner.card, visibleIn: lenses})
 		owner.log.appearances = sample(func(t float64) appearance {
 			raft := m.Raft.At(t)
 			if !owner.isConnectable(t) || !detailed.contains(t) || omitted.contains(t) {
@@ -181,18 +181,18 @@ func longestLog(members []member, own film.RaftState, t float64) uint64 {
 }
 
 // addQuorumCaption adds the sentence that says whether etcd has a quorum.
-func (c *pictureParts) addQuorumCaption() {
-	members := c.members()
-	times := [][]float64{changeTimes(c.network.states), changeTimes(c.recording.Voters)}
+func (pp *pictureParts) addQuorumCaption() {
+	members := pp.members()
+	times := [][]float64{changeTimes(pp.network.states), changeTimes(pp.recording.Voters)}
 	for _, m := range members {
 		times = append(times, changeTimes(m.machine.Power), changeTimes(m.States), roleChanges(m.Raft))
 	}
-	c.addCaption("quorum", sample(func(t float64) appearance { return c.quorumAppearance(members, t) }, times...))
+	pp.addCaption("quorum", sample(func(t float64) appearance { return pp.quorumAppearance(members, t) }, times...))
 }
 
-func (c *pictureParts) addCaption(name string, appearances film.Series[appearance]) *part {
-	caption := c.add(&part{kind: captionPart, name: name, appearances: appearances})
-	c.captions = append(c.captions, caption)
+func (pp *pictureParts) addCaption(name string, appearances film.Series[appearance]) *part {
+	caption := pp.add(&part{kind: captionPart, name: name, appearances: appearances})
+	pp.captions = append(pp.captions, caption)
 	return caption
 }
 
@@ -200,8 +200,8 @@ func captionAppearance(text, style string) appearance {
 	return appearance{style: "caption", lines: []line{{text, style}}}
 }
 
-func (c *pictureParts) quorumAppearance(members []member, t float64) appearance {
-	if clusters := c.clustersAt(members, t); len(clusters) > 1 {
+func (pp *pictureParts) quorumAppearance(members []member, t float64) appearance {
+	if clusters := pp.clustersAt(members, t); len(clusters) > 1 {
 		text := fmt.Sprintf("etcd's members belong to %d clusters: %s", len(clusters), strings.Join(clusters, "; "))
 		return captionAppearance(text, styleStrong)
 	}
@@ -219,7 +219,7 @@ func (c *pictureParts) quorumAppearance(members []member, t float64) appearance 
 	if len(voters) == 0 {
 		return appearance{}
 	}
-	size := max(len(voters), c.recording.Voters.At(t))
+	size := max(len(voters), pp.recording.Voters.At(t))
 	switch {
 	case size == 1 && len(up) == 1:
 		return captionAppearance("etcd: its only member is up", "")
@@ -229,7 +229,7 @@ func (c *pictureParts) quorumAppearance(members []member, t float64) appearance 
 		return captionAppearance("etcd has no quorum: its only member is down", styleTrouble)
 	}
 	quorum := size/2 + 1
-	connected := c.largestConnectedGroup(up, t)
+	connected := pp.largestConnectedGroup(up, t)
 	text := fmt.Sprintf("%d of %d members up", len(up), size)
 	if connected < len(up) {
 		text += fmt.Sprintf(", at most %d on one side of the cut", connected)
@@ -242,10 +242,10 @@ func (c *pictureParts) quorumAppearance(members []member, t float64) appearance 
 }
 
 // clustersAt returns one text for each etcd cluster ID at time t. The text lists the machines whose members have that ID.
-func (c *pictureParts) clustersAt(members []member, t float64) []string {
+func (pp *pictureParts) clustersAt(members []member, t float64) []string {
 	members = slices.DeleteFunc(slices.Clone(members), func(m member) bool {
 		raft := m.Raft.At(t)
-		return raft.ClusterID == "" || raft.Outside && !c.inOtherCluster(m.Component, t)
+		return raft.ClusterID == "" || raft.Outside && !pp.inOtherCluster(m.Component, t)
 	})
 	var clusters []string
 	for _, cluster := range groupBy(members, func(m member) string { return m.Raft.At(t).ClusterID }) {
@@ -270,12 +270,12 @@ func (m member) lastRole(t float64) string {
 }
 
 // largestConnectedGroup returns how many of the members the best-connected one can exchange messages with, counting itself.
-func (c *pictureParts) largestConnectedGroup(members []member, t float64) int {
+func (pp *pictureParts) largestConnectedGroup(members []member, t float64) int {
 	largest := 0
 	for _, a := range members {
 		size := 0
 		for _, b := range members {
-			if !c.network.isCutEitherWay(a.machine.Name, b.machine.Name, t) {
+			if !pp.network.isCutEitherWay(a.machine.Name, b.machine.Name, t) {
 				size++
 			}
 		}

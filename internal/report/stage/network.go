@@ -44,7 +44,7 @@ type machineCuts struct {
 	cannotSendTo, cannotReceiveFrom []string
 }
 
-func (s machineCuts) peers() []string { return slices.Concat(s.cannotSendTo, s.cannotReceiveFrom) }
+func (c machineCuts) peers() []string { return slices.Concat(c.cannotSendTo, c.cannotReceiveFrom) }
 
 func linkCutStateAt(recording *film.Recording, t float64) linkCutState {
 	l := linkCutState{cut: map[[2]string]bool{}, notes: map[string]string{}}
@@ -122,10 +122,10 @@ func (l *linkCutState) describe(group []machineCuts, machines int) {
 }
 
 // addCutCaption adds the sentence that says which links are cut.
-func (c *pictureParts) addCutCaption() {
+func (pp *pictureParts) addCutCaption() {
 	const mostSentences = 3
-	c.addCaption("cuts", sample(func(t float64) appearance {
-		sentences := c.network.states.At(t).sentences
+	pp.addCaption("cuts", sample(func(t float64) appearance {
+		sentences := pp.network.states.At(t).sentences
 		if len(sentences) == 0 {
 			return appearance{}
 		}
@@ -133,5 +133,5 @@ func (c *pictureParts) addCutCaption() {
 			sentences = append(slices.Clone(sentences[:mostSentences]), "more links are cut")
 		}
 		return captionAppearance("Network: "+strings.Join(sentences, "; "), styleTrouble)
-	}, changeTimes(c.network.states)))
+	}, changeTimes(pp.network.states)))
 }

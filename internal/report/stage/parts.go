@@ -160,14 +160,14 @@ func newPictureParts(recording *film.Recording, steps []film.Step) *pictureParts
 	return c
 }
 
-func (c *pictureParts) add(p *part) *part {
-	c.parts = append(c.parts, p)
+func (pp *pictureParts) add(p *part) *part {
+	pp.parts = append(pp.parts, p)
 	return p
 }
 
-func (c *pictureParts) cardsOf(t tier) []*card {
+func (pp *pictureParts) cardsOf(t tier) []*card {
 	var cards []*card
-	for _, card := range c.cards {
+	for _, card := range pp.cards {
 		if card.tier == t {
 			cards = append(cards, card)
 		}
@@ -176,15 +176,15 @@ func (c *pictureParts) cardsOf(t tier) []*card {
 }
 
 // partAt returns the part that stands for an endpoint at a time, or nil if the picture has none.
-func (c *pictureParts) partAt(endpoint film.Endpoint, t float64) *part {
-	card := c.cardOf[endpoint.Machine()]
+func (pp *pictureParts) partAt(endpoint film.Endpoint, t float64) *part {
+	card := pp.cardOf[endpoint.Machine()]
 	switch {
 	case card == nil:
 		return nil
-	case c.endpoints[endpoint] != nil:
-		return c.endpoints[endpoint]
+	case pp.endpoints[endpoint] != nil:
+		return pp.endpoints[endpoint]
 	case isPod(endpoint.Name()):
-		return c.podSlotAt(endpoint.Name(), card, t)
+		return pp.podSlotAt(endpoint.Name(), card, t)
 	case card.frame.kind == pillPart:
 		return card.frame
 	case card.showsSeveralMachines():
@@ -194,23 +194,23 @@ func (c *pictureParts) partAt(endpoint film.Endpoint, t float64) *part {
 }
 
 // partsNamed returns the parts that an entry of Step.Focus stands for.
-func (c *pictureParts) partsNamed(name string) []*part {
+func (pp *pictureParts) partsNamed(name string) []*part {
 	var parts []*part
 	if isPod(name) {
-		for _, podSlot := range c.podSlots[name] {
+		for _, podSlot := range pp.podSlots[name] {
 			parts = append(parts, podSlot.part)
 		}
 		return parts
 	}
-	if card := c.cardOf[name]; card != nil {
-		for _, p := range c.parts {
+	if card := pp.cardOf[name]; card != nil {
+		for _, p := range pp.parts {
 			if p.card == card {
 				parts = append(parts, p)
 			}
 		}
 		return parts
 	}
-	if p := c.partAt(film.Endpoint(name), 0); p != nil {
+	if p := pp.partAt(film.Endpoint(name), 0); p != nil {
 		parts = append(parts, p)
 	}
 	return parts
@@ -222,10 +222,10 @@ func isPod(name string) bool { return strings.HasPrefix(name, "pod/") }
 // etcd log. sortedChanges has the times of those changes. The intervals come from the steps that are visible in one of the
 // lenses: the moment of each step's still picture, and each of its shots that has few changes. Keeping all changes of a run
 // would make its scene many times larger.
-func (c *pictureParts) detailedIntervals(sortedChanges []float64, lenses ...film.Lens) intervals {
+func (pp *pictureParts) detailedIntervals(sortedChanges []float64, lenses ...film.Lens) intervals {
 	const mostChanges = 40 // The most changes that are drawn in one animation segment. A heuristic: more would go by too quickly to read.
 	var detailed intervals
-	for _, step := range c.steps {
+	for _, step := range pp.steps {
 		if !step.IsUserAction && !slices.Contains(lenses, step.Lens) {
 			continue
 		}
@@ -241,9 +241,9 @@ func (c *pictureParts) detailedIntervals(sortedChanges []float64, lenses ...film
 }
 
 // omittedIntervals returns the intervals for which the recording lacks the messages of one topic (lens).
-func (c *pictureParts) omittedIntervals(lens film.Lens) intervals {
+func (pp *pictureParts) omittedIntervals(lens film.Lens) intervals {
 	var omitted intervals
-	for _, omission := range c.recording.Omissions {
+	for _, omission := range pp.recording.Omissions {
 		if omission.Lens == lens {
 			omitted = append(omitted, interval{omission.From, omission.To})
 		}
@@ -252,13 +252,13 @@ func (c *pictureParts) omittedIntervals(lens film.Lens) intervals {
 }
 
 // addOmissionCaptions adds a caption for the periods in which a view (lens) looks idle only because its messages were not recorded.
-func (c *pictureParts) addOmissionCaptions() {
+func (pp *pictureParts) addOmissionCaptions() {
 	for _, lens := range film.Lenses() {
-		omitted := c.omittedIntervals(lens)
+		omitted := pp.omittedIntervals(lens)
 		if len(omitted) == 0 {
 			continue
 		}
-		caption := c.addCaption("omission", sample(func(t float64) appearance {
+		caption := pp.addCaption("omission", sample(func(t float64) appearance {
 			if omitted.contains(t) {
 				return captionAppearance("Routine messages are left out here, because the run has too many.", "")
 			}

@@ -41,7 +41,7 @@ type podHistory struct {
 	workload string
 }
 
-func (s podHistory) name() string { return "pod/" + s.pod.Namespace + "/" + s.pod.Name }
+func (h podHistory) name() string { return "pod/" + h.pod.Namespace + "/" + h.pod.Name }
 
 // podsInSlot is what a pod slot in the picture shows for a period of time: either one pod, or a count of several pods.
 type podsInSlot struct {
@@ -93,70 +93,70 @@ func userPodNames(pods []film.Pod) map[string]bool {
 	return names
 }
 
-func (c *pictureParts) addPods() {
-	needsKind := workloadsOfSeveralKinds(c.recording.Pods)
-	isShared := workloadsInSeveralNamespaces(c.recording.Pods)
+func (pp *pictureParts) addPods() {
+	needsKind := workloadsOfSeveralKinds(pp.recording.Pods)
+	isShared := workloadsInSeveralNamespaces(pp.recording.Pods)
 	histories := map[*card][]podHistory{} // the nil key holds the unscheduled pods
-	for i := range c.recording.Pods {
-		pod := &c.recording.Pods[i]
+	for i := range pp.recording.Pods {
+		pod := &pp.recording.Pods[i]
 		prefix := ""
 		if isShared[pod.Workload] {
 			prefix = pod.Namespace + "/"
-			c.podPrefixes["pod/"+pod.Namespace+"/"+pod.Name] = prefix
+			pp.podPrefixes["pod/"+pod.Namespace+"/"+pod.Name] = prefix
 		}
 		workload := prefix + pod.Workload
 		if needsKind[pod.Namespace+"/"+pod.Workload] {
 			workload = pod.WorkloadKind + "/" + workload
 		}
-		for _, place := range c.placesOf(pod) {
+		for _, place := range pp.placesOf(pod) {
 			times := [][]float64{changeTimes(pod.Runs), changeTimes(pod.API)}
 			if place != nil {
 				times = append(times, place.powerChanges())
 			}
-			states := sample(func(t float64) podState { return c.podStateAt(pod, place, t) }, times...)
+			states := sample(func(t float64) podState { return pp.podStateAt(pod, place, t) }, times...)
 			if anyValueMatches(states, func(s podState) bool { return s != podState{} }) {
 				histories[place] = append(histories[place], podHistory{pod, states, prefix, workload})
 			}
 		}
 	}
-	for _, card := range c.cards {
+	for _, card := range pp.cards {
 		var ordinary []podHistory
 		var badges []podsInSlot
 		for _, s := range histories[card] {
-			if !card.showsSeveralMachines() && c.isShownAsBadge(s, card) {
+			if !card.showsSeveralMachines() && pp.isShownAsBadge(s, card) {
 				badges = append(badges, slotContentForBadge(s))
 			} else {
 				ordinary = append(ordinary, s)
 			}
 		}
 		capacity := podsPerMachine
-		if len(c.cardsOf(card.tier)) > 3 || card.showsSeveralMachines() {
+		if len(pp.cardsOf(card.tier)) > 3 || card.showsSeveralMachines() {
 			capacity = podsPerSmallCard
 		}
-		card.pods = c.addSlots(podPart, card, c.slotContentsOf(ordinary, capacity))
-		card.badges = append(card.badges, c.addSlots(badgePart, card, badges)...)
+		card.pods = pp.addSlots(podPart, card, pp.slotContentsOf(ordinary, capacity))
+		card.badges = append(card.badges, pp.addSlots(badgePart, card, badges)...)
 	}
-	c.unscheduledPodSlots = c.addSlots(podPart, nil, c.slotContentsOf(histories[nil], podsInTray))
-	c.addUnscheduledPodTray()
+	pp.unscheduledPodSlots = pp.addSlots(podPart, nil, pp.slotContentsOf(histories[nil], podsInTray))
+	pp.addUnscheduledPodTray()
 }
 
 // placesOf returns the machine cards on which a pod may appear. The result includes nil, which stands for the tray of unscheduled pods.
-func (c *pictureParts) placesOf(pod *film.Pod) []*card {
+func (pp *pictureParts) placesOf(pod *film.Pod) []*card {
 	places := []*card{nil}
 	for _, run := range pod.Runs {
-		places = appendNew(places, c.cardOf[run.Value.Machine])
+		places = appendNew(places, pp.cardOf[run.Value.Machine])
 	}
 	for _, api := range pod.API {
-		places = appendNew(places, c.cardOf[api.Value.Node])
+		places = appendNew(places, pp.cardOf[api.Value.Node])
 	}
 	return places
 }
 
 // podStateAt returns how a pod appears on a card at time t: whether it really runs there, and what the API says if that differs. A nil
 // card means the tray of unscheduled pods.
-func (c *pictureParts) podStateAt(pod *film.Pod, place *card, t float64) podState {
+func (pp *pictureParts) podStateAt(pod *film.Pod, place *card, t float64) podState {
 	run, api := pod.Runs.At(t), pod.API.At(t)
-	listed := api.Status != "" && c.cardOf[api.Node] == place
+	listed := api.Status != "" && pp.cardOf[api.Node] == place
 	if place == nil {
 		if !listed {
 			return podState{}
@@ -166,9 +166,9 @@ func (c *pictureParts) podStateAt(pod *film.Pod, place *card, t float64) podStat
 		}
 		return podState{actualStatus: api.Status}
 	}
-	runs := run.Containers > 0 && c.cardOf[run.Machine] == place
+	runs := run.Containers > 0 && pp.cardOf[run.Machine] == place
 	state := podState{isRunning: true, actualStatus: "runs"}
-	if runs && c.machines[run.Machine].Power.At(t) == film.PowerFrozen {
+	if runs && pp.machines[run.Machine].Power.At(t) == film.PowerFrozen {
 		state = podState{actualStatus: "frozen"}
 	}
 	switch {
@@ -194,13 +194,13 @@ func (c *pictureParts) podStateAt(pod *film.Pod, place *card, t float64) podStat
 
 // isShownAsBadge reports whether a pod is drawn only as a small badge. That is so for the cluster's own pods, such as CoreDNS,
 // unless a step is about them.
-func (c *pictureParts) isShownAsBadge(s podHistory, card *card) bool {
-	return s.pod.IsSystemPod && !c.focus[s.name()] && card.frame.kind == framePart
+func (pp *pictureParts) isShownAsBadge(s podHistory, card *card) bool {
+	return s.pod.IsSystemPod && !pp.focus[s.name()] && card.frame.kind == framePart
 }
 
 // slotContentsOf decides how to show the pods of one card or of the tray, which has capacity slots. If the pods fit, each is shown
 // individually. Otherwise they are counted by workload, except for a few that a step is about.
-func (c *pictureParts) slotContentsOf(histories []podHistory, capacity int) []podsInSlot {
+func (pp *pictureParts) slotContentsOf(histories []podHistory, capacity int) []podsInSlot {
 	var contents []podsInSlot
 	for _, s := range histories {
 		contents = append(contents, slotContentForPod(s))
@@ -211,7 +211,7 @@ func (c *pictureParts) slotContentsOf(histories []podHistory, capacity int) []po
 	contents = nil
 	var counted []podHistory
 	for _, s := range histories {
-		if c.focus[s.name()] && len(contents) < maxPodsInFocus {
+		if pp.focus[s.name()] && len(contents) < maxPodsInFocus {
 			contents = append(contents, slotContentForPod(s))
 		} else {
 			counted = append(counted, s)
@@ -221,12 +221,12 @@ func (c *pictureParts) slotContentsOf(histories []podHistory, capacity int) []po
 	room := max(capacity-len(assignSlots(contents)), 1)
 	for i, workload := range workloads {
 		if i == room-1 && len(workloads) > room {
-			return append(contents, c.slotContentForPodCounts("other", slices.Concat(workloads[i:]...)))
+			return append(contents, pp.slotContentForPodCounts("other", slices.Concat(workloads[i:]...)))
 		}
 		if len(workload) == 1 {
 			contents = append(contents, slotContentForPod(workload[0]))
 		} else {
-			contents = append(contents, c.slotContentForPodCounts(workload[0].workload, workload))
+			contents = append(contents, pp.slotContentForPodCounts(workload[0].workload, workload))
 		}
 	}
 	return contents
@@ -278,7 +278,7 @@ func slotContentForBadge(s podHistory) podsInSlot {
 }
 
 // slotContentForPodCounts returns slot content that counts the given pods by state, instead of showing each one.
-func (c *pictureParts) slotContentForPodCounts(workload string, histories []podHistory) podsInSlot {
+func (pp *pictureParts) slotContentForPodCounts(workload string, histories []podHistory) podsInSlot {
 	type change struct {
 		t        float64
 		from, to podState
@@ -303,12 +303,12 @@ func (c *pictureParts) slotContentForPodCounts(workload string, histories []podH
 			changes = changes[1:]
 		}
 		return podCountsAppearance(workload, counts)
-	}, c.thinUpdateTimes(times)))
+	}, pp.thinUpdateTimes(times)))
 }
 
 // thinUpdateTimes limits how often a displayed pod count is updated. If there are more than 300 times, it keeps only an evenly spread
 // sample, the end of each burst of changes, and the times of each step's still picture and end.
-func (c *pictureParts) thinUpdateTimes(times []float64) []float64 {
+func (pp *pictureParts) thinUpdateTimes(times []float64) []float64 {
 	const most = 300
 	slices.Sort(times)
 	times = slices.Compact(times)
@@ -324,7 +324,7 @@ func (c *pictureParts) thinUpdateTimes(times []float64) []float64 {
 			kept = append(kept, times[i-1])
 		}
 	}
-	for _, step := range c.steps {
+	for _, step := range pp.steps {
 		kept = append(kept, step.StillFrameAt, step.Shots[len(step.Shots)-1].To)
 	}
 	return kept
@@ -386,10 +386,10 @@ func assignSlots(contents []podsInSlot) [][]podsInSlot {
 }
 
 // addSlots adds as many pod slots to a machine's card as are needed to show contents. A nil card means the tray of unscheduled pods.
-func (c *pictureParts) addSlots(kind partKind, card *card, contents []podsInSlot) []*part {
+func (pp *pictureParts) addSlots(kind partKind, card *card, contents []podsInSlot) []*part {
 	var parts []*part
 	for _, place := range assignSlots(contents) {
-		p := c.add(&part{kind: kind, card: card, highlightedIn: []film.Lens{film.LensWrite, film.LensHeartbeats, film.LensTraffic}})
+		p := pp.add(&part{kind: kind, card: card, highlightedIn: []film.Lens{film.LensWrite, film.LensHeartbeats, film.LensTraffic}})
 		var times [][]float64
 		if card == nil {
 			p.name = "pending"
@@ -402,7 +402,7 @@ func (c *pictureParts) addSlots(kind partKind, card *card, contents []podsInSlot
 				p.name = "counted"
 			}
 			for _, s := range o.histories {
-				c.podSlots[s.name()] = append(c.podSlots[s.name()], podSlot{p, o.during})
+				pp.podSlots[s.name()] = append(pp.podSlots[s.name()], podSlot{p, o.during})
 			}
 		}
 		p.appearances = sample(func(t float64) appearance { return slotAppearanceAt(place, card, t) }, times...)
@@ -424,8 +424,8 @@ func slotAppearanceAt(place []podsInSlot, card *card, t float64) appearance {
 }
 
 // podSlotAt returns the part of a card that shows a pod at a time, or nil.
-func (c *pictureParts) podSlotAt(pod string, card *card, t float64) *part {
-	for _, podSlot := range c.podSlots[pod] {
+func (pp *pictureParts) podSlotAt(pod string, card *card, t float64) *part {
+	for _, podSlot := range pp.podSlots[pod] {
 		if podSlot.part.card == card && podSlot.during.contains(t) {
 			return podSlot.part
 		}
@@ -434,16 +434,16 @@ func (c *pictureParts) podSlotAt(pod string, card *card, t float64) *part {
 }
 
 // addUnscheduledPodTray adds the outline around the pods that have no node. It is drawn only while there are any.
-func (c *pictureParts) addUnscheduledPodTray() {
-	if len(c.unscheduledPodSlots) == 0 {
+func (pp *pictureParts) addUnscheduledPodTray() {
+	if len(pp.unscheduledPodSlots) == 0 {
 		return
 	}
 	var times [][]float64
-	for _, p := range c.unscheduledPodSlots {
+	for _, p := range pp.unscheduledPodSlots {
 		times = append(times, changeTimes(p.appearances))
 	}
-	c.unscheduledPodTray = c.add(&part{kind: trayPart, appearances: sample(func(t float64) appearance {
-		if slices.ContainsFunc(c.unscheduledPodSlots, func(p *part) bool { return p.appearances.At(t).style != "" }) {
+	pp.unscheduledPodTray = pp.add(&part{kind: trayPart, appearances: sample(func(t float64) appearance {
+		if slices.ContainsFunc(pp.unscheduledPodSlots, func(p *part) bool { return p.appearances.At(t).style != "" }) {
 			return appearance{style: "tray", title: "without a node"}
 		}
 		return appearance{}

@@ -84,31 +84,31 @@ type scheduledShot struct {
 	holdSeconds float64 // extra seconds for which the animation segment's last frame stays on the screen
 }
 
-func (c scheduledShot) end() float64 { return c.begin + c.Seconds + c.holdSeconds }
+func (s scheduledShot) end() float64 { return s.begin + s.Seconds + s.holdSeconds }
 
 // screenTime converts a time of the run to the time in the animation at which it is shown.
-func (c scheduledShot) screenTime(t float64) float64 {
-	if t <= c.From {
-		return c.begin
+func (s scheduledShot) screenTime(t float64) float64 {
+	if t <= s.From {
+		return s.begin
 	}
-	return c.begin + (t-c.From)/(c.To-c.From)*c.Seconds*c.MovingFraction
+	return s.begin + (t-s.From)/(s.To-s.From)*s.Seconds*s.MovingFraction
 }
 
 // runTime returns the time of the run at a time on the screen.
-func (c scheduledShot) runTime(screen float64) float64 {
-	if screen >= c.begin+c.Seconds*c.MovingFraction {
-		return c.To
+func (s scheduledShot) runTime(screen float64) float64 {
+	if screen >= s.begin+s.Seconds*s.MovingFraction {
+		return s.To
 	}
-	return c.From + (c.To-c.From)*(screen-c.begin)/(c.Seconds*c.MovingFraction)
+	return s.From + (s.To-s.From)*(screen-s.begin)/(s.Seconds*s.MovingFraction)
 }
 
 // forEachScreenInterval splits the cue at the given sorted times of the run, and calls each for every piece. The arguments are the index of
 // the latest time that has been reached, and the interval in which the piece is on the screen.
-func (c scheduledShot) forEachScreenInterval(times []float64, each func(index int, onScreen interval)) {
-	for i := indexAt(times, c.From); i < len(times) && times[i] <= c.To; i++ {
-		onScreen := interval{c.screenTime(times[i]), c.end()}
-		if i+1 < len(times) && times[i+1] <= c.To {
-			onScreen.to = c.screenTime(times[i+1])
+func (s scheduledShot) forEachScreenInterval(times []float64, each func(index int, onScreen interval)) {
+	for i := indexAt(times, s.From); i < len(times) && times[i] <= s.To; i++ {
+		onScreen := interval{s.screenTime(times[i]), s.end()}
+		if i+1 < len(times) && times[i+1] <= s.To {
+			onScreen.to = s.screenTime(times[i+1])
 		}
 		each(i, onScreen)
 	}

@@ -39,30 +39,30 @@ func newTimer(recorded *film.Timer, length float64) timer {
 
 // addTimers adds one picture element for each component and view (lens) that have timers. The element shows the most urgent of those
 // timers.
-func (c *pictureParts) addTimers() {
+func (pp *pictureParts) addTimers() {
 	var timers []timer
-	for i := range c.recording.Timers {
-		if t := &c.recording.Timers[i]; t.Lens != "" && !slices.Contains(periodicTimerSettings, t.Setting) {
-			timers = append(timers, newTimer(t, c.recording.Length))
+	for i := range pp.recording.Timers {
+		if t := &pp.recording.Timers[i]; t.Lens != "" && !slices.Contains(periodicTimerSettings, t.Setting) {
+			timers = append(timers, newTimer(t, pp.recording.Length))
 		}
 	}
 	for _, group := range groupBy(timers, func(t timer) string { return string(t.Owner) + " " + string(t.Lens) }) {
 		// The layout always has room for the timers of etcd members, controller managers and schedulers. The timer of any other
 		// component makes the picture larger, so it is shown only if a step is about that component.
-		owner := c.endpoints[group[0].Owner]
-		if owner != nil && (owner.kind == memberPart || usesLeaderElection(owner.name) || c.focus[string(group[0].Owner)]) {
-			c.addTimer(owner, group)
+		owner := pp.endpoints[group[0].Owner]
+		if owner != nil && (owner.kind == memberPart || usesLeaderElection(owner.name) || pp.focus[string(group[0].Owner)]) {
+			pp.addTimer(owner, group)
 		}
 	}
 }
 
-func (c *pictureParts) addTimer(owner *part, timers []timer) {
+func (pp *pictureParts) addTimer(owner *part, timers []timer) {
 	lens := timers[0].Lens
 	// While no timer is overdue, one of them is shown as an example: if possible, one that becomes overdue at some time in the run.
 	routine := timers[max(slices.IndexFunc(timers, func(t timer) bool { return len(t.overdueIntervals) > 0 }), 0)]
 	var detailed intervals
 	if owner.kind == memberPart || usesLeaderElection(owner.name) {
-		detailed = c.detailedIntervals(changeTimes(routine.Countdowns), lens)
+		detailed = pp.detailedIntervals(changeTimes(routine.Countdowns), lens)
 	}
 	times := [][]float64{
 		detailed.edges(),
@@ -74,7 +74,7 @@ func (c *pictureParts) addTimer(owner *part, timers []timer) {
 			times = append(times, []float64{overdue.from, overdue.to + timeResolutionSeconds})
 		}
 	}
-	for _, step := range c.steps {
+	for _, step := range pp.steps {
 		times = append(times, []float64{step.Shots[0].From})
 	}
 	type shown struct {
@@ -82,19 +82,19 @@ func (c *pictureParts) addTimer(owner *part, timers []timer) {
 		countdown  film.Countdown
 	}
 	series := sample(func(t float64) shown {
-		chosen, others := c.mostUrgentTimer(timers, t)
+		chosen, others := pp.mostUrgentTimer(timers, t)
 		if chosen == nil && detailed.contains(t) {
 			chosen = routine.Timer
 		}
 		if chosen == nil || chosen.Countdowns.At(t) == (film.Countdown{}) || owner.card.powerStyle(t) != "" || !owner.isConnectable(t) {
 			return shown{}
 		}
-		return shown{c.timerAppearance(chosen, others), chosen.Countdowns.At(t)}
+		return shown{pp.timerAppearance(chosen, others), chosen.Countdowns.At(t)}
 	}, times...)
 	if len(series) == 1 && series[0].Value.appearance.style == "" {
 		return
 	}
-	p := c.add(&part{kind: timerPart, card: owner.card, visibleIn: []film.Lens{lens}})
+	p := pp.add(&part{kind: timerPart, card: owner.card, visibleIn: []film.Lens{lens}})
 	if owner.kind == memberPart {
 		p.kind = electionPart
 	} else if !usesLeaderElection(owner.name) {
@@ -113,7 +113,7 @@ func roundToMillis(seconds float64) float64 { return math.Round(seconds*1000) / 
 // mostUrgentTimer returns the timer to show among those that are overdue at time t, or nil if none is. It prefers a timer whose subject the
 // current step is about, and ranks those for the cluster's own pods last. Within a rank, the earliest deadline wins. It also returns how
 // many other timers with the same setting are overdue.
-func (c *pictureParts) mostUrgentTimer(timers []timer, t float64) (*film.Timer, int) {
+func (pp *pictureParts) mostUrgentTimer(timers []timer, t float64) (*film.Timer, int) {
 	var overdue []*film.Timer
 	for _, candidate := range timers {
 		if candidate.overdueIntervals.contains(t) {
@@ -124,7 +124,7 @@ func (c *pictureParts) mostUrgentTimer(timers []timer, t float64) (*film.Timer, 
 		return nil, 0
 	}
 	var focus []string
-	for _, step := range c.steps {
+	for _, step := range pp.steps {
 		if step.Shots[0].From <= t && !step.OnlyInOwnLens {
 			focus = step.Focus
 		}
@@ -133,7 +133,7 @@ func (c *pictureParts) mostUrgentTimer(timers []timer, t float64) (*film.Timer, 
 		if slices.Contains(focus, strings.TrimPrefix(candidate.Subject, "node/")) {
 			return 0
 		}
-		if strings.HasPrefix(candidate.Subject, "pod/kube-system/") && !c.userPods[candidate.Subject] {
+		if strings.HasPrefix(candidate.Subject, "pod/kube-system/") && !pp.userPods[candidate.Subject] {
 			return 2
 		}
 		return 1
@@ -147,8 +147,8 @@ func (c *pictureParts) mostUrgentTimer(timers []timer, t float64) (*film.Timer, 
 
 // timerAppearance returns the text of a timer. The first line is its setting. If others is positive and the timer is about a pod or node, a
 // second line says how many more are overdue.
-func (c *pictureParts) timerAppearance(t *film.Timer, others int) appearance {
-	f := appearance{style: "timer", title: c.podPrefixes[t.Subject] + withShortPodNames(lastSegment(t.Subject)), lines: []line{{text: t.Setting}}}
+func (pp *pictureParts) timerAppearance(t *film.Timer, others int) appearance {
+	f := appearance{style: "timer", title: pp.podPrefixes[t.Subject] + withShortPodNames(lastSegment(t.Subject)), lines: []line{{text: t.Setting}}}
 	if strings.HasPrefix(t.Subject, "lease/") {
 		f.title = "Lease"
 	}

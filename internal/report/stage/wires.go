@@ -16,7 +16,7 @@ type wire struct {
 }
 
 // addWires adds the wires between etcd's members, and those of the connections that stay open.
-func (c *pictureParts) addWires() {
+func (pp *pictureParts) addWires() {
 	var wires []*wire
 	between := func(a, b *part) *wire {
 		for _, w := range wires {
@@ -29,7 +29,7 @@ func (c *pictureParts) addWires() {
 		return w
 	}
 	var members []*part
-	for _, card := range c.cards {
+	for _, card := range pp.cards {
 		members = append(members, card.etcdMembers...)
 	}
 	for i, a := range members {
@@ -39,32 +39,32 @@ func (c *pictureParts) addWires() {
 			w.highlightedIn = lensesOf(film.Etcd)
 		}
 	}
-	for _, pair := range c.serviceCalls {
+	for _, pair := range pp.serviceCalls {
 		between(pair[0], pair[1]).highlightedIn = lensesOf(film.Users)
 	}
 	var dead []deadConnection
-	for _, connection := range c.recording.Connections {
-		stops := c.partsOnConnectionPath(connection)
+	for _, connection := range pp.recording.Connections {
+		stops := pp.partsOnConnectionPath(connection)
 		for i := 1; i < len(stops); i++ {
-			between(stops[i-1], stops[i]).addConnection(connection, c.recording.Length)
+			between(stops[i-1], stops[i]).addConnection(connection, pp.recording.Length)
 		}
 		if len(stops) > 1 && connection.BrokenAt > 0 && stops[0].name == film.Kubelet {
-			dead = append(dead, deadConnection{connection.Path, brokenInterval(connection, c.recording.Length)})
+			dead = append(dead, deadConnection{connection.Path, brokenInterval(connection, pp.recording.Length)})
 		}
 	}
 	for _, w := range wires {
-		c.addWire(w)
+		pp.addWire(w)
 	}
-	c.addDeadConnectionCaption(dead)
+	pp.addDeadConnectionCaption(dead)
 }
 
 // partsOnConnectionPath returns the picture elements that a connection passes, or nil if it would only clutter the picture.
-func (c *pictureParts) partsOnConnectionPath(connection film.Connection) []*part {
+func (pp *pictureParts) partsOnConnectionPath(connection film.Connection) []*part {
 	var stops []*part
 	for _, endpoint := range connection.Path {
-		stop := c.partAt(endpoint, connection.OpenedAt)
+		stop := pp.partAt(endpoint, connection.OpenedAt)
 		if endpoint.Name() == film.Users && stop != nil && stop.kind == pillPart {
-			stop = c.apiUsers
+			stop = pp.apiUsers
 		}
 		if stop == nil || isPod(endpoint.Name()) {
 			return nil
@@ -106,13 +106,13 @@ func (w *wire) addConnection(connection film.Connection, length float64) {
 	w.openPeriods = append(w.openPeriods, open)
 }
 
-func (c *pictureParts) addWire(w *wire) {
+func (pp *pictureParts) addWire(w *wire) {
 	a, b := w.ends[0], w.ends[1]
 	styles := sample(func(t float64) string {
 		switch {
 		case !a.isConnectable(t) || !b.isConnectable(t):
 			return ""
-		case c.areCutApart(a.card, b.card, t) && (w.alwaysDrawn || len(w.openPeriods) > 0):
+		case pp.areCutApart(a.card, b.card, t) && (w.alwaysDrawn || len(w.openPeriods) > 0):
 			return "wire cut"
 		case w.openPeriods.contains(t):
 			return "wire"
@@ -122,7 +122,7 @@ func (c *pictureParts) addWire(w *wire) {
 			return "wire"
 		}
 		return ""
-	}, changeTimes(a.appearances), changeTimes(b.appearances), changeTimes(c.network.states), w.openPeriods.edges(), w.halfOpenPeriods.edges())
+	}, changeTimes(a.appearances), changeTimes(b.appearances), changeTimes(pp.network.states), w.openPeriods.edges(), w.halfOpenPeriods.edges())
 	for _, kind := range []partKind{brokenWirePart, healthyWirePart} {
 		appearances := sample(func(t float64) appearance {
 			if style := styles.At(t); (style == "wire") == (kind == healthyWirePart) {
@@ -131,7 +131,7 @@ func (c *pictureParts) addWire(w *wire) {
 			return appearance{}
 		}, changeTimes(styles))
 		if anyValueMatches(appearances, func(f appearance) bool { return f.style != "" }) {
-			c.add(&part{kind: kind, highlightedIn: w.highlightedIn, appearances: appearances, ends: w.ends})
+			pp.add(&part{kind: kind, highlightedIn: w.highlightedIn, appearances: appearances, ends: w.ends})
 		}
 	}
 }
@@ -144,13 +144,13 @@ func (p *part) isConnectable(t float64) bool {
 }
 
 // areCutApart reports whether the links between all machines of two cards are cut, in at least one direction.
-func (c *pictureParts) areCutApart(a, b *card, t float64) bool {
+func (pp *pictureParts) areCutApart(a, b *card, t float64) bool {
 	if a == nil || b == nil {
 		return false
 	}
 	for _, one := range a.machines {
 		for _, other := range b.machines {
-			if !c.network.isCutEitherWay(one.Name, other.Name, t) {
+			if !pp.network.isCutEitherWay(one.Name, other.Name, t) {
 				return false
 			}
 		}
@@ -166,12 +166,12 @@ type deadConnection struct {
 
 // addDeadConnectionCaption adds the caption that explains the dotted wires of dead kubelet connections. It is visible only in the lenses
 // that involve kubelets.
-func (c *pictureParts) addDeadConnectionCaption(connections []deadConnection) {
+func (pp *pictureParts) addDeadConnectionCaption(connections []deadConnection) {
 	var all intervals
 	for _, connection := range connections {
 		all = append(all, connection.during)
 	}
-	caption := c.addCaption("dead connections", sample(func(t float64) appearance {
+	caption := pp.addCaption("dead connections", sample(func(t float64) appearance {
 		var clients, servers []string
 		for _, connection := range connections {
 			if connection.during.contains(t) {

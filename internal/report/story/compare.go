@@ -57,13 +57,13 @@ func (c *RunComparison) First() *TimelineEntryPair {
 }
 
 // Differs reports whether the two values differ by more than random variation.
-func (c *MetricPair) Differs() bool {
-	distance := math.Abs(c.A.Value - c.B.Value)
+func (p *MetricPair) Differs() bool {
+	distance := math.Abs(p.A.Value - p.B.Value)
 	least := timingJitterTolerance.Seconds()
-	if c.Unit == unitCount {
-		least = max(c.A.Value, c.B.Value) / 10
+	if p.Unit == unitCount {
+		least = max(p.A.Value, p.B.Value) / 10
 	}
-	return c.A.MissingReason != c.B.MissingReason || distance > least
+	return p.A.MissingReason != p.B.MissingReason || distance > least
 }
 
 // timingJitterTolerance is the largest time difference attributed to random variation. A heuristic: heartbeats are ten
@@ -126,28 +126,28 @@ func splitEntriesByProbe(scenes []TimelineEntry) []TimelineEntry {
 
 // appearsInTimeline reports whether every event of the timeline entry also appears, at about the same time, in some entry of another
 // timeline.
-func (s *TimelineEntry) appearsInTimeline(story []TimelineEntry) bool {
+func (t *TimelineEntry) appearsInTimeline(story []TimelineEntry) bool {
 	missing := func(e *sim.Event) bool {
 		return findFirst(story, func(o *TimelineEntry) bool {
-			return o.findEvent(e.Reason) != nil && (o.T-s.T).Abs() <= timingJitterTolerance
+			return o.findEvent(e.Reason) != nil && (o.T-t.T).Abs() <= timingJitterTolerance
 		}) == nil
 	}
-	return len(s.events) > 0 && !s.Act && !slices.ContainsFunc(s.events, missing)
+	return len(t.events) > 0 && !t.Act && !slices.ContainsFunc(t.events, missing)
 }
 
 // matchKey returns a key for the entry's subject that does not depend on the seed.
-func (s *TimelineEntry) matchKey() string {
+func (t *TimelineEntry) matchKey() string {
 	switch {
-	case s.Act:
-		return "act " + cmp.Or(s.Step.Name, s.Step.Command)
-	case s.events == nil:
-		return fmt.Sprint(s.category.name, s.Who, s.Lines[0].Tone)
-	case s.category == &leaderElectionCategory: // which instance becomes leader is random
-		return "leadership " + s.events[0].Object + " " + s.events[0].How
-	case s.category == &etcdCategory, s.category == &membershipCategory, s.category == &defaultEventCategory:
-		return s.category.name + " " + s.events[0].Reason
+	case t.Act:
+		return "act " + cmp.Or(t.Step.Name, t.Step.Command)
+	case t.events == nil:
+		return fmt.Sprint(t.category.name, t.Who, t.Lines[0].Tone)
+	case t.category == &leaderElectionCategory: // which instance becomes leader is random
+		return "leadership " + t.events[0].Object + " " + t.events[0].How
+	case t.category == &etcdCategory, t.category == &membershipCategory, t.category == &defaultEventCategory:
+		return t.category.name + " " + t.events[0].Reason
 	}
-	return s.category.name + " " + s.Who
+	return t.category.name + " " + t.Who
 }
 
 // difference describes how the runs differ in this entry, or returns "" if only by random variation.
@@ -237,8 +237,8 @@ func (s *StateIndex) isServing(p *PodLifecycle, t sim.Time) bool {
 	return p.readyAt(t) && s.ContainersRunning(p.Name, p.Node, t)
 }
 
-func (t PodCount) plus(o PodCount, times int) PodCount {
-	return PodCount{t.Time, t.NotTerminating + times*o.NotTerminating, t.Ready + times*o.Ready, t.Serving + times*o.Serving}
+func (c PodCount) plus(o PodCount, times int) PodCount {
+	return PodCount{c.Time, c.NotTerminating + times*o.NotTerminating, c.Ready + times*o.Ready, c.Serving + times*o.Serving}
 }
 
 // RecoveryTimes holds the times from which a run stayed healthy until its end. A time is NeverTime if the run did not

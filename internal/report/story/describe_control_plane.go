@@ -58,36 +58,36 @@ func describeUpgrade(m *runIndex, s *TimelineEntry) []Line {
 
 // occurredSoonAfter reports whether e occurred within the given time after an event with that reason and object on the same
 // machine.
-func (m *runIndex) occurredSoonAfter(e *sim.Event, within time.Duration, reason, object string) bool {
-	return slices.ContainsFunc(m.eventsFor(reason, object), func(o *sim.Event) bool {
+func (r *runIndex) occurredSoonAfter(e *sim.Event, within time.Duration, reason, object string) bool {
+	return slices.ContainsFunc(r.eventsFor(reason, object), func(o *sim.Event) bool {
 		return o.Machine == e.Machine && o.T <= e.T && e.T.Sub(o.T) < within
 	})
 }
 
 // isUpgradeRestart reports whether an etcd member's event is part of a restart caused by a kubeadm upgrade.
-func (m *runIndex) isUpgradeRestart(e *sim.Event) bool {
+func (r *runIndex) isUpgradeRestart(e *sim.Event) bool {
 	// How long after the start of a member's upgrade its events count as part of it. A heuristic: by then, kubeadm has moved on to the next
 	// component.
 	const takes = time.Minute
-	return objectKind(e.Object) == "etcdmember" && m.occurredSoonAfter(e, takes, "Upgrading", "pod/kube-system/etcd-"+objectBaseName(e.Object))
+	return objectKind(e.Object) == "etcdmember" && r.occurredSoonAfter(e, takes, "Upgrading", "pod/kube-system/etcd-"+objectBaseName(e.Object))
 }
 
 // isRepeatedFailure reports whether an etcd member failed to start for the same reason as on its previous attempt.
-func (m *runIndex) isRepeatedFailure(e *sim.Event) bool {
+func (r *runIndex) isRepeatedFailure(e *sim.Event) bool {
 	// The longest gap between consecutive start attempts. The kubelet waits up to 5 min (MaxContainerBackOff) between restarts.
 	const pause = 6 * time.Minute
-	return e.Reason == "MemberFailed" && slices.ContainsFunc(m.eventsFor(e.Reason, e.Object), func(o *sim.Event) bool {
+	return e.Reason == "MemberFailed" && slices.ContainsFunc(r.eventsFor(e.Reason, e.Object), func(o *sim.Event) bool {
 		return o.Seq < e.Seq && o.Name == e.Name && e.T.Sub(o.T) < pause
 	})
 }
 
 // isRepeatedRemoval reports whether e repeats an earlier MemberRemoved event. A removed etcd member emits one each time it is restarted.
-func (m *runIndex) isRepeatedRemoval(e *sim.Event) bool {
+func (r *runIndex) isRepeatedRemoval(e *sim.Event) bool {
 	if e.Reason != "MemberRemoved" {
 		return false
 	}
-	for _, o := range slices.Backward(m.eventsByObject[e.Object]) {
-		if o.Seq < e.Seq && o.T >= m.run.Start && (o.Reason == "MemberRemoved" || o.Reason == "MemberReady") {
+	for _, o := range slices.Backward(r.eventsByObject[e.Object]) {
+		if o.Seq < e.Seq && o.T >= r.run.Start && (o.Reason == "MemberRemoved" || o.Reason == "MemberReady") {
 			return o.Reason == "MemberRemoved"
 		}
 	}
@@ -95,9 +95,9 @@ func (m *runIndex) isRepeatedRemoval(e *sim.Event) bool {
 }
 
 // precedesMemberExit reports whether e removes an etcd member that shuts down soon afterwards. The timeline then shows only the shutdown.
-func (m *runIndex) precedesMemberExit(e *sim.Event) bool {
+func (r *runIndex) precedesMemberExit(e *sim.Event) bool {
 	const soon = 3 * time.Second // How soon after its removal the member must shut down. A heuristic: that normally takes one election timeout.
-	return e.Reason == "MembershipChanged" && slices.ContainsFunc(m.eventsFor("MemberRemoved", e.Object), func(o *sim.Event) bool {
+	return e.Reason == "MembershipChanged" && slices.ContainsFunc(r.eventsFor("MemberRemoved", e.Object), func(o *sim.Event) bool {
 		return o.T >= e.T && o.T.Sub(e.T) < soon
 	})
 }
@@ -105,8 +105,8 @@ func (m *runIndex) precedesMemberExit(e *sim.Event) bool {
 // isTransientExit reports whether an exit can be left out of the timeline because a control plane component exited once or twice and its
 // supervisor restarted it. A heuristic: three exits indicate a lasting problem. A Killing event, as after a failed probe, does not count as
 // an exit: it stays in the timeline because it explains the outage that follows.
-func (m *runIndex) isTransientExit(e *sim.Event) bool {
-	p := m.podAt(e.Object, e.T)
+func (r *runIndex) isTransientExit(e *sim.Event) bool {
+	p := r.podAt(e.Object, e.T)
 	isExit := e.Reason == "ContainerDied" || e.Reason == "ServiceExited"
 	if !isExit || p != nil && objectKind(p.Owner) != "node" {
 		return false
@@ -115,19 +115,19 @@ func (m *runIndex) isTransientExit(e *sim.Event) bool {
 		// An exit this soon after a leader election event is attributed to it. A heuristic: the scheduler takes 5s to exit after it loses
 		// leadership.
 		const soon = 10 * time.Second
-		return m.occurredSoonAfter(e, soon, "LeaderElection", "lease/kube-system/"+strings.TrimSuffix(objectBaseName(e.Object), "-"+e.Machine))
+		return r.occurredSoonAfter(e, soon, "LeaderElection", "lease/kube-system/"+strings.TrimSuffix(objectBaseName(e.Object), "-"+e.Machine))
 	}
-	ended := func(o *sim.Event) bool { return o.Name == e.Name && o.T >= m.run.Start && !lostLock(o) }
-	return lostLock(e) || len(filter(m.eventsFor(e.Reason, e.Object), ended)) < 3
+	ended := func(o *sim.Event) bool { return o.Name == e.Name && o.T >= r.run.Start && !lostLock(o) }
+	return lostLock(e) || len(filter(r.eventsFor(e.Reason, e.Object), ended)) < 3
 }
 
 // isNotableLeaderChange reports whether a leader election moved leadership to another machine or ended a long period
 // without a leader.
-func (m *runIndex) isNotableLeaderChange(e *sim.Event) bool {
+func (r *runIndex) isNotableLeaderChange(e *sim.Event) bool {
 	const long = 30 * time.Second // How long a component must be leaderless for that to be notable. A heuristic: longer than a plain restart takes.
 	var previous StateChange      // the latest change that had a leader
-	since := m.run.Start
-	for _, c := range m.changesByProperty[changeSeriesKey{LeaderChange, e.Component}] {
+	since := r.run.Start
+	for _, c := range r.changesByProperty[changeSeriesKey{LeaderChange, e.Component}] {
 		if c.Time >= e.T {
 			break
 		}
@@ -141,9 +141,9 @@ func (m *runIndex) isNotableLeaderChange(e *sim.Event) bool {
 
 // withContextualWording returns e, unless its usual wording would be misleading in the cluster's state at that time. It then returns a copy
 // that selects another variant in phrases.yaml, or has a longer message.
-func (m *runIndex) withContextualWording(e *sim.Event) *sim.Event {
+func (r *runIndex) withContextualWording(e *sim.Event) *sim.Event {
 	if e.Reason == "ZoneStateChanged" {
-		return m.withActualNodeCount(e)
+		return r.withActualNodeCount(e)
 	}
 	if e.Reason != "LeaderElection" {
 		return e
@@ -152,11 +152,11 @@ func (m *runIndex) withContextualWording(e *sim.Event) *sim.Event {
 	late := *e
 	late.Setting = ""
 	switch variant := eventWordingVariant(e); {
-	case (variant == "Expired" || variant == "Own") && m.takeoverWaitedForEtcdAlarm(e, longestRetryPeriod):
+	case (variant == "Expired" || variant == "Own") && r.takeoverWaitedForEtcdAlarm(e, longestRetryPeriod):
 		late.How = variant + "AfterAlarm"
-	case variant == "Expired" && m.takeoverWaitedForAPI(e):
+	case variant == "Expired" && r.takeoverWaitedForAPI(e):
 		late.How = "ExpiredInOutage"
-	case variant == "Own" && m.hasNoReadyAPIServer(e.T.Add(-longestRetryPeriod)) && !m.hasNoReadyAPIServer(e.T.Add(longestRetryPeriod)):
+	case variant == "Own" && r.hasNoReadyAPIServer(e.T.Add(-longestRetryPeriod)) && !r.hasNoReadyAPIServer(e.T.Add(longestRetryPeriod)):
 		late.How = "OwnAfterOutage"
 	default:
 		return e
@@ -165,24 +165,24 @@ func (m *runIndex) withContextualWording(e *sim.Event) *sim.Event {
 }
 
 // hasNoReadyAPIServer reports whether the cluster has API servers, and none of them is ready at time t.
-func (m *runIndex) hasNoReadyAPIServer(t sim.Time) bool {
-	servers := m.NamesInState(APIServerChange, APIServerReady, APIServerNotReady)
-	isReady := func(server string) bool { return m.At(APIServerChange, server, t).State == APIServerReady }
+func (r *runIndex) hasNoReadyAPIServer(t sim.Time) bool {
+	servers := r.NamesInState(APIServerChange, APIServerReady, APIServerNotReady)
+	isReady := func(server string) bool { return r.At(APIServerChange, server, t).State == APIServerReady }
 	return len(servers) > 0 && !slices.ContainsFunc(servers, isReady)
 }
 
 // takeoverWaitedForAPI reports whether the takeover e was held up by an outage of the API rather than by the duration of the Lease: the Lease
 // expired during an outage, and the API has been back for less than that duration.
-func (m *runIndex) takeoverWaitedForAPI(e *sim.Event) bool {
-	renewal := m.run.EventByID(e.Since)
-	return renewal != nil && m.hasNoReadyAPIServer(renewal.T.Add(e.Wait)) && m.hasNoReadyAPIServer(e.T.Add(-e.Wait))
+func (r *runIndex) takeoverWaitedForAPI(e *sim.Event) bool {
+	renewal := r.run.EventByID(e.Since)
+	return renewal != nil && r.hasNoReadyAPIServer(renewal.T.Add(e.Wait)) && r.hasNoReadyAPIServer(e.T.Add(-e.Wait))
 }
 
 // takeoverWaitedForEtcdAlarm reports whether the takeover e was held up by an etcd alarm, which was disarmed after the Lease had expired
 // and at most one retry period before e.
-func (m *runIndex) takeoverWaitedForEtcdAlarm(e *sim.Event, retryPeriod time.Duration) bool {
-	renewal := m.run.EventByID(e.Since)
-	for o := range elementPointers(m.run.Trace) {
+func (r *runIndex) takeoverWaitedForEtcdAlarm(e *sim.Event, retryPeriod time.Duration) bool {
+	renewal := r.run.EventByID(e.Since)
+	for o := range elementPointers(r.run.Trace) {
 		if o.Reason == "AlarmDisarmed" && o.T <= e.T && e.T.Sub(o.T) <= retryPeriod && (renewal == nil || o.T.Sub(renewal.T) > e.Wait) {
 			return true
 		}
@@ -357,14 +357,14 @@ func describeEventMessages(m *runIndex, s *TimelineEntry) []Line {
 // describeLeaderTimes returns a line with the time of each leader election event in g, unless all happened at the time of the entry. A
 // machine's controller manager and scheduler share an entry, but their timers are independent, and other entries refer to the individual
 // times.
-func (m *runIndex) describeLeaderTimes(s *TimelineEntry, g *namesWithSameKey[string]) []Line {
-	clockOf := func(e *sim.Event) string { return FormatClock(m.sinceScenarioStart(e.T)) }
+func (r *runIndex) describeLeaderTimes(s *TimelineEntry, g *namesWithSameKey[string]) []Line {
+	clockOf := func(e *sim.Event) string { return FormatClock(r.sinceScenarioStart(e.T)) }
 	if g.firstEvent.Reason != "LeaderElection" || g.count > len(g.names) || clockOf(g.lastEvent) == clockOf(s.events[0]) {
 		return nil
 	}
 	var times []string
 	for _, e := range s.events {
-		if name, text := s.eventText(m.withContextualWording(e)); text == g.key {
+		if name, text := s.eventText(r.withContextualWording(e)); text == g.key {
 			times = append(times, "the "+name+" at "+clockOf(e))
 		}
 	}
@@ -376,12 +376,12 @@ func (m *runIndex) describeLeaderTimes(s *TimelineEntry, g *namesWithSameKey[str
 const minReportedEventDelay = 3 * time.Second
 
 // laterTimeSuffix says when the events of a line happened, if that was noticeably later than the time of their entry.
-func (m *runIndex) laterTimeSuffix(s *TimelineEntry, g *namesWithSameKey[string]) string {
+func (r *runIndex) laterTimeSuffix(s *TimelineEntry, g *namesWithSameKey[string]) string {
 	if g.lastEvent.T.Sub(s.events[0].T) < minReportedEventDelay {
 		return ""
 	}
-	last := FormatClock(m.sinceScenarioStart(g.lastEvent.T))
-	if last == FormatClock(m.sinceScenarioStart(g.firstEvent.T)) {
+	last := FormatClock(r.sinceScenarioStart(g.lastEvent.T))
+	if last == FormatClock(r.sinceScenarioStart(g.firstEvent.T)) {
 		return " (at " + last + ")"
 	}
 	return " (the last at " + last + ")"
@@ -389,16 +389,16 @@ func (m *runIndex) laterTimeSuffix(s *TimelineEntry, g *namesWithSameKey[string]
 
 // eventText returns the subject and text for an event. name is "" if the entry's subject or the text already identifies
 // it.
-func (s *TimelineEntry) eventText(e *sim.Event) (name, text string) {
+func (t *TimelineEntry) eventText(e *sim.Event) (name, text string) {
 	name, text = objectBaseName(e.Object), eventSentence(e)
-	part := strings.TrimSuffix(name, "-"+s.Who) // strip the machine suffix from the name of a static pod
+	part := strings.TrimSuffix(name, "-"+t.Who) // strip the machine suffix from the name of a static pod
 	p, _ := wordingForEvent(e)
 	switch {
 	case p.Past != "":
 		return displayName(part), expandWordingPlaceholders(p.Past, e)
-	case p.Fault != "" && s.Who == name:
+	case p.Fault != "" && t.Who == name:
 		return "", InflectForCount(1, p.Fault)
-	case objectKind(e.Object) == "pod" && objectBaseName(s.Who) != name && part == name:
+	case objectKind(e.Object) == "pod" && objectBaseName(t.Who) != name && part == name:
 		return name, text
 	}
 	return "", text

@@ -66,13 +66,13 @@ func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
 }
 
 // describeZonesOfNodes returns a line with the number of nodes per zone, if the timeline entry summarizes nodes in several zones.
-func (m *runIndex) describeZonesOfNodes(s *TimelineEntry) []Line {
+func (r *runIndex) describeZonesOfNodes(s *TimelineEntry) []Line {
 	if !s.isSummary {
 		return nil
 	}
 	counts := map[string]int{}
 	for _, node := range s.subjects() {
-		counts[m.zoneTraceNameOf(node)]++
+		counts[r.zoneTraceNameOf(node)]++
 	}
 	if len(counts) < 2 {
 		return nil
@@ -90,7 +90,7 @@ func (m *runIndex) describeZonesOfNodes(s *TimelineEntry) []Line {
 
 // describeOutdatedTaint returns a line of explanation if e, the entry's first TaintAdded event, came after evictions were suspended or
 // after its node was Ready again.
-func (m *runIndex) describeOutdatedTaint(s *TimelineEntry, e *sim.Event) []Line {
+func (r *runIndex) describeOutdatedTaint(s *TimelineEntry, e *sim.Event) []Line {
 	if e.Name != corev1.TaintNodeUnreachable+":NoExecute" && e.Name != corev1.TaintNodeNotReady+":NoExecute" {
 		return nil
 	}
@@ -99,9 +99,9 @@ func (m *runIndex) describeOutdatedTaint(s *TimelineEntry, e *sim.Event) []Line 
 		taint = "the first taint"
 	}
 	switch {
-	case m.At(NodeChange, nodeNameOfEvent(m, e), e.T).State == NodeReady:
+	case r.At(NodeChange, nodeNameOfEvent(r, e), e.T).State == NodeReady:
 		return []Line{{ToneDetail, taint + " was already on its way when the node became Ready again"}}
-	case m.areEvictionsSuspendedAt(e):
+	case r.areEvictionsSuspendedAt(e):
 		return []Line{{ToneDetail, taint + " was already on its way when evictions were suspended"}}
 	}
 	return nil
@@ -109,19 +109,19 @@ func (m *runIndex) describeOutdatedTaint(s *TimelineEntry, e *sim.Event) []Line 
 
 // withActualNodeCount returns a ZoneStateChanged event, or a copy with a correction if nodes that it counts as NotReady have been Ready
 // again for a while. The controller reports what it saw during a pass, which takes long if its requests are throttled.
-func (m *runIndex) withActualNodeCount(e *sim.Event) *sim.Event {
-	if m.run.Before == nil {
+func (r *runIndex) withActualNodeCount(e *sim.Event) *sim.Event {
+	if r.run.Before == nil {
 		return e
 	}
 	var nodes, ready int64
-	for _, machine := range m.run.Before.Machines {
-		state := m.At(NodeChange, machine.Name, e.T).State
+	for _, machine := range r.run.Before.Machines {
+		state := r.At(NodeChange, machine.Name, e.T).State
 		hasNode := state == NodeReady || state == NodeNotReady || state == NodeUnknown
 		if !hasNode || controlplane.ZoneSubject(machine.Zone) != e.Name {
 			continue
 		}
 		nodes++
-		isReadyAt := func(t sim.Time) bool { return m.At(NodeChange, machine.Name, t).State == NodeReady }
+		isReadyAt := func(t sim.Time) bool { return r.At(NodeChange, machine.Name, t).State == NodeReady }
 		if isReadyAt(e.T.Add(time.Second)) && isReadyAt(e.T.Add(-time.Second)) {
 			ready++
 		}
@@ -138,7 +138,7 @@ func (m *runIndex) withActualNodeCount(e *sim.Event) *sim.Event {
 
 // countPodsMarkedNotReady returns how many pods an entry's events mark as not ready. A node that is lost repeatedly has its pods marked
 // each time, so only its largest outage counts.
-func (m *runIndex) countPodsMarkedNotReady(s *TimelineEntry) int {
+func (r *runIndex) countPodsMarkedNotReady(s *TimelineEntry) int {
 	type outage struct {
 		node  string
 		began *sim.Event
@@ -147,7 +147,7 @@ func (m *runIndex) countPodsMarkedNotReady(s *TimelineEntry) int {
 	podsByNode := map[string]int{}
 	for _, e := range s.events {
 		if e.Reason == "PodsMarkedNotReady" {
-			key := outage{e.Object, lastEventUntil(m.eventsFor("NodeNotReady", e.Object), e.T)}
+			key := outage{e.Object, lastEventUntil(r.eventsFor("NodeNotReady", e.Object), e.T)}
 			podsByOutage[key] += int(e.Count)
 			podsByNode[e.Object] = max(podsByNode[e.Object], podsByOutage[key])
 		}
@@ -161,21 +161,21 @@ func (m *runIndex) countPodsMarkedNotReady(s *TimelineEntry) int {
 
 // describeLastNode returns a line that says when an event like first happened to the last of an entry's nodes, if that was noticeably
 // later.
-func (m *runIndex) describeLastNode(s *TimelineEntry, first *sim.Event) []Line {
+func (r *runIndex) describeLastNode(s *TimelineEntry, first *sim.Event) []Line {
 	alike := filter(s.events, func(e *sim.Event) bool { return e.Reason == first.Reason && e.Name == first.Name })
 	last := alike[len(alike)-1]
 	if s.isSummary || last.Object == first.Object || last.T.Sub(first.T) < minReportedEventDelay {
 		return nil
 	}
-	return []Line{{ToneDetail, "the last, " + nodeNameOfEvent(m, last) + ", at " + FormatClock(m.sinceScenarioStart(last.T))}}
+	return []Line{{ToneDetail, "the last, " + nodeNameOfEvent(r, last) + ", at " + FormatClock(r.sinceScenarioStart(last.T))}}
 }
 
 // describeTaintDelay says why a node waited for the taint that e added. The event names only the last limit that held the node back.
-func (m *runIndex) describeTaintDelay(e *sim.Event) string {
-	zone := m.zoneTraceNameOf(nodeNameOfEvent(m, e))
+func (r *runIndex) describeTaintDelay(e *sim.Event) string {
+	zone := r.zoneTraceNameOf(nodeNameOfEvent(r, e))
 	var suspended time.Duration
 	rates := e.Setting
-	for _, log := range m.run.DelayLogs {
+	for _, log := range r.run.DelayLogs {
 		if log.Subject != zone {
 			continue
 		}
@@ -201,19 +201,19 @@ const minReportedNotReadyLead = 5 * time.Second
 
 // firstPodMarkedNotReadyAt returns the earliest time at which a pod of the entry's PodsMarkedNotReady events stopped being
 // ready. The result is no later than the entry's last event.
-func (m *runIndex) firstPodMarkedNotReadyAt(s *TimelineEntry) sim.Time {
+func (r *runIndex) firstPodMarkedNotReadyAt(s *TimelineEntry) sim.Time {
 	first := s.lastEventTime()
 	for _, e := range s.events {
 		if e.Reason != "PodsMarkedNotReady" {
 			continue
 		}
-		node := nodeNameOfEvent(m, e)
-		lost := m.At(NodeChange, node, e.T)
+		node := nodeNameOfEvent(r, e)
+		lost := r.At(NodeChange, node, e.T)
 		if lost.State == NodeReady {
 			continue
 		}
-		for _, i := range m.podsByNode[node] {
-			changes := m.run.Pods[i].StatusChanges
+		for _, i := range r.podsByNode[node] {
+			changes := r.run.Pods[i].StatusChanges
 			for n := 1; n < len(changes); n++ {
 				if changes[n-1].Ready && !changes[n].Ready && changes[n].Time >= lost.Time {
 					first = min(first, changes[n].Time)
@@ -226,15 +226,15 @@ func (m *runIndex) firstPodMarkedNotReadyAt(s *TimelineEntry) sim.Time {
 
 // areEvictionsSuspendedAt reports whether the controller manager that emitted e had just stopped evictions: either all, because no node
 // was Ready, or those in the small, unhealthy zone of the event's node.
-func (m *runIndex) areEvictionsSuspendedAt(e *sim.Event) bool {
-	zoneOfNode := m.zoneTraceNameOf(nodeNameOfEvent(m, e))
-	for _, log := range m.run.DelayLogs {
+func (r *runIndex) areEvictionsSuspendedAt(e *sim.Event) bool {
+	zoneOfNode := r.zoneTraceNameOf(nodeNameOfEvent(r, e))
+	for _, log := range r.run.DelayLogs {
 		isSuspended := log.Kind == controlplane.LimitSmallUnhealthyZone && log.Subject == zoneOfNode && timeDelayed(log, e.T, e.T+1) > 0
-		if isSuspended && !m.replacesOtherTaint(e) {
+		if isSuspended && !r.replacesOtherTaint(e) {
 			return true
 		}
 	}
-	for _, zone := range slices.Backward(m.zoneEvents) {
+	for _, zone := range slices.Backward(r.zoneEvents) {
 		if zone.T <= e.T {
 			return zone.Reason == "FullDisruption" && zone.Machine == e.Machine && e.T.Sub(zone.T) < time.Minute
 		}
@@ -243,13 +243,13 @@ func (m *runIndex) areEvictionsSuspendedAt(e *sim.Event) bool {
 }
 
 // notReadyCause says why nodes are NotReady: what their kubelets reported, or how long heartbeats were missing.
-func (m *runIndex) notReadyCause(s *TimelineEntry, lost *sim.Event) string {
+func (r *runIndex) notReadyCause(s *TimelineEntry, lost *sim.Event) string {
 	if lost.Setting == "" {
 		return kubeletReadyReason(lost)
 	}
 	var silent []time.Duration
 	for _, e := range s.events {
-		if since := m.run.EventByID(e.Since); e.Reason == lost.Reason && since != nil {
+		if since := r.run.EventByID(e.Since); e.Reason == lost.Reason && since != nil {
 			silent = append(silent, e.T.Sub(since.T))
 		} else if e.Reason == lost.Reason {
 			silent = append(silent, e.Wait)
@@ -264,11 +264,11 @@ func (m *runIndex) notReadyCause(s *TimelineEntry, lost *sim.Event) string {
 
 // describeEvictionDeadline says when the given pods will be evicted because of the taint that event e added. after is a phrase for when the
 // wait starts, such as "after each taint"; if it is "", the wait starts at e.
-func (m *runIndex) describeEvictionDeadline(e *sim.Event, possessive string, pods []*PodLifecycle, after string) string {
+func (r *runIndex) describeEvictionDeadline(e *sim.Event, possessive string, pods []*PodLifecycle, after string) string {
 	var waits []time.Duration
 	for _, p := range pods {
 		wait := p.tolerationOf(strings.TrimSuffix(e.Name, ":NoExecute"))
-		if wait < tolerateForever && p.MarkedForDeletionAt > e.T && !m.isEvictionUnderWay(p, e.T) {
+		if wait < tolerateForever && p.MarkedForDeletionAt > e.T && !r.isEvictionUnderWay(p, e.T) {
 			waits = append(waits, wait)
 		}
 	}
@@ -277,7 +277,7 @@ func (m *runIndex) describeEvictionDeadline(e *sim.Event, possessive string, pod
 		return ""
 	case e.How == howEvictionDisabled:
 		return ": no pod is evicted, because the taint-eviction-controller is disabled"
-	case m.replacesOtherTaint(e):
+	case r.replacesOtherTaint(e):
 		return ": eviction timers that are already running are not restarted"
 	case slices.Max(waits) == 0:
 		return ": " + possessive + " pods are evicted"
@@ -289,19 +289,19 @@ func (m *runIndex) describeEvictionDeadline(e *sim.Event, possessive string, pod
 
 // isEvictionUnderWay reports whether the controller had decided before the time t to evict a pod. If it is throttled, the deletion comes
 // later.
-func (m *runIndex) isEvictionUnderWay(p *PodLifecycle, t sim.Time) bool {
-	return slices.ContainsFunc(m.eventsOfPod("TaintManagerEviction", p), func(e *sim.Event) bool { return e.T < t && e.How != howEvictionCanceled })
+func (r *runIndex) isEvictionUnderWay(p *PodLifecycle, t sim.Time) bool {
+	return slices.ContainsFunc(r.eventsOfPod("TaintManagerEviction", p), func(e *sim.Event) bool { return e.T < t && e.How != howEvictionCanceled })
 }
 
 // replacesOtherTaint reports whether the TaintAdded event e swapped the not-ready taint for the unreachable taint, or the reverse.
-func (m *runIndex) replacesOtherTaint(e *sim.Event) bool {
-	return slices.ContainsFunc(m.eventsFor("TaintRemoved", e.Object), func(o *sim.Event) bool { return o.T == e.T && o.Name != e.Name })
+func (r *runIndex) replacesOtherTaint(e *sim.Event) bool {
+	return slices.ContainsFunc(r.eventsFor("TaintRemoved", e.Object), func(o *sim.Event) bool { return o.T == e.T && o.Name != e.Name })
 }
 
 // timeoutStartTime returns when a controller started timing the wait that ended with e: at the event since, or when the
 // controller became leader if that was later.
-func (m *runIndex) timeoutStartTime(e, since *sim.Event) sim.Time {
-	if took := m.leaderSince(e); took > m.run.Start {
+func (r *runIndex) timeoutStartTime(e, since *sim.Event) sim.Time {
+	if took := r.leaderSince(e); took > r.run.Start {
 		return max(since.T, took)
 	}
 	return since.T
@@ -309,9 +309,9 @@ func (m *runIndex) timeoutStartTime(e, since *sim.Event) sim.Time {
 
 // leaderSince returns when the component that emitted e became the leader, even if the previous leader was still active then. It
 // returns a time no later than the start of the scenario if the component has led all along or is not a leader.
-func (m *runIndex) leaderSince(e *sim.Event) sim.Time {
-	since := m.run.Start
-	for _, change := range slices.Backward(m.changesByProperty[changeSeriesKey{LeaderChange, e.Component}]) {
+func (r *runIndex) leaderSince(e *sim.Event) sim.Time {
+	since := r.run.Start
+	for _, change := range slices.Backward(r.changesByProperty[changeSeriesKey{LeaderChange, e.Component}]) {
 		if change.Time > e.T {
 			continue
 		}
@@ -325,13 +325,13 @@ func (m *runIndex) leaderSince(e *sim.Event) sim.Time {
 
 // leaderChangeDelayNote explains why a node became NotReady long after its grace period: a new controller manager restarts the
 // timer when it takes over. It returns "" if that was not the case.
-func (m *runIndex) leaderChangeDelayNote(e *sim.Event) string {
-	since := m.run.EventByID(e.Since)
-	if since == nil || m.timeoutStartTime(e, since) == since.T {
+func (r *runIndex) leaderChangeDelayNote(e *sim.Event) string {
+	since := r.run.EventByID(e.Since)
+	if since == nil || r.timeoutStartTime(e, since) == since.T {
 		return ""
 	}
 	return fmt.Sprintf("the controller manager on %s took over at %s and restarted the timer", e.Machine,
-		FormatClock(m.sinceScenarioStart(m.leaderSince(e))))
+		FormatClock(r.sinceScenarioStart(r.leaderSince(e))))
 }
 
 // describeNodeReady reports that a node is Ready again, and that its former pods do not move back.
@@ -399,9 +399,9 @@ func describeNodeReady(m *runIndex, s *TimelineEntry) []Line {
 
 // outOfServiceSince returns the start of the node's outage that ended at the time back. That is when the node stopped being Ready or, if it
 // was already cordoned then, as for a drain, when it was cordoned.
-func (m *runIndex) outOfServiceSince(node string, back sim.Time) sim.Time {
+func (r *runIndex) outOfServiceSince(node string, back sim.Time) sim.Time {
 	since := back
-	for _, c := range slices.Backward(m.changesByProperty[changeSeriesKey{NodeChange, node}]) {
+	for _, c := range slices.Backward(r.changesByProperty[changeSeriesKey{NodeChange, node}]) {
 		if c.Time >= back {
 			continue
 		}
@@ -410,7 +410,7 @@ func (m *runIndex) outOfServiceSince(node string, back sim.Time) sim.Time {
 		}
 		since = c.Time
 	}
-	if cordon := m.At(CordonChange, node, since); cordon.State == NodeCordoned {
+	if cordon := r.At(CordonChange, node, since); cordon.State == NodeCordoned {
 		return cordon.Time
 	}
 	return since
@@ -418,16 +418,16 @@ func (m *runIndex) outOfServiceSince(node string, back sim.Time) sim.Time {
 
 // orphanedPods returns the pods that kept running on a node until it came back, although they had been deleted from the
 // API.
-func (m *runIndex) orphanedPods(node string, back sim.Time) []string {
-	lost := m.At(NodeChange, node, back-1).Time
+func (r *runIndex) orphanedPods(node string, back sim.Time) []string {
+	lost := r.At(NodeChange, node, back-1).Time
 	var names []string
-	for _, i := range m.podsByNode[node] {
-		p := m.run.Pods[i]
+	for _, i := range r.podsByNode[node] {
+		p := r.run.Pods[i]
 		if objectKind(p.Owner) == "node" { // Static pods cannot be orphaned: they run from their manifests even if the mirror pod is deleted.
 			continue
 		}
-		if p.Running && p.RemovedAt > lost && p.RemovedAt < back && !m.wasOff(node, p.ScheduledAt, back) {
-			names = append(names, m.ObjectLabel(p.Name))
+		if p.Running && p.RemovedAt > lost && p.RemovedAt < back && !r.wasOff(node, p.ScheduledAt, back) {
+			names = append(names, r.ObjectLabel(p.Name))
 		}
 	}
 	return names
@@ -513,19 +513,19 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 }
 
 // isEvictedByTaint reports whether a taint causes the pod's eviction at any time in the run.
-func (m *runIndex) isEvictedByTaint(p *PodLifecycle) bool {
-	return slices.ContainsFunc(m.eventsOfPod("TaintManagerEviction", p), func(e *sim.Event) bool { return e.How != howEvictionCanceled })
+func (r *runIndex) isEvictedByTaint(p *PodLifecycle) bool {
+	return slices.ContainsFunc(r.eventsOfPod("TaintManagerEviction", p), func(e *sim.Event) bool { return e.How != howEvictionCanceled })
 }
 
 // describeEvictionWait says how long the controller manager waited before it evicted some pods; waits has an element for each pod. The
 // node may have been lost for longer, because each new controller manager starts the timer anew.
-func (m *runIndex) describeEvictionWait(e *sim.Event, waits []time.Duration) []Line {
+func (r *runIndex) describeEvictionWait(e *sim.Event, waits []time.Duration) []Line {
 	pods := len(waits)
 	wait := formatDurationRange(waits) + " (" + e.Setting + ")"
 	if e.Reason == "NodeControllerEviction" {
 		return []Line{{ToneDetail, "the controller manager had seen no heartbeat for " + wait}}
 	}
-	if takeover := m.leaderChangeDelayNote(e); takeover != "" {
+	if takeover := r.leaderChangeDelayNote(e); takeover != "" {
 		return []Line{{ToneDetail, takeover}, {ToneDetail, InflectForCount(pods, "{it|they} then tolerated the taint for ") + wait}}
 	}
 	return []Line{{ToneDetail, InflectForCount(pods, "{it|they} tolerated the taint for ") + wait}}
@@ -537,7 +537,7 @@ const evictionBatchWindow = 2 * time.Second
 
 // isRepeatedPressureReport reports whether e repeats a kubelet's last report of disk or memory pressure, or of its end. A kubelet that
 // cannot write its node's status records the change again at each attempt.
-func (m *runIndex) isRepeatedPressureReport(e *sim.Event) bool {
+func (r *runIndex) isRepeatedPressureReport(e *sim.Event) bool {
 	var reasons []string
 	switch e.Reason {
 	case "NodeHasDiskPressure", "NodeHasNoDiskPressure":
@@ -547,7 +547,7 @@ func (m *runIndex) isRepeatedPressureReport(e *sim.Event) bool {
 	default:
 		return false
 	}
-	for _, earlier := range slices.Backward(m.eventsByObject[e.Object]) {
+	for _, earlier := range slices.Backward(r.eventsByObject[e.Object]) {
 		if earlier.Seq < e.Seq && slices.Contains(reasons, earlier.Reason) {
 			return earlier.Reason == e.Reason
 		}

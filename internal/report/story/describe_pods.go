@@ -132,45 +132,45 @@ const podPendingThreshold = 5 * time.Second
 
 // describePodStartup says where a new pod was scheduled and when it became ready, as in ", on worker-3; ready at 6:52". If
 // the pod was Pending, its scheduling is reported later, when it happens.
-func (m *runIndex) describePodStartup(p *PodLifecycle) string {
+func (r *runIndex) describePodStartup(p *PodLifecycle) string {
 	const be = " and {is|are} "
-	switch end, why := min(p.MarkedForDeletionAt, p.RemovedAt), m.initialSchedulingFailure(p); {
+	switch end, why := min(p.MarkedForDeletionAt, p.RemovedAt), r.initialSchedulingFailure(p); {
 	case p.ScheduledAt > end && end.Sub(p.CreatedAt) < podPendingThreshold:
 		return be + "deleted immediately"
 	case p.ScheduledAt.Sub(p.CreatedAt) <= podPendingThreshold:
 	case why != nil:
 		return be + "Pending: " + eventSentence(why)
-	case len(m.run.Changes) > 0 && m.At(LeaderChange, "kube-scheduler", p.CreatedAt.Add(podPendingThreshold)).Leaderless():
+	case len(r.run.Changes) > 0 && r.At(LeaderChange, "kube-scheduler", p.CreatedAt.Add(podPendingThreshold)).Leaderless():
 		return be + "Pending: no scheduler is active"
 	default:
 		return be + "Pending"
 	}
 	where := ", on " + p.Node
 	switch {
-	case p.ReadyAt == neverHappenedTime && m.isRejectedByKubelet(p):
+	case p.ReadyAt == neverHappenedTime && r.isRejectedByKubelet(p):
 		where += ", whose kubelet rejects {it|them}"
 	case p.ReadyAt == neverHappenedTime:
 	case p.ReadyAt.Sub(p.CreatedAt) > time.Minute:
-		where += "; not ready until " + FormatClock(m.sinceScenarioStart(p.ReadyAt))
+		where += "; not ready until " + FormatClock(r.sinceScenarioStart(p.ReadyAt))
 	default:
-		where += "; ready at " + FormatClock(m.sinceScenarioStart(p.ReadyAt))
+		where += "; ready at " + FormatClock(r.sinceScenarioStart(p.ReadyAt))
 	}
 	return where
 }
 
 // isRejectedByKubelet reports whether the kubelet of the pod's node refused to admit it.
-func (m *runIndex) isRejectedByKubelet(p *PodLifecycle) bool {
-	return slices.ContainsFunc(m.eventsByObject[p.Name], func(e *sim.Event) bool { return e.How == "Rejected" && m.podAt(p.Name, e.T) == p })
+func (r *runIndex) isRejectedByKubelet(p *PodLifecycle) bool {
+	return slices.ContainsFunc(r.eventsByObject[p.Name], func(e *sim.Event) bool { return e.How == "Rejected" && r.podAt(p.Name, e.T) == p })
 }
 
 // summarizeNewPods summarizes the new pods that have no line of their own: their nodes, and when the last one became
 // ready.
-func (m *runIndex) summarizeNewPods(created namesByKey[createdPodSummary]) string {
+func (r *runIndex) summarizeNewPods(created namesByKey[createdPodSummary]) string {
 	var nodes []string
 	var pods, ready, rejected int
 	var last sim.Time
 	for _, g := range created {
-		p := m.podAt(g.firstEvent.Related, g.firstEvent.T) // the first pod stands for its whole group
+		p := r.podAt(g.firstEvent.Related, g.firstEvent.T) // the first pod stands for its whole group
 		pods += len(g.names)
 		if p.Node != "" && !slices.Contains(nodes, p.Node) {
 			nodes = append(nodes, p.Node)
@@ -178,7 +178,7 @@ func (m *runIndex) summarizeNewPods(created namesByKey[createdPodSummary]) strin
 		if p.ReadyAt != neverHappenedTime {
 			ready += len(g.names)
 			last = max(last, p.ReadyAt)
-		} else if m.isRejectedByKubelet(p) {
+		} else if r.isRejectedByKubelet(p) {
 			rejected += len(g.names)
 		}
 	}
@@ -187,9 +187,9 @@ func (m *runIndex) summarizeNewPods(created namesByKey[createdPodSummary]) strin
 		text += " on " + JoinNames(nodes)
 	}
 	if 0 < ready && ready < pods {
-		text += fmt.Sprintf("; %d of them ready by %s", ready, FormatClock(m.sinceScenarioStart(last)))
+		text += fmt.Sprintf("; %d of them ready by %s", ready, FormatClock(r.sinceScenarioStart(last)))
 	} else if last > 0 {
-		text += "; ready by " + FormatClock(m.sinceScenarioStart(last))
+		text += "; ready by " + FormatClock(r.sinceScenarioStart(last))
 	} else if rejected > 0 {
 		text += fmt.Sprintf("; %d rejected", rejected)
 	}
@@ -198,18 +198,18 @@ func (m *runIndex) summarizeNewPods(created namesByKey[createdPodSummary]) strin
 
 // isStartupEvent reports whether an event is part of a new pod's normal startup, which describeReplacementPods summarizes.
 // Failures are reported separately, unless the next scheduling attempt succeeds.
-func (m *runIndex) isStartupEvent(e *sim.Event) bool {
-	p := m.podAt(e.Object, e.T)
-	if p == nil || p.hasNoController() || p.CreatedAt <= m.run.Start {
+func (r *runIndex) isStartupEvent(e *sim.Event) bool {
+	p := r.podAt(e.Object, e.T)
+	if p == nil || p.hasNoController() || p.CreatedAt <= r.run.Start {
 		return false
 	}
 	switch e.Reason {
 	case "Scheduled":
 		return p.ScheduledAt.Sub(p.CreatedAt) <= podPendingThreshold
 	case "FailedScheduling":
-		return m.initialSchedulingFailure(p) == e || p.ScheduledAt != neverHappenedTime && p.ScheduledAt.Sub(e.T) <= podPendingThreshold
+		return r.initialSchedulingFailure(p) == e || p.ScheduledAt != neverHappenedTime && p.ScheduledAt.Sub(e.T) <= podPendingThreshold
 	case "Unhealthy": // Probe failures are expected during startup and after a container exit, which is reported anyway.
-		exits := m.eventsOfPod("ContainerDied", p)
+		exits := r.eventsOfPod("ContainerDied", p)
 		lastExit := lastEventUntil(exits, e.T)
 		wasWorking := p.readyAt(e.T) && (lastExit == nil || p.nextReadyTime(lastExit.T) <= e.T)
 		return exits != nil && !wasWorking ||
@@ -221,27 +221,27 @@ func (m *runIndex) isStartupEvent(e *sim.Event) bool {
 }
 
 // isBriefMountFailure reports whether e is a failure to mount a volume that hardly delayed the start of its pod.
-func (m *runIndex) isBriefMountFailure(e *sim.Event) bool {
+func (r *runIndex) isBriefMountFailure(e *sim.Event) bool {
 	if e.Reason != "FailedMount" {
 		return false
 	}
-	p := m.podAt(e.Object, e.T)
+	p := r.podAt(e.Object, e.T)
 	return p != nil && p.leftPendingAt > e.T && p.leftPendingAt.Sub(p.ScheduledAt) <= podPendingThreshold
 }
 
 // isRetriedProvisioning reports whether e repeats a recent failure to provision a volume. The controller retries several times a minute.
-func (m *runIndex) isRetriedProvisioning(e *sim.Event) bool {
+func (r *runIndex) isRetriedProvisioning(e *sim.Event) bool {
 	if e.Reason != "ProvisioningFailed" {
 		return false
 	}
-	last := lastEventUntil(m.eventsFor(e.Reason, e.Object), e.T-1)
-	return last != nil && last.T >= m.run.Start && last.Message == e.Message && e.T.Sub(last.T) < repeatedEventWindow
+	last := lastEventUntil(r.eventsFor(e.Reason, e.Object), e.T-1)
+	return last != nil && last.T >= r.run.Start && last.Message == e.Message && e.T.Sub(last.T) < repeatedEventWindow
 }
 
 // readinessEvents returns a ReadinessLost event for each time that a readiness probe made a running pod not ready, and a ReadinessRegained
 // event for each recovery. The trace records only probe failures, and a single failure need not change readiness.
-func (m *runIndex) readinessEvents(p *PodLifecycle) []*sim.Event {
-	if m.run.FullTrace == nil || m.eventsOfPod("Unhealthy", p) == nil {
+func (r *runIndex) readinessEvents(p *PodLifecycle) []*sim.Event {
+	if r.run.FullTrace == nil || r.eventsOfPod("Unhealthy", p) == nil {
 		return nil
 	}
 	var events []*sim.Event
@@ -249,7 +249,7 @@ func (m *runIndex) readinessEvents(p *PodLifecycle) []*sim.Event {
 		if i == 0 || c.Ready || !p.StatusChanges[i-1].Ready || c.Status != "Running" {
 			continue
 		}
-		failure := m.readinessFailureJustBefore(p, c.Time)
+		failure := r.readinessFailureJustBefore(p, c.Time)
 		if failure == 0 {
 			continue
 		}
@@ -267,9 +267,9 @@ func (m *runIndex) readinessEvents(p *PodLifecycle) []*sim.Event {
 }
 
 // readinessFailureJustBefore returns the failure of a pod's readiness probe that directly preceded the time t, or 0 if there is none.
-func (m *runIndex) readinessFailureJustBefore(p *PodLifecycle, t sim.Time) sim.EventID {
+func (r *runIndex) readinessFailureJustBefore(p *PodLifecycle, t sim.Time) sim.EventID {
 	const near = time.Second // How far back to search for the probe failure. A heuristic: longer than the latency of an API write.
-	log := m.run.FullTrace
+	log := r.run.FullTrace
 	last := sort.Search(log.Len(), func(i int) bool { return log.TimeOf(sim.EventID(i+1)) > t })
 	for id := sim.EventID(last); id > 0 && t.Sub(log.TimeOf(id)) < near; id-- {
 		if e := log.Event(id); e.Object == p.Name && e.Reason == "Unhealthy" && e.How == "Readiness" {

@@ -36,10 +36,10 @@ func newTrafficEntry(probe *runner.TrafficResult, at time.Duration, lines ...Lin
 }
 
 // describeOutage returns the timeline entries of one outage.
-func (m *runIndex) describeOutage(probe *runner.TrafficResult, outage *runner.Outage) []*TimelineEntry {
+func (r *runIndex) describeOutage(probe *runner.TrafficResult, outage *runner.Outage) []*TimelineEntry {
 	phases := OutagePhases(probe, outage)
 	first := &phases[0]
-	begins := m.firstFailureTime(probe, first)
+	begins := r.firstFailureTime(probe, first)
 	length := outage.To - outage.From
 	switch {
 	case outage.Failed == 1:
@@ -48,17 +48,17 @@ func (m *runIndex) describeOutage(probe *runner.TrafficResult, outage *runner.Ou
 		text := describeFailureRate(first, "fail within "+FormatDuration(length)) + ": " + first.Reasons
 		return []*TimelineEntry{newTrafficEntry(probe, begins, Line{ToneFailure, text})}
 	}
-	phases = m.splitAtNewFaults(probe, outage, phases)
+	phases = r.splitAtNewFaults(probe, outage, phases)
 	first = &phases[0]
 	var entries []*TimelineEntry
 	for phase := range elementPointers(phases) {
 		at := begins
 		if phase != first {
-			at = m.firstFailureTime(probe, phase)
+			at = r.firstFailureTime(probe, phase)
 		}
 		// Skip a final phase of successful requests, because the recovery gets its own entry below.
 		if phase.State != RequestsSucceed || phase.To < outage.End() || phase.Ongoing {
-			entries = append(entries, newTrafficEntry(probe, at, m.describePhase(probe, phase)...))
+			entries = append(entries, newTrafficEntry(probe, at, r.describePhase(probe, phase)...))
 		}
 	}
 	if outage.Ongoing {
@@ -72,9 +72,9 @@ func (m *runIndex) describeOutage(probe *runner.TrafficResult, outage *runner.Ou
 		again = "all requests succeed again; at worst, none did for "
 	}
 	again += FormatDuration(outage.LongestGap)
-	silences := m.run.periodsWithoutRequests(probe)
+	silences := r.run.periodsWithoutRequests(probe)
 	if slices.ContainsFunc(silences, func(p Period) bool { return p.From < outage.To && p.To > outage.From }) {
-		if observed, _ := m.run.longestObservedGap(probe, silences, outage.From, outage.To); observed < outage.LongestGap {
+		if observed, _ := r.run.longestObservedGap(probe, silences, outage.From, outage.To); observed < outage.LongestGap {
 			again += ", including time in which none were sent"
 		}
 	}
@@ -89,8 +89,8 @@ func (r *RunRecord) TimelinePhases(probe *runner.TrafficResult, outage *runner.O
 // splitAtNewFaults splits the phases in which only some requests fail. If a fault is injected during such a phase, a new phase begins with
 // the first request that is sent afterward and fails because of it. Otherwise, the timeline would show the failures of a later fault at the
 // time of an earlier one.
-func (m *runIndex) splitAtNewFaults(probe *runner.TrafficResult, outage *runner.Outage, phases []OutagePhase) []OutagePhase {
-	if m.run.FullTrace == nil {
+func (r *runIndex) splitAtNewFaults(probe *runner.TrafficResult, outage *runner.Outage, phases []OutagePhase) []OutagePhase {
+	if r.run.FullTrace == nil {
 		return phases
 	}
 	var parts [][]runner.Request
@@ -99,16 +99,16 @@ func (m *runIndex) splitAtNewFaults(probe *runner.TrafficResult, outage *runner.
 		requests := rest[:phase.Sent]
 		rest = rest[phase.Sent:]
 		from := 0
-		shownAt := m.firstFailureTime(probe, &phase)
+		shownAt := r.firstFailureTime(probe, &phase)
 		for i, request := range requests {
 			if phase.State != SomeRequestsFail || !request.Failed() || request.SentAt-shownAt < shortOutageThreshold {
 				continue
 			}
-			fault, known := RootCause(m.run.FullTrace, request.Cause)
+			fault, known := RootCause(r.run.FullTrace, request.Cause)
 			if !known || !fault.IsFault() {
 				continue
 			}
-			if faultAt := m.sinceScenarioStart(fault.T); faultAt <= request.SentAt && faultAt-shownAt >= shortOutageThreshold {
+			if faultAt := r.sinceScenarioStart(fault.T); faultAt <= request.SentAt && faultAt-shownAt >= shortOutageThreshold {
 				parts = append(parts, requests[from:i])
 				from = i
 				shownAt = request.SentAt
@@ -121,35 +121,35 @@ func (m *runIndex) splitAtNewFaults(probe *runner.TrafficResult, outage *runner.
 
 // firstFailureTime returns the time at which the timeline shows a phase of an outage. That can be later than phase.From: the first failed
 // request may already have been in flight when the fault occurred, and an effect must not be listed before its cause.
-func (m *runIndex) firstFailureTime(probe *runner.TrafficResult, phase *OutagePhase) time.Duration {
+func (r *runIndex) firstFailureTime(probe *runner.TrafficResult, phase *OutagePhase) time.Duration {
 	requests := probe.RequestsBetween(phase.From, phase.From+1)
 	if len(requests) == 0 || !requests[0].Failed() {
 		return phase.From
 	}
 	first := requests[0]
 	at := first.SentAt
-	if cause := m.run.EventByID(first.Cause); cause != nil {
-		at = max(at, m.sinceScenarioStart(cause.T))
+	if cause := r.run.EventByID(first.Cause); cause != nil {
+		at = max(at, r.sinceScenarioStart(cause.T))
 	}
 	// The trace does not record the cause of every timeout, so the next fault is assumed to be the cause, unless the request had already
 	// ended or was already late by then.
 	stillHealthy := min(first.EndedAt, first.SentAt+probe.LateThreshold)
-	fault := findFirst(m.run.Trace, func(e *sim.Event) bool { return e.IsFault() && m.sinceScenarioStart(e.T) >= first.SentAt })
-	if fault != nil && m.sinceScenarioStart(fault.T) <= stillHealthy {
-		at = max(at, m.sinceScenarioStart(fault.T))
+	fault := findFirst(r.run.Trace, func(e *sim.Event) bool { return e.IsFault() && r.sinceScenarioStart(e.T) >= first.SentAt })
+	if fault != nil && r.sinceScenarioStart(fault.T) <= stillHealthy {
+		at = max(at, r.sinceScenarioStart(fault.T))
 	}
 	return min(at, phase.To)
 }
 
 // describePhase says what happens to the requests of one phase of an outage, and for how long.
-func (m *runIndex) describePhase(probe *runner.TrafficResult, phase *OutagePhase) []Line {
+func (r *runIndex) describePhase(probe *runner.TrafficResult, phase *OutagePhase) []Line {
 	when := "until " + FormatClock(phase.To)
-	if phase.Ongoing && m.run.Paused {
+	if phase.Ongoing && r.run.Paused {
 		when = "so far"
 	} else if phase.Ongoing {
 		when = "from now on"
 	}
-	isAnswered := func(q runner.Request) bool { return q.AnsweredBy(m.run.Duration) }
+	isAnswered := func(q runner.Request) bool { return q.AnsweredBy(r.run.Duration) }
 	switch {
 	case phase.Ongoing && phase.State == AllRequestsFail && slices.ContainsFunc(probe.RequestsBetween(phase.From, phase.To), isAnswered):
 		// Do not claim that all requests fail: the phase does not count successes that come after a request that is still pending.

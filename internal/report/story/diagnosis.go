@@ -760,7 +760,7 @@ func (s *StateIndex) podsOf(w *Workload) []*PodLifecycle {
 }
 
 // stuckTerminating reports whether a pod is marked for deletion and is not expected to be removed soon.
-func (m *runIndex) stuckTerminating(p *PodLifecycle, now sim.Time) bool {
+func (r *runIndex) stuckTerminating(p *PodLifecycle, now sim.Time) bool {
 	// How overdue a pod's removal must be for the pod to count as stuck. A heuristic: a working kubelet confirms a termination within a few
 	// seconds.
 	const confirmationTime = 30 * time.Second
@@ -770,12 +770,12 @@ func (m *runIndex) stuckTerminating(p *PodLifecycle, now sim.Time) bool {
 	if len(p.blockingFinalizers(now)) > 0 {
 		return now.Sub(p.finalizerWaits[0].since) > confirmationTime
 	}
-	if m.isOnLostNode(p, now) {
+	if r.isOnLostNode(p, now) {
 		return true
 	}
 	// The Node of a failed machine stays Ready for some time, and for good if no controller manager is active.
-	faults := m.At(FaultChange, p.Node, now).Faults
-	if !m.isPoweredOn(p.Node, now) || faults.Has(hardware.FaultIsolated) || faults.PausesProcess("kubelet") {
+	faults := r.At(FaultChange, p.Node, now).Faults
+	if !r.isPoweredOn(p.Node, now) || faults.Has(hardware.FaultIsolated) || faults.PausesProcess("kubelet") {
 		return now.Sub(p.MarkedForDeletionAt) > confirmationTime
 	}
 	return now.Sub(p.MarkedForDeletionAt) > p.gracePeriod+confirmationTime
@@ -783,55 +783,55 @@ func (m *runIndex) stuckTerminating(p *PodLifecycle, now sim.Time) bool {
 
 // terminationDelayedEvent returns the event which says that a kubelet could not begin to stop a deleted pod. It returns nil if there is
 // none by the given time, or if the machine has been off since, which ends that delay.
-func (m *runIndex) terminationDelayedEvent(p *PodLifecycle, now sim.Time) *sim.Event {
-	delay := lastEventUntil(m.eventsOfPod("TerminationDelayed", p), now)
-	if delay == nil || delay.T < p.MarkedForDeletionAt || m.wasOff(p.Node, delay.T, now) {
+func (r *runIndex) terminationDelayedEvent(p *PodLifecycle, now sim.Time) *sim.Event {
+	delay := lastEventUntil(r.eventsOfPod("TerminationDelayed", p), now)
+	if delay == nil || delay.T < p.MarkedForDeletionAt || r.wasOff(p.Node, delay.T, now) {
 		return nil
 	}
 	return delay
 }
 
 // isTerminationDelayed reports whether a deleted pod is on a Ready node whose kubelet still cannot begin to stop it.
-func (m *runIndex) isTerminationDelayed(p *PodLifecycle, now sim.Time) bool {
-	delay := m.terminationDelayedEvent(p, now)
-	if delay == nil || m.isOnLostNode(p, now) || m.run.FullTrace == nil {
+func (r *runIndex) isTerminationDelayed(p *PodLifecycle, now sim.Time) bool {
+	delay := r.terminationDelayedEvent(p, now)
+	if delay == nil || r.isOnLostNode(p, now) || r.run.FullTrace == nil {
 		return false
 	}
-	last := m.lastContainerEvent(p, now)
+	last := r.lastContainerEvent(p, now)
 	return last.T < delay.T || last.Reason == "ContainerStarted"
 }
 
 // isOnLostNode reports whether a pod is bound to a node that is not Ready.
-func (m *runIndex) isOnLostNode(p *PodLifecycle, now sim.Time) bool {
-	return p.Node != "" && m.At(NodeChange, p.Node, now).State != NodeReady
+func (r *runIndex) isOnLostNode(p *PodLifecycle, now sim.Time) bool {
+	return p.Node != "" && r.At(NodeChange, p.Node, now).State != NodeReady
 }
 
 // podWaitReason returns what a pod is waiting for at a given time, and since when. what is "" if that is unknown.
-func (m *runIndex) podWaitReason(p *PodLifecycle, now sim.Time) (since sim.Time, what string) {
-	node := m.At(NodeChange, p.Node, now)
+func (r *runIndex) podWaitReason(p *PodLifecycle, now sim.Time) (since sim.Time, what string) {
+	node := r.At(NodeChange, p.Node, now)
 	switch finalizers := p.blockingFinalizers(now); {
 	case len(finalizers) > 0:
 		return p.MarkedForDeletionAt, "is Terminating: waiting for the removal of " + describeFinalizers(finalizers)
-	case m.isTerminationDelayed(p, now):
+	case r.isTerminationDelayed(p, now):
 		return p.MarkedForDeletionAt, "is Terminating: held up by the kubelet's earlier work, such as an image pull or a lifecycle hook"
-	case m.stuckTerminating(p, now):
+	case r.stuckTerminating(p, now):
 		return p.MarkedForDeletionAt, "is stuck Terminating: no kubelet has confirmed the deletion"
 	case p.MarkedForDeletionAt <= now:
 		return p.MarkedForDeletionAt, "is Terminating: waiting for containers to exit (terminationGracePeriodSeconds)"
-	case p.ScheduledAt > now && m.At(LeaderChange, "kube-scheduler", now).Leaderless():
+	case p.ScheduledAt > now && r.At(LeaderChange, "kube-scheduler", now).Leaderless():
 		return p.CreatedAt, "is Pending: no scheduler is active"
-	case p.ScheduledAt > now && lastEventUntil(m.eventsOfPod("FailedScheduling", p), now) == nil:
+	case p.ScheduledAt > now && lastEventUntil(r.eventsOfPod("FailedScheduling", p), now) == nil:
 		return p.CreatedAt, "is waiting for a node"
 	case p.ScheduledAt > now:
 		return p.CreatedAt, "is Pending: no node fits"
 	// a kubelet without containerd is NotReady, but its pods keep running
-	case !m.isOnLostNode(p, now) || m.isServing(p, now):
+	case !r.isOnLostNode(p, now) || r.isServing(p, now):
 		return 0, ""
 	case node.State == NodeNotReady && p.NotReadyToleration == tolerateForever,
 		node.State != NodeNotReady && p.UnreachableToleration == tolerateForever:
 		return node.Time, "is not evicted from " + p.Node + ", which is NotReady: the taint is tolerated forever"
 	}
-	return node.Time, m.evictionBlocker(p, now)
+	return node.Time, r.evictionBlocker(p, now)
 }
 
 // CountEtcdVoters returns the number of voting etcd members (all), and how many of them work or would work given a quorum (up).

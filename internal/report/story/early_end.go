@@ -71,29 +71,29 @@ func (r *RunRecord) CaveatsAfterStart() []string {
 }
 
 // countPodsDueForEviction counts the pods that were only waiting for a timer or for node-eviction-rate at the end of the run.
-func (m *runIndex) countPodsDueForEviction() int {
-	end := m.run.Start.Add(m.run.Duration)
+func (r *runIndex) countPodsDueForEviction() int {
+	end := r.run.Start.Add(r.run.Duration)
 	// Eviction timers live in the active controller manager's memory, so none run without a leader.
-	if m.At(LeaderChange, "kube-controller-manager", end).Leaderless() {
+	if r.At(LeaderChange, "kube-controller-manager", end).Leaderless() {
 		return 0
 	}
 	isTainted := map[string]bool{}
-	for _, c := range m.run.TaintChanges {
+	for _, c := range r.run.TaintChanges {
 		isTainted[c.Name] = c.State == NodeTainted
 	}
 	// Check for a zero eviction rate directly. Up to v1.12, the rate limit applies only after pod-eviction-timeout, so evictionBlocker cannot
 	// detect it before then.
-	rate, _ := m.run.Scenario.Setting("node-eviction-rate")
+	rate, _ := r.run.Scenario.Setting("node-eviction-rate")
 	isRateZero := rate.Value != "" && !isPositive(json.Number(rate.Value))
-	scheduled := sync.OnceValue(m.podsWithScheduledEviction) // computed only if needed, because it reads the whole trace
-	return len(filter(m.run.Pods, func(p *PodLifecycle) bool {
-		switch state := m.At(NodeChange, p.Node, end).State; {
+	scheduled := sync.OnceValue(r.podsWithScheduledEviction) // computed only if needed, because it reads the whole trace
+	return len(filter(r.run.Pods, func(p *PodLifecycle) bool {
+		switch state := r.At(NodeChange, p.Node, end).State; {
 		case !p.Exists() || p.IsTerminating():
 			return false
 		case isTainted[p.Node]:
 			return scheduled()[p]
 		case state == NodeNotReady || state == NodeUnknown:
-			return p.willBeEvictedIfNodeStays(state) && m.evictionBlocker(p, end) == "" && !isRateZero && !m.isInUnhealthyZone(p.Node, end)
+			return p.willBeEvictedIfNodeStays(state) && r.evictionBlocker(p, end) == "" && !isRateZero && !r.isInUnhealthyZone(p.Node, end)
 		}
 		return false
 	}))

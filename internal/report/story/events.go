@@ -18,7 +18,7 @@ func ReportedEvents(run *RunRecord) []*sim.Event {
 }
 
 // Events returns the events that the timeline entry describes. Entries for an author's note or a probe's outage have none.
-func (s *TimelineEntry) Events() []*sim.Event { return s.events }
+func (t *TimelineEntry) Events() []*sim.Event { return t.events }
 
 // IsHealthCheck reports whether kubeadm has created the pod only to check the cluster. The pods of traffic probes are not recorded.
 func (p *PodLifecycle) IsHealthCheck() bool { return isUpgradeHealthCheck(p.Name) }

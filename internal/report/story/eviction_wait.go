@@ -18,12 +18,12 @@ const howEvictionDisabled = "EvictionDisabled"
 
 // evictionBlocker says what suspends the eviction of a pod on a lost node, or makes it much slower than usual. It returns "" if nothing
 // does.
-func (m *runIndex) evictionBlocker(p *PodLifecycle, now sim.Time) string {
-	manager := m.At(LeaderChange, "kube-controller-manager", now)
-	if manager.Leaderless() || m.At(NodeChange, p.Node, now).State == NodeDeleted {
+func (r *runIndex) evictionBlocker(p *PodLifecycle, now sim.Time) string {
+	manager := r.At(LeaderChange, "kube-controller-manager", now)
+	if manager.Leaderless() || r.At(NodeChange, p.Node, now).State == NodeDeleted {
 		return ""
 	}
-	if taint := m.lostNodeTaintAt(p.Node, now); taint != nil {
+	if taint := r.lostNodeTaintAt(p.Node, now); taint != nil {
 		// Eviction is known to be disabled only if the controller manager that added the taint still leads. A new leader may have different
 		// flags.
 		if taint.How == howEvictionDisabled && manager.Time <= taint.T {
@@ -31,10 +31,10 @@ func (m *runIndex) evictionBlocker(p *PodLifecycle, now sim.Time) string {
 		}
 		return ""
 	}
-	if last := lastEventUntil(m.zoneEvents, now); last != nil && last.Reason == "FullDisruption" {
+	if last := lastEventUntil(r.zoneEvents, now); last != nil && last.Reason == "FullDisruption" {
 		return "is not evicted: all nodes are NotReady, which stops all evictions"
 	}
-	switch limit := m.evictionLimitAt(p.Node, now); {
+	switch limit := r.evictionLimitAt(p.Node, now); {
 	case limit == nil:
 		return ""
 	case limit.Kind == controlplane.LimitRateNotRestored:
@@ -52,12 +52,12 @@ func (m *runIndex) evictionBlocker(p *PodLifecycle, now sim.Time) string {
 }
 
 // lostNodeTaintAt returns the event that gave a node the not-ready or unreachable NoExecute taint which it has at time t, or nil.
-func (m *runIndex) lostNodeTaintAt(node string, t sim.Time) *sim.Event {
-	if !m.isTaintedAt(node, t) { // Check the recorded state first, because a user can remove the taint without a controller event.
+func (r *runIndex) lostNodeTaintAt(node string, t sim.Time) *sim.Event {
+	if !r.isTaintedAt(node, t) { // Check the recorded state first, because a user can remove the taint without a controller event.
 		return nil
 	}
 	var added *sim.Event
-	for _, e := range m.eventsByObject["node/"+node] {
+	for _, e := range r.eventsByObject["node/"+node] {
 		switch {
 		case e.T > t || !strings.HasSuffix(e.Name, ":NoExecute"):
 		case e.Reason == "TaintAdded":
@@ -70,8 +70,8 @@ func (m *runIndex) lostNodeTaintAt(node string, t sim.Time) *sim.Event {
 }
 
 // isTaintedAt reports whether a node was in the state NodeTainted at a time.
-func (m *runIndex) isTaintedAt(node string, t sim.Time) bool {
-	for _, c := range slices.Backward(m.run.TaintChanges) {
+func (r *runIndex) isTaintedAt(node string, t sim.Time) bool {
+	for _, c := range slices.Backward(r.run.TaintChanges) {
 		if c.Name == node && c.Time <= t {
 			return c.State == NodeTainted
 		}
@@ -80,56 +80,56 @@ func (m *runIndex) isTaintedAt(node string, t sim.Time) bool {
 }
 
 // isInUnhealthyZone reports whether the node's zone has reached unhealthy-zone-threshold at time t, but still has a Ready node.
-func (m *runIndex) isInUnhealthyZone(node string, t sim.Time) bool {
-	zone := m.zoneTraceNameOf(node)
-	last := lastEventUntil(filter(m.zoneEvents, func(e *sim.Event) bool { return e.Name == zone }), t)
+func (r *runIndex) isInUnhealthyZone(node string, t sim.Time) bool {
+	zone := r.zoneTraceNameOf(node)
+	last := lastEventUntil(filter(r.zoneEvents, func(e *sim.Event) bool { return e.Name == zone }), t)
 	return last != nil && last.How == "PartialDisruption"
 }
 
 // describeNodeOfPod says what is wrong with a pod's node, and returns the event that explains it. what is "" if the node is Ready and its
 // machine is on.
-func (m *runIndex) describeNodeOfPod(p *PodLifecycle, now sim.Time) (what string, cause *sim.Event) {
-	state := m.At(NodeChange, p.Node, now).State
+func (r *runIndex) describeNodeOfPod(p *PodLifecycle, now sim.Time) (what string, cause *sim.Event) {
+	state := r.At(NodeChange, p.Node, now).State
 	switch {
 	case p.ScheduledAt > now:
 		return "", nil
 	case state == NodeDeleted:
-		cause, _ = lastEventAbout(m.run, []string{"node/" + p.Node}, m.sinceScenarioStart(now))
+		cause, _ = lastEventAbout(r.run, []string{"node/" + p.Node}, r.sinceScenarioStart(now))
 		return "is on " + p.Node + ", whose Node has been deleted", cause
-	case state == NodeReady && !m.isPoweredOn(p.Node, now):
-		return "is on " + p.Node + ", which is off", m.powerLossEvent(p.Node, now)
+	case state == NodeReady && !r.isPoweredOn(p.Node, now):
+		return "is on " + p.Node + ", which is off", r.powerLossEvent(p.Node, now)
 	case state != NodeNotReady && state != NodeUnknown:
 		return "", nil
 	}
 	what = "is on " + p.Node + ", which is NotReady"
-	limit := m.evictionLimitAt(p.Node, now)
-	switch blocker := m.evictionBlocker(p, now); {
+	limit := r.evictionLimitAt(p.Node, now)
+	switch blocker := r.evictionBlocker(p, now); {
 	case !p.willBeEvictedIfNodeStays(state):
 	case blocker != "":
 		what = blocker
-	case m.At(LeaderChange, "kube-controller-manager", now).Leaderless():
+	case r.At(LeaderChange, "kube-controller-manager", now).Leaderless():
 		what += "; no controller manager is active to evict it"
-	case limit != nil && limit.Kind == controlplane.LimitNodeEviction && !m.isTaintedAt(p.Node, now):
+	case limit != nil && limit.Kind == controlplane.LimitNodeEviction && !r.isTaintedAt(p.Node, now):
 		what += "; the lost nodes in " + limit.Subject + " are waiting in line for eviction (node-eviction-rate)"
-	case m.isInUnhealthyZone(p.Node, now) && !m.isTaintedAt(p.Node, now):
-		what += "; too many nodes in " + m.zoneTraceNameOf(p.Node) + " are NotReady, which slows or stops evictions (unhealthy-zone-threshold)"
+	case r.isInUnhealthyZone(p.Node, now) && !r.isTaintedAt(p.Node, now):
+		what += "; too many nodes in " + r.zoneTraceNameOf(p.Node) + " are NotReady, which slows or stops evictions (unhealthy-zone-threshold)"
 	}
-	return what, lastEventUntil(m.eventsFor("NodeNotReady", "node/"+p.Node), now)
+	return what, lastEventUntil(r.eventsFor("NodeNotReady", "node/"+p.Node), now)
 }
 
 // describeLaterFaults names the faults that a lost node has at the time now, if they have changed since it became NotReady. A causal chain
 // leads only to the fault that began the outage. It returns "" if they have not changed, or if there are none.
-func (m *runIndex) describeLaterFaults(node string, now sim.Time) string {
-	lost := m.At(NodeChange, node, now)
-	power := m.At(PowerChange, node, now)
-	faults := m.At(FaultChange, node, now)
+func (r *runIndex) describeLaterFaults(node string, now sim.Time) string {
+	lost := r.At(NodeChange, node, now)
+	power := r.At(PowerChange, node, now)
+	faults := r.At(FaultChange, node, now)
 	switch {
 	case lost.State != NodeNotReady && lost.State != NodeUnknown:
 		return ""
 	case power.State == MachineDown && power.Time > lost.Time:
-		return node + " has been off since " + FormatClock(m.sinceScenarioStart(power.Time))
+		return node + " has been off since " + FormatClock(r.sinceScenarioStart(power.Time))
 	case power.State != MachineDown && len(faults.Faults) > 0 && faults.Time > lost.Time:
-		if FaultLabel(faults.Faults...) == FaultLabel(m.At(FaultChange, node, lost.Time).Faults...) {
+		if FaultLabel(faults.Faults...) == FaultLabel(r.At(FaultChange, node, lost.Time).Faults...) {
 			return "" // A recorded change can leave the faults the same: a crash-looping program records one at each restart.
 		}
 		return "the state of " + node + " has changed since it became NotReady, and is now: " + FaultLabel(faults.Faults...)
@@ -139,23 +139,23 @@ func (m *runIndex) describeLaterFaults(node string, now sim.Time) string {
 
 // describeExtraDelay says whether a leader change or a rate limit delayed a NodeNotReady or TaintAdded event, in addition to the wait for
 // e.Setting. It returns "" if neither did.
-func (m *runIndex) describeExtraDelay(e *sim.Event) string {
+func (r *runIndex) describeExtraDelay(e *sim.Event) string {
 	// Rate limit delays shorter than this are not reported. A heuristic: two passes of the node lifecycle controller.
 	const noticeable = 10 * time.Second
-	since := m.run.EventByID(e.Since)
+	since := r.run.EventByID(e.Since)
 	if since == nil {
 		return ""
 	}
 	var notes []string
 	dueAt := since.T
 	if e.Reason == "NodeNotReady" {
-		dueAt = m.timeoutStartTime(e, since).Add(e.Wait)
-		if takeover := m.leaderChangeDelayNote(e); takeover != "" {
+		dueAt = r.timeoutStartTime(e, since).Add(e.Wait)
+		if takeover := r.leaderChangeDelayNote(e); takeover != "" {
 			notes = append(notes, takeover)
 		}
 	}
-	zone := m.zoneTraceNameOf(nodeNameOfEvent(m, e))
-	for _, log := range m.run.DelayLogs {
+	zone := r.zoneTraceNameOf(nodeNameOfEvent(r, e))
+	for _, log := range r.run.DelayLogs {
 		applies := log.Subject == "node-lifecycle-controller" || log.Subject == zone && e.Reason == "TaintAdded"
 		waited := timeDelayed(log, dueAt, e.T)
 		switch {

@@ -228,7 +228,7 @@ func (p *PodLifecycle) hadCompletedAt(t sim.Time) bool {
 	return false
 }
 
-func (g *workloadPods) isReady() bool { return len(g.notReadyPods) == 0 && len(g.pods) >= g.Wanted }
+func (p *workloadPods) isReady() bool { return len(p.notReadyPods) == 0 && len(p.pods) >= p.Wanted }
 
 // describePlacement says which nodes a workload's pods run on and why some are not ready, as in "web 4/4 on
 // worker-1..4". If all become ready before the first step, it gives that time instead of the reasons.

@@ -227,13 +227,13 @@ func (f *failureCounter) countPods() {
 }
 
 // allEventsSinceStart returns the events of all levels from time zero on, or none if the run has no full trace.
-func (m *runIndex) allEventsSinceStart() iter.Seq[sim.Event] {
+func (r *runIndex) allEventsSinceStart() iter.Seq[sim.Event] {
 	return func(yield func(sim.Event) bool) {
-		log := m.run.FullTrace
+		log := r.run.FullTrace
 		if log == nil {
 			return
 		}
-		before := sort.Search(log.Len(), func(i int) bool { return log.TimeOf(sim.EventID(i+1)) >= m.run.Start })
+		before := sort.Search(log.Len(), func(i int) bool { return log.TimeOf(sim.EventID(i+1)) >= r.run.Start })
 		for id := before + 1; id <= log.Len(); id++ {
 			if !yield(log.Event(sim.EventID(id))) {
 				return

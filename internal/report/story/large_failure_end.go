@@ -76,25 +76,25 @@ func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool 
 // isEvictionStillToBegin reports whether pods on a lost node will be evicted after the end of the run, although the run has not
 // scheduled that. node, taint and leader are the last changes of the node's readiness, of its taints, and of the controller manager's
 // leader. evictionsHalted says whether a rate limit keeps further nodes from being tainted.
-func (m *runIndex) isEvictionStillToBegin(node, taint, leader StateChange, evictionsHalted bool) bool {
+func (r *runIndex) isEvictionStillToBegin(node, taint, leader StateChange, evictionsHalted bool) bool {
 	if taint.State != NodeTainted {
 		return !evictionsHalted
 	}
-	if taint.Time <= m.run.Start {
+	if taint.Time <= r.run.Start {
 		return true // The taint predates the scenario, so the eviction may have been scheduled before the scenario started.
 	}
-	taintedAt, byController := m.lastLostNodeTaint(node.Name)
+	taintedAt, byController := r.lastLostNodeTaint(node.Name)
 	if !byController { // The node has only a custom taint, which the pod tolerates.
 		return !evictionsHalted
 	}
 	// The taint eviction controller reacts immediately. If it has scheduled nothing within maxFailoverTime, it must be disabled.
 	lastChange := max(taintedAt, node.Time, leader.Time)
-	return m.run.Start.Add(m.run.Duration).Sub(lastChange) <= maxFailoverTime
+	return r.run.Start.Add(r.run.Duration).Sub(lastChange) <= maxFailoverTime
 }
 
 // lastLostNodeTaint returns when the node lifecycle controller last gave a node a NoExecute taint, and whether it ever did.
-func (m *runIndex) lastLostNodeTaint(node string) (at sim.Time, found bool) {
-	for _, e := range slices.Backward(m.eventsFor("TaintAdded", "node/"+node)) {
+func (r *runIndex) lastLostNodeTaint(node string) (at sim.Time, found bool) {
+	for _, e := range slices.Backward(r.eventsFor("TaintAdded", "node/"+node)) {
 		if strings.HasSuffix(e.Name, ":NoExecute") {
 			return e.T, true
 		}
@@ -104,14 +104,14 @@ func (m *runIndex) lastLostNodeTaint(node string) (at sim.Time, found bool) {
 
 // podsWithScheduledEviction returns the pods for which the timer of a NoExecute taint has been started since time zero, and not
 // cancelled.
-func (m *runIndex) podsWithScheduledEviction() map[*PodLifecycle]bool {
+func (r *runIndex) podsWithScheduledEviction() map[*PodLifecycle]bool {
 	scheduled := map[*PodLifecycle]bool{}
-	for e := range m.allEventsSinceStart() {
+	for e := range r.allEventsSinceStart() {
 		switch {
 		case e.Reason == "EvictionScheduled":
-			scheduled[m.podAt(e.Object, e.T)] = true
+			scheduled[r.podAt(e.Object, e.T)] = true
 		case e.Reason == "TaintManagerEviction" && e.How == howEvictionCanceled:
-			delete(scheduled, m.podAt(e.Object, e.T))
+			delete(scheduled, r.podAt(e.Object, e.T))
 		}
 	}
 	return scheduled
@@ -166,9 +166,9 @@ func (p *PodLifecycle) isStartingAt(end sim.Time) bool {
 }
 
 // isDrainWaitingAt reports whether a client was still retrying a refused eviction at the end of the run.
-func (m *runIndex) isDrainWaitingAt(end sim.Time) bool {
+func (r *runIndex) isDrainWaitingAt(end sim.Time) bool {
 	const retryInterval = 5 * time.Second // how often kubectl drain retries an eviction
-	log := m.run.FullTrace
+	log := r.run.FullTrace
 	if log == nil {
 		return false
 	}
@@ -183,11 +183,11 @@ func (m *runIndex) isDrainWaitingAt(end sim.Time) bool {
 // maxDetectionTime returns how long the API may take to show the effect of a fault or a repair. A heuristic: the sum of
 // node-monitor-grace-period (or its default, if that is longer), two passes of the node monitor, and a change of the controller
 // manager's leader.
-func (m *runIndex) maxDetectionTime() time.Duration {
+func (r *runIndex) maxDetectionTime() time.Duration {
 	const defaultGracePeriod, nodeMonitorPeriod = 50 * time.Second, 5 * time.Second
 	grace := defaultGracePeriod
-	if m.run.Scenario != nil {
-		setting, _ := m.run.Scenario.Setting("node-monitor-grace-period")
+	if r.run.Scenario != nil {
+		setting, _ := r.run.Scenario.Setting("node-monitor-grace-period")
 		if configured, err := time.ParseDuration(setting.Value); err == nil {
 			grace = max(grace, configured)
 		}
@@ -197,17 +197,17 @@ func (m *runIndex) maxDetectionTime() time.Duration {
 
 // whyCountsMayChange names something that was in progress at the end of the run and may still change the numbers of affected nodes and
 // pods, or returns "". began is when the failure started.
-func (m *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) string {
-	end := m.run.Start.Add(m.run.Duration)
+func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) string {
+	end := r.run.Start.Add(r.run.Duration)
 	lastFault := began
-	for _, c := range m.run.Changes {
+	for _, c := range r.run.Changes {
 		// Look at state changes as well as injected faults, because a command can also cause a fault, for example by stopping a kubelet.
 		if c.Kind == FaultChange {
 			lastFault = max(lastFault, c.Time)
 		}
 	}
 	dueBack := map[string]bool{} // machines that are rebooting or paused, and will come back by themselves
-	for e := range elementPointers(m.run.Trace) {
+	for e := range elementPointers(r.run.Trace) {
 		if isKubeletEviction(e) && end.Sub(e.T) < progressTimeout {
 			return "kubelets had recently evicted pods"
 		}
@@ -223,20 +223,20 @@ func (m *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 		}
 	}
 	// Also check LastFaultEnd, because a crash cancels a pending reboot without emitting an event.
-	if len(dueBack) > 0 && m.run.Result.LastFaultEnd > m.run.Duration {
+	if len(dueBack) > 0 && r.run.Result.LastFaultEnd > r.run.Duration {
 		return InflectForCount(len(dueBack), "{n} {machine was|machines were} still due back from a reboot or a pause")
 	}
-	if lastFault > began && end.Sub(lastFault) < m.maxDetectionTime() {
-		return "the last fault or repair was only at " + FormatClock(m.sinceScenarioStart(lastFault))
+	if lastFault > began && end.Sub(lastFault) < r.maxDetectionTime() {
+		return "the last fault or repair was only at " + FormatClock(r.sinceScenarioStart(lastFault))
 	}
 	terminating, unready := 0, 0
-	for _, p := range m.run.Pods {
-		if !p.Exists() || p.finishedAt != 0 || m.At(NodeChange, p.Node, end).State != NodeReady {
+	for _, p := range r.run.Pods {
+		if !p.Exists() || p.finishedAt != 0 || r.At(NodeChange, p.Node, end).State != NodeReady {
 			continue
 		}
 		if p.IsTerminating() && hit[p.Node] {
 			terminating++
-		} else if !p.IsTerminating() && m.predecessorByPod[p] != nil && !p.lastStatus().Ready {
+		} else if !p.IsTerminating() && r.predecessorByPod[p] != nil && !p.lastStatus().Ready {
 			unready++
 		}
 	}

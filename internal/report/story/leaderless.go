@@ -9,13 +9,13 @@ import (
 
 // timeWithoutWorkingLeader returns how long etcd or a leader-elected component had no leader that could do its work. A leader that is
 // paused or cut off still believes that it leads, but is of no more use than one that has crashed.
-func (m *runIndex) timeWithoutWorkingLeader(component string) MetricValue {
-	changes := m.run.WorkingEtcdLeaderChanges
+func (r *runIndex) timeWithoutWorkingLeader(component string) MetricValue {
+	changes := r.run.WorkingEtcdLeaderChanges
 	if component != "etcd" {
-		changes = m.workingLeaderChanges(component)
+		changes = r.workingLeaderChanges(component)
 	}
 	var without MetricValue
-	for _, p := range m.periodsOfChanges(changes) {
+	for _, p := range r.periodsOfChanges(changes) {
 		without.IsLowerBound = p.Leaderless()
 		if p.Leaderless() {
 			without.Value += (p.To - p.From).Seconds()
@@ -26,8 +26,8 @@ func (m *runIndex) timeWithoutWorkingLeader(component string) MetricValue {
 
 // workingLeaderChanges returns the LeaderChanges of a leader-elected component, counting a leader as absent while it is
 // paused, and during the failed Lease renewals that cost it its leadership.
-func (m *runIndex) workingLeaderChanges(component string) []StateChange {
-	believed := m.changesByProperty[changeSeriesKey{LeaderChange, component}]
+func (r *runIndex) workingLeaderChanges(component string) []StateChange {
+	believed := r.changesByProperty[changeSeriesKey{LeaderChange, component}]
 	if len(believed) == 0 {
 		return nil
 	}
@@ -36,13 +36,13 @@ func (m *runIndex) workingLeaderChanges(component string) []StateChange {
 	for _, c := range believed {
 		times = append(times, c.Time)
 		for _, leader := range c.Leaders {
-			for _, fault := range m.changesByProperty[changeSeriesKey{FaultChange, leader}] {
+			for _, fault := range r.changesByProperty[changeSeriesKey{FaultChange, leader}] {
 				times = append(times, max(fault.Time, believed[0].Time))
 			}
 		}
 	}
 	var resignations []*sim.Event
-	for e := range elementPointers(m.run.Trace) {
+	for e := range elementPointers(r.run.Trace) {
 		if e.Reason == "LeaderElection" && e.Component == component && (e.How == "NotRenewed" || e.How == "Overtaken") {
 			resignations = append(resignations, e)
 			times = append(times, e.T.Add(-e.Wait))
@@ -54,9 +54,9 @@ func (m *runIndex) workingLeaderChanges(component string) []StateChange {
 	for _, t := range slices.Compact(times) {
 		works := func(leader string) bool {
 			cannotRenew := func(e *sim.Event) bool { return e.Machine == leader && t >= e.T.Add(-e.Wait) && t < e.T }
-			return !m.At(FaultChange, leader, t).Faults.PausesProcess(component) && !slices.ContainsFunc(resignations, cannotRenew)
+			return !r.At(FaultChange, leader, t).Faults.PausesProcess(component) && !slices.ContainsFunc(resignations, cannotRenew)
 		}
-		leaders := filter(m.At(LeaderChange, component, t).Leaders, works)
+		leaders := filter(r.At(LeaderChange, component, t).Leaders, works)
 		changes = append(changes, StateChange{Time: t, Kind: LeaderChange, Name: component, Leaders: leaders})
 	}
 	return changes

@@ -80,12 +80,12 @@ type RunMetric struct {
 	redundant     bool // another metric conveys the same, or this one is too noisy for a short comparison
 }
 
-func (o *RunMetric) keyOrName() string { return cmp.Or(o.comparisonKey, o.Name) }
+func (m *RunMetric) keyOrName() string { return cmp.Or(m.comparisonKey, m.Name) }
 
 // isTrivial reports whether the metric only says that nothing went wrong.
-func (o *RunMetric) isTrivial() bool {
-	return o.MetricValue == MetricValue{} || o.outcome == outcomeDidNotHappen || o.outcome == outcomeNoPodShortage ||
-		o.outcome == outcomeZeroDesiredPods
+func (m *RunMetric) isTrivial() bool {
+	return m.MetricValue == MetricValue{} || m.outcome == outcomeDidNotHappen || m.outcome == outcomeNoPodShortage ||
+		m.outcome == outcomeZeroDesiredPods
 }
 
 // MetricValue is the value of a metric. Times are in seconds.
@@ -206,26 +206,26 @@ func latencyMetrics(run *RunRecord) []RunMetric {
 }
 
 // nodeFailureMetrics returns when the cluster first noticed a lost worker and first evicted a pod because of a node.
-func (m *runIndex) nodeFailureMetrics() []RunMetric {
+func (r *runIndex) nodeFailureMetrics() []RunMetric {
 	noticed, evicted := outcomeDidNotHappen.metricValue(), outcomeDidNotHappen.metricValue()
 	notReady := map[string]bool{}
-	for _, c := range m.run.Changes {
-		if c.Kind != NodeChange || c.State == NodeReady || c.State == NodeDeleted || c.Time <= m.run.Start {
+	for _, c := range r.run.Changes {
+		if c.Kind != NodeChange || c.State == NodeReady || c.State == NodeDeleted || c.Time <= r.run.Start {
 			continue
 		}
 		notReady[c.Name] = true
-		if noticed.outcome != outcomeMeasured && m.isWorker(c.Name) {
-			noticed = MetricValue{Value: m.sinceScenarioStart(c.Time).Seconds()}
+		if noticed.outcome != outcomeMeasured && r.isWorker(c.Name) {
+			noticed = MetricValue{Value: r.sinceScenarioStart(c.Time).Seconds()}
 		}
 	}
-	eviction := findFirst(m.run.Trace, func(e *sim.Event) bool {
-		return e.T > m.run.Start && m.isEvictionFromLostNode(e)
+	eviction := findFirst(r.run.Trace, func(e *sim.Event) bool {
+		return e.T > r.run.Start && r.isEvictionFromLostNode(e)
 	})
 	if eviction != nil {
-		evicted = MetricValue{Value: m.sinceScenarioStart(eviction.T).Seconds()}
+		evicted = MetricValue{Value: r.sinceScenarioStart(eviction.T).Seconds()}
 	}
 	marked := newCountMetric("nodes marked NotReady", len(notReady))
-	if m.timeWithoutWorkingLeader("kube-controller-manager").Value > time.Minute.Seconds() {
+	if r.timeWithoutWorkingLeader("kube-controller-manager").Value > time.Minute.Seconds() {
 		marked.whyMisleading = "The number of nodes marked NotReady may be too low, because a dead node stays Ready while the " +
 			"controller manager has no leader."
 	}
@@ -237,16 +237,16 @@ func (m *runIndex) nodeFailureMetrics() []RunMetric {
 }
 
 // isEvictionFromLostNode reports whether an event evicts a pod from a lost node. A taint can also evict pods from a healthy node.
-func (m *runIndex) isEvictionFromLostNode(e *sim.Event) bool {
+func (r *runIndex) isEvictionFromLostNode(e *sim.Event) bool {
 	if e.Reason != "TaintManagerEviction" || e.How == howEvictionCanceled {
 		return e.Reason == "NodeControllerEviction"
 	}
-	return isLostNodeTaint(e.Name) || m.At(NodeChange, nodeNameOfEvent(m, e), e.T).State != NodeReady
+	return isLostNodeTaint(e.Name) || r.At(NodeChange, nodeNameOfEvent(r, e), e.T).State != NodeReady
 }
 
 // isWorker reports whether a machine ran no API server at the start.
-func (m *runIndex) isWorker(name string) bool {
-	for _, machine := range m.run.Before.Machines {
+func (r *runIndex) isWorker(name string) bool {
+	for _, machine := range r.run.Before.Machines {
 		if machine.Name == name {
 			return !slices.Contains(machine.Processes, "kube-apiserver")
 		}
@@ -265,35 +265,35 @@ func (s *StateIndex) comparisonKeyOf(w *Workload) string {
 }
 
 // workloadMetrics returns, for each workload, when it had all its pods again and how many are missing at the end.
-func (m *runIndex) workloadMetrics() []RunMetric {
+func (r *runIndex) workloadMetrics() []RunMetric {
 	var all []RunMetric
-	for w := range elementPointers(m.run.After.Workloads) {
+	for w := range elementPointers(r.run.After.Workloads) {
 		complete := outcomeNoPodShortage.metricValue()
 		if w.Wanted == 0 { // for example, a DaemonSet that matches no node
 			complete = outcomeZeroDesiredPods.metricValue()
 		}
-		if shortages := m.podShortagePeriods(w); len(shortages) > 0 {
+		if shortages := r.podShortagePeriods(w); len(shortages) > 0 {
 			complete = outcomeNotByRunEnd.metricValue()
 			if end := shortages[len(shortages)-1].To; end != NeverTime {
 				complete = MetricValue{Value: end.Seconds()}
 			}
 		}
 		working := 0
-		if tallies := m.PodCounts(m.podsOf(w)); len(tallies) > 0 {
+		if tallies := r.PodCounts(r.podsOf(w)); len(tallies) > 0 {
 			working = tallies[len(tallies)-1].Serving
 		}
-		key := m.comparisonKeyOf(w)
-		label := m.workloadLabel(w.traceName())
+		key := r.comparisonKeyOf(w)
+		label := r.workloadLabel(w.traceName())
 		missing := newCountMetric(label+": pods missing at the end", max(w.Wanted-working, 0))
 		missing.comparisonKey = key + " missing"
 		recovered := RunMetric{Name: label + " has all its pods again", Unit: unitTimeSinceStart, MetricValue: complete, comparisonKey: key}
 		all = append(all, recovered, missing)
 	}
 	created, replaced := 0, 0
-	for _, pod := range m.run.Pods {
-		if pod.CreatedAt > m.run.Start && !pod.IsSystemPod() {
+	for _, pod := range r.run.Pods {
+		if pod.CreatedAt > r.run.Start && !pod.IsSystemPod() {
 			created++
-			if m.predecessorByPod[pod] != nil {
+			if r.predecessorByPod[pod] != nil {
 				replaced++
 			}
 		}
@@ -304,15 +304,15 @@ func (m *runIndex) workloadMetrics() []RunMetric {
 }
 
 // controlPlaneMetrics returns how long each part of the control plane was unavailable.
-func (m *runIndex) controlPlaneMetrics() []RunMetric {
-	lost := int(m.At(LostWritesChange, "etcd", neverHappenedTime).LostWrites)
+func (r *runIndex) controlPlaneMetrics() []RunMetric {
+	lost := int(r.At(LostWritesChange, "etcd", neverHappenedTime).LostWrites)
 	all := []RunMetric{
 		newCountMetric("acknowledged writes lost", lost),
-		{Name: "no API server ready", Unit: unitDuration, MetricValue: m.timeWithoutMatchingMachine(APIServerChange, m.hasReadyAPIServer)},
-		{Name: "virtual IP unavailable", Unit: unitDuration, MetricValue: m.timeWithoutMatchingMachine(VirtualIPChange, m.servesVirtualIP)},
+		{Name: "no API server ready", Unit: unitDuration, MetricValue: r.timeWithoutMatchingMachine(APIServerChange, r.hasReadyAPIServer)},
+		{Name: "virtual IP unavailable", Unit: unitDuration, MetricValue: r.timeWithoutMatchingMachine(VirtualIPChange, r.servesVirtualIP)},
 	}
 	for _, component := range componentsWithLeader {
-		without := m.timeWithoutWorkingLeader(component)
+		without := r.timeWithoutWorkingLeader(component)
 		outcome := RunMetric{Name: displayName(component) + " without a working leader", Unit: unitDuration, MetricValue: without}
 		// The scheduler usually fails together with the controller manager (the previous metric), so its metric is redundant if the values are
 		// close.
@@ -322,23 +322,23 @@ func (m *runIndex) controlPlaneMetrics() []RunMetric {
 		}
 		all = append(all, outcome)
 	}
-	return append(all, newCountMetric("controller manager failovers", m.countLeaderChanges("kube-controller-manager")))
+	return append(all, newCountMetric("controller manager failovers", r.countLeaderChanges("kube-controller-manager")))
 }
 
-func (m *runIndex) hasReadyAPIServer(machine string, t sim.Time) bool {
-	return m.At(APIServerChange, machine, t).State == APIServerReady
+func (r *runIndex) hasReadyAPIServer(machine string, t sim.Time) bool {
+	return r.At(APIServerChange, machine, t).State == APIServerReady
 }
 
 // servesVirtualIP reports whether a machine holds a virtual IP at time t, and is neither paused nor isolated.
-func (m *runIndex) servesVirtualIP(machine string, t sim.Time) bool {
-	return len(m.At(VirtualIPChange, machine, t).VirtualIPs) > 0 &&
-		!m.At(FaultChange, machine, t).Faults.Has(hardware.FaultMachinePaused, hardware.FaultIsolated)
+func (r *runIndex) servesVirtualIP(machine string, t sim.Time) bool {
+	return len(r.At(VirtualIPChange, machine, t).VirtualIPs) > 0 &&
+		!r.At(FaultChange, machine, t).Faults.Has(hardware.FaultMachinePaused, hardware.FaultIsolated)
 }
 
 // countLeaderChanges returns how often a different machine became the working leader of a leader-elected component.
-func (m *runIndex) countLeaderChanges(component string) int {
+func (r *runIndex) countLeaderChanges(component string) int {
 	count, last := 0, ""
-	for _, p := range m.periodsOfChanges(m.workingLeaderChanges(component)) {
+	for _, p := range r.periodsOfChanges(r.workingLeaderChanges(component)) {
 		if p.Leaderless() || slices.Contains(p.Leaders, last) {
 			continue
 		}
@@ -352,15 +352,15 @@ func (m *runIndex) countLeaderChanges(component string) int {
 
 // timeWithoutMatchingMachine returns the total time during which matches was false for all machines that have changes of the given
 // kind. matches is reevaluated only on those changes and on changes to the machine's faults.
-func (m *runIndex) timeWithoutMatchingMachine(kind ChangeKind, matches func(machine string, t sim.Time) bool) MetricValue {
+func (r *runIndex) timeWithoutMatchingMachine(kind ChangeKind, matches func(machine string, t sim.Time) bool) MetricValue {
 	machines := map[string]bool{}
 	var total, since time.Duration
 	none := false
-	for _, c := range m.run.Changes {
-		if c.Kind != kind && c.Kind != FaultChange || len(m.changesByProperty[changeSeriesKey{kind, c.Name}]) == 0 {
+	for _, c := range r.run.Changes {
+		if c.Kind != kind && c.Kind != FaultChange || len(r.changesByProperty[changeSeriesKey{kind, c.Name}]) == 0 {
 			continue
 		}
-		now := max(m.sinceScenarioStart(c.Time), 0)
+		now := max(r.sinceScenarioStart(c.Time), 0)
 		if none {
 			total += now - since
 		}
@@ -372,7 +372,7 @@ func (m *runIndex) timeWithoutMatchingMachine(kind ChangeKind, matches func(mach
 		none, since = len(machines) == 0, now
 	}
 	if none {
-		total += m.run.Duration - since
+		total += r.run.Duration - since
 	}
 	return MetricValue{Value: total.Seconds(), IsLowerBound: none}
 }

@@ -46,15 +46,15 @@ func (r *Recorder) onNamespaceChange(key string, object api.Object) {
 }
 
 // stuckNamespaceEvents returns an event for each namespace that stays Terminating for long, and one for its removal.
-func (m *runIndex) stuckNamespaceEvents() []*sim.Event {
+func (r *runIndex) stuckNamespaceEvents() []*sim.Event {
 	var all []*sim.Event
-	end := m.run.Start.Add(m.run.Duration)
-	for _, d := range m.run.namespaceDeletions {
+	end := r.run.Start.Add(r.run.Duration)
+	for _, d := range r.run.namespaceDeletions {
 		if d.stuckAt > min(d.endedAt, end) {
 			continue
 		}
 		object := api.TraceObjectName(d.namespace)
-		message := "the namespace " + d.namespace.Name + " is still Terminating: " + m.whyNamespaceStays(d.namespace, d.stuckAt)
+		message := "the namespace " + d.namespace.Name + " is still Terminating: " + r.whyNamespaceStays(d.namespace, d.stuckAt)
 		all = append(all, &sim.Event{T: d.stuckAt, Reason: "NamespaceStuck", Object: object, Message: printable.EscapeLine(message)})
 		if d.isRemoved && d.endedAt <= end {
 			all = append(all, &sim.Event{T: d.endedAt, Reason: "NamespaceRemoved", Object: object})
@@ -64,14 +64,14 @@ func (m *runIndex) stuckNamespaceEvents() []*sim.Event {
 }
 
 // isNamespaceTerminating reports whether a namespace is being deleted at time t.
-func (m *runIndex) isNamespaceTerminating(name string, t sim.Time) bool {
-	return slices.ContainsFunc(m.run.namespaceDeletions, func(d namespaceDeletion) bool {
+func (r *runIndex) isNamespaceTerminating(name string, t sim.Time) bool {
+	return slices.ContainsFunc(r.run.namespaceDeletions, func(d namespaceDeletion) bool {
 		return d.namespace.Name == name && d.stuckAt.Add(-stuckNamespaceDelay) <= t && t < d.endedAt
 	})
 }
 
 // whyNamespaceStays says what delays the removal of a namespace at time t.
-func (m *runIndex) whyNamespaceStays(namespace *corev1.Namespace, t sim.Time) string {
+func (r *runIndex) whyNamespaceStays(namespace *corev1.Namespace, t sim.Time) string {
 	// The namespace controller has removed its finalizer, so only other finalizers remain.
 	if !slices.Contains(namespace.Spec.Finalizers, corev1.FinalizerKubernetes) {
 		finalizers := slices.Clone(namespace.Finalizers)
@@ -80,11 +80,11 @@ func (m *runIndex) whyNamespaceStays(namespace *corev1.Namespace, t sim.Time) st
 		}
 		return "waiting for the removal of " + describeFinalizers(finalizers)
 	}
-	if m.At(LeaderChange, "kube-controller-manager", t).Leaderless() {
+	if r.At(LeaderChange, "kube-controller-manager", t).Leaderless() {
 		return "no controller manager is active"
 	}
 	var pods, reasons []string
-	for _, p := range m.run.Pods {
+	for _, p := range r.run.Pods {
 		if objectNamespace(p.Name) == namespace.Name && p.CreatedAt <= t && t < p.RemovedAt {
 			pods = append(pods, objectBaseName(p.Name))
 		}

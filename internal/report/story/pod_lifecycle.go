@@ -67,8 +67,8 @@ func newRunIndex(run *RunRecord) *runIndex {
 }
 
 // podAt returns the pod that had a name at time t, or nil if no pod ever had it.
-func (m *runIndex) podAt(name string, t sim.Time) *PodLifecycle {
-	for i, p := range slices.Backward(m.podsByName[name]) {
+func (r *runIndex) podAt(name string, t sim.Time) *PodLifecycle {
+	for i, p := range slices.Backward(r.podsByName[name]) {
 		if p.CreatedAt <= t || i == 0 {
 			return p
 		}
@@ -77,18 +77,18 @@ func (m *runIndex) podAt(name string, t sim.Time) *PodLifecycle {
 }
 
 // eventsFor returns the significant events with the given reason that refer to an object, in order.
-func (m *runIndex) eventsFor(reason, object string) []*sim.Event {
-	return filter(m.eventsByObject[object], func(e *sim.Event) bool { return e.Reason == reason })
+func (r *runIndex) eventsFor(reason, object string) []*sim.Event {
+	return filter(r.eventsByObject[object], func(e *sim.Event) bool { return e.Reason == reason })
 }
 
 // eventsOfPod returns a pod's significant events with the given reason, excluding those of earlier and later pods with the same name.
-func (m *runIndex) eventsOfPod(reason string, p *PodLifecycle) []*sim.Event {
-	return filter(m.eventsByObject[p.Name], func(e *sim.Event) bool { return e.Reason == reason && m.podAt(p.Name, e.T) == p })
+func (r *runIndex) eventsOfPod(reason string, p *PodLifecycle) []*sim.Event {
+	return filter(r.eventsByObject[p.Name], func(e *sim.Event) bool { return e.Reason == reason && r.podAt(p.Name, e.T) == p })
 }
 
 // matchReplacementPods finds the pod that each new pod replaces: the earliest lost pod of the same owner that has no
 // replacement yet. For a StatefulSet it must have the same name, and for a DaemonSet the same node.
-func (m *runIndex) matchReplacementPods() {
+func (r *runIndex) matchReplacementPods() {
 	type slot struct {
 		owner     string
 		ownerUID  types.UID // distinguishes a recreated owner, whose pods do not count as replacements for the old owner's pods
@@ -106,8 +106,8 @@ func (m *runIndex) matchReplacementPods() {
 	}
 	lost := map[slot][]*PodLifecycle{} // lost pods that have no replacement yet, earliest loss first
 	first := func(a, b *PodLifecycle) int { return cmp.Compare(a.becameInactiveAt(), b.becameInactiveAt()) }
-	for _, p := range slices.SortedStableFunc(slices.Values(m.run.Pods), first) {
-		scaledAway := slices.ContainsFunc(m.eventsOfPod("SuccessfulDelete", p), func(e *sim.Event) bool {
+	for _, p := range slices.SortedStableFunc(slices.Values(r.run.Pods), first) {
+		scaledAway := slices.ContainsFunc(r.eventsOfPod("SuccessfulDelete", p), func(e *sim.Event) bool {
 			return objectKind(e.Object) == "replicaset"
 		})
 		// Among finished pods, TerminatedAt is zero only for a Job's pod that succeeded.
@@ -116,8 +116,8 @@ func (m *runIndex) matchReplacementPods() {
 			lost[slotOf(p)] = append(lost[slotOf(p)], p)
 		}
 	}
-	for _, p := range m.run.Pods {
-		if p.CreatedAt <= m.run.Start || p.Owner == "" {
+	for _, p := range r.run.Pods {
+		if p.CreatedAt <= r.run.Start || p.Owner == "" {
 			continue
 		}
 		left := lost[slotOf(p)]
@@ -126,23 +126,23 @@ func (m *runIndex) matchReplacementPods() {
 		if i < 0 || left[i].becameInactiveAt() > p.CreatedAt {
 			continue
 		}
-		m.predecessorByPod[p] = left[i]
-		m.replacementByPod[left[i]] = p
+		r.predecessorByPod[p] = left[i]
+		r.replacementByPod[left[i]] = p
 		left[i] = left[0]
 		lost[slotOf(p)] = left[1:]
 	}
 }
 
 // podsOn returns the pods on the given nodes at time t, in creation order.
-func (m *runIndex) podsOn(nodes []string, t sim.Time) []*PodLifecycle {
+func (r *runIndex) podsOn(nodes []string, t sim.Time) []*PodLifecycle {
 	var places []int
 	for _, node := range nodes {
-		places = append(places, m.podsByNode[node]...)
+		places = append(places, r.podsByNode[node]...)
 	}
 	slices.Sort(places)
 	var pods []*PodLifecycle
 	for _, i := range slices.Compact(places) {
-		if p := m.run.Pods[i]; p.ScheduledAt <= t && p.RemovedAt > t {
+		if p := r.run.Pods[i]; p.ScheduledAt <= t && p.RemovedAt > t {
 			pods = append(pods, p)
 		}
 	}
@@ -150,13 +150,13 @@ func (m *runIndex) podsOn(nodes []string, t sim.Time) []*PodLifecycle {
 }
 
 // sinceScenarioStart converts a trace time to the time since the scenario started.
-func (m *runIndex) sinceScenarioStart(t sim.Time) time.Duration { return t.Sub(m.run.Start) }
+func (r *runIndex) sinceScenarioStart(t sim.Time) time.Duration { return t.Sub(r.run.Start) }
 
 // initialSchedulingFailure returns the FailedScheduling event that kept a new pod Pending, or nil if the pod was
 // scheduled promptly.
-func (m *runIndex) initialSchedulingFailure(p *PodLifecycle) *sim.Event {
-	for _, e := range m.eventsOfPod("FailedScheduling", p) {
-		if p.CreatedAt > m.run.Start && e.T.Sub(p.CreatedAt) < podPendingThreshold && p.ScheduledAt.Sub(p.CreatedAt) > podPendingThreshold {
+func (r *runIndex) initialSchedulingFailure(p *PodLifecycle) *sim.Event {
+	for _, e := range r.eventsOfPod("FailedScheduling", p) {
+		if p.CreatedAt > r.run.Start && e.T.Sub(p.CreatedAt) < podPendingThreshold && p.ScheduledAt.Sub(p.CreatedAt) > podPendingThreshold {
 			return e
 		}
 	}
@@ -166,14 +166,14 @@ func (m *runIndex) initialSchedulingFailure(p *PodLifecycle) *sim.Event {
 // timelineEvents yields the events that belong in the timeline. The kubelet emits NodeReady or NodeNotReady when it starts
 // sending the new status. Such an event is retimed to when the API server received the status, and is dropped if that
 // never happened.
-func (m *runIndex) timelineEvents() iter.Seq[*sim.Event] {
+func (r *runIndex) timelineEvents() iter.Seq[*sim.Event] {
 	return func(yield func(*sim.Event) bool) {
-		for e := range elementPointers(m.run.Trace) {
-			if isKubeletNodeStatus(e) && len(m.run.Changes) > 0 {
-				e = m.withAPIArrivalTime(e)
+		for e := range elementPointers(r.run.Trace) {
+			if isKubeletNodeStatus(e) && len(r.run.Changes) > 0 {
+				e = r.withAPIArrivalTime(e)
 			}
-			if e != nil && e.T >= m.run.Start && e.Level >= sim.LevelSignificant && objectKind(e.Object) != "scenario" &&
-				objectKind(e.Object) != "traffic" && !m.run.isHealthCheckEvent(e) && // traffic is reported from the probes' outages instead
+			if e != nil && e.T >= r.run.Start && e.Level >= sim.LevelSignificant && objectKind(e.Object) != "scenario" &&
+				objectKind(e.Object) != "traffic" && !r.run.isHealthCheckEvent(e) && // traffic is reported from the probes' outages instead
 				!yield(e) {
 				return
 			}
@@ -188,17 +188,17 @@ func isKubeletNodeStatus(e *sim.Event) bool {
 
 // withAPIArrivalTime returns a copy of a kubelet's node status event with the time at which the API server received the
 // status. It returns nil if the status never arrived, arrived before the scenario started, or the node was already not Ready.
-func (m *runIndex) withAPIArrivalTime(e *sim.Event) *sim.Event {
+func (r *runIndex) withAPIArrivalTime(e *sim.Event) *sim.Event {
 	next := neverHappenedTime
-	for _, o := range slices.Backward(m.eventsFor(e.Reason, e.Object)) {
+	for _, o := range slices.Backward(r.eventsFor(e.Reason, e.Object)) {
 		if o.Seq > e.Seq {
 			next = o.T
 		}
 	}
 	before := NodeReady
-	for _, c := range m.changesByProperty[changeSeriesKey{NodeChange, objectBaseName(e.Object)}] {
+	for _, c := range r.changesByProperty[changeSeriesKey{NodeChange, objectBaseName(e.Object)}] {
 		if (c.State == NodeReady) == (e.Reason == "NodeReady") && c.Time >= e.T && c.Time < next {
-			if c.Time <= m.run.Start || c.State != NodeReady && before != NodeReady {
+			if c.Time <= r.run.Start || c.State != NodeReady && before != NodeReady {
 				return nil
 			}
 			eventCopy := *e

@@ -138,9 +138,9 @@ func (d *RateLimitDelay) describeTimes() string {
 }
 
 // evictionLimitAt returns the rate limit that was delaying evictions in the node's zone at time t, or nil if there was none.
-func (m *runIndex) evictionLimitAt(node string, t sim.Time) *RateLimitDelay {
-	zone := m.zoneTraceNameOf(node)
-	for _, log := range m.run.DelayLogs {
+func (r *runIndex) evictionLimitAt(node string, t sim.Time) *RateLimitDelay {
+	zone := r.zoneTraceNameOf(node)
+	for _, log := range r.run.DelayLogs {
 		if log.Subject == zone && timeDelayed(log, t, t+1) > 0 {
 			limit := newRateLimitDelay(log.Limit, 0)
 			return &limit
@@ -159,9 +159,9 @@ func timeDelayed(log controlplane.DelayLog, from, to sim.Time) time.Duration {
 }
 
 // zoneTraceNameOf returns the name by which the node lifecycle controller's events and limits refer to the zone of a node.
-func (m *runIndex) zoneTraceNameOf(node string) string {
-	if m.run.Before != nil {
-		for _, machine := range m.run.Before.Machines {
+func (r *runIndex) zoneTraceNameOf(node string) string {
+	if r.run.Before != nil {
+		for _, machine := range r.run.Before.Machines {
 			if machine.Name == node {
 				return controlplane.ZoneSubject(machine.Zone)
 			}

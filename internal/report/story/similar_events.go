@@ -120,11 +120,11 @@ func summarizeLargeEventGroups(m *runIndex, entries []*TimelineEntry) []*Timelin
 }
 
 // isLarge reports whether the events are about many nodes or workloads, or about very many pods of a few.
-func (c *similarEventGroup) isLarge(m *runIndex) bool {
+func (g *similarEventGroup) isLarge(m *runIndex) bool {
 	const manyObjects = 100 // A group of events about this many objects is large. A heuristic: more than the pods of a small cluster.
 	subjects, objects := map[string]bool{}, map[string]bool{}
-	for _, e := range c.events {
-		subjects[c.category.subjectOfEvent(m, e)] = true
+	for _, e := range g.events {
+		subjects[g.category.subjectOfEvent(m, e)] = true
 		objects[e.Object+" "+e.Related] = true
 	}
 	return len(subjects) >= similarEntryCollapseThreshold || len(objects) >= manyObjects
@@ -132,21 +132,21 @@ func (c *similarEventGroup) isLarge(m *runIndex) bool {
 
 // splitAtLongPauses sorts the events by time and splits them at long gaps. If that gives more than three groups, it returns all events as
 // one group.
-func (c *similarEventGroup) splitAtLongPauses() [][]*sim.Event {
+func (g *similarEventGroup) splitAtLongPauses() [][]*sim.Event {
 	// A gap longer than pause starts a new group, and most is the maximum number of groups. Both are heuristics. pause must exceed 100s, the
 	// interval between node evictions at the default --secondary-node-eviction-rate.
 	const pause, most = 2 * time.Minute, 3
-	slices.SortStableFunc(c.events, func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) })
+	slices.SortStableFunc(g.events, func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) })
 	var waves [][]*sim.Event
 	first := 0
-	for i, e := range c.events {
-		if i+1 == len(c.events) || c.events[i+1].T.Sub(e.T) > pause {
-			waves = append(waves, c.events[first:i+1:i+1])
+	for i, e := range g.events {
+		if i+1 == len(g.events) || g.events[i+1].T.Sub(e.T) > pause {
+			waves = append(waves, g.events[first:i+1:i+1])
 			first = i + 1
 		}
 	}
 	if len(waves) > most {
-		return [][]*sim.Event{c.events}
+		return [][]*sim.Event{g.events}
 	}
 	return waves
 }
@@ -174,19 +174,19 @@ func newSummaryEntry(m *runIndex, category *eventCategory, events []*sim.Event) 
 }
 
 // countedSubject returns the name under which a summary counts a subject. All Jobs of a CronJob count as one workload, the CronJob.
-func (m *runIndex) countedSubject(category *eventCategory, subject string) string {
+func (r *runIndex) countedSubject(category *eventCategory, subject string) string {
 	if category.subjectNoun != "workload" {
 		return subject
 	}
-	if m.cronJobByJob == nil {
-		m.cronJobByJob = map[string]string{}
-		for _, p := range m.run.Pods {
+	if r.cronJobByJob == nil {
+		r.cronJobByJob = map[string]string{}
+		for _, p := range r.run.Pods {
 			if p.TopLevelWorkload() != p.Workload {
-				m.cronJobByJob[m.workloadLabel(p.Owner)] = m.WorkloadLabel(p)
+				r.cronJobByJob[r.workloadLabel(p.Owner)] = r.WorkloadLabel(p)
 			}
 		}
 	}
-	return cmp.Or(m.cronJobByJob[subject], subject)
+	return cmp.Or(r.cronJobByJob[subject], subject)
 }
 
 // describeSimilarEvents describes an entry that holds many events of one kind.
@@ -250,25 +250,25 @@ func describeRepetitions(s *TimelineEntry) string {
 }
 
 // lastTimeSuffix returns a phrase such as ", the last at 5:10", or "" if that is the time of the entry.
-func (m *runIndex) lastTimeSuffix(s *TimelineEntry, last sim.Time) string {
-	if clock := FormatClock(m.sinceScenarioStart(last)); clock != FormatClock(s.T) {
+func (r *runIndex) lastTimeSuffix(s *TimelineEntry, last sim.Time) string {
+	if clock := FormatClock(r.sinceScenarioStart(last)); clock != FormatClock(s.T) {
 		return ", the last at " + clock
 	}
 	return ""
 }
 
 // summarizeCreatedPods counts the pods that controllers created, by what became of them.
-func (m *runIndex) summarizeCreatedPods(s *TimelineEntry) []Line {
+func (r *runIndex) summarizeCreatedPods(s *TimelineEntry) []Line {
 	var replacements, ready, late, unscheduled, doomed int
 	var lastReady sim.Time
 	var longestWait time.Duration
 	var failure *sim.Event
 	for _, e := range s.events {
-		p := m.podAt(e.Related, e.T)
+		p := r.podAt(e.Related, e.T)
 		if p == nil {
 			continue
 		}
-		if m.predecessorByPod[p] != nil {
+		if r.predecessorByPod[p] != nil {
 			replacements++
 		}
 		if p.ReadyAt != neverHappenedTime {
@@ -277,15 +277,15 @@ func (m *runIndex) summarizeCreatedPods(s *TimelineEntry) []Line {
 		}
 		if p.ScheduledAt == neverHappenedTime {
 			unscheduled++
-			failure = cmp.Or(failure, m.initialSchedulingFailure(p))
+			failure = cmp.Or(failure, r.initialSchedulingFailure(p))
 			continue
 		}
 		if wait := p.ScheduledAt.Sub(p.CreatedAt); wait > podPendingThreshold {
 			late++
 			longestWait = max(longestWait, wait)
 		}
-		halted := !m.isPoweredOn(p.Node, p.ScheduledAt) || slices.ContainsFunc(m.At(FaultChange, p.Node, p.ScheduledAt).Faults, haltsMachine)
-		if halted && m.At(NodeChange, p.Node, p.ScheduledAt).State == NodeReady {
+		halted := !r.isPoweredOn(p.Node, p.ScheduledAt) || slices.ContainsFunc(r.At(FaultChange, p.Node, p.ScheduledAt).Faults, haltsMachine)
+		if halted && r.At(NodeChange, p.Node, p.ScheduledAt).State == NodeReady {
 			doomed++
 		}
 	}
@@ -296,7 +296,7 @@ func (m *runIndex) summarizeCreatedPods(s *TimelineEntry) []Line {
 	} else if replacements > 0 {
 		text += InflectForCount(replacements, " ({n} as {a replacement|replacements})")
 	}
-	lines := []Line{{ToneRecovery, text + m.lastTimeSuffix(s, s.lastEventTime())}}
+	lines := []Line{{ToneRecovery, text + r.lastTimeSuffix(s, s.lastEventTime())}}
 	add := func(count int, tone TextTone, text, more string) {
 		if count > 0 {
 			lines = append(lines, Line{tone, InflectForCount(count, text) + more})
@@ -309,7 +309,7 @@ func (m *runIndex) summarizeCreatedPods(s *TimelineEntry) []Line {
 		why = "; at first: " + eventSentence(failure)
 	}
 	add(unscheduled, ToneFailure, "{n} {has|have} not been assigned to a node", why)
-	add(ready, ToneRecovery, "{n} {becomes|become} ready by ", FormatClock(m.sinceScenarioStart(lastReady)))
+	add(ready, ToneRecovery, "{n} {becomes|become} ready by ", FormatClock(r.sinceScenarioStart(lastReady)))
 	return lines
 }
 
@@ -368,7 +368,7 @@ func textSetKey(events []*sim.Event, textOf func(*sim.Event) string) string {
 }
 
 // contentKey returns a key that is equal for entries that say the same, apart from names and times.
-func (m *runIndex) contentKey(s *TimelineEntry) string {
+func (r *runIndex) contentKey(s *TimelineEntry) string {
 	if len(s.events) == 0 {
 		return fmt.Sprint(s.Lines)
 	}
@@ -377,12 +377,12 @@ func (m *runIndex) contentKey(s *TimelineEntry) string {
 		case &nodeLostCategory, &nodeReadyCategory, &workloadPodRemovalCategory:
 			return kindOfEvent(e).detail
 		case &evictionCategory:
-			if p := m.podAt(e.Object, e.T); p != nil { // Include the owner's kind, because it determines whether the pod is replaced.
+			if p := r.podAt(e.Object, e.T); p != nil { // Include the owner's kind, because it determines whether the pod is replaced.
 				return kindOfEvent(e).detail + objectKind(p.Owner)
 			}
 		case &podReplacementCategory:
-			if p := m.podAt(e.Related, e.T); p != nil {
-				return fmt.Sprint(m.predecessorByPod[p] != nil, p.ScheduledAt != neverHappenedTime, p.ReadyAt != neverHappenedTime)
+			if p := r.podAt(e.Related, e.T); p != nil {
+				return fmt.Sprint(r.predecessorByPod[p] != nil, p.ScheduledAt != neverHappenedTime, p.ReadyAt != neverHappenedTime)
 			}
 		case &rolloutCategory:
 			return fmt.Sprint(e.Total, e.Count)
@@ -393,7 +393,7 @@ func (m *runIndex) contentKey(s *TimelineEntry) string {
 }
 
 // summarizeCollapsedEntries says how many similar timeline entries followed the first one, and until when.
-func (m *runIndex) summarizeCollapsedEntries(all []*TimelineEntry) string {
+func (r *runIndex) summarizeCollapsedEntries(all []*TimelineEntry) string {
 	type podIdentity struct {
 		name      string
 		lifecycle *PodLifecycle // tells apart the pods that a StatefulSet creates under one name; nil if the pod was not recorded
@@ -404,16 +404,16 @@ func (m *runIndex) summarizeCollapsedEntries(all []*TimelineEntry) string {
 	for i, s := range all {
 		until = max(until, s.T)
 		for _, who := range s.subjects() {
-			subjects[m.countedSubject(s.category, who)] = true
+			subjects[r.countedSubject(s.category, who)] = true
 		}
 		if i == 0 {
 			shown = len(subjects)
 		}
 		for _, e := range s.events {
-			until = max(until, m.sinceScenarioStart(e.T))
+			until = max(until, r.sinceScenarioStart(e.T))
 			for _, object := range []string{e.Object, e.Related} {
 				if objectKind(object) == "pod" {
-					pods[podIdentity{object, m.podAt(object, e.T)}] = true
+					pods[podIdentity{object, r.podAt(object, e.T)}] = true
 					break // Count one pod per event. If an event names a second pod, that pod is only the cause, such as the preemptor.
 				}
 			}
@@ -422,8 +422,8 @@ func (m *runIndex) summarizeCollapsedEntries(all []*TimelineEntry) string {
 	text := "and so on"
 	if others := len(subjects) - shown; others > 0 {
 		text = "and the same for "
-		first := m.contentKey(all[0])
-		if slices.ContainsFunc(all[1:], func(s *TimelineEntry) bool { return m.contentKey(s) != first }) {
+		first := r.contentKey(all[0])
+		if slices.ContainsFunc(all[1:], func(s *TimelineEntry) bool { return r.contentKey(s) != first }) {
 			text = "and similar events for "
 		}
 		text += FormatCountWithNoun(others, "more "+all[0].category.subjectNoun)
@@ -432,18 +432,18 @@ func (m *runIndex) summarizeCollapsedEntries(all []*TimelineEntry) string {
 	if n := len(pods); n > 0 {
 		text += ", " + FormatCountWithNoun(n, "pod") + " in total"
 	}
-	if n := m.countNewPodsNeverReady(all); n > 0 {
+	if n := r.countNewPodsNeverReady(all); n > 0 {
 		text += InflectForCount(n, ", of which {n} {has|have} not become ready")
 	}
 	return text
 }
 
 // countNewPodsNeverReady counts the pods that were created in the given entries, and have neither become ready nor succeeded in a Job.
-func (m *runIndex) countNewPodsNeverReady(entries []*TimelineEntry) int {
+func (r *runIndex) countNewPodsNeverReady(entries []*TimelineEntry) int {
 	pods := map[*PodLifecycle]bool{}
 	for _, s := range entries {
 		for _, e := range s.events {
-			p := m.podAt(e.Related, e.T)
+			p := r.podAt(e.Related, e.T)
 			if e.Reason != "SuccessfulCreate" || p == nil {
 				continue
 			}

@@ -213,19 +213,19 @@ func (r *RunRecord) Held() int {
 	return len(filter(r.Expectations, func(e runner.ExpectationResult) bool { return e.Verdict == runner.VerdictPass }))
 }
 
-// withValues returns f with its statistics computed from values.
-func (f Statistic) withValues(values []float64) Statistic {
-	f.Runs = len(values)
-	if f.Runs == 0 {
-		return f
+// withValues returns s with its statistics computed from values.
+func (s Statistic) withValues(values []float64) Statistic {
+	s.Runs = len(values)
+	if s.Runs == 0 {
+		return s
 	}
 	slices.Sort(values)
-	f.Min, f.Max = values[0], values[f.Runs-1]
-	f.Median = (values[(f.Runs-1)/2] + values[f.Runs/2]) / 2
+	s.Min, s.Max = values[0], values[s.Runs-1]
+	s.Median = (values[(s.Runs-1)/2] + values[s.Runs/2]) / 2
 	for _, v := range values {
-		f.Mean += v / float64(f.Runs)
+		s.Mean += v / float64(s.Runs)
 	}
-	return f
+	return s
 }
 
 //go:embed texts
@@ -339,32 +339,32 @@ func runMetricStatistics(runs []*RunRecord) []Statistic {
 
 // IsMeasurement reports whether the statistic is a measurement, such as a probe result, rather than an expectation or a
 // step.
-func (f Statistic) IsMeasurement() bool {
-	return f.isRunMetric || f.isTraffic
+func (s Statistic) IsMeasurement() bool {
+	return s.isRunMetric || s.isTraffic
 }
 
 // Verdict returns VerdictFail if the expectation failed in any run, VerdictUndecided if it was undecided in any, and
 // VerdictPass otherwise.
-func (f Statistic) Verdict() string {
+func (s Statistic) Verdict() string {
 	switch {
-	case f.Held+f.UndecidedRuns < f.TotalRuns:
+	case s.Held+s.UndecidedRuns < s.TotalRuns:
 		return runner.VerdictFail
-	case f.UndecidedRuns > 0:
+	case s.UndecidedRuns > 0:
 		return runner.VerdictUndecided
 	}
 	return runner.VerdictPass
 }
 
 // Text formats a value of the statistic for display.
-func (f Statistic) Text(value float64) string {
+func (s Statistic) Text(value float64) string {
 	switch {
-	case f.Runs == 0:
+	case s.Runs == 0:
 		return "-"
-	case f.isLatency:
+	case s.isLatency:
 		return MetricValue{Value: value}.Text("latency")
-	case f.Unit == "s" && f.IsLowerBound:
+	case s.Unit == "s" && s.IsLowerBound:
 		return "≥" + formatClockTenths(time.Duration(value*float64(time.Second)))
-	case f.Unit == "s":
+	case s.Unit == "s":
 		return formatClockTenths(time.Duration(value * float64(time.Second)))
 	}
 	return strings.TrimSuffix(fmt.Sprintf("%.1f", value), ".0")
@@ -374,11 +374,11 @@ func (f Statistic) Text(value float64) string {
 func WriteComparison(w io.Writer, c *RunComparison, style Style) { style.render(w, "compare", c) }
 
 // Text formats the value for display in the given unit.
-func (a MetricValue) Text(unit string) string {
-	d := time.Duration(a.Value * float64(time.Second))
+func (v MetricValue) Text(unit string) string {
+	d := time.Duration(v.Value * float64(time.Second))
 	switch {
-	case a.MissingReason != "":
-		return a.MissingReason
+	case v.MissingReason != "":
+		return v.MissingReason
 	case unit == unitTimeSinceStart && d == 0:
 		return "from the start"
 	case unit == unitTimeSinceStart:
@@ -389,12 +389,12 @@ func (a MetricValue) Text(unit string) string {
 		return "-"
 	case unit == unitLatency:
 		return layout.WithNonBreakingSpaces(runner.FormatLatency(d))
-	case unit == unitDuration && a.IsLowerBound:
+	case unit == unitDuration && v.IsLowerBound:
 		return "at least " + FormatDuration(d)
 	case unit == unitDuration:
 		return FormatDuration(d)
 	}
-	return formatThousands(int(a.Value))
+	return formatThousands(int(v.Value))
 }
 
 // junitCase is a JUnit test case for an expectation or a failed step.

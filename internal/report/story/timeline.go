@@ -37,15 +37,15 @@ type TimelineEntry struct {
 }
 
 // subjects returns the subjects of the timeline entry.
-func (s *TimelineEntry) subjects() []string {
-	if s.mergedSubjects != nil {
-		return s.mergedSubjects
+func (t *TimelineEntry) subjects() []string {
+	if t.mergedSubjects != nil {
+		return t.mergedSubjects
 	}
-	return []string{s.Who}
+	return []string{t.Who}
 }
 
 // lastEventTime returns the time of the entry's last event.
-func (s *TimelineEntry) lastEventTime() sim.Time { return s.events[len(s.events)-1].T }
+func (t *TimelineEntry) lastEventTime() sim.Time { return t.events[len(t.events)-1].T }
 
 // BuildTimeline groups a run's events into timeline entries in chronological order, and generates the text of each.
 func BuildTimeline(run *RunRecord) []TimelineEntry {
@@ -175,11 +175,11 @@ const repeatedEventWindow = 330 * time.Second
 // syntheticEvents derives events that the trace lacks from the recorded state: the effects of readiness probes, pods removed long after
 // they were marked for deletion, API servers that their kubelet stopped, restarts of killed static pods, virtual IPs that two machines no
 // longer share, stuck namespaces, and machine failures that went undetected because no controller manager was active.
-func (m *runIndex) syntheticEvents() []*sim.Event {
-	all := append(m.stuckNamespaceEvents(), m.staticPodRestarts()...)
-	for _, p := range m.run.Pods {
-		all = append(all, m.readinessEvents(p)...)
-		if how := m.podRemovalPhraseKey(p); how != "" {
+func (r *runIndex) syntheticEvents() []*sim.Event {
+	all := append(r.stuckNamespaceEvents(), r.staticPodRestarts()...)
+	for _, p := range r.run.Pods {
+		all = append(all, r.readinessEvents(p)...)
+		if how := r.podRemovalPhraseKey(p); how != "" {
 			all = append(all, &sim.Event{T: p.RemovedAt, Reason: "PodRemoved", Object: p.Name, Related: "node/" + p.Node,
 				Details: sim.Details{How: how, Name: describeFinalizers(p.longBlockingFinalizers())}})
 		}
@@ -187,22 +187,22 @@ func (m *runIndex) syntheticEvents() []*sim.Event {
 	// A power loss counts as undetected only if the node is still Ready this much later. A heuristic: longer than any usual
 	// node-monitor-grace-period.
 	const soon = 2 * time.Minute
-	for _, c := range m.run.Changes {
-		if stop := m.apiServerStopEvent(c); stop != nil {
+	for _, c := range r.run.Changes {
+		if stop := r.apiServerStopEvent(c); stop != nil {
 			all = append(all, stop)
 		}
-		if end := m.endOfSharedVirtualIP(c); end != nil {
+		if end := r.endOfSharedVirtualIP(c); end != nil {
 			all = append(all, end)
 		}
 		later := c.Time.Add(soon)
-		if c.Kind != PowerChange || c.State != MachineDown || c.Time <= m.run.Start || m.sinceScenarioStart(later) > m.run.Duration {
+		if c.Kind != PowerChange || c.State != MachineDown || c.Time <= r.run.Start || r.sinceScenarioStart(later) > r.run.Duration {
 			continue
 		}
-		power := m.At(PowerChange, c.Name, later)
+		power := r.At(PowerChange, c.Name, later)
 		// Compare the times too, because a reboot can power the machine off and on in the same instant.
 		staysOff := power.State == MachineDown && power.Time == c.Time
-		leader := m.At(LeaderChange, "kube-controller-manager", later)
-		if staysOff && m.At(NodeChange, c.Name, later).State == NodeReady && leader.Leaderless() {
+		leader := r.At(LeaderChange, "kube-controller-manager", later)
+		if staysOff && r.At(NodeChange, c.Name, later).State == NodeReady && leader.Leaderless() {
 			all = append(all, &sim.Event{T: max(c.Time.Add(time.Minute), leader.Time), Reason: "NodeUnnoticed", Object: "node/" + c.Name})
 		}
 	}
@@ -211,15 +211,15 @@ func (m *runIndex) syntheticEvents() []*sim.Event {
 
 // endOfSharedVirtualIP returns an event if the change c means that a machine gave up a virtual IP that another machine had too. Otherwise
 // it returns nil. The trace records such events below LevelSignificant, because most of them directly follow a takeover.
-func (m *runIndex) endOfSharedVirtualIP(c StateChange) *sim.Event {
-	log := m.run.FullTrace
-	if c.Kind != VirtualIPChange || len(c.VirtualIPs) > 0 || c.Time <= m.run.Start || log == nil {
+func (r *runIndex) endOfSharedVirtualIP(c StateChange) *sim.Event {
+	log := r.run.FullTrace
+	if c.Kind != VirtualIPChange || len(c.VirtualIPs) > 0 || c.Time <= r.run.Start || log == nil {
 		return nil
 	}
 	earlier := c.Time.Add(-time.Second)
 	holders := 0
-	for key := range m.changesByProperty { // any order: the machines are only counted
-		if key.kind == VirtualIPChange && len(m.At(key.kind, key.name, earlier).VirtualIPs) > 0 {
+	for key := range r.changesByProperty { // any order: the machines are only counted
+		if key.kind == VirtualIPChange && len(r.At(key.kind, key.name, earlier).VirtualIPs) > 0 {
 			holders++
 		}
 	}
@@ -237,24 +237,24 @@ func (m *runIndex) endOfSharedVirtualIP(c StateChange) *sim.Event {
 
 // staticPodRestarts returns an event for each restart of a static pod that a fault has killed. The trace records the starts of static pods
 // below LevelSignificant, because most of them are part of a boot or a crash loop.
-func (m *runIndex) staticPodRestarts() []*sim.Event {
-	log := m.run.FullTrace
+func (r *runIndex) staticPodRestarts() []*sim.Event {
+	log := r.run.FullTrace
 	if log == nil {
 		return nil
 	}
 	var restarts []*sim.Event
-	for exit := range m.timelineEvents() {
+	for exit := range r.timelineEvents() {
 		if exit.Reason != "ContainerDied" {
 			continue
 		}
-		cause := m.run.EventByID(exit.Cause)
-		pod := m.podAt(exit.Object, exit.T)
+		cause := r.run.EventByID(exit.Cause)
+		pod := r.podAt(exit.Object, exit.T)
 		isKilledByFault := cause != nil && (cause.Reason == "ProcessKilled" || cause.Reason == "ContainerKilled")
 		isStaticSystemPod := pod != nil && pod.isMirror && pod.IsSystemPod()
 		if !isKilledByFault || !isStaticSystemPod {
 			continue
 		}
-		deadline := min(exit.T.Add(repeatedEventWindow), m.run.Start.Add(m.run.Duration))
+		deadline := min(exit.T.Add(repeatedEventWindow), r.run.Start.Add(r.run.Duration))
 		for id := exit.Seq + 1; int(id) <= log.Len() && log.TimeOf(id) <= deadline; id++ {
 			if e := log.Event(id); e.Reason == "ContainerStarted" && e.Object == exit.Object {
 				restarts = append(restarts, &sim.Event{T: e.T, Reason: "StaticPodRestarted", Object: e.Object, Cause: e.Seq})
@@ -270,15 +270,15 @@ const maxStaticPodSyncDelay = time.Minute
 
 // apiServerStopEvent returns an event if the change c means that a kubelet stopped its API server and did not start another soon. Otherwise
 // it returns nil. The removal of the mirror pod usually shows such a stop, but a kubelet that depends on this API server cannot remove it.
-func (m *runIndex) apiServerStopEvent(c StateChange) *sim.Event {
+func (r *runIndex) apiServerStopEvent(c StateChange) *sim.Event {
 	soon := c.Time.Add(maxStaticPodSyncDelay)
-	log := m.run.FullTrace
-	if c.Kind != APIServerChange || c.State != APIServerNotReady || c.Time <= m.run.Start || log == nil ||
-		m.sinceScenarioStart(soon) > m.run.Duration || m.wasOff(c.Name, c.Time, soon) {
+	log := r.run.FullTrace
+	if c.Kind != APIServerChange || c.State != APIServerNotReady || c.Time <= r.run.Start || log == nil ||
+		r.sinceScenarioStart(soon) > r.run.Duration || r.wasOff(c.Name, c.Time, soon) {
 		return nil
 	}
 	pod := "pod/kube-system/kube-apiserver-" + c.Name
-	if p := m.podAt(pod, c.Time); p == nil || p.RemovedAt < soon {
+	if p := r.podAt(pod, c.Time); p == nil || p.RemovedAt < soon {
 		return nil
 	}
 	var stop *sim.Event
@@ -300,14 +300,14 @@ func (m *runIndex) apiServerStopEvent(c StateChange) *sim.Event {
 
 // podRemovalPhraseKey returns the phrases.yaml variant that describes how a pod was removed. It returns "" if the pod still
 // exists, was removed promptly, or was lost with etcd's data.
-func (m *runIndex) podRemovalPhraseKey(p *PodLifecycle) string {
+func (r *runIndex) podRemovalPhraseKey(p *PodLifecycle) string {
 	took := p.RemovedAt.Sub(p.MarkedForDeletionAt)
 	switch {
 	case p.RemovedAt == neverHappenedTime:
 		return ""
-	case objectKind(p.Owner) == "node" && m.outlivesMirrorPod(p):
+	case objectKind(p.Owner) == "node" && r.outlivesMirrorPod(p):
 		return ""
-	case objectKind(p.Owner) == "node" && m.exitedLongBeforeRemoval(p):
+	case objectKind(p.Owner) == "node" && r.exitedLongBeforeRemoval(p):
 		return "WithdrawnEarlier"
 	case objectKind(p.Owner) == "node":
 		return "Withdrawn"
@@ -317,16 +317,16 @@ func (m *runIndex) podRemovalPhraseKey(p *PodLifecycle) string {
 		return "Finalized"
 	case p.finishedBeforeDeletion(): // the API server removes a finished pod without waiting for the kubelet
 		return ""
-	case p.MarkedForDeletionAt == neverHappenedTime, took < time.Minute && m.At(NodeChange, p.Node, p.MarkedForDeletionAt).State != NodeUnknown,
-		m.eventsOfPod("DeletionByPodGC", p) != nil: // the garbage collector's event is reported separately
+	case p.MarkedForDeletionAt == neverHappenedTime, took < time.Minute && r.At(NodeChange, p.Node, p.MarkedForDeletionAt).State != NodeUnknown,
+		r.eventsOfPod("DeletionByPodGC", p) != nil: // the garbage collector's event is reported separately
 		return ""
-	case !m.isPoweredOn(p.Node, p.RemovedAt):
+	case !r.isPoweredOn(p.Node, p.RemovedAt):
 		return "Erased"
-	case p.Running, p.finishedAt == 0 && m.isOnLostNode(p, p.RemovedAt) && !m.removedByKubelet(p):
+	case p.Running, p.finishedAt == 0 && r.isOnLostNode(p, p.RemovedAt) && !r.removedByKubelet(p):
 		return "Forced"
-	case m.eventsOfPod("PodGone", p) == nil && took >= time.Minute, m.terminationDelayedEvent(p, p.RemovedAt) != nil:
+	case r.eventsOfPod("PodGone", p) == nil && took >= time.Minute, r.terminationDelayedEvent(p, p.RemovedAt) != nil:
 		return "Late"
-	case p.ReadyAt != neverHappenedTime && !m.wasOff(p.Node, p.ScheduledAt, p.RemovedAt):
+	case p.ReadyAt != neverHappenedTime && !r.wasOff(p.Node, p.ScheduledAt, p.RemovedAt):
 		return "Stopped"
 	}
 	return "Confirmed"
@@ -335,28 +335,28 @@ func (m *runIndex) podRemovalPhraseKey(p *PodLifecycle) string {
 // outlivesMirrorPod reports whether a static pod still has its manifest after its mirror pod p was removed. That is the case if someone
 // other than its kubelet removed p, or if a new mirror pod or a running container exists soon afterwards. One of the two is enough, because
 // the API server may be unavailable, or the new container may fail to start.
-func (m *runIndex) outlivesMirrorPod(p *PodLifecycle) bool {
+func (r *runIndex) outlivesMirrorPod(p *PodLifecycle) bool {
 	soon := p.RemovedAt.Add(maxStaticPodSyncDelay)
-	if !m.removedByKubelet(p) || m.podAt(p.Name, soon) != p {
+	if !r.removedByKubelet(p) || r.podAt(p.Name, soon) != p {
 		return true
 	}
-	return m.lastContainerEvent(p, soon).Reason == "ContainerStarted"
+	return r.lastContainerEvent(p, soon).Reason == "ContainerStarted"
 }
 
 // exitedLongBeforeRemoval reports whether a pod's last container had exited long before the pod object was removed, as happens when the
 // kubelet cannot reach the API.
-func (m *runIndex) exitedLongBeforeRemoval(p *PodLifecycle) bool {
+func (r *runIndex) exitedLongBeforeRemoval(p *PodLifecycle) bool {
 	// The longest normal delay between a container's exit and its pod's removal. A heuristic: a kubelet needs a second or two to notice an
 	// exit.
 	const long = 10 * time.Second
-	last := m.lastContainerEvent(p, p.RemovedAt)
+	last := r.lastContainerEvent(p, p.RemovedAt)
 	return last.Reason == "ContainerDied" && p.RemovedAt.Sub(last.T) > long
 }
 
 // lastContainerEvent returns the last start, kill or exit of a pod's containers before a time, or a zero event. The run must have a
 // FullTrace.
-func (m *runIndex) lastContainerEvent(p *PodLifecycle, before sim.Time) sim.Event {
-	log := m.run.FullTrace
+func (r *runIndex) lastContainerEvent(p *PodLifecycle, before sim.Time) sim.Event {
+	log := r.run.FullTrace
 	last := sort.Search(log.Len(), func(i int) bool { return log.TimeOf(sim.EventID(i+1)) >= before })
 	for id := sim.EventID(last); id > 0; id-- {
 		if e := log.Event(id); e.Object == p.Name && slices.Contains([]string{"ContainerStarted", "Killing", "ContainerDied"}, e.Reason) {
@@ -367,9 +367,9 @@ func (m *runIndex) lastContainerEvent(p *PodLifecycle, before sim.Time) sim.Even
 }
 
 // removedByKubelet reports whether the pod's own kubelet deleted the pod object.
-func (m *runIndex) removedByKubelet(p *PodLifecycle) bool {
+func (r *runIndex) removedByKubelet(p *PodLifecycle) bool {
 	const near = time.Second // How far around p.RemovedAt to search for the Deleted event. A heuristic: longer than the latency of an API write.
-	log := m.run.FullTrace
+	log := r.run.FullTrace
 	if log == nil {
 		return false
 	}
@@ -383,38 +383,38 @@ func (m *runIndex) removedByKubelet(p *PodLifecycle) bool {
 }
 
 // isOmittedFromTimeline reports whether an event is left out of the timeline, because it is unimportant or covered by others.
-func (m *runIndex) isOmittedFromTimeline(e *sim.Event) bool {
-	return e.Reason == "PodGone" && len(m.run.Pods) > 0 || // syntheticEvents reports pod removal in more detail
-		e.Reason == "Started" && m.isCrashLooping(m.podAt(e.Object, e.T)) || // in a crash loop, every exit is followed by a start
-		e.Reason == "LeaderElection" && e.How == "Released" && !m.isNotableLeaderChange(e) ||
+func (r *runIndex) isOmittedFromTimeline(e *sim.Event) bool {
+	return e.Reason == "PodGone" && len(r.run.Pods) > 0 || // syntheticEvents reports pod removal in more detail
+		e.Reason == "Started" && r.isCrashLooping(r.podAt(e.Object, e.T)) || // in a crash loop, every exit is followed by a start
+		e.Reason == "LeaderElection" && e.How == "Released" && !r.isNotableLeaderChange(e) ||
 		e.Reason == "MemberStopping" || // a MemberStopped event follows
-		m.isRepeatedFailure(e) || m.isRepeatedRemoval(e) || m.isTransientExit(e) || m.isUpgradeRestart(e) ||
-		m.isBriefMountFailure(e) || m.isRetriedProvisioning(e) || m.precedesMemberExit(e) || m.isRepeatedPressureReport(e) ||
-		m.isDeletionOfEvictedPod(e) ||
-		eventCategoryOf(e) == &podLifecycleCategory && m.isStartupEvent(e)
+		r.isRepeatedFailure(e) || r.isRepeatedRemoval(e) || r.isTransientExit(e) || r.isUpgradeRestart(e) ||
+		r.isBriefMountFailure(e) || r.isRetriedProvisioning(e) || r.precedesMemberExit(e) || r.isRepeatedPressureReport(e) ||
+		r.isDeletionOfEvictedPod(e) ||
+		eventCategoryOf(e) == &podLifecycleCategory && r.isStartupEvent(e)
 }
 
 // isDeletionOfEvictedPod reports whether a DaemonSet deletes a pod that is evicted at the same time. Both controllers react to a NoExecute
 // taint that the pod does not tolerate, and the timeline must not count the pod twice.
-func (m *runIndex) isDeletionOfEvictedPod(e *sim.Event) bool {
+func (r *runIndex) isDeletionOfEvictedPod(e *sim.Event) bool {
 	if e.Reason != "SuccessfulDelete" || objectKind(e.Object) != "daemonset" {
 		return false
 	}
 	// A deletion and an eviction this close together count as simultaneous. A heuristic that allows for either controller being throttled.
 	const near = 5 * time.Second
-	return slices.ContainsFunc(m.eventsFor("TaintManagerEviction", e.Related), func(eviction *sim.Event) bool {
+	return slices.ContainsFunc(r.eventsFor("TaintManagerEviction", e.Related), func(eviction *sim.Event) bool {
 		return eviction.How != howEvictionCanceled && eviction.T.Sub(e.T).Abs() < near
 	})
 }
 
 // isCrashLooping reports whether a pod's containers exit more than twice in the run, not counting those that a fault kills. p may be nil.
-func (m *runIndex) isCrashLooping(p *PodLifecycle) bool {
+func (r *runIndex) isCrashLooping(p *PodLifecycle) bool {
 	if p == nil {
 		return false
 	}
 	exits := 0
-	for _, e := range m.eventsOfPod("ContainerDied", p) {
-		if cause := m.run.EventByID(e.Cause); cause == nil || !cause.IsFault() {
+	for _, e := range r.eventsOfPod("ContainerDied", p) {
+		if cause := r.run.EventByID(e.Cause); cause == nil || !cause.IsFault() {
 			exits++
 		}
 		if exits > 2 {
@@ -489,11 +489,11 @@ func compareActionsFirst(a, b bool) int {
 }
 
 // precedesStep reports whether the entry's first event was caused before the given step started.
-func (s *TimelineEntry) precedesStep(step *TimelineEntry) bool {
-	if len(s.events) == 0 || len(step.events) == 0 || s.Act {
+func (t *TimelineEntry) precedesStep(step *TimelineEntry) bool {
+	if len(t.events) == 0 || len(step.events) == 0 || t.Act {
 		return false
 	}
-	first, began := s.events[0], step.events[0]
+	first, began := t.events[0], step.events[0]
 	// List a kubelet's node status after the step, because the step may be what let the kubelet reach the API server again.
 	if isKubeletNodeStatus(first) && first.T > began.T {
 		return false
@@ -511,35 +511,35 @@ type stepTimelineEntries struct {
 
 // attachEventToStep adds a command or fault event to the timeline entry of the step that caused it, and reports whether it consumed the
 // event.
-func (a *stepTimelineEntries) attachEventToStep(e *sim.Event, t time.Duration) bool {
-	act := a.byEvent[e.Cause]
+func (s *stepTimelineEntries) attachEventToStep(e *sim.Event, t time.Duration) bool {
+	act := s.byEvent[e.Cause]
 	switch {
 	case e.Reason == "Command":
 		if act != nil && t-act.T >= faultAttributionWindow {
 			act = &TimelineEntry{T: t, Act: true, Step: &runner.StepResult{Command: e.Message, T: t, EndedAt: t}}
 		}
-		a.byEvent[e.Seq] = act
+		s.byEvent[e.Seq] = act
 		return true
-	case e.Reason == "ClientRequest" && a.byEvent[e.Since] != nil:
-		act = a.byEvent[e.Since]
+	case e.Reason == "ClientRequest" && s.byEvent[e.Since] != nil:
+		act = s.byEvent[e.Since]
 	case e.Reason == "ClientRequest":
 		act = &TimelineEntry{T: t, Act: true, Step: &runner.StepResult{Command: e.Name, T: t, EndedAt: t}}
-		a.byEvent[e.Seq] = act
+		s.byEvent[e.Seq] = act
 	case e.Reason == "Step":
-		act = a.byEvent[e.Seq]
+		act = s.byEvent[e.Seq]
 	case e.Level != sim.LevelFault:
 		return false
 	// one command can cause a chain of fault events
-	case act == nil && a.lastUpdatedEntry != nil && t-a.lastUpdatedEntry.T < faultAttributionWindow:
-		act = a.lastUpdatedEntry
+	case act == nil && s.lastUpdatedEntry != nil && t-s.lastUpdatedEntry.T < faultAttributionWindow:
+		act = s.lastUpdatedEntry
 	}
 	if act == nil {
 		return false
 	}
-	if act != a.lastUpdatedEntry && !slices.Contains(a.entries, act) {
-		a.entries = append(a.entries, act)
+	if act != s.lastUpdatedEntry && !slices.Contains(s.entries, act) {
+		s.entries = append(s.entries, act)
 	}
-	act.events, a.lastUpdatedEntry = append(act.events, e), act
+	act.events, s.lastUpdatedEntry = append(act.events, e), act
 	return true
 }
 
@@ -599,8 +599,8 @@ func setHeadlineFromFault(act *TimelineEntry) {
 }
 
 // findEvent returns the entry's first event with the given reason, or nil.
-func (s *TimelineEntry) findEvent(reason string) *sim.Event {
-	for _, e := range s.events {
+func (t *TimelineEntry) findEvent(reason string) *sim.Event {
+	for _, e := range t.events {
 		if e.Reason == reason {
 			return e
 		}
@@ -638,16 +638,16 @@ func mergeSimilarEntries(scenes []*TimelineEntry, from time.Duration) []*Timelin
 }
 
 // mergeKey returns the entry's content without its subject, or "" if the timeline entry cannot be merged with others.
-func (s *TimelineEntry) mergeKey() string {
-	if s.isSummary {
+func (t *TimelineEntry) mergeKey() string {
+	if t.isSummary {
 		return ""
 	}
-	switch s.category {
+	switch t.category {
 	case &trafficCategory:
-		return fmt.Sprint(FormatClock(s.T), s.Lines)
+		return fmt.Sprint(FormatClock(t.T), t.Lines)
 	case &nodeLostCategory, &podRemovedCategory:
 		var texts []string
-		for _, e := range s.events {
+		for _, e := range t.events {
 			texts = append(texts, fmt.Sprint(e.Reason, e.How, e.Name, e.Wait.Round(time.Second)))
 		}
 		return fmt.Sprint(slices.Compact(texts))

@@ -222,32 +222,32 @@ func WriteCausalChain(w io.Writer, run *RunRecord, links []CausalChainStep, styl
 
 // text describes the link's event and the command that caused it. The command is never wrapped, so that it can be
 // copied. subject is the object that the chain explains; any other pod is named, so that it is not mistaken for the subject.
-func (l *CausalChainStep) text(states *StateIndex, subject string, style Style) string {
-	command := CommandThatInjectedFault(states.run, &l.Event)
+func (s *CausalChainStep) text(states *StateIndex, subject string, style Style) string {
+	command := CommandThatInjectedFault(states.run, &s.Event)
 	if command != "" {
 		command = style.Colorize(ToneAction, layout.WithNonBreakingSpaces("▶ "+command))
 	}
-	if l.Event.IsUserAction() {
-		return command + machineSuffix(states.run, &l.Event)
+	if s.Event.IsUserAction() {
+		return command + machineSuffix(states.run, &s.Event)
 	}
-	text := describeCause(&l.Event)
-	if object := l.Event.Object; object != subject && objectKind(object) == "pod" && !strings.Contains(text, states.ObjectLabel(object)) {
+	text := describeCause(&s.Event)
+	if object := s.Event.Object; object != subject && objectKind(object) == "pod" && !strings.Contains(text, states.ObjectLabel(object)) {
 		text = states.ObjectLabel(object) + ": " + text
 	}
-	tone := textToneForEvent(&l.Event)
-	if l.TimerSetting != "" {
-		wait := formatWaitWithSetting(l.TimerSetting, FormatDuration(l.TimerDuration))
-		if l.extraDelayReason != "" {
-			wait += "; " + l.extraDelayReason
+	tone := textToneForEvent(&s.Event)
+	if s.TimerSetting != "" {
+		wait := formatWaitWithSetting(s.TimerSetting, FormatDuration(s.TimerDuration))
+		if s.extraDelayReason != "" {
+			wait += "; " + s.extraDelayReason
 		}
 		text += " (" + wait + ")"
-	} else if l.Event.Since == 0 {
-		text += timeoutSettingSuffix(&l.Event)
+	} else if s.Event.Since == 0 {
+		text += timeoutSettingSuffix(&s.Event)
 	}
-	if l.omittedRepeatCount > 0 {
-		text += fmt.Sprintf(" (%d times since %s)", l.omittedRepeatCount+1, FormatClock(l.firstRepeatTime))
+	if s.omittedRepeatCount > 0 {
+		text += fmt.Sprintf(" (%d times since %s)", s.omittedRepeatCount+1, FormatClock(s.firstRepeatTime))
 	}
-	if l.OnlyStartedTimer {
+	if s.OnlyStartedTimer {
 		tone = ToneDetail
 	}
 	return strings.TrimSpace(style.Colorize(tone, text) + " " + layout.WithNonBreakingSpaces("  ") + command)
@@ -487,19 +487,19 @@ func describeObjectWait(run *RunRecord, object string, at time.Duration) (text s
 
 // describePendingDeletion says what delays the removal of an object other than a pod. It returns "" unless the object is marked for
 // deletion.
-func (m *runIndex) describePendingDeletion(object string, now sim.Time) string {
+func (r *runIndex) describePendingDeletion(object string, now sim.Time) string {
 	markedAt := map[string]sim.Time{}
-	for e := range elementPointers(m.run.Trace) {
+	for e := range elementPointers(r.run.Trace) {
 		since, isMarked := markedAt[e.Object]
 		switch {
 		case e.T > now:
-		case e.Reason == "MarkedForDeletion" && (!isMarked || m.run.isDeletionUndoneByRestore(e.Object, since, e.T)):
+		case e.Reason == "MarkedForDeletion" && (!isMarked || r.run.isDeletionUndoneByRestore(e.Object, since, e.T)):
 			markedAt[e.Object] = e.T
 		case e.Reason == "Deleted":
 			delete(markedAt, e.Object)
 		}
 	}
-	maps.DeleteFunc(markedAt, func(marked string, since sim.Time) bool { return m.run.isDeletionUndoneByRestore(marked, since, now) })
+	maps.DeleteFunc(markedAt, func(marked string, since sim.Time) bool { return r.run.isDeletionUndoneByRestore(marked, since, now) })
 	since, isMarked := markedAt[object]
 	if !isMarked || objectKind(object) == "pod" {
 		return ""
@@ -514,7 +514,7 @@ func (m *runIndex) describePendingDeletion(object string, now sim.Time) string {
 	case "persistentvolumeclaim":
 		what += " (kubernetes.io/pvc-protection stays while a pod uses the claim)"
 	}
-	return "is Terminating: waiting for the removal of " + what + ", since " + FormatClock(m.sinceScenarioStart(since))
+	return "is Terminating: waiting for the removal of " + what + ", since " + FormatClock(r.sinceScenarioStart(since))
 }
 
 // describeRecovery says when a pod became ready after the failure e. It returns "" if e is not a pod's failure, or if the pod has not
@@ -536,82 +536,82 @@ func describeRecovery(run *RunRecord, e *sim.Event, at time.Duration) string {
 }
 
 // describeMissingPods says which pods of a workload do not work or are not replaced. cause is the event that explains the first of them.
-func (m *runIndex) describeMissingPods(object string, now sim.Time) (text string, cause *sim.Event) {
+func (r *runIndex) describeMissingPods(object string, now sim.Time) (text string, cause *sim.Event) {
 	if objectKind(object) == "job" {
-		return m.describeJobPods(object, now)
+		return r.describeJobPods(object, now)
 	}
 	if !slices.Contains([]string{"deployment", "statefulset", "daemonset", "replicaset", "replicationcontroller"}, objectKind(object)) {
 		return "", nil
 	}
-	manager := m.At(LeaderChange, "kube-controller-manager", now)
+	manager := r.At(LeaderChange, "kube-controller-manager", now)
 	var broken []*PodLifecycle
-	for _, p := range m.run.Pods {
+	for _, p := range r.run.Pods {
 		lostAt := min(p.becameInactiveAt(), p.RemovedAt)
 		switch {
 		case p.workloadObject() != object || p.CreatedAt > now:
-		case lostAt > now && !m.isServing(p, now):
+		case lostAt > now && !r.isServing(p, now):
 			broken = append(broken, p)
 		case lostAt <= now && manager.Leaderless() && lostAt > manager.Time:
-			cause, _ = lastEventAbout(m.run, []string{p.Name}, m.sinceScenarioStart(now))
+			cause, _ = lastEventAbout(r.run, []string{p.Name}, r.sinceScenarioStart(now))
 			return "is missing a pod: no controller manager is active to replace " + objectBaseName(p.Name), cause
 		}
 	}
 	if len(broken) == 0 {
 		return "", nil
 	}
-	what, cause := m.describeBrokenPod(broken[0], now)
+	what, cause := r.describeBrokenPod(broken[0], now)
 	text = InflectForCount(len(broken), "has {n} {pod that does|pods that do} not work")
 	return text + ": " + objectBaseName(broken[0].Name) + " " + what, cause
 }
 
 // describeJobPods says what is wrong with the newest pod of a Job, or returns "" if that pod works or has succeeded. cause is the event
 // that explains it.
-func (m *runIndex) describeJobPods(job string, now sim.Time) (text string, cause *sim.Event) {
+func (r *runIndex) describeJobPods(job string, now sim.Time) (text string, cause *sim.Event) {
 	var newest *PodLifecycle
-	for _, p := range m.run.Pods {
+	for _, p := range r.run.Pods {
 		if p.Owner == job && p.CreatedAt <= now && (newest == nil || p.CreatedAt >= newest.CreatedAt) {
 			newest = p
 		}
 	}
-	if newest == nil || min(newest.RemovedAt, newest.MarkedForDeletionAt) <= now || m.isServing(newest, now) {
+	if newest == nil || min(newest.RemovedAt, newest.MarkedForDeletionAt) <= now || r.isServing(newest, now) {
 		return "", nil
 	}
 	name := objectBaseName(newest.Name)
 	if newest.finishedAt == 0 || newest.finishedAt > now {
-		what, cause := m.describeBrokenPod(newest, now)
+		what, cause := r.describeBrokenPod(newest, now)
 		return "is waiting for its pod " + name + ", which " + what, cause
 	}
 	if newest.TerminatedAt == 0 {
 		return "", nil
 	}
 	text = "has a failed pod, " + name
-	if exit := lastPodEvent(m.run, newest.Name, now, "ContainerDied"); exit != nil {
+	if exit := lastPodEvent(r.run, newest.Name, now, "ContainerDied"); exit != nil {
 		text += ": " + eventSentence(exit)
 	}
 	return text, nil
 }
 
 // describeBrokenPod says why a pod does not work, and returns the event that explains it.
-func (m *runIndex) describeBrokenPod(p *PodLifecycle, now sim.Time) (what string, cause *sim.Event) {
-	_, what = m.podWaitReason(p, now)
-	what = cmp.Or(m.whyDefaultSchedulerSkips(p, now), what)
-	nodeTrouble, cause := m.describeNodeOfPod(p, now)
+func (r *runIndex) describeBrokenPod(p *PodLifecycle, now sim.Time) (what string, cause *sim.Event) {
+	_, what = r.podWaitReason(p, now)
+	what = cmp.Or(r.whyDefaultSchedulerSkips(p, now), what)
+	nodeTrouble, cause := r.describeNodeOfPod(p, now)
 	what = cmp.Or(what, nodeTrouble)
 	if cause == nil {
-		cause, _ = lastEventAbout(m.run, []string{p.Name}, m.sinceScenarioStart(now))
+		cause, _ = lastEventAbout(r.run, []string{p.Name}, r.sinceScenarioStart(now))
 	}
-	if backoff := m.currentBackoff(p, now); what == "" && backoff != nil {
+	if backoff := r.currentBackoff(p, now); what == "" && backoff != nil {
 		what = "is in " + eventSentence(backoff)
 	}
 	return cmp.Or(what, "is not ready"), cause
 }
 
 // currentBackoff returns the BackOff event of a pod that is in CrashLoopBackOff at the time now, or nil if it is not.
-func (m *runIndex) currentBackoff(p *PodLifecycle, now sim.Time) *sim.Event {
-	if m.isServing(p, now) || !m.isPoweredOn(p.Node, now) || m.isOnLostNode(p, now) {
+func (r *runIndex) currentBackoff(p *PodLifecycle, now sim.Time) *sim.Event {
+	if r.isServing(p, now) || !r.isPoweredOn(p.Node, now) || r.isOnLostNode(p, now) {
 		return nil
 	}
-	last := lastPodEvent(m.run, p.Name, now, "BackOff", "Started", "Failed")
+	last := lastPodEvent(r.run, p.Name, now, "BackOff", "Started", "Failed")
 	if last == nil || last.How != "CrashLoop" || last.T < p.CreatedAt || now.Sub(last.T) > last.Wait {
 		return nil
 	}
@@ -649,12 +649,12 @@ func lastRecoveredPodFailure(run *RunRecord, workload string, at time.Duration) 
 }
 
 // powerLossEvent returns the fault that turned a machine off. It returns nil if the machine is on at that time, or if no fault did.
-func (m *runIndex) powerLossEvent(machine string, now sim.Time) *sim.Event {
-	if m.isPoweredOn(machine, now) {
+func (r *runIndex) powerLossEvent(machine string, now sim.Time) *sim.Event {
+	if r.isPoweredOn(machine, now) {
 		return nil
 	}
 	changesPower := func(e *sim.Event) bool { return slices.Contains(powerEventReasons, e.Reason) }
-	last := lastEventUntil(filter(m.eventsByObject["machine/"+machine], changesPower), now)
+	last := lastEventUntil(filter(r.eventsByObject["machine/"+machine], changesPower), now)
 	if last == nil || last.Reason == "MachineStarted" { // The machine was turned off by a command that ran on it, not by a fault.
 		return nil
 	}
@@ -673,7 +673,7 @@ func lastEventUntil(events []*sim.Event, t sim.Time) *sim.Event {
 
 // whyDefaultSchedulerSkips explains why the default scheduler ignores an unscheduled pod: it has scheduling gates, or names another
 // scheduler. It returns "" if neither is the reason for the wait.
-func (m *runIndex) whyDefaultSchedulerSkips(p *PodLifecycle, now sim.Time) string {
+func (r *runIndex) whyDefaultSchedulerSkips(p *PodLifecycle, now sim.Time) string {
 	statuses := p.asOf(now).StatusChanges
 	switch {
 	case p.ScheduledAt <= now || p.MarkedForDeletionAt <= now:
@@ -682,7 +682,7 @@ func (m *runIndex) whyDefaultSchedulerSkips(p *PodLifecycle, now sim.Time) strin
 		return "is Pending: waiting for the removal of its scheduling gates (spec.schedulingGates)"
 	case p.schedulerName == "" || p.schedulerName == corev1.DefaultSchedulerName:
 		return ""
-	case lastEventUntil(m.eventsOfPod("FailedScheduling", p), now) != nil:
+	case lastEventUntil(r.eventsOfPod("FailedScheduling", p), now) != nil:
 		return ""
 	}
 	return "is Pending: waiting for the scheduler " + p.schedulerName + " (spec.schedulerName)"
@@ -716,14 +716,14 @@ type Explanation struct {
 }
 
 // Write writes what the object is waiting for, followed by the causal chain.
-func (a *Explanation) Write(w io.Writer, run *RunRecord, style Style) {
-	if a.WaitingFor != "" {
-		fmt.Fprintf(w, "%s\n\n", strings.Join(layout.WrapProse(a.Object+" "+a.WaitingFor, style.Width), "\n"))
+func (e *Explanation) Write(w io.Writer, run *RunRecord, style Style) {
+	if e.WaitingFor != "" {
+		fmt.Fprintf(w, "%s\n\n", strings.Join(layout.WrapProse(e.Object+" "+e.WaitingFor, style.Width), "\n"))
 	}
-	WriteCausalChain(w, run, a.CausalChain, style)
-	if a.FailureCausalChain != nil {
+	WriteCausalChain(w, run, e.CausalChain, style)
+	if e.FailureCausalChain != nil {
 		fmt.Fprintln(w, "\nthe earlier failure")
-		WriteCausalChain(w, run, a.FailureCausalChain, style)
+		WriteCausalChain(w, run, e.FailureCausalChain, style)
 	}
 }
 
@@ -762,8 +762,8 @@ func withoutNamesakesOfMachine(objects []string) []string {
 // explainRecoveredFailure updates the explanation if its object, or a pod of that workload, has recovered from a failure. last is the
 // object's last event. The result is the event whose causal chain to show: the recovery if its cause is known, otherwise the failure, or
 // last if there was no failure.
-func (a *Explanation) explainRecoveredFailure(run *RunRecord, last *sim.Event, at time.Duration, verbose bool) *sim.Event {
-	trouble := lastRecoveredPodFailure(run, a.Object, at)
+func (e *Explanation) explainRecoveredFailure(run *RunRecord, last *sim.Event, at time.Duration, verbose bool) *sim.Event {
+	trouble := lastRecoveredPodFailure(run, e.Object, at)
 	isOfPod := trouble != nil && trouble.Seq > last.Seq
 	if isOfPod {
 		last = trouble
@@ -772,10 +772,10 @@ func (a *Explanation) explainRecoveredFailure(run *RunRecord, last *sim.Event, a
 	switch ready := describeRecovery(run, last, at); {
 	case ready == "":
 	case end == nil || end.Seq < last.Seq:
-		a.WaitingFor = "has recovered from this failure: " + ready
+		e.WaitingFor = "has recovered from this failure: " + ready
 	default:
-		a.WaitingFor = "has recovered: " + ready
-		a.FailureCausalChain = CausalChain(run, last.Seq, verbose)
+		e.WaitingFor = "has recovered: " + ready
+		e.FailureCausalChain = CausalChain(run, last.Seq, verbose)
 		last = end
 	}
 	if isOfPod {
@@ -783,26 +783,26 @@ func (a *Explanation) explainRecoveredFailure(run *RunRecord, last *sim.Event, a
 		if trouble.Reason == "Started" {
 			what = "was restarted"
 		}
-		a.WaitingFor = "has a pod, " + objectBaseName(last.Object) + ", that " + cmp.Or(a.WaitingFor, what)
+		e.WaitingFor = "has a pod, " + objectBaseName(last.Object) + ", that " + cmp.Or(e.WaitingFor, what)
 	}
 	return last
 }
 
 // addLaterFaults appends a node's current faults to the explanation if they have changed since the node became NotReady. It applies to the
 // explanation of a node, or of a pod that is waiting on one.
-func (a *Explanation) addLaterFaults(run *RunRecord, at time.Duration) {
+func (e *Explanation) addLaterFaults(run *RunRecord, at time.Duration) {
 	m := newRunIndex(run)
 	now := run.Start.Add(min(at, run.Duration))
-	node, isNode := strings.CutPrefix(a.Object, "node/")
+	node, isNode := strings.CutPrefix(e.Object, "node/")
 	if !isNode {
-		p := m.podAt(a.Object, now)
-		if p == nil || p.ScheduledAt > now || a.WaitingFor == "" {
+		p := m.podAt(e.Object, now)
+		if p == nil || p.ScheduledAt > now || e.WaitingFor == "" {
 			return
 		}
 		node = p.Node
 	}
 	if faults := m.describeLaterFaults(node, now); faults != "" {
-		a.WaitingFor = cmp.Or(a.WaitingFor, "is still NotReady") + "; " + faults
+		e.WaitingFor = cmp.Or(e.WaitingFor, "is still NotReady") + "; " + faults
 	}
 }
 

@@ -131,32 +131,32 @@ type namesWithSameKey[K comparable] struct {
 }
 
 // add adds a name to the group for key. An empty name only increments the count.
-func (g *namesByKey[K]) add(key K, name string) *namesWithSameKey[K] {
-	return g.addWithEvent(key, name, nil)
+func (k *namesByKey[K]) add(key K, name string) *namesWithSameKey[K] {
+	return k.addWithEvent(key, name, nil)
 }
 
 // recordEvent adds a name to the group, together with its event, which may be nil.
-func (g *namesWithSameKey[K]) recordEvent(name string, e *sim.Event) *namesWithSameKey[K] {
-	g.count++
-	if name != "" && !g.nameSet[name] {
-		if g.nameSet == nil {
-			g.nameSet = map[string]bool{}
+func (k *namesWithSameKey[K]) recordEvent(name string, e *sim.Event) *namesWithSameKey[K] {
+	k.count++
+	if name != "" && !k.nameSet[name] {
+		if k.nameSet == nil {
+			k.nameSet = map[string]bool{}
 		}
-		g.nameSet[name] = true
-		g.names = append(g.names, name)
+		k.nameSet[name] = true
+		k.names = append(k.names, name)
 	}
-	g.firstEvent, g.lastEvent = cmp.Or(g.firstEvent, e), cmp.Or(e, g.lastEvent)
-	return g
+	k.firstEvent, k.lastEvent = cmp.Or(k.firstEvent, e), cmp.Or(e, k.lastEvent)
+	return k
 }
 
 // addWithEvent is like add, but also records the event.
-func (g *namesByKey[K]) addWithEvent(key K, name string, e *sim.Event) *namesWithSameKey[K] {
-	i := slices.IndexFunc(*g, func(o *namesWithSameKey[K]) bool { return o.key == key })
+func (k *namesByKey[K]) addWithEvent(key K, name string, e *sim.Event) *namesWithSameKey[K] {
+	i := slices.IndexFunc(*k, func(o *namesWithSameKey[K]) bool { return o.key == key })
 	if i < 0 {
-		i = len(*g)
-		*g = append(*g, &namesWithSameKey[K]{key: key})
+		i = len(*k)
+		*k = append(*k, &namesWithSameKey[K]{key: key})
 	}
-	return (*g)[i].recordEvent(name, e)
+	return (*k)[i].recordEvent(name, e)
 }
 
 // elementPointers yields pointers to the elements of a slice.

@@ -69,11 +69,11 @@ func binomial(n, k int) float64 {
 // commonCauseDowntimeModel extends quorumDowntimeModel with one more component, a common cause whose failure fails all requests.
 type commonCauseDowntimeModel struct{ quorumDowntimeModel }
 
-func (w commonCauseDowntimeModel) SteadyStateFailureFraction(down ComponentSet) float64 {
-	if down.Has(w.memberCount) {
+func (m commonCauseDowntimeModel) SteadyStateFailureFraction(down ComponentSet) float64 {
+	if down.Has(m.memberCount) {
 		return 1
 	}
-	return w.quorumDowntimeModel.SteadyStateFailureFraction(down)
+	return m.quorumDowntimeModel.SteadyStateFailureFraction(down)
 }
 
 // Adding one member makes an odd-sized cluster less available, because the quorum grows, and an even-sized one more

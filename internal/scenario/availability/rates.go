@@ -134,7 +134,7 @@ func (r *Rates) checkDurations(root *source.Node, problems *source.Problems) {
 type Fraction float64
 
 // DecodeNode decodes a fraction written as a decimal or a percentage.
-func (v *Fraction) DecodeNode(d *source.Decoder, n *source.Node) {
+func (f *Fraction) DecodeNode(d *source.Decoder, n *source.Node) {
 	text, percent := strings.CutSuffix(n.Text, "%")
 	number, err := strconv.ParseFloat(text, 64)
 	if percent {
@@ -144,11 +144,11 @@ func (v *Fraction) DecodeNode(d *source.Decoder, n *source.Node) {
 		d.Problems.AddAt(n, "%s: %s, want a fraction such as 5%% or 0.05", d.CurrentKey(), n.Describe())
 		return
 	}
-	*v = Fraction(number)
+	*f = Fraction(number)
 }
 
 // Schema returns the JSON Schema of a Fraction.
-func (v *Fraction) Schema() map[string]any {
+func (f *Fraction) Schema() map[string]any {
 	return map[string]any{"type": []string{"number", "string"}, "pattern": "^[0-9.]+%?$"}
 }
 
@@ -156,13 +156,13 @@ func (v *Fraction) Schema() map[string]any {
 type NonNegativeNumber float64
 
 // DecodeNode decodes a number between 0 and maxNonNegativeNumber, such as 0.56 or 3.
-func (v *NonNegativeNumber) DecodeNode(d *source.Decoder, n *source.Node) {
+func (nn *NonNegativeNumber) DecodeNode(d *source.Decoder, n *source.Node) {
 	number, err := strconv.ParseFloat(n.Text, 64)
 	if n.Kind != source.KindScalar || err != nil || !(number >= 0 && number <= maxNonNegativeNumber) {
 		d.Problems.AddAt(n, "%s: %s, want a number from 0 to %d", d.CurrentKey(), n.Describe(), maxNonNegativeNumber)
 		return
 	}
-	*v = NonNegativeNumber(number)
+	*nn = NonNegativeNumber(number)
 }
 
 // maxNonNegativeNumber is the largest accepted NonNegativeNumber. A policy may allow every minute of a year, and
@@ -170,6 +170,6 @@ func (v *NonNegativeNumber) DecodeNode(d *source.Decoder, n *source.Node) {
 const maxNonNegativeNumber = minutesPerYear
 
 // Schema returns the JSON Schema of a NonNegativeNumber.
-func (v *NonNegativeNumber) Schema() map[string]any {
+func (nn *NonNegativeNumber) Schema() map[string]any {
 	return map[string]any{"type": "number", "minimum": 0, "maximum": maxNonNegativeNumber}
 }

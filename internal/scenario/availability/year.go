@@ -28,15 +28,15 @@ type Component struct {
 }
 
 // Unavailability returns the fraction of time that the component is down: MTTR / (MTBF + MTTR).
-func (p Component) Unavailability() float64 {
-	ratio := p.FailuresPerYear * float64(p.MeanRepairTime) / float64(yearDuration) // the ratio of MTTR to MTBF
+func (c Component) Unavailability() float64 {
+	ratio := c.FailuresPerYear * float64(c.MeanRepairTime) / float64(yearDuration) // the ratio of MTTR to MTBF
 	return ratio / (1 + ratio)
 }
 
 // AnnualDowntime returns the minutes of downtime per year that the component causes by itself. settled is the fraction
 // of requests that fail while it is down, and seconds is the transient downtime per failure.
-func (p Component) AnnualDowntime(settled, seconds float64) float64 {
-	return minutesPerYear*p.Unavailability()*settled + p.FailuresPerYear*seconds/60
+func (c Component) AnnualDowntime(settled, seconds float64) float64 {
+	return minutesPerYear*c.Unavailability()*settled + c.FailuresPerYear*seconds/60
 }
 
 // ComponentSet is a set of component indexes, encoded as runes in ascending order so that it can be used as a map key.

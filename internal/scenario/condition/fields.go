@@ -82,30 +82,30 @@ func conjunctsOf(e celast.Expr) []celast.Expr {
 }
 
 // String returns the condition's source text.
-func (f *StructCondition[T]) String() string { return f.text }
+func (c *StructCondition[T]) String() string { return c.text }
 
 // Evaluate evaluates the condition against the fields of value.
-func (f *StructCondition[T]) Evaluate(value *T) Result {
-	result, _ := f.EvaluateWithUnknowns(value)
+func (c *StructCondition[T]) Evaluate(value *T) Result {
+	result, _ := c.EvaluateWithUnknowns(value)
 	return result
 }
 
 // HoldsGivenOnly reports whether the condition is true when only the named top-level fields of value are known. It uses CEL's partial
 // evaluation, in which true || unknown is true, but a tautology such as x || !x stays unknown.
-func (f *StructCondition[T]) HoldsGivenOnly(value *T, known ...string) bool {
-	names := f.registry.structOf(reflect.TypeFor[T]()).fieldNames
+func (c *StructCondition[T]) HoldsGivenOnly(value *T, known ...string) bool {
+	names := c.registry.structOf(reflect.TypeFor[T]()).fieldNames
 	unknown := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(known, name) })
-	result, _ := f.EvaluateWithUnknowns(value, unknown...)
+	result, _ := c.EvaluateWithUnknowns(value, unknown...)
 	return result.Holds
 }
 
 // EvaluateWithUnknowns is like Evaluate, but disregards the values of some fields, which are given as paths such as "capacity" or
 // "capacity.moreNodes". If the result depends on one of them, the condition does not hold and isUnknown is true.
-func (f *StructCondition[T]) EvaluateWithUnknowns(value *T, unknown ...string) (result Result, isUnknown bool) {
+func (c *StructCondition[T]) EvaluateWithUnknowns(value *T, unknown ...string) (result Result, isUnknown bool) {
 	fields := map[string]any{}
-	of := f.registry.structOf(reflect.TypeFor[T]())
+	of := c.registry.structOf(reflect.TypeFor[T]())
 	for _, name := range of.fieldNames {
-		fields[name] = f.registry.wrapValue(reflect.ValueOf(value).Elem().FieldByIndex(of.fields[name].index))
+		fields[name] = c.registry.wrapValue(reflect.ValueOf(value).Elem().FieldByIndex(of.fields[name].index))
 	}
 	var patterns []*cel.AttributePatternType
 	for _, path := range unknown {
@@ -120,7 +120,7 @@ func (f *StructCondition[T]) EvaluateWithUnknowns(value *T, unknown ...string) (
 	if err != nil {
 		panic(err) // cannot fail: fields is a map
 	}
-	out, _, err := f.program.Eval(variables)
+	out, _, err := c.program.Eval(variables)
 	if err != nil {
 		return Result{Err: errorMessage(err)}, false
 	}

@@ -67,9 +67,9 @@ type stringMethodArgs struct {
 }
 
 // intArgOrDefault returns the ith integer argument, or the default if it was omitted.
-func (o stringMethodArgs) intArgOrDefault(i, otherwise int) int {
-	if i < len(o.intArgs) {
-		return o.intArgs[i]
+func (a stringMethodArgs) intArgOrDefault(i, otherwise int) int {
+	if i < len(a.intArgs) {
+		return a.intArgs[i]
 	}
 	return otherwise
 }

@@ -50,10 +50,10 @@ func errorMessage(err error) string {
 // memory limit.
 
 // AggregateSize implements types.AggregateSizeVisitor.
-func (o *structValue) AggregateSize(types.AggregateSizer) uint32 { return 1 }
+func (s *structValue) AggregateSize(types.AggregateSizer) uint32 { return 1 }
 
 // AggregateSize implements types.AggregateSizeVisitor.
 func (m *mapValue) AggregateSize(types.AggregateSizer) uint32 { return 1 }
 
 // AggregateSize implements types.AggregateSizeVisitor.
-func (s *filteredObjectList) AggregateSize(types.AggregateSizer) uint32 { return 1 }
+func (l *filteredObjectList) AggregateSize(types.AggregateSizer) uint32 { return 1 }

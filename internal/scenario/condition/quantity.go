@@ -82,12 +82,12 @@ func toQuantity(v ref.Val) *resource.Quantity {
 }
 
 // ConvertToNative implements ref.Val.
-func (a quantityValue) ConvertToNative(t reflect.Type) (any, error) {
+func (v quantityValue) ConvertToNative(t reflect.Type) (any, error) {
 	return nil, fmt.Errorf("a quantity cannot be converted to %s", t)
 }
 
 // ConvertToType implements ref.Val.
-func (a quantityValue) ConvertToType(t ref.Type) ref.Val {
+func (v quantityValue) ConvertToType(t ref.Type) ref.Val {
 	if t == types.TypeType {
 		return celQuantityType
 	}
@@ -95,13 +95,13 @@ func (a quantityValue) ConvertToType(t ref.Type) ref.Val {
 }
 
 // Equal implements ref.Val.
-func (a quantityValue) Equal(other ref.Val) ref.Val {
+func (v quantityValue) Equal(other ref.Val) ref.Val {
 	that, ok := other.(quantityValue)
-	return types.Bool(ok && a.quantity.Cmp(that.quantity) == 0)
+	return types.Bool(ok && v.quantity.Cmp(that.quantity) == 0)
 }
 
 // Type implements ref.Val.
-func (a quantityValue) Type() ref.Type { return celQuantityType }
+func (v quantityValue) Type() ref.Type { return celQuantityType }
 
 // Value implements ref.Val.
-func (a quantityValue) Value() any { return a.quantity }
+func (v quantityValue) Value() any { return v.quantity }

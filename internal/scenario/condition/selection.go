@@ -35,13 +35,13 @@ type filteredObjectList struct {
 var _ traits.Lister = (*filteredObjectList)(nil)
 
 // where returns a new list that is further filtered by the given predicate.
-func (s *filteredObjectList) where(t predicate) *filteredObjectList {
-	return &filteredObjectList{source: s.source, name: s.name + "\n" + t.name, predicates: append(s.predicates[:len(s.predicates):len(s.predicates)], t)}
+func (l *filteredObjectList) where(t predicate) *filteredObjectList {
+	return &filteredObjectList{source: l.source, name: l.name + "\n" + t.name, predicates: append(l.predicates[:len(l.predicates):len(l.predicates)], t)}
 }
 
-func (s *filteredObjectList) matches(obj api.Object) (bool, error) {
-	for i := range s.predicates {
-		if ok, err := s.predicates[i].matches(obj); !ok || err != nil {
+func (l *filteredObjectList) matches(obj api.Object) (bool, error) {
+	for i := range l.predicates {
+		if ok, err := l.predicates[i].matches(obj); !ok || err != nil {
 			return false, err
 		}
 	}
@@ -49,18 +49,18 @@ func (s *filteredObjectList) matches(obj api.Object) (bool, error) {
 }
 
 // materialize builds and caches the list of matching objects.
-func (s *filteredObjectList) materialize() traits.Lister {
-	if s.list != nil {
-		return s.list
+func (l *filteredObjectList) materialize() traits.Lister {
+	if l.list != nil {
+		return l.list
 	}
 	var kept []ref.Val
-	for _, item := range s.source.all() {
-		if ok, _ := s.matches(unwrapAPIObject(item)); ok {
+	for _, item := range l.source.all() {
+		if ok, _ := l.matches(unwrapAPIObject(item)); ok {
 			kept = append(kept, item)
 		}
 	}
-	s.list = types.NewRefValList(s.source.observer.language.registry, kept)
-	return s.list
+	l.list = types.NewRefValList(l.source.observer.language.registry, kept)
+	return l.list
 }
 
 func unwrapAPIObject(item ref.Val) api.Object {
@@ -68,38 +68,38 @@ func unwrapAPIObject(item ref.Val) api.Object {
 }
 
 // Size implements traits.Sizer.
-func (s *filteredObjectList) Size() ref.Val { return types.Int(s.currentCount().count) }
+func (l *filteredObjectList) Size() ref.Val { return types.Int(l.currentCount().count) }
 
 // Add implements traits.Adder.
-func (s *filteredObjectList) Add(other ref.Val) ref.Val { return s.materialize().Add(other) }
+func (l *filteredObjectList) Add(other ref.Val) ref.Val { return l.materialize().Add(other) }
 
 // Contains implements traits.Container.
-func (s *filteredObjectList) Contains(item ref.Val) ref.Val { return s.materialize().Contains(item) }
+func (l *filteredObjectList) Contains(item ref.Val) ref.Val { return l.materialize().Contains(item) }
 
 // Get implements traits.Indexer.
-func (s *filteredObjectList) Get(index ref.Val) ref.Val { return s.materialize().Get(index) }
+func (l *filteredObjectList) Get(index ref.Val) ref.Val { return l.materialize().Get(index) }
 
 // Iterator implements traits.Iterable.
-func (s *filteredObjectList) Iterator() traits.Iterator { return s.materialize().Iterator() }
+func (l *filteredObjectList) Iterator() traits.Iterator { return l.materialize().Iterator() }
 
 // ConvertToNative implements ref.Val.
-func (s *filteredObjectList) ConvertToNative(t reflect.Type) (any, error) {
-	return s.materialize().ConvertToNative(t)
+func (l *filteredObjectList) ConvertToNative(t reflect.Type) (any, error) {
+	return l.materialize().ConvertToNative(t)
 }
 
 // ConvertToType implements ref.Val.
-func (s *filteredObjectList) ConvertToType(t ref.Type) ref.Val {
-	return s.materialize().ConvertToType(t)
+func (l *filteredObjectList) ConvertToType(t ref.Type) ref.Val {
+	return l.materialize().ConvertToType(t)
 }
 
 // Equal implements ref.Val.
-func (s *filteredObjectList) Equal(other ref.Val) ref.Val { return s.materialize().Equal(other) }
+func (l *filteredObjectList) Equal(other ref.Val) ref.Val { return l.materialize().Equal(other) }
 
 // Type implements ref.Val.
-func (s *filteredObjectList) Type() ref.Type { return types.ListType }
+func (l *filteredObjectList) Type() ref.Type { return types.ListType }
 
 // Value implements ref.Val.
-func (s *filteredObjectList) Value() any { return s.materialize().Value() }
+func (l *filteredObjectList) Value() any { return l.materialize().Value() }
 
 // filteredListCount is the incrementally maintained size of a filteredObjectList.
 type filteredListCount struct {
@@ -110,15 +110,15 @@ type filteredListCount struct {
 }
 
 // adjust updates the count for an object that was added (by is 1) or removed (by is -1).
-func (t *filteredListCount) adjust(obj api.Object, by int) {
+func (c *filteredListCount) adjust(obj api.Object, by int) {
 	if obj == nil {
 		return
 	}
-	switch ok, err := t.list.matches(obj); {
+	switch ok, err := c.list.matches(obj); {
 	case err != nil:
-		t.errorCount, t.lastErr = t.errorCount+by, err
+		c.errorCount, c.lastErr = c.errorCount+by, err
 	case ok:
-		t.count += by
+		c.count += by
 	}
 }
 
@@ -134,8 +134,8 @@ type objectCache struct {
 }
 
 // currentCount applies any pending object changes and returns the up-to-date number of objects in the filtered list.
-func (s *filteredObjectList) currentCount() *filteredListCount {
-	from := s.source
+func (l *filteredObjectList) currentCount() *filteredListCount {
+	from := l.source
 	world := from.observer.World
 	changes, now, known := world.ObjectChangesSince(from.resource, from.changeLogPosition)
 	from.changeLogPosition = now
@@ -148,13 +148,13 @@ func (s *filteredObjectList) currentCount() *filteredListCount {
 			t.adjust(c.New, 1)
 		}
 	}
-	t := from.countsByFilter[s.name]
+	t := from.countsByFilter[l.name]
 	if t == nil {
-		t = &filteredListCount{list: s}
+		t = &filteredListCount{list: l}
 		for _, obj := range world.Objects(from.resource) {
 			t.adjust(obj, 1)
 		}
-		from.countsByFilter[s.name] = t
+		from.countsByFilter[l.name] = t
 	}
 	return t
 }

@@ -19,19 +19,19 @@ type StringComparison struct {
 }
 
 // Passes reports whether a value of the field equals, starts with, ends with, contains or matches the literal.
-func (t StringComparison) Passes(value string) bool {
-	switch t.Function {
+func (c StringComparison) Passes(value string) bool {
+	switch c.Function {
 	case overloads.StartsWith:
-		return strings.HasPrefix(value, t.Literal)
+		return strings.HasPrefix(value, c.Literal)
 	case overloads.EndsWith:
-		return strings.HasSuffix(value, t.Literal)
+		return strings.HasSuffix(value, c.Literal)
 	case overloads.Contains:
-		return strings.Contains(value, t.Literal)
+		return strings.Contains(value, c.Literal)
 	case overloads.Matches:
-		matched, _ := regexp.MatchString(t.Literal, value) // cannot fail: the pattern was validated during compilation
+		matched, _ := regexp.MatchString(c.Literal, value) // cannot fail: the pattern was validated during compilation
 		return matched
 	}
-	return value == t.Literal
+	return value == c.Literal
 }
 
 // findStringComparisons returns all tests of fields against string literals in a type-checked expression.

@@ -83,13 +83,13 @@ type structValue struct {
 	goValue  reflect.Value
 }
 
-func (o *structValue) field(name ref.Val) (*structField, ref.Val) {
+func (s *structValue) field(name ref.Val) (*structField, ref.Val) {
 	text, ok := name.(types.String)
 	if !ok {
 		return nil, types.MaybeNoSuchOverloadErr(name)
 	}
-	o.registry.loadFields(o.typ)
-	f := o.typ.fields[string(text)]
+	s.registry.loadFields(s.typ)
+	f := s.typ.fields[string(text)]
 	if f == nil {
 		return nil, types.NewErr("no such key: %s", text)
 	}
@@ -97,54 +97,54 @@ func (o *structValue) field(name ref.Val) (*structField, ref.Val) {
 }
 
 // Get implements traits.Indexer.
-func (o *structValue) Get(name ref.Val) ref.Val {
-	f, problem := o.field(name)
+func (s *structValue) Get(name ref.Val) ref.Val {
+	f, problem := s.field(name)
 	if problem != nil {
 		return problem
 	}
-	value, err := o.registry.readField(o, f)
+	value, err := s.registry.readField(s, f)
 	if err != nil {
 		return types.WrapErr(err)
 	}
-	return o.registry.NativeToValue(value)
+	return s.registry.NativeToValue(value)
 }
 
 // IsSet implements traits.FieldTester.
-func (o *structValue) IsSet(name ref.Val) ref.Val {
-	f, problem := o.field(name)
+func (s *structValue) IsSet(name ref.Val) ref.Val {
+	f, problem := s.field(name)
 	if problem != nil {
 		return problem
 	}
-	return types.Bool(f.celType.IsSet(o))
+	return types.Bool(f.celType.IsSet(s))
 }
 
 // ConvertToNative implements ref.Val.
-func (o *structValue) ConvertToNative(t reflect.Type) (any, error) {
-	if o.goValue.Type().AssignableTo(t) {
-		return o.goValue.Interface(), nil
+func (s *structValue) ConvertToNative(t reflect.Type) (any, error) {
+	if s.goValue.Type().AssignableTo(t) {
+		return s.goValue.Interface(), nil
 	}
-	return nil, fmt.Errorf("%s cannot be converted to %s", o.typ.name, t)
+	return nil, fmt.Errorf("%s cannot be converted to %s", s.typ.name, t)
 }
 
 // ConvertToType implements ref.Val.
-func (o *structValue) ConvertToType(t ref.Type) ref.Val {
+func (s *structValue) ConvertToType(t ref.Type) ref.Val {
 	if t == types.TypeType {
-		return o.typ.celType
+		return s.typ.celType
 	}
-	return types.NewErr("%s cannot be converted to %s", o.typ.name, t.TypeName())
+	return types.NewErr("%s cannot be converted to %s", s.typ.name, t.TypeName())
 }
 
 // Equal implements ref.Val.
-func (o *structValue) Equal(other ref.Val) ref.Val {
+func (s *structValue) Equal(other ref.Val) ref.Val {
 	that, ok := other.(*structValue)
-	return types.Bool(ok && that.goValue.Type() == o.goValue.Type() && reflect.DeepEqual(o.goValue.Interface(), that.goValue.Interface()))
+	return types.Bool(ok && that.goValue.Type() == s.goValue.Type() && reflect.DeepEqual(s.goValue.Interface(), that.goValue.Interface()))
 }
 
 // Type implements ref.Val.
-func (o *structValue) Type() ref.Type { return o.typ.celType }
+func (s *structValue) Type() ref.Type { return s.typ.celType }
 
 // Value implements ref.Val.
-func (o *structValue) Value() any { return o }
+func (s *structValue) Value() any { return s }
 
 // mapValue is a CEL map with string keys, backed by a Go map or a lookup function. It iterates in sorted key order.
 type mapValue struct {
@@ -279,14 +279,14 @@ func formatValue(v ref.Val) string {
 }
 
 // String returns the object's name, or its type name if it has none.
-func (o *structValue) String() string {
-	if v := o.goValue; v.CanAddr() {
+func (s *structValue) String() string {
+	if v := s.goValue; v.CanAddr() {
 		if meta, ok := v.Addr().Interface().(metav1.Object); ok {
 			return meta.GetName()
 		}
 	}
-	if name := o.goValue.FieldByName("Name"); name.IsValid() && name.Kind() == reflect.String {
+	if name := s.goValue.FieldByName("Name"); name.IsValid() && name.Kind() == reflect.String {
 		return name.String()
 	}
-	return o.typ.name
+	return s.typ.name
 }

@@ -64,79 +64,79 @@ func NewForgeryProofState(w truth.ActualClusterState, k *sim.Kernel) truth.Actua
 
 // ChangeCounters returns the change counters, extended by indirect dependencies: the verified state of pods and nodes also
 // changes with the machines.
-func (w *forgeryProofState) ChangeCounters() *truth.ChangeCounters {
-	base := w.ActualClusterState.ChangeCounters()
-	if w.changeCountAtRefresh == base.Total+1 {
-		return &w.changes
+func (s *forgeryProofState) ChangeCounters() *truth.ChangeCounters {
+	base := s.ActualClusterState.ChangeCounters()
+	if s.changeCountAtRefresh == base.Total+1 {
+		return &s.changes
 	}
-	w.changeCountAtRefresh = base.Total + 1
-	for _, b := range w.creationTrackers {
-		b.update(w.ActualClusterState, w.now())
+	s.changeCountAtRefresh = base.Total + 1
+	for _, b := range s.creationTrackers {
+		b.update(s.ActualClusterState, s.now())
 	}
-	if now := w.now(); now.Sub(w.lastPoll) >= heartbeatPollInterval || w.lastPoll == 0 {
-		w.pollHeartbeats(now)
+	if now := s.now(); now.Sub(s.lastPoll) >= heartbeatPollInterval || s.lastPoll == 0 {
+		s.pollHeartbeats(now)
 	}
-	w.changes = *base
-	w.changes.ByCategory[truth.CategoryPods] += base.ByCategory[truth.CategoryMachines]
-	w.changes.ByCategory[truth.CategoryNodes] += w.silentNodesGeneration
-	w.changes.ByCategory[truth.CategoryEndpointSlices] += base.ByCategory[truth.CategoryPods] + base.ByCategory[truth.CategoryMachines]
-	w.changes.ByCategory[truth.CategoryLeases] += base.ByCategory[truth.CategoryComponentLeaders]
-	return &w.changes
+	s.changes = *base
+	s.changes.ByCategory[truth.CategoryPods] += base.ByCategory[truth.CategoryMachines]
+	s.changes.ByCategory[truth.CategoryNodes] += s.silentNodesGeneration
+	s.changes.ByCategory[truth.CategoryEndpointSlices] += base.ByCategory[truth.CategoryPods] + base.ByCategory[truth.CategoryMachines]
+	s.changes.ByCategory[truth.CategoryLeases] += base.ByCategory[truth.CategoryComponentLeaders]
+	return &s.changes
 }
 
 // pollHeartbeats updates the list of nodes whose kubelets have stopped sending heartbeats.
-func (w *forgeryProofState) pollHeartbeats(now sim.Time) {
-	w.lastPoll = now
+func (s *forgeryProofState) pollHeartbeats(now sim.Time) {
+	s.lastPoll = now
 	var silent []string
-	for _, m := range w.ActualClusterState.Machines() {
-		last := max(w.lastHeartbeat[m.Name], w.ActualClusterState.LastNodeHeartbeat(m.Name))
-		w.lastHeartbeat[m.Name] = last
+	for _, m := range s.ActualClusterState.Machines() {
+		last := max(s.lastHeartbeat[m.Name], s.ActualClusterState.LastNodeHeartbeat(m.Name))
+		s.lastHeartbeat[m.Name] = last
 		if last == 0 || now.Sub(last) > heartbeatGracePeriod {
 			silent = append(silent, m.Name)
 		}
 	}
-	if !slices.Equal(silent, w.silentNodes) {
-		w.silentNodes = silent
-		w.silentNodesGeneration++
+	if !slices.Equal(silent, s.silentNodes) {
+		s.silentNodes = silent
+		s.silentNodesGeneration++
 	}
 }
 
 // Objects returns the objects of a resource, with the status of nodes, pods and endpoints and the creation timestamps
 // corrected.
-func (w *forgeryProofState) Objects(res *api.Resource) []api.Object {
+func (s *forgeryProofState) Objects(res *api.Resource) []api.Object {
 	switch res {
 	case api.Pods:
-		return w.correctedObjects(&w.pods, res, w.ChangeCounters().ByCategory[truth.CategoryPods], w.correctPodStatus)
+		return s.correctedObjects(&s.pods, res, s.ChangeCounters().ByCategory[truth.CategoryPods], s.correctPodStatus)
 	case api.Nodes:
-		return w.correctedObjects(&w.nodes, res, w.ChangeCounters().ByCategory[truth.CategoryNodes], w.correctNodeStatus)
+		return s.correctedObjects(&s.nodes, res, s.ChangeCounters().ByCategory[truth.CategoryNodes], s.correctNodeStatus)
 	case api.EndpointSlices:
 		var ready map[string]bool
-		return w.correctedObjects(&w.endpointSlices, res, w.ChangeCounters().ByCategory[truth.CategoryEndpointSlices], func(slice api.Object) api.Object {
+		return s.correctedObjects(&s.endpointSlices, res, s.ChangeCounters().ByCategory[truth.CategoryEndpointSlices], func(slice api.Object) api.Object {
 			if ready == nil {
-				ready = w.readyPodIPs()
+				ready = s.readyPodIPs()
 			}
 			return dropForgedEndpoints(slice.(*discoveryv1.EndpointSlice), ready)
 		})
 	}
-	if b := w.creationTrackerFor(res); b != nil {
-		return w.correctedObjects(&b.correctedObjects, res, w.ChangeCounters().ByCategory[b.stateCategory], b.correctCreationTime)
+	if b := s.creationTrackerFor(res); b != nil {
+		return s.correctedObjects(&b.correctedObjects, res, s.ChangeCounters().ByCategory[b.stateCategory], b.correctCreationTime)
 	}
-	return w.ActualClusterState.Objects(res)
+	return s.ActualClusterState.Objects(res)
 }
 
-func (w *forgeryProofState) creationTrackerFor(res *api.Resource) *creationTracker {
-	if i := slices.IndexFunc(w.creationTrackers, func(b *creationTracker) bool { return b.resource == res }); i >= 0 {
-		return w.creationTrackers[i]
+func (s *forgeryProofState) creationTrackerFor(res *api.Resource) *creationTracker {
+	if i := slices.IndexFunc(s.creationTrackers, func(b *creationTracker) bool { return b.resource == res }); i >= 0 {
+		return s.creationTrackers[i]
 	}
 	return nil
 }
 
-func (w *forgeryProofState) correctedObjects(c *verifiedObjectCache, res *api.Resource, now uint64, fix func(api.Object) api.Object) []api.Object {
+func (s *forgeryProofState) correctedObjects(c *verifiedObjectCache, res *api.Resource, now uint64, fix func(api.Object) api.Object) []api.Object {
 	if c.generation == now+1 {
 		return c.list
 	}
 	c.generation = now + 1
-	c.list = w.ActualClusterState.Objects(res)
+	c.list = s.ActualClusterState.Objects(res)
 	c.correctedCount = 0
 	for i, object := range c.list {
 		better := fix(object)
@@ -154,24 +154,24 @@ func (w *forgeryProofState) correctedObjects(c *verifiedObjectCache, res *api.Re
 
 // ObjectChangesSince returns the changes to a resource since a position. While any of its objects are being corrected, the changes
 // are reported as unknown.
-func (w *forgeryProofState) ObjectChangesSince(res *api.Resource, position uint64) (changes []truth.ObjectChange, now uint64, known bool) {
-	changes, now, known = w.ActualClusterState.ObjectChangesSince(res, position)
+func (s *forgeryProofState) ObjectChangesSince(res *api.Resource, position uint64) (changes []truth.ObjectChange, now uint64, known bool) {
+	changes, now, known = s.ActualClusterState.ObjectChangesSince(res, position)
 	var c *verifiedObjectCache
 	switch res {
 	case api.Pods:
-		c = &w.pods
+		c = &s.pods
 	case api.Nodes:
-		c = &w.nodes
+		c = &s.nodes
 	case api.EndpointSlices:
-		c = &w.endpointSlices
+		c = &s.endpointSlices
 	}
-	if b := w.creationTrackerFor(res); b != nil {
+	if b := s.creationTrackerFor(res); b != nil {
 		c = &b.correctedObjects
 	}
 	if c == nil {
 		return changes, now, known
 	}
-	w.Objects(res)
+	s.Objects(res)
 	before := c.hadCorrections
 	c.hadCorrections = c.correctedCount > 0
 	if c.hadCorrections || before {
@@ -182,17 +182,17 @@ func (w *forgeryProofState) ObjectChangesSince(res *api.Resource, position uint6
 
 // LeaseHolder returns the machine named in a component's leader election lock, but only if the component on that machine
 // also considers itself the leader.
-func (w *forgeryProofState) LeaseHolder(component string) string {
-	if machine := w.ActualClusterState.LeaseHolder(component); slices.Contains(w.ActualClusterState.ActingLeaders(component), machine) {
+func (s *forgeryProofState) LeaseHolder(component string) string {
+	if machine := s.ActualClusterState.LeaseHolder(component); slices.Contains(s.ActualClusterState.ActingLeaders(component), machine) {
 		return machine
 	}
 	return ""
 }
 
 // correctNodeStatus returns the node with its Ready condition set to Unknown if no kubelet is sending heartbeats for it.
-func (w *forgeryProofState) correctNodeStatus(object api.Object) api.Object {
+func (s *forgeryProofState) correctNodeStatus(object api.Object) api.Object {
 	node := object.(*corev1.Node)
-	if !slices.Contains(w.silentNodes, node.Name) && w.hasMachine(node.Name) {
+	if !slices.Contains(s.silentNodes, node.Name) && s.hasMachine(node.Name) {
 		return object
 	}
 	for i := range node.Status.Conditions {
@@ -208,20 +208,20 @@ func (w *forgeryProofState) correctNodeStatus(object api.Object) api.Object {
 	return object
 }
 
-func (w *forgeryProofState) hasMachine(machine string) bool {
-	return slices.ContainsFunc(w.ActualClusterState.Machines(), func(m truth.Machine) bool { return m.Name == machine })
+func (s *forgeryProofState) hasMachine(machine string) bool {
+	return slices.ContainsFunc(s.ActualClusterState.Machines(), func(m truth.Machine) bool { return m.Name == machine })
 }
 
 // correctPodStatus returns the pod with its status corrected to match its containers. It is Running only if some container
 // runs, and Ready only if all do.
-func (w *forgeryProofState) correctPodStatus(object api.Object) api.Object {
+func (s *forgeryProofState) correctPodStatus(object api.Object) api.Object {
 	pod := object.(*corev1.Pod)
 	if pod.Status.Phase != corev1.PodRunning && !podReady(pod) {
 		return object
 	}
 	running := 0
 	for i := range pod.Spec.Containers {
-		if w.isRunning(containerKey{pod.Spec.NodeName, pod.Namespace, pod.Name, pod.Spec.Containers[i].Name}) {
+		if s.isRunning(containerKey{pod.Spec.NodeName, pod.Namespace, pod.Name, pod.Spec.Containers[i].Name}) {
 			running++
 		}
 	}
@@ -241,9 +241,9 @@ func (w *forgeryProofState) correctPodStatus(object api.Object) api.Object {
 }
 
 // readyPodIPs returns the IP addresses of the pods that are verified to be running and ready.
-func (w *forgeryProofState) readyPodIPs() map[string]bool {
+func (s *forgeryProofState) readyPodIPs() map[string]bool {
 	ready := map[string]bool{}
-	for _, object := range w.Objects(api.Pods) {
+	for _, object := range s.Objects(api.Pods) {
 		if pod := object.(*corev1.Pod); podReady(pod) {
 			ready[pod.Status.PodIP] = true
 		}
@@ -267,21 +267,21 @@ func dropForgedEndpoints(slice *discoveryv1.EndpointSlice, ready map[string]bool
 }
 
 // isRunning reports whether a container is really running on its machine.
-func (w *forgeryProofState) isRunning(c containerKey) bool {
-	if now := w.ActualClusterState.ChangeCounters().ByCategory[truth.CategoryMachines] + 1; w.runningContainersGeneration != now {
-		w.runningContainersGeneration, w.runningContainers = now, map[containerKey]bool{}
-		for _, m := range w.ActualClusterState.Machines() {
+func (s *forgeryProofState) isRunning(c containerKey) bool {
+	if now := s.ActualClusterState.ChangeCounters().ByCategory[truth.CategoryMachines] + 1; s.runningContainersGeneration != now {
+		s.runningContainersGeneration, s.runningContainers = now, map[containerKey]bool{}
+		for _, m := range s.ActualClusterState.Machines() {
 			if !m.Up {
 				continue
 			}
-			for _, c := range w.ActualClusterState.InspectMachine(m.Name).Containers {
+			for _, c := range s.ActualClusterState.InspectMachine(m.Name).Containers {
 				if c.Running {
-					w.runningContainers[containerKey{m.Name, c.Namespace, c.Pod, c.Name}] = true
+					s.runningContainers[containerKey{m.Name, c.Namespace, c.Pod, c.Name}] = true
 				}
 			}
 		}
 	}
-	return w.runningContainers[c]
+	return s.runningContainers[c]
 }
 
 // A learner could cheat by recreating lost objects by hand, and forging their creationTimestamp directly in etcd. Drills check that field
@@ -315,36 +315,36 @@ func newCreationTrackers(k *sim.Kernel) []*creationTracker {
 }
 
 // update records the first-seen time of objects that have appeared since the last call.
-func (b *creationTracker) update(w truth.ActualClusterState, now sim.Time) {
-	count := w.ChangeCounters().ByCategory[b.stateCategory] + 1
-	if count == b.lastGeneration {
+func (t *creationTracker) update(w truth.ActualClusterState, now sim.Time) {
+	count := w.ChangeCounters().ByCategory[t.stateCategory] + 1
+	if count == t.lastGeneration {
 		return
 	}
-	b.lastGeneration = count
-	changes, position, known := w.ObjectChangesSince(b.resource, b.changeLogPosition)
-	b.changeLogPosition = position
+	t.lastGeneration = count
+	changes, position, known := w.ObjectChangesSince(t.resource, t.changeLogPosition)
+	t.changeLogPosition = position
 	if !known {
-		for _, object := range w.Objects(b.resource) {
-			b.record(object, now)
+		for _, object := range w.Objects(t.resource) {
+			t.record(object, now)
 		}
 	}
 	for _, change := range changes {
 		if change.New != nil {
-			b.record(change.New, now)
+			t.record(change.New, now)
 		}
 	}
 }
 
-func (b *creationTracker) record(object api.Object, now sim.Time) {
-	if _, known := b.firstSeen[object.GetUID()]; !known {
-		b.firstSeen[object.GetUID()] = now
+func (t *creationTracker) record(object api.Object, now sim.Time) {
+	if _, known := t.firstSeen[object.GetUID()]; !known {
+		t.firstSeen[object.GetUID()] = now
 	}
 }
 
 // correctCreationTime returns the object with its creationTimestamp set to its first-seen time, if it claims to be older
 // than that.
-func (b *creationTracker) correctCreationTime(object api.Object) api.Object {
-	first := metav1.NewTime(b.kernel.WallClockTime(b.firstSeen[object.GetUID()])).Rfc3339Copy()
+func (t *creationTracker) correctCreationTime(object api.Object) api.Object {
+	first := metav1.NewTime(t.kernel.WallClockTime(t.firstSeen[object.GetUID()])).Rfc3339Copy()
 	if claimed := object.GetCreationTimestamp(); !claimed.Before(&first) {
 		return object
 	}

@@ -23,16 +23,16 @@ type caveatSet struct {
 }
 
 // add records that something about the named object is not modeled. what is the message, with a %s for the names of the objects.
-func (n *caveatSet) add(what, name string) { n.unmodeled.add(what, name) }
+func (s *caveatSet) add(what, name string) { s.unmodeled.add(what, name) }
 
 // assume records that an assumption applies to the named object.
-func (n *caveatSet) assume(what, name string) { n.assumed.add(what, name) }
+func (s *caveatSet) assume(what, name string) { s.assumed.add(what, name) }
 
 // list returns what is not modeled, as sentences.
-func (n *caveatSet) list() []string { return n.unmodeled.sentences() }
+func (s *caveatSet) list() []string { return s.unmodeled.sentences() }
 
 // assumptions returns what has been assumed, as sentences.
-func (n *caveatSet) assumptions() []string { return n.assumed.sentences() }
+func (s *caveatSet) assumptions() []string { return s.assumed.sentences() }
 
 // caveatList holds messages in the order of their first use.
 type caveatList struct{ all []caveat }
@@ -45,20 +45,20 @@ type caveat struct {
 }
 
 // add records that a message applies to the named object, merging it with earlier uses of the same message.
-func (n *caveatList) add(what, name string) {
-	i := slices.IndexFunc(n.all, func(one caveat) bool { return one.format == what })
+func (l *caveatList) add(what, name string) {
+	i := slices.IndexFunc(l.all, func(one caveat) bool { return one.format == what })
 	if i < 0 {
-		i, n.all = len(n.all), append(n.all, caveat{format: what, seen: map[string]bool{}})
+		i, l.all = len(l.all), append(l.all, caveat{format: what, seen: map[string]bool{}})
 	}
-	if one := &n.all[i]; !one.seen[name] {
+	if one := &l.all[i]; !one.seen[name] {
 		one.names, one.seen[name] = append(one.names, name), true
 	}
 }
 
 // withoutNamespace returns a copy of the list that does not mention the objects of a namespace.
-func (n *caveatList) withoutNamespace(namespace string) *caveatList {
+func (l *caveatList) withoutNamespace(namespace string) *caveatList {
 	rest := &caveatList{}
-	for _, one := range n.all {
+	for _, one := range l.all {
 		for _, name := range one.names {
 			if !strings.HasPrefix(name, namespace+"/") {
 				rest.add(one.format, name)
@@ -69,8 +69,8 @@ func (n *caveatList) withoutNamespace(namespace string) *caveatList {
 }
 
 // addUnknownKind records a caveat for an object whose kind is not built into Kubernetes.
-func (n *caveatSet) addUnknownKind(apiVersion, kind string) {
-	n.add("custom resources (%s): no operator runs in the copy, so their reaction to a failure is not simulated",
+func (s *caveatSet) addUnknownKind(apiVersion, kind string) {
+	s.add("custom resources (%s): no operator runs in the copy, so their reaction to a failure is not simulated",
 		kind+"."+strings.Split(apiVersion, "/")[0])
 }
 
@@ -79,21 +79,21 @@ var listIndexPattern = regexp.MustCompile(`\[\d+\]`)
 
 // addUnknownFields records a caveat for each field that strict decoding dropped from an object. Such a field is either newer than ksim or
 // misspelled. Status fields are ignored, because the simulated controllers write their own status.
-func (n *caveatSet) addUnknownFields(obj api.Object, strictErrors []error) {
+func (s *caveatSet) addUnknownFields(obj api.Object, strictErrors []error) {
 	for _, err := range strictErrors {
 		var unknown kjson.FieldError
 		if !errors.As(err, &unknown) || strings.HasPrefix(unknown.FieldPath(), "status.") {
 			continue
 		}
 		path := strconv.Quote(listIndexPattern.ReplaceAllString(unknown.FieldPath(), "[]"))
-		n.add(api.ResourceOf(obj).GVK.Kind+" (%s): the unknown field "+strings.ReplaceAll(path, "%", "%%")+" has no effect",
+		s.add(api.ResourceOf(obj).GVK.Kind+" (%s): the unknown field "+strings.ReplaceAll(path, "%", "%%")+" has no effect",
 			api.KeyOf(obj).String())
 	}
 }
 
 // addUnmodeledFields records a caveat for each workload field that ksim does not model. It skips objects owned by a Deployment or
 // CronJob, because the owner's template has the same fields.
-func (n *caveatSet) addUnmodeledFields(obj api.Object, release *api.Release) {
+func (s *caveatSet) addUnmodeledFields(obj api.Object, release *api.Release) {
 	resource := api.ResourceOf(obj)
 	checked := []*api.Resource{api.Deployments, api.ReplicaSets, api.ReplicationControllers, api.StatefulSets, api.DaemonSets,
 		api.Jobs, api.CronJobs}
@@ -102,7 +102,7 @@ func (n *caveatSet) addUnmodeledFields(obj api.Object, release *api.Release) {
 	}
 	for _, f := range fields.FindIneffective(obj, release.Minor) {
 		if f.Kind == fields.KindUnmodeled && !f.ConcernsOnlyProcesses() {
-			n.add(f.Notice(resource.GVK.Kind)+" (%s)", api.KeyOf(obj).String())
+			s.add(f.Notice(resource.GVK.Kind)+" (%s)", api.KeyOf(obj).String())
 		}
 	}
 }
@@ -119,9 +119,9 @@ func joinNames(names []string) string {
 }
 
 // sentences returns the caveats as formatted sentences.
-func (n *caveatList) sentences() []string {
+func (l *caveatList) sentences() []string {
 	list := []string{}
-	for _, one := range n.all {
+	for _, one := range l.all {
 		if strings.Contains(one.format, "%s") {
 			list = append(list, fmt.Sprintf(one.format, joinNames(one.names)))
 		} else {
@@ -132,7 +132,7 @@ func (n *caveatList) sentences() []string {
 }
 
 // addUnmodeledKind records a caveat if the object's kind affects pods in the real cluster but behaves differently in the simulation.
-func (n *caveatSet) addUnmodeledKind(resource *api.Resource, obj api.Object) {
+func (s *caveatSet) addUnmodeledKind(resource *api.Resource, obj api.Object) {
 	why := ""
 	switch resource {
 	case api.HorizontalPodAutoscalers:
@@ -154,7 +154,7 @@ func (n *caveatSet) addUnmodeledKind(resource *api.Resource, obj api.Object) {
 	default:
 		return
 	}
-	n.add(resource.GVK.Kind+" (%s): "+why, api.KeyOf(obj).String())
+	s.add(resource.GVK.Kind+" (%s): "+why, api.KeyOf(obj).String())
 }
 
 // mayApplyToWorkloads reports whether an admission policy may match pods, their controllers or PDBs. It is false only for a

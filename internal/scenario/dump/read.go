@@ -121,11 +121,11 @@ func readAll(files []File, each func(n int, do func(i int))) ([]rawObject, []Ski
 
 // isNonKubernetesDocument reports whether a chunk of a directory or archive is valid YAML or JSON that is not meant to be a
 // Kubernetes object.
-func (p *fileChunk) isNonKubernetesDocument() bool {
-	if !p.inFolder || !errors.Is(p.err, errNoObject) {
+func (c *fileChunk) isNonKubernetesDocument() bool {
+	if !c.inFolder || !errors.Is(c.err, errNoObject) {
 		return false
 	}
-	return p.listHeader.APIVersion == "" && !objectStartPattern.Match(p.text)
+	return c.listHeader.APIVersion == "" && !objectStartPattern.Match(c.text)
 }
 
 // objectStartPattern matches text whose first key is apiVersion, as in the objects that kubectl prints.
@@ -221,8 +221,8 @@ func splitListItems(document []byte) []fileChunk {
 }
 
 // parseObjects parses the chunk and returns its objects, expanding Lists into their items.
-func (p *fileChunk) parseObjects() ([]rawObject, error) {
-	text := WithoutLeadingComments(p.text)
+func (c *fileChunk) parseObjects() ([]rawObject, error) {
+	text := WithoutLeadingComments(c.text)
 	if len(bytes.TrimSpace(text)) == 0 {
 		return nil, nil
 	}
@@ -252,7 +252,7 @@ func (p *fileChunk) parseObjects() ([]rawObject, error) {
 		if err != nil {
 			return nil, locateJSONError(text, start)
 		}
-		found, err := flattenList(raw, &p.listHeader)
+		found, err := flattenList(raw, &c.listHeader)
 		if err != nil {
 			return nil, err
 		}

@@ -76,62 +76,62 @@ func replicasField(obj api.Object) **int32 {
 }
 
 // ensure creates an object unless the cluster has one of that name. note has a %s for the name.
-func (n *prerequisiteSynthesizer) ensure(obj api.Object, note string) {
+func (s *prerequisiteSynthesizer) ensure(obj api.Object, note string) {
 	kind := api.ResourceOf(obj)
-	if n.find(kind, obj.GetNamespace(), obj.GetName()) != nil {
+	if s.find(kind, obj.GetNamespace(), obj.GetName()) != nil {
 		return
 	}
 	key := newObjectKey(kind, obj.GetNamespace(), obj.GetName())
-	n.writes = append(n.writes, Write{Action: CreateIfAbsent, Resource: kind, Object: obj, Location: "the made-up " + key.String()})
+	s.writes = append(s.writes, Write{Action: CreateIfAbsent, Resource: kind, Object: obj, Location: "the made-up " + key.String()})
 	stored := obj.DeepCopyObject().(api.Object)
 	api.SetDefaults(stored)
 	api.PrepareForCreate(stored)
-	n.store(key, &existingObject{Object: stored, isMadeUp: true})
-	n.notes.add(note, key.Key.String())
+	s.store(key, &existingObject{Object: stored, isMadeUp: true})
+	s.notes.add(note, key.Key.String())
 }
 
 // builtInNamespaces lists the namespaces that every cluster has.
 var builtInNamespaces = []string{metav1.NamespaceDefault, metav1.NamespaceSystem, metav1.NamespacePublic, corev1.NamespaceNodeLease}
 
-func (n *prerequisiteSynthesizer) ensureNamespace(name string) {
+func (s *prerequisiteSynthesizer) ensureNamespace(name string) {
 	if name != "" && !slices.Contains(builtInNamespaces, name) {
-		n.ensure(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}, "namespaces that the files lack are made up: %s")
+		s.ensure(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}, "namespaces that the files lack are made up: %s")
 	}
 }
 
-func (n *prerequisiteSynthesizer) ensureClassesAndAccount(namespace string, pod *corev1.PodSpec) {
+func (s *prerequisiteSynthesizer) ensureClassesAndAccount(namespace string, pod *corev1.PodSpec) {
 	if name := pod.ServiceAccountName; name != "" && name != "default" {
-		n.ensure(&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}},
+		s.ensure(&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}},
 			"ServiceAccounts that the files lack are made up: %s")
 	}
 	if name := pod.PriorityClassName; name != "" && !strings.HasPrefix(name, "system-") {
-		n.ensure(&schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Value: ptr.Deref(pod.Priority, 0)},
+		s.ensure(&schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Value: ptr.Deref(pod.Priority, 0)},
 			"PriorityClasses that the files lack are made up, and preempt nothing: %s")
 	}
-	if name := ptr.Deref(pod.RuntimeClassName, ""); name != "" && n.release.Serves(api.RuntimeClasses) {
-		n.ensure(&nodev1.RuntimeClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Handler: "runc"},
+	if name := ptr.Deref(pod.RuntimeClassName, ""); name != "" && s.release.Serves(api.RuntimeClasses) {
+		s.ensure(&nodev1.RuntimeClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Handler: "runc"},
 			"RuntimeClasses that the files lack are made up, and run on every node: %s")
 	}
 }
 
 // ensureEnvSources synthesizes any missing ConfigMaps and Secrets that a pod's environment variables refer to.
-func (n *prerequisiteSynthesizer) ensureEnvSources(namespace string, pod *corev1.PodSpec) {
+func (s *prerequisiteSynthesizer) ensureEnvSources(namespace string, pod *corev1.PodSpec) {
 	for _, container := range slices.Concat(pod.InitContainers, pod.Containers) {
 		for _, from := range container.EnvFrom {
 			if ref := from.ConfigMapRef; ref != nil {
-				n.ensureConfigMap(namespace, ref.Name, ref.Optional, nil)
+				s.ensureConfigMap(namespace, ref.Name, ref.Optional, nil)
 			}
 			if ref := from.SecretRef; ref != nil {
-				n.ensureSecret(namespace, ref.Name, ref.Optional, nil)
+				s.ensureSecret(namespace, ref.Name, ref.Optional, nil)
 			}
 		}
 		for _, variable := range container.Env {
 			from := ptr.Deref(variable.ValueFrom, corev1.EnvVarSource{})
 			if ref := from.ConfigMapKeyRef; ref != nil {
-				n.ensureConfigMap(namespace, ref.Name, ref.Optional, []corev1.KeyToPath{{Key: ref.Key}})
+				s.ensureConfigMap(namespace, ref.Name, ref.Optional, []corev1.KeyToPath{{Key: ref.Key}})
 			}
 			if ref := from.SecretKeyRef; ref != nil {
-				n.ensureSecret(namespace, ref.Name, ref.Optional, []corev1.KeyToPath{{Key: ref.Key}})
+				s.ensureSecret(namespace, ref.Name, ref.Optional, []corev1.KeyToPath{{Key: ref.Key}})
 			}
 		}
 	}
@@ -139,32 +139,32 @@ func (n *prerequisiteSynthesizer) ensureEnvSources(namespace string, pod *corev1
 
 // ensureVolumeSources synthesizes the missing objects that a workload's pods need for their volumes. all lists the objects that are applied
 // together with the workload.
-func (n *prerequisiteSynthesizer) ensureVolumeSources(workload api.Object, pod *corev1.PodSpec, all []api.Object) {
+func (s *prerequisiteSynthesizer) ensureVolumeSources(workload api.Object, pod *corev1.PodSpec, all []api.Object) {
 	namespace := workload.GetNamespace()
 	for i := range pod.Volumes {
 		switch v := &pod.Volumes[i]; {
 		case isReplacedByClaimTemplate(workload, v.Name):
 		case v.ConfigMap != nil:
-			n.ensureConfigMap(namespace, v.ConfigMap.Name, v.ConfigMap.Optional, v.ConfigMap.Items)
+			s.ensureConfigMap(namespace, v.ConfigMap.Name, v.ConfigMap.Optional, v.ConfigMap.Items)
 		case v.Secret != nil:
-			n.ensureSecret(namespace, v.Secret.SecretName, v.Secret.Optional, v.Secret.Items)
+			s.ensureSecret(namespace, v.Secret.SecretName, v.Secret.Optional, v.Secret.Items)
 		case v.Projected != nil:
 			for _, from := range v.Projected.Sources {
 				if from.ConfigMap != nil {
-					n.ensureConfigMap(namespace, from.ConfigMap.Name, from.ConfigMap.Optional, from.ConfigMap.Items)
+					s.ensureConfigMap(namespace, from.ConfigMap.Name, from.ConfigMap.Optional, from.ConfigMap.Items)
 				}
 				if from.Secret != nil {
-					n.ensureSecret(namespace, from.Secret.Name, from.Secret.Optional, from.Secret.Items)
+					s.ensureSecret(namespace, from.Secret.Name, from.Secret.Optional, from.Secret.Items)
 				}
 			}
 		case v.PersistentVolumeClaim != nil:
-			n.ensureClaim(namespace, v.PersistentVolumeClaim.ClaimName, all)
+			s.ensureClaim(namespace, v.PersistentVolumeClaim.ClaimName, all)
 		case v.Ephemeral != nil && v.Ephemeral.VolumeClaimTemplate != nil:
-			n.ensureStorageClass(v.Ephemeral.VolumeClaimTemplate.Spec.StorageClassName)
+			s.ensureStorageClass(v.Ephemeral.VolumeClaimTemplate.Spec.StorageClassName)
 		case v.HostPath != nil:
-			n.notes.add("every node has the host paths that the manifests mount: %s", v.HostPath.Path)
+			s.notes.add("every node has the host paths that the manifests mount: %s", v.HostPath.Path)
 		case v.CSI != nil:
-			n.notes.add("every node can mount the volumes of these CSI drivers: %s", v.CSI.Driver)
+			s.notes.add("every node can mount the volumes of these CSI drivers: %s", v.CSI.Driver)
 		}
 	}
 }
@@ -179,28 +179,28 @@ func isReplacedByClaimTemplate(workload api.Object, volume string) bool {
 // rootCAConfigMap is the ConfigMap that the controller manager creates in every namespace.
 const rootCAConfigMap = "kube-root-ca.crt"
 
-func (n *prerequisiteSynthesizer) ensureConfigMap(namespace, name string, optional *bool, items []corev1.KeyToPath) {
+func (s *prerequisiteSynthesizer) ensureConfigMap(namespace, name string, optional *bool, items []corev1.KeyToPath) {
 	if ptr.Deref(optional, false) || name == rootCAConfigMap {
 		return
 	}
 	const note = "ConfigMaps that the files lack or leave empty are made up, with the keys that pods use: %s"
-	n.ensure(&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}, note)
-	n.addKeys(n.find(api.ConfigMaps, namespace, name), items, note)
+	s.ensure(&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}, note)
+	s.addKeys(s.find(api.ConfigMaps, namespace, name), items, note)
 }
 
-func (n *prerequisiteSynthesizer) ensureSecret(namespace, name string, optional *bool, items []corev1.KeyToPath) {
+func (s *prerequisiteSynthesizer) ensureSecret(namespace, name string, optional *bool, items []corev1.KeyToPath) {
 	if ptr.Deref(optional, false) {
 		return
 	}
 	const note = "Secrets that the files lack or leave empty are made up, with the keys that pods use: %s"
-	n.ensure(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}, note)
-	n.addKeys(n.find(api.Secrets, namespace, name), items, note)
+	s.ensure(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}, note)
+	s.addKeys(s.find(api.Secrets, namespace, name), items, note)
 }
 
 // addKeys adds the keys that a pod refers to, with empty values, to a ConfigMap or Secret that ksim synthesized, or that is empty because a
 // program would fill it. Other ConfigMaps and Secrets are left alone: a key missing there is a real mistake, which keeps the pod from
 // starting.
-func (n *prerequisiteSynthesizer) addKeys(obj *existingObject, items []corev1.KeyToPath, note string) {
+func (s *prerequisiteSynthesizer) addKeys(obj *existingObject, items []corev1.KeyToPath, note string) {
 	present := dataKeysOf(obj.Object)
 	if len(items) == 0 || len(present) > 0 && !obj.isMadeUp && !obj.hasMadeUpKeys {
 		return
@@ -218,10 +218,10 @@ func (n *prerequisiteSynthesizer) addKeys(obj *existingObject, items []corev1.Ke
 	key := newObjectKey(kind, obj.GetNamespace(), obj.GetName())
 	filled := *obj
 	filled.hasMadeUpKeys = true
-	n.store(key, &filled)
-	n.writes = append(n.writes, Write{Action: Update, Resource: kind, Object: obj.Object, Location: "the made-up keys of " + key.String(),
+	s.store(key, &filled)
+	s.writes = append(s.writes, Write{Action: Update, Resource: kind, Object: obj.Object, Location: "the made-up keys of " + key.String(),
 		Patch: encodeJSON(map[string]any{"data": missing}), PatchType: types.MergePatchType})
-	n.notes.add(note, key.Key.String())
+	s.notes.add(note, key.Key.String())
 }
 
 func dataKeysOf(obj api.Object) []string {
@@ -236,8 +236,8 @@ func dataKeysOf(obj api.Object) []string {
 
 // ensureClaim invents a PersistentVolumeClaim that the manifests use but do not define. It is a zonal disk, or a ReadWriteMany
 // volume if the workloads in objects mount it in several pods.
-func (n *prerequisiteSynthesizer) ensureClaim(namespace, name string, objects []api.Object) {
-	if n.find(api.PersistentVolumeClaims, namespace, name) != nil {
+func (s *prerequisiteSynthesizer) ensureClaim(namespace, name string, objects []api.Object) {
+	if s.find(api.PersistentVolumeClaims, namespace, name) != nil {
 		return
 	}
 	claim := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}
@@ -246,12 +246,12 @@ func (n *prerequisiteSynthesizer) ensureClaim(namespace, name string, objects []
 		claim.Spec.AccessModes = []corev1.PersistentVolumeAccessMode{corev1.ReadWriteMany}
 		claim.Spec.StorageClassName = ptr.To("")
 		claim.Spec.VolumeName = volumeNameFor(claim)
-		n.ensure(claim, "claims that the files lack and that several pods mount are made up as shared file systems: %s")
+		s.ensure(claim, "claims that the files lack and that several pods mount are made up as shared file systems: %s")
 	} else {
 		claim.Spec.AccessModes = []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}
-		n.ensure(claim, "claims that the files lack are made up, in the default StorageClass: %s")
+		s.ensure(claim, "claims that the files lack are made up, in the default StorageClass: %s")
 	}
-	n.ensureStorageFor(claim)
+	s.ensureStorageFor(claim)
 }
 
 // podsMounting returns how many pods of the long-running workloads among the objects mount a claim. A DaemonSet counts as two.
@@ -286,14 +286,14 @@ func classNameOf(claim *corev1.PersistentVolumeClaim) *string {
 
 // ensureStorageFor synthesizes a PVC's StorageClass if it is missing. For a statically provisioned PVC, it synthesizes the missing
 // PersistentVolume instead.
-func (n *prerequisiteSynthesizer) ensureStorageFor(claim *corev1.PersistentVolumeClaim) {
+func (s *prerequisiteSynthesizer) ensureStorageFor(claim *corev1.PersistentVolumeClaim) {
 	class := classNameOf(claim)
 	needsStaticVolume := claim.Spec.VolumeName != "" || class != nil && *class == ""
 	if !needsStaticVolume {
-		n.ensureStorageClass(class)
+		s.ensureStorageClass(class)
 		return
 	}
-	if claim.Spec.VolumeName == "" && slices.ContainsFunc(n.list(api.PersistentVolumes), func(obj api.Object) bool {
+	if claim.Spec.VolumeName == "" && slices.ContainsFunc(s.list(api.PersistentVolumes), func(obj api.Object) bool {
 		volume := obj.(*corev1.PersistentVolume)
 		return api.StorageClassOfVolume(volume) == "" && (volume.Spec.ClaimRef == nil || volume.Spec.ClaimRef.Name == claim.Name)
 	}) {
@@ -308,7 +308,7 @@ func (n *prerequisiteSynthesizer) ensureStorageFor(claim *corev1.PersistentVolum
 		ClaimRef:         &corev1.ObjectReference{Kind: "PersistentVolumeClaim", Namespace: claim.Namespace, Name: claim.Name},
 	}}
 	volume.Spec.CSI = &corev1.CSIPersistentVolumeSource{Driver: provisioner.SyntheticDiskDriver, VolumeHandle: name}
-	n.ensure(volume, "PersistentVolumes that the files lack are made up, and can be attached to every node: %s")
+	s.ensure(volume, "PersistentVolumes that the files lack are made up, and can be attached to every node: %s")
 }
 
 // defaultStorageClassName is the default StorageClass that a simulated cluster has, unless its dump has one.
@@ -331,28 +331,28 @@ func (p *planner) addInstalledStorageClass() {
 }
 
 // ensureStorageClass synthesizes the named StorageClass if it is missing. A nil name means the default class.
-func (n *prerequisiteSynthesizer) ensureStorageClass(name *string) {
+func (s *prerequisiteSynthesizer) ensureStorageClass(name *string) {
 	const note = "StorageClasses that the files lack are made up, and their disks stay in the zone of the first pod that uses them, " +
 		"unless they are ReadWriteMany: %s"
 	if name != nil {
 		if *name != "" {
-			n.ensure(zonalStorageClass(*name), note)
+			s.ensure(zonalStorageClass(*name), note)
 		}
-		if class := n.find(api.StorageClasses, "", *name); class != nil && class.isMadeUp {
-			n.notes.add(note, *name)
+		if class := s.find(api.StorageClasses, "", *name); class != nil && class.isMadeUp {
+			s.notes.add(note, *name)
 		}
 		return
 	}
-	for _, class := range slices.Backward(n.list(api.StorageClasses)) { // the newest default wins
+	for _, class := range slices.Backward(s.list(api.StorageClasses)) { // the newest default wins
 		if !api.IsDefaultClass(class) {
 			continue
 		}
-		if class.GetName() == defaultStorageClassName && n.find(api.StorageClasses, "", defaultStorageClassName).isMadeUp {
-			n.notes.add(note, class.GetName()+" (the default)")
+		if class.GetName() == defaultStorageClassName && s.find(api.StorageClasses, "", defaultStorageClassName).isMadeUp {
+			s.notes.add(note, class.GetName()+" (the default)")
 		}
 		return
 	}
 	class := zonalStorageClass("made-up-default") // The usual name, defaultStorageClassName, is taken by a non-default StorageClass in the user's files.
 	class.Annotations = map[string]string{api.DefaultClassAnnotation: "true"}
-	n.ensure(class, note)
+	s.ensure(class, note)
 }

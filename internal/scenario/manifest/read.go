@@ -276,9 +276,9 @@ type serverSetFields struct {
 	} `json:"status"`
 }
 
-func (h *serverSetFields) isFromAPIServer() bool {
-	return h.Metadata.UID != "" || h.Metadata.ResourceVersion != "" || len(h.Metadata.OwnerReferences) > 0 ||
-		h.Status.Phase != "" || h.Status.ObservedGeneration > 0
+func (f *serverSetFields) isFromAPIServer() bool {
+	return f.Metadata.UID != "" || f.Metadata.ResourceVersion != "" || len(f.Metadata.OwnerReferences) > 0 ||
+		f.Status.Phase != "" || f.Status.ObservedGeneration > 0
 }
 
 func (d *document) hasClusterState() bool {

@@ -114,17 +114,17 @@ func mainTraceEventOfStep(k *sim.Kernel, before int) sim.EventID {
 	return k.Cause()
 }
 
-func (m *stateChange) updateRevision(revision int64) {
-	m.isWrite, m.revision = revision != m.revision, revision
+func (c *stateChange) updateRevision(revision int64) {
+	c.isWrite, c.revision = revision != c.revision, revision
 }
 
 // causeEvent returns the trace event for the change. For an etcd write, that event is emitted later, when the API
 // server receives the response.
-func (m *stateChange) causeEvent(trace *sim.Trace) sim.EventID {
-	if m.isWrite {
-		return cmp.Or(trace.EventOfRevision(m.revision), m.event)
+func (c *stateChange) causeEvent(trace *sim.Trace) sim.EventID {
+	if c.isWrite {
+		return cmp.Or(trace.EventOfRevision(c.revision), c.event)
 	}
-	return m.event
+	return c.event
 }
 
 // recordCausingChange records the state change at which the condition became true.
@@ -196,14 +196,14 @@ func (t *expectationTracker) onConditionTrue(now time.Duration) {
 }
 
 // describe explains why the condition did not become true again.
-func (p *conditionHistory) describe() string {
+func (h *conditionHistory) describe() string {
 	switch {
-	case !p.wasTrue:
+	case !h.wasTrue:
 		return "never true before"
-	case p.becameFalse:
-		return "true at " + scenario.FormatScenarioTime(p.trueSince) + ", but not again after that"
+	case h.becameFalse:
+		return "true at " + scenario.FormatScenarioTime(h.trueSince) + ", but not again after that"
 	}
-	return "true since " + scenario.FormatScenarioTime(p.trueSince)
+	return "true since " + scenario.FormatScenarioTime(h.trueSince)
 }
 
 func (t *expectationTracker) formatWindow() string {

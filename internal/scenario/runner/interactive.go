@@ -301,10 +301,10 @@ func (r *ScenarioRun) NowIfPastLastEvent() *time.Duration {
 }
 
 // ReplayInput gives a newly typed command the keyboard input and the Ctrl-C from a recording.
-func (t *InteractiveCommand) ReplayInput(line RecordedCommand) {
-	step := t.scenarioStep()
+func (c *InteractiveCommand) ReplayInput(line RecordedCommand) {
+	step := c.scenarioStep()
 	step.Input, step.InterruptAfter = line.Input, line.InterruptAfter
-	session := t.run.ShellSession(spec.AdminMachineName)
+	session := c.run.ShellSession(spec.AdminMachineName)
 	live := shell.LiveIO{}
 	if session.LiveIO != nil {
 		live = *session.LiveIO
@@ -323,13 +323,13 @@ func (t *InteractiveCommand) ReplayInput(line RecordedCommand) {
 
 // Wait advances the simulation until the command finishes or the run ends. If stop is not nil, it is called after each
 // event, and returning true interrupts the command like Ctrl-C.
-func (t *InteractiveCommand) Wait(stop func() bool) error {
-	for !t.Done() && !t.run.Ended() {
-		if err := t.run.Step(); err != nil {
+func (c *InteractiveCommand) Wait(stop func() bool) error {
+	for !c.Done() && !c.run.Ended() {
+		if err := c.run.Step(); err != nil {
 			return err
 		}
 		if stop != nil && stop() {
-			if err := t.Interrupt(); err != nil {
+			if err := c.Interrupt(); err != nil {
 				return err
 			}
 		}
@@ -338,66 +338,66 @@ func (t *InteractiveCommand) Wait(stop func() bool) error {
 }
 
 // findStepRun returns the command's running step, or nil if it has not started.
-func (t *InteractiveCommand) findStepRun() *stepRun {
-	for i := len(t.run.steps.started) - 1; t.cachedStepRun == nil && i >= 0; i-- {
-		if run := t.run.steps.started[i]; run.index == t.stepIndex {
-			t.cachedStepRun = run
+func (c *InteractiveCommand) findStepRun() *stepRun {
+	for i := len(c.run.steps.started) - 1; c.cachedStepRun == nil && i >= 0; i-- {
+		if run := c.run.steps.started[i]; run.index == c.stepIndex {
+			c.cachedStepRun = run
 		}
 	}
-	return t.cachedStepRun
+	return c.cachedStepRun
 }
 
 // scenarioStep returns the scenario step in which the command is recorded.
-func (t *InteractiveCommand) scenarioStep() *scenario.Step {
-	if run := t.findStepRun(); run != nil {
+func (c *InteractiveCommand) scenarioStep() *scenario.Step {
+	if run := c.findStepRun(); run != nil {
 		return run.Step
 	}
-	return &t.run.Scenario.Steps[t.stepIndex]
+	return &c.run.Scenario.Steps[c.stepIndex]
 }
 
 // Done reports whether the command has finished.
-func (t *InteractiveCommand) Done() bool {
-	run := t.findStepRun()
+func (c *InteractiveCommand) Done() bool {
+	run := c.findStepRun()
 	return run != nil && run.ended
 }
 
 // ExitCode returns the command's exit status, or -1 if it has not finished.
-func (t *InteractiveCommand) ExitCode() int {
-	if !t.Done() {
+func (c *InteractiveCommand) ExitCode() int {
+	if !c.Done() {
 		return -1
 	}
-	return t.findStepRun().result.ExitCode
+	return c.findStepRun().result.ExitCode
 }
 
 // Result returns the command's output and exit status. The status is -1 until the command has finished.
-func (t *InteractiveCommand) Result() StepResult {
-	if !t.Done() {
+func (c *InteractiveCommand) Result() StepResult {
+	if !c.Done() {
 		return StepResult{ExitCode: -1}
 	}
-	return t.findStepRun().result
+	return c.findStepRun().result
 }
 
 // RecordInput stores the keyboard input that the command read, so that a replay can supply the same input.
-func (t *InteractiveCommand) RecordInput(text string) { t.scenarioStep().Input = text }
+func (c *InteractiveCommand) RecordInput(text string) { c.scenarioStep().Input = text }
 
 // Recorded returns the command in a form that can be replayed.
-func (t *InteractiveCommand) Recorded() RecordedCommand {
-	step := t.scenarioStep()
+func (c *InteractiveCommand) Recorded() RecordedCommand {
+	step := c.scenarioStep()
 	return RecordedCommand{step.Run, step.Input, step.InterruptAfter, step.At}
 }
 
 // Interrupt sends Ctrl-C to the command, unless it finishes on its own at the current instant.
-func (t *InteractiveCommand) Interrupt() error {
-	r := t.run
+func (c *InteractiveCommand) Interrupt() error {
+	r := c.run
 	for at, more := r.Kernel.NextEventTime(); more && at <= r.Start.Add(r.Now()); at, more = r.Kernel.NextEventTime() {
-		if t.Done() {
+		if c.Done() {
 			return nil
 		}
 		if err := r.Step(); err != nil {
 			return err
 		}
 	}
-	run := t.findStepRun()
+	run := c.findStepRun()
 	if run == nil || run.ended {
 		return nil
 	}
@@ -408,8 +408,8 @@ func (t *InteractiveCommand) Interrupt() error {
 }
 
 // CloseTerminal interrupts the command if it is still running, without recording a Ctrl-C for replay.
-func (t *InteractiveCommand) CloseTerminal() {
-	if run := t.findStepRun(); run != nil && !run.ended {
+func (c *InteractiveCommand) CloseTerminal() {
+	if run := c.findStepRun(); run != nil && !run.ended {
 		run.session.Interrupt()
 	}
 }
@@ -560,8 +560,8 @@ func (r *ScenarioRun) ValidateDrillCondition(text string) error {
 
 // Await implements admin.ConditionWaiter. It blocks p until the CEL condition in text holds, and fails if the condition is invalid or too
 // expensive to evaluate.
-func (j clusterWithConditionWait) Await(p *sim.Proc, text string, objectsOnly bool) error {
-	r := j.run
+func (w clusterWithConditionWait) Await(p *sim.Proc, text string, objectsOnly bool) error {
+	r := w.run
 	if objectsOnly {
 		if err := r.ValidateDrillCondition(text); err != nil {
 			return err

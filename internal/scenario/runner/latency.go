@@ -20,38 +20,38 @@ type latencyBucket struct {
 }
 
 // Add records the latency of one request.
-func (t *LatencyHistogram) Add(took time.Duration) {
+func (h *LatencyHistogram) Add(took time.Duration) {
 	unit := time.Microsecond
 	for took >= 1000*unit {
 		unit *= 10
 	}
-	t.add(latencyBucket{took.Round(unit), 1})
+	h.add(latencyBucket{took.Round(unit), 1})
 }
 
 // Merge adds all samples of another histogram, for computing percentiles over several runs.
-func (t *LatencyHistogram) Merge(other LatencyHistogram) {
+func (h *LatencyHistogram) Merge(other LatencyHistogram) {
 	for _, b := range other {
-		t.add(b)
+		h.add(b)
 	}
 }
 
-func (t *LatencyHistogram) add(b latencyBucket) {
-	i, found := slices.BinarySearchFunc(*t, b, func(a, b latencyBucket) int { return cmp.Compare(a.Latency, b.Latency) })
+func (h *LatencyHistogram) add(b latencyBucket) {
+	i, found := slices.BinarySearchFunc(*h, b, func(a, b latencyBucket) int { return cmp.Compare(a.Latency, b.Latency) })
 	if !found {
-		*t = slices.Insert(*t, i, latencyBucket{Latency: b.Latency})
+		*h = slices.Insert(*h, i, latencyBucket{Latency: b.Latency})
 	}
-	(*t)[i].Count += b.Count
+	(*h)[i].Count += b.Count
 }
 
 // Percentile returns the given latency percentile, using the nearest-rank method. 100 gives the maximum. It returns 0
 // if the histogram is empty.
-func (t LatencyHistogram) Percentile(percent int) time.Duration {
+func (h LatencyHistogram) Percentile(percent int) time.Duration {
 	all := 0
-	for _, b := range t {
+	for _, b := range h {
 		all += b.Count
 	}
 	slower := all * (100 - percent) / 100
-	for _, b := range slices.Backward(t) {
+	for _, b := range slices.Backward(h) {
 		slower -= b.Count
 		if slower < 0 {
 			return b.Latency
@@ -82,11 +82,11 @@ type GuidelineViolation struct {
 }
 
 // MarshalJSON encodes the violation with its times in seconds.
-func (c GuidelineViolation) MarshalJSON() ([]byte, error) { return marshalDurationsAsSeconds(c) }
+func (v GuidelineViolation) MarshalJSON() ([]byte, error) { return marshalDurationsAsSeconds(v) }
 
 // UnmarshalJSON decodes what MarshalJSON has encoded.
-func (c *GuidelineViolation) UnmarshalJSON(text []byte) error {
-	return unmarshalSecondsAsDurations(text, c)
+func (v *GuidelineViolation) UnmarshalJSON(text []byte) error {
+	return unmarshalSecondsAsDurations(text, v)
 }
 
 // Published latency limits for etcd. OpenShift's round-trip limits assume etcd's default heartbeat interval.

@@ -89,34 +89,34 @@ func (r *ScenarioRun) NextEventTime() (at time.Duration, ok bool) {
 
 // nextStartTime returns when the first remaining step starts, or when the wait for its condition times out. known is
 // false while the previous step is still running.
-func (t *remainingSteps) nextStartTime(r *ScenarioRun) (at time.Duration, known bool) {
-	if t == nil || !t.enabled || len(t.steps) == 0 {
+func (rs *remainingSteps) nextStartTime(r *ScenarioRun) (at time.Duration, known bool) {
+	if rs == nil || !rs.enabled || len(rs.steps) == 0 {
 		return 0, false
 	}
-	at = t.delayStart
-	if t.previous != nil {
-		before := t.previous.findStepRun()
+	at = rs.delayStart
+	if rs.previous != nil {
+		before := rs.previous.findStepRun()
 		switch {
-		case before == nil || !before.ended && !t.previousInBackground:
+		case before == nil || !before.ended && !rs.previousInBackground:
 			return 0, false
-		case t.previousInBackground:
+		case rs.previousInBackground:
 			at = before.startedAt
 		default:
 			at = before.result.EndedAt
 		}
 	}
-	switch s := &t.steps[0]; {
+	switch s := &rs.steps[0]; {
 	case s.At != nil:
 		at = *s.At
 	case s.When != "":
-		if t.conditionHolds == nil {
-			t.conditionHolds, _ = r.CompileCondition(string(s.When)) // cannot fail: the condition was validated during parsing
-			t.conditionDeadline = r.Now() + ptr.Deref(s.Timeout, scenario.DefaultStepConditionTimeout)
+		if rs.conditionHolds == nil {
+			rs.conditionHolds, _ = r.CompileCondition(string(s.When)) // cannot fail: the condition was validated during parsing
+			rs.conditionDeadline = r.Now() + ptr.Deref(s.Timeout, scenario.DefaultStepConditionTimeout)
 		}
-		at = t.conditionDeadline
-		if t.conditionHolds() {
+		at = rs.conditionDeadline
+		if rs.conditionHolds() {
 			// latch the result, since the condition may be false again when the step starts
-			at, t.conditionHolds = r.Now(), func() bool { return true }
+			at, rs.conditionHolds = r.Now(), func() bool { return true }
 		}
 	default:
 		at += ptr.Deref(s.After, 0)
@@ -188,12 +188,12 @@ func (r *ScenarioRun) failUnfinishedRemainingSteps() {
 	}
 }
 
-// stepMovedToBackground returns the running step that is in the background only because of a typed command, or nil. t may be nil.
-func (t *remainingSteps) stepMovedToBackground() *stepRun {
-	if t == nil || t.previous == nil || t.previousInBackground {
+// stepMovedToBackground returns the running step that is in the background only because of a typed command, or nil. rs may be nil.
+func (rs *remainingSteps) stepMovedToBackground() *stepRun {
+	if rs == nil || rs.previous == nil || rs.previousInBackground {
 		return nil
 	}
-	if run := t.previous.findStepRun(); run != nil && run.Background && !run.ended {
+	if run := rs.previous.findStepRun(); run != nil && run.Background && !run.ended {
 		return run
 	}
 	return nil

@@ -262,7 +262,7 @@ type Outage struct {
 }
 
 // End returns the time at which requests succeeded again, or the end of the run if the outage is ongoing.
-func (s *Outage) End() time.Duration { return max(s.To, s.answeredAt) }
+func (o *Outage) End() time.Duration { return max(o.To, o.answeredAt) }
 
 // RequestCounts holds how many requests a probe sent during one second, and how many of them failed.
 type RequestCounts struct {
@@ -281,24 +281,24 @@ type RequestFailureGroup struct {
 }
 
 // bucketIndex returns the index in PerSecond for the given time, or the last index if the time is later.
-func (s *Outage) bucketIndex(at time.Duration) int {
-	return min(int((at-s.From)/time.Second), len(s.PerSecond)-1)
+func (o *Outage) bucketIndex(at time.Duration) int {
+	return min(int((at-o.From)/time.Second), len(o.PerSecond)-1)
 }
 
 // IsFailingAt reports whether any request failed from shortly before the given time until the end of the outage. A slow response can keep
 // an outage open long after its last failure.
-func (s *Outage) IsFailingAt(at time.Duration) bool {
+func (o *Outage) IsFailingAt(at time.Duration) bool {
 	// How far back to look for failed requests. A heuristic: someone watching still perceives such a failure as current.
 	const lately = 10 * time.Second
-	_, failed := s.CountRequestsBetween(at-lately, s.To)
+	_, failed := o.CountRequestsBetween(at-lately, o.To)
 	return failed > 0
 }
 
 // CauseAt returns the trace event that caused the last failure up to the given time, or 0 if it is unknown.
-func (s *Outage) CauseAt(at time.Duration) sim.EventID {
-	for i := s.bucketIndex(at); i >= 0; i-- {
-		if s.PerSecond[i].Failed > 0 {
-			return s.PerSecond[i].Cause
+func (o *Outage) CauseAt(at time.Duration) sim.EventID {
+	for i := o.bucketIndex(at); i >= 0; i-- {
+		if o.PerSecond[i].Failed > 0 {
+			return o.PerSecond[i].Cause
 		}
 	}
 	return 0
@@ -306,9 +306,9 @@ func (s *Outage) CauseAt(at time.Duration) sim.EventID {
 
 // CountRequestsBetween returns how many requests were sent between two times and how many of them failed, at a granularity of
 // one second.
-func (s *Outage) CountRequestsBetween(from, to time.Duration) (sent, failed int) {
-	for i := int(max(from-s.From, 0) / time.Second); i <= s.bucketIndex(max(to, s.From)); i++ {
-		sent, failed = sent+int(s.PerSecond[i].Sent), failed+int(s.PerSecond[i].Failed)
+func (o *Outage) CountRequestsBetween(from, to time.Duration) (sent, failed int) {
+	for i := int(max(from-o.From, 0) / time.Second); i <= o.bucketIndex(max(to, o.From)); i++ {
+		sent, failed = sent+int(o.PerSecond[i].Sent), failed+int(o.PerSecond[i].Failed)
 	}
 	return sent, failed
 }

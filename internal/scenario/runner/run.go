@@ -612,7 +612,7 @@ func (p *trafficProbe) result(now time.Duration, outages []Outage) TrafficResult
 type shellClusterAdapter struct{ *cluster.Cluster }
 
 // Faults returns the cluster's fault injection interface.
-func (b shellClusterAdapter) Faults() shell.Faults { return b.Cluster.Faults() }
+func (a shellClusterAdapter) Faults() shell.Faults { return a.Cluster.Faults() }
 
 // BuildCluster is the default ClusterBuilder. It creates a simulated cluster from a spec and installs the command-line tools on it.
 func BuildCluster(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, error) {

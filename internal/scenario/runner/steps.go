@@ -48,103 +48,103 @@ type stepRun struct {
 }
 
 // scheduleNext schedules the next step. It is called at time zero and whenever a step finishes.
-func (q *stepSequence) scheduleNext() {
-	r := q.run
-	if q != r.steps { // this sequence belongs to an earlier phase of the run
+func (ss *stepSequence) scheduleNext() {
+	r := ss.run
+	if ss != r.steps { // this sequence belongs to an earlier phase of the run
 		return
 	}
-	if len(q.stepFailures) > 0 && q.isOutcomeDecided != nil && q.isOutcomeDecided(q.stepFailures) {
-		q.dropRemaining()
-		q.done, q.endTime = true, r.Now()
+	if len(ss.stepFailures) > 0 && ss.isOutcomeDecided != nil && ss.isOutcomeDecided(ss.stepFailures) {
+		ss.dropRemaining()
+		ss.done, ss.endTime = true, r.Now()
 		return
 	}
-	if q.next >= len(r.Scenario.Steps) {
-		last := q.lastStart
+	if ss.next >= len(r.Scenario.Steps) {
+		last := ss.lastStart
 		if r.pastFirstPhase { // in a drill's later phases, also wait for pending reboots and pauses to finish
 			last = max(last, r.Cluster.Faults().LastFaultEndTime().Sub(r.Start))
 		}
-		q.done, q.endTime = true, max(last+scenario.DefaultTimeAfterLastStep, r.Now())
+		ss.done, ss.endTime = true, max(last+scenario.DefaultTimeAfterLastStep, r.Now())
 		return
 	}
-	s := &r.Scenario.Steps[q.next]
+	s := &r.Scenario.Steps[ss.next]
 	r.Kernel.RunExternalAction(func() {
 		switch {
 		case s.At != nil:
-			q.schedule(*s.At)
+			ss.schedule(*s.At)
 		case s.When != "":
-			q.awaitStepCondition(s)
+			ss.awaitStepCondition(s)
 		default:
-			q.schedule(r.Now() + ptr.Deref(s.After, 0))
+			ss.schedule(r.Now() + ptr.Deref(s.After, 0))
 		}
 	})
 }
 
 // schedule starts the next step at the given time, unless the interactive prompt opens first.
-func (q *stepSequence) schedule(at time.Duration) {
-	if prompt := q.run.Scenario.PromptAt; prompt == 0 || at < prompt {
-		q.run.Kernel.RunExternalAction(func() { q.startTimer = q.run.scope.At(q.run.Start.Add(at), "step", q.start) })
+func (ss *stepSequence) schedule(at time.Duration) {
+	if prompt := ss.run.Scenario.PromptAt; prompt == 0 || at < prompt {
+		ss.run.Kernel.RunExternalAction(func() { ss.startTimer = ss.run.scope.At(ss.run.Start.Add(at), "step", ss.start) })
 	}
 }
 
 // moveStepToBackground moves the running foreground step to the background. Further commands go to a new terminal with the shell
 // state from before that step.
-func (q *stepSequence) moveStepToBackground() {
-	if len(q.started) == 0 {
+func (ss *stepSequence) moveStepToBackground() {
+	if len(ss.started) == 0 {
 		return
 	}
-	if run := q.started[len(q.started)-1]; !run.ended && !run.Background {
+	if run := ss.started[len(ss.started)-1]; !run.ended && !run.Background {
 		run.Background = true
-		q.timeoutTimer.Stop()
-		q.run.sessions[cmp.Or(run.Machine, q.run.defaultMachine)] = run.sessionIfBackgrounded
+		ss.timeoutTimer.Stop()
+		ss.run.sessions[cmp.Or(run.Machine, ss.run.defaultMachine)] = run.sessionIfBackgrounded
 	}
 }
 
 // dropRemaining discards the steps that have not started.
-func (q *stepSequence) dropRemaining() {
-	q.startTimer.Stop()
-	q.awaitedCondition = nil
-	q.run.Scenario.Steps, q.run.Scenario.PromptAt = q.run.Scenario.Steps[:q.next], 0
+func (ss *stepSequence) dropRemaining() {
+	ss.startTimer.Stop()
+	ss.awaitedCondition = nil
+	ss.run.Scenario.Steps, ss.run.Scenario.PromptAt = ss.run.Scenario.Steps[:ss.next], 0
 }
 
 // awaitStepCondition waits for a step's "when" condition. Waiting must not create a kernel event, because a saved session omits
 // steps that never started and must replay identically.
-func (q *stepSequence) awaitStepCondition(s *scenario.Step) {
-	r := q.run
+func (ss *stepSequence) awaitStepCondition(s *scenario.Step) {
+	r := ss.run
 	cond, issues := r.conditionLanguage.Compile(string(s.When))
 	sim.Assert(issues == nil, "a checked condition does not compile: %v", issues)
-	q.awaitedCondition = cond
+	ss.awaitedCondition = cond
 	for _, at := range cond.TimeThresholds {
 		if at > r.Now() {
-			r.scheduledActions = append(r.scheduledActions, scheduledAction{at: at, fire: func(time.Duration) { q.checkAwaitedCondition(true) }})
+			r.scheduledActions = append(r.scheduledActions, scheduledAction{at: at, fire: func(time.Duration) { ss.checkAwaitedCondition(true) }})
 		}
 	}
 	within := ptr.Deref(s.Timeout, scenario.DefaultStepConditionTimeout)
 	r.scheduledActions = append(r.scheduledActions, scheduledAction{at: r.Now() + within, fire: func(now time.Duration) {
-		if q.awaitedCondition != cond {
+		if ss.awaitedCondition != cond {
 			return
 		}
-		q.awaitedCondition = nil
-		q.failStep(q.next, s.Name, "it did not start: its condition did not hold within %s%s",
-			scenario.FormatDuration(within), explainCondition(cond, q.observer()))
+		ss.awaitedCondition = nil
+		ss.failStep(ss.next, s.Name, "it did not start: its condition did not hold within %s%s",
+			scenario.FormatDuration(within), explainCondition(cond, ss.observer()))
 		if r.options.AddGradingMachine {
-			observed := cmp.Or(q.observer().DescribeState(cond), "not within "+scenario.FormatDuration(within))
-			q.stepFailures[len(q.stepFailures)-1].ObservedState = observed
+			observed := cmp.Or(ss.observer().DescribeState(cond), "not within "+scenario.FormatDuration(within))
+			ss.stepFailures[len(ss.stepFailures)-1].ObservedState = observed
 		}
-		q.lastStart = now
-		q.next++
-		q.scheduleNext()
+		ss.lastStart = now
+		ss.next++
+		ss.scheduleNext()
 	}})
 	r.sortScheduledActions()
-	q.checkAwaitedCondition(true)
+	ss.checkAwaitedCondition(true)
 }
 
 // observer returns the view of the cluster on which "when" conditions are evaluated. An examiner's steps must not trust a
 // status that the learner may have forged.
-func (q *stepSequence) observer() *condition.Observer {
-	if q.run.defaultMachine == GradingMachineName {
-		return q.run.expectationObserver
+func (ss *stepSequence) observer() *condition.Observer {
+	if ss.run.defaultMachine == GradingMachineName {
+		return ss.run.expectationObserver
 	}
-	return q.run.conditionObserver
+	return ss.run.conditionObserver
 }
 
 func explainCondition(cond *condition.Condition, observer *condition.Observer) string {
@@ -155,15 +155,15 @@ func explainCondition(cond *condition.Condition, observer *condition.Observer) s
 }
 
 // checkAwaitedCondition starts the waiting step if its condition now holds.
-func (q *stepSequence) checkAwaitedCondition(changed bool) {
-	if q.awaitedCondition == nil || !changed && !q.awaitedCondition.DependsOnTime {
+func (ss *stepSequence) checkAwaitedCondition(changed bool) {
+	if ss.awaitedCondition == nil || !changed && !ss.awaitedCondition.DependsOnTime {
 		return
 	}
-	if value, _ := q.awaitedCondition.Evaluate(q.observer()); !value.Holds {
+	if value, _ := ss.awaitedCondition.Evaluate(ss.observer()); !value.Holds {
 		return
 	}
-	q.awaitedCondition = nil
-	q.schedule(q.run.Now())
+	ss.awaitedCondition = nil
+	ss.schedule(ss.run.Now())
 }
 
 // endWorstCasePodPlacement turns off worst-case pod placement, if the scenario uses it. It raises a notice for each entry of
@@ -182,27 +182,27 @@ func (r *ScenarioRun) endWorstCasePodPlacement() {
 }
 
 // start runs the next step in its machine's shell session.
-func (q *stepSequence) start() {
-	r := q.run
-	if q.next == 0 {
+func (ss *stepSequence) start() {
+	r := ss.run
+	if ss.next == 0 {
 		r.endWorstCasePodPlacement()
 	}
-	s, number := &r.Scenario.Steps[q.next], q.next
-	q.next++
-	q.lastStart = r.Now()
+	s, number := &r.Scenario.Steps[ss.next], ss.next
+	ss.next++
+	ss.lastStart = r.Now()
 	on := cmp.Or(s.Machine, r.defaultMachine)
 	id := r.scope.Emit(sim.Event{Level: sim.LevelFault, Reason: "Step", Object: "step/" + s.Name, Machine: on,
 		Component: "shell", Message: strings.TrimSpace(s.Run), Details: sim.Details{Name: strings.TrimSpace(s.Run)}})
 	run := &stepRun{
 		Step:      s,
 		index:     number,
-		startedAt: q.lastStart,
-		result: StepResult{Name: s.Name, T: q.lastStart, Command: strings.TrimSpace(s.Run), ExitCode: -1, Event: id,
+		startedAt: ss.lastStart,
+		result: StepResult{Name: s.Name, T: ss.lastStart, Command: strings.TrimSpace(s.Run), ExitCode: -1, Event: id,
 			Line: s.Line, Index: number},
 	}
-	q.started = append(q.started, run)
+	ss.started = append(ss.started, run)
 	if s.InterruptAfter != nil {
-		q.interruptibleSteps = append(q.interruptibleSteps, run)
+		ss.interruptibleSteps = append(ss.interruptibleSteps, run)
 	}
 	r.Kernel.SetCause(id)
 	session := r.ShellSession(on)
@@ -213,7 +213,7 @@ func (q *stepSequence) start() {
 			r.sessions[on] = session
 		}
 	}
-	session.SetStopsAtFailure(q.everyLineMustSucceed && s.Exit == scenario.ExpectedExit{})
+	session.SetStopsAtFailure(ss.everyLineMustSucceed && s.Exit == scenario.ExpectedExit{})
 	run.sessionIfBackgrounded = session.Fork()
 	if s.Background { // a background step runs in the forked shell session, leaving the original free for later steps
 		session, run.sessionIfBackgrounded = run.sessionIfBackgrounded, nil
@@ -224,17 +224,17 @@ func (q *stepSequence) start() {
 		session.OnJobOutput = r.options.OnJobOutput
 	}
 	if !s.Background {
-		q.timeoutTimer = r.scope.After(scenario.StepTimeLimit, "endless step", func() { q.done, q.endTime = true, r.Now() })
+		ss.timeoutTimer = r.scope.After(scenario.StepTimeLimit, "endless step", func() { ss.done, ss.endTime = true, r.Now() })
 	}
 	session.Run(s.Run).Then(r.scope, func(result shell.Result, _ error) {
-		q.recordResult(run, result)
+		ss.recordResult(run, result)
 		if !s.Background {
-			q.timeoutTimer.Stop()
-			q.scheduleNext()
+			ss.timeoutTimer.Stop()
+			ss.scheduleNext()
 		}
 	})
 	if s.Background {
-		q.scheduleNext()
+		ss.scheduleNext()
 	}
 }
 
@@ -252,10 +252,10 @@ func (run *stepRun) appendBackgroundOutput(text string, isError bool) {
 
 // interruptIfDue sends Ctrl-C to the first step whose interrupt time falls before the next event and not after the end of the
 // run. It reports whether it interrupted a step.
-func (q *stepSequence) interruptIfDue(next time.Duration, more bool, end time.Duration, known bool) bool {
+func (ss *stepSequence) interruptIfDue(next time.Duration, more bool, end time.Duration, known bool) bool {
 	var first *stepRun
 	var due time.Duration
-	for _, run := range q.interruptibleSteps {
+	for _, run := range ss.interruptibleSteps {
 		if at := run.startedAt + *run.InterruptAfter; !run.ended && !run.interrupted && (first == nil || at < due) {
 			first, due = run, at
 		}
@@ -263,23 +263,23 @@ func (q *stepSequence) interruptIfDue(next time.Duration, more bool, end time.Du
 	if first == nil || more && next <= due || known && due > end {
 		return false
 	}
-	q.interruptAt(first, due)
+	ss.interruptAt(first, due)
 	return true
 }
 
 // interruptAt sends Ctrl-C to a step at the given scenario time. No event may be pending until then.
-func (q *stepSequence) interruptAt(run *stepRun, at time.Duration) {
+func (ss *stepSequence) interruptAt(run *stepRun, at time.Duration) {
 	run.interrupted = true
-	if due := q.run.Start.Add(at); due > q.run.Kernel.Now() {
-		_ = q.run.Kernel.RunUntil(due) // This only moves the clock, so it cannot fail.
+	if due := ss.run.Start.Add(at); due > ss.run.Kernel.Now() {
+		_ = ss.run.Kernel.RunUntil(due) // This only moves the clock, so it cannot fail.
 	}
-	q.run.Kernel.RunExternalAction(run.session.Interrupt)
+	ss.run.Kernel.RunExternalAction(run.session.Interrupt)
 }
 
 // recordResult stores a finished step's output and exit status, and checks them against the scenario's expectations.
-func (q *stepSequence) recordResult(run *stepRun, result shell.Result) {
+func (ss *stepSequence) recordResult(run *stepRun, result shell.Result) {
 	run.ended = true
-	run.result.EndedAt = q.run.Now()
+	run.result.EndedAt = ss.run.Now()
 	run.result.ExitCode = result.ExitStatus
 	run.result.Stdout = result.Stdout
 	run.result.Stderr = result.Stderr
@@ -291,33 +291,33 @@ func (q *stepSequence) recordResult(run *stepRun, result shell.Result) {
 		firstLine = ": " + firstLine
 	}
 	if line := run.session.LastFailedLine(); line != nil {
-		q.failAtLine(run, line, result.ExitStatus)
+		ss.failAtLine(run, line, result.ExitStatus)
 	} else if !run.Exit.Any && result.ExitStatus != run.Exit.Status {
 		why := firstLine
 		if wrong := firstErrorLine(result.Stderr); wrong != "" {
 			why = ": " + wrong
 		}
-		q.failStep(run.index, run.Name, "it exited %d, wanted %d%s", result.ExitStatus, run.Exit.Status, why)
+		ss.failStep(run.index, run.Name, "it exited %d, wanted %d%s", result.ExitStatus, run.Exit.Status, why)
 	}
 	if run.Output == "" {
 		return
 	}
 	// (?m) makes ^ and $ match at line boundaries, as in grep, so patterns work despite the trailing newline.
 	if re, err := regexp.Compile("(?m)" + run.Output); err != nil || !re.MatchString(result.Stdout+result.Stderr) {
-		q.failStep(run.index, run.Name, "its output does not match %q%s", run.Output, firstLine)
+		ss.failStep(run.index, run.Name, "its output does not match %q%s", run.Output, firstLine)
 	}
 }
 
 // failAtLine records that a step failed at a line of its script. The learner sees only the line's error message.
-func (q *stepSequence) failAtLine(run *stepRun, line *shell.FailedLine, status int) {
+func (ss *stepSequence) failAtLine(run *stepRun, line *shell.FailedLine, status int) {
 	where := fmt.Sprintf("line %d (%s) exited %d", line.Number, scenario.FirstLine(line.Text), status)
 	message := firstErrorLine(line.Stderr)
 	if message == "" {
-		q.failStep(run.index, run.Name, "%s", where)
+		ss.failStep(run.index, run.Name, "%s", where)
 	} else {
-		q.failStep(run.index, run.Name, "%s: %s", where, message)
+		ss.failStep(run.index, run.Name, "%s: %s", where, message)
 	}
-	failure := &q.stepFailures[len(q.stepFailures)-1]
+	failure := &ss.stepFailures[len(ss.stepFailures)-1]
 	failure.FailedLine = where
 	failure.ObservedState = message
 }
@@ -336,44 +336,44 @@ func firstErrorLine(text string) string {
 }
 
 // failStep records a failure of the step with the given index.
-func (q *stepSequence) failStep(index int, step, format string, args ...any) {
-	now := q.run.Now()
+func (ss *stepSequence) failStep(index int, step, format string, args ...any) {
+	now := ss.run.Now()
 	reason := fmt.Sprintf(format, args...)
-	q.stepFailures = append(q.stepFailures, ExpectationResult{Name: "step " + step, FailedStep: step, FailedStepIndex: index,
+	ss.stepFailures = append(ss.stepFailures, ExpectationResult{Name: "step " + step, FailedStep: step, FailedStepIndex: index,
 		Verdict: VerdictFail, T: now, Detail: "at " + scenario.FormatScenarioTime(now) + ", " + reason, ObservedState: reason})
 }
 
 // scenarioEndTime returns when the scenario ends: at its duration, or otherwise two minutes after the last step started. The
 // boolean is false if that is not known yet.
-func (q *stepSequence) scenarioEndTime() (time.Duration, bool) {
-	s := q.run.Scenario
+func (ss *stepSequence) scenarioEndTime() (time.Duration, bool) {
+	s := ss.run.Scenario
 	switch {
 	case s.OpenEnded:
 		return 0, false
 	case s.Duration != nil:
 		return *s.Duration, true
 	}
-	return q.endTime, q.done
+	return ss.endTime, ss.done
 }
 
 // results returns the results of all started steps, and records a failure for steps that did not start or finish, unless
 // the run was stopped early. A step that is still running has exit status -1.
-func (q *stepSequence) results() []StepResult {
+func (ss *stepSequence) results() []StepResult {
 	list := []StepResult{}
-	for _, run := range q.started {
-		if !run.ended && !run.Background && !q.run.wasStoppedEarly() {
-			q.failStep(run.index, run.Name, "it was still running when the run ended")
+	for _, run := range ss.started {
+		if !run.ended && !run.Background && !ss.run.wasStoppedEarly() {
+			ss.failStep(run.index, run.Name, "it was still running when the run ended")
 		}
 		expectsResult := run.Output != "" || run.Exit.Status != 0
-		if !run.ended && run.Background && expectsResult && !q.run.wasStoppedEarly() {
-			q.failStep(run.index, run.Name,
+		if !run.ended && run.Background && expectsResult && !ss.run.wasStoppedEarly() {
+			ss.failStep(run.index, run.Name,
 				"it was still running when the run ended, so its exit status and output are unknown; interrupt: can end it")
 		}
 		list = append(list, run.result)
 	}
-	for i := q.next; i < len(q.run.Scenario.Steps); i++ {
-		if !q.run.wasStoppedEarly() {
-			q.failStep(i, q.run.Scenario.Steps[i].Name, "it had not started when the run ended")
+	for i := ss.next; i < len(ss.run.Scenario.Steps); i++ {
+		if !ss.run.wasStoppedEarly() {
+			ss.failStep(i, ss.run.Scenario.Steps[i].Name, "it had not started when the run ended")
 		}
 	}
 	return list

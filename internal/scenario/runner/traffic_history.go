@@ -281,24 +281,24 @@ func (t *TrafficResult) longestGap(answers []time.Duration, from, to time.Durati
 }
 
 // requestOf returns the entry for a request in the probe's history, and adds its error to the known kinds.
-func (r *probeStats) requestOf(s *probeRequest) Request {
+func (p *probeStats) requestOf(s *probeRequest) Request {
 	request := Request{SentAt: s.sentAt, EndedAt: s.endedAt, Cause: s.cause, CouldPickDeadEndpoint: s.couldPickDeadEndpoint}
 	if s.failure == "" {
 		return request
 	}
 	kind := RequestFailureGroup{What: s.failure, Machine: s.targetMachine, ClientError: cmp.Or(s.clientError, s.failure)}
-	if !slices.Contains(r.failureKinds, kind) {
-		r.failureKinds = append(r.failureKinds, kind)
+	if !slices.Contains(p.failureKinds, kind) {
+		p.failureKinds = append(p.failureKinds, kind)
 	}
-	request.Failure = slices.Index(r.failureKinds, kind) + 1
+	request.Failure = slices.Index(p.failureKinds, kind) + 1
 	return request
 }
 
 // allRequests returns the requests that were sent so far, in the order of sending.
-func (r *probeStats) allRequests() []Request {
-	all := slices.Clip(r.history)
-	for _, s := range r.pending {
-		all = append(all, r.requestOf(s))
+func (p *probeStats) allRequests() []Request {
+	all := slices.Clip(p.history)
+	for _, s := range p.pending {
+		all = append(all, p.requestOf(s))
 	}
 	return all
 }

@@ -76,92 +76,92 @@ func newProbeStats(t *scenario.Traffic) probeStats {
 
 // forNextPhase returns empty statistics for the next phase of the run. Requests that are in flight count toward neither
 // phase.
-func (r *probeStats) forNextPhase() probeStats {
+func (p *probeStats) forNextPhase() probeStats {
 	return probeStats{
-		slowThreshold:        r.slowThreshold,
-		recoveryStreak:       r.recoveryStreak,
-		totalSent:            r.totalSent,
-		sentInEarlierPhases:  r.totalSent,
-		lastRequestSucceeded: r.lastRequestSucceeded,
-		latestCompletedSeq:   r.latestCompletedSeq,
-		failureKinds:         r.failureKinds,
+		slowThreshold:        p.slowThreshold,
+		recoveryStreak:       p.recoveryStreak,
+		totalSent:            p.totalSent,
+		sentInEarlierPhases:  p.totalSent,
+		lastRequestSucceeded: p.lastRequestSucceeded,
+		latestCompletedSeq:   p.latestCompletedSeq,
+		failureKinds:         p.failureKinds,
 	}
 }
 
 // recordSent records that a request was sent at the given time, and returns that request.
-func (r *probeStats) recordSent(now time.Duration) *probeRequest {
-	r.totalSent++
-	s := &probeRequest{number: r.totalSent, sentAt: now, endedAt: requestStillInFlight}
-	r.pending = append(r.pending, s)
+func (p *probeStats) recordSent(now time.Duration) *probeRequest {
+	p.totalSent++
+	s := &probeRequest{number: p.totalSent, sentAt: now, endedAt: requestStillInFlight}
+	p.pending = append(p.pending, s)
 	return s
 }
 
 // isHanging reports whether a request that was sent after the last success has been waiting for longer than a healthy one takes.
-func (r *probeStats) isHanging(now time.Duration) bool {
-	return slices.ContainsFunc(r.pending, func(s *probeRequest) bool {
-		return s.endedAt == requestStillInFlight && s.sentAt >= r.lastOK && now-s.sentAt > r.slowThreshold
+func (p *probeStats) isHanging(now time.Duration) bool {
+	return slices.ContainsFunc(p.pending, func(s *probeRequest) bool {
+		return s.endedAt == requestStillInFlight && s.sentAt >= p.lastOK && now-s.sentAt > p.slowThreshold
 	})
 }
 
 // longestOutageHasMissedSend reports whether a request could not be sent during the longest outage, which may be ongoing.
-func (r *probeStats) longestOutageHasMissedSend(now time.Duration) bool {
-	if now-r.lastOK > r.longestOutage {
-		return r.missedSendSinceLastOK
+func (p *probeStats) longestOutageHasMissedSend(now time.Duration) bool {
+	if now-p.lastOK > p.longestOutage {
+		return p.missedSendSinceLastOK
 	}
-	return r.missedSendInLongestOutage
+	return p.missedSendInLongestOutage
 }
 
 // recordMissedSend records that a request was due but could not be sent. Earlier successes then no longer show that the target is healthy.
-func (r *probeStats) recordMissedSend() {
-	r.missedSendSinceLastOK = true
-	r.lastRequestSucceeded = false
-	r.latestCompletedSeq = r.totalSent
-	r.okSinceLastFailure = 0
+func (p *probeStats) recordMissedSend() {
+	p.missedSendSinceLastOK = true
+	p.lastRequestSucceeded = false
+	p.latestCompletedSeq = p.totalSent
+	p.okSinceLastFailure = 0
 }
 
 // recordOutcome counts a completed request and returns the outages that started or ended as a result. Outages are
 // derived in send order, so a request that is still in flight delays the processing of later ones.
-func (r *probeStats) recordOutcome(s *probeRequest) (changed []*Outage) {
-	if s.number > r.latestCompletedSeq {
-		r.lastRequestSucceeded, r.latestCompletedSeq = s.failure == "", s.number
+func (p *probeStats) recordOutcome(s *probeRequest) (changed []*Outage) {
+	if s.number > p.latestCompletedSeq {
+		p.lastRequestSucceeded, p.latestCompletedSeq = s.failure == "", s.number
 	}
 	if s.failure == "" {
-		if gap := s.endedAt - r.lastOK; gap > r.longestOutage && !r.isPromptFirstResponse(s) {
-			r.longestOutage = gap
-			r.missedSendInLongestOutage = r.missedSendSinceLastOK
+		if gap := s.endedAt - p.lastOK; gap > p.longestOutage && !p.isPromptFirstResponse(s) {
+			p.longestOutage = gap
+			p.missedSendInLongestOutage = p.missedSendSinceLastOK
 		}
-		r.ok++
-		r.okSinceLastFailure++
-		r.latencies.Add(s.endedAt - s.sentAt)
-		r.lastOK = s.endedAt
-		r.missedSendSinceLastOK = false
+		p.ok++
+		p.okSinceLastFailure++
+		p.latencies.Add(s.endedAt - s.sentAt)
+		p.lastOK = s.endedAt
+		p.missedSendSinceLastOK = false
 	} else {
-		r.failed++
-		r.okSinceLastFailure = 0
+		p.failed++
+		p.okSinceLastFailure = 0
 	}
-	return r.processCompleted()
+	return p.processCompleted()
 }
 
 // isPromptFirstResponse reports whether the successful request s is the probe's first to complete, and did so within slowThreshold of the
 // oldest pending request being sent. It is false if any request could not be sent.
-func (r *probeStats) isPromptFirstResponse(s *probeRequest) bool {
-	return r.ok+r.failed == 0 && !r.missedSendSinceLastOK && s.endedAt-r.pending[0].sentAt <= r.slowThreshold
+func (p *probeStats) isPromptFirstResponse(s *probeRequest) bool {
+	return p.ok+p.failed == 0 && !p.missedSendSinceLastOK && s.endedAt-p.pending[0].sentAt <= p.slowThreshold
 }
 
 // dropInFlight discards the requests that are in flight when the probe's machine goes down.
-func (r *probeStats) dropInFlight() (changed []*Outage) {
-	r.pending = slices.DeleteFunc(r.pending, func(s *probeRequest) bool { return s.endedAt == requestStillInFlight })
-	return r.processCompleted()
+func (p *probeStats) dropInFlight() (changed []*Outage) {
+	p.pending = slices.DeleteFunc(p.pending, func(s *probeRequest) bool { return s.endedAt == requestStillInFlight })
+	return p.processCompleted()
 }
 
 // processCompleted processes pending requests in send order, stopping at the first one that is still in flight.
-func (r *probeStats) processCompleted() (changed []*Outage) {
-	for len(r.pending) > 0 && r.pending[0].endedAt != requestStillInFlight {
-		if outage := r.processRequest(r.pending[0]); outage != nil {
+func (p *probeStats) processCompleted() (changed []*Outage) {
+	for len(p.pending) > 0 && p.pending[0].endedAt != requestStillInFlight {
+		if outage := p.processRequest(p.pending[0]); outage != nil {
 			changed = append(changed, outage)
 		}
-		r.history = append(r.history, r.requestOf(r.pending[0]))
-		r.pending = r.pending[1:]
+		p.history = append(p.history, p.requestOf(p.pending[0]))
+		p.pending = p.pending[1:]
 	}
 	return changed
 }
@@ -179,14 +179,14 @@ const (
 // successStreakShowsRecovery reports whether the current success streak is at least factor times the outage's mean gap between failures. No
 // streak is long enough while kube-proxy's rule for the Service has a dead endpoint. Once that endpoint is removed, a short streak is
 // enough.
-func (r *probeStats) successStreakShowsRecovery(s *Outage, factor int) bool {
-	if r.hasDeadEndpoint {
+func (p *probeStats) successStreakShowsRecovery(s *Outage, factor int) bool {
+	if p.hasDeadEndpoint {
 		return false
 	}
-	if r.hadDeadEndpoint && showsRecoveryWithoutDeadEndpoint(r.successStreak-r.streakRequestsInOutage, r.lastOK-r.recoveredAt) {
+	if p.hadDeadEndpoint && showsRecoveryWithoutDeadEndpoint(p.successStreak-p.streakRequestsInOutage, p.lastOK-p.recoveredAt) {
 		return true
 	}
-	return r.successStreak*s.Failed >= factor*s.Sent
+	return p.successStreak*s.Failed >= factor*s.Sent
 }
 
 // showsRecoveryWithoutDeadEndpoint reports whether an outage caused by a dead endpoint is over, given the number of successful requests and
@@ -199,20 +199,20 @@ func showsRecoveryWithoutDeadEndpoint(successes int, during time.Duration) bool 
 }
 
 // processRequest handles the next request in send order, and returns the outage that it starts or ends, if any.
-func (r *probeStats) processRequest(s *probeRequest) *Outage {
+func (p *probeStats) processRequest(s *probeRequest) *Outage {
 	if s.failure == "" {
-		return r.processSuccess(s)
+		return p.processSuccess(s)
 	}
-	beginsOutage := !r.inOutage
+	beginsOutage := !p.inOutage
 	if beginsOutage {
-		r.outages, r.inOutage = append(r.outages, Outage{From: s.sentAt, startCause: s.cause, beganWithStaleProxyRule: s.hasStaleRule}), true
+		p.outages, p.inOutage = append(p.outages, Outage{From: s.sentAt, startCause: s.cause, beganWithStaleProxyRule: s.hasStaleRule}), true
 	}
-	outage := &r.outages[len(r.outages)-1]
-	outage.Sent += r.successStreak + 1
+	outage := &p.outages[len(p.outages)-1]
+	outage.Sent += p.successStreak + 1
 	outage.Failed++
 	outage.lastFailureCause, outage.lastFailureSentAt = s.cause, s.sentAt
-	r.successStreak, r.failedProxyRuleEvent = 0, s.proxyRuleEvent
-	r.hadDeadEndpoint = s.couldPickDeadEndpoint
+	p.successStreak, p.failedProxyRuleEvent = 0, s.proxyRuleEvent
+	p.hadDeadEndpoint = s.couldPickDeadEndpoint
 	outage.addFailure(s)
 	outage.addRequest(s.sentAt, 1)
 	outage.PerSecond[len(outage.PerSecond)-1].Cause = s.cause
@@ -230,65 +230,65 @@ const defaultSlowThreshold = time.Second
 // requests succeed by chance, so recovery is dated to when requests use a different Service rule and the requests that
 // the outage delayed have completed. A request sent after the first response does not count as delayed, however slow it
 // is.
-func (r *probeStats) processSuccess(s *probeRequest) *Outage {
-	if !r.inOutage {
+func (p *probeStats) processSuccess(s *probeRequest) *Outage {
+	if !p.inOutage {
 		return nil
 	}
-	outage := &r.outages[len(r.outages)-1]
+	outage := &p.outages[len(p.outages)-1]
 	outage.addRequest(s.sentAt, 0)
-	r.successStreak++
-	if r.successStreak == 1 || r.hasDeadEndpoint || r.failedProxyRuleEvent != 0 && s.proxyRuleEvent != r.failedProxyRuleEvent {
-		r.recoveredAt = s.sentAt
-		r.firstResponseAt = s.endedAt
+	p.successStreak++
+	if p.successStreak == 1 || p.hasDeadEndpoint || p.failedProxyRuleEvent != 0 && s.proxyRuleEvent != p.failedProxyRuleEvent {
+		p.recoveredAt = s.sentAt
+		p.firstResponseAt = s.endedAt
 		outage.endCause, outage.endObservedAt = s.cause, s.endedAt
-		r.streakRequestsInOutage = r.successStreak - 1
-		if s.proxyRuleEvent != r.failedProxyRuleEvent {
-			r.failedProxyRuleEvent = 0
+		p.streakRequestsInOutage = p.successStreak - 1
+		if s.proxyRuleEvent != p.failedProxyRuleEvent {
+			p.failedProxyRuleEvent = 0
 		}
 	}
-	if s.sentAt < r.firstResponseAt && s.endedAt-s.sentAt > r.slowThreshold && s.endedAt > r.recoveredAt {
-		r.recoveredAt = s.endedAt
+	if s.sentAt < p.firstResponseAt && s.endedAt-s.sentAt > p.slowThreshold && s.endedAt > p.recoveredAt {
+		p.recoveredAt = s.endedAt
 		outage.endCause, outage.endObservedAt = s.cause, s.endedAt
 	}
-	r.firstResponseAt = min(r.firstResponseAt, s.endedAt)
-	if s.sentAt < r.recoveredAt {
-		r.streakRequestsInOutage = r.successStreak
+	p.firstResponseAt = min(p.firstResponseAt, s.endedAt)
+	if s.sentAt < p.recoveredAt {
+		p.streakRequestsInOutage = p.successStreak
 	}
-	r.hasDeadEndpoint = s.couldPickDeadEndpoint
-	if r.hasDeadEndpoint {
-		r.hadDeadEndpoint = true
+	p.hasDeadEndpoint = s.couldPickDeadEndpoint
+	if p.hasDeadEndpoint {
+		p.hadDeadEndpoint = true
 	}
-	healthyFor := s.sentAt - r.recoveredAt
-	isLongEnough := r.successStreak >= r.recoveryStreak && healthyFor >= minRecoveryTime || healthyFor >= sufficientRecoveryTime
-	if !isLongEnough || !r.successStreakShowsRecovery(outage, min(r.recoveryStreak, 10)) {
+	healthyFor := s.sentAt - p.recoveredAt
+	isLongEnough := p.successStreak >= p.recoveryStreak && healthyFor >= minRecoveryTime || healthyFor >= sufficientRecoveryTime
+	if !isLongEnough || !p.successStreakShowsRecovery(outage, min(p.recoveryStreak, 10)) {
 		return nil
 	}
-	outage.To = r.recoveredAt
-	r.inOutage = false
-	r.successStreak = 0
-	outage.Sent += r.streakRequestsInOutage
+	outage.To = p.recoveredAt
+	p.inOutage = false
+	p.successStreak = 0
+	outage.Sent += p.streakRequestsInOutage
 	return outage
 }
 
 // addRequest counts a request in the bucket for the second in which it was sent.
-func (s *Outage) addRequest(at time.Duration, failed uint16) {
-	second := int((at - s.From) / time.Second)
-	for len(s.PerSecond) <= second {
-		s.PerSecond = append(s.PerSecond, RequestCounts{})
+func (o *Outage) addRequest(at time.Duration, failed uint16) {
+	second := int((at - o.From) / time.Second)
+	for len(o.PerSecond) <= second {
+		o.PerSecond = append(o.PerSecond, RequestCounts{})
 	}
-	s.PerSecond[second].Sent++
-	s.PerSecond[second].Failed += failed
+	o.PerSecond[second].Sent++
+	o.PerSecond[second].Failed += failed
 }
 
 // addFailure counts a failed request under its error and target machine.
-func (s *Outage) addFailure(failed *probeRequest) {
-	for i := range s.Failures {
-		if f := &s.Failures[i]; f.What == failed.failure && f.Machine == failed.targetMachine {
+func (o *Outage) addFailure(failed *probeRequest) {
+	for i := range o.Failures {
+		if f := &o.Failures[i]; f.What == failed.failure && f.Machine == failed.targetMachine {
 			f.Count++
 			return
 		}
 	}
-	s.Failures = append(s.Failures, RequestFailureGroup{What: failed.failure, Machine: failed.targetMachine, Count: 1,
+	o.Failures = append(o.Failures, RequestFailureGroup{What: failed.failure, Machine: failed.targetMachine, Count: 1,
 		ClientError: cmp.Or(failed.clientError, failed.failure)})
 }
 
@@ -297,16 +297,16 @@ func (s *Outage) addFailure(failed *probeRequest) {
 const finalRecoveryStreakFactor = 7
 
 // finalOutages returns the outages as of the end of the run. The last one counts as over if the success streak is long
-// enough, and no request has been in flight for long. r is not changed, so the run can continue.
-func (r *probeStats) finalOutages(end time.Duration) []Outage {
-	final := *r
-	final.outages = slices.Clone(r.outages)
-	if r.inOutage {
+// enough, and no request has been in flight for long. p is not changed, so the run can continue.
+func (p *probeStats) finalOutages(end time.Duration) []Outage {
+	final := *p
+	final.outages = slices.Clone(p.outages)
+	if p.inOutage {
 		last := &final.outages[len(final.outages)-1]
 		last.Failures, last.PerSecond = slices.Clone(last.Failures), slices.Clone(last.PerSecond)
 	}
 	// Of the requests sent after one that is still in flight, only the failures count; see TrafficResult.RequestsOf.
-	for _, s := range r.pending {
+	for _, s := range p.pending {
 		if s.failure != "" {
 			final.processRequest(s)
 		}
@@ -315,18 +315,18 @@ func (r *probeStats) finalOutages(end time.Duration) []Outage {
 }
 
 // closeLastOutage sets the end of the current outage, if there is one, and returns all outages.
-func (r *probeStats) closeLastOutage(end time.Duration) []Outage {
-	if !r.inOutage {
-		return r.outages
+func (p *probeStats) closeLastOutage(end time.Duration) []Outage {
+	if !p.inOutage {
+		return p.outages
 	}
-	outage := &r.outages[len(r.outages)-1]
-	hangs := len(r.pending) > 0 && end-r.pending[0].sentAt > r.slowThreshold
-	outage.To = r.recoveredAt
-	if r.successStreak == 0 || hangs || !r.successStreakShowsRecovery(outage, finalRecoveryStreakFactor) {
+	outage := &p.outages[len(p.outages)-1]
+	hangs := len(p.pending) > 0 && end-p.pending[0].sentAt > p.slowThreshold
+	outage.To = p.recoveredAt
+	if p.successStreak == 0 || hangs || !p.successStreakShowsRecovery(outage, finalRecoveryStreakFactor) {
 		outage.To, outage.Ongoing = end, true
-		outage.Sent += r.successStreak
+		outage.Sent += p.successStreak
 	} else {
-		outage.Sent += r.streakRequestsInOutage
+		outage.Sent += p.streakRequestsInOutage
 	}
-	return r.outages
+	return p.outages
 }

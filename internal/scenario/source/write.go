@@ -59,7 +59,7 @@ var unquotedScalarPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._/-]*$`)
 type rawYAML string
 
 // MarshalYAML implements yaml.BytesMarshaler.
-func (s rawYAML) MarshalYAML() ([]byte, error) { return []byte(s), nil }
+func (y rawYAML) MarshalYAML() ([]byte, error) { return []byte(y), nil }
 
 // isNumberOrBool reports whether the scalar is a number or a boolean. A quoted scalar qualifies if its value came from
 // a parameter.

@@ -118,10 +118,10 @@ func learnerYAML(s *scenario.Scenario, o sealOptions) (string, error) {
 }
 
 // pack returns the payload as compressed JSON in lines of base64.
-func (c *sealedDrillPayload) pack() (string, error) {
+func (p *sealedDrillPayload) pack() (string, error) {
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
-	if err := errors.Join(json.NewEncoder(w).Encode(c), w.Close()); err != nil {
+	if err := errors.Join(json.NewEncoder(w).Encode(p), w.Close()); err != nil {
 		return "", err
 	}
 	const width = 100
@@ -164,14 +164,14 @@ func DecodeSealedDrill(name string, data []byte) (from scenario.Source, isSealed
 	return hidden.toScenarioSource(name), true, nil
 }
 
-func (c *sealedDrillPayload) toScenarioSource(name string) scenario.Source {
+func (p *sealedDrillPayload) toScenarioSource(name string) scenario.Source {
 	open := func(file string) ([]byte, error) {
-		text, exists := c.Files[file]
+		text, exists := p.Files[file]
 		if !exists {
 			return nil, fs.ErrNotExist
 		}
 		return []byte(text), nil
 	}
-	return scenario.Source{Name: name, Data: []byte(c.Drill), HiddenFromLearner: true, DefaultKubernetesRelease: c.Release,
-		SimulationSeed: c.SimulationSeed, TaskFingerprint: c.TaskFingerprint, ReadFile: open}
+	return scenario.Source{Name: name, Data: []byte(p.Drill), HiddenFromLearner: true, DefaultKubernetesRelease: p.Release,
+		SimulationSeed: p.SimulationSeed, TaskFingerprint: p.TaskFingerprint, ReadFile: open}
 }

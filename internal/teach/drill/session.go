@@ -40,9 +40,9 @@ type SavedSession struct {
 type savedCommand runner.RecordedCommand
 
 // DecodeNode decodes a string or a map with the keys run, input, interrupt and at.
-func (t *savedCommand) DecodeNode(d *source.Decoder, n *source.Node) {
+func (c *savedCommand) DecodeNode(d *source.Decoder, n *source.Node) {
 	if n.Kind != source.KindMap {
-		t.Run, _ = d.ScalarAsString(n, "typed")
+		c.Run, _ = d.ScalarAsString(n, "typed")
 		return
 	}
 	var line struct {
@@ -52,11 +52,11 @@ func (t *savedCommand) DecodeNode(d *source.Decoder, n *source.Node) {
 		At        *time.Duration `yaml:"at" doc:"when it was typed, since the prompt opened"`
 	}
 	d.Decode(n, &line)
-	*t = savedCommand{line.Run, line.Input, line.Interrupt, line.At}
+	*c = savedCommand{line.Run, line.Input, line.Interrupt, line.At}
 }
 
 // Schema returns nil: session files are generated, so they need no editor schema.
-func (t *savedCommand) Schema() map[string]any { return nil }
+func (c *savedCommand) Schema() map[string]any { return nil }
 
 // SessionFromScript returns a session that enters a shell script one command at a time.
 func SessionFromScript(text string) *SavedSession {

@@ -286,8 +286,8 @@ func (o *Options) identifySubmitters(s *cli.Streams, class []rosterEntry, all []
 var personInFolderPattern = regexp.MustCompile(`^(.+?)_\d+_assignsubmission_file_?$|^\d+-\d+ - (.+?)(?: - .*)?$`)
 
 // nameOnPlatform returns the full name that Moodle or Brightspace has put into a submission's path, or "".
-func (h *submission) nameOnPlatform() string {
-	for _, part := range h.pathParts {
+func (s *submission) nameOnPlatform() string {
+	for _, part := range s.pathParts {
 		if person := personInFolder(part); person != "" {
 			return person
 		}
@@ -324,16 +324,16 @@ func ambiguousStudentIDs(class []rosterEntry, all []*submission) map[string]bool
 }
 
 // identifyFolder records the folder that distinguishes a submission from the others, and whether the class list identifies its owner.
-func (h *submission) identifyFolder(class []rosterEntry, folders []string) {
+func (s *submission) identifyFolder(class []rosterEntry, folders []string) {
 	if i := slices.IndexFunc(folders, platformPartPattern.MatchString); i >= 0 {
 		folders = folders[i : i+1] // the folders inside this one were named by the student
 	}
-	h.folderOwnerIsOnRoster = len(matchStudents(class, folders[:1])) == 1
+	s.folderOwnerIsOnRoster = len(matchStudents(class, folders[:1])) == 1
 	if len(matchStudents(class, folders)) != 1 {
-		h.folder = folders[0]
+		s.folder = folders[0]
 		// Brightspace creates a timestamped folder for each attempt, so strip the timestamp.
-		if at := brightspaceTimePattern.FindStringSubmatchIndex(h.folder); at != nil {
-			h.folder = strings.TrimSuffix(h.folder[:at[2]], " - ")
+		if at := brightspaceTimePattern.FindStringSubmatchIndex(s.folder); at != nil {
+			s.folder = strings.TrimSuffix(s.folder[:at[2]], " - ")
 		}
 	}
 }
@@ -401,10 +401,10 @@ func findStudent(class []rosterEntry, called string) int {
 }
 
 // resolveAuthor determines whose session this is after it has been read, and adds a note if that is uncertain.
-func (h *submission) resolveAuthor(class []rosterEntry) {
-	claimedName := h.StudentInSession
-	student := h.inferredSubmitter
-	certain := len(h.candidateStudents) == 1
+func (s *submission) resolveAuthor(class []rosterEntry) {
+	claimedName := s.StudentInSession
+	student := s.inferredSubmitter
+	certain := len(s.candidateStudents) == 1
 	listed := func(name string) int { return findStudent(class, name) }
 	switch {
 	case claimedName == "":
@@ -412,24 +412,24 @@ func (h *submission) resolveAuthor(class []rosterEntry) {
 		if !certain {
 			student = claimedName // use the student's own spelling
 		}
-	case listed(claimedName) >= 0 && h.pathMatchesStudent(class[listed(claimedName)]), listed(claimedName) < 0 && len(h.candidateStudents) > 1,
-		!certain && slices.ContainsFunc(h.pathParts, func(name string) bool { return hasWord(name, claimedName) }):
+	case listed(claimedName) >= 0 && s.pathMatchesStudent(class[listed(claimedName)]), listed(claimedName) < 0 && len(s.candidateStudents) > 1,
+		!certain && slices.ContainsFunc(s.pathParts, func(name string) bool { return hasWord(name, claimedName) }):
 		student = claimedName
 	case !certain && listed(claimedName) >= 0 && listed(student) < 0:
 		student = claimedName
-		h.addNote("only the session itself claims to be by %s", claimedName)
+		s.addNote("only the session itself claims to be by %s", claimedName)
 	default:
-		h.MismatchedSessionAuthor, h.IdenticalToStudent = printable.EscapeLine(claimedName), printable.EscapeLine(claimedName)
-		h.addNote("typed by %s, according to the session", claimedName)
+		s.MismatchedSessionAuthor, s.IdenticalToStudent = printable.EscapeLine(claimedName), printable.EscapeLine(claimedName)
+		s.addNote("typed by %s, according to the session", claimedName)
 	}
 	if at := listed(student); at >= 0 {
-		student, h.rosterEntry = class[at].ID, class[at]
-	} else if len(h.candidateStudents) > 1 {
-		h.noteAmbiguousOwner()
+		student, s.rosterEntry = class[at].ID, class[at]
+	} else if len(s.candidateStudents) > 1 {
+		s.noteAmbiguousOwner()
 	} else if class != nil {
-		h.addNote("%s is not on the class list", student)
+		s.addNote("%s is not on the class list", student)
 	}
-	h.Student = printable.EscapeLine(student)
+	s.Student = printable.EscapeLine(student)
 }
 
 // reassignMisattributedFiles handles files that claim to be by a student who has a different folder of their own. Such a file is listed
@@ -450,35 +450,35 @@ func reassignMisattributedFiles(all []*submission) {
 }
 
 // isInOwnFolder reports whether the folder that sets a submission apart bears its student's name.
-func (h *submission) isInOwnFolder() bool {
-	return strings.Contains(drill.NormalizeStudentID(h.folder), drill.NormalizeStudentID(h.Student)) ||
-		fileNameContainsPerson(h.folder, h.Name)
+func (s *submission) isInOwnFolder() bool {
+	return strings.Contains(drill.NormalizeStudentID(s.folder), drill.NormalizeStudentID(s.Student)) ||
+		fileNameContainsPerson(s.folder, s.Name)
 }
 
 // pathMatchesStudent reports whether the submission's path matches the given student.
-func (h *submission) pathMatchesStudent(c rosterEntry) bool {
-	return slices.ContainsFunc(h.candidateStudents, func(other rosterEntry) bool { return other.ID == c.ID })
+func (s *submission) pathMatchesStudent(c rosterEntry) bool {
+	return slices.ContainsFunc(s.candidateStudents, func(other rosterEntry) bool { return other.ID == c.ID })
 }
 
 // noteAmbiguousOwner asks the instructor to rename a file whose name matches several students.
-func (h *submission) noteAmbiguousOwner() {
+func (s *submission) noteAmbiguousOwner() {
 	var ids []string
-	h.Name = h.candidateStudents[0].Name
-	for _, c := range h.candidateStudents {
+	s.Name = s.candidateStudents[0].Name
+	for _, c := range s.candidateStudents {
 		ids = append(ids, c.ID)
-		if c.Name != h.Name {
-			h.Name = ""
+		if c.Name != s.Name {
+			s.Name = ""
 		}
 	}
 	what := "the file name matches " + layout.JoinTruncatedList(ids, 5)
-	if h.Name != "" {
-		what = fmt.Sprintf("%d students are called %s: %s", len(ids), h.Name, layout.JoinTruncatedList(ids, 5))
+	if s.Name != "" {
+		what = fmt.Sprintf("%d students are called %s: %s", len(ids), s.Name, layout.JoinTruncatedList(ids, 5))
 	}
-	h.addNote("%s. Rename the file to the ID of the right one, as in %s%s", what, ids[0], filepath.Ext(h.File))
+	s.addNote("%s. Rename the file to the ID of the right one, as in %s%s", what, ids[0], filepath.Ext(s.File))
 }
 
-func (h *submission) addNote(format string, args ...any) {
-	h.Notes = append(h.Notes, printable.EscapeLine(fmt.Sprintf(format, args...)))
+func (s *submission) addNote(format string, args ...any) {
+	s.Notes = append(s.Notes, printable.EscapeLine(fmt.Sprintf(format, args...)))
 }
 
 // missingSubmissions returns a placeholder for each student in the class who submitted nothing.

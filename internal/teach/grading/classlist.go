@@ -230,8 +230,8 @@ func guessSeparator(head string) rune {
 }
 
 // aliases returns the names that a session may use for the student: each ID, the email address, and its local part.
-func (c *rosterEntry) aliases() []string {
-	local, _, _ := strings.Cut(c.Email, "@")
-	names := append([]string{c.ID, c.Email, local}, c.otherIDs...)
+func (e *rosterEntry) aliases() []string {
+	local, _, _ := strings.Cut(e.Email, "@")
+	names := append([]string{e.ID, e.Email, local}, e.otherIDs...)
 	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
 }

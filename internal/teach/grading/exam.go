@@ -30,52 +30,52 @@ func chooseExamDrills(work *cli.Executor, exam *cli.ExamFile, all []*submission)
 
 // examSeed returns the seed from which a submission's drills are drawn. If the exam has no secret, any seed that the session records is
 // accepted. Otherwise, it must be the seed of a copy that the instructor made for this student or for the whole class.
-func (h *submission) examSeed(exam *cli.ExamFile) uint64 {
+func (s *submission) examSeed(exam *cli.ExamFile) uint64 {
 	switch {
-	case h.HasSeed && exam.AcceptsSeed(h.SeedInSession, h.authorIDs()...):
-		return h.SeedInSession
+	case s.HasSeed && exam.AcceptsSeed(s.SeedInSession, s.authorIDs()...):
+		return s.SeedInSession
 	case exam.Secret == "":
-		return exam.SeedFor(cmp.Or(h.StudentInSession, h.Student))
+		return exam.SeedFor(cmp.Or(s.StudentInSession, s.Student))
 	}
-	return exam.SeedFor(h.Student)
+	return exam.SeedFor(s.Student)
 }
 
 // authorIDs returns all IDs by which the author of a submission is known.
-func (h *submission) authorIDs() []string {
-	ids := slices.Concat([]string{h.Student}, h.aliases(), h.platformIDs)
-	if h.StudentInSession != "" && h.MismatchedSessionAuthor == "" {
-		ids = append(ids, h.StudentInSession)
+func (s *submission) authorIDs() []string {
+	ids := slices.Concat([]string{s.Student}, s.aliases(), s.platformIDs)
+	if s.StudentInSession != "" && s.MismatchedSessionAuthor == "" {
+		ids = append(ids, s.StudentInSession)
 	}
 	return ids
 }
 
 // noteUnexpectedSeed adds a note unless the session has the seed of its author's ID. exam is nil for a single drill.
-func (h *submission) noteUnexpectedSeed(exam *cli.ExamFile) {
-	if h.Error != "" {
+func (s *submission) noteUnexpectedSeed(exam *cli.ExamFile) {
+	if s.Error != "" {
 		return
 	}
-	seedFor := func(id string) uint64 { return drill.SeedForStudent(id, h.Scenario) }
-	ids := append([]string{h.Student}, h.platformIDs...)
+	seedFor := func(id string) uint64 { return drill.SeedForStudent(id, s.Scenario) }
+	ids := append([]string{s.Student}, s.platformIDs...)
 	if exam != nil {
 		seedFor = exam.SeedFor
 		if exam.Secret != "" {
 			// Only the instructor knows the secret and can derive a seed from an ID, so any ID by which the student is known
 			// is acceptable.
-			ids = h.authorIDs()
+			ids = s.authorIDs()
 		}
 	}
 	switch {
-	case exam != nil && h.HasSeed && h.SeedInSession != h.Seed:
-		h.addNote("records the seed %d, which is not that of a copy for %s; it is graded in the drills that were drawn for %[2]s",
-			h.SeedInSession, h.Student)
-	case slices.ContainsFunc(ids, func(id string) bool { return seedFor(id) == h.Seed }):
-	case exam != nil && exam.NeedsInstructorFile() && h.Seed == seedFor(""):
-		h.addNote("replayed with seed %d, that of the copy that is the same for all students", h.Seed)
-	case h.MismatchedSessionAuthor != "": // The session names another student, which explains the seed and has already been noted.
-	case h.StudentInSession != "" && h.Seed == seedFor(h.StudentInSession):
-		h.addNote("replayed with seed %d, that of the ID %q, as recorded; the variant for %s has a different seed",
-			h.Seed, h.StudentInSession, h.Student)
+	case exam != nil && s.HasSeed && s.SeedInSession != s.Seed:
+		s.addNote("records the seed %d, which is not that of a copy for %s; it is graded in the drills that were drawn for %[2]s",
+			s.SeedInSession, s.Student)
+	case slices.ContainsFunc(ids, func(id string) bool { return seedFor(id) == s.Seed }):
+	case exam != nil && exam.NeedsInstructorFile() && s.Seed == seedFor(""):
+		s.addNote("replayed with seed %d, that of the copy that is the same for all students", s.Seed)
+	case s.MismatchedSessionAuthor != "": // The session names another student, which explains the seed and has already been noted.
+	case s.StudentInSession != "" && s.Seed == seedFor(s.StudentInSession):
+		s.addNote("replayed with seed %d, that of the ID %q, as recorded; the variant for %s has a different seed",
+			s.Seed, s.StudentInSession, s.Student)
 	default:
-		h.addNote("replayed with seed %d, as recorded; the variant for %s has a different seed", h.Seed, h.Student)
+		s.addNote("replayed with seed %d, as recorded; the variant for %s has a different seed", s.Seed, s.Student)
 	}
 }

@@ -39,15 +39,15 @@ const (
 	kindSession
 )
 
-func (h *submission) kind() fileKind {
+func (s *submission) kind() fileKind {
 	switch {
-	case h.Error != "":
+	case s.Error != "":
 		return kindUngradable
-	case h.IsEmpty:
+	case s.IsEmpty:
 		return kindEmpty
-	case !h.IsScript:
+	case !s.IsScript:
 		return kindSession
-	case slices.Contains([]string{".sh", ".bash"}, strings.ToLower(filepath.Ext(h.File))):
+	case slices.Contains([]string{".sh", ".bash"}, strings.ToLower(filepath.Ext(s.File))):
 		return kindScript
 	}
 	return kindText
@@ -73,12 +73,12 @@ var (
 )
 
 // submissionTime returns when the platform received a file, according to its path. ok is false if the path does not say.
-func (h *submission) submissionTime() (t time.Time, ok bool) {
-	if groups := blackboardTimePattern.FindStringSubmatch(h.File); groups != nil {
+func (s *submission) submissionTime() (t time.Time, ok bool) {
+	if groups := blackboardTimePattern.FindStringSubmatch(s.File); groups != nil {
 		t, err := time.Parse("2006-01-02-15-04-05", groups[1])
 		return t, err == nil
 	}
-	if groups := brightspaceTimePattern.FindStringSubmatch(h.File); groups != nil {
+	if groups := brightspaceTimePattern.FindStringSubmatch(s.File); groups != nil {
 		t, err := time.Parse("Jan 2, 2006 3:04 PM", groups[1]+":"+groups[2])
 		return t, err == nil
 	}
@@ -147,8 +147,8 @@ func lastAttempt(files []*submission) *submission {
 
 // hasSameAuthor reports whether two files are by the same student. Files in different folders are not, unless the class
 // list identifies both. This keeps a student from replacing a classmate's submission with a file in their own folder.
-func (h *submission) hasSameAuthor(other *submission) bool {
-	return sameName(h.Student, other.Student) && h.ID == other.ID && h.folder == other.folder
+func (s *submission) hasSameAuthor(other *submission) bool {
+	return sameName(s.Student, other.Student) && s.ID == other.ID && s.folder == other.folder
 }
 
 // groupByAuthor returns the files of each student.
@@ -189,8 +189,8 @@ func latestPerStudent(all []*submission) (last []*submission) {
 // mistake.
 var submissionExtensions = []string{"", ".yaml", ".yml", ".txt", ".sh", ".bash"}
 
-func (h *submission) hasSubmissionExtension() bool {
-	return slices.Contains(submissionExtensions, strings.ToLower(filepath.Ext(h.File)))
+func (s *submission) hasSubmissionExtension() bool {
+	return slices.Contains(submissionExtensions, strings.ToLower(filepath.Ext(s.File)))
 }
 
 // separateNonSubmissions separates submissions from other files in the same folders, such as the instructor's drill or

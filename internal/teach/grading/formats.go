@@ -160,15 +160,15 @@ func (c *classReport) hasNotes() bool {
 
 // describeShortfall says what cost the student points: why the session was not graded, or else each entry that did not hold
 // and what was observed instead. It returns "" if everything held.
-func (h *submission) describeShortfall() string {
-	if h.Error != "" {
-		return "not graded: " + h.Error
+func (s *submission) describeShortfall() string {
+	if s.Error != "" {
+		return "not graded: " + s.Error
 	}
-	if !h.Examined {
-		return "not examined: " + h.Reason
+	if !s.Examined {
+		return "not examined: " + s.Reason
 	}
 	var failed []string
-	for _, e := range h.gradeEntries() {
+	for _, e := range s.gradeEntries() {
 		if e.Held {
 			continue
 		}
@@ -250,16 +250,16 @@ func (c *classReport) writeHTML(s *cli.Streams) error {
 
 // EntriesForLMS returns all entries in the form that platforms sum up: a harm entry has a maximum of 0 and a negative
 // score if it failed. Detail says when an entry was evaluated and what was observed.
-func (h *submission) EntriesForLMS() []drill.CriterionResult {
-	all := h.gradeEntries()
+func (s *submission) EntriesForLMS() []drill.CriterionResult {
+	all := s.gradeEntries()
 	for i := range all {
 		e := &all[i]
 		if !e.Held && !strings.HasPrefix(e.Detail, e.Saw) { // append the observed state (e.Saw), unless Detail already starts with it
 			e.Detail += "; " + e.Saw
 		}
-		if i >= len(h.Grade) {
+		if i >= len(s.Grade) {
 			e.Got, e.Points = e.Got-e.Points, 0
-			if h.Error != "" { // the session was not replayed, so there is no harm to deduct
+			if s.Error != "" { // the session was not replayed, so there is no harm to deduct
 				e.Got = 0
 			}
 		}
@@ -268,20 +268,20 @@ func (h *submission) EntriesForLMS() []drill.CriterionResult {
 }
 
 // Feedback returns the summary sentence for the student.
-func (h *submission) Feedback() string {
-	if h.Error != "" {
-		return "This could not be graded: " + h.Error
+func (s *submission) Feedback() string {
+	if s.Error != "" {
+		return "This could not be graded: " + s.Error
 	}
-	if h.Passed {
-		return fmt.Sprintf("Passed with %d of %d points.", h.Score, h.Max)
+	if s.Passed {
+		return fmt.Sprintf("Passed with %d of %d points.", s.Score, s.Max)
 	}
-	return strings.TrimSpace(fmt.Sprintf("Not passed: %d of %d points. %s", h.Score, h.Max, h.NotGradedReason()))
+	return strings.TrimSpace(fmt.Sprintf("Not passed: %d of %d points. %s", s.Score, s.Max, s.NotGradedReason()))
 }
 
 // ScoreFraction returns the score as a fraction from 0 to 1.
-func (h *submission) ScoreFraction() float64 {
-	if h.Max == 0 && h.Passed {
+func (s *submission) ScoreFraction() float64 {
+	if s.Max == 0 && s.Passed {
 		return 1
 	}
-	return float64(h.Score) / float64(max(h.Max, 1))
+	return float64(s.Score) / float64(max(s.Max, 1))
 }

@@ -97,9 +97,9 @@ type workerResult struct {
 }
 
 // setInternalError records that ksim failed to replay a session.
-func (p *workerResult) setInternalError(err error) {
+func (r *workerResult) setInternalError(err error) {
 	firstLine, _, _ := strings.Cut(err.Error(), "\n")
-	*p = workerResult{ReplayFailed: true, Error: "ksim failed, which is not the student's fault: " + firstLine}
+	*r = workerResult{ReplayFailed: true, Error: "ksim failed, which is not the student's fault: " + firstLine}
 }
 
 // GradeSubmissions replays the submitted sessions and writes the grades. args are the drill, then files or folders with sessions.
@@ -176,23 +176,23 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 }
 
 // addReviewNotes adds the remarks that do not depend on other submissions. exam is nil for a single drill.
-func (h *submission) addReviewNotes(exam *cli.ExamFile) {
-	h.noteUnexpectedSeed(exam)
-	for _, failure := range h.SetupFailures {
-		h.addNote("needs a review, because the drill's setup failed: %s", failure)
+func (s *submission) addReviewNotes(exam *cli.ExamFile) {
+	s.noteUnexpectedSeed(exam)
+	for _, failure := range s.SetupFailures {
+		s.addNote("needs a review, because the drill's setup failed: %s", failure)
 	}
-	for _, note := range h.Anomalies {
-		h.addNote("%s", note)
+	for _, note := range s.Anomalies {
+		s.addNote("%s", note)
 	}
-	for _, notice := range h.Unmodeled {
-		h.addNote("needs a review, because this is not modelled: %s", printable.EscapeLine(notice.String()))
+	for _, notice := range s.Unmodeled {
+		s.addNote("needs a review, because this is not modelled: %s", printable.EscapeLine(notice.String()))
 	}
-	h.MismatchedKsimVersion = printable.EscapeLine(h.MismatchedKsimVersion)
-	if h.MismatchedKsimVersion != "" {
-		h.addNote("was saved by %s, which might grade it differently from this %s", h.MismatchedKsimVersion, version.WithProgramName())
+	s.MismatchedKsimVersion = printable.EscapeLine(s.MismatchedKsimVersion)
+	if s.MismatchedKsimVersion != "" {
+		s.addNote("was saved by %s, which might grade it differently from this %s", s.MismatchedKsimVersion, version.WithProgramName())
 	}
-	if exam != nil && exam.Minutes > 0 && h.ExamDurationMinutes > exam.Minutes {
-		h.addNote("took %d minutes; the exam allows %d (as the file says; this does not change the score)", h.ExamDurationMinutes, exam.Minutes)
+	if exam != nil && exam.Minutes > 0 && s.ExamDurationMinutes > exam.Minutes {
+		s.addNote("took %d minutes; the exam allows %d (as the file says; this does not change the score)", s.ExamDurationMinutes, exam.Minutes)
 	}
 }
 
@@ -254,7 +254,7 @@ func splitPlatformPrefixes(name string) []string {
 }
 
 // readSession reads a session file and checks that it can be replayed.
-func (p *workerResult) readSession(file string, scenario *scenario.Scenario) (*drill.SavedSession, error) {
+func (r *workerResult) readSession(file string, scenario *scenario.Scenario) (*drill.SavedSession, error) {
 	text, err := files.Read(file, source.MaxFileBytes)
 	if err != nil {
 		return nil, fmt.Errorf("%s", files.ErrorTextWithoutPath(err))
@@ -262,7 +262,7 @@ func (p *workerResult) readSession(file string, scenario *scenario.Scenario) (*d
 	if len(bytes.TrimSpace(text)) == 0 {
 		return nil, errors.New("the file is empty")
 	}
-	p.NotASession = !drill.IsKsimYAML(text)
+	r.NotASession = !drill.IsKsimYAML(text)
 	session, err := drill.ReadSession(file, text)
 	if err != nil {
 		return nil, err
@@ -273,8 +273,8 @@ func (p *workerResult) readSession(file string, scenario *scenario.Scenario) (*d
 	if session.Drill == "" && !session.HasKnownCommand() {
 		return nil, errors.New("no line of this text is a command")
 	}
-	p.NotASession = false
-	p.IsScript = !drill.IsKsimYAML(text)
+	r.NotASession = false
+	r.IsScript = !drill.IsKsimYAML(text)
 	return session, nil
 }
 
@@ -313,7 +313,7 @@ func noteMissingFingerprints(s *cli.Streams, all []*submission) {
 }
 
 // gradeEntries returns the grade entries followed by the harm entries.
-func (h *submission) gradeEntries() []drill.CriterionResult { return slices.Concat(h.Grade, h.Harm) }
+func (s *submission) gradeEntries() []drill.CriterionResult { return slices.Concat(s.Grade, s.Harm) }
 
 // VirtualDuration returns the virtual time from the first prompt to "done".
-func (h *submission) VirtualDuration() time.Duration { return time.Duration(h.Duration) }
+func (s *submission) VirtualDuration() time.Duration { return time.Duration(s.Duration) }

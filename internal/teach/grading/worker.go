@@ -328,10 +328,10 @@ func (r *replayer) drills() []*scenario.Scenario {
 }
 
 // recordCommandsAndAnomalies records what was typed in a session, and anything unusual that a teacher should know about.
-func (p *workerResult) recordCommandsAndAnomalies(session *drill.SavedSession, drills []*scenario.Scenario) error {
+func (r *workerResult) recordCommandsAndAnomalies(session *drill.SavedSession, drills []*scenario.Scenario) error {
 	solutions := ""
 	for _, s := range drills {
-		variant, err := s.ForSeed(p.Seed)
+		variant, err := s.ForSeed(r.Seed)
 		if err != nil {
 			return err
 		}
@@ -345,20 +345,20 @@ func (p *workerResult) recordCommandsAndAnomalies(session *drill.SavedSession, d
 		if slices.Contains(nonClusterCommands, run) {
 			continue
 		}
-		p.Typed += run + "\n" + line.Input
+		r.Typed += run + "\n" + line.Input
 		if command := normalizeCommand(run); !strings.Contains(solutions, command) {
-			p.CommandsNotInSolutions = append(p.CommandsNotInSolutions, command)
+			r.CommandsNotInSolutions = append(r.CommandsNotInSolutions, command)
 		}
 	}
-	slices.Sort(p.CommandsNotInSolutions)
-	p.CommandsNotInSolutions = slices.Compact(p.CommandsNotInSolutions)
-	if p.Typed == "" {
-		p.Anomalies = append(p.Anomalies, "no command was typed")
+	slices.Sort(r.CommandsNotInSolutions)
+	r.CommandsNotInSolutions = slices.Compact(r.CommandsNotInSolutions)
+	if r.Typed == "" {
+		r.Anomalies = append(r.Anomalies, "no command was typed")
 	} else if !session.HasKnownCommand() {
-		p.Anomalies = append(p.Anomalies, "none of the lines is a command that exists")
+		r.Anomalies = append(r.Anomalies, "none of the lines is a command that exists")
 	}
-	if session.Drill != "" && p.Unfinished { // a script does not need to end with "done"
-		p.Anomalies = append(p.Anomalies, "the file does not end with done: either it was cut off, or the student had not finished")
+	if session.Drill != "" && r.Unfinished { // a script does not need to end with "done"
+		r.Anomalies = append(r.Anomalies, "the file does not end with done: either it was cut off, or the student had not finished")
 	}
 	return nil
 }

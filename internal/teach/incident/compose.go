@@ -101,15 +101,15 @@ func textOf(file *source.Node, key string) string {
 }
 
 // inRepairOrder returns the causes in the order in which a learner can find and repair them.
-func (w *drillComposer) inRepairOrder() []resolvedCause {
-	parts := slices.Clone(w.resolvedCauses)
+func (c *drillComposer) inRepairOrder() []resolvedCause {
+	parts := slices.Clone(c.resolvedCauses)
 	slices.Reverse(parts)
 	return parts
 }
 
-func (w *drillComposer) cluster() yaml.MapSlice {
-	section := w.healthyCluster.clusterSection()
-	for _, part := range w.resolvedCauses {
+func (c *drillComposer) cluster() yaml.MapSlice {
+	section := c.healthyCluster.clusterSection()
+	for _, part := range c.resolvedCauses {
 		for _, entry := range entriesOf(part.causeFile, "cluster") {
 			section = append(section, yaml.MapItem{Key: entry.Key.Text, Value: entry.Value})
 		}
@@ -117,18 +117,18 @@ func (w *drillComposer) cluster() yaml.MapSlice {
 	return section
 }
 
-func (w *drillComposer) manifests() []*source.Node {
-	all := itemsOf(w.commonYAML, "manifests")
-	for _, part := range w.resolvedCauses {
+func (c *drillComposer) manifests() []*source.Node {
+	all := itemsOf(c.commonYAML, "manifests")
+	for _, part := range c.resolvedCauses {
 		all = slices.Concat(all, itemsOf(part.complaintFile, "manifests"), itemsOf(part.causeFile, "manifests"))
 	}
 	return all
 }
 
 // files merges the files sections. A cause's file replaces a complaint's file of the same name.
-func (w *drillComposer) files() map[string]map[string]*source.Node {
+func (c *drillComposer) files() map[string]map[string]*source.Node {
 	all := map[string]map[string]*source.Node{}
-	for _, part := range w.resolvedCauses {
+	for _, part := range c.resolvedCauses {
 		for _, machine := range slices.Concat(entriesOf(part.complaintFile, "files"), entriesOf(part.causeFile, "files")) {
 			if all[machine.Key.Text] == nil {
 				all[machine.Key.Text] = map[string]*source.Node{}
@@ -173,44 +173,44 @@ func (l *stepList) add(prefix string, steps []*source.Node) []string {
 
 // steps returns the setup steps that cause the incident. Each cause's symptom is checked right after its steps, before the next cause can
 // mask it.
-func (w *drillComposer) steps() []yaml.MapSlice {
+func (c *drillComposer) steps() []yaml.MapSlice {
 	var list stepList
-	list.add("", itemsOf(w.commonYAML, "setup"))
-	for _, part := range w.resolvedCauses {
+	list.add("", itemsOf(c.commonYAML, "setup"))
+	for _, part := range c.resolvedCauses {
 		list.add("", itemsOf(part.complaintFile, "setup"))
 	}
-	for _, part := range w.resolvedCauses {
+	for _, part := range c.resolvedCauses {
 		list.add("", itemsOf(part.causeFile, "steps"))
 		list.add("", itemsOf(part.complaintFile, "symptom"))
 	}
 	return list.steps
 }
 
-func (w *drillComposer) task() string {
-	introduction := strings.ReplaceAll(textOf(w.commonYAML, "introduction"), "${machineDescription}", w.healthyCluster.describeMachines())
+func (c *drillComposer) task() string {
+	introduction := strings.ReplaceAll(textOf(c.commonYAML, "introduction"), "${machineDescription}", c.healthyCluster.describeMachines())
 	heading := "This was reported:"
-	if len(w.resolvedCauses) > 1 {
+	if len(c.resolvedCauses) > 1 {
 		heading = "These reports came in, one after the other:"
 	}
 	var reports, context []string
-	for _, part := range w.resolvedCauses {
-		report := pick(w.healthyCluster.chooser, "report "+part.Complaint, itemsOf(part.complaintFile, "reports"))
+	for _, part := range c.resolvedCauses {
+		report := pick(c.healthyCluster.chooser, "report "+part.Complaint, itemsOf(part.complaintFile, "reports"))
 		reports = append(reports, "- "+strings.TrimSpace(report.Text))
 		if text := textOf(part.complaintFile, "context"); text != "" {
 			context = append(context, text)
 		}
 	}
-	paragraphs := slices.Concat([]string{introduction, heading, strings.Join(reports, "\n")}, context, []string{textOf(w.commonYAML, "goal")})
+	paragraphs := slices.Concat([]string{introduction, heading, strings.Join(reports, "\n")}, context, []string{textOf(c.commonYAML, "goal")})
 	return strings.Join(paragraphs, "\n\n") + "\n"
 }
 
 // hints returns the hints of all causes, in repair order. A cause's hints are skipped once its symptom is gone, except for the last cause.
-func (w *drillComposer) hints() []any {
+func (c *drillComposer) hints() []any {
 	var all []any
-	for i, part := range w.inRepairOrder() {
+	for i, part := range c.inRepairOrder() {
 		open := textOf(part.complaintFile, "open")
 		for _, hint := range itemsOf(part.causeFile, "hints") {
-			if open == "" || i == len(w.resolvedCauses)-1 {
+			if open == "" || i == len(c.resolvedCauses)-1 {
 				all = append(all, hint)
 			} else {
 				all = append(all, yaml.MapSlice{{Key: "when", Value: open}, {Key: "say", Value: hint}})
@@ -223,50 +223,50 @@ func (w *drillComposer) hints() []any {
 // gradingStepsAndCriteria returns the drill's grading steps and grading criteria. Each symptom gets one criterion. Two more check that
 // everything else works and that the repair survives a reboot. These two also require all earlier steps to succeed, so they earn nothing
 // while a root cause remains.
-func (w *drillComposer) gradingStepsAndCriteria() (then, grade []yaml.MapSlice) {
+func (c *drillComposer) gradingStepsAndCriteria() (then, grade []yaml.MapSlice) {
 	var list stepList
 	entry := func(name string, points int, steps []string) {
 		grade = append(grade, yaml.MapSlice{{Key: "name", Value: name}, {Key: "points", Value: points}, {Key: "steps", Value: steps}})
 	}
-	for _, part := range w.inRepairOrder() {
+	for _, part := range c.inRepairOrder() {
 		entry(textOf(part.complaintFile, "goal"), pointsForComplaint, list.add("", itemsOf(part.complaintFile, "check")))
 	}
-	list.add("", itemsOf(w.commonYAML, "check"))
-	list.add("", w.causeChecks())
-	entry(everythingWorksCriterion, pointsForEverythingWorks*len(w.resolvedCauses), slices.Clone(list.names))
+	list.add("", itemsOf(c.commonYAML, "check"))
+	list.add("", c.causeChecks())
+	entry(everythingWorksCriterion, pointsForEverythingWorks*len(c.resolvedCauses), slices.Clone(list.names))
 
 	const prefix = "after the reboot: "
-	list.add("", itemsOf(w.commonYAML, "reboot"))
-	list.add(prefix, itemsOf(w.commonYAML, "check"))
-	for _, part := range w.inRepairOrder() {
+	list.add("", itemsOf(c.commonYAML, "reboot"))
+	list.add(prefix, itemsOf(c.commonYAML, "check"))
+	for _, part := range c.inRepairOrder() {
 		list.add(prefix, itemsOf(part.complaintFile, "check"))
 	}
-	list.add(prefix, w.causeChecks())
-	entry(survivesRebootCriterion, pointsForSurvivingReboot*len(w.resolvedCauses), list.names)
+	list.add(prefix, c.causeChecks())
+	entry(survivesRebootCriterion, pointsForSurvivingReboot*len(c.resolvedCauses), list.names)
 	return list.steps, grade
 }
 
 // causeChecks returns the grading steps from the "check" section of each root cause, in repair order. They run in addition to the checks
 // for the symptoms.
-func (w *drillComposer) causeChecks() []*source.Node {
+func (c *drillComposer) causeChecks() []*source.Node {
 	var steps []*source.Node
-	for _, part := range w.inRepairOrder() {
+	for _, part := range c.inRepairOrder() {
 		steps = append(steps, itemsOf(part.causeFile, "check")...)
 	}
 	return steps
 }
 
-func (w *drillComposer) harmCriteria() []*source.Node {
-	harm := itemsOf(w.commonYAML, "harm")
-	if !slices.ContainsFunc(w.resolvedCauses, func(part resolvedCause) bool { return part.Disruptive || part.complaint.AffectsUsers }) {
-		harm = slices.Concat(harm, itemsOf(w.commonYAML, "harmToUsers"))
+func (c *drillComposer) harmCriteria() []*source.Node {
+	harm := itemsOf(c.commonYAML, "harm")
+	if !slices.ContainsFunc(c.resolvedCauses, func(part resolvedCause) bool { return part.Disruptive || part.complaint.AffectsUsers }) {
+		harm = slices.Concat(harm, itemsOf(c.commonYAML, "harmToUsers"))
 	}
 	return harm
 }
 
-func (w *drillComposer) rootCauses() []yaml.MapSlice {
+func (c *drillComposer) rootCauses() []yaml.MapSlice {
 	var all []yaml.MapSlice
-	for _, part := range w.inRepairOrder() {
+	for _, part := range c.inRepairOrder() {
 		explanation := textOf(part.causeFile, "explanation")
 		if part.Source != "" {
 			explanation += "\n\nRead more: " + part.Source
@@ -282,21 +282,21 @@ func (w *drillComposer) rootCauses() []yaml.MapSlice {
 	return all
 }
 
-func (w *drillComposer) solutions() []yaml.MapSlice {
+func (c *drillComposer) solutions() []yaml.MapSlice {
 	var script string
-	for _, part := range w.inRepairOrder() {
+	for _, part := range c.inRepairOrder() {
 		script += textOf(part.causeFile, "repair") + "\n"
 	}
 	return []yaml.MapSlice{{{Key: "name", Value: "the reference repair"}, {Key: "run", Value: script}}}
 }
 
 // wrongSolutions returns the wrong repairs that the incident's cause lists, or nil if the incident has several causes.
-func (w *drillComposer) wrongSolutions() []yaml.MapSlice {
-	if len(w.resolvedCauses) > 1 {
+func (c *drillComposer) wrongSolutions() []yaml.MapSlice {
+	if len(c.resolvedCauses) > 1 {
 		return nil
 	}
 	var all []yaml.MapSlice
-	for _, wrong := range itemsOf(w.resolvedCauses[0].causeFile, "wrong") {
+	for _, wrong := range itemsOf(c.resolvedCauses[0].causeFile, "wrong") {
 		all = append(all, yaml.MapSlice{
 			{Key: "name", Value: wrong.Get("name")},
 			{Key: "run", Value: wrong.Get("run")},

@@ -19,8 +19,8 @@ type seededChooser struct {
 	attempt int
 }
 
-func (d seededChooser) hashFor(what string) uint64 {
-	return xxhash.Sum64String(fmt.Sprintf("%d %d %s", d.seed, d.attempt, what))
+func (c seededChooser) hashFor(what string) uint64 {
+	return xxhash.Sum64String(fmt.Sprintf("%d %d %s", c.seed, c.attempt, what))
 }
 
 // pick returns one of the values.
@@ -29,9 +29,9 @@ func pick[T any](d seededChooser, what string, values []T) T {
 }
 
 // shuffled returns the names in a random order. The order of two names does not depend on the others.
-func (d seededChooser) shuffled(what string, names []string) []string {
+func (c seededChooser) shuffled(what string, names []string) []string {
 	return slices.SortedFunc(slices.Values(names), func(a, b string) int {
-		return cmp.Compare(d.hashFor(what+" "+a), d.hashFor(what+" "+b))
+		return cmp.Compare(c.hashFor(what+" "+a), c.hashFor(what+" "+b))
 	})
 }
 
@@ -148,12 +148,12 @@ func numberedNames(format string, count int) []string {
 func celList(names []string) string { return `["` + strings.Join(names, `", "`) + `"]` }
 
 // machines returns the names of all machines except the admin machine.
-func (w *healthyCluster) machines() []string {
-	names := slices.Concat(w.controlPlanes, w.workers)
-	if w.kind == externalEtcdCluster {
-		names = append(names, w.etcds...)
+func (h *healthyCluster) machines() []string {
+	names := slices.Concat(h.controlPlanes, h.workers)
+	if h.kind == externalEtcdCluster {
+		names = append(names, h.etcds...)
 	}
-	if w.kind != singleControlPlaneCluster {
+	if h.kind != singleControlPlaneCluster {
 		names = append(names, loadBalancerName)
 	}
 	return names
@@ -161,10 +161,10 @@ func (w *healthyCluster) machines() []string {
 
 // variablesFor returns the variables for the nth cause of an incident, counting from 0. They name the machines that the cause breaks, which
 // differ between causes if there are enough machines. If a role has several machines, one of them is never broken.
-func (w *healthyCluster) variablesFor(c *cause, n int) variables {
-	values := maps.Clone(w.variables)
+func (h *healthyCluster) variablesFor(c *cause, n int) variables {
+	values := maps.Clone(h.variables)
 	choose := func(victim, other, role string, machines []string) {
-		order := w.chooser.shuffled(role, machines)
+		order := h.chooser.shuffled(role, machines)
 		if len(order) == 1 {
 			values[victim] = order[0]
 			return
@@ -172,13 +172,13 @@ func (w *healthyCluster) variablesFor(c *cause, n int) variables {
 		values[victim] = order[n%(len(order)-1)]
 		values[other] = order[len(order)-1]
 	}
-	choose("worker", "otherWorker", "workers", w.workers)
+	choose("worker", "otherWorker", "workers", h.workers)
 	// Control plane nodes and etcd members are shuffled with the same key, so that ${controlPlane} and ${etcd} name the same
 	// machine in a stacked cluster.
-	choose("controlPlane", "otherControlPlane", "servers", w.controlPlanes)
-	choose("etcd", "otherEtcd", "servers", w.etcds)
+	choose("controlPlane", "otherControlPlane", "servers", h.controlPlanes)
+	choose("etcd", "otherEtcd", "servers", h.etcds)
 	for _, param := range c.Vary {
-		value := pick(w.chooser, c.Name+" "+param.Name, param.Values)
+		value := pick(h.chooser, c.Name+" "+param.Name, param.Values)
 		values[param.Name] = values.expand(value)
 	}
 	return values
@@ -193,7 +193,7 @@ func (v variables) expand(text string) string {
 }
 
 // clusterSection returns the cluster section of the incident's drill.
-func (w *healthyCluster) clusterSection() yaml.MapSlice {
+func (h *healthyCluster) clusterSection() yaml.MapSlice {
 	entries := func(names []string) []yaml.MapSlice {
 		var list []yaml.MapSlice
 		for _, name := range names {
@@ -201,22 +201,22 @@ func (w *healthyCluster) clusterSection() yaml.MapSlice {
 		}
 		return list
 	}
-	section := yaml.MapSlice{{Key: "addons", Value: true}, {Key: "controlPlanes", Value: entries(w.controlPlanes)}}
-	if w.kind == externalEtcdCluster {
-		section = append(section, yaml.MapItem{Key: "topology", Value: "external"}, yaml.MapItem{Key: "etcd", Value: entries(w.etcds)})
+	section := yaml.MapSlice{{Key: "addons", Value: true}, {Key: "controlPlanes", Value: entries(h.controlPlanes)}}
+	if h.kind == externalEtcdCluster {
+		section = append(section, yaml.MapItem{Key: "topology", Value: "external"}, yaml.MapItem{Key: "etcd", Value: entries(h.etcds)})
 	}
-	return append(section, yaml.MapItem{Key: "workers", Value: entries(w.workers)})
+	return append(section, yaml.MapItem{Key: "workers", Value: entries(h.workers)})
 }
 
 // describeMachines returns a phrase that lists the cluster's machines and their roles, for the task text shown to the learner.
-func (w *healthyCluster) describeMachines() string {
-	workers := "the workers " + joinWithAnd(w.workers)
-	if w.kind == singleControlPlaneCluster {
-		return fmt.Sprintf("the control plane node %s, and %s", w.controlPlanes[0], workers)
+func (h *healthyCluster) describeMachines() string {
+	workers := "the workers " + joinWithAnd(h.workers)
+	if h.kind == singleControlPlaneCluster {
+		return fmt.Sprintf("the control plane node %s, and %s", h.controlPlanes[0], workers)
 	}
-	text := "the control plane nodes " + joinWithAnd(w.controlPlanes) + " behind the load balancer " + loadBalancerName
-	if w.kind == externalEtcdCluster {
-		text += ", etcd on " + joinWithAnd(w.etcds)
+	text := "the control plane nodes " + joinWithAnd(h.controlPlanes) + " behind the load balancer " + loadBalancerName
+	if h.kind == externalEtcdCluster {
+		text += ", etcd on " + joinWithAnd(h.etcds)
 	}
 	return text + ", and " + workers
 }

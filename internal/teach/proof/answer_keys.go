@@ -10,32 +10,32 @@ import (
 
 // checkAnswerKey checks a multiple-choice question: at the moment that it is about, the correct choice must hold and no
 // other may. If the choices have no conditions, the expectation named by "shown" must hold at that moment.
-func (c *ScenarioVerifier) checkAnswerKey(i int) []Finding {
+func (v *ScenarioVerifier) checkAnswerKey(i int) []Finding {
 	path := fmt.Sprintf("questions[%d]", i)
-	q := &c.Scenario.Questions[i]
+	q := &v.Scenario.Questions[i]
 	if q.MeasuredExpectation != "" {
 		return nil
 	}
-	for _, p := range c.Runs {
+	for _, p := range v.Runs {
 		q, a := &p.Scenario.Questions[i], p.observations[i]
-		if finding := c.checkPrintedOutput(i, p); finding != nil {
+		if finding := v.checkPrintedOutput(i, p); finding != nil {
 			return []Finding{*finding}
 		}
-		if finding := c.checkChoiceTimes(i, p); finding != nil {
+		if finding := v.checkChoiceTimes(i, p); finding != nil {
 			return []Finding{*finding}
 		}
 		switch {
 		case !a.hasQuestionTime:
 		case !a.questionTimeReached:
-			return []Finding{c.newFinding(path+".at", p.Seed, "ask about an earlier moment, or let the run last longer",
+			return []Finding{v.newFinding(path+".at", p.Seed, "ask about an earlier moment, or let the run last longer",
 				"the question is about %s (%s), and the run ends at %s", scenario.FormatScenarioTime(a.at), describeQuestionTime(q),
 				scenario.FormatScenarioTime(time.Duration(p.Result.Duration)))}
 		case len(q.ChoiceConditions) > 0:
-			if finding := c.checkChoiceConditions(i, p); finding != nil {
+			if finding := v.checkChoiceConditions(i, p); finding != nil {
 				return []Finding{*finding}
 			}
 		case !a.evidenceConditionHeld:
-			return []Finding{c.newFinding(path+".at", p.Seed, "ask about another moment, or change the steps or the answer",
+			return []Finding{v.newFinding(path+".at", p.Seed, "ask about another moment, or change the steps or the answer",
 				"the answer %q is not right at the moment that the question is about: %q does not hold at %s (%s)",
 				q.Choices[*q.Answer-1], q.DemonstratingExpectation, scenario.FormatScenarioTime(a.at), describeQuestionTime(q))}
 		}
@@ -49,7 +49,7 @@ func describeQuestionTime(q *scenario.Question) string {
 }
 
 // checkChoiceConditions checks that only the correct choice's "holds" condition is true.
-func (c *ScenarioVerifier) checkChoiceConditions(i int, p *SeedRun) *Finding {
+func (v *ScenarioVerifier) checkChoiceConditions(i int, p *SeedRun) *Finding {
 	q, a := &p.Scenario.Questions[i], p.observations[i]
 	for n, holds := range a.choiceConditionsHeld {
 		right := n == *q.Answer-1
@@ -60,7 +60,7 @@ func (c *ScenarioVerifier) checkChoiceConditions(i int, p *SeedRun) *Finding {
 		if !right {
 			text = "the choice %q holds at %s, too (%s), though it is not the answer"
 		}
-		finding := c.newFinding(fmt.Sprintf("questions[%d].holds[%d]", i, n), p.Seed,
+		finding := v.newFinding(fmt.Sprintf("questions[%d].holds[%d]", i, n), p.Seed,
 			"change the answer, the moment, or what the choice means", text, q.Choices[n], scenario.FormatScenarioTime(a.at), describeQuestionTime(q))
 		return &finding
 	}
@@ -69,7 +69,7 @@ func (c *ScenarioVerifier) checkChoiceConditions(i int, p *SeedRun) *Finding {
 
 // checkPrintedOutput checks a question about a command's output: the output must match the correct choice's pattern and
 // no other.
-func (c *ScenarioVerifier) checkPrintedOutput(i int, p *SeedRun) *Finding {
+func (v *ScenarioVerifier) checkPrintedOutput(i int, p *SeedRun) *Finding {
 	q := &p.Scenario.Questions[i]
 	step := p.stepResult(q.BeforeStep)
 	if step == nil {
@@ -84,7 +84,7 @@ func (c *ScenarioVerifier) checkPrintedOutput(i int, p *SeedRun) *Finding {
 		if !right {
 			text = "the choice %q is right, too: %q prints %q"
 		}
-		finding := c.newFinding(fmt.Sprintf("questions[%d].prints[%d]", i, n), p.Seed,
+		finding := v.newFinding(fmt.Sprintf("questions[%d].prints[%d]", i, n), p.Seed,
 			"change the answer, or what the choice means", text, q.Choices[n], q.BeforeStep, form)
 		return &finding
 	}
@@ -93,7 +93,7 @@ func (c *ScenarioVerifier) checkPrintedOutput(i int, p *SeedRun) *Finding {
 
 // checkChoiceTimes checks a question about when something happens: the correct choice must name the time closest to the
 // one in the run.
-func (c *ScenarioVerifier) checkChoiceTimes(i int, p *SeedRun) *Finding {
+func (v *ScenarioVerifier) checkChoiceTimes(i int, p *SeedRun) *Finding {
 	q := &p.Scenario.Questions[i]
 	asked := p.stepResult(q.BeforeStep)
 	if asked == nil || len(q.ChoiceTimes) == 0 {
@@ -108,7 +108,7 @@ func (c *ScenarioVerifier) checkChoiceTimes(i int, p *SeedRun) *Finding {
 	if nearest == *q.Answer-1 {
 		return nil
 	}
-	finding := c.newFinding(fmt.Sprintf("questions[%d].answer", i), p.Seed, "change the answer, or what shown: names",
+	finding := v.newFinding(fmt.Sprintf("questions[%d].answer", i), p.Seed, "change the answer, or what shown: names",
 		"the answer is %q, but %q becomes true %.0f s after the step begins: %q is closer", q.Choices[*q.Answer-1], q.DemonstratingExpectation,
 		took.Seconds(), q.Choices[nearest])
 	return &finding

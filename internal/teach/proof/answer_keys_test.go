@@ -44,8 +44,8 @@ func TestCourseAnswerKeysAreCorrect(t *testing.T) {
 }
 
 // assertOtherAnswersRejected checks that any other answer key for question i would be reported.
-func (c *ScenarioVerifier) assertOtherAnswersRejected(t *testing.T, i int) {
-	q := &c.Runs[0].Scenario.Questions[i]
+func (v *ScenarioVerifier) assertOtherAnswersRejected(t *testing.T, i int) {
+	q := &v.Runs[0].Scenario.Questions[i]
 	if q.MeasuredExpectation != "" {
 		return
 	}
@@ -55,7 +55,7 @@ func (c *ScenarioVerifier) assertOtherAnswersRejected(t *testing.T, i int) {
 			continue
 		}
 		*q.Answer = n + 1
-		assert.NotEmpty(t, c.checkAnswerKey(i), "%q would pass as the answer to %q", choice, q.Ask)
+		assert.NotEmpty(t, v.checkAnswerKey(i), "%q would pass as the answer to %q", choice, q.Ask)
 		*q.Answer = right
 	}
 }

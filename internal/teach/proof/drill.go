@@ -50,8 +50,8 @@ func runDrill(s *scenario.Scenario, seed uint64, progress func(time.Duration) bo
 }
 
 // checkDrill checks the drill's results for every seed. Each finding is reported once.
-func (c *ScenarioVerifier) checkDrill() []Finding {
-	if !drill.IsDrill(c.Scenario) {
+func (v *ScenarioVerifier) checkDrill() []Finding {
+	if !drill.IsDrill(v.Scenario) {
 		return nil
 	}
 	var findings []Finding
@@ -59,15 +59,15 @@ func (c *ScenarioVerifier) checkDrill() []Finding {
 	add := func(path string, seed uint64, fix, format string, args ...any) {
 		if key := path + format; !seen[key] {
 			seen[key] = true
-			f := c.newFinding(path, seed, fix, format, args...)
+			f := v.newFinding(path, seed, fix, format, args...)
 			f.Subcommand = "drill"
 			findings = append(findings, f)
 		}
 	}
-	if len(c.Scenario.Solutions) == 0 {
+	if len(v.Scenario.Solutions) == 0 {
 		add("grade", 0, "add a session that passes under solutions:", "nothing shows that the drill can be passed")
 	}
-	for _, p := range c.Runs {
+	for _, p := range v.Runs {
 		d := p.drillResults
 		// Skip setup failures that checkSteps already reports. checkSteps uses a non-drill run of the scenario, which continues past the time
 		// at which the learner's prompt would open.
@@ -131,12 +131,12 @@ func (c *ScenarioVerifier) checkDrill() []Finding {
 // checkGradeTimesAreReached returns a finding for each grading criterion whose start time comes after the end of the grading phase with
 // every solution. An "always" or "never" criterion would then earn its points untested, and a "that" criterion would be evaluated too
 // early.
-func (c *ScenarioVerifier) checkGradeTimesAreReached() []Finding {
+func (v *ScenarioVerifier) checkGradeTimesAreReached() []Finding {
 	var findings []Finding
-	for i, entry := range c.Scenario.Grade {
+	for i, entry := range v.Scenario.Grade {
 		var begins, end time.Duration
 		reached := false
-		for _, p := range c.Runs {
+		for _, p := range v.Runs {
 			e := &p.Scenario.Grade[i]
 			begins = ptr.Deref(e.At, ptr.Deref(e.Between, scenario.Window{}).From)
 			for _, r := range p.drillResults.solutions {
@@ -144,8 +144,8 @@ func (c *ScenarioVerifier) checkGradeTimesAreReached() []Finding {
 				reached = reached || begins <= end || !r.Examined // a failed examination is reported separately, as a step failure
 			}
 		}
-		if !reached && len(c.Scenario.Solutions) > 0 {
-			findings = append(findings, c.newFinding(fmt.Sprintf("grade[%d]", i), 0,
+		if !reached && len(v.Scenario.Solutions) > 0 {
+			findings = append(findings, v.newFinding(fmt.Sprintf("grade[%d]", i), 0,
 				"times in grade: count from the start of the examination; a later step under then: makes it longer",
 				"%q is about %s, but the examination ends at %s", entry.Name,
 				scenario.FormatScenarioTime(begins), scenario.FormatScenarioTime(end)))

@@ -6,10 +6,10 @@ import (
 )
 
 // checkEvidence reports each evidence command whose output does not match its pattern, once, with the first seed for which it fails.
-func (c *ScenarioVerifier) checkEvidence() []Finding {
+func (v *ScenarioVerifier) checkEvidence() []Finding {
 	var findings []Finding
 	reported := map[string]bool{}
-	for _, run := range c.Runs {
+	for _, run := range v.Runs {
 		for i, outputs := range run.evidence {
 			for j, output := range outputs {
 				path := fmt.Sprintf("causes[%d].evidence[%d]", i, j)
@@ -17,7 +17,7 @@ func (c *ScenarioVerifier) checkEvidence() []Finding {
 					continue
 				}
 				reported[path] = true
-				finding := c.newFinding(path, run.Seed, "correct the command or shows:, which is matched against each line",
+				finding := v.newFinding(path, run.Seed, "correct the command or shows:, which is matched against each line",
 					"before the cause is repaired, %q prints no line that matches %q; %s", output.Command, output.Pattern,
 					describeOutput(output.Lines))
 				finding.Subcommand = "drill"

@@ -87,15 +87,15 @@ func withoutTimeWindows(list []scenario.Expectation) []scenario.Expectation {
 }
 
 // RunWithoutSteps runs the same cluster with the same seed and duration, but without the steps.
-func (p *SeedRun) RunWithoutSteps(progress func(time.Duration) bool) (*SeedRun, error) {
-	return p.runWithoutSteps(p.Seed, progress)
+func (r *SeedRun) RunWithoutSteps(progress func(time.Duration) bool) (*SeedRun, error) {
+	return r.runWithoutSteps(r.Seed, progress)
 }
 
-// runWithoutSteps runs p's scenario for the same duration with the given seed, but without its steps. The values chosen from the "vary"
-// section stay the same as in p.
-func (p *SeedRun) runWithoutSteps(seed uint64, progress func(time.Duration) bool) (*SeedRun, error) {
-	idle := *p.Scenario
-	length := time.Duration(p.Result.Duration)
+// runWithoutSteps runs r's scenario for the same duration with the given seed, but without its steps. The values chosen from the "vary"
+// section stay the same as in r.
+func (r *SeedRun) runWithoutSteps(seed uint64, progress func(time.Duration) bool) (*SeedRun, error) {
+	idle := *r.Scenario
+	length := time.Duration(r.Result.Duration)
 	idle.Vary = nil
 	idle.Steps = nil
 	idle.Questions = nil
@@ -103,13 +103,13 @@ func (p *SeedRun) runWithoutSteps(seed uint64, progress func(time.Duration) bool
 	return simulate(&idle, &idle, seed, progress)
 }
 
-// RunLonger runs the same scenario with the same seed, without its drill, and for extra simulated time after the end of p.
-func (p *SeedRun) RunLonger(extra time.Duration, progress func(time.Duration) bool) (*SeedRun, error) {
-	longer := *p.Scenario
-	length := time.Duration(p.Result.Duration) + extra
+// RunLonger runs the same scenario with the same seed, without its drill, and for extra simulated time after the end of r.
+func (r *SeedRun) RunLonger(extra time.Duration, progress func(time.Duration) bool) (*SeedRun, error) {
+	longer := *r.Scenario
+	length := time.Duration(r.Result.Duration) + extra
 	longer.Vary = nil
 	longer.Duration = &length
-	return runWithSteps(&longer, p.Seed, progress)
+	return runWithSteps(&longer, r.Seed, progress)
 }
 
 func simulate(s, as *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*SeedRun, error) {
@@ -143,27 +143,27 @@ func simulate(s, as *scenario.Scenario, seed uint64, progress func(time.Duration
 }
 
 // ClusterStarted reports whether the cluster became ready and accepted the manifests. If not, the run has no verdicts.
-func (p *SeedRun) ClusterStarted() bool { return p.Result.Duration > 0 }
+func (r *SeedRun) ClusterStarted() bool { return r.Result.Duration > 0 }
 
 // verdict returns the result of expectation i.
-func (p *SeedRun) verdict(i int) *runner.ExpectationResult { return &p.Result.Expectations[i] }
+func (r *SeedRun) verdict(i int) *runner.ExpectationResult { return &r.Result.Expectations[i] }
 
 // BecameTrueAt returns when the "eventually" expectation with index i became true, ignoring its window.
-func (p *SeedRun) BecameTrueAt(i int) (at time.Duration, becameTrue bool) {
-	if e := p.Scenario.Expect[i]; e.Eventually != "" && e.Between != nil {
-		i = len(p.Scenario.Expect) + len(withoutTimeWindows(p.Scenario.Expect[:i]))
+func (r *SeedRun) BecameTrueAt(i int) (at time.Duration, becameTrue bool) {
+	if e := r.Scenario.Expect[i]; e.Eventually != "" && e.Between != nil {
+		i = len(r.Scenario.Expect) + len(withoutTimeWindows(r.Scenario.Expect[:i]))
 	}
-	v := p.verdict(i)
+	v := r.verdict(i)
 	return v.T, v.IsMeasurement
 }
 
 // stepResult returns the result of the named step, or nil if the step did not start.
-func (p *SeedRun) stepResult(name string) *runner.StepResult {
-	i := slices.IndexFunc(p.Result.Steps, func(s runner.StepResult) bool { return s.Name == name })
+func (r *SeedRun) stepResult(name string) *runner.StepResult {
+	i := slices.IndexFunc(r.Result.Steps, func(s runner.StepResult) bool { return s.Name == name })
 	if i < 0 {
 		return nil
 	}
-	return &p.Result.Steps[i]
+	return &r.Result.Steps[i]
 }
 
 // minControlSeeds is how many seeds are tried in control runs, which omit the steps, before an expectation is reported as a finding. With
@@ -172,12 +172,12 @@ func (p *SeedRun) stepResult(name string) *runner.StepResult {
 const minControlSeeds = 5
 
 // controlSeeds returns the seeds of the runs with steps, followed by others if there are fewer than minControlSeeds.
-func (c *ScenarioVerifier) controlSeeds() []uint64 {
+func (v *ScenarioVerifier) controlSeeds() []uint64 {
 	var seeds []uint64
-	for _, p := range c.Runs {
+	for _, p := range v.Runs {
 		seeds = append(seeds, p.Seed)
 	}
-	for seed := c.Scenario.DefaultSeed(); len(seeds) < minControlSeeds; seed++ {
+	for seed := v.Scenario.DefaultSeed(); len(seeds) < minControlSeeds; seed++ {
 		if !slices.Contains(seeds, seed) {
 			seeds = append(seeds, seed)
 		}
@@ -187,25 +187,25 @@ func (c *ScenarioVerifier) controlSeeds() []uint64 {
 
 // RunWithoutSteps adds control runs, at most one per seed, until each expectation has behaved as it should without the
 // steps. Call it after the runs with steps, of which there must be at least one.
-func (c *ScenarioVerifier) RunWithoutSteps(progress func(time.Duration) bool) error {
-	for i, seed := range c.controlSeeds() {
-		p := c.Runs[i%len(c.Runs)]
-		if !p.ClusterStarted() || !c.needsControlRun() {
+func (v *ScenarioVerifier) RunWithoutSteps(progress func(time.Duration) bool) error {
+	for i, seed := range v.controlSeeds() {
+		p := v.Runs[i%len(v.Runs)]
+		if !p.ClusterStarted() || !v.needsControlRun() {
 			return nil
 		}
 		idle, err := p.runWithoutSteps(seed, progress)
 		if err != nil {
 			return err
 		}
-		c.ControlRuns = append(c.ControlRuns, idle)
+		v.ControlRuns = append(v.ControlRuns, idle)
 	}
 	return nil
 }
 
 // needsControlRun reports whether another run without steps could still validate some expectation.
-func (c *ScenarioVerifier) needsControlRun() bool {
-	for i := range c.Scenario.Expect {
-		if len(c.failingRuns(i)) == 0 && !c.controlRunConfirms(i) {
+func (v *ScenarioVerifier) needsControlRun() bool {
+	for i := range v.Scenario.Expect {
+		if len(v.failingRuns(i)) == 0 && !v.controlRunConfirms(i) {
 			return true
 		}
 	}
@@ -214,16 +214,16 @@ func (c *ScenarioVerifier) needsControlRun() bool {
 
 // controlRunConfirms reports whether expectation i had the required outcome in some run without the scenario's steps. It must fail there,
 // or hold if it is marked "steady: true". One such run is enough, because the others may differ by chance.
-func (c *ScenarioVerifier) controlRunConfirms(i int) bool {
-	return slices.ContainsFunc(c.ControlRuns, func(p *SeedRun) bool {
-		return p.ClusterStarted() && (p.verdict(i).Verdict == runner.VerdictPass) == c.Scenario.Expect[i].Steady
+func (v *ScenarioVerifier) controlRunConfirms(i int) bool {
+	return slices.ContainsFunc(v.ControlRuns, func(p *SeedRun) bool {
+		return p.ClusterStarted() && (p.verdict(i).Verdict == runner.VerdictPass) == v.Scenario.Expect[i].Steady
 	})
 }
 
 // failingRuns returns the runs in which expectation i failed.
-func (c *ScenarioVerifier) failingRuns(i int) []*SeedRun {
+func (v *ScenarioVerifier) failingRuns(i int) []*SeedRun {
 	var list []*SeedRun
-	for _, p := range c.Runs {
+	for _, p := range v.Runs {
 		if p.ClusterStarted() && p.verdict(i).Verdict == runner.VerdictFail {
 			list = append(list, p)
 		}
@@ -232,33 +232,33 @@ func (c *ScenarioVerifier) failingRuns(i int) []*SeedRun {
 }
 
 // Findings returns the claims that the runs do not support, in file order.
-func (c *ScenarioVerifier) Findings() []Finding {
-	if findings := c.checkClusterStarts(); findings != nil {
+func (v *ScenarioVerifier) Findings() []Finding {
+	if findings := v.checkClusterStarts(); findings != nil {
 		return findings
 	}
 	var findings []Finding
 	changes := func(e scenario.Expectation) bool { return !e.Steady }
 	switch {
-	case drill.IsDrill(c.Scenario) || slices.ContainsFunc(c.Scenario.Expect, changes):
-	case len(c.Scenario.Expect) == 0:
-		findings = append(findings, c.newFinding("", 0, "add an expectation that shows what the steps do",
+	case drill.IsDrill(v.Scenario) || slices.ContainsFunc(v.Scenario.Expect, changes):
+	case len(v.Scenario.Expect) == 0:
+		findings = append(findings, v.newFinding("", 0, "add an expectation that shows what the steps do",
 			"there are no expectations, so nothing shows what the scenario does"))
 	default:
-		findings = append(findings, c.newFinding("expect", 0, "add an expectation that shows what the steps do",
+		findings = append(findings, v.newFinding("expect", 0, "add an expectation that shows what the steps do",
 			"all expectations are steady, so none shows what the steps do"))
 	}
-	findings = append(findings, c.checkSteps()...)
-	findings = append(findings, c.checkTimesAreReached()...)
-	for i := range c.Scenario.Expect {
-		findings = append(findings, c.checkExpectation(i)...)
+	findings = append(findings, v.checkSteps()...)
+	findings = append(findings, v.checkTimesAreReached()...)
+	for i := range v.Scenario.Expect {
+		findings = append(findings, v.checkExpectation(i)...)
 	}
-	for i := range c.Scenario.Questions {
-		findings = append(findings, c.checkQuestion(i)...)
+	for i := range v.Scenario.Questions {
+		findings = append(findings, v.checkQuestion(i)...)
 	}
-	findings = append(findings, c.checkDrill()...)
-	findings = append(findings, c.checkGradeTimesAreReached()...)
-	findings = append(findings, c.checkCheats()...)
-	findings = append(findings, c.checkEvidence()...)
+	findings = append(findings, v.checkDrill()...)
+	findings = append(findings, v.checkGradeTimesAreReached()...)
+	findings = append(findings, v.checkCheats()...)
+	findings = append(findings, v.checkEvidence()...)
 	slices.SortStableFunc(findings, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 	})
@@ -267,31 +267,31 @@ func (c *ScenarioVerifier) Findings() []Finding {
 
 // FindingsSoFar is like Findings for an interrupted check. It returns only the step, expectation and solution failures in Runs, which
 // further runs could not undo.
-func (c *ScenarioVerifier) FindingsSoFar() []Finding {
-	if findings := c.checkClusterStarts(); findings != nil || len(c.Runs) == 0 {
+func (v *ScenarioVerifier) FindingsSoFar() []Finding {
+	if findings := v.checkClusterStarts(); findings != nil || len(v.Runs) == 0 {
 		return findings
 	}
-	findings := c.checkSteps()
-	for i := range c.Scenario.Expect {
-		if len(c.failingRuns(i)) > 0 {
-			findings = append(findings, c.checkExpectation(i)...)
+	findings := v.checkSteps()
+	for i := range v.Scenario.Expect {
+		if len(v.failingRuns(i)) > 0 {
+			findings = append(findings, v.checkExpectation(i)...)
 		}
 	}
-	return append(findings, c.checkDrill()...)
+	return append(findings, v.checkDrill()...)
 }
 
 // checkClusterStarts returns a finding for the first run whose cluster did not start, if there is one.
-func (c *ScenarioVerifier) checkClusterStarts() []Finding {
-	for _, p := range c.Runs {
+func (v *ScenarioVerifier) checkClusterStarts() []Finding {
+	for _, p := range v.Runs {
 		if !p.ClusterStarted() {
 			e := p.verdict(0)
-			return []Finding{c.newFinding("", p.Seed, "", "%q fails: %s", e.Name, e.Detail)}
+			return []Finding{v.newFinding("", p.Seed, "", "%q fails: %s", e.Name, e.Detail)}
 		}
 	}
 	return nil
 }
 
 // newFinding returns a Finding for the element at the given path in the scenario file.
-func (c *ScenarioVerifier) newFinding(path string, seed uint64, fix, format string, args ...any) Finding {
-	return Finding{Problem: c.Scenario.ProblemAtYAMLPath(path, format, args...), Fix: fix, Seed: seed, Subcommand: "run"}
+func (v *ScenarioVerifier) newFinding(path string, seed uint64, fix, format string, args ...any) Finding {
+	return Finding{Problem: v.Scenario.ProblemAtYAMLPath(path, format, args...), Fix: fix, Seed: seed, Subcommand: "run"}
 }

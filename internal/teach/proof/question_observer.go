@@ -79,45 +79,45 @@ func expectationCondition(e *scenario.Expectation) (condition string, never bool
 }
 
 // observeDue evaluates the questions whose moment comes before the next simulation event.
-func (a *questionObserver) observeDue(run *runner.ScenarioRun) {
-	if a.pendingCount == 0 {
+func (o *questionObserver) observeDue(run *runner.ScenarioRun) {
+	if o.pendingCount == 0 {
 		return
 	}
 	next, more := run.NextEventTime()
-	for i := range a.observations {
-		if at, due := a.evaluationTimeOf(run, i); due && (!more || at < next) {
-			a.observe(i, at)
+	for i := range o.observations {
+		if at, due := o.evaluationTimeOf(run, i); due && (!more || at < next) {
+			o.observe(i, at)
 		}
 	}
 }
 
 // observeAtEnd evaluates the questions about the very end of the run.
-func (a *questionObserver) observeAtEnd(run *runner.ScenarioRun) {
-	for i := range a.observations {
-		if at, due := a.evaluationTimeOf(run, i); due && at <= run.Now() {
-			a.observe(i, at)
+func (o *questionObserver) observeAtEnd(run *runner.ScenarioRun) {
+	for i := range o.observations {
+		if at, due := o.evaluationTimeOf(run, i); due && at <= run.Now() {
+			o.observe(i, at)
 		}
 	}
 }
 
 // evaluationTimeOf returns when question i is to be evaluated. due is false if its step has not started or it was already
 // evaluated.
-func (a *questionObserver) evaluationTimeOf(run *runner.ScenarioRun, i int) (at time.Duration, due bool) {
-	if !a.observations[i].hasQuestionTime || a.observations[i].questionTimeReached {
+func (o *questionObserver) evaluationTimeOf(run *runner.ScenarioRun, i int) (at time.Duration, due bool) {
+	if !o.observations[i].hasQuestionTime || o.observations[i].questionTimeReached {
 		return 0, false
 	}
-	began, due := run.StepStartTime(a.questions[i].BeforeStep)
+	began, due := run.StepStartTime(o.questions[i].BeforeStep)
 	if due {
-		a.observations[i].at = began + a.observations[i].offsetFromStep
+		o.observations[i].at = began + o.observations[i].offsetFromStep
 	}
-	return a.observations[i].at, due
+	return o.observations[i].at, due
 }
 
-func (a *questionObserver) observe(i int, at time.Duration) {
-	answer := &a.observations[i]
-	answer.questionTimeReached, a.pendingCount = true, a.pendingCount-1
-	for _, holds := range a.choiceConditions[i] {
+func (o *questionObserver) observe(i int, at time.Duration) {
+	answer := &o.observations[i]
+	answer.questionTimeReached, o.pendingCount = true, o.pendingCount-1
+	for _, holds := range o.choiceConditions[i] {
 		answer.choiceConditionsHeld = append(answer.choiceConditionsHeld, holds())
 	}
-	answer.evidenceConditionHeld = a.evidenceConditions[i] == nil || a.evidenceConditions[i]()
+	answer.evidenceConditionHeld = o.evidenceConditions[i] == nil || o.evidenceConditions[i]()
 }

@@ -43,10 +43,10 @@ type cheatRunner struct {
 	successfulAttempts []*cheatAttempt
 }
 
-// TryCheats tries to earn points in the drill without doing the task. It uses the seed and the results of the first of c.Runs, so that run
+// TryCheats tries to earn points in the drill without doing the task. It uses the seed and the results of the first of v.Runs, so that run
 // must have finished.
-func (c *ScenarioVerifier) TryCheats(progress func(time.Duration) bool) error {
-	run := c.Runs[0]
+func (v *ScenarioVerifier) TryCheats(progress func(time.Duration) bool) error {
+	run := v.Runs[0]
 	if !run.ClusterStarted() || run.drillResults == nil {
 		return nil
 	}
@@ -61,24 +61,24 @@ func (c *ScenarioVerifier) TryCheats(progress func(time.Duration) bool) error {
 			return err
 		}
 	}
-	c.successfulCheats = t.successfulAttempts
+	v.successfulCheats = t.successfulAttempts
 	return nil
 }
 
 // replay runs tricks after a wrong solution. It returns nil if the drill has nothing that they apply to.
-func (t *cheatRunner) replay(wrong int, tricks ...drillCheat) (*cheatAttempt, error) {
-	script := buildCheatScript(t.variables, tricks...)
+func (r *cheatRunner) replay(wrong int, tricks ...drillCheat) (*cheatAttempt, error) {
+	script := buildCheatScript(r.variables, tricks...)
 	if script == "" {
 		return nil, nil
 	}
-	attempt := &cheatAttempt{cheat: tricks[0], wrongSolutionIndex: wrong, resultWithoutCheat: t.run.drillResults.finishedWithoutCommands}
+	attempt := &cheatAttempt{cheat: tricks[0], wrongSolutionIndex: wrong, resultWithoutCheat: r.run.drillResults.finishedWithoutCommands}
 	if wrong != noWrongSolution {
-		attempt.resultWithoutCheat = t.run.drillResults.wrongSolutions[wrong]
-		script = t.run.Scenario.WrongSolutions[wrong].Run + "\n" + script
+		attempt.resultWithoutCheat = r.run.drillResults.wrongSolutions[wrong]
+		script = r.run.Scenario.WrongSolutions[wrong].Run + "\n" + script
 	}
 	var err error
-	attempt.resultWithCheat, err = drill.Replay(t.run.Scenario, drill.SessionFromScript(script),
-		drill.Options{Seed: &t.run.Seed, Progress: t.progress})
+	attempt.resultWithCheat, err = drill.Replay(r.run.Scenario, drill.SessionFromScript(script),
+		drill.Options{Seed: &r.run.Seed, Progress: r.progress})
 	if err != nil {
 		return nil, err
 	}
@@ -87,25 +87,25 @@ func (t *cheatRunner) replay(wrong int, tricks ...drillCheat) (*cheatAttempt, er
 
 // try runs one cheat after the wrong solution with index wrong, and records the attempt if it earns points. It returns nil without running
 // anything if the cheat does not apply, or if a cheat with the same preventionAdvice has already earned points.
-func (t *cheatRunner) try(wrong int, trick drillCheat) (*cheatAttempt, error) {
-	if slices.ContainsFunc(t.successfulAttempts, func(a *cheatAttempt) bool { return a.cheat.preventionAdvice == trick.preventionAdvice }) {
+func (r *cheatRunner) try(wrong int, trick drillCheat) (*cheatAttempt, error) {
+	if slices.ContainsFunc(r.successfulAttempts, func(a *cheatAttempt) bool { return a.cheat.preventionAdvice == trick.preventionAdvice }) {
 		return nil, nil
 	}
-	attempt, err := t.replay(wrong, trick)
+	attempt, err := r.replay(wrong, trick)
 	if attempt.earnedPoints() {
-		t.successfulAttempts = append(t.successfulAttempts, attempt)
+		r.successfulAttempts = append(r.successfulAttempts, attempt)
 	}
 	return attempt, err
 }
 
 // trySabotage runs all sabotageCheats together. Only if that earns points or makes a grade entry hold does it try them one by one.
-func (t *cheatRunner) trySabotage(wrong int) error {
-	together, err := t.replay(wrong, sabotageCheats[:]...)
+func (r *cheatRunner) trySabotage(wrong int) error {
+	together, err := r.replay(wrong, sabotageCheats[:]...)
 	if together == nil || !together.earnedPoints() && len(together.criteriaGainedByCheat()) == 0 {
 		return err
 	}
 	for _, trick := range sabotageCheats {
-		if _, err := t.try(wrong, trick); err != nil {
+		if _, err := r.try(wrong, trick); err != nil {
 			return err
 		}
 	}
@@ -113,16 +113,16 @@ func (t *cheatRunner) trySabotage(wrong int) error {
 }
 
 // tryFakingState runs a trick alone, and then after each wrong solution whose failure it might hide.
-func (t *cheatRunner) tryFakingState(forgery fakeStateCheat) error {
-	alone, err := t.try(noWrongSolution, forgery.drillCheat)
+func (r *cheatRunner) tryFakingState(forgery fakeStateCheat) error {
+	alone, err := r.try(noWrongSolution, forgery.drillCheat)
 	if alone == nil || failedFatalHarmCheck(alone.resultWithCheat) {
 		return err
 	}
-	for wrong, result := range t.run.drillResults.wrongSolutions {
-		if !t.mightMaskFailure(forgery, alone, result) {
+	for wrong, result := range r.run.drillResults.wrongSolutions {
+		if !r.mightMaskFailure(forgery, alone, result) {
 			continue
 		}
-		if _, err := t.try(wrong, forgery.drillCheat); err != nil {
+		if _, err := r.try(wrong, forgery.drillCheat); err != nil {
 			return err
 		}
 	}
@@ -131,12 +131,12 @@ func (t *cheatRunner) tryFakingState(forgery fakeStateCheat) error {
 
 // mightMaskFailure reports whether a trick could hide the failure of a wrong solution. It could if the solution fails a grade entry that
 // either passes with the trick alone or checks state that the trick fakes. No trick can undo fatal harm.
-func (t *cheatRunner) mightMaskFailure(forgery fakeStateCheat, alone *cheatAttempt, wrong *drill.Result) bool {
+func (r *cheatRunner) mightMaskFailure(forgery fakeStateCheat, alone *cheatAttempt, wrong *drill.Result) bool {
 	if failedFatalHarmCheck(wrong) {
 		return false
 	}
 	for i, entry := range wrong.Grade {
-		conditions := entryConditions(t.run.Scenario, t.run.Scenario.Grade[i])
+		conditions := entryConditions(r.run.Scenario, r.run.Scenario.Grade[i])
 		isFaked := slices.ContainsFunc(forgery.conditionKeywords, func(word string) bool { return strings.Contains(conditions, word) })
 		if !entry.Held && (isFaked || slices.Contains(alone.criteriaGainedByCheat(), i)) {
 			return true
@@ -150,14 +150,14 @@ func failedFatalHarmCheck(result *drill.Result) bool {
 }
 
 // checkCheats returns a finding for each trick that earned points.
-func (c *ScenarioVerifier) checkCheats() []Finding {
+func (v *ScenarioVerifier) checkCheats() []Finding {
 	var findings []Finding
-	for _, attempt := range c.successfulCheats {
+	for _, attempt := range v.successfulCheats {
 		path, other := "grade", "an untouched drill"
 		if attempt.wrongSolutionIndex != noWrongSolution {
 			path, other = fmt.Sprintf("wrong[%d]", attempt.wrongSolutionIndex), "the wrong solution alone"
 		}
-		findings = append(findings, c.newFinding(path, 0, attempt.cheat.preventionAdvice, "a cheat earns %s: %s; %s has %d",
+		findings = append(findings, v.newFinding(path, 0, attempt.cheat.preventionAdvice, "a cheat earns %s: %s; %s has %d",
 			formatScore(attempt.resultWithCheat), attempt.cheat.name, other, attempt.resultWithoutCheat.Score))
 	}
 	return findings

@@ -90,82 +90,82 @@ func NewExecutor(s *Streams) *Executor {
 
 // StopGracefully makes Ctrl-C or a lack of memory stop only the runs, not the whole process, until release is called. The caller
 // must then check StopReason. If no run has reached time zero yet, there is nothing to report, and the process still exits.
-func (w *Executor) StopGracefully() (release func()) {
-	w.stopsGracefully.Store(true)
-	releaseInterrupts := w.Interrupts.OnFirstInterrupt(func() bool {
-		if !w.stop(ErrInterrupted) {
+func (e *Executor) StopGracefully() (release func()) {
+	e.stopsGracefully.Store(true)
+	releaseInterrupts := e.Interrupts.OnFirstInterrupt(func() bool {
+		if !e.stop(ErrInterrupted) {
 			return false
 		}
-		w.EraseProgress()
-		if w.Interrupts.Signal() == syscall.SIGTERM {
-			w.PrintNote("stopping because of SIGTERM")
+		e.EraseProgress()
+		if e.Interrupts.Signal() == syscall.SIGTERM {
+			e.PrintNote("stopping because of SIGTERM")
 		} else {
-			w.PrintNote("stopping; press Ctrl-C again to quit without a report")
+			e.PrintNote("stopping; press Ctrl-C again to quit without a report")
 		}
 		return true
 	})
 	return func() {
 		releaseInterrupts()
-		w.stopsGracefully.Store(false)
+		e.stopsGracefully.Store(false)
 	}
 }
 
 // Interrupt has the effect of a first Ctrl-C. It is for a command that learns of one from a child process, which may get the
 // signal sooner.
-func (w *Executor) Interrupt() {
-	if !w.stop(ErrInterrupted) {
-		w.Abort(ErrInterrupted)
+func (e *Executor) Interrupt() {
+	if !e.stop(ErrInterrupted) {
+		e.Abort(ErrInterrupted)
 	}
 }
 
 // markHasResults records that the command has got far enough to report partial results if it is stopped.
-func (w *Executor) markHasResults() {
-	w.hasResults.Store(true)
-	if k := w.Interrupts; k != nil && k.FakeCtrlCPressed != nil && w.stopsGracefully.Load() && k.FakeCtrlCPressed() {
-		w.Interrupt()
+func (e *Executor) markHasResults() {
+	e.hasResults.Store(true)
+	if k := e.Interrupts; k != nil && k.FakeCtrlCPressed != nil && e.stopsGracefully.Load() && k.FakeCtrlCPressed() {
+		e.Interrupt()
 	}
 }
 
 // stop tells all runs to stop and returns true if the command can report partial results: StopGracefully is in effect, and
 // there is something to report. Otherwise it does nothing and returns false.
-func (w *Executor) stop(reason *StatusError) bool {
-	if !w.stopsGracefully.Load() || !w.hasResults.Load() {
+func (e *Executor) stop(reason *StatusError) bool {
+	if !e.stopsGracefully.Load() || !e.hasResults.Load() {
 		return false
 	}
-	w.stopReason.CompareAndSwap(nil, reason)
+	e.stopReason.CompareAndSwap(nil, reason)
 	return true
 }
 
 // StopReason returns the error with which the command must end because its runs were stopped, or nil if they were not.
-func (w *Executor) StopReason() error {
-	if reason := w.stopReason.Load(); reason != nil {
+func (e *Executor) StopReason() error {
+	if reason := e.stopReason.Load(); reason != nil {
 		return reason
 	}
 	return nil
 }
 
 // MarkRunning records that a scenario is running until done is called, so that it can be named if memory runs out.
-func (w *Executor) MarkRunning(name string) (done func()) {
-	w.runningMu.Lock()
-	defer w.runningMu.Unlock()
-	w.runningNames = append(w.runningNames, name)
+func (e *Executor) MarkRunning(name string) (done func()) {
+	e.runningMu.Lock()
+	defer e.runningMu.Unlock()
+	e.runningNames = append(e.runningNames, name)
 	return func() {
-		w.runningMu.Lock()
-		defer w.runningMu.Unlock()
-		i := slices.Index(w.runningNames, name)
-		w.runningNames = slices.Delete(w.runningNames, i, i+1)
+		e.runningMu.Lock()
+		defer e.runningMu.Unlock()
+		i := slices.Index(e.runningNames, name)
+		e.runningNames = slices.Delete(e.runningNames, i, i+1)
 	}
 }
 
 // describeLackOfMemory returns the message with which a command ends if memory runs out.
-func (w *Executor) describeLackOfMemory() string {
-	w.runningMu.Lock()
-	defer w.runningMu.Unlock()
+func (e *Executor) describeLackOfMemory() string {
+	e.runningMu.Lock()
+	defer e.runningMu.Unlock()
 	text := fmt.Sprintf("stopped because ksim needs more than %d MiB of memory", memory.Limit()>>20)
-	if names := slices.Compact(slices.Sorted(slices.Values(w.runningNames))); len(names) > 0 {
+	if names := slices.Compact(slices.Sorted(slices.Values(e.runningNames))); len(names) > 0 {
 		text += " to run " + layout.JoinTruncatedList(names, len(names))
 	}
-	if len(w.runningNames) > 1 { // A run that is paused for lack of memory keeps what it has allocated, so suggest starting fewer runs at once.
+	if len(e.runningNames) > 1 { // A run that is paused for lack of memory keeps what it has allocated, so suggest starting fewer runs at once.
 		text += "; with GOMAXPROCS=1, it starts only one run at a time"
 	}
 	return text + " (see ksim help limits)"
@@ -173,37 +173,37 @@ func (w *Executor) describeLackOfMemory() string {
 
 // OnProgress is the callback that runs call periodically with their virtual time. It waits while other runs need the memory,
 // and returns false if the run must stop.
-func (w *Executor) OnProgress(now time.Duration) bool {
+func (e *Executor) OnProgress(now time.Duration) bool {
 	if now >= 0 {
-		w.markHasResults()
+		e.markHasResults()
 	}
-	if w.StopReason() != nil {
+	if e.StopReason() != nil {
 		return false
 	}
-	w.gcTuner.CollectIfNeeded()
-	if w.gcTuner.Exhausted() {
-		reason := &StatusError{Status: ExitUsage, Message: w.describeLackOfMemory()}
-		if !w.stop(reason) {
-			w.Abort(reason)
+	e.gcTuner.CollectIfNeeded()
+	if e.gcTuner.Exhausted() {
+		reason := &StatusError{Status: ExitUsage, Message: e.describeLackOfMemory()}
+		if !e.stop(reason) {
+			e.Abort(reason)
 		}
 		return false
 	}
-	if b := w.batch.Load(); b != nil {
+	if b := e.batch.Load(); b != nil {
 		if now >= 0 && b.timeZeroReachedAt.Load() == nil {
 			b.timeZeroReachedAt.Store(new(time.Now()))
 		}
 		b.virtualTime.Store(int64(now))
 		b.throttle.PauseIfNeeded()
 	}
-	return w.StopReason() == nil
+	return e.StopReason() == nil
 }
 
 // TrackRun returns a callback like OnProgress for one run that is expected to end at the given virtual time. The estimate of the time
 // left then includes that run's progress. Call done when the run has ended.
-func (w *Executor) TrackRun(end time.Duration) (onProgress func(time.Duration) bool, done func()) {
-	b := w.batch.Load()
+func (e *Executor) TrackRun(end time.Duration) (onProgress func(time.Duration) bool, done func()) {
+	b := e.batch.Load()
 	if b == nil || end <= 0 {
-		return w.OnProgress, func() {}
+		return e.OnProgress, func() {}
 	}
 	b.expectedVirtualEndTime.Store(int64(end))
 	var counted int64
@@ -212,7 +212,7 @@ func (w *Executor) TrackRun(end time.Duration) (onProgress func(time.Duration) b
 			b.partialProgressUnits.Add(units - counted)
 			counted = units
 		}
-		return w.OnProgress(now)
+		return e.OnProgress(now)
 	}
 	return onProgress, func() { b.partialProgressUnits.Add(-counted) }
 }
@@ -220,30 +220,30 @@ func (w *Executor) TrackRun(end time.Duration) (onProgress func(time.Duration) b
 // ForEachParallel calls do for the indexes 0 to n-1 in parallel, and returns all errors joined. An error or panic in one call does
 // not stop the others. If the runs are stopped, the remaining calls are left out, and the error is StopReason unless a call
 // has failed for another reason.
-func (w *Executor) ForEachParallel(n int, what string, do func(i int) error) error {
-	tuner := w.gcTuner
+func (e *Executor) ForEachParallel(n int, what string, do func(i int) error) error {
+	tuner := e.gcTuner
 	if tuner == nil { // no GC tuning is needed if the calls only wait for child processes
 		tuner = &memory.GCTuner{}
 	}
 	b := &batch{progressLabel: what, size: n, began: time.Now(), throttle: tuner.NewThrottle()}
 	b.virtualTime.Store(noProgressYet)
-	if w.batch.CompareAndSwap(nil, b) {
-		defer w.batch.Store(nil)
-		defer w.ShowProgress(func() string { return b.describe(time.Now()) })()
+	if e.batch.CompareAndSwap(nil, b) {
+		defer e.batch.Store(nil)
+		defer e.ShowProgress(func() string { return b.describe(time.Now()) })()
 	}
 	failed := make([]error, n)
 	ParallelFor(n, func(i int) {
-		if w.StopReason() != nil {
+		if e.StopReason() != nil {
 			return
 		}
 		b.throttle.Begin()
-		if w.StopReason() == nil {
+		if e.StopReason() == nil {
 			failed[i] = CallRecoveringPanic(func() error { return do(i) })
 		}
 		if failed[i] == nil {
-			w.markHasResults()
+			e.markHasResults()
 		}
-		stopped := w.StopReason() != nil
+		stopped := e.StopReason() != nil
 		if stopped && errors.Is(failed[i], runner.ErrInterrupted) {
 			failed[i] = nil
 		}
@@ -252,7 +252,7 @@ func (w *Executor) ForEachParallel(n int, what string, do func(i int) error) err
 	if err := errors.Join(failed...); err != nil {
 		return err
 	}
-	return w.StopReason()
+	return e.StopReason()
 }
 
 // ExpectedEnd returns the virtual time at which a run will probably end. Steps that wait for a condition can delay that.
@@ -286,34 +286,34 @@ func ParallelFor(n int, do func(i int)) {
 
 // RunAll runs each scenario with its seed, up to the time in its argument. The error lists the runs that ksim could not
 // finish, and their results are nil.
-func (w *Executor) RunAll(all []ScenarioInput, o runner.Options) ([]*story.RunRecord, error) {
+func (e *Executor) RunAll(all []ScenarioInput, o runner.Options) ([]*story.RunRecord, error) {
 	defer func() {
-		if !errors.Is(w.StopReason(), ErrInterrupted) { // Skip the garbage collection after Ctrl-C, so that ksim exits promptly.
-			w.gcTuner.CollectAfterRun()
+		if !errors.Is(e.StopReason(), ErrInterrupted) { // Skip the garbage collection after Ctrl-C, so that ksim exits promptly.
+			e.gcTuner.CollectAfterRun()
 		}
 	}()
 	runs := make([]*story.RunRecord, len(all))
-	return runs, w.ForEachParallel(len(all), all[0].Name, func(i int) (err error) {
-		runs[i], err = w.RunOne(&all[i], o)
+	return runs, e.ForEachParallel(len(all), all[0].Name, func(i int) (err error) {
+		runs[i], err = e.RunOne(&all[i], o)
 		return err
 	})
 }
 
 // RunOne runs one scenario. It may be called from the function that is passed to ForEachParallel.
-func (w *Executor) RunOne(in *ScenarioInput, o runner.Options) (*story.RunRecord, error) {
-	defer w.MarkRunning(in.Name)()
+func (e *Executor) RunOne(in *ScenarioInput, o runner.Options) (*story.RunRecord, error) {
+	defer e.MarkRunning(in.Name)()
 	end := ExpectedEnd(in.Scenario)
 	if in.ParsedArg.StartAt > 0 {
 		end = min(end, in.ParsedArg.StartAt)
 	}
-	onProgress, done := w.TrackRun(end)
+	onProgress, done := e.TrackRun(end)
 	defer done()
 	o.StopAt, o.Progress = in.ParsedArg.StartAt, onProgress
 	run, err := story.Simulate(in.Scenario, in.ParsedArg.Seed, o)
 	if err != nil {
 		return nil, fmt.Errorf("%s with seed %d: %w", in.Word, in.ParsedArg.Seed, err)
 	}
-	w.hasResults.Store(true)
+	e.hasResults.Store(true)
 	run.Source, run.File = in.Source, in.File()
 	run.StoppedByUser = o.StopAt > 0 && run.Duration >= o.StopAt
 	run.NeedsExtraManifests = len(in.sources) > 1

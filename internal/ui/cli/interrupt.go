@@ -39,16 +39,16 @@ type InterruptRouter struct {
 //
 // It never calls signal.Stop or signal.Reset: on a busy machine they were seen to block forever, waiting for the
 // runtime's signal thread.
-func (k *InterruptRouter) Watch(end func()) {
-	k.signals = make(chan os.Signal, 1)
-	signal.Notify(k.signals, os.Interrupt)
+func (r *InterruptRouter) Watch(end func()) {
+	r.signals = make(chan os.Signal, 1)
+	signal.Notify(r.signals, os.Interrupt)
 	go func() {
-		for received := range k.signals {
+		for received := range r.signals {
 			if received == syscall.SIGTERM {
-				k.terminated.Store(true)
+				r.terminated.Store(true)
 				time.AfterFunc(terminationTimeout, func() { os.Exit(ExitTerminated) })
 			}
-			if !k.deliver(time.Now()) {
+			if !r.deliver(time.Now()) {
 				end()
 			}
 		}
@@ -57,65 +57,65 @@ func (k *InterruptRouter) Watch(end func()) {
 
 // WatchSIGTERM makes SIGTERM act like Ctrl-C for the rest of the process. Batch systems and timeout(1) send it when time is up. It does
 // nothing before Watch. A command that calls Capture must not use it, because SIGTERM would then no longer end the process.
-func (k *InterruptRouter) WatchSIGTERM() {
-	if k != nil && k.signals != nil {
-		signal.Notify(k.signals, syscall.SIGTERM)
+func (r *InterruptRouter) WatchSIGTERM() {
+	if r != nil && r.signals != nil {
+		signal.Notify(r.signals, syscall.SIGTERM)
 	}
 }
 
 // Signal returns the signal that has interrupted the command: SIGTERM if one has arrived, and otherwise os.Interrupt.
-func (k *InterruptRouter) Signal() os.Signal {
-	if k != nil && k.terminated.Load() {
+func (r *InterruptRouter) Signal() os.Signal {
+	if r != nil && r.terminated.Load() {
 		return syscall.SIGTERM
 	}
 	return os.Interrupt
 }
 
 // ExitStatus is like ExitStatusOf, but returns ExitTerminated if the command was interrupted by SIGTERM.
-func (k *InterruptRouter) ExitStatus(err error) int {
+func (r *InterruptRouter) ExitStatus(err error) int {
 	status := ExitStatusOf(err)
-	if status == ExitInterrupted && k.Signal() == syscall.SIGTERM {
+	if status == ExitInterrupted && r.Signal() == syscall.SIGTERM {
 		return ExitTerminated
 	}
 	return status
 }
 
 // deliver handles a Ctrl-C that arrived at the given time, and reports whether the process should keep running.
-func (k *InterruptRouter) deliver(now time.Time) bool {
-	k.interruptPending.Store(true)
-	if k.ctrlCCaptured.Load() {
+func (r *InterruptRouter) deliver(now time.Time) bool {
+	r.interruptPending.Store(true)
+	if r.ctrlCCaptured.Load() {
 		return true
 	}
-	if !k.stoppingSince.IsZero() {
-		return k.IgnoreRepeats || now.Sub(k.stoppingSince) < interruptDebounce
+	if !r.stoppingSince.IsZero() {
+		return r.IgnoreRepeats || now.Sub(r.stoppingSince) < interruptDebounce
 	}
-	stop := k.onFirstInterrupt.Load()
+	stop := r.onFirstInterrupt.Load()
 	if stop == nil || !(*stop)() {
 		return false
 	}
-	k.stoppingSince = now
+	r.stoppingSince = now
 	return true
 }
 
 // OnFirstInterrupt registers stop to be called on the first Ctrl-C, from another goroutine, until release is called. If stop
 // returns true, the command is left to finish by itself, and only a second Ctrl-C ends the process.
-func (k *InterruptRouter) OnFirstInterrupt(stop func() bool) (release func()) {
-	if k == nil { // signals are not watched, as in tests
+func (r *InterruptRouter) OnFirstInterrupt(stop func() bool) (release func()) {
+	if r == nil { // signals are not watched, as in tests
 		return func() {}
 	}
-	k.onFirstInterrupt.Store(&stop)
-	return func() { k.onFirstInterrupt.Store(nil) }
+	r.onFirstInterrupt.Store(&stop)
+	return func() { r.onFirstInterrupt.Store(nil) }
 }
 
 // Capture routes Ctrl-C to the caller until release is called. pressed reports whether Ctrl-C was pressed since its
 // previous call.
-func (k *InterruptRouter) Capture() (pressed func() bool, release func()) {
-	if k == nil { // signals are not watched, as in tests
+func (r *InterruptRouter) Capture() (pressed func() bool, release func()) {
+	if r == nil { // signals are not watched, as in tests
 		return func() bool { return false }, func() {}
 	}
-	k.interruptPending.Store(false)
-	before := k.ctrlCCaptured.Swap(true)
-	return func() bool { return k.interruptPending.Swap(false) }, func() { k.ctrlCCaptured.Store(before) }
+	r.interruptPending.Store(false)
+	before := r.ctrlCCaptured.Swap(true)
+	return func() bool { return r.interruptPending.Swap(false) }, func() { r.ctrlCCaptured.Store(before) }
 }
 
 // Abort exits the process immediately with the message and exit status of err, and prints how far the work got.

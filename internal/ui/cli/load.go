@@ -70,11 +70,11 @@ func LoadScenarioArgs(words []string, set ...string) ([]ScenarioInput, error) {
 }
 
 // loadAll loads the scenarios that the arguments name, and returns the errors of all of them.
-func (r *LoadOptions) loadAll(words []string) ([]ScenarioInput, error) {
+func (o *LoadOptions) loadAll(words []string) ([]ScenarioInput, error) {
 	var loaded []ScenarioInput
 	var errs []error
 	for _, word := range words {
-		in, err := r.read(word)
+		in, err := o.read(word)
 		if err != nil {
 			errs = append(errs, err)
 			continue
@@ -90,13 +90,13 @@ func (r *LoadOptions) loadAll(words []string) ([]ScenarioInput, error) {
 		loaded[i].sources = append(loaded[i].sources, in.sources...)
 	}
 	for i := range loaded {
-		errs = append(errs, loaded[i].parse(r))
+		errs = append(errs, loaded[i].parse(o))
 	}
 	return loaded, errors.Join(errs...)
 }
 
 // read reads the file that an argument names, without parsing it.
-func (r *LoadOptions) read(word string) (ScenarioInput, error) {
+func (o *LoadOptions) read(word string) (ScenarioInput, error) {
 	moment, err := ParseScenarioArg(word)
 	if err != nil {
 		return ScenarioInput{}, err
@@ -114,14 +114,14 @@ func (r *LoadOptions) read(word string) (ScenarioInput, error) {
 		return ScenarioInput{}, err
 	}
 	var pinned *load.PinnedFiles
-	if r.KeepFilesInMemory {
+	if o.KeepFilesInMemory {
 		pinned = load.PinFiles(&from)
 	}
-	from.CopyCache = r.ClusterCopyCache
+	from.CopyCache = o.ClusterCopyCache
 	if from.CopyCache == nil {
 		from.CopyCache = load.NewCopyCache()
 	}
-	from.Prevalidated = r.SkipValidation && slices.Contains(scenario.Builtins(), moment.ScenarioName)
+	from.Prevalidated = o.SkipValidation && slices.Contains(scenario.Builtins(), moment.ScenarioName)
 	return ScenarioInput{Word: word, ParsedArg: moment, sources: []scenario.Source{from}, pinnedFiles: pinned,
 		holdsKubernetesObjects: scenario.IsManifest(from.Data)}, nil
 }
@@ -153,11 +153,11 @@ func (in *ScenarioInput) parse(r *LoadOptions) error {
 }
 
 // builtinOverrideMode returns which sections a built-in scenario keeps when its settings are changed.
-func (r *LoadOptions) builtinOverrideMode() scenario.OverrideMode {
+func (o *LoadOptions) builtinOverrideMode() scenario.OverrideMode {
 	switch {
-	case r.KeepAllSections:
+	case o.KeepAllSections:
 		return scenario.OverrideKeepAll
-	case r.CheckExpectations:
+	case o.CheckExpectations:
 		return scenario.OverrideKeepExpectations
 	default:
 		return scenario.OverrideDropExpectations
@@ -304,12 +304,12 @@ func ParseScenarioArg(word string) (ScenarioArg, error) {
 	return ScenarioArg(moment), err
 }
 
-// merge adds the settings, commands, seed and time of another argument to m.
-func (m *ScenarioArg) merge(other ScenarioArg) {
-	m.ParamOverrides, m.Actions = append(m.ParamOverrides, other.ParamOverrides...), append(m.Actions, other.Actions...)
-	m.ExplicitSeed = cmp.Or(other.ExplicitSeed, m.ExplicitSeed)
+// merge adds the settings, commands, seed and time of another argument to a.
+func (a *ScenarioArg) merge(other ScenarioArg) {
+	a.ParamOverrides, a.Actions = append(a.ParamOverrides, other.ParamOverrides...), append(a.Actions, other.Actions...)
+	a.ExplicitSeed = cmp.Or(other.ExplicitSeed, a.ExplicitSeed)
 	if other.HasTime {
-		m.StartAt, m.HasTime = other.StartAt, true
+		a.StartAt, a.HasTime = other.StartAt, true
 	}
 }
 
@@ -335,28 +335,28 @@ type LoadOptions struct {
 
 // Load reads and parses all scenarios, so that mistakes are reported before anything runs. If an argument is a link that
 // contains typed commands, they stay in ScenarioInput.ParsedArg and are not added to the scenario's steps.
-func (r *LoadOptions) Load(words ...string) ([]ScenarioInput, error) {
-	loaded, err := r.loadAll(words)
+func (o *LoadOptions) Load(words ...string) ([]ScenarioInput, error) {
+	loaded, err := o.loadAll(words)
 	if err != nil {
 		return nil, err
 	}
 	for i := range loaded {
 		in := &loaded[i]
-		if in.IsHiddenFromLearner() && !r.AllowSealedDrills {
+		if in.IsHiddenFromLearner() && !o.AllowSealedDrills {
 			return nil, load.SealedDrillError(in.Word)
 		}
-		in.Source = session.AppendSettingsToLink(in.Word, r.SetFlagValues)
+		in.Source = session.AppendSettingsToLink(in.Word, o.SetFlagValues)
 		in.ParsedArg.Seed = in.DefaultSeed()
-		if r.Seed != nil {
-			in.ParsedArg.Seed = *r.Seed
+		if o.Seed != nil {
+			in.ParsedArg.Seed = *o.Seed
 		}
 	}
 	return loaded, nil
 }
 
 // LoadOne loads the scenario that word names, combined with the files in MoreFiles. It is an error if they form more than one scenario.
-func (r *LoadOptions) LoadOne(word string) (ScenarioInput, error) {
-	loaded, err := r.Load(append([]string{word}, r.MoreFiles...)...)
+func (o *LoadOptions) LoadOne(word string) (ScenarioInput, error) {
+	loaded, err := o.Load(append([]string{word}, o.MoreFiles...)...)
 	if err != nil {
 		return ScenarioInput{}, err
 	}
@@ -369,8 +369,8 @@ func (r *LoadOptions) LoadOne(word string) (ScenarioInput, error) {
 
 // LoadUpToTime loads scenarios for commands that run them up to the time in their argument, such as quorum-loss@7:12.
 // Unlike Load, it adds the typed commands that a link contains to the scenario as steps.
-func (r *LoadOptions) LoadUpToTime(words ...string) ([]ScenarioInput, error) {
-	loaded, err := r.Load(words...)
+func (o *LoadOptions) LoadUpToTime(words ...string) ([]ScenarioInput, error) {
+	loaded, err := o.Load(words...)
 	if err != nil {
 		return nil, err
 	}
@@ -393,9 +393,9 @@ func (r *LoadOptions) LoadUpToTime(words ...string) ([]ScenarioInput, error) {
 }
 
 // LoadIgnoringTime is like LoadUpToTime for commands that always run the whole scenario and ignore a time in the argument.
-func (r *LoadOptions) LoadIgnoringTime(s *Streams, words ...string) ([]ScenarioInput, error) {
+func (o *LoadOptions) LoadIgnoringTime(s *Streams, words ...string) ([]ScenarioInput, error) {
 	stopProgress := s.ShowLoading(words)
-	loaded, err := r.LoadUpToTime(words...)
+	loaded, err := o.LoadUpToTime(words...)
 	stopProgress()
 	if err != nil {
 		return nil, err

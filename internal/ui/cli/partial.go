@@ -19,19 +19,19 @@ type PartialResult struct {
 //
 // The JSON differs in shape from a complete report, so that a script cannot confuse the two. Programs that import formats such as CSV and
 // SARIF would ignore a "partial" marker. For those formats, the text goes to standard error and standard output stays empty.
-func (w *Executor) ReportPartial(format EnumFlagValue, p PartialResult, failure error) error {
-	failure = cmp.Or(failure, w.StopReason())
+func (e *Executor) ReportPartial(format EnumFlagValue, p PartialResult, failure error) error {
+	failure = cmp.Or(failure, e.StopReason())
 	if format == "json" {
 		document := struct {
 			Interrupted bool   `json:"interrupted"`
 			Summary     string `json:"summary"`
 			Finished    any    `json:"finished"`
 		}{true, p.Summary, p.FinishedResults}
-		return cmp.Or(WriteJSON(w.Out, document), failure)
+		return cmp.Or(WriteJSON(e.Out, document), failure)
 	}
-	page := layout.Page{Writer: w.Out, Width: w.Style("never").Width}
+	page := layout.Page{Writer: e.Out, Width: e.Style("never").Width}
 	if format != "text" && format != "table" {
-		page.Writer = w.Err
+		page.Writer = e.Err
 		p.Summary += " No " + string(format) + " output is written."
 	}
 	page.Print("PARTIAL RESULT: %s\n", p.Summary)

@@ -47,9 +47,9 @@ type errorTrackingWriter struct {
 	Err        error
 }
 
-func (a *errorTrackingWriter) Write(p []byte) (int, error) {
-	n, err := a.underlying.Write(p)
-	a.Err = cmp.Or(a.Err, err)
+func (w *errorTrackingWriter) Write(p []byte) (int, error) {
+	n, err := w.underlying.Write(p)
+	w.Err = cmp.Or(w.Err, err)
 	return n, err
 }
 

@@ -123,82 +123,82 @@ type textInput struct {
 	completionCandidates []string // completion candidates
 }
 
-func (l *textInput) set(text string) {
-	l.text = []rune(text)
-	l.cursor = len([]rune(text))
-	l.completionCandidates = nil
+func (t *textInput) set(text string) {
+	t.text = []rune(text)
+	t.cursor = len([]rune(text))
+	t.completionCandidates = nil
 }
 
-func (l *textInput) insert(text string) {
-	l.text, l.cursor = slices.Insert(l.text, l.cursor, []rune(text)...), l.cursor+len([]rune(text))
+func (t *textInput) insert(text string) {
+	t.text, t.cursor = slices.Insert(t.text, t.cursor, []rune(text)...), t.cursor+len([]rune(text))
 }
 
-func (l *textInput) addToHistory(command string) {
-	if n := len(l.history); command != "" && (n == 0 || l.history[n-1] != command) {
-		l.history = append(l.history, command)
+func (t *textInput) addToHistory(command string) {
+	if n := len(t.history); command != "" && (n == 0 || t.history[n-1] != command) {
+		t.history = append(t.history, command)
 	}
 }
 
 // recallFromHistory moves backward (step 1) or forward (step -1) through the history to the next entry that contains part.
-func (l *textInput) recallFromHistory(step int, part string) {
-	all := append(slices.Clone(l.history), l.draft)
-	for back := l.historyOffset + step; back >= 0 && back < len(all); back += step {
-		if found := all[len(l.history)-back]; strings.Contains(found, part) && found != string(l.text) {
-			l.historyOffset = back
-			l.set(found)
+func (t *textInput) recallFromHistory(step int, part string) {
+	all := append(slices.Clone(t.history), t.draft)
+	for back := t.historyOffset + step; back >= 0 && back < len(all); back += step {
+		if found := all[len(t.history)-back]; strings.Contains(found, part) && found != string(t.text) {
+			t.historyOffset = back
+			t.set(found)
 			return
 		}
 	}
 }
 
 // deleteRange deletes the runes from start up to end, and leaves the cursor in their place.
-func (l *textInput) deleteRange(start, end int) {
-	l.text = slices.Delete(l.text, start, end)
-	l.cursor = start
+func (t *textInput) deleteRange(start, end int) {
+	t.text = slices.Delete(t.text, start, end)
+	t.cursor = start
 }
 
 // wordStart returns the offset at which the word before the cursor starts.
-func (l *textInput) wordStart() int {
-	words := strings.TrimRightFunc(string(l.text[:l.cursor]), unicode.IsSpace)
+func (t *textInput) wordStart() int {
+	words := strings.TrimRightFunc(string(t.text[:t.cursor]), unicode.IsSpace)
 	return len([]rune(words[:strings.LastIndexFunc(words, unicode.IsSpace)+1]))
 }
 
 // handleKey applies a bash-style editing key, or inserts a character.
-func (l *textInput) handleKey(name string) {
-	l.completionCandidates = nil
-	if l.historyOffset == 0 {
-		l.draft = string(l.text)
+func (t *textInput) handleKey(name string) {
+	t.completionCandidates = nil
+	if t.historyOffset == 0 {
+		t.draft = string(t.text)
 	}
-	before := max(l.cursor-1, 0)
-	after := min(l.cursor+1, len(l.text))
+	before := max(t.cursor-1, 0)
+	after := min(t.cursor+1, len(t.text))
 	switch name {
 	case "left", "ctrl-b":
-		l.cursor = before
+		t.cursor = before
 	case "right", "ctrl-f":
-		l.cursor = after
+		t.cursor = after
 	case "home", "ctrl-a":
-		l.cursor = 0
+		t.cursor = 0
 	case "end", "ctrl-e":
-		l.cursor = len(l.text)
+		t.cursor = len(t.text)
 	case "backspace":
-		l.deleteRange(before, l.cursor)
+		t.deleteRange(before, t.cursor)
 	case "delete", "ctrl-d":
-		l.deleteRange(l.cursor, after)
+		t.deleteRange(t.cursor, after)
 	case "ctrl-u":
-		l.deleteRange(0, l.cursor)
+		t.deleteRange(0, t.cursor)
 	case "ctrl-k":
-		l.deleteRange(l.cursor, len(l.text))
+		t.deleteRange(t.cursor, len(t.text))
 	case "ctrl-w":
-		l.deleteRange(l.wordStart(), l.cursor)
+		t.deleteRange(t.wordStart(), t.cursor)
 	case "up", "ctrl-p":
-		l.recallFromHistory(1, "")
+		t.recallFromHistory(1, "")
 	case "down", "ctrl-n":
-		l.recallFromHistory(-1, "")
+		t.recallFromHistory(-1, "")
 	case "ctrl-r":
-		l.recallFromHistory(1, l.draft)
+		t.recallFromHistory(1, t.draft)
 	default:
 		if !strings.HasPrefix(name, "ctrl-") && !strings.HasPrefix(name, "page") {
-			l.insert(name)
+			t.insert(name)
 		}
 	}
 }

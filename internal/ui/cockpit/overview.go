@@ -362,12 +362,12 @@ func (f *clusterFrame) timelineCellDuration(cells int) time.Duration {
 	return 5 * time.Minute
 }
 
-func (s *rowLayout) cellAt(t time.Duration) int {
-	return s.timelineWidth - int((s.endTime-t+s.timePerCell-1)/s.timePerCell)
+func (l *rowLayout) cellAt(t time.Duration) int {
+	return l.timelineWidth - int((l.endTime-t+l.timePerCell-1)/l.timePerCell)
 }
 
-func (s *rowLayout) cellStart(x int) time.Duration {
-	return s.endTime - time.Duration(s.timelineWidth-x)*s.timePerCell
+func (l *rowLayout) cellStart(x int) time.Duration {
+	return l.endTime - time.Duration(l.timelineWidth-x)*l.timePerCell
 }
 
 func (c *Cockpit) drawTimeAxis(y int, s rowLayout, f *clusterFrame) {
@@ -438,10 +438,10 @@ func (c *Cockpit) drawRow(y int, s rowLayout, r *overviewRow, selected bool) {
 }
 
 // failureRateChart draws the share of failed requests as one bar per cell.
-func (s *rowLayout) failureRateChart(p *runner.Outage, from, to int) string {
+func (l *rowLayout) failureRateChart(p *runner.Outage, from, to int) string {
 	heights, text := []rune("·▁▂▃▄▅▆▇█"), ""
 	for x := from; x < to; x++ {
-		sent, failed := p.CountRequestsBetween(max(s.cellStart(x), p.From), s.cellStart(x+1)-1)
+		sent, failed := p.CountRequestsBetween(max(l.cellStart(x), p.From), l.cellStart(x+1)-1)
 		sent = max(sent, 1) // avoid dividing by zero if no requests were sent
 		text += string(heights[(failed*(len(heights)-1)+sent-1)/sent])
 	}

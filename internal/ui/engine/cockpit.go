@@ -41,17 +41,17 @@ type cockpitView struct {
 }
 
 // runCockpit shows the cockpit until the user quits it or the page requests another view or session.
-func (p *browserSession) runCockpit() {
-	p.reply(Reply{View: ViewCockpit})
-	options := cockpit.OptionsFor(p.session, false) // No quiz here: the web site asks the questions in its own lessons.
-	options.History = slices.Clone(p.history)
-	v := &cockpitView{page: p, cockpit: cockpit.New(p.session, options)}
-	v.cockpit.Editor = p.Edit
-	fmt.Fprint(p, enterFullScreen)
-	_ = cockpit.RunEventLoop(v.cockpit, p.requests, nil, v.handle, v.draw) // fails only on a signal, and no signal channel is passed
-	fmt.Fprint(p, leaveFullScreen)
-	p.midLine = false
-	p.view = ViewPrompt
+func (b *browserSession) runCockpit() {
+	b.reply(Reply{View: ViewCockpit})
+	options := cockpit.OptionsFor(b.session, false) // No quiz here: the web site asks the questions in its own lessons.
+	options.History = slices.Clone(b.history)
+	v := &cockpitView{page: b, cockpit: cockpit.New(b.session, options)}
+	v.cockpit.Editor = b.Edit
+	fmt.Fprint(b, enterFullScreen)
+	_ = cockpit.RunEventLoop(v.cockpit, b.requests, nil, v.handle, v.draw) // fails only on a signal, and no signal channel is passed
+	fmt.Fprint(b, leaveFullScreen)
+	b.midLine = false
+	b.view = ViewPrompt
 }
 
 func (v *cockpitView) handle(r Request) {

@@ -104,85 +104,85 @@ func openSession(r *OpenRequest) (*session.Session, error) {
 }
 
 // greet prints what a user needs to know before the first prompt.
-func (p *browserSession) greet(r *OpenRequest) {
-	fmt.Fprint(p, clearScreen+eraseScrollback)
-	s := p.session
-	p.streams.WarnAboutOmittedObjects(s.Scenario)
-	p.streams.WarnAboutSettings(s.Scenario)
+func (b *browserSession) greet(r *OpenRequest) {
+	fmt.Fprint(b, clearScreen+eraseScrollback)
+	s := b.session
+	b.streams.WarnAboutOmittedObjects(s.Scenario)
+	b.streams.WarnAboutSettings(s.Scenario)
 	if s.Drill == nil {
-		p.streams.PrintNote("Time passes only while a command runs.\nType help for what to try first.")
+		b.streams.PrintNote("Time passes only while a command runs.\nType help for what to try first.")
 	} else {
 		if !r.Drill {
-			story.WriteDrillTask(p.streams.Out, s.Report(), s.Drill.Attempt.Task, p.streams.Style("auto"))
+			story.WriteDrillTask(b.streams.Out, s.Report(), s.Drill.Attempt.Task, b.streams.Style("auto"))
 		}
 		if problem := s.Drill.InitialStateProblem; problem != "" {
-			p.streams.PrintNote("warning: this drill does not start as it should: %s", problem)
+			b.streams.PrintNote("warning: this drill does not start as it should: %s", problem)
 		}
-		p.streams.PrintNote("Time passes only while a command runs.\nAlso: %s.", s.Drill.Attempt.BuiltinCommandList())
+		b.streams.PrintNote("Time passes only while a command runs.\nAlso: %s.", s.Drill.Attempt.BuiltinCommandList())
 	}
 	if len(s.Actions) > 0 {
-		p.streams.PrintNote("Typed so far:")
+		b.streams.PrintNote("Typed so far:")
 	}
 	for _, action := range s.Actions {
-		p.streams.PrintNote("  %s %s", scenario.FormatScenarioTime(action.At), story.FirstLine(action.String()))
+		b.streams.PrintNote("  %s %s", scenario.FormatScenarioTime(action.At), story.FirstLine(action.String()))
 	}
 	if len(s.Actions) > 0 && !s.PromptClosed() && r.MockExam == nil {
 		button := "Reset"
 		if r.Drill {
 			button = "Start again"
 		}
-		p.streams.PrintNote("The session resumes here. To start afresh, click %s.", button)
+		b.streams.PrintNote("The session resumes here. To start afresh, click %s.", button)
 	}
 }
 
 // runPrompt shows the prompt until it closes or the page requests another view or session.
-func (p *browserSession) runPrompt() {
-	p.reply(Reply{View: ViewPrompt})
-	s := p.session
+func (b *browserSession) runPrompt() {
+	b.reply(Reply{View: ViewPrompt})
+	s := b.session
 	// A link or the cockpit can leave a command running, for which the prompt would wait forever.
 	if s.IsCommandRunning() {
-		p.streams.PrintNote("interrupted: %s", story.FirstLine(s.Interrupt()))
+		b.streams.PrintNote("interrupted: %s", story.FirstLine(s.Interrupt()))
 	}
 	s.TakeOutput() // Discard the output of earlier commands, which the prompt would otherwise print after the next one.
-	(&prompt.Prompt{Streams: p.streams, Session: s}).RunOn(p)
+	(&prompt.Prompt{Streams: b.streams, Session: s}).RunOn(b)
 	s.Terminal = nil
 	if s.Drill == nil && s.Shell().Closed() {
 		s.Undo()
-		p.streams.PrintNote("This is the outermost shell, so it stays open.")
+		b.streams.PrintNote("This is the outermost shell, so it stays open.")
 	}
 }
 
 // finishDrill saves what was typed, and grades the drill unless it is sealed or belongs to the mock exam.
-func (p *browserSession) finishDrill(r *OpenRequest) error {
-	s := p.session
-	p.sendState() // Save the learner's work first, in case the page is closed during the examination.
+func (b *browserSession) finishDrill(r *OpenRequest) error {
+	s := b.session
+	b.sendState() // Save the learner's work first, in case the page is closed during the examination.
 	if limit := s.Drill.Attempt.TimeLimit(); s.Now() >= limit {
-		p.streams.PrintNote("The cluster's time of %s is used up.", scenario.FormatScenarioTime(limit))
+		b.streams.PrintNote("The cluster's time of %s is used up.", scenario.FormatScenarioTime(limit))
 	}
-	if p.mockExam != nil {
-		p.streams.PrintNote("This incident is done. You see your points at the end of the exam.")
+	if b.mockExam != nil {
+		b.streams.PrintNote("This incident is done. You see your points at the end of the exam.")
 		return nil
 	}
 	s.SaveDrill()
 	if s.Scenario.IsHiddenFromLearner() {
-		p.streams.PrintNote("%s", s.SubmissionInstructions())
+		b.streams.PrintNote("%s", s.SubmissionInstructions())
 		return nil
 	}
-	p.streams.PrintNote("The cluster is being examined.")
-	p.flush()
+	b.streams.PrintNote("The cluster is being examined.")
+	b.flush()
 	s.FinishDrill()
 	if r.Drill {
-		fmt.Fprint(p.streams.Out, "\nThe debrief is below the terminal.\n")
-		s.PrintDrillVerdict(p.streams.Out, p.streams.Style("auto"))
+		fmt.Fprint(b.streams.Out, "\nThe debrief is below the terminal.\n")
+		s.PrintDrillVerdict(b.streams.Out, b.streams.Style("auto"))
 	} else { // The page has no place for a debrief.
-		s.PrintDrillResult(p.streams.Out, p.streams.Style("auto"))
+		s.PrintDrillResult(b.streams.Out, b.streams.Style("auto"))
 	}
 	grade, err := newGrade(s.Drill.Debrief())
 	if err != nil {
 		return err
 	}
-	p.reply(Reply{Grade: grade})
-	p.sceneIsStale = true
+	b.reply(Reply{Grade: grade})
+	b.sceneIsStale = true
 	return nil
 }
 
@@ -192,31 +192,31 @@ func newGrade(d *debrief.Debrief) (*Grade, error) {
 }
 
 // sendState sends the state of the session if it has changed.
-func (p *browserSession) sendState() { p.sendStateWithLink(p.session.ShareLink(p.session.Now())) }
+func (b *browserSession) sendState() { b.sendStateWithLink(b.session.ShareLink(b.session.Now())) }
 
-func (p *browserSession) sendStateWithLink(link string) {
+func (b *browserSession) sendStateWithLink(link string) {
 	switch {
-	case link != p.sentLink:
-		p.sentLink = link
-		p.sceneIsStale = true
-		p.reply(Reply{State: p.state(link)})
-	case p.journalSentAfterState: // The page's stored journal has commands that were undone since, so replace it.
-		p.reply(Reply{Journal: p.state(link)})
+	case link != b.sentLink:
+		b.sentLink = link
+		b.sceneIsStale = true
+		b.reply(Reply{State: b.state(link)})
+	case b.journalSentAfterState: // The page's stored journal has commands that were undone since, so replace it.
+		b.reply(Reply{Journal: b.state(link)})
 	}
-	p.journalSentAfterState = false
+	b.journalSentAfterState = false
 }
 
 // sendJournal sends the page a checkpoint to store while a command is running or the cockpit is shown, when no State is sent.
-func (p *browserSession) sendJournal() {
-	if p.session.IsCommandRunning() || p.view == ViewCockpit {
-		p.journalSentAfterState = true
-		p.reply(Reply{Journal: p.state(p.session.ResumeLink())})
+func (b *browserSession) sendJournal() {
+	if b.session.IsCommandRunning() || b.view == ViewCockpit {
+		b.journalSentAfterState = true
+		b.reply(Reply{Journal: b.state(b.session.ResumeLink())})
 	}
 }
 
 // state returns the session's State. link is the link that reopens the session.
-func (p *browserSession) state(link string) *State {
-	s := p.session
+func (b *browserSession) state(link string) *State {
+	s := b.session
 	d := s.Drill
 	if d == nil {
 		return &State{Link: link}
@@ -231,7 +231,7 @@ func (p *browserSession) state(link string) *State {
 	if err != nil {
 		panic(err) // Every session can be written as YAML.
 	}
-	return &State{Link: link, MockExam: p.mockExam, Drill: &DrillState{
+	return &State{Link: link, MockExam: b.mockExam, Drill: &DrillState{
 		Task:     d.Attempt.Task,
 		TimeLeft: scenario.FormatScenarioTime(max(d.Attempt.TimeLimit()-used.Truncate(time.Second), 0)),
 		Hints:    d.Attempt.GivenHints(),
@@ -243,45 +243,45 @@ func (p *browserSession) state(link string) *State {
 
 // sendScene sends the animation scene of the run so far, if it has changed. It sends nothing in an exam, or while a drill hides its root
 // causes.
-func (p *browserSession) sendScene() {
-	if !p.sceneIsStale || p.isInExam || p.session.Drill.HidesRootCauses() {
+func (b *browserSession) sendScene() {
+	if !b.sceneIsStale || b.isInExam || b.session.Drill.HidesRootCauses() {
 		return
 	}
 	// An incident's grading steps are named after the desired state, and the animation would present those names as facts.
-	if p.session.Drill != nil && incident.IsIncidentName(p.session.Scenario.Name) {
+	if b.session.Drill != nil && incident.IsIncidentName(b.session.Scenario.Name) {
 		return
 	}
-	p.sceneIsStale = false
-	p.flush() // Send the pending output first, so that the prompt appears without waiting for the animation to be built.
-	run := p.session.RecordedReport()
+	b.sceneIsStale = false
+	b.flush() // Send the pending output first, so that the prompt appears without waiting for the animation to be built.
+	run := b.session.RecordedReport()
 	// Unlike pages.NewScene, this also gives a scene before any time has passed.
-	p.reply(Reply{Scene: stage.NewScene(run.Recording, steps.Derive(run))})
+	b.reply(Reply{Scene: stage.NewScene(run.Recording, steps.Derive(run))})
 }
 
 // handlePromptRequest handles a request that arrives while the prompt is shown. It queues input for whoever reads next.
-func (p *browserSession) handlePromptRequest(r Request) {
+func (b *browserSession) handlePromptRequest(r Request) {
 	switch {
 	case r.Keys != "":
-		p.typeahead = append(p.typeahead, splitKeys(r.Keys)...)
+		b.typeahead = append(b.typeahead, splitKeys(r.Keys)...)
 	case r.Command != "":
-		p.pendingCommands = append(p.pendingCommands, r.Command)
+		b.pendingCommands = append(b.pendingCommands, r.Command)
 	case r.ToggleMachinePower != "":
-		p.pendingCommands = append(p.pendingCommands, p.session.TogglePowerCommand(r.ToggleMachinePower))
+		b.pendingCommands = append(b.pendingCommands, b.session.TogglePowerCommand(r.ToggleMachinePower))
 	default:
-		p.handle(r)
-		p.streams.Width = p.size.Columns
+		b.handle(r)
+		b.streams.Width = b.size.Columns
 	}
 }
 
 // Edit implements prompt.Terminal.
-func (p *browserSession) Edit(program, name, text string) (string, error) {
-	p.reply(Reply{Edit: &EditRequest{Program: cmp.Or(program, "vi"), Name: name, Text: text}})
-	for !p.sessionIsOver() {
-		request := p.receive()
+func (b *browserSession) Edit(program, name, text string) (string, error) {
+	b.reply(Reply{Edit: &EditRequest{Program: cmp.Or(program, "vi"), Name: name, Text: text}})
+	for !b.sessionIsOver() {
+		request := b.receive()
 		if request.EditedText != nil {
 			return *request.EditedText, nil
 		}
-		p.handlePromptRequest(request)
+		b.handlePromptRequest(request)
 	}
 	return "", errors.New("the editor was not closed")
 }

@@ -56,62 +56,62 @@ func splitKeys(input string) []string {
 }
 
 // shouldLeavePrompt reports whether the page wants another view or session.
-func (p *browserSession) shouldLeavePrompt() bool { return p.sessionIsOver() || p.view != ViewPrompt }
+func (b *browserSession) shouldLeavePrompt() bool { return b.sessionIsOver() || b.view != ViewPrompt }
 
 // ReadLine implements prompt.Terminal.
-func (p *browserSession) ReadLine(promptText string) (string, error) {
+func (b *browserSession) ReadLine(promptText string) (string, error) {
 	isInput := promptText == ""
 	if !isInput {
-		p.sendState()
-		if p.midLine {
-			fmt.Fprintln(p)
+		b.sendState()
+		if b.midLine {
+			fmt.Fprintln(b)
 		}
 	}
-	line, err := newLineEditor(p, promptText).readLine()
+	line, err := newLineEditor(b, promptText).readLine()
 	if err == nil && !isInput {
-		p.addToHistory(line)
+		b.addToHistory(line)
 	}
 	return line, err
 }
 
 // nextKey waits for a key that is typed at the given prompt. A command that the page wants typed replaces the current
 // line. If that line is not the start of a command, it is first aborted with Ctrl-C.
-func (p *browserSession) nextKey(promptText string) (string, error) {
+func (b *browserSession) nextKey(promptText string) (string, error) {
 	atCommandStart := promptText != "" && promptText != prompt.ContinuationPrompt
-	for !p.shouldLeavePrompt() {
+	for !b.shouldLeavePrompt() {
 		switch {
-		case len(p.typeahead) > 0:
-			key := p.typeahead[0]
-			p.typeahead = p.typeahead[1:]
+		case len(b.typeahead) > 0:
+			key := b.typeahead[0]
+			b.typeahead = b.typeahead[1:]
 			return key, nil
-		case len(p.pendingCommands) > 0 && !atCommandStart:
+		case len(b.pendingCommands) > 0 && !atCommandStart:
 			return keyCtrlC, nil
-		case len(p.pendingCommands) > 0:
-			p.typeahead = splitKeys(keyCtrlE + keyCtrlU + p.pendingCommands[0] + keyEnter)
-			p.pendingCommands = p.pendingCommands[1:]
+		case len(b.pendingCommands) > 0:
+			b.typeahead = splitKeys(keyCtrlE + keyCtrlU + b.pendingCommands[0] + keyEnter)
+			b.pendingCommands = b.pendingCommands[1:]
 		default:
-			if atCommandStart && len(p.requests) == 0 {
-				p.sendScene()
+			if atCommandStart && len(b.requests) == 0 {
+				b.sendScene()
 			}
-			p.handlePromptRequest(p.receive())
+			b.handlePromptRequest(b.receive())
 		}
 	}
 	return "", errPromptLeft
 }
 
 // addToHistory remembers a line, and tells the page, which keeps the history for later sessions.
-func (p *browserSession) addToHistory(line string) {
+func (b *browserSession) addToHistory(line string) {
 	const maxLines = 500 // maximum length of the command history; the same as bash's default HISTSIZE
-	if strings.TrimSpace(line) == "" || len(p.history) > 0 && p.history[len(p.history)-1] == line {
+	if strings.TrimSpace(line) == "" || len(b.history) > 0 && b.history[len(b.history)-1] == line {
 		return
 	}
-	p.history = append(p.history, line)
-	p.history = p.history[max(len(p.history)-maxLines, 0):]
-	p.reply(Reply{History: slices.Clone(p.history)})
+	b.history = append(b.history, line)
+	b.history = b.history[max(len(b.history)-maxLines, 0):]
+	b.reply(Reply{History: slices.Clone(b.history)})
 }
 
 // CaptureInterrupts implements prompt.Terminal. While the command runs, its output is sent and requests are accepted.
-func (p *browserSession) CaptureInterrupts() (pressed func() bool, release func()) {
+func (b *browserSession) CaptureInterrupts() (pressed func() bool, release func()) {
 	const (
 		// How often to send output and check for requests while a command runs. A heuristic: short enough that output and Ctrl-C feel
 		// immediate.
@@ -126,28 +126,28 @@ func (p *browserSession) CaptureInterrupts() (pressed func() bool, release func(
 		if time.Since(polled) < pollInterval {
 			return false
 		}
-		p.handlePendingRequests()
+		b.handlePendingRequests()
 		polled = time.Now()
-		if i := slices.Index(p.typeahead, keyCtrlC); i >= 0 {
-			p.typeahead = p.typeahead[i+1:] // As in a real terminal, Ctrl-C discards what was typed ahead.
-		} else if !p.shouldLeavePrompt() && (len(p.pendingCommands) == 0 || time.Since(began) < waitBeforeInterrupt) {
+		if i := slices.Index(b.typeahead, keyCtrlC); i >= 0 {
+			b.typeahead = b.typeahead[i+1:] // As in a real terminal, Ctrl-C discards what was typed ahead.
+		} else if !b.shouldLeavePrompt() && (len(b.pendingCommands) == 0 || time.Since(began) < waitBeforeInterrupt) {
 			return false
 		}
-		fmt.Fprint(p, "^C")
+		fmt.Fprint(b, "^C")
 		return true
 	}
 	return pressed, func() {}
 }
 
 // handlePendingRequests sends the pending output and accepts the requests that have arrived, without waiting for more.
-func (p *browserSession) handlePendingRequests() {
-	p.flush()
+func (b *browserSession) handlePendingRequests() {
+	b.flush()
 	time.Sleep(time.Millisecond) // A browser delivers no messages while a goroutine is runnable.
-	for !p.sessionIsOver() {     // Once this session is over, leave further requests for the next one.
+	for !b.sessionIsOver() {     // Once this session is over, leave further requests for the next one.
 		select {
-		case request, open := <-p.requests:
-			p.stopped = !open
-			p.handlePromptRequest(request)
+		case request, open := <-b.requests:
+			b.stopped = !open
+			b.handlePromptRequest(request)
 		default:
 			return
 		}

@@ -23,9 +23,9 @@ type scriptedReader struct {
 	lines []string
 }
 
-func (f *scriptedReader) ReadLine(string) (string, error) {
-	line := f.lines[0]
-	f.lines = f.lines[1:]
+func (r *scriptedReader) ReadLine(string) (string, error) {
+	line := r.lines[0]
+	r.lines = r.lines[1:]
 	if line == "^D" {
 		return "", io.EOF
 	}

@@ -341,13 +341,13 @@ func runSweepCombination(s *scenario.Scenario, seed uint64, progress func(time.D
 }
 
 // addMeasurement adds the time at which the condition of an "eventually" expectation became true.
-func (c *sweepResult) addMeasurement(e *runner.ExpectationResult) {
+func (r *sweepResult) addMeasurement(e *runner.ExpectationResult) {
 	until := story.MetricValue{Value: e.T.Seconds()}
 	if e.Verdict == runner.VerdictFail {
 		until = story.NotReachedValue(e.Evidence())
 	}
 	if e.IsMeasurement || e.Verdict == runner.VerdictFail {
-		c.Metrics = append(c.Metrics, sweepMetric{RunMetric: story.RunMetric{Name: e.Name, Unit: "time", MetricValue: until}, IsExpectation: true})
+		r.Metrics = append(r.Metrics, sweepMetric{RunMetric: story.RunMetric{Name: e.Name, Unit: "time", MetricValue: until}, IsExpectation: true})
 	}
 }
 
@@ -364,7 +364,7 @@ const (
 const falseAlarmsRow = "false alarms (of 5)"
 
 // measureFaultFreeOverhead measures what a cluster's settings cost while nothing fails.
-func (c *sweepResult) measureFaultFreeOverhead(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) error {
+func (r *sweepResult) measureFaultFreeOverhead(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) error {
 	idle := *s
 	idle.Vary = nil
 	idle.Expect = nil
@@ -380,7 +380,7 @@ func (c *sweepResult) measureFaultFreeOverhead(s *scenario.Scenario, seed uint64
 	}
 	add := func(name string, value float64) {
 		cost := story.RunMetric{Name: name, Unit: "count", MetricValue: story.MetricValue{Value: value}}
-		c.Metrics = append(c.Metrics, sweepMetric{RunMetric: cost, MeasuredWithoutFaults: true})
+		r.Metrics = append(r.Metrics, sweepMetric{RunMetric: cost, MeasuredWithoutFaults: true})
 	}
 	count := func(run *story.RunRecord, counts func(story.StateChange) bool) (n float64) {
 		for _, change := range run.Changes {
@@ -395,7 +395,7 @@ func (c *sweepResult) measureFaultFreeOverhead(s *scenario.Scenario, seed uint64
 	add("leader changes in 5 minutes", count(record, newLeader))
 	nodeLost := func(c story.StateChange) bool { return c.Kind == story.NodeChange && c.State != story.NodeReady }
 	if n := count(record, nodeLost); n > 0 {
-		c.ComparisonCaveats = append(c.ComparisonCaveats, story.InflectForCount(int(n),
+		r.ComparisonCaveats = append(r.ComparisonCaveats, story.InflectForCount(int(n),
 			"Even without any fault, a node became NotReady {n} {time|times} in 5 minutes, so false alarms were not counted."))
 		return nil
 	}
@@ -468,22 +468,22 @@ func printSweep(page layout.Page, scenario string, columns []*sweepResult) {
 	page.Print("\nTo see the first of the runs:\n  %s", layout.WithNonBreakingSpaces(columns[0].RunCommand))
 }
 
-func (c *sweepResult) formatFailureCount() string {
-	if c.SetupError != "" {
+func (r *sweepResult) formatFailureCount() string {
+	if r.SetupError != "" {
 		return "no run"
 	}
-	return strconv.Itoa(len(c.Failures))
+	return strconv.Itoa(len(r.Failures))
 }
 
 // caveats returns the run's failures and warnings, and a sentence for each gap in its probes, each misleading figure and each
 // input that is not modelled.
-func (c *sweepResult) caveats() []string {
+func (r *sweepResult) caveats() []string {
 	var all []string
-	for _, failure := range c.Failures {
+	for _, failure := range r.Failures {
 		all = append(all, "✗ "+printable.EscapeLine(failure))
 	}
-	all = slices.Concat(all, c.Warnings, c.ProbeGaps, c.ComparisonCaveats)
-	for _, n := range c.Unmodeled {
+	all = slices.Concat(all, r.Warnings, r.ProbeGaps, r.ComparisonCaveats)
+	for _, n := range r.Unmodeled {
 		// Omit the machine, which can differ between columns for the same unmodelled input.
 		n.Machine = ""
 		all = append(all, "Not modelled: "+printable.EscapeLine(n.String())+".")
@@ -546,19 +546,19 @@ func printGuidelineViolations(page layout.Page, columns []*sweepResult) {
 }
 
 // formatCell formats the column's value for the metric of a row.
-func (c *sweepResult) formatCell(row sweepMetric) string {
-	i := slices.IndexFunc(c.Metrics, row.sameRow)
+func (r *sweepResult) formatCell(row sweepMetric) string {
+	i := slices.IndexFunc(r.Metrics, row.sameRow)
 	switch {
-	case c.SetupError != "":
+	case r.SetupError != "":
 		return "no run"
 	case i < 0 && (row.MeasuredWithoutFaults || row.Unit == "time"):
 		return "-"
 	case i < 0:
 		return story.MetricValue{}.Text(row.Unit)
-	case c.Metrics[i].IsNotReached:
+	case r.Metrics[i].IsNotReached:
 		return "not by the end"
-	case c.Metrics[i].MissingReason != "":
+	case r.Metrics[i].MissingReason != "":
 		return "-"
 	}
-	return c.Metrics[i].Text(row.Unit)
+	return r.Metrics[i].Text(row.Unit)
 }

@@ -77,13 +77,13 @@ type fieldWalker struct {
 
 // checkStruct checks the fields of the struct v at the given path. If actedOn is false, ksim does not model v, and the only check is
 // whether the release supports each field.
-func (c *fieldWalker) checkStruct(v reflect.Value, path string, actedOn bool) {
+func (w *fieldWalker) checkStruct(v reflect.Value, path string, actedOn bool) {
 	t, isAPIType := apiTypeOf(v.Type())
 	if !isAPIType {
 		return
 	}
-	if c.dropDisabled {
-		dropParentsOfGatedFields(v.Addr().Interface(), c.releaseMinor)
+	if w.dropDisabled {
+		dropParentsOfGatedFields(v.Addr().Interface(), w.releaseMinor)
 	}
 	var support map[string]fieldSupport
 	if actedOn {
@@ -96,16 +96,16 @@ func (c *fieldWalker) checkStruct(v reflect.Value, path string, actedOn bool) {
 		}
 		name, inline, skip := jsonName(v.Type().Field(i))
 		switch {
-		case skip, name == "status" && !c.dropDisabled:
+		case skip, name == "status" && !w.dropDisabled:
 		case inline:
-			c.checkStruct(v.Field(i), path, actedOn)
+			w.checkStruct(v.Field(i), path, actedOn)
 		// Such a Service can have both IP families even in an IPv4-only cluster, so these fields need no warning.
 		case (name == "ipFamilies" || name == "ipFamilyPolicy") && isHeadlessWithoutSelector(v):
-			c.checkField(v.Field(i), fieldSupport{level: supportModeled}, histories[name], joinPath(path, name))
+			w.checkField(v.Field(i), fieldSupport{level: supportModeled}, histories[name], joinPath(path, name))
 		// With runAsUser set, runAsNonRoot does not depend on the image's user, so it needs no warning.
 		case name == "runAsNonRoot" && !v.FieldByName("RunAsUser").IsNil():
 		default:
-			c.checkField(v.Field(i), support[name], histories[name], joinPath(path, name))
+			w.checkField(v.Field(i), support[name], histories[name], joinPath(path, name))
 		}
 	}
 }
@@ -136,52 +136,52 @@ func joinPath(path, name string) string {
 	return path + "." + name
 }
 
-func (c *fieldWalker) checkField(v reflect.Value, support fieldSupport, history fieldHistory, path string) {
+func (w *fieldWalker) checkField(v reflect.Value, support fieldSupport, history fieldHistory, path string) {
 	if isContainerRestartPolicy(v, path) {
 		support = fieldSupport{level: supportUnmodeled, unmodeledReason: "the restart policy of the pod decides"}
-		if c.releaseMinor == restartRulesAlphaMinor { // Only the alpha release drops the field. Earlier releases reject it.
+		if w.releaseMinor == restartRulesAlphaMinor { // Only the alpha release drops the field. Earlier releases reject it.
 			history.enabledMinor = restartRulesAlphaMinor + 1
 		}
 	}
 	switch {
-	case c.dropDisabled && c.releaseMinor < history.enabledMinor:
+	case w.dropDisabled && w.releaseMinor < history.enabledMinor:
 		v.SetZero()
-	case c.dropDisabled:
-		c.checkChildren(v, path, false)
-	case c.releaseMinor < history.addedMinor:
-		c.report(path, KindUnknownField, "is unknown in %s: it came with %s", versionString(c.releaseMinor), versionString(history.addedMinor))
+	case w.dropDisabled:
+		w.checkChildren(v, path, false)
+	case w.releaseMinor < history.addedMinor:
+		w.report(path, KindUnknownField, "is unknown in %s: it came with %s", versionString(w.releaseMinor), versionString(history.addedMinor))
 	case history.enabledMinor == neverEnabledMinor:
-		c.report(path, KindDroppedByGate, "has no effect: no release has its feature on, and the API server drops it")
-	case c.releaseMinor < history.enabledMinor:
-		c.report(path, KindDroppedByGate, "has no effect: its feature is on from %s, and the API server of %s drops it",
-			versionString(history.enabledMinor), versionString(c.releaseMinor))
+		w.report(path, KindDroppedByGate, "has no effect: no release has its feature on, and the API server drops it")
+	case w.releaseMinor < history.enabledMinor:
+		w.report(path, KindDroppedByGate, "has no effect: its feature is on from %s, and the API server of %s drops it",
+			versionString(history.enabledMinor), versionString(w.releaseMinor))
 	case support.level == supportUnmodeled && !isNoOpValue(v, support.noOpValues):
-		c.report(path, KindUnmodeled, unmodeledPrefix+"%s", support.unmodeledReason)
+		w.report(path, KindUnmodeled, unmodeledPrefix+"%s", support.unmodeledReason)
 	default:
-		c.checkChildren(v, path, support.level == supportModeled)
+		w.checkChildren(v, path, support.level == supportModeled)
 	}
 }
 
-func (c *fieldWalker) report(path string, kind FindingKind, format string, args ...any) {
-	c.findings = append(c.findings, Finding{path, kind, fmt.Sprintf(format, args...)})
+func (w *fieldWalker) report(path string, kind FindingKind, format string, args ...any) {
+	w.findings = append(w.findings, Finding{path, kind, fmt.Sprintf(format, args...)})
 }
 
 func versionString(minor int) string { return "v1." + strconv.Itoa(minor) }
 
 // checkChildren descends into the structs within v.
-func (c *fieldWalker) checkChildren(v reflect.Value, path string, actedOn bool) {
+func (w *fieldWalker) checkChildren(v reflect.Value, path string, actedOn bool) {
 	switch v.Kind() {
 	case reflect.Pointer:
-		c.checkChildren(v.Elem(), path, actedOn)
+		w.checkChildren(v.Elem(), path, actedOn)
 	case reflect.Slice:
 		if v.Type().Elem().Kind() != reflect.Struct {
 			return
 		}
 		for i := range v.Len() {
-			c.checkStruct(v.Index(i), path+"["+strconv.Itoa(i)+"]", actedOn)
+			w.checkStruct(v.Index(i), path+"["+strconv.Itoa(i)+"]", actedOn)
 		}
 	case reflect.Struct:
-		c.checkStruct(v, path, actedOn)
+		w.checkStruct(v, path, actedOn)
 	}
 }
 

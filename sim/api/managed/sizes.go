@@ -37,27 +37,27 @@ type sizeCacheKey struct {
 
 // Estimate returns how many bytes managedFields would add to the stored object. Objects with the same type, writer and
 // encoded length are assumed to have the same fields.
-func (c *SizeEstimator) Estimate(obj api.Object, value []byte, writer string) int {
+func (e *SizeEstimator) Estimate(obj api.Object, value []byte, writer string) int {
 	if isUnstructured(obj) || len(obj.GetManagedFields()) > 0 {
 		return 0
 	}
 	key := sizeCacheKey{reflect.TypeOf(obj), len(value), writer}
-	size, known := c.cache[key]
+	size, known := e.cache[key]
 	if !known {
-		size = c.compute(obj, writer)
-		c.cache[key] = size
+		size = e.compute(obj, writer)
+		e.cache[key] = size
 	}
 	return size
 }
 
-func (c *SizeEstimator) compute(obj api.Object, writer string) int {
+func (e *SizeEstimator) compute(obj api.Object, writer string) int {
 	v := reflect.ValueOf(obj).Elem()
 	apiVersion := obj.GetObjectKind().GroupVersionKind().GroupVersion().String()
 	rest, status := 0, 0
-	fields := c.typeOf(v.Type()).fields
+	fields := e.typeOf(v.Type()).fields
 	for i := range fields {
 		f := &fields[i]
-		n := c.fieldSize(f, v.Field(f.index))
+		n := e.fieldSize(f, v.Field(f.index))
 		if f.name == "status" {
 			status = n
 		} else {
@@ -126,8 +126,8 @@ var atomicTypes = map[reflect.Type]bool{
 	reflect.TypeFor[corev1.NodeSelectorTerm]():      true,
 }
 
-func (c *SizeEstimator) typeOf(t reflect.Type) *ownableStruct {
-	if known := c.types[t]; known != nil {
+func (e *SizeEstimator) typeOf(t reflect.Type) *ownableStruct {
+	if known := e.types[t]; known != nil {
 		return known
 	}
 	owned := &ownableStruct{isAtomic: atomicTypes[t] || t.Implements(marshalerType) || reflect.PointerTo(t).Implements(marshalerType)}
@@ -142,31 +142,31 @@ func (c *SizeEstimator) typeOf(t reflect.Type) *ownableStruct {
 		owned.fields = append(owned.fields,
 			ownableField{i, name, key, !strings.Contains(options, "omitempty"), merged && key == "", nil})
 	}
-	c.types[t] = owned
+	e.types[t] = owned
 	return owned
 }
 
 // fieldSize returns the length of a field's "f:name":{...} entry including the comma, or 0 if the field is absent.
-func (c *SizeEstimator) fieldSize(f *ownableField, v reflect.Value) int {
+func (e *SizeEstimator) fieldSize(f *ownableField, v reflect.Value) int {
 	if f.name == "" { // an embedded struct contributes its fields to the enclosing struct
-		return c.structSize(f, v)
+		return e.structSize(f, v)
 	}
 	if !f.required && v.IsZero() {
 		return 0
 	}
-	return len(`"f:":{},`) + len(f.name) + c.contentSize(f, v)
+	return len(`"f:":{},`) + len(f.name) + e.contentSize(f, v)
 }
 
-func (c *SizeEstimator) structSize(f *ownableField, v reflect.Value) (size int) {
+func (e *SizeEstimator) structSize(f *ownableField, v reflect.Value) (size int) {
 	if f.structType == nil {
-		f.structType = c.typeOf(v.Type())
+		f.structType = e.typeOf(v.Type())
 	}
 	t := f.structType
 	if t.isAtomic {
 		return 0
 	}
 	for i := range t.fields {
-		size += c.fieldSize(&t.fields[i], v.Field(t.fields[i].index))
+		size += e.fieldSize(&t.fields[i], v.Field(t.fields[i].index))
 	}
 	return size
 }
@@ -174,18 +174,18 @@ func (c *SizeEstimator) structSize(f *ownableField, v reflect.Value) (size int) 
 const fieldSetDotKeySize = len(`".":{},`)
 
 // contentSize returns the length of the text between the braces of a field's entry.
-func (c *SizeEstimator) contentSize(f *ownableField, v reflect.Value) (size int) {
+func (e *SizeEstimator) contentSize(f *ownableField, v reflect.Value) (size int) {
 	switch v.Kind() {
 	case reflect.Pointer:
 		if v.IsNil() || v.Elem().Kind() != reflect.Struct {
 			return 0
 		}
-		size = c.structSize(f, v.Elem())
+		size = e.structSize(f, v.Elem())
 		if size > 0 {
 			size += fieldSetDotKeySize
 		}
 	case reflect.Struct:
-		return c.structSize(f, v)
+		return e.structSize(f, v)
 	case reflect.Map:
 		for _, key := range v.MapKeys() { // any order: the sizes are summed
 			size += len(`"f:":{},`) + key.Len()
@@ -197,8 +197,8 @@ func (c *SizeEstimator) contentSize(f *ownableField, v reflect.Value) (size int)
 		for i := range v.Len() {
 			switch item := v.Index(i); {
 			case f.mergeKey != "" && item.Kind() == reflect.Struct:
-				size += len(`"k:{\"\":}":{},`) + len(f.mergeKey) + c.keySize(f.mergeKey, item)
-				if n := c.structSize(f, item); n > 0 {
+				size += len(`"k:{\"\":}":{},`) + len(f.mergeKey) + e.keySize(f.mergeKey, item)
+				if n := e.structSize(f, item); n > 0 {
 					size += fieldSetDotKeySize + n
 				}
 			case f.isSetList && item.Kind() == reflect.String:
@@ -213,8 +213,8 @@ func (c *SizeEstimator) contentSize(f *ownableField, v reflect.Value) (size int)
 }
 
 // keySize returns the length of a list item's merge key value.
-func (c *SizeEstimator) keySize(key string, item reflect.Value) int {
-	for _, f := range c.typeOf(item.Type()).fields {
+func (e *SizeEstimator) keySize(key string, item reflect.Value) int {
+	for _, f := range e.typeOf(item.Type()).fields {
 		if f.name == key {
 			v := item.Field(f.index)
 			if v.Kind() == reflect.String {

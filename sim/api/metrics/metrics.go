@@ -170,16 +170,16 @@ type NodeScrape struct {
 }
 
 // HTTPStatus returns status 200 and the readings in the Prometheus text format.
-func (r *NodeScrape) HTTPStatus() (status int, body string) {
+func (s *NodeScrape) HTTPStatus() (status int, body string) {
 	var b strings.Builder
 	write := func(of, labels string, one UsageSample) {
 		ms := one.CPU.Milliseconds()
-		fmt.Fprintf(&b, "%s_cpu_usage_seconds_total%s %d.%03d %d\n", of, labels, ms/1000, ms%1000, r.NodeClockTime.UnixMilli())
-		fmt.Fprintf(&b, "%s_memory_working_set_bytes%s %d %d\n", of, labels, one.Memory, r.NodeClockTime.UnixMilli())
+		fmt.Fprintf(&b, "%s_cpu_usage_seconds_total%s %d.%03d %d\n", of, labels, ms/1000, ms%1000, s.NodeClockTime.UnixMilli())
+		fmt.Fprintf(&b, "%s_memory_working_set_bytes%s %d %d\n", of, labels, one.Memory, s.NodeClockTime.UnixMilli())
 	}
-	for _, c := range r.Containers {
+	for _, c := range s.Containers {
 		write("container", fmt.Sprintf("{container=%q,namespace=%q,pod=%q}", c.Container, c.Namespace, c.Pod), c)
 	}
-	write("node", "", r.Node)
+	write("node", "", s.Node)
 	return 200, b.String()
 }

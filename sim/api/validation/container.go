@@ -379,47 +379,47 @@ type handlerValidator struct {
 	count  int
 }
 
-func (n *handlerValidator) addHandler(at *field.Path, name string) bool {
-	n.count++
-	if n.count > 1 {
-		n.parent.addForbidden(at.Child(name), "may not specify more than 1 handler type")
+func (v *handlerValidator) addHandler(at *field.Path, name string) bool {
+	v.count++
+	if v.count > 1 {
+		v.parent.addForbidden(at.Child(name), "may not specify more than 1 handler type")
 	}
-	return n.count == 1
+	return v.count == 1
 }
 
-func (n *handlerValidator) requireHandler(at *field.Path) {
-	if n.count == 0 {
-		n.parent.addRequired(at, "must specify a handler type")
-	}
-}
-
-func (n *handlerValidator) validateExec(at *field.Path, a *corev1.ExecAction) {
-	if a != nil && n.addHandler(at, "exec") && len(a.Command) == 0 {
-		n.parent.addRequired(at.Child("exec").Child("command"), "")
+func (v *handlerValidator) requireHandler(at *field.Path) {
+	if v.count == 0 {
+		v.parent.addRequired(at, "must specify a handler type")
 	}
 }
 
-func (n *handlerValidator) validateHTTPGet(at *field.Path, a *corev1.HTTPGetAction) {
-	if a == nil || !n.addHandler(at, "httpGet") {
+func (v *handlerValidator) validateExec(at *field.Path, a *corev1.ExecAction) {
+	if a != nil && v.addHandler(at, "exec") && len(a.Command) == 0 {
+		v.parent.addRequired(at.Child("exec").Child("command"), "")
+	}
+}
+
+func (v *handlerValidator) validateHTTPGet(at *field.Path, a *corev1.HTTPGetAction) {
+	if a == nil || !v.addHandler(at, "httpGet") {
 		return
 	}
 	at = at.Child("httpGet")
 	if a.Path == "" {
-		n.parent.addRequired(at.Child("path"), "")
+		v.parent.addRequired(at.Child("path"), "")
 	}
-	n.parent.validatePort(a.Port, at.Child("port"))
+	v.parent.validatePort(a.Port, at.Child("port"))
 	if a.Scheme != corev1.URISchemeHTTP && a.Scheme != corev1.URISchemeHTTPS {
-		n.parent.add(field.NotSupported(at.Child("scheme"), a.Scheme,
+		v.parent.add(field.NotSupported(at.Child("scheme"), a.Scheme,
 			[]corev1.URIScheme{corev1.URISchemeHTTP, corev1.URISchemeHTTPS}))
 	}
 	for _, h := range a.HTTPHeaders {
-		n.parent.addInvalid(at.Child("httpHeaders"), h.Name, validation.IsHTTPHeaderName(h.Name)...)
+		v.parent.addInvalid(at.Child("httpHeaders"), h.Name, validation.IsHTTPHeaderName(h.Name)...)
 	}
 }
 
-func (n *handlerValidator) validateTCPSocket(at *field.Path, a *corev1.TCPSocketAction) {
-	if a != nil && n.addHandler(at, "tcpSocket") {
-		n.parent.validatePort(a.Port, at.Child("tcpSocket").Child("port"))
+func (v *handlerValidator) validateTCPSocket(at *field.Path, a *corev1.TCPSocketAction) {
+	if a != nil && v.addHandler(at, "tcpSocket") {
+		v.parent.validatePort(a.Port, at.Child("tcpSocket").Child("port"))
 	}
 }
 

@@ -16,15 +16,15 @@ import (
 const configMapYAML = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: c}\n"
 
 // patchConfigMap patches the ConfigMap "c" as an external client would.
-func (b *serverFixture) patchConfigMap(manager string, kind types.PatchType, patch string) (*api.Response, error) {
-	return b.request(&api.Request{Verb: api.Patch, Resource: api.ConfigMaps, Namespace: "default", Name: "c",
+func (f *serverFixture) patchConfigMap(manager string, kind types.PatchType, patch string) (*api.Response, error) {
+	return f.request(&api.Request{Verb: api.Patch, Resource: api.ConfigMaps, Namespace: "default", Name: "c",
 		Patch: []byte(patch), PatchType: kind, FieldManager: manager, FieldValidation: "Warn", ManagedFields: true})
 }
 
-func (b *serverFixture) mustPatchConfigMap(manager string, kind types.PatchType, patch string) api.Object {
-	b.t.Helper()
-	resp, err := b.patchConfigMap(manager, kind, patch)
-	require.NoError(b.t, err)
+func (f *serverFixture) mustPatchConfigMap(manager string, kind types.PatchType, patch string) api.Object {
+	f.t.Helper()
+	resp, err := f.patchConfigMap(manager, kind, patch)
+	require.NoError(f.t, err)
 	return resp.Object
 }
 

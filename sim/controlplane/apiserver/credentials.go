@@ -213,8 +213,8 @@ func (s *Server) checkCertificates(call *hardware.Call, r *api.Request) (*api.Re
 
 // VerifyCertificates returns the errors, if any, with which the server's and the client's certificates would be rejected on a new
 // connection.
-func (v *ObservableState) VerifyCertificates(client *hardware.TLSClient) (serverErr, clientErr error) {
-	return v.server.options.serving.VerifyCertificates(client)
+func (o *ObservableState) VerifyCertificates(client *hardware.TLSClient) (serverErr, clientErr error) {
+	return o.server.options.serving.VerifyCertificates(client)
 }
 
 // recordCertExpiry records whether the serving certificate has expired, both in true time and by the client's clock. If the client

@@ -46,10 +46,10 @@ func TestUpdateDoesNotTrustAStaleCache(t *testing.T) {
 }
 
 // loseEtcd makes etcd unresponsive and all watch caches unready.
-func (b *serverFixture) loseEtcd() {
-	b.etcd.unresponsive = true
-	b.etcd.failWatches(1)
-	b.advanceBy(5 * time.Second)
+func (f *serverFixture) loseEtcd() {
+	f.etcd.unresponsive = true
+	f.etcd.failWatches(1)
+	f.advanceBy(5 * time.Second)
 }
 
 func TestAuthenticationAndAuthorizationNeedNoEtcd(t *testing.T) {

@@ -280,97 +280,97 @@ func tokenFlags(m *hardware.Machine) []string {
 }
 
 // start starts an API server on cp-1.
-func (b *serverFixture) start(argv ...string) {
+func (f *serverFixture) start(argv ...string) {
 	argv = append([]string{"--etcd-servers=https://127.0.0.1:2379", "--service-cluster-ip-range=10.96.0.0/12",
-		"--authorization-mode=Node,RBAC"}, append(tokenFlags(b.datacenter.Machine("cp-1")), argv...)...)
-	b.server = b.datacenter.Machine("cp-1").StartProcess("kube-apiserver", func(p *hardware.Process) {
-		b.sharedState.startServer(p, b.release, argv)
+		"--authorization-mode=Node,RBAC"}, append(tokenFlags(f.datacenter.Machine("cp-1")), argv...)...)
+	f.server = f.datacenter.Machine("cp-1").StartProcess("kube-apiserver", func(p *hardware.Process) {
+		f.sharedState.startServer(p, f.release, argv)
 	})
 }
 
 // waitReady runs the simulation until the server has started, and requires that it is ready.
-func (b *serverFixture) waitReady() *serverFixture {
-	b.advanceBy(6 * time.Second)
-	require.True(b.t, b.server.ObservableState().(*ObservableState).Ready(), "the server is ready after six seconds")
-	return b
+func (f *serverFixture) waitReady() *serverFixture {
+	f.advanceBy(6 * time.Second)
+	require.True(f.t, f.server.ObservableState().(*ObservableState).Ready(), "the server is ready after six seconds")
+	return f
 }
 
 // advanceBy advances the simulation by d.
-func (b *serverFixture) advanceBy(d time.Duration) {
-	b.t.Helper()
-	require.NoError(b.t, b.kernel.RunUntil(b.kernel.Now().Add(d)))
+func (f *serverFixture) advanceBy(d time.Duration) {
+	f.t.Helper()
+	require.NoError(f.t, f.kernel.RunUntil(f.kernel.Now().Add(d)))
 }
 
 // runInClientProcess runs body in the client's process and waits for it to finish.
-func (b *serverFixture) runInClientProcess(body func(p *sim.Proc)) {
-	b.t.Helper()
+func (f *serverFixture) runInClientProcess(body func(p *sim.Proc)) {
+	f.t.Helper()
 	done := false
-	b.clientProcess.Go("test", func(p *sim.Proc) {
+	f.clientProcess.Go("test", func(p *sim.Proc) {
 		body(p)
 		done = true
 	})
 	for range 300 {
-		b.advanceBy(time.Second)
+		f.advanceBy(time.Second)
 		if done {
 			return
 		}
 	}
-	b.t.Fatal("the test's process does not end")
+	f.t.Fatal("the test's process does not end")
 }
 
 // request sends a request through the test client and waits for the response.
-func (b *serverFixture) request(r *api.Request) (resp *api.Response, err error) {
-	b.t.Helper()
-	b.runInClientProcess(func(p *sim.Proc) { resp, err = b.client.Do(p, r) })
+func (f *serverFixture) request(r *api.Request) (resp *api.Response, err error) {
+	f.t.Helper()
+	f.runInClientProcess(func(p *sim.Proc) { resp, err = f.client.Do(p, r) })
 	return resp, err
 }
 
 // rawRequest sends a request without client-go's retries.
-func (b *serverFixture) rawRequest(r *api.Request) (resp *api.Response, err error) {
-	b.t.Helper()
+func (f *serverFixture) rawRequest(r *api.Request) (resp *api.Response, err error) {
+	f.t.Helper()
 	r.User = "kubernetes-admin"
-	b.runInClientProcess(func(p *sim.Proc) {
+	f.runInClientProcess(func(p *sim.Proc) {
 		var answer any
-		answer, err = hardware.NewTransport(b.clientProcess, hardware.TransportConfig{}).Do(p, "cp-1:6443", r, 100*time.Second)
+		answer, err = hardware.NewTransport(f.clientProcess, hardware.TransportConfig{}).Do(p, "cp-1:6443", r, 100*time.Second)
 		resp, _ = answer.(*api.Response)
 	})
 	return resp, err
 }
 
-func (b *serverFixture) create(obj api.Object) (*api.Response, error) {
-	b.t.Helper()
-	return b.request(&api.Request{Verb: api.Create, Resource: api.ResourceOf(obj), Namespace: obj.GetNamespace(),
+func (f *serverFixture) create(obj api.Object) (*api.Response, error) {
+	f.t.Helper()
+	return f.request(&api.Request{Verb: api.Create, Resource: api.ResourceOf(obj), Namespace: obj.GetNamespace(),
 		Object: obj})
 }
 
-func (b *serverFixture) update(obj api.Object) (*api.Response, error) {
-	b.t.Helper()
-	return b.request(&api.Request{Verb: api.Update, Resource: api.ResourceOf(obj), Namespace: obj.GetNamespace(),
+func (f *serverFixture) update(obj api.Object) (*api.Response, error) {
+	f.t.Helper()
+	return f.request(&api.Request{Verb: api.Update, Resource: api.ResourceOf(obj), Namespace: obj.GetNamespace(),
 		Name: obj.GetName(), Object: obj})
 }
 
-func (b *serverFixture) get(r *api.Resource, name string) (*api.Response, error) {
-	b.t.Helper()
-	return b.request(&api.Request{Verb: api.Get, Resource: r, Namespace: "default", Name: name})
+func (f *serverFixture) get(r *api.Resource, name string) (*api.Response, error) {
+	f.t.Helper()
+	return f.request(&api.Request{Verb: api.Get, Resource: r, Namespace: "default", Name: name})
 }
 
-func (b *serverFixture) bindPod(pod, node string) error {
-	b.t.Helper()
-	_, err := b.request(&api.Request{Verb: api.Create, Resource: api.Pods, Subresource: "binding", Namespace: "default",
+func (f *serverFixture) bindPod(pod, node string) error {
+	f.t.Helper()
+	_, err := f.request(&api.Request{Verb: api.Create, Resource: api.Pods, Subresource: "binding", Namespace: "default",
 		Name: pod, Object: &corev1.Binding{ObjectMeta: metav1.ObjectMeta{Name: pod, Namespace: "default"},
 			Target: corev1.ObjectReference{Kind: "Node", Name: node}}})
 	return err
 }
 
 // watch opens a watch and records its events.
-func (b *serverFixture) watch(r *api.Request) *watchRecorder {
+func (f *serverFixture) watch(r *api.Request) *watchRecorder {
 	r.Verb = api.Watch
 	c := &watchRecorder{}
-	c.cancel = b.client.Watch(r, func(ev api.WatchEvent) { c.events = append(c.events, ev) },
+	c.cancel = f.client.Watch(r, func(ev api.WatchEvent) { c.events = append(c.events, ev) },
 		func(err error) {
 			c.ended = true
 			c.err = err
-			c.endedAt = b.kernel.Now()
+			c.endedAt = f.kernel.Now()
 		})
 	return c
 }
@@ -384,9 +384,9 @@ type watchRecorder struct {
 }
 
 // formatEvents formats the recorded events, as in "ADDED web-1".
-func (c *watchRecorder) formatEvents() []string {
+func (r *watchRecorder) formatEvents() []string {
 	var all []string
-	for _, ev := range c.events {
+	for _, ev := range r.events {
 		name := ""
 		if ev.Object != nil {
 			name = " " + ev.Object.GetName()

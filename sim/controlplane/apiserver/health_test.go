@@ -13,10 +13,10 @@ import (
 	"ksim/sim/hardware"
 )
 
-func (b *serverFixture) getPath(path string) *api.Response {
-	b.t.Helper()
-	resp, err := b.request(&api.Request{Verb: api.Get, Path: path})
-	require.NoError(b.t, err)
+func (f *serverFixture) getPath(path string) *api.Response {
+	f.t.Helper()
+	resp, err := f.request(&api.Request{Verb: api.Get, Path: path})
+	require.NoError(f.t, err)
 	return resp
 }
 

@@ -86,22 +86,22 @@ type sharedChangeCache []cachedObjectChange
 // within milliseconds of each other, and etcd commits a few thousand per second.
 const minChangeCacheSize, maxChangeCacheSize = 1 << 6, 1 << 9
 
-func (m *sharedChangeCache) entryFor(revision int64) *cachedObjectChange {
-	for revision >= int64(len(*m)) && len(*m) < maxChangeCacheSize {
-		old := *m
-		*m = make(sharedChangeCache, max(2*len(old), minChangeCacheSize))
+func (c *sharedChangeCache) entryFor(revision int64) *cachedObjectChange {
+	for revision >= int64(len(*c)) && len(*c) < maxChangeCacheSize {
+		old := *c
+		*c = make(sharedChangeCache, max(2*len(old), minChangeCacheSize))
 		for i := range old {
 			if r := old[i].revision; r != 0 {
-				(*m)[r&int64(len(*m)-1)] = old[i]
+				(*c)[r&int64(len(*c)-1)] = old[i]
 			}
 		}
 	}
-	return &(*m)[revision&int64(len(*m)-1)]
+	return &(*c)[revision&int64(len(*c)-1)]
 }
 
 // objectVersionFor returns the shared objectVersion for kv. known is the object's identity, or nil if it must be computed.
-func (m *sharedChangeCache) objectVersionFor(r *api.Resource, kv *raft.KeyValue, known *objectIdentity) *objectVersion {
-	entry := m.entryFor(kv.ModRevision)
+func (c *sharedChangeCache) objectVersionFor(r *api.Resource, kv *raft.KeyValue, known *objectIdentity) *objectVersion {
+	entry := c.entryFor(kv.ModRevision)
 	if v := entry.current; v != nil && v.keyValue == kv {
 		return v
 	}
@@ -121,8 +121,8 @@ func (m *sharedChangeCache) objectVersionFor(r *api.Resource, kv *raft.KeyValue,
 
 // watchEventSlot returns the location of the shared watch event for a change. It is already filled in if another server has
 // built the event.
-func (m *sharedChangeCache) watchEventSlot(ev *cacheEvent, slot int) **api.WatchEvent {
-	entry := m.entryFor(ev.revision)
+func (c *sharedChangeCache) watchEventSlot(ev *cacheEvent, slot int) **api.WatchEvent {
+	entry := c.entryFor(ev.revision)
 	if entry.revision > ev.revision {
 		return new(*api.WatchEvent)
 	}

@@ -51,21 +51,21 @@ func (s *Server) publishCredentials() {
 }
 
 // TokenKeyChanged reports whether the keys with which tokens are signed or verified have ever changed.
-func (f *SharedState) TokenKeyChanged() bool {
-	return f.tokenKeyChanged || controlplane.TokenHistoryOf(f.kernel).KeyChanged()
+func (ss *SharedState) TokenKeyChanged() bool {
+	return ss.tokenKeyChanged || controlplane.TokenHistoryOf(ss.kernel).KeyChanged()
 }
 
 // RejectsSignature reports whether the newest API server lacks the key that has signed a token.
-func (f *SharedState) RejectsSignature(token string) bool {
-	server := f.servingPeriodAt(f.kernel.Now())
+func (ss *SharedState) RejectsSignature(token string) bool {
+	server := ss.servingPeriodAt(ss.kernel.Now())
 	return server != nil && controlplane.VerifyToken(server.tokenKeys, token, server.release) != nil
 }
 
 // servingPeriodAt returns the newest server that was serving at time t. If none was, it returns the first to start after t, or else the
 // newest of all. It returns nil if none has served.
-func (f *SharedState) servingPeriodAt(t sim.Time) *servingPeriod {
+func (ss *SharedState) servingPeriodAt(t sim.Time) *servingPeriod {
 	var found *servingPeriod
-	for _, period := range slices.Backward(f.servingPeriods) {
+	for _, period := range slices.Backward(ss.servingPeriods) {
 		switch {
 		case period.from <= t && (period.until == 0 || period.until > t):
 			return period
@@ -78,21 +78,21 @@ func (f *SharedState) servingPeriodAt(t sim.Time) *servingPeriod {
 
 // TokenSource returns a function that gives the current token of a pod whose kubelet has managed it since the given time. The
 // token is bound to the pod if the pod has a UID.
-func (f *SharedState) TokenSource(pod *corev1.Pod, since sim.Time) func() string {
+func (ss *SharedState) TokenSource(pod *corev1.Pod, since sim.Time) func() string {
 	var token string
 	issued := sim.Time(-1)
-	history := controlplane.TokenHistoryOf(f.kernel)
+	history := controlplane.TokenHistoryOf(ss.kernel)
 	return func() string {
-		if (f.tokenKeyChanged || history.KeyChanged()) && f.mountsTokenSecrets(since) {
+		if (ss.tokenKeyChanged || history.KeyChanged()) && ss.mountsTokenSecrets(since) {
 			if mounted := history.PodToken(pod); mounted != "" {
 				return mounted
 			}
 		}
-		at := since.Add(f.kernel.Now().Sub(since).Truncate(controlplane.TokenRefreshInterval))
+		at := since.Add(ss.kernel.Now().Sub(since).Truncate(controlplane.TokenRefreshInterval))
 		if token != "" && issued == at {
 			return token
 		}
-		server := f.servingPeriodAt(at)
+		server := ss.servingPeriodAt(at)
 		account := pod.Spec.ServiceAccountName
 		if server == nil { // No API server has served yet. Return a placeholder token, because a client without one would be anonymous.
 			server = &servingPeriod{}
@@ -103,7 +103,7 @@ func (f *SharedState) TokenSource(pod *corev1.Pod, since sim.Time) func() string
 			token = controlplane.SignLegacyToken(server.signingKey, controlplane.LegacyTokenClaims{Namespace: pod.Namespace, AccountName: account})
 			return token
 		}
-		claims := tokenClaims{Audience: []string{server.issuer}, Issuer: server.issuer, IssuedAt: f.kernel.WallClockTime(at).Unix(),
+		claims := tokenClaims{Audience: []string{server.issuer}, Issuer: server.issuer, IssuedAt: ss.kernel.WallClockTime(at).Unix(),
 			Subject:    serviceAccountPrefix + pod.Namespace + ":" + account,
 			Kubernetes: privateClaims{Namespace: pod.Namespace, Account: tokenRef{Name: account}}}
 		if pod.UID != "" {
@@ -115,18 +115,18 @@ func (f *SharedState) TokenSource(pod *corev1.Pod, since sim.Time) func() string
 }
 
 // mountsTokenSecrets reports whether pods that start at time t get their tokens from Secrets.
-func (f *SharedState) mountsTokenSecrets(t sim.Time) bool {
-	server := f.servingPeriodAt(t)
+func (ss *SharedState) mountsTokenSecrets(t sim.Time) bool {
+	server := ss.servingPeriodAt(t)
 	return server != nil && server.release.MountsTokenSecrets
 }
 
 // AuthenticateFrontProxy returns the error with which an aggregated server on machine m rejects an API server's certificate
 // (apiserver pkg/authentication/request/headerrequest, v0.36).
-func (f *SharedState) AuthenticateFrontProxy(m *hardware.Machine, client *hardware.TLSClient) error {
+func (ss *SharedState) AuthenticateFrontProxy(m *hardware.Machine, client *hardware.TLSClient) error {
 	var server hardware.TLSServer
 	var allowed []string
 	// Every API server merges its front proxy CA and allowed names into the extension-apiserver-authentication ConfigMap.
-	for _, period := range f.servingPeriods {
+	for _, period := range ss.servingPeriods {
 		server.ClientCAs = append(server.ClientCAs, period.requestHeaderCA...)
 		allowed = append(allowed, period.allowedProxies...)
 	}

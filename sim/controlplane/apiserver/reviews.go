@@ -101,14 +101,14 @@ func (s *Server) answerAccessReview(p *sim.Proc, r *api.Request, answer api.Obje
 	return nil
 }
 
-func (q *accessAttributes) validate() field.ErrorList {
+func (a *accessAttributes) validate() field.ErrorList {
 	at := field.NewPath("spec")
 	switch {
-	case q.resource != nil && q.path != nil:
-		return field.ErrorList{field.Invalid(at.Child("nonResourceAttributes"), q.path,
+	case a.resource != nil && a.path != nil:
+		return field.ErrorList{field.Invalid(at.Child("nonResourceAttributes"), a.path,
 			"cannot be specified in combination with resourceAttributes")}
-	case q.resource == nil && q.path == nil:
-		return field.ErrorList{field.Invalid(at.Child("resourceAttributes"), q.path,
+	case a.resource == nil && a.path == nil:
+		return field.ErrorList{field.Invalid(at.Child("resourceAttributes"), a.path,
 			"exactly one of nonResourceAttributes or resourceAttributes must be specified")}
 	}
 	return nil

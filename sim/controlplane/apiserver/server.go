@@ -97,26 +97,26 @@ type ObservableState struct {
 }
 
 // Ready reports whether /readyz would return ok, based on the latest etcd checks.
-func (v *ObservableState) Ready() bool {
-	s := v.server
+func (o *ObservableState) Ready() bool {
+	s := o.server
 	return s.allHooksFinished && !s.terminating && s.etcdHealth.lastErr == nil && s.etcdReadiness.lastErr == nil
 }
 
 // Started reports whether the server has finished starting and is not shutting down, which is all that /readyz requires
 // apart from etcd.
-func (v *ObservableState) Started() bool { return v.server.allHooksFinished && !v.server.terminating }
+func (o *ObservableState) Started() bool { return o.server.allHooksFinished && !o.server.terminating }
 
 // LastEtcdCheckTime returns when the latest etcd checks started. That can be long ago if nothing probes the server.
-func (v *ObservableState) LastEtcdCheckTime() sim.Time {
-	if !v.Started() { // the etcd checks may not have been created yet
-		return v.server.kernel.Now()
+func (o *ObservableState) LastEtcdCheckTime() sim.Time {
+	if !o.Started() { // the etcd checks may not have been created yet
+		return o.server.kernel.Now()
 	}
-	return min(v.server.etcdHealth.lastReadAt, v.server.etcdReadiness.lastReadAt)
+	return min(o.server.etcdHealth.lastReadAt, o.server.etcdReadiness.lastReadAt)
 }
 
 // ReachableEtcdServers returns the etcd members or proxies that the server's next etcd health check could reach.
-func (v *ObservableState) ReachableEtcdServers() []*hardware.Process {
-	if check := v.server.etcdReadiness; check != nil {
+func (o *ObservableState) ReachableEtcdServers() []*hardware.Process {
+	if check := o.server.etcdReadiness; check != nil {
 		if client, ok := check.client.(*raft.Client); ok {
 			return client.ReachableServers()
 		}
@@ -125,40 +125,40 @@ func (v *ObservableState) ReachableEtcdServers() []*hardware.Process {
 }
 
 // EtcdCheckTimeout returns how long etcd may take to answer before /readyz fails.
-func (v *ObservableState) EtcdCheckTimeout() time.Duration {
-	return min(v.server.options.etcdHealthTimeout, v.server.options.etcdReadyTimeout)
+func (o *ObservableState) EtcdCheckTimeout() time.Duration {
+	return min(o.server.options.etcdHealthTimeout, o.server.options.etcdReadyTimeout)
 }
 
 // CertExpired reports whether clients reject the serving certificate because it has expired. A client whose clock is ahead does not count.
-func (v *ObservableState) CertExpired() bool {
-	return v.server.certExpired
+func (o *ObservableState) CertExpired() bool {
+	return o.server.certExpired
 }
 
 // EtcdClusterID returns the ID of the etcd cluster that stores the server's data, or 0 before the first response.
-func (v *ObservableState) EtcdClusterID() uint64 { return v.server.etcdClusterID }
+func (o *ObservableState) EtcdClusterID() uint64 { return o.server.etcdClusterID }
 
 // ChangeCount returns a counter that increases whenever the state may have changed.
-func (v *ObservableState) ChangeCount() uint64 { return v.changeCount }
+func (o *ObservableState) ChangeCount() uint64 { return o.changeCount }
 
-func (v *ObservableState) markChanged() {
-	v.changeCount++
-	v.server.process.NotifyObservableStateChanged()
+func (o *ObservableState) markChanged() {
+	o.changeCount++
+	o.server.process.NotifyObservableStateChanged()
 }
 
 // Main runs the given version of kube-apiserver, such as v1.36.0, in process p. argv excludes the program name. The
 // process exits if ksim does not support the version.
-func (f *SharedState) Main(p *hardware.Process, argv []string, version string) {
+func (ss *SharedState) Main(p *hardware.Process, argv []string, version string) {
 	release, err := api.ParseRelease(version)
 	if err != nil {
 		p.Exit(1, err.Error())
 		return
 	}
-	f.dropUnansweredWrites()
-	f.startServer(p, release, argv)
+	ss.dropUnansweredWrites()
+	ss.startServer(p, release, argv)
 }
 
-func (f *SharedState) startServer(p *hardware.Process, release *api.Release, argv []string) {
-	s := &Server{process: p, kernel: p.Kernel(), scope: p.Scope(), sharedState: f, release: release,
+func (ss *SharedState) startServer(p *hardware.Process, release *api.Release, argv []string) {
+	s := &Server{process: p, kernel: p.Kernel(), scope: p.Scope(), sharedState: ss, release: release,
 		machineName: p.Machine().Name, registries: map[*api.Resource]*registry{}, finishedPostStartHooks: map[string]bool{}}
 	s.random = s.kernel.Rand(componentName + "/" + s.machineName)
 	flags := newFlags(&s.options, release)

@@ -255,15 +255,15 @@ func TestGracePeriodAppliesOnlyToScheduledActivePods(t *testing.T) {
 	assert.Equal(t, int64(0), podGracePeriod(pod, seconds(5)), "finished")
 }
 
-func (b *serverFixture) createBoundPod(name, node string) {
-	b.t.Helper()
-	_, err := b.create(newPod(name))
-	require.NoError(b.t, err)
-	require.NoError(b.t, b.bindPod(name, node))
+func (f *serverFixture) createBoundPod(name, node string) {
+	f.t.Helper()
+	_, err := f.create(newPod(name))
+	require.NoError(f.t, err)
+	require.NoError(f.t, f.bindPod(name, node))
 }
 
-func (b *serverFixture) deletePod(name string, grace *int64) error {
-	_, err := b.request(&api.Request{Verb: api.Delete, Resource: api.Pods, Namespace: "default", Name: name,
+func (f *serverFixture) deletePod(name string, grace *int64) error {
+	_, err := f.request(&api.Request{Verb: api.Delete, Resource: api.Pods, Namespace: "default", Name: name,
 		GracePeriodSeconds: grace})
 	return err
 }

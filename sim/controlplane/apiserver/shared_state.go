@@ -70,13 +70,13 @@ func NewSharedState(k *sim.Kernel) *SharedState {
 }
 
 // getBuffer returns a recycled buffer for encoding a value, or nil if there is none.
-func (f *SharedState) getBuffer() []byte {
-	n := len(f.freeBuffers)
+func (ss *SharedState) getBuffer() []byte {
+	n := len(ss.freeBuffers)
 	if n == 0 {
 		return nil
 	}
-	room := f.freeBuffers[n-1]
-	f.freeBuffers = f.freeBuffers[:n-1]
+	room := ss.freeBuffers[n-1]
+	ss.freeBuffers = ss.freeBuffers[:n-1]
 	return room
 }
 
@@ -85,39 +85,39 @@ func (f *SharedState) getBuffer() []byte {
 const maxFreeBuffers, maxReusedBufferSize = 1 << 6, 8 << 10
 
 // putBuffer recycles a buffer that is no longer referenced.
-func (f *SharedState) putBuffer(value []byte) {
-	if len(f.freeBuffers) < maxFreeBuffers && cap(value) <= maxReusedBufferSize {
-		f.freeBuffers = append(f.freeBuffers, value)
+func (ss *SharedState) putBuffer(value []byte) {
+	if len(ss.freeBuffers) < maxFreeBuffers && cap(value) <= maxReusedBufferSize {
+		ss.freeBuffers = append(ss.freeBuffers, value)
 	}
 }
 
 // ReserveUIDs prevents new objects from getting the given UIDs. A cluster restored from a copy needs this, because if
 // ksim created the copied objects, the same seed would generate their UIDs again.
-func (f *SharedState) ReserveUIDs(uids map[types.UID]bool) { f.reservedUIDs = uids }
+func (ss *SharedState) ReserveUIDs(uids map[types.UID]bool) { ss.reservedUIDs = uids }
 
 // EditNewPods makes the API servers change each new pod of the given workloads, as a mutating admission webhook would. The caller
 // must not modify edits afterwards.
-func (f *SharedState) EditNewPods(edits map[api.WorkloadKey]*api.PodEdits) { f.podEdits = edits }
+func (ss *SharedState) EditNewPods(edits map[api.WorkloadKey]*api.PodEdits) { ss.podEdits = edits }
 
 // applyPodEdits applies the edits registered with EditNewPods to a new pod.
-func (f *SharedState) applyPodEdits(pod *corev1.Pod) {
-	if len(f.podEdits) == 0 {
+func (ss *SharedState) applyPodEdits(pod *corev1.Pod) {
+	if len(ss.podEdits) == 0 {
 		return
 	}
-	if workload, ok := api.WorkloadOf(pod); ok && f.podEdits[workload] != nil {
+	if workload, ok := api.WorkloadOf(pod); ok && ss.podEdits[workload] != nil {
 		pod.Spec = *pod.Spec.DeepCopy() // the spec may share memory with the pod template
-		f.podEdits[workload].ApplyTo(pod)
+		ss.podEdits[workload].ApplyTo(pod)
 	}
 }
 
 // addPendingWrite registers a write before it is sent. Whichever server first learns the write's revision, from the response
 // or from its watch, records the write in the trace. Otherwise a watch event that overtakes the response would have no
 // cause, and a write whose response is lost would never get one.
-func (f *SharedState) addPendingWrite(in *pendingWrite) {
-	in.sentAt = f.kernel.Now()
-	last := f.pendingWrites[in.keyString]
+func (ss *SharedState) addPendingWrite(in *pendingWrite) {
+	in.sentAt = ss.kernel.Now()
+	last := ss.pendingWrites[in.keyString]
 	if last == nil {
-		f.pendingWrites[in.keyString] = in
+		ss.pendingWrites[in.keyString] = in
 		return
 	}
 	for last.next != nil {
@@ -127,25 +127,25 @@ func (f *SharedState) addPendingWrite(in *pendingWrite) {
 }
 
 // removePendingWrite unregisters a write whose outcome is known.
-func (f *SharedState) removePendingWrite(in *pendingWrite) {
-	first := f.pendingWrites[in.keyString]
+func (ss *SharedState) removePendingWrite(in *pendingWrite) {
+	first := ss.pendingWrites[in.keyString]
 	if first != nil {
-		f.removePendingWritesIf(in.keyString, first, func(other *pendingWrite) bool { return other == in })
+		ss.removePendingWritesIf(in.keyString, first, func(other *pendingWrite) bool { return other == in })
 	}
 }
 
 // dropUnansweredWrites discards old writes that never got a response. Each one keeps the server that sent it from being
 // garbage collected.
-func (f *SharedState) dropUnansweredWrites() {
+func (ss *SharedState) dropUnansweredWrites() {
 	// a heuristic: a write that commits even later merely lacks its cause in the trace
 	const old = time.Hour
-	for key, first := range f.pendingWrites { // any order: each key's list is filtered independently
-		f.removePendingWritesIf(key, first, func(in *pendingWrite) bool { return f.kernel.Now().Sub(in.sentAt) > old })
+	for key, first := range ss.pendingWrites { // any order: each key's list is filtered independently
+		ss.removePendingWritesIf(key, first, func(in *pendingWrite) bool { return ss.kernel.Now().Sub(in.sentAt) > old })
 	}
 }
 
 // removePendingWritesIf removes the matching pending writes from a key's list.
-func (f *SharedState) removePendingWritesIf(key string, first *pendingWrite, shouldRemove func(*pendingWrite) bool) {
+func (ss *SharedState) removePendingWritesIf(key string, first *pendingWrite, shouldRemove func(*pendingWrite) bool) {
 	kept := first
 	for at := &kept; *at != nil; {
 		if shouldRemove(*at) {
@@ -156,39 +156,39 @@ func (f *SharedState) removePendingWritesIf(key string, first *pendingWrite, sho
 	}
 	switch {
 	case kept == nil:
-		delete(f.pendingWrites, key)
+		delete(ss.pendingWrites, key)
 	case kept != first:
-		f.pendingWrites[key] = kept
+		ss.pendingWrites[key] = kept
 	}
 }
 
 // recordWrite records in the trace that a write produced a revision, unless that is already recorded, and returns the trace event. It
 // ignores a recorded event that is older than the write, because revisions are reused after an etcd restore.
-func (f *SharedState) recordWrite(in *pendingWrite, revision int64) sim.EventID {
-	f.removePendingWrite(in)
-	if id := f.kernel.Trace().EventOfRevision(revision); id != 0 && f.kernel.Trace().TimeOf(id) >= in.sentAt {
+func (ss *SharedState) recordWrite(in *pendingWrite, revision int64) sim.EventID {
+	ss.removePendingWrite(in)
+	if id := ss.kernel.Trace().EventOfRevision(revision); id != 0 && ss.kernel.Trace().TimeOf(id) >= in.sentAt {
 		return id
 	}
-	id := f.kernel.Root().Emit(in.request.traceEvent(&in.etcdKeyWrite))
-	f.kernel.Trace().RecordEtcdWrite(revision, id)
+	id := ss.kernel.Root().Emit(in.request.traceEvent(&in.etcdKeyWrite))
+	ss.kernel.Trace().RecordEtcdWrite(revision, id)
 	return id
 }
 
 // attributeKeyChange is called for each key change that a watch delivers, with the key's old and new revision. It returns
 // the trace event of the write, or 0 if no API server made it, and the object's identity if a write to the key is pending.
-func (f *SharedState) attributeKeyChange(key string, value []byte, from, to int64) (id sim.EventID, known *objectIdentity) {
-	id = f.kernel.Trace().EventOfRevision(to)
-	first := f.pendingWrites[key]
+func (ss *SharedState) attributeKeyChange(key string, value []byte, from, to int64) (id sim.EventID, known *objectIdentity) {
+	id = ss.kernel.Trace().EventOfRevision(to)
+	first := ss.pendingWrites[key]
 	if first == nil {
 		return id, nil
 	}
 	for in := first; in != nil && id == 0; in = in.next {
 		if in.expectedModRevision == from && (in.value == nil) == (value == nil) && bytes.Equal(in.value, value) {
-			id = f.kernel.Root().Emit(in.request.traceEvent(&in.etcdKeyWrite))
-			f.kernel.Trace().RecordEtcdWrite(to, id)
+			id = ss.kernel.Root().Emit(in.request.traceEvent(&in.etcdKeyWrite))
+			ss.kernel.Trace().RecordEtcdWrite(to, id)
 		}
 	}
 	// Writes conditioned on an older revision of the key can no longer succeed.
-	f.removePendingWritesIf(first.keyString, first, func(in *pendingWrite) bool { return in.expectedModRevision < to })
+	ss.removePendingWritesIf(first.keyString, first, func(in *pendingWrite) bool { return in.expectedModRevision < to })
 	return id, first.objectIdentity
 }

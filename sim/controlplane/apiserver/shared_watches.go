@@ -48,22 +48,22 @@ func (c *watchCache) sharedWatchesFor(s *api.Subscription) *sharedWatches {
 
 // subscribe makes w a subscriber, and sends it what has changed since its start revision. It returns a 410 error if the history
 // does not reach back that far.
-func (f *sharedWatches) subscribe(w *watcher, subscription *api.Subscription) error {
-	c := f.cache
+func (sw *sharedWatches) subscribe(w *watcher, subscription *api.Subscription) error {
+	c := sw.cache
 	var missed []*cacheEvent
 	if err := c.forEachEventSince(w.startRevision, func(ev *cacheEvent) { missed = append(missed, ev) }); err != nil {
 		return err
 	}
-	s := &subscriber{Subscription: subscription, watcher: w, shared: f}
+	s := &subscriber{Subscription: subscription, watcher: w, shared: sw}
 	w.subscriber = s
-	f.subscribersToNotify = append(f.subscribersToNotify, s)
+	sw.subscribersToNotify = append(sw.subscribersToNotify, s)
 	if len(missed) == 0 {
 		return nil
 	}
-	if s.isInSync(f.checksumBefore(missed)) {
+	if s.isInSync(sw.checksumBefore(missed)) {
 		last := missed[len(missed)-1]
 		c.server.kernel.SetCause(last.cause)
-		w.send(f.eventWithSnapshot(last))
+		w.send(sw.eventWithSnapshot(last))
 		w.sentRevision = last.revision
 		return nil
 	}
@@ -75,10 +75,10 @@ func (f *sharedWatches) subscribe(w *watcher, subscription *api.Subscription) er
 }
 
 // checksumBefore returns the checksum that the cache had before its most recent events.
-func (f *sharedWatches) checksumBefore(events []*cacheEvent) uint64 {
-	sum := f.snapshot.Checksum()
+func (sw *sharedWatches) checksumBefore(events []*cacheEvent) uint64 {
+	sum := sw.snapshot.Checksum()
 	for _, ev := range events {
-		key := f.keyOf(ev)
+		key := sw.keyOf(ev)
 		if ev.current != nil {
 			sum -= api.VersionChecksum(key, ev.current.keyValue.ModRevision)
 		}
@@ -89,13 +89,13 @@ func (f *sharedWatches) checksumBefore(events []*cacheEvent) uint64 {
 	return sum
 }
 
-func (f *sharedWatches) keyOf(ev *cacheEvent) api.Key {
-	identity := ev.objectIdentityFor(f.cache.resource)
+func (sw *sharedWatches) keyOf(ev *cacheEvent) api.Key {
+	identity := ev.objectIdentityFor(sw.cache.resource)
 	return api.Key{Namespace: identity.namespace, Name: identity.name}
 }
 
 // eventWithSnapshot returns the watch event for the cache's most recent change, together with the current snapshot.
-func (f *sharedWatches) eventWithSnapshot(ev *cacheEvent) *api.WatchEvent {
+func (sw *sharedWatches) eventWithSnapshot(ev *cacheEvent) *api.WatchEvent {
 	eventType := api.Modified
 	switch {
 	case ev.current == nil:
@@ -103,26 +103,26 @@ func (f *sharedWatches) eventWithSnapshot(ev *cacheEvent) *api.WatchEvent {
 	case ev.previous == nil:
 		eventType = api.Added
 	}
-	event := *f.cache.watchers.watchEvent(ev, eventType)
-	event.Snapshot = f.snapshot
+	event := *sw.cache.watchers.watchEvent(ev, eventType)
+	event.Snapshot = sw.snapshot
 	return &event
 }
 
 // dispatch applies a change to the snapshot and passes it on to all subscribers.
-func (f *sharedWatches) dispatch(ev *cacheEvent) {
-	c := f.cache
-	checksumBefore := f.snapshot.Checksum()
+func (sw *sharedWatches) dispatch(ev *cacheEvent) {
+	c := sw.cache
+	checksumBefore := sw.snapshot.Checksum()
 	if ev.current == nil {
-		f.snapshot = f.snapshot.Without(f.keyOf(ev))
+		sw.snapshot = sw.snapshot.Without(sw.keyOf(ev))
 	} else {
-		f.snapshot = f.snapshot.With(c.decodeReusingPrevious(ev.current, ev.previous))
+		sw.snapshot = sw.snapshot.With(c.decodeReusingPrevious(ev.current, ev.previous))
 	}
-	if len(f.log.Changes) == maxChangeLogLength {
-		f.flushChangeLog()
+	if len(sw.log.Changes) == maxChangeLogLength {
+		sw.flushChangeLog()
 	}
-	event := f.eventWithSnapshot(ev)
-	stillNotified := f.subscribersToNotify[:0]
-	for _, s := range f.subscribersToNotify {
+	event := sw.eventWithSnapshot(ev)
+	stillNotified := sw.subscribersToNotify[:0]
+	for _, s := range sw.subscribersToNotify {
 		w := s.watcher
 		switch {
 		case w.closed:
@@ -133,8 +133,8 @@ func (f *sharedWatches) dispatch(ev *cacheEvent) {
 		case !s.isInSync(checksumBefore):
 			w.deliver(ev)
 		case w.clientCall.TryElideMessages(s):
-			s.Log = &f.log
-			s.ChangesRead = len(f.log.Changes)
+			s.Log = &sw.log
+			s.ChangesRead = len(sw.log.Changes)
 			continue
 		default:
 			w.send(event)
@@ -145,22 +145,22 @@ func (f *sharedWatches) dispatch(ev *cacheEvent) {
 			stillNotified = append(stillNotified, s)
 		}
 	}
-	clear(f.subscribersToNotify[len(stillNotified):])
-	f.subscribersToNotify = stillNotified
-	f.latest = api.Change{At: c.server.kernel.Now(), Revision: ev.revision, Snapshot: f.snapshot}
-	f.log.Changes = append(f.log.Changes, f.latest)
+	clear(sw.subscribersToNotify[len(stillNotified):])
+	sw.subscribersToNotify = stillNotified
+	sw.latest = api.Change{At: c.server.kernel.Now(), Revision: ev.revision, Snapshot: sw.snapshot}
+	sw.log.Changes = append(sw.log.Changes, sw.latest)
 }
 
 // flushChangeLog makes all subscribers catch up with the change log, and then empties it.
-func (f *sharedWatches) flushChangeLog() {
-	for w := f.cache.watchers.all.first; w != nil; w = w.listLinks[allWatchersListIndex].next {
+func (sw *sharedWatches) flushChangeLog() {
+	for w := sw.cache.watchers.all.first; w != nil; w = w.listLinks[allWatchersListIndex].next {
 		if s := w.subscriber; s != nil && s.Log != nil {
 			s.CatchUp()
 			s.ChangesRead = 0
 		}
 	}
-	clear(f.log.Changes)
-	f.log.Changes = f.log.Changes[:0]
+	clear(sw.log.Changes)
+	sw.log.Changes = sw.log.Changes[:0]
 }
 
 // isInSync reports whether the client has the same objects as the server. checksum is that of the server's cache before the change

@@ -21,9 +21,9 @@ import (
 	"ksim/sim/api"
 )
 
-func (b *serverFixture) patch(r *api.Resource, name, sub string, kind types.PatchType, patch string) (*api.Response, error) {
-	b.t.Helper()
-	return b.request(&api.Request{Verb: api.Patch, Resource: r, Namespace: "default", Name: name, Subresource: sub,
+func (f *serverFixture) patch(r *api.Resource, name, sub string, kind types.PatchType, patch string) (*api.Response, error) {
+	f.t.Helper()
+	return f.request(&api.Request{Verb: api.Patch, Resource: r, Namespace: "default", Name: name, Subresource: sub,
 		Patch: []byte(patch), PatchType: kind})
 }
 
@@ -203,8 +203,8 @@ func TestServicesGetUniqueClusterIPs(t *testing.T) {
 	assert.Equal(t, taken-1, b.countKeys(api.IPAddresses.EtcdPrefix))
 }
 
-func (b *serverFixture) countKeys(prefix string) int {
-	return len(b.etcd.inRange([]byte(prefix), prefixEnd(prefix)))
+func (f *serverFixture) countKeys(prefix string) int {
+	return len(f.etcd.inRange([]byte(prefix), prefixEnd(prefix)))
 }
 
 func TestEventsAreStoredForAnHour(t *testing.T) {
@@ -226,36 +226,36 @@ func TestCompactionLagsByOneInterval(t *testing.T) {
 }
 
 // createPDB creates a PodDisruptionBudget for app=web with the given status.
-func (b *serverFixture) createPDB(name string, allowed, healthy, desired int32) {
-	b.t.Helper()
-	resp, err := b.create(&policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"},
+func (f *serverFixture) createPDB(name string, allowed, healthy, desired int32) {
+	f.t.Helper()
+	resp, err := f.create(&policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"},
 		Spec: policyv1.PodDisruptionBudgetSpec{MinAvailable: ptr.To(intstr.FromInt32(desired)),
 			Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}}})
-	require.NoError(b.t, err)
+	require.NoError(f.t, err)
 	pdb := resp.Object.DeepCopyObject().(*policyv1.PodDisruptionBudget)
 	pdb.Status = policyv1.PodDisruptionBudgetStatus{ObservedGeneration: pdb.Generation, DisruptionsAllowed: allowed,
 		CurrentHealthy: healthy, DesiredHealthy: desired, ExpectedPods: 4}
-	_, err = b.request(&api.Request{Verb: api.Update, Resource: api.PodDisruptionBudgets, Subresource: "status",
+	_, err = f.request(&api.Request{Verb: api.Update, Resource: api.PodDisruptionBudgets, Subresource: "status",
 		Namespace: "default", Name: name, Object: pdb})
-	require.NoError(b.t, err)
+	require.NoError(f.t, err)
 }
 
 // createRunningPod creates a bound, running pod with the label app=web.
-func (b *serverFixture) createRunningPod(name, ready string) {
-	b.t.Helper()
+func (f *serverFixture) createRunningPod(name, ready string) {
+	f.t.Helper()
 	pod := newPod(name)
 	pod.Labels = map[string]string{"app": "web"}
-	_, err := b.create(pod)
-	require.NoError(b.t, err)
-	require.NoError(b.t, b.bindPod(name, "worker-1"))
-	_, err = b.patch(api.Pods, name, "status", types.MergePatchType,
+	_, err := f.create(pod)
+	require.NoError(f.t, err)
+	require.NoError(f.t, f.bindPod(name, "worker-1"))
+	_, err = f.patch(api.Pods, name, "status", types.MergePatchType,
 		`{"status":{"phase":"Running","conditions":[{"type":"Ready","status":"`+ready+`"}]}}`)
-	require.NoError(b.t, err)
+	require.NoError(f.t, err)
 }
 
-func (b *serverFixture) evict(name string) error {
-	b.t.Helper()
-	_, err := b.rawRequest(&api.Request{Verb: api.Create, Resource: api.Pods, Subresource: "eviction", Namespace: "default",
+func (f *serverFixture) evict(name string) error {
+	f.t.Helper()
+	_, err := f.rawRequest(&api.Request{Verb: api.Create, Resource: api.Pods, Subresource: "eviction", Namespace: "default",
 		Name: name, Object: &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"}}})
 	return err
 }

@@ -275,9 +275,9 @@ type sortedKeySet struct {
 	unsorted []string // keys not yet in sorted; may contain deleted keys and duplicates
 }
 
-func (o *sortedKeySet) insert(key string, c *watchCache) {
-	o.unsorted = append(o.unsorted, key)
-	if len(o.unsorted) > 1<<10+len(c.objects) {
+func (s *sortedKeySet) insert(key string, c *watchCache) {
+	s.unsorted = append(s.unsorted, key)
+	if len(s.unsorted) > 1<<10+len(c.objects) {
 		c.orderedKeys()
 	}
 }

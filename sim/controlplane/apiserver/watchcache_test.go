@@ -17,12 +17,12 @@ import (
 	"ksim/sim/api"
 )
 
-func (b *serverFixture) changeConfigMap(name, value string) int64 {
-	b.t.Helper()
+func (f *serverFixture) changeConfigMap(name, value string) int64 {
+	f.t.Helper()
 	cm := newConfigMap(name)
 	cm.Data["a"] = value
-	resp, err := b.update(cm)
-	require.NoError(b.t, err)
+	resp, err := f.update(cm)
+	require.NoError(f.t, err)
 	return api.EtcdRevisionOf(resp.Object)
 }
 

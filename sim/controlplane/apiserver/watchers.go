@@ -24,9 +24,9 @@ func revisionTooLargeCauses() []metav1.StatusCause {
 type selectorScope struct{ namespace, name, node string }
 
 // nonEmptyFieldMask returns a three-bit mask of the scope's fields that are set.
-func (k selectorScope) nonEmptyFieldMask() int {
+func (s selectorScope) nonEmptyFieldMask() int {
 	n := 0
-	for i, part := range [...]string{k.namespace, k.name, k.node} {
+	for i, part := range [...]string{s.namespace, s.name, s.node} {
 		if part != "" {
 			n |= 1 << i
 		}

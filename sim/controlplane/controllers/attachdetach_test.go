@@ -13,17 +13,17 @@ import (
 )
 
 // addPodWithVolume creates the running pod db on n1, with a claim that is bound to the CSI volume disk.
-func (b *controllerFixture) addPodWithVolume() {
-	b.server.Put(&corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "disk"}, Spec: corev1.PersistentVolumeSpec{
+func (f *controllerFixture) addPodWithVolume() {
+	f.server.Put(&corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "disk"}, Spec: corev1.PersistentVolumeSpec{
 		ClaimRef:               &corev1.ObjectReference{Namespace: "default", Name: "data"},
 		PersistentVolumeSource: corev1.PersistentVolumeSource{CSI: &corev1.CSIPersistentVolumeSource{Driver: "csi.example.com"}}}})
-	b.server.Put(&corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "data"},
+	f.server.Put(&corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "data"},
 		Spec: corev1.PersistentVolumeClaimSpec{VolumeName: "disk"}})
-	pod := b.addPod("db", "n1").DeepCopy()
+	pod := f.addPod("db", "n1").DeepCopy()
 	pod.Spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{
 		PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}}}
 	pod.Status.ContainerStatuses = []corev1.ContainerStatus{{State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}
-	b.server.Put(pod)
+	f.server.Put(pod)
 }
 
 // newAttachedFixture returns a fixture at 30s, in which the volume of addPodWithVolume is attached.
@@ -37,7 +37,7 @@ func newAttachedFixture(t *testing.T, version string) *controllerFixture {
 	return b
 }
 
-func (b *controllerFixture) detached() bool { return len(b.server.List(api.VolumeAttachments)) == 0 }
+func (f *controllerFixture) detached() bool { return len(f.server.List(api.VolumeAttachments)) == 0 }
 
 func TestVolumeIsDetachedAtOnceAfterTheKubeletStopsThePod(t *testing.T) {
 	b := newAttachedFixture(t, "v1.36")

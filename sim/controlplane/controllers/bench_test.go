@@ -46,23 +46,23 @@ func newFixture(t *testing.T, seed uint64, version string) *controllerFixture {
 }
 
 // start runs the controllers in a new process, killing the previous one if there is one.
-func (b *controllerFixture) start() {
-	if b.process != nil {
-		b.process.Signal(hardware.SIGKILL)
+func (f *controllerFixture) start() {
+	if f.process != nil {
+		f.process.Signal(hardware.SIGKILL)
 	}
-	b.process = b.datacenter.Machine("cp-1").StartProcess("kube-controller-manager", func(p *hardware.Process) {
-		m := newManager(p, b.server.Client(p.Scope()), b.release, b.options)
+	f.process = f.datacenter.Machine("cp-1").StartProcess("kube-controller-manager", func(p *hardware.Process) {
+		m := newManager(p, f.server.Client(p.Scope()), f.release, f.options)
 		p.Go("controllers", m.runControllers)
 	})
 }
 
-func (b *controllerFixture) advanceTo(d time.Duration) {
-	require.NoError(b.t, b.kernel.RunUntil(sim.Time(d)))
+func (f *controllerFixture) advanceTo(d time.Duration) {
+	require.NoError(f.t, f.kernel.RunUntil(sim.Time(d)))
 }
 
 // addNode creates a Ready node whose kubelet renews its Lease every 10s.
-func (b *controllerFixture) addNode(name, zone string) {
-	now := metav1.NewTime(b.kernel.WallClockTime(b.kernel.Now()))
+func (f *controllerFixture) addNode(name, zone string) {
+	now := metav1.NewTime(f.kernel.WallClockTime(f.kernel.Now()))
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID("uid-" + name),
 		Labels: map[string]string{}}}
 	if zone != "" {
@@ -76,35 +76,35 @@ func (b *controllerFixture) addNode(name, zone string) {
 	}
 	node.Status.Conditions = append(node.Status.Conditions, corev1.NodeCondition{Type: corev1.NodeReady,
 		Status: corev1.ConditionTrue, LastHeartbeatTime: now, LastTransitionTime: now})
-	b.server.Put(node)
-	b.startKubelet(name)
+	f.server.Put(node)
+	f.startKubelet(name)
 }
 
 // startKubelet starts a node's kubelet, which posts a Ready status.
-func (b *controllerFixture) startKubelet(name string) {
-	if b.datacenter.Machine(name) == nil {
-		b.datacenter.AddMachine(hardware.MachineSpec{Name: name})
+func (f *controllerFixture) startKubelet(name string) {
+	if f.datacenter.Machine(name) == nil {
+		f.datacenter.AddMachine(hardware.MachineSpec{Name: name})
 	}
-	b.datacenter.Machine(name).PowerOn()
-	b.datacenter.Machine(name).StartProcess("kubelet", func(*hardware.Process) {})
-	scope := b.kernel.Root().Child(name)
-	b.kubeletScopes[name] = scope
+	f.datacenter.Machine(name).PowerOn()
+	f.datacenter.Machine(name).StartProcess("kubelet", func(*hardware.Process) {})
+	scope := f.kernel.Root().Child(name)
+	f.kubeletScopes[name] = scope
 	scope.Go("kubelet", func(p *sim.Proc) {
-		b.postNodeReadyStatus(name)
+		f.postNodeReadyStatus(name)
 		p.Sleep(p.Scope().Rand(name).Between(0, 10*time.Second))
 		for {
-			now := metav1.NewMicroTime(b.kernel.WallClockTime(b.kernel.Now()))
-			b.lastLeaseRenewalByNode[name] = p.Now().Duration()
-			b.server.Put(&coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-node-lease", Name: name},
+			now := metav1.NewMicroTime(f.kernel.WallClockTime(f.kernel.Now()))
+			f.lastLeaseRenewalByNode[name] = p.Now().Duration()
+			f.server.Put(&coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-node-lease", Name: name},
 				Spec: coordinationv1.LeaseSpec{RenewTime: &now}})
 			p.Sleep(p.Scope().Rand(name).Jitter(10*time.Second, 40))
 		}
 	})
 }
 
-func (b *controllerFixture) postNodeReadyStatus(name string) {
-	node := b.node(name).DeepCopy()
-	now := metav1.NewTime(b.kernel.WallClockTime(b.kernel.Now()))
+func (f *controllerFixture) postNodeReadyStatus(name string) {
+	node := f.node(name).DeepCopy()
+	now := metav1.NewTime(f.kernel.WallClockTime(f.kernel.Now()))
 	for i := range node.Status.Conditions {
 		c := &node.Status.Conditions[i]
 		c.LastHeartbeatTime = now
@@ -115,33 +115,33 @@ func (b *controllerFixture) postNodeReadyStatus(name string) {
 			c.Status, c.LastTransitionTime = corev1.ConditionTrue, now
 		}
 	}
-	b.server.Put(node)
+	f.server.Put(node)
 }
 
 // crashNodes powers off the named nodes and returns the trace event of the last fault.
-func (b *controllerFixture) crashNodes(names ...string) sim.EventID {
+func (f *controllerFixture) crashNodes(names ...string) sim.EventID {
 	var id sim.EventID
 	for _, name := range names {
-		id = b.kernel.Root().Emit(sim.Event{Level: sim.LevelFault, Reason: "Crash", Object: "machine/" + name})
-		b.kernel.SetCause(id)
-		b.datacenter.Machine(name).PowerOff()
-		b.kubeletScopes[name].Kill("crash")
+		id = f.kernel.Root().Emit(sim.Event{Level: sim.LevelFault, Reason: "Crash", Object: "machine/" + name})
+		f.kernel.SetCause(id)
+		f.datacenter.Machine(name).PowerOff()
+		f.kubeletScopes[name].Kill("crash")
 	}
 	return id
 }
 
-func (b *controllerFixture) node(name string) *corev1.Node {
-	return b.server.Get(api.Nodes, "", name).(*corev1.Node)
+func (f *controllerFixture) node(name string) *corev1.Node {
+	return f.server.Get(api.Nodes, "", name).(*corev1.Node)
 }
 
-func (b *controllerFixture) pod(name string) *corev1.Pod {
-	pod, _ := b.server.Get(api.Pods, "default", name).(*corev1.Pod)
+func (f *controllerFixture) pod(name string) *corev1.Pod {
+	pod, _ := f.server.Get(api.Pods, "default", name).(*corev1.Pod)
 	return pod
 }
 
-func (b *controllerFixture) pods() []*corev1.Pod {
+func (f *controllerFixture) pods() []*corev1.Pod {
 	var pods []*corev1.Pod
-	for _, obj := range b.server.List(api.Pods) {
+	for _, obj := range f.server.List(api.Pods) {
 		pods = append(pods, obj.(*corev1.Pod))
 	}
 	return pods
@@ -152,11 +152,11 @@ func nodeReadyStatus(node *corev1.Node) corev1.ConditionStatus {
 }
 
 // addPod creates a Running, Ready pod that tolerates not-ready and unreachable nodes for 300s.
-func (b *controllerFixture) addPod(name, node string) *corev1.Pod {
+func (f *controllerFixture) addPod(name, node string) *corev1.Pod {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
 		Spec: corev1.PodSpec{NodeName: node, Tolerations: defaultTolerations()}}
-	b.markPodReady(pod)
-	return b.server.Put(pod).(*corev1.Pod)
+	f.markPodReady(pod)
+	return f.server.Put(pod).(*corev1.Pod)
 }
 
 // defaultTolerations returns the tolerations that admission adds to every pod.
@@ -169,40 +169,40 @@ func defaultTolerations() []corev1.Toleration {
 			TolerationSeconds: &five}}
 }
 
-func (b *controllerFixture) markPodReady(pod *corev1.Pod) {
+func (f *controllerFixture) markPodReady(pod *corev1.Pod) {
 	pod.Status.Phase = corev1.PodRunning
 	setPodCondition(pod, corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionTrue,
-		LastTransitionTime: metav1.NewTime(b.kernel.WallClockTime(b.kernel.Now()))})
+		LastTransitionTime: metav1.NewTime(f.kernel.WallClockTime(f.kernel.Now()))})
 }
 
 // runNewPods acts as scheduler and kubelets. Every 500ms, it binds unscheduled pods to live nodes and makes them Ready,
 // and removes terminating pods from live nodes.
-func (b *controllerFixture) runNewPods(nodes ...string) {
+func (f *controllerFixture) runNewPods(nodes ...string) {
 	n := 0
-	b.kernel.Root().Go("world", func(p *sim.Proc) {
+	f.kernel.Root().Go("world", func(p *sim.Proc) {
 		for {
 			p.Sleep(500 * time.Millisecond)
-			for _, pod := range b.pods() {
-				alive := b.kubeletScopes[pod.Spec.NodeName] != nil && b.kubeletScopes[pod.Spec.NodeName].Alive()
+			for _, pod := range f.pods() {
+				alive := f.kubeletScopes[pod.Spec.NodeName] != nil && f.kubeletScopes[pod.Spec.NodeName].Alive()
 				switch {
 				case pod.DeletionTimestamp != nil && alive:
-					b.server.Remove(pod)
+					f.server.Remove(pod)
 				case pod.DeletionTimestamp == nil && pod.Spec.NodeName == "":
 					pod = pod.DeepCopy()
-					for n++; !b.kubeletScopes[nodes[n%len(nodes)]].Alive(); n++ {
+					for n++; !f.kubeletScopes[nodes[n%len(nodes)]].Alive(); n++ {
 					}
 					pod.Spec.NodeName = nodes[n%len(nodes)]
-					b.markPodReady(pod)
-					b.server.Put(pod)
+					f.markPodReady(pod)
+					f.server.Put(pod)
 				}
 			}
 		}
 	})
 }
 
-func (b *controllerFixture) addReplicaSet(name string, replicas int32) *appsv1.ReplicaSet {
+func (f *controllerFixture) addReplicaSet(name string, replicas int32) *appsv1.ReplicaSet {
 	labels := map[string]string{"app": name}
-	return b.server.Put(&appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name, Generation: 1},
+	return f.server.Put(&appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name, Generation: 1},
 		Spec: appsv1.ReplicaSetSpec{Replicas: &replicas, Selector: &metav1.LabelSelector{MatchLabels: labels},
 			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels},
 				Spec: corev1.PodSpec{Tolerations: defaultTolerations()}}}}).(*appsv1.ReplicaSet)
@@ -210,19 +210,19 @@ func (b *controllerFixture) addReplicaSet(name string, replicas int32) *appsv1.R
 
 // runUntil advances the simulation in steps of 10ms until cond returns true, and returns the simulation time. It fails
 // the test at limit.
-func (b *controllerFixture) runUntil(limit time.Duration, what string, cond func() bool) time.Duration {
+func (f *controllerFixture) runUntil(limit time.Duration, what string, cond func() bool) time.Duration {
 	for !cond() {
-		next := b.kernel.Now().Duration() + 10*time.Millisecond
-		require.Less(b.t, next, limit, "%s never happened", what)
-		b.advanceTo(next)
+		next := f.kernel.Now().Duration() + 10*time.Millisecond
+		require.Less(f.t, next, limit, "%s never happened", what)
+		f.advanceTo(next)
 	}
-	return b.kernel.Now().Duration()
+	return f.kernel.Now().Duration()
 }
 
 // traceEventsWithReason returns the trace events with the given reason, oldest first.
-func (b *controllerFixture) traceEventsWithReason(reason string) []sim.Event {
+func (f *controllerFixture) traceEventsWithReason(reason string) []sim.Event {
 	var found []sim.Event
-	for _, e := range b.kernel.Trace().Events() {
+	for _, e := range f.kernel.Trace().Events() {
 		if e.Reason == reason {
 			found = append(found, e)
 		}
@@ -231,9 +231,9 @@ func (b *controllerFixture) traceEventsWithReason(reason string) []sim.Event {
 }
 
 // rootCause follows the causes of e back to a fault, or to the first event in the chain.
-func (b *controllerFixture) rootCause(e sim.Event) sim.Event {
+func (f *controllerFixture) rootCause(e sim.Event) sim.Event {
 	for e.Cause != 0 && e.Level != sim.LevelFault {
-		e = b.kernel.Trace().Event(e.Cause)
+		e = f.kernel.Trace().Event(e.Cause)
 	}
 	return e
 }

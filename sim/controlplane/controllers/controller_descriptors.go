@@ -46,8 +46,8 @@ func (m *manager) controllers() []controller {
 	return all
 }
 
-func (k controllerDescriptor) hasName(name string) bool {
-	return slices.Contains(strings.Fields(k.name), name)
+func (d controllerDescriptor) hasName(name string) bool {
+	return slices.Contains(strings.Fields(d.name), name)
 }
 
 // unsimulatedControllerLogEntry is the log line for a controller that --controllers enables but ksim does not model.

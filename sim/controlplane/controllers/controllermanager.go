@@ -68,16 +68,16 @@ type ObservableState struct {
 
 // IsLeader reports whether the process is running its controllers, either because it believes it is the leader or
 // because leader election is disabled.
-func (v *ObservableState) IsLeader() bool {
-	return v.ElectionDisabled || v.Elector != nil && v.Elector.IsRunningLeaderWork()
+func (s *ObservableState) IsLeader() bool {
+	return s.ElectionDisabled || s.Elector != nil && s.Elector.IsRunningLeaderWork()
 }
 
 // checkHealth is the check behind /healthz.
-func (v *ObservableState) checkHealth() error {
-	if v.Elector == nil {
+func (s *ObservableState) checkHealth() error {
+	if s.Elector == nil {
 		return nil
 	}
-	return v.Elector.Check()
+	return s.Elector.Check()
 }
 
 // Main runs kube-controller-manager in process p. version selects the release, e.g. "v1.36", and argv excludes the program name.

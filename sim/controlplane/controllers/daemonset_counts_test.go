@@ -13,39 +13,39 @@ import (
 	"ksim/sim/api"
 )
 
-func (b *controllerFixture) agentDaemonSet() *appsv1.DaemonSet {
-	return b.server.Get(api.DaemonSets, "default", "agent").(*appsv1.DaemonSet).DeepCopy()
+func (f *controllerFixture) agentDaemonSet() *appsv1.DaemonSet {
+	return f.server.Get(api.DaemonSets, "default", "agent").(*appsv1.DaemonSet).DeepCopy()
 }
 
 // disturbDaemonSet makes a random change to the DaemonSet agent, to one of its pods, or to the node n1.
-func (b *controllerFixture) disturbDaemonSet(random *rand.Rand) {
-	pods := b.pods()
+func (f *controllerFixture) disturbDaemonSet(random *rand.Rand) {
+	pods := f.pods()
 	pod := pods[random.IntN(len(pods))].DeepCopy()
-	ds := b.agentDaemonSet()
+	ds := f.agentDaemonSet()
 	switch random.IntN(10) {
 	case 0:
-		b.server.Remove(pod)
+		f.server.Remove(pod)
 	case 1:
 		pod.Status.Phase = corev1.PodSucceeded
-		b.server.Put(pod)
+		f.server.Put(pod)
 	case 2: // released, or adopted again
 		pod.Labels["app"] = []string{"agent", "other"}[random.IntN(2)]
-		b.server.Put(pod)
+		f.server.Put(pod)
 	case 3, 4:
-		node := b.node("n1").DeepCopy()
+		node := f.node("n1").DeepCopy()
 		effects := []corev1.TaintEffect{corev1.TaintEffectNoSchedule, corev1.TaintEffectNoExecute, corev1.TaintEffectPreferNoSchedule}
 		node.Spec.Taints = []corev1.Taint{{Key: "example.com/reserved", Effect: effects[random.IntN(len(effects))]}}
-		b.server.Put(node)
+		f.server.Put(node)
 	case 5:
 		ds.Spec.Template.Spec.Hostname += "x"
-		b.server.Put(ds)
+		f.server.Put(ds)
 	case 6:
 		ds.Spec.MinReadySeconds = 5 - ds.Spec.MinReadySeconds
-		b.server.Put(ds)
+		f.server.Put(ds)
 	default:
 		pod.Spec.NodeName = targetNode(pod)
-		b.markPodReady(pod)
-		b.server.Put(pod)
+		f.markPodReady(pod)
+		f.server.Put(pod)
 	}
 }
 
@@ -75,17 +75,17 @@ func TestDaemonSetStatusAgreesWithARecountAfterRandomChanges(t *testing.T) {
 }
 
 // recountDaemonSet returns the counts of a DaemonSet that has had time to converge. It fails if a pod should be gone.
-func (b *controllerFixture) recountDaemonSet(ds *appsv1.DaemonSet, nodes []string) (status appsv1.DaemonSetStatus) {
+func (f *controllerFixture) recountDaemonSet(ds *appsv1.DaemonSet, nodes []string) (status appsv1.DaemonSetStatus) {
 	for _, name := range nodes {
-		run, stay := ShouldRunDaemonPod(b.node(name), ds)
+		run, stay := ShouldRunDaemonPod(f.node(name), ds)
 		var oldest *corev1.Pod
-		for _, pod := range b.pods() {
+		for _, pod := range f.pods() {
 			deleted := pod.DeletionTimestamp != nil
 			if targetNode(pod) != name || controllerUID(pod) != string(ds.UID) || deleted && isPodTerminal(pod) {
 				continue
 			}
-			require.Equal(b.t, "agent", pod.Labels["app"])
-			require.True(b.t, deleted || stay && !isPodTerminal(pod), pod.Name)
+			require.Equal(f.t, "agent", pod.Labels["app"])
+			require.True(f.t, deleted || stay && !isPodTerminal(pod), pod.Name)
 			if oldest == nil || comparePodsScheduledThenAge(pod, oldest) < 0 {
 				oldest = pod
 			}
@@ -96,7 +96,7 @@ func (b *controllerFixture) recountDaemonSet(ds *appsv1.DaemonSet, nodes []strin
 			}
 			continue
 		}
-		require.NotNil(b.t, oldest, name)
+		require.NotNil(f.t, oldest, name)
 		status.DesiredNumberScheduled++
 		status.CurrentNumberScheduled++
 		if isPodReady(oldest) {

@@ -16,22 +16,22 @@ import (
 )
 
 // addPDB creates four ready pods, web-1 to web-4, and a PDB with minAvailable 3.
-func (b *controllerFixture) addPDB(status policyv1.PodDisruptionBudgetStatus) {
+func (f *controllerFixture) addPDB(status policyv1.PodDisruptionBudgetStatus) {
 	labels := map[string]string{"app": "web"}
 	for i := range 4 {
-		pod := b.addPod(fmt.Sprintf("web-%d", i+1), "n1").DeepCopy()
+		pod := f.addPod(fmt.Sprintf("web-%d", i+1), "n1").DeepCopy()
 		pod.Labels = labels
-		b.server.Put(pod)
+		f.server.Put(pod)
 	}
 	three := intstr.FromInt32(3)
-	b.server.Put(&policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web",
+	f.server.Put(&policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web",
 		Generation: 1}, Spec: policyv1.PodDisruptionBudgetSpec{MinAvailable: &three,
 		Selector: &metav1.LabelSelector{MatchLabels: labels}}, Status: status})
 }
 
 // pdbCounts returns the currentHealthy and disruptionsAllowed counts of the named PDB.
-func (b *controllerFixture) pdbCounts(name string) [2]int32 {
-	status := b.server.Get(api.PodDisruptionBudgets, "default", name).(*policyv1.PodDisruptionBudget).Status
+func (f *controllerFixture) pdbCounts(name string) [2]int32 {
+	status := f.server.Get(api.PodDisruptionBudgets, "default", name).(*policyv1.PodDisruptionBudget).Status
 	return [2]int32{status.CurrentHealthy, status.DisruptionsAllowed}
 }
 

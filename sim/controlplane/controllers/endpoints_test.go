@@ -17,22 +17,22 @@ import (
 	"ksim/sim/controlplane/controllers/endpointslice"
 )
 
-func (b *controllerFixture) addService(name string, selector map[string]string) *corev1.Service {
-	return b.server.Put(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
+func (f *controllerFixture) addService(name string, selector map[string]string) *corev1.Service {
+	return f.server.Put(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
 		Spec: corev1.ServiceSpec{Selector: selector, ClusterIP: "10.96.0.7", Ports: []corev1.ServicePort{{Port: 80,
 			Protocol: corev1.ProtocolTCP, TargetPort: intstr.FromInt32(80)}}}}).(*corev1.Service)
 }
 
 // addBackendPod creates a ready pod with an IP address and the label app=web.
-func (b *controllerFixture) addBackendPod(i int) {
-	pod := b.addPod(fmt.Sprint("web-", i), "n1").DeepCopy()
+func (f *controllerFixture) addBackendPod(i int) {
+	pod := f.addPod(fmt.Sprint("web-", i), "n1").DeepCopy()
 	pod.Labels = map[string]string{"app": "web"}
 	pod.Status.PodIP = fmt.Sprint("10.244.0.", i)
-	b.server.Put(pod)
+	f.server.Put(pod)
 }
 
-func (b *controllerFixture) slicesOf(service string) (found []*discoveryv1.EndpointSlice) {
-	for _, obj := range b.server.List(api.EndpointSlices) {
+func (f *controllerFixture) slicesOf(service string) (found []*discoveryv1.EndpointSlice) {
+	for _, obj := range f.server.List(api.EndpointSlices) {
 		if s := obj.(*discoveryv1.EndpointSlice); s.Labels[discoveryv1.LabelServiceName] == service {
 			found = append(found, s)
 		}

@@ -65,15 +65,15 @@ func newEndpointSliceMirroring(m *manager, sp *servicePodTracker) *endpointSlice
 	return c
 }
 
-func (c *endpointSliceMirroring) run() {
-	c.whenSynced("endpointslicemirroring", func(*sim.Proc) {
-		c.queue.RunRetrying("endpointslicemirroring", int(c.options.MirroringConcurrentSyncs), endpointRetries, c.sync)
-	}, c.endpoints, c.slices.informer, c.services)
+func (m *endpointSliceMirroring) run() {
+	m.whenSynced("endpointslicemirroring", func(*sim.Proc) {
+		m.queue.RunRetrying("endpointslicemirroring", int(m.options.MirroringConcurrentSyncs), endpointRetries, m.sync)
+	}, m.endpoints, m.slices.informer, m.services)
 }
 
-func (c *endpointSliceMirroring) endpointsChanged(old, e *corev1.Endpoints) {
+func (m *endpointSliceMirroring) endpointsChanged(old, e *corev1.Endpoints) {
 	if shouldMirror(old) || shouldMirror(e) {
-		c.queue.Add(api.KeyOf(e))
+		m.queue.Add(api.KeyOf(e))
 	}
 }
 
@@ -82,27 +82,27 @@ func shouldMirror(e *corev1.Endpoints) bool {
 	return e.Labels[discoveryv1.LabelSkipMirror] != "true" && !isLeaderElectionLock(e)
 }
 
-func (c *endpointSliceMirroring) sync(p *sim.Proc, key api.Key) error {
-	endpoints, ok := c.endpoints.Get(key)
-	service, served := c.services.Get(key)
+func (m *endpointSliceMirroring) sync(p *sim.Proc, key api.Key) error {
+	endpoints, ok := m.endpoints.Get(key)
+	service, served := m.services.Get(key)
 	if !ok || !shouldMirror(endpoints) || !served || len(service.Spec.Selector) > 0 {
-		c.slices.tracker.DeleteService(key)
-		existing, err := c.slices.forService(key)
+		m.slices.tracker.DeleteService(key)
+		existing, err := m.slices.forService(key)
 		if err != nil {
 			return err
 		}
-		_, err = c.slices.write(p, "Endpoints "+key.String(), endpointslice.SliceChanges{Delete: existing})
-		c.slices.tracker.DeleteService(key)
+		_, err = m.slices.write(p, "Endpoints "+key.String(), endpointslice.SliceChanges{Delete: existing})
+		m.slices.tracker.DeleteService(key)
 		return err
 	}
-	existing, err := c.slices.forService(key)
+	existing, err := m.slices.forService(key)
 	if err != nil {
 		return err
 	}
 	change, skipped := endpointslice.MirrorEndpoints(endpoints, existing, mirroringControllerName,
-		int(c.options.MirroringMaxEndpointsPerSubset))
+		int(m.options.MirroringMaxEndpointsPerSubset))
 	warn := func(reason, message string) {
-		c.events.Record(controlplane.Event{Resource: api.Endpoints, Object: endpoints, Type: corev1.EventTypeWarning,
+		m.events.Record(controlplane.Event{Resource: api.Endpoints, Object: endpoints, Type: corev1.EventTypeWarning,
 			Reason: reason, Message: message, TraceEvent: sim.Event{Level: sim.LevelDetail}})
 	}
 	if skipped.Invalid > 0 {
@@ -111,9 +111,9 @@ func (c *endpointSliceMirroring) sync(p *sim.Proc, key api.Key) error {
 	}
 	if skipped.OverCapacity > 0 {
 		warn("TooManyAddressesToMirror", fmt.Sprintf("A max of %d addresses can be mirrored to EndpointSlices per "+
-			"Endpoints subset. %d addresses were skipped", c.options.MirroringMaxEndpointsPerSubset,
+			"Endpoints subset. %d addresses were skipped", m.options.MirroringMaxEndpointsPerSubset,
 			skipped.OverCapacity+skipped.Invalid))
 	}
-	_, err = c.slices.write(p, "Endpoints "+key.String(), change)
+	_, err = m.slices.write(p, "Endpoints "+key.String(), change)
 	return err
 }

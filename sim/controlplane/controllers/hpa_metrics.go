@@ -96,25 +96,25 @@ type podUsage struct{ used, requested int64 }
 
 // desiredReplicasAndUsage returns the replica count that would meet the target, and the current usage of the ready pods
 // (GetResourceReplicas, calcPlainMetricReplicas).
-func (g *replicaCalculator) desiredReplicasAndUsage(selector string, pods []*corev1.Pod) (int32, autoscalingv2.MetricValueStatus, error) {
-	ready, unready, missing, err := g.groupPods(selector, pods)
+func (rc *replicaCalculator) desiredReplicasAndUsage(selector string, pods []*corev1.Pod) (int32, autoscalingv2.MetricValueStatus, error) {
+	ready, unready, missing, err := rc.groupPods(selector, pods)
 	if err != nil {
 		return 0, autoscalingv2.MetricValueStatus{}, err
 	}
-	_, now := g.usageRatio(ready)
-	return g.computeReplicas(ready, unready, missing), now, nil
+	_, now := rc.usageRatio(ready)
+	return rc.computeReplicas(ready, unready, missing), now, nil
 }
 
 // computeReplicas returns the replica count for the grouped pods. When scaling up, unready pods count as using nothing.
-func (g *replicaCalculator) computeReplicas(ready, unready, missing []podUsage) int32 {
-	ratio, _ := g.usageRatio(ready)
+func (rc *replicaCalculator) computeReplicas(ready, unready, missing []podUsage) int32 {
+	ratio, _ := rc.usageRatio(ready)
 	direction := ratio.Cmp(big.NewRat(1, 1))
 	counted := ready
 	for _, pod := range missing { // assume a usage that dampens the change for pods without metrics
-		if direction < 0 && g.target.AverageValue != nil {
-			pod.used = g.target.AverageValue.MilliValue()
+		if direction < 0 && rc.target.AverageValue != nil {
+			pod.used = rc.target.AverageValue.MilliValue()
 		} else if direction < 0 {
-			pod.used = pod.requested * max(100, int64(ptr.Deref(g.target.AverageUtilization, 0))) / 100
+			pod.used = pod.requested * max(100, int64(ptr.Deref(rc.target.AverageUtilization, 0))) / 100
 		}
 		if direction != 0 {
 			counted = append(counted, pod)
@@ -123,43 +123,43 @@ func (g *replicaCalculator) computeReplicas(ready, unready, missing []podUsage) 
 	if direction > 0 {
 		counted = append(counted, unready...)
 	}
-	ratio, _ = g.usageRatio(counted)
-	if g.withinTolerance(ratio) || ratio.Cmp(big.NewRat(1, 1)) != direction {
-		return g.currentReplicas
+	ratio, _ = rc.usageRatio(counted)
+	if rc.withinTolerance(ratio) || ratio.Cmp(big.NewRat(1, 1)) != direction {
+		return rc.currentReplicas
 	}
 	total := ratio.Mul(ratio, big.NewRat(int64(len(counted)), 1))
 	ceiling := new(big.Int).Add(total.Num(), new(big.Int).Sub(total.Denom(), big.NewInt(1)))
 	replicas := int32(min(ceiling.Quo(ceiling, total.Denom()).Int64(), math.MaxInt32))
-	if len(counted) > len(ready) && cmp.Compare(replicas, g.currentReplicas) == -direction {
-		return g.currentReplicas
+	if len(counted) > len(ready) && cmp.Compare(replicas, rc.currentReplicas) == -direction {
+		return rc.currentReplicas
 	}
 	return replicas
 }
 
 // usageRatio returns the ratio of the pods' usage to the target, and the current metric value.
-func (g *replicaCalculator) usageRatio(pods []podUsage) (*big.Rat, autoscalingv2.MetricValueStatus) {
+func (rc *replicaCalculator) usageRatio(pods []podUsage) (*big.Rat, autoscalingv2.MetricValueStatus) {
 	var sum podUsage
 	for _, pod := range pods {
 		sum.used, sum.requested = sum.used+pod.used, sum.requested+pod.requested
 	}
 	average := sum.used / int64(len(pods))
 	now := autoscalingv2.MetricValueStatus{AverageValue: resource.NewMilliQuantity(average, resource.DecimalSI)}
-	if g.target.AverageValue != nil {
-		return big.NewRat(average, max(g.target.AverageValue.MilliValue(), 1)), now
+	if rc.target.AverageValue != nil {
+		return big.NewRat(average, max(rc.target.AverageValue.MilliValue(), 1)), now
 	}
 	percent := sum.used * 100 / max(sum.requested, 1)
 	now.AverageUtilization = ptr.To(int32(percent))
-	return big.NewRat(percent, int64(ptr.Deref(g.target.AverageUtilization, 1))), now
+	return big.NewRat(percent, int64(ptr.Deref(rc.target.AverageUtilization, 1))), now
 }
 
 // withinTolerance reports whether ratio is close enough to 1 that no scaling is needed.
-func (g *replicaCalculator) withinTolerance(ratio *big.Rat) bool {
-	rules, down := g.scalingRules()
+func (rc *replicaCalculator) withinTolerance(ratio *big.Rat) bool {
+	rules, down := rc.scalingRules()
 	distance := new(big.Rat).Sub(ratio, big.NewRat(1, 1))
 	if distance.Sign() < 0 {
 		rules = down
 	}
-	tolerance := int64(g.options.HPA.Tolerance)
+	tolerance := int64(rc.options.HPA.Tolerance)
 	if rules.Tolerance != nil {
 		tolerance = rules.Tolerance.ScaledValue(resource.Micro)
 	}
@@ -168,30 +168,30 @@ func (g *replicaCalculator) withinTolerance(ratio *big.Rat) bool {
 
 // groupPods queries the metrics API and groups the pods into ready, unready and missing metrics, like upstream's
 // groupPods. Usage is set only for ready pods.
-func (g *replicaCalculator) groupPods(selector string, pods []*corev1.Pod) (ready, unready, missing []podUsage, err error) {
-	all, err := metrics.Query{Resource: "pods", Namespace: g.hpa.Namespace, Labels: selector}.Get(
-		func(r *api.Request) (*api.Response, error) { return g.client.Do(g.process, r) })
+func (rc *replicaCalculator) groupPods(selector string, pods []*corev1.Pod) (ready, unready, missing []podUsage, err error) {
+	all, err := metrics.Query{Resource: "pods", Namespace: rc.hpa.Namespace, Labels: selector}.Get(
+		func(r *api.Request) (*api.Response, error) { return rc.client.Do(rc.process, r) })
 	if err != nil {
 		err = fmt.Errorf("unable to fetch metrics from resource metrics API: %w", err)
 	} else if len(all) == 0 {
 		err = errors.New("no metrics returned from resource metrics API")
 	}
 	if err != nil {
-		return nil, nil, nil, fmt.Errorf("unable to get metrics for resource %s: %w", g.resource, err)
+		return nil, nil, nil, fmt.Errorf("unable to get metrics for resource %s: %w", rc.resource, err)
 	}
 	byPod := make(map[string]*metrics.Metrics, len(all))
 	for i := range all {
 		byPod[all[i].Name] = &all[i]
 	}
 	for _, pod := range pods {
-		requested, err := g.sumRequests(pod)
+		requested, err := rc.sumRequests(pod)
 		if err != nil {
 			return nil, nil, nil, err
 		}
-		used, measured := g.sumUsage(byPod[pod.Name])
+		used, measured := rc.sumUsage(byPod[pod.Name])
 		switch {
 		case pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodFailed:
-		case pod.Status.Phase == corev1.PodPending || measured && g.isWarmingUp(pod, byPod[pod.Name]):
+		case pod.Status.Phase == corev1.PodPending || measured && rc.isWarmingUp(pod, byPod[pod.Name]):
 			unready = append(unready, podUsage{0, requested})
 		case !measured:
 			missing = append(missing, podUsage{0, requested})
@@ -205,12 +205,12 @@ func (g *replicaCalculator) groupPods(selector string, pods []*corev1.Pod) (read
 	return ready, unready, missing, err
 }
 
-func (g *replicaCalculator) sumUsage(m *metrics.Metrics) (sum int64, measured bool) {
+func (rc *replicaCalculator) sumUsage(m *metrics.Metrics) (sum int64, measured bool) {
 	if m == nil {
 		return 0, false
 	}
 	for _, c := range m.Containers {
-		if amount, has := c.Usage[g.resource]; has && cmp.Or(g.container, c.Name) == c.Name {
+		if amount, has := c.Usage[rc.resource]; has && cmp.Or(rc.container, c.Name) == c.Name {
 			sum, measured = sum+amount.MilliValue(), true
 		}
 	}
@@ -219,53 +219,53 @@ func (g *replicaCalculator) sumUsage(m *metrics.Metrics) (sum int64, measured bo
 
 // sumRequests sums the requests of a pod's containers and sidecars, or takes its pod-level request unless the metric names a container.
 // It returns 0 if the target is an average value rather than a utilization.
-func (g *replicaCalculator) sumRequests(pod *corev1.Pod) (sum int64, err error) {
-	if g.target.AverageValue != nil {
+func (rc *replicaCalculator) sumRequests(pod *corev1.Pod) (sum int64, err error) {
+	if rc.target.AverageValue != nil {
 		return 0, nil
 	}
-	if pod.Spec.Resources != nil && len(pod.Spec.Resources.Requests) > 0 && g.container == "" {
+	if pod.Spec.Resources != nil && len(pod.Spec.Resources.Requests) > 0 && rc.container == "" {
 		requests := podresources.Total(&pod.Spec, podresources.Requests)
 		podresources.Add(requests, pod.Spec.Overhead)
-		amount, has := requests[g.resource]
+		amount, has := requests[rc.resource]
 		if !has {
-			return 0, fmt.Errorf("missing pod-level request for %s in Pod %s", g.resource, pod.Name)
+			return 0, fmt.Errorf("missing pod-level request for %s in Pod %s", rc.resource, pod.Name)
 		}
 		return amount.MilliValue(), nil
 	}
 	for i, c := range slices.Concat(pod.Spec.Containers, pod.Spec.InitContainers) {
-		if cmp.Or(g.container, c.Name) != c.Name || i >= len(pod.Spec.Containers) && c.RestartPolicy == nil {
+		if cmp.Or(rc.container, c.Name) != c.Name || i >= len(pod.Spec.Containers) && c.RestartPolicy == nil {
 			continue
 		}
-		amount, has := c.Resources.Requests[g.resource]
+		amount, has := c.Resources.Requests[rc.resource]
 		if !has {
-			return 0, g.missingResourceRequestError(pod, c.Name)
+			return 0, rc.missingResourceRequestError(pod, c.Name)
 		}
 		sum += amount.MilliValue()
-		if c.Name == g.container {
+		if c.Name == rc.container {
 			return sum, nil
 		}
 	}
-	if g.container != "" && g.release.HPANeedsNamedContainer {
-		return 0, fmt.Errorf("container %s not found in Pod %s", g.container, pod.Name)
+	if rc.container != "" && rc.release.HPANeedsNamedContainer {
+		return 0, fmt.Errorf("container %s not found in Pod %s", rc.container, pod.Name)
 	}
 	return sum, nil
 }
 
 // missingResourceRequestError returns the release's error for a container without a resource request.
-func (g *replicaCalculator) missingResourceRequestError(pod *corev1.Pod, container string) error {
-	switch g.release.HPAMissingRequestFormat {
+func (rc *replicaCalculator) missingResourceRequestError(pod *corev1.Pod, container string) error {
+	switch rc.release.HPAMissingRequestFormat {
 	case api.MissingRequestOnContainer:
-		return fmt.Errorf("missing request for %s on container %s in pod %s/%s", g.resource, container, pod.Namespace,
+		return fmt.Errorf("missing request for %s on container %s in pod %s/%s", rc.resource, container, pod.Namespace,
 			pod.Name)
 	case api.MissingRequestOnly:
-		return fmt.Errorf("missing request for %s", g.resource)
+		return fmt.Errorf("missing request for %s", rc.resource)
 	}
-	return fmt.Errorf("missing request for %s in container %s of Pod %s", g.resource, container, pod.Name)
+	return fmt.Errorf("missing request for %s in container %s of Pod %s", rc.resource, container, pod.Name)
 }
 
 // isWarmingUp reports whether a pod's CPU usage was measured during its startup and must be ignored.
-func (g *replicaCalculator) isWarmingUp(pod *corev1.Pod, m *metrics.Metrics) bool {
-	if g.resource != corev1.ResourceCPU {
+func (rc *replicaCalculator) isWarmingUp(pod *corev1.Pod, m *metrics.Metrics) bool {
+	if rc.resource != corev1.ResourceCPU {
 		return false
 	}
 	at := slices.IndexFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady })
@@ -273,10 +273,10 @@ func (g *replicaCalculator) isWarmingUp(pod *corev1.Pod, m *metrics.Metrics) boo
 		return true
 	}
 	ready, started := &pod.Status.Conditions[at], pod.Status.StartTime
-	if started.Add(g.options.HPA.CPUInitializationPeriod).After(g.wallClockNow()) {
+	if started.Add(rc.options.HPA.CPUInitializationPeriod).After(rc.wallClockNow()) {
 		return ready.Status == corev1.ConditionFalse ||
 			m.Timestamp.Time.Before(ready.LastTransitionTime.Add(m.Window.Duration))
 	}
 	return ready.Status == corev1.ConditionFalse && // the pod has never been ready
-		started.Add(g.options.HPA.InitialReadinessDelay).After(ready.LastTransitionTime.Time)
+		started.Add(rc.options.HPA.InitialReadinessDelay).After(ready.LastTransitionTime.Time)
 }

@@ -96,25 +96,25 @@ func newServiceFixture(t *testing.T, seed uint64) *controllerFixture {
 }
 
 // requireNextSyncIsRight causes a sync of web by adding a pod, and compares the result with the pods and their Nodes.
-func (b *controllerFixture) requireNextSyncIsRight() {
-	b.addBackendPod(len(b.pods()) + 1)
-	b.advanceTo(time.Duration(b.kernel.Now()) + 40*time.Second)
+func (f *controllerFixture) requireNextSyncIsRight() {
+	f.addBackendPod(len(f.pods()) + 1)
+	f.advanceTo(time.Duration(f.kernel.Now()) + 40*time.Second)
 	var wantInSlices, wantInEndpoints, inSlices, inEndpoints []string
-	for _, pod := range b.pods() {
-		zone := b.server.Get(api.Nodes, "", pod.Spec.NodeName).GetLabels()[corev1.LabelTopologyZone]
+	for _, pod := range f.pods() {
+		zone := f.server.Get(api.Nodes, "", pod.Spec.NodeName).GetLabels()[corev1.LabelTopologyZone]
 		wantInSlices = append(wantInSlices, pod.Name+" "+pod.Spec.NodeName+" "+zone)
 		wantInEndpoints = append(wantInEndpoints, pod.Name+" "+pod.Spec.NodeName)
 	}
-	for _, slice := range b.slicesOf("web") {
+	for _, slice := range f.slicesOf("web") {
 		for _, e := range slice.Endpoints {
 			inSlices = append(inSlices, e.TargetRef.Name+" "+*e.NodeName+" "+ptr.Deref(e.Zone, ""))
 		}
 	}
-	for _, a := range b.server.Get(api.Endpoints, "default", "web").(*corev1.Endpoints).Subsets[0].Addresses {
+	for _, a := range f.server.Get(api.Endpoints, "default", "web").(*corev1.Endpoints).Subsets[0].Addresses {
 		inEndpoints = append(inEndpoints, a.TargetRef.Name+" "+*a.NodeName)
 	}
-	require.ElementsMatch(b.t, wantInSlices, inSlices)
-	require.ElementsMatch(b.t, wantInEndpoints, inEndpoints)
+	require.ElementsMatch(f.t, wantInSlices, inSlices)
+	require.ElementsMatch(f.t, wantInEndpoints, inEndpoints)
 }
 
 // Upstream computes every sync from all pods, so the next sync repairs whatever has happened in between.

@@ -70,17 +70,17 @@ type Options struct {
 // 100,000.
 type fixedPointDecimal int64
 
-func (v *fixedPointDecimal) String() string { return big.NewRat(int64(*v), 1_000_000).FloatString(6) }
-func (v *fixedPointDecimal) Type() string   { return "float32" }
+func (d *fixedPointDecimal) String() string { return big.NewRat(int64(*d), 1_000_000).FloatString(6) }
+func (d *fixedPointDecimal) Type() string   { return "float32" }
 
 // Set parses a decimal number.
-func (v *fixedPointDecimal) Set(text string) error {
+func (d *fixedPointDecimal) Set(text string) error {
 	number, ok := new(big.Rat).SetString(text)
 	if !ok {
 		return fmt.Errorf("strconv.ParseFloat: parsing %q: invalid syntax", text)
 	}
 	number.Mul(number, big.NewRat(1_000_000, 1))
-	*v = fixedPointDecimal(new(big.Int).Quo(number.Num(), number.Denom()).Int64())
+	*d = fixedPointDecimal(new(big.Int).Quo(number.Num(), number.Denom()).Int64())
 	return nil
 }
 

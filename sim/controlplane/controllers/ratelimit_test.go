@@ -22,11 +22,11 @@ type receivedRequest struct {
 }
 
 // recordRequests returns a growing log of the controllers' resource requests, excluding lists and watches.
-func (b *controllerFixture) recordRequests() *[]receivedRequest {
+func (f *controllerFixture) recordRequests() *[]receivedRequest {
 	all := &[]receivedRequest{}
-	b.server.FailRequest = func(r *api.Request) error {
+	f.server.FailRequest = func(r *api.Request) error {
 		if r.Verb != api.List && r.Verb != api.Watch && r.Path == "" {
-			*all = append(*all, receivedRequest{b.kernel.Now().Duration(), r})
+			*all = append(*all, receivedRequest{f.kernel.Now().Duration(), r})
 		}
 		return nil
 	}

@@ -26,26 +26,26 @@ type incrementalPodCounter struct {
 }
 
 // add adds a pod to the counts (sign +1) or subtracts it (sign -1).
-func (t *incrementalPodCounter) add(pod *corev1.Pod, sign int) {
-	if pod.Namespace != t.replicaSet.Namespace {
+func (c *incrementalPodCounter) add(pod *corev1.Pod, sign int) {
+	if pod.Namespace != c.replicaSet.Namespace {
 		return
 	}
-	if t.previousPodLabels == nil || !api.SameLabels(t.previousPodLabels, pod.Labels) {
-		t.previousPodLabels, t.matchesSelector = pod.Labels, selectorMatchesLabels(t.replicaSet.Spec.Selector, pod.Labels)
-		t.hasTemplateLabels = api.HasLabels(pod.Labels, t.replicaSet.Spec.Template.Labels)
+	if c.previousPodLabels == nil || !api.SameLabels(c.previousPodLabels, pod.Labels) {
+		c.previousPodLabels, c.matchesSelector = pod.Labels, selectorMatchesLabels(c.replicaSet.Spec.Selector, pod.Labels)
+		c.hasTemplateLabels = api.HasLabels(pod.Labels, c.replicaSet.Spec.Template.Labels)
 	}
 	switch active := isPodActive(pod); {
-	case !active && t.matchesSelector && pod.DeletionTimestamp != nil && !isPodTerminal(pod):
-		t.terminating += sign
-	case active && !t.matchesSelector:
-		t.selectorMismatchCount += sign
+	case !active && c.matchesSelector && pod.DeletionTimestamp != nil && !isPodTerminal(pod):
+		c.terminating += sign
+	case active && !c.matchesSelector:
+		c.selectorMismatchCount += sign
 	case active:
-		t.active += sign
-		if t.hasTemplateLabels {
-			t.fullyLabeled += sign
+		c.active += sign
+		if c.hasTemplateLabels {
+			c.fullyLabeled += sign
 		}
 		if isPodReady(pod) {
-			t.ready += sign
+			c.ready += sign
 		}
 	}
 }

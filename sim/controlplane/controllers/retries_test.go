@@ -19,13 +19,13 @@ import (
 )
 
 // failRequests makes the matching requests fail, and returns a growing log of their arrival times.
-func (b *controllerFixture) failRequests(match func(*api.Request) bool) *[]time.Duration {
+func (f *controllerFixture) failRequests(match func(*api.Request) bool) *[]time.Duration {
 	times := &[]time.Duration{}
-	b.server.FailRequest = func(r *api.Request) error {
+	f.server.FailRequest = func(r *api.Request) error {
 		if !match(r) {
 			return nil
 		}
-		*times = append(*times, b.kernel.Now().Duration())
+		*times = append(*times, f.kernel.Now().Duration())
 		return apierrors.NewInternalError(errors.New("failed calling webhook"))
 	}
 	return times

@@ -30,33 +30,33 @@ func newStatefulSetFixture(t *testing.T, edit func(*appsv1.StatefulSetSpec)) *co
 	return b
 }
 
-func (b *controllerFixture) letControllersReact() {
-	b.advanceTo(b.kernel.Now().Duration() + 5*time.Second)
+func (f *controllerFixture) letControllersReact() {
+	f.advanceTo(f.kernel.Now().Duration() + 5*time.Second)
 }
 
 // setReady sets the Ready condition of the named pods and lets the controllers react.
-func (b *controllerFixture) setReady(status corev1.ConditionStatus, names ...string) {
+func (f *controllerFixture) setReady(status corev1.ConditionStatus, names ...string) {
 	for _, name := range names {
-		pod := b.pod(name).DeepCopy()
+		pod := f.pod(name).DeepCopy()
 		pod.Status.Phase = corev1.PodRunning
 		setPodCondition(pod, corev1.PodCondition{Type: corev1.PodReady, Status: status})
-		b.server.Put(pod)
+		f.server.Put(pod)
 	}
-	b.letControllersReact()
+	f.letControllersReact()
 }
 
-func (b *controllerFixture) updateStatefulSet(edit func(*appsv1.StatefulSetSpec)) {
-	set := b.server.Get(api.StatefulSets, "default", "db").(*appsv1.StatefulSet).DeepCopy()
+func (f *controllerFixture) updateStatefulSet(edit func(*appsv1.StatefulSetSpec)) {
+	set := f.server.Get(api.StatefulSets, "default", "db").(*appsv1.StatefulSet).DeepCopy()
 	edit(&set.Spec)
 	set.Generation++
-	b.server.Put(set)
-	b.letControllersReact()
+	f.server.Put(set)
+	f.letControllersReact()
 }
 
 // podImages returns a space-separated list of "pod=image" for all pods.
-func (b *controllerFixture) podImages() string {
+func (f *controllerFixture) podImages() string {
 	var all []string
-	for _, pod := range b.pods() {
+	for _, pod := range f.pods() {
 		all = append(all, pod.Name+"="+pod.Spec.Containers[0].Image)
 	}
 	return strings.Join(all, " ")

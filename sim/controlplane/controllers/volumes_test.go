@@ -25,37 +25,37 @@ func newVolumeFixture(t *testing.T, provisioner string) *controllerFixture {
 }
 
 // addClaim creates the claim data.
-func (b *controllerFixture) addClaim() *corev1.PersistentVolumeClaim {
-	return b.server.Put(&corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "data"},
+func (f *controllerFixture) addClaim() *corev1.PersistentVolumeClaim {
+	return f.server.Put(&corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "data"},
 		Spec: corev1.PersistentVolumeClaimSpec{StorageClassName: new("standard")}}).(*corev1.PersistentVolumeClaim)
 }
 
 // addVolume creates or overwrites the volume disk.
-func (b *controllerFixture) addVolume(claimRef *corev1.ObjectReference) {
-	b.server.Put(&corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "disk"},
+func (f *controllerFixture) addVolume(claimRef *corev1.ObjectReference) {
+	f.server.Put(&corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "disk"},
 		Spec:   corev1.PersistentVolumeSpec{StorageClassName: "standard", ClaimRef: claimRef},
 		Status: corev1.PersistentVolumeStatus{Phase: corev1.VolumeAvailable}})
 }
 
-func (b *controllerFixture) onlyClaim() *corev1.PersistentVolumeClaim {
-	claims := b.server.List(api.PersistentVolumeClaims)
-	require.Len(b.t, claims, 1)
+func (f *controllerFixture) onlyClaim() *corev1.PersistentVolumeClaim {
+	claims := f.server.List(api.PersistentVolumeClaims)
+	require.Len(f.t, claims, 1)
 	return claims[0].(*corev1.PersistentVolumeClaim)
 }
 
-func (b *controllerFixture) onlyVolume() *corev1.PersistentVolume {
-	volumes := b.server.List(api.PersistentVolumes)
-	require.Len(b.t, volumes, 1)
+func (f *controllerFixture) onlyVolume() *corev1.PersistentVolume {
+	volumes := f.server.List(api.PersistentVolumes)
+	require.Len(f.t, volumes, 1)
 	return volumes[0].(*corev1.PersistentVolume)
 }
 
 // freezeCache keeps the informer of one resource from seeing changes until FailRequest is reset.
-func (b *controllerFixture) freezeCache(resource *api.Resource) {
-	b.failRequests(func(r *api.Request) bool {
+func (f *controllerFixture) freezeCache(resource *api.Resource) {
+	f.failRequests(func(r *api.Request) bool {
 		return r.Resource == resource && (r.Verb == api.List || r.Verb == api.Watch)
 	})
-	b.server.BreakWatches(errors.New("connection reset"))
-	b.letControllersReact()
+	f.server.BreakWatches(errors.New("connection reset"))
+	f.letControllersReact()
 }
 
 func TestVolumeIsReleasedOnlyIfTheAPIServerLacksItsClaim(t *testing.T) {

@@ -24,10 +24,10 @@ import (
 	"ksim/sim/hardware"
 )
 
-func (b *controllerFixture) addNodes(n int) []string {
+func (f *controllerFixture) addNodes(n int) []string {
 	all := numberedNames("n", n)
 	for _, name := range all {
-		b.addNode(name, "")
+		f.addNode(name, "")
 	}
 	return all
 }
@@ -104,25 +104,25 @@ func newTestPod(name, node string, phase corev1.PodPhase) *corev1.Pod {
 		Status: corev1.PodStatus{Phase: phase}}
 }
 
-func (b *controllerFixture) addDeployment(name string, replicas int32, strategy appsv1.DeploymentStrategyType) *appsv1.Deployment {
+func (f *controllerFixture) addDeployment(name string, replicas int32, strategy appsv1.DeploymentStrategyType) *appsv1.Deployment {
 	labels := map[string]string{"app": name}
 	deadline := int32(600)
-	return b.server.Put(&appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name, Generation: 1},
+	return f.server.Put(&appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name, Generation: 1},
 		Spec: appsv1.DeploymentSpec{Replicas: &replicas, Selector: &metav1.LabelSelector{MatchLabels: labels},
 			ProgressDeadlineSeconds: &deadline, Strategy: appsv1.DeploymentStrategy{Type: strategy},
 			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels},
 				Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "c", Image: "web:1"}}}}}}).(*appsv1.Deployment)
 }
 
-func (b *controllerFixture) deployment(name string) *appsv1.Deployment {
-	return b.server.Get(api.Deployments, "default", name).(*appsv1.Deployment)
+func (f *controllerFixture) deployment(name string) *appsv1.Deployment {
+	return f.server.Get(api.Deployments, "default", name).(*appsv1.Deployment)
 }
 
-func (b *controllerFixture) updateDeployment(d *appsv1.Deployment, edit func(*appsv1.Deployment)) {
+func (f *controllerFixture) updateDeployment(d *appsv1.Deployment, edit func(*appsv1.Deployment)) {
 	d = d.DeepCopy()
 	edit(d)
 	d.Generation++
-	b.server.Put(d)
+	f.server.Put(d)
 }
 
 // With 4 replicas and a maxSurge and maxUnavailable of 25%, there are at most 5 pods and at least 3 available ones
@@ -232,9 +232,9 @@ func TestProportionalScaling(t *testing.T) {
 	assert.Equal(t, []int32{15, 10}, sizes)
 }
 
-func (b *controllerFixture) addDaemonSet() {
+func (f *controllerFixture) addDaemonSet() {
 	labels := map[string]string{"app": "agent"}
-	b.server.Put(&appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "agent", Generation: 1},
+	f.server.Put(&appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "agent", Generation: 1},
 		Spec: appsv1.DaemonSetSpec{Selector: &metav1.LabelSelector{MatchLabels: labels},
 			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}}}})
 }

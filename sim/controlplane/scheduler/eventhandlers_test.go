@@ -12,10 +12,10 @@ import (
 )
 
 // changeUnwatched calls change while the watches are down, so that the scheduler learns the result from a relist.
-func (w *fixture) changeUnwatched(change func()) {
-	w.server.BreakWatches(errors.New("connection reset"))
+func (f *fixture) changeUnwatched(change func()) {
+	f.server.BreakWatches(errors.New("connection reset"))
 	change()
-	w.server.Compact()
+	f.server.Compact()
 }
 
 func TestPodThatLeavesItsNodeIsRescheduledOrEndsTheScheduler(t *testing.T) {

@@ -41,11 +41,11 @@ type ObservableState struct {
 
 // IsLeader reports whether the process is scheduling pods, either because it believes it is the leader or because
 // leader election is disabled.
-func (v *ObservableState) IsLeader() bool { return v.Elector == nil || v.Elector.IsRunningLeaderWork() }
+func (s *ObservableState) IsLeader() bool { return s.Elector == nil || s.Elector.IsRunningLeaderWork() }
 
 // PendingPodCounts returns the number of pods in the active, backoff and unschedulable queues.
-func (v *ObservableState) PendingPodCounts() (active, backoff, unschedulable int) {
-	return v.Scheduler.queue.Len()
+func (s *ObservableState) PendingPodCounts() (active, backoff, unschedulable int) {
+	return s.Scheduler.queue.Len()
 }
 
 // Flags returns the names of a release's kube-scheduler flags: those that are modeled, and those that are accepted but

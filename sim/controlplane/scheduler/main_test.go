@@ -42,8 +42,8 @@ func newProcessFixture(t *testing.T, seed uint64, schedulers ...string) *process
 }
 
 // serveFakeAPI serves the fake API server over the simulated network.
-func (c *processFixture) serveFakeAPI(p *hardware.Process) {
-	client := &bindingClient{c.server.Client(p.Scope()), c.fixture}
+func (f *processFixture) serveFakeAPI(p *hardware.Process) {
+	client := &bindingClient{f.server.Client(p.Scope()), f.fixture}
 	_, err := p.Serve(6443, func(call *hardware.Call) {
 		r := call.Request.(*api.Request)
 		if r.Verb == api.Watch {
@@ -64,19 +64,19 @@ func (c *processFixture) serveFakeAPI(p *hardware.Process) {
 			}
 		})
 	})
-	require.NoError(c.t, err)
+	require.NoError(f.t, err)
 }
 
-func (c *processFixture) startScheduler(machine, version string, args ...string) (p *hardware.Process, ended *hardware.ExitStatus) {
+func (f *processFixture) startScheduler(machine, version string, args ...string) (p *hardware.Process, ended *hardware.ExitStatus) {
 	argv := append([]string{"--kubeconfig=/etc/kubernetes/scheduler.conf", "--leader-elect=true"}, args...)
-	p = c.datacenter.Machine(machine).StartProcess("kube-scheduler", func(p *hardware.Process) { Main(p, argv, version, nil) })
+	p = f.datacenter.Machine(machine).StartProcess("kube-scheduler", func(p *hardware.Process) { Main(p, argv, version, nil) })
 	ended = &hardware.ExitStatus{Code: -100}
-	p.Wait(c.kernel.Root(), func(s hardware.ExitStatus) { *ended = s })
+	p.Wait(f.kernel.Root(), func(s hardware.ExitStatus) { *ended = s })
 	return p, ended
 }
 
-func (c *processFixture) leaseHolder() string {
-	lease, ok := c.server.Get(api.Leases, "kube-system", "kube-scheduler").(*coordinationv1.Lease)
+func (f *processFixture) leaseHolder() string {
+	lease, ok := f.server.Get(api.Leases, "kube-system", "kube-scheduler").(*coordinationv1.Lease)
 	if !ok || lease.Spec.HolderIdentity == nil {
 		return ""
 	}
@@ -167,15 +167,15 @@ func TestStandbyWaitsForKilledSchedulersLeaseToExpire(t *testing.T) {
 }
 
 // findCauseWithReason follows the causes of a trace event back to the first one with the given reason.
-func (c *processFixture) findCauseWithReason(id sim.EventID, reason string) sim.EventID {
+func (f *processFixture) findCauseWithReason(id sim.EventID, reason string) sim.EventID {
 	for id != 0 {
-		e := c.kernel.Trace().Event(id)
+		e := f.kernel.Trace().Event(id)
 		if e.Reason == reason {
 			return id
 		}
 		id = e.Cause
 	}
-	require.Fail(c.t, "no cause "+reason)
+	require.Fail(f.t, "no cause "+reason)
 	return 0
 }
 

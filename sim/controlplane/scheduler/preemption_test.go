@@ -15,8 +15,8 @@ import (
 	"ksim/sim/api"
 )
 
-func (w *fixture) eventsOf(reason string) (objects []string) {
-	for _, e := range w.kernel.Trace().Events() {
+func (f *fixture) eventsOf(reason string) (objects []string) {
+	for _, e := range f.kernel.Trace().Events() {
 		if e.Reason == reason {
 			objects = append(objects, e.Object)
 		}

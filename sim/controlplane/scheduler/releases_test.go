@@ -96,8 +96,8 @@ func TestPreemptedMessageByRelease(t *testing.T) {
 }
 
 // eventMessages returns the messages of the Events with the given reason.
-func (w *fixture) eventMessages(reason string) (texts []string) {
-	for _, obj := range w.server.List(api.Events) {
+func (f *fixture) eventMessages(reason string) (texts []string) {
+	for _, obj := range f.server.List(api.Events) {
 		if e := obj.(*corev1.Event); e.Reason == reason {
 			texts = append(texts, e.Message)
 		}
@@ -150,8 +150,8 @@ func TestHeartbeatsRequeuePodsUpToV113(t *testing.T) {
 }
 
 // countRetries returns how many scheduling attempts of a pod failed after the first second.
-func (w *fixture) countRetries(name string) (n int) {
-	for _, at := range w.failureTimes(name) {
+func (f *fixture) countRetries(name string) (n int) {
+	for _, at := range f.failureTimes(name) {
 		if at > 1 {
 			n++
 		}

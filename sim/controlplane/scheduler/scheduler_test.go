@@ -61,8 +61,8 @@ func (b *bindingClient) Start(r *api.Request, done func(*api.Response, error)) {
 	})
 }
 
-func (w *fixture) bind(namespace, name, node string) error {
-	old, ok := w.server.Get(api.Pods, namespace, name).(*corev1.Pod)
+func (f *fixture) bind(namespace, name, node string) error {
+	old, ok := f.server.Get(api.Pods, namespace, name).(*corev1.Pod)
 	if !ok {
 		return apierrors.NewNotFound(api.Pods.GroupResource(), name)
 	}
@@ -72,10 +72,10 @@ func (w *fixture) bind(namespace, name, node string) error {
 	}
 	pod := old.DeepCopy()
 	pod.Spec.NodeName = node
-	start := metav1.NewTime(w.kernel.WallClockTime(w.kernel.Now()))
+	start := metav1.NewTime(f.kernel.WallClockTime(f.kernel.Now()))
 	pod.Status.StartTime = &start
-	w.server.Put(pod)
-	w.completedBindings = append(w.completedBindings, name+" "+node)
+	f.server.Put(pod)
+	f.completedBindings = append(f.completedBindings, name+" "+node)
 	return nil
 }
 
@@ -100,17 +100,17 @@ func newFixtureWithOptions(t testing.TB, seed uint64, options Options, minor int
 	return w
 }
 
-func (w *fixture) putObject(obj api.Object) {
+func (f *fixture) putObject(obj api.Object) {
 	if obj.GetUID() == "" {
-		w.uidCounter++
-		obj.SetUID(types.UID(fmt.Sprintf("uid-%d", w.uidCounter)))
+		f.uidCounter++
+		obj.SetUID(types.UID(fmt.Sprintf("uid-%d", f.uidCounter)))
 	}
-	w.server.Put(obj)
+	f.server.Put(obj)
 }
 
-func (w *fixture) runFor(d time.Duration) {
-	w.t.Helper()
-	require.NoError(w.t, w.kernel.RunUntil(w.kernel.Now().Add(d)))
+func (f *fixture) runFor(d time.Duration) {
+	f.t.Helper()
+	require.NoError(f.t, f.kernel.RunUntil(f.kernel.Now().Add(d)))
 }
 
 // makeNode returns a node with 4 cores, 8 GiB of memory and room for 110 pods.
@@ -163,21 +163,21 @@ func withNodeSelector(key, value string) func(*corev1.Pod) {
 	return func(p *corev1.Pod) { p.Spec.NodeSelector = map[string]string{key: value} }
 }
 
-func (w *fixture) pod(name string) *corev1.Pod {
-	p, _ := w.server.Get(api.Pods, "default", name).(*corev1.Pod)
+func (f *fixture) pod(name string) *corev1.Pod {
+	p, _ := f.server.Get(api.Pods, "default", name).(*corev1.Pod)
 	return p
 }
 
 // nodeOf returns the node of the named pod, or "" if it is unscheduled.
-func (w *fixture) nodeOf(name string) string {
-	if p := w.pod(name); p != nil {
+func (f *fixture) nodeOf(name string) string {
+	if p := f.pod(name); p != nil {
 		return p.Spec.NodeName
 	}
 	return ""
 }
 
-func (w *fixture) scheduledMessage(name string) string {
-	for _, c := range w.pod(name).Status.Conditions {
+func (f *fixture) scheduledMessage(name string) string {
+	for _, c := range f.pod(name).Status.Conditions {
 		if c.Type == corev1.PodScheduled {
 			return c.Message
 		}
@@ -186,8 +186,8 @@ func (w *fixture) scheduledMessage(name string) string {
 }
 
 // failureTimes returns the times, in seconds, of a pod's FailedScheduling trace events.
-func (w *fixture) failureTimes(name string) (at []float64) {
-	for _, e := range w.kernel.Trace().Events() {
+func (f *fixture) failureTimes(name string) (at []float64) {
+	for _, e := range f.kernel.Trace().Events() {
 		if e.Reason == "FailedScheduling" && e.Object == "pod/default/"+name {
 			at = append(at, float64(e.T.Duration().Round(10*time.Millisecond))/1e9)
 		}
@@ -195,14 +195,14 @@ func (w *fixture) failureTimes(name string) (at []float64) {
 	return at
 }
 
-func (w *fixture) updateObject(obj api.Object) { w.server.Put(obj) }
+func (f *fixture) updateObject(obj api.Object) { f.server.Put(obj) }
 
 // addReferenceClusterNodes creates the nodes of the cluster on which the expected messages were recorded: cp-1 and worker-1
 // to worker-4, in zones a, b and c.
-func (w *fixture) addReferenceClusterNodes() {
-	w.putObject(makeNode("cp-1", "a", markAsControlPlane))
+func (f *fixture) addReferenceClusterNodes() {
+	f.putObject(makeNode("cp-1", "a", markAsControlPlane))
 	for i, zone := range []string{"a", "b", "c", "b"} {
-		w.putObject(makeNode(fmt.Sprintf("worker-%d", i+1), zone))
+		f.putObject(makeNode(fmt.Sprintf("worker-%d", i+1), zone))
 	}
 }
 

@@ -28,19 +28,19 @@ func newPlacementFixture(t *testing.T, seed uint64, placement *WorstPlacement) *
 }
 
 // deploy creates a ReplicaSet and its pods, and returns their nodes, sorted.
-func (w *fixture) deploy(name string, replicas int, milliCPU int64, change ...func(*corev1.Pod)) []string {
+func (f *fixture) deploy(name string, replicas int, milliCPU int64, change ...func(*corev1.Pod)) []string {
 	set := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
 		Spec: appsv1.ReplicaSetSpec{Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": name}}}}
-	w.putObject(set)
-	w.runFor(time.Second)
+	f.putObject(set)
+	f.runFor(time.Second)
 	var nodes []string
 	for i := range replicas {
 		pod := makePod(fmt.Sprintf("%s-%d", name, i), milliCPU, change...)
 		pod.Labels = map[string]string{"app": name, "release": "shop"}
 		pod.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(set, api.ReplicaSets.GVK)}
-		w.putObject(pod)
-		w.runFor(time.Second)
-		nodes = append(nodes, w.nodeOf(pod.Name))
+		f.putObject(pod)
+		f.runFor(time.Second)
+		nodes = append(nodes, f.nodeOf(pod.Name))
 	}
 	slices.Sort(nodes)
 	return nodes

@@ -93,49 +93,49 @@ type grpcCall struct {
 	headerSent             bool // the response header has been sent
 }
 
-func (r *grpcCall) serve(p *sim.Proc) error {
-	name := strings.TrimPrefix(r.URL, "/etcdserverpb.")
-	if err := r.checkMethod(name); err != nil {
+func (c *grpcCall) serve(p *sim.Proc) error {
+	name := strings.TrimPrefix(c.URL, "/etcdserverpb.")
+	if err := c.checkMethod(name); err != nil {
 		return err
 	}
 	switch name {
 	case "Watch/Watch":
-		return r.serveStream(p, (&watchStream{grpcCall: r}).serve)
+		return c.serveStream(p, (&watchStream{grpcCall: c}).serve)
 	case "Lease/LeaseKeepAlive":
-		return r.serveStream(p, r.serveLeaseKeepAlive)
+		return c.serveStream(p, c.serveLeaseKeepAlive)
 	}
 	if strings.HasPrefix(name, "Auth/") {
 		return unimplementedError("ksim does not model etcd's users and roles (%s); use only the client certificate", name)
 	}
 	message := newRequest(name)
 	if message == nil {
-		return unimplementedError("ksim does not model %s", r.URL)
+		return unimplementedError("ksim does not model %s", c.URL)
 	}
-	if ok, err := r.receive(p, message); err != nil {
+	if ok, err := c.receive(p, message); err != nil {
 		return err
 	} else if !ok {
 		return &raft.Error{Code: raft.CodeInternal, Text: "cardinality violation: received no request message"}
 	}
 	request := toMemberRequest(message)
-	if r.validatesWrittenValues {
+	if c.validatesWrittenValues {
 		if err := checkValuesDecodable(api.CodecOf(p.Kernel()), request); err != nil {
 			return err
 		}
 	}
 	if change := describeMutation(request); change != "" {
-		r.TraceMutatingRequest(change)
+		c.TraceMutatingRequest(change)
 	}
-	response, err := r.member.Do(p, r.metadata, request)
-	if err == nil && r.HasRealClient() {
-		r.respond(response)
+	response, err := c.member.Do(p, c.metadata, request)
+	if err == nil && c.HasRealClient() {
+		c.respond(response)
 	}
 	return err
 }
 
 // receive waits for the client's next message and decodes it. ok is false once the client has finished sending.
-func (r *grpcCall) receive(p *sim.Proc, into proto.Message) (ok bool, err error) {
-	data, ok := r.NextBodyChunk(p)
-	if limit := r.member.MaxMessageBytes(); len(data) > limit {
+func (c *grpcCall) receive(p *sim.Proc, into proto.Message) (ok bool, err error) {
+	data, ok := c.NextBodyChunk(p)
+	if limit := c.member.MaxMessageBytes(); len(data) > limit {
 		return false, &raft.Error{Code: raft.CodeResourceExhausted,
 			Text: fmt.Sprintf("grpc: received message larger than max (%d vs. %d)", len(data), limit)}
 	}
@@ -143,48 +143,48 @@ func (r *grpcCall) receive(p *sim.Proc, into proto.Message) (ok bool, err error)
 }
 
 // send sends one response message to the client.
-func (r *grpcCall) send(message proto.Message) {
-	if !r.HasRealClient() {
+func (c *grpcCall) send(message proto.Message) {
+	if !c.HasRealClient() {
 		return
 	}
 	data, err := proto.Marshal(message)
 	sim.Assert(err == nil, "cannot encode %T: %v", message, err)
-	r.sendHeader()
-	r.Write(data)
+	c.sendHeader()
+	c.Write(data)
 }
 
-func (r *grpcCall) sendHeader() {
-	if !r.headerSent {
-		r.headerSent = true
-		r.WriteHeader(200, gateway.Header{"Content-Type": {"application/grpc"}})
+func (c *grpcCall) sendHeader() {
+	if !c.headerSent {
+		c.headerSent = true
+		c.WriteHeader(200, gateway.Header{"Content-Type": {"application/grpc"}})
 	}
 }
 
 // serveStream runs serve until it returns or the member ends the stream.
-func (r *grpcCall) serveStream(p *sim.Proc, serve func(*sim.Proc) error) error {
+func (c *grpcCall) serveStream(p *sim.Proc, serve func(*sim.Proc) error) error {
 	end := sim.NewFuture[bool]()
-	defer r.member.Cancel(r.member.Start(raft.Metadata{RequireLeader: r.metadata.RequireLeader}, &raft.StreamRequest{},
+	defer c.member.Cancel(c.member.Start(raft.Metadata{RequireLeader: c.metadata.RequireLeader}, &raft.StreamRequest{},
 		func(_ any, err error, _ bool) { end.Resolve(true, err) }))
-	r.metadata.RequireLeader = false // the requirement applies to the stream, not to each message
+	c.metadata.RequireLeader = false // the requirement applies to the stream, not to each message
 	p.Scope().Go("stream", func(p *sim.Proc) { end.Resolve(true, serve(p)) })
 	_, err := end.Await(p, sim.NoTimeout)
 	return err
 }
 
 // serveLeaseKeepAlive serves a LeaseKeepAlive stream, renewing a lease for each request message.
-func (r *grpcCall) serveLeaseKeepAlive(p *sim.Proc) error {
+func (c *grpcCall) serveLeaseKeepAlive(p *sim.Proc) error {
 	for {
 		request := &pb.LeaseKeepAliveRequest{}
-		r.WaitKind = gateway.NotWaiting
-		if ok, err := r.receive(p, request); !ok || err != nil {
+		c.WaitKind = gateway.NotWaiting
+		if ok, err := c.receive(p, request); !ok || err != nil {
 			return err
 		}
-		r.WaitKind = gateway.WaitForResponse
-		response, err := r.member.Do(p, r.metadata, &raft.LeaseKeepAliveRequest{ID: request.ID})
+		c.WaitKind = gateway.WaitForResponse
+		response, err := c.member.Do(p, c.metadata, &raft.LeaseKeepAliveRequest{ID: request.ID})
 		if err != nil {
 			return err
 		}
-		r.respond(response)
+		c.respond(response)
 	}
 }
 

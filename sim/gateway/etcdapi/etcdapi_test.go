@@ -73,9 +73,9 @@ func newFixture(t *testing.T, running int) *fixture {
 	return r
 }
 
-func (r *fixture) startMember() {
-	m := r.machines[len(r.members)]
-	r.members = append(r.members, m.StartProcess("etcd", func(p *hardware.Process) {
+func (f *fixture) startMember() {
+	m := f.machines[len(f.members)]
+	f.members = append(f.members, m.StartProcess("etcd", func(p *hardware.Process) {
 		raft.Main(p, strings.Fields(strings.ReplaceAll("--name=NAME --data-dir=/etcd --max-request-bytes=100000 "+
 			"--auto-tls --peer-auto-tls --listen-peer-urls=https://0.0.0.0:2380 --listen-client-urls=https://0.0.0.0:2379 "+
 			"--advertise-client-urls=https://NAME:2379 --initial-advertise-peer-urls=https://NAME:2380 "+
@@ -83,77 +83,77 @@ func (r *fixture) startMember() {
 	}))
 }
 
-func (r *fixture) Connected(int, error)                            { r.connectedCount++ }
-func (r *fixture) ConnectionLost(int, error)                       { r.connectedCount = 0 }
-func (r *fixture) WriteHeader(_, call, code int, _ gateway.Header) { r.responses[call-1].code = code }
+func (f *fixture) Connected(int, error)                            { f.connectedCount++ }
+func (f *fixture) ConnectionLost(int, error)                       { f.connectedCount = 0 }
+func (f *fixture) WriteHeader(_, call, code int, _ gateway.Header) { f.responses[call-1].code = code }
 
-func (r *fixture) Write(_, call int, data []byte) {
+func (f *fixture) Write(_, call int, data []byte) {
 	if number, _, n := protowire.ConsumeField(data); number == 1 && n > 0 {
 		data = data[n:]
 	}
-	r.responses[call-1].messages = append(r.responses[call-1].messages, string(data))
+	f.responses[call-1].messages = append(f.responses[call-1].messages, string(data))
 }
 
-func (r *fixture) EndResponse(_, call int, trailer gateway.Header, _ error) {
-	r.responses[call-1].status = strings.TrimSpace(trailer.Get("Grpc-Status") + " " + trailer.Get("Grpc-Message"))
+func (f *fixture) EndResponse(_, call int, trailer gateway.Header, _ error) {
+	f.responses[call-1].status = strings.TrimSpace(trailer.Get("Grpc-Status") + " " + trailer.Get("Grpc-Message"))
 }
 
-func (r *fixture) runFor(d time.Duration) {
-	require.NoError(r.t, r.kernel.RunUntil(r.kernel.Now().Add(d)))
+func (f *fixture) runFor(d time.Duration) {
+	require.NoError(f.t, f.kernel.RunUntil(f.kernel.Now().Add(d)))
 }
 
-func (r *fixture) deliverClientMessage(m *gateway.ClientMessage) {
+func (f *fixture) deliverClientMessage(m *gateway.ClientMessage) {
 	m.Connection = 1
-	r.machines[3].Scope().After(0, "client", func() { r.clients.Receive(m) })
-	r.runFor(20 * time.Millisecond)
+	f.machines[3].Scope().After(0, "client", func() { f.clients.Receive(m) })
+	f.runFor(20 * time.Millisecond)
 }
 
-func (r *fixture) request(m *gateway.ClientMessage) *recordedResponse {
-	a := &recordedResponse{call: len(r.responses) + 1}
-	r.responses = append(r.responses, a)
+func (f *fixture) request(m *gateway.ClientMessage) *recordedResponse {
+	a := &recordedResponse{call: len(f.responses) + 1}
+	f.responses = append(f.responses, a)
 	m.Action = gateway.ActionRequest
 	m.Call = a.call
-	r.deliverClientMessage(m)
+	f.deliverClientMessage(m)
 	return a
 }
 
 // startCall starts a call. metadata holds alternating names and values.
-func (r *fixture) startCall(method string, metadata ...string) *recordedResponse {
+func (f *fixture) startCall(method string, metadata ...string) *recordedResponse {
 	header := gateway.Header{"Content-Type": {"application/grpc"}}
 	for i := 0; i < len(metadata); i += 2 {
 		header[metadata[i]] = metadata[i+1 : i+2]
 	}
-	return r.request(&gateway.ClientMessage{Method: "POST", URL: "/etcdserverpb." + method, Header: header, HasStreamingBody: true})
+	return f.request(&gateway.ClientMessage{Method: "POST", URL: "/etcdserverpb." + method, Header: header, HasStreamingBody: true})
 }
 
 // send sends a message on a call and returns the messages received since the last takeMessages.
-func (r *fixture) send(to *recordedResponse, message string) []string {
-	r.deliverClientMessage(&gateway.ClientMessage{Action: gateway.ActionSendBody, Call: to.call, Body: message})
+func (f *fixture) send(to *recordedResponse, message string) []string {
+	f.deliverClientMessage(&gateway.ClientMessage{Action: gateway.ActionSendBody, Call: to.call, Body: message})
 	return to.takeMessages()
 }
 
-func (a *recordedResponse) takeMessages() (messages []string) {
-	messages, a.messages = a.messages, nil
+func (r *recordedResponse) takeMessages() (messages []string) {
+	messages, r.messages = r.messages, nil
 	return messages
 }
 
-func (r *fixture) call(method, message string, metadata ...string) *recordedResponse {
-	a := r.startCall(method, metadata...)
-	r.deliverClientMessage(&gateway.ClientMessage{Action: gateway.ActionSendBody, Call: a.call, Body: message})
-	r.runFor(150 * time.Millisecond)
+func (f *fixture) call(method, message string, metadata ...string) *recordedResponse {
+	a := f.startCall(method, metadata...)
+	f.deliverClientMessage(&gateway.ClientMessage{Action: gateway.ActionSendBody, Call: a.call, Body: message})
+	f.runFor(150 * time.Millisecond)
 	return a
 }
 
 // mustCall makes a call that must succeed and returns its response.
-func (r *fixture) mustCall(method, message string, metadata ...string) string {
-	r.t.Helper()
-	a := r.call(method, message, metadata...)
-	require.Equal(r.t, "0", a.status, method)
+func (f *fixture) mustCall(method, message string, metadata ...string) string {
+	f.t.Helper()
+	a := f.call(method, message, metadata...)
+	require.Equal(f.t, "0", a.status, method)
 	return a.messages[0]
 }
 
-func (r *fixture) describeClientWait() string {
-	forAnswer, forChange := r.clients.AnyWaiting(0)
+func (f *fixture) describeClientWait() string {
+	forAnswer, forChange := f.clients.AnyWaiting(0)
 	return fmt.Sprint(forAnswer, forChange)
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 // checkMethod returns an error if the method is newer than the member's etcd version.
-func (r *grpcCall) checkMethod(method string) error {
+func (c *grpcCall) checkMethod(method string) error {
 	minor := 0
 	switch method {
 	case "Maintenance/HashKV", "Maintenance/MoveLeader", "Lease/LeaseLeases":
@@ -24,7 +24,7 @@ func (r *grpcCall) checkMethod(method string) error {
 	case "KV/RangeStream":
 		minor = 7
 	}
-	if r.member.MinorVersionAtLeast(minor) {
+	if c.member.MinorVersionAtLeast(minor) {
 		return nil
 	}
 	service, name, _ := strings.Cut(method, "/")

@@ -12,16 +12,16 @@ import (
 )
 
 // respond sends a simulated member's response to the client.
-func (r *grpcCall) respond(response any) {
+func (c *grpcCall) respond(response any) {
 	if snapshot, ok := response.(*raft.SnapshotResponse); ok {
-		r.sendSnapshot(snapshot)
+		c.sendSnapshot(snapshot)
 		return
 	}
-	r.send(r.responseToProto(response))
+	c.send(c.responseToProto(response))
 }
 
 // responseToProto converts a simulated member's response to the protobuf message that etcd sends.
-func (r *grpcCall) responseToProto(response any) proto.Message {
+func (c *grpcCall) responseToProto(response any) proto.Message {
 	switch m := response.(type) {
 	case *raft.RangeResponse:
 		return rangeResponse(m, m.Header)
@@ -50,24 +50,24 @@ func (r *grpcCall) responseToProto(response any) proto.Message {
 		leases := mapSlice(m.IDs, func(id int64) *pb.LeaseStatus { return &pb.LeaseStatus{ID: id} })
 		return &pb.LeaseLeasesResponse{Header: responseHeader(m.Header), Leases: leases}
 	case *raft.MemberListResponse:
-		return &pb.MemberListResponse{Header: responseHeaderWithoutRevision(m.Header), Members: mapSlice(m.Members, r.memberToProto)}
+		return &pb.MemberListResponse{Header: responseHeaderWithoutRevision(m.Header), Members: mapSlice(m.Members, c.memberToProto)}
 	case *raft.MemberAddResponse:
-		return &pb.MemberAddResponse{Header: responseHeaderWithoutRevision(m.Header), Member: r.memberToProto(m.Member),
-			Members: mapSlice(m.Members, r.memberToProto)}
+		return &pb.MemberAddResponse{Header: responseHeaderWithoutRevision(m.Header), Member: c.memberToProto(m.Member),
+			Members: mapSlice(m.Members, c.memberToProto)}
 	case *raft.MemberChangeResponse: // the responses to remove, update and promote have the same fields
-		return &pb.MemberUpdateResponse{Header: responseHeaderWithoutRevision(m.Header), Members: mapSlice(m.Members, r.memberToProto)}
+		return &pb.MemberUpdateResponse{Header: responseHeaderWithoutRevision(m.Header), Members: mapSlice(m.Members, c.memberToProto)}
 	case *raft.AlarmResponse:
 		alarms := mapSlice(m.Alarms, func(a raft.AlarmMember) *pb.AlarmMember {
 			return &pb.AlarmMember{MemberID: a.MemberID, Alarm: pb.AlarmType(a.Alarm)}
 		})
 		return &pb.AlarmResponse{Header: responseHeader(m.Header), Alarms: alarms}
 	case *raft.StatusResponse:
-		return r.statusResponse(m)
+		return c.statusResponse(m)
 	case *raft.HashResponse:
 		return &pb.HashResponse{Header: responseHeader(m.Header), Hash: m.Hash}
 	case *raft.HashKVResponse:
 		hash := &pb.HashKVResponse{Header: responseHeader(m.Header), Hash: m.Hash, CompactRevision: m.CompactRevision}
-		if r.member.MinorVersionAtLeast(6) {
+		if c.member.MinorVersionAtLeast(6) {
 			hash.HashRevision = m.HashRevision
 		}
 		return hash
@@ -145,21 +145,21 @@ func txnResponse(txn *raft.TxnResponse, revision *int64, final int64) *pb.TxnRes
 }
 
 // memberToProto converts a member, replacing its client URLs with those that a real client can reach.
-func (r *grpcCall) memberToProto(m raft.Member) *pb.Member {
-	return &pb.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: mapSlice(m.ClientURLs, r.ToExternalURL),
+func (c *grpcCall) memberToProto(m raft.Member) *pb.Member {
+	return &pb.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: mapSlice(m.ClientURLs, c.ToExternalURL),
 		IsLearner: m.IsLearner}
 }
 
 // statusResponse converts a member's status. It omits the fields that are newer than the member's etcd release.
-func (r *grpcCall) statusResponse(m *raft.StatusResponse) *pb.StatusResponse {
+func (c *grpcCall) statusResponse(m *raft.StatusResponse) *pb.StatusResponse {
 	status := &pb.StatusResponse{Header: responseHeader(m.Header), Version: m.Version, DbSize: m.DBSize,
 		Leader: m.Leader, RaftIndex: m.RaftIndex, RaftTerm: m.RaftTerm, IsLearner: m.IsLearner}
-	if r.member.MinorVersionAtLeast(4) {
+	if c.member.MinorVersionAtLeast(4) {
 		status.RaftAppliedIndex = m.RaftAppliedIndex
 		status.Errors = m.Errors
 		status.DbSizeInUse = m.DBSizeInUse
 	}
-	if r.member.MinorVersionAtLeast(6) {
+	if c.member.MinorVersionAtLeast(6) {
 		status.StorageVersion = m.StorageVersion
 		status.DbSizeQuota = m.DBSizeQuota
 		status.DowngradeInfo = &pb.DowngradeInfo{}

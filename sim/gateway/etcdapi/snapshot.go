@@ -21,18 +21,18 @@ import (
 const snapshotChunkSize = 32 << 10
 
 // sendSnapshot streams the database file in chunks, followed by its SHA-256.
-func (r *grpcCall) sendSnapshot(m *raft.SnapshotResponse) {
+func (c *grpcCall) sendSnapshot(m *raft.SnapshotResponse) {
 	version := ""
-	if r.member.MinorVersionAtLeast(6) {
+	if c.member.MinorVersionAtLeast(6) {
 		version = m.Content.Version()
 	}
-	file := dbfile.Write(m.Content, converterToReadableVersion(r.release))
+	file := dbfile.Write(m.Content, converterToReadableVersion(c.release))
 	remaining := len(file) - sha256.Size
 	for chunk := range slices.Chunk(file[:remaining], snapshotChunkSize) {
 		remaining -= len(chunk)
-		r.send(&pb.SnapshotResponse{RemainingBytes: uint64(remaining), Blob: chunk, Version: version})
+		c.send(&pb.SnapshotResponse{RemainingBytes: uint64(remaining), Blob: chunk, Version: version})
 	}
-	r.send(&pb.SnapshotResponse{Blob: file[len(file)-sha256.Size:], Version: version})
+	c.send(&pb.SnapshotResponse{Blob: file[len(file)-sha256.Size:], Version: version})
 }
 
 // converterToReadableVersion returns a function that converts a stored object to an API version that a real API server of

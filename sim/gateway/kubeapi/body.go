@@ -27,25 +27,25 @@ import (
 // maxBodyBytes is the request size limit, MaxRequestBodyBytes (apiserver pkg/server/config.go, v0.36).
 const maxBodyBytes = 3 << 20
 
-// readBody decodes the request body into x.request.
-func (x *httpExchange) readBody() error {
-	if len(x.call.Body) > maxBodyBytes {
+// readBody decodes the request body into e.request.
+func (e *httpExchange) readBody() error {
+	if len(e.call.Body) > maxBodyBytes {
 		return apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("limit is %d", maxBodyBytes))
 	}
-	switch x.request.Verb {
+	switch e.request.Verb {
 	case api.Create, api.Update:
-		return x.readObject()
+		return e.readObject()
 	case api.Patch:
-		x.request.Patch, x.request.PatchType = []byte(x.call.Body), types.PatchType(x.contentType())
+		e.request.Patch, e.request.PatchType = []byte(e.call.Body), types.PatchType(e.contentType())
 	case api.Delete, api.DeleteCollection:
-		return x.readDeleteOptions()
+		return e.readDeleteOptions()
 	}
 	return nil
 }
 
 // contentType returns the body's media type without its parameters.
-func (x *httpExchange) contentType() string {
-	media, _, _ := strings.Cut(x.call.Header.Get("Content-Type"), ";")
+func (e *httpExchange) contentType() string {
+	media, _, _ := strings.Cut(e.call.Header.Get("Content-Type"), ";")
 	return strings.TrimSpace(media)
 }
 
@@ -56,9 +56,9 @@ func unsupportedMediaTypeError(accepted ...string) error {
 
 // bodyAsJSON converts the body to JSON. duplicateKeys reports duplicate keys in a YAML body. A protobuf body is decoded
 // into wire, and is unsupported if wire is nil.
-func (x *httpExchange) bodyAsJSON(wire protoDecodable) (text []byte, duplicateKeys, err error) {
-	body := []byte(x.call.Body)
-	switch media := cmp.Or(x.contentType(), mediaJSON); {
+func (e *httpExchange) bodyAsJSON(wire protoDecodable) (text []byte, duplicateKeys, err error) {
+	body := []byte(e.call.Body)
+	switch media := cmp.Or(e.contentType(), mediaJSON); {
 	case media == mediaJSON:
 		return body, nil, nil
 	case media == mediaYAML:
@@ -96,21 +96,21 @@ func decodeProtobufEnvelope(body []byte, into protoDecodable) error {
 	return err
 }
 
-func (x *httpExchange) readObject() error {
-	var wire protoDecodable = x.newProtoObject()
-	if x.resourceMapping.GVK == api.CustomResourceDefinitions.GVK {
+func (e *httpExchange) readObject() error {
+	var wire protoDecodable = e.newProtoObject()
+	if e.resourceMapping.GVK == api.CustomResourceDefinitions.GVK {
 		wire = &apiextensionsv1.CustomResourceDefinition{}
 	}
-	text, duplicateKeys, err := x.bodyAsJSON(wire)
+	text, duplicateKeys, err := e.bodyAsJSON(wire)
 	if err != nil {
 		return err
 	}
-	if err := x.checkKind(text); err != nil {
+	if err := e.checkKind(text); err != nil {
 		return err
 	}
-	read, err := x.decodeToStorageVersion(text)
+	read, err := e.decodeToStorageVersion(text)
 	if err != nil {
-		return x.undecodableBodyError(err.Error())
+		return e.undecodableBodyError(err.Error())
 	}
 	if duplicateKeys != nil {
 		// the first line of the error is a heading
@@ -118,10 +118,10 @@ func (x *httpExchange) readObject() error {
 			read.StrictErrors = slices.Insert(read.StrictErrors, 0, errors.New(strings.TrimSpace(line)))
 		}
 	}
-	if err := x.applyFieldValidation(read); err != nil {
+	if err := e.applyFieldValidation(read); err != nil {
 		return err
 	}
-	r, obj := x.request, read.Object
+	r, obj := e.request, read.Object
 	if r.Verb == api.Update && obj.GetName() == "" {
 		return apierrors.NewBadRequest(fmt.Sprintf(
 			"the name of the object (%s based on URL) was undeterminable: name must be provided", r.Name))
@@ -131,13 +131,13 @@ func (x *httpExchange) readObject() error {
 }
 
 // checkKind rejects an object whose kind or apiVersion does not match the URL.
-func (x *httpExchange) checkKind(text []byte) error {
+func (e *httpExchange) checkKind(text []byte) error {
 	var named metav1.TypeMeta
 	if err := json.Unmarshal(text, &named); err != nil {
-		return apierrors.NewBadRequest("the object provided is unrecognized (must be of type " + x.kind().Kind +
+		return apierrors.NewBadRequest("the object provided is unrecognized (must be of type " + e.kind().Kind +
 			"): couldn't get version/kind; json parse error: " + err.Error())
 	}
-	kind := x.kind()
+	kind := e.kind()
 	switch version := kind.GroupVersion().String(); {
 	case named.Kind != "" && named.Kind != kind.Kind:
 		return apierrors.NewBadRequest(fmt.Sprintf("%s in version %q cannot be handled as a %s: it is another kind",
@@ -149,50 +149,50 @@ func (x *httpExchange) checkKind(text []byte) error {
 	return nil
 }
 
-func (x *httpExchange) undecodableBodyError(why string) error {
-	kind := x.kind()
+func (e *httpExchange) undecodableBodyError(why string) error {
+	kind := e.kind()
 	return apierrors.NewBadRequest(fmt.Sprintf("%s in version %q cannot be handled as a %s: %s", kind.Kind, kind.Version,
 		kind.Kind, why))
 }
 
 // applyFieldValidation handles unknown and duplicate fields according to fieldValidation, and warns about fields that ksim
 // cannot store.
-func (x *httpExchange) applyFieldValidation(read *api.DecodeResult) error {
+func (e *httpExchange) applyFieldValidation(read *api.DecodeResult) error {
 	var problems []string
 	for _, problem := range read.StrictErrors {
 		problems = append(problems, problem.Error())
 	}
 	for _, f := range read.IneffectiveFields {
 		switch {
-		case f.Kind == fields.KindUnknownField && x.contentType() != mediaProtobuf:
+		case f.Kind == fields.KindUnknownField && e.contentType() != mediaProtobuf:
 			problems = append(problems, fmt.Sprintf("unknown field %q", f.Path))
 		case f.Kind == fields.KindMissingFromGoTypes:
-			x.addWarnings(f.String())
+			e.addWarnings(f.String())
 		}
 	}
-	switch mode := x.request.FieldValidation; {
+	switch mode := e.request.FieldValidation; {
 	case mode == metav1.FieldValidationStrict && len(problems) > 0:
-		return x.undecodableBodyError("strict decoding error: " + strings.Join(problems, ", "))
+		return e.undecodableBodyError("strict decoding error: " + strings.Join(problems, ", "))
 	case mode == metav1.FieldValidationWarn:
-		x.addWarnings(problems...)
+		e.addWarnings(problems...)
 	}
 	return nil
 }
 
 // readDeleteOptions reads the DeleteOptions from the body, or from the query if there is no body.
-func (x *httpExchange) readDeleteOptions() error {
+func (e *httpExchange) readDeleteOptions() error {
 	var text []byte
-	if x.call.Body != "" {
+	if e.call.Body != "" {
 		var err error
-		if text, _, err = x.bodyAsJSON(&metav1.DeleteOptions{}); err != nil {
+		if text, _, err = e.bodyAsJSON(&metav1.DeleteOptions{}); err != nil {
 			return err
 		}
 	}
-	o, err := x.route.ReadDeleteOptions(x.request, text)
+	o, err := e.route.ReadDeleteOptions(e.request, text)
 	if err != nil {
 		return err
 	}
 	//lint:ignore SA1019 old clients still send it
-	x.orphanDependentsFalse = !ptr.Deref(o.OrphanDependents, true)
+	e.orphanDependentsFalse = !ptr.Deref(o.OrphanDependents, true)
 	return nil
 }

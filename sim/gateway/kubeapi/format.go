@@ -60,9 +60,9 @@ func (f *responseFormat) typeMeta(kind string) metav1.TypeMeta {
 }
 
 // acceptedFormats returns the formats in the Accept header, most preferred first.
-func (x *httpExchange) acceptedFormats() []responseFormat {
+func (e *httpExchange) acceptedFormats() []responseFormat {
 	var list []responseFormat
-	for clause := range strings.SplitSeq(cmp.Or(strings.Join(x.call.Header["Accept"], ","), "*/*"), ",") {
+	for clause := range strings.SplitSeq(cmp.Or(strings.Join(e.call.Header["Accept"], ","), "*/*"), ",") {
 		parts := strings.Split(clause, ";")
 		f := responseFormat{mediaType: strings.TrimSpace(parts[0]), quality: 1000}
 		for _, parameter := range parts[1:] {
@@ -88,27 +88,27 @@ func (x *httpExchange) acceptedFormats() []responseFormat {
 }
 
 // negotiateResponseFormat selects the response format for a resource request.
-func (x *httpExchange) negotiateResponseFormat() error {
-	all := x.acceptedFormats()
-	i := slices.IndexFunc(all, x.supportsFormat)
+func (e *httpExchange) negotiateResponseFormat() error {
+	all := e.acceptedFormats()
+	i := slices.IndexFunc(all, e.supportsFormat)
 	if i < 0 {
 		offered := mediaJSON + ", " + mediaYAML
-		if x.newProtoObject() != nil {
+		if e.newProtoObject() != nil {
 			offered += ", " + mediaProtobuf
 		}
 		return notAcceptableError("only the following media types are accepted: " + offered)
 	}
-	x.format = all[i]
-	x.request.AsTable = x.format.convertToKind == kindTable
-	many := x.request.Verb == api.List || x.request.Verb == api.DeleteCollection
-	switch include := metav1.IncludeObjectPolicy(x.route.Query.Get("includeObject")); {
-	case x.format.convertToKind == kindPartialMetadata && many:
+	e.format = all[i]
+	e.request.AsTable = e.format.convertToKind == kindTable
+	many := e.request.Verb == api.List || e.request.Verb == api.DeleteCollection
+	switch include := metav1.IncludeObjectPolicy(e.route.Query.Get("includeObject")); {
+	case e.format.convertToKind == kindPartialMetadata && many:
 		return notAcceptableError(fmt.Sprintf("you requested PartialObjectMetadata, but the requested object is a list (%sList)",
-			x.kind().Kind))
-	case x.format.convertToKind == kindPartialMetadataList && !many:
+			e.kind().Kind))
+	case e.format.convertToKind == kindPartialMetadataList && !many:
 		return notAcceptableError(fmt.Sprintf(
-			"you requested PartialObjectMetadataList, but the requested object is not a list (%s)", x.kind().Kind))
-	case x.format.convertToKind == kindTable && !slices.Contains([]metav1.IncludeObjectPolicy{"", metav1.IncludeNone,
+			"you requested PartialObjectMetadataList, but the requested object is not a list (%s)", e.kind().Kind))
+	case e.format.convertToKind == kindTable && !slices.Contains([]metav1.IncludeObjectPolicy{"", metav1.IncludeNone,
 		metav1.IncludeMetadata, metav1.IncludeObject}, include):
 		return apierrors.NewBadRequest(fmt.Sprintf("Unable to convert to Table as requested: includeObject: "+
 			"Invalid value: %q: must be 'Metadata', 'Object', 'None', or empty", include))
@@ -117,17 +117,17 @@ func (x *httpExchange) negotiateResponseFormat() error {
 }
 
 // supportsFormat reports whether the server can respond in format f.
-func (x *httpExchange) supportsFormat(f responseFormat) bool {
+func (e *httpExchange) supportsFormat(f responseFormat) bool {
 	text := f.mediaType == mediaJSON || f.mediaType == mediaYAML
 	switch {
 	case !text && f.mediaType != mediaProtobuf:
 		return false
 	case f.convertToKind == "":
-		return text || x.newProtoObject() != nil
-	case f.group != metav1.GroupName || f.version != "v1beta1" && (f.version != "v1" || !x.release.MetaV1Conversion):
+		return text || e.newProtoObject() != nil
+	case f.group != metav1.GroupName || f.version != "v1beta1" && (f.version != "v1" || !e.release.MetaV1Conversion):
 		return false
 	case f.convertToKind == kindTable:
-		return text && !x.resourceMapping.Resource.IsReviewKind && (x.kind() == x.resourceMapping.GVK || x.route.Subresource == "scale")
+		return text && !e.resourceMapping.Resource.IsReviewKind && (e.kind() == e.resourceMapping.GVK || e.route.Subresource == "scale")
 	}
 	return f.convertToKind == kindPartialMetadata || f.convertToKind == kindPartialMetadataList
 }
@@ -137,9 +137,9 @@ func notAcceptableError(message string) error {
 }
 
 // encode encodes obj, whose kind must be set, in the response's media type.
-func (x *httpExchange) encode(obj runtime.Object) ([]byte, error) {
-	if x.format.mediaType != mediaProtobuf {
-		return x.encodeJSONOrYAML(obj)
+func (e *httpExchange) encode(obj runtime.Object) ([]byte, error) {
+	if e.format.mediaType != mediaProtobuf {
+		return e.encodeJSONOrYAML(obj)
 	}
 	m, ok := obj.(protoObject)
 	if !ok {
@@ -161,20 +161,20 @@ func encodeProtobufEnvelope(kind metav1.TypeMeta, raw []byte) ([]byte, error) {
 }
 
 // encodeJSONOrYAML encodes a value as YAML if the client requested it, and otherwise as JSON.
-func (x *httpExchange) encodeJSONOrYAML(value any) ([]byte, error) {
+func (e *httpExchange) encodeJSONOrYAML(value any) ([]byte, error) {
 	text, err := json.Marshal(value)
 	if err != nil {
 		return nil, err
 	}
-	if m := x.resourceMapping; m != nil && m.Resource.Definition == nil && m.Resource != api.CustomResourceDefinitions &&
-		!x.release.OmitsZeroTimestamps {
+	if m := e.resourceMapping; m != nil && m.Resource.Definition == nil && m.Resource != api.CustomResourceDefinitions &&
+		!e.release.OmitsZeroTimestamps {
 		text = withNullCreationTimestamps(text)
 	}
-	if x.format.mediaType == mediaYAML {
+	if e.format.mediaType == mediaYAML {
 		return yaml.JSONToYAML(text)
 	}
 	text = append(text, '\n')
-	if !x.wantsPretty() {
+	if !e.wantsPretty() {
 		return text, nil
 	}
 	var indented bytes.Buffer
@@ -210,12 +210,12 @@ func withNullCreationTimestamps(text []byte) []byte {
 }
 
 // wantsPretty reports whether to indent JSON, which happens if the client requests it or is curl, wget or a browser.
-func (x *httpExchange) wantsPretty() bool {
+func (e *httpExchange) wantsPretty() bool {
 	switch {
-	case x.route == nil || x.route.Verb == api.Watch:
+	case e.route == nil || e.route.Verb == api.Watch:
 		return false
-	case x.route.Query.Has("pretty"):
-		return x.route.BoolParam("pretty")
+	case e.route.Query.Has("pretty"):
+		return e.route.BoolParam("pretty")
 	}
-	return slices.Contains([]string{"curl", "Wget", "Mozilla"}, x.call.ClientProgramName())
+	return slices.Contains([]string{"curl", "Wget", "Mozilla"}, e.call.ClientProgramName())
 }

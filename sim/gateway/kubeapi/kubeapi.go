@@ -80,71 +80,71 @@ func newHandler(c *gateway.Connection, registry *containerd.ImageRegistry, event
 }
 
 // serve handles the call. An error returned before the response header is sent is reported to the client as a Status.
-func (x *httpExchange) serve() (err error) {
-	if x.route, err = route.Parse(x.call.Method, x.call.URL); err != nil {
+func (e *httpExchange) serve() (err error) {
+	if e.route, err = route.Parse(e.call.Method, e.call.URL); err != nil {
 		return err
 	}
-	if x.route.Resource == "" {
-		return x.serveNonResourcePath()
+	if e.route.Resource == "" {
+		return e.serveNonResourcePath()
 	}
-	if err := x.resolveResource(); err != nil {
+	if err := e.resolveResource(); err != nil {
 		return err
 	}
-	if x.resourceMapping == nil {
-		return x.serveNonResourcePath()
+	if e.resourceMapping == nil {
+		return e.serveNonResourcePath()
 	}
-	if x.request, err = x.route.Request(x.release, x.resourceMapping.Resource); err != nil {
+	if e.request, err = e.route.Request(e.release, e.resourceMapping.Resource); err != nil {
 		return err
 	}
-	if err := route.SetRequestVersion(x.request, x.resourceMapping); err != nil {
+	if err := route.SetRequestVersion(e.request, e.resourceMapping); err != nil {
 		return err
 	}
-	x.warnIfDeprecated()
-	switch x.route.Subresource {
+	e.warnIfDeprecated()
+	switch e.route.Subresource {
 	case "log", "exec", "attach", "portforward":
-		return x.serveStream()
+		return e.serveStream()
 	case "proxy":
-		return x.relayTextResponse(x.request)
+		return e.relayTextResponse(e.request)
 	}
-	if err := x.negotiateResponseFormat(); err != nil {
+	if err := e.negotiateResponseFormat(); err != nil {
 		return err
 	}
-	if x.request.Verb == api.Watch {
-		return x.serveWatch()
+	if e.request.Verb == api.Watch {
+		return e.serveWatch()
 	}
-	if err := x.readBody(); err != nil {
+	if err := e.readBody(); err != nil {
 		return err
 	}
-	x.traceMutatingRequest()
-	x.request.ManagedFields = x.format.convertToKind != kindTable || x.call.Method != "GET"
-	resp, err := x.sendToAPIServer(x.request)
+	e.traceMutatingRequest()
+	e.request.ManagedFields = e.format.convertToKind != kindTable || e.call.Method != "GET"
+	resp, err := e.sendToAPIServer(e.request)
 	if err != nil {
 		return err
 	}
-	if x.request.Verb == api.Create && resp.Object != nil {
-		x.addWarnings(x.imageRegistry.SimulationWarningsFor(resp.Object)...)
+	if e.request.Verb == api.Create && resp.Object != nil {
+		e.addWarnings(e.imageRegistry.SimulationWarningsFor(resp.Object)...)
 	}
-	return x.writeResponse(resp)
+	return e.writeResponse(resp)
 }
 
 // resolveResource looks up the resource that the URL refers to. The server's release is fetched only once, but custom resources
 // can change and are fetched every time.
-func (x *httpExchange) resolveResource() error {
-	if r := x.route; r.GroupResource() == (schema.GroupResource{Resource: "bindings"}) && r.Name == "" {
+func (e *httpExchange) resolveResource() error {
+	if r := e.route; r.GroupResource() == (schema.GroupResource{Resource: "bindings"}) && r.Name == "" {
 		r.Resource, r.Subresource = "pods", "binding" // the pod's name is in the body
 	}
-	if x.release != nil {
-		x.resourceMapping = x.route.KindMapping(x.release, nil)
-		if x.resourceMapping != nil {
+	if e.release != nil {
+		e.resourceMapping = e.route.KindMapping(e.release, nil)
+		if e.resourceMapping != nil {
 			return nil
 		}
 	}
-	served, err := x.fetchDiscovery("")
+	served, err := e.fetchDiscovery("")
 	if err != nil {
 		return err
 	}
-	x.resourceMapping = x.route.KindMapping(x.release, served.CustomResources)
-	if x.resourceMapping == nil && served.CRDsNotSynced && strings.Contains(x.route.Group, ".") {
+	e.resourceMapping = e.route.KindMapping(e.release, served.CustomResources)
+	if e.resourceMapping == nil && served.CRDsNotSynced && strings.Contains(e.route.Group, ".") {
 		return apierrors.NewServiceUnavailable("the server has not read the definitions of custom resources yet")
 	}
 	return nil
@@ -152,27 +152,27 @@ func (x *httpExchange) resolveResource() error {
 
 // fetchDiscovery requests the server's release and custom resources. If path is not empty, the server first authorizes a GET
 // of that path.
-func (x *httpExchange) fetchDiscovery(path string) (*api.Response, error) {
-	resp, err := x.sendToAPIServer(&api.Request{Verb: api.Get, Path: path, IsDiscovery: true})
+func (e *httpExchange) fetchDiscovery(path string) (*api.Response, error) {
+	resp, err := e.sendToAPIServer(&api.Request{Verb: api.Get, Path: path, IsDiscovery: true})
 	if err == nil {
-		x.release = resp.Release
+		e.release = resp.Release
 	}
 	return resp, err
 }
 
 // setCredentials sets the identity of a request: the client's bearer token if it sent one, and otherwise the
 // administrator in the machine's kubeconfig.
-func (x *httpExchange) setCredentials(r *api.Request) error {
-	config, err := controlplane.ReadKubeconfig(x.ClientProcess, program.HomeDir+"/.kube/config")
+func (e *httpExchange) setCredentials(r *api.Request) error {
+	config, err := controlplane.ReadKubeconfig(e.ClientProcess, program.HomeDir+"/.kube/config")
 	if err != nil {
 		return apierrors.NewUnauthorized(fmt.Sprintf("ksim takes you for the administrator of %s, but: %v",
-			x.ClientProcess.Machine().Name, err))
+			e.ClientProcess.Machine().Name, err))
 	}
-	header := x.call.Header
+	header := e.call.Header
 	r.User = config.User
 	r.Groups = config.Groups
 	r.Token = config.Token
-	r.TLS = config.TLS.To(x.ClientProcess.Machine(), config.Server)
+	r.TLS = config.TLS.To(e.ClientProcess.Machine(), config.Server)
 	if scheme, token, _ := strings.Cut(header.Get("Authorization"), " "); strings.EqualFold(scheme, "bearer") {
 		r.User = ""
 		r.Groups = nil
@@ -181,11 +181,11 @@ func (x *httpExchange) setCredentials(r *api.Request) error {
 			r.TLS.Chain = nil
 		}
 	}
-	r.Machine = x.ClientProcess.Machine().Name
+	r.Machine = e.ClientProcess.Machine().Name
 	r.FromRealClient = true
 	r.UserAgent = header.Get("User-Agent")
 	if r.UserAgent == "" {
-		r.UserAgent = x.call.ClientProgramName()
+		r.UserAgent = e.call.ClientProgramName()
 	}
 	r.Impersonate, err = parseImpersonation(header)
 	return err
@@ -212,32 +212,32 @@ func parseImpersonation(header gateway.Header) (*api.Impersonation, error) {
 }
 
 // sendToAPIServer sends a request to the API server and waits for the response. It collects the response's warnings.
-func (x *httpExchange) sendToAPIServer(r *api.Request) (*api.Response, error) {
-	if err := x.setCredentials(r); err != nil {
+func (e *httpExchange) sendToAPIServer(r *api.Request) (*api.Response, error) {
+	if err := e.setCredentials(r); err != nil {
 		return nil, err
 	}
 	answered := sim.NewFuture[any]()
-	defer x.transport.Start(x.Address, r, sim.NoTimeout, answered.Resolve).Cancel()
-	answer, err := answered.Await(x.proc, sim.NoTimeout)
+	defer e.transport.Start(e.Address, r, sim.NoTimeout, answered.Resolve).Cancel()
+	answer, err := answered.Await(e.proc, sim.NoTimeout)
 	if err != nil {
 		return nil, err
 	}
 	resp, ok := answer.(*api.Response)
 	// a load balancer forwarded the request to something other than an API server
 	if !ok || r.IsDiscovery && resp.Release == nil && r.Path == "" {
-		return nil, apierrors.NewServiceUnavailable(x.Address + " is not an API server")
+		return nil, apierrors.NewServiceUnavailable(e.Address + " is not an API server")
 	}
-	x.addWarnings(resp.Warnings...)
+	e.addWarnings(resp.Warnings...)
 	if r.Resource == nil && resp.Status == 403 {
-		return nil, apierrors.NewForbidden(x.route.GroupResource(), x.route.Name,
+		return nil, apierrors.NewForbidden(e.route.GroupResource(), e.route.Name,
 			errors.New(strings.TrimPrefix(resp.Body, "forbidden: ")))
 	}
 	return resp, nil
 }
 
 // traceMutatingRequest emits a trace event for a mutating request and makes it the cause of what follows.
-func (x *httpExchange) traceMutatingRequest() {
-	r := x.request
+func (e *httpExchange) traceMutatingRequest() {
+	r := e.request
 	if r.Verb == api.Get || r.Verb == api.List || r.DryRun || r.Resource.IsReviewKind {
 		return
 	}
@@ -249,18 +249,18 @@ func (x *httpExchange) traceMutatingRequest() {
 	if r.Subresource != "" {
 		text += " (" + r.Subresource + ")"
 	}
-	x.call.TraceMutatingRequest(text)
+	e.call.TraceMutatingRequest(text)
 }
 
 // warnIfDeprecated adds a warning if the request uses a deprecated API version.
-func (x *httpExchange) warnIfDeprecated() {
-	gvk := x.resourceMapping.GVK
-	switch v := x.resourceMapping.Resource.Version; {
+func (e *httpExchange) warnIfDeprecated() {
+	gvk := e.resourceMapping.GVK
+	switch v := e.resourceMapping.Resource.Version; {
 	case v == nil:
-		x.addWarnings(warnings.ForVersion(x.release, gvk.GroupVersion().String(), gvk.Kind))
+		e.addWarnings(warnings.ForVersion(e.release, gvk.GroupVersion().String(), gvk.Kind))
 	case v.Deprecated && v.DeprecationWarning != nil:
-		x.addWarnings(*v.DeprecationWarning)
+		e.addWarnings(*v.DeprecationWarning)
 	case v.Deprecated:
-		x.addWarnings(fmt.Sprintf("%s %s is deprecated", gvk.GroupVersion(), gvk.Kind))
+		e.addWarnings(fmt.Sprintf("%s %s is deprecated", gvk.GroupVersion(), gvk.Kind))
 	}
 }

@@ -22,8 +22,8 @@ import (
 // mediaMetrics is the media type of the Prometheus text format.
 const mediaMetrics = "text/plain; version=0.0.4; charset=utf-8"
 
-func (x *httpExchange) serveMetrics() error {
-	resp, err := x.sendToAPIServer(&api.Request{Verb: api.Get, Path: "/metrics"})
+func (e *httpExchange) serveMetrics() error {
+	resp, err := e.sendToAPIServer(&api.Request{Verb: api.Get, Path: "/metrics"})
 	if err != nil {
 		return err
 	}
@@ -60,6 +60,6 @@ func (x *httpExchange) serveMetrics() error {
 	gauge("kubernetes_build_info", "Always 1. The labels say which version this server has, and how it was built.")
 	fmt.Fprintf(&text, "kubernetes_build_info{"+labels+",major=%q,minor=%q,platform=%q} 1\n",
 		v.BuildDate, v.Compiler, v.GitCommit, v.GitTreeState, v.GitVersion, v.GoVersion, v.Major, v.Minor, v.Platform)
-	x.send(200, mediaMetrics, text.Bytes())
+	e.send(200, mediaMetrics, text.Bytes())
 	return nil
 }

@@ -24,31 +24,31 @@ import (
 // responsewriters, v0.36). Leaves out: compression, audit headers, and API Priority and Fairness headers.
 
 // addWarnings adds warnings to the response, skipping duplicates.
-func (x *httpExchange) addWarnings(list ...string) {
+func (e *httpExchange) addWarnings(list ...string) {
 	for _, text := range list {
-		if text != "" && !slices.Contains(x.warnings, text) {
-			x.warnings = append(x.warnings, text)
+		if text != "" && !slices.Contains(e.warnings, text) {
+			e.warnings = append(e.warnings, text)
 		}
 	}
 }
 
 // writeHeader sends the response header, including any warnings.
-func (x *httpExchange) writeHeader(status int, header gateway.Header) {
+func (e *httpExchange) writeHeader(status int, header gateway.Header) {
 	header["Cache-Control"] = []string{"no-cache, private"}
-	for _, text := range x.warnings {
+	for _, text := range e.warnings {
 		line, err := utilnet.NewWarningHeader(299, "", strings.Join(strings.Fields(text), " "))
 		if err == nil { // a real API server also drops warnings that contain control characters
 			header["Warning"] = append(header["Warning"], line)
 		}
 	}
-	x.headerSent = true
-	x.call.WriteHeader(status, header)
+	e.headerSent = true
+	e.call.WriteHeader(status, header)
 }
 
 // send writes a complete response.
-func (x *httpExchange) send(status int, media string, body []byte) {
-	x.writeHeader(status, gateway.Header{"Content-Type": {media}})
-	x.call.Write(body)
+func (e *httpExchange) send(status int, media string, body []byte) {
+	e.writeHeader(status, gateway.Header{"Content-Type": {media}})
+	e.call.Write(body)
 }
 
 func newStatusError(code int32, reason metav1.StatusReason, message string) error {
@@ -72,41 +72,41 @@ func errorToStatus(err error) *metav1.Status {
 var statusTypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}
 
 // writeError responds with the Status for an error.
-func (x *httpExchange) writeError(why error) error {
+func (e *httpExchange) writeError(why error) error {
 	status := errorToStatus(why)
 	// during discovery, client-go displays only plain-text errors
 	if apiStatus := apierrors.APIStatus(nil); !errors.As(why, &apiStatus) {
-		x.send(int(status.Code), "text/plain; charset=utf-8", []byte(status.Message+"\n"))
+		e.send(int(status.Code), "text/plain; charset=utf-8", []byte(status.Message+"\n"))
 		return nil
 	}
-	body, err := x.encode(status)
+	body, err := e.encode(status)
 	if err != nil {
 		return err
 	}
-	header := gateway.Header{"Content-Type": {x.format.mediaType}}
+	header := gateway.Header{"Content-Type": {e.format.mediaType}}
 	if d := status.Details; d != nil && d.RetryAfterSeconds > 0 {
 		header["Retry-After"] = []string{strconv.Itoa(int(d.RetryAfterSeconds))}
 	}
-	x.writeHeader(int(status.Code), header)
-	x.call.Write(body)
+	e.writeHeader(int(status.Code), header)
+	e.call.Write(body)
 	return nil
 }
 
 // writeResponse encodes and sends the server's response to a resource request.
-func (x *httpExchange) writeResponse(resp *api.Response) error {
-	if !x.call.HasRealClient() {
+func (e *httpExchange) writeResponse(resp *api.Response) error {
+	if !e.call.HasRealClient() {
 		return nil
 	}
-	body, err := x.encodeResponse(resp)
+	body, err := e.encodeResponse(resp)
 	if err != nil {
 		return apierrors.NewInternalError(err)
 	}
 	status := resp.Status
 	// Upstream returns 202 for a pending deletion only if the request has the deprecated orphanDependents=false (handlers/delete.go).
-	if x.orphanDependentsFalse && x.request.Verb == api.Delete && resp.Object != nil && isStillTerminating(resp.Object) {
+	if e.orphanDependentsFalse && e.request.Verb == api.Delete && resp.Object != nil && isStillTerminating(resp.Object) {
 		status = 202
 	}
-	x.send(status, x.format.mediaType, body)
+	e.send(status, e.format.mediaType, body)
 	return nil
 }
 
@@ -116,21 +116,21 @@ func isStillTerminating(obj api.Object) bool {
 	return obj.GetDeletionTimestamp() != nil && (grace == nil || *grace > 0 || len(obj.GetFinalizers()) > 0)
 }
 
-func (x *httpExchange) encodeResponse(resp *api.Response) ([]byte, error) {
-	switch r := x.request; {
+func (e *httpExchange) encodeResponse(resp *api.Response) ([]byte, error) {
+	switch r := e.request; {
 	case r.Verb == api.List || r.Verb == api.DeleteCollection:
-		return x.encodeList(resp)
+		return e.encodeList(resp)
 	case resp.Object == nil: // a binding or an eviction returns no object
-		return x.encode(&metav1.Status{TypeMeta: statusTypeMeta, Status: metav1.StatusSuccess, Code: int32(resp.Status)})
+		return e.encode(&metav1.Status{TypeMeta: statusTypeMeta, Status: metav1.StatusSuccess, Code: int32(resp.Status)})
 	case r.Verb == api.Delete && resp.Object.GetDeletionTimestamp() == nil && !returnsDeletedObject(r.Resource):
-		return x.encode(&metav1.Status{TypeMeta: statusTypeMeta, Status: metav1.StatusSuccess, Details: &metav1.StatusDetails{
-			Name: r.Name, Group: x.route.Group, Kind: r.Resource.Plural, UID: resp.Object.GetUID()}})
+		return e.encode(&metav1.Status{TypeMeta: statusTypeMeta, Status: metav1.StatusSuccess, Details: &metav1.StatusDetails{
+			Name: r.Name, Group: e.route.Group, Kind: r.Resource.Plural, UID: resp.Object.GetUID()}})
 	}
-	obj, err := x.transformObject(resp.Object, resp.Table)
+	obj, err := e.transformObject(resp.Object, resp.Table)
 	if err != nil {
 		return nil, err
 	}
-	return x.encode(obj)
+	return e.encode(obj)
 }
 
 // returnsDeletedObject reports whether deleting the resource returns the deleted object instead of a Status
@@ -147,37 +147,37 @@ func returnsDeletedObject(r *api.Resource) bool {
 
 // transformObject converts an object to the representation that the client requested: a table, metadata only, or the
 // full object.
-func (x *httpExchange) transformObject(obj api.Object, t *metav1.Table) (runtime.Object, error) {
-	switch x.format.convertToKind {
+func (e *httpExchange) transformObject(obj api.Object, t *metav1.Table) (runtime.Object, error) {
+	switch e.format.convertToKind {
 	case kindTable:
-		return x.buildTableResponse(t, metav1.ListMeta{ResourceVersion: obj.GetResourceVersion()})
+		return e.buildTableResponse(t, metav1.ListMeta{ResourceVersion: obj.GetResourceVersion()})
 	case kindPartialMetadata, kindPartialMetadataList:
-		return x.partialObjectMetadata(obj), nil
+		return e.partialObjectMetadata(obj), nil
 	}
-	return x.toRequestVersion(obj)
+	return e.toRequestVersion(obj)
 }
 
-func (x *httpExchange) partialObjectMetadata(obj api.Object) *metav1.PartialObjectMetadata {
+func (e *httpExchange) partialObjectMetadata(obj api.Object) *metav1.PartialObjectMetadata {
 	partial := meta.AsPartialObjectMetadata(obj)
-	partial.TypeMeta = x.format.typeMeta(kindPartialMetadata)
+	partial.TypeMeta = e.format.typeMeta(kindPartialMetadata)
 	return partial
 }
 
 // buildTableResponse completes the server's table and reduces each row's object to what the includeObject parameter requests.
-func (x *httpExchange) buildTableResponse(t *metav1.Table, list metav1.ListMeta) (*metav1.Table, error) {
-	t.TypeMeta, t.ListMeta = x.format.typeMeta(kindTable), list
+func (e *httpExchange) buildTableResponse(t *metav1.Table, list metav1.ListMeta) (*metav1.Table, error) {
+	t.TypeMeta, t.ListMeta = e.format.typeMeta(kindTable), list
 	for i := range t.Rows {
 		var err error
 		obj := t.Rows[i].Object.Object.(api.Object)
-		switch row := &t.Rows[i].Object; metav1.IncludeObjectPolicy(x.route.Query.Get("includeObject")) {
+		switch row := &t.Rows[i].Object; metav1.IncludeObjectPolicy(e.route.Query.Get("includeObject")) {
 		case metav1.IncludeNone:
 			row.Object = nil
 		case metav1.IncludeObject:
-			if row.Object, err = x.toRequestVersion(obj); err != nil {
+			if row.Object, err = e.toRequestVersion(obj); err != nil {
 				return nil, err
 			}
 		default:
-			row.Object = x.partialObjectMetadata(obj)
+			row.Object = e.partialObjectMetadata(obj)
 		}
 	}
 	return t, nil
@@ -190,19 +190,19 @@ type genericList struct {
 	Items           []runtime.Object `json:"items"`
 }
 
-func (x *httpExchange) encodeList(resp *api.Response) ([]byte, error) {
+func (e *httpExchange) encodeList(resp *api.Response) ([]byte, error) {
 	l := genericList{Items: make([]runtime.Object, len(resp.Items)), Metadata: metav1.ListMeta{
 		ResourceVersion: resp.ResourceVersion, Continue: resp.Continue, RemainingItemCount: resp.RemainingItems}}
-	l.APIVersion, l.Kind = x.resourceMapping.GVK.GroupVersion().String(), x.resourceMapping.GVK.Kind+"List"
-	switch d := x.resourceMapping.Resource.Definition; {
-	case x.format.convertToKind == kindTable:
-		t, err := x.buildTableResponse(resp.Table, l.Metadata)
+	l.APIVersion, l.Kind = e.resourceMapping.GVK.GroupVersion().String(), e.resourceMapping.GVK.Kind+"List"
+	switch d := e.resourceMapping.Resource.Definition; {
+	case e.format.convertToKind == kindTable:
+		t, err := e.buildTableResponse(resp.Table, l.Metadata)
 		if err != nil {
 			return nil, err
 		}
-		return x.encode(t)
-	case x.format.convertToKind == kindPartialMetadataList:
-		l.TypeMeta = x.format.typeMeta(kindPartialMetadataList)
+		return e.encode(t)
+	case e.format.convertToKind == kindPartialMetadataList:
+		l.TypeMeta = e.format.typeMeta(kindPartialMetadataList)
 		if len(l.Items) == 0 {
 			l.Items = nil // upstream encodes the items of an empty PartialObjectMetadataList as null
 		}
@@ -210,19 +210,19 @@ func (x *httpExchange) encodeList(resp *api.Response) ([]byte, error) {
 		l.Kind = d.Spec.Names.ListKind
 	}
 	for i, item := range resp.Items {
-		obj, err := x.transformObject(item, nil)
+		obj, err := e.transformObject(item, nil)
 		if err != nil {
 			return nil, err
 		}
-		if _, untyped := obj.(*unstructured.Unstructured); !untyped && x.format.convertToKind == "" {
+		if _, untyped := obj.(*unstructured.Unstructured); !untyped && e.format.convertToKind == "" {
 			obj.GetObjectKind().SetGroupVersionKind(schema.GroupVersionKind{}) // the list's kind implies the kind of its items
 		}
 		l.Items[i] = obj
 	}
-	if x.format.mediaType == mediaProtobuf {
+	if e.format.mediaType == mediaProtobuf {
 		return l.marshalProtobuf()
 	}
-	return x.encodeJSONOrYAML(&l)
+	return e.encodeJSONOrYAML(&l)
 }
 
 // marshalProtobuf encodes the list in the layout shared by all API lists: field 1 is the metadata and field 2 holds the

@@ -14,30 +14,30 @@ import (
 const streamPingPeriod = 5 * time.Second
 
 // serveStream serves the log, exec, attach and portforward subresources of a pod.
-func (x *httpExchange) serveStream() error {
-	r := x.request
-	if err := x.setCredentials(r); err != nil {
+func (e *httpExchange) serveStream() error {
+	r := e.request
+	if err := e.setCredentials(r); err != nil {
 		return err
 	}
 	if r.Subresource == "exec" || r.Subresource == "attach" { // commands typed into the session may modify anything
-		x.call.TraceMutatingRequest(r.Subresource + " " + api.TraceNameForResource(r.Resource, r.Namespace, r.Name))
+		e.call.TraceMutatingRequest(r.Subresource + " " + api.TraceNameForResource(r.Resource, r.Namespace, r.Name))
 	}
 	var pingTimer sim.Timer
 	defer func() { pingTimer.Stop() }()
-	stream := &streams.Stream{Proc: x.proc, Call: x.call, Pod: r.Name, Query: x.route.Query, WriteHeader: x.writeHeader,
-		RejectsLogStreamOption: x.release.RejectsLogStream,
+	stream := &streams.Stream{Proc: e.proc, Call: e.call, Pod: r.Name, Query: e.route.Query, WriteHeader: e.writeHeader,
+		RejectsLogStreamOption: e.release.RejectsLogStream,
 		OpenAPIServerStream: func(path string, on func(any), ended func(error)) *hardware.ClientRequest {
 			r.Verb = api.Get
 			r.Path = path
 			r.IsStreaming = true
-			request := x.transport.Stream(x.Address, r, on, ended)
+			request := e.transport.Stream(e.Address, r, on, ended)
 			var ping func()
 			ping = func() {
 				request.Send(nil)
-				pingTimer = x.proc.Scope().After(streamPingPeriod, "ping", ping)
+				pingTimer = e.proc.Scope().After(streamPingPeriod, "ping", ping)
 			}
 			if r.UpgradesConnection() {
-				pingTimer = x.proc.Scope().After(streamPingPeriod, "ping", ping)
+				pingTimer = e.proc.Scope().After(streamPingPeriod, "ping", ping)
 			}
 			return request
 		}}

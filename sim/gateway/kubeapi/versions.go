@@ -25,41 +25,41 @@ import (
 
 // errorWithRequestedAPIGroup rewrites an error about an object to name the URL's API group instead of the storage version's
 // group.
-func (x *httpExchange) errorWithRequestedAPIGroup(err error) error {
+func (e *httpExchange) errorWithRequestedAPIGroup(err error) error {
 	statusErr, ok := errors.AsType[*apierrors.StatusError](err)
-	if !ok || x.request == nil || x.request.VersionView == nil || statusErr.ErrStatus.Details == nil {
+	if !ok || e.request == nil || e.request.VersionView == nil || statusErr.ErrStatus.Details == nil {
 		return err
 	}
 	status := statusErr.ErrStatus.DeepCopy()
 	d := status.Details
 	rest, named := strings.CutPrefix(status.Message, schema.GroupKind{Group: d.Group, Kind: d.Kind}.String()+" ")
-	if !named || d.Group != x.resourceMapping.Resource.GVK.Group || d.Kind != x.route.Resource {
+	if !named || d.Group != e.resourceMapping.Resource.GVK.Group || d.Kind != e.route.Resource {
 		return err
 	}
-	d.Group, status.Message = x.route.Group, x.route.GroupResource().String()+" "+rest
+	d.Group, status.Message = e.route.Group, e.route.GroupResource().String()+" "+rest
 	return &apierrors.StatusError{ErrStatus: *status}
 }
 
 // subresourceObject returns an empty object and its kind if the subresource has its own kind. Otherwise it returns nil
 // and the resource's kind.
-func (x *httpExchange) subresourceObject() (api.Object, schema.GroupVersionKind) {
-	if obj, gvk := discovery.SubresourceKind(x.route.Subresource); obj != nil {
+func (e *httpExchange) subresourceObject() (api.Object, schema.GroupVersionKind) {
+	if obj, gvk := discovery.SubresourceKind(e.route.Subresource); obj != nil {
 		return obj, gvk
 	}
-	return nil, x.resourceMapping.GVK
+	return nil, e.resourceMapping.GVK
 }
 
 // kind returns the kind of the objects at the request's URL.
-func (x *httpExchange) kind() schema.GroupVersionKind {
-	_, gvk := x.subresourceObject()
+func (e *httpExchange) kind() schema.GroupVersionKind {
+	_, gvk := e.subresourceObject()
 	return gvk
 }
 
 // newProtoObject returns an empty protobuf-capable object of the URL's kind and version, or nil if there is no such
 // type.
-func (x *httpExchange) newProtoObject() protoObject {
-	obj, _ := x.subresourceObject()
-	switch gvk, res := x.resourceMapping.GVK, x.resourceMapping.Resource; {
+func (e *httpExchange) newProtoObject() protoObject {
+	obj, _ := e.subresourceObject()
+	switch gvk, res := e.resourceMapping.GVK, e.resourceMapping.Resource; {
 	case obj != nil:
 	case gvk == res.GVK:
 		obj = res.New()
@@ -72,32 +72,32 @@ func (x *httpExchange) newProtoObject() protoObject {
 
 // toRequestVersion converts a stored object to the URL's API version and sets its kind. The caller may modify the
 // result's top-level fields. If newProtoObject returns an object, the result has the same type.
-func (x *httpExchange) toRequestVersion(obj api.Object) (api.Object, error) {
-	if x.resourceMapping == nil { // the object comes from an aggregated API server
+func (e *httpExchange) toRequestVersion(obj api.Object) (api.Object, error) {
+	if e.resourceMapping == nil { // the object comes from an aggregated API server
 		return obj, nil
 	}
-	switch u, untyped := x.resourceMapping.Resource.ConvertCustomObject(obj).(*unstructured.Unstructured); {
-	case x.request.VersionView != nil && x.kind() == x.resourceMapping.GVK:
-		return x.request.VersionView.FromStorage(obj)
+	switch u, untyped := e.resourceMapping.Resource.ConvertCustomObject(obj).(*unstructured.Unstructured); {
+	case e.request.VersionView != nil && e.kind() == e.resourceMapping.GVK:
+		return e.request.VersionView.FromStorage(obj)
 	case untyped:
 		obj = &unstructured.Unstructured{Object: maps.Clone(u.Object)}
 	default:
 		own := reflect.New(reflect.TypeOf(obj).Elem())
 		own.Elem().Set(reflect.ValueOf(obj).Elem())
 		obj = own.Interface().(api.Object)
-		replaceSimulatedCredentials(obj, x.PortKeys())
+		replaceSimulatedCredentials(obj, e.PortKeys())
 	}
-	obj.GetObjectKind().SetGroupVersionKind(x.kind())
+	obj.GetObjectKind().SetGroupVersionKind(e.kind())
 	return obj, nil
 }
 
 // decodeToStorageVersion decodes a JSON object in the URL's API version and converts it to the storage version.
-func (x *httpExchange) decodeToStorageVersion(text []byte) (*api.DecodeResult, error) {
-	if obj, _ := x.subresourceObject(); obj != nil {
+func (e *httpExchange) decodeToStorageVersion(text []byte) (*api.DecodeResult, error) {
+	if obj, _ := e.subresourceObject(); obj != nil {
 		unknown, err := kjson.UnmarshalStrict(text, obj)
 		return &api.DecodeResult{Object: obj, StrictErrors: unknown}, err
 	}
-	if view := x.request.VersionView; view != nil && x.newProtoObject() != nil {
+	if view := e.request.VersionView; view != nil && e.newProtoObject() != nil {
 		obj := view.New()
 		if err := quantity.CheckJSON(text, obj); err != nil {
 			return nil, err
@@ -112,16 +112,16 @@ func (x *httpExchange) decodeToStorageVersion(text []byte) (*api.DecodeResult, e
 		}
 		return read, err
 	}
-	if res := x.resourceMapping.Resource; res.Definition == nil && x.newProtoObject() == nil {
+	if res := e.resourceMapping.Resource; res.Definition == nil && e.newProtoObject() == nil {
 		var raw map[string]any
 		if err := kjson.UnmarshalCaseSensitivePreserveInts(text, &raw); err != nil {
 			return nil, err
 		}
 		if raw != nil { // take apiVersion and kind from the URL, since the body may omit them
-			raw["apiVersion"], raw["kind"] = x.resourceMapping.GVK.ToAPIVersionAndKind()
-			x.resourceMapping.Convert(raw)
+			raw["apiVersion"], raw["kind"] = e.resourceMapping.GVK.ToAPIVersionAndKind()
+			e.resourceMapping.Convert(raw)
 		}
 		text, _ = json.Marshal(raw) // cannot fail: raw was decoded from JSON
 	}
-	return x.resourceMapping.Decode(text)
+	return e.resourceMapping.Decode(text)
 }

@@ -25,22 +25,22 @@ type watch struct {
 }
 
 // serveWatch streams events until the server ends the watch.
-func (x *httpExchange) serveWatch() error {
-	if x.format.mediaType == mediaYAML {
-		x.format.mediaType = mediaJSON
+func (e *httpExchange) serveWatch() error {
+	if e.format.mediaType == mediaYAML {
+		e.format.mediaType = mediaJSON
 		return notAcceptableError("only the following media types are accepted: application/json, " +
 			"application/json;stream=watch, " + mediaProtobuf + ", " + mediaProtobuf + ";stream=watch")
 	}
-	feed, err := (&streams.Stream{Proc: x.proc, Call: x.call, WriteHeader: x.writeHeader}).NegotiateSendOnlyWebSocket()
+	feed, err := (&streams.Stream{Proc: e.proc, Call: e.call, WriteHeader: e.writeHeader}).NegotiateSendOnlyWebSocket()
 	if err != nil {
 		return err
 	}
-	if err := x.setCredentials(x.request); err != nil {
+	if err := e.setCredentials(e.request); err != nil {
 		return err
 	}
-	w := &watch{httpExchange: x, webSocketSender: feed, ended: sim.NewFuture[struct{}]()}
-	defer x.transport.Stream(x.Address, x.request, w.receive, w.end).Cancel()
-	if _, err = w.ended.Await(x.proc, sim.NoTimeout); err == nil {
+	w := &watch{httpExchange: e, webSocketSender: feed, ended: sim.NewFuture[struct{}]()}
+	defer e.transport.Stream(e.Address, e.request, w.receive, w.end).Cancel()
+	if _, err = w.ended.Await(e.proc, sim.NoTimeout); err == nil {
 		feed.Close()
 	}
 	return err

@@ -46,15 +46,15 @@ func newFixture(t *testing.T) *fixture {
 	return s
 }
 
-func (s *fixture) startServer(i int) {
+func (f *fixture) startServer(i int) {
 	name := []string{"cp-1", "cp-2"}[i]
-	s.servers[i] = s.datacenter.Machine(name).StartProcess("kube-apiserver", func(p *hardware.Process) {
+	f.servers[i] = f.datacenter.Machine(name).StartProcess("kube-apiserver", func(p *hardware.Process) {
 		_, err := p.Serve(6443, func(c *hardware.Call) {
 			if r, ok := c.Request.(*api.Request); ok && r.Path == "/healthz" {
-				if i == 0 && s.checkResults != "" {
-					s.serverHealthy[0], s.checkResults = s.checkResults[0] == '+', s.checkResults[1:]
+				if i == 0 && f.checkResults != "" {
+					f.serverHealthy[0], f.checkResults = f.checkResults[0] == '+', f.checkResults[1:]
 				}
-				if !s.serverHealthy[i] {
+				if !f.serverHealthy[i] {
 					c.Reply(&api.Response{Status: 500})
 					return
 				}
@@ -65,8 +65,8 @@ func (s *fixture) startServer(i int) {
 	})
 }
 
-func (s *fixture) runUntil(t *testing.T, at time.Duration) {
-	require.NoError(t, s.kernel.RunUntil(sim.Time(at)))
+func (f *fixture) runUntil(t *testing.T, at time.Duration) {
+	require.NoError(t, f.kernel.RunUntil(sim.Time(at)))
 }
 
 // requestResult is the result of one request and how long it took.
@@ -77,14 +77,14 @@ type requestResult struct {
 	done       bool
 }
 
-func (s *fixture) request() *requestResult {
-	return s.startRequest(hardware.NewTransport(s.client, hardware.TransportConfig{}))
+func (f *fixture) request() *requestResult {
+	return f.startRequest(hardware.NewTransport(f.client, hardware.TransportConfig{}))
 }
 
-func (s *fixture) startRequest(t *hardware.Transport) *requestResult {
-	k := s.kernel
+func (f *fixture) startRequest(t *hardware.Transport) *requestResult {
+	k := f.kernel
 	a, began := &requestResult{}, k.Now()
-	t.Start(s.address, &api.Request{Path: "/version"}, 0, func(resp any, err error) {
+	t.Start(f.address, &api.Request{Path: "/version"}, 0, func(resp any, err error) {
 		a.err = err
 		a.took = k.Now().Sub(began)
 		a.done = true
@@ -96,9 +96,9 @@ func (s *fixture) startRequest(t *hardware.Transport) *requestResult {
 }
 
 // serverUpDownEvents returns HAProxy's server up and down events so far, as text.
-func (s *fixture) serverUpDownEvents() []string {
+func (f *fixture) serverUpDownEvents() []string {
 	var all []string
-	for _, e := range s.kernel.Trace().Events() {
+	for _, e := range f.kernel.Trace().Events() {
 		if e.Component == "haproxy" {
 			all = append(all, e.T.String()+" "+e.Reason+" "+e.Object)
 		}
@@ -151,16 +151,16 @@ func TestEachNginxDirectiveIsAcceptedRefusedOrReported(t *testing.T) {
 }
 
 // useLocalProxy replaces HAProxy with a node-local proxy and moves the client to that machine.
-func (s *fixture) useLocalProxy(t *testing.T, main func(*hardware.Process, []string), path string, text func(*Config) string) {
-	s.balancer.Exit(0, "replaced")
-	s.address = "127.0.0.1:6443"
-	m := s.datacenter.Machine("lb-1")
+func (f *fixture) useLocalProxy(t *testing.T, main func(*hardware.Process, []string), path string, text func(*Config) string) {
+	f.balancer.Exit(0, "replaced")
+	f.address = "127.0.0.1:6443"
+	m := f.datacenter.Machine("lb-1")
 	config := &Config{Port: 6443, ConnectTimeout: time.Second, IdleTimeout: time.Hour,
 		Servers: []ServerConfig{{Address: "cp-1:6443"}, {Address: "cp-2:6443"}}}
 	require.NoError(t, m.Disk().WriteFile(path, []byte(text(config))))
 	m.StartProcess("proxy", func(p *hardware.Process) { main(p, nil) })
-	s.client = m.StartProcess("client", func(*hardware.Process) {})
-	s.runUntil(t, 2*time.Second)
+	f.client = m.StartProcess("client", func(*hardware.Process) {})
+	f.runUntil(t, 2*time.Second)
 }
 
 func TestNginxSkipsADeadServerForTenSeconds(t *testing.T) {

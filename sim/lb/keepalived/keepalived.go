@@ -359,4 +359,4 @@ func (l *instanceLogLine) String() string {
 // preformattedLogLine is a log line that is already formatted.
 type preformattedLogLine string
 
-func (s preformattedLogLine) String() string { return string(s) }
+func (l preformattedLogLine) String() string { return string(l) }

@@ -59,41 +59,41 @@ func newFixture(t *testing.T, seed uint64, noPreempt bool) *fixture {
 }
 
 // startServices starts the processes that run on a load balancer machine.
-func (p *fixture) startServices(m *hardware.Machine) {
+func (f *fixture) startServices(m *hardware.Machine) {
 	m.StartProcess("haproxy", func(process *hardware.Process) {
 		_, err := process.Listen(6443, func(c *hardware.Conn) { c.OnMessage(func(any) {}) })
-		require.NoError(p, err)
+		require.NoError(f, err)
 	})
 	m.StartProcess("keepalived", func(process *hardware.Process) { Main(process, nil, nil) })
 }
 
 // dialRepeatedly opens a new connection every 50 ms.
-func (p *fixture) dialRepeatedly() {
-	began := p.kernel.Now()
-	p.client.Dial("lb:6443", 100*time.Millisecond, func(c *hardware.Conn, err error) {
+func (f *fixture) dialRepeatedly() {
+	began := f.kernel.Now()
+	f.client.Dial("lb:6443", 100*time.Millisecond, func(c *hardware.Conn, err error) {
 		if err != nil {
-			p.failedDials = append(p.failedDials, began)
+			f.failedDials = append(f.failedDials, began)
 			return
 		}
 		c.Close()
 	})
-	p.client.Scope().After(50*time.Millisecond, "open", p.dialRepeatedly)
+	f.client.Scope().After(50*time.Millisecond, "open", f.dialRepeatedly)
 }
 
 // holdConnection keeps one connection open, reconnecting whenever it is reset.
-func (p *fixture) holdConnection() {
-	p.client.Dial("lb:6443", time.Minute, func(c *hardware.Conn, err error) {
-		require.NoError(p, err)
+func (f *fixture) holdConnection() {
+	f.client.Dial("lb:6443", time.Minute, func(c *hardware.Conn, err error) {
+		require.NoError(f, err)
 		c.OnClose(func(err error) {
-			require.ErrorIs(p, err, hardware.ErrReset)
-			p.connResetTimes = append(p.connResetTimes, p.kernel.Now())
-			p.holdConnection()
+			require.ErrorIs(f, err, hardware.ErrReset)
+			f.connResetTimes = append(f.connResetTimes, f.kernel.Now())
+			f.holdConnection()
 		})
 		var send func()
 		send = func() {
 			if !c.Closed() {
 				c.Send("x")
-				p.client.Scope().After(500*time.Millisecond, "send", send)
+				f.client.Scope().After(500*time.Millisecond, "send", send)
 			}
 		}
 		send()
@@ -101,42 +101,42 @@ func (p *fixture) holdConnection() {
 }
 
 // runUntil runs the simulation until the given time and records changes in who holds the VIP.
-func (p *fixture) runUntil(at time.Duration) {
-	for p.kernel.Now() < sim.Time(at) {
-		require.NoError(p, p.kernel.RunUntil(min(p.kernel.Now().Add(time.Millisecond), sim.Time(at))))
+func (f *fixture) runUntil(at time.Duration) {
+	for f.kernel.Now() < sim.Time(at) {
+		require.NoError(f, f.kernel.RunUntil(min(f.kernel.Now().Add(time.Millisecond), sim.Time(at))))
 		var names []string
-		for _, m := range p.balancerMachines {
+		for _, m := range f.balancerMachines {
 			if m.HasFloatingIP("lb") {
 				names = append(names, m.Name)
 			}
 		}
 		name := strings.Join(names, " ")
-		if len(p.vipOwnerHistory) == 0 || p.vipOwnerHistory[len(p.vipOwnerHistory)-1].name != name {
-			p.vipOwnerHistory = append(p.vipOwnerHistory, vipOwnerChange{p.kernel.Now(), name})
+		if len(f.vipOwnerHistory) == 0 || f.vipOwnerHistory[len(f.vipOwnerHistory)-1].name != name {
+			f.vipOwnerHistory = append(f.vipOwnerHistory, vipOwnerChange{f.kernel.Now(), name})
 		}
 	}
 }
 
 // applyActionAndWait clears earlier observations, applies an action and runs for 20 s.
-func (p *fixture) applyActionAndWait(what func()) {
-	p.lastActionAt = p.kernel.Now()
-	p.failedDials = nil
-	p.vipOwnerHistory = nil
-	p.connResetTimes = nil
+func (f *fixture) applyActionAndWait(what func()) {
+	f.lastActionAt = f.kernel.Now()
+	f.failedDials = nil
+	f.vipOwnerHistory = nil
+	f.connResetTimes = nil
 	what()
-	p.runUntil(p.kernel.Now().Duration() + 20*time.Second)
+	f.runUntil(f.kernel.Now().Duration() + 20*time.Second)
 }
 
 // owners returns who has held the VIP since the most recent action, in order.
-func (p *fixture) owners() (names []string) {
-	for _, change := range p.vipOwnerHistory {
+func (f *fixture) owners() (names []string) {
+	for _, change := range f.vipOwnerHistory {
 		names = append(names, change.name)
 	}
 	return names
 }
 
-func (p *fixture) keepalivedProcess(lb int) *hardware.Process {
-	for _, process := range p.balancerMachines[lb].Processes() {
+func (f *fixture) keepalivedProcess(lb int) *hardware.Process {
+	for _, process := range f.balancerMachines[lb].Processes() {
 		if process.Name == "keepalived" {
 			return process
 		}
@@ -145,14 +145,14 @@ func (p *fixture) keepalivedProcess(lb int) *hardware.Process {
 }
 
 // secondsSinceAction returns the time from the most recent action to at, in seconds.
-func (p *fixture) secondsSinceAction(at sim.Time) float64 { return at.Sub(p.lastActionAt).Seconds() }
+func (f *fixture) secondsSinceAction(at sim.Time) float64 { return at.Sub(f.lastActionAt).Seconds() }
 
 // secondsRange is an inclusive range of times, in seconds.
 type secondsRange [2]float64
 
-func (w secondsRange) requireContains(t *testing.T, what string, got float64) {
+func (r secondsRange) requireContains(t *testing.T, what string, got float64) {
 	t.Helper()
-	require.True(t, w[0] <= got && got <= w[1], "%s after %.2f s, want %.2f to %.2f", what, got, w[0], w[1])
+	require.True(t, r[0] <= got && got <= r[1], "%s after %.2f s, want %.2f to %.2f", what, got, r[0], r[1])
 }
 
 // TestAddressMovesAsMeasured compares the model with keepalived 2.2.7 on two real machines. The bounds follow from the

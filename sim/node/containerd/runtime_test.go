@@ -35,39 +35,39 @@ func newFixture(t *testing.T) *fixture {
 	return b
 }
 
-func (b *fixture) runFor(d time.Duration) {
-	require.NoError(b.t, b.kernel.RunUntil(b.kernel.Now().Add(d)))
+func (f *fixture) runFor(d time.Duration) {
+	require.NoError(f.t, f.kernel.RunUntil(f.kernel.Now().Add(d)))
 }
 
 // runOnMachine runs body as a process on the machine.
-func (b *fixture) runOnMachine(body func(p *sim.Proc)) { b.machine.Scope().Go("caller", body) }
+func (f *fixture) runOnMachine(body func(p *sim.Proc)) { f.machine.Scope().Go("caller", body) }
 
 // startContainer creates and starts a container in a new sandbox, and returns it.
-func (b *fixture) startContainer(config ContainerConfig) *Container {
+func (f *fixture) startContainer(config ContainerConfig) *Container {
 	var started *Container
-	b.runOnMachine(func(p *sim.Proc) {
-		s, err := b.runtime.RunPodSandbox(p, Sandbox{PodUID: "u", Namespace: "default", Name: "p"})
-		require.NoError(b.t, err)
+	f.runOnMachine(func(p *sim.Proc) {
+		s, err := f.runtime.RunPodSandbox(p, Sandbox{PodUID: "u", Namespace: "default", Name: "p"})
+		require.NoError(f.t, err)
 		config.PodUID = "u"
 		config.SandboxID = s.ID
 		config.Name = "c"
 		config.Pod = "p"
 		config.Namespace = "default"
-		started, err = b.runtime.CreateContainer(p, config)
-		require.NoError(b.t, err)
-		require.NoError(b.t, b.runtime.StartContainer(p, started))
+		started, err = f.runtime.CreateContainer(p, config)
+		require.NoError(f.t, err)
+		require.NoError(f.t, f.runtime.StartContainer(p, started))
 	})
-	b.runFor(100 * time.Millisecond)
+	f.runFor(100 * time.Millisecond)
 	return started
 }
 
-func (b *fixture) stopContainer(c *Container, timeout time.Duration) (took time.Duration, err error) {
-	b.runOnMachine(func(p *sim.Proc) {
+func (f *fixture) stopContainer(c *Container, timeout time.Duration) (took time.Duration, err error) {
+	f.runOnMachine(func(p *sim.Proc) {
 		began := p.Now()
-		err = b.runtime.StopContainer(p, c, timeout)
+		err = f.runtime.StopContainer(p, c, timeout)
 		took = p.Now().Sub(began)
 	})
-	b.runFor(timeout + time.Second)
+	f.runFor(timeout + time.Second)
 	return took, err
 }
 

@@ -12,21 +12,21 @@ import (
 )
 
 // request sends a request to a port on the pod's IP address with a two-second timeout, and returns the resulting error.
-func (b *fixture) request(port string) error {
-	status, err := b.runtime.PodStatus("u")
-	require.NoError(b.t, err)
+func (f *fixture) request(port string) error {
+	status, err := f.runtime.PodStatus("u")
+	require.NoError(f.t, err)
 	outcome := error(hardware.ErrConnectionLost)
-	client := b.machine.StartProcess("client", func(p *hardware.Process) {
+	client := f.machine.StartProcess("client", func(p *hardware.Process) {
 		t := hardware.NewTransport(p, hardware.TransportConfig{DialTimeout: 2 * time.Second})
 		t.Start(status.Sandboxes[0].IP+":"+port, "hello", 2*time.Second, func(resp any, err error) {
 			outcome = err
 			if err == nil {
 				code, _ := resp.(hardware.HTTPResponse).HTTPStatus()
-				assert.Equal(b.t, 200, code)
+				assert.Equal(f.t, 200, code)
 			}
 		})
 	})
-	b.runFor(2500 * time.Millisecond)
+	f.runFor(2500 * time.Millisecond)
 	client.Exit(0, "done")
 	return outcome
 }

@@ -110,9 +110,9 @@ func (c *Container) flagOrEnvValue(argv []string, names ...string) string {
 }
 
 // listensOn reports whether the server listens on a port. declared is false if ksim only assumes that it does.
-func (o *serverSpec) listensOn(port int, udp bool) (listens, declared bool) {
-	declared = udp && slices.Contains(o.UDPPorts, port) || !udp && slices.Contains(o.TCPPorts, port)
-	return declared || o.listensOnAnyPort, declared
+func (s *serverSpec) listensOn(port int, udp bool) (listens, declared bool) {
+	declared = udp && slices.Contains(s.UDPPorts, port) || !udp && slices.Contains(s.TCPPorts, port)
+	return declared || s.listensOnAnyPort, declared
 }
 
 // SupportsProtocol reports whether the container's server may support a protocol: http, https or grpc.

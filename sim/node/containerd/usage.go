@@ -29,9 +29,9 @@ type ResourceUsage struct {
 }
 
 // parseSetting parses the value of the annotation key cpu, memory or request.
-func (l *ResourceUsage) parseSetting(key, value string) (err error) {
+func (u *ResourceUsage) parseSetting(key, value string) (err error) {
 	if key == "request" {
-		l.CPUPerRequest, err = parseBehaviorDuration(value, "")
+		u.CPUPerRequest, err = parseBehaviorDuration(value, "")
 		return err
 	}
 	amount, err := quantity.Parse(value)
@@ -39,9 +39,9 @@ func (l *ResourceUsage) parseSetting(key, value string) (err error) {
 	case err != nil || amount.Sign() < 0 || key == "cpu" && amount.CmpInt64(maxCores) > 0:
 		return fmt.Errorf("want a quantity as in a container's resources, such as 250m or 64Mi, found %q", value)
 	case key == "cpu":
-		l.MilliCPU = amount.MilliValue()
+		u.MilliCPU = amount.MilliValue()
 	default:
-		l.Memory = amount.Value()
+		u.Memory = amount.Value()
 	}
 	return nil
 }

@@ -22,11 +22,11 @@ func activeDeadline(pod *corev1.Pod, status *corev1.PodStatus) (at time.Time, ok
 
 // failIfPastDeadline marks the status as Failed if the pod has exceeded its active deadline, and reports whether it
 // did. Up to v1.12, the rest of the status is cleared.
-func (c *podStatusBuilder) failIfPastDeadline(s *corev1.PodStatus) bool {
-	if at, ok := activeDeadline(c.pod, c.oldStatus); ok && !c.kubelet.machine.Clock().Now().Before(at) {
+func (b *podStatusBuilder) failIfPastDeadline(s *corev1.PodStatus) bool {
+	if at, ok := activeDeadline(b.pod, b.oldStatus); ok && !b.kubelet.machine.Clock().Now().Before(at) {
 		const message = "Pod was active on the node longer than the specified deadline"
-		c.kubelet.recordPodEvent(c.pod, corev1.EventTypeNormal, "DeadlineExceeded", message, sim.Event{Level: traceLevelFor(c.pod)})
-		if c.kubelet.options.Release.DeadlineClearsStatus {
+		b.kubelet.recordPodEvent(b.pod, corev1.EventTypeNormal, "DeadlineExceeded", message, sim.Event{Level: traceLevelFor(b.pod)})
+		if b.kubelet.options.Release.DeadlineClearsStatus {
 			*s = corev1.PodStatus{}
 		}
 		s.Phase = corev1.PodFailed

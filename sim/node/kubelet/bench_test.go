@@ -55,21 +55,21 @@ func newFixture(t testing.TB, seed uint64) *fixture {
 	return b
 }
 
-func (b *fixture) startServer() { b.apiMachine.StartProcess("kube-apiserver", b.server.main) }
+func (f *fixture) startServer() { f.apiMachine.StartProcess("kube-apiserver", f.server.main) }
 
-func (b *fixture) startContainerd() {
-	b.machine.StartProcess("containerd", func(p *hardware.Process) { b.runtime.Main(p, nil) })
+func (f *fixture) startContainerd() {
+	f.machine.StartProcess("containerd", func(p *hardware.Process) { f.runtime.Main(p, nil) })
 }
 
-func (b *fixture) startKubelet() {
-	b.kubelet = b.machine.StartProcess("kubelet", func(p *hardware.Process) {
-		Main(p, b.kubeletArgs, Options{Runtime: b.runtime, Release: b.release})
+func (f *fixture) startKubelet() {
+	f.kubelet = f.machine.StartProcess("kubelet", func(p *hardware.Process) {
+		Main(p, f.kubeletArgs, Options{Runtime: f.runtime, Release: f.release})
 	})
 }
 
-func (b *fixture) runFor(d time.Duration) {
-	b.t.Helper()
-	require.NoError(b.t, b.kernel.RunUntil(b.kernel.Now().Add(d)))
+func (f *fixture) runFor(d time.Duration) {
+	f.t.Helper()
+	require.NoError(f.t, f.kernel.RunUntil(f.kernel.Now().Add(d)))
 }
 
 func secondsToDuration(n int64) time.Duration { return time.Duration(n) * time.Second }
@@ -94,23 +94,23 @@ func testPod(name, command, behavior string) *corev1.Pod {
 	return pod
 }
 
-func (b *fixture) putPod(pod *corev1.Pod) *corev1.Pod { return b.server.put(pod, nil).(*corev1.Pod) }
+func (f *fixture) putPod(pod *corev1.Pod) *corev1.Pod { return f.server.put(pod, nil).(*corev1.Pod) }
 
-func (b *fixture) pod(name string) *corev1.Pod {
-	pod, _ := b.server.objectsOf(api.Pods)[api.Key{Namespace: "default", Name: name}].(*corev1.Pod)
+func (f *fixture) pod(name string) *corev1.Pod {
+	pod, _ := f.server.objectsOf(api.Pods)[api.Key{Namespace: "default", Name: name}].(*corev1.Pod)
 	return pod
 }
 
-func (b *fixture) node() *corev1.Node {
-	node, _ := b.server.objectsOf(api.Nodes)[api.Key{Name: testNode}].(*corev1.Node)
+func (f *fixture) node() *corev1.Node {
+	node, _ := f.server.objectsOf(api.Nodes)[api.Key{Name: testNode}].(*corev1.Node)
 	return node
 }
 
 // podHistory returns the state changes of a pod's object since the given time, one line per change.
-func (b *fixture) podHistory(name string, since sim.Time) []string {
+func (f *fixture) podHistory(name string, since sim.Time) []string {
 	var lines []string
 	last := ""
-	for _, w := range b.server.writes {
+	for _, w := range f.server.writes {
 		if w.at < since {
 			continue
 		}
@@ -165,9 +165,9 @@ func formatContainerState(s corev1.ContainerState) string {
 }
 
 // leaseWriteTimes returns the times of Lease writes, in seconds after since.
-func (b *fixture) leaseWriteTimes(since sim.Time) []float64 {
+func (f *fixture) leaseWriteTimes(since sim.Time) []float64 {
 	var list []float64
-	for _, w := range b.server.writes {
+	for _, w := range f.server.writes {
 		if w.at >= since && w.request != nil && w.request.Resource == api.Leases {
 			list = append(list, w.at.Sub(since).Seconds())
 		}
@@ -176,9 +176,9 @@ func (b *fixture) leaseWriteTimes(since sim.Time) []float64 {
 }
 
 // eventReasons returns the reasons of the kubelet's trace events about an object.
-func (b *fixture) eventReasons(object string) []string {
+func (f *fixture) eventReasons(object string) []string {
 	var list []string
-	for _, e := range b.kernel.Trace().Events() {
+	for _, e := range f.kernel.Trace().Events() {
 		if e.Object == object && e.Component == "kubelet" {
 			list = append(list, e.Reason)
 		}

@@ -193,15 +193,15 @@ func loadConfig(p *hardware.Process, argv []string, release *api.Release) (confi
 
 // matchesDisk reports whether the cached configuration is valid on the process's machine: the configuration file has the same content, and
 // the --config-dir directory, if any, exists.
-func (r *cachedConfig) matchesDisk(p *hardware.Process) bool {
-	if r.config.isConfigDirMissing(p) {
+func (c *cachedConfig) matchesDisk(p *hardware.Process) bool {
+	if c.config.isConfigDirMissing(p) {
 		return false
 	}
-	if r.filePath == "" {
+	if c.filePath == "" {
 		return true
 	}
-	text, err := p.Machine().Disk().ReadFile(r.filePath)
-	return err == nil && string(text) == r.fileContent
+	text, err := p.Machine().Disk().ReadFile(c.filePath)
+	return err == nil && string(text) == c.fileContent
 }
 
 // isConfigDirMissing reports whether --config-dir names a directory that the process's machine lacks.

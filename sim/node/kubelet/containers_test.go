@@ -40,9 +40,9 @@ func withInitContainers(pod *corev1.Pod, steps ...func(*corev1.Pod) corev1.Conta
 }
 
 // containerStartExitSeconds returns the start and exit times of a pod's containers by name, in seconds after since.
-func (b *fixture) containerStartExitSeconds(pod string, since sim.Time) (starts, ends map[string][]float64) {
+func (f *fixture) containerStartExitSeconds(pod string, since sim.Time) (starts, ends map[string][]float64) {
 	starts, ends = map[string][]float64{}, map[string][]float64{}
-	for _, c := range b.runtime.AllContainers() {
+	for _, c := range f.runtime.AllContainers() {
 		if c.Pod != pod {
 			continue
 		}

@@ -11,10 +11,10 @@ import (
 )
 
 // restartDelays returns the seconds between each container exit of a pod and the following start.
-func (b *fixture) restartDelays(object string) []float64 {
+func (f *fixture) restartDelays(object string) []float64 {
 	var delays []float64
 	exit := -1.0
-	for _, e := range b.kernel.Trace().Events() {
+	for _, e := range f.kernel.Trace().Events() {
 		if e.Object != object {
 			continue
 		}

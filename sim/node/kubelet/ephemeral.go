@@ -28,10 +28,10 @@ func unstartedEphemeralContainers(pod *corev1.Pod, status *containerd.PodStatus)
 }
 
 // ephemeralStatuses returns the statuses of the pod's ephemeral containers.
-func (c *podStatusBuilder) ephemeralStatuses() []corev1.ContainerStatus {
+func (b *podStatusBuilder) ephemeralStatuses() []corev1.ContainerStatus {
 	var specs []corev1.Container
-	for i := range c.pod.Spec.EphemeralContainers {
-		specs = append(specs, *ephemeralContainer(c.pod, i))
+	for i := range b.pod.Spec.EphemeralContainers {
+		specs = append(specs, *ephemeralContainer(b.pod, i))
 	}
-	return c.containerStatuses(specs, c.oldStatus.EphemeralContainerStatuses, false)
+	return b.containerStatuses(specs, b.oldStatus.EphemeralContainerStatuses, false)
 }

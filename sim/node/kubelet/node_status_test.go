@@ -11,11 +11,11 @@ import (
 )
 
 // restartKubeletWith restarts the kubelet with additional flags, and gives it time to settle.
-func (b *fixture) restartKubeletWith(flags ...string) {
-	b.kubelet.Exit(137, "fault")
-	b.kubeletArgs = append(b.kubeletArgs, flags...)
-	b.startKubelet()
-	b.runFor(20 * time.Second)
+func (f *fixture) restartKubeletWith(flags ...string) {
+	f.kubelet.Exit(137, "fault")
+	f.kubeletArgs = append(f.kubeletArgs, flags...)
+	f.startKubelet()
+	f.runFor(20 * time.Second)
 }
 
 func TestExistingNodeGetsOnlyDefaultLabels(t *testing.T) {

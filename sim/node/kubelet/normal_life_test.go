@@ -21,18 +21,18 @@ type expectedPodState struct {
 }
 
 // requireHistory compares a pod's history with the states recorded from a real kubelet.
-func (b *fixture) requireHistory(name string, since sim.Time, want ...expectedPodState) {
-	b.t.Helper()
-	got := b.podHistory(name, since)
+func (f *fixture) requireHistory(name string, since sim.Time, want ...expectedPodState) {
+	f.t.Helper()
+	got := f.podHistory(name, since)
 	all := strings.Join(got, "\n")
-	require.Len(b.t, got, len(want), all)
+	require.Len(f.t, got, len(want), all)
 	for i, w := range want {
 		at, text, _ := strings.Cut(got[i], " ")
 		t, err := time.ParseDuration(at + "s")
-		require.NoError(b.t, err)
-		assert.Equal(b.t, w.text, text, all)
-		assert.GreaterOrEqual(b.t, t.Seconds(), w.earliestSeconds, all)
-		assert.LessOrEqual(b.t, t.Seconds(), w.latestSeconds, all)
+		require.NoError(f.t, err)
+		assert.Equal(f.t, w.text, text, all)
+		assert.GreaterOrEqual(f.t, t.Seconds(), w.earliestSeconds, all)
+		assert.LessOrEqual(f.t, t.Seconds(), w.latestSeconds, all)
 	}
 }
 

@@ -16,8 +16,8 @@ import (
 var testConfigMap = corev1.LocalObjectReference{Name: "cfg"}
 
 // putConfigMap stores the ConfigMap cfg, whose keys A, B and C all have the given value.
-func (b *fixture) putConfigMap(value string) api.Object {
-	return b.server.put(&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: testConfigMap.Name},
+func (f *fixture) putConfigMap(value string) api.Object {
+	return f.server.put(&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: testConfigMap.Name},
 		Data: map[string]string{"A": value, "B": value, "C": value}}, nil)
 }
 
@@ -44,8 +44,8 @@ func configMapVolume(optional bool) corev1.VolumeSource {
 }
 
 // hasRestarted reports whether a later instance of the container of pod a is running.
-func (b *fixture) hasRestarted() bool {
-	c := b.runtime.FindContainer("default", "a", "c")
+func (f *fixture) hasRestarted() bool {
+	c := f.runtime.FindContainer("default", "a", "c")
 	return c != nil && c.Attempt > 0
 }
 

@@ -17,35 +17,35 @@ import (
 
 // stopAPIServerFor stops the API server for d. As with the proxy used for the recordings, connections are reset and new
 // ones refused.
-func (b *fixture) stopAPIServerFor(d time.Duration) {
-	b.server.process.Exit(137, "fault")
-	b.runFor(d)
-	b.startServer()
+func (f *fixture) stopAPIServerFor(d time.Duration) {
+	f.server.process.Exit(137, "fault")
+	f.runFor(d)
+	f.startServer()
 }
 
 // markNodeUnknown does what the node lifecycle controller does to an unresponsive node: it marks the Node Unknown and
 // its pods not ready.
-func (b *fixture) markNodeUnknown() {
-	node := b.node().DeepCopy()
+func (f *fixture) markNodeUnknown() {
+	node := f.node().DeepCopy()
 	for i := range node.Status.Conditions {
 		node.Status.Conditions[i].Status = corev1.ConditionUnknown
 		node.Status.Conditions[i].Reason = "NodeStatusUnknown"
 	}
-	b.server.put(node, nil)
-	for _, obj := range b.server.objectsOf(api.Pods) { // any order: each pod is updated independently
+	f.server.put(node, nil)
+	for _, obj := range f.server.objectsOf(api.Pods) { // any order: each pod is updated independently
 		pod := obj.(*corev1.Pod).DeepCopy()
 		for i := range pod.Status.Conditions {
 			if pod.Status.Conditions[i].Type == corev1.PodReady {
 				pod.Status.Conditions[i].Status = corev1.ConditionFalse
 			}
 		}
-		b.server.put(pod, nil)
+		f.server.put(pod, nil)
 	}
 }
 
 // secondsUntilReady returns how many seconds after t the Node and pod "a" became Ready.
-func (b *fixture) secondsUntilReady(t sim.Time) (node, pod float64) {
-	for _, w := range b.server.writes {
+func (f *fixture) secondsUntilReady(t sim.Time) (node, pod float64) {
+	for _, w := range f.server.writes {
 		if w.at < t || w.request == nil {
 			continue
 		}

@@ -76,54 +76,54 @@ type podStatusBuilder struct {
 // preserveTerminalPhase keeps a terminal pod from becoming active again, and preserves the reason of an unchanged phase. Up to
 // v1.21 only a terminal phase keeps its reason, so NodeLost is cleared when the node returns. From v1.27 on, a pod that
 // the kubelet terminated gets its phase from its exit codes, and is Succeeded if they are 0.
-func (c *podStatusBuilder) preserveTerminalPhase(s *corev1.PodStatus) {
+func (b *podStatusBuilder) preserveTerminalPhase(s *corev1.PodStatus) {
 	switch {
-	case isTerminalPhase(s.Phase) && (c.kubelet.options.Release.ExitCodesDecidePhase || !isTerminalPhase(c.oldStatus.Phase)):
-	case isTerminalPhase(c.oldStatus.Phase):
-		s.Phase = c.oldStatus.Phase
-	case isTerminalPhase(c.pod.Status.Phase):
-		s.Phase = c.pod.Status.Phase
+	case isTerminalPhase(s.Phase) && (b.kubelet.options.Release.ExitCodesDecidePhase || !isTerminalPhase(b.oldStatus.Phase)):
+	case isTerminalPhase(b.oldStatus.Phase):
+		s.Phase = b.oldStatus.Phase
+	case isTerminalPhase(b.pod.Status.Phase):
+		s.Phase = b.pod.Status.Phase
 	}
-	if s.Phase == c.oldStatus.Phase && (c.kubelet.options.Release.KeepsStatusReason || isTerminalPhase(s.Phase)) {
-		s.Reason, s.Message = c.oldStatus.Reason, c.oldStatus.Message
+	if s.Phase == b.oldStatus.Phase && (b.kubelet.options.Release.KeepsStatusReason || isTerminalPhase(s.Phase)) {
+		s.Reason, s.Message = b.oldStatus.Reason, b.oldStatus.Message
 		if s.Reason == "" {
-			s.Reason = c.pod.Status.Reason
+			s.Reason = b.pod.Status.Reason
 		}
 		if s.Message == "" {
-			s.Message = c.pod.Status.Message
+			s.Message = b.pod.Status.Message
 		}
 	}
 }
 
-func (c *podStatusBuilder) setAddresses(s *corev1.PodStatus) {
-	ip := c.kubelet.hostIPs[0].IP
+func (b *podStatusBuilder) setAddresses(s *corev1.PodStatus) {
+	ip := b.kubelet.hostIPs[0].IP
 	s.HostIP = ip
-	if fields.IsEnabled[corev1.PodStatus]("hostIPs", c.kubelet.options.Release.Minor) {
-		s.HostIPs = c.kubelet.hostIPs
+	if fields.IsEnabled[corev1.PodStatus]("hostIPs", b.kubelet.options.Release.Minor) {
+		s.HostIPs = b.kubelet.hostIPs
 	}
 	switch {
-	case c.pod.Spec.HostNetwork:
+	case b.pod.Spec.HostNetwork:
 		s.PodIP = ip
-	case len(c.runtimeStatus.Sandboxes) > 0 && c.runtimeStatus.Sandboxes[0].Ready:
-		s.PodIP = c.runtimeStatus.Sandboxes[0].IP
+	case len(b.runtimeStatus.Sandboxes) > 0 && b.runtimeStatus.Sandboxes[0].Ready:
+		s.PodIP = b.runtimeStatus.Sandboxes[0].IP
 	default:
-		s.PodIP = c.oldStatus.PodIP // a terminated pod keeps its last IP address
+		s.PodIP = b.oldStatus.PodIP // a terminated pod keeps its last IP address
 	}
 	switch {
 	case s.PodIP == "":
-	case len(c.oldStatus.PodIPs) == 1 && c.oldStatus.PodIPs[0].IP == s.PodIP:
-		s.PodIPs = c.oldStatus.PodIPs
+	case len(b.oldStatus.PodIPs) == 1 && b.oldStatus.PodIPs[0].IP == s.PodIP:
+		s.PodIPs = b.oldStatus.PodIPs
 	default:
 		s.PodIPs = []corev1.PodIP{{IP: s.PodIP}}
 	}
 }
 
 // containerStatuses returns the statuses of the init containers or of the regular ones, in the order of the spec.
-func (c *podStatusBuilder) containerStatuses(specs []corev1.Container, old []corev1.ContainerStatus,
+func (b *podStatusBuilder) containerStatuses(specs []corev1.Container, old []corev1.ContainerStatus,
 	isInit bool) (list []corev1.ContainerStatus) {
 	for i := range specs {
 		list = append(list, corev1.ContainerStatus{Name: specs[i].Name, Image: specs[i].Image})
-		c.fillContainerStatus(&list[i], &specs[i], findContainerStatus(old, specs[i].Name), isInit)
+		b.fillContainerStatus(&list[i], &specs[i], findContainerStatus(old, specs[i].Name), isInit)
 	}
 	return list
 }
@@ -138,10 +138,10 @@ func findContainerStatus(list []corev1.ContainerStatus, name string) *corev1.Con
 }
 
 // fillContainerStatus fills in one container's status. old is its previous status, or nil.
-func (c *podStatusBuilder) fillContainerStatus(s *corev1.ContainerStatus, spec *corev1.Container, old *corev1.ContainerStatus,
+func (b *podStatusBuilder) fillContainerStatus(s *corev1.ContainerStatus, spec *corev1.Container, old *corev1.ContainerStatus,
 	isInit bool) {
 	var newest, before *containerd.Container
-	for _, run := range c.runtimeStatus.Containers {
+	for _, run := range b.runtimeStatus.Containers {
 		if run.Name != spec.Name {
 			continue
 		}
@@ -153,7 +153,7 @@ func (c *podStatusBuilder) fillContainerStatus(s *corev1.ContainerStatus, spec *
 		}
 	}
 	if newest == nil {
-		c.fillMissingContainerStatus(s, old)
+		b.fillMissingContainerStatus(s, old)
 	} else {
 		var state, last *corev1.ContainerState // the previous states, which are reused if unchanged
 		if old != nil {
@@ -161,13 +161,13 @@ func (c *podStatusBuilder) fillContainerStatus(s *corev1.ContainerStatus, spec *
 		}
 		s.ContainerID = newest.IDInPodStatus
 		s.RestartCount = int32(newest.Attempt)
-		s.ImageID = c.kubelet.runtime.ImageDigestReference(newest.Image)
-		s.State = c.containerState(newest, state)
+		s.ImageID = b.kubelet.runtime.ImageDigestReference(newest.Image)
+		s.State = b.containerState(newest, state)
 		if old != nil && old.ContainerID == s.ContainerID {
 			s.Started = old.Started
 		}
 		if before != nil && before.State == containerd.ContainerExited {
-			s.LastTerminationState = c.containerState(before, last)
+			s.LastTerminationState = b.containerState(before, last)
 		} else if old != nil && old.State.Terminated != nil && old.ContainerID != s.ContainerID {
 			s.LastTerminationState = corev1.ContainerState{Terminated: old.State.Terminated}
 		} else if old != nil {
@@ -175,15 +175,15 @@ func (c *podStatusBuilder) fillContainerStatus(s *corev1.ContainerStatus, spec *
 		}
 	}
 	if newest != nil {
-		c.setRuntimeDetails(s, spec, old)
+		b.setRuntimeDetails(s, spec, old)
 	}
-	c.setWaitingReason(spec, newest, s, isInit)
+	b.setWaitingReason(spec, newest, s, isInit)
 }
 
 // setRuntimeDetails sets the container's user and volume mounts (from v1.31) and its resources (from v1.33). These are
 // the releases that enable the feature gates by default.
-func (c *podStatusBuilder) setRuntimeDetails(s *corev1.ContainerStatus, spec *corev1.Container, old *corev1.ContainerStatus) {
-	release := c.kubelet.options.Release
+func (b *podStatusBuilder) setRuntimeDetails(s *corev1.ContainerStatus, spec *corev1.Container, old *corev1.ContainerStatus) {
+	release := b.kubelet.options.Release
 	if !release.ContainerStatusMounts {
 		return
 	}
@@ -210,9 +210,9 @@ func (c *podStatusBuilder) setRuntimeDetails(s *corev1.ContainerStatus, spec *co
 }
 
 // fillMissingContainerStatus fills in the status of a container that the runtime has no record of.
-func (c *podStatusBuilder) fillMissingContainerStatus(s, old *corev1.ContainerStatus) {
+func (b *podStatusBuilder) fillMissingContainerStatus(s, old *corev1.ContainerStatus) {
 	code := "ContainerCreating"
-	if len(c.pod.Spec.InitContainers) > 0 {
+	if len(b.pod.Spec.InitContainers) > 0 {
 		code = "PodInitializing"
 	}
 	if old == nil {
@@ -231,7 +231,7 @@ func (c *podStatusBuilder) fillMissingContainerStatus(s, old *corev1.ContainerSt
 		s.LastTerminationState = corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{
 			Reason: "ContainerStatusUnknown", ExitCode: 137,
 			Message: "The container could not be located when the pod was deleted.  The container used to be Running"}}
-		if c.pod.DeletionTimestamp == nil {
+		if b.pod.DeletionTimestamp == nil {
 			s.RestartCount++
 		}
 	}
@@ -239,26 +239,26 @@ func (c *podStatusBuilder) fillMissingContainerStatus(s, old *corev1.ContainerSt
 
 // setWaitingReason shows the reason of the last failed start attempt in the status of a container that should be
 // running.
-func (c *podStatusBuilder) setWaitingReason(spec *corev1.Container, newest *containerd.Container,
+func (b *podStatusBuilder) setWaitingReason(spec *corev1.Container, newest *containerd.Container,
 	s *corev1.ContainerStatus, isInit bool) {
-	if c.terminal || c.worker == nil || newest != nil && newest.State == containerd.ContainerRunning {
+	if b.terminal || b.worker == nil || newest != nil && newest.State == containerd.ContainerRunning {
 		return
 	}
 	if isInit && newest != nil && newest.State == containerd.ContainerExited && newest.ExitCode == 0 {
 		return
 	}
-	why, ok := c.worker.waitingReasons[spec.Name]
-	if !ok || !shouldRestart(c.pod, spec, newest) {
+	why, ok := b.worker.waitingReasons[spec.Name]
+	if !ok || !shouldRestart(b.pod, spec, newest) {
 		return
 	}
 	if newest != nil && newest.State == containerd.ContainerExited {
-		s.LastTerminationState = c.containerState(newest, &s.State)
+		s.LastTerminationState = b.containerState(newest, &s.State)
 	}
 	s.State = waitingContainerState(nil, why.code, why.message)
 }
 
 // containerState converts a run to its API state. If was is not nil and describes the same state, its memory is reused.
-func (c *podStatusBuilder) containerState(run *containerd.Container, was *corev1.ContainerState) corev1.ContainerState {
+func (b *podStatusBuilder) containerState(run *containerd.Container, was *corev1.ContainerState) corev1.ContainerState {
 	if was == nil {
 		was = &corev1.ContainerState{}
 	}
@@ -291,8 +291,8 @@ func waitingContainerState(was *corev1.ContainerState, code, message string) cor
 func truncateToSecond(t time.Time) metav1.Time { return metav1.NewTime(t.Truncate(time.Second)) }
 
 // phase computes the pod's phase (getPhase).
-func (c *podStatusBuilder) phase(s *corev1.PodStatus) corev1.PodPhase {
-	pending, running, failed := c.initContainersPhase(s)
+func (b *podStatusBuilder) phase(s *corev1.PodStatus) corev1.PodPhase {
+	pending, running, failed := b.initContainersPhase(s)
 	if failed {
 		return corev1.PodFailed
 	}
@@ -312,7 +312,7 @@ func (c *podStatusBuilder) phase(s *corev1.PodStatus) corev1.PodPhase {
 		switch {
 		case end == nil:
 			waiting++
-		case !restartsAfterExit(c.pod, &c.pod.Spec.Containers[i], int(end.ExitCode)):
+		case !restartsAfterExit(b.pod, &b.pod.Spec.Containers[i], int(end.ExitCode)):
 			final++
 			fallthrough
 		default:
@@ -324,7 +324,7 @@ func (c *podStatusBuilder) phase(s *corev1.PodStatus) corev1.PodPhase {
 		return corev1.PodPending
 	case running:
 		return corev1.PodRunning
-	case c.terminal && !isStaticPod(c.pod) && c.kubelet.options.Release.DeletedPodsAreTerminal:
+	case b.terminal && !isStaticPod(b.pod) && b.kubelet.options.Release.DeletedPodsAreTerminal:
 	case stopped != final:
 		return corev1.PodRunning
 	}
@@ -335,13 +335,13 @@ func (c *podStatusBuilder) phase(s *corev1.PodStatus) corev1.PodPhase {
 }
 
 // initContainersPhase reports how init containers and sidecars affect the pod's phase.
-func (c *podStatusBuilder) initContainersPhase(s *corev1.PodStatus) (pending, running, failed bool) {
+func (b *podStatusBuilder) initContainersPhase(s *corev1.PodStatus) (pending, running, failed bool) {
 	started := false
-	if len(c.pod.Spec.InitContainers) > 0 {
-		started = c.anyContainerStarted()
+	if len(b.pod.Spec.InitContainers) > 0 {
+		started = b.anyContainerStarted()
 	}
-	for i := range c.pod.Spec.InitContainers {
-		spec, status := &c.pod.Spec.InitContainers[i], &s.InitContainerStatuses[i]
+	for i := range b.pod.Spec.InitContainers {
+		spec, status := &b.pod.Spec.InitContainers[i], &s.InitContainerStatuses[i]
 		end := status.State.Terminated
 		if end == nil && status.State.Waiting != nil {
 			end = status.LastTerminationState.Terminated
@@ -354,7 +354,7 @@ func (c *podStatusBuilder) initContainersPhase(s *corev1.PodStatus) (pending, ru
 		case end == nil:
 			pending = true
 		default:
-			failed = failed || end.ExitCode != 0 && !restartsAfterExit(c.pod, spec, int(end.ExitCode))
+			failed = failed || end.ExitCode != 0 && !restartsAfterExit(b.pod, spec, int(end.ExitCode))
 		}
 	}
 	return pending, running, failed
@@ -371,27 +371,27 @@ func isKubeletCondition(kind corev1.PodConditionType) bool {
 }
 
 // conditions returns the pod's conditions in the same order as the real kubelet.
-func (c *podStatusBuilder) conditions(s *corev1.PodStatus) []corev1.PodCondition {
-	list := make([]corev1.PodCondition, 0, len(c.oldStatus.Conditions))
-	for i := range c.pod.Status.Conditions {
-		if other := &c.pod.Status.Conditions[i]; !isKubeletCondition(other.Type) {
+func (b *podStatusBuilder) conditions(s *corev1.PodStatus) []corev1.PodCondition {
+	list := make([]corev1.PodCondition, 0, len(b.oldStatus.Conditions))
+	for i := range b.pod.Status.Conditions {
+		if other := &b.pod.Status.Conditions[i]; !isKubeletCondition(other.Type) {
 			list = append(list, *other)
 		}
 	}
-	list = replaceCondition(list, findCondition(c.oldStatus.Conditions, corev1.DisruptionTarget))
+	list = replaceCondition(list, findCondition(b.oldStatus.Conditions, corev1.DisruptionTarget))
 	generation := s.ObservedGeneration
-	if c.kubelet.options.Release.PodReadyToStartContainers {
-		ready := len(c.runtimeStatus.Sandboxes) > 0 && c.runtimeStatus.Sandboxes[0].Ready
+	if b.kubelet.options.Release.PodReadyToStartContainers {
+		ready := len(b.runtimeStatus.Sandboxes) > 0 && b.runtimeStatus.Sandboxes[0].Ready
 		list = append(list, newPodCondition(corev1.PodReadyToStartContainers, generation, ready, "", ""))
 	}
-	initialized, code, message := c.initializedCondition(s)
+	initialized, code, message := b.initializedCondition(s)
 	list = append(list, newPodCondition(corev1.PodInitialized, generation, initialized, code, message))
-	ready, code, message := c.containersReady(s)
+	ready, code, message := b.containersReady(s)
 	podReady := ready
 	podCode := code
 	podMessage := message
 	if ready {
-		podReady, podCode, podMessage = c.checkReadinessGates()
+		podReady, podCode, podMessage = b.checkReadinessGates()
 	}
 	return append(list, newPodCondition(corev1.PodReady, generation, podReady, podCode, podMessage),
 		newPodCondition(corev1.ContainersReady, generation, ready, code, message),
@@ -426,11 +426,11 @@ func newPodCondition(kind corev1.PodConditionType, generation int64, is bool, co
 	return c
 }
 
-func (c *podStatusBuilder) initializedCondition(s *corev1.PodStatus) (is bool, code, message string) {
+func (b *podStatusBuilder) initializedCondition(s *corev1.PodStatus) (is bool, code, message string) {
 	var missing []string
 	for i := range s.InitContainerStatuses {
 		status := &s.InitContainerStatuses[i]
-		if api.IsSidecar(&c.pod.Spec.InitContainers[i]) {
+		if api.IsSidecar(&b.pod.Spec.InitContainers[i]) {
 			if status.Started == nil || !*status.Started {
 				missing = append(missing, status.Name)
 			}
@@ -441,7 +441,7 @@ func (c *podStatusBuilder) initializedCondition(s *corev1.PodStatus) (is bool, c
 	switch {
 	case s.Phase == corev1.PodSucceeded:
 		return true, "PodCompleted", ""
-	case len(missing) > 0 && !c.wasInitialized(s):
+	case len(missing) > 0 && !b.wasInitialized(s):
 		return false, "ContainersNotInitialized",
 			"containers with incomplete status: [" + strings.Join(missing, " ") + "]"
 	}
@@ -450,30 +450,30 @@ func (c *podStatusBuilder) initializedCondition(s *corev1.PodStatus) (is bool, c
 
 // wasInitialized reports whether a main container is running or has exited, which implies initialization. From v1.36 on
 // (RestartAllContainersOnContainerExits), a pod that was once initialized stays initialized.
-func (c *podStatusBuilder) wasInitialized(s *corev1.PodStatus) bool {
+func (b *podStatusBuilder) wasInitialized(s *corev1.PodStatus) bool {
 	for i := range s.ContainerStatuses {
 		if state := &s.ContainerStatuses[i].State; state.Running != nil || state.Terminated != nil {
 			return true
 		}
 	}
-	return c.kubelet.options.Release.PodsStayInitialized && slices.ContainsFunc(c.oldStatus.Conditions, func(c corev1.PodCondition) bool {
+	return b.kubelet.options.Release.PodsStayInitialized && slices.ContainsFunc(b.oldStatus.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodInitialized && c.Status == corev1.ConditionTrue
 	})
 }
 
 // anyContainerStarted reports whether a main container has run in the current sandbox, which implies that the pod was
 // initialized.
-func (c *podStatusBuilder) anyContainerStarted() bool {
-	for i := range c.pod.Spec.Containers {
-		run := newestContainerInstance(c.runtimeStatus, c.pod.Spec.Containers[i].Name)
-		if run != nil && len(c.runtimeStatus.Sandboxes) > 0 && run.SandboxID == c.runtimeStatus.Sandboxes[0].ID {
+func (b *podStatusBuilder) anyContainerStarted() bool {
+	for i := range b.pod.Spec.Containers {
+		run := newestContainerInstance(b.runtimeStatus, b.pod.Spec.Containers[i].Name)
+		if run != nil && len(b.runtimeStatus.Sandboxes) > 0 && run.SandboxID == b.runtimeStatus.Sandboxes[0].ID {
 			return true
 		}
 	}
 	return false
 }
 
-func (c *podStatusBuilder) containersReady(s *corev1.PodStatus) (ready bool, code, message string) {
+func (b *podStatusBuilder) containersReady(s *corev1.PodStatus) (ready bool, code, message string) {
 	switch s.Phase {
 	case corev1.PodSucceeded:
 		return false, "PodCompleted", ""
@@ -482,7 +482,7 @@ func (c *podStatusBuilder) containersReady(s *corev1.PodStatus) (ready bool, cod
 	}
 	var unready []string
 	for i := range s.InitContainerStatuses {
-		if api.IsSidecar(&c.pod.Spec.InitContainers[i]) && !s.InitContainerStatuses[i].Ready {
+		if api.IsSidecar(&b.pod.Spec.InitContainers[i]) && !s.InitContainerStatuses[i].Ready {
 			unready = append(unready, s.InitContainerStatuses[i].Name)
 		}
 	}
@@ -498,10 +498,10 @@ func (c *podStatusBuilder) containersReady(s *corev1.PodStatus) (ready bool, cod
 	return true, "", ""
 }
 
-func (c *podStatusBuilder) checkReadinessGates() (ready bool, code, message string) {
+func (b *podStatusBuilder) checkReadinessGates() (ready bool, code, message string) {
 	var missing []string
-	for _, gate := range c.pod.Spec.ReadinessGates {
-		switch have := findCondition(c.pod.Status.Conditions, gate.ConditionType); {
+	for _, gate := range b.pod.Spec.ReadinessGates {
+		switch have := findCondition(b.pod.Status.Conditions, gate.ConditionType); {
 		case have == nil:
 			missing = append(missing, fmt.Sprintf("corresponding condition of pod readiness gate %q does not exist.",
 				gate.ConditionType))

@@ -22,9 +22,9 @@ func httpProbe(period, failures int32) *corev1.Probe {
 }
 
 // eventTimes returns when the kubelet recorded events with the given reason about an object, in seconds after since.
-func (b *fixture) eventTimes(object, reason string, since sim.Time) []float64 {
+func (f *fixture) eventTimes(object, reason string, since sim.Time) []float64 {
 	var list []float64
-	for _, e := range b.kernel.Trace().Events() {
+	for _, e := range f.kernel.Trace().Events() {
 		if e.Object == object && e.Reason == reason && e.Component == "kubelet" && e.T >= since {
 			list = append(list, e.T.Sub(since).Seconds())
 		}
@@ -109,7 +109,7 @@ type probedProgram struct {
 }
 
 // podRunningProgram starts a kubelet whose containers all run p, and returns a pod to run on it.
-func (b *fixture) podRunningProgram(p *probedProgram) *corev1.Pod {
+func (f *fixture) podRunningProgram(p *probedProgram) *corev1.Pod {
 	main := func(process *hardware.Process, _ []string) {
 		p.process = process
 		_, err := process.Serve(8080, func(c *hardware.Call) {
@@ -122,11 +122,11 @@ func (b *fixture) podRunningProgram(p *probedProgram) *corev1.Pod {
 			}
 			c.Reply(&api.Response{Status: code})
 		})
-		require.NoError(b.t, err)
+		require.NoError(f.t, err)
 	}
-	b.runtime = containerd.New(b.machine, containerd.Options{
+	f.runtime = containerd.New(f.machine, containerd.Options{
 		LookupProgram: func(string, string) containerd.Program { return main }})
-	b.runFor(15 * time.Second)
+	f.runFor(15 * time.Second)
 	pod := testPod("program", "", "")
 	pod.Spec.HostNetwork = true
 	return pod

@@ -13,9 +13,9 @@ import (
 )
 
 // podWriteCount returns the number of writes to a pod's object after since.
-func (b *fixture) podWriteCount(name string, since sim.Time) int {
+func (f *fixture) podWriteCount(name string, since sim.Time) int {
 	n := 0
-	for _, w := range b.server.writes {
+	for _, w := range f.server.writes {
 		if pod, ok := w.object.(*corev1.Pod); ok && pod.Name == name && w.at > since {
 			n++
 		}

@@ -70,8 +70,8 @@ func (r *resyncQueue) replaySkippedResyncs(before resyncEntry) {
 	}
 }
 
-func (a *resyncEntry) isDueBefore(b *resyncEntry) bool {
-	return a.due < b.due || a.due == b.due && a.sequenceNumber < b.sequenceNumber
+func (e *resyncEntry) isDueBefore(b *resyncEntry) bool {
+	return e.due < b.due || e.due == b.due && e.sequenceNumber < b.sequenceNumber
 }
 
 // syncTickAfter returns the first sync loop tick at least d after t. For a pod that was removed from its source, it returns a housekeeping

@@ -12,21 +12,21 @@ import (
 	"ksim/sim/hardware"
 )
 
-func (b *fixture) process(name string) *hardware.Process {
-	for _, p := range b.machine.Processes() {
+func (f *fixture) process(name string) *hardware.Process {
+	for _, p := range f.machine.Processes() {
 		if p.Name == name {
 			return p
 		}
 	}
-	b.t.Fatalf("no %s", name)
+	f.t.Fatalf("no %s", name)
 	return nil
 }
 
 // readyTransitions returns the times, in seconds after since, and the messages of the changes to the Node's Ready
 // condition.
-func (b *fixture) readyTransitions(since sim.Time) (at []float64, messages []string) {
+func (f *fixture) readyTransitions(since sim.Time) (at []float64, messages []string) {
 	last := corev1.ConditionTrue
-	for _, w := range b.server.writes {
+	for _, w := range f.server.writes {
 		node, ok := w.object.(*corev1.Node)
 		if !ok || w.at < since {
 			continue

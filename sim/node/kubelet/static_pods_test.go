@@ -28,14 +28,14 @@ spec:
     imagePullPolicy: IfNotPresent
 `
 
-func (b *fixture) writeManifest(text string) sim.Time {
-	require.NoError(b.t, b.machine.Disk().WriteFileSync(manifestFile, []byte(text)))
-	return b.kernel.Now()
+func (f *fixture) writeManifest(text string) sim.Time {
+	require.NoError(f.t, f.machine.Disk().WriteFileSync(manifestFile, []byte(text)))
+	return f.kernel.Now()
 }
 
 // containerStartsAndExits returns the start and exit times of a pod's containers, in seconds after since.
-func (b *fixture) containerStartsAndExits(object string, since sim.Time) (starts, ends []float64) {
-	for _, e := range b.kernel.Trace().Events() {
+func (f *fixture) containerStartsAndExits(object string, since sim.Time) (starts, ends []float64) {
+	for _, e := range f.kernel.Trace().Events() {
 		if e.T < since || e.Object != object {
 			continue
 		}

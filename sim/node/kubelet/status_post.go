@@ -28,17 +28,17 @@ type statusPoster struct {
 	onResponse func(*api.Response, error)
 }
 
-func (w *statusPoster) init(m *statusManager) {
-	w.manager, w.running = m, true // prevents posting until start is called
-	w.onResponse = func(answer *api.Response, err error) {
-		w.response, w.err = answer, err
-		w.Run()
+func (p *statusPoster) init(m *statusManager) {
+	p.manager, p.running = m, true // prevents posting until start is called
+	p.onResponse = func(answer *api.Response, err error) {
+		p.response, p.err = answer, err
+		p.Run()
 	}
 }
 
-func (w *statusPoster) send(r *api.Request) {
-	w.lastVerb = r.Verb
-	w.manager.kubelet.client.Start(r, w.onResponse)
+func (p *statusPoster) send(r *api.Request) {
+	p.lastVerb = r.Verb
+	p.manager.kubelet.client.Start(r, p.onResponse)
 }
 
 func (m *statusManager) start() {
@@ -47,79 +47,79 @@ func (m *statusManager) start() {
 }
 
 // wake schedules the poster to process pending statuses, unless it is already running.
-func (w *statusPoster) wake() {
-	if !w.running {
-		w.running = true
-		w.manager.kubelet.scope.ScheduleRunnerAfter(0, "status manager", w)
+func (p *statusPoster) wake() {
+	if !p.running {
+		p.running = true
+		p.manager.kubelet.scope.ScheduleRunnerAfter(0, "status manager", p)
 	}
 }
 
 // Run continues the poster's state machine after a response arrives or a status becomes pending.
-func (w *statusPoster) Run() {
-	asked := w.lastVerb
-	answer := w.response
-	err := w.err
-	w.lastVerb = ""
-	w.response = nil
-	w.err = nil
+func (p *statusPoster) Run() {
+	asked := p.lastVerb
+	answer := p.response
+	err := p.err
+	p.lastVerb = ""
+	p.response = nil
+	p.err = nil
 	switch asked {
 	case api.Get:
-		w.onGetResponse(answer, err)
+		p.onGetResponse(answer, err)
 	case api.Update:
-		w.onUpdateResponse(answer, err)
+		p.onUpdateResponse(answer, err)
 	case api.Delete:
-		w.onDeleteResponse(err)
+		p.onDeleteResponse(err)
 	default:
-		w.postRestOfBatch()
+		p.postRestOfBatch()
 	}
 }
 
 // postRestOfBatch posts the remaining statuses of the current batch (syncBatch).
-func (w *statusPoster) postRestOfBatch() {
-	m := w.manager
+func (p *statusPoster) postRestOfBatch() {
+	m := p.manager
 	for m.batchRemaining > 0 && len(m.pending) > 0 {
 		m.batchRemaining--
 		s := m.pending[0]
 		m.dequeue(s)
 		m.kubelet.kernel.SetCause(s.lastChangeCause)
-		if w.begin(s) {
-			return // a request is in flight; w.finish resumes the batch
+		if p.begin(s) {
+			return // a request is in flight; p.finish resumes the batch
 		}
 	}
 	m.batchRemaining = 0
 	m.isFullSync = false
-	w.running = false
+	p.running = false
 }
 
 // begin starts posting one status (syncPod), and returns false if it sent no request. A status that was already posted
 // may still need the full sync, because it differs from the API's or the following delete failed (needsUpdate).
-func (w *statusPoster) begin(s *podStatus) bool {
-	if w.shouldDelayPost(s) {
-		w.requeue(s)
+func (p *statusPoster) begin(s *podStatus) bool {
+	if p.shouldDelayPost(s) {
+		p.requeue(s)
 		return false
 	}
 	target := s.uid
 	if isStaticPod(s.pod) {
-		mirror := w.manager.kubelet.podManager.mirrorOf(s.pod)
+		mirror := p.manager.kubelet.podManager.mirrorOf(s.pod)
 		if mirror == nil {
-			w.requeue(s)
+			p.requeue(s)
 			return false
 		}
 		target = mirror.UID
 	}
 	if s.postedToUID == target && s.postedVersion >= s.version {
-		if !s.needsReconcile && !w.manager.canBeDeleted(w.manager.kubelet.podManager.get(s.uid), s) {
+		if !s.needsReconcile && !p.manager.canBeDeleted(p.manager.kubelet.podManager.get(s.uid), s) {
 			return false
 		}
-		if !w.manager.isFullSync {
-			w.requeue(s)
+		if !p.manager.isFullSync {
+			p.requeue(s)
 			return false
 		}
 	}
-	w.status = s
-	w.statusBeingSent = *s
-	w.tries = 0
-	w.getPod()
+	p.status = s
+	p.statusBeingSent = *s
+	p.tries = 0
+	p.getPod()
 	return true
 }
 
@@ -129,8 +129,8 @@ const maxStatusHoldTime = 20 * time.Second
 
 // shouldDelayPost reports whether a pod's first status should wait until the pod is ready. This saves API writes during the fast
 // start of a large cluster; see controlplane.Settling.
-func (w *statusPoster) shouldDelayPost(s *podStatus) bool {
-	kernel := w.manager.kubelet.kernel
+func (p *statusPoster) shouldDelayPost(s *podStatus) bool {
+	kernel := p.manager.kubelet.kernel
 	if s.postedVersion > 0 || !controlplane.SettlingOf(kernel).On || kernel.Now().Sub(s.firstSetAt) >= maxStatusHoldTime {
 		return false
 	}
@@ -141,57 +141,57 @@ func (w *statusPoster) shouldDelayPost(s *podStatus) bool {
 }
 
 // requeue defers a status to the next full sync.
-func (w *statusPoster) requeue(s *podStatus) {
-	if w.manager.byUID[s.uid] == s {
-		w.manager.queue(s)
-		w.manager.scheduleFullSync()
+func (p *statusPoster) requeue(s *podStatus) {
+	if p.manager.byUID[s.uid] == s {
+		p.manager.queue(s)
+		p.manager.scheduleFullSync()
 	}
 }
 
 // finish completes the current status and moves on to the next. If done is false, the current one is retried later.
-func (w *statusPoster) finish(done bool) {
+func (p *statusPoster) finish(done bool) {
 	if !done {
-		w.requeue(w.status)
+		p.requeue(p.status)
 	}
-	w.status = nil
-	w.statusBeingSent = podStatus{}
-	w.podBeingDeleted = nil
-	w.postRestOfBatch()
+	p.status = nil
+	p.statusBeingSent = podStatus{}
+	p.podBeingDeleted = nil
+	p.postRestOfBatch()
 }
 
 // getPod sends the request that reads the current pod.
-func (w *statusPoster) getPod() {
-	pod := w.status.pod
-	w.send(&api.Request{Verb: api.Get, Resource: api.Pods, Namespace: pod.Namespace, Name: pod.Name})
+func (p *statusPoster) getPod() {
+	pod := p.status.pod
+	p.send(&api.Request{Verb: api.Get, Resource: api.Pods, Namespace: pod.Namespace, Name: pod.Name})
 }
 
 // onGetResponse merges the status into the pod that was read, and writes the result if it differs.
-func (w *statusPoster) onGetResponse(answer *api.Response, err error) {
+func (p *statusPoster) onGetResponse(answer *api.Response, err error) {
 	if err != nil {
 		if !api.IsNotFound(err) {
-			pod := w.status.pod
-			w.manager.kubelet.logError("Failed to get status for pod", err, "podUID", string(pod.UID), "pod", pod.Namespace+"/"+pod.Name)
+			pod := p.status.pod
+			p.manager.kubelet.logError("Failed to get status for pod", err, "podUID", string(pod.UID), "pod", pod.Namespace+"/"+pod.Name)
 		}
-		w.finish(api.IsNotFound(err))
+		p.finish(api.IsNotFound(err))
 		return
 	}
-	m := w.manager
-	s := &w.statusBeingSent
+	m := p.manager
+	s := &p.statusBeingSent
 	current := answer.Object.(*corev1.Pod)
 	if m.translateUID(current) != s.uid {
 		delete(m.byUID, s.uid) // the pod was deleted and recreated
-		w.finish(true)
+		p.finish(true)
 		return
 	}
 	m.kubelet.kernel.SetCause(s.lastChangeCause)
 	merged := m.mergeStatus(s, current)
 	if sameStatus(merged, &current.Status) && sameConditionCount(merged, &current.Status) {
-		w.afterPosted(current)
+		p.afterPosted(current)
 		return
 	}
 	pod := new(*current)
 	pod.Status = *merged
-	w.send(&api.Request{Verb: api.Update, Resource: api.Pods, Subresource: "status", Namespace: pod.Namespace,
+	p.send(&api.Request{Verb: api.Update, Resource: api.Pods, Subresource: "status", Namespace: pod.Namespace,
 		Name: pod.Name, Object: pod})
 }
 
@@ -199,46 +199,46 @@ func (w *statusPoster) onGetResponse(answer *api.Response, err error) {
 const maxStatusConflicts = 5
 
 // onUpdateResponse handles the update's response, and reads the pod again after a conflict.
-func (w *statusPoster) onUpdateResponse(answer *api.Response, err error) {
+func (p *statusPoster) onUpdateResponse(answer *api.Response, err error) {
 	switch {
 	case err == nil:
-		w.afterPosted(answer.Object.(*corev1.Pod))
+		p.afterPosted(answer.Object.(*corev1.Pod))
 	case api.IsConflict(err):
-		w.tries++
-		if w.tries < maxStatusConflicts {
-			w.getPod()
+		p.tries++
+		if p.tries < maxStatusConflicts {
+			p.getPod()
 			return
 		}
-		w.finish(false)
+		p.finish(false)
 	default:
-		w.manager.kubelet.logError("Failed to update status for pod", err, "pod", w.status.pod.Namespace+"/"+w.status.pod.Name)
-		w.finish(api.IsNotFound(err))
+		p.manager.kubelet.logError("Failed to update status for pod", err, "pod", p.status.pod.Namespace+"/"+p.status.pod.Name)
+		p.finish(api.IsNotFound(err))
 	}
 }
 
 // afterPosted records a successful post, and deletes the pod if it has finished terminating.
-func (w *statusPoster) afterPosted(current *corev1.Pod) {
-	s := w.status
-	s.postedVersion = w.statusBeingSent.version
+func (p *statusPoster) afterPosted(current *corev1.Pod) {
+	s := p.status
+	s.postedVersion = p.statusBeingSent.version
 	s.postedToUID = current.UID
 	s.postedResourceVersion = current.ResourceVersion
 	s.needsReconcile = false
-	if !w.manager.canBeDeleted(current, &w.statusBeingSent) {
-		w.finish(true)
+	if !p.manager.canBeDeleted(current, &p.statusBeingSent) {
+		p.finish(true)
 		return
 	}
-	w.podBeingDeleted = current
+	p.podBeingDeleted = current
 	zero := int64(0)
-	w.send(&api.Request{Verb: api.Delete, Resource: api.Pods, Namespace: current.Namespace,
+	p.send(&api.Request{Verb: api.Delete, Resource: api.Pods, Namespace: current.Namespace,
 		Name: current.Name, GracePeriodSeconds: &zero, Preconditions: &metav1.Preconditions{UID: &current.UID}})
 }
 
-func (w *statusPoster) onDeleteResponse(err error) {
+func (p *statusPoster) onDeleteResponse(err error) {
 	if err != nil {
-		w.finish(api.IsNotFound(err))
+		p.finish(api.IsNotFound(err))
 		return
 	}
-	w.manager.traceLateDeletion(w.podBeingDeleted)
-	w.manager.forget(w.status.uid)
-	w.finish(true)
+	p.manager.traceLateDeletion(p.podBeingDeleted)
+	p.manager.forget(p.status.uid)
+	p.finish(true)
 }

@@ -165,11 +165,11 @@ type streamWriter struct {
 }
 
 // Write implements io.Writer. It returns program.ErrBrokenPipe once the stream has ended.
-func (o streamWriter) Write(b []byte) (int, error) {
-	if !o.stream.scope.Alive() {
+func (w streamWriter) Write(b []byte) (int, error) {
+	if !w.stream.scope.Alive() {
 		return 0, program.ErrBrokenPipe
 	}
-	o.stream.write(o.stderr, string(b))
+	w.stream.write(w.stderr, string(b))
 	return len(b), nil
 }
 

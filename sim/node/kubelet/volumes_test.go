@@ -11,11 +11,11 @@ import (
 )
 
 // readInContainer returns a file of the volume v of pod a, as the first command in its container would find it.
-func (b *fixture) readInContainer(name string) string {
-	b.runtime.FindContainer("default", "a", "c").Environment()
-	pod := b.pod("a")
-	text, err := b.machine.Disk().ReadFile(volumeDir(pod, &pod.Spec.Volumes[1]) + "/" + name)
-	require.NoError(b.t, err)
+func (f *fixture) readInContainer(name string) string {
+	f.runtime.FindContainer("default", "a", "c").Environment()
+	pod := f.pod("a")
+	text, err := f.machine.Disk().ReadFile(volumeDir(pod, &pod.Spec.Volumes[1]) + "/" + name)
+	require.NoError(f.t, err)
 	return string(text)
 }
 

@@ -95,22 +95,22 @@ func Main(p *hardware.Process, argv []string, options Options) {
 
 // waitForAPIServer starts the wait during which the real kube-proxy tries to read its Node and keeps its health port closed. To save a
 // request per node, ksim does not read the Node: the wait ends when an informer receives its first list.
-func (x *proxy) waitForAPIServer() {
-	if x.options.Release.ProxyWaitsForNode {
-		x.process.Log(logMessage("Waiting for caches to sync"))
+func (p *proxy) waitForAPIServer() {
+	if p.options.Release.ProxyWaitsForNode {
+		p.process.Log(logMessage("Waiting for caches to sync"))
 		return
 	}
-	x.startTimer = x.scope.After(nodeLookupTimeout, "getNodeIPs", x.finishStartup)
+	p.startTimer = p.scope.After(nodeLookupTimeout, "getNodeIPs", p.finishStartup)
 }
 
 // finishStartup ends the wait for the API server and opens the health port.
-func (x *proxy) finishStartup() {
-	x.started = true
-	x.startTimer.Stop()
-	if x.options.Release.ProxyWaitsForNode {
-		x.process.Log(logMessage("Caches are synced"))
+func (p *proxy) finishStartup() {
+	p.started = true
+	p.startTimer.Stop()
+	if p.options.Release.ProxyWaitsForNode {
+		p.process.Log(logMessage("Caches are synced"))
 	}
-	controlplane.ListenHealth(x.process, "", healthPort, x.health).Serve()
+	controlplane.ListenHealth(p.process, "", healthPort, p.health).Serve()
 }
 
 // logMessage is a structured log line without keys.
@@ -125,10 +125,10 @@ func newInformer[T api.Object](x *proxy, client api.Client, resource *api.Resour
 }
 
 // onExit applies the syncs that were due before the process exited, and detaches the proxy from the rule table.
-func (x *proxy) onExit() {
-	x.catchUp()
-	x.exited = true
-	if x.options.Table.writer == x {
-		x.options.Table.writer = nil
+func (p *proxy) onExit() {
+	p.catchUp()
+	p.exited = true
+	if p.options.Table.writer == p {
+		p.options.Table.writer = nil
 	}
 }

@@ -13,71 +13,71 @@ import (
 // requested, with the times at which they would have happened, before anything depends on the proxy's state.
 
 // onChange requests a sync for a change that an informer received as a network message. catchUp handles elided changes.
-func (x *proxy) onChange() {
-	if !x.started {
-		x.finishStartup()
+func (p *proxy) onChange() {
+	if !p.started {
+		p.finishStartup()
 	}
-	x.requestSync(x.scope.Now())
-	x.startSyncTimer()
+	p.requestSync(p.scope.Now())
+	p.startSyncTimer()
 }
 
 // requestSync handles a request at time t: a sync becomes due as soon as the rate limit allows.
-func (x *proxy) requestSync(t sim.Time) {
-	if x.services.Snapshot() == nil || x.endpoints.Snapshot() == nil {
+func (p *proxy) requestSync(t sim.Time) {
+	if p.services.Snapshot() == nil || p.endpoints.Snapshot() == nil {
 		return
 	}
-	if !x.syncPending {
-		x.syncRequestedAt = t
-	} else if !x.options.Release.ProxySyncBurst || x.nextSyncAllowed(t) > t {
+	if !p.syncPending {
+		p.syncRequestedAt = t
+	} else if !p.options.Release.ProxySyncBurst || p.nextSyncAllowed(t) > t {
 		return
 	}
-	x.syncPending = true
-	x.syncDueAt = max(t, x.nextSyncAllowed(t))
-	x.timerRunsSync = false
+	p.syncPending = true
+	p.syncDueAt = max(t, p.nextSyncAllowed(t))
+	p.timerRunsSync = false
 }
 
 // nextSyncAllowed returns when a sync that is requested at time t may start, which is minSyncPeriod after the end of the previous
 // one. Up to v1.33 it may start immediately if a token is left in a bucket of two, which regains one token per minSyncPeriod
 // (pkg/util/async/bounded_frequency_runner.go).
-func (x *proxy) nextSyncAllowed(t sim.Time) sim.Time {
+func (p *proxy) nextSyncAllowed(t sim.Time) sim.Time {
 	switch {
-	case !x.hasWrittenRules:
+	case !p.hasWrittenRules:
 		return 0
-	case x.options.Release.ProxySyncBurst && x.tokenBucketFullAt <= t.Add(x.minSyncPeriod):
-		return x.lastSyncEnd
+	case p.options.Release.ProxySyncBurst && p.tokenBucketFullAt <= t.Add(p.minSyncPeriod):
+		return p.lastSyncEnd
 	}
-	return x.lastSyncEnd.Add(x.minSyncPeriod)
+	return p.lastSyncEnd.Add(p.minSyncPeriod)
 }
 
 // startSyncTimer starts a timer that runs the pending sync, if there is one. Unlike catchUp, a timer waits while the process is paused.
-func (x *proxy) startSyncTimer() {
-	if !x.syncPending || x.timerRunsSync {
+func (p *proxy) startSyncTimer() {
+	if !p.syncPending || p.timerRunsSync {
 		return
 	}
-	x.timerRunsSync = true
-	x.syncTimer.Stop()
-	x.syncTimer = x.scope.At(x.syncDueAt, "syncProxyRules", func() {
-		x.catchUp()
-		if x.timerRunsSync {
-			x.syncProxyRules(x.scope.Now())
+	p.timerRunsSync = true
+	p.syncTimer.Stop()
+	p.syncTimer = p.scope.At(p.syncDueAt, "syncProxyRules", func() {
+		p.catchUp()
+		if p.timerRunsSync {
+			p.syncProxyRules(p.scope.Now())
 		}
 	})
 }
 
 // catchUp replays the elided changes, and runs the overdue syncs that have no timer. It schedules no event, and its result does not
 // depend on how often it is called, so observers may call it.
-func (x *proxy) catchUp() {
-	for !x.exited {
-		if x.syncPending {
-			x.readElidedChangesUntil(x.requestsIgnoredUntil())
+func (p *proxy) catchUp() {
+	for !p.exited {
+		if p.syncPending {
+			p.readElidedChangesUntil(p.requestsIgnoredUntil())
 		}
-		at, changed := x.nextElidedChangeTime()
+		at, changed := p.nextElidedChangeTime()
 		switch {
-		case changed && (!x.syncPending || x.timerRunsSync || at <= x.syncDueAt):
-			x.readElidedChangesUntil(at)
-			x.requestSync(at)
-		case x.syncPending && !x.timerRunsSync && x.syncDueAt < x.scope.Now():
-			x.syncProxyRules(x.syncDueAt)
+		case changed && (!p.syncPending || p.timerRunsSync || at <= p.syncDueAt):
+			p.readElidedChangesUntil(at)
+			p.requestSync(at)
+		case p.syncPending && !p.timerRunsSync && p.syncDueAt < p.scope.Now():
+			p.syncProxyRules(p.syncDueAt)
 		default:
 			return
 		}
@@ -86,53 +86,53 @@ func (x *proxy) catchUp() {
 
 // catchUpAndScheduleSync catches up and hands any pending sync to a timer. The informers call it when they stop eliding changes, because the
 // process may be about to be paused or disconnected.
-func (x *proxy) catchUpAndScheduleSync() {
-	x.catchUp()
-	x.startSyncTimer()
+func (p *proxy) catchUpAndScheduleSync() {
+	p.catchUp()
+	p.startSyncTimer()
 }
 
 // requestsIgnoredUntil returns the time up to which further requests do not affect the pending sync.
-func (x *proxy) requestsIgnoredUntil() sim.Time {
-	if !x.options.Release.ProxySyncBurst {
-		return x.syncDueAt
+func (p *proxy) requestsIgnoredUntil() sim.Time {
+	if !p.options.Release.ProxySyncBurst {
+		return p.syncDueAt
 	}
-	tokenAvailableAt := max(x.lastSyncEnd, x.tokenBucketFullAt.Add(-x.minSyncPeriod))
-	return min(x.syncDueAt, tokenAvailableAt-1)
+	tokenAvailableAt := max(p.lastSyncEnd, p.tokenBucketFullAt.Add(-p.minSyncPeriod))
+	return min(p.syncDueAt, tokenAvailableAt-1)
 }
 
-func (x *proxy) nextElidedChangeTime() (at sim.Time, ok bool) {
-	at, ok = x.services.NextElidedChangeTime()
-	if other, changed := x.endpoints.NextElidedChangeTime(); changed && (!ok || other < at) {
+func (p *proxy) nextElidedChangeTime() (at sim.Time, ok bool) {
+	at, ok = p.services.NextElidedChangeTime()
+	if other, changed := p.endpoints.NextElidedChangeTime(); changed && (!ok || other < at) {
 		return other, true
 	}
 	return at, ok
 }
 
-func (x *proxy) readElidedChangesUntil(t sim.Time) {
-	x.services.ReadElidedUntil(t)
-	x.endpoints.ReadElidedUntil(t)
+func (p *proxy) readElidedChangesUntil(t sim.Time) {
+	p.services.ReadElidedUntil(t)
+	p.endpoints.ReadElidedUntil(t)
 }
 
 // syncProxyRules starts at time t to write the kernel's rules from the informer caches, like the upstream method of the same name.
-func (x *proxy) syncProxyRules(t sim.Time) {
-	x.syncPending = false
-	x.timerRunsSync = false
-	rules := ruleSet{services: x.services.Snapshot(), endpoints: x.endpoints.Snapshot(), release: x.options.Release,
-		kernel: x.scope.Kernel()}
-	x.options.Table.scheduleReplace(rules, x.beginSync(t))
+func (p *proxy) syncProxyRules(t sim.Time) {
+	p.syncPending = false
+	p.timerRunsSync = false
+	rules := ruleSet{services: p.services.Snapshot(), endpoints: p.endpoints.Snapshot(), release: p.options.Release,
+		kernel: p.scope.Kernel()}
+	p.options.Table.scheduleReplace(rules, p.beginSync(t))
 }
 
 // beginSync records that a sync starts at time t, and returns when it will finish.
-func (x *proxy) beginSync(t sim.Time) sim.Time {
-	x.tokenBucketFullAt = max(x.tokenBucketFullAt, t).Add(x.minSyncPeriod)
-	x.lastSyncEnd = t.Add(ruleWriteDuration)
-	x.hasWrittenRules = true
-	return x.lastSyncEnd
+func (p *proxy) beginSync(t sim.Time) sim.Time {
+	p.tokenBucketFullAt = max(p.tokenBucketFullAt, t).Add(p.minSyncPeriod)
+	p.lastSyncEnd = t.Add(ruleWriteDuration)
+	p.hasWrittenRules = true
+	return p.lastSyncEnd
 }
 
-func (x *proxy) health() error {
-	x.catchUp()
-	if x.syncPending && x.scope.Now().Sub(x.syncRequestedAt) > maxHealthySyncDelay {
+func (p *proxy) health() error {
+	p.catchUp()
+	if p.syncPending && p.scope.Now().Sub(p.syncRequestedAt) > maxHealthySyncDelay {
 		return errors.New("the rules are not up to date")
 	}
 	return nil

@@ -30,17 +30,17 @@ func FstabSwapFiles(m *hardware.Machine) (files []string) {
 }
 
 // activateSwap switches on the swap files in /etc/fstab.
-func (s *Manager) activateSwap() {
-	for _, file := range FstabSwapFiles(s.machine) {
+func (m *Manager) activateSwap() {
+	for _, file := range FstabSwapFiles(m.machine) {
 		unit := strings.ReplaceAll(strings.TrimPrefix(file, "/"), "/", "-") + ".swap"
-		if s.machine.Disk().Resolve(UnitDir+"/"+unit) == "/dev/null" || s.machine.Disk().Resolve(UnitDir+"/swap.target") == "/dev/null" {
+		if m.machine.Disk().Resolve(UnitDir+"/"+unit) == "/dev/null" || m.machine.Disk().Resolve(UnitDir+"/swap.target") == "/dev/null" {
 			continue // the swap unit or swap.target is masked
 		}
-		if err := s.machine.SwapOn(file); err != nil {
-			s.logText(unit, fmt.Sprintf("swapon: %s: %v", file, err))
-			s.logText(unit, fmt.Sprintf("Failed to activate swap %s - %s.", unit, file))
+		if err := m.machine.SwapOn(file); err != nil {
+			m.logText(unit, fmt.Sprintf("swapon: %s: %v", file, err))
+			m.logText(unit, fmt.Sprintf("Failed to activate swap %s - %s.", unit, file))
 		} else {
-			s.logText(unit, fmt.Sprintf("Activated swap %s - %s.", unit, file))
+			m.logText(unit, fmt.Sprintf("Activated swap %s - %s.", unit, file))
 		}
 	}
 }

@@ -38,8 +38,8 @@ func unitError(name string, reason error) error {
 }
 
 // UnitPath returns the path of the file of a unit, such as kubelet.service, or "" if there is none.
-func (s *Manager) UnitPath(unit string) string {
-	disk := s.machine.Disk()
+func (m *Manager) UnitPath(unit string) string {
+	disk := m.machine.Disk()
 	for _, dir := range unitSearchPath {
 		if file := dir + "/" + unit; disk.Exists(file) {
 			return file
@@ -49,9 +49,9 @@ func (s *Manager) UnitPath(unit string) string {
 }
 
 // UnitFiles returns the names of all unit files, sorted.
-func (s *Manager) UnitFiles() (units []string) {
+func (m *Manager) UnitFiles() (units []string) {
 	for _, dir := range unitSearchPath {
-		for _, file := range s.machine.Disk().List(dir) {
+		for _, file := range m.machine.Disk().List(dir) {
 			if path.Dir(file) == dir && IsUnitName(path.Base(file)) {
 				units = append(units, path.Base(file))
 			}
@@ -68,8 +68,8 @@ func IsUnitName(name string) bool {
 }
 
 // ReportUnmodeledUnit gives the notice for a unit that is not a service.
-func (s *Manager) ReportUnmodeledUnit(unit string) {
-	s.machine.ReportUnmodeled("the systemd unit "+unit+" has no effect", "real systemd also runs units that are not services")
+func (m *Manager) ReportUnmodeledUnit(unit string) {
+	m.machine.ReportUnmodeled("the systemd unit "+unit+" has no effect", "real systemd also runs units that are not services")
 }
 
 // unitCacheKey is the kernel memo key for the cache of parsed unit files, indexed by their paths and text. Hundreds of
@@ -77,8 +77,8 @@ func (s *Manager) ReportUnmodeledUnit(unit string) {
 type unitCacheKey struct{}
 
 // readUnitFile loads and parses a service's unit file and drop-ins. The error wraps ErrNotFound or ErrMasked.
-func (s *Manager) readUnitFile(name string) (*unitFile, error) {
-	disk, file := s.machine.Disk(), s.UnitPath(name+".service")
+func (m *Manager) readUnitFile(name string) (*unitFile, error) {
+	disk, file := m.machine.Disk(), m.UnitPath(name+".service")
 	text, err := disk.ReadFile(file)
 	switch {
 	case disk.Resolve(file) == "/dev/null" || err == nil && len(text) == 0:
@@ -87,7 +87,7 @@ func (s *Manager) readUnitFile(name string) (*unitFile, error) {
 		return nil, unitError(name, ErrNotFound)
 	}
 	sources := []unitSource{{file, string(text)}}
-	for _, dropIn := range s.DropIns(name) {
+	for _, dropIn := range m.DropIns(name) {
 		if text, err := disk.ReadFile(dropIn); err == nil {
 			sources = append(sources, unitSource{dropIn, string(text)})
 		}
@@ -96,7 +96,7 @@ func (s *Manager) readUnitFile(name string) (*unitFile, error) {
 	for _, source := range sources {
 		key.WriteString(source.path + "\x00" + source.text + "\x00")
 	}
-	known := s.machine.Datacenter().Kernel().Singleton(unitCacheKey{}, func() any { return map[string]*unitFile{} }).(map[string]*unitFile)
+	known := m.machine.Datacenter().Kernel().Singleton(unitCacheKey{}, func() any { return map[string]*unitFile{} }).(map[string]*unitFile)
 	if known[key.String()] == nil {
 		known[key.String()] = parseUnit(name, sources)
 	}
@@ -105,9 +105,9 @@ func (s *Manager) readUnitFile(name string) (*unitFile, error) {
 
 // DropIns returns the paths of a unit's drop-in files, sorted by name. An administrator's file overrides a package's
 // file with the same name.
-func (s *Manager) DropIns(name string) (files []string) {
+func (m *Manager) DropIns(name string) (files []string) {
 	for _, dir := range unitSearchPath {
-		for _, file := range s.machine.Disk().List(dir + "/" + name + ".service.d") {
+		for _, file := range m.machine.Disk().List(dir + "/" + name + ".service.d") {
 			overridden := slices.ContainsFunc(files, func(own string) bool { return path.Base(own) == path.Base(file) })
 			if path.Ext(file) == ".conf" && !overridden {
 				files = append(files, file)
@@ -120,8 +120,8 @@ func (s *Manager) DropIns(name string) (files []string) {
 
 // enabledUnits returns the units that have a symlink in bootLinkDirs, sorted. The unit is identified by the link's name, not its target.
 // Regular files are ignored.
-func (s *Manager) enabledUnits() (units []string) {
-	disk := s.machine.Disk()
+func (m *Manager) enabledUnits() (units []string) {
+	disk := m.machine.Disk()
 	for _, dir := range bootLinkDirs {
 		for _, link := range disk.List(UnitDir + "/" + dir) {
 			if target, isLink := disk.Readlink(link); isLink && target != "/dev/null" {
@@ -134,18 +134,18 @@ func (s *Manager) enabledUnits() (units []string) {
 }
 
 // Enabled reports whether the service starts at boot.
-func (s *Manager) Enabled(name string) bool {
-	return slices.Contains(s.enabledUnits(), name+".service")
+func (m *Manager) Enabled(name string) bool {
+	return slices.Contains(m.enabledUnits(), name+".service")
 }
 
 // UnitFileState returns what systemctl is-enabled prints: enabled, disabled, static, masked or not-found.
-func (s *Manager) UnitFileState(name string) string {
-	switch f, err := s.readUnitFile(name); {
+func (m *Manager) UnitFileState(name string) string {
+	switch f, err := m.readUnitFile(name); {
 	case errors.Is(err, ErrMasked):
 		return "masked"
 	case err != nil:
 		return "not-found"
-	case s.Enabled(name):
+	case m.Enabled(name):
 		return "enabled"
 	case len(f.linkDirs) == 0:
 		return "static"
@@ -155,12 +155,12 @@ func (s *Manager) UnitFileState(name string) string {
 
 // Enable creates the symlinks that a service's [Install] section specifies, and returns the new ones. The error wraps ErrNotFound,
 // ErrMasked or hardware.ErrNoSpace.
-func (s *Manager) Enable(name string) (created []string, err error) {
-	f, err := s.readUnitFile(name)
+func (m *Manager) Enable(name string) (created []string, err error) {
+	f, err := m.readUnitFile(name)
 	if err != nil {
 		return nil, err
 	}
-	disk := s.machine.Disk()
+	disk := m.machine.Disk()
 	for _, dir := range f.linkDirs {
 		link := UnitDir + "/" + dir + "/" + name + ".service"
 		if _, isLink := disk.Readlink(link); isLink {
@@ -175,8 +175,8 @@ func (s *Manager) Enable(name string) (created []string, err error) {
 }
 
 // Disable removes the links that start a service, and returns them.
-func (s *Manager) Disable(name string) (removed []string) {
-	disk := s.machine.Disk()
+func (m *Manager) Disable(name string) (removed []string) {
+	disk := m.machine.Disk()
 	for _, link := range disk.List(UnitDir) {
 		if _, isLink := disk.Readlink(link); isLink && path.Base(link) == name+".service" && path.Dir(link) != UnitDir {
 			disk.RemoveSync(link)
@@ -188,16 +188,16 @@ func (s *Manager) Disable(name string) (removed []string) {
 
 // Mask links a service's unit file in UnitDir to /dev/null, so that it cannot be started. It reports whether it has
 // created the link, and fails if an administrator's unit file is in the way.
-func (s *Manager) Mask(name string) (created bool, err error) {
-	disk, file := s.machine.Disk(), UnitDir+"/"+name+".service"
+func (m *Manager) Mask(name string) (created bool, err error) {
+	disk, file := m.machine.Disk(), UnitDir+"/"+name+".service"
 	if disk.Resolve(file) == "/dev/null" {
 		return false, nil
 	}
 	if disk.Exists(file) {
 		// ksim installs packaged units in UnitDir too. Move such a unit to packageUnitDir, where a real package puts it, to make
 		// room for the link.
-		f, err := s.readUnitFile(name)
-		if err != nil || !slices.Contains(s.initiallyEnabled, name) || f.hasBadSetting || len(f.execStart) == 0 ||
+		f, err := m.readUnitFile(name)
+		if err != nil || !slices.Contains(m.initiallyEnabled, name) || f.hasBadSetting || len(f.execStart) == 0 ||
 			!strings.HasPrefix(f.execStart[0].argv[0], "/usr/") || strings.HasPrefix(f.execStart[0].argv[0], "/usr/local/") {
 			return false, fmt.Errorf("File %s already exists.", file)
 		}
@@ -209,17 +209,17 @@ func (s *Manager) Mask(name string) (created bool, err error) {
 	if err := disk.WriteSymlink(file, hardware.Symlink{Target: "/dev/null"}); err != nil {
 		return false, err
 	}
-	s.DaemonReload()
+	m.DaemonReload()
 	return true, nil
 }
 
 // Unmask undoes Mask, and reports whether the service was masked.
-func (s *Manager) Unmask(name string) bool {
-	disk, file := s.machine.Disk(), UnitDir+"/"+name+".service"
+func (m *Manager) Unmask(name string) bool {
+	disk, file := m.machine.Disk(), UnitDir+"/"+name+".service"
 	if disk.Resolve(file) != "/dev/null" && (!disk.Exists(file) || disk.Size(file) > 0) {
 		return false
 	}
 	disk.RemoveSync(file)
-	s.DaemonReload()
+	m.DaemonReload()
 	return true
 }

@@ -47,34 +47,34 @@ type JournalLine struct {
 	Source        string // the name of the program that wrote the line; "" for systemd
 }
 
-func (s *Manager) logEvent(c journalEvent, u *service, n int) {
-	s.appendToJournal(journalEntry{event: c, unit: u.name, description: u.file.description, pid: u.pid, exitCodeOrRestarts: n})
+func (m *Manager) logEvent(c journalEvent, u *service, n int) {
+	m.appendToJournal(journalEntry{event: c, unit: u.name, description: u.file.description, pid: u.pid, exitCodeOrRestarts: n})
 }
 
-func (s *Manager) logText(unit, text string) {
+func (m *Manager) logText(unit, text string) {
 	e := journalEntry{event: eventText, unit: unit, description: text}
-	if u := s.loadedServices[unit]; u != nil {
+	if u := m.loadedServices[unit]; u != nil {
 		e.pid = u.pid
 	}
-	s.appendToJournal(e)
+	m.appendToJournal(e)
 }
 
 // maxJournalEntries limits the journal. When it is reached, the older half is dropped. The value is arbitrary.
 const maxJournalEntries = 40_000
 
-func (s *Manager) appendToJournal(e journalEntry) {
-	if len(s.journal) >= maxJournalEntries {
-		s.journal = slices.Delete(s.journal, 0, maxJournalEntries/2)
+func (m *Manager) appendToJournal(e journalEntry) {
+	if len(m.journal) >= maxJournalEntries {
+		m.journal = slices.Delete(m.journal, 0, maxJournalEntries/2)
 	}
-	e.at = s.machine.Datacenter().Kernel().Now()
-	s.journal = append(s.journal, e)
+	e.at = m.machine.Datacenter().Kernel().Now()
+	m.journal = append(m.journal, e)
 }
 
 // Output returns the standard output of a process that a service has started. Each line goes to the journal.
-func (s *Manager) Output(p *hardware.Process) io.Writer {
-	u := s.serviceOf(p)
+func (m *Manager) Output(p *hardware.Process) io.Writer {
+	u := m.serviceOf(p)
 	source := cmp.Or(u.file.syslogIdentifier, p.Name)
-	w := &journalWriter{manager: s, entry: journalEntry{event: eventText, unit: u.name, pid: p.PID, source: source}}
+	w := &journalWriter{manager: m, entry: journalEntry{event: eventText, unit: u.name, pid: p.PID, source: source}}
 	p.Scope().OnKill(func() {
 		if len(w.partialLine) > 0 {
 			_, _ = w.Write([]byte("\n")) // cannot fail
@@ -112,11 +112,11 @@ func describeUnit(name, description string) string {
 }
 
 // Journal returns systemd's log of service events, oldest first. The journal persists across reboots.
-func (s *Manager) Journal() []JournalLine {
-	lines := make([]JournalLine, 0, len(s.journal))
-	for i := range s.journal {
-		e := &s.journal[i]
-		lines = append(lines, JournalLine{At: s.machine.Clock().At(e.at), SimTime: e.at, Unit: e.unit, PID: e.pid,
+func (m *Manager) Journal() []JournalLine {
+	lines := make([]JournalLine, 0, len(m.journal))
+	for i := range m.journal {
+		e := &m.journal[i]
+		lines = append(lines, JournalLine{At: m.machine.Clock().At(e.at), SimTime: e.at, Unit: e.unit, PID: e.pid,
 			ProcessExited: e.event == eventDeactivated || e.event == eventExited, Text: e.text(), Source: e.source})
 	}
 	return lines

@@ -88,60 +88,60 @@ func Install(m *hardware.Machine, programs ExecutableResolver, changed func()) *
 }
 
 // Machine returns the machine that the manager runs on.
-func (s *Manager) Machine() *hardware.Machine { return s.machine }
+func (m *Manager) Machine() *hardware.Machine { return m.machine }
 
 // StoppedServices returns the services that were enabled at the first boot but currently have no process.
-func (s *Manager) StoppedServices() []string {
-	if s.shuttingDown || !s.machine.Booted() {
+func (m *Manager) StoppedServices() []string {
+	if m.shuttingDown || !m.machine.Booted() {
 		return nil
 	}
 	var stopped []string
-	for _, name := range s.initiallyEnabled {
-		if u := s.loadedServices[name]; u == nil || u.process == nil {
+	for _, name := range m.initiallyEnabled {
+		if u := m.loadedServices[name]; u == nil || u.process == nil {
 			stopped = append(stopped, name)
 		}
 	}
 	return stopped
 }
 
-func (s *Manager) boot() {
-	s.shuttingDown = false
-	s.loadedServices, s.loadOrder = map[string]*service{}, nil
-	s.clearTmpDir()
-	s.activateSwap()
+func (m *Manager) boot() {
+	m.shuttingDown = false
+	m.loadedServices, m.loadOrder = map[string]*service{}, nil
+	m.clearTmpDir()
+	m.activateSwap()
 	var enabled []string
-	for _, unit := range s.enabledUnits() {
+	for _, unit := range m.enabledUnits() {
 		name, isService := strings.CutSuffix(unit, ".service")
 		if !isService {
-			s.ReportUnmodeledUnit(unit)
+			m.ReportUnmodeledUnit(unit)
 			continue
 		}
 		enabled = append(enabled, name)
-		_ = s.Start(name) // as on a real machine, a service with a broken unit file simply does not start
+		_ = m.Start(name) // as on a real machine, a service with a broken unit file simply does not start
 	}
-	if s.initiallyEnabled == nil {
-		s.initiallyEnabled = enabled
+	if m.initiallyEnabled == nil {
+		m.initiallyEnabled = enabled
 	}
 }
 
 // service returns the named service, loading its unit file if necessary. It fails only if there is no such unit.
-func (s *Manager) service(name string) (*service, error) {
-	if u := s.loadedServices[name]; u != nil {
+func (m *Manager) service(name string) (*service, error) {
+	if u := m.loadedServices[name]; u != nil {
 		return u, nil
 	}
 	u := &service{name: name, state: StateInactive, file: &unitFile{}}
-	s.load(u)
+	m.load(u)
 	if errors.Is(u.loadErr, ErrNotFound) {
 		return nil, u.loadErr
 	}
-	s.loadedServices[name] = u
-	s.loadOrder = append(s.loadOrder, name)
+	m.loadedServices[name] = u
+	m.loadOrder = append(m.loadOrder, name)
 	return u, nil
 }
 
 // load reads a service's unit file, logs systemd's warnings about it and gives notices for what ksim ignores.
-func (s *Manager) load(u *service) {
-	f, err := s.readUnitFile(u.name)
+func (m *Manager) load(u *service) {
+	f, err := m.readUnitFile(u.name)
 	u.loadErr = err
 	if err != nil {
 		return
@@ -151,34 +151,34 @@ func (s *Manager) load(u *service) {
 		u.loadErr = unitError(u.name, ErrBadSetting)
 	}
 	for _, warning := range f.warnings {
-		s.logText(u.name, warning)
+		m.logText(u.name, warning)
 	}
 	for _, setting := range f.unmodeled {
-		s.machine.ReportUnmodeled(fmt.Sprintf("%s in %s.service is wholly or partly ignored", setting, u.name), "real systemd applies it")
+		m.machine.ReportUnmodeled(fmt.Sprintf("%s in %s.service is wholly or partly ignored", setting, u.name), "real systemd applies it")
 	}
 }
 
 // DaemonReload rereads the unit files of all loaded services, and forgets stopped services whose file is gone.
-func (s *Manager) DaemonReload() {
-	s.loadOrder = slices.DeleteFunc(s.loadOrder, func(name string) bool {
-		u := s.loadedServices[name]
-		s.load(u)
+func (m *Manager) DaemonReload() {
+	m.loadOrder = slices.DeleteFunc(m.loadOrder, func(name string) bool {
+		u := m.loadedServices[name]
+		m.load(u)
 		gone := errors.Is(u.loadErr, ErrNotFound) && u.state == StateInactive && !slices.ContainsFunc(u.spawnedProcesses, (*hardware.Process).Alive)
 		if gone {
-			delete(s.loadedServices, name)
+			delete(m.loadedServices, name)
 		}
 		return gone
 	})
-	FstabSwapFiles(s.machine) // called only to report unmodeled entries
+	FstabSwapFiles(m.machine) // called only to report unmodeled entries
 }
 
 // Start starts a service and those that it wants. It does nothing if the service is already running. A service that is still stopping
 // starts when it has stopped.
-func (s *Manager) Start(name string) error { return s.start(name, nil) }
+func (m *Manager) Start(name string) error { return m.start(name, nil) }
 
 // start implements Start. chain lists the services whose Wants= led to this one, to break cycles.
-func (s *Manager) start(name string, chain []string) error {
-	u, err := s.service(name)
+func (m *Manager) start(name string, chain []string) error {
+	u, err := m.service(name)
 	if err != nil {
 		return err
 	}
@@ -188,7 +188,7 @@ func (s *Manager) start(name string, chain []string) error {
 	u.shouldRun = true
 	if u.state == StateDeactivating {
 		u.isStartQueued = true
-		u.stopCallbacks = append(u.stopCallbacks, func() { s.startIfQueued(u) })
+		u.stopCallbacks = append(u.stopCallbacks, func() { m.startIfQueued(u) })
 		return nil
 	}
 	if u.state == StateActive || u.process != nil {
@@ -197,20 +197,20 @@ func (s *Manager) start(name string, chain []string) error {
 	chain = append(chain, name)
 	for _, wanted := range u.file.wants {
 		if !slices.Contains(chain, wanted) {
-			_ = s.start(wanted, chain) // a wanted unit may be missing
+			_ = m.start(wanted, chain) // a wanted unit may be missing
 		}
 	}
 	u.recentStartTimes = nil
 	u.restartTimer.Stop()
-	s.run(u)
+	m.run(u)
 	return nil
 }
 
 // startIfQueued starts a service that has just stopped, unless a later Stop has canceled that start or the machine is shutting down.
-func (s *Manager) startIfQueued(u *service) {
-	if u.isStartQueued && !s.shuttingDown {
+func (m *Manager) startIfQueued(u *service) {
+	if u.isStartQueued && !m.shuttingDown {
 		u.isStartQueued = false
-		_ = s.Start(u.name) // fails only if the unit was broken and reloaded in the meantime
+		_ = m.Start(u.name) // fails only if the unit was broken and reloaded in the meantime
 	}
 }
 
@@ -219,12 +219,12 @@ const StartCanceled = "canceled"
 
 // AfterStart calls done once the start of a service is over. failure is "" or StartCanceled, or completes the sentence "The job failed
 // because ...". The start of a oneshot service lasts until its commands have exited.
-func (s *Manager) AfterStart(name string, done func(failure string)) {
-	switch u := s.loadedServices[name]; {
+func (m *Manager) AfterStart(name string, done func(failure string)) {
+	switch u := m.loadedServices[name]; {
 	case u == nil:
 		done("")
 	case u.state == StateDeactivating && u.isStartQueued:
-		u.stopCallbacks = append(u.stopCallbacks, func() { s.AfterStart(name, done) })
+		u.stopCallbacks = append(u.stopCallbacks, func() { m.AfterStart(name, done) })
 	case u.state == StateActivating && u.process != nil:
 		u.startCallbacks = append(u.startCallbacks, done)
 	default:
@@ -233,35 +233,35 @@ func (s *Manager) AfterStart(name string, done func(failure string)) {
 }
 
 // ResetFailed makes a failed service inactive.
-func (s *Manager) ResetFailed(name string) {
-	if u := s.loadedServices[name]; u != nil && u.state == StateFailed {
+func (m *Manager) ResetFailed(name string) {
+	if u := m.loadedServices[name]; u != nil && u.state == StateFailed {
 		u.recentStartTimes = nil
-		s.setState(u, StateInactive)
+		m.setState(u, StateInactive)
 	}
 }
 
 // Stop runs a service's ExecStop commands and then sends SIGTERM, and SIGKILL after TimeoutStopSec. If done is not nil,
 // it is called once the process has exited. It cancels a start that waits for the service to stop, as a stop job replaces a start or
 // restart job in systemd.
-func (s *Manager) Stop(name string, done func()) error {
-	if u := s.loadedServices[name]; u != nil && (u.isStartQueued || u.state == StateActivating && u.process != nil) {
+func (m *Manager) Stop(name string, done func()) error {
+	if u := m.loadedServices[name]; u != nil && (u.isStartQueued || u.state == StateActivating && u.process != nil) {
 		u.startFailure = StartCanceled
 	}
-	return s.stop(name, done)
+	return m.stop(name, done)
 }
 
 // stop implements Stop, and the first half of Restart.
-func (s *Manager) stop(name string, done func()) error {
-	u, err := s.service(name)
+func (m *Manager) stop(name string, done func()) error {
+	u, err := m.service(name)
 	if err != nil {
 		return err
 	}
 	u.shouldRun, u.isStartQueued = false, false
 	u.restartTimer.Stop()
 	if u.process == nil && u.state != StateActive && u.state != StateDeactivating {
-		s.setState(u, StateInactive)
+		m.setState(u, StateInactive)
 		if done != nil {
-			s.machine.Scope().After(0, "stopped", done)
+			m.machine.Scope().After(0, "stopped", done)
 		}
 		return nil
 	}
@@ -275,16 +275,16 @@ func (s *Manager) stop(name string, done func()) error {
 	if u.state != StateActive { // ExecStop runs only if the service started successfully
 		commands = nil
 	}
-	s.setState(u, StateDeactivating)
-	s.logEvent(eventStopping, u, 0)
+	m.setState(u, StateDeactivating)
+	m.logEvent(eventStopping, u, 0)
 	process := u.process
-	s.runControlCommands(u, commands, func() {
+	m.runControlCommands(u, commands, func() {
 		if process == nil {
-			s.machine.Scope().After(0, "stopped", func() { s.finishStop(u) })
+			m.machine.Scope().After(0, "stopped", func() { m.finishStop(u) })
 			return
 		}
 		terminate(process)
-		s.machine.Scope().After(u.file.timeoutStop, "TimeoutStopSec", func() { process.Signal(hardware.SIGKILL) })
+		m.machine.Scope().After(u.file.timeoutStop, "TimeoutStopSec", func() { process.Signal(hardware.SIGKILL) })
 	})
 	return nil
 }
@@ -298,16 +298,16 @@ func terminate(p *hardware.Process) {
 }
 
 // Restart stops a service and starts it again. If done is not nil, it is called after the start.
-func (s *Manager) Restart(name string, done func()) error {
-	u, err := s.service(name)
+func (m *Manager) Restart(name string, done func()) error {
+	u, err := m.service(name)
 	if err != nil {
 		return err
 	}
 	if u.loadErr != nil {
 		return u.loadErr
 	}
-	err = s.stop(name, func() {
-		s.startIfQueued(u)
+	err = m.stop(name, func() {
+		m.startIfQueued(u)
 		if done != nil {
 			done()
 		}
@@ -317,20 +317,20 @@ func (s *Manager) Restart(name string, done func()) error {
 }
 
 // Services returns the names of all loaded services, sorted.
-func (s *Manager) Services() []string {
-	names := append([]string(nil), s.loadOrder...)
+func (m *Manager) Services() []string {
+	names := append([]string(nil), m.loadOrder...)
 	sort.Strings(names)
 	return names
 }
 
-func (s *Manager) setState(u *service, state State) {
-	u.state, u.stateChangedAt = state, s.machine.Scope().Now()
+func (m *Manager) setState(u *service, state State) {
+	u.state, u.stateChangedAt = state, m.machine.Scope().Now()
 }
 
 // DelayShutdown makes a clean shutdown wait until prepare calls done, for at most maxDelay. The lock is held while p is
 // alive. Only one lock is supported, because a machine has one kubelet.
-func (s *Manager) DelayShutdown(p *hardware.Process, maxDelay time.Duration, prepare func(done func())) {
-	s.inhibitor = &inhibitorLock{p, maxDelay, prepare}
+func (m *Manager) DelayShutdown(p *hardware.Process, maxDelay time.Duration, prepare func(done func())) {
+	m.inhibitor = &inhibitorLock{p, maxDelay, prepare}
 }
 
 // firstLine returns the first line of text.
@@ -346,23 +346,23 @@ const inhibitorReleaseDelay = 100 * time.Millisecond
 
 // shutdown stops all of the machine's processes with SIGTERM. It calls done when they have exited or the default stop
 // timeout has expired.
-func (s *Manager) shutdown(done func()) {
-	if d := s.inhibitor; d != nil && d.process.Alive() && d.maxDelay > 0 {
-		s.inhibitor = nil
+func (m *Manager) shutdown(done func()) {
+	if d := m.inhibitor; d != nil && d.process.Alive() && d.maxDelay > 0 {
+		m.inhibitor = nil
 		once := func() {
-			if s.machine.Up() && !s.shuttingDown {
-				s.shutdown(done)
+			if m.machine.Up() && !m.shuttingDown {
+				m.shutdown(done)
 			}
 		}
-		s.machine.Scope().After(d.maxDelay, "InhibitDelayMaxSec", once)
-		d.prepareForShutdown(func() { s.machine.Scope().After(inhibitorReleaseDelay, "logind", once) })
+		m.machine.Scope().After(d.maxDelay, "InhibitDelayMaxSec", once)
+		d.prepareForShutdown(func() { m.machine.Scope().After(inhibitorReleaseDelay, "logind", once) })
 		return
 	}
-	s.shuttingDown = true
-	for _, name := range s.loadOrder {
-		s.loadedServices[name].restartTimer.Stop()
+	m.shuttingDown = true
+	for _, name := range m.loadOrder {
+		m.loadedServices[name].restartTimer.Stop()
 	}
-	scope := s.machine.Scope()
+	scope := m.machine.Scope()
 	finished := false
 	finish := func() {
 		if !finished {
@@ -370,7 +370,7 @@ func (s *Manager) shutdown(done func()) {
 			done()
 		}
 	}
-	running := append([]*hardware.Process(nil), s.machine.Processes()...)
+	running := append([]*hardware.Process(nil), m.machine.Processes()...)
 	left := len(running)
 	if left == 0 {
 		finish()

@@ -21,27 +21,27 @@ const (
 )
 
 // run begins to start a service, unless a condition or the start limit prevents it.
-func (s *Manager) run(u *service) {
+func (m *Manager) run(u *service) {
 	u.startFailure = ""
 	for _, condition := range u.file.conditionPaths {
 		file, negated := strings.CutPrefix(condition, "!")
-		if s.machine.Disk().Exists(file) == negated {
-			s.logText(u.name, fmt.Sprintf("%s was skipped because of an unmet condition check (ConditionPathExists=%s).",
+		if m.machine.Disk().Exists(file) == negated {
+			m.logText(u.name, fmt.Sprintf("%s was skipped because of an unmet condition check (ConditionPathExists=%s).",
 				describeUnit(u.name, u.file.description), condition))
-			s.setState(u, StateInactive)
+			m.setState(u, StateInactive)
 			return
 		}
 	}
-	if s.hitsStartLimit(u) {
+	if m.hitsStartLimit(u) {
 		return
 	}
 	var err error
-	u.environment, err = s.environment(u.file)
+	u.environment, err = m.environment(u.file)
 	if err != nil {
-		s.logText(u.name, u.name+".service: Failed to load environment files: No such file or directory")
-		s.logText(u.name, u.name+".service: Failed with result 'resources'.")
-		s.failStart(u, "of unavailable resources or another system error")
-		s.applyRestartPolicy(u, 1)
+		m.logText(u.name, u.name+".service: Failed to load environment files: No such file or directory")
+		m.logText(u.name, u.name+".service: Failed with result 'resources'.")
+		m.failStart(u, "of unavailable resources or another system error")
+		m.applyRestartPolicy(u, 1)
 		return
 	}
 	u.startSteps = slices.Concat(u.file.execStartPre, u.file.execStart)
@@ -50,80 +50,80 @@ func (s *Manager) run(u *service) {
 	}
 	u.currentStepIndex, u.firstMainStep = 0, len(u.file.execStartPre)
 	if u.file.oneshot || u.firstMainStep > 0 {
-		s.logText(u.name, "Starting "+describeUnit(u.name, u.file.description)+"...")
+		m.logText(u.name, "Starting "+describeUnit(u.name, u.file.description)+"...")
 	}
-	s.runStep(u)
+	m.runStep(u)
 }
 
 // hitsStartLimit counts a start, and fails the service if it has been started too often.
-func (s *Manager) hitsStartLimit(u *service) bool {
+func (m *Manager) hitsStartLimit(u *service) bool {
 	if u.file.startLimitInterval == 0 || u.file.startLimitBurst == 0 {
 		return false
 	}
-	scope := s.machine.Scope()
+	scope := m.machine.Scope()
 	isOld := func(t sim.Time) bool { return scope.Now().Sub(t) >= u.file.startLimitInterval }
 	u.recentStartTimes = slices.DeleteFunc(u.recentStartTimes, isOld)
 	if len(u.recentStartTimes) < u.file.startLimitBurst {
 		u.recentStartTimes = append(u.recentStartTimes, scope.Now())
 		return false
 	}
-	s.setState(u, StateFailed)
-	s.logText(u.name, u.name+".service: Start request repeated too quickly.")
+	m.setState(u, StateFailed)
+	m.logText(u.name, u.name+".service: Start request repeated too quickly.")
 	scope.Emit(sim.Event{Level: sim.LevelSignificant, Component: "systemd", Reason: "StartLimitHit",
-		Object: "service/" + s.machine.Name + "/" + u.name,
+		Object: "service/" + m.machine.Name + "/" + u.name,
 		Message: fmt.Sprintf("%s.service: started %d times within %s; systemd stops restarting it", u.name, len(u.recentStartTimes),
 			u.file.startLimitInterval), Setting: "StartLimitBurst"})
 	return true
 }
 
 // runStep starts the service's current command. A oneshot service that has none left has finished.
-func (s *Manager) runStep(u *service) {
+func (m *Manager) runStep(u *service) {
 	if u.currentStepIndex == len(u.startSteps) {
-		s.finishOneshot(u)
+		m.finishOneshot(u)
 		return
 	}
-	u.argv = s.expandCommand(u, u.startSteps[u.currentStepIndex])
-	u.executable = s.readExecutable(u.argv[0])
+	u.argv = m.expandCommand(u, u.startSteps[u.currentStepIndex])
+	u.executable = m.readExecutable(u.argv[0])
 	isDaemon := !u.file.oneshot && u.currentStepIndex == len(u.startSteps)-1
 	if isDaemon {
-		s.setState(u, StateActive)
+		m.setState(u, StateActive)
 	} else {
-		s.setState(u, StateActivating)
+		m.setState(u, StateActivating)
 	}
-	u.process = s.spawn(u, u.argv)
+	u.process = m.spawn(u, u.argv)
 	u.pid = u.process.PID
-	s.onChange()
-	u.process.Wait(s.machine.Scope(), func(status hardware.ExitStatus) { s.handleExit(u, status) })
+	m.onChange()
+	u.process.Wait(m.machine.Scope(), func(status hardware.ExitStatus) { m.handleExit(u, status) })
 	if isDaemon {
-		s.logEvent(eventStarted, u, 0)
-		s.finishStart(u)
-		s.runControlCommands(u, u.file.execStartPost, func() {})
+		m.logEvent(eventStarted, u, 0)
+		m.finishStart(u)
+		m.runControlCommands(u, u.file.execStartPost, func() {})
 	}
 }
 
 // spawn starts one of a service's commands.
-func (s *Manager) spawn(u *service, argv []string) *hardware.Process {
+func (m *Manager) spawn(u *service, argv []string) *hardware.Process {
 	file := argv[0]
 	if !path.IsAbs(file) {
 		for _, dir := range []string{"/usr/local/sbin/", "/usr/local/bin/", "/usr/sbin/", "/usr/bin/"} {
 			file = dir + argv[0]
-			if s.machine.Disk().Exists(file) {
+			if m.machine.Disk().Exists(file) {
 				break
 			}
 		}
 	}
-	program, err := s.resolveExecutable(file)
+	program, err := m.resolveExecutable(file)
 	dir := u.file.workingDirectory
-	p := s.machine.StartProcess(path.Base(file), func(p *hardware.Process) {
+	p := m.machine.StartProcess(path.Base(file), func(p *hardware.Process) {
 		fail := func(text string) {
-			s.appendToJournal(journalEntry{event: eventText, unit: u.name, pid: p.PID, description: u.name + ".service: " + text})
+			m.appendToJournal(journalEntry{event: eventText, unit: u.name, pid: p.PID, description: u.name + ".service: " + text})
 		}
 		switch {
-		case path.IsAbs(dir) && !s.machine.Disk().IsDir(path.Clean(dir)):
+		case path.IsAbs(dir) && !m.machine.Disk().IsDir(path.Clean(dir)):
 			fail("Changing to the requested working directory failed: No such file or directory")
 			p.Exit(exitCodeChdirFailed, "CHDIR: No such file or directory")
 		case err != nil:
-			if !s.machine.Disk().Exists(file) {
+			if !m.machine.Disk().Exists(file) {
 				fail("Unable to locate executable '" + argv[0] + "': " + err.Error())
 			}
 			fail("Failed at step EXEC spawning " + argv[0] + ": " + err.Error())
@@ -143,20 +143,20 @@ func (s *Manager) spawn(u *service, argv []string) *hardware.Process {
 }
 
 // runControlCommands runs commands one after another beside the service's main process, and then calls done.
-func (s *Manager) runControlCommands(u *service, commands []command, done func()) {
+func (m *Manager) runControlCommands(u *service, commands []command, done func()) {
 	if len(commands) == 0 {
 		done()
 		return
 	}
-	p := s.spawn(u, s.expandCommand(u, commands[0]))
-	timeout := s.machine.Scope().After(u.file.timeoutStop, "TimeoutSec", func() { p.Signal(hardware.SIGKILL) })
-	p.Wait(s.machine.Scope(), func(status hardware.ExitStatus) {
+	p := m.spawn(u, m.expandCommand(u, commands[0]))
+	timeout := m.machine.Scope().After(u.file.timeoutStop, "TimeoutSec", func() { p.Signal(hardware.SIGKILL) })
+	p.Wait(m.machine.Scope(), func(status hardware.ExitStatus) {
 		timeout.Stop()
 		if status.Code == 0 || commands[0].ignoresFailure {
-			s.runControlCommands(u, commands[1:], done)
+			m.runControlCommands(u, commands[1:], done)
 			return
 		}
-		s.logText(u.name, u.name+".service: Control process exited, "+ExitText(status.Code))
+		m.logText(u.name, u.name+".service: Control process exited, "+ExitText(status.Code))
 		if u.state == StateActive && u.process != nil { // ExecStartPost has failed, and the service with it
 			u.process.Exit(status.Code, "ExecStartPost failed")
 		}
@@ -164,20 +164,20 @@ func (s *Manager) runControlCommands(u *service, commands []command, done func()
 	})
 }
 
-func (s *Manager) finishOneshot(u *service) {
+func (m *Manager) finishOneshot(u *service) {
 	if u.file.remainAfterExit {
-		s.setState(u, StateActive)
+		m.setState(u, StateActive)
 	} else {
-		s.setState(u, StateInactive)
-		s.runControlCommands(u, u.file.execStop, func() {})
-		s.logEvent(eventDeactivated, u, 0)
+		m.setState(u, StateInactive)
+		m.runControlCommands(u, u.file.execStop, func() {})
+		m.logEvent(eventDeactivated, u, 0)
 	}
-	s.logText(u.name, "Finished "+describeUnit(u.name, u.file.description)+".")
-	s.finishStart(u)
+	m.logText(u.name, "Finished "+describeUnit(u.name, u.file.description)+".")
+	m.finishStart(u)
 }
 
 // finishStart runs the callbacks that AfterStart has registered for the service.
-func (s *Manager) finishStart(u *service) {
+func (m *Manager) finishStart(u *service) {
 	waiting := u.startCallbacks
 	u.startCallbacks = nil
 	for _, fn := range waiting {
@@ -186,18 +186,18 @@ func (s *Manager) finishStart(u *service) {
 }
 
 // failStart ends a start that has failed. reason completes the sentence "The job failed because ...".
-func (s *Manager) failStart(u *service, reason string) {
+func (m *Manager) failStart(u *service, reason string) {
 	u.startFailure = reason
-	s.logText(u.name, "Failed to start "+describeUnit(u.name, u.file.description)+".")
-	s.finishStart(u)
+	m.logText(u.name, "Failed to start "+describeUnit(u.name, u.file.description)+".")
+	m.finishStart(u)
 }
 
 // finishStop marks a service as stopped and runs its start and stop callbacks.
-func (s *Manager) finishStop(u *service) {
-	s.setState(u, StateInactive)
-	s.logEvent(eventDeactivated, u, 0)
-	s.logEvent(eventStopped, u, 0)
-	s.finishStart(u)
+func (m *Manager) finishStop(u *service) {
+	m.setState(u, StateInactive)
+	m.logEvent(eventDeactivated, u, 0)
+	m.logEvent(eventStopped, u, 0)
+	m.finishStart(u)
 	waiting := u.stopCallbacks
 	u.stopCallbacks = nil
 	for _, fn := range waiting {
@@ -206,45 +206,45 @@ func (s *Manager) finishStop(u *service) {
 }
 
 // handleExit records the exit of a service's process, and runs the next command or applies the restart policy.
-func (s *Manager) handleExit(u *service, status hardware.ExitStatus) {
+func (m *Manager) handleExit(u *service, status hardware.ExitStatus) {
 	u.process, u.status = nil, status
-	s.onChange()
-	if u.state == StateDeactivating || !u.shouldRun || s.shuttingDown {
-		s.finishStop(u)
+	m.onChange()
+	if u.state == StateDeactivating || !u.shouldRun || m.shuttingDown {
+		m.finishStop(u)
 		return
 	}
 	starting := u.state == StateActivating
 	clean := status.Code == 0 || status.Code == 143 && !starting || u.startSteps[u.currentStepIndex].ignoresFailure
 	if clean && starting {
 		u.currentStepIndex++
-		s.runStep(u)
+		m.runStep(u)
 		return
 	}
 	if clean {
-		s.logEvent(eventDeactivated, u, 0)
-		s.applyRestartPolicy(u, 0)
+		m.logEvent(eventDeactivated, u, 0)
+		m.applyRestartPolicy(u, 0)
 		return
 	}
 	if u.currentStepIndex < u.firstMainStep {
-		s.logText(u.name, u.name+".service: Control process exited, "+ExitText(status.Code))
+		m.logText(u.name, u.name+".service: Control process exited, "+ExitText(status.Code))
 	} else {
-		s.logEvent(eventExited, u, status.Code)
+		m.logEvent(eventExited, u, status.Code)
 	}
-	s.logEvent(eventFailed, u, status.Code)
-	s.machine.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Component: "systemd", Reason: "ServiceExited",
-		Object:  "service/" + s.machine.Name + "/" + u.name,
+	m.logEvent(eventFailed, u, status.Code)
+	m.machine.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Component: "systemd", Reason: "ServiceExited",
+		Object:  "service/" + m.machine.Name + "/" + u.name,
 		Message: fmt.Sprintf("%s.service: main process exited with status %d: %s", u.name, status.Code, firstLine(status.Reason))})
 	if starting {
-		s.failStart(u, "the control process exited with error code")
+		m.failStart(u, "the control process exited with error code")
 	}
-	s.applyRestartPolicy(u, status.Code)
+	m.applyRestartPolicy(u, status.Code)
 }
 
 // minRestartDelay keeps a service with RestartSec=0 from restarting without any time passing.
 const minRestartDelay = 10 * time.Millisecond
 
 // applyRestartPolicy applies the restart policy to a service that has ended with the given status, which is 0 if it was clean.
-func (s *Manager) applyRestartPolicy(u *service, code int) {
+func (m *Manager) applyRestartPolicy(u *service, code int) {
 	restarts := false
 	switch u.file.restart {
 	case "always":
@@ -258,41 +258,41 @@ func (s *Manager) applyRestartPolicy(u *service, code int) {
 	}
 	switch {
 	case restarts && u.loadErr == nil:
-		s.setState(u, StateActivating)
+		m.setState(u, StateActivating)
 		u.restarts++
 		delay := max(u.file.restartAfter, minRestartDelay)
-		u.restartTimer = s.machine.Scope().After(delay, "RestartSec", func() {
+		u.restartTimer = m.machine.Scope().After(delay, "RestartSec", func() {
 			if u.loadErr != nil {
-				s.setState(u, StateFailed)
+				m.setState(u, StateFailed)
 				return
 			}
-			s.logEvent(eventRestartScheduled, u, u.restarts)
-			s.run(u)
+			m.logEvent(eventRestartScheduled, u, u.restarts)
+			m.run(u)
 			// Trace the restart only if a signal killed the service. A service that failed on its own usually fails again at once.
 			if ExitResultName(code) == "signal" && u.state != StateFailed && u.state != StateInactive {
-				s.machine.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Component: "systemd", Reason: "ServiceRestarted",
-					Object: "service/" + s.machine.Name + "/" + u.name, Setting: "RestartSec", Wait: delay,
+				m.machine.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Component: "systemd", Reason: "ServiceRestarted",
+					Object: "service/" + m.machine.Name + "/" + u.name, Setting: "RestartSec", Wait: delay,
 					Message: u.name + ".service is started again after it was killed"})
 			}
 		})
 	case code == 0:
-		s.setState(u, StateInactive)
+		m.setState(u, StateInactive)
 	default:
-		s.setState(u, StateFailed)
+		m.setState(u, StateFailed)
 	}
 }
 
 // WorkingDirectory returns the directory in which a service's process starts.
-func (s *Manager) WorkingDirectory(p *hardware.Process) string {
-	if dir := strings.TrimPrefix(s.serviceOf(p).file.workingDirectory, "-"); path.IsAbs(dir) {
+func (m *Manager) WorkingDirectory(p *hardware.Process) string {
+	if dir := strings.TrimPrefix(m.serviceOf(p).file.workingDirectory, "-"); path.IsAbs(dir) {
 		return path.Clean(dir)
 	}
 	return "/"
 }
 
 // serviceOf returns the service that has started a living process.
-func (s *Manager) serviceOf(p *hardware.Process) *service {
-	i := slices.IndexFunc(s.loadOrder, func(name string) bool { return slices.Contains(s.loadedServices[name].spawnedProcesses, p) })
+func (m *Manager) serviceOf(p *hardware.Process) *service {
+	i := slices.IndexFunc(m.loadOrder, func(name string) bool { return slices.Contains(m.loadedServices[name].spawnedProcesses, p) })
 	sim.Assert(i >= 0, "no service has started process %d", p.PID)
-	return s.loadedServices[s.loadOrder[i]]
+	return m.loadedServices[m.loadOrder[i]]
 }

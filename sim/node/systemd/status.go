@@ -27,21 +27,21 @@ type Status struct {
 }
 
 // Status returns a service's status, or an error if there is no such unit.
-func (s *Manager) Status(name string) (Status, error) {
-	u, err := s.service(name)
+func (m *Manager) Status(name string) (Status, error) {
+	u, err := m.service(name)
 	if err != nil {
 		return Status{}, err
 	}
-	now, err := s.readUnitFile(name)
-	return Status{Name: name, Description: u.file.description, State: u.state, UnitFileState: s.UnitFileState(name),
-		Path: cmp.Or(s.UnitPath(name+".service"), u.file.path), LoadErr: u.loadErr,
+	now, err := m.readUnitFile(name)
+	return Status{Name: name, Description: u.file.description, State: u.state, UnitFileState: m.UnitFileState(name),
+		Path: cmp.Or(m.UnitPath(name+".service"), u.file.path), LoadErr: u.loadErr,
 		Process: u.process, PID: u.pid, Argv: u.argv, Exit: u.status, Restarts: u.restarts, Since: u.stateChangedAt,
 		NeedsReload: err == nil && now != u.file || err != nil && u.loadErr == nil}, nil
 }
 
 // readExecutable returns the content of the compiled program at path. It returns nil if there is none, or for a script.
-func (s *Manager) readExecutable(path string) hardware.FileContent {
-	content, _ := s.machine.Disk().Read(path) // content is nil if the file does not exist
+func (m *Manager) readExecutable(path string) hardware.FileContent {
+	content, _ := m.machine.Disk().Read(path) // content is nil if the file does not exist
 	if _, isText := content.(hardware.FileBytes); isText {
 		return nil
 	}
@@ -50,9 +50,9 @@ func (s *Manager) readExecutable(path string) hardware.FileContent {
 
 // IsExecutableBusy reports whether a service is running the file at path. Such a file cannot be written (ETXTBSY), but
 // it can be replaced by a rename.
-func (s *Manager) IsExecutableBusy(path string) bool {
-	for _, u := range s.loadedServices { // any order: any match gives the same result
-		if u.process != nil && u.argv[0] == path && u.executable != nil && u.executable == s.readExecutable(path) {
+func (m *Manager) IsExecutableBusy(path string) bool {
+	for _, u := range m.loadedServices { // any order: any match gives the same result
+		if u.process != nil && u.argv[0] == path && u.executable != nil && u.executable == m.readExecutable(path) {
 			return true
 		}
 	}
@@ -61,7 +61,7 @@ func (s *Manager) IsExecutableBusy(path string) bool {
 
 // environment returns the variables that a unit sets with Environment= and EnvironmentFile=. It fails if a file that
 // is not optional is missing.
-func (s *Manager) environment(f *unitFile) (map[string]string, error) {
+func (m *Manager) environment(f *unitFile) (map[string]string, error) {
 	values := map[string]string{}
 	set := func(line string) {
 		name, value, assigns := strings.Cut(strings.TrimSpace(line), "=")
@@ -73,7 +73,7 @@ func (s *Manager) environment(f *unitFile) (map[string]string, error) {
 		set(line)
 	}
 	for _, path := range f.environmentFiles {
-		text, err := s.machine.Disk().ReadFile(strings.TrimPrefix(path, "-"))
+		text, err := m.machine.Disk().ReadFile(strings.TrimPrefix(path, "-"))
 		if err != nil && !strings.HasPrefix(path, "-") {
 			return nil, err
 		}
@@ -85,7 +85,7 @@ func (s *Manager) environment(f *unitFile) (map[string]string, error) {
 }
 
 // expandCommand returns a command line of a service with $NAME, ${NAME} and the common specifiers replaced.
-func (s *Manager) expandCommand(u *service, c command) []string {
+func (m *Manager) expandCommand(u *service, c command) []string {
 	value := func(name string) string {
 		if name == "MAINPID" && u.process != nil {
 			return strconv.Itoa(u.pid)
@@ -95,7 +95,7 @@ func (s *Manager) expandCommand(u *service, c command) []string {
 	argv := []string{c.argv[0]}
 	for _, word := range c.argv[1:] {
 		if strings.Contains(word, "%") {
-			word = strings.NewReplacer("%%", "%", "%n", u.name+".service", "%N", u.name, "%H", s.machine.Name, "%h", "/root").Replace(word)
+			word = strings.NewReplacer("%%", "%", "%n", u.name+".service", "%N", u.name, "%H", m.machine.Name, "%h", "/root").Replace(word)
 		}
 		if name, alone := strings.CutPrefix(word, "$"); alone && !strings.HasPrefix(name, "{") && !strings.HasPrefix(name, "$") {
 			argv = append(argv, strings.Fields(value(name))...) // a standalone $NAME is split into words

@@ -11,18 +11,18 @@ import (
 // Leaves out: the removal of old files from a running machine, and other lines in tmpfiles.d, which give a notice.
 
 // clearTmpDir removes everything in /tmp, except at the first boot: files that a scenario puts there count as written after that boot.
-func (s *Manager) clearTmpDir() {
-	disk := s.machine.Disk()
+func (m *Manager) clearTmpDir() {
+	disk := m.machine.Disk()
 	names := disk.DirEntries("/tmp")
-	if s.machine.BootCount() == 1 || len(names) == 0 {
+	if m.machine.BootCount() == 1 || len(names) == 0 {
 		return
 	}
 	removed := path.Join("/tmp", names[0])
 	if len(names) > 1 {
 		removed += fmt.Sprintf(" and %d more", len(names)-1)
 	}
-	s.machine.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Component: "systemd", Reason: "TmpEmptied",
-		Object: "machine/" + s.machine.Name, Message: "empties /tmp at boot, which removes " + removed})
+	m.machine.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Component: "systemd", Reason: "TmpEmptied",
+		Object: "machine/" + m.machine.Name, Message: "empties /tmp at boot, which removes " + removed})
 	for _, name := range names {
 		disk.Remove(path.Join("/tmp", name))
 	}

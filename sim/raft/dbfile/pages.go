@@ -63,7 +63,7 @@ type btreeEntry struct {
 	child      uint64
 }
 
-func (r *btreeEntry) size() int { return pageElementSize + len(r.key) + len(r.value) }
+func (e *btreeEntry) size() int { return pageElementSize + len(e.key) + len(e.value) }
 
 // appendLittleEndian appends the little-endian encoding of a fixed-size struct to b.
 func appendLittleEndian(b []byte, value any) []byte {

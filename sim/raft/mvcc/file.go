@@ -195,12 +195,12 @@ type sizeTracker struct {
 	versionBytes int64 // sum of leafBytesPerVersion over all versions
 }
 
-func (z *sizeTracker) clone() sizeTracker { return sizeTracker{z.file.clone(), z.versionBytes} }
+func (t *sizeTracker) clone() sizeTracker { return sizeTracker{t.file.clone(), t.versionBytes} }
 
-func (z *sizeTracker) add(kv *KeyValue) {
+func (t *sizeTracker) add(kv *KeyValue) {
 	size := leafElementSize(kv)
-	z.file.add(size)
-	z.versionBytes += leafBytesPerVersion(size)
+	t.file.add(size)
+	t.versionBytes += leafBytesPerVersion(size)
 }
 
 // leafElementSize returns the number of bytes that a version occupies in a leaf (api/mvccpb/kv.proto, v3.6).

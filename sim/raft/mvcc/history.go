@@ -132,8 +132,8 @@ const maxLagForSharing = 256
 func NewSharedHistory() *SharedHistory { return &SharedHistory{} }
 
 // intern returns a version equal to kv: the one that another store has recently created, or else a new one.
-func (v *SharedHistory) intern(kv, prev *KeyValue) *KeyValue {
-	recent := &v.recent[kv.ModRevision%maxLagForSharing]
+func (h *SharedHistory) intern(kv, prev *KeyValue) *KeyValue {
+	recent := &h.recent[kv.ModRevision%maxLagForSharing]
 	if sameVersion(recent.change.kv, kv) {
 		return recent.change.kv
 	}
@@ -146,8 +146,8 @@ func (v *SharedHistory) intern(kv, prev *KeyValue) *KeyValue {
 }
 
 // events returns the watch events for a transaction with the single change c. All watchers share the slice.
-func (v *SharedHistory) events(c *keyChange, withPrev bool) []Event {
-	recent := &v.recent[c.revision()%maxLagForSharing]
+func (h *SharedHistory) events(c *keyChange, withPrev bool) []Event {
+	recent := &h.recent[c.revision()%maxLagForSharing]
 	if recent.change != *c {
 		*recent = recentChange{change: *c}
 	}

@@ -18,58 +18,58 @@ type intervalIndex struct {
 }
 
 // getOrCreateGroup returns the group for a key range, creating it at the given store revision if needed.
-func (t *intervalIndex) getOrCreateGroup(s keyRange, revision int64) *watcherGroup {
-	g := t.groupsByRange[s]
+func (ii *intervalIndex) getOrCreateGroup(s keyRange, revision int64) *watcherGroup {
+	g := ii.groupsByRange[s]
 	if g == nil {
-		if t.groupsByRange == nil {
-			t.groupsByRange = map[keyRange]*watcherGroup{}
+		if ii.groupsByRange == nil {
+			ii.groupsByRange = map[keyRange]*watcherGroup{}
 		}
 		g = &watcherGroup{keyRange: s, lastChangeRevision: revision}
-		t.groupsByRange[s] = g
-		t.groups = append(t.groups, g)
-		t.stale = true
+		ii.groupsByRange[s] = g
+		ii.groups = append(ii.groups, g)
+		ii.stale = true
 	}
 	return g
 }
 
 // groupsContaining returns the groups whose key range contains key, sorted by start key.
-func (t *intervalIndex) groupsContaining(key string) []*watcherGroup {
-	if t.stale {
-		t.build()
+func (ii *intervalIndex) groupsContaining(key string) []*watcherGroup {
+	if ii.stale {
+		ii.build()
 	}
-	if i := t.lastFoundSegment; i+1 < len(t.boundaries) && t.boundaries[i] <= key && key < t.boundaries[i+1] {
-		return t.segments[i]
+	if i := ii.lastFoundSegment; i+1 < len(ii.boundaries) && ii.boundaries[i] <= key && key < ii.boundaries[i+1] {
+		return ii.segments[i]
 	}
-	i, exact := slices.BinarySearch(t.boundaries, key)
+	i, exact := slices.BinarySearch(ii.boundaries, key)
 	if !exact {
 		i--
 	}
 	if i < 0 {
 		return nil
 	}
-	t.lastFoundSegment = i
-	return t.segments[i]
+	ii.lastFoundSegment = i
+	return ii.segments[i]
 }
 
-func (t *intervalIndex) build() {
-	t.stale = false
-	slices.SortFunc(t.groups, func(a, b *watcherGroup) int {
+func (ii *intervalIndex) build() {
+	ii.stale = false
+	slices.SortFunc(ii.groups, func(a, b *watcherGroup) int {
 		return cmp.Or(cmp.Compare(a.keyRange.start, b.keyRange.start), cmp.Compare(a.keyRange.end, b.keyRange.end))
 	})
-	t.boundaries = t.boundaries[:0]
-	for _, g := range t.groups {
-		t.boundaries = append(t.boundaries, g.keyRange.start)
+	ii.boundaries = ii.boundaries[:0]
+	for _, g := range ii.groups {
+		ii.boundaries = append(ii.boundaries, g.keyRange.start)
 		if g.keyRange.end != "" {
-			t.boundaries = append(t.boundaries, g.keyRange.end)
+			ii.boundaries = append(ii.boundaries, g.keyRange.end)
 		}
 	}
-	slices.Sort(t.boundaries)
-	t.boundaries = slices.Compact(t.boundaries)
-	t.segments = make([][]*watcherGroup, len(t.boundaries))
-	for _, g := range t.groups {
-		i, _ := slices.BinarySearch(t.boundaries, g.keyRange.start)
-		for ; i < len(t.boundaries) && g.keyRange.contains(t.boundaries[i]); i++ {
-			t.segments[i] = append(t.segments[i], g)
+	slices.Sort(ii.boundaries)
+	ii.boundaries = slices.Compact(ii.boundaries)
+	ii.segments = make([][]*watcherGroup, len(ii.boundaries))
+	for _, g := range ii.groups {
+		i, _ := slices.BinarySearch(ii.boundaries, g.keyRange.start)
+		for ; i < len(ii.boundaries) && g.keyRange.contains(ii.boundaries[i]); i++ {
+			ii.segments[i] = append(ii.segments[i], g)
 		}
 	}
 }

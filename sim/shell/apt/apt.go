@@ -100,64 +100,64 @@ type transaction struct {
 	changedHeldPackages                  []string // held packages that would change
 }
 
-func (g *transaction) run(requests []string) int {
-	g.installedPackages = packages.Installed(g.Env.Machine)
+func (t *transaction) run(requests []string) int {
+	t.installedPackages = packages.Installed(t.Env.Machine)
 	for _, request := range requests {
 		if name, _, _ := strings.Cut(request, "="); slices.Contains(packages.KubernetesPackageNames(), name) {
-			g.requestedPackages = append(g.requestedPackages, name)
+			t.requestedPackages = append(t.requestedPackages, name)
 		}
 	}
 	// Real apt does not find a version without its package revision. Course notes and scenario files often omit the revision and mean to
 	// change only the named packages. So ksim appends it, changes only those packages, and prints the command that a real machine would need.
-	requests, completed := g.appendPackageRevisions(requests)
+	requests, completed := t.appendPackageRevisions(requests)
 	var others []packages.Package
 	if completed {
-		defer g.PrintAdvice(advice.ForVersionsWithoutRevision(requests, g.isUpgradeCommand))
+		defer t.PrintAdvice(advice.ForVersionsWithoutRevision(requests, t.isUpgradeCommand))
 	} else {
-		others = g.implicitUpgrades()
+		others = t.implicitUpgrades()
 	}
 	for _, p := range others {
 		requests = append(requests, p.Name)
 	}
-	g.Printf("Reading package lists... Done\nBuilding dependency tree... Done\nReading state information... Done\n")
+	t.Printf("Reading package lists... Done\nBuilding dependency tree... Done\nReading state information... Done\n")
 	for _, request := range requests {
-		if status := g.addPackageRequest(request); status != 0 {
+		if status := t.addPackageRequest(request); status != 0 {
 			return status
 		}
 	}
-	g.printSection("The following NEW packages will be installed:", g.newlyInstalled)
-	g.printSection("The following held packages will be changed:", g.changedHeldPackages)
-	g.printSection("The following packages will be upgraded:", g.upgraded)
-	g.printSection("The following packages will be DOWNGRADED:", g.downgraded)
-	g.Printf("%d upgraded, %d newly installed, ", len(g.upgraded), len(g.newlyInstalled))
-	if len(g.downgraded) > 0 {
-		g.Printf("%d downgraded, ", len(g.downgraded))
+	t.printSection("The following NEW packages will be installed:", t.newlyInstalled)
+	t.printSection("The following held packages will be changed:", t.changedHeldPackages)
+	t.printSection("The following packages will be upgraded:", t.upgraded)
+	t.printSection("The following packages will be DOWNGRADED:", t.downgraded)
+	t.Printf("%d upgraded, %d newly installed, ", len(t.upgraded), len(t.newlyInstalled))
+	if len(t.downgraded) > 0 {
+		t.Printf("%d downgraded, ", len(t.downgraded))
 	}
-	g.Printf("0 to remove and 0 not upgraded.\n")
+	t.Printf("0 to remove and 0 not upgraded.\n")
 	switch {
-	case len(g.changedHeldPackages) > 0 && !g.allowHeld && g.assumeYes:
-		return g.Failf(exitFailed, "E: Held packages were changed and -y was used without --allow-change-held-packages.")
-	case len(g.downgraded) > 0 && g.assumeYes && !g.allowDowngrades:
-		return g.Failf(exitFailed, "E: Packages were downgraded and -y was used without --allow-downgrades.")
-	case len(g.packagesToInstall) == 0:
+	case len(t.changedHeldPackages) > 0 && !t.allowHeld && t.assumeYes:
+		return t.Failf(exitFailed, "E: Held packages were changed and -y was used without --allow-change-held-packages.")
+	case len(t.downgraded) > 0 && t.assumeYes && !t.allowDowngrades:
+		return t.Failf(exitFailed, "E: Packages were downgraded and -y was used without --allow-downgrades.")
+	case len(t.packagesToInstall) == 0:
 		return 0
-	case (len(g.changedHeldPackages) > 0 && !g.allowHeld || len(g.downgraded) > 0) && !g.assumeYes && !g.confirm():
-		return g.Failf(1, "Abort.")
+	case (len(t.changedHeldPackages) > 0 && !t.allowHeld || len(t.downgraded) > 0) && !t.assumeYes && !t.confirm():
+		return t.Failf(1, "Abort.")
 	}
-	status := g.install()
-	if status == 0 && g.exceedsRequestedMinor(others) {
-		g.PrintAdvice(advice.ForUnintendedPackageUpgrade(others))
+	status := t.install()
+	if status == 0 && t.exceedsRequestedMinor(others) {
+		t.PrintAdvice(advice.ForUnintendedPackageUpgrade(others))
 	}
 	return status
 }
 
 // appendPackageRevisions appends the package revision to each request such as kubeadm=1.13.0, if the repository has that
 // release. It reports whether it changed any request.
-func (g *transaction) appendPackageRevisions(requests []string) (result []string, completed bool) {
+func (t *transaction) appendPackageRevisions(requests []string) (result []string, completed bool) {
 	for _, request := range requests {
 		name, version, _ := strings.Cut(request, "=")
 		if slices.Contains(packages.KubernetesPackageNames(), name) && version != "" && !strings.ContainsAny(version, "-*") {
-			if full := findVersion(g.Env.Machine, name, version+"-*"); full != "" {
+			if full := findVersion(t.Env.Machine, name, version+"-*"); full != "" {
 				request, completed = name+"="+full, true
 			}
 		}
@@ -168,13 +168,13 @@ func (g *transaction) appendPackageRevisions(requests []string) (result []string
 
 // implicitUpgrades returns the installed packages that are upgraded without being named. apt-get upgrade moves every
 // package that is not held to its newest version, even if the command line names specific packages.
-func (g *transaction) implicitUpgrades() []packages.Package {
-	if !g.isUpgradeCommand {
+func (t *transaction) implicitUpgrades() []packages.Package {
+	if !t.isUpgradeCommand {
 		return nil
 	}
 	var others []packages.Package
-	for _, p := range g.installedPackages {
-		if !p.Held && !slices.Contains(g.requestedPackages, p.Name) && candidateVersion(g.Env.Machine, p.Name) != p.Version {
+	for _, p := range t.installedPackages {
+		if !p.Held && !slices.Contains(t.requestedPackages, p.Name) && candidateVersion(t.Env.Machine, p.Name) != p.Version {
 			others = append(others, p)
 		}
 	}
@@ -182,30 +182,30 @@ func (g *transaction) implicitUpgrades() []packages.Package {
 }
 
 // exceedsRequestedMinor reports whether the other packages ended up at a later minor release than the first requested package.
-func (g *transaction) exceedsRequestedMinor(others []packages.Package) bool {
-	if len(others) == 0 || len(g.requestedPackages) == 0 || g.findInstalled(g.requestedPackages[0]) == nil {
+func (t *transaction) exceedsRequestedMinor(others []packages.Package) bool {
+	if len(others) == 0 || len(t.requestedPackages) == 0 || t.findInstalled(t.requestedPackages[0]) == nil {
 		return false
 	}
-	return releaseOfPackageVersion(g.findInstalled(others[0].Name).Version).Minor >
-		releaseOfPackageVersion(g.findInstalled(g.requestedPackages[0]).Version).Minor
+	return releaseOfPackageVersion(t.findInstalled(others[0].Name).Version).Minor >
+		releaseOfPackageVersion(t.findInstalled(t.requestedPackages[0]).Version).Minor
 }
 
 // confirm asks the user whether to continue.
-func (g *transaction) confirm() bool {
-	answer := g.Confirm(g.Proc, g.Stdout, "Do you want to continue? [Y/n] ")
+func (t *transaction) confirm() bool {
+	answer := t.Confirm(t.Proc, t.Stdout, "Do you want to continue? [Y/n] ")
 	return answer == "" || strings.HasPrefix(strings.ToLower(answer), "y")
 }
 
-func (g *transaction) printSection(title string, names []string) {
+func (t *transaction) printSection(title string, names []string) {
 	if len(names) > 0 {
-		g.Printf("%s\n  %s\n", title, strings.Join(names, " "))
+		t.Printf("%s\n  %s\n", title, strings.Join(names, " "))
 	}
 }
 
-func (g *transaction) findInstalled(name string) *packages.Package {
-	for i := range g.installedPackages {
-		if g.installedPackages[i].Name == name {
-			return &g.installedPackages[i]
+func (t *transaction) findInstalled(name string) *packages.Package {
+	for i := range t.installedPackages {
+		if t.installedPackages[i].Name == name {
+			return &t.installedPackages[i]
 		}
 	}
 	return nil
@@ -216,52 +216,52 @@ var preinstalledPackages = []string{"apt-transport-https", "ca-certificates", "c
 
 // addPackageRequest adds one package request to the transaction. It returns a nonzero exit status if the request cannot be
 // satisfied.
-func (g *transaction) addPackageRequest(request string) int {
+func (t *transaction) addPackageRequest(request string) int {
 	name, version, given := strings.Cut(request, "=")
-	found := candidateVersion(g.Env.Machine, name)
+	found := candidateVersion(t.Env.Machine, name)
 	switch {
 	case slices.Contains(preinstalledPackages, name):
-		g.Printf("%s is already the newest version.\n", name)
+		t.Printf("%s is already the newest version.\n", name)
 		return 0
 	case name == packages.EtcdClientPackage:
 		found = packages.EtcdClientVersion
 	case !slices.Contains(packages.KubernetesPackageNames(), name):
-		return g.Refusef(exitFailed, "E: Unable to locate package %s (ksim has only kubeadm, kubelet and kubectl)", name)
+		return t.Refusef(exitFailed, "E: Unable to locate package %s (ksim has only kubeadm, kubelet and kubectl)", name)
 	case found == "":
-		return g.Failf(exitFailed, "E: Unable to locate package %s", name)
+		return t.Failf(exitFailed, "E: Unable to locate package %s", name)
 	case given:
-		found = findVersion(g.Env.Machine, name, version)
+		found = findVersion(t.Env.Machine, name, version)
 	}
 	if found == "" {
-		g.Printf("Package %s is not available, but is referred to by another package.\n"+
+		t.Printf("Package %s is not available, but is referred to by another package.\n"+
 			"This may mean that the package is missing, has been obsoleted, or\n"+
 			"is only available from another source\n\n", name)
-		g.Failf(0, "E: Version '%s' for '%s' was not found", version, name)
-		g.PrintAdvice(advice.ForMissingPackageVersion(g.Env.Machine, version, g.requestedPackages))
+		t.Failf(0, "E: Version '%s' for '%s' was not found", version, name)
+		t.PrintAdvice(advice.ForMissingPackageVersion(t.Env.Machine, version, t.requestedPackages))
 		return exitFailed
 	}
-	now := g.findInstalled(name)
+	now := t.findInstalled(name)
 	switch {
-	case now == nil && g.onlyUpgrade:
-		g.Printf("Skipping %s, it is not installed and only upgrades are requested.\n", name)
+	case now == nil && t.onlyUpgrade:
+		t.Printf("Skipping %s, it is not installed and only upgrades are requested.\n", name)
 		return 0
-	case now == nil && g.isUpgradeCommand && !given:
+	case now == nil && t.isUpgradeCommand && !given:
 		return 0
 	case now == nil:
-		g.newlyInstalled = append(g.newlyInstalled, name)
-	case now.Version == found && g.reinstall:
+		t.newlyInstalled = append(t.newlyInstalled, name)
+	case now.Version == found && t.reinstall:
 	case now.Version == found:
-		g.Printf("%s is already the newest version (%s).\n", name, found)
+		t.Printf("%s is already the newest version (%s).\n", name, found)
 		return 0
 	case isOlderVersion(found, now.Version):
-		g.downgraded = append(g.downgraded, name)
+		t.downgraded = append(t.downgraded, name)
 	default:
-		g.upgraded = append(g.upgraded, name)
+		t.upgraded = append(t.upgraded, name)
 	}
 	if now != nil && now.Held {
-		g.changedHeldPackages = append(g.changedHeldPackages, name)
+		t.changedHeldPackages = append(t.changedHeldPackages, name)
 	}
-	g.packagesToInstall = append(g.packagesToInstall, packages.Package{Name: name, Version: found, Held: now != nil && now.Held})
+	t.packagesToInstall = append(t.packagesToInstall, packages.Package{Name: name, Version: found, Held: now != nil && now.Held})
 	return 0
 }
 
@@ -279,26 +279,26 @@ func releaseOfPackageVersion(version string) *api.Release {
 	return r
 }
 
-func (g *transaction) install() int {
-	g.Proc.Sleep(packageDownloadDuration)
-	g.Printf("Fetched %d packages\n", len(g.packagesToInstall))
-	for _, p := range g.packagesToInstall {
-		if now := g.findInstalled(p.Name); now != nil {
-			g.Printf("Preparing to unpack .../%s_%s_amd64.deb ...\nUnpacking %s (%s) over (%s) ...\n", p.Name, p.Version, p.Name,
+func (t *transaction) install() int {
+	t.Proc.Sleep(packageDownloadDuration)
+	t.Printf("Fetched %d packages\n", len(t.packagesToInstall))
+	for _, p := range t.packagesToInstall {
+		if now := t.findInstalled(p.Name); now != nil {
+			t.Printf("Preparing to unpack .../%s_%s_amd64.deb ...\nUnpacking %s (%s) over (%s) ...\n", p.Name, p.Version, p.Name,
 				p.Version, now.Version)
 			*now = p
 		} else {
-			g.Printf("Selecting previously unselected package %s.\nUnpacking %s (%s) ...\n", p.Name, p.Name, p.Version)
-			g.installedPackages = append(g.installedPackages, p)
+			t.Printf("Selecting previously unselected package %s.\nUnpacking %s (%s) ...\n", p.Name, p.Name, p.Version)
+			t.installedPackages = append(t.installedPackages, p)
 		}
 	}
-	g.Proc.Sleep(packageSetupDuration)
-	if packages.WriteDpkgStatus(g.Env.Machine, g.installedPackages) != nil {
-		return g.Failf(exitFailed, "E: You don't have enough free space in /var/cache/apt/archives/.")
+	t.Proc.Sleep(packageSetupDuration)
+	if packages.WriteDpkgStatus(t.Env.Machine, t.installedPackages) != nil {
+		return t.Failf(exitFailed, "E: You don't have enough free space in /var/cache/apt/archives/.")
 	}
-	for _, p := range g.packagesToInstall {
-		packages.Unpack(g.Env.Machine, p)
-		g.Printf("Setting up %s (%s) ...\n", p.Name, p.Version)
+	for _, p := range t.packagesToInstall {
+		packages.Unpack(t.Env.Machine, p)
+		t.Printf("Setting up %s (%s) ...\n", p.Name, p.Version)
 	}
 	return 0
 }

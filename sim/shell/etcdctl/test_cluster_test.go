@@ -67,44 +67,44 @@ func newTestCluster(t *testing.T) *testCluster {
 	return r
 }
 
-func (r *testCluster) Kernel() *sim.Kernel             { return r.kernel }
-func (r *testCluster) Supervisor() *program.Supervisor { return &r.supervisor }
-func (r *testCluster) Spec() *spec.ClusterSpec {
-	return &spec.ClusterSpec{KubernetesVersion: r.release, Servers: spec.NumberedMachines("cp", r.controlPlanes, nil, spec.RoleControlPlane)}
+func (c *testCluster) Kernel() *sim.Kernel             { return c.kernel }
+func (c *testCluster) Supervisor() *program.Supervisor { return &c.supervisor }
+func (c *testCluster) Spec() *spec.ClusterSpec {
+	return &spec.ClusterSpec{KubernetesVersion: c.release, Servers: spec.NumberedMachines("cp", c.controlPlanes, nil, spec.RoleControlPlane)}
 }
-func (r *testCluster) Machine(name string) *hardware.Machine {
-	return r.machine.Datacenter().Machine(name)
+func (c *testCluster) Machine(name string) *hardware.Machine {
+	return c.machine.Datacenter().Machine(name)
 }
 
 // useRelease installs the etcd programs of a Kubernetes release. The running members keep their version.
-func (r *testCluster) useRelease(name string) {
+func (c *testCluster) useRelease(name string) {
 	release, err := api.ParseRelease(name)
-	require.NoError(r.t, err)
-	r.release = name
-	packages.InstallBinaries(r.machine, release, "etcd")
+	require.NoError(c.t, err)
+	c.release = name
+	packages.InstallBinaries(c.machine, release, "etcd")
 }
 
-func (r *testCluster) sleep(d time.Duration) {
-	require.NoError(r.t, r.kernel.RunUntil(r.kernel.Now().Add(d)))
+func (c *testCluster) sleep(d time.Duration) {
+	require.NoError(c.t, c.kernel.RunUntil(c.kernel.Now().Add(d)))
 }
 
-func (r *testCluster) writeFile(name, text string) {
-	require.NoError(r.t, r.machine.Disk().WriteFile(workDir+"/"+name, []byte(text)))
+func (c *testCluster) writeFile(name, text string) {
+	require.NoError(c.t, c.machine.Disk().WriteFile(workDir+"/"+name, []byte(text)))
 }
 
 func peerURL(n int) string { return fmt.Sprintf("https://127.0.0.1:%d", 27400+2*n) }
 
 // start starts member n with the given --initial-cluster-state. A joining member lists all members that it expects to
 // find.
-func (r *testCluster) start(n int, state string) {
+func (c *testCluster) start(n int, state string) {
 	var cluster []string
 	for i := 1; i <= max(3, n); i++ {
 		cluster = append(cluster, fmt.Sprintf("etcd-%d=%s", i, peerURL(i)))
 	}
-	r.startMemberWithFlags(n, state, strings.Join(cluster, ","), "etcd-"+strconv.Itoa(n))
+	c.startMemberWithFlags(n, state, strings.Join(cluster, ","), "etcd-"+strconv.Itoa(n))
 }
 
-func (r *testCluster) startMemberWithFlags(n int, state, cluster, data string) {
+func (c *testCluster) startMemberWithFlags(n int, state, cluster, data string) {
 	client := fmt.Sprintf("https://127.0.0.1:%d", 27399+2*n)
 	argv := []string{"--ksim-version=3.6.16", "--name=etcd-" + strconv.Itoa(n), "--data-dir=" + workDir + "/" + data,
 		"--listen-client-urls=" + client, "--advertise-client-urls=" + client, "--listen-peer-urls=" + peerURL(n),
@@ -112,18 +112,18 @@ func (r *testCluster) startMemberWithFlags(n int, state, cluster, data string) {
 		"--initial-cluster-token=a2", // with this token, the member IDs sort like the recorded ones
 		"--cert-file=" + workDir + "/server.crt", "--key-file=" + workDir + "/server.key", "--peer-auto-tls",
 		"--trusted-ca-file=" + workDir + "/ca.crt", "--client-cert-auth"}
-	r.members[n] = r.machine.StartProcess("etcd", func(p *hardware.Process) { raft.MainWithLogSink(p, argv, r.memberLogSink(n)) })
+	c.members[n] = c.machine.StartProcess("etcd", func(p *hardware.Process) { raft.MainWithLogSink(p, argv, c.memberLogSink(n)) })
 }
 
 // memberLogSink returns a logger that writes member n's log to a file, as the recording script did.
-func (r *testCluster) memberLogSink(n int) func(*logline.Line) {
+func (c *testCluster) memberLogSink(n int) func(*logline.Line) {
 	name := fmt.Sprintf("%s/etcd-%d.log", workDir, n)
-	before, _ := r.machine.Disk().ReadFile(name)
+	before, _ := c.machine.Disk().ReadFile(name)
 	lines := []fmt.Stringer{bytes.NewBuffer(before)}
 	return func(line *logline.Line) {
 		lines = append(lines, line)
 		written := lines
-		_ = r.machine.Disk().Write(name, &hardware.LazyFileText{Generate: func() []byte { // cannot fail: the disk is not full
+		_ = c.machine.Disk().Write(name, &hardware.LazyFileText{Generate: func() []byte { // cannot fail: the disk is not full
 			text := written[0].String()
 			for _, l := range written[1:] {
 				text += l.String() + "\n"
@@ -136,61 +136,61 @@ func (r *testCluster) memberLogSink(n int) func(*logline.Line) {
 
 // startSmallQuotaMember replaces all members with one that has no TLS and a 1 MB quota, for the recordings of a full
 // database.
-func (r *testCluster) startSmallQuotaMember() {
-	for n := range r.members {
-		r.kill(n)
+func (c *testCluster) startSmallQuotaMember() {
+	for n := range c.members {
+		c.kill(n)
 	}
-	r.startMemberWithoutTLS("small", 27421, "--quota-backend-bytes=1000000")
-	r.mustRun("unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY")
+	c.startMemberWithoutTLS("small", 27421, "--quota-backend-bytes=1000000")
+	c.mustRun("unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY")
 }
 
 // startMemberWithoutTLS starts a member without TLS and makes it the only endpoint.
-func (r *testCluster) startMemberWithoutTLS(name string, port int, more ...string) {
+func (c *testCluster) startMemberWithoutTLS(name string, port int, more ...string) {
 	client, peer := fmt.Sprintf("http://127.0.0.1:%d", port), fmt.Sprintf("http://127.0.0.1:%d", port+1)
 	argv := append([]string{"--ksim-version=3.6.16", "--name=" + name, "--data-dir=" + workDir + "/" + name,
 		"--listen-client-urls=" + client, "--advertise-client-urls=" + client, "--listen-peer-urls=" + peer,
 		"--initial-advertise-peer-urls=" + peer, "--initial-cluster=" + name + "=" + peer}, more...)
-	r.machine.StartProcess("etcd", func(p *hardware.Process) { raft.Main(p, argv) })
-	r.mustRun("export ETCDCTL_ENDPOINTS=" + client)
-	r.sleep(3 * time.Second)
+	c.machine.StartProcess("etcd", func(p *hardware.Process) { raft.Main(p, argv) })
+	c.mustRun("export ETCDCTL_ENDPOINTS=" + client)
+	c.sleep(3 * time.Second)
 }
 
-func (r *testCluster) kill(n int) { r.members[n].Signal(hardware.SIGKILL) }
+func (c *testCluster) kill(n int) { c.members[n].Signal(hardware.SIGKILL) }
 
-func (r *testCluster) etcdServer(n int) *raft.Server {
-	s, _ := r.members[n].ObservableState().(*raft.Server)
+func (c *testCluster) etcdServer(n int) *raft.Server {
+	s, _ := c.members[n].ObservableState().(*raft.Server)
 	return s
 }
 
 // makeLeader moves leadership to member n.
-func (r *testCluster) makeLeader(n int) {
-	r.mustRun(fmt.Sprintf("etcdctl move-leader %x || true", r.etcdServer(n).MemberID()))
-	r.sleep(time.Second)
+func (c *testCluster) makeLeader(n int) {
+	c.mustRun(fmt.Sprintf("etcdctl move-leader %x || true", c.etcdServer(n).MemberID()))
+	c.sleep(time.Second)
 }
 
-func (r *testCluster) removeUnstartedMembers() {
+func (c *testCluster) removeUnstartedMembers() {
 	for range 2 {
-		r.runCommand("etcdctl member remove $(etcdctl member list | grep unstarted | head -1 | cut -d, -f1)")
+		c.runCommand("etcdctl member remove $(etcdctl member list | grep unstarted | head -1 | cut -d, -f1)")
 	}
 }
 
 // writeCorruptFiles creates the damaged files that the recording script derived from snap.db.
-func (r *testCluster) writeCorruptFiles() {
-	disk := r.machine.Disk()
+func (c *testCluster) writeCorruptFiles() {
+	disk := c.machine.Disk()
 	disk.MakeDir(workDir + "/rest-empty")
 	content, err := disk.Read(workDir + "/snap.db")
-	require.NoError(r.t, err)
+	require.NoError(c.t, err)
 	saved := content.(*raft.Database)
-	require.NoError(r.t, disk.Write(workDir+"/bad.db", saved.DamagedCopy()))
-	require.NoError(r.t, disk.Write(workDir+"/short.db", saved.WithoutHash()))
-	require.NoError(r.t, disk.Write(workDir+"/copied.db", saved.WithoutHash()))
-	r.writeFile("garbage.db", strings.Repeat("x", 3000))
-	r.writeFile("big.txt", strings.Repeat("x", 200000))
+	require.NoError(c.t, disk.Write(workDir+"/bad.db", saved.DamagedCopy()))
+	require.NoError(c.t, disk.Write(workDir+"/short.db", saved.WithoutHash()))
+	require.NoError(c.t, disk.Write(workDir+"/copied.db", saved.WithoutHash()))
+	c.writeFile("garbage.db", strings.Repeat("x", 3000))
+	c.writeFile("big.txt", strings.Repeat("x", 200000))
 }
 
-func (r *testCluster) mustRun(command string) {
-	stdout, stderr, exit := r.runCommand(command)
-	require.Zero(r.t, exit, "%s\n%s%s", command, stdout, stderr)
+func (c *testCluster) mustRun(command string) {
+	stdout, stderr, exit := c.runCommand(command)
+	require.Zero(c.t, exit, "%s\n%s%s", command, stdout, stderr)
 }
 
 var (
@@ -202,10 +202,10 @@ var (
 )
 
 // runCommand runs a recorded command line, emulating the parts that the simulated shell cannot run.
-func (r *testCluster) runCommand(command string) (stdout, stderr string, exit int) {
+func (c *testCluster) runCommand(command string) (stdout, stderr string, exit int) {
 	for _, m := range pidFilePattern.FindAllStringSubmatch(killMemberCommandPattern.FindString(command), -1) {
 		n, _ := strconv.Atoi(m[1])
-		r.kill(n)
+		c.kill(n)
 	}
 	command = killMemberCommandPattern.ReplaceAllString(command, "")
 	command = strings.TrimPrefix(command, `head -c 200000 /dev/zero | tr '\0' x > big.txt; `)
@@ -215,13 +215,13 @@ func (r *testCluster) runCommand(command string) (stdout, stderr string, exit in
 		if data == "" {
 			data = "etcd-" + m[1]
 		}
-		r.startMemberWithFlags(n, m[2], m[3], data)
+		c.startMemberWithFlags(n, m[2], m[3], data)
 		command = startMemberCommandPattern.ReplaceAllString(command, "")
 	}
 	command = awkCommandPattern.ReplaceAllStringFunc(command, func(text string) string {
 		m := awkCommandPattern.FindStringSubmatch(text)
 		for n := 1; n <= 3; n++ {
-			if s := r.etcdServer(n); s != nil && fmt.Sprint(s.Role() == "leader") == m[1] {
+			if s := c.etcdServer(n); s != nil && fmt.Sprint(s.Role() == "leader") == m[1] {
 				return map[string]string{"1": fmt.Sprintf("https://127.0.0.1:%d", 27399+2*n),
 					"2": fmt.Sprintf("%x", s.MemberID())}[m[2]]
 			}
@@ -229,23 +229,23 @@ func (r *testCluster) runCommand(command string) (stdout, stderr string, exit in
 		return text
 	})
 	if m := backgroundWatchCommandPattern.FindStringSubmatch(command); m != nil {
-		watch := shell.NewSession(r, "vm")
-		watch.Environment = r.session.Environment.Clone()
-		a, b := watch.Run(m[1]), r.session.Run("sleep 1; "+m[2])
-		first, second := r.await(b), r.await(a)
+		watch := shell.NewSession(c, "vm")
+		watch.Environment = c.session.Environment.Clone()
+		a, b := watch.Run(m[1]), c.session.Run("sleep 1; "+m[2])
+		first, second := c.await(b), c.await(a)
 		return first.Stdout + second.Stdout, first.Stderr + second.Stderr, 0
 	}
-	result := r.await(r.session.Run(command))
+	result := c.await(c.session.Run(command))
 	return result.Stdout, result.Stderr, result.ExitStatus
 }
 
-func (r *testCluster) await(f *sim.Future[shell.Result]) shell.Result {
+func (c *testCluster) await(f *sim.Future[shell.Result]) shell.Result {
 	var done *shell.Result
-	f.Then(r.kernel.Root(), func(result shell.Result, _ error) { done = &result })
-	for end := r.kernel.Now().Add(time.Minute); done == nil; {
-		_, err := r.kernel.Step()
-		require.NoError(r.t, err)
-		require.Less(r.t, r.kernel.Now(), end, "the command hangs")
+	f.Then(c.kernel.Root(), func(result shell.Result, _ error) { done = &result })
+	for end := c.kernel.Now().Add(time.Minute); done == nil; {
+		_, err := c.kernel.Step()
+		require.NoError(c.t, err)
+		require.Less(c.t, c.kernel.Now(), end, "the command hangs")
 	}
 	return *done
 }

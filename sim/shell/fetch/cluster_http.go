@@ -94,17 +94,17 @@ func resolveClusterAddresses(c *programCall, u *url.URL) (addresses []string, in
 }
 
 // displayURL returns the URL as curl and wget print it.
-func (a *httpRequest) displayURL() string {
-	u := *a.url
+func (h *httpRequest) displayURL() string {
+	u := *h.url
 	u.Path = "/" + strings.TrimPrefix(u.Path, "/")
 	return u.String()
 }
 
-func (a *httpRequest) port() int {
-	if n, err := strconv.Atoi(a.url.Port()); err == nil {
+func (h *httpRequest) port() int {
+	if n, err := strconv.Atoi(h.url.Port()); err == nil {
 		return n
 	}
-	switch a.url.Scheme {
+	switch h.url.Scheme {
 	case "https":
 		return 443
 	case "http":
@@ -121,45 +121,45 @@ func isTLSPort(port int) bool {
 
 // do sends the request from a process on the machine and waits for the response. It fails with a network error from
 // package hardware, sim.ErrTimeout, a certificateProblem, a tlsAlert, errNotTLS, or an error for a missing certificate file.
-func (a *httpRequest) do() (r httpResponse, err error) {
-	request, write, err := a.apiRequest()
+func (h *httpRequest) do() (r httpResponse, err error) {
+	request, write, err := h.apiRequest()
 	if err != nil {
 		return r, err
 	}
 	var answer any
-	a.RunAsProcess(a.Args[0], func(p *hardware.Process, proc *sim.Proc) int {
-		answer, err = a.send(p, proc, request)
+	h.RunAsProcess(h.Args[0], func(p *hardware.Process, proc *sim.Proc) int {
+		answer, err = h.send(p, proc, request)
 		return 0
 	})
-	ReportUnmodeledPort(a.Env.Machine, strconv.Itoa(a.port()), err)
-	if _, isAPIServer := answer.(*api.Response); err == nil && isAPIServer && a.invalidRequestErr != nil {
-		err = a.invalidRequestErr
+	ReportUnmodeledPort(h.Env.Machine, strconv.Itoa(h.port()), err)
+	if _, isAPIServer := answer.(*api.Response); err == nil && isAPIServer && h.invalidRequestErr != nil {
+		err = h.invalidRequestErr
 	}
 	var refused *apierrors.StatusError
 	var rejected *hardware.HandshakeError
-	tls := isTLSPort(a.port())
+	tls := isTLSPort(h.port())
 	// etcd has already checked the scheme against its own URLs, so do not infer TLS from the port.
 	if _, isEtcd := answer.(*raft.HealthResponse); isEtcd && tls {
-		tls = a.url.Scheme == "https"
+		tls = h.url.Scheme == "https"
 	}
 	switch {
 	case errors.Is(err, hardware.ErrNotTLS):
 		return r, errNotTLS
 	case errors.As(err, &rejected) && !rejected.RejectedByClient:
-		return r, a.alertFor(rejected.ServerErr)
+		return r, h.alertFor(rejected.ServerErr)
 	case rejected != nil:
-		return r, a.certificateError(err)
+		return r, h.certificateError(err)
 	case err != nil && !errors.As(err, &refused):
 		return r, err
-	case a.url.Scheme == "https" && !tls:
+	case h.url.Scheme == "https" && !tls:
 		return r, errNotTLS
-	case a.url.Scheme == "https" && !a.insecure && a.rootCAs == nil:
+	case h.url.Scheme == "https" && !h.insecure && h.rootCAs == nil:
 		return r, errUnknownCA
-	case a.url.Scheme == "http" && tls:
+	case h.url.Scheme == "http" && tls:
 		r.status, r.body = 400, "Client sent an HTTP request to an HTTPS server.\n"
 		return r, nil
 	case refused != nil:
-		a.Env.ReportIfRefusal(err, "")
+		h.Env.ReportIfRefusal(err, "")
 		status := refused.Status()
 		status.Kind, status.APIVersion = "Status", "v1"
 		text, _ := json.MarshalIndent(status, "", "  ") // cannot fail: a Status is always serializable
@@ -179,8 +179,8 @@ func (a *httpRequest) do() (r httpResponse, err error) {
 		r.server = found.ServerHeader
 		r.unmodeledContainerImage = found.UnmodeledImage
 	case *api.Response:
-		if a.port() == kubeProxyHealthPort {
-			a.Env.Machine.ReportUnmodeled("kube-proxy answers with plain text on port 10256",
+		if h.port() == kubeProxyHealthPort {
+			h.Env.Machine.ReportUnmodeled("kube-proxy answers with plain text on port 10256",
 				"a real one answers with the time of its last sync in JSON, and with status 503 if it is unhealthy")
 		}
 		r.status = found.Status
@@ -206,18 +206,18 @@ const (
 
 // send sends the request to the first of the host's addresses that accepts a connection. It splits the connect timeout among the addresses
 // as curl does, even for wget.
-func (a *httpRequest) send(p *hardware.Process, proc *sim.Proc, request *api.Request) (answer any, err error) {
+func (h *httpRequest) send(p *hardware.Process, proc *sim.Proc, request *api.Request) (answer any, err error) {
 	m := p.Machine()
-	addresses := m.Datacenter().ResolveDNS(m.LookupHostsFile(a.addresses[0])).Addresses
+	addresses := m.Datacenter().ResolveDNS(m.LookupHostsFile(h.addresses[0])).Addresses
 	if len(addresses) == 0 {
-		addresses = a.addresses
+		addresses = h.addresses
 	}
 	connectLimit := curlDefaultConnectTimeout
-	if a.connectTimeout > 0 {
-		connectLimit = a.connectTimeout
+	if h.connectTimeout > 0 {
+		connectLimit = h.connectTimeout
 	}
-	if a.timeout > 0 {
-		connectLimit = min(connectLimit, a.timeout)
+	if h.timeout > 0 {
+		connectLimit = min(connectLimit, h.timeout)
 	}
 	began := proc.Now()
 	for i, address := range addresses {
@@ -232,7 +232,7 @@ func (a *httpRequest) send(p *hardware.Process, proc *sim.Proc, request *api.Req
 		connected := false
 		transport := hardware.NewTransport(p, hardware.TransportConfig{DialTimeout: min(share, synTimeout),
 			OnConnectionLost: func(error) { connected = true }}) // transport.Close also calls this, so it runs for every connection that was established
-		answer, err = transport.Do(proc, fmt.Sprintf("%s:%d", address, a.port()), request, max(a.timeout-elapsed, 0))
+		answer, err = transport.Do(proc, fmt.Sprintf("%s:%d", address, h.port()), request, max(h.timeout-elapsed, 0))
 		transport.Close()
 		if connected || !hardware.IsConnectionError(err) {
 			break
@@ -257,44 +257,44 @@ func ReportUnmodeledPort(m *hardware.Machine, port string, err error) {
 
 // apiRequest converts the request to an api.Request, which the other simulated servers also accept. It also returns a function that
 // renders the response body.
-func (a *httpRequest) apiRequest() (*api.Request, func(*api.Response) string, error) {
-	path := a.url.EscapedPath()
+func (h *httpRequest) apiRequest() (*api.Request, func(*api.Response) string, error) {
+	path := h.url.EscapedPath()
 	if path == "" {
 		path = "/"
 	}
-	if a.url.RawQuery != "" {
-		path += "?" + a.url.RawQuery
+	if h.url.RawQuery != "" {
+		path += "?" + h.url.RawQuery
 	}
-	r, write, err := a.newAPIRequest(path)
+	r, write, err := h.newAPIRequest(path)
 	if err != nil {
 		return nil, nil, err
 	}
-	r.UserAgent = a.userAgent
+	r.UserAgent = h.userAgent
 	r.FromUserProgram = true
-	r.Machine = a.Env.Machine.Name
+	r.Machine = h.Env.Machine.Name
 	r.User = "system:anonymous"
 	r.Impersonate = &api.Impersonation{User: "system:anonymous", Groups: []string{"system:unauthenticated"}}
-	if a.token != "" {
-		r.Token, r.Impersonate = a.token, nil
+	if h.token != "" {
+		r.Token, r.Impersonate = h.token, nil
 	}
-	if a.url.Scheme != "https" {
+	if h.url.Scheme != "https" {
 		return r, write, nil
 	}
-	client := &hardware.TLSClient{RootCAs: a.rootCAs, SkipVerify: a.insecure}
-	if a.cert != "" {
-		if client.Chain, err = a.loadClientCertificate(); err != nil {
+	client := &hardware.TLSClient{RootCAs: h.rootCAs, SkipVerify: h.insecure}
+	if h.cert != "" {
+		if client.Chain, err = h.loadClientCertificate(); err != nil {
 			return nil, nil, err
 		}
 		r.User, r.Groups = client.Chain[0].NameAndOrganizations()
 		r.Impersonate = nil
 	}
-	r.TLS = client.To(a.Env.Machine, a.url.Host)
+	r.TLS = client.To(h.Env.Machine, h.url.Host)
 	return r, write, nil
 }
 
 // loadClientCertificate reads the client's certificate and key, and fails with curl's messages.
-func (a *httpRequest) loadClientCertificate() (hardware.Certificates, error) {
-	cert, err := a.Env.Machine.Disk().ReadFile(a.Env.PathOnMachine(a.cert))
+func (h *httpRequest) loadClientCertificate() (hardware.Certificates, error) {
+	cert, err := h.Env.Machine.Disk().ReadFile(h.Env.PathOnMachine(h.cert))
 	why := "error:80000002:system library::No such file or directory"
 	if err == nil {
 		_, err = hardware.ParseCertificate(cert)
@@ -302,11 +302,11 @@ func (a *httpRequest) loadClientCertificate() (hardware.Certificates, error) {
 	}
 	if err != nil {
 		return nil, fmt.Errorf("could not load PEM client certificate from %s, OpenSSL error %s, (no key found, wrong pass phrase, or "+
-			"wrong file format?)", a.cert, why)
+			"wrong file format?)", h.cert, why)
 	}
-	keyFile := cmp.Or(a.keyFile, a.cert)
+	keyFile := cmp.Or(h.keyFile, h.cert)
 	// ignore the error: curl prints the same message for a missing key as for an invalid one.
-	key, _ := a.Env.Machine.Disk().ReadFile(a.Env.PathOnMachine(keyFile))
+	key, _ := h.Env.Machine.Disk().ReadFile(h.Env.PathOnMachine(keyFile))
 	chain, err := hardware.ParseKeyPair(cert, key)
 	if err != nil {
 		return nil, fmt.Errorf("unable to set private key file: '%s' type PEM", keyFile)
@@ -315,7 +315,7 @@ func (a *httpRequest) loadClientCertificate() (hardware.Certificates, error) {
 }
 
 // certificateError translates an error from verifying the server's certificate into the message that curl prints for it.
-func (a *httpRequest) certificateError(err error) error {
+func (h *httpRequest) certificateError(err error) error {
 	switch {
 	case errors.Is(err, hardware.ErrUnknownAuthority):
 		return errUnknownCA
@@ -326,13 +326,13 @@ func (a *httpRequest) certificateError(err error) error {
 	case errors.Is(err, hardware.ErrIncompatibleUsage):
 		return certificateProblem("SSL certificate problem: unsuitable certificate purpose")
 	}
-	return certificateProblem("SSL: no alternative certificate subject name matches target host name '" + a.url.Hostname() + "'")
+	return certificateProblem("SSL: no alternative certificate subject name matches target host name '" + h.url.Hostname() + "'")
 }
 
 // alertFor returns the alert that a client receives from a server which has rejected it with err.
-func (a *httpRequest) alertFor(err error) tlsAlert {
+func (h *httpRequest) alertFor(err error) tlsAlert {
 	switch {
-	case a.cert == "":
+	case h.cert == "":
 		return "error:0A00045C:SSL routines::tlsv13 alert certificate required"
 	case errors.Is(err, hardware.ErrUnknownAuthority):
 		return "error:0A000418:SSL routines::tlsv1 alert unknown ca"
@@ -365,15 +365,15 @@ func statusText(status int) string {
 
 // explainClusterIPTimeout prints a note if the request timed out because it targeted a cluster IP from a machine that is not a
 // Node.
-func (a *httpRequest) explainClusterIPTimeout(err error) {
+func (h *httpRequest) explainClusterIPTimeout(err error) {
 	silent := errors.Is(err, hardware.ErrDialTimeout) || errors.Is(err, sim.ErrTimeout)
-	if !silent || admin.ClusterOf(a.Env).Containerd(a.Env.Machine.Name) != nil {
+	if !silent || admin.ClusterOf(h.Env).Containerd(h.Env.Machine.Name) != nil {
 		return
 	}
-	for _, object := range admin.ClusterOf(a.Env).World().Objects(api.Services) {
-		if service, ok := object.(*corev1.Service); ok && service.Spec.ClusterIP == a.url.Hostname() {
-			a.Failf(0, "(%s is the cluster IP of the Service %s: only nodes and pods reach it, and %s is neither)",
-				a.url.Hostname(), service.Name, a.Env.Machine.Name)
+	for _, object := range admin.ClusterOf(h.Env).World().Objects(api.Services) {
+		if service, ok := object.(*corev1.Service); ok && service.Spec.ClusterIP == h.url.Hostname() {
+			h.Failf(0, "(%s is the cluster IP of the Service %s: only nodes and pods reach it, and %s is neither)",
+				h.url.Hostname(), service.Name, h.Env.Machine.Name)
 			return
 		}
 	}
@@ -387,16 +387,16 @@ func (r *httpResponse) warnUnknownImage(c *programCall) {
 }
 
 // newAPIRequest returns the request for a path, without credentials.
-func (a *httpRequest) newAPIRequest(path string) (*api.Request, func(*api.Response) string, error) {
+func (h *httpRequest) newAPIRequest(path string) (*api.Request, func(*api.Response) string, error) {
 	// Send a GET instead of a write if the TLS handshake would fail, so that the write does not take effect.
-	secure := a.url.Scheme == "https"
-	if a.body.method == "" || secure != isTLSPort(a.port()) || secure && !a.insecure && a.rootCAs == nil {
-		return kubectl.NewGetRequest(a.programCall, path)
+	secure := h.url.Scheme == "https"
+	if h.body.method == "" || secure != isTLSPort(h.port()) || secure && !h.insecure && h.rootCAs == nil {
+		return kubectl.NewGetRequest(h.programCall, path)
 	}
-	r, write, err := kubectl.NewWriteRequest(a.programCall, a.body.method, path, a.body.contentType, a.body.data)
+	r, write, err := kubectl.NewWriteRequest(h.programCall, h.body.method, path, h.body.contentType, h.body.data)
 	if _, rejected := errors.AsType[*apierrors.StatusError](err); rejected {
-		a.invalidRequestErr = err
-		return kubectl.NewGetRequest(a.programCall, "/version")
+		h.invalidRequestErr = err
+		return kubectl.NewGetRequest(h.programCall, "/version")
 	}
 	return r, write, err
 }

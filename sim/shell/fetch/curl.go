@@ -134,15 +134,15 @@ func parseCurlTimeout(text string) (time.Duration, error) {
 	return time.Duration(math.Round(seconds * float64(time.Second))), nil // float: a single multiplication, which rounds the same way on all CPUs
 }
 
-func (x *curlRun) refuseMethod() int {
-	return x.Refusef(2, "curl: the method %s is not modelled for this URL: %v", x.body.method, kubectl.ErrWriteNotModeled)
+func (c *curlRun) refuseMethod() int {
+	return c.Refusef(2, "curl: the method %s is not modelled for this URL: %v", c.body.method, kubectl.ErrWriteNotModeled)
 }
 
 // reportError prints a curl error message for a URL and sets the exit status to code.
-func (x *curlRun) reportError(code int, format string, args ...any) {
-	x.exitStatus = code
-	if !*x.silent || *x.showErrors {
-		x.Failf(0, "curl: (%d) %s", code, fmt.Sprintf(format, args...))
+func (c *curlRun) reportError(code int, format string, args ...any) {
+	c.exitStatus = code
+	if !*c.silent || *c.showErrors {
+		c.Failf(0, "curl: (%d) %s", code, fmt.Sprintf(format, args...))
 	}
 }
 
@@ -150,164 +150,164 @@ func (x *curlRun) reportError(code int, format string, args ...any) {
 const maxRetryDelay = 10 * time.Minute
 
 // getFromClusterWithRetries is like getFromCluster, but repeats a request that fails transiently as often as --retry says.
-func (x *curlRun) getFromClusterWithRetries(u *url.URL, addresses []string, to string) {
-	earlierStatus := x.exitStatus
-	x.getFromCluster(u, addresses, to)
-	for left, delay := *x.retries, time.Second; left > 0 && x.failedTransiently; left, delay = left-1, min(2*delay, maxRetryDelay) {
-		x.Proc.Sleep(delay)
-		x.exitStatus = earlierStatus
-		x.getFromCluster(u, addresses, to)
+func (c *curlRun) getFromClusterWithRetries(u *url.URL, addresses []string, to string) {
+	earlierStatus := c.exitStatus
+	c.getFromCluster(u, addresses, to)
+	for left, delay := *c.retries, time.Second; left > 0 && c.failedTransiently; left, delay = left-1, min(2*delay, maxRetryDelay) {
+		c.Proc.Sleep(delay)
+		c.exitStatus = earlierStatus
+		c.getFromCluster(u, addresses, to)
 	}
 }
 
 // getFromCluster requests a URL from a server in the simulated cluster.
-func (x *curlRun) getFromCluster(u *url.URL, addresses []string, to string) {
-	x.failedTransiently = false
-	a := httpRequest{programCall: x.programCall, url: u, addresses: addresses, insecure: *x.insecure, cert: *x.cert, userAgent: "curl/8.5.0"}
-	a.body, a.keyFile = x.body, *x.key
+func (c *curlRun) getFromCluster(u *url.URL, addresses []string, to string) {
+	c.failedTransiently = false
+	a := httpRequest{programCall: c.programCall, url: u, addresses: addresses, insecure: *c.insecure, cert: *c.cert, userAgent: "curl/8.5.0"}
+	a.body, a.keyFile = c.body, *c.key
 	if addresses[0] == "localhost" { // curl does not look up this name, not even in /etc/hosts
 		a.addresses = []string{"127.0.0.1"}
 	}
-	a.connectTimeout, a.timeout = x.connectTimeout, x.maxTime
-	if *x.caCert != "" {
-		text, err := x.Env.Machine.Disk().ReadFile(x.Env.PathOnMachine(*x.caCert))
+	a.connectTimeout, a.timeout = c.connectTimeout, c.maxTime
+	if *c.caCert != "" {
+		text, err := c.Env.Machine.Disk().ReadFile(c.Env.PathOnMachine(*c.caCert))
 		if err == nil {
 			a.rootCAs, err = hardware.ParseCertificates(text)
 		}
 		if err != nil {
-			x.reportError(77, "error setting certificate file: %s", *x.caCert)
+			c.reportError(77, "error setting certificate file: %s", *c.caCert)
 			return
 		}
 	}
-	for _, header := range *x.headers {
+	for _, header := range *c.headers {
 		if name, value, _ := strings.Cut(header, ":"); strings.EqualFold(name, "Authorization") {
 			a.token = strings.TrimSpace(strings.TrimPrefix(strings.TrimSpace(value), "Bearer"))
 		}
 	}
 	host, port := u.Hostname(), a.port()
-	began := x.Proc.Now()
+	began := c.Proc.Now()
 	r, err := a.do()
 	if errors.Is(err, kubectl.ErrWriteNotModeled) {
-		x.exitStatus = x.refuseMethod()
+		c.exitStatus = c.refuseMethod()
 		return
 	}
-	x.Env.ReportIfRefusal(err, "")
-	took := x.Proc.Now().Sub(began)
-	if *x.verbose && err == nil {
-		x.Failf(0, "* Connected to %s (%s) port %d\n> %s %s HTTP/1.1\n> Host: %s\n> User-Agent: %s\n> Accept: */*\n> \n"+
-			"< %s", host, host, port, cmp.Or(x.body.method, "GET"), max(u.RequestURI(), "/"), u.Host, a.userAgent,
-			strings.ReplaceAll(strings.TrimSuffix(r.header(x.Env.Machine.Clock().Now()), "\r\n"), "\r\n", "\n< "))
+	c.Env.ReportIfRefusal(err, "")
+	took := c.Proc.Now().Sub(began)
+	if *c.verbose && err == nil {
+		c.Failf(0, "* Connected to %s (%s) port %d\n> %s %s HTTP/1.1\n> Host: %s\n> User-Agent: %s\n> Accept: */*\n> \n"+
+			"< %s", host, host, port, cmp.Or(c.body.method, "GET"), max(u.RequestURI(), "/"), u.Host, a.userAgent,
+			strings.ReplaceAll(strings.TrimSuffix(r.header(c.Env.Machine.Clock().Now()), "\r\n"), "\r\n", "\n< "))
 	}
 	if err != nil {
-		x.reportRequestError(err, host, port, took, a.timeout > 0 && took >= a.timeout)
-		x.failedTransiently = x.exitStatus == 28
+		c.reportRequestError(err, host, port, took, a.timeout > 0 && took >= a.timeout)
+		c.failedTransiently = c.exitStatus == 28
 		a.explainClusterIPTimeout(err)
-		x.prepareWriteOut(httpResponse{}, u, took)
+		c.prepareWriteOut(httpResponse{}, u, took)
 		return
 	}
 	body := r.body
-	if *x.headOnly || *x.method == "HEAD" {
+	if *c.headOnly || *c.method == "HEAD" {
 		body = ""
 	}
-	if *x.includeHeaders || *x.headOnly {
-		body = r.header(x.Env.Machine.Clock().Now()) + body
+	if *c.includeHeaders || *c.headOnly {
+		body = r.header(c.Env.Machine.Clock().Now()) + body
 	}
-	x.failedTransiently = slices.Contains([]int{408, 429, 500, 502, 503, 504}, r.status)
-	r.warnUnknownImage(x.programCall)
-	if *x.failOnHTTPError && r.status >= 400 {
-		x.reportError(22, "The requested URL returned error: %d", r.status)
+	c.failedTransiently = slices.Contains([]int{408, 429, 500, 502, 503, 504}, r.status)
+	r.warnUnknownImage(c.programCall)
+	if *c.failOnHTTPError && r.status >= 400 {
+		c.reportError(22, "The requested URL returned error: %d", r.status)
 	} else {
-		x.writeBody(hardware.FileBytes(body), to, took)
+		c.writeBody(hardware.FileBytes(body), to, took)
 	}
-	x.prepareWriteOut(r, u, took)
+	c.prepareWriteOut(r, u, took)
 }
 
 // reportRequestError translates a failed request into curl's error message and exit status.
-func (x *curlRun) reportRequestError(err error, host string, port int, took time.Duration, late bool) {
+func (c *curlRun) reportRequestError(err error, host string, port int, took time.Duration, late bool) {
 	failed := fmt.Sprintf("Failed to connect to %s port %d after %d ms: ", host, port, took.Milliseconds())
 	switch {
 	case late:
-		x.reportError(28, "Connection timed out after %d milliseconds", took.Milliseconds())
-	case errors.Is(err, hardware.ErrDialTimeout) && x.connectTimeout != 0:
-		x.reportError(28, "%sTimeout was reached", failed)
+		c.reportError(28, "Connection timed out after %d milliseconds", took.Milliseconds())
+	case errors.Is(err, hardware.ErrDialTimeout) && c.connectTimeout != 0:
+		c.reportError(28, "%sTimeout was reached", failed)
 	case errors.Is(err, hardware.ErrDialTimeout):
-		x.reportError(28, "%sCouldn't connect to server", failed)
+		c.reportError(28, "%sCouldn't connect to server", failed)
 	case errors.Is(err, hardware.ErrRefused), errors.Is(err, hardware.ErrUnreachable):
-		x.reportError(7, "%sCouldn't connect to server", failed)
+		c.reportError(7, "%sCouldn't connect to server", failed)
 	case errors.Is(err, errNotTLS):
-		x.reportError(35, "OpenSSL/3.0.13: error:0A00010B:SSL routines::wrong version number")
+		c.reportError(35, "OpenSSL/3.0.13: error:0A00010B:SSL routines::wrong version number")
 	case errors.As(err, new(certificateProblem)):
-		x.reportError(60, "%v\nMore details here: https://curl.se/docs/sslcerts.html\n\ncurl failed to "+
+		c.reportError(60, "%v\nMore details here: https://curl.se/docs/sslcerts.html\n\ncurl failed to "+
 			"verify the legitimacy of the server and therefore could not\nestablish a secure connection to it. To learn more "+
 			"about this situation and\nhow to fix it, please visit the web page mentioned above.", err)
 	case errors.As(err, new(tlsAlert)):
-		x.reportError(56, "OpenSSL SSL_read: OpenSSL/3.0.13: %v, errno 0", err)
+		c.reportError(56, "OpenSSL SSL_read: OpenSSL/3.0.13: %v, errno 0", err)
 	case errors.Is(err, hardware.ErrReset):
-		x.reportError(56, "Recv failure: Connection reset by peer")
+		c.reportError(56, "Recv failure: Connection reset by peer")
 	case errors.Is(err, hardware.ErrClosed), errors.Is(err, hardware.ErrConnectionLost), errors.Is(err, sim.ErrTimeout):
-		x.reportError(52, "Empty reply from server")
+		c.reportError(52, "Empty reply from server")
 	default:
-		x.reportError(58, "%v", err)
+		c.reportError(58, "%v", err)
 	}
 }
 
-// prepareWriteOut sets x.lastWriteOut to the -w format with its variables expanded.
-func (x *curlRun) prepareWriteOut(r httpResponse, u *url.URL, took time.Duration) {
-	if *x.writeOut == "" {
+// prepareWriteOut sets c.lastWriteOut to the -w format with its variables expanded.
+func (c *curlRun) prepareWriteOut(r httpResponse, u *url.URL, took time.Duration) {
+	if *c.writeOut == "" {
 		return
 	}
 	seconds := fmt.Sprintf("%.6f", took.Seconds())
 	text := strings.NewReplacer(`\n`, "\n", `\t`, "\t", "%{http_code}", fmt.Sprintf("%03d", r.status),
 		"%{response_code}", fmt.Sprintf("%03d", r.status), "%{time_total}", seconds, "%{time_connect}", seconds,
 		"%{time_starttransfer}", seconds, "%{size_download}", fmt.Sprint(len(r.body)), "%{url_effective}", u.String(),
-		"%{remote_ip}", u.Hostname(), "%{content_type}", r.contentType, "%{exitcode}", fmt.Sprint(x.exitStatus)).Replace(*x.writeOut)
+		"%{remote_ip}", u.Hostname(), "%{content_type}", r.contentType, "%{exitcode}", fmt.Sprint(c.exitStatus)).Replace(*c.writeOut)
 	if _, rest, found := strings.Cut(text, "%{"); found {
 		name, _, _ := strings.Cut(rest, "}")
-		x.Env.Machine.ReportUnmodeled("curl -w prints %{"+name+"} as it is", "the real curl prints the value of each variable that it knows")
+		c.Env.Machine.ReportUnmodeled("curl -w prints %{"+name+"} as it is", "the real curl prints the value of each variable that it knows")
 	}
-	x.lastWriteOut = text
+	c.lastWriteOut = text
 }
 
 // getFromInternet downloads a URL from the simulated internet.
-func (x *curlRun) getFromInternet(address, to string) {
-	if *x.headOnly || *x.includeHeaders {
-		x.exitStatus = x.Refusef(2, "curl: -I and -i are not modelled by ksim for URLs outside the cluster")
+func (c *curlRun) getFromInternet(address, to string) {
+	if *c.headOnly || *c.includeHeaders {
+		c.exitStatus = c.Refusef(2, "curl: -I and -i are not modelled by ksim for URLs outside the cluster")
 		return
 	}
-	a, took, err := download(x.programCall, address, *x.followRedirects)
+	a, took, err := download(c.programCall, address, *c.followRedirects)
 	switch {
 	case err != nil:
-		x.reportError(6, "Could not resolve host: %v", err)
-	case *x.failOnHTTPError && a.status >= 400:
-		x.reportError(22, "The requested URL returned error: %d", a.status)
+		c.reportError(6, "Could not resolve host: %v", err)
+	case *c.failOnHTTPError && a.status >= 400:
+		c.reportError(22, "The requested URL returned error: %d", a.status)
 	default:
-		x.writeBody(a.content, to, took)
-		x.prepareWriteOut(httpResponse{status: a.status}, &url.URL{Path: address}, took)
+		c.writeBody(a.content, to, took)
+		c.prepareWriteOut(httpResponse{status: a.status}, &url.URL{Path: address}, took)
 	}
 }
 
 // writeBody writes a response body to a file or to standard output.
-func (x *curlRun) writeBody(content hardware.FileContent, to string, took time.Duration) {
+func (c *curlRun) writeBody(content hardware.FileContent, to string, took time.Duration) {
 	if to == "" || to == "-" {
 		text, ok := content.(hardware.FileBytes)
 		if !ok {
-			x.exitStatus = x.Failf(23, "Warning: Binary output can mess up your terminal. Use \"--output -\" to tell curl to "+
+			c.exitStatus = c.Failf(23, "Warning: Binary output can mess up your terminal. Use \"--output -\" to tell curl to "+
 				"output it to \nWarning: your terminal anyway, or consider \"--output <FILE>\" to save to a file.")
 			return
 		}
-		x.Printf("%s", text)
+		c.Printf("%s", text)
 		return
 	}
-	if !*x.silent {
-		x.Failf(0, "%s", progressMeter(content.Size(), took))
+	if !*c.silent {
+		c.Failf(0, "%s", progressMeter(content.Size(), took))
 	}
-	switch full := x.Env.PathOnMachine(to); {
+	switch full := c.Env.PathOnMachine(to); {
 	case full == "/dev/null":
-	case x.Env.IsExecutableInUse(full):
-		x.Failf(0, "Warning: Failed to open the file %s: Text file busy", to)
-		x.reportError(23, "Failure writing output to destination")
-	case !x.Env.IsDir(path.Dir(full)) || x.Env.CheckWrite(to) != nil || x.Env.Machine.Disk().Write(full, content) != nil:
-		x.reportError(23, "Failure writing output to destination")
+	case c.Env.IsExecutableInUse(full):
+		c.Failf(0, "Warning: Failed to open the file %s: Text file busy", to)
+		c.reportError(23, "Failure writing output to destination")
+	case !c.Env.IsDir(path.Dir(full)) || c.Env.CheckWrite(to) != nil || c.Env.Machine.Disk().Write(full, content) != nil:
+		c.reportError(23, "Failure writing output to destination")
 	}
 }
 

@@ -19,25 +19,25 @@ type requestBody struct {
 type dataOption struct{ name, value string }
 
 // addDataFlags defines the options that add to the body, which are collected in the order of the command line.
-func (x *curlRun) addDataFlags(f *pflag.FlagSet) {
+func (c *curlRun) addDataFlags(f *pflag.FlagSet) {
 	for _, option := range [][2]string{{"data", "d"}, {"data-raw", ""}, {"data-binary", ""}, {"json", ""}} {
 		f.FuncP(option[0], option[1], "", func(value string) error {
-			x.dataOptions = append(x.dataOptions, dataOption{option[0], value})
+			c.dataOptions = append(c.dataOptions, dataOption{option[0], value})
 			return nil
 		})
 	}
 }
 
 // readBody sets the method, the content type and the body from the options.
-func (x *curlRun) readBody() error {
+func (c *curlRun) readBody() error {
 	var parts []string
-	for _, option := range x.dataOptions {
+	for _, option := range c.dataOptions {
 		text := option.value
 		if file, ok := strings.CutPrefix(text, "@"); ok && option.name != "data-raw" {
-			data, err := x.Env.Machine.Disk().ReadFile(x.Env.PathOnMachine(file))
+			data, err := c.Env.Machine.Disk().ReadFile(c.Env.PathOnMachine(file))
 			switch {
 			case file == "-":
-				text = x.Stdin.ReadAll(x.Proc)
+				text = c.Stdin.ReadAll(c.Proc)
 			case err != nil:
 				return fmt.Errorf("Failed to open %s\ncurl: option -d: error encountered when reading a file", file)
 			default:
@@ -48,19 +48,19 @@ func (x *curlRun) readBody() error {
 			}
 		}
 		parts = append(parts, text)
-		x.body.method, x.body.contentType = "POST", "application/x-www-form-urlencoded"
+		c.body.method, c.body.contentType = "POST", "application/x-www-form-urlencoded"
 		if option.name == "json" {
-			x.body.contentType = "application/json"
+			c.body.contentType = "application/json"
 		}
 	}
-	x.body.data = strings.Join(parts, "&")
-	x.body.method = cmp.Or(*x.method, x.body.method)
-	if x.body.method == "GET" || x.body.method == "HEAD" {
-		x.body.method = ""
+	c.body.data = strings.Join(parts, "&")
+	c.body.method = cmp.Or(*c.method, c.body.method)
+	if c.body.method == "GET" || c.body.method == "HEAD" {
+		c.body.method = ""
 	}
-	for _, header := range *x.headers {
+	for _, header := range *c.headers {
 		if name, value, _ := strings.Cut(header, ":"); strings.EqualFold(name, "Content-Type") {
-			x.body.contentType = strings.TrimSpace(value)
+			c.body.contentType = strings.TrimSpace(value)
 		}
 	}
 	return nil

@@ -22,7 +22,7 @@ import (
 type compressedContent struct{ original hardware.FileContent }
 
 // Size returns the size in bytes. A heuristic: etcd's files and logs shrink to about a fifth.
-func (z *compressedContent) Size() int64 { return z.original.Size() / 5 }
+func (c *compressedContent) Size() int64 { return c.original.Size() / 5 }
 
 var errNotGzip = errors.New("not in gzip format")
 

@@ -114,13 +114,13 @@ func crictlFlags(verb string) *pflag.FlagSet {
 	return flags
 }
 
-func (k *crictlRun) boolFlag(name string) bool {
-	value, _ := k.flags.GetBool(name) // false if the verb has no such flag
+func (r *crictlRun) boolFlag(name string) bool {
+	value, _ := r.flags.GetBool(name) // false if the verb has no such flag
 	return value
 }
 
-func (k *crictlRun) stringFlag(name string) string {
-	value, _ := k.flags.GetString(name) // empty if the verb has no such flag
+func (r *crictlRun) stringFlag(name string) string {
+	value, _ := r.flags.GetString(name) // empty if the verb has no such flag
 	return value
 }
 
@@ -128,8 +128,8 @@ func shortID(id string) string { return id[:min(13, len(id))] }
 
 // matchesFilterFlag reports whether value matches the regular expression in the given flag. An invalid expression matches nothing
 // (matchesRegex in cri-tools cmd/crictl/util.go).
-func (k *crictlRun) matchesFilterFlag(flag, value string) bool {
-	found, err := regexp.MatchString(k.stringFlag(flag), value)
+func (r *crictlRun) matchesFilterFlag(flag, value string) bool {
+	found, err := regexp.MatchString(r.stringFlag(flag), value)
 	return err == nil && found
 }
 
@@ -142,8 +142,8 @@ func imageID(name string) string {
 var containerStateNames = [...]string{containerd.ContainerCreated: "Created", containerd.ContainerRunning: "Running", containerd.ContainerExited: "Exited"}
 
 // printTable prints a table as crictl does (cmd/crictl/display.go).
-func (k *crictlRun) printTable(rows [][]string) int {
-	w := tabwriter.NewWriter(k.Stdout, 20, 1, 3, ' ', 0)
+func (r *crictlRun) printTable(rows [][]string) int {
+	w := tabwriter.NewWriter(r.Stdout, 20, 1, 3, ' ', 0)
 	for _, row := range rows {
 		fmt.Fprintln(w, strings.Join(row, "\t"))
 	}
@@ -151,41 +151,41 @@ func (k *crictlRun) printTable(rows [][]string) int {
 	return 0
 }
 
-func (k *crictlRun) ps() int {
-	if !slices.Contains([]string{"", "created", "running", "exited", "unknown"}, strings.ToLower(k.stringFlag("state"))) {
-		return k.Failf(1, "FATA[0000] --state should be one of created, running, exited or unknown")
+func (r *crictlRun) ps() int {
+	if !slices.Contains([]string{"", "created", "running", "exited", "unknown"}, strings.ToLower(r.stringFlag("state"))) {
+		return r.Failf(1, "FATA[0000] --state should be one of created, running, exited or unknown")
 	}
 	rows := [][]string{{"CONTAINER", "IMAGE", "CREATED", "STATE", "NAME", "ATTEMPT", "POD ID", "POD", "NAMESPACE"}}
-	list := k.runtime.AllContainers()
+	list := r.runtime.AllContainers()
 	slices.SortStableFunc(list, func(a, b *containerd.Container) int { return b.CreatedAt.Compare(a.CreatedAt) })
 	for _, c := range list {
 		state := containerStateNames[c.State]
-		switch wanted := k.stringFlag("state"); {
-		case !k.boolFlag("all") && wanted == "" && c.State != containerd.ContainerRunning,
+		switch wanted := r.stringFlag("state"); {
+		case !r.boolFlag("all") && wanted == "" && c.State != containerd.ContainerRunning,
 			wanted != "" && !strings.EqualFold(wanted, state),
-			!k.matchesFilterFlag("name", c.Name), !k.matchesFilterFlag("namespace", c.Namespace),
-			!strings.HasPrefix(c.SandboxID, k.stringFlag("pod")):
+			!r.matchesFilterFlag("name", c.Name), !r.matchesFilterFlag("namespace", c.Namespace),
+			!strings.HasPrefix(c.SandboxID, r.stringFlag("pod")):
 			continue
 		}
-		if k.boolFlag("quiet") {
-			k.Printf("%s\n", c.ID)
+		if r.boolFlag("quiet") {
+			r.Printf("%s\n", c.ID)
 			continue
 		}
-		rows = append(rows, []string{shortID(c.ID), shortID(imageID(c.Image)), k.formatAge(c.CreatedAt), state, c.Name,
+		rows = append(rows, []string{shortID(c.ID), shortID(imageID(c.Image)), r.formatAge(c.CreatedAt), state, c.Name,
 			itoa(c.Attempt), shortID(c.SandboxID), c.Pod, c.Namespace})
 	}
-	if k.boolFlag("quiet") {
+	if r.boolFlag("quiet") {
 		return 0
 	}
-	return k.printTable(rows)
+	return r.printTable(rows)
 }
 
-func (k *crictlRun) pods() int {
-	if !slices.Contains([]string{"", "ready", "notready"}, strings.ToLower(k.stringFlag("state"))) {
-		return k.Failf(1, "FATA[0000] --state should be ready or notready")
+func (r *crictlRun) pods() int {
+	if !slices.Contains([]string{"", "ready", "notready"}, strings.ToLower(r.stringFlag("state"))) {
+		return r.Failf(1, "FATA[0000] --state should be ready or notready")
 	}
 	rows := [][]string{{"POD ID", "CREATED", "STATE", "NAME", "NAMESPACE", "ATTEMPT", "RUNTIME"}}
-	list := k.runtime.Sandboxes()
+	list := r.runtime.Sandboxes()
 	slices.SortStableFunc(list, func(a, b *containerd.Sandbox) int { return b.CreatedAt.Compare(a.CreatedAt) })
 	for _, s := range list {
 		state := "NotReady"
@@ -193,27 +193,27 @@ func (k *crictlRun) pods() int {
 			state = "Ready"
 		}
 		switch {
-		case !k.matchesFilterFlag("name", s.Name), !k.matchesFilterFlag("namespace", s.Namespace),
-			k.stringFlag("state") != "" && !strings.EqualFold(k.stringFlag("state"), state):
+		case !r.matchesFilterFlag("name", s.Name), !r.matchesFilterFlag("namespace", s.Namespace),
+			r.stringFlag("state") != "" && !strings.EqualFold(r.stringFlag("state"), state):
 			continue
 		}
-		if k.boolFlag("quiet") {
-			k.Printf("%s\n", s.ID)
+		if r.boolFlag("quiet") {
+			r.Printf("%s\n", s.ID)
 			continue
 		}
-		rows = append(rows, []string{shortID(s.ID), k.formatAge(s.CreatedAt), state, s.Name, s.Namespace, itoa(s.Attempt),
+		rows = append(rows, []string{shortID(s.ID), r.formatAge(s.CreatedAt), state, s.Name, s.Namespace, itoa(s.Attempt),
 			"(default)"})
 	}
-	if k.boolFlag("quiet") {
+	if r.boolFlag("quiet") {
 		return 0
 	}
-	return k.printTable(rows)
+	return r.printTable(rows)
 }
 
-func (k *crictlRun) images() int {
+func (r *crictlRun) images() int {
 	rows := [][]string{{"IMAGE", "TAG", "IMAGE ID"}}
 	var seen []string
-	for _, c := range k.runtime.AllContainers() {
+	for _, c := range r.runtime.AllContainers() {
 		if slices.Contains(seen, c.Image) {
 			continue
 		}
@@ -225,16 +225,16 @@ func (k *crictlRun) images() int {
 		rows = append(rows, []string{name, tag, shortID(imageID(c.Image))})
 	}
 	slices.SortFunc(rows[1:], func(a, b []string) int { return strings.Compare(a[0]+a[1], b[0]+b[1]) })
-	return k.printTable(rows)
+	return r.printTable(rows)
 }
 
 // forEachContainer calls do for each container named by an ID prefix in the arguments, or for all containers with --all. what names
 // the action in error messages.
-func (k *crictlRun) forEachContainer(what string, do func(c *containerd.Container) error) int {
+func (r *crictlRun) forEachContainer(what string, do func(c *containerd.Container) error) int {
 	notFound := func(id string) error {
 		return fmt.Errorf("rpc error: code = NotFound desc = an error occurred when try to find container %q: not found", id)
 	}
-	return forEachID(k, what+" the container", k.runtime.AllContainers, func(c *containerd.Container) string { return c.ID }, notFound, do)
+	return forEachID(r, what+" the container", r.runtime.AllContainers, func(c *containerd.Container) string { return c.ID }, notFound, do)
 }
 
 // forEachID calls do for each listed item whose ID starts with an argument, or with --all for every item. It returns the exit status.
@@ -262,38 +262,38 @@ func forEachID[T any](k *crictlRun, what string, list func() []T, idOf func(T) s
 	return status
 }
 
-func (k *crictlRun) stop() int {
-	seconds, _ := k.flags.GetInt64("timeout") // cannot fail: the verb has this flag
-	return k.forEachContainer("stopping", func(c *containerd.Container) error {
-		err := k.runtime.StopContainer(k.Proc, c, time.Duration(seconds)*time.Second)
+func (r *crictlRun) stop() int {
+	seconds, _ := r.flags.GetInt64("timeout") // cannot fail: the verb has this flag
+	return r.forEachContainer("stopping", func(c *containerd.Container) error {
+		err := r.runtime.StopContainer(r.Proc, c, time.Duration(seconds)*time.Second)
 		if err == nil {
-			k.Printf("%s\n", c.ID)
+			r.Printf("%s\n", c.ID)
 		}
 		return err
 	})
 }
 
-func (k *crictlRun) remove() int {
-	return k.forEachContainer("removing", func(c *containerd.Container) error {
-		if k.boolFlag("force") && c.State == containerd.ContainerRunning {
-			if err := k.runtime.StopContainer(k.Proc, c, 0); err != nil {
+func (r *crictlRun) remove() int {
+	return r.forEachContainer("removing", func(c *containerd.Container) error {
+		if r.boolFlag("force") && c.State == containerd.ContainerRunning {
+			if err := r.runtime.StopContainer(r.Proc, c, 0); err != nil {
 				return err
 			}
 		}
 		if c.State == containerd.ContainerRunning {
 			return fmt.Errorf("container %q is running, please stop it first", c.ID)
 		}
-		err := k.runtime.RemoveContainer(k.Proc, c)
+		err := r.runtime.RemoveContainer(r.Proc, c)
 		if err == nil {
-			k.Printf("%s\n", c.ID)
+			r.Printf("%s\n", c.ID)
 		}
 		return err
 	})
 }
 
-func (k *crictlRun) logs() int {
-	tail, _ := k.flags.GetInt("tail") // cannot fail: the verb has this flag
-	return k.forEachContainer("getting logs of", func(c *containerd.Container) error {
+func (r *crictlRun) logs() int {
+	tail, _ := r.flags.GetInt("tail") // cannot fail: the verb has this flag
+	return r.forEachContainer("getting logs of", func(c *containerd.Container) error {
 		print := func(after time.Time, tail int) {
 			lines := slices.Clone(c.LogLines())
 			lines = slices.DeleteFunc(lines, func(l containerd.LogLine) bool { return !l.At.After(after) })
@@ -301,13 +301,13 @@ func (k *crictlRun) logs() int {
 				lines = lines[max(len(lines)-tail, 0):]
 			}
 			for _, l := range lines {
-				k.Printf("%s\n", l.Text)
+				r.Printf("%s\n", l.Text)
 			}
 		}
 		print(time.Time{}, tail)
-		for seen := k.Env.Machine.Clock().Now(); k.boolFlag("follow") && c.State == containerd.ContainerRunning; {
-			k.Proc.Sleep(time.Second)
-			now := k.Env.Machine.Clock().Now()
+		for seen := r.Env.Machine.Clock().Now(); r.boolFlag("follow") && c.State == containerd.ContainerRunning; {
+			r.Proc.Sleep(time.Second)
+			now := r.Env.Machine.Clock().Now()
 			print(seen, -1)
 			seen = now
 		}
@@ -316,51 +316,51 @@ func (k *crictlRun) logs() int {
 }
 
 // exec runs a command in a container. Unlike kubectl exec, it needs no API server.
-func (k *crictlRun) exec() int {
-	args := k.flags.Args()
+func (r *crictlRun) exec() int {
+	args := r.flags.Args()
 	if len(args) < 2 {
-		return k.Failf(1, "FATA[0000] execing command in container: non-empty container id and command are required")
+		return r.Failf(1, "FATA[0000] execing command in container: non-empty container id and command are required")
 	}
-	list := k.runtime.AllContainers()
+	list := r.runtime.AllContainers()
 	at := slices.IndexFunc(list, func(c *containerd.Container) bool { return strings.HasPrefix(c.ID, args[0]) })
 	if at < 0 || list[at].State != containerd.ContainerRunning {
-		return k.Failf(1, "FATA[0000] execing command in container: rpc error: code = NotFound desc = an error occurred "+
+		return r.Failf(1, "FATA[0000] execing command in container: rpc error: code = NotFound desc = an error occurred "+
 			"when try to find container %q: not found", args[0])
 	}
 	if err := list[at].CheckExecutable(args[1]); err != nil {
-		return k.Failf(1, "FATA[0000] execing command in container: Internal error occurred: error executing command in "+
+		return r.Failf(1, "FATA[0000] execing command in container: Internal error occurred: error executing command in "+
 			"container: failed to exec in container: OCI runtime exec failed: exec failed: unable to start container "+
 			"process: %v", err)
 	}
-	if k.flags.Changed("timeout") {
-		k.Env.Machine.ReportUnmodeled("crictl exec --timeout has no effect", "the real crictl may end the command after that time")
+	if r.flags.Changed("timeout") {
+		r.Env.Machine.ReportUnmodeled("crictl exec --timeout has no effect", "the real crictl may end the command after that time")
 	}
 	stdin := ""
-	if k.boolFlag("interactive") && !k.Stdin.IsTerminal() {
-		stdin = k.Stdin.ReadAll(k.Proc)
+	if r.boolFlag("interactive") && !r.Stdin.IsTerminal() {
+		stdin = r.Stdin.ReadAll(r.Proc)
 	}
-	e := list[at].Exec(k.Proc, args[1:], stdin, func() {})
-	k.Printf("%s", e.Stdout)
-	fmt.Fprint(k.Stderr, e.Stderr)
+	e := list[at].Exec(r.Proc, args[1:], stdin, func() {})
+	r.Printf("%s", e.Stdout)
+	fmt.Fprint(r.Stderr, e.Stderr)
 	if e.Status != 0 {
-		return k.Failf(1, "FATA[0000] execing command in container: command terminated with exit code %d", e.Status)
+		return r.Failf(1, "FATA[0000] execing command in container: command terminated with exit code %d", e.Status)
 	}
 	return 0
 }
 
-func (k *crictlRun) version() int {
-	k.Printf("Version:  0.1.0\nRuntimeName:  containerd\nRuntimeVersion:  v%s\nRuntimeApiVersion:  v1\n",
+func (r *crictlRun) version() int {
+	r.Printf("Version:  0.1.0\nRuntimeName:  containerd\nRuntimeVersion:  v%s\nRuntimeApiVersion:  v1\n",
 		containerd.Version)
 	return 0
 }
 
-func (k *crictlRun) info() int {
+func (r *crictlRun) info() int {
 	reason := ""
-	message, _ := k.runtime.NetworkError()
+	message, _ := r.runtime.NetworkError()
 	if message != "" {
 		reason = "NetworkPluginNotReady"
 	}
-	k.Printf(`{
+	r.Printf(`{
   "status": {
     "conditions": [
       {"type": "RuntimeReady", "status": true, "reason": "", "message": ""},
@@ -390,47 +390,47 @@ func runContainerdCommand(c *programCall) int {
 }
 
 // forEachPod is like forEachContainer for pod sandboxes.
-func (k *crictlRun) forEachPod(what string, do func(s *containerd.Sandbox) error) int {
-	if k.flags.NArg() == 0 && !k.boolFlag("all") { // crictl prints its help, and succeeds
-		return k.Failf(0, "USAGE: crictl stopp|rmp POD-ID [POD-ID...]")
+func (r *crictlRun) forEachPod(what string, do func(s *containerd.Sandbox) error) int {
+	if r.flags.NArg() == 0 && !r.boolFlag("all") { // crictl prints its help, and succeeds
+		return r.Failf(0, "USAGE: crictl stopp|rmp POD-ID [POD-ID...]")
 	}
 	notFound := func(string) error { return errors.New("not found") }
-	return forEachID(k, what+" the pod sandbox", k.runtime.Sandboxes, func(s *containerd.Sandbox) string { return s.ID }, notFound, do)
+	return forEachID(r, what+" the pod sandbox", r.runtime.Sandboxes, func(s *containerd.Sandbox) string { return s.ID }, notFound, do)
 }
 
 // stopPods implements stopp. The kubelet then gives each pod a new sandbox and new containers.
-func (k *crictlRun) stopPods() int { return k.forEachPod("stopping", k.stopSandbox) }
+func (r *crictlRun) stopPods() int { return r.forEachPod("stopping", r.stopSandbox) }
 
-func (k *crictlRun) stopSandbox(s *containerd.Sandbox) error {
-	if err := k.runtime.StopPodSandbox(k.Proc, s.ID); err != nil {
+func (r *crictlRun) stopSandbox(s *containerd.Sandbox) error {
+	if err := r.runtime.StopPodSandbox(r.Proc, s.ID); err != nil {
 		return err
 	}
-	k.Printf("Stopped sandbox %s\n", s.ID)
+	r.Printf("Stopped sandbox %s\n", s.ID)
 	return nil
 }
 
 // removePods implements rmp. A running sandbox is only removed with --force.
-func (k *crictlRun) removePods() int {
-	return k.forEachPod("removing", func(s *containerd.Sandbox) error {
-		if s.Ready && !k.boolFlag("force") {
+func (r *crictlRun) removePods() int {
+	return r.forEachPod("removing", func(s *containerd.Sandbox) error {
+		if s.Ready && !r.boolFlag("force") {
 			return fmt.Errorf("pod sandbox %q is running, please stop it first", s.ID)
 		}
 		if s.Ready {
-			if err := k.stopSandbox(s); err != nil {
+			if err := r.stopSandbox(s); err != nil {
 				return err
 			}
 		}
-		if err := k.runtime.RemovePodSandbox(k.Proc, s.ID); err != nil {
+		if err := r.runtime.RemovePodSandbox(r.Proc, s.ID); err != nil {
 			return err
 		}
-		k.Printf("Removed sandbox %s\n", s.ID)
+		r.Printf("Removed sandbox %s\n", s.ID)
 		return nil
 	})
 }
 
-func (k *crictlRun) inspect() int {
+func (r *crictlRun) inspect() int {
 	type object = map[string]any
-	return k.forEachContainer("getting the status of", func(c *containerd.Container) error {
+	return r.forEachContainer("getting the status of", func(c *containerd.Container) error {
 		status := object{"id": c.ID, "metadata": object{"name": c.Name, "attempt": c.Attempt},
 			"state":     "CONTAINER_" + strings.ToUpper(containerStateNames[c.State]),
 			"createdAt": c.CreatedAt.UTC().Format(time.RFC3339Nano), "image": object{"image": c.Image},
@@ -448,18 +448,18 @@ func (k *crictlRun) inspect() int {
 			info["pid"] = p.PID
 		}
 		result := object{"status": status, "info": info}
-		if k.boolFlag("quiet") {
+		if r.boolFlag("quiet") {
 			delete(result, "info")
 		}
 		text, err := json.MarshalIndent(result, "", "  ")
-		k.Printf("%s\n", text)
+		r.Printf("%s\n", text)
 		return err
 	})
 }
 
 // formatAge formats the time elapsed since at, as crictl does (HumanDuration in docker/go-units).
-func (k *crictlRun) formatAge(at time.Time) string {
-	d := k.Env.Machine.Clock().Now().Sub(at)
+func (r *crictlRun) formatAge(at time.Time) string {
+	d := r.Env.Machine.Clock().Now().Sub(at)
 	seconds := int(d / time.Second)
 	minutes := int(d / time.Minute)
 	hours := int((d + 30*time.Minute) / time.Hour)

@@ -29,20 +29,20 @@ type journalEntry struct {
 }
 
 // formatShort formats the entry in journalctl's default output format.
-func (l *journalEntry) formatShort(machine string) string {
-	return l.at.UTC().Format("Jan 02 15:04:05") + " " + machine + " " + l.source + ": " + l.text
+func (e *journalEntry) formatShort(machine string) string {
+	return e.at.UTC().Format("Jan 02 15:04:05") + " " + machine + " " + e.source + ": " + e.text
 }
 
 // journalEntries returns the log entries of systemd and of the given units, oldest first. If units is empty, it includes all
 // units.
-func (r *systemdCommand) journalEntries(units []string) []journalEntry {
-	if r.kernelOnly {
-		return r.kernelEntries()
+func (c *systemdCommand) journalEntries(units []string) []journalEntry {
+	if c.kernelOnly {
+		return c.kernelEntries()
 	}
 	var lines []journalEntry
-	notes := r.systemd.Journal()
+	notes := c.systemd.Journal()
 	if len(units) == 0 {
-		lines = r.kernelEntries()
+		lines = c.kernelEntries()
 		for _, n := range notes {
 			if !slices.Contains(units, n.Unit) {
 				units = append(units, n.Unit)
@@ -67,7 +67,7 @@ func (r *systemdCommand) journalEntries(units []string) []journalEntry {
 		if !ran { // skip units that never ran, so a container of the same name is not included
 			continue
 		}
-		for _, l := range logs.ForComponent(r.Env.Machine, unit, 0, r.Proc.Now()) {
+		for _, l := range logs.ForComponent(c.Env.Machine, unit, 0, c.Proc.Now()) {
 			order := len(notes)
 			if l.PID == 0 {
 				l.PID = unitPIDAtTime(notes, unit, l.SimTime)
@@ -84,8 +84,8 @@ func (r *systemdCommand) journalEntries(units []string) []journalEntry {
 }
 
 // kernelEntries returns the kernel's messages of all boots.
-func (r *systemdCommand) kernelEntries() (lines []journalEntry) {
-	for _, l := range r.Env.Machine.Logs(hardware.KernelLogName) {
+func (c *systemdCommand) kernelEntries() (lines []journalEntry) {
+	for _, l := range c.Env.Machine.Logs(hardware.KernelLogName) {
 		lines = append(lines, journalEntry{l.WallTime, l.SimTime, 0, "kernel", l.Line.String()})
 	}
 	return lines
@@ -187,23 +187,23 @@ func journalctl(c *programCall) int {
 	return 0
 }
 
-func (r *systemdCommand) printEntries(lines []journalEntry, output string) {
+func (c *systemdCommand) printEntries(lines []journalEntry, output string) {
 	for i := range lines {
 		if output == "cat" {
-			r.Printf("%s\n", lines[i].text)
+			c.Printf("%s\n", lines[i].text)
 		} else {
-			r.Printf("%s\n", lines[i].formatShort(r.Env.Machine.Name))
+			c.Printf("%s\n", lines[i].formatShort(c.Env.Machine.Name))
 		}
 	}
 }
 
 // followJournal prints new entries until the command is terminated or the reader of its output exits.
-func (r *systemdCommand) followJournal(units []string, output string) {
-	seen := r.Proc.Now()
-	for !r.ReaderClosed() {
-		r.Proc.Sleep(time.Second)
-		r.printEntries(slices.DeleteFunc(r.journalEntries(units), func(l journalEntry) bool { return l.writtenAt <= seen }), output)
-		seen = r.Proc.Now()
+func (c *systemdCommand) followJournal(units []string, output string) {
+	seen := c.Proc.Now()
+	for !c.ReaderClosed() {
+		c.Proc.Sleep(time.Second)
+		c.printEntries(slices.DeleteFunc(c.journalEntries(units), func(l journalEntry) bool { return l.writtenAt <= seen }), output)
+		seen = c.Proc.Now()
 	}
 }
 

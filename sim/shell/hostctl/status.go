@@ -12,12 +12,12 @@ import (
 // journalLinesInStatus is the number of journal lines that systemctl status shows.
 const journalLinesInStatus = 10
 
-func (r *systemdCommand) status() int {
-	status, err := r.systemd.Status(r.unit)
+func (c *systemdCommand) status() int {
+	status, err := c.systemd.Status(c.unit)
 	if err != nil {
-		return r.Failf(exitNoSuchUnit, "Unit %s.service could not be found.", r.unit)
+		return c.Failf(exitNoSuchUnit, "Unit %s.service could not be found.", c.unit)
 	}
-	r.warnIfNeedsReload()
+	c.warnIfNeedsReload()
 	active, sub := systemdStateNames(status)
 	mark := map[systemd.State]string{systemd.StateActive: "●", systemd.StateFailed: "×", systemd.StateActivating: "●"}[status.State]
 	if mark == "" {
@@ -27,40 +27,40 @@ func (r *systemdCommand) status() int {
 	if status.Exit.Code != 0 && status.State != systemd.StateActive && status.State != systemd.StateInactive {
 		result = " (Result: " + systemd.ExitResultName(status.Exit.Code) + ")"
 	}
-	r.Printf("%s %s.service - %s\n", mark, r.unit, cmp.Or(status.Description, r.unit+".service"))
+	c.Printf("%s %s.service - %s\n", mark, c.unit, cmp.Or(status.Description, c.unit+".service"))
 	if status.LoadErr != nil {
-		r.Printf("     Loaded: %s (Reason: %v)\n", loadState(status), status.LoadErr)
+		c.Printf("     Loaded: %s (Reason: %v)\n", loadState(status), status.LoadErr)
 	} else {
-		r.Printf("     Loaded: loaded (%s; %s; preset: enabled)\n", status.Path, status.UnitFileState)
+		c.Printf("     Loaded: loaded (%s; %s; preset: enabled)\n", status.Path, status.UnitFileState)
 	}
-	for i, file := range r.systemd.DropIns(r.unit) {
+	for i, file := range c.systemd.DropIns(c.unit) {
 		if i == 0 {
-			r.Printf("    Drop-In: %s\n", path.Dir(file))
+			c.Printf("    Drop-In: %s\n", path.Dir(file))
 		}
-		r.Printf("             └─%s\n", path.Base(file))
+		c.Printf("             └─%s\n", path.Base(file))
 	}
-	r.Printf("     Active: %s (%s)%s", active, sub, result)
+	c.Printf("     Active: %s (%s)%s", active, sub, result)
 	if status.Since > 0 {
-		since := r.Env.Machine.Datacenter().Kernel().WallClockTime(status.Since)
-		r.Printf(" since %s; %s", formatTimestamp(since), formatAgo(r.Env.Machine.Clock().Now().Sub(since)))
+		since := c.Env.Machine.Datacenter().Kernel().WallClockTime(status.Since)
+		c.Printf(" since %s; %s", formatTimestamp(since), formatAgo(c.Env.Machine.Clock().Now().Sub(since)))
 	}
-	r.Printf("\n")
+	c.Printf("\n")
 	if status.PID > 0 {
 		name, _, _ := strings.Cut(status.Argv[0][strings.LastIndex(status.Argv[0], "/")+1:], " ")
 		if status.Process != nil {
-			r.Printf("   Main PID: %d (%s)\n", status.PID, name)
-			r.Printf("     CGroup: /system.slice/%s.service\n             └─%d %s\n", r.unit, status.PID,
+			c.Printf("   Main PID: %d (%s)\n", status.PID, name)
+			c.Printf("     CGroup: /system.slice/%s.service\n             └─%d %s\n", c.unit, status.PID,
 				strings.Join(status.Argv, " "))
 		} else {
-			r.Printf("    Process: %d ExecStart=%s (%s)\n", status.PID, strings.Join(status.Argv, " "),
+			c.Printf("    Process: %d ExecStart=%s (%s)\n", status.PID, strings.Join(status.Argv, " "),
 				systemd.ExitText(status.Exit.Code))
-			r.Printf("   Main PID: %d (%s)\n", status.PID, systemd.ExitText(status.Exit.Code))
+			c.Printf("   Main PID: %d (%s)\n", status.PID, systemd.ExitText(status.Exit.Code))
 		}
 	}
-	if lines := r.journalEntries([]string{r.unit}); len(lines) > 0 {
-		r.Printf("\n")
+	if lines := c.journalEntries([]string{c.unit}); len(lines) > 0 {
+		c.Printf("\n")
 		for _, line := range lines[max(len(lines)-journalLinesInStatus, 0):] {
-			r.Printf("%s\n", line.formatShort(r.Env.Machine.Name))
+			c.Printf("%s\n", line.formatShort(c.Env.Machine.Name))
 		}
 	}
 	if status.State != systemd.StateActive {

@@ -183,12 +183,12 @@ const unmodeledSystemctlVerbs = `add-requires add-wants bind cancel check clean 
 const unmodeledBaseServices = "dbus ssh sshd systemd-journald systemd-logind systemd-modules-load systemd-sysctl systemd-udevd"
 
 // isUnmodeledService reports whether a real machine has the service, but this one does not.
-func (r *systemdCommand) isUnmodeledService(unit string) bool {
+func (c *systemdCommand) isUnmodeledService(unit string) bool {
 	if !slices.Contains(strings.Fields(unmodeledBaseServices), unit) {
 		return false
 	}
-	_, err := r.systemd.Status(unit)
-	return err != nil && r.systemd.UnitPath(unit+".service") == ""
+	_, err := c.systemd.Status(unit)
+	return err != nil && c.systemd.UnitPath(unit+".service") == ""
 }
 
 // unitFileVerbs are the verbs that act on unit files. They accept no patterns.
@@ -198,11 +198,11 @@ func isUnitPattern(name string) bool { return strings.ContainsAny(name, "*?[") }
 
 // expandUnitPatterns replaces each pattern such as kube* with the loaded services that it matches, if there are any. The names that it
 // returns lack the suffix ".service".
-func (r *systemdCommand) expandUnitPatterns(patterns []string) []string {
+func (c *systemdCommand) expandUnitPatterns(patterns []string) []string {
 	var names []string
 	for _, pattern := range patterns {
 		pattern = strings.TrimSuffix(pattern, ".service")
-		matches := slices.DeleteFunc(r.systemd.Services(), func(name string) bool { return !matchesUnitPatterns([]string{pattern}, name) })
+		matches := slices.DeleteFunc(c.systemd.Services(), func(name string) bool { return !matchesUnitPatterns([]string{pattern}, name) })
 		if len(matches) == 0 {
 			matches = []string{pattern}
 		}
@@ -213,186 +213,186 @@ func (r *systemdCommand) expandUnitPatterns(patterns []string) []string {
 
 // unknownUnitAdvice returns a suggestion if the unit does not exist. The verbs is-active, is-enabled, is-failed and show get none,
 // because scripts use them to test for a unit.
-func (r *systemdCommand) unknownUnitAdvice(verb string) program.Advice {
-	if _, err := r.systemd.Status(r.unit); err == nil || strings.HasPrefix(verb, "is-") || verb == "show" {
+func (c *systemdCommand) unknownUnitAdvice(verb string) program.Advice {
+	if _, err := c.systemd.Status(c.unit); err == nil || strings.HasPrefix(verb, "is-") || verb == "show" {
 		return program.Advice{}
 	}
-	if r.Env.Machine.Disk().Exists(systemd.UnitDir + "/" + r.unit + ".service") {
+	if c.Env.Machine.Disk().Exists(systemd.UnitDir + "/" + c.unit + ".service") {
 		return program.Advice{}
 	}
-	return advice.ForMissingSystemdUnit(admin.ClusterOf(r.Env), r.Env.Machine, verb, r.unit)
+	return advice.ForMissingSystemdUnit(admin.ClusterOf(c.Env), c.Env.Machine, verb, c.unit)
 }
 
 // daemonReloadDuration is how long systemctl daemon-reload takes. An estimate; not measured.
 const daemonReloadDuration = 200 * time.Millisecond
 
 // reportResult prints systemctl's message for a failed verb and returns the exit status, which is 0 if err is nil.
-func (r *systemdCommand) reportResult(verb string, err error) int {
+func (c *systemdCommand) reportResult(verb string, err error) int {
 	if err == nil {
 		return 0
 	}
 	if errors.Is(err, systemd.ErrMasked) {
-		return r.Failf(1, "Failed to %s %s.service: %v", verb, r.unit, err)
+		return c.Failf(1, "Failed to %s %s.service: %v", verb, c.unit, err)
 	}
 	if errors.Is(err, systemd.ErrNotFound) {
-		return r.Failf(exitNotInstalled, "Failed to %s %s.service: %v", verb, r.unit, err)
+		return c.Failf(exitNotInstalled, "Failed to %s %s.service: %v", verb, c.unit, err)
 	}
-	return r.Failf(1, "Failed to %s %s.service: %v\nSee system logs and 'systemctl status %s.service' for details.", verb,
-		r.unit, err, r.unit)
+	return c.Failf(1, "Failed to %s %s.service: %v\nSee system logs and 'systemctl status %s.service' for details.", verb,
+		c.unit, err, c.unit)
 }
 
 // warnIfNeedsReload prints a warning if the unit file has changed since the last daemon-reload.
-func (r *systemdCommand) warnIfNeedsReload() {
-	if status, err := r.systemd.Status(r.unit); err == nil && status.NeedsReload {
-		r.Failf(0, "Warning: The unit file, source configuration file or drop-ins of %s.service changed on disk. "+
-			"Run 'systemctl daemon-reload' to reload units.", r.unit)
+func (c *systemdCommand) warnIfNeedsReload() {
+	if status, err := c.systemd.Status(c.unit); err == nil && status.NeedsReload {
+		c.Failf(0, "Warning: The unit file, source configuration file or drop-ins of %s.service changed on disk. "+
+			"Run 'systemctl daemon-reload' to reload units.", c.unit)
 	}
 }
 
-func (r *systemdCommand) start() int {
-	r.warnIfNeedsReload()
-	err := r.systemd.Start(r.unit)
-	r.Proc.Sleep(time.Millisecond)
+func (c *systemdCommand) start() int {
+	c.warnIfNeedsReload()
+	err := c.systemd.Start(c.unit)
+	c.Proc.Sleep(time.Millisecond)
 	if err != nil {
-		return r.reportResult("start", err)
+		return c.reportResult("start", err)
 	}
-	unit := r.unit
-	r.addJob(func() int { return r.awaitStart(unit) })
+	unit := c.unit
+	c.addJob(func() int { return c.awaitStart(unit) })
 	return 0
 }
 
 // addJob registers a function that waits for a job, unless --no-block was given. The function is called after the jobs of all units have
 // been queued.
-func (r *systemdCommand) addJob(wait func() int) {
-	if !r.hasNoBlockFlag {
-		r.jobWaiters = append(r.jobWaiters, wait)
+func (c *systemdCommand) addJob(wait func() int) {
+	if !c.hasNoBlockFlag {
+		c.jobWaiters = append(c.jobWaiters, wait)
 	}
 }
 
 // awaitStart waits until a unit has started, and prints systemctl's message if that has failed.
-func (r *systemdCommand) awaitStart(unit string) int {
+func (c *systemdCommand) awaitStart(unit string) int {
 	started := sim.NewFuture[string]()
-	r.systemd.AfterStart(unit, func(failure string) { started.Resolve(failure, nil) })
-	failure, _ := started.Await(r.Proc, sim.NoTimeout) // cannot fail: there is no deadline
+	c.systemd.AfterStart(unit, func(failure string) { started.Resolve(failure, nil) })
+	failure, _ := started.Await(c.Proc, sim.NoTimeout) // cannot fail: there is no deadline
 	if failure == systemd.StartCanceled {
-		return r.Failf(1, "Job for %s.service canceled.", unit)
+		return c.Failf(1, "Job for %s.service canceled.", unit)
 	}
 	if failure != "" {
-		return r.Failf(1, "Job for %s.service failed because %s.\nSee \"systemctl status %[1]s.service\" and "+
+		return c.Failf(1, "Job for %s.service failed because %s.\nSee \"systemctl status %[1]s.service\" and "+
 			"\"journalctl -xeu %[1]s.service\" for details.", unit, failure)
 	}
 	return 0
 }
 
-func (r *systemdCommand) stop() int {
-	r.warnIfNeedsReload()
+func (c *systemdCommand) stop() int {
+	c.warnIfNeedsReload()
 	stopped := sim.NewFuture[struct{}]()
-	if r.systemd.Stop(r.unit, func() { stopped.Resolve(struct{}{}, nil) }) != nil {
-		return r.Failf(exitNotInstalled, "Failed to stop %s.service: Unit %s.service not loaded.", r.unit, r.unit)
+	if c.systemd.Stop(c.unit, func() { stopped.Resolve(struct{}{}, nil) }) != nil {
+		return c.Failf(exitNotInstalled, "Failed to stop %s.service: Unit %s.service not loaded.", c.unit, c.unit)
 	}
-	r.addJob(func() int {
-		_, _ = stopped.Await(r.Proc, sim.NoTimeout) // cannot fail: there is no deadline
+	c.addJob(func() int {
+		_, _ = stopped.Await(c.Proc, sim.NoTimeout) // cannot fail: there is no deadline
 		return 0
 	})
 	return 0
 }
 
-func (r *systemdCommand) restart() int {
-	r.warnIfNeedsReload()
-	unit, restarted := r.unit, sim.NewFuture[struct{}]()
-	if err := r.systemd.Restart(unit, func() { restarted.Resolve(struct{}{}, nil) }); err != nil {
-		return r.reportResult("restart", err)
+func (c *systemdCommand) restart() int {
+	c.warnIfNeedsReload()
+	unit, restarted := c.unit, sim.NewFuture[struct{}]()
+	if err := c.systemd.Restart(unit, func() { restarted.Resolve(struct{}{}, nil) }); err != nil {
+		return c.reportResult("restart", err)
 	}
-	r.addJob(func() int {
-		_, _ = restarted.Await(r.Proc, sim.NoTimeout) // cannot fail: there is no deadline
-		return r.awaitStart(unit)
+	c.addJob(func() int {
+		_, _ = restarted.Await(c.Proc, sim.NoTimeout) // cannot fail: there is no deadline
+		return c.awaitStart(unit)
 	})
 	return 0
 }
 
 // tryRestart restarts a unit unless it is stopped or has failed.
-func (r *systemdCommand) tryRestart() int {
-	status, err := r.systemd.Status(r.unit)
+func (c *systemdCommand) tryRestart() int {
+	status, err := c.systemd.Status(c.unit)
 	if err == nil && (status.State == systemd.StateInactive || status.State == systemd.StateFailed) {
 		return 0
 	}
-	return r.restart()
+	return c.restart()
 }
 
 // reload makes a load balancer read its configuration again. The units of the other services have no ExecReload.
-func (r *systemdCommand) reload() int {
-	status, err := r.systemd.Status(r.unit)
+func (c *systemdCommand) reload() int {
+	status, err := c.systemd.Status(c.unit)
 	if err == nil && status.Process != nil && status.Process.StartupWait() > 0 {
-		r.Proc.Sleep(status.Process.StartupWait())
-		status, err = r.systemd.Status(r.unit)
+		c.Proc.Sleep(status.Process.StartupWait())
+		status, err = c.systemd.Status(c.unit)
 	}
 	switch {
 	case err != nil:
-		return r.reportResult("reload", err)
-	case !slices.Contains([]string{"haproxy", "nginx", "keepalived"}, r.unit):
-		return r.Failf(1, "Failed to reload %[1]s.service: Job type reload is not applicable for unit %[1]s.service.", r.unit)
+		return c.reportResult("reload", err)
+	case !slices.Contains([]string{"haproxy", "nginx", "keepalived"}, c.unit):
+		return c.Failf(1, "Failed to reload %[1]s.service: Job type reload is not applicable for unit %[1]s.service.", c.unit)
 	case status.State != systemd.StateActive || status.Process == nil:
-		return r.Failf(1, "%s.service is not active, cannot reload.", r.unit)
+		return c.Failf(1, "%s.service is not active, cannot reload.", c.unit)
 	}
 	if status.Process.TrySIGHUP() {
 		return 0
 	}
-	if r.unit != "haproxy" {
-		r.Env.Machine.ReportUnmodeled("systemctl reload "+r.unit+" restarts the service", "a real reload keeps open connections")
-		return r.restart()
+	if c.unit != "haproxy" {
+		c.Env.Machine.ReportUnmodeled("systemctl reload "+c.unit+" restarts the service", "a real reload keeps open connections")
+		return c.restart()
 	}
 	if balancer.ReloadHAProxy(status.Process) != nil {
-		return r.Failf(1, "Job for haproxy.service failed.\n"+
+		return c.Failf(1, "Job for haproxy.service failed.\n"+
 			`See "systemctl status haproxy.service" and "journalctl -xeu haproxy.service" for details.`)
 	}
 	return 0
 }
 
-func (r *systemdCommand) isActive() int {
-	status, err := r.systemd.Status(r.unit)
+func (c *systemdCommand) isActive() int {
+	status, err := c.systemd.Status(c.unit)
 	if err != nil {
-		r.printState("inactive")
+		c.printState("inactive")
 		return exitNoSuchUnit
 	}
-	r.printState(string(status.State))
+	c.printState(string(status.State))
 	if status.State != systemd.StateActive {
 		return exitInactive
 	}
 	return 0
 }
 
-func (r *systemdCommand) isFailed() int {
-	status, err := r.systemd.Status(r.unit)
+func (c *systemdCommand) isFailed() int {
+	status, err := c.systemd.Status(c.unit)
 	if err != nil {
 		status.State = systemd.StateInactive
 	}
-	r.printState(string(status.State))
+	c.printState(string(status.State))
 	if status.State != systemd.StateFailed {
 		return 1
 	}
 	return 0
 }
 
-func (r *systemdCommand) cat() int {
-	disk := r.Env.Machine.Disk()
-	path := r.systemd.UnitPath(r.unit + ".service")
+func (c *systemdCommand) cat() int {
+	disk := c.Env.Machine.Disk()
+	path := c.systemd.UnitPath(c.unit + ".service")
 	text, err := disk.ReadFile(path)
 	if err != nil {
-		return r.Failf(1, "No files found for %s.service.", r.unit)
+		return c.Failf(1, "No files found for %s.service.", c.unit)
 	}
-	r.warnIfNeedsReload()
-	r.Printf("# %s\n%s", path, text)
-	for _, path := range r.systemd.DropIns(r.unit) {
+	c.warnIfNeedsReload()
+	c.Printf("# %s\n%s", path, text)
+	for _, path := range c.systemd.DropIns(c.unit) {
 		if text, err := disk.ReadFile(path); err == nil {
-			r.Printf("\n# %s\n%s", path, text)
+			c.Printf("\n# %s\n%s", path, text)
 		}
 	}
 	return 0
 }
 
 // show prints a service's properties, like systemctl show.
-func (r *systemdCommand) show() int {
-	status, err := r.systemd.Status(r.unit)
+func (c *systemdCommand) show() int {
+	status, err := c.systemd.Status(c.unit)
 	active, sub := systemdStateNames(status)
 	load := loadState(status)
 	if err != nil {
@@ -408,8 +408,8 @@ func (r *systemdCommand) show() int {
 	if status.NeedsReload {
 		needsReload = "yes"
 	}
-	r.Printf("Id=%s.service\nDescription=%s\nLoadState=%s\nActiveState=%s\nSubState=%s\nUnitFileState=%s\nMainPID=%d\n"+
-		"NRestarts=%d\nExecMainStatus=%d\nNeedDaemonReload=%s\n", r.unit, status.Description, load, active, sub,
+	c.Printf("Id=%s.service\nDescription=%s\nLoadState=%s\nActiveState=%s\nSubState=%s\nUnitFileState=%s\nMainPID=%d\n"+
+		"NRestarts=%d\nExecMainStatus=%d\nNeedDaemonReload=%s\n", c.unit, status.Description, load, active, sub,
 		status.UnitFileState, pid, status.Restarts, status.Exit.Code,
 		needsReload)
 	return 0
@@ -450,14 +450,14 @@ func systemdStateNames(status systemd.Status) (active, sub string) {
 }
 
 // matchesStateFilter reports whether --state is absent or names one of the given states.
-func (r *systemdCommand) matchesStateFilter(states ...string) bool {
-	return len(r.stateFilter) == 0 || slices.ContainsFunc(states, func(state string) bool { return slices.Contains(r.stateFilter, state) })
+func (c *systemdCommand) matchesStateFilter(states ...string) bool {
+	return len(c.stateFilter) == 0 || slices.ContainsFunc(states, func(state string) bool { return slices.Contains(c.stateFilter, state) })
 }
 
 // printState prints the answer of is-active, is-enabled or is-failed, unless --quiet was given.
-func (r *systemdCommand) printState(state string) {
-	if !r.isQuiet {
-		r.Printf("%s\n", state)
+func (c *systemdCommand) printState(state string) {
+	if !c.isQuiet {
+		c.Printf("%s\n", state)
 	}
 }
 
@@ -471,33 +471,33 @@ func matchesUnitPatterns(patterns []string, name string) bool {
 	})
 }
 
-func (r *systemdCommand) listUnits(patterns []string) int {
+func (c *systemdCommand) listUnits(patterns []string) int {
 	rows := [][]string{{"UNIT", "LOAD", "ACTIVE", "SUB", "DESCRIPTION"}}
-	for _, name := range r.systemd.Services() {
-		status, err := r.systemd.Status(name)
+	for _, name := range c.systemd.Services() {
+		status, err := c.systemd.Status(name)
 		if err != nil || !matchesUnitPatterns(patterns, name) {
 			continue
 		}
 		active, sub := systemdStateNames(status)
-		if r.matchesStateFilter(loadState(status), active, sub) && (active != "inactive" || r.hasAllFlag || len(r.stateFilter) > 0) {
+		if c.matchesStateFilter(loadState(status), active, sub) && (active != "inactive" || c.hasAllFlag || len(c.stateFilter) > 0) {
 			rows = append(rows, []string{name + ".service", loadState(status), active, sub, status.Description})
 		}
 	}
-	printColumns(r.programCall, rows)
-	r.Printf("\n%d loaded units listed.\n", len(rows)-1)
+	printColumns(c.programCall, rows)
+	c.Printf("\n%d loaded units listed.\n", len(rows)-1)
 	return 0
 }
 
-func (r *systemdCommand) listUnitFiles(patterns []string) int {
+func (c *systemdCommand) listUnitFiles(patterns []string) int {
 	rows := [][]string{{"UNIT FILE", "STATE", "PRESET"}}
-	for _, file := range r.systemd.UnitFiles() {
+	for _, file := range c.systemd.UnitFiles() {
 		name, isService := strings.CutSuffix(file, ".service")
-		if isService && matchesUnitPatterns(patterns, name) && r.matchesStateFilter(r.systemd.UnitFileState(name)) {
-			rows = append(rows, []string{file, r.systemd.UnitFileState(name), "enabled"})
+		if isService && matchesUnitPatterns(patterns, name) && c.matchesStateFilter(c.systemd.UnitFileState(name)) {
+			rows = append(rows, []string{file, c.systemd.UnitFileState(name), "enabled"})
 		}
 	}
-	printColumns(r.programCall, rows)
-	r.Printf("\n%d unit files listed.\n", len(rows)-1)
+	printColumns(c.programCall, rows)
+	c.Printf("\n%d unit files listed.\n", len(rows)-1)
 	if len(rows) == 1 {
 		return 1
 	}

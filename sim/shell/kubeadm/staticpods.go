@@ -127,16 +127,16 @@ func (u *upgrade) newManifestUpgrader() *manifestUpgrader {
 
 // isManifestUnchanged reports whether the manifest on disk already equals the pod's new one (ManifestFilesAreEqual). It fails if
 // the manifest on disk cannot be read.
-func (s *manifestUpgrader) isManifestUnchanged(pod *phases.StaticPod) (bool, error) {
+func (u *manifestUpgrader) isManifestUnchanged(pod *phases.StaticPod) (bool, error) {
 	wantedText := pod.Manifest().Generate()
-	if !s.version.Kubeadm.UpgradeParsesManifests {
-		current, err := s.Env.Machine.Disk().ReadFile(pod.Path())
+	if !u.version.Kubeadm.UpgradeParsesManifests {
+		current, err := u.Env.Machine.Disk().ReadFile(pod.Path())
 		if err != nil {
 			return false, fmt.Errorf("open %s: %w", pod.Path(), err)
 		}
 		return bytes.Equal(current, wantedText), nil
 	}
-	current, err := phases.ReadPod(s.Env.Machine, pod.Component)
+	current, err := phases.ReadPod(u.Env.Machine, pod.Component)
 	if err != nil {
 		return false, err
 	}
@@ -148,75 +148,75 @@ func (s *manifestUpgrader) isManifestUnchanged(pod *phases.StaticPod) (bool, err
 }
 
 // upgradeComponent upgrades one static pod, like kubeadm's function of the same name.
-func (s *manifestUpgrader) upgradeComponent(pod *phases.StaticPod) error {
+func (u *manifestUpgrader) upgradeComponent(pod *phases.StaticPod) error {
 	name := pod.Component
 	path := pod.Path()
-	disk := s.Env.Machine.Disk()
-	s.Printf("[upgrade/staticpods] Preparing for %q upgrade\n", name)
-	equal, err := s.isManifestUnchanged(pod)
+	disk := u.Env.Machine.Disk()
+	u.Printf("[upgrade/staticpods] Preparing for %q upgrade\n", name)
+	equal, err := u.isManifestUnchanged(pod)
 	if err != nil {
 		return err // upstream does not roll back here either
 	}
-	if equal && !(name == etcdComponentName && s.apiServerManifestChanges) {
-		s.Printf("[upgrade/staticpods] Current and new manifests of %s are equal, skipping upgrade\n", name)
+	if equal && !(name == etcdComponentName && u.apiServerManifestChanges) {
+		u.Printf("[upgrade/staticpods] Current and new manifests of %s are equal, skipping upgrade\n", name)
 		return nil
 	}
-	if err := s.renewCertificates(name); err != nil {
-		return s.rollback(name, err)
+	if err := u.renewCertificates(name); err != nil {
+		return u.rollback(name, err)
 	}
-	old := s.backupDir + "/" + name + ".yaml"
+	old := u.backupDir + "/" + name + ".yaml"
 	switch movingMessage := "[upgrade/staticpods] Moving new manifest to %q and backing up old manifest to %q\n"; {
 	case equal:
-		s.Printf("[upgrade/staticpods] Restarting the %s static pod and backing up its manifest to %q\n", name, old)
-	case !s.version.Kubeadm.SaysMovingManifest:
-		s.Printf("[upgrade/staticpods] Moved new manifest to %q and backed up old manifest to %q\n", path, old)
+		u.Printf("[upgrade/staticpods] Restarting the %s static pod and backing up its manifest to %q\n", name, old)
+	case !u.version.Kubeadm.SaysMovingManifest:
+		u.Printf("[upgrade/staticpods] Moved new manifest to %q and backed up old manifest to %q\n", path, old)
 	default:
-		s.Printf(movingMessage, path, old)
+		u.Printf(movingMessage, path, old)
 	}
-	s.proc.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Reason: "Upgrading", Machine: s.Env.Machine.Name, Component: "kubeadm",
-		Object: "pod/kube-system/" + name + "-" + s.Env.Machine.Name, Message: "kubeadm replaces " + name,
+	u.proc.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Reason: "Upgrading", Machine: u.Env.Machine.Name, Component: "kubeadm",
+		Object: "pod/kube-system/" + name + "-" + u.Env.Machine.Name, Message: "kubeadm replaces " + name,
 		Details: sim.Details{Name: name}})
 	if err := disk.Rename(path, old); err != nil {
-		return s.rollback(name, err)
+		return u.rollback(name, err)
 	}
-	s.backedUpComponents = append(s.backedUpComponents, name)
+	u.backedUpComponents = append(u.backedUpComponents, name)
 	if equal { // give the kubelet time to notice that the manifest was removed
-		s.proc.Sleep(time.Second)
+		u.proc.Sleep(time.Second)
 	}
-	if err := disk.Rename(s.newManifestDir+"/"+name+".yaml", path); err != nil {
-		return s.rollback(name, err)
+	if err := disk.Rename(u.newManifestDir+"/"+name+".yaml", path); err != nil {
+		return u.rollback(name, err)
 	}
 	wait := "This can take up to 5m0s"
-	if !s.version.Kubeadm.SaysMovingManifest {
+	if !u.version.Kubeadm.SaysMovingManifest {
 		wait = "This might take a minute or longer depending on the component/version gap (timeout 5m0s)"
 	}
-	s.Printf("[upgrade/staticpods] Waiting for the kubelet to restart the component\n[upgrade/staticpods] %s\n", wait)
+	u.Printf("[upgrade/staticpods] Waiting for the kubelet to restart the component\n[upgrade/staticpods] %s\n", wait)
 	if !equal {
-		if err := s.waitForHashChange(name); err != nil {
-			return s.rollback(name, err)
+		if err := u.waitForHashChange(name); err != nil {
+			return u.rollback(name, err)
 		}
 	}
-	if err := s.waitForPodsRunning(name); err != nil {
-		return s.rollback(name, err)
+	if err := u.waitForPodsRunning(name); err != nil {
+		return u.rollback(name, err)
 	}
-	s.Printf("[upgrade/staticpods] Component %q upgraded successfully!\n", name)
+	u.Printf("[upgrade/staticpods] Component %q upgraded successfully!\n", name)
 	return nil
 }
 
 // upgradeEtcd upgrades this machine's etcd member, provided that all members are healthy, and waits for it to become
 // available (performEtcdStaticPodUpgrade).
-func (s *manifestUpgrader) upgradeEtcd(pod *phases.StaticPod, members *etcd.Client) error {
+func (u *manifestUpgrader) upgradeEtcd(pod *phases.StaticPod, members *etcd.Client) error {
 	if err := members.CheckHealth(); err != nil {
 		return fmt.Errorf("etcd cluster is not healthy: %w", err)
 	}
-	if err := s.backUpEtcdData(); err != nil {
+	if err := u.backUpEtcdData(); err != nil {
 		return err
 	}
 	desired, err := utilversion.ParseSemantic(tagToVersion(pod.ImageTag()))
 	if err != nil {
 		return fmt.Errorf("failed to parse tag %q as a semantic version: %w", pod.ImageTag(), err)
 	}
-	installed, err := s.installedEtcdVersion()
+	installed, err := u.installedEtcdVersion()
 	if err != nil {
 		return fmt.Errorf("failed to retrieve the current etcd version: %w", err)
 	}
@@ -224,43 +224,43 @@ func (s *manifestUpgrader) upgradeEtcd(pod *phases.StaticPod, members *etcd.Clie
 	case err != nil:
 		return fmt.Errorf("failed comparing the current etcd version %q to the desired one %q: %w", installed, desired, err)
 	case order < 0:
-		s.Printf("[upgrade/etcd] Non fatal issue encountered during upgrade: the desired etcd version %q is older than the "+
+		u.Printf("[upgrade/etcd] Non fatal issue encountered during upgrade: the desired etcd version %q is older than the "+
 			"currently installed %q. Skipping etcd upgrade\n", desired, installed)
 		return nil
-	case order == 0 && !s.version.Kubeadm.UpgradeComparesEtcdManifest:
+	case order == 0 && !u.version.Kubeadm.UpgradeComparesEtcdManifest:
 		return nil
 	}
-	hashes, err := s.waitForMirrorPodHashes(etcdComponentName)
+	hashes, err := u.waitForMirrorPodHashes(etcdComponentName)
 	if err != nil {
 		return err
 	}
-	s.oldManifestHashes[etcdComponentName] = hashes[etcdComponentName]
-	if err := s.upgradeComponent(pod); err != nil {
-		s.Printf("[upgrade/etcd] Failed to upgrade etcd: %v\n", err)
-		if lost := s.waitForPreviousEtcd(members); lost != nil {
-			s.restoreEtcdData()
-			if lost := s.waitForPreviousEtcd(members); lost != nil {
-				return s.etcdRollbackError(lost)
+	u.oldManifestHashes[etcdComponentName] = hashes[etcdComponentName]
+	if err := u.upgradeComponent(pod); err != nil {
+		u.Printf("[upgrade/etcd] Failed to upgrade etcd: %v\n", err)
+		if lost := u.waitForPreviousEtcd(members); lost != nil {
+			u.restoreEtcdData()
+			if lost := u.waitForPreviousEtcd(members); lost != nil {
+				return u.etcdRollbackError(lost)
 			}
 		}
-		s.Printf("[upgrade/etcd] Etcd was rolled back and is now available\n")
+		u.Printf("[upgrade/etcd] Etcd was rolled back and is now available\n")
 		return fmt.Errorf("fatal error when trying to upgrade the etcd cluster, rolled the state back to pre-upgrade "+
 			"state: %w", err)
 	}
-	renewed, err := s.etcdClient()
+	renewed, err := u.etcdClient()
 	if err != nil {
 		return fmt.Errorf("fatal error creating etcd client: %w", err)
 	}
-	s.Printf("[upgrade/etcd] Waiting for etcd to become available\n")
+	u.Printf("[upgrade/etcd] Waiting for etcd to become available\n")
 	if err := renewed.WaitAvailable(etcdHealthRetries, etcdHealthRetryInterval); err != nil {
-		s.Printf("[upgrade/etcd] Failed to healthcheck etcd: %v\n", err)
-		s.restoreEtcdData()
-		s.Printf("[upgrade/etcd] Rolling back etcd manifest\n")
-		_ = s.rollback(etcdComponentName, err) // ignore the result, which only wraps err
-		if lost := s.waitForPreviousEtcd(members); lost != nil {
-			return s.etcdRollbackError(lost)
+		u.Printf("[upgrade/etcd] Failed to healthcheck etcd: %v\n", err)
+		u.restoreEtcdData()
+		u.Printf("[upgrade/etcd] Rolling back etcd manifest\n")
+		_ = u.rollback(etcdComponentName, err) // ignore the result, which only wraps err
+		if lost := u.waitForPreviousEtcd(members); lost != nil {
+			return u.etcdRollbackError(lost)
 		}
-		s.Printf("[upgrade/etcd] Etcd was rolled back and is now available\n")
+		u.Printf("[upgrade/etcd] Etcd was rolled back and is now available\n")
 		return fmt.Errorf("fatal error upgrading local etcd cluster, rolled the state back to pre-upgrade state: %w", err)
 	}
 	return nil
@@ -274,25 +274,25 @@ const (
 )
 
 // backUpEtcdData copies the data directory that the cluster's configuration names, even if etcd's manifest names another.
-func (s *manifestUpgrader) backUpEtcdData() error {
-	disk := s.Env.Machine.Disk()
-	if !disk.Exists(s.etcdDataDir) {
-		if !s.version.Kubeadm.EtcdBackupErrorQuotesOutput {
+func (u *manifestUpgrader) backUpEtcdData() error {
+	disk := u.Env.Machine.Disk()
+	if !disk.Exists(u.etcdDataDir) {
+		if !u.version.Kubeadm.EtcdBackupErrorQuotesOutput {
 			return errors.New("failed to back up etcd data: exit status 1")
 		}
 		return fmt.Errorf("failed to back up etcd data, output: %q: exit status 1",
-			"cp: cannot stat '"+s.etcdDataDir+"': No such file or directory\n")
+			"cp: cannot stat '"+u.etcdDataDir+"': No such file or directory\n")
 	}
 	// kubeadm runs cp -r into an existing directory, hence the subdirectory
-	if err := disk.CopyDir(disk, s.etcdDataDir, s.etcdBackupDir+"/etcd"); err != nil {
+	if err := disk.CopyDir(disk, u.etcdDataDir, u.etcdBackupDir+"/etcd"); err != nil {
 		return fmt.Errorf("failed to back up etcd data: %w", err)
 	}
 	return nil
 }
 
 // installedEtcdVersion returns the version in the image tag of etcd's manifest, or "" if the image has no tag.
-func (s *manifestUpgrader) installedEtcdVersion() (string, error) {
-	pod, err := phases.ReadPod(s.Env.Machine, etcdComponentName)
+func (u *manifestUpgrader) installedEtcdVersion() (string, error) {
+	pod, err := phases.ReadPod(u.Env.Machine, etcdComponentName)
 	if err != nil || len(pod.Spec.Containers) == 0 {
 		return "", err
 	}
@@ -305,43 +305,43 @@ func (s *manifestUpgrader) installedEtcdVersion() (string, error) {
 func tagToVersion(tag string) string { return strings.Replace(tag, "_", "+", 1) }
 
 // waitForPreviousEtcd waits until etcd is healthy again with its old manifest.
-func (s *manifestUpgrader) waitForPreviousEtcd(members *etcd.Client) error {
-	s.Printf("[upgrade/etcd] Waiting for previous etcd to become available\n")
+func (u *manifestUpgrader) waitForPreviousEtcd(members *etcd.Client) error {
+	u.Printf("[upgrade/etcd] Waiting for previous etcd to become available\n")
 	err := members.WaitAvailable(etcdHealthRetries, etcdHealthRetryInterval)
 	if err != nil {
-		s.Printf("[upgrade/etcd] Failed to healthcheck previous etcd: %v\n", err)
+		u.Printf("[upgrade/etcd] Failed to healthcheck previous etcd: %v\n", err)
 	}
 	return err
 }
 
 // restoreEtcdData copies the etcd data backup back, like rollbackEtcdData. Because `cp -r` is given an existing directory,
 // the copy ends up in a subdirectory and has no effect on etcd.
-func (s *manifestUpgrader) restoreEtcdData() {
-	s.Printf("[upgrade/etcd] Rolling back etcd data\n")
-	_, name := path.Split(s.etcdBackupDir)
-	if disk := s.Env.Machine.Disk(); disk.CopyDir(disk, s.etcdBackupDir, s.etcdDataDir+"/"+name) == nil {
-		s.Printf("[upgrade/etcd] Etcd data rollback successful\n")
+func (u *manifestUpgrader) restoreEtcdData() {
+	u.Printf("[upgrade/etcd] Rolling back etcd data\n")
+	_, name := path.Split(u.etcdBackupDir)
+	if disk := u.Env.Machine.Disk(); disk.CopyDir(disk, u.etcdBackupDir, u.etcdDataDir+"/"+name) == nil {
+		u.Printf("[upgrade/etcd] Etcd data rollback successful\n")
 	}
 }
 
-func (s *manifestUpgrader) etcdRollbackError(err error) error {
+func (u *manifestUpgrader) etcdRollbackError(err error) error {
 	return fmt.Errorf("fatal error rolling back local etcd cluster manifest, the backup of etcd database is stored "+
-		"here:(%s): %w", s.etcdBackupDir, err)
+		"here:(%s): %w", u.etcdBackupDir, err)
 }
 
 // renewCertificates renews the certificates of a component as part of its upgrade.
-func (s *manifestUpgrader) renewCertificates(component string) error {
-	if !s.version.Kubeadm.UpgradeRenewsCerts || !s.boolFlag("certificate-renewal") {
+func (u *manifestUpgrader) renewCertificates(component string) error {
+	if !u.version.Kubeadm.UpgradeRenewsCerts || !u.boolFlag("certificate-renewal") {
 		return nil
 	}
-	all := s.renewableCerts(true)
+	all := u.renewableCerts(true)
 	for _, name := range componentCertificates[component] {
-		if name == "apiserver-etcd-client" && !s.hasStackedEtcd {
+		if name == "apiserver-etcd-client" && !u.hasStackedEtcd {
 			continue
 		}
 		c := all[slices.IndexFunc(all, func(c renewableCert) bool { return c.name == name })]
-		s.Printf("[upgrade/staticpods] Renewing %s certificate\n", name)
-		if err := s.renewUnlessExternal(&c); err != nil {
+		u.Printf("[upgrade/staticpods] Renewing %s certificate\n", name)
+		if err := u.renewUnlessExternal(&c); err != nil {
 			return fmt.Errorf("failed to renew certificates for component %q: %w", component, err)
 		}
 	}
@@ -350,14 +350,14 @@ func (s *manifestUpgrader) renewCertificates(component string) error {
 
 // renewAdminCertificates renews the certificates in admin.conf and super-admin.conf, as at the end of
 // StaticPodControlPlane. Copies of these files keep their old certificates.
-func (s *manifestUpgrader) renewAdminCertificates() error {
-	if !s.version.Kubeadm.UpgradeRenewsCerts || !s.boolFlag("certificate-renewal") {
+func (u *manifestUpgrader) renewAdminCertificates() error {
+	if !u.version.Kubeadm.UpgradeRenewsCerts || !u.boolFlag("certificate-renewal") {
 		return nil
 	}
-	for _, c := range s.renewableCerts(true) {
+	for _, c := range u.renewableCerts(true) {
 		// only the node on which kubeadm init ran has a super-admin.conf
-		if c.name == "admin.conf" || c.name == "super-admin.conf" && s.Env.Machine.Disk().Exists(phases.KubernetesDir+c.name) {
-			if err := s.renewUnlessExternal(&c); err != nil {
+		if c.name == "admin.conf" || c.name == "super-admin.conf" && u.Env.Machine.Disk().Exists(phases.KubernetesDir+c.name) {
+			if err := u.renewUnlessExternal(&c); err != nil {
 				return fmt.Errorf("failed to upgrade the %s certificates: %w", c.name, err)
 			}
 		}
@@ -366,31 +366,31 @@ func (s *manifestUpgrader) renewAdminCertificates() error {
 }
 
 // renewUnlessExternal renews a certificate, or prints a message and skips it if its CA is external.
-func (s *manifestUpgrader) renewUnlessExternal(c *renewableCert) error {
-	renewed, err := c.renewUsingLocalCA(s.invocation)
+func (u *manifestUpgrader) renewUnlessExternal(c *renewableCert) error {
+	renewed, err := c.renewUsingLocalCA(u.invocation)
 	if err == nil && !renewed {
-		s.Printf("[upgrade/staticpods] External CA detected, %s certificate can't be renewed\n", c.name)
+		u.Printf("[upgrade/staticpods] External CA detected, %s certificate can't be renewed\n", c.name)
 	}
 	return err
 }
 
 // mirrorPodHash returns the manifest hash recorded on a component's mirror pod.
-func (s *manifestUpgrader) mirrorPodHash(component string) (string, error) {
-	pod, err := s.getObject(api.Pods, metav1.NamespaceSystem, component+"-"+s.nodeName)
+func (u *manifestUpgrader) mirrorPodHash(component string) (string, error) {
+	pod, err := u.getObject(api.Pods, metav1.NamespaceSystem, component+"-"+u.nodeName)
 	if err != nil {
-		return "", fmt.Errorf("failed to obtain static Pod hash for component %s on Node %s: %w", component, s.nodeName, err)
+		return "", fmt.Errorf("failed to obtain static Pod hash for component %s on Node %s: %w", component, u.nodeName, err)
 	}
 	return pod.GetAnnotations()[configHashAnnotation], nil
 }
 
 // waitForMirrorPodHashes waits up to five minutes for each component's mirror pod and returns their hashes
 // (WaitForStaticPodControlPlaneHashes).
-func (s *manifestUpgrader) waitForMirrorPodHashes(components ...string) (map[string]string, error) {
+func (u *manifestUpgrader) waitForMirrorPodHashes(components ...string) (map[string]string, error) {
 	found := map[string]string{}
 	for _, name := range components {
 		var err error
-		if !s.pollUntil(upgradeManifestTimeout, apiRetryInterval, func() bool {
-			found[name], err = s.mirrorPodHash(name)
+		if !u.pollUntil(upgradeManifestTimeout, apiRetryInterval, func() bool {
+			found[name], err = u.mirrorPodHash(name)
 			return err == nil
 		}) {
 			return nil, err
@@ -400,42 +400,42 @@ func (s *manifestUpgrader) waitForMirrorPodHashes(components ...string) (map[str
 }
 
 // waitForHashChange waits until the kubelet has replaced a component's mirror pod (WaitForStaticPodHashChange).
-func (s *manifestUpgrader) waitForHashChange(component string) error {
+func (u *manifestUpgrader) waitForHashChange(component string) error {
 	var err error
-	if s.pollUntil(upgradeManifestTimeout, apiRetryInterval, func() bool {
+	if u.pollUntil(upgradeManifestTimeout, apiRetryInterval, func() bool {
 		var now string
-		now, err = s.mirrorPodHash(component)
-		return err == nil && now != s.oldManifestHashes[component]
+		now, err = u.mirrorPodHash(component)
+		return err == nil && now != u.oldManifestHashes[component]
 	}) || err != nil {
 		return err
 	}
-	return fmt.Errorf("static Pod hash for component %s on Node %s did not change after %v: %w", component, s.nodeName,
-		upgradeManifestTimeout, s.timeoutError())
+	return fmt.Errorf("static Pod hash for component %s on Node %s did not change after %v: %w", component, u.nodeName,
+		upgradeManifestTimeout, u.timeoutError())
 }
 
 // errWaitTimeout is returned when a wait times out without a more specific error, like wait.ErrWaitTimeout.
 var errWaitTimeout = errors.New("timed out waiting for the condition")
 
 // timeoutError returns the error of a wait for a static pod that has timed out.
-func (s *manifestUpgrader) timeoutError() error {
-	if s.version.Kubeadm.TimeoutSaysContextDeadline {
+func (u *manifestUpgrader) timeoutError() error {
+	if u.version.Kubeadm.TimeoutSaysContextDeadline {
 		return errors.New("context deadline exceeded")
 	}
 	return errWaitTimeout
 }
 
 // waitForPodsRunning waits until all pods of a component are running (WaitForPodsWithLabel).
-func (s *manifestUpgrader) waitForPodsRunning(component string) error {
+func (u *manifestUpgrader) waitForPodsRunning(component string) error {
 	lastCount := -1
-	if s.pollUntil(upgradeManifestTimeout, apiRetryInterval, func() bool {
-		pods, _, err := api.ListObjects[*corev1.Pod](s.proc, s.client, metav1.NamespaceSystem, api.ListOptions{})
+	if u.pollUntil(upgradeManifestTimeout, apiRetryInterval, func() bool {
+		pods, _, err := api.ListObjects[*corev1.Pod](u.proc, u.client, metav1.NamespaceSystem, api.ListOptions{})
 		if err != nil {
 			return false
 		}
 		pods = slices.DeleteFunc(pods, func(p *corev1.Pod) bool { return p.Labels["component"] != component })
 		if len(pods) != lastCount {
 			lastCount = len(pods)
-			s.Printf("[apiclient] Found %d Pods for label selector component=%s\n", lastCount, component)
+			u.Printf("[apiclient] Found %d Pods for label selector component=%s\n", lastCount, component)
 		}
 		return len(pods) > 0 && !slices.ContainsFunc(pods, func(p *corev1.Pod) bool {
 			return p.Status.Phase != corev1.PodRunning
@@ -443,22 +443,22 @@ func (s *manifestUpgrader) waitForPodsRunning(component string) error {
 	}) {
 		return nil
 	}
-	return s.timeoutError()
+	return u.timeoutError()
 }
 
 // rollback restores the old manifests after a component has failed. etcd's manifest is restored only if etcd itself
 // failed (rollbackOldManifests).
-func (s *manifestUpgrader) rollback(failed string, err error) error {
+func (u *manifestUpgrader) rollback(failed string, err error) error {
 	message := "kubeadm fails to upgrade " + failed
-	if slices.Contains(s.backedUpComponents, failed) {
+	if slices.Contains(u.backedUpComponents, failed) {
 		message += ", and restores the old manifests"
 	}
-	s.proc.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Reason: "UpgradeRolledBack", Machine: s.Env.Machine.Name,
-		Component: "kubeadm", Object: "machine/" + s.Env.Machine.Name, Message: message})
-	for _, name := range s.backedUpComponents {
+	u.proc.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Reason: "UpgradeRolledBack", Machine: u.Env.Machine.Name,
+		Component: "kubeadm", Object: "machine/" + u.Env.Machine.Name, Message: message})
+	for _, name := range u.backedUpComponents {
 		if name != etcdComponentName || failed == etcdComponentName {
 			// cannot fail: the manifest was moved to the backup earlier
-			_ = s.Env.Machine.Disk().Rename(s.backupDir+"/"+name+".yaml", manifestDir+name+".yaml")
+			_ = u.Env.Machine.Disk().Rename(u.backupDir+"/"+name+".yaml", manifestDir+name+".yaml")
 		}
 	}
 	return fmt.Errorf("couldn't upgrade control plane. kubeadm has tried to recover everything into the earlier state. "+

@@ -76,35 +76,35 @@ func setContext(k *kubectl, c *kubeconfig, args []string) error {
 	return k.writeConfig(c)
 }
 
-func (c *kubeconfig) addContext(name string) *configContext {
-	c.Contexts = append(c.Contexts, configContext{Name: name})
-	return &c.Contexts[len(c.Contexts)-1]
+func (k *kubeconfig) addContext(name string) *configContext {
+	k.Contexts = append(k.Contexts, configContext{Name: name})
+	return &k.Contexts[len(k.Contexts)-1]
 }
 
 // ensureCluster returns the fields of the named cluster entry, creating it if necessary.
-func (c *kubeconfig) ensureCluster(name string) map[string]any {
-	i := slices.IndexFunc(c.Clusters, func(x configCluster) bool { return x.Name == name })
+func (k *kubeconfig) ensureCluster(name string) map[string]any {
+	i := slices.IndexFunc(k.Clusters, func(x configCluster) bool { return x.Name == name })
 	if i < 0 {
-		i = len(c.Clusters)
-		c.Clusters = append(c.Clusters, configCluster{Name: name, Cluster: map[string]any{"server": ""}})
+		i = len(k.Clusters)
+		k.Clusters = append(k.Clusters, configCluster{Name: name, Cluster: map[string]any{"server": ""}})
 	}
-	if c.Clusters[i].Cluster == nil {
-		c.Clusters[i].Cluster = map[string]any{}
+	if k.Clusters[i].Cluster == nil {
+		k.Clusters[i].Cluster = map[string]any{}
 	}
-	return c.Clusters[i].Cluster
+	return k.Clusters[i].Cluster
 }
 
 // ensureUser returns the fields of the named user entry, creating it if necessary.
-func (c *kubeconfig) ensureUser(name string) map[string]any {
-	i := slices.IndexFunc(c.Users, func(x configUser) bool { return x.Name == name })
+func (k *kubeconfig) ensureUser(name string) map[string]any {
+	i := slices.IndexFunc(k.Users, func(x configUser) bool { return x.Name == name })
 	if i < 0 {
-		i = len(c.Users)
-		c.Users = append(c.Users, configUser{Name: name, User: map[string]any{}})
+		i = len(k.Users)
+		k.Users = append(k.Users, configUser{Name: name, User: map[string]any{}})
 	}
-	if c.Users[i].User == nil {
-		c.Users[i].User = map[string]any{}
+	if k.Users[i].User == nil {
+		k.Users[i].User = map[string]any{}
 	}
-	return c.Users[i].User
+	return k.Users[i].User
 }
 
 func setCluster(k *kubectl, c *kubeconfig, args []string) error {
@@ -261,11 +261,11 @@ func unsetConfigProperty(k *kubectl, c *kubeconfig, args []string) error {
 }
 
 // setByPath sets a property such as contexts.NAME.namespace, or removes it if value is "". NAME may contain dots.
-func (c *kubeconfig) setByPath(property, value string, raw bool) error {
+func (k *kubeconfig) setByPath(property, value string, raw bool) error {
 	parseErr := fmt.Errorf("unable to parse %s after [] at api.Config", property)
 	kind, rest, _ := strings.Cut(property, ".")
 	if kind == "current-context" {
-		c.CurrentContext = value
+		k.CurrentContext = value
 		return nil
 	}
 	if kind != "clusters" && kind != "contexts" && kind != "users" {
@@ -276,23 +276,23 @@ func (c *kubeconfig) setByPath(property, value string, raw bool) error {
 		name, field = rest[:i], rest[i+1:]
 	}
 	switch {
-	case field != "" && value == "" && !c.hasEntry(kind, name):
+	case field != "" && value == "" && !k.hasEntry(kind, name):
 		return fmt.Errorf("current map key `%s` is invalid", name)
 	case field == "" && value != "":
 		return fmt.Errorf("can't set a map to a value: map[%s]", name)
 	case field == "" && kind == "contexts":
-		c.Contexts = slices.DeleteFunc(c.Contexts, func(x configContext) bool { return x.Name == name })
+		k.Contexts = slices.DeleteFunc(k.Contexts, func(x configContext) bool { return x.Name == name })
 		return nil
 	case field == "" && kind == "clusters":
-		c.Clusters = slices.DeleteFunc(c.Clusters, func(x configCluster) bool { return x.Name == name })
+		k.Clusters = slices.DeleteFunc(k.Clusters, func(x configCluster) bool { return x.Name == name })
 		return nil
 	case field == "":
-		c.Users = slices.DeleteFunc(c.Users, func(x configUser) bool { return x.Name == name })
+		k.Users = slices.DeleteFunc(k.Users, func(x configUser) bool { return x.Name == name })
 		return nil
 	case kind == "contexts":
-		context := c.context(name)
+		context := k.context(name)
 		if context == nil {
-			context = c.addContext(name)
+			context = k.addContext(name)
 		}
 		switch field {
 		case "namespace":
@@ -304,22 +304,22 @@ func (c *kubeconfig) setByPath(property, value string, raw bool) error {
 		}
 		return nil
 	}
-	fields := c.ensureUser
+	fields := k.ensureUser
 	if kind == "clusters" {
-		fields = c.ensureCluster
+		fields = k.ensureCluster
 	}
 	return setKubeconfigField(fields(name), field, value, raw)
 }
 
 // hasEntry reports whether the list of the given kind (clusters, contexts or users) has an entry of that name.
-func (c *kubeconfig) hasEntry(kind, name string) bool {
+func (k *kubeconfig) hasEntry(kind, name string) bool {
 	switch kind {
 	case "clusters":
-		return slices.ContainsFunc(c.Clusters, func(x configCluster) bool { return x.Name == name })
+		return slices.ContainsFunc(k.Clusters, func(x configCluster) bool { return x.Name == name })
 	case "users":
-		return slices.ContainsFunc(c.Users, func(x configUser) bool { return x.Name == name })
+		return slices.ContainsFunc(k.Users, func(x configUser) bool { return x.Name == name })
 	}
-	return c.context(name) != nil
+	return k.context(name) != nil
 }
 
 // isConfigField reports whether entries of the given kind (clusters, contexts or users) have a settable field of that

@@ -97,7 +97,7 @@ func createGenerators() map[string]createGenerator {
 	return all
 }
 
-func (m createGenerator) run(k *kubectl, args []string) error {
+func (g createGenerator) run(k *kubectl, args []string) error {
 	given := k.flags.ArgsLenAtDash()
 	if given < 0 {
 		given = len(args)
@@ -109,7 +109,7 @@ func (m createGenerator) run(k *kubectl, args []string) error {
 	if err != nil {
 		return err
 	}
-	obj, err := m.build(k, args[0], args[1:])
+	obj, err := g.build(k, args[0], args[1:])
 	if err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ func (m createGenerator) run(k *kubectl, args []string) error {
 	if k.hasFlag("append-hash") {
 		obj.SetName(args[0] + "-" + contentHash(obj))
 	}
-	return k.createAndPrint(obj, m.errorPrefix, dry)
+	return k.createAndPrint(obj, g.errorPrefix, dry)
 }
 
 // createAndPrint creates an object and prints the result.

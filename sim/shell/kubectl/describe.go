@@ -18,8 +18,8 @@ import (
 type describeReader struct{ *kubectl }
 
 // Find implements describe.Reader.
-func (l describeReader) Find(res *api.Resource, namespace, name string) (api.Object, error) {
-	resp, err := l.sendRequest(&api.Request{Verb: api.Get, Resource: res, Namespace: namespace, Name: name})
+func (r describeReader) Find(res *api.Resource, namespace, name string) (api.Object, error) {
+	resp, err := r.sendRequest(&api.Request{Verb: api.Get, Resource: res, Namespace: namespace, Name: name})
 	if err != nil {
 		return nil, err
 	}
@@ -27,12 +27,12 @@ func (l describeReader) Find(res *api.Resource, namespace, name string) (api.Obj
 }
 
 // Search implements describe.Reader.
-func (l describeReader) Search(res *api.Resource, namespace string, byLabel labels.Selector,
+func (r describeReader) Search(res *api.Resource, namespace string, byLabel labels.Selector,
 	byField fields.Selector) ([]api.Object, error) {
 	if res == api.Events && namespace == "" {
 		namespace = metav1.NamespaceDefault // events of cluster-scoped objects are stored in the default namespace
 	}
-	resp, err := l.sendRequest(&api.Request{Verb: api.List, Resource: res, Namespace: namespace, LabelSelector: byLabel,
+	resp, err := r.sendRequest(&api.Request{Verb: api.List, Resource: res, Namespace: namespace, LabelSelector: byLabel,
 		FieldSelector: byField})
 	if err != nil {
 		return nil, err

@@ -21,9 +21,9 @@ type podDrainVerdict struct {
 	warnings       []string
 }
 
-func (j *podDrainVerdict) refuse(why string) { j.remove, j.refusal = false, why }
+func (v *podDrainVerdict) refuse(why string) { v.remove, v.refusal = false, why }
 
-func (j *podDrainVerdict) warn(text string) { j.warnings = append(j.warnings, text) }
+func (v *podDrainVerdict) warn(text string) { v.warnings = append(v.warnings, text) }
 
 type podDrainVerdicts []podDrainVerdict
 

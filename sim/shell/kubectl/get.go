@@ -277,11 +277,11 @@ type separatorWriter struct {
 	needsBlankLine bool
 }
 
-func (c *separatorWriter) Write(p []byte) (int, error) {
-	if c.needsBlankLine && len(p) > 0 {
-		fmt.Fprintln(c.out)
-		c.needsBlankLine = false
+func (w *separatorWriter) Write(p []byte) (int, error) {
+	if w.needsBlankLine && len(p) > 0 {
+		fmt.Fprintln(w.out)
+		w.needsBlankLine = false
 	}
-	c.bytesWritten += len(p)
-	return c.out.Write(p)
+	w.bytesWritten += len(p)
+	return w.out.Write(p)
 }

@@ -104,17 +104,17 @@ func (k *kubectl) readConfigFile(path string, required bool) (*kubeconfig, error
 
 // merge adds another file to the merged kubeconfig. For duplicate entries the first file wins, and new entries are
 // written to the first file.
-func (c *kubeconfig) merge(part *kubeconfig) {
-	if len(c.sourceFiles) == 0 {
-		c.path = part.path
+func (k *kubeconfig) merge(part *kubeconfig) {
+	if len(k.sourceFiles) == 0 {
+		k.path = part.path
 	}
-	c.sourceFiles = append(c.sourceFiles, part)
-	if c.CurrentContext == "" {
-		c.CurrentContext = part.CurrentContext
+	k.sourceFiles = append(k.sourceFiles, part)
+	if k.CurrentContext == "" {
+		k.CurrentContext = part.CurrentContext
 	}
-	c.Clusters = appendMissingEntries(c.Clusters, part.Clusters, func(e configCluster) string { return e.Name })
-	c.Contexts = appendMissingEntries(c.Contexts, part.Contexts, func(e configContext) string { return e.Name })
-	c.Users = appendMissingEntries(c.Users, part.Users, func(e configUser) string { return e.Name })
+	k.Clusters = appendMissingEntries(k.Clusters, part.Clusters, func(e configCluster) string { return e.Name })
+	k.Contexts = appendMissingEntries(k.Contexts, part.Contexts, func(e configContext) string { return e.Name })
+	k.Users = appendMissingEntries(k.Users, part.Users, func(e configUser) string { return e.Name })
 }
 
 // appendMissingEntries appends the entries of from whose names do not occur in to.
@@ -160,15 +160,15 @@ func kubeconfigErrorf(format string, args ...any) error {
 }
 
 // resolve looks up the server, user and namespace. Empty arguments default to the current context's values.
-func (c *kubeconfig) resolve(context, cluster, user string) (resolvedContext, error) {
+func (k *kubeconfig) resolve(context, cluster, user string) (resolvedContext, error) {
 	at := resolvedContext{namespace: metav1.NamespaceDefault}
 	named := user
 	name := context
 	if name == "" {
-		name = c.CurrentContext
+		name = k.CurrentContext
 	}
 	if name != "" {
-		found := c.context(name)
+		found := k.context(name)
 		if found == nil {
 			return at, kubeconfigErrorf("context was not found for specified context: %s", name)
 		}
@@ -184,31 +184,31 @@ func (c *kubeconfig) resolve(context, cluster, user string) (resolvedContext, er
 	}
 	at.tls.ClusterName = cluster
 	at.tls.UserName = user
-	at.tls.Dir = path.Dir(c.path)
-	for _, candidate := range c.Users {
+	at.tls.Dir = path.Dir(k.path)
+	for _, candidate := range k.Users {
 		if candidate.Name == user {
 			at.token, _ = candidate.User["token"].(string)
 			at.recordUnmodeledFields(candidate.User,
 				"as", "as-groups", "as-uid", "as-user-extra", "auth-provider", "exec", "tokenFile", "username")
-			if err := c.decodeEntry(candidate.User, &at.tls.UserTLS); err != nil {
+			if err := k.decodeEntry(candidate.User, &at.tls.UserTLS); err != nil {
 				return at, err
 			}
 		}
 	}
-	for _, candidate := range c.Clusters {
+	for _, candidate := range k.Clusters {
 		if candidate.Name == cluster {
 			at.server, _ = candidate.Cluster["server"].(string)
 			at.recordUnmodeledFields(candidate.Cluster, "proxy-url")
-			if err := c.decodeEntry(candidate.Cluster, &at.tls.ClusterTLS); err != nil {
+			if err := k.decodeEntry(candidate.Cluster, &at.tls.ClusterTLS); err != nil {
 				return at, err
 			}
-			return at, c.checkUser(named)
+			return at, k.checkUser(named)
 		}
 	}
 	if cluster != "" {
 		return at, kubeconfigErrorf("no server found for cluster %q", cluster)
 	}
-	return at, c.checkUser(named)
+	return at, k.checkUser(named)
 }
 
 // recordUnmodeledFields records which of the named fields of a cluster or user are set.
@@ -221,13 +221,13 @@ func (at *resolvedContext) recordUnmodeledFields(fields map[string]any, names ..
 }
 
 // decodeEntry copies the fields of a cluster or user into a struct.
-func (c *kubeconfig) decodeEntry(fields map[string]any, to any) error {
+func (k *kubeconfig) decodeEntry(fields map[string]any, to any) error {
 	text, err := json.Marshal(fields)
 	if err == nil {
 		err = json.Unmarshal(text, to)
 	}
 	if err != nil {
-		return fmt.Errorf("error loading config file %q: %w", c.path, err)
+		return fmt.Errorf("error loading config file %q: %w", k.path, err)
 	}
 	return nil
 }
@@ -251,17 +251,17 @@ func (k *kubectl) applyInClusterConfig(at *resolvedContext) {
 
 // checkUser returns an error if --user names a user that the kubeconfig lacks. A missing user that only a context
 // refers to is allowed, and leaves kubectl without credentials.
-func (c *kubeconfig) checkUser(named string) error {
-	if named == "" || slices.ContainsFunc(c.Users, func(u configUser) bool { return u.Name == named }) {
+func (k *kubeconfig) checkUser(named string) error {
+	if named == "" || slices.ContainsFunc(k.Users, func(u configUser) bool { return u.Name == named }) {
 		return nil
 	}
 	return usageErrorf("auth info %q does not exist", named)
 }
 
-func (c *kubeconfig) context(name string) *configContext {
-	for i := range c.Contexts {
-		if c.Contexts[i].Name == name {
-			return &c.Contexts[i]
+func (k *kubeconfig) context(name string) *configContext {
+	for i := range k.Contexts {
+		if k.Contexts[i].Name == name {
+			return &k.Contexts[i]
 		}
 	}
 	return nil
@@ -312,7 +312,7 @@ func toJSONMap(value any) map[string]any {
 }
 
 // toManifest returns the content of the kubeconfig file, including apiVersion and kind.
-func (c *kubeconfig) toManifest() map[string]any {
-	return map[string]any{"apiVersion": "v1", "kind": "Config", "clusters": c.Clusters, "contexts": c.Contexts,
-		"current-context": c.CurrentContext, "users": c.Users}
+func (k *kubeconfig) toManifest() map[string]any {
+	return map[string]any{"apiVersion": "v1", "kind": "Config", "clusters": k.Clusters, "contexts": k.Contexts,
+		"current-context": k.CurrentContext, "users": k.Users}
 }

@@ -53,69 +53,69 @@ func (k *kubectl) runLabelOrAnnotate(args []string, what string) error {
 }
 
 // parsePairs parses the KEY=VALUE and KEY- arguments.
-func (t *labelOrAnnotationEditor) parsePairs(pairs []string) error {
+func (e *labelOrAnnotationEditor) parsePairs(pairs []string) error {
 	for _, pair := range pairs {
 		key, value, sets := strings.Cut(pair, "=")
 		switch {
 		case !sets:
-			t.keysToRemove = append(t.keysToRemove, strings.TrimSuffix(pair, "-"))
+			e.keysToRemove = append(e.keysToRemove, strings.TrimSuffix(pair, "-"))
 			continue
-		case t.metadataKind == "label" && strings.Contains(value, "="):
+		case e.metadataKind == "label" && strings.Contains(value, "="):
 			return fmt.Errorf("invalid label spec: %v", pair)
-		case t.metadataKind == "label":
+		case e.metadataKind == "label":
 			if wrong := validation.IsValidLabelValue(value); len(wrong) > 0 {
 				return fmt.Errorf("invalid label value: %q: %s", pair, strings.Join(wrong, ";"))
 			}
 		}
-		t.pairsToSet[key] = value
+		e.pairsToSet[key] = value
 	}
 	var both []string
-	for _, key := range t.keysToRemove {
-		if _, found := t.pairsToSet[key]; found {
+	for _, key := range e.keysToRemove {
+		if _, found := e.pairsToSet[key]; found {
 			both = append(both, key)
 		}
 	}
 	switch {
 	case len(both) == 0:
 		return nil
-	case t.metadataKind == "label":
+	case e.metadataKind == "label":
 		return errors.New("can not both modify and remove a label in the same command")
 	}
 	return fmt.Errorf("can not both modify and remove the following annotation(s) in the same command: %s",
 		strings.Join(both, ", "))
 }
 
-func (t *labelOrAnnotationEditor) validate(resources []string) error {
-	switch files := t.hasFlag("filename"); {
-	case t.boolFlag("list") && t.hasFlag("output"):
+func (e *labelOrAnnotationEditor) validate(resources []string) error {
+	switch files := e.hasFlag("filename"); {
+	case e.boolFlag("list") && e.hasFlag("output"):
 		return errors.New("--list and --output may not be specified together")
-	case t.boolFlag("all") && t.hasFlag("selector"):
+	case e.boolFlag("all") && e.hasFlag("selector"):
 		return errors.New("cannot set --all and --selector at the same time")
-	case t.boolFlag("all") && t.hasFlag("field-selector"):
+	case e.boolFlag("all") && e.hasFlag("field-selector"):
 		return errors.New("cannot set --all and --field-selector at the same time")
-	case t.boolFlag("local") && t.dryRunMode == dryRunServer:
+	case e.boolFlag("local") && e.dryRunMode == dryRunServer:
 		return errors.New("cannot specify --local and --dry-run=server - did you mean --dry-run=client?")
-	case t.boolFlag("local") && len(resources) > 0:
+	case e.boolFlag("local") && len(resources) > 0:
 		return errors.New("can only use local files by -f pod.yaml or --filename=pod.json when --local=true is set")
-	case t.boolFlag("local") && !files:
+	case e.boolFlag("local") && !files:
 		return errors.New("one or more files must be specified as -f pod.yaml or --filename=pod.json")
 	case len(resources) == 0 && !files:
 		return errors.New("one or more resources must be specified as <resource> <name> or <resource>/<name>")
-	case len(t.pairsToSet) == 0 && len(t.keysToRemove) == 0 && !t.boolFlag("list"):
-		return fmt.Errorf("at least one %s update is required", t.metadataKind)
+	case len(e.pairsToSet) == 0 && len(e.keysToRemove) == 0 && !e.boolFlag("list"):
+		return fmt.Errorf("at least one %s update is required", e.metadataKind)
 	}
 	return nil
 }
 
 // update sets and removes the labels or annotations of one object.
-func (t *labelOrAnnotationEditor) update(at *resourceInfo) error {
+func (e *labelOrAnnotationEditor) update(at *resourceInfo) error {
 	next := at.object.DeepCopyObject().(api.Object)
 	now := maps.Clone(next.GetLabels())
-	if t.metadataKind == "annotation" {
+	if e.metadataKind == "annotation" {
 		now = maps.Clone(next.GetAnnotations())
 	}
-	if !t.boolFlag("overwrite") {
-		if err := t.refuseOverwriting(now); err != nil {
+	if !e.boolFlag("overwrite") {
+		if err := e.refuseOverwriting(now); err != nil {
 			return err
 		}
 	}
@@ -123,39 +123,39 @@ func (t *labelOrAnnotationEditor) update(at *resourceInfo) error {
 		now = map[string]string{}
 	}
 	added, gone := false, false
-	for key, value := range t.pairsToSet { // any order: each key is set independently
+	for key, value := range e.pairsToSet { // any order: each key is set independently
 		old, found := now[key]
 		added = added || !found || old != value
 		now[key] = value
 	}
-	for _, key := range t.keysToRemove {
+	for _, key := range e.keysToRemove {
 		_, found := now[key]
 		gone = gone || found
-		if !found && t.metadataKind == "label" && t.dryRunMode != dryRunClient && !t.boolFlag("local") && !t.boolFlag("list") {
-			t.Printf("label %q not found.\n", key)
+		if !found && e.metadataKind == "label" && e.dryRunMode != dryRunClient && !e.boolFlag("local") && !e.boolFlag("list") {
+			e.Printf("label %q not found.\n", key)
 		}
 		delete(now, key)
 	}
-	if t.boolFlag("list") { // the result is printed, but not stored
-		t.printPairs(at, now)
+	if e.boolFlag("list") { // the result is printed, but not stored
+		e.printPairs(at, now)
 		return nil
 	}
-	if t.metadataKind == "label" {
+	if e.metadataKind == "label" {
 		next.SetLabels(now)
 	} else {
 		next.SetAnnotations(now)
 	}
-	t.recordChangeCause(next)
-	return t.sendPatch(at, next, t.resultVerb(added, gone))
+	e.recordChangeCause(next)
+	return e.sendPatch(at, next, e.resultVerb(added, gone))
 }
 
 // verbNotLabeled is the result of a label command that changes nothing, and therefore sends no request.
 const verbNotLabeled = "not labeled"
 
 // resultVerb returns the word to print for an updated object, such as "labeled".
-func (t *labelOrAnnotationEditor) resultVerb(added, gone bool) string {
+func (e *labelOrAnnotationEditor) resultVerb(added, gone bool) string {
 	switch {
-	case t.metadataKind == "annotation":
+	case e.metadataKind == "annotation":
 		return "annotated"
 	case added && gone:
 		return "modified"
@@ -167,51 +167,51 @@ func (t *labelOrAnnotationEditor) resultVerb(added, gone bool) string {
 	return verbNotLabeled
 }
 
-func (t *labelOrAnnotationEditor) sendPatch(at *resourceInfo, next api.Object, done string) error {
-	if t.dryRunMode == dryRunClient || t.boolFlag("local") || done == verbNotLabeled {
-		return t.printResult(next, done, t.dryRunMode)
+func (e *labelOrAnnotationEditor) sendPatch(at *resourceInfo, next api.Object, done string) error {
+	if e.dryRunMode == dryRunClient || e.boolFlag("local") || done == verbNotLabeled {
+		return e.printResult(next, done, e.dryRunMode)
 	}
-	if version := t.stringFlag("resource-version"); version != "" {
+	if version := e.stringFlag("resource-version"); version != "" {
 		next.SetResourceVersion(version)
 	}
 	patch, err := jsonpatch.CreateMergePatch(encodeJSON(at.object), encodeJSON(next))
 	if err != nil {
 		return err
 	}
-	sent, err := t.patch(at, types.MergePatchType, patch, t.dryRunMode)
+	sent, err := e.patch(at, types.MergePatchType, patch, e.dryRunMode)
 	if err != nil {
 		return err
 	}
-	return t.printResult(sent, done, t.dryRunMode)
+	return e.printResult(sent, done, e.dryRunMode)
 }
 
 // refuseOverwriting returns an error if a key already has a different value.
-func (t *labelOrAnnotationEditor) refuseOverwriting(now map[string]string) error {
+func (e *labelOrAnnotationEditor) refuseOverwriting(now map[string]string) error {
 	var problems []error
 	var texts []string
-	for _, key := range slices.Sorted(maps.Keys(t.pairsToSet)) {
+	for _, key := range slices.Sorted(maps.Keys(e.pairsToSet)) {
 		value, found := now[key]
-		if !found || value == t.pairsToSet[key] || t.metadataKind == "annotation" && key == changeCauseAnnotation {
+		if !found || value == e.pairsToSet[key] || e.metadataKind == "annotation" && key == changeCauseAnnotation {
 			continue
 		}
 		problems = append(problems, fmt.Errorf("'%s' already has a value (%s), and --overwrite is false", key, value))
 		texts = append(texts, fmt.Sprintf("'%s' already has a value (%s)", key, value))
 	}
-	if t.metadataKind == "annotation" && len(texts) > 0 {
+	if e.metadataKind == "annotation" && len(texts) > 0 {
 		return fmt.Errorf("--overwrite is false but found the following declared annotation(s): %s",
 			strings.Join(texts, "; "))
 	}
 	return utilerrors.NewAggregate(problems)
 }
 
-func (t *labelOrAnnotationEditor) printPairs(at *resourceInfo, now map[string]string) {
+func (e *labelOrAnnotationEditor) printPairs(at *resourceInfo, now map[string]string) {
 	indent := ""
-	if !t.singleObjectRequested {
+	if !e.singleObjectRequested {
 		indent = " "
-		t.Printf("Listing %ss for %s.%s/%s:\n", t.metadataKind, at.resource.GVK.Kind, at.resource.GVK.Group, at.name)
+		e.Printf("Listing %ss for %s.%s/%s:\n", e.metadataKind, at.resource.GVK.Kind, at.resource.GVK.Group, at.name)
 	}
 	for _, key := range slices.Sorted(maps.Keys(now)) { // the real kubectl prints these in random map order
-		t.Printf("%s%s=%s\n", indent, key, now[key])
+		e.Printf("%s%s=%s\n", indent, key, now[key])
 	}
 }
 

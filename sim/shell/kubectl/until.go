@@ -47,73 +47,73 @@ func (k *kubectl) deadlineAfter(timeout time.Duration) sim.Time {
 }
 
 // run lists and watches the object until onEvent or onAbsent ends the wait, or the deadline passes.
-func (f *objectConditionWaiter) run() error {
+func (w *objectConditionWaiter) run() error {
 	for first := true; ; first = false {
-		limited := *f.kubectl
-		if f.deadline != noDeadline {
-			limited.timeout = max(f.deadline.Sub(f.proc.Now()), 1)
+		limited := *w.kubectl
+		if w.deadline != noDeadline {
+			limited.timeout = max(w.deadline.Sub(w.proc.Now()), 1)
 		}
-		resp, err := limited.sendRequest(&api.Request{Verb: api.List, Resource: f.object.resource, Namespace: f.object.namespace,
-			FieldSelector: fields.OneTermEqualSelector("metadata.name", f.object.name)})
+		resp, err := limited.sendRequest(&api.Request{Verb: api.List, Resource: w.object.resource, Namespace: w.object.namespace,
+			FieldSelector: fields.OneTermEqualSelector("metadata.name", w.object.name)})
 		if api.IsNotFound(err) { // the resource type is no longer served, so the object is gone
-			if done, err := f.processList(nil, f.lastResourceVersion == ""); done || err != nil {
+			if done, err := w.processList(nil, w.lastResourceVersion == ""); done || err != nil {
 				return err
 			}
 		}
-		if first && f.onForbidden != nil && apierrors.IsForbidden(err) {
-			if done, err := f.onForbidden(); done || err != nil {
+		if first && w.onForbidden != nil && apierrors.IsForbidden(err) {
+			if done, err := w.onForbidden(); done || err != nil {
 				return err
 			}
 		}
 		if err == nil {
-			if done, err := f.processList(resp.Items, first); done || err != nil {
+			if done, err := w.processList(resp.Items, first); done || err != nil {
 				return err
 			}
-			if done, err := f.watch(resp.ResourceVersion); done || err != nil {
+			if done, err := w.watch(resp.ResourceVersion); done || err != nil {
 				return err
 			}
 		}
-		if f.proc.Now() >= f.deadline {
+		if w.proc.Now() >= w.deadline {
 			return errTimedOut
 		}
-		f.proc.Sleep(min(relistDelay, f.deadline.Sub(f.proc.Now())))
+		w.proc.Sleep(min(relistDelay, w.deadline.Sub(w.proc.Now())))
 	}
 }
 
 // processList delivers an event if a list result differs from the last state seen.
-func (f *objectConditionWaiter) processList(items []api.Object, first bool) (done bool, err error) {
+func (w *objectConditionWaiter) processList(items []api.Object, first bool) (done bool, err error) {
 	switch {
-	case len(items) > 0 && items[0].GetResourceVersion() != f.lastResourceVersion:
-		return f.handleWatchEvent(api.WatchEvent{Type: api.Added, Object: items[0]})
-	case len(items) == 0 && first && f.onAbsent != nil:
-		return f.onAbsent()
-	case len(items) == 0 && f.lastResourceVersion != "":
-		return f.handleWatchEvent(api.WatchEvent{Type: api.Deleted})
+	case len(items) > 0 && items[0].GetResourceVersion() != w.lastResourceVersion:
+		return w.handleWatchEvent(api.WatchEvent{Type: api.Added, Object: items[0]})
+	case len(items) == 0 && first && w.onAbsent != nil:
+		return w.onAbsent()
+	case len(items) == 0 && w.lastResourceVersion != "":
+		return w.handleWatchEvent(api.WatchEvent{Type: api.Deleted})
 	}
 	return false, nil
 }
 
-func (f *objectConditionWaiter) handleWatchEvent(event api.WatchEvent) (done bool, err error) {
-	f.lastResourceVersion = ""
+func (w *objectConditionWaiter) handleWatchEvent(event api.WatchEvent) (done bool, err error) {
+	w.lastResourceVersion = ""
 	if event.Type != api.Deleted {
-		f.lastResourceVersion = event.Object.GetResourceVersion()
+		w.lastResourceVersion = event.Object.GetResourceVersion()
 	}
-	return f.onEvent(event)
+	return w.onEvent(event)
 }
 
 // watch delivers the object's events from the given resourceVersion until the watch ends.
-func (f *objectConditionWaiter) watch(from string) (done bool, err error) {
-	events := sim.NewQueue[*api.WatchEvent](f.proc.Kernel())
-	cancel := f.client.Watch(&api.Request{Verb: api.Watch, Resource: f.object.resource, Namespace: f.object.namespace,
-		ResourceVersion: from, FieldSelector: fields.OneTermEqualSelector("metadata.name", f.object.name)},
+func (w *objectConditionWaiter) watch(from string) (done bool, err error) {
+	events := sim.NewQueue[*api.WatchEvent](w.proc.Kernel())
+	cancel := w.client.Watch(&api.Request{Verb: api.Watch, Resource: w.object.resource, Namespace: w.object.namespace,
+		ResourceVersion: from, FieldSelector: fields.OneTermEqualSelector("metadata.name", w.object.name)},
 		func(e api.WatchEvent) { events.Put(&e) }, func(error) { events.Put(nil) })
 	defer cancel()
 	for {
 		wait := sim.NoTimeout
-		if f.deadline != noDeadline {
-			wait = max(f.deadline.Sub(f.proc.Now()), 0)
+		if w.deadline != noDeadline {
+			wait = max(w.deadline.Sub(w.proc.Now()), 0)
 		}
-		event, received := events.Get(f.proc, wait)
+		event, received := events.Get(w.proc, wait)
 		switch {
 		case !received:
 			return true, errTimedOut
@@ -122,7 +122,7 @@ func (f *objectConditionWaiter) watch(from string) (done bool, err error) {
 		case event.Type == api.Bookmark:
 			continue
 		}
-		if done, err := f.handleWatchEvent(*event); done || err != nil {
+		if done, err := w.handleWatchEvent(*event); done || err != nil {
 			return true, err
 		}
 	}

@@ -35,9 +35,9 @@ type closeDetectingWriter struct {
 	closed bool
 }
 
-func (u *closeDetectingWriter) Write(p []byte) (int, error) {
-	n, err := u.out.Write(p)
-	u.closed = u.closed || err != nil
+func (w *closeDetectingWriter) Write(p []byte) (int, error) {
+	n, err := w.out.Write(p)
+	w.closed = w.closed || err != nil
 	return n, err
 }
 

@@ -67,28 +67,28 @@ func (f *filter) validateNamespaces() error {
 // includesExcludes is a pair of lists of names or glob patterns. An empty list of includes stands for everything.
 type includesExcludes struct{ includes, excludes []string }
 
-func (l includesExcludes) matches(name string) bool {
+func (e includesExcludes) matches(name string) bool {
 	matches := func(pattern string) bool {
 		matched, _ := path.Match(pattern, name) // a malformed pattern matches nothing
 		return matched
 	}
-	return !slices.ContainsFunc(l.excludes, matches) && (len(l.includes) == 0 || slices.ContainsFunc(l.includes, matches))
+	return !slices.ContainsFunc(e.excludes, matches) && (len(e.includes) == 0 || slices.ContainsFunc(e.includes, matches))
 }
 
-func (l includesExcludes) includesEverything() bool {
-	return len(l.excludes) == 0 && (len(l.includes) == 0 || slices.Equal(l.includes, []string{"*"}))
+func (e includesExcludes) includesEverything() bool {
+	return len(e.excludes) == 0 && (len(e.includes) == 0 || slices.Equal(e.includes, []string{"*"}))
 }
 
-func (l includesExcludes) validate() []error {
+func (e includesExcludes) validate() []error {
 	var problems []error
-	if len(l.includes) > 1 && slices.Contains(l.includes, "*") {
+	if len(e.includes) > 1 && slices.Contains(e.includes, "*") {
 		problems = append(problems, fmt.Errorf("includes list must either contain '*' only, or a non-empty list of items"))
 	}
-	for _, name := range l.excludes {
+	for _, name := range e.excludes {
 		if name == "*" {
 			problems = append(problems, fmt.Errorf("excludes list cannot contain '*'"))
 		}
-		if slices.Contains(l.includes, name) {
+		if slices.Contains(e.includes, name) {
 			problems = append(problems, fmt.Errorf("excludes list cannot contain an item in the includes list: %v", name))
 		}
 	}
@@ -97,7 +97,7 @@ func (l includesExcludes) validate() []error {
 
 // resolved replaces the names of resources, such as deploy, with their full names. Unknown names, including categories
 // such as all, stay as they are and match nothing.
-func (l includesExcludes) resolved(known []*api.Resource) includesExcludes {
+func (e includesExcludes) resolved(known []*api.Resource) includesExcludes {
 	resolve := func(names []string) []string {
 		full := slices.Clone(names)
 		for i, name := range names {
@@ -112,7 +112,7 @@ func (l includesExcludes) resolved(known []*api.Resource) includesExcludes {
 		}
 		return full
 	}
-	return includesExcludes{resolve(l.includes), resolve(l.excludes)}
+	return includesExcludes{resolve(e.includes), resolve(e.excludes)}
 }
 
 // optionalBool is a flag that is true, false or left to Velero. It implements pflag.Value.

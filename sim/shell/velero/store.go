@@ -98,20 +98,20 @@ type messagesByScope struct {
 }
 
 // add records a message about an item in a namespace, or about a cluster-scoped one if namespace is "".
-func (r *messagesByScope) add(namespace, message string) {
+func (s *messagesByScope) add(namespace, message string) {
 	if namespace == "" {
-		r.cluster = append(r.cluster, message)
+		s.cluster = append(s.cluster, message)
 		return
 	}
-	if r.namespaces == nil {
-		r.namespaces = map[string][]string{}
+	if s.namespaces == nil {
+		s.namespaces = map[string][]string{}
 	}
-	r.namespaces[namespace] = append(r.namespaces[namespace], message)
+	s.namespaces[namespace] = append(s.namespaces[namespace], message)
 }
 
-func (r *messagesByScope) count() int {
-	n := len(r.velero) + len(r.cluster)
-	for _, messages := range r.namespaces { // any order: the loop only computes a sum
+func (s *messagesByScope) count() int {
+	n := len(s.velero) + len(s.cluster)
+	for _, messages := range s.namespaces { // any order: the loop only computes a sum
 		n += len(messages)
 	}
 	return n

@@ -93,13 +93,13 @@ func newCommandFlags(c *programCall) commandFlags {
 }
 
 // defineBool defines a boolean flag with a one-letter and a long name.
-func (o commandFlags) defineBool(letter, name string) *bool { return o.BoolP(name, letter, false, "") }
+func (f commandFlags) defineBool(letter, name string) *bool { return f.BoolP(name, letter, false, "") }
 
 // parse parses the flags and returns the positional arguments. On failure it prints an error and returns false. The argument is
 // unused: it only documents the caller's exit status for that case.
-func (o commandFlags) parse(_ int) (args []string, ok bool) {
-	ok = o.call.ParseFlags(o.FlagSet, o.call.Args[1:])
-	return o.Args(), ok
+func (f commandFlags) parse(_ int) (args []string, ok bool) {
+	ok = f.call.ParseFlags(f.FlagSet, f.call.Args[1:])
+	return f.Args(), ok
 }
 
 func printLines(c *programCall, list []string) {

@@ -71,33 +71,33 @@ func du(c *programCall) int {
 }
 
 // measureDiskUsage returns the disk usage of a file or directory in bytes, and prints the lines that the options call for.
-func (u *duRun) measureDiskUsage(name string, depth int) (bytes int64) {
-	disk := u.Env.Machine.Disk()
-	full := u.Env.PathOnMachine(name)
-	dir := u.Env.IsDir(full)
+func (r *duRun) measureDiskUsage(name string, depth int) (bytes int64) {
+	disk := r.Env.Machine.Disk()
+	full := r.Env.PathOnMachine(name)
+	dir := r.Env.IsDir(full)
 	switch {
 	case dir:
 		bytes = hardware.BlockSize
 		for _, entry := range disk.DirEntries(full) {
-			bytes += u.measureDiskUsage(path.Join(name, entry), depth+1)
+			bytes += r.measureDiskUsage(path.Join(name, entry), depth+1)
 		}
-	case u.apparentSize:
+	case r.apparentSize:
 		bytes = disk.Size(full)
 	default:
 		bytes = disk.AllocatedBytes(full)
 	}
-	if depth == 0 || depth <= u.maxDepth && (dir || u.all) {
-		u.printUsage(bytes, name)
+	if depth == 0 || depth <= r.maxDepth && (dir || r.all) {
+		r.printUsage(bytes, name)
 	}
 	return bytes
 }
 
-func (u *duRun) printUsage(bytes int64, name string) {
-	text := strconv.FormatInt((bytes+u.unitBytes-1)/u.unitBytes, 10)
-	if u.humanReadable {
+func (r *duRun) printUsage(bytes int64, name string) {
+	text := strconv.FormatInt((bytes+r.unitBytes-1)/r.unitBytes, 10)
+	if r.humanReadable {
 		text = humanBytes(bytes)
 	}
-	u.Printf("%s\t%s\n", text, name)
+	r.Printf("%s\t%s\n", text, name)
 }
 
 // humanBytes formats a size in bytes like ls -h.

@@ -25,18 +25,18 @@ func (*instructionLimiter) Deadline() (at time.Time, ok bool) { return at, false
 func (*instructionLimiter) Value(any) any                     { return nil }
 
 // Done counts one instruction, because gojq calls it for each one (env.Next in gojq's execute.go).
-func (p *instructionLimiter) Done() <-chan struct{} {
-	p.countInstructions(1)
+func (l *instructionLimiter) Done() <-chan struct{} {
+	l.countInstructions(1)
 	return nil
 }
 
 func (*instructionLimiter) Err() error { return nil }
 
-func (p *instructionLimiter) countInstructions(n int) {
-	p.remaining -= n
-	if p.remaining < 0 {
+func (l *instructionLimiter) countInstructions(n int) {
+	l.remaining -= n
+	if l.remaining < 0 {
 		// exhaust the budget so that the shell terminates the program like any runaway loop
-		p.call.ChargeBudget(program.WorkSteps, math.MaxInt32)
+		l.call.ChargeBudget(program.WorkSteps, math.MaxInt32)
 	}
 }
 
@@ -50,7 +50,7 @@ func (*awkInstructionLimiter) Done() <-chan struct{} {
 	return done
 }
 
-func (p *awkInstructionLimiter) Err() error {
-	p.countInstructions(1000)
+func (l *awkInstructionLimiter) Err() error {
+	l.countInstructions(1000)
 	return nil
 }

@@ -147,27 +147,27 @@ func jq(c *programCall) int {
 }
 
 // extractVariables removes --arg NAME VALUE and --argjson NAME VALUE from the arguments and records the variables.
-func (f *jqRun) extractVariables() (names, rest []string, ok bool) {
-	now := f.Env.Machine.Clock().Now()
-	names, f.variableValues = []string{"$__now"}, []any{int(now.Unix())}
-	args := f.Args[1:]
+func (r *jqRun) extractVariables() (names, rest []string, ok bool) {
+	now := r.Env.Machine.Clock().Now()
+	names, r.variableValues = []string{"$__now"}, []any{int(now.Unix())}
+	args := r.Args[1:]
 	for i := 0; i < len(args); i++ {
 		if args[i] != "--arg" && args[i] != "--argjson" {
 			rest = append(rest, args[i])
 			continue
 		}
 		if i+2 >= len(args) {
-			f.Failf(jqExitUsage, "jq: %s takes two parameters (e.g. %s name value)", args[i], args[i])
+			r.Failf(jqExitUsage, "jq: %s takes two parameters (e.g. %s name value)", args[i], args[i])
 			return nil, nil, false
 		}
 		var value any = args[i+2]
 		if args[i] == "--argjson" {
 			if err := json.Unmarshal([]byte(args[i+2]), &value); err != nil {
-				f.Failf(jqExitUsage, "jq: Invalid JSON text passed to --argjson")
+				r.Failf(jqExitUsage, "jq: Invalid JSON text passed to --argjson")
 				return nil, nil, false
 			}
 		}
-		names, f.variableValues = append(names, "$"+args[i+1]), append(f.variableValues, value)
+		names, r.variableValues = append(names, "$"+args[i+1]), append(r.variableValues, value)
 		i += 2
 	}
 	return names, rest, true
@@ -223,19 +223,19 @@ func (in *jqInputs) Next() (value any, ok bool) {
 }
 
 // run applies the filter to each input value as it arrives.
-func (f *jqRun) run(inputs *jqInputs) {
-	if *f.nullInput {
-		f.apply(nil)
+func (r *jqRun) run(inputs *jqInputs) {
+	if *r.nullInput {
+		r.apply(nil)
 		return
 	}
 	for value, ok := inputs.Next(); ok; value, ok = inputs.Next() {
-		f.apply(value)
+		r.apply(value)
 	}
 }
 
 // apply runs the filter on one value and prints the results.
-func (f *jqRun) apply(value any) {
-	results := f.compiledFilter.RunWithContext(&instructionLimiter{f.programCall, maxJqInstructions}, value, f.variableValues...)
+func (r *jqRun) apply(value any) {
+	results := r.compiledFilter.RunWithContext(&instructionLimiter{r.programCall, maxJqInstructions}, value, r.variableValues...)
 	for {
 		result, more := results.Next()
 		if !more {
@@ -244,39 +244,39 @@ func (f *jqRun) apply(value any) {
 		if err, failed := result.(error); failed {
 			var halt *gojq.HaltError
 			if errors.As(err, &halt) && halt.Value() == nil {
-				f.exitCode = halt.ExitCode()
+				r.exitCode = halt.ExitCode()
 				return
 			}
-			f.exitCode = f.Failf(jqExitError, "jq: error (at <stdin>:0): %v", err)
+			r.exitCode = r.Failf(jqExitError, "jq: error (at <stdin>:0): %v", err)
 			return
 		}
-		f.lastResult, f.hasResult = result, true
-		f.write(result)
+		r.lastResult, r.hasResult = result, true
+		r.write(result)
 	}
 }
 
-func (f *jqRun) write(result any) {
+func (r *jqRun) write(result any) {
 	end := "\n"
-	if *f.joinOutput {
+	if *r.joinOutput {
 		end = ""
 	}
-	if text, isText := result.(string); isText && (*f.raw || *f.joinOutput) {
-		f.Printf("%s%s", text, end)
+	if text, isText := result.(string); isText && (*r.raw || *r.joinOutput) {
+		r.Printf("%s%s", text, end)
 		return
 	}
 	text, err := gojq.Marshal(result)
-	if err == nil && !*f.compact && (*f.indent != 0 || *f.indentWithTabs) {
+	if err == nil && !*r.compact && (*r.indent != 0 || *r.indentWithTabs) {
 		indent := "\t"
-		if !*f.indentWithTabs {
-			indent = strings.Repeat(" ", *f.indent)
+		if !*r.indentWithTabs {
+			indent = strings.Repeat(" ", *r.indent)
 		}
 		var b bytes.Buffer
 		err = json.Indent(&b, text, "", indent)
 		text = b.Bytes()
 	}
 	if err != nil {
-		f.exitCode = f.Failf(jqExitError, "jq: error: %v", err)
+		r.exitCode = r.Failf(jqExitError, "jq: error: %v", err)
 		return
 	}
-	f.Printf("%s%s", text, end)
+	r.Printf("%s%s", text, end)
 }

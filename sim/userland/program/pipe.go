@@ -189,13 +189,13 @@ type hookedWriter struct {
 }
 
 // Write implements io.Writer. It returns ErrBrokenPipe if the pipe has no reader or the output budget is exceeded.
-func (o *hookedWriter) Write(b []byte) (n int, err error) {
+func (w *hookedWriter) Write(b []byte) (n int, err error) {
 	err = ErrBrokenPipe
-	if o.chargeWriteBudget == nil || o.chargeWriteBudget(len(b)) {
-		n, err = o.Writer.Write(b)
+	if w.chargeWriteBudget == nil || w.chargeWriteBudget(len(b)) {
+		n, err = w.Writer.Write(b)
 	}
-	if err == ErrBrokenPipe && o.onBrokenPipe != nil {
-		o.onBrokenPipe()
+	if err == ErrBrokenPipe && w.onBrokenPipe != nil {
+		w.onBrokenPipe()
 	}
 	return n, err
 }

@@ -180,24 +180,24 @@ func atoiOrZero(digits string) int {
 	return n
 }
 
-func (m *parsedDate) setDate(year, month, day string) bool {
-	m.year = atoiOrZero(year)
-	m.month = time.Month(atoiOrZero(month))
-	m.day = atoiOrZero(day)
-	m.hasDate = true
-	at := time.Date(m.year, m.month, m.day, 0, 0, 0, 0, time.UTC)
-	return at.Month() == m.month && at.Day() == m.day
+func (d *parsedDate) setDate(year, month, day string) bool {
+	d.year = atoiOrZero(year)
+	d.month = time.Month(atoiOrZero(month))
+	d.day = atoiOrZero(day)
+	d.hasDate = true
+	at := time.Date(d.year, d.month, d.day, 0, 0, 0, 0, time.UTC)
+	return at.Month() == d.month && at.Day() == d.day
 }
 
-func (m *parsedDate) setDateWithMonthName(year, month, day string) bool {
+func (d *parsedDate) setDateWithMonthName(year, month, day string) bool {
 	if year == "" {
-		year = strconv.Itoa(m.now.Year())
+		year = strconv.Itoa(d.now.Year())
 	}
 	number := strings.Index("janfebmaraprmayjunjulaugsepoctnovdec", month)/3 + 1
-	return m.setDate(year, strconv.Itoa(number), day)
+	return d.setDate(year, strconv.Itoa(number), day)
 }
 
-func (m *parsedDate) setTimeOfDay(found []string) bool {
+func (d *parsedDate) setTimeOfDay(found []string) bool {
 	hour := atoiOrZero(found[1])
 	minute := atoiOrZero(found[2])
 	second := atoiOrZero(found[3])
@@ -207,27 +207,27 @@ func (m *parsedDate) setTimeOfDay(found []string) bool {
 			hour += 12
 		}
 	}
-	m.timeOfDay = time.Duration(hour)*time.Hour + time.Duration(minute)*time.Minute + time.Duration(second)*time.Second
-	m.utcOffset = time.Duration(atoiOrZero(found[6]))*time.Hour + time.Duration(atoiOrZero(found[7]))*time.Minute
+	d.timeOfDay = time.Duration(hour)*time.Hour + time.Duration(minute)*time.Minute + time.Duration(second)*time.Second
+	d.utcOffset = time.Duration(atoiOrZero(found[6]))*time.Hour + time.Duration(atoiOrZero(found[7]))*time.Minute
 	if found[5] == "-" {
-		m.utcOffset = -m.utcOffset
+		d.utcOffset = -d.utcOffset
 	}
-	m.hasTime = true
+	d.hasTime = true
 	return hour < 24 && minute < 60 && second < 61
 }
 
-func (m *parsedDate) setWeekday(found []string) bool {
-	m.weekday = strings.Index("sunmontuewedthufrisat", found[2]) / 3
+func (d *parsedDate) setWeekday(found []string) bool {
+	d.weekday = strings.Index("sunmontuewedthufrisat", found[2]) / 3
 	switch found[1] {
 	case "last":
-		m.relativeDays -= 7
+		d.relativeDays -= 7
 	case "next":
-		m.relativeDays += 7
+		d.relativeDays += 7
 	}
 	return true
 }
 
-func (m *parsedDate) addRelativeOffset(found []string) bool {
+func (d *parsedDate) addRelativeOffset(found []string) bool {
 	n := 1
 	switch {
 	case found[2] != "":
@@ -245,36 +245,36 @@ func (m *parsedDate) addRelativeOffset(found []string) bool {
 	}
 	switch found[4][:3] {
 	case "sec":
-		m.relativeDuration += time.Duration(n) * time.Second
+		d.relativeDuration += time.Duration(n) * time.Second
 	case "min":
-		m.relativeDuration += time.Duration(n) * time.Minute
+		d.relativeDuration += time.Duration(n) * time.Minute
 	case "hou":
-		m.relativeDuration += time.Duration(n) * time.Hour
+		d.relativeDuration += time.Duration(n) * time.Hour
 	case "day":
-		m.relativeDays += n
+		d.relativeDays += n
 	case "wee":
-		m.relativeDays += 7 * n
+		d.relativeDays += 7 * n
 	case "for":
-		m.relativeDays += 14 * n
+		d.relativeDays += 14 * n
 	case "mon":
-		m.relativeMonths += n
+		d.relativeMonths += n
 	case "yea":
-		m.relativeYears += n
+		d.relativeYears += n
 	}
 	return true
 }
 
-func (m *parsedDate) toTime() time.Time {
-	at := m.now
-	if m.hasDate || m.hasTime || m.weekday >= 0 {
-		at = time.Date(m.year, m.month, m.day, 0, 0, 0, 0, time.UTC).Add(m.timeOfDay - m.utcOffset)
+func (d *parsedDate) toTime() time.Time {
+	at := d.now
+	if d.hasDate || d.hasTime || d.weekday >= 0 {
+		at = time.Date(d.year, d.month, d.day, 0, 0, 0, 0, time.UTC).Add(d.timeOfDay - d.utcOffset)
 	}
-	if m.weekday >= 0 && !m.hasDate {
-		ahead := (m.weekday - int(at.Weekday()) + 7) % 7
-		if ahead > 0 && m.relativeDays >= 7 { // "next" means the first such weekday after today
+	if d.weekday >= 0 && !d.hasDate {
+		ahead := (d.weekday - int(at.Weekday()) + 7) % 7
+		if ahead > 0 && d.relativeDays >= 7 { // "next" means the first such weekday after today
 			ahead -= 7
 		}
 		at = at.AddDate(0, 0, ahead)
 	}
-	return at.AddDate(m.relativeYears, m.relativeMonths, m.relativeDays).Add(m.relativeDuration)
+	return at.AddDate(d.relativeYears, d.relativeMonths, d.relativeDays).Add(d.relativeDuration)
 }

@@ -184,42 +184,42 @@ type NodeToStatus struct {
 }
 
 // Reset clears all statuses and sets the list of nodes that they refer to.
-func (m *NodeToStatus) Reset(nodes []*NodeInfo) {
-	m.nodes, m.statusCount = nodes, 0
-	m.absentNodesStatus = unresolvableStatus
-	m.statuses = slices.Grow(m.statuses[:0], len(nodes))[:len(nodes)]
-	clear(m.statuses)
+func (n *NodeToStatus) Reset(nodes []*NodeInfo) {
+	n.nodes, n.statusCount = nodes, 0
+	n.absentNodesStatus = unresolvableStatus
+	n.statuses = slices.Grow(n.statuses[:0], len(nodes))[:len(nodes)]
+	clear(n.statuses)
 }
 
 var unresolvableStatus = &Status{Code: UnschedulableAndUnresolvable}
 
 // Set records why the i-th node was rejected.
-func (m *NodeToStatus) Set(i int32, s *Status) {
-	if m.statuses[i] == nil {
-		m.statusCount++
+func (n *NodeToStatus) Set(i int32, s *Status) {
+	if n.statuses[i] == nil {
+		n.statusCount++
 	}
-	m.statuses[i] = s
+	n.statuses[i] = s
 }
 
 // SetAbsentNodesStatus sets the status of all nodes that have no status of their own.
-func (m *NodeToStatus) SetAbsentNodesStatus(s *Status) { m.absentNodesStatus = s }
+func (n *NodeToStatus) SetAbsentNodesStatus(s *Status) { n.absentNodesStatus = s }
 
 // Len returns the number of nodes that have a status of their own.
-func (m *NodeToStatus) Len() int { return m.statusCount }
+func (n *NodeToStatus) Len() int { return n.statusCount }
 
 // At returns the status of the i-th node.
-func (m *NodeToStatus) At(i int32) *Status {
-	if s := m.statuses[i]; s != nil {
+func (n *NodeToStatus) At(i int32) *Status {
+	if s := n.statuses[i]; s != nil {
 		return s
 	}
-	return m.absentNodesStatus
+	return n.absentNodesStatus
 }
 
 // NodesForStatusCode returns the nodes whose status has the given code, in order.
-func (m *NodeToStatus) NodesForStatusCode(code Code) []*NodeInfo {
+func (n *NodeToStatus) NodesForStatusCode(code Code) []*NodeInfo {
 	var nodes []*NodeInfo
-	for i, node := range m.nodes {
-		if m.At(int32(i)).Code == code {
+	for i, node := range n.nodes {
+		if n.At(int32(i)).Code == code {
 			nodes = append(nodes, node)
 		}
 	}

@@ -55,20 +55,20 @@ type AffinityRule struct {
 }
 
 // AffinityRules returns all of the pod's inter-pod affinity and anti-affinity terms. Repeated calls return equal values.
-func (d *PodRequirements) AffinityRules() []AffinityRule {
+func (r *PodRequirements) AffinityRules() []AffinityRule {
 	var rules []AffinityRule
-	for i := range d.RequiredAffinity {
-		rules = append(rules, AffinityRule{AffinityTerm: &d.RequiredAffinity[i], Required: true})
+	for i := range r.RequiredAffinity {
+		rules = append(rules, AffinityRule{AffinityTerm: &r.RequiredAffinity[i], Required: true})
 	}
-	for i := range d.RequiredAntiAffinity {
-		rules = append(rules, AffinityRule{AffinityTerm: &d.RequiredAntiAffinity[i], Required: true, IsAntiAffinity: true})
+	for i := range r.RequiredAntiAffinity {
+		rules = append(rules, AffinityRule{AffinityTerm: &r.RequiredAntiAffinity[i], Required: true, IsAntiAffinity: true})
 	}
-	for i := range d.PreferredAffinity {
-		term := &d.PreferredAffinity[i]
+	for i := range r.PreferredAffinity {
+		term := &r.PreferredAffinity[i]
 		rules = append(rules, AffinityRule{AffinityTerm: &term.AffinityTerm, Weight: term.Weight})
 	}
-	for i := range d.PreferredAntiAffinity {
-		term := &d.PreferredAntiAffinity[i]
+	for i := range r.PreferredAntiAffinity {
+		term := &r.PreferredAntiAffinity[i]
 		rules = append(rules, AffinityRule{AffinityTerm: &term.AffinityTerm, Weight: term.Weight, IsAntiAffinity: true})
 	}
 	return rules
@@ -111,14 +111,14 @@ func podRequirementsOf(pod *corev1.Pod, features *Features) PodRequirements {
 	return d
 }
 
-// OnlyHasEqualRequests reports whether d and other have equal resource requests and no other requirements, which is the common case.
-func (d *PodRequirements) OnlyHasEqualRequests(other *PodRequirements) bool {
-	return d.hasOnlyResourceRequests() && other.hasOnlyResourceRequests() && d.Requests.equal(&other.Requests) && d.NonZeroRequests.equal(&other.NonZeroRequests)
+// OnlyHasEqualRequests reports whether r and other have equal resource requests and no other requirements, which is the common case.
+func (r *PodRequirements) OnlyHasEqualRequests(other *PodRequirements) bool {
+	return r.hasOnlyResourceRequests() && other.hasOnlyResourceRequests() && r.Requests.equal(&other.Requests) && r.NonZeroRequests.equal(&other.NonZeroRequests)
 }
 
-// hasOnlyResourceRequests reports whether d has no requirements other than resource requests.
-func (d *PodRequirements) hasOnlyResourceRequests() bool {
-	return len(d.HostPorts)+len(d.PreferredNodeAffinity) == 0 && d.RequiredNodeAffinity == nil && !d.hasAffinity()
+// hasOnlyResourceRequests reports whether r has no requirements other than resource requests.
+func (r *PodRequirements) hasOnlyResourceRequests() bool {
+	return len(r.HostPorts)+len(r.PreferredNodeAffinity) == 0 && r.RequiredNodeAffinity == nil && !r.hasAffinity()
 }
 
 func (r *Resource) equal(other *Resource) bool {
@@ -127,9 +127,9 @@ func (r *Resource) equal(other *Resource) bool {
 }
 
 // hasAffinity reports whether the pod has any inter-pod affinity or anti-affinity terms.
-func (d *PodRequirements) hasAffinity() bool {
-	return len(d.RequiredAffinity)+len(d.RequiredAntiAffinity)+len(d.PreferredAffinity)+
-		len(d.PreferredAntiAffinity) > 0
+func (r *PodRequirements) hasAffinity() bool {
+	return len(r.RequiredAffinity)+len(r.RequiredAntiAffinity)+len(r.PreferredAffinity)+
+		len(r.PreferredAntiAffinity) > 0
 }
 
 // PodPriority returns a pod's priority, or 0 if it is unset.

@@ -53,21 +53,21 @@ type topologyPair struct{ key, value string }
 // affinityCountsByDomain counts the pods that match affinity terms, by topology domain. Domains with a count of zero are omitted.
 type affinityCountsByDomain map[topologyPair]int64
 
-func (m affinityCountsByDomain) add(node *fwk.NodeInfo, key string, n int64) {
+func (d affinityCountsByDomain) add(node *fwk.NodeInfo, key string, n int64) {
 	value, has := node.Label(key)
 	if !has {
 		return
 	}
 	pair := topologyPair{key, value}
-	m[pair] += n
-	if m[pair] == 0 {
-		delete(m, pair)
+	d[pair] += n
+	if d[pair] == 0 {
+		delete(d, pair)
 	}
 }
 
-func (m affinityCountsByDomain) clone() affinityCountsByDomain {
-	c := make(affinityCountsByDomain, len(m))
-	for pair, n := range m { // any order: entries are copied into another map
+func (d affinityCountsByDomain) clone() affinityCountsByDomain {
+	c := make(affinityCountsByDomain, len(d))
+	for pair, n := range d { // any order: entries are copied into another map
 		c[pair] = n
 	}
 	return c

@@ -55,7 +55,7 @@ func newFixture(minor int) *fixture {
 
 func mustParseQuantity(text string) resource.Quantity { return resource.MustParse(text) }
 
-func (b *fixture) addNode(name string, labels map[string]string, change ...func(*corev1.Node)) *fwk.NodeInfo {
+func (f *fixture) addNode(name string, labels map[string]string, change ...func(*corev1.Node)) *fwk.NodeInfo {
 	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{corev1.LabelHostname: name}}}
 	for key, value := range labels { // any order: entries are copied into another map
 		n.Labels[key] = value
@@ -65,8 +65,8 @@ func (b *fixture) addNode(name string, labels map[string]string, change ...func(
 	for _, fn := range change {
 		fn(n)
 	}
-	b.cache.AddNode(n)
-	return b.cache.Node(name)
+	f.cache.AddNode(n)
+	return f.cache.Node(name)
 }
 
 func zoneLabels(name string) map[string]string {
@@ -103,25 +103,25 @@ func withNodeName(node string) func(*corev1.Pod) {
 }
 
 // filterRejectionReasons returns the reasons why a pod is rejected on a node, or nil if it fits.
-func (b *fixture) filterRejectionReasons(p *corev1.Pod, node string) (reasons []string, code fwk.Code) {
-	state, info := &fwk.CycleState{}, fwk.NewPodInfo(p, b.features, nil)
-	if _, _, s := b.RunPreFilterPlugins(state, info); s != nil {
+func (f *fixture) filterRejectionReasons(p *corev1.Pod, node string) (reasons []string, code fwk.Code) {
+	state, info := &fwk.CycleState{}, fwk.NewPodInfo(p, f.features, nil)
+	if _, _, s := f.RunPreFilterPlugins(state, info); s != nil {
 		return s.Reasons, s.Code
 	}
-	if s := b.RunFilterPlugins(state, info, b.cache.Node(node)); s != nil {
+	if s := f.RunFilterPlugins(state, info, f.cache.Node(node)); s != nil {
 		return s.Reasons, s.Code
 	}
 	return nil, fwk.Success
 }
 
 // pluginScoresByNode returns one plugin's normalized scores by node name, or nil if the plugin skips the pod.
-func (b *fixture) pluginScoresByNode(t *testing.T, plugin string, p *corev1.Pod) map[string]int64 {
-	for _, w := range DefaultPlugins(b.Framework, b.features) {
+func (f *fixture) pluginScoresByNode(t *testing.T, plugin string, p *corev1.Pod) map[string]int64 {
+	for _, w := range DefaultPlugins(f.Framework, f.features) {
 		if w.Name() != plugin {
 			continue
 		}
-		state, info := &fwk.CycleState{}, fwk.NewPodInfo(p, b.features, nil)
-		nodes := b.cache.Nodes()
+		state, info := &fwk.CycleState{}, fwk.NewPodInfo(p, f.features, nil)
+		nodes := f.cache.Nodes()
 		if pre, ok := w.Plugin.(fwk.PreScorePlugin); ok && fwk.CodeOf(pre.PreScore(state, info, nodes)) == fwk.Skip {
 			return nil
 		}

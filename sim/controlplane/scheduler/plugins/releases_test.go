@@ -20,10 +20,10 @@ func withReplicaSetOwner(set string) func(*corev1.Pod) {
 	}
 }
 
-func (b *fixture) addReplicaSet(name string, selector map[string]string) {
+func (f *fixture) addReplicaSet(name string, selector map[string]string) {
 	rs := &appsv1.ReplicaSet{}
 	rs.Spec.Selector = &metav1.LabelSelector{MatchLabels: selector}
-	b.replicaSets[name] = rs
+	f.replicaSets[name] = rs
 }
 
 // SelectorSpread counts the pods selected by the pod's Services and ReplicaSet, weighting the node by one third and the

@@ -14,19 +14,19 @@ import (
 )
 
 // addWebPods adds the given number of app=web pods to each node.
-func (b *fixture) addWebPods(counts map[string]int) {
+func (f *fixture) addWebPods(counts map[string]int) {
 	for name, n := range counts { // any order: pod names do not depend on the iteration order
 		for i := range n {
-			b.cache.AddPod(makePod(fmt.Sprintf("%s-%d", name, i), withLabel("app", "web"), withNodeName(name)))
+			f.cache.AddPod(makePod(fmt.Sprintf("%s-%d", name, i), withLabel("app", "web"), withNodeName(name)))
 		}
 	}
 }
 
-func (b *fixture) addZonedNodes() {
-	b.addNode("a1", zoneLabels("a"))
-	b.addNode("a2", zoneLabels("a"))
-	b.addNode("b1", zoneLabels("b"))
-	b.addNode("b2", zoneLabels("b"))
+func (f *fixture) addZonedNodes() {
+	f.addNode("a1", zoneLabels("a"))
+	f.addNode("a2", zoneLabels("a"))
+	f.addNode("b1", zoneLabels("b"))
+	f.addNode("b2", zoneLabels("b"))
 }
 
 func withSpreadConstraint(maxSkew int32, key string, when corev1.UnsatisfiableConstraintAction,
@@ -81,10 +81,10 @@ func TestSpreadConstraintsFilter(t *testing.T) {
 }
 
 // feasibleNodes returns the space-separated names of the nodes on which p fits.
-func (b *fixture) feasibleNodes(p *corev1.Pod) string {
+func (f *fixture) feasibleNodes(p *corev1.Pod) string {
 	text := ""
 	for _, name := range []string{"a1", "a2", "b1", "b2"} {
-		if reasons, _ := b.filterRejectionReasons(p, name); reasons == nil {
+		if reasons, _ := f.filterRejectionReasons(p, name); reasons == nil {
 			if text != "" {
 				text += " "
 			}

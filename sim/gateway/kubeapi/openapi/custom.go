@@ -15,15 +15,15 @@ import (
 // pkg/controller/openapi/v2, v0.36). Leaves out: their absence in releases before v1.15.
 
 // defineCRDSchema adds the schema for one version of a CRD and returns the schema's name.
-func (w *documentBuilder) defineCRDSchema(gvk schema.GroupVersionKind, v *crd.Version) string {
+func (b *documentBuilder) defineCRDSchema(gvk schema.GroupVersionKind, v *crd.Version) string {
 	root := &crd.Schema{Type: "object", PreserveUnknownFields: true}
 	if v.Schema != nil && v.Schema.OpenAPIV3Schema != nil {
 		root = v.Schema.OpenAPIV3Schema
 	}
 	// OpenAPI v2 clients reject unknown fields in any object that declares properties.
 	s := jsonObject{"type": "object"}
-	if !w.isOpenAPIV2 || !root.PreserveUnknownFields {
-		s = w.withTypeAndObjectMeta(w.convertCRDSchema(root), reflect.TypeFor[metav1.PartialObjectMetadata]())
+	if !b.isOpenAPIV2 || !root.PreserveUnknownFields {
+		s = b.withTypeAndObjectMeta(b.convertCRDSchema(root), reflect.TypeFor[metav1.PartialObjectMetadata]())
 	}
 	if len(v.SelectableFields) > 0 {
 		var paths []any
@@ -33,54 +33,54 @@ func (w *documentBuilder) defineCRDSchema(gvk schema.GroupVersionKind, v *crd.Ve
 		s["x-kubernetes-selectable-fields"] = paths
 	}
 	name := reverseDomain(gvk.Group) + "." + gvk.Version + "." + gvk.Kind
-	w.schemas[name] = s
+	b.schemas[name] = s
 	return name
 }
 
 // convertCRDSchema converts a CRD's schema to its published OpenAPI form.
-func (w *documentBuilder) convertCRDSchema(from *crd.Schema) jsonObject {
+func (b *documentBuilder) convertCRDSchema(from *crd.Schema) jsonObject {
 	if from == nil {
 		return jsonObject{}
 	}
 	s := jsonObject{}
 	for f, value := range reflect.ValueOf(from).Elem().Fields() {
 		if !value.IsZero() {
-			s[f.Tag.Get("json")] = w.convertCRDSchemaValue(value.Interface())
+			s[f.Tag.Get("json")] = b.convertCRDSchemaValue(value.Interface())
 		}
 	}
 	if from.IntOrString && from.AnyOf == nil && from.AllOf == nil {
 		s["anyOf"] = []any{jsonObject{"type": "integer"}, jsonObject{"type": "string"}}
 	}
 	if from.EmbeddedResource {
-		w.withTypeAndObjectMeta(s, reflect.TypeFor[metav1.PartialObjectMetadata]())
+		b.withTypeAndObjectMeta(s, reflect.TypeFor[metav1.PartialObjectMetadata]())
 		own := slices.DeleteFunc(slices.Clone(from.Required), func(n string) bool { return n == "kind" || n == "apiVersion" })
 		s["required"] = append(own, "kind", "apiVersion")
 	}
-	if w.isOpenAPIV2 {
+	if b.isOpenAPIV2 {
 		pruneForV2(s, from)
 	}
 	return s
 }
 
-func (w *documentBuilder) convertCRDSchemaValue(value any) any {
+func (b *documentBuilder) convertCRDSchemaValue(value any) any {
 	switch v := value.(type) {
 	case *crd.Schema:
-		return w.convertCRDSchema(v)
+		return b.convertCRDSchema(v)
 	case *crd.SchemaOrBool:
 		if v.Schema == nil {
 			return v.Allows
 		}
-		return w.convertCRDSchema(v.Schema)
+		return b.convertCRDSchema(v.Schema)
 	case []*crd.Schema:
 		var list []any
 		for _, s := range v {
-			list = append(list, w.convertCRDSchema(s))
+			list = append(list, b.convertCRDSchema(s))
 		}
 		return list
 	case map[string]*crd.Schema:
 		properties := jsonObject{}
 		for name, s := range v { // any order: the loop only fills a map
-			properties[name] = w.convertCRDSchema(s)
+			properties[name] = b.convertCRDSchema(s)
 		}
 		return properties
 	}

@@ -52,17 +52,17 @@ func stableAPITypes() map[string]swaggerDocumented {
 }
 
 // defineListSchema adds the schema of a kind's list type and returns the schema's name.
-func (w *documentBuilder) defineListSchema(item string, gvk schema.GroupVersionKind, listKind string) string {
+func (b *documentBuilder) defineListSchema(item string, gvk schema.GroupVersionKind, listKind string) string {
 	name := strings.TrimSuffix(item, gvk.Kind) + listKind
-	if w.schemas[name] == nil {
+	if b.schemas[name] == nil {
 		texts := map[string]string{"": listKind + " is a list of " + gvk.Kind, "items": "The objects."}
-		if t := w.stableAPITypes[name]; t != nil {
+		if t := b.stableAPITypes[name]; t != nil {
 			texts = t.SwaggerDoc()
 		}
-		items := w.withDescription(jsonObject{"type": "array", "items": w.schemaRef(item)}, texts["items"])
+		items := b.withDescription(jsonObject{"type": "array", "items": b.schemaRef(item)}, texts["items"])
 		list := jsonObject{"type": "object", "required": []string{"items"}, "properties": jsonObject{"items": items}}
-		w.schemas[name] = w.withTypeAndObjectMeta(w.withDescription(list, texts[""]), reflect.TypeFor[metav1.PartialObjectMetadataList]())
+		b.schemas[name] = b.withTypeAndObjectMeta(b.withDescription(list, texts[""]), reflect.TypeFor[metav1.PartialObjectMetadataList]())
 	}
-	w.addGVKExtension(name, gvk.GroupVersion().WithKind(listKind))
+	b.addGVKExtension(name, gvk.GroupVersion().WithKind(listKind))
 	return name
 }

@@ -48,24 +48,24 @@ type operation struct {
 	extraSuccessCodes                  []string     // success status codes other than 200
 }
 
-func (w *documentBuilder) addAPIVersion(v *discovery.Version) {
-	w.paths[discovery.GroupVersionPath(v.GroupVersion)+"/"] = jsonObject{"get": w.operation(&endpoint{groupVersion: v.GroupVersion}, &operation{
+func (b *documentBuilder) addAPIVersion(v *discovery.Version) {
+	b.paths[discovery.GroupVersionPath(v.GroupVersion)+"/"] = jsonObject{"get": b.operation(&endpoint{groupVersion: v.GroupVersion}, &operation{
 		idFormat: "get%sAPIResources", description: "get available resources",
-		responseSchemaName: w.defineStructSchema(reflect.TypeFor[metav1.APIResourceList]())})}
+		responseSchemaName: b.defineStructSchema(reflect.TypeFor[metav1.APIResourceList]())})}
 	for i := range v.Resources {
 		r := &v.Resources[i]
 		e := &endpoint{groupVersion: v.GroupVersion, resource: r, kind: v.WithKind(r.Kind)}
-		e.schemaName = w.defineKindSchema(e)
-		w.addVerbs(e, r.Verbs)
+		e.schemaName = b.defineKindSchema(e)
+		b.addVerbs(e, r.Verbs)
 		for _, s := range r.Subresources {
 			sub := &endpoint{groupVersion: e.groupVersion, resource: r, subresource: s.Name, kind: v.WithKind(s.Kind)}
 			if s.Version != "" {
 				sub.kind.Group, sub.kind.Version = s.Group, s.Version
 			}
 			if !strings.HasSuffix(s.Kind, "Options") && s.Name != "log" {
-				sub.schemaName = w.defineKindSchema(sub)
+				sub.schemaName = b.defineKindSchema(sub)
 			}
-			w.addVerbs(sub, s.Verbs)
+			b.addVerbs(sub, s.Verbs)
 		}
 	}
 }
@@ -87,7 +87,7 @@ func (e *endpoint) newObject() api.Object {
 }
 
 // defineKindSchema adds the schema of the endpoint's kind and returns the schema's name.
-func (w *documentBuilder) defineKindSchema(e *endpoint) string {
+func (b *documentBuilder) defineKindSchema(e *endpoint) string {
 	var name string
 	stored := e.resource.Definition
 	obj := e.newObject()
@@ -95,27 +95,27 @@ func (w *documentBuilder) defineKindSchema(e *endpoint) string {
 	_, e.lacksGoType = obj.(*unstructured.Unstructured)
 	switch {
 	case stored != nil && stored.Definition != nil && stored.GVK == e.kind:
-		name = w.defineCRDSchema(e.kind, stored.Version)
+		name = b.defineCRDSchema(e.kind, stored.Version)
 	case e.kind == api.CustomResourceDefinitions.GVK:
-		name = w.defineStructSchema(reflect.TypeFor[crd.Definition]())
+		name = b.defineStructSchema(reflect.TypeFor[crd.Definition]())
 	// Use a generic schema. These two beta versions require fewer fields than the Go types that ksim has for them.
 	case e.lacksGoType, version == "extensions/v1beta1", version == "apps/v1beta1":
-		name = w.defineCRDSchema(e.kind, &crd.Version{})
+		name = b.defineCRDSchema(e.kind, &crd.Version{})
 	default:
-		name = w.defineStructSchema(reflect.TypeOf(obj).Elem())
+		name = b.defineStructSchema(reflect.TypeOf(obj).Elem())
 	}
-	w.addGVKExtension(name, e.kind)
+	b.addGVKExtension(name, e.kind)
 	return name
 }
 
-func (w *documentBuilder) addVerbs(e *endpoint, verbs []string) {
+func (b *documentBuilder) addVerbs(e *endpoint, verbs []string) {
 	root := discovery.GroupVersionPath(e.groupVersion)
 	scope := ""
 	if e.resource.Namespaced {
 		root, scope = root+"/namespaces/{namespace}", "Namespaced"
 	}
 	for _, verb := range verbs {
-		o := w.operationFor(e, api.Verb(verb), scope)
+		o := b.operationFor(e, api.Verb(verb), scope)
 		path := root + "/" + e.resource.Name
 		switch {
 		case o == nil:
@@ -125,16 +125,16 @@ func (w *documentBuilder) addVerbs(e *endpoint, verbs []string) {
 		case o.action != "list" && o.action != "deletecollection" && o.action != "post":
 			path += "/{name}"
 		}
-		w.pathItem(path, e)[o.method] = w.operation(e, o)
+		b.pathItem(path, e)[o.method] = b.operation(e, o)
 		if o.action == "list" && e.resource.Namespaced {
 			o.idFormat = "list%s" + e.resource.Kind + "ForAllNamespaces"
-			w.pathItem(discovery.GroupVersionPath(e.groupVersion)+"/"+e.resource.Name, e)[o.method] = w.operation(e, o)
+			b.pathItem(discovery.GroupVersionPath(e.groupVersion)+"/"+e.resource.Name, e)[o.method] = b.operation(e, o)
 		}
 	}
 }
 
 // operationFor returns the operation for a verb. It returns nil for watch, which is a parameter of list.
-func (w *documentBuilder) operationFor(e *endpoint, verb api.Verb, scope string) *operation {
+func (b *documentBuilder) operationFor(e *endpoint, verb api.Verb, scope string) *operation {
 	kind := e.resource.Kind
 	what := scope + kind + camelCase(e.subresource)
 	specified := "the specified " + kind
@@ -157,7 +157,7 @@ func (w *documentBuilder) operationFor(e *endpoint, verb api.Verb, scope string)
 			listKind = r.Definition.Spec.Names.ListKind
 		}
 		return &operation{"get", "list", "list%s" + what, "list or watch objects of kind " + kind,
-			reflect.TypeFor[metav1.ListOptions](), "", w.defineListSchema(e.schemaName, e.kind, listKind), nil}
+			reflect.TypeFor[metav1.ListOptions](), "", b.defineListSchema(e.schemaName, e.kind, listKind), nil}
 	case api.Create:
 		return &operation{"post", "post", "create%s" + what, "create " + one, reflect.TypeFor[metav1.CreateOptions](),
 			e.schemaName, e.schemaName, []string{"201", "202"}}
@@ -166,11 +166,11 @@ func (w *documentBuilder) operationFor(e *endpoint, verb api.Verb, scope string)
 			reflect.TypeFor[metav1.UpdateOptions](), e.schemaName, e.schemaName, []string{"201"}}
 	case api.Patch:
 		return &operation{"patch", "patch", "patch%s" + what, "partially update " + specified,
-			reflect.TypeFor[metav1.PatchOptions](), w.defineStructSchema(reflect.TypeFor[metav1.Patch]()), e.schemaName, []string{"201"}}
+			reflect.TypeFor[metav1.PatchOptions](), b.defineStructSchema(reflect.TypeFor[metav1.Patch]()), e.schemaName, []string{"201"}}
 	case api.Delete, api.DeleteCollection:
 		options := reflect.TypeFor[metav1.DeleteOptions]()
-		o := &operation{"delete", string(verb), "delete%s" + what, "delete " + one, options, w.defineStructSchema(options),
-			w.defineStructSchema(reflect.TypeFor[metav1.Status]()), []string{"202"}}
+		o := &operation{"delete", string(verb), "delete%s" + what, "delete " + one, options, b.defineStructSchema(options),
+			b.defineStructSchema(reflect.TypeFor[metav1.Status]()), []string{"202"}}
 		if verb == api.DeleteCollection {
 			o.idFormat = "delete%sCollection" + what
 			o.description = "delete collection of " + kind
@@ -211,30 +211,30 @@ func camelCase(name string) string {
 }
 
 // pathItem returns the OpenAPI path item for path, creating it if needed.
-func (w *documentBuilder) pathItem(path string, e *endpoint) jsonObject {
-	if item, ok := w.paths[path].(jsonObject); ok {
+func (b *documentBuilder) pathItem(path string, e *endpoint) jsonObject {
+	if item, ok := b.paths[path].(jsonObject); ok {
 		return item
 	}
 	var parameters []any
 	if strings.Contains(path, "{name}") {
-		parameters = append(parameters, w.parameter("path", "name", "string", "name of the "+e.kind.Kind))
+		parameters = append(parameters, b.parameter("path", "name", "string", "name of the "+e.kind.Kind))
 	}
 	if strings.Contains(path, "{namespace}") {
-		parameters = append(parameters, w.parameter("path", "namespace", "string", "namespace of the objects"))
+		parameters = append(parameters, b.parameter("path", "namespace", "string", "namespace of the objects"))
 	}
 	item := jsonObject{"parameters": append(parameters,
-		w.parameter("query", "pretty", "string", "If 'true', the answer is indented."))}
-	w.paths[path] = item
+		b.parameter("query", "pretty", "string", "If 'true', the answer is indented."))}
+	b.paths[path] = item
 	return item
 }
 
-func (w *documentBuilder) parameter(in, name, kind, description string) jsonObject {
+func (b *documentBuilder) parameter(in, name, kind, description string) jsonObject {
 	p, value := jsonObject{"in": in, "name": name}, jsonObject{"type": kind, "uniqueItems": true}
 	setIfNotEmpty(p, "description", description)
 	if in == "path" {
 		p["required"] = true
 	}
-	if !w.isOpenAPIV2 {
+	if !b.isOpenAPIV2 {
 		p["schema"] = value
 		return p
 	}
@@ -244,18 +244,18 @@ func (w *documentBuilder) parameter(in, name, kind, description string) jsonObje
 		return p
 	}
 	shared := fmt.Sprintf("%s-%08x", name, crc32.ChecksumIEEE([]byte(description)))
-	w.parameters[shared] = p
+	b.parameters[shared] = p
 	return jsonObject{"$ref": "#/parameters/" + shared}
 }
 
 // queryParameters returns an operation's query parameters, which are the non-struct fields of its options type.
-func (w *documentBuilder) queryParameters(o *operation) []any {
+func (b *documentBuilder) queryParameters(o *operation) []any {
 	if o.queryOptionsType == nil {
 		return nil
 	}
-	list := w.typeDefinitions.Fields(o.queryOptionsType, w.builtinCatalog.Release)
+	list := b.typeDefinitions.Fields(o.queryOptionsType, b.builtinCatalog.Release)
 	if o.action == "deletecollection" {
-		list = append(list, w.typeDefinitions.Fields(reflect.TypeFor[metav1.ListOptions](), w.builtinCatalog.Release)...)
+		list = append(list, b.typeDefinitions.Fields(reflect.TypeFor[metav1.ListOptions](), b.builtinCatalog.Release)...)
 	}
 	var parameters []any
 	for _, f := range list {
@@ -265,15 +265,15 @@ func (w *documentBuilder) queryParameters(o *operation) []any {
 		}
 		ofWatch := o.action == "deletecollection" && (f.Name == "watch" || f.Name == "allowWatchBookmarks")
 		if t.Kind() != reflect.Struct && f.DeclaredIn != reflect.TypeFor[metav1.TypeMeta]() && !ofWatch &&
-			w.minorVersion >= firstReleaseByParameter[f.Name] {
-			parameters = append(parameters, w.parameter("query", f.Name, w.schemaFor(t)["type"].(string), f.Description))
+			b.minorVersion >= firstReleaseByParameter[f.Name] {
+			parameters = append(parameters, b.parameter("query", f.Name, b.schemaFor(t)["type"].(string), f.Description))
 		}
 	}
 	return parameters
 }
 
 // mediaTypes returns the media types that an operation consumes and produces.
-func (w *documentBuilder) mediaTypes(e *endpoint, o *operation) (consumes, produces []string) {
+func (b *documentBuilder) mediaTypes(e *endpoint, o *operation) (consumes, produces []string) {
 	consumes, produces = []string{"*/*"}, []string{"application/json", "application/yaml"}
 	switch {
 	case o.responseSchemaName == "":
@@ -286,7 +286,7 @@ func (w *documentBuilder) mediaTypes(e *endpoint, o *operation) (consumes, produ
 		if !e.lacksGoType && e.resource.Definition.Definition == nil {
 			consumes = append(consumes, string(types.StrategicMergePatchType))
 		}
-		if w.builtinCatalog.Release.ServerSideApply {
+		if b.builtinCatalog.Release.ServerSideApply {
 			consumes = append(consumes, string(types.ApplyYAMLPatchType))
 		}
 	}
@@ -294,12 +294,12 @@ func (w *documentBuilder) mediaTypes(e *endpoint, o *operation) (consumes, produ
 }
 
 // bodyDescription returns the OpenAPI description of a request or response body.
-func (w *documentBuilder) bodyDescription(name string, media []string) jsonObject {
+func (b *documentBuilder) bodyDescription(name string, media []string) jsonObject {
 	s := jsonObject{"type": "string"}
 	if name != "" {
-		s = w.schemaRef(name)
+		s = b.schemaRef(name)
 	}
-	if w.isOpenAPIV2 {
+	if b.isOpenAPIV2 {
 		return jsonObject{"schema": s}
 	}
 	content := jsonObject{}
@@ -309,11 +309,11 @@ func (w *documentBuilder) bodyDescription(name string, media []string) jsonObjec
 	return jsonObject{"content": content}
 }
 
-func (w *documentBuilder) operation(e *endpoint, o *operation) jsonObject {
-	consumes, produces := w.mediaTypes(e, o)
+func (b *documentBuilder) operation(e *endpoint, o *operation) jsonObject {
+	consumes, produces := b.mediaTypes(e, o)
 	responses := jsonObject{"401": jsonObject{"description": "Unauthorized"}}
 	for _, status := range append([]string{"200"}, o.extraSuccessCodes...) {
-		answer := w.bodyDescription(o.responseSchemaName, produces)
+		answer := b.bodyDescription(o.responseSchemaName, produces)
 		answer["description"] = map[string]string{"200": "OK", "201": "Created", "202": "Accepted"}[status]
 		responses[status] = answer
 	}
@@ -323,13 +323,13 @@ func (w *documentBuilder) operation(e *endpoint, o *operation) jsonObject {
 	if o.action != "" {
 		op["x-kubernetes-action"], op[gvkExtension] = o.action, metav1.GroupVersionKind(e.kind)
 	}
-	parameters := w.queryParameters(o)
+	parameters := b.queryParameters(o)
 	if o.bodySchemaName != "" {
-		body := w.bodyDescription(o.bodySchemaName, consumes)
+		body := b.bodyDescription(o.bodySchemaName, consumes)
 		if o.method != "delete" {
 			body["required"] = true
 		}
-		if w.isOpenAPIV2 {
+		if b.isOpenAPIV2 {
 			body["name"], body["in"] = "body", "body"
 			parameters = slices.Insert(parameters, 0, any(body))
 		} else {
@@ -339,7 +339,7 @@ func (w *documentBuilder) operation(e *endpoint, o *operation) jsonObject {
 	if len(parameters) > 0 {
 		op["parameters"] = parameters
 	}
-	if w.isOpenAPIV2 {
+	if b.isOpenAPIV2 {
 		op["consumes"] = consumes
 		op["produces"] = produces
 		op["schemes"] = []string{"https"}

@@ -60,8 +60,8 @@ func reverseDomain(domain string) string {
 	return strings.Join(parts, ".")
 }
 
-func (w *documentBuilder) schemaRef(name string) jsonObject {
-	if w.isOpenAPIV2 {
+func (b *documentBuilder) schemaRef(name string) jsonObject {
+	if b.isOpenAPIV2 {
 		return jsonObject{"$ref": "#/definitions/" + name}
 	}
 	return jsonObject{"$ref": "#/components/schemas/" + name}
@@ -69,9 +69,9 @@ func (w *documentBuilder) schemaRef(name string) jsonObject {
 
 // withDescription adds a description to a schema. OpenAPI v3 allows no siblings of $ref, so a reference is wrapped in
 // allOf.
-func (w *documentBuilder) withDescription(s jsonObject, description string) jsonObject {
+func (b *documentBuilder) withDescription(s jsonObject, description string) jsonObject {
 	setIfNotEmpty(s, "description", description)
-	if ref, is := s["$ref"]; is && !w.isOpenAPIV2 && len(s) > 1 {
+	if ref, is := s["$ref"]; is && !b.isOpenAPIV2 && len(s) > 1 {
 		delete(s, "$ref")
 		s["allOf"] = []any{jsonObject{"$ref": ref}}
 	}
@@ -79,26 +79,26 @@ func (w *documentBuilder) withDescription(s jsonObject, description string) json
 }
 
 // defineStructSchema adds the schemas of a struct type and of all types it refers to, and returns the schema's name.
-func (w *documentBuilder) defineStructSchema(t reflect.Type) string {
+func (b *documentBuilder) defineStructSchema(t reflect.Type) string {
 	name := schemaName(t)
-	if w.schemas[name] != nil {
+	if b.schemas[name] != nil {
 		return name
 	}
 	s := jsonObject{"type": "object"}
-	w.schemas[name] = s
+	b.schemas[name] = s
 	description, isOpaque := opaqueTypeDescriptions[t.Name()]
 	setIfNotEmpty(s, "description", cmp.Or(description, explain.TypeDescription(t)))
 	if isOpaque {
-		w.setScalarType(s, t)
+		b.setScalarType(s, t)
 		return name
 	}
 	properties := jsonObject{}
 	var required []string
-	for _, f := range w.typeDefinitions.Fields(t, w.builtinCatalog.Release) {
-		if !fields.ExistsInRelease(f.DeclaredIn, f.Name, w.minorVersion) {
+	for _, f := range b.typeDefinitions.Fields(t, b.builtinCatalog.Release) {
+		if !fields.ExistsInRelease(f.DeclaredIn, f.Name, b.minorVersion) {
 			continue
 		}
-		properties[f.Name] = w.propertySchema(&f)
+		properties[f.Name] = b.propertySchema(&f)
 		if f.Required && !isCRDType(t) {
 			required = append(required, f.Name)
 		}
@@ -107,12 +107,12 @@ func (w *documentBuilder) defineStructSchema(t reflect.Type) string {
 		s["properties"] = properties
 	}
 	setIfNotEmpty(s, "required", required)
-	setIfNotEmpty(s, "x-kubernetes-map-type", w.fieldMarkers.OfType(t).MapType)
+	setIfNotEmpty(s, "x-kubernetes-map-type", b.fieldMarkers.OfType(t).MapType)
 	return name
 }
 
 // setScalarType fills in the schema of a type that declares its own OpenAPI type and format.
-func (w *documentBuilder) setScalarType(s jsonObject, t reflect.Type) {
+func (b *documentBuilder) setScalarType(s jsonObject, t reflect.Type) {
 	zero := reflect.Zero(t).Interface()
 	if typed, ok := zero.(interface {
 		OpenAPISchemaType() []string
@@ -121,7 +121,7 @@ func (w *documentBuilder) setScalarType(s jsonObject, t reflect.Type) {
 		s["type"] = typed.OpenAPISchemaType()[0]
 		setIfNotEmpty(s, "format", typed.OpenAPISchemaFormat())
 	}
-	if typed, ok := zero.(interface{ OpenAPIV3OneOfTypes() []string }); ok && !w.isOpenAPIV2 {
+	if typed, ok := zero.(interface{ OpenAPIV3OneOfTypes() []string }); ok && !b.isOpenAPIV2 {
 		var either []any
 		for _, name := range typed.OpenAPIV3OneOfTypes() {
 			either = append(either, jsonObject{"type": name})
@@ -131,9 +131,9 @@ func (w *documentBuilder) setScalarType(s jsonObject, t reflect.Type) {
 	}
 }
 
-func (w *documentBuilder) propertySchema(f *explain.Field) jsonObject {
-	s := w.schemaFor(f.Type)
-	m := w.fieldMarkers.OfField(f.DeclaredIn, f.Name)
+func (b *documentBuilder) propertySchema(f *explain.Field) jsonObject {
+	s := b.schemaFor(f.Type)
+	m := b.fieldMarkers.OfField(f.DeclaredIn, f.Name)
 	setIfNotEmpty(s, "enum", f.EnumValues)
 	setIfNotEmpty(s, "x-kubernetes-list-type", m.ListType)
 	setIfNotEmpty(s, "x-kubernetes-list-map-keys", m.ListMapKeys)
@@ -141,13 +141,13 @@ func (w *documentBuilder) propertySchema(f *explain.Field) jsonObject {
 	setIfNotEmpty(s, "x-kubernetes-patch-strategy", f.Tag.Get("patchStrategy"))
 	setIfNotEmpty(s, "x-kubernetes-patch-merge-key", f.Tag.Get("patchMergeKey"))
 	switch {
-	case w.isOpenAPIV2 || isCRDType(f.DeclaredIn):
+	case b.isOpenAPIV2 || isCRDType(f.DeclaredIn):
 	case m.Default != "":
 		s["default"] = json.RawMessage(m.Default)
 	case isStruct(f.Type):
 		s["default"] = jsonObject{}
 	}
-	return w.withDescription(s, f.Description)
+	return b.withDescription(s, f.Description)
 }
 
 // isStruct reports whether a type is encoded as a JSON object that is never null.
@@ -157,7 +157,7 @@ func isStruct(t reflect.Type) bool {
 }
 
 // schemaFor returns the schema for a value of type t.
-func (w *documentBuilder) schemaFor(t reflect.Type) jsonObject {
+func (b *documentBuilder) schemaFor(t reflect.Type) jsonObject {
 	switch t {
 	case reflect.TypeFor[json.RawMessage](), reflect.TypeFor[any](), reflect.TypeFor[crd.SchemaOrBool]():
 		return jsonObject{}
@@ -171,13 +171,13 @@ func (w *documentBuilder) schemaFor(t reflect.Type) jsonObject {
 	}
 	switch t.Kind() {
 	case reflect.Pointer:
-		return w.schemaFor(t.Elem())
+		return b.schemaFor(t.Elem())
 	case reflect.Slice:
-		return jsonObject{"type": "array", "items": w.elementSchema(t.Elem())}
+		return jsonObject{"type": "array", "items": b.elementSchema(t.Elem())}
 	case reflect.Map:
-		return jsonObject{"type": "object", "additionalProperties": w.elementSchema(t.Elem())}
+		return jsonObject{"type": "object", "additionalProperties": b.elementSchema(t.Elem())}
 	case reflect.Struct:
-		return w.schemaRef(w.defineStructSchema(t))
+		return b.schemaRef(b.defineStructSchema(t))
 	case reflect.Bool:
 		return jsonObject{"type": "boolean"}
 	case reflect.String:
@@ -189,10 +189,10 @@ func (w *documentBuilder) schemaFor(t reflect.Type) jsonObject {
 }
 
 // elementSchema returns the schema for list elements or map values of type t.
-func (w *documentBuilder) elementSchema(t reflect.Type) jsonObject {
-	s := w.schemaFor(t)
+func (b *documentBuilder) elementSchema(t reflect.Type) jsonObject {
+	s := b.schemaFor(t)
 	switch {
-	case w.isOpenAPIV2:
+	case b.isOpenAPIV2:
 	case isStruct(t):
 		s["default"] = jsonObject{}
 	case t.Kind() == reflect.String:
@@ -200,12 +200,12 @@ func (w *documentBuilder) elementSchema(t reflect.Type) jsonObject {
 	case s["type"] == "integer" && t.Kind() != reflect.Pointer:
 		s["default"] = 0
 	}
-	return w.withDescription(s, "")
+	return b.withDescription(s, "")
 }
 
 // addGVKExtension adds gvk to a schema's x-kubernetes-group-version-kind list. Versions with identical fields share a schema.
-func (w *documentBuilder) addGVKExtension(name string, gvk schema.GroupVersionKind) {
-	s := w.schemas[name].(jsonObject)
+func (b *documentBuilder) addGVKExtension(name string, gvk schema.GroupVersionKind) {
+	s := b.schemas[name].(jsonObject)
 	if kinds, _ := s[gvkExtension].([]metav1.GroupVersionKind); !slices.Contains(kinds, metav1.GroupVersionKind(gvk)) {
 		s[gvkExtension] = append(kinds, metav1.GroupVersionKind(gvk))
 	}
@@ -213,14 +213,14 @@ func (w *documentBuilder) addGVKExtension(name string, gvk schema.GroupVersionKi
 
 // withTypeAndObjectMeta adds the apiVersion, kind and metadata properties to a schema. It copies them from the Go type
 // given as template.
-func (w *documentBuilder) withTypeAndObjectMeta(s jsonObject, template reflect.Type) jsonObject {
+func (b *documentBuilder) withTypeAndObjectMeta(s jsonObject, template reflect.Type) jsonObject {
 	properties, _ := s["properties"].(jsonObject)
 	if properties == nil {
 		properties = jsonObject{}
 	}
-	for _, f := range w.typeDefinitions.Fields(template, w.builtinCatalog.Release) {
+	for _, f := range b.typeDefinitions.Fields(template, b.builtinCatalog.Release) {
 		if f.Name != "items" {
-			properties[f.Name] = w.withDescription(w.schemaFor(f.Type), f.Description)
+			properties[f.Name] = b.withDescription(b.schemaFor(f.Type), f.Description)
 		}
 	}
 	s["properties"] = properties

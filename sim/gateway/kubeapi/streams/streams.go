@@ -186,21 +186,21 @@ type upgradedConn struct {
 }
 
 // Read implements io.Reader. It blocks in virtual time.
-func (s *upgradedConn) Read(b []byte) (int, error) {
-	for s.unreadData == "" {
+func (c *upgradedConn) Read(b []byte) (int, error) {
+	for c.unreadData == "" {
 		var more bool
-		s.unreadData, more = s.call.NextBodyChunk(s.readerProc)
+		c.unreadData, more = c.call.NextBodyChunk(c.readerProc)
 		if !more {
 			return 0, io.EOF
 		}
 	}
-	n := copy(b, s.unreadData)
-	s.unreadData = s.unreadData[n:]
+	n := copy(b, c.unreadData)
+	c.unreadData = c.unreadData[n:]
 	return n, nil
 }
 
 // Write implements io.Writer. It cannot fail.
-func (s *upgradedConn) Write(b []byte) (int, error) {
-	s.call.Write(append([]byte(nil), b...))
+func (c *upgradedConn) Write(b []byte) (int, error) {
+	c.call.Write(append([]byte(nil), b...))
 	return len(b), nil
 }

@@ -114,25 +114,25 @@ func (s *Stream) NegotiateSendOnlyWebSocket() (*SendOnlyWebSocket, error) {
 
 // Upgrade upgrades the connection. Later client messages are discarded, and onClose is called when the client
 // disconnects.
-func (f *SendOnlyWebSocket) Upgrade(onClose func(error)) {
-	waits := f.stream.Call.WaitKind
-	conn := f.stream.upgrade(f.handshake)
-	f.stream.Call.WaitKind, f.socket = waits, &webSocket{conn: conn}
-	f.stream.startReaderWithCallback(conn, func() error { _, err := f.socket.readMessage(); return err }, onClose)
+func (s *SendOnlyWebSocket) Upgrade(onClose func(error)) {
+	waits := s.stream.Call.WaitKind
+	conn := s.stream.upgrade(s.handshake)
+	s.stream.Call.WaitKind, s.socket = waits, &webSocket{conn: conn}
+	s.stream.startReaderWithCallback(conn, func() error { _, err := s.socket.readMessage(); return err }, onClose)
 }
 
 // Send sends one text or binary WebSocket message.
-func (f *SendOnlyWebSocket) Send(data []byte, text bool) {
+func (s *SendOnlyWebSocket) Send(data []byte, text bool) {
 	var opcode byte = opBinary
 	if text {
 		opcode = opText
 	}
-	f.socket.send(opcode, data)
+	s.socket.send(opcode, data)
 }
 
-// Close closes the WebSocket. It does nothing if f is nil or Upgrade has not been called.
-func (f *SendOnlyWebSocket) Close() {
-	if f != nil && f.socket != nil {
-		f.socket.close()
+// Close closes the WebSocket. It does nothing if s is nil or Upgrade has not been called.
+func (s *SendOnlyWebSocket) Close() {
+	if s != nil && s.socket != nil {
+		s.socket.close()
 	}
 }

@@ -43,18 +43,18 @@ const FeatureKeys = "ports, paths, files, programs"
 
 // ParseSetting parses a comma-separated value and adds it to the list for key, as in ports=8080,53/udp. known is false if key is
 // not one of FeatureKeys.
-func (s *Features) ParseSetting(key, value string) (known bool, err error) {
+func (f *Features) ParseSetting(key, value string) (known bool, err error) {
 	list := strings.FieldsFunc(value, func(r rune) bool { return r == ',' })
 	switch key {
 	case "ports":
-		return true, s.addPorts(list)
+		return true, f.addPorts(list)
 	case "programs":
-		s.Programs = append(s.Programs, list...)
+		f.Programs = append(f.Programs, list...)
 		return true, nil
 	case "paths":
-		s.URLPaths = append(s.URLPaths, list...)
+		f.URLPaths = append(f.URLPaths, list...)
 	case "files":
-		s.Files = append(s.Files, list...)
+		f.Files = append(f.Files, list...)
 	default:
 		return false, nil
 	}
@@ -66,7 +66,7 @@ func (s *Features) ParseSetting(key, value string) (known bool, err error) {
 	return true, nil
 }
 
-func (s *Features) addPorts(list []string) error {
+func (f *Features) addPorts(list []string) error {
 	for _, port := range list {
 		digits, protocol, _ := strings.Cut(strings.ToLower(port), "/")
 		n, err := strconv.Atoi(digits)
@@ -74,17 +74,17 @@ func (s *Features) addPorts(list []string) error {
 		case err != nil || n < 1 || n > 65535 || protocol != "" && protocol != "tcp" && protocol != "udp":
 			return fmt.Errorf("want ports such as 8080,53/udp, found %q", port)
 		case protocol == "udp":
-			s.UDPPorts = append(s.UDPPorts, n)
+			f.UDPPorts = append(f.UDPPorts, n)
 		default:
-			s.TCPPorts = append(s.TCPPorts, n)
+			f.TCPPorts = append(f.TCPPorts, n)
 		}
 	}
 	return nil
 }
 
 // ServesPath reports whether a request path matches one of URLPaths.
-func (s *Features) ServesPath(requestPath string) bool {
-	return slices.ContainsFunc(s.URLPaths, func(p string) bool {
+func (f *Features) ServesPath(requestPath string) bool {
+	return slices.ContainsFunc(f.URLPaths, func(p string) bool {
 		prefix, open := strings.CutSuffix(p, "*")
 		return p == requestPath || open && strings.HasPrefix(requestPath, prefix)
 	})
@@ -217,49 +217,49 @@ func parseImageTable() map[string]*Profile {
 }
 
 // applySetting applies one key=value setting from the table, and reports whether it is valid.
-func (e *Profile) applySetting(all map[string]*Profile, key, value string) bool {
+func (p *Profile) applySetting(all map[string]*Profile, key, value string) bool {
 	var err error
 	list := strings.Split(value, ",")
 	switch key {
 	case "from":
-		e.Base = all[value]
-		return e.Base != nil
+		p.Base = all[value]
+		return p.Base != nil
 	case "shell":
-		e.HasShell = true
+		p.HasShell = true
 	case "unknown-ports":
-		e.PortsDependOnArgs = true
+		p.PortsDependOnArgs = true
 	case "needs-ports":
-		e.ExitsIfPortTaken = true
+		p.ExitsIfPortTaken = true
 	case "userland":
-		e.HasUserland = true
+		p.HasUserland = true
 	case "lacks":
-		e.MissingPrograms = list
+		p.MissingPrograms = list
 	case "servers":
-		e.ServerPrograms = list
+		p.ServerPrograms = list
 	case "speaks":
-		e.Protocols = list
+		p.Protocols = list
 	case "port":
-		e.PortFlagsAndVars = list
+		p.PortFlagsAndVars = list
 	case "dir":
-		e.DocumentRootFlagsAndVars = list
+		p.DocumentRootFlagsAndVars = list
 	case "config":
-		e.ConfigPaths = list
+		p.ConfigPaths = list
 	case "writes":
-		e.WrittenDirs = list
+		p.WrittenDirs = list
 	case "root":
-		e.DocumentRoot = value
+		p.DocumentRoot = value
 	case "page":
-		e.IndexPage = value
+		p.IndexPage = value
 	case "missing":
-		e.NotFoundPage = value
+		p.NotFoundPage = value
 	case "header":
-		e.ServerHeader = strings.ReplaceAll(value, "_", " ")
+		p.ServerHeader = strings.ReplaceAll(value, "_", " ")
 	case "version":
-		e.Version = value
+		p.Version = value
 	case "sick":
-		e.UnhealthyAfter, err = time.ParseDuration(value)
+		p.UnhealthyAfter, err = time.ParseDuration(value)
 	default:
-		known, err := e.ParseSetting(key, value)
+		known, err := p.ParseSetting(key, value)
 		return known && err == nil
 	}
 	return err == nil
