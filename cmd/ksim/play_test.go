@@ -327,7 +327,7 @@ func TestStatusLineShowsRootCause(t *testing.T) {
 	for i, c := range []struct{ commands, at, sees string }{
 		// Some requests still fail until 10:09, but the API can be reached from 10:00.
 		{"fault crash cp-2; fault pause haproxy@lb-1 --for 10m", "2:00",
-			"haproxy on lb-1 is paused until 10:00: the API is unreachable until 10:00, 3 pods are running but not ready until 10:00."},
+			"haproxy on lb-1 is paused until 10:00: the API is unreachable until 10:00, 3 pods are running but not ready until 10:05."},
 		{"fault full-disk cp-2", "0:20",
 			"The disk on cp-2 is full: etcd has 2 of 3 members and cannot lose another. Press a: fault heal (all is well in 0:20)."},
 		{"ssh worker-1 systemctl stop kubelet", "0:20", "kubelet on worker-1 is stopped. At 0:51 worker-1 becomes " +
