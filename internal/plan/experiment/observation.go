@@ -23,7 +23,7 @@ type Observation struct {
 	stepRecords    map[string]*performedStep // keyed by step ID
 	samplesByProbe map[string][]probeSample  // keyed by probe name
 	machineAliases map[string]string         // maps real machine names to the names used in the timeline
-	abortedAt      time.Time                 // when the script ended before its time; zero if it did not
+	abortedAt      time.Time                 // when the experiment script was aborted; zero if it was not
 	hasEvents      bool                      // true if an events file was read, even one with an empty list
 }
 

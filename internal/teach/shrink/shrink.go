@@ -79,8 +79,8 @@ type shrinker struct {
 	failure       failureSignature
 	// names that the failing condition mentions, which shrinking must not remove; set only if failure.isUnexplained().
 	requiredNames   []string
-	necessarySteps  []*source.Node  // the steps without each of which the original passes
-	necessaryLines  []string        // the lines of those steps without each of which it passes
+	necessarySteps  []*source.Node  // the original passes if any one of these steps is removed
+	necessaryLines  []string        // the original passes if any one of these lines is removed from its step
 	failingSteps    []string        // the names of the steps that fail in the original
 	triedCandidates map[string]bool // whether each candidate, keyed by its text, failed in the same way
 	progress        func(time.Duration) bool
@@ -170,7 +170,7 @@ func (f *shrinker) findNecessarySteps() {
 	}
 }
 
-// findNecessaryLines finds the lines of a step's commands without each of which the scenario passes. run may be nil.
+// findNecessaryLines finds the lines of a step's commands that the scenario needs in order to fail. run may be nil.
 func (f *shrinker) findNecessaryLines(run *source.Node) {
 	if run == nil {
 		return
