@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
-	"runtime/debug"
 	"slices"
 	"testing"
 	"time"
@@ -12,14 +11,12 @@ import (
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 
+	_ "ksim/internal/testheap" // collects garbage less often
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/cluster/truth"
 )
-
-// These tests create many small clusters. Less frequent garbage collection cuts their run time by a fifth.
-func init() { debug.SetGCPercent(400) }
 
 // newClusterSpec returns a cluster spec with the scenario format's defaults.
 func newClusterSpec(topology spec.EtcdTopology, install spec.InstallMethod, workers int) *spec.ClusterSpec {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	_ "ksim/internal/testheap" // collects garbage less often
 	"ksim/internal/thorough"
 	"ksim/sim"
 	"ksim/sim/hardware"

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ksim/internal/knowndiff"
+	_ "ksim/internal/testheap" // collects garbage less often
 	"ksim/internal/thorough"
 )
 

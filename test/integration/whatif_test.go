@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -18,11 +17,9 @@ import (
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/condition"
 	"ksim/internal/scenario/dump"
+	_ "ksim/internal/testheap" // collects garbage less often
 	"ksim/internal/thorough"
 )
-
-// These tests create many small clusters. Running the garbage collector less often makes them about 20% faster.
-func init() { debug.SetGCPercent(400) }
 
 // loadRealClusterDump loads the kubectl output of a cluster with 27 nodes and 223 pods.
 func loadRealClusterDump(t *testing.T) *dump.Dump {

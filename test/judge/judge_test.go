@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -15,12 +14,10 @@ import (
 
 	"ksim/internal/live/session"
 	"ksim/internal/scenario"
+	_ "ksim/internal/testheap" // collects garbage less often
 	"ksim/internal/thorough"
 	"ksim/internal/ui/cockpit"
 )
-
-// These tests create many small clusters, and collecting garbage less often makes them about 20% faster.
-func init() { debug.SetGCPercent(400) }
 
 var (
 	randomScenarioCount = flag.Int("trials", 0, "so many random scenarios are judged, each at several moments; 0: one")

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -14,11 +13,9 @@ import (
 
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
+	_ "ksim/internal/testheap" // collects garbage less often
 	"ksim/internal/thorough"
 )
-
-// These tests create hundreds of small clusters, and collecting garbage less often makes them about 20% faster.
-func init() { debug.SetGCPercent(400) }
 
 const scenarioDir = "testdata/handwritten"
 

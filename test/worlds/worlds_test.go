@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -17,6 +16,7 @@ import (
 
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
+	_ "ksim/internal/testheap" // collects garbage less often
 	"ksim/internal/thorough"
 	"ksim/sim"
 )
@@ -39,11 +39,6 @@ const (
 	// maxSimulationEvents aborts a world in which a component is stuck in a busy loop.
 	maxSimulationEvents = 3_000_000
 )
-
-func TestMain(m *testing.M) {
-	debug.SetGCPercent(600) // a world retains little of what it allocates
-	os.Exit(m.Run())
-}
 
 // Whatever happens to a cluster, it must never violate an invariant, and must converge once all faults have ended.
 func TestRandomScenariosConverge(t *testing.T) {

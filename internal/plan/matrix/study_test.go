@@ -12,6 +12,7 @@ import (
 	"ksim/internal/report/layout"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
+	_ "ksim/internal/testheap" // collects garbage less often
 	"ksim/internal/thorough"
 	"ksim/sim/cluster/spec"
 )

@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"testing"
 	"time"
 
@@ -18,9 +17,6 @@ import (
 	"ksim/internal/scenario/availability"
 	"ksim/internal/thorough"
 )
-
-// These tests create many small clusters. Running the garbage collector less often makes them about 20% faster.
-func init() { debug.SetGCPercent(400) }
 
 // recordSamplesFlag records real simulation runs into testdata/samples.json.gz. Sixteen seeds take about one CPU minute per
 // topology file.

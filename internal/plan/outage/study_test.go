@@ -14,6 +14,7 @@ import (
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/availability"
 	"ksim/internal/scenario/runner"
+	_ "ksim/internal/testheap" // collects garbage less often
 	"ksim/internal/thorough"
 )
 

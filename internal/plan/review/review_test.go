@@ -18,6 +18,7 @@ import (
 	"ksim/internal/report/theme"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
+	_ "ksim/internal/testheap" // collects garbage less often
 	"ksim/internal/thorough"
 	"ksim/sim/cluster/spec"
 )

@@ -12,6 +12,7 @@ import (
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
+	_ "ksim/internal/testheap" // collects garbage less often
 	"ksim/internal/thorough"
 )
 

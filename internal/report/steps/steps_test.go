@@ -16,6 +16,7 @@ import (
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
+	_ "ksim/internal/testheap" // collects garbage less often
 )
 
 func record(t *testing.T, from scenario.Source) *story.RunRecord {

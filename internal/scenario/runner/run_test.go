@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ksim/internal/scenario"
+	_ "ksim/internal/testheap" // collects garbage less often
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/spec"

@@ -14,6 +14,7 @@ import (
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/internal/scenario/source"
+	_ "ksim/internal/testheap" // collects garbage less often
 	"ksim/internal/thorough"
 )
 

@@ -16,6 +16,7 @@ import (
 
 	"ksim/internal/scenario"
 	"ksim/internal/teach/drill"
+	_ "ksim/internal/testheap" // collects garbage less often
 	"ksim/internal/thorough"
 )
 

@@ -2,7 +2,6 @@ package proof
 
 import (
 	"flag"
-	"runtime/debug"
 	"slices"
 	"testing"
 
@@ -10,10 +9,8 @@ import (
 
 	"ksim/internal/scenario"
 	"ksim/internal/teach/drill"
+	_ "ksim/internal/testheap" // collects garbage less often
 )
-
-// These tests create many small clusters. Running the garbage collector less often makes them about 20% faster.
-func init() { debug.SetGCPercent(400) }
 
 var (
 	drillSeeds = flag.Uint64("drill-seeds", 0, "play the sessions of every built-in drill with this many seeds")

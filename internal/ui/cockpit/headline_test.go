@@ -12,6 +12,7 @@ import (
 	"ksim/internal/live/session"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
+	_ "ksim/internal/testheap" // collects garbage less often
 )
 
 const (

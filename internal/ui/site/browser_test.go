@@ -16,6 +16,7 @@ import (
 
 	"ksim/internal/browsertest"
 	"ksim/internal/scenario"
+	_ "ksim/internal/testheap" // collects garbage less often
 	"ksim/internal/thorough"
 	"ksim/internal/ui/cli"
 )
