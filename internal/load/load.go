@@ -41,11 +41,21 @@ func FindScenario(nameOrPath string) (scenario.Source, error) {
 	if IsFilePath(nameOrPath) {
 		return ReadFile(nameOrPath, "a scenario file")
 	}
-	data, err := defaultScenarioFiles.ReadFile("clusters/" + nameOrPath + ".yaml")
+	from, err := DefaultScenario(nameOrPath)
 	if err != nil {
-		return scenario.Source{}, fmt.Errorf("%w (or name a file)", scenario.UnknownScenarioError(nameOrPath))
+		return scenario.Source{}, fmt.Errorf("%w (or name a file)", err)
 	}
-	return scenario.Source{Name: nameOrPath, Data: data, Embedded: true}, nil
+	return from, nil
+}
+
+// DefaultScenario returns the embedded scenario "sandbox" or "playground", even if the current folder has a file of that name. The error
+// for any other name suggests similar names from the library.
+func DefaultScenario(name string) (scenario.Source, error) {
+	data, err := defaultScenarioFiles.ReadFile("clusters/" + name + ".yaml")
+	if err != nil {
+		return scenario.Source{}, scenario.UnknownScenarioError(name)
+	}
+	return scenario.Source{Name: name, Data: data, Embedded: true}, nil
 }
 
 // readStdinOnce returns the scenario on standard input. A scenario may be loaded again with other settings, but a pipe can be read only once.

@@ -106,7 +106,11 @@ func (o *LoadOptions) read(word string) (ScenarioInput, error) {
 		return ScenarioInput{}, fmt.Errorf("%s: an incident has no parameter %q%s; allowed: %s", word, name,
 			source.SuggestClosestWord(name, incident.NameQueryKeys()), strings.Join(incident.NameQueryKeys(), ", "))
 	}
-	from, err := FindScenario(moment.ScenarioName)
+	find := load.FindScenario
+	if o.hasNoArguments {
+		find = load.DefaultScenario
+	}
+	from, err := find(moment.ScenarioName)
 	if err != nil {
 		return ScenarioInput{}, err
 	}
@@ -331,6 +335,18 @@ type LoadOptions struct {
 	KeepFilesInMemory bool `text:"-"`
 	// ClusterCopyCache shares parsed cluster dumps between several loads. If it is nil, a dump is shared only between the seeds of one scenario.
 	ClusterCopyCache scenario.CopyCache `text:"-"`
+
+	hasNoArguments bool // set by FirstArgOrDefault
+}
+
+// FirstArgOrDefault returns the first argument, or defaultName if there is none. In that case, o then loads the embedded scenario of that
+// name, "sandbox" or "playground", and not a file or folder that happens to have the same name.
+func (o *LoadOptions) FirstArgOrDefault(args []string, defaultName string) string {
+	o.hasNoArguments = len(args) == 0
+	if o.hasNoArguments {
+		return defaultName
+	}
+	return args[0]
 }
 
 // Load reads and parses all scenarios, so that mistakes are reported before anything runs. If an argument is a link that

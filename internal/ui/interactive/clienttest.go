@@ -38,7 +38,7 @@ func (o *ClientTestOptions) Do(s *cli.Streams, args []string) error {
 	if file := files.FindOverwrittenFile(o.SaveFile.Path, append([]string{command.Path}, args[dash+1:]...)); file != "" {
 		return fmt.Errorf("--save: the command uses %s, which must not be overwritten", file)
 	}
-	f, server, err := o.listen(s, scenarioArgOrDefault(args[:dash], "sandbox"), "", true)
+	f, server, err := o.listen(s, o.FirstArgOrDefault(args[:dash], "sandbox"), "", true)
 	if err != nil {
 		return err
 	}

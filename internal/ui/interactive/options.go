@@ -18,14 +18,6 @@ type sessionOptions struct {
 	Output cli.EnumFlagValue
 }
 
-// scenarioArgOrDefault returns the first argument, or the fallback if there are no arguments.
-func scenarioArgOrDefault(args []string, fallback string) string {
-	if len(args) == 0 {
-		return fallback
-	}
-	return args[0]
-}
-
 // open starts a session. saved is a session to continue, or nil. A continued session runs the Kubernetes release that it was recorded in,
 // unless the scenario names its own release or is hidden from the learner.
 func (o *sessionOptions) open(in cli.ScenarioInput, saved *drill.SavedSession) (*session.Session, error) {

@@ -42,7 +42,7 @@ func (o *PlayOptions) Do(s *cli.Streams, args []string) error {
 	if !o.PrintOneScreen && (!s.InIsTerminal || !s.OutIsTerminal) {
 		return errors.New("ksim play needs a terminal. Without one, --print prints a screen, and ksim shell runs a script.")
 	}
-	word := scenarioArgOrDefault(args, "playground")
+	word := o.FirstArgOrDefault(args, "playground")
 	o.MoreFiles = args[min(1, len(args)):]
 	if o.ListenForClients || o.KubeconfigDir != "" {
 		return o.showWithRealClients(s, word)

@@ -91,7 +91,7 @@ type ServeOptions struct {
 
 // Do serves a cluster until the user presses Ctrl-C or types exit.
 func (o *ServeOptions) Do(s *cli.Streams, args []string) error {
-	f, server, err := o.listen(s, scenarioArgOrDefault(args, "sandbox"), o.KubeconfigDir, false)
+	f, server, err := o.listen(s, o.FirstArgOrDefault(args, "sandbox"), o.KubeconfigDir, false)
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ type ShellOptions struct {
 // Do opens the prompt of a cluster, or runs a script there.
 func (o *ShellOptions) Do(s *cli.Streams, args []string) error {
 	o.MoreFiles = args[min(1, len(args)):]
-	in, err := o.LoadOne(scenarioArgOrDefault(args, "sandbox"))
+	in, err := o.LoadOne(o.FirstArgOrDefault(args, "sandbox"))
 	if err != nil {
 		return err
 	}

@@ -1,12 +1,16 @@
 package site
 
 import (
+	"fmt"
 	"strings"
+	"time"
 
+	"ksim/internal/load"
 	"ksim/internal/report/film"
 	"ksim/internal/report/pages"
 	"ksim/internal/report/stage"
 	"ksim/internal/report/story"
+	"ksim/internal/scenario"
 	"ksim/internal/ui/cli"
 )
 
@@ -28,15 +32,19 @@ func homePageFailureSets() [][]string {
 	return all
 }
 
-// homePageFailureTime is when the machines lose power in the runs of the home page. Until then, the cluster is healthy.
-const homePageFailureTime = "0:10"
+const (
+	// homePageFailureTime is when the machines lose power in the runs of the home page. Until then, the cluster is healthy.
+	homePageFailureTime = 10 * time.Second
+	// homePageRunLength leaves time for the pods of a lost worker to be replaced.
+	homePageRunLength = 8 * time.Minute
+)
 
 // writeHome writes the home page and the data for its animations: one of the healthy cluster, and one for each failure.
 func (w *siteWriter) writeHome() error {
 	failures := homePageFailureSets()
 	scripts := make([][]byte, len(failures))
 	err := w.executor.ForEachParallel(len(failures), "runs of the home page", func(i int) error {
-		run, err := w.recordPlayground("@8:00?do=" + homePageFailureTime + " fault crash " + strings.Join(failures[i], " "))
+		run, err := w.recordPlayground(homePageRunLength, failures[i])
 		if err != nil {
 			return err
 		}
@@ -64,7 +72,7 @@ func (w *siteWriter) writeHome() error {
 // healthyScene returns the animation of a healthy cluster that the home page shows at first. Its only caption asks the
 // visitor to click a machine.
 func (w *siteWriter) healthyScene() (*stage.Scene, error) {
-	run, err := w.recordPlayground("@" + homePageFailureTime)
+	run, err := w.recordPlayground(homePageFailureTime, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -80,11 +88,22 @@ func (w *siteWriter) healthyScene() (*stage.Scene, error) {
 	return stage.NewScene(run.Recording, []film.Step{invitation}), nil
 }
 
-// recordPlayground runs and records the playground scenario. suffix is appended to the scenario's name, as in "@0:10".
-func (w *siteWriter) recordPlayground(suffix string) (*story.RunRecord, error) {
-	loaded, err := (&cli.LoadOptions{}).LoadUpToTime(defaultScenario + suffix)
+// recordPlayground runs and records the playground scenario for the given virtual time. The machines in crashed, if any, lose power
+// at homePageFailureTime.
+func (w *siteWriter) recordPlayground(length time.Duration, crashed []string) (*story.RunRecord, error) {
+	from, err := load.DefaultScenario(defaultScenario)
 	if err != nil {
 		return nil, err
 	}
-	return recordRun(w.executor, &loaded[0])
+	text := fmt.Sprintf("%s\nduration: %s\n", from.Data, length)
+	if len(crashed) > 0 {
+		text += fmt.Sprintf("steps: [{at: %s, run: fault crash %s}]\n", homePageFailureTime, strings.Join(crashed, " "))
+	}
+	playground, err := scenario.Parse(scenario.Source{Name: from.Name, Data: []byte(text)})
+	if err != nil {
+		return nil, err
+	}
+	in := &cli.ScenarioInput{Scenario: playground}
+	in.ParsedArg.Seed = in.DefaultSeed()
+	return recordRun(w.executor, in)
 }
