@@ -1,15 +1,18 @@
-# Runs .ci/run on every push and pull request.
+# Runs .ci/run on every push and pull request. Once a week, it also runs the tests that take hours.
 name: ci
-on: [push, pull_request]
+on:
+  push:
+  pull_request:
+  schedule: [{cron: '17 3 * * 0'}]
 permissions:
   contents: read
 concurrency:
-  group: ci-${{ github.ref }}
+  group: ci-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 jobs:
   ci:
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: ${{ github.event_name == 'schedule' && 360 || 120 }}
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
@@ -19,3 +22,5 @@ jobs:
       # .ci/run uses micromamba to install the real kubectl, helm, k9s and etcd for the tests of ksim serve.
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run
+        env:
+          LONGER: ${{ github.event_name == 'schedule' && '1' || '' }}

@@ -1,12 +1,16 @@
 package main
 
 import (
+	"bytes"
 	"flag"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+	"github.com/stretchr/testify/require"
 
 	"ksim/internal/thorough"
 )
@@ -20,7 +24,7 @@ func TestMain(m *testing.M) {
 // TestScripts runs the command-line tests in testdata/script. Each file name starts with the subcommand that it tests.
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
-		Dir:                 "testdata/script",
+		Files:               scriptsToRun(t),
 		UpdateScripts:       *updateGoldenFlag,
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
@@ -36,6 +40,22 @@ func TestScripts(t *testing.T) {
 			"snapshot": cmdWriteEtcdSnapshot,
 			"example":  cmdExtractDocExample,
 		},
+	})
+}
+
+// scriptsToRun returns the paths of the scripts. CI also runs the default suite, so its own suite needs only the scripts that test the
+// condition [all].
+func scriptsToRun(t *testing.T) []string {
+	paths, err := filepath.Glob("testdata/script/*.txtar")
+	require.NoError(t, err)
+	require.NotEmpty(t, paths)
+	if !thorough.IsCISuite() {
+		return paths
+	}
+	return slices.DeleteFunc(paths, func(path string) bool {
+		script, err := os.ReadFile(path)
+		require.NoError(t, err)
+		return !bytes.Contains(script, []byte("[all]")) && !bytes.Contains(script, []byte("[!all]"))
 	})
 }
 

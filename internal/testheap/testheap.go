@@ -1,5 +1,5 @@
 // Package testheap makes a test binary collect garbage as rarely as the ksim command does. Tests that run many clusters import it
-// for this side effect, which saves about a fifth of their time: a simulation allocates steadily and retains little.
+// for this side effect, which saves up to a third of their time: a simulation allocates steadily and retains little.
 //
 // Only tests may import it. GOGC or GOMEMLIMIT in the environment disables it.
 package testheap

@@ -1,19 +1,36 @@
-// Package thorough controls how exhaustively tests run. By default, `go test ./...` takes only a few minutes because
-// it skips slow tests and samples large families of similar cases. CI runs everything with KSIM_TESTS=all go test ./...
+// Package thorough controls how exhaustively tests run. The environment variable KSIM_TESTS selects one of three suites:
+//
+//   - If it is unset, `go test ./...` skips slow tests and samples large families of similar cases.
+//   - KSIM_TESTS=all runs everything, which can take an hour on two cores.
+//   - KSIM_TESTS=ci is like all, but samples the largest families, and skips the command scripts that the default suite runs in full.
+//     CI runs it in addition to the default suite.
 //
 // Start reading at SkipUnlessFullSuite.
 package thorough
 
 import (
 	"flag"
+	"fmt"
 	"hash/fnv"
 	"os"
 	"strings"
 	"testing"
 )
 
-// FullSuiteEnabled reports whether the full test suite is enabled with KSIM_TESTS=all.
-func FullSuiteEnabled() bool { return os.Getenv("KSIM_TESTS") == "all" }
+// selectedSuite returns the value of KSIM_TESTS. It panics on an unknown one, which would otherwise skip the slow tests unnoticed.
+func selectedSuite() string {
+	suite := os.Getenv("KSIM_TESTS")
+	if suite != "" && suite != "ci" && suite != "all" {
+		panic(fmt.Sprintf("KSIM_TESTS: %q, want all, ci or nothing", suite))
+	}
+	return suite
+}
+
+// FullSuiteEnabled reports whether the slow tests are enabled, with KSIM_TESTS=all or KSIM_TESTS=ci.
+func FullSuiteEnabled() bool { return selectedSuite() != "" }
+
+// IsCISuite reports whether KSIM_TESTS is ci.
+func IsCISuite() bool { return selectedSuite() == "ci" }
 
 // MechanismToDisable returns the name of the mechanism that a test should disable with sim.Kernel.DisableMechanism to prove
 // that the test can fail, or "" if there is none. It is set by test/scenarios/mechanisms_test.go.
@@ -27,17 +44,38 @@ func SkipUnlessFullSuite(t *testing.T) {
 	}
 }
 
+// SkipInCI skips a test if KSIM_TESTS is ci. It is for tests that take many minutes.
+func SkipInCI(t *testing.T) {
+	t.Helper()
+	if IsCISuite() {
+		t.Skip("only with KSIM_TESTS=all")
+	}
+}
+
 // SkipUnlessSampled runs about one in n tests and skips the rest, unless the full test suite is enabled. The choice depends only on
 // the test's name, so adding a test does not affect the others. Subtests that are selected with -run, as in
 // -run TestX/name, are not skipped.
 func SkipUnlessSampled(n uint32, t *testing.T) {
 	t.Helper()
+	if !isSampled(n, t) {
+		SkipUnlessFullSuite(t)
+	}
+}
+
+// SkipInCIUnlessSampled runs about one in n tests if KSIM_TESTS is ci, and chooses them as SkipUnlessSampled does. It skips nothing in the
+// other suites.
+func SkipInCIUnlessSampled(n uint32, t *testing.T) {
+	t.Helper()
+	if !isSampled(n, t) {
+		SkipInCI(t)
+	}
+}
+
+func isSampled(n uint32, t *testing.T) bool {
 	if selected := flag.Lookup("test.run"); selected != nil && strings.Contains(selected.Value.String(), "/") {
-		return
+		return true
 	}
 	name := fnv.New32a()
 	_, _ = name.Write([]byte(t.Name()))
-	if name.Sum32()%n > 0 {
-		SkipUnlessFullSuite(t)
-	}
+	return name.Sum32()%n == 0
 }

@@ -289,6 +289,7 @@ func TestEachKindOfPageIsAccessibleInLightAndDark(t *testing.T) {
 // violate a rule of axe-core.
 func TestEveryPage(t *testing.T) {
 	thorough.SkipUnlessFullSuite(t)
+	thorough.SkipInCI(t)
 	engine, err := sharedTestEngine()
 	require.NoError(t, err)
 	files, err := (&SiteOptions{builtEngine: engine}).build(quietExecutor(), scenario.Builtins())

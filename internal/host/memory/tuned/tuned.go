@@ -1,6 +1,6 @@
 // Package tuned enables garbage collector tuning by package memory, and places the heap in huge pages.
 //
-// Only main packages and benchmarks may import it, because a library must not change the memory settings of its host
+// Only main packages and tests may import it, because a library must not change the memory settings of its host
 // program. It has few imports, so Go initializes it before the packages that build large tables.
 package tuned
 
