@@ -269,9 +269,9 @@ const rootPackageDir = "."
 var architectureLayers = []string{
 	"sim", "sim/hardware", "sim/userland", "sim/api", "sim/raft", "sim/controlplane", "sim/node", "sim/lb",
 	"sim/cluster", "sim/shell", "sim/gateway",
-	"scenarios", "docs", "internal/scenario", "internal/teach", "internal/plan", "internal/host", "internal/load",
-	"internal/report", rootPackageDir, "internal/plan/change", "internal/plan/matrix", "internal/plan/review", "internal/live",
-	"internal/ui/cli", "internal/teach/grading", "internal/ui",
+	"scenarios", "docs", "internal/scenario", "internal/teach", "internal/plan", "internal/host", "internal/testheap",
+	"internal/load", "internal/report", rootPackageDir, "internal/plan/change", "internal/plan/matrix", "internal/plan/review",
+	"internal/live", "internal/ui/cli", "internal/teach/grading", "internal/ui",
 	"simtest", "cmd", "test/conformance", "tools/realapi",
 }
 
