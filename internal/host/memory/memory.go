@@ -89,30 +89,30 @@ var newestTuner atomic.Pointer[GCTuner]
 
 // NewGCTuner returns a GCTuner for a heap budget in bytes. The GCTuner does nothing unless EnableGCTuning was called.
 func NewGCTuner(budget int) *GCTuner {
-	k := &GCTuner{budget: uint64(budget)}
+	t := &GCTuner{budget: uint64(budget)}
 	if gcTuningEnabled {
-		k.setLimit(max(readMetric(liveHeapMetric), minRuntimeHeap))
-		newestTuner.Store(k)
-		k.followAutomaticCollections()
+		t.setLimit(max(readMetric(liveHeapMetric), minRuntimeHeap))
+		newestTuner.Store(t)
+		t.followAutomaticCollections()
 	}
-	return k
+	return t
 }
 
 // followAutomaticCollections adjusts the limit after each collection that the runtime starts by itself. Nobody calls
 // CollectIfNeeded while a large file is parsed, and a limit below the live heap would make the runtime collect without pause.
 func (t *GCTuner) followAutomaticCollections() {
 	// The object is garbage at once, so its cleanup runs after the next collection.
-	runtime.AddCleanup(new(*int), func(k *GCTuner) {
-		if newestTuner.Load() != k {
+	runtime.AddCleanup(new(*int), func(t *GCTuner) {
+		if newestTuner.Load() != t {
 			return
 		}
-		k.followAutomaticCollections()
-		if !k.lock.TryLock() { // another goroutine is collecting, and will set the limit itself
+		t.followAutomaticCollections()
+		if !t.lock.TryLock() { // another goroutine is collecting, and will set the limit itself
 			return
 		}
-		defer k.lock.Unlock()
-		if readMetric(automaticCyclesMetric) != k.automaticCycles {
-			k.setLimit(readMetric(liveHeapMetric))
+		defer t.lock.Unlock()
+		if readMetric(automaticCyclesMetric) != t.automaticCycles {
+			t.setLimit(readMetric(liveHeapMetric))
 		}
 	}, t)
 }

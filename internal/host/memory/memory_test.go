@@ -36,42 +36,42 @@ func newTestTuner(t *testing.T) *GCTuner {
 		debug.SetMemoryLimit(math.MaxInt64)
 	})
 	EnableGCTuning()
-	k := &GCTuner{budget: DefaultHeapBudget}
-	k.setLimit(minRuntimeHeap)
-	return k
+	tuner := &GCTuner{budget: DefaultHeapBudget}
+	tuner.setLimit(minRuntimeHeap)
+	return tuner
 }
 
 func TestMemoryIsExhaustedWhenTheLiveHeapNearsTheLimit(t *testing.T) {
 	SetLimit(100 << 20)
 	defer SetLimit(0)
-	k := newTestTuner(t)
-	k.collectNow()
-	assert.False(t, k.Exhausted())
+	tuner := newTestTuner(t)
+	tuner.collectNow()
+	assert.False(t, tuner.Exhausted())
 	held := make([]byte, 90<<20)
-	k.setLimit(heapSize()) // as after a collection that the runtime has started
-	k.CollectIfNeeded()
-	assert.True(t, k.Exhausted())
+	tuner.setLimit(heapSize()) // as after a collection that the runtime has started
+	tuner.CollectIfNeeded()
+	assert.True(t, tuner.Exhausted())
 	runtime.KeepAlive(held)
-	k.collectNow()
-	assert.False(t, k.Exhausted())
+	tuner.collectNow()
+	assert.False(t, tuner.Exhausted())
 }
 
 func TestCollectsOnlyWhenLimitIsReached(t *testing.T) {
 	const forcedCyclesMetric = "/gc/cycles/forced:gc-cycles"
-	k := newTestTuner(t)
+	tuner := newTestTuner(t)
 	before := readMetric(forcedCyclesMetric)
-	k.CollectIfNeeded()
+	tuner.CollectIfNeeded()
 	assert.Equal(t, before, readMetric(forcedCyclesMetric))
-	k.gcTriggerBytes = 1
-	k.CollectIfNeeded()
+	tuner.gcTriggerBytes = 1
+	tuner.CollectIfNeeded()
 	assert.Equal(t, before+1, readMetric(forcedCyclesMetric))
-	assert.EqualValues(t, DefaultHeapBudget, k.gcTriggerBytes)
+	assert.EqualValues(t, DefaultHeapBudget, tuner.gcTriggerBytes)
 
 	held := make([]byte, 32<<20) // so that the test's own allocations make no difference
-	k.gcTriggerBytes = heapSize() * 3 / 2
-	k.CollectIfNeeded()
+	tuner.gcTriggerBytes = heapSize() * 3 / 2
+	tuner.CollectIfNeeded()
 	assert.Equal(t, before+1, readMetric(forcedCyclesMetric))
-	k.CollectAfterRun() // more than half of the limit is in use
+	tuner.CollectAfterRun() // more than half of the limit is in use
 	assert.Equal(t, before+2, readMetric(forcedCyclesMetric))
 	runtime.KeepAlive(held)
 }
@@ -79,9 +79,9 @@ func TestCollectsOnlyWhenLimitIsReached(t *testing.T) {
 func TestUserGOGCDisablesTuning(t *testing.T) {
 	t.Setenv("GOGC", "100")
 	EnableGCTuning()
-	k := NewGCTuner(DefaultHeapBudget)
-	assert.Zero(t, k.gcTriggerBytes)
-	k.CollectIfNeeded()
+	tuner := NewGCTuner(DefaultHeapBudget)
+	assert.Zero(t, tuner.gcTriggerBytes)
+	tuner.CollectIfNeeded()
 }
 
 func TestHugePagesCoverTheBudget(t *testing.T) {

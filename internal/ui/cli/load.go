@@ -325,16 +325,16 @@ type LoadOptions struct {
 	CheckExpectations bool
 	// KeepAllSections keeps a built-in scenario's lesson and expectations, which are normally dropped when its settings are changed.
 	// Drills and checks need them.
-	KeepAllSections   bool `text:"-"`
-	AllowSealedDrills bool `text:"-"` // allow sealed drills, because the command reveals nothing about them
+	KeepAllSections   bool
+	AllowSealedDrills bool // allow sealed drills, because the command reveals nothing about them
 	// MoreFiles holds the arguments after the first one, for commands that open one scenario: files with Kubernetes objects.
-	MoreFiles []string `text:"-"`
+	MoreFiles []string
 	// SkipValidation loads built-in scenarios without checking them for mistakes.
-	SkipValidation bool `text:"-"`
+	SkipValidation bool
 	// KeepFilesInMemory keeps the files that a scenario refers to in memory, so that an edit during the command changes none of its runs.
-	KeepFilesInMemory bool `text:"-"`
+	KeepFilesInMemory bool
 	// ClusterCopyCache shares parsed cluster dumps between several loads. If it is nil, a dump is shared only between the seeds of one scenario.
-	ClusterCopyCache scenario.CopyCache `text:"-"`
+	ClusterCopyCache scenario.CopyCache
 
 	hasNoArguments bool // set by FirstArgOrDefault
 }
