@@ -234,3 +234,14 @@ func replayQuotedShellCommands(t *testing.T, args, shown []string) []string {
 	}
 	return printed
 }
+
+// stripWallTime removes the wall time from a report's verdict line.
+func stripWallTime(report string) string {
+	lines := strings.Split(report, "\n")
+	for i, line := range lines {
+		if before, _, ok := strings.Cut(line, " in "); ok && strings.Contains(before, "  simulated ") {
+			lines[i] = before
+		}
+	}
+	return strings.Join(lines, "\n")
+}

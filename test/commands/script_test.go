@@ -1,11 +1,13 @@
-package main
+package commands
 
 import (
 	"bytes"
 	"flag"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -17,20 +19,17 @@ import (
 
 var updateGoldenFlag = flag.Bool("update", false, "write the expected outputs anew; read the difference before keeping it")
 
-func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"ksim": main})
-}
-
-// TestScripts runs the command-line tests in testdata/script. Each file name starts with the subcommand that it tests.
+// TestScripts runs the command-line tests in testdata. Each file name starts with the subcommand that it tests.
 func TestScripts(t *testing.T) {
+	binDir := buildCommand(t)
 	testscript.Run(t, testscript.Params{
-		Files:               scriptsToRun(t),
-		UpdateScripts:       *updateGoldenFlag,
-		RequireExplicitExec: true,
-		RequireUniqueNames:  true,
-		Condition:           func(name string) (bool, error) { return name == "all" && thorough.FullSuiteEnabled(), nil },
+		Files:              scriptsToRun(t),
+		UpdateScripts:      *updateGoldenFlag,
+		RequireUniqueNames: true,
+		Condition:          func(name string) (bool, error) { return name == "all" && thorough.FullSuiteEnabled(), nil },
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("COLUMNS", "80")
+			env.Setenv("PATH", binDir+string(filepath.ListSeparator)+env.Getenv("PATH"))
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
@@ -46,7 +45,7 @@ func TestScripts(t *testing.T) {
 // scriptsToRun returns the paths of the scripts. CI also runs the default suite, so its own suite needs only the scripts that test the
 // condition [all].
 func scriptsToRun(t *testing.T) []string {
-	paths, err := filepath.Glob("testdata/script/*.txtar")
+	paths, err := filepath.Glob("testdata/*.txtar")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
 	if !thorough.IsCISuite() {
@@ -74,27 +73,18 @@ func cmdExpectExitStatus(ts *testscript.TestScript, _ bool, args []string) {
 // cmdStripWallTime is a testscript command that copies a report without its nondeterministic wall time, as in "timeless
 // stdout report.txt".
 func cmdStripWallTime(ts *testscript.TestScript, _ bool, args []string) {
-	ts.Check(os.WriteFile(ts.MkAbs(args[1]), []byte(stripWallTime(ts.ReadFile(args[0]))), 0o644))
+	report := wallTimePattern.ReplaceAllString(ts.ReadFile(args[0]), "$1")
+	ts.Check(os.WriteFile(ts.MkAbs(args[1]), []byte(report), 0o644))
 }
 
-// stripWallTime removes the wall time from a report's verdict line.
-func stripWallTime(report string) string {
-	lines := strings.Split(report, "\n")
-	for i, line := range lines {
-		if before, _, ok := strings.Cut(line, " in "); ok && strings.Contains(before, "  simulated ") {
-			lines[i] = before
-		}
-	}
-	return strings.Join(lines, "\n")
-}
+// wallTimePattern matches the end of a report's verdict line. Its group is the part before the wall time.
+var wallTimePattern = regexp.MustCompile(`(  simulated .*?) in .*`)
 
 // cmdCreateLargeFile is a testscript command that creates a file of at least the given size in bytes, as in "grow big.yaml
 // 10000000".
 func cmdCreateLargeFile(ts *testscript.TestScript, _ bool, args []string) {
 	const line = "# a line of forty characters, and again.\n"
-	size := 0
-	for _, digit := range args[1] {
-		size = size*10 + int(digit-'0')
-	}
+	size, err := strconv.Atoi(args[1])
+	ts.Check(err)
 	ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(strings.Repeat(line, size/len(line)+1)), 0o644))
 }
