@@ -99,7 +99,8 @@ fill_disk() {
 }
 
 skew_clock() { # SECONDS
-  if [ "$(timedatectl show -p NTP --value)" = yes ]; then undo_later timedatectl set-ntp true; fi
+  # This tag sorts after $TAG, so that the clock is set back before NTP corrects it.
+  if [ "$(timedatectl show -p NTP --value)" = yes ]; then TAG=$TAG+ntp undo_later timedatectl set-ntp true; fi
   timedatectl set-ntp false
   date -s "$1 seconds" >/dev/null && undo_later "date -s '$1 seconds ago' >/dev/null"
 }

@@ -134,3 +134,8 @@ func isComponentLease(name string) bool {
 func concernsOnlyWorkloads(event string) bool {
 	return !slices.Contains([]string{reasonStarting, reasonLeaderElection, reasonNodeNotReady, reasonNodeReady}, event)
 }
+
+// concernsOnlyNodes reports whether the subject of a kind of event is always a node. NodeNotReady is also recorded for the node's pods.
+func concernsOnlyNodes(event string) bool {
+	return event == reasonStarting || event == reasonNodeReady
+}

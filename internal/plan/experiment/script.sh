@@ -144,7 +144,8 @@ undo_link() { # HOST HOST TAG-SUFFIX; a second fault of a link replaces the firs
 
 undo_before_restart() { # HOST; a restart erases /run/ksim, but would leave the disk full and NTP off
   if [ ! -e "$STATE/faulty/$1" ]; then return 0; fi
-  on_host "$1" - undo "'fault*'" || echo "CHECK BY HAND on $1: remove /var/lib/ksim-ballast, and see that the clock is synchronised" >&2
+  on_host "$1" - "undo 'fault*' && sync" || # a reset loses what is not on the disk yet
+    echo "CHECK BY HAND on $1: remove /var/lib/ksim-ballast, and see that the clock is synchronised" >&2
   rm -f "$STATE/faulty/$1"
 }
 
@@ -188,6 +189,19 @@ inject() { # HOST PROGRAM; the other variables are those of fault
   esac
 }
 
+inject_unless_finishing() { # HOST PROGRAM; finish waits until the marker is gone, so that no fault comes after its undo
+  local marker=$STATE/injecting/$BASHPID status=1
+  set +m
+  trap '' PIPE
+  echo "$1" >"$marker" || return
+  if [ ! -e "$STATE/finishing" ]; then
+    inject "$@"
+    status=$?
+  fi
+  rm "$marker"
+  return $status
+}
+
 working() { comm -23 <(ls "$STATE/touched") <(ls "$STATE/off"); } # the machines that were changed, and are on
 
 fault() { # as in ksim help faults
@@ -227,7 +241,9 @@ fault() { # as in ksim help faults
   if [ "$verb" = heal ] && [ ${#victims[@]} = 0 ]; then victims=(all); fi
   for i in "${!victims[@]}"; do # all at the same moment
     forget "$verb" "${victims[i]}"
-    inject "${victims[i]}" "${programs[i]}" &
+    set -m # in a process group of its own, because killing ssh would not stop the command on the machine
+    inject_unless_finishing "${victims[i]}" "${programs[i]}" </dev/null &
+    set +m
     jobs+=($!)
   done
   for i in "${!jobs[@]}"; do wait "${jobs[i]}" || fail "$text has failed on ${victims[i]}"; done
@@ -301,11 +317,18 @@ probe() { # MACHINE NAME EVERY COMMAND...
 
 # ---- Running it ----
 
-background() { # in a process group of its own, which finish ends
+start_job() { # COMMAND...; in a process group of its own, which finish ends
   set -m
-  "$@" </dev/null &
-  echo $! >>"$STATE/jobs" && disown $!
+  {
+    set +m # or its own commands would leave the group
+    echo $BASHPID >>"$STATE/jobs" && [ ! -e "$STATE/finishing" ] && "$@"
+  } </dev/null &
   set +m
+}
+
+background() { # COMMAND...; a job that "wait" in a step does not wait for
+  start_job "$@"
+  disown $!
 }
 
 watch_events() {
@@ -316,28 +339,44 @@ watch_events() {
 }
 
 at() { # waits until so many seconds after the start
-  sleep "$(awk "BEGIN {t = $START + $1 - ${EPOCHREALTIME/,/.}; printf(\"%.3f\", (t > 0 ? t : 0))}")"
-}
-
-with_local_options() { # COMMAND; its set -e and the like end with it
-  local -
-  "$1"
+  local left
+  left=$(awk "BEGIN {t = $START + $1 - ${EPOCHREALTIME/,/.}; printf(\"%.3f\", (t > 0 ? t : 0))}") ||
+    fail "cannot compute the time of the next step; has a step changed PATH?"
+  sleep "$left"
 }
 
 step() { # N NAME EXPECTED-STATUS
+  kill -0 "$MAIN" || exit # the script was killed, and could not undo further faults
   echo "$(date +%T) step $1: $2" >&2
   log step "$1" "# $2"
-  with_local_options "step_$1"
+  "step_$1"
   set -- "$1" "$?" "$3"
   if [ "$3" != any ] && [ "$2" != "$3" ]; then echo "step $1 ended with status $2, not $3 as the scenario expects" >&2; fi
 }
 
+run_steps() {
+  steps
+  rm "$STATE/unfinished"
+}
+
+await_injections() {
+  local marker h deadline=$((SECONDS + 120))
+  for marker in "$STATE"/injecting/*; do
+    h=$(cat "$marker" 2>/dev/null) || continue
+    echo "Waiting until a fault has reached $h, so that it can be undone." >&2
+    while [ -e "$marker" ] && kill -0 "${marker##*/}" 2>/dev/null && [ $SECONDS -lt $deadline ]; do command sleep 0.1; done
+    if [ -e "$marker" ]; then echo "CHECK BY HAND on $h: a fault was still being injected; run the files in /run/ksim" >&2; fi
+  done
+}
+
 finish() {
-  local h job IFS=$' \t\n'
-  set +euf
+  local h job
   trap '' INT TERM HUP PIPE # Ctrl-C also ends a tee that reads the output
   if [ -e "$STATE/unfinished" ]; then log aborted && echo "The experiment was aborted." >&2; fi
+  touch "$STATE/finishing"
+  disown -a # or bash would report the jobs that are killed
   while read -r job; do kill -- "-$job" 2>/dev/null; done <"$STATE/jobs"
+  await_injections
   for h in $(working); do on_host "$h" - undo "'*'" || echo "UNDO BY HAND on $h: run the files in /run/ksim" >&2; done
   for h in "$STATE"/off/*; do
     if [ ! -e "$h" ]; then continue; fi
@@ -372,9 +411,9 @@ main() {
   *) echo "usage: $0 setup|run|observe" >&2 && exit 2 ;;
   esac
   if [ "${1:-run}" = run ]; then confirm; fi
-  MAIN=$$ STATE=$(mktemp -d /tmp/ksim.XXXXXX) && mkdir -p "$OUT" "$STATE"/{touched,faulty,off,boot} || exit 2
+  MAIN=$$ STATE=$(mktemp -d /tmp/ksim.XXXXXX) && mkdir -p "$OUT" "$STATE"/{touched,faulty,off,boot,injecting} || exit 2
   OUT=$(realpath "$OUT") && cd "$OUT" && touch "$STATE/jobs" || exit 2
-  readonly MACHINES SSH_OPTIONS MAIN STATE OUT # finish relies on them, whatever the steps do
+  readonly MACHINES SSH_OPTIONS MAIN STATE OUT # the steps must not change them
   trap finish EXIT
   trap 'exit 1' INT TERM HUP PIPE
   awk -v now="${EPOCHREALTIME/,/.}" 'NF && !/^#/ {print now, "machine", $1, $2}' <<<"$MACHINES" >probes.log
@@ -386,9 +425,11 @@ main() {
   fi
   touch "$STATE/unfinished"
   for h in $(hosts admin "\$1 != k"); do remote "$h" sudo -n true </dev/null || fail "ssh $h sudo does not work"; done
+  trap '' TSTP # Ctrl-Z would suspend only this shell, and not the steps
   START=${EPOCHREALTIME/,/.}
-  steps
-  rm "$STATE/unfinished"
+  start_job run_steps # in another shell, so that nothing in a step can change the cleanup
+  wait $!
+  [ ! -e "$STATE/unfinished" ]
 }
 
 main "$@"

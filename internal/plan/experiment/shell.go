@@ -151,14 +151,21 @@ func (w *scriptWriter) noteFaultsEndedByRestart(r *RecordedRun) {
 				delete(lasting, machine)
 			case "start", "reboot":
 				for _, verb := range lasting[machine] {
-					appendUnique(&w.caveats, "restarting %s in %s ends its %s fault, but the timeline assumes that it lasts. Inject it again "+
-						"after the boot.", machine, stepID(c.step), verb)
+					appendUnique(&w.caveats, "restarting %s in %s %s", machine, stepID(c.step), describeEffectOfRestart(verb))
 				}
 			default:
 				lasting[machine] = append(lasting[machine], f.Verb)
 			}
 		}
 	}
+}
+
+// describeEffectOfRestart says what the restart of a machine does to one of its faults, as the end of a sentence.
+func describeEffectOfRestart(verb string) string {
+	if verb == "partition" || verb == "drop-link" { // Only one end of a link has the rules.
+		return "may end a " + verb + " fault that the timeline assumes to last. Check the link after the boot."
+	}
+	return "ends its " + verb + " fault, but the timeline assumes that it lasts. Inject it again after the boot."
 }
 
 // checkSSHDestination rejects an ssh destination that is not the name of a machine, such as the load balancer's address, because
@@ -224,8 +231,8 @@ func (w *scriptWriter) script() string {
 		"{{machines}}", machines, "{{scenario}}", own, "{{host functions}}", strings.Join(functions, " ")).Replace(scriptTemplate)
 }
 
-// renderSteps renders the scenario's steps as bash functions. The commands are copied, except for exit; the script defines "fault" as
-// a shell function.
+// renderSteps renders the scenario's steps as bash functions. The commands are copied, except for exit and declare; the script defines
+// "fault" as a shell function.
 func (w *scriptWriter) renderSteps() string {
 	var functions, calls, plan strings.Builder
 	for _, machine := range slices.Sorted(maps.Keys(w.scenario.Files)) {
@@ -258,7 +265,7 @@ func (w *scriptWriter) renderSteps() string {
 		if s.Exit.Any {
 			wanted = "any"
 		}
-		fmt.Fprintf(&functions, "step_%d() {\n%s}\n\n", i+1, body)
+		fmt.Fprintf(&functions, "step_%d() {\nlocal - # options such as set -e end with the step\n%s}\n\n", i+1, body)
 		prefix := ""
 		if s.Background {
 			prefix = "background "

@@ -9,8 +9,8 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// Steps run in the script's own shell, so that they share variables as they do in ksim. The checks here keep them from disturbing the
-// script, which must still undo its faults at the end.
+// All steps run in one subshell of the script, so that they share variables as they do in ksim. The script's cleanup is outside that
+// subshell. The checks here keep the steps from disturbing the script's functions that run inside it, such as fault.
 
 // scriptVariables lists the variables on which script.sh relies.
 var scriptVariables = []string{"MACHINES", "SSH_OPTIONS", "OUT", "STATE", "MAIN", "START"} // read-only
@@ -30,24 +30,36 @@ func (w *scriptWriter) adaptToScript(step int, commands string) string {
 		return commands
 	}
 	w.checkShellUse(step, file)
-	return replaceExitWithReturn(commands, file)
+	return rewriteAsFunctionBody(commands, file)
 }
 
-// replaceExitWithReturn makes exit end only the step, as it does in ksim. file is the parsed form of commands. An exit in a function
-// stays, because return would mean something else there.
-func replaceExitWithReturn(commands string, file *syntax.File) string {
-	var exits []*syntax.Word
+// rewriteAsFunctionBody makes a step's commands mean the same inside a function as they do in ksim: exit ends only the step, and declare
+// makes variables that later steps see. file is the parsed form of commands. The step's own functions stay as they are.
+func rewriteAsFunctionBody(commands string, file *syntax.File) string {
+	type replacement struct {
+		word syntax.Node
+		text string
+	}
+	var replacements []replacement
 	syntax.Walk(file, func(node syntax.Node) bool {
-		if call, isCall := node.(*syntax.CallExpr); isCall && commandName(call) == "exit" {
-			exits = append(exits, call.Args[0])
+		switch node := node.(type) {
+		case *syntax.FuncDecl:
+			return false
+		case *syntax.CallExpr:
+			if commandName(node) == "exit" {
+				replacements = append(replacements, replacement{node.Args[0], "return"})
+			}
+		case *syntax.DeclClause:
+			if keyword := node.Variant.Value; keyword == "declare" || keyword == "typeset" {
+				replacements = append(replacements, replacement{node.Variant, keyword + " -g"})
+			}
 		}
-		_, isFunction := node.(*syntax.FuncDecl)
-		return !isFunction
+		return true
 	})
 	// Replace the last one first, so that the other offsets stay valid.
-	slices.SortFunc(exits, func(a, b *syntax.Word) int { return cmp.Compare(b.Pos().Offset(), a.Pos().Offset()) })
-	for _, exit := range exits {
-		commands = commands[:exit.Pos().Offset()] + "return" + commands[exit.End().Offset():]
+	slices.SortFunc(replacements, func(a, b replacement) int { return cmp.Compare(b.word.Pos().Offset(), a.word.Pos().Offset()) })
+	for _, r := range replacements {
+		commands = commands[:r.word.Pos().Offset()] + r.text + commands[r.word.End().Offset():]
 	}
 	return commands
 }
@@ -60,7 +72,7 @@ func commandName(call *syntax.CallExpr) string {
 	return call.Args[0].Lit()
 }
 
-// checkShellUse rejects a step that uses one of the script's own names, or could replace its cleanup.
+// checkShellUse rejects a step that uses one of the script's own names, or takes over the shell of all steps.
 func (w *scriptWriter) checkShellUse(step int, file *syntax.File) {
 	checkVariable := func(name *syntax.Lit) {
 		if name != nil && slices.Contains(scriptVariables, name.Value) {
@@ -81,7 +93,7 @@ func (w *scriptWriter) checkShellUse(step int, file *syntax.File) {
 			}
 		case *syntax.CallExpr:
 			if name := commandName(node); name == "exec" || name == "trap" {
-				w.reportUnsupported(step, "%s could keep the script from undoing its faults; use it only inside bash -c", name)
+				w.reportUnsupported(step, "%s could keep the script from running or stopping the other steps; use it only inside bash -c", name)
 			}
 		}
 		return true

@@ -127,6 +127,8 @@ func (t *Timeline) whyNeverMatches(never ForbiddenEvent) string {
 	switch {
 	case concernsOnlyWorkloads(never.Event) && kind != "workload":
 		return never.Event + " happens to pods; want workload/NAMESPACE/NAME"
+	case concernsOnlyNodes(never.Event) && kind == "workload":
+		return never.Event + " happens to nodes; want node/NAME or target of fault N"
 	case (never.Event == reasonLeaderElection) != (kind == "lease"):
 		return "a Lease has only the event LeaderElection, and nothing else has that event"
 	case slices.ContainsFunc(t.entries(), func(e *TimelineEntry) bool { return e.Subject == never.Subject }):

@@ -247,6 +247,7 @@ func TestAForbiddenEventDoesNotPassUnchecked(t *testing.T) {
 		{"{event: NodeNotReady, of: node/wroker-2}", `no machine "wroker-2" (did you mean "worker-2"?)`},
 		{"{event: Killing, of: workload/default/agnet}", `no workload "default/agnet"`},
 		{"{event: Killing, of: node/worker-1}", "Killing happens to pods"},
+		{"{event: NodeReady, of: workload/default/agent}", "NodeReady happens to nodes"},
 		{"{event: LeaderElection, of: node/worker-1}", "nothing else has that event"},
 	} {
 		_, err := ReadTimeline("x.yaml", []byte(forbid(c.entry)))

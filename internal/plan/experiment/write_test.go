@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -42,7 +43,14 @@ var stubCommandScripts = map[string]string{
 	"ssh": `while [ "$1" = -o ]; do shift 2; done
 case "$*" in
 *boot_id) grep -c "$1 .*reset_host" "$CALLS"; true ;;
-*"bash -s") call=$(tail -n 1); echo "$1 ${call#*TAG=}" >>"$CALLS"; [[ $call != *etcd_leads* || $1 = cp-2 ]] ;;
+*"bash -s") call=$(tail -n 1)
+  # A link to cp-1 is never cut on node-a. On node-b that takes until the script begins to finish, and a little longer.
+  case "$1 $call" in
+  "node-a "*"drop_link cp-1 both"*) until grep -q "node-b has begun" "$CALLS"; do sleep 0.05; done; exit 255 ;;
+  "node-b "*"drop_link cp-1 both"*) echo "node-b has begun" >>"$CALLS"
+    until grep -q " aborted" "$OUT/probes.log"; do sleep 0.05; done; sleep 0.5 ;;
+  esac
+  echo "$1 ${call#*TAG=}" >>"$CALLS"; [[ $call != *etcd_leads* || $1 = cp-2 ]] ;;
 *) echo "$*" >>"$CALLS" ;;
 esac`,
 	"kubectl": `case "$*" in
@@ -80,6 +88,7 @@ func runScript(t *testing.T, script, argument, answer string) (calls, folder str
 	run := exec.Command(bash, "x.sh", argument)
 	run.Dir, run.Env = folder, []string{"PATH=" + folder, "CALLS=" + folder + "/calls"}
 	run.Stdin = strings.NewReader(answer)
+	run.WaitDelay = time.Minute // A job that outlives the script keeps its output open.
 	output, err := run.CombinedOutput()
 	t.Log(string(output))
 	noted, _ := os.ReadFile(filepath.Join(folder, "calls"))
@@ -204,7 +213,7 @@ func TestStepsCannotDisableTheCleanup(t *testing.T) {
 	require.NoError(t, err)
 	assert.Contains(t, calls, "node-a -; undo '*'")
 	for _, host := range []string{"node-b", "cp-1"} {
-		assert.Contains(t, calls, host+" -; undo 'fault*'\n"+host+" power; reset_host", "a reset erases the notes on how to undo a fault")
+		assert.Contains(t, calls, host+" -; undo 'fault*' && sync\n"+host+" power; reset_host", "a reset erases the notes on how to undo a fault")
 	}
 	assert.NotContains(t, readLog(t, folder), "aborted")
 }
@@ -219,6 +228,77 @@ func TestAnAbortedScriptCleansUpAndSaysSo(t *testing.T) {
 	assert.Contains(t, calls, "node-a -; undo '*'")
 	assert.Contains(t, calls, "node-b power; reset_host")
 	assert.Contains(t, readLog(t, folder), " aborted\n")
+}
+
+func TestFaultsThatAreUnderWayAreUndoneToo(t *testing.T) {
+	t.Parallel()
+	// The ssh stub fails on worker-1 while it is slow on worker-2.
+	script, err := writeScript(t, `{ksim: 1, name: x, duration: 1s, cluster: {workers: 3}, steps: [
+  {at: 0s, run: "fault partition worker-1,worker-2 cp-1,worker-3; kubectl drain worker-3"}]}`)
+	require.NoError(t, err)
+	calls, _, err := runScript(t, script, "run", "lab\n")
+	require.Error(t, err)
+	assert.Regexp(t, `(?s)node-b fault-cp-1; drop_link.*node-b fault-worker-3; drop_link.*node-b -; undo '\*'`, calls)
+	assert.NotContains(t, calls, "drain")
+}
+
+func TestJobsOfAStepCannotInjectFaultsDuringTheCleanup(t *testing.T) {
+	t.Parallel()
+	script, err := writeScript(t, `{ksim: 1, name: x, duration: 1s, cluster: {workers: 2}, steps: [
+  {at: 0s, run: "fault isolate worker-1; LATE_JOB=1"}]}`)
+	require.NoError(t, err)
+	// This job survives the end of the steps. It keeps the output open, so runScript waits for it.
+	const lateJob = `(trap '' TERM; until grep -q undo "$CALLS"; do sleep 0.01; done; fault isolate worker-2) &`
+	calls, _, err := runScript(t, strings.Replace(script, "LATE_JOB=1\n}", lateJob+"\n}", 1), "run", "lab\n")
+	require.NoError(t, err)
+	assert.Contains(t, calls, "node-a -; undo '*'")
+	assert.NotContains(t, calls, "node-b fault; isolate_host")
+}
+
+func TestJobsOfAStepEndWithTheScript(t *testing.T) {
+	t.Parallel()
+	script, err := writeScript(t, `{ksim: 1, name: x, duration: 1s, cluster: {workers: 2}, steps: [
+  {at: 0s, run: "fault isolate worker-1; (sleep 30; kubectl drain worker-2) &"}]}`)
+	require.NoError(t, err)
+	calls, _, err := runScript(t, script, "run", "lab\n")
+	require.NoError(t, err)
+	assert.NotContains(t, calls, "drain")
+}
+
+func TestTheCleanupIsOutOfTheReachOfSteps(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		commands string
+		aborts   bool
+	}{
+		{commands: ". ./lib.sh"},
+		{commands: "eval 'finish() { :; }'"},
+		{commands: "export PATH=/nowhere", aborts: true},
+		{commands: "eval 'exit 0'", aborts: true},
+	} {
+		t.Run(c.commands, func(t *testing.T) {
+			t.Parallel()
+			script, err := writeScript(t, `{ksim: 1, name: x, duration: 1s, cluster: {workers: 1}, files: {admin: {lib.sh: "trap : EXIT"}},
+  steps: [{at: 0s, run: "fault isolate worker-1; `+c.commands+`"}]}`)
+			require.NoError(t, err)
+			calls, folder, err := runScript(t, script, "run", "lab\n")
+			assert.Contains(t, calls, "node-a -; undo '*'")
+			assert.Equal(t, c.aborts, err != nil, "the exit status")
+			assert.Equal(t, c.aborts, strings.Contains(readLog(t, folder), " aborted\n"), "the log")
+		})
+	}
+}
+
+func TestDeclareAndExitMeanTheSameAsInKsim(t *testing.T) {
+	t.Parallel()
+	script, err := writeScript(t, `{ksim: 1, name: x, duration: 1s, cluster: {workers: 2}, steps: [
+  {at: 0s, run: "declare NODE=worker-1; typeset -a MORE=(worker-2); set -e; exit 3", exit: 3},
+  {run: "f() { declare NODE=cp-1; }; f; false; fault isolate $NODE ${MORE[0]}"}]}`)
+	require.NoError(t, err)
+	calls, _, err := runScript(t, script, "run", "lab\n")
+	require.NoError(t, err)
+	assert.Contains(t, calls, "node-a fault; isolate_host")
+	assert.Contains(t, calls, "node-b fault; isolate_host")
 }
 
 func readLog(t *testing.T, folder string) string {
