@@ -564,29 +564,50 @@ func (r *runIndex) describeMissingPods(object string, now sim.Time) (text string
 	return text + ": " + objectBaseName(broken[0].Name) + " " + what, cause
 }
 
-// describeJobPods says what is wrong with the newest pod of a Job, or returns "" if that pod works or has succeeded. cause is the event
-// that explains it.
+// describeJobPods says what is wrong with the newest pod of a Job, or with the newest pod of one of its indexes. It returns "" if these pods
+// work or have succeeded. cause is the event that explains it.
 func (r *runIndex) describeJobPods(job string, now sim.Time) (text string, cause *sim.Event) {
-	var newest *PodLifecycle
+	var pods []*PodLifecycle
 	for _, p := range r.run.Pods {
-		if p.Owner == job && p.CreatedAt <= now && (newest == nil || p.CreatedAt >= newest.CreatedAt) {
-			newest = p
+		if p.Owner == job && p.CreatedAt <= now {
+			pods = append(pods, p)
 		}
 	}
-	if newest == nil || min(newest.RemovedAt, newest.MarkedForDeletionAt) <= now || r.isServing(newest, now) {
+	slices.SortStableFunc(pods, func(a, b *PodLifecycle) int { return cmp.Compare(a.CreatedAt, b.CreatedAt) })
+	// Pods that replace each other have the same generateName. In an Indexed Job, it contains the index.
+	const randomSuffixLength = 5
+	seen := map[string]bool{}
+	for _, p := range slices.Backward(pods) {
+		generateName := p.Name[:len(p.Name)-randomSuffixLength]
+		if seen[generateName] {
+			continue
+		}
+		seen[generateName] = true
+		if text, cause := r.describeJobPod(p, now); text != "" {
+			return text, cause
+		}
+	}
+	return "", nil
+}
+
+// describeJobPod is like describeJobPods for one pod.
+func (r *runIndex) describeJobPod(p *PodLifecycle, now sim.Time) (text string, cause *sim.Event) {
+	if min(p.RemovedAt, p.MarkedForDeletionAt) <= now || r.isServing(p, now) {
 		return "", nil
 	}
-	name := objectBaseName(newest.Name)
-	if newest.finishedAt == 0 || newest.finishedAt > now {
-		what, cause := r.describeBrokenPod(newest, now)
+	name := objectBaseName(p.Name)
+	if p.finishedAt == 0 || p.finishedAt > now {
+		what, cause := r.describeBrokenPod(p, now)
 		return "is waiting for its pod " + name + ", which " + what, cause
 	}
-	if newest.TerminatedAt == 0 {
+	if p.TerminatedAt == 0 {
 		return "", nil
 	}
 	text = "has a failed pod, " + name
-	if exit := lastPodEvent(r.run, newest.Name, now, "ContainerDied"); exit != nil {
-		text += ": " + eventSentence(exit)
+	for i, e := range slices.Backward(r.run.Trace) {
+		if e.Object == p.Name && e.T <= now && e.Reason == "ContainerDied" && e.Count != 0 { // Count is the exit status.
+			return text + ": " + eventSentence(&r.run.Trace[i]), nil
+		}
 	}
 	return text, nil
 }
