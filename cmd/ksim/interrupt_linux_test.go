@@ -2,6 +2,8 @@ package main
 
 import (
 	"bytes"
+	"context"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"syscall"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
 
 	"ksim/internal/ui/cli"
 )
@@ -24,10 +27,7 @@ func TestSIGTERMGivesAPartialResult(t *testing.T) {
 			process.Stdout = &stdout
 			process.Stderr = &stderr
 			require.NoError(t, process.Start())
-			require.Eventually(t, func() bool {
-				results, _ := filepath.Glob("runs/*") // The pattern is valid.
-				return len(results) > 2
-			}, terminalTimeout, 10*time.Millisecond)
+			awaitFirstResults(t)
 
 			require.NoError(t, process.Process.Signal(syscall.SIGTERM))
 			require.Error(t, process.Wait())
@@ -36,4 +36,45 @@ func TestSIGTERMGivesAPartialResult(t *testing.T) {
 			assert.NotContains(t, stderr.String(), "Ctrl-C")
 		})
 	}
+}
+
+func awaitFirstResults(t *testing.T) {
+	require.Eventually(t, func() bool {
+		results, _ := filepath.Glob("runs/*") // The pattern is valid.
+		return len(results) > 2
+	}, terminalTimeout, 10*time.Millisecond)
+}
+
+func TestASecondSignalEndsTheProcessEvenIfItsOutputIsBlocked(t *testing.T) {
+	enterStudyFolder(t)
+	reader, writer, err := os.Pipe()
+	require.NoError(t, err)
+	defer reader.Close()
+	defer writer.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), terminalTimeout)
+	defer cancel()
+	process := exec.CommandContext(ctx, "ksim", "run", "election", "--runs", "1000", "--results", "runs")
+	process.Stdout = writer
+	process.Stderr = writer
+	capacity, err := unix.FcntlInt(writer.Fd(), unix.F_GETPIPE_SZ, 0)
+	require.NoError(t, err)
+	_, err = writer.Write(make([]byte, capacity))
+	require.NoError(t, err)
+	require.NoError(t, process.Start())
+	awaitFirstResults(t)
+
+	require.NoError(t, process.Process.Signal(os.Interrupt))
+	require.NoError(t, process.Process.Signal(syscall.SIGTERM))
+	require.Error(t, process.Wait())
+	assert.Equal(t, cli.ExitTerminated, process.ProcessState.ExitCode())
+}
+
+func TestCtrlCAtATerminalFailsATestWhoseCommandExitsWithZero(t *testing.T) {
+	enterStudentFolder(t)
+	k := startOnTerminal(t, "test", "--", "sh", "-c", `trap "exit 0" INT; echo running; while :; do sleep 1; done`)
+	k.waitFor("running\r\n")
+	k.press("\x03")
+	k.waitFor("interrupted, so the test has no result")
+	require.Error(t, k.process.Wait())
+	assert.Equal(t, cli.ExitInterrupted, k.process.ProcessState.ExitCode())
 }

@@ -96,11 +96,10 @@ func (e *Executor) StopGracefully() (release func()) {
 		if !e.stop(ErrInterrupted) {
 			return false
 		}
-		e.EraseProgress()
 		if e.Interrupts.Signal() == syscall.SIGTERM {
-			e.PrintNote("stopping because of SIGTERM")
+			e.printNoteUnlessBlocked("stopping because of SIGTERM")
 		} else {
-			e.PrintNote("stopping; press Ctrl-C again to quit without a report")
+			e.printNoteUnlessBlocked("stopping; press Ctrl-C again to quit without a report")
 		}
 		return true
 	})

@@ -18,7 +18,7 @@ const interruptDebounce = 100 * time.Millisecond
 // These limits end the process even if it cannot write, as when nobody reads its pipe. Both are heuristics.
 const (
 	terminationTimeout   = 30 * time.Second // after SIGTERM; Kubernetes and Slurm allow as long by default
-	blockedOutputTimeout = 2 * time.Second  // for the last message of Abort
+	blockedOutputTimeout = 2 * time.Second  // for a message about a signal
 )
 
 // InterruptRouter delivers Ctrl-C to the command that has claimed it, if any.
@@ -40,7 +40,7 @@ type InterruptRouter struct {
 // It never calls signal.Stop or signal.Reset: on a busy machine they were seen to block forever, waiting for the
 // runtime's signal thread.
 func (r *InterruptRouter) Watch(end func()) {
-	r.signals = make(chan os.Signal, 1)
+	r.signals = make(chan os.Signal, 8) // for the signals that arrive while a message is blocked
 	signal.Notify(r.signals, os.Interrupt)
 	go func() {
 		for received := range r.signals {
@@ -98,7 +98,7 @@ func (r *InterruptRouter) deliver(now time.Time) bool {
 }
 
 // OnFirstInterrupt registers stop to be called on the first Ctrl-C, from another goroutine, until release is called. If stop
-// returns true, the command is left to finish by itself, and only a second Ctrl-C ends the process.
+// returns true, the command is left to finish by itself, and only a second Ctrl-C ends the process. No signal is handled while stop runs.
 func (r *InterruptRouter) OnFirstInterrupt(stop func() bool) (release func()) {
 	if r == nil { // signals are not watched, as in tests
 		return func() {}
@@ -116,6 +116,21 @@ func (r *InterruptRouter) Capture() (pressed func() bool, release func()) {
 	r.interruptPending.Store(false)
 	before := r.ctrlCCaptured.Swap(true)
 	return func() bool { return r.interruptPending.Swap(false) }, func() { r.ctrlCCaptured.Store(before) }
+}
+
+// printNoteUnlessBlocked erases the progress line and prints a note. It returns after blockedOutputTimeout even if that is not done, so the
+// goroutine that handles signals can use it.
+func (s *Streams) printNoteUnlessBlocked(note string) {
+	printed := make(chan struct{})
+	go func() {
+		s.EraseProgress()
+		s.PrintNote("%s", note)
+		close(printed)
+	}()
+	select {
+	case <-printed:
+	case <-time.After(blockedOutputTimeout):
+	}
 }
 
 // Abort exits the process immediately with the message and exit status of err, and prints how far the work got.

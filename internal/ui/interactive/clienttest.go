@@ -55,7 +55,7 @@ func (o *ClientTestOptions) Do(s *cli.Streams, args []string) error {
 		command.Stdout = os.Stdout
 	}
 	command.Env = append(os.Environ(), server.ClientConfig.TestEnv()...)
-	_, release := s.Interrupts.Capture() // Ctrl-C terminates the command, and ksim exits after it
+	ctrlCPressed, release := s.Interrupts.Capture() // Ctrl-C terminates the command, and ksim exits after it
 	defer release()
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGHUP)
@@ -71,10 +71,10 @@ func (o *ClientTestOptions) Do(s *cli.Streams, args []string) error {
 		err = command.Wait()
 		stop()
 	}()
-	var forwardedSignal atomic.Int32 // the number of the last one, or 0
+	var lastSignal atomic.Int32 // its number, or 0
 	go func() {
 		for sent := range signals {
-			forwardedSignal.Store(int32(sent.(syscall.Signal)))
+			lastSignal.Store(int32(sent.(syscall.Signal)))
 			_ = command.Process.Signal(sent) // the command may have exited already
 		}
 	}()
@@ -99,7 +99,10 @@ func (o *ClientTestOptions) Do(s *cli.Streams, args []string) error {
 	if err != nil {
 		return cli.InternalError(err)
 	}
-	if number := forwardedSignal.Load(); number != 0 { // Many programs exit with 0 after a signal.
+	if ctrlCPressed() {
+		lastSignal.CompareAndSwap(0, int32(syscall.SIGINT)) // At a terminal, it was not forwarded.
+	}
+	if number := lastSignal.Load(); number != 0 { // Many programs exit with 0 after a signal.
 		return cli.StatusErrorf(128+int(number), "interrupted, so the test has no result")
 	}
 	if err := o.finishScenario(s, f); err != nil || unsaved == nil {
