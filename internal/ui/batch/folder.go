@@ -44,7 +44,13 @@ func openFolderStore(path, build string) (*folderStore, error) {
 	if err := os.MkdirAll(path, 0o777); err != nil {
 		return nil, f.wrapError(err)
 	}
-	f.initialHeaders = f.readHeaders()
+	entries, _ := os.ReadDir(path) // A folder that cannot be listed may still be usable.
+	for _, entry := range entries {
+		if entry.IsDir() && strings.HasSuffix(entry.Name(), resultExtension) { // Save could not replace it.
+			return nil, fmt.Errorf("--results: %s is a folder, but is named like a result; move it away", filepath.Join(path, entry.Name()))
+		}
+	}
+	f.initialHeaders = f.readHeaders(entries)
 	return f, nil
 }
 
@@ -130,9 +136,8 @@ func (f *folderStore) checkWritable() error {
 	return nil
 }
 
-// readHeaders returns the headers of the result files. They are used only for hints to the user, so unreadable files are skipped.
-func (f *folderStore) readHeaders() []fileHeader {
-	entries, _ := os.ReadDir(f.path)
+// readHeaders returns the headers of the result files among entries. They are used only for hints to the user, so unreadable files are skipped.
+func (f *folderStore) readHeaders(entries []fs.DirEntry) []fileHeader {
 	var headers []fileHeader
 	for _, entry := range entries {
 		if !entry.Type().IsRegular() || !strings.HasSuffix(entry.Name(), resultExtension) {
