@@ -207,6 +207,82 @@ func TestRunThatEndsDuringEvictionsCountsOnlyWrittenDeletionsAsMarked(t *testing
 	assert.NotContains(t, text.String(), "marked for deletion")
 }
 
+// reportOf runs a scenario, and returns its record and its report without line breaks inside sentences.
+func reportOf(t *testing.T, s *scenario.Scenario, seed uint64) (*story.RunRecord, string) {
+	t.Helper()
+	run, err := story.Simulate(s, seed, runner.Options{OmitEvents: true})
+	require.NoError(t, err)
+	var text bytes.Buffer
+	story.WriteText(&text, run, story.Style{Width: 1000})
+	return run, text.String()
+}
+
+func TestPodsThatStayAreCountedAgainstTheEvictionsOnTheirOwnNode(t *testing.T) {
+	// Each of the 12 lost workers has one pod that stays 30s longer than the others, but the workers are tainted 10s apart.
+	const patientPods = `{at: 1s, run: 'for i in $(seq 1 3 36); do kubectl run patient-$i --image nginx:1.28 --overrides ` +
+		`"{\"spec\": {\"nodeName\": \"worker-$i\", \"tolerations\": [{\"operator\": \"Exists\", \"effect\": \"NoExecute\", ` +
+		`\"tolerationSeconds\": 60}]}}"; done'}`
+	_, report := reportOf(t, largeFailureScenario(t, "", patientPods+`, {at: 30s, run: fault crash zone/a}`), 1)
+	assert.Regexp(t, `(patient-\d+,? ){4}and 8 more stay for now`, report)
+}
+
+func TestReportCountsNewPodsThatAreDeletedBeforeTheyAreReady(t *testing.T) {
+	run := func(replicas int) (notReady, report string) {
+		steps := fmt.Sprintf(`{at: 10s, run: fault crash zone/a}, {at: 20s, run: kubectl create deployment brief --image nginx:1.28 --replicas %d}, `+
+			`{at: 40s, run: kubectl get pods -l app=brief --no-headers | grep -c 0/1; kubectl delete deployment brief}`, replicas)
+		s := largeFailureScenario(t, "", steps)
+		*s.Duration = time.Minute
+		record, report := reportOf(t, s, 1)
+		notReady, _, _ = strings.Cut(record.Steps[2].Stdout, "\n")
+		return notReady, report
+	}
+	notReady, report := run(150)
+	assert.Contains(t, report, " "+notReady+" are deleted before they are ready")
+	_, report = run(60) // The first few of these have lines of their own.
+	assert.Regexp(t, `more pods on .*; \d+ deleted before they are ready`, report)
+}
+
+// A throttled controller can queue a node again, because its copy of the Node does not show the first taint yet.
+func TestATaintThatIsWrittenAgainPromisesNoNewDeadline(t *testing.T) {
+	s, err := scenario.Parse(scenario.Source{Name: "again.yaml", Data: []byte(`ksim: 1
+name: again
+duration: 100s
+cluster:
+  controlPlanes: 1
+  workers: 60
+  zones: [a, b]
+  flags: {kube-controller-manager: {kube-api-qps: 7, kube-api-burst: 7, unhealthy-zone-threshold: 2}}
+manifests:
+  - |
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: web}
+    spec:
+      replicas: 180
+      selector: {matchLabels: {app: web}}
+      template:
+        metadata: {labels: {app: web}}
+        spec: {containers: [{name: web, image: "nginx:1.28"}]}
+steps: [{at: 10s, run: fault crash zone/b}]
+`)})
+	require.NoError(t, err)
+	for seed := uint64(1); seed <= 30; seed++ {
+		run, report := reportOf(t, s, seed)
+		tainted, repeated := map[string]bool{}, false
+		for _, e := range run.Trace {
+			if e.Reason == "TaintAdded" && e.Name == corev1.TaintNodeUnreachable+":NoExecute" {
+				repeated = repeated || tainted[e.Object]
+				tainted[e.Object] = true
+			}
+		}
+		require.Equal(t, repeated, strings.Contains(report, "the node already had it, so its eviction timers are not restarted"), report)
+		if repeated {
+			return
+		}
+	}
+	t.Fatal("no seed repeats a taint")
+}
+
 func TestFailureIsCalledUnfinishedOnlyIfALongerRunEndsWithOtherCounts(t *testing.T) {
 	const (
 		loseZone    = `{at: 10s, run: fault crash zone/a}`
@@ -243,6 +319,9 @@ func TestFailureIsCalledUnfinishedOnlyIfALongerRunEndsWithOtherCounts(t *testing
 			strings.Replace(customTaint, ", tolerationSeconds: 60", "", 1) + `, {at: 30s, run: fault crash zone/a}`, 3 * time.Minute, false},
 		{"the lost nodes have just been deleted", "node-eviction-rate: 0", loseZone + deleteZone, 90 * time.Second, true},
 		{"deleted nodes are still in the eviction queue", "node-eviction-rate: 0.01", loseZone + deleteZone, 3 * time.Minute, false},
+		{"nodes that are out of service are still in the eviction queue", "node-eviction-rate: 0.01",
+			loseZone + `, {at: 80s, run: kubectl taint node -l topology.kubernetes.io/zone=a node.kubernetes.io/out-of-service:NoExecute}`,
+			4 * time.Minute, false},
 		{"a command has just stopped a kubelet", "node-eviction-rate: 0", loseZone + `, {at: 110s, run: ssh worker-2 systemctl stop kubelet}`,
 			2 * time.Minute, true},
 		{"a long grace period is still running", "node-eviction-rate: 0, node-monitor-grace-period: 150s",

@@ -279,6 +279,8 @@ func (r *runIndex) describeEvictionDeadline(e *sim.Event, possessive string, pod
 		return ": no pod is evicted, because the taint-eviction-controller is disabled"
 	case r.replacesOtherTaint(e):
 		return ": eviction timers that are already running are not restarted"
+	case after == "" && r.repeatsTaint(e):
+		return ": the node already had it, so its eviction timers are not restarted"
 	case slices.Max(waits) == 0:
 		return ": " + possessive + " pods are evicted"
 	case after != "":
@@ -296,6 +298,20 @@ func (r *runIndex) isEvictionUnderWay(p *PodLifecycle, t sim.Time) bool {
 // replacesOtherTaint reports whether the TaintAdded event e swapped the not-ready taint for the unreachable taint, or the reverse.
 func (r *runIndex) replacesOtherTaint(e *sim.Event) bool {
 	return slices.ContainsFunc(r.eventsFor("TaintRemoved", e.Object), func(o *sim.Event) bool { return o.T == e.T && o.Name != e.Name })
+}
+
+// repeatsTaint reports whether the TaintAdded event e wrote a taint that the node still had. A slow pass of the node lifecycle controller
+// does that, because it works on the Nodes as they were when it began.
+func (r *runIndex) repeatsTaint(e *sim.Event) bool {
+	node := nodeNameOfEvent(r, e)
+	earlier := r.lostNodeTaintAt(node, e.T-1)
+	if earlier == nil || earlier.Name != e.Name {
+		return false
+	}
+	removedByUser := slices.ContainsFunc(r.run.TaintChanges, func(c StateChange) bool {
+		return c.Name == node && c.State != NodeTainted && earlier.T < c.Time && c.Time <= e.T
+	})
+	return !removedByUser
 }
 
 // timeoutStartTime returns when a controller started timing the wait that ended with e: at the event since, or when the
@@ -442,7 +458,9 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 	waiting := 0 // pods that the controller has decided to delete, but whose deletion is not written when the run ends
 	var lastWritten sim.Time
 	taints := map[string]string{} // the key of the taint, by node
+	lastEvictionByNode := map[string]sim.Time{}
 	for _, e := range s.events {
+		lastEvictionByNode[nodeNameOfEvent(m, e)] = e.T
 		name, p := m.ObjectLabel(e.Object), m.podAt(e.Object, e.T)
 		// the pod was already marked for deletion much earlier
 		again := p != nil && e.T.Sub(p.MarkedForDeletionAt) > evictionBatchWindow
@@ -486,12 +504,15 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 		toleration := p.tolerationOf(cmp.Or(taints[p.Node], corev1.TaintNodeUnreachable))
 		// An eviction event names only one of the node's taints, and the pod may tolerate another one for a limited time.
 		forever := toleration == tolerateForever && !m.isEvictedByTaint(p)
+		// The nodes of one entry can be minutes apart.
+		evictionTime := cmp.Or(lastEvictionByNode[p.Node], s.lastEventTime())
+		batchEnd := evictionTime.Add(evictionBatchWindow)
 		switch evicted := isMarked[p.Name]; {
 		case evicted && p.hasNoController():
 			fates.add("{is not replaced: it has|are not replaced: they have} no controller", name)
-		case evicted && owner == "statefulset" && p.RemovedAt.Sub(s.lastEventTime()) > podReplacementGracePeriod:
+		case evicted && owner == "statefulset" && p.RemovedAt.Sub(evictionTime) > podReplacementGracePeriod:
 			fates.add("{is|are} not replaced yet: a StatefulSet waits until the old pod is gone", name)
-		case evicted, p.MarkedForDeletionAt <= s.lastEventTime()+sim.Time(evictionBatchWindow):
+		case evicted, min(p.MarkedForDeletionAt, p.RemovedAt) <= batchEnd:
 		case owner == "daemonset" && byNode:
 			fates.add("{stays|stay}: up to v1.12, DaemonSet pods are exempt", name)
 		case owner == "daemonset" && forever:

@@ -167,7 +167,7 @@ func (r *runIndex) isRejectedByKubelet(p *PodLifecycle) bool {
 // ready.
 func (r *runIndex) summarizeNewPods(created namesByKey[createdPodSummary]) string {
 	var nodes []string
-	var pods, ready, rejected int
+	var pods, ready, rejected, deleted int
 	var last sim.Time
 	for _, g := range created {
 		p := r.podAt(g.firstEvent.Related, g.firstEvent.T) // the first pod stands for its whole group
@@ -180,6 +180,8 @@ func (r *runIndex) summarizeNewPods(created namesByKey[createdPodSummary]) strin
 			last = max(last, p.ReadyAt)
 		} else if r.isRejectedByKubelet(p) {
 			rejected += len(g.names)
+		} else if p.isDeletedBeforeReady() {
+			deleted += len(g.names)
 		}
 	}
 	text := "and " + FormatCountWithNoun(pods, "more pod")
@@ -193,7 +195,17 @@ func (r *runIndex) summarizeNewPods(created namesByKey[createdPodSummary]) strin
 	} else if rejected > 0 {
 		text += fmt.Sprintf("; %d rejected", rejected)
 	}
+	if deleted > 0 {
+		text += InflectForCount(deleted, "; {n} deleted before {it is|they are} ready")
+	}
 	return text
+}
+
+// isDeletedBeforeReady reports whether the pod was deleted while it had neither become ready nor finished.
+func (p *PodLifecycle) isDeletedBeforeReady() bool {
+	deletedAt := min(p.MarkedForDeletionAt, p.RemovedAt)
+	hadFinished := p.finishedAt != 0 && p.finishedAt < deletedAt
+	return deletedAt != neverHappenedTime && p.ReadyAt == neverHappenedTime && !hadFinished
 }
 
 // isStartupEvent reports whether an event is part of a new pod's normal startup, which describeReplacementPods summarizes.

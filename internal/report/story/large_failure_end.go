@@ -26,24 +26,31 @@ func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool 
 	// Without a controller manager, nothing notices a lost node or evicts a pod. A standby may be about to take over.
 	leader := m.At(LeaderChange, "kube-controller-manager", end)
 	hasController := !leader.Leaderless() || end.Sub(leader.Time) < maxFailoverTime
-	evictionsHalted := false
+	evictionsHalted, nodesAreQueued := false, false
 	for _, limit := range l.RateLimits {
-		if limit.Ongoing && !limit.haltsEvictions() {
+		switch {
+		case !limit.Ongoing:
+		case limit.haltsEvictions():
+			evictionsHalted = true
+		case limit.Kind == controlplane.LimitAPIRequests:
 			return true
+		default:
+			nodesAreQueued = true
 		}
-		evictionsHalted = evictionsHalted || limit.Ongoing
 	}
 	taints := map[string]StateChange{} // the latest taint change, by node name
 	for _, c := range m.run.TaintChanges {
 		taints[c.Name] = c
 	}
-	for node := range hit { // any order: the loop only checks whether any node's readiness is about to change
+	for node := range hit { // any order: the loop only checks whether any node's readiness or taint is about to change
 		power := m.At(PowerChange, node, end)
 		state := m.At(NodeChange, node, end).State
 		isUnnoticed := power.State == MachineDown && state == NodeReady && hasController
 		isComingBack := power.State != MachineDown && state != NodeReady && power.Time > m.run.Start &&
 			end.Sub(power.Time) < progressTimeout
-		if isUnnoticed || isComingBack {
+		// A queued node that already has a NoExecute taint, such as out-of-service, is counted already.
+		awaitsTaint := nodesAreQueued && (state == NodeUnknown || state == NodeNotReady) && taints[node].State != NodeTainted
+		if isUnnoticed || isComingBack || awaitsTaint {
 			return true
 		}
 	}

@@ -259,7 +259,7 @@ func (r *runIndex) lastTimeSuffix(s *TimelineEntry, last sim.Time) string {
 
 // summarizeCreatedPods counts the pods that controllers created, by what became of them.
 func (r *runIndex) summarizeCreatedPods(s *TimelineEntry) []Line {
-	var replacements, ready, late, unscheduled, doomed int
+	var replacements, ready, deleted, late, unscheduled, doomed int
 	var lastReady sim.Time
 	var longestWait time.Duration
 	var failure *sim.Event
@@ -279,6 +279,9 @@ func (r *runIndex) summarizeCreatedPods(s *TimelineEntry) []Line {
 			unscheduled++
 			failure = cmp.Or(failure, r.initialSchedulingFailure(p))
 			continue
+		}
+		if p.isDeletedBeforeReady() {
+			deleted++
 		}
 		if wait := p.ScheduledAt.Sub(p.CreatedAt); wait > podPendingThreshold {
 			late++
@@ -309,6 +312,7 @@ func (r *runIndex) summarizeCreatedPods(s *TimelineEntry) []Line {
 		why = "; at first: " + eventSentence(failure)
 	}
 	add(unscheduled, ToneFailure, "{n} {has|have} not been assigned to a node", why)
+	add(deleted, ToneDetail, "{n} {is deleted before it is|are deleted before they are} ready", "")
 	add(ready, ToneRecovery, "{n} {becomes|become} ready by ", FormatClock(r.sinceScenarioStart(lastReady)))
 	return lines
 }
