@@ -604,12 +604,26 @@ func (r *runIndex) describeJobPod(p *PodLifecycle, now sim.Time) (text string, c
 		return "", nil
 	}
 	text = "has a failed pod, " + name
-	for i, e := range slices.Backward(r.run.Trace) {
-		if e.Object == p.Name && e.T <= now && e.Reason == "ContainerDied" && e.Count != 0 { // Count is the exit status.
-			return text + ": " + eventSentence(&r.run.Trace[i]), nil
-		}
+	if exit := r.failedContainerExit(p, now); exit != nil {
+		text += ": " + eventSentence(exit)
 	}
 	return text, nil
+}
+
+// failedContainerExit returns the last event up to now in which a container of a pod exited with an error, or nil. It prefers a container
+// that exited by itself to one that the kubelet stopped, such as a sidecar.
+func (r *runIndex) failedContainerExit(p *PodLifecycle, now sim.Time) *sim.Event {
+	var byItself, stopped *sim.Event
+	for e := range elementPointers(r.run.Trace) {
+		switch {
+		case e.Object != p.Name || e.T > now || e.Reason != "ContainerDied" || e.Count == 0: // Count is the exit status.
+		case e.Level == sim.LevelDetail:
+			stopped = e
+		default:
+			byItself = e
+		}
+	}
+	return cmp.Or(byItself, stopped)
 }
 
 // describeBrokenPod says why a pod does not work, and returns the event that explains it.
