@@ -27,6 +27,7 @@ OUT=${OUT:-$PWD/ksim-observed}
 
 # Without a way to switch the power, "off" drops all packets but those of ssh, and "on" resets the machine by sysrq.
 # If you have a way, use it here: ipmitool chassis power off|on, virsh destroy|start, or the command of your cloud.
+# It must not ask for a password, because it cannot read from the terminal.
 power_off() { on_host "$1" power isolate_host; }
 power_on() { on_host "$1" power 'reset_host </dev/null >/dev/null 2>&1 &'; }
 
@@ -87,6 +88,23 @@ kubectl() {
   command kubectl "${words[@]}"
 }
 sleep() { command sleep "$(seconds "$1")" &>/dev/null & wait $!; } # in the background, so that signals are handled
+
+timeout() { # the program makes a process group of its own, which finish must end, too
+  (
+    set +e
+    options=()
+    while [[ ${1-} == -* ]]; do
+      case $1 in -s | -k | --signal | --kill-after) options+=("$1") && shift ;; esac
+      options+=("$1") && shift
+    done
+    command timeout "${options[@]}" "$1" bash -c '"$@"' timeout "${@:2}" <&0 & # bash, so that kubectl and ssh are the functions above
+    touch "$STATE/timeouts/$!"
+    wait $!
+    set -- $?
+    rm -f "$STATE/timeouts/$!"
+    exit "$1"
+  )
+}
 
 named() { # the hosts that a target names now
   local h id leads=0
@@ -192,9 +210,9 @@ inject() { # HOST PROGRAM; the other variables are those of fault
 inject_unless_finishing() { # HOST PROGRAM; finish waits until the marker is gone, so that no fault comes after its undo
   local marker=$STATE/injecting/$BASHPID status=1
   set +m
-  trap '' PIPE
+  trap '' PIPE TTIN TTOU
   echo "$1" >"$marker" || return
-  if [ ! -e "$STATE/finishing" ]; then
+  if [ ! -e "$STATE/finishing" ] && kill -0 "$MAIN"; then # after kill -9, nothing would undo the fault
     inject "$@"
     status=$?
   fi
@@ -251,21 +269,21 @@ fault() { # as in ksim help faults
 
 # ---- Probes ----
 
-ask_read() { timeout "$1" kubectl get --raw /api/v1/namespaces/default; }
+ask_read() { command timeout "$1" kubectl get --raw /api/v1/namespaces/default; }
 ask_write() {
-  timeout "$1" kubectl replace --raw /api/v1/namespaces/default/configmaps/ksim-probe -f - \
+  command timeout "$1" kubectl replace --raw /api/v1/namespaces/default/configmaps/ksim-probe -f - \
     <<<"{\"metadata\": {\"name\": \"ksim-probe\"}, \"data\": {\"probe\": \"$EPOCHREALTIME\"}}"
 }
 ask_schedule() {
   local pod=ksim-probe-$BASHPID status
-  timeout "$1" bash -c "command kubectl run $pod -l ksim=probe --image registry.k8s.io/pause:3.10 &&
+  command timeout "$1" bash -c "command kubectl run $pod -l ksim=probe --image registry.k8s.io/pause:3.10 &&
     command kubectl wait pod/$pod --for condition=PodScheduled --timeout $1s"
   status=$?
-  timeout "$1" kubectl delete pod "$pod" --wait=false &
+  command timeout "$1" kubectl delete pod "$pod" --wait=false &
   return $status
 }
 ask_repair() {
-  timeout "$1" bash -c 'command kubectl delete pods -l app=ksim-probe --force &&
+  command timeout "$1" bash -c 'command kubectl delete pods -l app=ksim-probe --force &&
     until command kubectl wait pods -l app=ksim-probe --for condition=Ready --timeout 1s; do command sleep 0.2; done'
 }
 ask_url() { [[ $(curl -s -o /dev/null -m "$1" -w '%{http_code}' "$2") == [1-4]?? ]]; }
@@ -320,7 +338,8 @@ probe() { # MACHINE NAME EVERY COMMAND...
 start_job() { # COMMAND...; in a process group of its own, which finish ends
   set -m
   {
-    set +m # or its own commands would leave the group
+    set +m            # or its own commands would leave the group
+    trap '' TTIN TTOU # or the terminal would stop the job when it is used
     echo $BASHPID >>"$STATE/jobs" && [ ! -e "$STATE/finishing" ] && "$@"
   } </dev/null &
   set +m
@@ -375,7 +394,7 @@ finish() {
   if [ -e "$STATE/unfinished" ]; then log aborted && echo "The experiment was aborted." >&2; fi
   touch "$STATE/finishing"
   disown -a # or bash would report the jobs that are killed
-  while read -r job; do kill -- "-$job" 2>/dev/null; done <"$STATE/jobs"
+  for job in $(cat "$STATE/jobs" && ls "$STATE/timeouts"); do kill -- "-$job" 2>/dev/null; done
   await_injections
   for h in $(working); do on_host "$h" - undo "'*'" || echo "UNDO BY HAND on $h: run the files in /run/ksim" >&2; done
   for h in "$STATE"/off/*; do
@@ -383,11 +402,11 @@ finish() {
     undo_before_restart "${h##*/}"
     power_on "${h##*/}" || echo "SWITCH ON BY HAND: ${h##*/}" >&2
   done
-  timeout 20 kubectl get events -A -o json >"$STATE/last" && cat "$STATE/last" >>"$OUT/events.json"
+  command timeout 20 kubectl get events -A -o json >"$STATE/last" && cat "$STATE/last" >>"$OUT/events.json"
   if [ -e "$STATE/probed" ]; then
-    timeout 20 kubectl -n default delete configmap ksim-probe --ignore-not-found
-    timeout 20 kubectl delete deployment ksim-probe --ignore-not-found
-    timeout 20 kubectl delete pods -l ksim=probe --wait=false
+    command timeout 20 kubectl -n default delete configmap ksim-probe --ignore-not-found
+    command timeout 20 kubectl delete deployment ksim-probe --ignore-not-found
+    command timeout 20 kubectl delete pods -l ksim=probe --wait=false
   fi >&2
   rm -r "$STATE"
   echo "Now compare: ksim verify $0 -f $OUT/events.json $OUT/probes.log" >&2
@@ -402,8 +421,12 @@ confirm() {
   if [ "$answer" != "$context" ]; then echo "Nothing was done." >&2 && exit 2; fi
 }
 
-main() {
+check_sudo() {
   local h
+  for h in $(hosts admin "\$1 != k"); do remote "$h" sudo -n true </dev/null || fail "ssh $h sudo does not work"; done
+}
+
+main() { # it has no local variables, which would hide those that the steps declare
   if [ -z "${EPOCHREALTIME-}" ]; then echo "$0 needs bash 5" >&2 && exit 2; fi
   case ${1:-run} in
   setup) workloads | renamed | command kubectl apply -f - && exit || exit 1 ;;
@@ -411,7 +434,7 @@ main() {
   *) echo "usage: $0 setup|run|observe" >&2 && exit 2 ;;
   esac
   if [ "${1:-run}" = run ]; then confirm; fi
-  MAIN=$$ STATE=$(mktemp -d /tmp/ksim.XXXXXX) && mkdir -p "$OUT" "$STATE"/{touched,faulty,off,boot,injecting} || exit 2
+  MAIN=$$ STATE=$(mktemp -d /tmp/ksim.XXXXXX) && mkdir -p "$OUT" "$STATE"/{touched,faulty,off,boot,injecting,timeouts} || exit 2
   OUT=$(realpath "$OUT") && cd "$OUT" && touch "$STATE/jobs" || exit 2
   readonly MACHINES SSH_OPTIONS MAIN STATE OUT # the steps must not change them
   trap finish EXIT
@@ -424,7 +447,7 @@ main() {
     return
   fi
   touch "$STATE/unfinished"
-  for h in $(hosts admin "\$1 != k"); do remote "$h" sudo -n true </dev/null || fail "ssh $h sudo does not work"; done
+  check_sudo
   trap '' TSTP # Ctrl-Z would suspend only this shell, and not the steps
   START=${EPOCHREALTIME/,/.}
   start_job run_steps # in another shell, so that nothing in a step can change the cleanup

@@ -22,6 +22,28 @@ func isScriptFunction(name string) bool {
 
 var generatedFunctionPattern = regexp.MustCompile(`^(step_\d+|steps|plan|probes|workloads)$`)
 
+// isScriptLocal reports whether a function of the script may have a local variable with the given name.
+func isScriptLocal(name string) bool {
+	return regexp.MustCompile(`(?m)^ *local (.* )?` + regexp.QuoteMeta(name) + `([ =]|$)`).MatchString(scriptTemplate)
+}
+
+// readOnlyNames returns the variables that a declaration makes read-only.
+func readOnlyNames(declaration *syntax.DeclClause) []string {
+	var names []string
+	isReadOnly := declaration.Variant.Value == "readonly"
+	for _, arg := range declaration.Args {
+		if arg.Name != nil {
+			names = append(names, arg.Name.Value)
+		} else if option := arg.Value.Lit(); strings.HasPrefix(option, "-") && strings.Contains(option, "r") {
+			isReadOnly = true
+		}
+	}
+	if !isReadOnly {
+		return nil
+	}
+	return names
+}
+
 // adaptToScript returns a step's commands as the body of a bash function. It rejects a step that would disturb the script.
 func (w *scriptWriter) adaptToScript(step int, commands string) string {
 	file, err := syntax.NewParser().Parse(strings.NewReader(commands), "")
@@ -87,6 +109,12 @@ func (w *scriptWriter) checkShellUse(step int, file *syntax.File) {
 			checkVariable(node.Param)
 		case *syntax.WordIter:
 			checkVariable(node.Name)
+		case *syntax.DeclClause:
+			for _, name := range readOnlyNames(node) {
+				if isScriptLocal(name) { // In bash, a local variable cannot hide a read-only one.
+					w.reportUnsupported(step, "the script uses the variable %s, too, so it cannot be read-only; choose another name", name)
+				}
+			}
 		case *syntax.FuncDecl:
 			if isScriptFunction(node.Name.Value) {
 				w.reportUnsupported(step, "the script has its own function %s; choose another name", node.Name.Value)

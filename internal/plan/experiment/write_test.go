@@ -137,12 +137,13 @@ func TestScriptResolvesDynamicFaultTargets(t *testing.T) {
 	script, err := writeScript(t, `{ksim: 1, name: x, duration: 1s, cluster: {controlPlanes: 3, workers: 2}, steps: [
   {at: 0s, run: "fault kill etcd@holder/kube-scheduler; fault crash etcd/leader"},
   {on: worker-2, run: "systemctl stop kubelet", background: true},
-  {run: "kubectl drain worker-1 --timeout 1s", exit: any}]}`)
+  {run: "kubectl drain worker-1 --timeout 1s; timeout -s INT 9 kubectl drain worker-2", exit: any}]}`)
 	require.NoError(t, err)
 	calls, _, err := runScript(t, script, "run", "lab\n")
 	require.NoError(t, err)
 	for _, call := range []string{"cp-3 -; signal KILL etcd", "cp-2 power; isolate_host",
-		"kubectl drain node-a --timeout 1s", `node-b sudo -H bash -c cd\;\ systemctl\ stop\ kubelet`,
+		"kubectl drain node-a --timeout 1s", "kubectl drain node-b",
+		`node-b sudo -H bash -c cd\;\ systemctl\ stop\ kubelet`,
 		"cp-2 power; reset_host"} {
 		assert.Contains(t, calls, "\n"+call)
 	}
@@ -186,6 +187,8 @@ func TestUntranslatableStepsAreRejected(t *testing.T) {
 		{`{run: fault crash worker-1; wait 1s}`, "wait TIME"},
 		{`{run: fault crash worker-1; STATE=x}`, "needs the variable STATE"},
 		{`{run: "fault crash worker-1; log() { echo; }"}`, "its own function log"},
+		{`{run: fault crash worker-1; declare -r n=2}`, "the variable n, too"},
+		{`{run: fault crash worker-1; readonly status=ok}`, "the variable status, too"},
 		{`{run: fault crash worker-1; trap true EXIT}`, "trap could keep the script"},
 	} {
 		_, err := writeScript(t, `{ksim: 1, name: x, duration: 3s, cluster: {workers: 1}, steps: [`+c.step+`]}`)
@@ -258,11 +261,25 @@ func TestJobsOfAStepCannotInjectFaultsDuringTheCleanup(t *testing.T) {
 func TestJobsOfAStepEndWithTheScript(t *testing.T) {
 	t.Parallel()
 	script, err := writeScript(t, `{ksim: 1, name: x, duration: 1s, cluster: {workers: 2}, steps: [
-  {at: 0s, run: "fault isolate worker-1; (sleep 30; kubectl drain worker-2) &"}]}`)
+  {at: 0s, run: "fault isolate worker-1; (sleep 30; kubectl drain worker-2) &"},
+  {run: "echo x | timeout 9 grep x && fault isolate worker-2; timeout 60 bash -c 'sleep 30; kubectl drain worker-2' &"}]}`)
 	require.NoError(t, err)
 	calls, _, err := runScript(t, script, "run", "lab\n")
 	require.NoError(t, err)
+	assert.Contains(t, calls, "node-b fault; isolate_host", "timeout passes on its input and its exit status")
 	assert.NotContains(t, calls, "drain")
+}
+
+func TestNoFaultIsInjectedAfterTheScriptWasKilled(t *testing.T) {
+	t.Parallel()
+	script, err := writeScript(t, `{ksim: 1, name: x, duration: 1s, cluster: {workers: 2}, steps: [
+  {at: 0s, run: "KILL=1; fault isolate worker-1"}]}`)
+	require.NoError(t, err)
+	// The step does the rest of the cleanup, or the test would leave a process and a folder behind.
+	const kill = `trap 'kill -- "-$(grep -m 1 . "$STATE/jobs")"; rm -r "$STATE"' EXIT; kill -9 $MAIN; while kill -0 $MAIN; do sleep 0.01; done`
+	calls, _, err := runScript(t, strings.Replace(script, "\nKILL=1", "\n"+kill, 1), "run", "lab\n")
+	require.ErrorContains(t, err, "killed")
+	assert.NotContains(t, calls, "isolate_host")
 }
 
 func TestTheCleanupIsOutOfTheReachOfSteps(t *testing.T) {
@@ -292,8 +309,8 @@ func TestTheCleanupIsOutOfTheReachOfSteps(t *testing.T) {
 func TestDeclareAndExitMeanTheSameAsInKsim(t *testing.T) {
 	t.Parallel()
 	script, err := writeScript(t, `{ksim: 1, name: x, duration: 1s, cluster: {workers: 2}, steps: [
-  {at: 0s, run: "declare NODE=worker-1; typeset -a MORE=(worker-2); set -e; exit 3", exit: 3},
-  {run: "f() { declare NODE=cp-1; }; f; false; fault isolate $NODE ${MORE[0]}"}]}`)
+  {at: 0s, run: "declare h=worker-1; typeset -a MORE=(worker-2); set -e; exit 3", exit: 3},
+  {run: "f() { declare h=cp-1; }; f; false; fault isolate $h ${MORE[0]}"}]}`)
 	require.NoError(t, err)
 	calls, _, err := runScript(t, script, "run", "lab\n")
 	require.NoError(t, err)
