@@ -77,13 +77,6 @@ func TestResultsOfAnotherBuildOrInputAreNotUsed(t *testing.T) {
 	}
 }
 
-func TestAFolderInPlaceOfAResultIsRefusedAtOnce(t *testing.T) {
-	path := t.TempDir()
-	require.NoError(t, os.Mkdir(newProcess(t, path, "a").folder.fileOf(numberedRuns(1)[0]), 0o755))
-	_, err := openFolderStore(path, "a")
-	assert.ErrorContains(t, err, "is a folder, but is named like a result")
-}
-
 func TestDamagedFileIsReportedAndReplaced(t *testing.T) {
 	path, runs := t.TempDir(), numberedRuns(3)
 	first := newProcess(t, path, "a")

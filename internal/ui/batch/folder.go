@@ -44,13 +44,7 @@ func openFolderStore(path, build string) (*folderStore, error) {
 	if err := os.MkdirAll(path, 0o777); err != nil {
 		return nil, f.wrapError(err)
 	}
-	entries, _ := os.ReadDir(path) // A folder that cannot be listed may still be usable.
-	for _, entry := range entries {
-		if entry.IsDir() && strings.HasSuffix(entry.Name(), resultExtension) { // Save could not replace it.
-			return nil, fmt.Errorf("--results: %s is a folder, but is named like a result; move it away", filepath.Join(path, entry.Name()))
-		}
-	}
-	f.initialHeaders = f.readHeaders(entries)
+	f.initialHeaders = f.readHeaders()
 	return f, nil
 }
 
@@ -136,8 +130,9 @@ func (f *folderStore) checkWritable() error {
 	return nil
 }
 
-// readHeaders returns the headers of the result files among entries. They are used only for hints to the user, so unreadable files are skipped.
-func (f *folderStore) readHeaders(entries []fs.DirEntry) []fileHeader {
+// readHeaders returns the headers of the result files. They are used only for hints to the user, so unreadable files are skipped.
+func (f *folderStore) readHeaders() []fileHeader {
+	entries, _ := os.ReadDir(f.path)
 	var headers []fileHeader
 	for _, entry := range entries {
 		if !entry.Type().IsRegular() || !strings.HasSuffix(entry.Name(), resultExtension) {
