@@ -89,20 +89,22 @@ kubectl() {
 }
 sleep() { command sleep "$(seconds "$1")" &>/dev/null & wait $!; } # in the background, so that signals are handled
 
-timeout() { # the program makes a process group of its own, which finish must end, too
-  (
+timeout() { # [OPTION]... DURATION COMMAND...
+  local options=() pid status
+  while [[ ${1-} == -* ]]; do
+    case $1 in -s | -k | --signal | --kill-after) options+=("$1") && shift ;; esac
+    options+=("$1") && shift
+  done
+  ( # a subshell, so that the step's $! and options stay as they are
     set +e
-    options=()
-    while [[ ${1-} == -* ]]; do
-      case $1 in -s | -k | --signal | --kill-after) options+=("$1") && shift ;; esac
-      options+=("$1") && shift
-    done
-    command timeout "${options[@]}" "$1" bash -c '"$@"' timeout "${@:2}" <&0 & # bash, so that kubectl and ssh are the functions above
-    touch "$STATE/timeouts/$!"
-    wait $!
-    set -- $?
-    rm -f "$STATE/timeouts/$!"
-    exit "$1"
+    # The command runs in bash, so that kubectl and ssh are the functions above.
+    command timeout "${options[@]}" "${1-}" bash -c '"$@"' timeout "${@:2}" <&0 &
+    pid=$!
+    touch "$STATE/timeouts/$pid" # timeout makes a process group of its own, which finish must end, too
+    wait $pid
+    status=$?
+    rm -f "$STATE/timeouts/$pid"
+    exit $status
   )
 }
 
@@ -207,7 +209,8 @@ inject() { # HOST PROGRAM; the other variables are those of fault
   esac
 }
 
-inject_unless_finishing() { # HOST PROGRAM; finish waits until the marker is gone, so that no fault comes after its undo
+inject_unless_finishing() { # HOST PROGRAM
+  # finish waits until this file is gone, so that no fault arrives after the undo.
   local marker=$STATE/injecting/$BASHPID status=1
   set +m
   trap '' PIPE TTIN TTOU
@@ -338,8 +341,8 @@ probe() { # MACHINE NAME EVERY COMMAND...
 start_job() { # COMMAND...; in a process group of its own, which finish ends
   set -m
   {
-    set +m            # or its own commands would leave the group
-    trap '' TTIN TTOU # or the terminal would stop the job when it is used
+    set +m            # or the job's commands would get process groups of their own
+    trap '' TTIN TTOU # or the job would be suspended when it uses the terminal
     echo $BASHPID >>"$STATE/jobs" && [ ! -e "$STATE/finishing" ] && "$@"
   } </dev/null &
   set +m
@@ -390,6 +393,7 @@ await_injections() {
 
 finish() {
   local h job
+  set +euf # the script may have been started with bash -e
   trap '' INT TERM HUP PIPE # Ctrl-C also ends a tee that reads the output
   if [ -e "$STATE/unfinished" ]; then log aborted && echo "The experiment was aborted." >&2; fi
   touch "$STATE/finishing"

@@ -189,6 +189,7 @@ func TestUntranslatableStepsAreRejected(t *testing.T) {
 		{`{run: "fault crash worker-1; log() { echo; }"}`, "its own function log"},
 		{`{run: fault crash worker-1; declare -r n=2}`, "the variable n, too"},
 		{`{run: fault crash worker-1; readonly status=ok}`, "the variable status, too"},
+		{`{run: fault crash worker-1; readonly options=x}`, "the variable options, too"},
 		{`{run: fault crash worker-1; trap true EXIT}`, "trap could keep the script"},
 	} {
 		_, err := writeScript(t, `{ksim: 1, name: x, duration: 3s, cluster: {workers: 1}, steps: [`+c.step+`]}`)

@@ -504,7 +504,7 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 		toleration := p.tolerationOf(cmp.Or(taints[p.Node], corev1.TaintNodeUnreachable))
 		// An eviction event names only one of the node's taints, and the pod may tolerate another one for a limited time.
 		forever := toleration == tolerateForever && !m.isEvictedByTaint(p)
-		// The nodes of one entry can be minutes apart.
+		// Compare with the evictions on the pod's own node, because those on the entry's other nodes can be minutes later.
 		evictionTime := cmp.Or(lastEvictionByNode[p.Node], s.lastEventTime())
 		batchEnd := evictionTime.Add(evictionBatchWindow)
 		switch evicted := isMarked[p.Name]; {

@@ -48,7 +48,7 @@ func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool 
 		isUnnoticed := power.State == MachineDown && state == NodeReady && hasController
 		isComingBack := power.State != MachineDown && state != NodeReady && power.Time > m.run.Start &&
 			end.Sub(power.Time) < progressTimeout
-		// A queued node that already has a NoExecute taint, such as out-of-service, is counted already.
+		// Tainting a queued node changes no count if it already has a NoExecute taint, such as out-of-service.
 		awaitsTaint := nodesAreQueued && (state == NodeUnknown || state == NodeNotReady) && taints[node].State != NodeTainted
 		if isUnnoticed || isComingBack || awaitsTaint {
 			return true

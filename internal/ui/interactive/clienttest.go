@@ -71,7 +71,7 @@ func (o *ClientTestOptions) Do(s *cli.Streams, args []string) error {
 		err = command.Wait()
 		stop()
 	}()
-	var lastSignal atomic.Int32 // its number, or 0
+	var lastSignal atomic.Int32 // the number of the last signal that ksim has received, or 0
 	go func() {
 		for sent := range signals {
 			lastSignal.Store(int32(sent.(syscall.Signal)))
