@@ -293,7 +293,7 @@ func (d *pendingDial) sendSYN() {
 	if d.udp == nil {
 		d.retry = p.scope.After(wait, "SYN", d.sendSYN)
 	}
-	if net.rejectsWithReset(from, to) || net.rejectsWithReset(to, from) {
+	if net.rejectsWithReset(from, to) { // If only the way back rejects, the SYN-ACK is lost and the dial times out.
 		net.datacenter.kernel.SetCause(d.noResponseCause())
 		p.scope.After(net.randomMessageDelay(from, from), "refused", func() { d.finish(nil, d.wrapError(ErrRefused)) })
 		return

@@ -215,6 +215,21 @@ func TestRejectingPartitionResetsAndRefuses(t *testing.T) {
 	require.ErrorIs(t, o.err, ErrRefused)
 }
 
+// With "iptables -A OUTPUT -d PEER -p tcp -j REJECT --reject-with tcp-reset" on a server, Linux resets the server's own end of a new
+// connection, and the client hears nothing.
+func TestDialTimesOutIfOnlyTheWayBackRejects(t *testing.T) {
+	k, d, a, b := newMachinePair(t)
+	startEchoServer(b)
+	client := a.StartProcess("client", func(*Process) {})
+	runUntil(t, k, 10*time.Millisecond)
+	d.CutLink(b, a, true)
+	require.False(t, a.DialWouldBeRefused("b:80"))
+	var err error
+	client.Dial("b:80", time.Second, func(_ *Conn, dialErr error) { err = dialErr })
+	runUntil(t, k, 2*time.Second)
+	require.ErrorIs(t, err, ErrDialTimeout)
+}
+
 func TestFrozenProcessAnswersAfterSIGCONT(t *testing.T) {
 	k, _, a, b := newMachinePair(t)
 	server := startEchoServer(b)

@@ -78,7 +78,7 @@ func (n *network) isCut(from, to *Machine) bool {
 	return f != nil && f.partitionCount > 0
 }
 
-// rejectsWithReset reports whether a firewall between the two machines responds with resets.
+// rejectsWithReset reports whether a firewall answers the packets from one machine to another with resets.
 func (n *network) rejectsWithReset(from, to *Machine) bool {
 	f := n.linkFaultBetween(from, to)
 	return f != nil && f.rejectingPartitionCount > 0 && !from.isolated && !to.isolated
@@ -214,8 +214,8 @@ func (d *Datacenter) Isolate(m *Machine) {
 // Isolated reports whether the machine is isolated.
 func (m *Machine) Isolated() bool { return m.isolated }
 
-// CutLink drops all packets in one direction between two machines until HealNetwork. If reject is true, connections are
-// reset and refused instead.
+// CutLink drops all packets in one direction between two machines until HealNetwork. If reject is true, the connections
+// between them are reset, and new ones in that direction are refused. New ones in the other direction time out.
 func (d *Datacenter) CutLink(from, to *Machine, reject bool) {
 	if from == to {
 		return

@@ -309,6 +309,6 @@ func (m *Machine) DialWouldBeRefused(addr string) bool {
 		rejected := verdict == FirewallPortUnreachable || verdict == FirewallReset
 		closed := to.isResponsive() && (rejected || verdict == FirewallAccept && to.listeners[port] == nil) &&
 			!net.isCut(m, to) && !net.isCut(to, m)
-		return !closed && !net.rejectsWithReset(m, to) && !net.rejectsWithReset(to, m)
+		return !closed && !net.rejectsWithReset(m, to)
 	})
 }
