@@ -5,13 +5,18 @@ undo_later() {
   mkdir -p /run/ksim && echo "$*" >>"/run/ksim/$TAG"
 }
 
-undo() { # PATTERN... of tags
-  local pattern file
+undo() { # PATTERN... of tags; a command that fails stays in its file
+  local pattern file line taken=/run/ksim/.$BASHPID status=0
   for pattern; do
     for file in /run/ksim/$pattern; do
-      if [ -f "$file" ]; then mv "$file" "/run/ksim/.$BASHPID" && bash "/run/ksim/.$BASHPID"; fi
+      mv "$file" "$taken" 2>/dev/null || continue # there is none, or another undo has just taken it
+      while IFS= read -r line; do
+        bash -c "$line" </dev/null || { echo "$line" >>"$file"; status=1; }
+      done <"$taken"
+      rm "$taken"
     done
   done
+  return $status
 }
 
 address() {
@@ -47,11 +52,17 @@ drop_link() { # PEER in|out|both [PROBABILITY]
   if [ "$2" != in ]; then drop POSTROUTING --sport -d "$peer" "${some[@]}"; fi
 }
 
+reject() { # CHAIN PORT-FLAG MATCH...
+  # Resets pass, or the rule for the other direction would discard those that this rule sends.
+  rule filter "$1" -p tcp ! "$2" 22 ! --tcp-flags RST RST "${@:3}" -j REJECT --reject-with tcp-reset &&
+    rule filter "$1" ! -p tcp "${@:3}" -j DROP
+}
+
 reject_link() { # PEER in|out|both
-  local peer reset=(-j REJECT --reject-with tcp-reset)
+  local peer
   peer=$(address "$1") || return
-  if [ "$2" != out ]; then rule filter INPUT -s "$peer" -p tcp ! --dport 22 "${reset[@]}" || return; fi
-  if [ "$2" != in ]; then rule filter OUTPUT -d "$peer" -p tcp ! --sport 22 "${reset[@]}"; fi
+  if [ "$2" != out ]; then reject INPUT --dport -s "$peer" || return; fi
+  if [ "$2" != in ]; then reject OUTPUT --sport -d "$peer"; fi
 }
 
 delay_link() { # PEER MICROSECONDS JITTER; each packet takes up to JITTER microseconds longer
@@ -89,7 +100,11 @@ slow_disk() { # MICROSECONDS; only the syncs of etcd become slow
   if [ -f "/run/ksim/$TAG" ]; then undo "$TAG" && sleep 0.5; fi # the strace of an earlier fault must detach first
   strace -f -qq -o /dev/null -e trace=fsync,fdatasync -e "inject=fsync,fdatasync:delay_exit=$1" -p "$pid" \
     </dev/null >/dev/null 2>&1 &
-  undo_later "kill $!"
+  undo_later "! grep -qsx strace /proc/$!/comm || kill $!" # strace ends by itself if etcd does
+  while grep -q '^TracerPid:.0$' "/proc/$pid/status"; do
+    kill -0 $! 2>/dev/null || { echo "strace cannot attach to etcd" >&2; return 1; }
+    sleep 0.05
+  done
 }
 
 fill_disk() {

@@ -125,7 +125,11 @@ func (w *scriptWriter) checkReproducible(r *RecordedRun) {
 		case f.Verb == "slow-disk" && strings.Contains(c.text, "--p99"):
 			w.reportUnsupported(c.step, "fault slow-disk --p99 has no equivalent: strace delays every sync by the same time")
 		case f.Verb == "slow-disk":
-			appendUnique(&w.caveats, "fault slow-disk delays only the syncs of etcd, with strace. It fails on a machine without etcd.")
+			appendUnique(&w.caveats, "fault slow-disk delays only the syncs of etcd, with strace. It fails on a machine without etcd, "+
+				"and ends if etcd restarts.")
+		case f.Verb == "partition" || f.Verb == "drop-link" || f.Verb == "slow-link":
+			appendUnique(&w.caveats, "faults of a link match the addresses of its machines. They affect the traffic of pods only if "+
+				"your pod network uses a tunnel, such as VXLAN.")
 		case f.Verb == "reboot":
 			appendUnique(&w.caveats, "fault reboot takes as long as the machine needs; the timeline assumes --for %s.",
 				scenario.FormatDuration(f.Duration))

@@ -64,13 +64,19 @@ drain*) echo "kubectl $*" >>"$CALLS" ;;
 esac`,
 }
 
-// runScript runs an experiment script with the workers renamed to node-a and node-b, and with only the stubs and
-// harmless tools on its PATH. It returns the logged stub calls and the script's directory.
-func runScript(t *testing.T, script, argument, answer string) (calls, folder string, err error) {
+// requireBash5 returns the path of bash, or skips the test if the scripts cannot run on this machine.
+func requireBash5(t *testing.T) string {
 	bash, err := exec.LookPath("bash")
 	if err != nil || exec.Command(bash, "-c", `test -n "$EPOCHREALTIME" && command -v timeout`).Run() != nil {
 		t.Skip("it needs bash 5 and GNU's core utilities")
 	}
+	return bash
+}
+
+// runScript runs an experiment script with the workers renamed to node-a and node-b, and with only the stubs and
+// harmless tools on its PATH. It returns the logged stub calls and the script's directory.
+func runScript(t *testing.T, script, argument, answer string) (calls, folder string, err error) {
+	bash := requireBash5(t)
 	folder = t.TempDir()
 	for name, text := range stubCommandScripts { // any order: each stub is written to its own file
 		require.NoError(t, os.WriteFile(filepath.Join(folder, name), []byte("#!"+bash+"\n"+text+"\n"), 0o755))
