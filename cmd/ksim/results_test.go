@@ -165,6 +165,9 @@ func TestSeriesWithARunThatCannotBeSavedIsReportedAsPartial(t *testing.T) {
 	report, err := os.ReadFile("report.xml")
 	require.NoError(t, err)
 	assert.Contains(t, string(report), "interrupted after 2 of 4 runs")
+
+	printed = runKsim(t, cli.ExitInternal, append(command, "web.yaml", "--seed", "2", "-o", "jsonl")...)
+	assert.Contains(t, printed, `"reason":"interrupted because results could not be saved"`)
 }
 
 func TestRunThatIsStoppedEarlySaysThatExpectationsAreOpen(t *testing.T) {
@@ -285,19 +288,20 @@ func TestJobCommandMakesAllRuns(t *testing.T) {
 func TestMistakesWithResultFoldersAreExplained(t *testing.T) {
 	enterStudyFolder(t)
 	for command, want := range map[string]string{ // any order: the cases are independent
-		"merge 1.jsonl -o json":                                   "--results FOLDER",
-		"run mine.yaml --shard 1/2":                               "requires --results",
-		"run mine.yaml --shard 3/2 --results runs":                `"3/2", want I/N`,
-		"run mine.yaml --results web.yaml":                        "web.yaml is a file; want a folder",
-		"run mine.yaml --image x":                                 "requires --kubernetes-job",
-		"run mine.yaml --kubernetes-job 2":                        "requires --image",
-		"run mine.yaml --kubernetes-job 2 --image x --shard 1/2":  "runs all shards",
-		"run mine.yaml --kubernetes-job 2 --image x --results ..": "want a relative path",
-		"run mine.yaml --experiment shell --results runs":         "cannot be combined with --results",
-		"whatif --filename=":                                      "--filename: the value is empty",
-		"run mine.yaml --results=":                                "--results: the value is empty",
-		"run mine.yaml --results runs --shard=":                   "--shard: the value is empty",
-		"whatif --context production --results runs":              "--context: not with --results",
+		"merge 1.jsonl -o json":                                         "--results FOLDER",
+		"run mine.yaml --shard 1/2":                                     "requires --results",
+		"run mine.yaml --shard 3/2 --results runs":                      `"3/2", want I/N`,
+		"run mine.yaml --results web.yaml":                              "web.yaml is a file; want a folder",
+		"run web.yaml --results mine.yaml --kubernetes-job 2 --image x": "mine.yaml is a file; want a folder",
+		"run mine.yaml --image x":                                       "requires --kubernetes-job",
+		"run mine.yaml --kubernetes-job 2":                              "requires --image",
+		"run mine.yaml --kubernetes-job 2 --image x --shard 1/2":        "runs all shards",
+		"run mine.yaml --kubernetes-job 2 --image x --results ..":       "want a relative path",
+		"run mine.yaml --experiment shell --results runs":               "cannot be combined with --results",
+		"whatif --filename=":                                            "--filename: the value is empty",
+		"run mine.yaml --results=":                                      "--results: the value is empty",
+		"run mine.yaml --results runs --shard=":                         "--shard: the value is empty",
+		"whatif --context production --results runs":                    "--context: not with --results",
 	} {
 		assert.Contains(t, runKsim(t, cli.ExitUsage, strings.Fields(command)...), want, command)
 	}

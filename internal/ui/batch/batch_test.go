@@ -9,6 +9,7 @@ import (
 	"runtime/debug"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -132,6 +133,19 @@ func TestEveryCallFailsOnceAResultCouldNotBeSaved(t *testing.T) {
 		assert.EqualError(t, err, "no space left; the result of this run is not saved: run 0")
 	}
 	assert.EqualValues(t, 1, p.simulated.Load())
+}
+
+func TestFullVolumeHasAStatusForWhichTheJobRetries(t *testing.T) {
+	folder := &folderStore{path: "runs"}
+	statusFor := func(errno syscall.Errno) int {
+		var failure *cli.StatusError
+		require.ErrorAs(t, folder.unwritableError(&os.PathError{Op: "open", Path: "runs/x", Err: errno}), &failure)
+		return failure.Status
+	}
+	assert.Equal(t, cli.ExitInternal, statusFor(syscall.ENOSPC))
+	assert.Equal(t, cli.ExitInternal, statusFor(syscall.EDQUOT))
+	assert.Equal(t, cli.ExitUsage, statusFor(syscall.EACCES))
+	assert.Equal(t, cli.ExitUsage, statusFor(syscall.EROFS))
 }
 
 func TestOnlyCleanBuildsOfOneCommitShareResults(t *testing.T) {

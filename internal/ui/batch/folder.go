@@ -14,8 +14,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"ksim/internal/host/files"
+	"ksim/internal/ui/cli"
 )
 
 // folderStore is a Store with one file per run. A file has two lines of JSON: a fileHeader and the result.
@@ -37,15 +39,34 @@ const resultExtension = ".jsonl"
 
 // openFolderStore creates the folder if it does not exist.
 func openFolderStore(path, build string) (*folderStore, error) {
-	if info, err := os.Stat(path); err == nil && !info.IsDir() {
-		return nil, fmt.Errorf("--results: %s is a file; want a folder", path)
+	if err := checkIsNotAFile(path); err != nil {
+		return nil, err
 	}
 	f := &folderStore{path: path, buildID: build}
 	if err := os.MkdirAll(path, 0o777); err != nil {
-		return nil, f.wrapError(err)
+		return nil, f.unwritableError(err)
 	}
 	f.initialHeaders = f.readHeaders()
 	return f, nil
+}
+
+// checkIsNotAFile returns an error if the path of a result folder names something other than a folder. The path need not exist.
+func checkIsNotAFile(path string) error {
+	if info, err := os.Stat(path); err == nil && !info.IsDir() {
+		return fmt.Errorf("--results: %s is a file; want a folder", path)
+	}
+	return nil
+}
+
+// unwritableError returns the error for a folder that cannot be created or written. A wrong path or a missing permission has the status
+// ExitUsage. A full or failing volume has ExitInternal, so that a batch system tries again.
+func (f *folderStore) unwritableError(err error) error {
+	for _, temporary := range []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EIO, syscall.ESTALE} {
+		if errors.Is(err, temporary) {
+			return cli.StatusErrorf(cli.ExitInternal, "%v", f.wrapError(err))
+		}
+	}
+	return cli.StatusErrorf(cli.ExitUsage, "%v; want a folder that can be written, because runs are missing in it", f.wrapError(err))
 }
 
 // wrapError prefixes a file system error with "--results" and the folder's path.
@@ -90,7 +111,7 @@ func (f *folderStore) Load(run RunIdentity) ([]byte, error) {
 func (f *folderStore) Save(run RunIdentity, result []byte) error {
 	file, err := f.createTemporary()
 	if err != nil {
-		return err
+		return f.wrapError(err)
 	}
 	_, err = file.Write(slices.Concat(f.headerLine(run, result), []byte("\n"), result, []byte("\n")))
 	if err == nil {
@@ -112,18 +133,14 @@ func (f *folderStore) Save(run RunIdentity, result []byte) error {
 // createTemporary creates a hidden file in the folder. The name is random, because processes in different containers have the
 // same ID. Unlike os.CreateTemp, it leaves the permissions to the umask, so that other users can collect the results.
 func (f *folderStore) createTemporary() (*os.File, error) {
-	file, err := os.OpenFile(filepath.Join(f.path, "."+rand.Text()+".part"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
-	if err != nil {
-		return nil, f.wrapError(err)
-	}
-	return file, nil
+	return os.OpenFile(filepath.Join(f.path, "."+rand.Text()+".part"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
 }
 
 // checkWritable returns an error if no file can be created in the folder.
 func (f *folderStore) checkWritable() error {
 	file, err := f.createTemporary()
 	if err != nil {
-		return err
+		return f.unwritableError(err)
 	}
 	_ = file.Close() // nothing was written, so the error does not matter
 	_ = os.Remove(file.Name())

@@ -52,6 +52,9 @@ func (o *Options) printJob(s *cli.Streams, inputs []string) error {
 	case !filepath.IsLocal(folder):
 		return fmt.Errorf("--results: %s: with --kubernetes-job, want a relative path without .., because it is on the volume", folder)
 	}
+	if err := checkIsNotAFile(folder); err != nil {
+		return err
+	}
 	inputs = slices.Compact(slices.Sorted(slices.Values(inputs)))
 	for _, input := range inputs {
 		if !filepath.IsLocal(input) {
@@ -74,6 +77,7 @@ func (o *Options) printJob(s *cli.Streams, inputs []string) error {
 	if len(inputs) > 0 {
 		s.PrintNote("First copy these to that volume, with the same paths: %s", quoteAll(inputs))
 	}
+	s.PrintNote("Start the Job with kubectl replace --force. If an earlier one has the same name, kubectl apply would run nothing.")
 	s.PrintNote("When the Job has ended, copy %s from the volume to this folder, and run:\n  ksim %s", folder, quoteAll(append(command, "--results", folder)))
 	return nil
 }

@@ -71,7 +71,7 @@ func SimulateShardRuns[T any](b *Batch, what string, runs []RunIdentity, simulat
 // simulateAndSave simulates the runs with the given indexes in parallel, saves each result, and then passes it to trim.
 func simulateAndSave[T any](b *Batch, what string, runs []RunIdentity, indexes []int, simulate func(i int) (*T, error), trim func(*T)) error {
 	err := b.ForEachParallel(len(indexes), what, func(n int) error {
-		if b.saveError.Load() != nil { // Results cannot be saved, so further runs would be wasted.
+		if b.HasFailedToSave() { // Results cannot be saved, so further runs would be wasted.
 			return nil
 		}
 		i := indexes[n]
@@ -159,11 +159,11 @@ func (b *Batch) checkWritable(missing []int) error {
 	if len(missing) == 0 || b.folder == nil {
 		return nil
 	}
-	if err := b.folder.checkWritable(); err != nil {
-		return cli.StatusErrorf(cli.ExitUsage, "%v; want a folder that can be written, because runs are missing in it", err)
-	}
-	return nil
+	return b.folder.checkWritable()
 }
+
+// HasFailedToSave reports whether a result could not be saved. The batch starts no further runs after that.
+func (b *Batch) HasFailedToSave() bool { return b.saveError.Load() != nil }
 
 // Save stores the result of a run that has come to its end. It does nothing if there is no store, or if the run belongs to another
 // shard.

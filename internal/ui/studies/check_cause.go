@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"ksim/internal/load"
 	"ksim/internal/report/printable"
@@ -67,7 +68,8 @@ func checkCause(b *batch.Batch, file scenario.Source, count int) (*checkResult, 
 }
 
 // saveTrialAndFormatCommand writes an incident that tests a root cause to a temporary drill file, and returns the "ksim drill" command that
-// opens the file. It returns "" if the drill is invalid or cannot be written.
+// opens the file. The file is named by its content, so that the report is the same each time. It returns "" if the drill is invalid or cannot
+// be written.
 func saveTrialAndFormatCommand(trial incident.CauseTrial) string {
 	drill, err := trial.Drill()
 	if err != nil {
@@ -77,9 +79,14 @@ func saveTrialAndFormatCommand(trial incident.CauseTrial) string {
 	if err != nil {
 		return ""
 	}
-	defer file.Close()
-	if _, err := file.Write(drill.Data); err != nil {
+	_, err = file.Write(drill.Data)
+	if errors.Join(err, file.Close()) != nil {
 		return ""
 	}
-	return "ksim drill " + printable.ShellQuote(file.Name())
+	// Renaming does not follow a link that another user has left under the predictable name.
+	path := filepath.Join(os.TempDir(), "incident-"+batch.Digest(string(drill.Data))[:12]+".yaml")
+	if os.Rename(file.Name(), path) != nil {
+		path = file.Name()
+	}
+	return "ksim drill " + printable.ShellQuote(path)
 }

@@ -142,7 +142,11 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 			if work.StopReason() != nil {
 				s.PrintNote("%s: stopped before it had a result", in.Word)
 			}
-			groups = append(groups, placeholderRuns(&in, "before there was a result"))
+			why := "before there was a result"
+			if work.StopReason() == nil && b.HasFailedToSave() {
+				why = "because results could not be saved"
+			}
+			groups = append(groups, placeholderRuns(&in, why))
 			continue
 		}
 		if err := in.CheckClusterStarted(group...); err != nil {
