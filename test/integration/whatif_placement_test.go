@@ -186,7 +186,7 @@ func TestOneMadeUpNodeStandsForItsZoneUnlessAManifestNamesOne(t *testing.T) {
 	all, left, err := whatif.Disruptions(copyOfText(t, "3x10", deploymentManifest("web", 1, "1", "")))
 	require.NoError(t, err)
 	assert.Len(t, all, 3+3+3)
-	assert.Zero(t, left)
+	assert.True(t, left.IsZero())
 
 	pinned := "nodeSelector: {kubernetes.io/hostname: " + strings.TrimPrefix(all[0].Target, "node/") + "},"
 	all, _, err = whatif.Disruptions(copyOfText(t, "3x10", deploymentManifest("web", 1, "1", pinned)))
@@ -247,6 +247,6 @@ func TestTheMaintenanceOfALargeClusterIncludesTheNodesOfNewPods(t *testing.T) {
 	drains, left, err := whatif.MaintenanceDrains(copyOfText(t, "1x105", pinned))
 	require.NoError(t, err)
 	assert.Contains(t, drains, whatif.Disruption{Action: "drain", Target: "node/worker-a99"})
-	assert.Positive(t, left)
-	assert.Len(t, drains, 105-left)
+	assert.NotEmpty(t, left.Nodes)
+	assert.Len(t, drains, 105-len(left.Nodes))
 }

@@ -207,7 +207,7 @@ func TestNodePairsHostingWholeWorkload(t *testing.T) {
 	all, left, err := whatif.Disruptions(scenario.CopyOfDump(d))
 	require.NoError(t, err)
 	assert.Len(t, all, 24+3+5+3+24+2, "two control plane nodes run CoreDNS, so they are drained as well")
-	assert.Zero(t, left)
+	assert.True(t, left.IsZero())
 }
 
 // TestDrainRespectsPDB drains a node that runs the only config-server pod, which its PDB requires. All other pods are

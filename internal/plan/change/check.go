@@ -92,7 +92,11 @@ func Check(original, changed *scenario.ClusterCopy, report *whatif.Report, o Opt
 	if err != nil {
 		return nil, err
 	}
-	return c.result(found), nil
+	hidden, err := c.regressionsHiddenByEvictionQueue(found)
+	if err != nil {
+		return nil, err
+	}
+	return c.result(append(found, hidden...)), nil
 }
 
 // Weaknesses reports a cluster's existing problems, such as outages and blocked drains, when there is no change to compare. The result is
@@ -255,20 +259,63 @@ func (c *checker) withoutEffectsOfEvictionOrder(found []regression) ([]regressio
 	isDoubtful := func(r regression) bool {
 		return r.rule == LongerOutage && r.kind != caseNodeLoss && r.kind != caseDrain
 	}
+	before, after, err := c.exposuresWhenEvictedAtOnce(filter(found, isDoubtful))
+	if err != nil {
+		return nil, err
+	}
+	return filter(found, func(r regression) bool {
+		return !isDoubtful(r) || after[r.exposureKey].worstOutage().isWorseThan(before[r.exposureKey].worstOutage())
+	}), nil
+}
+
+// maxHarmlessQueueSeconds is how long lost nodes may wait in line for their eviction without using up recoveryMargin.
+const maxHarmlessQueueSeconds = 120
+
+// regressionsHiddenByEvictionQueue returns further regressions, besides those in found. In a large zone, an outage can outlast the run only
+// because its node waits in line for eviction. It then looks no better than one that never ends. So if the change touches such a workload,
+// or one that it needs, its outages are compared again with the pods of all nodes evicted at once.
+func (c *checker) regressionsHiddenByEvictionQueue(found []regression) ([]regression, error) {
+	var suspects []regression
+	original, changed := exposuresIn(c.disruptions, c.variantsBeforeChange...), exposuresOf(c.comparedResults)
+	for _, key := range changed.sortedKeys() {
+		was, is := original[key].worstOutage(), changed[key].worstOutage()
+		if !was.StillDown || !is.StillDown || slices.ContainsFunc(found, func(r regression) bool { return r.exposureKey == key }) {
+			continue
+		}
+		queue := was.caseResult.EvictionOrder
+		isTouched := c.manifests.changedObject(key.workload) != nil || slices.ContainsFunc(is.Needs, c.manifests.changesWorkloadOrPDB)
+		if isTouched && (queue.Incomplete || queue.Spread > maxHarmlessQueueSeconds) {
+			suspects = append(suspects, regression{exposureKey: key, rule: LongerOutage, exposure: exposure{outages: []outage{is}}, isHiddenByQueue: true})
+		}
+	}
+	before, after, err := c.exposuresWhenEvictedAtOnce(suspects)
+	if err != nil {
+		return nil, err
+	}
+	var confirmed []regression
+	for _, r := range suspects {
+		r.before = before[r.exposureKey].worstOutage()
+		if after[r.exposureKey].worstOutage().isWorseThan(r.before) {
+			confirmed = append(confirmed, r)
+		}
+	}
+	return confirmed, nil
+}
+
+// exposuresWhenEvictedAtOnce simulates all cases of the same kinds as the given regressions, before and after the change, without a limit
+// on how many lost nodes are tainted per second.
+func (c *checker) exposuresWhenEvictedAtOnce(of []regression) (before, after exposures, err error) {
 	var cases []whatif.Disruption
-	for _, r := range filter(found, isDoubtful) {
+	for _, r := range of {
 		for _, e := range c.casesOfKind(r.kind) {
 			e.EvictAtOnce = true
-			cases = append(cases, e)
+			cases = appendMissing(cases, e)
 		}
 	}
 	for _, v := range append([]*clusterVariant{c.changed}, c.variantsBeforeChange...) {
 		if err := c.run(v, cases); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
-	before, after := exposuresIn(cases, c.variantsBeforeChange...), exposuresIn(cases, c.changed)
-	return filter(found, func(r regression) bool {
-		return !isDoubtful(r) || after[r.exposureKey].worstOutage().isWorseThan(before[r.exposureKey].worstOutage())
-	}), nil
+	return exposuresIn(cases, c.variantsBeforeChange...), exposuresIn(cases, c.changed), nil
 }

@@ -169,7 +169,7 @@ func (c *checker) caseFindings(found []regression) []Finding {
 			continue
 		}
 		if compareOutages(r.worstOutage(), merged[i].worstOutage()) > 0 {
-			merged[i].before = r.before
+			merged[i].before, merged[i].isHiddenByQueue = r.before, r.isHiddenByQueue
 		}
 		merged[i].outages = slices.Concat(merged[i].outages, r.outages)
 	}

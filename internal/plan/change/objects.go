@@ -187,6 +187,12 @@ func (all *manifests) changesWorkloadOrPDB(workload string) bool {
 	return all.changedObject(workload) != nil || all.changedPDB(workload) != nil
 }
 
+// Touches returns a function that reports whether the change in a cluster creates or alters a workload or one of its
+// PodDisruptionBudgets. That is never so if the cluster has no change.
+func Touches(changed *scenario.ClusterCopy) func(workload string) bool {
+	return newManifests(changed).changesWorkloadOrPDB
+}
+
 // changedObjectCoveredByPDB returns an object that the change creates or alters, and whose pods a PodDisruptionBudget selects before or
 // after the change. A change of images alone does not count. It returns nil if there is no such object.
 func (all *manifests) changedObjectCoveredByPDB(budget *manifest) *manifest {

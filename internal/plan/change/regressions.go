@@ -165,6 +165,8 @@ type regression struct {
 	rule     Rule
 	exposure        // only the outages and blocked evictions that are worse than before the change
 	before   outage // the worst outage before the change; zero if there was none
+	// isHiddenByQueue is set if the outages are only seen to be worse when all lost nodes are evicted at once. before is from such a run.
+	isHiddenByQueue bool
 }
 
 // worstCase returns the case with the worst outage or, for a BlockedDrain regression, the first drain that is blocked.

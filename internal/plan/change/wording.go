@@ -23,6 +23,10 @@ func (c *checker) describe(r regression) string {
 	}
 	worst := r.worstOutage()
 	when := " when " + c.describeCasesWithReasons(r)
+	if r.isHiddenByQueue {
+		return fmt.Sprintf("This change lengthens the outage of %s, which used to end after %s plus its node's wait for eviction, and now "+
+			"outlasts the run%s", name, formatSeconds(r.before.Down), when)
+	}
 	if r.rule == LongerOutage && r.before.Down > 0 {
 		before := formatSeconds(r.before.Down)
 		if r.before.StillDown {

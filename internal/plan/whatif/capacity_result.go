@@ -122,13 +122,6 @@ const maxTolerationSeconds = 3600
 // admission plugin.
 const defaultTolerationSeconds = 300
 
-// maxSettleTime returns how long a cluster may take to replace pods after losing the given number of nodes, if the pods
-// tolerate that for the given number of seconds. The node controller taints one node per zone every 10s
-// (--node-eviction-rate), and a ReplicaSet whose pods were rejected backs off for up to 1000s.
-func maxSettleTime(nodes int, tolerationSeconds int64) time.Duration {
-	return time.Duration(10*int64(nodes)+tolerationSeconds+1000) * time.Second
-}
-
 // awaitedToleration returns for how many seconds a pod tolerates an unreachable node, and whether the analysis waits for its eviction. It
 // does not if the toleration is unlimited or exceeds maxTolerationSeconds.
 func awaitedToleration(pod *corev1.Pod) (seconds int64, isAwaited bool) {
@@ -143,15 +136,13 @@ func awaitedToleration(pod *corev1.Pod) (seconds int64, isAwaited bool) {
 	}
 }
 
-// longestProbeDelay returns the longest initial delay of a startup or readiness probe in any of the pods.
-func longestProbeDelay(pods []*corev1.Pod) time.Duration {
+// longestProbeDelay returns the longest initial delay of a pod's startup and readiness probes.
+func longestProbeDelay(pod *corev1.Pod) time.Duration {
 	var seconds int32
-	for _, pod := range pods {
-		for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
-			for _, probe := range []*corev1.Probe{container.StartupProbe, container.ReadinessProbe} {
-				if probe != nil {
-					seconds = max(seconds, probe.InitialDelaySeconds)
-				}
+	for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
+		for _, probe := range []*corev1.Probe{container.StartupProbe, container.ReadinessProbe} {
+			if probe != nil {
+				seconds = max(seconds, probe.InitialDelaySeconds)
 			}
 		}
 	}
@@ -161,27 +152,12 @@ func longestProbeDelay(pods []*corev1.Pod) time.Duration {
 // runUntilStable continues the simulation until all evictions have finished, the replacements have started and nothing has changed for
 // a while, then counts the missing pods.
 func (cr *capacityResult) runUntilStable() error {
-	lost := 0
-	for _, node := range cr.nodes {
-		if !cr.machinePoweredOn[node.Name] {
-			lost++
-		}
-	}
-	// longest is the longest toleration of a lost node, in seconds, that the simulation must wait out. A heuristic: at least twice the
-	// default, as a safety margin.
-	longest := int64(2 * defaultTolerationSeconds)
-	for _, pod := range cr.pods {
-		if seconds, isAwaited := awaitedToleration(pod); isAwaited {
-			longest = max(longest, seconds)
-		}
-	}
-	end := scenario.DumpScenarioFaultTime + maxSettleTime(lost, longest) + longestProbeDelay(cr.pods)
 	for was := (unsettledPods{}); !cr.controlPlane.apiLost; {
 		is := cr.countUnsettledPods()
 		if is != was || is.awaitingReplacement > 0 || cr.SecondsUntilStable == 0 {
 			cr.SecondsUntilStable = math.Floor((cr.run.Now() - scenario.DumpScenarioFaultTime).Seconds())
 		}
-		if is == was && is.awaitingReplacement+is.awaitingReadiness == 0 || cr.run.Now() >= end || cr.run.Ended() {
+		if is == was && is.awaitingReplacement+is.awaitingReadiness == 0 || cr.isPastSettleDeadline() {
 			break
 		}
 		was = is
@@ -330,12 +306,7 @@ func (lr *nodeLossRun) isReadyInBaseline(pod *corev1.Pod) bool {
 
 // preemptedPods returns the pods that ran before the loss and that the scheduler has preempted since.
 func (lr *nodeLossRun) preemptedPods() []*corev1.Pod {
-	victims := map[string]bool{}
-	for _, e := range lr.run.Kernel.Trace().SignificantEvents() {
-		if e.Reason == "Preempted" && e.T.Sub(lr.run.Start) >= scenario.DumpScenarioFaultTime {
-			victims[e.Object] = true
-		}
-	}
+	victims := lr.preemptedSince(scenario.DumpScenarioFaultTime)
 	return slices.DeleteFunc(slices.Clone(lr.pods), func(pod *corev1.Pod) bool { return !victims[api.TraceObjectName(pod)] || isPerNodePod(pod) })
 }
 

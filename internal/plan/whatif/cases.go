@@ -18,24 +18,38 @@ import (
 // cores for clusters of up to 100 nodes, and a few minutes for larger ones.
 const maxTotalSimulatedNodes = 20000
 
+// MaxCasesPerKind returns how many single nodes, and how many pairs of nodes, are tried in a cluster before others are left out.
+func MaxCasesPerKind(d *dump.Dump) int { return max(20, maxTotalSimulatedNodes/2/d.Nodes()) }
+
+// Untried lists the cases that are left out because a cluster is large.
+type Untried struct {
+	Nodes []string `json:"nodes,omitempty"` // the workers that are neither lost nor drained, each as node/NAME
+	Pairs []string `json:"pairs,omitempty"` // pairs of nodes that host an entire workload, each as node/a,node/b
+}
+
+// IsZero reports whether no case is left out.
+func (u Untried) IsZero() bool { return len(u.Nodes)+len(u.Pairs) == 0 }
+
 // Disruptions lists what can be lost or drained in a cluster: each node, each control plane machine, each zone, and pairs of nodes that
-// host an entire workload. If the nodes are interchangeable, it lists only one per zone. For a large cluster it lists only the nodes
-// whose loss matters most; left is the number of nodes omitted for that reason. Choosing those nodes may require a simulation; err is
-// the error of that simulation.
-func Disruptions(c *scenario.ClusterCopy) (all []Disruption, left int, err error) {
+// host an entire workload. If the nodes are interchangeable, it lists only one per zone. For a large cluster it lists only the nodes that
+// host the most, and only some pairs; WeakNodes.ChooseAmongUntried finds further nodes that are worth a run. Choosing the nodes may require
+// a simulation; err is the error of that simulation.
+func Disruptions(c *scenario.ClusterCopy) (all []Disruption, untried Untried, err error) {
 	d := c.Dump
 	var nodes []string
 	if hasInterchangeableNodes(c) {
 		nodes = oneNodePerZone(d)
-	} else if nodes, left, err = workersToSimulate(c); err != nil {
-		return nil, 0, err
+	} else if nodes, untried.Nodes, err = workersToSimulate(c); err != nil {
+		return nil, Untried{}, err
 	}
 	pairs := d.NodePairsWithWholeWorkload()
-	pairs = pairs[:min(len(pairs), len(nodes))]
+	if most := MaxCasesPerKind(d); len(pairs) > most {
+		pairs, untried.Pairs = pairs[:most], pairs[most:]
+	}
 	for _, thing := range slices.Concat(nodes, d.ControlPlaneNodes(), pairs, d.Zones()) {
 		all = append(all, Disruption{Action: "lose", Target: thing})
 	}
-	return append(all, drainsOf(slices.Concat(nodes, d.ControlPlaneNodesWithWorkloads()))...), left, nil
+	return append(all, drainsOf(slices.Concat(nodes, d.ControlPlaneNodesWithWorkloads()))...), untried, nil
 }
 
 func drainsOf(nodes []string) []Disruption {
@@ -47,25 +61,25 @@ func drainsOf(nodes []string) []Disruption {
 }
 
 // workersToSimulate returns the workers, each as node/NAME. For a large cluster it returns only the workers whose loss matters most and
-// those on which the manifests' pods are scheduled; left is the number omitted. Finding the latter takes a simulation, which may fail with
-// err.
-func workersToSimulate(c *scenario.ClusterCopy) (nodes []string, left int, err error) {
+// those on which the manifests' pods are scheduled, and untried holds the others. Finding where those pods go takes a simulation, which
+// may fail with err.
+func workersToSimulate(c *scenario.ClusterCopy) (nodes, untried []string, err error) {
 	d := c.Dump
-	nodes = d.MostCriticalWorkers(max(20, maxTotalSimulatedNodes/2/d.Nodes()))
+	nodes = d.MostCriticalWorkers(MaxCasesPerKind(d))
 	for _, thing := range WorstCaseFailureTargets(d) {
 		if strings.HasPrefix(thing, "node/") {
 			nodes = appendMissing(nodes, thing)
 		}
 	}
-	workers := len(d.MostCriticalWorkers(d.Nodes()))
-	if len(nodes) < workers && len(c.Stages()) > 0 {
+	workers := d.MostCriticalWorkers(d.Nodes())
+	if len(nodes) < len(workers) && len(c.Stages()) > 0 {
 		chosen, err := workersChosenForNewPods(c, nodes[0])
 		if err != nil {
-			return nil, 0, err
+			return nil, nil, err
 		}
 		nodes = appendMissing(nodes, chosen...)
 	}
-	return nodes, workers - len(nodes), nil
+	return nodes, slices.DeleteFunc(workers, func(node string) bool { return slices.Contains(nodes, node) }), nil
 }
 
 // hasInterchangeableNodes reports whether all nodes of a zone have the same worst outcome when they are lost. That is the case if ksim

@@ -72,6 +72,9 @@ type DegradedWorkload struct {
 	NotRescheduled []MissingPod `json:"notRescheduled"`
 	// SideEffect says why pods on nodes that were not lost stopped serving. It is empty if none did, or if the reason is unknown.
 	SideEffect string `json:"sideEffect,omitempty"`
+	// ObservedFor is set if the workload became worse after the time for which the loss was observed, because of a preemption. It is
+	// the number of seconds after the loss that this entry covers.
+	ObservedFor float64 `json:"observedFor,omitempty"`
 }
 
 // State says how badly a workload is hit.
@@ -160,7 +163,11 @@ func Simulate(c *scenario.ClusterCopy, b *Baseline, e Disruption, observeFor tim
 // simulateOnce simulates a disruption a single time, without any Rerun.
 func (d Disruption) simulateOnce(c *scenario.ClusterCopy, b *Baseline, observeFor time.Duration,
 	progress func(time.Duration) bool) (*DisruptionResult, error) {
-	t, err := d.runUntilStart(c, b, observeFor, progress)
+	length := observeFor // for a drain, this is also kubectl's timeout
+	if d.Action == "lose" {
+		length = longestLossRun
+	}
+	t, err := d.runUntilStart(c, b, length, progress)
 	if err != nil {
 		return nil, err
 	}
@@ -178,7 +185,7 @@ func (d Disruption) runUntilStart(c *scenario.ClusterCopy, b *Baseline, length t
 	set := []scenario.Param{{Name: d.Action, Value: d.Target}, {Name: "placeOnly", Value: d.PlaceOnFailingNodes},
 		{Name: "add", Value: d.AddNodes}, {Name: "for", Value: length.String()}}
 	if d.EvictAtOnce {
-		set = append(set, scenario.Param{Name: "node-eviction-rate", Value: "100"})
+		set = append(set, scenario.Param{Name: "node-eviction-rate", Value: "100"}, scenario.Param{Name: "secondary-node-eviction-rate", Value: "100"})
 	}
 	s, err := c.Scenario(set...)
 	if err != nil {
@@ -259,7 +266,7 @@ func (t *Tracker) isOutcomeFinal() bool {
 	})
 }
 
-// result builds the DisruptionResult for e from the tracker's measurements.
+// result builds the DisruptionResult for e from the tracker's measurements. It may continue the run of a loss; see addLatePreemptions.
 func (t *Tracker) result(d *dump.Dump, e Disruption) (*DisruptionResult, error) {
 	r := t.run
 	c := &DisruptionResult{Workloads: t.DegradedWorkloads(), BlockedDrains: []BlockedEviction{}, StillTerminating: []UnfinishedEviction{},
@@ -273,7 +280,7 @@ func (t *Tracker) result(d *dump.Dump, e Disruption) (*DisruptionResult, error) 
 	c.Unmodeled = slices.DeleteFunc(r.Notices(r.Start), func(n runner.Notice) bool { return slices.Contains(d.NotModelled, n.What) })
 	if e.Action != "drain" {
 		c.Lost = e.Target
-		return c, nil
+		return c, t.addLatePreemptions(c)
 	}
 	c.DrainedNode = e.Target
 	for _, step := range r.Finish().Steps {

@@ -89,14 +89,14 @@ type RedundancyGap struct {
 }
 
 // MaintenanceDrains lists the drains that make up a maintenance plan for the whole cluster. For a large cluster it
-// lists only the workers whose loss matters most; left is the number of nodes omitted. Choosing those workers may require a
+// lists only the workers whose loss matters most; untried holds the others. Choosing those workers may require a
 // simulation; err is the error of that simulation.
-func MaintenanceDrains(c *scenario.ClusterCopy) (all []Disruption, left int, err error) {
+func MaintenanceDrains(c *scenario.ClusterCopy) (all []Disruption, untried Untried, err error) {
 	for _, master := range c.Dump.ControlPlaneNodes() {
 		all = append(all, Disruption{Action: "drain", Target: strings.Replace(master, "control-plane/", "node/", 1)})
 	}
 	workers, left, err := workersToSimulate(c)
-	return append(all, drainsOf(workers)...), left, err
+	return append(all, drainsOf(workers)...), Untried{Nodes: left}, err
 }
 
 // PlanMaintenance builds a maintenance plan for the nodes drained in cases, and simulates it. off is how long each node

@@ -18,6 +18,7 @@ type Report struct {
 	AddedNodes         int                 `json:"addedNodes"`
 	Unmodeled          []runner.Notice     `json:"unmodelled"`
 	Cases              []*DisruptionResult `json:"cases"` // worst first
+	Untried            Untried             `json:"untried,omitzero"`
 	Plan               *MaintenancePlan    `json:"maintenance,omitempty"`
 }
 

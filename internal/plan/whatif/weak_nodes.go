@@ -20,20 +20,29 @@ import (
 // leaves workloads with fewer pods, so a check that looks for outages need not simulate it.
 type WeakNodes struct {
 	baseline *Baseline
-	// workloadsAtRiskByNode holds the workloads that each examined worker puts at risk. A node that is not a key may put any workload at risk.
-	workloadsAtRiskByNode map[string][]string
+	// risksByNode holds the workloads that each examined worker puts at risk. A node that is not a key may put any workload at risk.
+	risksByNode WorkloadsAtRisk
 }
 
 // WorkloadsAtRisk maps each node to the workloads that its loss or drain puts at risk. It is the result of one of the simulations in
 // FindWeakNodes.
-type WorkloadsAtRisk map[string][]string
+type WorkloadsAtRisk map[string]NodeRisks
+
+// NodeRisks lists the workloads that the loss or drain of one node puts at risk.
+type NodeRisks struct {
+	Down           []string // those that go down without the node, or without their pods on it
+	Blocking       []string // those that may block or delay its drain
+	OtherPlacement []string // those that could have had pods on the node, with another placement
+	// MayPreempt is true if the replacements of the node's pods may preempt others, which can harm any workload.
+	MayPreempt bool
+}
 
 // FindWeakNodes starts the cluster once for each zone, with the worst-case pod placement for that zone, and inspects where the pods
 // are. It injects no fault. The caller supplies runAll, which must call place for every index below n, possibly in parallel, and return
 // the results.
 func FindWeakNodes(c *scenario.ClusterCopy, b *Baseline, addNodes string, progress func(time.Duration) bool,
 	runAll func(n int, place func(i int) (*WorkloadsAtRisk, error)) ([]*WorkloadsAtRisk, error)) (*WeakNodes, error) {
-	weak := &WeakNodes{baseline: b, workloadsAtRiskByNode: map[string][]string{}}
+	weak := &WeakNodes{baseline: b, risksByNode: WorkloadsAtRisk{}}
 	if hasInterchangeableNodes(c) { // Interchangeable nodes leave so few cases to simulate that ruling some out would save no time.
 		return weak, nil
 	}
@@ -48,13 +57,13 @@ func FindWeakNodes(c *scenario.ClusterCopy, b *Baseline, addNodes string, progre
 			return nil, err
 		}
 		defer t.run.Close()
-		return new(WorkloadsAtRisk(t.workloadsAtRisk(groups[i]))), nil
+		return new(t.workloadsAtRisk(groups[i])), nil
 	})
 	if err != nil {
 		return nil, err
 	}
 	for _, atRisk := range found {
-		maps.Copy(weak.workloadsAtRiskByNode, *atRisk)
+		maps.Copy(weak.risksByNode, *atRisk)
 	}
 	return weak, nil
 }
@@ -79,7 +88,7 @@ func workersByZone(d *dump.Dump) [][]string {
 
 // CanHarmAnyWorkload reports whether a disruption can take down any workload or, if it is a drain, be blocked by any workload.
 func (w *WeakNodes) CanHarmAnyWorkload(e Disruption) bool {
-	workloads, known := w.workloadsAtRiskByNode[strings.TrimPrefix(e.Target, "node/")]
+	workloads, known := w.workloadsHarmedBy(e)
 	return !known || len(workloads) > 0
 }
 
@@ -88,13 +97,77 @@ func (w *WeakNodes) CanHarm(e Disruption, workload string) bool {
 	if examined := w.baseline.Find(workload); examined == nil || len(examined.Needs) > 0 {
 		return w.CanHarmAnyWorkload(e)
 	}
-	workloads, known := w.workloadsAtRiskByNode[strings.TrimPrefix(e.Target, "node/")]
+	workloads, known := w.workloadsHarmedBy(e)
 	return !known || slices.Contains(workloads, workload)
 }
 
+// workloadsHarmedBy returns the workloads that a disruption may harm. known is false if it may harm any.
+func (w *WeakNodes) workloadsHarmedBy(e Disruption) (workloads []string, known bool) {
+	risks, known := w.risksByNode[strings.TrimPrefix(e.Target, "node/")]
+	return slices.Concat(risks.Down, risks.Blocking, risks.OtherPlacement), known && !risks.MayPreempt
+}
+
+// risk is one way in which a node can harm a workload.
+type risk struct {
+	workload    string
+	blocksDrain bool // if false, the workload goes down
+}
+
+// risksOf returns the risks of a worker, which is given as NAME or node/NAME.
+func (w *WeakNodes) risksOf(node string) []risk {
+	var all []risk
+	risks := w.risksByNode[strings.TrimPrefix(node, "node/")]
+	for _, workload := range risks.Down {
+		all = append(all, risk{workload: workload})
+	}
+	for _, workload := range risks.Blocking {
+		all = append(all, risk{workload: workload, blocksDrain: true})
+	}
+	return all
+}
+
+// ChooseAmongUntried returns those of the untried workers, each given as node/NAME, that must be simulated to show a risk that no other
+// simulated worker shows. It always chooses the workers that it takes for the workloads for which needsVerdict is true, and up to most
+// workers for the other workloads. stillAtRisk lists the workloads whose risks remain untried because of that limit.
+func (w *WeakNodes) ChooseAmongUntried(untried []string, needsVerdict func(workload string) bool, most int) (chosen, stillAtRisk []string) {
+	isShown := map[risk]bool{}
+	markAsShown := func(node string) {
+		for _, r := range w.risksOf(node) {
+			isShown[r] = true
+		}
+	}
+	newRisksOf := func(node string) []risk {
+		return slices.DeleteFunc(w.risksOf(node), func(r risk) bool { return isShown[r] })
+	}
+	for node := range w.risksByNode { // any order: this only fills a set
+		if !slices.Contains(untried, "node/"+node) {
+			markAsShown(node)
+		}
+	}
+	riskiestFirst := slices.Clone(untried)
+	slices.SortStableFunc(riskiestFirst, func(a, b string) int { return len(newRisksOf(b)) - len(newRisksOf(a)) })
+	for _, node := range riskiestFirst {
+		if slices.ContainsFunc(newRisksOf(node), func(r risk) bool { return needsVerdict(r.workload) }) {
+			chosen = append(chosen, node)
+			markAsShown(node)
+		}
+	}
+	limit := len(chosen) + most
+	for _, node := range riskiestFirst {
+		if len(chosen) < limit && len(newRisksOf(node)) > 0 {
+			chosen = append(chosen, node)
+			markAsShown(node)
+		}
+		for _, r := range newRisksOf(node) {
+			stillAtRisk = appendMissing(stillAtRisk, r.workload)
+		}
+	}
+	return chosen, stillAtRisk
+}
+
 // workloadsAtRisk returns, for each of the given nodes, the workloads that could go down without that node or their pods on it, or could
-// block its drain. It omits the nodes whose pods may preempt others when they are replaced, because preemption can harm any workload.
-func (t *Tracker) workloadsAtRisk(nodes []string) map[string][]string {
+// block its drain.
+func (t *Tracker) workloadsAtRisk(nodes []string) WorkloadsAtRisk {
 	podsByNode := map[string][]*corev1.Pod{}
 	var priorities []int32
 	for _, pod := range t.livePods() {
@@ -103,22 +176,19 @@ func (t *Tracker) workloadsAtRisk(nodes []string) map[string][]string {
 	}
 	slices.Sort(priorities)
 	mayPreempt := func(pod *corev1.Pod) bool { return !isPerNodePod(pod) && fwk.PodPriority(pod) > priorities[0] }
-	atRisk := map[string][]string{}
+	atRisk := WorkloadsAtRisk{}
 	for _, node := range nodes {
 		pods := podsByNode[node]
-		if slices.ContainsFunc(pods, mayPreempt) {
-			continue
-		}
-		workloads := appendMissing(t.workloadsDownWithout(pods), t.workloadsThatMayBlock(pods)...)
-		for _, placement := range t.untriedPlacements { // With a different placement, these workloads could have had pods on this node.
-			workloads = appendMissing(workloads, placement.workload)
+		risks := NodeRisks{Down: t.workloadsDownWithout(pods), Blocking: t.workloadsThatMayBlock(pods), MayPreempt: slices.ContainsFunc(pods, mayPreempt)}
+		for _, placement := range t.untriedPlacements {
+			risks.OtherPlacement = appendMissing(risks.OtherPlacement, placement.workload)
 		}
 		for _, w := range t.workloads {
 			if slices.ContainsFunc(w.Needs, func(need Dependency) bool { return need.Name == nodeDependencyPrefix+node || need.namesAnyOf(pods) }) {
-				workloads = appendMissing(workloads, w.Name)
+				risks.Down = appendMissing(risks.Down, w.Name)
 			}
 		}
-		atRisk[node] = workloads
+		atRisk[node] = risks
 	}
 	return atRisk
 }

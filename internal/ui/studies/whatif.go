@@ -8,12 +8,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"ksim/internal/plan/change"
 	"ksim/internal/plan/whatif"
 	"ksim/internal/report/layout"
-	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/dump"
 	"ksim/internal/scenario/runner"
@@ -72,8 +72,8 @@ func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 		return err
 	}
 	o.For = change.ObservationTime(c, o.For)
-	events, left, err := o.disruptionsToSimulate(original, c)
-	if err != nil {
+	selection := &caseSelection{}
+	if selection.cases, selection.untried, err = o.disruptionsToSimulate(original, c); err != nil {
 		return err
 	}
 	files := slices.Concat(o.Filename, o.Change)
@@ -90,10 +90,14 @@ func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 	if err := b.Ignore(o.Ignore); err != nil {
 		return fmt.Errorf("--ignore: %w", err)
 	}
-	if err := o.checkRequirementsCanFail(required, b, events); err != nil {
+	weakNodes := sync.OnceValues(func() (*whatif.WeakNodes, error) { return runs.WeakNodes(change.ExaminedClusterVersion(c), b) })
+	if err := o.addRiskyCases(selection, c, required, weakNodes); err != nil {
 		return err
 	}
-	events, skipped, err := o.withoutHarmlessCases(runs, c, b, events)
+	if err := o.checkRequirementsCanFail(required, b, selection.cases); err != nil {
+		return err
+	}
+	events, skipped, err := o.withoutHarmlessCases(selection.cases, weakNodes)
 	if err != nil {
 		return err
 	}
@@ -110,7 +114,9 @@ func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 	if err != nil {
 		return err
 	}
-	report.Unmodeled = append(report.Unmodeled, o.untriedNodesNotices(left)...)
+	report.Untried = selection.untried
+	report.Unmodeled = append(report.Unmodeled, o.untriedNotices(selection, b)...)
+	report.Verdict = strings.Join(verdictSentences(report), " ")
 	report.FailedRequirements = failedRequirements(required, report)
 	if !o.reportsFindings() {
 		return o.writeResults(s, c, report)
@@ -153,7 +159,7 @@ func baselineError(err error) error {
 
 // simulateForReport simulates the disruptions and, with --maintenance, the upgrade of the nodes one after another. files names the
 // input files, for the commands in the report that reproduce the runs. measured lists the losses that get a capacity analysis.
-// If runs fail or are stopped, it returns the error together with a report that has the finished cases and no verdict.
+// The report has no verdict yet. If runs fail or are stopped, it is returned with the finished cases, together with the error.
 func (o *WhatifOptions) simulateForReport(runs *whatifRuns, c *scenario.ClusterCopy, b *whatif.Baseline, files []string,
 	events, measured []whatif.Disruption) (*whatif.Report, error) {
 	d := c.Dump
@@ -180,7 +186,6 @@ func (o *WhatifOptions) simulateForReport(runs *whatifRuns, c *scenario.ClusterC
 		report.Assumed = whatif.MaintenanceAssumptions(c, report.Assumed)
 		report.Unmodeled = append(report.Unmodeled, maintenanceNotices(report.Plan)...)
 	}
-	report.Verdict = strings.Join(verdictSentences(report), " ")
 	return report, nil
 }
 
@@ -274,19 +279,6 @@ func collectNotices(d *dump.Dump, b *whatif.Baseline, cases []*whatif.Disruption
 	return runner.MergeNotices(all)
 }
 
-// untriedNodesNotices returns a notice about the given number of nodes whose loss or upgrade was not simulated, if there are any.
-func (o *WhatifOptions) untriedNodesNotices(nodes int) []runner.Notice {
-	if nodes == 0 {
-		return nil
-	}
-	if o.Maintenance {
-		return []runner.Notice{{What: fmt.Sprintf("left out of the plan, as they have less to lose: %s; name them with --drain to plan them",
-			story.FormatCountWithNoun(nodes, "node"))}}
-	}
-	return []runner.Notice{{What: fmt.Sprintf("not tried, as they have less to lose: %s; name them with --lose or --drain to try them",
-		story.FormatCountWithNoun(nodes, "node"))}}
-}
-
 // validate checks the flags.
 func (o *WhatifOptions) validate() error {
 	// The limits of --for; the first two apply with --maintenance. They are heuristics: a node that is gone for under a minute goes
@@ -344,12 +336,12 @@ func (o *WhatifOptions) readCopy() (*scenario.ClusterCopy, error) {
 	return scenario.NewClusterCopy(files, scenario.CopyOptions{Nodes: o.MadeUpNodes, ParallelFor: cli.ParallelFor})
 }
 
-// disruptionsToSimulate returns the losses and drains to simulate: those that the user names, or else all relevant ones. left is the
-// number of nodes that are skipped. original is the cluster c without --change.
-func (o *WhatifOptions) disruptionsToSimulate(original, c *scenario.ClusterCopy) (list []whatif.Disruption, left int, err error) {
+// disruptionsToSimulate returns the losses and drains to simulate: those that the user names, or else all relevant ones. untried
+// holds those that are left out because the cluster is large. original is the cluster c without --change.
+func (o *WhatifOptions) disruptionsToSimulate(original, c *scenario.ClusterCopy) (list []whatif.Disruption, untried whatif.Untried, err error) {
 	enlarged, err := o.withAddedNodes(c)
 	if err != nil {
-		return nil, 0, err
+		return nil, untried, err
 	}
 	d := enlarged.Dump
 	for _, word := range o.Lose {
@@ -357,22 +349,22 @@ func (o *WhatifOptions) disruptionsToSimulate(original, c *scenario.ClusterCopy)
 	}
 	for _, word := range o.Drain {
 		if !strings.HasPrefix(word, "node/") || strings.Contains(word, ",") {
-			return nil, 0, fmt.Errorf("--drain: %q, want node/NAME", word)
+			return nil, untried, fmt.Errorf("--drain: %q, want node/NAME", word)
 		}
 		list = append(list, whatif.Disruption{Action: "drain", Target: word})
 	}
 	for i, e := range list {
 		if slices.Contains(list[:i], e) {
-			return nil, 0, fmt.Errorf("--%s: %s is given twice", e.Action, e.Target)
+			return nil, untried, fmt.Errorf("--%s: %s is given twice", e.Action, e.Target)
 		}
 		_, err := d.ResolveFaultTarget(e.Target)
 		if err != nil {
-			return nil, 0, fmt.Errorf("--%s: %v", e.Action, err)
+			return nil, untried, fmt.Errorf("--%s: %v", e.Action, err)
 		}
 	}
 	switch {
 	case list != nil:
-		return list, 0, nil
+		return list, untried, nil
 	case o.Maintenance:
 		return whatif.MaintenanceDrains(enlarged)
 	}
@@ -396,10 +388,10 @@ func (o *WhatifOptions) withAddedNodes(c *scenario.ClusterCopy) (*scenario.Clust
 
 // relevantDisruptions calls whatif.Disruptions on the cluster including the nodes from --add, since those can host pods like any other
 // node.
-func (o *WhatifOptions) relevantDisruptions(c *scenario.ClusterCopy) (all []whatif.Disruption, left int, err error) {
+func (o *WhatifOptions) relevantDisruptions(c *scenario.ClusterCopy) (all []whatif.Disruption, untried whatif.Untried, err error) {
 	enlarged, err := o.withAddedNodes(c)
 	if err != nil {
-		return nil, 0, err
+		return nil, untried, err
 	}
 	return whatif.Disruptions(enlarged)
 }
@@ -446,23 +438,24 @@ func (o *WhatifOptions) runDisruptions(runs *whatifRuns, cluster *scenario.Clust
 			simulateCase = whatif.MeasureCapacity
 		}
 		e.AddNodes = runs.addNodes
-		command := whatifCommand(cluster, files, e, o.For)
 		onProgress, done := runs.TrackRun(scenario.DumpScenarioFaultTime + o.For)
 		defer done()
 		c, err := simulateCase(cluster, b, e, o.For, onProgress)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", command, err)
+			return nil, fmt.Errorf("%s: %w", whatifCommand(cluster, files, e, o.For), err)
 		}
-		c.Run = command
+		// The commands must run for long enough to show every outage of the result.
+		_, late := c.LatePreemptions()
+		length := max(o.For, roundUpToMinutes(late.Seconds()))
+		c.Run = whatifCommand(cluster, files, e, length)
 		for j := range c.Reruns {
 			again := e
 			again.PlaceOnFailingNodes = c.Reruns[j].PlaceOnFailingNodes
-			c.Reruns[j].Run = whatifCommand(cluster, files, again, o.For)
+			c.Reruns[j].Run = whatifCommand(cluster, files, again, length)
 		}
 		if c.Capacity != nil {
 			e.AddNodes = whatif.FormatNodeAdditions(e.AddNodes, c.Capacity.NodesToAdd)
-			settled := time.Duration(math.Ceil(c.Capacity.SecondsUntilStable/60)) * time.Minute
-			c.Capacity.Run = whatifCommand(cluster, files, e, max(o.For, settled))
+			c.Capacity.Run = whatifCommand(cluster, files, e, max(o.For, roundUpToMinutes(c.Capacity.SecondsUntilStable)))
 		}
 		return c, nil
 	}
@@ -476,6 +469,10 @@ func (o *WhatifOptions) runDisruptions(runs *whatifRuns, cluster *scenario.Clust
 	cases = batch.NonNilResults(cases)
 	whatif.SortWorstFirst(cases)
 	return cases, cli.InternalError(err)
+}
+
+func roundUpToMinutes(seconds float64) time.Duration {
+	return time.Duration(math.Ceil(seconds/60)) * time.Minute
 }
 
 // whatifCommand returns the command line that simulates an event and then continues for the given duration.

@@ -61,16 +61,16 @@ func (o *WhatifOptions) applyChange(c *scenario.ClusterCopy) (*scenario.ClusterC
 }
 
 // disruptionsForFindings returns the losses and drains that are worth simulating in the original or the changed cluster. It leaves
-// out pairs of nodes unless --require needs them. left is the number of nodes of the changed cluster that are not tried.
-func (o *WhatifOptions) disruptionsForFindings(original, changed *scenario.ClusterCopy) (all []whatif.Disruption, left int, err error) {
-	relevant, left, err := o.relevantDisruptions(changed)
+// out pairs of nodes unless --require needs them. untried holds the cases of the changed cluster that are left out because it is large.
+func (o *WhatifOptions) disruptionsForFindings(original, changed *scenario.ClusterCopy) (all []whatif.Disruption, untried whatif.Untried, err error) {
+	relevant, untried, err := o.relevantDisruptions(changed)
 	if err != nil {
-		return nil, 0, err
+		return nil, untried, err
 	}
 	if original != changed {
 		before, _, err := o.relevantDisruptions(original)
 		if err != nil {
-			return nil, 0, err
+			return nil, untried, err
 		}
 		relevant = append(relevant, before...)
 	}
@@ -79,7 +79,12 @@ func (o *WhatifOptions) disruptionsForFindings(original, changed *scenario.Clust
 			all = append(all, e)
 		}
 	}
-	return all, left, nil
+	isTried := func(target string) bool {
+		return slices.Contains(all, whatif.Disruption{Action: "lose", Target: target})
+	}
+	untried.Nodes = slices.DeleteFunc(untried.Nodes, isTried)
+	untried.Pairs = slices.DeleteFunc(untried.Pairs, func(pair string) bool { return len(o.Require) == 0 || isTried(pair) })
+	return all, untried, nil
 }
 
 // reportsOutageAfterLossOf reports whether an outage after losing target counts as a finding. If target is several nodes at once, it counts
@@ -90,12 +95,12 @@ func (o *WhatifOptions) reportsOutageAfterLossOf(target string) bool {
 
 // withoutHarmlessCases splits the losses and drains into those to simulate and those to skip, because they cannot reveal a
 // problem caused by --change. It skips nothing if the user has given --lose, --drain or --require.
-func (o *WhatifOptions) withoutHarmlessCases(runs *whatifRuns, c *scenario.ClusterCopy, b *whatif.Baseline,
-	events []whatif.Disruption) (kept, skipped []whatif.Disruption, err error) {
+func (o *WhatifOptions) withoutHarmlessCases(events []whatif.Disruption,
+	weakNodes func() (*whatif.WeakNodes, error)) (kept, skipped []whatif.Disruption, err error) {
 	if len(o.Change) == 0 || len(o.Require)+len(o.Lose)+len(o.Drain) > 0 {
 		return events, nil, nil
 	}
-	weak, err := runs.WeakNodes(change.ExaminedClusterVersion(c), b)
+	weak, err := weakNodes()
 	if err != nil {
 		return nil, nil, cli.InternalError(err)
 	}
@@ -130,12 +135,15 @@ func (o *WhatifOptions) findings(runs *whatifRuns, original, changed *scenario.C
 		}
 	}
 	if len(o.Change) == 0 {
-		return change.Weaknesses(changed, report, options), nil
+		result := change.Weaknesses(changed, report, options)
+		result.Notes = append(result.Notes, describeLatePreemptions(report)...)
+		return result, nil
 	}
 	result, err := change.Check(original, changed, report, options)
 	if err != nil {
 		return nil, baselineError(err)
 	}
+	result.Notes = append(result.Notes, describeLatePreemptions(report)...)
 	if len(result.Findings) > 0 && slices.Contains(files, stdinPath) {
 		result.Notes = append(result.Notes, "The commands read standard input, so pipe the same manifests into them.")
 	}

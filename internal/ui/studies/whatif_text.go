@@ -3,6 +3,7 @@ package studies
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"path"
 	"regexp"
 	"slices"
@@ -237,7 +238,9 @@ func formatDegradedWorkloads(workloads []whatif.DegradedWorkload, gone bool) str
 			ongoing = append(ongoing, length)
 		}
 	}
-	format := func(seconds float64) string { return scenario.FormatScenarioTime(time.Duration(seconds) * time.Second) }
+	format := func(seconds float64) string { // rounded, as in the verdict
+		return scenario.FormatScenarioTime(time.Duration(math.Round(seconds)) * time.Second)
+	}
 	var text string
 	switch {
 	case len(lengths) == 0:

@@ -16,7 +16,7 @@ func verdictSentences(r *whatif.Report) []string {
 	if r.Plan != nil {
 		sentences = describeMaintenance(r)
 	} else {
-		sentences = slices.Concat(describeLosses(r), describeDrains(r), describeUnfinishedDrains(r))
+		sentences = slices.Concat(describeLosses(r), describeLatePreemptions(r), describeDrains(r), describeUnfinishedDrains(r), describeUntried(r.Untried))
 		if r.HasUntriedPlacements && r.ExaminedWorkloadCount > 0 {
 			sentences = append(sentences, whatif.UntriedPlacementsCaveat)
 		}
@@ -67,6 +67,23 @@ func describeLosses(r *whatif.Report) []string {
 		}
 	}
 	return slices.Concat(describeOutages(&r.Baseline, single, "losses"), describeOutages(&r.Baseline, combined, "combined losses"))
+}
+
+// describeLatePreemptions names the worst case in which workloads become worse after the time for which losses are observed. It
+// returns nil if there is none.
+func describeLatePreemptions(r *whatif.Report) []string {
+	for _, c := range r.Cases {
+		workloads, observedFor := c.LatePreemptions()
+		var names []string
+		for _, name := range workloads {
+			names = append(names, r.DisplayName(name))
+		}
+		if names != nil {
+			return []string{fmt.Sprintf("Without %s, pods are preempted after the usual end of the run, so the figures of %s cover %s.",
+				c.Name(), layout.JoinTruncatedList(names, 3), story.FormatDuration(observedFor))}
+		}
+	}
+	return nil
 }
 
 // withoutEffectsOfSingleLosses returns the result of losing several nodes or zones at once, without the workloads that are

@@ -1,0 +1,58 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/thorough"
+	"ksim/internal/ui/cli"
+)
+
+func TestChangeIsCheckedOnANodeThatALargeClusterWouldSkip(t *testing.T) {
+	thorough.SkipUnlessFullSuite(t)
+	t.Chdir(t.TempDir())
+	// Each node hosts a pod of web, except for the last one, which hosts a standalone pod and so ranks lowest.
+	var dump strings.Builder
+	addPod := func(name, app, node, owners string) {
+		fmt.Fprintf(&dump, `%s---
+{apiVersion: v1, kind: Pod, metadata: {name: %s, uid: %[2]s, labels: {app: %s}, ownerReferences: [%s]},
+  spec: {nodeName: %s, containers: [{name: c, image: app}]}, status: {phase: Running, conditions: [{type: Ready, status: "True"}]}}
+`, changeNodes(node), name, app, owners, node)
+	}
+	for i := range 101 {
+		addPod(fmt.Sprint("web-", i), "web", fmt.Sprint("a", i), "{apiVersion: apps/v1, kind: ReplicaSet, name: web, uid: web, controller: true}")
+	}
+	addPod("billing", "billing", "a999", "")
+	require.NoError(t, os.WriteFile("cluster.yaml", []byte(dump.String()), 0o644))
+	require.NoError(t, os.WriteFile("pdb.yaml", []byte(changePDB("billing", "billing", "minAvailable: 1")), 0o644))
+
+	printed := runKsim(t, cli.ExitFailed, "whatif", "-f", "cluster.yaml", "--change", "pdb.yaml", "--for", "10s")
+	assert.Contains(t, printed, "block the drain of node a999")
+	assert.Contains(t, printed, "not tried, as the cluster is large")
+}
+
+func TestChangeIsNotHiddenByTheEvictionQueueOfALargeZone(t *testing.T) {
+	thorough.SkipUnlessFullSuite(t)
+	t.Chdir(t.TempDir())
+	// Some of these pods are so far back in the queue that their outages outlast the run even without the change.
+	const forever = "tolerations: [{key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute}],"
+	var before, after string
+	for i := range 8 {
+		before += changeDeployment(fmt.Sprint("app-", i), 1, "")
+		after += changeDeployment(fmt.Sprint("app-", i), 1, forever)
+	}
+	require.NoError(t, os.WriteFile("before.yaml", []byte(before), 0o644))
+	require.NoError(t, os.WriteFile("after.yaml", []byte(after), 0o644))
+	require.NoError(t, os.WriteFile("image.yaml", []byte(withNewImage(before)), 0o644))
+	command := strings.Fields("whatif --nodes 2x40 -f before.yaml --lose zone/a --change")
+
+	printed := runKsim(t, cli.ExitFailed, append(command, "after.yaml")...)
+	assert.Contains(t, printed, "the change makes 8 workloads worse")
+	assert.Regexp(t, `wait\s+for\s+eviction`, printed)
+	runKsim(t, cli.ExitOK, append(command, "image.yaml")...)
+}

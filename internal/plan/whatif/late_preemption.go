@@ -1,0 +1,140 @@
+package whatif
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
+
+	"ksim/internal/scenario"
+	"ksim/sim/api"
+	fwk "ksim/sim/controlplane/scheduler/framework"
+)
+
+// longestLossRun is the length for which the scenario of a loss is set up, so that it can continue until the evictions have ended.
+const longestLossRun = scenario.MaxDuration - time.Hour
+
+// preemptionMargin is how long a run continues after the last pod that could preempt others has been placed. A heuristic: long enough
+// for its victims to end, with the default grace period of 30 s, and for their replacements to start.
+const preemptionMargin = time.Minute
+
+// addLatePreemptions continues a loss beyond the time for which it was observed, while pods that may preempt others are still waiting for
+// their eviction. In a large zone that takes much longer than the default observation. Workloads that become worse in that time get their
+// entries in r from the longer run; all other entries stay as they are.
+func (t *Tracker) addLatePreemptions(r *DisruptionResult) error {
+	observedUntil := t.now
+	for !t.controlPlane.apiLost && t.mayPreemptLater() && !t.isPastSettleDeadline() {
+		if err := t.observeFurther(quietPeriod); err != nil {
+			return err
+		}
+		if t.mayPreemptLater() || len(t.preemptedSince(observedUntil)) == 0 {
+			continue
+		}
+		if err := t.observeFurther(preemptionMargin); err != nil {
+			return err
+		}
+	}
+	if t.now == observedUntil || len(t.preemptedSince(observedUntil)) == 0 {
+		return nil
+	}
+	for _, later := range t.DegradedWorkloads() {
+		later.ObservedFor = math.Ceil((t.now - scenario.DumpScenarioFaultTime).Seconds())
+		i := slices.IndexFunc(r.Workloads, func(w DegradedWorkload) bool { return w.Name == later.Name })
+		if i < 0 {
+			r.Workloads = append(r.Workloads, later)
+		} else if later.hasNewHarmSince(&r.Workloads[i]) {
+			r.Workloads[i] = later
+		}
+	}
+	SortWorkloadsWorstFirst(r.Workloads)
+	return nil
+}
+
+// observeFurther continues the run for the given duration.
+func (t *Tracker) observeFurther(d time.Duration) error {
+	return t.observe(t.now+d-scenario.DumpScenarioFaultTime, func() bool { return false })
+}
+
+// mayPreemptLater reports whether some pod has yet to be placed that has a higher priority than one on a surviving node. Such a pod is
+// waiting for its eviction from a lost node, for its first scheduling attempt, or for its victims to end.
+func (t *Tracker) mayPreemptLater() bool {
+	lowestRunning, highestWaiting := int32(math.MaxInt32), int32(math.MinInt32)
+	for _, pod := range t.livePods() {
+		switch {
+		case t.machinePoweredOn[pod.Spec.NodeName]:
+			lowestRunning = min(lowestRunning, fwk.PodPriority(pod))
+		case t.awaitsPlacement(pod) && ptr.Deref(pod.Spec.PreemptionPolicy, "") != corev1.PreemptNever:
+			highestWaiting = max(highestWaiting, fwk.PodPriority(pod))
+		}
+	}
+	return highestWaiting > lowestRunning
+}
+
+// awaitsPlacement reports whether the scheduler is still going to look for a node for a pod, or for its replacement. The pod must not be on
+// a surviving node.
+func (t *Tracker) awaitsPlacement(pod *corev1.Pod) bool {
+	switch {
+	case isPerNodePod(pod) || pod.DeletionTimestamp != nil:
+		return false
+	case pod.Spec.NodeName == "":
+		return pod.Status.NominatedNodeName != "" || len(pod.Status.Conditions) == 0 && usesDefaultScheduler(pod)
+	}
+	_, isAwaited := awaitedToleration(pod)
+	return isAwaited && !t.isStandalone(pod) && !t.isPinnedReplacement(pod)
+}
+
+// preemptedSince returns the trace names of the pods that the scheduler has preempted since the given scenario time.
+func (t *Tracker) preemptedSince(since time.Duration) map[string]bool {
+	victims := map[string]bool{}
+	for _, e := range t.run.Kernel.Trace().SignificantEvents() {
+		if e.Reason == "Preempted" && e.T.Sub(t.run.Start) >= since {
+			victims[e.Object] = true
+		}
+	}
+	return victims
+}
+
+// hasNewHarmSince reports whether a workload has lost further pods or gone down again since an earlier result of the same run. An outage
+// that merely continues does not count.
+func (w *DegradedWorkload) hasNewHarmSince(earlier *DegradedWorkload) bool {
+	return w.Lowest < earlier.Lowest || w.State.severity() > earlier.State.severity() ||
+		earlier.Recovers && w.Below > earlier.Below || !earlier.StillDown && w.Down > earlier.Down
+}
+
+// isPastSettleDeadline reports whether the cluster has had enough time to replace all pods that it ever will. The deadline moves with each
+// lost node that gets its NoExecute taint, so it follows whichever eviction rate is in effect.
+func (t *Tracker) isPastSettleDeadline() bool {
+	// A ReplicaSet whose pods were rejected backs off for up to this long.
+	const maxReplicaSetBackoff = 1000 * time.Second
+	kernel := t.run.Kernel
+	sinceLastTaint := t.run.Now() - scenario.DumpScenarioFaultTime
+	for _, node := range listObjects[*corev1.Node](t.clusterState, api.Nodes) {
+		if taint := unreachableTaint(node, corev1.TaintEffectNoExecute); taint != nil && taint.TimeAdded != nil {
+			sinceLastTaint = min(sinceLastTaint, kernel.WallClockTime(kernel.Now()).Sub(taint.TimeAdded.Time))
+		}
+	}
+	// A heuristic: wait for at least twice the default toleration, as a safety margin.
+	longestToleration := int64(2 * defaultTolerationSeconds)
+	var longestStart time.Duration
+	for _, pod := range t.podsAtStart { // any order: only the maximums are kept
+		if seconds, isAwaited := awaitedToleration(pod); isAwaited {
+			longestToleration = max(longestToleration, seconds)
+		}
+		longestStart = max(longestStart, longestProbeDelay(pod))
+	}
+	return sinceLastTaint >= time.Duration(longestToleration)*time.Second+maxReplicaSetBackoff+longestStart || t.run.Ended()
+}
+
+// LatePreemptions returns the workloads that became worse after the time for which the loss was observed, because replacements
+// preempted pods. observedFor is how long after the loss their figures were taken. Both results are zero if there are no such workloads.
+func (r *DisruptionResult) LatePreemptions() (workloads []string, observedFor time.Duration) {
+	for _, w := range r.Workloads {
+		if w.ObservedFor > 0 {
+			workloads = append(workloads, w.Name)
+			observedFor = max(observedFor, time.Duration(w.ObservedFor)*time.Second)
+		}
+	}
+	return workloads, observedFor
+}
