@@ -42,7 +42,7 @@ EvictionScheduled:
   tone: loss
   said: "to be deleted in $wait unless $related returns first: it tolerates the taint $taint for that long"
 EvictionScheduled/OtherTaint: {said: "to be deleted in $wait unless $related loses the taint $taint first: it tolerates it for that long"}
-DeletionByPodGC: {rank: applications, next: "is deleted: {its node no longer exists|their nodes no longer exist}"}
+DeletionByPodGC: {rank: applications, next: is deleted by the pod garbage collector}
 FullDisruption: {rank: cluster, next: "stop: all nodes are NotReady"}
 FullDisruptionEnded: {}
 ZoneStateChanged: {}

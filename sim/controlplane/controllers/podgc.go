@@ -87,7 +87,7 @@ func (gcc *podGC) gcTerminated(p *sim.Proc) {
 	for i := 0; i < len(ended)-threshold; i++ {
 		gcc.setTraceCause(ended[i])
 		gcc.markFailedAndDelete(p, ended[i], "",
-			"it had terminated, and there were too many such pods (terminated-pod-gc-threshold)")
+			"there were too many terminated pods (terminated-pod-gc-threshold)")
 	}
 }
 
@@ -104,7 +104,7 @@ func (gcc *podGC) gcTerminating(p *sim.Proc) {
 		for _, pod := range gcc.podsByNode.Get(node.Name) {
 			if pod.DeletionTimestamp != nil {
 				gcc.kernel.SetCause(gcc.lastTaintWrite(node))
-				gcc.markFailedAndDelete(p, pod, "", fmt.Sprintf("it was terminating on %s, which is out of service", node.Name))
+				gcc.markFailedAndDelete(p, pod, "", fmt.Sprintf("terminating on %s, which is out of service", node.Name))
 			}
 		}
 	}
@@ -141,7 +141,7 @@ func (gcc *podGC) gcOrphaned(p *sim.Proc) {
 		for _, pod := range gcc.podsByNode.Get(name) {
 			gcc.kernel.SetCause(gcc.nodeDeletionEvent(name, pod))
 			gcc.markFailedAndDelete(p, pod, "PodGC: node no longer exists",
-				fmt.Sprintf("its node %s no longer exists, and was missing for %s", name, formatSeconds(missingNodeGracePeriod)))
+				fmt.Sprintf("node %s no longer exists, and was missing for %s", name, formatSeconds(missingNodeGracePeriod)))
 		}
 	}
 }
@@ -161,7 +161,7 @@ func (gcc *podGC) gcOrphanedLegacy(p *sim.Proc, missing []string) {
 		}
 		for _, pod := range gcc.podsByNode.Get(name) {
 			gcc.kernel.SetCause(gcc.nodeDeletionEvent(name, pod))
-			gcc.markFailedAndDelete(p, pod, "", fmt.Sprintf("its node %s no longer exists", name))
+			gcc.markFailedAndDelete(p, pod, "", fmt.Sprintf("node %s no longer exists", name))
 		}
 	}
 }
@@ -197,7 +197,7 @@ func (gcc *podGC) gcUnscheduledTerminating(p *sim.Proc) {
 	}
 	for _, pod := range found {
 		gcc.setTraceCause(pod)
-		gcc.markFailedAndDelete(p, pod, "", "it was terminating and had never been scheduled")
+		gcc.markFailedAndDelete(p, pod, "", "terminating, and never scheduled")
 	}
 }
 
