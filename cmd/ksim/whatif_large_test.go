@@ -34,6 +34,7 @@ func TestChangeIsCheckedOnANodeThatALargeClusterWouldSkip(t *testing.T) {
 	printed := runKsim(t, cli.ExitFailed, "whatif", "-f", "cluster.yaml", "--change", "pdb.yaml", "--for", "10s")
 	assert.Contains(t, printed, "block the drain of node a999")
 	assert.Contains(t, printed, "not tried, as the cluster is large")
+	assert.Regexp(t, `nodes\s+were\s+not\s+tried\.`, printed)
 }
 
 func TestChangeIsNotHiddenByTheEvictionQueueOfALargeZone(t *testing.T) {
@@ -53,6 +54,6 @@ func TestChangeIsNotHiddenByTheEvictionQueueOfALargeZone(t *testing.T) {
 
 	printed := runKsim(t, cli.ExitFailed, append(command, "after.yaml")...)
 	assert.Contains(t, printed, "the change makes 8 workloads worse")
-	assert.Regexp(t, `wait\s+for\s+eviction`, printed)
+	assert.Regexp(t, `wait\s+in\s+line\s+for\s+eviction,\s+this\s+change`, printed)
 	runKsim(t, cli.ExitOK, append(command, "image.yaml")...)
 }

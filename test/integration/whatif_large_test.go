@@ -14,23 +14,25 @@ import (
 )
 
 func TestUntriedNodesAreChosenByTheRisksThatNoOtherNodeShows(t *testing.T) {
+	down := func(workload string) whatif.Risk { return whatif.Risk{Workload: workload, Kind: whatif.RiskOutage} }
+	delay := whatif.Risk{Workload: "db", Kind: whatif.RiskDelayedDrain, PDB: "all"}
 	risks := whatif.WorkloadsAtRisk{
-		"tried":    {Blocking: []string{"db"}},
-		"same":     {Blocking: []string{"db"}},
+		"tried":    {Risks: []whatif.Risk{delay}},
+		"same":     {Risks: []whatif.Risk{delay}},
 		"harmless": {MayPreempt: true},
-		"quorum":   {Down: []string{"db"}},
-		"two":      {Down: []string{"billing", "mail"}},
-		"wiki":     {Down: []string{"wiki"}},
+		"primary":  {Risks: []whatif.Risk{{Workload: "db", Kind: whatif.RiskBlockedDrain, PDB: "primary"}}},
+		"two":      {Risks: []whatif.Risk{down("billing"), down("mail")}},
+		"wiki":     {Risks: []whatif.Risk{down("wiki")}},
 	}
 	weak, err := whatif.FindWeakNodes(copyOfText(t, "", fourCoreNodes()), &whatif.Baseline{}, "", nil,
 		func(int, func(int) (*whatif.WorkloadsAtRisk, error)) ([]*whatif.WorkloadsAtRisk, error) {
 			return []*whatif.WorkloadsAtRisk{&risks}, nil
 		})
 	require.NoError(t, err)
-	untried := []string{"node/same", "node/harmless", "node/quorum", "node/two", "node/wiki"}
+	untried := []string{"node/same", "node/harmless", "node/primary", "node/two", "node/wiki"}
 
 	chosen, stillAtRisk := weak.ChooseAmongUntried(untried, func(string) bool { return false }, 10)
-	assert.Equal(t, []string{"node/two", "node/quorum", "node/wiki"}, chosen)
+	assert.Equal(t, []string{"node/two", "node/primary", "node/wiki"}, chosen)
 	assert.Empty(t, stillAtRisk)
 
 	chosen, stillAtRisk = weak.ChooseAmongUntried(untried, func(workload string) bool { return workload == "wiki" }, 1)

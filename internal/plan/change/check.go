@@ -285,7 +285,7 @@ func (c *checker) regressionsHiddenByEvictionQueue(found []regression) ([]regres
 		queue := was.caseResult.EvictionOrder
 		isTouched := c.manifests.changedObject(key.workload) != nil || slices.ContainsFunc(is.Needs, c.manifests.changesWorkloadOrPDB)
 		if isTouched && (queue.Incomplete || queue.Spread > maxHarmlessQueueSeconds) {
-			suspects = append(suspects, regression{exposureKey: key, rule: LongerOutage, exposure: exposure{outages: []outage{is}}, isHiddenByQueue: true})
+			suspects = append(suspects, regression{exposureKey: key, rule: LongerOutage, exposure: exposure{outages: []outage{is}}})
 		}
 	}
 	before, after, err := c.exposuresWhenEvictedAtOnce(suspects)
@@ -295,7 +295,8 @@ func (c *checker) regressionsHiddenByEvictionQueue(found []regression) ([]regres
 	var confirmed []regression
 	for _, r := range suspects {
 		r.before = before[r.exposureKey].worstOutage()
-		if after[r.exposureKey].worstOutage().isWorseThan(r.before) {
+		r.withoutQueue = new(after[r.exposureKey].worstOutage())
+		if r.before.Down > 0 && !r.before.StillDown && r.withoutQueue.isWorseThan(r.before) {
 			confirmed = append(confirmed, r)
 		}
 	}

@@ -24,6 +24,7 @@ func (c *checker) result(found []regression) *Result {
 		IsChange:              c.hasOriginalCluster(),
 		ExaminedWorkloadCount: c.report.ExaminedWorkloadCount,
 		Cases:                 len(c.report.Cases),
+		UntriedNodeCount:      len(c.report.Untried.Nodes),
 		Findings:              []Finding{},
 		NotExamined:           c.notExamined(),
 		Automation:            c.report.Automation,
@@ -169,7 +170,7 @@ func (c *checker) caseFindings(found []regression) []Finding {
 			continue
 		}
 		if compareOutages(r.worstOutage(), merged[i].worstOutage()) > 0 {
-			merged[i].before, merged[i].isHiddenByQueue = r.before, r.isHiddenByQueue
+			merged[i].before, merged[i].withoutQueue = r.before, r.withoutQueue
 		}
 		merged[i].outages = slices.Concat(merged[i].outages, r.outages)
 	}
@@ -181,6 +182,11 @@ func (c *checker) caseFindings(found []regression) []Finding {
 			Command: r.worstCase().ReplayCommandFor(r.workload)}
 		if r.rule == BlockedDrain {
 			f.Command = r.worstCase().DrainReplayCommandFor(r.workload)
+		}
+		if r.withoutQueue != nil {
+			for _, setting := range whatif.EvictAtOnceSettings() {
+				f.Command += " --set " + setting.Name + "=" + setting.Value
+			}
 		}
 		for _, e := range r.disruptions() {
 			f.Cases = append(f.Cases, e.Action+"="+e.Target)

@@ -156,6 +156,9 @@ func (o outage) isWorseThan(before outage) bool {
 	if o.StillDown != before.StillDown {
 		return o.StillDown
 	}
+	if o.StillDown && o.ObservedFor != before.ObservedFor { // Neither has ended, and the runs differ in length.
+		return false
+	}
 	return o.Down > before.Down+maxOutageGrowthSeconds
 }
 
@@ -165,8 +168,9 @@ type regression struct {
 	rule     Rule
 	exposure        // only the outages and blocked evictions that are worse than before the change
 	before   outage // the worst outage before the change; zero if there was none
-	// isHiddenByQueue is set if the outages are only seen to be worse when all lost nodes are evicted at once. before is from such a run.
-	isHiddenByQueue bool
+	// withoutQueue is set if the outages are only seen to be worse when all lost nodes are evicted at once. It is the worst outage in such
+	// a run after the change, and before is from such a run, too.
+	withoutQueue *outage
 }
 
 // worstCase returns the case with the worst outage or, for a BlockedDrain regression, the first drain that is blocked.

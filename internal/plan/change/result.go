@@ -18,6 +18,7 @@ type Result struct {
 	IsStrict              bool // if true, any input that ksim does not model fails the check
 	ExaminedWorkloadCount int  // the number of workloads that were examined
 	Cases                 int  // the number of losses and drains that were simulated
+	UntriedNodeCount      int  // the number of nodes that were left out because the cluster is large
 
 	Findings          []Finding
 	NotExamined       []NotExamined
@@ -158,7 +159,11 @@ func (r *Result) CoverageSentence() string {
 	if others := r.countNotExamined(func(w NotExamined) bool { return !w.IsFile }); others > 0 {
 		workloads = fmt.Sprintf("%d of %s", r.ExaminedWorkloadCount, english.Plural(r.ExaminedWorkloadCount+others, "workload", ""))
 	}
-	return fmt.Sprintf("Examined %s in %s.", workloads, english.Plural(r.Cases, "case", ""))
+	cases := english.Plural(r.Cases, "case", "")
+	if r.UntriedNodeCount > 0 {
+		cases += "; " + english.Plural(r.UntriedNodeCount, "node was", "nodes were") + " not tried"
+	}
+	return fmt.Sprintf("Examined %s in %s.", workloads, cases)
 }
 
 // Sentence says that the workload was not examined, and why.

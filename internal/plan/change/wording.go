@@ -23,9 +23,13 @@ func (c *checker) describe(r regression) string {
 	}
 	worst := r.worstOutage()
 	when := " when " + c.describeCasesWithReasons(r)
-	if r.isHiddenByQueue {
-		return fmt.Sprintf("This change lengthens the outage of %s, which used to end after %s plus its node's wait for eviction, and now "+
-			"outlasts the run%s", name, formatSeconds(r.before.Down), when)
+	if r.withoutQueue != nil {
+		after := formatSeconds(r.withoutQueue.Down)
+		if r.withoutQueue.StillDown {
+			after = "at least " + after
+		}
+		return fmt.Sprintf("Not counting the time in which lost nodes wait in line for eviction, this change lengthens the outage of %s "+
+			"from %s to %s when %s", name, formatSeconds(r.before.Down), after, describeCases(r.disruptions()))
 	}
 	if r.rule == LongerOutage && r.before.Down > 0 {
 		before := formatSeconds(r.before.Down)
@@ -128,7 +132,7 @@ func (c *checker) describeState(o outage) string {
 func (c *checker) describeOutageLength(r regression) string {
 	longest := r.longestOutageSeconds()
 	varies := slices.ContainsFunc(r.outages, func(o outage) bool { return o.Down < longest-maxOutageGrowthSeconds })
-	if c.lastsWholeRun(longest) {
+	if c.lastsWholeRun(longest) && r.worstOutage().ObservedFor == 0 {
 		longest = c.ObserveFor.Seconds()
 	}
 	switch outlastsRun := r.worstOutage().StillDown; {

@@ -9,7 +9,10 @@ undo() { # PATTERN... of tags; a command that fails stays in its file
   local pattern file line taken=/run/ksim/.$BASHPID status=0
   for pattern; do
     for file in /run/ksim/$pattern; do
-      mv "$file" "$taken" 2>/dev/null || continue # there is none, or another undo has just taken it
+      if ! mv "$file" "$taken" 2>/dev/null; then
+        if [ -e "$file" ]; then status=1; fi # otherwise there was none, or another undo has just taken it
+        continue
+      fi
       while IFS= read -r line; do
         bash -c "$line" </dev/null || { echo "$line" >>"$file"; status=1; }
       done <"$taken"

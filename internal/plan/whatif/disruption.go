@@ -145,6 +145,11 @@ type Disruption struct {
 	EvictAtOnce bool
 }
 
+// EvictAtOnceSettings returns the settings with which a scenario has the effect of Disruption.EvictAtOnce.
+func EvictAtOnceSettings() []scenario.Param {
+	return []scenario.Param{{Name: "node-eviction-rate", Value: "100"}, {Name: "secondary-node-eviction-rate", Value: "100"}}
+}
+
 // Simulate applies a disruption to a copy of the cluster and observes it for the given duration. progress is passed on
 // as runner.Options.Progress. An error means that the simulation could not be run.
 func Simulate(c *scenario.ClusterCopy, b *Baseline, e Disruption, observeFor time.Duration,
@@ -185,7 +190,7 @@ func (d Disruption) runUntilStart(c *scenario.ClusterCopy, b *Baseline, length t
 	set := []scenario.Param{{Name: d.Action, Value: d.Target}, {Name: "placeOnly", Value: d.PlaceOnFailingNodes},
 		{Name: "add", Value: d.AddNodes}, {Name: "for", Value: length.String()}}
 	if d.EvictAtOnce {
-		set = append(set, scenario.Param{Name: "node-eviction-rate", Value: "100"}, scenario.Param{Name: "secondary-node-eviction-rate", Value: "100"})
+		set = append(set, EvictAtOnceSettings()...)
 	}
 	s, err := c.Scenario(set...)
 	if err != nil {

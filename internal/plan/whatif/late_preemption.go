@@ -16,35 +16,36 @@ import (
 // longestLossRun is the length for which the scenario of a loss is set up, so that it can continue until the evictions have ended.
 const longestLossRun = scenario.MaxDuration - time.Hour
 
-// preemptionMargin is how long a run continues after the last pod that could preempt others has been placed. A heuristic: long enough
-// for its victims to end, with the default grace period of 30 s, and for their replacements to start.
-const preemptionMargin = time.Minute
-
 // addLatePreemptions continues a loss beyond the time for which it was observed, while pods that may preempt others are still waiting for
-// their eviction. In a large zone that takes much longer than the default observation. Workloads that become worse in that time get their
-// entries in r from the longer run; all other entries stay as they are.
+// their eviction. In a large zone that takes much longer than the default observation. It then waits until the victims have recovered or
+// found no room. The victims, and the workloads that need them, get their entries in r from the longer run if they have become worse.
+// All other entries stay as they are, because the baseline does not cover that time.
 func (t *Tracker) addLatePreemptions(r *DisruptionResult) error {
 	observedUntil := t.now
-	for !t.controlPlane.apiLost && t.mayPreemptLater() && !t.isPastSettleDeadline() {
-		if err := t.observeFurther(quietPeriod); err != nil {
+	var victims []string
+	for !t.controlPlane.apiLost && (t.mayPreemptLater() || t.hasPodInTransition(victims)) && !t.isPastSettleDeadline() {
+		if err := t.observe(t.now+quietPeriod-scenario.DumpScenarioFaultTime, func() bool { return false }); err != nil {
 			return err
 		}
-		if t.mayPreemptLater() || len(t.preemptedSince(observedUntil)) == 0 {
-			continue
-		}
-		if err := t.observeFurther(preemptionMargin); err != nil {
-			return err
+		for pod := range t.preemptedSince(observedUntil) { // any order: victims is used as a set
+			if w := t.workloadByPodTraceName[pod]; w != nil {
+				victims = appendMissing(victims, w.Name)
+			}
 		}
 	}
-	if t.now == observedUntil || len(t.preemptedSince(observedUntil)) == 0 {
+	if victims == nil {
 		return nil
 	}
-	for _, later := range t.DegradedWorkloads() {
+	longer := &DisruptionResult{Workloads: t.DegradedWorkloads()}
+	concerned := longer.withDependents(victims)
+	for _, later := range longer.Workloads {
 		later.ObservedFor = math.Ceil((t.now - scenario.DumpScenarioFaultTime).Seconds())
 		i := slices.IndexFunc(r.Workloads, func(w DegradedWorkload) bool { return w.Name == later.Name })
-		if i < 0 {
+		switch {
+		case !slices.Contains(concerned, later.Name):
+		case i < 0:
 			r.Workloads = append(r.Workloads, later)
-		} else if later.hasNewHarmSince(&r.Workloads[i]) {
+		case later.hasNewHarmSince(&r.Workloads[i]):
 			r.Workloads[i] = later
 		}
 	}
@@ -52,9 +53,13 @@ func (t *Tracker) addLatePreemptions(r *DisruptionResult) error {
 	return nil
 }
 
-// observeFurther continues the run for the given duration.
-func (t *Tracker) observeFurther(d time.Duration) error {
-	return t.observe(t.now+d-scenario.DumpScenarioFaultTime, func() bool { return false })
+// hasPodInTransition reports whether one of the workloads has a pod that is starting or ending on a surviving node, or that the scheduler
+// has not looked at yet.
+func (t *Tracker) hasPodInTransition(workloads []string) bool {
+	return len(workloads) > 0 && slices.ContainsFunc(t.livePods(), func(pod *corev1.Pod) bool {
+		isInTransition := t.machinePoweredOn[pod.Spec.NodeName] && !isServing(pod) || pod.Spec.NodeName == "" && t.awaitsPlacement(pod)
+		return isInTransition && slices.Contains(workloads, t.workloadOf(pod))
+	})
 }
 
 // mayPreemptLater reports whether some pod has yet to be placed that has a higher priority than one on a surviving node. Such a pod is

@@ -17,17 +17,18 @@ import (
 // Tracker follows the examined workloads and the control plane during a run, and measures how long each is down.
 type Tracker struct {
 	*controllerIndex
-	run                  *runner.ScenarioRun
-	baseline             *Baseline
-	workloads            []*workloadStats // sorted by name
-	byName, byController map[string]*workloadStats
-	workloadByServingPod map[types.UID]*workloadStats // the workload of each pod that currently counts as serving
-	lastServingUID       map[api.Key]types.UID        // the pod that most recently served under each name
-	podsAtStart          map[types.UID]*corev1.Pod
-	machinePoweredOn     map[string]bool
-	unreachableMachines  []string // machines that count as powered off
-	controlPlane         controlPlaneStats
-	untriedPlacements    []untriedPlacement // pod placements that this run did not try, and that may be worse for a workload
+	run                    *runner.ScenarioRun
+	baseline               *Baseline
+	workloads              []*workloadStats // sorted by name
+	byName, byController   map[string]*workloadStats
+	workloadByServingPod   map[types.UID]*workloadStats // the workload of each pod that currently counts as serving
+	lastServingUID         map[api.Key]types.UID        // the pod that most recently served under each name
+	workloadByPodTraceName map[string]*workloadStats    // the workload of each pod that has served at any time
+	podsAtStart            map[types.UID]*corev1.Pod
+	machinePoweredOn       map[string]bool
+	unreachableMachines    []string // machines that count as powered off
+	controlPlane           controlPlaneStats
+	untriedPlacements      []untriedPlacement // pod placements that this run did not try, and that may be worse for a workload
 
 	podChangeCursor    uint64               // how far the history of pod changes has been processed
 	lastChangeCounters truth.ChangeCounters // the cluster's change counters at the last update that found a change
@@ -57,7 +58,7 @@ func NewTracker(r *runner.ScenarioRun, b *Baseline) *Tracker {
 	state := r.Cluster.World()
 	t := &Tracker{controllerIndex: newControllerIndex(state), run: r, baseline: b, byName: map[string]*workloadStats{},
 		byController: map[string]*workloadStats{}, podsAtStart: map[types.UID]*corev1.Pod{}, machinePoweredOn: map[string]bool{},
-		lastServingUID:     map[api.Key]types.UID{},
+		lastServingUID: map[api.Key]types.UID{}, workloadByPodTraceName: map[string]*workloadStats{},
 		lastChangeCounters: *state.ChangeCounters(), now: r.Now(), countedUntil: r.Now(), lastPodChange: r.Now()}
 	for i := range b.Workloads {
 		w := &workloadStats{Workload: &b.Workloads[i]}
@@ -209,6 +210,7 @@ func (t *Tracker) countIfServing(pod *corev1.Pod) {
 		w.readyPods++
 		t.workloadByServingPod[pod.UID] = w
 		t.lastServingUID[api.KeyOf(pod)] = pod.UID
+		t.workloadByPodTraceName[api.TraceObjectName(pod)] = w
 	}
 }
 
@@ -367,11 +369,11 @@ func (t *Tracker) workloadOf(pod *corev1.Pod) string {
 	return t.baseline.workloadOf(t.controllerOf(pod))
 }
 
-// appendMissing appends the names that the list does not contain yet.
-func appendMissing(list []string, names ...string) []string {
-	for _, name := range names {
-		if !slices.Contains(list, name) {
-			list = append(list, name)
+// appendMissing appends the elements that the list does not contain yet.
+func appendMissing[T comparable](list []T, elements ...T) []T {
+	for _, element := range elements {
+		if !slices.Contains(list, element) {
+			list = append(list, element)
 		}
 	}
 	return list

@@ -28,14 +28,31 @@ type WeakNodes struct {
 // FindWeakNodes.
 type WorkloadsAtRisk map[string]NodeRisks
 
-// NodeRisks lists the workloads that the loss or drain of one node puts at risk.
+// NodeRisks says what the loss or drain of one node puts at risk.
 type NodeRisks struct {
-	Down           []string // those that go down without the node, or without their pods on it
-	Blocking       []string // those that may block or delay its drain
-	OtherPlacement []string // those that could have had pods on the node, with another placement
+	Risks          []Risk
+	OtherPlacement []string // the workloads that could have had pods on the node, with another placement
 	// MayPreempt is true if the replacements of the node's pods may preempt others, which can harm any workload.
 	MayPreempt bool
 }
+
+// Risk is one way in which the loss or drain of a node can go wrong for a workload.
+type Risk struct {
+	Workload string
+	Kind     RiskKind
+	PDB      string // the name of the PodDisruptionBudget that holds up the drain, if one does
+}
+
+// RiskKind says what can go wrong.
+type RiskKind int
+
+// The kinds of Risk.
+const (
+	RiskOutage          RiskKind = iota // the workload goes down without the node, or without its pods on it
+	RiskBlockedDrain                    // a PDB allows no eviction, or overlaps with another one
+	RiskDelayedDrain                    // a PDB does not let all pods go at once, so the drain depends on their replacements
+	RiskSlowTermination                 // the drain may have to wait long for a pod that it has evicted
+)
 
 // FindWeakNodes starts the cluster once for each zone, with the worst-case pod placement for that zone, and inspects where the pods
 // are. It injects no fault. The caller supplies runAll, which must call place for every index below n, possibly in parallel, and return
@@ -104,40 +121,29 @@ func (w *WeakNodes) CanHarm(e Disruption, workload string) bool {
 // workloadsHarmedBy returns the workloads that a disruption may harm. known is false if it may harm any.
 func (w *WeakNodes) workloadsHarmedBy(e Disruption) (workloads []string, known bool) {
 	risks, known := w.risksByNode[strings.TrimPrefix(e.Target, "node/")]
-	return slices.Concat(risks.Down, risks.Blocking, risks.OtherPlacement), known && !risks.MayPreempt
-}
-
-// risk is one way in which a node can harm a workload.
-type risk struct {
-	workload    string
-	blocksDrain bool // if false, the workload goes down
+	for _, r := range risks.Risks {
+		workloads = append(workloads, r.Workload)
+	}
+	return append(workloads, risks.OtherPlacement...), known && !risks.MayPreempt
 }
 
 // risksOf returns the risks of a worker, which is given as NAME or node/NAME.
-func (w *WeakNodes) risksOf(node string) []risk {
-	var all []risk
-	risks := w.risksByNode[strings.TrimPrefix(node, "node/")]
-	for _, workload := range risks.Down {
-		all = append(all, risk{workload: workload})
-	}
-	for _, workload := range risks.Blocking {
-		all = append(all, risk{workload: workload, blocksDrain: true})
-	}
-	return all
+func (w *WeakNodes) risksOf(node string) []Risk {
+	return w.risksByNode[strings.TrimPrefix(node, "node/")].Risks
 }
 
-// ChooseAmongUntried returns those of the untried workers, each given as node/NAME, that must be simulated to show a risk that no other
-// simulated worker shows. It always chooses the workers that it takes for the workloads for which needsVerdict is true, and up to most
-// workers for the other workloads. stillAtRisk lists the workloads whose risks remain untried because of that limit.
+// ChooseAmongUntried returns those of the untried workers, each given as node/NAME, that have a Risk which no other
+// simulated worker has. If needsVerdict is true for a workload, all its risks are covered. For the other workloads it chooses no more than
+// most workers, and stillAtRisk lists the workloads whose risks remain untried because of that limit.
 func (w *WeakNodes) ChooseAmongUntried(untried []string, needsVerdict func(workload string) bool, most int) (chosen, stillAtRisk []string) {
-	isShown := map[risk]bool{}
+	isShown := map[Risk]bool{}
 	markAsShown := func(node string) {
 		for _, r := range w.risksOf(node) {
 			isShown[r] = true
 		}
 	}
-	newRisksOf := func(node string) []risk {
-		return slices.DeleteFunc(w.risksOf(node), func(r risk) bool { return isShown[r] })
+	newRisksOf := func(node string) []Risk {
+		return slices.DeleteFunc(slices.Clone(w.risksOf(node)), func(r Risk) bool { return isShown[r] })
 	}
 	for node := range w.risksByNode { // any order: this only fills a set
 		if !slices.Contains(untried, "node/"+node) {
@@ -147,7 +153,7 @@ func (w *WeakNodes) ChooseAmongUntried(untried []string, needsVerdict func(workl
 	riskiestFirst := slices.Clone(untried)
 	slices.SortStableFunc(riskiestFirst, func(a, b string) int { return len(newRisksOf(b)) - len(newRisksOf(a)) })
 	for _, node := range riskiestFirst {
-		if slices.ContainsFunc(newRisksOf(node), func(r risk) bool { return needsVerdict(r.workload) }) {
+		if slices.ContainsFunc(newRisksOf(node), func(r Risk) bool { return needsVerdict(r.Workload) }) {
 			chosen = append(chosen, node)
 			markAsShown(node)
 		}
@@ -159,7 +165,7 @@ func (w *WeakNodes) ChooseAmongUntried(untried []string, needsVerdict func(workl
 			markAsShown(node)
 		}
 		for _, r := range newRisksOf(node) {
-			stillAtRisk = appendMissing(stillAtRisk, r.workload)
+			stillAtRisk = appendMissing(stillAtRisk, r.Workload)
 		}
 	}
 	return chosen, stillAtRisk
@@ -179,13 +185,16 @@ func (t *Tracker) workloadsAtRisk(nodes []string) WorkloadsAtRisk {
 	atRisk := WorkloadsAtRisk{}
 	for _, node := range nodes {
 		pods := podsByNode[node]
-		risks := NodeRisks{Down: t.workloadsDownWithout(pods), Blocking: t.workloadsThatMayBlock(pods), MayPreempt: slices.ContainsFunc(pods, mayPreempt)}
+		risks := NodeRisks{Risks: t.drainRisks(pods), MayPreempt: slices.ContainsFunc(pods, mayPreempt)}
+		for _, workload := range t.workloadsDownWithout(pods) {
+			risks.Risks = append(risks.Risks, Risk{Workload: workload, Kind: RiskOutage})
+		}
 		for _, placement := range t.untriedPlacements {
 			risks.OtherPlacement = appendMissing(risks.OtherPlacement, placement.workload)
 		}
 		for _, w := range t.workloads {
 			if slices.ContainsFunc(w.Needs, func(need Dependency) bool { return need.Name == nodeDependencyPrefix+node || need.namesAnyOf(pods) }) {
-				risks.Down = appendMissing(risks.Down, w.Name)
+				risks.Risks = appendMissing(risks.Risks, Risk{Workload: w.Name, Kind: RiskOutage})
 			}
 		}
 		atRisk[node] = risks
@@ -219,13 +228,12 @@ func mayTerminateSlowly(pod *corev1.Pod) bool {
 	return api.ForeignFinalizer(pod.Finalizers) != "" || hasPreStop && ptr.Deref(pod.Spec.TerminationGracePeriodSeconds, 0) > 60
 }
 
-// workloadsThatMayBlock returns the workloads whose PodDisruptionBudgets do not let all of the given pods be evicted at once, and
-// those with a pod among them that may terminate slowly.
-func (t *Tracker) workloadsThatMayBlock(pods []*corev1.Pod) []string {
-	var names []string
+// drainRisks returns what may block or delay the eviction of the given pods, which are those of one node.
+func (t *Tracker) drainRisks(pods []*corev1.Pod) []Risk {
+	var risks []Risk
 	for _, pod := range pods {
 		if !isPerNodePod(pod) && mayTerminateSlowly(pod) {
-			names = appendMissing(names, t.workloadOf(pod))
+			risks = appendMissing(risks, Risk{Workload: t.workloadOf(pod), Kind: RiskSlowTermination})
 		}
 	}
 	hasBudget := map[*corev1.Pod]bool{}
@@ -234,11 +242,13 @@ func (t *Tracker) workloadsThatMayBlock(pods []*corev1.Pod) []string {
 			return isPerNodePod(pod) || pod.Namespace != budget.Namespace || !pdbSelects(budget, pod)
 		})
 		for _, pod := range selected {
-			if hasBudget[pod] || len(selected) > int(budget.Status.DisruptionsAllowed) {
-				names = appendMissing(names, t.workloadOf(pod))
+			if allowed := int(budget.Status.DisruptionsAllowed); hasBudget[pod] || allowed == 0 {
+				risks = appendMissing(risks, Risk{Workload: t.workloadOf(pod), Kind: RiskBlockedDrain, PDB: budget.Name})
+			} else if len(selected) > allowed {
+				risks = appendMissing(risks, Risk{Workload: t.workloadOf(pod), Kind: RiskDelayedDrain, PDB: budget.Name})
 			}
 			hasBudget[pod] = true
 		}
 	}
-	return names
+	return risks
 }

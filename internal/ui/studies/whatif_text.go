@@ -47,13 +47,14 @@ type whatifText struct {
 	Missing                         []*problemsByCause // why pods are still missing at the end, with the affected workloads and cases
 
 	// Results of node and zone failures.
-	Losses       []*whatif.DisruptionResult
-	Harmless     []string // names of the cases that affect no workload
-	Pairs        []*whatif.DisruptionResult
-	WithoutAPI   []*whatif.DisruptionResult
-	Budgets      []*problemsByCause // PDBs that block drains; each entry's Cases lists the nodes that cannot be drained
-	Drains, Free int                // number of drains tried, and how many of them ended
-	Capacity     capacityReport
+	HasLongerRuns bool // the figures of some workloads cover more than --for
+	Losses        []*whatif.DisruptionResult
+	Harmless      []string // names of the cases that affect no workload
+	Pairs         []*whatif.DisruptionResult
+	WithoutAPI    []*whatif.DisruptionResult
+	Budgets       []*problemsByCause // PDBs that block drains; each entry's Cases lists the nodes that cannot be drained
+	Drains, Free  int                // number of drains tried, and how many of them ended
+	Capacity      capacityReport
 
 	// Results of upgrading all nodes.
 	Gone       []string // workloads that are down for a time
@@ -220,6 +221,7 @@ func (t *whatifText) addLossResults() {
 			t.Losses = append(t.Losses, c)
 		}
 	}
+	t.HasLongerRuns = describeLatePreemptions(t.Report) != nil
 	t.addMissingPodReasons(t.Cases)
 	t.addCapacitySection()
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"ksim/internal/plan/whatif"
 	"ksim/internal/report/layout"
@@ -69,21 +70,28 @@ func describeLosses(r *whatif.Report) []string {
 	return slices.Concat(describeOutages(&r.Baseline, single, "losses"), describeOutages(&r.Baseline, combined, "combined losses"))
 }
 
-// describeLatePreemptions names the worst case in which workloads become worse after the time for which losses are observed. It
-// returns nil if there is none.
+// describeLatePreemptions names the cases and workloads whose figures cover more than the time for which losses are observed. It returns
+// nil if there are none.
 func describeLatePreemptions(r *whatif.Report) []string {
+	var cases, names []string
+	var longest time.Duration
 	for _, c := range r.Cases {
 		workloads, observedFor := c.LatePreemptions()
-		var names []string
+		longest = max(longest, observedFor)
 		for _, name := range workloads {
-			names = append(names, r.DisplayName(name))
-		}
-		if names != nil {
-			return []string{fmt.Sprintf("Without %s, pods are preempted after the usual end of the run, so the figures of %s cover %s.",
-				c.Name(), layout.JoinTruncatedList(names, 3), story.FormatDuration(observedFor))}
+			cases = appendUnique(cases, c.Name())
+			names = appendUnique(names, r.DisplayName(name))
 		}
 	}
-	return nil
+	if names == nil {
+		return nil
+	}
+	length := story.FormatDuration(longest)
+	if len(cases) > 1 {
+		length = "up to " + length
+	}
+	return []string{fmt.Sprintf("Pods are preempted after the usual end of the run (%s), so the figures of %s cover %s there.",
+		layout.JoinTruncatedList(cases, 3), layout.JoinTruncatedList(names, 3), length)}
 }
 
 // withoutEffectsOfSingleLosses returns the result of losing several nodes or zones at once, without the workloads that are
