@@ -57,3 +57,23 @@ func TestChangeIsNotHiddenByTheEvictionQueueOfALargeZone(t *testing.T) {
 	assert.Regexp(t, `wait\s+in\s+line\s+for\s+eviction,\s+this\s+change`, printed)
 	runKsim(t, cli.ExitOK, append(command, "image.yaml")...)
 }
+
+func TestHealthyRolloutsAreAwaitedInLargeClustersAndForHours(t *testing.T) {
+	thorough.SkipUnlessFullSuite(t)
+	t.Chdir(t.TempDir())
+	readyAfter := func(manifest string, seconds int) string {
+		return strings.Replace(manifest, "resources: {}", fmt.Sprintf("readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: %d}", seconds), 1)
+	}
+	oneAtATime := func(manifest string) string {
+		return strings.Replace(manifest, "  replicas:", "  strategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}\n  replicas:", 1)
+	}
+	for _, c := range []struct{ nodes, manifest string }{
+		{"1x102", readyAfter(changeDeployment("web", 6, ""), 45)},
+		{"1x2", oneAtATime(readyAfter(changeDeployment("web", 8, ""), 540))},
+	} {
+		require.NoError(t, os.WriteFile("old.yaml", []byte(c.manifest), 0o644))
+		require.NoError(t, os.WriteFile("new.yaml", []byte(withNewImage(c.manifest)), 0o644))
+		printed := runKsim(t, cli.ExitOK, "run", "old.yaml", "new.yaml", "--set", "nodes="+c.nodes)
+		assert.NotContains(t, printed, "not up to date", c.nodes)
+	}
+}

@@ -64,7 +64,7 @@ func newMatrix(studies []*Study) *Comparison {
 	c.Preconditions = preconditions(studies)
 	c.Application = describeApplication(studies[0])
 	c.Legend = legend(c, studies[0])
-	c.Assumed = assumptions(studies[0])
+	c.Assumed = assumptions(studies)
 	c.NotModelled = notModelled(studies)
 	return c
 }

@@ -163,15 +163,23 @@ func legend(c *Comparison, s *Study) []Term {
 	return terms
 }
 
-func assumptions(s *Study) []string {
+func assumptions(studies []*Study) []string {
+	s := studies[0]
 	all := []string{
 		"A cell is the worst of its cases. The etcd leader, the active controller manager and scheduler, and as many pods as the " +
 			"scheduler allows are on what fails. Of cases that are alike, one is simulated, with one seed: other seeds change the " +
 			"seconds.",
 		fmt.Sprintf("Failures of several machines happen at the same moment. What has not recovered %.0f minutes later counts as "+
-			"lasting until the repair. A request fails after 2 s. Clients are outside the zones.", s.observationTime().Minutes()),
+			"lasting until the repair. A request fails after 2 s. Clients are outside the zones.", s.usualObservationTime().Minutes()),
 		"The seconds add up the periods in which some requests fail. The \"longest outage\" of a replay is the longest time between " +
 			"two successful requests, so it can be shorter or longer.",
+	}
+	for _, study := range studies {
+		if wait := study.evictionQueueTime(); wait > 0 {
+			all = append(all, fmt.Sprintf("In %s, failures are observed for %.0f minutes instead, because the nodes of a lost zone wait in line "+
+				"for their eviction. Their order is luck, so pods may be replaced up to %.0f s sooner or later than shown.",
+				study.topology.Name, study.observationTime().Minutes(), wait.Seconds()))
+		}
 	}
 	for _, note := range s.baseline().Assumed {
 		all = append(all, asSentence(note))

@@ -2,6 +2,7 @@ package matrix
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -274,26 +275,64 @@ func (s *Study) commandPrefix() string {
 	return command + formatSettings(slices.Concat(t.Overrides, s.commonParams()))
 }
 
-// How long a failure is observed. builtInObservationTime is the scenario's default. The user's workloads are observed for longer,
-// because a volume is not detached from a dead node until six minutes after its pod was evicted.
+// How long a failure is observed if the zones are small. builtInObservationTime is the scenario's default. The user's workloads are
+// observed for longer, because a volume is not detached from a dead node until six minutes after its pod was evicted.
 const (
 	builtInObservationTime   = 8 * time.Minute
 	workloadsObservationTime = 15 * time.Minute
 )
 
-func (s *Study) observationTime() time.Duration {
+func (s *Study) usualObservationTime() time.Duration {
 	if s.analysis.workloads == nil {
 		return builtInObservationTime
 	}
 	return workloadsObservationTime
 }
 
+// observationTime returns how long each failure is observed, in whole minutes.
+func (s *Study) observationTime() time.Duration {
+	return s.usualObservationTime() + time.Duration(math.Ceil(s.evictionQueueTime().Minutes()))*time.Minute
+}
+
+// evictionQueueTime returns how long the last node of the largest zone waits for its eviction when that zone is lost. It returns 0 if the
+// wait is so short that the usual observation times allow for it.
+func (s *Study) evictionQueueTime() time.Duration {
+	const (
+		defaultNodesPerSecond = 0.1 // the default of --node-eviction-rate
+		negligibleWait        = 45 * time.Second
+		longestWait           = 24 * time.Hour
+	)
+	if len(s.analysis.zones) < 2 {
+		return 0
+	}
+	nodesPerSecond := defaultNodesPerSecond
+	for _, flag := range s.topology.Spec.Flags["kube-controller-manager"] {
+		if rate, err := strconv.ParseFloat(flag.Value, 64); flag.Name == "node-eviction-rate" && err == nil && rate > 0 {
+			nodesPerSecond = rate
+		}
+	}
+	nodes := 0
+	for _, zone := range s.analysis.zones {
+		isNode := func(m spec.Machine) bool { return m.HasRole(spec.RoleWorker) || m.HasRole(spec.RoleControlPlane) }
+		nodes = max(nodes, len(filter(s.analysis.machinesOf(zone), isNode)))
+	}
+	wait := time.Duration(min(math.Round(float64(nodes-1)/nodesPerSecond), longestWait.Seconds())) * time.Second
+	if wait <= negligibleWait {
+		return 0
+	}
+	return wait
+}
+
 // commonParams returns the parameters that all runs of the study set.
 func (s *Study) commonParams() []scenario.Param {
+	var params []scenario.Param
 	if s.analysis.workloads == nil {
-		return s.topology.ApplicationParams()
+		params = s.topology.ApplicationParams()
 	}
-	return []scenario.Param{{Name: "for", Value: scenario.FormatDuration(workloadsObservationTime)}}
+	if length := s.observationTime(); length != builtInObservationTime {
+		params = append(params, scenario.Param{Name: "for", Value: scenario.FormatDuration(length)})
+	}
+	return params
 }
 
 func formatSettings(params []scenario.Param) string {

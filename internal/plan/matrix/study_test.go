@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -409,4 +410,20 @@ func TestFaultIsNotBlamedForRequestsThatFailedBeforeIt(t *testing.T) {
 	assert.Equal(t, "DOWN*", c.Rows[len(c.Rows)-1].Cells[0].Effects[0].Text)
 	assert.True(t, c.Rows[len(c.Rows)-1].Cells[0].Effects[1].FailsWithoutFault)
 	assert.False(t, c.Columns[0].API.Complete)
+}
+
+func TestFailuresAreObservedUntilTheLastNodeOfAZoneIsEvicted(t *testing.T) {
+	topology := func(workers int, flags string) *scenario.Topology {
+		return loadTopology(t, fmt.Sprintf("{ksim: 1, name: mine, cluster: {controlPlanes: 3, workers: %d, zones: [a, b, c], flags: {%s}}}", workers, flags))
+	}
+	assert.Equal(t, 8*time.Minute, NewStudy(topology(6, ""), nil).observationTime())
+	assert.Equal(t, 13*time.Minute, NewStudy(topology(90, ""), nil).observationTime())
+
+	// With one node in 200 s, the last of a zone's three nodes is tainted long after the usual eight minutes would have been enough.
+	slow := NewStudy(topology(6, "kube-controller-manager: {node-eviction-rate: 0.005}"), nil)
+	assert.Contains(t, slow.commandPrefix(), "--set for=15m")
+	for _, zone := range slow.analysis.zones[1:] { // The load balancer is in the first zone.
+		o := simulate(t, slow.runOf(slow.analysis.powerLoss(zone)))
+		assert.Equal(t, Interrupted, o.Impacts[Application].Outcome, zone)
+	}
 }

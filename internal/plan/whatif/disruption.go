@@ -18,6 +18,7 @@ package whatif
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -45,6 +46,8 @@ type DisruptionResult struct {
 	BlockedDrains []BlockedEviction  `json:"blockedDrains"`
 	// StillTerminating lists the evicted pods for which the drain was still waiting when the run ended.
 	StillTerminating []UnfinishedEviction `json:"stillTerminating"`
+	// DrainSeconds is how long the drain took, or 0 if it did not end in any run. It can exceed the time for which the workloads were observed.
+	DrainSeconds float64 `json:"drainTook,omitempty"`
 	// pods that are Ready in the real cluster but were not Ready in the simulated one before the disruption
 	UnexpectedlyNotReadyPods []MissingPod `json:"notReady,omitempty"`
 	Capacity                 *Capacity    `json:"capacity,omitempty"` // set only by MeasureCapacity
@@ -165,22 +168,48 @@ func Simulate(c *scenario.ClusterCopy, b *Baseline, e Disruption, observeFor tim
 	return result, e.rerunForAffinity(result, c, b, observeFor, progress)
 }
 
-// simulateOnce simulates a disruption a single time, without any Rerun.
+// maxDrainDuration is how long a drain that keeps making progress is followed. A heuristic: enough for a full node whose pods are replaced
+// one after another, in a minute each.
+const maxDrainDuration = 2 * time.Hour
+
+// simulateOnce simulates a disruption with one placement of the pods, that is, without any Rerun.
 func (d Disruption) simulateOnce(c *scenario.ClusterCopy, b *Baseline, observeFor time.Duration,
 	progress func(time.Duration) bool) (*DisruptionResult, error) {
+	result, isSlowDrain, err := d.simulateFor(c, b, observeFor, progress)
+	if err != nil || !isSlowDrain || observeFor >= maxDrainDuration {
+		return result, err
+	}
+	// kubectl would keep waiting, so a drain that is merely slow must not count as blocked. The figures of the workloads stay those of
+	// the first run, because the baseline covers only that time.
+	longer, _, err := d.simulateFor(c, b, maxDrainDuration, progress)
+	if err != nil {
+		return nil, err
+	}
+	result.BlockedDrains = longer.BlockedDrains
+	result.StillTerminating = longer.StillTerminating
+	result.DrainSeconds = longer.DrainSeconds
+	return result, nil
+}
+
+// simulateFor makes one run of a disruption. isSlowDrain is true if it is a drain that was still making progress under a
+// PodDisruptionBudget when the run ended.
+func (d Disruption) simulateFor(c *scenario.ClusterCopy, b *Baseline, observeFor time.Duration,
+	progress func(time.Duration) bool) (result *DisruptionResult, isSlowDrain bool, err error) {
 	length := observeFor // for a drain, this is also kubectl's timeout
 	if d.Action == "lose" {
 		length = longestLossRun
 	}
 	t, err := d.runUntilStart(c, b, length, progress)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	defer t.run.Close()
 	if err := t.observe(observeFor, t.isOutcomeFinal); err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	return t.result(c.Dump, d)
+	isSlowDrain = d.Action == "drain" && t.isDrainProgressing(d.Target)
+	result, err = t.result(c.Dump, d)
+	return result, isSlowDrain && err == nil && result.DrainSeconds == 0, err
 }
 
 // runUntilStart runs a copy of the cluster until just before the disruption, and starts tracking it. The run can continue for
@@ -291,10 +320,14 @@ func (t *Tracker) result(d *dump.Dump, e Disruption) (*DisruptionResult, error) 
 	for _, step := range r.Finish().Steps {
 		// The drain succeeded, so ignore any pods on the node: those that tolerate the cordon may have been scheduled there again.
 		if step.ExitCode == 0 {
+			c.DrainSeconds = math.Ceil((step.EndedAt - step.T).Seconds())
 			continue
 		}
 		c.BlockedDrains = t.blockedEvictions(e.Target)
 		c.StillTerminating = t.stillTerminating(e.Target)
+		if c.IsDrainComplete() {
+			c.BlockedDrains = t.evictionsAwaitingRetry(e.Target)
+		}
 		if step.ExitCode > 0 && c.IsDrainComplete() {
 			return nil, fmt.Errorf("%s: %s", step.Command, strings.TrimSpace(step.Stderr))
 		}

@@ -37,10 +37,7 @@ func (t *Tracker) blockedEvictions(node string) []BlockedEviction {
 		if pod.DeletionTimestamp != nil {
 			continue
 		}
-		budgets := slices.DeleteFunc(listObjects[*policyv1.PodDisruptionBudget](t.clusterState, api.PodDisruptionBudgets),
-			func(budget *policyv1.PodDisruptionBudget) bool {
-				return budget.Namespace != pod.Namespace || !pdbSelects(budget, pod)
-			})
+		budgets := t.pdbsOf(pod)
 		for _, budget := range budgets {
 			blocked := BlockedEviction{Pod: api.KeyOf(pod).String(), Workload: t.workloadOf(pod), PDBName: api.KeyOf(budget).String()}
 			switch {
@@ -50,7 +47,7 @@ func (t *Tracker) blockedEvictions(node string) []BlockedEviction {
 				selected := t.podsSelectedBy(budget)
 				blocked.Why = whyPDBBlocks(budget, selected)
 				if slices.ContainsFunc(selected, t.isStartingReplacement) {
-					blocked.Why += "; a replacement is still starting, so try a longer --for"
+					blocked.Why += "; a replacement is still starting"
 				}
 			default:
 				continue
@@ -59,6 +56,44 @@ func (t *Tracker) blockedEvictions(node string) []BlockedEviction {
 		}
 	}
 	return list
+}
+
+// evictionsAwaitingRetry returns the pods under a PodDisruptionBudget that an unfinished drain has left on a node, although nothing blocks
+// them at this moment. kubectl retries a refused eviction only every five seconds.
+func (t *Tracker) evictionsAwaitingRetry(node string) []BlockedEviction {
+	list := []BlockedEviction{}
+	for _, pod := range t.podsLeftOn(node) {
+		if budgets := t.pdbsOf(pod); len(budgets) == 1 && t.podsAtStart[pod.UID] != nil {
+			list = append(list, BlockedEviction{Pod: api.KeyOf(pod).String(), Workload: t.workloadOf(pod), PDBName: api.KeyOf(budgets[0]).String(),
+				Why: "lets only some pods go at a time, and the run ended first"})
+		}
+	}
+	return list
+}
+
+// pdbsOf returns the PodDisruptionBudgets that select a pod.
+func (t *Tracker) pdbsOf(pod *corev1.Pod) []*policyv1.PodDisruptionBudget {
+	return slices.DeleteFunc(listObjects[*policyv1.PodDisruptionBudget](t.clusterState, api.PodDisruptionBudgets),
+		func(budget *policyv1.PodDisruptionBudget) bool {
+			return budget.Namespace != pod.Namespace || !pdbSelects(budget, pod)
+		})
+}
+
+// isDrainProgressing reports whether a pod is left on a node whose PodDisruptionBudget is about to let it go: the budget allows an eviction
+// that kubectl has not retried yet, or one of its other pods is ending or being replaced.
+func (t *Tracker) isDrainProgressing(node string) bool {
+	isBeingReplaced := func(pod *corev1.Pod) bool {
+		isBeingSetUp := t.podsAtStart[pod.UID] == nil && pod.Spec.NodeName != "" && pod.Status.Phase == corev1.PodPending
+		isEnding := pod.DeletionTimestamp != nil && len(pod.Finalizers) == 0
+		return isBeingSetUp || isEnding || t.isStartingReplacement(pod)
+	}
+	return slices.ContainsFunc(t.podsLeftOn(node), func(pod *corev1.Pod) bool {
+		budgets := t.pdbsOf(pod)
+		if pod.DeletionTimestamp != nil || len(budgets) != 1 {
+			return false
+		}
+		return budgets[0].Status.DisruptionsAllowed > 0 || slices.ContainsFunc(t.podsSelectedBy(budgets[0]), isBeingReplaced)
+	})
 }
 
 // stillTerminating returns the pods that a drain has evicted from a node, and for which it is still waiting.

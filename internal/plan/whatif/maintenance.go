@@ -204,7 +204,7 @@ func (m *maintenancePlanner) simulate(strategy unblockStrategy) (*MaintenancePla
 	defer before.Close()
 	p := &MaintenancePlan{FailedCommands: []FailedCommand{}, EtcdLeader: etcdLeaderMachine(before.Cluster.World())}
 	p.Stages = orderStages(d, m.cases, p.EtcdLeader)
-	p.DrainTimeout = drainTimeout(before.Cluster.World(), m.powerOffDuration).Seconds()
+	p.DrainTimeout = drainTimeout(before.Cluster.World(), m.cases, m.powerOffDuration).Seconds()
 	scaledUp := m.addUnblockCommands(p, before.Cluster.World(), strategy)
 	if slices.ContainsFunc(m.triedUnblockCommands, func(commands []string) bool { return slices.Equal(commands, p.First) }) {
 		return nil, nil
@@ -271,10 +271,13 @@ func failingPods(d *dump.Dump, state truth.ActualClusterState) []string {
 }
 
 // drainTimeout returns how long a plan waits for a drain. kubectl would wait forever. A heuristic: ten minutes, or more if a pod may take
-// that long to stop, but the drain and the time that the node is off must fit into one step of a scenario.
-func drainTimeout(state truth.ActualClusterState, off time.Duration) time.Duration {
+// that long to stop or one of the drains in cases is slow. The drain and the time that the node is off must fit into one step of a scenario.
+func drainTimeout(state truth.ActualClusterState, cases []*DisruptionResult, off time.Duration) time.Duration {
 	const margin = 5 * time.Minute
 	timeout := 10 * time.Minute
+	for _, c := range cases { // Allow three times as long, because a node may by then also have the pods of those before it.
+		timeout = max(timeout, (3 * time.Duration(c.DrainSeconds) * time.Second).Truncate(time.Minute))
+	}
 	for _, pod := range listObjects[*corev1.Pod](state, api.Pods) {
 		if !isPerNodePod(pod) {
 			grace := time.Duration(ptr.Deref(pod.Spec.TerminationGracePeriodSeconds, 0)) * time.Second

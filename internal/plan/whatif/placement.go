@@ -250,6 +250,7 @@ func (r *DisruptionResult) takeDrainResults(again *DisruptionResult, workloads [
 	rest := r.Without(workloads)
 	r.BlockedDrains = rest.BlockedDrains
 	r.StillTerminating = rest.StillTerminating
+	r.DrainSeconds = max(r.DrainSeconds, again.DrainSeconds)
 	for _, blocked := range again.BlockedDrains {
 		if slices.Contains(workloads, blocked.Workload) {
 			r.BlockedDrains = append(r.BlockedDrains, blocked)

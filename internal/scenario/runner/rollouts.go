@@ -16,6 +16,7 @@ import (
 
 	"ksim/internal/scenario"
 	"ksim/sim/api"
+	"ksim/sim/controlplane"
 )
 
 // StuckRollout is a workload that still has pods from its old template after the user's manifests were applied to a copied cluster.
@@ -29,9 +30,10 @@ func (r *ScenarioRun) StuckRollouts() []StuckRollout { return r.rollouts.stuck }
 
 // rolloutSet holds the workloads that the user's manifests have created or changed in a copied cluster.
 type rolloutSet struct {
-	resources []*api.Resource
-	workloads map[scenario.ObjectRef]bool
-	stuck     []StuckRollout
+	resources   []*api.Resource
+	workloads   map[scenario.ObjectRef]bool
+	stuck       []StuckRollout
+	hasTimedOut bool // some rollout was still making progress after maxRolloutDuration
 }
 
 // add adds an object if it is a workload that keeps pods running.
@@ -115,17 +117,28 @@ const (
 	// rolloutQuietPeriod is how long a rollout may stand still although no pod is starting or terminating. It exceeds the
 	// scheduler's longest backoff, 10s, plus a sync of the volume controller, 15s.
 	rolloutQuietPeriod = 30 * time.Second
-	// maxRolloutDuration limits the total wait for rollouts. It is enough for a hundred pods that start one after another.
-	maxRolloutDuration = time.Hour
+	// rolloutStatusDelay is how long it may take until the status of a workload shows that a pod has become ready or has ended. In a large
+	// cluster, the controllers of the ReplicaSet and of the Deployment each collect changes for a while before time zero.
+	rolloutStatusDelay = 3 * controlplane.SettlingBatchPeriod
+	// maxRolloutStepDuration is how long rollouts may keep changing without updating a further pod, as they do in a crash loop.
+	maxRolloutStepDuration = time.Hour
+	// maxRolloutDuration limits the total wait for rollouts. It is enough for a thousand pods that start one after another.
+	maxRolloutDuration = 24 * time.Hour
 )
 
 // awaitRollouts runs the cluster until all rollouts have ended, or have stopped making progress. began is when the manifests
 // were applied.
 func (r *ScenarioRun) awaitRollouts(began time.Time) error {
 	var last []rolloutStatus
+	mostUpdated := map[scenario.ObjectRef]int32{}
 	start := r.Kernel.Now()
-	progressAt := start
-	for now := start; now.Sub(start) < maxRolloutDuration; {
+	changedAt, updatedAt := start, start // when a status last changed, and when a rollout last updated a further pod
+	busyAt := start                      // when there was last a reason to wait
+	for now := start; now.Sub(updatedAt) < maxRolloutStepDuration; {
+		if now.Sub(start) >= maxRolloutDuration {
+			r.rollouts.hasTimedOut = true
+			return nil
+		}
 		now = now.Add(rolloutPollInterval)
 		if err := r.runEventsUntil(now); err != nil {
 			return err
@@ -133,14 +146,20 @@ func (r *ScenarioRun) awaitRollouts(began time.Time) error {
 		_, statuses := r.incompleteRollouts()
 		if !slices.Equal(statuses, last) {
 			last = statuses
-			progressAt = now
+			changedAt = now
 		}
 		var allowed time.Duration
 		for _, s := range statuses {
 			// Allow twice minReadySeconds: a controller that checks a pod slightly too early may wait that long again.
 			allowed = max(allowed, rolloutQuietPeriod+2*time.Duration(s.minReadySeconds)*time.Second)
+			if s.isObserved && s.updated > mostUpdated[s.workload] {
+				mostUpdated[s.workload] = s.updated
+				updatedAt = now
+			}
 		}
-		if idle := now.Sub(progressAt); idle >= allowed && idle >= r.longestPodTransition(began) {
+		if idle := now.Sub(changedAt); idle < allowed || idle < r.longestPodTransition(began) {
+			busyAt = now
+		} else if len(statuses) == 0 || now.Sub(busyAt) >= rolloutStatusDelay {
 			return nil
 		}
 	}
@@ -189,7 +208,7 @@ func probeDelays(pod *corev1.Pod) time.Duration {
 			}
 		}
 	}
-	return time.Duration(min(seconds, int64(maxRolloutDuration/time.Second))) * time.Second
+	return time.Duration(min(seconds, int64(maxRolloutStepDuration/time.Second))) * time.Second
 }
 
 // findStuckRollouts returns the workloads that still have pods of an old template.
@@ -201,7 +220,10 @@ func (r *ScenarioRun) findStuckRollouts() []StuckRollout {
 			continue
 		}
 		why := fmt.Sprintf("its rollout does not end, and the old template remains in %d of %d pods", s.existing-s.updated, s.existing)
-		if cause := r.whyRolloutIsStuck(workloads[i]); cause != "" {
+		if r.rollouts.hasTimedOut {
+			why = fmt.Sprintf("its rollout has not ended after %s, which is as long as ksim waits; the old template remains in %d of %d pods",
+				scenario.FormatDuration(maxRolloutDuration), s.existing-s.updated, s.existing)
+		} else if cause := r.whyRolloutIsStuck(workloads[i]); cause != "" {
 			why += ": " + cause
 		}
 		stuck = append(stuck, StuckRollout{Kind: s.workload.Resource.GVK.Kind, Namespace: s.workload.Namespace, Name: s.workload.Name, Why: why})

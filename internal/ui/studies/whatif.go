@@ -444,9 +444,9 @@ func (o *WhatifOptions) runDisruptions(runs *whatifRuns, cluster *scenario.Clust
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", whatifCommand(cluster, files, e, o.For), err)
 		}
-		// The commands must run for long enough to show every outage of the result.
+		// The commands must run for long enough to show every outage of the result, and the end of a drain.
 		_, late := c.LatePreemptions()
-		length := max(o.For, roundUpToMinutes(late.Seconds()))
+		length := max(o.For, roundUpToMinutes(max(late.Seconds(), c.DrainSeconds)))
 		c.Run = whatifCommand(cluster, files, e, length)
 		for j := range c.Reruns {
 			again := e

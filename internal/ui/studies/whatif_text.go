@@ -316,11 +316,16 @@ func (t *whatifText) addUpgradePlan() {
 	t.addMissingPodReasons([]*whatif.DisruptionResult{{Workloads: t.Plan.Workloads}})
 }
 
-// formatWorkloadsAtRisk lists the workloads that have no spare replica during a stage, and for how long.
+// formatWorkloadsAtRisk lists the workloads that have no spare replica during a stage, and for how long in all.
 func formatWorkloadsAtRisk(r *whatif.Report, s whatif.MaintenanceStage) string {
-	var all []string
-	for _, e := range s.RedundancyGaps {
-		all = append(all, layout.WithNonBreakingSpaces(r.DisplayName(e.Workload)+" for "+formatSeconds(e.To-e.From)))
+	var workloads, all []string
+	seconds := map[string]float64{}
+	for _, gap := range s.RedundancyGaps {
+		workloads = appendUnique(workloads, gap.Workload)
+		seconds[gap.Workload] += gap.To - gap.From
+	}
+	for _, workload := range workloads {
+		all = append(all, layout.WithNonBreakingSpaces(r.DisplayName(workload)+" for "+formatSeconds(seconds[workload])))
 	}
 	return cmp.Or(strings.Join(all, ", "), "-")
 }

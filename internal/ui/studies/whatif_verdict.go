@@ -17,7 +17,8 @@ func verdictSentences(r *whatif.Report) []string {
 	if r.Plan != nil {
 		sentences = describeMaintenance(r)
 	} else {
-		sentences = slices.Concat(describeLosses(r), describeLatePreemptions(r), describeDrains(r), describeUnfinishedDrains(r), describeUntried(r.Untried))
+		sentences = slices.Concat(describeLosses(r), describeLatePreemptions(r), describeDrains(r), describeSlowestDrain(r), describeUnfinishedDrains(r),
+			describeUntried(r.Untried))
 		if r.HasUntriedPlacements && r.ExaminedWorkloadCount > 0 {
 			sentences = append(sentences, whatif.UntriedPlacementsCaveat)
 		}
@@ -187,6 +188,20 @@ func describeOutageDuration(seconds float64, isOngoing bool) string {
 		return formatSeconds(seconds) + " or longer"
 	}
 	return formatSeconds(seconds)
+}
+
+// describeSlowestDrain says how long the slowest drain that ends takes, if that is longer than a run usually lasts.
+func describeSlowestDrain(r *whatif.Report) []string {
+	slowest := &whatif.DisruptionResult{}
+	for _, c := range r.Cases {
+		if c.IsDrainComplete() && c.DrainSeconds > slowest.DrainSeconds {
+			slowest = c
+		}
+	}
+	if slowest.DrainSeconds <= DefaultObservationTime.Seconds() {
+		return nil
+	}
+	return []string{fmt.Sprintf("It takes %s to drain %s.", formatSeconds(slowest.DrainSeconds), strings.TrimPrefix(slowest.DrainedNode, "node/"))}
 }
 
 // describeUnfinishedDrains names the drains that were still waiting for an evicted pod when their runs ended, and the first such pod.
