@@ -58,15 +58,17 @@ func TestChangeIsNotHiddenByTheEvictionQueueOfALargeZone(t *testing.T) {
 	runKsim(t, cli.ExitOK, append(command, "image.yaml")...)
 }
 
+func readyAfter(manifest string, seconds int) string {
+	return strings.Replace(manifest, "resources: {}", fmt.Sprintf("readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: %d}", seconds), 1)
+}
+
+func oneAtATime(manifest string) string {
+	return strings.Replace(manifest, "  replicas:", "  strategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}\n  replicas:", 1)
+}
+
 func TestHealthyRolloutsAreAwaitedInLargeClustersAndForHours(t *testing.T) {
 	thorough.SkipUnlessFullSuite(t)
 	t.Chdir(t.TempDir())
-	readyAfter := func(manifest string, seconds int) string {
-		return strings.Replace(manifest, "resources: {}", fmt.Sprintf("readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: %d}", seconds), 1)
-	}
-	oneAtATime := func(manifest string) string {
-		return strings.Replace(manifest, "  replicas:", "  strategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}\n  replicas:", 1)
-	}
 	for _, c := range []struct{ nodes, manifest string }{
 		{"1x102", readyAfter(changeDeployment("web", 6, ""), 45)},
 		{"1x2", oneAtATime(readyAfter(changeDeployment("web", 8, ""), 540))},
@@ -76,4 +78,16 @@ func TestHealthyRolloutsAreAwaitedInLargeClustersAndForHours(t *testing.T) {
 		printed := runKsim(t, cli.ExitOK, "run", "old.yaml", "new.yaml", "--set", "nodes="+c.nodes)
 		assert.NotContains(t, printed, "not up to date", c.nodes)
 	}
+}
+
+func TestRolloutThatTakesTooLongDoesNotHideWhyAnotherIsStuck(t *testing.T) {
+	thorough.SkipUnlessFullSuite(t)
+	t.Chdir(t.TempDir())
+	web, api := oneAtATime(changeDeployment("web", 32, "")), changeDeployment("api", 1, "")
+	require.NoError(t, os.WriteFile("old.yaml", []byte(web+api), 0o644))
+	require.NoError(t, os.WriteFile("new.yaml", []byte(readyAfter(web, 3000)+withCPUs(api, 100)), 0o644))
+
+	printed := runKsim(t, cli.ExitFailed, "run", "old.yaml", "new.yaml", "--set", "nodes=1x1")
+	assert.Regexp(t, `has\s+not\s+ended\s+after\s+24h`, printed)
+	assert.Regexp(t, `in\s+1\s+of\s+2\s+pods:\s+0/1\s+nodes\s+are\s+available`, printed)
 }

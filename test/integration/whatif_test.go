@@ -341,7 +341,7 @@ func TestCELConditionsOnResults(t *testing.T) {
 	require.Empty(t, issues)
 	assert.Contains(t, r.Evaluate(c).Err, "index out of bounds: 1")
 	for text, want := range map[string]string{"1 +": "mismatched input", "lost": "want a condition",
-		"pods.size() > 0":                "available: api, apiStillDown, blockedDrains, capacity, drained, evictionOrder, lost, notReady, quorum,",
+		"pods.size() > 0":                "available: api, apiStillDown, blockedDrains, capacity, drainTook, drained, evictionOrder, lost,",
 		"workloads.all(w, w.dwn < 60)":   `undefined field 'dwn' (did you mean "down"?)`,
 		"workloads.all(w, w.down < '1')": "a number is compared with text"} {
 		_, issues := condition.CompileForStruct[whatif.DisruptionResult](text)

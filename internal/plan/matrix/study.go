@@ -332,6 +332,11 @@ func (s *Study) commonParams() []scenario.Param {
 	if length := s.observationTime(); length != builtInObservationTime {
 		params = append(params, scenario.Param{Name: "for", Value: scenario.FormatDuration(length)})
 	}
+	// Without a duration, the scenario would end when its last step exceeds scenario.StepTimeLimit.
+	const latestFault = 3 * time.Minute // The fault comes after one minute, or after the drain of a machine that begins then.
+	if length := latestFault + s.observationTime(); length > scenario.StepTimeLimit {
+		params = append(params, scenario.Param{Name: "duration", Value: scenario.FormatDuration(length)})
+	}
 	return params
 }
 

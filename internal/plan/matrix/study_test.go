@@ -419,6 +419,10 @@ func TestFailuresAreObservedUntilTheLastNodeOfAZoneIsEvicted(t *testing.T) {
 	assert.Equal(t, 8*time.Minute, NewStudy(topology(6, ""), nil).observationTime())
 	assert.Equal(t, 13*time.Minute, NewStudy(topology(90, ""), nil).observationTime())
 
+	// A step that runs for more than an hour ends a scenario that has no duration.
+	verySlow := NewStudy(topology(6, "kube-controller-manager: {node-eviction-rate: 0.0005}"), nil)
+	assert.Contains(t, verySlow.commandPrefix(), "--set for=1h15m --set duration=1h18m")
+
 	// With one node in 200 s, the last of a zone's three nodes is tainted long after the usual eight minutes would have been enough.
 	slow := NewStudy(topology(6, "kube-controller-manager: {node-eviction-rate: 0.005}"), nil)
 	assert.Contains(t, slow.commandPrefix(), "--set for=15m")

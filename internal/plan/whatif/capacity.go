@@ -180,7 +180,7 @@ func (s *capacitySearch) simulate(nodes []extraNode) (*DisruptionResult, *capaci
 func (s *capacitySearch) simulateOnce(e Disruption, nodes []extraNode) (*DisruptionResult, *capacityResult, error) {
 	s.runs++
 	d := s.copy.Dump
-	t, err := e.runUntilStart(s.copy, s.baseline, longestLossRun, s.progress)
+	t, err := e.runUntilStart(s.copy, s.baseline, s.progress)
 	if err != nil {
 		return nil, nil, err
 	}

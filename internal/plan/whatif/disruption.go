@@ -44,9 +44,9 @@ type DisruptionResult struct {
 	// the examined workloads that lost pods or were down, worst first
 	Workloads     []DegradedWorkload `json:"workloads"`
 	BlockedDrains []BlockedEviction  `json:"blockedDrains"`
-	// StillTerminating lists the evicted pods for which the drain was still waiting when the run ended.
+	// StillTerminating lists the evicted pods that took longer to stop than the time for which the drain was to be observed.
 	StillTerminating []UnfinishedEviction `json:"stillTerminating"`
-	// DrainSeconds is how long the drain took, or 0 if it did not end in any run. It can exceed the time for which the workloads were observed.
+	// DrainSeconds is how long the drain took, or 0 if it did not end. It can exceed the time for which the workloads were observed.
 	DrainSeconds float64 `json:"drainTook,omitempty"`
 	// pods that are Ready in the real cluster but were not Ready in the simulated one before the disruption
 	UnexpectedlyNotReadyPods []MissingPod `json:"notReady,omitempty"`
@@ -75,8 +75,8 @@ type DegradedWorkload struct {
 	NotRescheduled []MissingPod `json:"notRescheduled"`
 	// SideEffect says why pods on nodes that were not lost stopped serving. It is empty if none did, or if the reason is unknown.
 	SideEffect string `json:"sideEffect,omitempty"`
-	// ObservedFor is set if the workload became worse after the time for which the loss was observed, because of a preemption. It is
-	// the number of seconds after the loss that this entry covers.
+	// ObservedFor is set if this entry covers more than the time for which the disruption was to be observed, because of a late
+	// preemption or a slow drain. It is the number of seconds after the start of the disruption that the entry covers.
 	ObservedFor float64 `json:"observedFor,omitempty"`
 }
 
@@ -168,56 +168,28 @@ func Simulate(c *scenario.ClusterCopy, b *Baseline, e Disruption, observeFor tim
 	return result, e.rerunForAffinity(result, c, b, observeFor, progress)
 }
 
-// maxDrainDuration is how long a drain that keeps making progress is followed. A heuristic: enough for a full node whose pods are replaced
-// one after another, in a minute each.
-const maxDrainDuration = 2 * time.Hour
-
-// simulateOnce simulates a disruption with one placement of the pods, that is, without any Rerun.
+// simulateOnce simulates a disruption a single time, without any Rerun.
 func (d Disruption) simulateOnce(c *scenario.ClusterCopy, b *Baseline, observeFor time.Duration,
 	progress func(time.Duration) bool) (*DisruptionResult, error) {
-	result, isSlowDrain, err := d.simulateFor(c, b, observeFor, progress)
-	if err != nil || !isSlowDrain || observeFor >= maxDrainDuration {
-		return result, err
-	}
-	// kubectl would keep waiting, so a drain that is merely slow must not count as blocked. The figures of the workloads stay those of
-	// the first run, because the baseline covers only that time.
-	longer, _, err := d.simulateFor(c, b, maxDrainDuration, progress)
+	t, err := d.runUntilStart(c, b, progress)
 	if err != nil {
 		return nil, err
 	}
-	result.BlockedDrains = longer.BlockedDrains
-	result.StillTerminating = longer.StillTerminating
-	result.DrainSeconds = longer.DrainSeconds
-	return result, nil
-}
-
-// simulateFor makes one run of a disruption. isSlowDrain is true if it is a drain that was still making progress under a
-// PodDisruptionBudget when the run ended.
-func (d Disruption) simulateFor(c *scenario.ClusterCopy, b *Baseline, observeFor time.Duration,
-	progress func(time.Duration) bool) (result *DisruptionResult, isSlowDrain bool, err error) {
-	length := observeFor // for a drain, this is also kubectl's timeout
-	if d.Action == "lose" {
-		length = longestLossRun
-	}
-	t, err := d.runUntilStart(c, b, length, progress)
-	if err != nil {
-		return nil, false, err
-	}
 	defer t.run.Close()
 	if err := t.observe(observeFor, t.isOutcomeFinal); err != nil {
-		return nil, false, err
+		return nil, err
 	}
-	isSlowDrain = d.Action == "drain" && t.isDrainProgressing(d.Target)
-	result, err = t.result(c.Dump, d)
-	return result, isSlowDrain && err == nil && result.DrainSeconds == 0, err
+	return t.result(c.Dump, d)
 }
 
-// runUntilStart runs a copy of the cluster until just before the disruption, and starts tracking it. The run can continue for
-// up to length afterward. The caller must close the run's kernel.
-func (d Disruption) runUntilStart(c *scenario.ClusterCopy, b *Baseline, length time.Duration,
-	progress func(time.Duration) bool) (*Tracker, error) {
+// longestRun is the length for which the scenario of a disruption is set up, so that it can continue until the evictions have ended. For a
+// drain, it is also kubectl's timeout.
+const longestRun = scenario.MaxDuration - time.Hour
+
+// runUntilStart runs a copy of the cluster until just before the disruption, and starts tracking it. The caller must close the run's kernel.
+func (d Disruption) runUntilStart(c *scenario.ClusterCopy, b *Baseline, progress func(time.Duration) bool) (*Tracker, error) {
 	set := []scenario.Param{{Name: d.Action, Value: d.Target}, {Name: "placeOnly", Value: d.PlaceOnFailingNodes},
-		{Name: "add", Value: d.AddNodes}, {Name: "for", Value: length.String()}}
+		{Name: "add", Value: d.AddNodes}, {Name: "for", Value: longestRun.String()}}
 	if d.EvictAtOnce {
 		set = append(set, EvictAtOnceSettings()...)
 	}
@@ -275,6 +247,11 @@ func (t *Tracker) observe(observeFor time.Duration, isFinal func() bool) error {
 	return nil
 }
 
+// observeQuietPeriod continues a run that has been observed for its usual time by quietPeriod.
+func (t *Tracker) observeQuietPeriod() error {
+	return t.observe(t.now+quietPeriod-scenario.DumpScenarioFaultTime, func() bool { return false })
+}
+
 // isOutcomeFinal reports whether the numbers of ready pods and the state of the control plane can no longer change, given that lost
 // machines stay off.
 func (t *Tracker) isOutcomeFinal() bool {
@@ -300,7 +277,8 @@ func (t *Tracker) isOutcomeFinal() bool {
 	})
 }
 
-// result builds the DisruptionResult for e from the tracker's measurements. It may continue the run of a loss; see addLatePreemptions.
+// result builds the DisruptionResult for e from the tracker's measurements. It may continue the run; see addLatePreemptions and
+// followDrain.
 func (t *Tracker) result(d *dump.Dump, e Disruption) (*DisruptionResult, error) {
 	r := t.run
 	c := &DisruptionResult{Workloads: t.DegradedWorkloads(), BlockedDrains: []BlockedEviction{}, StillTerminating: []UnfinishedEviction{},
@@ -317,6 +295,9 @@ func (t *Tracker) result(d *dump.Dump, e Disruption) (*DisruptionResult, error) 
 		return c, t.addLatePreemptions(c)
 	}
 	c.DrainedNode = e.Target
+	if err := t.followDrain(c); err != nil {
+		return nil, err
+	}
 	for _, step := range r.Finish().Steps {
 		// The drain succeeded, so ignore any pods on the node: those that tolerate the cordon may have been scheduled there again.
 		if step.ExitCode == 0 {
@@ -324,9 +305,9 @@ func (t *Tracker) result(d *dump.Dump, e Disruption) (*DisruptionResult, error) 
 			continue
 		}
 		c.BlockedDrains = t.blockedEvictions(e.Target)
-		c.StillTerminating = t.stillTerminating(e.Target)
-		if c.IsDrainComplete() {
+		if c.IsDrainComplete() { // ksim has stopped waiting between two evictions, or kubectl has failed.
 			c.BlockedDrains = t.evictionsAwaitingRetry(e.Target)
+			c.StillTerminating = t.stillTerminating(e.Target)
 		}
 		if step.ExitCode > 0 && c.IsDrainComplete() {
 			return nil, fmt.Errorf("%s: %s", step.Command, strings.TrimSpace(step.Stderr))

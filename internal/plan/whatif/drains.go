@@ -46,8 +46,8 @@ func (t *Tracker) blockedEvictions(node string) []BlockedEviction {
 			case budget.Status.DisruptionsAllowed == 0:
 				selected := t.podsSelectedBy(budget)
 				blocked.Why = whyPDBBlocks(budget, selected)
-				if slices.ContainsFunc(selected, t.isStartingReplacement) {
-					blocked.Why += "; a replacement is still starting"
+				if slices.ContainsFunc(selected, t.isBeingReplaced) {
+					blocked.Why += "; a pod was still being replaced " + t.whenWaitingEnded()
 				}
 			default:
 				continue
@@ -62,13 +62,18 @@ func (t *Tracker) blockedEvictions(node string) []BlockedEviction {
 // them at this moment. kubectl retries a refused eviction only every five seconds.
 func (t *Tracker) evictionsAwaitingRetry(node string) []BlockedEviction {
 	list := []BlockedEviction{}
-	for _, pod := range t.podsLeftOn(node) {
-		if budgets := t.pdbsOf(pod); len(budgets) == 1 && t.podsAtStart[pod.UID] != nil {
+	for _, pod := range t.podsAwaitingEviction(node) {
+		if budgets := t.pdbsOf(pod); len(budgets) == 1 {
 			list = append(list, BlockedEviction{Pod: api.KeyOf(pod).String(), Workload: t.workloadOf(pod), PDBName: api.KeyOf(budgets[0]).String(),
-				Why: "lets only some pods go at a time, and the run ended first"})
+				Why: "lets only some pods go at a time, and more were left " + t.whenWaitingEnded()})
 		}
 	}
 	return list
+}
+
+// whenWaitingEnded returns a phrase such as "when ksim stopped waiting, after 2h".
+func (t *Tracker) whenWaitingEnded() string {
+	return "when ksim stopped waiting, after " + scenario.FormatDuration((t.now - scenario.DumpScenarioFaultTime).Truncate(time.Minute))
 }
 
 // pdbsOf returns the PodDisruptionBudgets that select a pod.
@@ -79,38 +84,24 @@ func (t *Tracker) pdbsOf(pod *corev1.Pod) []*policyv1.PodDisruptionBudget {
 		})
 }
 
-// isDrainProgressing reports whether a pod is left on a node whose PodDisruptionBudget is about to let it go: the budget allows an eviction
-// that kubectl has not retried yet, or one of its other pods is ending or being replaced.
-func (t *Tracker) isDrainProgressing(node string) bool {
-	isBeingReplaced := func(pod *corev1.Pod) bool {
-		isBeingSetUp := t.podsAtStart[pod.UID] == nil && pod.Spec.NodeName != "" && pod.Status.Phase == corev1.PodPending
-		isEnding := pod.DeletionTimestamp != nil && len(pod.Finalizers) == 0
-		return isBeingSetUp || isEnding || t.isStartingReplacement(pod)
-	}
-	return slices.ContainsFunc(t.podsLeftOn(node), func(pod *corev1.Pod) bool {
-		budgets := t.pdbsOf(pod)
-		if pod.DeletionTimestamp != nil || len(budgets) != 1 {
-			return false
-		}
-		return budgets[0].Status.DisruptionsAllowed > 0 || slices.ContainsFunc(t.podsSelectedBy(budgets[0]), isBeingReplaced)
-	})
-}
-
 // stillTerminating returns the pods that a drain has evicted from a node, and for which it is still waiting.
 func (t *Tracker) stillTerminating(node string) []UnfinishedEviction {
 	list := []UnfinishedEviction{}
 	for _, pod := range t.podsLeftOn(node) {
-		if pod.DeletionTimestamp == nil {
-			continue
+		if pod.DeletionTimestamp != nil {
+			list = append(list, t.unfinishedEviction(pod))
 		}
-		why := fmt.Sprintf("it is still stopping, and may take %d s (terminationGracePeriodSeconds)",
-			ptr.Deref(pod.DeletionGracePeriodSeconds, 0))
-		if len(pod.Finalizers) > 0 && ptr.Deref(pod.DeletionGracePeriodSeconds, 0) == 0 {
-			why = "nothing has removed its finalizer " + pod.Finalizers[0]
-		}
-		list = append(list, UnfinishedEviction{Pod: api.KeyOf(pod).String(), Workload: t.workloadOf(pod), Why: why})
 	}
 	return list
+}
+
+// unfinishedEviction says why an evicted pod still exists.
+func (t *Tracker) unfinishedEviction(pod *corev1.Pod) UnfinishedEviction {
+	why := fmt.Sprintf("it is still stopping, and may take %d s (terminationGracePeriodSeconds)", ptr.Deref(pod.DeletionGracePeriodSeconds, 0))
+	if len(pod.Finalizers) > 0 && ptr.Deref(pod.DeletionGracePeriodSeconds, 0) == 0 {
+		why = "nothing has removed its finalizer " + pod.Finalizers[0]
+	}
+	return UnfinishedEviction{Pod: api.KeyOf(pod).String(), Workload: t.workloadOf(pod), Why: why}
 }
 
 func (t *Tracker) podsSelectedBy(budget *policyv1.PodDisruptionBudget) []*corev1.Pod {

@@ -13,9 +13,6 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// longestLossRun is the length for which the scenario of a loss is set up, so that it can continue until the evictions have ended.
-const longestLossRun = scenario.MaxDuration - time.Hour
-
 // addLatePreemptions continues a loss beyond the time for which it was observed, while pods that may preempt others are still waiting for
 // their eviction. In a large zone that takes much longer than the default observation. It then waits until the victims have recovered or
 // found no room. The victims, and the workloads that need them, get their entries in r from the longer run if they have become worse.
@@ -24,20 +21,22 @@ func (t *Tracker) addLatePreemptions(r *DisruptionResult) error {
 	observedUntil := t.now
 	var victims []string
 	for !t.controlPlane.apiLost && (t.mayPreemptLater() || t.hasPodInTransition(victims)) && !t.isPastSettleDeadline() {
-		if err := t.observe(t.now+quietPeriod-scenario.DumpScenarioFaultTime, func() bool { return false }); err != nil {
+		if err := t.observeQuietPeriod(); err != nil {
 			return err
 		}
-		for pod := range t.preemptedSince(observedUntil) { // any order: victims is used as a set
-			if w := t.workloadByPodTraceName[pod]; w != nil {
-				victims = appendMissing(victims, w.Name)
-			}
-		}
+		victims = t.workloadsPreemptedSince(observedUntil)
 	}
-	if victims == nil {
-		return nil
+	if victims != nil {
+		t.takeLaterFigures(r, victims, nil)
 	}
+	return nil
+}
+
+// takeLaterFigures updates r.Workloads from a run that has continued since r was made. It considers only the workloads in concerned and
+// those that need them. An entry is replaced if the workload has become worse, or is in always.
+func (t *Tracker) takeLaterFigures(r *DisruptionResult, concerned, always []string) {
 	longer := &DisruptionResult{Workloads: t.DegradedWorkloads()}
-	concerned := longer.withDependents(victims)
+	concerned = longer.withDependents(concerned)
 	for _, later := range longer.Workloads {
 		later.ObservedFor = math.Ceil((t.now - scenario.DumpScenarioFaultTime).Seconds())
 		i := slices.IndexFunc(r.Workloads, func(w DegradedWorkload) bool { return w.Name == later.Name })
@@ -45,12 +44,22 @@ func (t *Tracker) addLatePreemptions(r *DisruptionResult) error {
 		case !slices.Contains(concerned, later.Name):
 		case i < 0:
 			r.Workloads = append(r.Workloads, later)
-		case later.hasNewHarmSince(&r.Workloads[i]):
+		case later.hasNewHarmSince(&r.Workloads[i]) || slices.Contains(always, later.Name):
 			r.Workloads[i] = later
 		}
 	}
 	SortWorkloadsWorstFirst(r.Workloads)
-	return nil
+}
+
+// workloadsPreemptedSince returns the workloads that have lost a pod to preemption since the given scenario time, in no particular order.
+func (t *Tracker) workloadsPreemptedSince(since time.Duration) []string {
+	var victims []string
+	for pod := range t.preemptedSince(since) { // any order: victims is used as a set
+		if w := t.workloadByPodTraceName[pod]; w != nil {
+			victims = appendMissing(victims, w.Name)
+		}
+	}
+	return victims
 }
 
 // hasPodInTransition reports whether one of the workloads has a pod that is starting or ending on a surviving node, or that the scheduler
@@ -132,9 +141,9 @@ func (t *Tracker) isPastSettleDeadline() bool {
 	return sinceLastTaint >= time.Duration(longestToleration)*time.Second+maxReplicaSetBackoff+longestStart || t.run.Ended()
 }
 
-// LatePreemptions returns the workloads that became worse after the time for which the loss was observed, because replacements
-// preempted pods. observedFor is how long after the loss their figures were taken. Both results are zero if there are no such workloads.
-func (r *DisruptionResult) LatePreemptions() (workloads []string, observedFor time.Duration) {
+// ObservedLonger returns the workloads whose figures cover more than the time for which the disruption was to be observed, and the longest
+// time that they cover. Both results are zero if there are no such workloads.
+func (r *DisruptionResult) ObservedLonger() (workloads []string, observedFor time.Duration) {
 	for _, w := range r.Workloads {
 		if w.ObservedFor > 0 {
 			workloads = append(workloads, w.Name)

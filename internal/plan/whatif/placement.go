@@ -250,7 +250,6 @@ func (r *DisruptionResult) takeDrainResults(again *DisruptionResult, workloads [
 	rest := r.Without(workloads)
 	r.BlockedDrains = rest.BlockedDrains
 	r.StillTerminating = rest.StillTerminating
-	r.DrainSeconds = max(r.DrainSeconds, again.DrainSeconds)
 	for _, blocked := range again.BlockedDrains {
 		if slices.Contains(workloads, blocked.Workload) {
 			r.BlockedDrains = append(r.BlockedDrains, blocked)
@@ -262,6 +261,10 @@ func (r *DisruptionResult) takeDrainResults(again *DisruptionResult, workloads [
 			r.StillTerminating = append(r.StillTerminating, unfinished)
 			taken = appendMissing(taken, unfinished.Workload)
 		}
+	}
+	r.DrainSeconds = max(r.DrainSeconds, again.DrainSeconds)
+	if len(r.BlockedDrains) > 0 {
+		r.DrainSeconds = 0
 	}
 	return taken
 }

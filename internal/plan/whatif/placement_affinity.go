@@ -69,7 +69,7 @@ func (d Disruption) rerunForAffinity(result *DisruptionResult, c *scenario.Clust
 			return nil
 		}
 		d.PlaceOnFailingNodes = placement.placeOnFailingNodes
-		t, err := d.runUntilStart(c, b, observeFor, progress)
+		t, err := d.runUntilStart(c, b, progress)
 		if err != nil {
 			return err
 		}
@@ -81,10 +81,15 @@ func (d Disruption) rerunForAffinity(result *DisruptionResult, c *scenario.Clust
 			return err
 		}
 		again, err := t.result(c.Dump, d)
-		if err == nil && again.podsAffected(placement.workload) > affected {
+		if err != nil {
+			return err
+		}
+		affectedAgain := again.podsAffected(placement.workload)
+		isSlowerDrain := again.DrainSeconds > max(result.DrainSeconds, observeFor.Seconds())
+		if affectedAgain > affected || affectedAgain == affected && isSlowerDrain {
 			result.merge(again, []untriedPlacement{placement}, d.PlaceOnFailingNodes)
 		}
-		return err
+		return nil
 	}
 	for _, placement := range result.untriedPlacements {
 		if !placement.isAffinityAlternative {

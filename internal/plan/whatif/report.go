@@ -71,10 +71,12 @@ func (w *DegradedWorkload) WorstCaseDegradedSeconds() float64 {
 }
 
 // IfOutagesNeverEnd returns a copy of r in which each outage that was still in progress at the end of the run is extended by decades.
+// So is a drain that has not ended.
 func (r *DisruptionResult) IfOutagesNeverEnd() *DisruptionResult {
 	worst := *r
 	worst.API = worstCaseSeconds(r.API, r.APIStillDown)
 	worst.Quorum = worstCaseSeconds(r.Quorum, r.QuorumStillLost)
+	worst.DrainSeconds = worstCaseSeconds(r.DrainSeconds, r.DrainedNode != "" && r.DrainSeconds == 0)
 	worst.Workloads = slices.Clone(r.Workloads)
 	for i := range worst.Workloads {
 		w := &worst.Workloads[i]

@@ -69,7 +69,7 @@ func FindWeakNodes(c *scenario.ClusterCopy, b *Baseline, addNodes string, progre
 	}
 	found, err := runAll(len(groups), func(i int) (*WorkloadsAtRisk, error) {
 		e := Disruption{Action: "lose", Target: "node/" + strings.Join(groups[i], ",node/"), AddNodes: addNodes}
-		t, err := e.runUntilStart(c, b, time.Minute, progress)
+		t, err := e.runUntilStart(c, b, progress)
 		if err != nil {
 			return nil, err
 		}

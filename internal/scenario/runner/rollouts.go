@@ -15,6 +15,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario"
+	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/controlplane"
 )
@@ -30,10 +31,10 @@ func (r *ScenarioRun) StuckRollouts() []StuckRollout { return r.rollouts.stuck }
 
 // rolloutSet holds the workloads that the user's manifests have created or changed in a copied cluster.
 type rolloutSet struct {
-	resources   []*api.Resource
-	workloads   map[scenario.ObjectRef]bool
-	stuck       []StuckRollout
-	hasTimedOut bool // some rollout was still making progress after maxRolloutDuration
+	resources []*api.Resource
+	workloads map[scenario.ObjectRef]bool
+	stuck     []StuckRollout
+	timedOut  map[scenario.ObjectRef]bool // the rollouts that were still making progress after maxRolloutDuration
 }
 
 // add adds an object if it is a workload that keeps pods running.
@@ -131,12 +132,16 @@ const (
 func (r *ScenarioRun) awaitRollouts(began time.Time) error {
 	var last []rolloutStatus
 	mostUpdated := map[scenario.ObjectRef]int32{}
+	lastUpdatedAt := map[scenario.ObjectRef]sim.Time{}
 	start := r.Kernel.Now()
 	changedAt, updatedAt := start, start // when a status last changed, and when a rollout last updated a further pod
 	busyAt := start                      // when there was last a reason to wait
 	for now := start; now.Sub(updatedAt) < maxRolloutStepDuration; {
 		if now.Sub(start) >= maxRolloutDuration {
-			r.rollouts.hasTimedOut = true
+			r.rollouts.timedOut = map[scenario.ObjectRef]bool{}
+			for _, s := range last {
+				r.rollouts.timedOut[s.workload] = now.Sub(lastUpdatedAt[s.workload]) < maxRolloutStepDuration
+			}
 			return nil
 		}
 		now = now.Add(rolloutPollInterval)
@@ -154,6 +159,7 @@ func (r *ScenarioRun) awaitRollouts(began time.Time) error {
 			allowed = max(allowed, rolloutQuietPeriod+2*time.Duration(s.minReadySeconds)*time.Second)
 			if s.isObserved && s.updated > mostUpdated[s.workload] {
 				mostUpdated[s.workload] = s.updated
+				lastUpdatedAt[s.workload] = now
 				updatedAt = now
 			}
 		}
@@ -220,7 +226,7 @@ func (r *ScenarioRun) findStuckRollouts() []StuckRollout {
 			continue
 		}
 		why := fmt.Sprintf("its rollout does not end, and the old template remains in %d of %d pods", s.existing-s.updated, s.existing)
-		if r.rollouts.hasTimedOut {
+		if r.rollouts.timedOut[s.workload] {
 			why = fmt.Sprintf("its rollout has not ended after %s, which is as long as ksim waits; the old template remains in %d of %d pods",
 				scenario.FormatDuration(maxRolloutDuration), s.existing-s.updated, s.existing)
 		} else if cause := r.whyRolloutIsStuck(workloads[i]); cause != "" {

@@ -445,7 +445,7 @@ func (o *WhatifOptions) runDisruptions(runs *whatifRuns, cluster *scenario.Clust
 			return nil, fmt.Errorf("%s: %w", whatifCommand(cluster, files, e, o.For), err)
 		}
 		// The commands must run for long enough to show every outage of the result, and the end of a drain.
-		_, late := c.LatePreemptions()
+		_, late := c.ObservedLonger()
 		length := max(o.For, roundUpToMinutes(max(late.Seconds(), c.DrainSeconds)))
 		c.Run = whatifCommand(cluster, files, e, length)
 		for j := range c.Reruns {

@@ -136,14 +136,14 @@ func (o *WhatifOptions) findings(runs *whatifRuns, original, changed *scenario.C
 	}
 	if len(o.Change) == 0 {
 		result := change.Weaknesses(changed, report, options)
-		result.Notes = append(result.Notes, describeLatePreemptions(report)...)
+		result.Notes = append(result.Notes, describeLongerRuns(report)...)
 		return result, nil
 	}
 	result, err := change.Check(original, changed, report, options)
 	if err != nil {
 		return nil, baselineError(err)
 	}
-	result.Notes = append(result.Notes, describeLatePreemptions(report)...)
+	result.Notes = append(result.Notes, describeLongerRuns(report)...)
 	if len(result.Findings) > 0 && slices.Contains(files, stdinPath) {
 		result.Notes = append(result.Notes, "The commands read standard input, so pipe the same manifests into them.")
 	}

@@ -63,6 +63,9 @@ func (o *WhatifOptions) findMissingCases(r *disruptionRequirement, events []what
 			return variable + " is always empty, because no node is drained; --drain names the cases"
 		}
 	}
+	if r.References.HasVariable("drainTook") && targetsOf("drain", events) == nil {
+		return "drainTook is always 0, because no node is drained; --drain names the cases"
+	}
 	if o.Maintenance {
 		events = append(slices.Clone(events), whatif.Disruption{}) // the zero Disruption stands for the upgrade of all nodes
 	}
@@ -274,6 +277,9 @@ func checkRequirement(r *disruptionRequirement, c *whatif.DisruptionResult, othe
 		return false, remark
 	}
 	if met, _ := evaluateRequirement(r, c.IfOutagesNeverEnd()); !met {
+		if r.References.HasVariable("drainTook") && c.DrainedNode != "" && c.DrainSeconds == 0 {
+			return false, "the drain has not ended"
+		}
 		return false, "the outage had not ended with the run; --for makes the run longer"
 	}
 	return true, ""

@@ -221,7 +221,7 @@ func (t *whatifText) addLossResults() {
 			t.Losses = append(t.Losses, c)
 		}
 	}
-	t.HasLongerRuns = describeLatePreemptions(t.Report) != nil
+	t.HasLongerRuns = describeLongerRuns(t.Report) != nil
 	t.addMissingPodReasons(t.Cases)
 	t.addCapacitySection()
 }

@@ -56,7 +56,7 @@ func (o *WhatifOptions) addRiskyCases(s *caseSelection, c *scenario.ClusterCopy,
 
 // readsWorkloads reports whether a requirement depends on what happens to workloads, or on whether they block a drain.
 func readsWorkloads(r *disruptionRequirement) bool {
-	return slices.ContainsFunc([]string{"workloads", "blockedDrains", "stillTerminating"}, r.References.HasVariable)
+	return slices.ContainsFunc([]string{"workloads", "blockedDrains", "stillTerminating", "drainTook"}, r.References.HasVariable)
 }
 
 // untriedNotices returns notices about the nodes and the pairs of nodes that were not simulated.

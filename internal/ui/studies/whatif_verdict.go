@@ -17,8 +17,8 @@ func verdictSentences(r *whatif.Report) []string {
 	if r.Plan != nil {
 		sentences = describeMaintenance(r)
 	} else {
-		sentences = slices.Concat(describeLosses(r), describeLatePreemptions(r), describeDrains(r), describeSlowestDrain(r), describeUnfinishedDrains(r),
-			describeUntried(r.Untried))
+		sentences = slices.Concat(describeLosses(r), describeDrains(r), describeSlowestDrain(r), describeUnfinishedDrains(r),
+			describeLongerRuns(r), describeUntried(r.Untried))
 		if r.HasUntriedPlacements && r.ExaminedWorkloadCount > 0 {
 			sentences = append(sentences, whatif.UntriedPlacementsCaveat)
 		}
@@ -71,13 +71,23 @@ func describeLosses(r *whatif.Report) []string {
 	return slices.Concat(describeOutages(&r.Baseline, single, "losses"), describeOutages(&r.Baseline, combined, "combined losses"))
 }
 
-// describeLatePreemptions names the cases and workloads whose figures cover more than the time for which losses are observed. It returns
-// nil if there are none.
-func describeLatePreemptions(r *whatif.Report) []string {
+// describeLongerRuns names the cases and workloads whose figures cover more than the usual time, in one sentence for losses and one for
+// drains. It returns nil if there are none.
+func describeLongerRuns(r *whatif.Report) []string {
+	isLoss := func(c *whatif.DisruptionResult) bool { return c.Lost != "" }
+	isDrain := func(c *whatif.DisruptionResult) bool { return c.DrainedNode != "" }
+	return slices.Concat(describeLongerRunsOf(r, isLoss, "Pods are preempted"), describeLongerRunsOf(r, isDrain, "Pods are still being evicted"))
+}
+
+// describeLongerRunsOf returns the sentence of describeLongerRuns for some of the cases. cause is the start of that sentence.
+func describeLongerRunsOf(r *whatif.Report, isIncluded func(*whatif.DisruptionResult) bool, cause string) []string {
 	var cases, names []string
 	var longest time.Duration
 	for _, c := range r.Cases {
-		workloads, observedFor := c.LatePreemptions()
+		if !isIncluded(c) {
+			continue
+		}
+		workloads, observedFor := c.ObservedLonger()
 		longest = max(longest, observedFor)
 		for _, name := range workloads {
 			cases = appendUnique(cases, c.Name())
@@ -91,7 +101,7 @@ func describeLatePreemptions(r *whatif.Report) []string {
 	if len(cases) > 1 {
 		length = "up to " + length
 	}
-	return []string{fmt.Sprintf("Pods are preempted after the usual end of the run (%s), so the figures of %s cover %s there.",
+	return []string{fmt.Sprintf("%s after the usual end of the run (%s), so the figures of %s cover %s there.", cause,
 		layout.JoinTruncatedList(cases, 3), layout.JoinTruncatedList(names, 3), length)}
 }
 
@@ -286,6 +296,12 @@ func describeMaintenance(r *whatif.Report) []string {
 	}
 	if failed != nil {
 		sentences = append(sentences, "The upgrade fails for "+layout.JoinTruncatedList(failed, 3)+".")
+	}
+	for _, c := range r.Cases {
+		if node := strings.TrimPrefix(c.DrainedNode, "node/"); slices.Contains(failed, node) && c.DrainSeconds > r.Plan.DrainTimeout {
+			sentences = append(sentences, fmt.Sprintf("The drain of %s would end after %s, but a plan can wait only %s for it.", node,
+				formatSeconds(c.DrainSeconds), formatSeconds(r.Plan.DrainTimeout)))
+		}
 	}
 	if count := len(r.Plan.FailedCommands); count > 0 {
 		sentences = append(sentences, fmt.Sprintf("%d of the commands for blocked drains %s.", count, verbFor(count, "fails", "fail")))
