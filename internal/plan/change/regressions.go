@@ -153,6 +153,9 @@ func compareOutages(a, b outage) int {
 
 // isWorseThan is like compareOutages, but ignores a difference in length of up to maxOutageGrowthSeconds.
 func (o outage) isWorseThan(before outage) bool {
+	if o.StillDown && before.ObservedFor > o.ObservedFor && before.Down >= o.Down { // The earlier one has only ended in a longer run.
+		return false
+	}
 	if o.StillDown != before.StillDown {
 		return o.StillDown
 	}

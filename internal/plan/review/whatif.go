@@ -195,7 +195,11 @@ func summarizeCase(b *whatif.Baseline, c *whatif.DisruptionResult) []string {
 		results = append(results, "PDBs that block it: "+layout.JoinTruncatedList(budgets, 4)+".")
 	}
 	for _, pod := range c.StillTerminating[:min(len(c.StillTerminating), 1)] {
-		results = append(results, "The drain has not ended, because of the pod "+pod.Pod+": "+pod.Why+".")
+		if c.DrainSeconds > 0 {
+			results = append(results, "The pod "+pod.Pod+" takes longer than --for to stop.")
+		} else {
+			results = append(results, "The drain has not ended, because of the pod "+pod.Pod+": "+pod.Why+".")
+		}
 	}
 	if results == nil {
 		return []string{"No examined workload is affected."}

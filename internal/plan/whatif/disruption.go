@@ -247,11 +247,6 @@ func (t *Tracker) observe(observeFor time.Duration, isFinal func() bool) error {
 	return nil
 }
 
-// observeQuietPeriod continues a run that has been observed for its usual time by quietPeriod.
-func (t *Tracker) observeQuietPeriod() error {
-	return t.observe(t.now+quietPeriod-scenario.DumpScenarioFaultTime, func() bool { return false })
-}
-
 // isOutcomeFinal reports whether the numbers of ready pods and the state of the control plane can no longer change, given that lost
 // machines stay off.
 func (t *Tracker) isOutcomeFinal() bool {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario"
@@ -18,18 +19,53 @@ import (
 // found no room. The victims, and the workloads that need them, get their entries in r from the longer run if they have become worse.
 // All other entries stay as they are, because the baseline does not cover that time.
 func (t *Tracker) addLatePreemptions(r *DisruptionResult) error {
-	observedUntil := t.now
-	var victims []string
-	for !t.controlPlane.apiLost && (t.mayPreemptLater() || t.hasPodInTransition(victims)) && !t.isPastSettleDeadline() {
+	for !t.controlPlane.apiLost && (t.mayPreemptLater() || t.hasPodInTransition(t.lateVictims)) && !t.isPastSettleDeadline() {
 		if err := t.observeQuietPeriod(); err != nil {
 			return err
 		}
-		victims = t.workloadsPreemptedSince(observedUntil)
 	}
-	if victims != nil {
-		t.takeLaterFigures(r, victims, nil)
+	if t.lateVictims != nil {
+		t.takeLaterFigures(r, t.lateVictims, nil)
 	}
 	return nil
+}
+
+// observeQuietPeriod continues a run that has been observed for its usual time by quietPeriod, and adds to t.lateVictims.
+func (t *Tracker) observeQuietPeriod() error {
+	since := t.now
+	if err := t.observe(since+quietPeriod-scenario.DumpScenarioFaultTime, func() bool { return false }); err != nil {
+		return err
+	}
+	for _, e := range t.run.Kernel.Trace().SignificantEvents() {
+		if e.Reason != "Preempted" || e.T.Sub(t.run.Start) < since {
+			continue
+		}
+		if w := t.workloadByPodTraceName[e.Object]; w != nil && t.mayBeReplacement(e.Related) {
+			t.lateVictims = appendMissing(t.lateVictims, w.Name)
+		}
+	}
+	return nil
+}
+
+// mayBeReplacement reports whether the pod with the given trace name belongs to a workload that has lost a pod since the disruption began,
+// or no longer exists. Other pods, such as those of a CronJob, would have been created without the disruption as well.
+func (t *Tracker) mayBeReplacement(traceName string) bool {
+	pods := listObjects[*corev1.Pod](t.clusterState, api.Pods)
+	i := slices.IndexFunc(pods, func(pod *corev1.Pod) bool { return api.TraceObjectName(pod) == traceName })
+	if i < 0 {
+		return true
+	}
+	workload := t.workloadOf(pods[i])
+	isInPlace := map[types.UID]bool{}
+	for _, pod := range pods {
+		isInPlace[pod.UID] = pod.DeletionTimestamp == nil && t.machinePoweredOn[pod.Spec.NodeName]
+	}
+	for uid, pod := range t.podsAtStart { // any order: only whether there is such a pod matters
+		if !isInPlace[uid] && !hasCompleted(pod) && t.workloadOf(pod) == workload {
+			return true
+		}
+	}
+	return false
 }
 
 // takeLaterFigures updates r.Workloads from a run that has continued since r was made. It considers only the workloads in concerned and
@@ -51,23 +87,12 @@ func (t *Tracker) takeLaterFigures(r *DisruptionResult, concerned, always []stri
 	SortWorkloadsWorstFirst(r.Workloads)
 }
 
-// workloadsPreemptedSince returns the workloads that have lost a pod to preemption since the given scenario time, in no particular order.
-func (t *Tracker) workloadsPreemptedSince(since time.Duration) []string {
-	var victims []string
-	for pod := range t.preemptedSince(since) { // any order: victims is used as a set
-		if w := t.workloadByPodTraceName[pod]; w != nil {
-			victims = appendMissing(victims, w.Name)
-		}
-	}
-	return victims
-}
-
-// hasPodInTransition reports whether one of the workloads has a pod that is starting or ending on a surviving node, or that the scheduler
-// has not looked at yet.
+// hasPodInTransition reports whether one of the workloads has a pod that is starting or ending on a surviving node, that the scheduler
+// has not looked at yet, or for which its StatefulSet is waiting.
 func (t *Tracker) hasPodInTransition(workloads []string) bool {
 	return len(workloads) > 0 && slices.ContainsFunc(t.livePods(), func(pod *corev1.Pod) bool {
 		isInTransition := t.machinePoweredOn[pod.Spec.NodeName] && !isServing(pod) || pod.Spec.NodeName == "" && t.awaitsPlacement(pod)
-		return isInTransition && slices.Contains(workloads, t.workloadOf(pod))
+		return (isInTransition || t.isAwaitedByStatefulSet(pod)) && slices.Contains(workloads, t.workloadOf(pod))
 	})
 }
 

@@ -248,6 +248,7 @@ func (r *DisruptionResult) merge(again *DisruptionResult, placed []untriedPlacem
 func (r *DisruptionResult) takeDrainResults(again *DisruptionResult, workloads []string) []string {
 	taken := []string{} // not nil, so that JSON and --require see an empty list
 	rest := r.Without(workloads)
+	staysUnfinished := r.DrainSeconds == 0 && !rest.IsDrainComplete()
 	r.BlockedDrains = rest.BlockedDrains
 	r.StillTerminating = rest.StillTerminating
 	for _, blocked := range again.BlockedDrains {
@@ -263,7 +264,7 @@ func (r *DisruptionResult) takeDrainResults(again *DisruptionResult, workloads [
 		}
 	}
 	r.DrainSeconds = max(r.DrainSeconds, again.DrainSeconds)
-	if len(r.BlockedDrains) > 0 {
+	if staysUnfinished || again.DrainSeconds == 0 && len(taken) > 0 {
 		r.DrainSeconds = 0
 	}
 	return taken

@@ -4,10 +4,13 @@ import (
 	"slices"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario"
+	"ksim/sim/api"
 )
 
 // maxDrainExtension is how much longer a run continues if its drain keeps making progress. A heuristic: enough for a full node whose pods
@@ -17,58 +20,82 @@ const maxDrainExtension = 2 * time.Hour
 // followDrain continues a run beyond the time for which it was observed, for as long as the drain makes progress. kubectl would keep
 // waiting, so a drain that is merely slow must not count as blocked.
 //
-// Each evicted pod gets the observation time to stop, counted from its own eviction. Those that need longer are added to
-// r.StillTerminating, so that the verdict on a pod does not depend on how long other pods keep the drain going. The entries in r.Workloads
-// are updated for the workloads that are evicted late, and for those that these evictions harm.
+// If further pods are evicted in that time, the entries in r.Workloads are updated for the workloads that a PodDisruptionBudget has held
+// back, and for those that the late evictions harm.
 func (t *Tracker) followDrain(r *DisruptionResult) error {
-	observedUntil := t.now
-	observedFor := observedUntil - scenario.DumpScenarioFaultTime
 	if len(t.run.UnfinishedSteps()) == 0 {
 		return nil
 	}
-	if t.run.Now() < observedUntil { // The simulation has stopped early, because nothing can change any more.
+	if t.run.Now() < t.now { // The simulation has stopped early, because nothing can change any more.
 		r.StillTerminating = t.stillTerminating(r.DrainedNode)
 		return nil
 	}
-	var evictedLate []string
-	for _, pod := range t.podsAwaitingEviction(r.DrainedNode) {
-		evictedLate = appendMissing(evictedLate, t.workloadOf(pod))
+	observedFor := t.now - scenario.DumpScenarioFaultTime
+	limit := t.now + maxDrainExtension
+	heldBack := t.workloadsHeldBack(r.DrainedNode)
+	podsLeft := len(t.podsAwaitingEviction(r.DrainedNode))
+	if err := t.awaitDrain(r, observedFor, limit); err != nil {
+		return err
 	}
-	// A drain that progresses can look stalled for a moment, for example until a replacement is scheduled. So look twice before giving up.
-	hasProgressed, wasProgressing := false, true
+	if len(t.podsAwaitingEviction(r.DrainedNode)) == podsLeft {
+		return nil
+	}
+	// Give the last replacements and their victims the same time to start that the first ones had.
+	limit = min(limit, t.now+observedFor)
+	for t.hasPodInTransition(slices.Concat(heldBack, t.lateVictims)) && t.now < limit && !t.run.Ended() {
+		if err := t.observeQuietPeriod(); err != nil {
+			return err
+		}
+	}
+	t.takeLaterFigures(r, slices.Concat(heldBack, t.lateVictims), heldBack)
+	return nil
+}
+
+// awaitDrain continues the run until the drain has ended or is stuck, or until the scenario time limit.
+//
+// Each evicted pod gets timeToStop, counted from its own eviction. Those that need longer are added to r.StillTerminating, so that the
+// verdict on a pod does not depend on how long other pods keep the drain going.
+func (t *Tracker) awaitDrain(r *DisruptionResult, timeToStop, limit time.Duration) error {
+	// A drain that progresses can look stuck for a moment, for example until a replacement is scheduled. So look twice before giving up.
+	wasProgressing := true
 	for len(t.run.UnfinishedSteps()) > 0 && !t.run.Ended() {
 		isProgressing := t.isEvictionNear(r.DrainedNode)
 		for _, pod := range t.podsLeftOn(r.DrainedNode) {
 			switch {
 			case pod.DeletionTimestamp == nil:
-			case t.timeSinceEviction(pod) < observedFor:
+			case t.timeSinceEviction(pod) < timeToStop:
 				isProgressing = true
 			default:
 				r.StillTerminating = appendIfPodIsNew(r.StillTerminating, t.unfinishedEviction(pod))
 			}
 		}
-		if !isProgressing && !wasProgressing || t.now >= observedUntil+maxDrainExtension {
+		if !isProgressing && !wasProgressing || t.now >= limit {
 			break
 		}
-		hasProgressed = hasProgressed || isProgressing
 		wasProgressing = isProgressing
 		if err := t.observeQuietPeriod(); err != nil {
 			return err
 		}
 	}
-	if !hasProgressed {
-		return nil
+	return nil
+}
+
+// workloadsHeldBack returns the workloads that a drain has not finished with: they have a pod that awaits its eviction from the node, or
+// they lack a pod whose eviction a PodDisruptionBudget may have delayed.
+func (t *Tracker) workloadsHeldBack(node string) []string {
+	var names []string
+	for _, pod := range t.podsAwaitingEviction(node) {
+		names = appendMissing(names, t.workloadOf(pod))
 	}
-	// If the drain has ended, give the last replacements and their victims the same time to start that the first ones had.
-	deadline := t.now + observedFor
-	concerned := func() []string { return slices.Concat(evictedLate, t.workloadsPreemptedSince(observedUntil)) }
-	for len(t.run.UnfinishedSteps()) == 0 && t.hasPodInTransition(concerned()) && t.now < deadline && !t.run.Ended() {
-		if err := t.observeQuietPeriod(); err != nil {
-			return err
+	for _, pod := range t.podsAtStart { // any order: names is used as a set
+		if "node/"+pod.Spec.NodeName != node {
+			continue
+		}
+		if w := t.byName[t.workloadOf(pod)]; w != nil && w.ownState() != "" && len(t.pdbsOf(pod)) > 0 {
+			names = appendMissing(names, w.Name)
 		}
 	}
-	t.takeLaterFigures(r, concerned(), evictedLate)
-	return nil
+	return names
 }
 
 // podsAwaitingEviction returns the pods that were on a node, which is named as node/NAME, when its drain began, and that have not been
@@ -91,12 +118,39 @@ func (t *Tracker) isEvictionNear(node string) bool {
 	})
 }
 
-// isBeingReplaced reports whether a pod is ending, or is a replacement that can be expected to become ready.
+// isBeingReplaced reports whether a pod is ending, or is a replacement that can be expected to become ready or to let the next one start.
 func (t *Tracker) isBeingReplaced(pod *corev1.Pod) bool {
-	isBeingSetUp := t.podsAtStart[pod.UID] == nil && pod.Spec.NodeName != "" && pod.Status.Phase == corev1.PodPending
-	isWaitingForVictims := pod.Spec.NodeName == "" && pod.Status.NominatedNodeName != ""
-	isEnding := pod.DeletionTimestamp != nil && len(pod.Finalizers) == 0
-	return isBeingSetUp || isWaitingForVictims || isEnding || t.isStartingReplacement(pod)
+	switch {
+	case pod.Spec.NodeName == "":
+		return pod.Status.NominatedNodeName != ""
+	case !t.machinePoweredOn[pod.Spec.NodeName]:
+		return false
+	case pod.DeletionTimestamp != nil:
+		return len(pod.Finalizers) == 0
+	case pod.Status.Phase == corev1.PodPending:
+		return t.podsAtStart[pod.UID] == nil && !isFailingToStart(pod)
+	}
+	return t.isStartingReplacement(pod) || t.isAwaitedByStatefulSet(pod)
+}
+
+// isFailingToStart reports whether a container of a pod is waiting because of an error, such as ImagePullBackOff.
+func isFailingToStart(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses), func(c corev1.ContainerStatus) bool {
+		return c.State.Waiting != nil && !slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, c.State.Waiting.Reason)
+	})
+}
+
+// isAwaitedByStatefulSet reports whether a pod is a ready replacement whose StatefulSet lacks pods and is still waiting for minReadySeconds
+// to pass before it creates the next one.
+func (t *Tracker) isAwaitedByStatefulSet(pod *corev1.Pod) bool {
+	if t.podsAtStart[pod.UID] != nil || !ownedBy(pod, "StatefulSet") || !isServing(pod) {
+		return false
+	}
+	return slices.ContainsFunc(listObjects[*appsv1.StatefulSet](t.clusterState, api.StatefulSets), func(set *appsv1.StatefulSet) bool {
+		status := set.Status
+		return metav1.IsControlledBy(pod, set) && set.Spec.MinReadySeconds > 0 && status.AvailableReplicas < status.ReadyReplicas &&
+			status.Replicas < ptr.Deref(set.Spec.Replicas, 1)
+	})
 }
 
 // timeSinceEviction returns for how long a pod has been terminating. Its deletionTimestamp is the end of its grace period.

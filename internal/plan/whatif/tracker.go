@@ -29,6 +29,7 @@ type Tracker struct {
 	unreachableMachines    []string // machines that count as powered off
 	controlPlane           controlPlaneStats
 	untriedPlacements      []untriedPlacement // pod placements that this run did not try, and that may be worse for a workload
+	lateVictims            []string           // the workloads whose pods were preempted by replacements after the usual observation time
 
 	podChangeCursor    uint64               // how far the history of pod changes has been processed
 	lastChangeCounters truth.ChangeCounters // the cluster's change counters at the last update that found a change

@@ -18,7 +18,7 @@ func verdictSentences(r *whatif.Report) []string {
 		sentences = describeMaintenance(r)
 	} else {
 		sentences = slices.Concat(describeLosses(r), describeDrains(r), describeSlowestDrain(r), describeUnfinishedDrains(r),
-			describeLongerRuns(r), describeUntried(r.Untried))
+			describeSlowPods(r), describeLongerRuns(r), describeUntried(r.Untried))
 		if r.HasUntriedPlacements && r.ExaminedWorkloadCount > 0 {
 			sentences = append(sentences, whatif.UntriedPlacementsCaveat)
 		}
@@ -204,7 +204,7 @@ func describeOutageDuration(seconds float64, isOngoing bool) string {
 func describeSlowestDrain(r *whatif.Report) []string {
 	slowest := &whatif.DisruptionResult{}
 	for _, c := range r.Cases {
-		if c.IsDrainComplete() && c.DrainSeconds > slowest.DrainSeconds {
+		if c.DrainSeconds > slowest.DrainSeconds {
 			slowest = c
 		}
 	}
@@ -219,7 +219,7 @@ func describeUnfinishedDrains(r *whatif.Report) []string {
 	var nodes []string
 	var pods []whatif.UnfinishedEviction
 	for _, c := range r.Cases {
-		if len(c.StillTerminating) > 0 {
+		if len(c.StillTerminating) > 0 && c.DrainSeconds == 0 {
 			nodes = append(nodes, strings.TrimPrefix(c.DrainedNode, "node/"))
 			pods = append(pods, c.StillTerminating...)
 		}
@@ -230,6 +230,22 @@ func describeUnfinishedDrains(r *whatif.Report) []string {
 	return []string{fmt.Sprintf("The %s of %s %s not ended with the run, for example because of the pod %s: %s.",
 		verbFor(len(nodes), "drain", "drains"), layout.JoinTruncatedList(nodes, 3), verbFor(len(nodes), "has", "have"),
 		pods[0].Pod, pods[0].Why)}
+}
+
+// describeSlowPods names the evicted pods that took too long to stop, in drains that ended only because their runs were made longer.
+func describeSlowPods(r *whatif.Report) []string {
+	var pods []string
+	for _, c := range r.Cases {
+		for _, e := range c.StillTerminating {
+			if c.DrainSeconds > 0 {
+				pods = appendUnique(pods, e.Pod)
+			}
+		}
+	}
+	if pods == nil {
+		return nil
+	}
+	return []string{story.InflectForCount(len(pods), "The {pod|pods} %s {takes|take} longer than --for to stop.", layout.JoinTruncatedList(pods, 3))}
 }
 
 // describeDrains says how many drains are blocked, and which workloads a drain takes down.
