@@ -153,7 +153,8 @@ func compareOutages(a, b outage) int {
 
 // isWorseThan is like compareOutages, but ignores a difference in length of up to maxOutageGrowthSeconds.
 func (o outage) isWorseThan(before outage) bool {
-	if o.StillDown && before.ObservedFor > o.ObservedFor && before.Down >= o.Down { // The earlier one has only ended in a longer run.
+	// If the run before the change was longer, an outage of the same length may have ended in it, and not in this one.
+	if o.StillDown && before.ObservedFor > o.ObservedFor && before.Down >= o.Down {
 		return false
 	}
 	if o.StillDown != before.StillDown {

@@ -47,8 +47,9 @@ func (t *Tracker) observeQuietPeriod() error {
 	return nil
 }
 
-// mayBeReplacement reports whether the pod with the given trace name belongs to a workload that has lost a pod since the disruption began,
-// or no longer exists. Other pods, such as those of a CronJob, would have been created without the disruption as well.
+// mayBeReplacement reports whether the pod with the given trace name belongs to a workload that has lost a pod since the disruption began.
+// Other pods, such as those of a CronJob, would have been created without the disruption as well. It returns true if the pod no longer
+// exists, so that no victim is overlooked.
 func (t *Tracker) mayBeReplacement(traceName string) bool {
 	pods := listObjects[*corev1.Pod](t.clusterState, api.Pods)
 	i := slices.IndexFunc(pods, func(pod *corev1.Pod) bool { return api.TraceObjectName(pod) == traceName })
@@ -69,8 +70,8 @@ func (t *Tracker) mayBeReplacement(traceName string) bool {
 }
 
 // takeLaterFigures updates r.Workloads from a run that has continued since r was made. It considers only the workloads in concerned and
-// those that need them. An entry is replaced if the workload has become worse, or is in always.
-func (t *Tracker) takeLaterFigures(r *DisruptionResult, concerned, always []string) {
+// those that need them. An entry is replaced if the workload has become worse, or is listed in alwaysUpdated.
+func (t *Tracker) takeLaterFigures(r *DisruptionResult, concerned, alwaysUpdated []string) {
 	longer := &DisruptionResult{Workloads: t.DegradedWorkloads()}
 	concerned = longer.withDependents(concerned)
 	for _, later := range longer.Workloads {
@@ -80,7 +81,7 @@ func (t *Tracker) takeLaterFigures(r *DisruptionResult, concerned, always []stri
 		case !slices.Contains(concerned, later.Name):
 		case i < 0:
 			r.Workloads = append(r.Workloads, later)
-		case later.hasNewHarmSince(&r.Workloads[i]) || slices.Contains(always, later.Name):
+		case later.hasNewHarmSince(&r.Workloads[i]) || slices.Contains(alwaysUpdated, later.Name):
 			r.Workloads[i] = later
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
 	"ksim/sim/api"
 )
 
@@ -23,7 +24,7 @@ const maxDrainExtension = 2 * time.Hour
 // If further pods are evicted in that time, the entries in r.Workloads are updated for the workloads that a PodDisruptionBudget has held
 // back, and for those that the late evictions harm.
 func (t *Tracker) followDrain(r *DisruptionResult) error {
-	if len(t.run.UnfinishedSteps()) == 0 {
+	if !t.isDrainRunning() {
 		return nil
 	}
 	if t.run.Now() < t.now { // The simulation has stopped early, because nothing can change any more.
@@ -31,18 +32,18 @@ func (t *Tracker) followDrain(r *DisruptionResult) error {
 		return nil
 	}
 	observedFor := t.now - scenario.DumpScenarioFaultTime
-	limit := t.now + maxDrainExtension
+	deadline := t.now + maxDrainExtension
 	heldBack := t.workloadsHeldBack(r.DrainedNode)
 	podsLeft := len(t.podsAwaitingEviction(r.DrainedNode))
-	if err := t.awaitDrain(r, observedFor, limit); err != nil {
+	if err := t.awaitDrain(r, observedFor, deadline); err != nil {
 		return err
 	}
 	if len(t.podsAwaitingEviction(r.DrainedNode)) == podsLeft {
 		return nil
 	}
 	// Give the last replacements and their victims the same time to start that the first ones had.
-	limit = min(limit, t.now+observedFor)
-	for t.hasPodInTransition(slices.Concat(heldBack, t.lateVictims)) && t.now < limit && !t.run.Ended() {
+	deadline = min(deadline, t.now+observedFor)
+	for t.hasPodInTransition(slices.Concat(heldBack, t.lateVictims)) && t.now < deadline && !t.run.Ended() {
 		if err := t.observeQuietPeriod(); err != nil {
 			return err
 		}
@@ -51,14 +52,17 @@ func (t *Tracker) followDrain(r *DisruptionResult) error {
 	return nil
 }
 
-// awaitDrain continues the run until the drain has ended or is stuck, or until the scenario time limit.
+// isDrainRunning reports whether kubectl drain, which is the scenario's only step, has yet to exit.
+func (t *Tracker) isDrainRunning() bool { return len(t.run.UnfinishedSteps()) > 0 }
+
+// awaitDrain continues the run until the drain has ended or is stuck, but not beyond deadline, which is a scenario time.
 //
 // Each evicted pod gets timeToStop, counted from its own eviction. Those that need longer are added to r.StillTerminating, so that the
 // verdict on a pod does not depend on how long other pods keep the drain going.
-func (t *Tracker) awaitDrain(r *DisruptionResult, timeToStop, limit time.Duration) error {
+func (t *Tracker) awaitDrain(r *DisruptionResult, timeToStop, deadline time.Duration) error {
 	// A drain that progresses can look stuck for a moment, for example until a replacement is scheduled. So look twice before giving up.
 	wasProgressing := true
-	for len(t.run.UnfinishedSteps()) > 0 && !t.run.Ended() {
+	for t.isDrainRunning() && !t.run.Ended() {
 		isProgressing := t.isEvictionNear(r.DrainedNode)
 		for _, pod := range t.podsLeftOn(r.DrainedNode) {
 			switch {
@@ -69,7 +73,8 @@ func (t *Tracker) awaitDrain(r *DisruptionResult, timeToStop, limit time.Duratio
 				r.StillTerminating = appendIfPodIsNew(r.StillTerminating, t.unfinishedEviction(pod))
 			}
 		}
-		if !isProgressing && !wasProgressing || t.now >= limit {
+		isStuck := !isProgressing && !wasProgressing
+		if isStuck || t.now >= deadline {
 			break
 		}
 		wasProgressing = isProgressing
@@ -111,8 +116,11 @@ func (t *Tracker) podsAwaitingEviction(node string) []*corev1.Pod {
 func (t *Tracker) isEvictionNear(node string) bool {
 	return slices.ContainsFunc(t.podsAwaitingEviction(node), func(pod *corev1.Pod) bool {
 		budgets := t.pdbsOf(pod)
-		if len(budgets) != 1 {
-			return len(budgets) == 0
+		switch {
+		case len(budgets) == 0:
+			return true
+		case len(budgets) > 1: // Such a pod can never be evicted.
+			return false
 		}
 		return budgets[0].Status.DisruptionsAllowed > 0 || slices.ContainsFunc(t.podsSelectedBy(budgets[0]), t.isBeingReplaced)
 	})
@@ -128,16 +136,9 @@ func (t *Tracker) isBeingReplaced(pod *corev1.Pod) bool {
 	case pod.DeletionTimestamp != nil:
 		return len(pod.Finalizers) == 0
 	case pod.Status.Phase == corev1.PodPending:
-		return t.podsAtStart[pod.UID] == nil && !isFailingToStart(pod)
+		return t.podsAtStart[pod.UID] == nil && runner.ContainerFailure(pod) == ""
 	}
 	return t.isStartingReplacement(pod) || t.isAwaitedByStatefulSet(pod)
-}
-
-// isFailingToStart reports whether a container of a pod is waiting because of an error, such as ImagePullBackOff.
-func isFailingToStart(pod *corev1.Pod) bool {
-	return slices.ContainsFunc(slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses), func(c corev1.ContainerStatus) bool {
-		return c.State.Waiting != nil && !slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, c.State.Waiting.Reason)
-	})
 }
 
 // isAwaitedByStatefulSet reports whether a pod is a ready replacement whose StatefulSet lacks pods and is still waiting for minReadySeconds

@@ -113,7 +113,7 @@ func (r *ScenarioRun) countMissingPods(w awaitedWorkload) (missing int, example 
 			return 0, nil // the later pods are waiting for this one, so they do not count as missing
 		case isIntended:
 			missing--
-		case example == nil || containerFailure(example) == "" && containerFailure(pod) != "":
+		case example == nil || ContainerFailure(example) == "" && ContainerFailure(pod) != "":
 			example = pod
 		}
 	}
@@ -131,7 +131,7 @@ func (w awaitedWorkload) isUp(pod *corev1.Pod) bool {
 	if w.needsReadyPods {
 		return isPodReady(pod)
 	}
-	return pod.Status.Phase == corev1.PodRunning && containerFailure(pod) == ""
+	return pod.Status.Phase == corev1.PodRunning && ContainerFailure(pod) == ""
 }
 
 // describeCrash says which container of a running pod has just failed, or returns "". A container that keeps crashing is in this
@@ -240,7 +240,7 @@ func podFailureReason(pod *corev1.Pod, warnings map[types.UID]*corev1.Event) str
 	if loop := describeCrashLoop(pod); loop != "" {
 		return withProbeFailure(loop, warnings[pod.UID])
 	}
-	if failure := cmp.Or(containerFailure(pod), describeCrash(pod)); failure != "" {
+	if failure := cmp.Or(ContainerFailure(pod), describeCrash(pod)); failure != "" {
 		return failure
 	}
 	if hasEnded(pod) {

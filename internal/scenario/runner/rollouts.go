@@ -191,11 +191,12 @@ func (r *ScenarioRun) longestPodTransition(since time.Time) time.Duration {
 
 // isStarting reports whether a pod is on its way to becoming ready: it has a node, and nothing has failed.
 func isStarting(pod *corev1.Pod) bool {
-	return pod.Spec.NodeName != "" && !hasEnded(pod) && !isPodReady(pod) && containerFailure(pod) == ""
+	return pod.Spec.NodeName != "" && !hasEnded(pod) && !isPodReady(pod) && ContainerFailure(pod) == ""
 }
 
-// containerFailure says why a container of a pod does not run, or returns "" if none has failed.
-func containerFailure(pod *corev1.Pod) string {
+// ContainerFailure returns the reason and message of the first container of a pod that is waiting because of an error, such as
+// ImagePullBackOff. It returns "" if there is none.
+func ContainerFailure(pod *corev1.Pod) string {
 	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 		if w := c.State.Waiting; w != nil && w.Reason != "ContainerCreating" && w.Reason != "PodInitializing" {
 			return strings.TrimSuffix(w.Reason+": "+w.Message, ": ")
