@@ -21,6 +21,7 @@ params:
   topology: single
   members: cp-1              # the etcd machines; with stacked-3: cp-1 cp-2 cp-3
   external: ""               # with external etcd, the control plane nodes: their API servers must be stopped
+  recover: 3m                # how long the cluster gets to recover after the restore
 try: [disk.fsync=100ms]
 
 cluster: {topology: "${topology}"}
@@ -118,7 +119,7 @@ steps:
       for it in ${members} ${external}; do ssh $it bash services.sh start & done
       wait
   - name: the ConfigMap is gone
-    after: 3m
+    after: ${recover}
     run: kubectl get configmaps
 
 expect:

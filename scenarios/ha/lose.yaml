@@ -30,6 +30,7 @@ params:
   fault: fault crash $it     # another fault: --set fault='fault partition zone/a zone/b'
   repair: fault start $it    # and its repair: --set repair='fault heal'
   settle: 7m                 # long enough for a dead node's pods to be replaced, after 50 s + 300 s
+  recover: 5m                # how long the cluster gets to recover after each repair
   replicas: 3                # number of application pods
   spread: ScheduleAnyway     # spread pods across workers where possible; DoNotSchedule makes it mandatory
   from: admin                # the machine that sends the API requests
@@ -69,7 +70,7 @@ steps:
     at: 1m
     run: for it in ${fail}; do ${fault}; down="$it $down"; sleep ${settle}; done
   - name: the components come back in reverse order
-    run: for it in $down; do ${repair}; sleep 5m; done
+    run: for it in $down; do ${repair}; sleep ${recover}; done
 
 expect:
   - name: something is down

@@ -25,6 +25,8 @@ params:
   crowd: []                  # machines or zones towards which the scheduler breaks ties
   maintain: ""               # a machine that is drained for at most a minute, and shut down, before the fault
   handover: 25s              # how long it takes until a Lease has expired and another instance has taken it
+  probesAt: 40s              # when the probes begin, which must be after the handover
+  faultAt: 1m                # when the maintenance begins or, without one, the fault strikes
   from: admin                # the machine that deletes a pod to see whether it is replaced
   for: 8m                    # long enough for a dead node's pods to be replaced, after 50 s + 300 s
   constraints:               # the application's topologySpreadConstraints; set [] for a release before v1.18
@@ -54,9 +56,9 @@ manifests:
     spec: {selector: {app: shop}, ports: [{port: 80}]}
 
 traffic:
-  - {name: write, api: write, timeout: 2s, begins: 40s}
-  - {name: repair, api: repair, every: 10s, begins: 40s, from: "${from}"}
-  - {name: app, service: shop, every: 500ms, timeout: 2s, begins: 40s, from: admin}
+  - {name: write, api: write, timeout: 2s, begins: "${probesAt}"}
+  - {name: repair, api: repair, every: 10s, begins: "${probesAt}", from: "${from}"}
+  - {name: app, service: shop, every: 500ms, timeout: 2s, begins: "${probesAt}", from: admin}
 
 files:
   admin:
@@ -95,7 +97,7 @@ steps:
     at: 2s
     run: . ./helpers.sh; lead "${leader}"; activate "${active}"
   - name: the fault strikes
-    at: 1m
+    at: ${faultAt}
     run: maintain "${maintain}"; strike ${fault}; sleep ${for}
 
 expect:

@@ -5,6 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"ksim/internal/plan/recovery"
 	"ksim/internal/scenario"
 	"ksim/sim/api"
 )
@@ -50,13 +51,5 @@ func replacementDelay(pod *corev1.PodSpec) time.Duration {
 		}
 		tolerated = time.Duration(max(0, *toleration.TolerationSeconds)) * time.Second
 	}
-	var start time.Duration
-	for _, container := range pod.Containers {
-		for _, probe := range []*corev1.Probe{container.StartupProbe, container.ReadinessProbe} {
-			if probe != nil {
-				start = max(start, time.Duration(probe.InitialDelaySeconds)*time.Second)
-			}
-		}
-	}
-	return min(tolerated+start, neverReplacedDelay)
+	return min(tolerated+recovery.LongestProbeDelay(pod), neverReplacedDelay)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"ksim/internal/plan/recovery"
 	"ksim/internal/scenario/runner"
 	"ksim/sim/cluster/spec"
 )
@@ -101,6 +102,9 @@ func (s *Study) simulationPreconditions() []string {
 			all = append(all, "Your "+omitted+" are left out here, although they can keep lost pods from being replaced. Check that with ksim whatif.")
 		}
 	}
+	if warning := s.delays.DescribeNotAwaited(); warning != "" {
+		all = append(all, warning)
+	}
 	if slices.ContainsFunc(s.runs, func(r FailureRun) bool { return r.observation().LeadersMisplaced }) {
 		all = append(all, "In some runs, the leaders could not be moved to what fails. A real failover may take longer.")
 	}
@@ -175,11 +179,16 @@ func assumptions(studies []*Study) []string {
 			"two successful requests, so it can be shorter or longer.",
 	}
 	for _, study := range studies {
-		if wait := study.evictionQueueTime(); wait > 0 {
-			all = append(all, fmt.Sprintf("In %s, failures are observed for %.0f minutes instead, because the nodes of a lost zone wait in line "+
-				"for their eviction. Their order is luck, so pods may be replaced up to %.0f s sooner or later than shown.",
-				study.topology.Name, study.observationTime().Minutes(), wait.Seconds()))
+		causes := study.delays.DescribeAwaited()
+		if causes == "" {
+			continue
 		}
+		text := fmt.Sprintf("In %s, failures are observed for %.0f minutes instead, because of %s.", study.topology.Name,
+			study.observationTime().Minutes(), causes)
+		if wait := recovery.EvictionQueueTime(study.topology.Spec); wait > 0 && wait <= recovery.LongestWait {
+			text += fmt.Sprintf(" The order of the queue is luck, so pods may be replaced up to %.0f s sooner or later than shown.", wait.Seconds())
+		}
+		all = append(all, text)
 	}
 	for _, note := range s.baseline().Assumed {
 		all = append(all, asSentence(note))

@@ -18,6 +18,8 @@ type failure struct {
 	equivalenceClass     string   // equal for equivalent failures within a row; only one of them is simulated
 	// losesPods is true if the targets stay powered on, but their pods must count as lost regardless of their status in the API.
 	losesPods bool
+	// isPause is true if the fault pauses a process. The study adds --for, so that the pause outlasts the run.
+	isPause bool
 }
 
 // isPowerLoss reports whether the targets lose power, and nothing else happens.
@@ -275,7 +277,8 @@ func (a *topologyAnalysis) processHangs(processesOf func(spec.Machine) []string)
 		for _, process := range processesOf(m) {
 			all = append(all, failure{
 				description:      process + " hangs on " + m.Name,
-				fault:            "pause " + process + "@" + m.Name + " --for 1h",
+				fault:            "pause " + process + "@" + m.Name,
+				isPause:          true,
 				targets:          []string{m.Name},
 				equivalenceClass: process + " " + a.nonPowerFaultClass([]spec.Machine{m}),
 			})

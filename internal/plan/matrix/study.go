@@ -2,12 +2,12 @@ package matrix
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"ksim/internal/plan/recovery"
 	"ksim/internal/report/printable"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/source"
@@ -19,6 +19,7 @@ import (
 type Study struct {
 	topology     *scenario.Topology
 	analysis     *topologyAnalysis
+	delays       recovery.Delays // what makes this topology and its workloads recover later than usual
 	searches     []*cutSetSearch // one cut set search for the API and one for the application
 	runs         []FailureRun    // all runs that have been planned
 	observations map[string]*Observation
@@ -27,6 +28,10 @@ type Study struct {
 // NewStudy returns the study of a topology. If workloads is nil, it runs the built-in application.
 func NewStudy(t *scenario.Topology, workloads *Workloads) *Study {
 	s := &Study{topology: t, analysis: newTopologyAnalysis(t.Spec, workloads), observations: map[string]*Observation{}}
+	s.delays = recovery.ClusterDelays(t)
+	if workloads != nil {
+		s.delays = append(s.delays, workloads.delays...)
+	}
 	for _, subject := range []Subject{API, Application} {
 		// Each search gets its own analysis, because RemainingRuns later updates s.analysis.apiAddressHolder, and that must not change
 		// which losses the search treats as equivalent.
@@ -188,7 +193,11 @@ func (r FailureRun) isMissing() bool { return r.observation() == nil }
 func (s *Study) runOf(f failure) FailureRun {
 	run := FailureRun{study: s, failure: f}
 	set := func(name, value string) { run.params = append(run.params, scenario.Param{Name: name, Value: value}) }
-	set("fault", f.fault)
+	if f.isPause {
+		set("fault", f.fault+" --for "+scenario.FormatDuration(s.pauseLength()))
+	} else {
+		set("fault", f.fault)
+	}
 	if f.machineInMaintenance != "" {
 		set("maintain", f.machineInMaintenance)
 	}
@@ -201,8 +210,10 @@ func (s *Study) runOf(f failure) FailureRun {
 	if active != leader {
 		set("active", active)
 	}
-	if handover := s.leaseHandoverTime(); active != "" && handover > 0 {
-		set("handover", handover.String())
+	if extra := s.extraHandoverTime(); active != "" && extra > 0 {
+		set("handover", scenario.FormatDuration(usualHandoverTime+extra))
+		set("probesAt", scenario.FormatDuration(usualProbeStart+extra))
+		set("faultAt", scenario.FormatDuration(usualFaultTime+extra))
 	}
 	podTargets := f.targets
 	if f.podTargets != nil {
@@ -245,21 +256,22 @@ func worstCaseLeader(failedMachines, peers []spec.Machine) string {
 	return candidates[0].Name
 }
 
-// leaseHandoverTime returns how long the other controller managers and schedulers must be paused so that the chosen instance acquires the
-// Lease. It returns 0, which keeps the scenario's default, unless the topology sets --leader-elect-lease-duration.
-func (s *Study) leaseHandoverTime() time.Duration {
-	// margin is added to the lease duration. A heuristic: it allows for a restart and a few attempts to acquire the Lease.
-	const margin = 10 * time.Second
-	var longest time.Duration
-	for _, component := range []string{"kube-controller-manager", "kube-scheduler"} {
-		for _, flag := range s.topology.Spec.Flags[component] {
-			lease, err := time.ParseDuration(flag.Value)
-			if flag.Name == "leader-elect-lease-duration" && err == nil {
-				longest = max(longest, lease+margin, 15*time.Second+margin)
-			}
-		}
+// The scenario's defaults for how long the controller managers and schedulers are paused so that the chosen ones acquire their Leases, and
+// for when the probes begin and the fault strikes.
+const (
+	usualHandoverTime = 25 * time.Second
+	usualProbeStart   = 40 * time.Second
+	usualFaultTime    = time.Minute
+)
+
+// extraHandoverTime returns how much longer than usual it takes to move the Leases. The probes and the fault wait for that. It returns 0
+// if the move would take too long; the report then says that the leaders were not moved.
+func (s *Study) extraHandoverTime() time.Duration {
+	extra := recovery.LeaderElectionDelay(s.topology.Spec)
+	if extra > recovery.LongestWait {
+		return 0
 	}
-	return longest
+	return (extra + time.Second - 1).Truncate(time.Second)
 }
 
 // commandPrefix returns the common prefix of the ksim command lines that replay the study's runs.
@@ -275,8 +287,8 @@ func (s *Study) commandPrefix() string {
 	return command + formatSettings(slices.Concat(t.Overrides, s.commonParams()))
 }
 
-// How long a failure is observed if the zones are small. builtInObservationTime is the scenario's default. The user's workloads are
-// observed for longer, because a volume is not detached from a dead node until six minutes after its pod was evicted.
+// How long a failure is observed if nothing delays the recovery. builtInObservationTime is the scenario's default. The user's workloads
+// are observed for longer, because a volume is not detached from a dead node until six minutes after its pod was evicted.
 const (
 	builtInObservationTime   = 8 * time.Minute
 	workloadsObservationTime = 15 * time.Minute
@@ -291,36 +303,13 @@ func (s *Study) usualObservationTime() time.Duration {
 
 // observationTime returns how long each failure is observed, in whole minutes.
 func (s *Study) observationTime() time.Duration {
-	return s.usualObservationTime() + time.Duration(math.Ceil(s.evictionQueueTime().Minutes()))*time.Minute
+	return s.usualObservationTime() + s.delays.ExtraTime()
 }
 
-// evictionQueueTime returns how long the last node of the largest zone waits for its eviction when that zone is lost. It returns 0 if the
-// wait is so short that the usual observation times allow for it.
-func (s *Study) evictionQueueTime() time.Duration {
-	const (
-		defaultNodesPerSecond = 0.1 // the default of --node-eviction-rate
-		negligibleWait        = 45 * time.Second
-		longestWait           = 24 * time.Hour
-	)
-	if len(s.analysis.zones) < 2 {
-		return 0
-	}
-	nodesPerSecond := defaultNodesPerSecond
-	for _, flag := range s.topology.Spec.Flags["kube-controller-manager"] {
-		if rate, err := strconv.ParseFloat(flag.Value, 64); flag.Name == "node-eviction-rate" && err == nil && rate > 0 {
-			nodesPerSecond = rate
-		}
-	}
-	nodes := 0
-	for _, zone := range s.analysis.zones {
-		isNode := func(m spec.Machine) bool { return m.HasRole(spec.RoleWorker) || m.HasRole(spec.RoleControlPlane) }
-		nodes = max(nodes, len(filter(s.analysis.machinesOf(zone), isNode)))
-	}
-	wait := time.Duration(min(math.Round(float64(nodes-1)/nodesPerSecond), longestWait.Seconds())) * time.Second
-	if wait <= negligibleWait {
-		return 0
-	}
-	return wait
+// pauseLength returns for how long a process is paused so that it hangs until the end of the run, in whole hours.
+func (s *Study) pauseLength() time.Duration {
+	const margin = 5 * time.Minute // a run with a duration lasts a few minutes longer than its observation
+	return (margin + s.extraHandoverTime() + s.observationTime()).Truncate(time.Hour) + time.Hour
 }
 
 // commonParams returns the parameters that all runs of the study set.
@@ -334,7 +323,7 @@ func (s *Study) commonParams() []scenario.Param {
 	}
 	// Without a duration, the scenario would end when its last step exceeds scenario.StepTimeLimit.
 	const latestFault = 3 * time.Minute // The fault comes after one minute, or after the drain of a machine that begins then.
-	if length := latestFault + s.observationTime(); length > scenario.StepTimeLimit {
+	if length := latestFault + s.extraHandoverTime() + s.observationTime(); length > scenario.StepTimeLimit {
 		params = append(params, scenario.Param{Name: "duration", Value: scenario.FormatDuration(length)})
 	}
 	return params

@@ -2,6 +2,7 @@ package matrix
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -420,8 +421,8 @@ func TestFailuresAreObservedUntilTheLastNodeOfAZoneIsEvicted(t *testing.T) {
 	assert.Equal(t, 13*time.Minute, NewStudy(topology(90, ""), nil).observationTime())
 
 	// A step that runs for more than an hour ends a scenario that has no duration.
-	verySlow := NewStudy(topology(6, "kube-controller-manager: {node-eviction-rate: 0.0005}"), nil)
-	assert.Contains(t, verySlow.commandPrefix(), "--set for=1h15m --set duration=1h18m")
+	verySlow := NewStudy(topology(6, "kube-controller-manager: {node-eviction-rate: 0.0006}"), nil)
+	assert.Contains(t, verySlow.commandPrefix(), "--set for=1h4m --set duration=1h7m")
 
 	// With one node in 200 s, the last of a zone's three nodes is tainted long after the usual eight minutes would have been enough.
 	slow := NewStudy(topology(6, "kube-controller-manager: {node-eviction-rate: 0.005}"), nil)
@@ -430,4 +431,83 @@ func TestFailuresAreObservedUntilTheLastNodeOfAZoneIsEvicted(t *testing.T) {
 		o := simulate(t, slow.runOf(slow.analysis.powerLoss(zone)))
 		assert.Equal(t, Interrupted, o.Impacts[Application].Outcome, zone)
 	}
+}
+
+func TestBuiltInTopologiesAreObservedForTheUsualTime(t *testing.T) {
+	for _, name := range scenario.TopologyNames() {
+		topology, err := scenario.NamedTopology(name)
+		require.NoError(t, err)
+		assert.Empty(t, NewStudy(topology, nil).delays, name)
+	}
+}
+
+func TestSlowRecoveryIsNotMistakenForLastingDamage(t *testing.T) {
+	const controllerManager = "flags: {kube-controller-manager: {%s}}"
+	for _, c := range []struct {
+		settings, lost string
+		subject        Subject
+	}{
+		{fmt.Sprintf(controllerManager, "node-monitor-grace-period: 10m"), "worker-1", Application},
+		{fmt.Sprintf(controllerManager, "endpointslice-updates-batch-period: 10m"), "worker-1", Application},
+		{fmt.Sprintf(controllerManager, "leader-elect-lease-duration: 10m"), "cp-1", Pods},
+		{"flags: {kube-scheduler: {leader-elect-lease-duration: 10m}}", "cp-1", Pods},
+		{"loadBalancer: {inter: 6m}", "cp-1", API},
+		{"loadBalancer: {count: 2, advertInt: 200s}", "lb-1", API},
+	} {
+		t.Run(c.settings, func(t *testing.T) {
+			t.Parallel()
+			study := NewStudy(loadTopology(t, "cluster: {controlPlanes: 3, workers: 3, "+c.settings+"}"), nil)
+			o := simulate(t, study.runOf(study.analysis.powerLoss(c.lost)))
+			assert.Equal(t, Interrupted, o.Impacts[c.subject].Outcome)
+			assert.Greater(t, o.Impacts[c.subject].Seconds, 7*time.Minute.Seconds(), "the usual observation would have been enough")
+		})
+	}
+}
+
+func TestFaultWaitsUntilLongLeasesHaveMoved(t *testing.T) {
+	for _, c := range []struct{ lease, renew, retry int }{{60, 40, 2}, {137, 107, 26}} { // the second are OpenShift's settings
+		flags := fmt.Sprintf("{leader-elect-lease-duration: %ds, leader-elect-renew-deadline: %ds, leader-elect-retry-period: %ds}",
+			c.lease, c.renew, c.retry)
+		study := NewStudy(loadTopology(t, "cluster: {controlPlanes: 3, workers: 3, flags: {kube-controller-manager: "+flags+"}}"), nil)
+		o := simulate(t, study.runOf(study.analysis.powerLoss("cp-2")))
+		assert.False(t, o.LeadersMisplaced, flags)
+		assert.False(t, o.Impacts[Pods].BeganBeforeFault, flags)
+		const probeInterval = 10
+		assert.InDelta(t, c.lease+c.retry, o.Impacts[Pods].Seconds, float64(2*probeInterval+2*c.retry), flags)
+	}
+}
+
+func TestHungProcessStaysPausedUntilTheEndOfALongRun(t *testing.T) {
+	study := NewStudy(loadTopology(t, "cluster: {controlPlanes: 3, flags: {kube-controller-manager: {node-monitor-grace-period: 1h}}}"), nil)
+	hangs, _ := study.analysis.hungBalancer()
+	assert.Contains(t, study.runOf(hangs[0]).Command(), "--set for=1h8m --set duration=1h11m --set fault='pause haproxy@lb-1 --for 2h'")
+}
+
+func TestWorkloadsThatRecoverSlowlyAreWaitedFor(t *testing.T) {
+	study := func(tolerationSeconds int64, initialDelaySeconds int) *Study {
+		workloads, err := NewWorkloads([]scenario.Source{{Name: "web.yaml", Data: fmt.Appendf(nil, `
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      tolerations: [{operator: Exists, effect: NoExecute, tolerationSeconds: %d}]
+      containers: [{name: web, image: nginx, readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: %d}}]
+`, tolerationSeconds, initialDelaySeconds)}})
+		require.NoError(t, err)
+		return NewStudy(loadTopology(t, "cluster: {workers: 2}"), workloads)
+	}
+	for _, slow := range []*Study{study(1200, 0), study(300, 600)} {
+		o := simulate(t, slow.runOf(slow.analysis.powerLoss("worker-1")))
+		assert.Equal(t, Interrupted, o.Impacts[Application].Outcome, slow.delays)
+		assert.Greater(t, o.Impacts[Application].Seconds, workloadsObservationTime.Seconds(), slow.delays)
+	}
+
+	tooSlow := study(math.MaxInt64, 0)
+	assert.Equal(t, workloadsObservationTime, tooSlow.observationTime())
+	assert.Contains(t, strings.Join(tooSlow.simulationPreconditions(), " "),
+		"more than an hour because of tolerationSeconds: 9223372036854775807 in Deployment default/web")
 }

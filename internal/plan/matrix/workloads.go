@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"ksim/internal/plan/recovery"
 	"ksim/internal/plan/whatif"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
@@ -26,6 +27,8 @@ type Workloads struct {
 	systemObjects []string
 	// toleratesControlPlane is true if a workload other than a DaemonSet may run on a control plane node.
 	toleratesControlPlane bool
+	// delays lists the tolerations and probes that make the workloads recover later than usual.
+	delays recovery.Delays
 }
 
 // NewWorkloads reads workloads from manifests or from a dump of a cluster. Every error is a mistake in the files.
@@ -34,7 +37,7 @@ func NewWorkloads(files []scenario.Source) (*Workloads, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &Workloads{source: source}
+	w := &Workloads{source: source, delays: recovery.WorkloadDelays(source.Copy.Objects())}
 	for _, file := range files {
 		w.files = append(w.files, file.Name)
 	}

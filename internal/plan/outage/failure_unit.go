@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"ksim/internal/plan/recovery"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/availability"
 	"ksim/sim/api"
@@ -81,7 +82,9 @@ func (u *FailureUnit) isWithinMachines(machines []string) bool {
 
 // FailureUnits returns the pieces of a cluster that can fail: machines, zones, disks, links between zones, processes,
 // and common-cause groups. A provider's machines are assumed never to fail.
-func FailureUnits(s *spec.ClusterSpec) []FailureUnit {
+func FailureUnits(t *scenario.Topology) []FailureUnit {
+	s := t.Spec
+	observationTime := usualTimeAfterFailure + recovery.ClusterDelays(t).ExtraTime()
 	var machines, zones, disks, links, processes []FailureUnit
 	var names []string
 	for _, m := range s.Machines() {
@@ -96,7 +99,7 @@ func FailureUnits(s *spec.ClusterSpec) []FailureUnit {
 			at := process + "@" + m.Name
 			processes = append(processes, FailureUnit{Name: at, Kind: KindProcess, Machines: on, faultTarget: at,
 				// The repair command is a no-op, because the pause expires just when the scenario would repair the process.
-				faultCommand: "fault pause $it --for 7m", repairCommand: "true"})
+				faultCommand: "fault pause $it --for " + scenario.FormatDuration(observationTime), repairCommand: "true"})
 		}
 		switch i := slices.Index(names, m.Zone); {
 		case m.Zone == "":

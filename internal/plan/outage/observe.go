@@ -71,9 +71,42 @@ func (r StudyRun) scenarioName() string {
 // params returns the run's scenario parameters, except for the topology.
 func (r StudyRun) params() []scenario.Param {
 	if name := r.scenarioName(); name == "lose" || name == "planned-work" {
-		return slices.Concat(r.ApplicationParams(), r.failureParams())
+		return slices.Concat(r.ApplicationParams(), r.failureParams(), r.observationParams())
 	}
-	return r.failureParams()
+	return slices.Concat(r.failureParams(), r.observationParams())
+}
+
+// How long the scenarios observe the cluster by default.
+const (
+	usualTimeAfterFailure = 7 * time.Minute
+	usualTimeAfterRepair  = 5 * time.Minute
+	usualTimeAfterRestore = 3 * time.Minute
+)
+
+// observationParams returns the scenario parameters that give a slow cluster the time that it needs to recover.
+func (r StudyRun) observationParams() []scenario.Param {
+	extra := r.delays.ExtraTime()
+	if extra == 0 {
+		return nil
+	}
+	var params []scenario.Param
+	set := func(name string, value time.Duration) {
+		params = append(params, scenario.Param{Name: name, Value: scenario.FormatDuration(value)})
+	}
+	switch r.scenarioName() {
+	case "recovery-time":
+		set("recover", usualTimeAfterRestore+extra)
+	case "lose":
+		set("settle", usualTimeAfterFailure+extra)
+		set("recover", usualTimeAfterRepair+extra)
+		// Without a duration, the scenario would end when a step exceeds scenario.StepTimeLimit.
+		const margin = 2 * time.Minute // the first failure comes after one minute
+		failures := time.Duration(len(r.failureSequence))
+		if failures*(usualTimeAfterFailure+extra) >= scenario.StepTimeLimit {
+			set("duration", failures*(usualTimeAfterFailure+usualTimeAfterRepair+2*extra)+margin)
+		}
+	}
+	return params
 }
 
 // failureParams returns the scenario parameters that say what fails.

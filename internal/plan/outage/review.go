@@ -77,6 +77,7 @@ func NewReview(studies []*Study, rates availability.Rates) *Review {
 		if s.Spec.VirtualIPSpansZones() {
 			stretched = append(stretched, s.Name)
 		}
+		r.Assumptions = append(r.Assumptions, s.observationAssumptions()...)
 	}
 	if stretched != nil {
 		r.Assumptions = append(r.Assumptions, Assumption{Text: fmt.Sprintf("In %s, the API's address moves between zones. That needs one "+
@@ -87,6 +88,20 @@ func NewReview(studies []*Study, rates availability.Rates) *Review {
 			"not even with a zone.", joinWords(managed, "and"))})
 	}
 	return r
+}
+
+// observationAssumptions says for how long the failures of a slow cluster are observed, and which delays are too long for that.
+func (s *Study) observationAssumptions() []Assumption {
+	var all []Assumption
+	if causes := s.delays.DescribeAwaited(); causes != "" {
+		all = append(all, Assumption{Text: fmt.Sprintf("In %s, each failure is observed for %.0f minutes instead of %.0f, because of %s. "+
+			"A slow recovery counts in full, even if the repair would come first.", s.Name,
+			(usualTimeAfterFailure + s.delays.ExtraTime()).Minutes(), usualTimeAfterFailure.Minutes(), causes)})
+	}
+	if warning := s.delays.DescribeNotAwaited(); warning != "" {
+		all = append(all, Assumption{Text: s.Name + ": " + warning})
+	}
+	return all
 }
 
 // listAssumptions lists the assumptions behind the downtime figures. most is the maximum number of simultaneous failures

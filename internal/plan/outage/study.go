@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"ksim/internal/plan/recovery"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/availability"
 	"ksim/sim/cluster/spec"
@@ -18,6 +19,8 @@ import (
 type Study struct {
 	*scenario.Topology
 	FailureUnits []FailureUnit // the machines, zones, disks and other components that can fail
+
+	delays recovery.Delays // what makes this topology recover later than usual
 
 	maxFailures                 int  // maximum number of simultaneous failures
 	simulateEquivalentSequences bool // if true, simulate every failure sequence, even those equivalent to another one
@@ -69,9 +72,10 @@ func (s failureSequence) permutations() []failureSequence {
 // takes to reboot. If exhaustive is true, every failure sequence is simulated, even when an equivalent one would
 // suffice.
 func NewStudy(t *scenario.Topology, maxFailures int, exhaustive bool, reboot time.Duration) *Study {
-	study := &Study{Topology: t, FailureUnits: FailureUnits(t.Spec), maxFailures: maxFailures, simulateEquivalentSequences: exhaustive, equivalenceClassByMachine: map[string]string{},
+	study := &Study{Topology: t, FailureUnits: FailureUnits(t), maxFailures: maxFailures, simulateEquivalentSequences: exhaustive, equivalenceClassByMachine: map[string]string{},
 		maintenanceUnits: plannedMaintenanceUnits(t.Spec, reboot), latencyAndRestoreUnits: latencyAndRestoreUnits(t.Spec),
 		observations: map[string][]*Observation{}, equivalentSequences: map[string]failureSequence{}, meanImpactCache: map[string]FailureImpact{}}
+	study.delays = recovery.ClusterDelays(t)
 	study.correlatedUnitGroups = study.buildCorrelatedUnitGroups()
 	for _, m := range t.Spec.Machines() {
 		kind := fmt.Sprint(m.RoleNames(), m.RunsKubelet, t.Spec.DiskOf(m), m.Name == t.Spec.APIHost())

@@ -206,3 +206,39 @@ func TestMaintenanceMayTakeLongerThanAnHour(t *testing.T) {
 	assert.Contains(t, upgrade.Command(), "--set duration=2h17m")
 	assert.ErrorContains(t, study(58, time.Hour).CheckMaintenanceLength(), "the reboots of 59 machines may take 60 h 58 min")
 }
+
+func TestSlowFailoverIsNotCountedUntilTheRepair(t *testing.T) {
+	study := func(flags string) *Study {
+		text := "cluster: {controlPlanes: 1, workers: 3, flags: {kube-controller-manager: {" + flags + "}}}"
+		topology, err := scenario.ParseTopology(scenario.Source{Name: "mine.yaml", Data: []byte(text)})
+		require.NoError(t, err)
+		return NewStudy(topology, 2, false, time.Minute)
+	}
+	runOf := func(s *Study, names ...string) StudyRun {
+		run := StudyRun{Study: s, seed: 1}
+		for _, name := range names {
+			run.failureSequence = append(run.failureSequence, slices.IndexFunc(s.FailureUnits, func(u FailureUnit) bool { return u.Name == name }))
+		}
+		return run
+	}
+	observe := func(run StudyRun) *Observation {
+		o, err := run.Simulate(nil)
+		require.NoError(t, err)
+		return o
+	}
+
+	lateDetection := study("node-monitor-grace-period: 10m")
+	app := observe(runOf(lateDetection, "worker-1")).ImpactAfterFailure[0][SLOApp]
+	assert.Zero(t, app.SteadyFailureRatio)
+	assert.InDelta(t, 200, app.TransientDowntimeSeconds, 40, "a third of the requests fail for ten minutes")
+	assert.Contains(t, runOf(lateDetection, "kubelet@worker-1").Command(), "--for 17m")
+	assert.Contains(t, lateDetection.observationAssumptions()[0].Text, "17 minutes instead of 7, because of node-monitor-grace-period=10m")
+
+	// After a reboot, the controller manager waits until its own old Lease has expired.
+	longLease := study("leader-elect-lease-duration: 10m")
+	assert.Zero(t, observe(runOf(longLease, "cp-1")).ImpactAfterRecovery[0][SLOPodReplacement].SteadyFailureRatio)
+	assert.Positive(t, observe(longLease.latencyOrRestoreRun(len(longLease.latencyAndRestoreUnits)-1)).MaintenanceOrRestoreSeconds)
+
+	assert.Contains(t, runOf(study("node-monitor-grace-period: 30m"), "worker-1", "worker-2").Command(),
+		"--set settle=37m --set recover=35m --set duration=2h26m")
+}

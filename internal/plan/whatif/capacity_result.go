@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"time"
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -134,19 +133,6 @@ func awaitedToleration(pod *corev1.Pod) (seconds int64, isAwaited bool) {
 	default:
 		return *t.TolerationSeconds, *t.TolerationSeconds <= maxTolerationSeconds
 	}
-}
-
-// longestProbeDelay returns the longest initial delay of a pod's startup and readiness probes.
-func longestProbeDelay(pod *corev1.Pod) time.Duration {
-	var seconds int32
-	for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
-		for _, probe := range []*corev1.Probe{container.StartupProbe, container.ReadinessProbe} {
-			if probe != nil {
-				seconds = max(seconds, probe.InitialDelaySeconds)
-			}
-		}
-	}
-	return time.Duration(seconds) * time.Second
 }
 
 // runUntilStable continues the simulation until all evictions have finished, the replacements have started and nothing has changed for

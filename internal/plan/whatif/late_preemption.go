@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
+	"ksim/internal/plan/recovery"
 	"ksim/internal/scenario"
 	"ksim/sim/api"
 	fwk "ksim/sim/controlplane/scheduler/framework"
@@ -162,7 +163,7 @@ func (t *Tracker) isPastSettleDeadline() bool {
 		if seconds, isAwaited := awaitedToleration(pod); isAwaited {
 			longestToleration = max(longestToleration, seconds)
 		}
-		longestStart = max(longestStart, longestProbeDelay(pod))
+		longestStart = max(longestStart, recovery.LongestProbeDelay(&pod.Spec))
 	}
 	return sinceLastTaint >= time.Duration(longestToleration)*time.Second+maxReplicaSetBackoff+longestStart || t.run.Ended()
 }
