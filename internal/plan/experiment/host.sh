@@ -69,15 +69,17 @@ reject_link() { # PEER in|out|both
 }
 
 delay_link() { # PEER MICROSECONDS JITTER; each packet takes up to JITTER microseconds longer
-  local peer dev band
+  local peer dev band status
   peer=$(address "$1") && dev=$(device get "$peer") || return
   tc qdisc show dev "$dev" | grep -q '^qdisc prio 1:' || tc qdisc add dev "$dev" root handle 1: prio bands 9 || return
   for band in 4 5 6 7 8 9; do # ordinary packets use the first three
     tc qdisc add dev "$dev" parent "1:$band" netem delay "$(($2 + $3 / 2))us" "$(($3 / 2))us" 2>/dev/null || continue
-    undo_later "tc filter del dev $dev prio $band; tc qdisc del dev $dev parent 1:$band"
+    tc filter add dev "$dev" parent 1: prio "$band" protocol ip u32 match ip dst "$peer/32" flowid "1:$band" &&
+      undo_later "tc filter del dev $dev prio $band"
+    status=$?
+    undo_later "tc qdisc del dev $dev parent 1:$band"
     undo_later "tc filter show dev $dev | grep -q . || tc qdisc del dev $dev root"
-    tc filter add dev "$dev" parent 1: prio "$band" protocol ip u32 match ip dst "$peer/32" flowid "1:$band"
-    return
+    return $status
   done
   return 1
 }

@@ -42,3 +42,19 @@ func TestUndoSucceedsIfThereIsNothingToUndo(t *testing.T) {
 	require.NoError(t, err)
 	assert.Empty(t, output)
 }
+
+func TestUndoOfADelayNoticesEachCommandThatFails(t *testing.T) {
+	t.Parallel()
+	// delayAndUndo uses a tc that fails for one kind of command, and returns the exit statuses.
+	delayAndUndo := func(failing string) string {
+		output, err := runOnHost(t, t.TempDir(), `address() { echo "$1"; }; device() { echo eth0; }
+			tc() { [ "$1 $2" != "`+failing+`" ]; }; export -f tc
+			delay_link 10.0.0.2 1000 0; echo -n "delay $?, "; undo '*'; echo -n "undo $?"`)
+		require.NoError(t, err, output)
+		return output
+	}
+	assert.Equal(t, "delay 0, undo 0", delayAndUndo("nothing"))
+	assert.Equal(t, "delay 0, undo 1", delayAndUndo("filter del"))
+	assert.Equal(t, "delay 0, undo 1", delayAndUndo("qdisc del"))
+	assert.Equal(t, "delay 1, undo 0", delayAndUndo("filter add"))
+}
