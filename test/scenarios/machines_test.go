@@ -155,7 +155,7 @@ func TestLinksAndSingleDisksAreComparedWithGuidance(t *testing.T) {
 func TestAProvidersMachinesNeverFailInAComparison(t *testing.T) {
 	managed, err := scenario.NamedTopology("managed")
 	require.NoError(t, err)
-	units := outage.FailureUnits(managed)
+	units := outage.FailureUnits(managed.Spec)
 	require.NotEmpty(t, units)
 	for _, unit := range units {
 		assert.Subset(t, []string{"worker-1", "worker-2", "worker-3"}, unit.Machines, unit.Name)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"ksim/internal/plan/recovery"
+	"ksim/internal/scenario/recovery"
 	"ksim/internal/scenario/runner"
 	"ksim/sim/cluster/spec"
 )

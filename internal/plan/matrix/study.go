@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"ksim/internal/plan/recovery"
 	"ksim/internal/report/printable"
 	"ksim/internal/scenario"
+	"ksim/internal/scenario/recovery"
 	"ksim/internal/scenario/source"
 	"ksim/sim/cluster/spec"
 )
@@ -28,7 +28,7 @@ type Study struct {
 // NewStudy returns the study of a topology. If workloads is nil, it runs the built-in application.
 func NewStudy(t *scenario.Topology, workloads *Workloads) *Study {
 	s := &Study{topology: t, analysis: newTopologyAnalysis(t.Spec, workloads), observations: map[string]*Observation{}}
-	s.delays = recovery.ClusterDelays(t)
+	s.delays = recovery.ClusterDelays(t.Spec)
 	if workloads != nil {
 		s.delays = append(s.delays, workloads.delays...)
 	}

@@ -10,9 +10,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"ksim/internal/plan/recovery"
 	"ksim/internal/plan/whatif"
 	"ksim/internal/scenario"
+	"ksim/internal/scenario/recovery"
 	"ksim/internal/scenario/runner"
 	"ksim/sim/cluster/spec"
 )

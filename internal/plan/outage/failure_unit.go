@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"ksim/internal/plan/recovery"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/availability"
+	"ksim/internal/scenario/recovery"
 	"ksim/sim/api"
 	"ksim/sim/cluster/spec"
 )
@@ -82,9 +82,8 @@ func (u *FailureUnit) isWithinMachines(machines []string) bool {
 
 // FailureUnits returns the pieces of a cluster that can fail: machines, zones, disks, links between zones, processes,
 // and common-cause groups. A provider's machines are assumed never to fail.
-func FailureUnits(t *scenario.Topology) []FailureUnit {
-	s := t.Spec
-	observationTime := usualTimeAfterFailure + recovery.ClusterDelays(t).ExtraTime()
+func FailureUnits(s *spec.ClusterSpec) []FailureUnit {
+	observationTime := usualTimeAfterFailure + recovery.ClusterDelays(s).ExtraTime()
 	var machines, zones, disks, links, processes []FailureUnit
 	var names []string
 	for _, m := range s.Machines() {

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"ksim/internal/plan/recovery"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/availability"
+	"ksim/internal/scenario/recovery"
 	"ksim/sim/cluster/spec"
 )
 
@@ -72,10 +72,10 @@ func (s failureSequence) permutations() []failureSequence {
 // takes to reboot. If exhaustive is true, every failure sequence is simulated, even when an equivalent one would
 // suffice.
 func NewStudy(t *scenario.Topology, maxFailures int, exhaustive bool, reboot time.Duration) *Study {
-	study := &Study{Topology: t, FailureUnits: FailureUnits(t), maxFailures: maxFailures, simulateEquivalentSequences: exhaustive, equivalenceClassByMachine: map[string]string{},
+	study := &Study{Topology: t, FailureUnits: FailureUnits(t.Spec), maxFailures: maxFailures, simulateEquivalentSequences: exhaustive, equivalenceClassByMachine: map[string]string{},
 		maintenanceUnits: plannedMaintenanceUnits(t.Spec, reboot), latencyAndRestoreUnits: latencyAndRestoreUnits(t.Spec),
 		observations: map[string][]*Observation{}, equivalentSequences: map[string]failureSequence{}, meanImpactCache: map[string]FailureImpact{}}
-	study.delays = recovery.ClusterDelays(t)
+	study.delays = recovery.ClusterDelays(t.Spec)
 	study.correlatedUnitGroups = study.buildCorrelatedUnitGroups()
 	for _, m := range t.Spec.Machines() {
 		kind := fmt.Sprint(m.RoleNames(), m.RunsKubelet, t.Spec.DiskOf(m), m.Name == t.Spec.APIHost())

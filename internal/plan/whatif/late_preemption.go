@@ -9,8 +9,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
-	"ksim/internal/plan/recovery"
 	"ksim/internal/scenario"
+	"ksim/internal/scenario/recovery"
 	"ksim/sim/api"
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
@@ -150,7 +150,7 @@ func (t *Tracker) isPastSettleDeadline() bool {
 	// A ReplicaSet whose pods were rejected backs off for up to this long.
 	const maxReplicaSetBackoff = 1000 * time.Second
 	kernel := t.run.Kernel
-	sinceLastTaint := t.run.Now() - scenario.DumpScenarioFaultTime
+	sinceLastTaint := t.run.Now() - scenario.DumpScenarioFaultTime - recovery.DetectionDelay(t.run.Scenario.Spec)
 	for _, node := range listObjects[*corev1.Node](t.clusterState, api.Nodes) {
 		if taint := unreachableTaint(node, corev1.TaintEffectNoExecute); taint != nil && taint.TimeAdded != nil {
 			sinceLastTaint = min(sinceLastTaint, kernel.WallClockTime(kernel.Now()).Sub(taint.TimeAdded.Time))

@@ -509,8 +509,11 @@ steps:
           [ "$2" = cordoned ] || kubectl uncordon $1
           return 1
         fi
+        boot=$(kubectl get node $1 -o jsonpath='{.status.nodeInfo.bootID}')
         fault reboot $1 --for ${off}
         wait ${off}
+        # With a long node-monitor-grace-period, the Node is still Ready from before, so wait until its kubelet reports the reboot.
+        until id=$(kubectl get node $1 -o jsonpath='{.status.nodeInfo.bootID}') && [ "$id" != "$boot" ]; do sleep 1; done
         until kubectl wait --for=condition=Ready node/$1 --timeout=10m; do sleep 5; done
         [ "$2" = cordoned ] || kubectl uncordon $1
       }

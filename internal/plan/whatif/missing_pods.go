@@ -9,7 +9,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 
+	"ksim/internal/scenario"
 	"ksim/internal/scenario/dump"
+	"ksim/internal/scenario/recovery"
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/controlplane"
@@ -190,7 +192,7 @@ func (t *Tracker) whyNotEvicted(pod *corev1.Pod) string {
 		return "its Node was deleted, and the pod has not been removed yet"
 	}
 	if !hasStoppedReporting(nodes[i]) {
-		return "its node has not been marked NotReady yet"
+		return "its node has not been marked NotReady yet" + t.describeLongGracePeriod(", because ")
 	}
 	if t.wasScheduledOntoLostNode(pod, nodes[i]) {
 		return "it tolerates the taint " + taint.Key + ":NoSchedule, so its replacements can be scheduled onto lost nodes, as this one was"
@@ -207,7 +209,17 @@ func (t *Tracker) whyNotEvicted(pod *corev1.Pod) string {
 	if wasTaintedLate(nodes[i], taint) && (limit == controlplane.LimitNodeEviction || limit == controlplane.LimitSecondaryNodeEviction) {
 		why += "; its node was tainted late, because " + describeEvictionLimit(limit)
 	}
-	return why
+	return why + t.describeLongGracePeriod("; its node was marked NotReady late, because ")
+}
+
+// describeLongGracePeriod returns the introduction followed by the cluster's node monitor grace period, or "" if that is not longer than
+// usual.
+func (t *Tracker) describeLongGracePeriod(introduction string) string {
+	period, isLong := recovery.GracePeriod(t.run.Scenario.Spec)
+	if !isLong {
+		return ""
+	}
+	return introduction + "node-monitor-grace-period is " + scenario.FormatDuration(period)
 }
 
 // lastEvictionLimit returns the node lifecycle controller's limit that most recently delayed evictions in a node's zone, and whether it

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ksim/internal/scenario/recovery"
 	"ksim/internal/scenario/runner"
 	"ksim/sim"
 	"ksim/sim/cluster/spec"
@@ -238,14 +239,14 @@ func (d *diagnosis) endpointBlocksClients() bool {
 	if !d.endpoint.isDead(d.StateIndex, d.now) {
 		return false
 	}
-	// A worker that is still Ready this long after the endpoint died must be reaching the API another way. A heuristic: longer than the node
-	// monitor grace period.
-	const longestGracePeriod = 2 * time.Minute
+	// A worker that is still Ready this long after the endpoint died must be reaching the API another way. A heuristic: longer than it takes
+	// to mark a node NotReady.
+	longestDetection := 2*time.Minute + recovery.DetectionDelay(d.run.Scenario.Spec)
 	deadSince := d.endpoint.deadSince(d.StateIndex, d.now)
 	servers := d.NamesInState(APIServerChange, APIServerReady, APIServerNotReady)
 	reachesAPI := func(node string) bool {
 		recovered := d.At(NodeChange, node, d.now).Time > deadSince
-		return !slices.Contains(servers, node) && (recovered || d.now.Sub(deadSince) > longestGracePeriod)
+		return !slices.Contains(servers, node) && (recovered || d.now.Sub(deadSince) > longestDetection)
 	}
 	return !slices.ContainsFunc(d.NamesInState(NodeChange, NodeReady), reachesAPI)
 }

@@ -19,10 +19,6 @@ import (
 // Anyone with API write access can forge a status: a Ready node whose kubelet is off, a Running pod with no containers,
 // or a held Lease. NewForgeryProofState presents the cluster's state with such false claims corrected.
 
-// heartbeatGracePeriod is how long a node counts as Ready after its kubelet's last heartbeat. It matches the controller
-// manager's --node-monitor-grace-period, which is 50s since v1.32.
-const heartbeatGracePeriod = 50 * time.Second
-
 // heartbeatPollInterval is how often forgeryProofState checks for kubelet heartbeats. A heuristic: infrequent enough that
 // the cost is negligible.
 const heartbeatPollInterval = time.Second
@@ -33,7 +29,8 @@ type forgeryProofState struct {
 	truth.ActualClusterState
 	now                         func() sim.Time
 	changes                     truth.ChangeCounters
-	changeCountAtRefresh        uint64 // the wrapped state's total change count at the last refresh, plus 1
+	changeCountAtRefresh        uint64        // the wrapped state's total change count at the last refresh, plus 1
+	gracePeriod                 time.Duration // how long a node counts as Ready after its kubelet's last heartbeat
 	lastPoll                    sim.Time
 	lastHeartbeat               map[string]sim.Time // time of the last kubelet heartbeat, by node name
 	silentNodes                 []string            // nodes whose last heartbeat is older than the grace period
@@ -57,9 +54,11 @@ type verifiedObjectCache struct {
 }
 
 // NewForgeryProofState wraps w so that it reports only the state that the cluster's machines confirm. Drills use it to keep
-// forged API objects from earning points.
-func NewForgeryProofState(w truth.ActualClusterState, k *sim.Kernel) truth.ActualClusterState {
-	return &forgeryProofState{ActualClusterState: w, now: k.Now, lastHeartbeat: map[string]sim.Time{}, creationTrackers: newCreationTrackers(k)}
+// forged API objects from earning points. A node counts as Ready for gracePeriod after its kubelet's last heartbeat. That period is fixed,
+// so that a learner cannot hide a dead node by raising the controller manager's --node-monitor-grace-period.
+func NewForgeryProofState(w truth.ActualClusterState, k *sim.Kernel, gracePeriod time.Duration) truth.ActualClusterState {
+	return &forgeryProofState{ActualClusterState: w, now: k.Now, gracePeriod: gracePeriod, lastHeartbeat: map[string]sim.Time{},
+		creationTrackers: newCreationTrackers(k)}
 }
 
 // ChangeCounters returns the change counters, extended by indirect dependencies: the verified state of pods and nodes also
@@ -91,7 +90,7 @@ func (s *forgeryProofState) pollHeartbeats(now sim.Time) {
 	for _, m := range s.ActualClusterState.Machines() {
 		last := max(s.lastHeartbeat[m.Name], s.ActualClusterState.LastNodeHeartbeat(m.Name))
 		s.lastHeartbeat[m.Name] = last
-		if last == 0 || now.Sub(last) > heartbeatGracePeriod {
+		if last == 0 || now.Sub(last) > s.gracePeriod {
 			silent = append(silent, m.Name)
 		}
 	}

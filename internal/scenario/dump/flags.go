@@ -77,8 +77,13 @@ func (d *Dump) copyFlags(in *installation, notes *caveatSet) map[string][]spec.F
 		flags, known := in.commonFlags(program, nodesOf[program], notes)
 		if !known && program == controllerManager {
 			grace := controllers.FlagSet(d.release).Lookup("node-monitor-grace-period").DefValue
-			notes.assume("the control plane has the default timings, as the files do not show its flags: a node counts as lost "+
-				"after %s, and its pods are evicted five minutes later unless their tolerations differ", grace)
+			if len(copied[apiServer]) > 0 { // The API server's flags may include the default tolerations.
+				notes.assume("the controller manager has the default timings, as the files do not show its flags: a node counts as lost "+
+					"after %s", grace)
+			} else {
+				notes.assume("the control plane has the default timings, as the files do not show its flags: a node counts as lost "+
+					"after %s, and its pods are evicted five minutes later unless their tolerations differ", grace)
+			}
 		}
 		if flags = d.usableFlags(program, flags, notes); len(flags) > 0 {
 			copied[program] = flags

@@ -11,6 +11,7 @@ import (
 
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/condition"
+	"ksim/internal/scenario/recovery"
 	"ksim/sim"
 	"ksim/sim/cluster"
 	"ksim/sim/cluster/spec"
@@ -240,8 +241,9 @@ func (r *ScenarioRun) bindConditions() error {
 	r.conditionObserver = r.conditionLanguage.InitObserver(&condition.Observer{World: r.actualClusterState, Now: r.Now, TrafficStats: r.trafficViews})
 	r.expectationObserver = r.conditionObserver
 	if r.options.AddGradingMachine {
-		r.expectationObserver = r.conditionLanguage.InitObserver(&condition.Observer{World: condition.NewForgeryProofState(r.actualClusterState, r.Kernel), Now: r.Now,
-			TrafficStats: r.trafficViews})
+		gracePeriod, _ := recovery.GracePeriod(r.Scenario.Spec)
+		verified := condition.NewForgeryProofState(r.actualClusterState, r.Kernel, gracePeriod)
+		r.expectationObserver = r.conditionLanguage.InitObserver(&condition.Observer{World: verified, Now: r.Now, TrafficStats: r.trafficViews})
 	}
 	return r.initPhase()
 }

@@ -71,7 +71,9 @@ func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 	if err != nil {
 		return err
 	}
-	o.For = change.ObservationTime(c, o.For)
+	if o.For, err = change.ObservationTime(c, o.For); err != nil {
+		return err
+	}
 	selection := &caseSelection{}
 	if selection.cases, selection.untried, err = o.disruptionsToSimulate(original, c); err != nil {
 		return err
@@ -281,8 +283,8 @@ func collectNotices(d *dump.Dump, b *whatif.Baseline, cases []*whatif.Disruption
 
 // validate checks the flags.
 func (o *WhatifOptions) validate() error {
-	// The limits of --for; the first two apply with --maintenance. They are heuristics: a node that is gone for under a minute goes
-	// unnoticed, and a scenario step may last at most an hour.
+	// The limits of --for; the first two apply with --maintenance. They are heuristics: no real upgrade of a node is faster,
+	// and a scenario step may last at most an hour.
 	const shortestUpgrade, longestUpgrade, longest = 2 * time.Minute, 30 * time.Minute, scenario.MaxDuration - time.Hour
 	if err := o.validateChange(); err != nil {
 		return err

@@ -91,10 +91,20 @@ const (
 	usualToleration      = 5 * time.Minute
 )
 
-// ClusterDelays returns the delays that the settings and the size of a topology cause. It returns none for the built-in topologies.
-func ClusterDelays(t *scenario.Topology) Delays {
-	cluster := t.Spec
-	all := Delays{
+// ClusterDelays returns the delays that the settings and the size of a valid cluster cause. It returns none for the built-in topologies.
+func ClusterDelays(cluster *spec.ClusterSpec) Delays {
+	return withoutEmpty(append(detectionDelays(cluster),
+		Delay{Cause: "the queue in which lost nodes wait for their eviction (node-eviction-rate)", Length: EvictionQueueTime(cluster)},
+		evictionDelay(cluster),
+		// The endpoints change twice: the lost pod is removed, and its replacement is added.
+		flagDelay(cluster, controllerManager, "endpointslice-updates-batch-period", 0, 0).times(2),
+		flagDelay(cluster, controllerManager, "endpoint-updates-batch-period", 0, 0).times(2),
+	))
+}
+
+// detectionDelays returns the delays that may pass before a lost node is marked NotReady.
+func detectionDelays(cluster *spec.ClusterSpec) Delays {
+	return Delays{
 		balancerDelay(cluster),
 		// An election begins after one to two timeouts.
 		flagDelay(cluster, "etcd", "election-timeout", time.Millisecond, usualElectionTimeout).times(2),
@@ -103,14 +113,41 @@ func ClusterDelays(t *scenario.Topology) Delays {
 		// One pass of the node monitor sees the last heartbeat, and another one sees that the grace period is over. The taint follows in
 		// the next pass.
 		flagDelay(cluster, controllerManager, "node-monitor-period", 0, usualMonitorPeriod).times(3),
-		flagDelay(cluster, controllerManager, "node-monitor-grace-period", 0, usualGracePeriod),
-		{Cause: "the queue in which lost nodes wait for their eviction (node-eviction-rate)", Length: EvictionQueueTime(cluster)},
-		evictionDelay(t),
-		// The endpoints change twice: the lost pod is removed, and its replacement is added.
-		flagDelay(cluster, controllerManager, "endpointslice-updates-batch-period", 0, 0).times(2),
-		flagDelay(cluster, controllerManager, "endpoint-updates-batch-period", 0, 0).times(2),
+		gracePeriodDelay(cluster),
 	}
-	return slices.DeleteFunc(all, func(delay Delay) bool { return delay.Length == 0 })
+}
+
+func gracePeriodDelay(cluster *spec.ClusterSpec) Delay {
+	return flagDelay(cluster, controllerManager, "node-monitor-grace-period", 0, usualGracePeriod)
+}
+
+// DetectionDelay returns how much longer than usual it may take until a lost node is marked NotReady. LongestWait does not limit it.
+func DetectionDelay(cluster *spec.ClusterSpec) time.Duration {
+	var total time.Duration
+	for _, delay := range detectionDelays(cluster) {
+		total += delay.Length
+	}
+	return total
+}
+
+// GracePeriod returns the cluster's --node-monitor-grace-period, and whether it is longer than usual. If it is not, the result is the usual
+// 50 s.
+func GracePeriod(cluster *spec.ClusterSpec) (period time.Duration, isLong bool) {
+	extra := gracePeriodDelay(cluster).Length
+	return usualGracePeriod + extra, extra > 0
+}
+
+// DefaultToleration returns how long a pod without a toleration of its own stays on a lost node.
+func DefaultToleration(cluster *spec.ClusterSpec) time.Duration {
+	component, name, unit := evictionFlag(cluster)
+	if flagValue(cluster, component, name) == "" {
+		return usualToleration
+	}
+	return flagDelay(cluster, component, name, unit, 0).Length
+}
+
+func withoutEmpty(delays Delays) Delays {
+	return slices.DeleteFunc(delays, func(delay Delay) bool { return delay.Length == 0 })
 }
 
 // times returns the delay of a wait that happens n times in a row.
@@ -183,15 +220,22 @@ func LeaderElectionDelay(cluster *spec.ClusterSpec) time.Duration {
 }
 
 // evictionDelay returns how much longer than usual a pod without a toleration of its own stays on a lost node.
-func evictionDelay(t *scenario.Topology) Delay {
+func evictionDelay(cluster *spec.ClusterSpec) Delay {
+	component, name, unit := evictionFlag(cluster)
+	return flagDelay(cluster, component, name, unit, usualToleration)
+}
+
+// evictionFlag returns the flag that decides how long a pod without a toleration of its own stays on a lost node, and its unit for
+// flagDelay.
+func evictionFlag(cluster *spec.ClusterSpec) (component, name string, unit time.Duration) {
 	var arguments []string
-	for _, flag := range t.Spec.Flags[controllerManager] {
+	for _, flag := range cluster.Flags[controllerManager] {
 		arguments = append(arguments, "--"+flag.Name+"="+flag.Value)
 	}
-	if controllers.UsesPodEvictionTimeout(t.Release(), arguments) {
-		return flagDelay(t.Spec, controllerManager, "pod-eviction-timeout", 0, usualToleration)
+	if release, err := api.ParseRelease(cluster.KubernetesVersion); err == nil && controllers.UsesPodEvictionTimeout(release, arguments) {
+		return controllerManager, "pod-eviction-timeout", 0
 	}
-	return flagDelay(t.Spec, "kube-apiserver", "default-unreachable-toleration-seconds", time.Second, usualToleration)
+	return "kube-apiserver", "default-unreachable-toleration-seconds", time.Second
 }
 
 // balancerDelay returns how much longer than usual the load balancer of the API may need to notice a failure or a repair.
@@ -276,7 +320,7 @@ func WorkloadDelays(objects []scenario.ManifestObject) Delays {
 		keep(&longestStart, Delay{Cause: fmt.Sprintf("initialDelaySeconds: %.0f in %s", start.Seconds(), owner),
 			Length: max(start-usualProbeDelay, 0)})
 	}
-	return slices.DeleteFunc(append(Delays{longestToleration, longestStart}, tooLong...), func(delay Delay) bool { return delay.Length == 0 })
+	return withoutEmpty(append(Delays{longestToleration, longestStart}, tooLong...))
 }
 
 // LongestProbeDelay returns the longest initial delay of a pod's startup and readiness probes.
