@@ -3,8 +3,12 @@ package scenario
 import (
 	"fmt"
 	"testing"
+	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"ksim/sim/cluster/spec"
 )
 
 func TestBuiltinScenariosAreValid(t *testing.T) {
@@ -67,4 +71,34 @@ func TestEmptySourcesOfObjectsGiveAWarning(t *testing.T) {
 		require.Len(t, s.Warnings, 1, section)
 		require.Contains(t, s.Warnings[0].Message, want)
 	}
+}
+
+func TestChangingAPartOfAFieldKeepsTheOtherPartsOfTheTopology(t *testing.T) {
+	parse := func(cluster string, set ...Param) *spec.ClusterSpec {
+		s, err := Parse(Source{Name: "mine.yaml", Data: []byte("{ksim: 1, name: mine, duration: 1m, cluster: " + cluster + "}")}, set...)
+		require.NoError(t, err)
+		return s.Spec
+	}
+	fall := Param{"loadBalancer.fall", "5"}
+	for _, name := range []string{"stacked-3", "stacked-3-aws", "stacked-3-two-balancers", "stacked-3-per-node-haproxy"} {
+		want := parse("{topology: " + name + "}").LoadBalancer
+		want.Fall = 5
+		assert.Equal(t, want, parse("{topology: "+name+"}", fall).LoadBalancer, name)
+		assert.Equal(t, want, parse("{workers: 3}", fall, Param{"topology", name}).LoadBalancer, name)
+		if name != "stacked-3" { // Its name says nothing about the load balancer, so a file replaces that as a whole.
+			assert.Equal(t, want, parse("{topology: "+name+", loadBalancer: {fall: 5}}").LoadBalancer, name)
+		}
+	}
+
+	const pair = "{topology: stacked-3-two-balancers}"
+	assert.Equal(t, spec.BalancerKubeVIP, parse(pair, Param{"loadBalancer.kind", "kube-vip"}).LoadBalancer.Kind)
+	assert.Equal(t, 2, parse(pair, Param{"loadBalancer.kind", "haproxy"}).LoadBalancer.Count)
+	assert.Equal(t, []string{"x", "y"}, parse(pair, fall, Param{"zones", "x,y"}).LoadBalancer.Zones)
+	assert.Equal(t, spec.BalancerDNS, parse("{topology: stacked-3-aws, loadBalancer: {kind: dns}}").LoadBalancer.Kind)
+
+	const own = "{topology: {zones: [a, b], disk: {fsync: 9ms}, network: {betweenZones: 7ms}, flags: {etcd: {election-timeout: 2000}}}}"
+	changed := parse(own, Param{"disk.p99", "20ms"}, Param{"network.betweenZones.p99", "30ms"}, Param{"flags.kubelet.max-pods", "50"})
+	assert.Equal(t, 9*time.Millisecond, changed.FsyncLatency)
+	assert.Equal(t, 7*time.Millisecond, changed.Network.CrossZoneLatency)
+	assert.Equal(t, parse(own).Flags["etcd"], changed.Flags["etcd"])
 }

@@ -59,7 +59,6 @@ func (e *clusterEditor) apply(params []string) error {
 		}
 	}
 	applyClusterFieldOverrides(e.root, fields)
-	expandTopology(e.root)
 	if err := e.checkMachineOverrides(); err != nil {
 		return err
 	}
@@ -356,18 +355,39 @@ func durationToMilliseconds(value string) string {
 	return value
 }
 
-// applyClusterFieldOverrides writes overrides of cluster fields into the YAML tree.
+// applyClusterFieldOverrides writes overrides of cluster fields into the YAML tree, and expands its topology. An override of a part of a
+// field, such as loadBalancer.fall, keeps the other parts, also if they come from the topology.
 func applyClusterFieldOverrides(root *source.Node, fields []Param) {
 	if i := slices.IndexFunc(fields, func(f Param) bool { return f.Name == "topology" }); i >= 0 {
 		replaceTopology(root, fields[i].Value)
 	}
+	var parts []Param
 	for _, f := range fields {
-		path := append([]string{"cluster"}, strings.Split(f.Name, ".")...)
-		if parent, isP99 := strings.CutSuffix(f.Name, ".p99"); isP99 && strings.Contains(parent, ".") {
-			rewriteDurationAsP50(root, path[:len(path)-1])
+		if field, _, isPart := strings.Cut(f.Name, "."); isPart && field != "topology" {
+			parts = append(parts, f)
+		} else {
+			setClusterField(root, f)
 		}
-		root.SetAtPath(path, f.Value)
 	}
+	hasOwnBalancer := root.Get("cluster").ResolveParam().Get("loadBalancer") != nil
+	expandTopology(root)
+	// The settings of the topology's load balancer do not apply to one of another kind.
+	cluster := root.Get("cluster").ResolveParam()
+	changesKind := func(f Param) bool { return f.Name == "loadBalancer.kind" && f.Value != balancerKindOf(cluster.Get("loadBalancer")) }
+	if cluster != nil && !hasOwnBalancer && slices.ContainsFunc(parts, changesKind) {
+		cluster.Delete("loadBalancer")
+	}
+	for _, f := range parts {
+		setClusterField(root, f)
+	}
+}
+
+func setClusterField(root *source.Node, f Param) {
+	path := append([]string{"cluster"}, strings.Split(f.Name, ".")...)
+	if parent, isP99 := strings.CutSuffix(f.Name, ".p99"); isP99 && strings.Contains(parent, ".") {
+		rewriteDurationAsP50(root, path[:len(path)-1])
+	}
+	root.SetAtPath(path, f.Value)
 }
 
 // rewriteDurationAsP50 rewrites the duration at a path as {p50: duration}, so that a p99 can be added next to it.

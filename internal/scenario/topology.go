@@ -285,6 +285,7 @@ func expandTopology(root *source.Node) {
 		if value.Kind != source.KindMap && zones != nil && balancerZones != nil {
 			*balancerZones = *zones // the scenario has replaced the named topology's zones, so its load balancers move too
 		}
+		inheritNamedBalancer(*cluster, from, value)
 		if slices.Contains(topologyKinds(), value.Text) {
 			return // "single" is both a topology name and a kind, so stop to avoid expanding it forever
 		}
@@ -301,6 +302,26 @@ func inheritZoneLinks(cluster, topology, at *source.Node) {
 	}
 	onlyLinks := &source.Node{MapEntries: []source.MapEntry{{Key: topology.Get("network").Key("links"), Value: links}}}
 	*network = *network.WithDefaults(nil, onlyLinks, at)
+}
+
+// inheritNamedBalancer completes a cluster section's own load balancer settings with those of a topology whose name selects a load
+// balancer, such as stacked-3-aws. It does nothing if the section asks for another kind. name is the value of the "topology" field.
+func inheritNamedBalancer(cluster, topology, name *source.Node) {
+	own, named := cluster.Get("loadBalancer").ResolveParam(), topology.Get("loadBalancer")
+	if t := findBuiltinTopology(name.Text); t == nil || t.balancer == nil || own.Kind != source.KindMap {
+		return
+	}
+	if own.Get("kind") == nil || balancerKindOf(own) == balancerKindOf(named) {
+		*own = *own.WithDefaults(nil, named, name)
+	}
+}
+
+// balancerKindOf returns the kind of load balancer that a "loadBalancer" section describes. The section may be nil.
+func balancerKindOf(section *source.Node) string {
+	if kind := section.ResolveParam().Get("kind").ResolveParam(); kind != nil {
+		return kind.Text
+	}
+	return string(spec.BalancerHAProxy)
 }
 
 // replaceTopology removes the cluster fields that a topology given with --set will define. The workers are kept,
