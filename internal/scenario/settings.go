@@ -373,7 +373,9 @@ func applyClusterFieldOverrides(root *source.Node, fields []Param) {
 	expandTopology(root)
 	// The settings of the topology's load balancer do not apply to one of another kind.
 	cluster := root.Get("cluster").ResolveParam()
-	changesKind := func(f Param) bool { return f.Name == "loadBalancer.kind" && f.Value != balancerKindOf(cluster.Get("loadBalancer")) }
+	changesKind := func(f Param) bool {
+		return f.Name == "loadBalancer.kind" && f.Value != balancerKindOf(cluster.Get("loadBalancer"))
+	}
 	if cluster != nil && !hasOwnBalancer && slices.ContainsFunc(parts, changesKind) {
 		cluster.Delete("loadBalancer")
 	}

@@ -6,9 +6,13 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"ksim/internal/plan/whatif"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
+	"ksim/sim/api"
 	"ksim/sim/cluster/truth"
 )
 
@@ -41,17 +45,30 @@ type Impact struct {
 	BeganBeforeFault bool `json:"beganBeforeFault,omitempty"`
 }
 
-// CheckSetup returns an error if the cluster or its workloads fail to start. Such an error is caused by the user's input.
-func (s *Study) CheckSetup(progress func(time.Duration) bool) error {
+// TrialStart starts the cluster and its workloads once. It returns an error, which is caused by the user's input, if they fail to start.
+// It also measures how long the workloads take to become ready, which decides how long failures are observed. So it must be called before
+// any run is planned.
+func (s *Study) TrialStart(progress func(time.Duration) bool) error {
 	run, err := s.runOf(s.noFailure()).prepare(progress)
 	if err != nil {
 		return fmt.Errorf("%s: %w", s.topology.Name, err)
 	}
 	defer run.Close()
-	if s.analysis.workloads != nil {
-		_, err = whatif.FindWorkloads(run) // called only to validate the workloads' annotations
+	if s.analysis.workloads == nil {
+		return nil
 	}
-	return err
+	if _, err := whatif.FindWorkloads(run); err != nil { // called only to validate the workloads' annotations
+		return err
+	}
+	var pods []*corev1.Pod
+	for _, object := range run.Cluster.World().Objects(api.Pods) {
+		// The cluster's own pods were created before there was a node for them.
+		if pod, ok := object.(*corev1.Pod); ok && pod.Namespace != metav1.NamespaceSystem {
+			pods = append(pods, pod)
+		}
+	}
+	s.estimateDelays(pods)
+	return nil
 }
 
 // prepare starts the cluster and its workloads. The caller must close the run's kernel.

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"ksim/internal/report/printable"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/recovery"
@@ -14,8 +16,8 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// Study holds the runs of one topology. The caller executes FirstRuns and then RemainingRuns, and passes each result to FailureRun.Record.
-// Runs that have the same command have the same result, even in different studies.
+// Study holds the runs of one topology. The caller calls TrialStart, executes FirstRuns and then RemainingRuns, and passes each result to
+// FailureRun.Record. Runs that have the same command have the same result, even in different studies.
 type Study struct {
 	topology     *scenario.Topology
 	analysis     *topologyAnalysis
@@ -28,16 +30,21 @@ type Study struct {
 // NewStudy returns the study of a topology. If workloads is nil, it runs the built-in application.
 func NewStudy(t *scenario.Topology, workloads *Workloads) *Study {
 	s := &Study{topology: t, analysis: newTopologyAnalysis(t.Spec, workloads), observations: map[string]*Observation{}}
-	s.delays = recovery.ClusterDelays(t.Spec)
-	if workloads != nil {
-		s.delays = append(s.delays, workloads.delays...)
-	}
+	s.estimateDelays(nil)
 	for _, subject := range []Subject{API, Application} {
 		// Each search gets its own analysis, because RemainingRuns later updates s.analysis.apiAddressHolder, and that must not change
 		// which losses the search treats as equivalent.
 		s.searches = append(s.searches, newCutSetSearch(newTopologyAnalysis(t.Spec, workloads), subject))
 	}
 	return s
+}
+
+// estimateDelays works out what makes the cluster recover later than usual. startedPods is passed to recovery.WorkloadDelays.
+func (s *Study) estimateDelays(startedPods []*corev1.Pod) {
+	s.delays = recovery.ClusterDelays(s.topology.Spec)
+	if w := s.analysis.workloads; w != nil {
+		s.delays = append(s.delays, recovery.WorkloadDelays(w.source.Copy.Objects(), startedPods)...)
+	}
 }
 
 // FirstRuns returns the run without a failure, and the runs that are needed to find the minimal cut sets.
@@ -264,14 +271,9 @@ const (
 	usualFaultTime    = time.Minute
 )
 
-// extraHandoverTime returns how much longer than usual it takes to move the Leases. The probes and the fault wait for that. It returns 0
-// if the move would take too long; the report then says that the leaders were not moved.
+// extraHandoverTime returns how much longer than usual it takes to move the Leases. The probes and the fault wait for that.
 func (s *Study) extraHandoverTime() time.Duration {
-	extra := recovery.LeaderElectionDelay(s.topology.Spec)
-	if extra > recovery.LongestWait {
-		return 0
-	}
-	return (extra + time.Second - 1).Truncate(time.Second)
+	return (recovery.LeaderElectionDelay(s.topology.Spec) + time.Second - 1).Truncate(time.Second)
 }
 
 // commandPrefix returns the common prefix of the ksim command lines that replay the study's runs.

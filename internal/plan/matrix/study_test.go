@@ -484,7 +484,7 @@ func TestHungProcessStaysPausedUntilTheEndOfALongRun(t *testing.T) {
 }
 
 func TestWorkloadsThatRecoverSlowlyAreWaitedFor(t *testing.T) {
-	study := func(tolerationSeconds int64, initialDelaySeconds int) *Study {
+	study := func(tolerationSeconds int64, probe string) *Study {
 		workloads, err := NewWorkloads([]scenario.Source{{Name: "web.yaml", Data: fmt.Appendf(nil, `
 apiVersion: apps/v1
 kind: Deployment
@@ -495,18 +495,23 @@ spec:
     metadata: {labels: {app: web}}
     spec:
       tolerations: [{operator: Exists, effect: NoExecute, tolerationSeconds: %d}]
-      containers: [{name: web, image: nginx, readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: %d}}]
-`, tolerationSeconds, initialDelaySeconds)}})
+      containers: [{name: web, image: nginx, readinessProbe: {tcpSocket: {port: 80}, %s}}]
+`, tolerationSeconds, probe)}})
 		require.NoError(t, err)
-		return NewStudy(loadTopology(t, "cluster: {workers: 2}"), workloads)
+		s := NewStudy(loadTopology(t, "cluster: {workers: 2}"), workloads)
+		require.NoError(t, s.TrialStart(nil))
+		return s
 	}
-	for _, slow := range []*Study{study(1200, 0), study(300, 600)} {
+	assert.Empty(t, study(300, "initialDelaySeconds: 30").delays)
+	assert.Contains(t, study(300, "periodSeconds: 600").delays.DescribeAwaited(), "periodSeconds: 600 in Deployment default/web")
+	for _, slow := range []*Study{study(1200, ""), study(300, "initialDelaySeconds: 600"),
+		study(300, "periodSeconds: 120, successThreshold: 7")} {
 		o := simulate(t, slow.runOf(slow.analysis.powerLoss("worker-1")))
 		assert.Equal(t, Interrupted, o.Impacts[Application].Outcome, slow.delays)
 		assert.Greater(t, o.Impacts[Application].Seconds, workloadsObservationTime.Seconds(), slow.delays)
 	}
 
-	tooSlow := study(math.MaxInt64, 0)
+	tooSlow := study(math.MaxInt64, "")
 	assert.Equal(t, workloadsObservationTime, tooSlow.observationTime())
 	assert.Contains(t, strings.Join(tooSlow.simulationPreconditions(), " "),
 		"more than an hour because of tolerationSeconds: 9223372036854775807 in Deployment default/web")

@@ -12,7 +12,6 @@ import (
 
 	"ksim/internal/plan/whatif"
 	"ksim/internal/scenario"
-	"ksim/internal/scenario/recovery"
 	"ksim/internal/scenario/runner"
 	"ksim/sim/cluster/spec"
 )
@@ -27,8 +26,6 @@ type Workloads struct {
 	systemObjects []string
 	// toleratesControlPlane is true if a workload other than a DaemonSet may run on a control plane node.
 	toleratesControlPlane bool
-	// delays lists the tolerations and probes that make the workloads recover later than usual.
-	delays recovery.Delays
 }
 
 // NewWorkloads reads workloads from manifests or from a dump of a cluster. Every error is a mistake in the files.
@@ -37,7 +34,7 @@ func NewWorkloads(files []scenario.Source) (*Workloads, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &Workloads{source: source, delays: recovery.WorkloadDelays(source.Copy.Objects())}
+	w := &Workloads{source: source}
 	for _, file := range files {
 		w.files = append(w.files, file.Name)
 	}

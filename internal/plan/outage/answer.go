@@ -332,7 +332,7 @@ func (r *Review) restoreFinding() Finding {
 	f := newFinding("Lost data")
 	f.Text = fmt.Sprintf("%s needs its backup after the loss of %s, %s.", worst.Name, cost.After, cost.DescribeFrequency())
 	if cost.Takes == 0 {
-		f.Text += " The restore failed in the run."
+		f.Text += " The cluster had not recovered from the restore when the run ended."
 	} else {
 		f.Text += fmt.Sprintf(" The API is then back after %s (RTO), of which the restore takes %s. Up to %s of "+
 			"changes are lost (RPO).", FormatSeconds(cost.RecoveryTime), FormatSeconds(cost.Takes), FormatSeconds(cost.RecoveryPoint))

@@ -133,6 +133,10 @@ func (d *Dump) inferAdmissionEdits(edits *api.PodEdits, template *corev1.PodSpec
 	if edits.NodeSelector != nil || edits.Tolerations != nil {
 		notes.assume("new pods get the node selectors and tolerations that admission has added to the present ones (%s)", workload)
 	}
+	if d.hasUnexplainedToleration(template, pod) {
+		notes.add("some pods stay on a lost node for a time (tolerationSeconds) that neither their template nor a flag of the API server "+
+			"explains (%s); new pods get the default", workload)
+	}
 	if template.Affinity == nil && pod.Affinity != nil || len(pod.TopologySpreadConstraints) > len(template.TopologySpreadConstraints) {
 		notes.add("some pods have affinities or spread constraints that their template lacks (%s); their replacements lack them too",
 			workload)
@@ -204,6 +208,17 @@ func (d *Dump) inferAddedSchedulingRules(edits *api.PodEdits, template, pod *cor
 			edits.Tolerations = append(edits.Tolerations, t)
 		}
 	}
+}
+
+// hasUnexplainedToleration reports whether a pod tolerates a lost node for another time than a new pod of the template would in the
+// simulated cluster.
+func (d *Dump) hasUnexplainedToleration(template, pod *corev1.PodSpec) bool {
+	lost := &corev1.Taint{Key: corev1.TaintNodeUnreachable, Effect: corev1.TaintEffectNoExecute}
+	actual := api.FindToleration(pod.Tolerations, lost)
+	if actual == nil || actual.Key != lost.Key || actual.TolerationSeconds == nil || api.FindToleration(template.Tolerations, lost) != nil {
+		return false
+	}
+	return *actual.TolerationSeconds != *d.defaultToleration(lost.Key, "default-unreachable-toleration-seconds").TolerationSeconds
 }
 
 // dropPerPodNodeSelectors removes the node selectors from edits that name a single node, or for which another of the pods has a

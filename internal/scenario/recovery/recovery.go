@@ -20,7 +20,8 @@ import (
 	"ksim/sim/controlplane/controllers"
 )
 
-// LongestWait is the longest delay that is worth waiting for. A heuristic: after an hour, the repair has probably come first.
+// LongestWait is the longest single delay that is worth waiting for; the sum of several may be longer. A heuristic: whoever sets a timeout
+// an hour above its default expects the repair to come first.
 const LongestWait = time.Hour
 
 // Delay is one reason why a cluster recovers later than usual.
@@ -89,6 +90,7 @@ const (
 	usualMonitorPeriod   = 5 * time.Second
 	usualGracePeriod     = 50 * time.Second
 	usualToleration      = 5 * time.Minute
+	usualProxySyncPeriod = time.Second
 )
 
 // ClusterDelays returns the delays that the settings and the size of a valid cluster cause. It returns none for the built-in topologies.
@@ -99,6 +101,7 @@ func ClusterDelays(cluster *spec.ClusterSpec) Delays {
 		// The endpoints change twice: the lost pod is removed, and its replacement is added.
 		flagDelay(cluster, controllerManager, "endpointslice-updates-batch-period", 0, 0).times(2),
 		flagDelay(cluster, controllerManager, "endpoint-updates-batch-period", 0, 0).times(2),
+		flagDelay(cluster, "kube-proxy", "iptables-min-sync-period", 0, usualProxySyncPeriod).times(2),
 	))
 }
 
@@ -288,12 +291,17 @@ func EvictionQueueTime(cluster *spec.ClusterSpec) time.Duration {
 	return wait
 }
 
-// WorkloadDelays returns the delays that the tolerations and probes of the workloads among the objects cause. Workloads recover at the same
-// time, so of the delays up to LongestWait it returns only the longest of each kind. A pod that is never evicted causes no delay, because
-// it does need a repair.
-func WorkloadDelays(objects []scenario.ManifestObject) Delays {
-	const usualProbeDelay = time.Minute // what the usual observation times allow for
-	var longestToleration, longestStart Delay
+// usualStartTime is how long a pod may take to become ready within the usual observation times.
+const usualStartTime = time.Minute
+
+// WorkloadDelays returns the delays that the workloads among the objects cause: by their tolerations, and by the time that their pods need
+// to become ready. startedPods are their pods in a cluster that has just started, or nil. These show all that a start takes, including the
+// wait for other workloads.
+//
+// Of the delays up to LongestWait, only the longest of each kind is returned. A pod that is never evicted causes no delay,
+// because it does need a repair.
+func WorkloadDelays(objects []scenario.ManifestObject, startedPods []*corev1.Pod) Delays {
+	var longestToleration, longestStart, longestPeriod Delay
 	var tooLong Delays
 	keep := func(longest *Delay, delay Delay) {
 		if delay.Length > LongestWait {
@@ -318,18 +326,36 @@ func WorkloadDelays(objects []scenario.ManifestObject) Delays {
 		}
 		start := LongestProbeDelay(&template.Spec)
 		keep(&longestStart, Delay{Cause: fmt.Sprintf("initialDelaySeconds: %.0f in %s", start.Seconds(), owner),
-			Length: max(start-usualProbeDelay, 0)})
+			Length: max(start-usualStartTime, 0)})
+		// A replacement may just miss a probe that its predecessor just caught.
+		period := longestProbeTime(&template.Spec, func(probe *corev1.Probe) int32 { return probe.PeriodSeconds })
+		keep(&longestPeriod, Delay{Cause: fmt.Sprintf("periodSeconds: %.0f in %s", period.Seconds(), owner),
+			Length: max(period-usualStartTime, 0)})
 	}
-	return withoutEmpty(append(Delays{longestToleration, longestStart}, tooLong...))
+	for _, pod := range startedPods {
+		for _, c := range pod.Status.Conditions {
+			if c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue {
+				start := c.LastTransitionTime.Sub(pod.CreationTimestamp.Time)
+				keep(&longestStart, Delay{Cause: "pods that take " + scenario.FormatDuration(start.Round(time.Second)) + " to become ready",
+					Length: max(start-usualStartTime, 0)})
+			}
+		}
+	}
+	return withoutEmpty(append(Delays{longestToleration, longestStart, longestPeriod}, tooLong...))
 }
 
 // LongestProbeDelay returns the longest initial delay of a pod's startup and readiness probes.
 func LongestProbeDelay(pod *corev1.PodSpec) time.Duration {
+	return longestProbeTime(pod, func(probe *corev1.Probe) int32 { return probe.InitialDelaySeconds })
+}
+
+// longestProbeTime returns the largest value of a field, which is in seconds, among a pod's startup and readiness probes.
+func longestProbeTime(pod *corev1.PodSpec, field func(*corev1.Probe) int32) time.Duration {
 	var seconds int32
 	for _, container := range slices.Concat(pod.InitContainers, pod.Containers) {
 		for _, probe := range []*corev1.Probe{container.StartupProbe, container.ReadinessProbe} {
 			if probe != nil {
-				seconds = max(seconds, probe.InitialDelaySeconds)
+				seconds = max(seconds, field(probe))
 			}
 		}
 	}

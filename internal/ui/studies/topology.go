@@ -149,7 +149,7 @@ func (o *TopologyCompareOptions) compare(s *cli.Streams, words []string,
 	var matrixStudies []*matrix.Study
 	for _, t := range topologies {
 		study := matrix.NewStudy(t, workloads)
-		if err := study.CheckSetup(b.OnProgress); err != nil {
+		if err := study.TrialStart(b.OnProgress); err != nil {
 			return nil, err
 		}
 		matrixStudies = append(matrixStudies, study)
