@@ -3,6 +3,7 @@ package scenario
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 
 	"k8s.io/utils/ptr"
 
+	"ksim/internal/scenario/source"
 	"ksim/sim/api"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/lb/kubevip"
@@ -82,6 +84,81 @@ func haproxyDefaults(kind spec.BalancerKind, on spec.BalancerPlacement) (lb *spe
 	return lb, settings + " count zones"
 }
 
+// balancerChoice holds those settings of a "loadBalancer" section that decide which load balancer it describes. A field is empty if it is
+// not given. All other settings only tune a load balancer.
+type balancerChoice struct {
+	kind      spec.BalancerKind
+	placement spec.BalancerPlacement
+	count     string
+}
+
+// choiceOfBalancer returns the choice in a "loadBalancer" section, which may be nil.
+func choiceOfBalancer(section *source.Node) balancerChoice {
+	var choice balancerChoice
+	if section != nil {
+		for _, entry := range section.ResolveParam().MapEntries {
+			choice.set(entry.Key.Text, entry.Value.Text)
+		}
+	}
+	return choice
+}
+
+// set records a setting of the section, unless it only tunes the load balancer.
+func (c *balancerChoice) set(key, value string) {
+	switch key {
+	case "kind":
+		c.kind = spec.BalancerKind(value)
+	case "on":
+		c.placement = spec.BalancerPlacement(value)
+	case "count":
+		c.count = value
+	}
+}
+
+// impliedKind returns the kind of load balancer that the choice describes by itself.
+func (c balancerChoice) impliedKind() spec.BalancerKind {
+	if c.kind == "" && c.placement == spec.BalancerOnControlPlanes {
+		return spec.BalancerKeepalived // the setup described in kubeadm's ha-considerations.md
+	}
+	return cmp.Or(c.kind, spec.BalancerHAProxy)
+}
+
+// replaces reports whether the choice asks for another kind of load balancer than the current one.
+func (c balancerChoice) replaces(current spec.BalancerKind) bool {
+	if c.kind == "" && c.count == "" {
+		switch {
+		case c.placement == "", current == spec.BalancerKeepalived: // keepalived can run in either place
+			return false
+		case current == spec.BalancerKubeVIP:
+			return c.placement != spec.BalancerOnControlPlanes
+		}
+	}
+	return c.impliedKind() != current
+}
+
+// dropInapplicableSettings removes the settings from a "loadBalancer" section that a load balancer of the given kind and placement does not
+// accept, and returns their names. The section may be nil, and an empty placement selects the kind's default.
+func dropInapplicableSettings(section *source.Node, kind spec.BalancerKind, placement spec.BalancerPlacement) (dropped []string) {
+	if section == nil {
+		return nil
+	}
+	in := &LoadBalancer{Placement: string(placement)}
+	if proxy := section.Get("proxy"); proxy != nil {
+		in.Proxy = proxy.Text
+	}
+	defaults, accepted := balancerDefaults(kind, in)
+	if defaults == nil { // the decoder will report the unknown kind
+		return nil
+	}
+	for _, entry := range section.MapEntries {
+		if key := entry.Key.Text; key != "kind" && !slices.Contains(strings.Fields(accepted), key) {
+			dropped = append(dropped, key)
+			section.Delete(key)
+		}
+	}
+	return dropped
+}
+
 // checkLoadBalancer validates the load balancer settings and stores them in the cluster spec. By default, a cluster has
 // a load balancer only if it has several control plane nodes, or machines with the role load-balancer.
 func (c *validator) checkLoadBalancer(in *ClusterSection, s *spec.ClusterSpec) {
@@ -93,10 +170,14 @@ func (c *validator) checkLoadBalancer(in *ClusterSection, s *spec.ClusterSpec) {
 		}
 		return
 	}
-	kind := cmp.Or(spec.BalancerKind(b.Kind), spec.BalancerHAProxy)
-	// the setup described in kubeadm's ha-considerations.md
-	if b.Kind == "" && b.Placement == string(spec.BalancerOnControlPlanes) {
-		kind = spec.BalancerKeepalived
+	choice := balancerChoice{kind: spec.BalancerKind(b.Kind), placement: spec.BalancerPlacement(b.Placement)}
+	if b.Count != nil {
+		choice.count = strconv.Itoa(*b.Count)
+	}
+	kind := choice.impliedKind()
+	if copied := c.balancerOfDump(); copied != nil && !copied.Off && !choice.replaces(spec.BalancerKind(copied.Kind)) {
+		kind = spec.BalancerKind(copied.Kind)
+		b.Proxy = cmp.Or(b.Proxy, copied.Proxy)
 	}
 	lb, settings := balancerDefaults(kind, b)
 	if lb == nil { // the decoder has already reported the unknown kind

@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
 
 	"ksim/internal/scenario/dump"
+	"ksim/sim/cluster/spec"
 )
 
 const oneNode = `apiVersion: v1
@@ -174,4 +176,50 @@ func TestMadeUpNodesRunAReleaseThatServesTheManifests(t *testing.T) {
 	require.NoError(t, err)
 	_, err = base.WithChange(sourcesNamed("old.yaml", old))
 	assert.ErrorContains(t, err, "policy/v1beta1", "a change does not choose the release")
+}
+
+func TestSettingsStartFromTheFlagsAndTheLoadBalancerOfADump(t *testing.T) {
+	var text strings.Builder
+	for _, node := range []string{"c1", "c2", "c3"} {
+		fmt.Fprintf(&text, `---
+apiVersion: v1
+kind: Node
+metadata: {name: %s, labels: {node-role.kubernetes.io/control-plane: ""}}
+status: {allocatable: {cpu: "4", memory: 16Gi, pods: "110"}, nodeInfo: {kubeletVersion: v1.34.3}, conditions: [{type: Ready, status: "True"}]}
+`, node)
+		for _, command := range []string{"etcd, --election-timeout=5000, --heartbeat-interval=250", "kube-apiserver", "kube-vip",
+			"kube-controller-manager, --leader-elect-lease-duration=60s, --leader-elect-renew-deadline=40s"} {
+			program, _, _ := strings.Cut(command, ",")
+			fmt.Fprintf(&text, `---
+apiVersion: v1
+kind: Pod
+metadata:
+  name: %[1]s-%[2]s
+  namespace: kube-system
+  labels: {component: %[1]s, tier: control-plane}
+  annotations: {kubernetes.io/config.mirror: abc, kubernetes.io/config.source: file}
+spec: {nodeName: %[2]s, containers: [{name: %[1]s, image: "registry.k8s.io/%[1]s:v1.34.3", command: [%[3]s]}]}
+status: {phase: Running, conditions: [{type: Ready, status: "True"}]}
+`, program, node, command)
+		}
+	}
+	c, err := NewClusterCopy(sourcesNamed("dump.yaml", text.String()), CopyOptions{})
+	require.NoError(t, err)
+	with := func(name, value string) *spec.ClusterSpec {
+		s, err := c.Scenario(Param{name, value})
+		require.NoError(t, err)
+		return s.Spec
+	}
+
+	assert.Equal(t, "60s", with("renewDeadline", "20s").FlagValue(controllerManager, leaseDurationFlag))
+	assert.Equal(t, "5000", with("heartbeat-interval", "300").FlagValue("etcd", "election-timeout"))
+	assert.Equal(t, "100", with("election-timeout", "1000").FlagValue("etcd", "heartbeat-interval"))
+	shorterLease := with("leaseDurationSeconds", "30")
+	assert.Equal(t, "20s", shorterLease.FlagValue(controllerManager, renewDeadlineFlag))
+	assert.Equal(t, 30*time.Second, shorterLease.LoadBalancer.Lease.Duration)
+
+	assert.Equal(t, spec.BalancerKubeVIP, with("loadBalancer.balance", "true").LoadBalancerKind())
+	assert.Equal(t, spec.BalancerHAProxy, with("loadBalancer.kind", "haproxy").LoadBalancerKind())
+	_, err = c.Scenario(Param{"fall", "5"})
+	require.ErrorContains(t, err, "does not apply to this load balancer (kube-vip)")
 }

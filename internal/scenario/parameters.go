@@ -142,11 +142,62 @@ func (c *validator) substituteParams(root *source.Node, seed *uint64) error {
 	}
 	settings := slices.DeleteFunc(slices.Clone(c.overrides), func(p Param) bool { return slices.Contains(names, p.Name) })
 	editor := &clusterEditor{root: root, sourceFile: c.sourceFile, overrides: settings}
+	editor.readCopy = func() *copiedCluster { return c.readCopiedCluster(editor, names, seed) }
+	usedBefore := paramsOfCluster(root)
 	if err := editor.apply(names); err != nil {
 		return err
 	}
+	usedAfter := paramsOfCluster(root)
+	for _, p := range c.overrides {
+		if slices.Contains(usedBefore, p.Name) && !slices.Contains(usedAfter, p.Name) {
+			editor.noteAdjustment("%s=%s has no effect on the cluster, because another setting replaces the field that uses it.", p.Name, p.Value)
+		}
+	}
 	c.Remarks = editor.adjustmentNotes
 	return nil
+}
+
+// paramsOfCluster returns the names of the parameters that the fields of the cluster section refer to, directly or through other parameters.
+// It leaves out the field "topology", which disappears when it is expanded.
+func paramsOfCluster(root *source.Node) []string {
+	var names []string
+	if cluster := root.Get("cluster").ResolveParam(); cluster != nil {
+		for _, field := range cluster.MapEntries {
+			if field.Key.Text != "topology" {
+				names = append(names, field.Value.SubstitutedParams()...)
+			}
+		}
+	}
+	if params := root.Get("params"); params != nil {
+		for _, param := range slices.Backward(params.MapEntries) { // A parameter can refer only to those above it.
+			if slices.Contains(names, param.Key.Text) {
+				names = append(names, param.Value.SubstitutedParams()...)
+			}
+		}
+	}
+	return names
+}
+
+// readCopiedCluster returns the cluster that the scenario copies, before any setting changes it. It returns nil if the machines do not
+// come from a copy, or if the copy is invalid, which is reported later. params names the scenario's parameters.
+func (c *validator) readCopiedCluster(editor *clusterEditor, params []string, seed *uint64) *copiedCluster {
+	fieldsOfCopy := []string{"dump", "nodes", "from"}
+	if c.sourceFile.Copy == nil && !slices.ContainsFunc(fieldsOfCopy, func(field string) bool { return editor.get(field) != nil }) {
+		return nil
+	}
+	selectingCopy := slices.DeleteFunc(slices.Clone(c.overrides), func(p Param) bool {
+		return !slices.Contains(params, p.Name) && !slices.Contains(fieldsOfCopy, p.Name)
+	})
+	unchanged, err := decodeSource(c.sourceFile, selectingCopy, seed)
+	if err != nil {
+		return nil
+	}
+	copied := &copiedCluster{}
+	if !unchanged.checkDump(&unchanged.Cluster, &copied.spec) || unchanged.Dump == nil {
+		return nil
+	}
+	copied.balancer = unchanged.Dump.Balancer()
+	return copied
 }
 
 // warnUnusedParams warns about each entry of "params" and "vary" that the file never refers to. Such a parameter accepts any

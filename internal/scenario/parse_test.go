@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -75,7 +76,7 @@ func TestEmptySourcesOfObjectsGiveAWarning(t *testing.T) {
 
 func TestChangingAPartOfAFieldKeepsTheOtherPartsOfTheTopology(t *testing.T) {
 	parse := func(cluster string, set ...Param) *spec.ClusterSpec {
-		s, err := Parse(Source{Name: "mine.yaml", Data: []byte("{ksim: 1, name: mine, duration: 1m, cluster: " + cluster + "}")}, set...)
+		s, err := parseCluster(cluster, set...)
 		require.NoError(t, err)
 		return s.Spec
 	}
@@ -101,4 +102,89 @@ func TestChangingAPartOfAFieldKeepsTheOtherPartsOfTheTopology(t *testing.T) {
 	assert.Equal(t, 9*time.Millisecond, changed.FsyncLatency)
 	assert.Equal(t, 7*time.Millisecond, changed.Network.CrossZoneLatency)
 	assert.Equal(t, parse(own).Flags["etcd"], changed.Flags["etcd"])
+}
+
+func TestTuningALoadBalancerNeitherAddsNorReplacesOne(t *testing.T) {
+	fall := Param{"loadBalancer.fall", "5"}
+	for _, cluster := range []string{"{workers: 2}", "{topology: stacked, loadBalancer: false}"} {
+		_, err := parseCluster(cluster, fall)
+		require.ErrorContains(t, err, "the cluster has none", cluster)
+	}
+	_, err := parseCluster("{topology: stacked-3-aws}", Param{"topology.workers", "5"})
+	require.ErrorContains(t, err, "give workers instead")
+
+	for _, c := range []struct {
+		cluster    string
+		set        []Param
+		want       spec.BalancerKind
+		isReplaced bool
+	}{
+		{"{topology: two-sites-and-a-witness, loadBalancer: {fall: 5}}", nil, spec.BalancerKeepalived, false},
+		{"{topology: stacked-3-two-balancers, loadBalancer: {on: control-planes}}", nil, spec.BalancerKeepalived, false},
+		{"{topology: stacked-3-keepalived}", []Param{{"loadBalancer.on", "machines"}}, spec.BalancerKeepalived, false},
+		{"{topology: stacked-3-aws, loadBalancer: true}", nil, spec.BalancerAWS, false},
+		{"{topology: {controlPlanes: 3, zones: [a, b], loadBalancer: {kind: keepalived, on: machines, zones: [a, b]}}, " +
+			"loadBalancer: {on: control-planes}}", nil, spec.BalancerKeepalived, false},
+		{"{workers: 2}", []Param{fall, {"controlPlanes", "3"}}, spec.BalancerHAProxy, false},
+		{"{workers: 2}", []Param{{"loadBalancer.kind", "haproxy"}}, spec.BalancerHAProxy, false},
+		{"{topology: stacked-3}", []Param{{"loadBalancer.on", "control-planes"}}, spec.BalancerKeepalived, true},
+		{"{topology: all-in-one-3}", []Param{{"loadBalancer.count", "2"}}, spec.BalancerHAProxy, true},
+	} {
+		s, err := parseCluster(c.cluster, c.set...)
+		require.NoError(t, err, c)
+		assert.Equal(t, c.want, s.Spec.LoadBalancerKind(), c)
+		assert.Equal(t, c.isReplaced, strings.Contains(strings.Join(s.Remarks, " "), "instead of"), c)
+	}
+
+	s, err := parseCluster("{controlPlanes: 3, loadBalancer: {fall: 7, count: 2}}", Param{"loadBalancer.kind", "gcp"})
+	require.NoError(t, err)
+	assert.Equal(t, 7, s.Spec.LoadBalancer.Fall)
+	assert.Equal(t, []string{"These settings of the load balancer no longer apply, and are left out: count."}, s.Remarks)
+}
+
+func TestTopologyAndScenarioEachKeepTheirFlagsAndNetworkSettings(t *testing.T) {
+	const topology = "{zones: [a, b], controlPlanes: 3, loadBalancer: {count: 2, zones: [b, a]}, network: {latency: 1ms}, " +
+		"flags: {etcd: {election-timeout: 2000, heartbeat-interval: 200}}}"
+	const own = "network: {betweenZones: 9ms}, flags: {etcd: {election-timeout: 3000}, kubelet: {max-pods: 50}}"
+	inFile, err := parseCluster("{topology: " + topology + ", zones: [a, b, c], " + own + "}")
+	require.NoError(t, err)
+	bySetting, err := parseCluster("{"+own+"}", Param{"topology", topology}, Param{"zones", "x,y"})
+	require.NoError(t, err)
+	for _, s := range []*Scenario{inFile, bySetting} {
+		assert.Equal(t, time.Millisecond, s.Spec.Network.Latency)
+		assert.Equal(t, 9*time.Millisecond, s.Spec.Network.CrossZoneLatency)
+		assert.Equal(t, "200", s.Spec.FlagValue("etcd", "heartbeat-interval"))
+		assert.Equal(t, "50", s.Spec.FlagValue("kubelet", "max-pods"))
+	}
+	assert.Equal(t, "3000", inFile.Spec.FlagValue("etcd", "election-timeout"))
+	assert.Equal(t, "2000", bySetting.Spec.FlagValue("etcd", "election-timeout"))
+	assert.Equal(t, []string{"b", "a"}, inFile.Spec.LoadBalancer.Zones)
+	assert.Equal(t, []string{"x", "y"}, bySetting.Spec.LoadBalancer.Zones)
+
+	_, err = parseCluster("{zones: [x, y], network: {links: [{between: [x, y], latency: 5ms}]}}", Param{"topology", topology})
+	require.NoError(t, err, "the links go with their zones")
+}
+
+func TestSettingsThatOverlapWithParameters(t *testing.T) {
+	from := Source{Name: "mine.yaml", Data: []byte(`{ksim: 1, name: mine, duration: 1m, params: {size: 2, delay: {p50: 1ms, p99: 5ms}},
+  cluster: {workers: "${size}", zones: [a, b], disk: {fsync: "${delay}"}, network: {betweenZones: "${delay}"}}}`)}
+	s, err := Parse(from, Param{"disk.fsync.p99", "50ms"}, Param{"size", "7"})
+	require.NoError(t, err)
+	assert.Equal(t, 50*time.Millisecond, s.Spec.FsyncLatencyP99)
+	assert.Equal(t, 5*time.Millisecond, s.Spec.Network.CrossZoneLatencyP99)
+	assert.Empty(t, s.Remarks)
+
+	s, err = Parse(from, Param{"topology", "all-in-one-3"}, Param{"size", "7"})
+	require.NoError(t, err)
+	assert.Contains(t, strings.Join(s.Remarks, " "), "size=7 has no effect on the cluster")
+
+	from.Data = []byte(`{ksim: 1, name: mine, duration: 1m, params: {n: 3, m: "${n}"}, cluster: {controlPlanes: "${n}", workers: "${m}"}}`)
+	s, err = Parse(from, Param{"n", "5"}, Param{"controlPlanes", "1"})
+	require.NoError(t, err)
+	assert.Empty(t, s.Remarks)
+}
+
+// parseCluster parses a scenario that has only the given cluster section.
+func parseCluster(cluster string, set ...Param) (*Scenario, error) {
+	return Parse(Source{Name: "mine.yaml", Data: []byte("{ksim: 1, name: mine, duration: 1m, cluster: " + cluster + "}")}, set...)
 }

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"ksim/internal/scenario/dump"
 	"ksim/internal/scenario/source"
 	"ksim/sim/api"
 	"ksim/sim/cluster/spec"
@@ -31,6 +33,17 @@ type clusterEditor struct {
 	// for each path in the cluster section, the assigned value and the override that assigned it
 	userOverridesByPath map[string]Param
 	overrideConflictErr error // error for the first path that was assigned two different values
+
+	// readCopy reads the cluster that the scenario copies. That is slow for a large dump, so it is called only if a setting needs it, and is
+	// nil afterward.
+	readCopy func() *copiedCluster
+	copied   *copiedCluster // the result of readCopy
+}
+
+// copiedCluster is what a dump says about the settings of its cluster.
+type copiedCluster struct {
+	spec     spec.ClusterSpec // the machines and the flags
+	balancer *dump.Balancer   // nil if the dump does not show the load balancer
 }
 
 // durationSetting is the --set name for the length of the run, the only setting outside the cluster section.
@@ -39,7 +52,7 @@ const durationSetting = "duration"
 // apply applies all overrides. params lists the scenario's parameter names, for use in error messages. It returns an
 // error for an unknown or ambiguous name. Most values are validated later, with the rest of the file.
 func (e *clusterEditor) apply(params []string) error {
-	var fields, named []Param
+	var fields, wholeFields, partsOfFields, named []Param
 	e.userOverridesByPath = map[string]Param{}
 	for _, s := range e.overrides {
 		switch {
@@ -54,16 +67,27 @@ func (e *clusterEditor) apply(params []string) error {
 			}
 			e.userOverridesByPath[s.Name] = s
 			fields = append(fields, s)
+			switch field, part, isPart := strings.Cut(s.Name, "."); {
+			case !isPart:
+				wholeFields = append(wholeFields, s)
+			case field == "topology":
+				return fmt.Errorf("--set: %s: a topology has no settings of its own; give %s instead", s.Name, part)
+			default:
+				partsOfFields = append(partsOfFields, s)
+			}
 		default:
 			named = append(named, Param{strings.TrimPrefix(s.Name, "--"), s.Value})
 		}
 	}
-	applyClusterFieldOverrides(e.root, fields)
+	e.replaceFields(wholeFields)
 	if err := e.checkMachineOverrides(); err != nil {
 		return err
 	}
 	e.adaptTopology()
 	e.adaptAddons()
+	if err := e.changePartsOfFields(partsOfFields); err != nil {
+		return err
+	}
 	if e.sourceFile.Builtin {
 		e.dropUnsupportedFlags()
 	}
@@ -92,6 +116,63 @@ func (e *clusterEditor) scalarAtPath(path ...string) string {
 		return node.Text
 	}
 	return ""
+}
+
+// copiedCluster returns the cluster that the scenario copies, or nil if it copies none.
+func (e *clusterEditor) copiedCluster() *copiedCluster {
+	if e.readCopy != nil {
+		e.copied = e.readCopy()
+		e.readCopy = nil
+	}
+	return e.copied
+}
+
+// adoptFlagsOfCopy writes the values that some flags of a component have in the copied cluster into the cluster section, unless that sets
+// them already. Flags that must agree with each other can then be adjusted and validated together.
+func (e *clusterEditor) adoptFlagsOfCopy(component string, flags ...string) {
+	copied := e.copiedCluster()
+	if copied == nil {
+		return
+	}
+	for _, flag := range flags {
+		if value := copied.spec.FlagValue(component, flag); value != "" && e.get("flags", component, flag) == nil {
+			e.setAtPath(value, "flags", component, flag)
+		}
+	}
+}
+
+// balancerKind returns the kind of the cluster's load balancer, or "" if it has none.
+func (e *clusterEditor) balancerKind() spec.BalancerKind {
+	section := e.get("loadBalancer")
+	if section != nil && section.Text == "false" {
+		return ""
+	}
+	own := choiceOfBalancer(section)
+	copied := e.copiedCluster()
+	switch {
+	case copied != nil && copied.balancer != nil && copied.balancer.Kind != "" && !own.replaces(copied.balancer.Kind):
+		return copied.balancer.Kind
+	case section != nil:
+		return own.impliedKind()
+	case copied != nil && (copied.balancer != nil || len(copied.spec.ControlPlanes()) <= 1):
+		return ""
+	case copied == nil && e.controlPlaneCount() == 1 && e.scalarAtPath("managed") != "true" &&
+		countMachinesWithRole(e.get("machines"), "load-balancer") == 0:
+		return ""
+	}
+	return spec.BalancerHAProxy
+}
+
+// requireBalancer returns an error, which says how to add a load balancer, if the cluster has none.
+func (e *clusterEditor) requireBalancer() error {
+	if e.balancerKind() != "" {
+		return nil
+	}
+	remedy := "loadBalancer=true"
+	if e.get("loadBalancer") == nil && e.copiedCluster() == nil {
+		remedy = "controlPlanes=3"
+	}
+	return fmt.Errorf("this is a setting of the load balancer, and the cluster has none; --set %s adds one", remedy)
 }
 
 // setAtPath sets the value at a path in the cluster section.
@@ -137,7 +218,7 @@ func (e *clusterEditor) controlPlaneCount() int {
 	node := e.get("controlPlanes")
 	switch topology := spec.EtcdTopology(e.scalarAtPath("topology")); {
 	case e.get("machines") != nil:
-		return countControlPlanes(e.get("machines"))
+		return countMachinesWithRole(e.get("machines"), "control-plane")
 	case node != nil && node.Kind == source.KindList:
 		return len(node.Items)
 	case node != nil:
@@ -149,13 +230,16 @@ func (e *clusterEditor) controlPlaneCount() int {
 	return 1
 }
 
-// countControlPlanes returns how many items of a "machines" list have the role control-plane.
-func countControlPlanes(machines *source.Node) int {
+// countMachinesWithRole returns how many items of a "machines" list have a role. The list may be nil.
+func countMachinesWithRole(machines *source.Node, role string) int {
+	if machines == nil {
+		return 0
+	}
 	count := 0
-	isControlPlane := func(role *source.Node) bool { return role.Text == "control-plane" }
+	isRole := func(item *source.Node) bool { return item.Text == role }
 	for _, machine := range machines.Items {
 		for _, entry := range machine.MapEntries {
-			if entry.Key.Text == "roles" && slices.ContainsFunc(entry.Value.Items, isControlPlane) {
+			if entry.Key.Text == "roles" && slices.ContainsFunc(entry.Value.Items, isRole) {
 				count++
 			}
 		}
@@ -355,32 +439,61 @@ func durationToMilliseconds(value string) string {
 	return value
 }
 
-// applyClusterFieldOverrides writes overrides of cluster fields into the YAML tree, and expands its topology. An override of a part of a
-// field, such as loadBalancer.fall, keeps the other parts, also if they come from the topology.
-func applyClusterFieldOverrides(root *source.Node, fields []Param) {
+// replaceFields writes overrides of whole cluster fields into the YAML tree, and then expands its topology.
+func (e *clusterEditor) replaceFields(fields []Param) {
 	if i := slices.IndexFunc(fields, func(f Param) bool { return f.Name == "topology" }); i >= 0 {
-		replaceTopology(root, fields[i].Value)
+		replaceTopology(e.root, fields[i].Value)
 	}
-	var parts []Param
 	for _, f := range fields {
-		if field, _, isPart := strings.Cut(f.Name, "."); isPart && field != "topology" {
-			parts = append(parts, f)
-		} else {
-			setClusterField(root, f)
+		setClusterField(e.root, f)
+	}
+	expandTopology(e.root)
+}
+
+// changePartsOfFields applies overrides such as loadBalancer.fall=5. They keep the other parts of their field, also if those come from the
+// topology.
+func (e *clusterEditor) changePartsOfFields(parts []Param) error {
+	var choice balancerChoice
+	firstOfBalancer := ""
+	for _, p := range parts {
+		if key, ok := strings.CutPrefix(p.Name, "loadBalancer."); ok {
+			choice.set(key, p.Value)
+			firstOfBalancer = cmp.Or(firstOfBalancer, p.Name)
 		}
 	}
-	hasOwnBalancer := root.Get("cluster").ResolveParam().Get("loadBalancer") != nil
-	expandTopology(root)
-	// The settings of the topology's load balancer do not apply to one of another kind.
-	cluster := root.Get("cluster").ResolveParam()
-	changesKind := func(f Param) bool {
-		return f.Name == "loadBalancer.kind" && f.Value != balancerKindOf(cluster.Get("loadBalancer"))
+	switch {
+	case firstOfBalancer == "":
+	case choice != balancerChoice{}:
+		e.switchBalancer(choice)
+	default:
+		if err := e.requireBalancer(); err != nil {
+			return fmt.Errorf("--set %s: %w", firstOfBalancer, err)
+		}
 	}
-	if cluster != nil && !hasOwnBalancer && slices.ContainsFunc(parts, changesKind) {
-		cluster.Delete("loadBalancer")
+	for _, p := range parts {
+		setClusterField(e.root, p)
 	}
-	for _, f := range parts {
-		setClusterField(root, f)
+	return nil
+}
+
+// switchBalancer prepares the cluster's load balancer for the kind, place or count that the user has chosen. It removes the settings that
+// no longer apply, and keeps the others.
+func (e *clusterEditor) switchBalancer(choice balancerChoice) {
+	current := e.balancerKind()
+	if current == "" {
+		return
+	}
+	kind := current
+	if choice.replaces(current) {
+		kind = choice.impliedKind()
+		e.setAtPath(string(kind), "loadBalancer", "kind")
+		if choice.kind == "" {
+			e.noteAdjustment("The load balancer is now %s instead of %s.", kind, current)
+		}
+	}
+	section := e.get("loadBalancer")
+	if dropped := dropInapplicableSettings(section, kind, cmp.Or(choice.placement, choiceOfBalancer(section).placement)); dropped != nil {
+		e.noteAdjustment("These settings of the load balancer no longer apply, and are left out: %s.", strings.Join(dropped, ", "))
 	}
 }
 

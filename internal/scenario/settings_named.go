@@ -178,7 +178,7 @@ func (e *clusterEditor) setLeaderElectionTiming(flag, kubeVIPField, value string
 	e.applyUserOverride(FormatDuration(d), "flags", controllerManager, flag)
 	e.applyUserOverride(FormatDuration(d), "flags", kubeScheduler, flag)
 	e.noteAdjustment("--%s is set on %s and %s.", flag, controllerManager, kubeScheduler)
-	if e.scalarAtPath("loadBalancer", "kind") == string(spec.BalancerKubeVIP) {
+	if e.balancerKind() == spec.BalancerKubeVIP {
 		e.applyUserOverride(FormatDuration(d), "loadBalancer", "lease", kubeVIPField)
 		e.noteAdjustment("kube-vip's leader election gets the same %s.", kubeVIPField)
 	}
@@ -188,10 +188,8 @@ func (e *clusterEditor) setLeaderElectionTiming(flag, kubeVIPField, value string
 // setBalancerField sets a field of the loadBalancer section. Validation later checks whether the field applies to that
 // kind of load balancer.
 func (e *clusterEditor) setBalancerField(field, value string) error {
-	isCopy := e.get("dump") != nil || e.get("nodes") != nil || e.get("from") != nil
-	if e.scalarAtPath("loadBalancer") == "false" || e.get("loadBalancer") == nil && e.controlPlaneCount() == 1 && !isCopy {
-		return errors.New("this is a setting of the load balancer, and the cluster has none; --set controlPlanes=3 " +
-			"adds one")
+	if err := e.requireBalancer(); err != nil {
+		return err
 	}
 	if field == "advertInt" || field == "failTimeout" {
 		d, err := parseSeconds(value)
@@ -201,7 +199,7 @@ func (e *clusterEditor) setBalancerField(field, value string) error {
 		value = FormatDuration(d)
 	}
 	e.applyUserOverride(value, "loadBalancer", field)
-	if (field == "fall" || field == "rise") && e.scalarAtPath("loadBalancer", "kind") == string(spec.BalancerKeepalived) {
+	if (field == "fall" || field == "rise") && e.balancerKind() == spec.BalancerKeepalived {
 		e.applyUserOverride(value, "loadBalancer", "script", field)
 		e.noteAdjustment("%s is set for haproxy's health checks and for keepalived's check script.", field)
 	}
@@ -237,19 +235,21 @@ func (e *clusterEditor) adjustConflictingTimeouts(named []Param) {
 	renewGiven := given("renewDeadline", renewDeadlineFlag)
 	if leaseGiven || renewGiven || given(retryPeriodFlag) {
 		for _, component := range []string{controllerManager, kubeScheduler} {
+			e.adoptFlagsOfCopy(component, leaseDurationFlag, renewDeadlineFlag, retryPeriodFlag)
 			e.adjustLeaderElectionTimings(100*time.Millisecond,
 				read("--"+leaseDurationFlag, lease, leaseGiven, "flags", component, leaseDurationFlag),
 				read("--"+renewDeadlineFlag, renew, renewGiven, "flags", component, renewDeadlineFlag),
 				read("--"+retryPeriodFlag, retry, given(retryPeriodFlag), "flags", component, retryPeriodFlag))
 		}
 	}
-	if given("leaseDurationSeconds", "renewDeadline") && e.scalarAtPath("loadBalancer", "kind") == string(spec.BalancerKubeVIP) {
+	if given("leaseDurationSeconds", "renewDeadline") && e.balancerKind() == spec.BalancerKubeVIP {
 		e.adjustLeaderElectionTimings(time.Second,
 			read("kube-vip's lease duration", lease, given("leaseDurationSeconds"), "loadBalancer", "lease", "duration"),
 			read("kube-vip's renew deadline", renew, given("renewDeadline"), "loadBalancer", "lease", "renewDeadline"),
 			read("kube-vip's retry period", retry, false, "loadBalancer", "lease", "retryPeriod"))
 	}
 	if given("election-timeout") != given("heartbeat-interval") {
+		e.adoptFlagsOfCopy("etcd", "election-timeout", "heartbeat-interval")
 		e.adjustRaftTimings(given("election-timeout"))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	"ksim/internal/scenario/availability"
@@ -281,47 +282,57 @@ func expandTopology(root *source.Node) {
 		}
 		zones, balancerZones := (*cluster).Get("zones"), from.Get("loadBalancer").Get("zones")
 		*cluster = (*cluster).WithDefaults([]string{"topology"}, from, value)
-		inheritZoneLinks(*cluster, from, value)
-		if value.Kind != source.KindMap && zones != nil && balancerZones != nil {
-			*balancerZones = *zones // the scenario has replaced the named topology's zones, so its load balancers move too
+		// If the scenario replaces the topology's zones, the load balancers move too. Those of a custom topology move only if their zones
+		// are gone, because the user has chosen them.
+		if zones != nil && balancerZones != nil && (value.Kind != source.KindMap || losesZone(balancerZones, from.Get("zones"), zones)) {
+			*balancerZones = *zones
 		}
-		inheritNamedBalancer(*cluster, from, value)
+		inheritMissingKeys(*cluster, from, value, "network")
+		inheritMissingKeys(*cluster, from, value, "flags")
+		for _, component := range ComponentsWithSettableFlags() {
+			inheritMissingKeys((*cluster).Get("flags"), from.Get("flags"), value, component)
+		}
+		inheritBalancer(*cluster, from, value)
 		if slices.Contains(topologyKinds(), value.Text) {
 			return // "single" is both a topology name and a kind, so stop to avoid expanding it forever
 		}
 	}
 }
 
-// inheritZoneLinks adds the links of a topology to a cluster section that has other network settings of its own, because the
-// distances between its zones are part of the topology. at is the place that refers to the topology.
-func inheritZoneLinks(cluster, topology, at *source.Node) {
-	network := cluster.Get("network").ResolveParam()
-	links := topology.Get("network").Get("links")
-	if links == nil || network.Kind != source.KindMap {
-		return
-	}
-	onlyLinks := &source.Node{MapEntries: []source.MapEntry{{Key: topology.Get("network").Key("links"), Value: links}}}
-	*network = *network.WithDefaults(nil, onlyLinks, at)
+// losesZone reports whether one of the used zones is in the list before, but not in the list after. before may be nil.
+func losesZone(used, before, after *source.Node) bool {
+	return slices.ContainsFunc(used.Items, func(zone *source.Node) bool {
+		isZone := func(other *source.Node) bool { return other.Text == zone.Text }
+		return before != nil && slices.ContainsFunc(before.Items, isZone) && !slices.ContainsFunc(after.ResolveParam().Items, isZone)
+	})
 }
 
-// inheritNamedBalancer completes a cluster section's own load balancer settings with those of a topology whose name selects a load
-// balancer, such as stacked-3-aws. It does nothing if the section asks for another kind. name is the value of the "topology" field.
-func inheritNamedBalancer(cluster, topology, name *source.Node) {
-	own, named := cluster.Get("loadBalancer").ResolveParam(), topology.Get("loadBalancer")
-	if t := findBuiltinTopology(name.Text); t == nil || t.balancer == nil || own.Kind != source.KindMap {
-		return
-	}
-	if own.Get("kind") == nil || balancerKindOf(own) == balancerKindOf(named) {
-		*own = *own.WithDefaults(nil, named, name)
+// inheritMissingKeys completes the map under a key of section with the entries of the map under the same key of defaults. It does nothing
+// unless both have such a map. at is the place that refers to the defaults.
+func inheritMissingKeys(section, defaults, at *source.Node, key string) {
+	own, inherited := section.ResolveParam().Get(key).ResolveParam(), defaults.ResolveParam().Get(key).ResolveParam()
+	if own != nil && inherited != nil && own.Kind == source.KindMap {
+		*own = *own.WithDefaults(nil, inherited, at)
 	}
 }
 
-// balancerKindOf returns the kind of load balancer that a "loadBalancer" section describes. The section may be nil.
-func balancerKindOf(section *source.Node) string {
-	if kind := section.ResolveParam().Get("kind").ResolveParam(); kind != nil {
-		return kind.Text
+// inheritBalancer completes a cluster section's load balancer settings with those of a topology that has a particular load balancer: one
+// of a stated kind, or a pair. It does nothing if the section asks for another one. at is the place that refers to the topology.
+func inheritBalancer(cluster, topology, at *source.Node) {
+	inherited := choiceOfBalancer(topology.Get("loadBalancer"))
+	isParticular := inherited.kind != "" || inherited.placement != "" || inherited.count == strconv.Itoa(maxBalancers)
+	section := cluster.Get("loadBalancer").ResolveParam()
+	own := choiceOfBalancer(section)
+	if !isParticular || own.replaces(inherited.impliedKind()) {
+		return
 	}
-	return string(spec.BalancerHAProxy)
+	if section.Text == "true" {
+		section.Kind, section.Text = source.KindMap, "" // true asks for nothing in particular, like an empty map
+	}
+	if own.placement != inherited.placement && own.placement != "" {
+		dropInapplicableSettings(topology.Get("loadBalancer"), inherited.impliedKind(), own.placement)
+	}
+	inheritMissingKeys(cluster, topology, at, "loadBalancer")
 }
 
 // replaceTopology removes the cluster fields that a topology given with --set will define. The workers are kept,
@@ -339,6 +350,11 @@ func replaceTopology(root *source.Node, text string) {
 	if from == nil {
 		return
 	}
+	// The network settings and the flags are independent of each other, so the topology replaces only those that it has.
+	deleteKeysOf(cluster.Get("network"), from.Get("network"))
+	for _, component := range ComponentsWithSettableFlags() {
+		deleteKeysOf(cluster.Get("flags").ResolveParam().Get(component), from.Get("flags").Get(component))
+	}
 	without := []string{"machines", "managed", "controlPlanes", "etcd", "loadBalancer"}
 	if from.Get("machines") != nil {
 		without = append(without, "workers", "zones")
@@ -346,15 +362,27 @@ func replaceTopology(root *source.Node, text string) {
 	if from.Get("managed") != nil {
 		without = append(without, "install")
 	}
-	if network := cluster.Get("network").ResolveParam(); network != nil && cluster.Get("machines") != nil {
-		network.Delete("links") // the links refer to the zones of the machines being replaced
+	ownZones, newZones := cluster.Get("zones").ResolveParam(), from.Get("zones")
+	replacesZones := cluster.Get("machines") != nil || ownZones != nil && newZones != nil && losesZone(ownZones, ownZones, newZones)
+	if network := cluster.Get("network").ResolveParam(); network != nil && replacesZones {
+		network.Delete("links") // the links refer to the zones that are being replaced
 	}
 	for _, p := range from.MapEntries {
-		if p.Key.Text != "workers" {
+		if !slices.Contains([]string{"workers", "network", "flags"}, p.Key.Text) {
 			without = append(without, p.Key.Text)
 		}
 	}
 	*cluster = *cluster.WithDefaults(without, &source.Node{}, nil)
+}
+
+// deleteKeysOf removes the keys of one map from another. Either may be nil.
+func deleteKeysOf(from, keys *source.Node) {
+	if from == nil || keys == nil {
+		return
+	}
+	for _, entry := range keys.MapEntries {
+		from.ResolveParam().Delete(entry.Key.Text)
+	}
 }
 
 // TopologyKind specifies where etcd runs: single, stacked or external.

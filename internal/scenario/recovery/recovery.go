@@ -143,7 +143,7 @@ func GracePeriod(cluster *spec.ClusterSpec) (period time.Duration, isLong bool) 
 // DefaultToleration returns how long a pod without a toleration of its own stays on a lost node.
 func DefaultToleration(cluster *spec.ClusterSpec) time.Duration {
 	component, name, unit := evictionFlag(cluster)
-	if flagValue(cluster, component, name) == "" {
+	if cluster.FlagValue(component, name) == "" {
 		return usualToleration
 	}
 	return flagDelay(cluster, component, name, unit, 0).Length
@@ -175,20 +175,10 @@ func secondsToDuration(seconds float64) time.Duration {
 	return time.Duration(milliseconds) * time.Millisecond
 }
 
-// flagValue returns the value that the cluster gives to a component's flag, or "" if it keeps the default.
-func flagValue(cluster *spec.ClusterSpec, component, name string) string {
-	for _, flag := range slices.Backward(cluster.Flags[component]) {
-		if flag.Name == name {
-			return flag.Value
-		}
-	}
-	return ""
-}
-
 // flagDelay returns by how much the time in a flag exceeds the usual one. unit is the unit of a flag that takes a plain number, and 0 for
 // a flag that takes a duration.
 func flagDelay(cluster *spec.ClusterSpec, component, name string, unit, usual time.Duration) Delay {
-	value := flagValue(cluster, component, name)
+	value := cluster.FlagValue(component, name)
 	var seconds float64
 	if duration, err := time.ParseDuration(value); err == nil {
 		seconds = duration.Seconds()
@@ -268,7 +258,7 @@ func EvictionQueueTime(cluster *spec.ClusterSpec) time.Duration {
 		mostSingleLosses      = 4 // no study loses more machines than this, except with a zone or with all machines of a role
 	)
 	nodesPerSecond := defaultNodesPerSecond
-	if rate, err := strconv.ParseFloat(flagValue(cluster, controllerManager, "node-eviction-rate"), 64); err == nil && rate > 0 {
+	if rate, err := strconv.ParseFloat(cluster.FlagValue(controllerManager, "node-eviction-rate"), 64); err == nil && rate > 0 {
 		nodesPerSecond = rate
 	}
 	nodesByZone := map[string]int{}

@@ -54,6 +54,7 @@ func ParseParamValue(text string, at *Node) ParamValue {
 // closest existing ancestor.
 func (n *Node) SetAtPath(path []string, text string) {
 	if n.structuredParamValue != nil {
+		n.structuredParamValue = n.structuredParamValue.clone() // other references to the parameter share its value
 		n = n.structuredParamValue
 	}
 	if n.Kind != KindMap { // replace a null or any other non-map value
@@ -72,6 +73,35 @@ func (n *Node) SetAtPath(path []string, text string) {
 		return
 	}
 	*value = Node{Kind: KindScalar, Line: value.Line, Column: value.Column, Text: text, document: value.document}
+}
+
+// clone returns a copy of n and of its items and map values.
+func (n *Node) clone() *Node {
+	c := *n
+	c.Items = slices.Clone(n.Items)
+	for i, item := range c.Items {
+		c.Items[i] = item.clone()
+	}
+	c.MapEntries = slices.Clone(n.MapEntries)
+	for i, entry := range c.MapEntries {
+		c.MapEntries[i].Value = entry.Value.clone()
+	}
+	return &c
+}
+
+// SubstitutedParams returns the names of the parameters that have been substituted at or below n. A name may appear several times.
+func (n *Node) SubstitutedParams() []string {
+	var names []string
+	for _, s := range n.substitutions {
+		names = append(names, s.name)
+	}
+	for _, item := range n.Items {
+		names = append(names, item.SubstitutedParams()...)
+	}
+	for _, entry := range n.MapEntries {
+		names = append(names, entry.Value.SubstitutedParams()...)
+	}
+	return names
 }
 
 // WithDefaults returns a copy of the map n. It first removes the keys listed in "without", and then fills in missing keys from the map

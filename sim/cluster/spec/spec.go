@@ -158,3 +158,13 @@ func (c *ClusterSpec) EtcdRoundTrip() (longest time.Duration) {
 	}
 	return longest
 }
+
+// FlagValue returns the value that the spec gives to a component's flag, or "" if the flag keeps its default.
+func (c *ClusterSpec) FlagValue(component, name string) string {
+	for _, flag := range slices.Backward(c.Flags[component]) {
+		if flag.Name == name {
+			return flag.Value
+		}
+	}
+	return ""
+}
