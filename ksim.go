@@ -118,10 +118,7 @@ func (s *Scenario) Assumptions() []string {
 		return nil
 	}
 	parsed := load.UnwrapScenario(s)
-	if parsed.Copy == nil {
-		return slices.Clone(parsed.Remarks)
-	}
-	return slices.Concat(parsed.Copy.Assumed(), parsed.Remarks)
+	return slices.Concat(parsed.Assumed(), parsed.Remarks)
 }
 
 // Options configure a simulation. The zero value is ready to use.

@@ -24,6 +24,7 @@ type flagIssue struct {
 	index               int // index of the flag in its component's flag list
 	message             string
 	concernsValue       bool // true if the issue concerns the flag's value rather than its name
+	concernsOtherFlags  bool // true if the flag's value is valid by itself, but not together with those of other flags
 	isWarning           bool
 	isAlsoRuntimeNotice bool // true if the component also reports the issue at run time, as a notice
 }
@@ -152,16 +153,10 @@ func describeMissingFlag(component string, flag flagtable.Flag, release *api.Rel
 
 // ignoredEvictionFlags returns warnings for flags that configure the eviction mechanism that the cluster does not use,
 // either --pod-eviction-timeout or taint-based eviction. The real components ignore such flags silently.
-func ignoredEvictionFlags(component string, release *api.Release, all Flags) []flagIssue {
-	byTimeout := func() bool {
-		var argv []string
-		for _, f := range all[controllerManager] {
-			argv = append(argv, "--"+f.Name+"="+f.Value)
-		}
-		return controllers.UsesPodEvictionTimeout(release, argv)
-	}
+func ignoredEvictionFlags(flags []spec.Flag, release *api.Release, ofControllerManager []spec.Flag) []flagIssue {
+	byTimeout := func() bool { return controllers.UsesPodEvictionTimeout(release, spec.CommandLine(ofControllerManager)) }
 	var issues []flagIssue
-	for i, f := range all[component] {
+	for i, f := range flags {
 		message := ""
 		switch f.Name {
 		case podEvictionTimeoutFlag:
@@ -208,7 +203,8 @@ func checkComponentFlags(component string, release *api.Release, flags []spec.Fl
 		return slices.IndexFunc(flags, func(f spec.Flag) bool { return slices.Contains(names, f.Name) })
 	}
 	set.ReportValidationErrors(func(err error, names []string) {
-		issues = append(issues, flagIssue{index: max(indexOf(names...), 0), message: err.Error(), concernsValue: true})
+		issues = append(issues, flagIssue{index: max(indexOf(names...), 0), message: err.Error(), concernsValue: true,
+			concernsOtherFlags: len(names) > 1})
 	})
 	for _, u := range set.Unmodeled() {
 		switch at := indexOf(u.Flag); {
@@ -257,7 +253,7 @@ func checkEtcdFlags(release *api.Release, flags []spec.Flag) []flagIssue {
 		}
 	}
 	if _, err := raft.CheckFlags(argv); err != nil {
-		issues = append(issues, flagIssue{index: 0, message: err.Error(), concernsValue: true})
+		issues = append(issues, flagIssue{index: 0, message: err.Error(), concernsValue: true, concernsOtherFlags: true})
 	}
 	return issues
 }

@@ -123,6 +123,17 @@ func (c balancerChoice) impliedKind() spec.BalancerKind {
 	return cmp.Or(c.kind, spec.BalancerHAProxy)
 }
 
+// changeFrom returns the choice without the placement and the count that it has in common with the current one.
+func (c balancerChoice) changeFrom(current balancerChoice) balancerChoice {
+	if c.placement == current.placement {
+		c.placement = ""
+	}
+	if c.count == current.count {
+		c.count = ""
+	}
+	return c
+}
+
 // replaces reports whether the choice asks for another kind of load balancer than the current one.
 func (c balancerChoice) replaces(current spec.BalancerKind) bool {
 	if c.kind == "" && c.count == "" {
@@ -137,11 +148,8 @@ func (c balancerChoice) replaces(current spec.BalancerKind) bool {
 }
 
 // dropInapplicableSettings removes the settings from a "loadBalancer" section that a load balancer of the given kind and placement does not
-// accept, and returns their names. The section may be nil, and an empty placement selects the kind's default.
-func dropInapplicableSettings(section *source.Node, kind spec.BalancerKind, placement spec.BalancerPlacement) (dropped []string) {
-	if section == nil {
-		return nil
-	}
+// accept, except for those in keep, and returns their names. An empty placement selects the kind's default.
+func dropInapplicableSettings(section *source.Node, kind spec.BalancerKind, placement spec.BalancerPlacement, keep []string) []string {
 	in := &LoadBalancer{Placement: string(placement)}
 	if proxy := section.Get("proxy"); proxy != nil {
 		in.Proxy = proxy.Text
@@ -150,8 +158,10 @@ func dropInapplicableSettings(section *source.Node, kind spec.BalancerKind, plac
 	if defaults == nil { // the decoder will report the unknown kind
 		return nil
 	}
+	keep = slices.Concat(keep, strings.Fields(accepted), []string{"kind"})
+	var dropped []string
 	for _, entry := range section.MapEntries {
-		if key := entry.Key.Text; key != "kind" && !slices.Contains(strings.Fields(accepted), key) {
+		if key := entry.Key.Text; !slices.Contains(keep, key) {
 			dropped = append(dropped, key)
 			section.Delete(key)
 		}

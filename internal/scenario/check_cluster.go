@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"k8s.io/utils/ptr"
@@ -145,10 +146,13 @@ func (c *validator) checkFlags(in *ClusterSection, s *spec.ClusterSpec) {
 			continue
 		}
 		pairs := component.Value.MapEntries
-		issues := checkComponentFlags(component.Key.Text, release, in.Flags[component.Key.Text])
+		// The flags of a copied cluster come last, so that issues point to the scenario's own flags.
+		own := in.Flags[component.Key.Text]
+		copied := slices.DeleteFunc(slices.Clone(s.Flags[component.Key.Text]), func(f spec.Flag) bool { return slices.Contains(own, f) })
+		issues := checkComponentFlags(component.Key.Text, release, slices.Concat(own, copied))
 		// the built-in scenario "the-dead-flag" sets an ignored flag on purpose
 		if !c.sourceFile.Builtin || len(c.overrides) > 0 {
-			issues = append(issues, ignoredEvictionFlags(component.Key.Text, release, in.Flags)...)
+			issues = append(issues, ignoredEvictionFlags(own, release, s.Flags[controllerManager])...)
 		}
 		for _, issue := range issues {
 			if issue.index >= len(pairs) {
@@ -157,6 +161,9 @@ func (c *validator) checkFlags(in *ClusterSection, s *spec.ClusterSpec) {
 			at := pairs[issue.index].Key
 			if issue.concernsValue {
 				at = pairs[issue.index].Value
+			}
+			if issue.concernsOtherFlags && len(copied) > 0 {
+				issue.message += "; the copied cluster has " + strings.Join(spec.CommandLine(copied), " ")
 			}
 			if issue.isWarning {
 				warning := c.Problems.New(at.Line, at.Column, issue.message)

@@ -354,6 +354,26 @@ func (c *ClusterCopy) Automation() []string {
 	return all
 }
 
+// Assumed returns the assumptions that ksim made about the cluster that the scenario copies, one sentence each. It returns nil if the
+// scenario copies none.
+func (s *Scenario) Assumed() []string {
+	if s.Copy == nil {
+		return nil
+	}
+	assumed := s.Copy.Assumed()
+	var own []string
+	if len(s.Cluster.Flags) > 0 {
+		own = append(own, "flags")
+	}
+	if s.Cluster.LoadBalancer != nil {
+		own = append(own, "load balancer settings")
+	}
+	if s.Dump != nil && len(assumed) > 0 && len(own) > 0 {
+		assumed = append(assumed, "your "+strings.Join(own, " and ")+" take precedence over the copied cluster's, and over the assumptions above")
+	}
+	return assumed
+}
+
 // Assumed returns the assumptions that ksim made where the files lack information, one sentence each.
 func (c *ClusterCopy) Assumed() []string {
 	var ofDump []string

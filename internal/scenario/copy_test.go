@@ -222,4 +222,15 @@ status: {phase: Running, conditions: [{type: Ready, status: "True"}]}
 	assert.Equal(t, spec.BalancerHAProxy, with("loadBalancer.kind", "haproxy").LoadBalancerKind())
 	_, err = c.Scenario(Param{"fall", "5"})
 	require.ErrorContains(t, err, "does not apply to this load balancer (kube-vip)")
+	replaced, err := c.Scenario(Param{"loadBalancer.kind", "aws"})
+	require.NoError(t, err)
+	assert.Contains(t, strings.Join(replaced.Assumed(), "\n"), "your load balancer settings take precedence")
+
+	// A flag is valid or not together with the dump's flags, and not together with the defaults.
+	_, err = c.Scenario(Param{"flags.etcd.election-timeout", "1000"})
+	require.ErrorContains(t, err, "the copied cluster has --heartbeat-interval=250")
+	_, err = c.Scenario(Param{"flags.kube-controller-manager.leader-elect-lease-duration", "30s"})
+	require.ErrorContains(t, err, "the copied cluster has --leader-elect-renew-deadline=40s")
+	_, err = c.Scenario(Param{"flags.kube-controller-manager.leader-elect-renew-deadline", "20s"})
+	require.NoError(t, err)
 }

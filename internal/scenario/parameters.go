@@ -143,11 +143,11 @@ func (c *validator) substituteParams(root *source.Node, seed *uint64) error {
 	settings := slices.DeleteFunc(slices.Clone(c.overrides), func(p Param) bool { return slices.Contains(names, p.Name) })
 	editor := &clusterEditor{root: root, sourceFile: c.sourceFile, overrides: settings}
 	editor.readCopy = func() *copiedCluster { return c.readCopiedCluster(editor, names, seed) }
-	usedBefore := paramsOfCluster(root)
+	usedBefore := editor.paramsInUse()
 	if err := editor.apply(names); err != nil {
 		return err
 	}
-	usedAfter := paramsOfCluster(root)
+	usedAfter := editor.paramsInUse()
 	for _, p := range c.overrides {
 		if slices.Contains(usedBefore, p.Name) && !slices.Contains(usedAfter, p.Name) {
 			editor.noteAdjustment("%s=%s has no effect on the cluster, because another setting replaces the field that uses it.", p.Name, p.Value)
@@ -157,18 +157,25 @@ func (c *validator) substituteParams(root *source.Node, seed *uint64) error {
 	return nil
 }
 
-// paramsOfCluster returns the names of the parameters that the fields of the cluster section refer to, directly or through other parameters.
-// It leaves out the field "topology", which disappears when it is expanded.
-func paramsOfCluster(root *source.Node) []string {
+// paramsInUse returns the names of the parameters that the cluster section refers to, directly or through other parameters.
+func (e *clusterEditor) paramsInUse() []string {
 	var names []string
-	if cluster := root.Get("cluster").ResolveParam(); cluster != nil {
+	if cluster := e.get(); cluster != nil {
 		for _, field := range cluster.MapEntries {
-			if field.Key.Text != "topology" {
+			if field.Key.Text != "topology" || e.isOverridden("topology") {
 				names = append(names, field.Value.SubstitutedParams()...)
+				continue
+			}
+			// The topology disappears when it is expanded. That does not mean that its parameters had no effect, so only those count that
+			// a setting displaces.
+			for _, inherited := range field.Value.ResolveParam().MapEntries {
+				if e.isOverridden(inherited.Key.Text) {
+					names = append(names, inherited.Value.SubstitutedParams()...)
+				}
 			}
 		}
 	}
-	if params := root.Get("params"); params != nil {
+	if params := e.root.Get("params"); params != nil {
 		for _, param := range slices.Backward(params.MapEntries) { // A parameter can refer only to those above it.
 			if slices.Contains(names, param.Key.Text) {
 				names = append(names, param.Value.SubstitutedParams()...)
@@ -179,7 +186,7 @@ func paramsOfCluster(root *source.Node) []string {
 }
 
 // readCopiedCluster returns the cluster that the scenario copies, before any setting changes it. It returns nil if the machines do not
-// come from a copy, or if the copy is invalid, which is reported later. params names the scenario's parameters.
+// come from a copy. params names the scenario's parameters.
 func (c *validator) readCopiedCluster(editor *clusterEditor, params []string, seed *uint64) *copiedCluster {
 	fieldsOfCopy := []string{"dump", "nodes", "from"}
 	if c.sourceFile.Copy == nil && !slices.ContainsFunc(fieldsOfCopy, func(field string) bool { return editor.get(field) != nil }) {
@@ -190,11 +197,14 @@ func (c *validator) readCopiedCluster(editor *clusterEditor, params []string, se
 	})
 	unchanged, err := decodeSource(c.sourceFile, selectingCopy, seed)
 	if err != nil {
-		return nil
+		return &copiedCluster{isUnreadable: true}
 	}
 	copied := &copiedCluster{}
-	if !unchanged.checkDump(&unchanged.Cluster, &copied.spec) || unchanged.Dump == nil {
+	if !unchanged.checkDump(&unchanged.Cluster, &copied.spec) {
 		return nil
+	}
+	if unchanged.Dump == nil {
+		return &copiedCluster{isUnreadable: true}
 	}
 	copied.balancer = unchanged.Dump.Balancer()
 	return copied

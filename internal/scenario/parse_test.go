@@ -125,6 +125,11 @@ func TestTuningALoadBalancerNeitherAddsNorReplacesOne(t *testing.T) {
 		{"{topology: stacked-3-aws, loadBalancer: true}", nil, spec.BalancerAWS, false},
 		{"{topology: {controlPlanes: 3, zones: [a, b], loadBalancer: {kind: keepalived, on: machines, zones: [a, b]}}, " +
 			"loadBalancer: {on: control-planes}}", nil, spec.BalancerKeepalived, false},
+		{"{controlPlanes: 3, loadBalancer: {on: control-planes}}", []Param{{"loadBalancer.on", "machines"}}, spec.BalancerKeepalived, false},
+		{"{topology: {controlPlanes: 3, loadBalancer: {on: control-planes}}, loadBalancer: {on: machines}}", nil, spec.BalancerKeepalived, false},
+		{"{controlPlanes: 3, loadBalancer: {kind: haproxy, on: control-planes}}", []Param{{"loadBalancer.on", "control-planes"}},
+			spec.BalancerHAProxy, false},
+		{"{topology: stacked-3-aws, loadBalancer: }", nil, spec.BalancerAWS, false},
 		{"{workers: 2}", []Param{fall, {"controlPlanes", "3"}}, spec.BalancerHAProxy, false},
 		{"{workers: 2}", []Param{{"loadBalancer.kind", "haproxy"}}, spec.BalancerHAProxy, false},
 		{"{topology: stacked-3}", []Param{{"loadBalancer.on", "control-planes"}}, spec.BalancerKeepalived, true},
@@ -140,6 +145,15 @@ func TestTuningALoadBalancerNeitherAddsNorReplacesOne(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, 7, s.Spec.LoadBalancer.Fall)
 	assert.Equal(t, []string{"These settings of the load balancer no longer apply, and are left out: count."}, s.Remarks)
+
+	s, err = parseCluster("{controlPlanes: 3, loadBalancer: {fall: 7}}", Param{"loadBalancer.kind", "per-node"},
+		Param{"loadBalancer.proxy", "haproxy"})
+	require.NoError(t, err)
+	assert.Equal(t, 7, s.Spec.LoadBalancer.Fall)
+	assert.Empty(t, s.Remarks)
+
+	_, err = parseCluster("{dump: [missing.yaml]}", fall)
+	require.ErrorContains(t, err, "missing.yaml")
 }
 
 func TestTopologyAndScenarioEachKeepTheirFlagsAndNetworkSettings(t *testing.T) {
@@ -161,8 +175,36 @@ func TestTopologyAndScenarioEachKeepTheirFlagsAndNetworkSettings(t *testing.T) {
 	assert.Equal(t, []string{"b", "a"}, inFile.Spec.LoadBalancer.Zones)
 	assert.Equal(t, []string{"x", "y"}, bySetting.Spec.LoadBalancer.Zones)
 
-	_, err = parseCluster("{zones: [x, y], network: {links: [{between: [x, y], latency: 5ms}]}}", Param{"topology", topology})
-	require.NoError(t, err, "the links go with their zones")
+	for _, empty := range []string{"flags: ", "flags: {etcd: }"} {
+		s, err := parseCluster("{topology: " + topology + ", " + empty + "}")
+		require.NoError(t, err)
+		assert.Equal(t, "2000", s.Spec.FlagValue("etcd", "election-timeout"), empty)
+	}
+}
+
+func TestAnotherTopologyKeepsTheLinksBetweenTheRemainingZones(t *testing.T) {
+	const cluster = "{zones: [a, b, x], network: {links: [{between: [a, x], latency: 5ms}, {between: [a, b], latency: 80ms}]}}"
+	const listed = "{machines: [{name: one, zone: a, roles: [control-plane, etcd]}, {name: two, zone: b, roles: [worker]}]}"
+	for _, topology := range []string{"two-locations", listed} {
+		s, err := parseCluster(cluster, Param{"topology", topology})
+		require.NoError(t, err, topology)
+		assert.Equal(t, []spec.Link{{Between: [2]string{"a", "b"}, Latency: 80 * time.Millisecond}}, s.Spec.Network.Links)
+		assert.Equal(t, []string{"The link between a and x is left out, because the cluster now has no zone x."}, s.Remarks)
+	}
+}
+
+func TestDerivedTopologiesKeepTheSettingsOfEveryLevel(t *testing.T) {
+	for _, base := range []string{"stacked-3-aws", "stacked-3"} {
+		s, err := parseCluster("{topology: {topology: " + base + ", loadBalancer: {fall: 5}}, loadBalancer: {rise: 4}}")
+		require.NoError(t, err)
+		assert.Equal(t, 5, s.Spec.LoadBalancer.Fall, base)
+		assert.Equal(t, 4, s.Spec.LoadBalancer.Rise, base)
+	}
+
+	s, err := Parse(Source{Name: "mine.yaml", Data: []byte(`{ksim: 1, name: mine, duration: 1m, params: {z: [a, b]},
+  cluster: {topology: {controlPlanes: 3, zones: "${z}", loadBalancer: {count: 2, zones: "${z}"}}, zones: [x, y]}}`)})
+	require.NoError(t, err)
+	assert.Equal(t, []string{"x", "y"}, s.Spec.LoadBalancer.Zones)
 }
 
 func TestSettingsThatOverlapWithParameters(t *testing.T) {
@@ -182,6 +224,23 @@ func TestSettingsThatOverlapWithParameters(t *testing.T) {
 	s, err = Parse(from, Param{"n", "5"}, Param{"controlPlanes", "1"})
 	require.NoError(t, err)
 	assert.Empty(t, s.Remarks)
+
+	for _, c := range []struct {
+		cluster     string
+		set         []Param
+		isDisplaced bool
+	}{
+		{`{disk: {fsync: "${p}"}}`, []Param{{"p", "9ms"}, {"disk.fsync.p99", "50ms"}}, false},
+		{`{topology: "${p}"}`, []Param{{"p", "stacked-5"}, {"workers", "4"}}, false},
+		{`{topology: "${p}"}`, []Param{{"p", "stacked-5"}, {"topology", "single"}}, true},
+		{`{topology: {workers: "${p}"}}`, []Param{{"p", "5"}, {"controlPlanes", "3"}}, false},
+		{`{topology: {workers: "${p}"}}`, []Param{{"p", "5"}, {"workers", "3"}}, true},
+	} {
+		from.Data = []byte("{ksim: 1, name: mine, duration: 1m, params: {p: unset}, cluster: " + c.cluster + "}")
+		s, err = Parse(from, c.set...)
+		require.NoError(t, err, c)
+		assert.Equal(t, c.isDisplaced, strings.Contains(strings.Join(s.Remarks, " "), "has no effect"), c)
+	}
 }
 
 // parseCluster parses a scenario that has only the given cluster section.

@@ -1,7 +1,6 @@
 package scenario
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -44,6 +43,8 @@ type clusterEditor struct {
 type copiedCluster struct {
 	spec     spec.ClusterSpec // the machines and the flags
 	balancer *dump.Balancer   // nil if the dump does not show the load balancer
+	// isUnreadable is true if the scenario or the dump has a mistake, which is reported when the scenario is validated.
+	isUnreadable bool
 }
 
 // durationSetting is the --set name for the length of the run, the only setting outside the cluster section.
@@ -165,7 +166,7 @@ func (e *clusterEditor) balancerKind() spec.BalancerKind {
 
 // requireBalancer returns an error, which says how to add a load balancer, if the cluster has none.
 func (e *clusterEditor) requireBalancer() error {
-	if e.balancerKind() != "" {
+	if copied := e.copiedCluster(); e.balancerKind() != "" || copied != nil && copied.isUnreadable {
 		return nil
 	}
 	remedy := "loadBalancer=true"
@@ -441,60 +442,98 @@ func durationToMilliseconds(value string) string {
 
 // replaceFields writes overrides of whole cluster fields into the YAML tree, and then expands its topology.
 func (e *clusterEditor) replaceFields(fields []Param) {
+	var linksOfFile *source.Node
 	if i := slices.IndexFunc(fields, func(f Param) bool { return f.Name == "topology" }); i >= 0 {
 		replaceTopology(e.root, fields[i].Value)
+		linksOfFile = e.get("network", "links")
 	}
 	for _, f := range fields {
 		setClusterField(e.root, f)
 	}
 	expandTopology(e.root)
+	if linksOfFile != nil && linksOfFile == e.get("network", "links") {
+		e.dropLinksToMissingZones(linksOfFile)
+	}
+}
+
+// dropLinksToMissingZones removes the entries of network.links that name a zone which the cluster does not have.
+func (e *clusterEditor) dropLinksToMissingZones(links *source.Node) {
+	zones := listedTexts(e.get("zones"))
+	if machines := e.get("machines"); machines != nil {
+		for _, machine := range machines.Items {
+			if zone := machine.ResolveParam().Get("zone"); zone != nil {
+				zones = append(zones, zone.Text)
+			}
+		}
+	}
+	links.Items = slices.DeleteFunc(slices.Clone(links.Items), func(link *source.Node) bool {
+		ends := listedTexts(link.ResolveParam().Get("between"))
+		missing := slices.IndexFunc(ends, func(zone string) bool { return !slices.Contains(zones, zone) })
+		if missing >= 0 {
+			e.noteAdjustment("The link between %s is left out, because the cluster now has no zone %s.", strings.Join(ends, " and "), ends[missing])
+		}
+		return missing >= 0
+	})
 }
 
 // changePartsOfFields applies overrides such as loadBalancer.fall=5. They keep the other parts of their field, also if those come from the
 // topology.
 func (e *clusterEditor) changePartsOfFields(parts []Param) error {
-	var choice balancerChoice
-	firstOfBalancer := ""
+	var ofBalancer []Param
 	for _, p := range parts {
-		if key, ok := strings.CutPrefix(p.Name, "loadBalancer."); ok {
-			choice.set(key, p.Value)
-			firstOfBalancer = cmp.Or(firstOfBalancer, p.Name)
+		if strings.HasPrefix(p.Name, "loadBalancer.") {
+			ofBalancer = append(ofBalancer, p)
+		} else {
+			setClusterField(e.root, p)
 		}
 	}
-	switch {
-	case firstOfBalancer == "":
-	case choice != balancerChoice{}:
-		e.switchBalancer(choice)
-	default:
+	if len(ofBalancer) == 0 {
+		return nil
+	}
+	return e.changeBalancer(ofBalancer)
+}
+
+// changeBalancer applies overrides of parts of the loadBalancer section. If they choose another kind, place or count, it removes the other
+// settings that no longer apply. It returns an error if they only tune a load balancer, and the cluster has none.
+func (e *clusterEditor) changeBalancer(parts []Param) error {
+	var choice balancerChoice
+	var givenKeys []string
+	for _, p := range parts {
+		key := strings.Split(p.Name, ".")[1]
+		choice.set(key, p.Value)
+		givenKeys = append(givenKeys, key)
+	}
+	if choice == (balancerChoice{}) {
 		if err := e.requireBalancer(); err != nil {
-			return fmt.Errorf("--set %s: %w", firstOfBalancer, err)
+			return fmt.Errorf("--set %s: %w", parts[0].Name, err)
 		}
 	}
+	oldKind := e.balancerKind()
+	change := choice.changeFrom(choiceOfBalancer(e.get("loadBalancer")))
 	for _, p := range parts {
 		setClusterField(e.root, p)
 	}
-	return nil
-}
-
-// switchBalancer prepares the cluster's load balancer for the kind, place or count that the user has chosen. It removes the settings that
-// no longer apply, and keeps the others.
-func (e *clusterEditor) switchBalancer(choice balancerChoice) {
-	current := e.balancerKind()
-	if current == "" {
-		return
+	if oldKind == "" {
+		return nil
 	}
-	kind := current
-	if choice.replaces(current) {
-		kind = choice.impliedKind()
-		e.setAtPath(string(kind), "loadBalancer", "kind")
-		if choice.kind == "" {
-			e.noteAdjustment("The load balancer is now %s instead of %s.", kind, current)
+	kind := oldKind
+	if change.replaces(oldKind) {
+		kind = change.impliedKind()
+		if change.kind == "" {
+			e.noteAdjustment("The load balancer is now %s instead of %s.", kind, oldKind)
 		}
 	}
+	if kind != e.balancerKind() {
+		e.setAtPath(string(kind), "loadBalancer", "kind")
+	}
 	section := e.get("loadBalancer")
-	if dropped := dropInapplicableSettings(section, kind, cmp.Or(choice.placement, choiceOfBalancer(section).placement)); dropped != nil {
+	if kind == oldKind && change.placement == "" && !slices.Contains(givenKeys, "proxy") {
+		return nil
+	}
+	if dropped := dropInapplicableSettings(section, kind, choiceOfBalancer(section).placement, givenKeys); dropped != nil {
 		e.noteAdjustment("These settings of the load balancer no longer apply, and are left out: %s.", strings.Join(dropped, ", "))
 	}
+	return nil
 }
 
 func setClusterField(root *source.Node, f Param) {
@@ -512,7 +551,7 @@ func rewriteDurationAsP50(root *source.Node, path []string) {
 		at = at.Get(key).ResolveParam()
 	}
 	if at != nil && at.Kind == source.KindScalar {
-		root.SetAtPath(slices.Concat(path, []string{"p50"}), at.Text)
+		at.WrapInMap("p50")
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 
 	"ksim/internal/scenario/availability"
@@ -269,70 +268,110 @@ func (c *validator) rejectEmptyDowntimeLimits(n *source.Node) {
 // expandTopology merges the fields of the topology that a cluster section refers to into that section. Fields set in
 // the section take precedence.
 func expandTopology(root *source.Node) {
-	i := slices.IndexFunc(root.MapEntries, func(p source.MapEntry) bool { return p.Key.Text == "cluster" })
-	if i < 0 {
-		return
-	}
-	cluster := &root.MapEntries[i].Value
-	for *cluster = (*cluster).ResolveParam(); (*cluster).Get("topology") != nil; {
-		value := (*cluster).Get("topology").ResolveParam()
-		from := resolveTopology(value)
-		if from == nil {
-			return
-		}
-		zones, balancerZones := (*cluster).Get("zones"), from.Get("loadBalancer").Get("zones")
-		*cluster = (*cluster).WithDefaults([]string{"topology"}, from, value)
-		// If the scenario replaces the topology's zones, the load balancers move too. Those of a custom topology move only if their zones
-		// are gone, because the user has chosen them.
-		if zones != nil && balancerZones != nil && (value.Kind != source.KindMap || losesZone(balancerZones, from.Get("zones"), zones)) {
-			*balancerZones = *zones
-		}
-		inheritMissingKeys(*cluster, from, value, "network")
-		inheritMissingKeys(*cluster, from, value, "flags")
-		for _, component := range ComponentsWithSettableFlags() {
-			inheritMissingKeys((*cluster).Get("flags"), from.Get("flags"), value, component)
-		}
-		inheritBalancer(*cluster, from, value)
-		if slices.Contains(topologyKinds(), value.Text) {
-			return // "single" is both a topology name and a kind, so stop to avoid expanding it forever
+	for i, entry := range root.MapEntries {
+		if entry.Key.Text == "cluster" {
+			root.MapEntries[i].Value = mergedWithTopology(entry.Value.ResolveParam())
 		}
 	}
+}
+
+// mergedWithTopology returns a cluster section that is completed with the fields of its topology.
+func mergedWithTopology(cluster *source.Node) *source.Node {
+	value := cluster.Get("topology").ResolveParam()
+	if value == nil {
+		return cluster
+	}
+	from := resolveTopology(value)
+	if from == nil {
+		return cluster
+	}
+	// A topology can be derived from another one. "single" is both a name and a kind, so it refers to itself.
+	if !slices.Contains(topologyKinds(), value.Text) {
+		from = mergedWithTopology(from)
+	}
+	zones := cluster.Get("zones").ResolveParam()
+	balancerZones := from.Get("loadBalancer").ResolveParam().Get("zones")
+	// If the scenario replaces the topology's zones, the load balancers move too. Those of a custom topology move only if their zones
+	// are gone, because the user has chosen them.
+	if zones != nil && balancerZones != nil && (value.Kind != source.KindMap || losesZone(balancerZones, from.Get("zones"), zones)) {
+		*balancerZones = *zones
+	}
+	replaced := []string{"topology"}
+	if balancer := cluster.Get("loadBalancer"); balancer != nil && balancer.Kind == source.KindNull {
+		replaced = append(replaced, "loadBalancer") // an empty key counts as missing
+	}
+	cluster = cluster.WithDefaults(replaced, from, value)
+	inheritMissingKeys(cluster, from, value, "network")
+	inheritMissingKeys(cluster, from, value, "flags")
+	for _, component := range ComponentsWithSettableFlags() {
+		inheritMissingKeys(cluster.Get("flags"), from.Get("flags"), value, component)
+	}
+	inheritBalancer(cluster, from, value)
+	return cluster
 }
 
 // losesZone reports whether one of the used zones is in the list before, but not in the list after. before may be nil.
 func losesZone(used, before, after *source.Node) bool {
-	return slices.ContainsFunc(used.Items, func(zone *source.Node) bool {
-		isZone := func(other *source.Node) bool { return other.Text == zone.Text }
-		return before != nil && slices.ContainsFunc(before.Items, isZone) && !slices.ContainsFunc(after.ResolveParam().Items, isZone)
+	return slices.ContainsFunc(listedTexts(used), func(zone string) bool {
+		return slices.Contains(listedTexts(before), zone) && !slices.Contains(listedTexts(after), zone)
 	})
 }
 
+// listedTexts returns the scalars in a list, which may be nil.
+func listedTexts(list *source.Node) []string {
+	if list == nil {
+		return nil
+	}
+	var texts []string
+	for _, item := range list.ResolveParam().Items {
+		texts = append(texts, item.Text)
+	}
+	return texts
+}
+
 // inheritMissingKeys completes the map under a key of section with the entries of the map under the same key of defaults. It does nothing
-// unless both have such a map. at is the place that refers to the defaults.
+// unless both have such a map; an empty key of section counts as one. at is the place that refers to the defaults.
 func inheritMissingKeys(section, defaults, at *source.Node, key string) {
 	own, inherited := section.ResolveParam().Get(key).ResolveParam(), defaults.ResolveParam().Get(key).ResolveParam()
-	if own != nil && inherited != nil && own.Kind == source.KindMap {
+	if own == nil || inherited == nil || inherited.Kind != source.KindMap {
+		return
+	}
+	if own.Kind == source.KindNull {
+		own.Kind = source.KindMap
+	}
+	if own.Kind == source.KindMap {
 		*own = *own.WithDefaults(nil, inherited, at)
 	}
 }
 
-// inheritBalancer completes a cluster section's load balancer settings with those of a topology that has a particular load balancer: one
-// of a stated kind, or a pair. It does nothing if the section asks for another one. at is the place that refers to the topology.
+// inheritBalancer completes a cluster section's load balancer settings with those of a topology that has a particular load balancer. It
+// does nothing if the section asks for another one. at is the place that refers to the topology.
 func inheritBalancer(cluster, topology, at *source.Node) {
-	inherited := choiceOfBalancer(topology.Get("loadBalancer"))
-	isParticular := inherited.kind != "" || inherited.placement != "" || inherited.count == strconv.Itoa(maxBalancers)
+	defaults := topology.Get("loadBalancer").ResolveParam()
 	section := cluster.Get("loadBalancer").ResolveParam()
-	own := choiceOfBalancer(section)
-	if !isParticular || own.replaces(inherited.impliedKind()) {
+	inherited := choiceOfBalancer(defaults)
+	change := choiceOfBalancer(section).changeFrom(inherited)
+	if !isParticularBalancer(defaults) || change.replaces(inherited.impliedKind()) {
 		return
 	}
 	if section.Text == "true" {
 		section.Kind, section.Text = source.KindMap, "" // true asks for nothing in particular, like an empty map
 	}
-	if own.placement != inherited.placement && own.placement != "" {
-		dropInapplicableSettings(topology.Get("loadBalancer"), inherited.impliedKind(), own.placement)
+	if change.placement != "" {
+		dropInapplicableSettings(defaults, inherited.impliedKind(), change.placement, nil)
 	}
 	inheritMissingKeys(cluster, topology, at, "loadBalancer")
+	if section.Kind == source.KindMap && choiceOfBalancer(section).impliedKind() != inherited.impliedKind() {
+		section.SetAtPath([]string{"kind"}, string(inherited.impliedKind())) // the placement no longer implies it
+	}
+}
+
+// isParticularBalancer reports whether a "loadBalancer" section, which may be nil, says more than where the default load balancer stands.
+func isParticularBalancer(section *source.Node) bool {
+	return section != nil && slices.ContainsFunc(section.MapEntries, func(entry source.MapEntry) bool {
+		isSingle := entry.Key.Text == "count" && entry.Value.Text == "1"
+		return !isSingle && entry.Key.Text != "zones"
+	})
 }
 
 // replaceTopology removes the cluster fields that a topology given with --set will define. The workers are kept,
@@ -350,6 +389,7 @@ func replaceTopology(root *source.Node, text string) {
 	if from == nil {
 		return
 	}
+	from = mergedWithTopology(from)
 	// The network settings and the flags are independent of each other, so the topology replaces only those that it has.
 	deleteKeysOf(cluster.Get("network"), from.Get("network"))
 	for _, component := range ComponentsWithSettableFlags() {
@@ -361,11 +401,6 @@ func replaceTopology(root *source.Node, text string) {
 	}
 	if from.Get("managed") != nil {
 		without = append(without, "install")
-	}
-	ownZones, newZones := cluster.Get("zones").ResolveParam(), from.Get("zones")
-	replacesZones := cluster.Get("machines") != nil || ownZones != nil && newZones != nil && losesZone(ownZones, ownZones, newZones)
-	if network := cluster.Get("network").ResolveParam(); network != nil && replacesZones {
-		network.Delete("links") // the links refer to the zones that are being replaced
 	}
 	for _, p := range from.MapEntries {
 		if !slices.Contains([]string{"workers", "network", "flags"}, p.Key.Text) {

@@ -240,7 +240,7 @@ func (v *inventory) buildBaseline() (*Baseline, error) {
 	b.ExaminedWorkloadCount = len(b.Workloads)
 	b.UnusedPDBs = v.unusedPDBs()
 	if v.copy != nil {
-		b.Assumed = append(b.Assumed, v.copy.Assumed()...)
+		b.Assumed = append(b.Assumed, v.run.Scenario.Assumed()...)
 		b.Assumed = append(b.Assumed, placementAssumptions(v.copy)...)
 		limits := v.untriedPlacementCaveats()
 		b.Assumed = append(b.Assumed, limits...)

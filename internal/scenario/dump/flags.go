@@ -152,10 +152,10 @@ func (d *Dump) usableFlags(program string, flags []spec.Flag, notes *caveatSet) 
 		}
 	}
 	if program == etcd {
-		if _, err := raft.CheckFlags(commandLine(flags)); err != nil {
+		if _, err := raft.CheckFlags(spec.CommandLine(flags)); err != nil {
 			drop(slices.Sorted(maps.Keys(copyableFlagRanges[etcd])), err)
 		}
-	} else if set := d.flagSet(program); set.Parse(commandLine(flags)) == nil {
+	} else if set := d.flagSet(program); set.Parse(spec.CommandLine(flags)) == nil {
 		set.ReportValidationErrors(func(err error, names []string) { drop(names, err) })
 	}
 	for i, f := range flags {
@@ -172,7 +172,7 @@ func (d *Dump) checkFlag(program string, f spec.Flag) error {
 	if program != etcd && !d.release.HasFlag(program, f.Name) {
 		return errors.New(d.release.MinorVersion() + " has no such flag")
 	}
-	if d.flagSet(program).Parse(commandLine([]spec.Flag{f})) != nil {
+	if d.flagSet(program).Parse(spec.CommandLine([]spec.Flag{f})) != nil {
 		return errors.New("invalid value")
 	}
 	number, err := strconv.ParseFloat(f.Value, 64)
@@ -203,14 +203,6 @@ func (d *Dump) flagSet(program string) *controlplane.Flags {
 	set := controlplane.NewFlags(etcd, d.release.Minor)
 	set.AddFlagSet(modeled)
 	return set
-}
-
-func commandLine(flags []spec.Flag) []string {
-	var args []string
-	for _, f := range flags {
-		args = append(args, "--"+f.Name+"="+f.Value)
-	}
-	return args
 }
 
 // mergeFlags returns the flags of the dump together with those of a scenario, which take precedence.

@@ -136,7 +136,7 @@ func TestFlagsComeFromTheDump(t *testing.T) {
 		"contradictory for etcd": {[]string{a, staticPodYAML(etcd, "a", "--heartbeat-interval=900")}, etcd, "", "cannot use"},
 	} {
 		d := mustRead(t, test.objects...)
-		assert.Equal(t, test.want, strings.Join(commandLine(specOf(t, d).Flags[test.program]), " "), name)
+		assert.Equal(t, test.want, strings.Join(spec.CommandLine(specOf(t, d).Flags[test.program]), " "), name)
 		if test.note == "" {
 			assert.Empty(t, d.NotModelled, name)
 		} else {
@@ -149,5 +149,5 @@ func TestFlagsOfAScenarioOverrideThoseOfTheDump(t *testing.T) {
 	d := mustRead(t, taintedNodeYAML("a"), staticPodYAML(controllerManager, "a", "--node-eviction-rate=1 --node-monitor-period=2s"))
 	s := &spec.ClusterSpec{Flags: map[string][]spec.Flag{controllerManager: {{Name: "node-eviction-rate", Value: "2"}}}}
 	require.NoError(t, d.FillClusterSpec(s))
-	assert.Equal(t, []string{"--node-monitor-period=2s", "--node-eviction-rate=2"}, commandLine(s.Flags[controllerManager]))
+	assert.Equal(t, []string{"--node-monitor-period=2s", "--node-eviction-rate=2"}, spec.CommandLine(s.Flags[controllerManager]))
 }

@@ -221,10 +221,7 @@ func evictionDelay(cluster *spec.ClusterSpec) Delay {
 // evictionFlag returns the flag that decides how long a pod without a toleration of its own stays on a lost node, and its unit for
 // flagDelay.
 func evictionFlag(cluster *spec.ClusterSpec) (component, name string, unit time.Duration) {
-	var arguments []string
-	for _, flag := range cluster.Flags[controllerManager] {
-		arguments = append(arguments, "--"+flag.Name+"="+flag.Value)
-	}
+	arguments := spec.CommandLine(cluster.Flags[controllerManager])
 	if release, err := api.ParseRelease(cluster.KubernetesVersion); err == nil && controllers.UsesPodEvictionTimeout(release, arguments) {
 		return controllerManager, "pod-eviction-timeout", 0
 	}

@@ -75,6 +75,14 @@ func (n *Node) SetAtPath(path []string, text string) {
 	*value = Node{Kind: KindScalar, Line: value.Line, Column: value.Column, Text: text, document: value.document}
 }
 
+// WrapInMap replaces n with a map whose only entry has the given key, and n's former content as its value.
+func (n *Node) WrapInMap(key string) {
+	value := *n
+	*n = Node{Kind: KindMap, Line: n.Line, Column: n.Column, document: n.document}
+	n.Set(key, "")
+	*n.Get(key) = value
+}
+
 // clone returns a copy of n and of its items and map values.
 func (n *Node) clone() *Node {
 	c := *n

@@ -220,11 +220,8 @@ func (s *Streams) NoteAssumptions(scenario *scenario.Scenario) {
 
 // AssumptionNotes returns the lines that NoteAssumptions prints.
 func AssumptionNotes(scenario *scenario.Scenario) []string {
-	if scenario.Copy == nil {
-		return nil
-	}
 	var notes []string
-	for _, sentence := range scenario.Copy.Assumed() {
+	for _, sentence := range scenario.Assumed() {
 		notes = append(notes, "assumed: "+sentence)
 	}
 	if scenario.Dump != nil {

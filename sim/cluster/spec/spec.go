@@ -128,6 +128,15 @@ type BackgroundEtcdLoad struct {
 // Flag is a command-line flag of a component. Name has no leading dashes.
 type Flag struct{ Name, Value string }
 
+// CommandLine returns the arguments, such as --v=2, that pass the flags to a program.
+func CommandLine(flags []Flag) []string {
+	var args []string
+	for _, f := range flags {
+		args = append(args, "--"+f.Name+"="+f.Value)
+	}
+	return args
+}
+
 // HasStackedEtcd reports whether the etcd members run on exactly the control plane machines. Only then can kubeadm
 // manage them.
 func (c *ClusterSpec) HasStackedEtcd() bool {
