@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
@@ -350,6 +351,12 @@ func (c *validator) checkLinks(in *Network, s *spec.ClusterSpec) {
 	for i := range in.Links {
 		entry := &in.Links[i]
 		if c.NodeOf(&entry.Between) == nil || c.NodeOf(&entry.Latency) == nil { // the decoder has already reported the incomplete entry
+			continue
+		}
+		missing := slices.IndexFunc(entry.Between, func(zone string) bool { return !slices.Contains(zones, zone) })
+		if c.linksPredateTopology && len(entry.Between) == 2 && missing >= 0 {
+			c.Remarks = append(c.Remarks, fmt.Sprintf("The link between %s is left out, because no machine is in zone %s now.",
+				strings.Join(entry.Between, " and "), entry.Between[missing]))
 			continue
 		}
 		if problem := linkEndsProblem(entry.Between, zones, s.Network.Links); problem != "" {

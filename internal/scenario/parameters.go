@@ -11,6 +11,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario/source"
+	"ksim/sim/cluster/spec"
 )
 
 var paramNamePattern = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]*$`)
@@ -154,6 +155,7 @@ func (c *validator) substituteParams(root *source.Node, seed *uint64) error {
 		}
 	}
 	c.Remarks = editor.adjustmentNotes
+	c.linksPredateTopology = editor.linksPredateTopology
 	return nil
 }
 
@@ -322,6 +324,12 @@ func (s *Scenario) SubstitutedYAML() *source.Node {
 		panic(err) // cannot fail: the same input was parsed before
 	}
 	expandTopology(root)
+	if links := root.Get("cluster").Get("network").ResolveParam().Get("links").ResolveParam(); links != nil {
+		links.Items = slices.DeleteFunc(links.Items, func(link *source.Node) bool { // checkLinks has left these out
+			ends := listedTexts(link.ResolveParam().Get("between"))
+			return !slices.ContainsFunc(s.Spec.Network.Links, func(l spec.Link) bool { return l.Connects(ends[0], ends[1]) })
+		})
+	}
 	root.MapEntries = slices.DeleteFunc(root.MapEntries, func(p source.MapEntry) bool {
 		return p.Key.Text == "params" || p.Key.Text == "vary"
 	})

@@ -162,6 +162,7 @@ type validator struct {
 	*source.Decoder
 	*Scenario
 	paramValues            []Param     // the effective values of all parameters
+	linksPredateTopology   bool        // see clusterEditor
 	manifestObjects        []ObjectRef // cached objects of the manifests; nil until first needed
 	conditionLanguage      *condition.Language
 	machines               []spec.Machine

@@ -189,8 +189,21 @@ func TestAnotherTopologyKeepsTheLinksBetweenTheRemainingZones(t *testing.T) {
 		s, err := parseCluster(cluster, Param{"topology", topology})
 		require.NoError(t, err, topology)
 		assert.Equal(t, []spec.Link{{Between: [2]string{"a", "b"}, Latency: 80 * time.Millisecond}}, s.Spec.Network.Links)
-		assert.Equal(t, []string{"The link between a and x is left out, because the cluster now has no zone x."}, s.Remarks)
+		assert.Equal(t, []string{"The link between a and x is left out, because no machine is in zone x now."}, s.Remarks)
+		assert.Len(t, s.SubstitutedYAML().Get("cluster").Get("network").Get("links").Items, 1)
 	}
+
+	const link = "network: {links: [{between: [a, c], latency: 80ms}]}"
+	s, err := parseCluster("{workers: [{name: w1, zone: a}, {name: w2, zone: c}], "+link+"}", Param{"topology", "single"})
+	require.NoError(t, err)
+	assert.Len(t, s.Spec.Network.Links, 1, "the workers stay in their zones")
+
+	s, err = parseCluster("{zones: [a, c], workers: 2, "+link+"}", Param{"topology", "stacked-2"})
+	require.NoError(t, err)
+	assert.Empty(t, s.Spec.Network.Links, "the topology lists zone c, but puts no machine there")
+
+	_, err = parseCluster(cluster, Param{"topology", "two-locations"}, Param{"network.links", "[{between: [a, x], latency: 5ms}]"})
+	require.ErrorContains(t, err, `no machine is in zone "x"`)
 }
 
 func TestDerivedTopologiesKeepTheSettingsOfEveryLevel(t *testing.T) {
@@ -201,7 +214,11 @@ func TestDerivedTopologiesKeepTheSettingsOfEveryLevel(t *testing.T) {
 		assert.Equal(t, 4, s.Spec.LoadBalancer.Rise, base)
 	}
 
-	s, err := Parse(Source{Name: "mine.yaml", Data: []byte(`{ksim: 1, name: mine, duration: 1m, params: {z: [a, b]},
+	s, err := parseCluster("{topology: {topology: stacked-3}, zones: [b, a]}")
+	require.NoError(t, err)
+	assert.Equal(t, []string{"b", "a"}, s.Spec.LoadBalancer.Zones)
+
+	s, err = Parse(Source{Name: "mine.yaml", Data: []byte(`{ksim: 1, name: mine, duration: 1m, params: {z: [a, b]},
   cluster: {topology: {controlPlanes: 3, zones: "${z}", loadBalancer: {count: 2, zones: "${z}"}}, zones: [x, y]}}`)})
 	require.NoError(t, err)
 	assert.Equal(t, []string{"x", "y"}, s.Spec.LoadBalancer.Zones)

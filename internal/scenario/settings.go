@@ -27,6 +27,8 @@ type clusterEditor struct {
 	sourceFile      Source
 	overrides       []Param  // the user's --set values, excluding scenario parameters
 	adjustmentNotes []string // messages about other settings that were adjusted as a consequence
+	// linksPredateTopology is true if network.links was written for other machines than those of the topology that --set has chosen.
+	linksPredateTopology bool
 
 	currentSetting Param // the named setting that is being applied
 	// for each path in the cluster section, the assigned value and the override that assigned it
@@ -451,29 +453,7 @@ func (e *clusterEditor) replaceFields(fields []Param) {
 		setClusterField(e.root, f)
 	}
 	expandTopology(e.root)
-	if linksOfFile != nil && linksOfFile == e.get("network", "links") {
-		e.dropLinksToMissingZones(linksOfFile)
-	}
-}
-
-// dropLinksToMissingZones removes the entries of network.links that name a zone which the cluster does not have.
-func (e *clusterEditor) dropLinksToMissingZones(links *source.Node) {
-	zones := listedTexts(e.get("zones"))
-	if machines := e.get("machines"); machines != nil {
-		for _, machine := range machines.Items {
-			if zone := machine.ResolveParam().Get("zone"); zone != nil {
-				zones = append(zones, zone.Text)
-			}
-		}
-	}
-	links.Items = slices.DeleteFunc(slices.Clone(links.Items), func(link *source.Node) bool {
-		ends := listedTexts(link.ResolveParam().Get("between"))
-		missing := slices.IndexFunc(ends, func(zone string) bool { return !slices.Contains(zones, zone) })
-		if missing >= 0 {
-			e.noteAdjustment("The link between %s is left out, because the cluster now has no zone %s.", strings.Join(ends, " and "), ends[missing])
-		}
-		return missing >= 0
-	})
+	e.linksPredateTopology = linksOfFile != nil && linksOfFile == e.get("network", "links") && !e.isOverridden("network.links")
 }
 
 // changePartsOfFields applies overrides such as loadBalancer.fall=5. They keep the other parts of their field, also if those come from the

@@ -285,15 +285,16 @@ func mergedWithTopology(cluster *source.Node) *source.Node {
 	if from == nil {
 		return cluster
 	}
+	hasChosenZones := placesBalancersItself(value)
 	// A topology can be derived from another one. "single" is both a name and a kind, so it refers to itself.
 	if !slices.Contains(topologyKinds(), value.Text) {
 		from = mergedWithTopology(from)
 	}
 	zones := cluster.Get("zones").ResolveParam()
 	balancerZones := from.Get("loadBalancer").ResolveParam().Get("zones")
-	// If the scenario replaces the topology's zones, the load balancers move too. Those of a custom topology move only if their zones
-	// are gone, because the user has chosen them.
-	if zones != nil && balancerZones != nil && (value.Kind != source.KindMap || losesZone(balancerZones, from.Get("zones"), zones)) {
+	// If the scenario replaces the topology's zones, the load balancers move too. Those that the user has placed move only if their zones
+	// are gone.
+	if zones != nil && balancerZones != nil && (!hasChosenZones || losesZone(balancerZones, from.Get("zones"), zones)) {
 		*balancerZones = *zones
 	}
 	replaced := []string{"topology"}
@@ -308,6 +309,12 @@ func mergedWithTopology(cluster *source.Node) *source.Node {
 	}
 	inheritBalancer(cluster, from, value)
 	return cluster
+}
+
+// placesBalancersItself reports whether a custom topology, or a custom one from which it is derived, gives the zones of its load balancers.
+func placesBalancersItself(topology *source.Node) bool {
+	return topology != nil && (topology.Get("loadBalancer").ResolveParam().Get("zones") != nil ||
+		placesBalancersItself(topology.Get("topology").ResolveParam()))
 }
 
 // losesZone reports whether one of the used zones is in the list before, but not in the list after. before may be nil.

@@ -288,47 +288,76 @@ const usualStartTime = time.Minute
 // Of the delays up to LongestWait, only the longest of each kind is returned. A pod that is never evicted causes no delay,
 // because it does need a repair.
 func WorkloadDelays(objects []scenario.ManifestObject, startedPods []*corev1.Pod) Delays {
-	var longestToleration, longestStart, longestPeriod Delay
-	var tooLong Delays
-	keep := func(longest *Delay, delay Delay) {
-		if delay.Length > LongestWait {
-			tooLong = append(tooLong, delay)
-		} else {
-			*longest = longer(*longest, delay)
-		}
-	}
-	lost := &corev1.Taint{Key: corev1.TaintNodeUnreachable, Effect: corev1.TaintEffectNoExecute}
+	var delays podDelays
 	for _, object := range objects {
 		template := api.PodTemplateOf(object.Object)
 		if controller, ok := object.Object.(*corev1.ReplicationController); ok {
 			template = controller.Spec.Template
 		}
-		if template == nil || !slices.Contains([]string{"Deployment", "ReplicaSet", "ReplicationController", "StatefulSet"}, object.Kind) {
-			continue
+		if template != nil && slices.Contains([]string{"Deployment", "ReplicaSet", "ReplicationController", "StatefulSet"}, object.Kind) {
+			delays.addSpec(object.Kind+" "+object.Namespace+"/"+object.Name, &template.Spec, usualToleration)
 		}
-		owner := object.Kind + " " + object.Namespace + "/" + object.Name
-		if t := api.FindToleration(template.Spec.Tolerations, lost); t != nil && t.TolerationSeconds != nil {
-			keep(&longestToleration, Delay{Cause: fmt.Sprintf("tolerationSeconds: %d in %s", *t.TolerationSeconds, owner),
-				Length: secondsToDuration(float64(*t.TolerationSeconds) - usualToleration.Seconds())})
-		}
-		start := LongestProbeDelay(&template.Spec)
-		keep(&longestStart, Delay{Cause: fmt.Sprintf("initialDelaySeconds: %.0f in %s", start.Seconds(), owner),
-			Length: max(start-usualStartTime, 0)})
-		// A replacement may just miss a probe that its predecessor just caught.
-		period := longestProbeTime(&template.Spec, func(probe *corev1.Probe) int32 { return probe.PeriodSeconds })
-		keep(&longestPeriod, Delay{Cause: fmt.Sprintf("periodSeconds: %.0f in %s", period.Seconds(), owner),
-			Length: max(period-usualStartTime, 0)})
 	}
 	for _, pod := range startedPods {
 		for _, c := range pod.Status.Conditions {
 			if c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue {
 				start := c.LastTransitionTime.Sub(pod.CreationTimestamp.Time)
-				keep(&longestStart, Delay{Cause: "pods that take " + scenario.FormatDuration(start.Round(time.Second)) + " to become ready",
-					Length: max(start-usualStartTime, 0)})
+				cause := "pods that take " + scenario.FormatDuration(start.Round(time.Second)) + " to become ready"
+				delays.keep(&delays.longestStart, Delay{Cause: cause, Length: max(start-usualStartTime, 0)})
 			}
 		}
 	}
-	return withoutEmpty(append(Delays{longestToleration, longestStart, longestPeriod}, tooLong...))
+	return delays.list()
+}
+
+// PodDelays returns the delays that the tolerations and probes of a cluster's pods add to those of ClusterDelays. It selects them as
+// WorkloadDelays does. Objects other than pods are skipped.
+func PodDelays(cluster *spec.ClusterSpec, pods []api.Object) Delays {
+	var delays podDelays
+	// The API server has given most pods the cluster's default toleration, which must not count twice.
+	byDefault := usualToleration + evictionDelay(cluster).Length
+	for _, object := range pods {
+		if pod, ok := object.(*corev1.Pod); ok {
+			delays.addSpec("Pod "+pod.Namespace+"/"+pod.Name, &pod.Spec, byDefault)
+		}
+	}
+	return delays.list()
+}
+
+// podDelays collects the longest delay of each kind that pods cause, and all delays that exceed LongestWait.
+type podDelays struct {
+	longestToleration, longestStart, longestPeriod Delay
+	tooLong                                        Delays
+}
+
+// addSpec adds the delays that a pod's tolerations and probes cause. owner names the pod or its workload. A toleration counts as far as it
+// exceeds expectedToleration.
+func (d *podDelays) addSpec(owner string, pod *corev1.PodSpec, expectedToleration time.Duration) {
+	lost := &corev1.Taint{Key: corev1.TaintNodeUnreachable, Effect: corev1.TaintEffectNoExecute}
+	if t := api.FindToleration(pod.Tolerations, lost); t != nil && t.TolerationSeconds != nil {
+		d.keep(&d.longestToleration, Delay{Cause: fmt.Sprintf("tolerationSeconds: %d in %s", *t.TolerationSeconds, owner),
+			Length: secondsToDuration(float64(*t.TolerationSeconds) - expectedToleration.Seconds())})
+	}
+	start := LongestProbeDelay(pod)
+	d.keep(&d.longestStart, Delay{Cause: fmt.Sprintf("initialDelaySeconds: %.0f in %s", start.Seconds(), owner),
+		Length: max(start-usualStartTime, 0)})
+	// A replacement may just miss a probe that its predecessor just caught.
+	period := longestProbeTime(pod, func(probe *corev1.Probe) int32 { return probe.PeriodSeconds })
+	d.keep(&d.longestPeriod, Delay{Cause: fmt.Sprintf("periodSeconds: %.0f in %s", period.Seconds(), owner),
+		Length: max(period-usualStartTime, 0)})
+}
+
+// keep records a delay, either as the longest of its kind or among those that are too long.
+func (d *podDelays) keep(longest *Delay, delay Delay) {
+	if delay.Length > LongestWait {
+		d.tooLong = append(d.tooLong, delay)
+	} else {
+		*longest = longer(*longest, delay)
+	}
+}
+
+func (d *podDelays) list() Delays {
+	return withoutEmpty(append(Delays{d.longestToleration, d.longestStart, d.longestPeriod}, d.tooLong...))
 }
 
 // LongestProbeDelay returns the longest initial delay of a pod's startup and readiness probes.

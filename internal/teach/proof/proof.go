@@ -14,9 +14,11 @@ import (
 	"time"
 
 	"ksim/internal/scenario"
+	"ksim/internal/scenario/recovery"
 	"ksim/internal/scenario/runner"
 	"ksim/internal/scenario/source"
 	"ksim/internal/teach/drill"
+	"ksim/sim/api"
 )
 
 // Finding is a problem that running a scenario has revealed, such as an expectation that does not hold.
@@ -35,6 +37,9 @@ type SeedRun struct {
 	Seed     uint64
 	Scenario *scenario.Scenario // the scenario with variants resolved for the seed
 	Result   *runner.Result
+	// Delays lists what makes the cluster, with the pods that it had at the end, recover later than usual. It is nil if the cluster did
+	// not start.
+	Delays recovery.Delays
 
 	wallClockAtStart time.Time                // when the machines were first powered on
 	observations     []questionObservation    // one observation per question
@@ -138,6 +143,7 @@ func simulate(s, as *scenario.Scenario, seed uint64, progress func(time.Duration
 		}
 	}
 	observer.observeAtEnd(run)
+	seedRun.Delays = append(recovery.ClusterDelays(s.Spec), recovery.PodDelays(s.Spec, run.Cluster.World().Objects(api.Pods))...)
 	seedRun.Result, seedRun.observations = run.Finish(), observer.observations
 	return seedRun, nil
 }

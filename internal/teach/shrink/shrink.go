@@ -19,7 +19,6 @@ import (
 	"time"
 
 	"ksim/internal/scenario"
-	"ksim/internal/scenario/recovery"
 	"ksim/internal/scenario/runner"
 	"ksim/internal/scenario/source"
 	"ksim/internal/teach/proof"
@@ -36,7 +35,7 @@ var ErrCopiedCluster = errors.New("its cluster is a copy")
 var ErrNotSelfContained = errors.New("it fails differently as a single file, which has no clients section and no names for its manifests")
 
 // extraRunDuration is how much longer a scenario runs to find out whether it merely ended too early. A heuristic: it covers the
-// default toleration of five minutes and the longest back-offs. A cluster with slower settings gets more time on top of it.
+// default toleration of five minutes and the longest back-offs. Slower settings of the cluster or its pods add to it.
 const extraRunDuration = 15 * time.Minute
 
 // Result is a minimized scenario.
@@ -302,7 +301,7 @@ func (f *shrinker) failureOf(p *proof.SeedRun, at int, wanted failureSignature) 
 
 // holdsInLongerRun reports whether the failed verdict with the given index is only due to the end of the run.
 func (f *shrinker) holdsInLongerRun(p *proof.SeedRun, at int) (bool, error) {
-	longer, err := p.RunLonger(extraRunDuration+recovery.ClusterDelays(p.Scenario.Spec).ExtraTime(), f.progress)
+	longer, err := p.RunLonger(extraRunDuration+p.Delays.ExtraTime(), f.progress)
 	if err != nil {
 		return false, err
 	}
