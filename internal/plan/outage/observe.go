@@ -173,9 +173,9 @@ func parseBuiltinScenario(name string, t *scenario.Topology, params []scenario.P
 	return scenario.Parse(from, slices.Concat([]scenario.Param{{Name: "topology", Value: t.Value}}, t.Overrides, params)...)
 }
 
-// WithOverrides returns a copy of topology t with the given cluster fields or flags overridden, and warnings about
-// settings that ksim ignores.
-func WithOverrides(t *scenario.Topology, set []scenario.Param) (*scenario.Topology, []source.Problem, error) {
+// WithOverrides returns a copy of topology t with the given cluster fields or flags overridden. It also returns a scenario on that
+// topology, whose Warnings and Remarks say which settings ksim ignores, and what else they have changed.
+func WithOverrides(t *scenario.Topology, set []scenario.Param) (*scenario.Topology, *scenario.Scenario, error) {
 	// Override two defaults of the scenario: it fails a machine that t may not have, and its application uses
 	// topologySpreadConstraints, which t's Kubernetes release may not support.
 	nothingFails := []scenario.Param{{Name: "fail", Value: ""}, scenario.WithoutSpreadConstraints()}
@@ -201,7 +201,7 @@ func WithOverrides(t *scenario.Topology, set []scenario.Param) (*scenario.Topolo
 	if !reflect.DeepEqual(s.Spec, usual.Spec) { // if the overrides change nothing, the base topology's runs can be reused
 		variant.Overrides = set
 	}
-	return &variant, s.Warnings, nil
+	return &variant, s, nil
 }
 
 // observeMaintenance runs the planned maintenance scenario, which has a single step.

@@ -204,11 +204,23 @@ func Warn(w io.Writer, warnings []source.Problem) {
 	}
 }
 
-// WarnAboutSettings prints a scenario's warnings about ineffective settings, if the user has changed any.
+// WarnAboutSettings prints a scenario's warnings about ineffective settings, if the user has changed any, and the notes of SideEffectNotes.
 func (s *Streams) WarnAboutSettings(scenario *scenario.Scenario) {
 	if len(scenario.Overrides()) > 0 {
 		Warn(s.Err, scenario.WarningsBesidesNotices())
 	}
+	for _, note := range SideEffectNotes(scenario) {
+		s.PrintNote("%s", note)
+	}
+}
+
+// SideEffectNotes returns a line for each further change that the user's settings have caused, such as the adjustment of a related timeout.
+func SideEffectNotes(scenario *scenario.Scenario) []string {
+	var notes []string
+	for _, remark := range scenario.Remarks {
+		notes = append(notes, "note: "+remark)
+	}
+	return notes
 }
 
 // NoteAssumptions prints what ksim assumed when it built a cluster from the user's dump or manifests, and which files it skipped.

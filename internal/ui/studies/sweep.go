@@ -209,11 +209,12 @@ func partialSweep(scenario string, columns []*sweepResult) cli.PartialResult {
 	}
 }
 
-// noteAssumptionsOfSweep prints what was assumed about each input. It names the input's settings, unless the note applies to all inputs.
+// noteAssumptionsOfSweep prints what was assumed about each input, and what else its settings have changed. It names the input's settings,
+// unless the note applies to all inputs.
 func noteAssumptionsOfSweep(s *cli.Streams, inputs []cli.ScenarioInput, settings [][]string) {
 	var notesByInput [][]string
 	for i := range inputs {
-		notesByInput = append(notesByInput, cli.AssumptionNotes(inputs[i].Scenario))
+		notesByInput = append(notesByInput, slices.Concat(cli.AssumptionNotes(inputs[i].Scenario), cli.SideEffectNotes(inputs[i].Scenario)))
 	}
 	for i, notes := range notesByInput {
 		for _, note := range notes {

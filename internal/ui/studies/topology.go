@@ -380,17 +380,20 @@ func (o *TopologyCompareOptions) topologyVariants(s *cli.Streams, topologies []*
 					name = append(name, settingLabel(set, i)+"="+value)
 				}
 			}
-			variant, ignored, err := outage.WithOverrides(t, params)
+			variant, example, err := outage.WithOverrides(t, params)
 			if err != nil {
 				return nil, err
 			}
-			for _, p := range ignored {
+			for _, p := range example.Warnings {
 				s.PrintNote("%s: warning: %s", t.Name, p.Message)
 			}
 			if len(topologies) > 1 || name == nil {
 				name = slices.Insert(name, 0, t.Name)
 			}
 			variant.Name = strings.Join(name, " ")
+			for _, note := range cli.SideEffectNotes(example) {
+				s.PrintNote("%s: %s", variant.Name, note)
+			}
 			all = append(all, variant)
 		}
 	}
