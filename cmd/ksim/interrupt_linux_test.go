@@ -3,9 +3,12 @@ package main
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -36,6 +39,36 @@ func TestSIGTERMGivesAPartialResult(t *testing.T) {
 			assert.NotContains(t, stderr.String(), "Ctrl-C")
 		})
 	}
+}
+
+// The kernel's OOM killer may choose only the child, which does the work.
+func TestKilledChildGivesAStatusForWhichTheJobRetries(t *testing.T) {
+	enterStudyFolder(t)
+	var stderr bytes.Buffer
+	process := exec.CommandContext(t.Context(), "ksim", "run", "mine.yaml", "--runs", "1000", "--results", "runs", "--shard", "1/2")
+	process.Stderr = &stderr
+	require.NoError(t, process.Start())
+	awaitFirstResults(t)
+
+	require.NoError(t, syscall.Kill(childOf(t, process.Process.Pid), syscall.SIGKILL))
+	require.Error(t, process.Wait())
+	assert.Contains(t, stderr.String(), "killed from outside")
+	assert.Equal(t, cli.ExitInternal, process.ProcessState.ExitCode())
+}
+
+// childOf returns the ID of a child of the given process.
+func childOf(t *testing.T, parent int) int {
+	statusFiles, _ := filepath.Glob("/proc/[0-9]*/status") // The pattern is valid.
+	for _, file := range statusFiles {
+		status, _ := os.ReadFile(file) // The process may have ended.
+		if strings.Contains(string(status), fmt.Sprintf("\nPPid:\t%d\n", parent)) {
+			child, err := strconv.Atoi(filepath.Base(filepath.Dir(file)))
+			require.NoError(t, err)
+			return child
+		}
+	}
+	require.Failf(t, "no child", "process %d has none", parent)
+	return 0
 }
 
 func awaitFirstResults(t *testing.T) {

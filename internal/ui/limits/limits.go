@@ -82,7 +82,8 @@ func RunInLimitedProcess(s *cli.Streams, c *cobra.Command, args []string) error 
 		return fmt.Errorf("%s: stopped because %v (see ksim help limits)", names, over)
 	case errors.Is(err, rlimit.ErrKilled):
 		s.EraseProgress()
-		return fmt.Errorf("%s: %v, probably because the machine ran out of memory (see ksim help limits)", names, err)
+		// The input is not to blame, so the status must be one for which a batch system tries again.
+		return cli.StatusErrorf(cli.ExitInternal, "%s: %v, probably because the machine ran out of memory (see ksim help limits)", names, err)
 	case err != nil:
 		return cli.InternalError(err)
 	}
