@@ -21,8 +21,8 @@ type WorkloadBehavior struct {
 	CronJobsUseWorkQueue          bool // each CronJob is synced when it is due; if false, all are polled every 10s
 	CronJobAnnotatesScheduledTime bool // a CronJob's Jobs are annotated with their scheduled time
 	CronJobEventSaysCondition     bool // the SawCompletedJob Event says "condition" instead of "status"
-	ReplicaSetExactMinReady       bool // a ReplicaSet is synced again just when the next pod has been ready for minReadySeconds
-	StatefulSetExactMinReady      bool // a StatefulSet is resynced exactly when its next pod has been ready for minReadySeconds
+	ReplicaSetResyncsAtMinReady   bool // a ReplicaSet is synced again just when the next pod has been ready for minReadySeconds
+	StatefulSetResyncsAtMinReady  bool // a StatefulSet is resynced exactly when its next pod has been ready for minReadySeconds
 	StatefulSetCompletesOnDelete  bool // currentRevision advances with the OnDelete strategy too
 	// before marking a node Unknown, the controller rereads its Lease from the API to check that it has not been renewed.
 	NodeMonitorVerifiesLease       bool
@@ -121,8 +121,8 @@ func workloadBehaviorOf(minor int) WorkloadBehavior {
 		JobTTL:                        minor >= 21, // gate TTLAfterFinished: beta in v1.21, GA in v1.23
 		CronJobsUseWorkQueue:          minor >= 21, // gate CronJobControllerV2: alpha in v1.20, beta and on in v1.21
 		CronJobAnnotatesScheduledTime: minor >= 28, // gate CronJobsScheduledAnnotation: beta in v1.28, GA in v1.32
-		ReplicaSetExactMinReady:       minor >= 34, // source: pkg/controller/replicaset in v1.33 and v1.34
-		StatefulSetExactMinReady:      minor >= 35, // source: pkg/controller/statefulset in v1.34 and v1.35
+		ReplicaSetResyncsAtMinReady:   minor >= 34, // source: pkg/controller/replicaset in v1.33 and v1.34
+		StatefulSetResyncsAtMinReady:  minor >= 35, // source: pkg/controller/statefulset in v1.34 and v1.35
 		StatefulSetCompletesOnDelete:  minor >= 37, // source: pkg/controller/statefulset in v1.36 and v1.37
 		NodeMonitorVerifiesLease:      minor >= 37, // gate NodeControllerLeaseCircuitBreaker: beta and on in v1.37
 		StatefulSetMaxUnavailable:     minor >= 37, // gate MaxUnavailableStatefulSet: on in v1.37; v1.35.4 withdrew a first attempt

@@ -200,11 +200,11 @@ func (c *Cluster) writeJoinedEtcdData() {
 	if !c.hasKubeadmEtcd() || len(c.etcdHosts()) == 1 {
 		return
 	}
-	var joined []raft.GrownClusterMember
+	var joined []raft.JoinedMember
 	for _, h := range c.etcdHosts() {
-		joined = append(joined, raft.GrownClusterMember{Disk: h.machine.Disk(), Flags: c.kubeadmNode(h).EtcdPod(nil, "").Command[1:]})
+		joined = append(joined, raft.JoinedMember{Disk: h.machine.Disk(), Flags: c.kubeadmNode(h).EtcdPod(nil, "").Command[1:]})
 	}
-	raft.WriteGrownClusterData(c.kernel, c.release.EtcdVersion(), c.kernel.WallClockTime(0).Add(-c.spec.CertificateAge), joined)
+	raft.WriteDataOfJoinedMembers(c.kernel, c.release.EtcdVersion(), c.kernel.WallClockTime(0).Add(-c.spec.CertificateAge), joined)
 }
 
 // installRetryInterval is how often kubeadm retries an API call (kubeadmconstants.KubernetesAPICallRetryInterval,

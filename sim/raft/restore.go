@@ -119,17 +119,17 @@ func NewDatabase(k *sim.Kernel, version string, content iter.Seq2[string, []byte
 	return &Database{store: store.Snapshot(), membership: newMembership(), confState: &pb.ConfState{}, version: version}
 }
 
-// GrownClusterMember describes a member of a cluster that was grown from a single member.
-type GrownClusterMember struct {
+// JoinedMember is a member of an etcd cluster that began with one member and was extended with "member add", as kubeadm does it.
+type JoinedMember struct {
 	Disk  *hardware.Disk
 	Flags []string // the member's etcd flags
 }
 
-// WriteGrownClusterData writes the data directories of a cluster whose first member started alone and whose other members
+// WriteDataOfJoinedMembers writes the data directories of a cluster whose first member started alone and whose other members
 // were added at the given time. The cluster ID derives from the first member's flags, so that member recreates the same
 // ID if it loses its data. The other members' IDs derive from the time. Nothing is written if etcd would reject the
 // flags.
-func WriteGrownClusterData(k *sim.Kernel, version string, at time.Time, members []GrownClusterMember) {
+func WriteDataOfJoinedMembers(k *sim.Kernel, version string, at time.Time, members []JoinedMember) {
 	var cluster *membership
 	var configs []*Config
 	for _, joined := range members {

@@ -135,9 +135,9 @@ func (t *Tracker) podsToTryOnFailingNodes(need Dependency, pods []*corev1.Pod) [
 	return names
 }
 
-// backendsToTryOnFailingNodes returns the controllers to place on the failing nodes in order to take down a Service that selects several
-// workloads. Such a Service is down only if all its workloads are. The result is nil unless one of its new pods is on a surviving node only
-// because the failing nodes were full.
+// backendsToTryOnFailingNodes returns the controllers whose pods a rerun should place on the failing nodes, to see whether that takes down
+// a Service with several workloads. Such a Service is down only if all its workloads are. A rerun is worthwhile only if a pod of those
+// workloads escaped because the failing nodes were full; otherwise the result is nil.
 func (t *Tracker) backendsToTryOnFailingNodes(need Dependency, pods []*corev1.Pod) []string {
 	placement := t.run.WorstPlacement
 	if len(need.AnyOf) < 2 {
@@ -197,20 +197,20 @@ func withoutPlacements(all, others []untriedPlacement) []untriedPlacement {
 	return slices.DeleteFunc(slices.Clone(all), func(c untriedPlacement) bool { return slices.Contains(others, c) })
 }
 
-// merge replaces the results of some workloads in r with those from again, a rerun of the same disruption with the placements in placed. If
-// a dependency causes a workload's outage, the workload's own placement does not matter, so the longer of the two runs' outages is kept.
-func (r *DisruptionResult) merge(again *DisruptionResult, placed []untriedPlacement, placeOnly string) {
+// merge replaces the results of some workloads in r with those of a rerun, which repeated the disruption with the given placements. A
+// workload that is down because of a dependency can be so in either run, wherever its own pods are, so it keeps the longer outage.
+func (r *DisruptionResult) merge(rerun *DisruptionResult, placements []untriedPlacement, placeOnly string) {
 	var concerned, placedThemselves []string
-	for _, placement := range placed {
+	for _, placement := range placements {
 		concerned = appendMissing(concerned, placement.workload)
-		isMilder := placement.omitsSomeControllers && again.podsAffected(placement.workload) < r.podsAffected(placement.workload)
+		isMilder := placement.omitsSomeControllers && rerun.podsAffected(placement.workload) < r.podsAffected(placement.workload)
 		if !placement.placesDependency && !isMilder {
 			placedThemselves = appendMissing(placedThemselves, placement.workload)
 		}
 	}
-	drains := r.takeDrainResults(again, placedThemselves)
+	drains := r.takeDrainResults(rerun, placedThemselves)
 
-	kept := r.worseThroughDependency(again)
+	kept := r.worseThroughDependency(rerun)
 	taken := []string{}
 	for _, name := range placedThemselves {
 		if !slices.Contains(kept, name) {
@@ -219,8 +219,8 @@ func (r *DisruptionResult) merge(again *DisruptionResult, placed []untriedPlacem
 	}
 	// Consider only the workloads that the rerun was for, and their dependents. All other pods were kept off the failing nodes artificially,
 	// so any outages that they cause are not realistic.
-	concerned = again.withDependents(concerned)
-	for _, name := range again.worseThroughDependency(r) {
+	concerned = rerun.withDependents(concerned)
+	for _, name := range rerun.worseThroughDependency(r) {
 		if slices.Contains(concerned, name) {
 			taken = appendMissing(taken, name)
 		}
@@ -229,7 +229,7 @@ func (r *DisruptionResult) merge(again *DisruptionResult, placed []untriedPlacem
 		return
 	}
 	r.Workloads = r.Without(taken).Workloads
-	for _, w := range again.Workloads {
+	for _, w := range rerun.Workloads {
 		if slices.Contains(taken, w.Name) {
 			r.Workloads = append(r.Workloads, w)
 		}

@@ -253,7 +253,7 @@ type Message struct {
 	Object       string `json:"object,omitempty"`    // kind/name or kind/namespace/name, as in the trace; or a traffic probe's name
 	APIObject    string `json:"apiObject,omitempty"` // the object that a user's request to the Kubernetes API reads or writes
 	Service      string `json:"service,omitempty"`   // the Service that a user's request or its response goes through
-	Term         uint64 `json:"term,omitempty"`      // the Raft term; set only for Raft messages
+	RaftTerm     uint64 `json:"term,omitempty"`      // set only for Raft messages
 	Index        uint64 `json:"index,omitempty"`     // the Raft log entry that the message carries, acknowledges, commits or results in
 }
 

@@ -21,7 +21,7 @@ type raftRequestKey struct {
 func (o *Observer) describeRaftMessage(m *message, r *pb.Message, member *hardware.Process) {
 	sender := o.process(member)
 	m.Lens = film.LensRaft
-	m.Term = r.GetTerm()
+	m.RaftTerm = r.GetTerm()
 	m.Failed = r.GetReject()
 	switch r.GetType() {
 	case pb.MsgHeartbeat:
@@ -41,7 +41,7 @@ func (o *Observer) describeRaftMessage(m *message, r *pb.Message, member *hardwa
 		m.Label = "would you vote for me?"
 	case pb.MsgVote:
 		o.beginRaftExchange(m, r, film.RaftVote)
-		m.Label = "vote for me in term " + formatNumber(m.Term)
+		m.Label = "vote for me in term " + formatNumber(m.RaftTerm)
 	case pb.MsgPreVoteResp, pb.MsgVoteResp:
 		describeVoteResponse(m, r, sender)
 	case pb.MsgSnap:
@@ -129,7 +129,7 @@ func describeHeartbeatResponse(m *message, r *pb.Message, sender *processState) 
 	key := raftRequestKey{r.GetTo(), film.RaftHeartbeat}
 	waiting := sender.unansweredRaft[key]
 	// A heartbeat of an earlier term may have been ignored.
-	i := slices.IndexFunc(waiting, func(request *message) bool { return request.Term == m.Term })
+	i := slices.IndexFunc(waiting, func(request *message) bool { return request.RaftTerm == m.RaftTerm })
 	if i < 0 {
 		return
 	}

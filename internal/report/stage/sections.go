@@ -24,7 +24,7 @@ const memberCellWidth = 98
 
 func (l *layout) isWideCard(c *card) bool { return l.boxes[c.frame].w >= minWideCardWidth }
 
-func (l *layout) hasBadgesBesideMain(c *card) bool {
+func (l *layout) hasBadgesBesideMainComponent(c *card) bool {
 	return l.isWideCard(c) && c != l.cardBesideClients && c.mainComponent != nil
 }
 
@@ -60,7 +60,7 @@ func placePods(l *layout, c *card, area rect) float64 {
 // placeStackedBadges places a machine's minor components and system pods in rows of their own, if they do not fit beside its API server or
 // kubelet.
 func placeStackedBadges(l *layout, c *card, area rect) float64 {
-	if l.hasBadgesBesideMain(c) || len(c.badges) == 0 {
+	if l.hasBadgesBesideMainComponent(c) || len(c.badges) == 0 {
 		return area.y
 	}
 	area.y += 7
@@ -81,7 +81,7 @@ func placeMainComponent(l *layout, c *card, area rect) float64 {
 	if c.mainComponent != nil {
 		bottom = l.placeCentered(c.mainComponent, area, mainWidth)
 	}
-	if !l.hasBadgesBesideMain(c) {
+	if !l.hasBadgesBesideMainComponent(c) {
 		return bottom
 	}
 	sideWidth := min((area.w-mainWidth)/2-partGap, 90)

@@ -56,7 +56,7 @@ func (n *narrator) newElection(winner *member, e *sim.Event) *election {
 
 	// How many seconds to look back for the winner's vote requests. With very slow links they are older, and are not shown.
 	const longestCampaign = 5
-	inTerm := func(m *film.Message) bool { return m.Term == el.term }
+	inTerm := func(m *film.Message) bool { return m.RaftTerm == el.term }
 	el.votes = n.sentBetween(el.at-longestCampaign, el.at, ofKind(film.RaftVote), sentBy(winner.endpoint), inTerm)
 	if len(el.votes) == 0 {
 		return el

@@ -333,8 +333,8 @@ func (r *runIndex) podRemovalPhraseKey(p *PodLifecycle) string {
 }
 
 // outlivesMirrorPod reports whether a static pod still has its manifest after its mirror pod p was removed. That is the case if someone
-// other than its kubelet removed p, or if a new mirror pod or a running container exists soon afterwards. One of the two is enough, because
-// the API server may be unavailable, or the new container may fail to start.
+// other than its kubelet removed p. It is also the case if a new mirror pod or a running container exists soon afterwards. Either one may
+// be missing, because the API server may be unavailable, or the new container may fail to start.
 func (r *runIndex) outlivesMirrorPod(p *PodLifecycle) bool {
 	soon := p.RemovedAt.Add(maxStaticPodSyncDelay)
 	if !r.removedByKubelet(p) || r.podAt(p.Name, soon) != p {

@@ -438,8 +438,8 @@ func (nc *nodeLifecycleController) observeStatus(h *nodeHealth, node *corev1.Nod
 	return true
 }
 
-// traceStatusHeartbeat saves the trace event of a Node update that is a heartbeat, because other writes may follow before the next
-// monitoring pass. It is used only for tracing.
+// traceStatusHeartbeat remembers which trace event wrote a Node's heartbeat, so that the next monitoring pass can name it as a cause. By
+// then, the Node's last write may be an unrelated one. It has no effect on the controller's decisions.
 func (nc *nodeLifecycleController) traceStatusHeartbeat(old, node *corev1.Node) {
 	h := nc.health[node.Name]
 	before, after := nodeCondition(old, corev1.NodeReady), nodeCondition(node, corev1.NodeReady)

@@ -120,7 +120,7 @@ func (rsc *replicaSetController) sync(p *sim.Proc, key api.Key) error {
 		return manageErr
 	}
 	if rs.Spec.MinReadySeconds > 0 && status.ReadyReplicas != status.AvailableReplicas {
-		rsc.queue.AddAfter(key, rsc.availabilityCheckDelay(active, rs.Spec.MinReadySeconds, checkedAt, rsc.release.ReplicaSetExactMinReady))
+		rsc.queue.AddAfter(key, rsc.availabilityCheckDelay(active, rs.Spec.MinReadySeconds, checkedAt, rsc.release.ReplicaSetResyncsAtMinReady))
 	}
 	return nil
 }

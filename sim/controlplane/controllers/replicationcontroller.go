@@ -86,7 +86,7 @@ func (rm *replicationController) sync(p *sim.Proc, key api.Key) error {
 		return err
 	}
 	if rc.Spec.MinReadySeconds > 0 && status.ReadyReplicas != status.AvailableReplicas {
-		rm.queue.AddAfter(key, rm.availabilityCheckDelay(active, rc.Spec.MinReadySeconds, checkedAt, rm.release.ReplicaSetExactMinReady))
+		rm.queue.AddAfter(key, rm.availabilityCheckDelay(active, rc.Spec.MinReadySeconds, checkedAt, rm.release.ReplicaSetResyncsAtMinReady))
 	}
 	return manageErr
 }

@@ -117,7 +117,7 @@ func (ssc *statefulSetController) sync(p *sim.Proc, key api.Key) error {
 		awaited = replicasOf(set.Spec.Replicas)
 	}
 	if set.Spec.MinReadySeconds > 0 && awaited != s.available {
-		ssc.queue.AddAfter(key, ssc.availabilityCheckDelay(s.pods, set.Spec.MinReadySeconds, checkedAt, ssc.release.StatefulSetExactMinReady))
+		ssc.queue.AddAfter(key, ssc.availabilityCheckDelay(s.pods, set.Spec.MinReadySeconds, checkedAt, ssc.release.StatefulSetResyncsAtMinReady))
 	}
 	return nil
 }

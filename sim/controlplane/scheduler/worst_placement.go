@@ -105,7 +105,7 @@ func (w *WorstPlacement) IsOnFailingNode(pod *corev1.Pod) bool {
 	return w.failingNodes[pod.Spec.NodeName]
 }
 
-// IsPlacedOffFailingNodes reports whether a pod was scheduled under the worst placement but is not on a failing node.
+// IsPlacedOffFailingNodes reports whether a pod is on a surviving node, although it was scheduled while w favoured the nodes that will fail.
 func (w *WorstPlacement) IsPlacedOffFailingNodes(pod *corev1.Pod) bool {
 	return w.TracksPod(pod) && !w.failingNodes[pod.Spec.NodeName]
 }
