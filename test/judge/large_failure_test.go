@@ -431,3 +431,50 @@ func TestARateThatIsNotRestoredIsBlamedOnlyInItsZone(t *testing.T) {
 	}
 	assert.Equal(t, map[string]bool{"a": true}, blamed)
 }
+
+func TestPodsThatAStatefulSetHasNotRecreatedAreCountedAsMissing(t *testing.T) {
+	// Every node has one pod of the set. Their successors fit nowhere, so the first one holds up the others.
+	const steps = `{at: 1s, run: "kubectl create deployment db --image nginx --replicas 36 --dry-run=client -o json | jq '` +
+		`.kind = \"StatefulSet\" | del(.spec.strategy, .status) | .spec.template.spec.containers[0].ports = [{containerPort: 80, hostPort: 80}]` +
+		`' | kubectl create -f -"}, {at: 3m, run: fault crash zone/a}, ` +
+		`{at: 4m, run: kubectl taint node -l topology.kubernetes.io/zone=a node.kubernetes.io/out-of-service:NoExecute}`
+	lastCounts := func(run *story.RunRecord) story.FailureCounts {
+		rows := story.DescribeLargeFailure(run).Rows
+		return rows[len(rows)-1].FailureCounts
+	}
+	run, report := reportOf(t, largeFailureScenario(t, "", steps), 1)
+	assert.Equal(t, 1, lastCounts(run).ReplacementsPending)
+	assert.Equal(t, 11, lastCounts(run).PodsMissing)
+	assert.Contains(t, report, "Missing pods belong to StatefulSets")
+	explanation, err := run.Explain("statefulset/default/db", story.NeverTime, false)
+	require.NoError(t, err)
+	assert.Contains(t, explanation.WaitingFor, "1 pod that does not work, and 11 more that have not been recreated")
+
+	run, _ = reportOf(t, largeFailureScenario(t, "", steps+`, {at: 5m30s, run: kubectl delete statefulset db --wait=false}`), 1)
+	assert.Zero(t, lastCounts(run).PodsMissing)
+}
+
+func TestPollingAutoscalersDoNotKeepAFailureUnfinished(t *testing.T) {
+	const steps = `{at: 1s, run: "for i in $(seq 40); do kubectl create deployment idle-$i --image nginx --replicas 0; ` +
+		`kubectl autoscale deployment idle-$i --max 2; done"}, {at: 3m, run: kubectl cordon -l topology.kubernetes.io/zone=a}`
+	run, report := reportOf(t, largeFailureScenario(t, "kube-api-qps: 1, kube-api-burst: 1", steps), 1)
+	require.True(t, slices.ContainsFunc(run.DelayLogs, func(log controlplane.DelayLog) bool {
+		return strings.Contains(log.Subject, "autoscaler") && len(log.Delays) > 0 && log.Delays[len(log.Delays)-1].To > run.Start.Add(run.Duration)
+	}), "the autoscaler is throttled at the end")
+	assert.Empty(t, story.DescribeLargeFailure(run).Unfinished)
+	assert.NotContains(t, report, "autoscaler-controller")
+}
+
+func TestReportOfALargeBlockedDrainNamesAPodThatBlocksIt(t *testing.T) {
+	// Twelve PDBs refuse an eviction each. All but one are deleted later.
+	const steps = `{at: 1s, run: "for i in $(seq 1 3 36); do ` +
+		`kubectl run p$i --image nginx --overrides '{\"spec\": {\"nodeName\": \"worker-'$i'\"}}'; ` +
+		`kubectl create pdb p$i --selector run=p$i --min-available 1; done"}, ` +
+		`{at: 20s, run: "kubectl cordon -l topology.kubernetes.io/zone=a; ` +
+		`for i in $(seq 1 3 36); do kubectl drain worker-$i --force --ignore-daemonsets >/dev/null 2>&1 & sleep 0.1; done"}, ` +
+		`{at: 1m, run: "for i in $(seq 1 3 33); do kubectl delete pdb p$i; done"}`
+	_, report := reportOf(t, largeFailureScenario(t, "", steps), 1)
+	assert.Contains(t, report, "p34: eviction refused")
+	assert.Contains(t, report, "and 11 more pods; 1 of the 12 has not been evicted")
+	assert.Contains(t, report, "ksim why large pod/default/p34")
+}

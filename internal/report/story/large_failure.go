@@ -50,6 +50,8 @@ type FailureCounts struct {
 	NodesCordoned int `json:"nodesCordoned"`
 	NodesDeleted  int `json:"nodesDeleted"` // nodes whose Node object has been deleted
 	PodsNotReady  int `json:"podsNotReady"` // pods that the API shows as not ready, excluding Terminating and finished pods
+	// PodsMissing counts the pods of StatefulSets that are Terminating or gone, and have not been recreated yet.
+	PodsMissing int `json:"podsMissing"`
 	// cumulative number of pods evicted from lost or tainted nodes, by kubelets, or through the Eviction API.
 	PodsEvicted int `json:"podsEvicted"`
 	// Replacements are pods that a controller has created in place of others. Terminating ones are not counted.
@@ -67,6 +69,7 @@ const (
 	columnNodesCordoned
 	columnNodesDeleted
 	columnPodsNotReady
+	columnPodsMissing
 	columnPodsEvicted
 	columnReplacementsPending
 	columnReplacementsReady
@@ -84,6 +87,7 @@ var countColumns = [...]struct {
 	columnNodesCordoned:       {"nodes", "cordoned", true, func(c *FailureCounts) *int { return &c.NodesCordoned }},
 	columnNodesDeleted:        {"nodes", "deleted", true, func(c *FailureCounts) *int { return &c.NodesDeleted }},
 	columnPodsNotReady:        {"pods", "not ready", false, func(c *FailureCounts) *int { return &c.PodsNotReady }},
+	columnPodsMissing:         {"pods", "missing", true, func(c *FailureCounts) *int { return &c.PodsMissing }},
 	columnPodsEvicted:         {"pods", "evicted", false, func(c *FailureCounts) *int { return &c.PodsEvicted }},
 	columnReplacementsPending: {"replacements", "Pending", false, func(c *FailureCounts) *int { return &c.ReplacementsPending }},
 	columnReplacementsReady:   {"replacements", "ready", false, func(c *FailureCounts) *int { return &c.ReplacementsReady }},
@@ -206,6 +210,9 @@ func (f *failureCounter) countNodes(nodes map[string]bool) {
 }
 
 func (f *failureCounter) countPods() {
+	for _, absence := range f.statefulSetPodAbsences() {
+		f.count(columnPodsMissing, absence.from, absence.to)
+	}
 	for _, p := range f.run.Pods {
 		end := min(p.MarkedForDeletionAt, p.RemovedAt, cmp.Or(p.finishedAt, neverHappenedTime))
 		isReplacement := f.predecessorByPod[p] != nil
@@ -331,6 +338,7 @@ type CountsTable struct {
 	Groups []ColumnGroup // the headings above Titles
 	Titles []string      // the headings of the columns after the first
 	Rows   [][]string    // the first cell of each row is its time
+	Legend string        // explains the columns whose title is not enough; may be empty
 }
 
 // ColumnGroup is a heading that spans several columns.
@@ -340,15 +348,22 @@ type ColumnGroup struct {
 }
 
 // Table returns the node and pod counts over time as a table. Its last row holds the peak of each column.
-func (l *LargeFailure) Table() CountsTable {
+func (l *LargeFailure) Table() CountsTable { return l.table(false) }
+
+// table is like Table. If isCompact is set, it leaves out every column that is always zero.
+func (l *LargeFailure) table(isCompact bool) CountsTable {
 	var t CountsTable
 	for _, row := range l.Rows {
 		t.Rows = append(t.Rows, []string{FormatClock(time.Duration(row.T))})
 	}
 	t.Rows = append(t.Rows, []string{"peak"})
+	if l.Peak.PodsMissing > 0 {
+		t.Legend = "Missing pods belong to StatefulSets. These recreate a pod only when the old one is gone and, by default, all pods " +
+			"before it are ready."
+	}
 	all := append(slices.Clone(l.Rows), CountsRow{FailureCounts: l.Peak})
 	for _, column := range countColumns {
-		if column.optional && *column.field(&l.Peak) == 0 {
+		if (column.optional || isCompact) && *column.field(&l.Peak) == 0 {
 			continue
 		}
 		if n := len(t.Groups); n == 0 || t.Groups[n-1].Title != column.group {

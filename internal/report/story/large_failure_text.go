@@ -21,8 +21,15 @@ func writeLargeFailure(w io.Writer, l *LargeFailure, style Style) {
 	}
 	fmt.Fprintln(w)
 	paragraph("  ", ToneStrong, "Counts over time")
-	for _, line := range l.Table().lines() {
+	table := l.Table()
+	if slices.ContainsFunc(table.lines(), func(line string) bool { return len(line) > style.Width }) {
+		table = l.table(true)
+	}
+	for _, line := range table.lines() {
 		fmt.Fprintln(w, line)
+	}
+	if table.Legend != "" {
+		paragraph("  ", ToneDetail, table.Legend)
 	}
 	if len(l.RateLimits) > 0 {
 		fmt.Fprintln(w)

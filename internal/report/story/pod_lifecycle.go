@@ -133,6 +133,43 @@ func (r *runIndex) matchReplacementPods() {
 	}
 }
 
+// podAbsence is the time from the loss of a StatefulSet's pod until its successor is created. to is neverHappenedTime if there is none.
+type podAbsence struct {
+	pod      *PodLifecycle
+	from, to sim.Time
+}
+
+// statefulSetPodAbsences returns when StatefulSets lacked pods, in the order of the lost pods' creation. It leaves out the pods that a
+// StatefulSet deleted itself, and those that it no longer wants at the end of the run.
+func (r *runIndex) statefulSetPodAbsences() []podAbsence {
+	shortfall := map[string]int{} // how many pods each workload lacks at the end
+	if r.run.After != nil {
+		for w := range elementPointers(r.run.After.Workloads) {
+			shortfall[w.traceName()] = w.Wanted
+		}
+	}
+	var lost []*PodLifecycle
+	for _, p := range r.run.Pods {
+		switch {
+		case objectKind(p.Owner) != "statefulset":
+		case p.becameInactiveAt() == neverHappenedTime:
+			shortfall[p.Owner]--
+		case len(r.eventsOfPod("SuccessfulDelete", p)) == 0:
+			lost = append(lost, p)
+		}
+	}
+	var absences []podAbsence
+	for _, p := range lost {
+		if successor := r.replacementByPod[p]; successor != nil {
+			absences = append(absences, podAbsence{p, p.becameInactiveAt(), successor.CreatedAt})
+		} else if shortfall[p.Owner] > 0 {
+			shortfall[p.Owner]--
+			absences = append(absences, podAbsence{p, p.becameInactiveAt(), neverHappenedTime})
+		}
+	}
+	return absences
+}
+
 // podsOn returns the pods on the given nodes at time t, in creation order.
 func (r *runIndex) podsOn(nodes []string, t sim.Time) []*PodLifecycle {
 	var places []int

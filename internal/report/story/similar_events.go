@@ -221,6 +221,9 @@ func describeSimilarEvents(m *runIndex, s *TimelineEntry) []Line {
 		if !slices.ContainsFunc(s.events, func(e *sim.Event) bool { return text(e) != firstText }) {
 			return describeEventMessages(m, s)
 		}
+		if first.Reason == "EvictionRefused" {
+			return m.summarizeRefusedEvictions(s)
+		}
 		example := &TimelineEntry{T: s.T, events: s.events[:1]}
 		more := fmt.Sprintf("and %s (%s)%s", FormatCountWithNoun(n-1, "similar event"), first.Reason, m.lastTimeSuffix(s, last))
 		return append(describeEventMessages(m, example), Line{ToneDetail, more})
@@ -229,6 +232,29 @@ func describeSimilarEvents(m *runIndex, s *TimelineEntry) []Line {
 		lines = slices.Insert(lines, 1, Line{ToneDetail, describeRepetitions(s) + "the last at " + until})
 	}
 	return lines
+}
+
+// summarizeRefusedEvictions describes an entry with the first refused eviction of many pods. Its example is a pod that still blocks the
+// drain, if there is one.
+func (r *runIndex) summarizeRefusedEvictions(s *TimelineEntry) []Line {
+	blocking := filter(s.events, r.isLastingRefusal)
+	example := s.events[:1]
+	outcome := "all are removed later"
+	if len(blocking) > 0 {
+		example = blocking[:1]
+		outcome = InflectForCount(len(blocking), fmt.Sprintf("{n} of the %d {has|have} not been evicted", len(s.events)))
+	}
+	more := fmt.Sprintf("and %s; %s", FormatCountWithNoun(len(s.events)-1, "more pod"), outcome)
+	return append(describeEventMessages(r, &TimelineEntry{T: s.T, events: example}), Line{ToneDetail, more})
+}
+
+// isLastingRefusal reports whether e is the refused eviction of a pod that has still not been deleted at the end of the run.
+func (r *runIndex) isLastingRefusal(e *sim.Event) bool {
+	if e.Reason != "EvictionRefused" {
+		return false
+	}
+	p := r.podAt(e.Object, e.T)
+	return p != nil && p.Exists() && !p.IsTerminating()
 }
 
 // describeRepetitions returns a phrase such as "up to 4 times per node, " for a summary in which nodes are lost, tainted or ready more than

@@ -243,6 +243,9 @@ func suggestWhyCommands(run *RunRecord, seed string) []Hint {
 		if e == nil {
 			continue
 		}
+		if e.Reason == "EvictionRefused" { // Prefer a pod that still blocks the drain.
+			e = cmp.Or(findFirst(run.Trace, newRunIndex(run).isLastingRefusal), e)
+		}
 		object := e.Object
 		if e.Reason == "SuccessfulCreate" {
 			object = cmp.Or(e.Related, object) // Ask about the created object. A CronJob's event does not name its Job, so fall back to the CronJob.

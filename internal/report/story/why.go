@@ -561,6 +561,10 @@ func (r *runIndex) describeMissingPods(object string, now sim.Time) (text string
 	}
 	what, cause := r.describeBrokenPod(broken[0], now)
 	text = InflectForCount(len(broken), "has {n} {pod that does|pods that do} not work")
+	isMissing := func(a podAbsence) bool { return a.pod.Owner == object && a.from <= now && now < a.to }
+	if missing := len(filter(r.statefulSetPodAbsences(), isMissing)); missing > 0 {
+		text += InflectForCount(missing, ", and {n} more that {has|have} not been recreated yet")
+	}
 	return text + ": " + objectBaseName(broken[0].Name) + " " + what, cause
 }
 
