@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"ksim/internal/report/pages"
@@ -432,26 +433,98 @@ func TestARateThatIsNotRestoredIsBlamedOnlyInItsZone(t *testing.T) {
 	assert.Equal(t, map[string]bool{"a": true}, blamed)
 }
 
+// loseZoneWithStatefulSet gives every node one pod of the StatefulSet db, and loses zone a. The replacements fit nowhere, so the first one
+// holds up the others.
+const loseZoneWithStatefulSet = `{at: 1s, run: "kubectl create deployment db --image nginx --replicas 36 --dry-run=client -o json | jq '` +
+	`.kind = \"StatefulSet\" | del(.spec.strategy, .status) | .spec.template.spec.containers[0].ports = [{containerPort: 80, hostPort: 80}]` +
+	`' | kubectl create -f -"}, {at: 3m, run: fault crash zone/a}, ` +
+	`{at: 4m, run: kubectl taint node -l topology.kubernetes.io/zone=a node.kubernetes.io/out-of-service:NoExecute}`
+
 func TestPodsThatAStatefulSetHasNotRecreatedAreCountedAsMissing(t *testing.T) {
-	// Every node has one pod of the set. Their successors fit nowhere, so the first one holds up the others.
-	const steps = `{at: 1s, run: "kubectl create deployment db --image nginx --replicas 36 --dry-run=client -o json | jq '` +
-		`.kind = \"StatefulSet\" | del(.spec.strategy, .status) | .spec.template.spec.containers[0].ports = [{containerPort: 80, hostPort: 80}]` +
-		`' | kubectl create -f -"}, {at: 3m, run: fault crash zone/a}, ` +
-		`{at: 4m, run: kubectl taint node -l topology.kubernetes.io/zone=a node.kubernetes.io/out-of-service:NoExecute}`
 	lastCounts := func(run *story.RunRecord) story.FailureCounts {
 		rows := story.DescribeLargeFailure(run).Rows
 		return rows[len(rows)-1].FailureCounts
 	}
-	run, report := reportOf(t, largeFailureScenario(t, "", steps), 1)
+	run, report := reportOf(t, largeFailureScenario(t, "", loseZoneWithStatefulSet), 1)
 	assert.Equal(t, 1, lastCounts(run).ReplacementsPending)
 	assert.Equal(t, 11, lastCounts(run).PodsMissing)
 	assert.Contains(t, report, "Missing pods belong to StatefulSets")
 	explanation, err := run.Explain("statefulset/default/db", story.NeverTime, false)
 	require.NoError(t, err)
-	assert.Contains(t, explanation.WaitingFor, "1 pod that does not work, and 11 more that have not been recreated")
+	assert.Contains(t, explanation.WaitingFor, "1 pod that does not work, and 11 more that have not been created")
+}
 
-	run, _ = reportOf(t, largeFailureScenario(t, "", steps+`, {at: 5m30s, run: kubectl delete statefulset db --wait=false}`), 1)
-	assert.Zero(t, lastCounts(run).PodsMissing)
+func TestMissingPodsAgreeWithTheAPIAtEveryMoment(t *testing.T) {
+	for name, command := range map[string]string{
+		"deleted":        `kubectl delete statefulset db --wait=false`,
+		"scaled down":    `kubectl scale statefulset db --replicas 20`,
+		"scaled to zero": `kubectl scale statefulset db --replicas 0; sleep 20; kubectl scale statefulset db --replicas 40`,
+		"restarted":      `kubectl rollout restart statefulset db`,
+		"renumbered":     `kubectl patch statefulset db -p '{\"spec\": {\"ordinals\": {\"start\": 5}}}'`,
+		"orphaned": `kubectl get statefulset db -o json | jq 'del(.status, .metadata.uid, .metadata.resourceVersion)' >/tmp/db.json; ` +
+			`kubectl delete statefulset db --cascade=orphan; kubectl create -f /tmp/db.json`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := largeFailureScenario(t, "", loseZoneWithStatefulSet+`, {at: 5m30s, run: "`+command+`"}`)
+			run := runWithHistory(t, s)
+			failure := story.DescribeLargeFailure(run)
+			assert.GreaterOrEqual(t, failure.Peak.PodsMissing, 11)
+			for _, row := range failure.Rows {
+				at := time.Duration(row.T)
+				assert.Equal(t, missingPodsInAPI(run, run.Start.Add(at)), row.PodsMissing, "at %v", at)
+			}
+		})
+	}
+}
+
+// runWithHistory runs a scenario and keeps every version of each object.
+func runWithHistory(t *testing.T, s *scenario.Scenario) *story.RunRecord {
+	t.Helper()
+	var recorder *story.Recorder
+	var run *story.RunRecord
+	_, _, err := runner.Execute(s, runner.Options{
+		OmitEvents: true,
+		AtStart: func(r *runner.ScenarioRun) error {
+			recorder = story.NewRecorder(r, true)
+			return nil
+		},
+		AtEnd: func(r *runner.ScenarioRun, result *runner.Result) { run = story.NewRunRecord(r, result, recorder) },
+	})
+	require.NoError(t, err)
+	return run
+}
+
+func TestCountsFitANarrowTerminal(t *testing.T) {
+	const steps = loseZoneWithStatefulSet + `, {at: 5m, run: kubectl cordon worker-2; kubectl delete node worker-1}`
+	run, _ := reportOf(t, largeFailureScenario(t, "", steps), 1)
+	var text bytes.Buffer
+	story.WriteText(&text, run, story.Style{Width: 80})
+	_, counts, _ := strings.Cut(text.String(), "Counts over time")
+	counts, _, _ = strings.Cut(counts, "Missing pods belong")
+	for _, title := range story.DescribeLargeFailure(run).Table().Titles {
+		assert.Contains(t, counts, title)
+	}
+	for line := range strings.Lines(counts) {
+		assert.LessOrEqual(t, len(strings.TrimSuffix(line, "\n")), 80, line)
+	}
+}
+
+// missingPodsInAPI looks up each pod that the StatefulSet db asks for at a time, and counts those that are Terminating or do not exist.
+func missingPodsInAPI(run *story.RunRecord, at sim.Time) int {
+	set, exists := run.History.Object(api.StatefulSets, "default", "db", at).(*appsv1.StatefulSet)
+	if !exists || set.DeletionTimestamp != nil {
+		return 0
+	}
+	missing := 0
+	for i := range *set.Spec.Replicas {
+		if set.Spec.Ordinals != nil {
+			i += set.Spec.Ordinals.Start
+		}
+		if pod := run.History.Object(api.Pods, "default", fmt.Sprintf("db-%d", i), at); pod == nil || pod.GetDeletionTimestamp() != nil {
+			missing++
+		}
+	}
+	return missing
 }
 
 func TestPollingAutoscalersDoNotKeepAFailureUnfinished(t *testing.T) {
@@ -462,19 +535,24 @@ func TestPollingAutoscalersDoNotKeepAFailureUnfinished(t *testing.T) {
 		return strings.Contains(log.Subject, "autoscaler") && len(log.Delays) > 0 && log.Delays[len(log.Delays)-1].To > run.Start.Add(run.Duration)
 	}), "the autoscaler is throttled at the end")
 	assert.Empty(t, story.DescribeLargeFailure(run).Unfinished)
-	assert.NotContains(t, report, "autoscaler-controller")
+	assert.Contains(t, report, "horizontal-pod-autoscaler-controller waited")
+
+	const scale = `, {at: 3m, run: "kubectl create deployment busy --image nginx; kubectl autoscale deployment busy --min 2 --max 3"}`
+	run, _ = reportOf(t, largeFailureScenario(t, "kube-api-qps: 1, kube-api-burst: 1", steps+scale), 1)
+	assert.Contains(t, story.DescribeLargeFailure(run).Unfinished, "the autoscaler had recently scaled a workload")
 }
 
 func TestReportOfALargeBlockedDrainNamesAPodThatBlocksIt(t *testing.T) {
-	// Twelve PDBs refuse an eviction each. All but one are deleted later.
+	// Twelve PDBs refuse an eviction each. The first drain is given up, and all PDBs but the last are deleted later.
 	const steps = `{at: 1s, run: "for i in $(seq 1 3 36); do ` +
 		`kubectl run p$i --image nginx --overrides '{\"spec\": {\"nodeName\": \"worker-'$i'\"}}'; ` +
 		`kubectl create pdb p$i --selector run=p$i --min-available 1; done"}, ` +
 		`{at: 20s, run: "kubectl cordon -l topology.kubernetes.io/zone=a; ` +
-		`for i in $(seq 1 3 36); do kubectl drain worker-$i --force --ignore-daemonsets >/dev/null 2>&1 & sleep 0.1; done"}, ` +
+		`kubectl drain worker-1 --force --ignore-daemonsets --timeout 2s >/dev/null 2>&1; ` +
+		`for i in $(seq 4 3 36); do kubectl drain worker-$i --force --ignore-daemonsets >/dev/null 2>&1 & sleep 0.1; done"}, ` +
 		`{at: 1m, run: "for i in $(seq 1 3 33); do kubectl delete pdb p$i; done"}`
 	_, report := reportOf(t, largeFailureScenario(t, "", steps), 1)
 	assert.Contains(t, report, "p34: eviction refused")
-	assert.Contains(t, report, "and 11 more pods; 1 of the 12 has not been evicted")
+	assert.Contains(t, report, "and 11 more pods; 2 of the 12 have not been evicted")
 	assert.Contains(t, report, "ksim why large pod/default/p34")
 }

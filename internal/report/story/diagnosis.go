@@ -563,8 +563,9 @@ func (d *diagnosis) checkNodes() {
 	}
 }
 
-// checkDrains reports the first pod whose PodDisruptionBudget blocks a drain that is still running.
+// checkDrains reports a pod whose PodDisruptionBudget blocks a drain that is still running.
 func (d *diagnosis) checkDrains() {
+	var refusals []*sim.Event
 	for e := range elementPointers(d.run.Trace) {
 		p := d.podAt(e.Object, e.T)
 		running := func(s runner.StepResult) bool {
@@ -572,11 +573,16 @@ func (d *diagnosis) checkDrains() {
 		}
 		blocked := e.Reason == "EvictionRefused" && p != nil && p.Exists() && !p.IsCompletedOrReplaced()
 		if blocked && slices.ContainsFunc(d.run.Steps, running) {
-			d.add(Problem{Severity: SeverityOther, What: d.ShortPodLabel(p) + " stays on " + p.Node, Object: e.Object,
-				Why: fmt.Sprintf("its PDB needs %d ready and has %d", e.Total, e.Count)})
-			return
+			refusals = append(refusals, e)
 		}
 	}
+	if len(refusals) == 0 {
+		return
+	}
+	e := d.lastRetriedRefusal(refusals)
+	p := d.podAt(e.Object, e.T)
+	d.add(Problem{Severity: SeverityOther, What: d.ShortPodLabel(p) + " stays on " + p.Node, Object: e.Object,
+		Why: fmt.Sprintf("its PDB needs %d ready and has %d", e.Total, e.Count)})
 }
 
 // hasFault reports whether a machine has any fault.

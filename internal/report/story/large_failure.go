@@ -50,7 +50,7 @@ type FailureCounts struct {
 	NodesCordoned int `json:"nodesCordoned"`
 	NodesDeleted  int `json:"nodesDeleted"` // nodes whose Node object has been deleted
 	PodsNotReady  int `json:"podsNotReady"` // pods that the API shows as not ready, excluding Terminating and finished pods
-	// PodsMissing counts the pods of StatefulSets that are Terminating or gone, and have not been recreated yet.
+	// PodsMissing counts the pods that StatefulSets ask for, but that are Terminating, have finished, or do not exist.
 	PodsMissing int `json:"podsMissing"`
 	// cumulative number of pods evicted from lost or tainted nodes, by kubelets, or through the Eviction API.
 	PodsEvicted int `json:"podsEvicted"`
@@ -112,6 +112,7 @@ func DescribeLargeFailure(run *RunRecord) *LargeFailure {
 	counter := &failureCounter{runIndex: newRunIndex(run)}
 	counter.countNodes(nodes)
 	counter.countPods()
+	counter.countMissingPods()
 	counter.countEvictions()
 	perSecond, peak := counter.countsOverTime(began)
 	l := &LargeFailure{Nodes: len(hit), Rows: selectRows(perSecond), Peak: peak, RateLimits: run.rateLimitDelays(began),
@@ -210,9 +211,6 @@ func (f *failureCounter) countNodes(nodes map[string]bool) {
 }
 
 func (f *failureCounter) countPods() {
-	for _, absence := range f.statefulSetPodAbsences() {
-		f.count(columnPodsMissing, absence.from, absence.to)
-	}
 	for _, p := range f.run.Pods {
 		end := min(p.MarkedForDeletionAt, p.RemovedAt, cmp.Or(p.finishedAt, neverHappenedTime))
 		isReplacement := f.predecessorByPod[p] != nil
@@ -348,22 +346,22 @@ type ColumnGroup struct {
 }
 
 // Table returns the node and pod counts over time as a table. Its last row holds the peak of each column.
-func (l *LargeFailure) Table() CountsTable { return l.table(false) }
+func (l *LargeFailure) Table() CountsTable { return l.table(false, "nodes", "pods", "replacements") }
 
-// table is like Table. If isCompact is set, it leaves out every column that is always zero.
-func (l *LargeFailure) table(isCompact bool) CountsTable {
+// table is like Table, but has only the given groups of columns. If isCompact is set, it leaves out every column that is always zero.
+func (l *LargeFailure) table(isCompact bool, groups ...string) CountsTable {
 	var t CountsTable
 	for _, row := range l.Rows {
 		t.Rows = append(t.Rows, []string{FormatClock(time.Duration(row.T))})
 	}
 	t.Rows = append(t.Rows, []string{"peak"})
 	if l.Peak.PodsMissing > 0 {
-		t.Legend = "Missing pods belong to StatefulSets. These recreate a pod only when the old one is gone and, by default, all pods " +
-			"before it are ready."
+		t.Legend = "Missing pods belong to StatefulSets. These create a pod only when no old one has its name and, by default, all pods " +
+			"with lower numbers are ready."
 	}
 	all := append(slices.Clone(l.Rows), CountsRow{FailureCounts: l.Peak})
 	for _, column := range countColumns {
-		if (column.optional || isCompact) && *column.field(&l.Peak) == 0 {
+		if !slices.Contains(groups, column.group) || (column.optional || isCompact) && *column.field(&l.Peak) == 0 {
 			continue
 		}
 		if n := len(t.Groups); n == 0 || t.Groups[n-1].Title != column.group {

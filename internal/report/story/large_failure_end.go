@@ -19,6 +19,10 @@ const progressTimeout = 2 * time.Minute
 // maxFailoverTime is how long a standby controller manager may need to take over. A heuristic: twice the default Lease duration.
 const maxFailoverTime = 30 * time.Second
 
+// autoscalerController polls all HorizontalPodAutoscalers, by default every 15 s. With many of them it is always throttled, so its waiting
+// alone does not show that a failure is still in progress.
+const autoscalerController = "horizontal-pod-autoscaler-controller"
+
 // isStillInProgress reports whether the numbers of affected nodes and pods would change if the run continued. hit is the set of affected
 // nodes.
 func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool {
@@ -29,7 +33,7 @@ func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool 
 	evictionsHalted, nodesAreQueued := false, false
 	for _, limit := range l.RateLimits {
 		switch {
-		case !limit.Ongoing:
+		case !limit.Ongoing || limit.Subject == autoscalerController:
 		case limit.haltsEvictions():
 			evictionsHalted = true
 		case limit.Kind == controlplane.LimitAPIRequests:
@@ -172,14 +176,16 @@ func (p *PodLifecycle) isStartingAt(end sim.Time) bool {
 	return !last.Ready && !p.unschedulable() && end.Sub(last.Time) < progressTimeout
 }
 
+// evictionRetryInterval is how often kubectl drain retries a refused eviction.
+const evictionRetryInterval = 5 * time.Second
+
 // isDrainWaitingAt reports whether a client was still retrying a refused eviction at the end of the run.
 func (r *runIndex) isDrainWaitingAt(end sim.Time) bool {
-	const retryInterval = 5 * time.Second // how often kubectl drain retries an eviction
 	log := r.run.FullTrace
 	if log == nil {
 		return false
 	}
-	for id := sim.EventID(log.Len()); id > 0 && end.Sub(log.TimeOf(id)) <= 2*retryInterval; id-- {
+	for id := sim.EventID(log.Len()); id > 0 && end.Sub(log.TimeOf(id)) <= 2*evictionRetryInterval; id-- {
 		if log.Event(id).Reason == "EvictionRefused" {
 			return true
 		}
@@ -256,6 +262,14 @@ func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 	return ""
 }
 
+// isAutoscalingDelayed reports whether the autoscaler was throttled at the end of the run, and had recently scaled a workload.
+func (l *LargeFailure) isAutoscalingDelayed(run *RunRecord) bool {
+	const recently = 10 * time.Minute // A heuristic: twice the default stabilization window, to allow for slow polling.
+	isThrottled := slices.ContainsFunc(l.RateLimits, func(d RateLimitDelay) bool { return d.Ongoing && d.Subject == autoscalerController })
+	since := run.Start.Add(max(run.Duration-recently, 0))
+	return isThrottled && findFirst(run.Trace, func(e *sim.Event) bool { return e.Reason == "SuccessfulRescale" && e.T >= since }) != nil
+}
+
 // describeUnfinished returns a warning if the run may have ended before the node and pod counts settled, and "" otherwise.
 func (l *LargeFailure) describeUnfinished(m *runIndex, hit map[string]bool, began sim.Time) string {
 	setting := "duration"
@@ -271,7 +285,11 @@ func (l *LargeFailure) describeUnfinished(m *runIndex, hit map[string]bool, bega
 		return "The failure was still unfolding when the run ended at " + end + ", so the last counts are not its final state. " +
 			"To see that, " + advice
 	}
-	if reason := m.whyCountsMayChange(hit, began); reason != "" {
+	reason := m.whyCountsMayChange(hit, began)
+	if reason == "" && l.isAutoscalingDelayed(m.run) {
+		reason = "the autoscaler had recently scaled a workload and was waiting for its rate limit"
+	}
+	if reason != "" {
 		return "The last counts may not be final: when the run ended at " + end + ", " + reason + ". To be sure, " + advice
 	}
 	return ""

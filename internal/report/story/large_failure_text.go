@@ -21,15 +21,11 @@ func writeLargeFailure(w io.Writer, l *LargeFailure, style Style) {
 	}
 	fmt.Fprintln(w)
 	paragraph("  ", ToneStrong, "Counts over time")
-	table := l.Table()
-	if slices.ContainsFunc(table.lines(), func(line string) bool { return len(line) > style.Width }) {
-		table = l.table(true)
-	}
-	for _, line := range table.lines() {
+	for _, line := range l.tableLines(style.Width) {
 		fmt.Fprintln(w, line)
 	}
-	if table.Legend != "" {
-		paragraph("  ", ToneDetail, table.Legend)
+	if legend := l.Table().Legend; legend != "" {
+		paragraph("  ", ToneDetail, legend)
 	}
 	if len(l.RateLimits) > 0 {
 		fmt.Fprintln(w)
@@ -44,6 +40,17 @@ func writeLargeFailure(w io.Writer, l *LargeFailure, style Style) {
 	}
 	fmt.Fprintln(w)
 	paragraph("  ", ToneDetail, l.Caveat)
+}
+
+// tableLines lays out the counts for a terminal of the given width. If the table is too wide, it leaves out the columns that are always
+// zero. If that is not enough, it makes one table for the nodes and one for the pods.
+func (l *LargeFailure) tableLines(width int) []string {
+	for _, table := range []CountsTable{l.Table(), l.table(true, "nodes", "pods", "replacements")} {
+		if lines := table.lines(); !slices.ContainsFunc(lines, func(line string) bool { return len(line) > width }) {
+			return lines
+		}
+	}
+	return slices.Concat(l.table(false, "nodes").lines(), []string{""}, l.table(false, "pods", "replacements").lines())
 }
 
 // lines lays the table out with its numbers aligned to the right.

@@ -3,6 +3,7 @@ package story
 import (
 	"cmp"
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -131,43 +132,6 @@ func (r *runIndex) matchReplacementPods() {
 		left[i] = left[0]
 		lost[slotOf(p)] = left[1:]
 	}
-}
-
-// podAbsence is the time from the loss of a StatefulSet's pod until its successor is created. to is neverHappenedTime if there is none.
-type podAbsence struct {
-	pod      *PodLifecycle
-	from, to sim.Time
-}
-
-// statefulSetPodAbsences returns when StatefulSets lacked pods, in the order of the lost pods' creation. It leaves out the pods that a
-// StatefulSet deleted itself, and those that it no longer wants at the end of the run.
-func (r *runIndex) statefulSetPodAbsences() []podAbsence {
-	shortfall := map[string]int{} // how many pods each workload lacks at the end
-	if r.run.After != nil {
-		for w := range elementPointers(r.run.After.Workloads) {
-			shortfall[w.traceName()] = w.Wanted
-		}
-	}
-	var lost []*PodLifecycle
-	for _, p := range r.run.Pods {
-		switch {
-		case objectKind(p.Owner) != "statefulset":
-		case p.becameInactiveAt() == neverHappenedTime:
-			shortfall[p.Owner]--
-		case len(r.eventsOfPod("SuccessfulDelete", p)) == 0:
-			lost = append(lost, p)
-		}
-	}
-	var absences []podAbsence
-	for _, p := range lost {
-		if successor := r.replacementByPod[p]; successor != nil {
-			absences = append(absences, podAbsence{p, p.becameInactiveAt(), successor.CreatedAt})
-		} else if shortfall[p.Owner] > 0 {
-			shortfall[p.Owner]--
-			absences = append(absences, podAbsence{p, p.becameInactiveAt(), neverHappenedTime})
-		}
-	}
-	return absences
 }
 
 // podsOn returns the pods on the given nodes at time t, in creation order.
@@ -437,6 +401,7 @@ type Recorder struct {
 	initialTaints      map[nodeTaint]bool // custom NoExecute taints at time zero; they mark dedicated nodes, not failures
 	faultGenerations   []uint64           // for each machine of initialSnapshot, the generation of its last recorded faults
 	namespaceDeletions []namespaceDeletion
+	wantedOrdinals     ordinalHistory
 	etcdRestores       []etcdRestore
 }
 
@@ -447,7 +412,7 @@ func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
 	w := run.Cluster.World()
 	r := &Recorder{clusterState: w, latestChanges: map[changeSeriesKey]StateChange{}, podsByKey: map[string]*PodLifecycle{}, initialSnapshot: TakeSnapshot(w),
 		scenario: run.Scenario, kernel: run.Kernel, keepHistory: keepHistory, initialTaints: map[nodeTaint]bool{},
-		controllers: map[string]*metav1.OwnerReference{}}
+		controllers: map[string]*metav1.OwnerReference{}, wantedOrdinals: ordinalHistory{}}
 	r.faultGenerations = make([]uint64, len(r.initialSnapshot.Machines))
 	endpoint := findAPIEndpoint(run.Scenario.Spec)
 	r.vipMachines = filter(r.initialSnapshot.Machines, func(m truth.Machine) bool {
@@ -455,7 +420,7 @@ func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
 			endpoint.isVirtual && slices.Contains(endpoint.machines, m.Name)
 	})
 	r.history = history.New(w, keepHistory, map[*api.Resource]func(string, api.Object){api.Pods: r.onPodChange,
-		api.Nodes: r.onNodeChange, api.Namespaces: r.onNamespaceChange})
+		api.Nodes: r.onNodeChange, api.Namespaces: r.onNamespaceChange, api.StatefulSets: r.onStatefulSetChange})
 	r.Sample(run.Start)
 	r.recordVolumeWaits()
 	for _, p := range r.pods {
@@ -732,6 +697,7 @@ func setTimeOnce(moment *sim.Time, holds bool, now sim.Time) {
 // FillRunRecord copies the recorded data into a finished run.
 func (r *Recorder) FillRunRecord(run *RunRecord) {
 	run.namespaceDeletions = slices.Clone(r.namespaceDeletions)
+	run.wantedOrdinals = maps.Clone(r.wantedOrdinals)
 	run.etcdRestores = r.etcdRestores
 	r.recordVolumeWaits()
 	run.Before, run.After = r.initialSnapshot, TakeSnapshot(r.clusterState)

@@ -29,10 +29,6 @@ type RateLimitDelay struct {
 	flagsText string // the Flags field formatted for display, most important flag first
 }
 
-// autoscalerController is the one controller whose waits are not reported. It polls all its objects every 15 s, so with many of them it is
-// always throttled, whether or not something has failed. As ksim does not scale by load, that delays no recovery.
-const autoscalerController = "horizontal-pod-autoscaler-controller"
-
 // rateLimitDelays returns the rate limits that delayed work between the time from and the end of the run, ordered by their first delay.
 // If successive leaders of a component have the same flags, their delays are combined.
 func (r *RunRecord) rateLimitDelays(from sim.Time) []RateLimitDelay {
@@ -40,9 +36,6 @@ func (r *RunRecord) rateLimitDelays(from sim.Time) []RateLimitDelay {
 	end := r.Start.Add(r.Duration)
 	all, indexes := []RateLimitDelay{}, map[string]int{}
 	for _, log := range r.DelayLogs {
-		if log.Subject == autoscalerController {
-			continue
-		}
 		key := fmt.Sprint(log.Limit)
 		for _, delay := range log.Delays {
 			first, last := runner.Seconds(max(delay.From, from).Sub(r.Start)), runner.Seconds(min(delay.To, end).Sub(r.Start))

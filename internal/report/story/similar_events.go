@@ -238,14 +238,14 @@ func describeSimilarEvents(m *runIndex, s *TimelineEntry) []Line {
 // drain, if there is one.
 func (r *runIndex) summarizeRefusedEvictions(s *TimelineEntry) []Line {
 	blocking := filter(s.events, r.isLastingRefusal)
-	example := s.events[:1]
+	example := s.events[0]
 	outcome := "all are removed later"
 	if len(blocking) > 0 {
-		example = blocking[:1]
+		example = r.lastRetriedRefusal(blocking)
 		outcome = InflectForCount(len(blocking), fmt.Sprintf("{n} of the %d {has|have} not been evicted", len(s.events)))
 	}
 	more := fmt.Sprintf("and %s; %s", FormatCountWithNoun(len(s.events)-1, "more pod"), outcome)
-	return append(describeEventMessages(r, &TimelineEntry{T: s.T, events: example}), Line{ToneDetail, more})
+	return append(describeEventMessages(r, &TimelineEntry{T: s.T, events: []*sim.Event{example}}), Line{ToneDetail, more})
 }
 
 // isLastingRefusal reports whether e is the refused eviction of a pod that has still not been deleted at the end of the run.
@@ -255,6 +255,33 @@ func (r *runIndex) isLastingRefusal(e *sim.Event) bool {
 	}
 	p := r.podAt(e.Object, e.T)
 	return p != nil && p.Exists() && !p.IsTerminating()
+}
+
+// lastRetriedRefusal takes the first refused evictions of one or more pods, and returns that of the pod whose eviction was still being
+// tried last. A client may have given up on the others. Among pods that were retried until about the same time, the first one wins.
+func (r *runIndex) lastRetriedRefusal(refusals []*sim.Event) *sim.Event {
+	log := r.run.FullTrace
+	if log == nil || len(refusals) == 1 {
+		return refusals[0]
+	}
+	indexByPod := map[string]int{}
+	for i, e := range refusals {
+		indexByPod[e.Object] = i
+	}
+	end := r.run.Start.Add(r.run.Duration)
+	since := r.run.Start // where the backward search stops
+	var retried []int
+	for id := sim.EventID(log.Len()); id > 0 && log.TimeOf(id) >= since; id-- {
+		e := log.Event(id)
+		if i, isCandidate := indexByPod[e.Object]; isCandidate && e.Reason == "EvictionRefused" && e.T <= end {
+			retried = append(retried, i)
+			since = max(since, e.T.Add(-2*evictionRetryInterval))
+		}
+	}
+	if len(retried) == 0 {
+		return refusals[0]
+	}
+	return refusals[slices.Min(retried)]
 }
 
 // describeRepetitions returns a phrase such as "up to 4 times per node, " for a summary in which nodes are lost, tainted or ready more than

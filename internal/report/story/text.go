@@ -244,7 +244,10 @@ func suggestWhyCommands(run *RunRecord, seed string) []Hint {
 			continue
 		}
 		if e.Reason == "EvictionRefused" { // Prefer a pod that still blocks the drain.
-			e = cmp.Or(findFirst(run.Trace, newRunIndex(run).isLastingRefusal), e)
+			index := newRunIndex(run)
+			if lasting := filter(slices.Collect(elementPointers(run.Trace)), index.isLastingRefusal); len(lasting) > 0 {
+				e = index.lastRetriedRefusal(lasting)
+			}
 		}
 		object := e.Object
 		if e.Reason == "SuccessfulCreate" {

@@ -465,8 +465,12 @@ func describeObjectWait(run *RunRecord, object string, at time.Duration) (text s
 		case p.Owner == object && objectKind(object) == "statefulset" && p.MarkedForDeletionAt <= now:
 			cause, _ = lastEventAbout(run, []string{p.Name}, at)
 			// The StatefulSet may have been scaled down, so the text does not say that it will replace the pod.
-			return fmt.Sprintf("is waiting for %s, which has been Terminating since %s: it never runs two pods with the same name",
-				objectBaseName(p.Name), FormatClock(m.sinceScenarioStart(p.MarkedForDeletionAt))), cause
+			text = fmt.Sprintf("is waiting for %s, which has been Terminating since %s: it never runs two pods with the same name",
+				objectBaseName(p.Name), FormatClock(m.sinceScenarioStart(p.MarkedForDeletionAt)))
+			if missing := m.missingPodsAt(object, now); missing > 1 {
+				text += fmt.Sprintf("; %d of the pods that it asks for are Terminating or do not exist", missing)
+			}
+			return text, cause
 		}
 	}
 	if node, isNode := strings.CutPrefix(object, "node/"); isNode && m.At(NodeChange, node, now).State == NodeReady {
@@ -561,9 +565,8 @@ func (r *runIndex) describeMissingPods(object string, now sim.Time) (text string
 	}
 	what, cause := r.describeBrokenPod(broken[0], now)
 	text = InflectForCount(len(broken), "has {n} {pod that does|pods that do} not work")
-	isMissing := func(a podAbsence) bool { return a.pod.Owner == object && a.from <= now && now < a.to }
-	if missing := len(filter(r.statefulSetPodAbsences(), isMissing)); missing > 0 {
-		text += InflectForCount(missing, ", and {n} more that {has|have} not been recreated yet")
+	if missing := r.missingPodsAt(object, now); missing > 0 {
+		text += InflectForCount(missing, ", and {n} more that {has|have} not been created yet")
 	}
 	return text + ": " + objectBaseName(broken[0].Name) + " " + what, cause
 }
