@@ -268,7 +268,7 @@ func (e *clusterEditor) adjustLeaderElectionTimings(unit time.Duration, lease, r
 	retryTooLong := func() bool { return renew.value*10 <= retry.value*12 }
 
 	if retry.overridden && retryTooLong() {
-		change(renew, 5*retry.value, "it must be longer than the retry period")
+		change(renew, 5*retry.value, "it must be longer than 1.2 times the retry period")
 	}
 	if lease.value <= renew.value {
 		if lease.overridden {
@@ -278,12 +278,12 @@ func (e *clusterEditor) adjustLeaderElectionTimings(unit time.Duration, lease, r
 		}
 	}
 	if retryTooLong() {
-		change(retry, renew.value/5, "it must be shorter than the renew deadline")
+		change(retry, renew.value/5, "the renew deadline must be longer than 1.2 times the retry period")
 	}
 }
 
 // adjustRaftTimings adjusts etcd's timings so that the election timeout is at least five heartbeat intervals, as etcd requires.
-// It keeps the default ratio of 10:1.
+// It keeps the default ratio of 10:1, unless that would exceed the longest election timeout that etcd accepts.
 func (e *clusterEditor) adjustRaftTimings(timeoutGiven bool) {
 	timeout, err := strconv.Atoi(cmp.Or(e.scalarAtPath("flags", "etcd", "election-timeout"), "1000"))
 	if err != nil {
@@ -293,7 +293,8 @@ func (e *clusterEditor) adjustRaftTimings(timeoutGiven bool) {
 	if err != nil || timeout >= 5*heartbeat {
 		return
 	}
-	flag, value := "election-timeout", 10*heartbeat
+	const maxElectionTimeout = 50000 // milliseconds (maxElectionMs in server/embed/config.go)
+	flag, value := "election-timeout", min(10*heartbeat, maxElectionTimeout)
 	if timeoutGiven {
 		flag, value = "heartbeat-interval", max(timeout/10, 1)
 	}

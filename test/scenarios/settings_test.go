@@ -52,6 +52,7 @@ func TestSettingsBecomeFlags(t *testing.T) {
 		"leader-elect-retry-period=10s":   both("leader-elect-retry-period=10s leader-elect-renew-deadline=50s leader-elect-lease-duration=1m15s"),
 		"election-timeout=2s":             "etcd election-timeout=2000",
 		"election-timeout=300":            "etcd election-timeout=300 heartbeat-interval=30",
+		"heartbeat-interval=6s":           "etcd heartbeat-interval=6000 election-timeout=50000",
 		"heartbeat-interval=500ms":        "etcd heartbeat-interval=500 election-timeout=5000",
 	} {
 		s, err := parseWithSettings("{}", set)

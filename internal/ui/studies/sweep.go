@@ -209,22 +209,48 @@ func partialSweep(scenario string, columns []*sweepResult) cli.PartialResult {
 	}
 }
 
-// noteAssumptionsOfSweep prints what was assumed about each input, and what else its settings have changed. It names the input's settings,
-// unless the note applies to all inputs.
+// noteAssumptionsOfSweep prints what was assumed about each input, and what else its settings have changed. It names the settings on which
+// a note depends, and prints each line once.
 func noteAssumptionsOfSweep(s *cli.Streams, inputs []cli.ScenarioInput, settings [][]string) {
 	var notesByInput [][]string
 	for i := range inputs {
 		notesByInput = append(notesByInput, slices.Concat(cli.AssumptionNotes(inputs[i].Scenario), cli.SideEffectNotes(inputs[i].Scenario)))
 	}
+	isPrinted := map[string]bool{}
 	for i, notes := range notesByInput {
 		for _, note := range notes {
-			if slices.ContainsFunc(notesByInput, func(others []string) bool { return !slices.Contains(others, note) }) {
-				s.PrintNote("with %s: %s", strings.Join(settings[i], ", "), note)
-			} else if i == 0 {
-				s.PrintNote("%s", note)
+			line := note
+			causes := sufficientSettings(settings, i, func(input int) bool { return slices.Contains(notesByInput[input], note) })
+			if len(causes) > 0 {
+				line = "with " + strings.Join(causes, ", ") + ": " + note
+			}
+			if !isPrinted[line] {
+				isPrinted[line] = true
+				s.PrintNote("%s", line)
 			}
 		}
 	}
+}
+
+// sufficientSettings returns those settings of an input that suffice for a condition: it holds for every input that has all of them.
+// settings holds the settings of each input, such as "workers=3".
+func sufficientSettings(settings [][]string, input int, holds func(input int) bool) []string {
+	suffice := func(some []string) bool {
+		for i, all := range settings {
+			lacksOne := slices.ContainsFunc(some, func(setting string) bool { return !slices.Contains(all, setting) })
+			if !lacksOne && !holds(i) {
+				return false
+			}
+		}
+		return true
+	}
+	kept := settings[input]
+	for _, setting := range settings[input] {
+		if others := slices.DeleteFunc(slices.Clone(kept), func(s string) bool { return s == setting }); suffice(others) {
+			kept = others
+		}
+	}
+	return kept
 }
 
 // distinctWarnings returns the warnings of all inputs, each once.
