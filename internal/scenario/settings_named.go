@@ -267,7 +267,12 @@ func (e *clusterEditor) adjustLeaderElectionTimings(unit time.Duration, lease, r
 	}
 	retryTooLong := func() bool { return renew.value*10 <= retry.value*12 }
 
-	if retry.overridden && retryTooLong() {
+	if shortest := retry.value * 12 / 10; retry.overridden && lease.overridden && shortest < lease.value && shortest >= lease.value*2/3 {
+		// The default ratio is impossible, but there is room between the two given values.
+		if retryTooLong() || lease.value <= renew.value {
+			change(renew, (shortest+lease.value)/2, "it must be longer than 1.2 times the retry period, and shorter than the lease")
+		}
+	} else if retry.overridden && retryTooLong() {
 		change(renew, 5*retry.value, "it must be longer than 1.2 times the retry period")
 	}
 	if lease.value <= renew.value {

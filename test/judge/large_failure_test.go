@@ -451,7 +451,7 @@ func TestPodsThatAStatefulSetHasNotRecreatedAreCountedAsMissing(t *testing.T) {
 	assert.Contains(t, report, "Missing pods belong to StatefulSets")
 	explanation, err := run.Explain("statefulset/default/db", story.NeverTime, false)
 	require.NoError(t, err)
-	assert.Contains(t, explanation.WaitingFor, "1 pod that does not work, and 11 more that have not been created")
+	assert.Contains(t, explanation.WaitingFor, "1 pod that does not work, and 11 more that have finished or do not exist")
 }
 
 func TestMissingPodsAgreeWithTheAPIAtEveryMoment(t *testing.T) {
@@ -475,6 +475,16 @@ func TestMissingPodsAgreeWithTheAPIAtEveryMoment(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAStatefulSetThatWaitsForMinReadySecondsMayStillChangeTheCounts(t *testing.T) {
+	const steps = `{at: 1s, run: "kubectl create deployment db --image nginx --replicas %d --dry-run=client -o json | ` +
+		`jq '.kind = \"StatefulSet\" | del(.spec.strategy, .status) | .spec.minReadySeconds = 100' | kubectl create -f -"}, ` +
+		`{at: 5s, run: kubectl cordon -l topology.kubernetes.io/zone=a}`
+	run, _ := reportOf(t, largeFailureScenario(t, "", fmt.Sprintf(steps, 9)), 1)
+	assert.Contains(t, story.DescribeLargeFailure(run).Unfinished, "minReadySeconds")
+	run, _ = reportOf(t, largeFailureScenario(t, "", fmt.Sprintf(steps, 4)), 1)
+	assert.Empty(t, story.DescribeLargeFailure(run).Unfinished, "the last pod is not available yet, but none is missing")
 }
 
 // runWithHistory runs a scenario and keeps every version of each object.

@@ -72,6 +72,12 @@ func TestSettingsBecomeFlags(t *testing.T) {
 	}
 }
 
+func TestTheRenewDeadlineIsFittedBetweenAGivenLeaseAndRetryPeriod(t *testing.T) {
+	s, err := parseWithSettings("{}", "leader-elect-retry-period=9s leader-elect-lease-duration=15s")
+	require.NoError(t, err)
+	assert.Equal(t, "12.9s", s.Spec.FlagValue("kube-scheduler", "leader-elect-renew-deadline"))
+}
+
 func TestTheTopologyFollowsTheNumberOfMachines(t *testing.T) {
 	for _, c := range []struct{ cluster, set, want string }{
 		{"{topology: single, controlPlanes: 1}", "controlPlanes=3", "stacked 3+0 balancer"},

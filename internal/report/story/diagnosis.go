@@ -579,7 +579,10 @@ func (d *diagnosis) checkDrains() {
 	if len(refusals) == 0 {
 		return
 	}
-	e := d.lastRetriedRefusal(refusals)
+	_, e := d.findLastRetry(refusals, d.run.Start.Add(d.run.Duration-maxEvictionRetryGap))
+	if e == nil { // The drain has been given up.
+		return
+	}
 	p := d.podAt(e.Object, e.T)
 	d.add(Problem{Severity: SeverityOther, What: d.ShortPodLabel(p) + " stays on " + p.Node, Object: e.Object,
 		Why: fmt.Sprintf("its PDB needs %d ready and has %d", e.Total, e.Count)})

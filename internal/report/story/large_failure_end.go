@@ -258,15 +258,18 @@ func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 		return InflectForCount(terminating, "{n} {pod was|pods were} still shutting down")
 	case unready > 0:
 		return InflectForCount(unready, "{n} {replacement had a node but was|replacements had a node but were} not ready")
+	case r.isStatefulSetAwaitingAvailability(end):
+		return "a StatefulSet was missing pods, and one of its pods had not been ready for minReadySeconds yet"
 	}
 	return ""
 }
 
 // isAutoscalingDelayed reports whether the autoscaler was throttled at the end of the run, and had recently scaled a workload.
-func (l *LargeFailure) isAutoscalingDelayed(run *RunRecord) bool {
+// began is when the failure started; earlier scaling does not count.
+func (l *LargeFailure) isAutoscalingDelayed(run *RunRecord, began sim.Time) bool {
 	const recently = 10 * time.Minute // A heuristic: twice the default stabilization window, to allow for slow polling.
 	isThrottled := slices.ContainsFunc(l.RateLimits, func(d RateLimitDelay) bool { return d.Ongoing && d.Subject == autoscalerController })
-	since := run.Start.Add(max(run.Duration-recently, 0))
+	since := max(began, run.Start.Add(run.Duration-recently))
 	return isThrottled && findFirst(run.Trace, func(e *sim.Event) bool { return e.Reason == "SuccessfulRescale" && e.T >= since }) != nil
 }
 
@@ -286,7 +289,7 @@ func (l *LargeFailure) describeUnfinished(m *runIndex, hit map[string]bool, bega
 			"To see that, " + advice
 	}
 	reason := m.whyCountsMayChange(hit, began)
-	if reason == "" && l.isAutoscalingDelayed(m.run) {
+	if reason == "" && l.isAutoscalingDelayed(m.run, began) {
 		reason = "the autoscaler had recently scaled a workload and was waiting for its rate limit"
 	}
 	if reason != "" {

@@ -401,7 +401,7 @@ type Recorder struct {
 	initialTaints      map[nodeTaint]bool // custom NoExecute taints at time zero; they mark dedicated nodes, not failures
 	faultGenerations   []uint64           // for each machine of initialSnapshot, the generation of its last recorded faults
 	namespaceDeletions []namespaceDeletion
-	wantedOrdinals     ordinalHistory
+	statefulSetSpecs   statefulSetSpecHistory
 	etcdRestores       []etcdRestore
 }
 
@@ -412,7 +412,7 @@ func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
 	w := run.Cluster.World()
 	r := &Recorder{clusterState: w, latestChanges: map[changeSeriesKey]StateChange{}, podsByKey: map[string]*PodLifecycle{}, initialSnapshot: TakeSnapshot(w),
 		scenario: run.Scenario, kernel: run.Kernel, keepHistory: keepHistory, initialTaints: map[nodeTaint]bool{},
-		controllers: map[string]*metav1.OwnerReference{}, wantedOrdinals: ordinalHistory{}}
+		controllers: map[string]*metav1.OwnerReference{}, statefulSetSpecs: statefulSetSpecHistory{}}
 	r.faultGenerations = make([]uint64, len(r.initialSnapshot.Machines))
 	endpoint := findAPIEndpoint(run.Scenario.Spec)
 	r.vipMachines = filter(r.initialSnapshot.Machines, func(m truth.Machine) bool {
@@ -697,7 +697,7 @@ func setTimeOnce(moment *sim.Time, holds bool, now sim.Time) {
 // FillRunRecord copies the recorded data into a finished run.
 func (r *Recorder) FillRunRecord(run *RunRecord) {
 	run.namespaceDeletions = slices.Clone(r.namespaceDeletions)
-	run.wantedOrdinals = maps.Clone(r.wantedOrdinals)
+	run.statefulSetSpecs = maps.Clone(r.statefulSetSpecs)
 	run.etcdRestores = r.etcdRestores
 	r.recordVolumeWaits()
 	run.Before, run.After = r.initialSnapshot, TakeSnapshot(r.clusterState)

@@ -102,7 +102,7 @@ type RunRecord struct {
 	summary *RunSummary // set if the record was made from a summary, and so has no trace
 
 	namespaceDeletions []namespaceDeletion
-	wantedOrdinals     ordinalHistory
+	statefulSetSpecs   statefulSetSpecHistory
 	etcdRestores       []etcdRestore
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sort"
 	"time"
 
 	"ksim/sim"
@@ -257,31 +258,38 @@ func (r *runIndex) isLastingRefusal(e *sim.Event) bool {
 	return p != nil && p.Exists() && !p.IsTerminating()
 }
 
+// maxEvictionRetryGap is the longest time between two refusals of an eviction that kubectl drain keeps trying.
+const maxEvictionRetryGap = evictionRetryInterval + time.Second
+
 // lastRetriedRefusal takes the first refused evictions of one or more pods, and returns that of the pod whose eviction was still being
 // tried last. A client may have given up on the others. Among pods that were retried until about the same time, the first one wins.
 func (r *runIndex) lastRetriedRefusal(refusals []*sim.Event) *sim.Event {
+	first, _ := r.findLastRetry(refusals, r.run.Start)
+	return cmp.Or(first, refusals[0])
+}
+
+// findLastRetry is like lastRetriedRefusal, but also returns the pod's latest refusal. It looks only at refusals from the time since on,
+// and returns nil twice if there are none.
+func (r *runIndex) findLastRetry(refusals []*sim.Event, since sim.Time) (first, latest *sim.Event) {
 	log := r.run.FullTrace
-	if log == nil || len(refusals) == 1 {
-		return refusals[0]
+	if log == nil {
+		return nil, nil
 	}
 	indexByPod := map[string]int{}
 	for i, e := range refusals {
 		indexByPod[e.Object] = i
 	}
 	end := r.run.Start.Add(r.run.Duration)
-	since := r.run.Start // where the backward search stops
-	var retried []int
-	for id := sim.EventID(log.Len()); id > 0 && log.TimeOf(id) >= since; id-- {
+	count := sort.Search(log.Len(), func(i int) bool { return log.TimeOf(sim.EventID(i+1)) > end })
+	best := len(refusals)
+	for id := sim.EventID(count); id > 0 && log.TimeOf(id) >= since; id-- {
 		e := log.Event(id)
-		if i, isCandidate := indexByPod[e.Object]; isCandidate && e.Reason == "EvictionRefused" && e.T <= end {
-			retried = append(retried, i)
-			since = max(since, e.T.Add(-2*evictionRetryInterval))
+		if i, isCandidate := indexByPod[e.Object]; isCandidate && e.Reason == "EvictionRefused" && i < best {
+			best, first, latest = i, refusals[i], &e
+			since = max(since, e.T.Add(-maxEvictionRetryGap))
 		}
 	}
-	if len(retried) == 0 {
-		return refusals[0]
-	}
-	return refusals[slices.Min(retried)]
+	return first, latest
 }
 
 // describeRepetitions returns a phrase such as "up to 4 times per node, " for a summary in which nodes are lost, tainted or ready more than

@@ -1,8 +1,11 @@
 package story
 
 import (
+	"fmt"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/utils/ptr"
@@ -14,36 +17,56 @@ import (
 // This file counts the missing pods of StatefulSets. A pod is missing while the set's spec asks for its ordinal, and no pod with that
 // ordinal exists that is neither Terminating nor finished.
 
-// ordinalRange is the range of pod ordinals that a StatefulSet asks for. It is empty if the set has been deleted.
-type ordinalRange struct {
-	first, count int
+// statefulSetSpec is the part of a StatefulSet's spec that decides when it creates pods. It is zero if the set has been deleted.
+type statefulSetSpec struct {
+	firstOrdinal, replicas int
+	minReady               time.Duration
 }
 
-func (o ordinalRange) contains(ordinal int) bool {
-	return o.first <= ordinal && ordinal < o.first+o.count
+// asksFor reports whether the ordinal of a pod is in the range that the spec asks for.
+func (s statefulSetSpec) asksFor(p *PodLifecycle) bool {
+	return s.firstOrdinal <= p.ordinal() && p.ordinal() < s.firstOrdinal+s.replicas
 }
 
-// ordinalsChange records the ordinals that a StatefulSet asks for from a time on.
-type ordinalsChange struct {
-	at       sim.Time
-	ordinals ordinalRange
+// ordinal returns the number at the end of the name of a StatefulSet's pod, or -1 if there is none.
+func (p *PodLifecycle) ordinal() int {
+	ordinal, err := strconv.Atoi(p.Name[strings.LastIndex(p.Name, "-")+1:])
+	if err != nil {
+		return -1
+	}
+	return ordinal
 }
 
-// ordinalHistory holds the changes of each StatefulSet in order, by the set's name in the trace.
-type ordinalHistory map[string][]ordinalsChange
+// statefulSetSpecChange records the spec that a StatefulSet has from a time on.
+type statefulSetSpecChange struct {
+	at sim.Time
+	statefulSetSpec
+}
 
-func (r *Recorder) onStatefulSetChange(key string, object api.Object) {
-	var wanted ordinalRange
-	if set, exists := object.(*appsv1.StatefulSet); exists && set.DeletionTimestamp == nil {
-		wanted.count = int(ptr.Deref(set.Spec.Replicas, 1))
-		if set.Spec.Ordinals != nil {
-			wanted.first = int(set.Spec.Ordinals.Start)
+// statefulSetSpecHistory holds the changes of each StatefulSet in order, by the set's name in the trace.
+type statefulSetSpecHistory map[string][]statefulSetSpecChange
+
+// at returns the spec of a StatefulSet at time t.
+func (h statefulSetSpecHistory) at(set string, t sim.Time) statefulSetSpec {
+	for _, change := range slices.Backward(h[set]) {
+		if change.at <= t {
+			return change.statefulSetSpec
 		}
 	}
-	name := "statefulset/" + key
-	changes := r.wantedOrdinals[name]
-	if len(changes) == 0 || changes[len(changes)-1].ordinals != wanted {
-		r.wantedOrdinals[name] = append(changes, ordinalsChange{r.now, wanted})
+	return statefulSetSpec{}
+}
+
+func (r *Recorder) onStatefulSetChange(key string, object api.Object) {
+	var spec statefulSetSpec
+	if set, exists := object.(*appsv1.StatefulSet); exists && set.DeletionTimestamp == nil {
+		spec.replicas = int(ptr.Deref(set.Spec.Replicas, 1))
+		spec.minReady = time.Duration(set.Spec.MinReadySeconds) * time.Second
+		if set.Spec.Ordinals != nil {
+			spec.firstOrdinal = int(set.Spec.Ordinals.Start)
+		}
+	}
+	if name := "statefulset/" + key; spec != r.statefulSetSpecs.at(name, r.now) {
+		r.statefulSetSpecs[name] = append(r.statefulSetSpecs[name], statefulSetSpecChange{r.now, spec})
 	}
 }
 
@@ -56,16 +79,15 @@ func (r *runIndex) missingPodChanges(set string, pods []*PodLifecycle) []countCh
 			changes = append(changes, countChange{from, columnPodsMissing, delta}, countChange{to, columnPodsMissing, -delta})
 		}
 	}
-	specs := r.run.wantedOrdinals[set]
+	specs := r.run.statefulSetSpecs[set]
 	for i, spec := range specs {
 		until := neverHappenedTime
 		if i+1 < len(specs) {
 			until = specs[i+1].at
 		}
-		add(spec.ordinals.count, spec.at, until)
+		add(spec.replicas, spec.at, until)
 		for _, p := range pods {
-			ordinal, err := strconv.Atoi(p.Name[strings.LastIndex(p.Name, "-")+1:])
-			if err == nil && spec.ordinals.contains(ordinal) {
+			if spec.asksFor(p) {
 				add(-1, max(spec.at, p.CreatedAt), min(until, p.becameInactiveAt(), p.RemovedAt))
 			}
 		}
@@ -85,6 +107,48 @@ func (r *runIndex) missingPodsAt(object string, t sim.Time) int {
 	return missing
 }
 
+// isStatefulSetAwaitingAvailability reports whether, at time t, a StatefulSet that is missing pods has a ready pod whose minReadySeconds
+// have not passed yet.
+func (r *runIndex) isStatefulSetAwaitingAvailability(t sim.Time) bool {
+	const reactionTime = 5 * time.Second // A heuristic: how long the controller may take to create the next pod.
+	isComplete := map[string]bool{}
+	for _, p := range r.run.Pods {
+		minReady := r.run.statefulSetSpecs.at(p.Owner, t).minReady
+		if minReady == 0 || isComplete[p.Owner] || !p.Exists() || p.IsTerminating() {
+			continue
+		}
+		if last := p.lastStatus(); last.Ready && last.Time > r.run.Start && t.Sub(last.Time) < minReady+reactionTime {
+			if r.missingPodsAt(p.Owner, t) > 0 {
+				return true
+			}
+			isComplete[p.Owner] = true
+		}
+	}
+	return false
+}
+
+// describeStatefulSetWait says for which Terminating pod a StatefulSet is waiting at time t, or returns "" if it has none. cause is the
+// last event about that pod.
+func (r *runIndex) describeStatefulSetWait(set string, t sim.Time) (text string, cause *sim.Event) {
+	terminating := filter(r.run.Pods, func(p *PodLifecycle) bool { return p.Owner == set && p.MarkedForDeletionAt <= t && t < p.RemovedAt })
+	if len(terminating) == 0 {
+		return "", nil
+	}
+	byOrdinal := func(a, b *PodLifecycle) int { return a.ordinal() - b.ordinal() }
+	// A StatefulSet creates pods from the lowest ordinal up, and only then removes surplus ones, from the highest down.
+	p, why := slices.MaxFunc(terminating, byOrdinal), "it no longer wants that pod"
+	if wanted := filter(terminating, r.run.statefulSetSpecs.at(set, t).asksFor); len(wanted) > 0 {
+		p, why = slices.MinFunc(wanted, byOrdinal), "it never runs two pods with the same name"
+	}
+	text = fmt.Sprintf("is waiting for %s, which has been Terminating since %s: %s",
+		objectBaseName(p.Name), FormatClock(r.sinceScenarioStart(p.MarkedForDeletionAt)), why)
+	if missing := r.missingPodsAt(set, t); missing > 1 {
+		text += fmt.Sprintf("; %d of the pods that it asks for are Terminating, have finished or do not exist", missing)
+	}
+	cause, _ = lastEventAbout(r.run, []string{p.Name}, r.sinceScenarioStart(t))
+	return text, cause
+}
+
 func (f *failureCounter) countMissingPods() {
 	podsByOwner := map[string][]*PodLifecycle{}
 	for _, p := range f.run.Pods {
@@ -92,7 +156,7 @@ func (f *failureCounter) countMissingPods() {
 			podsByOwner[p.Owner] = append(podsByOwner[p.Owner], p)
 		}
 	}
-	for set := range f.run.wantedOrdinals { // any order: the changes are sorted by time, and summed
+	for set := range f.run.statefulSetSpecs { // any order: the changes are sorted by time, and summed
 		f.countChanges = append(f.countChanges, f.missingPodChanges(set, podsByOwner[set])...)
 	}
 }

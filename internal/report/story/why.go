@@ -462,14 +462,10 @@ func describeObjectWait(run *RunRecord, object string, at time.Duration) (text s
 				return what + "; its node was last Ready at " + FormatClock(m.sinceScenarioStart(since)), cause
 			}
 			return what + ", since " + FormatClock(m.sinceScenarioStart(since)), nil
-		case p.Owner == object && objectKind(object) == "statefulset" && p.MarkedForDeletionAt <= now:
-			cause, _ = lastEventAbout(run, []string{p.Name}, at)
-			// The StatefulSet may have been scaled down, so the text does not say that it will replace the pod.
-			text = fmt.Sprintf("is waiting for %s, which has been Terminating since %s: it never runs two pods with the same name",
-				objectBaseName(p.Name), FormatClock(m.sinceScenarioStart(p.MarkedForDeletionAt)))
-			if missing := m.missingPodsAt(object, now); missing > 1 {
-				text += fmt.Sprintf("; %d of the pods that it asks for are Terminating or do not exist", missing)
-			}
+		}
+	}
+	if objectKind(object) == "statefulset" {
+		if text, cause := m.describeStatefulSetWait(object, now); text != "" {
 			return text, cause
 		}
 	}
@@ -548,7 +544,7 @@ func (r *runIndex) describeMissingPods(object string, now sim.Time) (text string
 		return "", nil
 	}
 	manager := r.At(LeaderChange, "kube-controller-manager", now)
-	var broken []*PodLifecycle
+	var broken, unreplaced []*PodLifecycle
 	for _, p := range r.run.Pods {
 		lostAt := min(p.becameInactiveAt(), p.RemovedAt)
 		switch {
@@ -556,9 +552,16 @@ func (r *runIndex) describeMissingPods(object string, now sim.Time) (text string
 		case lostAt > now && !r.isServing(p, now):
 			broken = append(broken, p)
 		case lostAt <= now && manager.Leaderless() && lostAt > manager.Time:
-			cause, _ = lastEventAbout(r.run, []string{p.Name}, r.sinceScenarioStart(now))
-			return "is missing a pod: no controller manager is active to replace " + objectBaseName(p.Name), cause
+			unreplaced = append(unreplaced, p)
 		}
+	}
+	if len(unreplaced) > 0 {
+		first := unreplaced[0].Name
+		cause, _ = lastEventAbout(r.run, []string{first}, r.sinceScenarioStart(now))
+		if n := len(unreplaced); n > 1 {
+			return fmt.Sprintf("is missing %d pods, such as %s: no controller manager is active to replace them", n, objectBaseName(first)), cause
+		}
+		return "is missing a pod: no controller manager is active to replace " + objectBaseName(first), cause
 	}
 	if len(broken) == 0 {
 		return "", nil
@@ -566,7 +569,7 @@ func (r *runIndex) describeMissingPods(object string, now sim.Time) (text string
 	what, cause := r.describeBrokenPod(broken[0], now)
 	text = InflectForCount(len(broken), "has {n} {pod that does|pods that do} not work")
 	if missing := r.missingPodsAt(object, now); missing > 0 {
-		text += InflectForCount(missing, ", and {n} more that {has|have} not been created yet")
+		text += InflectForCount(missing, ", and {n} more that {has|have} finished or {does|do} not exist")
 	}
 	return text + ": " + objectBaseName(broken[0].Name) + " " + what, cause
 }
