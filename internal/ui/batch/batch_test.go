@@ -101,15 +101,6 @@ func TestDamagedFileIsReportedAndReplaced(t *testing.T) {
 	}
 }
 
-func TestFolderWithTheNameOfAResultIsRefusedBeforeAnyRun(t *testing.T) {
-	p, runs := newProcess(t, t.TempDir(), "a"), numberedRuns(3)
-	require.NoError(t, os.Mkdir(p.folder.fileOf(runs[2]), 0o755))
-	_, err := LoadOrSimulate(p.Batch, "runs", runs, p.square)
-	require.ErrorContains(t, err, p.folder.fileOf(runs[2])+" is a folder")
-	assert.Equal(t, cli.ExitUsage, cli.ExitStatusOf(cli.InternalError(err)))
-	assert.Zero(t, p.simulated.Load())
-}
-
 func TestRunThatFailsOrIsStoppedIsNotKept(t *testing.T) {
 	path, runs := t.TempDir(), numberedRuns(3)
 	p := newProcess(t, path, "a")

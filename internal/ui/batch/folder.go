@@ -147,15 +147,6 @@ func (f *folderStore) checkWritable() error {
 	return nil
 }
 
-// checkReplaceable returns an error if a folder has the name of a run's file. Save can replace anything else.
-func (f *folderStore) checkReplaceable(run RunIdentity) error {
-	path := f.fileOf(run)
-	if info, err := os.Lstat(path); err == nil && info.IsDir() {
-		return cli.StatusErrorf(cli.ExitUsage, "--results: %s is a folder, but a run's result needs that name; move or delete it", path)
-	}
-	return nil
-}
-
 // readHeaders returns the headers of the result files. They are used only for hints to the user, so unreadable files are skipped.
 func (f *folderStore) readHeaders() []fileHeader {
 	entries, _ := os.ReadDir(f.path)

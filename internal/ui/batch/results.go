@@ -108,7 +108,7 @@ func loadTrimmed[T any](b *Batch, runs []RunIdentity, trim func(*T)) (results []
 			missing = append(missing, i)
 		}
 	}
-	return results, missing, b.checkWritable(runs, missing)
+	return results, missing, b.checkWritable(missing)
 }
 
 // MissingShardRuns assigns the runs to shards, and returns the indexes of those that belong to this shard and have no stored
@@ -119,7 +119,7 @@ func MissingShardRuns(b *Batch, runs []RunIdentity) (missing []int, err error) {
 			missing = append(missing, i)
 		}
 	}
-	return missing, b.checkWritable(runs, missing)
+	return missing, b.checkWritable(missing)
 }
 
 // load decodes a run's stored result, and reports whether there is one. It warns about one that cannot be used.
@@ -154,16 +154,10 @@ func (b *Batch) noteChangedInput(missing RunIdentity) {
 	}
 }
 
-// checkWritable returns an error if the results of the runs with the indexes in missing could not be saved. A folder that has all results
-// may be read-only.
-func (b *Batch) checkWritable(runs []RunIdentity, missing []int) error {
+// checkWritable returns an error if runs are missing and the folder is not writable. A folder that has all results may be read-only.
+func (b *Batch) checkWritable(missing []int) error {
 	if len(missing) == 0 || b.folder == nil {
 		return nil
-	}
-	for _, i := range missing {
-		if err := b.folder.checkReplaceable(runs[i]); err != nil {
-			return err
-		}
 	}
 	return b.folder.checkWritable()
 }
