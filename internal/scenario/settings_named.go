@@ -255,7 +255,7 @@ func (e *clusterEditor) adjustConflictingTimeouts(named []Param) {
 }
 
 // adjustLeaderElectionTimings adjusts leader election timings to satisfy client-go's constraint: lease duration > renew deadline >
-// 1.2 * retry period. It keeps the default ratio of 15:10:2 and rounds down to multiples of unit.
+// 1.2 * retry period. It keeps the default ratio of 15:10:2 where it can, and rounds down to multiples of unit.
 func (e *clusterEditor) adjustLeaderElectionTimings(unit time.Duration, lease, renew, retry *timeoutSetting) {
 	change := func(t *timeoutSetting, value time.Duration, why string) {
 		if t.overridden {
@@ -267,12 +267,14 @@ func (e *clusterEditor) adjustLeaderElectionTimings(unit time.Duration, lease, r
 	}
 	retryTooLong := func() bool { return renew.value*10 <= retry.value*12 }
 
-	if shortest := retry.value * 12 / 10; retry.overridden && lease.overridden && shortest < lease.value && shortest >= lease.value*2/3 {
-		// The default ratio is impossible, but there is room between the two given values.
-		if retryTooLong() || lease.value <= renew.value {
-			change(renew, (shortest+lease.value)/2, "it must be longer than 1.2 times the retry period, and shorter than the lease")
+	switch {
+	case retry.overridden && lease.overridden && (retryTooLong() || lease.value <= renew.value):
+		value := (lease.value * 2 / 3).Truncate(unit)
+		if lowerBound := retry.value * 12 / 10; value <= lowerBound {
+			value = (lowerBound + lease.value) / 2
 		}
-	} else if retry.overridden && retryTooLong() {
+		change(renew, value, "it must be longer than 1.2 times the retry period, and shorter than the lease")
+	case retry.overridden && retryTooLong():
 		change(renew, 5*retry.value, "it must be longer than 1.2 times the retry period")
 	}
 	if lease.value <= renew.value {

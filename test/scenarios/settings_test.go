@@ -73,9 +73,14 @@ func TestSettingsBecomeFlags(t *testing.T) {
 }
 
 func TestTheRenewDeadlineIsFittedBetweenAGivenLeaseAndRetryPeriod(t *testing.T) {
-	s, err := parseWithSettings("{}", "leader-elect-retry-period=9s leader-elect-lease-duration=15s")
-	require.NoError(t, err)
-	assert.Equal(t, "12.9s", s.Spec.FlagValue("kube-scheduler", "leader-elect-renew-deadline"))
+	for lease, want := range map[string]string{"15s": "12.9s", "20s": "13.3s"} {
+		s, err := parseWithSettings("{}", "leader-elect-retry-period=9s leader-elect-lease-duration="+lease)
+		require.NoError(t, err)
+		assert.Equal(t, want, s.Spec.FlagValue("kube-scheduler", "leader-elect-renew-deadline"))
+		remarks := strings.Join(s.Remarks, "\n")
+		assert.Contains(t, remarks, "becomes "+want)
+		assert.Equal(t, 1, strings.Count(remarks, "becomes"), remarks)
+	}
 }
 
 func TestTheTopologyFollowsTheNumberOfMachines(t *testing.T) {
