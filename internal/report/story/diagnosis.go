@@ -579,13 +579,15 @@ func (d *diagnosis) checkDrains() {
 	if len(refusals) == 0 {
 		return
 	}
-	_, e := d.findLastRetry(refusals, d.run.Start.Add(d.run.Duration-maxEvictionRetryGap))
-	if e == nil { // The drain has been given up.
-		return
+	retries := d.lastRetries(refusals, d.run.Start.Add(d.run.Duration-maxEvictionRetryGap))
+	for _, first := range refusals {
+		if e := retries[first.Object]; e != nil { // The latest refusal has the PDB's current numbers.
+			p := d.podAt(e.Object, e.T)
+			d.add(Problem{Severity: SeverityOther, What: d.ShortPodLabel(p) + " stays on " + p.Node, Object: e.Object,
+				Why: fmt.Sprintf("its PDB needs %d ready and has %d", e.Total, e.Count)})
+			return
+		}
 	}
-	p := d.podAt(e.Object, e.T)
-	d.add(Problem{Severity: SeverityOther, What: d.ShortPodLabel(p) + " stays on " + p.Node, Object: e.Object,
-		Why: fmt.Sprintf("its PDB needs %d ready and has %d", e.Total, e.Count)})
 }
 
 // hasFault reports whether a machine has any fault.

@@ -75,12 +75,15 @@ const (
 	columnReplacementsReady
 )
 
-// countColumns describes the fields of FailureCounts as columns of a table.
-var countColumns = [...]struct {
+// countColumnSpec describes a field of FailureCounts as a column of a table.
+type countColumnSpec struct {
 	group, title string
 	optional     bool // the column is left out if it is always zero
 	field        func(*FailureCounts) *int
-}{
+}
+
+// countColumns describes all fields of FailureCounts.
+var countColumns = [...]countColumnSpec{
 	columnNodesOff:            {"nodes", "off", true, func(c *FailureCounts) *int { return &c.NodesOff }},
 	columnNodesNotReady:       {"nodes", "NotReady", false, func(c *FailureCounts) *int { return &c.NodesNotReady }},
 	columnNodesTainted:        {"nodes", "NoExecute", false, func(c *FailureCounts) *int { return &c.NodesTainted }},
@@ -346,22 +349,24 @@ type ColumnGroup struct {
 }
 
 // Table returns the node and pod counts over time as a table. Its last row holds the peak of each column.
-func (l *LargeFailure) Table() CountsTable { return l.table(false, "nodes", "pods", "replacements") }
+func (l *LargeFailure) Table() CountsTable {
+	return l.tableOf(func(countColumnSpec) bool { return true })
+}
 
-// table is like Table, but has only the given groups of columns. If isCompact is set, it leaves out every column that is always zero.
-func (l *LargeFailure) table(isCompact bool, groups ...string) CountsTable {
+// tableOf is like Table, but has only those of its columns for which include returns true.
+func (l *LargeFailure) tableOf(include func(countColumnSpec) bool) CountsTable {
 	var t CountsTable
 	for _, row := range l.Rows {
 		t.Rows = append(t.Rows, []string{FormatClock(time.Duration(row.T))})
 	}
 	t.Rows = append(t.Rows, []string{"peak"})
 	if l.Peak.PodsMissing > 0 {
-		t.Legend = "Missing pods belong to StatefulSets. These create a pod only when no old one has its name and, by default, all pods " +
-			"with lower numbers are ready."
+		t.Legend = "Missing pods belong to StatefulSets. A StatefulSet replaces a pod only after the old one is gone. By default, it also " +
+			"waits until all pods with lower ordinals are ready."
 	}
 	all := append(slices.Clone(l.Rows), CountsRow{FailureCounts: l.Peak})
 	for _, column := range countColumns {
-		if !slices.Contains(groups, column.group) || (column.optional || isCompact) && *column.field(&l.Peak) == 0 {
+		if !include(column) || column.optional && *column.field(&l.Peak) == 0 {
 			continue
 		}
 		if n := len(t.Groups); n == 0 || t.Groups[n-1].Title != column.group {

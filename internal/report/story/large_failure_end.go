@@ -19,8 +19,8 @@ const progressTimeout = 2 * time.Minute
 // maxFailoverTime is how long a standby controller manager may need to take over. A heuristic: twice the default Lease duration.
 const maxFailoverTime = 30 * time.Second
 
-// autoscalerController polls all HorizontalPodAutoscalers, by default every 15 s. With many of them it is always throttled, so its waiting
-// alone does not show that a failure is still in progress.
+// autoscalerController names the controller that polls all HorizontalPodAutoscalers, by default every 15 s. With many of them it is always
+// throttled, so its waiting alone does not show that a failure is still in progress.
 const autoscalerController = "horizontal-pod-autoscaler-controller"
 
 // isStillInProgress reports whether the numbers of affected nodes and pods would change if the run continued. hit is the set of affected
@@ -81,7 +81,7 @@ func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool 
 			}
 		}
 	}
-	return m.isDrainWaitingAt(end) && l.changedWithin(progressTimeout, m.run.Duration)
+	return m.isDrainWaitingAtEnd() && l.changedWithin(progressTimeout, m.run.Duration)
 }
 
 // isEvictionStillToBegin reports whether pods on a lost node will be evicted after the end of the run, although the run has not
@@ -174,23 +174,6 @@ func (p *PodLifecycle) willBeEvictedIfNodeStays(nodeState State) bool {
 func (p *PodLifecycle) isStartingAt(end sim.Time) bool {
 	last := p.lastStatus()
 	return !last.Ready && !p.unschedulable() && end.Sub(last.Time) < progressTimeout
-}
-
-// evictionRetryInterval is how often kubectl drain retries a refused eviction.
-const evictionRetryInterval = 5 * time.Second
-
-// isDrainWaitingAt reports whether a client was still retrying a refused eviction at the end of the run.
-func (r *runIndex) isDrainWaitingAt(end sim.Time) bool {
-	log := r.run.FullTrace
-	if log == nil {
-		return false
-	}
-	for id := sim.EventID(log.Len()); id > 0 && end.Sub(log.TimeOf(id)) <= 2*evictionRetryInterval; id-- {
-		if log.Event(id).Reason == "EvictionRefused" {
-			return true
-		}
-	}
-	return false
 }
 
 // maxDetectionTime returns how long the API may take to show the effect of a fault or a repair. A heuristic: the sum of

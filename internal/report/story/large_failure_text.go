@@ -45,12 +45,15 @@ func writeLargeFailure(w io.Writer, l *LargeFailure, style Style) {
 // tableLines lays out the counts for a terminal of the given width. If the table is too wide, it leaves out the columns that are always
 // zero. If that is not enough, it makes one table for the nodes and one for the pods.
 func (l *LargeFailure) tableLines(width int) []string {
-	for _, table := range []CountsTable{l.Table(), l.table(true, "nodes", "pods", "replacements")} {
+	withoutZeros := l.tableOf(func(c countColumnSpec) bool { return *c.field(&l.Peak) > 0 })
+	for _, table := range []CountsTable{l.Table(), withoutZeros} {
 		if lines := table.lines(); !slices.ContainsFunc(lines, func(line string) bool { return len(line) > width }) {
 			return lines
 		}
 	}
-	return slices.Concat(l.table(false, "nodes").lines(), []string{""}, l.table(false, "pods", "replacements").lines())
+	nodes := l.tableOf(func(c countColumnSpec) bool { return c.group == "nodes" })
+	pods := l.tableOf(func(c countColumnSpec) bool { return c.group != "nodes" })
+	return slices.Concat(nodes.lines(), []string{""}, pods.lines())
 }
 
 // lines lays the table out with its numbers aligned to the right.

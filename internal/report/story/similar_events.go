@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"sort"
 	"time"
 
 	"ksim/sim"
@@ -233,63 +232,6 @@ func describeSimilarEvents(m *runIndex, s *TimelineEntry) []Line {
 		lines = slices.Insert(lines, 1, Line{ToneDetail, describeRepetitions(s) + "the last at " + until})
 	}
 	return lines
-}
-
-// summarizeRefusedEvictions describes an entry with the first refused eviction of many pods. Its example is a pod that still blocks the
-// drain, if there is one.
-func (r *runIndex) summarizeRefusedEvictions(s *TimelineEntry) []Line {
-	blocking := filter(s.events, r.isLastingRefusal)
-	example := s.events[0]
-	outcome := "all are removed later"
-	if len(blocking) > 0 {
-		example = r.lastRetriedRefusal(blocking)
-		outcome = InflectForCount(len(blocking), fmt.Sprintf("{n} of the %d {has|have} not been evicted", len(s.events)))
-	}
-	more := fmt.Sprintf("and %s; %s", FormatCountWithNoun(len(s.events)-1, "more pod"), outcome)
-	return append(describeEventMessages(r, &TimelineEntry{T: s.T, events: []*sim.Event{example}}), Line{ToneDetail, more})
-}
-
-// isLastingRefusal reports whether e is the refused eviction of a pod that has still not been deleted at the end of the run.
-func (r *runIndex) isLastingRefusal(e *sim.Event) bool {
-	if e.Reason != "EvictionRefused" {
-		return false
-	}
-	p := r.podAt(e.Object, e.T)
-	return p != nil && p.Exists() && !p.IsTerminating()
-}
-
-// maxEvictionRetryGap is the longest time between two refusals of an eviction that kubectl drain keeps trying.
-const maxEvictionRetryGap = evictionRetryInterval + time.Second
-
-// lastRetriedRefusal takes the first refused evictions of one or more pods, and returns that of the pod whose eviction was still being
-// tried last. A client may have given up on the others. Among pods that were retried until about the same time, the first one wins.
-func (r *runIndex) lastRetriedRefusal(refusals []*sim.Event) *sim.Event {
-	first, _ := r.findLastRetry(refusals, r.run.Start)
-	return cmp.Or(first, refusals[0])
-}
-
-// findLastRetry is like lastRetriedRefusal, but also returns the pod's latest refusal. It looks only at refusals from the time since on,
-// and returns nil twice if there are none.
-func (r *runIndex) findLastRetry(refusals []*sim.Event, since sim.Time) (first, latest *sim.Event) {
-	log := r.run.FullTrace
-	if log == nil {
-		return nil, nil
-	}
-	indexByPod := map[string]int{}
-	for i, e := range refusals {
-		indexByPod[e.Object] = i
-	}
-	end := r.run.Start.Add(r.run.Duration)
-	count := sort.Search(log.Len(), func(i int) bool { return log.TimeOf(sim.EventID(i+1)) > end })
-	best := len(refusals)
-	for id := sim.EventID(count); id > 0 && log.TimeOf(id) >= since; id-- {
-		e := log.Event(id)
-		if i, isCandidate := indexByPod[e.Object]; isCandidate && e.Reason == "EvictionRefused" && i < best {
-			best, first, latest = i, refusals[i], &e
-			since = max(since, e.T.Add(-maxEvictionRetryGap))
-		}
-	}
-	return first, latest
 }
 
 // describeRepetitions returns a phrase such as "up to 4 times per node, " for a summary in which nodes are lost, tainted or ready more than

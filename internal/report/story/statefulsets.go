@@ -14,8 +14,8 @@ import (
 	"ksim/sim/api"
 )
 
-// This file counts the missing pods of StatefulSets. A pod is missing while the set's spec asks for its ordinal, and no pod with that
-// ordinal exists that is neither Terminating nor finished.
+// This file counts the missing pods of StatefulSets, and says what a set is waiting for. A pod is missing if the set's spec asks for its
+// ordinal, but the pod is Terminating, has finished, or does not exist.
 
 // statefulSetSpec is the part of a StatefulSet's spec that decides when it creates pods. It is zero if the set has been deleted.
 type statefulSetSpec struct {
@@ -56,6 +56,7 @@ func (h statefulSetSpecHistory) at(set string, t sim.Time) statefulSetSpec {
 	return statefulSetSpec{}
 }
 
+// onStatefulSetChange records a StatefulSet's spec if it has changed. object is nil if the set has been deleted.
 func (r *Recorder) onStatefulSetChange(key string, object api.Object) {
 	var spec statefulSetSpec
 	if set, exists := object.(*appsv1.StatefulSet); exists && set.DeletionTimestamp == nil {
@@ -85,6 +86,7 @@ func (r *runIndex) missingPodChanges(set string, pods []*PodLifecycle) []countCh
 		if i+1 < len(specs) {
 			until = specs[i+1].at
 		}
+		// Count all requested pods as missing, and subtract each one for as long as it is active.
 		add(spec.replicas, spec.at, until)
 		for _, p := range pods {
 			if spec.asksFor(p) {
@@ -111,17 +113,17 @@ func (r *runIndex) missingPodsAt(object string, t sim.Time) int {
 // have not passed yet.
 func (r *runIndex) isStatefulSetAwaitingAvailability(t sim.Time) bool {
 	const reactionTime = 5 * time.Second // A heuristic: how long the controller may take to create the next pod.
-	isComplete := map[string]bool{}
+	hasAllPods := map[string]bool{}      // the sets that have been checked, and miss no pod
 	for _, p := range r.run.Pods {
 		minReady := r.run.statefulSetSpecs.at(p.Owner, t).minReady
-		if minReady == 0 || isComplete[p.Owner] || !p.Exists() || p.IsTerminating() {
+		if minReady == 0 || hasAllPods[p.Owner] || !p.Exists() || p.IsTerminating() {
 			continue
 		}
 		if last := p.lastStatus(); last.Ready && last.Time > r.run.Start && t.Sub(last.Time) < minReady+reactionTime {
 			if r.missingPodsAt(p.Owner, t) > 0 {
 				return true
 			}
-			isComplete[p.Owner] = true
+			hasAllPods[p.Owner] = true
 		}
 	}
 	return false
@@ -149,6 +151,7 @@ func (r *runIndex) describeStatefulSetWait(set string, t sim.Time) (text string,
 	return text, cause
 }
 
+// countMissingPods records when the number of missing pods of all StatefulSets goes up or down.
 func (f *failureCounter) countMissingPods() {
 	podsByOwner := map[string][]*PodLifecycle{}
 	for _, p := range f.run.Pods {

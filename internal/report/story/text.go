@@ -245,8 +245,8 @@ func suggestWhyCommands(run *RunRecord, seed string) []Hint {
 		}
 		if e.Reason == "EvictionRefused" { // Prefer a pod that still blocks the drain.
 			index := newRunIndex(run)
-			if lasting := filter(slices.Collect(elementPointers(run.Trace)), index.isLastingRefusal); len(lasting) > 0 {
-				e = index.lastRetriedRefusal(lasting)
+			if remaining := filter(slices.Collect(elementPointers(run.Trace)), index.isRefusalOfRemainingPod); len(remaining) > 0 {
+				e = index.refusalOfBlockingPod(remaining)
 			}
 		}
 		object := e.Object
