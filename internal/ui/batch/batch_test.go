@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync/atomic"
@@ -99,6 +100,25 @@ func TestDamagedFileIsReportedAndReplaced(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, good, repaired)
 	}
+}
+
+func TestFileLongerThanItsHeaderSaysIsNotRead(t *testing.T) {
+	const fileBytes = 64 << 20
+	p, run := newProcess(t, t.TempDir(), "a"), numberedRuns(1)[0]
+	require.NoError(t, p.Save(run, 4))
+	require.NoError(t, os.Truncate(p.folder.fileOf(run), fileBytes))
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, err := p.folder.Load(run)
+	runtime.ReadMemStats(&after)
+	require.ErrorContains(t, err, "is damaged")
+	assert.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(fileBytes/2))
+
+	large := bytes.Repeat([]byte("1"), 2*maxHeaderBytes)
+	require.NoError(t, p.folder.Save(run, large))
+	loaded, err := p.folder.Load(run)
+	require.NoError(t, err)
+	assert.Len(t, loaded, len(large))
 }
 
 func TestRunThatFailsOrIsStoppedIsNotKept(t *testing.T) {

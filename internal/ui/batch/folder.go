@@ -32,10 +32,14 @@ type fileHeader struct {
 	Run    string `json:"run"`
 	Build  string `json:"build"`
 	Input  string `json:"input"`
-	SHA256 string `json:"sha256"` // checksum of the result on the file's second line
+	Bytes  int64  `json:"bytes"`  // length of the result on the file's second line, without the newline
+	SHA256 string `json:"sha256"` // checksum of the result
 }
 
 const resultExtension = ".jsonl"
+
+// maxHeaderBytes is far more than the first line of a result file needs.
+const maxHeaderBytes = 1 << 20
 
 // openFolderStore creates the folder if it does not exist.
 func openFolderStore(path, build string) (*folderStore, error) {
@@ -81,8 +85,9 @@ func (f *folderStore) fileOf(run RunIdentity) string {
 
 // headerLine returns the first line of the file for a result, without the newline.
 func (f *folderStore) headerLine(run RunIdentity, result []byte) []byte {
-	// Strings can always be encoded.
-	line, _ := json.Marshal(fileHeader{Run: run.Name, Build: f.buildID, Input: run.InputDigest, SHA256: fmt.Sprintf("%x", sha256.Sum256(result))})
+	// Strings and numbers can always be encoded.
+	line, _ := json.Marshal(fileHeader{Run: run.Name, Build: f.buildID, Input: run.InputDigest, Bytes: int64(len(result)),
+		SHA256: fmt.Sprintf("%x", sha256.Sum256(result))})
 	return line
 }
 
@@ -96,13 +101,17 @@ func (f *folderStore) Load(run RunIdentity) ([]byte, error) {
 	if err == nil && !info.Mode().IsRegular() { // Reading a pipe or a device might never end.
 		return nil, fmt.Errorf("%s is not an ordinary file", path)
 	}
+	damaged := fmt.Errorf("%s is damaged, or belongs to another run", path)
+	if stated, _ := readHeader(path); err == nil && info.Size()-maxHeaderBytes > stated.Bytes { // It might not fit in memory.
+		return nil, damaged
+	}
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %s", path, files.ErrorTextWithoutPath(err))
 	}
 	header, result, _ := bytes.Cut(bytes.TrimSuffix(data, []byte("\n")), []byte("\n"))
 	if len(result) == 0 || !bytes.Equal(header, f.headerLine(run, result)) {
-		return nil, fmt.Errorf("%s is damaged, or belongs to another run", path)
+		return nil, damaged
 	}
 	return result, nil
 }
@@ -164,7 +173,6 @@ func (f *folderStore) readHeaders() []fileHeader {
 
 // readHeader returns the header of a result file, and false if it has none.
 func readHeader(path string) (header fileHeader, ok bool) {
-	const maxHeaderBytes = 1 << 20
 	file, err := os.Open(path)
 	if err != nil {
 		return header, false
