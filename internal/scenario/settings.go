@@ -58,6 +58,9 @@ func (e *clusterEditor) apply(params []string) error {
 	var fields, wholeFields, partsOfFields, named []Param
 	e.userOverridesByPath = map[string]Param{}
 	for _, s := range e.overrides {
+		if err := e.checkDottedName(s); err != nil {
+			return err
+		}
 		switch {
 		case s.Name == durationSetting:
 			e.root.SetAtPath([]string{durationSetting}, s.Value)
@@ -70,13 +73,10 @@ func (e *clusterEditor) apply(params []string) error {
 			}
 			e.userOverridesByPath[s.Name] = s
 			fields = append(fields, s)
-			switch field, part, isPart := strings.Cut(s.Name, "."); {
-			case !isPart:
-				wholeFields = append(wholeFields, s)
-			case field == "topology":
-				return fmt.Errorf("--set: %s: a topology has no settings of its own; give %s instead", s.Name, part)
-			default:
+			if strings.Contains(s.Name, ".") {
 				partsOfFields = append(partsOfFields, s)
+			} else {
+				wholeFields = append(wholeFields, s)
 			}
 		default:
 			named = append(named, Param{strings.TrimPrefix(s.Name, "--"), s.Value})
@@ -100,8 +100,34 @@ func (e *clusterEditor) apply(params []string) error {
 			return err
 		}
 	}
-	e.adjustConflictingTimeouts(named)
+	if err := e.adjustConflictingTimeouts(named); err != nil {
+		return err
+	}
 	return e.overrideConflictErr
+}
+
+// checkDottedName returns an error, with the right spelling, if the name of an override has the form A.B and A has no parts that can be set.
+func (e *clusterEditor) checkDottedName(s Param) error {
+	first, rest, isDotted := strings.Cut(s.Name, ".")
+	if !isDotted {
+		return nil
+	}
+	flag := strings.TrimPrefix(rest, "--")
+	namesComponent := slices.Contains(ComponentsWithSettableFlags(), first)
+	if namesComponent && isClusterField(first) { // etcd is both
+		namesComponent = slices.Contains(componentsWithFlag(flag, e.release()), first)
+	}
+	switch {
+	case first == "topology":
+		return fmt.Errorf("--set: %s: a topology has no settings of its own; give %s instead", s.Name, rest)
+	case first == "cluster" && isClusterField(rest):
+		return fmt.Errorf("--set %s: leave out \"cluster.\", as in --set %s=%s", s.Name, rest, s.Value)
+	case namesComponent:
+		return fmt.Errorf("--set %s: the flags of a component are under flags, as in --set flags.%s.%s=%s", s.Name, first, flag, s.Value)
+	case isClusterField(first) && !clusterFieldHasParts(first):
+		return fmt.Errorf("--set %s: %s can only be set as a whole, as in --set %[2]s=VALUE; see ksim help scenario", s.Name, first)
+	}
+	return nil
 }
 
 // get returns the YAML node at a path in the cluster section, or nil.
@@ -536,6 +562,21 @@ func rewriteDurationAsP50(root *source.Node, path []string) {
 }
 
 func clusterFields() []string { return source.StructYAMLKeys(reflect.TypeFor[ClusterSection]()) }
+
+// clusterFieldHasParts reports whether a field of the cluster section is a map in YAML, rather than a single value or a list.
+func clusterFieldHasParts(name string) bool {
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[ClusterSection]()) {
+		if field.Tag.Get("yaml") != name {
+			continue
+		}
+		t := field.Type
+		if t.Kind() == reflect.Pointer {
+			t = t.Elem()
+		}
+		return t.Kind() == reflect.Map || t.Kind() == reflect.Struct && len(source.StructYAMLKeys(t)) > 0
+	}
+	return false
+}
 
 // isClusterField reports whether name is a field of the cluster section or a path below one, such as kubernetes or
 // flags.kubelet.node-status-update-frequency.

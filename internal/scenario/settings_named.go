@@ -215,8 +215,9 @@ type timeoutSetting struct {
 }
 
 // adjustConflictingTimeouts adjusts durations that conflict with one that the user has overridden. Otherwise a component would
-// refuse to start: for example, an 8s lease is incompatible with the default 10s renew deadline.
-func (e *clusterEditor) adjustConflictingTimeouts(named []Param) {
+// refuse to start: for example, an 8s lease is incompatible with the default 10s renew deadline. It returns an error if no
+// adjustment can make the user's value valid.
+func (e *clusterEditor) adjustConflictingTimeouts(named []Param) error {
 	given := func(names ...string) bool {
 		return slices.ContainsFunc(named, func(p Param) bool { return slices.Contains(names, p.Name) })
 	}
@@ -250,8 +251,9 @@ func (e *clusterEditor) adjustConflictingTimeouts(named []Param) {
 	}
 	if given("election-timeout") != given("heartbeat-interval") {
 		e.adoptFlagsOfCopy("etcd", "election-timeout", "heartbeat-interval")
-		e.adjustRaftTimings(given("election-timeout"))
+		return e.adjustRaftTimings(given("election-timeout"))
 	}
+	return nil
 }
 
 // adjustLeaderElectionTimings adjusts leader election timings to satisfy client-go's constraint: lease duration > renew deadline >
@@ -290,17 +292,25 @@ func (e *clusterEditor) adjustLeaderElectionTimings(unit time.Duration, lease, r
 }
 
 // adjustRaftTimings adjusts etcd's timings so that the election timeout is at least five heartbeat intervals, as etcd requires.
-// It keeps the default ratio of 10:1, unless that would exceed the longest election timeout that etcd accepts.
-func (e *clusterEditor) adjustRaftTimings(timeoutGiven bool) {
+// It keeps the default ratio of 10:1, unless that would exceed the longest election timeout that etcd accepts. It returns an error
+// if the given value is so extreme that the other one has no valid value.
+func (e *clusterEditor) adjustRaftTimings(timeoutGiven bool) error {
 	timeout, err := strconv.Atoi(cmp.Or(e.scalarAtPath("flags", "etcd", "election-timeout"), "1000"))
 	if err != nil {
-		return
+		return nil // An invalid number is reported when the flags are validated.
 	}
 	heartbeat, err := strconv.Atoi(cmp.Or(e.scalarAtPath("flags", "etcd", "heartbeat-interval"), "100"))
 	if err != nil || timeout >= 5*heartbeat {
-		return
+		return nil
 	}
 	const maxElectionTimeout = 50000 // milliseconds (maxElectionMs in server/embed/config.go)
+	switch {
+	case timeoutGiven && timeout < 5:
+		return fmt.Errorf("--set election-timeout: %d ms is too short; want at least 5 ms, which is five heartbeats of 1 ms", timeout)
+	case !timeoutGiven && 5*heartbeat > maxElectionTimeout:
+		return fmt.Errorf("--set heartbeat-interval: %d ms is too long; want at most %d ms, because etcd's election timeout "+
+			"must be at least five heartbeats and at most %d ms", heartbeat, maxElectionTimeout/5, maxElectionTimeout)
+	}
 	flag, value := "election-timeout", min(10*heartbeat, maxElectionTimeout)
 	if timeoutGiven {
 		flag, value = "heartbeat-interval", max(timeout/10, 1)
@@ -309,4 +319,5 @@ func (e *clusterEditor) adjustRaftTimings(timeoutGiven bool) {
 		e.setAtPath(strconv.Itoa(value), "flags", "etcd", flag)
 		e.noteAdjustment("etcd's --%s becomes %d ms, because the election timeout must be at least five heartbeats.", flag, value)
 	}
+	return nil
 }

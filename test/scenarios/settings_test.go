@@ -53,6 +53,8 @@ func TestSettingsBecomeFlags(t *testing.T) {
 		"election-timeout=2s":             "etcd election-timeout=2000",
 		"election-timeout=300":            "etcd election-timeout=300 heartbeat-interval=30",
 		"heartbeat-interval=6s":           "etcd heartbeat-interval=6000 election-timeout=50000",
+		"heartbeat-interval=10s":          "etcd heartbeat-interval=10000 election-timeout=50000",
+		"election-timeout=5":              "etcd election-timeout=5 heartbeat-interval=1",
 		"heartbeat-interval=500ms":        "etcd heartbeat-interval=500 election-timeout=5000",
 	} {
 		s, err := parseWithSettings("{}", set)
@@ -122,6 +124,13 @@ func TestInvalidSettingsAreRejectedWithAReason(t *testing.T) {
 		"insecure-port=8080":                       "which v1.24 removed; it was replaced by secure-port",
 		"kubernetes=v1.12 livez-grace-period=1s":   "which was added in v1.16",
 		"leaseDurationSeconds=5 renewDeadline=10s": "leaseDuration must be greater than renewDeadline",
+		"heartbeat-interval=10001":                 "want at most 10000 ms",
+		"election-timeout=4":                       "want at least 5 ms",
+		"etcd.heartbeat-interval=500":              "as in --set flags.etcd.heartbeat-interval=500",
+		"kubelet.--max-pods=20":                    "as in --set flags.kubelet.max-pods=20",
+		"cluster.workers=5":                        "as in --set workers=5",
+		"etcd.count=5":                             "etcd can only be set as a whole",
+		"zones.0=a":                                "zones can only be set as a whole",
 	} {
 		_, err := parseWithSettings("{}", set)
 		assert.ErrorContains(t, err, reason, set)
