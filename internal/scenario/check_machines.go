@@ -33,6 +33,7 @@ func (c *validator) listsMachines() bool { return c.NodeOf(&c.Cluster.Machines) 
 // checkMachines validates the machines of a cluster that is not copied from a dump, and stores them in the cluster spec.
 func (c *validator) checkMachines(in *ClusterSection, s *spec.ClusterSpec) {
 	c.checkZones(in)
+	c.checkZoneCapitalization(in)
 	if in.Managed {
 		c.rejectClusterKeys(keysReplacedByProvider(), "the provider of a managed control plane decides that; leave it out, or leave out managed")
 		s.InstallMethod = spec.InstallSystemd
@@ -73,6 +74,33 @@ func (c *validator) checkZones(in *ClusterSection) {
 			c.errorf(zone, "zones: %q may contain only letters, digits and dashes", *zone)
 		}
 		c.checkUnique(seen, zone, "zone")
+	}
+}
+
+// checkZoneCapitalization rejects zones whose names differ only in case. A machine may be in a zone that "zones" does not list, as a
+// witness is, so such a typo would add a zone and make the cluster look more resilient than it is.
+func (c *validator) checkZoneCapitalization(in *ClusterSection) {
+	var zones []*string
+	for i := range in.Zones {
+		zones = append(zones, &in.Zones[i])
+	}
+	if len(in.Zones) == 0 || !c.listsMachines() { // Otherwise checkMachineList rejects every zone that is not listed.
+		for _, entry := range in.namedMachines() {
+			zones = append(zones, entry.zone)
+		}
+	}
+	if in.LoadBalancer != nil {
+		for i := range in.LoadBalancer.Zones {
+			zones = append(zones, &in.LoadBalancer.Zones[i])
+		}
+	}
+	firstSpellings := map[string]string{} // by name in lower case
+	for _, zone := range zones {
+		key := strings.ToLower(*zone)
+		firstSpellings[key] = cmp.Or(firstSpellings[key], *zone)
+		if first := firstSpellings[key]; first != *zone {
+			c.errorf(zone, "zone %q differs from zone %q only in case; write %[2]s, or give it a name of its own", *zone, first)
+		}
 	}
 }
 

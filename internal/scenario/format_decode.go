@@ -35,12 +35,12 @@ func (m *Machines) DecodeNode(d *source.Decoder, n *source.Node) {
 		m.IsSet, m.Count = true, len(m.List)
 		return
 	}
-	m.Count, m.IsSet = decodeCount(d, n, maxEtcdMembers, "{name, zone}")
+	m.Count, m.IsSet = decodeCount(d, n, 1, maxEtcdMembers, "{name, zone}")
 }
 
 // Schema returns the JSON Schema of a control plane or etcd machine list.
 func (m *Machines) Schema() map[string]any {
-	return countOrListSchema(maxEtcdMembers, reflect.TypeFor[[]MachineEntry]())
+	return countOrListSchema(1, maxEtcdMembers, reflect.TypeFor[[]MachineEntry]())
 }
 
 // DecodeNode decodes Workers from either a count or a list of workers.
@@ -50,12 +50,12 @@ func (w *Workers) DecodeNode(d *source.Decoder, n *source.Node) {
 		d.Decode(n, &w.List)
 		return
 	}
-	w.Count, w.IsSet = decodeCount(d, n, maxWorkers, "{name, zone, cpu, memory, pods, labels, taints}")
+	w.Count, w.IsSet = decodeCount(d, n, 0, maxWorkers, "{name, zone, cpu, memory, pods, labels, taints}")
 }
 
 // Schema returns the JSON Schema of the "workers" field.
 func (w *Workers) Schema() map[string]any {
-	return countOrListSchema(maxWorkers, reflect.TypeFor[[]Worker]())
+	return countOrListSchema(0, maxWorkers, reflect.TypeFor[[]Worker]())
 }
 
 // machineRoles returns the roles that an entry of "machines" can have.
@@ -77,23 +77,23 @@ func (r *MachineRole) Schema() map[string]any {
 	return source.SchemaOrParamReference(map[string]any{"enum": machineRoles()})
 }
 
-// decodeCount decodes a machine count in the range [0, most]. Its error message mentions that a list is also accepted; item describes that
-// list's entries.
-func decodeCount(d *source.Decoder, n *source.Node, most int, item string) (count int, ok bool) {
+// decodeCount decodes a machine count in the range [least, most]. Its error message mentions that a list is also accepted; item describes
+// that list's entries.
+func decodeCount(d *source.Decoder, n *source.Node, least, most int, item string) (count int, ok bool) {
 	count, err := strconv.Atoi(n.Text)
 	if n.Kind != source.KindScalar || err != nil {
 		d.Problems.AddAt(n, "%s: %s, want a number, or a list of %s", d.CurrentKey(), n.Describe(), item)
 		return 0, false
 	}
-	if count < 0 || count > most {
-		d.Problems.AddAt(n, "%s: %d, want 0 to %d", d.CurrentKey(), count, most)
+	if count < least || count > most {
+		d.Problems.AddAt(n, "%s: %d, want %d to %d", d.CurrentKey(), count, least, most)
 		return 0, false
 	}
 	return count, true
 }
 
-func countOrListSchema(most int, list reflect.Type) map[string]any {
-	return source.SchemaOrParamReference(map[string]any{"type": "integer", "minimum": 0, "maximum": most}, source.Schema(list))
+func countOrListSchema(least, most int, list reflect.Type) map[string]any {
+	return source.SchemaOrParamReference(map[string]any{"type": "integer", "minimum": least, "maximum": most}, source.Schema(list))
 }
 
 // DecodeNode decodes a resource quantity and rejects values that are not positive.

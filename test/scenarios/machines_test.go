@@ -44,7 +44,9 @@ func TestEachMachineIsListedAndCountedOnce(t *testing.T) {
 			"1 control plane node, 3 workers"},
 		{"{topology: managed}", "workers=1",
 			"managed-1=control-plane+etcd managed-2=control-plane+etcd managed-3=control-plane+etcd worker-1/a=worker lb-1=load-balancer",
-			"managed control plane (assumed not to fail), 1 worker in zones a b c"},
+			"managed control plane (assumed not to fail), 1 worker in zone a"},
+		{"{zones: [b, a], workers: [{name: w, zone: c}]}", "", "cp-1/b=control-plane+etcd w/c=worker",
+			"1 control plane node, 1 worker in zones b c"},
 	} {
 		s, err := parseWithSettings(c.cluster, c.set)
 		require.NoError(t, err, c.cluster)

@@ -3,6 +3,7 @@ package matrix
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"ksim/internal/scenario/recovery"
@@ -15,8 +16,8 @@ import (
 func preconditions(studies []*Study) []string {
 	var names, sentences []string
 	for _, s := range studies {
-		for _, sentence := range slices.Concat(s.releasePreconditions(), s.balancerPreconditions(), s.etcdPreconditions(),
-			s.simulationPreconditions()) {
+		for _, sentence := range slices.Concat(s.releasePreconditions(), s.balancerPreconditions(), s.zonePreconditions(),
+			s.etcdPreconditions(), s.simulationPreconditions()) {
 			names = append(names, s.topology.Name)
 			sentences = append(sentences, sentence)
 		}
@@ -64,6 +65,22 @@ func (s *Study) balancerPreconditions() []string {
 		all = append(all, "Clients outside the cluster connect to "+cluster.APIHost()+"; only the nodes have proxies.")
 	case cluster.LoadBalancer == nil && len(s.analysis.controlPlanes) > 1:
 		all = append(all, "There is no load balancer: clients and workers connect to "+cluster.APIHost()+", and nobody points them elsewhere.")
+	}
+	return all
+}
+
+// zonePreconditions names the machines that are in no zone, or in one that the topology does not list. The latter is right for a witness,
+// but may also be a typo.
+func (s *Study) zonePreconditions() []string {
+	var all []string
+	listed := s.topology.Spec.Zones
+	for _, target := range s.analysis.zones {
+		zone := strings.TrimPrefix(target, "zone/")
+		if len(listed) == 0 || slices.Contains(listed, zone) {
+			continue
+		}
+		machines := filter(s.analysis.machines, func(m spec.Machine) bool { return m.Zone == zone })
+		all = append(all, "Zone "+zone+", with "+joinWords(spec.Names(machines), "and")+", fails independently of "+joinWords(listed, "and")+".")
 	}
 	inNoZone := filter(s.analysis.machines, func(m spec.Machine) bool { return m.Zone == "" })
 	if len(s.analysis.zones) > 0 && len(inNoZone) > 0 {

@@ -323,6 +323,12 @@ func TestVerdictExplainsALostQuorum(t *testing.T) {
 	assert.NotContains(t, verdictOf("single"), "quorum")
 }
 
+func TestZoneThatIsNotListedIsAPrecondition(t *testing.T) {
+	preconditionsOf := func(topology string) []string { return NewStudy(loadTopology(t, topology), nil).zonePreconditions() }
+	assert.Equal(t, []string{"Zone witness, with cp-3, fails independently of a and b."}, preconditionsOf("two-locations-and-a-witness"))
+	assert.Empty(t, preconditionsOf("two-locations"))
+}
+
 func TestVerdictSaysThatOnlyTheWayToTheAPIIsLost(t *testing.T) {
 	c := compareIdeally(t, "cluster: {controlPlanes: 3, loadBalancer: false}")
 	assert.Contains(t, c.Verdict[0], "if the only API server that clients use (cp-1) is lost")

@@ -44,7 +44,23 @@ func describeMachines(c *spec.ClusterSpec) string {
 	case c.Topology() == spec.TopologyStacked:
 		text = FormatCountWithNoun(len(planes), "stacked control plane node")
 	}
-	return text + ", " + FormatCountWithNoun(len(workers), "worker") + describeZones(c.Zones)
+	return text + ", " + FormatCountWithNoun(len(workers), "worker") + describeZones(zonesInUse(c))
+}
+
+// zonesInUse returns the zones that have a machine. Those that the cluster lists come first, in their order. A copy of a real cluster
+// lists none, and gets none.
+func zonesInUse(c *spec.ClusterSpec) []string {
+	if c.RestoredState != nil {
+		return nil
+	}
+	var used []string
+	for _, m := range c.Machines() {
+		if m.Zone != "" && !m.Managed && !slices.Contains(used, m.Zone) {
+			used = append(used, m.Zone)
+		}
+	}
+	listed := filter(c.Zones, func(zone string) bool { return slices.Contains(used, zone) })
+	return append(listed, filter(used, func(zone string) bool { return !slices.Contains(listed, zone) })...)
 }
 
 // describeMixedMachines is like describeMachines, for a cluster whose machines have unusual combinations of roles, such as a worker that

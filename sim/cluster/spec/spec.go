@@ -37,7 +37,7 @@ type ClusterSpec struct {
 	// Servers lists the cluster's machines and their roles. At least one runs the control plane, and at least one runs etcd. The Machines
 	// method adds the administrator's workstation and any dedicated load balancer machines.
 	Servers                []Machine
-	Zones                  []string      // the cluster's zones, for display only; Machine.Zone determines where a machine is
+	Zones                  []string      // the zones that the scenario lists, for display only; Machine.Zone determines where a machine is
 	Addons                 bool          // kube-proxy runs as kubeadm's add-on DaemonSet instead of a systemd service
 	AdminRunsKubeProxy     bool          // the administrator's machine runs kube-proxy and can reach pods
 	LoadBalancer           *LoadBalancer // if nil, clients connect directly to the first control plane node
