@@ -303,6 +303,8 @@ func (r *RunRecord) describeRequestTotals(t *runner.TrafficResult) string {
 		soFar = "so far, "
 	}
 	switch {
+	case sent == 0 && !r.Paused && t.StartAt > r.Duration:
+		return "no request was sent, because the probe begins at " + FormatClock(t.StartAt)
 	case sent == 0:
 		return soFar + "no request was answered"
 	case t.Failed == 0:

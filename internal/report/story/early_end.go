@@ -6,9 +6,9 @@ import (
 	"sync"
 )
 
-// DescribeEarlyEnd returns a warning if a run of the default length ended before a pending eviction, a scheduled shutdown, or the end of a
-// pause or reboot. It returns "" if nothing was pending, if the length was set explicitly, or if the run has a LargeFailure report, which
-// has its own warning.
+// DescribeEarlyEnd returns a warning if a run of the default length ended before a pending eviction, a scheduled shutdown, the start of a
+// probe, or the end of a pause or reboot. It returns "" if nothing was pending, if the length was set explicitly, or if the run has a
+// LargeFailure report, which has its own warning.
 func (r *RunRecord) DescribeEarlyEnd() string {
 	if r.IsSummary() {
 		return r.summary.EarlyEnd
@@ -25,6 +25,11 @@ func (r *RunRecord) DescribeEarlyEnd() string {
 	}
 	if r.Result != nil && len(r.Result.ScheduledShutdowns) > 0 {
 		due = append(due, "a shutdown of "+NamesOrCount(r.Result.ScheduledShutdowns)+" was still scheduled")
+	}
+	for _, probe := range r.Scenario.Traffic {
+		if r.Result != nil && r.Result.SetupError == nil && probe.StartAt > r.Duration {
+			due = append(due, "the probe "+probe.Name+" was not to begin until "+FormatClock(probe.StartAt))
+		}
 	}
 	if len(due) == 0 || DescribeLargeFailure(r) != nil {
 		return ""

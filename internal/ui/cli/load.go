@@ -447,6 +447,17 @@ func (in *ScenarioInput) ReplaceTime(s *Streams, flag string, at *time.Duration)
 	in.ParsedArg.StartAt = *at
 }
 
+// WarnIfEndedBefore warns if the user has asked for a time that a run of the input did not reach, because the scenario ends earlier.
+func (in *ScenarioInput) WarnIfEndedBefore(s *Streams, at time.Duration, runs ...*story.RunRecord) {
+	for _, run := range runs {
+		if run.Duration > 0 && run.Duration < at && run.Interruption == "" {
+			s.PrintNote("warning: %s ends at %s, so this shows nothing of what happens between then and %s; add --set duration=%s",
+				in.Name, story.FormatClock(run.Duration), story.FormatClock(at), scenario.FormatDuration(at))
+			return
+		}
+	}
+}
+
 // dropTime forgets the time after the @, so that the commands which a report suggests do not have it either.
 func (in *ScenarioInput) dropTime() {
 	in.ParsedArg.StartAt = 0

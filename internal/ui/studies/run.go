@@ -154,6 +154,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 			groups = append(groups, placeholderRuns(&in, "because its cluster did not come up"))
 			continue
 		}
+		in.WarnIfEndedBefore(s, in.ParsedArg.StartAt, group...)
 		if len(group) == o.Runs && work.StopReason() == nil {
 			failed = errors.Join(failed, compareWithBaseline(source, in, group))
 		}

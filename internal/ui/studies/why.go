@@ -68,6 +68,9 @@ func (o *WhyOptions) Do(s *cli.Streams, args []string) error {
 		return err
 	}
 	run := runs[0]
+	if at != story.NeverTime {
+		in.WarnIfEndedBefore(s, at, run)
+	}
 	a, err := run.Explain(args[1], at, o.Verbose)
 	if err != nil {
 		return err
