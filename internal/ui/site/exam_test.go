@@ -177,3 +177,11 @@ func TestADrillThatIsOpenedOutsideItsExamSaysThatItDoesNotCount(t *testing.T) {
 	page.Navigate(root + ann.Drills[0].Path + "/?student=ann&exam=final")
 	assert.Contains(t, page.Text("#exam-time"), "90 of 90 minutes")
 }
+
+func TestExamIsNotPublishedWithoutTheEngine(t *testing.T) {
+	t.Setenv("PATH", "") // Without Go, the engine cannot be built.
+	folder := filepath.Join(t.TempDir(), "public")
+	err := (&SiteOptions{Engine: true}).Do(quietExecutor().Streams, []string{folder, examFile})
+	require.ErrorContains(t, err, "nobody could take the exam")
+	assert.NoDirExists(t, folder)
+}

@@ -86,7 +86,11 @@ func (o *SiteOptions) Do(s *cli.Streams, args []string) error {
 		if folder == "" { // the site is only served locally, so size does not matter
 			level = gzip.BestSpeed
 		}
-		if o.builtEngine, err = loadOrBuildEngine(s, level); err != nil {
+		o.builtEngine, err = loadOrBuildEngine(s, level)
+		if err != nil && o.examFile != nil {
+			return fmt.Errorf("ksim site: nobody could take the exam, because the engine for browsers is missing: %w", err)
+		}
+		if err != nil {
 			s.PrintNote("the site is made without the engine, so readers cannot type commands: %v", err)
 		}
 	}
