@@ -408,6 +408,7 @@ func (m *manifestChecker) checkBehaviorAnnotations() {
 		for _, pair := range annotations.MapEntries {
 			name, ours := strings.CutPrefix(pair.Key.Text, containerd.AnnotationPrefix)
 			if !ours {
+				m.checkAnnotationPrefix(pair.Key, containers)
 				continue
 			}
 			if !slices.Contains(containers, name) {
@@ -418,6 +419,21 @@ func (m *manifestChecker) checkBehaviorAnnotations() {
 				m.errorAtYAMLNode(pair.Value, "%v", err)
 			}
 		}
+	}
+}
+
+// checkAnnotationPrefix warns about an annotation that seems to be meant for ksim, but has a prefix that ksim does not read. containers
+// holds the names of the containers of the annotated pod or template, if any.
+func (m *manifestChecker) checkAnnotationPrefix(key *source.Node, containers []string) {
+	prefix, name, hasPrefix := strings.Cut(key.Text, "/")
+	if !hasPrefix || !slices.Contains(strings.Split(strings.ToLower(prefix), "."), "ksim") {
+		return
+	}
+	switch {
+	case slices.Contains(containers, name):
+		m.warn(key.Text, key, "the annotation %s has no effect (did you mean %q?)", key.Text, containerd.AnnotationPrefix+name)
+	case prefix != "ksim.dev" && prefix != "dump.ksim.dev":
+		m.warn(key.Text, key, "the annotation %s has no effect; those of ksim begin with %s or ksim.dev/", key.Text, containerd.AnnotationPrefix)
 	}
 }
 

@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"regexp"
 	"slices"
@@ -93,8 +94,12 @@ func (c *validator) substituteParams(root *source.Node, seed *uint64) error {
 	strict := &source.ParamResolver{Lookup: value, OnSizeLimitExceeded: tooLarge, OnUnknownName: func(n *source.Node, at int, name string) {
 		c.Problems.AddAtOffset(n, at, "no parameter %q%s; params has: %s", name, source.SuggestClosestWord(name, names), joinOrNone(names))
 	}}
-	// ignores unknown names, for sections where ${x} may have another meaning
-	lax := &source.ParamResolver{Lookup: value, OnSizeLimitExceeded: tooLarge}
+	// The lax resolver leaves unknown names in place, for sections where ${x} may have another meaning.
+	var unresolved []paramReference
+	lax := &source.ParamResolver{Lookup: value, OnSizeLimitExceeded: tooLarge, OnUnknownName: func(n *source.Node, at int, name string) {
+		line, column := n.Position(at)
+		unresolved = append(unresolved, paramReference{name: name, line: line, column: column})
+	}}
 	given := func(key, node *source.Node) {
 		node.Substitute(lax) // a parameter may refer to parameters defined above it
 		v := source.ParamValueFromYAML(node)
@@ -138,6 +143,7 @@ func (c *validator) substituteParams(root *source.Node, seed *uint64) error {
 		}
 	}
 	c.warnUnusedParams(root, used)
+	c.warnMistypedParams(unresolved, names)
 	if len(c.overrides) == 0 {
 		return nil
 	}
@@ -235,6 +241,50 @@ func (c *validator) warnUnusedParams(root *source.Node, used map[string]bool) {
 			}
 		}
 	}
+}
+
+// paramReference is a ${name} and its position in the file.
+type paramReference struct {
+	name         string
+	line, column int
+}
+
+// warnMistypedParams warns about those of the unresolved references that were probably meant to be parameters. A script would expand them
+// to nothing, which can change a command's meaning: "fault heal" without a machine heals all of them.
+func (c *validator) warnMistypedParams(unresolved []paramReference, params []string) {
+	if c.IsHiddenFromLearner() || c.sourceFile.Copy != nil { // The user did not write this file.
+		return
+	}
+	checked := map[string]bool{}
+	for _, reference := range unresolved {
+		name := reference.name
+		if checked[name] {
+			continue
+		}
+		checked[name] = true
+		var message string
+		switch similar := source.ClosestWord(name, params); {
+		case slices.Contains(params, name):
+			message = fmt.Sprintf("${%s} is not replaced: a parameter can refer only to those above it", name)
+		case similar == "" || mayBeVariable(name, similar, c.sourceFile.Data):
+			continue
+		default:
+			message = fmt.Sprintf("${%s} is not replaced: there is no such parameter (did you mean %q?)", name, similar)
+		}
+		c.Warnings = append(c.Warnings, c.Problems.New(reference.line, reference.column, message))
+	}
+}
+
+// mayBeVariable reports whether ${name} in a file is more likely meant for a shell or another program than as the similar parameter. It is
+// if it is a shell expansion such as ${1} or ${x:-0}, if it is in capitals like an environment variable, or if a script in the file sets it.
+func mayBeVariable(name, similar string, file []byte) bool {
+	if !paramNamePattern.MatchString(name) || name == strings.ToUpper(name) && !strings.EqualFold(name, similar) {
+		return true
+	}
+	assignment := `\b` + name + `\+?=`
+	loopOrInput := `\b(for|read|mapfile|readarray)( +[-\w]+)* +` + name + `\b`
+	containerVariable := `name: *"?` + name + `\b`
+	return regexp.MustCompile(assignment + "|" + loopOrInput + "|" + containerVariable).Match(file)
 }
 
 // warnParamsInOtherFile warns if the text of a file that the scenario refers to mentions a parameter, because parameters are

@@ -74,7 +74,7 @@ func (v *inventory) checkAnnotationKeys(c *workloadCandidate) error {
 	known := []string{quorumAnnotation, needsAnnotation}
 	for _, obj := range v.annotatedObjects(c) {
 		for _, key := range slices.Sorted(maps.Keys(obj.annotations)) {
-			if !strings.HasPrefix(key, annotationPrefix) || slices.Contains(known, key) {
+			if !strings.Contains(strings.ToLower(key), "ksim") || slices.Contains(known, key) {
 				continue
 			}
 			if hint := source.SuggestClosestWord(key, known); hint != "" {
