@@ -284,15 +284,15 @@ func ParallelFor(n int, do func(i int)) {
 }
 
 // RunAll runs each scenario with its seed, up to the time in its argument. The error lists the runs that ksim could not
-// finish, and their results are nil.
-func (e *Executor) RunAll(all []ScenarioInput, o runner.Options) ([]*story.RunRecord, error) {
+// finish, and their results are nil. what names the runs in the progress line.
+func (e *Executor) RunAll(what string, all []ScenarioInput, o runner.Options) ([]*story.RunRecord, error) {
 	defer func() {
 		if !errors.Is(e.StopReason(), ErrInterrupted) { // Skip the garbage collection after Ctrl-C, so that ksim exits promptly.
 			e.gcTuner.CollectAfterRun()
 		}
 	}()
 	runs := make([]*story.RunRecord, len(all))
-	return runs, e.ForEachParallel(len(all), all[0].Name, func(i int) (err error) {
+	return runs, e.ForEachParallel(len(all), what, func(i int) (err error) {
 		runs[i], err = e.RunOne(&all[i], o)
 		return err
 	})

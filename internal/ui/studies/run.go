@@ -16,6 +16,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"time"
 
@@ -108,6 +109,9 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 		in := loaded[i]
 		cli.Warn(s.Err, in.Warnings)
 		s.NoteAssumptions(in.Scenario)
+		if highest := math.MaxUint64 - uint64(o.Runs-1); in.ParsedArg.Seed > highest {
+			return fmt.Errorf("--runs: %d, but the seeds would overflow; want a first seed of at most %d", o.Runs, highest)
+		}
 		for range o.Runs {
 			all = append(all, in)
 			in.ParsedArg.Seed++
@@ -126,8 +130,8 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	// Omit traces unless they are needed: text output does not use them, and hundreds in one document are not useful.
 	quiet := o.Output == "text" || o.Runs > 1 && o.Output != "jsonl" && !o.Verbose
 	defer work.StopGracefully()() // stays in effect while the report is written, which can take seconds
-	runs, failed := source.runAll(all, runner.Options{AllEvents: o.Verbose, OmitEvents: quiet, RecordAnimation: o.needsRecording() && o.Runs == 1,
-		KeepPartialResult: o.Runs == 1})
+	runs, failed := source.runAll(progressLabel(loaded), all, runner.Options{AllEvents: o.Verbose, OmitEvents: quiet,
+		RecordAnimation: o.needsRecording() && o.Runs == 1, KeepPartialResult: o.Runs == 1})
 	wall := time.Since(began)
 	if errors.Is(failed, work.StopReason()) {
 		failed = nil
@@ -184,6 +188,18 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	return o.CheckNotices(slices.Concat(story.NoticesOf(slices.Concat(groups...)), skippedFileNotices(loaded)))
 }
 
+// progressLabel names the runs of the given scenarios in the progress line. It says if more runs may follow, because the time left does not
+// include those.
+func progressLabel(loaded []cli.ScenarioInput) string {
+	switch {
+	case len(loaded) > 1:
+		return "runs"
+	case hasBaseline(&loaded[0]):
+		return loaded[0].Name + ", before any comparison"
+	}
+	return loaded[0].Name
+}
+
 // placeholderRuns returns what the report shows for a scenario without a result. why follows the word "interrupted".
 func placeholderRuns(in *cli.ScenarioInput, why string) []*story.RunRecord {
 	return []*story.RunRecord{{Name: in.Name, Source: in.Source, File: in.File(), Seed: in.ParsedArg.Seed, Interruption: why}}
@@ -236,7 +252,7 @@ func compareWithBaseline(source *scenarioRuns, in cli.ScenarioInput, runs []*sto
 		for i := range inputs {
 			inputs[i].Scenario, inputs[i].ParsedArg.Seed = all[i], seeds[i]
 		}
-		return source.runAll(inputs, runner.Options{OmitEvents: true})
+		return source.runAll(in.Name+", runs to compare with", inputs, runner.Options{OmitEvents: true})
 	}}
 	diff, err := baseline.Compare(in.Scenario, runs)
 	if source.StopReason() != nil {

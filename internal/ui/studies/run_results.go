@@ -77,13 +77,13 @@ func (r *scenarioRuns) simulate(in *cli.ScenarioInput, o runner.Options) (*story
 
 // runAll runs the scenarios in parallel, like cli.Executor.RunAll, but skips those whose results are in the result folder.
 // The records that it returns for those hold only a summary, and so do most records of a series of seeds.
-func (r *scenarioRuns) runAll(inputs []cli.ScenarioInput, o runner.Options) ([]*story.RunRecord, error) {
+func (r *scenarioRuns) runAll(what string, inputs []cli.ScenarioInput, o runner.Options) ([]*story.RunRecord, error) {
 	if !r.KeepsResults() && r.options.Runs == 1 {
-		return r.RunAll(inputs, o)
+		return r.RunAll(what, inputs, o)
 	}
 	runs := make([]*story.RunRecord, len(inputs))
 	if !r.KeepsResults() {
-		return runs, r.ForEachParallel(len(inputs), inputs[0].Name, func(i int) (err error) {
+		return runs, r.ForEachParallel(len(inputs), what, func(i int) (err error) {
 			runs[i], err = r.RunOne(&inputs[i], o)
 			if err == nil && !r.needsTrace(runs[i], i) {
 				runs[i] = story.Summarize(runs[i]).Record()
@@ -103,7 +103,7 @@ func (r *scenarioRuns) runAll(inputs []cli.ScenarioInput, o runner.Options) ([]*
 			result.Events = []runner.TraceEventJSON{}
 		}
 	}
-	results, err := batch.LoadOrSimulateTrimmed(r.Batch, inputs[0].Name, r.runIdentities(inputs, o.AllEvents), simulate,
+	results, err := batch.LoadOrSimulateTrimmed(r.Batch, what, r.runIdentities(inputs, o.AllEvents), simulate,
 		func(stored *storedRun) { dropUnwantedEvents(stored.Result) })
 	for i, stored := range results {
 		switch {
@@ -241,7 +241,8 @@ func (r *scenarioRuns) rerunShownRunIfNeeded(in cli.ScenarioInput, group []*stor
 		return nil
 	}
 	in.ParsedArg.Seed = shown.Seed
-	again, err := r.RunAll([]cli.ScenarioInput{in}, runner.Options{AllEvents: o.Verbose, OmitEvents: true, RecordAnimation: o.needsRecording()})
+	again, err := r.RunAll(in.Name, []cli.ScenarioInput{in},
+		runner.Options{AllEvents: o.Verbose, OmitEvents: true, RecordAnimation: o.needsRecording()})
 	if r.StopReason() != nil { // The rerun was stopped, so report the existing record without an animation.
 		shown.Recording = &film.Recording{}
 		return nil

@@ -275,10 +275,10 @@ func (o *TopologyCompareOptions) simulateShardRuns(b *batch.Batch, matrixStudies
 	for _, study := range outageStudies {
 		outageRuns = append(outageRuns, study.UnconditionalRuns()...)
 	}
-	if err := batch.SimulateShardRuns(b, "runs", o.identifyMatrixRuns(matrixRuns), simulateFuncFor(b, matrixRuns)); err != nil {
+	if err := batch.SimulateShardRuns(b, "failure matrix", o.identifyMatrixRuns(matrixRuns), simulateFuncFor(b, matrixRuns)); err != nil {
 		return cli.InternalError(err)
 	}
-	if err := batch.SimulateShardRuns(b, "runs", identifyOutageRuns(outageRuns), simulateFuncFor(b, outageRuns)); err != nil {
+	if err := batch.SimulateShardRuns(b, "downtime", identifyOutageRuns(outageRuns), simulateFuncFor(b, outageRuns)); err != nil {
 		return cli.InternalError(err)
 	}
 	return b.EndShard()
@@ -290,13 +290,13 @@ func (o *TopologyCompareOptions) runMatrix(b *batch.Batch, studies []*matrix.Stu
 	for _, study := range studies {
 		first = append(first, study.FirstRuns()...)
 	}
-	if err := runAndRecord(b, first, o.identifyMatrixRuns(first)); err != nil {
+	if err := runAndRecord(b, "failure matrix, round 1 of 2", first, o.identifyMatrixRuns(first)); err != nil {
 		return nil, err
 	}
 	for _, study := range studies {
 		remaining = append(remaining, study.RemainingRuns()...)
 	}
-	if err := runAndRecord(b, remaining, o.identifyMatrixRuns(remaining)); err != nil {
+	if err := runAndRecord(b, "failure matrix, round 2 of 2", remaining, o.identifyMatrixRuns(remaining)); err != nil {
 		return nil, err
 	}
 	return matrix.Compare(studies), nil
@@ -464,13 +464,15 @@ func (o *TopologyCompareOptions) runStudies(b *batch.Batch, studies []*outage.St
 		return runs
 	}
 	budget := &outage.ExtraRunBudget{RemainingSimEvents: uint64(o.TimeBudget.Seconds() * eventsPerBudgetSecond)}
+	round := 0
 	for runs := next(); len(runs) > 0; runs = outage.PlanExtraRuns(studies, rates, budget) {
-		if err := runAndRecord(b, runs, identifyOutageRuns(runs)); err != nil {
+		round++
+		if err := runAndRecord(b, fmt.Sprintf("downtime, round %d (more may follow)", round), runs, identifyOutageRuns(runs)); err != nil {
 			return err
 		}
 	}
 	last := next()
-	return runAndRecord(b, last, identifyOutageRuns(last))
+	return runAndRecord(b, "downtime, last round", last, identifyOutageRuns(last))
 }
 
 // comparisonRun is a run for the failure matrix or for the estimate of downtime per year. Its result is of type T.
@@ -492,9 +494,9 @@ func simulateFuncFor[T any, R comparisonRun[T]](b *batch.Batch, runs []R) func(i
 }
 
 // runAndRecord loads or simulates the result of each run, and passes it to the run's Record method. If it returns an error, some results
-// have not been recorded.
-func runAndRecord[T any, R comparisonRun[T]](b *batch.Batch, runs []R, identities []batch.RunIdentity) error {
-	results, err := batch.LoadOrSimulate(b, "runs", identities, simulateFuncFor(b, runs))
+// have not been recorded. what names the runs in the progress line.
+func runAndRecord[T any, R comparisonRun[T]](b *batch.Batch, what string, runs []R, identities []batch.RunIdentity) error {
+	results, err := batch.LoadOrSimulate(b, what, identities, simulateFuncFor(b, runs))
 	for i, run := range runs {
 		if results[i] != nil {
 			run.Record(results[i])

@@ -462,12 +462,12 @@ func (o *WhatifOptions) runDisruptions(runs *whatifRuns, cluster *scenario.Clust
 		return c, nil
 	}
 	if runs.IsShard() {
-		if err := batch.SimulateShardRuns(runs.Batch, "runs", identities, simulate); err != nil {
+		if err := batch.SimulateShardRuns(runs.Batch, "losses and drains", identities, simulate); err != nil {
 			return nil, cli.InternalError(err)
 		}
 		return nil, runs.EndShard()
 	}
-	cases, err := batch.LoadOrSimulate(runs.Batch, "runs", identities, simulate)
+	cases, err := batch.LoadOrSimulate(runs.Batch, "losses and drains", identities, simulate)
 	cases = batch.NonNilResults(cases)
 	whatif.SortWorstFirst(cases)
 	return cases, cli.InternalError(err)

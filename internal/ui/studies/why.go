@@ -60,7 +60,8 @@ func (o *WhyOptions) Do(s *cli.Streams, args []string) error {
 		at = in.ParsedArg.StartAt
 	}
 	in.ParsedArg.StartAt = 0 // Run to the end, because later events may help to explain the object's state at the requested time.
-	runs, err := work.RunAll([]cli.ScenarioInput{in}, runner.Options{OmitEvents: true, AllEvents: true, RecordAnimation: o.Sequence})
+	runs, err := work.RunAll(in.Name, []cli.ScenarioInput{in},
+		runner.Options{OmitEvents: true, AllEvents: true, RecordAnimation: o.Sequence})
 	if err != nil {
 		return cli.InternalError(err)
 	}
