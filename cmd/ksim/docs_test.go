@@ -28,7 +28,7 @@ var documentedCommandPattern = regexp.MustCompile("(?m)(?:^go run [.]/cmd/ksim|(
 func TestDocumentedCommandsExist(t *testing.T) {
 	for document, text := range readDocuments(t) {
 		for _, line := range ksimCommandsInDocument(text) {
-			root := newRootCommand(bufferedStreams())
+			root := newRootCommand(bufferedStreams(), nil)
 			root.InitDefaultHelpCmd()
 			root.InitDefaultCompletionCmd()
 			command, rest, err := root.Find(splitShellWords(line))

@@ -69,3 +69,23 @@ func refuseEmptyFlags(cmd *cobra.Command) (err error) {
 	})
 	return err
 }
+
+// warnAboutRepeatedFlags warns about each value on the command line that a later value of the same flag replaces. Other flags, such as -f,
+// may be repeated, so users can expect that of any flag.
+func warnAboutRepeatedFlags(s *cli.Streams, cmd *cobra.Command, commandLine []string) {
+	if cmd.DisableFlagParsing {
+		return
+	}
+	flags := pflag.NewFlagSet(cmd.Name(), pflag.ContinueOnError)
+	flags.AddFlagSet(cmd.Flags())
+	lastValues := map[string]string{}
+	// ParseAll changes no flag, and cannot fail: cobra has parsed the same words.
+	_ = flags.ParseAll(commandLine, func(flag *pflag.Flag, value string) error {
+		_, takesSeveral := flag.Value.(pflag.SliceValue)
+		if earlier, isRepeated := lastValues[flag.Name]; isRepeated && !takesSeveral && earlier != value {
+			s.PrintNote("warning: --%s takes one value, so %q replaces %q", flag.Name, value, earlier)
+		}
+		lastValues[flag.Name] = value
+		return nil
+	})
+}

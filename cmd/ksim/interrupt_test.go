@@ -27,9 +27,7 @@ func runUntilPoll(command string, n int) (out studyOutput, polls int) {
 		polls++
 		return polls == n
 	}}
-	root := newRootCommand(s)
-	root.SetArgs(strings.Fields(command))
-	err := root.Execute()
+	err := newRootCommand(s, strings.Fields(command)).Execute()
 	if err != nil {
 		stderr.WriteString(err.Error())
 	}

@@ -45,8 +45,7 @@ func Main(args []string, s *cli.Streams) (status int) {
 		IgnoreRepeats: rlimit.IsChild() && runtime.GOOS != "windows",
 	}
 	s.Interrupts.Watch(func() { s.Abort(cli.ErrInterrupted) })
-	root := newRootCommand(s)
-	root.SetArgs(args)
+	root := newRootCommand(s, args)
 	err := root.Execute()
 	if s.Stdout != nil && s.Stdout.Err != nil {
 		s.PrintNote("ksim: the output is incomplete: %s", files.ErrorTextWithoutPath(s.Stdout.Err))
@@ -63,7 +62,8 @@ func reportsPartialResults(cmd *cobra.Command) bool {
 	return slices.Contains([]string{"run", "sweep", "whatif", "compare", "check", "shrink", "grade"}, cmd.Name())
 }
 
-func newRootCommand(s *cli.Streams) *cobra.Command {
+// newRootCommand returns the tree of all commands, ready to execute the given command line.
+func newRootCommand(s *cli.Streams, commandLine []string) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "ksim",
 		Short: "Simulate Kubernetes clusters under failure",
@@ -83,12 +83,16 @@ To begin, type "ksim learn".`,
 			if err := refuseEmptyFlags(cmd); err != nil {
 				return err
 			}
+			if !rlimit.IsChild() { // The parent has already warned.
+				warnAboutRepeatedFlags(s, cmd, commandLine)
+			}
 			if s.Stdout != nil && reportsPartialResults(cmd) { // Stdout is nil in tests that share their process with other commands.
 				s.Interrupts.WatchSIGTERM()
 			}
 			return limits.RunInLimitedProcess(s, cmd, args)
 		},
 	}
+	root.SetArgs(commandLine)
 	root.SetIn(s.In)
 	root.SetOut(s.Out)
 	root.SetErr(s.Err)

@@ -139,6 +139,9 @@ func Topology(nameOrPath string) (*scenario.Topology, error) {
 	if err != nil {
 		return nil, err
 	}
+	if file.HiddenFromLearner {
+		return nil, SealedDrillError(nameOrPath)
+	}
 	topology, err := scenario.ParseTopology(file)
 	if err != nil {
 		return nil, err

@@ -49,7 +49,8 @@ func FromKubernetesObjects(files []Source, each func(int, func(int)), set ...Par
 	options.ParallelFor = each
 	c, err := files[0].CopyCache.getOrCreate(files, inputs, options)
 	if errors.Is(err, errNoNodes) {
-		return nil, fmt.Errorf("%w, or --set nodes=3x2 to make up two nodes in each of three zones", err)
+		names := namesOf(files, func(f *Source) string { return f.Name })
+		return nil, fmt.Errorf("%s: %w, or --set nodes=3x2 to make up two nodes in each of three zones", strings.Join(names, ", "), err)
 	}
 	if err != nil {
 		return nil, err

@@ -338,7 +338,8 @@ func firstErrorLine(text string) string {
 // failStep records a failure of the step with the given index.
 func (ss *stepSequence) failStep(index int, step, format string, args ...any) {
 	now := ss.run.Now()
-	reason := fmt.Sprintf(format, args...)
+	// The reason may quote a command's output. It must be valid UTF-8 to stay the same in a result folder, which holds JSON.
+	reason := strings.ToValidUTF8(fmt.Sprintf(format, args...), "\uFFFD")
 	ss.stepFailures = append(ss.stepFailures, ExpectationResult{Name: "step " + step, FailedStep: step, FailedStepIndex: index,
 		Verdict: VerdictFail, T: now, Detail: "at " + scenario.FormatScenarioTime(now) + ", " + reason, ObservedState: reason})
 }

@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -55,7 +57,7 @@ func CountVar(flags *pflag.FlagSet, p *int, name string, value int, usage string
 	parse := func(text string) error {
 		n, err := strconv.ParseInt(text, 0, 0)
 		if err != nil {
-			return err
+			return errors.New("want a whole number, at least 1")
 		}
 		if n < 1 {
 			return fmt.Errorf("--%s: %d, want at least 1", name, n)
@@ -71,7 +73,7 @@ func TimeVar(flags *pflag.FlagSet, p **time.Duration, name, usage string) {
 	parse := func(text string) error {
 		t, err := time.ParseDuration(text)
 		if err != nil {
-			return err
+			return errors.New("want a time such as 90s or 7m12s")
 		}
 		if t < 0 || t > scenario.MaxDuration {
 			return fmt.Errorf("--%s: %s, want a time from 0s to %s", name, text, scenario.FormatDuration(scenario.MaxDuration))
@@ -87,7 +89,7 @@ func SeedVar(flags *pflag.FlagSet, p **uint64, name, usage string) {
 	parse := func(text string) error {
 		seed, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
-			return err
+			return fmt.Errorf("want a whole number from 0 to %d", uint64(math.MaxUint64))
 		}
 		*p = &seed
 		return nil

@@ -133,11 +133,15 @@ func (o *LoadOptions) read(word string) (ScenarioInput, error) {
 // parse builds the scenario from the files that were read.
 func (in *ScenarioInput) parse(r *LoadOptions) error {
 	in.setFlagValues = r.SetFlagValues
+	settings := slices.Concat(in.ParsedArg.ParamOverrides, r.SetFlagValues)
 	parsed, err := load.ParseScenario(in.sources, load.ParseOptions{
-		Settings:    slices.Concat(in.ParsedArg.ParamOverrides, r.SetFlagValues),
+		Settings:    settings,
 		BuiltinMode: r.builtinOverrideMode(),
 		ParallelFor: ParallelFor,
 	})
+	if err != nil && in.sources[0].HiddenFromLearner && len(settings) > 0 { // The error might quote the steps that cause the failure.
+		return fmt.Errorf("%s is sealed for learners, and cannot be opened with %s", in.sources[0].Name, strings.Join(settings, ", "))
+	}
 	if err != nil {
 		return err
 	}

@@ -28,7 +28,8 @@ func (o *WhatifOptions) startRuns(s *cli.Streams, files []string) (*whatifRuns, 
 		return nil, err
 	}
 	r := &whatifRuns{Batch: b, addNodes: strings.Join(o.Add, ","), observeFor: o.For}
-	r.inputDigest = batch.Digest(o.filesDigest, o.changeDigest, o.MadeUpNodes, r.addNodes)
+	// A result has commands that repeat it, and these name the files as the user has spelled them.
+	r.inputDigest = batch.Digest(o.filesDigest, o.changeDigest, o.MadeUpNodes, r.addNodes, batch.Digest(files...))
 	return r, nil
 }
 
