@@ -264,6 +264,9 @@ func (s *Scenario) NamesUsableInConditions() condition.DeclaredNames {
 	names := condition.DeclaredNames{Machines: []string{}, Nodes: []string{}, TrafficProbes: []string{}, APIServerMachines: []string{}}
 	for _, m := range s.Spec.Machines() {
 		names.Machines = append(names.Machines, m.Name)
+		if m.Zone != "" && !slices.Contains(names.Zones, m.Zone) {
+			names.Zones = append(names.Zones, m.Zone)
+		}
 		if m.HasRole(spec.RoleControlPlane) {
 			names.APIServerMachines = append(names.APIServerMachines, m.Name)
 		}
@@ -403,6 +406,9 @@ func (c *validator) checkCondition(text *Condition) *condition.Condition {
 	}
 	if cond == nil {
 		return nil
+	}
+	for _, warning := range cond.Warnings() {
+		c.warn(text, warning.Offset, "%s", warning.Message)
 	}
 	for _, workload := range cond.MentionedWorkloads {
 		if hint, known := c.lookupWorkload(workload.Name); !known {

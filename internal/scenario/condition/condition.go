@@ -43,6 +43,7 @@ type Condition struct {
 	dependsOnTimeContinuously bool     // true if time can also change the result between TimeThresholds
 	listVariables             []string // the object list variables, such as pods, that the expression uses
 	program                   cel.Program
+	lint                      func() []CompileIssue // finds the warnings; only validation needs them
 	// compiles the operands of a top-level &&, for DescribeState; returns nil for any other expression
 	compileConjuncts func() []*Condition
 	// lazily compiles the variant optimized for large clusters; returns nil if there is none
@@ -70,7 +71,7 @@ type NameOccurrence struct {
 	Name   string
 }
 
-// CompileIssue is a compile error in an expression, with its byte offset in the expression's text.
+// CompileIssue is a compile error or a warning in an expression, with its byte offset in the expression's text.
 type CompileIssue struct {
 	Offset  int
 	Message string
@@ -147,8 +148,13 @@ func (l *Language) Compile(text string) (*Condition, []CompileIssue) {
 	c.incrementalProgram = lazyProgram(func() cel.Program { return l.compileIncremental(ast) })
 	c.leftOperand = lazyProgram(func() cel.Program { return l.compileLeftOperand(checked) })
 	c.compileConjuncts = func() []*Condition { return l.compileConjuncts(checked) }
+	c.lint = func() []CompileIssue { return l.lint(text, checked) }
 	return c, nil
 }
+
+// Warnings returns the likely mistakes in the condition: comparisons with a string that is misspelled or impossible, and tests for the zero
+// value of a field that is absent when it has that value.
+func (c *Condition) Warnings() []CompileIssue { return c.lint() }
 
 // compileConjuncts compiles the operands of an expression of the form a && b. It returns nil if the expression has another form, or if
 // an operand is not a condition on its own.

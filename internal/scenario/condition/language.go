@@ -113,6 +113,7 @@ type DeclaredNames struct {
 	Nodes             []string
 	TrafficProbes     []string
 	APIServerMachines []string // machines that run an API server
+	Zones             []string // the zones of the machines; used only for warnings
 }
 
 // LeaderElectedComponents returns the names of the components that use leader election.

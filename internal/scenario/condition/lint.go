@@ -1,0 +1,254 @@
+package condition
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	celast "cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/operators"
+	"cel.dev/cel-go/common/types"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"ksim/internal/scenario/source"
+)
+
+// This file finds the parts of a valid condition that cannot do what their author meant. In a "never" expectation, such a mistake would
+// always pass.
+
+// linter collects the warnings about one condition.
+type linter struct {
+	*Language
+	text    string
+	checked *celast.AST
+	// guardedFields holds the names of the fields whose presence the condition tests with has().
+	guardedFields []string
+	warnings      []CompileIssue
+}
+
+// lint returns the warnings about a condition that has passed the type check.
+func (l *Language) lint(text string, checked *celast.AST) []CompileIssue {
+	lint := &linter{Language: l, text: text, checked: checked}
+	root := celast.NavigateAST(checked)
+	selections := celast.MatchDescendants(root, celast.KindMatcher(celast.SelectKind))
+	for _, e := range selections {
+		if e.AsSelect().IsTestOnly() {
+			lint.guardedFields = append(lint.guardedFields, e.AsSelect().FieldName())
+		}
+	}
+	for _, e := range selections {
+		lint.checkOmittedZero(e)
+	}
+	for _, e := range celast.MatchDescendants(root, celast.KindMatcher(celast.CallKind)) {
+		lint.checkComparedStrings(e.AsCall())
+	}
+	return lint.warnings
+}
+
+func (l *linter) warn(at celast.Expr, format string, args ...any) {
+	location := l.checked.SourceInfo().GetStartLocation(at.ID())
+	l.warnings = append(l.warnings, CompileIssue{byteOffset(l.text, location.Line(), location.Column()), fmt.Sprintf(format, args...)})
+}
+
+// selectedField returns the struct and the field that an expression such as x.status.phase reads. It returns nil for any other expression.
+func (l *linter) selectedField(e celast.Expr) (*structType, *structField) {
+	if e.Kind() != celast.SelectKind || e.AsSelect().IsTestOnly() {
+		return nil, nil
+	}
+	owner := l.registry.structs[l.checked.GetType(e.AsSelect().Operand().ID()).TypeName()]
+	if owner == nil || owner.fields[e.AsSelect().FieldName()] == nil {
+		return nil, nil
+	}
+	return owner, owner.fields[e.AsSelect().FieldName()]
+}
+
+// checkOmittedZero warns if a field is tested for its zero value, although the API omits it then. Reading an omitted field is an error,
+// which counts as false, so readyReplicas == 0 never holds.
+func (l *linter) checkOmittedZero(selection celast.NavigableExpr) {
+	owner, field := l.selectedField(selection)
+	if field == nil || !field.omitEmpty || slices.Contains(l.guardedFields, field.name) {
+		return
+	}
+	var zero string
+	switch owner.goType.FieldByIndex(field.index).Type.Kind() {
+	case reflect.Int32, reflect.Int64:
+		zero = "0"
+	case reflect.Bool:
+		zero = "false"
+	case reflect.String:
+		zero = `""`
+	default:
+		return
+	}
+	if isMeantToHoldForZero(selection, zero == `""`) {
+		l.warn(selection, "%s is absent when it is %s, so this test cannot hold then; write .?%[1]s.orValue(%[2]s)", field.name, zero)
+	}
+}
+
+// isMeantToHoldForZero reports whether the test around a field would hold if the field had its zero value. For a string, only a
+// comparison with "" counts: in phase != "Running", the author hardly thinks of an empty phase.
+func isMeantToHoldForZero(selection celast.NavigableExpr, isString bool) bool {
+	test, holds := selection, false // A boolean field is a test by itself.
+	if parent, found := selection.Parent(); found && isCallOf(parent, comparisonOperators[:]...) {
+		operands := parent.AsCall().Args()
+		other, isOnTheLeft := operands[0], operands[0].ID() == selection.ID()
+		if isOnTheLeft {
+			other = operands[1]
+		}
+		order, known := compareZeroWith(other, isString)
+		if !known {
+			return false
+		}
+		if !isOnTheLeft {
+			order = -order
+		}
+		test, holds = parent, isSatisfiedBy(parent.AsCall().FunctionName(), order)
+	}
+	for parent, found := test.Parent(); found && isCallOf(parent, operators.LogicalNot); parent, found = parent.Parent() {
+		holds = !holds
+	}
+	return holds
+}
+
+// compareZeroWith returns -1, 0 or +1 if the zero value is less than, equal to or greater than an operand. A number that is not a literal,
+// such as spec.replicas, is taken to be positive.
+func compareZeroWith(operand celast.Expr, isString bool) (order int, known bool) {
+	if operand.Kind() != celast.LiteralKind {
+		return -1, !isString
+	}
+	switch value := operand.AsLiteral().(type) {
+	case types.Int:
+		return cmp.Compare(0, value), true
+	case types.Bool:
+		if value {
+			return -1, true
+		}
+		return 0, true
+	case types.String:
+		return 0, value == ""
+	}
+	return 0, false
+}
+
+// isSatisfiedBy reports whether a comparison operator holds for operands whose order is -1 (less), 0 (equal) or +1 (greater).
+func isSatisfiedBy(operator string, order int) bool {
+	switch operator {
+	case operators.Equals:
+		return order == 0
+	case operators.NotEquals:
+		return order != 0
+	case operators.Less:
+		return order < 0
+	case operators.LessEquals:
+		return order <= 0
+	case operators.Greater:
+		return order > 0
+	}
+	return order >= 0
+}
+
+func isCallOf(e celast.Expr, functions ...string) bool {
+	return e.Kind() == celast.CallKind && slices.Contains(functions, e.AsCall().FunctionName())
+}
+
+// checkComparedStrings checks the string literals in x == "a", x != "a", x in ["a", "b"] and "a" in x.
+func (l *linter) checkComparedStrings(call celast.CallExpr) {
+	operands := call.Args()
+	switch call.FunctionName() {
+	case operators.Equals, operators.NotEquals:
+		l.checkPossibleValue(operands[0], operands[1])
+		l.checkPossibleValue(operands[1], operands[0])
+	case operators.In:
+		element, collection := operands[0], operands[1]
+		switch {
+		case collection.Kind() == celast.ListKind:
+			for _, literal := range collection.AsList().Elements() {
+				l.checkPossibleValue(element, literal)
+			}
+		case isCallOf(collection, "leaders"), collection.Kind() == celast.IdentKind &&
+			slices.Contains([]string{"nodes", "machines"}, collection.AsIdent()):
+			l.checkSpelling(element, "machine", l.scenarioNames.Machines)
+		}
+	}
+}
+
+// checkPossibleValue warns if literal is a string that the expression e can never have, or one that seems to be misspelled.
+func (l *linter) checkPossibleValue(e, literal celast.Expr) {
+	word, isString := stringLiteral(literal)
+	if !isString || word == "" {
+		return
+	}
+	if isCallOf(e, "holder") {
+		l.checkSpelling(literal, "machine", l.scenarioNames.Machines)
+	}
+	owner, field := l.selectedField(e)
+	if field == nil {
+		return
+	}
+	key := fieldKey{owner.goType, field.name}
+	switch key {
+	case keyOf[corev1.PodSpec]("nodeName"), keyOf[etcdView]("leader"):
+		l.checkSpelling(literal, "machine", l.scenarioNames.Machines)
+	case keyOf[machineView]("zone"):
+		l.checkSpelling(literal, "zone", l.scenarioNames.Zones)
+	case keyOf[corev1.PodCondition]("type"), keyOf[corev1.NodeCondition]("type"), keyOf[corev1.Event]("reason"):
+		if !strings.Contains(word, ".") && word[0] >= 'a' && word[0] <= 'z' { // Custom types have a domain, as in example.org/ready.
+			l.warn(literal, "%s is never %q: such values begin with a capital letter", field.name, word)
+		}
+	}
+	values := possibleValues(key)
+	switch {
+	case values == nil || slices.Contains(values, word):
+	case key == keyOf[corev1.PodStatus]("phase") && word == "Terminating":
+		l.warn(literal, `a pod's phase is never "Terminating", although kubectl shows that word; use pods.terminating()`)
+	default:
+		l.warn(literal, "%s is never %q%s; it is one of: %s", field.name, word, source.SuggestClosestWord(word, values), strings.Join(values, ", "))
+	}
+}
+
+// checkSpelling warns if e is a string literal that resembles one of the names without being one. Other strings are accepted, because
+// commands can create Nodes and etcd members with any name.
+func (l *linter) checkSpelling(e celast.Expr, what string, names []string) {
+	word, isString := stringLiteral(e)
+	if !isString || word == "" || slices.Contains(names, word) {
+		return
+	}
+	if hint := source.SuggestClosestWord(word, names); hint != "" {
+		l.warn(e, "no %s %q%s", what, word, hint)
+	}
+}
+
+// fieldKey identifies a field by its struct and its name in CEL.
+type fieldKey struct {
+	owner reflect.Type
+	name  string
+}
+
+func keyOf[Owner any](name string) fieldKey { return fieldKey{reflect.TypeFor[Owner](), name} }
+
+// possibleValues returns all values that a field can have besides "", or nil if they are not a fixed set (k8s.io/api core/v1, v1.36).
+func possibleValues(field fieldKey) []string {
+	switch field {
+	case keyOf[corev1.Node]("ready"), keyOf[corev1.NodeCondition]("status"), keyOf[corev1.PodCondition]("status"),
+		keyOf[metav1.Condition]("status"):
+		return []string{"True", "False", "Unknown"}
+	case keyOf[corev1.PodStatus]("phase"):
+		return []string{"Pending", "Running", "Succeeded", "Failed", "Unknown"}
+	case keyOf[corev1.NamespaceStatus]("phase"):
+		return []string{"Active", "Terminating"}
+	case keyOf[corev1.PersistentVolumeStatus]("phase"):
+		return []string{"Pending", "Available", "Bound", "Released", "Failed"}
+	case keyOf[corev1.PersistentVolumeClaimStatus]("phase"):
+		return []string{"Pending", "Bound", "Lost"}
+	case keyOf[corev1.Taint]("effect"), keyOf[corev1.Toleration]("effect"):
+		return []string{"NoSchedule", "PreferNoSchedule", "NoExecute"}
+	case keyOf[corev1.Event]("type"):
+		return []string{"Normal", "Warning"}
+	case keyOf[memberView]("role"):
+		return enumFieldValues["role"]
+	}
+	return nil
+}
