@@ -126,5 +126,5 @@ func FilePath(name string) string {
 	if path.IsAbs(name) {
 		return path.Clean(name)
 	}
-	return path.Join(shell.HomeDir, name)
+	return path.Join(shell.HomeDir, strings.TrimPrefix(name, "~/"))
 }

@@ -12,6 +12,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario/source"
+	"ksim/sim/api/quantity"
 	apivalidation "ksim/sim/api/validation"
 	"ksim/sim/cluster/spec"
 )
@@ -33,7 +34,7 @@ func (c *validator) listsMachines() bool { return c.NodeOf(&c.Cluster.Machines) 
 // checkMachines validates the machines of a cluster that is not copied from a dump, and stores them in the cluster spec.
 func (c *validator) checkMachines(in *ClusterSection, s *spec.ClusterSpec) {
 	c.checkZones(in)
-	c.checkZoneCapitalization(in)
+	c.checkZoneSpellings(in)
 	if in.Managed {
 		c.rejectClusterKeys(keysReplacedByProvider(), "the provider of a managed control plane decides that; leave it out, or leave out managed")
 		s.InstallMethod = spec.InstallSystemd
@@ -77,9 +78,9 @@ func (c *validator) checkZones(in *ClusterSection) {
 	}
 }
 
-// checkZoneCapitalization rejects zones whose names differ only in case. A machine may be in a zone that "zones" does not list, as a
-// witness is, so such a typo would add a zone and make the cluster look more resilient than it is.
-func (c *validator) checkZoneCapitalization(in *ClusterSection) {
+// checkZoneSpellings rejects zones whose names differ only in case or punctuation. A machine may be in a zone that "zones" does not list,
+// as a witness is, so such a typo would add a zone and make the cluster look more resilient than it is.
+func (c *validator) checkZoneSpellings(in *ClusterSection) {
 	var zones []*string
 	for i := range in.Zones {
 		zones = append(zones, &in.Zones[i])
@@ -94,12 +95,13 @@ func (c *validator) checkZoneCapitalization(in *ClusterSection) {
 			zones = append(zones, &in.LoadBalancer.Zones[i])
 		}
 	}
-	firstSpellings := map[string]string{} // by name in lower case
+	withoutPunctuation := strings.NewReplacer("-", "", "_", "", ".", "")
+	firstSpellings := map[string]string{} // by name in lower case, without punctuation
 	for _, zone := range zones {
-		key := strings.ToLower(*zone)
+		key := withoutPunctuation.Replace(strings.ToLower(*zone))
 		firstSpellings[key] = cmp.Or(firstSpellings[key], *zone)
 		if first := firstSpellings[key]; first != *zone {
-			c.errorf(zone, "zone %q differs from zone %q only in case; write %[2]s, or give it a name of its own", *zone, first)
+			c.errorf(zone, "zone %q differs from zone %q only in case or punctuation; write %[2]s, or give it a name of its own", *zone, first)
 		}
 	}
 }
@@ -187,6 +189,9 @@ func (c *validator) checkNodeSettings(in *NodeSettings) spec.NodeSettings {
 	if in.MaxPods != nil && *in.MaxPods < 1 {
 		c.errorf(in.MaxPods, "pods: %d, want 1 or more", *in.MaxPods)
 	}
+	if memory, err := quantity.Parse(string(in.Memory)); err == nil && memory.CmpInt64(1<<20) < 0 {
+		c.warn(&in.Memory, 0, "memory: %s is less than 1Mi, so no pod fits; want a unit, as in 32Gi or 512Mi", in.Memory)
+	}
 	node := spec.NodeSettings{CPU: string(in.CPU), Memory: string(in.Memory), MaxPods: ptr.Deref(in.MaxPods, 0)}
 	if len(in.Labels) > 0 {
 		node.Labels = map[string]string{}
@@ -273,6 +278,10 @@ func (c *validator) checkWorkers(in *ClusterSection) []spec.Machine {
 		all[i].Name = entry.Name
 		all[i].Zone = cmp.Or(entry.Zone, all[i].Zone)
 		all[i].Node = c.checkNodeSettings(&entry.NodeSettings)
+		if label, isSet := all[i].Node.Labels[corev1.LabelTopologyZone]; isSet && label != all[i].Zone {
+			c.warn(&entry.Labels, 0, "labels: %s only labels the Node, so a failure of zone %s spares %s; write  zone: %[2]s  instead",
+				corev1.LabelTopologyZone, label, entry.Name)
+		}
 	}
 	return all
 }

@@ -388,9 +388,11 @@ func (m *manifestChecker) checkTopologyHints() {
 	}
 }
 
-// checkBehaviorAnnotations validates the container.ksim.dev/NAME annotations of a pod or pod template.
+// checkBehaviorAnnotations validates the container.ksim.dev/NAME annotations of a pod or pod template, and warns about
+// annotations and labels that seem to be meant for ksim but have no effect.
 func (m *manifestChecker) checkBehaviorAnnotations() {
 	for _, path := range []string{"", "spec.template.", "spec.jobTemplate.spec.template."} {
+		m.checkLabelsMeantAsAnnotations(m.lookup(path + "metadata.labels"))
 		annotations := m.lookup(path + "metadata.annotations")
 		if annotations == nil {
 			continue
@@ -425,15 +427,33 @@ func (m *manifestChecker) checkBehaviorAnnotations() {
 // checkAnnotationPrefix warns about an annotation that seems to be meant for ksim, but has a prefix that ksim does not read. containers
 // holds the names of the containers of the annotated pod or template, if any.
 func (m *manifestChecker) checkAnnotationPrefix(key *source.Node, containers []string) {
-	prefix, name, hasPrefix := strings.Cut(key.Text, "/")
-	if !hasPrefix || !slices.Contains(strings.Split(strings.ToLower(prefix), "."), "ksim") {
+	if !IsAnnotationForKsim(key.Text) {
 		return
 	}
+	prefix, name, _ := strings.Cut(key.Text, "/")
 	switch {
 	case slices.Contains(containers, name):
 		m.warn(key.Text, key, "the annotation %s has no effect (did you mean %q?)", key.Text, containerd.AnnotationPrefix+name)
 	case prefix != "ksim.dev" && prefix != "dump.ksim.dev":
 		m.warn(key.Text, key, "the annotation %s has no effect; those of ksim begin with %s or ksim.dev/", key.Text, containerd.AnnotationPrefix)
+	}
+}
+
+// IsAnnotationForKsim reports whether the prefix of an annotation's key has the word ksim, even if ksim does not know that prefix.
+func IsAnnotationForKsim(key string) bool {
+	prefix, _, hasPrefix := strings.Cut(key, "/")
+	return hasPrefix && slices.Contains(strings.Split(strings.ToLower(prefix), "."), "ksim")
+}
+
+// checkLabelsMeantAsAnnotations warns about labels with the prefix of ksim's annotations. labels may be nil.
+func (m *manifestChecker) checkLabelsMeantAsAnnotations(labels *source.Node) {
+	if labels == nil {
+		return
+	}
+	for _, pair := range labels.MapEntries {
+		if strings.HasPrefix(pair.Key.Text, "ksim.dev/") {
+			m.warn("label "+pair.Key.Text, pair.Key, "the label %s has no effect; make it an annotation", pair.Key.Text)
+		}
 	}
 }
 

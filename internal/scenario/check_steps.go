@@ -70,6 +70,7 @@ func (c *validator) checkSteps() {
 		c.runEndTime = last + DefaultTimeAfterLastStep
 	}
 	c.checkProbesBeginBeforeEnd()
+	c.warnLateProbesOfDrill(last)
 	c.checkProbeRequestLimit(max(c.runEndTime, last))
 	for i := range c.Notes {
 		if n := &c.Notes[i]; c.runEndTime > 0 && n.At > c.runEndTime {

@@ -135,6 +135,20 @@ func (c *validator) checkProbesBeginBeforeEnd() {
 	}
 }
 
+// warnLateProbesOfDrill warns about a probe of a drill that begins after the setup, whose last step starts at lastStep or later. How long a
+// drill runs depends on the learner.
+func (c *validator) warnLateProbesOfDrill(lastStep time.Duration) {
+	if len(c.Grade) == 0 || c.IsHiddenFromLearner() {
+		return
+	}
+	for i := range c.Traffic {
+		if t := &c.Traffic[i]; t.StartAt > lastStep {
+			c.warn(&t.StartAt, 0, "begins: %s is after the drill's setup, so a quick learner may be graded on a probe that has sent nothing",
+				FormatDuration(t.StartAt))
+		}
+	}
+}
+
 // MaxProbeRequests limits the total number of probe requests in a run. A heuristic: simulating this many takes about half a
 // minute.
 const MaxProbeRequests = 1_000_000

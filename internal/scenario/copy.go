@@ -14,7 +14,6 @@ import (
 	"ksim/internal/scenario/manifest"
 	"ksim/internal/scenario/source"
 	"ksim/sim/api"
-	"ksim/sim/node/containerd"
 )
 
 // ClusterCopy describes a simulated copy of a user's cluster: its initial state, which comes from a dump or from generated ("made-up")
@@ -196,14 +195,24 @@ func (c *ClusterCopy) planManifests() error {
 			continue
 		}
 		applied = append(applied, result.Merged)
-		if strings.Contains(string(result.Manifest.JSON), containerd.AnnotationPrefix) {
-			checkManifestObject(result.Manifest, c.release, &problems, (*manifestChecker).checkBehaviorAnnotations)
+		if strings.Contains(string(result.Manifest.JSON), "ksim") {
+			checkManifestObject(result.Manifest, c.release, &problems, c.checkAnnotations)
 		}
 	}
 	if c.Dump != nil {
 		c.Dump = c.Dump.WithoutCaveatsAbout(applied)
 	}
 	return problems.Err()
+}
+
+// checkAnnotations validates the annotations for ksim in a manifest. Those without an effect become notices.
+func (c *ClusterCopy) checkAnnotations(m *manifestChecker) {
+	m.checkBehaviorAnnotations()
+	for _, warning := range m.warnings.warnings() {
+		if !slices.Contains(c.plan.NotModelled, warning.Message) {
+			c.plan.NotModelled = append(c.plan.NotModelled, warning.Message)
+		}
+	}
 }
 
 // explainRefusal adds a problem at the line of the field for which an API server would refuse an object.

@@ -98,13 +98,15 @@ func (c *validator) substituteParams(root *source.Node, seed *uint64) error {
 	var unresolved []paramReference
 	lax := &source.ParamResolver{Lookup: value, OnSizeLimitExceeded: tooLarge, OnUnknownName: func(n *source.Node, at int, name string) {
 		line, column := n.Position(at)
-		unresolved = append(unresolved, paramReference{name: name, line: line, column: column})
+		unresolved = append(unresolved, paramReference{name: name, text: n.Text, line: line, column: column})
 	}}
 	given := func(key, node *source.Node) {
+		unresolvedBefore := len(unresolved)
 		node.Substitute(lax) // a parameter may refer to parameters defined above it
 		v := source.ParamValueFromYAML(node)
 		if i := slices.IndexFunc(c.overrides, func(p Param) bool { return p.Name == key.Text }); i >= 0 {
 			v = source.ParseParamValue(c.overrides[i].Value, node)
+			unresolved = unresolved[:unresolvedBefore] // The file's value is not used.
 		}
 		if !slices.Contains(names, key.Text) {
 			names = append(names, key.Text)
@@ -246,6 +248,7 @@ func (c *validator) warnUnusedParams(root *source.Node, used map[string]bool) {
 // paramReference is a ${name} and its position in the file.
 type paramReference struct {
 	name         string
+	text         string // the script or other text that contains the reference
 	line, column int
 }
 
@@ -255,36 +258,36 @@ func (c *validator) warnMistypedParams(unresolved []paramReference, params []str
 	if c.IsHiddenFromLearner() || c.sourceFile.Copy != nil { // The user did not write this file.
 		return
 	}
-	checked := map[string]bool{}
+	reported := map[string]bool{}
 	for _, reference := range unresolved {
 		name := reference.name
-		if checked[name] {
-			continue
-		}
-		checked[name] = true
+		similar := slices.IndexFunc(params, func(param string) bool { return source.IsLikelyTypo(name, param) })
 		var message string
-		switch similar := source.ClosestWord(name, params); {
+		switch {
+		case reported[name]:
+			continue
 		case slices.Contains(params, name):
-			message = fmt.Sprintf("${%s} is not replaced: a parameter can refer only to those above it", name)
-		case similar == "" || mayBeVariable(name, similar, c.sourceFile.Data):
+			message = fmt.Sprintf("${%s} is not replaced: a parameter can refer only to earlier ones, and vary counts as later than params", name)
+		case similar < 0 || reference.mayBeShellVariable(c.sourceFile.Data):
 			continue
 		default:
-			message = fmt.Sprintf("${%s} is not replaced: there is no such parameter (did you mean %q?)", name, similar)
+			message = fmt.Sprintf("${%s} is not replaced: there is no such parameter (did you mean %q?)", name, params[similar])
 		}
+		reported[name] = true
 		c.Warnings = append(c.Warnings, c.Problems.New(reference.line, reference.column, message))
 	}
 }
 
-// mayBeVariable reports whether ${name} in a file is more likely meant for a shell or another program than as the similar parameter. It is
-// if it is a shell expansion such as ${1} or ${x:-0}, if it is in capitals like an environment variable, or if a script in the file sets it.
-func mayBeVariable(name, similar string, file []byte) bool {
-	if !paramNamePattern.MatchString(name) || name == strings.ToUpper(name) && !strings.EqualFold(name, similar) {
+// mayBeShellVariable reports whether the reference seems to be meant for a shell. It does if it is an expansion such as ${1} or ${x:-0}, if
+// it is in capitals like an environment variable, if the file assigns to it, or if its own script sets it with a command such as read.
+func (r paramReference) mayBeShellVariable(file []byte) bool {
+	if !paramNamePattern.MatchString(r.name) || r.name == strings.ToUpper(r.name) {
 		return true
 	}
-	assignment := `\b` + name + `\+?=`
-	loopOrInput := `\b(for|read|mapfile|readarray)( +[-\w]+)* +` + name + `\b`
-	containerVariable := `name: *"?` + name + `\b`
-	return regexp.MustCompile(assignment + "|" + loopOrInput + "|" + containerVariable).Match(file)
+	assignment := regexp.MustCompile(`\b` + r.name + `[+:]?=`)
+	const startOfCommand = `(?m)(^|[;|&({]|\b(while|until|if|then|do) |\bIFS=\S* )\s*`
+	command := regexp.MustCompile(startOfCommand + `(for|printf -v|(read|mapfile|readarray|getopts)\b[^;\n]*) ` + r.name + `\b`)
+	return assignment.Match(file) || command.MatchString(r.text)
 }
 
 // warnParamsInOtherFile warns if the text of a file that the scenario refers to mentions a parameter, because parameters are

@@ -183,7 +183,7 @@ func TestTopologyAndScenarioEachKeepTheirFlagsAndNetworkSettings(t *testing.T) {
 }
 
 func TestAnotherTopologyKeepsTheLinksBetweenTheRemainingZones(t *testing.T) {
-	const cluster = "{zones: [a, b, x], network: {links: [{between: [a, x], latency: 5ms}, {between: [a, b], latency: 80ms}]}}"
+	const cluster = "{workers: 2, zones: [a, b, x], network: {links: [{between: [a, x], latency: 5ms}, {between: [a, b], latency: 80ms}]}}"
 	const listed = "{machines: [{name: one, zone: a, roles: [control-plane, etcd]}, {name: two, zone: b, roles: [worker]}]}"
 	for _, topology := range []string{"two-locations", listed} {
 		s, err := parseCluster(cluster, Param{"topology", topology})

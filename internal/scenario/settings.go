@@ -58,7 +58,7 @@ func (e *clusterEditor) apply(params []string) error {
 	var fields, wholeFields, partsOfFields, named []Param
 	e.userOverridesByPath = map[string]Param{}
 	for _, s := range e.overrides {
-		if err := e.checkDottedName(s); err != nil {
+		if err := e.checkDottedName(s, params); err != nil {
 			return err
 		}
 		switch {
@@ -106,28 +106,36 @@ func (e *clusterEditor) apply(params []string) error {
 	return e.overrideConflictErr
 }
 
-// checkDottedName returns an error, with the right spelling, if the name of an override has the form A.B and A has no parts that can be set.
-func (e *clusterEditor) checkDottedName(s Param) error {
+// checkDottedName returns an error, with the right spelling, if the name of an override has the form A.B and A has no parts that can be
+// set. params lists the scenario's parameter names.
+func (e *clusterEditor) checkDottedName(s Param, params []string) error {
 	first, rest, isDotted := strings.Cut(s.Name, ".")
-	if !isDotted {
-		return nil
-	}
-	flag := strings.TrimPrefix(rest, "--")
-	namesComponent := slices.Contains(ComponentsWithSettableFlags(), first)
-	if namesComponent && isClusterField(first) { // etcd is both
-		namesComponent = slices.Contains(componentsWithFlag(flag, e.release()), first)
-	}
 	switch {
+	case !isDotted:
 	case first == "topology":
 		return fmt.Errorf("--set: %s: a topology has no settings of its own; give %s instead", s.Name, rest)
 	case first == "cluster" && isClusterField(rest):
 		return fmt.Errorf("--set %s: leave out \"cluster.\", as in --set %s=%s", s.Name, rest, s.Value)
-	case namesComponent:
-		return fmt.Errorf("--set %s: the flags of a component are under flags, as in --set flags.%s.%s=%s", s.Name, first, flag, s.Value)
+	case slices.Contains(ComponentsWithSettableFlags(), first):
+		return e.flagOfComponentError(s, params)
 	case isClusterField(first) && !clusterFieldHasParts(first):
 		return fmt.Errorf("--set %s: %s can only be set as a whole, as in --set %[2]s=VALUE; see ksim help scenario", s.Name, first)
 	}
 	return nil
+}
+
+// flagOfComponentError returns the error for an override of the form COMPONENT.FLAG, such as kubelet.max-pods. It recommends the flag's
+// name alone where that is unambiguous, because only then are related timeouts adjusted.
+func (e *clusterEditor) flagOfComponentError(s Param, params []string) error {
+	component, flag, _ := strings.Cut(s.Name, ".")
+	flag = strings.TrimPrefix(flag, "--")
+	switch components := componentsWithFlag(flag, e.release()); {
+	case !slices.Contains(components, component):
+		return fmt.Errorf("--set %s: %s has no flag %q%s; see ksim help settings", s.Name, component, flag, e.suggestName(flag, params))
+	case len(components) == 1:
+		return fmt.Errorf("--set %s: leave out the component, as in --set %s=%s", s.Name, flag, s.Value)
+	}
+	return fmt.Errorf("--set %s: the flags of a component are under flags, as in --set flags.%s.%s=%s", s.Name, component, flag, s.Value)
 }
 
 // get returns the YAML node at a path in the cluster section, or nil.
@@ -471,6 +479,8 @@ func durationToMilliseconds(value string) string {
 // replaceFields writes overrides of whole cluster fields into the YAML tree, and then expands its topology.
 func (e *clusterEditor) replaceFields(fields []Param) {
 	var linksOfFile *source.Node
+	hasDefaultWorkers := e.get("workers") == nil && e.get("machines") == nil &&
+		(e.get("topology") == nil || resolveTopology(e.get("topology")) == nil)
 	if i := slices.IndexFunc(fields, func(f Param) bool { return f.Name == "topology" }); i >= 0 {
 		replaceTopology(e.root, fields[i].Value)
 		linksOfFile = e.get("network", "links")
@@ -479,6 +489,10 @@ func (e *clusterEditor) replaceFields(fields []Param) {
 		setClusterField(e.root, f)
 	}
 	expandTopology(e.root)
+	count, err := strconv.Atoi(e.scalarAtPath("workers"))
+	if err == nil && count != defaultWorkers && hasDefaultWorkers && !e.isOverridden("workers") && !e.sourceFile.Builtin {
+		e.noteAdjustment("The file does not set workers, so the cluster has the topology's %d instead of %d.", count, defaultWorkers)
+	}
 	e.linksPredateTopology = linksOfFile != nil && linksOfFile == e.get("network", "links") && !e.isOverridden("network.links")
 }
 

@@ -24,7 +24,7 @@ func warningsOfSections(t *testing.T, sections string) string {
 	return text
 }
 
-func TestZonesThatDifferOnlyInCaseAreRefused(t *testing.T) {
+func TestZonesThatDifferOnlyInCaseOrPunctuationAreRefused(t *testing.T) {
 	for _, cluster := range []string{
 		"{zones: [a, A]}",
 		"{zones: [a, b], controlPlanes: [{name: m1}, {name: m2}, {name: m3, zone: A}]}",
@@ -35,6 +35,8 @@ func TestZonesThatDifferOnlyInCaseAreRefused(t *testing.T) {
 		_, err := parseSections("cluster: " + cluster)
 		assert.ErrorContains(t, err, `zone "A" differs from zone "a" only in case`, cluster)
 	}
+	_, err := parseSections("cluster: {zones: [eu-1a, eu-1b], controlPlanes: 3, loadBalancer: {zones: [eu1a]}}")
+	assert.ErrorContains(t, err, `zone "eu1a" differs from zone "eu-1a"`)
 	assert.Empty(t, warningsOfSections(t, "cluster: {zones: [a, b], controlPlanes: [{name: m1}, {name: m2}, {name: m3, zone: witness}]}"))
 }
 
@@ -44,15 +46,18 @@ func TestMistypedParameterInAScriptGivesAWarning(t *testing.T) {
 	}
 	assert.Equal(t, "x.yaml:7:21: ${ndoe} is not replaced: there is no such parameter (did you mean \"node\"?)\n",
 		warningsOfScript("fault heal ${ndoe} ${ndoe}"))
-	assert.Contains(t, warningsOfScript("echo ${NODE}"), "${NODE} is not replaced")
-	for _, script := range []string{"echo ${HOME}", "echo ${unrelated}", "echo ${nod:-}", "nodes=2; echo ${nodes}",
+	for _, script := range []string{"echo ${Node}", "echo Wait for all nodes; fault heal ${nodes}", "echo ${nodes} # for nodes"} {
+		assert.Contains(t, warningsOfScript(script), "is not replaced", script)
+	}
+	for _, script := range []string{"echo ${NODE}", "echo ${pod}", "echo ${nod:-}", "nodes=2; echo ${nodes}", "echo ${code:=0} ${code}",
+		"printf -v code 1; echo ${code}", "read -r -d '' mode; echo ${mode}",
 		"for nod in a b; do echo ${nod}; done", "echo a b | while read -r x nod; do echo ${nod}; done"} {
 		assert.Empty(t, warningsOfScript(script), script)
 	}
 }
 
 func TestParameterThatRefersToALaterOneGivesAWarning(t *testing.T) {
-	assert.Equal(t, "x.yaml:3:18: ${second} is not replaced: a parameter can refer only to those above it\n",
+	assert.Equal(t, "x.yaml:3:18: ${second} is not replaced: a parameter can refer only to earlier ones, and vary counts as later than params\n",
 		warningsOfSections(t, "params: {first: '${second}', second: worker-1}\nsteps: [{at: 1s, run: 'echo ${first} ${second}'}]"))
 }
 
@@ -68,4 +73,41 @@ func TestAnnotationWithAMistypedPrefixGivesAWarning(t *testing.T) {
 	for _, key := range []string{"container.ksim.dev/web", "ksim.dev/needs", "maksim.example.org/web"} {
 		assert.Empty(t, warningsOfAnnotation(key), key)
 	}
+}
+
+func TestSettingsThatAreEasyToMisreadGiveAWarning(t *testing.T) {
+	const drill = "task: Wait.\nsteps: [{at: 1m, run: 'true'}]\ngrade: [{name: g, points: 1, always: 'traffic.w.failed == 0'}]\n"
+	const zoneLabel = "labels: {topology.kubernetes.io/zone: b}"
+	const pod = "manifests: ['{apiVersion: v1, kind: Pod, metadata: {name: p, labels: {ksim.dev/quorum: none}}, " +
+		"spec: {containers: [{name: c, image: nginx}]}}']"
+	for sections, want := range map[string]string{ // any order: each test case is independent
+		"cluster: {zones: [a, b], workers: [{name: w, " + zoneLabel + "}]}":                "a failure of zone b spares w",
+		"cluster: {workers: [{name: w, zone: b, " + zoneLabel + "}]}":                      "",
+		"cluster: {workers: [{name: w, memory: 32}]}":                                      "memory: 32 is less than 1Mi",
+		"cluster: {workers: [{name: w, memory: 32Mi}]}":                                    "",
+		drill + "traffic: [{name: w, api: write, begins: 10m}]":                            "graded on a probe that has sent nothing",
+		drill + "traffic: [{name: w, api: write, begins: 1m}]":                             "",
+		"expect: [{name: e, never: 'deployments.exists(d, d.status.readyReplicas == 0)'}]": "x.yaml:3:58: readyReplicas is absent",
+		pod: "the label ksim.dev/quorum has no effect",
+	} {
+		if got := warningsOfSections(t, sections); want == "" {
+			assert.Empty(t, got, sections)
+		} else {
+			assert.Contains(t, got, want, sections)
+		}
+	}
+}
+
+func TestTildeInAFileNameIsTheHomeDirectory(t *testing.T) {
+	assert.Equal(t, "/root/x.txt", FilePath("~/x.txt"))
+}
+
+func TestTopologyThatChangesTheDefaultWorkersSaysSo(t *testing.T) {
+	remarksOf := func(sections string) []string {
+		s, err := Parse(Source{Name: "x.yaml", Data: []byte("ksim: 1\nname: x\n" + sections)}, Param{"topology", "stacked-3"})
+		require.NoError(t, err)
+		return s.Remarks
+	}
+	assert.Equal(t, []string{"The file does not set workers, so the cluster has the topology's 3 instead of 2."}, remarksOf(""))
+	assert.Empty(t, remarksOf("cluster: {workers: 2}"))
 }

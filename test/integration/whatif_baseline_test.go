@@ -236,7 +236,7 @@ func TestBadAnnotationIsAnErrorWithItsPlace(t *testing.T) {
 	for _, test := range []struct{ annotation, want string }{
 		{"ksim.dev/quorum: most", `cluster.yaml: deployment/default/web: annotation ksim.dev/quorum: "most": want a number of pods, majority or none`},
 		{"ksim.dev/qourum: majority", `did you mean "ksim.dev/quorum"?`},
-		{"ksim.io/quorum: majority", `did you mean "ksim.dev/quorum"?`},
+		{"ksim/quorum: majority", `did you mean "ksim.dev/quorum"?`},
 		{"ksim.dev/needs: wbe", `no workload or Service "wbe" (did you mean "web"?)`},
 		{"container.ksim.dev/c: needs=db:5432", "no Service has the address db:5432"},
 	} {

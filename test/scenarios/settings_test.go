@@ -126,10 +126,12 @@ func TestInvalidSettingsAreRejectedWithAReason(t *testing.T) {
 		"leaseDurationSeconds=5 renewDeadline=10s": "leaseDuration must be greater than renewDeadline",
 		"heartbeat-interval=10001":                 "want at most 10000 ms",
 		"election-timeout=4":                       "want at least 5 ms",
-		"etcd.heartbeat-interval=500":              "as in --set flags.etcd.heartbeat-interval=500",
-		"kubelet.--max-pods=20":                    "as in --set flags.kubelet.max-pods=20",
+		"etcd.heartbeat-interval=500":              "as in --set heartbeat-interval=500",
+		"kubelet.--max-pods=20":                    "as in --set max-pods=20",
 		"cluster.workers=5":                        "as in --set workers=5",
-		"etcd.count=5":                             "etcd can only be set as a whole",
+		"kube-scheduler.kube-api-qps=5":            "as in --set flags.kube-scheduler.kube-api-qps=5",
+		"etcd.hearbeat-interval=500":               `(did you mean "heartbeat-interval"?)`,
+		"workers.count=5":                          "workers can only be set as a whole",
 		"zones.0=a":                                "zones can only be set as a whole",
 	} {
 		_, err := parseWithSettings("{}", set)

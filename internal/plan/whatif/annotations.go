@@ -4,15 +4,18 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/utils/ptr"
 
+	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/internal/scenario/source"
 	"ksim/sim/api"
+	"ksim/sim/node/containerd"
 )
 
 // The annotations with which users describe a workload. They may be on its controller, its pods or its custom resource.
@@ -74,10 +77,12 @@ func (v *inventory) checkAnnotationKeys(c *workloadCandidate) error {
 	known := []string{quorumAnnotation, needsAnnotation}
 	for _, obj := range v.annotatedObjects(c) {
 		for _, key := range slices.Sorted(maps.Keys(obj.annotations)) {
-			if !strings.Contains(strings.ToLower(key), "ksim") || slices.Contains(known, key) {
+			if !scenario.IsAnnotationForKsim(key) || slices.Contains(known, key) || strings.HasPrefix(key, containerd.AnnotationPrefix) {
 				continue
 			}
-			if hint := source.SuggestClosestWord(key, known); hint != "" {
+			withRightPrefix := annotationPrefix + path.Base(key)
+			if meant := source.ClosestWord(withRightPrefix, known); meant != "" && (key == withRightPrefix || meant == withRightPrefix) {
+				hint := fmt.Sprintf(" (did you mean %q?)", meant)
 				return v.annotationError(annotation{obj.name, key, obj.annotations[key]}, "unknown annotation"+hint)
 			}
 		}

@@ -156,6 +156,21 @@ func ClosestWord(got string, allowed []string) string {
 	return best
 }
 
+// IsLikelyTypo reports whether got differs from word only in case, in one character, or by two swapped characters. It is stricter than
+// ClosestWord, for places where got may well be right.
+func IsLikelyTypo(got, word string) bool {
+	got, word = strings.ToLower(got), strings.ToLower(word)
+	switch editDistance(got, word, 3) {
+	case 0:
+		return true
+	case 1:
+		return len(got) > 1 // All single letters differ in one character.
+	case 2:
+		return slices.Equal(slices.Sorted(slices.Values([]byte(got))), slices.Sorted(slices.Values([]byte(word))))
+	}
+	return false
+}
+
 // SortWordsBySimilarity orders the allowed words for an error message about got. Similar words come first, the rest keep their order,
 // and a long list is truncated.
 func SortWordsBySimilarity(got string, words []string) []string {

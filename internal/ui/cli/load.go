@@ -455,7 +455,7 @@ func (in *ScenarioInput) ReplaceTime(s *Streams, flag string, at *time.Duration)
 func (in *ScenarioInput) WarnIfEndedBefore(s *Streams, at time.Duration, runs ...*story.RunRecord) {
 	for _, run := range runs {
 		if run.Duration > 0 && run.Duration < at && run.Interruption == "" {
-			s.PrintNote("warning: %s ends at %s, so this shows nothing of what happens between then and %s; add --set duration=%s",
+			s.PrintNote("warning: %s ends at %s, before %s; to see that time, make the scenario longer, as with --set duration=%s",
 				in.Name, story.FormatClock(run.Duration), story.FormatClock(at), scenario.FormatDuration(at))
 			return
 		}

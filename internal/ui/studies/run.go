@@ -158,7 +158,9 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 			groups = append(groups, placeholderRuns(&in, "because its cluster did not come up"))
 			continue
 		}
-		in.WarnIfEndedBefore(s, in.ParsedArg.StartAt, group...)
+		if in.ParsedArg.HasTime { // --until is only an upper limit.
+			in.WarnIfEndedBefore(s, in.ParsedArg.StartAt, group...)
+		}
 		if len(group) == o.Runs && work.StopReason() == nil {
 			failed = errors.Join(failed, compareWithBaseline(source, in, group))
 		}

@@ -99,6 +99,7 @@ func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 	if err := o.checkRequirementsCanFail(required, b, selection.cases); err != nil {
 		return err
 	}
+	warnAboutIgnoredNames(s, required, b)
 	events, skipped, err := o.withoutHarmlessCases(selection.cases, weakNodes)
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"ksim/internal/report/printable"
 	"ksim/internal/scenario/condition"
 	"ksim/internal/scenario/source"
+	"ksim/internal/ui/cli"
 )
 
 // disruptionRequirement is a condition from --require that the result of every simulated loss or drain has to meet.
@@ -53,6 +54,17 @@ func (o *WhatifOptions) checkRequirementsCanFail(required []*disruptionRequireme
 		}
 	}
 	return errors.Join(wrong...)
+}
+
+// warnAboutIgnoredNames warns if a requirement names a workload that --ignore hides from it.
+func warnAboutIgnoredNames(s *cli.Streams, required []*disruptionRequirement, b *whatif.Baseline) {
+	for _, r := range required {
+		for _, test := range r.StringComparisons {
+			if test.Field == "whatif.DegradedWorkload.name" && test.Function == "" && slices.Contains(b.Ignored, test.Literal) {
+				s.PrintNote("warning: --require %s does not test %s, because --ignore hides it", printable.ShellQuote(r.String()), test.Literal)
+			}
+		}
+	}
 }
 
 // findMissingCases returns a message if a requirement, or a conjunct of it, holds trivially because none of the simulated cases can affect
