@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
@@ -51,6 +52,22 @@ func (c *validator) checkMachines(in *ClusterSection, s *spec.ClusterSpec) {
 	}
 	groups = append(groups, c.checkWorkers(in))
 	s.Servers = append(s.Servers, c.mergeMachineGroups(in, groups)...)
+	c.warnAboutZoneLabels(in.Workers.List, s.Servers)
+}
+
+// warnAboutZoneLabels warns about each worker whose zone label differs from the zone of its machine.
+func (c *validator) warnAboutZoneLabels(workers []Worker, machines []spec.Machine) {
+	zones := map[string]string{} // by machine
+	for _, m := range machines {
+		zones[m.Name] = m.Zone
+	}
+	for i := range workers {
+		entry := &workers[i]
+		if label, isSet := entry.Labels[corev1.LabelTopologyZone]; isSet && string(label) != zones[entry.Name] {
+			c.warn(&entry.Labels, 0, "labels: %s only labels the Node, so a failure of zone %s spares %s; write  zone: %[2]s  instead",
+				corev1.LabelTopologyZone, label, entry.Name)
+		}
+	}
 }
 
 // rejectClusterKeys reports an error for each of the given keys that the cluster section sets. Keys that come from a named topology share
@@ -95,15 +112,26 @@ func (c *validator) checkZoneSpellings(in *ClusterSection) {
 			zones = append(zones, &in.LoadBalancer.Zones[i])
 		}
 	}
-	withoutPunctuation := strings.NewReplacer("-", "", "_", "", ".", "")
-	firstSpellings := map[string]string{} // by name in lower case, without punctuation
+	firstSpellings := map[string]string{} // by normalized name
 	for _, zone := range zones {
-		key := withoutPunctuation.Replace(strings.ToLower(*zone))
+		key := normalizeZoneName(*zone)
 		firstSpellings[key] = cmp.Or(firstSpellings[key], *zone)
 		if first := firstSpellings[key]; first != *zone {
 			c.errorf(zone, "zone %q differs from zone %q only in case or punctuation; write %[2]s, or give it a name of its own", *zone, first)
 		}
 	}
+}
+
+// normalizeZoneName returns a name in lower case and without punctuation, except between digits, where it tells 1-11 from 11-1.
+func normalizeZoneName(name string) string {
+	var normalized strings.Builder
+	isDigitAt := func(i int) bool { return i >= 0 && i < len(name) && unicode.IsDigit(rune(name[i])) }
+	for i, r := range name {
+		if !unicode.IsPunct(r) || isDigitAt(i-1) && isDigitAt(i+1) {
+			normalized.WriteRune(unicode.ToLower(r))
+		}
+	}
+	return normalized.String()
 }
 
 // checkMachineList validates the list "machines" and appends its machines to the cluster spec.
@@ -278,10 +306,6 @@ func (c *validator) checkWorkers(in *ClusterSection) []spec.Machine {
 		all[i].Name = entry.Name
 		all[i].Zone = cmp.Or(entry.Zone, all[i].Zone)
 		all[i].Node = c.checkNodeSettings(&entry.NodeSettings)
-		if label, isSet := all[i].Node.Labels[corev1.LabelTopologyZone]; isSet && label != all[i].Zone {
-			c.warn(&entry.Labels, 0, "labels: %s only labels the Node, so a failure of zone %s spares %s; write  zone: %[2]s  instead",
-				corev1.LabelTopologyZone, label, entry.Name)
-		}
 	}
 	return all
 }

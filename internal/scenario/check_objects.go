@@ -445,13 +445,13 @@ func IsAnnotationForKsim(key string) bool {
 	return hasPrefix && slices.Contains(strings.Split(strings.ToLower(prefix), "."), "ksim")
 }
 
-// checkLabelsMeantAsAnnotations warns about labels with the prefix of ksim's annotations. labels may be nil.
+// checkLabelsMeantAsAnnotations warns about labels that have the key of an annotation for whatif. labels may be nil.
 func (m *manifestChecker) checkLabelsMeantAsAnnotations(labels *source.Node) {
 	if labels == nil {
 		return
 	}
 	for _, pair := range labels.MapEntries {
-		if strings.HasPrefix(pair.Key.Text, "ksim.dev/") {
+		if pair.Key.Text == "ksim.dev/quorum" || pair.Key.Text == "ksim.dev/needs" {
 			m.warn("label "+pair.Key.Text, pair.Key, "the label %s has no effect; make it an annotation", pair.Key.Text)
 		}
 	}

@@ -135,10 +135,10 @@ func (c *validator) checkProbesBeginBeforeEnd() {
 	}
 }
 
-// warnLateProbesOfDrill warns about a probe of a drill that begins after the setup, whose last step starts at lastStep or later. How long a
-// drill runs depends on the learner.
+// warnLateProbesOfDrill warns about a probe of a drill that begins after the setup, whose last step starts at lastStep. How long a drill runs
+// depends on the learner. If a step waits for a condition, the end of the setup is not known, and nothing is checked.
 func (c *validator) warnLateProbesOfDrill(lastStep time.Duration) {
-	if len(c.Grade) == 0 || c.IsHiddenFromLearner() {
+	if len(c.Grade) == 0 || !c.allStepsHaveFixedStart() {
 		return
 	}
 	for i := range c.Traffic {

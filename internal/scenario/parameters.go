@@ -279,15 +279,17 @@ func (c *validator) warnMistypedParams(unresolved []paramReference, params []str
 }
 
 // mayBeShellVariable reports whether the reference seems to be meant for a shell. It does if it is an expansion such as ${1} or ${x:-0}, if
-// it is in capitals like an environment variable, if the file assigns to it, or if its own script sets it with a command such as read.
+// it is in capitals like an environment variable, if the file assigns to it, or if its own text sets it, with a command such as read
+// or as a container's variable.
 func (r paramReference) mayBeShellVariable(file []byte) bool {
 	if !paramNamePattern.MatchString(r.name) || r.name == strings.ToUpper(r.name) {
 		return true
 	}
 	assignment := regexp.MustCompile(`\b` + r.name + `[+:]?=`)
-	const startOfCommand = `(?m)(^|[;|&({]|\b(while|until|if|then|do) |\bIFS=\S* )\s*`
+	const startOfCommand = `(?m)(^|[;|&({'"]|\b(while|until|if|then|do) |\bIFS=\S* )\s*`
 	command := regexp.MustCompile(startOfCommand + `(for|printf -v|(read|mapfile|readarray|getopts)\b[^;\n]*) ` + r.name + `\b`)
-	return assignment.Match(file) || command.MatchString(r.text)
+	containerVariable := regexp.MustCompile(`\bname: *"?` + r.name + `\b`)
+	return assignment.Match(file) || command.MatchString(r.text) || containerVariable.MatchString(r.text)
 }
 
 // warnParamsInOtherFile warns if the text of a file that the scenario refers to mentions a parameter, because parameters are

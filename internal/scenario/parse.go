@@ -238,6 +238,9 @@ func (c *validator) check() {
 	c.checkStage()
 	c.checkDrill()
 	c.checkCauses()
+	if c.IsHiddenFromLearner() { // A warning might quote a hidden step, and the learner cannot change the file anyway.
+		c.Warnings = nil
+	}
 }
 
 // IsHiddenFromLearner reports whether the scenario is a learner's copy of a drill, whose contents must not be revealed.

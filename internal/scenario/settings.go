@@ -58,7 +58,7 @@ func (e *clusterEditor) apply(params []string) error {
 	var fields, wholeFields, partsOfFields, named []Param
 	e.userOverridesByPath = map[string]Param{}
 	for _, s := range e.overrides {
-		if err := e.checkDottedName(s, params); err != nil {
+		if err := e.checkDottedName(s); err != nil {
 			return err
 		}
 		switch {
@@ -106,9 +106,8 @@ func (e *clusterEditor) apply(params []string) error {
 	return e.overrideConflictErr
 }
 
-// checkDottedName returns an error, with the right spelling, if the name of an override has the form A.B and A has no parts that can be
-// set. params lists the scenario's parameter names.
-func (e *clusterEditor) checkDottedName(s Param, params []string) error {
+// checkDottedName returns an error, with the right spelling, if the name of an override has the form A.B and A has no parts that can be set.
+func (e *clusterEditor) checkDottedName(s Param) error {
 	first, rest, isDotted := strings.Cut(s.Name, ".")
 	switch {
 	case !isDotted:
@@ -117,7 +116,7 @@ func (e *clusterEditor) checkDottedName(s Param, params []string) error {
 	case first == "cluster" && isClusterField(rest):
 		return fmt.Errorf("--set %s: leave out \"cluster.\", as in --set %s=%s", s.Name, rest, s.Value)
 	case slices.Contains(ComponentsWithSettableFlags(), first):
-		return e.flagOfComponentError(s, params)
+		return e.flagOfComponentError(s)
 	case isClusterField(first) && !clusterFieldHasParts(first):
 		return fmt.Errorf("--set %s: %s can only be set as a whole, as in --set %[2]s=VALUE; see ksim help scenario", s.Name, first)
 	}
@@ -126,13 +125,17 @@ func (e *clusterEditor) checkDottedName(s Param, params []string) error {
 
 // flagOfComponentError returns the error for an override of the form COMPONENT.FLAG, such as kubelet.max-pods. It recommends the flag's
 // name alone where that is unambiguous, because only then are related timeouts adjusted.
-func (e *clusterEditor) flagOfComponentError(s Param, params []string) error {
+func (e *clusterEditor) flagOfComponentError(s Param) error {
 	component, flag, _ := strings.Cut(s.Name, ".")
 	flag = strings.TrimPrefix(flag, "--")
-	switch components := componentsWithFlag(flag, e.release()); {
-	case !slices.Contains(components, component):
-		return fmt.Errorf("--set %s: %s has no flag %q%s; see ksim help settings", s.Name, component, flag, e.suggestName(flag, params))
-	case len(components) == 1:
+	flags := slices.Concat(componentFlagNames(component, e.release()))
+	switch {
+	case !slices.Contains(flags, flag) && isClusterField(component):
+		return fmt.Errorf("--set %s: %s has no flag %q%s; for the number of its machines, use --set %[2]s=NUMBER", s.Name, component, flag,
+			source.SuggestClosestWord(flag, flags))
+	case !slices.Contains(flags, flag):
+		return fmt.Errorf("--set %s: %s has no flag %q%s; see ksim help settings", s.Name, component, flag, source.SuggestClosestWord(flag, flags))
+	case slices.Equal(componentsWithFlag(flag, e.release()), []string{component}):
 		return fmt.Errorf("--set %s: leave out the component, as in --set %s=%s", s.Name, flag, s.Value)
 	}
 	return fmt.Errorf("--set %s: the flags of a component are under flags, as in --set flags.%s.%s=%s", s.Name, component, flag, s.Value)

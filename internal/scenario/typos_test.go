@@ -37,6 +37,7 @@ func TestZonesThatDifferOnlyInCaseOrPunctuationAreRefused(t *testing.T) {
 	}
 	_, err := parseSections("cluster: {zones: [eu-1a, eu-1b], controlPlanes: 3, loadBalancer: {zones: [eu1a]}}")
 	assert.ErrorContains(t, err, `zone "eu1a" differs from zone "eu-1a"`)
+	assert.Empty(t, warningsOfSections(t, "cluster: {zones: [dc1-11, dc11-1]}"))
 	assert.Empty(t, warningsOfSections(t, "cluster: {zones: [a, b], controlPlanes: [{name: m1}, {name: m2}, {name: m3, zone: witness}]}"))
 }
 
@@ -50,7 +51,7 @@ func TestMistypedParameterInAScriptGivesAWarning(t *testing.T) {
 		assert.Contains(t, warningsOfScript(script), "is not replaced", script)
 	}
 	for _, script := range []string{"echo ${NODE}", "echo ${pod}", "echo ${nod:-}", "nodes=2; echo ${nodes}", "echo ${code:=0} ${code}",
-		"printf -v code 1; echo ${code}", "read -r -d '' mode; echo ${mode}",
+		"sh -c 'for nodes in a b; do echo ${nodes}; done'", "printf -v code 1; echo ${code}", "read -r -d '' mode; echo ${mode}",
 		"for nod in a b; do echo ${nod}; done", "echo a b | while read -r x nod; do echo ${nod}; done"} {
 		assert.Empty(t, warningsOfScript(script), script)
 	}
@@ -81,13 +82,14 @@ func TestSettingsThatAreEasyToMisreadGiveAWarning(t *testing.T) {
 	const pod = "manifests: ['{apiVersion: v1, kind: Pod, metadata: {name: p, labels: {ksim.dev/quorum: none}}, " +
 		"spec: {containers: [{name: c, image: nginx}]}}']"
 	for sections, want := range map[string]string{ // any order: each test case is independent
-		"cluster: {zones: [a, b], workers: [{name: w, " + zoneLabel + "}]}":                "a failure of zone b spares w",
-		"cluster: {workers: [{name: w, zone: b, " + zoneLabel + "}]}":                      "",
-		"cluster: {workers: [{name: w, memory: 32}]}":                                      "memory: 32 is less than 1Mi",
-		"cluster: {workers: [{name: w, memory: 32Mi}]}":                                    "",
-		drill + "traffic: [{name: w, api: write, begins: 10m}]":                            "graded on a probe that has sent nothing",
-		drill + "traffic: [{name: w, api: write, begins: 1m}]":                             "",
-		"expect: [{name: e, never: 'deployments.exists(d, d.status.readyReplicas == 0)'}]": "x.yaml:3:58: readyReplicas is absent",
+		"cluster: {zones: [a, b], workers: [{name: w, " + zoneLabel + "}]}":                                      "a failure of zone b spares w",
+		"cluster: {workers: [{name: w, zone: b, " + zoneLabel + "}]}":                                            "",
+		"cluster: {zones: [a, b], controlPlanes: [{name: m, zone: b}], workers: [{name: m, " + zoneLabel + "}]}": "",
+		"cluster: {workers: [{name: w, memory: 32}]}":                                                            "memory: 32 is less than 1Mi",
+		"cluster: {workers: [{name: w, memory: 32Mi}]}":                                                          "",
+		drill + "traffic: [{name: w, api: write, begins: 10m}]":                                                  "graded on a probe that has sent nothing",
+		drill + "traffic: [{name: w, api: write, begins: 1m}]":                                                   "",
+		"expect: [{name: e, never: 'deployments.exists(d, d.status.readyReplicas == 0)'}]":                       "x.yaml:3:58: readyReplicas is absent",
 		pod: "the label ksim.dev/quorum has no effect",
 	} {
 		if got := warningsOfSections(t, sections); want == "" {
@@ -95,6 +97,15 @@ func TestSettingsThatAreEasyToMisreadGiveAWarning(t *testing.T) {
 		} else {
 			assert.Contains(t, got, want, sections)
 		}
+	}
+}
+
+func TestSealedDrillGivesNoWarnings(t *testing.T) {
+	const text = "ksim: 1\nname: x\nsteps: [{when: 'etcd.leader != \"cp1\"', run: 'true'}]"
+	for _, isSealed := range []bool{false, true} {
+		s, err := Parse(Source{Name: "x.yaml", Data: []byte(text), HiddenFromLearner: isSealed})
+		require.NoError(t, err)
+		assert.Equal(t, isSealed, len(s.Warnings) == 0)
 	}
 }
 

@@ -131,6 +131,8 @@ func TestInvalidSettingsAreRejectedWithAReason(t *testing.T) {
 		"cluster.workers=5":                        "as in --set workers=5",
 		"kube-scheduler.kube-api-qps=5":            "as in --set flags.kube-scheduler.kube-api-qps=5",
 		"etcd.hearbeat-interval=500":               `(did you mean "heartbeat-interval"?)`,
+		"kubelet.feature-gates=A=true":             "as in --set flags.kubelet.feature-gates=A=true",
+		"etcd.count=5":                             "use --set etcd=NUMBER",
 		"workers.count=5":                          "workers can only be set as a whole",
 		"zones.0=a":                                "zones can only be set as a whole",
 	} {

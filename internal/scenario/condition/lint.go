@@ -11,7 +11,6 @@ import (
 	"cel.dev/cel-go/common/operators"
 	"cel.dev/cel-go/common/types"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/internal/scenario/source"
 )
@@ -24,7 +23,7 @@ type linter struct {
 	*Language
 	text    string
 	checked *celast.AST
-	// guardedFields holds the names of the fields whose presence the condition tests with has().
+	// guardedFields holds the names of the fields for whose absence the condition provides, as in !has(x.f) || x.f < 3, or with x.?f.
 	guardedFields []string
 	warnings      []CompileIssue
 }
@@ -35,9 +34,15 @@ func (l *Language) lint(text string, checked *celast.AST) []CompileIssue {
 	root := celast.NavigateAST(checked)
 	selections := celast.MatchDescendants(root, celast.KindMatcher(celast.SelectKind))
 	for _, e := range selections {
-		if e.AsSelect().IsTestOnly() {
+		parent, hasParent := e.Parent()
+		requiresPresence := hasParent && isCallOf(parent, operators.LogicalAnd)
+		if e.AsSelect().IsTestOnly() && !requiresPresence {
 			lint.guardedFields = append(lint.guardedFields, e.AsSelect().FieldName())
 		}
+	}
+	for _, e := range celast.MatchDescendants(root, celast.FunctionMatcher(operators.OptSelect)) {
+		name, _ := stringLiteral(e.AsCall().Args()[1])
+		lint.guardedFields = append(lint.guardedFields, name)
 	}
 	for _, e := range selections {
 		lint.checkOmittedZero(e)
@@ -74,7 +79,10 @@ func (l *linter) checkOmittedZero(selection celast.NavigableExpr) {
 	}
 	var zero string
 	switch owner.goType.FieldByIndex(field.index).Type.Kind() {
-	case reflect.Int32, reflect.Int64:
+	case reflect.Int32:
+		if !strings.HasSuffix(owner.goType.Name(), "Status") { // Outside a status, as for nodePort, 0 means "not set" and is no count.
+			return
+		}
 		zero = "0"
 	case reflect.Bool:
 		zero = "false"
@@ -170,7 +178,7 @@ func (l *linter) checkComparedStrings(call celast.CallExpr) {
 			}
 		case isCallOf(collection, "leaders"), collection.Kind() == celast.IdentKind &&
 			slices.Contains([]string{"nodes", "machines"}, collection.AsIdent()):
-			l.checkSpelling(element, "machine", l.scenarioNames.Machines)
+			l.checkMachineName(element)
 		}
 	}
 }
@@ -182,7 +190,7 @@ func (l *linter) checkPossibleValue(e, literal celast.Expr) {
 		return
 	}
 	if isCallOf(e, "holder") {
-		l.checkSpelling(literal, "machine", l.scenarioNames.Machines)
+		l.checkMachineName(literal)
 	}
 	owner, field := l.selectedField(e)
 	if field == nil {
@@ -191,12 +199,14 @@ func (l *linter) checkPossibleValue(e, literal celast.Expr) {
 	key := fieldKey{owner.goType, field.name}
 	switch key {
 	case keyOf[corev1.PodSpec]("nodeName"), keyOf[etcdView]("leader"):
-		l.checkSpelling(literal, "machine", l.scenarioNames.Machines)
+		l.checkMachineName(literal)
 	case keyOf[machineView]("zone"):
-		l.checkSpelling(literal, "zone", l.scenarioNames.Zones)
-	case keyOf[corev1.PodCondition]("type"), keyOf[corev1.NodeCondition]("type"), keyOf[corev1.Event]("reason"):
-		if !strings.Contains(word, ".") && word[0] >= 'a' && word[0] <= 'z' { // Custom types have a domain, as in example.org/ready.
-			l.warn(literal, "%s is never %q: such values begin with a capital letter", field.name, word)
+		if zones := l.scenarioNames.Zones; zones != nil && !slices.Contains(zones, word) {
+			l.warn(literal, "no zone %q%s; available: %s", word, source.SuggestClosestWord(word, zones), joinTruncated(zones))
+		}
+	case keyOf[corev1.PodCondition]("type"), keyOf[corev1.NodeCondition]("type"):
+		if word == "ready" { // Other words may be the types of custom conditions.
+			l.warn(literal, `the type of that condition is spelled "Ready"`)
 		}
 	}
 	values := possibleValues(key)
@@ -209,15 +219,17 @@ func (l *linter) checkPossibleValue(e, literal celast.Expr) {
 	}
 }
 
-// checkSpelling warns if e is a string literal that resembles one of the names without being one. Other strings are accepted, because
-// commands can create Nodes and etcd members with any name.
-func (l *linter) checkSpelling(e celast.Expr, what string, names []string) {
+// checkMachineName warns if e is a string literal that resembles a machine's name without being one. Commands can create Nodes and etcd
+// members, so it accepts unrelated names, and those that differ only in their number, such as worker-3 next to worker-1.
+func (l *linter) checkMachineName(e celast.Expr) {
+	const digits = "0123456789"
 	word, isString := stringLiteral(e)
-	if !isString || word == "" || slices.Contains(names, word) {
+	isOfSameSeries := func(name string) bool { return strings.TrimRight(name, digits) == strings.TrimRight(word, digits) }
+	if !isString || word == "" || slices.ContainsFunc(l.scenarioNames.Machines, isOfSameSeries) {
 		return
 	}
-	if hint := source.SuggestClosestWord(word, names); hint != "" {
-		l.warn(e, "no %s %q%s", what, word, hint)
+	if hint := source.SuggestClosestWord(word, l.scenarioNames.Machines); hint != "" {
+		l.warn(e, "no machine %q%s", word, hint)
 	}
 }
 
@@ -231,10 +243,10 @@ func keyOf[Owner any](name string) fieldKey { return fieldKey{reflect.TypeFor[Ow
 
 // possibleValues returns all values that a field can have besides "", or nil if they are not a fixed set (k8s.io/api core/v1, v1.36).
 func possibleValues(field fieldKey) []string {
-	switch field {
-	case keyOf[corev1.Node]("ready"), keyOf[corev1.NodeCondition]("status"), keyOf[corev1.PodCondition]("status"),
-		keyOf[metav1.Condition]("status"):
+	if field == keyOf[corev1.Node]("ready") || field.name == "status" && strings.HasSuffix(field.owner.Name(), "Condition") {
 		return []string{"True", "False", "Unknown"}
+	}
+	switch field {
 	case keyOf[corev1.PodStatus]("phase"):
 		return []string{"Pending", "Running", "Succeeded", "Failed", "Unknown"}
 	case keyOf[corev1.NamespaceStatus]("phase"):

@@ -156,7 +156,7 @@ func ClosestWord(got string, allowed []string) string {
 	return best
 }
 
-// IsLikelyTypo reports whether got differs from word only in case, in one character, or by two swapped characters. It is stricter than
+// IsLikelyTypo reports whether got differs from word only in case, in one character, or in the place of one or two. It is stricter than
 // ClosestWord, for places where got may well be right.
 func IsLikelyTypo(got, word string) bool {
 	got, word = strings.ToLower(got), strings.ToLower(word)
