@@ -427,7 +427,7 @@ func (m *manifestChecker) checkBehaviorAnnotations() {
 // checkAnnotationPrefix warns about an annotation that seems to be meant for ksim, but has a prefix that ksim does not read. containers
 // holds the names of the containers of the annotated pod or template, if any.
 func (m *manifestChecker) checkAnnotationPrefix(key *source.Node, containers []string) {
-	if !IsAnnotationForKsim(key.Text) {
+	if !IsAnnotationForKsim(key.Text) || isAnnotationForWhatif(key.Text) {
 		return
 	}
 	prefix, name, _ := strings.Cut(key.Text, "/")
@@ -445,13 +445,17 @@ func IsAnnotationForKsim(key string) bool {
 	return hasPrefix && slices.Contains(strings.Split(strings.ToLower(prefix), "."), "ksim")
 }
 
+func isAnnotationForWhatif(key string) bool {
+	return key == "ksim.dev/quorum" || key == "ksim.dev/needs"
+}
+
 // checkLabelsMeantAsAnnotations warns about labels that have the key of an annotation for whatif. labels may be nil.
 func (m *manifestChecker) checkLabelsMeantAsAnnotations(labels *source.Node) {
 	if labels == nil {
 		return
 	}
 	for _, pair := range labels.MapEntries {
-		if pair.Key.Text == "ksim.dev/quorum" || pair.Key.Text == "ksim.dev/needs" {
+		if isAnnotationForWhatif(pair.Key.Text) {
 			m.warn("label "+pair.Key.Text, pair.Key, "the label %s has no effect; make it an annotation", pair.Key.Text)
 		}
 	}

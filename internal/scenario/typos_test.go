@@ -65,7 +65,7 @@ func TestParameterThatRefersToALaterOneGivesAWarning(t *testing.T) {
 func TestAnnotationWithAMistypedPrefixGivesAWarning(t *testing.T) {
 	warningsOfAnnotation := func(key string) string {
 		return warningsOfSections(t, "manifests:\n  - |\n    {apiVersion: v1, kind: Pod, metadata: {name: p, annotations: {"+key+
-			": pulls=fail}}, spec: {containers: [{name: web, image: nginx}]}}")
+			": pulls=fail}}, spec: {containers: [{name: web, image: nginx}, {name: needs, image: redis}]}}")
 	}
 	for _, key := range []string{"containers.ksim.dev/web", "container.ksim.io/web", "ksim.dev/web"} {
 		assert.Contains(t, warningsOfAnnotation(key), key+` has no effect (did you mean "container.ksim.dev/web"?)`)
