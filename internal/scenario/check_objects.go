@@ -445,9 +445,13 @@ func IsAnnotationForKsim(key string) bool {
 	return hasPrefix && slices.Contains(strings.Split(strings.ToLower(prefix), "."), "ksim")
 }
 
-func isAnnotationForWhatif(key string) bool {
-	return key == "ksim.dev/quorum" || key == "ksim.dev/needs"
-}
+// The annotations with which users describe a workload to ksim whatif. They may be on its controller, its pods or its custom resource.
+const (
+	QuorumAnnotation = "ksim.dev/quorum"
+	NeedsAnnotation  = "ksim.dev/needs"
+)
+
+func isAnnotationForWhatif(key string) bool { return key == QuorumAnnotation || key == NeedsAnnotation }
 
 // checkLabelsMeantAsAnnotations warns about labels that have the key of an annotation for whatif. labels may be nil.
 func (m *manifestChecker) checkLabelsMeantAsAnnotations(labels *source.Node) {

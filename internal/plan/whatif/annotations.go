@@ -18,13 +18,6 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// The annotations with which users describe a workload. They may be on its controller, its pods or its custom resource.
-const (
-	annotationPrefix = "ksim.dev/"
-	quorumAnnotation = annotationPrefix + "quorum"
-	needsAnnotation  = annotationPrefix + "needs"
-)
-
 // AnnotationError is a mistake in an annotation of the user's objects.
 type AnnotationError struct {
 	Location   string // the file and, if it is known, the line; "" if the object comes from no file
@@ -74,20 +67,31 @@ func (v *inventory) annotations(c *workloadCandidate, key string) []annotation {
 
 // checkAnnotationKeys returns an error for a misspelled annotation, which would otherwise be ignored.
 func (v *inventory) checkAnnotationKeys(c *workloadCandidate) error {
-	known := []string{quorumAnnotation, needsAnnotation}
 	for _, obj := range v.annotatedObjects(c) {
 		for _, key := range slices.Sorted(maps.Keys(obj.annotations)) {
-			if !scenario.IsAnnotationForKsim(key) || slices.Contains(known, key) || strings.HasPrefix(key, containerd.AnnotationPrefix) {
-				continue
-			}
-			withRightPrefix := annotationPrefix + path.Base(key)
-			if meant := source.ClosestWord(withRightPrefix, known); meant != "" && (key == withRightPrefix || meant == withRightPrefix) {
-				hint := fmt.Sprintf(" (did you mean %q?)", meant)
-				return v.annotationError(annotation{obj.name, key, obj.annotations[key]}, "unknown annotation"+hint)
+			if intended := intendedAnnotationKey(key); intended != "" && intended != key {
+				problem := fmt.Sprintf("unknown annotation (did you mean %q?)", intended)
+				return v.annotationError(annotation{obj.name, key, obj.annotations[key]}, problem)
 			}
 		}
 	}
 	return nil
+}
+
+// intendedAnnotationKey returns the key of the quorum or needs annotation if the given key is that one, or has a mistake in either its
+// prefix or its name. Otherwise it returns "".
+func intendedAnnotationKey(key string) string {
+	const prefix = "ksim.dev/"
+	known := []string{scenario.QuorumAnnotation, scenario.NeedsAnnotation}
+	if strings.HasPrefix(key, prefix) {
+		return source.ClosestWord(key, known)
+	}
+	withRightPrefix := prefix + path.Base(key)
+	isAboutContainer := strings.HasPrefix(key, containerd.AnnotationPrefix)
+	if scenario.IsAnnotationForKsim(key) && !isAboutContainer && slices.Contains(known, withRightPrefix) {
+		return withRightPrefix
+	}
+	return ""
 }
 
 // misplacedAnnotations returns a notice for each quorum or needs annotation on an object where it has no effect: a Service, a PDB, a
@@ -96,7 +100,7 @@ func (v *inventory) checkAnnotationKeys(c *workloadCandidate) error {
 func (v *inventory) misplacedAnnotations() (notices []runner.Notice) {
 	for _, resource := range []*api.Resource{api.Services, api.PodDisruptionBudgets, api.Namespaces} {
 		for _, obj := range v.clusterState.Objects(resource) {
-			for _, key := range []string{quorumAnnotation, needsAnnotation} {
+			for _, key := range []string{scenario.QuorumAnnotation, scenario.NeedsAnnotation} {
 				value, has := obj.GetAnnotations()[key]
 				if has && !v.anyWorkloadHasAnnotation(key, strings.TrimSpace(value)) {
 					notices = append(notices, misplacedNotice(key, obj))
@@ -115,7 +119,7 @@ func (v *inventory) annotationsOnlyOnReplicaSets() (notices []runner.Notice) {
 	}
 	for _, obj := range v.dump.List(api.ReplicaSets) {
 		set := obj.(*appsv1.ReplicaSet)
-		for _, key := range []string{quorumAnnotation, needsAnnotation} {
+		for _, key := range []string{scenario.QuorumAnnotation, scenario.NeedsAnnotation} {
 			_, has := set.Annotations[key]
 			if has && ptr.Deref(set.Spec.Replicas, 1) > 0 && !v.controllerHasAnnotation(controllerOfReplicaSet(set), key) {
 				notices = append(notices, misplacedNotice(key, set))

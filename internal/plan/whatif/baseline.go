@@ -325,7 +325,7 @@ func (v *inventory) quorumAssumptions() []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("a quorum is needed by %s, judging by the PDB; if one pod is enough, add the annotation %s: none",
-		strings.Join(names, ", "), quorumAnnotation)}
+		strings.Join(names, ", "), scenario.QuorumAnnotation)}
 }
 
 // groupingAssumptions describes the workloads that consist of several controllers.

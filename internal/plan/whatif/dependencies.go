@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/utils/ptr"
 
+	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/internal/scenario/source"
 	"ksim/sim/api"
@@ -18,7 +19,7 @@ import (
 // findDependencies records the workloads and Services that a workload depends on. They come from its ksim.dev/needs annotation, and from
 // "needs=" in the annotations that describe the behavior of its containers.
 func (v *inventory) findDependencies(c *workloadCandidate) error {
-	for _, a := range v.annotations(c, needsAnnotation) {
+	for _, a := range v.annotations(c, scenario.NeedsAnnotation) {
 		words := strings.Fields(strings.ReplaceAll(a.value, ",", " "))
 		if len(words) == 0 {
 			return v.annotationError(a, "want workloads or Services, such as db, NAMESPACE/cache")

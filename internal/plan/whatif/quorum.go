@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
+	"ksim/internal/scenario"
 	"ksim/sim/api"
 )
 
@@ -21,7 +22,7 @@ func majorityOf(members int) int { return members/2 + 1 }
 
 // findQuorum sets a workload's quorum from its ksim.dev/quorum annotation or, without one, from its PodDisruptionBudgets.
 func (v *inventory) findQuorum(c *workloadCandidate) error {
-	annotations := v.annotations(c, quorumAnnotation)
+	annotations := v.annotations(c, scenario.QuorumAnnotation)
 	if len(annotations) == 0 {
 		v.inferQuorum(c)
 		return nil

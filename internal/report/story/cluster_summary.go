@@ -47,8 +47,8 @@ func describeMachines(c *spec.ClusterSpec) string {
 	return text + ", " + FormatCountWithNoun(len(workers), "worker") + describeZones(zonesInUse(c))
 }
 
-// zonesInUse returns the zones that have a machine. Those that the cluster lists come first, in their order. A copy of a real cluster
-// lists none, and gets none.
+// zonesInUse returns the zones that have a machine. Those that the cluster lists come first, in their order. It returns nil for a copy of a
+// real cluster, whose summary names no zones.
 func zonesInUse(c *spec.ClusterSpec) []string {
 	if c.RestoredState != nil {
 		return nil

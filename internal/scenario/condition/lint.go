@@ -48,7 +48,7 @@ func (l *Language) lint(text string, checked *celast.AST) []CompileIssue {
 		lint.checkOmittedZero(e)
 	}
 	for _, e := range celast.MatchDescendants(root, celast.KindMatcher(celast.CallKind)) {
-		lint.checkComparedStrings(e.AsCall())
+		forEachEqualityTest(e.AsCall(), lint.checkPossibleValue)
 	}
 	return lint.warnings
 }
@@ -162,34 +162,15 @@ func isCallOf(e celast.Expr, functions ...string) bool {
 	return e.Kind() == celast.CallKind && slices.Contains(functions, e.AsCall().FunctionName())
 }
 
-// checkComparedStrings checks the string literals in x == "a", x != "a", x in ["a", "b"] and "a" in x.
-func (l *linter) checkComparedStrings(call celast.CallExpr) {
-	operands := call.Args()
-	switch call.FunctionName() {
-	case operators.Equals, operators.NotEquals:
-		l.checkPossibleValue(operands[0], operands[1])
-		l.checkPossibleValue(operands[1], operands[0])
-	case operators.In:
-		element, collection := operands[0], operands[1]
-		switch {
-		case collection.Kind() == celast.ListKind:
-			for _, literal := range collection.AsList().Elements() {
-				l.checkPossibleValue(element, literal)
-			}
-		case isCallOf(collection, "leaders"), collection.Kind() == celast.IdentKind &&
-			slices.Contains([]string{"nodes", "machines"}, collection.AsIdent()):
-			l.checkMachineName(element)
-		}
-	}
-}
-
-// checkPossibleValue warns if literal is a string that the expression e can never have, or one that seems to be misspelled.
+// checkPossibleValue warns if literal is a string that the expression e can never have or contain, or one that seems to be
+// misspelled.
 func (l *linter) checkPossibleValue(e, literal celast.Expr) {
 	word, isString := stringLiteral(literal)
 	if !isString || word == "" {
 		return
 	}
-	if isCallOf(e, "holder") {
+	isMapByMachine := e.Kind() == celast.IdentKind && (e.AsIdent() == "nodes" || e.AsIdent() == "machines")
+	if isMapByMachine || isCallOf(e, "holder", "leaders") {
 		l.checkMachineName(literal)
 	}
 	owner, field := l.selectedField(e)
@@ -244,7 +225,7 @@ func keyOf[Owner any](name string) fieldKey { return fieldKey{reflect.TypeFor[Ow
 // possibleValues returns all values that a field can have besides "", or nil if they are not a fixed set (k8s.io/api core/v1, v1.36).
 func possibleValues(field fieldKey) []string {
 	if field == keyOf[corev1.Node]("ready") || field.name == "status" && strings.HasSuffix(field.owner.Name(), "Condition") {
-		return []string{"True", "False", "Unknown"}
+		return enumFieldValues["ready"]
 	}
 	switch field {
 	case keyOf[corev1.PodStatus]("phase"):

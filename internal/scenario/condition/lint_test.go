@@ -14,7 +14,7 @@ func compileForLint(t *testing.T, text string) *Condition {
 	return c
 }
 
-func TestTestThatCannotHoldGivesAWarning(t *testing.T) {
+func TestComparisonThatCannotHoldGivesAWarning(t *testing.T) {
 	const absent = "readyReplicas is absent when it is 0, so this test cannot hold then; write .?readyReplicas.orValue(0)"
 	for text, want := range map[string]string{ // any order: each test case is independent
 		`deployments.exists(d, d.status.readyReplicas == 0)`:                                absent,
@@ -47,7 +47,7 @@ func TestTestThatCannotHoldGivesAWarning(t *testing.T) {
 	assert.Equal(t, len(`etcd.leader == `), compileForLint(t, `etcd.leader == "cp1"`).Warnings()[0].Offset)
 }
 
-func TestSoundTestsGiveNoWarning(t *testing.T) {
+func TestSoundComparisonsGiveNoWarning(t *testing.T) {
 	for _, text := range []string{
 		`deployments.exists(d, d.status.readyReplicas == 2 && d.status.readyReplicas == d.spec.replicas)`,
 		`deployments.exists(d, 0 < d.status.readyReplicas)`,

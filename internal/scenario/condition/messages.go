@@ -163,7 +163,7 @@ func cutBetween(s, before, after string) (string, bool) {
 }
 
 // enumFieldValues lists the possible values of enum-like fields. Comparing such a field with any other string is never
-// true.
+// true, and is an error. The lists go by a field's name alone; possibleValues also knows its struct, and is used for warnings.
 var enumFieldValues = map[string][]string{
 	"ready": {"True", "False", "Unknown"},
 	"phase": {"Pending", "Running", "Succeeded", "Failed", "Unknown", "Active", "Terminating", "Available", "Bound",

@@ -48,22 +48,30 @@ func findStringComparisons(checked *celast.AST) []StringComparison {
 			return
 		}
 		call := e.AsCall()
-		switch args := call.Args(); call.FunctionName() {
-		case operators.Equals, operators.NotEquals:
-			add(args[0], "", args[1])
-			add(args[1], "", args[0])
-		case operators.In:
-			for _, element := range elementsOf(args[1]) {
-				add(args[0], "", element)
-				add(element, "", args[0])
-			}
+		forEachEqualityTest(call, func(field, literal celast.Expr) { add(field, "", literal) })
+		switch call.FunctionName() {
 		case overloads.StartsWith, overloads.EndsWith, overloads.Contains, overloads.Matches:
 			if call.IsMemberFunction() {
-				add(call.Target(), call.FunctionName(), args[0])
+				add(call.Target(), call.FunctionName(), call.Args()[0])
 			}
 		}
 	}))
 	return tests
+}
+
+// forEachEqualityTest calls visit with each pair of expressions that ==, != or in compares, once in each order. It does nothing for any
+// other call.
+func forEachEqualityTest(call celast.CallExpr, visit func(a, b celast.Expr)) {
+	switch args := call.Args(); call.FunctionName() {
+	case operators.Equals, operators.NotEquals:
+		visit(args[0], args[1])
+		visit(args[1], args[0])
+	case operators.In:
+		for _, element := range elementsOf(args[1]) {
+			visit(args[0], element)
+			visit(element, args[0])
+		}
+	}
 }
 
 // elementsOf returns the expressions that produce a list's elements: the elements of a list literal, or the transform expression of

@@ -156,8 +156,8 @@ func ClosestWord(got string, allowed []string) string {
 	return best
 }
 
-// IsLikelyTypo reports whether got differs from word only in case, in one character, or in the place of one or two. It is stricter than
-// ClosestWord, for places where got may well be right.
+// IsLikelyTypo reports whether got differs from word only in case, by one character, or by a small change in the order of its
+// characters, as "ndoe" does from "node". It is stricter than ClosestWord, for callers that cannot be sure that got is a mistake.
 func IsLikelyTypo(got, word string) bool {
 	got, word = strings.ToLower(got), strings.ToLower(word)
 	switch editDistance(got, word, 3) {
@@ -166,7 +166,8 @@ func IsLikelyTypo(got, word string) bool {
 	case 1:
 		return len(got) > 1 // All single letters differ in one character.
 	case 2:
-		return slices.Equal(slices.Sorted(slices.Values([]byte(got))), slices.Sorted(slices.Values([]byte(word))))
+		sorted := func(text string) []byte { return slices.Sorted(slices.Values([]byte(text))) }
+		return slices.Equal(sorted(got), sorted(word))
 	}
 	return false
 }

@@ -102,7 +102,8 @@ func (f *folderStore) Load(run RunIdentity) ([]byte, error) {
 		return nil, fmt.Errorf("%s is not an ordinary file", path)
 	}
 	damaged := fmt.Errorf("%s is damaged, or belongs to another run", path)
-	if stated, _ := readHeader(path); err == nil && info.Size()-maxHeaderBytes > stated.Bytes { // It might not fit in memory.
+	// Do not read a file that is far longer than its header says, because it might not fit in memory. A damaged header counts as length 0.
+	if stated, _ := readHeader(path); err == nil && info.Size()-maxHeaderBytes > stated.Bytes {
 		return nil, damaged
 	}
 	data, err := os.ReadFile(path)

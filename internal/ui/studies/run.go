@@ -193,13 +193,14 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 // progressLabel names the runs of the given scenarios in the progress line. It says if more runs may follow, because the time left does not
 // include those.
 func progressLabel(loaded []cli.ScenarioInput) string {
-	switch {
-	case len(loaded) > 1:
-		return "runs"
-	case hasBaseline(&loaded[0]):
-		return loaded[0].Name + ", before any comparison"
+	label := loaded[0].Name
+	if len(loaded) > 1 {
+		label = "runs"
 	}
-	return loaded[0].Name
+	if slices.ContainsFunc(loaded, func(in cli.ScenarioInput) bool { return hasBaseline(&in) }) {
+		label += " (a comparison may follow)"
+	}
+	return label
 }
 
 // placeholderRuns returns what the report shows for a scenario without a result. why follows the word "interrupted".
