@@ -18,21 +18,27 @@ type expectationTracker struct {
 	earnsPoints bool
 
 	*scenario.Expectation
-	temporalOperator        string
-	cond                    *condition.Condition
-	window                  scenario.Window
-	lastsUntilRunEnd        bool // true if the window lasts until the end of the run
-	active                  bool // true while the condition is being monitored
-	decided                 bool
-	result                  ExpectationResult
-	everEvaluated           bool             // true if the condition was evaluated without error at least once
-	sawMissingObjectOrField bool             // true if an evaluation failed because an object or a field did not exist
-	history                 conditionHistory // earlier results, for an expectation with "again: true"
-	heldAtLastEvaluation    bool             // whether the condition held at the last evaluation
-	changeThatMadeTrue      stateChange
-	describeState           func() string // describes the actual cluster state on failure; nil outside of drills
+	temporalOperator     string
+	cond                 *condition.Condition
+	window               scenario.Window
+	lastsUntilRunEnd     bool // true if the window lasts until the end of the run
+	active               bool // true while the condition is being monitored
+	decided              bool
+	result               ExpectationResult
+	everEvaluated        bool             // true if the condition was evaluated without error at least once
+	firstMissing         *failedLookup    // the first evaluation that failed because an object or a field did not exist
+	history              conditionHistory // earlier results, for an expectation with "again: true"
+	heldAtLastEvaluation bool             // whether the condition held at the last evaluation
+	changeThatMadeTrue   stateChange
+	describeState        func() string // describes the actual cluster state on failure; nil outside of drills
 	// describeSilentProbes returns a remark for each probe of the condition that cannot send requests at the moment.
 	describeSilentProbes func() []string
+}
+
+// failedLookup records that a condition looked up something that did not exist.
+type failedLookup struct {
+	at      time.Duration
+	message string
 }
 
 // conditionHistory tracks the earlier results of an "eventually" expectation with "again: true".
@@ -83,10 +89,17 @@ func (t *expectationTracker) decide(verdict string, at time.Duration, format str
 func (t *expectationTracker) evaluate(o *condition.Observer) (holds, changed bool) {
 	value, changed := t.cond.Evaluate(o)
 	t.everEvaluated = t.everEvaluated || value.Err == ""
-	t.sawMissingObjectOrField = t.sawMissingObjectOrField || value.IsNotFoundError
-	if value.TooExpensive && !t.decided {
+	switch {
+	case value.Err == "" || t.decided:
+	case value.TooExpensive:
 		t.decide(VerdictFail, o.Now(), "%s", value.Err)
 		return false, false
+	case t.temporalOperator != "never" || o.Now() < t.window.From:
+	case !value.IsNotFoundError: // Counting the error as false would let the expectation pass.
+		t.decide(VerdictFail, o.Now(), "it could not be evaluated at %s (%s)", scenario.FormatScenarioTime(o.Now()), value.Err)
+		return false, false
+	case t.firstMissing == nil:
+		t.firstMissing = &failedLookup{at: o.Now(), message: value.Err}
 	}
 	return value.Holds, changed
 }
@@ -257,7 +270,7 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 		return
 	}
 	holds, _ := t.evaluate(o)
-	if t.decided { // the evaluation exceeded its cost limit
+	if t.decided { // The evaluation has failed.
 		return
 	}
 	// this phase of the run ended before the window opened
@@ -294,15 +307,8 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 	case "always":
 		t.decide(VerdictPass, now, "from %s to %s%s", scenario.FormatScenarioTime(t.window.From), scenario.FormatScenarioTime(now), t.explainPass(o))
 	case "never":
-		if !t.everEvaluated && !t.sawMissingObjectOrField {
-			t.decide(VerdictFail, now, "it could not be evaluated at any time%s", t.explain(o))
-			return
-		}
-		unknown := "" // a condition about something that never exists counts as false, which the author may not have intended
-		if !t.everEvaluated {
-			unknown = "; it could not be evaluated at any time" + t.explain(o)
-		}
-		t.decide(VerdictPass, now, "from %s to %s%s", scenario.FormatScenarioTime(t.window.From), scenario.FormatScenarioTime(now), unknown)
+		t.decide(VerdictPass, now, "from %s to %s%s", scenario.FormatScenarioTime(t.window.From), scenario.FormatScenarioTime(now),
+			t.describeFailedLookups())
 	default: // the "finally" and "that" expectations
 		if holds {
 			t.decide(VerdictPass, now, "at %s%s", scenario.FormatScenarioTime(now), t.explainPass(o))
@@ -310,6 +316,19 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 			t.decide(VerdictFail, now, "false at %s%s", scenario.FormatScenarioTime(now), t.explain(o))
 		}
 	}
+}
+
+// describeFailedLookups returns a remark for a "never" expectation that has passed although its condition looked up something that did
+// not exist. That counts as false, which the author may not have intended. It returns "" if all lookups succeeded.
+func (t *expectationTracker) describeFailedLookups() string {
+	switch {
+	case t.firstMissing == nil:
+		return ""
+	case !t.everEvaluated:
+		return "; it could not be evaluated at any time (" + t.firstMissing.message + ")"
+	}
+	return fmt.Sprintf("; it could not be evaluated at %s (%s), which counts as false", scenario.FormatScenarioTime(t.firstMissing.at),
+		t.firstMissing.message)
 }
 
 // scheduledAction is a callback that the runner fires at a given scenario time, such as when an expectation's window

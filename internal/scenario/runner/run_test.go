@@ -165,6 +165,10 @@ expect:
   - {name: never off, never: '!machines["etcd-1"].up'}
   - {name: never off later, never: '!machines["etcd-1"].up', between: [3m, 10m]}
   - {name: never known, never: 'etcd.members["y"].up'}
+  - {name: unknown for a while, never: '!machines["etcd-1"].up && etcd.members["y"].up'}
+  - {name: error for a while, never: '1 / (machines["etcd-1"].up ? 1 : 0) > 1'}
+  - {name: error before the window, never: '1 / (machines["etcd-1"].up ? 1 : 0) > 1', between: [3m, 10m]}
+  - {name: error after the window, never: '1 / (machines["etcd-1"].up ? 1 : 0) > 1', between: [0s, 1m]}
   - {name: back, finally: 'machines["etcd-1"].up'}
   - {name: half way, at: 2m, that: 'machines.filter(m, machines[m].up).size() == 4'}
   - {name: no such key, finally: 'traffic.size() > 0 || etcd.members["x"].up'}
@@ -180,6 +184,10 @@ not always up fail no longer true at 1:00, wanted to the end
 never off fail held at 1:00, wanted never
 never off later pass from 3:00 to 10:00
 never known pass from 0:00 to 10:00; it could not be evaluated at any time (no such key: y)
+unknown for a while pass from 0:00 to 10:00; it could not be evaluated at 1:00 (no such key: y), which counts as false
+error for a while fail it could not be evaluated at 1:00 (division by zero)
+error before the window pass from 3:00 to 10:00
+error after the window pass from 0:00 to 1:00
 back pass at 10:00
 half way pass at 2:00 (4)
 no such key fail false at 10:00 (no such key: x)
