@@ -22,8 +22,8 @@ func (c *validator) checkExpectations() {
 	seen := map[string]bool{}
 	for i := range c.Expect {
 		e := &c.Expect[i]
-		c.checkExpectation(e, seen, c.NodeOf(e), true)
-		c.checkExpectationTimes(e)
+		cond := c.checkExpectation(e, seen, c.NodeOf(e), true)
+		c.checkExpectationTimes(e, cond)
 	}
 	seen = map[string]bool{}
 	for _, list := range [][]GradeCriterion{c.Grade, c.Harm} {
@@ -58,12 +58,14 @@ func (e *Expectation) Clauses() []ExpectationClause {
 		{"that", &e.HoldsAtTime}}
 }
 
-func (c *validator) checkExpectation(e *Expectation, seen map[string]bool, at *source.Node, needsCondition bool) {
+// checkExpectation validates an expectation and returns its compiled condition, or nil if there is none.
+func (c *validator) checkExpectation(e *Expectation, seen map[string]bool, at *source.Node, needsCondition bool) *condition.Condition {
 	if at == nil || at.Kind != source.KindMap {
-		return
+		return nil
 	}
 	c.checkUnique(seen, &e.Name, "expectation")
 	given := ""
+	var cond *condition.Condition
 	for _, v := range e.Clauses() {
 		if c.NodeOf(v.Condition) == nil {
 			continue
@@ -72,7 +74,7 @@ func (c *validator) checkExpectation(e *Expectation, seen map[string]bool, at *s
 			c.errorf(v.Condition, "%s and %s: an expectation has one verb", given, v.Keyword)
 		}
 		given = v.Keyword
-		if cond := c.checkCondition(v.Condition); cond != nil && cond.IsConstant {
+		if cond = c.checkCondition(v.Condition); cond != nil && cond.IsConstant {
 			if cond.ConstantValue == (v.Keyword != "never") {
 				c.warn(v.Condition, 0, "%s: this can never fail, because it does not depend on the cluster", v.Keyword)
 			} else {
@@ -99,10 +101,12 @@ func (c *validator) checkExpectation(e *Expectation, seen map[string]bool, at *s
 	if e.MustBecomeTrueAgain && given != "eventually" {
 		c.errorf(&e.MustBecomeTrueAgain, "again: works only with eventually")
 	}
+	return cond
 }
 
-// checkExpectationTimes reports an error if an expectation refers to a time after the end of the run.
-func (c *validator) checkExpectationTimes(e *Expectation) {
+// checkExpectationTimes reports an error if an expectation refers to a time after the end of the run, and a warning if its condition
+// does. cond may be nil.
+func (c *validator) checkExpectationTimes(e *Expectation, cond *condition.Condition) {
 	if c.runEndTime == 0 {
 		return
 	}
@@ -115,6 +119,9 @@ func (c *validator) checkExpectationTimes(e *Expectation) {
 	}
 	if e.Between != nil && e.Between.To > c.runEndTime {
 		c.errorf(e.Between, "between: %s is after the end (%s)", FormatDuration(e.Between.To), end)
+	}
+	if cond != nil && cond.LatestComparedTime > c.runEndTime {
+		c.warn(e, 0, "the condition compares t with %s, which is after the end (%s)", FormatDuration(cond.LatestComparedTime), end)
 	}
 }
 

@@ -268,7 +268,7 @@ func (c *validator) warnMistypedParams(unresolved []paramReference, params []str
 			continue
 		case slices.Contains(params, name):
 			message = fmt.Sprintf("${%s} is not replaced: a parameter can refer only to earlier ones, and vary counts as later than params", name)
-		case similar < 0 || reference.mayBeShellVariable(c.sourceFile.Data):
+		case similar < 0 || reference.mayBeShellVariable(c.sourceFile.Data, params[similar]):
 			continue
 		default:
 			message = fmt.Sprintf("${%s} is not replaced: there is no such parameter (did you mean %q?)", name, params[similar])
@@ -278,12 +278,20 @@ func (c *validator) warnMistypedParams(unresolved []paramReference, params []str
 	}
 }
 
-// mayBeShellVariable reports whether the reference seems to be meant for a shell. It does if it is an expansion such as ${1} or ${x:-0}, if
-// it is in capitals like an environment variable, if the file assigns to it, or if its own text sets it, with a command such as read
-// or as a container's variable.
-func (r paramReference) mayBeShellVariable(file []byte) bool {
-	if !paramNamePattern.MatchString(r.name) || r.name == strings.ToUpper(r.name) {
+// predefinedVariables are the common variables that a shell or a container has without anyone setting them.
+var predefinedVariables = []string{"EDITOR", "HOME", "HOSTNAME", "KUBECONFIG", "LANG", "PATH", "PWD", "RANDOM", "REPLY", "SECONDS",
+	"SHELL", "TERM", "UID", "USER"}
+
+// mayBeShellVariable reports whether the reference seems to be meant for a shell rather than for the similar parameter. It does if it is an
+// expansion such as ${1} or ${x:-0}, if the file assigns to it, or if its own text sets it, with a command such as read or as a container's
+// variable. A name in capitals is taken for an environment variable, unless it is the parameter's name and nothing seems to define it.
+func (r paramReference) mayBeShellVariable(file []byte, similarParam string) bool {
+	if !paramNamePattern.MatchString(r.name) {
 		return true
+	}
+	if r.name == strings.ToUpper(r.name) {
+		outsideExpansion := regexp.MustCompile(`[^\w${]` + r.name + `\b|[^$]\{` + r.name + `\b`)
+		return !strings.EqualFold(r.name, similarParam) || slices.Contains(predefinedVariables, r.name) || outsideExpansion.Match(file)
 	}
 	assignment := regexp.MustCompile(`\b` + r.name + `[+:]?=`)
 	const startOfCommand = `(?m)(^|[;|&({'"]|\b(while|until|if|then|do) |\bIFS=\S* )\s*`

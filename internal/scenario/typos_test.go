@@ -47,14 +47,15 @@ func TestMistypedParameterInAScriptGivesAWarning(t *testing.T) {
 	}
 	assert.Equal(t, "x.yaml:7:21: ${ndoe} is not replaced: there is no such parameter (did you mean \"node\"?)\n",
 		warningsOfScript("fault heal ${ndoe} ${ndoe}"))
-	for _, script := range []string{"echo ${Node}", "echo Wait for all nodes; fault heal ${nodes}", "echo ${nodes} # for nodes"} {
+	for _, script := range []string{"echo ${Node}", "echo ${NODE}", "echo Wait for all nodes; fault heal ${nodes}", "echo ${nodes} # for nodes"} {
 		assert.Contains(t, warningsOfScript(script), "is not replaced", script)
 	}
-	for _, script := range []string{"echo ${NODE}", "echo ${pod}", "echo ${nod:-}", "nodes=2; echo ${nodes}", "echo ${code:=0} ${code}",
+	for _, script := range []string{"echo ${NODES}", "read NODE; echo ${NODE}", "echo ${pod}", "echo ${nod:-}", "nodes=2; echo ${nodes}", "echo ${code:=0} ${code}",
 		"sh -c 'for nodes in a b; do echo ${nodes}; done'", "printf -v code 1; echo ${code}", "read -r -d '' mode; echo ${mode}",
 		"for nod in a b; do echo ${nod}; done", "echo a b | while read -r x nod; do echo ${nod}; done"} {
 		assert.Empty(t, warningsOfScript(script), script)
 	}
+	assert.Empty(t, warningsOfSections(t, "params: {user: ann}\nsteps: [{at: 1s, run: 'echo ${user} ${USER}'}]"))
 }
 
 func TestParameterThatRefersToALaterOneGivesAWarning(t *testing.T) {
@@ -121,4 +122,14 @@ func TestTopologyThatChangesTheDefaultWorkersSaysSo(t *testing.T) {
 	}
 	assert.Equal(t, []string{"The file does not set workers, so the cluster has the topology's 3 instead of 2."}, remarksOf(""))
 	assert.Empty(t, remarksOf("cluster: {workers: 2}"))
+}
+
+func TestConditionAboutATimeAfterTheEndGivesAWarning(t *testing.T) {
+	warningsOfTest := func(test string) string {
+		return warningsOfSections(t, "duration: 2m10s\nexpect: [{name: e, never: '"+test+" && !etcd.quorum'}]")
+	}
+	assert.Contains(t, warningsOfTest(`t > duration("1h")`), "the condition compares t with 1h, which is after the end (2m10s)")
+	assert.Contains(t, warningsOfTest(`t.getMinutes() >= 3`), "compares t with 3m")
+	assert.Empty(t, warningsOfTest(`t.getMinutes() >= 2`))
+	assert.Empty(t, warningsOfTest(`t < duration("2m10s")`))
 }

@@ -31,6 +31,9 @@ type RecordedRun struct {
 	eventVersions []*corev1.Event // every version of every Event written during the run
 }
 
+// Duration returns the virtual time at which the run ended.
+func (r *RecordedRun) Duration() time.Duration { return time.Duration(r.result.Duration) }
+
 // Notices returns the inputs of the run that ksim does not model.
 func (r *RecordedRun) Notices() []runner.Notice { return r.result.Unmodeled }
 

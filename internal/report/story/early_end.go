@@ -7,8 +7,8 @@ import (
 )
 
 // DescribeEarlyEnd returns a warning if a run of the default length ended before a pending eviction, a scheduled shutdown, the start of a
-// probe, or the end of a pause or reboot. It returns "" if nothing was pending, if the length was set explicitly, or if the run has a
-// LargeFailure report, which has its own warning.
+// probe, or the end of a pause, a reboot or a long sleep in the background. It returns "" if nothing was pending, if the length was set
+// explicitly, or if the run has a LargeFailure report, which has its own warning.
 func (r *RunRecord) DescribeEarlyEnd() string {
 	if r.IsSummary() {
 		return r.summary.EarlyEnd
@@ -22,6 +22,9 @@ func (r *RunRecord) DescribeEarlyEnd() string {
 	}
 	if r.Result != nil && r.Result.LastFaultEnd > r.Duration {
 		due = append(due, "a pause or reboot was set to last until "+FormatClock(r.Result.LastFaultEnd))
+	}
+	if r.Result != nil && r.Result.LastSleepEnd > r.Duration {
+		due = append(due, "a script was to sleep until "+FormatClock(r.Result.LastSleepEnd))
 	}
 	if r.Result != nil && len(r.Result.ScheduledShutdowns) > 0 {
 		due = append(due, "a shutdown of "+NamesOrCount(r.Result.ScheduledShutdowns)+" was still scheduled")

@@ -23,19 +23,22 @@ var comparisonOperators = [...]string{operators.Equals, operators.NotEquals, ope
 var durationAccessorUnits = map[string]time.Duration{overloads.TimeGetHours: time.Hour, overloads.TimeGetMinutes: time.Minute,
 	overloads.TimeGetSeconds: time.Second, overloads.TimeGetMilliseconds: time.Millisecond}
 
-// findTimeThresholds returns the sorted times at which comparisons of the scenario time t with constants change their result. all is false
-// if t is also used in any other way.
-func (l *Language) findTimeThresholds(checked *celast.AST) (list []time.Duration, all bool) {
-	all = true
+// findTimeThresholds records in c the times at which comparisons of the scenario time t with constants change their result, and whether t
+// is also used in any other way.
+func (l *Language) findTimeThresholds(c *Condition, checked *celast.AST) {
 	for _, e := range celast.MatchDescendants(celast.NavigateAST(checked), celast.KindMatcher(celast.IdentKind)) {
 		if e.AsIdent() != "t" || isMacroBoundVariable(e) {
 			continue
 		}
 		at, known := l.thresholdsOfTimeComparison(checked, e)
-		list, all = append(list, at...), all && known
+		c.TimeThresholds = append(c.TimeThresholds, at...)
+		c.dependsOnTimeContinuously = c.dependsOnTimeContinuously || !known
+		if len(at) > 0 {
+			c.LatestComparedTime = max(c.LatestComparedTime, at[0])
+		}
 	}
-	slices.Sort(list)
-	return slices.Compact(list), all
+	slices.Sort(c.TimeThresholds)
+	c.TimeThresholds = slices.Compact(c.TimeThresholds)
 }
 
 // thresholdsOfTimeComparison returns the times at which the comparison that contains t changes its result. t is one use of the scenario

@@ -27,6 +27,8 @@ type Condition struct {
 	DependsOnTime bool
 	// TimeThresholds lists the known scenario times at which the passage of time alone can change the result.
 	TimeThresholds []time.Duration
+	// LatestComparedTime is the largest constant with which the expression compares t, or 0 if there is none.
+	LatestComparedTime time.Duration
 	// MentionedWorkloads lists the workload names that the expression passes to podsOf.
 	MentionedWorkloads []NameOccurrence
 	// References lists the variables, fields and traffic probes that the expression reads.
@@ -127,8 +129,7 @@ func (l *Language) Compile(text string) (*Condition, []CompileIssue) {
 	c.References = findReferences(checked)
 	c.UnverifiedFields = unverifiedFields(checked.Expr(), c.Inputs)
 	if c.DependsOnTime {
-		moments, all := l.findTimeThresholds(checked)
-		c.TimeThresholds, c.dependsOnTimeContinuously = moments, !all
+		l.findTimeThresholds(c, checked)
 	}
 	program, err := l.env.Program(ast, costLimitOptions(checked)...)
 	if err != nil {

@@ -46,6 +46,8 @@ type Result struct {
 	Events         []TraceEventJSON     `json:"events"`
 	// LastFaultEnd is when the last reboot or pause is scheduled to end, which may be after the run.
 	LastFaultEnd time.Duration `json:"-"`
+	// LastSleepEnd is when the last long sleep command that a step was still running would have ended, or 0 if there was none.
+	LastSleepEnd time.Duration `json:"-"`
 	// ScheduledShutdowns names the machines that still had a shutdown pending when the run ended.
 	ScheduledShutdowns []string `json:"-"`
 	// SetupError is a *ClusterNotReadyError or *ManifestsRejectedError if the run could not start, and nil otherwise.

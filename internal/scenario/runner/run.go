@@ -99,6 +99,7 @@ type ScenarioRun struct {
 	probes            []*trafficProbe
 	sessions          map[string]*shell.Session
 	shellPermissions  *program.Grant    // the permissions of the current phase's shells
+	sleepEnds         []time.Duration   // when the long sleep commands that the steps are running will end; see trackSleep
 	gradingMachine    *hardware.Machine // the machine from which a drill is graded; nil if there is none
 	// proxyRulesForGrading returns the kube-proxy rules by which the gradingMachine reaches Services.
 	proxyRulesForGrading        func(client *hardware.Machine) *kubeproxy.RuleTable
@@ -186,6 +187,7 @@ func NewRun(s *scenario.Scenario, options Options) (*ScenarioRun, error) {
 	}
 	options.BuildCluster = build
 	r := &ScenarioRun{Scenario: s, Seed: seed, options: options, defaultMachine: spec.AdminMachineName, shellPermissions: fullGrant()}
+	r.shellPermissions.OnSleep = r.trackSleep
 	if err := r.startSimulation(scenario.PowerOnLeadTimes[0]); err != nil {
 		return nil, err
 	}
@@ -494,6 +496,9 @@ func (r *ScenarioRun) newResult(end time.Duration) *Result {
 		Guidance:       CheckEtcdGuidelines(r.Scenario.Spec),
 		Digest:         r.Kernel.Trace().Digest(),
 		LastFaultEnd:   r.Cluster.Faults().LastFaultEndTime().Sub(r.Start),
+	}
+	if len(r.sleepEnds) > 0 {
+		result.LastSleepEnd = slices.Max(r.sleepEnds)
 	}
 	for _, m := range r.machinesWithScheduledShutdown() {
 		result.ScheduledShutdowns = append(result.ScheduledShutdowns, m.Name)

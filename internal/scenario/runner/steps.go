@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -247,6 +248,22 @@ func (run *stepRun) appendBackgroundOutput(text string, isError bool) {
 		run.result.Stderr += text
 	} else {
 		run.result.Stdout += text
+	}
+}
+
+// trackSleep remembers when a sleep command of a step will end, until the returned function is called. A run that ends earlier has not
+// seen the commands that follow it.
+func (r *ScenarioRun) trackSleep(length time.Duration) (onEnd func()) {
+	// A heuristic: a shorter sleep probably paces a loop that polls the cluster, and such a loop is meant to last as long as the run.
+	const maxPollingInterval = 30 * time.Second
+	if length <= maxPollingInterval {
+		return func() {}
+	}
+	end := r.Now() + length
+	r.sleepEnds = append(r.sleepEnds, end)
+	return func() {
+		i := slices.Index(r.sleepEnds, end)
+		r.sleepEnds = slices.Delete(r.sleepEnds, i, i+1)
 	}
 }
 

@@ -455,11 +455,16 @@ func (in *ScenarioInput) ReplaceTime(s *Streams, flag string, at *time.Duration)
 func (in *ScenarioInput) WarnIfEndedBefore(s *Streams, at time.Duration, runs ...*story.RunRecord) {
 	for _, run := range runs {
 		if run.Duration > 0 && run.Duration < at && run.Interruption == "" {
-			s.PrintNote("warning: %s ends at %s, before %s; to see that time, make the scenario longer, as with --set duration=%s",
-				in.Name, story.FormatClock(run.Duration), story.FormatClock(at), scenario.FormatDuration(at))
+			in.WarnAboutTimeAfterEnd(s, at, run.Duration)
 			return
 		}
 	}
+}
+
+// WarnAboutTimeAfterEnd prints the warning that the scenario ends before the time at, which the user has asked for.
+func (in *ScenarioInput) WarnAboutTimeAfterEnd(s *Streams, at, end time.Duration) {
+	s.PrintNote("warning: %s ends at %s, before %s; to see that time, make the scenario longer, as with --set duration=%s",
+		in.Name, story.FormatClock(end), story.FormatClock(at), scenario.FormatDuration(at))
 }
 
 // dropTime forgets the time after the @, so that the commands which a report suggests do not have it either.

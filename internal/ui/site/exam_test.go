@@ -181,7 +181,9 @@ func TestADrillThatIsOpenedOutsideItsExamSaysThatItDoesNotCount(t *testing.T) {
 func TestExamIsNotPublishedWithoutTheEngine(t *testing.T) {
 	t.Setenv("PATH", "") // Without Go, the engine cannot be built.
 	folder := filepath.Join(t.TempDir(), "public")
-	err := (&SiteOptions{Engine: true}).Do(quietExecutor().Streams, []string{folder, examFile})
-	require.ErrorContains(t, err, "nobody could take the exam")
-	assert.NoDirExists(t, folder)
+	for _, wantsEngine := range []bool{true, false} {
+		err := (&SiteOptions{Engine: wantsEngine}).Do(quietExecutor().Streams, []string{folder, examFile})
+		require.ErrorContains(t, err, "nobody could take the exam")
+		assert.NoDirExists(t, folder)
+	}
 }

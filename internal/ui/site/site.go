@@ -81,6 +81,9 @@ func (o *SiteOptions) Do(s *cli.Streams, args []string) error {
 	if _, err := (&cli.LoadOptions{AllowSealedDrills: true}).LoadUpToTime(library...); err != nil {
 		return err
 	}
+	if !o.Engine && o.examFile != nil {
+		return errors.New("--engine=false: nobody could take the exam, because it runs in the browser's engine")
+	}
 	if o.Engine {
 		level := gzip.BestCompression
 		if folder == "" { // the site is only served locally, so size does not matter

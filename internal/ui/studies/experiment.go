@@ -67,6 +67,9 @@ func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded 
 	if _, err := write(runs[:1]); err != nil { // reject untranslatable scenarios before spending time on the other runs
 		return err
 	}
+	if end := runs[0].Duration(); in.ParsedArg.HasTime && end < in.ParsedArg.StartAt {
+		in.WarnAboutTimeAfterEnd(s, in.ParsedArg.StartAt, end)
+	}
 	release := work.StopGracefully()
 	err = work.ForEachParallel(len(runs)-1, in.Name, func(i int) error { return record(i + 1) })
 	release()

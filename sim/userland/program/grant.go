@@ -1,6 +1,10 @@
 package program
 
-import "ksim/sim/hardware"
+import (
+	"time"
+
+	"ksim/sim/hardware"
+)
 
 // Capabilities is a set of things that no program on a real machine can do, but that a simulation can offer to a shell.
 type Capabilities uint8
@@ -26,6 +30,9 @@ type Grant struct {
 	Capabilities Capabilities
 	// OnJobStarted, if not nil, is called whenever one of the shells starts a background job.
 	OnJobStarted func(job *hardware.Process)
+	// OnSleep, if not nil, is called whenever one of the shells begins a sleep command of finite length. The function that it returns is
+	// called when that command has ended or was killed.
+	OnSleep func(length time.Duration) (onEnd func())
 }
 
 // Allows reports whether the grant has all of the given capabilities. A nil Grant allows nothing.

@@ -303,6 +303,10 @@ func sleep(c *program.Call) int {
 		}
 		total += length
 	}
+	if grant := c.Env.Grant; grant != nil && grant.OnSleep != nil {
+		onEnd := grant.OnSleep(total)
+		defer onEnd()
+	}
 	c.Proc.Sleep(total)
 	return 0
 }
