@@ -46,7 +46,7 @@ var conclusionEvidenceChecks = []struct {
 		func(lost func(int, string) float64) bool { return lost(0, "write") > 0.5 && lost(1, "write") < 0.05 }},
 	{regexp.MustCompile(`is without API writes for [\d to]+ minutes a year; its policy allows 10\.$`),
 		func(lost func(int, string) float64) bool { return lost(0, "write") > 0.5 }},
-	{regexp.MustCompile(`is without API writes until repair, 4 h, when the disk of cp-1 fails; its policy allows 5 min\.$`),
+	{regexp.MustCompile(`is without API writes until repair, 4 h, and for \d+ s after that, when the disk of cp-1 fails; .* 5 min\.$`),
 		func(lost func(int, string) float64) bool { return lost(0, "write") > 0.5 }},
 }
 

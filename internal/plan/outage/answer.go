@@ -40,7 +40,7 @@ func (r *Review) PrimarySLOs() []SLO {
 }
 
 func (r *Review) buildSummary() ReviewSummary {
-	var all []Finding
+	all := []Finding{r.unsimulatedDowntimeFinding()}
 	for _, p := range r.PrimarySLOs() {
 		all = append(all, r.downtimeFinding(p))
 	}
@@ -98,6 +98,9 @@ func (r *Review) verdict(findings []Finding) string {
 		if only.balancerNeverFails {
 			text += ", plus the provider's outages"
 		}
+		if only.SLOs[SLOWrite].AnnualDowntime.isIncomplete() {
+			text += ", and perhaps for much longer"
+		}
 		return text + "."
 	case favoured == nil:
 		return "It is a trade-off: " + strings.Join(drawbacks, "; ") + "."
@@ -121,6 +124,27 @@ func topologyNames(results []*Result) (all []string) {
 		all = append(all, r.Name)
 	}
 	return all
+}
+
+// isIncomplete reports whether the failure states that were not simulated could change the total by much. A heuristic: by more than
+// the ratio within which two totals count as equal, and by more than a minute.
+func (d *AnnualDowntime) isIncomplete() bool {
+	return d.UnsimulatedUpperBound > 1 && d.mayExceed(equivalentDowntimeRatio*d.Total())
+}
+
+// unsimulatedDowntimeFinding warns about the topologies whose write downtime may be much higher than the runs show.
+func (r *Review) unsimulatedDowntimeFinding() Finding {
+	var each []string
+	for _, t := range r.Topologies {
+		if downtime := &t.SLOs[SLOWrite].AnnualDowntime; downtime.isIncomplete() {
+			each = append(each, FormatNumber(downtime.UnsimulatedUpperBound)+" in "+t.Name)
+		}
+	}
+	if each == nil {
+		return Finding{}
+	}
+	return Finding{Topic: "Incomplete", Text: "At these rates, more parts are often down at once than were simulated. The minutes a year " +
+		"leave that time out, which is " + joinWords(each, "and") + ". Raise --failures before you rely on them."}
 }
 
 // downtimeFinding compares the topology with the least annual downtime for SLO p with each of the other topologies.
@@ -312,6 +336,8 @@ func (r *RestoreCost) DescribeFrequency() string {
 		return "never"
 	case r.PerYear > 0.5:
 		return FormatNumber(r.PerYear) + " times a year"
+	case r.PerYear < 1e-6:
+		return "less than once in a million years"
 	}
 	return "once in " + FormatNumber(1/r.PerYear) + " years"
 }

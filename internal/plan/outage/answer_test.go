@@ -1,6 +1,8 @@
 package outage
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -196,4 +198,54 @@ func TestMetPolicyNamesTheExemptionOfTheOnlySite(t *testing.T) {
 		"which leaves it without API writes for 2 h."}, reviewWithRecoveryLimit(t, wholeSiteName, "zone: {repair: 2h}").PoliciesMet)
 	assert.Equal(t, []string{"single meets its policy."}, reviewWithRecoveryLimit(t, wholeSiteName, "zone: {repair: 1m}").PoliciesMet)
 	assert.Empty(t, reviewWithRecoveryLimit(t, "cp-1", "zone: {repair: 2h}").PoliciesMet)
+}
+
+func TestRecoveryLimitCountsTheTimeAfterTheRepair(t *testing.T) {
+	rates, err := availability.ReadRates("rates.yaml", []byte("machine: {repair: 5m}\ndisk: {repair: 5m}"))
+	require.NoError(t, err)
+	outageOf := func(unit string, afterRepair PhaseImpact, writesLost int64, restore *RestoreCost) (time.Duration, string) {
+		s := fakeStudy(t, "single", 0, unit)
+		i := slices.IndexFunc(s.FailureUnits, func(u FailureUnit) bool { return u.Name == unit })
+		observation := s.singleFailureObservations(i)[0]
+		observation.ImpactAfterRecovery[0][SLOWrite], observation.WritesLost = afterRepair, writesLost
+		result := s.computeResult(&rates)
+		result.Restore = restore
+		return s.outageAfterFailure(i, SLOWrite, result, &rates)
+	}
+	length, phrase := outageOf("cp-1", PhaseImpact{TransientDowntimeSeconds: 34}, 0, nil)
+	assert.Equal(t, 5*time.Minute+34*time.Second, length)
+	assert.Equal(t, "until repair, 5 min, and for 34 s after that,", phrase)
+
+	length, _ = outageOf("disk/cp-1", PhaseImpact{SteadyFailureRatio: 1}, 7, &RestoreCost{Takes: 50})
+	assert.Equal(t, 5*time.Minute+50*time.Second, length)
+
+	_, phrase = outageOf("disk/cp-1", PhaseImpact{SteadyFailureRatio: 1}, 7, &RestoreCost{})
+	assert.Equal(t, "even after a restore of etcd", phrase)
+}
+
+// With such rates, several machines are down most of the time, so the runs of single failures cover little of the year.
+func TestPolicyIsNotMetIfUnsimulatedFailuresCouldExceedIt(t *testing.T) {
+	review := func(ratesYAML string) *Review {
+		rates, err := availability.ReadRates("rates.yaml", []byte(ratesYAML))
+		require.NoError(t, err)
+		s := fakeStudy(t, "single", 0, "cp-1")
+		s.AvailabilityPolicy = &availability.DowntimePolicy{
+			Write: &availability.DowntimeLimit{MinutesPerYear: new(availability.NonNegativeNumber(70_000))}}
+		return NewReview([]*Study{s}, rates)
+	}
+	r := review("machine: {perYear: 52, repair: 168h}")
+	assert.Empty(t, r.PoliciesMet)
+	assert.Contains(t, r.Answer.Verdict, "single may be without API writes for more than the 70,000 minutes a year that its policy allows")
+	assert.Equal(t, "Incomplete", r.Answer.Findings[0].Topic)
+
+	r = review("machine: {perYear: 1}")
+	assert.Equal(t, []string{"single meets its policy."}, r.PoliciesMet)
+	assert.NotEqual(t, "Incomplete", r.Answer.Findings[0].Topic)
+}
+
+func TestAssumptionsShowSmallRatesAndRatesWithoutEffect(t *testing.T) {
+	assumptions := fmt.Sprint(reviewWithRecoveryLimit(t, "", "disk: {perYear: 0.0001}\nlink: {perYear: 2, repair: 1h}").Assumptions)
+	assert.Contains(t, assumptions, "A disk fails 0.0001 times a year")
+	assert.Contains(t, assumptions, "The rate of link: has no effect")
+	assert.Equal(t, "less than once in a million years", (&RestoreCost{PerYear: 1e-300}).DescribeFrequency())
 }

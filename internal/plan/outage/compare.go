@@ -243,5 +243,5 @@ func commonCauseConclusions(studies []*Study, review *Review, rates *availabilit
 	minutes := float64(m.PerYear) * m.RepairTime.Minutes()
 	return append(all, Conclusion{fmt.Sprintf("Mistakes that stop the whole cluster are not included. They cost each "+
 		"topology another %s minutes a year: %s mistakes of %s each. Source: %s.", FormatNumber(minutes),
-		FormatNumber(float64(m.PerYear)), formatDuration(m.RepairTime), m.Citation), []string{}})
+		formatRate(float64(m.PerYear)), formatDuration(m.RepairTime), m.Citation), []string{}})
 }

@@ -20,6 +20,14 @@ type Conclusion struct {
 // Total returns the total minutes of downtime per year over all failure states that were evaluated.
 func (d *AnnualDowntime) Total() float64 { return d.SteadyState + d.Failover + d.Planned }
 
+// oneSecond is a second in minutes. The review disregards unsimulated downtime below that.
+const oneSecond = 1.0 / 60
+
+// mayExceed reports whether the failure states that were not simulated could raise the total above a limit in minutes per year.
+func (d *AnnualDowntime) mayExceed(limit float64) bool {
+	return d.UnsimulatedUpperBound >= oneSecond && d.Total()+d.UnsimulatedUpperBound > limit
+}
+
 // findFailureSet returns the result for the given failures in this order, or in another order with the same impact. It returns
 // nil if there is none.
 func (r *Result) findFailureSet(failed ...string) *FailureSet {
@@ -244,7 +252,8 @@ func (s *Study) describeMetPolicy(r *Result, rates *availability.Rates) string {
 		if limit == nil || limit.MaxRecoveryTime == nil {
 			continue
 		}
-		if site.SLOs[p].SteadyFailureRatio >= availability.OutageErrorRateThreshold && rates.Zone.RepairTime > *limit.MaxRecoveryTime {
+		outageSeconds := rates.Zone.RepairTime.Seconds() + site.SLOs[p].FailbackSeconds
+		if site.SLOs[p].SteadyFailureRatio >= availability.OutageErrorRateThreshold && outageSeconds > limit.MaxRecoveryTime.Seconds() {
 			lost = append(lost, p.What())
 		}
 	}
@@ -255,7 +264,8 @@ func (s *Study) describeMetPolicy(r *Result, rates *availability.Rates) string {
 		joinWords(lost, "and"), formatDuration(rates.Zone.RepairTime))
 }
 
-// policyViolations lists the limits of the availability policy that the topology exceeds.
+// policyViolations lists the limits of the availability policy that the topology exceeds, or may exceed when more parts are down at once
+// than were simulated.
 func (s *Study) policyViolations(policy *availability.DowntimePolicy, r *Result, rates *availability.Rates) []Conclusion {
 	var all []Conclusion
 	limits := limitsBySLO(policy)
@@ -275,6 +285,10 @@ func (s *Study) policyViolations(policy *availability.DowntimePolicy, r *Result,
 				missed.Runs = append(missed.Runs, set.Run)
 			}
 			all = append(all, missed)
+		} else if most != nil && sum.AnnualDowntime.mayExceed(float64(*most)) {
+			all = append(all, Conclusion{Runs: []string{}, Text: fmt.Sprintf("%s may be without %s for more than the %s minutes a year "+
+				"that its policy allows. The runs account for %s, and up to %s more are not simulated: raise --failures.", s.Name, p.What(),
+				FormatNumber(float64(*most)), FormatNumber(sum.AnnualDowntime.Total()), FormatNumber(sum.AnnualDowntime.UnsimulatedUpperBound))})
 		}
 		if limit.MaxRecoveryTime != nil {
 			all = append(all, s.recoveryViolations(p, *limit.MaxRecoveryTime, r, rates)...)
@@ -296,18 +310,7 @@ func (s *Study) recoveryViolations(p SLO, allowed time.Duration, r *Result, rate
 		if s.FailureUnits[i].Rate(rates).IsExplicitlyZero() {
 			continue
 		}
-		loss := s.impactOfSequence(failureSequence{i}, p)
-		repair := s.FailureUnits[i].Rate(rates).RepairTime
-		gone := time.Duration(loss.FailoverSeconds * float64(time.Second))
-		text := "for " + formatDuration(gone.Round(time.Second))
-		switch {
-		case loss.SteadyFailureRatio < availability.OutageErrorRateThreshold:
-		case repair == 0: // the repair time is unknown
-			gone, text = math.MaxInt64, "until repair"
-		default:
-			gone, text = repair, "until repair, "+formatDuration(repair)+","
-		}
-		if gone > longest {
+		if gone, text := s.outageAfterFailure(i, p, r, rates); gone > longest {
 			worst = i
 			longest = gone
 			lasts = text
@@ -319,4 +322,33 @@ func (s *Study) recoveryViolations(p SLO, allowed time.Duration, r *Result, rate
 	name := s.FailureUnits[worst].Name
 	return []Conclusion{{fmt.Sprintf("%s is without %s %s when %s fails; its policy allows %s.", s.Name, p.What(), lasts,
 		DescribeFailureUnit(name), formatDuration(allowed)), []string{r.findFailureSet(name).Run}}}
+}
+
+// outageAfterFailure returns for how long the failure of unit i alone violates SLO p, and a phrase that says so. If the length is not
+// known, it returns the largest duration.
+func (s *Study) outageAfterFailure(i int, p SLO, r *Result, rates *availability.Rates) (length time.Duration, phrase string) {
+	toDuration := func(seconds float64) time.Duration { return time.Duration(seconds * float64(time.Second)) }
+	unit := &s.FailureUnits[i]
+	loss := s.impactOfSequence(failureSequence{i}, p)
+	transient := toDuration(max(loss.FailoverSeconds, loss.FailbackSeconds)) // These are two separate outages.
+	repair := unit.Rate(rates).RepairTime
+	secondsAfterRepair := loss.FailbackSeconds
+	needsRestore := loss.Recovers == NeedsManualRecovery && r.findFailureSet(unit.Name).WritesLost > 0 && r.Restore != nil
+	if needsRestore {
+		secondsAfterRepair = r.Restore.Takes
+	}
+	total := repair + toDuration(secondsAfterRepair)
+	switch {
+	case loss.SteadyFailureRatio < availability.OutageErrorRateThreshold:
+	case !unit.Rate(rates).IsKnown():
+		return math.MaxInt64, "until repair"
+	case needsRestore && r.Restore.Takes == 0:
+		return math.MaxInt64, "even after a restore of etcd"
+	case total < transient: // The failover takes longer than the repair.
+	case secondsAfterRepair == 0:
+		return total, "until repair, " + formatDuration(repair) + ","
+	default:
+		return total, fmt.Sprintf("until repair, %s, and for %s after that,", formatDuration(repair), FormatSeconds(secondsAfterRepair))
+	}
+	return transient, "for " + formatDuration(transient.Round(time.Second))
 }

@@ -40,6 +40,14 @@ func FormatNumber(x float64) string {
 	return formatThousands(int(roundToTwoDigits(x)))
 }
 
+// formatRate is like FormatNumber, but does not round a small rate to 0.
+func formatRate(x float64) string {
+	if text := FormatNumber(x); text != "0" {
+		return text
+	}
+	return strconv.FormatFloat(x, 'g', 2, 64)
+}
+
 func roundToTwoDigits(x float64) float64 {
 	if x == 0 {
 		return 0

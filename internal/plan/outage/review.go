@@ -2,6 +2,7 @@ package outage
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,7 +17,7 @@ type Review struct {
 	Sensitivity []SensitivityCase `json:"sensitivity"`
 	Conclusions []Conclusion      `json:"conclusions"`
 	Assumptions []Assumption      `json:"assumptions"`
-	Missed      []Conclusion      `json:"missed"` // availability policy limits that a topology exceeds
+	Missed      []Conclusion      `json:"missed"` // availability policy limits that a topology exceeds or may exceed
 	Limits      []string          `json:"limits"` // caveats that explain what the numbers do not cover
 	// PoliciesMet has a statement for each topology that meets its policy.
 	PoliciesMet []string `json:"policiesMet,omitempty"`
@@ -69,6 +70,9 @@ func NewReview(studies []*Study, rates availability.Rates) *Review {
 		"intervals for the mean; they do not reflect uncertainty in the rates below. --budget limits only the runs that narrow these "+
 		"intervals. The first run of each failure and the first four of planned work are always made.", formatThousands(runs))}}
 	r.Assumptions = append(r.Assumptions, listAssumptions(&rates, studies[0].maxFailures, beyond)...)
+	if rates.ZoneLink.IsKnown() && !slices.ContainsFunc(studies, (*Study).hasZoneLinks) {
+		r.Assumptions = append(r.Assumptions, Assumption{Text: "The rate of link: has no effect, because no link between zones is tested."})
+	}
 	var stretched, managed []string
 	for _, s := range studies {
 		if s.Spec.HasManagedControlPlane() {
@@ -88,6 +92,10 @@ func NewReview(studies []*Study, rates availability.Rates) *Review {
 			"not even with a zone.", joinWords(managed, "and"))})
 	}
 	return r
+}
+
+func (s *Study) hasZoneLinks() bool {
+	return slices.ContainsFunc(s.FailureUnits, func(u FailureUnit) bool { return u.Kind == KindZoneLink })
 }
 
 // observationAssumptions says for how long the failures of a slow cluster are observed, and which delays are too long for that.
@@ -115,23 +123,23 @@ func listAssumptions(r *availability.Rates, most int, beyond float64) []Assumpti
 	}{{"A machine fails", "", &r.Machine}, {"A disk fails", "", &r.Disk}, {"A zone fails", "", &r.Zone},
 		{"A link between zones breaks", "broken links between zones", &r.ZoneLink},
 		{"A process hangs", "hanging processes", &r.Process}} {
-		if part.Citation == "" {
+		if !part.IsKnown() {
 			left = append(left, part.failures)
 			continue
 		}
 		all = append(all, Assumption{
-			Text: fmt.Sprintf("%s %s times a year; its repair is assumed to take %s.", part.fails, FormatNumber(float64(part.PerYear)),
+			Text: fmt.Sprintf("%s %s times a year; its repair is assumed to take %s.", part.fails, formatRate(float64(part.PerYear)),
 				formatDuration(part.RepairTime)),
 			Citation: fmt.Sprintf("Source: %s.", part.Citation),
 		})
 	}
 	all = append(all, Assumption{
 		Text: fmt.Sprintf("%s times a year, Kubernetes is upgraded; %s times a year, all machines reboot, each for %s. Each node is "+
-			"drained first.", FormatNumber(float64(r.Upgrade.PerYear)), FormatNumber(float64(r.Reboot.PerYear)), formatDuration(r.Reboot.Takes)),
+			"drained first.", formatRate(float64(r.Upgrade.PerYear)), formatRate(float64(r.Reboot.PerYear)), formatDuration(r.Reboot.Takes)),
 		Citation: fmt.Sprintf("Sources: %s; %s.", r.Upgrade.Citation, r.Reboot.Citation),
 	}, Assumption{
 		Text: fmt.Sprintf("%s%% of machine failures have a common cause, which hits all machines with the same role at once.",
-			FormatNumber(100*float64(r.CommonCauseFraction))),
+			formatRate(100*float64(r.CommonCauseFraction))),
 		Citation: "Source: assumed; manuals based on IEC 61508-6 expect 2 to 10%.",
 	}, Assumption{
 		Text: fmt.Sprintf("etcd is backed up every %s. A restore begins when the disk has been replaced, %s after its loss.",
@@ -139,7 +147,7 @@ func listAssumptions(r *availability.Rates, most int, beyond float64) []Assumpti
 		Citation: fmt.Sprintf("Source of the interval: %s.", r.Backup.Citation),
 	})
 	bound := FormatNumber(beyond) + " minutes"
-	if beyond < 1.0/60 {
+	if beyond < oneSecond {
 		bound = "a second"
 	}
 	all = append(all, Assumption{Text: fmt.Sprintf("Otherwise, parts fail independently of each other, at most %d at the same time. "+

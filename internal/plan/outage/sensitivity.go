@@ -148,12 +148,12 @@ func sensitivityAnalysis(studies []*Study, usual *availability.Rates) []Sensitiv
 	add("no reboots and upgrades", other)
 	other = *usual
 	// The link and process rates below are not measured; they are the examples from rates.yaml.
-	if other.ZoneLink.Citation == "" {
+	if !other.ZoneLink.IsKnown() {
 		other.ZoneLink = availability.FailureRate{PerYear: 2, RepairTime: 10 * time.Minute}
 		add("each link between zones breaks twice a year, for 10 min", other)
 	}
 	other = *usual
-	if other.Process.Citation == "" {
+	if !other.Process.IsKnown() {
 		other.Process = availability.FailureRate{PerYear: 0.1, RepairTime: 5 * time.Minute}
 		add("each process hangs once in 10 years, for 5 min", other)
 	}

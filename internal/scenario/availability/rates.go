@@ -54,8 +54,11 @@ type FailureRate struct {
 	Citation   string            `yaml:"from" doc:"where the numbers come from"`
 }
 
+// IsKnown reports whether the rate has a default or was given by the user.
+func (r *FailureRate) IsKnown() bool { return *r != FailureRate{} }
+
 // IsExplicitlyZero reports whether the failure is assumed never to happen. That is not the case if its rate is unknown.
-func (r *FailureRate) IsExplicitlyZero() bool { return r.PerYear == 0 && *r != FailureRate{} }
+func (r *FailureRate) IsExplicitlyZero() bool { return r.PerYear == 0 && r.IsKnown() }
 
 // NewComponent returns a named component that fails and is repaired at this rate.
 func (r *FailureRate) NewComponent(name string) Component {
@@ -86,17 +89,8 @@ func (r *Rates) overrideFromYAML(file string, data []byte) error {
 	if root == nil {
 		return problems.Err()
 	}
-	for _, entry := range []struct {
-		key  string
-		from *string
-	}{{"machine", &r.Machine.Citation}, {"disk", &r.Disk.Citation}, {"zone", &r.Zone.Citation}, {"link", &r.ZoneLink.Citation},
-		{"process", &r.Process.Citation}, {"mistake", &r.HumanError.Citation}, {"upgrade", &r.Upgrade.Citation},
-		{"reboot", &r.Reboot.Citation}, {"backup", &r.Backup.Citation}} {
-		if root.Get(entry.key) != nil {
-			*entry.from = file
-		}
-	}
 	source.NewDecoder(problems).Decode(root, r)
+	r.updateCitations(root, file)
 	for _, key := range []string{"link", "process"} { // these two rates have no defaults, so both fields are required
 		for _, field := range []string{"perYear", "repair"} {
 			if rate := root.Get(key); rate != nil && rate.Kind == source.KindMap && rate.Get(field) == nil {
@@ -105,7 +99,30 @@ func (r *Rates) overrideFromYAML(file string, data []byte) error {
 		}
 	}
 	r.checkDurations(root, problems)
+	r.checkFrequencies(root, problems)
 	return problems.Err()
+}
+
+// updateCitations names the file as the source of the numbers that it sets without a "from" of their own.
+func (r *Rates) updateCitations(root *source.Node, file string) {
+	for _, entry := range []struct {
+		key      string
+		citation *string
+	}{{"machine", &r.Machine.Citation}, {"disk", &r.Disk.Citation}, {"zone", &r.Zone.Citation}, {"link", &r.ZoneLink.Citation},
+		{"process", &r.Process.Citation}, {"mistake", &r.HumanError.Citation}, {"upgrade", &r.Upgrade.Citation},
+		{"reboot", &r.Reboot.Citation}, {"backup", &r.Backup.Citation}} {
+		given := root.Get(entry.key)
+		switch {
+		case given == nil:
+		case strings.TrimSpace(*entry.citation) == "":
+			*entry.citation = file
+		case given.Get("from") != nil:
+		case given.Get("perYear") != nil || given.Get("every") != nil:
+			*entry.citation = file
+		case given.Get("repair") != nil || given.Get("takes") != nil:
+			*entry.citation += ", with the time from " + file
+		}
+	}
 }
 
 // checkDurations rejects repair times that add up to more than a year per year, and reboot or backup durations that are
@@ -127,6 +144,24 @@ func (r *Rates) checkDurations(root *source.Node, problems *source.Problems) {
 	}
 	if at := root.Get("backup"); at != nil && r.Backup.Every < time.Minute {
 		problems.AddAt(cmp.Or(at.Get("every"), at), "every: %s, want 1m or more", r.Backup.Every)
+	}
+}
+
+// maxEventsPerYear is the highest accepted rate of a failure or of maintenance: once an hour. The computation assumes that the cluster
+// has settled before the next one.
+const maxEventsPerYear = 365 * 24
+
+// checkFrequencies rejects rates above maxEventsPerYear.
+func (r *Rates) checkFrequencies(root *source.Node, problems *source.Problems) {
+	for _, entry := range []struct {
+		key     string
+		perYear NonNegativeNumber
+	}{{"machine", r.Machine.PerYear}, {"disk", r.Disk.PerYear}, {"zone", r.Zone.PerYear}, {"link", r.ZoneLink.PerYear},
+		{"process", r.Process.PerYear}, {"upgrade", r.Upgrade.PerYear}, {"reboot", r.Reboot.PerYear}} {
+		if entry.perYear > maxEventsPerYear {
+			problems.AddAt(root.Get(entry.key).Get("perYear"), "perYear: %v, want at most %d, which is once an hour", entry.perYear,
+				maxEventsPerYear)
+		}
 	}
 }
 
