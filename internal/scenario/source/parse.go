@@ -1,8 +1,11 @@
 package source
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
+	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -25,9 +28,11 @@ const (
 // maxTokens limits the length of a scenario, because the parser takes time that is quadratic in the keys of one map.
 const maxTokens = 40_000
 
+const byteOrderMark = "\ufeff"
+
 // NormalizeText removes a leading byte order mark and converts CRLF line endings to LF.
 func NormalizeText(data []byte) string {
-	return strings.ReplaceAll(strings.TrimPrefix(string(data), "\ufeff"), "\r\n", "\n")
+	return strings.ReplaceAll(strings.TrimPrefix(string(data), byteOrderMark), "\r\n", "\n")
 }
 
 // Parse parses a single YAML document. If the input is empty or is not valid YAML, it records the reason in problems
@@ -64,12 +69,14 @@ func parseDocument(data []byte, limitLength bool, problems *Problems) *Node {
 	return parse(text, lines, limitLength, problems)
 }
 
-// explainSyntaxError rewrites the YAML parser's messages for common mistakes as advice on how to fix them.
-func explainSyntaxError(message string) string {
+// explainSyntaxError rewrites the YAML parser's messages for common mistakes as advice on how to fix them. line is the text of the line
+// with the mistake.
+func explainSyntaxError(message, line string) string {
 	switch {
 	case strings.HasPrefix(message, "found character '\t'"):
 		return "found a tab; YAML must be indented with spaces"
-	case strings.HasPrefix(message, "found invalid tag character"), message == "unexpected scalar value type":
+	case strings.HasPrefix(message, "found invalid tag character"),
+		message == "unexpected scalar value type" && strings.Contains(line, "!"):
 		return "a word that begins with ! is a tag; " + unquotedNegationHint
 	case strings.HasPrefix(message, "mapping value is not allowed"):
 		return `a second ": " in one line; text that contains it must be in quotes: title: "The shop: all pods run"`
@@ -102,11 +109,13 @@ func parse(text string, lines []string, limitLength bool, problems *Problems) (r
 		problems.Add(at.Line, at.Column, "the document is too long: it has more than %d YAML tokens", maxTokens)
 		return nil
 	}
-	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
+	file, err := parser.Parse(withoutEmptyDocuments(tokens), 0, parser.AllowDuplicateMapKey())
 	if err != nil {
 		var syntax *yaml.SyntaxError
 		if errors.As(err, &syntax) && syntax.Token != nil && syntax.Token.Position != nil {
-			problems.Add(syntax.Token.Position.Line, syntax.Token.Position.Column, "invalid YAML: %s", explainSyntaxError(syntax.Message))
+			at := syntax.Token.Position
+			line := lines[min(max(at.Line, 1), len(lines))-1]
+			problems.Add(at.Line, at.Column, "invalid YAML: %s", explainSyntaxError(syntax.Message, line))
 		} else {
 			problems.Add(1, 1, "invalid YAML: %s", firstLine(err.Error()))
 		}
@@ -128,19 +137,52 @@ func parse(text string, lines []string, limitLength bool, problems *Problems) (r
 		problems.Add(1, 1, "the file is empty; want %s", wanted)
 		return nil
 	}
-	b := &treeBuilder{problems: problems, anchors: map[string]ast.Node{}, document: &document{lines: lines}, limitLength: limitLength}
+	b := &treeBuilder{problems: problems, anchors: map[string]*ast.AnchorNode{}, aliasTargets: map[*ast.AliasNode]*ast.AnchorNode{},
+		document: &document{lines: lines}, limitLength: limitLength}
 	if len(bodies) > 1 {
 		start := bodies[1].Body.GetToken().Position
-		problems.Add(start.Line, start.Column, "a second document; a file holds one scenario")
+		problems.Add(start.Line, start.Column, "a second document; want only one in this file")
 	}
 	return b.build(bodies[0].Body, 0)
 }
 
+// withoutEmptyDocuments removes the comments, and each "---" that another one follows. The parser would silently drop everything after
+// such a pair (goccy/go-yaml v1.19.2, createDocumentTokens).
+func withoutEmptyDocuments(tokens token.Tokens) token.Tokens {
+	var kept token.Tokens
+	for _, t := range tokens {
+		switch {
+		case t.Type == token.CommentType:
+		case t.Type == token.DocumentHeaderType && len(kept) > 0 && kept[len(kept)-1].Type == token.DocumentHeaderType:
+			kept[len(kept)-1] = t
+		default:
+			kept = append(kept, t)
+		}
+	}
+	return kept
+}
+
+// HasTopLevelKey reports whether data is a YAML or JSON map with the given key. It also recognizes a file that has a syntax error, if a line
+// begins with the key. It is fast even for the dump of a large cluster.
+func HasTopLevelKey(data []byte, key string) bool {
+	// The pattern matches the key at any depth. It begins with a literal, which makes the search fast.
+	if !regexp.MustCompile(regexp.QuoteMeta(key) + `["']? *:`).Match(data) {
+		return false
+	}
+	data = bytes.TrimPrefix(data, []byte(byteOrderMark))
+	if bytes.HasPrefix(data, []byte(key+":")) || bytes.Contains(data, []byte("\n"+key+":")) {
+		return true
+	}
+	return Parse(data, &Problems{}).Get(key) != nil
+}
+
 // treeBuilder converts a goccy/go-yaml syntax tree to Nodes.
 type treeBuilder struct {
-	problems      *Problems
-	anchors       map[string]ast.Node
-	activeAliases []string // aliases currently being resolved, for cycle detection
+	problems *Problems
+	anchors  map[string]*ast.AnchorNode // the latest anchor of each name
+	// aliasTargets remembers the anchor of each alias, because its name may be defined anew before an enclosing anchor is used.
+	aliasTargets  map[*ast.AliasNode]*ast.AnchorNode
+	activeAliases []*ast.AnchorNode // the targets of the aliases currently being resolved, for cycle detection
 	valueCount    int
 	limitLength   bool // whether to enforce MaxYAMLValues
 	limitReached  bool
@@ -174,11 +216,17 @@ func (b *treeBuilder) build(from ast.Node, depth int) *Node {
 	case *ast.SequenceNode:
 		n.Kind = KindList
 		for _, value := range from.Values {
-			n.Items = append(n.Items, b.build(value, depth+1))
+			item := b.build(value, depth+1)
+			// After an empty item, the parser takes the next key of the enclosing map for that item (goccy/go-yaml v1.19.2).
+			if !from.IsFlowStyle && isSwallowedKey(value, n.Column) {
+				b.problems.AddAt(item, `the list above ends with an empty item; remove its "-", or indent this line`)
+			}
+			n.Items = append(n.Items, item)
 		}
 	case *ast.AnchorNode:
-		name := from.Name.GetToken().Value
-		b.anchors[name] = from.Value
+		if len(b.activeAliases) == 0 { // An alias repeats a value, but does not define the anchors inside it again.
+			b.anchors[from.Name.GetToken().Value] = from
+		}
 		return b.build(from.Value, depth+1)
 	case *ast.AliasNode:
 		return b.resolveAlias(n, from, depth)
@@ -191,32 +239,74 @@ func (b *treeBuilder) build(from ast.Node, depth int) *Node {
 		n.Style = StyleBlock
 		n.Text = from.Value.Value
 	case *ast.StringNode:
-		n.Kind, n.Text = KindScalar, from.Value
+		n.Kind = KindScalar
 		if t := from.Token.Type; t == token.SingleQuoteType || t == token.DoubleQuoteType {
-			n.Style = StyleQuoted
+			n.Text, n.Style = from.Value, StyleQuoted
+		} else {
+			n.Text = plainScalarText(from.Token)
 		}
 	case *ast.CommentGroupNode:
 	default:
-		n.Kind, n.Text = KindScalar, from.GetToken().Value
+		n.Kind, n.Text = KindScalar, plainScalarText(from.GetToken())
 	}
 	return n
 }
 
+// plainScalarText returns the value of an unquoted scalar (YAML 1.2.2, section 7.3.3): a line break becomes a space, and each empty line a
+// newline. It does not rely on the parser for that, because goccy/go-yaml v1.19.2 drops tabs, and keeps line breaks and comments if a line
+// begins with "-", as the flags of a long command do.
+func plainScalarText(scalar *token.Token) string {
+	if !strings.ContainsAny(strings.TrimSpace(scalar.Origin), "\t\n") {
+		return scalar.Value
+	}
+	var text strings.Builder
+	emptyLines := 0
+	for line := range strings.Lines(scalar.Origin) {
+		if comment := commentPattern.FindStringIndex(line); comment != nil {
+			line = line[:comment[0]]
+		}
+		line = strings.Trim(line, " \t\r\n")
+		switch {
+		case line == "":
+			emptyLines++
+			continue
+		case text.Len() == 0:
+		case emptyLines == 0:
+			text.WriteByte(' ')
+		default:
+			text.WriteString(strings.Repeat("\n", emptyLines))
+		}
+		text.WriteString(line)
+		emptyLines = 0
+	}
+	return text.String()
+}
+
+var commentPattern = regexp.MustCompile(`(^|[ \t])#`)
+
+// isSwallowedKey reports whether an item of a block list is a map that is not indented deeper than the list's dashes.
+func isSwallowedKey(item ast.Node, dashColumn int) bool {
+	if anchor, ok := item.(*ast.AnchorNode); ok {
+		item = anchor.Value
+	}
+	mapping, ok := item.(*ast.MappingNode)
+	return ok && !mapping.IsFlowStyle && len(mapping.Values) > 0 && mapping.Values[0].Key.GetToken().Position.Column <= dashColumn
+}
+
 func (b *treeBuilder) resolveAlias(n *Node, from *ast.AliasNode, depth int) *Node {
 	name := from.Value.GetToken().Value
-	target, ok := b.anchors[name]
-	if !ok {
+	target := cmp.Or(b.aliasTargets[from], b.anchors[name])
+	if target == nil {
 		b.problems.AddAt(n, "there is no anchor &%s above this alias", name)
 		return n
 	}
-	for _, open := range b.activeAliases {
-		if open == name {
-			b.problems.AddAt(n, "the alias *%s contains itself", name)
-			return n
-		}
+	b.aliasTargets[from] = target
+	if slices.Contains(b.activeAliases, target) {
+		b.problems.AddAt(n, "the alias *%s contains itself", name)
+		return n
 	}
-	b.activeAliases = append(b.activeAliases, name)
-	n = b.build(target, depth+1)
+	b.activeAliases = append(b.activeAliases, target)
+	n = b.build(target.Value, depth+1)
 	b.activeAliases = b.activeAliases[:len(b.activeAliases)-1]
 	return n
 }
@@ -233,6 +323,10 @@ func (b *treeBuilder) addMapEntries(n *Node, entries []*ast.MappingValueNode, de
 			keyNode = explicit.Value
 		}
 		key := b.build(keyNode, depth+1)
+		if _, isMerge := keyNode.(*ast.MergeKeyNode); isMerge {
+			b.problems.AddAt(key, "<<: merge keys are not part of the format; repeat the keys, or use an alias for a whole value")
+			continue
+		}
 		if key.Kind != KindScalar {
 			b.problems.AddAt(key, "%s as a key; keys are words", key.Describe())
 			continue

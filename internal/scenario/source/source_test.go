@@ -151,3 +151,64 @@ func withoutPositions(n *Node) any {
 	}
 	return [2]any{n.Text, n.IsText()}
 }
+
+func TestDocumentAfterAnEmptyOneIsNotDropped(t *testing.T) {
+	for _, separator := range []string{"---\n---\n", "---\n# comment\n---\n", "--- # comment\n---\n---\n"} {
+		problems := &Problems{File: "f"}
+		Parse([]byte("a: 1\n"+separator+"b: 2\n"), problems)
+		require.ErrorContains(t, problems.Err(), "a second document", separator)
+
+		problems = &Problems{File: "f"}
+		root := Parse([]byte(separator+"b: 2\n"+separator), problems)
+		require.NoError(t, problems.Err(), separator)
+		require.Equal(t, "2", root.Get("b").Text)
+	}
+}
+
+func TestAliasRefersToTheLatestAnchorAboveIt(t *testing.T) {
+	problems := &Problems{File: "f"}
+	root := Parse([]byte("a: &x one\nb: &list [*x, &y first]\nc: [&x two, &y second]\nd: *list\ne: *y\n"), problems)
+	require.NoError(t, problems.Err())
+	require.Equal(t, "one", root.Get("d").Items[0].Text)
+	require.Equal(t, "second", root.Get("e").Text)
+
+	Parse([]byte("a: &a [*a]\n"), problems)
+	require.ErrorContains(t, problems.Err(), "the alias *a contains itself")
+}
+
+func TestMergeKeyIsRefused(t *testing.T) {
+	problems := &Problems{File: "f"}
+	Parse([]byte("a: &a {x: 1}\nb:\n  <<: *a\n"), problems)
+	require.ErrorContains(t, problems.Err(), "f:3:3: <<: merge keys are not part of the format")
+}
+
+func TestTopLevelKeyIsFoundInAnySpelling(t *testing.T) {
+	for _, text := range []string{"cause: x", "\ufeffcause: x", "a: 1\r\ncause: [", `"cause": x`, "cause : x", `{"cause": "x"}`} {
+		require.True(t, HasTopLevelKey([]byte(text), "cause"), text)
+	}
+	for _, text := range []string{"a:\n  cause: x", "causes: x", "because: x", "a: {cause: x}"} {
+		require.False(t, HasTopLevelKey([]byte(text), "cause"), text)
+	}
+}
+
+func TestUnquotedTextIsReadAsKubectlReadsIt(t *testing.T) {
+	for _, text := range []string{
+		"run: fault crash\tworker-1\n",
+		"run: 1\t5\n",
+		"run: kubectl drain w\n  --force\n    --ignore-daemonsets\n",
+		"run: kubectl drain w\n  --force # a comment\nother: 1\n",
+		"run: kubectl drain w\n  --force \n\n  \n  echo a#b\n    \nother: 1\n",
+		"{run: kubectl get\n  pods, other: 1}\n",
+	} {
+		problems := &Problems{File: "f"}
+		got, want := Parse([]byte(text), problems), ParseManifest([]byte(text), problems)
+		require.NoError(t, problems.Err(), text)
+		require.Equal(t, want.Get("run").Text, got.Get("run").Text, text)
+	}
+}
+
+func TestEmptyItemDoesNotSwallowTheNextKey(t *testing.T) {
+	problems := &Problems{File: "f"}
+	Parse([]byte("a:\n- b: 1\n-\n  c: 2\n- # - d\ne: 3\n"), problems)
+	require.EqualError(t, problems.Err(), `f:6:1: the list above ends with an empty item; remove its "-", or indent this line`)
+}
