@@ -14,7 +14,10 @@ import (
 // CheckIsScenario returns an error if a file is one of ksim's other formats: an exam, or a part of generated incidents. The
 // error names the commands that take such a file.
 func CheckIsScenario(name string, data []byte) error {
-	if incident.IsCause(data) || incident.IsComplaint(data) {
+	if incident.IsComplaint(data) {
+		return fmt.Errorf("%s is a complaint, a part of incidents, and not a scenario; it is checked together with a cause that names it", name)
+	}
+	if incident.IsCause(data) {
 		return fmt.Errorf("%s is a part of incidents, not a scenario; ksim check tests a cause, and "+
 			"ksim drill --random --causes FOLDER draws it", name)
 	}

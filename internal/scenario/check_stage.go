@@ -20,11 +20,11 @@ func (c *validator) checkStage() {
 			c.errorf(&step.ID, "step: %q is listed twice; put all its changes into one entry", step.ID)
 		}
 		seen[step.ID] = true
+		c.checkOneLine(&step.Sentence, "sentence")
+		c.checkOneLine(&step.Reason, "reason")
 		if step.Sentence == "" && step.Reason == "" && step.InLesson == nil && step.Deciding == "" {
 			c.errorf(step, "this entry changes nothing; want sentence, reason, lesson or deciding")
 		}
-		c.checkOneLine(&step.Sentence, "sentence")
-		c.checkOneLine(&step.Reason, "reason")
 		if _, err := regexp.Compile(step.Deciding); err != nil {
 			c.errorf(&step.Deciding, "deciding: %v", err)
 		}

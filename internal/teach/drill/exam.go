@@ -2,7 +2,6 @@ package drill
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -34,19 +33,7 @@ type ExamDrill struct {
 }
 
 // IsExam reports whether data is an exam file.
-func IsExam(data []byte) bool {
-	if !examKeyPattern.Match(data) {
-		return false
-	}
-	if strings.Contains("\n"+source.NormalizeText(data), "\nexam:") { // A text search recognizes an exam even if it has a YAML syntax error.
-		return true
-	}
-	return source.Parse(data, &source.Problems{}).Get("exam") != nil
-}
-
-// examKeyPattern matches the key "exam" at any depth, in YAML or JSON. IsExam uses it to avoid parsing files that lack the key. It begins
-// with a literal, so that it scans a large dump quickly.
-var examKeyPattern = regexp.MustCompile(`exam["']? *:`)
+func IsExam(data []byte) bool { return source.HasTopLevelKey(data, "exam") }
 
 // IsLearnerCopy reports whether the exam was read from a sealed copy for learners.
 func (e *Exam) IsLearnerCopy() bool { return e.Drills[0].Scenario.IsHiddenFromLearner() }

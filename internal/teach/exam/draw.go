@@ -166,7 +166,7 @@ func (d *drillSearch) unverifiedSlot(name string) (Slot, error) {
 		return Slot{}, err
 	}
 	causes, err := d.catalog.Library.FirstCandidateCauses(request)
-	return Slot{Drill: name, Causes: causes}, err
+	return Slot{Drill: request.Name(), Causes: causes}, err
 }
 
 // generateIncident returns a verified incident.

@@ -108,7 +108,7 @@ func (v *validator) checkPlan() {
 	if len(p.Entries) == 0 {
 		return
 	}
-	v.check(p.Secret != "" || !v.has(&p.Secret), &p.Secret, "secret: empty, want random text")
+	v.check(strings.TrimSpace(p.Secret) != "" || !v.has(&p.Secret), &p.Secret, "secret: empty, want random text")
 	if v.has(&p.CauseFolder) {
 		v.check(filepath.IsLocal(p.CauseFolder), &p.CauseFolder,
 			"causes: %q, want a relative path that stays inside the exam's folder", p.CauseFolder)
@@ -146,7 +146,7 @@ func (v *validator) checkEntry(e *Entry) {
 		v.check(false, e, "drill is missing: a built-in drill, a file, or %s; or use {pick: N, from: [NAME, ...]}", RandomDrill)
 	case e.Drill != RandomDrill:
 		v.checkName("drill", &e.Drill)
-		v.check(!slices.Contains(v.fixedDrills, e.Drill), &e.Drill, "drill: %s is in this exam twice", e.Drill)
+		v.check(!containsDrill(v.fixedDrills, e.Drill), &e.Drill, "drill: %s is in this exam twice", e.Drill)
 		v.fixedDrills = append(v.fixedDrills, e.Drill)
 	}
 }
@@ -164,8 +164,24 @@ func (v *validator) checkDrillChoice(e *Entry) {
 		name := &e.From[i]
 		v.checkName("from", name)
 		v.check(*name != RandomDrill, name, "from: %s is not a drill to pick; give it an entry of its own, {drill: %[1]s}", RandomDrill)
-		v.check(!slices.Contains(e.From[:i], *name), name, "from: %s is in this list twice", *name)
+		v.check(!containsDrill(e.From[:i], *name), name, "from: %s is in this list twice", *name)
 	}
+}
+
+// containsDrill reports whether one of the names stands for the same drill as name. The name of an incident has several spellings.
+func containsDrill(names []string, name string) bool {
+	normalize := func(name string) string {
+		if request, err := incident.ParseName(name); incident.IsIncidentName(name) && err == nil {
+			return request.Name()
+		}
+		return name
+	}
+	return slices.ContainsFunc(names, func(other string) bool { return normalize(other) == normalize(name) })
+}
+
+// NamesIncident reports whether an entry of the exam names the given incident.
+func (p *Plan) NamesIncident(name string) bool {
+	return incident.IsIncidentName(name) && slices.ContainsFunc(p.Entries, func(e Entry) bool { return containsDrill(e.Names(), name) })
 }
 
 // checkName validates the name of a built-in drill, a file or an incident. key is the key that holds it.

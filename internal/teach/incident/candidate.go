@@ -114,8 +114,8 @@ func (c chosenCause) conflictsWith(other chosenCause) bool {
 	if c.Complaint == other.Complaint {
 		return true
 	}
-	for _, mine := range c.Touches {
-		for _, theirs := range other.Touches {
+	for _, mine := range slices.Concat(c.Touches, c.overwrites) {
+		for _, theirs := range slices.Concat(other.Touches, other.overwrites) {
 			if c.values.expand(mine) == other.values.expand(theirs) {
 				return true
 			}

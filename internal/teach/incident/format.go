@@ -1,8 +1,10 @@
 package incident
 
 import (
-	"bytes"
+	"maps"
+	"regexp"
 	"slices"
+	"strings"
 
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/source"
@@ -33,6 +35,8 @@ type cause struct {
 	Wrong       []wrongRepair           `yaml:"wrong" doc:"tempting sessions that must not pass"`
 
 	file libraryFile
+	// overwrites names the keys of the cluster section and the files that the cause sets. An incident can have only one value for each.
+	overwrites []string
 }
 
 // wrongRepair is a session that seems to repair a cause, but does not.
@@ -71,17 +75,11 @@ type libraryFile struct {
 	data []byte
 }
 
-// hasTopLevelKey reports whether a line of a YAML file begins with the key. It uses no regular expression, which would take seconds
-// if the file is the dump of a large cluster.
-func hasTopLevelKey(data []byte, key string) bool {
-	return bytes.HasPrefix(data, []byte(key+":")) || bytes.Contains(data, []byte("\n"+key+":"))
-}
-
 // IsCause reports whether data is the file of a root cause.
-func IsCause(data []byte) bool { return hasTopLevelKey(data, "cause") }
+func IsCause(data []byte) bool { return source.HasTopLevelKey(data, "cause") }
 
 // IsComplaint reports whether data is a complaint file, which defines a symptom that several root causes can share.
-func IsComplaint(data []byte) bool { return hasTopLevelKey(data, "complaint") && !IsCause(data) }
+func IsComplaint(data []byte) bool { return source.HasTopLevelKey(data, "complaint") && !IsCause(data) }
 
 // fileChecker reports mistakes at their positions in a decoded file.
 type fileChecker struct{ *source.Decoder }
@@ -137,16 +135,64 @@ func parseCause(file libraryFile, complaints []string) (*cause, error) {
 	check.require(len(c.Hints) > 0, &c.Hints, "hints: want at least one")
 	check.requireRelativeTimes(slices.Concat(c.Steps, c.Check))
 	if section := check.NodeOf(&c.Cluster); section != nil {
+		for _, entry := range section.MapEntries {
+			c.overwrites = append(c.overwrites, "cluster."+entry.Key.Text)
+		}
 		for _, key := range reservedClusterKeys() {
 			if section.Get(key) != nil {
 				check.Problems.AddAt(section.Key(key), "%s: the incident decides this; select a kind of cluster with clusters", key)
 			}
 		}
 	}
+	for _, machine := range slices.Sorted(maps.Keys(c.Files)) {
+		for _, path := range slices.Sorted(maps.Keys(c.Files[machine])) {
+			c.overwrites = append(c.overwrites, machine+":"+path)
+		}
+	}
 	if len(c.Clusters) == 0 {
 		c.Clusters = clusterKinds()
 	}
+	if check.Problems.Err() == nil {
+		check.requireKnownVariables(c)
+	}
 	return c, check.Problems.Err()
+}
+
+var variablePattern = regexp.MustCompile(`\$\{(\w+)\}`)
+
+// requireKnownVariables refuses a ${name} that would not be replaced in a text of the cause that no shell reads. A hint or the explanation
+// may quote a shell's variable, so there a name is refused only if it resembles a variable of incidents.
+func (c fileChecker) requireKnownVariables(of *cause) {
+	valuesByKind := map[string]variables{}
+	var known []string
+	for _, kind := range clusterKinds() {
+		valuesByKind[kind] = newHealthyCluster(seededChooser{}, kind).variablesFor(of, 0)
+		known = slices.AppendSeq(known, maps.Keys(valuesByKind[kind]))
+	}
+	slices.Sort(known)
+	check := func(text *string, mayQuoteShell bool) {
+		for _, match := range variablePattern.FindAllStringSubmatch(*text, -1) {
+			name := match[1]
+			if !slices.Contains(known, name) {
+				isTypo := slices.ContainsFunc(known, func(variable string) bool { return source.IsLikelyTypo(name, variable) })
+				c.require(mayQuoteShell && (!isTypo || name == strings.ToUpper(name)), text, "no variable %q%s; docs/incidents.md lists them",
+					name, source.SuggestClosestWord(name, known))
+				continue
+			}
+			for _, kind := range of.Clusters {
+				_, exists := valuesByKind[kind][name]
+				c.require(exists, text, "${%s} does not exist in a cluster of the kind %s; leave that kind out of clusters", name, kind)
+			}
+		}
+	}
+	check(&of.Title, false)
+	for i := range of.Touches {
+		check(&of.Touches[i], false)
+	}
+	for i := range of.Hints {
+		check(&of.Hints[i], true)
+	}
+	check(&of.Explanation, true)
 }
 
 // parseComplaint parses and validates a complaint file, which defines a symptom that several root causes can share.

@@ -173,12 +173,15 @@ func TestBrokenCausesAreNotHandedOut(t *testing.T) {
 
 func TestMistakesInCausesAreLocated(t *testing.T) {
 	for want, change := range map[string][2]string{
-		`ours/masked.yaml:4:10: unknown topic "node"`:           {"[nodes]", "[node]"},
-		`ours/masked.yaml:6:12: unknown complaint "node-ready"`: {"node-not-ready", "node-ready"},
-		`unknown key "hint"`:                                    {"hints:", "hint:"},
-		"use after or when":                                     {"{name: somebody", "{at: 1m, name: somebody"},
-		"workers: the incident decides this":                    {"level:", "cluster: {workers: 9}\nlevel:"},
-		"want a cause or a complaint":                           {"cause: kubelet-masked\n", "name: x\n"},
+		`ours/masked.yaml:4:10: unknown topic "node"`:                 {"[nodes]", "[node]"},
+		`ours/masked.yaml:6:12: unknown complaint "node-ready"`:       {"node-not-ready", "node-ready"},
+		`unknown key "hint"`:                                          {"hints:", "hint:"},
+		"use after or when":                                           {"{name: somebody", "{at: 1m, name: somebody"},
+		"workers: the incident decides this":                          {"level:", "cluster: {workers: 9}\nlevel:"},
+		`no variable "wroker" (did you mean "worker"?)`:               {"kubelet on ${worker}.", "kubelet on ${wroker}."},
+		`no variable "x"`:                                             {`["${worker}"]`, `["${x}"]`},
+		"${otherEtcd} does not exist in a cluster of the kind single": {"kubelet on ${worker} is", "kubelet on ${otherEtcd} is"},
+		"want a cause or a complaint":                                 {"cause: kubelet-masked\n", "name: x\n"},
 	} {
 		text := strings.Replace(documentedCause(t), change[0], change[1], 1)
 		if !IsCause([]byte(text)) {
@@ -324,4 +327,21 @@ func TestAFailedShellCheckSaysWhatIsWrong(t *testing.T) {
 			assert.NotContains(t, result.Grade[1].Saw, "exited")
 		})
 	}
+}
+
+func TestCausesThatSetTheSameThingDoNotOccurTogether(t *testing.T) {
+	combine := func(first, second string) error {
+		other := strings.NewReplacer("kubelet-masked", "other", "node-not-ready", "kubectl-fails", "${worker}", "${otherWorker}")
+		library, err := builtin(t).With(fstest.MapFS{
+			"a.yaml": {Data: []byte(documentedCause(t) + first)},
+			"b.yaml": {Data: []byte(other.Replace(documentedCause(t)) + second)},
+		}, "ours")
+		require.NoError(t, err)
+		_, err = library.FirstCandidateCauses(Request{Seed: 1, Causes: []string{"kubelet-masked", "other"}})
+		return err
+	}
+	const disk, file = "cluster: {disk: {fsync: 2ms}}\n", "files: {admin: {/tmp/x: text}}\n"
+	require.NoError(t, combine(disk, file))
+	require.ErrorContains(t, combine(disk, disk), "cannot occur together")
+	require.ErrorContains(t, combine(file, file), "cannot occur together")
 }

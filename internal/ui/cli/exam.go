@@ -143,7 +143,8 @@ func (f *ExamFile) loadDrill(name, sealed, place string) error {
 	if err != nil {
 		return f.ErrorAt(place, "%v", err)
 	}
-	if slices.ContainsFunc(f.NamedDrills, func(other ScenarioInput) bool { return other.Name == in.Name }) {
+	hasSameName := func(other ScenarioInput) bool { return other.Name == in.Name }
+	if slices.ContainsFunc(f.NamedDrills, hasSameName) || sealed == "" && f.NamesIncident(in.Name) {
 		return f.ErrorAt(place, "two of the exam's drills are called %s; want unique names, so that their sessions can be told apart", in.Name)
 	}
 	f.NamedDrills = append(f.NamedDrills, in)
