@@ -170,6 +170,44 @@ func TestSeriesWithARunThatCannotBeSavedIsReportedAsPartial(t *testing.T) {
 	assert.Contains(t, printed, `"reason":"interrupted because results could not be saved"`)
 }
 
+// blockResults replaces the result files that contain text with folders, so that those runs cannot be saved again.
+func blockResults(t *testing.T, text string) {
+	t.Helper()
+	saved, err := filepath.Glob("runs/*")
+	require.NoError(t, err)
+	blocked := 0
+	for _, file := range saved {
+		data, err := os.ReadFile(file)
+		require.NoError(t, err)
+		if strings.Contains(string(data), text) {
+			require.NoError(t, os.Remove(file))
+			require.NoError(t, os.Mkdir(file, 0o755))
+			blocked++
+		}
+	}
+	require.NotZero(t, blocked)
+}
+
+func TestRunWhoseComparisonIsMissingIsReportedAsPartial(t *testing.T) {
+	enterStudyFolder(t)
+	command := strings.Fields("run mine.yaml --until 1s --set node-monitor-grace-period=45s --results runs")
+	assert.NotContains(t, runStudy(t, append(command, "-o", "json")...).stdout, "interrupted")
+	blockResults(t, "without")
+	assert.Contains(t, runKsim(t, cli.ExitInternal, append(command, "-o", "json")...), `"interrupted": true`)
+	assert.Contains(t, runKsim(t, cli.ExitInternal, command...), "before the comparison with the unchanged scenario")
+}
+
+func TestCheckStopsWhenAResultCannotBeSaved(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // so that the second scenario has not begun when the first one ends
+	enterStudyFolder(t)
+	runStudy(t, "check", "election", "--seeds", "1", "--results", "runs", "--shard", "1/1")
+	blockResults(t, "election")
+	assert.Contains(t, runKsim(t, cli.ExitInternal, "check", "election", "lost-worker", "--seeds", "1", "--results", "runs"), "is not saved")
+	saved, err := filepath.Glob("runs/*")
+	require.NoError(t, err)
+	assert.Len(t, saved, 1)
+}
+
 func TestRunThatIsStoppedEarlySaysThatExpectationsAreOpen(t *testing.T) {
 	enterStudyFolder(t)
 	assert.Contains(t, runStudy(t, "run", "mine.yaml", "--until", "1s").stdout, "only so far: 2 of 2 expectations are still open")

@@ -7,12 +7,13 @@ import (
 
 	"ksim/internal/host/version"
 	"ksim/internal/scenario"
+	"ksim/internal/scenario/source"
 	"ksim/internal/teach/drill"
 	"ksim/internal/teach/incident"
 )
 
-// CheckIsScenario returns an error if a file is one of ksim's other formats: an exam, or a part of generated incidents. The
-// error names the commands that take such a file.
+// CheckIsScenario returns an error if a file is one of ksim's other formats: an exam, a topology with a policy, or a part of
+// generated incidents. The error names the commands that take such a file.
 func CheckIsScenario(name string, data []byte) error {
 	if incident.IsComplaint(data) {
 		return fmt.Errorf("%s is a complaint, a part of incidents, and not a scenario; it is checked together with a cause that names it", name)
@@ -23,6 +24,9 @@ func CheckIsScenario(name string, data []byte) error {
 	}
 	if drill.IsExam(data) {
 		return fmt.Errorf("%s is an exam of several drills, for ksim drill, grade, check, lint, seal and site", name)
+	}
+	if source.HasTopLevelKey(data, "policy") && source.HasTopLevelKey(data, "cluster") && !source.HasTopLevelKey(data, "ksim") {
+		return fmt.Errorf("%s is a topology, not a scenario; ksim topology show checks it, and ksim topology compare tests its policy", name)
 	}
 	return nil
 }

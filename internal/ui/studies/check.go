@@ -199,7 +199,7 @@ func checkScenarios(b *batch.Batch, loaded []cli.ScenarioInput, count int) ([]*c
 	for n, i := range missing {
 		cases[n].Scenario = loaded[i].Scenario
 	}
-	err = runScenarioVerifiers(b.Executor, cases, count, func(n int) error {
+	err = runScenarioVerifiers(b, cases, count, func(n int) error {
 		i := missing[n]
 		results[i] = newCheckResult(&cases[n], &loaded[i], count, cases[n].Findings())
 		if err := results[i].checkStageSection(loaded[i].Scenario); err != nil {
@@ -279,7 +279,7 @@ func seedsToCheck(s *scenario.Scenario, count int) []uint64 {
 
 // runScenarioVerifiers runs all scenarios in parallel, each with at least count seeds. It calls done with the index of each
 // scenario whose runs have all ended.
-func runScenarioVerifiers(work *cli.Executor, cases []proof.ScenarioVerifier, count int, done func(i int) error) error {
+func runScenarioVerifiers(work *batch.Batch, cases []proof.ScenarioVerifier, count int, done func(i int) error) error {
 	type job struct {
 		caseIndex, runIndex int
 		seed                uint64
@@ -294,6 +294,9 @@ func runScenarioVerifiers(work *cli.Executor, cases []proof.ScenarioVerifier, co
 	}
 	ended := make([]atomic.Int64, len(cases)) // number of finished runs with steps, per scenario
 	return work.ForEachParallel(len(jobs), "runs", func(i int) (err error) {
+		if work.HasFailedToSave() { // Further runs would be wasted.
+			return nil
+		}
 		c, seed := &cases[jobs[i].caseIndex], jobs[i].seed
 		defer work.MarkRunning(c.Scenario.Name)()
 		onProgress, stopTracking := work.TrackRun(cli.ExpectedEnd(c.Scenario))

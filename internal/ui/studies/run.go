@@ -161,7 +161,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 		if in.ParsedArg.HasTime { // --until is only an upper limit.
 			in.WarnIfEndedBefore(s, in.ParsedArg.StartAt, group...)
 		}
-		if len(group) == o.Runs && work.StopReason() == nil {
+		if len(group) == o.Runs {
 			failed = errors.Join(failed, compareWithBaseline(source, in, group))
 		}
 		if err := source.rerunShownRunIfNeeded(in, group); err != nil {
@@ -245,9 +245,18 @@ func hasBaseline(in *cli.ScenarioInput) bool {
 }
 
 // compareWithBaseline attaches a comparison with the unchanged scenario to the runs of a scenario with changed
-// settings. An error means that ksim itself failed.
+// settings. If the runs for that are stopped or fail, it marks the given runs as interrupted. An error means that ksim itself failed.
 func compareWithBaseline(source *scenarioRuns, in cli.ScenarioInput, runs []*story.RunRecord) error {
 	if !hasBaseline(&in) || runs[0].Duration == 0 {
+		return nil
+	}
+	markInterrupted := func() {
+		for _, run := range runs {
+			run.Interruption = cmp.Or(run.Interruption, "before the comparison with the unchanged scenario")
+		}
+	}
+	if source.StopReason() != nil {
+		markInterrupted()
 		return nil
 	}
 	baseline := story.Baseline{RunScenarios: func(all []*scenario.Scenario, seeds []uint64) ([]*story.RunRecord, error) {
@@ -259,17 +268,21 @@ func compareWithBaseline(source *scenarioRuns, in cli.ScenarioInput, runs []*sto
 	}}
 	diff, err := baseline.Compare(in.Scenario, runs)
 	if source.StopReason() != nil {
-		source.PrintNote("note: no comparison, because the runs of the unchanged scenario were stopped")
+		markInterrupted()
 		return nil
 	}
 	if errors.Is(err, story.ErrInvalidBaseline) || errors.Is(err, story.ErrBaselineTooLarge) {
 		source.PrintNote("note: no comparison, because %v", err)
 		return nil
 	}
+	if err != nil {
+		markInterrupted()
+		return err
+	}
 	for _, run := range runs {
 		run.Diff = diff
 	}
-	return err
+	return nil
 }
 
 // checkFiles checks that the files of --html, --svg and --junit can be written.
@@ -396,7 +409,7 @@ type multiRunDocument struct {
 	Seed        uint64            `json:"seed"`
 	Runs        int               `json:"runs"`
 	Verdict     string            `json:"verdict"`
-	Interrupted bool              `json:"interrupted,omitempty"` // fewer runs finished than requested
+	Interrupted bool              `json:"interrupted,omitempty"` // runs are missing, or the comparison is
 	Passed      int               `json:"passed"`
 	Statistics  []story.Statistic `json:"figures"`
 	Unmodeled   []runner.Notice   `json:"unmodelled"` // inputs that ksim does not model, collected from all runs
@@ -408,6 +421,7 @@ type multiRunDocument struct {
 type singleRunDocument struct {
 	File string `json:"file,omitempty"` // distinguishes scenarios with the same name in different files
 	runResult
+	Interrupted bool `json:"interrupted,omitempty"` // the run was stopped before its end, or the comparison is missing
 	changedSettingsSection
 }
 
@@ -456,7 +470,8 @@ func (o *RunOptions) outputDocuments(groups [][]*story.RunRecord) (all []any) {
 		changes := changedSettingsSection{Description: g[0].Changed, Remarks: g[0].Remarks, Comparison: g[0].Diff}
 		if o.Runs == 1 || o.Output == "jsonl" {
 			for _, run := range g {
-				all = append(all, singleRunDocument{File: file, runResult: newRunResult(run), changedSettingsSection: changes})
+				all = append(all, singleRunDocument{File: file, runResult: newRunResult(run), changedSettingsSection: changes,
+					Interrupted: run.Interruption != "" && len(g) == o.Runs}) // Missing runs get a document of their own.
 			}
 			if len(g) < o.Runs {
 				missing.MissingRuns -= len(g)

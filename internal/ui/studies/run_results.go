@@ -212,10 +212,10 @@ func filesWithBaselinesOf(inputs []cli.ScenarioInput, runsPerScenario int) func(
 }
 
 // storedStory returns the text report that was stored with a run's result. It returns "" if there is none, if the report
-// must include a comparison with the original scenario, or if the stored text has the wrong width.
+// must include a comparison with the original scenario or say that it is partial, or if the stored text has the wrong width.
 func (r *scenarioRuns) storedStory(run *story.RunRecord) string {
 	stored, style := r.stored[run], r.Style(r.options.Color)
-	if stored == nil || run.Diff != nil {
+	if stored == nil || run.Diff != nil || run.Interruption != "" {
 		return ""
 	}
 	// Accept text that is narrower than the terminal rather than repeat the run. After Ctrl-C the run cannot be repeated, so accept any
