@@ -350,13 +350,14 @@ func (o *Observation) probeMetrics(probe string, zero, from, to time.Time) map[s
 	return figures
 }
 
-// probeLogEnd returns when a probe's last request ended.
-func (o *Observation) probeLogEnd(probe string) time.Time {
-	var end time.Time
+// probeLogEnd returns when a probe's last request ended, and whether that request failed.
+func (o *Observation) probeLogEnd(probe string) (end time.Time, failed bool) {
 	for _, s := range o.samplesByProbe[probe] {
-		end = maxTime(end, s.sent.Add(s.latency))
+		if answered := s.sent.Add(s.latency); answered.After(end) {
+			end, failed = answered, !s.ok
+		}
 	}
-	return end
+	return end, failed
 }
 
 // latenciesBefore returns the latencies of a probe's requests that succeeded before a time.

@@ -122,15 +122,30 @@ func Verify(t *Timeline, o *Observation, hints VerifyOptions) (*Report, error) {
 		c.Notes = append(c.Notes, "The files have none of the events that a timeline can name. Check that they were "+
 			"collected from all namespaces, and within an hour: the API server deletes older events.")
 	}
-	var last time.Time
-	for _, s := range o.events {
-		last = maxTime(last, s.times[len(s.times)-1])
+	if !empty {
+		c.noteIfAllEventsAreOutside(hints.Until != nil)
 	}
-	if gap := c.FirstStepTime.Sub(last); !empty && gap > timestampResolution {
+	return &c.Report, nil
+}
+
+// noteIfAllEventsAreOutside adds a note if all events are older than time zero, or later than the end of the comparison. Time zero is then
+// probably wrong. isCut is true if the user has set the end.
+func (c *timelineComparison) noteIfAllEventsAreOutside(isCut bool) {
+	first, last := c.observed.events[0].times[0], time.Time{}
+	for _, s := range c.observed.events {
+		last = maxTime(last, s.times[len(s.times)-1])
+		if s.times[0].Before(first) {
+			first = s.times[0]
+		}
+	}
+	if gap := c.FirstStepTime.Sub(last); gap > timestampResolution {
 		appendUnique(&c.Notes, "The last event that a timeline can name is %s older than time zero. Check the time zone of "+
 			"time zero, and that the events were collected after the experiment.", scenario.FormatDuration(gap.Round(timestampResolution)))
 	}
-	return &c.Report, nil
+	if first.After(c.end) && !isCut {
+		appendUnique(&c.Notes, "All events come after the end of the timeline, so none was compared. The first is at %s. Check the time "+
+			"zone of time zero.", first.UTC().Format(time.RFC3339))
+	}
 }
 
 // checkNotAborted returns an error if the script stopped observing before the end of the comparison.
@@ -253,6 +268,7 @@ func mapRealNodeNames(t *Timeline, o *Observation, hints VerifyOptions, zero tim
 	for real, name := range hints.MachineAliases { // any order: the results are stored in maps
 		n.nodes[real], settled[nodeSubject(name)] = nodeSubject(name), true
 	}
+	notes = append(notes, n.separateNamesakes(o)...)
 	for _, s := range o.events {
 		settled[n.subjectOf(s.object)] = true
 	}
@@ -288,12 +304,43 @@ func mapRealNodeNames(t *Timeline, o *Observation, hints VerifyOptions, zero tim
 			if (target || strings.HasPrefix(e.Subject, "node/")) && !settled[e.Subject] && s.object.Kind == "Node" && free &&
 				s.kind == e.Event && !s.times[len(s.times)-1].Before(zero) {
 				n.nodes[real], settled[e.Subject] = e.Subject, true
-				notes = append(notes, fmt.Sprintf("%s is taken to be %s, the first other node with the event %s. "+
-					"If it is not, say which it is with --machine.", e.Subject, real, e.Event))
+				notes = append(notes, fmt.Sprintf("%s is taken to be %s, the first other node with the event %s.%s "+
+					"If it is not, say which it is with --machine.", e.Subject, real, e.Event, loggedTargetsNote(t, o, e, real)))
 			}
 		}
 	}
 	return n, notes
+}
+
+// namesakePrefix begins the subject of a real node whose name the timeline uses for another node.
+const namesakePrefix = "real node "
+
+// separateNamesakes gives a subject of its own to each real node whose name the timeline uses for another node. Otherwise the events of
+// both would count as those of one node. It returns a note about each.
+func (m eventSubjectMapper) separateNamesakes(o *Observation) (notes []string) {
+	for _, real := range slices.Sorted(maps.Keys(m.nodes)) {
+		name, isNode := strings.CutPrefix(m.nodes[real], "node/")
+		hasEvents := slices.ContainsFunc(o.events, func(s *eventSeries) bool { return s.object.Kind == "Node" && s.object.Name == name })
+		if isNode && m.nodes[name] == "" && hasEvents {
+			m.nodes[name] = namesakePrefix + name
+			notes = append(notes, fmt.Sprintf("The timeline's %s is %s, so the real %[1]s is another machine. "+
+				"Say which with --machine.", name, real))
+		}
+	}
+	return notes
+}
+
+// loggedTargetsNote returns a sentence about the machines that the log names for the step of an entry, unless the node is one of them.
+func loggedTargetsNote(t *Timeline, o *Observation, e *TimelineEntry, node string) string {
+	for _, step := range t.Steps {
+		logged := o.stepRecords[step.ID]
+		for i := range step.Expect {
+			if &step.Expect[i] == e && logged != nil && len(logged.machines) > 0 && !slices.Contains(logged.machines, node) {
+				return fmt.Sprintf(" But the log says that %s hit %s.", step.ID, strings.Join(logged.machines, ", "))
+			}
+		}
+	}
+	return ""
 }
 
 func compareWithTimeline(t *Timeline, o *Observation, hints VerifyOptions, zero stepTime, origin *TimelineEntry) *timelineComparison {
@@ -498,7 +545,8 @@ func (c *timelineComparison) checkProbe(step int, e *TimelineEntry, row ReportRo
 			p.uncertainty = 0
 		}
 		row.checkTolerance(p.uncertainty, verdictTooLow, verdictTooHigh)
-		if logEnd := c.observed.probeLogEnd(e.Probe); row.needsLongerLog(p.at, logEnd, to, c.Steps[step].ProbeWindow != nil) {
+		logEnd, endsWithFailure := c.observed.probeLogEnd(e.Probe)
+		if row.needsLongerLog(p.at, logEnd, to, c.Steps[step].ProbeWindow != nil) || endsWithFailure && row.changesIfOutageLasts(to.Sub(logEnd)) {
 			row.Verdict, row.Failed = VerdictNotChecked, false
 			row.Reason = "the log of the probe ends too early"
 		}
@@ -506,10 +554,26 @@ func (c *timelineComparison) checkProbe(step int, e *TimelineEntry, row ReportRo
 	return row
 }
 
+func (r *ReportRow) measuresOutage() bool {
+	return r.Metric == metricLongestOutage || r.Metric == metricLastFailure
+}
+
+// changesIfOutageLasts reports whether the row would get another verdict if the outage with which the probe's log ends lasted for the
+// unobserved rest of the measurement.
+func (r *ReportRow) changesIfOutageLasts(unobserved time.Duration) bool {
+	if !r.measuresOutage() || unobserved <= 0 {
+		return false
+	}
+	worst := *r
+	worst.Observed = new(*r.Observed + runner.Seconds(unobserved))
+	worst.checkTolerance(0, verdictTooLow, verdictTooHigh)
+	return worst.Verdict != r.Verdict
+}
+
 // needsLongerLog reports whether a probe's log ends too early to support the row's verdict. The metric is measured between from and to.
 // hasWindow is true if the timeline says how long to probe.
 func (r *ReportRow) needsLongerLog(from, logEnd, to time.Time, hasWindow bool) bool {
-	onlyGrows := r.Metric == metricLongestOutage || r.Metric == metricLastFailure // a longer probe log could only increase these two metrics
+	onlyGrows := r.measuresOutage() // A longer probe log could only increase such a metric.
 	if !logEnd.Before(to) || onlyGrows && r.Verdict == verdictTooHigh {
 		return false
 	}
@@ -538,7 +602,7 @@ func (c *timelineComparison) checkUnmatchedEvents() {
 			row.Reason = eventKinds[eventKindIndex(n.Event)].hintIfUnexpected
 		} else if concernsOnlyWorkloads(n.Event) && len(c.subjectMapper.workloads) == 0 {
 			row.Verdict, row.Reason = VerdictNotChecked, "the timeline names no workload"
-		} else if strings.HasPrefix(n.Subject, faultTargetPrefix) && !slices.Contains(slices.Sorted(maps.Values(c.subjectMapper.nodes)), n.Subject) {
+		} else if c.isAboutUnidentifiedNode(n, rest) {
 			row.Verdict, row.Reason = VerdictNotChecked, "neither a log nor --machine says which node that is"
 		} else if c.mayBeHiddenInCount(n) {
 			row.Verdict, row.Reason = VerdictNotChecked, aggregatedEventsReason
@@ -553,6 +617,25 @@ func (c *timelineComparison) checkUnmatchedEvents() {
 		}
 		c.UnexpectedEvents = append(c.UnexpectedEvents, row)
 	}
+}
+
+// isAboutUnidentifiedNode reports whether it is unknown which real node a forbidden event is about. A machine of the timeline is taken to be
+// the node of that name, unless the event happened to a node that the timeline does not know. unmatched lists the events without an entry.
+func (c *timelineComparison) isAboutUnidentifiedNode(never ForbiddenEvent, unmatched []eventKey) bool {
+	if slices.Contains(slices.Sorted(maps.Values(c.subjectMapper.nodes)), never.Subject) {
+		return false
+	}
+	if strings.HasPrefix(never.Subject, faultTargetPrefix) {
+		return true
+	}
+	hasOwnEvents := slices.ContainsFunc(c.observed.events, func(s *eventSeries) bool {
+		return c.subjectMapper.subjectOf(s.object) == never.Subject
+	})
+	return strings.HasPrefix(never.Subject, "node/") && !hasOwnEvents && slices.ContainsFunc(unmatched, func(k eventKey) bool {
+		name, isNode := strings.CutPrefix(k.subject, "node/")
+		isUnknownNode := isNode && !slices.Contains(c.Machines, name) || strings.HasPrefix(k.subject, namesakePrefix)
+		return k.event == never.Event && isUnknownNode
+	})
 }
 
 const aggregatedEventsReason = "a list of events has only the first and the last of several identical ones; collect them with --watch"

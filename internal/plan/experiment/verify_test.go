@@ -276,3 +276,42 @@ func TestAnAbortedExperimentIsComparedOnlyUpToItsEnd(t *testing.T) {
 	_, err = Verify(expected, seen, VerifyOptions{Until: new(time.Minute)})
 	assert.NoError(t, err)
 }
+
+func TestAnOutageWhoseEndIsNotInTheLogIsNotChecked(t *testing.T) {
+	const timeline = `timeline: 1
+steps:
+  - id: fault 1
+    probed: 100s
+    expect:
+      - {probe: cut, figure: lastFailure, is: 55s, tolerance: 8s}
+      - {probe: recovers, figure: lastFailure, is: 55s, tolerance: 8s}
+      - {probe: down, figure: longestOutage, is: 100s, tolerance: 3s}
+`
+	const log = "100 fault 1\n152 probe cut failed 0.5\n152 probe recovers failed 0.5\n153 probe recovers ok 0.1\n199 probe down failed 0.5\n"
+	assert.Equal(t, "pass: -, ok, ok", summarizeVerdicts(mustVerify(t, timeline, VerifyOptions{}, log)))
+}
+
+func TestEventsAreNotAttributedToTheWrongNode(t *testing.T) {
+	const timeline = `timeline: 1
+machines: [worker-1, worker-2]
+steps:
+  - id: fault 1
+    expect: [{event: NodeNotReady, of: node/worker-1, in: 47s, tolerance: 8s}]
+never: [{event: NodeNotReady, of: node/worker-2}, {event: NodeNotReady}]
+ends: 10m
+`
+	lost := func(node string) string { return eventJSON(47, reasonNodeNotReady, "Node/"+node) }
+	verdicts := func(realWorker1, events string) string {
+		hints := VerifyOptions{Start: baseTime, MachineAliases: map[string]string{realWorker1: "worker-1"}}
+		return summarizeVerdicts(mustVerify(t, timeline, hints, events))
+	}
+	assert.Equal(t, "pass: ok, ok, ok", verdicts("worker-2", lost("worker-2")))
+	assert.Equal(t, "fail: missing, -, happened", verdicts("worker-2", lost("worker-1")))
+	assert.Equal(t, "fail: ok, -, happened", verdicts("worker-2", lost("worker-1")+lost("worker-2")))
+	assert.Equal(t, "fail: ok, -, happened", verdicts("node-a", lost("node-a")+lost("node-b")))
+
+	notes := mustVerify(t, timeline, VerifyOptions{}, timestampAt(0)+" fault 1 node-a\n", lost("node-b")).Notes
+	assert.Contains(t, fmt.Sprint(notes), "But the log says that fault 1 hit node-a.")
+	notes = mustVerify(t, timeline, VerifyOptions{Start: baseTime.Add(-time.Hour)}, lost("worker-1")).Notes
+	assert.Contains(t, fmt.Sprint(notes), "All events come after the end of the timeline")
+}

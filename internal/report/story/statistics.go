@@ -105,6 +105,13 @@ func StatisticsAcrossSeeds(runs []*RunRecord) []Statistic {
 func expectationStatistics(runs []*RunRecord) []Statistic {
 	var names []string
 	samples := map[string][]sample{}
+	// A run lists the start of its cluster among its expectations only if that has failed.
+	var passedStarts []sample
+	for _, run := range runs {
+		if run.Duration > 0 {
+			passedStarts = append(passedStarts, sample{outcomeDidNotHappen.metricValue(), runner.VerdictPass})
+		}
+	}
 	for _, run := range runs {
 		for _, e := range run.Expectations {
 			if e.FailedStep != "" {
@@ -112,6 +119,9 @@ func expectationStatistics(runs []*RunRecord) []Statistic {
 			}
 			if samples[e.Name] == nil {
 				names = append(names, e.Name)
+				if run.Result != nil && run.Result.SetupError != nil {
+					samples[e.Name] = slices.Clone(passedStarts)
+				}
 			}
 			s := sample{MetricValue{Value: e.T.Seconds()}, e.Verdict}
 			if !e.IsMeasurement || e.Verdict == runner.VerdictFail {

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -238,9 +239,11 @@ func (o *Options) identifySubmitters(s *cli.Streams, class []rosterEntry, all []
 	shared := sharedFolderCount(all)
 	contested := ambiguousStudentIDs(class, all)
 	for _, h := range all {
-		// Do not match a student by an ID that occurs in several people's folder names, unless the file name has it too.
+		// Do not match a student by an ID that is just a word in somebody else's name, unless the file name has it too.
 		known := slices.DeleteFunc(slices.Clone(class), func(c rosterEntry) bool {
-			return contested[c.ID] && h.nameOnPlatform() != "" && !hasWord(h.pathParts[len(h.pathParts)-1], c.ID)
+			person := h.nameOnPlatform()
+			mayBeAnotherPerson := person != "" && (contested[c.ID] || sharesOnlyAWordWith(person, c))
+			return mayBeAnotherPerson && !hasWord(h.pathParts[len(h.pathParts)-1], c.ID) || h.hasIDAsAttemptNumber(c, all)
 		})
 		h.inferredSubmitter = distinguishingPathName(h, all)
 		first, _ := splitAttemptNumbers(h.inferredSubmitter)
@@ -321,6 +324,27 @@ func ambiguousStudentIDs(class []rosterEntry, all []*submission) map[string]bool
 		contested[c.ID] = len(people) > 1
 	}
 	return contested
+}
+
+// sharesOnlyAWordWith reports whether a person's full name contains one of a student's IDs, although the class list gives that student
+// another full name. "Carol Lee" is not Bob Lee, whose ID is "lee".
+func sharesOnlyAWordWith(person string, c rosterEntry) bool {
+	hasID := slices.ContainsFunc(c.aliases(), func(id string) bool { return hasWord(person, id) && !sameName(person, id) })
+	return hasID && len(nameWords(c.Name)) > 1 && !fileNameContainsPerson(person, c.Name) && !fileNameContainsPerson(c.Name, person)
+}
+
+// hasIDAsAttemptNumber reports whether the number at the end of the file's name counts attempts, and only happens to be a student's ID. That
+// is so for carol-2 if there is also a file named carol, or one named 2.
+func (s *submission) hasIDAsAttemptNumber(c rosterEntry, all []*submission) bool {
+	last := len(s.pathParts) - 1
+	first, numbers := splitAttemptNumbers(s.pathParts[last])
+	isID := func(number int) bool { return strconv.Itoa(number) == c.ID }
+	if !slices.ContainsFunc(numbers, isID) || len(matchStudents([]rosterEntry{c}, append(s.pathParts[:last:last], first))) > 0 {
+		return false
+	}
+	return slices.ContainsFunc(all, func(other *submission) bool {
+		return len(other.pathParts) > 0 && containsName([]string{first, c.ID}, other.pathParts[len(other.pathParts)-1])
+	})
 }
 
 // identifyFolder records the folder that distinguishes a submission from the others, and whether the class list identifies its owner.

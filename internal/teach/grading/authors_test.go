@@ -226,6 +226,20 @@ func TestSimilarNamesDoNotSwapStudents(t *testing.T) {
 	resolveAuthors(t, &Options{}, accented, testFile{"Martin Mu\u0308ller_12_assignsubmission_file/x.sh", "", "mm"})
 }
 
+func TestSomebodyWhoIsNotListedDoesNotReplaceAStudent(t *testing.T) {
+	resolveAuthors(t, &Options{}, []rosterEntry{{ID: "lee", Name: "Bob Lee"}}, testFile{"Bob Lee_76_assignsubmission_file/x.sh", "", "lee"},
+		testFile{"Carol Lee_77_assignsubmission_file/x.sh", "", "Carol Lee_77_assignsubmission_file"})
+	numbered := []rosterEntry{{ID: "1"}, {ID: "2"}}
+	resolveAuthors(t, &Options{}, numbered, testFile{"2.sh", "", "2"}, testFile{"2-2.sh", "", "2"}, testFile{"carol-2.sh", "", "carol-2"})
+	resolveAuthors(t, &Options{}, numbered, testFile{"student-1.sh", "", "1"}, testFile{"student-2.sh", "", "2"})
+}
+
+func TestFeedbackNamesAFatalFailure(t *testing.T) {
+	result := &drill.Result{Max: 3, Examined: true, Harm: []drill.CriterionResult{{Name: "keeps the data", Fatal: true}}}
+	s := &submission{workerResult: workerResult{Result: result}}
+	assert.Equal(t, `Not passed: 0 of 3 points. "keeps the data" failed, which is fatal.`, s.Feedback())
+}
+
 // TestPlatformMetadataIdentifiesSubmitter checks that the platform's metadata wins over a metadata file that the
 // student included.
 func TestPlatformMetadataIdentifiesSubmitter(t *testing.T) {

@@ -202,7 +202,7 @@ func (c *classReport) writeCSV(s *cli.Streams) error {
 		row := []string{cell(h.Student), strconv.Itoa(h.Score), strconv.Itoa(h.Max), strconv.FormatBool(h.Passed),
 			strconv.Itoa(h.Hints), fmt.Sprintf("%.1f", h.VirtualDuration().Seconds()), cell(printable.EscapeLine(h.File)),
 			cmp.Or(h.Error, h.NotGradedReason()), cell(h.Name), cell(h.Email), cell(h.Section), cell(h.copiedFrom),
-			cell(strings.Join(h.Notes, "; "))}
+			cell(strings.Join(slices.Concat(h.fatalFailures(), h.Notes), "; "))}
 		for _, e := range h.EntriesForLMS() {
 			row = append(row, strconv.Itoa(e.Got))
 		}
@@ -267,6 +267,17 @@ func (s *submission) EntriesForLMS() []drill.CriterionResult {
 	return all
 }
 
+// fatalFailures returns a phrase for each failed entry that is fatal. They explain a score of 0 that the entries' points do not add up to.
+func (s *submission) fatalFailures() []string {
+	var all []string
+	for _, e := range s.gradeEntries() {
+		if e.Fatal && s.Error == "" && s.NotGradedReason() == "" {
+			all = append(all, fmt.Sprintf("%q failed, which is fatal", e.Name))
+		}
+	}
+	return all
+}
+
 // Feedback returns the summary sentence for the student.
 func (s *submission) Feedback() string {
 	if s.Error != "" {
@@ -275,7 +286,11 @@ func (s *submission) Feedback() string {
 	if s.Passed {
 		return fmt.Sprintf("Passed with %d of %d points.", s.Score, s.Max)
 	}
-	return strings.TrimSpace(fmt.Sprintf("Not passed: %d of %d points. %s", s.Score, s.Max, s.NotGradedReason()))
+	reason := s.NotGradedReason()
+	if fatal := s.fatalFailures(); fatal != nil {
+		reason = strings.Join(fatal, "; ") + "."
+	}
+	return strings.TrimSpace(fmt.Sprintf("Not passed: %d of %d points. %s", s.Score, s.Max, reason))
 }
 
 // ScoreFraction returns the score as a fraction from 0 to 1.

@@ -6,7 +6,8 @@
 // The smaller scenario must not fail merely because the objects that it expects were removed. So an expectation that
 // holds without the steps, outside its window or in a longer run must continue to do so. Otherwise, everything that its
 // condition names is kept, and the condition must see the same values. The objects that a failing step waits for are
-// kept in the same way. Steps that succeed in the original must still succeed.
+// kept in the same way. A failing step must keep its exit status, and must still succeed without the steps that make it fail. Steps that
+// succeed in the original must still succeed.
 //
 // Start reading at Minimize.
 package shrink
@@ -61,6 +62,7 @@ type ScenarioSize struct {
 type failureSignature struct {
 	name                  string // name of the expectation, or "step X"
 	detail                string // the verdict's detail with times and pod names masked; numbers are masked too, unless isUnexplained is true
+	exitStatus            int    // the exit status of the failing step; 0 for an expectation
 	heldOutsideTimeWindow bool   // an "eventually" expectation becomes true, but outside its window
 	causedBySteps         bool   // the expectation holds without the steps
 	holdsInLongerRun      bool   // the run ends before the condition becomes true or the step finishes
@@ -80,6 +82,7 @@ type shrinker struct {
 	// names that the failing condition mentions, which shrinking must not remove; set only if failure.isUnexplained().
 	requiredNames   []string
 	necessarySteps  []*source.Node  // the original passes if any one of these steps is removed
+	causingSteps    []*source.Node  // if a step fails: the other necessarySteps
 	necessaryLines  []string        // the original passes if any one of these lines is removed from its step
 	failingSteps    []string        // the names of the steps that fail in the original
 	triedCandidates map[string]bool // whether each candidate, keyed by its text, failed in the same way
@@ -133,7 +136,7 @@ func Minimize(s *scenario.Scenario, seed uint64, progress func(tried int) bool) 
 		}
 		return nil, f.err
 	}
-	f.findNecessarySteps()
+	f.findNecessarySteps(whole.Result.Expectations[at].FailedStep)
 	for before := (*reducedScenario)(nil); before != f.best && f.err == nil; {
 		before = f.best
 		f.prune(f.candidateYAML)
@@ -148,26 +151,43 @@ func Minimize(s *scenario.Scenario, seed uint64, progress func(tried int) bool) 
 		result.Explanation = "it fails only because the run ends too early"
 	case f.failure.isUnexplained() && expected != nil && result.MinimizedSize.Steps < result.OriginalSize.Steps:
 		result.Explanation = "it also fails without any steps, so the removed steps may be the ones that were meant to make it hold"
-	case f.failure.isUnexplained() && whole.ClusterStarted():
+	case f.failure.isUnexplained() && whole.ClusterStarted() && f.causingSteps == nil:
 		result.Explanation = "ksim found no change that makes it pass, so the smaller scenario may fail for another reason than the original"
 	}
 	return result, f.err
 }
 
 // findNecessarySteps finds the steps, and lines of steps, that the original needs in order to fail. They must stay: otherwise removing a
-// repair could turn a harmless fault into the cause, and the real cause would then seem unnecessary.
-func (f *shrinker) findNecessarySteps() {
-	steps := f.candidateYAML.Get("steps")
-	all := yamlListItems(steps)
-	for i, step := range all {
-		steps.Items = slices.Delete(slices.Clone(all), i, i+1)
-		isNecessary := f.passes()
-		steps.Items = all
-		if isNecessary {
-			f.necessarySteps = append(f.necessarySteps, step)
-			f.findNecessaryLines(step.Get("run"))
+// repair could turn a harmless fault into the cause, and the real cause would then seem unnecessary. failedStep is the name of the step
+// that fails, or "" if an expectation does.
+func (f *shrinker) findNecessarySteps(failedStep string) {
+	for _, step := range yamlListItems(f.candidateYAML.Get("steps")) {
+		if !f.passesWithout(step) {
+			continue
+		}
+		f.necessarySteps = append(f.necessarySteps, step)
+		f.findNecessaryLines(step.Get("run"))
+		if failedStep != "" && stepName(step) != failedStep {
+			f.causingSteps = append(f.causingSteps, step)
 		}
 	}
+}
+
+// stepName returns the name under which a valid step is reported.
+func stepName(step *source.Node) string {
+	if name := step.Get("name"); name != nil && name.Text != "" {
+		return name.Text
+	}
+	return scenario.FirstLine(step.Get("run").Text)
+}
+
+// passesWithout reports whether the current candidate passes if one of its steps is removed.
+func (f *shrinker) passesWithout(step *source.Node) bool {
+	steps := f.candidateYAML.Get("steps")
+	all := steps.Items
+	defer func() { steps.Items = all }()
+	steps.Items = slices.DeleteFunc(slices.Clone(all), func(other *source.Node) bool { return other == step })
+	return f.passes()
 }
 
 // findNecessaryLines finds the lines of a step's commands that the scenario needs in order to fail. run may be nil.
@@ -255,6 +275,9 @@ func (f *shrinker) stillFails() bool {
 	if err != nil || now != f.failure {
 		return false
 	}
+	if slices.ContainsFunc(f.causingSteps, func(step *source.Node) bool { return !f.passesWithout(step) }) {
+		return false // The failure no longer depends on that step, so it has another cause.
+	}
 	f.triedCandidates[string(text)] = true
 	f.best = &reducedScenario{text, seedRun, seedRun.Result.Expectations[at].Detail}
 	return true
@@ -275,6 +298,11 @@ func (f *shrinker) failureOf(p *proof.SeedRun, at int, wanted failureSignature) 
 	failed := failureSignature{name: verdict.Name, detail: nonzeroNumberPattern.ReplaceAllString(withNumbers, "#")}
 	if !p.ClusterStarted() {
 		return failed, nil
+	}
+	for _, step := range p.Result.Steps {
+		if verdict.FailedStep != "" && step.Index == verdict.FailedStepIndex {
+			failed.exitStatus = step.ExitCode
+		}
 	}
 	isExpectation := at < len(p.Scenario.Expect) // Result.Expectations lists the scenario's expectations first, and then the failed steps
 	if isExpectation && p.Scenario.Expect[at].Eventually != "" {
