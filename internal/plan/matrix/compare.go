@@ -55,7 +55,7 @@ func newMatrix(studies []*Study) *Comparison {
 		})
 	}
 	for _, kind := range rowKinds() {
-		row := Row{ID: kind.id, Failure: kind.label}
+		row := Row{ID: kind.id, Failure: kind.label, Part: kind.part}
 		for _, s := range studies {
 			row.Cells = append(row.Cells, s.cell(kind))
 		}

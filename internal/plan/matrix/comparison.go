@@ -84,7 +84,20 @@ type Row struct {
 	ID      string `json:"id"`      // such as "control-plane-node"
 	Failure string `json:"failure"` // such as "one control plane node"
 	Cells   []Cell `json:"cells"`   // in the order of Comparison.Columns
+	Part    Part   `json:"-"`       // what fails, if the row is about exactly one part; otherwise ""
 }
+
+// Part is a kind of thing that can fail by itself.
+type Part string
+
+// The parts whose failure has a row.
+const (
+	PartMachine Part = "machine"
+	PartZone    Part = "zone"
+	PartLink    Part = "link"
+	PartDisk    Part = "disk"
+	PartProcess Part = "process"
+)
 
 // Cell describes the worst impact of one kind of failure on one topology.
 type Cell struct {

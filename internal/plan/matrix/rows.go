@@ -34,33 +34,36 @@ type rowKind struct {
 	id, label string
 	// failuresToInject returns the failures that this row injects into a topology. If there are none, whyNone gives the reason.
 	failuresToInject func(*topologyAnalysis) (cases []failure, whyNone string)
-	// losesOneMachineOrZone is true if the row is about the loss of one machine or one zone.
-	losesOneMachineOrZone bool
+	// part is what fails, if the row is about exactly one part.
+	part Part
 	// singleFaultPhrase is set if the row is about a single fault other than the loss of a machine or zone. It is the phrase with which
 	// the verdict names that fault, such as "a lost disk".
 	singleFaultPhrase string
 }
 
+func (r rowKind) losesOneMachineOrZone() bool { return r.part == PartMachine || r.part == PartZone }
+
 func rowKinds() []rowKind {
 	return []rowKind{
-		{id: "control-plane-node", label: "one control plane node", failuresToInject: lossOfOne(spec.RoleControlPlane), losesOneMachineOrZone: true},
-		{id: "etcd-member", label: "one etcd member", failuresToInject: lossOfOne(spec.RoleEtcd), losesOneMachineOrZone: true},
-		{id: "worker", label: "one worker", failuresToInject: lossOfOne(spec.RoleWorker), losesOneMachineOrZone: true},
-		{id: "load-balancer", label: "one load balancer", failuresToInject: (*topologyAnalysis).lossOfBalancer, losesOneMachineOrZone: true},
+		{id: "control-plane-node", label: "one control plane node", failuresToInject: lossOfOne(spec.RoleControlPlane), part: PartMachine},
+		{id: "etcd-member", label: "one etcd member", failuresToInject: lossOfOne(spec.RoleEtcd), part: PartMachine},
+		{id: "worker", label: "one worker", failuresToInject: lossOfOne(spec.RoleWorker), part: PartMachine},
+		{id: "load-balancer", label: "one load balancer", failuresToInject: (*topologyAnalysis).lossOfBalancer, part: PartMachine},
 		{id: "two-control-plane-nodes", label: "two control plane nodes or members", failuresToInject: (*topologyAnalysis).lossOfTwo},
 		{id: "control-plane", label: "the whole control plane", failuresToInject: (*topologyAnalysis).lossOfControlPlane},
-		{id: "zone", label: "the worst zone", failuresToInject: (*topologyAnalysis).lossOfZone, losesOneMachineOrZone: true},
+		{id: "zone", label: "the worst zone", failuresToInject: (*topologyAnalysis).lossOfZone, part: PartZone},
 		{id: "zone-and-machine", label: "a zone and one more machine", failuresToInject: (*topologyAnalysis).lossOfZoneAndMachine},
 		{id: "zone-cut-off", label: "a zone is cut off", failuresToInject: (*topologyAnalysis).isolationOfZone,
 			singleFaultPhrase: "a zone that is cut off"},
-		{id: "link", label: "the link between two zones", failuresToInject: (*topologyAnalysis).lossOfLink,
+		{id: "link", label: "the link between two zones", failuresToInject: (*topologyAnalysis).lossOfLink, part: PartLink,
 			singleFaultPhrase: "a broken link between zones"},
 		{id: "during-maintenance", label: "a node or member, while another is in maintenance",
 			failuresToInject: (*topologyAnalysis).lossDuringMaintenance},
-		{id: "disk", label: "the disk of an etcd member", failuresToInject: (*topologyAnalysis).lossOfDisk, singleFaultPhrase: "a lost disk"},
-		{id: "hung-process", label: "etcd or a Kubernetes process hangs", failuresToInject: (*topologyAnalysis).hungComponent,
+		{id: "disk", label: "the disk of an etcd member", failuresToInject: (*topologyAnalysis).lossOfDisk, part: PartDisk,
+			singleFaultPhrase: "a lost disk"},
+		{id: "hung-process", label: "etcd or a Kubernetes process hangs", failuresToInject: (*topologyAnalysis).hungComponent, part: PartProcess,
 			singleFaultPhrase: "a hung process"},
-		{id: "hung-load-balancer", label: "a load balancer process hangs", failuresToInject: (*topologyAnalysis).hungBalancer,
+		{id: "hung-load-balancer", label: "a load balancer process hangs", failuresToInject: (*topologyAnalysis).hungBalancer, part: PartProcess,
 			singleFaultPhrase: "a hung load balancer"},
 	}
 }

@@ -313,7 +313,7 @@ func describeExceptions(c *Comparison, columns []int, subject Subject) (text str
 			cell := c.Rows[i].Cells[column]
 			switch {
 			case !slices.ContainsFunc(cell.Effects, breaks) || cell.Case == onlySiteCutOffText:
-			case kind.losesOneMachineOrZone && cell.Case == onlySiteLostText:
+			case kind.losesOneMachineOrZone() && cell.Case == onlySiteLostText:
 				faults = append(faults, "the loss of "+onlySiteLostText)
 			case kind.singleFaultPhrase != "":
 				faults = append(faults, kind.singleFaultPhrase)
@@ -349,7 +349,7 @@ func worstSingleFailure(c *Comparison, column int, subject Subject) Effect {
 	for i, kind := range rowKinds() {
 		for _, e := range c.Rows[i].Cells[column].Effects {
 			worse := e.Outcome.rank() > worst.Outcome.rank() || e.Outcome == worst.Outcome && e.Seconds > worst.Seconds
-			if kind.losesOneMachineOrZone && e.Subject == subject && e.Case != onlySiteLostText && worse {
+			if kind.losesOneMachineOrZone() && e.Subject == subject && e.Case != onlySiteLostText && worse {
 				worst = e
 			}
 		}
@@ -431,7 +431,7 @@ func latencyStatement(c *Comparison) verdictStatement {
 		clauses[i] = "a write takes " + formatLatency(column.WriteSeconds)
 		slower := 0.0
 		for row, kind := range rowKinds() {
-			if kind.losesOneMachineOrZone {
+			if kind.losesOneMachineOrZone() {
 				slower = max(slower, c.Rows[row].Cells[i].SlowerWriteSeconds)
 			}
 		}

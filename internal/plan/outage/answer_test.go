@@ -249,3 +249,34 @@ func TestAssumptionsShowSmallRatesAndRatesWithoutEffect(t *testing.T) {
 	assert.Contains(t, assumptions, "The rate of link: has no effect")
 	assert.Equal(t, "less than once in a million years", (&RestoreCost{PerYear: 1e-300}).DescribeFrequency())
 }
+
+func TestRecoveryLimitAppliesToTheWorstCases(t *testing.T) {
+	missed := func(topology, ratesYAML string, c WorstCase) []Conclusion {
+		rates, err := availability.ReadRates("rates.yaml", []byte(ratesYAML))
+		require.NoError(t, err)
+		s := fakeStudy(t, topology, 0, "")
+		s.AvailabilityPolicy = &availability.DowntimePolicy{Write: &availability.DowntimeLimit{MaxRecoveryTime: new(30 * time.Second)}}
+		s.WorstCases = []WorstCase{c}
+		return NewReview([]*Study{s}, rates).Missed
+	}
+	zone := WorstCase{SLO: SLOWrite, Kind: KindZone, Description: "zone c", Length: 45 * time.Second, Run: "replay"}
+	assert.Equal(t, []Conclusion{{"In the worst case (zone c), stacked-3 has errors in API writes for 45 s; its policy allows 30 s.",
+		[]string{"replay"}}}, missed("stacked-3", "common: 5%", zone))
+	assert.Empty(t, missed("stacked-3", "zone: {perYear: 0}", zone))
+	assert.Empty(t, missed("single", "common: 5%", zone), "the only site is exempt")
+	assert.Empty(t, missed("single", "common: 5%", WorstCase{SLO: SLOApp, Kind: KindMachine, NeedsRepair: true}), "another SLO")
+	assert.Len(t, missed("single", "common: 5%", WorstCase{SLO: SLOWrite, Kind: KindProcess, NeedsRepair: true}), 1)
+}
+
+func TestRecoveryByHandIsNotIgnoredByThePolicy(t *testing.T) {
+	review := func(unit string) *Review {
+		s := fakeStudy(t, "single", 0, unit)
+		i := slices.IndexFunc(s.FailureUnits, func(u FailureUnit) bool { return u.Name == unit })
+		s.singleFailureObservations(i)[0].ImpactAfterRecovery[0][SLOWrite] = PhaseImpact{SteadyFailureRatio: 1}
+		s.AvailabilityPolicy = &availability.DowntimePolicy{Write: &availability.DowntimeLimit{MaxRecoveryTime: new(5 * time.Hour)}}
+		return NewReview([]*Study{s}, *defaultRates(t))
+	}
+	assert.Contains(t, review("worker-1").Answer.Verdict, "without API writes even after the repair")
+	assert.Equal(t, []string{"single meets its policy. That assumes that the repair of a disk, 4 h, includes setting up worker-1 again."},
+		review("disk/worker-1").PoliciesMet)
+}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ksim/internal/scenario/availability"
+	"ksim/sim/cluster/spec"
 )
 
 // Conclusion is a statement in a review, together with the commands that reproduce it.
@@ -237,13 +238,38 @@ func limitsBySLO(policy *availability.DowntimePolicy) map[SLO]*availability.Down
 		SLOSchedule: policy.PodScheduling, SLOApp: policy.App}
 }
 
-// describeMetPolicy says that the topology meets its policy, and whether it does so only because the loss of its only site is exempt
-// from the recovery limits.
+// describeMetPolicy says that the topology meets its policy, and what its recovery limits leave out.
 func (s *Study) describeMetPolicy(r *Result, rates *availability.Rates) string {
-	text := s.Name + " meets its policy."
+	return s.Name + " meets its policy." + s.describeExemptSite(r, rates) + s.describeAssumedSetup(r, rates)
+}
+
+// describeAssumedSetup returns a sentence, with a leading space, if a recovery limit holds only if a machine with a new disk is set up within
+// the disk's repair time. The runs do not measure that work.
+func (s *Study) describeAssumedSetup(r *Result, rates *availability.Rates) string {
+	limits := limitsBySLO(s.AvailabilityPolicy)
+	var machines []string
+	for _, unit := range s.FailureUnits {
+		set := r.findFailureSet(unit.Name)
+		needsSetup := func(p SLO) bool {
+			return limits[p] != nil && limits[p].MaxRecoveryTime != nil && set.SLOs[p].Recovers == NeedsManualRecovery
+		}
+		if unit.Kind == KindDisk && set.WritesLost == 0 && slices.ContainsFunc(r.testedSLOs(), needsSetup) {
+			machines = append(machines, unit.Machines...)
+		}
+	}
+	if machines == nil || rates.Disk.IsExplicitlyZero() {
+		return ""
+	}
+	return fmt.Sprintf(" That assumes that the repair of a disk, %s, includes setting up %s again.", formatDuration(rates.Disk.RepairTime),
+		joinWords(machines, "or"))
+}
+
+// describeExemptSite returns a sentence, with a leading space, if a recovery limit holds only because it does not apply to the loss of the
+// topology's only site.
+func (s *Study) describeExemptSite(r *Result, rates *availability.Rates) string {
 	site := r.findFailureSet(wholeSiteName)
 	if site == nil || rates.Zone.IsExplicitlyZero() {
-		return text
+		return ""
 	}
 	limits := limitsBySLO(s.AvailabilityPolicy)
 	var lost []string
@@ -258,9 +284,9 @@ func (s *Study) describeMetPolicy(r *Result, rates *availability.Rates) string {
 		}
 	}
 	if lost == nil {
-		return text
+		return ""
 	}
-	return text + fmt.Sprintf(" The recovery limit does not apply to the loss of its only site, which leaves it without %s for %s.",
+	return fmt.Sprintf(" The recovery limit does not apply to the loss of its only site, which leaves it without %s for %s.",
 		joinWords(lost, "and"), formatDuration(rates.Zone.RepairTime))
 }
 
@@ -291,7 +317,11 @@ func (s *Study) policyViolations(policy *availability.DowntimePolicy, r *Result,
 				FormatNumber(float64(*most)), FormatNumber(sum.AnnualDowntime.Total()), FormatNumber(sum.AnnualDowntime.UnsimulatedUpperBound))})
 		}
 		if limit.MaxRecoveryTime != nil {
-			all = append(all, s.recoveryViolations(p, *limit.MaxRecoveryTime, r, rates)...)
+			violations := s.recoveryViolations(p, *limit.MaxRecoveryTime, r, rates)
+			if violations == nil {
+				violations = s.worstCaseViolations(p, *limit.MaxRecoveryTime, rates)
+			}
+			all = append(all, violations...)
 		}
 	}
 	return all
@@ -324,6 +354,42 @@ func (s *Study) recoveryViolations(p SLO, allowed time.Duration, r *Result, rate
 		DescribeFailureUnit(name), formatDuration(allowed)), []string{r.findFailureSet(name).Run}}}
 }
 
+// worstCaseViolations reports the longest of the WorstCases of SLO p, if it exceeds the allowed recovery time.
+func (s *Study) worstCaseViolations(p SLO, allowed time.Duration, rates *availability.Rates) []Conclusion {
+	var violations []Conclusion
+	longest := allowed
+	for _, c := range s.WorstCases {
+		rate := (&FailureUnit{Kind: c.Kind}).Rate(rates)
+		if c.SLO != p || rate.IsExplicitlyZero() || c.Kind == KindZone && s.hasOnlyOneSite() {
+			continue
+		}
+		length, phrase := c.Length, "for "+FormatSeconds(c.Length.Seconds())
+		if c.NeedsRepair {
+			length, phrase = rate.RepairTime, "until repair"
+			if !rate.IsKnown() {
+				length = math.MaxInt64
+			}
+		}
+		if length > longest {
+			longest = length
+			violations = []Conclusion{{fmt.Sprintf("In the worst case (%s), %s has errors in %s %s; its policy allows %s.", c.Description,
+				s.Name, p.What(), phrase, formatDuration(allowed)), []string{c.Run}}}
+		}
+	}
+	return violations
+}
+
+// hasOnlyOneSite reports whether all nodes and etcd members are in the same zone, or all in none.
+func (s *Study) hasOnlyOneSite() bool {
+	zones := map[string]bool{}
+	for _, m := range s.Spec.Machines() {
+		if !m.Managed && (s.Spec.IsNode(m) || m.HasRole(spec.RoleEtcd)) {
+			zones[m.Zone] = true
+		}
+	}
+	return len(zones) < 2
+}
+
 // outageAfterFailure returns for how long the failure of unit i alone violates SLO p, and a phrase that says so. If the length is not
 // known, it returns the largest duration.
 func (s *Study) outageAfterFailure(i int, p SLO, r *Result, rates *availability.Rates) (length time.Duration, phrase string) {
@@ -344,6 +410,8 @@ func (s *Study) outageAfterFailure(i int, p SLO, r *Result, rates *availability.
 		return math.MaxInt64, "until repair"
 	case needsRestore && r.Restore.Takes == 0:
 		return math.MaxInt64, "even after a restore of etcd"
+	case loss.Recovers == NeedsManualRecovery && unit.Kind != KindDisk:
+		return math.MaxInt64, "even after the repair"
 	case total < transient: // The failover takes longer than the repair.
 	case secondsAfterRepair == 0:
 		return total, "until repair, " + formatDuration(repair) + ","

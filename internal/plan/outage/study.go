@@ -19,6 +19,9 @@ import (
 type Study struct {
 	*scenario.Topology
 	FailureUnits []FailureUnit // the machines, zones, disks and other components that can fail
+	// WorstCases are outages that other runs have measured, with leaders and pods placed where the failure hurts most. The policy's
+	// recovery limits apply to them, too.
+	WorstCases []WorstCase
 
 	delays recovery.Delays // what makes this topology recover later than usual
 
@@ -34,6 +37,16 @@ type Study struct {
 	observations              map[string][]*Observation  // keyed by failure sequence; each list is in seed order
 	equivalentSequences       map[string]failureSequence // maps a sequence that is not simulated to an equivalent one that is
 	meanImpactCache           map[string]FailureImpact   // memoized results of meanImpact
+}
+
+// WorstCase is the longest violation of an SLO that the failure of one kind of part can cause.
+type WorstCase struct {
+	SLO         SLO
+	Kind        FailureUnitKind
+	Description string        // such as "zone a"
+	NeedsRepair bool          // requests fail until the part is repaired
+	Length      time.Duration // for how long some or all requests fail, unless NeedsRepair is true
+	Run         string        // the command that reproduces it
 }
 
 // failureSequence lists unit indexes in order of failure. Each unit fails while the earlier ones are still down. The indexes refer to the

@@ -1,6 +1,7 @@
 package debrief
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,17 +16,17 @@ type check struct {
 	Name   string
 	Held   bool
 	Points string // such as 2/3, -1 or fatal
-	Why    string // why the criterion was not met
+	Why    string // why the criterion was not met, or why meeting it proves nothing
 }
 
 // checks returns the results of all grading criteria. Those that were not met come last, next to the verdict.
 func (d *Debrief) checks() []check {
 	var all []check
 	for _, c := range d.Result.Grade {
-		all = append(all, check{Name: c.Name, Held: c.Held, Points: formatPoints(c, false), Why: c.Saw})
+		all = append(all, check{Name: c.Name, Held: c.Held, Points: formatPoints(c, false), Why: cmp.Or(c.Saw, c.Caveat)})
 	}
 	for _, c := range d.Result.Harm {
-		all = append(all, check{Name: c.Name, Held: c.Held, Points: formatPoints(c, true), Why: describeHarm(c)})
+		all = append(all, check{Name: c.Name, Held: c.Held, Points: formatPoints(c, true), Why: cmp.Or(describeHarm(c), c.Caveat)})
 	}
 	printable.SanitizeAllStrings(&all)
 	held := slices.DeleteFunc(slices.Clone(all), func(c check) bool { return !c.Held })

@@ -264,7 +264,7 @@ func (r *RunRecord) describeUnansweredRequests(t *runner.TrafficResult) string {
 	case r.Paused && len(hanging) > 0:
 		return InflectForCount(len(hanging), "; {n} more {is|are} waiting for an answer")
 	case !r.Paused && t.Failed == 0 && (len(hanging) > 0 || t.LongestOutageGoesOn):
-		return InflectForCount(len(waiting), stillWaiting) + "at the end"
+		return InflectForCount(len(waiting), stillWaiting) + "at the end, since " + FormatClock(waiting[0].SentAt)
 	case len(hanging) > 0 && !isInLastOutage(t, hanging[0].SentAt):
 		return InflectForCount(len(hanging), stillWaiting) + "at the end, since " + FormatClock(hanging[0].SentAt)
 	}

@@ -307,8 +307,14 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 	case "always":
 		t.decide(VerdictPass, now, "from %s to %s%s", scenario.FormatScenarioTime(t.window.From), scenario.FormatScenarioTime(now), t.explainPass(o))
 	case "never":
-		t.decide(VerdictPass, now, "from %s to %s%s", scenario.FormatScenarioTime(t.window.From), scenario.FormatScenarioTime(now),
-			t.describeFailedLookups())
+		detail := "from " + scenario.FormatScenarioTime(t.window.From) + " to " + scenario.FormatScenarioTime(now)
+		if remark := t.describeFailedLookups(); remark != "" {
+			detail += "; " + remark
+			if !t.everEvaluated {
+				t.result.Caveat = remark
+			}
+		}
+		t.decide(VerdictPass, now, "%s", detail)
 	default: // the "finally" and "that" expectations
 		if holds {
 			t.decide(VerdictPass, now, "at %s%s", scenario.FormatScenarioTime(now), t.explainPass(o))
@@ -325,9 +331,9 @@ func (t *expectationTracker) describeFailedLookups() string {
 	case t.firstMissing == nil:
 		return ""
 	case !t.everEvaluated:
-		return "; it could not be evaluated at any time (" + t.firstMissing.message + ")"
+		return "it could not be evaluated at any time (" + t.firstMissing.message + ")"
 	}
-	return fmt.Sprintf("; it could not be evaluated at %s (%s), which counts as false", scenario.FormatScenarioTime(t.firstMissing.at),
+	return fmt.Sprintf("it could not be evaluated at %s (%s), which counts as false", scenario.FormatScenarioTime(t.firstMissing.at),
 		t.firstMissing.message)
 }
 

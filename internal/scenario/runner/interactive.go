@@ -185,6 +185,19 @@ func (r *ScenarioRun) EvaluateCondition(text string) (bool, error) {
 	return value.Holds, nil
 }
 
+// ConditionError returns why a valid condition cannot be evaluated at the moment. It returns "" if it can, or if the condition only looks up
+// something that does not exist, which counts as false.
+func (r *ScenarioRun) ConditionError(c scenario.Condition) string {
+	cond, issues := r.conditionLanguage.Compile(string(c))
+	if len(issues) > 0 {
+		return ""
+	}
+	if value, _ := cond.Evaluate(r.conditionObserver); !value.IsNotFoundError {
+		return value.Err
+	}
+	return ""
+}
+
 // StepStartTime returns the scenario time at which the named step started. ok is false if it has not started.
 func (r *ScenarioRun) StepStartTime(step string) (at time.Duration, ok bool) {
 	for _, run := range r.steps.started {
@@ -583,6 +596,16 @@ func (w clusterWithConditionWait) Await(p *sim.Proc, text string, objectsOnly bo
 	_, err := held.Await(p, sim.NoTimeout)
 	p.SetCause(cause)
 	return err
+}
+
+// describeFailingWaiter returns a remark, to be appended to a sentence, if a command waits for a condition that cannot be evaluated.
+func (r *ScenarioRun) describeFailingWaiter() string {
+	for _, a := range r.conditionWaiters {
+		if value, _ := a.cond.Evaluate(r.steps.observer()); value.Err != "" && a.proc.Scope().Alive() {
+			return fmt.Sprintf("; the condition of a wait until cannot be evaluated (%s)", value.Err)
+		}
+	}
+	return ""
 }
 
 // wakeWaiters resumes the commands whose conditions now hold.

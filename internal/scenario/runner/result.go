@@ -174,6 +174,8 @@ type ExpectationResult struct {
 	StepsStarted int `json:"-"`
 	// PassDetailSuffix is the part at the end of Detail that shows the observed value of a passing condition. Reports may omit it.
 	PassDetailSuffix string `json:"-"`
+	// Caveat says why a pass proves nothing: the condition of a "never" could not be evaluated at any time. Detail includes it.
+	Caveat string `json:"-"`
 	// ObservedState describes the actual cluster state when a drill's expectation failed. It is empty if Detail already explains
 	// the failure. For a failed step, it says why the step failed, without the time that Detail gives.
 	ObservedState string `json:"-"`

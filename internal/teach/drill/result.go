@@ -64,6 +64,8 @@ type CriterionResult struct {
 	Detail string `json:"detail"`
 	Saw    string `json:"saw"` // description of what was observed instead; "" if the entry held
 	Held   bool   `json:"-"`
+	// Caveat says why it proves nothing that the entry held, if that is so. Detail includes it.
+	Caveat string `json:"-"`
 	// DecidedAt is when the entry was found to hold or to fail, measured from the start of its phase.
 	DecidedAt runner.Seconds `json:"-"`
 	// StepsStarted is the number of commands or steps that had started by DecidedAt, or 0 if that is unknown.
@@ -85,7 +87,8 @@ func criterionResults(list []scenario.GradeCriterion, result *runner.Result) []C
 	for i, g := range list {
 		verdict := result.Expectations[i]
 		e := CriterionResult{Name: g.Name, Points: criterionPoints(&g), Detail: strings.TrimSuffix(verdict.Detail, verdict.PassDetailSuffix),
-			Held: verdict.Verdict == runner.VerdictPass, DecidedAt: runner.Seconds(verdict.T), StepsStarted: verdict.StepsStarted}
+			Held: verdict.Verdict == runner.VerdictPass, DecidedAt: runner.Seconds(verdict.T), StepsStarted: verdict.StepsStarted,
+			Caveat: verdict.Caveat}
 		if e.Held {
 			e.Got = e.Points
 		}

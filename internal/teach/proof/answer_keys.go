@@ -52,6 +52,10 @@ func describeQuestionTime(q *scenario.Question) string {
 func (v *ScenarioVerifier) checkChoiceConditions(i int, p *SeedRun) *Finding {
 	q, a := &p.Scenario.Questions[i], p.observations[i]
 	for n, holds := range a.choiceConditionsHeld {
+		if message := a.choiceConditionErrors[n]; message != "" {
+			return new(v.newFinding(fmt.Sprintf("questions[%d].holds[%d]", i, n), p.Seed, "correct the condition",
+				"the condition of the choice %q cannot be evaluated at %s: %s", q.Choices[n], scenario.FormatScenarioTime(a.at), message))
+		}
 		right := n == *q.Answer-1
 		if holds == right {
 			continue

@@ -14,6 +14,7 @@ type questionObservation struct {
 	at                    time.Duration // the moment that the question asks about, as time since the scenario started
 	questionTimeReached   bool          // the run reached the moment that the question asks about
 	choiceConditionsHeld  []bool        // whether each choice's condition held at the moment that the question asks about
+	choiceConditionErrors []string      // why each choice's condition could not be evaluated then, or ""
 	evidenceConditionHeld bool          // the condition of the question's "shown" expectation held
 }
 
@@ -86,7 +87,7 @@ func (o *questionObserver) observeDue(run *runner.ScenarioRun) {
 	next, more := run.NextEventTime()
 	for i := range o.observations {
 		if at, due := o.evaluationTimeOf(run, i); due && (!more || at < next) {
-			o.observe(i, at)
+			o.observe(run, i)
 		}
 	}
 }
@@ -95,7 +96,7 @@ func (o *questionObserver) observeDue(run *runner.ScenarioRun) {
 func (o *questionObserver) observeAtEnd(run *runner.ScenarioRun) {
 	for i := range o.observations {
 		if at, due := o.evaluationTimeOf(run, i); due && at <= run.Now() {
-			o.observe(i, at)
+			o.observe(run, i)
 		}
 	}
 }
@@ -113,11 +114,12 @@ func (o *questionObserver) evaluationTimeOf(run *runner.ScenarioRun, i int) (at 
 	return o.observations[i].at, due
 }
 
-func (o *questionObserver) observe(i int, at time.Duration) {
+func (o *questionObserver) observe(run *runner.ScenarioRun, i int) {
 	answer := &o.observations[i]
 	answer.questionTimeReached, o.pendingCount = true, o.pendingCount-1
-	for _, holds := range o.choiceConditions[i] {
+	for n, holds := range o.choiceConditions[i] {
 		answer.choiceConditionsHeld = append(answer.choiceConditionsHeld, holds())
+		answer.choiceConditionErrors = append(answer.choiceConditionErrors, run.ConditionError(o.questions[i].ChoiceConditions[n].Condition))
 	}
 	answer.evidenceConditionHeld = o.evidenceConditions[i] == nil || o.evidenceConditions[i]()
 }

@@ -178,6 +178,7 @@ func (o *TopologyCompareOptions) compare(s *cli.Streams, words []string,
 			} else if workloads == nil && study.IsDownWithoutFailure(matrix.Application) {
 				down = "the application"
 			}
+			outageStudies[i].WorstCases = worstCasesOf(d.Matrix, i)
 			if down != "" {
 				return nil, fmt.Errorf("%s: %s is down even while nothing has failed, so its minutes of downtime per year cannot be "+
 					"estimated. To see why: %s", topologies[i].Name, down, study.CommandWithoutFailure())
@@ -202,6 +203,25 @@ func (o *TopologyCompareOptions) compare(s *cli.Streams, words []string,
 	}
 	d.Digest = fmt.Sprintf("%x", sha256.Sum256(data.Bytes()))
 	return d, nil
+}
+
+// worstCasesOf returns the outages that the failure of one part causes in a column of the matrix.
+func worstCasesOf(comparison *matrix.Comparison, column int) []outage.WorstCase {
+	kindByPart := map[matrix.Part]outage.FailureUnitKind{matrix.PartMachine: outage.KindMachine, matrix.PartZone: outage.KindZone,
+		matrix.PartLink: outage.KindZoneLink, matrix.PartDisk: outage.KindDisk, matrix.PartProcess: outage.KindProcess}
+	sloBySubject := map[matrix.Subject]outage.SLO{matrix.API: outage.SLOWrite, matrix.Pods: outage.SLOPodReplacement,
+		matrix.Application: outage.SLOApp}
+	var all []outage.WorstCase
+	for _, row := range comparison.Rows {
+		kind, isOnePart := kindByPart[row.Part]
+		for _, e := range row.Cells[column].Effects {
+			if isOnePart && e.Outcome != matrix.Unaffected && e.Outcome != matrix.NotApplicable {
+				all = append(all, outage.WorstCase{SLO: sloBySubject[e.Subject], Kind: kind, Description: e.Case, Run: e.Run,
+					NeedsRepair: e.Outcome != matrix.Interrupted, Length: time.Duration(e.Seconds * float64(time.Second))})
+			}
+		}
+	}
+	return all
 }
 
 // partialComparison returns the result of a comparison that was stopped. d.Matrix may be complete, incomplete or nil.
