@@ -284,7 +284,8 @@ var predefinedVariables = []string{"EDITOR", "HOME", "HOSTNAME", "KUBECONFIG", "
 
 // mayBeShellVariable reports whether the reference seems to be meant for a shell rather than for the similar parameter. It does if it is an
 // expansion such as ${1} or ${x:-0}, if the file assigns to it, or if its own text sets it, with a command such as read or as a container's
-// variable. A name in capitals is taken for an environment variable, unless it is the parameter's name and nothing seems to define it.
+// variable. A name in capitals is taken for an environment variable, unless it is the parameter's name in capitals and nothing seems to
+// define it.
 func (r paramReference) mayBeShellVariable(file []byte, similarParam string) bool {
 	if !paramNamePattern.MatchString(r.name) {
 		return true

@@ -316,6 +316,11 @@ func (s *Session) Interrupt() {
 	run.scope.Kill("interrupted")
 }
 
+// IsRunning reports whether p executes the session's running script.
+func (s *Session) IsRunning(p *sim.Proc) bool {
+	return s.runningScript != nil && s.runningScript.scope == p.Scope() && p.Scope().Alive()
+}
+
 // HasNestedShell reports whether a nested shell is open, so that exit would return to this session instead of ending it.
 func (s *Session) HasNestedShell() bool { return s.nestedSession != nil }
 

@@ -252,7 +252,8 @@ func nodeSubject(name string) string {
 }
 
 // mapRealNodeNames maps real nodes to the timeline's nodes. If neither a log nor the user identifies a node that an entry
-// refers to, it picks the first unmapped node with that entry's event and returns a note about the guess.
+// refers to, it picks the first unmapped node with that entry's event, preferring those that a fault has hit, and returns a note about the
+// guess.
 func mapRealNodeNames(t *Timeline, o *Observation, hints VerifyOptions, zero time.Time) (n eventSubjectMapper, notes []string) {
 	n = eventSubjectMapper{nodes: map[string]string{}, workloads: slices.Clone(t.Workloads)}
 	settled, targets := map[string]bool{}, map[string]bool{}
@@ -295,6 +296,16 @@ func mapRealNodeNames(t *Timeline, o *Observation, hints VerifyOptions, zero tim
 	}
 	events := slices.Clone(o.events)
 	slices.SortStableFunc(events, func(a, b *eventSeries) int { return a.times[0].Compare(b.times[0]) })
+	// A node that a log names as the target of a fault is the better guess.
+	rank := func(s *eventSeries) int {
+		for _, step := range t.Steps {
+			if logged := o.stepRecords[step.ID]; logged != nil && slices.Contains(logged.machines, s.object.Name) {
+				return 0
+			}
+		}
+		return 1
+	}
+	slices.SortStableFunc(events, func(a, b *eventSeries) int { return rank(a) - rank(b) })
 	for _, e := range t.entries() {
 		target := strings.HasPrefix(e.Subject, faultTargetPrefix)
 		for _, s := range events {
@@ -304,8 +315,8 @@ func mapRealNodeNames(t *Timeline, o *Observation, hints VerifyOptions, zero tim
 			if (target || strings.HasPrefix(e.Subject, "node/")) && !settled[e.Subject] && s.object.Kind == "Node" && free &&
 				s.kind == e.Event && !s.times[len(s.times)-1].Before(zero) {
 				n.nodes[real], settled[e.Subject] = e.Subject, true
-				notes = append(notes, fmt.Sprintf("%s is taken to be %s, the first other node with the event %s.%s "+
-					"If it is not, say which it is with --machine.", e.Subject, real, e.Event, loggedTargetsNote(t, o, e, real)))
+				notes = append(notes, fmt.Sprintf("%s is taken to be %s, the first other node with the event %s. "+
+					"If it is not, say which it is with --machine.%s", e.Subject, real, e.Event, loggedTargetsNote(t, o, e, real)))
 			}
 		}
 	}
@@ -336,7 +347,7 @@ func loggedTargetsNote(t *Timeline, o *Observation, e *TimelineEntry, node strin
 		logged := o.stepRecords[step.ID]
 		for i := range step.Expect {
 			if &step.Expect[i] == e && logged != nil && len(logged.machines) > 0 && !slices.Contains(logged.machines, node) {
-				return fmt.Sprintf(" But the log says that %s hit %s.", step.ID, strings.Join(logged.machines, ", "))
+				return fmt.Sprintf(" The log says that %s hit %s.", step.ID, strings.Join(logged.machines, ", "))
 			}
 		}
 	}

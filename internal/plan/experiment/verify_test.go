@@ -311,7 +311,9 @@ ends: 10m
 	assert.Equal(t, "fail: ok, -, happened", verdicts("node-a", lost("node-a")+lost("node-b")))
 
 	notes := mustVerify(t, timeline, VerifyOptions{}, timestampAt(0)+" fault 1 node-a\n", lost("node-b")).Notes
-	assert.Contains(t, fmt.Sprint(notes), "But the log says that fault 1 hit node-a.")
+	assert.Contains(t, fmt.Sprint(notes), "The log says that fault 1 hit node-a.")
+	notes = mustVerify(t, timeline, VerifyOptions{}, timestampAt(0)+" fault 1 node-a\n", lost("node-b")+lost("node-a")).Notes
+	assert.Contains(t, fmt.Sprint(notes), "node/worker-1 is taken to be node-a")
 	notes = mustVerify(t, timeline, VerifyOptions{Start: baseTime.Add(-time.Hour)}, lost("worker-1")).Notes
 	assert.Contains(t, fmt.Sprint(notes), "All events come after the end of the timeline")
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 	"sync"
+	"time"
 )
 
 // DescribeEarlyEnd returns a warning if a run of the default length ended before a pending eviction, a scheduled shutdown, the start of a
@@ -23,7 +24,7 @@ func (r *RunRecord) DescribeEarlyEnd() string {
 	if r.Result != nil && r.Result.LastFaultEnd > r.Duration {
 		due = append(due, "a pause or reboot was set to last until "+FormatClock(r.Result.LastFaultEnd))
 	}
-	if r.Result != nil && r.Result.LastSleepEnd > r.Duration {
+	if r.Result != nil && r.Result.LastSleepEnd >= r.Duration+time.Second { // The report shows whole seconds.
 		due = append(due, "a script was to sleep until "+FormatClock(r.Result.LastSleepEnd))
 	}
 	if r.Result != nil && len(r.Result.ScheduledShutdowns) > 0 {

@@ -598,10 +598,11 @@ func (w clusterWithConditionWait) Await(p *sim.Proc, text string, objectsOnly bo
 	return err
 }
 
-// describeFailingWaiter returns a remark, to be appended to a sentence, if a command waits for a condition that cannot be evaluated.
-func (r *ScenarioRun) describeFailingWaiter() string {
+// describeFailingWaiter returns a remark, to be appended to a sentence, if the session's script waits for a condition that cannot be
+// evaluated.
+func (r *ScenarioRun) describeFailingWaiter(session *shell.Session) string {
 	for _, a := range r.conditionWaiters {
-		if value, _ := a.cond.Evaluate(r.steps.observer()); value.Err != "" && a.proc.Scope().Alive() {
+		if value, _ := a.cond.Evaluate(r.steps.observer()); value.Err != "" && session.IsRunning(a.proc) {
 			return fmt.Sprintf("; the condition of a wait until cannot be evaluated (%s)", value.Err)
 		}
 	}

@@ -380,7 +380,7 @@ func (ss *stepSequence) results() []StepResult {
 	list := []StepResult{}
 	for _, run := range ss.started {
 		if !run.ended && !run.Background && !ss.run.wasStoppedEarly() {
-			ss.failStep(run.index, run.Name, "it was still running when the run ended%s", ss.run.describeFailingWaiter())
+			ss.failStep(run.index, run.Name, "it was still running when the run ended%s", ss.run.describeFailingWaiter(run.session))
 		}
 		expectsResult := run.Output != "" || run.Exit.Status != 0
 		if !run.ended && run.Background && expectsResult && !ss.run.wasStoppedEarly() {

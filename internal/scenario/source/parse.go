@@ -146,8 +146,8 @@ func parse(text string, lines []string, limitLength bool, problems *Problems) (r
 	return b.build(bodies[0].Body, 0)
 }
 
-// withoutEmptyDocuments removes the comments, and each "---" that another one follows. The parser would silently drop everything after
-// such a pair (goccy/go-yaml v1.19.2, createDocumentTokens).
+// withoutEmptyDocuments removes each "---" that another one follows, because the parser would silently drop everything after such a pair
+// (goccy/go-yaml v1.19.2, createDocumentTokens). Comments may lie between the two, so it removes all comments, as the parser does.
 func withoutEmptyDocuments(tokens token.Tokens) token.Tokens {
 	var kept token.Tokens
 	for _, t := range tokens {

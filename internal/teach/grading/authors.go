@@ -239,11 +239,10 @@ func (o *Options) identifySubmitters(s *cli.Streams, class []rosterEntry, all []
 	shared := sharedFolderCount(all)
 	contested := ambiguousStudentIDs(class, all)
 	for _, h := range all {
-		// Do not match a student by an ID that is just a word in somebody else's name, unless the file name has it too.
+		// Do not match a student by an ID that occurs in several people's folder names, unless the file name has it too.
 		known := slices.DeleteFunc(slices.Clone(class), func(c rosterEntry) bool {
-			person := h.nameOnPlatform()
-			mayBeAnotherPerson := person != "" && (contested[c.ID] || sharesOnlyAWordWith(person, c))
-			return mayBeAnotherPerson && !hasWord(h.pathParts[len(h.pathParts)-1], c.ID) || h.hasIDAsAttemptNumber(c, all)
+			isContested := contested[c.ID] && h.nameOnPlatform() != "" && !hasWord(h.pathParts[len(h.pathParts)-1], c.ID)
+			return isContested || h.isOutrankedAsFileOf(c, all)
 		})
 		h.inferredSubmitter = distinguishingPathName(h, all)
 		first, _ := splitAttemptNumbers(h.inferredSubmitter)
@@ -251,6 +250,9 @@ func (o *Options) identifySubmitters(s *cli.Streams, class []rosterEntry, all []
 			return sameName(other.pathParts[len(other.pathParts)-1], first)
 		}) {
 			h.inferredSubmitter = first
+		}
+		if at := findStudent(class, h.inferredSubmitter); at >= 0 && h.nameOnPlatform() != "" && h.isOutrankedAsFileOf(class[at], all) {
+			h.inferredSubmitter = h.nameOnPlatform()
 		}
 		if o.Output == "gradescope" {
 			users, err := gradescopeUsers(h.File)
@@ -326,25 +328,34 @@ func ambiguousStudentIDs(class []rosterEntry, all []*submission) map[string]bool
 	return contested
 }
 
-// sharesOnlyAWordWith reports whether a person's full name contains one of a student's IDs, although the class list gives that student
-// another full name. "Carol Lee" is not Bob Lee, whose ID is "lee".
-func sharesOnlyAWordWith(person string, c rosterEntry) bool {
-	hasID := slices.ContainsFunc(c.aliases(), func(id string) bool { return hasWord(person, id) && !sameName(person, id) })
-	return hasID && len(nameWords(c.Name)) > 1 && !fileNameContainsPerson(person, c.Name) && !fileNameContainsPerson(c.Name, person)
-}
-
-// hasIDAsAttemptNumber reports whether the number at the end of the file's name counts attempts, and only happens to be a student's ID. That
-// is so for carol-2 if there is also a file named carol, or one named 2.
-func (s *submission) hasIDAsAttemptNumber(c rosterEntry, all []*submission) bool {
+// isOutrankedAsFileOf reports whether the submission has at best a doubtful claim to be a student's, while another one clearly is theirs. It
+// must not replace that one.
+func (s *submission) isOutrankedAsFileOf(c rosterEntry, all []*submission) bool {
+	if person := s.nameOnPlatform(); person != "" { // The folder of Carol Lee is not that of Bob Lee, although his ID is "lee".
+		mentionsID := func(id string) bool {
+			return slices.ContainsFunc(s.pathParts, func(part string) bool { return hasWord(part, id) })
+		}
+		return fullNamesDiffer(person, c.Name) && slices.ContainsFunc(c.aliases(), mentionsID) &&
+			slices.ContainsFunc(all, func(other *submission) bool {
+				return other.nameOnPlatform() != "" && !fullNamesDiffer(other.nameOnPlatform(), c.Name)
+			})
+	}
+	// The 2 in carol-2 may count Carol's attempts, and only happen to be the ID of the student who submitted the file named 2.
 	last := len(s.pathParts) - 1
 	first, numbers := splitAttemptNumbers(s.pathParts[last])
 	isID := func(number int) bool { return strconv.Itoa(number) == c.ID }
 	if !slices.ContainsFunc(numbers, isID) || len(matchStudents([]rosterEntry{c}, append(s.pathParts[:last:last], first))) > 0 {
 		return false
 	}
-	return slices.ContainsFunc(all, func(other *submission) bool {
-		return len(other.pathParts) > 0 && containsName([]string{first, c.ID}, other.pathParts[len(other.pathParts)-1])
-	})
+	ownFile := append(s.pathParts[:last:last], c.ID)
+	return slices.ContainsFunc(all, func(other *submission) bool { return slices.Equal(other.pathParts, ownFile) })
+}
+
+// fullNamesDiffer reports whether a name on a platform and one on the class list seem to be those of two people: neither contains the other,
+// whatever their accents. It returns false if the class list has no full name.
+func fullNamesDiffer(onPlatform, listed string) bool {
+	a, b := withoutAccents(onPlatform), withoutAccents(listed)
+	return len(nameWords(b)) > 1 && !fileNameContainsPerson(a, b) && !fileNameContainsPerson(b, a)
 }
 
 // identifyFolder records the folder that distinguishes a submission from the others, and whether the class list identifies its owner.
@@ -448,6 +459,9 @@ func (s *submission) resolveAuthor(class []rosterEntry) {
 	}
 	if at := listed(student); at >= 0 {
 		student, s.rosterEntry = class[at].ID, class[at]
+		if person := s.nameOnPlatform(); person != "" && fullNamesDiffer(person, s.Name) {
+			s.addNote("submitted by %s according to the platform, but %s is %s on the class list", person, student, s.Name)
+		}
 	} else if len(s.candidateStudents) > 1 {
 		s.noteAmbiguousOwner()
 	} else if class != nil {

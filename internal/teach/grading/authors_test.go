@@ -227,11 +227,21 @@ func TestSimilarNamesDoNotSwapStudents(t *testing.T) {
 }
 
 func TestSomebodyWhoIsNotListedDoesNotReplaceAStudent(t *testing.T) {
-	resolveAuthors(t, &Options{}, []rosterEntry{{ID: "lee", Name: "Bob Lee"}}, testFile{"Bob Lee_76_assignsubmission_file/x.sh", "", "lee"},
-		testFile{"Carol Lee_77_assignsubmission_file/x.sh", "", "Carol Lee_77_assignsubmission_file"})
-	numbered := []rosterEntry{{ID: "1"}, {ID: "2"}}
+	named := []rosterEntry{{ID: "lee", Name: "Bob Lee"}, {ID: "jose", Name: "Jos\u00e9 Garc\u00eda"}}
+	const carol = "Carol Lee_77_assignsubmission_file"
+	for file, author := range map[string]string{"x.sh": carol, "lee.sh": "Carol Lee"} { // any order: the cases are independent
+		all := resolveAuthors(t, &Options{}, named, testFile{"Bob Lee_76_assignsubmission_file/x.sh", "", "lee"},
+			testFile{carol + "/" + file, "", author})
+		assert.Len(t, latestPerStudent(all), 2)
+	}
+	all := resolveAuthors(t, &Options{}, named, testFile{"Robert Lee_76_assignsubmission_file/x.sh", "", "lee"},
+		testFile{"Jose Garcia_78_assignsubmission_file/x.sh", "", "jose"})
+	assert.Contains(t, all[0].Notes, "submitted by Robert Lee according to the platform, but lee is Bob Lee on the class list")
+	assert.NotContains(t, strings.Join(all[1].Notes, " "), "platform")
+
+	numbered := []rosterEntry{{ID: "1"}, {ID: "2"}, {ID: "3"}}
 	resolveAuthors(t, &Options{}, numbered, testFile{"2.sh", "", "2"}, testFile{"2-2.sh", "", "2"}, testFile{"carol-2.sh", "", "carol-2"})
-	resolveAuthors(t, &Options{}, numbered, testFile{"student-1.sh", "", "1"}, testFile{"student-2.sh", "", "2"})
+	resolveAuthors(t, &Options{}, numbered, testFile{"lab-1.sh", "", "1"}, testFile{"lab-2.sh", "", "2"}, testFile{"3/lab.sh", "", "3"})
 }
 
 func TestFeedbackNamesAFatalFailure(t *testing.T) {

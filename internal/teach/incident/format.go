@@ -167,9 +167,8 @@ func (c fileChecker) requireKnownVariables(of *cause) {
 	var known []string
 	for _, kind := range clusterKinds() {
 		valuesByKind[kind] = newHealthyCluster(seededChooser{}, kind).variablesFor(of, 0)
-		known = slices.AppendSeq(known, maps.Keys(valuesByKind[kind]))
+		known = append(known, slices.Sorted(maps.Keys(valuesByKind[kind]))...)
 	}
-	slices.Sort(known)
 	check := func(text *string, mayQuoteShell bool) {
 		for _, match := range variablePattern.FindAllStringSubmatch(*text, -1) {
 			name := match[1]

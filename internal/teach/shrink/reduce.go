@@ -151,9 +151,9 @@ func (f *shrinker) prune(n *source.Node) {
 			switch p.Key.Text {
 			case "expect", "when":
 			case "run":
-				lines := strings.Split(strings.TrimRight(p.Value.Text, "\n"), "\n")
+				lines := scriptLines(p.Value)
 				minimizeList(f, lines, func(left []string) { p.Value.Text = strings.Join(left, "\n") }, func(line string) bool {
-					return slices.Contains(f.necessaryLines, line) || f.mentionsRequiredName(line)
+					return slices.Contains(f.necessaryLines, scriptLine{p.Value, line}) || f.mentionsRequiredName(line)
 				})
 			default:
 				f.prune(p.Value)

@@ -13,6 +13,7 @@
 package shrink
 
 import (
+	"cmp"
 	"errors"
 	"regexp"
 	"slices"
@@ -82,8 +83,8 @@ type shrinker struct {
 	// names that the failing condition mentions, which shrinking must not remove; set only if failure.isUnexplained().
 	requiredNames   []string
 	necessarySteps  []*source.Node  // the original passes if any one of these steps is removed
-	causingSteps    []*source.Node  // if a step fails: the other necessarySteps
-	necessaryLines  []string        // the original passes if any one of these lines is removed from its step
+	failingStep     *source.Node    // the step whose failure is being shrunk; nil if it is an expectation's
+	necessaryLines  []scriptLine    // the original passes if any one of these lines is removed from its step
 	failingSteps    []string        // the names of the steps that fail in the original
 	triedCandidates map[string]bool // whether each candidate, keyed by its text, failed in the same way
 	progress        func(time.Duration) bool
@@ -136,7 +137,12 @@ func Minimize(s *scenario.Scenario, seed uint64, progress func(tried int) bool) 
 		}
 		return nil, f.err
 	}
-	f.findNecessarySteps(whole.Result.Expectations[at].FailedStep)
+	if verdict := whole.Result.Expectations[at]; verdict.FailedStep != "" {
+		f.failingStep = yamlListItems(f.candidateYAML.Get("steps"))[verdict.FailedStepIndex]
+	}
+	f.findNecessarySteps()
+	// A failing step is necessary itself, and so is its failing line. Anything beyond that is a cause.
+	foundCause := f.failingStep != nil && (len(f.necessarySteps) > 1 || len(f.necessaryLines) > 1)
 	for before := (*reducedScenario)(nil); before != f.best && f.err == nil; {
 		before = f.best
 		f.prune(f.candidateYAML)
@@ -151,38 +157,46 @@ func Minimize(s *scenario.Scenario, seed uint64, progress func(tried int) bool) 
 		result.Explanation = "it fails only because the run ends too early"
 	case f.failure.isUnexplained() && expected != nil && result.MinimizedSize.Steps < result.OriginalSize.Steps:
 		result.Explanation = "it also fails without any steps, so the removed steps may be the ones that were meant to make it hold"
-	case f.failure.isUnexplained() && whole.ClusterStarted() && f.causingSteps == nil:
+	case f.failure.isUnexplained() && whole.ClusterStarted() && !foundCause:
 		result.Explanation = "ksim found no change that makes it pass, so the smaller scenario may fail for another reason than the original"
 	}
 	return result, f.err
 }
 
 // findNecessarySteps finds the steps, and lines of steps, that the original needs in order to fail. They must stay: otherwise removing a
-// repair could turn a harmless fault into the cause, and the real cause would then seem unnecessary. failedStep is the name of the step
-// that fails, or "" if an expectation does.
-func (f *shrinker) findNecessarySteps(failedStep string) {
+// repair could turn a harmless fault into the cause, and the real cause would then seem unnecessary.
+func (f *shrinker) findNecessarySteps() {
 	for _, step := range yamlListItems(f.candidateYAML.Get("steps")) {
-		if !f.passesWithout(step) {
+		if !f.passesWithoutStep(step) {
 			continue
 		}
 		f.necessarySteps = append(f.necessarySteps, step)
-		f.findNecessaryLines(step.Get("run"))
-		if failedStep != "" && stepName(step) != failedStep {
-			f.causingSteps = append(f.causingSteps, step)
+		run := step.Get("run")
+		if run == nil {
+			continue
+		}
+		if lines := scriptLines(run); len(lines) > 1 {
+			for _, text := range lines {
+				if line := (scriptLine{run, text}); f.passesWithoutLine(line) {
+					f.necessaryLines = append(f.necessaryLines, line)
+				}
+			}
 		}
 	}
 }
 
-// stepName returns the name under which a valid step is reported.
-func stepName(step *source.Node) string {
-	if name := step.Get("name"); name != nil && name.Text != "" {
-		return name.Text
-	}
-	return scenario.FirstLine(step.Get("run").Text)
+// scriptLine is a line of a step's commands.
+type scriptLine struct {
+	run  *source.Node
+	text string
 }
 
-// passesWithout reports whether the current candidate passes if one of its steps is removed.
-func (f *shrinker) passesWithout(step *source.Node) bool {
+func scriptLines(run *source.Node) []string {
+	return strings.Split(strings.TrimRight(run.Text, "\n"), "\n")
+}
+
+// passesWithoutStep reports whether the current candidate passes if one of its steps is removed.
+func (f *shrinker) passesWithoutStep(step *source.Node) bool {
 	steps := f.candidateYAML.Get("steps")
 	all := steps.Items
 	defer func() { steps.Items = all }()
@@ -190,30 +204,41 @@ func (f *shrinker) passesWithout(step *source.Node) bool {
 	return f.passes()
 }
 
-// findNecessaryLines finds the lines of a step's commands that the scenario needs in order to fail. run may be nil.
-func (f *shrinker) findNecessaryLines(run *source.Node) {
-	if run == nil {
-		return
-	}
-	whole := run.Text
-	lines := strings.Split(strings.TrimRight(whole, "\n"), "\n")
-	for i, line := range lines {
-		run.Text = strings.Join(slices.Delete(slices.Clone(lines), i, i+1), "\n")
-		if len(lines) > 1 && f.passes() {
-			f.necessaryLines = append(f.necessaryLines, line)
-		}
-	}
-	run.Text = whole
+// passesWithoutLine reports whether the current candidate passes if the first occurrence of a line is removed from its step.
+func (f *shrinker) passesWithoutLine(line scriptLine) bool {
+	whole, lines := line.run.Text, scriptLines(line.run)
+	defer func() { line.run.Text = whole }()
+	i := slices.Index(lines, line.text)
+	line.run.Text = cmp.Or(strings.Join(slices.Delete(lines, i, i+1), "\n"), "true") // A step must have a command.
+	return f.passes()
 }
 
-// passes runs the current candidate, and reports whether it is valid and nothing in it fails.
+// passes runs the current candidate, and reports whether it is valid and no longer shows the failure. If that is a step's, other failures
+// do not matter. Otherwise nothing may fail.
 func (f *shrinker) passes() bool {
 	text, err := marshalFile(f.candidateYAML)
 	if err != nil {
 		return false
 	}
 	run := f.runCandidate(text)
-	return run != nil && run.Result.Verdict == runner.VerdictPass
+	if run == nil || f.failingStep == nil {
+		return run != nil && run.Result.Verdict == runner.VerdictPass
+	}
+	index := slices.Index(yamlListItems(f.candidateYAML.Get("steps")), f.failingStep)
+	return run.ClusterStarted() && !slices.ContainsFunc(run.Result.Expectations, func(e runner.ExpectationResult) bool {
+		return e.FailedStep != "" && e.FailedStepIndex == index
+	})
+}
+
+// keepsCauseOfFailingStep reports whether the failing step still succeeds without any one of the necessary steps and lines. If it does not,
+// it now fails for another reason.
+func (f *shrinker) keepsCauseOfFailingStep() bool {
+	for _, step := range f.necessarySteps {
+		if step != f.failingStep && !f.passesWithoutStep(step) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(f.necessaryLines, func(line scriptLine) bool { return !f.passesWithoutLine(line) })
 }
 
 // runCandidate runs a scenario file. It returns nil if the file is invalid, or if f.err is set before or by the run.
@@ -275,8 +300,8 @@ func (f *shrinker) stillFails() bool {
 	if err != nil || now != f.failure {
 		return false
 	}
-	if slices.ContainsFunc(f.causingSteps, func(step *source.Node) bool { return !f.passesWithout(step) }) {
-		return false // The failure no longer depends on that step, so it has another cause.
+	if f.failingStep != nil && !f.keepsCauseOfFailingStep() {
+		return false
 	}
 	f.triedCandidates[string(text)] = true
 	f.best = &reducedScenario{text, seedRun, seedRun.Result.Expectations[at].Detail}
