@@ -512,3 +512,33 @@ func TestARolloutThatNoticesAvailablePodsLateIsNotStuck(t *testing.T) {
 	out := runKsim(t, cli.ExitOK, strings.Fields("whatif -f base.yaml --change change.yaml --lose node/a1 --for 1m")...)
 	assert.Contains(t, out, "Examined 1 workload")
 }
+
+func TestStrictFailsTheCheckOfAChangeInEveryFormat(t *testing.T) {
+	writeChange(t, changeDeployment("web", 1, ""), withNewImage(changeDeployment("web", 1, "")))
+	require.NoError(t, os.Mkdir("dump", 0o755))
+	require.NoError(t, os.WriteFile("dump/nodes.yaml", []byte(changeNodes("a1", "b1")), 0o644))
+	require.NoError(t, os.WriteFile("dump/cut.yaml", []byte("apiVersion: v1\nkind: List\nitems: [{"), 0o644))
+	command := strings.Fields("whatif -f dump -f base.yaml --change change.yaml --lose zone/a --for 10s")
+	runKsim(t, cli.ExitOK, command...)
+	assert.Contains(t, runKsim(t, cli.ExitFailed, append(command, "--strict")...), "1 file could not be read")
+
+	writeChange(t, "", changeDeployment("web", 1, "readinessGates: [{conditionType: x.io/ready}],"))
+	command = strings.Fields("whatif --nodes 2x1 --change change.yaml --lose zone/a --for 10s -o sarif")
+	assert.NotContains(t, runKsim(t, cli.ExitFailed, command...), `"ruleId": "not-modelled"`)
+	assert.Contains(t, runKsim(t, cli.ExitFailed, append(command, "--strict")...), `"ruleId": "not-modelled"`)
+}
+
+func TestASlowRecoveryThatBecomesImpossibleIsAFinding(t *testing.T) {
+	writeChange(t, changeDeployment("web", 1, tolerating(600)),
+		changeDeployment("web", 1, tolerating(600)+" nodeSelector: {topology.kubernetes.io/zone: a},"))
+	out := runKsim(t, cli.ExitFailed, strings.Fields("whatif --nodes 2x1 -f base.yaml --change change.yaml --lose zone/a -o json")...)
+	assert.Contains(t, out, `"rule": "longer-outage"`)
+}
+
+func TestAnotherDumpIsComparedWithTheOriginal(t *testing.T) {
+	writeChange(t, changeDeployment("web", 1, ""), changeDeployment("web", 2, ""))
+	require.NoError(t, os.WriteFile("s.yaml", []byte("{ksim: 1, name: s, duration: 1s, cluster: {dump: [base.yaml], nodes: 1x1}}"), 0o644))
+	assert.Contains(t, runKsim(t, cli.ExitOK, "run", "s.yaml", "--set", "dump=[base.yaml]"), "already uses these values")
+	assert.NotContains(t, runKsim(t, cli.ExitOK, "run", "s.yaml", "--set", "dump=[change.yaml]"), "already uses these values")
+	assert.NotContains(t, runKsim(t, cli.ExitOK, "run", "s.yaml", "--set", "duration=2s"), "Compared with")
+}

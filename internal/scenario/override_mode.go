@@ -73,7 +73,13 @@ func (s *Scenario) Variant(change Param) (*Scenario, error) {
 func (s *Scenario) HasSameClusterAndParams(other *Scenario) bool {
 	return reflect.DeepEqual(s.Spec, other.Spec) && slices.Equal(s.Params, other.Params) &&
 		s.Cluster.StartTime.Equal(other.Cluster.StartTime.Time) &&
+		slices.Equal(s.Cluster.Dump, other.Cluster.Dump) && s.Cluster.EtcdSnapshotFile == other.Cluster.EtcdSnapshotFile &&
 		!slices.ContainsFunc(s.overrides, func(p Param) bool { return p.Name == durationSetting })
+}
+
+// HasOverridesBesidesDuration reports whether an override changes more than the length of the run.
+func (s *Scenario) HasOverridesBesidesDuration() bool {
+	return slices.ContainsFunc(s.overrides, func(p Param) bool { return p.Name != durationSetting })
 }
 
 // FormatOverrides formats the overrides for display, as in "workers=5, kubernetes=v1.30". Long values are truncated.

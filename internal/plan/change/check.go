@@ -22,6 +22,8 @@ type Options struct {
 	// RequireAll makes the check fail for every workload that could not be examined, even if the change does not touch it. Workloads
 	// that were excluded with --ignore are exempt.
 	RequireAll bool
+	// Strict makes the check fail for every input that is not modelled, and for every skipped file that --ignore does not waive.
+	Strict bool
 	// Skipped lists the disruptions that the whatif report omits because they cannot harm the changed cluster.
 	Skipped []whatif.Disruption
 	// RequirementOnlyResults lists the disruptions that were simulated only to evaluate --require. They produce no findings.

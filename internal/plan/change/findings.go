@@ -22,6 +22,7 @@ const maxNamesPerSentence = 4
 func (c *checker) result(found []regression) *Result {
 	r := &Result{
 		IsChange:              c.hasOriginalCluster(),
+		IsStrict:              c.Strict,
 		ExaminedWorkloadCount: c.report.ExaminedWorkloadCount,
 		Cases:                 len(c.report.Cases),
 		UntriedNodeCount:      len(c.report.Untried.Nodes),
@@ -51,6 +52,8 @@ func (c *checker) result(found []regression) *Result {
 	if c.hasOriginalCluster() {
 		r.Notes = slices.Concat(r.Notes, c.improvementNote(), c.scaledToZeroNote(), c.notComparedNote(), c.unusedPDBNote(),
 			c.stillNotReplaceableNote(), c.fullQuotaNote(), c.recreateNote(), c.leftOutNote())
+	} else {
+		r.Notes = append(r.Notes, c.apiOutageNote()...)
 	}
 	for _, failed := range c.report.FailedRequirements {
 		message := fmt.Sprintf("The requirement %s is not met with %s.", failed.Condition, layout.JoinTruncatedList(failed.Cases, maxNamesPerSentence))
@@ -82,7 +85,7 @@ func (c *checker) notExamined() []NotExamined {
 		all = append(all, entry)
 	}
 	for _, file := range c.report.SkippedFiles {
-		fails := c.RequireAll && !slices.Contains(c.report.Ignored, file.Name)
+		fails := (c.RequireAll || c.Strict) && !slices.Contains(c.report.Ignored, file.Name)
 		all = append(all, NotExamined{Name: file.Name, IsFile: true, Why: strings.TrimSuffix(file.Why, "."), FailsCheck: fails})
 	}
 	return all
@@ -299,6 +302,17 @@ func (c *checker) improvementNote() []string {
 		}
 	}
 	return noteListingNames("The change improves %s in at least one respect.", better)
+}
+
+// apiOutageNote names the losses that take the API down. That is no finding, because findings are about workloads.
+func (c *checker) apiOutageNote() []string {
+	var names []string
+	for _, result := range c.report.Cases {
+		if result.Lost != "" && result.API > 0 {
+			names = append(names, result.Name())
+		}
+	}
+	return noteListingNames("The API is down without %s. Findings cover only workloads; -o table shows the outages of the API.", names)
 }
 
 // scaledToZeroNote names the workloads that the change leaves without replicas.

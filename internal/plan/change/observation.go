@@ -4,6 +4,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/recovery"
@@ -15,13 +16,17 @@ const (
 	// recoveryMargin is how much longer than a pod's replacementDelay a run must last to show that an outage has grown. A heuristic: it
 	// covers the usual minute to notice the loss, the evictions of a few nodes, the start of a pod, and maxOutageGrowthSeconds.
 	recoveryMargin = 4 * time.Minute
+	// maxAwaitedDelay is the longest replacementDelay that is waited for if the change does not increase it. A heuristic: it keeps the
+	// check of an ordinary change short.
+	maxAwaitedDelay = time.Hour
 	// neverReplacedDelay is the replacementDelay of a pod that is never evicted from a lost node.
 	neverReplacedDelay = scenario.MaxDuration
 )
 
 // ObservationTime returns how long each simulation of a change must continue after a loss; the result is never below atLeast. Two
-// outages cannot be compared if both last beyond the end of the simulation. So if the change delays the replacement of a pod, the time
-// is extended to cover the whole outage as it was before the change. The error says why the copy is not a valid cluster.
+// outages cannot be compared if both last beyond the end of the simulation. So if the change delays the replacement of a pod, or
+// changes a pod that was already slow to replace, the time is extended to cover the whole outage as it was before the change. The error
+// says why the copy is not a valid cluster.
 func ObservationTime(changed *scenario.ClusterCopy, atLeast time.Duration) (time.Duration, error) {
 	const longest = scenario.MaxDuration - time.Hour
 	var cluster spec.ClusterSpec
@@ -37,7 +42,9 @@ func ObservationTime(changed *scenario.ClusterCopy, atLeast time.Duration) (time
 			continue
 		}
 		before, after := replacementDelay(&was.Spec, defaultToleration), replacementDelay(&is.Spec, defaultToleration)
-		if after > before+maxOutageGrowthSeconds*time.Second {
+		const noticeable = maxOutageGrowthSeconds * time.Second
+		wasSlow := before > defaultToleration+noticeable && before <= maxAwaitedDelay
+		if after > before+noticeable || wasSlow && !equality.Semantic.DeepEqual(was.Spec, is.Spec) {
 			needed = max(needed, min(before+margin, longest).Truncate(time.Minute))
 		}
 	}

@@ -93,9 +93,10 @@ const (
 	LongerOutage   Rule = "longer-outage"
 	BlockedDrain   Rule = "blocked-drain"
 
-	// These two rules are used only in SARIF, where anything that fails the check must be reported as a result with a rule ID.
+	// These rules are used only in SARIF, where anything that fails the check must be reported as a result with a rule ID.
 	notExaminedRule      Rule = "not-examined"
 	unmetRequirementRule Rule = "unmet-requirement"
+	notModeledRule       Rule = "not-modelled"
 )
 
 // Failed reports whether the check fails, which the command turns into exit status 1.

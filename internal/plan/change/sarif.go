@@ -121,6 +121,9 @@ var sarifRules = []sarifRule{
 	newSARIFRule(unmetRequirementRule, "A requirement is not met",
 		"A condition of --require is false for at least one loss or drain.",
 		"Run ksim whatif with --lose or --drain for a case in the message. -o json prints the fields that the condition reads."),
+	newSARIFRule(notModeledRule, "An input is not modelled",
+		"ksim does not model a part of the input, so a real cluster may behave differently. With --strict, that fails the check.",
+		"Decide whether the input in the message matters for availability. If it does not, run the check without --strict."),
 }
 
 func newSARIFRule(id Rule, short, full, help string) sarifRule {
@@ -168,6 +171,11 @@ func (r *Result) SARIF(version string, locate func(Location) (path string, line 
 	}
 	for _, unmet := range r.UnmetRequirements {
 		add(unmetRequirementRule, unmet.Condition, unmet.Message, true, Location{})
+	}
+	if r.IsStrict {
+		for _, notice := range r.Unmodeled {
+			add(notModeledRule, notice, "Not modelled: "+notice, true, Location{})
+		}
 	}
 
 	invocation := sarifInvocation{ExecutionSuccessful: true}

@@ -522,3 +522,12 @@ spec:
 	assert.Contains(t, strings.Join(tooSlow.simulationPreconditions(), " "),
 		"more than an hour because of tolerationSeconds: 9223372036854775807 in Deployment default/web")
 }
+
+func TestTopologiesThatLoseDifferentWorkloadsDoNotSurviveTheSameFailures(t *testing.T) {
+	losing := func(workloads ...string) Cell { return Cell{Effects: []Effect{{Outcome: Down, Workloads: workloads}}} }
+	c := &Comparison{Columns: []Column{{Name: "a"}, {Name: "b"}},
+		Rows: []Row{{Failure: "one worker", Cells: []Cell{losing("db"), losing("db", "web")}}}}
+	assert.Equal(t, `What a and b survive differs only for "one worker".`, differingRowsStatement(c).text)
+	c.Rows[0].Cells[0] = losing("web", "db")
+	assert.Contains(t, differingRowsStatement(c).text, "survive the same ones")
+}

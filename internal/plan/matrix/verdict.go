@@ -463,6 +463,9 @@ func differingRowsStatement(c *Comparison) verdictStatement {
 			lasting := ""
 			for _, e := range cell.Effects {
 				lasting += string(e.Outcome.steadyState())
+				if e.Outcome.steadyState() != Unaffected {
+					lasting += strings.Join(slices.Sorted(slices.Values(e.Workloads)), ",")
+				}
 			}
 			if lasting != "" {
 				outcomes[lasting] = true

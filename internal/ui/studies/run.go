@@ -240,8 +240,9 @@ func (o *RunOptions) needsRecording() bool {
 }
 
 // hasBaseline reports whether the user has changed a scenario's settings, so that its runs are compared with runs of the original scenario.
+// Those get the same duration, so there is nothing to compare if only that has changed.
 func hasBaseline(in *cli.ScenarioInput) bool {
-	return len(in.Overrides()) > 0 && !in.IsFromKubernetesObjects()
+	return in.HasOverridesBesidesDuration() && !in.IsFromKubernetesObjects()
 }
 
 // compareWithBaseline attaches a comparison with the unchanged scenario to the runs of a scenario with changed

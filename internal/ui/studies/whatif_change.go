@@ -123,6 +123,7 @@ func (o *WhatifOptions) findings(runs *whatifRuns, original, changed *scenario.C
 		ObserveFor: o.For,
 		Skipped:    skipped,
 		RequireAll: len(o.Require) > 0,
+		Strict:     o.Strict,
 		Command: func(e whatif.Disruption) string {
 			e.AddNodes = added
 			return whatifCommand(changed, files, e, DefaultObservationTime)
@@ -152,7 +153,6 @@ func (o *WhatifOptions) findings(runs *whatifRuns, original, changed *scenario.C
 
 // writeFindings prints the findings in the format that --output selects. It returns the status ExitFailed if result.Failed() is true.
 func (o *WhatifOptions) writeFindings(s *cli.Streams, changed *scenario.ClusterCopy, result *change.Result, report *whatif.Report) error {
-	result.IsStrict = o.Strict
 	var err error
 	switch o.Output {
 	case "json":

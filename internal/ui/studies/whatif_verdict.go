@@ -289,6 +289,10 @@ func describeDrains(r *whatif.Report) []string {
 		}
 		sentence += fmt.Sprintf(" No pod is selected by the PDB %s.", layout.JoinTruncatedList(names, 3))
 	}
+	if names := pdbsThatAllowNoEviction(r); len(blocked) == 0 && names != nil {
+		sentence += fmt.Sprintf(" But %s %s no eviction, and would block the drain of a node with %s pods.", layout.JoinTruncatedList(names, 3),
+			verbFor(len(names), "allows", "allow"), verbFor(len(names), "its", "their"))
+	}
 	whatif.SortWorkloadsWorstFirst(hit)
 	switch len(harmful) {
 	case 0:
@@ -297,6 +301,23 @@ func describeDrains(r *whatif.Report) []string {
 		return []string{sentence, fmt.Sprintf("During %s, %s.", harmful[0], describeDownWorkloads(&r.Baseline, hit))}
 	}
 	return []string{sentence, fmt.Sprintf("Depending on which node is drained, %s.", describeDownWorkloads(&r.Baseline, hit))}
+}
+
+// pdbsThatAllowNoEviction returns the PDBs that the search for capacity found to allow no eviction while nothing is lost. A simulated drain
+// does not meet such a PDB if its pods are elsewhere, as those of Jobs always are.
+func pdbsThatAllowNoEviction(r *whatif.Report) []string {
+	var names []string
+	for _, c := range r.Cases {
+		if c.Capacity == nil {
+			continue
+		}
+		for _, budget := range c.Capacity.Budgets {
+			if budget.BlockedBeforeLoss {
+				names = appendUnique(names, "the PDB "+budget.Name)
+			}
+		}
+	}
+	return names
 }
 
 // describeMaintenance says whether a maintenance plan works, and which workloads it takes down.
@@ -329,6 +350,16 @@ func describeMaintenance(r *whatif.Report) []string {
 		sentences = append(sentences, "During the upgrade, "+down+".")
 	} else if failed == nil && r.ExaminedWorkloadCount > 0 {
 		sentences = append(sentences, fmt.Sprintf("Every %s stays available during the upgrade.", workloadNoun(&r.Baseline)))
+		var hit []whatif.DegradedWorkload
+		for _, c := range r.Cases {
+			if c.DrainedNode != "" {
+				hit = append(hit, c.Workloads...)
+			}
+		}
+		whatif.SortWorkloadsWorstFirst(hit)
+		if down := describeDownWorkloads(&r.Baseline, hit); down != "" {
+			sentences = append(sentences, "That depends on where the pods run: in the worst placement, "+down+" during a drain.")
+		}
 	}
 	if r.Plan.WhyNotRecovered != "" {
 		sentences = append(sentences, "After the last node, "+r.Plan.WhyNotRecovered+".")

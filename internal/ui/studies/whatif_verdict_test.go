@@ -66,3 +66,14 @@ func TestAnOngoingOutageIsWorseThanALongerOneThatHasEnded(t *testing.T) {
 	assert.Same(t, combined, cases[0])
 	assert.Len(t, withoutEffectsOfSingleLosses(combined, cases).Workloads, 1)
 }
+
+func TestGoodNewsIsQualifiedByTheOtherResults(t *testing.T) {
+	r := &whatif.Report{Cases: []*whatif.DisruptionResult{
+		{DrainedNode: "node/a", Workloads: []whatif.DegradedWorkload{{Name: "deployment/n/web", Down: 30, Recovers: true}}},
+		{Lost: "zone/a", Capacity: &whatif.Capacity{Budgets: []whatif.BlockingPDB{{Name: "n/job", BlockedBeforeLoss: true}}}},
+	}}
+	r.ExaminedWorkloadCount = 1
+	assert.Contains(t, describeDrains(r)[0], "But the PDB n/job allows no eviction")
+	r.Plan = &whatif.MaintenancePlan{}
+	assert.Contains(t, strings.Join(describeMaintenance(r), " "), "in the worst placement, n/web is down for 30")
+}
