@@ -65,14 +65,33 @@ func (c *validator) checkManifests() {
 				check(text, text, string(data), nil)
 			}
 		default:
-			name := fmt.Sprintf("manifest-%d.yaml", i+1)
+			name, header := defaultManifestName(i), 0
+			if match := savedNamePattern.FindStringSubmatch(text); match != nil && c.SavedByVersion != "" {
+				name, header = match[1], len(match[0])
+			}
 			for taken[name] {
 				name = "inline-" + name
 			}
 			c.warnIfWithoutObjects(node, "the entry", text)
-			check(c.sourceFile.Name, name, text, node.Position)
+			check(c.sourceFile.Name, name, text[header:], func(offset int) (int, int) { return node.Position(header + offset) })
 		}
 	}
+}
+
+func defaultManifestName(index int) string { return fmt.Sprintf("manifest-%d.yaml", index+1) }
+
+// savedNamePrefix begins the first line of a manifest in a saved session, if the manifest has a name of its own.
+const savedNamePrefix = "# saved from "
+
+var savedNamePattern = regexp.MustCompile(`^` + savedNamePrefix + `(.+)\n`)
+
+// InlineText returns the manifest as the entry with the given index in the "manifests" of a saved session. The entry keeps the manifest's
+// name, because commands may refer to its file in ManifestDir.
+func (m Manifest) InlineText(index int) string {
+	if m.Name == defaultManifestName(index) && !savedNamePattern.MatchString(m.Text) {
+		return m.Text
+	}
+	return savedNamePrefix + m.Name + "\n" + m.Text
 }
 
 // warnIfWithoutObjects warns about a manifest that has only blank lines, comments and document separators.

@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"fmt"
+	"math"
 	"strings"
 	"time"
 )
@@ -32,7 +33,8 @@ func ParseScenarioTime(text string) (time.Duration, bool) {
 	parts := strings.Split(text, ":")
 	for i, part := range parts {
 		d, err := time.ParseDuration(part + "s")
-		if err != nil || d < 0 || len(parts) > 3 || i > 0 && d >= time.Minute {
+		isNumber := strings.Trim(part, "0123456789.") == "" // Otherwise the "s" would turn 1m into 1ms.
+		if err != nil || !isNumber || len(parts) > 3 || i > 0 && d >= time.Minute || t > (math.MaxInt64-d)/60 {
 			return 0, false
 		}
 		t = t*60 + d

@@ -447,9 +447,9 @@ func (s *Step) Script() string {
 	if s.Input == "" {
 		return s.Run
 	}
-	end := "typed"
-	for strings.Contains("\n"+s.Input, "\n"+end+"\n") {
+	input, end := strings.TrimSuffix(s.Input, "\n")+"\n", "typed"
+	for strings.Contains("\n"+input, "\n"+end+"\n") {
 		end += "_"
 	}
-	return fmt.Sprintf("{ %s\n} <<'%s'\n%s%s\n", strings.TrimSpace(s.Run), end, s.Input, end)
+	return fmt.Sprintf("{ %s\n} <<'%s'\n%s%s\n", strings.TrimSpace(s.Run), end, input, end)
 }

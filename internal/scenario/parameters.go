@@ -100,6 +100,9 @@ func (c *validator) substituteParams(root *source.Node, seed *uint64) error {
 		line, column := n.Position(at)
 		unresolved = append(unresolved, paramReference{name: name, text: n.Text, line: line, column: column})
 	}}
+	if root.Get("savedBy") != nil && root.Get("params") == nil && root.Get("vary") == nil {
+		strict = lax // A saved session has no parameters, and its notes and the names of its steps are what somebody typed.
+	}
 	given := func(key, node *source.Node) {
 		unresolvedBefore := len(unresolved)
 		node.Substitute(lax) // a parameter may refer to parameters defined above it

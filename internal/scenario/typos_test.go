@@ -133,3 +133,13 @@ func TestConditionAboutATimeAfterTheEndGivesAWarning(t *testing.T) {
 	assert.Empty(t, warningsOfTest(`t.getMinutes() >= 2`))
 	assert.Empty(t, warningsOfTest(`t < duration("2m10s")`))
 }
+
+func TestTimeWithAColonHasOnlyNumbers(t *testing.T) {
+	at, ok := ParseScenarioTime("1:06:50.5")
+	assert.True(t, ok)
+	assert.Equal(t, "1h6m50.5s", at.String())
+	for _, text := range []string{"1m:30", "1:30m", "-1:00", "307445735:00"} {
+		_, ok := ParseScenarioTime(text)
+		assert.False(t, ok, text)
+	}
+}

@@ -68,5 +68,5 @@ func TestLinksWithinAFolderAddNothing(t *testing.T) {
 	}
 	text, err := Read(dir, MaxFileSize)
 	require.NoError(t, err)
-	assert.Equal(t, "--- # Source: sub/web.yaml\n"+configMap+"\n", string(text))
+	assert.Equal(t, "--- # file in a folder: sub/web.yaml\n"+configMap+"\n", string(text))
 }

@@ -31,7 +31,7 @@ func TestTextDecodesArchivesAndUTF16(t *testing.T) {
 	require.NoError(t, archive.Close())
 	require.NoError(t, zip.Close())
 	for text, want := range map[string]string{
-		packed.String():                    "--- # Source: bundle/nodes.yaml\n" + node + "\n",
+		packed.String():                    "--- # file in a folder: bundle/nodes.yaml\n" + node + "\n",
 		"\xff\xfek\x00i\x00\xfc\x00\n\x00": "ki\u00fc\n",
 		"\xfe\xff\x00k":                    "k",
 		"short":                            "short",

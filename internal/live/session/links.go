@@ -37,7 +37,7 @@ func splitSessionLink(link string) (name, at string, settings []string) {
 		return link, "", nil
 	}
 	name, query, _ := strings.Cut(link, "?")
-	if i := strings.LastIndexByte(name, '@'); i > 0 {
+	if i := strings.LastIndexByte(name, '@'); i > 0 && !strings.ContainsAny(name[i:], `/\`) { // An @ may also be in a directory's name.
 		name, at = name[:i], name[i:]
 	}
 	settings = strings.FieldsFunc(query, func(r rune) bool { return r == '&' })

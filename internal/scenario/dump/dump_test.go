@@ -172,11 +172,16 @@ func TestReadAcceptsAllDumpFormats(t *testing.T) {
 	const a = `{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"a"}}`
 	b := strings.Replace(a, `"a"`, `"b"`, 1)
 	for name, text := range map[string]string{
-		"documents":   "# from kwokctl\n---\n" + a + "\n---\n" + b + "\n",
-		"JSON":        `{"kind":"List","apiVersion":"v1","items":[` + a + "," + b + `]}`,
-		"kubectl":     "apiVersion: v1\nitems:\n- " + a + "\n- " + b + "\nkind: List\n",
-		"indented":    "kind: List\napiVersion: v1\nitems:\n  - " + a + "\n  - " + b + "\n",
-		"typed lists": "---\nkind: NamespaceList\napiVersion: v1\nitems: [" + a + "]\n---\n" + b,
+		"documents":     "# from kwokctl\n---\n" + a + "\n---\n" + b + "\n",
+		"JSON":          `{"kind":"List","apiVersion":"v1","items":[` + a + "," + b + `]}`,
+		"kubectl":       "apiVersion: v1\nitems:\n- " + a + "\n- " + b + "\nkind: List\n",
+		"indented":      "kind: List\napiVersion: v1\nitems:\n  - " + a + "\n  - " + b + "\n",
+		"typed lists":   "---\nkind: NamespaceList\napiVersion: v1\nitems: [" + a + "]\n---\n" + b,
+		"two lists":     "apiVersion: v1\nitems:\n- " + a + "\nkind: List\nWarning: deprecated\napiVersion: v1\nitems:\n- " + b + "\nkind: List\n",
+		"quoted header": "apiVersion: \"v1\" # core\nitems:\n- metadata: {name: a}\n- metadata: {name: b}\nkind: 'NamespaceList'\n",
+		"aliases": "apiVersion: v1\nitems:\n- metadata:\n    name: a\n    labels: &id001 {x: z}\n" +
+			"- metadata:\n    name: b\n    labels: *id001\nkind: NamespaceList\n",
+		"a comment like Helm's": "--- # Source: x/a.yaml\n" + a + "\n---\n" + b,
 		"kubectl cluster-info dump": `{"kind":"NamespaceList","apiVersion":"v1","items":[{"metadata":{"name":"a"}}]}
 ==== START logs for container web of pod shop/web ====
 { "no": object
@@ -190,6 +195,25 @@ Cluster info dumped to standard output
 		d := mustRead(t, text)
 		assert.Equal(t, 2, d.ObjectCount, name)
 		assert.NotNil(t, d.objectStore.find(api.Namespaces, "", "b"), name)
+	}
+}
+
+func TestNothingThatFollowsAListIsDropped(t *testing.T) {
+	const list = "apiVersion: v1\nitems:\n- {apiVersion: v1, kind: Namespace, metadata: {name: a}}\nkind: List\n"
+	for _, appended := range []string{
+		`{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "b"}}`,
+		"apiVersion: v1\nkind: Namespace\nmetadata:\n  name: b\n",
+		"apiVersion: v1\nitems:\n  - {apiVersion: v1, kind: Namespace, metadata: {name: b}}\nkind: List\n",
+	} {
+		_, err := Read([]File{{"cluster.yaml", []byte(list + appended)}}, Options{})
+		assert.Error(t, err, appended)
+	}
+	const refusal = "Error from server (Forbidden): poddisruptionbudgets.policy is forbidden"
+	for _, text := range []string{list + refusal + "\n", refusal + "\n" + list} {
+		d, err := Read([]File{{"cluster.yaml", []byte(text)}}, Options{})
+		require.NoError(t, err)
+		assert.Equal(t, 1, d.ObjectCount)
+		assert.Equal(t, []SkippedFile{{"part of cluster.yaml", "kubectl could not list it: " + refusal}}, d.SkippedFiles)
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 // fileHeaderPrefix starts the line that precedes each file in a FileConcatenator's text. The file's name follows it.
-const fileHeaderPrefix = "--- # Source: "
+const fileHeaderPrefix = "--- # file in a folder: "
 
 // FileConcatenator concatenates the files of a directory or archive into one text that can be read as a File. It handles the
 // output of "kubectl cluster-info dump --output-directory", must-gather and support bundles.

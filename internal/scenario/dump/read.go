@@ -2,6 +2,7 @@ package dump
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -84,11 +85,12 @@ type fileChunk struct {
 // are skipped.
 func readAll(files []File, each func(n int, do func(i int))) ([]rawObject, []SkippedFile, error) {
 	var parts []*fileChunk
+	var skipped []SkippedFile
 	for _, f := range files {
 		parts = append(parts, splitFile(f)...)
+		skipped = noteKubectlErrors(skipped, f)
 	}
 	each(len(parts), func(i int) { parts[i].parsedObjects, parts[i].err = parts[i].parseObjects() })
-	var skipped []SkippedFile
 	var wrong source.Problems
 	for _, p := range parts {
 		if why := WhyUnreadable(bytes.TrimSpace(p.text)); why != "" && p.inFolder {
@@ -172,9 +174,12 @@ func splitFile(f File) []*fileChunk {
 	return parts
 }
 
-// splitListItems splits a List in kubectl's YAML format, where each item starts with an unindented dash. It returns nil
-// for any other document.
+// splitListItems splits one or more Lists in kubectl's YAML format, where each item starts with an unindented dash. It returns nil
+// for any other document, and for one with further content, which must not be dropped.
 func splitListItems(document []byte) []fileChunk {
+	if hasAlias(document) { // Its anchor may be in another item.
+		return nil
+	}
 	var items []fileChunk
 	var list objectHeader
 	begin, within := -1, false
@@ -198,17 +203,15 @@ func splitListItems(document []byte) []fileChunk {
 			}
 			end(at)
 			items, begin = append(items, fileChunk{line: line}), at
-		case startsWithMarker(text, "---") || bytes.HasPrefix(text, []byte("spec:")) || bytes.HasPrefix(text, logsBeginMarker[1:]):
-			return nil // the document has content besides the List; parseObjects reports the error
-		case text[0] != ' ' && text[0] != '\n' && text[0] != '#' && text[0] != '\r':
+		case text[0] == ' ':
+			if within && begin < 0 && len(bytes.TrimSpace(WithoutLeadingComments(text))) > 0 {
+				return nil // The items are indented.
+			}
+		case text[0] != '\n' && text[0] != '#' && text[0] != '\r':
 			end(at)
-			key, value, _ := strings.Cut(strings.TrimSpace(string(text)), ":")
-			within = key == "items" && value == ""
-			switch key {
-			case "kind":
-				list.Kind = strings.TrimSpace(value)
-			case "apiVersion":
-				list.APIVersion = strings.TrimSpace(value)
+			var isOfList bool
+			if within, isOfList = list.readListLine(text); !isOfList {
+				return nil // parseObjects reads the whole document, or reports the error.
 			}
 		}
 		at = next
@@ -218,6 +221,48 @@ func splitListItems(document []byte) []fileChunk {
 		items[i].listHeader = list
 	}
 	return items
+}
+
+// readListLine reads an unindented line of a List into its header. beginsItems is true for the line "items:". isOfList is false if the line
+// cannot belong to a List of the same kind as the lines before it.
+func (h *objectHeader) readListLine(line []byte) (beginsItems, isOfList bool) {
+	key, value, _ := strings.Cut(strings.TrimSpace(strings.TrimPrefix(string(line), "\ufeff")), ":")
+	value, _, _ = strings.Cut(value, " #")
+	value = strings.Trim(value, ` "'`)
+	switch key {
+	case "items":
+		return value == "", value == "" || value == "[]"
+	case "kind":
+		isOfList = strings.HasSuffix(value, "List") && cmp.Or(h.Kind, value) == value
+		h.Kind = value
+		return false, isOfList
+	case "apiVersion":
+		h.APIVersion = value
+		return false, true
+	}
+	return false, key == "metadata" || key == "..." || kubectlMessagePattern.Match(line)
+}
+
+// kubectlMessagePattern matches a line that kubectl writes to standard error, which 2>&1 puts into a dump.
+var kubectlMessagePattern = regexp.MustCompile(`^(Warning:|Error from server|error:|No resources found|[EWI]\d{4} )`)
+
+// aliasPattern matches a YAML alias that is the value of a key or an item of a list. It begins with a literal, which makes it fast.
+var aliasPattern = regexp.MustCompile(` \*([\w-]+)\r?\n`)
+
+// hasAlias reports whether a document seems to have a YAML alias and its anchor. kubectl writes none, but PyYAML does.
+func hasAlias(document []byte) bool {
+	alias := aliasPattern.FindSubmatch(document)
+	return alias != nil && bytes.Contains(document, append([]byte(" &"), alias[1]...))
+}
+
+// noteKubectlErrors adds an entry to skipped if a file contains an error message of kubectl, which means that objects are missing.
+func noteKubectlErrors(skipped []SkippedFile, f File) []SkippedFile {
+	const marker = "Error from server"
+	at := bytes.Index(f.Data, []byte("\n"+marker)) + 1
+	if IsConcatenatedFiles(f.Data) || bytes.Contains(f.Data, logsBeginMarker) || !bytes.HasPrefix(f.Data[at:], []byte(marker)) {
+		return skipped
+	}
+	return addSkippedFile(skipped, "part of "+f.Name, "kubectl could not list it: "+strings.TrimSpace(string(f.Data[at:endOfLine(f.Data, at)])))
 }
 
 // parseObjects parses the chunk and returns its objects, expanding Lists into their items.

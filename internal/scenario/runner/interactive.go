@@ -459,8 +459,8 @@ func (r *ScenarioRun) SaveWithClients(savedBy, clients string, copiedFrom ...str
 	}
 	if len(s.LoadedManifests) > 0 {
 		var texts []string
-		for _, m := range s.LoadedManifests {
-			texts = append(texts, m.Text)
+		for i, m := range s.LoadedManifests {
+			texts = append(texts, m.InlineText(i))
 		}
 		file = append(file, yaml.MapItem{Key: "manifests", Value: texts})
 	}

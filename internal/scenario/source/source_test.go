@@ -212,3 +212,25 @@ func TestEmptyItemDoesNotSwallowTheNextKey(t *testing.T) {
 	Parse([]byte("a:\n- b: 1\n-\n  c: 2\n- # - d\ne: 3\n"), problems)
 	require.EqualError(t, problems.Err(), `f:6:1: the list above ends with an empty item; remove its "-", or indent this line`)
 }
+
+func TestWrittenTextIsReadBackUnchanged(t *testing.T) {
+	texts := []string{"", "no", "null", "true", "inf", "NaN", "e", "1e3", "0x10", "007", "127.0.0.1", "two words", "a - b", "a -"}
+	pieces := []string{"a", " ", "\t", "\n", "\r", ": ", "#", "- ", "? ", "'", `"`, `\`, "\x1b", "\u00e9", "---", "1", "|"}
+	for _, first := range pieces {
+		for _, second := range pieces {
+			texts = append(texts, first+second, first+"\n"+second+"\n", "a"+first+second+"b")
+		}
+	}
+	for _, text := range texts {
+		written, err := MarshalYAMLFile(map[string]any{"a": []map[string]string{{"text": text}}, "b": []string{text},
+			"c": &Node{Kind: KindScalar, Style: StyleQuoted, Text: text}})
+		require.NoError(t, err, "%q", text)
+		problems := &Problems{File: "f"}
+		root := Parse(written, problems)
+		require.NoError(t, problems.Err(), "%q", text)
+		for _, path := range []string{"a[0].text", "b[0]", "c"} {
+			require.Equal(t, text, root.FindByFieldPath(path).Text, "%s in %q", path, written)
+			require.True(t, root.FindByFieldPath(path).IsText(), "%s in %q", path, written)
+		}
+	}
+}

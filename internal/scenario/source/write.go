@@ -2,6 +2,7 @@ package source
 
 import (
 	"bytes"
+	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
@@ -11,8 +12,63 @@ import (
 	"github.com/goccy/go-yaml/ast"
 )
 
-// MarshalYAMLFile encodes a value as a YAML file. The value may contain Nodes.
-func MarshalYAMLFile(value any) ([]byte, error) {
+// MarshalYAMLFile encodes a value as a YAML file, from which Parse reads every string back unchanged. The value may contain Nodes.
+func MarshalYAMLFile(value any) ([]byte, error) { return marshalUnchecked(quoteFragileStrings(value)) }
+
+// quoteFragileStrings returns a value in which the strings that the encoder would alter are replaced with quoted ones. It descends into
+// lists and maps, but not into structs.
+func quoteFragileStrings(value any) any {
+	switch value := value.(type) {
+	case string:
+		return quoteIfFragile(value)
+	case yaml.MapSlice:
+		pairs := slices.Clone(value)
+		for i := range pairs {
+			pairs[i].Value = quoteFragileStrings(pairs[i].Value)
+		}
+		return pairs
+	}
+	switch container := reflect.ValueOf(value); container.Kind() {
+	case reflect.Slice:
+		items := make([]any, container.Len())
+		for i := range items {
+			items[i] = quoteFragileStrings(container.Index(i).Interface())
+		}
+		return items
+	case reflect.Map:
+		entries := map[string]any{}
+		for key, entry := range container.Seq2() { // any order: the entries are copied into a map
+			entries[key.String()] = quoteFragileStrings(entry.Interface())
+		}
+		return entries
+	}
+	return value
+}
+
+// quoteIfFragile returns a value that the encoder writes so that it is read back as the given text. Left to itself, the encoder of
+// goccy/go-yaml v1.19.2 loses leading and trailing white space, tabs and carriage returns, and does not quote some text that looks like a
+// number or like YAML's syntax.
+func quoteIfFragile(text string) any {
+	if wordsPattern.MatchString(text) {
+		return text
+	}
+	written, err := marshalUnchecked(yaml.MapSlice{{Key: "list", Value: []string{text}}, {Key: "last", Value: text}})
+	if err == nil {
+		problems := &Problems{}
+		root := ParseGenerated(written, problems)
+		isIntact := func(n *Node) bool { return n != nil && n.IsText() && n.Text == text }
+		if problems.Err() == nil && isIntact(root.FindByFieldPath("list[0]")) && isIntact(root.Get("last")) {
+			return text
+		}
+	}
+	return rawYAML(strconv.Quote(text))
+}
+
+// wordsPattern matches text that the encoder is known to write correctly, which is much faster than trying it.
+var wordsPattern = regexp.MustCompile(`^[A-Za-z][\w./-]*( [\w./-]+)*$`)
+
+// marshalUnchecked is MarshalYAMLFile without the protection of strings.
+func marshalUnchecked(value any) ([]byte, error) {
 	root, err := yaml.ValueToNode(value, yaml.UseLiteralStyleIfMultiline(true), yaml.IndentSequence(true))
 	if err != nil {
 		return nil, err
@@ -88,16 +144,10 @@ func (n *Node) MarshalYAML() (any, error) {
 		}
 		return n.Items, nil
 	case KindScalar:
-		switch {
-		case n.isNumberOrBool():
+		if n.isNumberOrBool() {
 			return rawYAML(n.Text), nil
-		case IsNumber(n.Text): // the encoder would not quote 127.0.0.1, which the decoder takes for a number
-			return rawYAML(strconv.Quote(n.Text)), nil
-		// a block scalar cannot start with whitespace
-		case strings.Contains(n.Text, "\n") && strings.TrimLeft(n.Text, " \n") != n.Text:
-			return rawYAML(strconv.Quote(n.Text)), nil
 		}
-		return n.Text, nil
+		return quoteIfFragile(n.Text), nil
 	}
 	return nil, nil
 }

@@ -49,9 +49,9 @@ func (e *Exam) SeedOf(drill int) uint64 {
 // SealForLearners returns the learner's copy of the exam. sources holds the file of each drill. With allVariants, the copy
 // serves a whole class, and each student's ID selects the variants. Otherwise it holds only those of e.Seed.
 func (e *Exam) SealForLearners(sources []scenario.Source, allVariants bool) ([]byte, error) {
-	file := yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "exam", Value: yamlString(e.Name)}}
+	file := yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "exam", Value: e.Name}}
 	if e.Student != "" {
-		file = append(file, yaml.MapItem{Key: "student", Value: yamlString(e.Student)})
+		file = append(file, yaml.MapItem{Key: "student", Value: e.Student})
 	}
 	if !allVariants {
 		file = append(file, yaml.MapItem{Key: "seed", Value: e.Seed})
@@ -73,7 +73,7 @@ func (e *Exam) SealForLearners(sources []scenario.Source, allVariants bool) ([]b
 		drills = append(drills, yaml.MapSlice{{Key: "drill", Value: o.name}, {Key: "points", Value: p.Points},
 			{Key: "sealed", Value: string(sealed)}})
 	}
-	return marshal(append(file, yaml.MapItem{Key: "drills", Value: drills}))
+	return source.MarshalYAMLFile(append(file, yaml.MapItem{Key: "drills", Value: drills}))
 }
 
 // SessionFor returns the part of session that belongs to the drill with the given index, or nil if that drill was not

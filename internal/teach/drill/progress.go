@@ -20,9 +20,9 @@ func (p *Progress) yamlFields() yaml.MapSlice {
 	if p.Began != 0 {
 		return yaml.MapSlice{{Key: "began", Value: p.Began}}
 	}
-	fields := yaml.MapSlice{{Key: "at", Value: p.At.String()}, {Key: "fingerprint", Value: yamlString(p.Fingerprint)}}
+	fields := yaml.MapSlice{{Key: "at", Value: p.At.String()}, {Key: "fingerprint", Value: p.Fingerprint}}
 	if p.Settings != "" {
-		fields = append(fields, yaml.MapItem{Key: "settings", Value: yamlString(p.Settings)})
+		fields = append(fields, yaml.MapItem{Key: "settings", Value: p.Settings})
 	}
 	return fields
 }

@@ -97,7 +97,7 @@ func seal(from scenario.Source, s *scenario.Scenario, o sealOptions) ([]byte, er
 	if err != nil {
 		return nil, err
 	}
-	return marshal(yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "sealed", Value: yamlString(o.name)},
+	return source.MarshalYAMLFile(yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "sealed", Value: o.name},
 		{Key: "title", Value: o.title}, {Key: "task", Value: TaskForEveryStudent(reduced)}, {Key: "packed", Value: packed}})
 }
 

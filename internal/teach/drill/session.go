@@ -152,42 +152,25 @@ type quotedString string
 // MarshalYAML implements yaml.BytesMarshaler.
 func (q quotedString) MarshalYAML() ([]byte, error) { return json.Marshal(string(q)) }
 
-// yamlString returns a value that marshals to s and parses back unchanged. It quotes s if YAML would read it as another
-// type, as with 007, null or 1e5.
-func yamlString(s string) any {
-	written, err := marshal(yaml.MapSlice{{Key: "text", Value: s}})
-	if err == nil {
-		if n := source.Parse(written, &source.Problems{}).Get("text"); n != nil && n.IsText() && n.Text == s {
-			return s
-		}
-	}
-	return quotedString(s)
-}
-
-func marshal(v any) ([]byte, error) {
-	return yaml.MarshalWithOptions(v, yaml.UseLiteralStyleIfMultiline(true), yaml.IndentSequence(true))
-}
-
 // Save serializes the session in the format that ReadSession parses.
 func (s *SavedSession) Save() ([]byte, error) {
-	written, err := marshal(append(yaml.MapSlice{{Key: "ksim", Value: 1}}, s.yamlFields()...))
-	return append(bytes.TrimRight(written, "\n"), '\n'), err
+	return source.MarshalYAMLFile(append(yaml.MapSlice{{Key: "ksim", Value: 1}}, s.yamlFields()...))
 }
 
 // yamlFields returns the session's YAML fields in file order.
 func (s *SavedSession) yamlFields() yaml.MapSlice {
-	file := yaml.MapSlice{{Key: "drill", Value: yamlString(s.Drill)}}
+	file := yaml.MapSlice{{Key: "drill", Value: s.Drill}}
 	if s.Seed != nil {
 		file = append(file, yaml.MapItem{Key: "seed", Value: *s.Seed})
 	}
 	if s.Student != "" {
-		file = append(file, yaml.MapItem{Key: "student", Value: yamlString(s.Student)})
+		file = append(file, yaml.MapItem{Key: "student", Value: s.Student})
 	}
 	if s.Kubernetes != "" {
-		file = append(file, yaml.MapItem{Key: "kubernetes", Value: yamlString(s.Kubernetes)})
+		file = append(file, yaml.MapItem{Key: "kubernetes", Value: s.Kubernetes})
 	}
 	if s.SavedBy != "" {
-		file = append(file, yaml.MapItem{Key: "savedBy", Value: yamlString(s.SavedBy)})
+		file = append(file, yaml.MapItem{Key: "savedBy", Value: s.SavedBy})
 	}
 	if s.Fingerprint != "" {
 		file = append(file, yaml.MapItem{Key: "fingerprint", Value: quotedString(s.Fingerprint)})
@@ -208,12 +191,12 @@ func (s *SavedSession) yamlFields() yaml.MapSlice {
 	lines := []any{}
 	for _, line := range s.Typed {
 		if line.Input == "" && line.InterruptAfter == nil && line.At == nil {
-			lines = append(lines, yamlString(line.Run))
+			lines = append(lines, line.Run)
 			continue
 		}
-		item := yaml.MapSlice{{Key: "run", Value: yamlString(line.Run)}}
+		item := yaml.MapSlice{{Key: "run", Value: line.Run}}
 		if line.Input != "" {
-			item = append(item, yaml.MapItem{Key: "input", Value: yamlString(line.Input)})
+			item = append(item, yaml.MapItem{Key: "input", Value: line.Input})
 		}
 		if line.InterruptAfter != nil {
 			item = append(item, yaml.MapItem{Key: "interrupt", Value: line.InterruptAfter.String()})

@@ -1,10 +1,13 @@
 package shrink
 
 import (
+	"bytes"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"sigs.k8s.io/yaml"
 
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/source"
@@ -82,16 +85,17 @@ func newYAMLScalar(s string) *source.Node {
 
 var documentSeparator = regexp.MustCompile(`(?m)^---.*$`)
 
-// manifestObjects returns each object in the manifests as a map node, or as a text node if it cannot be parsed.
+// manifestObjects returns each object in the manifests as a map node, or as a text node if it cannot be parsed and written back.
 func manifestObjects(manifests []scenario.Manifest) []*source.Node {
 	var list []*source.Node
 	for _, m := range manifests {
 		for _, one := range documentSeparator.Split(m.Text, -1) {
 			problems := &source.Problems{}
 			object := source.Parse([]byte(one), problems)
+			original, err := yaml.YAMLToJSON([]byte(one))
 			switch {
-			case strings.TrimSpace(one) == "":
-			case object == nil || problems.Err() != nil:
+			case err == nil && string(original) == "null": // It has only comments.
+			case object == nil || problems.Err() != nil || !isWrittenAs(object, original):
 				list = append(list, newYAMLScalar(one))
 			default:
 				list = append(list, object)
@@ -99,6 +103,17 @@ func manifestObjects(manifests []scenario.Manifest) []*source.Node {
 		}
 	}
 	return list
+}
+
+// isWrittenAs reports whether kubectl would read an object as the given JSON after ksim has written it. It would not if the object has a
+// value such as "yes", which only kubectl takes for a boolean.
+func isWrittenAs(object *source.Node, wanted []byte) bool {
+	text, err := source.MarshalYAMLFile(object)
+	if err != nil {
+		return false
+	}
+	got, err := yaml.YAMLToJSON(text)
+	return err == nil && bytes.Equal(got, wanted)
 }
 
 // marshalFile serializes the scenario file, writing its manifests as strings.
