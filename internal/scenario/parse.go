@@ -246,6 +246,9 @@ func (c *validator) check() {
 // IsHiddenFromLearner reports whether the scenario is a learner's copy of a drill, whose contents must not be revealed.
 func (s *Scenario) IsHiddenFromLearner() bool { return s.sourceFile.HiddenFromLearner }
 
+// IsGenerated reports whether ksim has made the scenario from a dump or from manifests.
+func (s *Scenario) IsGenerated() bool { return s.sourceFile.isGenerated }
+
 // SimulationSeed returns the seed that every run must use instead of its own, or nil; see Source.SimulationSeed.
 func (s *Scenario) SimulationSeed() *uint64 { return s.sourceFile.SimulationSeed }
 

@@ -104,13 +104,16 @@ func (s *Session) FinishClientTest() ClientTestResult {
 	atTestEnd := s.run.ScenarioProgress()
 	if missed := s.UpcomingSteps(); len(missed) > 0 {
 		result.FirstMissedStep = missed[0].Name
-		result.MissedFaults = !atTestEnd.AnyStepStarted
+		result.MissedFaults = !atTestEnd.AnyStepStarted && !s.Scenario.IsGenerated() // The steps for plain manifests only show them.
 	}
 	isOverdue := s.Scenario.Duration != nil && s.Now() > *s.Scenario.Duration
 	result.Result = s.RunToEnd()
 	result.OutlastedScenario = isOverdue && len(result.Expectations) > 0
 	final := s.run.ScenarioProgress()
 	if final.MayHaveChangedCluster && !atTestEnd.MayHaveChangedCluster || final.InjectedFault && !atTestEnd.InjectedFault {
+		result.MissedFaults = true
+	}
+	if result.LastSleepEnd > time.Duration(result.Duration) && !atTestEnd.MayHaveChangedCluster { // The run did not reach the faults either.
 		result.MissedFaults = true
 	}
 	return result

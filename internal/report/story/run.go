@@ -55,6 +55,8 @@ type RunRecord struct {
 	Passed              bool
 	Unjudged            bool // expectations were skipped because settings were changed; Passed is then true
 	Paused              bool // the run continues after Duration, so reports must not claim that something never happens
+	// IsStrict is true if inputs that are not modelled make the command fail.
+	IsStrict bool
 	// StoppedByUser is true if the run ended at a time that the user gave with --until or SCENARIO@TIME, rather than at the scenario's
 	// own end.
 	StoppedByUser bool

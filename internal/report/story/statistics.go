@@ -438,6 +438,9 @@ func JUnit(w io.Writer, runs []*RunRecord) error {
 			for _, e := range run.failuresOfUnstartedSteps() {
 				all = append(all, junitCase{Name: "step: " + e.FailedStep, T: e.T, Failure: e.Detail})
 			}
+			if run.IsStrict && len(run.Unmodeled) > 0 {
+				all = append(all, junitCase{Name: "all input is modelled (--strict)", T: run.Duration, Failure: run.Unmodeled[0].String()})
+			}
 			if run.Interruption != "" {
 				all = append(all, junitCase{Name: "the result is complete", T: run.Duration, Error: "interrupted " + run.Interruption})
 			}

@@ -3,6 +3,7 @@ package runner
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario"
+	"ksim/sim"
 	"ksim/sim/api"
 )
 
@@ -28,6 +30,8 @@ type workloadChecker struct {
 	objects  map[scenario.ObjectRef]api.Object
 	pods     map[types.UID][]*corev1.Pod // by the UID of their workload
 	warnings map[types.UID]*corev1.Event // the latest Warning Event of each object
+	// jobEvents holds the trace events of Jobs and CronJobs, if any is checked. Unlike the Events in the API, they do not expire.
+	jobEvents []sim.Event
 }
 
 // workloadFinding is the result of checking a workload. The zero value means that the workload works.
@@ -44,6 +48,9 @@ func (r *ScenarioRun) newWorkloadChecker() *workloadChecker {
 		if t.Workload != nil {
 			refs = append(refs, *t.Workload)
 		}
+	}
+	if slices.ContainsFunc(refs, func(ref scenario.ObjectRef) bool { return ref.Resource == api.Jobs || ref.Resource == api.CronJobs }) {
+		c.jobEvents = r.traceEventsOfJobs()
 	}
 	for _, obj := range r.currentObjects(refs) {
 		c.objects[refOf(obj)] = obj
@@ -81,6 +88,9 @@ func (c *workloadChecker) check(ref scenario.ObjectRef) workloadFinding {
 		if !isPodReady(obj) {
 			return workloadFinding{problem: c.whyPodIsUnready(obj)}
 		}
+		if c.run.isOnStoppedMachine(obj) {
+			return workloadFinding{problem: describeStaleReadiness(obj)}
+		}
 		return c.checkRestarts([]*corev1.Pod{obj})
 	case *batchv1.Job:
 		return c.checkJob(obj)
@@ -106,7 +116,17 @@ func (c *workloadChecker) checkReplicas(workload api.Object) workloadFinding {
 	case status.ready < status.wanted:
 		return workloadFinding{problem: fmt.Sprintf("%d of %d ready: %s", status.ready, status.wanted, c.whyPodsAreMissing(workload))}
 	}
+	// Nothing updates the status while the control plane is down.
+	lost := slices.DeleteFunc(slices.Clone(c.pods[workload.GetUID()]), func(pod *corev1.Pod) bool {
+		return !isPodReady(pod) || pod.DeletionTimestamp != nil || !c.run.isOnStoppedMachine(pod)
+	})
+	if left := max(status.ready-int32(len(lost)), 0); left < status.wanted {
+		return workloadFinding{problem: fmt.Sprintf("%d of %d ready: %s", left, status.wanted, describeStaleReadiness(lost[0]))}
+	}
 	found := c.checkRestarts(c.pods[workload.GetUID()])
+	if found.remark == "" && status.minReadySeconds > 0 && status.available < status.wanted {
+		found.remark = "its pods have not yet been ready for minReadySeconds"
+	}
 	if old := status.existing - status.updated; old > 0 {
 		remains := fmt.Sprintf("the old template remains in %d of %d pods: ", old, status.existing)
 		held := whyRolloutIsHeld(workload)
@@ -125,6 +145,10 @@ func (c *workloadChecker) checkReplicas(workload api.Object) workloadFinding {
 		}
 	}
 	return found
+}
+
+func describeStaleReadiness(pod *corev1.Pod) string {
+	return fmt.Sprintf("pod %s is on %s, which is down, although the API still calls it ready", pod.Name, pod.Spec.NodeName)
 }
 
 // manifestsMayEndRefusal reports whether the user's manifests change something that decides if the real cluster admits a workload's pods.
@@ -274,8 +298,8 @@ func hasStartedContainer(pod *corev1.Pod) bool {
 
 // checkDeletedJob checks a Job that has finished and been deleted because of its ttlSecondsAfterFinished.
 func (c *workloadChecker) checkDeletedJob(job scenario.ObjectRef) workloadFinding {
-	for _, event := range c.jobFailures(job.Namespace) {
-		if event.InvolvedObject.Name == job.Name {
+	for _, event := range c.jobFailures() {
+		if event.Object == "job/"+job.Namespace+"/"+job.Name {
 			return workloadFinding{problem: event.Message}
 		}
 	}
@@ -296,13 +320,20 @@ func (c *workloadChecker) checkCronJob(cronJob *batchv1.CronJob) workloadFinding
 		}
 	}
 	// The name of a CronJob's Job ends in its scheduled time, in minutes or seconds since 1970.
-	jobName := regexp.MustCompile("^" + regexp.QuoteMeta(cronJob.Name) + `-\d{8,}$`)
-	for _, event := range c.jobFailures(cronJob.Namespace) { // a failed Job may have been deleted already
-		if name := event.InvolvedObject.Name; jobName.MatchString(name) {
-			return workloadFinding{problem: "Job " + name + ": " + event.Message}
+	jobName := regexp.MustCompile("^job/" + regexp.QuoteMeta(cronJob.Namespace+"/"+cronJob.Name) + `-\d{8,}$`)
+	for _, event := range c.jobFailures() { // a failed Job may have been deleted already
+		if jobName.MatchString(event.Object) {
+			return workloadFinding{problem: "Job " + path.Base(event.Object) + ": " + event.Message}
 		}
 	}
+	hadEvent := func(reason string) bool {
+		object := api.TraceObjectName(cronJob)
+		return slices.ContainsFunc(c.jobEvents, func(e sim.Event) bool { return e.Object == object && e.Reason == reason })
+	}
+	hasFinishedAJob := cronJob.Status.LastSuccessfulTime != nil || hadEvent("SawCompletedJob")
 	switch {
+	case cronJob.Spec.ConcurrencyPolicy == batchv1.ReplaceConcurrent && !hasFinishedAJob && hadEvent("SuccessfulDelete"):
+		return workloadFinding{problem: "each Job was replaced by the next one before it had succeeded"}
 	case ptr.Deref(cronJob.Spec.Suspend, false):
 		return workloadFinding{remark: "it is suspended"}
 	case cronJob.Status.LastScheduleTime == nil:
@@ -311,16 +342,21 @@ func (c *workloadChecker) checkCronJob(cronJob *batchv1.CronJob) workloadFinding
 	return workloadFinding{}
 }
 
-// jobFailures returns the Events that report failed Jobs in a namespace. They outlive the Jobs.
-func (c *workloadChecker) jobFailures(namespace string) []*corev1.Event {
+// jobFailures returns the events that report failed Jobs. They outlive the Jobs.
+func (c *workloadChecker) jobFailures() []sim.Event {
 	reasons := []string{batchv1.JobReasonBackoffLimitExceeded, batchv1.JobReasonDeadlineExceeded, batchv1.JobReasonPodFailurePolicy,
 		batchv1.JobReasonFailedIndexes, batchv1.JobReasonMaxFailedIndexesExceeded}
-	var failures []*corev1.Event
-	for _, obj := range c.run.actualClusterState.Objects(api.Events) {
-		event := obj.(*corev1.Event)
-		if event.Namespace == namespace && event.InvolvedObject.Kind == "Job" && slices.Contains(reasons, event.Reason) {
-			failures = append(failures, event)
+	return slices.DeleteFunc(slices.Clone(c.jobEvents), func(e sim.Event) bool { return !slices.Contains(reasons, e.Reason) })
+}
+
+// traceEventsOfJobs returns the events of the trace that are about a Job or a CronJob.
+func (r *ScenarioRun) traceEventsOfJobs() []sim.Event {
+	var events []sim.Event
+	trace := r.Kernel.Trace()
+	for id := sim.EventID(1); id <= sim.EventID(trace.Len()); id++ {
+		if e := trace.Event(id); strings.HasPrefix(e.Object, "job/") || strings.HasPrefix(e.Object, "cronjob/") {
+			events = append(events, e)
 		}
 	}
-	return failures
+	return events
 }

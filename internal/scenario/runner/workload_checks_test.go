@@ -123,3 +123,27 @@ func TestAWorkloadFailsIfTheRealClusterRefusesItsPods(t *testing.T) {
 	change := controllerYAML("Deployment", "web", "containers: [{name: c, image: httpd}]")
 	assertWorkloadResults(t, []string{cluster, change}, nil, map[string]string{"web": "^pass.*may still do so"})
 }
+
+func TestAFailedJobIsRememberedAfterItsEventHasExpired(t *testing.T) {
+	assertWorkloadResults(t, []string{jobYAML("j", "ttlSecondsAfterFinished: 0, backoffLimit: 0,", "", "false")},
+		[]scenario.Param{{Name: "duration", Value: "63m"}}, map[string]string{"j": "^fail: .*backoff limit"})
+}
+
+func TestACronJobFailsIfEachJobIsReplacedBeforeItSucceeds(t *testing.T) {
+	replacing := func(name, script string) string {
+		return strings.Replace(cronJobYAML(name, "* * * * *", script), "failedJobsHistoryLimit: 0",
+			"concurrencyPolicy: Replace, successfulJobsHistoryLimit: 0", 1)
+	}
+	assertWorkloadResults(t, []string{replacing("slow", "sleep 100"), replacing("quick", "true")}, nil,
+		map[string]string{"slow": "^fail: .*replaced by the next one", "quick": "^pass"})
+}
+
+func TestAPodOnAStoppedMachineIsNotReadyWhateverTheAPISays(t *testing.T) {
+	node := func(name, labels string) string {
+		return fmt.Sprintf(`{apiVersion: v1, kind: Node, metadata: {name: %s, labels: {%s topology.kubernetes.io/zone: a}},
+  status: {allocatable: {cpu: '2', memory: 4Gi, pods: '9'}}}`, name, labels)
+	}
+	assertWorkloadResults(t, []string{node("cp", "node-role.kubernetes.io/control-plane: '',"), node("w", ""),
+		controllerYAML("Deployment", "web", "containers: [{name: c, image: nginx}]")},
+		[]scenario.Param{{Name: "lose", Value: "zone/a"}}, map[string]string{"web": "^fail: .*0 of 1 ready: .*the API still calls it ready"})
+}

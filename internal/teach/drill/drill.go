@@ -337,7 +337,7 @@ func (d *Drill) Finish() (*Result, error) {
 			result.Hints++
 		}
 	}
-	stepFailures := after.Expectations[len(d.scenario.Grade):]
+	stepFailures := slices.Concat(after.Expectations[len(d.scenario.Grade):], unfinishedGradedSteps(d.scenario.Grade, after.Steps))
 	ungradedFailures := result.applyGradedSteps(d.scenario.Grade, stepFailures)
 	result.checkGradingSteps(d.scenario.PostDrillSteps, ungradedFailures)
 	result.computeScore(d.passThreshold())

@@ -29,6 +29,20 @@ func (d *Drill) allGradeEntriesFailed(stepFailures []runner.ExpectationResult) b
 	return anyFailed
 }
 
+// unfinishedGradedSteps returns a failure for each background step that a grade entry names and that had not ended with the examination.
+// The runner does not count that as a failure, but such a step has not succeeded either.
+func unfinishedGradedSteps(entries []scenario.GradeCriterion, steps []runner.StepResult) []runner.ExpectationResult {
+	var failures []runner.ExpectationResult
+	for _, step := range steps {
+		isGraded := slices.ContainsFunc(entries, func(e scenario.GradeCriterion) bool { return slices.Contains(e.Steps, step.Name) })
+		if isGraded && step.ExitCode < 0 && step.Failed == "" {
+			const reason = "it was still running when the examination ended"
+			failures = append(failures, runner.ExpectationResult{FailedStep: step.Name, Detail: reason, ObservedState: reason})
+		}
+	}
+	return failures
+}
+
 // applyGradedSteps fails each grade entry that names a failed step. It returns the failures of the steps that no entry names.
 func (r *Result) applyGradedSteps(entries []scenario.GradeCriterion, stepFailures []runner.ExpectationResult) []runner.ExpectationResult {
 	var graded []string

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"k8s.io/utils/ptr"
+
 	"ksim/internal/scenario"
 	"ksim/internal/teach/drill"
 )
@@ -29,14 +31,18 @@ func (v *ScenarioVerifier) checkSteps() []Finding {
 // checkTimesAreReached returns a finding for each note and probe whose time comes after the end of every run. Validation can catch
 // these only if the end is known in advance.
 func (v *ScenarioVerifier) checkTimesAreReached() []Finding {
-	if drill.IsDrill(v.Scenario) { // a drill keeps running after its steps, so later times may still be reached
-		return nil
-	}
 	var end time.Duration
 	for _, p := range v.Runs {
 		end = max(end, time.Duration(p.Result.Duration))
 	}
-	const fix = "choose an earlier time, or set duration: to make the run longer"
+	fix := "choose an earlier time, or set duration: to make the run longer"
+	if drill.IsDrill(v.Scenario) { // A drill keeps running after its steps, for the learner and for the examination.
+		if len(v.Scenario.PostDrillSteps) > 0 { // The length of the examination is unknown.
+			return nil
+		}
+		end += ptr.Deref(v.Scenario.TimeLimit, scenario.DefaultDrillTimeLimit) + scenario.DefaultTimeAfterLastStep
+		fix = "choose an earlier time"
+	}
 	var findings []Finding
 	for _, note := range v.Scenario.Notes {
 		if note.At > end { // the notes have been sorted, so their indexes are not those in the file

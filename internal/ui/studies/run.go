@@ -328,7 +328,11 @@ func (o *RunOptions) writeFiles(groups [][]*story.RunRecord, isPartial bool) err
 	if o.SVG.Path != "" && !isPartial {
 		err = errors.Join(err, o.writeAnimation(representativeRuns(groups)[0]))
 	}
-	return errors.Join(err, writeReportFile(o.JUnit, story.JUnit, slices.Concat(groups...)))
+	runs := slices.Concat(groups...)
+	for _, run := range runs {
+		run.IsStrict = o.Strict
+	}
+	return errors.Join(err, writeReportFile(o.JUnit, story.JUnit, runs))
 }
 
 // writeReportFile renders runs into a file. It does nothing if the file's flag is not given.
