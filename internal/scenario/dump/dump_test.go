@@ -172,12 +172,14 @@ func TestReadAcceptsAllDumpFormats(t *testing.T) {
 	const a = `{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"a"}}`
 	b := strings.Replace(a, `"a"`, `"b"`, 1)
 	for name, text := range map[string]string{
-		"documents":     "# from kwokctl\n---\n" + a + "\n---\n" + b + "\n",
-		"JSON":          `{"kind":"List","apiVersion":"v1","items":[` + a + "," + b + `]}`,
-		"kubectl":       "apiVersion: v1\nitems:\n- " + a + "\n- " + b + "\nkind: List\n",
-		"indented":      "kind: List\napiVersion: v1\nitems:\n  - " + a + "\n  - " + b + "\n",
-		"typed lists":   "---\nkind: NamespaceList\napiVersion: v1\nitems: [" + a + "]\n---\n" + b,
-		"two lists":     "apiVersion: v1\nitems:\n- " + a + "\nkind: List\nWarning: deprecated\napiVersion: v1\nitems:\n- " + b + "\nkind: List\n",
+		"documents":   "# from kwokctl\n---\n" + a + "\n---\n" + b + "\n",
+		"JSON":        `{"kind":"List","apiVersion":"v1","items":[` + a + "," + b + `]}`,
+		"kubectl":     "apiVersion: v1\nitems:\n- " + a + "\n- " + b + "\nkind: List\n",
+		"indented":    "kind: List\napiVersion: v1\nitems:\n  - " + a + "\n  - " + b + "\n",
+		"typed lists": "---\nkind: NamespaceList\napiVersion: v1\nitems: [" + a + "]\n---\n" + b,
+		"two lists":   "apiVersion: v1\nitems:\n- " + a + "\nkind: List\nWarning: deprecated\napiVersion: v1\nitems:\n- " + b + "\nkind: List\n",
+		"prose": "$ kubectl get ns -o yaml\nsudo: unable to resolve host\napiVersion: v1\nitems:\n- " + a + "\n- " + b +
+			"\nkind: List\nitems: null\nError from server (NotFound): no\nConnection to 10.0.0.1 closed.\n",
 		"quoted header": "apiVersion: \"v1\" # core\nitems:\n- metadata: {name: a}\n- metadata: {name: b}\nkind: 'NamespaceList'\n",
 		"aliases": "apiVersion: v1\nitems:\n- metadata:\n    name: a\n    labels: &id001 {x: z}\n" +
 			"- metadata:\n    name: b\n    labels: *id001\nkind: NamespaceList\n",
@@ -194,6 +196,7 @@ Cluster info dumped to standard output
 	} {
 		d := mustRead(t, text)
 		assert.Equal(t, 2, d.ObjectCount, name)
+		assert.Empty(t, d.SkippedFiles, name)
 		assert.NotNil(t, d.objectStore.find(api.Namespaces, "", "b"), name)
 	}
 }

@@ -2,7 +2,6 @@ package dump
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -75,6 +74,8 @@ type fileChunk struct {
 	inFolder      bool         // true if the file came from a directory or archive
 	line          int          // zero-based line number at which the chunk starts
 	listHeader    objectHeader // header of the List that contains the chunk, if any
+	wholeList     *fileChunk   // the document of that List
+	kubectlError  string       // see findKubectlError; set only for a whole document and for its first item
 	text          []byte
 	parsedObjects []rawObject
 	err           error
@@ -85,14 +86,17 @@ type fileChunk struct {
 // are skipped.
 func readAll(files []File, each func(n int, do func(i int))) ([]rawObject, []SkippedFile, error) {
 	var parts []*fileChunk
-	var skipped []SkippedFile
 	for _, f := range files {
 		parts = append(parts, splitFile(f)...)
-		skipped = noteKubectlErrors(skipped, f)
 	}
 	each(len(parts), func(i int) { parts[i].parsedObjects, parts[i].err = parts[i].parseObjects() })
+	parts = joinItemsWithAliases(parts)
+	var skipped []SkippedFile
 	var wrong source.Problems
 	for _, p := range parts {
+		if p.kubectlError != "" {
+			skipped = addSkippedFile(skipped, "part of "+p.file, "kubectl could not list it: "+p.kubectlError)
+		}
 		if why := WhyUnreadable(bytes.TrimSpace(p.text)); why != "" && p.inFolder {
 			skipped = addSkippedFile(skipped, p.file, why)
 		}
@@ -156,12 +160,15 @@ func splitFile(f File) []*fileChunk {
 	}
 	for _, cut := range append(cuts, []int{len(data), len(data)}) {
 		document := data[start:cut[0]]
+		whole := &fileChunk{file: name, inFolder: folder, line: line, text: document, kubectlError: findKubectlError(document)}
 		if items := splitListItems(document); items != nil {
-			for _, p := range items {
-				parts = append(parts, &fileChunk{file: name, inFolder: folder, line: line + p.line, listHeader: p.listHeader, text: p.text})
+			items[0].kubectlError = whole.kubectlError
+			for _, item := range items {
+				item.file, item.inFolder, item.line, item.wholeList = name, folder, line+item.line, whole
+				parts = append(parts, &item)
 			}
 		} else {
-			parts = append(parts, &fileChunk{file: name, inFolder: folder, line: line, text: document})
+			parts = append(parts, whole)
 		}
 		line += bytes.Count(data[start:cut[1]], []byte("\n"))
 		if file, begins := strings.CutPrefix(string(data[cut[0]:cut[1]]), fileHeaderPrefix); begins {
@@ -177,9 +184,6 @@ func splitFile(f File) []*fileChunk {
 // splitListItems splits one or more Lists in kubectl's YAML format, where each item starts with an unindented dash. It returns nil
 // for any other document, and for one with further content, which must not be dropped.
 func splitListItems(document []byte) []fileChunk {
-	if hasAlias(document) { // Its anchor may be in another item.
-		return nil
-	}
 	var items []fileChunk
 	var list objectHeader
 	begin, within := -1, false
@@ -209,8 +213,8 @@ func splitListItems(document []byte) []fileChunk {
 			}
 		case text[0] != '\n' && text[0] != '#' && text[0] != '\r':
 			end(at)
-			var isOfList bool
-			if within, isOfList = list.readListLine(text); !isOfList {
+			var isOtherContent bool
+			if within, isOtherContent = list.readListLine(text); isOtherContent {
 				return nil // parseObjects reads the whole document, or reports the error.
 			}
 		}
@@ -223,46 +227,67 @@ func splitListItems(document []byte) []fileChunk {
 	return items
 }
 
-// readListLine reads an unindented line of a List into its header. beginsItems is true for the line "items:". isOfList is false if the line
-// cannot belong to a List of the same kind as the lines before it.
-func (h *objectHeader) readListLine(line []byte) (beginsItems, isOfList bool) {
+// readListLine reads an unindented line of one or more Lists into their header. beginsItems is true for the line "items:". isOtherContent is
+// true if the line belongs to objects outside the items. Prose is ignored, because 2>&1 and ssh put all kinds of messages into a dump.
+func (h *objectHeader) readListLine(line []byte) (beginsItems, isOtherContent bool) {
 	key, value, _ := strings.Cut(strings.TrimSpace(strings.TrimPrefix(string(line), "\ufeff")), ":")
 	value, _, _ = strings.Cut(value, " #")
 	value = strings.Trim(value, ` "'`)
 	switch key {
 	case "items":
-		return value == "", value == "" || value == "[]"
+		return value == "", strings.HasPrefix(value, "[") && value != "[]"
 	case "kind":
-		isOfList = strings.HasSuffix(value, "List") && cmp.Or(h.Kind, value) == value
-		h.Kind = value
-		return false, isOfList
+		if h.Kind != "" && h.Kind != value {
+			h.Kind = "List" // The Lists differ, so each item must have a kind of its own.
+		} else {
+			h.Kind = value
+		}
+		return false, !strings.HasSuffix(value, "List")
 	case "apiVersion":
 		h.APIVersion = value
-		return false, true
 	}
-	return false, key == "metadata" || key == "..." || kubectlMessagePattern.Match(line)
+	return false, key == "spec" || strings.HasPrefix(key, "{") || startsWithMarker(line, "---") || bytes.HasPrefix(line, logsBeginMarker[1:])
 }
 
-// kubectlMessagePattern matches a line that kubectl writes to standard error, which 2>&1 puts into a dump.
-var kubectlMessagePattern = regexp.MustCompile(`^(Warning:|Error from server|error:|No resources found|[EWI]\d{4} )`)
-
-// aliasPattern matches a YAML alias that is the value of a key or an item of a list. It begins with a literal, which makes it fast.
-var aliasPattern = regexp.MustCompile(` \*([\w-]+)\r?\n`)
-
-// hasAlias reports whether a document seems to have a YAML alias and its anchor. kubectl writes none, but PyYAML does.
-func hasAlias(document []byte) bool {
-	alias := aliasPattern.FindSubmatch(document)
-	return alias != nil && bytes.Contains(document, append([]byte(" &"), alias[1]...))
+// findKubectlError returns a line of a document in which kubectl says that it could not list some objects, or "".
+func findKubectlError(document []byte) string {
+	for _, start := range []string{"Error from server", "error: You must be logged in"} {
+		for at := 0; ; {
+			next := bytes.Index(document[at:], []byte(start))
+			if next < 0 {
+				break
+			}
+			begin := at + next
+			at = endOfLine(document, begin)
+			line := strings.TrimSpace(string(document[begin:at]))
+			if (begin == 0 || document[begin-1] == '\n') && !strings.Contains(line, "(NotFound)") {
+				return line
+			}
+		}
+	}
+	return ""
 }
 
-// noteKubectlErrors adds an entry to skipped if a file contains an error message of kubectl, which means that objects are missing.
-func noteKubectlErrors(skipped []SkippedFile, f File) []SkippedFile {
-	const marker = "Error from server"
-	at := bytes.Index(f.Data, []byte("\n"+marker)) + 1
-	if IsConcatenatedFiles(f.Data) || bytes.Contains(f.Data, logsBeginMarker) || !bytes.HasPrefix(f.Data[at:], []byte(marker)) {
-		return skipped
+// joinItemsWithAliases replaces the parsed items of a List with the List as a whole, if one of them refers to an anchor in another. kubectl
+// writes no aliases, but PyYAML does.
+func joinItemsWithAliases(parts []*fileChunk) []*fileChunk {
+	needsWhole := map[*fileChunk]bool{}
+	for _, p := range parts {
+		if p.wholeList != nil && p.err != nil && strings.Contains(p.err.Error(), "unknown anchor") {
+			needsWhole[p.wholeList] = true
+		}
 	}
-	return addSkippedFile(skipped, "part of "+f.Name, "kubectl could not list it: "+strings.TrimSpace(string(f.Data[at:endOfLine(f.Data, at)])))
+	var joined []*fileChunk
+	for i, p := range parts {
+		switch whole := p.wholeList; {
+		case !needsWhole[whole]:
+			joined = append(joined, p)
+		case i == 0 || parts[i-1].wholeList != whole:
+			whole.parsedObjects, whole.err = whole.parseObjects()
+			joined = append(joined, whole)
+		}
+	}
+	return joined
 }
 
 // parseObjects parses the chunk and returns its objects, expanding Lists into their items.

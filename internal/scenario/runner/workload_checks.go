@@ -326,13 +326,16 @@ func (c *workloadChecker) checkCronJob(cronJob *batchv1.CronJob) workloadFinding
 			return workloadFinding{problem: "Job " + path.Base(event.Object) + ": " + event.Message}
 		}
 	}
-	hadEvent := func(reason string) bool {
-		object := api.TraceObjectName(cronJob)
-		return slices.ContainsFunc(c.jobEvents, func(e sim.Event) bool { return e.Object == object && e.Reason == reason })
+	// Count the run's own events, because the status of a CronJob from a dump describes the real cluster.
+	counts := map[string]int{}
+	for _, e := range c.jobEvents {
+		if e.Object == api.TraceObjectName(cronJob) || e.Reason == "Completed" && jobName.MatchString(e.Object) {
+			counts[e.Reason]++
+		}
 	}
-	hasFinishedAJob := cronJob.Status.LastSuccessfulTime != nil || hadEvent("SawCompletedJob")
+	wasReplaced := cronJob.Spec.ConcurrencyPolicy == batchv1.ReplaceConcurrent && counts["SuccessfulCreate"] > 1 && counts["SuccessfulDelete"] > 0
 	switch {
-	case cronJob.Spec.ConcurrencyPolicy == batchv1.ReplaceConcurrent && !hasFinishedAJob && hadEvent("SuccessfulDelete"):
+	case wasReplaced && counts["Completed"]+counts["SawCompletedJob"] == 0:
 		return workloadFinding{problem: "each Job was replaced by the next one before it had succeeded"}
 	case ptr.Deref(cronJob.Spec.Suspend, false):
 		return workloadFinding{remark: "it is suspended"}

@@ -12,7 +12,8 @@ import (
 	"github.com/goccy/go-yaml/ast"
 )
 
-// MarshalYAMLFile encodes a value as a YAML file, from which Parse reads every string back unchanged. The value may contain Nodes.
+// MarshalYAMLFile encodes a value as a YAML file. The value may consist of lists, maps with simple keys, scalars and Nodes. Parse reads the
+// strings in it back unchanged.
 func MarshalYAMLFile(value any) ([]byte, error) { return marshalUnchecked(quoteFragileStrings(value)) }
 
 // quoteFragileStrings returns a value in which the strings that the encoder would alter are replaced with quoted ones. It descends into

@@ -275,6 +275,10 @@ func (o *Options) identifySubmitters(s *cli.Streams, class []rosterEntry, all []
 			h.candidateStudents = matchStudents(class, h.pathParts)
 		} else {
 			h.candidateStudents = studentsNamedInPath(known, h.pathParts, shared)
+			stem, _ := splitAttemptNumbers(h.pathParts[len(h.pathParts)-1])
+			if len(h.candidateStudents) == 1 && h.namesOnlyByAttemptNumber(h.candidateStudents[0]) && h.hasSibling(stem, all) {
+				h.addNote("%s may be a later attempt of %s instead", filepath.Base(h.File), stem)
+			}
 		}
 		if len(h.candidateStudents) == 1 {
 			h.inferredSubmitter = h.candidateStudents[0].ID
@@ -331,31 +335,48 @@ func ambiguousStudentIDs(class []rosterEntry, all []*submission) map[string]bool
 // isOutrankedAsFileOf reports whether the submission has at best a doubtful claim to be a student's, while another one clearly is theirs. It
 // must not replace that one.
 func (s *submission) isOutrankedAsFileOf(c rosterEntry, all []*submission) bool {
-	if person := s.nameOnPlatform(); person != "" { // The folder of Carol Lee is not that of Bob Lee, although his ID is "lee".
-		mentionsID := func(id string) bool {
-			return slices.ContainsFunc(s.pathParts, func(part string) bool { return hasWord(part, id) })
-		}
-		return fullNamesDiffer(person, c.Name) && slices.ContainsFunc(c.aliases(), mentionsID) &&
-			slices.ContainsFunc(all, func(other *submission) bool {
-				return other.nameOnPlatform() != "" && !fullNamesDiffer(other.nameOnPlatform(), c.Name)
-			})
+	person := s.nameOnPlatform()
+	if person == "" {
+		return s.namesOnlyByAttemptNumber(c) && s.hasSibling(c.ID, all)
 	}
-	// The 2 in carol-2 may count Carol's attempts, and only happen to be the ID of the student who submitted the file named 2.
+	// The folder of Carol Lee is not that of Bob Lee, although his ID is "lee".
+	mentionsID := func(id string) bool {
+		return slices.ContainsFunc(s.pathParts, func(part string) bool { return hasWord(part, id) })
+	}
+	isClearlyTheirs := func(other *submission) bool {
+		if name := other.nameOnPlatform(); name != "" {
+			return fullNamesAgree(name, c.Name)
+		}
+		return len(other.pathParts) > 0 && sameName(other.pathParts[len(other.pathParts)-1], c.ID)
+	}
+	return fullNamesDiffer(person, c.Name) && slices.ContainsFunc(c.aliases(), mentionsID) && slices.ContainsFunc(all, isClearlyTheirs)
+}
+
+// namesOnlyByAttemptNumber reports whether the path matches a student only by the number at its end. The 2 in carol-2 may count Carol's
+// attempts, and only happen to be somebody's ID.
+func (s *submission) namesOnlyByAttemptNumber(c rosterEntry) bool {
 	last := len(s.pathParts) - 1
 	first, numbers := splitAttemptNumbers(s.pathParts[last])
 	isID := func(number int) bool { return strconv.Itoa(number) == c.ID }
-	if !slices.ContainsFunc(numbers, isID) || len(matchStudents([]rosterEntry{c}, append(s.pathParts[:last:last], first))) > 0 {
-		return false
-	}
-	ownFile := append(s.pathParts[:last:last], c.ID)
-	return slices.ContainsFunc(all, func(other *submission) bool { return slices.Equal(other.pathParts, ownFile) })
+	return slices.ContainsFunc(numbers, isID) && len(matchStudents([]rosterEntry{c}, append(s.pathParts[:last:last], first))) == 0
 }
 
-// fullNamesDiffer reports whether a name on a platform and one on the class list seem to be those of two people: neither contains the other,
-// whatever their accents. It returns false if the class list has no full name.
-func fullNamesDiffer(onPlatform, listed string) bool {
-	a, b := withoutAccents(onPlatform), withoutAccents(listed)
-	return len(nameWords(b)) > 1 && !fileNameContainsPerson(a, b) && !fileNameContainsPerson(b, a)
+// hasSibling reports whether the submission's folder has a file of the given name, whatever its extension.
+func (s *submission) hasSibling(name string, all []*submission) bool {
+	last := len(s.pathParts) - 1
+	wanted := append(s.pathParts[:last:last], name)
+	return slices.ContainsFunc(all, func(other *submission) bool { return slices.Equal(other.pathParts, wanted) })
+}
+
+// fullNamesDiffer reports whether two full names seem to be those of two people. A single word is not a full name.
+func fullNamesDiffer(a, b string) bool {
+	return len(nameWords(a)) > 1 && len(nameWords(b)) > 1 && !fullNamesAgree(a, b)
+}
+
+// fullNamesAgree reports whether one of two names contains the other, whatever their accents and punctuation.
+func fullNamesAgree(a, b string) bool {
+	a, b = withoutAccents(a), withoutAccents(b)
+	return fileNameContainsPerson(a, b) || fileNameContainsPerson(b, a) || strings.Join(nameWords(a), "") == strings.Join(nameWords(b), "")
 }
 
 // identifyFolder records the folder that distinguishes a submission from the others, and whether the class list identifies its owner.
@@ -459,7 +480,7 @@ func (s *submission) resolveAuthor(class []rosterEntry) {
 	}
 	if at := listed(student); at >= 0 {
 		student, s.rosterEntry = class[at].ID, class[at]
-		if person := s.nameOnPlatform(); person != "" && fullNamesDiffer(person, s.Name) {
+		if person := s.nameOnPlatform(); fullNamesDiffer(person, s.Name) {
 			s.addNote("submitted by %s according to the platform, but %s is %s on the class list", person, student, s.Name)
 		}
 	} else if len(s.candidateStudents) > 1 {

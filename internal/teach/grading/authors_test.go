@@ -242,6 +242,8 @@ func TestSomebodyWhoIsNotListedDoesNotReplaceAStudent(t *testing.T) {
 	numbered := []rosterEntry{{ID: "1"}, {ID: "2"}, {ID: "3"}}
 	resolveAuthors(t, &Options{}, numbered, testFile{"2.sh", "", "2"}, testFile{"2-2.sh", "", "2"}, testFile{"carol-2.sh", "", "carol-2"})
 	resolveAuthors(t, &Options{}, numbered, testFile{"lab-1.sh", "", "1"}, testFile{"lab-2.sh", "", "2"}, testFile{"3/lab.sh", "", "3"})
+	all = resolveAuthors(t, &Options{}, numbered, testFile{"carol.sh", "", "carol"}, testFile{"carol-2.sh", "", "2"})
+	assert.Contains(t, all[1].Notes, "carol-2.sh may be a later attempt of carol instead")
 }
 
 func TestFeedbackNamesAFatalFailure(t *testing.T) {

@@ -209,6 +209,9 @@ func (f *shrinker) passesWithoutLine(line scriptLine) bool {
 	whole, lines := line.run.Text, scriptLines(line.run)
 	defer func() { line.run.Text = whole }()
 	i := slices.Index(lines, line.text)
+	if i < 0 { // It is an empty line, and has become the last one.
+		return f.passes()
+	}
 	line.run.Text = cmp.Or(strings.Join(slices.Delete(lines, i, i+1), "\n"), "true") // A step must have a command.
 	return f.passes()
 }
