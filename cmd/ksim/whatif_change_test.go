@@ -542,3 +542,33 @@ func TestAnotherDumpIsComparedWithTheOriginal(t *testing.T) {
 	assert.NotContains(t, runKsim(t, cli.ExitOK, "run", "s.yaml", "--set", "dump=[change.yaml]"), "already uses these values")
 	assert.NotContains(t, runKsim(t, cli.ExitOK, "run", "s.yaml", "--set", "duration=2s"), "Compared with")
 }
+
+// capacityAfterLosingZoneA returns the capacity that ksim whatif reports for a cluster of the given objects.
+func capacityAfterLosingZoneA(t *testing.T, objects string) *whatif.Capacity {
+	t.Helper()
+	writeChange(t, objects, "")
+	var report whatif.Report
+	decodeKsimOutput(t, &report, cli.ExitOK, strings.Fields("whatif -f base.yaml --lose zone/a -o json")...)
+	return report.Cases[0].Capacity
+}
+
+const highPriorityClass = "---\n{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: high}, value: 1000}\n"
+
+func TestOnePodThatIsPendingAnywayDoesNotExcuseTheOthers(t *testing.T) {
+	const cronJob = `---
+{apiVersion: batch/v1, kind: CronJob, metadata: {name: big}, spec: {schedule: "* * * * *", concurrencyPolicy: Forbid, jobTemplate: {spec: {
+  template: {spec: {restartPolicy: Never, priorityClassName: high,
+    containers: [{name: c, image: busybox, command: [sleep, "9999"], resources: {requests: {cpu: 1}}}]}}}}}}
+`
+	capacity := capacityAfterLosingZoneA(t, changeNodes("a1", "b1")+highPriorityClass+cronJob+withCPUs(changeDeployment("web", 8, ""), 1))
+	assert.GreaterOrEqual(t, capacity.NoRoom, 3)
+}
+
+func TestAPreemptedDaemonSetPodDoesNotFit(t *testing.T) {
+	agent := strings.NewReplacer("kind: Deployment", "kind: DaemonSet", "  replicas: 1\n", "").Replace(withCPUs(changeDeployment("agent", 1, ""), 1))
+	web := withCPUs(changeDeployment("web", 2, "priorityClassName: high,"), 2)
+	capacity := capacityAfterLosingZoneA(t, changeNodes("a1", "b1")+highPriorityClass+agent+web)
+	assert.Equal(t, 1, capacity.PreemptedPods)
+	require.Len(t, capacity.Obstacles, 1)
+	assert.Contains(t, capacity.Obstacles[0].Why, "its pod on b1 was preempted")
+}

@@ -566,3 +566,31 @@ func TestReportOfALargeBlockedDrainNamesAPodThatBlocksIt(t *testing.T) {
 	assert.Contains(t, report, "and 11 more pods; 2 of the 12 have not been evicted")
 	assert.Contains(t, report, "ksim why large pod/default/p34")
 }
+
+// slowlyReadyPods is the manifests section of a scenario with 30 pods that need two and a half minutes to become ready.
+const slowlyReadyPods = `manifests:
+  - |
+    {apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {replicas: 30, selector: {matchLabels: {app: web}}, template: {
+      metadata: {labels: {app: web}}, spec: {containers: [{name: c, image: nginx, readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 150}}]}}}}
+`
+
+func TestCountsAreNotFinalWhileARepairHasNotTakenEffect(t *testing.T) {
+	const tenWorkers = "$(for i in $(seq 10); do echo worker-$i; done)"
+	backingOff := simulateYAML(t, `duration: 15m
+cluster: {workers: 30, topology: external, etcd: 1}
+steps: [{at: 1m, run: 'fault crash `+tenWorkers+`'}, {at: 70s, run: fault crash etcd-1}, {at: 12m, run: fault start etcd-1}]`)
+	assert.Contains(t, story.DescribeLargeFailure(backingOff).Unfinished, "no controller manager had become active since the last repair")
+
+	restarting := simulateYAML(t, "duration: 400s\ncluster: {workers: 30}\n"+slowlyReadyPods+
+		`steps: [{at: 3m, run: 'fault reboot `+tenWorkers+` --for 60s'}]`)
+	assert.Contains(t, story.DescribeLargeFailure(restarting).Unfinished, "10 pods were not ready again, although their nodes were")
+}
+
+func TestPodsOnAPausedMachineDoNotCountAsWorking(t *testing.T) {
+	run := simulateYAML(t, `duration: 1m
+cluster: {workers: 1}
+steps: [{at: 1s, run: kubectl create deployment web --image nginx}, {at: 20s, run: fault crash cp-1; fault pause worker-1 --for 1h}]`)
+	counts := run.IndexStates().PodCounts(slices.DeleteFunc(slices.Clone(run.Pods), (*story.PodLifecycle).IsSystemPod))
+	assert.Equal(t, 1, counts[len(counts)-1].Ready)
+	assert.Zero(t, counts[len(counts)-1].Serving)
+}

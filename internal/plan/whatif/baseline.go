@@ -43,8 +43,8 @@ type Baseline struct {
 	UnusedPDBs []string `json:"-"`
 
 	workloadByController map[string]string // maps each controller or standalone pod to the name of its workload, examined or not
-	// the controllers whose new pods are unschedulable even when nothing is lost; a CronJob's Jobs are listed under the CronJob's name
-	createsUnschedulablePods map[string]bool
+	// how many new pods of each controller are unschedulable even when nothing is lost; a CronJob's Jobs count under the CronJob's name
+	unschedulablePodCounts map[string]int
 }
 
 // RunBaseline runs a copy of the cluster without a fault, for as long as disruptions are observed, and determines which
@@ -223,7 +223,7 @@ func (v *inventory) buildBaseline() (*Baseline, error) {
 		Ignored: []string{},
 		Assumed: []string{}, Workloads: []Workload{}, Pods: v.countPods(),
 		Notices:      slices.Concat(v.run.Notices(v.run.Start), v.misplacedAnnotations(), v.noticesForJobsUnderPDBs(), v.notices),
-		NotReadyPods: v.notReadyPods, workloadByController: map[string]string{}, createsUnschedulablePods: v.controllersOfNewUnschedulablePods()}
+		NotReadyPods: v.notReadyPods, workloadByController: map[string]string{}, unschedulablePodCounts: v.countNewUnschedulablePods()}
 	for _, c := range v.candidates {
 		for _, part := range c.Parts {
 			b.workloadByController[part] = c.Name
@@ -290,12 +290,12 @@ func (v *inventory) countPods() int {
 	return pods
 }
 
-// controllersOfNewUnschedulablePods returns the controllers of the pods that were created during the run and have no node.
-func (v *inventory) controllersOfNewUnschedulablePods() map[string]bool {
-	found := map[string]bool{}
+// countNewUnschedulablePods counts, for each controller, the pods that were created during the run and have no node.
+func (v *inventory) countNewUnschedulablePods() map[string]int {
+	found := map[string]int{}
 	for _, pod := range listObjects[*corev1.Pod](v.clusterState, api.Pods) {
 		if v.podsAtStart[pod.UID] == nil && whyUnschedulable(pod) != "" {
-			found[v.topControllerOf(pod)] = true
+			found[v.topControllerOf(pod)]++
 		}
 	}
 	return found

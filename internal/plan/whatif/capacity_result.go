@@ -323,12 +323,21 @@ func (lr *nodeLossRun) belongsToJobThatAwaitsFailure(pod *corev1.Pod) bool {
 func (cr *capacityResult) findMissingPods() {
 	var waiting, earlier, held []*corev1.Pod
 	now := map[types.UID]bool{}
+	seenPending := map[string]int{}
+	// wouldBePendingAnyway counts a new pending pod against those of the baseline. For Jobs the number says little, because a CronJob keeps
+	// adding pods for as long as a run lasts.
+	wouldBePendingAnyway := func(pod *corev1.Pod) bool {
+		controller := cr.topControllerOf(pod)
+		seenPending[controller]++
+		inBaseline := cr.baseline.unschedulablePodCounts[controller]
+		return seenPending[controller] <= inBaseline || inBaseline > 0 && ownedBy(pod, "Job")
+	}
 	for _, pod := range cr.livePods() {
 		now[pod.UID] = true
 		node, old := pod.Spec.NodeName, cr.podsAtStart[pod.UID]
 		switch lost := node != "" && !cr.machinePoweredOn[node]; {
 		case isPerNodePod(pod):
-		case node == "" && (old != nil || cr.baseline.createsUnschedulablePods[cr.topControllerOf(pod)]):
+		case node == "" && (old != nil || wouldBePendingAnyway(pod)):
 			earlier = append(earlier, pod)
 		case node == "" && !usesDefaultScheduler(pod):
 			cr.markPodStuck(pod, RuleScheduler, cr.whyNotServing(pod))
@@ -365,9 +374,37 @@ func (cr *capacityResult) findMissingPods() {
 			cr.markPodStuck(pod, RuleNoController, whyNotReplaced(cr.workloadOf(pod)))
 		}
 	}
+	cr.findPreemptedDaemonSetPods()
 	cr.findFailedJobs()
 	if len(waiting)+len(held) > 0 {
 		cr.packPendingPods(waiting, earlier, held)
+	}
+}
+
+// findPreemptedDaemonSetPods records the DaemonSet pods that were preempted on a surviving node and have no successor there. They cannot move
+// to another node, so the search for more nodes does not include them.
+func (cr *capacityResult) findPreemptedDaemonSetPods() {
+	victims := cr.preemptedSince(scenario.DumpScenarioFaultTime)
+	if len(victims) == 0 {
+		return
+	}
+	type slot struct{ daemonSet, node string }
+	isFilled := map[slot]bool{}
+	for _, pod := range cr.livePods() {
+		if ownedBy(pod, "DaemonSet") && pod.DeletionTimestamp == nil {
+			isFilled[slot{cr.controllerOf(pod), pod.Spec.NodeName}] = true
+		}
+	}
+	for _, pod := range cr.pods {
+		node := pod.Spec.NodeName
+		if !victims[api.TraceObjectName(pod)] || !ownedBy(pod, "DaemonSet") || !cr.machinePoweredOn[node] {
+			continue
+		}
+		cr.PreemptedPods++
+		if !isFilled[slot{cr.controllerOf(pod), node}] {
+			cr.markPodStuck(pod, RuleScheduler, "its pod on "+node+" was preempted, and cannot run on another node; "+
+				"raise its priority, or add nodes")
+		}
 	}
 }
 

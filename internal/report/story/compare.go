@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ksim/sim"
+	"ksim/sim/hardware"
 )
 
 // RunComparison describes the similarities and differences between two runs of one scenario.
@@ -194,8 +195,10 @@ func (s *StateIndex) PodCounts(pods []*PodLifecycle) []PodCount {
 		for _, m := range p.StatusChanges {
 			moments = append(moments, m.Time)
 		}
-		for _, c := range s.changesByProperty[changeSeriesKey{PowerChange, p.Node}] {
-			moments = append(moments, c.Time)
+		for _, kind := range []ChangeKind{PowerChange, FaultChange} {
+			for _, c := range s.changesByProperty[changeSeriesKey{kind, p.Node}] {
+				moments = append(moments, c.Time)
+			}
 		}
 		slices.Sort(moments)
 		var was PodCount
@@ -209,7 +212,7 @@ func (s *StateIndex) PodCounts(pods []*PodLifecycle) []PodCount {
 				if p.readyAt(t) {
 					is.Ready = 1
 				}
-				if s.isServing(p, t) {
+				if s.isServing(p, t) && !s.At(FaultChange, p.Node, t).Faults.Has(hardware.FaultMachinePaused) {
 					is.Serving = 1
 				}
 			}

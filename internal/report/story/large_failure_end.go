@@ -19,6 +19,9 @@ const progressTimeout = 2 * time.Minute
 // maxFailoverTime is how long a standby controller manager may need to take over. A heuristic: twice the default Lease duration.
 const maxFailoverTime = 30 * time.Second
 
+// maxRestartBackOff is the longest time for which the kubelet delays the restart of a crashed container, such as an API server's.
+const maxRestartBackOff = 5 * time.Minute
+
 // autoscalerController names the controller that polls all HorizontalPodAutoscalers, by default every 15 s. With many of them it is always
 // throttled, so its waiting alone does not show that a failure is still in progress.
 const autoscalerController = "horizontal-pod-autoscaler-controller"
@@ -195,11 +198,14 @@ func (r *runIndex) maxDetectionTime() time.Duration {
 // pods, or returns "". began is when the failure started.
 func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) string {
 	end := r.run.Start.Add(r.run.Duration)
-	lastFault := began
+	lastFault, lastRepair := began, began
 	for _, c := range r.run.Changes {
 		// Look at state changes as well as injected faults, because a command can also cause a fault, for example by stopping a kubelet.
 		if c.Kind == FaultChange {
 			lastFault = max(lastFault, c.Time)
+		}
+		if c.Kind == FaultChange && len(c.Faults) == 0 || c.Kind == PowerChange && c.State == MachineUp {
+			lastRepair = max(lastRepair, c.Time)
 		}
 	}
 	dueBack := map[string]bool{} // machines that are rebooting or paused, and will come back by themselves
@@ -225,7 +231,11 @@ func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 	if lastFault > began && end.Sub(lastFault) < r.maxDetectionTime() {
 		return "the last fault or repair was only at " + FormatClock(r.sinceScenarioStart(lastFault))
 	}
-	terminating, unready := 0, 0
+	isLeaderless := r.At(LeaderChange, "kube-controller-manager", end).Leaderless()
+	if isLeaderless && lastRepair > began && end.Sub(lastRepair) < maxRestartBackOff+r.maxDetectionTime() {
+		return "no controller manager had become active since the last repair ended at " + FormatClock(r.sinceScenarioStart(lastRepair))
+	}
+	terminating, unready, restarting := 0, 0, 0
 	for _, p := range r.run.Pods {
 		if !p.Exists() || p.finishedAt != 0 || r.At(NodeChange, p.Node, end).State != NodeReady {
 			continue
@@ -234,6 +244,8 @@ func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 			terminating++
 		} else if !p.IsTerminating() && r.predecessorByPod[p] != nil && !p.lastStatus().Ready {
 			unready++
+		} else if !p.IsTerminating() && hit[p.Node] && p.readyAt(began) && !p.lastStatus().Ready && r.isPoweredOn(p.Node, end) {
+			restarting++
 		}
 	}
 	switch {
@@ -241,6 +253,8 @@ func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 		return InflectForCount(terminating, "{n} {pod was|pods were} still shutting down")
 	case unready > 0:
 		return InflectForCount(unready, "{n} {replacement had a node but was|replacements had a node but were} not ready")
+	case restarting > 0:
+		return InflectForCount(restarting, "{n} {pod was|pods were} not ready again, although {its node was|their nodes were}")
 	case r.isStatefulSetAwaitingAvailability(end):
 		return "a StatefulSet was missing pods, and one of its pods had not been ready for minReadySeconds yet"
 	}

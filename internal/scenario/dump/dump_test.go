@@ -2,6 +2,7 @@ package dump
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -289,4 +290,19 @@ func TestAJobWithoutItsUIDIsKept(t *testing.T) {
       batch.kubernetes.io/job-name: once, job-name: once}},
     spec: {restartPolicy: Never, containers: [{name: a, image: busybox}]}}}}`)
 	assert.Empty(t, d.OmittedObjectNotes)
+}
+
+func TestNodePoolsDifferInWhatPodsAskFor(t *testing.T) {
+	node := func(name, rack, disk string) string {
+		return fmt.Sprintf(`{apiVersion: v1, kind: Node, metadata: {name: %s, labels: {rack: %s}},
+  status: {allocatable: {cpu: '4', memory: 8Gi, pods: '9', ephemeral-storage: %s}}}`+"\n---\n", name, rack, disk)
+	}
+	poolsFor := func(podSpec string) int {
+		pod := "{apiVersion: v1, kind: Pod, metadata: {name: p}, spec: {nodeName: a, " + podSpec + "}}"
+		return len(mustRead(t, node("a", "r1", "20Gi")+node("b", "r2", "100Gi")+pod).NodePools())
+	}
+	assert.Equal(t, 1, poolsFor("containers: [{name: c, image: i}]"))
+	assert.Equal(t, 2, poolsFor("containers: [{name: c, image: i, resources: {requests: {ephemeral-storage: 1Gi}}}]"))
+	assert.Equal(t, 2, poolsFor("containers: [{name: c, image: i}], "+
+		"affinity: {podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: rack, labelSelector: {}}]}}"))
 }

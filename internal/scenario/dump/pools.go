@@ -28,6 +28,7 @@ var poolLabels = []string{"eks.amazonaws.com/nodegroup", "cloud.google.com/gke-n
 func (d *Dump) NodePools() []NodePool {
 	var pools []NodePool
 	keys, known := d.schedulingLabelKeys(), map[string]int{}
+	disksMatter := d.requestsEphemeralStorage()
 	for _, node := range d.nodes {
 		if IsReservedForControlPlane(node) || d.lostNodes[node.Name] {
 			continue
@@ -40,6 +41,9 @@ func (d *Dump) NodePools() []NodePool {
 		}
 		// Round memory to 256 MiB, because machines of the same type differ by a few KiB.
 		traits := []any{name, has.MilliCPU, (has.Memory + 1<<27) >> 28, has.AllowedPodNumber, has.Scalar}
+		if disksMatter {
+			traits = append(traits, (has.EphemeralStorage+1<<29)>>30) // rounded to GiB
+		}
 		for _, taint := range template.Spec.Taints {
 			traits = append(traits, taint.ToString())
 		}
@@ -60,6 +64,14 @@ func (d *Dump) NodePools() []NodePool {
 	return pools
 }
 
+// requestsEphemeralStorage reports whether any pod requests space on its node's disk.
+func (d *Dump) requestsEphemeralStorage() bool {
+	features := fwk.FeaturesOf(d.release)
+	return slices.ContainsFunc(slices.Concat(objectsOfType[*corev1.Pod](d.objectStore), d.podsFromTemplates()), func(pod *corev1.Pod) bool {
+		return fwk.PodRequests(&pod.Spec, features, true).EphemeralStorage > 0
+	})
+}
+
 // schedulingLabelKeys returns the sorted node label keys that affect pod placement, excluding zone labels.
 func (d *Dump) schedulingLabelKeys() []string {
 	asked := map[string]bool{}
@@ -77,6 +89,11 @@ func (d *Dump) schedulingLabelKeys() []string {
 		}
 		for _, term := range fwk.RequiredAntiAffinityOf(pod) {
 			asked[term.TopologyKey] = true
+		}
+		if affinity := pod.Spec.Affinity; affinity != nil && affinity.PodAffinity != nil {
+			for _, term := range affinity.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
+				asked[term.TopologyKey] = true
+			}
 		}
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(asked)), isZoneLabel)
