@@ -565,7 +565,8 @@ func TestOnePodThatIsPendingAnywayDoesNotExcuseTheOthers(t *testing.T) {
 }
 
 func TestAPreemptedDaemonSetPodDoesNotFit(t *testing.T) {
-	agent := strings.NewReplacer("kind: Deployment", "kind: DaemonSet", "  replicas: 1\n", "").Replace(withCPUs(changeDeployment("agent", 1, ""), 1))
+	asDaemonSet := strings.NewReplacer("kind: Deployment", "kind: DaemonSet", "  replicas: 1\n", "")
+	agent := asDaemonSet.Replace(withCPUs(changeDeployment("agent", 1, ""), 1))
 	web := withCPUs(changeDeployment("web", 2, "priorityClassName: high,"), 2)
 	capacity := capacityAfterLosingZoneA(t, changeNodes("a1", "b1")+highPriorityClass+agent+web)
 	assert.Equal(t, 1, capacity.PreemptedPods)

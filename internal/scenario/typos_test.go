@@ -50,7 +50,8 @@ func TestMistypedParameterInAScriptGivesAWarning(t *testing.T) {
 	for _, script := range []string{"echo ${Node}", "echo ${NODE}", "echo Wait for all nodes; fault heal ${nodes}", "echo ${nodes} # for nodes"} {
 		assert.Contains(t, warningsOfScript(script), "is not replaced", script)
 	}
-	for _, script := range []string{"echo ${NODES}", "read NODE; echo ${NODE}", "echo ${pod}", "echo ${nod:-}", "nodes=2; echo ${nodes}", "echo ${code:=0} ${code}",
+	for _, script := range []string{"echo ${NODES}", "read NODE; echo ${NODE}", "echo ${pod}", "echo ${nod:-}",
+		"nodes=2; echo ${nodes}", "echo ${code:=0} ${code}",
 		"sh -c 'for nodes in a b; do echo ${nodes}; done'", "printf -v code 1; echo ${code}", "read -r -d '' mode; echo ${mode}",
 		"for nod in a b; do echo ${nod}; done", "echo a b | while read -r x nod; do echo ${nod}; done"} {
 		assert.Empty(t, warningsOfScript(script), script)

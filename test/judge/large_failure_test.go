@@ -571,7 +571,8 @@ func TestReportOfALargeBlockedDrainNamesAPodThatBlocksIt(t *testing.T) {
 const slowlyReadyPods = `manifests:
   - |
     {apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {replicas: 30, selector: {matchLabels: {app: web}}, template: {
-      metadata: {labels: {app: web}}, spec: {containers: [{name: c, image: nginx, readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 150}}]}}}}
+      metadata: {labels: {app: web}}, spec: {containers: [{name: c, image: nginx,
+        readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 150}}]}}}}
 `
 
 func TestCountsAreNotFinalWhileARepairHasNotTakenEffect(t *testing.T) {

@@ -136,7 +136,7 @@ func (p *podBinPacker) buildTemplates() {
 		}
 	}
 	zones = slices.Compact(slices.Sorted(slices.Values(zones)))
-	for i, pool := range p.dump.NodePools() {
+	for i, pool := range p.dump.PoolsToCopy() {
 		for _, zone := range zones {
 			o := &nodeTemplate{poolIndex: i, original: pool.Nodes[0]}
 			for _, node := range slices.Backward(pool.Nodes) {

@@ -324,9 +324,9 @@ func (cr *capacityResult) findMissingPods() {
 	var waiting, earlier, held []*corev1.Pod
 	now := map[types.UID]bool{}
 	seenPending := map[string]int{}
-	// wouldBePendingAnyway counts a new pending pod against those of the baseline. For Jobs the number says little, because a CronJob keeps
-	// adding pods for as long as a run lasts.
-	wouldBePendingAnyway := func(pod *corev1.Pod) bool {
+	// matchToBaseline pairs a new pending pod with one that is pending without the loss, and reports whether any was left. For Jobs the
+	// number says little, because a CronJob keeps adding pods for as long as a run lasts.
+	matchToBaseline := func(pod *corev1.Pod) bool {
 		controller := cr.topControllerOf(pod)
 		seenPending[controller]++
 		inBaseline := cr.baseline.unschedulablePodCounts[controller]
@@ -337,7 +337,7 @@ func (cr *capacityResult) findMissingPods() {
 		node, old := pod.Spec.NodeName, cr.podsAtStart[pod.UID]
 		switch lost := node != "" && !cr.machinePoweredOn[node]; {
 		case isPerNodePod(pod):
-		case node == "" && (old != nil || wouldBePendingAnyway(pod)):
+		case node == "" && (old != nil || matchToBaseline(pod)):
 			earlier = append(earlier, pod)
 		case node == "" && !usesDefaultScheduler(pod):
 			cr.markPodStuck(pod, RuleScheduler, cr.whyNotServing(pod))
@@ -395,15 +395,20 @@ func (cr *capacityResult) findPreemptedDaemonSetPods() {
 			isFilled[slot{cr.controllerOf(pod), pod.Spec.NodeName}] = true
 		}
 	}
+	withoutRoom := map[string]int{} // by DaemonSet
 	for _, pod := range cr.pods {
 		node := pod.Spec.NodeName
 		if !victims[api.TraceObjectName(pod)] || !ownedBy(pod, "DaemonSet") || !cr.machinePoweredOn[node] {
 			continue
 		}
 		cr.PreemptedPods++
-		if !isFilled[slot{cr.controllerOf(pod), node}] {
-			cr.markPodStuck(pod, RuleScheduler, "its pod on "+node+" was preempted, and cannot run on another node; "+
-				"raise its priority, or add nodes")
+		if isFilled[slot{cr.controllerOf(pod), node}] {
+			continue
+		}
+		daemonSet := cr.topControllerOf(pod)
+		withoutRoom[daemonSet]++
+		if withoutRoom[daemonSet] > cr.baseline.unschedulablePodCounts[daemonSet] { // The others have no room without the loss either.
+			cr.markPodStuck(pod, RuleScheduler, "its pod on "+node+" was preempted, and cannot run on another node; raise its priority")
 		}
 	}
 }

@@ -183,7 +183,7 @@ func (p *TimelineEntryPair) difference() string {
 // PodCount holds the numbers of pods from Time on.
 type PodCount struct {
 	Time sim.Time
-	// pods not marked for deletion; pods ready according to the API; ready pods whose containers actually run
+	// pods not marked for deletion; pods ready according to the API; ready pods whose containers run, on a machine that is not paused
 	NotTerminating, Ready, Serving int
 }
 

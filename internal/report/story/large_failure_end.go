@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ksim/sim"
+	"ksim/sim/cluster/spec"
 	"ksim/sim/controlplane"
 )
 
@@ -198,13 +199,14 @@ func (r *runIndex) maxDetectionTime() time.Duration {
 // pods, or returns "". began is when the failure started.
 func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) string {
 	end := r.run.Start.Add(r.run.Duration)
-	lastFault, lastRepair := began, began
+	lastFault, lastRepair, controlPlane := began, began, r.machinesOfControlPlane()
 	for _, c := range r.run.Changes {
 		// Look at state changes as well as injected faults, because a command can also cause a fault, for example by stopping a kubelet.
 		if c.Kind == FaultChange {
 			lastFault = max(lastFault, c.Time)
 		}
-		if c.Kind == FaultChange && len(c.Faults) == 0 || c.Kind == PowerChange && c.State == MachineUp {
+		isRepair := c.Kind == FaultChange && len(c.Faults) == 0 || c.Kind == PowerChange && c.State == MachineUp
+		if isRepair && controlPlane[c.Name] {
 			lastRepair = max(lastRepair, c.Time)
 		}
 	}
@@ -259,6 +261,20 @@ func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 		return "a StatefulSet was missing pods, and one of its pods had not been ready for minReadySeconds yet"
 	}
 	return ""
+}
+
+// machinesOfControlPlane returns the names of the control plane nodes, etcd members and load balancers.
+func (r *runIndex) machinesOfControlPlane() map[string]bool {
+	names := map[string]bool{}
+	if r.run.Scenario == nil {
+		return names
+	}
+	for _, m := range r.run.Scenario.Spec.Machines() {
+		if m.HasRole(spec.RoleControlPlane) || m.HasRole(spec.RoleEtcd) || m.HasRole(spec.RoleLoadBalancer) {
+			names[m.Name] = true
+		}
+	}
+	return names
 }
 
 // isAutoscalingDelayed reports whether the autoscaler was throttled at the end of the run, and had recently scaled a workload.

@@ -212,6 +212,9 @@ func TestNothingThatFollowsAListIsDropped(t *testing.T) {
 		_, err := Read([]File{{"cluster.yaml", []byte(list + appended)}}, Options{})
 		assert.Error(t, err, appended)
 	}
+	_, err := Read([]File{{"cluster.yaml", []byte("apiVersion: v1\nitems:\n- apiVersion: v1\n  kind: Namespace\n  metadata:\n    name: a\n" +
+		"Connection closed.\n    labels: {a: b}\nkind: List\n")}}, Options{})
+	assert.Error(t, err, "a message inside an item")
 	const refusal = "Error from server (Forbidden): poddisruptionbudgets.policy is forbidden"
 	for _, text := range []string{list + refusal + "\n", refusal + "\n" + list} {
 		d, err := Read([]File{{"cluster.yaml", []byte(text)}}, Options{})
@@ -292,14 +295,14 @@ func TestAJobWithoutItsUIDIsKept(t *testing.T) {
 	assert.Empty(t, d.OmittedObjectNotes)
 }
 
-func TestNodePoolsDifferInWhatPodsAskFor(t *testing.T) {
+func TestPoolsToCopyDifferInWhatPodsAskFor(t *testing.T) {
 	node := func(name, rack, disk string) string {
 		return fmt.Sprintf(`{apiVersion: v1, kind: Node, metadata: {name: %s, labels: {rack: %s}},
   status: {allocatable: {cpu: '4', memory: 8Gi, pods: '9', ephemeral-storage: %s}}}`+"\n---\n", name, rack, disk)
 	}
 	poolsFor := func(podSpec string) int {
 		pod := "{apiVersion: v1, kind: Pod, metadata: {name: p}, spec: {nodeName: a, " + podSpec + "}}"
-		return len(mustRead(t, node("a", "r1", "20Gi")+node("b", "r2", "100Gi")+pod).NodePools())
+		return len(mustRead(t, node("a", "r1", "20Gi")+node("b", "r2", "100Gi")+pod).PoolsToCopy())
 	}
 	assert.Equal(t, 1, poolsFor("containers: [{name: c, image: i}]"))
 	assert.Equal(t, 2, poolsFor("containers: [{name: c, image: i, resources: {requests: {ephemeral-storage: 1Gi}}}]"))

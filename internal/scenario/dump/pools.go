@@ -25,10 +25,30 @@ var poolLabels = []string{"eks.amazonaws.com/nodegroup", "cloud.google.com/gke-n
 
 // NodePools groups the nodes that can run workloads by size, taints and the labels that pods select on. The pool with the
 // largest nodes comes first.
-func (d *Dump) NodePools() []NodePool {
+func (d *Dump) NodePools() []NodePool { return d.groupNodes(d.schedulingLabelKeys(), false) }
+
+// PoolsToCopy is like NodePools, but also tells nodes apart by their disks and by the keys of pod affinity, if pods depend on these. A new
+// node may help a pod only if it is a copy of the right one.
+func (d *Dump) PoolsToCopy() []NodePool {
+	keys, disksMatter := d.schedulingLabelKeys(), false
+	features := fwk.FeaturesOf(d.release)
+	for _, pod := range slices.Concat(objectsOfType[*corev1.Pod](d.objectStore), d.podsFromTemplates()) {
+		disksMatter = disksMatter || fwk.PodRequests(&pod.Spec, features, true).EphemeralStorage > 0
+		if affinity := pod.Spec.Affinity; affinity != nil && affinity.PodAffinity != nil {
+			for _, term := range affinity.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
+				if !slices.Contains(keys, term.TopologyKey) && !isZoneLabel(term.TopologyKey) {
+					keys = append(keys, term.TopologyKey)
+				}
+			}
+		}
+	}
+	return d.groupNodes(keys, disksMatter)
+}
+
+// groupNodes groups nodes by size, taints and the labels with the given keys. The size includes the disk if disksMatter is true.
+func (d *Dump) groupNodes(keys []string, disksMatter bool) []NodePool {
 	var pools []NodePool
-	keys, known := d.schedulingLabelKeys(), map[string]int{}
-	disksMatter := d.requestsEphemeralStorage()
+	known := map[string]int{}
 	for _, node := range d.nodes {
 		if IsReservedForControlPlane(node) || d.lostNodes[node.Name] {
 			continue
@@ -64,14 +84,6 @@ func (d *Dump) NodePools() []NodePool {
 	return pools
 }
 
-// requestsEphemeralStorage reports whether any pod requests space on its node's disk.
-func (d *Dump) requestsEphemeralStorage() bool {
-	features := fwk.FeaturesOf(d.release)
-	return slices.ContainsFunc(slices.Concat(objectsOfType[*corev1.Pod](d.objectStore), d.podsFromTemplates()), func(pod *corev1.Pod) bool {
-		return fwk.PodRequests(&pod.Spec, features, true).EphemeralStorage > 0
-	})
-}
-
 // schedulingLabelKeys returns the sorted node label keys that affect pod placement, excluding zone labels.
 func (d *Dump) schedulingLabelKeys() []string {
 	asked := map[string]bool{}
@@ -89,11 +101,6 @@ func (d *Dump) schedulingLabelKeys() []string {
 		}
 		for _, term := range fwk.RequiredAntiAffinityOf(pod) {
 			asked[term.TopologyKey] = true
-		}
-		if affinity := pod.Spec.Affinity; affinity != nil && affinity.PodAffinity != nil {
-			for _, term := range affinity.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
-				asked[term.TopologyKey] = true
-			}
 		}
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(asked)), isZoneLabel)

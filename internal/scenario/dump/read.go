@@ -187,6 +187,7 @@ func splitListItems(document []byte) []fileChunk {
 	var items []fileChunk
 	var list objectHeader
 	begin, within := -1, false
+	isItemCutOff := false // a line other than "metadata:" has ended an item, so no indented line may follow
 	end := func(at int) {
 		if begin >= 0 {
 			text := bytes.Clone(document[begin:at])
@@ -208,10 +209,11 @@ func splitListItems(document []byte) []fileChunk {
 			end(at)
 			items, begin = append(items, fileChunk{line: line}), at
 		case text[0] == ' ':
-			if within && begin < 0 && len(bytes.TrimSpace(WithoutLeadingComments(text))) > 0 {
-				return nil // The items are indented.
+			if (within || isItemCutOff) && begin < 0 && len(bytes.TrimSpace(WithoutLeadingComments(text))) > 0 {
+				return nil // The items are indented, or a message has ended up inside one.
 			}
 		case text[0] != '\n' && text[0] != '#' && text[0] != '\r':
+			isItemCutOff = (isItemCutOff || begin >= 0) && !bytes.HasPrefix(text, []byte("metadata:"))
 			end(at)
 			var isOtherContent bool
 			if within, isOtherContent = list.readListLine(text); isOtherContent {
@@ -251,7 +253,8 @@ func (h *objectHeader) readListLine(line []byte) (beginsItems, isOtherContent bo
 
 // findKubectlError returns a line of a document in which kubectl says that it could not list some objects, or "".
 func findKubectlError(document []byte) string {
-	for _, start := range []string{"Error from server", "error: You must be logged in"} {
+	for _, start := range []string{"Error from server", "error: You must be logged in", "Unable to connect to the server",
+		"The connection to the server"} {
 		for at := 0; ; {
 			next := bytes.Index(document[at:], []byte(start))
 			if next < 0 {
@@ -260,7 +263,8 @@ func findKubectlError(document []byte) string {
 			begin := at + next
 			at = endOfLine(document, begin)
 			line := strings.TrimSpace(string(document[begin:at]))
-			if (begin == 0 || document[begin-1] == '\n') && !strings.Contains(line, "(NotFound)") {
+			isAboutOneObject := strings.Contains(line, "(NotFound)") && !strings.Contains(line, "Unable to list")
+			if (begin == 0 || document[begin-1] == '\n') && !isAboutOneObject {
 				return line
 			}
 		}

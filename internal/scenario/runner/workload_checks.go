@@ -116,9 +116,10 @@ func (c *workloadChecker) checkReplicas(workload api.Object) workloadFinding {
 	case status.ready < status.wanted:
 		return workloadFinding{problem: fmt.Sprintf("%d of %d ready: %s", status.ready, status.wanted, c.whyPodsAreMissing(workload))}
 	}
-	// Nothing updates the status while the control plane is down.
+	// The status is out of date until a lost node is noticed, and for as long as the control plane is down.
+	_, countsTerminatingPods := workload.(*appsv1.StatefulSet)
 	lost := slices.DeleteFunc(slices.Clone(c.pods[workload.GetUID()]), func(pod *corev1.Pod) bool {
-		return !isPodReady(pod) || pod.DeletionTimestamp != nil || !c.run.isOnStoppedMachine(pod)
+		return !isPodReady(pod) || pod.DeletionTimestamp != nil && !countsTerminatingPods || !c.run.isOnStoppedMachine(pod)
 	})
 	if left := max(status.ready-int32(len(lost)), 0); left < status.wanted {
 		return workloadFinding{problem: fmt.Sprintf("%d of %d ready: %s", left, status.wanted, describeStaleReadiness(lost[0]))}
