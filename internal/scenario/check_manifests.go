@@ -65,15 +65,16 @@ func (c *validator) checkManifests() {
 				check(text, text, string(data), nil)
 			}
 		default:
-			name, header := defaultManifestName(i), 0
+			name, headerLength := defaultManifestName(i), 0
 			if match := savedNamePattern.FindStringSubmatch(text); match != nil && c.SavedByVersion != "" {
-				name, header = match[1], len(match[0])
+				name, headerLength = match[1], len(match[0])
 			}
-			for taken[name] {
-				name = "inline-" + name
+			for taken[path.Clean(name)] {
+				name = "inline-" + path.Base(name)
 			}
+			taken[path.Clean(name)] = true
 			c.warnIfWithoutObjects(node, "the entry", text)
-			check(c.sourceFile.Name, name, text[header:], func(offset int) (int, int) { return node.Position(header + offset) })
+			check(c.sourceFile.Name, name, text[headerLength:], func(offset int) (int, int) { return node.Position(headerLength + offset) })
 		}
 	}
 }

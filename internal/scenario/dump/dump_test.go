@@ -215,6 +215,9 @@ func TestNothingThatFollowsAListIsDropped(t *testing.T) {
 	_, err := Read([]File{{"cluster.yaml", []byte("apiVersion: v1\nitems:\n- apiVersion: v1\n  kind: Namespace\n  metadata:\n    name: a\n" +
 		"Connection closed.\n    labels: {a: b}\nkind: List\n")}}, Options{})
 	assert.Error(t, err, "a message inside an item")
+	truncated := mustRead(t, strings.TrimSuffix(list, "kind: List\n"))
+	require.Len(t, truncated.SkippedFiles, 1)
+	assert.Contains(t, truncated.SkippedFiles[0].Why, "cut off")
 	const refusal = "Error from server (Forbidden): poddisruptionbudgets.policy is forbidden"
 	for _, text := range []string{list + refusal + "\n", refusal + "\n" + list} {
 		d, err := Read([]File{{"cluster.yaml", []byte(text)}}, Options{})

@@ -75,7 +75,7 @@ type fileChunk struct {
 	line          int          // zero-based line number at which the chunk starts
 	listHeader    objectHeader // header of the List that contains the chunk, if any
 	wholeList     *fileChunk   // the document of that List
-	kubectlError  string       // see findKubectlError; set only for a whole document and for its first item
+	whyIncomplete string       // why objects seem to be missing from the document; set only for a whole document and for its first item
 	text          []byte
 	parsedObjects []rawObject
 	err           error
@@ -94,9 +94,6 @@ func readAll(files []File, each func(n int, do func(i int))) ([]rawObject, []Ski
 	var skipped []SkippedFile
 	var wrong source.Problems
 	for _, p := range parts {
-		if p.kubectlError != "" {
-			skipped = addSkippedFile(skipped, "part of "+p.file, "kubectl could not list it: "+p.kubectlError)
-		}
 		if why := WhyUnreadable(bytes.TrimSpace(p.text)); why != "" && p.inFolder {
 			skipped = addSkippedFile(skipped, p.file, why)
 		}
@@ -116,6 +113,9 @@ func readAll(files []File, each func(n int, do func(i int))) ([]rawObject, []Ski
 	for _, p := range parts {
 		if isSkipped(skipped, p.file) {
 			continue
+		}
+		if p.whyIncomplete != "" {
+			skipped = addSkippedFile(skipped, "part of "+p.file, p.whyIncomplete)
 		}
 		for _, o := range p.parsedObjects {
 			o.chunk = p
@@ -160,9 +160,15 @@ func splitFile(f File) []*fileChunk {
 	}
 	for _, cut := range append(cuts, []int{len(data), len(data)}) {
 		document := data[start:cut[0]]
-		whole := &fileChunk{file: name, inFolder: folder, line: line, text: document, kubectlError: findKubectlError(document)}
+		whole := &fileChunk{file: name, inFolder: folder, line: line, text: document}
+		if message := findKubectlError(document); message != "" {
+			whole.whyIncomplete = "kubectl could not list it: " + message
+		}
 		if items := splitListItems(document); items != nil {
-			items[0].kubectlError = whole.kubectlError
+			if list := items[0].listHeader; list.APIVersion != "" && list.Kind == "" { // kubectl prints the kind after the items.
+				whole.whyIncomplete = `the List lacks its line "kind: List", so it seems to be cut off`
+			}
+			items[0].whyIncomplete = whole.whyIncomplete
 			for _, item := range items {
 				item.file, item.inFolder, item.line, item.wholeList = name, folder, line+item.line, whole
 				parts = append(parts, &item)
