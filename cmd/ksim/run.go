@@ -17,9 +17,9 @@ which setting decided it. At the end, the report says which expectations of the
 scenario held. Name a built-in scenario (see ksim list) or your own file. You
 can add a time, a seed and parameters to the name (see ksim help moments).
 
-With --set, the report ends with what differs from the unchanged scenario. A
-built-in scenario is then not checked against its expectations (see ksim help
-settings).
+With --set, the report ends with what differs from the unchanged scenario,
+unless only the duration is set. A built-in scenario with changed settings is
+not checked against its expectations (see ksim help settings).
 
 You can also run files with Kubernetes objects, without a scenario: ksim applies
 them together to a cluster with two workers and reports whether their pods come

@@ -16,7 +16,8 @@ import (
 // generated incidents. The error names the commands that take such a file.
 func CheckIsScenario(name string, data []byte) error {
 	if incident.IsComplaint(data) {
-		return fmt.Errorf("%s is a complaint, a part of incidents, and not a scenario; it is checked together with a cause that names it", name)
+		return fmt.Errorf("%s describes a complaint for generated incidents, not a scenario; to check it, run ksim check on a cause that "+
+			"names it", name)
 	}
 	if incident.IsCause(data) {
 		return fmt.Errorf("%s is a part of incidents, not a scenario; ksim check tests a cause, and "+

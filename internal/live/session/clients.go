@@ -104,7 +104,8 @@ func (s *Session) FinishClientTest() ClientTestResult {
 	atTestEnd := s.run.ScenarioProgress()
 	if missed := s.UpcomingSteps(); len(missed) > 0 {
 		result.FirstMissedStep = missed[0].Name
-		result.MissedFaults = !atTestEnd.AnyStepStarted && !s.Scenario.IsGenerated() // The steps for plain manifests only show them.
+		// The steps that ksim generates for plain manifests only list the objects, so missing them does not matter.
+		result.MissedFaults = !atTestEnd.AnyStepStarted && !s.Scenario.IsGenerated()
 	}
 	isOverdue := s.Scenario.Duration != nil && s.Now() > *s.Scenario.Duration
 	result.Result = s.RunToEnd()
@@ -113,7 +114,8 @@ func (s *Session) FinishClientTest() ClientTestResult {
 	if final.MayHaveChangedCluster && !atTestEnd.MayHaveChangedCluster || final.InjectedFault && !atTestEnd.InjectedFault {
 		result.MissedFaults = true
 	}
-	if result.LastSleepEnd > time.Duration(result.Duration) && !atTestEnd.MayHaveChangedCluster { // The run did not reach the faults either.
+	// If a background step is still sleeping at the end of the run, the faults after its sleep have never happened.
+	if result.LastSleepEnd > time.Duration(result.Duration) && !atTestEnd.MayHaveChangedCluster {
 		result.MissedFaults = true
 	}
 	return result

@@ -312,7 +312,8 @@ func (c *checker) apiOutageNote() []string {
 			names = append(names, result.Name())
 		}
 	}
-	return noteListingNames("The API is down without %s. Findings cover only workloads; -o table shows the outages of the API.", names)
+	return noteListingNames("Each of these losses takes the API down: %s. Findings cover only workloads; -o table also shows the API.",
+		names)
 }
 
 // scaledToZeroNote names the workloads that the change leaves without replicas.

@@ -129,8 +129,8 @@ func Verify(t *Timeline, o *Observation, hints VerifyOptions) (*Report, error) {
 }
 
 // noteIfAllEventsAreOutside adds a note if all events are older than time zero, or later than the end of the comparison. Time zero is then
-// probably wrong. isCut is true if the user has set the end.
-func (c *timelineComparison) noteIfAllEventsAreOutside(isCut bool) {
+// probably wrong. hasUntil is true if --until has set the end.
+func (c *timelineComparison) noteIfAllEventsAreOutside(hasUntil bool) {
 	first, last := c.observed.events[0].times[0], time.Time{}
 	for _, s := range c.observed.events {
 		last = maxTime(last, s.times[len(s.times)-1])
@@ -142,7 +142,7 @@ func (c *timelineComparison) noteIfAllEventsAreOutside(isCut bool) {
 		appendUnique(&c.Notes, "The last event that a timeline can name is %s older than time zero. Check the time zone of "+
 			"time zero, and that the events were collected after the experiment.", scenario.FormatDuration(gap.Round(timestampResolution)))
 	}
-	if first.After(c.end) && !isCut {
+	if first.After(c.end) && !hasUntil {
 		appendUnique(&c.Notes, "All events come after the end of the timeline, so none was compared. The first is at %s. Check the time "+
 			"zone of time zero.", first.UTC().Format(time.RFC3339))
 	}
@@ -334,8 +334,8 @@ func (m eventSubjectMapper) separateNamesakes(o *Observation) (notes []string) {
 		hasEvents := slices.ContainsFunc(o.events, func(s *eventSeries) bool { return s.object.Kind == "Node" && s.object.Name == name })
 		if isNode && m.nodes[name] == "" && hasEvents {
 			m.nodes[name] = namesakePrefix + name
-			notes = append(notes, fmt.Sprintf("The timeline's %s is %s, so the real %[1]s is another machine. "+
-				"Say which with --machine.", name, real))
+			notes = append(notes, fmt.Sprintf("The timeline's %s is %s, so the events of the real node %[1]s do not count as its own. "+
+				"Use --machine to say which machine of the timeline the real %[1]s is.", name, real))
 		}
 	}
 	return notes

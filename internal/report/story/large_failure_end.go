@@ -256,7 +256,7 @@ func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 	case unready > 0:
 		return InflectForCount(unready, "{n} {replacement had a node but was|replacements had a node but were} not ready")
 	case restarting > 0:
-		return InflectForCount(restarting, "{n} {pod was|pods were} not ready again, although {its node was|their nodes were}")
+		return InflectForCount(restarting, "{n} {pod was|pods were} still not ready on {a node that had|nodes that had} come back")
 	case r.isStatefulSetAwaitingAvailability(end):
 		return "a StatefulSet was missing pods, and one of its pods had not been ready for minReadySeconds yet"
 	}
