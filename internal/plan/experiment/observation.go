@@ -360,6 +360,35 @@ func (o *Observation) probeLogEnd(probe string) (end time.Time, failed bool) {
 	return end, failed
 }
 
+// unobservedTime returns for how long, between from and to, a probe's log has gaps: times in which no request was under way, although
+// the probe's usual pace would have sent several. That happens if the probe was started late, or its connection was lost for a while. The
+// time after the end of the log is not included.
+func (o *Observation) unobservedTime(probe string, from, to time.Time) time.Duration {
+	const (
+		minSamples = 10 // A heuristic: fewer requests do not show the probe's pace.
+		minMissed  = 5  // A heuristic: a busy machine can delay a few requests.
+	)
+	samples := slices.Clone(o.samplesByProbe[probe])
+	if len(samples) < minSamples {
+		return 0
+	}
+	slices.SortFunc(samples, func(a, b probeSample) int { return a.sent.Compare(b.sent) })
+	var intervals []time.Duration
+	for i, s := range samples[1:] {
+		intervals = append(intervals, s.sent.Sub(samples[i].sent))
+	}
+	usualInterval := percentile(intervals, 50)
+	var total time.Duration
+	observedUntil := from
+	for _, s := range samples {
+		if gap := minTime(s.sent, to).Sub(observedUntil); gap > max(minMissed*usualInterval, timestampResolution) {
+			total += gap
+		}
+		observedUntil = maxTime(observedUntil, s.sent.Add(s.latency))
+	}
+	return total
+}
+
 // latenciesBefore returns the latencies of a probe's requests that succeeded before a time.
 func (o *Observation) latenciesBefore(probe string, t time.Time) []time.Duration {
 	var latencies []time.Duration
@@ -369,6 +398,13 @@ func (o *Observation) latenciesBefore(probe string, t time.Time) []time.Duration
 		}
 	}
 	return latencies
+}
+
+func minTime(a, b time.Time) time.Time {
+	if a.Before(b) {
+		return a
+	}
+	return b
 }
 
 func maxTime(a, b time.Time) time.Time {

@@ -113,8 +113,8 @@ func Verify(t *Timeline, o *Observation, hints VerifyOptions) (*Report, error) {
 	}
 	if !slices.ContainsFunc(c.Entries, checked) {
 		if i := slices.IndexFunc(c.Entries, func(r ReportRow) bool { return r.Probe != "" && r.Observed != nil }); i >= 0 {
-			return nil, fmt.Errorf("nothing can be checked: the files have no events, and the log of the probe %s ends too early",
-				c.Entries[i].Probe)
+			return nil, fmt.Errorf("nothing can be checked: the files have no events, and for the probe %s, %s", c.Entries[i].Probe,
+				c.Entries[i].Reason)
 		}
 		return nil, errors.New("nothing can be checked: the files have no events, and none of the timeline's probes")
 	}
@@ -359,6 +359,7 @@ func compareWithTimeline(t *Timeline, o *Observation, hints VerifyOptions, zero 
 		Report: Report{Scenario: t.Scenario, Verdict: runner.VerdictPass, FirstStepTime: zero.at, Entries: []ReportRow{},
 			UnexpectedEvents: []ReportRow{}, Notes: []string{}}}
 	c.setStepTimes(zero, hints)
+	c.noteUnknownSteps()
 	var notes []string
 	c.subjectMapper, notes = mapRealNodeNames(t, o, hints, zero.at.Add(-zero.uncertainty-timestampResolution))
 	c.Notes = append(c.Notes, notes...)
@@ -401,6 +402,17 @@ func (c *timelineComparison) setStepTimes(zero stepTime, hints VerifyOptions) {
 	c.end = zero.at.Add(ptr.Deref(c.IgnoreEventsAfter, scenario.MaxDuration) + delay)
 	if cutoff.Before(c.end) {
 		c.end = cutoff
+	}
+}
+
+// noteUnknownSteps adds a note for each fault that a log records and the timeline does not have. The log may be of another experiment.
+func (c *timelineComparison) noteUnknownSteps() {
+	for _, id := range slices.Sorted(maps.Keys(c.observed.stepRecords)) {
+		isKnown := slices.ContainsFunc(c.Steps, func(s Step) bool { return s.ID == id })
+		if !isKnown && strings.HasPrefix(id, "fault ") {
+			appendUnique(&c.Notes, "%s has the step %q, but the timeline does not. Check that both belong to the same experiment.",
+				c.observed.stepRecords[id].sourceFile, id)
+		}
 	}
 }
 
@@ -560,6 +572,9 @@ func (c *timelineComparison) checkProbe(step int, e *TimelineEntry, row ReportRo
 		if row.needsLongerLog(p.at, logEnd, to, c.Steps[step].ProbeWindow != nil) || endsWithFailure && row.changesIfOutageLasts(to.Sub(logEnd)) {
 			row.Verdict, row.Failed = VerdictNotChecked, false
 			row.Reason = "the log of the probe ends too early"
+		} else if unobserved := c.observed.unobservedTime(e.Probe, p.at, to); row.dependsOnGaps(unobserved) {
+			row.Verdict, row.Failed = VerdictNotChecked, false
+			row.Reason = "the log of the probe has no requests for " + scenario.FormatDuration(unobserved.Round(time.Second))
 		}
 	}
 	return row
@@ -579,6 +594,20 @@ func (r *ReportRow) changesIfOutageLasts(unobserved time.Duration) bool {
 	worst.Observed = new(*r.Observed + runner.Seconds(unobserved))
 	worst.checkTolerance(0, verdictTooLow, verdictTooHigh)
 	return worst.Verdict != r.Verdict
+}
+
+// dependsOnGaps reports whether the row's verdict could depend on what happened in the gaps of the probe's log, which last for unobserved
+// in total.
+func (r *ReportRow) dependsOnGaps(unobserved time.Duration) bool {
+	if !r.measuresOutage() || runner.Seconds(unobserved) <= *r.Tolerance {
+		return false
+	}
+	// A gap can hide a later failure, and it looks like an outage. Only a value that is too high without the gaps is certain.
+	lowest := *r.Observed
+	if r.Metric == metricLongestOutage {
+		lowest -= runner.Seconds(unobserved)
+	}
+	return lowest <= *r.Expected+*r.Tolerance
 }
 
 // needsLongerLog reports whether a probe's log ends too early to support the row's verdict. The metric is measured between from and to.

@@ -317,3 +317,39 @@ ends: 10m
 	notes = mustVerify(t, timeline, VerifyOptions{Start: baseTime.Add(-time.Hour)}, lost("worker-1")).Notes
 	assert.Contains(t, fmt.Sprint(notes), "All events come after the end of the timeline")
 }
+
+// probeLog returns a log with one request per second, from the first time up to the second.
+func probeLog(probe, outcome string, from, to int) string {
+	var log strings.Builder
+	for second := from; second < to; second++ {
+		fmt.Fprintf(&log, "%d probe %s %s 0.01\n", second, probe, outcome)
+	}
+	return log.String()
+}
+
+func TestAGapInAProbeLogIsNeitherAnOutageNorHealth(t *testing.T) {
+	const timeline = `timeline: 1
+steps:
+  - id: fault 1
+    probed: 100s
+    expect:
+      - {probe: silent, figure: longestOutage, is: 40s, tolerance: 3s}
+      - {probe: silent, figure: lastFailure, is: 0s, tolerance: 3s}
+      - {probe: late, figure: longestOutage, is: 1s, tolerance: 1s}
+      - {probe: complete, figure: longestOutage, is: 40s, tolerance: 3s}
+      - {probe: worse, figure: longestOutage, is: 1s, tolerance: 1s}
+`
+	log := "100 fault 1\n" +
+		probeLog("silent", "ok", 90, 101) + probeLog("silent", "ok", 140, 201) +
+		probeLog("late", "ok", 130, 201) +
+		probeLog("complete", "ok", 90, 101) + probeLog("complete", "failed", 101, 140) + probeLog("complete", "ok", 140, 201) +
+		probeLog("worse", "failed", 100, 150) + probeLog("worse", "ok", 170, 201)
+	report := mustVerify(t, timeline, VerifyOptions{}, log)
+	assert.Equal(t, "fail: -, -, -, ok, too high", summarizeVerdicts(report))
+	assert.Equal(t, "the log of the probe has no requests for 40s", report.Entries[0].Reason)
+}
+
+func TestALoggedFaultThatTheTimelineLacksIsNoted(t *testing.T) {
+	report := mustVerify(t, handwrittenTimeline, VerifyOptions{}, "100 fault 1\n200 fault 2\n"+probeLog("web", "ok", 90, 300))
+	assert.Contains(t, report.Notes, `file has the step "fault 2", but the timeline does not. Check that both belong to the same experiment.`)
+}
