@@ -304,17 +304,19 @@ func MeasureRecovery(run *RunRecord) *RecoveryTimes {
 	return r
 }
 
-// podShortagePeriods returns the intervals in which a workload had fewer working pods than desired. Reaching the desired count
-// briefly, as during a rollout, does not end an interval.
+// podShortagePeriods returns the intervals in which a workload had fewer working pods than it asked for at the time. Reaching that
+// count briefly, as during a rollout, does not end an interval.
 func (s *StateIndex) podShortagePeriods(w *Workload) []Period {
 	const moment = 10 * time.Second // How long a workload must have all its pods to count as recovered. A heuristic.
 	if w.Wanted == 0 {
 		return nil
 	}
 	all := []Period{{To: NeverTime}}
-	for _, is := range s.PodCounts(s.podsOf(w)) {
-		switch t, last := max(is.Time.Sub(s.run.Start), 0), &all[len(all)-1]; {
-		case is.Serving >= w.Wanted:
+	for _, supply := range s.podSupplyChanges(w) {
+		t := supply.at.Sub(s.run.Start)
+		last := &all[len(all)-1]
+		switch {
+		case supply.isComplete:
 			last.To = min(last.To, t)
 		case t-last.To <= moment:
 			last.To = NeverTime

@@ -402,6 +402,7 @@ type Recorder struct {
 	faultGenerations   []uint64           // for each machine of initialSnapshot, the generation of its last recorded faults
 	namespaceDeletions []namespaceDeletion
 	statefulSetSpecs   statefulSetSpecHistory
+	replicas           replicasHistory
 	etcdRestores       []etcdRestore
 }
 
@@ -412,7 +413,7 @@ func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
 	w := run.Cluster.World()
 	r := &Recorder{clusterState: w, latestChanges: map[changeSeriesKey]StateChange{}, podsByKey: map[string]*PodLifecycle{}, initialSnapshot: TakeSnapshot(w),
 		scenario: run.Scenario, kernel: run.Kernel, keepHistory: keepHistory, initialTaints: map[nodeTaint]bool{},
-		controllers: map[string]*metav1.OwnerReference{}, statefulSetSpecs: statefulSetSpecHistory{}}
+		controllers: map[string]*metav1.OwnerReference{}, statefulSetSpecs: statefulSetSpecHistory{}, replicas: replicasHistory{}}
 	r.faultGenerations = make([]uint64, len(r.initialSnapshot.Machines))
 	endpoint := findAPIEndpoint(run.Scenario.Spec)
 	r.vipMachines = filter(r.initialSnapshot.Machines, func(m truth.Machine) bool {
@@ -420,7 +421,8 @@ func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
 			endpoint.isVirtual && slices.Contains(endpoint.machines, m.Name)
 	})
 	r.history = history.New(w, keepHistory, map[*api.Resource]func(string, api.Object){api.Pods: r.onPodChange,
-		api.Nodes: r.onNodeChange, api.Namespaces: r.onNamespaceChange, api.StatefulSets: r.onStatefulSetChange})
+		api.Nodes: r.onNodeChange, api.Namespaces: r.onNamespaceChange, api.StatefulSets: r.onStatefulSetChange,
+		api.Deployments: r.onDeploymentChange})
 	r.Sample(run.Start)
 	r.recordVolumeWaits()
 	for _, p := range r.pods {
@@ -698,6 +700,7 @@ func setTimeOnce(moment *sim.Time, holds bool, now sim.Time) {
 func (r *Recorder) FillRunRecord(run *RunRecord) {
 	run.namespaceDeletions = slices.Clone(r.namespaceDeletions)
 	run.statefulSetSpecs = maps.Clone(r.statefulSetSpecs)
+	run.replicas = maps.Clone(r.replicas)
 	run.etcdRestores = r.etcdRestores
 	r.recordVolumeWaits()
 	run.Before, run.After = r.initialSnapshot, TakeSnapshot(r.clusterState)

@@ -105,6 +105,7 @@ type RunRecord struct {
 
 	namespaceDeletions []namespaceDeletion
 	statefulSetSpecs   statefulSetSpecHistory
+	replicas           replicasHistory
 	etcdRestores       []etcdRestore
 }
 

@@ -58,6 +58,7 @@ func (h statefulSetSpecHistory) at(set string, t sim.Time) statefulSetSpec {
 
 // onStatefulSetChange records a StatefulSet's spec if it has changed. object is nil if the set has been deleted.
 func (r *Recorder) onStatefulSetChange(key string, object api.Object) {
+	r.replicas.record("statefulset/"+key, object, r.now)
 	var spec statefulSetSpec
 	if set, exists := object.(*appsv1.StatefulSet); exists && set.DeletionTimestamp == nil {
 		spec.replicas = int(ptr.Deref(set.Spec.Replicas, 1))
