@@ -212,7 +212,7 @@ func (s *StateIndex) PodCounts(pods []*PodLifecycle) []PodCount {
 				if p.readyAt(t) {
 					is.Ready = 1
 				}
-				if s.isServing(p, t) && !s.At(FaultChange, p.Node, t).Faults.Has(hardware.FaultMachinePaused) {
+				if s.isServing(p, t) {
 					is.Serving = 1
 				}
 			}
@@ -235,9 +235,10 @@ func (p *PodLifecycle) readyAt(t sim.Time) bool {
 	return len(states) > 0 && states[len(states)-1].Ready
 }
 
-// isServing reports whether a pod is ready at time t and its containers are actually running.
+// isServing reports whether a pod is ready at time t and its containers are actually running, on a machine that is not paused.
 func (s *StateIndex) isServing(p *PodLifecycle, t sim.Time) bool {
-	return p.readyAt(t) && s.ContainersRunning(p.Name, p.Node, t)
+	return p.readyAt(t) && s.ContainersRunning(p.Name, p.Node, t) &&
+		!s.At(FaultChange, p.Node, t).Faults.Has(hardware.FaultMachinePaused)
 }
 
 func (c PodCount) plus(o PodCount, times int) PodCount {

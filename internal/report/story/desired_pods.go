@@ -27,6 +27,16 @@ func (h replicasHistory) record(workload string, object api.Object, now sim.Time
 	}
 }
 
+// at returns the replicas of a workload at time t, or 0 if it did not exist then. isKnown is false if the workload was never recorded.
+func (h replicasHistory) at(workload string, t sim.Time) (replicas int, isKnown bool) {
+	for _, change := range slices.Backward(h[workload]) {
+		if change.at <= t {
+			return change.replicas, true
+		}
+	}
+	return 0, len(h[workload]) > 0
+}
+
 func (r *Recorder) onDeploymentChange(key string, object api.Object) {
 	r.replicas.record("deployment/"+key, object, r.now)
 }
@@ -34,16 +44,10 @@ func (r *Recorder) onDeploymentChange(key string, object api.Object) {
 // desiredPodsAt returns how many pods a workload asked for at time t: 0 if it did not exist. For a DaemonSet it returns w.Wanted at any
 // time, because that number follows the nodes and not the user's wishes.
 func (s *StateIndex) desiredPodsAt(w *Workload, t sim.Time) int {
-	changes, recorded := s.run.replicas[w.traceName()]
-	if !recorded {
-		return w.Wanted
+	if replicas, isKnown := s.run.replicas.at(w.traceName(), t); isKnown {
+		return replicas
 	}
-	for _, change := range slices.Backward(changes) {
-		if change.at <= t {
-			return change.replicas
-		}
-	}
-	return 0
+	return w.Wanted
 }
 
 // podSupply says whether a workload had as many working pods as it asked for, from a time on.

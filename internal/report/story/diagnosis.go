@@ -821,6 +821,7 @@ func (r *runIndex) isOnLostNode(p *PodLifecycle, now sim.Time) bool {
 // podWaitReason returns what a pod is waiting for at a given time, and since when. what is "" if that is unknown.
 func (r *runIndex) podWaitReason(p *PodLifecycle, now sim.Time) (since sim.Time, what string) {
 	node := r.At(NodeChange, p.Node, now)
+	scheduler := r.At(LeaderChange, "kube-scheduler", now)
 	switch finalizers := p.blockingFinalizers(now); {
 	case len(finalizers) > 0:
 		return p.MarkedForDeletionAt, "is Terminating: waiting for the removal of " + describeFinalizers(finalizers)
@@ -829,9 +830,15 @@ func (r *runIndex) podWaitReason(p *PodLifecycle, now sim.Time) (since sim.Time,
 	case r.stuckTerminating(p, now):
 		return p.MarkedForDeletionAt, "is stuck Terminating: no kubelet has confirmed the deletion"
 	case p.MarkedForDeletionAt <= now:
+		if fault, _ := r.kubeletBlockingFault(p.Node, now); fault.Kind != hardware.NoFault {
+			what, _ = describeFault(fault, []string{p.Node})
+			return p.MarkedForDeletionAt, "is Terminating: waiting for its kubelet (" + what + ")"
+		}
 		return p.MarkedForDeletionAt, "is Terminating: waiting for containers to exit (terminationGracePeriodSeconds)"
-	case p.ScheduledAt > now && r.At(LeaderChange, "kube-scheduler", now).Leaderless():
-		return p.CreatedAt, "is Pending: no scheduler is active"
+	case p.ScheduledAt > now && scheduler.Leaderless() && lastEventUntil(r.eventsOfPod("FailedScheduling", p), now) != nil:
+		return scheduler.Time, "is Pending: no node fitted at the last attempt, and no scheduler is active"
+	case p.ScheduledAt > now && scheduler.Leaderless():
+		return max(p.CreatedAt, scheduler.Time), "is Pending: no scheduler is active"
 	case p.ScheduledAt > now && lastEventUntil(r.eventsOfPod("FailedScheduling", p), now) == nil:
 		return p.CreatedAt, "is waiting for a node"
 	case p.ScheduledAt > now:

@@ -8,6 +8,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/controlplane"
+	"ksim/sim/hardware"
 )
 
 // This file explains why a pod is still on a lost node. The node first waits for its NoExecute taint, which rate limits can delay. The pod
@@ -87,7 +88,7 @@ func (r *runIndex) isInUnhealthyZone(node string, t sim.Time) bool {
 }
 
 // describeNodeOfPod says what is wrong with a pod's node, and returns the event that explains it. what is "" if the node is Ready and its
-// machine is on.
+// machine is running.
 func (r *runIndex) describeNodeOfPod(p *PodLifecycle, now sim.Time) (what string, cause *sim.Event) {
 	state := r.At(NodeChange, p.Node, now).State
 	switch {
@@ -98,6 +99,9 @@ func (r *runIndex) describeNodeOfPod(p *PodLifecycle, now sim.Time) (what string
 		return "is on " + p.Node + ", whose Node has been deleted", cause
 	case state == NodeReady && !r.isPoweredOn(p.Node, now):
 		return "is on " + p.Node + ", which is off", r.powerLossEvent(p.Node, now)
+	case state == NodeReady && r.At(FaultChange, p.Node, now).Faults.Has(hardware.FaultMachinePaused):
+		_, cause = r.describeBlockedKubelet(p.Node, now)
+		return "is on " + p.Node + ", which is paused", cause
 	case state != NodeNotReady && state != NodeUnknown:
 		return "", nil
 	}
@@ -115,26 +119,6 @@ func (r *runIndex) describeNodeOfPod(p *PodLifecycle, now sim.Time) (what string
 		what += "; too many nodes in " + r.zoneTraceNameOf(p.Node) + " are NotReady, which slows or stops evictions (unhealthy-zone-threshold)"
 	}
 	return what, lastEventUntil(r.eventsFor("NodeNotReady", "node/"+p.Node), now)
-}
-
-// describeLaterFaults names the faults that a lost node has at the time now, if they have changed since it became NotReady. A causal chain
-// leads only to the fault that began the outage. It returns "" if they have not changed, or if there are none.
-func (r *runIndex) describeLaterFaults(node string, now sim.Time) string {
-	lost := r.At(NodeChange, node, now)
-	power := r.At(PowerChange, node, now)
-	faults := r.At(FaultChange, node, now)
-	switch {
-	case lost.State != NodeNotReady && lost.State != NodeUnknown:
-		return ""
-	case power.State == MachineDown && power.Time > lost.Time:
-		return node + " has been off since " + FormatClock(r.sinceScenarioStart(power.Time))
-	case power.State != MachineDown && len(faults.Faults) > 0 && faults.Time > lost.Time:
-		if FaultLabel(faults.Faults...) == FaultLabel(r.At(FaultChange, node, lost.Time).Faults...) {
-			return "" // A recorded change can leave the faults the same: a crash-looping program records one at each restart.
-		}
-		return "the state of " + node + " has changed since it became NotReady, and is now: " + FaultLabel(faults.Faults...)
-	}
-	return ""
 }
 
 // describeExtraDelay says whether a leader change or a rate limit delayed a NodeNotReady or TaintAdded event, in addition to the wait for

@@ -81,6 +81,13 @@ func (r *RunRecord) isDeletionUndoneByRestore(object string, markedAt, now sim.T
 	return len(restores) > 0 && restores[len(restores)-1].objects[object].presence != objectTerminating
 }
 
+// isDeletedObjectRestored reports whether an object that was deleted at deletedAt exists again because of an etcd restore between then and
+// now.
+func (r *RunRecord) isDeletedObjectRestored(object string, deletedAt, now sim.Time) bool {
+	restores := r.restoresFor(object, deletedAt, now)
+	return len(restores) > 0 && restores[len(restores)-1].objects[object].presence != objectAbsent
+}
+
 // isObjectCreation reports whether an event is the API write that creates an object. A kubelet uses the same reason for the creation of a
 // container, but adds a message.
 func isObjectCreation(e *sim.Event) bool { return e.Reason == "Created" && e.Message == "" }

@@ -102,6 +102,9 @@ func foldRestarts(links []CausalChainStep) []CausalChainStep {
 // failureResolvedBy returns the latest failure event that the recovery event end resolved for the same object. It
 // returns nil if end is not a recovery or there was no failure.
 func failureResolvedBy(run *RunRecord, end *sim.Event) *sim.Event {
+	if _, isLost := newRunIndex(run).notReadySince(objectBaseName(end.Object), end.T); isLost && end.Reason == "TaintRemoved" {
+		return nil // The controller has only exchanged the taints not-ready and unreachable.
+	}
 	lost := map[string]string{"NodeReady": "NodeNotReady", "TaintRemoved": "NodeNotReady", "ServerUp": "ServerDown",
 		"RequestsSucceed": "RequestsFail", "QuorumRegained": "QuorumLost", "WebhookAnswers": "WebhookFails"}[end.Reason]
 	for _, e := range slices.Backward(run.Trace) {
@@ -470,13 +473,16 @@ func describeObjectWait(run *RunRecord, object string, at time.Duration) (text s
 		}
 	}
 	if node, isNode := strings.CutPrefix(object, "node/"); isNode && m.At(NodeChange, node, now).State == NodeReady {
-		if cause := m.powerLossEvent(node, now); cause != nil {
-			return "is still Ready in the API, although its machine is off", cause
+		if text, cause := m.describeReadyNode(node, now); text != "" {
+			return text, cause
 		}
 	}
 	if node, isLease := strings.CutPrefix(object, "lease/"+corev1.NamespaceNodeLease+"/"); isLease {
 		if cause := m.powerLossEvent(node, now); cause != nil {
 			return "is not renewed: its machine is off", cause
+		}
+		if what, cause := m.describeBlockedKubelet(node, now); what != "" {
+			return "is not renewed: " + what, cause
 		}
 	}
 	if text := m.describePendingDeletion(object, now); text != "" {
@@ -545,15 +551,22 @@ func (r *runIndex) describeMissingPods(object string, now sim.Time) (text string
 	}
 	manager := r.At(LeaderChange, "kube-controller-manager", now)
 	var broken, unreplaced []*PodLifecycle
+	active := 0
 	for _, p := range r.run.Pods {
 		lostAt := min(p.becameInactiveAt(), p.RemovedAt)
 		switch {
 		case p.workloadObject() != object || p.CreatedAt > now:
-		case lostAt > now && !r.isServing(p, now):
-			broken = append(broken, p)
-		case lostAt <= now && manager.Leaderless() && lostAt > manager.Time:
+		case lostAt > now:
+			active++
+			if !r.isServing(p, now) {
+				broken = append(broken, p)
+			}
+		case manager.Leaderless() && lostAt > manager.Time:
 			unreplaced = append(unreplaced, p)
 		}
+	}
+	if replicas, isKnown := r.run.replicas.at(object, now); isKnown { // The workload may no longer ask for the pods that it has lost.
+		unreplaced = unreplaced[:min(len(unreplaced), max(replicas-active, 0))]
 	}
 	if len(unreplaced) > 0 {
 		first := unreplaced[0].Name
@@ -648,7 +661,11 @@ func (r *runIndex) describeBrokenPod(p *PodLifecycle, now sim.Time) (what string
 	if backoff := r.currentBackoff(p, now); what == "" && backoff != nil {
 		what = "is in " + eventSentence(backoff)
 	}
-	return cmp.Or(what, "is not ready"), cause
+	what = cmp.Or(what, "is not ready")
+	if faults := r.describeLaterFaults(p.Node, now); faults != "" && p.ScheduledAt <= now {
+		what += "; " + faults
+	}
+	return what, cause
 }
 
 // currentBackoff returns the BackOff event of a pod that is in CrashLoopBackOff at the time now, or nil if it is not.
@@ -911,8 +928,15 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 			scenario.FormatScenarioTime(min(at, r.Duration).Truncate(time.Second)))
 	}
 	a := &Explanation{Object: object}
-	// A deleted StatefulSet is not waiting for anything, even if its pods still exist.
-	if isGone := event.Reason == "Deleted" && objectKind(object) == "statefulset"; !isGone {
+	now := r.Start.Add(min(at, r.Duration))
+	// How a node joined the cluster before the run says less about it than what a user has changed since, such as a taint.
+	if edit := lastEditUntil(r, object, now); edit != nil && objectKind(object) == "node" && event.T < r.Start && edit.Seq > event.Seq {
+		event = edit
+	}
+	// A deleted workload is not waiting for anything, even if its pods still exist.
+	isGone := event.Reason == "Deleted" && event.Object == object && objectKind(object) != "pod" &&
+		slices.Contains(workloadKinds, objectKind(object)) && !r.isDeletedObjectRestored(object, event.T, now)
+	if !isGone {
 		var cause *sim.Event
 		a.WaitingFor, cause = describeObjectWait(r, object, at)
 		// Explain the cause of the wait instead of the object's last event if that event is older, or only reports a pod creation or a missed
@@ -925,7 +949,7 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 		}
 	}
 	a.addLaterFaults(r, at)
-	if effect := describeEffectOfRestore(r, object, r.Start.Add(min(at, r.Duration))); effect != "" && a.WaitingFor != "" {
+	if effect := describeEffectOfRestore(r, object, now); effect != "" && a.WaitingFor != "" {
 		a.WaitingFor = effect + "; it " + a.WaitingFor
 	} else if effect != "" {
 		a.WaitingFor = effect
