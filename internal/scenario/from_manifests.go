@@ -3,6 +3,7 @@ package scenario
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"path"
 	"regexp"
@@ -22,8 +23,14 @@ func IsManifest(data []byte) bool {
 		return manifest.FolderHasObjects(data)
 	}
 	// try the cheap substring test first, since files can be 60 MiB
-	isScenario := bytes.Contains(data, []byte("ksim")) && scenarioKeyPattern.Match(data)
+	isScenario := bytes.Contains(data, []byte("ksim")) && (scenarioKeyPattern.Match(data) || isJSONScenario(data))
 	return !isScenario && objectKeyPattern.Match(data)
+}
+
+// isJSONScenario reports whether data is a JSON object with the key "ksim" at its top level.
+func isJSONScenario(data []byte) bool {
+	var fields map[string]json.RawMessage
+	return json.Unmarshal(data, &fields) == nil && fields["ksim"] != nil
 }
 
 var (

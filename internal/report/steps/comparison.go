@@ -154,15 +154,6 @@ func (n *narrator) probeNamed(name string) *runner.TrafficResult {
 	return nil
 }
 
-// downtime returns for how many seconds no request of a probe succeeded.
-func downtime(probe *runner.TrafficResult) float64 {
-	total := 0.0
-	for _, outage := range probe.Outages {
-		total += outage.LongestGap.Seconds()
-	}
-	return total
-}
-
 // failuresDiffer reports whether two runs' numbers of failed requests are far apart. The threshold is a heuristic.
 func failuresDiffer(a, b *runner.TrafficResult) bool {
 	return math.Abs(float64(a.Failed-b.Failed)) > max(0.25*float64(max(a.Failed, b.Failed)), 1)
@@ -178,7 +169,7 @@ func (n *narrator) compareProbes() []string {
 			continue
 		}
 		requests := describeProbeRequests(probe)
-		was, is := downtime(old), downtime(probe)
+		was, is := n.baselineNarrator.run.Downtime(old).Seconds(), n.run.Downtime(probe).Seconds()
 		// Report a difference in downtime only if it is too large to be timer jitter. The thresholds are heuristics.
 		distance := math.Abs(was - is)
 		isLarge := distance > 20 || distance > 2 && distance > 0.25*max(was, is)

@@ -31,13 +31,47 @@ func describeEtcd(m *runIndex, s *TimelineEntry) []Line {
 
 // describeLoadBalancer describes which API servers a load balancer sends requests to.
 func describeLoadBalancer(m *runIndex, s *TimelineEntry) []Line {
-	switch last := s.events[len(s.events)-1]; {
+	last := s.events[len(s.events)-1]
+	// Each node's proxy has its own health checks, and a node that is cut off sees other results than the rest.
+	agrees := func(e *sim.Event) bool { return e.Count == last.Count && e.How == last.How }
+	switch {
 	case last.How == "FailsOpen":
-		return []Line{{ToneFailure, "no API server is healthy, so requests go to all of them"}}
+		return m.withReportingProxies(filter(s.events, agrees), Line{ToneFailure, "no API server is healthy, so requests go to all of them"})
 	case last.Count == 0 && last.How == "":
-		return []Line{{ToneFailure, "no API server passes its health check: no requests are forwarded"}}
+		return m.withReportingProxies(filter(s.events, agrees),
+			Line{ToneFailure, "no API server passes its health check: no requests are forwarded"})
 	}
-	return describeEventMessages(m, s)
+	// One change that several proxies report is not a repetition.
+	reporterOf := map[string]string{}
+	distinct := *s
+	distinct.events = filter(s.events, func(e *sim.Event) bool {
+		change := e.Object + "/" + e.Reason + "/" + e.How
+		reporterOf[change] = cmp.Or(reporterOf[change], e.Machine)
+		return reporterOf[change] == e.Machine
+	})
+	return m.withReportingProxies(s.events, describeEventMessages(m, &distinct)...)
+}
+
+// withReportingProxies returns the lines, followed by one that names the nodes whose proxies reported the events. It adds nothing for a
+// central load balancer, or if all proxies reported them.
+func (r *runIndex) withReportingProxies(events []*sim.Event, lines ...Line) []Line {
+	if events[0].Name == "" || r.run.Before == nil {
+		return lines
+	}
+	var reporters []string
+	proxies := 0
+	for _, machine := range r.run.Before.Machines {
+		if slices.ContainsFunc(events, func(e *sim.Event) bool { return e.Machine == machine.Name }) {
+			reporters = append(reporters, machine.Name)
+		}
+		if slices.Contains(machine.Processes, events[0].Component) {
+			proxies++
+		}
+	}
+	if len(reporters) == 0 || len(reporters) == proxies {
+		return lines
+	}
+	return append(lines, Line{ToneDetail, InflectForCount(len(reporters), "as seen by the {proxy|proxies} on ") + NamesOrCount(reporters)})
 }
 
 func describeUpgrade(m *runIndex, s *TimelineEntry) []Line {

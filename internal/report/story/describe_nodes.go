@@ -356,7 +356,10 @@ func describeNodeReady(m *runIndex, s *TimelineEntry) []Line {
 		return describeEventMessages(m, s)
 	}
 	lines := []Line{{ToneRecovery, "Ready"}}
-	if s.findEvent("TaintRemoved") != nil {
+	if tainted := m.nodesThatStayTainted(s); len(tainted) > 0 {
+		lines = append(lines, Line{ToneFailure, InflectForCount(len(tainted),
+			"%s still {has|have} a NoExecute taint that Kubernetes does not remove by itself", NamesOrCount(tainted))})
+	} else if s.findEvent("TaintRemoved") != nil {
 		lines[0].Text = "Ready; taints removed"
 	}
 	elsewhere := false
@@ -382,6 +385,8 @@ func describeNodeReady(m *runIndex, s *TimelineEntry) []Line {
 			p := m.run.Pods[i]
 			stays := p.ScheduledAt <= at && p.MarkedForDeletionAt > at && p.RemovedAt > at && (p.finishedAt == 0 || p.finishedAt > at)
 			switch next := m.replacementByPod[p]; {
+			case objectKind(p.Owner) == "daemonset" && p.MarkedForDeletionAt <= at && p.MarkedForDeletionAt >= since:
+				evicted++
 			case objectKind(p.Owner) == "daemonset", objectKind(p.Owner) == "node":
 				if stays {
 					others++
@@ -411,6 +416,22 @@ func describeNodeReady(m *runIndex, s *TimelineEntry) []Line {
 		lines = append(lines, Line{ToneDetail, InflectForCount(kept+others, "{its pod was not|none of its {n} pods was} evicted")})
 	}
 	return lines
+}
+
+// nodesThatStayTainted returns the nodes of an entry that have another NoExecute taint, such as out-of-service, after the controller has
+// removed not-ready or unreachable.
+func (r *runIndex) nodesThatStayTainted(s *TimelineEntry) (nodes []string) {
+	for _, e := range s.events {
+		if e.Reason != "TaintRemoved" || !strings.HasSuffix(e.Name, ":NoExecute") {
+			continue
+		}
+		node := nodeNameOfEvent(r, e)
+		after := e.T.Add(time.Second) // The Node is recorded when the write arrives, which can be after the event.
+		if r.isTaintedAt(node, after) && r.lostNodeTaintAt(node, after) == nil && !slices.Contains(nodes, node) {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
 }
 
 // outOfServiceSince returns the start of the node's outage that ended at the time back. That is when the node stopped being Ready or, if it

@@ -25,7 +25,10 @@ func outageTimelineEntries(m *runIndex) []*TimelineEntry {
 			entries = append(entries, newTrafficEntry(probe, silent.From, Line{ToneFailure, text}))
 		}
 		for outage := range elementPointers(probe.Outages) {
-			entries = append(entries, m.describeOutage(probe, outage)...)
+			for _, entry := range m.describeOutage(probe, outage) {
+				entry.outage = outage
+				entries = append(entries, entry)
+			}
 		}
 	}
 	return entries
@@ -79,6 +82,35 @@ func (r *runIndex) describeOutage(probe *runner.TrafficResult, outage *runner.Ou
 		}
 	}
 	return append(entries, newTrafficEntry(probe, outage.End(), Line{ToneRecovery, again}))
+}
+
+// Downtime returns for how long no request of a probe succeeded, in all of its outages together. Times in which the probe sent nothing do
+// not count.
+func (r *RunRecord) Downtime(probe *runner.TrafficResult) time.Duration {
+	var total time.Duration
+	silences := r.periodsWithoutRequests(probe)
+	for outage := range elementPointers(probe.Outages) {
+		longest := outage.LongestGap
+		if len(silences) > 0 {
+			observed, _ := r.longestObservedGap(probe, silences, outage.From, outage.To)
+			longest = min(longest, observed)
+		}
+		// While some requests keep failing, one outage can contain several periods in which all of them do.
+		complete := filter(OutagePhases(probe, outage), func(p OutagePhase) bool { return p.State == AllRequestsFail })
+		if len(complete) < 2 {
+			total += longest
+			continue
+		}
+		var sum time.Duration
+		for _, phase := range complete {
+			sum += phase.To - phase.From
+			for _, silence := range silences {
+				sum -= max(min(phase.To, silence.To)-max(phase.From, silence.From), 0)
+			}
+		}
+		total += max(longest, sum)
+	}
+	return total
 }
 
 // TimelinePhases returns the phases of an outage as the timeline reports them: like OutagePhases, but a later fault begins a new phase.

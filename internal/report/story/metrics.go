@@ -146,16 +146,7 @@ func newCountMetric(name string, n int) RunMetric {
 func trafficMetrics(run *RunRecord) []RunMetric {
 	var all []RunMetric
 	for _, probe := range run.Traffic {
-		var unavailable MetricValue
-		silences := run.periodsWithoutRequests(&probe)
-		for _, outage := range probe.Outages {
-			gap := outage.LongestGap
-			if len(silences) > 0 {
-				observed, _ := run.longestObservedGap(&probe, silences, outage.From, outage.To)
-				gap = min(gap, observed)
-			}
-			unavailable.Value += gap.Seconds()
-		}
+		unavailable := MetricValue{Value: run.Downtime(&probe).Seconds()}
 		unavailable.IsLowerBound = run.RequestsAt(&probe, run.Duration).Now == AllRequestsFail
 		failed := newCountMetric(probe.Name+": requests failed", probe.Failed)
 		// If nearly all failures occurred during downtime, the failure count adds no information.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"ksim/internal/scenario/runner"
 	"ksim/sim"
 )
 
@@ -344,13 +345,16 @@ func collapseSimilarEntries(m *runIndex, entries []*TimelineEntry) {
 		if len(group) < similarEntryCollapseThreshold {
 			continue
 		}
-		parts := map[string][]*TimelineEntry{"": group}
-		if slices.ContainsFunc(group, func(s *TimelineEntry) bool { return s.Who != group[0].Who }) {
-			clear(parts)
-			for _, s := range group {
-				kinds := textSetKey(s.events, func(e *sim.Event) string { return e.Reason + "/" + e.How + "/" + outcomeOf(e) })
-				parts[kinds] = append(parts[kinds], s)
+		parts := map[string][]*TimelineEntry{}
+		hasSeveralSubjects := slices.ContainsFunc(group, func(s *TimelineEntry) bool { return s.Who != group[0].Who })
+		for _, s := range group {
+			kind := kindOfOutage(s.outage)
+			if hasSeveralSubjects {
+				kind += textSetKey(s.events, func(e *sim.Event) string { return e.Reason + "/" + e.How + "/" + outcomeOf(e) })
+			} else if s.category == &nodeReadyCategory {
+				kind = fmt.Sprint(s.Lines) // A return in time must not stand for one after which pods had been evicted.
 			}
+			parts[kind] = append(parts[kind], s)
 		}
 		for _, all := range parts { // any order: no timeline entry is in two parts
 			if len(all) == 1 {
@@ -362,6 +366,18 @@ func collapseSimilarEntries(m *runIndex, entries []*TimelineEntry) {
 			}
 		}
 	}
+}
+
+// kindOfOutage returns a key that keeps a lasting outage from being collapsed with a brief one, and one that is still going on with either.
+// It returns "" for a brief outage and for nil.
+func kindOfOutage(outage *runner.Outage) string {
+	switch {
+	case outage != nil && outage.Ongoing:
+		return "ongoing"
+	case outage != nil && outage.LongestGap >= shortOutageThreshold:
+		return "lasting"
+	}
+	return ""
 }
 
 // textSetKey returns a key that is equal for two lists of events if textOf gives the same set of texts for both.
@@ -406,10 +422,13 @@ func (r *runIndex) summarizeCollapsedEntries(all []*TimelineEntry) string {
 		lifecycle *PodLifecycle // tells apart the pods that a StatefulSet creates under one name; nil if the pod was not recorded
 	}
 	subjects, pods := map[string]bool{}, map[podIdentity]bool{}
-	var until time.Duration
+	var until, longestOutage time.Duration
 	shown := 0 // the number of subjects of the first entry
 	for i, s := range all {
 		until = max(until, s.T)
+		if s.outage != nil {
+			longestOutage = max(longestOutage, s.outage.LongestGap)
+		}
 		for _, who := range s.subjects() {
 			subjects[r.countedSubject(s.category, who)] = true
 		}
@@ -436,6 +455,9 @@ func (r *runIndex) summarizeCollapsedEntries(all []*TimelineEntry) string {
 		text += FormatCountWithNoun(others, "more "+all[0].category.subjectNoun)
 	}
 	text += " until " + FormatClock(until)
+	if first := all[0].outage; first != nil && longestOutage >= shortOutageThreshold && longestOutage > first.LongestGap {
+		text += "; at worst, no request succeeded for " + FormatDuration(longestOutage)
+	}
 	if n := len(pods); n > 0 {
 		text += ", " + FormatCountWithNoun(n, "pod") + " in total"
 	}

@@ -31,9 +31,10 @@ type TimelineEntry struct {
 	Lines  []Line
 
 	category       *eventCategory
-	events         []*sim.Event // the events shown in this timeline entry, in order
-	mergedSubjects []string     // all subjects, if several timeline entries were merged into this one
-	isSummary      bool         // the entry holds many events of one kind, which may be far apart
+	events         []*sim.Event   // the events shown in this timeline entry, in order
+	outage         *runner.Outage // the outage that the entry is about, if any
+	mergedSubjects []string       // all subjects, if several timeline entries were merged into this one
+	isSummary      bool           // the entry holds many events of one kind, which may be far apart
 }
 
 // subjects returns the subjects of the timeline entry.
