@@ -95,7 +95,7 @@ func ParseReply(q *scenario.Question, text string) (ParsedAnswer, error) {
 
 // abbreviates reports whether part stands for a choice: it is a prefix of the choice, or is at least three bytes long and starts at a
 // word boundary. It must not end inside a number. So "ready" does not match "notready", and "after 5" does not match
-// "after 50 seconds".
+// "after 50 seconds". Nor may it leave out a negation: "the administrator" does not match "the workers, but not the administrator".
 func abbreviates(part, choice string) bool {
 	begin, end := `^`, ``
 	if len(part) > 2 {
@@ -104,11 +104,22 @@ func abbreviates(part, choice string) bool {
 	if strings.TrimRight(part, "0123456789") != part {
 		end = `($|[^0-9.]|\.($|[^0-9]))`
 	}
-	matches, _ := regexp.MatchString(begin+regexp.QuoteMeta(part)+end, choice) // invalid UTF-8 matches nothing
-	return matches
+	pattern, err := regexp.Compile(begin + `(?P<part>` + regexp.QuoteMeta(part) + `)` + end)
+	if err != nil { // invalid UTF-8
+		return false
+	}
+	group := 2 * pattern.SubexpIndex("part")
+	return slices.ContainsFunc(pattern.FindAllStringSubmatchIndex(choice, -1), func(match []int) bool {
+		before, after := choice[:match[group]], choice[match[group+1]:]
+		return !negationBeforePattern.MatchString(before) && !negationAfterPattern.MatchString(after)
+	})
 }
 
 var (
+	// negationBeforePattern matches a text whose last clause has a negation, and negationAfterPattern one that begins with a negation.
+	negationBeforePattern = regexp.MustCompile(`(\b(not|no|none|never|neither|nor|without|cannot|nobody|nothing)|n't)\b[^,;:]*$`)
+	negationAfterPattern  = regexp.MustCompile(`^( not|not|n't| never)\b`)
+
 	durationPartPattern   = regexp.MustCompile(`([0-9]+(?:\.[0-9]+)?) ?([a-zµ]*)`)
 	fillerWordPattern     = regexp.MustCompile(`\b(about|after|around|and)\b|[~,]`)
 	minutesSecondsPattern = regexp.MustCompile(`^([0-9]+):([0-5][0-9])$`)

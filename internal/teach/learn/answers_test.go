@@ -54,6 +54,20 @@ func TestAbbreviationsRespectWordAndNumberBoundaries(t *testing.T) {
 	}
 }
 
+func TestAnAbbreviationCannotLeaveOutANegation(t *testing.T) {
+	q := &scenario.Question{Choices: []scenario.Scalar{"the workers, but not the administrator", "it does not come back", "no, it stays"}}
+	for _, text := range []string{"the administrator", "come back", "it does"} {
+		_, err := ParseReply(q, text)
+		assert.Error(t, err, text)
+	}
+	// any order: each case is checked independently
+	for text, want := range map[string]int{"the workers": 1, "not the administrator": 1, "does not come": 2, "it stays": 3} {
+		reply, err := ParseReply(q, text)
+		require.NoError(t, err, text)
+		assert.Equal(t, want, reply.Choice, text)
+	}
+}
+
 func TestMeasuredAnswersMayBeOffByTheTolerance(t *testing.T) {
 	within := 10 * time.Second
 	q := &scenario.Question{MeasuredExpectation: "something", Within: &within}
