@@ -58,19 +58,37 @@ func describeCauses(causes []scenario.RootCause, outputs [][]drill.EvidenceOutpu
 
 func describeEvidence(output drill.EvidenceOutput, commands []runner.StepResult) Evidence {
 	e := Evidence{Command: output.Command, Output: excerpt(output)}
-	isDeciding := func(seen string) bool {
-		// The pattern may be as general as "Running", so the line that the learner saw must also resemble a matching line of the evidence.
-		return output.Pattern.MatchString(seen) && slices.ContainsFunc(output.Lines, func(line string) bool {
-			return output.Pattern.MatchString(line) && haveSimilarWords(line, seen)
-		})
-	}
 	for _, command := range commands {
+		isSameQuery := hasArgumentsOf(command.Command, output.Command)
+		isDeciding := func(seen string) bool {
+			// The pattern may be as general as "Running", so the line that the learner saw must also resemble a matching line of the evidence.
+			return output.Pattern.MatchString(seen) && slices.ContainsFunc(output.Lines, func(line string) bool {
+				return output.Pattern.MatchString(line) && haveSimilarWords(line, seen) && (isSameQuery || !differsInValue(line, seen))
+			})
+		}
 		if slices.ContainsFunc(drill.TerminalLines(command), isDeciding) {
 			e.SeenInCommand = &Entry{T: runner.Seconds(command.T), Kind: KindCommand, Text: abbreviate(command.Command)}
 			return e
 		}
 	}
 	return e
+}
+
+// hasArgumentsOf reports whether a typed command has all words of another command, up to that one's first pipe and apart from options.
+func hasArgumentsOf(typed, other string) bool {
+	other, _, _ = strings.Cut(other, "|")
+	words := wordsOfScript(typed)
+	return !slices.ContainsFunc(wordsOfScript(other), func(word string) bool {
+		return !strings.HasPrefix(word, "-") && !slices.Contains(words, word)
+	})
+}
+
+// differsInValue reports whether two lines are little more than a label and a value, as in "Renew Time: 09:00:02", and are not the same.
+// Such lines are similar whichever object they describe.
+func differsInValue(a, b string) bool {
+	const maxWords = 3
+	wordsA, wordsB := strings.Fields(a), strings.Fields(b)
+	return len(wordsA) <= maxWords && len(wordsB) <= maxWords && !slices.Equal(wordsA, wordsB)
 }
 
 // haveSimilarWords reports whether two lines consist mostly of the same words in the same order.

@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
 	"ksim/internal/teach/drill"
 )
 
@@ -36,4 +38,34 @@ func TestALongTimelineLosesChangesButNoCommand(t *testing.T) {
 	for i, entry := range short {
 		assert.Equal(t, i%(1+maxChangesInARow) == 0, entry.Kind == KindCommand)
 	}
+}
+
+func TestAMistakeIsNamedOnlyIfItsCommandsWereTyped(t *testing.T) {
+	result := &drill.Result{Grade: []drill.CriterionResult{{Name: "goal"}}}
+	for _, test := range []struct {
+		wrong, typed string
+		matches      bool
+	}{
+		{"ssh worker-1 systemctl start kubelet", "ssh worker-1 sudo systemctl start kubelet", true},
+		{"ssh worker-1 systemctl start kubelet", "ssh worker-1\nsystemctl start kubelet", true},
+		{"ssh worker-1 systemctl start kubelet", "ssh worker-1 systemctl enable kubelet\nssh worker-2 systemctl start kubelet", false},
+		{"kubectl uncordon worker-4", "kubectl uncordon worker-2 worker-3 worker-4", false},
+		{"kubectl delete pods -l k8s-app=kube-dns", "kubectl delete pods -l k8s-app=kube-proxy", false},
+		{"kubectl config set-cluster c --insecure-skip-tls-verify=true", "kubectl config set-cluster c --server=https://cp-1:6443", false},
+	} {
+		known := []scenario.Solution{{Name: "mistake", Run: test.wrong, Fails: "goal"}}
+		found := closestWrongSolution(known, result, []runner.StepResult{{Command: test.typed}})
+		assert.Equal(t, test.matches, found != "", test.typed)
+	}
+}
+
+func TestAFieldOfAnotherObjectIsNoEvidence(t *testing.T) {
+	evidence := drill.EvidenceOutput{Command: "kubectl describe lease a | grep Renew", Lines: []string{"Renew Time: 00:01:02"},
+		Pattern: regexp.MustCompile("Renew Time")}
+	wasSeen := func(command, line string) bool {
+		return describeEvidence(evidence, []runner.StepResult{{Command: command, TerminalOutput: []string{line}}}).SeenInCommand != nil
+	}
+	assert.False(t, wasSeen("kubectl describe lease b", "Renew Time: 00:02:54"))
+	assert.True(t, wasSeen("kubectl describe lease a", "Renew Time: 00:02:54"))
+	assert.True(t, wasSeen("kubectl describe leases", "Renew Time: 00:01:02"))
 }
