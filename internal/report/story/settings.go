@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"ksim/internal/report/layout"
 	"ksim/internal/report/printable"
@@ -29,6 +30,42 @@ func (r *RunRecord) SettingsAffectingTimeline() []string {
 	return names
 }
 
+// overriddenWait returns the duration that the run's timers had for a setting, if none of them had the scenario's own value. That happens
+// if pods have their own tolerations, or a step changes a flag. isOverridden is false for settings whose events do not record their value.
+func (r *RunRecord) overriddenWait(name string) (wait time.Duration, isOverridden bool) {
+	setting, _ := r.Scenario.Setting(name)
+	value := setting.Value
+	switch name {
+	case "tolerationSeconds":
+		value += "s"
+	case "node-monitor-grace-period":
+	default:
+		return 0, false
+	}
+	configured, err := time.ParseDuration(value)
+	if err != nil {
+		return 0, false
+	}
+	for e := range elementPointers(r.Trace) {
+		if e.Setting != name || e.Level < sim.LevelSignificant || e.T < r.Start || e.Wait == 0 {
+			continue
+		}
+		if e.Wait == configured {
+			return 0, false
+		}
+		wait = e.Wait
+	}
+	return wait, wait != 0
+}
+
+// SettingsWorthChanging is like SettingsAffectingTimeline, without the settings that the run overrides, so that --set would have no effect.
+func (r *RunRecord) SettingsWorthChanging() []string {
+	return slices.DeleteFunc(r.SettingsAffectingTimeline(), func(name string) bool {
+		_, isOverridden := r.overriddenWait(name)
+		return isOverridden
+	})
+}
+
 // WriteSettings writes a table of the settings that affect a scenario, followed by how to change them.
 func WriteSettings(w io.Writer, run *RunRecord, settings []scenario.Setting, style Style) {
 	page := layout.Page{Writer: w, Width: style.Width}
@@ -41,7 +78,11 @@ func WriteSettings(w io.Writer, run *RunRecord, settings []scenario.Setting, sty
 		case value == "":
 			value = `""`
 		}
-		rows = append(rows, []string{printable.EscapeLine(s.Name), value, s.Description})
+		meaning := s.Description
+		if wait, isOverridden := run.overriddenWait(s.Name); isOverridden {
+			meaning += "; the scenario's manifests or steps override it with " + FormatDuration(wait)
+		}
+		rows = append(rows, []string{printable.EscapeLine(s.Name), value, meaning})
 	}
 	page.Table(rows)
 	page.Print("\n--set also takes any other field of cluster:, such as disk.fsync, and any flag of a component.")

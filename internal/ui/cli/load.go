@@ -177,7 +177,7 @@ func (in *ScenarioInput) suggestSettingChange(run *story.RunRecord) string {
 	if in.holdsKubernetesObjects || len(in.sources) > 1 || run.Duration == 0 || run.Interruption != "" {
 		return ""
 	}
-	change := in.SuggestedOverride(run.SettingsAffectingTimeline(), run.ControlPlaneWasInterrupted())
+	change := in.SuggestedOverride(run.SettingsWorthChanging(), run.ControlPlaneWasInterrupted())
 	if change == "" {
 		return ""
 	}
