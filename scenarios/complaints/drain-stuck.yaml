@@ -14,9 +14,10 @@ symptom:
 check:
   - name: a budget protects the application and allows an eviction
     when: >-
-      pdbs.exists(b, b.metadata.namespace == "${namespace}" && b.status.expectedPods >= podsOf("${namespace}/${app}").size() &&
+      pdbs.exists(b, b.metadata.namespace == "${namespace}" &&
+      b.status.expectedPods >= podsOf("${namespace}/${app}").size() - podsOf("${namespace}/${app}").terminating().size() &&
       b.status.desiredHealthy > 0 && b.status.disruptionsAllowed > 0 &&
-      b.status.disruptionsAllowed < podsOf("${namespace}/${app}").size())
+      b.status.disruptionsAllowed < podsOf("${namespace}/${app}").size() - podsOf("${namespace}/${app}").terminating().size())
     timeout: 3m
     run: kubectl get pdb -n ${namespace}
   - name: each worker could be drained

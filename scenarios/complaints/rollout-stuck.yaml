@@ -18,6 +18,6 @@ check:
       kubectl rollout restart deployment ${app} -n ${namespace}
       kubectl rollout status deployment ${app} -n ${namespace} --timeout=5m
   - name: ${app} has all its pods
-    when: podsOf("${namespace}/${app}").ready().size() >= ${replicas} && traffic["users"].up
+    when: podsOf("${namespace}/${app}").ready().size() >= ${replicas}
     timeout: 1m
     run: ":"

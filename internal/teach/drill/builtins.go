@@ -94,10 +94,11 @@ func (d *Drill) BuiltinCommandList() string {
 	return "task, status, hint, done, help"
 }
 
-// nextHint returns the next unused hint whose condition holds.
+// nextHint returns the next unused hint whose condition holds. A text that is listed under several conditions is given only once.
 func (d *Drill) nextHint() string {
+	given := d.GivenHints()
 	for i, h := range d.scenario.Hints {
-		if d.hintGiven[i] || h.When != "" && !d.ConditionHolds(h.When) {
+		if slices.Contains(given, strings.TrimSpace(h.Text)) || h.When != "" && !d.ConditionHolds(h.When) {
 			continue
 		}
 		d.hintGiven[i] = true

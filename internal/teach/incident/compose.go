@@ -204,20 +204,38 @@ func (c *drillComposer) task() string {
 	return strings.Join(paragraphs, "\n\n") + "\n"
 }
 
-// hints returns the hints of all causes, in repair order. A cause's hints are skipped once its symptom is gone, except for the last cause.
+// skippedHintsIntroduction is the hint that comes before those about a cause whose symptom has ended.
+const skippedHintsIntroduction = "A reported symptom has ended. Check that its repair is complete and survives a reboot. " +
+	"Any further hints are about such repairs."
+
+// hints returns the hints of all causes, in repair order. With several causes, the hints about a symptom that has ended come last: they are
+// probably not needed, but its repair may be incomplete. Such a hint is listed twice, and the drill gives no text a second time.
 func (c *drillComposer) hints() []any {
-	var all []any
-	for i, part := range c.inRepairOrder() {
+	var all, skipped []any
+	var hasEnded []string
+	hintIf := func(condition string, text any) yaml.MapSlice {
+		return yaml.MapSlice{{Key: "when", Value: condition}, {Key: "say", Value: text}}
+	}
+	for _, part := range c.inRepairOrder() {
 		open := textOf(part.complaintFile, "open")
-		for _, hint := range itemsOf(part.causeFile, "hints") {
-			if open == "" || i == len(c.resolvedCauses)-1 {
+		hints := itemsOf(part.causeFile, "hints")
+		if open == "" || len(c.resolvedCauses) == 1 {
+			for _, hint := range hints {
 				all = append(all, hint)
-			} else {
-				all = append(all, yaml.MapSlice{{Key: "when", Value: open}, {Key: "say", Value: hint}})
 			}
+			continue
+		}
+		ended := "!(" + strings.TrimSpace(open) + "\n)" // The line break ends a comment in the condition.
+		hasEnded = append(hasEnded, ended)
+		for _, hint := range hints {
+			all = append(all, hintIf(open, hint))
+			skipped = append(skipped, hintIf(ended, hint))
 		}
 	}
-	return all
+	if len(skipped) > 0 {
+		all = append(all, hintIf(strings.Join(hasEnded, " || "), skippedHintsIntroduction))
+	}
+	return append(all, skipped...)
 }
 
 // gradingStepsAndCriteria returns the drill's grading steps and grading criteria. Each symptom gets one criterion. Two more check that

@@ -173,9 +173,7 @@ func (c fileChecker) requireKnownVariables(of *cause) {
 		for _, match := range variablePattern.FindAllStringSubmatch(*text, -1) {
 			name := match[1]
 			if !slices.Contains(known, name) {
-				isTypo := slices.ContainsFunc(known, func(variable string) bool { return source.IsLikelyTypo(name, variable) })
-				c.require(mayQuoteShell && (!isTypo || name == strings.ToUpper(name)), text, "no variable %q%s; docs/incidents.md lists them",
-					name, source.SuggestClosestWord(name, known))
+				c.refuseUnknownVariable(name, known, text, mayQuoteShell)
 				continue
 			}
 			for _, kind := range of.Clusters {
@@ -194,6 +192,33 @@ func (c fileChecker) requireKnownVariables(of *cause) {
 	check(&of.Explanation, true)
 }
 
+// refuseUnknownVariable reports that a text uses a name which is not among the known variables. If the text may quote a shell's variable,
+// it reports only a name that resembles a known one.
+func (c fileChecker) refuseUnknownVariable(name string, known []string, text *string, mayQuoteShell bool) {
+	isTypo := slices.ContainsFunc(known, func(variable string) bool { return source.IsLikelyTypo(name, variable) })
+	c.require(mayQuoteShell && (!isTypo || name == strings.ToUpper(name)), text, "no variable %q%s; docs/incidents.md lists them",
+		name, source.SuggestClosestWord(name, known))
+}
+
+// refuseMistypedVariables refuses a ${name} that resembles a variable of incidents in the texts of a complaint that learners read.
+func (c fileChecker) refuseMistypedVariables(of *complaint) {
+	var known []string
+	for _, kind := range clusterKinds() {
+		known = append(known, slices.Sorted(maps.Keys(newHealthyCluster(seededChooser{}, kind).variablesFor(&cause{}, 0)))...)
+	}
+	texts := []*string{&of.Goal, &of.Context}
+	for i := range of.Reports {
+		texts = append(texts, &of.Reports[i])
+	}
+	for _, text := range texts {
+		for _, match := range variablePattern.FindAllStringSubmatch(*text, -1) {
+			if !slices.Contains(known, match[1]) {
+				c.refuseUnknownVariable(match[1], known, text, true)
+			}
+		}
+	}
+}
+
 // parseComplaint parses and validates a complaint file, which defines a symptom that several root causes can share.
 func parseComplaint(file libraryFile) (*complaint, error) {
 	c := &complaint{file: file}
@@ -206,6 +231,7 @@ func parseComplaint(file libraryFile) (*complaint, error) {
 	check.require(len(c.Symptom) > 0, &c.Symptom, "symptom: want at least one step")
 	check.require(len(c.Check) > 0, &c.Check, "check: want at least one step")
 	check.requireRelativeTimes(slices.Concat(c.Setup, c.Symptom, c.Check))
+	check.refuseMistypedVariables(c)
 	return c, check.Problems.Err()
 }
 
