@@ -149,6 +149,7 @@ type RepairAdvice struct {
 type repairTrial struct {
 	Repair
 	*story.RecoveryTimes
+	leavesBackgroundProblems bool // something that does not affect the applications' pods stays broken, such as CoreDNS
 }
 
 // repairAdviceIsCurrent reports whether the advice applies to the current time. The same command can have a different result
@@ -215,7 +216,7 @@ func (s *Session) tryRepair(repair Repair, now, minEnd, maxDuration time.Duratio
 	for to := max(now+step, minEnd); ; to += step {
 		r.Advance(min(to, now+maxDuration), neverStopCondition)
 		seen := r.Report()
-		t := &repairTrial{repair, story.MeasureRecovery(seen)}
+		t := &repairTrial{Repair: repair, RecoveryTimes: story.MeasureRecovery(seen)}
 		// The cluster does not count as recovered while a step is running, because a script may go on to disrupt the next machine.
 		runs := func(s runner.StepResult) bool { return s.EndedAt == 0 }
 		recovered := t.FullyStableSince != story.NeverTime && !slices.ContainsFunc(seen.Steps, runs)
@@ -223,6 +224,7 @@ func (s *Session) tryRepair(repair Repair, now, minEnd, maxDuration time.Duratio
 			if !recovered {
 				t.FullyStableSince = story.NeverTime
 			}
+			t.leavesBackgroundProblems = len(story.BackgroundProblems(seen)) > 0
 			return t
 		}
 	}
@@ -264,6 +266,9 @@ func (t *repairTrial) advice(without *repairTrial, now time.Duration) (a *Repair
 		if ends.after != story.NeverTime && ends.without == story.NeverTime && (a == nil || a.After == 0 && a.PartialRecovery != "") {
 			a = &RepairAdvice{t.Repair, ends.part, max(ends.after-now, 0)}
 		}
+	}
+	if a != nil && a.PartialRecovery == "" && t.leavesBackgroundProblems {
+		a.PartialRecovery = "this is over"
 	}
 	return a
 }

@@ -307,6 +307,24 @@ func (d *diagnosis) blameFailedRequests(probe *runner.TrafficResult, outage *run
 	return d.withSameFaults(causes, hosts)
 }
 
+// commandBehindLastingFailure returns the command that made all of a probe's requests fail, if recent requests still fail with the same error.
+// Otherwise it returns "". The cause of a request is the last change of the Service's endpoints, so any later fault would take the blame.
+func (d *diagnosis) commandBehindLastingFailure(probe *runner.TrafficResult, phase *OutagePhase, recent []runner.Request) string {
+	const beginning = 10 * time.Second // How much of the phase to sample. A heuristic, as in blameFailedRequests.
+	if phase.State != AllRequestsFail {
+		return ""
+	}
+	for _, early := range probe.RequestsBetween(phase.From, phase.From+beginning) {
+		if !slices.ContainsFunc(recent, func(q runner.Request) bool { return q.Failure == early.Failure }) {
+			continue
+		}
+		if origin, known := d.rootCauseEvent(early.Cause); known && origin.IsUserAction() {
+			return describeRootCauseEvent(&origin)
+		}
+	}
+	return ""
+}
+
 // outagePredatesCommand reports whether all requests were already failing when a command ran. The command is then not their cause, even if it
 // was the last to change the Service's endpoints.
 func (d *diagnosis) outagePredatesCommand(phase *OutagePhase, command *sim.Event) bool {

@@ -330,17 +330,30 @@ func (d *diagnosis) checkRequests(apiAvailable bool) {
 		}
 		t := Problem{Severity: SeverityUserImpact, What: describeRequestsNow(probe, status.Phase), Why: status.Phase.Reasons,
 			Object: "traffic/" + probe.Name}
+		recent := recentFailures(probe, status.Phase, at)
+		if len(recent) > 0 { // A long phase can include errors that have ended.
+			t.Why = failureReasons(probe.GroupFailures(recent))
+		}
 		d.forecastEndOfOutage(&t, future, index)
+		firstCommand := d.commandBehindLastingFailure(probe, status.Phase, recent)
 		switch act, known := d.rootCauseEvent(s.CauseAt(at)); {
 		case d.scaledToZero(probe.Service):
 			t.Why = "the Service has no pods"
 		case known && act.IsUserAction() && !d.outagePredatesCommand(status.Phase, &act):
 			t.Trigger = describeRootCauseEvent(&act)
+		case firstCommand != "":
+			t.Trigger = firstCommand
 		default:
 			t.Causes = d.blameFailedRequests(probe, s)
 		}
 		d.add(t)
 	}
+}
+
+// recentFailures returns the failed requests of the current phase of an outage that were sent shortly before the time at.
+func recentFailures(probe *runner.TrafficResult, phase *OutagePhase, at time.Duration) []runner.Request {
+	const window = 30 * time.Second // A heuristic: long enough for each of a few backends to receive some requests.
+	return filter(probe.RequestsBetween(max(phase.From, at-window), at+1), func(q runner.Request) bool { return q.Failed() })
 }
 
 // describeRequestsNow says what happens to a probe's requests in the current phase of an outage.
@@ -382,7 +395,6 @@ func (d *diagnosis) forecastEndOfOutage(t *Problem, future *runner.TrafficResult
 func (d *diagnosis) checkApplications() {
 	var lost, waiting, replaced []*PodLifecycle
 	works := 0
-	until := d.workloadsRecoverAt()
 	runs := func(p *PodLifecycle) bool {
 		return p.TerminatedAt == 0 && p.ReadyAt != neverHappenedTime && p.WaitReason == "" && !d.Evicted(p.Name) &&
 			d.ContainersRunning(p.Name, p.Node, d.now) && !d.currentFaults(p.Node).Has(hardware.FaultMachinePaused)
@@ -396,17 +408,15 @@ func (d *diagnosis) checkApplications() {
 			}
 		case d.isServing(p, d.now):
 			works++
-		case p.Node != "" && (d.hasFault(p.Node) || d.state(NodeChange, p.Node) != NodeReady || runs(p)):
+		case p.Node != "" && (d.hasDisablingFault(p.Node) || d.state(NodeChange, p.Node) != NodeReady || runs(p)):
 			lost = append(lost, p)
 		default:
 			waiting = append(waiting, p)
 		}
 	}
-	if slices.ContainsFunc(slices.Concat(lost, waiting), (*PodLifecycle).hasNoController) { // bare pods are never replaced
-		until = NeverTime
-	}
 	add := func(what, why, about string, pods []*PodLifecycle, causes ...*Problem) {
-		d.add(Problem{Severity: SeverityWorkloadImpact, What: what, Why: why, EndsAt: until, Causes: causes, Object: about, pods: pods})
+		d.add(Problem{Severity: SeverityWorkloadImpact, What: what, Why: why, EndsAt: d.podsRecoverAt(pods), Causes: causes, Object: about,
+			pods: pods})
 	}
 	if n := len(lost); n > 0 {
 		what := FormatCountWithNoun(n, "pod") + " down"
@@ -433,7 +443,8 @@ func (d *diagnosis) checkApplications() {
 			if d.isNamespaceTerminating(w.Namespace, d.now) {
 				why = "its namespace is Terminating"
 			}
-			add(what, why, pods[len(pods)-1].Name, nil)
+			d.add(Problem{Severity: SeverityWorkloadImpact, What: what, Why: why, EndsAt: cmp.Or(d.shortageEndsAt(*w), NeverTime),
+				Object: pods[len(pods)-1].Name})
 		}
 	}
 	if len(replaced) > 0 {
@@ -475,21 +486,37 @@ func (d *diagnosis) describePodWait(p *PodLifecycle) string {
 	return what
 }
 
-// workloadsRecoverAt returns when all workloads that lack pods have them again, or NeverTime.
-func (d *diagnosis) workloadsRecoverAt() (until time.Duration) {
-	for _, w := range d.run.After.Workloads {
-		pods := filter(d.podsOf(&w), func(p *PodLifecycle) bool { return p.Exists() && !p.IsCompletedOrReplaced() })
-		// A DaemonSet's desired count excludes lost nodes, so count its existing pods, too.
-		if len(pods) > 0 && objectKind(pods[0].Owner) == "daemonset" {
-			w.Wanted = max(w.Wanted, len(pods))
+// podsRecoverAt returns when the workloads of the given pods have all their pods again, or NeverTime.
+func (d *diagnosis) podsRecoverAt(pods []*PodLifecycle) (until time.Duration) {
+	isAffected := map[string]bool{}
+	for _, p := range pods {
+		if p.hasNoController() { // A bare pod is never replaced.
+			return NeverTime
 		}
-		for _, p := range d.futureStates.podShortagePeriods(&w) {
-			if p.From <= d.run.Duration && p.To > d.run.Duration {
-				until = max(until, p.To)
-			}
+		isAffected[p.workloadObject()] = true
+	}
+	for _, w := range d.run.After.Workloads {
+		if isAffected[w.traceName()] {
+			until = max(until, d.shortageEndsAt(w))
 		}
 	}
 	return cmp.Or(until, NeverTime)
+}
+
+// shortageEndsAt returns when a workload has all its pods again. That is NeverTime if it does not in the simulated future, and 0 if it lacks
+// none now.
+func (d *diagnosis) shortageEndsAt(w Workload) time.Duration {
+	pods := filter(d.podsOf(&w), func(p *PodLifecycle) bool { return p.Exists() && !p.IsCompletedOrReplaced() })
+	// A DaemonSet's desired count excludes lost nodes, so count its existing pods, too.
+	if len(pods) > 0 && objectKind(pods[0].Owner) == "daemonset" {
+		w.Wanted = max(w.Wanted, len(pods))
+	}
+	for _, p := range d.futureStates.podShortagePeriods(&w) {
+		if p.From <= d.run.Duration && p.To > d.run.Duration {
+			return p.To
+		}
+	}
+	return 0
 }
 
 // checkLeaders reports a controller manager or scheduler that has no working leader.
@@ -529,10 +556,10 @@ func (d *diagnosis) checkLeader(component, consequence string) {
 	})
 }
 
-// checkNodes reports nodes that are NotReady although their machines have no fault, and kubelets that run although
+// checkNodes reports nodes that are NotReady although their machines have no fault that explains it, and kubelets that run although
 // their Node was deleted.
 func (d *diagnosis) checkNodes() {
-	if lost := slices.DeleteFunc(d.NamesInState(NodeChange, NodeNotReady, NodeUnknown), d.hasFault); len(lost) > 0 {
+	if lost := slices.DeleteFunc(d.NamesInState(NodeChange, NodeNotReady, NodeUnknown), d.hasDisablingFault); len(lost) > 0 {
 		var causes []*Problem
 		for _, node := range lost {
 			causes = append(causes, d.blameNode(node, d.now)...)
@@ -590,8 +617,12 @@ func (d *diagnosis) checkDrains() {
 	}
 }
 
-// hasFault reports whether a machine has any fault.
-func (d *diagnosis) hasFault(machine string) bool { return len(d.currentFaults(machine)) > 0 }
+// hasDisablingFault reports whether a machine has a fault that usually takes its node or its pods out of service. A skewed clock or a slow
+// link does not, so it must not hide a node that is NotReady for another reason.
+func (d *diagnosis) hasDisablingFault(machine string) bool {
+	isCut := faultKindPredicate(hardware.FaultPartitioned, hardware.FaultInboundCut, hardware.FaultOutboundCut)
+	return slices.ContainsFunc(d.currentFaults(machine), func(f hardware.Fault) bool { return haltsMachine(f) || isCut(f) || d.canBreakNode(f) })
+}
 
 // currentFaults returns the faults of a machine. A power loss hides all other faults.
 func (d *diagnosis) currentFaults(machine string) hardware.Faults {
@@ -704,12 +735,21 @@ func (d *diagnosis) faultEndsOnMachineAt(fault hardware.Fault, machine string) t
 	end := NeverTime
 	for _, kind := range []ChangeKind{PowerChange, FaultChange} {
 		for _, c := range d.futureStates.changesByProperty[changeSeriesKey{kind, machine}] {
-			if c.Time > d.now && !d.faultPersistsAt(fault, machine, c.Time) {
+			if c.Time > d.now && !d.faultPersistsAt(fault, machine, c.Time) && !d.faultReturnsSoon(fault, machine, c.Time) {
 				end = min(end, d.sinceScenarioStart(c.Time))
 			}
 		}
 	}
 	return end
+}
+
+// faultReturnsSoon reports whether a machine has a fault again shortly after a future time, as when systemd keeps restarting a program that
+// fails at once.
+func (d *diagnosis) faultReturnsSoon(fault hardware.Fault, machine string, after sim.Time) bool {
+	const moment = 10 * time.Second // How long a fault must stay away to count as ended. A heuristic.
+	return slices.ContainsFunc(d.futureStates.changesByProperty[changeSeriesKey{FaultChange, machine}], func(c StateChange) bool {
+		return c.Time > after && c.Time.Sub(after) < moment && c.Faults.Includes(fault)
+	})
 }
 
 // faultPersistsAt reports whether a machine still has a fault, or a worse one that hides it, at a future time.
