@@ -88,6 +88,7 @@ func (r *Review) verdict(findings []Finding) string {
 		drawbacks = append(drawbacks, s.Text)
 	}
 	open := slices.ContainsFunc(r.Comparisons, func(c Comparison) bool { return c.SLO == SLOWrite && c.CommonCauseNote != "" })
+	isIncomplete := slices.ContainsFunc(r.Comparisons, func(c Comparison) bool { return c.isIncomplete && slices.Contains(r.PrimarySLOs(), c.SLO) })
 	switch {
 	case len(r.Missed) > 0:
 		return r.Missed[0].Text
@@ -106,6 +107,8 @@ func (r *Review) verdict(findings []Finding) string {
 		return "It is a trade-off: " + strings.Join(drawbacks, "; ") + "."
 	case others == nil && open:
 		return "There is no clear answer: it depends on how often one cause stops several machines at once."
+	case isIncomplete && (others == nil || len(drawbacks) == 1 && strings.HasPrefix(drawbacks[0], inconclusiveDrawbackText)):
+		return "There is no clear answer: more parts are often down at once than were simulated. Raise --failures."
 	case others == nil:
 		return "The runs show no clear advantage for any of them."
 	case len(drawbacks) == 1 && strings.HasPrefix(drawbacks[0], inconclusiveDrawbackText):
@@ -132,12 +135,16 @@ func (d *AnnualDowntime) isIncomplete() bool {
 	return d.UnsimulatedUpperBound > 1 && d.mayExceed(equivalentDowntimeRatio*d.Total())
 }
 
-// unsimulatedDowntimeFinding warns about the topologies whose write downtime may be much higher than the runs show.
+// unsimulatedDowntimeFinding warns about the topologies whose downtime may be much higher than the runs show.
 func (r *Review) unsimulatedDowntimeFinding() Finding {
 	var each []string
 	for _, t := range r.Topologies {
-		if downtime := &t.SLOs[SLOWrite].AnnualDowntime; downtime.isIncomplete() {
-			each = append(each, FormatNumber(downtime.UnsimulatedUpperBound)+" in "+t.Name)
+		// The time that is left out is about the same for all SLOs, so one of them is enough.
+		for _, p := range r.PrimarySLOs() {
+			if downtime := &t.SLOs[p].AnnualDowntime; downtime.isIncomplete() {
+				each = append(each, FormatNumber(downtime.UnsimulatedUpperBound)+" in "+t.Name)
+				break
+			}
 		}
 	}
 	if each == nil {

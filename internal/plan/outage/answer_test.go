@@ -243,6 +243,34 @@ func TestPolicyIsNotMetIfUnsimulatedFailuresCouldExceedIt(t *testing.T) {
 	assert.NotEqual(t, "Incomplete", r.Answer.Findings[0].Topic)
 }
 
+func TestNoTopologyWinsByTheFailuresThatWereNotSimulated(t *testing.T) {
+	review := func(ratesYAML string) *Review {
+		rates, err := availability.ReadRates("rates.yaml", []byte(ratesYAML))
+		require.NoError(t, err)
+		return NewReview([]*Study{fakeStudy(t, "single", 0, "cp-1"), fakeStudy(t, "stacked-3", 0, "")}, rates)
+	}
+	r := review("machine: {perYear: 1}")
+	assert.Equal(t, LessDowntime, r.Comparisons[0].Says)
+	assert.Equal(t, []bool{true, false}, r.Sensitivity[0].Behind[SLOWrite])
+
+	// Two machines are down at once most of the time, and only single failures are simulated.
+	r = review("machine: {perYear: 20, repair: 168h}")
+	assert.Equal(t, Inconclusive, r.Comparisons[0].Says)
+	assert.Equal(t, []bool{false, false}, r.Sensitivity[0].Behind[SLOWrite])
+	assert.Equal(t, []bool{true, true}, r.Sensitivity[0].Incomplete[SLOWrite])
+}
+
+func TestAMetPolicySaysIfItsLimitIsWithinTheConfidenceInterval(t *testing.T) {
+	s := fakeStudy(t, "single", 0, "cp-1")
+	s.AvailabilityPolicy = &availability.DowntimePolicy{
+		Write: &availability.DowntimeLimit{MinutesPerYear: new(availability.NonNegativeNumber(16))}}
+	result := func(high float64) *Result {
+		return &Result{SLOs: map[SLO]*SLOSummary{SLOWrite: {AnnualDowntime: AnnualDowntime{ConfidenceLow: 13, ConfidenceHigh: high}}}}
+	}
+	assert.Contains(t, s.describeNarrowMargins(result(18)), "the runs give 13 to 18 minutes a year, and the policy allows 16")
+	assert.Empty(t, s.describeNarrowMargins(result(15)))
+}
+
 func TestAssumptionsShowSmallRatesAndRatesWithoutEffect(t *testing.T) {
 	assumptions := fmt.Sprint(reviewWithRecoveryLimit(t, "", "disk: {perYear: 0.0001}\nlink: {perYear: 2, repair: 1h}").Assumptions)
 	assert.Contains(t, assumptions, "A disk fails 0.0001 times a year")

@@ -37,6 +37,7 @@ type Comparison struct {
 
 	topologyIndexes   [2]int // indexes of A and B in the list of results
 	significanceLevel float64
+	isIncomplete      bool // the comparison is inconclusive because of the failure states that were not simulated
 }
 
 // Heuristic thresholds for downtime ratios. Two topologies are equivalent if they are within 25% of each other, since
@@ -73,6 +74,27 @@ func compareTopologyPairs(results []*Result) []Comparison {
 				}
 				all = append(all, c)
 			}
+		}
+	}
+	return all
+}
+
+// compareCautiously is like compareTopologyPairs, but a comparison is inconclusive if the failure states that were not simulated could
+// overturn it. They count as no downtime, which favours the topology with more machines. More seeds cannot decide such a comparison.
+func compareCautiously(results []*Result) []Comparison {
+	all := compareTopologyPairs(results)
+	for i := range all {
+		c := &all[i]
+		a := &results[c.topologyIndexes[0]].SLOs[c.SLO].AnnualDowntime
+		b := &results[c.topologyIndexes[1]].SLOs[c.SLO].AnnualDowntime
+		switch c.Says {
+		case LessDowntime:
+			c.isIncomplete = a.isIncomplete() && a.mayExceed(b.Total())
+		case SameDowntime:
+			c.isIncomplete = a.isIncomplete() || b.isIncomplete()
+		}
+		if c.isIncomplete {
+			c.Says = Inconclusive
 		}
 	}
 	return all
@@ -184,6 +206,16 @@ func rankingConclusions(studies []*Study, r *Review, rates *availability.Rates) 
 	higherRates, lowerRates := rates.Scaled(10), rates.Scaled(0.1)
 	others := append(describeChangedVerdicts(studies, results, &higherRates, "With ten times as many failures"),
 		describeChangedVerdicts(studies, results, &lowerRates, "With a tenth of the failures")...)
+	var unknown []SLO
+	for _, c := range compareCautiously(resultsWithRates(studies, &higherRates)) {
+		if c.isIncomplete && !slices.Contains(unknown, c.SLO) && findComparison(r.Comparisons, c.SLO, c.topologyIndexes).Says != Inconclusive {
+			unknown = append(unknown, c.SLO)
+		}
+	}
+	if unknown != nil {
+		others = append(others, "With ten times as many failures, the result for "+joinWords(sloDisplayNames(unknown), "and")+
+			" is unknown: more parts would often be down at once than were simulated.")
+	}
 	if others == nil {
 		others = []string{"The result is the same with ten times as many failures, and with a tenth of them."}
 	}
@@ -201,8 +233,8 @@ func resultsWithRates(studies []*Study, rates *availability.Rates) (all []*Resul
 // describeChangedVerdicts describes the verdicts that change under different failure rates. Verdicts that merely become
 // inconclusive are ignored.
 func describeChangedVerdicts(studies []*Study, results []*Result, rates *availability.Rates, with string) []string {
-	usual := compareTopologyPairs(results)
-	differing := slices.DeleteFunc(compareTopologyPairs(resultsWithRates(studies, rates)), func(c Comparison) bool {
+	usual := compareCautiously(results)
+	differing := slices.DeleteFunc(compareCautiously(resultsWithRates(studies, rates)), func(c Comparison) bool {
 		was := findComparison(usual, c.SLO, c.topologyIndexes)
 		return c.Says == Inconclusive || c.Says == SameDowntime && was.Says != LessDowntime || c.Says == was.Says && c.topologyIndexes == was.topologyIndexes
 	})

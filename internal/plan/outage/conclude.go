@@ -240,7 +240,22 @@ func limitsBySLO(policy *availability.DowntimePolicy) map[SLO]*availability.Down
 
 // describeMetPolicy says that the topology meets its policy, and what its recovery limits leave out.
 func (s *Study) describeMetPolicy(r *Result, rates *availability.Rates) string {
-	return s.Name + " meets its policy." + s.describeExemptSite(r, rates) + s.describeAssumedSetup(r, rates)
+	return s.Name + " meets its policy." + s.describeNarrowMargins(r) + s.describeExemptSite(r, rates) + s.describeAssumedSetup(r, rates)
+}
+
+// describeNarrowMargins returns a sentence, with a leading space, for each limit on the minutes per year that the mean meets although it lies
+// within the confidence interval.
+func (s *Study) describeNarrowMargins(r *Result) string {
+	limits := limitsBySLO(s.AvailabilityPolicy)
+	text := ""
+	for _, p := range r.testedSLOs() {
+		downtime := &r.SLOs[p].AnnualDowntime
+		if limit := limits[p]; limit != nil && limit.MinutesPerYear != nil && downtime.ConfidenceHigh > float64(*limit.MinutesPerYear) {
+			text += fmt.Sprintf(" For %s, that is not certain: the runs give %s minutes a year, and the policy allows %s. Raise --budget.",
+				p.What(), downtime.FormatConfidenceInterval(), FormatNumber(float64(*limit.MinutesPerYear)))
+		}
+	}
+	return text
 }
 
 // describeAssumedSetup returns a sentence, with a leading space, if a recovery limit holds only if a machine with a new disk is set up within

@@ -61,7 +61,7 @@ func NewReview(studies []*Study, rates availability.Rates) *Review {
 		}
 		runs += found.Runs
 	}
-	r.Comparisons = compareTopologyPairs(r.Topologies)
+	r.Comparisons = compareCautiously(r.Topologies)
 	checkCommonCauseSensitivity(r.Comparisons, studies, &rates)
 	r.Sensitivity = sensitivityAnalysis(studies, &rates)
 	r.Conclusions = deriveConclusions(studies, r, &rates)
@@ -167,7 +167,8 @@ func listCaveats(studies []*Study, r *availability.Rates) []string {
 			"Managed services promise 99.95%%, which allows 263 minutes a year.",
 			FormatNumber(float64(r.HumanError.PerYear)*r.HumanError.RepairTime.Minutes())),
 		"Most minutes are a failure rate times a repair time, and both are assumed. The runs show only what stops, and " +
-			"for how many seconds. The ranges cover random variation between runs, not errors in the rates or in the model.",
+			"for how many seconds. The ranges cover random variation between runs, not errors in the rates or in the model. " +
+			"A restore of etcd counts as part of the repair time.",
 		"ksim is a model. It uses etcd's raft library, but imitates the other components. docs/accuracy.md " +
 			"compares it with real clusters. Try the failure that decides your case on a real one before you rely on it.",
 		"Parts fail cleanly. Disks that slow down, links that lose some packets, and failures that cause others are " +

@@ -105,6 +105,9 @@ type SensitivityCase struct {
 	// Behind reports, for each topology, whether its confidence interval lies above that of another topology and its mean
 	// is over 10% higher.
 	Behind map[SLO][]bool `json:"behind"`
+	// Incomplete reports, for each topology, whether its minutes may be much higher, because more parts are often down at once than were
+	// simulated.
+	Incomplete map[SLO][]bool `json:"incomplete"`
 }
 
 // Indexes in Review.Sensitivity of the variations with halved and doubled failure rates.
@@ -119,13 +122,17 @@ func sensitivityAnalysis(studies []*Study, usual *availability.Rates) []Sensitiv
 	var all []SensitivityCase
 	add := func(with string, rates availability.Rates) {
 		results := resultsWithRates(studies, &rates)
-		v := SensitivityCase{with, map[SLO][]float64{}, map[SLO][]bool{}}
+		v := SensitivityCase{with, map[SLO][]float64{}, map[SLO][]bool{}, map[SLO][]bool{}}
 		for _, p := range results[0].testedSLOs() {
 			for _, r := range results {
 				own := &r.SLOs[p].AnnualDowntime
 				v.Minutes[p] = append(v.Minutes[p], own.Total())
+				v.Incomplete[p] = append(v.Incomplete[p], own.isIncomplete())
 				v.Behind[p] = append(v.Behind[p], slices.ContainsFunc(results, func(other *Result) bool {
 					better := &other.SLOs[p].AnnualDowntime
+					if better.isIncomplete() && better.mayExceed(own.Total()) {
+						return false
+					}
 					return own.ConfidenceLow > better.ConfidenceHigh && own.Total() > minSignificantDowntimeRatio*better.Total()
 				}))
 			}

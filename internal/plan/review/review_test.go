@@ -153,6 +153,20 @@ func TestManyCasesShareAColumnThatShowsTheWorst(t *testing.T) {
 		"ksim run --set lose=node/shop-99", "shop/web Loss of node/shop-50")
 }
 
+func TestTheLongerOutageIsWorseThanOneThatLeavesAPodMissing(t *testing.T) {
+	long := impactOfDegradation(&whatif.DegradedWorkload{State: whatif.StateNoPod, Down: 349, Below: 349, Recovers: true})
+	short := impactOfDegradation(&whatif.DegradedWorkload{State: whatif.StateNoPod, Down: 59, Below: 600})
+	assert.Negative(t, compareImpacts(long, short))
+}
+
+func TestAPodThatDoesNotStopHoldsUpTheDrain(t *testing.T) {
+	drain := &whatif.DisruptionResult{DrainedNode: "node/a",
+		StillTerminating: []whatif.UnfinishedEviction{{Pod: "shop/web-1", Workload: "deployment/shop/web", Why: "it is still stopping"}}}
+	found := impactOnWorkload("deployment/shop/web")(drain)
+	assert.Equal(t, severityMajor, found.severity)
+	assert.Contains(t, found.lines, "holds up the drain")
+}
+
 func TestCellGivesTheRunThatItsResultComesFrom(t *testing.T) {
 	d := exampleWhatif("shop", 2)
 	d.Report.Cases[1].Reruns = []whatif.Rerun{{Workloads: []string{"statefulset/shop/single-1"}, Run: "ksim run --set placeOnly=single-1"}}

@@ -100,9 +100,9 @@ type impact struct {
 	results                      []string // the sentences shown when the cell is opened
 }
 
-// compareImpacts orders impacts from worst to best.
+// compareImpacts orders impacts from worst to best. The longer outage is worse, as in the verdict, even if the shorter one leaves a pod missing.
 func compareImpacts(a, b impact) int {
-	return cmp.Or(cmp.Compare(b.severity.rank(), a.severity.rank()), cmp.Compare(b.downSeconds, a.downSeconds),
+	return cmp.Or(cmp.Compare(b.downSeconds, a.downSeconds), cmp.Compare(b.severity.rank(), a.severity.rank()),
 		cmp.Compare(b.degradedSeconds, a.degradedSeconds))
 }
 
@@ -139,6 +139,13 @@ func impactOnWorkload(name string) impactFunc {
 			}
 			found.lines = append(found.lines, "blocks the drain")
 			found.results = append(found.results, fmt.Sprintf("The PodDisruptionBudget %s blocks the drain: %s.", blocked.PDBName, blocked.Why))
+		}
+		if i := slices.IndexFunc(c.StillTerminating, func(e whatif.UnfinishedEviction) bool { return e.Workload == name }); i >= 0 {
+			if found.severity.rank() < severityMajor.rank() {
+				found.severity = severityMajor
+			}
+			found.lines = append(found.lines, "holds up the drain")
+			found.results = append(found.results, fmt.Sprintf("Its pod %s holds up the drain: %s.", c.StillTerminating[i].Pod, c.StillTerminating[i].Why))
 		}
 		return found
 	}
