@@ -89,6 +89,12 @@ func ParseLink(link string) (ParsedLink, error) {
 		m.StartAt = clock
 		m.HasTime = true
 	}
+	if n := len(settings); n > 0 && !m.HasTime && !strings.HasPrefix(settings[n-1], "do=") {
+		if misplaced := trailingTimePattern.FindString(settings[n-1]); misplaced != "" {
+			return ParsedLink{}, fmt.Errorf("%s: the time belongs before the ?, as in %s%s?%s; to keep it in the value, write %%40 for the @",
+				link, name, misplaced, strings.TrimSuffix(strings.Join(settings, "&"), misplaced))
+		}
+	}
 	for _, setting := range settings {
 		if err := m.addSetting(decodePercentEscapes(setting)); err != nil {
 			return ParsedLink{}, fmt.Errorf("%s: %w", link, err)
@@ -96,6 +102,9 @@ func ParseLink(link string) (ParsedLink, error) {
 	}
 	return m, nil
 }
+
+// trailingTimePattern matches a time such as @7:12 or @90s at the end of a setting.
+var trailingTimePattern = regexp.MustCompile(`@(\d+:\d\d|(\d+[hms])+)$`)
 
 // addSetting records one NAME=VALUE pair of a link's query.
 func (l *ParsedLink) addSetting(setting string) error {
