@@ -404,8 +404,10 @@ func (n *narrator) consequenceOfPowerLoss(machines []string, t float64) string {
 	case after.runningVoters < before.runningVoters && after.voters > 1:
 		return inflect(after.runningVoters, "{n} of etcd's %s members {is|are} left, and the quorum is %s", spellOutNumber(after.voters),
 			spellOutNumber(story.QuorumSize(after.voters)))
+	case n.controlPlaneOutageReason(t) != "" && n.controlPlaneOutageReason(t-secondsBeforeAction) == "":
+		return "nobody can use the API now: " + n.controlPlaneOutageReason(t)
 	case n.apiOutageReason(t) != "" && n.apiOutageReason(t-secondsBeforeAction) == "":
-		return "nobody can use the API now: " + n.apiOutageReason(t)
+		return "kubectl and the workers cannot reach the API now: " + n.apiOutageReason(t)
 	case n.apiOutageReason(t) == "" && n.nodeAt(machines[0], t).Ready == "True":
 		return "the API still says Ready: it knows only what it was last told"
 	}

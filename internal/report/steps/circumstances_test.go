@@ -318,3 +318,46 @@ func TestOutputIsNotExplainedByAPodInAnotherNamespace(t *testing.T) {
 	assert.Contains(t, captionOf(t, run, "do/kubectl-get-pods-n-a"), "worker-1 is down")
 	assert.NotContains(t, captionOf(t, run, "do/kubectl-get-pods-n-b"), "worker-1")
 }
+
+// narrationOf returns the sentences and reasons of all steps of a run.
+func narrationOf(run *story.RunRecord) string {
+	var text strings.Builder
+	for _, step := range Derive(run) {
+		fmt.Fprintln(&text, step.Sentence, step.Reason)
+	}
+	return strings.ReplaceAll(text.String(), layout.NBSP, " ")
+}
+
+func TestALostLoadBalancerDoesNotStopTheControlPlanesOwnClients(t *testing.T) {
+	t.Parallel()
+	run := recordFaults(t, threeControlPlanes, "70s", "20s fault crash lb-1", "30s fault crash cp-2")
+	assert.Contains(t, narrationOf(run), "cannot reach the API now: the load balancer is down")
+	assert.Contains(t, captionOf(t, run, "takeover/controller-manager"), "A standby waits 15 s")
+}
+
+func TestNodesThatReturnTogetherMayHaveBeenAwayForDifferentTimes(t *testing.T) {
+	t.Parallel()
+	for _, order := range [][2]string{{"worker-1", "worker-2"}, {"worker-2", "worker-1"}} {
+		run := recordFaults(t, "{workers: 3}", "8m30s", "1s fault crash "+order[0], "6m20s fault crash "+order[1],
+			"7m30s fault start worker-1 worker-2")
+		assert.Contains(t, narrationOf(run), "are Ready again. Pods that were evicted in the meantime do not come back", order)
+	}
+}
+
+func TestAStepAboutSeveralPodsIsTrueOfEach(t *testing.T) {
+	t.Parallel()
+	text := narrationOf(recordFaults(t, oneControlPlane, "2m",
+		`1s kubectl run big --image nginx --override-type strategic `+
+			`--overrides '{"spec": {"containers": [{"name": "big", "resources": {"requests": {"cpu": "64"}}}]}}'; `+
+			`kubectl run picky --image nginx --overrides '{"spec": {"nodeSelector": {"disk": "none"}}}'`,
+		"10s kubectl run one --image busybox --restart Never -- sh -c 'exit 1'; kubectl run three --image busybox --restart Never -- sh -c 'exit 3'",
+		"30s kubectl cordon worker-1 worker-2",
+		`35s kubectl run pinned --image nginx --overrides '{"spec": {"nodeName": "worker-1"}}'`,
+		"40s kubectl scale deployment web --replicas 4", "90s kubectl scale deployment web --replicas 5", "100s kubectl uncordon worker-1 worker-2"))
+	assert.Regexp(t, `big stays Pending.*Insufficient cpu`, text)
+	assert.Regexp(t, `picky stays Pending.*didn't match`, text)
+	assert.Contains(t, text, "pod one exits with status 1")
+	assert.Contains(t, text, "pod three exits with status 3")
+	assert.NotRegexp(t, `pinned runs.*avoids`, text)
+	assert.Contains(t, text, "Pending for 10 s to 60 s")
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"ksim/internal/report/film"
 	"ksim/internal/report/story"
@@ -101,14 +102,18 @@ func (n *narrator) describeTakeover(d *stepDraft, main *sim.Event, events []*sim
 		d.hops = []messageHop{n.requestFor(write)}
 	}
 	expiry := n.leaseExpiry(main)
+	retryPeriod := n.configuredRetryPeriod(main.Component)
 	switch {
 	case main.How == "Released":
 		d.importance = importanceNotable
 		d.reason = "the last holder released the Lease when it stopped, so there is no wait"
 	case main.How != "Expired":
 		d.importance = importanceMinor
-	case n.apiOutageReason(expiry) != "":
+	case n.controlPlaneOutageReason(expiry) != "":
 		d.reason = fmt.Sprintf("the old Lease expired at %s, but nobody could take it while the API was unavailable", formatClock(expiry))
+	case d.at-expiry > maxTakeoverDelay && d.at-expiry <= maxRetryJitter*retryPeriod:
+		d.reason = fmt.Sprintf("the old Lease expired at %s, but a standby waits at least %s between attempts (%s)", formatClock(expiry),
+			formatDuration(retryPeriod), retryPeriodFlag)
 	case d.at-expiry > maxTakeoverDelay:
 		d.reason = fmt.Sprintf("the old Lease expired at %s, but no attempt to take it has succeeded until now", formatClock(expiry))
 	case main.Name == nameOf(main.Related):
@@ -126,6 +131,22 @@ func (n *narrator) describeTakeover(d *stepDraft, main *sim.Event, events []*sim
 
 // maxTakeoverDelay is the longest that a standby normally needs to acquire an expired Lease, in seconds. It retries every 2 to 4.4 s.
 const maxTakeoverDelay = 6.0
+
+const (
+	retryPeriodFlag = "leader-elect-retry-period"
+	// maxRetryJitter is the longest pause between a standby's attempts, in retry periods: 1 + JitterFactor in client-go's leaderelection.
+	maxRetryJitter = 2.2
+)
+
+// configuredRetryPeriod returns the retry period of a component's leader election in seconds, or 0 if the scenario does not set it.
+func (n *narrator) configuredRetryPeriod(component string) (seconds float64) {
+	for _, flag := range n.run.Scenario.Spec.Flags[component] {
+		if period, err := time.ParseDuration(flag.Value); flag.Name == retryPeriodFlag && err == nil {
+			seconds = period.Seconds()
+		}
+	}
+	return seconds
+}
 
 // leaseExpiry returns when the Lease expired according to the component that took it over. Each candidate counts from when it last
 // saw the Lease change. If that timer was not recorded, leaseExpiry returns the time of the takeover.

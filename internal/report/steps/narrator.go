@@ -291,8 +291,9 @@ func (n *narrator) countCutLinks(machine string, t float64) int {
 	return len(filter(n.recording.Machines, func(other film.Machine) bool { return n.isLinkCut(machine, other.Name, t) }))
 }
 
-// apiOutageReason says why no client can use the API at time t, or returns "" if no reason is known.
-func (n *narrator) apiOutageReason(t float64) string {
+// controlPlaneOutageReason says why no client can use the API at time t, not even one that connects to an API server directly. It returns
+// "" if no reason is known.
+func (n *narrator) controlPlaneOutageReason(t float64) string {
 	if len(n.machinesRunning(film.APIServer, t)) == 0 {
 		if n.isFrozenAnywhere(film.APIServer, t) {
 			return "no API server answers"
@@ -303,6 +304,14 @@ func (n *narrator) apiOutageReason(t float64) string {
 		return n.describeEtcdDown(t)
 	} else if !status.hasQuorum() {
 		return "etcd has no quorum"
+	}
+	return ""
+}
+
+// apiOutageReason says why kubectl and the workers cannot use the API at time t, or returns "" if no reason is known.
+func (n *narrator) apiOutageReason(t float64) string {
+	if reason := n.controlPlaneOutageReason(t); reason != "" {
+		return reason
 	}
 	var balancers []string
 	for _, m := range n.recording.Machines {

@@ -202,36 +202,51 @@ func (n *narrator) addReady(events []*sim.Event) {
 	n.markExplained(filter(n.eventsBetween(n.timeOf(events[0])-untainted, d.at+untainted, "TaintRemoved", "RegisteredNode"),
 		func(e *sim.Event) bool { return slices.Contains(nodes, nameOf(e.Object)) })...)
 
-	m := n.machines[nodes[0]]
-	if m == nil {
+	if n.machines[nodes[0]] == nil {
 		return
 	}
-	var away interval
-	for _, i := range intervalsWhere(m.Node, n.recording.Length, func(node film.Node) bool { return node.Ready != "True" }) {
-		if i.from < d.at {
-			away = i
-		}
-	}
-	if n.nodeAt(nodes[0], away.from).Ready == "" {
+	if n.nodeAt(nodes[0], n.lastAbsence(nodes[0], d.at).from).Ready == "" {
 		d.sentence = inflect(len(nodes), "%s {joins|join} the cluster, and {is|are} Ready", nodeList(nodes))
 		d.reason = "a kubelet creates the Node object for its own machine"
 		return
 	}
 	d.sentence += " again"
-	pods := filter(n.podsOn(nodes, away.from), func(p *story.PodLifecycle) bool {
-		return !p.IsSystemPod() && kindOf(p.Owner) != "daemonset"
-	})
+	var pods []*story.PodLifecycle
+	isInTime := true
+	for _, node := range nodes {
+		away := n.lastAbsence(node, d.at)
+		for _, p := range n.podsOn([]string{node}, away.from) {
+			if !p.IsSystemPod() && kindOf(p.Owner) != "daemonset" {
+				pods = append(pods, p)
+				isInTime = isInTime && away.length() < p.UnreachableToleration.Seconds()
+			}
+		}
+	}
 	switch {
 	case len(pods) == 0:
 	case slices.ContainsFunc(pods, func(p *story.PodLifecycle) bool { return n.seconds(p.MarkedForDeletionAt) < d.at }):
 		d.reason = "pods that were evicted in the meantime do not come back"
 	case slices.ContainsFunc(pods, func(p *story.PodLifecycle) bool { return p.TerminatedAt > 0 && n.seconds(p.TerminatedAt) < d.at }):
 		d.reason = "pods that have ended in the meantime do not come back"
-	case away.length() < pods[0].UnreachableToleration.Seconds():
+	case isInTime:
 		d.reason = inflect(len(nodes), "{it is|they are} back in time, so no pod was evicted")
 	default:
 		d.reason = "no pod was evicted in the meantime"
 	}
+}
+
+// lastAbsence returns the last interval that began before time t in which a node was not Ready.
+func (n *narrator) lastAbsence(node string, t float64) (away interval) {
+	m := n.machines[node]
+	if m == nil {
+		return away
+	}
+	for _, i := range intervalsWhere(m.Node, n.recording.Length, func(node film.Node) bool { return node.Ready != "True" }) {
+		if i.from < t {
+			away = i
+		}
+	}
+	return away
 }
 
 // explainDeadConnections adds a step when kubelets stay connected to an API server whose machine is gone.

@@ -3,7 +3,6 @@ package steps
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 
 	"ksim/internal/report/film"
@@ -87,12 +86,14 @@ type podChange struct {
 	write *sim.Event
 	at    float64
 	how   string // how it happened, such as deletedByTaint or outcomePending; only changes with the same value share a step
+	// detail is what else the step says about all of its pods, such as how long they tolerated a taint. It must be the same, too.
+	detail string
 }
 
 // groupChanges splits changes into groups that each get one step. The cluster's own pods are never grouped with other pods.
 func (n *narrator) groupChanges(changes []podChange, window float64) [][]podChange {
 	slices.SortStableFunc(changes, func(a, b podChange) int { return cmp.Compare(a.at, b.at) })
-	return groupIntoSteps(n, changes, window, func(c podChange) (float64, string) { return c.at, fmt.Sprint(c.how, c.pod.IsSystemPod()) })
+	return groupIntoSteps(n, changes, window, func(c podChange) (float64, string) { return c.at, fmt.Sprint(c.how, c.pod.IsSystemPod(), c.detail) })
 }
 
 func podsIn(changes []podChange) []*story.PodLifecycle {
@@ -140,6 +141,7 @@ func (n *narrator) explainDeletions() {
 		switch cause := n.event(c.write.Cause); {
 		case slices.ContainsFunc(evictions[p], func(e *sim.Event) bool { return n.timeOf(e) < c.at+maxEffectDelaySeconds }):
 			c.how = deletedByTaint
+			c.detail = last(evictions[p]).Setting + formatDuration(last(evictions[p]).Wait.Seconds())
 		case c.write.Name == "eviction":
 			c.how = deletedByEviction
 		case cause != nil && (cause.Reason == "DeletionByPodGC" || cause.Reason == "Preempted"):
@@ -289,6 +291,7 @@ const (
 
 func (n *narrator) explainCreations() {
 	replaced := n.run.PredecessorsByPod()
+	refusals := n.firstSchedulingFailures()
 	var created, placed []podChange
 	for _, p := range n.pods {
 		c := podChange{pod: p, at: n.seconds(p.CreatedAt)}
@@ -303,6 +306,7 @@ func (n *narrator) explainCreations() {
 				placed = append(placed, podChange{pod: p, write: c.write, at: n.seconds(p.ScheduledAt), how: c.how})
 			}
 			c.how = outcomePending
+			c.detail = refusals[p]
 		}
 		if c.how == outcomeNotReady && end-c.at < pendingThresholdSeconds {
 			// This is a surplus pod that is deleted right after its creation. Group it with the running pods, so that addPodsStartedStep counts it.
@@ -329,8 +333,35 @@ func (n *narrator) explainCreations() {
 	for _, all := range n.groupChanges(placed, podGroupingSeconds) {
 		d := n.addPodsStartedStep(all)
 		d.hops = d.hops[min(2, len(d.hops)):] // skip the messages that created the pods, which were sent long before
-		d.reason = inflect(len(all), "{it was|they were} Pending for %s", formatDuration(all[0].at-n.seconds(all[0].pod.CreatedAt)))
+		d.reason = inflect(len(all), "{it was|they were} Pending for %s", n.describeTimePending(all))
 	}
+}
+
+// firstSchedulingFailures returns the scheduler's message for each pod for which it found no node right after the pod's creation.
+func (n *narrator) firstSchedulingFailures() map[*story.PodLifecycle]string {
+	messages := map[*story.PodLifecycle]string{}
+	for i := range n.run.Trace {
+		e := &n.run.Trace[i]
+		if e.Reason != "FailedScheduling" {
+			continue
+		}
+		if p := n.podOf(e); p != nil && messages[p] == "" && n.timeOf(e)-n.seconds(p.CreatedAt) < pendingThresholdSeconds {
+			messages[p] = e.Name
+		}
+	}
+	return messages
+}
+
+// describeTimePending says for how long pods waited until they were scheduled: one duration, or a range if they differ noticeably.
+func (n *narrator) describeTimePending(scheduled []podChange) string {
+	var waits []float64
+	for _, c := range scheduled {
+		waits = append(waits, c.at-n.seconds(c.pod.CreatedAt))
+	}
+	if shortest, longest := slices.Min(waits), slices.Max(waits); longest-shortest > pendingThresholdSeconds {
+		return formatDuration(shortest) + " to " + formatDuration(longest)
+	}
+	return formatDuration(waits[0])
 }
 
 // explainLateStarts adds steps for new pods that become ready long after they were scheduled.
@@ -427,7 +458,7 @@ func (n *narrator) describeStart(p *story.PodLifecycle) string {
 	switch took := n.seconds(p.ReadyAt) - scheduled; {
 	case n.startOutcome(p) == outcomeRunning && took > pendingThresholdSeconds:
 		return "becoming ready has taken " + formatDuration(took)
-	case len(cordoned) > 0 && kindOf(p.Owner) != "daemonset":
+	case len(cordoned) > 0 && kindOf(p.Owner) != "daemonset" && n.bindingOf(p) != nil && !n.nodeAt(p.Node, scheduled).Unschedulable:
 		return inflect(len(cordoned), "the scheduler avoids %s, which {is|are} cordoned",
 			nodeList(distinct(cordoned, func(m film.Machine) string { return m.Name })))
 	}
@@ -500,14 +531,18 @@ func (n *narrator) addPodsPendingStep(all []podChange) {
 	if len(n.activeMachines(film.Scheduler, d.at)) == 0 {
 		d.reason = "no scheduler is active to choose a node"
 	}
-	for i := range n.run.Trace {
-		e := &n.run.Trace[i]
-		if e.Reason == "FailedScheduling" && e.Object == pods[0].Name && e.Name != "" && math.Abs(n.timeOf(e)-all[0].at) < pendingThresholdSeconds {
-			d.reason = "the scheduler reports: " + e.Name
-			break
-		}
+	if all[0].detail != "" {
+		d.reason = "the scheduler reports: " + all[0].detail
 	}
 	n.add(d)
+}
+
+// exitStatusOf returns the exit status in a ContainerDied event, and 0 for any other event.
+func exitStatusOf(e *sim.Event) int64 {
+	if e.Reason != "ContainerDied" {
+		return 0
+	}
+	return e.Count
 }
 
 // explainRestarts adds steps for containers that exit and are started again.
@@ -515,7 +550,7 @@ func (n *narrator) explainRestarts() {
 	ofOwnPods := func(events []*sim.Event) [][]*sim.Event {
 		events = filter(events, func(e *sim.Event) bool { return len(n.podsOf([]*sim.Event{e})) > 0 })
 		return groupIntoSteps(n, events, podGroupingSeconds, func(e *sim.Event) (float64, string) {
-			return n.timeOf(e), fmt.Sprint(e.How, n.podsOf([]*sim.Event{e})[0].IsSystemPod())
+			return n.timeOf(e), fmt.Sprint(e.How, n.podsOf([]*sim.Event{e})[0].IsSystemPod(), exitStatusOf(e))
 		})
 	}
 	for _, events := range ofOwnPods(n.events("ContainerDied")) {
