@@ -122,6 +122,9 @@ func (l *ParsedLink) addSetting(setting string) error {
 		if err != nil {
 			return fmt.Errorf("seed: %q is not a whole number from 0 to %d", value, uint64(math.MaxUint64))
 		}
+		if l.ExplicitSeed != nil && *l.ExplicitSeed != seed {
+			return fmt.Errorf("seed: given as both %d and %d; want one", *l.ExplicitSeed, seed)
+		}
 		l.ExplicitSeed = &seed
 	default:
 		l.ParamOverrides = append(l.ParamOverrides, setting)
@@ -136,6 +139,9 @@ func (l *ParsedLink) addAction(text string) error {
 		action, err := ParseAction(text)
 		if err != nil {
 			return err
+		}
+		if n := len(l.Actions); n > 0 && !action.Blocking && action.At+time.Millisecond < l.Actions[n-1].At {
+			return fmt.Errorf("%q comes after a command with a later time; want the commands in the order of their times", text)
 		}
 		l.Actions = append(l.Actions, action)
 		return nil

@@ -11,6 +11,7 @@ import (
 
 	"ksim/internal/report/layout"
 	"ksim/internal/report/printable"
+	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/sim"
 )
@@ -192,7 +193,9 @@ func FollowUpHints(run *RunRecord) []Hint {
 		seed = fmt.Sprintf(" --seed %d", run.Seed)
 	}
 	hints := suggestWhyCommands(run, seed)
-	if run.Drill {
+	if _, isIncident := scenario.IncidentSeed(run.Name); isIncident && run.Drill { // A drill takes an incident's seed only from its name.
+		hints = append(hints, Hint{"now repair it:", "ksim drill " + run.Word()})
+	} else if run.Drill {
 		hints = append(hints, Hint{"now repair it:", "ksim drill " + run.Word() + seed})
 	}
 	if run.Suggestion != "" {

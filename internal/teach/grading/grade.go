@@ -210,6 +210,9 @@ func loadDrillOrExam(s *cli.Streams, word string) (*scenario.Scenario, *cli.Exam
 	if err != nil {
 		return nil, nil, err
 	}
+	if loaded[0].ParsedArg.ExplicitSeed != nil {
+		return nil, nil, fmt.Errorf("%s: ksim grade takes no seed after the ?, because each student's seed follows from the student's ID", word)
+	}
 	if err := loaded[0].CheckDrill(); err != nil {
 		return nil, nil, err
 	}

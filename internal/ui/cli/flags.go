@@ -55,7 +55,7 @@ func ChoiceVarP(c *cobra.Command, p *EnumFlagValue, name, shorthand, value strin
 func CountVar(flags *pflag.FlagSet, p *int, name string, value int, usage string) {
 	*p = value
 	parse := func(text string) error {
-		n, err := strconv.ParseInt(text, 0, 0)
+		n, err := strconv.ParseInt(text, 10, 0)
 		if err != nil {
 			return errors.New("want a whole number, at least 1")
 		}

@@ -9,7 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/utils/ptr"
 	"ksim/internal/live/session"
+
 	"ksim/internal/load"
 	"ksim/internal/report/layout"
 	"ksim/internal/report/printable"
@@ -44,6 +46,7 @@ func ReadFile(word, wanted string) (scenario.Source, error) { return load.ReadFi
 type ScenarioInput struct {
 	*scenario.Scenario
 	Word      string   // the argument as typed; the first one, if several files were combined
+	Words     []string // all arguments that were combined, as typed
 	Source    string   // an argument that selects the scenario with all its parameters
 	Files     []string // the files that the scenario was read from; empty for a built-in scenario
 	ParsedArg ScenarioArg
@@ -86,7 +89,10 @@ func (o *LoadOptions) loadAll(words []string) ([]ScenarioInput, error) {
 			loaded = append(loaded, in)
 			continue
 		}
-		loaded[i].ParsedArg.merge(in.ParsedArg)
+		if err := loaded[i].ParsedArg.merge(in.ParsedArg); err != nil {
+			errs = append(errs, fmt.Errorf("%s and %s are combined into one scenario, but %w", loaded[i].Word, word, err))
+		}
+		loaded[i].Words = append(loaded[i].Words, word)
 		loaded[i].sources = append(loaded[i].sources, in.sources...)
 	}
 	for i := range loaded {
@@ -126,7 +132,7 @@ func (o *LoadOptions) read(word string) (ScenarioInput, error) {
 		from.CopyCache = load.NewCopyCache()
 	}
 	from.Prevalidated = o.SkipValidation && slices.Contains(scenario.Builtins(), moment.ScenarioName)
-	return ScenarioInput{Word: word, ParsedArg: moment, sources: []scenario.Source{from}, pinnedFiles: pinned,
+	return ScenarioInput{Word: word, Words: []string{word}, ParsedArg: moment, sources: []scenario.Source{from}, pinnedFiles: pinned,
 		holdsKubernetesObjects: scenario.IsManifest(from.Data)}, nil
 }
 
@@ -321,13 +327,20 @@ func ParseScenarioArg(word string) (ScenarioArg, error) {
 	return ScenarioArg(moment), err
 }
 
-// merge adds the settings, commands, seed and time of another argument to a.
-func (a *ScenarioArg) merge(other ScenarioArg) {
+// merge adds the settings, commands, seed and time of another argument to a. It fails if they have different seeds or times.
+func (a *ScenarioArg) merge(other ScenarioArg) error {
+	if a.ExplicitSeed != nil && other.ExplicitSeed != nil && *a.ExplicitSeed != *other.ExplicitSeed {
+		return errors.New("they have different seeds; for several seeds, use --runs")
+	}
+	if a.HasTime && other.HasTime && a.StartAt != other.StartAt {
+		return errors.New("they have different times after the @")
+	}
 	a.ParamOverrides, a.Actions = append(a.ParamOverrides, other.ParamOverrides...), append(a.Actions, other.Actions...)
 	a.ExplicitSeed = cmp.Or(other.ExplicitSeed, a.ExplicitSeed)
 	if other.HasTime {
 		a.StartAt, a.HasTime = other.StartAt, true
 	}
+	return nil
 }
 
 // LoadOptions holds the options for loading scenarios that most commands share.
@@ -348,6 +361,9 @@ type LoadOptions struct {
 	KeepFilesInMemory bool
 	// ClusterCopyCache shares parsed cluster dumps between several loads. If it is nil, a dump is shared only between the seeds of one scenario.
 	ClusterCopyCache scenario.CopyCache
+
+	// EndOfActions, if not nil, replaces the time after the @ as the end of a link's typed commands. It is the value of --until or --at.
+	EndOfActions *time.Duration
 
 	hasNoArguments bool // set by FirstArgOrDefault
 }
@@ -410,7 +426,9 @@ func (o *LoadOptions) LoadUpToTime(words ...string) ([]ScenarioInput, error) {
 				in.ParsedArg.ScenarioName)
 		}
 		if len(in.ParsedArg.Actions) > 0 {
-			in.Scenario, err = session.ScenarioWithActions(in.Scenario, in.ParsedArg.Options)
+			options := in.ParsedArg.Options
+			options.StartAt = ptr.Deref(o.EndOfActions, options.StartAt)
+			in.Scenario, err = session.ScenarioWithActions(in.Scenario, options)
 			if err != nil {
 				return nil, err
 			}
@@ -421,16 +439,41 @@ func (o *LoadOptions) LoadUpToTime(words ...string) ([]ScenarioInput, error) {
 	return loaded, nil
 }
 
-// LoadIgnoringTime is like LoadUpToTime for commands that always run the whole scenario and ignore a time in the argument.
+// HasActions reports whether the scenario was made from a link with typed commands (do=).
+func (in *ScenarioInput) HasActions() bool { return len(in.addedActions) > 0 }
+
+// NoteWhatActionsReplace prints a note if a link's typed commands have taken the place of the scenario's own steps, expectations or length.
+// hasEnd is true if the user has said when the run ends.
+func (in *ScenarioInput) NoteWhatActionsReplace(s *Streams, hasEnd bool) {
+	if !in.HasActions() {
+		return
+	}
+	if len(in.parsed.Steps) > 0 || len(in.parsed.Expect) > 0 {
+		s.PrintNote("note: with do=, the later steps of %s are canceled as in ksim play, and its expectations are not checked",
+			in.ParsedArg.ScenarioName)
+	}
+	if !hasEnd {
+		s.PrintNote("note: with do=, the run ends at the last command, whatever the scenario's duration; to see more, add a time as in %s@5:00",
+			in.ParsedArg.ScenarioName)
+	}
+}
+
+// LoadIgnoringTime is like Load for commands that always run the whole scenario. It ignores a time in the argument, with a note. It
+// refuses typed commands, because they would replace the scenario's steps and expectations.
 func (o *LoadOptions) LoadIgnoringTime(s *Streams, words ...string) ([]ScenarioInput, error) {
 	stopProgress := s.ShowLoading(words)
-	loaded, err := o.LoadUpToTime(words...)
+	loaded, err := o.Load(words...)
 	stopProgress()
 	if err != nil {
 		return nil, err
 	}
 	for i := range loaded {
-		if in := &loaded[i]; in.ParsedArg.HasTime {
+		in := &loaded[i]
+		if len(in.ParsedArg.Actions) > 0 {
+			return nil, fmt.Errorf("%s: this command does not take do=; open the link with ksim play, save the session, and use that file",
+				in.Word)
+		}
+		if in.ParsedArg.HasTime {
 			s.PrintNote("%s: the time after the @ has no effect here", in.Word)
 			in.dropTime()
 		}
@@ -453,6 +496,9 @@ func (in *ScenarioInput) ReplaceTime(s *Streams, flag string, at *time.Duration)
 
 // WarnIfEndedBefore warns if the user has asked for a time that a run of the input did not reach, because the scenario ends earlier.
 func (in *ScenarioInput) WarnIfEndedBefore(s *Streams, at time.Duration, runs ...*story.RunRecord) {
+	if in.HasActions() { // Such a scenario lasts until the last event before the requested time.
+		return
+	}
 	for _, run := range runs {
 		if run.Duration > 0 && run.Duration < at && run.Interruption == "" {
 			in.WarnAboutTimeAfterEnd(s, at, run.Duration)

@@ -87,13 +87,19 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 		}
 	}
 	stopProgress := s.ShowLoading(words)
+	o.EndOfActions = o.Until
 	loaded, err := o.LoadUpToTime(words...)
 	stopProgress()
 	if err != nil {
 		return err
 	}
 	for i := range loaded {
-		loaded[i].ReplaceTime(s, "--until", o.Until)
+		in := &loaded[i]
+		if in.HasActions() && o.Runs > 1 { // The commands are replayed with one seed, which fixes the scenario's variant and its times.
+			return fmt.Errorf("%s: --runs does not take do=; open the link with ksim play, save the session, and run that file", in.Word)
+		}
+		in.NoteWhatActionsReplace(s, o.Until != nil || in.ParsedArg.HasTime)
+		in.ReplaceTime(s, "--until", o.Until)
 	}
 	if o.Experiment != "" {
 		return o.writeExperiment(s, work, loaded)
@@ -210,8 +216,8 @@ func placeholderRuns(in *cli.ScenarioInput, why string) []*story.RunRecord {
 
 // runCommandLineFor returns the command that runs a scenario with the same settings and checks. settings holds the values of --set.
 func runCommandLineFor(in *cli.ScenarioInput, settings []string) string {
-	if in.IsFromKubernetesObjects() && len(in.Files) > 1 { // List all files, because in.Source names only the first.
-		return formatRunCommand(in.Files, settings)
+	if in.IsFromKubernetesObjects() && len(in.Words) > 1 { // List all arguments, because in.Source has only the first.
+		return formatRunCommand(in.Words, settings)
 	}
 	command := formatRunCommand([]string{in.Source}, nil)
 	if in.IsChangedBuiltin() && in.ChecksExpectations() {

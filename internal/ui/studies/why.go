@@ -46,6 +46,7 @@ type causeChainEntry struct {
 func (o *WhyOptions) Do(s *cli.Streams, args []string) error {
 	work := cli.NewExecutor(s)
 	stopProgress := s.ShowLoading(args[:1])
+	o.EndOfActions = o.At
 	loaded, err := o.LoadUpToTime(args[0])
 	stopProgress()
 	if err != nil {
@@ -54,6 +55,7 @@ func (o *WhyOptions) Do(s *cli.Streams, args []string) error {
 	in := loaded[0]
 	s.WarnAboutSettings(in.Scenario)
 	s.NoteAssumptions(in.Scenario)
+	in.NoteWhatActionsReplace(s, o.At != nil || in.ParsedArg.HasTime)
 	in.ReplaceTime(s, "--at", o.At)
 	at := story.NeverTime
 	if o.At != nil || in.ParsedArg.HasTime {
