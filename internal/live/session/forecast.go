@@ -267,7 +267,7 @@ func (t *repairTrial) advice(without *repairTrial, now time.Duration) (a *Repair
 			a = &RepairAdvice{t.Repair, ends.part, max(ends.after-now, 0)}
 		}
 	}
-	if a != nil && a.PartialRecovery == "" && t.leavesBackgroundProblems {
+	if a != nil && a.PartialRecovery == "" && t.leavesBackgroundProblems { // Everything in the headline recovers, but not all is well.
 		a.PartialRecovery = "this is over"
 	}
 	return a

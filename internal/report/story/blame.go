@@ -308,7 +308,8 @@ func (d *diagnosis) blameFailedRequests(probe *runner.TrafficResult, outage *run
 }
 
 // commandBehindLastingFailure returns the command that made all of a probe's requests fail, if recent requests still fail with the same error.
-// Otherwise it returns "". The cause of a request is the last change of the Service's endpoints, so any later fault would take the blame.
+// Otherwise it returns "". The recorded cause of the recent requests does not tell: it is the last change of the Service's endpoints, even
+// if that was due to an unrelated fault.
 func (d *diagnosis) commandBehindLastingFailure(probe *runner.TrafficResult, phase *OutagePhase, recent []runner.Request) string {
 	const beginning = 10 * time.Second // How much of the phase to sample. A heuristic, as in blameFailedRequests.
 	if phase.State != AllRequestsFail {

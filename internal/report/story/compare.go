@@ -306,7 +306,7 @@ func MeasureRecovery(run *RunRecord) *RecoveryTimes {
 }
 
 // podShortagePeriods returns the intervals in which a workload had fewer working pods than it asked for at the time. Reaching that
-// count briefly, as during a rollout, does not end an interval.
+// count briefly, as during a rollout, does not end an interval. The moment that new pods need after a scale-up is no interval.
 func (s *StateIndex) podShortagePeriods(w *Workload) []Period {
 	const moment = 10 * time.Second // How long a workload must have all its pods to count as recovered. A heuristic.
 	if w.Wanted == 0 {
@@ -325,5 +325,9 @@ func (s *StateIndex) podShortagePeriods(w *Workload) []Period {
 			all = append(all, Period{From: t, To: NeverTime})
 		}
 	}
-	return slices.DeleteFunc(all, func(p Period) bool { return p.To == 0 })
+	return slices.DeleteFunc(all, func(p Period) bool {
+		from := s.run.Start.Add(p.From)
+		isPromptScaleUp := s.desiredPodsAt(w, from) > s.desiredPodsAt(w, from-1) && p.To-p.From <= podReplacementGracePeriod
+		return p.To == 0 || isPromptScaleUp
+	})
 }

@@ -55,7 +55,8 @@ func describeLoadBalancer(m *runIndex, s *TimelineEntry) []Line {
 // withReportingProxies returns the lines, followed by one that names the nodes whose proxies reported the events. It adds nothing for a
 // central load balancer, or if all proxies reported them.
 func (r *runIndex) withReportingProxies(events []*sim.Event, lines ...Line) []Line {
-	if events[0].Name == "" || r.run.Before == nil {
+	isCentral := events[0].Name == "" // Only the proxies on the nodes give their events a common name.
+	if isCentral || r.run.Before == nil {
 		return lines
 	}
 	var reporters []string

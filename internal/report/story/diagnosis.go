@@ -559,7 +559,11 @@ func (d *diagnosis) checkLeader(component, consequence string) {
 // checkNodes reports nodes that are NotReady although their machines have no fault that explains it, and kubelets that run although
 // their Node was deleted.
 func (d *diagnosis) checkNodes() {
-	if lost := slices.DeleteFunc(d.NamesInState(NodeChange, NodeNotReady, NodeUnknown), d.hasDisablingFault); len(lost) > 0 {
+	isExplained := func(node string) bool {
+		isOwnFault := func(cause *Problem) bool { return cause != nil && slices.Contains(cause.FaultyMachines, node) }
+		return d.hasDisablingFault(node) || slices.ContainsFunc(d.blameNode(node, d.now), isOwnFault)
+	}
+	if lost := slices.DeleteFunc(d.NamesInState(NodeChange, NodeNotReady, NodeUnknown), isExplained); len(lost) > 0 {
 		var causes []*Problem
 		for _, node := range lost {
 			causes = append(causes, d.blameNode(node, d.now)...)
@@ -618,7 +622,7 @@ func (d *diagnosis) checkDrains() {
 }
 
 // hasDisablingFault reports whether a machine has a fault that usually takes its node or its pods out of service. A skewed clock or a slow
-// link does not, so it must not hide a node that is NotReady for another reason.
+// link rarely does, so it must not hide a node that is NotReady for another reason.
 func (d *diagnosis) hasDisablingFault(machine string) bool {
 	isCut := faultKindPredicate(hardware.FaultPartitioned, hardware.FaultInboundCut, hardware.FaultOutboundCut)
 	return slices.ContainsFunc(d.currentFaults(machine), func(f hardware.Fault) bool { return haltsMachine(f) || isCut(f) || d.canBreakNode(f) })

@@ -194,7 +194,7 @@ func (o *forecaster) addWorkloadRecoveries() {
 		return
 	}
 	for w := range elementPointers(o.run.After.Workloads) {
-		if !slices.Contains(o.run.Before.Workloads, *w) {
+		if !slices.Contains(o.run.Before.Workloads, *w) || len(o.run.replicas[w.traceName()]) > 1 {
 			continue // Skip workloads that were created or scaled during the run, because their desired pod count has changed.
 		}
 		over := func(p Period) bool { return p.To <= o.startTime }

@@ -46,6 +46,11 @@ func (r *RunRecord) overriddenWait(name string) (wait time.Duration, isOverridde
 	if err != nil {
 		return 0, false
 	}
+	// The default applies to a pod even if its node returns before the pod is evicted.
+	usesDefault := func(p *PodLifecycle) bool { return !p.IsSystemPod() && p.UnreachableToleration == configured }
+	if name == "tolerationSeconds" && slices.ContainsFunc(r.Pods, usesDefault) {
+		return 0, false
+	}
 	for e := range elementPointers(r.Trace) {
 		if e.Setting != name || e.Level < sim.LevelSignificant || e.T < r.Start || e.Wait == 0 {
 			continue
@@ -58,7 +63,7 @@ func (r *RunRecord) overriddenWait(name string) (wait time.Duration, isOverridde
 	return wait, wait != 0
 }
 
-// SettingsWorthChanging is like SettingsAffectingTimeline, without the settings that the run overrides, so that --set would have no effect.
+// SettingsWorthChanging is like SettingsAffectingTimeline, without the settings that the scenario's manifests or steps override.
 func (r *RunRecord) SettingsWorthChanging() []string {
 	return slices.DeleteFunc(r.SettingsAffectingTimeline(), func(name string) bool {
 		_, isOverridden := r.overriddenWait(name)

@@ -102,8 +102,10 @@ func foldRestarts(links []CausalChainStep) []CausalChainStep {
 // failureResolvedBy returns the latest failure event that the recovery event end resolved for the same object. It
 // returns nil if end is not a recovery or there was no failure.
 func failureResolvedBy(run *RunRecord, end *sim.Event) *sim.Event {
-	if _, isLost := newRunIndex(run).notReadySince(objectBaseName(end.Object), end.T); isLost && end.Reason == "TaintRemoved" {
-		return nil // The controller has only exchanged the taints not-ready and unreachable.
+	if end.Reason == "TaintRemoved" {
+		if _, isLost := newRunIndex(run).notReadySince(objectBaseName(end.Object), end.T); isLost {
+			return nil // The controller has only exchanged the taints not-ready and unreachable.
+		}
 	}
 	lost := map[string]string{"NodeReady": "NodeNotReady", "TaintRemoved": "NodeNotReady", "ServerUp": "ServerDown",
 		"RequestsSucceed": "RequestsFail", "QuorumRegained": "QuorumLost", "WebhookAnswers": "WebhookFails"}[end.Reason]
@@ -929,10 +931,6 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 	}
 	a := &Explanation{Object: object}
 	now := r.Start.Add(min(at, r.Duration))
-	// How a node joined the cluster before the run says less about it than what a user has changed since, such as a taint.
-	if edit := lastEditUntil(r, object, now); edit != nil && objectKind(object) == "node" && event.T < r.Start && edit.Seq > event.Seq {
-		event = edit
-	}
 	// A deleted workload is not waiting for anything, even if its pods still exist.
 	isGone := event.Reason == "Deleted" && event.Object == object && objectKind(object) != "pod" &&
 		slices.Contains(workloadKinds, objectKind(object)) && !r.isDeletedObjectRestored(object, event.T, now)
@@ -946,6 +944,12 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 		}
 		if a.WaitingFor == "" {
 			event = a.explainRecoveredFailure(r, event, at, verbose)
+		}
+	}
+	// How a node joined the cluster before the run says less about it than what a user has changed since, such as a taint.
+	if objectKind(object) == "node" && a.WaitingFor == "" && event.T < r.Start {
+		if edit := lastEditUntil(r, object, now); edit != nil && edit.Seq > event.Seq {
+			event = edit
 		}
 	}
 	a.addLaterFaults(r, at)

@@ -75,11 +75,22 @@ func (r *runIndex) describeReadyNode(node string, now sim.Time) (text string, ca
 		return "is still Ready in the API, although " + what, cause
 	}
 	if cordon := r.At(CordonChange, node, now); cordon.State == NodeCordoned {
-		const slack = time.Second // The write is traced slightly after the change is stored.
-		edit := lastEditUntil(r.run, "node/"+node, min(cordon.Time.Add(slack), now))
-		return "is cordoned, since " + FormatClock(r.sinceScenarioStart(cordon.Time)), edit
+		return "is cordoned, since " + FormatClock(r.sinceScenarioStart(cordon.Time)), editRecordedAt(r.run, "node/"+node, cordon.Time)
 	}
 	return "", nil
+}
+
+// editRecordedAt returns the event in which kubectl made the change to an object that was recorded at time t. It returns nil if something
+// else made the change, such as a restore of etcd.
+func editRecordedAt(run *RunRecord, object string, t sim.Time) (edit *sim.Event) {
+	closest := time.Second // A change is recorded when etcd stores it, and traced when the API server learns of that.
+	for e := range elementPointers(run.Trace) {
+		if distance := e.T.Sub(t).Abs(); e.Object == object && isEditByUser(e) && distance < closest {
+			edit = e
+			closest = distance
+		}
+	}
+	return edit
 }
 
 // lastEditUntil returns the last event up to the time now in which kubectl changed an object, or nil.
@@ -130,14 +141,24 @@ func (r *runIndex) describeLaterFaults(node string, now sim.Time) string {
 	case len(faults.Faults) > 0:
 		return "the state of " + node + " has changed since it became NotReady, and is now: " + FaultLabel(faults.Faults...)
 	}
-	text := "the fault of " + node + " ended at " + FormatClock(r.sinceScenarioStart(changedAt))
-	if power.Time > lostAt {
+	var text string
+	switch ended := filter(r.At(FaultChange, node, lostAt).Faults, func(f hardware.Fault) bool { return !isMildFault(f) }); {
+	case power.Time > lostAt:
 		text = node + " has been on again since " + FormatClock(r.sinceScenarioStart(power.Time))
+	case len(ended) > 0:
+		text = "the fault of " + node + " (" + FaultLabel(ended...) + ") ended at " + FormatClock(r.sinceScenarioStart(changedAt))
+	default:
+		return ""
 	}
 	if others := r.describeControlPlaneFaults(now); len(others) > 0 {
 		text += "; meanwhile, " + joinTruncatedList(others, 3)
 	}
 	return text
+}
+
+// isMildFault reports whether a fault is of a kind that makes a node NotReady only in extreme cases.
+func isMildFault(f hardware.Fault) bool {
+	return hardware.Faults{f}.Has(hardware.FaultClockSkew, hardware.FaultSlowDisk, hardware.FaultSlowLink, hardware.FaultLossyLink)
 }
 
 // describeControlPlaneFaults describes one fault of each machine that a kubelet may need to reach the API: those that run an API server,
