@@ -75,6 +75,12 @@ func LinkWithoutTime(link string) string {
 	return name
 }
 
+// LinkWithTime inserts a time, such as 7:12, into a link that has none.
+func LinkWithTime(link, at string) string {
+	query := strings.Index(link+"?", "?")
+	return link[:query] + "@" + at + link[query:]
+}
+
 // ParseLink parses a link. It does not check that the scenario or its parameters exist.
 func ParseLink(link string) (ParsedLink, error) {
 	var m ParsedLink
@@ -91,8 +97,8 @@ func ParseLink(link string) (ParsedLink, error) {
 	}
 	if n := len(settings); n > 0 && !m.HasTime && !strings.HasPrefix(settings[n-1], "do=") {
 		if misplaced := trailingTimePattern.FindString(settings[n-1]); misplaced != "" {
-			return ParsedLink{}, fmt.Errorf("%s: the time belongs before the ?, as in %s%s?%s; to keep it in the value, write %%40 for the @",
-				link, name, misplaced, strings.TrimSuffix(strings.Join(settings, "&"), misplaced))
+			return ParsedLink{}, fmt.Errorf("%s: the time belongs before the ?, as in %s; to keep it in the value, write %%40 for the @",
+				link, LinkWithTime(strings.TrimSuffix(link, misplaced), misplaced[1:]))
 		}
 	}
 	for _, setting := range settings {
@@ -104,7 +110,7 @@ func ParseLink(link string) (ParsedLink, error) {
 }
 
 // trailingTimePattern matches a time such as @7:12 or @90s at the end of a setting.
-var trailingTimePattern = regexp.MustCompile(`@(\d+:\d\d|(\d+[hms])+)$`)
+var trailingTimePattern = regexp.MustCompile(`@(\d+(:\d\d)+|(\d+[hms])+)$`)
 
 // addSetting records one NAME=VALUE pair of a link's query.
 func (l *ParsedLink) addSetting(setting string) error {

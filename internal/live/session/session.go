@@ -312,7 +312,8 @@ func AppendSettingsToLink(link string, settings []string) string {
 		sign = "&"
 	}
 	for _, setting := range settings {
-		link += sign + linkEscapePattern.ReplaceAllStringFunc(setting, url.QueryEscape)
+		escaped := linkEscapePattern.ReplaceAllStringFunc(setting, url.QueryEscape)
+		link += sign + trailingTimePattern.ReplaceAllString(escaped, "%40$1")
 		sign = "&"
 	}
 	return link

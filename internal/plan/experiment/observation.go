@@ -360,17 +360,24 @@ func (o *Observation) probeLogEnd(probe string) (end time.Time, failed bool) {
 	return end, failed
 }
 
-// unobservedTime returns for how long, between from and to, a probe's log has gaps: times in which no request was under way, although
-// the probe's usual pace would have sent several. That happens if the probe was started late, or its connection was lost for a while. The
-// time after the end of the log is not included.
-func (o *Observation) unobservedTime(probe string, from, to time.Time) time.Duration {
+// logCoverage says how completely a probe's log covers an interval.
+type logCoverage struct {
+	// unobserved is the total length of the gaps: times in which no request was under way, although the probe's usual pace would have sent
+	// several. That happens if the probe was started late, or its connection was lost for a while. The end of the log is no gap.
+	unobserved time.Duration
+	// certainOutage is the longest time without a gap in which all requests failed.
+	certainOutage time.Duration
+}
+
+// coverageOf examines a probe's log between from and to.
+func (o *Observation) coverageOf(probe string, from, to time.Time) (coverage logCoverage) {
 	const (
 		minSamples = 10 // A heuristic: fewer requests do not show the probe's pace.
 		minMissed  = 5  // A heuristic: a busy machine can delay a few requests.
 	)
 	samples := slices.Clone(o.samplesByProbe[probe])
 	if len(samples) < minSamples {
-		return 0
+		return coverage
 	}
 	slices.SortFunc(samples, func(a, b probeSample) int { return a.sent.Compare(b.sent) })
 	var intervals []time.Duration
@@ -378,15 +385,22 @@ func (o *Observation) unobservedTime(probe string, from, to time.Time) time.Dura
 		intervals = append(intervals, s.sent.Sub(samples[i].sent))
 	}
 	usualInterval := percentile(intervals, 50)
-	var total time.Duration
 	observedUntil := from
+	var failingSince time.Time // zero unless the previous request failed
 	for _, s := range samples {
 		if gap := minTime(s.sent, to).Sub(observedUntil); gap > max(minMissed*usualInterval, timestampResolution) {
-			total += gap
+			coverage.unobserved += gap
+			failingSince = time.Time{}
 		}
 		observedUntil = maxTime(observedUntil, s.sent.Add(s.latency))
+		if s.ok || s.sent.Before(from) || s.sent.After(to) {
+			failingSince = time.Time{}
+			continue
+		}
+		failingSince = cmp.Or(failingSince, s.sent)
+		coverage.certainOutage = max(coverage.certainOutage, s.sent.Sub(failingSince))
 	}
-	return total
+	return coverage
 }
 
 // latenciesBefore returns the latencies of a probe's requests that succeeded before a time.

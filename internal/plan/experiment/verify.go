@@ -113,8 +113,7 @@ func Verify(t *Timeline, o *Observation, hints VerifyOptions) (*Report, error) {
 	}
 	if !slices.ContainsFunc(c.Entries, checked) {
 		if i := slices.IndexFunc(c.Entries, func(r ReportRow) bool { return r.Probe != "" && r.Observed != nil }); i >= 0 {
-			return nil, fmt.Errorf("nothing can be checked: the files have no events, and for the probe %s, %s", c.Entries[i].Probe,
-				c.Entries[i].Reason)
+			return nil, fmt.Errorf("nothing can be checked: the files have no events, and %s (%s)", c.Entries[i].Reason, c.Entries[i].Probe)
 		}
 		return nil, errors.New("nothing can be checked: the files have no events, and none of the timeline's probes")
 	}
@@ -572,9 +571,9 @@ func (c *timelineComparison) checkProbe(step int, e *TimelineEntry, row ReportRo
 		if row.needsLongerLog(p.at, logEnd, to, c.Steps[step].ProbeWindow != nil) || endsWithFailure && row.changesIfOutageLasts(to.Sub(logEnd)) {
 			row.Verdict, row.Failed = VerdictNotChecked, false
 			row.Reason = "the log of the probe ends too early"
-		} else if unobserved := c.observed.unobservedTime(e.Probe, p.at, to); row.dependsOnGaps(unobserved) {
+		} else if coverage := c.observed.coverageOf(e.Probe, p.at, to); row.dependsOnGaps(coverage) {
 			row.Verdict, row.Failed = VerdictNotChecked, false
-			row.Reason = "the log of the probe has no requests for " + scenario.FormatDuration(unobserved.Round(time.Second))
+			row.Reason = "the log of the probe has no requests for " + scenario.FormatDuration(coverage.unobserved.Round(time.Second))
 		}
 	}
 	return row
@@ -596,16 +595,15 @@ func (r *ReportRow) changesIfOutageLasts(unobserved time.Duration) bool {
 	return worst.Verdict != r.Verdict
 }
 
-// dependsOnGaps reports whether the row's verdict could depend on what happened in the gaps of the probe's log, which last for unobserved
-// in total.
-func (r *ReportRow) dependsOnGaps(unobserved time.Duration) bool {
-	if !r.measuresOutage() || runner.Seconds(unobserved) <= *r.Tolerance {
+// dependsOnGaps reports whether the row's verdict could depend on what happened in the gaps of the probe's log.
+func (r *ReportRow) dependsOnGaps(coverage logCoverage) bool {
+	if !r.measuresOutage() || runner.Seconds(coverage.unobserved) <= *r.Tolerance {
 		return false
 	}
 	// A gap can hide a later failure, and it looks like an outage. Only a value that is too high without the gaps is certain.
 	lowest := *r.Observed
 	if r.Metric == metricLongestOutage {
-		lowest -= runner.Seconds(unobserved)
+		lowest = runner.Seconds(coverage.certainOutage)
 	}
 	return lowest <= *r.Expected+*r.Tolerance
 }

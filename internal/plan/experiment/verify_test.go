@@ -343,7 +343,7 @@ steps:
 		probeLog("silent", "ok", 90, 101) + probeLog("silent", "ok", 140, 201) +
 		probeLog("late", "ok", 130, 201) +
 		probeLog("complete", "ok", 90, 101) + probeLog("complete", "failed", 101, 140) + probeLog("complete", "ok", 140, 201) +
-		probeLog("worse", "failed", 100, 150) + probeLog("worse", "ok", 170, 201)
+		probeLog("worse", "failed", 100, 120) + probeLog("worse", "ok", 120, 130) + probeLog("worse", "ok", 170, 201)
 	report := mustVerify(t, timeline, VerifyOptions{}, log)
 	assert.Equal(t, "fail: -, -, -, ok, too high", summarizeVerdicts(report))
 	assert.Equal(t, "the log of the probe has no requests for 40s", report.Entries[0].Reason)

@@ -80,7 +80,8 @@ func compareTopologyPairs(results []*Result) []Comparison {
 }
 
 // compareCautiously is like compareTopologyPairs, but a comparison is inconclusive if the failure states that were not simulated could
-// overturn it. They count as no downtime, which favours the topology with more machines. More seeds cannot decide such a comparison.
+// overturn it. The totals include no downtime for those states, which favours the topology with more machines. More seeds cannot decide
+// such a comparison.
 func compareCautiously(results []*Result) []Comparison {
 	all := compareTopologyPairs(results)
 	for i := range all {

@@ -8,7 +8,6 @@
 package debrief
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -200,12 +199,12 @@ func measureImpact(work *story.RunRecord) []Impact {
 // criterion which the learner also failed. It returns "" if none is similar enough. A solution counts only if the learner typed each of its
 // commands, because one word can change the meaning, as in "systemctl status" and "systemctl start".
 func closestWrongSolution(known []scenario.Solution, result *drill.Result, commands []runner.StepResult) string {
-	var typed []string
-	var typedCommands []simpleCommand
+	var script strings.Builder
 	for _, command := range commands {
-		typed = append(typed, wordsOfScript(command.Command)...)
-		typedCommands = append(typedCommands, splitCommands(command.Command)...)
+		script.WriteString(command.Command + "\n")
 	}
+	typed := wordsOfScript(script.String())
+	typedCommands := splitCommands(script.String())
 	isMissing := func(command simpleCommand) bool { return !slices.ContainsFunc(typedCommands, command.isDoneBy) }
 	closest := ""
 	// The similarity that the learner's commands must exceed to match a known wrong solution. A heuristic: most words are the same.
@@ -223,42 +222,6 @@ func closestWrongSolution(known []scenario.Solution, result *drill.Result, comma
 		}
 	}
 	return closest
-}
-
-// simpleCommand is one command of a script, without ssh and sudo.
-type simpleCommand struct {
-	host  string // the machine given to ssh; "" if the command does not name one
-	words []string
-}
-
-var commandSeparator = regexp.MustCompile(`\n|;|&&`)
-
-// splitCommands splits a script into its commands. It ignores quoting, which is good enough to compare two scripts that are split alike.
-func splitCommands(script string) []simpleCommand {
-	var all []simpleCommand
-	for _, text := range commandSeparator.Split(script, -1) {
-		command := simpleCommand{words: slices.DeleteFunc(wordsOfScript(text), func(word string) bool { return word == "sudo" })}
-		if len(command.words) >= 2 && command.words[0] == "ssh" {
-			command.host = command.words[1]
-			command.words = command.words[2:]
-		}
-		if len(command.words) > 0 {
-			all = append(all, command)
-		}
-	}
-	return all
-}
-
-// isDoneBy reports whether a typed command does the same as c. It must have all of c's words apart from paths, and may add only options and
-// paths.
-func (c simpleCommand) isDoneBy(typed simpleCommand) bool {
-	isPath := func(word string) bool { return strings.ContainsAny(word, "/.") && !strings.HasPrefix(word, "-") }
-	isMissing := func(word string) bool { return !isPath(word) && !slices.Contains(typed.words, word) }
-	isExtra := func(word string) bool {
-		return !isPath(word) && !strings.HasPrefix(word, "-") && !slices.Contains(c.words, word)
-	}
-	isOnOtherHost := c.host != "" && typed.host != "" && c.host != typed.host
-	return !isOnOtherHost && !slices.ContainsFunc(c.words, isMissing) && !slices.ContainsFunc(typed.words, isExtra)
 }
 
 // wordsOfScript returns the words of a script without their quotes. It skips lines that only sleep.

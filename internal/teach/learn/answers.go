@@ -82,37 +82,49 @@ func ParseReply(q *scenario.Question, text string) (ParsedAnswer, error) {
 	var fit []int
 	for i, c := range q.Choices {
 		choice := strings.ToLower(string(c))
-		if abbreviates(part, choice) {
+		if len(findAbbreviation(part, choice)) > 0 {
 			fit = append(fit, i+1)
 		}
 	}
 	_, err := strconv.Atoi(part)
-	if len(fit) == 1 && err != nil {
+	if len(fit) == 1 && err != nil && !omitsNegation(part, strings.ToLower(string(q.Choices[fit[0]-1]))) {
 		return ParsedAnswer{Choice: fit[0], IsAnswered: true}, nil
 	}
 	return ParsedAnswer{}, fmt.Errorf("%q is not one of the choices; answer with a number from 1 to %d", text, len(q.Choices))
 }
 
-// abbreviates reports whether part stands for a choice: it is a prefix of the choice, or is at least three bytes long and starts at a
-// word boundary. It must not end inside a number. So "ready" does not match "notready", and "after 5" does not match
-// "after 50 seconds". Nor may it leave out a negation: "the administrator" does not match "the workers, but not the administrator".
-func abbreviates(part, choice string) bool {
+// findAbbreviation returns the offsets in a choice at which part can stand for it. part must be a prefix of the choice, or be at least three
+// bytes long and start at a word boundary. It must not end inside a number. So "ready" does not match "notready", and "after 5" does not
+// match "after 50 seconds".
+func findAbbreviation(part, choice string) (offsets []int) {
 	begin, end := `^`, ``
 	if len(part) > 2 {
-		begin = `(^|[^\pL\pN.])`
+		begin = `(?:^|[^\pL\pN.])`
 	}
 	if strings.TrimRight(part, "0123456789") != part {
-		end = `($|[^0-9.]|\.($|[^0-9]))`
+		end = `(?:$|[^0-9.]|\.(?:$|[^0-9]))`
 	}
-	pattern, err := regexp.Compile(begin + `(?P<part>` + regexp.QuoteMeta(part) + `)` + end)
+	pattern, err := regexp.Compile(begin + `(` + regexp.QuoteMeta(part) + `)` + end)
 	if err != nil { // invalid UTF-8
-		return false
+		return nil
 	}
-	group := 2 * pattern.SubexpIndex("part")
-	return slices.ContainsFunc(pattern.FindAllStringSubmatchIndex(choice, -1), func(match []int) bool {
-		before, after := choice[:match[group]], choice[match[group+1]:]
-		return !negationBeforePattern.MatchString(before) && !negationAfterPattern.MatchString(after)
-	})
+	for _, match := range pattern.FindAllStringSubmatchIndex(choice, -1) {
+		offsets = append(offsets, match[2])
+	}
+	return offsets
+}
+
+// omitsNegation reports whether part leaves out a negation wherever it occurs in a choice, and so probably means the opposite. An example is
+// "the administrator" for "the workers, but not the administrator".
+func omitsNegation(part, choice string) bool {
+	for _, offset := range findAbbreviation(part, choice) {
+		before, after := choice[:offset], choice[offset+len(part):]
+		isNotUntil := strings.HasPrefix(choice[offset:], "until ") && strings.HasSuffix(before, "not ")
+		if isNotUntil || !negationBeforePattern.MatchString(before) && !negationAfterPattern.MatchString(after) {
+			return false
+		}
+	}
+	return true
 }
 
 var (

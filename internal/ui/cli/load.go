@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"k8s.io/utils/ptr"
-	"ksim/internal/live/session"
 
+	"ksim/internal/live/session"
 	"ksim/internal/load"
 	"ksim/internal/report/layout"
 	"ksim/internal/report/printable"
@@ -453,8 +453,8 @@ func (in *ScenarioInput) NoteWhatActionsReplace(s *Streams, hasEnd bool) {
 			in.ParsedArg.ScenarioName)
 	}
 	if !hasEnd {
-		s.PrintNote("note: with do=, the run ends at the last command, whatever the scenario's duration; to see more, add a time as in %s@5:00",
-			in.ParsedArg.ScenarioName)
+		s.PrintNote("note: with do=, the run ends at the last command, whatever the scenario's duration; " +
+			"to see more, put a later time before the ?, as in NAME@5:00?do=")
 	}
 }
 
@@ -470,8 +470,7 @@ func (o *LoadOptions) LoadIgnoringTime(s *Streams, words ...string) ([]ScenarioI
 	for i := range loaded {
 		in := &loaded[i]
 		if len(in.ParsedArg.Actions) > 0 {
-			return nil, fmt.Errorf("%s: this command does not take do=; open the link with ksim play, save the session, and use that file",
-				in.Word)
+			return nil, fmt.Errorf("%s: this command does not take do=; ksim play, run and why do", in.Word)
 		}
 		if in.ParsedArg.HasTime {
 			s.PrintNote("%s: the time after the @ has no effect here", in.Word)
@@ -492,11 +491,15 @@ func (in *ScenarioInput) ReplaceTime(s *Streams, flag string, at *time.Duration)
 		in.dropTime()
 	}
 	in.ParsedArg.StartAt = *at
+	if in.HasActions() { // Without a time, the commands that a report suggests would end at the last typed command.
+		in.Word = session.LinkWithTime(in.Word, scenario.FormatDuration(*at))
+		in.Source = session.LinkWithTime(in.Source, scenario.FormatDuration(*at))
+	}
 }
 
 // WarnIfEndedBefore warns if the user has asked for a time that a run of the input did not reach, because the scenario ends earlier.
 func (in *ScenarioInput) WarnIfEndedBefore(s *Streams, at time.Duration, runs ...*story.RunRecord) {
-	if in.HasActions() { // Such a scenario lasts until the last event before the requested time.
+	if in.HasActions() { // The scenario was made to last until the requested time. If it ends a little earlier, nothing happens in between.
 		return
 	}
 	for _, run := range runs {
