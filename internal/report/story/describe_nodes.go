@@ -13,6 +13,7 @@ import (
 	"ksim/internal/report/layout"
 	"ksim/sim"
 	"ksim/sim/controlplane"
+	"ksim/sim/hardware"
 )
 
 // describeNodeLost describes nodes becoming NotReady: when, which setting determined that, and what it means for their
@@ -266,27 +267,66 @@ func (r *runIndex) notReadyCause(s *TimelineEntry, lost *sim.Event) string {
 // wait starts, such as "after each taint"; if it is "", the wait starts at e.
 func (r *runIndex) describeEvictionDeadline(e *sim.Event, possessive string, pods []*PodLifecycle, after string) string {
 	var waits []time.Duration
+	var affected []*PodLifecycle
+	tolerant := 0 // pods that tolerate the taint forever, apart from those that are expected to: DaemonSet pods and static pods
+	shutDown := 0 // pods that their kubelet terminates in a graceful node shutdown
 	for _, p := range pods {
 		wait := p.tolerationOf(strings.TrimSuffix(e.Name, ":NoExecute"))
-		if wait < tolerateForever && p.MarkedForDeletionAt > e.T && !r.isEvictionUnderWay(p, e.T) {
+		lostAt, _ := r.notReadySince(p.Node, e.T)
+		isShutDown := r.At(FaultChange, p.Node, lostAt).Faults.Has(hardware.FaultShuttingDown) && p.TerminatedAt >= lostAt
+		switch {
+		case p.MarkedForDeletionAt <= e.T || r.isEvictionUnderWay(p, e.T):
+		case isShutDown && p.TerminatedAt.Sub(e.T) < wait:
+			shutDown++
+		case p.finishedAt != 0 && p.finishedAt <= e.T:
+		case wait < tolerateForever:
 			waits = append(waits, wait)
+			affected = append(affected, p)
+		case objectKind(p.Owner) != "daemonset" && objectKind(p.Owner) != "node":
+			tolerant++
 		}
 	}
+	subject := possessive + " pods"
+	if tolerant > 0 {
+		subject = fmt.Sprintf("%d of %s", len(waits), subject)
+	}
+	toleratesOneForever := func(p *PodLifecycle) bool {
+		return (p.NotReadyToleration == tolerateForever) != (p.UnreachableToleration == tolerateForever)
+	}
 	switch {
+	case waits == nil && shutDown > 0:
+		return ": there is nothing to evict, because the shutdown terminates " + possessive + " pods"
 	case waits == nil:
 		return ""
 	case e.How == howEvictionDisabled:
 		return ": no pod is evicted, because the taint-eviction-controller is disabled"
+	case r.replacesOtherTaint(e) && slices.ContainsFunc(pods, toleratesOneForever):
+		return ": eviction timers start or stop for pods that tolerate only one of the two taints forever, and the others keep running"
 	case r.replacesOtherTaint(e):
 		return ": eviction timers that are already running are not restarted"
 	case after == "" && r.repeatsTaint(e):
 		return ": the node already had it, so its eviction timers are not restarted"
+	case after == "" && r.hasEarlierEvictionTimer(e, affected):
+		return ": eviction timers that another taint has started are not restarted"
+	case slices.Max(waits) == 0 && tolerant > 0:
+		return ": " + subject + InflectForCount(len(waits), " {is|are} evicted")
 	case slices.Max(waits) == 0:
-		return ": " + possessive + " pods are evicted"
+		return ": " + subject + " are evicted"
 	case after != "":
 		return fmt.Sprintf(": pods will be evicted %s %s unless their node is Ready by then", formatDurationRange(waits), after)
 	}
-	return fmt.Sprintf(": %s pods will be evicted in %s unless the node is Ready by then", possessive, formatDurationRange(waits))
+	return fmt.Sprintf(": %s will be evicted in %s unless the node is Ready by then", subject, formatDurationRange(waits))
+}
+
+// hasEarlierEvictionTimer reports whether another NoExecute taint had already started the eviction timer of one of the pods when the
+// TaintAdded event e happened.
+func (r *runIndex) hasEarlierEvictionTimer(e *sim.Event, pods []*PodLifecycle) bool {
+	before := e.T.Add(-time.Second) // The controller can react to the new taint before its event is emitted.
+	if !r.isTaintedAt(nodeNameOfEvent(r, e), before) {
+		return false
+	}
+	scheduled := r.podsWithScheduledEviction(before)
+	return slices.ContainsFunc(pods, func(p *PodLifecycle) bool { return scheduled[p] })
 }
 
 // isEvictionUnderWay reports whether the controller had decided before the time t to evict a pod. If it is throttled, the deletion comes
@@ -391,8 +431,8 @@ func describeNodeReady(m *runIndex, s *TimelineEntry) []Line {
 				if stays {
 					others++
 				}
-			case p.CreatedAt > at:
-				returned = returned || p.CreatedAt.Sub(at) < time.Minute // pods created later are unrelated to the node's return
+			case p.ScheduledAt > at:
+				returned = returned || p.ScheduledAt.Sub(at) < time.Minute // pods that arrive later are unrelated to the node's return
 			case p.MarkedForDeletionAt <= at && p.RemovedAt > since:
 				evicted++
 				elsewhere = elsewhere || next != nil && next.Node != node && next.ScheduledAt <= at
@@ -463,7 +503,12 @@ func (r *runIndex) orphanedPods(node string, back sim.Time) []string {
 		if objectKind(p.Owner) == "node" { // Static pods cannot be orphaned: they run from their manifests even if the mirror pod is deleted.
 			continue
 		}
-		if p.Running && p.RemovedAt > lost && p.RemovedAt < back && !r.wasOff(node, p.ScheduledAt, back) {
+		if !p.Running || p.RemovedAt <= lost || p.RemovedAt >= back || r.wasOff(node, p.ScheduledAt, back) {
+			continue
+		}
+		// p.Running is what the kubelet last reported, and a Job's container may have finished since.
+		hasExited := objectKind(p.Owner) == "job" && r.run.FullTrace != nil && r.lastContainerEvent(p, p.RemovedAt).Reason == "ContainerDied"
+		if !hasExited {
 			names = append(names, r.ObjectLabel(p.Name))
 		}
 	}

@@ -87,8 +87,9 @@ type sharedForecastEntry struct {
 // is the whole sentence. Objects with the same verb phrase within one second share an entry.
 func (o *forecaster) add(at sim.Time, rank Severity, object, name, predicate string) *sharedForecastEntry {
 	t := max(o.sinceScenarioStart(at), 0)
+	plural := conjugateForCount(2, predicate) // The singular can have details that the plural leaves out, such as a pod's new node.
 	i := slices.IndexFunc(o.sharedEntries, func(f *sharedForecastEntry) bool {
-		return predicate != "" && f.verbPhrase == predicate && f.Severity == rank && (t-f.T).Abs() < time.Second
+		return predicate != "" && f.Severity == rank && (t-f.T).Abs() < time.Second && conjugateForCount(2, f.verbPhrase) == plural
 	})
 	if i < 0 {
 		i = len(o.sharedEntries)
@@ -162,6 +163,9 @@ func (o *forecaster) addEvents() {
 	for _, e := range slices.SortedStableFunc(o.runIndex.timelineEvents(), byTime) {
 		at, cause := e.T, o.run.EventByID(e.Cause)
 		if p := o.podAt(e.Object, e.T); p != nil && strings.HasSuffix(e.Reason, "Eviction") && p.CreatedAt <= e.T {
+			if p.finishedAt != 0 && p.finishedAt < e.T {
+				continue // The pod has already ended, as in a graceful node shutdown, so its eviction changes nothing.
+			}
 			at = p.becameInactiveAt() // Use the time of the pod's deletion, which a slow etcd can delay well beyond the eviction event.
 		}
 		if p := o.podAt(e.Related, e.T); p != nil && e.Reason == "SuccessfulCreate" && p.ScheduledAt.Sub(p.CreatedAt) <= podPendingThreshold {

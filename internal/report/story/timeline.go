@@ -650,6 +650,9 @@ func (t *TimelineEntry) mergeKey() string {
 		var texts []string
 		for _, e := range t.events {
 			texts = append(texts, fmt.Sprint(e.Reason, e.How, e.Name, e.Wait.Round(time.Second)))
+			if isKubeletNodeStatus(e) {
+				texts = append(texts, kubeletReadyReason(e))
+			}
 		}
 		return fmt.Sprint(slices.Compact(texts))
 	}
