@@ -361,3 +361,19 @@ func TestAStepAboutSeveralPodsIsTrueOfEach(t *testing.T) {
 	assert.NotRegexp(t, `pinned runs.*avoids`, text)
 	assert.Contains(t, text, "Pending for 10 s to 60 s")
 }
+
+func TestAFirewallAroundTheLeaderLeavesEtcdWithoutOne(t *testing.T) {
+	t.Parallel()
+	run := recordFaults(t, threeControlPlanes, "40s",
+		"20s ssh cp-2 'iptables -A INPUT -p tcp --dport 2380 -j DROP; iptables -A OUTPUT -p tcp --dport 2380 -j DROP'")
+	assert.Regexp(t, `There was no working leader for [12](\.\d)? s`, narrationOf(run))
+}
+
+func TestACommandIsExplainedByItsOwnEffectsAndErrors(t *testing.T) {
+	t.Parallel()
+	text := narrationOf(recordFaults(t, oneControlPlane, "60s", "5s kubectl cordon worker-1", "15s kubectl uncordon worker-1; kubectl cordon worker-2",
+		"25s fault crash cp-1", "35s kubectl --kubeconfig /missing get nodes", "45s kubectl get nodes --request-timeout 2s"))
+	assert.Contains(t, text, "The scheduler may use worker-1 again")
+	assert.NotRegexp(t, `/missing.*API server`, text)
+	assert.Regexp(t, `kubectl get nodes.*No API server is running`, text)
+}

@@ -292,6 +292,10 @@ func shortenOutput(lines []string, deciding []int) (kept []string, marked, origi
 	return kept, marked, origins
 }
 
+// unavailableAPIPattern matches the errors that kubectl prints if the API does not work, as opposed to those about a mistake in the command.
+var unavailableAPIPattern = regexp.MustCompile(`(?i)unable to connect|refused|timed? ?out|deadline exceeded|\bEOF\b|connection (reset|lost)|` +
+	`no route|ServiceUnavailable|InternalError|unable to handle|etcdserver|error on the server`)
+
 // explainOutput returns the reason text for a read-only command: why its output is stale or surprising, or why it failed. It returns ""
 // if there is nothing to explain.
 func (n *narrator) explainOutput(step *runner.StepResult, lines []string) string {
@@ -305,7 +309,8 @@ func (n *narrator) explainOutput(step *runner.StepResult, lines []string) string
 	if !n.runsProgram(step, "kubectl") {
 		return ""
 	}
-	if outage := n.apiOutageReason(t); outage != "" && (step.ExitCode != 0 || len(step.FailedCommands) > 0) {
+	hasFailed := step.ExitCode != 0 || len(step.FailedCommands) > 0
+	if outage := n.apiOutageReason(t); outage != "" && hasFailed && unavailableAPIPattern.MatchString(step.Stderr+step.Stdout) {
 		return outage
 	}
 	for _, p := range pods {

@@ -159,6 +159,11 @@ func failuresDiffer(a, b *runner.TrafficResult) bool {
 	return math.Abs(float64(a.Failed-b.Failed)) > max(0.25*float64(max(a.Failed, b.Failed)), 1)
 }
 
+// hasMostlyPartialOutages reports whether a probe has far more failed requests than it sent during its downtime, which is in seconds.
+func hasMostlyPartialOutages(probe *runner.TrafficResult, downtime float64) bool {
+	return float64(probe.Failed)*probe.RequestInterval.Seconds() > 2*downtime
+}
+
 // compareProbes returns a sentence for each traffic probe whose downtime or number of failed requests differs much from the original run.
 func (n *narrator) compareProbes() []string {
 	var texts []string
@@ -169,10 +174,18 @@ func (n *narrator) compareProbes() []string {
 			continue
 		}
 		requests := describeProbeRequests(probe)
+		isNamesake := func(other runner.TrafficResult) bool {
+			return other.Name != probe.Name && describeProbeRequests(&other) == requests
+		}
+		if slices.ContainsFunc(n.run.Traffic, isNamesake) {
+			requests += " of the probe " + probe.Name
+		}
 		was, is := n.baselineNarrator.run.Downtime(old).Seconds(), n.run.Downtime(probe).Seconds()
 		// Report a difference in downtime only if it is too large to be timer jitter. The thresholds are heuristics.
 		distance := math.Abs(was - is)
 		isLarge := distance > 20 || distance > 2 && distance > 0.25*max(was, is)
+		// Downtime counts only the time in which all requests fail, so it says little if most failures lie outside that time.
+		isLarge = isLarge && !hasMostlyPartialOutages(old, was) && !hasMostlyPartialOutages(probe, is)
 		switch {
 		case !isLarge && !failuresDiffer(old, probe):
 		case probe.Failed == 0:

@@ -90,7 +90,11 @@ func (n *narrator) explainSimpleEvents() {
 	// Events within this window count as retries and share one step. It is a little more than a kubelet's longest backoff.
 	const retryWindowSeconds = 330.0
 	for _, simple := range simpleEventRules {
-		for _, all := range groupByTimeWindow(n.events(simple.reason), retryWindowSeconds, n.timeAndWorkload) {
+		timeAndKey := n.timeAndWorkload
+		if simple.reason == "MemberFailed" || simple.reason == "FailedCreate" { // Each object has its own error, and its own retries.
+			timeAndKey = func(e *sim.Event) (float64, string) { return n.timeOf(e), e.Object }
+		}
+		for _, all := range groupByTimeWindow(n.events(simple.reason), retryWindowSeconds, timeAndKey) {
 			first := all[0]
 			events := filter(all, func(e *sim.Event) bool { return n.timeOf(e)-n.timeOf(first) < podGroupingSeconds })
 			d := &stepDraft{id: simple.kind, lens: simple.lens, importance: simple.importance, at: n.timeOf(last(events))}

@@ -10,6 +10,7 @@ import (
 	"ksim/internal/report/story"
 	"ksim/internal/scenario/condition"
 	"ksim/sim"
+	"ksim/sim/hardware"
 )
 
 // A member is one etcd server.
@@ -100,6 +101,9 @@ func (n *narrator) etcdHistory() film.Series[etcdStatus] {
 	for _, c := range n.run.VoterChanges {
 		times = append(times, max(n.seconds(c.Time), 0))
 	}
+	for _, c := range n.run.WorkingEtcdLeaderChanges {
+		times = append(times, max(n.seconds(c.Time), 0))
+	}
 	history := sampleAt(times, n.etcdStatusAt)
 	if len(history) > 0 {
 		history[0].T = -1 // backdate the initial status, because etcd was already running before the scenario started
@@ -165,7 +169,23 @@ func (n *narrator) etcdStatusAt(t float64) etcdStatus {
 			status.leader = m
 		}
 	}
+	if status.leader != nil && n.isLeaderCutOffByFirewall(t) {
+		status.leader = nil
+	}
 	return status
+}
+
+// isLeaderCutOffByFirewall reports whether etcd has no working leader at time t, while the machine of a member has a firewall fault. The
+// recording's LinkCuts do not include firewalls.
+func (n *narrator) isLeaderCutOffByFirewall(t float64) bool {
+	for _, c := range slices.Backward(n.run.WorkingEtcdLeaderChanges) {
+		if n.seconds(c.Time) <= t {
+			return c.Leaderless() && slices.ContainsFunc(n.members, func(m *member) bool {
+				return n.states.At(story.FaultChange, m.endpoint.Machine(), c.Time).Faults.Has(hardware.FaultFirewall)
+			})
+		}
+	}
+	return false
 }
 
 // listedVoters returns the number of voters in etcd's member list at time t. Unlike n.members, it includes those that have never

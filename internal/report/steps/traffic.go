@@ -305,6 +305,9 @@ func (n *narrator) explainBalancers() {
 			d.reason = "it has failed to reach that API server"
 			if e.How == "" {
 				d.reason = "several health checks in a row have failed (" + e.Setting + ")"
+				if e.Setting == "" {
+					d.reason = "its first health check after the load balancer started has failed"
+				}
 				d.hops = []messageHop{n.lastFailedCheck(e.Machine, nameOf(e.Object), d.at)}
 			}
 		}

@@ -29,7 +29,11 @@ func (n *narrator) explainStatusMismatches() {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b podStatusMismatch) int { return cmp.Compare(a.from, b.from) })
-	for _, same := range groupIntoSteps(n, all, nodeGroupingSeconds, func(d podStatusMismatch) (float64, string) { return d.from, "" }) {
+	// A step gives one reason for all of its machines, so those without a kubelet are kept apart.
+	timeAndKubelet := func(d podStatusMismatch) (float64, string) {
+		return d.from, fmt.Sprint(n.isRunning(d.machine, film.Kubelet, d.from+pendingThresholdSeconds))
+	}
+	for _, same := range groupIntoSteps(n, all, nodeGroupingSeconds, timeAndKubelet) {
 		from := last(same).from
 		to := slices.MinFunc(same, func(a, b podStatusMismatch) int { return cmp.Compare(a.to, b.to) }).to
 		if to <= from {

@@ -25,7 +25,10 @@ func (n *narrator) explainUpgrades() {
 		d := &stepDraft{id: "upgraded/" + change.machine, lens: film.LensWrite, importance: importanceMajor, at: change.at,
 			focus: endpoints(film.APIServer, change.machine), sentence: fmt.Sprintf("the API server on %s now runs %s", change.machine, change.to)}
 		if kubelet := n.stateOf(change.machine, film.Kubelet, change.at).Version; kubelet != "" && kubelet != change.to {
-			d.reason = "the kubelet there stays at " + kubelet + ", because kubeadm does not upgrade it"
+			d.reason = "the kubelet there stays at " + kubelet
+			if slices.ContainsFunc(n.events("Upgrading"), func(e *sim.Event) bool { return e.Machine == change.machine && n.timeOf(e) <= change.at }) {
+				d.reason += ", because kubeadm does not upgrade it"
+			}
 		}
 		n.add(d)
 	}

@@ -91,9 +91,13 @@ func (n *narrator) consequenceOfWrite(d *stepDraft, write *sim.Event) string {
 		node := nameOf(write.Object)
 		wasCordoned := n.nodeAt(node, d.at).Unschedulable
 		d.focus = filter(distinct(n.recording.Machines, func(m film.Machine) string { return m.Name }), func(name string) bool {
-			return name == node || n.nodeAt(name, d.at).Unschedulable != n.nodeAt(name, t+defaultHoldSimSeconds).Unschedulable
+			// One command line can cordon a node and uncordon another. Only those that change like the first one are named.
+			changesAlike := n.nodeAt(name, d.at).Unschedulable == wasCordoned && n.nodeAt(name, t+defaultHoldSimSeconds).Unschedulable != wasCordoned
+			return name == node || changesAlike
 		})
 		switch isCordoned := n.nodeAt(node, t+defaultHoldSimSeconds).Unschedulable; {
+		case isCordoned && !wasCordoned && !n.nodeAt(node, max(t+defaultHoldSimSeconds, n.endOf(d.step))).Unschedulable && d.step.ExitCode != 0:
+			return node + " is cordoned only until the command ends"
 		case isCordoned && !wasCordoned && d.step.ExitCode != 0:
 			return "although the command fails, " + node + " stays cordoned"
 		case isCordoned && !wasCordoned:
