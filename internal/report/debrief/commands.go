@@ -26,20 +26,21 @@ var longOptions = map[string]string{"-n": "--namespace", "-l": "--selector", "-a
 // splitCommands splits a script into its commands. After an ssh without a command, the following ones run on that machine until "exit".
 func splitCommands(script string) []simpleCommand {
 	var all []simpleCommand
-	loginHost := ""
+	logins := []string{""} // the machines of the open ssh sessions, innermost last
 	for line := range strings.Lines(script) {
-		host := loginHost // The rest of a line that begins with ssh is usually quoted, and runs on the same machine.
+		host := logins[len(logins)-1] // The rest of a line that begins with ssh is usually quoted, and runs on the same machine.
 		for _, text := range commandSeparator.Split(commentOrErrorStream.ReplaceAllString(line, ""), -1) {
 			words := normalizeWords(wordsOfScript(text))
 			if target, rest, isSSH := cutSSH(words); isSSH {
 				host = target
 				words = rest
 				if len(words) == 0 {
-					loginHost = target
+					logins = append(logins, target)
 				}
 			}
 			if slices.Equal(words, []string{"exit"}) {
-				host, loginHost = "", ""
+				logins = logins[:max(len(logins)-1, 1)]
+				host = logins[len(logins)-1]
 			} else if len(words) > 0 {
 				all = append(all, simpleCommand{host, words})
 			}

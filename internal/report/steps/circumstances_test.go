@@ -377,3 +377,13 @@ func TestACommandIsExplainedByItsOwnEffectsAndErrors(t *testing.T) {
 	assert.NotRegexp(t, `/missing.*API server`, text)
 	assert.Regexp(t, `kubectl get nodes.*No API server is running`, text)
 }
+
+func TestOnlyAnUpgradeByKubeadmIsAttributedToIt(t *testing.T) {
+	t.Parallel()
+	const reason = "because kubeadm does not upgrade it"
+	assert.Contains(t, narrationOf(recordBuiltin(t, "only-master")), reason)
+	byHand := narrationOf(recordFaults(t, "{kubernetes: v1.35, workers: 2}", "90s",
+		"10s ssh cp-1 sed -i s/v1.35.0/v1.35.1/ /etc/kubernetes/manifests/kube-apiserver.yaml"))
+	assert.Contains(t, byHand, "The kubelet there stays at v1.35.0")
+	assert.NotContains(t, byHand, reason)
+}

@@ -90,11 +90,7 @@ func (n *narrator) explainSimpleEvents() {
 	// Events within this window count as retries and share one step. It is a little more than a kubelet's longest backoff.
 	const retryWindowSeconds = 330.0
 	for _, simple := range simpleEventRules {
-		timeAndKey := n.timeAndWorkload
-		if simple.reason == "MemberFailed" || simple.reason == "FailedCreate" { // Each object has its own error, and its own retries.
-			timeAndKey = func(e *sim.Event) (float64, string) { return n.timeOf(e), e.Object }
-		}
-		for _, all := range groupByTimeWindow(n.events(simple.reason), retryWindowSeconds, timeAndKey) {
+		for _, all := range groupByTimeWindow(n.events(simple.reason), retryWindowSeconds, n.timeAndError) {
 			first := all[0]
 			events := filter(all, func(e *sim.Event) bool { return n.timeOf(e)-n.timeOf(first) < podGroupingSeconds })
 			d := &stepDraft{id: simple.kind, lens: simple.lens, importance: simple.importance, at: n.timeOf(last(events))}
@@ -128,6 +124,20 @@ func (n *narrator) explainSimpleEvents() {
 			n.add(d, all...)
 		}
 	}
+}
+
+// timeAndError is like timeAndWorkload, but keeps apart the objects that may fail for different reasons, because a step quotes only one.
+func (n *narrator) timeAndError(e *sim.Event) (float64, string) {
+	switch e.Reason {
+	case "MemberFailed":
+		return n.timeOf(e), e.Object
+	case "FailedCreate":
+		// The API server's message has the form: pods "web-1" is forbidden: exceeded quota: small, requested: ...
+		_, refusal, _ := strings.Cut(e.Message, "forbidden: ")
+		refusal, _, _ = strings.Cut(refusal, ",")
+		return n.timeOf(e), refusal
+	}
+	return n.timeAndWorkload(e)
 }
 
 // timeAndWorkload returns the time of an event and a key for grouping it. The key is the event's How field, preceded by the pod's

@@ -169,15 +169,15 @@ func (n *narrator) etcdStatusAt(t float64) etcdStatus {
 			status.leader = m
 		}
 	}
-	if status.leader != nil && n.isLeaderCutOffByFirewall(t) {
+	if status.leader != nil && n.isLeaderlessWithFirewall(t) {
 		status.leader = nil
 	}
 	return status
 }
 
-// isLeaderCutOffByFirewall reports whether etcd has no working leader at time t, while the machine of a member has a firewall fault. The
+// isLeaderlessWithFirewall reports whether etcd has no working leader at time t, while the machine of a member has a firewall fault. The
 // recording's LinkCuts do not include firewalls.
-func (n *narrator) isLeaderCutOffByFirewall(t float64) bool {
+func (n *narrator) isLeaderlessWithFirewall(t float64) bool {
 	for _, c := range slices.Backward(n.run.WorkingEtcdLeaderChanges) {
 		if n.seconds(c.Time) <= t {
 			return c.Leaderless() && slices.ContainsFunc(n.members, func(m *member) bool {

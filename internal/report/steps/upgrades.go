@@ -13,7 +13,8 @@ import (
 func (n *narrator) explainUpgrades() {
 	const longestUpgrade = 180.0 // maximum seconds between component upgrades on one machine that share a step
 	byMachine := func(e *sim.Event) (float64, string) { return n.timeOf(e), e.Machine }
-	for _, events := range groupByTimeWindow(n.events("Upgrading"), longestUpgrade, byMachine) {
+	byKubeadm := n.events("Upgrading")
+	for _, events := range groupByTimeWindow(byKubeadm, longestUpgrade, byMachine) {
 		first := events[0]
 		n.add(&stepDraft{id: "upgrading/" + first.Machine, lens: film.LensWrite, importance: importanceNotable, at: n.timeOf(first),
 			focus:    []string{first.Machine},
@@ -26,7 +27,7 @@ func (n *narrator) explainUpgrades() {
 			focus: endpoints(film.APIServer, change.machine), sentence: fmt.Sprintf("the API server on %s now runs %s", change.machine, change.to)}
 		if kubelet := n.stateOf(change.machine, film.Kubelet, change.at).Version; kubelet != "" && kubelet != change.to {
 			d.reason = "the kubelet there stays at " + kubelet
-			if slices.ContainsFunc(n.events("Upgrading"), func(e *sim.Event) bool { return e.Machine == change.machine && n.timeOf(e) <= change.at }) {
+			if slices.ContainsFunc(byKubeadm, func(e *sim.Event) bool { return e.Machine == change.machine && n.timeOf(e) <= change.at }) {
 				d.reason += ", because kubeadm does not upgrade it"
 			}
 		}

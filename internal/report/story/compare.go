@@ -306,7 +306,8 @@ func MeasureRecovery(run *RunRecord) *RecoveryTimes {
 }
 
 // podShortagePeriods returns the intervals in which a workload had fewer working pods than it asked for at the time. Reaching that
-// count briefly, as during a rollout, does not end an interval. The moment that new pods need after a scale-up is no interval.
+// count briefly, as during a rollout, does not end an interval. An interval that begins with a scale-up and lasts at most
+// podReplacementGracePeriod is left out.
 func (s *StateIndex) podShortagePeriods(w *Workload) []Period {
 	const moment = 10 * time.Second // How long a workload must have all its pods to count as recovered. A heuristic.
 	if w.Wanted == 0 {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -266,67 +267,75 @@ func (r *runIndex) notReadyCause(s *TimelineEntry, lost *sim.Event) string {
 // describeEvictionDeadline says when the given pods will be evicted because of the taint that event e added. after is a phrase for when the
 // wait starts, such as "after each taint"; if it is "", the wait starts at e.
 func (r *runIndex) describeEvictionDeadline(e *sim.Event, possessive string, pods []*PodLifecycle, after string) string {
-	var waits []time.Duration
-	var affected []*PodLifecycle
-	tolerant := 0 // pods that tolerate the taint forever, apart from those that are expected to: DaemonSet pods and static pods
-	shutDown := 0 // pods that their kubelet terminates in a graceful node shutdown
-	for _, p := range pods {
-		wait := p.tolerationOf(strings.TrimSuffix(e.Name, ":NoExecute"))
-		lostAt, _ := r.notReadySince(p.Node, e.T)
-		isShutDown := r.At(FaultChange, p.Node, lostAt).Faults.Has(hardware.FaultShuttingDown) && p.TerminatedAt >= lostAt
-		switch {
-		case p.MarkedForDeletionAt <= e.T || r.isEvictionUnderWay(p, e.T):
-		case isShutDown && p.TerminatedAt.Sub(e.T) < wait:
-			shutDown++
-		case p.finishedAt != 0 && p.finishedAt <= e.T:
-		case wait < tolerateForever:
-			waits = append(waits, wait)
-			affected = append(affected, p)
-		case objectKind(p.Owner) != "daemonset" && objectKind(p.Owner) != "node":
-			tolerant++
-		}
-	}
+	effects := r.effectsOfTaint(e, pods)
+	waits := effects.waits
 	subject := possessive + " pods"
-	if tolerant > 0 {
+	if effects.tolerantCount+effects.earlierTimerCount > 0 {
 		subject = fmt.Sprintf("%d of %s", len(waits), subject)
 	}
-	toleratesOneForever := func(p *PodLifecycle) bool {
+	toleratesOnlyOneTaintForever := func(p *PodLifecycle) bool {
 		return (p.NotReadyToleration == tolerateForever) != (p.UnreachableToleration == tolerateForever)
 	}
 	switch {
-	case waits == nil && shutDown > 0:
-		return ": there is nothing to evict, because the shutdown terminates " + possessive + " pods"
-	case waits == nil:
+	case len(waits)+effects.earlierTimerCount == 0:
 		return ""
 	case e.How == howEvictionDisabled:
 		return ": no pod is evicted, because the taint-eviction-controller is disabled"
-	case r.replacesOtherTaint(e) && slices.ContainsFunc(pods, toleratesOneForever):
+	case r.replacesOtherTaint(e) && slices.ContainsFunc(pods, toleratesOnlyOneTaintForever):
 		return ": eviction timers start or stop for pods that tolerate only one of the two taints forever, and the others keep running"
 	case r.replacesOtherTaint(e):
 		return ": eviction timers that are already running are not restarted"
 	case after == "" && r.repeatsTaint(e):
 		return ": the node already had it, so its eviction timers are not restarted"
-	case after == "" && r.hasEarlierEvictionTimer(e, affected):
+	case waits == nil:
 		return ": eviction timers that another taint has started are not restarted"
-	case slices.Max(waits) == 0 && tolerant > 0:
+	case slices.Max(waits) == 0 && effects.tolerantCount+effects.earlierTimerCount > 0:
 		return ": " + subject + InflectForCount(len(waits), " {is|are} evicted")
 	case slices.Max(waits) == 0:
 		return ": " + subject + " are evicted"
 	case after != "":
 		return fmt.Sprintf(": pods will be evicted %s %s unless their node is Ready by then", formatDurationRange(waits), after)
+	case effects.shutdownCount == len(waits):
+		return fmt.Sprintf(": the shutdown terminates %s; they will be deleted in %s unless the node is Ready by then", subject,
+			formatDurationRange(waits))
 	}
 	return fmt.Sprintf(": %s will be evicted in %s unless the node is Ready by then", subject, formatDurationRange(waits))
 }
 
-// hasEarlierEvictionTimer reports whether another NoExecute taint had already started the eviction timer of one of the pods when the
-// TaintAdded event e happened.
-func (r *runIndex) hasEarlierEvictionTimer(e *sim.Event, pods []*PodLifecycle) bool {
+// taintEffects says what a new NoExecute taint means for the pods on its node.
+type taintEffects struct {
+	waits             []time.Duration // the toleration of each pod whose eviction timer the taint starts
+	shutdownCount     int             // how many of those pods their kubelet terminates earlier, in a graceful node shutdown
+	earlierTimerCount int             // pods whose timer another taint has already started
+	tolerantCount     int             // pods that tolerate the taint forever, apart from DaemonSet pods and static pods
+}
+
+// effectsOfTaint counts how the taint that the event e added affects each of the pods. It skips pods that are already being deleted,
+// or that finished before the node was lost.
+func (r *runIndex) effectsOfTaint(e *sim.Event, pods []*PodLifecycle) (effects taintEffects) {
+	var hasTimer map[*PodLifecycle]bool
 	before := e.T.Add(-time.Second) // The controller can react to the new taint before its event is emitted.
-	if !r.isTaintedAt(nodeNameOfEvent(r, e), before) {
-		return false
+	if r.isTaintedAt(nodeNameOfEvent(r, e), before) && !r.replacesOtherTaint(e) {
+		hasTimer = r.podsWithScheduledEviction(before)
 	}
-	scheduled := r.podsWithScheduledEviction(before)
-	return slices.ContainsFunc(pods, func(p *PodLifecycle) bool { return scheduled[p] })
+	for _, p := range pods {
+		wait := p.tolerationOf(strings.TrimSuffix(e.Name, ":NoExecute"))
+		lostAt, _ := r.notReadySince(p.Node, e.T)
+		switch {
+		case p.MarkedForDeletionAt <= e.T || r.isEvictionUnderWay(p, e.T) || p.finishedAt != 0 && p.finishedAt < lostAt:
+		case hasTimer[p]:
+			effects.earlierTimerCount++
+		case wait < tolerateForever:
+			effects.waits = append(effects.waits, wait)
+			isShuttingDown := r.At(FaultChange, p.Node, lostAt).Faults.Has(hardware.FaultShuttingDown)
+			if isShuttingDown && p.TerminatedAt >= lostAt && p.TerminatedAt.Sub(e.T) < wait {
+				effects.shutdownCount++
+			}
+		case objectKind(p.Owner) != "daemonset" && objectKind(p.Owner) != "node":
+			effects.tolerantCount++
+		}
+	}
+	return effects
 }
 
 // isEvictionUnderWay reports whether the controller had decided before the time t to evict a pod. If it is throttled, the deletion comes
@@ -507,12 +516,27 @@ func (r *runIndex) orphanedPods(node string, back sim.Time) []string {
 			continue
 		}
 		// p.Running is what the kubelet last reported, and a Job's container may have finished since.
-		hasExited := objectKind(p.Owner) == "job" && r.run.FullTrace != nil && r.lastContainerEvent(p, p.RemovedAt).Reason == "ContainerDied"
-		if !hasExited {
+		if objectKind(p.Owner) != "job" || r.isKilledAround(p, back) {
 			names = append(names, r.ObjectLabel(p.Name))
 		}
 	}
 	return names
+}
+
+// isKilledAround reports whether a kubelet kills a container of the pod at about the time t. It returns true if the run has no full trace.
+func (r *runIndex) isKilledAround(p *PodLifecycle, t sim.Time) bool {
+	const near = 15 * time.Second // A heuristic: a kubelet that returns cleans up within a few of its housekeeping passes.
+	log := r.run.FullTrace
+	if log == nil {
+		return true
+	}
+	before := sort.Search(log.Len(), func(i int) bool { return log.TimeOf(sim.EventID(i+1)) >= t.Add(-near) })
+	for id := sim.EventID(before + 1); int(id) <= log.Len() && log.TimeOf(id) < t.Add(near); id++ {
+		if e := log.Event(id); e.Object == p.Name && e.Reason == "Killing" {
+			return true
+		}
+	}
+	return false
 }
 
 // describeEviction reports which pods of a node were marked for deletion and why, which pods stay, and which will not

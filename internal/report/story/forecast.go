@@ -198,13 +198,17 @@ func (o *forecaster) addWorkloadRecoveries() {
 		return
 	}
 	for w := range elementPointers(o.run.After.Workloads) {
-		if !slices.Contains(o.run.Before.Workloads, *w) || len(o.run.replicas[w.traceName()]) > 1 {
+		if !slices.Contains(o.run.Before.Workloads, *w) {
 			continue // Skip workloads that were created or scaled during the run, because their desired pod count has changed.
 		}
 		over := func(p Period) bool { return p.To <= o.startTime }
 		if left := slices.DeleteFunc(o.podShortagePeriods(w), over); len(left) > 0 && left[0].To != NeverTime {
+			wanted := o.desiredPodsAt(w, o.run.Start.Add(left[0].To))
+			if wanted < o.desiredPodsAt(w, o.run.Start.Add(left[0].To)-1) {
+				continue // The shortage ends only because the workload is scaled down.
+			}
 			name := o.workloadLabel(w.traceName())
-			what := name + InflectForCount(w.Wanted, " has {its pod|all {n} pods} again")
+			what := name + InflectForCount(wanted, " has {its pod|all {n} pods} again")
 			o.add(o.run.Start.Add(left[0].To), SeverityWorkloadImpact, name, what, "")
 		}
 	}

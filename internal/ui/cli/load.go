@@ -470,7 +470,7 @@ func (o *LoadOptions) LoadIgnoringTime(s *Streams, words ...string) ([]ScenarioI
 	for i := range loaded {
 		in := &loaded[i]
 		if len(in.ParsedArg.Actions) > 0 {
-			return nil, fmt.Errorf("%s: this command does not take do=; ksim play, run and why do", in.Word)
+			return nil, fmt.Errorf("%s: this command does not take do=; ksim play, shell, run and why do", in.Word)
 		}
 		if in.ParsedArg.HasTime {
 			s.PrintNote("%s: the time after the @ has no effect here", in.Word)
