@@ -293,8 +293,8 @@ func shortenOutput(lines []string, deciding []int) (kept []string, marked, origi
 }
 
 // unavailableAPIPattern matches the errors that kubectl prints if the API does not work, as opposed to those about a mistake in the command.
-var unavailableAPIPattern = regexp.MustCompile(`(?i)unable to connect|refused|timed out|[^-]timeout|deadline exceeded|\bEOF\b|connection (reset|lost)|` +
-	`no route|ServiceUnavailable|InternalError|unable to handle|etcdserver|error on the server`)
+var unavailableAPIPattern = regexp.MustCompile(`(?i)unable to connect|refused|timed out|[^-]timeout|deadline exceeded|\bEOF\b|` +
+	`connection (reset|lost)|no route|ServiceUnavailable|InternalError|unable to handle|etcdserver|error on the server`)
 
 // explainOutput returns the reason text for a read-only command: why its output is stale or surprising, or why it failed. It returns ""
 // if there is nothing to explain.

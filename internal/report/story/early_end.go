@@ -94,7 +94,8 @@ func (r *runIndex) countPodsDueForEviction() int {
 	// detect it before then.
 	rate, _ := r.run.Scenario.Setting("node-eviction-rate")
 	isRateZero := rate.Value != "" && !isPositive(json.Number(rate.Value))
-	scheduled := sync.OnceValue(func() map[*PodLifecycle]bool { return r.podsWithScheduledEviction(neverHappenedTime) }) // computed only if needed, because it reads the whole trace
+	// This is computed only if needed, because it reads the whole trace.
+	scheduled := sync.OnceValue(func() map[*PodLifecycle]bool { return r.podsWithScheduledEviction(neverHappenedTime) })
 	return len(filter(r.run.Pods, func(p *PodLifecycle) bool {
 		switch state := r.At(NodeChange, p.Node, end).State; {
 		case !p.Exists() || p.IsTerminating():

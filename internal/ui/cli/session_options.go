@@ -61,7 +61,8 @@ func (o *SessionOptions) Open(in ScenarioInput) (*session.Session, error) {
 	}
 	if o.Seed != nil { // a saved session may have set the seed after the scenario was loaded
 		options.Seed = *o.Seed
-	} else if o.Student != "" && in.ParsedArg.ExplicitSeed == nil && in.SimulationSeed() == nil { // a drill that was sealed for one seed keeps that seed
+	} else if o.Student != "" && in.ParsedArg.ExplicitSeed == nil && in.SimulationSeed() == nil {
+		// This does not apply to a drill that was sealed for one seed, which keeps that seed.
 		options.Seed = drill.SeedForStudent(o.Student, cmp.Or(o.Exam, in.Name))
 	}
 	options.OnProgress = memory.NewGCTuner(memory.InteractiveHeapBudget).CollectIfNeeded
