@@ -316,7 +316,9 @@ func (d *diagnosis) commandBehindLastingFailure(probe *runner.TrafficResult, pha
 		return ""
 	}
 	for _, early := range probe.RequestsBetween(phase.From, phase.From+beginning) {
-		if !slices.ContainsFunc(recent, func(q runner.Request) bool { return q.Failure == early.Failure }) {
+		// An error without a machine, such as "no endpoints", can have one cause after another.
+		isAtBackend := early.Failed() && probe.FailureKinds[early.Failure-1].Machine != ""
+		if !isAtBackend || !slices.ContainsFunc(recent, func(q runner.Request) bool { return q.Failure == early.Failure }) {
 			continue
 		}
 		if origin, known := d.rootCauseEvent(early.Cause); known && origin.IsUserAction() {
