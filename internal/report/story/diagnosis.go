@@ -560,7 +560,10 @@ func (d *diagnosis) checkLeader(component, consequence string) {
 // their Node was deleted.
 func (d *diagnosis) checkNodes() {
 	isExplained := func(node string) bool {
-		isOwnFault := func(cause *Problem) bool { return cause != nil && slices.Contains(cause.FaultyMachines, node) }
+		// A failing etcd member does not count, because a reader would not expect it to make its node NotReady.
+		isOwnFault := func(cause *Problem) bool {
+			return cause != nil && cause.Fault.Kind != hardware.FaultEtcdFailing && slices.Contains(cause.FaultyMachines, node)
+		}
 		return d.hasDisablingFault(node) || slices.ContainsFunc(d.blameNode(node, d.now), isOwnFault)
 	}
 	if lost := slices.DeleteFunc(d.NamesInState(NodeChange, NodeNotReady, NodeUnknown), isExplained); len(lost) > 0 {
