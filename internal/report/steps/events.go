@@ -3,6 +3,7 @@ package steps
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -132,10 +133,8 @@ func (n *narrator) timeAndError(e *sim.Event) (float64, string) {
 	case "MemberFailed":
 		return n.timeOf(e), e.Object
 	case "FailedCreate":
-		// The API server's message has the form: pods "web-1" is forbidden: exceeded quota: small, requested: ...
-		_, refusal, _ := strings.Cut(e.Message, "forbidden: ")
-		refusal, _, _ = strings.Cut(refusal, ",")
-		return n.timeOf(e), refusal
+		// Quotas, LimitRanges and Pod Security apply to a namespace. e.Object has the form replicaset/shop/web-7c9d.
+		return n.timeOf(e), path.Base(path.Dir(e.Object))
 	}
 	return n.timeAndWorkload(e)
 }
