@@ -56,7 +56,7 @@ func showSettings(s *cli.Streams, word string) error {
 		return err
 	}
 	in := loaded[0]
-	in.NoteWhatActionsReplace(s, in.ParsedArg.HasTime)
+	in.NoteWhatActionsReplace(s, nil)
 	runs, err := work.RunAll(in.Name, []cli.ScenarioInput{in}, runner.Options{OmitEvents: true})
 	if err != nil {
 		return cli.InternalError(err)

@@ -443,16 +443,25 @@ func (o *LoadOptions) LoadUpToTime(words ...string) ([]ScenarioInput, error) {
 func (in *ScenarioInput) HasActions() bool { return len(in.addedActions) > 0 }
 
 // NoteWhatActionsReplace prints a note if a link's typed commands have taken the place of the scenario's own steps, expectations or length.
-// hasEnd is true if the user has said when the run ends.
-func (in *ScenarioInput) NoteWhatActionsReplace(s *Streams, hasEnd bool) {
+// It also warns about commands that the run does not reach. end is the value of --until or --at, or nil if there is none.
+func (in *ScenarioInput) NoteWhatActionsReplace(s *Streams, end *time.Duration) {
 	if !in.HasActions() {
 		return
+	}
+	if end == nil && in.ParsedArg.HasTime {
+		end = &in.ParsedArg.StartAt
+	}
+	for _, action := range in.addedActions {
+		if end != nil && !action.Blocking && action.At > *end {
+			s.PrintNote("warning: the run ends at %s, so this command is not run: %s %s", story.FormatClock(*end),
+				story.FormatClock(action.At), story.FirstLine(action.Run))
+		}
 	}
 	if len(in.parsed.Steps) > 0 || len(in.parsed.Expect) > 0 {
 		s.PrintNote("note: with do=, the later steps of %s are canceled as in ksim play, and its expectations are not checked",
 			in.ParsedArg.ScenarioName)
 	}
-	if !hasEnd {
+	if end == nil {
 		s.PrintNote("note: with do=, the run ends at the last command, whatever the scenario's duration; " +
 			"to see more, put a later time before the ?, as in NAME@5:00?do=")
 	}

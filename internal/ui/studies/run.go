@@ -98,7 +98,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 		if in.HasActions() && o.Runs > 1 { // The commands are replayed with one seed, which fixes the scenario's variant and its times.
 			return fmt.Errorf("%s: --runs does not take do=; open the link with ksim play, save the session, and run that file", in.Word)
 		}
-		in.NoteWhatActionsReplace(s, o.Until != nil || in.ParsedArg.HasTime)
+		in.NoteWhatActionsReplace(s, o.Until)
 		in.ReplaceTime(s, "--until", o.Until)
 	}
 	if o.Experiment != "" {

@@ -55,7 +55,7 @@ func (o *WhyOptions) Do(s *cli.Streams, args []string) error {
 	in := loaded[0]
 	s.WarnAboutSettings(in.Scenario)
 	s.NoteAssumptions(in.Scenario)
-	in.NoteWhatActionsReplace(s, o.At != nil || in.ParsedArg.HasTime)
+	in.NoteWhatActionsReplace(s, o.At)
 	in.ReplaceTime(s, "--at", o.At)
 	at := story.NeverTime
 	if o.At != nil || in.ParsedArg.HasTime {
