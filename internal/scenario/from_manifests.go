@@ -3,7 +3,6 @@ package scenario
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"path"
 	"regexp"
@@ -13,6 +12,7 @@ import (
 
 	"ksim/internal/scenario/dump"
 	"ksim/internal/scenario/manifest"
+	"ksim/internal/scenario/source"
 	"ksim/sim/api"
 )
 
@@ -23,14 +23,8 @@ func IsManifest(data []byte) bool {
 		return manifest.FolderHasObjects(data)
 	}
 	// try the cheap substring test first, since files can be 60 MiB
-	isScenario := bytes.Contains(data, []byte("ksim")) && (scenarioKeyPattern.Match(data) || isJSONScenario(data))
+	isScenario := bytes.Contains(data, []byte("ksim")) && (scenarioKeyPattern.Match(data) || source.HasTopLevelKey(data, "ksim"))
 	return !isScenario && objectKeyPattern.Match(data)
-}
-
-// isJSONScenario reports whether data is a JSON object with the key "ksim" at its top level.
-func isJSONScenario(data []byte) bool {
-	var fields map[string]json.RawMessage
-	return json.Unmarshal(data, &fields) == nil && fields["ksim"] != nil
 }
 
 var (

@@ -363,7 +363,7 @@ func (o *Observation) probeLogEnd(probe string) (end time.Time, failed bool) {
 // logCoverage says how completely a probe's log covers an interval.
 type logCoverage struct {
 	// unobserved is the total length of the gaps: times in which no request was under way, although the probe's usual pace would have sent
-	// several. That happens if the probe was started late, or its connection was lost for a while. The end of the log is no gap.
+	// several. That happens if the probe was started late, or its connection was lost for a while. Time after the log ends does not count.
 	unobserved time.Duration
 	// certainOutage is the longest time without a gap in which all requests failed.
 	certainOutage time.Duration

@@ -79,10 +79,10 @@ func compareTopologyPairs(results []*Result) []Comparison {
 	return all
 }
 
-// compareCautiously is like compareTopologyPairs, but a comparison is inconclusive if the failure states that were not simulated could
-// overturn it. The totals include no downtime for those states, which favours the topology with more machines. More seeds cannot decide
-// such a comparison.
-func compareCautiously(results []*Result) []Comparison {
+// compareAllowingForUnsimulated is like compareTopologyPairs, but a comparison is inconclusive if the failure states that were not
+// simulated could overturn it. The totals include no downtime for those states, which favours the topology with more machines. More seeds
+// cannot decide such a comparison.
+func compareAllowingForUnsimulated(results []*Result) []Comparison {
 	all := compareTopologyPairs(results)
 	for i := range all {
 		c := &all[i]
@@ -208,7 +208,7 @@ func rankingConclusions(studies []*Study, r *Review, rates *availability.Rates) 
 	others := append(describeChangedVerdicts(studies, results, &higherRates, "With ten times as many failures"),
 		describeChangedVerdicts(studies, results, &lowerRates, "With a tenth of the failures")...)
 	var unknown []SLO
-	for _, c := range compareCautiously(resultsWithRates(studies, &higherRates)) {
+	for _, c := range compareAllowingForUnsimulated(resultsWithRates(studies, &higherRates)) {
 		if c.isIncomplete && !slices.Contains(unknown, c.SLO) && findComparison(r.Comparisons, c.SLO, c.topologyIndexes).Says != Inconclusive {
 			unknown = append(unknown, c.SLO)
 		}
@@ -234,8 +234,8 @@ func resultsWithRates(studies []*Study, rates *availability.Rates) (all []*Resul
 // describeChangedVerdicts describes the verdicts that change under different failure rates. Verdicts that merely become
 // inconclusive are ignored.
 func describeChangedVerdicts(studies []*Study, results []*Result, rates *availability.Rates, with string) []string {
-	usual := compareCautiously(results)
-	differing := slices.DeleteFunc(compareCautiously(resultsWithRates(studies, rates)), func(c Comparison) bool {
+	usual := compareAllowingForUnsimulated(results)
+	differing := slices.DeleteFunc(compareAllowingForUnsimulated(resultsWithRates(studies, rates)), func(c Comparison) bool {
 		was := findComparison(usual, c.SLO, c.topologyIndexes)
 		return c.Says == Inconclusive || c.Says == SameDowntime && was.Says != LessDowntime || c.Says == was.Says && c.topologyIndexes == was.topologyIndexes
 	})

@@ -61,7 +61,7 @@ func NewReview(studies []*Study, rates availability.Rates) *Review {
 		}
 		runs += found.Runs
 	}
-	r.Comparisons = compareCautiously(r.Topologies)
+	r.Comparisons = compareAllowingForUnsimulated(r.Topologies)
 	checkCommonCauseSensitivity(r.Comparisons, studies, &rates)
 	r.Sensitivity = sensitivityAnalysis(studies, &rates)
 	r.Conclusions = deriveConclusions(studies, r, &rates)

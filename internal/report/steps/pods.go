@@ -86,7 +86,7 @@ type podChange struct {
 	write *sim.Event
 	at    float64
 	how   string // how it happened, such as deletedByTaint or outcomePending; only changes with the same value share a step
-	// detail is what else the step says about all of its pods, such as how long they tolerated a taint. It must be the same, too.
+	// detail is a fact that a step states for all of its pods, such as their toleration. Only changes with the same detail share a step.
 	detail string
 }
 

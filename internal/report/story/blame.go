@@ -308,15 +308,15 @@ func (d *diagnosis) blameFailedRequests(probe *runner.TrafficResult, outage *run
 }
 
 // commandBehindLastingFailure returns the command that made all of a probe's requests fail, if recent requests still fail with the same error.
-// Otherwise it returns "". The recorded cause of the recent requests does not tell: it is the last change of the Service's endpoints, even
-// if that was due to an unrelated fault.
+// Otherwise it returns "". It looks at the first failed requests, because the recorded cause of a later one is the last change of the
+// Service's endpoints, which an unrelated fault may have made.
 func (d *diagnosis) commandBehindLastingFailure(probe *runner.TrafficResult, phase *OutagePhase, recent []runner.Request) string {
 	const beginning = 10 * time.Second // How much of the phase to sample. A heuristic, as in blameFailedRequests.
 	if phase.State != AllRequestsFail {
 		return ""
 	}
 	for _, early := range probe.RequestsBetween(phase.From, phase.From+beginning) {
-		// An error without a machine, such as "no endpoints", can have one cause after another.
+		// Skip errors that name no backend, such as "no endpoints": they can continue for a new reason after the command has been undone.
 		isAtBackend := early.Failed() && probe.FailureKinds[early.Failure-1].Machine != ""
 		if !isAtBackend || !slices.ContainsFunc(recent, func(q runner.Request) bool { return q.Failure == early.Failure }) {
 			continue

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -526,17 +525,8 @@ func (r *runIndex) orphanedPods(node string, back sim.Time) []string {
 // isKilledAround reports whether a kubelet kills a container of the pod at about the time t. It returns true if the run has no full trace.
 func (r *runIndex) isKilledAround(p *PodLifecycle, t sim.Time) bool {
 	const near = 15 * time.Second // A heuristic: a kubelet that returns cleans up within a few of its housekeeping passes.
-	log := r.run.FullTrace
-	if log == nil {
-		return true
-	}
-	before := sort.Search(log.Len(), func(i int) bool { return log.TimeOf(sim.EventID(i+1)) >= t.Add(-near) })
-	for id := sim.EventID(before + 1); int(id) <= log.Len() && log.TimeOf(id) < t.Add(near); id++ {
-		if e := log.Event(id); e.Object == p.Name && e.Reason == "Killing" {
-			return true
-		}
-	}
-	return false
+	isKill := func(e sim.Event) bool { return e.Object == p.Name && e.Reason == "Killing" }
+	return r.run.FullTrace == nil || r.hasEventNear(t, near, isKill)
 }
 
 // describeEviction reports which pods of a node were marked for deletion and why, which pods stay, and which will not

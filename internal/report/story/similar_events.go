@@ -352,7 +352,7 @@ func collapseSimilarEntries(m *runIndex, entries []*TimelineEntry) {
 			if hasSeveralSubjects {
 				kind += textSetKey(s.events, func(e *sim.Event) string { return e.Reason + "/" + e.How + "/" + outcomeOf(e) })
 			} else if s.category == &nodeReadyCategory {
-				kind = fmt.Sprint(s.Lines) // A return in time must not stand for one after which pods had been evicted.
+				kind = fmt.Sprint(s.Lines) // Keep the outages that evicted pods apart from those that did not.
 			}
 			parts[kind] = append(parts[kind], s)
 		}

@@ -370,13 +370,21 @@ func (r *runIndex) lastContainerEvent(p *PodLifecycle, before sim.Time) sim.Even
 // removedByKubelet reports whether the pod's own kubelet deleted the pod object.
 func (r *runIndex) removedByKubelet(p *PodLifecycle) bool {
 	const near = time.Second // How far around p.RemovedAt to search for the Deleted event. A heuristic: longer than the latency of an API write.
+	return r.hasEventNear(p.RemovedAt, near, func(e sim.Event) bool {
+		return e.Object == p.Name && e.Reason == "Deleted" && e.Component == "kubelet"
+	})
+}
+
+// hasEventNear reports whether an event of any level matches, and happened within the given distance of the time t. It returns false if
+// the run has no full trace.
+func (r *runIndex) hasEventNear(t sim.Time, distance time.Duration, matches func(sim.Event) bool) bool {
 	log := r.run.FullTrace
 	if log == nil {
 		return false
 	}
-	before := sort.Search(log.Len(), func(i int) bool { return log.TimeOf(sim.EventID(i+1)) >= p.RemovedAt.Add(-near) })
-	for id := sim.EventID(before + 1); int(id) <= log.Len() && log.TimeOf(id) < p.RemovedAt.Add(near); id++ {
-		if e := log.Event(id); e.Object == p.Name && e.Reason == "Deleted" && e.Component == "kubelet" {
+	before := sort.Search(log.Len(), func(i int) bool { return log.TimeOf(sim.EventID(i+1)) >= t.Add(-distance) })
+	for id := sim.EventID(before + 1); int(id) <= log.Len() && log.TimeOf(id) < t.Add(distance); id++ {
+		if matches(log.Event(id)) {
 			return true
 		}
 	}

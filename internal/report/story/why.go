@@ -946,7 +946,7 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 			event = a.explainRecoveredFailure(r, event, at, verbose)
 		}
 	}
-	// How a node joined the cluster before the run says less about it than what a user has changed since, such as a taint.
+	// If the node's last notable event is from the cluster's startup, explain the user's latest change instead, such as a new taint.
 	if objectKind(object) == "node" && a.WaitingFor == "" && event.T < r.Start {
 		if edit := lastEditUntil(r, object, now); edit != nil && edit.Seq > event.Seq {
 			event = edit
