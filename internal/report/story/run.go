@@ -41,6 +41,7 @@ import (
 type RunRecord struct {
 	Name, Title         string
 	Source              string // command-line argument that selects this scenario (a name or a file); "" means Name
+	SourceWithoutTime   string // Source without its @TIME; "" if it has none
 	NeedsExtraManifests bool   // extra command-line arguments added workloads, so Source alone does not reproduce the run
 	File                string // path of the scenario file; "" for a built-in scenario
 	Level               string // beginner, intermediate or advanced
@@ -53,7 +54,7 @@ type RunRecord struct {
 	From                time.Duration // the timeline covers only events from this time on
 	Wall                time.Duration // wall-clock time of the run; never included in output that must be reproducible
 	Passed              bool
-	Unjudged            bool // expectations were skipped because settings were changed; Passed is then true
+	Unjudged            bool // expectations were skipped because of changed settings or a link's typed commands; Passed is then true
 	Paused              bool // the run continues after Duration, so reports must not claim that something never happens
 	// IsStrict is true if inputs that are not modelled make the command fail.
 	IsStrict bool

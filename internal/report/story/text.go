@@ -262,7 +262,7 @@ func suggestWhyCommands(run *RunRecord, seed string) []Hint {
 }
 
 // scenarioArgForEvent returns the scenario argument of a "ksim why" command that explains event e. It appends the event's time if more
-// happened to the object afterward.
+// happened to the object afterward, and the end of the run if the user has stopped it early.
 func (run *RunRecord) scenarioArgForEvent(e *sim.Event, object string) string {
 	const same = 3 * time.Second // A heuristic: events this close together belong to the same incident.
 	// later matches subsequent events about the object. PodGone does not count, because "ksim why" traces it back to the eviction anyway.
@@ -274,12 +274,22 @@ func (run *RunRecord) scenarioArgForEvent(e *sim.Event, object string) string {
 	if e.Reason == "EvictionRefused" {
 		isDeleted = slices.ContainsFunc(run.Pods, func(p *PodLifecycle) bool { return p.Name == object && (!p.Exists() || p.IsTerminating()) })
 	}
-	if run.Paused || !isDeleted && !slices.ContainsFunc(run.Trace, later) {
+	at := FormatClock(e.T.Sub(run.Start) + time.Second)
+	switch {
+	case run.Paused:
+		return run.Word()
+	case isDeleted || slices.ContainsFunc(run.Trace, later):
+	case run.StoppedByUser: // More may happen to the object in the rest of the scenario.
+		at = FormatClock(run.Duration)
+		if run.Duration%time.Second != 0 {
+			at = run.Duration.String()
+		}
+	default:
 		return run.Word()
 	}
-	word := cmp.Or(run.Source, run.Name)
+	word := cmp.Or(run.SourceWithoutTime, run.Source, run.Name)
 	settings := strings.Index(word+"?", "?")
-	return printable.ShellQuote(word[:settings] + "@" + FormatClock(e.T.Sub(run.Start)+time.Second) + word[settings:])
+	return printable.ShellQuote(word[:settings] + "@" + at + word[settings:])
 }
 
 // WriteEvents writes every trace event on its own line: time, machine and component, reason, object and message.

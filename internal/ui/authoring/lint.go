@@ -34,6 +34,11 @@ func (o *LintOptions) Do(s *cli.Streams, files []string) error {
 	objects := slices.DeleteFunc(slices.Clone(files), func(file string) bool { return !cli.IsKubernetesObjectFile(file) })
 	var all []*lintResult
 	for _, file := range files {
+		if arg, err := cli.ParseScenarioArg(file); err == nil { // An invalid argument is reported below, as a problem of the file.
+			if err := cli.RefuseActions(file, arg); err != nil {
+				return err
+			}
+		}
 		l := &lintResult{File: file, Problems: []source.Problem{}, Warnings: []source.Problem{}}
 		exam, err := cli.LoadExam(file, false)
 		if exam != nil && len(o.ParamOverrides) > 0 {

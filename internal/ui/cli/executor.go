@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ksim/internal/host/memory"
+	"ksim/internal/live/session"
 	"ksim/internal/report/layout"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
@@ -314,6 +315,13 @@ func (e *Executor) RunOne(in *ScenarioInput, o runner.Options) (*story.RunRecord
 	}
 	e.hasResults.Store(true)
 	run.Source, run.File = in.Source, in.File()
+	if in.ParsedArg.HasTime || in.HasActions() {
+		run.SourceWithoutTime = session.LinkWithoutTime(in.Source)
+	}
+	if in.HasActions() && run.Passed { // Typed commands have no expected results, and they cancel the scenario's expectations.
+		run.Unjudged = true
+		run.Result.Verdict = runner.VerdictUndecided
+	}
 	run.StoppedByUser = o.StopAt > 0 && run.Duration >= o.StopAt
 	run.NeedsExtraManifests = len(in.sources) > 1
 	if len(in.Overrides()) > 0 && in.File() == "" {

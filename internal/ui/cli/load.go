@@ -478,8 +478,8 @@ func (o *LoadOptions) LoadIgnoringTime(s *Streams, words ...string) ([]ScenarioI
 	}
 	for i := range loaded {
 		in := &loaded[i]
-		if len(in.ParsedArg.Actions) > 0 {
-			return nil, fmt.Errorf("%s: this command does not take do=; ksim play, shell, run and why do", in.Word)
+		if err := RefuseActions(in.Word, in.ParsedArg); err != nil {
+			return nil, err
 		}
 		if in.ParsedArg.HasTime {
 			s.PrintNote("%s: the time after the @ has no effect here", in.Word)
@@ -487,6 +487,14 @@ func (o *LoadOptions) LoadIgnoringTime(s *Streams, words ...string) ([]ScenarioI
 		}
 	}
 	return loaded, nil
+}
+
+// RefuseActions returns an error if the argument word, parsed as arg, has typed commands (do=).
+func RefuseActions(word string, arg ScenarioArg) error {
+	if len(arg.Actions) > 0 {
+		return fmt.Errorf("%s: this command does not take do=; ksim play, shell, run and why do", word)
+	}
+	return nil
 }
 
 // ReplaceTime sets the input's time to the value of a flag, such as --until, if at is not nil. It prints a note if the

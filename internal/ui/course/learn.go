@@ -38,6 +38,9 @@ func (o *LearnOptions) Do(s *cli.Streams, args []string) error {
 		if err != nil {
 			return err
 		}
+		if err := cli.RefuseActions(args[0], moment); err != nil {
+			return err
+		}
 		if moment.ScenarioName == exam.MockName && (args[0] != exam.MockName || len(o.SetFlagValues) > 0) {
 			return fmt.Errorf("ksim learn %s takes no settings and no time; to choose its incidents, use --seed", exam.MockName)
 		}
