@@ -19,7 +19,7 @@ const minMemory = 64 << 20
 // UsableMemory returns how many bytes this process may use, or 0 if that is unknown or the user has turned limits off. That is
 // nine tenths of the physical memory or of what a cgroup or ulimit allows, or else the value of KSIM_MEMORY. In a child, it is at
 // most the child's limit. A child with a CPU limit gets exactly its own limit: with less memory it would collect more garbage, and a
-// hand-in's grade could depend on the machine. An error means that KSIM_MEMORY is invalid.
+// hand-in's grade could depend on the machine. An error means that KSIM_MEMORY or KSIM_FENCE is invalid.
 func UsableMemory() (int64, error) {
 	usable := stricterLimit(machineMemory(memlimit.FromSystem, memlimit.FromCgroup), inheritedLimits.Memory) / 10 * 9
 	limits, limited := childLimits()
@@ -27,6 +27,9 @@ func UsableMemory() (int64, error) {
 		return limits.Memory, nil
 	}
 	if ShouldRunInProcess() && !limited {
+		if value := os.Getenv(limitsEnvVar); value != "off" {
+			return 0, fmt.Errorf("%s: %q, want off; to keep the limits, unset it", limitsEnvVar, value)
+		}
 		usable = 0
 	}
 	if text := os.Getenv(memoryEnvVar); text != "" {

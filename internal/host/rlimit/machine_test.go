@@ -42,3 +42,9 @@ func TestTheUserSetsTheMemoryButCannotRaiseThatOfAChild(t *testing.T) {
 	_, err = UsableMemory()
 	assert.Error(t, err)
 }
+
+func TestOnlyOffTurnsTheLimitsOff(t *testing.T) {
+	t.Setenv(limitsEnvVar, "on")
+	_, err := UsableMemory()
+	assert.EqualError(t, err, `KSIM_FENCE: "on", want off; to keep the limits, unset it`)
+}
