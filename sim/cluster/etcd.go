@@ -122,6 +122,7 @@ func (t *groundTruth) readEtcd() truth.Etcd {
 		}
 		m.Name = s.name
 		m.Machine = s.machine
+		m.IsLearner = !s.voter
 		m.Connected = t.areConnected(s.runningMember, quorumMember)
 		if s.voter {
 			e.Voters++

@@ -190,7 +190,7 @@ func (d *diagnosis) checkControlPlane() {
 			d.add(Problem{What: "API writes fail", Why: "etcd's database is full", Object: "etcdmember/" + m.Name})
 			return
 		}
-		if !m.Connected {
+		if !m.Connected && !m.IsLearner {
 			causes = append(causes, d.blameEtcdMember(m))
 			about = "etcdmember/" + m.Name
 		}
@@ -901,10 +901,9 @@ func (r *runIndex) podWaitReason(p *PodLifecycle, now sim.Time) (since sim.Time,
 }
 
 // CountEtcdVoters returns the number of voting etcd members (all), and how many of them work or would work given a quorum (up).
-// A member that is down has an unknown role and counts as a voter.
 func (s *StateIndex) CountEtcdVoters(etcd *truth.Etcd) (up, all int) {
 	for _, m := range etcd.Members {
-		if m.Role == "learner" {
+		if m.IsLearner {
 			continue
 		}
 		all++
@@ -913,10 +912,6 @@ func (s *StateIndex) CountEtcdVoters(etcd *truth.Etcd) (up, all int) {
 		if m.Connected || canVote && !etcd.Quorum {
 			up++
 		}
-	}
-	// etcd has a quorum with fewer members than expected, so the members that are down must be learners, not voters.
-	if etcd.Quorum && up < QuorumSize(all) {
-		all = up
 	}
 	return up, all
 }

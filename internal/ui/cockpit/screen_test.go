@@ -149,6 +149,6 @@ func TestWideCharactersTakeTwoCells(t *testing.T) {
 // A new etcd member starts as a learner. It does not vote, so it does not help when a voter is lost.
 func TestALearnerDoesNotCountForTheQuorum(t *testing.T) {
 	up, all := new(story.RunRecord).IndexStates().CountEtcdVoters(&truth.Etcd{Members: []truth.EtcdMember{{Name: "cp-1", Machine: "cp-1"},
-		{Name: "cp-2", Up: true, Role: "follower"}, {Name: "cp-3", Up: true, Role: "learner"}}})
+		{Name: "cp-2", Up: true, Role: "follower"}, {Name: "cp-3", Up: true, Role: "learner", IsLearner: true}, {Name: "cp-4", IsLearner: true}}})
 	require.Equal(t, []int{1, 2}, []int{up, all})
 }

@@ -184,7 +184,7 @@ type Container struct {
 	Running              bool
 	Restarts             int
 	Image, Tag           string // the image's name without registry and directories, and its tag
-	Serving              bool   // the container runs its image's server, has its data, can reach the Services that it needs, and is not paused
+	Serving              bool   // the container runs its image's server, which responds, has its data and can reach the Services that it needs
 	LacksData            bool
 }
 
@@ -206,6 +206,7 @@ type EtcdMember struct {
 	Up                    bool
 	Connected             bool   // the member is running and connected to a working quorum
 	Role                  string // leader, follower, candidate or learner; "" while the member is down
+	IsLearner             bool   // the member list has it as a learner; unlike Role, this is also known while the member is down
 	Term, Commit, Applied uint64
 	// ElectionTimeout is how long the member waits for a message from a leader before it campaigns. ElectionDeadline is
 	// when that timeout expires; it is 0 while the member is in contact with a leader or cannot be elected.
