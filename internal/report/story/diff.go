@@ -31,6 +31,9 @@ type MetricDifference struct {
 	// ConsistentAcrossSeeds is set if the metric differs in the same direction with every seed. Otherwise the difference may be
 	// random: changing a setting also shifts random timers and may elect different leaders.
 	ConsistentAcrossSeeds bool `json:"confirmed"`
+	// WorstOfRuns is the number of runs of each scenario if Before and After are their worst values, and 0 if they are medians. The worst
+	// values are given if only they differ widely, as when a setting matters only in the runs in which the failed machine was a leader.
+	WorstOfRuns int `json:"worstOf,omitempty"`
 
 	baselineRunDuration, changedRunDuration time.Duration // the length of each run, in virtual time
 }
@@ -55,6 +58,9 @@ const (
 	// confirmationSeedCount is how many runs of each scenario are compared to separate a setting's effect from random
 	// variation.
 	confirmationSeedCount = 5
+	// seedsForRareCases is how many runs a report recommends if only the worst runs differ. A heuristic: a case that occurs in one run of
+	// five is then rarely missed.
+	seedsForRareCases = 20
 	// maxEventsForExtraSeeds is the largest run, in events, that is repeated with extra seeds. Larger runs take over a second.
 	maxEventsForExtraSeeds = 100_000
 	// maxBaselineWorkers is the largest cluster for which the unchanged scenario is also run. Larger ones can take
@@ -99,7 +105,7 @@ func (b Baseline) Compare(s *scenario.Scenario, changed []*RunRecord) (*Baseline
 	diff := newDiff(unchanged, changed, asked)
 	further := seeds[asked:]
 	cheap := max(unchanged[0].traceLength(), changed[0].traceLength()) <= maxEventsForExtraSeeds
-	if len(further) == 0 || b.SkipExtraSeeds || !cheap || len(diff.Differences) == 0 {
+	if len(further) == 0 || b.SkipExtraSeeds || !cheap {
 		return diff, nil
 	}
 
@@ -128,6 +134,13 @@ func newDiff(unchanged, changed []*RunRecord, shown int) *BaselineDiff {
 		if d.isNoticeable() {
 			d.ConsistentAcrossSeeds = len(was) > 1 && len(is) > 1 && rangesAreDisjoint(was, is)
 			diff.Differences = append(diff.Differences, d)
+		}
+		if len(changed) > 1 && !d.ConsistentAcrossSeeds && !d.exceedsTimerJitter() {
+			d.Before, d.After = slices.MaxFunc(was, compareMetricValues), slices.MaxFunc(is, compareMetricValues)
+			d.WorstOfRuns = len(changed)
+			if d.exceedsTimerJitter() {
+				diff.Differences = append(diff.Differences, d)
+			}
 		}
 	}
 	return diff
@@ -226,8 +239,11 @@ func (d MetricDifference) isNoticeable() bool {
 	return distance >= 1 && distance >= 0.03*larger
 }
 
-// isLarge reports whether a noticeable difference exceeds the jitter of cluster timers: heartbeats are sent every 10s,
-// and nodes are checked every 5s.
+// timerJitterSeconds is how much the phases of a cluster's timers can change a result: heartbeats are sent every 10s, and nodes are checked
+// every 5s.
+const timerJitterSeconds = 20
+
+// isLarge reports whether a noticeable difference is too large to be explained by the phases of timers.
 func (d MetricDifference) isLarge() bool {
 	if d.Before.outcome != outcomeMeasured || d.After.outcome != outcomeMeasured {
 		return true
@@ -236,13 +252,22 @@ func (d MetricDifference) isLarge() bool {
 	larger := max(d.Before.Value, d.After.Value)
 	switch d.Unit {
 	case unitTimeSinceStart:
-		return distance > 20
+		return distance > timerJitterSeconds
 	case unitDuration:
-		return distance > 20 || distance > 2 && distance > 0.25*larger
+		return distance > timerJitterSeconds || distance > 2 && distance > 0.25*larger
 	case unitLatency:
 		return distance > 0.5*larger
 	}
 	return distance > 0.25*larger
+}
+
+// exceedsTimerJitter reports whether the metric is a time or a duration whose values differ by more than timerJitterSeconds, or of which
+// only one could be measured.
+func (d MetricDifference) exceedsTimerJitter() bool {
+	if d.Unit != unitTimeSinceStart && d.Unit != unitDuration {
+		return false
+	}
+	return d.Before.outcome != d.After.outcome || math.Abs(d.Before.Value-d.After.Value) > timerJitterSeconds
 }
 
 // isStepRegression reports whether the difference is a step that succeeded before the change and no longer does.
@@ -259,7 +284,11 @@ func (d MetricDifference) Text() string {
 		}
 		return a.Text(d.Unit)
 	}
-	return d.Name + ": " + side(d.Before, d.baselineRunDuration) + " before, " + side(d.After, d.changedRunDuration) + " now"
+	name := d.Name
+	if d.WorstOfRuns > 0 {
+		name += fmt.Sprintf(", in the worst of %d runs", d.WorstOfRuns)
+	}
+	return name + ": " + side(d.Before, d.baselineRunDuration) + " before, " + side(d.After, d.changedRunDuration) + " now"
 }
 
 // Lines returns a short human-readable summary of the comparison. Lines with ToneDetail are caveats.
@@ -268,14 +297,18 @@ func (d *BaselineDiff) Lines() []Line {
 		return []Line{{TonePlain, "no differences: the scenario already uses these values"}}
 	}
 	const most, mostUnconfirmed = 10, 3
-	var broken, lines, unconfirmed []Line
+	var broken, lines, worst, unconfirmed []Line
 	anyConfirmed := slices.ContainsFunc(d.Differences, func(d MetricDifference) bool { return d.ConsistentAcrossSeeds })
 	for _, difference := range d.Differences {
 		switch {
+		case difference.isStepRegression() && d.Seeds > 1 && !difference.ConsistentAcrossSeeds:
+			broken = append(broken, Line{TonePlain, difference.Text() + " (may be random)"})
 		case difference.isStepRegression():
 			broken = append(broken, Line{TonePlain, difference.Text()})
 		case difference.ConsistentAcrossSeeds, d.Seeds == 1 && difference.isLarge():
 			lines = append(lines, Line{TonePlain, difference.Text()})
+		case difference.WorstOfRuns > 0:
+			worst = append(worst, Line{ToneDetail, difference.Text() + " (may be random)"})
 		case difference.isLarge(), !anyConfirmed:
 			unconfirmed = append(unconfirmed, Line{ToneDetail, difference.Text() + " (may be random)"})
 		}
@@ -292,14 +325,21 @@ func (d *BaselineDiff) Lines() []Line {
 	if more := omitted + max(len(lines)-most, 0); more > 0 {
 		lines = append(lines[:min(len(lines), most)], Line{ToneDetail, fmt.Sprintf("and %d more (see -o json)", more)})
 	}
-	if len(lines) == 0 {
+	switch {
+	case len(lines) > 0:
+	case len(worst) > 0:
+		lines = append(lines, Line{TonePlain, "no clear difference, but some runs differ widely"})
+	default:
 		lines = append(lines, Line{TonePlain, "no clear difference in outages, recovery times or the success of commands"})
 	}
+	lines = append(lines, worst[:min(len(worst), mostUnconfirmed)]...)
 	lines = append(lines, unconfirmed[:min(len(unconfirmed), mostUnconfirmed)]...)
 	switch {
-	case len(d.Differences) == 0:
 	case d.Seeds == 1:
 		lines = append(lines, Line{ToneDetail, "based on one run each; ksim run --runs 5 rules out random variation"})
+	case len(worst) > 0 && d.Seeds < seedsForRareCases:
+		lines = append(lines, Line{ToneDetail, fmt.Sprintf("to see whether that is chance, compare more runs with --runs %d", seedsForRareCases)})
+	case len(d.Differences) == 0:
 	case d.RunsPerMedian > 1:
 		lines = append(lines, Line{ToneDetail, fmt.Sprintf("medians of %d runs each", d.RunsPerMedian)})
 	}

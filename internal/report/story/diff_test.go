@@ -42,6 +42,21 @@ func TestADifferenceIsConfirmedOnlyIfAllSeedsShowIt(t *testing.T) {
 		textOfDiff(before, runsWithOutages(17, 15, 14, 12, 16), 5))
 }
 
+func TestADifferenceInAMinorityOfRunsIsReported(t *testing.T) {
+	assert.Equal(t, "no clear difference, but some runs differ widely\n"+
+		"writes unavailable, in the worst of 5 runs: 15 s before, 2 min now (may be random)\n"+
+		"to see whether that is chance, compare more runs with --runs 20",
+		textOfDiff(runsWithOutages(1, 1, 15, 1, 14), runsWithOutages(1, 1, 120, 1, 118), 1))
+}
+
+func TestAStepThatFailsWithSomeSeedsMayBeRandom(t *testing.T) {
+	before, now := runsWithOutages(1, 1), runsWithOutages(1, 1)
+	for _, run := range append(before, now[1]) {
+		run.Steps = []runner.StepResult{{Command: "fault crash cp-2", T: time.Minute, EndedAt: time.Minute, Line: 7}}
+	}
+	assert.Equal(t, "step at 1:00 (fault crash cp-2): succeeded before, did not start now (may be random)", textOfDiff(before, now, 1))
+}
+
 func TestSingleRunComparisonHasCaveat(t *testing.T) {
 	assert.Equal(t, "writes unavailable: 4 min 30 s before, 2 s now\n"+
 		"based on one run each; ksim run --runs 5 rules out random variation",
