@@ -24,6 +24,16 @@ func (r *runIndex) timeWithoutWorkingLeader(component string) MetricValue {
 	return without
 }
 
+// hasWorkingLeader reports whether a leader-elected component has a leader at time t, in the sense of workingLeaderChanges.
+func (r *runIndex) hasWorkingLeader(component string, t sim.Time) bool {
+	for _, c := range slices.Backward(r.workingLeaderChanges(component)) {
+		if c.Time <= t {
+			return !c.Leaderless()
+		}
+	}
+	return false
+}
+
 // workingLeaderChanges returns the LeaderChanges of a leader-elected component, counting a leader as absent while it is
 // paused, and during the failed Lease renewals that cost it its leadership.
 func (r *runIndex) workingLeaderChanges(component string) []StateChange {

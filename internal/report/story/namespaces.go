@@ -80,8 +80,13 @@ func (r *runIndex) whyNamespaceStays(namespace *corev1.Namespace, t sim.Time) st
 		}
 		return "waiting for the removal of " + describeFinalizers(finalizers)
 	}
-	if r.At(LeaderChange, "kube-controller-manager", t).Leaderless() {
+	if !r.hasWorkingLeader("kube-controller-manager", t) {
 		return "no controller manager is active"
+	}
+	// Since v1.16, the namespace controller writes its conditions after each pass, whatever the result.
+	release, err := api.ParseRelease(r.run.Kubernetes)
+	if err == nil && release.NamespaceConditions && len(namespace.Status.Conditions) == 0 {
+		return "the namespace controller has not reported any progress"
 	}
 	var pods, reasons []string
 	for _, p := range r.run.Pods {

@@ -132,6 +132,30 @@ func describeEffectOfRestore(run *RunRecord, object string, now sim.Time) string
 	return ""
 }
 
+// describeVersionRestored says if the last restore of etcd before the time now has taken an object back to a version from before the
+// event that "ksim why" explains. For a custom resource, whose restored version is not recorded, it says that this is possible. Otherwise
+// it returns "".
+func describeVersionRestored(run *RunRecord, object string, explained *sim.Event, now sim.Time) string {
+	restores := filter(run.etcdRestores, func(r etcdRestore) bool { return r.at <= now })
+	if len(restores) == 0 {
+		return ""
+	}
+	restore := restores[len(restores)-1]
+	if explained.T > restore.at {
+		return ""
+	}
+	at := FormatClock(restore.at.Sub(run.Start))
+	if slices.Contains(restore.customKinds, objectKind(object)) {
+		return "may have gone back to an earlier state when etcd was restored at " + at + ", even if it had been deleted"
+	}
+	edit := lastEditUntil(run, object, now)
+	lastWrite := restore.objects[object].lastWrite
+	if edit == nil || edit.T > restore.at || lastWrite == 0 || lastWrite >= edit.Seq || lastWrite >= explained.Seq {
+		return ""
+	}
+	return "went back to its version in the snapshot when etcd was restored at " + at + "; the changes since the snapshot are lost"
+}
+
 // restoreEffect says what a restore of etcd has done to an object.
 type restoreEffect uint8
 

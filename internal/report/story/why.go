@@ -953,7 +953,8 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 		}
 	}
 	a.addLaterFaults(r, at)
-	if effect := describeEffectOfRestore(r, object, now); effect != "" && a.WaitingFor != "" {
+	effect := cmp.Or(describeEffectOfRestore(r, object, now), describeVersionRestored(r, object, event, now))
+	if effect != "" && a.WaitingFor != "" {
 		a.WaitingFor = effect + "; it " + a.WaitingFor
 	} else if effect != "" {
 		a.WaitingFor = effect
