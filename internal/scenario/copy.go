@@ -34,6 +34,8 @@ type ClusterCopy struct {
 	release     *api.Release
 	plan        *manifest.Plan
 	assumptions []string // what was assumed about the nodes and the release
+
+	automationOfWorkloads []string // caveats about the autoscalers and similar tools in the dump that the workloads came from
 }
 
 // CopyOptions configures NewClusterCopy.
@@ -257,7 +259,7 @@ func helmSourceSuffix(o *manifest.Object) string {
 func (c *ClusterCopy) workloadKindsNamed(namespace, name string) []string {
 	var kinds []string
 	objects := c.Objects()
-	for _, resource := range podControllers() {
+	for _, resource := range PodControllers() {
 		exists := slices.ContainsFunc(objects, func(o ManifestObject) bool {
 			return o.Kind == resource.GVK.Kind && o.Namespace == namespace && o.Name == name
 		})
@@ -350,7 +352,7 @@ func (c *ClusterCopy) NotModelled() []string {
 // Automation returns one sentence for each autoscaler or similar tool found in the dump or the manifests. Each sentence says which
 // of the tool's behavior is not simulated.
 func (c *ClusterCopy) Automation() []string {
-	all := []string{}
+	all := append([]string{}, c.automationOfWorkloads...)
 	if c.Dump != nil {
 		all = append(all, c.Dump.Automation...)
 	}

@@ -84,6 +84,7 @@ func copyWorkloads(inputs []*manifest.Input) (*ClusterCopy, []dump.OmittedWorklo
 	c.assumptions = append(c.assumptions, name+" start afresh, with new volumes; its nodes, Jobs and autoscalers and all of kube-system are left out")
 	c.assumptions = append(c.assumptions, d.WorkloadNotes()...)
 	c.PodEdits = d.PortablePodEdits()
+	c.automationOfWorkloads = d.Automation
 	c.OmittedAdmissionControls = strings.Join(d.AdmissionControlKinds(), " and ")
 	if c.OmittedAdmissionControls != "" {
 		c.assumptions = append(c.assumptions, "the "+c.OmittedAdmissionControls+" of the dump are left out")

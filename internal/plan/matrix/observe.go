@@ -34,6 +34,8 @@ type Observation struct {
 	HasUntriedPlacements  bool          `json:"crowdedOut,omitempty"`
 	Assumed               []string      `json:"assumed,omitempty"` // what ksim assumed because the user's files did not specify it
 	Notices               []string      `json:"notices,omitempty"` // features that the run used but ksim does not model
+	// WorkloadNeedsOtherPods is true if one of the user's workloads needs a quorum of its pods, or another workload.
+	WorkloadNeedsOtherPods bool `json:"needsOtherPods,omitempty"`
 }
 
 // Impact is the effect of one simulated failure on API writes, pod replacement or the application.

@@ -128,6 +128,13 @@ func (s *Study) simulationPreconditions() []string {
 	if slices.ContainsFunc(s.runs, func(r FailureRun) bool { return r.observation().HasUntriedPlacements }) {
 		all = append(all, "Not all workloads can be on the failing nodes at once, so luck may have spared some. ksim whatif tries each.")
 	}
+	dependsOnLink := func(r FailureRun) bool {
+		return r.failure.zoneAcrossLink != "" && r.observation().WorkloadNeedsOtherPods
+	}
+	if slices.ContainsFunc(s.runs, dependsOnLink) {
+		all = append(all, "When a link between zones breaks, a workload counts as up if one of its pods reaches its quorum and what it "+
+			"needs. Requests across the link still fail. ksim does not try to put those pods on opposite sides, where they would be down.")
+	}
 	return all
 }
 
@@ -219,6 +226,11 @@ func notModelled(studies []*Study) []string {
 		"Disks that slow down, links that lose some packets, overload, and failures that cause others.",
 		"ksim uses etcd's raft library, but imitates the other components (docs/accuracy.md). Try the failure that decides your " +
 			"case on a real cluster.",
+	}
+	if w := studies[0].analysis.workloads; w != nil {
+		for _, caveat := range w.source.Copy.Automation() {
+			all = append(all, asSentence(caveat))
+		}
 	}
 	for _, s := range studies {
 		for _, run := range s.runs {

@@ -18,6 +18,8 @@ type failure struct {
 	equivalenceClass     string   // equal for equivalent failures within a row; only one of them is simulated
 	// losesPods is true if the targets stay powered on, but their pods must count as lost regardless of their status in the API.
 	losesPods bool
+	// zoneAcrossLink is the zone that loses its link to the targets, or "".
+	zoneAcrossLink string
 	// isPause is true if the fault pauses a process. The study adds --for, so that the pause outlasts the run.
 	isPause bool
 }
@@ -216,6 +218,7 @@ func (a *topologyAnalysis) lossOfLink() ([]failure, string) {
 				description:      fmt.Sprintf("the link between %s and %s", describeTarget(near), describeTarget(far)),
 				fault:            partitionFault([]string{near}, []string{far}),
 				targets:          []string{near},
+				zoneAcrossLink:   far,
 				equivalenceClass: a.nonPowerFaultClass(a.machinesOf(near)) + " to " + a.nonPowerFaultClass(a.machinesOf(far)),
 			}
 			all = append(all, f)

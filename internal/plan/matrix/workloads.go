@@ -113,8 +113,14 @@ func (r FailureRun) observeWorkloads(run *runner.ScenarioRun, o *Observation) (*
 	if err != nil {
 		return nil, err
 	}
-	baseline.Workloads = slices.DeleteFunc(baseline.Workloads, func(found whatif.Workload) bool { return w.isSystemWorkload(found.Name) })
-	baseline.ExaminedWorkloadCount = len(baseline.Workloads)
+	isSystem := func(found whatif.Workload) bool { return w.isSystemWorkload(found.Name) }
+	own := slices.DeleteFunc(slices.Clone(baseline.Workloads), isSystem)
+	// An add-on is tracked only if one of the user's workloads needs it, and has no result of its own.
+	baseline.Workloads = slices.DeleteFunc(baseline.Workloads, func(found whatif.Workload) bool {
+		return isSystem(found) && !isNeededByAny(own, found.Name)
+	})
+	baseline.ExaminedWorkloadCount = len(own)
+	o.WorkloadNeedsOtherPods = slices.ContainsFunc(own, func(found whatif.Workload) bool { return found.NeedsOtherPods() })
 	o.ExaminedWorkloadCount = baseline.ExaminedWorkloadCount
 	o.NotExamined = slices.Clone(w.omittedWorkloads)
 	for _, n := range baseline.NotExamined {
@@ -138,6 +144,9 @@ func (r FailureRun) observeWorkloads(run *runner.ScenarioRun, o *Observation) (*
 	if r.failure.losesPods {
 		tracker.SetUnreachableMachines(spec.Names(r.study.analysis.machinesOf(r.failure.targets...)))
 	}
+	if zone := r.failure.zoneAcrossLink; zone != "" {
+		tracker.SetBrokenLink(spec.Names(r.study.analysis.machinesOf(r.failure.targets...)), spec.Names(r.study.analysis.machinesOf(zone)))
+	}
 	if r.failure.machineInMaintenance != "" { // The fault follows a drain of unknown length, so run until the machine goes down.
 		lost := run.Cluster.Machine(r.failure.targets[0])
 		if err := follow(func() bool { return !lost.Up() }); err != nil {
@@ -148,39 +157,48 @@ func (r FailureRun) observeWorkloads(run *runner.ScenarioRun, o *Observation) (*
 	if err := follow(func() bool { return run.Now() >= justAfterFault }); err != nil {
 		return nil, err
 	}
-	impacts := &workloadImpacts{ifAPIStaysDown: impactSoFar(tracker, baseline, Degraded)}
+	impacts := &workloadImpacts{ifAPIStaysDown: w.impactSoFar(tracker, baseline, Degraded)}
 	if err := follow(func() bool { return false }); err != nil {
 		return nil, err
 	}
-	impacts.atEnd = impactSoFar(tracker, baseline, Unaffected)
+	impacts.atEnd = w.impactSoFar(tracker, baseline, Unaffected)
 	return impacts, nil
 }
 
-// impactSoFar returns the worst impact on any workload, assuming that the current state persists. ifPodsAreMissing is the outcome to
-// assign to a workload that is up but still lacks some pods.
-func impactSoFar(tracker *whatif.Tracker, baseline *whatif.Baseline, ifPodsAreMissing Outcome) Impact {
+// isNeededByAny reports whether the workload with the given name provides a dependency of any of the workloads.
+func isNeededByAny(workloads []whatif.Workload, name string) bool {
+	return slices.ContainsFunc(workloads, func(w whatif.Workload) bool {
+		return slices.ContainsFunc(w.Needs, func(need whatif.Dependency) bool { return slices.Contains(need.AnyOf, name) })
+	})
+}
+
+// impactSoFar returns the worst impact on any of the user's workloads, assuming that the current state persists. ifPodsAreMissing is the
+// outcome to assign to a workload that is up but still lacks some pods.
+func (w *Workloads) impactSoFar(tracker *whatif.Tracker, baseline *whatif.Baseline, ifPodsAreMissing Outcome) Impact {
 	if baseline.ExaminedWorkloadCount == 0 {
 		return Impact{Outcome: NotApplicable}
 	}
 	worst := Impact{Outcome: Unaffected}
-	for _, w := range tracker.DegradedWorkloads() {
+	for _, degraded := range tracker.DegradedWorkloads() {
 		outcome := Unaffected
 		switch {
-		case tracker.IsDown(w.Name):
+		case w.isSystemWorkload(degraded.Name):
+			continue
+		case tracker.IsDown(degraded.Name):
 			outcome = Down
-		case !w.Recovers && ifPodsAreMissing != Unaffected:
+		case !degraded.Recovers && ifPodsAreMissing != Unaffected:
 			outcome = ifPodsAreMissing
-		case w.Down > 0:
+		case degraded.Down > 0:
 			outcome = Interrupted
 		}
 		if outcome.rank() > worst.Outcome.rank() {
 			worst = Impact{Outcome: outcome}
 		}
 		if outcome == worst.Outcome && outcome != Unaffected {
-			worst.Workloads = append(worst.Workloads, w.Name)
+			worst.Workloads = append(worst.Workloads, degraded.Name)
 		}
 		if worst.Outcome == Interrupted {
-			worst.Seconds = max(worst.Seconds, w.Down)
+			worst.Seconds = max(worst.Seconds, degraded.Down)
 		}
 	}
 	return worst

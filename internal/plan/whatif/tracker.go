@@ -26,7 +26,8 @@ type Tracker struct {
 	workloadByPodTraceName map[string]*workloadStats    // the workload of each pod that has served at any time
 	podsAtStart            map[types.UID]*corev1.Pod
 	machinePoweredOn       map[string]bool
-	unreachableMachines    []string // machines that count as powered off
+	unreachableMachines    []string            // machines that count as powered off
+	sideOfMachine          map[string]linkSide // nil unless SetBrokenLink has been called
 	controlPlane           controlPlaneStats
 	untriedPlacements      []untriedPlacement // pod placements that this run did not try, and that may be worse for a workload
 	lateVictims            []string           // the workloads whose pods were preempted by replacements after the usual observation time
@@ -286,6 +287,9 @@ func (t *Tracker) updateStates() {
 				spreading = true
 			}
 		}
+	}
+	if t.sideOfMachine != nil {
+		t.applyBrokenLink()
 	}
 	for _, w := range t.workloads {
 		if w.state.severity() > w.worstState.severity() {

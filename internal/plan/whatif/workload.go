@@ -24,6 +24,9 @@ type Workload struct {
 	QuorumIsInferred bool `json:"-"`
 }
 
+// NeedsOtherPods reports whether a pod of the workload works only together with others: those of its quorum, or of a dependency.
+func (w *Workload) NeedsOtherPods() bool { return w.Quorum > 1 || len(w.Needs) > 0 }
+
 // Dependency is a dependency of a workload: another workload, a Service, or a node that serves its volumes. While the dependency is down, the
 // workload counts as down, too.
 type Dependency struct {
