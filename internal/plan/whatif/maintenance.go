@@ -524,7 +524,8 @@ steps:
 func (p *MaintenancePlan) scenarioYAML(c *scenario.ClusterCopy, recovered []string, off time.Duration) string {
 	text := strings.Builder{}
 	fmt.Fprintf(&text, planScenarioHeader, c.ClusterSection(), strings.Replace(off.String(), "m0s", "m", 1),
-		strings.Join(recovered, "\n    "), c.Dump.DrainFlags(), scenario.FormatDuration(time.Duration(p.DrainTimeout)*time.Second))
+		strings.Join(recovered, "\n    "), c.Dump.FlagToKeepGuardPods()+c.Dump.DrainFlags(),
+		scenario.FormatDuration(time.Duration(p.DrainTimeout)*time.Second))
 	addStep := func(name, command string) {
 		fmt.Fprintf(&text, "  - name: %s\n    when: ${recovered}\n    run: %s\n", asJSON(name), asJSON(command))
 	}

@@ -28,6 +28,9 @@ func (v *inventory) classify(c *workloadCandidate) {
 	c.Replicas -= v.countEndedPods(c)
 	c.Wanted = min(v.byName[c.Name].minReadyPods, c.Replicas)
 	switch {
+	case hasKind(c.Name, "pod") && slices.ContainsFunc(c.pods(), dump.IsOpenShiftGuard):
+		c.whyNotExamined = "OpenShift's guard pods serve no traffic: they exist only to be counted by a PDB"
+		c.needNotStayAvailable = true
 	case c.whyNotExamined != "":
 	case c.Replicas == 0:
 		c.whyNotExamined, c.needNotStayAvailable = v.whyNoReplicas(c)

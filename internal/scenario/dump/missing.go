@@ -40,6 +40,7 @@ func (d *Dump) synthesizeMissing(notes *caveatSet) {
 	d.placeVolumes(notes)
 	d.noteStorageCaveats(notes)
 	d.keepOperatorBudgetsWorking(notes)
+	d.labelGuardPods()
 	d.ensureNamespaces(notes)
 }
 

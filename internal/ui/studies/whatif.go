@@ -177,6 +177,10 @@ func (o *WhatifOptions) simulateForReport(runs *whatifRuns, c *scenario.ClusterC
 		report.Assumed = append(slices.Clip(report.Assumed), "a drain also removes pods that have emptyDir data or no controller, "+
 			"as with kubectl drain"+strings.TrimSuffix(d.DrainFlags(), " --timeout="))
 	}
+	if o.Maintenance && d.FlagToKeepGuardPods() != "" {
+		report.Assumed = append(slices.Clip(report.Assumed), "OpenShift's guard pods do not delay the plan: the simulated drains leave them in "+
+			"place, because nothing would create them again in the copy")
+	}
 	report.Assumed = append(slices.Clip(report.Assumed), evictionOrderAssumptions(report.Cases)...)
 	report.Unmodeled = collectNotices(d, b, report.Cases)
 	if err != nil {
