@@ -416,6 +416,21 @@ type junitCase struct {
 	Skipped         bool   // the expectation is undecided
 }
 
+// junitWarnings returns the warnings of a run's text report, which go into the system-err element of its test suite.
+func junitWarnings(run *RunRecord) []string {
+	all := slices.Clone(run.Warnings)
+	if run.HasResult() {
+		all = append(all, run.Caveats()...)
+	}
+	for _, violation := range run.Guidance {
+		all = append(all, violation.Says)
+	}
+	for _, notice := range run.Unmodeled {
+		all = append(all, "not modelled: "+formatNotice(notice))
+	}
+	return all
+}
+
 // JUnit writes runs as JUnit XML: a suite per run, and a case per expectation and per failed step. Times are virtual.
 // An undecided expectation is skipped, and an interrupted run has a case with an error.
 func JUnit(w io.Writer, runs []*RunRecord) error {
@@ -447,7 +462,7 @@ func JUnit(w io.Writer, runs []*RunRecord) error {
 		}
 		return all
 	}
-	words := template.FuncMap{"cases": cases, "notice": formatNotice, "all": func() []junitCase { return cases(runs...) },
+	words := template.FuncMap{"cases": cases, "warnings": junitWarnings, "all": func() []junitCase { return cases(runs...) },
 		"failures": func(all []junitCase) int { return len(filter(all, func(c junitCase) bool { return c.Failure != "" })) },
 		"errors":   func(all []junitCase) int { return len(filter(all, func(c junitCase) bool { return c.Error != "" })) },
 		"seconds":  func(d time.Duration) string { return fmt.Sprintf("%.3f", d.Seconds()) },

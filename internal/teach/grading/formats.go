@@ -39,6 +39,8 @@ type classReport struct {
 	Absent             []*submission // students who submitted nothing
 	Scores             []scoreHistogramBar
 	Missed             []failedCriterion // failed entries, most frequently failed first
+
+	isStrict bool // input that is not modelled makes the command fail
 }
 
 // scoreHistogramBar holds the number of students with a score or score range, such as 12 or 10-14.
@@ -216,7 +218,7 @@ func (c *classReport) writeJUnit(s *cli.Streams) error {
 	var runs []*story.RunRecord
 	for _, h := range c.Students {
 		run := &story.RunRecord{Name: c.Drill + "." + h.Student, Seed: h.Seed, File: h.File, Duration: h.VirtualDuration(),
-			Unmodeled: h.Unmodeled}
+			Unmodeled: h.Unmodeled, IsStrict: c.isStrict, Warnings: h.Notes}
 		for _, e := range h.EntriesForLMS() {
 			verdict := runner.VerdictFail
 			if e.Held {

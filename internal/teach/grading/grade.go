@@ -157,7 +157,9 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 	}
 	o.printNotes(s, all)
 	noteMissingFingerprints(s, all)
-	if err := newClassReport(scenario, all).write(s, o.Output); err != nil {
+	report := newClassReport(scenario, all)
+	report.isStrict = o.Strict
+	if err := report.write(s, o.Output); err != nil {
 		return err
 	}
 	if o.DebriefFolder != "" {

@@ -193,7 +193,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	if slices.ContainsFunc(representativeRuns(groups), func(r *story.RunRecord) bool { return !r.Passed }) {
 		return cli.ExitStatus(cli.ExitFailed)
 	}
-	return o.CheckNotices(slices.Concat(story.NoticesOf(slices.Concat(groups...)), skippedFileNotices(loaded)))
+	return o.CheckNotices(story.NoticesOf(slices.Concat(groups...)))
 }
 
 // progressLabel names the runs of the given scenarios in the progress line. It says if more runs may follow, because the time left does not
@@ -224,20 +224,6 @@ func runCommandLineFor(in *cli.ScenarioInput, settings []string) string {
 		command += " --expect"
 	}
 	return command
-}
-
-// skippedFileNotices returns a notice for each file of a dump that could not be read. The user has already been warned about them.
-func skippedFileNotices(loaded []cli.ScenarioInput) []runner.Notice {
-	var notices []runner.Notice
-	for _, in := range loaded {
-		if in.Dump == nil {
-			continue
-		}
-		for _, file := range in.Dump.SkippedFiles {
-			notices = append(notices, runner.Notice{What: file.String()})
-		}
-	}
-	return notices
 }
 
 // needsRecording reports whether the output shows the messages and timers of a run.

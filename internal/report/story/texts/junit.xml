@@ -27,8 +27,8 @@
       <system-out>{{xml .}}</system-out>{{end}}
     </testcase>
 {{- end}}
-{{- with .Unmodeled}}
-    <system-err>{{range .}}not modelled: {{notice . | xml}}&#xA;{{end}}</system-err>
+{{- with warnings .}}
+    <system-err>{{range .}}{{xml .}}&#xA;{{end}}</system-err>
 {{- end}}
   </testsuite>
 {{- end}}
