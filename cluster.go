@@ -62,13 +62,13 @@ func Start(s *Scenario, o Options) (cluster *Cluster, err error) {
 		c.Close()
 		return nil, err
 	}
-	c.startWarnings = c.scenarioRun.StartWarnings()
+	c.startWarnings = append(c.scenarioRun.StartWarnings(), c.scenarioRun.UnschedulableWorkloads()...)
 	startControllers(c.scenarioRun, o.Controllers)
 	return c, nil
 }
 
 // StartWarnings returns warnings about anything that was not ready at time zero, such as a workload whose pods could not be created. They
-// are the messages in [Result.MissingPods] and [Result.Backlog].
+// are the messages in [Result.MissingPods] and [Result.Backlog], and one for each workload with pods that cannot be scheduled.
 func (c *Cluster) StartWarnings() []string {
 	if c == nil {
 		return nil

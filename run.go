@@ -21,7 +21,7 @@ type Result struct {
 	Expectations []Expectation // the scenario's expectations, followed by a failed entry for each step that failed
 	Traffic      []Traffic     // one summary for each entry in the scenario's traffic section
 	Events       []Event       // events in chronological order, excluding routine ones such as heartbeats
-	MissingPods  []string      // says which workloads lacked pods at time zero, and why; empty if none did
+	MissingPods  []string      // says which workloads lacked pods at time zero, and why; pods that cannot be scheduled do not count
 	Backlog      []string      // warnings about work that was still pending at time zero, such as outdated endpoints
 	Unmodeled    []Notice      // inputs that had no effect; if there are any, a real cluster may behave differently
 	// Warnings holds the other warnings of the report: the run ended before a failure had played out, rate limits delayed the recovery

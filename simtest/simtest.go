@@ -149,6 +149,7 @@ func openSession(t testing.TB, o Options) (*session.Session, error) {
 	if err := checkSavePath(o.Save, options, parsed); err != nil {
 		return nil, fmt.Errorf("simtest: Save: %w", err)
 	}
+	options.HasNoTimeline = true
 	s, err := session.New(parsed, options)
 	if err != nil {
 		return nil, err

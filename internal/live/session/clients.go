@@ -60,6 +60,11 @@ func (r *InteractiveRun) StartedSteps(known int) []runner.StepResult {
 	return r.run.StartedSteps(known)
 }
 
+// StepFailures returns the failures of the scenario's steps so far, except for the first known ones.
+func (r *InteractiveRun) StepFailures(known int) []runner.ExpectationResult {
+	return r.run.StepFailures(known)
+}
+
 // TypeWithoutSuspendingSteps is like TypeCommand, but lets the scenario's steps continue.
 func (s *Session) TypeWithoutSuspendingSteps(command string) {
 	s.TypeCommand(command)

@@ -50,8 +50,11 @@ type Options struct {
 	InBrowser       bool     // the session runs on the website, where the user has no ksim command line
 	// NonInteractive is true if input comes from a script. Only an interactive shell reports job status and keeps a
 	// history.
-	NonInteractive    bool
-	DiscardHistory    bool          // do not record object history, which would grow for hours; Report must not be called
+	NonInteractive bool
+	DiscardHistory bool // do not record object history, which would grow for hours; Report must not be called
+	// HasNoTimeline is true if the user sees no timeline, as in ksim serve. The session then warns about pods that cannot be scheduled at
+	// time zero, and records the failures of steps for StepFailures even after a command has been typed.
+	HasNoTimeline     bool
 	Record            bool          // attach an observer.Observer to every run, so that RecordedReport need not replay the session
 	CheckExpectations bool          // track the scenario's expectations, so that RunToEnd can check them
 	Actions           []Action      // actions to replay before StartAt
@@ -103,7 +106,11 @@ func New(scenario *scenario.Scenario, options Options) (*Session, error) {
 	if s.InteractiveRun, err = s.start(); err != nil {
 		return nil, err
 	}
-	for _, line := range s.run.StartWarnings() {
+	warnings := s.run.StartWarnings()
+	if options.HasNoTimeline {
+		warnings = append(warnings, s.run.UnschedulableWorkloads()...)
+	}
+	for _, line := range warnings {
 		s.AddMessage("ksim: " + line)
 	}
 	s.replay(s.InteractiveRun, nil, 0)
@@ -219,7 +226,7 @@ func (s *Session) startRun(record bool) (*InteractiveRun, error) {
 		sandbox.Expect = s.Scenario.Expect
 	}
 	r, err := runner.NewRun(sandbox, runner.Options{Seed: &s.options.Seed, OmitEvents: true, Progress: s.onRunProgress,
-		BuildCluster: build, CheckRemainingSteps: s.options.CheckExpectations})
+		BuildCluster: build, CheckRemainingSteps: s.options.CheckExpectations || s.options.HasNoTimeline})
 	if err != nil {
 		return nil, err
 	}

@@ -71,6 +71,12 @@ func (r *ScenarioRun) StartedSteps(skip int) (all []StepResult) {
 	return all
 }
 
+// StepFailures returns a failed result for each step that has not had its expected outcome so far, in chronological order. It omits the
+// first skip failures.
+func (r *ScenarioRun) StepFailures(skip int) []ExpectationResult {
+	return slices.Clone(r.steps.stepFailures[min(skip, len(r.steps.stepFailures)):])
+}
+
 // RunToEnd continues an interactive session until its original scenario would have ended, and returns the result.
 // length is that scenario's duration; if it is nil, the run ends after the last step.
 func (r *ScenarioRun) RunToEnd(length *time.Duration) (*Result, error) {

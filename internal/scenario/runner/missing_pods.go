@@ -46,6 +46,11 @@ const maxDescribedWorkloads = 5
 // DescribeMissingPods returns a line for each of the first few workloads, and one for all others. The lines may contain
 // control characters from the input.
 func DescribeMissingPods(workloads []MissingPods) []string {
+	return describeMissingPods(workloads, "-o json")
+}
+
+// describeMissingPods is DescribeMissingPods with the name of the flag or command that lists all workloads.
+func describeMissingPods(workloads []MissingPods, fullList string) []string {
 	described := workloads
 	if len(workloads) > maxDescribedWorkloads+1 {
 		described = workloads[:maxDescribedWorkloads]
@@ -63,7 +68,7 @@ func DescribeMissingPods(workloads []MissingPods) []string {
 		for _, w := range others {
 			pods += w.Missing
 		}
-		lines = append(lines, fmt.Sprintf("at 0:00, %d more workloads lack %d pods in all; -o json lists them", len(others), pods))
+		lines = append(lines, fmt.Sprintf("at 0:00, %d more workloads lack %d pods in all; %s lists them", len(others), pods, fullList))
 	}
 	return lines
 }
@@ -87,6 +92,20 @@ func (r *ScenarioRun) findMissingPods() []MissingPods {
 		all = append(all, MissingPods{Workload: api.TraceObjectName(w.object), Missing: missing, Desired: w.desired, Why: why})
 	}
 	return all
+}
+
+// UnschedulableWorkloads returns a line for each workload that has pods for which no node can be found now. StartWarnings leaves these out,
+// because a report shows them in its description of the initial state.
+func (r *ScenarioRun) UnschedulableWorkloads() []string {
+	var all []MissingPods
+	for _, w := range r.awaitedWorkloads() {
+		pending := slices.DeleteFunc(slices.Clone(w.pods), func(pod *corev1.Pod) bool { return !isUnschedulable(pod) })
+		if len(pending) > 0 {
+			all = append(all, MissingPods{Workload: api.TraceObjectName(w.object), Missing: len(pending), Desired: w.desired,
+				Why: "pod " + pending[0].Name + " cannot be scheduled"})
+		}
+	}
+	return describeMissingPods(all, "kubectl get pods -A")
 }
 
 // countEligibleNodes returns how many nodes should run a pod of the DaemonSet.

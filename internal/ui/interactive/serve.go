@@ -48,6 +48,7 @@ func (o *realClientOptions) listen(s *cli.Streams, word, folder string,
 	s.WarnAboutSettings(in.Scenario)
 	in.ParsedArg.NonInteractive = true
 	in.ParsedArg.DiscardHistory = true
+	in.ParsedArg.HasNoTimeline = true
 	in.ParsedArg.CheckExpectations = checkExpectations
 	f, err := o.Open(in)
 	if err != nil {
@@ -185,19 +186,24 @@ func printNotices(s *cli.Streams, f *session.Session) {
 	}
 }
 
-// transcript prints each step and typed command of a session, followed by its output.
+// transcript prints each step and typed command of a session, the output of typed commands, and the failures of steps.
 type transcript struct {
-	streams          *cli.Streams
-	session          *session.Session
-	printedStepCount int  // number of steps shown so far
-	closed           bool // set during shutdown, when command output is discarded
+	streams             *cli.Streams
+	session             *session.Session
+	printedStepCount    int  // number of steps shown so far
+	printedFailureCount int  // number of step failures shown so far
+	closed              bool // set during shutdown, when command output is discarded
 }
 
-// printNewSteps prints the steps that have started since the last call.
+// printNewSteps prints the steps that have started or failed since the last call.
 func (t *transcript) printNewSteps() {
 	for _, step := range t.session.StartedSteps(t.printedStepCount) {
 		t.streams.PrintNote("%s $ %s", scenario.FormatScenarioTime(step.T), story.FirstLine(step.Command))
 		t.printedStepCount++
+	}
+	for _, failure := range t.session.StepFailures(t.printedFailureCount) {
+		t.streams.PrintNote("warning: %s", printable.EscapeLine(failure.Name+" failed: "+failure.Detail))
+		t.printedFailureCount++
 	}
 }
 
