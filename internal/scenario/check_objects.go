@@ -363,6 +363,10 @@ func (m *manifestChecker) validate(res *api.Resource, obj api.Object) {
 		m.errorAtYAMLNode(m.root.FindByFieldPath("metadata.namespace"), "no namespace %q%s; available: %s, or one from a Namespace above",
 			obj.GetNamespace(), source.SuggestClosestWord(obj.GetNamespace(), *m.namespaces), joinOrNone(*m.namespaces))
 	}
+	if obj.GetName() == "" && obj.GetGenerateName() != "" {
+		m.errorAtYAMLNode(m.root.FindByFieldPath("metadata.generateName"), "metadata.name is missing; kubectl apply needs it, also with generateName")
+		return
+	}
 	api.PrepareForCreate(obj)
 	api.SetDefaults(obj)
 	for _, e := range api.Validate(res, obj) {

@@ -44,7 +44,7 @@ type leaderView interface{ IsLeader() bool }
 // apiServerView is the state that an API server exposes to observers.
 type apiServerView interface {
 	Ready() bool                 // the result of the server's latest etcd health checks
-	LastEtcdCheckTime() sim.Time // when the latest etcd health checks started
+	LastEtcdCheckTime() sim.Time // when the latest etcd health checks ended
 	EtcdCheckTimeout() time.Duration
 	ReachableEtcdServers() []*hardware.Process
 	Started() bool
@@ -275,7 +275,7 @@ func (t *groundTruth) updateMember(index int, current *observedEtcdMember) {
 }
 
 // maxEtcdCheckAge is the age at which an API server's last etcd check is no longer trusted. A heuristic: longer than the
-// gap between checks when the kubelet probes every second and a check takes 2s.
+// gap between checks when the kubelet probes every second and both checks time out after 2s.
 const maxEtcdCheckAge = 5 * time.Second
 
 // updateAPIServer records whether an API server would answer /readyz with ok. It uses the server's own latest checks

@@ -125,6 +125,9 @@ func (c *workloadChecker) checkReplicas(workload api.Object) workloadFinding {
 		return workloadFinding{problem: fmt.Sprintf("%d of %d ready: %s", left, status.wanted, describeStaleReadiness(lost[0]))}
 	}
 	found := c.checkRestarts(c.pods[workload.GetUID()])
+	if evictions := c.checkEvictions(c.pods[workload.GetUID()]); found.problem == "" && evictions != (workloadFinding{}) {
+		found = evictions
+	}
 	if found.remark == "" && status.minReadySeconds > 0 && status.available < status.wanted {
 		found.remark = "its pods have not yet been ready for minReadySeconds"
 	}
@@ -239,6 +242,31 @@ func (c *workloadChecker) checkRestarts(pods []*corev1.Pod) workloadFinding {
 	return found
 }
 
+// checkEvictions looks for pods that their kubelets have evicted. Like checkRestarts, it finds a loop even if a new pod happens to be ready
+// at the end: two pods that were created during the run have been evicted, and the newest pod has not yet lasted twice as long as the last.
+func (c *workloadChecker) checkEvictions(pods []*corev1.Pod) workloadFinding {
+	const timestampPrecision = time.Second
+	timeZero := c.run.Kernel.WallClockTime(c.run.Start)
+	byAge := slices.SortedStableFunc(slices.Values(pods), func(a, b *corev1.Pod) int {
+		return a.CreationTimestamp.Compare(b.CreationTimestamp.Time)
+	})
+	evicted := slices.DeleteFunc(slices.Clone(byAge), func(pod *corev1.Pod) bool {
+		return pod.Status.Reason != "Evicted" || pod.CreationTimestamp.Time.Before(timeZero)
+	})
+	if len(evicted) < 2 {
+		return workloadFinding{}
+	}
+	last, newest := evicted[len(evicted)-1], byAge[len(byAge)-1]
+	text := fmt.Sprintf("%d of its pods were evicted: %s", len(evicted), strings.TrimRight(last.Status.Message, ". "))
+	lifetime := newest.CreationTimestamp.Sub(last.CreationTimestamp.Time)
+	// Pods that were created at the same time may have been evicted together, only once.
+	isRepeated := last.CreationTimestamp.Sub(evicted[0].CreationTimestamp.Time) > timestampPrecision
+	if isRepeated && c.now.Sub(newest.CreationTimestamp.Time) < 2*(lifetime+timestampPrecision) {
+		return workloadFinding{problem: text}
+	}
+	return workloadFinding{remark: text}
+}
+
 // jobPodStartTimeout is how long a Job's pod may be Pending without an error. A heuristic: pods start within seconds.
 const jobPodStartTimeout = time.Minute
 
@@ -309,6 +337,7 @@ func (c *workloadChecker) checkDeletedJob(job scenario.ObjectRef) workloadFindin
 
 // checkCronJob checks the Jobs that a CronJob has started.
 func (c *workloadChecker) checkCronJob(cronJob *batchv1.CronJob) workloadFinding {
+	unfinishedJob := ""
 	for _, job := range c.run.actualClusterState.Objects(api.Jobs) {
 		if !metav1.IsControlledBy(job, cronJob) {
 			continue
@@ -316,8 +345,11 @@ func (c *workloadChecker) checkCronJob(cronJob *batchv1.CronJob) workloadFinding
 		if cronJob.Status.LastSuccessfulTime != nil && c.now.Sub(job.GetCreationTimestamp().Time) < jobPodStartTimeout {
 			continue // it may be waiting for quota or room, as the earlier Jobs did before they succeeded
 		}
-		if problem := c.checkJob(job.(*batchv1.Job)).problem; problem != "" {
-			return workloadFinding{problem: "Job " + job.GetName() + ": " + problem}
+		switch found := c.checkJob(job.(*batchv1.Job)); {
+		case found.problem != "":
+			return workloadFinding{problem: "Job " + job.GetName() + ": " + found.problem}
+		case found.remark != "" && unfinishedJob == "":
+			unfinishedJob = "Job " + job.GetName() + ": " + found.remark
 		}
 	}
 	// The name of a CronJob's Job ends in its scheduled time, in minutes or seconds since 1970.
@@ -335,13 +367,16 @@ func (c *workloadChecker) checkCronJob(cronJob *batchv1.CronJob) workloadFinding
 		}
 	}
 	wasReplaced := cronJob.Spec.ConcurrencyPolicy == batchv1.ReplaceConcurrent && counts["SuccessfulCreate"] > 1 && counts["SuccessfulDelete"] > 0
+	hasSucceeded := counts["Completed"]+counts["SawCompletedJob"] > 0
 	switch {
-	case wasReplaced && counts["Completed"]+counts["SawCompletedJob"] == 0:
+	case wasReplaced && !hasSucceeded:
 		return workloadFinding{problem: "each Job was replaced by the next one before it had succeeded"}
 	case ptr.Deref(cronJob.Spec.Suspend, false):
 		return workloadFinding{remark: "it is suspended"}
 	case cronJob.Status.LastScheduleTime == nil:
 		return workloadFinding{problem: creationError(cronJob, c.warnings), remark: "not tested: it has started no Job yet"}
+	case !hasSucceeded && unfinishedJob != "":
+		return workloadFinding{remark: "no Job has succeeded yet; " + unfinishedJob}
 	}
 	return workloadFinding{}
 }

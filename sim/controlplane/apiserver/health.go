@@ -38,6 +38,7 @@ type etcdCheck struct {
 	nextReadAt     sim.Time // earliest time of the next read
 	lastErr        error
 	lastReadAt     sim.Time    // start time of the read that produced lastErr
+	lastResultAt   sim.Time    // end time of that read
 	assumedPassing bool        // the check is assumed to pass, so periodic callers may skip it until Resume
 	failureCause   sim.EventID // trace event that caused the last failure
 }
@@ -50,6 +51,7 @@ func (c *etcdCheck) Resume() {
 		c.client.AdvanceRoundRobin(c.server.random.IntN(etcdMemberCountMultiple))
 	}
 	c.assumedPassing, c.lastReadAt = false, now
+	c.lastResultAt = now
 }
 
 // etcdMemberCountMultiple is divisible by every realistic number of etcd members, so a random round-robin offset below it picks each member
@@ -78,6 +80,7 @@ func (c *etcdCheck) run(p *sim.Proc) error {
 			c.server.process.Machine().Datacenter().ResumeCheckerOnWake(c)
 		}
 		c.lastErr, c.lastReadAt = err, now
+		c.lastResultAt = p.Now()
 	}
 	c.server.observableState.markChanged()
 	return err

@@ -106,12 +106,12 @@ func (o *ObservableState) Ready() bool {
 // apart from etcd.
 func (o *ObservableState) Started() bool { return o.server.allHooksFinished && !o.server.terminating }
 
-// LastEtcdCheckTime returns when the latest etcd checks started. That can be long ago if nothing probes the server.
+// LastEtcdCheckTime returns when the latest etcd checks ended. That can be long ago if nothing probes the server.
 func (o *ObservableState) LastEtcdCheckTime() sim.Time {
 	if !o.Started() { // the etcd checks may not have been created yet
 		return o.server.kernel.Now()
 	}
-	return min(o.server.etcdHealth.lastReadAt, o.server.etcdReadiness.lastReadAt)
+	return min(o.server.etcdHealth.lastResultAt, o.server.etcdReadiness.lastResultAt)
 }
 
 // ReachableEtcdServers returns the etcd members or proxies that the server's next etcd health check could reach.
