@@ -71,8 +71,8 @@ func FromManifests(files []Source, set ...Param) (*Scenario, error) {
 	return Parse(from, set...)
 }
 
-// podControllers returns the resources whose objects own pods, directly or through a ReplicaSet.
-func podControllers() []*api.Resource {
+// PodControllers returns the resources whose objects own pods, directly or through a ReplicaSet.
+func PodControllers() []*api.Resource {
 	return []*api.Resource{api.Deployments, api.StatefulSets, api.DaemonSets, api.ReplicaSets, api.ReplicationControllers, api.Jobs}
 }
 
@@ -101,7 +101,7 @@ func describeWorkingState(resource *api.Resource) string {
 		return "runs or has succeeded"
 	case resource == api.CronJobs:
 		return "has no failing Job"
-	case slices.Contains(podControllers(), resource):
+	case slices.Contains(PodControllers(), resource):
 		return "is fully ready"
 	}
 	return ""

@@ -12,6 +12,7 @@ import (
 
 	"ksim/internal/scenario/condition"
 	"ksim/internal/scenario/source"
+	"ksim/sim/api"
 	"ksim/sim/cluster/spec"
 )
 
@@ -342,7 +343,7 @@ func (c *validator) lookupWorkload(name string) (hint string, known bool) {
 		c.manifestObjects = c.ManifestObjects()
 	}
 	for _, o := range c.manifestObjects {
-		if !slices.Contains(podControllers(), o.Resource) {
+		if !slices.Contains(PodControllers(), o.Resource) {
 			continue
 		}
 		if o.Name == plain && o.Namespace == namespace {
@@ -355,6 +356,9 @@ func (c *validator) lookupWorkload(name string) (hint string, known bool) {
 	}
 	if namespace == "kube-system" { // the cluster's own workloads are not in the manifests
 		return "", true
+	}
+	if slices.Contains(PodControllers(), api.ResourceFor(namespace)) {
+		return fmt.Sprintf("; the word before the slash is a namespace, not a kind: did you mean %s?", plain), false
 	}
 	texts := []string{}
 	for _, s := range append(slices.Clone(c.Steps), c.PostDrillSteps...) {
@@ -388,7 +392,7 @@ func (c *validator) workloadKindsNamed(name string) []string {
 		kinds = c.Copy.workloadKindsNamed(namespace, plain)
 	}
 	for _, o := range c.manifestObjects {
-		isWorkload := slices.Contains(podControllers(), o.Resource)
+		isWorkload := slices.Contains(PodControllers(), o.Resource)
 		hasName := o.Namespace+"/"+o.Name == name || o.Namespace == "default" && o.Name == name
 		if kind := o.Resource.GVK.Kind; isWorkload && hasName && !slices.Contains(kinds, kind) {
 			kinds = append(kinds, kind)

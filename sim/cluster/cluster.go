@@ -269,10 +269,12 @@ func (t *groundTruth) InspectMachine(name string) truth.Machine {
 	if h.runtime != nil {
 		m.Containers = h.containers()
 	}
-	if h.machine.Frozen() {
+	if h.machine.Frozen() || m.Faults.Has(hardware.FaultProcessPaused) {
 		m.Containers = slices.Clone(m.Containers)
-		for i := range m.Containers {
-			m.Containers[i].Serving = false
+		for i, c := range m.Containers {
+			if h.machine.Frozen() || m.Faults.PausesProcess(c.Name) {
+				m.Containers[i].Serving = false
+			}
 		}
 	}
 	return m

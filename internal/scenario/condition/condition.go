@@ -348,6 +348,16 @@ func (c *Condition) Evaluate(o *Observer) (value Result, changed bool) {
 	return c.lastResult, true
 }
 
+// ForgetResult makes the next call of Evaluate compute the condition again, even if none of its inputs has signaled a change.
+func (c *Condition) ForgetResult() { c.lastGeneration = 0 }
+
+// HoldsWithoutCaching reports whether the condition holds for an observer. It neither uses nor changes the result that Evaluate keeps. A
+// condition that cannot be evaluated does not hold.
+func (c *Condition) HoldsWithoutCaching(o *Observer) bool {
+	out, _, _ := c.program.Eval(celActivation(o))
+	return out == types.True
+}
+
 // isNotFoundError reports whether an evaluation failed because it looked up something that does not exist. It matches error messages,
 // because CEL has no error types for these cases.
 func isNotFoundError(err error) bool {

@@ -9,6 +9,7 @@ import (
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/common/types/traits"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -173,21 +174,28 @@ func changesOwnership(c truth.ObjectChange) bool {
 
 func (o *Observer) ownedByPredicate(workload string) predicate {
 	namespace, name := splitNamespacedName(workload)
-	var sets []string // names of the ReplicaSets that the Deployment owns
+	// The names of the ReplicaSets that the Deployment owns, and of those that are named like its own but are not owned by it.
+	var sets, lookalikes []string
 	for _, obj := range o.World.Objects(o.cachedVariables["replicasets"].resource) {
-		if owner := metav1.GetControllerOfNoCopy(obj); owner != nil && owner.Kind == "Deployment" && owner.Name == name &&
-			obj.GetNamespace() == namespace {
+		switch owner := metav1.GetControllerOfNoCopy(obj); {
+		case obj.GetNamespace() != namespace:
+		case owner != nil && owner.Kind == "Deployment" && owner.Name == name:
 			sets = append(sets, obj.GetName())
+		case obj.GetName() == name+"-"+obj.GetLabels()[appsv1.DefaultDeploymentUniqueLabelKey]:
+			lookalikes = append(lookalikes, obj.GetName())
 		}
 	}
-	return podPredicate("of "+workload+" "+strings.Join(sets, " "), func(p *corev1.Pod) bool {
+	key := "of " + workload + " " + strings.Join(sets, " ") + ", not " + strings.Join(lookalikes, " ")
+	return podPredicate(key, func(p *corev1.Pod) bool {
 		owner := metav1.GetControllerOfNoCopy(p)
 		if owner == nil || p.Namespace != namespace {
 			return false
 		}
 		switch owner.Kind {
 		case "ReplicaSet":
-			return owner.Name == name || slices.Contains(sets, owner.Name)
+			// A pod can outlive its ReplicaSet, for example on a lost node. Then only the ReplicaSet's name tells its Deployment.
+			isNamedAfterDeployment := owner.Name == name+"-"+p.Labels[appsv1.DefaultDeploymentUniqueLabelKey]
+			return owner.Name == name || slices.Contains(sets, owner.Name) || isNamedAfterDeployment && !slices.Contains(lookalikes, owner.Name)
 		case "StatefulSet", "DaemonSet", "Job", "ReplicationController":
 			return owner.Name == name
 		}

@@ -89,7 +89,7 @@ func (o *Observer) notServingReason(pod *corev1.Pod, images []string) string {
 		case c.LacksData:
 			return pod.Name + " does not have its data"
 		default:
-			return fmt.Sprintf("%s does not serve: %s is not running in it, or cannot reach a Service that it needs", pod.Name, c.Image)
+			return fmt.Sprintf("%s does not serve: %s is not running in it, does not respond, or cannot reach a Service that it needs", pod.Name, c.Image)
 		}
 	}
 	return fmt.Sprintf("%s runs %s:%s, not %s", pod.Name, containers[0].Image, containers[0].Tag, strings.Join(images, " or "))

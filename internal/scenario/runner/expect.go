@@ -3,12 +3,16 @@ package runner
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/condition"
 	"ksim/sim"
+	"ksim/sim/api"
 )
 
 // expectationTracker evaluates one expectation over the course of a run.
@@ -33,6 +37,10 @@ type expectationTracker struct {
 	describeState        func() string // describes the actual cluster state on failure; nil outside of drills
 	// describeSilentProbes returns a remark for each probe of the condition that cannot send requests at the moment.
 	describeSilentProbes func() []string
+	// describePassCaveats returns remarks about why the condition may hold for another reason than its author thinks.
+	describePassCaveats func() []string
+	// awaitsFirstResponse reports whether the condition cannot be evaluated yet; see ScenarioRun.awaitsFirstResponse.
+	awaitsFirstResponse func() bool
 }
 
 // failedLookup records that a condition looked up something that did not exist.
@@ -154,6 +162,9 @@ func (t *expectationTracker) recordCausingChange(o *condition.Observer, latest s
 
 // update reevaluates the condition after a state change, and decides the expectation if possible.
 func (t *expectationTracker) update(o *condition.Observer, now time.Duration) {
+	if t.awaitsFirstResponse() {
+		return
+	}
 	holds, changed := t.evaluate(o)
 	if !changed {
 		return
@@ -254,6 +265,9 @@ func (t *expectationTracker) openWindow(o *condition.Observer, now time.Duration
 		return
 	}
 	t.active = true
+	if t.awaitsFirstResponse() {
+		return
+	}
 	holds, _ := t.evaluate(o)
 	switch {
 	case t.decided:
@@ -282,6 +296,14 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 		t.decide(VerdictPass, now, "ended at %s, before %s", scenario.FormatScenarioTime(now), scenario.FormatScenarioTime(t.window.From))
 		return
 	}
+	if t.awaitsFirstResponse() {
+		t.decide(VerdictFail, now, "still unknown at %s", scenario.FormatScenarioTime(now))
+		return
+	}
+	defer t.addPassCaveats()
+	// "always" and "never" have seen every change in their window, except that an outage grows between a probe's requests. A condition on
+	// t is not checked again, because the window does not include its end.
+	outageMayHaveGrown := readsTraffic(t.cond) && !t.cond.DependsOnTime
 	switch t.temporalOperator {
 	case "eventually":
 		if t.MustBecomeTrueAgain {
@@ -305,8 +327,16 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 		}
 		t.decide(VerdictFail, now, "still false at %s%s%s", scenario.FormatScenarioTime(now), t.explain(o), wanted)
 	case "always":
+		if !holds && outageMayHaveGrown {
+			t.decide(VerdictFail, now, "false at %s%s, wanted %s", scenario.FormatScenarioTime(now), t.explain(o), t.formatWindow())
+			return
+		}
 		t.decide(VerdictPass, now, "from %s to %s%s", scenario.FormatScenarioTime(t.window.From), scenario.FormatScenarioTime(now), t.explainPass(o))
 	case "never":
+		if holds && outageMayHaveGrown {
+			t.decide(VerdictFail, now, "held at %s%s, wanted never%s", scenario.FormatScenarioTime(now), t.explain(o), t.windowMessageSuffix())
+			return
+		}
 		detail := "from " + scenario.FormatScenarioTime(t.window.From) + " to " + scenario.FormatScenarioTime(now)
 		if remark := t.describeFailedLookups(); remark != "" {
 			detail += "; " + remark
@@ -321,6 +351,13 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 		} else {
 			t.decide(VerdictFail, now, "false at %s%s", scenario.FormatScenarioTime(now), t.explain(o))
 		}
+	}
+}
+
+// addPassCaveats adds the remarks of describePassCaveats to the result of an expectation that has passed.
+func (t *expectationTracker) addPassCaveats() {
+	if t.result.Verdict == VerdictPass {
+		t.result.Detail = strings.Join(append([]string{t.result.Evidence()}, t.describePassCaveats()...), ", ") + t.result.PassDetailSuffix
 	}
 }
 
@@ -348,16 +385,60 @@ type scheduledAction struct {
 
 // windowOpenCloseActions returns the actions that open and close the expectation's window. A window that lasts until the end of
 // the run is closed by Finish instead.
-func (t *expectationTracker) windowOpenCloseActions(o *condition.Observer) []scheduledAction {
+func (r *ScenarioRun) windowOpenCloseActions(t *expectationTracker) []scheduledAction {
 	var list []scheduledAction
 	if t.temporalOperator == "always" || t.temporalOperator == "never" {
-		list = append(list, scheduledAction{at: t.window.From, fire: func(now time.Duration) { t.openWindow(o, now) }})
+		list = append(list, scheduledAction{at: t.window.From, fire: func(now time.Duration) {
+			t.openWindow(r.observerForWindowEdge(t.cond), now)
+		}})
 	}
 	if !t.lastsUntilRunEnd {
 		// The window of "always" and "never" excludes events at its end time, so a machine that crashes at 1m was "always
 		// up" from 0s to 1m.
 		before := (t.temporalOperator == "always" || t.temporalOperator == "never") && t.window.To > t.window.From
-		list = append(list, scheduledAction{at: t.window.To, beforeEvents: before, fire: func(now time.Duration) { t.closeWindow(o, now) }})
+		list = append(list, scheduledAction{at: t.window.To, beforeEvents: before, fire: func(now time.Duration) {
+			t.closeWindow(r.observerForWindowEdge(t.cond), now)
+		}})
 	}
 	return list
+}
+
+// describeMisplacedWorkloads returns a remark for each podsOf in a condition that names a workload which exists only in another namespace.
+func (r *ScenarioRun) describeMisplacedWorkloads(c *condition.Condition) (remarks []string) {
+	for _, mentioned := range c.MentionedWorkloads {
+		wanted := api.Key{Namespace: metav1.NamespaceDefault, Name: mentioned.Name}
+		if namespace, name, isQualified := strings.Cut(mentioned.Name, "/"); isQualified {
+			wanted = api.Key{Namespace: namespace, Name: name}
+		}
+		var namesakes []api.Key
+		for _, resource := range scenario.PodControllers() {
+			for _, object := range r.actualClusterState.Objects(resource) {
+				if object.GetName() == wanted.Name {
+					namesakes = append(namesakes, api.KeyOf(object))
+				}
+			}
+		}
+		if len(namesakes) == 0 || slices.Contains(namesakes, wanted) || r.hasDeletedWorkload(wanted) {
+			continue
+		}
+		if remark := fmt.Sprintf("but there is no workload %s, only %s", wanted, namesakes[0]); !slices.Contains(remarks, remark) {
+			remarks = append(remarks, remark)
+		}
+	}
+	return remarks
+}
+
+// hasDeletedWorkload reports whether a workload with the given namespace and name has been deleted in this run.
+func (r *ScenarioRun) hasDeletedWorkload(key api.Key) bool {
+	var names []string
+	for _, resource := range scenario.PodControllers() {
+		names = append(names, api.TraceNameForResource(resource, key.Namespace, key.Name))
+	}
+	trace := r.Kernel.Trace()
+	for id := sim.EventID(1); id <= sim.EventID(trace.Len()); id++ {
+		if e := trace.Event(id); e.Reason == "Deleted" && slices.Contains(names, e.Object) {
+			return true
+		}
+	}
+	return false
 }

@@ -165,7 +165,7 @@ func (r *ScenarioRun) CompileCondition(text string) (now func() bool, err error)
 			value, _ := cond.Evaluate(r.conditionObserver)
 			asked = true
 			seen = total
-			held = value.Holds
+			held = value.Holds && !r.awaitsFirstResponse(cond)
 		}
 		return held
 	}, nil
@@ -587,7 +587,7 @@ func (w clusterWithConditionWait) Await(p *sim.Proc, text string, objectsOnly bo
 	switch value, _ := cond.Evaluate(r.steps.observer()); {
 	case value.TooExpensive:
 		return errors.New(value.Err)
-	case value.Holds:
+	case value.Holds && !r.awaitsFirstResponse(cond):
 		return nil
 	}
 	r.scheduleTimeConditionChecks(cond)
@@ -616,7 +616,7 @@ func (r *ScenarioRun) wakeWaiters(changed bool) {
 		if !a.proc.Scope().Alive() {
 			continue
 		}
-		if changed || a.cond.DependsOnTime {
+		if (changed || a.cond.DependsOnTime) && !r.awaitsFirstResponse(a.cond) {
 			if value, _ := a.cond.Evaluate(r.steps.observer()); value.Holds {
 				r.Kernel.RunExternalAction(func() { a.satisfied.Resolve(struct{}{}, nil) })
 				continue

@@ -20,7 +20,7 @@ func (r *ScenarioRun) EndWhenQuiet(period, limit time.Duration) {
 	// The run now goes on past its planned end, where its scheduled actions were dropped, so schedule them again.
 	r.scheduledActions = nil
 	for _, t := range r.expectationTrackers {
-		for _, action := range t.windowOpenCloseActions(r.expectationObserver) {
+		for _, action := range r.windowOpenCloseActions(t) {
 			if action.at >= quietSince {
 				r.scheduledActions = append(r.scheduledActions, action)
 			}

@@ -240,12 +240,12 @@ func (r *ScenarioRun) startSimulation(lead time.Duration) (err error) {
 // bindConditions creates the CEL environment for this run and compiles the expectations.
 func (r *ScenarioRun) bindConditions() error {
 	r.conditionLanguage = condition.New(r.Scenario.NamesUsableInConditions())
-	r.conditionObserver = r.conditionLanguage.InitObserver(&condition.Observer{World: r.actualClusterState, Now: r.Now, TrafficStats: r.trafficViews})
+	r.conditionObserver = r.newObserver(r.actualClusterState, r.trafficViews)
 	r.expectationObserver = r.conditionObserver
 	if r.options.AddGradingMachine {
 		gracePeriod, _ := recovery.GracePeriod(r.Scenario.Spec)
 		verified := condition.NewForgeryProofState(r.actualClusterState, r.Kernel, gracePeriod)
-		r.expectationObserver = r.conditionLanguage.InitObserver(&condition.Observer{World: verified, Now: r.Now, TrafficStats: r.trafficViews})
+		r.expectationObserver = r.newObserver(verified, r.trafficViews)
 	}
 	return r.initPhase()
 }
@@ -298,13 +298,17 @@ func (r *ScenarioRun) trackExpectation(e *scenario.Expectation) error {
 	}
 	r.expectationsDependOnTime = r.expectationsDependOnTime || t.cond.DependsOnTime
 	t.describeSilentProbes = func() []string { return r.describeSilentProbes(t.cond) }
+	t.describePassCaveats = func() []string {
+		return slices.Concat(r.describeHangingRequests(t.cond), r.describeMisplacedWorkloads(t.cond))
+	}
+	t.awaitsFirstResponse = func() bool { return r.awaitsFirstResponse(t.cond) }
 	if r.options.AddGradingMachine {
 		t.describeState = func() string { return r.expectationObserver.DescribeState(t.cond) }
 	}
 	if t.temporalOperator != "finally" || r.options.TraceCauses {
 		r.monitoredTrackers = append(r.monitoredTrackers, t)
 	}
-	r.scheduledActions = append(r.scheduledActions, t.windowOpenCloseActions(r.expectationObserver)...)
+	r.scheduledActions = append(r.scheduledActions, r.windowOpenCloseActions(t)...)
 	return nil
 }
 
@@ -541,7 +545,7 @@ func (r *ScenarioRun) Finish() *Result {
 			}
 			workloads.decide(t, end)
 		default:
-			t.closeWindow(r.expectationObserver, end)
+			t.closeWindow(r.observerForWindowEdge(t.cond), end)
 		}
 		t.result.Event = t.changeThatMadeTrue.causeEvent(r.Kernel.Trace())
 		result.Expectations = append(result.Expectations, t.result)

@@ -160,6 +160,9 @@ func (ss *stepSequence) checkAwaitedCondition(changed bool) {
 	if ss.awaitedCondition == nil || !changed && !ss.awaitedCondition.DependsOnTime {
 		return
 	}
+	if ss.run.awaitsFirstResponse(ss.awaitedCondition) {
+		return
+	}
 	if value, _ := ss.awaitedCondition.Evaluate(ss.observer()); !value.Holds {
 		return
 	}

@@ -188,6 +188,8 @@ func (r *ScenarioRun) describeSilentProbes(c *condition.Condition) (remarks []st
 		if reason := p.unsentRequestReason(); reason != "" && c.References.HasProbe(p.spec.Name) {
 			remarks = append(remarks, fmt.Sprintf(`the probe %s sends nothing, because %s (its "from" can name another machine)`,
 				p.spec.Name, reason))
+		} else if !r.pastFirstPhase && p.stats.hasNoResult() && c.References.HasProbe(p.spec.Name) {
+			remarks = append(remarks, "the probe "+p.spec.Name+" has had no response yet")
 		} else if p.stats.longestOutageHasMissedSend(r.Now()) && c.References.HasProbeField(p.spec.Name, "longestOutage") {
 			remarks = append(remarks, fmt.Sprintf("longestOutage includes time in which the probe %s could not send from %s",
 				p.spec.Name, r.probeMachineName(p.spec)))
@@ -481,7 +483,7 @@ func (p *trafficProbe) statsForConditions(now time.Duration) condition.TrafficVi
 	v := condition.TrafficView{OK: m.ok, Failed: m.failed, LateRequests: m.lateCount, Up: m.lastRequestSucceeded, LongestOutage: m.longestOutage,
 		Streak: m.okSinceLastFailure,
 		P50:    m.latencies.Percentile(50), P90: m.latencies.Percentile(90), P99: m.latencies.Percentile(99), MaxLatency: m.latencies.Percentile(100)}
-	if m.missedSendSinceLastOK || !m.lastRequestSucceeded && m.failed > 0 || m.isHanging(now) {
+	if m.hasOngoingOutage(now) {
 		v.LongestOutage = max(v.LongestOutage, now-m.lastOK)
 	}
 	if n := len(m.outages); n > 0 && len(m.outages[n-1].Failures) > 0 {

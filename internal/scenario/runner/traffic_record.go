@@ -97,11 +97,25 @@ func (p *probeStats) recordSent(now time.Duration) *probeRequest {
 }
 
 // isHanging reports whether a request that was sent after the last success has been waiting for longer than a healthy one takes.
-func (p *probeStats) isHanging(now time.Duration) bool {
-	return slices.ContainsFunc(p.pending, func(s *probeRequest) bool {
-		return s.endedAt == requestStillInFlight && s.sentAt >= p.lastOK && now-s.sentAt > p.slowThreshold
-	})
+func (p *probeStats) isHanging(now time.Duration) bool { return p.oldestHangingRequest(now) != nil }
+
+// oldestHangingRequest returns the first request that makes isHanging true, or nil.
+func (p *probeStats) oldestHangingRequest(now time.Duration) *probeRequest {
+	for _, s := range p.pending {
+		if s.endedAt == requestStillInFlight && s.sentAt >= p.lastOK && now-s.sentAt > p.slowThreshold {
+			return s
+		}
+	}
+	return nil
 }
+
+// hasOngoingOutage reports whether a request has failed, hung or been missed since the last success.
+func (p *probeStats) hasOngoingOutage(now time.Duration) bool {
+	return p.missedSendSinceLastOK || !p.lastRequestSucceeded && p.failed > 0 || p.isHanging(now)
+}
+
+// hasNoResult reports whether no request has succeeded, failed or been missed in this phase of the run.
+func (p *probeStats) hasNoResult() bool { return p.ok+p.failed == 0 && !p.missedSendSinceLastOK }
 
 // longestOutageHasMissedSend reports whether a request could not be sent during the longest outage, which may be ongoing.
 func (p *probeStats) longestOutageHasMissedSend(now time.Duration) bool {
@@ -145,7 +159,7 @@ func (p *probeStats) recordOutcome(s *probeRequest) (changed []*Outage) {
 // isPromptFirstResponse reports whether the successful request s is the probe's first to complete, and did so within slowThreshold of the
 // oldest pending request being sent. It is false if any request could not be sent.
 func (p *probeStats) isPromptFirstResponse(s *probeRequest) bool {
-	return p.ok+p.failed == 0 && !p.missedSendSinceLastOK && s.endedAt-p.pending[0].sentAt <= p.slowThreshold
+	return p.hasNoResult() && s.endedAt-p.pending[0].sentAt <= p.slowThreshold
 }
 
 // dropInFlight discards the requests that are in flight when the probe's machine goes down.

@@ -272,6 +272,11 @@ func (r *Runtime) start(c *Container) {
 	c.scope = boot.Child(c.Name).SetTraceLabels(r.machine.Name, "containerd")
 	c.scope.Emit(sim.Event{Level: sim.LevelDetail, Reason: "ContainerStarted", Object: c.podRef(), Message: c.Name})
 	c.openLog()
+	for _, delay := range []time.Duration{c.Behavior.ReadyAfter, c.Behavior.UnhealthyAfter} {
+		if delay > 0 {
+			c.scope.After(delay, "liveness changes", r.markChanged) // ContainerSummary.Serving changes then.
+		}
+	}
 	switch name, program := r.simulatedProgramFor(c); {
 	case program != nil:
 		c.process = r.machine.StartContainerInit(name, func(p *hardware.Process) { c.runComponent(p, name, program) })

@@ -38,7 +38,7 @@ func (r *Runtime) ContainerSummaries() iter.Seq[ContainerSummary] {
 
 func (c *Container) summary() ContainerSummary {
 	return ContainerSummary{Pod: c.Pod, Namespace: c.Namespace, Name: c.Name, Running: c.State == ContainerRunning, Restarts: c.Attempt,
-		Image: c.ImageName(), Tag: c.imageTag(), Serving: c.isServing(), LacksData: c.lacksData()}
+		Image: c.ImageName(), Tag: c.imageTag(), Serving: c.isServing() && c.IsLiveAt(c.runtime.kernel.Now()), LacksData: c.lacksData()}
 }
 
 // AllContainers returns every container that the runtime knows, newest first within each pod. It backs crictl and kubectl logs.
