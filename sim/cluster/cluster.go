@@ -272,7 +272,7 @@ func (t *groundTruth) InspectMachine(name string) truth.Machine {
 	if h.machine.Frozen() || m.Faults.Has(hardware.FaultProcessPaused) {
 		m.Containers = slices.Clone(m.Containers)
 		for i, c := range m.Containers {
-			if h.machine.Frozen() || m.Faults.PausesProcess(c.Name) {
+			if h.machine.Frozen() || c.Namespace == "kube-system" && m.Faults.PausesProcess(c.Name) {
 				m.Containers[i].Serving = false
 			}
 		}

@@ -325,13 +325,7 @@ func (c *Condition) Evaluate(o *Observer) (value Result, changed bool) {
 		return c.lastResult, false
 	}
 	c.lastGeneration, c.timeThresholdsPassed = sum, passed
-	program := c.program
-	if o.hasLongObjectList(c.listVariables) {
-		if counted := c.incrementalProgram(); counted != nil {
-			program = counted
-		}
-	}
-	out, details, err := program.Eval(celActivation(o))
+	out, details, err := c.programFor(o).Eval(celActivation(o))
 	if details != nil && details.ActualCost() != nil {
 		c.totalCost += *details.ActualCost()
 	}
@@ -351,11 +345,21 @@ func (c *Condition) Evaluate(o *Observer) (value Result, changed bool) {
 // ForgetResult makes the next call of Evaluate compute the condition again, even if none of its inputs has signaled a change.
 func (c *Condition) ForgetResult() { c.lastGeneration = 0 }
 
-// HoldsWithoutCaching reports whether the condition holds for an observer. It neither uses nor changes the result that Evaluate keeps. A
-// condition that cannot be evaluated does not hold.
-func (c *Condition) HoldsWithoutCaching(o *Observer) bool {
-	out, _, _ := c.program.Eval(celActivation(o))
+// WouldHoldWithTraffic reports whether the condition would hold if the probes had the given statistics. It neither uses nor changes the
+// result that Evaluate keeps. A condition that cannot be evaluated does not hold.
+func (c *Condition) WouldHoldWithTraffic(o *Observer, traffic map[string]TrafficView) bool {
+	out, _, _ := c.programFor(o).Eval(celActivation(observerWithTraffic{o, traffic}))
 	return out == types.True
+}
+
+// programFor returns the program that evaluates the condition most cheaply in the observer's cluster.
+func (c *Condition) programFor(o *Observer) cel.Program {
+	if o.hasLongObjectList(c.listVariables) {
+		if counted := c.incrementalProgram(); counted != nil {
+			return counted
+		}
+	}
+	return c.program
 }
 
 // isNotFoundError reports whether an evaluation failed because it looked up something that does not exist. It matches error messages,

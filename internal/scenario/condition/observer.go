@@ -23,6 +23,8 @@ type Observer struct {
 	World        truth.ActualClusterState
 	Now          func() time.Duration // returns the time since the scenario started
 	TrafficStats func() map[string]TrafficView
+	// HasOngoingOutage reports whether TrafficStats changes as time passes, without any signal. It may be nil.
+	HasOngoingOutage func() bool
 
 	language        *Language
 	celValue        ref.Val
@@ -70,10 +72,25 @@ func (o *Observer) ResolveName(name string) (any, bool) {
 	if in == nil {
 		return nil, false
 	}
-	if now := o.World.ChangeCounters().ByCategory[in.stateInput] + 1; in.generation != now {
+	changesWithTime := in.stateInput == truth.CategoryUserTraffic && o.HasOngoingOutage != nil && o.HasOngoingOutage()
+	if now := o.World.ChangeCounters().ByCategory[in.stateInput] + 1; in.generation != now || changesWithTime {
 		in.generation, in.value = now, o.readVariable(in)
 	}
 	return in.value, true
+}
+
+// observerWithTraffic is a CEL activation like its Observer, but with other statistics of the probes.
+type observerWithTraffic struct {
+	*Observer
+	traffic map[string]TrafficView
+}
+
+// ResolveName implements cel.Activation.
+func (o observerWithTraffic) ResolveName(name string) (any, bool) {
+	if name == "traffic" {
+		return wrapGoMap(o.language.registry, o.traffic), true
+	}
+	return o.Observer.ResolveName(name)
 }
 
 func (o *Observer) readVariable(in *cachedVariable) ref.Val {

@@ -39,8 +39,9 @@ type expectationTracker struct {
 	describeSilentProbes func() []string
 	// describePassCaveats returns remarks about why the condition may hold for another reason than its author thinks.
 	describePassCaveats func() []string
-	// awaitsFirstResponse reports whether the condition cannot be evaluated yet; see ScenarioRun.awaitsFirstResponse.
-	awaitsFirstResponse func() bool
+	// awaitsFirstResult reports whether the condition cannot be evaluated yet; see ScenarioRun.awaitsFirstResult.
+	awaitsFirstResult func() bool
+	isOpeningDeferred bool // the window has opened, but the condition could not be evaluated yet
 }
 
 // failedLookup records that a condition looked up something that did not exist.
@@ -162,7 +163,11 @@ func (t *expectationTracker) recordCausingChange(o *condition.Observer, latest s
 
 // update reevaluates the condition after a state change, and decides the expectation if possible.
 func (t *expectationTracker) update(o *condition.Observer, now time.Duration) {
-	if t.awaitsFirstResponse() {
+	if t.isOpeningDeferred {
+		t.openWindow(o, now)
+		return
+	}
+	if t.awaitsFirstResult() {
 		return
 	}
 	holds, changed := t.evaluate(o)
@@ -265,7 +270,8 @@ func (t *expectationTracker) openWindow(o *condition.Observer, now time.Duration
 		return
 	}
 	t.active = true
-	if t.awaitsFirstResponse() {
+	t.isOpeningDeferred = t.awaitsFirstResult()
+	if t.isOpeningDeferred {
 		return
 	}
 	holds, _ := t.evaluate(o)
@@ -296,14 +302,14 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 		t.decide(VerdictPass, now, "ended at %s, before %s", scenario.FormatScenarioTime(now), scenario.FormatScenarioTime(t.window.From))
 		return
 	}
-	if t.awaitsFirstResponse() {
+	if t.awaitsFirstResult() {
 		t.decide(VerdictFail, now, "still unknown at %s", scenario.FormatScenarioTime(now))
 		return
 	}
 	defer t.addPassCaveats()
 	// "always" and "never" have seen every change in their window, except that an outage grows between a probe's requests. A condition on
 	// t is not checked again, because the window does not include its end.
-	outageMayHaveGrown := readsTraffic(t.cond) && !t.cond.DependsOnTime
+	mayMissGrownOutage := readsTraffic(t.cond) && !t.cond.DependsOnTime
 	switch t.temporalOperator {
 	case "eventually":
 		if t.MustBecomeTrueAgain {
@@ -327,13 +333,13 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 		}
 		t.decide(VerdictFail, now, "still false at %s%s%s", scenario.FormatScenarioTime(now), t.explain(o), wanted)
 	case "always":
-		if !holds && outageMayHaveGrown {
+		if !holds && mayMissGrownOutage {
 			t.decide(VerdictFail, now, "false at %s%s, wanted %s", scenario.FormatScenarioTime(now), t.explain(o), t.formatWindow())
 			return
 		}
 		t.decide(VerdictPass, now, "from %s to %s%s", scenario.FormatScenarioTime(t.window.From), scenario.FormatScenarioTime(now), t.explainPass(o))
 	case "never":
-		if holds && outageMayHaveGrown {
+		if holds && mayMissGrownOutage {
 			t.decide(VerdictFail, now, "held at %s%s, wanted never%s", scenario.FormatScenarioTime(now), t.explain(o), t.windowMessageSuffix())
 			return
 		}
@@ -389,7 +395,17 @@ func (r *ScenarioRun) windowOpenCloseActions(t *expectationTracker) []scheduledA
 	var list []scheduledAction
 	if t.temporalOperator == "always" || t.temporalOperator == "never" {
 		list = append(list, scheduledAction{at: t.window.From, fire: func(now time.Duration) {
-			t.openWindow(r.observerForWindowEdge(t.cond), now)
+			r.forgetResultDuringOutage(t.cond)
+			t.openWindow(r.expectationObserver, now)
+		}})
+	}
+	// An outage may pass a limit between two requests, so check the condition one nanosecond before the window.
+	if t.temporalOperator == "eventually" && t.window.From > 0 && t.cond.References.HasField("longestOutage") && !t.cond.DependsOnTime {
+		list = append(list, scheduledAction{at: t.window.From - 1, fire: func(now time.Duration) {
+			if !t.decided {
+				r.forgetResultDuringOutage(t.cond)
+				t.update(r.expectationObserver, now)
+			}
 		}})
 	}
 	if !t.lastsUntilRunEnd {
@@ -397,7 +413,8 @@ func (r *ScenarioRun) windowOpenCloseActions(t *expectationTracker) []scheduledA
 		// up" from 0s to 1m.
 		before := (t.temporalOperator == "always" || t.temporalOperator == "never") && t.window.To > t.window.From
 		list = append(list, scheduledAction{at: t.window.To, beforeEvents: before, fire: func(now time.Duration) {
-			t.closeWindow(r.observerForWindowEdge(t.cond), now)
+			r.forgetResultDuringOutage(t.cond)
+			t.closeWindow(r.expectationObserver, now)
 		}})
 	}
 	return list

@@ -165,7 +165,7 @@ func (r *ScenarioRun) CompileCondition(text string) (now func() bool, err error)
 			value, _ := cond.Evaluate(r.conditionObserver)
 			asked = true
 			seen = total
-			held = value.Holds && !r.awaitsFirstResponse(cond)
+			held = value.Holds && !r.awaitsFirstResult(cond)
 		}
 		return held
 	}, nil
@@ -303,6 +303,19 @@ func (r *ScenarioRun) startStepNow(step scenario.Step) *InteractiveCommand {
 	r.steps.done = false
 	r.steps.scheduleNext()
 	return &InteractiveCommand{run: r, stepIndex: len(s.Steps) - 1}
+}
+
+// HasPreviousStepJustEnded reports whether a step without a start time would start now: the last step has ended, or has started in the
+// background, at this very instant. Without any step, that is time zero.
+func (r *ScenarioRun) HasPreviousStepJustEnded() bool {
+	if len(r.steps.started) == 0 {
+		return r.Now() == 0
+	}
+	last := r.steps.started[len(r.steps.started)-1]
+	if last.Background {
+		return last.startedAt == r.Now()
+	}
+	return last.ended && last.result.EndedAt == r.Now()
 }
 
 // NowIfPastLastEvent returns the current scenario time if it is later than the last event, or nil if an event ran at this time.
@@ -587,7 +600,7 @@ func (w clusterWithConditionWait) Await(p *sim.Proc, text string, objectsOnly bo
 	switch value, _ := cond.Evaluate(r.steps.observer()); {
 	case value.TooExpensive:
 		return errors.New(value.Err)
-	case value.Holds && !r.awaitsFirstResponse(cond):
+	case value.Holds && !r.awaitsFirstResult(cond):
 		return nil
 	}
 	r.scheduleTimeConditionChecks(cond)
@@ -616,7 +629,7 @@ func (r *ScenarioRun) wakeWaiters(changed bool) {
 		if !a.proc.Scope().Alive() {
 			continue
 		}
-		if (changed || a.cond.DependsOnTime) && !r.awaitsFirstResponse(a.cond) {
+		if (changed || a.cond.DependsOnTime) && !r.awaitsFirstResult(a.cond) {
 			if value, _ := a.cond.Evaluate(r.steps.observer()); value.Holds {
 				r.Kernel.RunExternalAction(func() { a.satisfied.Resolve(struct{}{}, nil) })
 				continue

@@ -240,12 +240,12 @@ func (r *ScenarioRun) startSimulation(lead time.Duration) (err error) {
 // bindConditions creates the CEL environment for this run and compiles the expectations.
 func (r *ScenarioRun) bindConditions() error {
 	r.conditionLanguage = condition.New(r.Scenario.NamesUsableInConditions())
-	r.conditionObserver = r.newObserver(r.actualClusterState, r.trafficViews)
+	r.conditionObserver = r.newObserver(r.actualClusterState)
 	r.expectationObserver = r.conditionObserver
 	if r.options.AddGradingMachine {
 		gracePeriod, _ := recovery.GracePeriod(r.Scenario.Spec)
 		verified := condition.NewForgeryProofState(r.actualClusterState, r.Kernel, gracePeriod)
-		r.expectationObserver = r.newObserver(verified, r.trafficViews)
+		r.expectationObserver = r.newObserver(verified)
 	}
 	return r.initPhase()
 }
@@ -301,7 +301,7 @@ func (r *ScenarioRun) trackExpectation(e *scenario.Expectation) error {
 	t.describePassCaveats = func() []string {
 		return slices.Concat(r.describeHangingRequests(t.cond), r.describeMisplacedWorkloads(t.cond))
 	}
-	t.awaitsFirstResponse = func() bool { return r.awaitsFirstResponse(t.cond) }
+	t.awaitsFirstResult = func() bool { return r.awaitsFirstResult(t.cond) }
 	if r.options.AddGradingMachine {
 		t.describeState = func() string { return r.expectationObserver.DescribeState(t.cond) }
 	}
@@ -545,7 +545,8 @@ func (r *ScenarioRun) Finish() *Result {
 			}
 			workloads.decide(t, end)
 		default:
-			t.closeWindow(r.observerForWindowEdge(t.cond), end)
+			r.forgetResultDuringOutage(t.cond)
+			t.closeWindow(r.expectationObserver, end)
 		}
 		t.result.Event = t.changeThatMadeTrue.causeEvent(r.Kernel.Trace())
 		result.Expectations = append(result.Expectations, t.result)

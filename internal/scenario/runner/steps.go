@@ -160,7 +160,7 @@ func (ss *stepSequence) checkAwaitedCondition(changed bool) {
 	if ss.awaitedCondition == nil || !changed && !ss.awaitedCondition.DependsOnTime {
 		return
 	}
-	if ss.run.awaitsFirstResponse(ss.awaitedCondition) {
+	if ss.run.awaitsFirstResult(ss.awaitedCondition) {
 		return
 	}
 	if value, _ := ss.awaitedCondition.Evaluate(ss.observer()); !value.Holds {

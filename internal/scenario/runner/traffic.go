@@ -34,6 +34,7 @@ type trafficProbe struct {
 	exitCause          sim.EventID       // the trace event that terminated the process
 	sentCount          int
 	configMapsToWrite  []probedConfigMap // the ConfigMaps that a write probe updates
+	lastRepair         *probeRequest     // the latest request of a "repair" probe that has deleted its pod
 	hasReplicaSet      bool              // true once a "repair" probe has created its ReplicaSet
 	awaitedPods        map[string]bool   // names of the pods that a "schedule" probe is still waiting for
 	startAt            time.Duration
@@ -131,10 +132,10 @@ func (p *trafficProbe) scheduleFirstRequest() {
 func (p *trafficProbe) tick() {
 	p.timerScope.After(p.interval(), "probe", p.tick)
 	p.nextRequestAt = p.run.Kernel.Now().Add(p.interval())
-	p.sentCount++
 	if p.stats.isHanging(p.run.Now()) { // reevaluate conditions: the outage grows while requests hang
 		p.run.actualClusterState.ChangeCounters().Increment(truth.CategoryUserTraffic)
 	}
+	p.sentCount++
 	s := p.stats.recordSent(p.run.Now())
 	if why := p.cannotSendReason(); why != "" {
 		p.recordOutcome(s, why)
@@ -189,7 +190,8 @@ func (r *ScenarioRun) describeSilentProbes(c *condition.Condition) (remarks []st
 			remarks = append(remarks, fmt.Sprintf(`the probe %s sends nothing, because %s (its "from" can name another machine)`,
 				p.spec.Name, reason))
 		} else if !r.pastFirstPhase && p.stats.hasNoResult() && c.References.HasProbe(p.spec.Name) {
-			remarks = append(remarks, "the probe "+p.spec.Name+" has had no response yet")
+			remarks = append(remarks, fmt.Sprintf("the probe %s, which begins at %s, has had no response yet", p.spec.Name,
+				scenario.FormatScenarioTime(p.startAt)))
 		} else if p.stats.longestOutageHasMissedSend(r.Now()) && c.References.HasProbeField(p.spec.Name, "longestOutage") {
 			remarks = append(remarks, fmt.Sprintf("longestOutage includes time in which the probe %s could not send from %s",
 				p.spec.Name, r.probeMachineName(p.spec)))
@@ -408,7 +410,7 @@ func describeFailure(resp any, err error, within time.Duration) string {
 	case errors.Is(err, hardware.ErrConnectTimedOut):
 		return "connection timed out"
 	case isTimeout(err):
-		return "no response within " + humanDuration(within)
+		return "no response within " + formatTimeout(within)
 	case errors.Is(err, hardware.ErrRefused):
 		return "connection refused"
 	case errors.Is(err, hardware.ErrUnreachable):
@@ -451,6 +453,9 @@ func (p *trafficProbe) recordOutcome(s *probeRequest, failure string) {
 	}
 	for _, outage := range p.stats.recordOutcome(s) {
 		p.emitOutageEvent(outage)
+	}
+	for _, follower := range s.followers {
+		p.recordOutcome(follower, failure)
 	}
 	p.run.actualClusterState.ChangeCounters().Increment(truth.CategoryUserTraffic)
 }
@@ -498,4 +503,12 @@ func (r *ScenarioRun) trafficViews() map[string]condition.TrafficView {
 		views[p.spec.Name] = p.statsForConditions(r.Now())
 	}
 	return views
+}
+
+// formatTimeout formats a probe's timeout like humanDuration, but does not round away what the user has set.
+func formatTimeout(d time.Duration) string {
+	if d%(100*time.Millisecond) != 0 {
+		return d.String()
+	}
+	return humanDuration(d)
 }

@@ -42,6 +42,13 @@ func (p *trafficProbe) sendPodProbe(s *probeRequest) {
 		})
 		return
 	}
+	// Do not delete the pod for which an earlier request is still waiting.
+	if last := p.lastRepair; last != nil && last.endedAt == requestStillInFlight && s.sentAt-last.sentAt < p.timeout &&
+		last.number > p.stats.sentInEarlierPhases {
+		last.followers = append(last.followers, s)
+		return
+	}
+	p.lastRepair = s
 	replaced := func(err error) {
 		p.awaitPod(s, err, "no ready replacement pod", func(pod *corev1.Pod) bool {
 			return pod.Labels[probeLabel] == meta.Name && isPodReady(pod)
@@ -103,7 +110,7 @@ func (p *trafficProbe) awaitPod(s *probeRequest, err error, lacks string, wanted
 		case exists:
 			p.recordOutcome(s, "")
 		case p.run.Now()-s.sentAt >= p.timeout:
-			p.recordOutcome(s, lacks+" within "+humanDuration(p.timeout))
+			p.recordOutcome(s, lacks+" within "+formatTimeout(p.timeout))
 		default:
 			p.process.Scope().After(podPollInterval, "probe", poll)
 			return

@@ -25,11 +25,12 @@ import (
 // workloadChecker decides the expectations that ksim generates for manifests and dumps (scenario.Expectation.Workload). It indexes the
 // cluster's state at the end of the run.
 type workloadChecker struct {
-	run      *ScenarioRun
-	now      time.Time
-	objects  map[scenario.ObjectRef]api.Object
-	pods     map[types.UID][]*corev1.Pod // by the UID of their workload
-	warnings map[types.UID]*corev1.Event // the latest Warning Event of each object
+	run       *ScenarioRun
+	now       time.Time
+	objects   map[scenario.ObjectRef]api.Object
+	pods      map[types.UID][]*corev1.Pod // by the UID of their workload
+	warnings  map[types.UID]*corev1.Event // the latest Warning Event of each object
+	evictions map[string][]sim.Event      // the evictions by kubelets, keyed by the pod's trace name
 	// jobEvents holds the trace events of Jobs and CronJobs, if any is checked. Unlike the Events in the API, they do not expire.
 	jobEvents []sim.Event
 }
@@ -42,7 +43,7 @@ type workloadFinding struct {
 
 func (r *ScenarioRun) newWorkloadChecker() *workloadChecker {
 	c := &workloadChecker{run: r, now: r.Kernel.WallClockTime(r.Kernel.Now()), objects: map[scenario.ObjectRef]api.Object{},
-		pods: r.podsByOwner(), warnings: r.latestWarnings()}
+		pods: r.podsByOwner(), warnings: r.latestWarnings(), evictions: r.evictionsByPod()}
 	var refs []scenario.ObjectRef
 	for _, t := range r.expectationTrackers {
 		if t.Workload != nil {
@@ -125,7 +126,7 @@ func (c *workloadChecker) checkReplicas(workload api.Object) workloadFinding {
 		return workloadFinding{problem: fmt.Sprintf("%d of %d ready: %s", left, status.wanted, describeStaleReadiness(lost[0]))}
 	}
 	found := c.checkRestarts(c.pods[workload.GetUID()])
-	if evictions := c.checkEvictions(c.pods[workload.GetUID()]); found.problem == "" && evictions != (workloadFinding{}) {
+	if evictions := c.checkEvictions(workload, int(status.wanted)); found.problem == "" && evictions != (workloadFinding{}) {
 		found = evictions
 	}
 	if found.remark == "" && status.minReadySeconds > 0 && status.available < status.wanted {
@@ -242,29 +243,62 @@ func (c *workloadChecker) checkRestarts(pods []*corev1.Pod) workloadFinding {
 	return found
 }
 
-// checkEvictions looks for pods that their kubelets have evicted. Like checkRestarts, it finds a loop even if a new pod happens to be ready
-// at the end: two pods that were created during the run have been evicted, and the newest pod has not yet lasted twice as long as the last.
-func (c *workloadChecker) checkEvictions(pods []*corev1.Pod) workloadFinding {
-	const timestampPrecision = time.Second
-	timeZero := c.run.Kernel.WallClockTime(c.run.Start)
-	byAge := slices.SortedStableFunc(slices.Values(pods), func(a, b *corev1.Pod) int {
-		return a.CreationTimestamp.Compare(b.CreationTimestamp.Time)
-	})
-	evicted := slices.DeleteFunc(slices.Clone(byAge), func(pod *corev1.Pod) bool {
-		return pod.Status.Reason != "Evicted" || pod.CreationTimestamp.Time.Before(timeZero)
-	})
-	if len(evicted) < 2 {
+// checkEvictions looks for evictions by the kubelet among the pods of a workload that wants the given number of them. Like checkRestarts, it
+// finds a loop even if the pods happen to be ready at the end. A heuristic: there is a loop if more pods were evicted than the workload wants,
+// and the last eviction was less than twice a pod's average lifetime ago.
+func (c *workloadChecker) checkEvictions(workload api.Object, wanted int) workloadFinding {
+	evictions := c.evictionsOf(workload)
+	if len(evictions) == 0 {
 		return workloadFinding{}
 	}
-	last, newest := evicted[len(evicted)-1], byAge[len(byAge)-1]
-	text := fmt.Sprintf("%d of its pods were evicted: %s", len(evicted), strings.TrimRight(last.Status.Message, ". "))
-	lifetime := newest.CreationTimestamp.Sub(last.CreationTimestamp.Time)
-	// Pods that were created at the same time may have been evicted together, only once.
-	isRepeated := last.CreationTimestamp.Sub(evicted[0].CreationTimestamp.Time) > timestampPrecision
-	if isRepeated && c.now.Sub(newest.CreationTimestamp.Time) < 2*(lifetime+timestampPrecision) {
-		return workloadFinding{problem: text}
+	first, last := evictions[0], evictions[len(evictions)-1]
+	message := strings.TrimRight(last.Message, ". ")
+	if len(evictions) == 1 {
+		return workloadFinding{remark: "a pod was evicted: " + message}
+	}
+	text := fmt.Sprintf("%d of its pods were evicted: %s", len(evictions), message)
+	if replacements := len(evictions) - wanted; replacements > 0 {
+		// Each of the wanted pods has been replaced replacements/wanted times between the first eviction and the last.
+		lifetime := last.T.Sub(first.T) * time.Duration(wanted) / time.Duration(replacements)
+		if c.run.Kernel.Now().Sub(last.T) < 2*lifetime {
+			return workloadFinding{problem: text}
+		}
 	}
 	return workloadFinding{remark: text}
+}
+
+// evictionsOf returns the evictions of a workload's pods in chronological order. Evicted pods remain in the API, or return under the same
+// name, except for those of a DaemonSet, which are recognized by their names.
+func (c *workloadChecker) evictionsOf(workload api.Object) []sim.Event {
+	var evictions []sim.Event
+	if _, isDaemonSet := workload.(*appsv1.DaemonSet); isDaemonSet {
+		prefix := api.TraceNameForResource(api.Pods, workload.GetNamespace(), workload.GetName()+"-")
+		for pod, events := range c.evictions { // any order: the result is sorted
+			if suffix, found := strings.CutPrefix(pod, prefix); found && len(suffix) == randomSuffixLength {
+				evictions = append(evictions, events...)
+			}
+		}
+	} else {
+		for _, pod := range c.pods[workload.GetUID()] {
+			evictions = append(evictions, c.evictions[api.TraceObjectName(pod)]...)
+		}
+	}
+	slices.SortFunc(evictions, func(a, b sim.Event) int { return cmp.Compare(a.Seq, b.Seq) })
+	return evictions
+}
+
+// randomSuffixLength is the number of characters that the API server appends to a generateName.
+const randomSuffixLength = 5
+
+// evictionsByPod returns the events with which kubelets have evicted pods, keyed by the pod's trace name.
+func (r *ScenarioRun) evictionsByPod() map[string][]sim.Event {
+	evictions := map[string][]sim.Event{}
+	for _, e := range r.Kernel.Trace().SignificantEvents() {
+		if e.Reason == "Evicted" && e.Component == "kubelet" {
+			evictions[e.Object] = append(evictions[e.Object], e)
+		}
+	}
+	return evictions
 }
 
 // jobPodStartTimeout is how long a Job's pod may be Pending without an error. A heuristic: pods start within seconds.

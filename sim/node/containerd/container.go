@@ -274,7 +274,7 @@ func (r *Runtime) start(c *Container) {
 	c.openLog()
 	for _, delay := range []time.Duration{c.Behavior.ReadyAfter, c.Behavior.UnhealthyAfter} {
 		if delay > 0 {
-			c.scope.After(delay, "liveness changes", r.markChanged) // ContainerSummary.Serving changes then.
+			c.scope.After(delay, "starts or stops responding", r.markChanged) // ContainerSummary.Serving changes then.
 		}
 	}
 	switch name, program := r.simulatedProgramFor(c); {
