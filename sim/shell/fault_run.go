@@ -115,16 +115,18 @@ func (p *parsedFault) inject(cluster Cluster) []error {
 		target.machines = machines
 	default:
 		var results []error
+		done := map[string]bool{}
 		for _, name := range p.targets {
-			results = append(results, p.injectInto(cluster, name))
+			results = append(results, p.injectInto(cluster, name, done))
 		}
 		return results
 	}
 	return []error{p.kind.inject(cluster.Faults(), target, p.options)}
 }
 
-// injectInto causes the fault on the pod, or on every machine, that one target names.
-func (p *parsedFault) injectInto(cluster Cluster, name string) error {
+// injectInto causes the fault on the pod, or on every machine, that one target names. done holds the machines and processes that
+// earlier targets of the command have named. injectInto skips those, so that targets may overlap, and adds its own.
+func (p *parsedFault) injectInto(cluster Cluster, name string, done map[string]bool) error {
 	if pod, isPod := strings.CutPrefix(name, "pod/"); isPod {
 		return p.kind.inject(cluster.Faults(), faultTarget{pod: pod}, p.options)
 	}
@@ -138,6 +140,10 @@ func (p *parsedFault) injectInto(cluster Cluster, name string) error {
 	}
 	var failures []string
 	for _, machine := range machines {
+		if done[component+"@"+machine] {
+			continue
+		}
+		done[component+"@"+machine] = true
 		if p.kind.targetSyntax == targetEtcdMembers && raft.FindDatabase(cluster.Machine(machine)) == "" {
 			failures = append(failures, machine+" has no database file of etcd")
 			continue
