@@ -229,6 +229,7 @@ func (s *Session) Run(text string) *sim.Future[Result] {
 // runStatements runs each statement in this shell, or in the nested session if one is open.
 func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Streams) {
 	s.Exited = false
+	s.MetUnsetVariable = false
 	cause := p.Kernel().Cause()
 	s.readStartupFiles(p, io)
 	skipsLine := false
@@ -267,7 +268,8 @@ func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Str
 			break
 		}
 	}
-	s.closed = s.Exited
+	// An interactive bash survives an unset variable. The rest of the input is dropped even so, as it is when a saved session is replayed.
+	s.closed = s.Exited && !(s.Interactive && s.MetUnsetVariable)
 	if s.closed {
 		s.RunExitTrap(p, io)
 	}

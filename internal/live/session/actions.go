@@ -84,7 +84,9 @@ func (s *Session) RunBlockingCommand(line runner.RecordedCommand, stop func() bo
 	if a.Blocking {
 		s.waitForCommand(nil)
 		a.At = s.Now()
-		if !s.isAtLastEventTime() {
+		// A command that starts at the time of an event is saved without a time, and so is replayed right after the previous one. Unless that
+		// is correct, move it to a time at which nothing else happens.
+		if !s.isAtLastEventTime() || !s.run.HasPreviousStepJustEnded() {
 			a.At = s.advanceToIdle()
 		}
 	} else {
@@ -158,13 +160,14 @@ func (r *InteractiveRun) performAction(a Action, stop func() bool) {
 	if a.Blocking {
 		r.waitForCommand(nil)
 	}
-	if !a.Blocking || !r.isAtLastEventTime() {
+	if !a.Blocking || a.At > r.Now() || !r.isAtLastEventTime() {
 		r.advanceToInputTime(a.At)
 	}
 	if r.Drill.HidesRootCauses() && r.Drill.Ended { // no input is accepted while the drill is being graded
 		return
 	}
-	if a.Run != toggleStepsKey { // Toggling the steps needs no prompt, so it must not move a running command to the background.
+	// Ctrl-C and toggling the steps need no prompt, so they must not move a running command to the background.
+	if a.Run != toggleStepsKey && a.Run != ctrlC {
 		must(r.run.RunUntilPrompt(0)) // from here on, the scenario's steps no longer run by default
 	}
 	onlyWatched := !r.UserIntervened()

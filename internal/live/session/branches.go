@@ -3,6 +3,7 @@ package session
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -93,6 +94,7 @@ func (s *Session) SwitchToBranch(t *Branch) {
 		}
 	}
 	next := s.replayRunUpTo(acts, at)
+	s.noteIfPastRequestedTime(next, at)
 	from := s.updateCurrentBranch()
 	s.InteractiveRun.close()
 	next.Terminal, s.InteractiveRun = s.InteractiveRun.Terminal, next
@@ -106,6 +108,15 @@ func (s *Session) SwitchToBranch(t *Branch) {
 	if i := slices.IndexFunc(s.otherBranches, same); i >= 0 {
 		s.CurrentBranch = s.otherBranches[i]
 		s.otherBranches = slices.Delete(s.otherBranches, i, i+1)
+	}
+}
+
+// noteIfPastRequestedTime adds a message if a run could not stop at the requested time, because it was in a blocking command then.
+func (s *Session) noteIfPastRequestedTime(r *InteractiveRun, requested time.Duration) {
+	const noticeable = time.Second // Times are shown in whole seconds.
+	if n := len(r.Actions); n > 0 && r.Actions[n-1].Blocking && r.Now()-requested >= noticeable {
+		s.AddMessage(fmt.Sprintf("ksim: it is %s instead of %s, because a command that was typed at a prompt always runs to its end: %s",
+			story.FormatClock(r.Now()), story.FormatClock(requested), story.FirstLine(r.Actions[n-1].Run)))
 	}
 }
 

@@ -127,6 +127,9 @@ func New(scenario *scenario.Scenario, options Options) (*Session, error) {
 	}
 	if n := len(options.Actions); n > 0 && options.Actions[n-1].Blocking {
 		s.advanceIfEarlier(options.StartAt)
+		if options.StartAt > options.Actions[n-1].At {
+			s.noteIfPastRequestedTime(s.InteractiveRun, options.StartAt)
+		}
 	} else {
 		s.Advance(options.StartAt, neverStopCondition)
 	}

@@ -209,6 +209,10 @@ func (p *Prompt) runLine(line runner.RecordedCommand) {
 	if p.Session.PromptClosed() {
 		return
 	}
+	// Show a line of a saved drill at its own time, after the output of earlier commands.
+	if d := p.Session.Drill; d != nil && line.At != nil && *line.At < d.Attempt.TimeLimit() {
+		p.Session.Advance(*line.At, p.Session.PromptClosed)
+	}
 	shown := p.promptText() + line.Run
 	fmt.Fprintln(p.Transcript, shown)
 	if p.userInput == nil && p.Session.Drill != nil {
@@ -323,7 +327,13 @@ func (p *Prompt) runBuiltin(command string) bool {
 	return true
 }
 
+// quotedWordPattern matches a word in double or single quotes.
+var quotedWordPattern = regexp.MustCompile(`^(?:"([^"]+)"|'([^']+)')$`)
+
 func (p *Prompt) runSaveCommand(args []string) (string, error) {
+	if quoted := quotedWordPattern.FindStringSubmatch(strings.Join(args, " ")); quoted != nil {
+		args = []string{quoted[1] + quoted[2]}
+	}
 	if len(args) != 1 || strings.HasPrefix(args[0], "-") {
 		return "", errUsage
 	}

@@ -69,10 +69,10 @@ func (k *kubectl) attachToStartedContainer(pod *corev1.Pod, container, afterExit
 	return shown.follow(&closeDetectingWriter{}, k.proc.Now().Add(kubeletWriteTimeout))
 }
 
-// opensInteractiveSession reports whether the user's next commands run inside the container, until exit, as with ssh. At a prompt this
-// requires -i; in a script it also requires -t.
+// opensInteractiveSession reports whether the user's next commands run inside the container, until exit, as with ssh. A prompt and
+// a script must agree on this, because a session is saved as a script.
 func (k *kubectl) opensInteractiveSession() bool {
-	return k.boolFlag("stdin") && k.Stdin.IsTerminal() && (k.Stdin != nil || k.boolFlag("tty"))
+	return k.boolFlag("stdin") && k.Stdin.IsTerminal()
 }
 
 // forwardInterrupt forwards Ctrl-C to the container and deletes a pod created with --rm. It prints nothing, because the prompt

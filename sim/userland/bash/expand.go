@@ -27,7 +27,10 @@ func (r *runner) reportExpansionError(io program.Streams, err error) {
 		return
 	}
 	var unset expand.UnsetParameterError
-	r.exiting = r.exiting || errors.As(err, &unset)
+	if errors.As(err, &unset) {
+		r.exiting = true
+		r.MetUnsetVariable = true
+	}
 	r.fail(io, 1, "%v", err)
 }
 

@@ -29,9 +29,11 @@ type Shell struct {
 	// AbandonedLine reports whether an arithmetic error occurred in the last call of Run. A caller that runs one statement at a time
 	// must then skip the others on the same line.
 	AbandonedLine bool
+	// MetUnsetVariable is set when the shell exits because a required variable is unset. Only the caller resets it.
+	MetUnsetVariable bool
 	// FailedStatement is the most recent statement that made the shell exit under set -e.
 	FailedStatement *syntax.Stmt
-	// Interactive is true if a user types into the shell. Only interactive shells report job status.
+	// Interactive is true if a user types into the shell. Only interactive shells report job status, and stay open after MetUnsetVariable.
 	Interactive bool
 	// History holds the commands that the user has typed, for the history builtin.
 	History []string

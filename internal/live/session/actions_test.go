@@ -1,0 +1,75 @@
+package session
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+)
+
+// A session that opens at 40s begins at the time of an event, because the first sleep ends then.
+const sleepingScenario = "ksim: 1\nname: sleeping\ncluster: {topology: single, workers: 0}\nsteps: [{at: 10s, run: sleep 30; sleep 60}]\n"
+
+func openSleepingScenario(t *testing.T, startAt time.Duration) *Session {
+	parsed, err := scenario.Parse(scenario.Source{Name: "sleeping", Data: []byte(sleepingScenario)})
+	require.NoError(t, err)
+	s, err := New(parsed, Options{Seed: 1, StartAt: startAt})
+	require.NoError(t, err)
+	t.Cleanup(s.Close)
+	return s
+}
+
+// outputOf runs a command at the prompt, and returns what it has printed.
+func outputOf(s *Session, command string) string {
+	s.TakeOutput()
+	s.RunBlockingCommand(runner.RecordedCommand{Run: command}, nil)
+	return s.TakeOutput()
+}
+
+func TestCtrlCKeepsTheVariablesOfTheInterruptedLine(t *testing.T) {
+	s := openSleepingScenario(t, 0)
+	s.TypeCommand("node=cp-1; sleep 100")
+	s.Advance(5*time.Second, neverStopCondition)
+	s.Interrupt()
+	assert.Equal(t, "cp-1\n", outputOf(s, "echo $node"))
+}
+
+func TestAnUnsetVariableEndsOnlyTheLineAtAPrompt(t *testing.T) {
+	s := openSleepingScenario(t, 0)
+	assert.Equal(t, "bash: node: unbound variable\n", outputOf(s, "set -u; echo $node; echo later"))
+	assert.False(t, s.PromptClosed())
+}
+
+func TestRewindingIntoABlockingCommandSaysWhereItStopped(t *testing.T) {
+	s := openSleepingScenario(t, 0)
+	outputOf(s, "sleep 120")
+	s.Rewind(time.Minute)
+	assert.Contains(t, strings.Join(s.TakeMessages(), "\n"), "it is 2:00 instead of 1:00")
+}
+
+func TestTheFirstCommandKeepsItsTimeWhenSavedOrReplayed(t *testing.T) {
+	for _, startAt := range []time.Duration{40 * time.Second, 40500 * time.Millisecond} {
+		for _, undo := range []bool{false, true} {
+			t.Run(fmt.Sprintf("at %s, undo %t", startAt, undo), func(t *testing.T) {
+				s := openSleepingScenario(t, startAt)
+				s.RunBlockingCommand(runner.RecordedCommand{Run: "kubectl create configmap first"}, nil)
+				if undo {
+					s.RunBlockingCommand(runner.RecordedCommand{Run: "kubectl create configmap second"}, nil)
+					s.Undo()
+				}
+
+				saved, err := scenario.Parse(scenario.Source{Name: "saved", Data: s.Save()})
+				require.NoError(t, err)
+				require.Len(t, saved.Steps, 2)
+				require.NotNil(t, saved.Steps[1].At)
+				assert.InDelta(t, startAt, *saved.Steps[1].At, float64(10*time.Millisecond))
+			})
+		}
+	}
+}
