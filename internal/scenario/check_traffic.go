@@ -124,6 +124,9 @@ func (c *validator) checkTraffic() {
 // checkProbesBeginBeforeEnd rejects a probe that starts after the end of the run. Without a duration, it skips drills and scenarios
 // that have no expectations, because those may run interactively, with no fixed end.
 func (c *validator) checkProbesBeginBeforeEnd() {
+	if c.SavedByVersion != "" { // A session can be saved at any time, and needs its probes when it is continued.
+		return
+	}
 	if c.Duration == nil && (c.runEndTime == 0 || len(c.Expect) == 0 || len(c.Grade) > 0) {
 		return
 	}

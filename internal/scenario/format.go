@@ -18,6 +18,7 @@ type Scenario struct {
 	Name                  string           `yaml:"name" must:"have text" doc:"the name for ksim run: letters, digits, dashes"`
 	Title                 string           `yaml:"title" doc:"one line that says what happens"`
 	SavedByVersion        string           `yaml:"savedBy" doc:"in a saved session: the version of ksim that wrote it"`
+	HasInteractiveShell   bool             `yaml:"interactive" doc:"in a saved session: the shell reports jobs and keeps a history"`
 	Level                 string           `yaml:"level" oneof:"beginner|intermediate|advanced" doc:"how difficult it is"`
 	ClaimIDs              []string         `yaml:"claims" doc:"numbers of the claims that it demonstrates, such as C01"`
 	Lesson                string           `yaml:"lesson" doc:"Markdown, shown at the end"`

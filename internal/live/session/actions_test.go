@@ -73,3 +73,47 @@ func TestTheFirstCommandKeepsItsTimeWhenSavedOrReplayed(t *testing.T) {
 		}
 	}
 }
+
+// replayOfSaved saves a session and runs the file. It fails the test unless each step ends as it did in the session.
+func replayOfSaved(t *testing.T, s *Session) *runner.Result {
+	saved, err := scenario.Parse(scenario.Source{Name: "saved", Data: s.Save()})
+	require.NoError(t, err)
+	_, result, err := runner.Execute(saved, runner.Options{})
+	require.NoError(t, err)
+	require.Equal(t, runner.VerdictPass, result.Verdict, result.Expectations)
+	return result
+}
+
+func TestAReplayNumbersJobsAsThePromptDid(t *testing.T) {
+	s := openSleepingScenario(t, 0)
+	for _, command := range []string{"sleep 1 &", "sleep 5", "sleep 20 &", "kill %1"} {
+		outputOf(s, command)
+	}
+	require.Zero(t, s.ExitStatus())
+	replayOfSaved(t, s)
+}
+
+func TestTheSameCommandMayReadFromTheKeyboardTwice(t *testing.T) {
+	s := openSleepingScenario(t, 0)
+	for range 2 {
+		s.RunBlockingCommand(runner.RecordedCommand{Run: "read answer", Input: "y\n"}, nil)
+	}
+	replayOfSaved(t, s)
+}
+
+func TestASavedSessionKeepsTheTimesAfterASkippedStepAndBeforeALateProbe(t *testing.T) {
+	parsed, err := scenario.Parse(scenario.Source{Name: "skipping", Data: []byte(`ksim: 1
+name: skipping
+cluster: {topology: single, workers: 0}
+duration: 10m
+traffic: [{name: reads, api: read, begins: 5m}]
+steps:
+  - {when: '!machines["cp-1"].up', timeout: 1m, run: echo never}
+  - {after: 10s, run: echo later}
+`)})
+	require.NoError(t, err)
+	s, err := New(parsed, Options{Seed: 1, StartAt: 90 * time.Second})
+	require.NoError(t, err)
+	defer s.Close()
+	assert.Equal(t, 70*time.Second, replayOfSaved(t, s).Steps[0].T)
+}

@@ -237,7 +237,7 @@ func (s *Session) startRun(record bool) (*InteractiveRun, error) {
 		r.Close()
 		return nil, err
 	}
-	r.ShellSession(spec.AdminMachineName).Interactive = !s.options.NonInteractive
+	r.ShellSession(spec.AdminMachineName).Interactive = !s.options.NonInteractive || s.Scenario.HasInteractiveShell
 	if s.options.DiscardHistory && !record {
 		return &InteractiveRun{run: r, start: r.Start}, nil
 	}

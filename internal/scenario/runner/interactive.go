@@ -460,6 +460,9 @@ func (r *ScenarioRun) SaveWithClients(savedBy, clients string, copiedFrom ...str
 	s := r.Scenario
 	file := yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "name", Value: s.Name}, {Key: "title", Value: "A saved session"},
 		{Key: "savedBy", Value: savedBy}, {Key: "seed", Value: r.Seed}, {Key: "duration", Value: r.savedSessionDuration().String()}}
+	if admin := r.sessions[spec.AdminMachineName]; admin != nil && admin.Interactive {
+		file = append(file, yaml.MapItem{Key: "interactive", Value: true})
+	}
 	document := s.SubstitutedYAML()
 	if s.Dump == nil { // a copied cluster gets its release from the dump
 		document.SetAtPath([]string{"cluster", "kubernetes"}, s.Release())
@@ -487,11 +490,7 @@ func (r *ScenarioRun) SaveWithClients(savedBy, clients string, copiedFrom ...str
 		}
 		file = append(file, yaml.MapItem{Key: "files", Value: files})
 	}
-	var steps []yaml.MapSlice
-	for _, step := range r.steps.started {
-		steps = append(steps, step.toYAML(s.Spec))
-	}
-	if len(steps) > 0 {
+	if steps := r.startedStepsAsYAML(); len(steps) > 0 {
 		file = append(file, yaml.MapItem{Key: "steps", Value: steps})
 	}
 	if clients != "" {
@@ -518,6 +517,32 @@ func (r *ScenarioRun) savedSessionDuration() time.Duration {
 		end = next - 1
 	}
 	return max(end, r.Now(), time.Nanosecond)
+}
+
+// startedStepsAsYAML returns the steps of a saved session.
+func (r *ScenarioRun) startedStepsAsYAML() []yaml.MapSlice {
+	var steps []yaml.MapSlice
+	isNameTaken := map[string]bool{}
+	nextIndex := 0
+	for _, started := range r.steps.started {
+		run, step := *started, *started.Step
+		run.Step = &step
+		// The step before this one never started, and so is not saved. A delay or a wait would no longer count from the same time.
+		if run.index != nextIndex {
+			step.At = &run.startedAt
+			step.After, step.When, step.Timeout = nil, "", nil
+		}
+		nextIndex = run.index + 1
+		// A command that has read from the keyboard is saved with an explicit name, and explicit names must be unique.
+		if step.Name != scenario.FirstLine(step.Script()) {
+			for n := 2; isNameTaken[step.Name]; n++ {
+				step.Name = fmt.Sprintf("%s (%d)", started.Name, n)
+			}
+			isNameTaken[step.Name] = true
+		}
+		steps = append(steps, run.toYAML(r.Scenario.Spec))
+	}
+	return steps
 }
 
 // toYAML returns the step as it is written in a saved session.

@@ -467,6 +467,7 @@ func (r *ScenarioRun) ShellSession(machine string) *shell.Session {
 	s := r.sessions[machine]
 	if s == nil {
 		s = r.NewShellSession(machine)
+		s.Interactive = r.Scenario.HasInteractiveShell && machine == spec.AdminMachineName
 		r.sessions[machine] = s
 	}
 	return s

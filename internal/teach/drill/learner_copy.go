@@ -15,7 +15,7 @@ import (
 // The keys of a drill that a learner's copy keeps. Everything else stays with the instructor.
 var (
 	// clusterSetupKeys determine the cluster that the learner finds at the prompt.
-	clusterSetupKeys = []string{"seed", "params", "vary", "cluster", "manifests", "files", "traffic", "steps", "clients"}
+	clusterSetupKeys = []string{"seed", "params", "vary", "cluster", "manifests", "files", "traffic", "steps", "clients", "interactive"}
 	// briefingKeys determine what "task" and "status" show.
 	briefingKeys = []string{"task", "timeLimit", "pass", "grade", "harm"}
 	// criterionKeys are the keys of a grade or harm entry that say what it is worth, but not how it is judged.
