@@ -269,7 +269,7 @@ func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Str
 		}
 	}
 	// An interactive bash survives an unset variable. The rest of the input is dropped even so, as it is when a saved session is replayed.
-	s.closed = s.Exited && !(s.Interactive && s.MetUnsetVariable)
+	s.closed = s.Exited && !(s.SurvivesUnsetVariable && s.MetUnsetVariable)
 	if s.closed {
 		s.RunExitTrap(p, io)
 	}

@@ -110,6 +110,7 @@ traffic: [{name: reads, api: read, begins: 5m}]
 steps:
   - {when: '!machines["cp-1"].up', timeout: 1m, run: echo never}
   - {after: 10s, run: echo later}
+  - {at: 30s, run: echo overdue}
 `)})
 	require.NoError(t, err)
 	s, err := New(parsed, Options{Seed: 1, StartAt: 90 * time.Second})

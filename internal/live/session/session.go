@@ -237,7 +237,9 @@ func (s *Session) startRun(record bool) (*InteractiveRun, error) {
 		r.Close()
 		return nil, err
 	}
-	r.ShellSession(spec.AdminMachineName).Interactive = !s.options.NonInteractive || s.Scenario.HasInteractiveShell
+	admin := r.ShellSession(spec.AdminMachineName)
+	admin.Interactive = !s.options.NonInteractive || s.Scenario.HasInteractiveShell
+	admin.SurvivesUnsetVariable = !s.options.NonInteractive
 	if s.options.DiscardHistory && !record {
 		return &InteractiveRun{run: r, start: r.Start}, nil
 	}

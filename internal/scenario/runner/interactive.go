@@ -524,11 +524,14 @@ func (r *ScenarioRun) startedStepsAsYAML() []yaml.MapSlice {
 	var steps []yaml.MapSlice
 	isNameTaken := map[string]bool{}
 	nextIndex := 0
+	hasSkippedStep := false
 	for _, started := range r.steps.started {
 		run, step := *started, *started.Step
 		run.Step = &step
 		// The step before this one never started, and so is not saved. A delay or a wait would no longer count from the same time.
-		if run.index != nextIndex {
+		hasSkippedStep = hasSkippedStep || run.index != nextIndex
+		// Later steps may have started late because of that, and times must not decrease.
+		if run.index != nextIndex || hasSkippedStep && step.At != nil {
 			step.At = &run.startedAt
 			step.After, step.When, step.Timeout = nil, "", nil
 		}

@@ -34,7 +34,7 @@ type trafficProbe struct {
 	exitCause          sim.EventID       // the trace event that terminated the process
 	sentCount          int
 	configMapsToWrite  []probedConfigMap // the ConfigMaps that a write probe updates
-	lastRepair         *probeRequest     // the latest request of a "repair" probe that has deleted its pod
+	lastRepair         *podRepair        // the latest deletion of a "repair" probe's pod
 	hasReplicaSet      bool              // true once a "repair" probe has created its ReplicaSet
 	awaitedPods        map[string]bool   // names of the pods that a "schedule" probe is still waiting for
 	startAt            time.Duration
@@ -453,9 +453,6 @@ func (p *trafficProbe) recordOutcome(s *probeRequest, failure string) {
 	}
 	for _, outage := range p.stats.recordOutcome(s) {
 		p.emitOutageEvent(outage)
-	}
-	for _, follower := range s.followers {
-		p.recordOutcome(follower, failure)
 	}
 	p.run.actualClusterState.ChangeCounters().Increment(truth.CategoryUserTraffic)
 }

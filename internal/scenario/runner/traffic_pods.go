@@ -42,17 +42,29 @@ func (p *trafficProbe) sendPodProbe(s *probeRequest) {
 		})
 		return
 	}
-	// Do not delete the pod for which an earlier request is still waiting.
-	if last := p.lastRepair; last != nil && last.endedAt == requestStillInFlight && s.sentAt-last.sentAt < p.timeout &&
-		last.number > p.stats.sentInEarlierPhases {
-		last.followers = append(last.followers, s)
-		return
-	}
-	p.lastRepair = s
-	replaced := func(err error) {
-		p.awaitPod(s, err, "no ready replacement pod", func(pod *corev1.Pod) bool {
+	awaitReplacement := func(request *probeRequest, err error) {
+		p.awaitPod(request, err, "no ready replacement pod", func(pod *corev1.Pod) bool {
 			return pod.Labels[probeLabel] == meta.Name && isPodReady(pod)
 		})
+	}
+	// Do not delete the pod for which an earlier request is still waiting. Wait for the same one instead.
+	if last := p.lastRepair; last != nil && last.request.endedAt == requestStillInFlight && s.sentAt-last.request.sentAt < p.timeout &&
+		last.request.number > p.stats.sentInEarlierPhases {
+		if last.isDeleted {
+			awaitReplacement(s, nil)
+		} else {
+			last.followers = append(last.followers, s)
+		}
+		return
+	}
+	repair := &podRepair{request: s}
+	p.lastRepair = repair
+	replaced := func(err error) {
+		repair.isDeleted = err == nil
+		awaitReplacement(s, err)
+		for _, follower := range repair.followers {
+			awaitReplacement(follower, err)
+		}
 	}
 	if p.hasReplicaSet {
 		r, now := p.newPodRequest(api.DeleteCollection), int64(0)
@@ -71,6 +83,13 @@ func (p *trafficProbe) sendPodProbe(s *probeRequest) {
 		}
 		replaced(err)
 	})
+}
+
+// podRepair is one deletion of a "repair" probe's pod.
+type podRepair struct {
+	request   *probeRequest   // the request that deletes the pod
+	isDeleted bool            // the API server has confirmed the deletion
+	followers []*probeRequest // later requests that wait for that confirmation
 }
 
 const probeLabel = "probe"

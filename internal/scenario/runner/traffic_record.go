@@ -22,8 +22,6 @@ type probeRequest struct {
 	proxyRuleEvent   sim.EventID   // the trace event that created the Service rule by which the request was routed
 	cause            sim.EventID   // the trace event that caused the outcome
 
-	followers []*probeRequest // later requests of a "repair" probe that wait for the same pod, and share this one's outcome
-
 	route              hardware.DialRoute
 	hasStaleRule       bool        // whether the request failed because kube-proxy could not update its Service rule
 	serviceChangeEvent sim.EventID // the trace event that had last changed the Service when the request was sent

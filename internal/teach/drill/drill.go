@@ -238,6 +238,7 @@ func (d *Drill) setUp() error {
 	err := d.StartPhase(runner.Phase{Expect: expectationsOfCriteria(d.scenario.Harm), Length: d.TimeLimit(), ShellPermissions: d.learnerGrant})
 	d.promptOpenedAt = d.Start
 	d.Shell().Interactive = true
+	d.Shell().SurvivesUnsetVariable = true
 	d.Cluster.Registry().FreezeImageBehaviors()
 	return err
 }

@@ -31,9 +31,11 @@ type Shell struct {
 	AbandonedLine bool
 	// MetUnsetVariable is set when the shell exits because a required variable is unset. Only the caller resets it.
 	MetUnsetVariable bool
+	// SurvivesUnsetVariable keeps a session open after MetUnsetVariable, as at a prompt. A script on standard input must stop there.
+	SurvivesUnsetVariable bool
 	// FailedStatement is the most recent statement that made the shell exit under set -e.
 	FailedStatement *syntax.Stmt
-	// Interactive is true if a user types into the shell. Only interactive shells report job status, and stay open after MetUnsetVariable.
+	// Interactive is true if a user types into the shell. Only interactive shells report job status.
 	Interactive bool
 	// History holds the commands that the user has typed, for the history builtin.
 	History []string
