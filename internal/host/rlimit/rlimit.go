@@ -48,6 +48,9 @@ const (
 	exitCodeMemoryLimit = 99
 )
 
+// exitCodeGoCrash is the exit status of a Go program after a panic or a fatal error.
+const exitCodeGoCrash = 2
+
 // Child is a copy of this program that runs under resource limits.
 type Child struct {
 	*exec.Cmd
@@ -135,6 +138,8 @@ func (c *Child) Wait() error {
 		return &LimitError{"more than " + cpuLimit.String() + " of CPU time"}
 	case strings.Contains(output, "stack overflow"):
 		return &LimitError{"a deeper stack than there is"}
+	case output != "" && status < exitCodeGoCrash: // The child has finished, so these are diagnostics that GODEBUG has asked for.
+		fmt.Fprint(os.Stderr, output)
 	case output != "":
 		return errors.New(output)
 	case killed:

@@ -23,6 +23,9 @@ func TestMain(m *testing.M) {
 	switch os.Args[1] {
 	case "works":
 		os.Exit(7)
+	case "prints-diagnostics":
+		println("gc 1 @0.005s") // as the runtime does with GODEBUG=gctrace=1
+		os.Exit(1)
 	case "prints-usable-memory":
 		usable, _ := UsableMemory()
 		fmt.Print(usable)
@@ -74,4 +77,11 @@ func TestChildExceedingLimitsIsTerminated(t *testing.T) {
 	child, err := Start([]string{"panics"}, Limits{Memory: 200 << 20}, nil)
 	require.NoError(t, err)
 	assert.ErrorContains(t, child.Wait(), "ksim has a mistake")
+}
+
+func TestDiagnosticsOfTheRuntimeAreNoCrash(t *testing.T) {
+	child, err := Start([]string{"prints-diagnostics"}, Limits{Memory: 1 << 30}, nil)
+	require.NoError(t, err)
+	require.NoError(t, child.Wait())
+	assert.Equal(t, 1, child.ExitStatus())
 }
