@@ -43,8 +43,8 @@ const (
 	// heapSharePercent is the share of the process's limit that the heap and the stacks may fill. The rest is for partly
 	// used spans, the program's code, and the report of a run that is stopped.
 	heapSharePercent = 85
-	// automaticGCMarginBytes is how far above the collection threshold the runtime collects by itself.
-	automaticGCMarginBytes = 384 << 20
+	// minFallbackMargin is how far the runtime's memory limit is above the collection threshold of a small heap.
+	minFallbackMargin = 384 << 20
 	// minRuntimeHeap is the smallest heap at which the runtime collects.
 	minRuntimeHeap = 4 << 20
 )
@@ -176,13 +176,24 @@ func (t *GCTuner) setLimit(live uint64) {
 	t.automaticCycles = readMetric(automaticCyclesMetric)
 	t.liveHeapBytes.Store(live)
 	t.maxHeapBytes.Store(ceiling)
-	// Near the ceiling, the margin must not reach beyond the process's limit.
-	margin := min(automaticGCMarginBytes, max(ceiling, t.gcTriggerBytes)/10)
 	// The runtime's memory limit also counts the free slots in partly used spans. Allow for them, or the garbage collector could run
 	// continuously.
 	inSpans := live + readMetric(unusedMetric) + live*minHeapGrowthPercent/100
-	debug.SetMemoryLimit(int64(max(t.gcTriggerBytes, inSpans) + overhead + margin))
+	runtimeLimit := max(t.gcTriggerBytes, inSpans) + overhead + fallbackMargin(t.gcTriggerBytes, ceiling)
+	// A limit below the memory that the runtime holds already, most of which may be free, would make it collect again at once.
+	held := readMetric(mappedMetric) - readMetric(releasedMetric)
+	debug.SetMemoryLimit(int64(max(runtimeLimit, min(held+held/10, ceiling))))
 	debug.SetGCPercent(int(min(t.gcTriggerBytes*3/2*100/max(live, 1), math.MaxInt32)))
+}
+
+// fallbackMargin returns how far above the collection threshold the runtime's memory limit is set. All sizes are in bytes.
+//
+// The runtime starts a concurrent collection well before its limit: as early as 70% of the way there from the live heap. If that is below
+// the threshold, CollectIfNeeded waits for that collection and then runs a second one, so the margin must grow with the heap.
+func fallbackMargin(threshold, ceiling uint64) uint64 {
+	top := max(ceiling, threshold)
+	room := top - threshold + top/10 // The process's limit is more than a tenth above the ceiling.
+	return min(max(minFallbackMargin, threshold/2), room)
 }
 
 // heapLimit returns the heap size at which to collect next. It is above ceiling only if the memory is exhausted. All sizes
@@ -205,6 +216,8 @@ const (
 	metadataMetric        = "/memory/classes/metadata/other:bytes"
 	spanMetadataMetric    = "/memory/classes/metadata/mspan/inuse:bytes"
 	unusedMetric          = "/memory/classes/heap/unused:bytes"
+	releasedMetric        = "/memory/classes/heap/released:bytes"
+	mappedMetric          = "/memory/classes/total:bytes"
 	liveHeapMetric        = "/gc/heap/live:bytes"
 	automaticCyclesMetric = "/gc/cycles/automatic:gc-cycles"
 )

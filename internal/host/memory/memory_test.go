@@ -76,6 +76,24 @@ func TestCollectsOnlyWhenLimitIsReached(t *testing.T) {
 	runtime.KeepAlive(held)
 }
 
+func TestRuntimeDoesNotStartACollectionBeforeTheTuner(t *testing.T) {
+	const limitMiB = 12000
+	SetLimit(limitMiB << 20)
+	defer SetLimit(0)
+	tuner := newTestTuner(t)
+	for _, liveMiB := range []uint64{10, 300, 1000, 3000, 6000} {
+		live := liveMiB << 20
+		tuner.setLimit(live)
+		runtimeLimit := uint64(debug.SetMemoryLimit(-1))
+		earliestStart := live + (runtimeLimit-live)*70/100
+		assert.Greater(t, earliestStart, tuner.gcTriggerBytes, "with %d MiB live", liveMiB)
+	}
+	for _, liveMiB := range []uint64{6000, 8000, 9000} {
+		tuner.setLimit(liveMiB << 20)
+		assert.Less(t, debug.SetMemoryLimit(-1), int64(limitMiB<<20), "with %d MiB live", liveMiB)
+	}
+}
+
 func TestUserGOGCDisablesTuning(t *testing.T) {
 	t.Setenv("GOGC", "100")
 	EnableGCTuning()
