@@ -272,9 +272,33 @@ func (d *Dump) encodeForEtcd(each func(int, func(int))) error {
 			return err
 		}
 	}
+	if err := d.shareEqualPodFields(); err != nil {
+		return err
+	}
 	for _, node := range d.nodes {
 		d.restoredState.Nodes[node.Name] = &node.Status
 	}
 	d.restoredState.HasDefaultStorageClass = slices.ContainsFunc(d.List(api.StorageClasses), api.IsDefaultClass)
 	return d.encodeCustomResources()
+}
+
+// shareEqualPodFields lets replicas share the memory of the fields that they have in common, as they do in a simulated cluster. It
+// replaces these fields with what a Codec decodes from the pods' etcd values, so the pods must not be modified afterward.
+func (d *Dump) shareEqualPodFields() error {
+	codec := api.NewCodec()
+	for i, obj := range d.objectStore.all {
+		pod, isPod := obj.(*corev1.Pod)
+		if !isPod {
+			continue
+		}
+		decoded, err := codec.Decode(api.Pods, d.restoredState.Keys[i].Value, int64(i+1))
+		if err != nil {
+			return err
+		}
+		shared := decoded.(*corev1.Pod)
+		pod.Labels = shared.Labels
+		pod.OwnerReferences = shared.OwnerReferences
+		pod.Spec = shared.Spec
+	}
+	return nil
 }

@@ -81,7 +81,11 @@ func Read(name string, data []byte) (*Input, error) {
 		in.keepOnlyClusterState(files)
 		return in, nil
 	}
-	return in, in.splitManifestsFromState(files, dump.IsConcatenatedFiles(data))
+	err := in.splitManifestsFromState(files, dump.IsConcatenatedFiles(data))
+	if in.State != nil && bytes.Equal(in.State, data) { // Keep a large dump in memory only once.
+		in.State = data
+	}
+	return in, err
 }
 
 // ReadManifests reads an input and treats all its objects as manifests, even those exported from a cluster.
