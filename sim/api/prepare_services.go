@@ -161,7 +161,10 @@ func addsNodePorts(s, was *corev1.Service) bool {
 // used instead of the containers'.
 func QOSOf(p *corev1.Pod) corev1.PodQOSClass {
 	guaranteed, hasResources := true, false
-	containers := slices.Concat(p.Spec.Containers, p.Spec.InitContainers)
+	containers := p.Spec.Containers
+	if len(p.Spec.InitContainers) > 0 {
+		containers = slices.Concat(containers, p.Spec.InitContainers)
+	}
 	if p.Spec.Resources != nil {
 		containers = []corev1.Container{{Resources: *p.Spec.Resources}}
 	}

@@ -135,7 +135,7 @@ func setIfZero[T comparable](field *T, value T) {
 // setIfNil points *field at value if it is nil.
 func setIfNil[T any](field **T, value T) {
 	if *field == nil {
-		*field = &value
+		*field = new(value)
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"path"
 	"reflect"
 	"slices"
-	"strings"
 
 	"ksim/sim"
 	"ksim/sim/hardware"
@@ -34,8 +33,8 @@ func InstalledCNIPlugins() []string { return []string{"loopback", "bridge", "hos
 // isReferencePlugin reports whether a plugin is in the kubernetes-cni package but not among InstalledCNIPlugins. Such plugins have no file
 // on the simulated disk, but are assumed to exist.
 func isReferencePlugin(name string) bool {
-	const others = "bandwidth dhcp dummy firewall host-device ipvlan macvlan ptp sbr static tap tuning vlan vrf"
-	return slices.Contains(strings.Fields(others), name)
+	return slices.Contains([]string{"bandwidth", "dhcp", "dummy", "firewall", "host-device", "ipvlan", "macvlan", "ptp", "sbr", "static",
+		"tap", "tuning", "vlan", "vrf"}, name)
 }
 
 // InstalledCNIConfig returns the configuration that assigns pod IPs from the machine's range (cni.dev, plugins/main/bridge).

@@ -360,6 +360,9 @@ func (b *podStatusBuilder) initContainersPhase(s *corev1.PodStatus) (pending, ru
 	return pending, running, failed
 }
 
+// kubeletConditionCount is the number of pod conditions that the kubelet owns.
+const kubeletConditionCount = 5
+
 // isKubeletCondition reports whether a pod condition is owned by the kubelet (kubetypes.PodConditionByKubelet).
 func isKubeletCondition(kind corev1.PodConditionType) bool {
 	switch kind {
@@ -372,7 +375,7 @@ func isKubeletCondition(kind corev1.PodConditionType) bool {
 
 // conditions returns the pod's conditions in the same order as the real kubelet.
 func (b *podStatusBuilder) conditions(s *corev1.PodStatus) []corev1.PodCondition {
-	list := make([]corev1.PodCondition, 0, len(b.oldStatus.Conditions))
+	list := make([]corev1.PodCondition, 0, max(len(b.oldStatus.Conditions), kubeletConditionCount))
 	for i := range b.pod.Status.Conditions {
 		if other := &b.pod.Status.Conditions[i]; !isKubeletCondition(other.Type) {
 			list = append(list, *other)

@@ -329,7 +329,11 @@ func (m *statusManager) onPodObserved(pod *corev1.Pod) {
 	if s.queued {
 		return
 	}
-	differs := s.postedResourceVersion != pod.ResourceVersion && !sameStatus(m.mergeStatus(s, pod), &pod.Status)
+	differs := false
+	if s.postedResourceVersion != pod.ResourceVersion {
+		merged := m.mergeStatus(s, pod)
+		differs = !sameStatus(&merged, &pod.Status)
+	}
 	if differs || m.canBeDeleted(pod, s) && m.statusPoster.status != s {
 		s.needsReconcile = differs
 		s.lastChangeCause = m.kubelet.kernel.Cause()
@@ -366,8 +370,8 @@ func (m *statusManager) translateUID(pod *corev1.Pod) types.UID {
 
 // mergeStatus returns the status to write over the pod's current one (mergePodStatus). Conditions of other owners are kept,
 // and the phase becomes terminal only when no container can run anymore.
-func (m *statusManager) mergeStatus(s *podStatus, current *corev1.Pod) *corev1.PodStatus {
-	merged := new(*s.status)
+func (m *statusManager) mergeStatus(s *podStatus, current *corev1.Pod) corev1.PodStatus {
+	merged := *s.status
 	list := make([]corev1.PodCondition, 0, len(s.status.Conditions))
 	for i := range current.Status.Conditions {
 		if c := &current.Status.Conditions[i]; !isKubeletCondition(c.Type) {
@@ -393,7 +397,7 @@ func (m *statusManager) mergeStatus(s *podStatus, current *corev1.Pod) *corev1.P
 		merged.Message = current.Status.Message
 	}
 	if isTerminalPhase(merged.Phase) {
-		m.markNotReady(merged)
+		m.markNotReady(&merged)
 	}
 	return merged
 }

@@ -185,12 +185,12 @@ func (p *statusPoster) onGetResponse(answer *api.Response, err error) {
 	}
 	m.kubelet.kernel.SetCause(s.lastChangeCause)
 	merged := m.mergeStatus(s, current)
-	if sameStatus(merged, &current.Status) && sameConditionCount(merged, &current.Status) {
+	if sameStatus(&merged, &current.Status) && sameConditionCount(&merged, &current.Status) {
 		p.afterPosted(current)
 		return
 	}
 	pod := new(*current)
-	pod.Status = *merged
+	pod.Status = merged
 	p.send(&api.Request{Verb: api.Update, Resource: api.Pods, Subresource: "status", Namespace: pod.Namespace,
 		Name: pod.Name, Object: pod})
 }
