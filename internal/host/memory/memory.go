@@ -35,7 +35,7 @@ const (
 
 // How much the heap grows between two collections. Heuristics: see heapLimit.
 const (
-	// maxHeapGrowth keeps the largest supported cluster, whose live heap is about 5.5 GB, below 8 GB.
+	// maxHeapGrowth keeps the largest supported cluster, whose live heap is about 5 GB, below 8 GB.
 	maxHeapGrowth = 1536 << 20
 	// minHeapGrowthPercent is the minimum heap growth between two collections, as a percentage of the live heap. With less room, a run would
 	// do little but collect garbage.
