@@ -49,6 +49,11 @@ func bytesInUse(resource int) int64 {
 	return total * int64(os.Getpagesize())
 }
 
+// nonHeapDataBytes is added to the kernel's limit for the program's static data and the stacks of its threads, which count toward
+// RLIMIT_DATA although they are hardly touched. Without it, the kernel could end a run before ksim stops it and prints the partial report.
+// They take about 117 MiB with two cores.
+const nonHeapDataBytes = 128 << 20
+
 // applyLimits asks the kernel to enforce the limits on this process. Memory that Go has reserved but not yet used
 // counts toward the limit.
 func applyLimits(limits Limits) {
@@ -56,7 +61,7 @@ func applyLimits(limits Limits) {
 		// There is no fallback if the kernel rejects the limit, so the error is ignored.
 		_ = unix.Setrlimit(resource, &unix.Rlimit{Cur: uint64(most), Max: uint64(most)})
 	}
-	set(unix.RLIMIT_DATA, limits.Memory)
+	set(unix.RLIMIT_DATA, limits.Memory+nonHeapDataBytes)
 	if limits.CPUTime > 0 {
 		set(unix.RLIMIT_CPU, int64(limits.CPUTime/time.Second))
 	}

@@ -23,3 +23,10 @@ func TestUsableMemoryFollowsUlimit(t *testing.T) {
 	assert.Less(t, usable, 512<<20)
 	assert.Greater(t, usable, 128<<20)
 }
+
+func TestTheHeapOfAChildMayFillItsLimit(t *testing.T) {
+	child, err := Start([]string{"holds-200-MiB"}, Limits{Memory: 200 << 20}, nil)
+	require.NoError(t, err)
+	require.NoError(t, child.Wait())
+	assert.Zero(t, child.ExitStatus())
+}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -29,6 +30,8 @@ func TestMain(m *testing.M) {
 	case "prints-usable-memory":
 		usable, _ := UsableMemory()
 		fmt.Print(usable)
+	case "holds-200-MiB":
+		runtime.KeepAlive(make([]byte, 200<<20))
 	case "grows":
 		for held := [][]byte{}; ; {
 			held = append(held, []byte(strings.Repeat("a", 1<<20)))
