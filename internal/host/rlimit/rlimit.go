@@ -51,6 +51,10 @@ const (
 // exitCodeGoCrash is the exit status of a Go program after a panic or a fatal error.
 const exitCodeGoCrash = 2
 
+// maxCoresWithCPULimit is how many cores a child with a CPU time limit may use. The garbage collector starts a thread on each core, and
+// each costs memory and CPU time, so a hand-in's grade could otherwise depend on the size of the machine.
+const maxCoresWithCPULimit = 2
+
 // Child is a copy of this program that runs under resource limits.
 type Child struct {
 	*exec.Cmd
@@ -104,12 +108,17 @@ func Start(args []string, limits Limits, prepare func(*exec.Cmd)) (*Child, error
 	}
 	c := &Child{Cmd: exec.Command(program), limits: limits}
 	c.Args = append([]string{"ksim"}, args...)
-	c.Env = append(os.Environ(), fmt.Sprintf("%s=%d %d", limitsEnvVar, limits.Memory, limits.CPUTime))
+	c.Env = os.Environ()
+	if limits.CPUTime > 0 {
+		c.Env = append(c.Env, fmt.Sprint("GOMAXPROCS=", min(runtime.GOMAXPROCS(0), maxCoresWithCPULimit)))
+	}
+	c.Env = append(c.Env, fmt.Sprintf("%s=%d %d", limitsEnvVar, limits.Memory, limits.CPUTime))
 	c.Stderr = &c.crashOutput
 	if prepare != nil {
 		prepare(c.Cmd)
 	}
 	killOnParentExit(c.Cmd)
+	capThreadStacks()
 	return c, c.Cmd.Start()
 }
 

@@ -5,6 +5,7 @@ import (
 	"math"
 	"os"
 	"os/exec"
+	"runtime"
 	"syscall"
 	"time"
 
@@ -49,10 +50,32 @@ func bytesInUse(resource int) int64 {
 	return total * int64(os.Getpagesize())
 }
 
-// nonHeapDataBytes is added to the kernel's limit for the program's static data and the stacks of its threads, which count toward
-// RLIMIT_DATA although they are hardly touched. Without it, the kernel could end a run before ksim stops it and prints the partial report.
-// They take about 117 MiB with two cores.
-const nonHeapDataBytes = 128 << 20
+// What counts toward RLIMIT_DATA besides the heap, although it is hardly touched.
+const (
+	// staticDataBytes covers the program's static data and the runtime's tables, which were measured at about 60 MiB.
+	staticDataBytes = 64 << 20
+	// threadStackBytes is the largest stack of a child's thread: see capThreadStacks.
+	threadStackBytes = 8 << 20
+	// spareThreads is how many threads a child may have beyond GOMAXPROCS, for system calls, signals and the runtime's monitor. Up to
+	// five were observed.
+	spareThreads = 6
+)
+
+// nonHeapDataBytes returns how much is added to the kernel's memory limit. Without it, the kernel could end a run that fits, or end a
+// run before ksim stops it and prints the partial report.
+func nonHeapDataBytes() int64 {
+	return staticDataBytes + int64(runtime.GOMAXPROCS(0)+spareThreads)*threadStackBytes
+}
+
+// capThreadStacks lowers the stack limit that children inherit to threadStackBytes. In a build with cgo, each thread reserves a stack
+// of that limit's size (pthread_create(3)), so a large "ulimit -s" could use up a child's memory limit. Goroutines are not affected.
+func capThreadStacks() {
+	var limit unix.Rlimit
+	if unix.Getrlimit(unix.RLIMIT_STACK, &limit) == nil && limit.Cur > threadStackBytes {
+		limit.Cur = threadStackBytes
+		_ = unix.Setrlimit(unix.RLIMIT_STACK, &limit) // Lowering a soft limit is always allowed.
+	}
+}
 
 // applyLimits asks the kernel to enforce the limits on this process. Memory that Go has reserved but not yet used
 // counts toward the limit.
@@ -61,7 +84,7 @@ func applyLimits(limits Limits) {
 		// There is no fallback if the kernel rejects the limit, so the error is ignored.
 		_ = unix.Setrlimit(resource, &unix.Rlimit{Cur: uint64(most), Max: uint64(most)})
 	}
-	set(unix.RLIMIT_DATA, limits.Memory+nonHeapDataBytes)
+	set(unix.RLIMIT_DATA, limits.Memory+nonHeapDataBytes())
 	if limits.CPUTime > 0 {
 		set(unix.RLIMIT_CPU, int64(limits.CPUTime/time.Second))
 	}

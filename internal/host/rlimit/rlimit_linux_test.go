@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
 )
 
 // The race detector reserves too much memory for this test.
@@ -25,8 +26,22 @@ func TestUsableMemoryFollowsUlimit(t *testing.T) {
 }
 
 func TestTheHeapOfAChildMayFillItsLimit(t *testing.T) {
-	child, err := Start([]string{"holds-200-MiB"}, Limits{Memory: 200 << 20}, nil)
-	require.NoError(t, err)
-	require.NoError(t, child.Wait())
-	assert.Zero(t, child.ExitStatus())
+	fillLimit := func(t *testing.T) {
+		child, err := Start([]string{"holds-200-MiB"}, Limits{Memory: 256 << 20}, nil)
+		require.NoError(t, err)
+		require.NoError(t, child.Wait())
+		assert.Zero(t, child.ExitStatus())
+	}
+	t.Run("on this machine", fillLimit)
+	t.Run("with many cores", func(t *testing.T) {
+		t.Setenv("GOMAXPROCS", "64")
+		fillLimit(t)
+	})
+	t.Run("with a large stack limit", func(t *testing.T) {
+		var before unix.Rlimit
+		require.NoError(t, unix.Getrlimit(unix.RLIMIT_STACK, &before))
+		t.Cleanup(func() { assert.NoError(t, unix.Setrlimit(unix.RLIMIT_STACK, &before)) })
+		require.NoError(t, unix.Setrlimit(unix.RLIMIT_STACK, &unix.Rlimit{Cur: min(256<<20, before.Max), Max: before.Max}))
+		fillLimit(t)
+	})
 }

@@ -31,3 +31,6 @@ func applyLimits(limits Limits) {
 }
 
 func killOnParentExit(*exec.Cmd) {}
+
+// capThreadStacks does nothing, because unused stack space does not count toward a child's memory limit on these systems.
+func capThreadStacks() {}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -31,7 +32,10 @@ func TestMain(m *testing.M) {
 		usable, _ := UsableMemory()
 		fmt.Print(usable)
 	case "holds-200-MiB":
+		startThreads(runtime.GOMAXPROCS(0))
 		runtime.KeepAlive(make([]byte, 200<<20))
+	case "exits-with-GOMAXPROCS":
+		os.Exit(runtime.GOMAXPROCS(0))
 	case "grows":
 		for held := [][]byte{}; ; {
 			held = append(held, []byte(strings.Repeat("a", 1<<20)))
@@ -48,6 +52,21 @@ func TestMain(m *testing.M) {
 	case "panics":
 		panic("ksim has a mistake")
 	}
+}
+
+// startThreads makes the runtime start at least n threads, as it does for a busy process on n cores. They are idle afterwards.
+func startThreads(n int) {
+	var locked, unlocked sync.WaitGroup
+	locked.Add(n)
+	for range n {
+		unlocked.Go(func() {
+			runtime.LockOSThread()
+			defer runtime.UnlockOSThread()
+			locked.Done()
+			locked.Wait()
+		})
+	}
+	unlocked.Wait()
 }
 
 // overflowStack recurses until the stack overflows.
@@ -87,4 +106,12 @@ func TestDiagnosticsOfTheRuntimeAreNoCrash(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, child.Wait())
 	assert.Equal(t, 1, child.ExitStatus())
+}
+
+func TestAChildWithACPULimitUsesAtMostTwoCores(t *testing.T) {
+	t.Setenv("GOMAXPROCS", "64")
+	child, err := Start([]string{"exits-with-GOMAXPROCS"}, Limits{Memory: 1 << 40, CPUTime: time.Minute}, nil)
+	require.NoError(t, err)
+	require.NoError(t, child.Wait())
+	assert.Contains(t, []int{1, 2}, child.ExitStatus())
 }
