@@ -77,6 +77,11 @@ func capThreadStacks() {
 	}
 }
 
+// overshootPercent is how far a child without a CPU limit may exceed its memory limit before the kernel ends it. Such a child stops by itself
+// and prints a partial report, but it checks its memory only between events. The default limit leaves a tenth of the machine's memory
+// free, and this takes half of that.
+const overshootPercent = 5
+
 // applyLimits asks the kernel to enforce the limits on this process. Memory that Go has reserved but not yet used
 // counts toward the limit.
 func applyLimits(limits Limits) {
@@ -84,10 +89,13 @@ func applyLimits(limits Limits) {
 		// There is no fallback if the kernel rejects the limit, so the error is ignored.
 		_ = unix.Setrlimit(resource, &unix.Rlimit{Cur: uint64(most), Max: uint64(most)})
 	}
-	set(unix.RLIMIT_DATA, limits.Memory+nonHeapDataBytes())
+	data := limits.Memory + nonHeapDataBytes()
 	if limits.CPUTime > 0 {
 		set(unix.RLIMIT_CPU, int64(limits.CPUTime/time.Second))
+	} else {
+		data += limits.Memory / 100 * overshootPercent
 	}
+	set(unix.RLIMIT_DATA, data)
 }
 
 // killOnParentExit makes the kernel kill the child when this process exits for any reason.

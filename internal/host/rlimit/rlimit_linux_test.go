@@ -3,10 +3,13 @@
 package rlimit
 
 import (
+	"bytes"
 	"os"
 	"os/exec"
 	"strconv"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -44,4 +47,22 @@ func TestTheHeapOfAChildMayFillItsLimit(t *testing.T) {
 		require.NoError(t, unix.Setrlimit(unix.RLIMIT_STACK, &unix.Rlimit{Cur: min(256<<20, before.Max), Max: before.Max}))
 		fillLimit(t)
 	})
+}
+
+func TestOnlyAChildWithoutACPULimitMayOvershoot(t *testing.T) {
+	const limitMiB = 4000
+	kernelLimitMiB := func(cpuTime time.Duration) int {
+		var output bytes.Buffer
+		child, err := Start([]string{"prints-ulimit-d"}, Limits{Memory: limitMiB << 20, CPUTime: cpuTime},
+			func(c *exec.Cmd) { c.Stdout = &output })
+		require.NoError(t, err)
+		require.NoError(t, child.Wait())
+		kib, err := strconv.Atoi(strings.TrimSpace(output.String()))
+		require.NoError(t, err)
+		return kib >> 10
+	}
+	t.Setenv("GOMAXPROCS", "2")
+	handIn, ownFile := kernelLimitMiB(time.Minute), kernelLimitMiB(0)
+	assert.InDelta(t, limitMiB+128, handIn, 8)
+	assert.InDelta(t, 200, ownFile-handIn, 8)
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"runtime"
 	"strings"
 	"sync"
@@ -34,6 +35,9 @@ func TestMain(m *testing.M) {
 	case "holds-200-MiB":
 		startThreads(runtime.GOMAXPROCS(0))
 		runtime.KeepAlive(make([]byte, 200<<20))
+	case "prints-ulimit-d":
+		kib, _ := exec.Command("sh", "-c", "ulimit -d").Output()
+		fmt.Printf("%s", kib)
 	case "exits-with-GOMAXPROCS":
 		os.Exit(runtime.GOMAXPROCS(0))
 	case "grows":
