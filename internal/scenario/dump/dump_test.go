@@ -317,7 +317,9 @@ func TestReplicasShareEqualFieldsAndKeepTheirOwn(t *testing.T) {
 	const pod = `{apiVersion: v1, kind: Pod, metadata: {name: %[1]s, namespace: shop, uid: %[1]s, generateName: db-},
   spec: {nodeName: ip-10-0-0-1.example.com, hostname: %[1]s, containers: [{name: db, image: "%[2]s"}]}}`
 	d := mustRead(t, nodesAndPodsYAML, fmt.Sprintf(pod, "db-a", "db:1"), fmt.Sprintf(pod, "db-b", "db:1"), fmt.Sprintf(pod, "db-c", "db:2"))
-	specOf := func(name string) *corev1.PodSpec { return &d.objectStore.find(api.Pods, "shop", name).(*corev1.Pod).Spec }
+	specOf := func(name string) *corev1.PodSpec {
+		return &d.objectStore.find(api.Pods, "shop", name).(*corev1.Pod).Spec
+	}
 
 	assert.Same(t, &specOf("db-a").Containers[0], &specOf("db-b").Containers[0])
 	for name, image := range map[string]string{"db-a": "db:1", "db-b": "db:1", "db-c": "db:2"} {
