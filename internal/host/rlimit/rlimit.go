@@ -52,7 +52,7 @@ const (
 const exitCodeGoCrash = 2
 
 // maxCoresWithCPULimit is how many cores a child with a CPU time limit may use. The garbage collector starts a thread on each core, and
-// each costs memory and CPU time, so a hand-in's grade could otherwise depend on the size of the machine.
+// each costs memory and CPU time, so a student's grade could otherwise depend on the size of the machine.
 const maxCoresWithCPULimit = 2
 
 // Child is a copy of this program that runs under resource limits.
@@ -101,6 +101,9 @@ func InheritStdio(c *exec.Cmd) {
 
 // Start re-executes this program with the given arguments and limits. If prepare is not nil, it is called before the
 // start and may set the command's streams.
+//
+// A child with a CPU time limit uses at most two cores. On Linux, Start also lowers this process's own soft stack limit to
+// 8 MiB, so that the child inherits it.
 func Start(args []string, limits Limits, prepare func(*exec.Cmd)) (*Child, error) {
 	program, err := os.Executable()
 	if err != nil {

@@ -50,21 +50,23 @@ func bytesInUse(resource int) int64 {
 	return total * int64(os.Getpagesize())
 }
 
-// What counts toward RLIMIT_DATA besides the heap, although it is hardly touched.
+// These constants estimate the memory outside the Go heap. RLIMIT_DATA counts all of it, even the pages that are never used.
 const (
-	// staticDataBytes covers the program's static data and the runtime's tables, which were measured at about 60 MiB.
-	staticDataBytes = 64 << 20
+	// staticDataBytes covers the program's static data and the runtime's tables, which were measured at up to 78 MiB on two cores.
+	staticDataBytes = 80 << 20
 	// threadStackBytes is the largest stack of a child's thread: see capThreadStacks.
 	threadStackBytes = 8 << 20
-	// spareThreads is how many threads a child may have beyond GOMAXPROCS, for system calls, signals and the runtime's monitor. Up to
-	// five were observed.
-	spareThreads = 6
+	// spareThreads is how many threads a child may have besides those for its cores, for system calls and the runtime's monitor.
+	spareThreads = 8
 )
 
-// nonHeapDataBytes returns how much is added to the kernel's memory limit. Without it, the kernel could end a run that fits, or end a
-// run before ksim stops it and prints the partial report.
+// nonHeapDataBytes estimates how many bytes this process maps outside the Go heap. They are added to RLIMIT_DATA, or the kernel
+// could kill a run whose heap is within its limit.
 func nonHeapDataBytes() int64 {
-	return staticDataBytes + int64(runtime.GOMAXPROCS(0)+spareThreads)*threadStackBytes
+	// A heuristic: up to 8 threads were observed with a GOMAXPROCS of 2, and up to 74 with 64. Each core also adds to the runtime's tables.
+	cores := runtime.GOMAXPROCS(0)
+	threads := cores + cores/4 + spareThreads
+	return staticDataBytes + int64(threads)*threadStackBytes
 }
 
 // capThreadStacks lowers the stack limit that children inherit to threadStackBytes. In a build with cgo, each thread reserves a stack

@@ -30,7 +30,7 @@ func TestUsableMemoryFollowsUlimit(t *testing.T) {
 
 func TestTheHeapOfAChildMayFillItsLimit(t *testing.T) {
 	fillLimit := func(t *testing.T) {
-		child, err := Start([]string{"holds-200-MiB"}, Limits{Memory: 256 << 20}, nil)
+		child, err := Start([]string{"holds-200-MiB"}, Limits{Memory: 200 << 20}, nil)
 		require.NoError(t, err)
 		require.NoError(t, child.Wait())
 		assert.Zero(t, child.ExitStatus())
@@ -63,6 +63,6 @@ func TestOnlyAChildWithoutACPULimitMayOvershoot(t *testing.T) {
 	}
 	t.Setenv("GOMAXPROCS", "2")
 	handIn, ownFile := kernelLimitMiB(time.Minute), kernelLimitMiB(0)
-	assert.InDelta(t, limitMiB+128, handIn, 8)
+	assert.InDelta(t, limitMiB+160, handIn, 8)
 	assert.InDelta(t, 200, ownFile-handIn, 8)
 }

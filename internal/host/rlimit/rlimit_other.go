@@ -32,5 +32,5 @@ func applyLimits(limits Limits) {
 
 func killOnParentExit(*exec.Cmd) {}
 
-// capThreadStacks does nothing, because unused stack space does not count toward a child's memory limit on these systems.
+// capThreadStacks does nothing, because unused stack space counts toward a child's memory limit only on Linux.
 func capThreadStacks() {}

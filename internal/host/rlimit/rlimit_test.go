@@ -114,8 +114,9 @@ func TestDiagnosticsOfTheRuntimeAreNoCrash(t *testing.T) {
 
 func TestAChildWithACPULimitUsesAtMostTwoCores(t *testing.T) {
 	t.Setenv("GOMAXPROCS", "64")
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(64))
 	child, err := Start([]string{"exits-with-GOMAXPROCS"}, Limits{Memory: 1 << 40, CPUTime: time.Minute}, nil)
 	require.NoError(t, err)
 	require.NoError(t, child.Wait())
-	assert.Contains(t, []int{1, 2}, child.ExitStatus())
+	assert.Equal(t, 2, child.ExitStatus())
 }
