@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"ksim/internal/scenario/source"
 	"ksim/sim/api"
@@ -100,13 +101,13 @@ func readAll(files []File, each func(n int, do func(i int))) ([]rawObject, []Ski
 		if p.err == nil || p.isNonKubernetesDocument() {
 			continue
 		}
-		line, message := splitParseError(p.err)
+		line, column, message := splitParseError(p.err)
 		if p.inFolder {
 			skipped = addSkippedFile(skipped, p.file, fmt.Sprintf("line %d: %s", max(p.line+line, 1), message))
 			continue
 		}
 		problems := &source.Problems{File: p.file}
-		problems.Add(p.line+line, 1, "%s", message)
+		problems.Add(p.line+line, column, "%s", message)
 		wrong.Merge(problems)
 	}
 	var all []rawObject
@@ -346,6 +347,7 @@ var wrappedJSONPattern = regexp.MustCompile(`^\s*\{\s*\{\s*"`)
 // jsonError is a syntax error in JSON.
 type jsonError struct {
 	line    int // 1-based, within the chunk
+	column  int // 1-based, in characters
 	message string
 }
 
@@ -361,7 +363,12 @@ func locateJSONError(text []byte, start int) error {
 		return errNoObject
 	}
 	before := text[:start+max(int(syntax.Offset)-1, 0)]
-	return &jsonError{line: bytes.Count(before, []byte("\n")) + 1, message: syntax.Error()}
+	lineStart := bytes.LastIndexByte(before, '\n') + 1
+	return &jsonError{
+		line:    bytes.Count(before, []byte("\n")) + 1,
+		column:  utf8.RuneCount(before[lineStart:]) + 1,
+		message: syntax.Error(),
+	}
 }
 
 var errNoObject = errors.New("want Kubernetes objects, as kubectl get -o yaml prints them")
@@ -410,19 +417,20 @@ func flattenList(raw json.RawMessage, list *objectHeader) ([]rawObject, error) {
 
 var yamlErrorPattern = regexp.MustCompile(`^(?:error converting YAML to JSON: )?yaml: (?:line (\d+): )?(.*)$`)
 
-// splitParseError splits an error of parseObjects into a 1-based line number and a message.
-func splitParseError(err error) (line int, message string) {
+// splitParseError splits an error of parseObjects into a 1-based position and a message. The column is 1 for YAML, whose
+// parser reports only lines.
+func splitParseError(err error) (line, column int, message string) {
 	var invalid *jsonError
 	if errors.As(err, &invalid) {
-		return invalid.line, invalid.Error()
+		return invalid.line, invalid.column, invalid.Error()
 	}
 	found := yamlErrorPattern.FindStringSubmatch(err.Error())
 	if found == nil {
-		return 1, err.Error()
+		return 1, 1, err.Error()
 	}
 	line, _ = strconv.Atoi(found[1])
 	if line == 0 {
 		line = 1
 	}
-	return line, found[2]
+	return line, 1, found[2]
 }
