@@ -43,7 +43,7 @@ type Result struct {
 	MissingPods    []MissingPods        `json:"missingPods,omitempty"` // the workloads that lacked pods at time zero
 	StartupBacklog []string             `json:"backlog,omitempty"`     // other warnings about time zero, such as outdated endpoints
 	Unmodeled      []Notice             `json:"unmodelled"`
-	Events         []TraceEventJSON     `json:"events"`
+	Events         []TraceEventJSON     `json:"events,omitzero"` // nil only in a copy whose events are written separately
 	// LastFaultEnd is when the last reboot or pause is scheduled to end, which may be after the run.
 	LastFaultEnd time.Duration `json:"-"`
 	// LastSleepEnd is when the last long sleep command that a step was still running would have ended, or 0 if there was none.
@@ -334,6 +334,7 @@ type TraceEventJSON struct {
 func TraceEventsToJSON(trace *sim.Trace, start sim.Time, all bool) []TraceEventJSON {
 	events := trace.Events()
 	keep := make([]bool, len(events)+1)
+	count := 0
 	for i := len(events) - 1; i >= 0; i-- { // iterate backward, because causes precede their effects
 		e := &events[i]
 		if all || e.Level != sim.LevelRoutine {
@@ -341,9 +342,10 @@ func TraceEventsToJSON(trace *sim.Trace, start sim.Time, all bool) []TraceEventJ
 		}
 		if keep[e.Seq] {
 			keep[e.Cause], keep[e.Since] = true, true
+			count++
 		}
 	}
-	kept := []TraceEventJSON{}
+	kept := make([]TraceEventJSON, 0, count)
 	for i := range events {
 		e := &events[i]
 		if !keep[e.Seq] {

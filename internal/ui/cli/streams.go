@@ -3,7 +3,6 @@ package cli
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -18,7 +17,6 @@ import (
 	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario/source"
-	"ksim/sim/api"
 )
 
 // Streams holds a command's input and output. Results go to Out, and progress and notes go to Err.
@@ -117,46 +115,6 @@ func (s *Streams) ReadText(file string) (name string, text []byte, err error) {
 		return "", nil, fmt.Errorf("%s: %s", file, files.ErrorTextWithoutPath(err))
 	}
 	return file, text, nil
-}
-
-// WriteDocuments writes documents as "json", "yaml" or "jsonl". In JSON and YAML, a single document is written on its
-// own and several as an array.
-func WriteDocuments[T any](w io.Writer, format EnumFlagValue, documents []T) error {
-	var all any = documents
-	if len(documents) == 1 {
-		all = documents[0]
-	}
-	switch format {
-	case "jsonl":
-		for _, d := range documents {
-			if err := newJSONEncoder(w).Encode(d); err != nil {
-				return err
-			}
-		}
-		return nil
-	case "yaml":
-		text, err := api.MarshalYAML(all)
-		if err != nil {
-			return err
-		}
-		_, err = w.Write(text)
-		return err
-	default:
-		return WriteJSON(w, all)
-	}
-}
-
-// WriteJSON writes v as indented JSON.
-func WriteJSON(w io.Writer, v any) error {
-	e := newJSONEncoder(w)
-	e.SetIndent("", "  ")
-	return e.Encode(v)
-}
-
-func newJSONEncoder(w io.Writer) *json.Encoder {
-	e := json.NewEncoder(w)
-	e.SetEscapeHTML(false)
-	return e
 }
 
 // OutputFile is the value of a flag that names an additional output file. Path is empty if the flag is not given.

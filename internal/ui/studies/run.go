@@ -422,6 +422,15 @@ type singleRunDocument struct {
 	changedSettingsSection
 }
 
+// SplitOffEvents implements cli.DocumentWithEvents.
+func (d singleRunDocument) SplitOffEvents() (rest any, events []runner.TraceEventJSON) {
+	withoutEvents := *d.Result
+	withoutEvents.Events = nil
+	events = d.Events
+	d.Result = &withoutEvents
+	return d, events
+}
+
 // missingRunsDocument stands for the runs of a scenario that have no result, so that the output does not look complete.
 type missingRunsDocument struct {
 	File        string `json:"file,omitempty"`
