@@ -58,8 +58,8 @@ const maxCoresWithCPULimit = 2
 // Child is a copy of this program that runs under resource limits.
 type Child struct {
 	*exec.Cmd
-	limits      Limits
-	crashOutput prefixBuffer // the start of the Go runtime's output if the child crashes
+	limits        Limits
+	runtimeOutput runtimeOutput
 }
 
 // ShouldRunInProcess reports whether this process already runs under limits, or the user has disabled child processes.
@@ -116,7 +116,8 @@ func Start(args []string, limits Limits, prepare func(*exec.Cmd)) (*Child, error
 		c.Env = append(c.Env, fmt.Sprint("GOMAXPROCS=", min(runtime.GOMAXPROCS(0), maxCoresWithCPULimit)))
 	}
 	c.Env = append(c.Env, fmt.Sprintf("%s=%d %d", limitsEnvVar, limits.Memory, limits.CPUTime))
-	c.Stderr = &c.crashOutput
+	c.runtimeOutput.diagnostics = os.Stderr
+	c.Stderr = &c.runtimeOutput
 	if prepare != nil {
 		prepare(c.Cmd)
 	}
@@ -135,7 +136,7 @@ var outOfMemoryPattern = regexp.MustCompile("out of memory|cannot allocate memor
 // crashed. If the result is nil, the caller must check ExitStatus.
 func (c *Child) Wait() error {
 	_ = c.Cmd.Wait() // ProcessState carries the same information as this error
-	output, status := string(c.crashOutput), c.ExitStatus()
+	output, status := c.runtimeOutput.rest(), c.ExitStatus()
 	killed := status == 128+int(syscall.SIGKILL)
 	// The reported usage is slightly less than the CPU time that the kernel checks against the limit.
 	used := c.ProcessState.UserTime() + c.ProcessState.SystemTime()
@@ -150,7 +151,7 @@ func (c *Child) Wait() error {
 		return &LimitError{"more than " + cpuLimit.String() + " of CPU time"}
 	case strings.Contains(output, "stack overflow"):
 		return &LimitError{"a deeper stack than there is"}
-	case output != "" && status < exitCodeGoCrash: // The child has finished, so these are diagnostics that GODEBUG has asked for.
+	case output != "" && status < exitCodeGoCrash: // The child has finished, so these are other diagnostics that GODEBUG has asked for.
 		fmt.Fprint(os.Stderr, output)
 	case output != "":
 		return errors.New(output)
@@ -173,13 +174,3 @@ func (c *Child) ExitStatus() int {
 type LimitError struct{ ExceededLimit string }
 
 func (e *LimitError) Error() string { return "it needs " + e.ExceededLimit }
-
-// prefixBuffer is a writer that keeps only the first 16 KiB of its input, which is where a crash report names its
-// cause.
-type prefixBuffer []byte
-
-func (p *prefixBuffer) Write(b []byte) (int, error) {
-	const most = 16 << 10
-	*p = append(*p, b[:min(len(b), most-min(len(*p), most))]...)
-	return len(b), nil
-}

@@ -28,6 +28,9 @@ func TestMain(m *testing.M) {
 		os.Exit(7)
 	case "prints-diagnostics":
 		println("gc 1 @0.005s") // as the runtime does with GODEBUG=gctrace=1
+		os.Exit(exitCodeGoCrash)
+	case "prints-unknown-diagnostics":
+		println("pacer: assist ratio=1")
 		os.Exit(1)
 	case "prints-usable-memory":
 		usable, _ := UsableMemory()
@@ -106,10 +109,24 @@ func TestChildExceedingLimitsIsTerminated(t *testing.T) {
 }
 
 func TestDiagnosticsOfTheRuntimeAreNoCrash(t *testing.T) {
-	child, err := Start([]string{"prints-diagnostics"}, Limits{Memory: 1 << 30}, nil)
-	require.NoError(t, err)
-	require.NoError(t, child.Wait())
-	assert.Equal(t, 1, child.ExitStatus())
+	for behavior, status := range map[string]int{"prints-diagnostics": exitCodeGoCrash, "prints-unknown-diagnostics": 1} {
+		child, err := Start([]string{behavior}, Limits{Memory: 1 << 30}, nil)
+		require.NoError(t, err)
+		require.NoError(t, child.Wait())
+		assert.Equal(t, status, child.ExitStatus())
+	}
+}
+
+func TestManyDiagnosticsDoNotHideACrash(t *testing.T) {
+	var passedOn strings.Builder
+	output := &runtimeOutput{diagnostics: &passedOn}
+	for range maxCrashOutput {
+		fmt.Fprint(output, "init os") // The runtime writes a line in several pieces.
+		fmt.Fprint(output, " @1 ms\n")
+	}
+	fmt.Fprint(output, "fatal error: out of memory\n\ngoroutine 1")
+	assert.Equal(t, "fatal error: out of memory\n\ngoroutine 1", output.rest())
+	assert.Equal(t, maxCrashOutput, strings.Count(passedOn.String(), "init os @1 ms\n"))
 }
 
 func TestAChildWithACPULimitUsesAtMostTwoCores(t *testing.T) {
