@@ -31,6 +31,8 @@ type workloadChecker struct {
 	pods      map[types.UID][]*corev1.Pod // by the UID of their workload
 	warnings  map[types.UID]*corev1.Event // the latest Warning Event of each object
 	evictions map[string][]sim.Event      // the evictions by kubelets, keyed by the pod's trace name
+	// deletedDaemonPods holds the result of podsDeletedByDaemonSets, if any pod was evicted.
+	deletedDaemonPods map[string][]string
 	// jobEvents holds the trace events of Jobs and CronJobs, if any is checked. Unlike the Events in the API, they do not expire.
 	jobEvents []sim.Event
 }
@@ -44,6 +46,9 @@ type workloadFinding struct {
 func (r *ScenarioRun) newWorkloadChecker() *workloadChecker {
 	c := &workloadChecker{run: r, now: r.Kernel.WallClockTime(r.Kernel.Now()), objects: map[scenario.ObjectRef]api.Object{},
 		pods: r.podsByOwner(), warnings: r.latestWarnings(), evictions: r.evictionsByPod()}
+	if len(c.evictions) > 0 {
+		c.deletedDaemonPods = r.podsDeletedByDaemonSets()
+	}
 	var refs []scenario.ObjectRef
 	for _, t := range r.expectationTrackers {
 		if t.Workload != nil {
@@ -268,27 +273,31 @@ func (c *workloadChecker) checkEvictions(workload api.Object, wanted int) worklo
 }
 
 // evictionsOf returns the evictions of a workload's pods in chronological order. Evicted pods remain in the API, or return under the same
-// name, except for those of a DaemonSet, which are recognized by their names.
+// name, except for those of a DaemonSet, whose controller deletes them.
 func (c *workloadChecker) evictionsOf(workload api.Object) []sim.Event {
+	pods := slices.Clone(c.deletedDaemonPods[api.TraceObjectName(workload)])
+	for _, pod := range c.pods[workload.GetUID()] {
+		pods = append(pods, api.TraceObjectName(pod))
+	}
 	var evictions []sim.Event
-	if _, isDaemonSet := workload.(*appsv1.DaemonSet); isDaemonSet {
-		prefix := api.TraceNameForResource(api.Pods, workload.GetNamespace(), workload.GetName()+"-")
-		for pod, events := range c.evictions { // any order: the result is sorted
-			if suffix, found := strings.CutPrefix(pod, prefix); found && len(suffix) == randomSuffixLength {
-				evictions = append(evictions, events...)
-			}
-		}
-	} else {
-		for _, pod := range c.pods[workload.GetUID()] {
-			evictions = append(evictions, c.evictions[api.TraceObjectName(pod)]...)
-		}
+	for _, pod := range pods {
+		evictions = append(evictions, c.evictions[pod]...)
 	}
 	slices.SortFunc(evictions, func(a, b sim.Event) int { return cmp.Compare(a.Seq, b.Seq) })
-	return evictions
+	// A pod that its controller has deleted may still be Terminating, and is then listed twice.
+	return slices.CompactFunc(evictions, func(a, b sim.Event) bool { return a.Seq == b.Seq })
 }
 
-// randomSuffixLength is the number of characters that the API server appends to a generateName.
-const randomSuffixLength = 5
+// podsDeletedByDaemonSets maps each DaemonSet to the pods that its controller has deleted. All names are trace names.
+func (r *ScenarioRun) podsDeletedByDaemonSets() map[string][]string {
+	pods := map[string][]string{}
+	for _, e := range r.Kernel.Trace().SignificantEvents() {
+		if e.Reason == "SuccessfulDelete" && strings.HasPrefix(e.Object, "daemonset/") {
+			pods[e.Object] = append(pods[e.Object], e.Related)
+		}
+	}
+	return pods
+}
 
 // evictionsByPod returns the events with which kubelets have evicted pods, keyed by the pod's trace name.
 func (r *ScenarioRun) evictionsByPod() map[string][]sim.Event {
