@@ -93,6 +93,15 @@ func TestAReplayNumbersJobsAsThePromptDid(t *testing.T) {
 	replayOfSaved(t, s)
 }
 
+func TestAReplaySurvivesAnUnsetVariableAsThePromptDid(t *testing.T) {
+	s := openSleepingScenario(t, 0)
+	for _, command := range []string{"trap 'kubectl create configmap cleanup' EXIT", "set -u; echo $node", "kubectl get configmap cleanup"} {
+		outputOf(s, command)
+	}
+	require.Equal(t, 1, s.ExitStatus())
+	replayOfSaved(t, s)
+}
+
 func TestTheSameCommandMayReadFromTheKeyboardTwice(t *testing.T) {
 	s := openSleepingScenario(t, 0)
 	for range 2 {

@@ -468,6 +468,7 @@ func (r *ScenarioRun) ShellSession(machine string) *shell.Session {
 	if s == nil {
 		s = r.NewShellSession(machine)
 		s.Interactive = r.Scenario.HasInteractiveShell && machine == spec.AdminMachineName
+		s.SurvivesUnsetVariable = s.Interactive
 		r.sessions[machine] = s
 	}
 	return s
