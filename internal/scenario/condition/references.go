@@ -22,6 +22,7 @@ type References struct {
 	literals    []string            // all string literals
 	workloads   []string            // the names passed to podsOf
 	probeFields map[string][]string // the fields read from each traffic probe, by probe name
+	allProbes   bool                // the map of all probes is used as a whole
 }
 
 // ReferencesOf parses a condition and returns its references. It returns none if the text has a syntax error.
@@ -65,6 +66,7 @@ func findReferences(tree *celast.AST) References {
 	for _, traffic := range trafficUses {
 		probe, name := memberAccess(traffic)
 		if probe == nil {
+			r.allProbes = true
 			continue
 		}
 		names := []string{name}
@@ -113,6 +115,10 @@ func (r References) HasOnlyVariables(names ...string) bool {
 
 // HasTraffic reports whether the condition reads the statistics of any traffic probe.
 func (r References) HasTraffic() bool { return r.HasVariable(trafficVariable) }
+
+// HasAllProbes reports whether the condition uses the probes as a whole, as in traffic.all(name, traffic[name].up). It may then read
+// probes that it does not name.
+func (r References) HasAllProbes() bool { return r.allProbes }
 
 // HasField reports whether the condition selects a field with this name from any value.
 func (r References) HasField(name string) bool { return slices.Contains(r.fields, name) }

@@ -26,7 +26,7 @@ func (r *ScenarioRun) awaitsFirstResult(c *condition.Condition) bool {
 		return false
 	}
 	isNamed := func(p *trafficProbe) bool { return c.References.HasProbe(p.spec.Name) }
-	computesNames := !slices.ContainsFunc(r.probes, isNamed) // as in traffic.all(name, traffic[name].up)
+	computesNames := c.References.HasAllProbes() || !slices.ContainsFunc(r.probes, isNamed)
 	var pending []string
 	for _, p := range r.probes {
 		if p.isFirstResultPending() && (computesNames || isNamed(p)) {

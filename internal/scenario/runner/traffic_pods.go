@@ -27,62 +27,100 @@ const podPollInterval = 100 * time.Millisecond
 
 // sendPodProbe sends the API request of a "repair" or "schedule" probe, and then waits for the resulting pod.
 func (p *trafficProbe) sendPodProbe(s *probeRequest) {
-	meta := metav1.ObjectMeta{Name: "probe-" + p.spec.Name, Namespace: metav1.NamespaceSystem}
-	meta.Labels = map[string]string{probeLabel: meta.Name}
-	r := p.newPodRequest(api.Create)
 	if p.spec.APIOperation == "schedule" {
-		meta.Name = p.podNameOf(s)
-		if p.awaitedPods == nil {
-			p.awaitedPods = map[string]bool{}
-		}
-		p.awaitedPods[meta.Name] = true
-		r.Object = &corev1.Pod{ObjectMeta: meta, Spec: probePod()}
-		p.sendAPIRequest(r, func(err error) {
-			p.awaitPod(s, err, "no node", func(pod *corev1.Pod) bool { return pod.Name == meta.Name && pod.Spec.NodeName != "" })
-		})
+		p.sendScheduleProbe(s)
+	} else {
+		p.sendRepairProbe(s)
+	}
+}
+
+// objectMeta returns the name and labels for the objects of a pod probe.
+func (p *trafficProbe) objectMeta() metav1.ObjectMeta {
+	name := "probe-" + p.spec.Name
+	return metav1.ObjectMeta{Name: name, Namespace: metav1.NamespaceSystem, Labels: map[string]string{probeLabel: name}}
+}
+
+func (p *trafficProbe) sendScheduleProbe(s *probeRequest) {
+	meta := p.objectMeta()
+	meta.Name = p.podNameOf(s)
+	if p.awaitedPods == nil {
+		p.awaitedPods = map[string]bool{}
+	}
+	p.awaitedPods[meta.Name] = true
+	r := p.newPodRequest(api.Create)
+	r.Object = &corev1.Pod{ObjectMeta: meta, Spec: probePod()}
+	p.sendAPIRequest(r, func(err error) {
+		p.awaitPod(s, err, "no node", func(pod *corev1.Pod) bool { return pod.Name == meta.Name && pod.Spec.NodeName != "" })
+	})
+}
+
+// sendRepairProbe deletes the probe's pod. If an earlier request is still waiting for that pod, it waits for the same one instead.
+func (p *trafficProbe) sendRepairProbe(s *probeRequest) {
+	last := p.lastRepair
+	if last == nil || last.request.endedAt != requestStillInFlight || last.request.number <= p.stats.sentInEarlierPhases {
+		p.startRepair(&podRepair{request: s})
 		return
 	}
-	awaitReplacement := func(request *probeRequest, err error) {
-		p.awaitPod(request, err, "no ready replacement pod", func(pod *corev1.Pod) bool {
-			return pod.Labels[probeLabel] == meta.Name && isPodReady(pod)
-		})
+	timeLeft := p.timeLeft(last.request)
+	isAboutToBeRetried := timeLeft == 0 && len(last.followers) > 0
+	switch {
+	case last.isDeleted && timeLeft > 0:
+		p.awaitReplacement(s, nil)
+	case !last.isDeleted && (timeLeft > 0 || isAboutToBeRetried):
+		last.followers = append(last.followers, s)
+	default:
+		p.startRepair(&podRepair{request: s})
 	}
-	// Do not delete the pod for which an earlier request is still waiting. Wait for the same one instead.
-	if last := p.lastRepair; last != nil && last.request.endedAt == requestStillInFlight && s.sentAt-last.request.sentAt < p.timeout &&
-		last.request.number > p.stats.sentInEarlierPhases {
-		if last.isDeleted {
-			awaitReplacement(s, nil)
-		} else {
-			last.followers = append(last.followers, s)
-		}
-		return
-	}
-	repair := &podRepair{request: s}
+}
+
+// startRepair deletes the probe's pod, or creates its ReplicaSet if there is none yet. The API request may take the time that
+// repair.request has left, which must be positive.
+func (p *trafficProbe) startRepair(repair *podRepair) {
 	p.lastRepair = repair
-	replaced := func(err error) {
-		repair.isDeleted = err == nil
-		awaitReplacement(s, err)
-		for _, follower := range repair.followers {
-			awaitReplacement(follower, err)
-		}
-	}
+	meta := p.objectMeta()
+	r := p.newPodRequest(api.DeleteCollection)
+	r.Timeout = p.timeLeft(repair.request)
 	if p.hasReplicaSet {
-		r, now := p.newPodRequest(api.DeleteCollection), int64(0)
-		r.LabelSelector, r.GracePeriodSeconds = labels.SelectorFromSet(meta.Labels), &now
-		p.sendAPIRequest(r, replaced)
+		r.LabelSelector = labels.SelectorFromSet(meta.Labels)
+		r.GracePeriodSeconds = new(int64(0))
+		p.sendAPIRequest(r, func(err error) { p.continueRepair(repair, err) })
 		return
 	}
-	one := int32(1)
+	r.Verb = api.Create
 	r.Resource = api.ReplicaSets
-	r.Object = &appsv1.ReplicaSet{ObjectMeta: meta, Spec: appsv1.ReplicaSetSpec{Replicas: &one,
+	r.Object = &appsv1.ReplicaSet{ObjectMeta: meta, Spec: appsv1.ReplicaSetSpec{Replicas: new(int32(1)),
 		Selector: &metav1.LabelSelector{MatchLabels: meta.Labels},
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: meta.Labels}, Spec: probePod()}}}
 	p.sendAPIRequest(r, func(err error) {
 		if err == nil || apierrors.IsAlreadyExists(err) {
-			err, p.hasReplicaSet = nil, true
+			err = nil
+			p.hasReplicaSet = true
 		}
-		replaced(err)
+		p.continueRepair(repair, err)
 	})
+}
+
+// continueRepair handles the result of a repair's API request. The followers share it, unless it is a timeout: they were sent later, so the
+// oldest one that has time left tries again.
+func (p *trafficProbe) continueRepair(repair *podRepair, err error) {
+	repair.isDeleted = err == nil
+	p.awaitReplacement(repair.request, err)
+	for i, follower := range repair.followers {
+		if isTimeout(err) && p.timeLeft(follower) > 0 {
+			p.startRepair(&podRepair{request: follower, followers: repair.followers[i+1:]})
+			return
+		}
+		p.awaitReplacement(follower, err)
+	}
+}
+
+func (p *trafficProbe) timeLeft(s *probeRequest) time.Duration {
+	return s.sentAt + p.timeout - p.run.Now()
+}
+
+func (p *trafficProbe) awaitReplacement(s *probeRequest, err error) {
+	label := p.objectMeta().Name
+	p.awaitPod(s, err, "no ready replacement pod", func(pod *corev1.Pod) bool { return pod.Labels[probeLabel] == label && isPodReady(pod) })
 }
 
 // podRepair is one deletion of a "repair" probe's pod.
@@ -110,8 +148,8 @@ func (p *trafficProbe) newPodRequest(verb api.Verb) *api.Request {
 
 // sendAPIRequest sends an API request over a new connection and passes the resulting error, if any, to the callback.
 func (p *trafficProbe) sendAPIRequest(r *api.Request, onDone func(error)) {
-	transport := hardware.NewTransport(p.process, hardware.TransportConfig{DialTimeout: p.timeout})
-	transport.Start(p.address, r, p.timeout, func(_ any, err error) {
+	transport := hardware.NewTransport(p.process, hardware.TransportConfig{DialTimeout: r.Timeout})
+	transport.Start(p.address, r, r.Timeout, func(_ any, err error) {
 		transport.Close()
 		onDone(err)
 	})
