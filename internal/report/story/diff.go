@@ -136,7 +136,7 @@ func newDiff(unchanged, changed []*RunRecord, shown int) *BaselineDiff {
 			diff.Differences = append(diff.Differences, d)
 		}
 		if len(changed) > 1 && !d.ConsistentAcrossSeeds && !d.exceedsTimerJitter() {
-			d.Before, d.After = slices.MaxFunc(was, compareMetricValues), slices.MaxFunc(is, compareMetricValues)
+			d.Before, d.After = worstOf(was), worstOf(is)
 			d.WorstOfRuns = len(changed)
 			if d.exceedsTimerJitter() {
 				diff.Differences = append(diff.Differences, d)
@@ -203,9 +203,19 @@ func metricValuesOf(runs [][]RunMetric, figure *RunMetric) []MetricValue {
 	return amounts
 }
 
-// compareMetricValues orders metric values numerically. Those that have an outcome instead of a number come last.
+// compareMetricValues orders metric values by their outcomes, and measured ones numerically.
 func compareMetricValues(a, b MetricValue) int {
 	return cmp.Or(cmp.Compare(a.outcome, b.outcome), cmp.Compare(a.Value, b.Value))
+}
+
+// worstOf returns the latest of some times, or the longest of some durations. A run in which the measured event, such as an eviction,
+// did not happen counts only if it happened in none.
+func worstOf(amounts []MetricValue) MetricValue {
+	happened := slices.DeleteFunc(slices.Clone(amounts), func(a MetricValue) bool { return a.outcome == outcomeDidNotHappen })
+	if len(happened) == 0 {
+		return amounts[0]
+	}
+	return slices.MaxFunc(happened, compareMetricValues)
 }
 
 func medianOf(amounts []MetricValue) MetricValue {

@@ -49,6 +49,18 @@ func TestADifferenceInAMinorityOfRunsIsReported(t *testing.T) {
 		textOfDiff(runsWithOutages(1, 1, 15, 1, 14), runsWithOutages(1, 1, 120, 1, 118), 1))
 }
 
+func TestAHarmlessRunIsNeitherTheWorstNorAboveTheMedian(t *testing.T) {
+	late, unrecovered := MetricValue{Value: 885}, outcomeNotByRunEnd.metricValue()
+	noShortage := outcomeNoPodShortage.metricValue()
+	assert.Equal(t, late, medianOf([]MetricValue{noShortage, noShortage, late, unrecovered, unrecovered}))
+	for _, outcome := range []metricOutcome{outcomeNoPodShortage, outcomeZeroDesiredPods, outcomeDidNotHappen} {
+		harmless := outcome.metricValue()
+		assert.Equal(t, late, worstOf([]MetricValue{harmless, late, {Value: 60}}))
+		assert.Equal(t, unrecovered, worstOf([]MetricValue{harmless, unrecovered, late}))
+		assert.Equal(t, harmless, worstOf([]MetricValue{harmless, harmless}))
+	}
+}
+
 func TestAStepThatFailsWithSomeSeedsMayBeRandom(t *testing.T) {
 	before, now := runsWithOutages(1, 1), runsWithOutages(1, 1)
 	for _, run := range append(before, now[1]) {

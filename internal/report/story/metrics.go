@@ -22,18 +22,18 @@ const (
 )
 
 // metricOutcome says what a run showed for a metric that has no numeric value. The order of the constants is the order
-// in which outcomes are sorted for a median.
+// in which outcomes are sorted for a median. A workload that never lacked a pod comes before one that recovered at some time.
 type metricOutcome int
 
 const (
-	outcomeMeasured metricOutcome = iota // the metric has a value
-	outcomeZeroDesiredPods
+	outcomeZeroDesiredPods metricOutcome = iota - 2
+	outcomeNoPodShortage
+	outcomeMeasured // the metric has a value; this must be the zero value
 	outcomeNotStarted
 	outcomeDidNotExist
 	outcomeStepUnfinished
 	outcomeExisted
 	outcomeStepFailed
-	outcomeNoPodShortage
 	outcomeNotByRunEnd
 	outcomeDidNotHappen
 	outcomeStepPartlyFailed
