@@ -145,6 +145,31 @@ func TestSwappedTaintDoesNotRestartEvictionTimers(t *testing.T) {
 	assert.Contains(t, got, "taint unreachable:NoExecute added: eviction timers that are already running are not restarted")
 }
 
+func TestATaintThatANewControllerManagerAddsAgainRestartsTheEvictionTimers(t *testing.T) {
+	got := simulatedTimeline(t, threeWorkers, []string{podOnWorker1("web", "")},
+		"10s fault crash worker-1", "2m fault kill kube-controller-manager@holder/kube-controller-manager")
+	assert.Equal(t, 2, strings.Count(got, "NoExecute added: its pods will be evicted in 300 s"), got)
+	assert.NotContains(t, got, "not restarted")
+}
+
+func TestALaterTaintDoesNotChangeWhyAPodHasStayed(t *testing.T) {
+	got := simulatedTimeline(t, threeWorkers, []string{podOnWorker1("web", ""), workloadManifest("DaemonSet", "agent", "")},
+		"10s fault crash worker-1", "7m kubectl taint node worker-1 x=y:NoExecute")
+	assert.Contains(t, got, "stays: DaemonSet pods tolerate the taint forever")
+}
+
+func TestEvictionsByTheKubeletCountWhenANodeReturns(t *testing.T) {
+	const overflowing = `{apiVersion: v1, kind: Pod, metadata: {name: full}, spec: {nodeName: worker-1, terminationGracePeriodSeconds: 1,
+  volumes: [{name: d, emptyDir: {sizeLimit: 1Mi}}],
+  containers: [{name: c, image: busybox, volumeMounts: [{name: d, mountPath: /d}],
+    command: [sh, -c, "sleep 10; dd if=/dev/zero of=/d/x bs=1M count=5; sleep 9999"]}]}}`
+	steps := []string{"1m fault isolate worker-1", "2m30s fault heal worker-1"}
+	assert.Contains(t, simulatedTimeline(t, threeWorkers, []string{podOnWorker1("web", "")}, steps...), "its pod was not evicted")
+	got := simulatedTimeline(t, threeWorkers, []string{podOnWorker1("web", ""), overflowing}, steps...)
+	assert.Contains(t, got, "evicted by the kubelet")
+	assert.NotContains(t, got, "not evicted")
+}
+
 func TestSuspendedEvictionsAreNotCalledRateLimited(t *testing.T) {
 	got := simulatedTimeline(t, threeWorkers, []string{podOnWorker1("web", "")}, "10s fault crash role/worker", "3m fault start worker-3")
 	assert.Regexp(t, `added after a wait of 2 min \d+ s, because evictions were suspended for 2 min \d+ s`, got)

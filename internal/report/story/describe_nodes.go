@@ -315,7 +315,7 @@ func (r *runIndex) effectsOfTaint(e *sim.Event, pods []*PodLifecycle) (effects t
 	var hasTimer map[*PodLifecycle]bool
 	before := e.T.Add(-time.Second) // The controller can react to the new taint before its event is emitted.
 	if r.isTaintedAt(nodeNameOfEvent(r, e), before) && !r.replacesOtherTaint(e) {
-		hasTimer = r.podsWithScheduledEviction(before)
+		hasTimer = r.podsWithEvictionTimer(before, e.T)
 	}
 	for _, p := range pods {
 		wait := p.tolerationOf(strings.TrimSuffix(e.Name, ":NoExecute"))
@@ -431,6 +431,9 @@ func describeNodeReady(m *runIndex, s *TimelineEntry) []Line {
 		since := m.outOfServiceSince(node, at)
 		for _, i := range m.podsByNode[node] {
 			p := m.run.Pods[i]
+			if slices.ContainsFunc(m.eventsOfPod("Evicted", p), func(e *sim.Event) bool { return e.T <= at }) { // by its kubelet
+				evicted++
+			}
 			stays := p.ScheduledAt <= at && p.MarkedForDeletionAt > at && p.RemovedAt > at && (p.finishedAt == 0 || p.finishedAt > at)
 			switch next := m.replacementByPod[p]; {
 			case objectKind(p.Owner) == "daemonset" && p.MarkedForDeletionAt <= at && p.MarkedForDeletionAt >= since:
@@ -582,11 +585,11 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 	for _, p := range m.podsOn(s.subjects(), s.events[0].T) {
 		name, owner := m.ObjectLabel(p.Name), objectKind(p.Owner)
 		toleration := p.tolerationOf(cmp.Or(taints[p.Node], corev1.TaintNodeUnreachable))
-		// An eviction event names only one of the node's taints, and the pod may tolerate another one for a limited time.
-		forever := toleration == tolerateForever && !m.isEvictedByTaint(p)
 		// Compare with the evictions on the pod's own node, because those on the entry's other nodes can be minutes later.
 		evictionTime := cmp.Or(lastEvictionByNode[p.Node], s.lastEventTime())
 		batchEnd := evictionTime.Add(evictionBatchWindow)
+		// An eviction event names only one of the node's taints, and the pod may tolerate another one for a limited time.
+		forever := toleration == tolerateForever && !m.isEvictedAfterWaitingSince(p, batchEnd)
 		switch evicted := isMarked[p.Name]; {
 		case evicted && p.hasNoController():
 			fates.add("{is not replaced: it has|are not replaced: they have} no controller", name)
@@ -613,9 +616,11 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 	return lines
 }
 
-// isEvictedByTaint reports whether a taint causes the pod's eviction at any time in the run.
-func (r *runIndex) isEvictedByTaint(p *PodLifecycle) bool {
-	return slices.ContainsFunc(r.eventsOfPod("TaintManagerEviction", p), func(e *sim.Event) bool { return e.How != howEvictionCanceled })
+// isEvictedAfterWaitingSince reports whether a taint evicts the pod at some time in the run, with a timer that had started by the time t.
+func (r *runIndex) isEvictedAfterWaitingSince(p *PodLifecycle, t sim.Time) bool {
+	return slices.ContainsFunc(r.eventsOfPod("TaintManagerEviction", p), func(e *sim.Event) bool {
+		return e.How != howEvictionCanceled && e.T.Add(-e.Wait) <= t
+	})
 }
 
 // describeEvictionWait says how long the controller manager waited before it evicted some pods; waits has an element for each pod. The

@@ -95,7 +95,7 @@ func (r *runIndex) countPodsDueForEviction() int {
 	rate, _ := r.run.Scenario.Setting("node-eviction-rate")
 	isRateZero := rate.Value != "" && !isPositive(json.Number(rate.Value))
 	// This is computed only if needed, because it reads the whole trace.
-	scheduled := sync.OnceValue(func() map[*PodLifecycle]bool { return r.podsWithScheduledEviction(neverHappenedTime) })
+	scheduled := sync.OnceValue(func() map[*PodLifecycle]bool { return r.podsWithEvictionTimer(neverHappenedTime, neverHappenedTime) })
 	return len(filter(r.run.Pods, func(p *PodLifecycle) bool {
 		switch state := r.At(NodeChange, p.Node, end).State; {
 		case !p.Exists() || p.IsTerminating():

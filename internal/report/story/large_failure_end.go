@@ -62,7 +62,7 @@ func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool 
 			return true
 		}
 	}
-	scheduled := m.podsWithScheduledEviction(neverHappenedTime)
+	scheduled := m.podsWithEvictionTimer(neverHappenedTime, neverHappenedTime)
 	for _, p := range m.run.Pods {
 		node := m.At(NodeChange, p.Node, end)
 		if hasController && node.State == NodeDeleted && end.Sub(node.Time) < progressTimeout && p.awaitsGarbageCollection() {
@@ -117,15 +117,15 @@ func (r *runIndex) lastLostNodeTaint(node string) (at sim.Time, found bool) {
 	return 0, false
 }
 
-// podsWithScheduledEviction returns the pods for which the timer of a NoExecute taint has been started between time zero and
-// until, and not cancelled by then.
-func (r *runIndex) podsWithScheduledEviction(until sim.Time) map[*PodLifecycle]bool {
+// podsWithEvictionTimer returns the pods for which the timer of a NoExecute taint has been started between time zero and startedBy, and
+// not cancelled by until, which must not be earlier.
+func (r *runIndex) podsWithEvictionTimer(startedBy, until sim.Time) map[*PodLifecycle]bool {
 	scheduled := map[*PodLifecycle]bool{}
 	for e := range r.allEventsSinceStart() {
 		switch {
 		case e.T > until:
 			return scheduled
-		case e.Reason == "EvictionScheduled":
+		case e.Reason == "EvictionScheduled" && e.T <= startedBy:
 			scheduled[r.podAt(e.Object, e.T)] = true
 		case e.Reason == "TaintManagerEviction" && e.How == howEvictionCanceled:
 			delete(scheduled, r.podAt(e.Object, e.T))
