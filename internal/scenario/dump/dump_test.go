@@ -328,3 +328,47 @@ func TestReplicasShareEqualFieldsAndKeepTheirOwn(t *testing.T) {
 		assert.Equal(t, image, specOf(name).Containers[0].Image)
 	}
 }
+
+// namespaceItem returns a Namespace as an item of a List in kubectl's format.
+func namespaceItem(name string) string {
+	return "- apiVersion: v1\n  kind: Namespace\n  metadata:\n    name: " + name + "\n"
+}
+
+func TestDamageThatWouldDropObjectsIsReportedWhereItIs(t *testing.T) {
+	const namespace = `{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "a"}}`
+	withoutDash := "items:\n" + namespaceItem("a") + " " + namespaceItem("b")[1:]
+	const listHeader = "apiVersion: v1\nkind: List\n"
+	jsonList := func(items string) string { return `{"apiVersion": "v1", "kind": "List", "items": [` + items + "]}" }
+	for _, c := range []struct{ text, want string }{
+		{listHeader + withoutDash, "cluster.yaml:8:1: apiVersion and kind are given twice; want a dash"},
+		{listHeader + strings.ReplaceAll(withoutDash, "\n", "\n  "), "cluster.yaml:8:1: apiVersion and kind are given twice; want a dash"},
+		{jsonList(namespace + `], "items": [` + namespace), `duplicate field "items"`},
+		{jsonList(namespace + ",\n  {}"), "cluster.yaml:2:3: item 2 of the List: want Kubernetes objects"},
+		{"Warning: v1 Endpoints is deprecated\n" + jsonList(namespace), `cluster.yaml:1:1: the JSON begins with the message "Warning: v1`},
+	} {
+		_, err := Read([]File{{"cluster.yaml", []byte(c.text)}}, Options{})
+		assert.ErrorContains(t, err, c.want, c.text)
+	}
+	withRepeatedLabel := listHeader + "items:\n" + namespaceItem("a") + "    labels: {kind: a, kind: b}\n"
+	assert.Equal(t, 1, mustRead(t, withRepeatedLabel).ObjectCount)
+}
+
+func TestAListThatLacksObjectsIsCalledIncomplete(t *testing.T) {
+	yamlList := "apiVersion: v1\nitems:\n" + namespaceItem("a") + "kind: List\nmetadata:\n"
+	page := func(name, token string) string {
+		return fmt.Sprintf(`{"apiVersion": "v1", "kind": "NamespaceList", "metadata": {"continue": %q}, "items": [{"metadata": {"name": %q}}]}`,
+			token, name)
+	}
+	for _, c := range []struct{ text, why string }{
+		{yamlList + "error: unexpected error when reading response body\n", "kubectl could not list it: error: unexpected error"},
+		{yamlList + "  continue: abc\n", "continues on a page that is missing"},
+		{page("a", "abc"), "continues on a page that is missing"},
+	} {
+		skipped := mustRead(t, c.text).SkippedFiles
+		if assert.Len(t, skipped, 1, c.text) {
+			assert.Contains(t, skipped[0].Why, c.why)
+		}
+	}
+	assert.Empty(t, mustRead(t, yamlList+"  continue: \"\"\n").SkippedFiles)
+	assert.Empty(t, mustRead(t, page("a", "abc")+page("b", "")).SkippedFiles)
+}

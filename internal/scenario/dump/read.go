@@ -12,6 +12,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	kjson "sigs.k8s.io/json"
+
 	"ksim/internal/scenario/source"
 	"ksim/sim/api"
 )
@@ -27,6 +29,8 @@ type rawObject struct {
 	objectHeader
 	raw   []byte
 	chunk *fileChunk // the piece of the file that contains the object
+	// hasNextPage is set if the object is an item of a List that the API server has continued on another page.
+	hasNextPage bool
 }
 
 // wrapError prefixes an error with the object's kind and name.
@@ -65,6 +69,7 @@ type objectHeader struct {
 		Name              string `json:"name"`
 		Namespace         string `json:"namespace"`
 		CreationTimestamp string `json:"creationTimestamp"`
+		Continue          string `json:"continue"` // for a List, the token of its next page
 	} `json:"metadata"`
 	Items []json.RawMessage `json:"items"`
 }
@@ -123,7 +128,29 @@ func readAll(files []File, each func(n int, do func(i int))) ([]rawObject, []Ski
 			all = append(all, o)
 		}
 	}
+	for _, o := range withoutLastPage(all) {
+		why := "the list of " + o.Kind + " objects continues on a page that is missing (metadata.continue)"
+		skipped = addSkippedFile(skipped, "part of "+o.chunk.file, why)
+	}
 	return all, skipped, wrong.Err()
+}
+
+// withoutLastPage returns one object for each kind of which there are only pages that say that another one follows.
+func withoutLastPage(objects []rawObject) []rawObject {
+	isDone := map[string]bool{}
+	for i := range objects {
+		if !objects[i].hasNextPage {
+			isDone[objects[i].Kind] = true
+		}
+	}
+	var examples []rawObject
+	for i := range objects {
+		if o := &objects[i]; !isDone[o.Kind] {
+			isDone[o.Kind] = true
+			examples = append(examples, *o)
+		}
+	}
+	return examples
 }
 
 // isNonKubernetesDocument reports whether a chunk of a directory or archive is valid YAML or JSON that is not meant to be a
@@ -162,10 +189,11 @@ func splitFile(f File) []*fileChunk {
 	for _, cut := range append(cuts, []int{len(data), len(data)}) {
 		document := data[start:cut[0]]
 		whole := &fileChunk{file: name, inFolder: folder, line: line, text: document}
-		if message := findKubectlError(document); message != "" {
+		items := splitListItems(document)
+		if message := findKubectlError(document, items != nil); message != "" {
 			whole.whyIncomplete = "kubectl could not list it: " + message
 		}
-		if items := splitListItems(document); items != nil {
+		if items != nil {
 			if list := items[0].listHeader; list.APIVersion != "" && list.Kind == "" { // kubectl prints the kind after the items.
 				whole.whyIncomplete = `the List lacks its line "kind: List", so it seems to be cut off`
 			}
@@ -219,6 +247,9 @@ func splitListItems(document []byte) []fileChunk {
 			if (within || isItemCutOff) && begin < 0 && len(bytes.TrimSpace(WithoutLeadingComments(text))) > 0 {
 				return nil // The items are indented, or a message has ended up inside one.
 			}
+			if token, found := bytes.CutPrefix(text, []byte("  continue:")); found && begin < 0 {
+				list.Metadata.Continue = string(bytes.Trim(token, " \"'\r\n"))
+			}
 		case text[0] != '\n' && text[0] != '#' && text[0] != '\r':
 			isItemCutOff = (isItemCutOff || begin >= 0) && !bytes.HasPrefix(text, []byte("metadata:"))
 			end(at)
@@ -258,10 +289,14 @@ func (h *objectHeader) readListLine(line []byte) (beginsItems, isOtherContent bo
 	return false, key == "spec" || strings.HasPrefix(key, "{") || startsWithMarker(line, "---") || bytes.HasPrefix(line, logsBeginMarker[1:])
 }
 
-// findKubectlError returns a line of a document in which kubectl says that it could not list some objects, or "".
-func findKubectlError(document []byte) string {
-	for _, start := range []string{"Error from server", "error: You must be logged in", "Unable to connect to the server",
-		"The connection to the server"} {
+// findKubectlError returns a line of a document in which kubectl says that it could not list some objects, or "". Outside a List, only
+// known messages count, because "error" could be a key of the document.
+func findKubectlError(document []byte, isList bool) string {
+	starts := []string{"Error from server", "error: You must be logged in", "Unable to connect to the server", "The connection to the server"}
+	if isList {
+		starts = append(starts, "error: ")
+	}
+	for _, start := range starts {
 		for at := 0; ; {
 			next := bytes.Index(document[at:], []byte(start))
 			if next < 0 {
@@ -311,7 +346,8 @@ func (c *fileChunk) parseObjects() ([]rawObject, error) {
 		return nil, fmt.Errorf("yaml: line %d: these logs have no END line; want the complete and unedited output of kubectl",
 			bytes.Count(text[:at+1], []byte("\n"))+1)
 	}
-	if !jsonStartPattern.Match(text) {
+	isJSON := jsonStartPattern.Match(text)
+	if !isJSON {
 		encoded, err := YAMLToJSON(text)
 		if err != nil && wrappedJSONPattern.Match(text) {
 			return nil, locateJSONError(text, 0)
@@ -334,6 +370,10 @@ func (c *fileChunk) parseObjects() ([]rawObject, error) {
 			return nil, locateJSONError(text, start)
 		}
 		found, err := flattenList(raw, &c.listHeader)
+		var wrongItem *itemError
+		if errors.As(err, &wrongItem) && isJSON {
+			wrongItem.line, wrongItem.column = positionAt(text, start+bytes.Index(text[start:], wrongItem.text))
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -362,14 +402,28 @@ func locateJSONError(text []byte, start int) error {
 	if !errors.As(err, &syntax) {
 		return errNoObject
 	}
-	before := text[:start+max(int(syntax.Offset)-1, 0)]
-	lineStart := bytes.LastIndexByte(before, '\n') + 1
-	return &jsonError{
-		line:    bytes.Count(before, []byte("\n")) + 1,
-		column:  utf8.RuneCount(before[lineStart:]) + 1,
-		message: syntax.Error(),
-	}
+	line, column := positionAt(text, start+max(int(syntax.Offset)-1, 0))
+	return &jsonError{line: line, column: column, message: syntax.Error()}
 }
+
+// positionAt returns the 1-based line and column of a byte offset in text. The column counts characters.
+func positionAt(text []byte, offset int) (line, column int) {
+	before := text[:offset]
+	lineStart := bytes.LastIndexByte(before, '\n') + 1
+	return bytes.Count(before, []byte("\n")) + 1, utf8.RuneCount(before[lineStart:]) + 1
+}
+
+// itemError reports an item of a List that is not a Kubernetes object.
+type itemError struct {
+	number       int    // 1-based
+	text         []byte // the item as JSON
+	line, column int    // 1-based, within the chunk; 0 if the List was converted from YAML
+	err          error
+}
+
+func (e *itemError) Error() string { return fmt.Sprintf("item %d of the List: %v", e.number, e.err) }
+
+func (e *itemError) Unwrap() error { return e.err }
 
 var errNoObject = errors.New("want Kubernetes objects, as kubectl get -o yaml prints them")
 
@@ -379,8 +433,11 @@ func flattenList(raw json.RawMessage, list *objectHeader) ([]rawObject, error) {
 	if string(raw) == "null" { // the document contains only comments
 		return nil, nil
 	}
-	one := rawObject{raw: raw}
-	err := json.Unmarshal(raw, &one.objectHeader)
+	one := rawObject{raw: raw, hasNextPage: list.Metadata.Continue != ""}
+	repeatedKeys, err := kjson.UnmarshalStrict(raw, &one.objectHeader, kjson.DisallowDuplicateFields)
+	if err == nil && len(repeatedKeys) > 0 { // Only the last of two values for "items" would be read.
+		return nil, fmt.Errorf("%v; want the complete and unedited output of kubectl", repeatedKeys[0])
+	}
 	var wrong *json.UnmarshalTypeError
 	// a custom resource may have its own field named "items"
 	if one.Metadata.Name != "" && !strings.HasSuffix(one.Kind, "List") {
@@ -405,10 +462,10 @@ func flattenList(raw json.RawMessage, list *objectHeader) ([]rawObject, error) {
 		return []rawObject{one}, nil
 	}
 	var all []rawObject
-	for _, item := range one.Items {
+	for i, item := range one.Items {
 		found, err := flattenList(item, &one.objectHeader)
 		if err != nil {
-			return nil, err
+			return nil, &itemError{number: i + 1, text: item, err: err}
 		}
 		all = append(all, found...)
 	}
@@ -423,6 +480,10 @@ func splitParseError(err error) (line, column int, message string) {
 	var invalid *jsonError
 	if errors.As(err, &invalid) {
 		return invalid.line, invalid.column, invalid.Error()
+	}
+	var wrongItem *itemError
+	if errors.As(err, &wrongItem) {
+		return max(wrongItem.line, 1), max(wrongItem.column, 1), wrongItem.Error()
 	}
 	found := yamlErrorPattern.FindStringSubmatch(err.Error())
 	if found == nil {

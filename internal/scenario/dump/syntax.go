@@ -2,6 +2,7 @@ package dump
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -24,14 +25,21 @@ func WithoutLeadingComments(text []byte) []byte {
 	return append(bytes.Repeat([]byte("\n"), bytes.Count(comments, []byte("\n"))), text[len(comments):]...)
 }
 
-// YAMLToJSON converts one YAML document. Unlike the library, it returns an error if another document or object follows.
+// YAMLToJSON converts one YAML document. Unlike the library, it returns an error if another document or object follows, or if
+// one item of a list overwrites another.
 func YAMLToJSON(text []byte) ([]byte, error) {
-	encoded, err := yaml.YAMLToJSON(text)
-	if err != nil {
-		return nil, err
+	encoded, strictErr := yaml.YAMLToJSONStrict(text)
+	if strictErr != nil { // Other keys may be given twice, as Helm charts often do.
+		var err error
+		if encoded, err = yaml.YAMLToJSON(text); err != nil {
+			return nil, cmp.Or(findMessageBeforeJSON(text), err)
+		}
 	}
 	inBraces := bytes.HasPrefix(bytes.TrimSpace(WithoutLeadingComments(text)), []byte("{"))
 	if err := checkSingleDocument(text, inBraces); err != nil {
+		return nil, err
+	}
+	if err := findMergedItems(text, strictErr); err != nil {
 		return nil, err
 	}
 	if !inBraces {
@@ -47,6 +55,38 @@ func YAMLToJSON(text []byte) ([]byte, error) {
 			return nil, err
 		}
 	}
+}
+
+// messageBeforeJSONPattern matches messages of kubectl that are followed by a JSON object. Its group is the first message.
+var messageBeforeJSONPattern = regexp.MustCompile(`\A((?:Warning: |[Ee]rror[: ]|[IWE]\d{4} ).*)\n(?:\w.*\n)*\{\s*"`)
+
+// findMessageBeforeJSON returns an error if a text is JSON after a message, which makes it look like broken YAML. The error has the YAML
+// library's format.
+func findMessageBeforeJSON(text []byte) error {
+	found := messageBeforeJSONPattern.FindSubmatch(text)
+	if found == nil {
+		return nil
+	}
+	return fmt.Errorf("yaml: line 1: the JSON begins with the message %q; want only kubectl's standard output, without 2>&1",
+		bytes.TrimSpace(found[1]))
+}
+
+// repeatedTypeKeyPattern matches the YAML library's complaint about a second apiVersion or kind in a mapping.
+var repeatedTypeKeyPattern = regexp.MustCompile(`line (\d+): key "(apiVersion|kind)" already set`)
+
+// findMergedItems returns an error if two objects in a list have become one mapping, because the second has lost its dash. strictErr is the
+// result of parsing the text strictly. The error has the library's format.
+func findMergedItems(text []byte, strictErr error) error {
+	if strictErr == nil || bytes.Contains(text, []byte("<<:")) { // The library also complains about keys that override merged ones.
+		return nil
+	}
+	repeated := repeatedTypeKeyPattern.FindAllStringSubmatch(strictErr.Error(), -1)
+	for _, other := range repeated {
+		if first := repeated[0]; other[2] != first[2] {
+			return fmt.Errorf("yaml: line %s: apiVersion and kind are given twice; want a dash before each item of a list", first[1])
+		}
+	}
+	return nil
 }
 
 // checkSingleDocument returns an error if the YAML library would drop a part of a text: a document that does not follow a plain
