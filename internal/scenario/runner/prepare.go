@@ -117,6 +117,7 @@ func (r *ScenarioRun) Prepare() error {
 		r.startupBacklog = append(r.startupBacklog, r.describeStuckRollouts()...)
 		if isFastStart {
 			r.startupBacklog = append(r.startupBacklog, r.describePodsEndedInFastStart()...)
+			r.startupBacklog = append(r.startupBacklog, r.describePodsNotYetReady()...)
 		}
 	}
 	r.Kernel.RunExternalAction(func() {

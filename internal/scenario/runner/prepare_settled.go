@@ -55,20 +55,38 @@ func (r *ScenarioRun) describePodsEndedInFastStart() []string {
 			return c.State.Terminated != nil || c.LastTerminationState.Terminated != nil
 		})
 	}
-	var names []string
-	owned := r.podsByOwner()
-	for _, obj := range r.currentObjects(r.Scenario.ManifestObjects()) {
-		name := api.TraceObjectName(obj)
-		hasOwnWarning := slices.ContainsFunc(r.missingPods, func(m MissingPods) bool { return m.Workload == name })
-		if !hasOwnWarning && slices.ContainsFunc(owned[obj.GetUID()], hasEnded) {
-			names = append(names, name)
-		}
-	}
+	names := r.manifestWorkloadsWithPod(hasEnded)
 	if len(names) == 0 {
 		return nil
 	}
 	return []string{"containers of " + listFirstNames(names) + " exited before 0:00; a large cluster takes up to a minute longer to start, " +
 		"so create short-lived pods in a step"}
+}
+
+// describePodsNotYetReady returns a warning if pods of the manifests are running at time zero but not ready, which Prepare does not wait for.
+func (r *ScenarioRun) describePodsNotYetReady() []string {
+	names := r.manifestWorkloadsWithPod(func(pod *corev1.Pod) bool {
+		return pod.Status.Phase == corev1.PodRunning && pod.DeletionTimestamp == nil && !isPodReady(pod) && !r.isMeantToFail(pod)
+	})
+	if len(names) == 0 {
+		return nil
+	}
+	return []string{"at 0:00, pods of " + listFirstNames(names) + " are running but not ready"}
+}
+
+// manifestWorkloadsWithPod returns the names of the manifests' workloads that have a matching pod. It leaves out those that are already
+// reported for missing pods.
+func (r *ScenarioRun) manifestWorkloadsWithPod(matches func(*corev1.Pod) bool) []string {
+	var names []string
+	owned := r.podsByOwner()
+	for _, obj := range r.currentObjects(r.Scenario.ManifestObjects()) {
+		name := api.TraceObjectName(obj)
+		hasOwnWarning := slices.ContainsFunc(r.missingPods, func(m MissingPods) bool { return m.Workload == name })
+		if !hasOwnWarning && slices.ContainsFunc(owned[obj.GetUID()], matches) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // maxCatchUpRounds limits how many times awaitBatchedUpdates waits for workloads to stop changing, because crashing pods and Jobs can keep
