@@ -340,35 +340,41 @@ func TestDamageThatWouldDropObjectsIsReportedWhereItIs(t *testing.T) {
 	const listHeader = "apiVersion: v1\nkind: List\n"
 	jsonList := func(items string) string { return `{"apiVersion": "v1", "kind": "List", "items": [` + items + "]}" }
 	for _, c := range []struct{ text, want string }{
-		{listHeader + withoutDash, "cluster.yaml:8:1: apiVersion and kind are given twice; want a dash"},
-		{listHeader + strings.ReplaceAll(withoutDash, "\n", "\n  "), "cluster.yaml:8:1: apiVersion and kind are given twice; want a dash"},
-		{jsonList(namespace + `], "items": [` + namespace), `duplicate field "items"`},
+		{listHeader + withoutDash, "cluster.yaml:10:1: one item has metadata twice; want a dash"},
+		{listHeader + strings.ReplaceAll(withoutDash, "\n", "\n  "), "cluster.yaml:10:1: one item has metadata twice; want a dash"},
+		{jsonList(namespace + `], "items": [` + namespace), "items is given twice"},
+		{listHeader + "items: [" + namespace + "]\nitems: []\n", "cluster.yaml:4:1: items is given twice"},
 		{jsonList(namespace + ",\n  {}"), "cluster.yaml:2:3: item 2 of the List: want Kubernetes objects"},
-		{"Warning: v1 Endpoints is deprecated\n" + jsonList(namespace), `cluster.yaml:1:1: the JSON begins with the message "Warning: v1`},
+		{"Warning: v1 Endpoints is deprecated\n" + jsonList(namespace), `cluster.yaml:1:1: the message "Warning: v1`},
 	} {
 		_, err := Read([]File{{"cluster.yaml", []byte(c.text)}}, Options{})
 		assert.ErrorContains(t, err, c.want, c.text)
 	}
-	withRepeatedLabel := listHeader + "items:\n" + namespaceItem("a") + "    labels: {kind: a, kind: b}\n"
+	withRepeatedLabel := listHeader + "items:\n" + namespaceItem("a") + "    labels: {kind: a, kind: b}\n  apiVersion: v1\n"
 	assert.Equal(t, 1, mustRead(t, withRepeatedLabel).ObjectCount)
 }
 
 func TestAListThatLacksObjectsIsCalledIncomplete(t *testing.T) {
 	yamlList := "apiVersion: v1\nitems:\n" + namespaceItem("a") + "kind: List\nmetadata:\n"
 	page := func(name, token string) string {
-		return fmt.Sprintf(`{"apiVersion": "v1", "kind": "NamespaceList", "metadata": {"continue": %q}, "items": [{"metadata": {"name": %q}}]}`,
-			token, name)
+		return fmt.Sprintf(`{"apiVersion": "v1", "kind": "NamespaceList", "metadata": {"resourceVersion": "7", "continue": %q},
+			"items": [{"metadata": {"name": %q}}]}`, token, name)
 	}
 	for _, c := range []struct{ text, why string }{
 		{yamlList + "error: unexpected error when reading response body\n", "kubectl could not list it: error: unexpected error"},
 		{yamlList + "  continue: abc\n", "continues on a page that is missing"},
 		{page("a", "abc"), "continues on a page that is missing"},
+		{page("a", "abc") + strings.Replace(page("b", ""), `"7"`, `"8"`, 1), "continues on a page that is missing"},
+		{"apiVersion: v1\nitems: []\nkind: List\nerror: unexpected EOF\n---\n" + yamlList, "kubectl could not list it"},
 	} {
 		skipped := mustRead(t, c.text).SkippedFiles
 		if assert.Len(t, skipped, 1, c.text) {
 			assert.Contains(t, skipped[0].Why, c.why)
 		}
 	}
-	assert.Empty(t, mustRead(t, yamlList+"  continue: \"\"\n").SkippedFiles)
-	assert.Empty(t, mustRead(t, page("a", "abc")+page("b", "")).SkippedFiles)
+	const emptyLastPage = `{"apiVersion": "v1", "kind": "NamespaceList", "metadata": {"resourceVersion": "7"}, "items": []}`
+	for _, complete := range []string{yamlList + "  continue: ''\n", yamlList + "  continue: null\n", page("a", "abc") + page("b", ""),
+		page("a", "abc") + emptyLastPage} {
+		assert.Empty(t, mustRead(t, complete).SkippedFiles, complete)
+	}
 }

@@ -12,8 +12,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	kjson "sigs.k8s.io/json"
-
 	"ksim/internal/scenario/source"
 	"ksim/sim/api"
 )
@@ -29,8 +27,6 @@ type rawObject struct {
 	objectHeader
 	raw   []byte
 	chunk *fileChunk // the piece of the file that contains the object
-	// hasNextPage is set if the object is an item of a List that the API server has continued on another page.
-	hasNextPage bool
 }
 
 // wrapError prefixes an error with the object's kind and name.
@@ -69,7 +65,6 @@ type objectHeader struct {
 		Name              string `json:"name"`
 		Namespace         string `json:"namespace"`
 		CreationTimestamp string `json:"creationTimestamp"`
-		Continue          string `json:"continue"` // for a List, the token of its next page
 	} `json:"metadata"`
 	Items []json.RawMessage `json:"items"`
 }
@@ -84,6 +79,7 @@ type fileChunk struct {
 	whyIncomplete string       // why objects seem to be missing from the document; set only for a whole document and for its first item
 	text          []byte
 	parsedObjects []rawObject
+	pages         []listPage // the Lists in the chunk; for an item, its List if it is the first one
 	err           error
 }
 
@@ -128,29 +124,7 @@ func readAll(files []File, each func(n int, do func(i int))) ([]rawObject, []Ski
 			all = append(all, o)
 		}
 	}
-	for _, o := range withoutLastPage(all) {
-		why := "the list of " + o.Kind + " objects continues on a page that is missing (metadata.continue)"
-		skipped = addSkippedFile(skipped, "part of "+o.chunk.file, why)
-	}
-	return all, skipped, wrong.Err()
-}
-
-// withoutLastPage returns one object for each kind of which there are only pages that say that another one follows.
-func withoutLastPage(objects []rawObject) []rawObject {
-	isDone := map[string]bool{}
-	for i := range objects {
-		if !objects[i].hasNextPage {
-			isDone[objects[i].Kind] = true
-		}
-	}
-	var examples []rawObject
-	for i := range objects {
-		if o := &objects[i]; !isDone[o.Kind] {
-			isDone[o.Kind] = true
-			examples = append(examples, *o)
-		}
-	}
-	return examples
+	return all, addUnfinishedLists(skipped, parts), wrong.Err()
 }
 
 // isNonKubernetesDocument reports whether a chunk of a directory or archive is valid YAML or JSON that is not meant to be a
@@ -190,7 +164,7 @@ func splitFile(f File) []*fileChunk {
 		document := data[start:cut[0]]
 		whole := &fileChunk{file: name, inFolder: folder, line: line, text: document}
 		items := splitListItems(document)
-		if message := findKubectlError(document, items != nil); message != "" {
+		if message := findKubectlError(document, items != nil || bytes.Contains(document, []byte("\nitems: []"))); message != "" {
 			whole.whyIncomplete = "kubectl could not list it: " + message
 		}
 		if items != nil {
@@ -221,6 +195,7 @@ func splitFile(f File) []*fileChunk {
 func splitListItems(document []byte) []fileChunk {
 	var items []fileChunk
 	var list objectHeader
+	var page listPage
 	begin, within := -1, false
 	isItemCutOff := false // a line other than "metadata:" has ended an item, so no indented line may follow
 	end := func(at int) {
@@ -247,8 +222,8 @@ func splitListItems(document []byte) []fileChunk {
 			if (within || isItemCutOff) && begin < 0 && len(bytes.TrimSpace(WithoutLeadingComments(text))) > 0 {
 				return nil // The items are indented, or a message has ended up inside one.
 			}
-			if token, found := bytes.CutPrefix(text, []byte("  continue:")); found && begin < 0 {
-				list.Metadata.Continue = string(bytes.Trim(token, " \"'\r\n"))
+			if begin < 0 {
+				page.readMetadataLine(text)
 			}
 		case text[0] != '\n' && text[0] != '#' && text[0] != '\r':
 			isItemCutOff = (isItemCutOff || begin >= 0) && !bytes.HasPrefix(text, []byte("metadata:"))
@@ -263,6 +238,10 @@ func splitListItems(document []byte) []fileChunk {
 	end(len(document))
 	for i := range items {
 		items[i].listHeader = list
+	}
+	if len(items) > 0 {
+		page.kind = list.Kind
+		items[0].pages = []listPage{page}
 	}
 	return items
 }
@@ -348,7 +327,7 @@ func (c *fileChunk) parseObjects() ([]rawObject, error) {
 	}
 	isJSON := jsonStartPattern.Match(text)
 	if !isJSON {
-		encoded, err := YAMLToJSON(text)
+		encoded, err := yamlToJSON(text, c.wholeList != nil)
 		if err != nil && wrappedJSONPattern.Match(text) {
 			return nil, locateJSONError(text, 0)
 		}
@@ -369,7 +348,7 @@ func (c *fileChunk) parseObjects() ([]rawObject, error) {
 		if err != nil {
 			return nil, locateJSONError(text, start)
 		}
-		found, err := flattenList(raw, &c.listHeader)
+		found, err := c.flattenList(raw, &c.listHeader)
 		var wrongItem *itemError
 		if errors.As(err, &wrongItem) && isJSON {
 			wrongItem.line, wrongItem.column = positionAt(text, start+bytes.Index(text[start:], wrongItem.text))
@@ -428,16 +407,13 @@ func (e *itemError) Unwrap() error { return e.err }
 var errNoObject = errors.New("want Kubernetes objects, as kubectl get -o yaml prints them")
 
 // flattenList returns the object in raw, or its items if it is a List. Items of a typed list, such as PodList, may omit
-// their kind.
-func flattenList(raw json.RawMessage, list *objectHeader) ([]rawObject, error) {
+// their kind. It adds each List to c.pages.
+func (c *fileChunk) flattenList(raw json.RawMessage, list *objectHeader) ([]rawObject, error) {
 	if string(raw) == "null" { // the document contains only comments
 		return nil, nil
 	}
-	one := rawObject{raw: raw, hasNextPage: list.Metadata.Continue != ""}
-	repeatedKeys, err := kjson.UnmarshalStrict(raw, &one.objectHeader, kjson.DisallowDuplicateFields)
-	if err == nil && len(repeatedKeys) > 0 { // Only the last of two values for "items" would be read.
-		return nil, fmt.Errorf("%v; want the complete and unedited output of kubectl", repeatedKeys[0])
-	}
+	one := rawObject{raw: raw}
+	err := json.Unmarshal(raw, &one.objectHeader)
 	var wrong *json.UnmarshalTypeError
 	// a custom resource may have its own field named "items"
 	if one.Metadata.Name != "" && !strings.HasSuffix(one.Kind, "List") {
@@ -461,9 +437,14 @@ func flattenList(raw json.RawMessage, list *objectHeader) ([]rawObject, error) {
 		}
 		return []rawObject{one}, nil
 	}
+	page, err := parseListPage(one.Kind, raw)
+	if err != nil {
+		return nil, err
+	}
+	c.pages = append(c.pages, page)
 	var all []rawObject
 	for i, item := range one.Items {
-		found, err := flattenList(item, &one.objectHeader)
+		found, err := c.flattenList(item, &one.objectHeader)
 		if err != nil {
 			return nil, &itemError{number: i + 1, text: item, err: err}
 		}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"unicode"
 
 	yamlv3 "go.yaml.in/yaml/v3"
@@ -26,21 +27,27 @@ func WithoutLeadingComments(text []byte) []byte {
 }
 
 // YAMLToJSON converts one YAML document. Unlike the library, it returns an error if another document or object follows, or if
-// one item of a list overwrites another.
-func YAMLToJSON(text []byte) ([]byte, error) {
-	encoded, strictErr := yaml.YAMLToJSONStrict(text)
-	if strictErr != nil { // Other keys may be given twice, as Helm charts often do.
-		var err error
-		if encoded, err = yaml.YAMLToJSON(text); err != nil {
-			return nil, cmp.Or(findMessageBeforeJSON(text), err)
-		}
+// items of a List overwrite each other.
+func YAMLToJSON(text []byte) ([]byte, error) { return yamlToJSON(text, false) }
+
+// yamlToJSON is YAMLToJSON for a whole document or, if isItem is set, for one item of a List.
+func yamlToJSON(text []byte, isItem bool) ([]byte, error) {
+	encoded, err := yaml.YAMLToJSONStrict(text)
+	mayRepeatKeys := err != nil
+	if mayRepeatKeys { // Most keys may be given twice, as Helm charts often do.
+		encoded, err = yaml.YAMLToJSON(text)
+	}
+	if err != nil {
+		return nil, cmp.Or(findMessageInJSON(text), err)
 	}
 	inBraces := bytes.HasPrefix(bytes.TrimSpace(WithoutLeadingComments(text)), []byte("{"))
 	if err := checkSingleDocument(text, inBraces); err != nil {
 		return nil, err
 	}
-	if err := findMergedItems(text, strictErr); err != nil {
-		return nil, err
+	if mayRepeatKeys {
+		if err := findOverwrittenItems(text, isItem); err != nil {
+			return nil, err
+		}
 	}
 	if !inBraces {
 		return encoded, nil
@@ -52,41 +59,70 @@ func YAMLToJSON(text []byte) ([]byte, error) {
 			return encoded, nil
 		}
 		if err != nil {
-			return nil, err
+			return nil, cmp.Or(findMessageInJSON(text), err)
 		}
 	}
 }
 
-// messageBeforeJSONPattern matches messages of kubectl that are followed by a JSON object. Its group is the first message.
-var messageBeforeJSONPattern = regexp.MustCompile(`\A((?:Warning: |[Ee]rror[: ]|[IWE]\d{4} ).*)\n(?:\w.*\n)*\{\s*"`)
+var (
+	// kubectlMessagePattern matches a line that kubectl prints to standard error.
+	kubectlMessagePattern = regexp.MustCompile(`(?m)^(Warning: |[Ee]rror[: ]|[IWE]\d{4} ).*`)
+	// unindentedJSONPattern matches a JSON object that starts at the beginning of a line.
+	unindentedJSONPattern = regexp.MustCompile(`(?m)^\{\s*"`)
+)
 
-// findMessageBeforeJSON returns an error if a text is JSON after a message, which makes it look like broken YAML. The error has the YAML
-// library's format.
-func findMessageBeforeJSON(text []byte) error {
-	found := messageBeforeJSONPattern.FindSubmatch(text)
-	if found == nil {
+// findMessageInJSON returns an error if a text is JSON with a message of kubectl, which makes it look like broken YAML. The error has the
+// YAML library's format.
+func findMessageInJSON(text []byte) error {
+	message := kubectlMessagePattern.FindIndex(text)
+	if message == nil || !unindentedJSONPattern.Match(text) {
 		return nil
 	}
-	return fmt.Errorf("yaml: line 1: the JSON begins with the message %q; want only kubectl's standard output, without 2>&1",
-		bytes.TrimSpace(found[1]))
+	line, _ := positionAt(text, message[0])
+	return fmt.Errorf("yaml: line %d: the message %q is not JSON; want only kubectl's standard output, without 2>&1",
+		line, bytes.TrimSpace(text[message[0]:message[1]]))
 }
 
-// repeatedTypeKeyPattern matches the YAML library's complaint about a second apiVersion or kind in a mapping.
-var repeatedTypeKeyPattern = regexp.MustCompile(`line (\d+): key "(apiVersion|kind)" already set`)
-
-// findMergedItems returns an error if two objects in a list have become one mapping, because the second has lost its dash. strictErr is the
-// result of parsing the text strictly. The error has the library's format.
-func findMergedItems(text []byte, strictErr error) error {
-	if strictErr == nil || bytes.Contains(text, []byte("<<:")) { // The library also complains about keys that override merged ones.
-		return nil
+// findOverwrittenItems returns an error if a List has "items" twice, or if two of its items have become one mapping because the second
+// has lost its dash. The library would keep only the later one. The error has the library's format.
+func findOverwrittenItems(text []byte, isItem bool) error {
+	var document yamlv3.Node
+	if err := yamlv3.Unmarshal(text, &document); err != nil || len(document.Content) == 0 {
+		return nil // Whether the syntax is valid is for kubectl's library to decide.
 	}
-	repeated := repeatedTypeKeyPattern.FindAllStringSubmatch(strictErr.Error(), -1)
-	for _, other := range repeated {
-		if first := repeated[0]; other[2] != first[2] {
-			return fmt.Errorf("yaml: line %s: apiVersion and kind are given twice; want a dash before each item of a list", first[1])
+	items := document.Content
+	if !isItem {
+		lists := valuesOfKey(document.Content[0], "items")
+		if len(lists) == 0 {
+			return nil
+		}
+		if len(lists) > 1 {
+			return fmt.Errorf("yaml: line %d: items is given twice; want one list of items", lists[1].Line)
+		}
+		items = lists[0].Content
+	}
+	for _, item := range items {
+		if metadata := valuesOfKey(item, "metadata"); len(metadata) > 1 {
+			return fmt.Errorf("yaml: line %d: one item has metadata twice; want a dash before each item of a List", metadata[1].Line)
 		}
 	}
 	return nil
+}
+
+// valuesOfKey returns each value that a mapping has for a key, with the line of the key. It returns nil for other nodes.
+func valuesOfKey(mapping *yamlv3.Node, key string) []yamlv3.Node {
+	if mapping.Kind != yamlv3.MappingNode {
+		return nil
+	}
+	var values []yamlv3.Node
+	for pair := range slices.Chunk(mapping.Content, 2) {
+		if pair[0].Value == key {
+			value := *pair[1]
+			value.Line = pair[0].Line
+			values = append(values, value)
+		}
+	}
+	return values
 }
 
 // checkSingleDocument returns an error if the YAML library would drop a part of a text: a document that does not follow a plain
