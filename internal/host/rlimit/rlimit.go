@@ -151,7 +151,7 @@ func (c *Child) Wait() error {
 		return &LimitError{"more than " + cpuLimit.String() + " of CPU time"}
 	case strings.Contains(output, "stack overflow"):
 		return &LimitError{"a deeper stack than there is"}
-	case output != "" && status < exitCodeGoCrash: // The child has finished, so these are other diagnostics that GODEBUG has asked for.
+	case output != "" && status < exitCodeGoCrash: // The child has finished, so this only looks like the start of a crash report.
 		fmt.Fprint(os.Stderr, output)
 	case output != "":
 		return errors.New(output)

@@ -29,8 +29,8 @@ func TestMain(m *testing.M) {
 	case "prints-diagnostics":
 		println("gc 1 @0.005s") // as the runtime does with GODEBUG=gctrace=1
 		os.Exit(exitCodeGoCrash)
-	case "prints-unknown-diagnostics":
-		println("pacer: assist ratio=1")
+	case "prints-a-warning":
+		println("runtime: a warning")
 		os.Exit(1)
 	case "prints-usable-memory":
 		usable, _ := UsableMemory()
@@ -109,7 +109,7 @@ func TestChildExceedingLimitsIsTerminated(t *testing.T) {
 }
 
 func TestDiagnosticsOfTheRuntimeAreNoCrash(t *testing.T) {
-	for behavior, status := range map[string]int{"prints-diagnostics": exitCodeGoCrash, "prints-unknown-diagnostics": 1} {
+	for behavior, status := range map[string]int{"prints-diagnostics": exitCodeGoCrash, "prints-a-warning": 1} {
 		child, err := Start([]string{behavior}, Limits{Memory: 1 << 30}, nil)
 		require.NoError(t, err)
 		require.NoError(t, child.Wait())

@@ -9,11 +9,11 @@ import (
 // maxCrashOutput is how many bytes of a crash report are kept. The report names its cause at the start.
 const maxCrashOutput = 16 << 10
 
-// diagnosticsPattern matches the lines that the Go runtime prints for GODEBUG's gctrace, inittrace, scavtrace and schedtrace.
-var diagnosticsPattern = regexp.MustCompile(`^(gc \d+ @|GC forced|init \S+ @|scav |SCHED )`)
+// crashStartPattern matches a line with which the Go runtime can begin a crash report.
+var crashStartPattern = regexp.MustCompile(`^(panic[: ]|fatal[: ]|runtime[:/ ]|SIG[A-Z]+:|unexpected fault|Exception 0x|goroutine \d+ )`)
 
-// runtimeOutput receives what a child's Go runtime prints. It passes on diagnostics, and keeps the start of everything else. The exit status
-// cannot tell the two apart, because both a crash and an error in the user's input give status 2.
+// runtimeOutput receives what a child's Go runtime prints. It passes on the diagnostics that GODEBUG asks for, and keeps the start of a crash
+// report. The exit status cannot tell the two apart, because both a crash and an error in the user's input give status 2.
 type runtimeOutput struct {
 	diagnostics io.Writer
 	kept        []byte
@@ -26,7 +26,7 @@ func (o *runtimeOutput) Write(p []byte) (int, error) {
 		if !bytes.HasSuffix(part, []byte("\n")) {
 			break
 		}
-		if diagnosticsPattern.Match(o.line) {
+		if len(o.kept) == 0 && !crashStartPattern.Match(o.line) {
 			_, _ = o.diagnostics.Write(o.line) // A failure must not keep the rest from being read.
 		} else if len(o.kept) < maxCrashOutput {
 			o.kept = append(o.kept, o.line...)
@@ -36,7 +36,7 @@ func (o *runtimeOutput) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// rest returns the start of the output that was not passed on.
+// rest returns the start of the output that was not passed on, including an unfinished last line.
 func (o *runtimeOutput) rest() string {
 	text := string(o.kept) + string(o.line)
 	return text[:min(len(text), maxCrashOutput)]
