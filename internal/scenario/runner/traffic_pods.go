@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -100,13 +101,14 @@ func (p *trafficProbe) startRepair(repair *podRepair) {
 	})
 }
 
-// continueRepair handles the result of a repair's API request. The followers share it, unless it is a timeout: they were sent later, so the
-// oldest one that has time left tries again.
+// continueRepair handles the result of a repair's API request. The followers share it, unless the client or the server has given up
+// waiting: the followers were sent later, so the oldest one that has time left tries again.
 func (p *trafficProbe) continueRepair(repair *podRepair, err error) {
 	repair.isDeleted = err == nil
 	p.awaitReplacement(repair.request, err)
+	hasGivenUp := isTimeout(err) || apierrors.IsTimeout(err) || errors.Is(err, hardware.ErrConnectionLost)
 	for i, follower := range repair.followers {
-		if isTimeout(err) && p.timeLeft(follower) > 0 {
+		if hasGivenUp && p.lastRepair == repair && p.timeLeft(follower) > 0 && follower.number > p.stats.sentInEarlierPhases {
 			p.startRepair(&podRepair{request: follower, followers: repair.followers[i+1:]})
 			return
 		}
