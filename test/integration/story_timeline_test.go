@@ -158,6 +158,15 @@ func TestALaterTaintDoesNotChangeWhyAPodHasStayed(t *testing.T) {
 	assert.Contains(t, got, "stays: DaemonSet pods tolerate the taint forever")
 }
 
+func TestAPodWithARunningTimerStaysOnlyForNowEvenIfTheTimerIsRestarted(t *testing.T) {
+	got := simulatedTimelineWith(t, "duration: 16m\ncluster: "+threeWorkers,
+		[]string{podOnWorker1("web", tolerates("x", "9000")), workloadManifest("DaemonSet", "agent", tolerates("x", "500"))},
+		"10s fault crash worker-1", "70s kubectl taint node worker-1 x=y:NoExecute",
+		"7m fault kill kube-controller-manager@holder/kube-controller-manager")
+	assert.Contains(t, got, "stays for now")
+	assert.NotContains(t, got, "DaemonSet pods tolerate the taint forever")
+}
+
 func TestEvictionsByTheKubeletCountWhenANodeReturns(t *testing.T) {
 	const overflowing = `{apiVersion: v1, kind: Pod, metadata: {name: full}, spec: {nodeName: worker-1, terminationGracePeriodSeconds: 1,
   volumes: [{name: d, emptyDir: {sizeLimit: 1Mi}}],

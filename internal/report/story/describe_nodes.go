@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -581,6 +582,7 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 	if i := slices.IndexFunc(s.events, func(e *sim.Event) bool { return e.Setting != "" }); i >= 0 {
 		lines = append(lines, m.describeEvictionWait(s.events[i], waits)...)
 	}
+	hasTimer := sync.OnceValue(func() map[*PodLifecycle]bool { return m.podsWithEvictionTimer(s.lastEventTime(), s.lastEventTime()) })
 	var fates namesByKey[string]
 	for _, p := range m.podsOn(s.subjects(), s.events[0].T) {
 		name, owner := m.ObjectLabel(p.Name), objectKind(p.Owner)
@@ -589,7 +591,7 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 		evictionTime := cmp.Or(lastEvictionByNode[p.Node], s.lastEventTime())
 		batchEnd := evictionTime.Add(evictionBatchWindow)
 		// An eviction event names only one of the node's taints, and the pod may tolerate another one for a limited time.
-		forever := toleration == tolerateForever && !m.isEvictedAfterWaitingSince(p, batchEnd)
+		forever := toleration == tolerateForever && !(m.isEvictedByTaint(p) && hasTimer()[p])
 		switch evicted := isMarked[p.Name]; {
 		case evicted && p.hasNoController():
 			fates.add("{is not replaced: it has|are not replaced: they have} no controller", name)
@@ -616,11 +618,9 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 	return lines
 }
 
-// isEvictedAfterWaitingSince reports whether a taint evicts the pod at some time in the run, with a timer that had started by the time t.
-func (r *runIndex) isEvictedAfterWaitingSince(p *PodLifecycle, t sim.Time) bool {
-	return slices.ContainsFunc(r.eventsOfPod("TaintManagerEviction", p), func(e *sim.Event) bool {
-		return e.How != howEvictionCanceled && e.T.Add(-e.Wait) <= t
-	})
+// isEvictedByTaint reports whether a taint causes the pod's eviction at any time in the run.
+func (r *runIndex) isEvictedByTaint(p *PodLifecycle) bool {
+	return slices.ContainsFunc(r.eventsOfPod("TaintManagerEviction", p), func(e *sim.Event) bool { return e.How != howEvictionCanceled })
 }
 
 // describeEvictionWait says how long the controller manager waited before it evicted some pods; waits has an element for each pod. The
