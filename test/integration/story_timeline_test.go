@@ -179,9 +179,23 @@ func TestEvictionsByTheKubeletCountWhenANodeReturns(t *testing.T) {
 	assert.NotContains(t, got, "not evicted")
 }
 
+func TestTimelinesOfLessonsAgreeWithWhatHappens(t *testing.T) {
+	for _, c := range []struct{ scenario, want, unwanted string }{
+		{"all-in-one", "its kube-vip is active again", "stays active"},
+		{"cluster-id-mismatch", "its controller manager is active again after waiting", "now that the API is back"},
+		{"restore-under-running-apiserver", "2 of its pods are marked not ready", "its pod is marked"},
+	} {
+		s := parseBuiltin(t, c.scenario)
+		run, err := story.Simulate(s, s.DefaultSeed(), runner.Options{OmitEvents: true})
+		require.NoError(t, err)
+		assert.Contains(t, timelineOf(run), c.want, c.scenario)
+		assert.NotContains(t, timelineOf(run), c.unwanted, c.scenario)
+	}
+}
+
 func TestSuspendedEvictionsAreNotCalledRateLimited(t *testing.T) {
 	got := simulatedTimeline(t, threeWorkers, []string{podOnWorker1("web", "")}, "10s fault crash role/worker", "3m fault start worker-3")
-	assert.Regexp(t, `added after a wait of 2 min \d+ s, because evictions were suspended for 2 min \d+ s`, got)
+	assert.Regexp(t, `added after a wait of 2 min \d+ s, during which evictions were suspended for 2 min \d+ s`, got)
 	assert.NotContains(t, got, "rate limited")
 }
 

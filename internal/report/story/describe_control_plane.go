@@ -191,7 +191,7 @@ func (r *runIndex) withContextualWording(e *sim.Event) *sim.Event {
 		late.How = variant + "AfterAlarm"
 	case variant == "Expired" && r.takeoverWaitedForAPI(e):
 		late.How = "ExpiredInOutage"
-	case variant == "Own" && r.hasNoReadyAPIServer(e.T.Add(-longestRetryPeriod)) && !r.hasNoReadyAPIServer(e.T.Add(longestRetryPeriod)):
+	case variant == "Own" && r.followsAPIOutage(e, longestRetryPeriod):
 		late.How = "OwnAfterOutage"
 	default:
 		return e
@@ -204,6 +204,17 @@ func (r *runIndex) hasNoReadyAPIServer(t sim.Time) bool {
 	servers := r.NamesInState(APIServerChange, APIServerReady, APIServerNotReady)
 	isReady := func(server string) bool { return r.At(APIServerChange, server, t).State == APIServerReady }
 	return len(servers) > 0 && !slices.ContainsFunc(servers, isReady)
+}
+
+// followsAPIOutage reports whether an API server became ready within one retry period of the takeover e, after an outage that had begun at
+// least one Lease duration before e. A server whose readiness only flaps does not count.
+func (r *runIndex) followsAPIOutage(e *sim.Event, retryPeriod time.Duration) bool {
+	for ago := retryPeriod; ago <= max(e.Wait, retryPeriod); ago += time.Second {
+		if !r.hasNoReadyAPIServer(e.T.Add(-ago)) {
+			return false
+		}
+	}
+	return !r.hasNoReadyAPIServer(e.T.Add(retryPeriod))
 }
 
 // takeoverWaitedForAPI reports whether the takeover e was held up by an outage of the API rather than by the duration of the Lease: the Lease

@@ -53,8 +53,12 @@ func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
 	}
 	if unready := m.countPodsMarkedNotReady(s); unready > 0 {
 		text := possessive + InflectForCount(unready, " {pod is|{n} pods are} marked not ready")
+		pods := m.podsOn(s.subjects(), s.events[0].T)
+		if unready < len(pods) {
+			text = InflectForCount(unready, "{n} of %s pods {is|are} marked not ready", possessive)
+		}
 		isTerminating := func(p *PodLifecycle) bool { return p.MarkedForDeletionAt < s.events[0].T }
-		if !m.stalePodStatusReported && !slices.ContainsFunc(m.podsOn(s.subjects(), s.events[0].T), isTerminating) {
+		if !m.stalePodStatusReported && !slices.ContainsFunc(pods, isTerminating) {
 			text += InflectForCount(unready, "; kubectl still shows {it|them} as Running")
 		}
 		m.stalePodStatusReported = true
@@ -192,7 +196,7 @@ func (r *runIndex) describeTaintDelay(e *sim.Event) string {
 		}
 	}
 	if suspended > e.Wait/2 {
-		return fmt.Sprintf(" after a wait of %s, because evictions were suspended for %s", FormatDuration(e.Wait), FormatDuration(suspended))
+		return fmt.Sprintf(" after a wait of %s, during which evictions were suspended for %s", FormatDuration(e.Wait), FormatDuration(suspended))
 	}
 	return fmt.Sprintf(" after being rate limited for %s (%s)", FormatDuration(e.Wait), rates)
 }

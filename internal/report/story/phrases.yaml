@@ -152,7 +152,7 @@ LeaderElection/Expired:
   next: takes over as $lock
   past: takes over from $name after waiting $wait for the old Lease to expire # counted from when it first read the Lease
   said: *leader
-LeaderElection/ExpiredInOutage: # see withCircumstances in describe_control_plane.go
+LeaderElection/ExpiredInOutage: # see withContextualWording in describe_control_plane.go
   past: takes over from $name, whose Lease expired while no API server was ready
   said: *leader
 LeaderElection/ExpiredAfterAlarm:
@@ -162,13 +162,16 @@ LeaderElection/Own: # after a restart
   next: becomes the active $lock again
   past: is active again after waiting $wait for the old Lease to expire
   said: *leader
-LeaderElection/OwnAfterOutage: # see withCircumstances in describe_control_plane.go
+LeaderElection/OwnAfterOutage: # see withContextualWording in describe_control_plane.go
   past: is active again, now that the API is back
   said: *leader
 LeaderElection/OwnAfterAlarm:
   past: is active again, now that etcd accepts writes
   said: *leader
-LeaderElection/Again: {next: continues as $lock, past: stays active, said: *leader}
+LeaderElection/Again: # after a restart, with the same identity
+  next: becomes the active $lock again
+  past: "is active again: the Lease still names it"
+  said: *leader
 LeaderElection/NotRenewed: # it keeps working until it exits
   next: steps down as $lock
   past: "stops: the Lease could not be renewed for $wait"
