@@ -136,7 +136,7 @@ var outOfMemoryPattern = regexp.MustCompile("out of memory|cannot allocate memor
 // crashed. If the result is nil, the caller must check ExitStatus.
 func (c *Child) Wait() error {
 	_ = c.Cmd.Wait() // ProcessState carries the same information as this error
-	output, status := c.runtimeOutput.rest(), c.ExitStatus()
+	output, status := c.runtimeOutput.crashReport(), c.ExitStatus()
 	killed := status == 128+int(syscall.SIGKILL)
 	// The reported usage is slightly less than the CPU time that the kernel checks against the limit.
 	used := c.ProcessState.UserTime() + c.ProcessState.SystemTime()

@@ -125,7 +125,7 @@ func TestManyDiagnosticsDoNotHideACrash(t *testing.T) {
 		fmt.Fprint(output, " @1 ms\n")
 	}
 	fmt.Fprint(output, "fatal error: out of memory\n\ngoroutine 1")
-	assert.Equal(t, "fatal error: out of memory\n\ngoroutine 1", output.rest())
+	assert.Equal(t, "fatal error: out of memory\n\ngoroutine 1", output.crashReport())
 	assert.Equal(t, maxCrashOutput, strings.Count(passedOn.String(), "init os @1 ms\n"))
 }
 

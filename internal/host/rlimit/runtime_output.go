@@ -16,7 +16,7 @@ var crashStartPattern = regexp.MustCompile(`^(panic[: ]|fatal[: ]|runtime[:/ ]|S
 // report. The exit status cannot tell the two apart, because both a crash and an error in the user's input give status 2.
 type runtimeOutput struct {
 	diagnostics io.Writer
-	kept        []byte
+	kept        []byte // the complete lines of the crash report so far
 	line        []byte // the start of a line that has not ended yet
 }
 
@@ -36,8 +36,8 @@ func (o *runtimeOutput) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// rest returns the start of the output that was not passed on, including an unfinished last line.
-func (o *runtimeOutput) rest() string {
+// crashReport returns the start of the crash report, or "" if there is none. An unfinished last line counts as one.
+func (o *runtimeOutput) crashReport() string {
 	text := string(o.kept) + string(o.line)
 	return text[:min(len(text), maxCrashOutput)]
 }

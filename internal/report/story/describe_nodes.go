@@ -594,8 +594,11 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 		// Compare with the evictions on the pod's own node, because those on the entry's other nodes can be minutes later.
 		evictionTime := cmp.Or(lastEvictionByNode[p.Node], s.lastEventTime())
 		batchEnd := evictionTime.Add(evictionBatchWindow)
+		forever := toleration == tolerateForever
 		// An eviction event names only one of the node's taints, and the pod may tolerate another one for a limited time.
-		forever := toleration == tolerateForever && !(m.isEvictedByTaint(p) && hasTimer()[p])
+		if forever && m.isEvictedByTaint(p) && hasTimer()[p] {
+			forever = false
+		}
 		switch evicted := isMarked[p.Name]; {
 		case evicted && p.hasNoController():
 			fates.add("{is not replaced: it has|are not replaced: they have} no controller", name)

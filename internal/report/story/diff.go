@@ -203,13 +203,20 @@ func metricValuesOf(runs [][]RunMetric, figure *RunMetric) []MetricValue {
 	return amounts
 }
 
-// compareMetricValues orders metric values by their outcomes, and measured ones numerically.
+// compareMetricValues orders metric values numerically. A workload that never lacked a pod comes before any time of recovery, and the
+// other values without a number come last.
 func compareMetricValues(a, b MetricValue) int {
-	return cmp.Or(cmp.Compare(a.outcome, b.outcome), cmp.Compare(a.Value, b.Value))
+	group := func(v MetricValue) int {
+		if v.outcome == outcomeZeroDesiredPods || v.outcome == outcomeNoPodShortage {
+			return 0
+		}
+		return 1
+	}
+	return cmp.Or(cmp.Compare(group(a), group(b)), cmp.Compare(a.outcome, b.outcome), cmp.Compare(a.Value, b.Value))
 }
 
-// worstOf returns the latest of some times, or the longest of some durations. A run in which the measured event, such as an eviction,
-// did not happen counts only if it happened in none.
+// worstOf returns the latest time or the longest duration among the values of several runs. It ignores runs in which the measured
+// event, such as an eviction, did not happen, unless that is true of all runs.
 func worstOf(amounts []MetricValue) MetricValue {
 	happened := slices.DeleteFunc(slices.Clone(amounts), func(a MetricValue) bool { return a.outcome == outcomeDidNotHappen })
 	if len(happened) == 0 {

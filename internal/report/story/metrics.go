@@ -22,13 +22,13 @@ const (
 )
 
 // metricOutcome says what a run showed for a metric that has no numeric value. The order of the constants is the order
-// in which outcomes are sorted for a median. A workload that never lacked a pod comes before one that recovered at some time.
+// in which outcomes are sorted for a median. compareMetricValues makes two exceptions.
 type metricOutcome int
 
 const (
-	outcomeZeroDesiredPods metricOutcome = iota - 2
+	outcomeMeasured metricOutcome = iota // the metric has a value
+	outcomeZeroDesiredPods
 	outcomeNoPodShortage
-	outcomeMeasured // the metric has a value; this must be the zero value
 	outcomeNotStarted
 	outcomeDidNotExist
 	outcomeStepUnfinished

@@ -3,7 +3,6 @@ package dump
 import (
 	"errors"
 	"slices"
-	"strings"
 
 	kjson "sigs.k8s.io/json"
 )
@@ -40,9 +39,7 @@ func parseListPage(kind string, text []byte) (listPage, error) {
 
 // readMetadataLine reads an indented line of a List in YAML that is not part of an item.
 func (p *listPage) readMetadataLine(line []byte) {
-	key, value, _ := strings.Cut(strings.TrimSpace(string(line)), ":")
-	value, _, _ = strings.Cut(value, " #")
-	value = strings.Trim(value, ` "'`)
+	key, value := splitKeyAndValue(line)
 	switch key {
 	case "resourceVersion":
 		p.resourceVersion = value
@@ -51,7 +48,7 @@ func (p *listPage) readMetadataLine(line []byte) {
 	}
 }
 
-// addUnfinishedLists adds the files to skipped that have a page of a list whose last page is in none of the chunks.
+// addUnfinishedLists looks for lists whose last page is missing, and adds their files to skipped as partly read.
 func addUnfinishedLists(skipped []SkippedFile, chunks []*fileChunk) []SkippedFile {
 	hasLastPage := map[listID]bool{}
 	for _, chunk := range chunks {

@@ -79,7 +79,7 @@ type fileChunk struct {
 	whyIncomplete string       // why objects seem to be missing from the document; set only for a whole document and for its first item
 	text          []byte
 	parsedObjects []rawObject
-	pages         []listPage // the Lists in the chunk; for an item, its List if it is the first one
+	pages         []listPage // the Lists in the chunk; a List that is split into items is recorded with its first item
 	err           error
 }
 
@@ -164,7 +164,8 @@ func splitFile(f File) []*fileChunk {
 		document := data[start:cut[0]]
 		whole := &fileChunk{file: name, inFolder: folder, line: line, text: document}
 		items := splitListItems(document)
-		if message := findKubectlError(document, items != nil || bytes.Contains(document, []byte("\nitems: []"))); message != "" {
+		isList := items != nil || bytes.Contains(document, []byte("\nitems: []"))
+		if message := findKubectlError(document, isList); message != "" {
 			whole.whyIncomplete = "kubectl could not list it: " + message
 		}
 		if items != nil {
@@ -249,9 +250,7 @@ func splitListItems(document []byte) []fileChunk {
 // readListLine reads an unindented line of one or more Lists into their header. beginsItems is true for the line "items:". isOtherContent is
 // true if the line belongs to objects outside the items. Prose is ignored, because 2>&1 and ssh put all kinds of messages into a dump.
 func (h *objectHeader) readListLine(line []byte) (beginsItems, isOtherContent bool) {
-	key, value, _ := strings.Cut(strings.TrimSpace(strings.TrimPrefix(string(line), "\ufeff")), ":")
-	value, _, _ = strings.Cut(value, " #")
-	value = strings.Trim(value, ` "'`)
+	key, value := splitKeyAndValue(line)
 	switch key {
 	case "items":
 		return value == "", strings.HasPrefix(value, "[") && value != "[]"
@@ -266,6 +265,13 @@ func (h *objectHeader) readListLine(line []byte) (beginsItems, isOtherContent bo
 		h.APIVersion = value
 	}
 	return false, key == "spec" || strings.HasPrefix(key, "{") || startsWithMarker(line, "---") || bytes.HasPrefix(line, logsBeginMarker[1:])
+}
+
+// splitKeyAndValue splits a line of YAML such as `kind: "List" # comment`. The value has no quotes and no comment.
+func splitKeyAndValue(line []byte) (key, value string) {
+	key, value, _ = strings.Cut(strings.TrimSpace(strings.TrimPrefix(string(line), "\ufeff")), ":")
+	value, _, _ = strings.Cut(value, " #")
+	return key, strings.Trim(value, ` "'`)
 }
 
 // findKubectlError returns a line of a document in which kubectl says that it could not list some objects, or "". Outside a List, only

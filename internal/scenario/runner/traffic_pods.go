@@ -63,12 +63,12 @@ func (p *trafficProbe) sendRepairProbe(s *probeRequest) {
 		return
 	}
 	timeLeft := p.timeLeft(last.request)
-	isAboutToBeRetried := timeLeft == 0 && len(last.followers) > 0
+	isAboutToBeRetried := timeLeft == 0 && len(last.laterRequests) > 0
 	switch {
 	case last.isDeleted && timeLeft > 0:
 		p.awaitReplacement(s, nil)
 	case !last.isDeleted && (timeLeft > 0 || isAboutToBeRetried):
-		last.followers = append(last.followers, s)
+		last.laterRequests = append(last.laterRequests, s)
 	default:
 		p.startRepair(&podRepair{request: s})
 	}
@@ -101,21 +101,24 @@ func (p *trafficProbe) startRepair(repair *podRepair) {
 	})
 }
 
-// continueRepair handles the result of a repair's API request. The followers share it, unless the client or the server has given up
-// waiting: the followers were sent later, so the oldest one that has time left tries again.
+// continueRepair handles the result of a repair's API request. The later requests that wait for it get the same result. If the client or
+// the server has given up waiting, the oldest of them that has time left sends the API request again instead.
 func (p *trafficProbe) continueRepair(repair *podRepair, err error) {
 	repair.isDeleted = err == nil
 	p.awaitReplacement(repair.request, err)
 	hasGivenUp := isTimeout(err) || apierrors.IsTimeout(err) || errors.Is(err, hardware.ErrConnectionLost)
-	for i, follower := range repair.followers {
-		if hasGivenUp && p.lastRepair == repair && p.timeLeft(follower) > 0 && follower.number > p.stats.sentInEarlierPhases {
-			p.startRepair(&podRepair{request: follower, followers: repair.followers[i+1:]})
+	mayRetry := hasGivenUp && p.lastRepair == repair // A retry would delete the pod that a newer repair waits for.
+	for i, later := range repair.laterRequests {
+		isInCurrentPhase := later.number > p.stats.sentInEarlierPhases
+		if mayRetry && isInCurrentPhase && p.timeLeft(later) > 0 {
+			p.startRepair(&podRepair{request: later, laterRequests: repair.laterRequests[i+1:]})
 			return
 		}
-		p.awaitReplacement(follower, err)
+		p.awaitReplacement(later, err)
 	}
 }
 
+// timeLeft returns the time until a request reaches the probe's timeout.
 func (p *trafficProbe) timeLeft(s *probeRequest) time.Duration {
 	return s.sentAt + p.timeout - p.run.Now()
 }
@@ -127,9 +130,9 @@ func (p *trafficProbe) awaitReplacement(s *probeRequest, err error) {
 
 // podRepair is one deletion of a "repair" probe's pod.
 type podRepair struct {
-	request   *probeRequest   // the request that deletes the pod
-	isDeleted bool            // the API server has confirmed the deletion
-	followers []*probeRequest // later requests that wait for that confirmation
+	request       *probeRequest   // the request that deletes the pod
+	isDeleted     bool            // the API server has confirmed the deletion
+	laterRequests []*probeRequest // the requests that wait for that confirmation, oldest first
 }
 
 const probeLabel = "probe"
