@@ -165,6 +165,19 @@ func TestAPodWithARunningTimerStaysOnlyForNowEvenIfTheTimerIsRestarted(t *testin
 		"7m fault kill kube-controller-manager@holder/kube-controller-manager")
 	assert.Contains(t, got, "stays for now")
 	assert.NotContains(t, got, "DaemonSet pods tolerate the taint forever")
+	assert.Contains(t, got, "restarted the timer")
+	assert.NotContains(t, got, "are not restarted")
+}
+
+func TestAComponentThatHasLostItsLeaseReturnsBeforeItLosesItAgain(t *testing.T) {
+	s := parseBuiltin(t, "cluster-id-mismatch")
+	run, err := story.Simulate(s, s.DefaultSeed(), runner.Options{OmitEvents: true})
+	require.NoError(t, err)
+	changes := regexp.MustCompile(`scheduler (stop|is active|are active|takes over)`).FindAllString(timelineOf(run), -1)
+	require.Greater(t, len(changes), 4)
+	for i, change := range changes {
+		assert.Equal(t, i%2 == 0, change == "scheduler stop", "change %d of %q", i, changes)
+	}
 }
 
 func TestEvictionsByTheKubeletCountWhenANodeReturns(t *testing.T) {
@@ -184,6 +197,8 @@ func TestTimelinesOfLessonsAgreeWithWhatHappens(t *testing.T) {
 		{"all-in-one", "its kube-vip is active again", "stays active"},
 		{"cluster-id-mismatch", "its controller manager is active again after waiting", "now that the API is back"},
 		{"restore-under-running-apiserver", "2 of its pods are marked not ready", "its pod is marked"},
+		{"balancer-lost-before", "the pods on worker-3 will be evicted", "their pods will be evicted"},
+		{"dead-webhook", "the next call to the webhook pods.checker.example.com succeeds", "pods.checker.example.com answers"},
 	} {
 		s := parseBuiltin(t, c.scenario)
 		run, err := story.Simulate(s, s.DefaultSeed(), runner.Options{OmitEvents: true})

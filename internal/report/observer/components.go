@@ -8,6 +8,7 @@ import (
 	"ksim/internal/report/film"
 	"ksim/sim"
 	"ksim/sim/cluster/truth"
+	"ksim/sim/controlplane"
 	"ksim/sim/hardware"
 	"ksim/sim/raft"
 )
@@ -147,7 +148,7 @@ func (s *clusterState) stateOf(c *component) film.ComponentState {
 // counts as inactive from then on, although it can live for some more seconds while it tries in vain to release the Lease.
 func (s *clusterState) noteResignation(e sim.Event) {
 	m := s.machinesByName[e.Machine]
-	if m == nil || e.Reason != "LeaderElection" || e.How != "NotRenewed" && e.How != "Overtaken" {
+	if m == nil || !controlplane.IsEndOfLeadership(&e) {
 		return
 	}
 	for _, c := range m.components {

@@ -9,6 +9,7 @@ import (
 	"ksim/internal/report/film"
 	"ksim/internal/report/story"
 	"ksim/sim"
+	"ksim/sim/controlplane"
 )
 
 // leaderElectedComponents lists the components that use leader election: only the instance that holds the Lease is active.
@@ -32,7 +33,7 @@ func (n *narrator) explainLeases() {
 		for _, e := range covered {
 			d.focus = append(d.focus, endpoints(e.Component, nameOf(e.Related))...)
 		}
-		if main.How == "NotRenewed" || main.How == "Overtaken" {
+		if controlplane.IsEndOfLeadership(main) {
 			n.describeStepDown(d, main, covered)
 		} else {
 			n.describeTakeover(d, main, covered)
@@ -76,7 +77,7 @@ func instanceList(events []*sim.Event) string {
 // describeLeaseChange returns the verb phrase for a leader election event, such as "takes over". It is in the plural if count is more than 1.
 func describeLeaseChange(e *sim.Event, count int) string {
 	switch {
-	case e.How == "NotRenewed" || e.How == "Overtaken":
+	case controlplane.IsEndOfLeadership(e):
 		return inflect(count, "{stops|stop} working")
 	case e.How == "Expired" && e.Name != nameOf(e.Related):
 		return inflect(count, "{takes|take} over")

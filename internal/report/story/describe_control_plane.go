@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ksim/sim"
+	"ksim/sim/controlplane"
 )
 
 // describeEtcd describes what happened to etcd members. It omits what a new leader implies (that it serves clients and
@@ -156,9 +157,12 @@ func (r *runIndex) isTransientExit(e *sim.Event) bool {
 	return lostLock(e) || len(filter(r.eventsFor(e.Reason, e.Object), ended)) < 3
 }
 
-// isNotableLeaderChange reports whether a leader election moved leadership to another machine or ended a long period
-// without a leader.
+// isNotableLeaderChange reports whether a leader election moved leadership to another machine, ended a long period without a leader, or
+// followed the loss of the Lease. The timeline shows that loss, so the component would otherwise seem to stay stopped.
 func (r *runIndex) isNotableLeaderChange(e *sim.Event) bool {
+	if last := lastEventUntil(r.eventsFor("LeaderElection", e.Object), e.T-1); last != nil && controlplane.IsEndOfLeadership(last) {
+		return true
+	}
 	const long = 30 * time.Second // How long a component must be leaderless for that to be notable. A heuristic: longer than a plain restart takes.
 	var previous StateChange      // the latest change that had a leader
 	since := r.run.Start

@@ -39,14 +39,14 @@ func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
 			tainted[e.Name] = true
 			text := eventSentence(e)
 			if s.isSummary {
-				taints = append(taints, Line{TonePlain, text + m.describeEvictionDeadline(e, possessive, m.podsOn(s.subjects(), e.T), "after each taint")})
+				taints = append(taints, Line{TonePlain, text + m.describeEvictionDeadline(e, s.subjects(), "after each taint")})
 				taints = append(taints, m.describeOutdatedTaint(s, e)...)
 				continue
 			}
 			if e.Setting != "" {
 				text += m.describeTaintDelay(e)
 			}
-			taints = append(taints, Line{ToneDetail, text + m.describeEvictionDeadline(e, possessive, m.podsOn(s.subjects(), e.T), "")})
+			taints = append(taints, Line{ToneDetail, text + m.describeEvictionDeadline(e, s.subjects(), "")})
 			taints = append(taints, m.describeLastNode(s, e)...)
 			taints = append(taints, m.describeOutdatedTaint(s, e)...)
 		}
@@ -268,14 +268,18 @@ func (r *runIndex) notReadyCause(s *TimelineEntry, lost *sim.Event) string {
 	return fmt.Sprintf("no %s for %s (%s"+layout.NBSP+"%s)", what, formatDurationRange(silent), lost.Setting, FormatDuration(lost.Wait))
 }
 
-// describeEvictionDeadline says when the given pods will be evicted because of the taint that event e added. after is a phrase for when the
-// wait starts, such as "after each taint"; if it is "", the wait starts at e.
-func (r *runIndex) describeEvictionDeadline(e *sim.Event, possessive string, pods []*PodLifecycle, after string) string {
+// describeEvictionDeadline says when the pods on the nodes will be evicted because of the taint that event e added. after is a phrase for
+// when the wait starts, such as "after each taint"; if it is "", the wait starts at e.
+func (r *runIndex) describeEvictionDeadline(e *sim.Event, nodes []string, after string) string {
+	pods := r.podsOn(nodes, e.T)
 	effects := r.effectsOfTaint(e, pods)
 	waits := effects.waits
-	subject := possessive + " pods"
-	if effects.tolerantCount+effects.earlierTimerCount > 0 {
+	subject := InflectForCount(len(nodes), "{its|their} pods")
+	switch {
+	case effects.tolerantCount+effects.earlierTimerCount > 0:
 		subject = fmt.Sprintf("%d of %s", len(waits), subject)
+	case len(effects.nodes) < len(nodes): // The other nodes have only pods that always stay, as control plane nodes usually do.
+		subject = "the pods on " + NamesOrCount(filter(nodes, func(node string) bool { return effects.nodes[node] }))
 	}
 	toleratesOnlyOneTaintForever := func(p *PodLifecycle) bool {
 		return (p.NotReadyToleration == tolerateForever) != (p.UnreachableToleration == tolerateForever)
@@ -309,6 +313,7 @@ func (r *runIndex) describeEvictionDeadline(e *sim.Event, possessive string, pod
 // taintEffects says what a new NoExecute taint means for the pods on its node.
 type taintEffects struct {
 	waits             []time.Duration // the toleration of each pod whose eviction timer the taint starts
+	nodes             map[string]bool // the nodes of those pods
 	shutdownCount     int             // how many of those pods their kubelet terminates earlier, in a graceful node shutdown
 	earlierTimerCount int             // pods whose timer another taint has already started
 	tolerantCount     int             // pods that tolerate the taint forever, apart from DaemonSet pods and static pods
@@ -317,6 +322,7 @@ type taintEffects struct {
 // effectsOfTaint counts how the taint that the event e added affects each of the pods. It skips pods that are already being deleted,
 // or that finished before the node was lost.
 func (r *runIndex) effectsOfTaint(e *sim.Event, pods []*PodLifecycle) (effects taintEffects) {
+	effects.nodes = map[string]bool{}
 	var hasTimer map[*PodLifecycle]bool
 	before := e.T.Add(-time.Second) // The controller can react to the new taint before its event is emitted.
 	if r.isTaintedAt(nodeNameOfEvent(r, e), before) && !r.replacesOtherTaint(e) {
@@ -331,6 +337,7 @@ func (r *runIndex) effectsOfTaint(e *sim.Event, pods []*PodLifecycle) (effects t
 			effects.earlierTimerCount++
 		case wait < tolerateForever:
 			effects.waits = append(effects.waits, wait)
+			effects.nodes[p.Node] = true
 			isShuttingDown := r.At(FaultChange, p.Node, lostAt).Faults.Has(hardware.FaultShuttingDown)
 			if isShuttingDown && p.TerminatedAt >= lostAt && p.TerminatedAt.Sub(e.T) < wait {
 				effects.shutdownCount++

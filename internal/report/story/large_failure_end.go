@@ -118,7 +118,7 @@ func (r *runIndex) lastLostNodeTaint(node string) (at sim.Time, found bool) {
 }
 
 // podsWithEvictionTimer returns the pods for which the timer of a NoExecute taint has been started between time zero and startedBy, and
-// not cancelled by until, which must not be earlier.
+// still runs at until, which must not be earlier. Timers that were lost with a controller manager count until its successor takes over.
 func (r *runIndex) podsWithEvictionTimer(startedBy, until sim.Time) map[*PodLifecycle]bool {
 	scheduled := map[*PodLifecycle]bool{}
 	for e := range r.allEventsSinceStart() {
@@ -129,6 +129,8 @@ func (r *runIndex) podsWithEvictionTimer(startedBy, until sim.Time) map[*PodLife
 			scheduled[r.podAt(e.Object, e.T)] = true
 		case e.Reason == "TaintManagerEviction" && e.How == howEvictionCanceled:
 			delete(scheduled, r.podAt(e.Object, e.T))
+		case e.Reason == "LeaderElection" && e.Component == "kube-controller-manager" && !controlplane.IsEndOfLeadership(&e):
+			clear(scheduled) // The timers exist only in memory. The new leader starts its own.
 		}
 	}
 	return scheduled

@@ -5,6 +5,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/cluster/truth"
+	"ksim/sim/controlplane"
 )
 
 // timeWithoutWorkingLeader returns how long etcd or a leader-elected component had no leader that could do its work. A leader that is
@@ -53,7 +54,7 @@ func (r *runIndex) workingLeaderChanges(component string) []StateChange {
 	}
 	var resignations []*sim.Event
 	for e := range elementPointers(r.run.Trace) {
-		if e.Reason == "LeaderElection" && e.Component == component && (e.How == "NotRenewed" || e.How == "Overtaken") {
+		if e.Component == component && controlplane.IsEndOfLeadership(e) {
 			resignations = append(resignations, e)
 			times = append(times, e.T.Add(-e.Wait))
 		}

@@ -83,7 +83,11 @@ WebhookFails:
   next: "{blocks|block} requests: {its webhook does|their webhooks do} not respond"
   said: "the webhook $name is not responding, so API servers reject the requests that it must admit"
 WebhookSkipped: {tone: loss, said: "the webhook $name is not responding; its failurePolicy lets requests through unchecked"}
-WebhookAnswers: {tone: repair, rank: applications, next: "{admits|admit} requests again"}
+WebhookAnswers: # the webhook may have been back for a long time before it is called
+  tone: repair
+  rank: applications
+  next: "{admits|admit} requests again"
+  said: "the next call to the webhook $name succeeds"
 Evicted:
   tone: loss
   rank: applications
