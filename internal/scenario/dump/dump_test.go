@@ -339,10 +339,15 @@ func TestDamageThatWouldDropObjectsIsReportedWhereItIs(t *testing.T) {
 	withoutDash := "items:\n" + namespaceItem("a") + " " + namespaceItem("b")[1:]
 	const listHeader = "apiVersion: v1\nkind: List\n"
 	jsonList := func(items string) string { return `{"apiVersion": "v1", "kind": "List", "items": [` + items + "]}" }
+	mergedNamespaces := strings.TrimSuffix(namespace, "}") + ", " + strings.TrimPrefix(namespace, "{")
 	for _, c := range []struct{ text, want string }{
-		{listHeader + withoutDash, "cluster.yaml:10:1: one item has metadata twice; want a dash"},
-		{listHeader + strings.ReplaceAll(withoutDash, "\n", "\n  "), "cluster.yaml:10:1: one item has metadata twice; want a dash"},
+		{listHeader + withoutDash, "cluster.yaml:10:1: one item has metadata twice; want it once, and a dash"},
+		{listHeader + strings.ReplaceAll(withoutDash, "\n", "\n  "), "cluster.yaml:10:1: one item has metadata twice; want it once, and a dash"},
 		{jsonList(namespace + `], "items": [` + namespace), "items is given twice"},
+		{jsonList(namespace + `], "items": null, "other": [`), "items is given twice"},
+		{jsonList(mergedNamespaces), "item 1 of the List: one object has metadata twice"},
+		{jsonList(jsonList(mergedNamespaces)), "item 1 of the List: item 1 of the List: one object has metadata twice"},
+		{listHeader + "items:\n- " + strings.ReplaceAll(listHeader+withoutDash, "\n", "\n  "), "cluster.yaml:13:1: one item has metadata twice"},
 		{listHeader + "items: [" + namespace + "]\nitems: []\n", "cluster.yaml:4:1: items is given twice"},
 		{jsonList(namespace + ",\n  {}"), "cluster.yaml:2:3: item 2 of the List: want Kubernetes objects"},
 		{"Warning: v1 Endpoints is deprecated\n" + jsonList(namespace), `cluster.yaml:1:1: the message "Warning: v1`},
@@ -363,6 +368,8 @@ func TestAListThatLacksObjectsIsCalledIncomplete(t *testing.T) {
 	for _, c := range []struct{ text, why string }{
 		{yamlList + "error: unexpected error when reading response body\n", "kubectl could not list it: error: unexpected error"},
 		{yamlList + "  continue: abc\n", "continues on a page that is missing"},
+		{yamlList + "  continue: abc\n---\n" + yamlList, "continues on a page that is missing"},
+		{strings.TrimSuffix(yamlList, "\n") + " {resourceVersion: '7', continue: abc}\n", "continues on a page that is missing"},
 		{page("a", "abc"), "continues on a page that is missing"},
 		{page("a", "abc") + strings.Replace(page("b", ""), `"7"`, `"8"`, 1), "continues on a page that is missing"},
 		{"apiVersion: v1\nitems: []\nkind: List\nerror: unexpected EOF\n---\n" + yamlList, "kubectl could not list it"},

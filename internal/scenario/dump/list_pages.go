@@ -1,10 +1,9 @@
 package dump
 
 import (
-	"errors"
+	"bytes"
+	"encoding/json"
 	"slices"
-
-	kjson "sigs.k8s.io/json"
 )
 
 // listPage describes one List in a dump. An API server splits a list into pages if the request has a limit. kubectl joins them, except
@@ -17,24 +16,15 @@ type listPage struct {
 // listID holds what all pages of one list have in common.
 type listID struct{ kind, resourceVersion string }
 
-// parseListPage reads the metadata of a List in JSON. It returns an error if the List has "items" twice, because only the second would be read.
-func parseListPage(kind string, text []byte) (listPage, error) {
+// parseListPage reads the metadata of a List in JSON.
+func parseListPage(kind string, text []byte) listPage {
 	var list struct {
 		Metadata map[string]any `json:"metadata"`
-		Items    []struct{}     `json:"items"`
 	}
-	// Invalid items are reported when they are read.
-	repeatedKeys, _ := kjson.UnmarshalStrict(text, &list, kjson.DisallowDuplicateFields)
-	isItems := func(err error) bool {
-		var repeated kjson.FieldError
-		return errors.As(err, &repeated) && repeated.FieldPath() == "items"
-	}
-	if slices.ContainsFunc(repeatedKeys, isItems) {
-		return listPage{}, errors.New("items is given twice; want one list of items")
-	}
+	_ = json.Unmarshal(text, &list) // The caller has already decoded the List's header.
 	resourceVersion, _ := list.Metadata["resourceVersion"].(string)
 	token, _ := list.Metadata["continue"].(string)
-	return listPage{listID: listID{kind: kind, resourceVersion: resourceVersion}, hasNext: token != ""}, nil
+	return listPage{listID: listID{kind: kind, resourceVersion: resourceVersion}, hasNext: token != ""}
 }
 
 // readMetadataLine reads an indented line of a List in YAML that is not part of an item.
@@ -48,19 +38,31 @@ func (p *listPage) readMetadataLine(line []byte) {
 	}
 }
 
+// readInlineMetadata reads an unindented line of a List in YAML, if it has the form "metadata: {KEY: VALUE, ...}".
+func (p *listPage) readInlineMetadata(line []byte) {
+	key, value := splitKeyAndValue(line)
+	if key != "metadata" {
+		return
+	}
+	for field := range bytes.SplitSeq(bytes.Trim([]byte(value), "{}"), []byte(",")) {
+		p.readMetadataLine(field)
+	}
+}
+
 // addUnfinishedLists looks for lists whose last page is missing, and adds their files to skipped as partly read.
 func addUnfinishedLists(skipped []SkippedFile, chunks []*fileChunk) []SkippedFile {
 	hasLastPage := map[listID]bool{}
 	for _, chunk := range chunks {
 		for _, page := range chunk.pages {
-			if !page.hasNext {
+			// kubectl gives every List that it prints this ID, so such a List is not the last page of another one.
+			if !page.hasNext && page.listID != (listID{kind: "List"}) {
 				hasLastPage[page.listID] = true
 			}
 		}
 	}
 	for _, chunk := range chunks {
 		for _, page := range chunk.pages {
-			if !hasLastPage[page.listID] && !isSkipped(skipped, chunk.file) {
+			if page.hasNext && !hasLastPage[page.listID] && !isSkipped(skipped, chunk.file) {
 				why := "the " + page.kind + " continues on a page that is missing (metadata.continue)"
 				skipped = addSkippedFile(skipped, "part of "+chunk.file, why)
 			}

@@ -229,6 +229,7 @@ func splitListItems(document []byte) []fileChunk {
 		case text[0] != '\n' && text[0] != '#' && text[0] != '\r':
 			isItemCutOff = (isItemCutOff || begin >= 0) && !bytes.HasPrefix(text, []byte("metadata:"))
 			end(at)
+			page.readInlineMetadata(text)
 			var isOtherContent bool
 			if within, isOtherContent = list.readListLine(text); isOtherContent {
 				return nil // parseObjects reads the whole document, or reports the error.
@@ -419,7 +420,10 @@ func (c *fileChunk) flattenList(raw json.RawMessage, list *objectHeader) ([]rawO
 		return nil, nil
 	}
 	one := rawObject{raw: raw}
-	err := json.Unmarshal(raw, &one.objectHeader)
+	overwritten, err := decodeHeader(raw, &one.objectHeader)
+	if overwritten != nil {
+		return nil, overwritten
+	}
 	var wrong *json.UnmarshalTypeError
 	// a custom resource may have its own field named "items"
 	if one.Metadata.Name != "" && !strings.HasSuffix(one.Kind, "List") {
@@ -443,11 +447,7 @@ func (c *fileChunk) flattenList(raw json.RawMessage, list *objectHeader) ([]rawO
 		}
 		return []rawObject{one}, nil
 	}
-	page, err := parseListPage(one.Kind, raw)
-	if err != nil {
-		return nil, err
-	}
-	c.pages = append(c.pages, page)
+	c.pages = append(c.pages, parseListPage(one.Kind, raw))
 	var all []rawObject
 	for i, item := range one.Items {
 		found, err := c.flattenList(item, &one.objectHeader)

@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	yamlv3 "go.yaml.in/yaml/v3"
+	kjson "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
 )
 
@@ -90,23 +91,64 @@ func findOverwrittenItems(text []byte, isItem bool) error {
 	if err := yamlv3.Unmarshal(text, &document); err != nil || len(document.Content) == 0 {
 		return nil // Whether the syntax is valid is for kubectl's library to decide.
 	}
-	items := document.Content
-	if !isItem {
-		lists := valuesOfKey(document.Content[0], "items")
-		if len(lists) == 0 {
-			return nil
-		}
-		if len(lists) > 1 {
-			return fmt.Errorf("yaml: line %d: items is given twice; want one list of items", lists[1].Line)
-		}
-		items = lists[0].Content
+	return findOverwrittenItemsIn(document.Content[0], isItem)
+}
+
+// findOverwrittenItemsIn is findOverwrittenItems for a parsed object. It also checks the Lists that are items of a List.
+func findOverwrittenItemsIn(object *yamlv3.Node, isItem bool) error {
+	if metadata := valuesOfKey(object, "metadata"); isItem && len(metadata) > 1 {
+		return fmt.Errorf("yaml: line %d: one item has metadata twice; want it once, and a dash before each item of a List", metadata[1].Line)
 	}
-	for _, item := range items {
-		if metadata := valuesOfKey(item, "metadata"); len(metadata) > 1 {
-			return fmt.Errorf("yaml: line %d: one item has metadata twice; want a dash before each item of a List", metadata[1].Line)
+	lists := valuesOfKey(object, "items")
+	if len(lists) > 1 {
+		return fmt.Errorf("yaml: line %d: %w", lists[1].Line, errItemsTwice)
+	}
+	if len(lists) == 0 || lists[0].Kind != yamlv3.SequenceNode {
+		return nil
+	}
+	for _, item := range lists[0].Content {
+		if err := findOverwrittenItemsIn(item, true); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+var errItemsTwice = errors.New("items is given twice; want one list of items")
+
+// FindOverwrittenObjects returns an error if a JSON value would lose objects when it is decoded: because a List has "items" twice, or
+// because two objects have become one after the loss of the braces between them. It also checks the items of a List. Other faults are
+// left for the decoder to report.
+func FindOverwrittenObjects(text []byte) error {
+	var object objectHeader
+	if repeated, _ := decodeHeader(text, &object); repeated != nil {
+		return repeated
+	}
+	for i, item := range object.Items {
+		if err := FindOverwrittenObjects(item); err != nil {
+			return &itemError{number: i + 1, text: item, err: err}
+		}
+	}
+	return nil
+}
+
+// decodeHeader decodes the header of an object in JSON. overwritten is an error if the object repeats a key in a way that loses objects.
+// err is any other error.
+func decodeHeader(text []byte, header *objectHeader) (overwritten, err error) {
+	repeatedKeys, err := kjson.UnmarshalStrict(text, header, kjson.DisallowDuplicateFields)
+	isRepeated := func(key string) bool {
+		return slices.ContainsFunc(repeatedKeys, func(err error) bool {
+			var repeated kjson.FieldError
+			return errors.As(err, &repeated) && repeated.FieldPath() == key
+		})
+	}
+	switch {
+	case isRepeated("items"):
+		return errItemsTwice, err
+	case isRepeated("metadata"):
+		return errors.New("one object has metadata twice; want it once, and braces around each object"), err
+	}
+	return nil, err
 }
 
 // valuesOfKey returns each value that a mapping has for a key, with the line of the key. It returns nil for other nodes.

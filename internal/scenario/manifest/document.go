@@ -173,6 +173,12 @@ func (d *document) parseJSON(text []byte, helmSource string) bool {
 		d.fail(line, fmt.Errorf("invalid JSON: this %c closes nothing", rest[0]))
 		return true
 	}
+	for i, value := range values {
+		if err := dump.FindOverwrittenObjects(value); err != nil {
+			d.fail(lines[i], err)
+			return true
+		}
+	}
 	if len(values) == 1 {
 		d.addValue(values[0], Object{Line: lines[0], HelmSource: helmSource})
 		return true
