@@ -22,7 +22,7 @@ type Workloads struct {
 	source           scenario.Source // the scenario that runs the workloads
 	omittedWorkloads []NotExamined   // workloads that are in the files but were left out of the scenario
 	objectsJSON      string          // all objects as JSON
-	// systemObjects names the objects of the user's manifests or dump that are in the namespace kube-system.
+	// systemObjects names the objects of the user's manifests or dump that are in the namespace kube-system, as kind/namespace/name.
 	systemObjects []string
 	// toleratesControlPlane is true if a workload other than a DaemonSet may run on a control plane node.
 	toleratesControlPlane bool
@@ -49,7 +49,7 @@ func NewWorkloads(files []scenario.Source) (*Workloads, error) {
 		}
 		text.Write(data)
 		if o.Namespace == metav1.NamespaceSystem {
-			w.systemObjects = append(w.systemObjects, o.Name)
+			w.systemObjects = append(w.systemObjects, strings.ToLower(o.Kind)+"/"+o.Namespace+"/"+o.Name)
 		}
 		if o.Kind != "DaemonSet" && toleratesControlPlane(data) {
 			w.toleratesControlPlane = true
@@ -93,8 +93,7 @@ func (w *Workloads) mentionsMachine(machine string) bool {
 // isSystemWorkload reports whether a workload is one that ksim added to kube-system, such as an add-on or a probe's pod, rather than one
 // of the user's.
 func (w *Workloads) isSystemWorkload(workload string) bool {
-	_, name, inSystemNamespace := strings.Cut(workload, "/"+metav1.NamespaceSystem+"/")
-	return inSystemNamespace && !slices.Contains(w.systemObjects, name)
+	return strings.Contains(workload, "/"+metav1.NamespaceSystem+"/") && !slices.Contains(w.systemObjects, workload)
 }
 
 // workloadImpacts holds the impact of one run on the user's workloads.
