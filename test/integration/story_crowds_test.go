@@ -115,6 +115,6 @@ func TestASettledStartWarnsAboutPodsThatAreNotReadyYet(t *testing.T) {
 		spec: {containers: [{name: c, image: nginx, readinessProbe: {httpGet: {port: 80}, initialDelaySeconds: %d}}]}}`
 	for seconds, warns := range map[int]bool{0: false, 600: true} {
 		run := simulatedRun(t, "duration: 2s\ncluster: {topology: single, workers: 99}", []string{fmt.Sprintf(pod, seconds)}, "1s true")
-		assert.Equal(t, warns, strings.Contains(fmt.Sprint(run.StartWarnings), "pod/default/slow are running but not ready"), seconds)
+		assert.Equal(t, warns, strings.Contains(fmt.Sprint(run.StartWarnings), "running but not ready: pod/default/slow"), seconds)
 	}
 }

@@ -468,3 +468,11 @@ func TestTheLongestOfTwoGapsIsNotCalledTheOnlyOne(t *testing.T) {
 	assert.Contains(t, timeline, "no request fails until")
 	assert.Contains(t, timeline, "at worst, none did for")
 }
+
+func TestACrashLoopIsNotSaidToBecomeReady(t *testing.T) {
+	const crashing = `{apiVersion: v1, kind: Pod, metadata: {name: bad}, spec: {containers: [{name: c, image: busybox, command: [sh, -c, exit 1]}]}}`
+	run := simulatedRun(t, "cluster: "+threeWorkers, []string{crashing}, "30s kubectl get pods")
+	initial := fmt.Sprint(story.DescribeInitialState(run))
+	assert.Contains(t, initial, "exited with status 1")
+	assert.NotContains(t, initial, "ready at")
+}

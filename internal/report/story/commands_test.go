@@ -23,5 +23,6 @@ func TestEachDeletedPodHasItsOwnReplacement(t *testing.T) {
 func TestNewJobsAreNotSummarizedWithNewPods(t *testing.T) {
 	newJob := &sim.Event{Reason: "SuccessfulCreate", Object: "cronjob/default/backup"}
 	newPod := &sim.Event{Reason: "SuccessfulCreate", Object: "job/default/migrate", Related: "pod/default/migrate-zvvpk"}
-	assert.NotEqual(t, kindOfEvent(newJob), kindOfEvent(newPod))
+	m := newRunIndex(&RunRecord{})
+	assert.NotEqual(t, m.kindOfEvent(newJob), m.kindOfEvent(newPod))
 }

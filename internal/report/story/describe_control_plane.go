@@ -398,19 +398,21 @@ func describeEventMessages(m *runIndex, s *TimelineEntry) []Line {
 		} else if g.firstEvent.Reason != "LeaderElection" {
 			text += m.laterTimeSuffix(s, g)
 		}
-		lines = append(lines, Line{textToneForEvent(g.firstEvent), text})
-		lines = append(lines, m.describeLeaderTimes(s, g)...)
+		lines = append(lines, m.withLeaderTimes(Line{textToneForEvent(g.firstEvent), text}, s, g)...)
 	}
 	return lines
 }
 
-// describeLeaderTimes returns a line with the time of each leader election event in g, unless all happened at the time of the entry. A
-// machine's controller manager and scheduler share an entry, but their timers are independent, and other entries refer to the individual
-// times.
-func (r *runIndex) describeLeaderTimes(s *TimelineEntry, g *namesWithSameKey[string]) []Line {
+// withLeaderTimes adds the time of each leader election event in g to the line that describes them, unless all happened at the time of the
+// entry. A machine's controller manager and scheduler share an entry, but their timers are independent, and other entries refer to the
+// individual times.
+func (r *runIndex) withLeaderTimes(line Line, s *TimelineEntry, g *namesWithSameKey[string]) []Line {
 	clockOf := func(e *sim.Event) string { return FormatClock(r.sinceScenarioStart(e.T)) }
 	if g.firstEvent.Reason != "LeaderElection" || g.count > len(g.names) || clockOf(g.lastEvent) == clockOf(s.events[0]) {
-		return nil
+		return []Line{line}
+	}
+	if g.count == 1 {
+		return []Line{{line.Tone, "at " + clockOf(g.firstEvent) + ", " + line.Text}}
 	}
 	var times []string
 	for _, e := range s.events {
@@ -418,7 +420,7 @@ func (r *runIndex) describeLeaderTimes(s *TimelineEntry, g *namesWithSameKey[str
 			times = append(times, "the "+name+" at "+clockOf(e))
 		}
 	}
-	return []Line{{ToneDetail, strings.Join(times, ", ")}}
+	return []Line{line, {ToneDetail, strings.Join(times, ", ")}}
 }
 
 // minReportedEventDelay is how much later than its entry an event must be for the report to give its time. A heuristic: about the time that

@@ -78,7 +78,7 @@ func (r *runIndex) describeZonesOfNodes(s *TimelineEntry) []Line {
 	}
 	counts := map[string]int{}
 	for _, node := range s.subjects() {
-		counts[r.zoneTraceNameOf(node)]++
+		counts[r.run.nodeZones.at(node, s.lastEventTime())]++
 	}
 	if len(counts) < 2 {
 		return nil
@@ -123,7 +123,7 @@ func (r *runIndex) withActualNodeCount(e *sim.Event) *sim.Event {
 	for _, machine := range r.run.Before.Machines {
 		state := r.At(NodeChange, machine.Name, e.T).State
 		hasNode := state == NodeReady || state == NodeNotReady || state == NodeUnknown
-		if !hasNode || controlplane.ZoneSubject(machine.Zone) != e.Name {
+		if !hasNode || r.run.nodeZones.at(machine.Name, e.T) != e.Name {
 			continue
 		}
 		nodes++
@@ -132,8 +132,8 @@ func (r *runIndex) withActualNodeCount(e *sim.Event) *sim.Event {
 			ready++
 		}
 	}
-	// Make no correction if the controller's count is not too high, or if the node totals differ. Labels can exclude a node from the
-	// controller's count, or move it to another zone.
+	// Make no correction if the controller's count is not too high, or if the node totals differ. A label can exclude a node from the
+	// controller's count.
 	if ready <= e.Total-e.Count || nodes != e.Total {
 		return e
 	}
@@ -178,7 +178,7 @@ func (r *runIndex) describeLastNode(s *TimelineEntry, first *sim.Event) []Line {
 
 // describeTaintDelay says why a node waited for the taint that e added. The event names only the last limit that held the node back.
 func (r *runIndex) describeTaintDelay(e *sim.Event) string {
-	zone := r.zoneTraceNameOf(nodeNameOfEvent(r, e))
+	zone := r.run.nodeZones.at(nodeNameOfEvent(r, e), e.T)
 	var suspended time.Duration
 	rates := e.Setting
 	for _, log := range r.run.DelayLogs {
@@ -233,7 +233,7 @@ func (r *runIndex) firstPodMarkedNotReadyAt(s *TimelineEntry) sim.Time {
 // areEvictionsSuspendedAt reports whether the controller manager that emitted e had just stopped evictions: either all, because no node
 // was Ready, or those in the small, unhealthy zone of the event's node.
 func (r *runIndex) areEvictionsSuspendedAt(e *sim.Event) bool {
-	zoneOfNode := r.zoneTraceNameOf(nodeNameOfEvent(r, e))
+	zoneOfNode := r.run.nodeZones.at(nodeNameOfEvent(r, e), e.T)
 	for _, log := range r.run.DelayLogs {
 		isSuspended := log.Kind == controlplane.LimitSmallUnhealthyZone && log.Subject == zoneOfNode && timeDelayed(log, e.T, e.T+1) > 0
 		if isSuspended && !r.replacesOtherTaint(e) {
@@ -428,16 +428,13 @@ func describeNodeReady(m *runIndex, s *TimelineEntry) []Line {
 	kept := 0
 	others := 0 // other pods that stayed on the node, such as DaemonSet and Job pods; reported only if kept > 0
 	var orphans []string
-	returns := s.events[:1]
+	returns := s.events[:1] // A summary can hold several returns of one node, and pods may have been evicted before any of them.
 	if s.isSummary {
 		returns = s.events
 	}
 	seen := map[string]bool{}
 	for _, e := range returns {
 		node, at := nodeNameOfEvent(m, e), e.T
-		if seen[node] {
-			continue
-		}
 		seen[node] = true
 		orphans = append(orphans, m.orphanedPods(node, at)...)
 		since := m.outOfServiceSince(node, at)
@@ -485,11 +482,17 @@ func describeNodeReady(m *runIndex, s *TimelineEntry) []Line {
 // removed not-ready or unreachable.
 func (r *runIndex) nodesThatStayTainted(s *TimelineEntry) (nodes []string) {
 	for _, e := range s.events {
-		if e.Reason != "TaintRemoved" || !strings.HasSuffix(e.Name, ":NoExecute") {
+		if e.Reason != "NodeReady" {
 			continue
 		}
+		// The removal is not among the entry's events if it came late, or if it is part of another summary.
+		removals := r.eventsFor("TaintRemoved", e.Object)
+		i := slices.IndexFunc(removals, func(o *sim.Event) bool { return o.T >= e.T && strings.HasSuffix(o.Name, ":NoExecute") })
 		node := nodeNameOfEvent(r, e)
-		after := e.T.Add(time.Second) // The Node is recorded when the write arrives, which can be after the event.
+		if i < 0 || r.At(NodeChange, node, removals[i].T).State != NodeReady {
+			continue
+		}
+		after := removals[i].T.Add(time.Second) // The Node is recorded when the write arrives, which can be after the event.
 		if r.isTaintedAt(node, after) && r.lostNodeTaintAt(node, after) == nil && !slices.Contains(nodes, node) {
 			nodes = append(nodes, node)
 		}
@@ -548,7 +551,7 @@ func (r *runIndex) isKilledAround(p *PodLifecycle, t sim.Time) bool {
 // be replaced.
 func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 	var marked []string
-	isMarked := map[string]bool{}
+	isMarked := map[podIdentity]bool{}
 	var waits []time.Duration
 	waiting := 0 // pods that the controller has decided to delete, but whose deletion is not written when the run ends
 	var lastWritten sim.Time
@@ -559,8 +562,8 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 		name, p := m.ObjectLabel(e.Object), m.podAt(e.Object, e.T)
 		// the pod was already marked for deletion much earlier
 		again := p != nil && e.T.Sub(p.MarkedForDeletionAt) > evictionBatchWindow
-		if e.How != howEvictionCanceled && !again && !isMarked[e.Object] {
-			isMarked[e.Object] = true
+		if e.How != howEvictionCanceled && !again && !isMarked[podIdentity{e.Object, p}] {
+			isMarked[podIdentity{e.Object, p}] = true
 			waits = append(waits, e.Wait)
 			taints[nodeNameOfEvent(m, e)] = e.Name
 			marked = append(marked, name)
@@ -606,7 +609,7 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 		if forever && m.isEvictedByTaint(p) && hasTimer()[p] {
 			forever = false
 		}
-		switch evicted := isMarked[p.Name]; {
+		switch evicted := isMarked[podIdentity{p.Name, p}]; {
 		case evicted && p.hasNoController():
 			fates.add("{is not replaced: it has|are not replaced: they have} no controller", name)
 		case evicted && owner == "statefulset" && p.RemovedAt.Sub(evictionTime) > podReplacementGracePeriod:

@@ -130,6 +130,11 @@ func describePodRemoval(m *runIndex, s *TimelineEntry) []Line {
 // podPendingThreshold is how long a pod may wait for a node before the timeline calls it Pending. A heuristic.
 const podPendingThreshold = 5 * time.Second
 
+// isScheduledLate reports whether the pod has been assigned to a node, but only after it was Pending.
+func (p *PodLifecycle) isScheduledLate() bool {
+	return p.ScheduledAt != neverHappenedTime && p.ScheduledAt.Sub(p.CreatedAt) > podPendingThreshold
+}
+
 // describePodStartup says where a new pod was scheduled and when it became ready, as in ", on worker-3; ready at 6:52". If
 // the pod was Pending, its scheduling is reported later, when it happens.
 func (r *runIndex) describePodStartup(p *PodLifecycle) string {

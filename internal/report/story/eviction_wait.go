@@ -82,7 +82,7 @@ func (r *runIndex) isTaintedAt(node string, t sim.Time) bool {
 
 // isInUnhealthyZone reports whether the node's zone has reached unhealthy-zone-threshold at time t, but still has a Ready node.
 func (r *runIndex) isInUnhealthyZone(node string, t sim.Time) bool {
-	zone := r.zoneTraceNameOf(node)
+	zone := r.run.nodeZones.at(node, t)
 	last := lastEventUntil(filter(r.zoneEvents, func(e *sim.Event) bool { return e.Name == zone }), t)
 	return last != nil && last.How == "PartialDisruption"
 }
@@ -116,7 +116,8 @@ func (r *runIndex) describeNodeOfPod(p *PodLifecycle, now sim.Time) (what string
 	case limit != nil && limit.Kind == controlplane.LimitNodeEviction && !r.isTaintedAt(p.Node, now):
 		what += "; the lost nodes in " + limit.Subject + " are waiting in line for eviction (node-eviction-rate)"
 	case r.isInUnhealthyZone(p.Node, now) && !r.isTaintedAt(p.Node, now):
-		what += "; too many nodes in " + r.zoneTraceNameOf(p.Node) + " are NotReady, which slows or stops evictions (unhealthy-zone-threshold)"
+		what += "; too many nodes in " + r.run.nodeZones.at(p.Node, now) +
+			" are NotReady, which slows or stops evictions (unhealthy-zone-threshold)"
 	}
 	return what, lastEventUntil(r.eventsFor("NodeNotReady", "node/"+p.Node), now)
 }
@@ -138,7 +139,7 @@ func (r *runIndex) describeExtraDelay(e *sim.Event) string {
 			notes = append(notes, takeover)
 		}
 	}
-	zone := r.zoneTraceNameOf(nodeNameOfEvent(r, e))
+	zone := r.run.nodeZones.at(nodeNameOfEvent(r, e), e.T)
 	for _, log := range r.run.DelayLogs {
 		applies := log.Subject == "node-lifecycle-controller" || log.Subject == zone && e.Reason == "TaintAdded"
 		waited := timeDelayed(log, dueAt, e.T)

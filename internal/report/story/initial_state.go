@@ -230,8 +230,19 @@ func (p *PodLifecycle) hadCompletedAt(t sim.Time) bool {
 
 func (p *workloadPods) isReady() bool { return len(p.notReadyPods) == 0 && len(p.pods) >= p.Wanted }
 
+// losesReadinessBy reports whether a pod that was not ready at the start has become ready and then not ready again by the time t, as in a
+// crash loop. A pod that finishes does not count.
+func (p *workloadPods) losesReadinessBy(t sim.Time) bool {
+	return slices.ContainsFunc(p.notReadyPods, func(pod *PodLifecycle) bool {
+		if pod.hadCompletedAt(t) {
+			return false
+		}
+		return slices.ContainsFunc(pod.StatusChanges, func(c PodStatusChange) bool { return !c.Ready && pod.ReadyAt < c.Time && c.Time < t })
+	})
+}
+
 // describePlacement says which nodes a workload's pods run on and why some are not ready, as in "web 4/4 on
-// worker-1..4". If all become ready before the first step, it gives that time instead of the reasons.
+// worker-1..4". If all become ready before the first step and stay ready, it gives that time instead of the reasons.
 func (run *RunRecord) describePlacement(g *workloadPods) string {
 	var nodes []string
 	for _, p := range g.pods {
@@ -263,7 +274,7 @@ func (run *RunRecord) describePlacement(g *workloadPods) string {
 	switch after := last.Sub(run.Start); {
 	case len(g.pods) < g.Wanted:
 		text += run.podCreationFailure(&g.Workload)
-	case after > 0 && len(run.Steps) > 0 && after <= run.Steps[0].T:
+	case after > 0 && len(run.Steps) > 0 && after <= run.Steps[0].T && !g.losesReadinessBy(run.Start.Add(run.Steps[0].T)):
 		return text + ", ready at " + FormatClock(after)
 	}
 	for _, why := range waits {
@@ -304,6 +315,8 @@ type Snapshot struct {
 	Etcd      truth.Etcd
 	Machines  []truth.Machine // container state is not included
 	Workloads []Workload
+
+	jobsLackingPods map[string]bool // the result of findJobsLackingPods
 }
 
 // leaderElectedComponents lists the Kubernetes components that use leader election.
@@ -314,7 +327,7 @@ var componentsWithLeader = append([]string{"etcd"}, leaderElectedComponents...)
 
 // TakeSnapshot captures the true state of a cluster.
 func TakeSnapshot(w truth.ActualClusterState) *Snapshot {
-	s := &Snapshot{w.Etcd(), slices.Clone(w.Machines()), listWorkloads(w.Objects)}
+	s := &Snapshot{w.Etcd(), slices.Clone(w.Machines()), listWorkloads(w.Objects), findJobsLackingPods(w.Objects)}
 	s.Etcd.Members = slices.Clone(s.Etcd.Members)
 	for m := range elementPointers(s.Machines) {
 		inside := w.InspectMachine(m.Name)

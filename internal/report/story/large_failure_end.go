@@ -263,6 +263,8 @@ func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 		return InflectForCount(restarting, "{n} {pod was|pods were} still not ready on {a node that had|nodes that had} come back")
 	case r.isStatefulSetAwaitingAvailability(end):
 		return "a StatefulSet was missing pods, and one of its pods had not been ready for minReadySeconds yet"
+	case r.isJobAwaitingReplacements(hit):
+		return "a Job had not replaced all of its lost pods (its backoff delay doubles with each pod that it loses)"
 	}
 	return ""
 }

@@ -403,6 +403,7 @@ type Recorder struct {
 	namespaceDeletions []namespaceDeletion
 	statefulSetSpecs   statefulSetSpecHistory
 	replicas           replicasHistory
+	nodeZones          nodeZoneHistory
 	etcdRestores       []etcdRestore
 }
 
@@ -413,7 +414,8 @@ func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
 	w := run.Cluster.World()
 	r := &Recorder{clusterState: w, latestChanges: map[changeSeriesKey]StateChange{}, podsByKey: map[string]*PodLifecycle{}, initialSnapshot: TakeSnapshot(w),
 		scenario: run.Scenario, kernel: run.Kernel, keepHistory: keepHistory, initialTaints: map[nodeTaint]bool{},
-		controllers: map[string]*metav1.OwnerReference{}, statefulSetSpecs: statefulSetSpecHistory{}, replicas: replicasHistory{}}
+		controllers: map[string]*metav1.OwnerReference{}, statefulSetSpecs: statefulSetSpecHistory{}, replicas: replicasHistory{},
+		nodeZones: nodeZoneHistory{}}
 	r.faultGenerations = make([]uint64, len(r.initialSnapshot.Machines))
 	endpoint := findAPIEndpoint(run.Scenario.Spec)
 	r.vipMachines = filter(r.initialSnapshot.Machines, func(m truth.Machine) bool {
@@ -589,6 +591,7 @@ func (r *Recorder) onNodeChange(key string, object api.Object) {
 		return
 	}
 	r.record(StateChange{Kind: NodeChange, Name: node.Name, State: NodeReadyState(node)})
+	r.nodeZones.record(node, r.now)
 	cordon := StateChange{Kind: CordonChange, Name: node.Name}
 	if node.Spec.Unschedulable {
 		cordon.State = NodeCordoned
@@ -701,6 +704,7 @@ func (r *Recorder) FillRunRecord(run *RunRecord) {
 	run.namespaceDeletions = slices.Clone(r.namespaceDeletions)
 	run.statefulSetSpecs = maps.Clone(r.statefulSetSpecs)
 	run.replicas = maps.Clone(r.replicas)
+	run.nodeZones = maps.Clone(r.nodeZones)
 	run.etcdRestores = r.etcdRestores
 	r.recordVolumeWaits()
 	run.Before, run.After = r.initialSnapshot, TakeSnapshot(r.clusterState)

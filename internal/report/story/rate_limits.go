@@ -139,7 +139,7 @@ func (d *RateLimitDelay) describeTimes() string {
 
 // evictionLimitAt returns the rate limit that was delaying evictions in the node's zone at time t, or nil if there was none.
 func (r *runIndex) evictionLimitAt(node string, t sim.Time) *RateLimitDelay {
-	zone := r.zoneTraceNameOf(node)
+	zone := r.run.nodeZones.at(node, t)
 	for _, log := range r.run.DelayLogs {
 		if log.Subject == zone && timeDelayed(log, t, t+1) > 0 {
 			limit := newRateLimitDelay(log.Limit, 0)
@@ -156,16 +156,4 @@ func timeDelayed(log controlplane.DelayLog, from, to sim.Time) time.Duration {
 		total += max(min(delay.To, to).Sub(max(delay.From, from)), 0)
 	}
 	return total
-}
-
-// zoneTraceNameOf returns the name by which the node lifecycle controller's events and limits refer to the zone of a node.
-func (r *runIndex) zoneTraceNameOf(node string) string {
-	if r.run.Before != nil {
-		for _, machine := range r.run.Before.Machines {
-			if machine.Name == node {
-				return controlplane.ZoneSubject(machine.Zone)
-			}
-		}
-	}
-	return controlplane.ZoneSubject("")
 }

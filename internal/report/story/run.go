@@ -107,6 +107,7 @@ type RunRecord struct {
 	namespaceDeletions []namespaceDeletion
 	statefulSetSpecs   statefulSetSpecHistory
 	replicas           replicasHistory
+	nodeZones          nodeZoneHistory
 	etcdRestores       []etcdRestore
 }
 
@@ -299,7 +300,7 @@ func (r *RunRecord) TruncatedAt(t time.Duration) *RunRecord {
 	}
 	if h := r.History; h != nil && t < r.Duration { // With a history, the end-of-run snapshot can be rebuilt for any time.
 		objects := func(res *api.Resource) []api.Object { return h.Objects(res, now) }
-		past.After = &Snapshot{Etcd: h.Etcd(now), Workloads: listWorkloads(objects)}
+		past.After = &Snapshot{Etcd: h.Etcd(now), Workloads: listWorkloads(objects), jobsLackingPods: findJobsLackingPods(objects)}
 		for _, p := range past.Pods {
 			pod, exists := h.Object(api.Pods, objectNamespace(p.Name), objectBaseName(p.Name), now).(*corev1.Pod)
 			p.clearWaitReason()

@@ -20,10 +20,10 @@ type eventKind struct {
 	detail      string
 }
 
-func kindOfEvent(e *sim.Event) eventKind {
-	k := eventKind{category: eventCategoryOf(e), reason: e.Reason, how: e.How, detail: outcomeOf(e)}
+func (r *runIndex) kindOfEvent(e *sim.Event) eventKind {
+	k := eventKind{category: eventCategoryOf(e), reason: e.Reason, how: e.How, detail: r.outcomeOf(e)}
 	switch {
-	case e.Reason == "TaintAdded", e.Reason == "TaintRemoved":
+	case e.Reason == "TaintRemoved":
 		k.detail = e.Name
 	case e.Reason == "NodeNotReady":
 		k.detail = kubeletReadyReason(e)
@@ -37,9 +37,11 @@ func kindOfEvent(e *sim.Event) eventKind {
 }
 
 // outcomeOf returns a key that tells apart events which have the same reason but must not be called similar: scaling up and scaling
-// down, or containers with different exit statuses. It is "" for other events.
-func outcomeOf(e *sim.Event) string {
+// down, different taints, or containers with different exit statuses. It is "" for other events.
+func (r *runIndex) outcomeOf(e *sim.Event) string {
 	switch e.Reason {
+	case "TaintAdded": // A taint that replaces another one starts no eviction timers.
+		return fmt.Sprint(e.Name, r.replacesOtherTaint(e))
 	case "ScalingReplicaSet": // Total and Count are the replicas before and after.
 		return fmt.Sprint(cmp.Compare(e.Count, e.Total))
 	case "ContainerDied": // e.Count holds the container's exit status.
@@ -82,7 +84,7 @@ func summarizeLargeEventGroups(m *runIndex, entries []*TimelineEntry) []*Timelin
 		for _, e := range s.events {
 			at := m.sinceScenarioStart(e.T)
 			steps, _ := slices.BinarySearch(stepTimes, at.Round(time.Microsecond)+1)
-			k := key{timelinePeriod{steps, at < m.run.From}, kindOfEvent(e)}
+			k := key{timelinePeriod{steps, at < m.run.From}, m.kindOfEvent(e)}
 			if byKey[k] == nil {
 				byKey[k] = &similarEventGroup{category: s.category}
 				crowds = append(crowds, byKey[k])
@@ -287,9 +289,9 @@ func (r *runIndex) summarizeCreatedPods(s *TimelineEntry) []Line {
 		if p.isDeletedBeforeReady() {
 			deleted++
 		}
-		if wait := p.ScheduledAt.Sub(p.CreatedAt); wait > podPendingThreshold {
+		if p.isScheduledLate() {
 			late++
-			longestWait = max(longestWait, wait)
+			longestWait = max(longestWait, p.ScheduledAt.Sub(p.CreatedAt))
 		}
 		halted := !r.isPoweredOn(p.Node, p.ScheduledAt) || slices.ContainsFunc(r.At(FaultChange, p.Node, p.ScheduledAt).Faults, haltsMachine)
 		if halted && r.At(NodeChange, p.Node, p.ScheduledAt).State == NodeReady {
@@ -350,7 +352,7 @@ func collapseSimilarEntries(m *runIndex, entries []*TimelineEntry) {
 		for _, s := range group {
 			kind := kindOfOutage(s.outage)
 			if hasSeveralSubjects {
-				kind += textSetKey(s.events, func(e *sim.Event) string { return e.Reason + "/" + e.How + "/" + outcomeOf(e) })
+				kind += textSetKey(s.events, func(e *sim.Event) string { return e.Reason + "/" + e.How + "/" + m.outcomeOf(e) })
 			} else if s.category == &nodeReadyCategory {
 				kind = fmt.Sprint(s.Lines) // Keep the outages that evicted pods apart from those that did not.
 			}
@@ -361,6 +363,7 @@ func collapseSimilarEntries(m *runIndex, entries []*TimelineEntry) {
 				continue
 			}
 			all[0].Lines = append(all[0].Lines, Line{ToneDetail, m.summarizeCollapsedEntries(all)})
+			all[0].Lines = append(all[0].Lines, m.describePendingPodsOfCollapsedEntries(all)...)
 			for _, s := range all[1:] {
 				s.Lines = nil
 			}
@@ -398,14 +401,14 @@ func (r *runIndex) contentKey(s *TimelineEntry) string {
 	return textSetKey(s.events, func(e *sim.Event) string {
 		switch s.category {
 		case &nodeLostCategory, &nodeReadyCategory, &workloadPodRemovalCategory:
-			return kindOfEvent(e).detail
+			return r.kindOfEvent(e).detail
 		case &evictionCategory:
 			if p := r.podAt(e.Object, e.T); p != nil { // Include the owner's kind, because it determines whether the pod is replaced.
-				return kindOfEvent(e).detail + objectKind(p.Owner)
+				return r.kindOfEvent(e).detail + objectKind(p.Owner)
 			}
 		case &podReplacementCategory:
 			if p := r.podAt(e.Related, e.T); p != nil {
-				return fmt.Sprint(r.predecessorByPod[p] != nil, p.ScheduledAt != neverHappenedTime, p.ReadyAt != neverHappenedTime)
+				return fmt.Sprint(r.predecessorByPod[p] != nil, p.ScheduledAt != neverHappenedTime, p.isScheduledLate(), p.ReadyAt != neverHappenedTime)
 			}
 		case &rolloutCategory:
 			return fmt.Sprint(e.Total, e.Count)
@@ -415,12 +418,14 @@ func (r *runIndex) contentKey(s *TimelineEntry) string {
 	})
 }
 
+// podIdentity is a map key that stands for one pod.
+type podIdentity struct {
+	name      string
+	lifecycle *PodLifecycle // tells apart the pods that a StatefulSet creates under one name; nil if the pod was not recorded
+}
+
 // summarizeCollapsedEntries says how many similar timeline entries followed the first one, and until when.
 func (r *runIndex) summarizeCollapsedEntries(all []*TimelineEntry) string {
-	type podIdentity struct {
-		name      string
-		lifecycle *PodLifecycle // tells apart the pods that a StatefulSet creates under one name; nil if the pod was not recorded
-	}
 	subjects, pods := map[string]bool{}, map[podIdentity]bool{}
 	var until, longestOutage time.Duration
 	shown := 0 // the number of subjects of the first entry
@@ -467,20 +472,52 @@ func (r *runIndex) summarizeCollapsedEntries(all []*TimelineEntry) string {
 	return text
 }
 
-// countNewPodsNeverReady counts the pods that were created in the given entries, and have neither become ready nor succeeded in a Job.
-func (r *runIndex) countNewPodsNeverReady(entries []*TimelineEntry) int {
-	pods := map[*PodLifecycle]bool{}
+// podsCreatedIn returns the pods that were created in the given entries.
+func (r *runIndex) podsCreatedIn(entries []*TimelineEntry) (pods []*PodLifecycle) {
+	seen := map[*PodLifecycle]bool{}
 	for _, s := range entries {
 		for _, e := range s.events {
-			p := r.podAt(e.Related, e.T)
-			if e.Reason != "SuccessfulCreate" || p == nil {
-				continue
-			}
-			succeeded := p.finishedAt != 0 && p.TerminatedAt == 0
-			if p.ReadyAt == neverHappenedTime && !succeeded {
-				pods[p] = true
+			if p := r.podAt(e.Related, e.T); e.Reason == "SuccessfulCreate" && p != nil && !seen[p] {
+				seen[p] = true
+				pods = append(pods, p)
 			}
 		}
 	}
-	return len(pods)
+	return pods
+}
+
+// countNewPodsNeverReady counts the pods that were created in the given entries, and have neither become ready nor succeeded in a Job.
+func (r *runIndex) countNewPodsNeverReady(entries []*TimelineEntry) int {
+	return len(filter(r.podsCreatedIn(entries), func(p *PodLifecycle) bool {
+		succeeded := p.finishedAt != 0 && p.TerminatedAt == 0
+		return p.ReadyAt == neverHappenedTime && !succeeded
+	}))
+}
+
+// describePendingPodsOfCollapsedEntries returns a line about the new pods that had to wait for a node, if the first entry, which is the only
+// one that is shown, is about pods that did not. Otherwise it returns nil.
+func (r *runIndex) describePendingPodsOfCollapsedEntries(all []*TimelineEntry) []Line {
+	end := r.run.Start.Add(r.run.Duration)
+	waitOf := func(p *PodLifecycle) time.Duration {
+		return min(p.ScheduledAt, p.MarkedForDeletionAt, p.RemovedAt, end).Sub(p.CreatedAt)
+	}
+	wasPending := func(p *PodLifecycle) bool { return waitOf(p) > podPendingThreshold }
+	pending := filter(r.podsCreatedIn(all), wasPending)
+	if len(pending) == 0 || !slices.ContainsFunc(r.podsCreatedIn(all[:1]), func(p *PodLifecycle) bool { return !wasPending(p) }) {
+		return nil
+	}
+	var longest time.Duration
+	var failure *sim.Event
+	for _, p := range pending {
+		longest = max(longest, waitOf(p))
+		failure = cmp.Or(failure, r.initialSchedulingFailure(p))
+	}
+	text := InflectForCount(len(pending), "{n} of the new pods {is|are} Pending")
+	if len(filter(pending, (*PodLifecycle).isScheduledLate)) == len(pending) {
+		text += " for up to " + FormatDuration(longest)
+	}
+	if failure != nil {
+		text += "; at first: " + eventSentence(failure)
+	}
+	return []Line{{ToneFailure, text}}
 }

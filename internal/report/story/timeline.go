@@ -65,7 +65,7 @@ func BuildTimeline(run *RunRecord) []TimelineEntry {
 		scenes = append(scenes, &TimelineEntry{T: n.At, Who: "note", IsNote: true, category: &authorNoteCategory, Lines: []Line{{ToneStrong, n.Text}}})
 	}
 	sortTimelineEntries(run, scenes)
-	scenes = mergeSimilarEntries(summarizeLargeEventGroups(m, scenes), run.From)
+	scenes = mergeSimilarEntries(m, summarizeLargeEventGroups(m, scenes))
 	for _, s := range scenes {
 		if s.Act {
 			s.Lines = append(s.Lines, describeAffectedMachines(s)...)
@@ -617,9 +617,9 @@ func (t *TimelineEntry) findEvent(reason string) *sim.Event {
 	return nil
 }
 
-// mergeSimilarEntries merges timeline entries that report the same thing about different nodes or probes at about the same time. from is
-// where the displayed timeline begins; entries on opposite sides of it are never merged.
-func mergeSimilarEntries(scenes []*TimelineEntry, from time.Duration) []*TimelineEntry {
+// mergeSimilarEntries merges timeline entries that report the same thing about different nodes or probes at about the same time. Entries on
+// opposite sides of RunRecord.From, where the displayed timeline begins, are never merged.
+func mergeSimilarEntries(m *runIndex, scenes []*TimelineEntry) []*TimelineEntry {
 	// Only entries less than this far apart are merged. A heuristic: one heartbeat interval plus one node monitor period.
 	const near = 15 * time.Second
 	first := map[string]*TimelineEntry{}
@@ -627,9 +627,9 @@ func mergeSimilarEntries(scenes []*TimelineEntry, from time.Duration) []*Timelin
 		if s.Act {
 			clear(first)
 		}
-		key := s.mergeKey()
+		key := s.mergeKey(m)
 		f := first[key]
-		if key == "" || f == nil || s.T-f.T >= near || f.T < from && s.T >= from {
+		if key == "" || f == nil || s.T-f.T >= near || f.T < m.run.From && s.T >= m.run.From {
 			first[key] = s
 			return false
 		}
@@ -647,7 +647,7 @@ func mergeSimilarEntries(scenes []*TimelineEntry, from time.Duration) []*Timelin
 }
 
 // mergeKey returns the entry's content without its subject, or "" if the timeline entry cannot be merged with others.
-func (t *TimelineEntry) mergeKey() string {
+func (t *TimelineEntry) mergeKey(m *runIndex) string {
 	if t.isSummary {
 		return ""
 	}
@@ -657,7 +657,7 @@ func (t *TimelineEntry) mergeKey() string {
 	case &nodeLostCategory, &podRemovedCategory:
 		var texts []string
 		for _, e := range t.events {
-			texts = append(texts, fmt.Sprint(e.Reason, e.How, e.Name, e.Wait.Round(time.Second)))
+			texts = append(texts, fmt.Sprint(e.Reason, e.How, e.Name, e.Wait.Round(time.Second), m.outcomeOf(e)))
 			if isKubeletNodeStatus(e) {
 				texts = append(texts, kubeletReadyReason(e))
 			}

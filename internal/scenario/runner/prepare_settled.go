@@ -71,7 +71,7 @@ func (r *ScenarioRun) describePodsNotYetReady() []string {
 	if len(names) == 0 {
 		return nil
 	}
-	return []string{"at 0:00, containers of " + listFirstNames(names) + " are running but not ready"}
+	return []string{"at 0:00, some pods are running but not ready: " + listFirstNames(names)}
 }
 
 // manifestWorkloadsWithPod returns the names of the manifests' workloads that have a matching pod. It leaves out those that are already

@@ -1,0 +1,49 @@
+package story
+
+import (
+	"slices"
+
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
+
+	"ksim/sim/api"
+)
+
+// findJobsLackingPods returns the Jobs whose controller still has to create pods, by their names in the trace.
+func findJobsLackingPods(objects func(*api.Resource) []api.Object) map[string]bool {
+	jobs := map[string]bool{}
+	for _, object := range objects(api.Jobs) {
+		if job := object.(*batchv1.Job); isJobLackingPods(job) {
+			jobs[api.TraceObjectName(job)] = true
+		}
+	}
+	return jobs
+}
+
+// isJobLackingPods reports whether a Job's status shows fewer pods than its controller wants to run (pkg/controller/job manageJob, v1.36).
+func isJobLackingPods(job *batchv1.Job) bool {
+	// Every condition of a Job that is true says that it is suspended, has ended, or is about to end.
+	isTrue := func(c batchv1.JobCondition) bool { return c.Status == corev1.ConditionTrue }
+	if job.DeletionTimestamp != nil || slices.ContainsFunc(job.Status.Conditions, isTrue) {
+		return false
+	}
+	wanted := ptr.Deref(job.Spec.Parallelism, 1)
+	if job.Spec.Completions != nil {
+		wanted = min(wanted, *job.Spec.Completions-job.Status.Succeeded)
+	} else if job.Status.Succeeded > 0 { // A work queue Job gets no new pods after the first success.
+		return false
+	}
+	present := job.Status.Active
+	if job.Spec.PodFailurePolicy != nil || ptr.Deref(job.Spec.PodReplacementPolicy, "") == batchv1.Failed {
+		present += ptr.Deref(job.Status.Terminating, 0) // Such a Job replaces a pod only when it has terminated.
+	}
+	return present < wanted
+}
+
+// isJobAwaitingReplacements reports whether a Job that had pods on the given nodes lacks pods at the end of the run.
+func (r *runIndex) isJobAwaitingReplacements(nodes map[string]bool) bool {
+	return r.run.After != nil && slices.ContainsFunc(r.run.Pods, func(p *PodLifecycle) bool {
+		return nodes[p.Node] && r.run.After.jobsLackingPods[p.Owner]
+	})
+}
