@@ -138,15 +138,21 @@ func registerReconciledKinds(kernel *sim.Kernel, controllers []Controller) {
 // controllerStatus is the state of a Controller that survives restarts of its process.
 type controllerStatus struct {
 	name string
-	// missingKind says why the controller has not found a kind that it watches; nil once it has found it.
+	// missingKind is set while the API server answers that it does not serve a kind that the controller watches.
 	missingKind error
+	hasSynced   bool             // a process of the controller has filled its caches
 	failingKeys map[string]error // the error of each key whose latest Reconcile failed
 }
 
-// describeFailingControllers returns a warning for each controller whose latest Reconcile of some key has failed.
+// describeFailingControllers returns a warning for each controller that has never started to reconcile, or whose latest Reconcile of some
+// key has failed.
 func describeFailingControllers(statuses []*controllerStatus) []string {
 	var warnings []string
 	for _, status := range statuses {
+		if !status.hasSynced && status.missingKind == nil {
+			warnings = append(warnings, fmt.Sprintf("controller %q has reconciled nothing: it was not running, or could not list its objects",
+				status.name))
+		}
 		if keys := slices.Sorted(maps.Keys(status.failingKeys)); len(keys) > 0 { // any order: the keys are sorted
 			warnings = append(warnings, fmt.Sprintf("controller %q: the last Reconcile failed for %s, such as %s: %v",
 				status.name, story.FormatCountWithNoun(len(keys), "key"), keys[0], status.failingKeys[keys[0]]))
@@ -173,10 +179,7 @@ func checkControllersStarted(statuses []*controllerStatus) error {
 // installController starts a validated controller, and restarts it whenever its machine boots or its process exits.
 func installController(cluster shell.Cluster, c Controller) *controllerStatus {
 	status := &controllerStatus{name: c.Name, failingKeys: map[string]error{}}
-	release, _ := api.ParseRelease(cluster.Spec().KubernetesVersion)                      // cannot fail: the cluster was created with this release
-	if builtin, _ := builtinResource(c.For); builtin == nil || !release.Serves(builtin) { // cannot fail: the controller has been validated
-		status.missingKind = errors.New("no API server has answered it")
-	}
+	release, _ := api.ParseRelease(cluster.Spec().KubernetesVersion) // cannot fail: the cluster was created with this release
 	machineSpec, _ := c.findMachineInCluster(cluster.Spec())
 	machine := cluster.Machine(machineSpec.Name)
 	config := controlplane.ClientConfig{
@@ -227,6 +230,8 @@ func (c *controllerProcess) main(p *sim.Proc) {
 		informers = append(informers, informer)
 	}
 	controlplane.WaitForSync(p, informers...)
+	c.status.hasSynced = true
+	clear(c.status.failingKeys) // This process reconciles every object again, and never sees those that were deleted in the meantime.
 	c.queue.RunRetrying("reconcile", 1, 0, c.reconcile)
 }
 

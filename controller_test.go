@@ -181,6 +181,34 @@ func TestRunWarnsAboutKeysThatStillFail(t *testing.T) {
 	assert.Contains(t, result.Warnings, `controller "test": the last Reconcile failed for 1 key, such as kube-public: broken`)
 }
 
+// runWithSteps runs a controller on worker-1 in a scenario with the given steps, and returns the warnings as one string.
+func runWithSteps(t *testing.T, controller ksim.Controller, steps string) string {
+	t.Helper()
+	s, err := ksim.Parse([]byte("ksim: 1\nname: test\nduration: 30s\ncluster: {workers: 1}\nsteps: [" + steps + "]\n"))
+	require.NoError(t, err)
+	controller.Machine = "worker-1"
+	result, err := ksim.Run(t.Context(), s, ksim.Options{Controllers: []ksim.Controller{controller}})
+	require.NoError(t, err)
+	return strings.Join(result.Warnings, "\n")
+}
+
+func TestRunDoesNotWarnAboutAKeyThatWasDeletedWhileTheControllerWasDown(t *testing.T) {
+	controller := ksim.Controller{Name: "test", For: &corev1.Secret{},
+		Reconcile: func(*ksim.Client, types.NamespacedName) (time.Duration, error) { return 0, errors.New("broken") }}
+	const createAndKill = "{at: 1s, run: kubectl create secret generic a}, {at: 5s, run: ssh worker-1 pkill test}"
+	assert.Contains(t, runWithSteps(t, controller, createAndKill), "such as default/a")
+	assert.NotContains(t, runWithSteps(t, controller, createAndKill+", {run: kubectl delete secret a}"), "default/a")
+}
+
+func TestRunWarnsAboutAControllerThatNeverStarted(t *testing.T) {
+	for _, kind := range []ksim.Object{&corev1.Secret{}, unstructuredOf("example.com/v1", "Widget")} {
+		controller := secretController()
+		controller.For = kind
+		assert.Contains(t, runWithSteps(t, controller, "{at: 0s, run: fault crash worker-1}"), "has reconciled nothing")
+	}
+	assert.Empty(t, runWithSteps(t, secretController(), "{at: 1s, run: date}"))
+}
+
 func unstructuredOf(apiVersion, kind string) *unstructured.Unstructured {
 	return &unstructured.Unstructured{Object: map[string]any{"apiVersion": apiVersion, "kind": kind}}
 }

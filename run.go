@@ -25,7 +25,7 @@ type Result struct {
 	Backlog      []string      // warnings about work that was still pending at time zero, such as outdated endpoints
 	Unmodeled    []Notice      // inputs that had no effect; if there are any, a real cluster may behave differently
 	// Warnings holds the other warnings of the report: the run ended before a failure had played out, rate limits delayed the recovery
-	// from a large failure, the cluster exceeds etcd's published limits, or a [Controller] was still returning errors.
+	// from a large failure, the cluster exceeds etcd's published limits, or a [Controller] never started or was still returning errors.
 	Warnings []string
 }
 
@@ -86,8 +86,8 @@ type Event struct {
 //
 // A failed expectation is not an error: see [Result.Passed]. A cluster that never becomes ready, or that refuses the
 // scenario's manifests, counts as a failed expectation too. Run returns ctx.Err() if ctx ends first. Other errors mean
-// invalid arguments, a [Controller] that panics, or a bug in ksim. If a Controller has not found a kind that it watches by the
-// end, Run returns both the result, whose steps may show why, and an error.
+// invalid arguments, a [Controller] that panics, or a bug in ksim. If a kind that a Controller watches is still not served at
+// the end, Run returns both the result, whose steps may show why, and an error.
 func Run(ctx context.Context, s *Scenario, o Options) (result *Result, err error) {
 	defer catchPanic(&err)
 	if ctx == nil {
