@@ -192,6 +192,13 @@ func TestExecPreservesShellState(t *testing.T) {
 	output, err := cluster.Exec("echo $name; echo oops >&2; false")
 	require.NoError(t, err)
 	assert.Equal(t, ksim.Output{Stdout: "value\n", Stderr: "oops\n", ExitCode: 1}, output)
+
+	output, err = cluster.Exec("# A comment succeeds, and leaves the last exit status as it was.")
+	require.NoError(t, err)
+	assert.Zero(t, output.ExitCode)
+	output, err = cluster.Exec("echo $?")
+	require.NoError(t, err)
+	assert.Equal(t, "1\n", output.Stdout)
 }
 
 func TestExecReturnsTheOutputOfEarlierBackgroundJobsOnce(t *testing.T) {

@@ -245,6 +245,9 @@ func (c *Cluster) Setenv() {
 // Run has no time limit. Wrap a command that never ends in timeout, as in "timeout 30 kubectl get pods -w".
 func (c *Cluster) Run(command string) string {
 	c.t.Helper()
+	if strings.TrimSpace(command) == "" { // A saved session cannot have an empty step.
+		return ""
+	}
 	var out bytes.Buffer
 	status, started := make(chan int), false
 	poll := func() bool {

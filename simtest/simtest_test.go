@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"ksim"
 )
 
 func readMetric(name string) uint64 {
@@ -137,6 +139,17 @@ func TestSaveIsCheckedAtTheStart(t *testing.T) {
 	require.ErrorContains(t, err, "must not be overwritten")
 	_, err = openSession(t, Options{Scenario: file, Save: filepath.Join(t.TempDir(), "missing", "saved.yaml")})
 	require.ErrorContains(t, err, "no such folder")
+}
+
+func TestABlankCommandDoesNotSpoilTheSavedSession(t *testing.T) {
+	saved := filepath.Join(t.TempDir(), "saved.yaml")
+	t.Run("session", func(t *testing.T) {
+		c := Start(t, Options{Scenario: writeScenario(t, "duration: 1m"), Speed: OnDemand, Save: saved})
+		c.Run("date")
+		c.Run(" \n")
+	})
+	_, err := ksim.Load(saved)
+	assert.NoError(t, err)
 }
 
 func TestAWorkloadThatIsNotUpIsLogged(t *testing.T) {

@@ -220,7 +220,11 @@ func (s *Session) Run(text string) *sim.Future[Result] {
 		s.runStatements(p, file.Stmts, streams)
 		s.ReportFinishedJobs(streams)
 		removeHook()
-		run.end(s.LastExitStatus)
+		if len(file.Stmts) == 0 { // A script of comments succeeds, and leaves $? as it was.
+			run.end(0)
+		} else {
+			run.end(s.LastExitStatus)
+		}
 		run.scope.Kill("the script ended")
 	})
 	return run.done
