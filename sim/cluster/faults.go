@@ -132,6 +132,8 @@ func (f *faultInjector) Reboot(machine string, downtime time.Duration) error {
 		return fmt.Errorf("%s is paused, so it cannot shut down; use fault crash and fault start", machine)
 	}
 	f.emit("machine/"+machine, "MachineRebooting", "%s shuts down, and starts again %s later", machine, downtime)
+	// The kubelet reacts to the shutdown at once. Its events must not become the cause of the command's next fault.
+	defer f.cluster.kernel.SetCause(f.cluster.kernel.Cause())
 	f.powerOnAfterShutdown(m, downtime)
 	return nil
 }

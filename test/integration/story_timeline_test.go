@@ -476,3 +476,11 @@ func TestACrashLoopIsNotSaidToBecomeReady(t *testing.T) {
 	assert.Contains(t, initial, "exited with status 1")
 	assert.NotContains(t, initial, "ready at")
 }
+
+func TestTheShutdownOfOneMachineIsNotTracedToAnother(t *testing.T) {
+	const configure = `for n in 1 2; do ssh worker-$n "echo shutdownGracePeriod: 30s >> /var/lib/kubelet/config.yaml; systemctl restart kubelet"; done`
+	run := tracedRun(t, "cluster: "+threeWorkers, "10s "+configure, "1m fault reboot worker-1 worker-2 --for 10m")
+	got := explanationOf(t, run, "node/worker-2")
+	assert.Contains(t, got, "worker-2 shuts down")
+	assert.NotContains(t, got, "worker-1 is NotReady")
+}

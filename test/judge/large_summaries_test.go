@@ -2,6 +2,7 @@ package judge_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -68,6 +69,10 @@ func TestAJobInBackoffMayStillChangeTheCounts(t *testing.T) {
 	assert.Contains(t, story.DescribeLargeFailure(run).Unfinished, "a Job had not replaced", report)
 	run, _ = largeReport(t, 13*time.Minute, steps)
 	assert.Empty(t, story.DescribeLargeFailure(run).Unfinished)
+
+	const noRetries = ` | .spec.completionMode = "Indexed" | .spec.completions = 36 | .spec.backoffLimitPerIndex = 0`
+	run, _ = largeReport(t, 5*time.Minute, createWorkload(1, job+noRetries)+`{at: 20s, run: fault crash zone/a}`)
+	assert.Empty(t, story.DescribeLargeFailure(run).Unfinished, "failed indexes are not retried")
 }
 
 func TestSwappedTaintsAreNotSummarizedWithANewOne(t *testing.T) {
@@ -86,4 +91,48 @@ func TestZonesInTheReportFollowTheLabelsOfNodes(t *testing.T) {
 	_, report := largeReport(t, 2*time.Minute, `{at: 5s, run: 'kubectl label nodes --overwrite worker-1 worker-4 topology.kubernetes.io/zone=x'}, `+
 		`{at: 10s, run: 'fault crash `+zoneAWorkers+`'}`)
 	assert.Contains(t, report, "10 in zone a, 2 in zone x")
+}
+
+func TestNodesDoNotKeepAllPodsIfOneIsEvictedBeforeItsTaintIsRemoved(t *testing.T) {
+	// The kubelets return just before the first eviction is due, and the controller notices that only in its next pass.
+	_, report := largeReport(t, 2*time.Minute, `{at: 10s, run: 'for n in `+zoneAWorkers+`; do ssh $n systemctl stop kubelet; done'}, `+
+		`{when: 'nodes.exists(n, nodes[n].ready == "Unknown")', run: 'sleep 27; for n in `+zoneAWorkers+`; do ssh $n systemctl start kubelet & done'}`)
+	require.Contains(t, report, "marked for deletion")
+	assert.NotContains(t, report, "none of their pods was evicted")
+}
+
+func TestANodeIsNotSaidToKeepATaintThatItGetsOnlyLater(t *testing.T) {
+	s := largeFailureScenario(t, "", `{at: 10s, run: 'fault crash `+zoneAWorkers+`'}, {at: 70s, run: 'fault start `+zoneAWorkers+`'}, `+
+		`{at: 3m, run: 'fault crash worker-34; sleep 70; kubectl taint node worker-34 node.kubernetes.io/out-of-service=x:NoExecute'}, `+
+		`{at: 5m, run: fault start worker-34}`)
+	_, report := reportOf(t, s, 1)
+	assert.Equal(t, 1, strings.Count(report, "a NoExecute taint that Kubernetes does not remove"), report)
+}
+
+func TestTimersOfAnotherTaintCountOnEveryNode(t *testing.T) {
+	const tolerate = `kubectl get pods -o name | xargs kubectl patch --type json -p ` +
+		`"[{\"op\": \"add\", \"path\": \"/spec/tolerations/-\", \"value\": {\"key\": \"x\", \"operator\": \"Exists\", ` +
+		`\"effect\": \"NoExecute\", \"tolerationSeconds\": 600}}]"`
+	_, report := largeReport(t, 2*time.Minute, `{at: 1s, run: '`+tolerate+`'}, `+
+		`{at: 10s, run: 'kubectl taint nodes `+zoneAWorkers+` x=y:NoExecute; fault crash worker-2; sleep 15; fault crash `+zoneAWorkers+`'}`)
+	assert.Regexp(t, `12 nodes (.|\n)*eviction timers that another taint has started are not restarted`, report)
+	assert.NotContains(t, report, "after each taint")
+}
+
+func TestSlowReplacementsAreNotCollapsedWithFastOnes(t *testing.T) {
+	steps := createWorkload(36, `.spec.template.spec.containers[0].readinessProbe = {"tcpSocket": {"port": 80}, "initialDelaySeconds": 70} | `+
+		`.spec.template.spec.tolerations = [{"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 35}]`)
+	_, report := reportOf(t, largeFailureScenario(t, "", steps+`{at: 80s, run: fault crash zone/a}`), 1)
+	assert.Regexp(t, `db-\S+ replaces .*; not ready until`, report)
+}
+
+func TestHiddenEventsAreCountedOneByOne(t *testing.T) {
+	_, report := largeReport(t, 2*time.Minute, `{at: 10s, run: 'kubectl delete nodes `+zoneAWorkers+`'}`)
+	assert.Contains(t, report, "and 16 more events like these", "4 of the 12 nodes have a line, and each has 2 pods")
+}
+
+func TestPodsThatAreDeletedWhilePendingCountAsDeleted(t *testing.T) {
+	_, report := largeReport(t, time.Minute, createWorkload(120, `.spec.template.spec.nodeSelector = {"no": "where"}`)+
+		`{at: 30s, run: kubectl delete deployment db}`)
+	assert.Contains(t, report, "120 are deleted before they are ready")
 }

@@ -13,6 +13,7 @@ import (
 	"ksim/internal/plan/whatif"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
+	"ksim/sim/api"
 	"ksim/sim/cluster/spec"
 )
 
@@ -93,7 +94,10 @@ func (w *Workloads) mentionsMachine(machine string) bool {
 // isSystemWorkload reports whether a workload is one that ksim added to kube-system, such as an add-on or a probe's pod, rather than one
 // of the user's.
 func (w *Workloads) isSystemWorkload(workload string) bool {
-	return strings.Contains(workload, "/"+metav1.NamespaceSystem+"/") && !slices.Contains(w.systemObjects, workload)
+	kind, _, inSystemNamespace := strings.Cut(workload, "/"+metav1.NamespaceSystem+"/")
+	// An operator's workload is named after its custom resource, which need not be among the objects. ksim adds no operators.
+	isBuiltinKind := slices.ContainsFunc(api.Resources(), func(r *api.Resource) bool { return r.Singular == kind })
+	return inSystemNamespace && isBuiltinKind && !slices.Contains(w.systemObjects, workload)
 }
 
 // workloadImpacts holds the impact of one run on the user's workloads.

@@ -372,7 +372,11 @@ func describeEventMessages(m *runIndex, s *TimelineEntry) []Line {
 	var lines []Line
 	for i, g := range namesByPhrase {
 		if i == most && len(namesByPhrase) > most+1 {
-			return append(lines, Line{ToneDetail, "and " + FormatCountWithNoun(len(namesByPhrase)-most, "more event") + " like these"})
+			hidden := 0
+			for _, other := range namesByPhrase[most:] {
+				hidden += other.count
+			}
+			return append(lines, Line{ToneDetail, "and " + FormatCountWithNoun(hidden, "more event") + " like these"})
 		}
 		text := g.key
 		p, _ := wordingForEvent(g.firstEvent)

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -39,14 +38,14 @@ func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
 			tainted[e.Name] = true
 			text := eventSentence(e)
 			if s.isSummary {
-				taints = append(taints, Line{TonePlain, text + m.describeEvictionDeadline(e, s.subjects(), "after each taint")})
+				taints = append(taints, Line{TonePlain, text + m.describeEvictionDeadline(s, e, "after each taint")})
 				taints = append(taints, m.describeOutdatedTaint(s, e)...)
 				continue
 			}
 			if e.Setting != "" {
 				text += m.describeTaintDelay(e)
 			}
-			taints = append(taints, Line{ToneDetail, text + m.describeEvictionDeadline(e, s.subjects(), "")})
+			taints = append(taints, Line{ToneDetail, text + m.describeEvictionDeadline(s, e, "")})
 			taints = append(taints, m.describeLastNode(s, e)...)
 			taints = append(taints, m.describeOutdatedTaint(s, e)...)
 		}
@@ -268,11 +267,12 @@ func (r *runIndex) notReadyCause(s *TimelineEntry, lost *sim.Event) string {
 	return fmt.Sprintf("no %s for %s (%s"+layout.NBSP+"%s)", what, formatDurationRange(silent), lost.Setting, FormatDuration(lost.Wait))
 }
 
-// describeEvictionDeadline says when the pods on the nodes will be evicted because of the taint that event e added. after is a phrase for
-// when the wait starts, such as "after each taint"; if it is "", the wait starts at e.
-func (r *runIndex) describeEvictionDeadline(e *sim.Event, nodes []string, after string) string {
+// describeEvictionDeadline says when the pods on an entry's nodes will be evicted because of the taint that e, and the entry's other events
+// like it, added. after is a phrase for when the wait starts, such as "after each taint"; if it is "", the wait starts at e.
+func (r *runIndex) describeEvictionDeadline(s *TimelineEntry, e *sim.Event, after string) string {
+	nodes := s.subjects()
 	pods := r.podsOn(nodes, e.T)
-	effects := r.effectsOfTaint(e, pods)
+	effects := r.effectsOfTaints(filter(s.events, func(o *sim.Event) bool { return o.Reason == e.Reason && o.Name == e.Name }))
 	waits := effects.waits
 	subject := InflectForCount(len(nodes), "{its|their} pods")
 	switch {
@@ -301,6 +301,9 @@ func (r *runIndex) describeEvictionDeadline(e *sim.Event, nodes []string, after 
 		return ": " + subject + InflectForCount(len(waits), " {is|are} evicted")
 	case slices.Max(waits) == 0:
 		return ": " + subject + " are evicted"
+	case after != "" && effects.earlierTimerCount > 0:
+		return fmt.Sprintf(": pods will be evicted %s %s unless their node is Ready by then, or another taint evicts them first",
+			formatDurationRange(waits), after)
 	case after != "":
 		return fmt.Sprintf(": pods will be evicted %s %s unless their node is Ready by then", formatDurationRange(waits), after)
 	case effects.shutdownCount == len(waits):
@@ -319,21 +322,32 @@ type taintEffects struct {
 	tolerantCount     int             // pods that tolerate the taint forever, apart from DaemonSet pods and static pods
 }
 
-// effectsOfTaint counts how the taint that the event e added affects each of the pods. It skips pods that are already being deleted,
-// or that finished before the node was lost.
-func (r *runIndex) effectsOfTaint(e *sim.Event, pods []*PodLifecycle) (effects taintEffects) {
-	effects.nodes = map[string]bool{}
-	var hasTimer map[*PodLifecycle]bool
-	before := e.T.Add(-time.Second) // The controller can react to the new taint before its event is emitted.
-	if r.isTaintedAt(nodeNameOfEvent(r, e), before) && !r.replacesOtherTaint(e) {
-		hasTimer = r.podsWithEvictionTimer(before, e.T)
+// effectsOfTaints counts how the taints that the TaintAdded events added affect the pods on their nodes. It counts only the first event
+// about each node.
+func (r *runIndex) effectsOfTaints(events []*sim.Event) taintEffects {
+	effects := taintEffects{nodes: map[string]bool{}}
+	seen := map[string]bool{}
+	for _, e := range events {
+		if !seen[e.Object] {
+			seen[e.Object] = true
+			r.addEffectsOfTaint(&effects, e)
+		}
 	}
-	for _, p := range pods {
+	return effects
+}
+
+// addEffectsOfTaint adds the effects of one TaintAdded event. It skips pods that are already being deleted, or that finished before the
+// node was lost.
+func (r *runIndex) addEffectsOfTaint(effects *taintEffects, e *sim.Event) {
+	node := nodeNameOfEvent(r, e)
+	before := e.T.Add(-time.Second) // The controller can react to the new taint before its event is emitted.
+	hadOtherTaint := r.isTaintedAt(node, before) && !r.replacesOtherTaint(e)
+	for _, p := range r.podsOn([]string{node}, e.T) {
 		wait := p.tolerationOf(strings.TrimSuffix(e.Name, ":NoExecute"))
 		lostAt, _ := r.notReadySince(p.Node, e.T)
 		switch {
 		case p.MarkedForDeletionAt <= e.T || r.isEvictionUnderWay(p, e.T) || p.finishedAt != 0 && p.finishedAt < lostAt:
-		case hasTimer[p]:
+		case hadOtherTaint && r.hasEvictionTimer(p, before, e.T):
 			effects.earlierTimerCount++
 		case wait < tolerateForever:
 			effects.waits = append(effects.waits, wait)
@@ -346,7 +360,6 @@ func (r *runIndex) effectsOfTaint(e *sim.Event, pods []*PodLifecycle) (effects t
 			effects.tolerantCount++
 		}
 	}
-	return effects
 }
 
 // isEvictionUnderWay reports whether the controller had decided before the time t to evict a pod. If it is throttled, the deletion comes
@@ -410,143 +423,6 @@ func (r *runIndex) leaderChangeDelayNote(e *sim.Event) string {
 		FormatClock(r.sinceScenarioStart(r.leaderSince(e))))
 }
 
-// describeNodeReady reports that a node is Ready again, and that its former pods do not move back.
-func describeNodeReady(m *runIndex, s *TimelineEntry) []Line {
-	if s.findEvent("NodeReady") == nil {
-		return describeEventMessages(m, s)
-	}
-	lines := []Line{{ToneRecovery, "Ready"}}
-	if tainted := m.nodesThatStayTainted(s); len(tainted) > 0 {
-		lines = append(lines, Line{ToneFailure, InflectForCount(len(tainted),
-			"%s still {has|have} a NoExecute taint that Kubernetes does not remove by itself", NamesOrCount(tainted))})
-	} else if s.findEvent("TaintRemoved") != nil {
-		lines[0].Text = "Ready; taints removed"
-	}
-	elsewhere := false
-	returned := false
-	evicted := 0
-	kept := 0
-	others := 0 // other pods that stayed on the node, such as DaemonSet and Job pods; reported only if kept > 0
-	var orphans []string
-	returns := s.events[:1] // A summary can hold several returns of one node, and pods may have been evicted before any of them.
-	if s.isSummary {
-		returns = s.events
-	}
-	seen := map[string]bool{}
-	for _, e := range returns {
-		node, at := nodeNameOfEvent(m, e), e.T
-		seen[node] = true
-		orphans = append(orphans, m.orphanedPods(node, at)...)
-		since := m.outOfServiceSince(node, at)
-		for _, i := range m.podsByNode[node] {
-			p := m.run.Pods[i]
-			if slices.ContainsFunc(m.eventsOfPod("Evicted", p), func(e *sim.Event) bool { return e.T <= at }) { // by its kubelet
-				evicted++
-			}
-			stays := p.ScheduledAt <= at && p.MarkedForDeletionAt > at && p.RemovedAt > at && (p.finishedAt == 0 || p.finishedAt > at)
-			switch next := m.replacementByPod[p]; {
-			case objectKind(p.Owner) == "daemonset" && p.MarkedForDeletionAt <= at && p.MarkedForDeletionAt >= since:
-				evicted++
-			case objectKind(p.Owner) == "daemonset", objectKind(p.Owner) == "node":
-				if stays {
-					others++
-				}
-			case p.ScheduledAt > at:
-				returned = returned || p.ScheduledAt.Sub(at) < time.Minute // pods that arrive later are unrelated to the node's return
-			case p.MarkedForDeletionAt <= at && p.RemovedAt > since:
-				evicted++
-				elsewhere = elsewhere || next != nil && next.Node != node && next.ScheduledAt <= at
-			case stays && p.leftPendingAt != 0 && p.leftPendingAt <= at && objectKind(p.Owner) != "job":
-				kept++
-			case stays:
-				others++
-			}
-		}
-	}
-	if len(orphans) > 0 {
-		lines = append(lines, Line{TonePlain, InflectForCount(len(seen), "{its kubelet stops|their kubelets stop} %s, already deleted from the API",
-			joinTruncatedList(orphans, 4))})
-	}
-	switch {
-	case elsewhere && !returned:
-		lines = append(lines, Line{ToneDetail, "nothing moves back: the new pods stay where they are"})
-	case evicted == 0 && kept > 0 && len(seen) > 1:
-		lines = append(lines, Line{ToneDetail, "none of their pods was evicted"})
-	case evicted == 0 && kept > 0:
-		lines = append(lines, Line{ToneDetail, InflectForCount(kept+others, "{its pod was not|none of its {n} pods was} evicted")})
-	}
-	return lines
-}
-
-// nodesThatStayTainted returns the nodes of an entry that have another NoExecute taint, such as out-of-service, after the controller has
-// removed not-ready or unreachable.
-func (r *runIndex) nodesThatStayTainted(s *TimelineEntry) (nodes []string) {
-	for _, e := range s.events {
-		if e.Reason != "NodeReady" {
-			continue
-		}
-		// The removal is not among the entry's events if it came late, or if it is part of another summary.
-		removals := r.eventsFor("TaintRemoved", e.Object)
-		i := slices.IndexFunc(removals, func(o *sim.Event) bool { return o.T >= e.T && strings.HasSuffix(o.Name, ":NoExecute") })
-		node := nodeNameOfEvent(r, e)
-		if i < 0 || r.At(NodeChange, node, removals[i].T).State != NodeReady {
-			continue
-		}
-		after := removals[i].T.Add(time.Second) // The Node is recorded when the write arrives, which can be after the event.
-		if r.isTaintedAt(node, after) && r.lostNodeTaintAt(node, after) == nil && !slices.Contains(nodes, node) {
-			nodes = append(nodes, node)
-		}
-	}
-	return nodes
-}
-
-// outOfServiceSince returns the start of the node's outage that ended at the time back. That is when the node stopped being Ready or, if it
-// was already cordoned then, as for a drain, when it was cordoned.
-func (r *runIndex) outOfServiceSince(node string, back sim.Time) sim.Time {
-	since := back
-	for _, c := range slices.Backward(r.changesByProperty[changeSeriesKey{NodeChange, node}]) {
-		if c.Time >= back {
-			continue
-		}
-		if c.State == NodeReady {
-			break
-		}
-		since = c.Time
-	}
-	if cordon := r.At(CordonChange, node, since); cordon.State == NodeCordoned {
-		return cordon.Time
-	}
-	return since
-}
-
-// orphanedPods returns the pods that kept running on a node until it came back, although they had been deleted from the
-// API.
-func (r *runIndex) orphanedPods(node string, back sim.Time) []string {
-	lost := r.At(NodeChange, node, back-1).Time
-	var names []string
-	for _, i := range r.podsByNode[node] {
-		p := r.run.Pods[i]
-		if objectKind(p.Owner) == "node" { // Static pods cannot be orphaned: they run from their manifests even if the mirror pod is deleted.
-			continue
-		}
-		if !p.Running || p.RemovedAt <= lost || p.RemovedAt >= back || r.wasOff(node, p.ScheduledAt, back) {
-			continue
-		}
-		// p.Running is what the kubelet last reported, and a Job's container may have finished since.
-		if objectKind(p.Owner) != "job" || r.isKilledAround(p, back) {
-			names = append(names, r.ObjectLabel(p.Name))
-		}
-	}
-	return names
-}
-
-// isKilledAround reports whether a kubelet kills a container of the pod at about the time t. It returns true if the run has no full trace.
-func (r *runIndex) isKilledAround(p *PodLifecycle, t sim.Time) bool {
-	const near = 15 * time.Second // A heuristic: a kubelet that returns cleans up within a few of its housekeeping passes.
-	isKill := func(e sim.Event) bool { return e.Object == p.Name && e.Reason == "Killing" }
-	return r.run.FullTrace == nil || r.hasEventNear(t, near, isKill)
-}
-
 // describeEviction reports which pods of a node were marked for deletion and why, which pods stay, and which will not
 // be replaced.
 func describeEviction(m *runIndex, s *TimelineEntry) []Line {
@@ -596,7 +472,6 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 	if i := slices.IndexFunc(s.events, func(e *sim.Event) bool { return e.Setting != "" }); i >= 0 {
 		lines = append(lines, m.describeEvictionWait(s.events[i], waits)...)
 	}
-	hasTimer := sync.OnceValue(func() map[*PodLifecycle]bool { return m.podsWithEvictionTimer(s.lastEventTime(), s.lastEventTime()) })
 	var fates namesByKey[string]
 	for _, p := range m.podsOn(s.subjects(), s.events[0].T) {
 		name, owner := m.ObjectLabel(p.Name), objectKind(p.Owner)
@@ -606,7 +481,7 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 		batchEnd := evictionTime.Add(evictionBatchWindow)
 		forever := toleration == tolerateForever
 		// An eviction event names only one of the node's taints, and the pod may tolerate another one for a limited time.
-		if forever && m.isEvictedByTaint(p) && hasTimer()[p] {
+		if forever && m.isEvictedByTaint(p) && m.hasEvictionTimer(p, s.lastEventTime(), s.lastEventTime()) {
 			forever = false
 		}
 		switch evicted := isMarked[podIdentity{p.Name, p}]; {

@@ -135,6 +135,11 @@ func (p *PodLifecycle) isScheduledLate() bool {
 	return p.ScheduledAt != neverHappenedTime && p.ScheduledAt.Sub(p.CreatedAt) > podPendingThreshold
 }
 
+// isSlowToBecomeReady reports whether the pod has become ready, but more than a minute after its creation.
+func (p *PodLifecycle) isSlowToBecomeReady() bool {
+	return p.ReadyAt != neverHappenedTime && p.ReadyAt.Sub(p.CreatedAt) > time.Minute
+}
+
 // describePodStartup says where a new pod was scheduled and when it became ready, as in ", on worker-3; ready at 6:52". If
 // the pod was Pending, its scheduling is reported later, when it happens.
 func (r *runIndex) describePodStartup(p *PodLifecycle) string {
@@ -155,7 +160,7 @@ func (r *runIndex) describePodStartup(p *PodLifecycle) string {
 	case p.ReadyAt == neverHappenedTime && r.isRejectedByKubelet(p):
 		where += ", whose kubelet rejects {it|them}"
 	case p.ReadyAt == neverHappenedTime:
-	case p.ReadyAt.Sub(p.CreatedAt) > time.Minute:
+	case p.isSlowToBecomeReady():
 		where += "; not ready until " + FormatClock(r.sinceScenarioStart(p.ReadyAt))
 	default:
 		where += "; ready at " + FormatClock(r.sinceScenarioStart(p.ReadyAt))

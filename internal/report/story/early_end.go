@@ -3,7 +3,6 @@ package story
 import (
 	"encoding/json"
 	"slices"
-	"sync"
 	"time"
 )
 
@@ -94,14 +93,12 @@ func (r *runIndex) countPodsDueForEviction() int {
 	// detect it before then.
 	rate, _ := r.run.Scenario.Setting("node-eviction-rate")
 	isRateZero := rate.Value != "" && !isPositive(json.Number(rate.Value))
-	// This is computed only if needed, because it reads the whole trace.
-	scheduled := sync.OnceValue(func() map[*PodLifecycle]bool { return r.podsWithEvictionTimer(neverHappenedTime, neverHappenedTime) })
 	return len(filter(r.run.Pods, func(p *PodLifecycle) bool {
 		switch state := r.At(NodeChange, p.Node, end).State; {
 		case !p.Exists() || p.IsTerminating():
 			return false
 		case isTainted[p.Node]:
-			return scheduled()[p]
+			return r.hasEvictionTimer(p, end, end)
 		case state == NodeNotReady || state == NodeUnknown:
 			return p.willBeEvictedIfNodeStays(state) && r.evictionBlocker(p, end) == "" && !isRateZero && !r.isInUnhealthyZone(p.Node, end)
 		}

@@ -153,3 +153,41 @@ func (r *runIndex) describeExtraDelay(e *sim.Event) string {
 	}
 	return strings.Join(notes, "; ")
 }
+
+// evictionTimer is the period in which the controller manager had scheduled a pod's eviction because of a NoExecute taint.
+type evictionTimer struct {
+	started sim.Time
+	stopped sim.Time // when it was cancelled, or when another controller manager took over; neverHappenedTime if neither happened
+}
+
+// hasEvictionTimer reports whether the timer of a NoExecute taint has been started for a pod between time zero and startedBy, and has not
+// been stopped by until, which must not be earlier.
+func (r *runIndex) hasEvictionTimer(p *PodLifecycle, startedBy, until sim.Time) bool {
+	if r.evictionTimers == nil { // This is done only if needed, because it reads the whole trace.
+		r.evictionTimers = r.findEvictionTimers()
+	}
+	return slices.ContainsFunc(r.evictionTimers[p], func(t evictionTimer) bool { return t.started <= startedBy && t.stopped > until })
+}
+
+func (r *runIndex) findEvictionTimers() map[*PodLifecycle][]evictionTimer {
+	timers := map[*PodLifecycle][]evictionTimer{}
+	stop := func(p *PodLifecycle, at sim.Time) {
+		for timer := range elementPointers(timers[p]) {
+			timer.stopped = min(timer.stopped, at)
+		}
+	}
+	for e := range r.allEventsSinceStart() {
+		switch {
+		case e.Reason == "EvictionScheduled":
+			p := r.podAt(e.Object, e.T)
+			timers[p] = append(timers[p], evictionTimer{started: e.T, stopped: neverHappenedTime})
+		case e.Reason == "TaintManagerEviction" && e.How == howEvictionCanceled:
+			stop(r.podAt(e.Object, e.T), e.T)
+		case e.Reason == "LeaderElection" && e.Component == "kube-controller-manager" && !controlplane.IsEndOfLeadership(&e):
+			for p := range timers { // any order: all timers are stopped, because they exist only in the old leader's memory
+				stop(p, e.T)
+			}
+		}
+	}
+	return timers
+}

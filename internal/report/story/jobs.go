@@ -7,7 +7,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
 
+	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/api/validation"
 )
 
 // findJobsLackingPods returns the Jobs whose controller still has to create pods, by their names in the trace.
@@ -30,7 +32,9 @@ func isJobLackingPods(job *batchv1.Job) bool {
 	}
 	wanted := ptr.Deref(job.Spec.Parallelism, 1)
 	if job.Spec.Completions != nil {
-		wanted = min(wanted, *job.Spec.Completions-job.Status.Succeeded)
+		// Failed indexes are not retried. The API server has validated their list.
+		failed, _ := validation.CountCompletionIndexes(ptr.Deref(job.Status.FailedIndexes, ""), int(*job.Spec.Completions))
+		wanted = min(wanted, *job.Spec.Completions-job.Status.Succeeded-int32(failed))
 	} else if job.Status.Succeeded > 0 { // A work queue Job gets no new pods after the first success.
 		return false
 	}
@@ -41,9 +45,29 @@ func isJobLackingPods(job *batchv1.Job) bool {
 	return present < wanted
 }
 
-// isJobAwaitingReplacements reports whether a Job that had pods on the given nodes lacks pods at the end of the run.
-func (r *runIndex) isJobAwaitingReplacements(nodes map[string]bool) bool {
-	return r.run.After != nil && slices.ContainsFunc(r.run.Pods, func(p *PodLifecycle) bool {
-		return nodes[p.Node] && r.run.After.jobsLackingPods[p.Owner]
-	})
+// isJobAwaitingReplacements reports whether a Job has lost a pod on one of the given nodes since the time began, and is waiting to create
+// pods at the end of the run. A Job whose new pods are refused, as by a quota, is not waiting.
+func (r *runIndex) isJobAwaitingReplacements(nodes map[string]bool, began sim.Time) bool {
+	if r.run.After == nil {
+		return false
+	}
+	jobs := map[string]bool{}
+	for _, p := range r.run.Pods {
+		wasRunning := p.finishedAt == 0 || p.finishedAt >= began
+		lostAt := min(p.MarkedForDeletionAt, p.RemovedAt)
+		if p.TerminatedAt != 0 {
+			lostAt = min(lostAt, p.TerminatedAt)
+		}
+		if r.run.After.jobsLackingPods[p.Owner] && nodes[p.Node] && wasRunning && began <= lostAt && lostAt != neverHappenedTime {
+			jobs[p.Owner] = true
+		}
+	}
+	for job := range jobs { // any order: the loop only checks whether any Job is waiting
+		refused := lastEventUntil(r.eventsFor("FailedCreate", job), neverHappenedTime)
+		created := lastEventUntil(r.eventsFor("SuccessfulCreate", job), neverHappenedTime)
+		if refused == nil || created != nil && created.T > refused.T {
+			return true
+		}
+	}
+	return false
 }

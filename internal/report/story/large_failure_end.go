@@ -62,7 +62,6 @@ func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool 
 			return true
 		}
 	}
-	scheduled := m.podsWithEvictionTimer(neverHappenedTime, neverHappenedTime)
 	for _, p := range m.run.Pods {
 		node := m.At(NodeChange, p.Node, end)
 		if hasController && node.State == NodeDeleted && end.Sub(node.Time) < progressTimeout && p.awaitsGarbageCollection() {
@@ -73,7 +72,7 @@ func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool 
 		}
 		taint := taints[p.Node]
 		switch {
-		case hasController && taint.State == NodeTainted && scheduled[p]:
+		case hasController && taint.State == NodeTainted && m.hasEvictionTimer(p, end, end):
 			return true
 		case node.State == NodeUnknown || node.State == NodeNotReady:
 			if hasController && p.willBeEvictedIfNodeStays(node.State) && m.isEvictionStillToBegin(node, taint, leader, evictionsHalted) {
@@ -115,25 +114,6 @@ func (r *runIndex) lastLostNodeTaint(node string) (at sim.Time, found bool) {
 		}
 	}
 	return 0, false
-}
-
-// podsWithEvictionTimer returns the pods for which the timer of a NoExecute taint has been started between time zero and startedBy, and
-// still runs at until, which must not be earlier. Timers that were lost with a controller manager count until its successor takes over.
-func (r *runIndex) podsWithEvictionTimer(startedBy, until sim.Time) map[*PodLifecycle]bool {
-	scheduled := map[*PodLifecycle]bool{}
-	for e := range r.allEventsSinceStart() {
-		switch {
-		case e.T > until:
-			return scheduled
-		case e.Reason == "EvictionScheduled" && e.T <= startedBy:
-			scheduled[r.podAt(e.Object, e.T)] = true
-		case e.Reason == "TaintManagerEviction" && e.How == howEvictionCanceled:
-			delete(scheduled, r.podAt(e.Object, e.T))
-		case e.Reason == "LeaderElection" && e.Component == "kube-controller-manager" && !controlplane.IsEndOfLeadership(&e):
-			clear(scheduled) // The timers exist only in memory. The new leader starts its own.
-		}
-	}
-	return scheduled
 }
 
 // awaitsGarbageCollection reports whether garbage collecting the pod, whose Node has been deleted, will change the pod counts in the
@@ -263,7 +243,7 @@ func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 		return InflectForCount(restarting, "{n} {pod was|pods were} still not ready on {a node that had|nodes that had} come back")
 	case r.isStatefulSetAwaitingAvailability(end):
 		return "a StatefulSet was missing pods, and one of its pods had not been ready for minReadySeconds yet"
-	case r.isJobAwaitingReplacements(hit):
+	case r.isJobAwaitingReplacements(hit, began):
 		return "a Job had not replaced all of its lost pods (its backoff delay doubles with each pod that it loses)"
 	}
 	return ""

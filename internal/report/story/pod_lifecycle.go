@@ -38,7 +38,8 @@ type runIndex struct {
 	// set once the report has noted that kubectl still shows lost pods as Running
 	stalePodStatusReported bool
 
-	cronJobByJob map[string]string // maps a Job's display name to its CronJob's; filled by countedSubject
+	cronJobByJob   map[string]string                 // maps a Job's display name to its CronJob's; filled by countedSubject
+	evictionTimers map[*PodLifecycle][]evictionTimer // filled by hasEvictionTimer
 }
 
 func newRunIndex(run *RunRecord) *runIndex {

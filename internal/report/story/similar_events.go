@@ -40,8 +40,9 @@ func (r *runIndex) kindOfEvent(e *sim.Event) eventKind {
 // down, different taints, or containers with different exit statuses. It is "" for other events.
 func (r *runIndex) outcomeOf(e *sim.Event) string {
 	switch e.Reason {
-	case "TaintAdded": // A taint that replaces another one starts no eviction timers.
-		return fmt.Sprint(e.Name, r.replacesOtherTaint(e))
+	case "TaintAdded": // A taint starts no eviction timers if it replaces another one, or if another one has started them.
+		hasEarlierTimers := !r.repeatsTaint(e) && r.effectsOfTaints([]*sim.Event{e}).earlierTimerCount > 0
+		return fmt.Sprint(e.Name, r.replacesOtherTaint(e), hasEarlierTimers)
 	case "ScalingReplicaSet": // Total and Count are the replicas before and after.
 		return fmt.Sprint(cmp.Compare(e.Count, e.Total))
 	case "ContainerDied": // e.Count holds the container's exit status.
@@ -281,13 +282,13 @@ func (r *runIndex) summarizeCreatedPods(s *TimelineEntry) []Line {
 			ready++
 			lastReady = max(lastReady, p.ReadyAt)
 		}
+		if p.isDeletedBeforeReady() {
+			deleted++
+		}
 		if p.ScheduledAt == neverHappenedTime {
 			unscheduled++
 			failure = cmp.Or(failure, r.initialSchedulingFailure(p))
 			continue
-		}
-		if p.isDeletedBeforeReady() {
-			deleted++
 		}
 		if p.isScheduledLate() {
 			late++
@@ -350,11 +351,11 @@ func collapseSimilarEntries(m *runIndex, entries []*TimelineEntry) {
 		parts := map[string][]*TimelineEntry{}
 		hasSeveralSubjects := slices.ContainsFunc(group, func(s *TimelineEntry) bool { return s.Who != group[0].Who })
 		for _, s := range group {
-			kind := kindOfOutage(s.outage)
+			kind := m.outcomeOfEntry(s)
 			if hasSeveralSubjects {
 				kind += textSetKey(s.events, func(e *sim.Event) string { return e.Reason + "/" + e.How + "/" + m.outcomeOf(e) })
 			} else if s.category == &nodeReadyCategory {
-				kind = fmt.Sprint(s.Lines) // Keep the outages that evicted pods apart from those that did not.
+				kind = fmt.Sprint(s.Lines)
 			}
 			parts[kind] = append(parts[kind], s)
 		}
@@ -369,6 +370,22 @@ func collapseSimilarEntries(m *runIndex, entries []*TimelineEntry) {
 			}
 		}
 	}
+}
+
+// outcomeOfEntry returns a key that tells apart entries whose events are alike, but have different consequences. The entry that is shown
+// states those consequences, so it must not stand for the others.
+func (r *runIndex) outcomeOfEntry(s *TimelineEntry) string {
+	switch s.category {
+	case &nodeLostCategory:
+		effects := r.effectsOfTaints(filter(s.events, func(e *sim.Event) bool { return e.Reason == "TaintAdded" }))
+		return fmt.Sprint(slices.Compact(slices.Sorted(slices.Values(effects.waits))), effects.earlierTimerCount > 0)
+	case &nodeReadyCategory:
+		return fmt.Sprint(r.podsAfterOutages(s).anyEvicted, len(r.nodesThatStayTainted(s)) > 0)
+	case &podReplacementCategory:
+		isSlow := func(p *PodLifecycle) bool { return p.isSlowToBecomeReady() && !p.isScheduledLate() } // Pending pods get a line of their own.
+		return fmt.Sprint(slices.ContainsFunc(r.podsCreatedIn([]*TimelineEntry{s}), isSlow))
+	}
+	return kindOfOutage(s.outage)
 }
 
 // kindOfOutage returns a key that keeps a lasting outage from being collapsed with a brief one, and one that is still going on with either.
@@ -400,7 +417,9 @@ func (r *runIndex) contentKey(s *TimelineEntry) string {
 	}
 	return textSetKey(s.events, func(e *sim.Event) string {
 		switch s.category {
-		case &nodeLostCategory, &nodeReadyCategory, &workloadPodRemovalCategory:
+		case &nodeLostCategory:
+			return fmt.Sprint(r.kindOfEvent(e).detail, e.Wait.Round(time.Second)) // Nodes wait for a rate limit for different times.
+		case &nodeReadyCategory, &workloadPodRemovalCategory:
 			return r.kindOfEvent(e).detail
 		case &evictionCategory:
 			if p := r.podAt(e.Object, e.T); p != nil { // Include the owner's kind, because it determines whether the pod is replaced.

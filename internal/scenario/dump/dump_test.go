@@ -369,7 +369,7 @@ func TestAListThatLacksObjectsIsCalledIncomplete(t *testing.T) {
 		{yamlList + "error: unexpected error when reading response body\n", "kubectl could not list it: error: unexpected error"},
 		{yamlList + "  continue: abc\n", "continues on a page that is missing"},
 		{yamlList + "  continue: abc\n---\n" + yamlList, "continues on a page that is missing"},
-		{strings.TrimSuffix(yamlList, "\n") + " {resourceVersion: '7', continue: abc}\n", "continues on a page that is missing"},
+		{strings.TrimSuffix(yamlList, "\n") + " {resourceVersion: '7', 'continue': abc}\n", "continues on a page that is missing"},
 		{page("a", "abc"), "continues on a page that is missing"},
 		{page("a", "abc") + strings.Replace(page("b", ""), `"7"`, `"8"`, 1), "continues on a page that is missing"},
 		{"apiVersion: v1\nitems: []\nkind: List\nerror: unexpected EOF\n---\n" + yamlList, "kubectl could not list it"},

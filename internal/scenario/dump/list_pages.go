@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"slices"
+	"strings"
 )
 
 // listPage describes one List in a dump. An API server splits a list into pages if the request has a limit. kubectl joins them, except
@@ -30,7 +31,7 @@ func parseListPage(kind string, text []byte) listPage {
 // readMetadataLine reads an indented line of a List in YAML that is not part of an item.
 func (p *listPage) readMetadataLine(line []byte) {
 	key, value := splitKeyAndValue(line)
-	switch key {
+	switch strings.Trim(key, `"'`) {
 	case "resourceVersion":
 		p.resourceVersion = value
 	case "continue":

@@ -178,7 +178,7 @@ func (f *validator) validateJobStatus(j *batchv1.Job, at *field.Path) {
 		f.addInvalid(at.Child("failedIndexes"), *s.FailedIndexes, "cannot set non-null failedIndexes when backoffLimitPerIndex is null")
 	}
 	if j.Spec.Completions != nil {
-		if _, err := countCompletionIndexes(s.CompletedIndexes, int(*j.Spec.Completions)); err != nil {
+		if _, err := CountCompletionIndexes(s.CompletedIndexes, int(*j.Spec.Completions)); err != nil {
 			f.addInvalid(at.Child("completedIndexes"), s.CompletedIndexes, "error parsing completedIndexes: "+err.Error())
 		}
 	}

@@ -76,7 +76,7 @@ func (f *validator) validateSuccessPolicy(policy *batchv1.SuccessPolicy, complet
 		}
 		if rule.SucceededIndexes != nil {
 			var err error
-			if total, err = countCompletionIndexes(*rule.SucceededIndexes, completions); err != nil {
+			if total, err = CountCompletionIndexes(*rule.SucceededIndexes, completions); err != nil {
 				f.addInvalid(at.Child("succeededIndexes"), *rule.SucceededIndexes, "error parsing succeededIndexes: "+err.Error())
 			}
 		}
@@ -92,9 +92,9 @@ func (f *validator) validateSuccessPolicy(policy *batchv1.SuccessPolicy, complet
 	}
 }
 
-// countCompletionIndexes returns the number of indexes in a list such as "0,2-4". The indexes must be increasing and less than
-// end.
-func countCompletionIndexes(text string, end int) (total int, err error) {
+// CountCompletionIndexes returns the number of indexes in a list such as "0,2-4". It returns an error unless the indexes are
+// increasing and less than end.
+func CountCompletionIndexes(text string, end int) (total int, err error) {
 	if text == "" {
 		return 0, nil
 	}
