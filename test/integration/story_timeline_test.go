@@ -470,8 +470,9 @@ func TestTheLongestOfTwoGapsIsNotCalledTheOnlyOne(t *testing.T) {
 }
 
 func TestACrashLoopIsNotSaidToBecomeReady(t *testing.T) {
-	const crashing = `{apiVersion: v1, kind: Pod, metadata: {name: bad}, spec: {containers: [{name: c, image: busybox, command: [sh, -c, exit 1]}]}}`
-	run := simulatedRun(t, "cluster: "+threeWorkers, []string{crashing}, "30s kubectl get pods")
+	const crashing = `{apiVersion: apps/v1, kind: Deployment, metadata: {name: bad}, spec: {replicas: 20, selector: {matchLabels: {app: bad}},
+  template: {metadata: {labels: {app: bad}}, spec: {containers: [{name: c, image: busybox, command: [sh, -c, exit 1]}]}}}}`
+	run := simulatedRun(t, "duration: 40s\ncluster: {controlPlanes: 1, workers: 20}", []string{crashing}, "30s kubectl get pods")
 	initial := fmt.Sprint(story.DescribeInitialState(run))
 	assert.Contains(t, initial, "exited with status 1")
 	assert.NotContains(t, initial, "ready at")
