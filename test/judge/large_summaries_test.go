@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ksim/internal/report/story"
+	"ksim/internal/scenario"
 )
 
 // These tests check that a summary of many events is true of all of them, and not only of the first.
@@ -73,6 +74,11 @@ func TestAJobInBackoffMayStillChangeTheCounts(t *testing.T) {
 	const noRetries = ` | .spec.completionMode = "Indexed" | .spec.completions = 36 | .spec.backoffLimitPerIndex = 0`
 	run, _ = largeReport(t, 5*time.Minute, createWorkload(1, job+noRetries)+`{at: 20s, run: fault crash zone/a}`)
 	assert.Empty(t, story.DescribeLargeFailure(run).Unfinished, "failed indexes are not retried")
+
+	// The quota has refused only earlier pods. Deleting the Nodes removes the lost pods, which makes room for their replacements.
+	run, _ = largeReport(t, 6*time.Minute, `{at: 0s, run: kubectl create quota pods --hard pods=105}, `+steps+
+		`, {at: 21s, run: 'kubectl delete nodes `+zoneAWorkers+`'}`)
+	assert.Contains(t, story.DescribeLargeFailure(run).Unfinished, "a Job had not replaced")
 }
 
 func TestSwappedTaintsAreNotSummarizedWithANewOne(t *testing.T) {
@@ -124,6 +130,7 @@ func TestSlowReplacementsAreNotCollapsedWithFastOnes(t *testing.T) {
 		`.spec.template.spec.tolerations = [{"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 35}]`)
 	_, report := reportOf(t, largeFailureScenario(t, "", steps+`{at: 80s, run: fault crash zone/a}`), 1)
 	assert.Regexp(t, `db-\S+ replaces .*; not ready until`, report)
+	assert.Regexp(t, `12 pods in total; one is not ready until`, report)
 }
 
 func TestHiddenEventsAreCountedOneByOne(t *testing.T) {
@@ -135,4 +142,26 @@ func TestPodsThatAreDeletedWhilePendingCountAsDeleted(t *testing.T) {
 	_, report := largeReport(t, time.Minute, createWorkload(120, `.spec.template.spec.nodeSelector = {"no": "where"}`)+
 		`{at: 30s, run: kubectl delete deployment db}`)
 	assert.Contains(t, report, "120 are deleted before they are ready")
+}
+
+func TestATaintThatIsWrittenAgainIsNotCalledAnotherTaint(t *testing.T) {
+	s, err := scenario.Parse(scenario.Source{Name: "again.yaml", Data: []byte(`ksim: 1
+name: again
+duration: 2m
+cluster:
+  controlPlanes: 1
+  workers: 60
+  zones: [a, b]
+  flags: {kube-controller-manager: {kube-api-qps: 7, kube-api-burst: 7, unhealthy-zone-threshold: 2, node-eviction-rate: 1}}
+manifests:
+  - |
+    {apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {replicas: 180, selector: {matchLabels: {app: web}},
+      template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: "nginx:1.28"}]}}}}
+steps: [{at: 10s, run: fault crash zone/b}, {at: 70s, run: "true"}, {at: 90s, run: "true"}]
+`)})
+	require.NoError(t, err)
+	for seed := uint64(2); seed <= 4; seed++ { // The throttled controller repeats a taint in most runs.
+		_, report := reportOf(t, s, seed)
+		assert.NotContains(t, report, "another taint", "seed %d", seed)
+	}
 }

@@ -341,7 +341,7 @@ func (r *runIndex) effectsOfTaints(events []*sim.Event) taintEffects {
 func (r *runIndex) addEffectsOfTaint(effects *taintEffects, e *sim.Event) {
 	node := nodeNameOfEvent(r, e)
 	before := e.T.Add(-time.Second) // The controller can react to the new taint before its event is emitted.
-	hadOtherTaint := r.isTaintedAt(node, before) && !r.replacesOtherTaint(e)
+	hadOtherTaint := r.isTaintedAt(node, before) && !r.replacesOtherTaint(e) && !r.repeatsTaint(e)
 	for _, p := range r.podsOn([]string{node}, e.T) {
 		wait := p.tolerationOf(strings.TrimSuffix(e.Name, ":NoExecute"))
 		lostAt, _ := r.notReadySince(p.Node, e.T)

@@ -140,6 +140,14 @@ func (p *PodLifecycle) isSlowToBecomeReady() bool {
 	return p.ReadyAt != neverHappenedTime && p.ReadyAt.Sub(p.CreatedAt) > time.Minute
 }
 
+// minutesUntilReady returns how many whole minutes after its creation the pod became ready, or 0 if it never did.
+func (p *PodLifecycle) minutesUntilReady() int {
+	if p.ReadyAt == neverHappenedTime {
+		return 0
+	}
+	return int(p.ReadyAt.Sub(p.CreatedAt) / time.Minute)
+}
+
 // describePodStartup says where a new pod was scheduled and when it became ready, as in ", on worker-3; ready at 6:52". If
 // the pod was Pending, its scheduling is reported later, when it happens.
 func (r *runIndex) describePodStartup(p *PodLifecycle) string {

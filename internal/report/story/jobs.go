@@ -46,12 +46,12 @@ func isJobLackingPods(job *batchv1.Job) bool {
 }
 
 // isJobAwaitingReplacements reports whether a Job has lost a pod on one of the given nodes since the time began, and is waiting to create
-// pods at the end of the run. A Job whose new pods are refused, as by a quota, is not waiting.
+// pods at the end of the run. A Job whose replacements have been refused, as by a quota, is not waiting.
 func (r *runIndex) isJobAwaitingReplacements(nodes map[string]bool, began sim.Time) bool {
 	if r.run.After == nil {
 		return false
 	}
-	jobs := map[string]bool{}
+	lastChanges := map[string]sim.Time{} // by Job: when one of its lost pods was last deleted or removed
 	for _, p := range r.run.Pods {
 		wasRunning := p.finishedAt == 0 || p.finishedAt >= began
 		lostAt := min(p.MarkedForDeletionAt, p.RemovedAt)
@@ -59,13 +59,16 @@ func (r *runIndex) isJobAwaitingReplacements(nodes map[string]bool, began sim.Ti
 			lostAt = min(lostAt, p.TerminatedAt)
 		}
 		if r.run.After.jobsLackingPods[p.Owner] && nodes[p.Node] && wasRunning && began <= lostAt && lostAt != neverHappenedTime {
-			jobs[p.Owner] = true
+			lastChanges[p.Owner] = max(lastChanges[p.Owner], lostAt)
+			if !p.Exists() { // The removal of a pod frees its share of a quota.
+				lastChanges[p.Owner] = max(lastChanges[p.Owner], p.RemovedAt)
+			}
 		}
 	}
-	for job := range jobs { // any order: the loop only checks whether any Job is waiting
+	for job, lastChange := range lastChanges { // any order: the loop only checks whether any Job is waiting
 		refused := lastEventUntil(r.eventsFor("FailedCreate", job), neverHappenedTime)
 		created := lastEventUntil(r.eventsFor("SuccessfulCreate", job), neverHappenedTime)
-		if refused == nil || created != nil && created.T > refused.T {
+		if refused == nil || refused.T < lastChange || created != nil && created.T > refused.T {
 			return true
 		}
 	}

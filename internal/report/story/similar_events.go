@@ -41,7 +41,7 @@ func (r *runIndex) kindOfEvent(e *sim.Event) eventKind {
 func (r *runIndex) outcomeOf(e *sim.Event) string {
 	switch e.Reason {
 	case "TaintAdded": // A taint starts no eviction timers if it replaces another one, or if another one has started them.
-		hasEarlierTimers := !r.repeatsTaint(e) && r.effectsOfTaints([]*sim.Event{e}).earlierTimerCount > 0
+		hasEarlierTimers := r.effectsOfTaints([]*sim.Event{e}).earlierTimerCount > 0
 		return fmt.Sprint(e.Name, r.replacesOtherTaint(e), hasEarlierTimers)
 	case "ScalingReplicaSet": // Total and Count are the replicas before and after.
 		return fmt.Sprint(cmp.Compare(e.Count, e.Total))
@@ -427,7 +427,8 @@ func (r *runIndex) contentKey(s *TimelineEntry) string {
 			}
 		case &podReplacementCategory:
 			if p := r.podAt(e.Related, e.T); p != nil {
-				return fmt.Sprint(r.predecessorByPod[p] != nil, p.ScheduledAt != neverHappenedTime, p.isScheduledLate(), p.ReadyAt != neverHappenedTime)
+				return fmt.Sprint(r.predecessorByPod[p] != nil, p.ScheduledAt != neverHappenedTime, p.isScheduledLate(), p.ReadyAt != neverHappenedTime,
+					p.minutesUntilReady())
 			}
 		case &rolloutCategory:
 			return fmt.Sprint(e.Total, e.Count)
@@ -487,6 +488,15 @@ func (r *runIndex) summarizeCollapsedEntries(all []*TimelineEntry) string {
 	}
 	if n := r.countNewPodsNeverReady(all); n > 0 {
 		text += InflectForCount(n, ", of which {n} {has|have} not become ready")
+	}
+	var lastReady sim.Time
+	for _, p := range r.podsCreatedIn(all) {
+		if p.isSlowToBecomeReady() && !p.isScheduledLate() {
+			lastReady = max(lastReady, p.ReadyAt)
+		}
+	}
+	if lastReady > 0 {
+		text += "; one is not ready until " + FormatClock(r.sinceScenarioStart(lastReady))
 	}
 	return text
 }
