@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"ksim/internal/scenario/dump"
 	"ksim/internal/scenario/manifest"
 	"ksim/internal/scenario/source"
 	"ksim/sim/api"
@@ -99,6 +100,11 @@ func (m *manifestChecker) checkItems(raw map[string]any) {
 	values, _ := raw["items"].([]any)
 	if items == nil || items.Kind != source.KindList || len(items.Items) != len(values) {
 		m.errorAtYAMLNode(list, "items is missing, want a list of Kubernetes objects")
+		return
+	}
+	text, _ := json.Marshal(raw) // cannot fail: raw has been decoded from JSON
+	if err := dump.CheckListKeys(text); err != nil {
+		m.errorAtYAMLNode(list, "%v", err)
 		return
 	}
 	for i, item := range items.Items {

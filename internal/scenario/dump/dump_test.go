@@ -345,6 +345,8 @@ func TestDamageThatWouldDropObjectsIsReportedWhereItIs(t *testing.T) {
 		{listHeader + strings.ReplaceAll(withoutDash, "\n", "\n  "), "cluster.yaml:10:1: one item has metadata twice; want it once, and a dash"},
 		{jsonList(namespace + `], "items": [` + namespace), "items is given twice"},
 		{jsonList(namespace + `], "items": null, "other": [`), "items is given twice"},
+		{listHeader + "itmes:\n" + namespaceItem("a"), `objects under the key "itmes"; want them under items`},
+		{jsonList(namespace + `], "Items": [ ` + namespace), `objects under the key "Items"`},
 		{jsonList(mergedNamespaces), "item 1 of the List: one object has metadata twice"},
 		{jsonList(jsonList(mergedNamespaces)), "item 1 of the List: item 1 of the List: one object has metadata twice"},
 		{listHeader + "items:\n- " + strings.ReplaceAll(listHeader+withoutDash, "\n", "\n  "), "cluster.yaml:13:1: one item has metadata twice"},

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	kjson "sigs.k8s.io/json"
+
 	"ksim/internal/scenario/source"
 	"ksim/sim/api"
 )
@@ -420,9 +422,9 @@ func (c *fileChunk) flattenList(raw json.RawMessage, list *objectHeader) ([]rawO
 		return nil, nil
 	}
 	one := rawObject{raw: raw}
-	overwritten, err := decodeHeader(raw, &one.objectHeader)
-	if overwritten != nil {
-		return nil, overwritten
+	repeatedKeys, err := kjson.UnmarshalStrict(raw, &one.objectHeader, kjson.DisallowDuplicateFields)
+	if err := checkRepeatedKeys(repeatedKeys); err != nil {
+		return nil, err
 	}
 	var wrong *json.UnmarshalTypeError
 	// a custom resource may have its own field named "items"
@@ -434,6 +436,11 @@ func (c *fileChunk) flattenList(raw json.RawMessage, list *objectHeader) ([]rawO
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s", errNoObject, strings.TrimPrefix(err.Error(), "json: "))
+	}
+	if strings.HasSuffix(one.Kind, "List") && one.Metadata.Name == "" {
+		if err := CheckListKeys(raw); err != nil {
+			return nil, err
+		}
 	}
 	if one.Items == nil {
 		if kind, typed := strings.CutSuffix(list.Kind, "List"); typed && kind != "" && one.Kind == "" {

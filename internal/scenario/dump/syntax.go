@@ -3,9 +3,11 @@ package dump
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"regexp"
 	"slices"
 	"unicode"
@@ -121,8 +123,9 @@ var errItemsTwice = errors.New("items is given twice; want one list of items")
 // left for the decoder to report.
 func FindOverwrittenObjects(text []byte) error {
 	var object objectHeader
-	if repeated, _ := decodeHeader(text, &object); repeated != nil {
-		return repeated
+	repeatedKeys, _ := kjson.UnmarshalStrict(text, &object, kjson.DisallowDuplicateFields)
+	if err := checkRepeatedKeys(repeatedKeys); err != nil {
+		return err
 	}
 	for i, item := range object.Items {
 		if err := FindOverwrittenObjects(item); err != nil {
@@ -132,23 +135,45 @@ func FindOverwrittenObjects(text []byte) error {
 	return nil
 }
 
-// decodeHeader decodes the header of an object in JSON. overwritten is an error if the object repeats a key in a way that loses objects.
-// err is any other error.
-func decodeHeader(text []byte, header *objectHeader) (overwritten, err error) {
-	repeatedKeys, err := kjson.UnmarshalStrict(text, header, kjson.DisallowDuplicateFields)
-	isRepeated := func(key string) bool {
-		return slices.ContainsFunc(repeatedKeys, func(err error) bool {
-			var repeated kjson.FieldError
-			return errors.As(err, &repeated) && repeated.FieldPath() == key
-		})
+// checkRepeatedKeys returns an error if one of the repeated keys that kjson.UnmarshalStrict has found in an objectHeader means that objects
+// are lost.
+func checkRepeatedKeys(repeatedKeys []error) error {
+	for _, err := range repeatedKeys {
+		var repeated kjson.FieldError
+		if !errors.As(err, &repeated) {
+			continue
+		}
+		switch repeated.FieldPath() {
+		case "items":
+			return errItemsTwice
+		case "metadata":
+			return errors.New("one object has metadata twice; want it once, and braces around each object")
+		}
 	}
-	switch {
-	case isRepeated("items"):
-		return errItemsTwice, err
-	case isRepeated("metadata"):
-		return errors.New("one object has metadata twice; want it once, and braces around each object"), err
+	return nil
+}
+
+// CheckListKeys returns an error if a List in JSON has objects under a key other than "items", such as a misspelled one. Those objects
+// would not be read. Other unknown keys are allowed, because in YAML a message of kubectl can look like one.
+func CheckListKeys(list []byte) error {
+	var values map[string]holdsObjects
+	_ = json.Unmarshal(list, &values)                      // Invalid JSON is for the caller to report.
+	for _, key := range slices.Sorted(maps.Keys(values)) { // any order: the keys are sorted
+		if key != "items" && bool(values[key]) {
+			return fmt.Errorf("the List has objects under the key %q; want them under items", key)
+		}
 	}
-	return nil, err
+	return nil
+}
+
+// holdsObjects records whether a JSON value is an array that begins with an object. It keeps no copy of the value, which can be huge.
+type holdsObjects bool
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (h *holdsObjects) UnmarshalJSON(text []byte) error {
+	elements, isArray := bytes.CutPrefix(text, []byte("["))
+	*h = holdsObjects(isArray && bytes.HasPrefix(bytes.TrimSpace(elements), []byte("{")))
+	return nil
 }
 
 // valuesOfKey returns each value that a mapping has for a key, with the line of the key. It returns nil for other nodes.

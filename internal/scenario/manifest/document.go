@@ -232,6 +232,10 @@ func (d *document) addValue(text []byte, at Object) {
 	}
 	var root *source.Node
 	if isList(fields) {
+		if err := dump.CheckListKeys(text); err != nil {
+			d.fail(at.Line, err)
+			return
+		}
 		root = source.ParseManifest(d.text, &source.Problems{})
 	}
 	d.addObject(value, at, root)
