@@ -49,8 +49,8 @@ type scenarioHandle = load.ScenarioHandle
 // They were written for the original settings, so [Result.Passed] then reports whether they still hold.
 //
 // The error lists the mistakes in the file with line and column, or says which name or setting is wrong. If the file
-// nameOrPath does not exist, the error wraps [io/fs.ErrNotExist]. Exams and sealed drills are refused. Problems that do not
-// prevent loading are reported by [Scenario.Warnings] and [Scenario.Assumptions].
+// nameOrPath does not exist, the error wraps [io/fs.ErrNotExist]. Exams and sealed drills are refused. Problems that do
+// not prevent loading are reported by [Scenario.Warnings] and [Scenario.Assumptions].
 //
 // Each file is read once. A file that "vary" selects only for some seeds may be read as late as the first run with such a seed.
 func Load(nameOrPath string, settings ...string) (s *Scenario, err error) {

@@ -243,16 +243,17 @@ func TestReportCountsNewPodsThatAreDeletedBeforeTheyAreReady(t *testing.T) {
 	assert.Regexp(t, `more pods on .*; \d+ deleted before they are ready`, report)
 }
 
-// A throttled controller can queue a node again, because its copy of the Node does not show the first taint yet.
-func TestATaintThatIsWrittenAgainPromisesNoNewDeadline(t *testing.T) {
-	s, err := scenario.Parse(scenario.Source{Name: "again.yaml", Data: []byte(`ksim: 1
+// throttledZoneLoss returns a scenario in which 30 nodes are lost at 0:10, and the controller manager may make only 7 requests a second.
+func throttledZoneLoss(t *testing.T, managerFlags, laterSteps string) *scenario.Scenario {
+	t.Helper()
+	s, err := scenario.Parse(scenario.Source{Name: "again.yaml", Data: fmt.Appendf(nil, `ksim: 1
 name: again
 duration: 100s
 cluster:
   controlPlanes: 1
   workers: 60
   zones: [a, b]
-  flags: {kube-controller-manager: {kube-api-qps: 7, kube-api-burst: 7, unhealthy-zone-threshold: 2}}
+  flags: {kube-controller-manager: {kube-api-qps: 7, kube-api-burst: 7, unhealthy-zone-threshold: 2, %s}}
 manifests:
   - |
     apiVersion: apps/v1
@@ -264,9 +265,15 @@ manifests:
       template:
         metadata: {labels: {app: web}}
         spec: {containers: [{name: web, image: "nginx:1.28"}]}
-steps: [{at: 10s, run: fault crash zone/b}]
-`)})
+steps: [{at: 10s, run: fault crash zone/b}, %s]
+`, managerFlags, laterSteps)})
 	require.NoError(t, err)
+	return s
+}
+
+// A throttled controller can queue a node again, because its copy of the Node does not show the first taint yet.
+func TestATaintThatIsWrittenAgainPromisesNoNewDeadline(t *testing.T) {
+	s := throttledZoneLoss(t, "", "")
 	for seed := uint64(1); seed <= 30; seed++ {
 		run, report := reportOf(t, s, seed)
 		tainted, repeated := map[string]bool{}, false

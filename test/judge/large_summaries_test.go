@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ksim/internal/report/story"
-	"ksim/internal/scenario"
 )
 
 // These tests check that a summary of many events is true of all of them, and not only of the first.
@@ -130,7 +129,7 @@ func TestSlowReplacementsAreNotCollapsedWithFastOnes(t *testing.T) {
 		`.spec.template.spec.tolerations = [{"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 35}]`)
 	_, report := reportOf(t, largeFailureScenario(t, "", steps+`{at: 80s, run: fault crash zone/a}`), 1)
 	assert.Regexp(t, `db-\S+ replaces .*; not ready until`, report)
-	assert.Regexp(t, `12 pods in total; one is not ready until`, report)
+	assert.Regexp(t, `12 pods in total; the slowest is not ready until`, report)
 }
 
 func TestHiddenEventsAreCountedOneByOne(t *testing.T) {
@@ -145,21 +144,8 @@ func TestPodsThatAreDeletedWhilePendingCountAsDeleted(t *testing.T) {
 }
 
 func TestATaintThatIsWrittenAgainIsNotCalledAnotherTaint(t *testing.T) {
-	s, err := scenario.Parse(scenario.Source{Name: "again.yaml", Data: []byte(`ksim: 1
-name: again
-duration: 2m
-cluster:
-  controlPlanes: 1
-  workers: 60
-  zones: [a, b]
-  flags: {kube-controller-manager: {kube-api-qps: 7, kube-api-burst: 7, unhealthy-zone-threshold: 2, node-eviction-rate: 1}}
-manifests:
-  - |
-    {apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {replicas: 180, selector: {matchLabels: {app: web}},
-      template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: "nginx:1.28"}]}}}}
-steps: [{at: 10s, run: fault crash zone/b}, {at: 70s, run: "true"}, {at: 90s, run: "true"}]
-`)})
-	require.NoError(t, err)
+	s := throttledZoneLoss(t, "node-eviction-rate: 1", `{at: 70s, run: "true"}, {at: 90s, run: "true"}`)
+	*s.Duration = 2 * time.Minute
 	for seed := uint64(2); seed <= 4; seed++ { // The throttled controller repeats a taint in most runs.
 		_, report := reportOf(t, s, seed)
 		assert.NotContains(t, report, "another taint", "seed %d", seed)

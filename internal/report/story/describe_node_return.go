@@ -45,7 +45,7 @@ type podsAfterOutage struct {
 	anyArrived           bool     // a pod is assigned to a node soon after its return
 	kept                 int      // running pods of applications that have stayed
 	others               int      // other pods that have stayed, such as those of DaemonSets and Jobs
-	orphans              []string // the result of orphanedPods
+	orphans              []string // pods that were still running, although they had been deleted from the API
 }
 
 // podsAfterOutages examines the pods of the nodes that return in an entry. A summary can hold several returns of one node.

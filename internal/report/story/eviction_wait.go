@@ -169,6 +169,7 @@ func (r *runIndex) hasEvictionTimer(p *PodLifecycle, startedBy, until sim.Time) 
 	return slices.ContainsFunc(r.evictionTimers[p], func(t evictionTimer) bool { return t.started <= startedBy && t.stopped > until })
 }
 
+// findEvictionTimers returns the eviction timers of all pods, in the order in which they were started.
 func (r *runIndex) findEvictionTimers() map[*PodLifecycle][]evictionTimer {
 	timers := map[*PodLifecycle][]evictionTimer{}
 	stop := func(p *PodLifecycle, at sim.Time) {

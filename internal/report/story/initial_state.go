@@ -316,7 +316,7 @@ type Snapshot struct {
 	Machines  []truth.Machine // container state is not included
 	Workloads []Workload
 
-	jobsLackingPods map[string]bool // the result of findJobsLackingPods
+	jobsLackingPods map[string]bool // the Jobs whose controller still has to create pods, by their names in the trace
 }
 
 // leaderElectedComponents lists the Kubernetes components that use leader election.

@@ -25,7 +25,7 @@ func findJobsLackingPods(objects func(*api.Resource) []api.Object) map[string]bo
 
 // isJobLackingPods reports whether a Job's status shows fewer pods than its controller wants to run (pkg/controller/job manageJob, v1.36).
 func isJobLackingPods(job *batchv1.Job) bool {
-	// Every condition of a Job that is true says that it is suspended, has ended, or is about to end.
+	// A Job has a true condition only if it is suspended, has ended, or is about to end.
 	isTrue := func(c batchv1.JobCondition) bool { return c.Status == corev1.ConditionTrue }
 	if job.DeletionTimestamp != nil || slices.ContainsFunc(job.Status.Conditions, isTrue) {
 		return false
@@ -51,26 +51,32 @@ func (r *runIndex) isJobAwaitingReplacements(nodes map[string]bool, began sim.Ti
 	if r.run.After == nil {
 		return false
 	}
-	lastChanges := map[string]sim.Time{} // by Job: when one of its lost pods was last deleted or removed
+	lastLossByOwner := map[string]sim.Time{}
 	for _, p := range r.run.Pods {
-		wasRunning := p.finishedAt == 0 || p.finishedAt >= began
-		lostAt := min(p.MarkedForDeletionAt, p.RemovedAt)
-		if p.TerminatedAt != 0 {
-			lostAt = min(lostAt, p.TerminatedAt)
+		lostAt := min(p.becameInactiveAt(), p.RemovedAt)
+		hadFinishedEarlier := p.finishedAt != 0 && p.finishedAt < began
+		if !nodes[p.Node] || hadFinishedEarlier || lostAt < began || lostAt == neverHappenedTime {
+			continue
 		}
-		if r.run.After.jobsLackingPods[p.Owner] && nodes[p.Node] && wasRunning && began <= lostAt && lostAt != neverHappenedTime {
-			lastChanges[p.Owner] = max(lastChanges[p.Owner], lostAt)
-			if !p.Exists() { // The removal of a pod frees its share of a quota.
-				lastChanges[p.Owner] = max(lastChanges[p.Owner], p.RemovedAt)
-			}
+		if !p.Exists() { // A quota has room for a replacement only after the lost pod has been removed.
+			lostAt = p.RemovedAt
 		}
+		lastLossByOwner[p.Owner] = max(lastLossByOwner[p.Owner], lostAt)
 	}
-	for job, lastChange := range lastChanges { // any order: the loop only checks whether any Job is waiting
-		refused := lastEventUntil(r.eventsFor("FailedCreate", job), neverHappenedTime)
-		created := lastEventUntil(r.eventsFor("SuccessfulCreate", job), neverHappenedTime)
-		if refused == nil || refused.T < lastChange || created != nil && created.T > refused.T {
+	for job := range r.run.After.jobsLackingPods { // any order: the loop only checks whether any Job is waiting
+		if lastLoss, hasLostPods := lastLossByOwner[job]; hasLostPods && !r.isPodCreationRefusedSince(job, lastLoss) {
 			return true
 		}
 	}
 	return false
+}
+
+// isPodCreationRefusedSince reports whether a workload's latest attempt to create a pod failed, and was made at or after the given time.
+func (r *runIndex) isPodCreationRefusedSince(workload string, since sim.Time) bool {
+	refused := lastEventUntil(r.eventsFor("FailedCreate", workload), neverHappenedTime)
+	if refused == nil || refused.T < since {
+		return false
+	}
+	created := lastEventUntil(r.eventsFor("SuccessfulCreate", workload), neverHappenedTime)
+	return created == nil || created.T <= refused.T
 }

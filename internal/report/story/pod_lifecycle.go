@@ -39,7 +39,7 @@ type runIndex struct {
 	stalePodStatusReported bool
 
 	cronJobByJob   map[string]string                 // maps a Job's display name to its CronJob's; filled by countedSubject
-	evictionTimers map[*PodLifecycle][]evictionTimer // filled by hasEvictionTimer
+	evictionTimers map[*PodLifecycle][]evictionTimer // nil until hasEvictionTimer needs them
 }
 
 func newRunIndex(run *RunRecord) *runIndex {

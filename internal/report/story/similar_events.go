@@ -21,7 +21,7 @@ type eventKind struct {
 }
 
 func (r *runIndex) kindOfEvent(e *sim.Event) eventKind {
-	k := eventKind{category: eventCategoryOf(e), reason: e.Reason, how: e.How, detail: r.outcomeOf(e)}
+	k := eventKind{category: eventCategoryOf(e), reason: e.Reason, how: e.How, detail: r.outcomeOfEvent(e)}
 	switch {
 	case e.Reason == "TaintRemoved":
 		k.detail = e.Name
@@ -36,9 +36,9 @@ func (r *runIndex) kindOfEvent(e *sim.Event) eventKind {
 	return k
 }
 
-// outcomeOf returns a key that tells apart events which have the same reason but must not be called similar: scaling up and scaling
+// outcomeOfEvent returns a key that tells apart events which have the same reason but must not be called similar: scaling up and scaling
 // down, different taints, or containers with different exit statuses. It is "" for other events.
-func (r *runIndex) outcomeOf(e *sim.Event) string {
+func (r *runIndex) outcomeOfEvent(e *sim.Event) string {
 	switch e.Reason {
 	case "TaintAdded": // A taint starts no eviction timers if it replaces another one, or if another one has started them.
 		hasEarlierTimers := r.effectsOfTaints([]*sim.Event{e}).earlierTimerCount > 0
@@ -353,7 +353,7 @@ func collapseSimilarEntries(m *runIndex, entries []*TimelineEntry) {
 		for _, s := range group {
 			kind := m.outcomeOfEntry(s)
 			if hasSeveralSubjects {
-				kind += textSetKey(s.events, func(e *sim.Event) string { return e.Reason + "/" + e.How + "/" + m.outcomeOf(e) })
+				kind += textSetKey(s.events, func(e *sim.Event) string { return e.Reason + "/" + e.How + "/" + m.outcomeOfEvent(e) })
 			} else if s.category == &nodeReadyCategory {
 				kind = fmt.Sprint(s.Lines)
 			}
@@ -496,7 +496,7 @@ func (r *runIndex) summarizeCollapsedEntries(all []*TimelineEntry) string {
 		}
 	}
 	if lastReady > 0 {
-		text += "; one is not ready until " + FormatClock(r.sinceScenarioStart(lastReady))
+		text += "; the slowest is not ready until " + FormatClock(r.sinceScenarioStart(lastReady))
 	}
 	return text
 }
@@ -523,8 +523,8 @@ func (r *runIndex) countNewPodsNeverReady(entries []*TimelineEntry) int {
 	}))
 }
 
-// describePendingPodsOfCollapsedEntries returns a line about the new pods that had to wait for a node, if the first entry, which is the only
-// one that is shown, is about pods that did not. Otherwise it returns nil.
+// describePendingPodsOfCollapsedEntries returns a line about the new pods in the entries that had to wait for a node. It returns nil if
+// there are none, or if the first entry, which is the only one shown, is already about such pods alone.
 func (r *runIndex) describePendingPodsOfCollapsedEntries(all []*TimelineEntry) []Line {
 	end := r.run.Start.Add(r.run.Duration)
 	waitOf := func(p *PodLifecycle) time.Duration {
@@ -532,7 +532,8 @@ func (r *runIndex) describePendingPodsOfCollapsedEntries(all []*TimelineEntry) [
 	}
 	wasPending := func(p *PodLifecycle) bool { return waitOf(p) > podPendingThreshold }
 	pending := filter(r.podsCreatedIn(all), wasPending)
-	if len(pending) == 0 || !slices.ContainsFunc(r.podsCreatedIn(all[:1]), func(p *PodLifecycle) bool { return !wasPending(p) }) {
+	shown := r.podsCreatedIn(all[:1])
+	if len(pending) == 0 || len(filter(shown, wasPending)) == len(shown) {
 		return nil
 	}
 	var longest time.Duration

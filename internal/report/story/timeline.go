@@ -657,7 +657,7 @@ func (t *TimelineEntry) mergeKey(m *runIndex) string {
 	case &nodeLostCategory, &podRemovedCategory:
 		var texts []string
 		for _, e := range t.events {
-			texts = append(texts, fmt.Sprint(e.Reason, e.How, e.Name, e.Wait.Round(time.Second), m.outcomeOf(e)))
+			texts = append(texts, fmt.Sprint(e.Reason, e.How, e.Name, e.Wait.Round(time.Second), m.outcomeOfEvent(e)))
 			if isKubeletNodeStatus(e) {
 				texts = append(texts, kubeletReadyReason(e))
 			}

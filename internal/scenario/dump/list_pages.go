@@ -55,7 +55,7 @@ func addUnfinishedLists(skipped []SkippedFile, chunks []*fileChunk) []SkippedFil
 	hasLastPage := map[listID]bool{}
 	for _, chunk := range chunks {
 		for _, page := range chunk.pages {
-			// kubectl gives every List that it prints this ID, so such a List is not the last page of another one.
+			// Every List that kubectl prints has the kind List and no resourceVersion, so it cannot be the last page of another one.
 			if !page.hasNext && page.listID != (listID{kind: "List"}) {
 				hasLastPage[page.listID] = true
 			}
