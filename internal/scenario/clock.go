@@ -7,15 +7,19 @@ import (
 	"time"
 )
 
-// FormatScenarioTime formats a time since the start of the scenario as minutes and seconds, such as "1:50". Tenths of a second
-// are included if nonzero, as in "6:50.5".
+// FormatScenarioTime formats a time since the start of the scenario, such as "1:50" or "60:00". A time past the first hour has hours, as
+// in the timeline: "1:06:50". Tenths of a second are included if nonzero, as in "6:50.5".
 func FormatScenarioTime(t time.Duration) string {
 	sign := ""
 	if t < 0 {
 		sign, t = "-", -t
 	}
 	tenths := int64((t + 50*time.Millisecond) / (100 * time.Millisecond))
-	text := fmt.Sprintf("%s%d:%02d", sign, tenths/600, tenths/10%60)
+	seconds := tenths / 10
+	text := fmt.Sprintf("%s%d:%02d", sign, seconds/60, seconds%60)
+	if seconds > 3600 {
+		text = fmt.Sprintf("%s%d:%02d:%02d", sign, seconds/3600, seconds/60%60, seconds%60)
+	}
 	if tenths%10 != 0 {
 		text += fmt.Sprintf(".%d", tenths%10)
 	}

@@ -250,8 +250,8 @@ steps:
   - {name: endless, at: 1m, run: sleep 100000}
   - {name: never, at: 2m, run: "true"}
 `, Options{})
-	require.Equal(t, "step endless fail at 61:00, it was still running when the run ended\n"+
-		"step never fail at 61:00, it had not started when the run ended\n", formatVerdicts(r))
+	require.Equal(t, "step endless fail at 1:01:00, it was still running when the run ended\n"+
+		"step never fail at 1:01:00, it had not started when the run ended\n", formatVerdicts(r))
 }
 
 func TestStepsAreRootCausesOfTheirFaults(t *testing.T) {
