@@ -413,7 +413,7 @@ type junitCase struct {
 	T               time.Duration
 	Failure, Output string
 	Error           string // why the run is incomplete
-	Skipped         bool   // the expectation is undecided
+	Skipped         bool   // the expectation is undecided, or was not checked
 }
 
 // junitWarnings returns the warnings of a run's text report, which go into the system-err element of its test suite.
@@ -432,7 +432,8 @@ func junitWarnings(run *RunRecord) []string {
 }
 
 // JUnit writes runs as JUnit XML: a suite per run, and a case per expectation and per failed step. Times are virtual.
-// An undecided expectation is skipped, and an interrupted run has a case with an error.
+// An undecided expectation is skipped. A run whose expectations were not checked has one skipped case that says so, and an interrupted run
+// has a case with an error.
 func JUnit(w io.Writer, runs []*RunRecord) error {
 	cases := func(runs ...*RunRecord) (all []junitCase) {
 		for _, run := range runs {
@@ -444,6 +445,10 @@ func JUnit(w io.Writer, runs []*RunRecord) error {
 					}
 					all = append(all, c)
 				}
+			}
+			if run.Unjudged {
+				all = append(all, junitCase{Name: "the scenario's expectations", T: run.Duration, Skipped: true,
+					Output: "not checked, because they were written for the scenario's own settings and steps"})
 			}
 			for _, step := range run.Steps {
 				if step.Failed != "" {
