@@ -232,10 +232,6 @@ func (d *document) addValue(text []byte, at Object) {
 	}
 	var root *source.Node
 	if isList(fields) {
-		if err := dump.CheckListKeys(text); err != nil {
-			d.fail(at.Line, err)
-			return
-		}
 		root = source.ParseManifest(d.text, &source.Problems{})
 	}
 	d.addObject(value, at, root)
@@ -276,6 +272,10 @@ func (d *document) addObject(value any, at Object, root *source.Node) {
 }
 
 func (d *document) addItems(list map[string]any, at Object, root *source.Node) {
+	if err := dump.CheckListKeys(encodeJSON(list)); err != nil {
+		d.fail(at.Line, err)
+		return
+	}
 	items, isSequence := list["items"].([]any)
 	if !isSequence && list["items"] != nil {
 		d.fail(at.Line, errors.New("items: want a list of Kubernetes objects"))
