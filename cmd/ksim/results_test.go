@@ -273,10 +273,12 @@ func TestJobListsTheFilesThatItsArgumentsNeed(t *testing.T) {
 	enterStudyFolder(t)
 	require.NoError(t, os.Mkdir("causes", 0o755))
 	require.NoError(t, os.Mkdir("complaints", 0o755))
+	require.NoError(t, os.Mkdir("ours", 0o755))
 	for name, text := range map[string]string{
 		"param.yaml":           "ksim: 1\nname: param\nduration: 1s\nparams: {file: web}\nmanifests: ['${file}.yaml']\n",
 		"causes/cause.yaml":    cause,
 		"complaints/slow.yaml": complaint,
+		"ours/cause.yaml":      regexp.MustCompile(`(?m)^cause: .*`).ReplaceAllString(cause, "cause: ours"),
 		"exam.yaml": "ksim: 1\nexam: test\nsecret: 8f7a6d5c4b3a29108f7a6d5c4b3a2910\nminutes: 30\ncauses: causes\n" +
 			"drills: [{drill: random, points: 5}]\n",
 	} {
@@ -286,6 +288,7 @@ func TestJobListsTheFilesThatItsArgumentsNeed(t *testing.T) {
 		"run param.yaml --set file=budget": "budget.yaml param.yaml web.yaml",
 		"check causes/cause.yaml":          "causes/cause.yaml " + printable.ShellQuote(filepath.Join("complaints", "slow.yaml")),
 		"check exam.yaml":                  "causes exam.yaml",
+		"run incident?seed=1&causes=ours":  "ours",
 	} {
 		printed := runStudy(t, strings.Fields(command+" --kubernetes-job 2 --image example.org/ksim:v1")...)
 		assert.Contains(t, printed.stderr, "with the same paths: "+files+"\n", command)

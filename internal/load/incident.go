@@ -20,6 +20,19 @@ func IsIncident(nameOrPath string) bool {
 	return err != nil || info.IsDir()
 }
 
+// IncidentCauseFolder returns the folder that an incident's name gives with causes=. It returns "" if there is none, or if the argument
+// does not name a valid incident.
+func IncidentCauseFolder(nameOrPath string) string {
+	if !IsIncident(nameOrPath) {
+		return ""
+	}
+	request, err := incident.ParseName(nameOrPath)
+	if err != nil {
+		return ""
+	}
+	return request.CauseFolder
+}
+
 // generateIncident generates the drill for an incident name such as incident?seed=4711.
 func generateIncident(name string) (scenario.Source, error) {
 	request, err := incident.ParseName(name)

@@ -8,6 +8,7 @@ import (
 
 	"k8s.io/utils/ptr"
 
+	"ksim/internal/load"
 	"ksim/internal/scenario"
 )
 
@@ -44,10 +45,13 @@ func (in *ScenarioInput) TextsToDigest(seed uint64) []string {
 }
 
 // AllFiles returns the files that are needed to load the scenario and run it with a seed: in.Files, those that "vary" selects, any other
-// that has been read for this input, and the topology file if one is named with topology=FILE. A file can be listed twice. The input must
-// have been loaded with LoadOptions.KeepFilesInMemory.
+// that has been read for this input, the topology file if one is named with topology=FILE, and an incident's folder of causes. A file can
+// be listed twice. The input must have been loaded with LoadOptions.KeepFilesInMemory.
 func (in *ScenarioInput) AllFiles(seed uint64) []string {
 	all := slices.Clone(in.Files)
+	if folder := load.IncidentCauseFolder(in.ParsedArg.ScenarioName); folder != "" {
+		all = append(all, folder)
+	}
 	if in.pinnedFiles != nil && !in.IsHiddenFromLearner() {
 		_, _ = in.ForSeed(seed) // ForSeed pins the files that the seed's variant refers to. Any error is reported by the run itself.
 		all = append(all, in.pathsOf(in.pinnedFiles.Names())...)
