@@ -128,7 +128,7 @@ type Batch struct {
 	hasNotedChangedInput bool // the user has been told that a stored result cannot be reused because its input changed
 
 	loadedRunCount, savedRunCount atomic.Int64          // how many results were found in the store, and how many were added to it
-	saveError                     atomic.Pointer[error] // the first error of Store.Save
+	saveError                     atomic.Pointer[error] // the first error of Store.Save or checkWritable
 }
 
 // New returns a batch that simulates every run whose result is not in the store. store may be nil.

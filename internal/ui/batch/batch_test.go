@@ -191,3 +191,13 @@ func TestOnlyCleanBuildsOfOneCommitShareResults(t *testing.T) {
 func TestKubeletExpandsOnlyTheIndex(t *testing.T) {
 	assert.Equal(t, []string{"--require=$$(x)", "--shard=$(JOB_COMPLETION_INDEX)/2"}, shardArgs([]string{"--require=$(x)"}, 2))
 }
+
+func TestAFolderThatCannotBeWrittenCountsAsAFailureToSave(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "runs")
+	p := newProcess(t, path, "a")
+	require.NoError(t, os.Remove(path)) // Unlike a missing permission, this also stops root.
+	_, err := LoadOrSimulate(p.Batch, "runs", numberedRuns(2), p.square)
+	require.ErrorContains(t, err, "want a folder that can be written")
+	assert.True(t, p.HasFailedToSave())
+	assert.Zero(t, p.simulated.Load())
+}

@@ -159,10 +159,15 @@ func (b *Batch) checkWritable(missing []int) error {
 	if len(missing) == 0 || b.folder == nil {
 		return nil
 	}
-	return b.folder.checkWritable()
+	err := b.folder.checkWritable()
+	if err != nil {
+		b.saveError.CompareAndSwap(nil, &err)
+	}
+	return err
 }
 
-// HasFailedToSave reports whether a result could not be saved. The batch starts no further runs after that.
+// HasFailedToSave reports whether a result could not be saved, or the folder was found not to be writable. The batch starts no further
+// runs after that.
 func (b *Batch) HasFailedToSave() bool { return b.saveError.Load() != nil }
 
 // Save stores the result of a run that has come to its end. It does nothing if there is no store, or if the run belongs to another
