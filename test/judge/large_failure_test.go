@@ -29,9 +29,15 @@ const loseZoneInTwoSteps = `{at: 10s, run: 'fault crash $(for i in $(seq 1 3 28)
 // largeFailureScenario returns a scenario with 36 workers in three zones, and 72 pods that tolerate a lost node for 30s.
 func largeFailureScenario(t *testing.T, managerFlags, steps string) *scenario.Scenario {
 	t.Helper()
+	return largeFailureScenarioLasting(t, 6*time.Minute, managerFlags, steps)
+}
+
+// largeFailureScenarioLasting is like largeFailureScenario, with another duration.
+func largeFailureScenarioLasting(t *testing.T, duration time.Duration, managerFlags, steps string) *scenario.Scenario {
+	t.Helper()
 	j, err := newFactChecker(fmt.Sprintf(`ksim: 1
 name: large
-duration: 6m
+duration: %s
 cluster: {controlPlanes: 3, workers: 36, zones: [a, b, c], flags: {kube-controller-manager: {%s}}}
 manifests:
   - |
@@ -47,7 +53,7 @@ manifests:
           containers: [{name: web, image: "nginx:1.28"}]
           tolerations: [{key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}]
 steps: [%s]
-`, managerFlags, steps), 1)
+`, duration, managerFlags, steps), 1)
 	require.NoError(t, err)
 	return j.scenario
 }

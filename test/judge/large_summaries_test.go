@@ -20,8 +20,7 @@ const zoneAWorkers = `$(for i in $(seq 1 3 36); do echo worker-$i; done)`
 // largeReport runs largeFailureScenario with the given steps, and returns its record and report. No zone limits the tainting of nodes.
 func largeReport(t *testing.T, duration time.Duration, steps string) (*story.RunRecord, string) {
 	t.Helper()
-	s := largeFailureScenario(t, `node-eviction-rate: "10", unhealthy-zone-threshold: "1"`, steps)
-	*s.Duration = duration
+	s := largeFailureScenarioLasting(t, duration, `node-eviction-rate: "10", unhealthy-zone-threshold: "1"`, steps)
 	run, report := reportOf(t, s, 1)
 	require.True(t, run.Passed, report)
 	return run, report
@@ -129,7 +128,7 @@ func TestSlowReplacementsAreNotCollapsedWithFastOnes(t *testing.T) {
 		`.spec.template.spec.tolerations = [{"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 35}]`)
 	_, report := reportOf(t, largeFailureScenario(t, "", steps+`{at: 80s, run: fault crash zone/a}`), 1)
 	assert.Regexp(t, `db-\S+ replaces .*; not ready until`, report)
-	assert.Regexp(t, `12 pods in total; the slowest is not ready until`, report)
+	assert.Regexp(t, `12 pods in total; the last to become ready does so at`, report)
 }
 
 func TestHiddenEventsAreCountedOneByOne(t *testing.T) {
@@ -150,4 +149,47 @@ func TestATaintThatIsWrittenAgainIsNotCalledAnotherTaint(t *testing.T) {
 		_, report := reportOf(t, s, seed)
 		assert.NotContains(t, report, "another taint", "seed %d", seed)
 	}
+}
+
+func TestTheLastReplacementToBecomeReadyMayHaveWaitedForANode(t *testing.T) {
+	// Each worker has room for three of these pods, so one has to wait until a lost worker is back.
+	steps := createWorkload(73, `.spec.template.spec.containers[0].resources.requests.cpu = "1200m" | `+
+		`.spec.template.spec.containers[0].readinessProbe = {"tcpSocket": {"port": 80}, "initialDelaySeconds": 70} | `+
+		`.spec.template.spec.tolerations = [{"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 35}]`) +
+		`{at: 80s, run: fault crash zone/a}, {at: 8m, run: fault start zone/a}`
+	_, report := reportOf(t, largeFailureScenarioLasting(t, 11*time.Minute, "", steps), 1)
+	assert.Regexp(t, `the last to become ready does so at 9:\d\d`, report)
+}
+
+func TestHiddenEventsOfSeveralKindsAreCountedByReason(t *testing.T) {
+	steps := createWorkload(36, `.spec.template.spec.containers[0].resources.requests.cpu = "3"`) +
+		`{at: 20s, run: 'kubectl drain --ignore-daemonsets ` + zoneAWorkers + `'}, ` +
+		`{at: 2m, run: kubectl uncordon worker-1 worker-4 worker-7 worker-10 worker-13}`
+	_, report := largeReport(t, 3*time.Minute, steps)
+	assert.Regexp(t, `and \d+ more events \(\d+ FailedScheduling, \d+ Scheduled\)`, report)
+}
+
+func TestACommandThatSSHRunsIsNotShownAsAStepWithoutItsHost(t *testing.T) {
+	_, report := largeReport(t, time.Minute, `{at: 10s, run: 'for i in $(seq 12); do ssh worker-$i date -s 2028-01-01; done'}`)
+	assert.NotRegexp(t, `\d:\d\d +date -s`, report)
+	assert.Contains(t, report, "ssh worker-12 date -s")
+}
+
+func TestTaintsWithOtherEvictionDeadlinesAreNotCollapsed(t *testing.T) {
+	// With another kind of taint on half of the nodes, neither kind is frequent enough for a summary.
+	steps := createWorkload(1, `.spec.template.spec.nodeName = "worker-7" | `+
+		`.spec.template.spec.tolerations = [{"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 10}]`) +
+		`{at: 20s, run: 'fault crash $(for i in $(seq 1 3 16); do echo worker-$i; done); ` +
+		`for i in $(seq 19 3 34); do ssh worker-$i systemctl stop containerd; done'}`
+	_, report := reportOf(t, largeFailureScenario(t, `node-eviction-rate: "0.05", unhealthy-zone-threshold: "1"`, steps), 1)
+	assert.Contains(t, report, "will be evicted in 10 s to 30 s")
+	assert.Contains(t, report, "will be evicted in 30 s")
+}
+
+func TestNodesThatReturnAfterEvictionsAreNotCollapsedWithOthers(t *testing.T) {
+	// Six nodes are lost twice, one after another: first too briefly for evictions, then for long enough.
+	_, report := largeReport(t, 12*time.Minute, `{at: 10s, run: 'for down in 62 120; do for i in $(seq 1 3 16); do `+
+		`(ssh worker-$i systemctl stop kubelet; sleep $down; ssh worker-$i systemctl start kubelet) & sleep 30; done; wait; done'}`)
+	assert.Regexp(t, `none of its 2 pods was evicted\s+and the same for 5 more nodes until 3:`, report)
+	assert.Regexp(t, `Ready; taints removed\s+and the same for 5 more nodes until 8:`, report)
 }

@@ -3,6 +3,7 @@ package story
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -356,6 +357,26 @@ func objectNameOfEvent(m *runIndex, e *sim.Event) string {
 	return cmp.Or(displayName(name), e.Machine, displayName(e.Component))
 }
 
+// describeHiddenEvents counts the events that an entry has no room for. Unless they all have the reason of the last line that is shown, it
+// counts them by reason, so that the lines that are shown are not taken for typical.
+func describeHiddenEvents(shown, hidden namesByKey[string]) string {
+	total, countByReason := 0, map[string]int{}
+	for _, g := range hidden {
+		total += g.count
+		countByReason[g.firstEvent.Reason] += g.count
+	}
+	text := "and " + FormatCountWithNoun(total, "more event")
+	reasons := slices.Sorted(maps.Keys(countByReason)) // any order: the keys are sorted
+	if len(reasons) == 1 && shown[len(shown)-1].firstEvent.Reason == reasons[0] {
+		return text + " like these"
+	}
+	var counts []string
+	for _, reason := range reasons {
+		counts = append(counts, formatThousands(countByReason[reason])+" "+reason)
+	}
+	return text + " (" + strings.Join(counts, ", ") + ")"
+}
+
 // describeEventMessages describes an entry's events using phrases.yaml or their own messages. Events with the same text
 // share a line.
 func describeEventMessages(m *runIndex, s *TimelineEntry) []Line {
@@ -372,11 +393,7 @@ func describeEventMessages(m *runIndex, s *TimelineEntry) []Line {
 	var lines []Line
 	for i, g := range namesByPhrase {
 		if i == most && len(namesByPhrase) > most+1 {
-			hidden := 0
-			for _, other := range namesByPhrase[most:] {
-				hidden += other.count
-			}
-			return append(lines, Line{ToneDetail, "and " + FormatCountWithNoun(hidden, "more event") + " like these"})
+			return append(lines, Line{ToneDetail, describeHiddenEvents(namesByPhrase[:most], namesByPhrase[most:])})
 		}
 		text := g.key
 		p, _ := wordingForEvent(g.firstEvent)

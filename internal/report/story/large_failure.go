@@ -30,8 +30,8 @@ type LargeFailure struct {
 	Rows       []CountsRow      `json:"counts"`
 	Peak       FailureCounts    `json:"peak"`       // the maximum of each node and pod count, including at times that Rows omits
 	RateLimits []RateLimitDelay `json:"rateLimits"` // the rate limits that delayed work after the failure began
-	// Unfinished warns that the run may have ended before the node and pod counts settled, and says how to run for longer. It is empty if the
-	// counts are final.
+	// Unfinished warns that the run may have ended before the node and pod counts settled, and says how to run for longer. It is empty if
+	// there is no sign of that.
 	Unfinished string `json:"unfinished,omitempty"`
 	Caveat     string `json:"caveat"`
 }
@@ -50,7 +50,8 @@ type FailureCounts struct {
 	NodesCordoned int `json:"nodesCordoned"`
 	NodesDeleted  int `json:"nodesDeleted"` // nodes whose Node object has been deleted
 	PodsNotReady  int `json:"podsNotReady"` // pods that the API shows as not ready, excluding Terminating and finished pods
-	// PodsMissing counts the pods that StatefulSets ask for, but that are Terminating, have finished, or do not exist.
+	// PodsMissing counts the pods that StatefulSets ask for, but that are Terminating, have finished, or do not exist. It also counts the
+	// failed pods that DaemonSets have not replaced yet.
 	PodsMissing int `json:"podsMissing"`
 	// cumulative number of pods evicted from lost or tainted nodes, by kubelets, or through the Eviction API.
 	PodsEvicted int `json:"podsEvicted"`
@@ -115,7 +116,8 @@ func DescribeLargeFailure(run *RunRecord) *LargeFailure {
 	counter := &failureCounter{runIndex: newRunIndex(run)}
 	counter.countNodes(nodes)
 	counter.countPods()
-	counter.countMissingPods()
+	counter.countMissingStatefulSetPods()
+	counter.countMissingDaemonPods()
 	counter.countEvictions()
 	perSecond, peak := counter.countsOverTime(began)
 	l := &LargeFailure{Nodes: len(hit), Rows: selectRows(perSecond), Peak: peak, RateLimits: run.rateLimitDelays(began),
@@ -361,8 +363,8 @@ func (l *LargeFailure) tableOf(include func(countColumnSpec) bool) CountsTable {
 	}
 	t.Rows = append(t.Rows, []string{"peak"})
 	if l.Peak.PodsMissing > 0 {
-		t.Legend = "Missing pods belong to StatefulSets. A StatefulSet replaces a pod only after the old one is gone. By default, it also " +
-			"waits until all pods with lower ordinals are ready."
+		t.Legend = "Missing pods belong to StatefulSets or DaemonSets. A StatefulSet replaces a pod only after the old one is gone. By " +
+			"default, it also waits until all pods with lower ordinals are ready. A DaemonSet waits longer after each failed pod, up to 15 min."
 	}
 	all := append(slices.Clone(l.Rows), CountsRow{FailureCounts: l.Peak})
 	for _, column := range countColumns {

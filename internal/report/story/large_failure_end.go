@@ -1,11 +1,13 @@
 package story
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
 	"time"
 
+	"ksim/internal/scenario/runner"
 	"ksim/sim"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/controlplane"
@@ -13,7 +15,7 @@ import (
 
 // This file detects whether a run ended while a failure of many nodes was still in progress.
 
-// progressTimeout is the longest time for which a starting pod or a drain may show no change, and still count as making
+// progressTimeout is the longest time for which a booting node, a new pod or a drain may show no change, and still count as making
 // progress. A heuristic: longer than most pods take to become ready.
 const progressTimeout = 2 * time.Minute
 
@@ -28,12 +30,12 @@ const maxRestartBackOff = 5 * time.Minute
 const autoscalerController = "horizontal-pod-autoscaler-controller"
 
 // isStillInProgress reports whether the numbers of affected nodes and pods would change if the run continued. hit is the set of affected
-// nodes.
+// nodes. What only may change them, such as a starting pod that can still fail, is left to whyCountsMayChange.
 func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool {
 	end := m.run.Start.Add(m.run.Duration)
-	// Without a controller manager, nothing notices a lost node or evicts a pod. A standby may be about to take over.
+	// Without a controller manager, nothing notices a lost node or evicts a pod.
 	leader := m.At(LeaderChange, "kube-controller-manager", end)
-	hasController := !leader.Leaderless() || end.Sub(leader.Time) < maxFailoverTime
+	hasController := !leader.Leaderless()
 	evictionsHalted, nodesAreQueued := false, false
 	for _, limit := range l.RateLimits {
 		switch {
@@ -62,29 +64,27 @@ func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool 
 			return true
 		}
 	}
+	if !hasController {
+		return false
+	}
 	for _, p := range m.run.Pods {
 		node := m.At(NodeChange, p.Node, end)
-		if hasController && node.State == NodeDeleted && end.Sub(node.Time) < progressTimeout && p.awaitsGarbageCollection() {
+		if node.State == NodeDeleted && end.Sub(node.Time) < progressTimeout && p.awaitsGarbageCollection() {
 			return true
 		}
 		if min(p.MarkedForDeletionAt, p.RemovedAt) != neverHappenedTime || p.finishedAt != 0 {
 			continue
 		}
 		taint := taints[p.Node]
-		switch {
-		case hasController && taint.State == NodeTainted && m.hasEvictionTimer(p, end, end):
+		if taint.State == NodeTainted && m.hasEvictionTimer(p, end, end) {
 			return true
-		case node.State == NodeUnknown || node.State == NodeNotReady:
-			if hasController && p.willBeEvictedIfNodeStays(node.State) && m.isEvictionStillToBegin(node, taint, leader, evictionsHalted) {
-				return true
-			}
-		case hit[p.Node] || m.predecessorByPod[p] != nil:
-			if p.isStartingAt(end) {
-				return true
-			}
+		}
+		isLost := node.State == NodeUnknown || node.State == NodeNotReady
+		if isLost && p.willBeEvictedIfNodeStays(node.State) && m.isEvictionStillToBegin(node, taint, leader, evictionsHalted) {
+			return true
 		}
 	}
-	return m.isDrainWaitingAtEnd() && l.changedWithin(progressTimeout, m.run.Duration)
+	return false
 }
 
 // isEvictionStillToBegin reports whether pods on a lost node will be evicted after the end of the run, although the run has not
@@ -157,13 +157,6 @@ func (p *PodLifecycle) willBeEvictedIfNodeStays(nodeState State) bool {
 	return p.UnreachableToleration < tolerateForever
 }
 
-// isStartingAt reports whether the pod seems to be starting at the end of the run: it is neither ready nor unschedulable, and its status
-// has changed recently.
-func (p *PodLifecycle) isStartingAt(end sim.Time) bool {
-	last := p.lastStatus()
-	return !last.Ready && !p.unschedulable() && end.Sub(last.Time) < progressTimeout
-}
-
 // maxDetectionTime returns how long the API may take to show the effect of a fault or a repair. A heuristic: the sum of
 // node-monitor-grace-period (or its default, if that is longer), two passes of the node monitor, and a change of the controller
 // manager's leader.
@@ -217,34 +210,106 @@ func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 	if lastFault > began && end.Sub(lastFault) < r.maxDetectionTime() {
 		return "the last fault or repair was only at " + FormatClock(r.sinceScenarioStart(lastFault))
 	}
-	isLeaderless := r.At(LeaderChange, "kube-controller-manager", end).Leaderless()
-	if isLeaderless && lastRepair > began && end.Sub(lastRepair) < maxRestartBackOff+r.maxDetectionTime() {
+	leader := r.At(LeaderChange, "kube-controller-manager", end)
+	if leader.Leaderless() && end.Sub(leader.Time) < maxFailoverTime {
+		return "the active controller manager had only just been lost"
+	}
+	if leader.Leaderless() && lastRepair > began && end.Sub(lastRepair) < maxRestartBackOff+r.maxDetectionTime() {
 		return "no controller manager had become active since the last repair ended at " + FormatClock(r.sinceScenarioStart(lastRepair))
 	}
-	terminating, unready, restarting := 0, 0, 0
+	if reason := r.describeUnsettledPods(hit, began); reason != "" {
+		return reason
+	}
+	switch {
+	case r.isStatefulSetAwaitingAvailability(end):
+		return "a StatefulSet was missing pods, and one of its pods had not been ready for minReadySeconds yet"
+	case r.isJobAwaitingReplacements(hit, began):
+		return "a Job had not replaced all of its lost pods (its backoff delay doubles with each pod that it loses)"
+	case r.isPressureAboutToEnd(hit, end):
+		return "a kubelet still reported disk or memory pressure, which it does for 5 min after the cause is gone " +
+			"(evictionPressureTransitionPeriod)"
+	case r.isDaemonSetBackingOff(end):
+		return "a DaemonSet had not replaced all of its failed pods (its backoff delay doubles with each pod that fails on a node)"
+	}
+	return ""
+}
+
+// describeUnsettledPods counts the pods that were stopping or starting at the end of the run, or returns "" if there were none. It leaves
+// out pods that were already in that state when the failure began.
+func (r *runIndex) describeUnsettledPods(hit map[string]bool, began sim.Time) string {
+	end := r.run.Start.Add(r.run.Duration)
+	var terminating, starting, restarting, unscheduled int
 	for _, p := range r.run.Pods {
-		if !p.Exists() || p.finishedAt != 0 || r.At(NodeChange, p.Node, end).State != NodeReady {
+		if !p.Exists() || p.finishedAt != 0 || p.Node != "" && r.At(NodeChange, p.Node, end).State != NodeReady {
 			continue
 		}
-		if p.IsTerminating() && hit[p.Node] {
-			terminating++
-		} else if !p.IsTerminating() && r.predecessorByPod[p] != nil && !p.lastStatus().Ready {
-			unready++
-		} else if !p.IsTerminating() && hit[p.Node] && p.readyAt(began) && !p.lastStatus().Ready && r.isPoweredOn(p.Node, end) {
+		isNew := p.CreatedAt >= began || r.predecessorByPod[p] != nil
+		switch {
+		case p.IsTerminating():
+			// Pods on other nodes matter too: a Pending pod may be waiting for those that it has preempted.
+			if hit[p.Node] || p.MarkedForDeletionAt >= began {
+				terminating++
+			}
+		case p.lastStatus().Ready:
+		case p.Node == "":
+			if isNew && !p.unschedulable() && end.Sub(p.CreatedAt) < progressTimeout {
+				unscheduled++
+			}
+		case isNew || p.ScheduledAt >= began:
+			starting++
+		case hit[p.Node] && p.readyAt(began) && r.isPoweredOn(p.Node, end):
 			restarting++
 		}
 	}
 	switch {
 	case terminating > 0:
 		return InflectForCount(terminating, "{n} {pod was|pods were} still shutting down")
-	case unready > 0:
-		return InflectForCount(unready, "{n} {replacement had a node but was|replacements had a node but were} not ready")
+	case starting > 0:
+		return InflectForCount(starting, "{n} new {pod had a node but was|pods had a node but were} not ready")
 	case restarting > 0:
 		return InflectForCount(restarting, "{n} {pod was|pods were} still not ready on {a node that had|nodes that had} come back")
-	case r.isStatefulSetAwaitingAvailability(end):
-		return "a StatefulSet was missing pods, and one of its pods had not been ready for minReadySeconds yet"
-	case r.isJobAwaitingReplacements(hit, began):
-		return "a Job had not replaced all of its lost pods (its backoff delay doubles with each pod that it loses)"
+	case unscheduled > 0:
+		return InflectForCount(unscheduled, "{n} new {pod was|pods were} still waiting for the scheduler")
+	}
+	return ""
+}
+
+// isReadyWithoutFaults reports whether a node is Ready at time t, and has power and no injected fault.
+func (r *runIndex) isReadyWithoutFaults(node string, t sim.Time) bool {
+	return r.At(NodeChange, node, t).State == NodeReady && r.isPoweredOn(node, t) && len(r.At(FaultChange, node, t).Faults) == 0
+}
+
+// isPressureAboutToEnd reports whether one of the nodes reports disk or memory pressure at the end of the run, although it has no fault.
+func (r *runIndex) isPressureAboutToEnd(nodes map[string]bool, end sim.Time) bool {
+	isReported := func(node, beginReason, endReason string) bool {
+		began := lastEventUntil(r.eventsFor(beginReason, "node/"+node), end)
+		ended := lastEventUntil(r.eventsFor(endReason, "node/"+node), end)
+		return began != nil && (ended == nil || ended.Seq < began.Seq)
+	}
+	for node := range nodes { // any order: the loop only checks whether any node has pressure
+		hasPressure := isReported(node, "NodeHasDiskPressure", "NodeHasNoDiskPressure") ||
+			isReported(node, "NodeHasInsufficientMemory", "NodeHasSufficientMemory")
+		if hasPressure && r.isReadyWithoutFaults(node, end) {
+			return true
+		}
+	}
+	return false
+}
+
+// whyStepsMayChangeCounts says what the scenario's commands had still to do at the end of the run, or returns "".
+func (l *LargeFailure) whyStepsMayChangeCounts(m *runIndex) string {
+	run := m.run
+	if run.Scenario != nil && len(run.Steps) < len(run.Scenario.Steps) {
+		return InflectForCount(len(run.Scenario.Steps)-len(run.Steps), "{n} {step had|steps had} not begun")
+	}
+	if m.isDrainWaitingAtEnd() {
+		if !l.changedWithin(progressTimeout, run.Duration) {
+			return "" // The drain is blocked, and so is the step that waits for it.
+		}
+		return "a drain was still retrying refused evictions"
+	}
+	if slices.ContainsFunc(run.Steps, func(step runner.StepResult) bool { return step.ExitCode == -1 }) {
+		return "a step was still running"
 	}
 	return ""
 }
@@ -287,7 +352,7 @@ func (l *LargeFailure) describeUnfinished(m *runIndex, hit map[string]bool, bega
 		return "The failure was still unfolding when the run ended at " + end + ", so the last counts are not its final state. " +
 			"To see that, " + advice
 	}
-	reason := m.whyCountsMayChange(hit, began)
+	reason := cmp.Or(m.whyCountsMayChange(hit, began), l.whyStepsMayChangeCounts(m))
 	if reason == "" && l.isAutoscalingDelayed(m.run, began) {
 		reason = "the autoscaler had recently scaled a workload and was waiting for its rate limit"
 	}

@@ -489,14 +489,14 @@ func (r *runIndex) summarizeCollapsedEntries(all []*TimelineEntry) string {
 	if n := r.countNewPodsNeverReady(all); n > 0 {
 		text += InflectForCount(n, ", of which {n} {has|have} not become ready")
 	}
-	var lastReady sim.Time
-	for _, p := range r.podsCreatedIn(all) {
-		if p.isSlowToBecomeReady() && !p.isScheduledLate() {
-			lastReady = max(lastReady, p.ReadyAt)
+	if created := r.podsCreatedIn(all); slices.ContainsFunc(created, (*PodLifecycle).isSlowToBecomeReady) {
+		var lastReady sim.Time
+		for _, p := range created {
+			if p.ReadyAt != neverHappenedTime {
+				lastReady = max(lastReady, p.ReadyAt)
+			}
 		}
-	}
-	if lastReady > 0 {
-		text += "; the slowest is not ready until " + FormatClock(r.sinceScenarioStart(lastReady))
+		text += "; the last to become ready does so at " + FormatClock(r.sinceScenarioStart(lastReady))
 	}
 	return text
 }

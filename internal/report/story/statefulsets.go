@@ -152,8 +152,8 @@ func (r *runIndex) describeStatefulSetWait(set string, t sim.Time) (text string,
 	return text, cause
 }
 
-// countMissingPods records when the number of missing pods of all StatefulSets goes up or down.
-func (f *failureCounter) countMissingPods() {
+// countMissingStatefulSetPods records when the number of missing pods of all StatefulSets goes up or down.
+func (f *failureCounter) countMissingStatefulSetPods() {
 	podsByOwner := map[string][]*PodLifecycle{}
 	for _, p := range f.run.Pods {
 		if objectKind(p.Owner) == "statefulset" {

@@ -51,7 +51,7 @@ func (t *TimelineEntry) lastEventTime() sim.Time { return t.events[len(t.events)
 // BuildTimeline groups a run's events into timeline entries in chronological order, and generates the text of each.
 func BuildTimeline(run *RunRecord) []TimelineEntry {
 	m := newRunIndex(run)
-	done := stepTimelineEntries{byEvent: map[sim.EventID]*TimelineEntry{}}
+	done := stepTimelineEntries{byEvent: map[sim.EventID]*TimelineEntry{}, commandTimes: map[sim.EventID]time.Duration{}}
 	for step := range elementPointers(run.Steps) {
 		s := &TimelineEntry{T: step.T, Act: true, Step: step}
 		if step.Failed != "" {
@@ -515,7 +515,8 @@ type stepTimelineEntries struct {
 	// entries has one entry per step, plus entries for faults that a script injects after a delay, as in a loop with sleep.
 	entries          []*TimelineEntry
 	byEvent          map[sim.EventID]*TimelineEntry
-	lastUpdatedEntry *TimelineEntry // the timeline entry that most recently received an event
+	commandTimes     map[sim.EventID]time.Duration // when each command began
+	lastUpdatedEntry *TimelineEntry                // the timeline entry that most recently received an event
 }
 
 // attachEventToStep adds a command or fault event to the timeline entry of the step that caused it, and reports whether it consumed the
@@ -524,7 +525,11 @@ func (s *stepTimelineEntries) attachEventToStep(e *sim.Event, t time.Duration) b
 	act := s.byEvent[e.Cause]
 	switch {
 	case e.Reason == "Command":
-		if act != nil && t-act.T >= faultAttributionWindow {
+		s.commandTimes[e.Seq] = t
+		// A command that another one starts at once, as ssh does, stays in that command's entry.
+		parentBegan, hasParent := s.commandTimes[e.Cause]
+		followsParent := hasParent && t-parentBegan < faultAttributionWindow
+		if act != nil && t-act.T >= faultAttributionWindow && !followsParent {
 			act = &TimelineEntry{T: t, Act: true, Step: &runner.StepResult{Command: e.Message, T: t, EndedAt: t}}
 		}
 		s.byEvent[e.Seq] = act
