@@ -12,8 +12,12 @@ import (
 
 // These tests compare the warning at the end of a large failure with what a longer run of the same scenario shows.
 
-// asDaemonSet is a jq filter for createWorkload.
-const asDaemonSet = `.kind = "DaemonSet" | del(.spec.replicas)`
+// These are jq filters for createWorkload. The Job's pods finish after two seconds.
+const (
+	asDaemonSet = `.kind = "DaemonSet" | del(.spec.replicas)`
+	asJob       = `.apiVersion = "batch/v1" | .kind = "Job" | del(.spec.replicas, .spec.selector) | .spec.parallelism = 24 | ` +
+		`.spec.backoffLimit = 100 | .spec.template.spec.restartPolicy = "Never"`
+)
 
 func lastCounts(failure *story.LargeFailure) story.FailureCounts {
 	return failure.Rows[len(failure.Rows)-1].FailureCounts
@@ -43,6 +47,8 @@ func TestTheReportSaysWhyTheLastCountsMayStillChange(t *testing.T) {
 			5 * time.Minute, 7 * time.Minute, "evictionPressureTransitionPeriod"},
 		{"a DaemonSet backs off", createWorkload(1, asDaemonSet) + fillDisks + `{at: 1m, run: fault heal}`,
 			7 * time.Minute, 10 * time.Minute, "a DaemonSet had not replaced"},
+		{"finished pods still tolerate the taints", createWorkload(1, asJob) + `{at: 20s, run: fault crash zone/a}`,
+			3 * time.Minute, 7 * time.Minute, "pods that had already finished"},
 		{"new pods that replace none are starting", `{at: 10s, run: fault crash zone/a}, {at: 2m, run: 'kubectl run slow --image nginx ` +
 			`--annotations container.ksim.dev/slow=starts=100s'}`,
 			3 * time.Minute, 4 * time.Minute, "1 new pod had a node but was not ready"},

@@ -230,6 +230,8 @@ func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 			"(evictionPressureTransitionPeriod)"
 	case r.isDaemonSetBackingOff(end):
 		return "a DaemonSet had not replaced all of its failed pods (its backoff delay doubles with each pod that fails on a node)"
+	case r.areFinishedPodsAwaitingEviction(hit, end):
+		return "pods that had already finished were still due to be evicted"
 	}
 	return ""
 }
@@ -272,6 +274,14 @@ func (r *runIndex) describeUnsettledPods(hit map[string]bool, began sim.Time) st
 		return InflectForCount(unscheduled, "{n} new {pod was|pods were} still waiting for the scheduler")
 	}
 	return ""
+}
+
+// areFinishedPodsAwaitingEviction reports whether a finished pod on one of the nodes has a running eviction timer. Its eviction is not
+// certain, because its Job may be deleted first.
+func (r *runIndex) areFinishedPodsAwaitingEviction(nodes map[string]bool, end sim.Time) bool {
+	return slices.ContainsFunc(r.run.Pods, func(p *PodLifecycle) bool {
+		return nodes[p.Node] && p.finishedAt != 0 && p.Exists() && !p.IsTerminating() && r.hasEvictionTimer(p, end, end)
+	})
 }
 
 // isReadyWithoutFaults reports whether a node is Ready at time t, and has power and no injected fault.
