@@ -19,6 +19,10 @@ const (
 		`.spec.backoffLimit = 100 | .spec.template.spec.restartPolicy = "Never"`
 )
 
+// blockedDrain holds two steps. The second one never ends, because a PodDisruptionBudget refuses all its evictions.
+const blockedDrain = `{at: 1s, run: kubectl create pdb web --selector app=web --max-unavailable 0}, ` +
+	`{at: 10s, background: true, run: 'kubectl drain --ignore-daemonsets ` + zoneAWorkers + `'}`
+
 func lastCounts(failure *story.LargeFailure) story.FailureCounts {
 	return failure.Rows[len(failure.Rows)-1].FailureCounts
 }
@@ -49,6 +53,11 @@ func TestTheReportSaysWhyTheLastCountsMayStillChange(t *testing.T) {
 			7 * time.Minute, 10 * time.Minute, "a DaemonSet had not replaced"},
 		{"finished pods still tolerate the taints", createWorkload(1, asJob) + `{at: 20s, run: fault crash zone/a}`,
 			3 * time.Minute, 7 * time.Minute, "pods that had already finished"},
+		{"pods that were created just before the failure are starting",
+			createWorkload(36, `.spec.template.spec.containers[0].readinessProbe = {"tcpSocket": {"port": 80}, "initialDelaySeconds": 200}`) +
+				`{at: 10s, run: 'kubectl cordon ` + zoneAWorkers + `'}`, 3 * time.Minute, 4 * time.Minute, "36 new pods had a node"},
+		{"another step runs beside a blocked drain", blockedDrain + `, {at: 20s, background: true, run: sleep 200; fault crash worker-2}`,
+			3 * time.Minute, 4 * time.Minute, "a step was still running"},
 		{"new pods that replace none are starting", `{at: 10s, run: fault crash zone/a}, {at: 2m, run: 'kubectl run slow --image nginx ` +
 			`--annotations container.ksim.dev/slow=starts=100s'}`,
 			3 * time.Minute, 4 * time.Minute, "1 new pod had a node but was not ready"},
@@ -82,6 +91,26 @@ func TestCountsAreNotSaidToBeChangingIfThatIsOnlyPossible(t *testing.T) {
 			short, long := story.DescribeLargeFailure(shortRun), story.DescribeLargeFailure(longRun)
 			require.Equal(t, lastCounts(short), lastCounts(long), report)
 			assert.Contains(t, short.Unfinished, "may not be final")
+		})
+	}
+}
+
+func TestTheReportDoesNotAdviseALongerRunIfNothingCanChange(t *testing.T) {
+	failedDaemons := createWorkload(1, asDaemonSet) + `{at: 10s, run: fault full-disk ` + zoneAWorkers + `}, {at: 1m, run: fault heal}, `
+	for _, c := range []struct {
+		name, steps string
+		missing     int
+	}{
+		{"a drain is blocked", blockedDrain, 0},
+		{"a step has timed out", `{at: 10s, run: 'kubectl cordon ` + zoneAWorkers + `'}, {when: "false", timeout: 5s, run: "true"}`, 0},
+		{"the failed pods have no DaemonSet", failedDaemons + `{at: 2m, run: kubectl delete daemonset db --cascade=orphan}`, 0},
+		{"no controller manager is left", failedDaemons + `{at: 2m, run: fault crash role/control-plane}`, 12},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			run, report := reportOf(t, largeFailureScenarioLasting(t, 8*time.Minute, "", c.steps), 1)
+			failure := story.DescribeLargeFailure(run)
+			assert.Empty(t, failure.Unfinished)
+			assert.Equal(t, c.missing, lastCounts(failure).PodsMissing, report)
 		})
 	}
 }

@@ -597,7 +597,7 @@ steps: [{at: 1m, run: 'fault crash `+tenWorkers+`'}, {at: 70s, run: fault crash 
 
 	restarting := simulateYAML(t, "duration: 400s\ncluster: {workers: 30}\n"+slowlyReadyPods+
 		`steps: [{at: 3m, run: 'fault reboot `+tenWorkers+` --for 60s'}]`)
-	assert.Contains(t, story.DescribeLargeFailure(restarting).Unfinished, "10 pods were still not ready on nodes that had come back")
+	assert.Contains(t, story.DescribeLargeFailure(restarting).Unfinished, "10 pods were still not ready on affected nodes that were Ready")
 }
 
 func TestPodsOnAPausedMachineDoNotCountAsWorking(t *testing.T) {

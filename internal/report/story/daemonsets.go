@@ -1,6 +1,10 @@
 package story
 
-import "ksim/sim"
+import (
+	"cmp"
+
+	"ksim/sim"
+)
 
 // This file counts the missing pods of DaemonSets. A pod is missing if it has finished, as after an eviction by its kubelet, and has not
 // been replaced yet. The controller waits for 1 s before it deletes a node's first failed pod, and twice as long for each further one, up
@@ -9,7 +13,7 @@ import "ksim/sim"
 // missingDaemonPod is a finished pod of a DaemonSet.
 type missingDaemonPod struct {
 	*PodLifecycle
-	until sim.Time // when the pod was removed or got a successor on its node; neverHappenedTime if neither has happened
+	until sim.Time // when the pod was removed or orphaned, or got a successor on its node; neverHappenedTime if none of these happened
 }
 
 // missingDaemonPods returns all pods of DaemonSets that have finished.
@@ -26,7 +30,7 @@ func (r *runIndex) missingDaemonPods() []*missingDaemonPod {
 			previous.until = min(previous.until, p.CreatedAt)
 		}
 		if p.finishedAt != 0 && p.finishedAt < p.MarkedForDeletionAt { // A pod that was deleted first has not failed.
-			latest[at] = &missingDaemonPod{p, p.RemovedAt}
+			latest[at] = &missingDaemonPod{p, min(p.RemovedAt, cmp.Or(p.orphanedAt, neverHappenedTime))}
 			all = append(all, latest[at])
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"ksim/internal/scenario/runner"
 	"ksim/sim"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/controlplane"
@@ -221,6 +220,7 @@ func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 		return reason
 	}
 	switch {
+	case leader.Leaderless(): // The cases below all need a controller.
 	case r.isStatefulSetAwaitingAvailability(end):
 		return "a StatefulSet was missing pods, and one of its pods had not been ready for minReadySeconds yet"
 	case r.isJobAwaitingReplacements(hit, began):
@@ -237,7 +237,7 @@ func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 }
 
 // describeUnsettledPods counts the pods that were stopping or starting at the end of the run, or returns "" if there were none. It leaves
-// out pods that were already in that state when the failure began.
+// out pods that were already in that state at time zero, unless the failure has affected them.
 func (r *runIndex) describeUnsettledPods(hit map[string]bool, began sim.Time) string {
 	end := r.run.Start.Add(r.run.Duration)
 	var terminating, starting, restarting, unscheduled int
@@ -245,7 +245,7 @@ func (r *runIndex) describeUnsettledPods(hit map[string]bool, began sim.Time) st
 		if !p.Exists() || p.finishedAt != 0 || p.Node != "" && r.At(NodeChange, p.Node, end).State != NodeReady {
 			continue
 		}
-		isNew := p.CreatedAt >= began || r.predecessorByPod[p] != nil
+		isNew := p.CreatedAt > r.run.Start || r.predecessorByPod[p] != nil
 		switch {
 		case p.IsTerminating():
 			// Pods on other nodes matter too: a Pending pod may be waiting for those that it has preempted.
@@ -259,7 +259,7 @@ func (r *runIndex) describeUnsettledPods(hit map[string]bool, began sim.Time) st
 			}
 		case isNew || p.ScheduledAt >= began:
 			starting++
-		case hit[p.Node] && p.readyAt(began) && r.isPoweredOn(p.Node, end):
+		case hit[p.Node] && p.lastStatus().Time >= began && r.isPoweredOn(p.Node, end):
 			restarting++
 		}
 	}
@@ -269,7 +269,7 @@ func (r *runIndex) describeUnsettledPods(hit map[string]bool, began sim.Time) st
 	case starting > 0:
 		return InflectForCount(starting, "{n} new {pod had a node but was|pods had a node but were} not ready")
 	case restarting > 0:
-		return InflectForCount(restarting, "{n} {pod was|pods were} still not ready on {a node that had|nodes that had} come back")
+		return InflectForCount(restarting, "{n} {pod was|pods were} still not ready on {an affected node that was|affected nodes that were} Ready")
 	case unscheduled > 0:
 		return InflectForCount(unscheduled, "{n} new {pod was|pods were} still waiting for the scheduler")
 	}
@@ -309,17 +309,21 @@ func (r *runIndex) isPressureAboutToEnd(nodes map[string]bool, end sim.Time) boo
 // whyStepsMayChangeCounts says what the scenario's commands had still to do at the end of the run, or returns "".
 func (l *LargeFailure) whyStepsMayChangeCounts(m *runIndex) string {
 	run := m.run
-	if run.Scenario != nil && len(run.Steps) < len(run.Scenario.Steps) {
-		return InflectForCount(len(run.Scenario.Steps)-len(run.Steps), "{n} {step had|steps had} not begun")
-	}
-	if m.isDrainWaitingAtEnd() {
-		if !l.changedWithin(progressTimeout, run.Duration) {
-			return "" // The drain is blocked, and so is the step that waits for it.
-		}
+	refusals := m.refusalsAtEnd()
+	if len(refusals) > 0 && l.changedWithin(progressTimeout, run.Duration) {
 		return "a drain was still retrying refused evictions"
 	}
-	if slices.ContainsFunc(run.Steps, func(step runner.StepResult) bool { return step.ExitCode == -1 }) {
-		return "a step was still running"
+	for _, step := range run.Steps {
+		isFromStep := func(e sim.Event) bool { return run.FullTrace.IsCausedBy(e.Seq, step.Event) }
+		if step.ExitCode == -1 && !slices.ContainsFunc(refusals, isFromStep) { // A step whose drain is blocked changes nothing.
+			return "a step was still running"
+		}
+	}
+	// At the scenario's own end, a step that has not begun is reported as a failure.
+	if run.StoppedByUser && run.Scenario != nil {
+		if left := len(run.Scenario.Steps) - len(run.Steps) - len(run.failuresOfUnstartedSteps()); left > 0 {
+			return InflectForCount(left, "{n} {step had|steps had} not begun")
+		}
 	}
 	return ""
 }

@@ -248,6 +248,7 @@ type PodLifecycle struct {
 	schedulerName string // spec.schedulerName
 	uid           types.UID
 	ownerUID      types.UID // the UID of the pod's most recent controlling owner
+	orphanedAt    sim.Time  // when the pod lost that owner, as with --cascade=orphan; 0 if it has not
 
 	gracePeriod time.Duration // the termination grace period that applied when the pod was marked for deletion
 	// finalizerWaits records the finalizers that blocked the pod's removal once its grace period was zero, with an entry for each change.
@@ -647,6 +648,9 @@ func (r *Recorder) onPodChange(key string, object api.Object) {
 	}
 	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil {
 		p.ownerUID = owner.UID
+		p.orphanedAt = 0
+	} else if p.ownerUID != "" && p.orphanedAt == 0 {
+		p.orphanedAt = now
 	}
 	ready := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue

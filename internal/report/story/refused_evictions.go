@@ -74,12 +74,9 @@ func (r *runIndex) isRefusalOfRemainingPod(e *sim.Event) bool {
 	return p != nil && p.Exists() && !p.IsTerminating()
 }
 
-// isDrainWaitingAtEnd reports whether a client was still retrying a refused eviction at the end of the run.
-func (r *runIndex) isDrainWaitingAtEnd() bool {
-	for range r.refusalsNewestFirst(r.run.Start.Add(r.run.Duration - 2*evictionRetryInterval)) {
-		return true
-	}
-	return false
+// refusalsAtEnd returns the latest refusals of the evictions that clients were still retrying at the end of the run.
+func (r *runIndex) refusalsAtEnd() []sim.Event {
+	return slices.Collect(r.refusalsNewestFirst(r.run.Start.Add(r.run.Duration - 2*evictionRetryInterval)))
 }
 
 // summarizeRefusedEvictions describes an entry with the first refused eviction of many pods. Its example is a pod that still blocks the

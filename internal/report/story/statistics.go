@@ -447,8 +447,8 @@ func JUnit(w io.Writer, runs []*RunRecord) error {
 				}
 			}
 			if run.Unjudged {
-				all = append(all, junitCase{Name: "the scenario's expectations", T: run.Duration, Skipped: true,
-					Output: "not checked, because they were written for the scenario's own settings and steps"})
+				all = append(all, junitCase{Name: "expectations", T: run.Duration, Skipped: true,
+					Output: "none was checked, because this run has other settings or commands than the scenario"})
 			}
 			for _, step := range run.Steps {
 				if step.Failed != "" {
