@@ -226,8 +226,8 @@ func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 	case r.isJobAwaitingReplacements(hit, began):
 		return "a Job had not replaced all of its lost pods (its backoff delay doubles with each pod that it loses)"
 	case r.isPressureAboutToEnd(hit, end):
-		return "a kubelet still reported disk or memory pressure, which it does for 5 min after the cause is gone " +
-			"(evictionPressureTransitionPeriod)"
+		return "a kubelet still reported disk or memory pressure, which it does for a while after the cause is gone " +
+			"(evictionPressureTransitionPeriod, 5 min by default)"
 	case r.isDaemonSetBackingOff(end):
 		return "a DaemonSet had not replaced all of its failed pods (its backoff delay doubles with each pod that fails on a node)"
 	case r.areFinishedPodsAwaitingEviction(hit, end):
