@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -122,8 +123,7 @@ func (f *folderStore) Save(run RunIdentity, result []byte) error {
 	if err != nil {
 		return f.wrapError(err)
 	}
-	// The result of a large run has hundreds of megabytes, so it is not copied into one slice with the header.
-	err = writeLines(file, f.headerLine(run, result), result)
+	_, err = file.Write(slices.Concat(f.headerLine(run, result), []byte("\n"), result, []byte("\n")))
 	if err == nil {
 		err = file.Sync()
 	}
@@ -138,16 +138,6 @@ func (f *folderStore) Save(run RunIdentity, result []byte) error {
 		return f.wrapError(err)
 	}
 	return nil
-}
-
-// writeLines writes each line, followed by a newline.
-func writeLines(w io.Writer, lines ...[]byte) error {
-	buffered := bufio.NewWriter(w)
-	for _, line := range lines {
-		_, _ = buffered.Write(line) // Flush returns the first error.
-		_ = buffered.WriteByte('\n')
-	}
-	return buffered.Flush()
 }
 
 // createTemporary creates a hidden file in the folder. The name is random, because processes in different containers have the
