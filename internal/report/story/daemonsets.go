@@ -7,8 +7,8 @@ import (
 )
 
 // This file counts the missing pods of DaemonSets. A pod is missing if it has finished, as after an eviction by its kubelet, and has not
-// been replaced yet. The controller waits for 1 s before it deletes a node's first failed pod, and twice as long for each further one, up
-// to 15 min (failedPodsBackoff in pkg/controller/daemon, v1.36).
+// been replaced yet. The controller deletes a node's first failed pod at once. Before it deletes each further one, it waits for a delay
+// that doubles from 1 s up to 15 min (failedPodsBackoff in pkg/controller/daemon, v1.36).
 
 // missingDaemonPod is a finished pod of a DaemonSet.
 type missingDaemonPod struct {
@@ -16,7 +16,7 @@ type missingDaemonPod struct {
 	until sim.Time // when the pod was removed or orphaned, or got a successor on its node; neverHappenedTime if none of these happened
 }
 
-// missingDaemonPods returns all pods of DaemonSets that have finished.
+// missingDaemonPods returns the pods of DaemonSets that finished before they were deleted.
 func (r *runIndex) missingDaemonPods() []*missingDaemonPod {
 	type slot struct{ daemonSet, node string }
 	var all []*missingDaemonPod
@@ -44,7 +44,7 @@ func (f *failureCounter) countMissingDaemonPods() {
 	}
 }
 
-// isDaemonSetBackingOff reports whether, at the end of the run, a DaemonSet has still to replace a pod on a node that could run it.
+// isDaemonSetBackingOff reports whether, at the end of the run, a DaemonSet has yet to replace a pod on a node that could run it.
 func (r *runIndex) isDaemonSetBackingOff(end sim.Time) bool {
 	for _, p := range r.missingDaemonPods() {
 		if p.until == neverHappenedTime && r.isReadyWithoutFaults(p.Node, end) {

@@ -357,8 +357,8 @@ func objectNameOfEvent(m *runIndex, e *sim.Event) string {
 	return cmp.Or(displayName(name), e.Machine, displayName(e.Component))
 }
 
-// describeHiddenEvents counts the events that an entry has no room for. Unless they all have the reason of the last line that is shown, it
-// counts them by reason, so that the lines that are shown are not taken for typical.
+// describeHiddenEvents counts the events that an entry has no room for. It calls them "like these" only if they all have the same
+// event reason as the last line that is shown. Otherwise it gives a count for each reason.
 func describeHiddenEvents(shown, hidden namesByKey[string]) string {
 	total, countByReason := 0, map[string]int{}
 	for _, g := range hidden {

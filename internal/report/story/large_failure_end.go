@@ -29,7 +29,7 @@ const maxRestartBackOff = 5 * time.Minute
 const autoscalerController = "horizontal-pod-autoscaler-controller"
 
 // isStillInProgress reports whether the numbers of affected nodes and pods would change if the run continued. hit is the set of affected
-// nodes. What only may change them, such as a starting pod that can still fail, is left to whyCountsMayChange.
+// nodes. It looks only for changes that are due; whyCountsMayChange covers possible ones, such as a starting pod that may still fail.
 func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool {
 	end := m.run.Start.Add(m.run.Duration)
 	// Without a controller manager, nothing notices a lost node or evicts a pod.
@@ -306,7 +306,7 @@ func (r *runIndex) isPressureAboutToEnd(nodes map[string]bool, end sim.Time) boo
 	return false
 }
 
-// whyStepsMayChangeCounts says what the scenario's commands had still to do at the end of the run, or returns "".
+// whyStepsMayChangeCounts names a drain or step that had not finished when the run ended, or returns "" if there is none.
 func (l *LargeFailure) whyStepsMayChangeCounts(m *runIndex) string {
 	run := m.run
 	refusals := m.refusalsAtEnd()

@@ -526,7 +526,7 @@ func (s *stepTimelineEntries) attachEventToStep(e *sim.Event, t time.Duration) b
 	switch {
 	case e.Reason == "Command":
 		s.commandTimes[e.Seq] = t
-		// A command that another one starts at once, as ssh does, stays in that command's entry.
+		// The remote command of ssh, or any other command that starts right after its parent, stays in the parent's timeline entry.
 		parentBegan, hasParent := s.commandTimes[e.Cause]
 		followsParent := hasParent && t-parentBegan < faultAttributionWindow
 		if act != nil && t-act.T >= faultAttributionWindow && !followsParent {
