@@ -41,7 +41,22 @@ steps:
 
 func TestReportWarnsIfARunOfTheDefaultLengthEndsEarly(t *testing.T) {
 	const losePod = "kubectl run web --image nginx; sleep 9; fault crash worker-1"
-	for _, c := range []struct{ name, release, command, more, warning string }{
+	const (
+		longGracePeriod = "flags: {kube-controller-manager: {node-monitor-grace-period: 3m}}"
+		silentNode      = "worker-1 had stopped sending heartbeats and was not marked NotReady yet"
+	)
+	for _, c := range []struct{ name, release, flags, command, more, warning string }{
+		{name: "undetected crash", flags: longGracePeriod, command: "fault crash worker-1", warning: silentNode},
+		{name: "undetected partition", flags: longGracePeriod, command: "fault isolate worker-1", warning: silentNode},
+		{name: "undetected stop of a kubelet", flags: longGracePeriod, command: "ssh worker-1 systemctl stop kubelet", warning: silentNode},
+		{name: "undetected partition without Leases", release: "v1.12", flags: longGracePeriod, command: "fault isolate worker-1",
+			warning: silentNode},
+		{name: "detected crash", command: "fault crash worker-1"},
+		{name: "crash that nothing can detect", command: "fault crash cp-1 worker-1"},
+		{name: "booting node", command: "fault reboot worker-1 --for 115s", warning: "worker-1 had just been powered on and was not Ready yet"},
+		{name: "pressure after a repair", command: "fault full-disk worker-1; sleep 30; fault heal",
+			warning: "worker-1 still reported disk or memory pressure"},
+		{name: "lasting pressure", command: "fault full-disk worker-1"},
 		{name: "eviction", command: losePod, warning: "1 pod was still due for eviction"},
 		{name: "eviction without taints", release: "v1.12", command: losePod, warning: "1 pod was still due for eviction"},
 		{name: "pause", command: "fault pause containerd@worker-1 --for 4m", warning: "a pause or reboot was set to last until 4:01"},
@@ -58,7 +73,7 @@ func TestReportWarnsIfARunOfTheDefaultLengthEndsEarly(t *testing.T) {
 		{name: "canceled reboot", command: "fault reboot worker-1 --for 4m; sleep 30; fault start worker-1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			cluster := "cluster: {workers: 1, kubernetes: " + cmp.Or(c.release, "v1.36") + "}\n"
+			cluster := "cluster: {workers: 1, kubernetes: " + cmp.Or(c.release, "v1.36") + ", " + c.flags + "}\n"
 			report := unwrappedReport(simulateYAML(t, cluster+"steps: [{at: 1s, run: "+c.command+"}]\n"+c.more))
 			if c.warning == "" {
 				assert.NotContains(t, report, "The run ended")

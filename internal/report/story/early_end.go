@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// DescribeEarlyEnd returns a warning if a run of the default length ended before a pending eviction, a scheduled shutdown, the start of a
-// probe, or the end of a pause, a reboot or a long sleep in the background. It returns "" if nothing was pending, if the length was set
-// explicitly, or if the run has a LargeFailure report, which has its own warning.
+// DescribeEarlyEnd returns a warning if a run of the default length ended too early to show something that was due: a change of a node's
+// conditions, an eviction, a scheduled shutdown, the start of a probe, or the end of a pause, a reboot or a long sleep in the background.
+// It returns "" if nothing was pending, if the length was set explicitly, or if the run has a LargeFailure report, which has its own warning.
 func (r *RunRecord) DescribeEarlyEnd() string {
 	if r.IsSummary() {
 		return r.summary.EarlyEnd
@@ -16,8 +16,9 @@ func (r *RunRecord) DescribeEarlyEnd() string {
 	if r.Scenario == nil || r.Scenario.Duration != nil || r.Paused || r.StoppedByUser || r.Interruption != "" {
 		return ""
 	}
-	var due []string
-	if n := newRunIndex(r).countPodsDueForEviction(); n > 0 {
+	index := newRunIndex(r)
+	due := index.describePendingNodeChanges()
+	if n := index.countPodsDueForEviction(); n > 0 {
 		due = append(due, InflectForCount(n, "{n} {pod was|pods were} still due for eviction"))
 	}
 	if r.Result != nil && r.Result.LastFaultEnd > r.Duration {
@@ -39,6 +40,31 @@ func (r *RunRecord) DescribeEarlyEnd() string {
 	}
 	return "The run ended at " + FormatClock(r.Duration) + ", but " + joinTruncatedList(due, len(due)) +
 		". To see what follows, run for longer with --set duration=DURATION."
+}
+
+// describePendingNodeChanges returns a clause for each kind of node whose conditions in the API lagged behind its machine at the end of
+// the run.
+func (r *runIndex) describePendingNodeChanges() []string {
+	end := r.run.Start.Add(r.run.Duration)
+	// Without an active controller manager, no node is marked NotReady. Usually the API is down as well.
+	if r.run.Result == nil || r.At(LeaderChange, "kube-controller-manager", end).Leaderless() {
+		return nil
+	}
+	var clauses []string
+	if silent := r.run.Result.SilentNodes; len(silent) > 0 {
+		clauses = append(clauses, InflectForCount(len(silent), "%s had stopped sending heartbeats and {was|were} not marked NotReady yet",
+			NamesOrCount(silent)))
+	}
+	booting := filter(r.NamesInState(NodeChange, NodeNotReady, NodeUnknown), func(node string) bool { return r.hasJustStarted(node, end) })
+	if len(booting) > 0 {
+		clauses = append(clauses, InflectForCount(len(booting), "%s had just been powered on and {was|were} not Ready yet",
+			NamesOrCount(booting)))
+	}
+	recovering := filter(r.NamesInState(NodeChange, NodeReady), func(node string) bool { return r.isPressureAboutToEnd(node, end) })
+	if len(recovering) > 0 {
+		clauses = append(clauses, NamesOrCount(recovering)+" still reported disk or memory pressure")
+	}
+	return clauses
 }
 
 // endWarning returns a warning if the run ended while a failure, large or small, was still unfolding. Otherwise it returns "".

@@ -52,11 +52,9 @@ func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool 
 		taints[c.Name] = c
 	}
 	for node := range hit { // any order: the loop only checks whether any node's readiness or taint is about to change
-		power := m.At(PowerChange, node, end)
 		state := m.At(NodeChange, node, end).State
-		isUnnoticed := power.State == MachineDown && state == NodeReady && hasController
-		isComingBack := power.State != MachineDown && state != NodeReady && power.Time > m.run.Start &&
-			end.Sub(power.Time) < progressTimeout
+		isUnnoticed := m.At(PowerChange, node, end).State == MachineDown && state == NodeReady && hasController
+		isComingBack := state != NodeReady && m.hasJustStarted(node, end)
 		// Tainting a queued node changes no count if it already has a NoExecute taint, such as out-of-service.
 		awaitsTaint := nodesAreQueued && (state == NodeUnknown || state == NodeNotReady) && taints[node].State != NodeTainted
 		if isUnnoticed || isComingBack || awaitsTaint {
@@ -84,6 +82,12 @@ func (l *LargeFailure) isStillInProgress(m *runIndex, hit map[string]bool) bool 
 		}
 	}
 	return false
+}
+
+// hasJustStarted reports whether a machine was powered on during the scenario, less than progressTimeout before t.
+func (r *runIndex) hasJustStarted(machine string, t sim.Time) bool {
+	power := r.At(PowerChange, machine, t)
+	return power.State != MachineDown && power.Time > r.run.Start && t.Sub(power.Time) < progressTimeout
 }
 
 // isEvictionStillToBegin reports whether pods on a lost node will be evicted after the end of the run, although the run has not
@@ -225,7 +229,7 @@ func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 		return "a StatefulSet was missing pods, and one of its pods had not been ready for minReadySeconds yet"
 	case r.isJobAwaitingReplacements(hit, began):
 		return "a Job had not replaced all of its lost pods (its backoff delay doubles with each pod that it loses)"
-	case r.isPressureAboutToEnd(hit, end):
+	case r.isAnyPressureAboutToEnd(hit, end):
 		return "a kubelet still reported disk or memory pressure, which it does for a while after the cause is gone " +
 			"(evictionPressureTransitionPeriod, 5 min by default)"
 	case r.isDaemonSetBackingOff(end):
@@ -289,17 +293,22 @@ func (r *runIndex) isReadyWithoutFaults(node string, t sim.Time) bool {
 	return r.At(NodeChange, node, t).State == NodeReady && r.isPoweredOn(node, t) && len(r.At(FaultChange, node, t).Faults) == 0
 }
 
-// isPressureAboutToEnd reports whether one of the nodes reports disk or memory pressure at the end of the run, although it has no fault.
-func (r *runIndex) isPressureAboutToEnd(nodes map[string]bool, end sim.Time) bool {
-	isReported := func(node, beginReason, endReason string) bool {
+// isPressureAboutToEnd reports whether a node reports disk or memory pressure at the end of the run, although it has no fault.
+func (r *runIndex) isPressureAboutToEnd(node string, end sim.Time) bool {
+	isReported := func(beginReason, endReason string) bool {
 		began := lastEventUntil(r.eventsFor(beginReason, "node/"+node), end)
 		ended := lastEventUntil(r.eventsFor(endReason, "node/"+node), end)
 		return began != nil && (ended == nil || ended.Seq < began.Seq)
 	}
+	hasPressure := isReported("NodeHasDiskPressure", "NodeHasNoDiskPressure") ||
+		isReported("NodeHasInsufficientMemory", "NodeHasSufficientMemory")
+	return hasPressure && r.isReadyWithoutFaults(node, end)
+}
+
+// isAnyPressureAboutToEnd reports whether isPressureAboutToEnd is true for one of the nodes.
+func (r *runIndex) isAnyPressureAboutToEnd(nodes map[string]bool, end sim.Time) bool {
 	for node := range nodes { // any order: the loop only checks whether any node has pressure
-		hasPressure := isReported(node, "NodeHasDiskPressure", "NodeHasNoDiskPressure") ||
-			isReported(node, "NodeHasInsufficientMemory", "NodeHasSufficientMemory")
-		if hasPressure && r.isReadyWithoutFaults(node, end) {
+		if r.isPressureAboutToEnd(node, end) {
 			return true
 		}
 	}

@@ -53,11 +53,7 @@ func (r *ScenarioRun) unmetReadinessChecks() []string {
 	}
 	ready := map[string]bool{}
 	for _, obj := range r.actualClusterState.Objects(api.Nodes) {
-		for _, c := range obj.(*corev1.Node).Status.Conditions {
-			if c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue {
-				ready[obj.GetName()] = true
-			}
-		}
+		ready[obj.GetName()] = isNodeReady(obj.(*corev1.Node))
 	}
 	var lacks []string
 	for _, name := range r.Scenario.NamesUsableInConditions().Nodes {
@@ -66,6 +62,12 @@ func (r *ScenarioRun) unmetReadinessChecks() []string {
 		}
 	}
 	return lacks
+}
+
+func isNodeReady(node *corev1.Node) bool {
+	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
+		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
+	})
 }
 
 // waitUntilNodesAreUntainted waits until the controller manager has removed the taint that a new node has before it is Ready.
