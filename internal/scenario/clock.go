@@ -17,7 +17,7 @@ func FormatScenarioTime(t time.Duration) string {
 	tenths := int64((t + 50*time.Millisecond) / (100 * time.Millisecond))
 	seconds := tenths / 10
 	text := fmt.Sprintf("%s%d:%02d", sign, seconds/60, seconds%60)
-	if seconds > 3600 {
+	if tenths > 36000 {
 		text = fmt.Sprintf("%s%d:%02d:%02d", sign, seconds/3600, seconds/60%60, seconds%60)
 	}
 	if tenths%10 != 0 {

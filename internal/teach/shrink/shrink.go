@@ -312,7 +312,7 @@ func (f *shrinker) stillFails() bool {
 }
 
 var (
-	clockTimePattern = regexp.MustCompile(`\b\d+:\d\d(\.\d)?\b`)
+	clockTimePattern = regexp.MustCompile(`\b\d+(:\d\d){1,2}(\.\d)?\b`)
 	podSuffixPattern = regexp.MustCompile(`(-[a-z0-9]{7,10})?-[a-z0-9]{5}\b`)
 	// matches the numbers to mask in a failure message; 0 stays, because "none" is a different failure from "some".
 	nonzeroNumberPattern = regexp.MustCompile(`\d*[1-9]\d*`)
