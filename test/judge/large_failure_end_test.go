@@ -58,6 +58,9 @@ func TestTheReportSaysWhyTheLastCountsMayStillChange(t *testing.T) {
 				`{at: 10s, run: 'kubectl cordon ` + zoneAWorkers + `'}`, 3 * time.Minute, 4 * time.Minute, "36 new pods had a node"},
 		{"another step runs beside a blocked drain", blockedDrain + `, {at: 20s, background: true, run: sleep 200; fault crash worker-2}`,
 			3 * time.Minute, 4 * time.Minute, "a step was still running"},
+		{"a script goes on after its blocked drain has timed out", `{at: 1s, run: kubectl create pdb web --selector app=web --max-unavailable 0}, ` +
+			`{at: 10s, background: true, run: 'kubectl drain --ignore-daemonsets --timeout 15s ` + zoneAWorkers + ` || fault crash worker-2'}`,
+			3 * time.Minute, 4 * time.Minute, "a step was still running"},
 		{"new pods that replace none are starting", `{at: 10s, run: fault crash zone/a}, {at: 2m, run: 'kubectl run slow --image nginx ` +
 			`--annotations container.ksim.dev/slow=starts=100s'}`,
 			3 * time.Minute, 4 * time.Minute, "1 new pod had a node but was not ready"},

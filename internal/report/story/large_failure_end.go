@@ -324,7 +324,8 @@ func (l *LargeFailure) whyStepsMayChangeCounts(m *runIndex) string {
 	}
 	for _, step := range run.Steps {
 		isFromStep := func(e sim.Event) bool { return run.FullTrace.IsCausedBy(e.Seq, step.Event) }
-		if step.ExitCode == -1 && !slices.ContainsFunc(refusals, isFromStep) { // A step whose drain is blocked changes nothing.
+		isOnlyABlockedDrain := isSingleKubectlCommand(step.Command) && slices.ContainsFunc(refusals, isFromStep)
+		if step.ExitCode == -1 && !isOnlyABlockedDrain {
 			return "a step was still running"
 		}
 	}
@@ -335,6 +336,13 @@ func (l *LargeFailure) whyStepsMayChangeCounts(m *runIndex) string {
 		}
 	}
 	return ""
+}
+
+// isSingleKubectlCommand reports whether a script is certain to run nothing but one kubectl command. A longer script may go on while its
+// drain runs in the background, or after the drain has timed out.
+func isSingleKubectlCommand(script string) bool {
+	script = strings.TrimSpace(script)
+	return strings.HasPrefix(script, "kubectl ") && !strings.ContainsAny(script, ";&|\n")
 }
 
 // machinesOfControlPlane returns the names of the control plane nodes, etcd members and load balancers.
