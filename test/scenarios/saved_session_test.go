@@ -29,7 +29,7 @@ func runSession(t *testing.T, s *scenario.Scenario, at time.Duration, commands .
 			}
 		}
 	}
-	text, err := r.Save("ksim v1")
+	text, err := r.Save(runner.SaveOptions{SavedBy: "ksim v1"})
 	require.NoError(t, err)
 	r.EndAfter(0)
 	for !r.Ended() {
@@ -111,7 +111,7 @@ cluster: {workers: 1, controlPlanes: 1}
 	require.NoError(t, live.RunUntilPrompt(150*time.Second))
 	require.True(t, typed[1].Done())
 	require.False(t, typed[4].Done() && typed[4].ExitCode() == 0)
-	text, err := live.Save("ksim v1")
+	text, err := live.Save(runner.SaveOptions{SavedBy: "ksim v1"})
 	require.NoError(t, err)
 	require.Equal(t, "/tmp\n1\n", live.PartialResult().Steps[2].Stdout)
 	require.Equal(t, "worker-1\n", live.PartialResult().Steps[5].Stdout)
@@ -150,7 +150,7 @@ steps:
 			}
 		}
 		require.NoError(t, live.RunUntilPrompt(6*time.Minute))
-		text, err := live.Save("ksim v1")
+		text, err := live.Save(runner.SaveOptions{SavedBy: "ksim v1"})
 		require.NoError(t, err)
 		_, got, err := runner.Execute(parseScenario(t, "saved.yaml", string(text)), runner.Options{})
 		require.NoError(t, err)

@@ -74,6 +74,18 @@ func TestTheFirstCommandKeepsItsTimeWhenSavedOrReplayed(t *testing.T) {
 	}
 }
 
+func TestASavedSessionKeepsItsTimeAndItsLastNoteBetweenTwoEvents(t *testing.T) {
+	const now = 2*time.Minute + 345*time.Millisecond
+	s := openSleepingScenario(t, now)
+	require.Less(t, s.run.Now(), now, "the test needs a time at which nothing happens")
+	s.AddTimelineNote(now, "look here")
+
+	saved, err := scenario.Parse(scenario.Source{Name: "saved", Data: s.Save()})
+	require.NoError(t, err)
+	assert.Equal(t, []scenario.Note{{At: now, Text: "look here"}}, saved.Notes)
+	assert.InDelta(t, now, *saved.Duration, float64(time.Millisecond))
+}
+
 // replayOfSaved saves a session and runs the file. It fails the test unless each step ends as it did in the session.
 func replayOfSaved(t *testing.T, s *Session) *runner.Result {
 	saved, err := scenario.Parse(scenario.Source{Name: "saved", Data: s.Save()})

@@ -463,7 +463,9 @@ func (s *Session) saveUsing(path string, write func(path string, text []byte) er
 		if err := write(beside, []byte(recording)); err != nil {
 			return fmt.Errorf("%s: %s", beside, files.ErrorTextWithoutPath(err))
 		}
-		text, err = s.run.SaveWithClients(version.WithProgramName(), filepath.Base(beside), copiedFrom...)
+		options := s.saveOptions(copiedFrom)
+		options.ClientsFile = filepath.Base(beside)
+		text, err = s.run.Save(options)
 		must(err)
 	}
 	if err := write(path, text); err != nil {
@@ -622,9 +624,13 @@ func (r *InteractiveRun) UpcomingSteps() []scenario.Step {
 // SuspendedSteps returns the steps that will not run because the user typed a command.
 func (r *InteractiveRun) SuspendedSteps() []scenario.Step { return r.run.SkippedSteps() }
 
+func (r *InteractiveRun) saveOptions(copiedFrom []string) runner.SaveOptions {
+	return runner.SaveOptions{SavedBy: version.WithProgramName(), Until: r.Now(), CopiedFrom: copiedFrom}
+}
+
 // Save returns a scenario file that replays the run or, for a drill, the drill's session file.
 func (r *InteractiveRun) Save(copiedFrom ...string) []byte {
-	save := func() ([]byte, error) { return r.run.Save(version.WithProgramName(), copiedFrom...) }
+	save := func() ([]byte, error) { return r.run.Save(r.saveOptions(copiedFrom)) }
 	if r.Drill != nil {
 		typed := r.Drill.Attempt.Transcript()
 		typed.SavedBy = version.WithProgramName()

@@ -447,19 +447,25 @@ func (r *ScenarioRun) EndAfter(after time.Duration) {
 	r.Scenario.Duration, r.Scenario.OpenEnded = &end, false
 }
 
-// Save returns a scenario file that exactly replays the session so far. The file pins the Kubernetes release, so a new
-// default does not affect it. savedBy is the ksim version. copiedFrom optionally renames the files in
-// Scenario.DumpAndSnapshotPaths, relative to the new file.
-func (r *ScenarioRun) Save(savedBy string, copiedFrom ...string) ([]byte, error) {
-	return r.SaveWithClients(savedBy, gateway.FormatRecording(r.receivedMessages), copiedFrom...)
+// SaveOptions configures ScenarioRun.Save.
+type SaveOptions struct {
+	SavedBy string // the name and version of the program
+	// Until is the time on the session's clock. It may lie between the run's last event and its next one. If it is earlier, the time of
+	// the last event is used.
+	Until time.Duration
+	// ClientsFile names a file with the recording of real clients. If it is empty, the recording is part of the scenario file.
+	ClientsFile string
+	// CopiedFrom optionally renames the files in Scenario.DumpAndSnapshotPaths, relative to the new file.
+	CopiedFrom []string
 }
 
-// SaveWithClients is like Save but takes the value of the "clients" section: either a recording or the name of a file
-// that contains one.
-func (r *ScenarioRun) SaveWithClients(savedBy, clients string, copiedFrom ...string) ([]byte, error) {
+// Save returns a scenario file that exactly replays the session so far. The file pins the Kubernetes release, so a new
+// default does not affect it.
+func (r *ScenarioRun) Save(options SaveOptions) ([]byte, error) {
+	now := max(r.Now(), options.Until)
 	s := r.Scenario
 	file := yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "name", Value: s.Name}, {Key: "title", Value: "A saved session"},
-		{Key: "savedBy", Value: savedBy}, {Key: "seed", Value: r.Seed}, {Key: "duration", Value: r.savedSessionDuration().String()}}
+		{Key: "savedBy", Value: options.SavedBy}, {Key: "seed", Value: r.Seed}, {Key: "duration", Value: r.savedSessionDuration(now).String()}}
 	if admin := r.sessions[spec.AdminMachineName]; admin != nil && admin.Interactive {
 		file = append(file, yaml.MapItem{Key: "interactive", Value: true})
 	}
@@ -467,7 +473,7 @@ func (r *ScenarioRun) SaveWithClients(savedBy, clients string, copiedFrom ...str
 	if s.Dump == nil { // a copied cluster gets its release from the dump
 		document.SetAtPath([]string{"cluster", "kubernetes"}, s.Release())
 	}
-	s.RenameDumpFiles(document, copiedFrom)
+	s.RenameDumpFiles(document, options.CopiedFrom)
 	for _, item := range document.ResolveAllParams().MapEntries {
 		if key := item.Key.Text; key == "cluster" || key == "traffic" {
 			file = append(file, yaml.MapItem{Key: key, Value: item.Value})
@@ -493,12 +499,16 @@ func (r *ScenarioRun) SaveWithClients(savedBy, clients string, copiedFrom ...str
 	if steps := r.startedStepsAsYAML(); len(steps) > 0 {
 		file = append(file, yaml.MapItem{Key: "steps", Value: steps})
 	}
+	clients := options.ClientsFile
+	if clients == "" {
+		clients = gateway.FormatRecording(r.receivedMessages)
+	}
 	if clients != "" {
 		file = append(file, yaml.MapItem{Key: "clients", Value: clients})
 	}
 	var notes []yaml.MapSlice
 	for _, n := range s.Notes {
-		if n.At > r.Now() { // the note is from a time that the session has rewound past
+		if n.At > now { // the note is from a time that the session has rewound past
 			break
 		}
 		notes = append(notes, yaml.MapSlice{{Key: "at", Value: n.At.String()}, {Key: "text", Value: n.Text}})
@@ -511,12 +521,12 @@ func (r *ScenarioRun) SaveWithClients(savedBy, clients string, copiedFrom ...str
 
 // savedSessionDuration returns the duration for a saved session: up to a millisecond after now and before the next event, so
 // that a command typed now still starts on replay.
-func (r *ScenarioRun) savedSessionDuration() time.Duration {
-	end := r.Now().Truncate(time.Millisecond) + time.Millisecond
+func (r *ScenarioRun) savedSessionDuration(now time.Duration) time.Duration {
+	end := now.Truncate(time.Millisecond) + time.Millisecond
 	if next, more := r.NextEventTime(); more && next <= end {
 		end = next - 1
 	}
-	return max(end, r.Now(), time.Nanosecond)
+	return max(end, now, time.Nanosecond)
 }
 
 // startedStepsAsYAML returns the steps of a saved session.
