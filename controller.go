@@ -38,7 +38,8 @@ type Controller struct {
 	// For is an empty object of the kind to reconcile, such as &corev1.Pod{}. It is watched in all namespaces. For a
 	// custom resource, the controller waits until its CustomResourceDefinition is established, and records an event with
 	// the reason "WatchError" every ten seconds until then. [Run] fails if it is still waiting at the end. The same
-	// holds for a built-in kind that the cluster's Kubernetes release lacks.
+	// holds for a built-in kind that the cluster's Kubernetes release lacks. If the kind stops being served later,
+	// each failed list records such an event too, and Run warns about it.
 	For Object
 	// Owns lists kinds of objects that the controller creates. When one of them changes, its controlling owner is
 	// reconciled, if that is of the kind For.
@@ -138,20 +139,35 @@ func registerReconciledKinds(kernel *sim.Kernel, controllers []Controller) {
 // controllerStatus is the state of a Controller that survives restarts of its process.
 type controllerStatus struct {
 	name string
-	// missingKind is set while the API server answers that it does not serve a kind that the controller watches.
+	// missingKind is set while the controller's process waits for a kind to be served, and so cannot start its informers.
 	missingKind error
-	hasSynced   bool             // a process of the controller has filled its caches
-	failingKeys map[string]error // the error of each key whose latest Reconcile failed
+	// removedKinds holds the kinds that the process has begun to watch, but that are no longer served.
+	removedKinds  map[string]bool
+	hasSynced     bool             // a process of the controller has filled its caches
+	hasReconciled bool             // Reconcile has been called
+	failingKeys   map[string]error // the error of each key whose latest Reconcile failed
 }
 
-// describeFailingControllers returns a warning for each controller that has never started to reconcile, or whose latest Reconcile of some
-// key has failed.
+// forgetProcess clears what only a running process can know.
+func (s *controllerStatus) forgetProcess() {
+	s.missingKind = nil
+	clear(s.removedKinds)
+}
+
+// describeFailingControllers returns a warning for each controller that has reconciled nothing, that watches a kind that is no longer
+// served, or whose latest Reconcile of some key has failed.
 func describeFailingControllers(statuses []*controllerStatus) []string {
 	var warnings []string
 	for _, status := range statuses {
-		if !status.hasSynced && status.missingKind == nil {
-			warnings = append(warnings, fmt.Sprintf("controller %q has reconciled nothing: it was not running, or could not list its objects",
-				status.name))
+		if !status.hasReconciled && status.missingKind == nil {
+			why := "it was not running, or could not list its objects"
+			if status.hasSynced {
+				why = "it has seen no object of its kind while it was running"
+			}
+			warnings = append(warnings, fmt.Sprintf("controller %q has reconciled nothing: %s", status.name, why))
+		}
+		for _, kind := range slices.Sorted(maps.Keys(status.removedKinds)) { // any order: the keys are sorted
+			warnings = append(warnings, fmt.Sprintf("controller %q watches %s, which the cluster no longer serves", status.name, kind))
 		}
 		if keys := slices.Sorted(maps.Keys(status.failingKeys)); len(keys) > 0 { // any order: the keys are sorted
 			warnings = append(warnings, fmt.Sprintf("controller %q: the last Reconcile failed for %s, such as %s: %v",
@@ -178,7 +194,7 @@ func checkControllersStarted(statuses []*controllerStatus) error {
 
 // installController starts a validated controller, and restarts it whenever its machine boots or its process exits.
 func installController(cluster shell.Cluster, c Controller) *controllerStatus {
-	status := &controllerStatus{name: c.Name, failingKeys: map[string]error{}}
+	status := &controllerStatus{name: c.Name, removedKinds: map[string]bool{}, failingKeys: map[string]error{}}
 	release, _ := api.ParseRelease(cluster.Spec().KubernetesVersion) // cannot fail: the cluster was created with this release
 	machineSpec, _ := c.findMachineInCluster(cluster.Spec())
 	machine := cluster.Machine(machineSpec.Name)
@@ -198,6 +214,7 @@ func installController(cluster shell.Cluster, c Controller) *controllerStatus {
 			running := &controllerProcess{Controller: c, status: status, process: process, api: cluster.Client(process, config), release: release}
 			process.Go("main", running.main)
 		})
+		process.Wait(process.Scope().Kernel().Root(), func(hardware.ExitStatus) { status.forgetProcess() })
 		boot := machine.Scope()
 		process.Wait(boot, func(hardware.ExitStatus) { boot.After(controllerRestartDelay, "restart", start) })
 	}
@@ -246,7 +263,7 @@ func (c *controllerProcess) awaitResource(p *sim.Proc, obj Object) *api.Resource
 		if errors.Is(err, errNoMatches) {
 			c.status.missingKind = fmt.Errorf("%w (it looks every %v, and only at the preferred version)", err, discoveryInterval)
 		}
-		c.process.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Reason: "WatchError", Message: err.Error()})
+		c.reportWatchError(err)
 		p.Sleep(discoveryInterval)
 	}
 }
@@ -295,7 +312,10 @@ func (c *controllerProcess) checkServed(p *sim.Proc, resource *api.Resource) err
 
 // watch starts an informer that calls changed with the old and the new state of every object that changes.
 func (c *controllerProcess) watch(resource *api.Resource, changed func(api.Object)) controlplane.CacheSyncer {
-	informer := controlplane.NewInformer[api.Object](c.api, controlplane.InformerConfig{Resource: resource})
+	informer := controlplane.NewInformer[api.Object](c.api, controlplane.InformerConfig{
+		Resource:     resource,
+		OnListResult: func(err error) { c.recordListResult(resource, err) },
+	})
 	informer.AddHandler(controlplane.InformerHandler[api.Object]{
 		OnAdd: changed,
 		OnUpdate: func(old, current api.Object) {
@@ -306,6 +326,22 @@ func (c *controllerProcess) watch(resource *api.Resource, changed func(api.Objec
 	})
 	informer.Start()
 	return informer
+}
+
+// recordListResult keeps track of whether a watched resource is still served. err is the outcome of a list request.
+func (c *controllerProcess) recordListResult(resource *api.Resource, err error) {
+	kind := fmt.Sprintf("kind %q in version %q", resource.GVK.Kind, resource.GVK.GroupVersion())
+	switch {
+	case err == nil:
+		delete(c.status.removedKinds, kind)
+	case api.IsNotFound(err):
+		c.status.removedKinds[kind] = true
+		c.reportWatchError(fmt.Errorf("failed to list %s: %w", kind, err))
+	}
+}
+
+func (c *controllerProcess) reportWatchError(err error) {
+	c.process.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Reason: "WatchError", Message: err.Error()})
 }
 
 // enqueueOwner queues the controlling owner of obj, if it is an object of the given resource.
@@ -322,6 +358,7 @@ func (c *controllerProcess) enqueueOwner(obj api.Object, resource *api.Resource)
 }
 
 func (c *controllerProcess) reconcile(p *sim.Proc, key api.Key) error {
+	c.status.hasReconciled = true
 	client := &Client{controller: c, reconcileProc: p}
 	defer func() { client.reconcileProc = nil }()
 	requeueAfter, err := c.Reconcile(client, types.NamespacedName{Namespace: key.Namespace, Name: key.Name})

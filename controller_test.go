@@ -209,6 +209,35 @@ func TestRunWarnsAboutAControllerThatNeverStarted(t *testing.T) {
 	assert.Empty(t, runWithSteps(t, secretController(), "{at: 1s, run: date}"))
 }
 
+func TestRunWarnsAboutAControllerThatDiedBeforeItsFirstObject(t *testing.T) {
+	controller := secretController()
+	controller.For = &corev1.ResourceQuota{}
+	warnings := runWithSteps(t, controller, "{at: 1s, run: fault crash worker-1}, {run: kubectl create quota a --hard pods=1}")
+	assert.Contains(t, warnings, "has reconciled nothing: it has seen no object of its kind while it was running")
+}
+
+func TestRunDoesNotBlameAMissingKindForAControllerThatIsDown(t *testing.T) {
+	controller := secretController()
+	controller.For = unstructuredOf("example.com/v1", "Widget")
+	steps := fmt.Sprintf("{at: 1s, run: fault crash worker-1}, {run: %q}", "kubectl apply -f - <<END\n"+widgetDefinition+"END")
+	assert.Contains(t, runWithSteps(t, controller, steps), "has reconciled nothing: it was not running")
+}
+
+func TestRunWarnsWhileAWatchedKindIsNoLongerServed(t *testing.T) {
+	const (
+		warning = `watches kind "Widget" in version "example.com/v1", which the cluster no longer serves`
+		serve   = `kubectl patch crd widgets.example.com --type json -p '[{"op": "replace", "path": "/spec/versions/0/served", "value": %t}]'`
+	)
+	controller := secretController()
+	controller.For = unstructuredOf("example.com/v1", "Widget")
+	runAfterDefinition := func(script string) string {
+		return runWithSteps(t, controller, fmt.Sprintf("{run: %q}, {at: 15s, run: %q}", "kubectl apply -f - <<END\n"+widgetDefinition+"END", script))
+	}
+	assert.Contains(t, runAfterDefinition("kubectl delete crd widgets.example.com"), warning)
+	assert.Contains(t, runAfterDefinition(fmt.Sprintf(serve, false)), warning)
+	assert.NotContains(t, runAfterDefinition(fmt.Sprintf(serve+"; sleep 3; "+serve, false, true)), warning)
+}
+
 func unstructuredOf(apiVersion, kind string) *unstructured.Unstructured {
 	return &unstructured.Unstructured{Object: map[string]any{"apiVersion": apiVersion, "kind": kind}}
 }

@@ -25,7 +25,8 @@ type Result struct {
 	Backlog      []string      // warnings about work that was still pending at time zero, such as outdated endpoints
 	Unmodeled    []Notice      // inputs that had no effect; if there are any, a real cluster may behave differently
 	// Warnings holds the other warnings of the report: the run ended before a failure had played out, rate limits delayed the recovery
-	// from a large failure, the cluster exceeds etcd's published limits, or a [Controller] never started or was still returning errors.
+	// from a large failure, the cluster exceeds etcd's published limits, or a [Controller] has reconciled nothing, watches a
+	// kind that is no longer served, or was still returning errors.
 	Warnings []string
 }
 

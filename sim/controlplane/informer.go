@@ -36,6 +36,8 @@ type InformerConfig struct {
 	Namespace string          // "" selects all namespaces
 	Labels    labels.Selector // nil matches all labels
 	Fields    fields.Selector // nil matches all fields
+	// OnListResult, if set, is called with the error of each list request, or with nil if it has succeeded.
+	OnListResult func(err error)
 }
 
 // InformerHandler holds the callbacks of an informer. They run in the client's scope after the store has been updated, with the
@@ -233,6 +235,9 @@ func (inf *Informer[T]) list() {
 }
 
 func (inf *Informer[T]) handleListResult(answer *api.Response, err error) {
+	if inf.config.OnListResult != nil {
+		inf.config.OnListResult(err)
+	}
 	if err != nil {
 		if !inf.resourceVersionRejected && (isExpiredError(err) || isTooLargeVersionError(err)) {
 			inf.resourceVersionRejected = true

@@ -83,7 +83,7 @@ func (q *request) serveRareOrCustomResource(p *sim.Proc) (*api.Response, error) 
 			return nil, err
 		}
 		if known == nil || known.resources[q.Resource.GVK.Version] == nil {
-			return nil, apierrors.NewGenericServerResponse(404, string(q.Verb), q.Resource.GroupResource(), q.Name, "", 0, true)
+			return nil, newResourceNotServedError(q.Request)
 		}
 		if q.Verb == api.Create && known.definition.IsConditionTrue(crd.Terminating) {
 			refused := apierrors.NewMethodNotSupported(q.Resource.GroupResource(), string(q.Verb))

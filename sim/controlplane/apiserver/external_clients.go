@@ -14,6 +14,7 @@ import (
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/controlplane"
+	"ksim/sim/hardware"
 )
 
 // Models API server behavior that only real clients need: the response headers of a watch, and watches with initial
@@ -156,6 +157,24 @@ func needsWatchCacheOnDemand(r *api.Request) bool {
 	}
 	isComponent := slices.ContainsFunc(clusterUserAgents, func(prefix string) bool { return strings.HasPrefix(r.UserAgent, prefix) })
 	return r.FromRealClient || r.FromUserProgram || !isComponent
+}
+
+// serveFromWatchCacheOnDemand handles a request for which needsWatchCacheOnDemand is true. A watch of a custom resource also needs the
+// informer of CRDs: it refuses a version that is not served, and it calls onCRDChanged.
+func (s *Server) serveFromWatchCacheOnDemand(call *hardware.Call, r *api.Request) {
+	serve := func() { s.whenWatchCacheSynced(r, func() { s.serveResource(call, r) }) }
+	if r.Verb != api.Watch || r.Resource.Definition == nil {
+		serve()
+		return
+	}
+	s.whenInformerSynced(&s.discoveryState.crdCache, api.CustomResourceDefinitions, func() {
+		isRequested := func(served *api.Resource) bool { return served.GVK == r.Resource.GVK }
+		if s.discoveryState.crdCache.listRevision != 0 && !slices.ContainsFunc(s.customResources(), isRequested) {
+			call.Fail(newResourceNotServedError(r))
+			return
+		}
+		serve()
+	})
 }
 
 // whenWatchCacheSynced starts the watch cache for a request if necessary, and calls next once the cache has synced or timed

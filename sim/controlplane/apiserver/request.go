@@ -118,15 +118,20 @@ func (s *Server) dispatch(call *hardware.Call, r *api.Request) {
 		return
 	}
 	if s.registryOf(r.Resource) == nil {
-		call.Fail(apierrors.NewGenericServerResponse(404, string(r.Verb), r.Resource.GroupResource(), r.Name, "", 0, true))
+		call.Fail(newResourceNotServedError(r))
 		return
 	}
 	s.noteRealOperator(r)
 	if s.options.watchCache && needsWatchCacheOnDemand(r) {
-		s.whenWatchCacheSynced(r, func() { s.serveResource(call, r) })
+		s.serveFromWatchCacheOnDemand(call, r)
 		return
 	}
 	s.serveResource(call, r)
+}
+
+// newResourceNotServedError returns the error for a request whose resource, or whose version of it, the server does not know.
+func newResourceNotServedError(r *api.Request) error {
+	return apierrors.NewGenericServerResponse(404, string(r.Verb), r.Resource.GroupResource(), r.Name, "", 0, true)
 }
 
 // serveResource handles a request for a stored resource.
