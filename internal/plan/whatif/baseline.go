@@ -89,6 +89,18 @@ func RunBaseline(c *scenario.ClusterCopy, addNodes string, observeFor time.Durat
 	return b, nil
 }
 
+// noticesBesidesSkippedFiles returns the notices of a run, except those about the skipped files of its dump. Baseline.SkippedFiles lists
+// these, so that the user can ignore them by name.
+func noticesBesidesSkippedFiles(r *runner.ScenarioRun) []runner.Notice {
+	notices := r.Notices(r.Start)
+	if r.Scenario.Dump == nil {
+		return notices
+	}
+	return slices.DeleteFunc(notices, func(n runner.Notice) bool {
+		return slices.ContainsFunc(r.Scenario.Dump.SkippedFiles, func(f dump.SkippedFile) bool { return f.String() == n.What })
+	})
+}
+
 // FindWorkloads returns a Baseline from the present state of a run. Unlike RunBaseline, it cannot know which pods will crash or
 // end later.
 func FindWorkloads(r *runner.ScenarioRun) (*Baseline, error) { return takeInventory(r).buildBaseline() }
@@ -222,7 +234,7 @@ func (v *inventory) buildBaseline() (*Baseline, error) {
 	b := &Baseline{NotExamined: append([]NotExamined{}, v.absentWorkloads...), IdleWorkloads: v.jobs(), SkippedFiles: []NotExamined{},
 		Ignored: []string{},
 		Assumed: []string{}, Workloads: []Workload{}, Pods: v.countPods(),
-		Notices:      slices.Concat(v.run.Notices(v.run.Start), v.misplacedAnnotations(), v.noticesForJobsUnderPDBs(), v.notices),
+		Notices:      slices.Concat(noticesBesidesSkippedFiles(v.run), v.misplacedAnnotations(), v.noticesForJobsUnderPDBs(), v.notices),
 		NotReadyPods: v.notReadyPods, workloadByController: map[string]string{}, unschedulablePodCounts: v.countNewUnschedulablePods()}
 	for _, c := range v.candidates {
 		for _, part := range c.Parts {

@@ -284,7 +284,7 @@ func (t *Tracker) result(d *dump.Dump, e Disruption) (*DisruptionResult, error) 
 	c.Quorum = roundedSeconds(t.controlPlane.quorumDowntime)
 	c.APIStillDown = t.controlPlane.apiLost
 	c.QuorumStillLost = t.controlPlane.quorumLost
-	c.Unmodeled = slices.DeleteFunc(r.Notices(r.Start), func(n runner.Notice) bool { return slices.Contains(d.NotModelled, n.What) })
+	c.Unmodeled = slices.DeleteFunc(noticesBesidesSkippedFiles(r), func(n runner.Notice) bool { return slices.Contains(d.NotModelled, n.What) })
 	if e.Action != "drain" {
 		c.Lost = e.Target
 		return c, t.addLatePreemptions(c)

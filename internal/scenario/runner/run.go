@@ -216,6 +216,11 @@ func (r *ScenarioRun) startSimulation(lead time.Duration) (err error) {
 			k.ReportUnmodeled("", note, "")
 		}
 	}
+	if s.Dump != nil {
+		for _, file := range s.Dump.SkippedFiles {
+			k.ReportUnmodeled("", file.String(), "")
+		}
+	}
 	if r.Cluster, err = r.options.BuildCluster(k, s.Spec); err != nil {
 		return err
 	}

@@ -322,13 +322,6 @@ func (e *Executor) RunOne(in *ScenarioInput, o runner.Options) (*story.RunRecord
 		run.Unjudged = true
 		run.Result.Verdict = runner.VerdictUndecided
 	}
-	if in.Dump != nil {
-		for _, file := range in.Dump.SkippedFiles {
-			notice := runner.Notice{What: file.String()}
-			run.Unmodeled = append(run.Unmodeled, notice)
-			run.Result.Unmodeled = append(run.Result.Unmodeled, notice)
-		}
-	}
 	run.StoppedByUser = o.StopAt > 0 && run.Duration >= o.StopAt
 	run.NeedsExtraManifests = len(in.sources) > 1
 	if len(in.Overrides()) > 0 && in.File() == "" {
