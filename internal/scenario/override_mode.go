@@ -276,3 +276,12 @@ func (c *validator) warnIfDrillOverridden() {
 			"were written for the drill's own cluster, and may not fit this one"})
 	}
 }
+
+// warnIfRecordingOverridden warns if overrides change the cluster against which the requests of real clients were recorded.
+func (c *validator) warnIfRecordingOverridden() {
+	changesCluster := slices.ContainsFunc(c.overrides, func(p Param) bool { return !c.HasParam(p.Name) && p.Name != "duration" })
+	if len(c.ClientMessages) > 0 && changesCluster {
+		c.Warnings = append(c.Warnings, source.Problem{File: c.Name, Message: "the recorded clients act at their recorded times and do " +
+			"not wait for responses, so with other settings their requests may be lost"})
+	}
+}

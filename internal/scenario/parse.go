@@ -107,6 +107,7 @@ func parse(from Source, set []Param, seed *uint64) (*Scenario, error) {
 			return nil, err
 		}
 		c.warnIfDrillOverridden()
+		c.warnIfRecordingOverridden()
 		c.Expect = append(c.Expect, from.generatedExpectations...)
 		return c.Scenario, nil
 	}

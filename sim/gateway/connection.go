@@ -90,8 +90,10 @@ func (c *Connection) close() bool {
 }
 
 func (c *Connection) startCall(m *ClientMessage) {
-	// Ignore a request that arrives before the connection is up, which happens only when replaying an edited recording.
+	// A live client waits for its connection. A recorded one may be early if the recording, the seed or a setting has been changed.
 	if c.handler == nil || c.awaitingServerHandshake {
+		c.ClientProcess.ReportUnmodeled("a recorded request is dropped, because its connection is not open yet in this run",
+			"a real client would have waited for the connection")
 		return
 	}
 	call := &Call{ClientMessage: m, connection: c, scope: c.ClientProcess.Scope().Child("call")}
