@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"ksim/sim/cluster/spec"
 	"ksim/sim/hardware"
 	"ksim/sim/shell/admin"
 )
@@ -43,6 +44,9 @@ func shutdown(c *programCall) int {
 		CancelShutdown(m)
 		return 0
 	}
+	if m.Name == spec.AdminMachineName {
+		return refuseToStopAdminMachine(c)
+	}
 	when := "+1"
 	if flags.NArg() > 0 {
 		when = flags.Arg(0)
@@ -76,6 +80,12 @@ func shutdown(c *programCall) int {
 		m.Shutdown(func() {})
 	})
 	return c.Failf(0, "%s scheduled for %s, use 'shutdown -c' to cancel.", action, formatTimestamp(now.Add(delay)))
+}
+
+// refuseToStopAdminMachine fails a command that would power off or reboot the machine from which the cluster is operated and observed.
+func refuseToStopAdminMachine(c *programCall) int {
+	return c.Failf(1, "%s: %s is the administrator's workstation, which stays on; run the command on another machine with ssh",
+		c.Args[0], spec.AdminMachineName)
 }
 
 // parseShutdownTime returns the delay that now, +MINUTES or HH:MM stands for.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ksim/sim"
+	"ksim/sim/cluster/spec"
 	"ksim/sim/lb/balancer"
 	"ksim/sim/node/systemd"
 	"ksim/sim/shell/admin"
@@ -522,6 +523,9 @@ func printColumns(c *programCall, rows [][]string) {
 }
 
 func reboot(c *programCall) int {
+	if c.Env.Machine.Name == spec.AdminMachineName {
+		return refuseToStopAdminMachine(c)
+	}
 	if c.Env.Machine.Stopping() {
 		return c.Failf(1, "Failed to reboot: a shutdown is already in progress")
 	}
@@ -536,6 +540,9 @@ func reboot(c *programCall) int {
 const rebootDowntime = 10 * time.Second
 
 func poweroff(c *programCall) int {
+	if c.Env.Machine.Name == spec.AdminMachineName {
+		return refuseToStopAdminMachine(c)
+	}
 	c.Env.Machine.Shutdown(func() {})
 	return 0
 }
