@@ -40,8 +40,8 @@ type Cluster struct {
 }
 
 // Start builds the cluster of a scenario, and returns it at time zero: the cluster is ready, the manifests are applied
-// and the traffic begins. The scenario's steps do not run, and its expectations are not checked. The caller must close
-// the cluster.
+// and the traffic begins. The scenario's steps do not run, recorded requests of real clients are not replayed, and its
+// expectations are not checked. The caller must close the cluster.
 //
 // Start fails if the arguments are invalid, the cluster never becomes ready, or it refuses the manifests. A workload that
 // does not come up is no error: see [Cluster.StartWarnings].

@@ -92,8 +92,8 @@ func parse(file scenario.Source, settings []string) (*Scenario, error) {
 func (s *Scenario) isLoaded() bool { return s != nil && load.UnwrapScenario(s) != nil }
 
 // Warnings returns what "ksim run" would warn about before it runs the scenario: likely mistakes, such as an expectation that
-// cannot fail, a session that another version of ksim has saved, and files of a dump that were skipped. The inputs that ksim does
-// not model are in [Result.Unmodeled] instead.
+// cannot fail, a session that another version of ksim has saved, and files of a dump that were skipped. With "vary", they cover
+// each value of each parameter. The inputs that ksim does not model are in [Result.Unmodeled] instead; skipped files are in both.
 func (s *Scenario) Warnings() []string {
 	if !s.isLoaded() {
 		return nil

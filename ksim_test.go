@@ -170,6 +170,38 @@ func TestStartDoesNotRunSteps(t *testing.T) {
 	}
 }
 
+func TestStartDoesNotReplayRecordedClients(t *testing.T) {
+	s, err := ksim.Parse([]byte(`ksim: 1
+name: recorded
+duration: 1s
+cluster: {workers: 1}
+clients: |
+  {"at":"1ms","does":"connect","connection":1,"api":"kubernetes","address":"cp-1:6443"}
+  {"at":"50ms","does":"request","connection":1,"call":1,"method":"DELETE","url":"/api/v1/nodes/worker-1"}
+expect: [{name: deleted, finally: '!("worker-1" in nodes)'}]
+`))
+	require.NoError(t, err)
+	result, err := ksim.Run(t.Context(), s, ksim.Options{})
+	require.NoError(t, err)
+	require.True(t, result.Passed, "Run replays the recording")
+
+	cluster, err := ksim.Start(s, ksim.Options{})
+	require.NoError(t, err)
+	defer cluster.Close()
+	assert.Contains(t, mustExec(t, cluster, "sleep 1; kubectl get nodes"), "worker-1")
+}
+
+func TestTheAdministratorsMachineCannotBeSwitchedOff(t *testing.T) {
+	cluster := startTestCluster(t, ksim.Options{})
+	for _, command := range []string{"poweroff", "reboot", "systemctl halt", "shutdown now", "shutdown -r +1"} {
+		output, err := cluster.Exec(command)
+		require.NoError(t, err)
+		assert.Equal(t, 1, output.ExitCode, command)
+		assert.Contains(t, output.Stderr, "ssh", command)
+	}
+	assert.Equal(t, "admin\n", mustExec(t, cluster, "sleep 90; hostname"))
+}
+
 func TestEvalDoesNotAffectTheSimulation(t *testing.T) {
 	drive := func(condition string) []ksim.Event {
 		cluster := startTestCluster(t, ksim.Options{})
@@ -267,6 +299,18 @@ func TestWarningsAndAssumptionsReachTheCaller(t *testing.T) {
 	require.NoError(t, err)
 	assert.Empty(t, s.Warnings())
 	assert.Contains(t, strings.Join(s.Assumptions(), "\n"), "the nodes are made up")
+}
+
+func TestWarningsCoverEveryVariedValue(t *testing.T) {
+	s, err := ksim.Parse([]byte(`ksim: 1
+name: varied
+params: {unused: 1}
+vary: {release: [v1.12, v1.26]}
+cluster: {kubernetes: "${release}", flags: {kube-controller-manager: {pod-eviction-timeout: 10s}}}
+`))
+	require.NoError(t, err)
+	require.Len(t, s.Warnings(), 2, "a warning that all variants share is given once")
+	assert.Regexp(t, `with release=v1.26: .*pod-eviction-timeout`, s.Warnings()[1])
 }
 
 func TestSessionOfAnotherVersionGivesAWarning(t *testing.T) {

@@ -6,7 +6,8 @@ import (
 )
 
 // InteractiveCopy returns a copy of the scenario for interactive use, without expectations, questions or a fixed duration.
-// Steps run until the given time, when the prompt opens; if until is 0, they are dropped.
+// Steps run until the given time, when the prompt opens; if until is 0, they are dropped, as are the recorded requests of
+// real clients.
 func (s *Scenario) InteractiveCopy(until time.Duration) *Scenario {
 	inner := *s
 	inner.Duration = nil
@@ -17,6 +18,7 @@ func (s *Scenario) InteractiveCopy(until time.Duration) *Scenario {
 	inner.Steps, inner.PromptAt = slices.Clone(s.Steps), until
 	if until == 0 {
 		inner.Steps = nil
+		inner.ClientMessages = nil
 	}
 	return &inner
 }

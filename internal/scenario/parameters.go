@@ -403,9 +403,11 @@ func (s *Scenario) SubstitutedYAML() *source.Node {
 	return root.ResolveAllParams()
 }
 
-// checkVariedParams validates the scenario with each value of each "vary" parameter, changing one parameter at a time.
+// checkVariedParams validates the scenario with each value of each "vary" parameter, changing one parameter at a time. It
+// adds the warnings that only other values cause to s.Warnings.
 func (s *Scenario) checkVariedParams() error {
 	problems := &source.Problems{File: s.sourceFile.Name}
+	known := slices.Clone(s.Warnings)
 	for _, v := range s.Vary {
 		if slices.ContainsFunc(s.overrides, func(p Param) bool { return p.Name == v.Name }) {
 			continue
@@ -414,12 +416,22 @@ func (s *Scenario) checkVariedParams() error {
 			if slices.Contains(s.Params, Param{v.Name, value}) {
 				continue
 			}
-			_, err := parse(s.sourceFile, append(slices.Clone(s.overrides), Param{v.Name, value}), nil)
+			variant, err := parse(s.sourceFile, append(slices.Clone(s.overrides), Param{v.Name, value}), nil)
 			var wrong *source.Problems
 			if errors.As(err, &wrong) {
 				problems.Merge(wrong)
-			} else if err != nil {
+				continue
+			}
+			if err != nil {
 				return err
+			}
+			for _, warning := range variant.Warnings {
+				// A warning without a line is about the override itself, which the user has not made.
+				if warning.Line > 0 && !slices.Contains(known, warning) {
+					known = append(known, warning)
+					warning.Message = fmt.Sprintf("with %s=%s: %s", v.Name, value, warning.Message)
+					s.Warnings = append(s.Warnings, warning)
+				}
 			}
 		}
 	}
