@@ -68,6 +68,7 @@ var fileChangeEffects = []fileChangeEffect{
 	{path: "/etc/sysctl.conf", realEffect: sysctlEffect, isHarmless: setsOnlyRequiredParameters},
 	{path: "/etc/sysctl.d/", realEffect: sysctlEffect, isHarmless: setsOnlyRequiredParameters},
 	{path: "/proc/sys/", realEffect: sysctlEffect},
+	{path: "/proc/sysrq-trigger", realEffect: "a real kernel can crash, reboot or power off at once; in ksim, use fault crash"},
 	{path: "/sys/", realEffect: "it changes a setting of a real kernel"},
 	{path: "/etc/modules", realEffect: modulesEffect, isHarmless: loadsOnlyRequiredModules},
 	{path: "/etc/modules-load.d/", realEffect: modulesEffect, isHarmless: loadsOnlyRequiredModules},

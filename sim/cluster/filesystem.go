@@ -22,7 +22,8 @@ const systemDirectories = `/bin /boot /dev/disk/by-id /dev/disk/by-path /dev/dri
 /etc/init.d /etc/modprobe.d
 /etc/modules-load.d /etc/network /etc/pam.d /etc/security /etc/ssh /etc/ssl/certs /etc/ssl/private
 /etc/sysctl.d /etc/systemd/system /etc/udev/rules.d /home/ubuntu /lib/modules /lib/systemd/system /lib64 /media /mnt
-/opt/cni/bin /proc/sys/net /root /run/containerd /run/dbus /run/lock /run/systemd /run/udev /run/user /sbin
+/opt/cni/bin /proc/sys/fs/inotify /proc/sys/kernel /proc/sys/net/core /proc/sys/net/netfilter /proc/sys/vm
+/root /run/containerd /run/dbus /run/lock /run/systemd /run/udev /run/user /sbin
 /srv /sys/bus/pci /sys/class/net /sys/devices/system/cpu /sys/firmware /sys/fs/bpf /sys/fs/cgroup
 /sys/kernel/debug /sys/kernel/security /sys/kernel/tracing /sys/module /tmp /usr/bin /usr/include
 /usr/lib/modules /usr/local/bin /usr/local/share/ca-certificates /usr/sbin /usr/share/ca-certificates
@@ -85,6 +86,9 @@ func (h *host) installOSFiles() {
 		"/etc/resolv.conf": "nameserver 10.0.0.1\n", "/etc/passwd": "root:x:0:0:root:/root:/bin/bash\n",
 		"/etc/group": "root:x:0:\n", "/etc/fstab": "", "/etc/ssl/certs/ca-certificates.crt": "",
 		"/etc/nsswitch.conf": "hosts: files dns\n",
+		// Simulated machines behave as if the kernel parameters in Kubernetes' installation guide were set.
+		"/proc/sys/net/ipv4/ip_forward": "1\n", "/proc/sys/net/bridge/bridge-nf-call-iptables": "1\n",
+		"/proc/sys/net/bridge/bridge-nf-call-ip6tables": "1\n",
 	} {
 		h.writeFile(path, []byte(text))
 	}
