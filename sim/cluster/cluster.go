@@ -291,10 +291,26 @@ func (h *host) containers() []truth.Container {
 	return h.containerCache
 }
 
-// heartbeatView is the part of a kubelet's state that exposes its heartbeats to observers.
-type heartbeatView interface {
+// kubeletView is the part of a kubelet's state that observers can read.
+type kubeletView interface {
 	NodeName() string
 	Heartbeat() sim.Time
+	HeartbeatInterval() time.Duration
+	IsPressureEnding() bool
+}
+
+// Kubelets returns the running kubelets; see truth.ActualClusterState.
+func (t *groundTruth) Kubelets() []truth.Kubelet {
+	var all []truth.Kubelet
+	for _, h := range t.cluster.hosts {
+		for _, p := range h.machine.Processes() {
+			if kubelet, ok := p.ObservableState().(kubeletView); ok && !p.Stopped() && !h.machine.Frozen() {
+				all = append(all, truth.Kubelet{NodeName: kubelet.NodeName(), LastHeartbeat: kubelet.Heartbeat(),
+					HeartbeatInterval: kubelet.HeartbeatInterval(), IsPressureEnding: kubelet.IsPressureEnding()})
+			}
+		}
+	}
+	return all
 }
 
 // LastNodeHeartbeat returns the time of a node's last heartbeat that the API confirmed; see truth.ActualClusterState.
@@ -304,7 +320,7 @@ func (t *groundTruth) LastNodeHeartbeat(node string) sim.Time {
 		return 0
 	}
 	for _, p := range h.machine.Processes() {
-		if kubelet, ok := p.ObservableState().(heartbeatView); ok && kubelet.NodeName() == node && !p.Stopped() {
+		if kubelet, ok := p.ObservableState().(kubeletView); ok && kubelet.NodeName() == node && !p.Stopped() {
 			if !slices.ContainsFunc(t.apiServerReadiness, func(r truth.APIServerReadiness) bool { return r.Ready }) {
 				return t.cluster.kernel.Now()
 			}

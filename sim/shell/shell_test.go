@@ -83,6 +83,7 @@ func (f *fakeCluster) MachineFaultGeneration(string) uint64 { return 0 }
 func (f *fakeCluster) InspectMachine(string) truth.Machine  { return truth.Machine{} }
 func (f *fakeCluster) ActingLeaders(string) []string        { return nil }
 func (f *fakeCluster) LastNodeHeartbeat(string) sim.Time    { return 0 }
+func (f *fakeCluster) Kubelets() []truth.Kubelet            { return nil }
 func (f *fakeCluster) APIReady() []truth.APIServerReadiness { return nil }
 func (f *fakeCluster) APIBlockage() truth.APIBlockage       { return truth.APIBlockage{} }
 func (f *fakeCluster) EtcdReplacementCause() sim.EventID    { return 0 }

@@ -51,7 +51,7 @@ func (r *runIndex) describePendingNodeChanges() []string {
 		return nil
 	}
 	var clauses []string
-	if silent := r.run.Result.SilentNodes; len(silent) > 0 {
+	if silent := r.run.Result.LaggingNodes.Silent; len(silent) > 0 {
 		clauses = append(clauses, InflectForCount(len(silent), "%s had stopped sending heartbeats and {was|were} not marked NotReady yet",
 			NamesOrCount(silent)))
 	}
@@ -60,8 +60,7 @@ func (r *runIndex) describePendingNodeChanges() []string {
 		clauses = append(clauses, InflectForCount(len(booting), "%s had just been powered on and {was|were} not Ready yet",
 			NamesOrCount(booting)))
 	}
-	recovering := filter(r.NamesInState(NodeChange, NodeReady), func(node string) bool { return r.isPressureAboutToEnd(node, end) })
-	if len(recovering) > 0 {
+	if recovering := r.run.Result.LaggingNodes.PressureEnding; len(recovering) > 0 {
 		clauses = append(clauses, NamesOrCount(recovering)+" still reported disk or memory pressure")
 	}
 	return clauses

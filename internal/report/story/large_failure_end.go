@@ -229,7 +229,7 @@ func (r *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 		return "a StatefulSet was missing pods, and one of its pods had not been ready for minReadySeconds yet"
 	case r.isJobAwaitingReplacements(hit, began):
 		return "a Job had not replaced all of its lost pods (its backoff delay doubles with each pod that it loses)"
-	case r.isAnyPressureAboutToEnd(hit, end):
+	case slices.ContainsFunc(r.run.Result.LaggingNodes.PressureEnding, func(node string) bool { return hit[node] }):
 		return "a kubelet still reported disk or memory pressure, which it does for a while after the cause is gone " +
 			"(evictionPressureTransitionPeriod, 5 min by default)"
 	case r.isDaemonSetBackingOff(end):
@@ -291,28 +291,6 @@ func (r *runIndex) areFinishedPodsAwaitingEviction(nodes map[string]bool, end si
 // isReadyWithoutFaults reports whether a node is Ready at time t, and has power and no injected fault.
 func (r *runIndex) isReadyWithoutFaults(node string, t sim.Time) bool {
 	return r.At(NodeChange, node, t).State == NodeReady && r.isPoweredOn(node, t) && len(r.At(FaultChange, node, t).Faults) == 0
-}
-
-// isPressureAboutToEnd reports whether a node reports disk or memory pressure at the end of the run, although it has no fault.
-func (r *runIndex) isPressureAboutToEnd(node string, end sim.Time) bool {
-	isReported := func(beginReason, endReason string) bool {
-		began := lastEventUntil(r.eventsFor(beginReason, "node/"+node), end)
-		ended := lastEventUntil(r.eventsFor(endReason, "node/"+node), end)
-		return began != nil && (ended == nil || ended.Seq < began.Seq)
-	}
-	hasPressure := isReported("NodeHasDiskPressure", "NodeHasNoDiskPressure") ||
-		isReported("NodeHasInsufficientMemory", "NodeHasSufficientMemory")
-	return hasPressure && r.isReadyWithoutFaults(node, end)
-}
-
-// isAnyPressureAboutToEnd reports whether isPressureAboutToEnd is true for one of the nodes.
-func (r *runIndex) isAnyPressureAboutToEnd(nodes map[string]bool, end sim.Time) bool {
-	for node := range nodes { // any order: the loop only checks whether any node has pressure
-		if r.isPressureAboutToEnd(node, end) {
-			return true
-		}
-	}
-	return false
 }
 
 // whyStepsMayChangeCounts names a drain or step that had not finished when the run ended, or returns "" if there is none.

@@ -47,6 +47,7 @@ func (w *fakeWorld) InspectMachine(name string) truth.Machine {
 func (w *fakeWorld) ActingLeaders(string) []string     { return []string{"cp-2"} }
 func (w *fakeWorld) LeaseHolder(string) string         { return "cp-1" }
 func (w *fakeWorld) LastNodeHeartbeat(string) sim.Time { return 0 }
+func (w *fakeWorld) Kubelets() []truth.Kubelet         { return nil }
 
 func (w *fakeWorld) APIReady() []truth.APIServerReadiness {
 	return []truth.APIServerReadiness{{Machine: "cp-1", Ready: true}}

@@ -50,8 +50,8 @@ type Result struct {
 	LastSleepEnd time.Duration `json:"-"`
 	// ScheduledShutdowns names the machines that still had a shutdown pending when the run ended.
 	ScheduledShutdowns []string `json:"-"`
-	// SilentNodes names the Nodes that were still Ready when the run ended, although their heartbeats had stopped.
-	SilentNodes []string `json:"-"`
+	// LaggingNodes holds the Nodes whose conditions were about to change when the run ended.
+	LaggingNodes LaggingNodes `json:"-"`
 	// SetupError is a *ClusterNotReadyError or *ManifestsRejectedError if the run could not start, and nil otherwise.
 	SetupError error `json:"-"`
 }

@@ -507,7 +507,7 @@ func (r *ScenarioRun) newResult(end time.Duration) *Result {
 		Guidance:       CheckEtcdGuidelines(r.Scenario.Spec),
 		Digest:         r.Kernel.Trace().Digest(),
 		LastFaultEnd:   r.Cluster.Faults().LastFaultEndTime().Sub(r.Start),
-		SilentNodes:    r.silentNodes(),
+		LaggingNodes:   r.findLaggingNodes(),
 	}
 	if len(r.sleepEnds) > 0 {
 		result.LastSleepEnd = slices.Max(r.sleepEnds)

@@ -77,6 +77,7 @@ func (c *fakeCluster) InspectMachine(name string) truth.Machine {
 func (c *fakeCluster) ActingLeaders(string) []string     { return []string{"cp-1"} }
 func (c *fakeCluster) LeaseHolder(string) string         { return "cp-1" }
 func (c *fakeCluster) LastNodeHeartbeat(string) sim.Time { return c.kernel.Now() }
+func (c *fakeCluster) Kubelets() []truth.Kubelet         { return nil }
 
 func (c *fakeCluster) APIBlockage() truth.APIBlockage    { return truth.APIBlockage{} }
 func (c *fakeCluster) EtcdReplacementCause() sim.EventID { return 0 }

@@ -41,6 +41,8 @@ type ActualClusterState interface {
 	// LastNodeHeartbeat returns when the API last confirmed a heartbeat from a node's kubelet, or 0 if it has not done so since
 	// the kubelet started. While no API server is ready, it returns the current time if the kubelet is running.
 	LastNodeHeartbeat(node string) sim.Time
+	// Kubelets returns the kubelets that are running and not paused, in spec order. No change counter tracks them.
+	Kubelets() []Kubelet
 	// APIReady returns, for each control plane machine, whether its API server answers /readyz with ok.
 	APIReady() []APIServerReadiness
 	// APIBlockage returns no obstacles if kubectl on the admin machine or the kubelet of a worker could open a connection to a ready API
@@ -146,6 +148,14 @@ type ChangeCounters struct {
 func (c *ChangeCounters) Increment(i StateCategory) {
 	c.Total++
 	c.ByCategory[i]++
+}
+
+// Kubelet is the actual state of a running kubelet.
+type Kubelet struct {
+	NodeName          string
+	LastHeartbeat     sim.Time // when the API last confirmed a heartbeat, or 0 if it has not since the kubelet started
+	HeartbeatInterval time.Duration
+	IsPressureEnding  bool // no eviction threshold is met any longer, but the node still has a pressure condition
 }
 
 // Machine is the actual state of a machine.

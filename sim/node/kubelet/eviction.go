@@ -143,6 +143,12 @@ func (m *evictionManager) pressure() (p nodePressure) {
 	return p
 }
 
+// IsPressureEnding reports whether the node has a pressure condition only because evictionPressureTransitionPeriod has not passed yet.
+func (kl *Kubelet) IsPressureEnding() bool {
+	isMet := func(t evictionThreshold) bool { return t.met }
+	return kl.evictionManager.pressure() != nodePressure{} && !slices.ContainsFunc(kl.evictionManager.thresholds, isMet)
+}
+
 // admit rejects a pod because of the node's pressure conditions, or returns nil (managerImpl.Admit).
 func (m *evictionManager) admit(pod *corev1.Pod) *admissionRejection {
 	p := m.pressure()

@@ -141,6 +141,14 @@ func (kl *Kubelet) heartbeatFailed(try int) {
 // the kubelet started.
 func (kl *Kubelet) Heartbeat() sim.Time { return max(kl.lease.lastRenewed, kl.nodeStatus.lastReport) }
 
+// HeartbeatInterval returns the configured time between two heartbeats, without jitter.
+func (kl *Kubelet) HeartbeatInterval() time.Duration {
+	if !kl.options.Release.NodeLeases {
+		return kl.config.statusUpdateFrequency
+	}
+	return kl.config.leaseDuration / leaseRenewFraction
+}
+
 // NodeName returns the name of the Node that the kubelet reports for.
 func (kl *Kubelet) NodeName() string { return kl.config.nodeName }
 
