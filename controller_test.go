@@ -182,9 +182,9 @@ func TestRunWarnsAboutKeysThatStillFail(t *testing.T) {
 }
 
 // runWithSteps runs a controller on worker-1 in a scenario with the given steps, and returns the warnings as one string.
-func runWithSteps(t *testing.T, controller ksim.Controller, steps string) string {
+func runWithSteps(t *testing.T, controller ksim.Controller, steps string, settings ...string) string {
 	t.Helper()
-	s, err := ksim.Parse([]byte("ksim: 1\nname: test\nduration: 30s\ncluster: {workers: 1}\nsteps: [" + steps + "]\n"))
+	s, err := ksim.Parse([]byte("ksim: 1\nname: test\nduration: 30s\ncluster: {workers: 1}\nsteps: ["+steps+"]\n"), settings...)
 	require.NoError(t, err)
 	controller.Machine = "worker-1"
 	result, err := ksim.Run(t.Context(), s, ksim.Options{Controllers: []ksim.Controller{controller}})
@@ -230,10 +230,12 @@ func TestRunWarnsWhileAWatchedKindIsNoLongerServed(t *testing.T) {
 	)
 	controller := secretController()
 	controller.For = unstructuredOf("example.com/v1", "Widget")
-	runAfterDefinition := func(script string) string {
-		return runWithSteps(t, controller, fmt.Sprintf("{run: %q}, {at: 15s, run: %q}", "kubectl apply -f - <<END\n"+widgetDefinition+"END", script))
+	runAfterDefinition := func(script string, settings ...string) string {
+		steps := fmt.Sprintf("{run: %q}, {at: 15s, run: %q}", "kubectl apply -f - <<END\n"+widgetDefinition+"END", script)
+		return runWithSteps(t, controller, steps, settings...)
 	}
 	assert.Contains(t, runAfterDefinition("kubectl delete crd widgets.example.com"), warning)
+	assert.Contains(t, runAfterDefinition("kubectl delete crd widgets.example.com", "watch-cache=false"), warning)
 	assert.Contains(t, runAfterDefinition(fmt.Sprintf(serve, false)), warning)
 	assert.NotContains(t, runAfterDefinition(fmt.Sprintf(serve+"; sleep 3; "+serve, false, true)), warning)
 }

@@ -2,6 +2,7 @@ package apiserver
 
 import (
 	"errors"
+	"slices"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
@@ -33,6 +34,11 @@ func (q *request) watchEtcdDirectly(w *watcher, from int64) {
 	w.cache.watchers.init(w.cache)
 	d := &directEtcdWatch{watcher: w, server: q.server, client: q.etcdClient, startRevision: from, prefix: q.keyPrefix(w.scope)}
 	q.server.uncachedWatchCount++
+	if q.Resource.Definition != nil && needsWatchCacheOnDemand(q.Request) {
+		g := q.server.registryOf(q.Resource)
+		g.uncachedWatches = slices.DeleteFunc(g.uncachedWatches, func(other *directEtcdWatch) bool { return other.isStopped })
+		g.uncachedWatches = append(g.uncachedWatches, d)
+	}
 	w.clientCall.OnCancel(d.stop)
 	d.timeoutTimer = q.server.scope.After(q.watchLifetime(), "watch time-out", func() { d.end(nil) })
 	if from > 0 {

@@ -159,10 +159,16 @@ func needsWatchCacheOnDemand(r *api.Request) bool {
 	return r.FromRealClient || r.FromUserProgram || !isComponent
 }
 
-// serveFromWatchCacheOnDemand handles a request for which needsWatchCacheOnDemand is true. A watch of a custom resource also needs the
-// informer of CRDs: it refuses a version that is not served, and it calls onCRDChanged.
-func (s *Server) serveFromWatchCacheOnDemand(call *hardware.Call, r *api.Request) {
-	serve := func() { s.whenWatchCacheSynced(r, func() { s.serveResource(call, r) }) }
+// serveWithInformersOnDemand handles a request for which needsWatchCacheOnDemand is true. Besides the watch cache, a watch of a custom
+// resource needs the informer of CRDs, which knows the served versions and calls onCRDChanged.
+func (s *Server) serveWithInformersOnDemand(call *hardware.Call, r *api.Request) {
+	serve := func() {
+		if !s.options.watchCache {
+			s.serveResource(call, r)
+			return
+		}
+		s.whenWatchCacheSynced(r, func() { s.serveResource(call, r) })
+	}
 	if r.Verb != api.Watch || r.Resource.Definition == nil {
 		serve()
 		return
@@ -197,8 +203,19 @@ func (s *Server) whenWatchCacheSynced(r *api.Request, next func()) {
 func (s *Server) onCRDChanged(ev *cacheEvent) {
 	c := s.discoveryState.crdCache
 	g := s.crdState.registries[schema.ParseGroupResource(ev.objectIdentityFor(c.resource).name)]
-	if g != nil && g.cache != nil && ev.previous != nil &&
-		(ev.current == nil || c.decodeObject(ev.current).GetGeneration() != c.decodeObject(ev.previous).GetGeneration()) {
+	if g == nil || ev.previous == nil {
+		return
+	}
+	if ev.current != nil && c.decodeObject(ev.current).GetGeneration() == c.decodeObject(ev.previous).GetGeneration() {
+		return
+	}
+	if g.cache != nil {
 		g.cache.watchers.closeAll()
 	}
+	for _, watch := range g.uncachedWatches {
+		if !watch.isStopped {
+			watch.end(nil)
+		}
+	}
+	g.uncachedWatches = nil
 }

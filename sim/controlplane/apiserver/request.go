@@ -122,8 +122,8 @@ func (s *Server) dispatch(call *hardware.Call, r *api.Request) {
 		return
 	}
 	s.noteRealOperator(r)
-	if s.options.watchCache && needsWatchCacheOnDemand(r) {
-		s.serveFromWatchCacheOnDemand(call, r)
+	if needsWatchCacheOnDemand(r) {
+		s.serveWithInformersOnDemand(call, r)
 		return
 	}
 	s.serveResource(call, r)

@@ -88,6 +88,8 @@ type Server struct {
 type registry struct {
 	cache  *watchCache // nil if the resource is not cached
 	client etcdClient
+	// uncachedWatches holds the watches of a custom resource that would use the cache, but for --watch-cache=false. Some may have ended.
+	uncachedWatches []*directEtcdWatch
 }
 
 // ObservableState is the API server state that observers can read. It is published with Process.SetObservableState.
