@@ -96,13 +96,14 @@ func (r *SeedRun) RunWithoutSteps(progress func(time.Duration) bool) (*SeedRun, 
 	return r.runWithoutSteps(r.Seed, progress)
 }
 
-// runWithoutSteps runs r's scenario for the same duration with the given seed, but without its steps. The values chosen from the "vary"
-// section stay the same as in r.
+// runWithoutSteps runs r's scenario for the same duration with the given seed, but without its steps and recorded clients. The values
+// chosen from the "vary" section stay the same as in r.
 func (r *SeedRun) runWithoutSteps(seed uint64, progress func(time.Duration) bool) (*SeedRun, error) {
 	idle := *r.Scenario
 	length := time.Duration(r.Result.Duration)
 	idle.Vary = nil
 	idle.Steps = nil
+	idle.ClientMessages = nil
 	idle.Questions = nil
 	idle.Duration = &length
 	return simulate(&idle, &idle, seed, progress)

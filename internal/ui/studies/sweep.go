@@ -397,6 +397,7 @@ func (r *sweepResult) measureFaultFreeOverhead(s *scenario.Scenario, seed uint64
 	idle.Expect = nil
 	idle.Traffic = nil
 	idle.Steps = nil
+	idle.ClientMessages = nil
 	idle.Duration = ptr.To(faultFreeRunDuration)
 	record, err := story.Simulate(&idle, seed, runner.Options{OmitEvents: true, Progress: progress})
 	if err != nil {
