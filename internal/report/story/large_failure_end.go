@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"mvdan.cc/sh/v3/syntax"
+
 	"ksim/sim"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/controlplane"
@@ -316,11 +318,15 @@ func (l *LargeFailure) whyStepsMayChangeCounts(m *runIndex) string {
 	return ""
 }
 
-// isSingleKubectlCommand reports whether a script is certain to run nothing but one kubectl command. A longer script may go on while its
+// isSingleKubectlCommand reports whether a script consists of one kubectl command. A longer script may go on while its
 // drain runs in the background, or after the drain has timed out.
 func isSingleKubectlCommand(script string) bool {
-	script = strings.TrimSpace(script)
-	return strings.HasPrefix(script, "kubectl ") && !strings.ContainsAny(script, ";&|\n")
+	file, err := syntax.NewParser().Parse(strings.NewReader(script), "")
+	if err != nil || len(file.Stmts) != 1 {
+		return false
+	}
+	call, isCall := file.Stmts[0].Cmd.(*syntax.CallExpr)
+	return isCall && len(call.Args) > 0 && call.Args[0].Lit() == "kubectl"
 }
 
 // machinesOfControlPlane returns the names of the control plane nodes, etcd members and load balancers.
