@@ -3,6 +3,7 @@ package ksim
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"ksim/internal/report/story"
@@ -24,9 +25,9 @@ type Result struct {
 	MissingPods  []string      // says which workloads lacked pods at time zero, and why; pods that cannot be scheduled do not count
 	Backlog      []string      // warnings about work that was still pending at time zero, such as outdated endpoints
 	Unmodeled    []Notice      // inputs that had no effect; if there are any, a real cluster may behave differently
-	// Warnings holds the other warnings of the report: the run ended before a failure had played out, rate limits delayed the recovery
-	// from a large failure, the cluster exceeds etcd's published limits, or a [Controller] has reconciled nothing, watches a
-	// kind that is no longer served, or was still returning errors.
+	// Warnings holds the other warnings of the report: pods could not be scheduled at time zero, the run ended before a failure had played
+	// out, rate limits delayed the recovery from a large failure, the cluster exceeds etcd's published limits, or a [Controller] has
+	// reconciled nothing, watches a kind that is no longer served, or was still returning errors.
 	Warnings []string
 }
 
@@ -132,7 +133,7 @@ func newResult(record *story.RunRecord) *Result {
 		Unmodeled:   noticesFromRun(from.Unmodeled),
 		MissingPods: runner.DescribeMissingPods(from.MissingPods),
 		Backlog:     from.StartupBacklog,
-		Warnings:    record.CaveatsAfterStart(),
+		Warnings:    slices.Concat(from.Unschedulable, record.CaveatsAfterStart()),
 	}
 	for _, violation := range from.Guidance {
 		result.Warnings = append(result.Warnings, violation.Says+" "+violation.Beyond)

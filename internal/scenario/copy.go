@@ -349,6 +349,9 @@ func (c *ClusterCopy) NotModelled() []string {
 	return slices.Concat(c.Dump.NotModelled, c.plan.NotModelled)
 }
 
+// NotModelledInManifests returns the part of NotModelled that concerns the manifests rather than the dump.
+func (c *ClusterCopy) NotModelledInManifests() []string { return c.plan.NotModelled }
+
 // Automation returns one sentence for each autoscaler or similar tool found in the dump or the manifests. Each sentence says which
 // of the tool's behavior is not simulated.
 func (c *ClusterCopy) Automation() []string {

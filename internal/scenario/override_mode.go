@@ -270,7 +270,8 @@ func (c *validator) finalizeOverriddenScenario() {
 
 // warnIfDrillOverridden warns if overrides change the cluster for which a built-in drill was written.
 func (c *validator) warnIfDrillOverridden() {
-	changesCluster := slices.ContainsFunc(c.overrides, func(p Param) bool { return !c.HasParam(p.Name) })
+	// Commands that serve real clients set the clock by themselves.
+	changesCluster := slices.ContainsFunc(c.overrides, func(p Param) bool { return !c.HasParam(p.Name) && p.Name != "clock" })
 	if c.sourceFile.Builtin && len(c.Grade) > 0 && changesCluster {
 		c.Warnings = append(c.Warnings, source.Problem{File: c.Name, Message: "the task, the hints and the grades " +
 			"were written for the drill's own cluster, and may not fit this one"})

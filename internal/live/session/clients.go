@@ -107,10 +107,11 @@ type ClientTestResult struct {
 func (s *Session) FinishClientTest() ClientTestResult {
 	result := ClientTestResult{EndedAt: s.Now(), UnfinishedSteps: s.run.UnfinishedSteps()}
 	atTestEnd := s.run.ScenarioProgress()
-	if missed := s.UpcomingSteps(); len(missed) > 0 {
+	// The steps that ksim generates for plain manifests only list the objects, so missing them does not matter. A loss that is generated
+	// for a dump is detected below, as a fault.
+	if missed := s.UpcomingSteps(); len(missed) > 0 && !s.Scenario.IsGenerated() {
 		result.FirstMissedStep = missed[0].Name
-		// The steps that ksim generates for plain manifests only list the objects, so missing them does not matter.
-		result.MissedFaults = !atTestEnd.AnyStepStarted && !s.Scenario.IsGenerated()
+		result.MissedFaults = !atTestEnd.AnyStepStarted
 	}
 	isOverdue := s.Scenario.Duration != nil && s.Now() > *s.Scenario.Duration
 	result.Result = s.RunToEnd()

@@ -87,10 +87,19 @@ func firstWithEndWarning(runs []*RunRecord) *RunRecord {
 // Caveats returns the warnings to show with a run's metrics when the full report is not shown. They cover what was not ready at the start
 // (such as missing pods), what was still in progress at the end, and what limits the recovery from a large failure.
 func (r *RunRecord) Caveats() []string {
-	return slices.Concat(r.StartWarnings, r.CaveatsAfterStart())
+	return slices.Concat(r.caveatsAtStart(), r.CaveatsAfterStart())
 }
 
-// CaveatsAfterStart returns the warnings to show with a run's metrics, except those about the initial state (StartWarnings).
+// caveatsAtStart returns StartWarnings and a line for each workload with unschedulable pods. It is for output that does not describe the
+// initial state.
+func (r *RunRecord) caveatsAtStart() []string {
+	if r.Result == nil {
+		return r.StartWarnings
+	}
+	return slices.Concat(r.StartWarnings, r.Result.Unschedulable)
+}
+
+// CaveatsAfterStart returns the warnings to show with a run's metrics, except those about the initial state.
 func (r *RunRecord) CaveatsAfterStart() []string {
 	var all []string
 	if warning := r.endWarning(); warning != "" {

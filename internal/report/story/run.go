@@ -98,7 +98,7 @@ type RunRecord struct {
 
 	Changed    string        // the changed settings, formatted by Scenario.FormatOverrides
 	Remarks    []string      // side effects of the changed settings
-	Warnings   []string      // warnings about changed settings that have no effect
+	Warnings   []string      // warnings about the scenario, such as settings that have no effect
 	Diff       *BaselineDiff // comparison with the unchanged scenario; nil if there is none
 	Suggestion string        // a suggested follow-up command that reruns the scenario with another change; "" for none
 

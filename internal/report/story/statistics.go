@@ -253,7 +253,7 @@ var TemplateFuncs = template.FuncMap{
 	"listed": (*RunRecord).listExpectations, "largeFailure": DescribeLargeFailure, "countsTable": (*LargeFailure).Table,
 	"rateLimits": (*LargeFailure).RateLimitLines, "firstWithStartWarnings": firstWithStartWarnings,
 	"firstWithEndWarning": firstWithEndWarning, "rateLimitsOfRun": (*RunRecord).rateLimitLines,
-	"earlyEnd": (*RunRecord).DescribeEarlyEnd, "endWarning": (*RunRecord).endWarning,
+	"earlyEnd": (*RunRecord).DescribeEarlyEnd, "endWarning": (*RunRecord).endWarning, "caveatsAtStart": (*RunRecord).caveatsAtStart,
 }
 
 // render writes a report from the named template. Each tone is available as a template function.

@@ -26,7 +26,7 @@ type RunSummary struct {
 	Traffic       []trafficSummary
 	Guidance      []runner.GuidelineViolation
 	StartWarnings []string
-	EarlyEnd      string // a warning that the run ended with an eviction, shutdown, pause or reboot pending; "" for none
+	EarlyEnd      string // the result of RunRecord.DescribeEarlyEnd
 	Unmodeled     []runner.Notice
 	LargeFailure  *LargeFailure // the large-failure report, in the form that JSON output uses
 	// RateLimitLines are the sentences about LargeFailure.RateLimits, which cannot be rebuilt from their JSON form.

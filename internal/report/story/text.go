@@ -415,7 +415,7 @@ func formatNotice(n runner.Notice) string { return printable.EscapeLine(n.String
 // firstWithStartWarnings returns the first run that has warnings about its initial state, such as missing pods, or nil if there is none.
 func firstWithStartWarnings(runs []*RunRecord) *RunRecord {
 	for _, run := range runs {
-		if len(run.StartWarnings) > 0 {
+		if len(run.caveatsAtStart()) > 0 {
 			return run
 		}
 	}

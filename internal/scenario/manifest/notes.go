@@ -69,8 +69,12 @@ func (p *planner) noteUnmodelled(key objectKey, resource *api.Resource, read *ap
 			api.ForeignFinalizer(template.Finalizers)+" of "+key.Key.String())
 	}
 	for i := range read.IneffectiveFields {
-		if f := &read.IneffectiveFields[i]; f.Kind == fields.KindUnmodeled && !f.ConcernsOnlyProcesses() {
+		switch f := &read.IneffectiveFields[i]; {
+		case f.ConcernsOnlyProcesses():
+		case f.Kind == fields.KindUnmodeled, f.Kind == fields.KindMissingFromGoTypes:
 			p.unmodelled.add(f.Notice(key.Kind)+" (%s)", key.Key.String())
+		case f.Kind == fields.KindDroppedByGate: // The real cluster may have the feature gate on, so this is an assumption.
+			p.notes.add(key.Kind+" "+f.String()+" (%s)", key.Key.String())
 		}
 	}
 }

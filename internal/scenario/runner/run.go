@@ -116,6 +116,7 @@ type ScenarioRun struct {
 	rollouts                 rolloutSet     // the workloads that the user's manifests created or changed in a copied cluster
 	awaited                  awaitedObjects // the objects whose pods should be up at time zero
 	missingPods              []MissingPods
+	unschedulableAtStart     []string
 	startupBacklog           []string         // warnings about what was not ready at time zero, such as outdated endpoints
 	fastStartDisabled        bool             // set by tests to turn off the startup shortcuts for large clusters
 	configuredStartTime      sim.Time         // the kernel time that corresponds to the scenario's "clock" setting
@@ -502,6 +503,7 @@ func (r *ScenarioRun) newResult(end time.Duration) *Result {
 		Traffic:        []TrafficResult{},
 		Events:         []TraceEventJSON{},
 		MissingPods:    r.missingPods,
+		Unschedulable:  r.unschedulableAtStart,
 		StartupBacklog: r.startupBacklog,
 		Unmodeled:      r.Notices(r.Start),
 		Guidance:       CheckEtcdGuidelines(r.Scenario.Spec),

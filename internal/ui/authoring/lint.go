@@ -60,6 +60,10 @@ func (o *LintOptions) Do(s *cli.Streams, files []string) error {
 			loaded, err = cli.LoadScenarioArgs([]string{file}, o.ParamOverrides...)
 		}
 		err = l.recordLoadResult(loaded, err, together)
+		// The notices about copied manifests name objects rather than files, so they are given once.
+		if err == nil && (!together || file == objects[len(objects)-1]) {
+			l.warnAboutCopiedManifests(loaded)
+		}
 		l.Valid = err == nil
 		all = append(all, l)
 		if o.Output == "json" {
@@ -107,6 +111,19 @@ func (l *lintResult) recordLoadResult(loaded []cli.ScenarioInput, err error, wit
 		}
 	}
 	return err
+}
+
+// warnAboutCopiedManifests adds a warning for each thing that ksim does not model in the manifests that are applied to a dump or to
+// made-up nodes.
+func (l *lintResult) warnAboutCopiedManifests(loaded []cli.ScenarioInput) {
+	for _, in := range loaded {
+		if in.Scenario == nil || in.Copy == nil { // Scenario is nil if another file has a mistake.
+			continue
+		}
+		for _, notice := range in.Copy.NotModelledInManifests() {
+			l.Warnings = append(l.Warnings, source.Problem{File: l.File, Line: 1, Column: 1, Message: notice})
+		}
+	}
 }
 
 // warnAboutSkippedFiles adds a warning for each damaged file of a dump. If the dump consists of several arguments, each gets only

@@ -57,6 +57,7 @@ func showSettings(s *cli.Streams, word string) error {
 	}
 	in := loaded[0]
 	in.NoteWhatActionsReplace(s, nil)
+	s.WarnAboutScenario(in.Scenario)
 	runs, err := work.RunAll(in.Name, []cli.ScenarioInput{in}, runner.Options{OmitEvents: true})
 	if err != nil {
 		return cli.InternalError(err)

@@ -214,9 +214,10 @@ func Warn(w io.Writer, warnings []source.Problem) {
 	}
 }
 
-// WarnAboutSettings prints a scenario's warnings about ineffective settings, if the user has changed any, and the notes of SideEffectNotes.
-func (s *Streams) WarnAboutSettings(scenario *scenario.Scenario) {
-	if len(scenario.Overrides()) > 0 {
+// WarnAboutScenario prints a scenario's warnings, such as about ineffective settings, and the notes of SideEffectNotes. The warnings of a
+// drill may quote its hidden steps, so they are printed only if the user has changed a setting.
+func (s *Streams) WarnAboutScenario(scenario *scenario.Scenario) {
+	if len(scenario.Grade) == 0 || len(scenario.Overrides()) > 0 {
 		Warn(s.Err, scenario.WarningsBesidesNotices())
 	}
 	for _, note := range SideEffectNotes(scenario) {

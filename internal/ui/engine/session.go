@@ -108,7 +108,7 @@ func (b *browserSession) greet(r *OpenRequest) {
 	fmt.Fprint(b, clearScreen+eraseScrollback)
 	s := b.session
 	b.streams.WarnAboutOmittedObjects(s.Scenario)
-	b.streams.WarnAboutSettings(s.Scenario)
+	b.streams.WarnAboutScenario(s.Scenario)
 	if s.Drill == nil {
 		b.streams.PrintNote("Time passes only while a command runs.\nType help for what to try first.")
 	} else {

@@ -46,7 +46,7 @@ func (o *DrillOptions) Do(s *cli.Streams, args []string) error {
 	if err := in.CheckDrill(); err != nil {
 		return err
 	}
-	s.WarnAboutSettings(in.Scenario)
+	s.WarnAboutScenario(in.Scenario)
 	if in.IsHiddenFromLearner() && o.ReplayFile != "" {
 		return fmt.Errorf("--session: %s is sealed for learners; replay the session with the teacher's file", in.Word)
 	}

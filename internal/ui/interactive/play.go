@@ -53,7 +53,7 @@ func (o *PlayOptions) Do(s *cli.Streams, args []string) error {
 	}
 	defer f.Close()
 	s.WarnAboutOmittedObjects(f.Scenario)
-	s.WarnAboutSettings(f.Scenario)
+	s.WarnAboutScenario(f.Scenario)
 	if o.PrintOneScreen {
 		s.PrintNotices(f.Scenario.Name, f.Notices())
 		if o.Output == "json" {
@@ -116,7 +116,7 @@ func (o *PlayOptions) showWithRealClients(s *cli.Streams, word string) error {
 		return err
 	}
 	s.WarnAboutOmittedObjects(in.Scenario)
-	s.WarnAboutSettings(in.Scenario)
+	s.WarnAboutScenario(in.Scenario)
 	f, err := o.Open(in)
 	if err != nil {
 		return err

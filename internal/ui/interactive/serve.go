@@ -45,7 +45,7 @@ func (o *realClientOptions) listen(s *cli.Streams, word, folder string,
 		return nil, nil, err
 	}
 	s.WarnAboutOmittedObjects(in.Scenario)
-	s.WarnAboutSettings(in.Scenario)
+	s.WarnAboutScenario(in.Scenario)
 	in.ParsedArg.NonInteractive = true
 	in.ParsedArg.DiscardHistory = true
 	in.ParsedArg.HasNoTimeline = true

@@ -29,7 +29,7 @@ func (o *ShellOptions) Do(s *cli.Streams, args []string) error {
 		return err
 	}
 	s.WarnAboutOmittedObjects(in.Scenario)
-	s.WarnAboutSettings(in.Scenario)
+	s.WarnAboutScenario(in.Scenario)
 	typed, err := o.readSession(s, "", in)
 	if err != nil {
 		return err

@@ -387,7 +387,7 @@ func (o *ShrinkOptions) Do(s *cli.Streams, words []string) error {
 	if in.IsFromKubernetesObjects() {
 		return fmt.Errorf("%s holds Kubernetes objects; want a scenario, which can name the file under manifests", in.Word)
 	}
-	s.WarnAboutSettings(in.Scenario)
+	s.WarnAboutScenario(in.Scenario)
 	var tried atomic.Int64
 	stop := s.ShowProgress(func() string { return fmt.Sprintf("%s: %d changes tried", in.Name, tried.Load()) })
 	var small *shrink.Result

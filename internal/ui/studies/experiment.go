@@ -31,6 +31,7 @@ func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded 
 	}
 	in := loaded[0]
 	cli.Warn(s.Err, in.WarningsBesidesNotices())
+	s.NoteAssumptions(in.Scenario)
 	runs := make([]*experiment.RecordedRun, experiment.DefaultSeedCount)
 	if given("runs") {
 		if o.Runs < 2 {

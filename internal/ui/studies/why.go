@@ -53,7 +53,7 @@ func (o *WhyOptions) Do(s *cli.Streams, args []string) error {
 		return err
 	}
 	in := loaded[0]
-	s.WarnAboutSettings(in.Scenario)
+	s.WarnAboutScenario(in.Scenario)
 	s.NoteAssumptions(in.Scenario)
 	in.NoteWhatActionsReplace(s, o.At)
 	in.ReplaceTime(s, "--at", o.At)
