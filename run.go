@@ -133,7 +133,7 @@ func newResult(record *story.RunRecord) *Result {
 		Unmodeled:   noticesFromRun(from.Unmodeled),
 		MissingPods: runner.DescribeMissingPods(from.MissingPods),
 		Backlog:     from.StartupBacklog,
-		Warnings:    slices.Concat(from.Unschedulable, record.CaveatsAfterStart()),
+		Warnings:    slices.Concat(runner.DescribeMissingPods(from.Unschedulable), record.CaveatsAfterStart()),
 	}
 	for _, violation := range from.Guidance {
 		result.Warnings = append(result.Warnings, violation.Says+" "+violation.Beyond)

@@ -349,8 +349,8 @@ func (c *ClusterCopy) NotModelled() []string {
 	return slices.Concat(c.Dump.NotModelled, c.plan.NotModelled)
 }
 
-// NotModelledInManifests returns the part of NotModelled that concerns the manifests rather than the dump.
-func (c *ClusterCopy) NotModelledInManifests() []string { return c.plan.NotModelled }
+// ManifestWarnings returns a warning for each kind or field of the manifests that has no effect.
+func (c *ClusterCopy) ManifestWarnings() []source.Problem { return c.plan.Warnings }
 
 // Automation returns one sentence for each autoscaler or similar tool found in the dump or the manifests. Each sentence says which
 // of the tool's behavior is not simulated.

@@ -286,3 +286,9 @@ func (c *validator) warnIfRecordingOverridden() {
 			"not wait for responses, so with other settings their requests may be lost"})
 	}
 }
+
+// HasOverridesBesidesClock reports whether a setting other than clock is overridden. Commands that serve real clients set the clock by
+// themselves.
+func (s *Scenario) HasOverridesBesidesClock() bool {
+	return slices.ContainsFunc(s.overrides, func(p Param) bool { return p.Name != "clock" })
+}

@@ -53,6 +53,8 @@ func TestReportWarnsIfARunOfTheDefaultLengthEndsEarly(t *testing.T) {
 			warning: silentNode},
 		{name: "detected crash", command: "fault crash worker-1"},
 		{name: "crash that nothing can detect", command: "fault crash cp-1 worker-1"},
+		{name: "no API server", flags: "flags: {kube-controller-manager: {leader-elect: false}}",
+			command: "ssh cp-1 mv /etc/kubernetes/manifests/kube-apiserver.yaml /root"},
 		{name: "booting node", command: "fault reboot worker-1 --for 115s", warning: "worker-1 had just been powered on and was not Ready yet"},
 		{name: "pressure after a repair", command: "fault full-disk worker-1; sleep 30; fault heal",
 			warning: "worker-1 still reported disk or memory pressure"},

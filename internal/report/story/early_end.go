@@ -4,6 +4,9 @@ import (
 	"encoding/json"
 	"slices"
 	"time"
+
+	"ksim/internal/report/printable"
+	"ksim/internal/scenario/runner"
 )
 
 // DescribeEarlyEnd returns a warning if a run of the default length ended too early to show something that was due: a change of a node's
@@ -90,13 +93,16 @@ func (r *RunRecord) Caveats() []string {
 	return slices.Concat(r.caveatsAtStart(), r.CaveatsAfterStart())
 }
 
-// caveatsAtStart returns StartWarnings and a line for each workload with unschedulable pods. It is for output that does not describe the
+// caveatsAtStart returns StartWarnings and lines about the workloads with unschedulable pods. It is for output that does not describe the
 // initial state.
 func (r *RunRecord) caveatsAtStart() []string {
-	if r.Result == nil {
-		return r.StartWarnings
+	all := slices.Clone(r.StartWarnings)
+	if r.Result != nil {
+		for _, line := range runner.DescribeMissingPods(r.Result.Unschedulable) {
+			all = append(all, printable.EscapeLine(line))
+		}
 	}
-	return slices.Concat(r.StartWarnings, r.Result.Unschedulable)
+	return all
 }
 
 // CaveatsAfterStart returns the warnings to show with a run's metrics, except those about the initial state.

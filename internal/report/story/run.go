@@ -96,11 +96,14 @@ type RunRecord struct {
 	StartWarnings []string        // warnings about what was not ready when the scenario started, such as missing pods or outdated endpoints
 	Unmodeled     []runner.Notice // inputs that have no effect in ksim, up to Duration
 
-	Changed    string        // the changed settings, formatted by Scenario.FormatOverrides
-	Remarks    []string      // side effects of the changed settings
-	Warnings   []string      // warnings about the scenario, such as settings that have no effect
-	Diff       *BaselineDiff // comparison with the unchanged scenario; nil if there is none
-	Suggestion string        // a suggested follow-up command that reruns the scenario with another change; "" for none
+	Changed  string   // the changed settings, formatted by Scenario.FormatOverrides
+	Remarks  []string // side effects of the changed settings
+	Warnings []string // warnings about changed settings of a built-in scenario that have no effect
+	// FileWarnings holds the warnings about the user's own files, with their positions. They are for reports that are written to a file,
+	// because a terminal shows them before the run.
+	FileWarnings []string
+	Diff         *BaselineDiff // comparison with the unchanged scenario; nil if there is none
+	Suggestion   string        // a suggested follow-up command that reruns the scenario with another change; "" for none
 
 	summary *RunSummary // set if the record was made from a summary, and so has no trace
 

@@ -418,7 +418,7 @@ type junitCase struct {
 
 // junitWarnings returns the warnings of a run's text report, which go into the system-err element of its test suite.
 func junitWarnings(run *RunRecord) []string {
-	all := slices.Clone(run.Warnings)
+	all := slices.Concat(run.Warnings, run.FileWarnings)
 	if run.HasResult() {
 		all = append(all, run.Caveats()...)
 	}

@@ -9,6 +9,7 @@ import (
 
 	policyv1 "k8s.io/api/policy/v1"
 
+	"ksim/internal/scenario/source"
 	"ksim/sim/api"
 	"ksim/sim/api/fields"
 )
@@ -53,28 +54,32 @@ func joinNames(names []string) string {
 
 // noteUnmodelled adds a note if a manifest's kind or one of its fields has no effect in the simulation. It skips fields
 // that concern only the processes in a container, since those processes do not run.
-func (p *planner) noteUnmodelled(key objectKey, resource *api.Resource, read *api.DecodeResult) {
+func (p *planner) noteUnmodelled(o *Object, key objectKey, resource *api.Resource, read *api.DecodeResult) {
+	note := func(set *noteSet, format, name string) {
+		set.add(format, name)
+		p.Warnings = append(p.Warnings, source.Problem{File: o.File, Line: o.Line, Column: 1, Message: strings.Replace(format, "%s", name, 1)})
+	}
 	if resource.Definition != nil {
-		p.unmodelled.add("no operator acts on custom resources: %s", key.Kind)
+		note(&p.unmodelled, "no operator acts on custom resources: %s", key.Kind)
 	} else if why := resource.UnmodeledWarningFor(read.Object); why != "" {
-		p.unmodelled.add(why+" (%s)", key.Key.String())
+		note(&p.unmodelled, why+" (%s)", key.Key.String())
 	}
 	if resource == api.HorizontalPodAutoscalers && !p.isInDump(resource, key.Key) { // package dump already reports the dump's own autoscalers
-		p.unmodelled.add("HorizontalPodAutoscaler (%s): workloads are not scaled by their load", key.Key.String())
+		note(&p.unmodelled, "HorizontalPodAutoscaler (%s): workloads are not scaled by their load", key.Key.String())
 	}
 	template := api.PodTemplateOf(read.Object)
 	// Drains do not evict DaemonSet pods, so their finalizers cannot block a drain.
 	if template != nil && resource != api.DaemonSets && api.ForeignFinalizer(template.Finalizers) != "" {
-		p.unmodelled.add("nothing removes the finalizers of pods, so a deleted pod stays Terminating and a drain does not end: %s",
+		note(&p.unmodelled, "nothing removes the finalizers of pods, so a deleted pod stays Terminating and a drain does not end: %s",
 			api.ForeignFinalizer(template.Finalizers)+" of "+key.Key.String())
 	}
 	for i := range read.IneffectiveFields {
 		switch f := &read.IneffectiveFields[i]; {
 		case f.ConcernsOnlyProcesses():
 		case f.Kind == fields.KindUnmodeled, f.Kind == fields.KindMissingFromGoTypes:
-			p.unmodelled.add(f.Notice(key.Kind)+" (%s)", key.Key.String())
+			note(&p.unmodelled, f.Notice(key.Kind)+" (%s)", key.Key.String())
 		case f.Kind == fields.KindDroppedByGate: // The real cluster may have the feature gate on, so this is an assumption.
-			p.notes.add(key.Kind+" "+f.String()+" (%s)", key.Key.String())
+			note(&p.notes, key.Kind+" "+f.String()+" (%s)", key.Key.String())
 		}
 	}
 }

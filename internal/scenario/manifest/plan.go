@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"ksim/internal/scenario/dump"
+	"ksim/internal/scenario/source"
 	"ksim/sim/api"
 	"ksim/sim/api/crd"
 	"ksim/sim/api/fields"
@@ -28,6 +29,8 @@ type Plan struct {
 	Assumed []string
 	// NotModelled lists the kinds and fields of the manifests that have no effect in the simulation.
 	NotModelled []string
+	// Warnings repeats the entries of Assumed and NotModelled that concern the kind or a field of one object, at that object's position.
+	Warnings []source.Problem
 	// Refusals lists the objects that an API server would refuse. A plan that has any must not be applied.
 	Refusals []Refusal
 }
@@ -342,7 +345,7 @@ func (p *planner) decode(o *Object) *decodedObject {
 		p.addResult(key, o, nil, nil)
 		return nil
 	}
-	p.noteUnmodelled(key, mapping.Resource, read)
+	p.noteUnmodelled(o, key, mapping.Resource, read)
 	p.noteOperatorPDB(read.Object)
 	return &decodedObject{manifest: o, mapping: mapping, key: key, content: text, object: read.Object}
 }

@@ -1,11 +1,13 @@
 package runner
 
 import (
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"ksim/sim/api"
+	"ksim/sim/cluster/truth"
 )
 
 // LaggingNodes names the Nodes whose conditions in the API have not caught up with their kubelets.
@@ -14,8 +16,11 @@ type LaggingNodes struct {
 	PressureEnding []string // still under disk or memory pressure, although its cause is gone
 }
 
-// findLaggingNodes compares the Ready Nodes with their kubelets.
+// findLaggingNodes compares the Ready Nodes with their kubelets. It finds none while no API server is ready, because no Node can change then.
 func (r *ScenarioRun) findLaggingNodes() LaggingNodes {
+	if !slices.ContainsFunc(r.actualClusterState.APIReady(), func(server truth.APIServerReadiness) bool { return server.Ready }) {
+		return LaggingNodes{}
+	}
 	isSendingHeartbeats, isPressureEnding := map[string]bool{}, map[string]bool{}
 	for _, kubelet := range r.actualClusterState.Kubelets() {
 		// A heuristic: this allows for jitter, and for two requests that time out.

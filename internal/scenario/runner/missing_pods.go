@@ -94,18 +94,36 @@ func (r *ScenarioRun) findMissingPods() []MissingPods {
 	return all
 }
 
-// UnschedulableWorkloads returns a line for each workload that has pods for which no node can be found now. StartWarnings leaves these out,
-// because a report shows them in its description of the initial state.
+// UnschedulableWorkloads returns lines about the workloads that had pods for which no node could be found at time zero. StartWarnings
+// leaves these out, because a report shows them in its description of the initial state.
 func (r *ScenarioRun) UnschedulableWorkloads() []string {
+	return describeMissingPods(r.unschedulableAtStart, "kubectl get pods -A")
+}
+
+// findUnschedulableWorkloads returns the workloads that have pods for which no node can be found now.
+func (r *ScenarioRun) findUnschedulableWorkloads() []MissingPods {
 	var all []MissingPods
 	for _, w := range r.awaitedWorkloads() {
-		pending := slices.DeleteFunc(slices.Clone(w.pods), func(pod *corev1.Pod) bool { return !isUnschedulable(pod) })
-		if len(pending) > 0 {
-			all = append(all, MissingPods{Workload: api.TraceObjectName(w.object), Missing: len(pending), Desired: w.desired,
-				Why: "pod " + pending[0].Name + " cannot be scheduled"})
+		up, unschedulable := 0, 0
+		for _, pod := range w.pods {
+			if isUnschedulable(pod) {
+				unschedulable++
+			} else if w.isUp(pod) {
+				up++
+			}
 		}
+		if unschedulable == 0 {
+			continue
+		}
+		why := "a pod cannot be scheduled"
+		if unschedulable > 1 {
+			why = fmt.Sprintf("%d pods cannot be scheduled", unschedulable)
+		}
+		// The later pods of an ordered StatefulSet are missing as well.
+		missing := max(unschedulable, w.desired-up)
+		all = append(all, MissingPods{Workload: api.TraceObjectName(w.object), Missing: missing, Desired: w.desired, Why: why})
 	}
-	return describeMissingPods(all, "kubectl get pods -A")
+	return all
 }
 
 // countEligibleNodes returns how many nodes should run a pod of the DaemonSet.

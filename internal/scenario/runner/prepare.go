@@ -110,7 +110,7 @@ func (r *ScenarioRun) Prepare() error {
 	r.Start = r.Kernel.Now()
 	if !r.options.AddGradingMachine {
 		r.missingPods = r.findMissingPods()
-		r.unschedulableAtStart = r.UnschedulableWorkloads()
+		r.unschedulableAtStart = r.findUnschedulableWorkloads()
 		var err error
 		if r.startupBacklog, err = r.describeBacklog(); err != nil {
 			return err

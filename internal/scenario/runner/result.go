@@ -42,7 +42,7 @@ type Result struct {
 	Guidance       []GuidelineViolation `json:"guidance,omitempty"`
 	MissingPods    []MissingPods        `json:"missingPods,omitempty"`   // the workloads that lacked pods at time zero
 	StartupBacklog []string             `json:"backlog,omitempty"`       // other warnings about time zero, such as outdated endpoints
-	Unschedulable  []string             `json:"unschedulable,omitempty"` // a line for each workload with pods that had no node at time zero
+	Unschedulable  []MissingPods        `json:"unschedulable,omitempty"` // the workloads with pods for which no node was found at time zero
 	Unmodeled      []Notice             `json:"unmodelled"`
 	Events         []TraceEventJSON     `json:"events,omitzero"` // nil only in a copy whose events are written separately
 	// LastFaultEnd is when the last reboot or pause is scheduled to end, which may be after the run.

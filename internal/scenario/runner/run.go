@@ -116,7 +116,7 @@ type ScenarioRun struct {
 	rollouts                 rolloutSet     // the workloads that the user's manifests created or changed in a copied cluster
 	awaited                  awaitedObjects // the objects whose pods should be up at time zero
 	missingPods              []MissingPods
-	unschedulableAtStart     []string
+	unschedulableAtStart     []MissingPods
 	startupBacklog           []string         // warnings about what was not ready at time zero, such as outdated endpoints
 	fastStartDisabled        bool             // set by tests to turn off the startup shortcuts for large clusters
 	configuredStartTime      sim.Time         // the kernel time that corresponds to the scenario's "clock" setting

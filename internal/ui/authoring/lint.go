@@ -60,10 +60,6 @@ func (o *LintOptions) Do(s *cli.Streams, files []string) error {
 			loaded, err = cli.LoadScenarioArgs([]string{file}, o.ParamOverrides...)
 		}
 		err = l.recordLoadResult(loaded, err, together)
-		// The notices about copied manifests name objects rather than files, so they are given once.
-		if err == nil && (!together || file == objects[len(objects)-1]) {
-			l.warnAboutCopiedManifests(loaded)
-		}
 		l.Valid = err == nil
 		all = append(all, l)
 		if o.Output == "json" {
@@ -105,6 +101,11 @@ func (l *lintResult) recordLoadResult(loaded []cli.ScenarioInput, err error, wit
 			l.Warnings = append(l.Warnings, slices.DeleteFunc(in.Warnings, func(w source.Problem) bool {
 				return withOtherFiles && w.File != l.File
 			})...)
+			if in.Copy != nil {
+				l.Warnings = append(l.Warnings, slices.DeleteFunc(slices.Clone(in.Copy.ManifestWarnings()), func(w source.Problem) bool {
+					return withOtherFiles && !l.isWithinFile(w.File)
+				})...)
+			}
 			if in.Dump != nil {
 				l.warnAboutSkippedFiles(in.Dump.SkippedFiles, withOtherFiles)
 			}
@@ -113,24 +114,17 @@ func (l *lintResult) recordLoadResult(loaded []cli.ScenarioInput, err error, wit
 	return err
 }
 
-// warnAboutCopiedManifests adds a warning for each thing that ksim does not model in the manifests that are applied to a dump or to
-// made-up nodes.
-func (l *lintResult) warnAboutCopiedManifests(loaded []cli.ScenarioInput) {
-	for _, in := range loaded {
-		if in.Scenario == nil || in.Copy == nil { // Scenario is nil if another file has a mistake.
-			continue
-		}
-		for _, notice := range in.Copy.NotModelledInManifests() {
-			l.Warnings = append(l.Warnings, source.Problem{File: l.File, Line: 1, Column: 1, Message: notice})
-		}
-	}
+// isWithinFile reports whether a path names the checked file, or something inside the checked folder or archive.
+func (l *lintResult) isWithinFile(path string) bool {
+	own, path := filepath.Clean(l.File), filepath.Clean(path)
+	return own == "." || path == own || strings.HasPrefix(path, own+string(filepath.Separator))
 }
 
 // warnAboutSkippedFiles adds a warning for each damaged file of a dump. If the dump consists of several arguments, each gets only
 // the warnings about the files inside it.
 func (l *lintResult) warnAboutSkippedFiles(skipped []dump.SkippedFile, withOtherFiles bool) {
 	for _, file := range skipped {
-		if !withOtherFiles || strings.HasPrefix(filepath.Clean(file.Name), filepath.Clean(l.File)) || filepath.Clean(l.File) == "." {
+		if !withOtherFiles || l.isWithinFile(file.Name) {
 			l.Warnings = append(l.Warnings, source.Problem{File: file.Name, Line: 1, Column: 1, Message: "this file is skipped: " + file.Why})
 		}
 	}

@@ -324,8 +324,10 @@ func (e *Executor) RunOne(in *ScenarioInput, o runner.Options) (*story.RunRecord
 	}
 	run.StoppedByUser = o.StopAt > 0 && run.Duration >= o.StopAt
 	run.NeedsExtraManifests = len(in.sources) > 1
-	for _, warning := range in.WarningsBesidesNotices() {
-		run.Warnings = append(run.Warnings, warning.Message)
+	if len(in.Overrides()) > 0 && in.File() == "" {
+		for _, warning := range in.WarningsBesidesNotices() {
+			run.Warnings = append(run.Warnings, warning.Message)
+		}
 	}
 	run.Suggestion = in.suggestSettingChange(run)
 	run.Sanitize()

@@ -217,7 +217,7 @@ func Warn(w io.Writer, warnings []source.Problem) {
 // WarnAboutScenario prints a scenario's warnings, such as about ineffective settings, and the notes of SideEffectNotes. The warnings of a
 // drill may quote its hidden steps, so they are printed only if the user has changed a setting.
 func (s *Streams) WarnAboutScenario(scenario *scenario.Scenario) {
-	if len(scenario.Grade) == 0 || len(scenario.Overrides()) > 0 {
+	if len(scenario.Grade) == 0 || scenario.HasOverridesBesidesClock() {
 		Warn(s.Err, scenario.WarningsBesidesNotices())
 	}
 	for _, note := range SideEffectNotes(scenario) {

@@ -24,6 +24,7 @@ import (
 
 	"ksim/internal/report/layout"
 	"ksim/internal/report/pages"
+	"ksim/internal/report/printable"
 	"ksim/internal/report/stage"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
@@ -173,6 +174,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 		if err := source.rerunShownRunIfNeeded(in, group); err != nil {
 			return cmp.Or(work.StopReason(), cli.InternalError(err))
 		}
+		addFileWarnings(&in, group)
 		groups = append(groups, group)
 	}
 	if !slices.ContainsFunc(representativeRuns(groups), (*story.RunRecord).HasResult) {
@@ -194,6 +196,20 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 		return cli.ExitStatus(cli.ExitFailed)
 	}
 	return o.CheckNotices(story.NoticesOf(slices.Concat(groups...)))
+}
+
+// addFileWarnings gives the runs of a user's own file the warnings about that file.
+func addFileWarnings(in *cli.ScenarioInput, runs []*story.RunRecord) {
+	if in.File() == "" {
+		return
+	}
+	var warnings []string
+	for _, warning := range in.WarningsBesidesNotices() {
+		warnings = append(warnings, printable.EscapeLine(warning.String()))
+	}
+	for _, run := range runs {
+		run.FileWarnings = warnings
+	}
 }
 
 // progressLabel names the runs of the given scenarios in the progress line. It says if more runs may follow, because the time left does not
