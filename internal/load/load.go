@@ -59,7 +59,10 @@ func DefaultScenario(name string) (scenario.Source, error) {
 }
 
 // readStdinOnce returns the scenario on standard input. A scenario may be loaded again with other settings, but a pipe can be read only once.
-var readStdinOnce = sync.OnceValues(func() (scenario.Source, error) { return ReadFile("/dev/stdin", "a scenario file") })
+var readStdinOnce = sync.OnceValues(func() (scenario.Source, error) { return ReadFile(StdinName, "a scenario file") })
+
+// StdinName is the file name that messages use for the argument "-".
+const StdinName = "/dev/stdin"
 
 // IsFilePath reports whether an argument is a path: it is not the name of a built-in scenario, and either the file exists
 // or the argument contains a separator or a dot.

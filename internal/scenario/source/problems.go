@@ -226,11 +226,11 @@ func (p *Problems) AddInFile(file string, line, column int, message string) {
 // Merge appends the problems of another file.
 func (p *Problems) Merge(other *Problems) { p.list = append(p.list, other.list...) }
 
-// ErrForFile returns the problems in the named file as an error, or nil if it has none.
-func (p *Problems) ErrForFile(file string) error {
-	one := &Problems{File: file}
+// ErrForFiles returns the problems in the files that isSelected accepts as an error, or nil if there are none.
+func (p *Problems) ErrForFiles(isSelected func(file string) bool) error {
+	one := &Problems{File: p.File}
 	for _, problem := range p.list {
-		if problem.File == file {
+		if isSelected(problem.File) {
 			one.list = append(one.list, problem)
 		}
 	}

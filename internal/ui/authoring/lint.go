@@ -9,7 +9,6 @@ import (
 
 	"ksim/internal/load"
 	"ksim/internal/scenario"
-	"ksim/internal/scenario/dump"
 	"ksim/internal/scenario/source"
 	"ksim/internal/ui/cli"
 )
@@ -46,6 +45,7 @@ func (o *LintOptions) Do(s *cli.Streams, files []string) error {
 		}
 		var loaded []cli.ScenarioInput
 		together := slices.Contains(objects, file)
+		concernsFile := func(path string) bool { return !together || argumentContaining(path, objects) == file }
 		cause, isCause := cli.ReadRootCauseFile(file)
 		switch {
 		case err != nil:
@@ -59,7 +59,7 @@ func (o *LintOptions) Do(s *cli.Streams, files []string) error {
 		default:
 			loaded, err = cli.LoadScenarioArgs([]string{file}, o.ParamOverrides...)
 		}
-		err = l.recordLoadResult(loaded, err, together)
+		err = l.recordLoadResult(loaded, err, concernsFile)
 		l.Valid = err == nil
 		all = append(all, l)
 		if o.Output == "json" {
@@ -83,51 +83,61 @@ func (o *LintOptions) Do(s *cli.Streams, files []string) error {
 	return nil
 }
 
-// recordLoadResult stores the problems and warnings from loading the file, and returns the part of err that concerns it.
-func (l *lintResult) recordLoadResult(loaded []cli.ScenarioInput, err error, withOtherFiles bool) error {
-	var problems *source.Problems
-	if errors.As(err, &problems) && withOtherFiles {
-		err = problems.ErrForFile(l.File)
-		loaded = nil // The files are loaded together, so a mistake in any of them means that nothing was loaded.
+// argumentContaining returns the argument that names a file, or the folder or archive that contains it. If there is none, it returns the
+// first argument, so that no problem goes unreported.
+func argumentContaining(path string, args []string) string {
+	path = filepath.Clean(strings.TrimPrefix(path, "part of "))
+	for _, arg := range args {
+		name := cli.ScenarioNameInArg(arg)
+		if name == "-" {
+			name = load.StdinName
+		}
+		name = filepath.Clean(name)
+		if path == name || strings.HasPrefix(path, name+string(filepath.Separator)) || name == "." && filepath.IsLocal(path) {
+			return arg
+		}
 	}
-	switch {
-	case errors.As(err, &problems):
-		l.Problems = problems.List()
-	case err != nil:
+	return args[0]
+}
+
+// recordLoadResult stores the problems and warnings from loading the file, and returns the part of err that concerns it. Other files may
+// have been loaded with it; concernsFile tells by their paths which problems belong to this one.
+func (l *lintResult) recordLoadResult(loaded []cli.ScenarioInput, err error, concernsFile func(path string) bool) error {
+	var problems *source.Problems
+	if errors.As(err, &problems) {
+		if err = problems.ErrForFiles(concernsFile); errors.As(err, &problems) {
+			l.Problems = problems.List()
+		}
+		return err
+	}
+	if err != nil {
 		l.Problems = append(l.Problems, source.Problem{File: l.File, Line: 1, Column: 1,
 			Message: strings.TrimPrefix(err.Error(), l.File+": ")})
-	default:
-		for _, in := range loaded {
-			l.Warnings = append(l.Warnings, slices.DeleteFunc(in.Warnings, func(w source.Problem) bool {
-				return withOtherFiles && w.File != l.File
-			})...)
-			if in.Copy != nil {
-				l.Warnings = append(l.Warnings, slices.DeleteFunc(slices.Clone(in.Copy.ManifestWarnings()), func(w source.Problem) bool {
-					return withOtherFiles && !l.isWithinFile(w.File)
-				})...)
-			}
-			if in.Dump != nil {
-				l.warnAboutSkippedFiles(in.Dump.SkippedFiles, withOtherFiles)
+		return err
+	}
+	for _, in := range loaded {
+		for _, warning := range allWarnings(in.Scenario) {
+			if concernsFile(warning.File) {
+				l.Warnings = append(l.Warnings, warning)
 			}
 		}
 	}
-	return err
+	return nil
 }
 
-// isWithinFile reports whether a path names the checked file, or something inside the checked folder or archive.
-func (l *lintResult) isWithinFile(path string) bool {
-	own, path := filepath.Clean(l.File), filepath.Clean(path)
-	return own == "." || path == own || strings.HasPrefix(path, own+string(filepath.Separator))
-}
-
-// warnAboutSkippedFiles adds a warning for each damaged file of a dump. If the dump consists of several arguments, each gets only
-// the warnings about the files inside it.
-func (l *lintResult) warnAboutSkippedFiles(skipped []dump.SkippedFile, withOtherFiles bool) {
-	for _, file := range skipped {
-		if !withOtherFiles || l.isWithinFile(file.Name) {
-			l.Warnings = append(l.Warnings, source.Problem{File: file.Name, Line: 1, Column: 1, Message: "this file is skipped: " + file.Why})
+// allWarnings returns the warnings about a scenario, about the manifests that it applies to a copied cluster, and about the damaged files
+// of its dump.
+func allWarnings(s *scenario.Scenario) []source.Problem {
+	all := slices.Clone(s.Warnings)
+	if s.Copy != nil {
+		all = append(all, s.Copy.ManifestWarnings()...)
+	}
+	if s.Dump != nil {
+		for _, file := range s.Dump.SkippedFiles {
+			all = append(all, source.Problem{File: file.Name, Line: 1, Column: 1, Message: "this file is skipped: " + file.Why})
 		}
 	}
+	return all
 }
 
 // lintCause validates a root cause file, and the drills generated from it.
