@@ -32,6 +32,7 @@ var ruleExceptions = []ruleException{
 	{"sim/gateway/kubeapi/streams/forward.go", "virtual-time", "net/http", 0, "it reads and writes messages in memory"},
 	{"sim/userland/coreutils/instruction_limit.go", "no-concurrency", "a channel", 0, "an interface of awk and jq; nothing is sent"},
 	{"sim/raft/election_timer.go", "virtual-time", "unsafe", 0, "the raft library's election timeouts are a private field"},
+	{"sim/userland/bash/expand.go", "virtual-time", "syscall", 0, "the error ENOTDIR, which the library for globs expects"},
 	{"internal/scenario/runner/clients.go", "no-mutable-state", "etcdProtocol", 0, "set once, during initialization"},
 	{"sim/raft/mvcc/store.go", "virtual-time", "unsafe", 0, "keys are viewed as strings without a copy; they never change"},
 	{kubeletConfigTypesFile, "floats", "", 0, "the file has a field for the ratio of traces that are kept"},

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"mvdan.cc/sh/v3/expand"
 	"mvdan.cc/sh/v3/pattern"
@@ -201,8 +202,12 @@ func (r *runner) removeSubstitutionFiles(n int) {
 func (r *runner) readDir(dir string) ([]fs.DirEntry, error) {
 	disk := r.Machine.Disk()
 	dir = r.PathOnMachine(cmp.Or(dir, "."))
+	// The expander tells by these two errors whether the last component of a pattern such as */name exists.
 	if !disk.IsDir(dir) {
-		return nil, hardware.ErrNotExist
+		if _, isLink := disk.Readlink(dir); isLink || disk.Exists(dir) {
+			return nil, syscall.ENOTDIR
+		}
+		return nil, fs.ErrNotExist
 	}
 	var entries []fs.DirEntry
 	for _, name := range disk.DirEntries(dir) {

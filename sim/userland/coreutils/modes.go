@@ -16,10 +16,14 @@ const modeClause = `([ugoa]*([-+=]([rwxXst]*|[ugo]))+|[-+=][0-7]+)`
 
 var validModePattern = regexp.MustCompile(`^(0*[0-7]{1,4}|` + modeClause + `(,` + modeClause + `)*)$`)
 
+// recursiveFlags are the spellings of the option -R of chmod, chown and chgrp.
+var recursiveFlags = []string{"-R", "--recursive", "-Rv", "-vR"}
+
 // chmod implements chmod, chown and chgrp. All three check that the files exist, but only the execute permission is
 // stored.
 func chmod(c *programCall) int {
-	args := slices.DeleteFunc(slices.Clone(c.Args[1:]), func(a string) bool { return a == "-R" || a == "-v" })
+	isRecursive := slices.ContainsFunc(c.Args[1:], func(a string) bool { return slices.Contains(recursiveFlags, a) })
+	args := slices.DeleteFunc(slices.Clone(c.Args[1:]), func(a string) bool { return slices.Contains(recursiveFlags, a) || a == "-v" })
 	if len(args) < 2 {
 		return c.Failf(1, "%s: missing operand", c.Args[0])
 	}
@@ -40,11 +44,23 @@ func chmod(c *programCall) int {
 			status = c.Failf(1, "%s: changing %s of '%s': %v", c.Args[0], what, name, err)
 		} else if c.Args[0] == "chmod" && specified {
 			disk.SetExecutable(full, isExecutable)
+			if isRecursive {
+				setExecutableBelow(disk, full, isExecutable)
+			}
 		} else if c.Args[0] == "chown" && !c.Env.HasCapability("CHOWN") {
 			c.Env.Machine.ReportUnmodeled("chown succeeds without the capability CHOWN", "a real one cannot give a file another owner")
 		}
 	}
 	return status
+}
+
+// setExecutableBelow sets or clears the execute permission of all files below a directory. Like chmod -R, it skips symbolic links.
+func setExecutableBelow(disk *hardware.Disk, dir string, isExecutable bool) {
+	for _, file := range disk.List(dir) {
+		if _, isLink := disk.Readlink(file); !isLink {
+			disk.SetExecutable(file, isExecutable)
+		}
+	}
 }
 
 // parseExecuteBit returns the execute permission that a chmod mode sets. specified is false if the mode does not affect
@@ -58,8 +74,12 @@ func parseExecuteBit(mode string) (isExecutable, specified bool) {
 		if at < 0 || strings.Trim(clause[:at], "ugoa") != "" || strings.Trim(clause[at+1:], "rwxXst") != "" {
 			return false, false
 		}
-		if x := strings.Contains(clause[at+1:], "x"); x || clause[at] == '=' {
-			isExecutable, specified = x && clause[at] != '-', true
+		who, operator, permissions := clause[:at], clause[at], clause[at+1:]
+		grants := operator != '-' && strings.Contains(permissions, "x")
+		// X keeps a file executable if it is. Root, who owns all files, is not affected by what the group and others lose.
+		revokes := operator == '-' && strings.ContainsAny(permissions, "xX") || operator == '=' && !strings.ContainsAny(permissions, "xX")
+		if grants || revokes && (who == "" || strings.ContainsAny(who, "ua")) {
+			isExecutable, specified = grants, true
 		}
 	}
 	return isExecutable, specified
